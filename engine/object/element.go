@@ -32,6 +32,9 @@ type ElementRow struct {
 // IsZero reports whether the row holds nothing: the same as no row.
 func (e *ElementRow) IsZero() bool { return e.Stamp.IsZero() }
 
+// plainAlive is Alive for a row that neither counts nor expires.
+func (e *ElementRow) plainAlive(clear Stamp) bool { return !e.Tombstone && clear.Before(e.Stamp) }
+
 // Merge takes over in when its stamp is the greater. lost reports that the loser is gone though the winner's writer had
 // not seen it. The error is ErrCorrupt: two different writes carry one stamp; e is then unchanged.
 func (e *ElementRow) Merge(in *ElementRow) (lost bool, err error) {
@@ -136,9 +139,18 @@ func (e *ElementRow) AppendRow(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
 
+// firstWriteHeader begins a row without flags, as nearly all elements of lists have. They are read by the hundred.
+const firstWriteHeader = RowFormat<<24 | uint32(rowKindElement)<<16
+
 // DecodeRow fills e from an encoded row whose checksum was verified before (CheckRow). Value points into row.
 func (e *ElementRow) DecodeRow(row []byte) error {
 	*e = ElementRow{}
+	if len(row) >= rowHeaderLen+stampLen+rowCRCLen && binary.BigEndian.Uint32(row) == firstWriteHeader {
+		if e.Stamp = stampAt(row[rowHeaderLen:]); !e.IsZero() {
+			e.Value = row[rowHeaderLen+stampLen : len(row)-rowCRCLen]
+			return nil
+		}
+	}
 	if len(row) > 1 && row[0] == RowFormat && rowKind(row[1]) == rowKindKey {
 		return e.decodeKeyed(row)
 	}

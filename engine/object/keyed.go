@@ -97,7 +97,7 @@ func (r KeyRow) look(clear Stamp, now HLC) KeyState {
 // Shown returns what the element shows at now, above the clear of its key that is in force. kind is the type byte of its sub.
 func (e *ElementRow) Shown(kind byte, clear Stamp, now HLC) ([]byte, bool) {
 	if e.Key == nil {
-		if e.Tombstone || !clear.Before(e.Stamp) {
+		if !e.plainAlive(clear) {
 			return nil, false
 		}
 		return e.Value, true
@@ -116,7 +116,7 @@ func (e *ElementRow) Shown(kind byte, clear Stamp, now HLC) ([]byte, bool) {
 // Alive reports whether the element shows at now above the clear of its key that is in force.
 func (e *ElementRow) Alive(clear Stamp, now HLC) bool {
 	if e.Key == nil {
-		return !e.Tombstone && clear.Before(e.Stamp)
+		return e.plainAlive(clear)
 	}
 	k := e.Key.look(clear, now)
 	return k.Row.aliveAt(k.Clear)
@@ -218,6 +218,9 @@ func (k *KeyState) changeElement(e *ElementRow, c *Change, s Stamp) ElementRow {
 		own.Clear, own.SetExpiry, own.SetValue, own.Kind = ClearOlder, true, true, ValueNone
 	}
 	f.applyFields(&own, s)
+	if !durable.Before(s) { // the same operation has cleared the key: the element stays in the view, dead, as a plain one does
+		return elementOf(f.Row)
+	}
 	return elementOf(f.Row.above(durable)) // what it has seen of totals that the clear covers, no other replica keeps
 }
 

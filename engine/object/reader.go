@@ -45,13 +45,18 @@ func (d *reader) stamp() Stamp {
 		d.short, d.b = true, nil
 		return Stamp{}
 	}
-	s := Stamp{
-		HLC:  HLC(binary.BigEndian.Uint64(d.b)),
-		Node: NodeID(binary.BigEndian.Uint64(d.b[8:])),
-		Inc:  Incarnation(binary.BigEndian.Uint64(d.b[16:])),
-	}
+	s := stampAt(d.b)
 	d.b = d.b[stampLen:]
 	return s
+}
+
+func stampAt(b []byte) Stamp {
+	_ = b[stampLen-1]
+	return Stamp{
+		HLC:  HLC(binary.BigEndian.Uint64(b)),
+		Node: NodeID(binary.BigEndian.Uint64(b[8:])),
+		Inc:  Incarnation(binary.BigEndian.Uint64(b[16:])),
+	}
 }
 
 // count reads how many entries of size bytes follow, never more than there are bytes for.
