@@ -30,9 +30,9 @@ type writeBuffer struct {
 	order  []sortedRow  // under moving: likewise
 
 	mu    sync.Mutex
-	room  sync.Cond       // on mu: a generation is gone, or why there is none may have changed
-	gens  []*generation   // under mu: oldest first; the last one takes writes. Only who holds moving takes some away
-	spare *rowbuffer.Rows // under mu: memory for the next
+	room  sync.Cond         // on mu: a generation is gone, or why there is none may have changed
+	gens  []*generation     // under mu: oldest first; the last one takes writes. Only who holds moving takes some away
+	spare []*rowbuffer.Rows // under mu: memory for the next ones, since new pages are dear
 
 	known [rowbuffer.Slots]slotKeys // under mu
 	scans uint64                    // under mu: scans of slots that were begun
@@ -74,8 +74,10 @@ func upper(hash uint64) uint32 { return uint32(hash >> 32) }
 
 // beginLocked begins a generation with room for n bytes at least.
 func (w *writeBuffer) beginLocked(n int, log uint64) *generation {
-	rows := w.spare
-	w.spare = nil
+	var rows *rowbuffer.Rows
+	if last := len(w.spare) - 1; last >= 0 {
+		rows, w.spare = w.spare[last], w.spare[:last]
+	}
 	if rows == nil || rows.Size() < n {
 		if rows != nil {
 			rows.Free()
@@ -218,8 +220,8 @@ func (w *writeBuffer) free() {
 	for _, g := range w.gens {
 		g.rows.Free()
 	}
-	if w.spare != nil {
-		w.spare.Free()
+	for _, rows := range w.spare {
+		rows.Free()
 	}
 	w.gens, w.spare = nil, nil
 }
@@ -231,8 +233,8 @@ func (w *writeBuffer) bytes() (n int64) {
 	for _, g := range w.gens {
 		n += int64(g.rows.Size())
 	}
-	if w.spare != nil {
-		n += int64(w.spare.Size())
+	for _, rows := range w.spare {
+		n += int64(rows.Size())
 	}
 	return n
 }

@@ -211,8 +211,8 @@ func (w *writeBuffer) recycle(rows *rowbuffer.Rows) {
 		rows.Reset() // touches much: not under mu
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if w.spare == nil {
-			w.spare = rows
+		if len(w.spare)+len(w.gens) < generations {
+			w.spare = append(w.spare, rows)
 			return
 		}
 	}

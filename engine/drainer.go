@@ -38,11 +38,18 @@ func (s *Store) newDrainer(gens []*generation) *drainer {
 // end gives the memory for rows back.
 func (d *drainer) end() { d.s.buffer.rows, d.s.buffer.order = d.rows[:0], d.order }
 
+// chainsAhead is how many chains before its turn the last record of one is prefetched. Most chains have one or two.
+const chainsAhead = 4
+
 // sortAll adds the rows of all chains, slot by slot. It returns how many chains Pebble has for sure.
 func (d *drainer) sortAll(chains []chain) (done int) {
 	for i, c := range chains {
 		if d.err != nil {
 			break
+		}
+		if i+chainsAhead < len(chains) {
+			next := chains[i+chainsAhead]
+			d.gens[next.gen].rows.Prefetch(next.last)
 		}
 		rows := d.gens[c.gen].rows
 		for at := c.last; at != 0; {

@@ -76,17 +76,30 @@ func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	return row, err
 }
 
+// Prefetch says that the rows under a few keys will be read soon. It does not wait, and reads no disk.
+func (s *Store) Prefetch(keys [][]byte) {
+	if s.cache != nil {
+		s.cache.Prefetch(keys)
+	}
+}
+
 // get is Get without regard to what is lost.
 func (s *Store) get(dst, key []byte) ([]byte, error) {
 	if s.lacksElement(key) {
 		return nil, nil
 	}
-	if s.cache != nil {
+	if s.caches(key) {
 		if row, ok := s.cache.Get(dst, key); ok {
 			return row, nil
 		}
 	}
 	return s.load(dst, key)
+}
+
+// caches reports whether a row belongs in the row cache. Elements of lists are read by scans, and would only push others out.
+func (s *Store) caches(key []byte) bool {
+	n := object.KeyRowLen(key)
+	return s.cache != nil && (n == 0 || key[n] != object.SubListElement)
 }
 
 // load reads a row from Pebble into the cache.
@@ -116,7 +129,7 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 			return nil, s.quarantine(key, err)
 		}
 	}
-	if s.cache != nil {
+	if s.caches(key) {
 		s.cache.Put(key, v)
 	}
 	return row, nil
@@ -164,7 +177,7 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 		}
 		return row, nil
 	}
-	if s.cache != nil {
+	if s.caches(key) {
 		s.cache.Put(key, v)
 	}
 	return row, nil

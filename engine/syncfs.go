@@ -63,7 +63,10 @@ func (fs *syncFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error)
 	if err != nil && isTable(name) {
 		err = fs.tableFailed("create "+name, err)
 	}
-	return fs.wrap(f, name, c, err)
+	if f, err = fs.wrap(f, name, c, err); err == nil && isTable(name) {
+		f = newBufferedTable(f)
+	}
+	return f, err
 }
 
 // holds reports whether name is in Pebble's directory. Files elsewhere belong to a copy of the store, which may fail without harm.

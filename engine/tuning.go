@@ -15,10 +15,11 @@ func defaultCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
 const (
 	bloomBitsAKey  = 10
 	blockSize      = 8 << 10
+	blockSizeL0    = 32 << 10
 	indexBlockSize = 64 << 10
-	memTables      = 3 // one filling, one flushing, one ready; beyond that writes wait
-	l0Compaction   = 12
-	l0Stop         = 24
+	memTables      = 3  // one filling, one flushing, one ready; beyond that writes wait
+	l0Compaction   = 12 // sublevels
+	l0Stop         = 36
 	levelBase      = 64 << 20
 	tableL0        = 4 << 20
 	tableMax       = 64 << 20
@@ -43,7 +44,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		FormatMajorVersion:          rowsFormat,
 		MemTableSize:                uint64(s.opts.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
-		L0CompactionThreshold:       l0Compaction,
+		L0CompactionThreshold:       2 * l0Compaction, // Pebble compares it with twice the sublevels
 		L0StopWritesThreshold:       l0Stop,
 		LBaseMaxBytes:               levelBase,
 		MaxOpenFiles:                s.opts.MaxOpenFiles,
@@ -73,12 +74,16 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		size = min(2*size, tableMax)
 		l.Compression = levelCompression(i, len(o.Levels))
 	}
+	o.Levels[0].BlockSize = blockSizeL0
 	return o
 }
 
-// levelCompression returns the compression of a level. Rows in the upper levels are rewritten soon, so these use the fastest one.
-// Nine tenths of the data are at the bottom, where zstd pays off.
+// levelCompression returns the compression of a level. Level 0 is small and lasts for seconds under load, so it has none. Rows in the
+// levels below it are rewritten soon, so these use the fastest one. Nine tenths of the data are at the bottom, where zstd pays off.
 func levelCompression(level, levels int) func() *sstable.CompressionProfile {
+	if level == 0 {
+		return func() *sstable.CompressionProfile { return sstable.NoCompression }
+	}
 	if level < levels-1 {
 		return func() *sstable.CompressionProfile { return sstable.FastestCompression }
 	}

@@ -159,7 +159,7 @@ func (s *Store) note(key, row []byte) {
 	}
 	s.noteElement(key, row)
 	switch {
-	case s.cache == nil:
+	case !s.caches(key):
 	case row == nil:
 		s.cache.Delete(key)
 	default:

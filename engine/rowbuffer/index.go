@@ -3,6 +3,8 @@ package rowbuffer
 import (
 	"bytes"
 	"encoding/binary"
+
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // index finds the last record of a key. A place has the key's hash, and below it where the record is; 0 is empty. The hash also says where
@@ -11,9 +13,16 @@ type index struct {
 	places []uint64
 	mask   uint32
 	count  int
+
+	// Places are entered several at a time. The processor then waits for the memory of all at once, and not for one after the other.
+	queue  [queueLen]uint64 // oldest first
+	queued int
 }
 
-const startPlaces = 1 << 10
+const (
+	startPlaces = 1 << 10
+	queueLen    = 32
+)
 
 // reset empties the index and keeps its memory.
 func (x *index) reset() {
@@ -21,13 +30,15 @@ func (x *index) reset() {
 		x.places, x.mask = make([]uint64, startPlaces), startPlaces-1
 	}
 	clear(x.places)
-	x.count = 0
+	x.count, x.queued = 0, 0
 }
 
-func holds(mem []byte, at uint32, key []byte) bool {
+func keyAt(mem []byte, at uint32) []byte {
 	entry, _ := entryAt(mem, at)
-	return int(binary.LittleEndian.Uint32(entry[1:])) == len(key) && bytes.Equal(entry[entryHead:entryHead+len(key)], key)
+	return entry[entryHead:][:binary.LittleEndian.Uint32(entry[1:])]
 }
+
+func holds(mem []byte, at uint32, key []byte) bool { return bytes.Equal(keyAt(mem, at), key) }
 
 // find returns the key's place, or the empty one where it would be.
 func (x *index) find(mem []byte, hash uint32, key []byte) uint32 {
@@ -41,13 +52,36 @@ func (x *index) find(mem []byte, hash uint32, key []byte) uint32 {
 
 // get returns where the last record of a key is, 0 if there is none.
 func (x *index) get(mem []byte, hash uint32, key []byte) uint32 {
+	for i := x.queued - 1; i >= 0; i-- {
+		if p := x.queue[i]; uint32(p>>32) == hash && holds(mem, uint32(p), key) {
+			return uint32(p)
+		}
+	}
 	return uint32(x.places[x.find(mem, hash, key)])
 }
 
-func (x *index) set(mem []byte, hash uint32, key []byte, at uint32) {
-	i := x.find(mem, hash, key)
+// set makes a record the last one of its key.
+func (x *index) set(mem []byte, hash, at uint32) {
+	x.queue[x.queued] = uint64(hash)<<32 | uint64(at)
+	prefetch.At(&x.places[hash&x.mask], 1)
+	if x.queued++; x.queued < queueLen {
+		return
+	}
+	for _, p := range &x.queue {
+		if was := x.places[uint32(p>>32)&x.mask]; was>>32 == p>>32 {
+			prefetch.At(&mem[int(uint32(was))*unit], prefetch.Line)
+		}
+	}
+	for _, p := range &x.queue {
+		x.enter(mem, p)
+	}
+	x.queued = 0
+}
+
+func (x *index) enter(mem []byte, place uint64) {
+	i := x.find(mem, uint32(place>>32), keyAt(mem, uint32(place)))
 	isNew := x.places[i] == 0
-	x.places[i] = uint64(hash)<<32 | uint64(at)
+	x.places[i] = place
 	if !isNew {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/engine/offheap"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // Slots is how many chains there are.
@@ -101,7 +102,7 @@ func (r *Rows) Add(slot int, hash uint32, key, row []byte) (entry []byte) {
 	r.used += EntrySize(key, row)
 	h.last = at
 	h.count++
-	r.index.set(r.mem, hash, key, at)
+	r.index.set(r.mem, hash, at)
 	return entry
 }
 
@@ -134,6 +135,9 @@ func (r *Rows) Restore(slot int, last uint32) {
 
 // Next returns the entry of a record of a chain, and the record before it, 0 at the chain's beginning.
 func (r *Rows) Next(at uint32) (entry []byte, before uint32) { return entryAt(r.mem, at) }
+
+// Prefetch says that a record will be read soon.
+func (r *Rows) Prefetch(at uint32) { prefetch.At(&r.mem[int(at)*unit], 4*prefetch.Line) }
 
 // entryAt returns the entry of a record, and the place of the one before it in its chain.
 func entryAt(mem []byte, at uint32) (entry []byte, prev uint32) {

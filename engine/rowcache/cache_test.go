@@ -21,6 +21,7 @@ func TestModel(t *testing.T) {
 		hits, absent := 0, 0
 		for step := range 20_000 {
 			k := key(r.IntN(1000))
+			c.Prefetch([][]byte{k, key(step % 1000)}) // changes nothing
 			switch r.IntN(8) {
 			case 0, 1, 2:
 				v := fmt.Sprint("row", step, string(make([]byte, r.IntN(200))))
@@ -206,5 +207,19 @@ func TestClearAndClose(t *testing.T) {
 	c.Put(key(1), key(1))
 	if _, ok := c.Get(nil, key(1)); ok {
 		t.Fatal("a closed cache answers")
+	}
+}
+
+func TestRowsThatChangeALittleStayInPlace(t *testing.T) {
+	c := New(1<<20, nil)
+	defer c.Close()
+	c.Put(key(1), make([]byte, 400))
+	c.Put(key(1), make([]byte, 430))
+	before := c.Metrics().Bytes
+	for _, n := range []int{460, 490, 430} {
+		c.Put(key(1), make([]byte, n))
+		if row, _ := c.Get(nil, key(1)); len(row) != n || c.Metrics().Bytes != before {
+			t.Errorf("a row of %d bytes has %d, and took %d more", n, len(row), c.Metrics().Bytes-before)
+		}
 	}
 }

@@ -12,6 +12,8 @@ const (
 	// A row that is more than this part of the window, or more than maxRecord bytes with its key, is not kept.
 	maxWindowPart = 4
 	maxRecord     = 64 << 10
+	// slackPart: a record may have one part of so many more room than it needs, so that a row which grows or shrinks mostly stays in place.
+	slackPart = 4
 	// maxSweep bounds how far the main clock is turned for one victim.
 	maxSweep   = 32
 	startSlots = 64
@@ -128,10 +130,13 @@ func (s *shard) put(tag uint32, key, row []byte) {
 	if ok {
 		loc := uint32(s.index[i])
 		r := s.record(loc)
-		if r.units() == n {
+		if n <= r.units() && r.units() <= n+n/slackPart {
 			r.setRow(row)
 			r.setSince(s.removals.latest.Load())
 			return
+		}
+		if n > r.units() {
+			n = min(n+n/slackPart, s.largest)
 		}
 		if loc-1 >= s.main.base {
 			q = &s.main // it was let in before

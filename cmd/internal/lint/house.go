@@ -18,9 +18,10 @@ func Rondo() Rules {
 			"bench/zipf":    {},
 
 			"engine":            {"engine/object", "engine/rowbuffer", "engine/rowcache"},
-			"engine/rowbuffer":  {"engine/offheap"},
-			"engine/rowcache":   {"engine/offheap"},
+			"engine/rowbuffer":  {"engine/offheap", "engine/prefetch"},
+			"engine/rowcache":   {"engine/offheap", "engine/prefetch"},
 			"engine/offheap":    {},
+			"engine/prefetch":   {},
 			"engine/memstore":   {"engine/object"},
 			"engine/enginetest": {"engine/object", "engine/memstore"},
 
@@ -32,7 +33,7 @@ func Rondo() Rules {
 			"cluster/paxos":    {},
 			"cluster/wire":     {"engine/object"},
 			"cluster/epoch":    {"cluster/ring", "cluster/paxos"},
-			"cluster/dynamo":   {"cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/wire", "engine/object"},
+			"cluster/dynamo":   {"cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":   {"engine/object"},
 			"cluster/peer":     {"cluster/wire", "engine/object"},
 			"cluster/founding": {"cluster/ring", "engine/object"},
@@ -46,7 +47,7 @@ func Rondo() Rules {
 			"cluster/sim": {"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
-				"engine/object",
+				"engine/object", "engine/prefetch",
 			},
 
 			"server/command":          {"resp", "engine/object"},

@@ -19,6 +19,7 @@ type tree struct {
 
 // listSources is a template of go list: each file of this module that is compiled, on a line of its own.
 const listSources = `{{with .Module}}{{if .Main}}{{range $.GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}` +
+	`{{range $.SFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}` +
 	`{{range $.EmbedFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}{{end}}`
 
 // readTree finds the sources of a command of the module at root, by the go command's own word.

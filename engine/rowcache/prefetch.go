@@ -1,0 +1,45 @@
+package rowcache
+
+import "github.com/rondokv/rondo/engine/prefetch"
+
+const (
+	prefetchKeys  = 16      // about as many misses as a processor can have under way
+	prefetchBytes = 1 << 10 // of a record; the processor goes on by itself
+)
+
+// Prefetch brings the rows of the first 16 keys into the processor's caches. A Get waits for memory three times: for the index, for the header of the
+// record, and for its row. Here many keys share each wait. It counts as no use of the rows.
+func (c *Cache) Prefetch(keys [][]byte) {
+	var shards [prefetchKeys]*shard
+	var tags [prefetchKeys]uint32
+	keys = keys[:min(len(keys), prefetchKeys)]
+	for i, key := range keys {
+		s, tag := c.at(key)
+		shards[i], tags[i] = s, tag
+		s.mu.Lock()
+		prefetch.At(&s.index[tag&s.mask], 1)
+		s.mu.Unlock()
+	}
+	for _, whole := range [2]bool{false, true} {
+		for i, s := range shards[:len(keys)] {
+			s.mu.Lock()
+			s.prefetchRecord(tags[i], whole)
+			s.mu.Unlock()
+		}
+	}
+}
+
+// prefetchRecord prefetches the first record with a tag: its header, or by the length in that the whole.
+func (s *shard) prefetchRecord(tag uint32, whole bool) {
+	for i := tag & s.mask; s.index[i] != 0; i = (i + 1) & s.mask {
+		if slot := s.index[i]; uint32(slot>>32) == tag {
+			q, place := s.ringAt(uint32(slot))
+			n := headerLen
+			if whole {
+				n = min(len(q.at(place)), prefetchBytes)
+			}
+			prefetch.At(&q.mem[place*unit], n)
+			return
+		}
+	}
+}
