@@ -169,8 +169,8 @@ func (w *wire) unfinished() {
 	}
 }
 
-// line serves the inline or empty command at the front of buf. whole is false if the command is not complete or ends the
-// connection.
+// line serves the inline or empty commands at the front of buf as one batch. whole is false if the first is not complete, or the
+// connection ends.
 func (w *wire) line() (whole bool, err error) {
 	words, used, ok := cutLine(w.buf)
 	switch {
@@ -182,10 +182,17 @@ func (w *wire) line() (whole bool, err error) {
 		w.unfinished()
 		return false, nil
 	}
-	w.drop(used)
-	if len(words) > 0 {
-		w.batch = append(w.batch, words)
+	end := 0
+	for ok && used > 0 {
+		if len(words) > 0 {
+			w.batch = append(w.batch, words)
+		}
+		if end += used; end == len(w.buf) || w.buf[end] == '*' {
+			break
+		}
+		words, used, ok = cutLine(w.buf[end:]) // a wrong line is found again once those before it are answered
 	}
+	w.drop(end)
 	err = w.runBatch()
 	return err == nil, err
 }
