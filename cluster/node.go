@@ -94,6 +94,8 @@ type Options struct {
 
 // Node runs operations on the rows of its store.
 type Node struct {
+	workspaces sync.Pool // of *dynamo.Workspace
+
 	store  Store
 	log    *slog.Logger
 	id     object.NodeID

@@ -74,8 +74,12 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	}
 	c.part, c.several = p, !p.alone
 	r := &c.Request
+	var w *dynamo.Workspace
 	if c.several {
 		r = c.send()
+	} else {
+		w = p.node.workspace()
+		p.core.Borrow(w, r)
 	}
 	p.present, p.aside = present, c.aside
 	p.core.Begin(now, r)
@@ -92,7 +96,19 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 		}
 	}
 	c.Finished, c.Err, c.Seq = r.Finished, r.Err, r.Seq
+	if w != nil {
+		p.core.Return(w, r)
+		p.node.workspaces.Put(w)
+	}
 	return again
+}
+
+// workspace returns an idle workspace, most likely the one that this processor has used last.
+func (n *Node) workspace() *dynamo.Workspace {
+	if w, ok := n.workspaces.Get().(*dynamo.Workspace); ok {
+		return w
+	}
+	return new(dynamo.Workspace)
 }
 
 // tickLocked gives the core its tick.

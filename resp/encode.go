@@ -28,6 +28,8 @@ func appendValue(dst []byte, v *Value, proto int) []byte {
 		return append(dst, "$-1\r\n"...)
 	case KindArray:
 		return appendElems(dst, '*', len(v.Elems), v.Elems, proto)
+	case KindBulks:
+		return append(appendHeader(dst, '*', v.Int), v.Str...)
 	case KindError:
 		return appendLine(dst, '-', v.Str)
 	case KindNone:
@@ -105,6 +107,12 @@ func appendElems(dst []byte, mark byte, n int, elems []Value, proto int) []byte 
 }
 
 func appendHeader(dst []byte, mark byte, n int64) []byte {
+	switch {
+	case uint64(n) < 10:
+		return append(dst, mark, '0'+byte(n), '\r', '\n')
+	case uint64(n) < 100:
+		return append(dst, mark, '0'+byte(n/10), '0'+byte(n%10), '\r', '\n')
+	}
 	dst = strconv.AppendInt(append(dst, mark), n, 10)
 	return append(dst, '\r', '\n')
 }

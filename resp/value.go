@@ -29,6 +29,7 @@ const (
 	KindVerbatim              // Str = text, always of format txt
 	KindPairs                 // Elems = k, v, k, v: an array of pairs in RESP3
 	KindEncoded               // Str = a whole reply in the connection's protocol, written as it is
+	KindBulks                 // an array of Int strings; Str = these, encoded
 )
 
 // Value is one reply. It is passed by value: the common kinds need no

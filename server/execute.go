@@ -23,16 +23,19 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 	s.turn()
 	s.refreshUser()
 	s.readyBox()
-	for len(cmds) > 0 && !s.leaving {
+	for prefetched := 0; len(cmds) > 0 && !s.leaving; {
 		if s.pipe.full() {
 			s.answer()
+		}
+		if prefetched <= 0 {
+			prefetched = s.prefetch(cmds)
 		}
 		n := s.runTogether(cmds)
 		if n == 0 {
 			s.run(cmds[0])
 			n = 1
 		}
-		cmds = cmds[n:]
+		cmds, prefetched = cmds[n:], prefetched-n
 	}
 	s.answer()
 	s.flush()

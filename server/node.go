@@ -18,6 +18,8 @@ type Node interface {
 	// its ring.
 	StartJoint(j *cluster.Joint)
 	FinishAll(cs []*cluster.Call, js []*cluster.Joint)
+	// Prefetch is a hint of which keys the next calls have.
+	Prefetch(u *cluster.Upcoming)
 
 	// Wait returns a waiter for writes of some keys.
 	Wait(keys []object.KeyRef, of object.Type, slot func(key object.KeyRef) object.Slot) *cluster.Waiter

@@ -89,6 +89,12 @@ func (t *step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	t.reply = t.op.Eval(in, v, m)
 }
 
+// Detached implements dynamo.Detacher. A script may publish what it has read after its step.
+func (t *step) Detached() bool {
+	_, script := command.Inner(t.op).(*command.Program)
+	return !script && (t.reply.Kind == resp.KindInt || t.reply.Kind == resp.KindBulks)
+}
+
 // evalPanic is a panic during the evaluation of an operation.
 type evalPanic struct {
 	cause any

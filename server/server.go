@@ -36,6 +36,7 @@ type Server struct {
 	sessions sessionSet
 	// readBuffers holds buffers (*[]byte) of readRoom bytes for reading commands.
 	readBuffers sync.Pool
+	upcoming    sync.Pool // of *cluster.Upcoming
 	totals      totals
 	levels      levelCounters
 	remembered  remembered

@@ -13,7 +13,7 @@ import (
 func writesOf(rnd *rand.Rand, tag string, n int) [][]string {
 	forms := []string{
 		"SET %s 5", "SET %s v", "SET %s v", "GETSET %s v", "GETDEL %s", "INCR %s", "APPEND %s x", "GET %s", "EXPIRE %s 100", "PERSIST %s", "GETDEL %s", "SETNX %s n", "GETEX %s",
-		"RPUSH %s a b", "LPUSH %s c", "LPOP %s", "RPOP %s 2", "LSET %s 0 z", "LTRIM %s 0 2", "LINSERT %s BEFORE a i", "LRANGE %s 0 -1",
+		"RPUSH %s a b", "LPUSH %s c", "LPOP %s", "RPOP %s 2", "LSET %s 0 z", "LTRIM %s 0 2", "LINSERT %s BEFORE a i", "LRANGE %s 0 -1", "LRANGE %s 1 5",
 		"SADD %s 1 2", "SADD %s 3", "SREM %s 1", "SMISMEMBER %s 1 2 3", "HSET %s f 1", "HINCRBY %s f 2", "HDEL %s f", "HSETNX %s g 1", "HGETALL %s",
 		"ZADD %s 1 a 2 b", "ZINCRBY %s 3 a", "ZREM %s b", "ZPOPMIN %s", "ZRANGE %s 0 -1 WITHSCORES", "DEL %s", "DEL %s", "TYPE %s",
 		"INCRBY %s x", "INCR %s more", "NOSUCH %s", "SET %s v BAD", "EXPIRE %s soon",

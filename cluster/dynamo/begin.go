@@ -20,6 +20,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 
 func (p *Partition) begin(now Time, r *Request) {
 	p.operations++
+	r.needMemory()
 	if p.overloaded() {
 		p.stats.Overloaded++
 		p.answer(r, ErrOverloaded, 0)

@@ -52,7 +52,7 @@ func (p *Partition) setEdge(k *object.KeyState, ref object.KeyRef, kind byte, at
 	if p.edges == nil || len(p.edges) >= maxEdges {
 		p.edges = make(map[string]*edges)
 	}
-	p.edges[string(appendEdgeKey(nil, ref, kind))] = &was
+	p.edges[string(appendEdgeKey(nil, ref, kind))] = new(was)
 }
 
 // widenEdges is for an element that is stored.

@@ -3,7 +3,6 @@ package dynamo
 import (
 	"bytes"
 	"fmt"
-	"slices"
 
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/engine/object"
@@ -153,7 +152,14 @@ func (p *Partition) scanSubs(in elementcache.Range, fn func(sub []byte, e *objec
 
 // addStored appends a stored element to the view, which the caller sorts. REQUIRES: sub and what the row points to stay valid.
 func addStored(k *object.KeyState, sub []byte, e *object.ElementRow) {
-	k.Elements = append(k.Elements, object.ElementState{Sub: sub, Row: *e})
+	k.Elements = append(k.Elements, object.ElementState{})
+	last := &k.Elements[len(k.Elements)-1]
+	last.Sub, last.Row = sub, *e
+}
+
+func holdsElement(sorted []object.ElementState, sub []byte) bool {
+	_, known := object.FindElement(sorted, sub)
+	return known
 }
 
 func sortElements(k *object.KeyState) { object.SortElements(k.Elements, object.BySub) }
@@ -169,11 +175,11 @@ func (p *Partition) loadElement(k *object.KeyState, s *scratch, slot object.Slot
 	}
 	if k.Row.Packed != nil {
 		if e, ok := k.Row.Packed.Find(sub); ok {
-			k.Elements = slices.Insert(k.Elements, at, object.ElementState{Sub: sub, Row: e})
+			k.InsertElement(at, sub).Row = e
 		}
 		return nil
 	}
-	s.key = object.AppendRowKey(s.key[:0], p.opts.Secret, slot, ref, sub)
+	s.key = append(object.AppendHashedKey(s.key[:0], slot, ref, k.KeyHash(&p.opts.Secret, ref.Name)), sub...)
 	row, known := p.opts.Elements.Get(s.key)
 	var err error
 	if !known {
@@ -187,7 +193,7 @@ func (p *Partition) loadElement(k *object.KeyState, s *scratch, slot object.Slot
 		return fmt.Errorf("read element: %w", err)
 	}
 	if row != nil {
-		k.Elements = slices.Insert(k.Elements, at, object.ElementState{Sub: sub, Row: e})
+		k.InsertElement(at, sub).Row = e
 	}
 	return nil
 }
@@ -214,6 +220,10 @@ func (p *Partition) loadWhole(k *object.KeyState, slot object.Slot, ref object.K
 		if !k.Row.HasElements {
 			return nil
 		}
+		if k.Row.Packed != nil && len(k.Elements) == 0 {
+			k.Elements = k.Row.Packed.AppendElements(elementcache.TakeRoom())
+			return nil
+		}
 		return p.loadSome(k, slot, ref, false)
 	}
 	for _, id := range p.ids {
@@ -235,7 +245,7 @@ func (p *Partition) loadWhole(k *object.KeyState, slot object.Slot, ref object.K
 
 // loadSome reads elements of a key beside those that the view has: all, or as evidence a few of those above the clear.
 func (p *Partition) loadSome(k *object.KeyState, slot object.Slot, ref object.KeyRef, few bool) error {
-	have := object.KeyState{Elements: k.Elements}
+	have := k.Elements
 	k.Elements = elementcache.TakeRoom()
 	seen, lacks := 0, k.ShowsElements()
 	err := p.eachElement(k, slot, ref, true, func(sub []byte, e *object.ElementRow) bool {
@@ -249,12 +259,12 @@ func (p *Partition) loadSome(k *object.KeyState, slot object.Slot, ref object.Ke
 			}
 			lacks = lacks && !alive
 		}
-		if _, known := have.FindElement(sub); !known {
+		if !holdsElement(have, sub) {
 			addStored(k, sub, e)
 		}
 		return true
 	})
-	k.Elements = append(k.Elements, have.Elements...)
+	k.Elements = append(k.Elements, have...)
 	sortElements(k)
 	return err
 }

@@ -12,6 +12,7 @@ type Execution struct {
 	View     object.View
 	mutation object.Mutation
 	in       object.Input
+	arena    *object.Arena               // may be nil
 	load     func(*object.ReadSet) error // Input.Load of the next Step
 	released bool                        // all that View.Keys has room for is zero
 }
@@ -20,13 +21,16 @@ type Execution struct {
 func (x *Execution) Begin(n int) {
 	if !x.released {
 		x.clear() // what is behind them is clear
+		x.arena.Reset()
 	}
 	x.released = false
 	if cap(x.View.Keys) < n {
 		x.View.Keys = make([]object.KeyState, n)
-		return
 	}
 	x.View.Keys = x.View.Keys[:n]
+	for i := range x.View.Keys {
+		x.View.Keys[i].Arena = x.arena
+	}
 }
 
 // Step evaluates op at stamp and applies what it changes to the rows of the view. It reports whether any row changed.
@@ -73,12 +77,13 @@ func (x *Execution) wantsMore() error {
 // Release lets go of the rows, so that an idle Execution keeps no values alive.
 func (x *Execution) Release() {
 	x.clear()
+	x.arena.Reset()
 	x.released, x.load = true, nil
 	x.mutation.Reset()
 	if cap(x.View.Keys) > maxIdleKeys {
 		x.View.Keys = nil
 	}
-	if cap(x.mutation.Changes) > maxIdleKeys {
+	if cap(x.mutation.Changes) > 2*maxIdleKeys {
 		x.mutation = object.Mutation{}
 	}
 }

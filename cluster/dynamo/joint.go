@@ -25,6 +25,7 @@ type Joint struct {
 // of them as one batch, and tells each partition Refused when the store did not take it.
 func (j *Joint) Begin() {
 	r := &j.Request
+	r.needMemory()
 	r.Finished, r.Err, r.Seq = true, nil, 0
 	for _, p := range j.Partitions {
 		p.beginStep()

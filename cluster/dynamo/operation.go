@@ -77,6 +77,8 @@ type gather struct {
 
 	many nodeSet // the nodes in answered that differ in many elements, and were not asked for them (many.go)
 
+	takes int // how many elements of a run the operation may remove (run.go)
+
 	speculateAt Time // when to ask the nodes that were not asked; 0: never
 	overBudget  bool // it was time to, and the budget did not allow it
 

@@ -23,21 +23,27 @@ type Partition struct {
 	alone      bool   // the ring has no other member: nobody else holds rows or hints of the partition
 	operations uint64 // Stats.Operations
 	applied    uint64 // the number of the latest batch
+	opts       *Options
+	ready      *Ready // ownReady, or that of a Workspace
 	ops        table  // under way
 	// The rows of the databases, as stored. They are kept by field, since a DatabaseRow is a third larger than its Stamp.
 	tombstones [object.DBCount]object.Stamp
-	leftover   object.DBSet
 
-	opts  *Options
-	held  queue // what waits for batches to be durable
-	ready Ready
-	stats Stats
+	// What writes touch beside that lies together, too.
+	*healing                   // nil on a ring that never had another member
+	edges    map[string]*edges // where the elements of some keys begin and end: edge.go
+	ranks    []*ranks          // what is remembered of indexes by score, the latest used last
+	held     queue             // what waits for batches to be durable
+	undo     undo
+
+	ownReady Ready
+	stats    Stats
 
 	durable   uint64 // batches up to this number are
 	number    ring.Partition
 	firstSlot object.Slot
+	leftover  object.DBSet // the other field of the rows of the databases
 
-	undo     undo
 	ring     *ring.Ring
 	since    ring.Epoch      // requests of earlier epochs are refused
 	ids      []object.NodeID // the owners: the preference list, then, while the partition moves, those that are on the other list only
@@ -61,21 +67,16 @@ type Partition struct {
 	behind     []cursor        // where to go on after hints that a node did not take
 	transfer   *transfer       // nil: this node has no rows to copy or to hand over
 	compares   []*compare      // comparisons that other nodes make with this node's rows
-	ranks      []*ranks        // what is remembered of indexes by score, the latest used last
 	recents    []*recent       // the latest changes of long collections, the latest used last
 	works      []work          // what the last input brought for several operations
 	workDone   int32           // how many of works are done
 	reads      int32           // since the last one that asked all replicas
 	recounted  *recounted      // nil for nothing
 
-	*healing // nil on a ring that never had another member
-
 	local  Execution // of operations that have no request
 	bufs   scratch
 	states []object.KeyState // scratch: rows on the wire
 	refs   []object.KeyRef   // scratch: their keys
-
-	edges map[string]*edges // where the elements of some keys begin and end: edge.go
 }
 
 // healing is what takes part in bringing replicas level, and in forgetting what is dead.
@@ -204,6 +205,7 @@ type Event struct {
 func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) (*Partition, error) {
 	opts.Limits = opts.Limits.withDefaults()
 	p := &Partition{host: host, opts: opts, number: number, self: -1}
+	p.ready = &p.ownReady
 	p.lastID = host.Random() >> 1
 	p.setRing(r)
 	if opts.Founds && p.self >= 0 {
@@ -326,7 +328,7 @@ func (p *Partition) Quiet() bool {
 // Ready ends the step. See the type.
 func (p *Partition) Ready() *Ready {
 	p.step.open = false
-	return &p.ready
+	return p.ready
 }
 
 // Release lets go of what the last step and its Ready hold on to. A driver of many partitions calls it once it has done what
@@ -336,7 +338,7 @@ func (p *Partition) Release() {
 	if !p.step.kept {
 		return
 	}
-	r := &p.ready
+	r := p.ready
 	if p.current.req == nil || p.current.req != p.current.alone {
 		empty(&r.Messages)
 		empty(&r.Done)

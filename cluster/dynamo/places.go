@@ -53,7 +53,7 @@ func (p *Partition) loadPlaces(k *object.KeyState, slot object.Slot, ref object.
 	if err != nil {
 		return err
 	}
-	have := object.KeyState{Elements: k.Elements}
+	have := k.Elements
 	err = each(from, []byte{object.SubListElement + 1}, func(sub []byte, e *object.ElementRow) bool {
 		if skip > 0 {
 			skip--
@@ -64,7 +64,7 @@ func (p *Partition) loadPlaces(k *object.KeyState, slot object.Slot, ref object.
 			covered.From = sub
 		}
 		covered.To = append(bytes.Clone(sub), 0)
-		if _, there := have.FindElement(sub); !there {
+		if !holdsElement(have, sub) {
 			row := e.Clone()
 			addStored(k, sub, &row)
 		}

@@ -29,9 +29,9 @@ type Request struct {
 	Err      error
 	Seq      uint64
 
-	exec  Execution
-	steps scratch
-	from  forwardedBy // whom to answer, of an operation that a peer forwarded
+	*requestMemory             // its own, or that of a Workspace; nil before Begin
+	shown          []byte      // the rows that it has read in a Workspace
+	from           forwardedBy // whom to answer, of an operation that a peer forwarded
 
 	passes int // how often it went to the next owner, because rows were unreadable
 }
@@ -66,11 +66,11 @@ func (e *RemoteError) Error() string { return e.Text }
 
 // Reset makes the request ready for another operation, keeping its scratch room.
 func (r *Request) Reset() {
-	r.exec.Release()
-	r.steps.release()
-	// Field by field: a whole Request is much to copy, and most of it is the room that stays. from is set in those that the
-	// core makes for peers only, which nobody uses again.
+	if r.requestMemory != nil {
+		r.release()
+	}
+	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err = nil, nil
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
-	r.Finished, r.Seq, r.ReadsLong, r.steps.long = false, 0, false, false
+	r.Finished, r.Seq, r.ReadsLong = false, 0, false
 }

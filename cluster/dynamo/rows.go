@@ -115,7 +115,7 @@ func (p *Partition) loadView(x *Execution, s *scratch, slot object.Slot, rs *obj
 
 // loadKey reads a key row into k, in room if that is enough.
 func (p *Partition) loadKey(k *object.KeyState, s *scratch, room []byte, slot object.Slot, ref object.KeyRef, first bool) ([]byte, error) {
-	s.key = object.AppendRowKey(s.key[:0], p.opts.Secret, slot, ref, nil)
+	s.key = object.AppendHashedKey(s.key[:0], slot, ref, k.KeyHash(&p.opts.Secret, ref.Name))
 	row, err := p.host.Get(room, s.key)
 	if err != nil {
 		return room, fmt.Errorf("read key: %w", err)
@@ -135,7 +135,7 @@ func (p *Partition) loadKey(k *object.KeyState, s *scratch, room []byte, slot ob
 		s.rows = row[:0] // there was no room: keep what was made for the next operation
 		room = row[len(row):]
 	}
-	if err := k.Row.DecodeRow(row); err != nil {
+	if err := k.Row.DecodeRowIn(k.Arena, row); err != nil {
 		return room, fmt.Errorf("read key: %w", err)
 	}
 	return room, nil
@@ -241,7 +241,7 @@ func (p *Partition) putKey(w keyWrite, buf []byte, g object.HLC) []byte {
 		} else {
 			buf = object.Grow(buf, object.RowKeyLen(w.ref)+w.k.Row.EncodedLen())
 			start = len(buf)
-			buf = object.AppendRowKey(buf, p.opts.Secret, w.slot, w.ref, nil)
+			buf = p.appendOwner(buf, &w)
 			end := len(buf)
 			buf = w.k.Row.AppendRow(buf)
 			p.put(buf[start:end:end], buf[end:len(buf):len(buf)])
@@ -259,11 +259,16 @@ func (p *Partition) putKey(w keyWrite, buf []byte, g object.HLC) []byte {
 	return buf
 }
 
+// appendOwner appends the engine key of the key row.
+func (p *Partition) appendOwner(dst []byte, w *keyWrite) []byte {
+	return object.AppendHashedKey(dst, w.slot, w.ref, w.k.KeyHash(&p.opts.Secret, w.ref.Name))
+}
+
 // putElement adds the row of an element to the batch, or its removal, written to the spare room of buf, which it returns.
 func (p *Partition) putElement(w *keyWrite, sub []byte, e *object.ElementRow, buf []byte) []byte {
 	buf = object.Grow(buf, object.RowKeyLen(w.ref)+len(sub)+e.EncodedLen())
 	start := len(buf)
-	buf = object.AppendRowKey(buf, p.opts.Secret, w.slot, w.ref, sub)
+	buf = append(p.appendOwner(buf, w), sub...)
 	end := len(buf)
 	if e.IsZero() {
 		p.put(buf[start:end:end], nil)

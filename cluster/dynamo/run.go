@@ -24,14 +24,14 @@ func (p *Partition) spare(ref object.KeyRef) (n int) {
 	latest := p.ops.entries[max(len(p.ops.entries)-maxLooked, 0):]
 	for i := range latest {
 		if op := latest[i].op; op != nil && op.phase == gathering && op.write && n < maxSpare && op.takesFrom(ref) {
-			n++
+			n += op.gather.takes
 		}
 	}
-	return n
+	return min(n, maxSpare)
 }
 
 // maxSpare bounds them, and maxLooked how many operations are looked at: most that have begun before are past it.
-const maxSpare, maxLooked = 64, 512
+const maxSpare, maxLooked = 1024, 512
 
 // takesFrom reports whether the operation reads a run of a key.
 func (op *operation) takesFrom(ref object.KeyRef) bool {
@@ -49,7 +49,7 @@ func (p *Partition) loadRun(k *object.KeyState, slot object.Slot, ref object.Key
 	if most > 0 {
 		most += p.spare(ref)
 	}
-	have := object.KeyState{Elements: k.Elements}
+	have := k.Elements
 	k.Elements = elementcache.TakeRoom()
 	live := 0
 	var near, far []byte // the living elements that came first and last
@@ -58,14 +58,14 @@ func (p *Partition) loadRun(k *object.KeyState, slot object.Slot, ref object.Key
 		if !shows && covered.Bare(sub) {
 			return true
 		}
-		if _, known := have.FindElement(sub); !known {
+		if len(have) == 0 || !holdsElement(have, sub) {
 			addStored(k, sub, e)
 		}
 		if shows {
 			if live++; live == 1 {
-				near = bytes.Clone(sub)
+				near = sub
 			}
-			far = append(far[:0], sub...)
+			far = sub
 		}
 		if live < most || most == 0 {
 			return true
@@ -81,13 +81,19 @@ func (p *Partition) loadRun(k *object.KeyState, slot object.Slot, ref object.Key
 	if err == nil && k.Row.HasElements && k.Row.Packed == nil {
 		p.rememberEdges(k, ref, &covered, near, far, r.Last)
 	}
-	k.Elements = append(k.Elements, have.Elements...)
-	sortElements(k)
+	if r.Last {
+		slices.Reverse(k.Elements)
+	}
+	if len(have) > 0 {
+		k.Elements = append(k.Elements, have...)
+		sortElements(k)
+	}
 	k.Runs = append(k.Runs, covered)
 	return err
 }
 
-// eachOfRun calls fn with the stored elements between the bounds of a run, from its end on where Last is set, until it returns false.
+// eachOfRun calls fn with the stored elements between the bounds of a run, from its end on where Last is set, until it returns false. sub and
+// what the row points to stay valid as long as the key row.
 func (p *Partition) eachOfRun(k *object.KeyState, slot object.Slot, ref object.KeyRef, r *object.Run, fn func(sub []byte, e *object.ElementRow) bool) error {
 	if !k.Row.HasElements {
 		return nil
@@ -96,27 +102,20 @@ func (p *Partition) eachOfRun(k *object.KeyState, slot object.Slot, ref object.K
 		eachPacked(k.Row.Packed, r, fn)
 		return nil
 	}
-	owner := object.AppendRowKey(nil, p.opts.Secret, slot, ref, nil)
+	owner := object.AppendHashedKey(make([]byte, 0, object.RowKeyLen(ref)), slot, ref, k.KeyHash(&p.opts.Secret, ref.Name))
 	edge := r.Last && r.High != nil || !r.Last && r.Low != nil
-	return p.scanSubs(elementcache.Range{Owner: owner, From: r.From, To: r.To, Back: r.Last, Keep: true, Fill: true, Edge: edge}, fn)
+	return p.scanSubs(elementcache.Range{Owner: owner, From: r.From, To: r.To, Back: r.Last, Keep: true, Fill: true, Edge: edge, Dense: p.alone}, fn)
 }
 
 func eachPacked(p object.Pack, r *object.Run, fn func(sub []byte, e *object.ElementRow) bool) {
-	type element struct {
-		sub []byte
-		row *object.ElementRow
-	}
-	var in []element
-	for sub, e := range p.All() {
-		if r.Holds(sub) {
-			in = append(in, element{sub, e})
+	all := p.AppendElements(elementcache.TakeRoom())
+	defer elementcache.GiveRoom(all)
+	for i := range all {
+		e := &all[i]
+		if r.Last {
+			e = &all[len(all)-1-i]
 		}
-	}
-	if r.Last {
-		slices.Reverse(in)
-	}
-	for _, e := range in {
-		if !fn(e.sub, e.row) {
+		if r.Holds(e.Sub) && !fn(e.Sub, &e.Row) {
 			return
 		}
 	}
@@ -126,6 +125,11 @@ func eachPacked(p object.Pack, r *object.Run, fn func(sub []byte, e *object.Elem
 func (op *operation) fixRuns(keys []object.KeyState) {
 	if !slices.ContainsFunc(op.reads.Elements, func(e object.ElementRef) bool { return e.Run != nil }) {
 		return
+	}
+	for _, e := range op.reads.Elements {
+		if e.Run != nil {
+			op.gather.takes = max(op.gather.takes, min(e.Run.Most, maxSpare), 1)
+		}
 	}
 	op.reads.Elements = slices.Clone(op.reads.Elements)
 	for i := range keys {

@@ -116,3 +116,33 @@ func TestPopHearsOfRemovals(t *testing.T) {
 		t.Errorf("%d rows in one reply", most)
 	}
 }
+
+// Pops that are under way together read past what the others will take, so none has to begin again.
+func TestPopsOfManyAskOnce(t *testing.T) {
+	const pops, each = 10, 12
+	c := newTrial(t, 3, 3, Limits{})
+	c.write(c.node(1), opFields("h", pops*each+1, 30))
+	c.deliver(anything)
+	var all []*Request
+	for range pops {
+		o := opPop("h", each, false)
+		o.read.Elements[0].Run.Most = each
+		all = append(all, c.write(c.node(1), o))
+	}
+	questions := map[uint64]bool{}
+	c.deliver(func(d parcel) bool {
+		if m, ok := d.m.(*wire.Read); ok {
+			questions[m.ID] = true
+		}
+		return true
+	})
+	taken := map[string]bool{}
+	for _, r := range all {
+		for field := range strings.SplitSeq(r.Op.(*trialOp).reply, " ") {
+			taken[field] = true
+		}
+	}
+	if len(questions) != pops || len(taken) != pops*each {
+		t.Errorf("%d pops of %d asked %d times and took %d", pops, each, len(questions), len(taken))
+	}
+}

@@ -36,12 +36,12 @@ func (p *Partition) loadByScore(k *object.KeyState, slot object.Slot, ref object
 		k.Runs = append(k.Runs, object.Run{From: r.From, To: r.To, Tally: true, Live: n})
 		return err
 	}
-	have := object.KeyState{Elements: k.Elements}
+	have := k.Elements
 	if k.Elements == nil {
 		k.Elements = elementcache.TakeRoom()
 	}
 	covered, err := s.members(r, p.spare(ref), func(e object.ElementState) {
-		if _, known := have.FindElement(e.Sub); !known {
+		if !holdsElement(have, e.Sub) {
 			k.Elements = append(k.Elements, e)
 		}
 	})

@@ -54,7 +54,7 @@ func (p *Partition) countExpired(k *object.KeyState, slot object.Slot, ref objec
 			return err
 		}
 	}
-	was := k.Row.Summaries
+	was := slices.Clone(k.Row.Summaries) // they may be in an arena
 	if err := p.recount(k, slot, ref); err != nil {
 		return err
 	}

@@ -15,12 +15,12 @@ var room sync.Pool
 // It is for what is neither few elements nor so many that idle room would matter.
 const fewPooled, mostPooled = 16, 2048
 
-// TakeRoom returns an empty slice, with room if there is any.
+// TakeRoom returns an empty slice with room.
 func TakeRoom() []object.ElementState {
 	if spare, ok := room.Get().(*[]object.ElementState); ok {
 		return (*spare)[:0]
 	}
-	return nil
+	return make([]object.ElementState, 0, fewPooled)
 }
 
 // GiveRoom takes back the room of elements that nobody looks at any more.

@@ -10,6 +10,7 @@ type run struct {
 	from, to []byte
 	rows     []stored
 	bytes    int
+	ahead    int // how many rows it has read ahead last
 
 	counted int  // bytes, as the shard has counted them
 	used    bool // since the shard has looked for room

@@ -21,6 +21,7 @@ type Range struct {
 	Keep     bool   // the caller keeps what it is given. It never changes
 	Fill     bool   // so does the cache. Not while the store lacks writes that Put was told of
 	Edge     bool   // the scan begins where the living elements end: the next may be written beyond
+	Dense    bool   // there are no tombstones among the rows, so it pays to read far ahead
 }
 
 // Scan calls fn with the rows of a range until it returns false. sub and row are valid during the call, with Keep for good.
@@ -53,11 +54,13 @@ func (c *Cache) Scan(s Store, in Range, fn func(sub, row []byte) bool) error {
 			return err
 		}
 	}
-	ahead := 0
-	if known || in.Edge {
-		ahead = aheadRows
+	switch {
+	case known && in.Dense:
+		r.ahead = min(max(2*r.ahead, aheadRows), denseAheadRows)
+	case known || in.Edge:
+		r.ahead = aheadRows
 	}
-	err := r.extend(s, &in, ahead, fn)
+	err := r.extend(s, in, r.ahead, fn)
 	if len(r.rows) > 0 {
 		at.settle(in.Owner, r, !known)
 	}
@@ -66,8 +69,9 @@ func (c *Cache) Scan(s Store, in Range, fn func(sub, row []byte) bool) error {
 
 // walk calls fn with the rows that the store has of the range.
 func (in *Range) walk(s Store, fn func(sub, row []byte) bool) error {
+	keep := in.Keep // so that in need not be allocated
 	return in.each(s, func(sub, row []byte) bool {
-		if in.Keep {
+		if keep {
 			e := copied(sub, row)
 			sub, row = e.sub, e.row
 		}
@@ -180,12 +184,15 @@ const farRows = 64
 // fell behind, since most of what its nodes read were tombstones.
 const aheadRows = 64
 
+// denseAheadRows is up to where that doubles with each extension of a run without tombstones.
+const denseAheadRows = 512
+
 // extend calls fn with the rows that the store has of a range, and takes them over until the run is full, and some more behind them, also behind
 // the range: on each replica a queue is read to the element that one of them has popped. REQUIRES: the scan of the range begins where the run ends.
-func (r *run) extend(s Store, in *Range, ahead int, fn func(sub, row []byte) bool) error {
-	var read []stored
+func (r *run) extend(s Store, in Range, ahead int, fn func(sub, row []byte) bool) error {
+	read := make([]stored, 0, ahead)
 	wants, whole := true, true // fn wants more; read has all rows of the range
-	wide := *in
+	wide := in
 	if ahead > 0 {
 		wide.toEnd()
 	}

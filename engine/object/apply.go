@@ -1,7 +1,5 @@
 package object
 
-import "slices"
-
 // Apply makes change c, stamped s, on the key as it is in k, and marks what it changed dirty: the key row, or one element.
 // REQUIRES: s is after every stamp in k but those of the same operation, and k.Look(s.HLC) was called since k last changed.
 func (k *KeyState) Apply(c *Change, s Stamp) {
@@ -97,7 +95,7 @@ func (k *KeyState) applyElement(c *Change, s Stamp) {
 	k.holdElements(c.Sub[0])
 	i, ok := k.FindElement(c.Sub)
 	if !ok {
-		k.Elements = slices.Insert(k.Elements, i, ElementState{Sub: c.Sub})
+		k.InsertElement(i, c.Sub)
 	}
 	e := &k.Elements[i]
 	was := e.Row

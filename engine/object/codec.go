@@ -276,7 +276,10 @@ func rowFlags(row []byte, kind rowKind, known uint16) (uint16, error) {
 }
 
 // DecodeRow fills r from an encoded row whose checksum was verified before (CheckRow). Value.Bytes points into row.
-func (r *KeyRow) DecodeRow(row []byte) error {
+func (r *KeyRow) DecodeRow(row []byte) error { return r.DecodeRowIn(nil, row) }
+
+// DecodeRowIn is DecodeRow with the summaries in an arena.
+func (r *KeyRow) DecodeRowIn(a *Arena, row []byte) error {
 	*r = KeyRow{}
 	f, err := rowFlags(row, rowKindKey, flagsKnown)
 	if err != nil {
@@ -294,7 +297,7 @@ func (r *KeyRow) DecodeRow(row []byte) error {
 		r.Siblings = d.siblings()
 	}
 	if f&flagSummaries != 0 {
-		r.decodeElements(&d)
+		r.decodeElements(a, &d)
 	}
 	r.HasElements = f&flagHasElements != 0
 	d.require(r.Packed == nil || r.HasElements)

@@ -57,9 +57,13 @@ func (k *KeyState) summarize(sub []byte, was, now *ElementRow) {
 		return // not kept, or to be counted
 	}
 	k.dirty = true
-	all := make([]Summary, len(k.Row.Summaries))
-	for i, s := range k.Row.Summaries {
-		s, ok := s.Under(k.Clear)
+	all := k.Arena.newSummaries(len(k.Row.Summaries))
+	copy(all, k.Row.Summaries)
+	for i := range all {
+		s, ok := &all[i], true
+		if s.Floor != k.Clear {
+			*s, ok = s.Under(k.Clear)
+		}
 		if !ok {
 			k.Row.Summaries = nil
 			return
@@ -67,15 +71,17 @@ func (k *KeyState) summarize(sub []byte, was, now *ElementRow) {
 		if s.Latest.IsZero() {
 			k.Row.Dead = k.Row.Dead.without(s.Kind) // a clear covers all
 		}
-		all[i] = s
 	}
 	k.Row.Summaries = k.putInto(all, sub, was, now)
 }
 
 // putInto puts one version of an element where another was, into the summary of its type, and returns all with that.
 func (k *KeyState) putInto(all []Summary, sub []byte, was, now *ElementRow) []Summary {
-	at, ok := slices.BinarySearchFunc(all, sub[0], func(s Summary, kind byte) int { return int(s.Kind) - int(kind) })
-	if !ok {
+	at := 0
+	for at < len(all) && all[at].Kind < sub[0] {
+		at++
+	}
+	if at == len(all) || all[at].Kind != sub[0] {
 		all = slices.Insert(all, at, Summary{Kind: sub[0], Floor: k.Clear})
 	}
 	var wasHash, nowHash uint64

@@ -38,10 +38,11 @@ type writer struct {
 	inc  Incarnation
 }
 
-// next takes the first element off p; sub and value point into it. by is the writer of the element before it, and becomes its own.
+// next takes the first element off p into e; sub and value point into it. by is the writer of the element before it, and becomes its own.
 //
 // It panics on bytes that append did not make. The row's checksum was right, so they are no damage, and to go on would lose elements.
-func (p *Pack) next(by *writer) (sub []byte, e ElementRow) {
+func (p *Pack) next(by *writer, e *ElementRow) (sub []byte) {
+	*e = ElementRow{}
 	d := reader{b: *p}
 	f := uint16(d.byte())
 	sub = d.sized()
@@ -50,7 +51,7 @@ func (p *Pack) next(by *writer) (sub []byte, e ElementRow) {
 			panic("object: a packed row that this version did not write")
 		}
 		*p = d.b
-		return sub, e
+		return sub
 	}
 	e.Stamp.HLC, e.Tombstone = HLC(d.uint64()), f&elementTombstone != 0
 	if f&packWriter != 0 {
@@ -65,7 +66,7 @@ func (p *Pack) next(by *writer) (sub []byte, e ElementRow) {
 		panic("object: packed elements that this version did not write")
 	}
 	*p = d.b
-	return sub, e
+	return sub
 }
 
 // skip takes the first element off p as next does, and reads no more of it than its sub and its writer.
@@ -73,7 +74,10 @@ func (p *Pack) skip(by *writer) (sub []byte) {
 	b := *p
 	f, at := uint16(b[0]), 1
 	sized := func() []byte {
-		n, w := binary.Uvarint(b[at:])
+		n, w := uint64(b[at]), 1
+		if n >= 0x80 {
+			n, w = binary.Uvarint(b[at:])
+		}
 		at += w + int(n)
 		return b[at-int(n) : at]
 	}
@@ -94,33 +98,46 @@ func (p *Pack) skip(by *writer) (sub []byte) {
 	return sub
 }
 
-// All yields the elements in order. What it yields points into the pack.
+// skipTo takes the elements before a sub off p, and returns them.
+func (p *Pack) skipTo(sub []byte, by *writer) Pack {
+	all := *p
+	for rest, last := all, *by; len(rest) > 0 && bytes.Compare(rest.skip(&last), sub) < 0; {
+		*p, *by = rest, last
+	}
+	return all[:len(all)-len(*p)]
+}
+
+// All yields the elements in order. Subs and values point into the pack; the row is valid until the next one.
 func (p Pack) All() iter.Seq2[[]byte, *ElementRow] {
 	return func(yield func([]byte, *ElementRow) bool) {
 		var by writer
-		for len(p) > 0 {
-			sub, e := p.next(&by)
-			if !yield(sub, &e) {
+		var e ElementRow
+		for rest := p; len(rest) > 0; {
+			if !yield(rest.next(&by, &e), &e) {
 				return
 			}
 		}
 	}
 }
 
+// AppendElements appends all elements, which point into the pack.
+func (p Pack) AppendElements(dst []ElementState) []ElementState {
+	var by writer
+	for len(p) > 0 {
+		dst = append(dst, ElementState{})
+		e := &dst[len(dst)-1]
+		e.Sub = p.next(&by, &e.Row)
+	}
+	return dst
+}
+
 // Find returns an element, which points into the pack.
 func (p Pack) Find(sub []byte) (e ElementRow, ok bool) {
 	var by writer
-	for len(p) > 0 {
-		at, before := p, by
-		order := bytes.Compare(p.skip(&by), sub)
-		if order == 0 {
-			_, e = at.next(&before)
-		}
-		if order >= 0 {
-			return e, order == 0
-		}
+	if p.skipTo(sub, &by); len(p) == 0 || !bytes.Equal(p.next(&by, &e), sub) {
+		return ElementRow{}, false
 	}
-	return e, false
+	return e, true
 }
 
 // append appends an element behind the others. by is the writer of the one before it.
@@ -181,18 +198,20 @@ func (k *KeyState) Pack(most int, room *[]byte) bool {
 	rest, changes := r.Packed, k.Elements
 	for len(rest) > 0 {
 		if all && from == to { // what did not change is copied as it is
+			for len(changes) > 0 && !changes[0].dirty {
+				changes = changes[1:]
+			}
 			if len(changes) == 0 {
 				out = append(out, rest...)
 				break
 			}
-			at, before := rest, from
-			if sub := rest.skip(&from); bytes.Compare(sub, changes[0].Sub) < 0 {
-				out, to = append(out, at[:len(at)-len(rest)]...), from
-				continue
+			out = append(out, rest.skipTo(changes[0].Sub, &from)...)
+			if to = from; len(rest) == 0 {
+				break
 			}
-			rest, from = at, before
 		}
-		sub, e := rest.next(&from)
+		var e ElementRow
+		sub := rest.next(&from, &e)
 		for len(changes) > 0 {
 			order := bytes.Compare(changes[0].Sub, sub)
 			if order > 0 {

@@ -89,6 +89,11 @@ func AppendRowKey(dst []byte, secret Secret, slot Slot, ref KeyRef, sub []byte) 
 	return appendNamed(AppendScanKey(dst, slot, ref.DB, secret.KeyHash(ref.Name)), ref.Name, sub)
 }
 
+// AppendHashedKey is AppendRowKey for a key row whose key hash is known.
+func AppendHashedKey(dst []byte, slot Slot, ref KeyRef, keyHash uint64) []byte {
+	return appendNamed(AppendScanKey(dst, slot, ref.DB, keyHash), ref.Name, nil)
+}
+
 func appendNamed(dst, name, sub []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(name)))
 	dst = append(dst, name...)

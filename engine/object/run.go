@@ -43,19 +43,33 @@ func (r *Run) Holds(sub []byte) bool {
 // where Last is set.
 func (k *KeyState) InRun(r *Run) iter.Seq2[[]byte, []byte] {
 	return func(yield func(sub, value []byte) bool) {
-		from, _ := k.FindElement(r.From)
-		to, _ := k.FindElement(r.To)
-		for i := range to - from {
-			at := from + i
+		in := k.between(r.From, r.To)
+		for i := range in {
+			e := &in[i]
 			if r.Last {
-				at = to - 1 - i
+				e = &in[len(in)-1-i]
 			}
-			e := &k.Elements[at]
-			if v, ok := e.Row.Shown(e.Sub[0], k.Clear, k.now); ok && !yield(e.Sub, v) {
+			v, ok := e.Row.Value, e.Row.plainAlive(k.Clear)
+			if e.Row.Key != nil {
+				v, ok = e.Row.Shown(e.Sub[0], k.Clear, k.now)
+			}
+			if ok && !yield(e.Sub, v) {
 				return
 			}
 		}
 	}
+}
+
+// between returns the elements of the view from one sub on, before another. Mostly these are all.
+func (k *KeyState) between(from, to []byte) []ElementState {
+	lo, hi := 0, len(k.Elements)
+	if hi > 0 && bytes.Compare(k.Elements[0].Sub, from) < 0 {
+		lo, _ = k.FindElement(from)
+	}
+	if hi > 0 && bytes.Compare(k.Elements[hi-1].Sub, to) >= 0 {
+		hi, _ = k.FindElement(to)
+	}
+	return k.Elements[lo:max(lo, hi)]
 }
 
 // Reaches reports whether the view has the first Most living elements of a run, or all of it.

@@ -58,7 +58,9 @@ func (s Stamp) Compare(t Stamp) int {
 }
 
 // Before reports whether s comes before t.
-func (s Stamp) Before(t Stamp) bool { return s.Compare(t) < 0 }
+func (s Stamp) Before(t Stamp) bool {
+	return s.HLC < t.HLC || s.HLC == t.HLC && (s.Node < t.Node || s.Node == t.Node && s.Inc < t.Inc) // unlike Compare this is inlined
+}
 
 // IsZero reports whether s is no stamp at all.
 func (s Stamp) IsZero() bool { return s == Stamp{} }

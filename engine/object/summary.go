@@ -1,9 +1,6 @@
 package object
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "encoding/binary"
 
 // Summary is what a walk over a key's elements of one type would find: how many are alive, and a digest of all. With it TYPE, EXISTS,
 // HLEN, WATCH and DBSIZE cost the same for ten elements and for a million.
@@ -106,7 +103,12 @@ func (r *KeyRow) elementsLen() int {
 }
 
 func expireEver(ss []Summary) bool {
-	return slices.ContainsFunc(ss, func(s Summary) bool { return s.Expires != 0 })
+	for i := range ss {
+		if ss[i].Expires != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func summariesLen(ss []Summary) int {
@@ -155,14 +157,14 @@ func appendSummaries(dst []byte, ss []Summary) []byte {
 	return dst
 }
 
-func (r *KeyRow) decodeElements(d *reader) {
+func (r *KeyRow) decodeElements(a *Arena, d *reader) {
 	first := d.byte()
 	packed := first&summariesPacked != 0
 	r.Indexed = first&summariesIndexed != 0
 	dead := first&summariesDead != 0
 	d.require(!(r.Indexed && packed) && !(dead && packed))
 	if first &^= summariesPacked | summariesIndexed | summariesDead; first != 0 {
-		r.Summaries = d.summaries(first)
+		r.Summaries = d.summaries(a, first)
 	} else {
 		d.require(packed)
 	}
@@ -180,7 +182,7 @@ func (r *KeyRow) decodeElements(d *reader) {
 	r.Packed, d.b = Pack(d.b[:size:size]), d.b[size:]
 }
 
-func (d *reader) summaries(first byte) []Summary {
+func (d *reader) summaries(a *Arena, first byte) []Summary {
 	n, size := int(first), summaryLen
 	expire := n&summariesExpire != 0
 	if expire {
@@ -190,11 +192,13 @@ func (d *reader) summaries(first byte) []Summary {
 	if d.short {
 		return nil
 	}
-	ss := make([]Summary, n)
+	ss := a.newSummaries(n)
 	for i := range ss {
-		ss[i] = Summary{Kind: d.byte(), Count: d.uint64(), Digest: d.uint64(), Floor: d.stamp(), Oldest: d.stamp(), Latest: d.stamp()}
+		s := &ss[i]
+		s.Kind, s.Count, s.Digest = d.byte(), d.uint64(), d.uint64()
+		s.Floor, s.Oldest, s.Latest = d.stamp(), d.stamp(), d.stamp()
 		if expire {
-			ss[i].Expires = int64(d.uint64())
+			s.Expires = int64(d.uint64())
 		}
 		d.require(i == 0 || ss[i-1].Kind < ss[i].Kind)
 	}

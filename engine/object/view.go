@@ -3,8 +3,6 @@ package object
 import (
 	"bytes"
 	"errors"
-	"iter"
-	"math/bits"
 	"slices"
 	"strconv"
 )
@@ -37,63 +35,6 @@ func (t Type) String() string {
 		return "list"
 	}
 	return "none"
-}
-
-// ReadSet is what an operation needs to see. It is passed by value for every command, so it is small.
-type ReadSet struct {
-	// Keys are all the keys that the operation touches, no two equal, all of one slot. The View holds them in this order.
-	Keys []KeyRef
-	// Elements are the elements that it must see beside the key rows. Those that it changes are among them, but for those of a key that
-	// it clears first. Without any an operation knows the type of each key, and so whether it exists.
-	Elements []ElementRef
-	// Blind says that the operation writes without looking: its coordinator need not gather the rows from other
-	// replicas first, and Eval does not look at the View.
-	Blind bool
-	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
-	// the replicas that its read level asks had seen.
-	Flush DBSet
-	// Ticks is how many stamps the operation takes, one after the other; 0 counts as 1.
-	Ticks int
-	// Open says that the operation finds out as it runs what else it has to see: a script. It is given Input.Load where possible, and
-	// its Reads grow by what it loads.
-	Open bool
-}
-
-// ElementRef names one element of a key of a read set, a run of them, all of them, or their number.
-type ElementRef struct {
-	Key   int    // index into Keys
-	Sub   []byte // empty for all elements
-	Count bool   // with an empty Sub: KeyState.Count is exact, and no element is in the view
-	Run   *Run   // with an empty Sub: only these elements
-	Long  bool   // with an empty Sub: as Count where KeyState.Long says so, else all elements
-}
-
-// Whole reports whether it names all elements.
-func (e *ElementRef) Whole() bool { return len(e.Sub) == 0 && !e.Count && e.Run == nil }
-
-// DBSet is a set of databases, a bit each.
-type DBSet uint16
-
-// DBSetOf returns the set of some databases. REQUIRES: each is below DBCount.
-func DBSetOf(dbs ...uint8) (s DBSet) {
-	for _, db := range dbs {
-		s |= 1 << db
-	}
-	return s
-}
-
-// Has reports whether a database is in the set.
-func (s DBSet) Has(db uint8) bool { return s>>db&1 != 0 }
-
-// All yields the databases of the set, ascending.
-func (s DBSet) All() iter.Seq[uint8] {
-	return func(yield func(uint8) bool) {
-		for left := uint16(s); left != 0; left &= left - 1 {
-			if !yield(uint8(bits.TrailingZeros16(left))) {
-				return
-			}
-		}
-	}
 }
 
 // ErrElsewhere is returned by Input.Load for a key in a partition that the operation does not run on.
@@ -132,7 +73,8 @@ type KeyState struct {
 	Database Stamp // the tombstone of the key's database
 	Clear    Stamp // the effective clear at the operation's now
 
-	now HLC // of Look
+	now     HLC    // of Look
+	keyHash uint64 // 0: not computed yet
 	// Forgotten is up to which reading all replicas have agreed to forget what is dead: digests speak of nothing that has gone, or may go,
 	// because of something stamped up to there.
 	Forgotten HLC
@@ -144,7 +86,9 @@ type KeyState struct {
 	Elements []ElementState
 	// Secret keys the hashes of elements. Where it is set the row's summaries follow every change of an element, for which the view
 	// must hold the element as it is stored.
-	Secret      *Secret
+	Secret *Secret
+	// Arena is where summaries and elements get their memory; it may be nil.
+	Arena       *Arena
 	AllElements bool
 	// Long says that the elements are too many to be in the view: whoever runs the operation reads them from its store as it is now.
 	Long bool
@@ -183,6 +127,14 @@ func (k *KeyState) Look(now HLC) {
 	k.now = now
 	k.Clear = k.Row.EffectiveClear(k.Database, now)
 	k.passed = expiryPassed(k.Row.Expiry.At, now) && k.Database.Before(k.Row.Expiry.Stamp)
+}
+
+// KeyHash returns the key hash of the key's name, which it computes only once.
+func (k *KeyState) KeyHash(s *Secret, name []byte) uint64 {
+	if k.keyHash == 0 {
+		k.keyHash = s.KeyHash(name)
+	}
+	return k.keyHash
 }
 
 // Exists reports whether anything of the key is alive, as far as the elements in the view tell.
@@ -253,8 +205,37 @@ func (k *KeyState) elementShown(clear Stamp) (latest Stamp) {
 }
 
 // FindElement returns where an element is among those in the view, or belongs, and whether it is there.
-func (k *KeyState) FindElement(sub []byte) (int, bool) {
-	return slices.BinarySearchFunc(k.Elements, sub, func(e ElementState, s []byte) int { return bytes.Compare(e.Sub, s) })
+func (k *KeyState) FindElement(sub []byte) (int, bool) { return FindElement(k.Elements, sub) }
+
+// FindElement is KeyState.FindElement for any elements that are sorted by sub.
+func FindElement(es []ElementState, sub []byte) (int, bool) {
+	lo, hi := 0, len(es)
+	for lo < hi { // slices.BinarySearchFunc would copy each element that it looks at
+		mid := (lo + hi) / 2
+		switch order := bytes.Compare(es[mid].Sub, sub); {
+		case order == 0:
+			return mid, true
+		case order < 0:
+			lo = mid + 1
+		default:
+			hi = mid
+		}
+	}
+	return lo, false
+}
+
+// InsertElement adds an element without a row to the view, where FindElement says that it belongs.
+func (k *KeyState) InsertElement(at int, sub []byte) *ElementState {
+	if k.Elements == nil {
+		k.Elements = k.Arena.newElements()
+	}
+	k.Elements = append(k.Elements, ElementState{})
+	if at < len(k.Elements)-1 {
+		copy(k.Elements[at+1:], k.Elements[at:])
+		k.Elements[at] = ElementState{}
+	}
+	k.Elements[at].Sub = sub
+	return &k.Elements[at]
 }
 
 // Element returns the value of a live element in the view.

@@ -2,7 +2,6 @@ package command
 
 import (
 	"math"
-	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -91,18 +90,11 @@ func (r reach) ref(key int) object.ElementRef {
 // of returns the elements within reach, beginning at the end from which they are counted. The name of each is its sub. It returns false if
 // the view has too few, because others were removed meanwhile: then ref asks for more, and m says so.
 func (r reach) of(k *object.KeyState, ref *object.ElementRef, m *object.Mutation) ([]element, bool) {
-	run := r.run()
 	if r.skip > 0 {
-		return r.ofPlaces(k, &run, ref, m)
+		return r.ofPlaces(k, new(r.run()), ref, m)
 	}
-	if ref.Run != nil && !k.Reaches(&run) {
-		more := *ref.Run
-		if more.Most = max(2*more.Most, run.Most); more.Most > maxRun {
-			ref.Run = nil
-		} else {
-			ref.Run = &more
-		}
-		m.ReadMore()
+	run := r.run()
+	if !reaches(k, &run, ref, m) {
 		return nil, false
 	}
 	some := make([]element, 0, min(r.n, int64(len(k.Elements))))
@@ -113,6 +105,21 @@ func (r reach) of(k *object.KeyState, ref *object.ElementRef, m *object.Mutation
 		some = append(some, element{sub, value})
 	}
 	return some, true
+}
+
+// reaches reports whether the view has a run. If not, ref asks for more, and m says so.
+func reaches(k *object.KeyState, run *object.Run, ref *object.ElementRef, m *object.Mutation) bool {
+	if ref.Run == nil || k.Reaches(run) {
+		return true
+	}
+	more := *ref.Run
+	if more.Most = max(2*more.Most, run.Most); more.Most > maxRun {
+		ref.Run = nil
+	} else {
+		ref.Run = &more
+	}
+	m.ReadMore()
+	return false
 }
 
 // ofPlaces is of where some elements at the end are left out.
@@ -176,12 +183,15 @@ func take(m *object.Mutation, key int, k *object.KeyState, gone []element) {
 
 // popping parses LPOP and RPOP: https://redis.io/commands/lpop
 func popping(command string, side object.Side) Parser {
+	first := *newOnList(nil, 0, reach{side: side, n: 1}, evalPopFirst) // all share its run, which nobody changes
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		switch {
 		case len(args) > 3:
 			return nil, resp.WrongArity(command).Value()
 		case len(args) == 2:
-			return newOnList(args[1], db, reach{side: side, n: 1}, evalPopFirst), resp.Value{}
+			o := first
+			o.oneKey = onKey(args[1], db)
+			return &o, resp.Value{}
 		}
 		count, ok := resp.ParseInt(args[2])
 		if !ok || count < 0 {
@@ -250,74 +260,4 @@ func parseListSet(args [][]byte, db uint8) (Op, resp.Value) {
 		m.SetElement(0, found[place].name, value)
 		return resp.OK()
 	}), resp.Value{}
-}
-
-// span is the elements from one index to another, both included; a negative one counts from the tail.
-type span struct{ from, to int64 }
-
-func parseSpan(args [][]byte) (s span, ok bool) {
-	var first, last bool
-	s.from, first = resp.ParseInt(args[0])
-	s.to, last = resp.ParseInt(args[1])
-	return s, first && last
-}
-
-// of returns where the span begins and ends in a list of n elements.
-func (s span) of(n int) (from, to int) {
-	place := func(i int64) int64 {
-		if i < 0 {
-			return max(i+int64(n), -1)
-		}
-		return min(i, int64(n))
-	}
-	from, to = int(max(place(s.from), 0)), int(min(place(s.to)+1, int64(n)))
-	return min(from, to), to
-}
-
-// parseRange parses LRANGE: https://redis.io/commands/lrange
-func parseRange(args [][]byte, db uint8) (Op, resp.Value) {
-	s, ok := parseSpan(args[2:])
-	if !ok {
-		return nil, resp.ErrNotInteger.Value()
-	}
-	r := reach{side: object.Head, n: all}
-	if s == (span{0, -1}) {
-		return onLongKey(object.TypeList, args[1], db, evalWholeList, longList), resp.Value{}
-	}
-	switch count := s.to - s.from + 1; {
-	case s.from > nearEnd && s.to >= s.from && count <= maxRun:
-		r.skip, r.n = s.from, count
-	case s.to < -nearEnd && s.from <= s.to && s.from > -all && count <= maxRun:
-		r = reach{side: object.Tail, n: count, skip: -s.to - 1}
-	case s.from >= 0 && s.to >= 0 && s.to < all:
-		r.n = s.to + 1
-	case s.from < 0 && s.from > -all && s.to < 0:
-		r = reach{side: object.Tail, n: -s.from}
-	}
-	return newOnList(args[1], db, r, func(_ *object.Input, k *object.KeyState, found []element, _ *object.Mutation) resp.Value {
-		if r.side == object.Tail {
-			slices.Reverse(found)
-		}
-		if r.skip > 0 {
-			return resp.Array(valueReplies(found)...)
-		}
-		if r.side == object.Tail {
-			before := max(k.Count(object.SubListElement)-len(found), 0)
-			from, to := s.of(before + len(found))
-			return resp.Array(valueReplies(found[max(from-before, 0):max(to-before, 0)])...)
-		}
-		from, to := s.of(len(found))
-		return resp.Array(valueReplies(found[from:to])...)
-	}), resp.Value{}
-}
-
-// evalWholeList is LRANGE from the first element to the last.
-func evalWholeList(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-	return resp.Array(valueReplies(liveElements(k, object.TypeList))...)
-}
-
-// longList is the same for a list that is sent while it is read.
-func longList(_ *object.Input, _ *object.KeyState, long *Long) resp.Value {
-	long.Show = Show{As: resp.KindArray, Values: true}
-	return resp.None()
 }

@@ -242,3 +242,16 @@ func TestRunsOfATransaction(t *testing.T) {
 		t.Errorf("%+v", all)
 	}
 }
+
+// When others were faster, all pops of a transaction ask for more, and not only the first that found nothing.
+func TestRunsOfATransactionDouble(t *testing.T) {
+	multi := command.NewMulti(newStore(t).queueText(strings.Repeat("LPOP l; ", 15)+"LPOP l"), nil)
+	for range 3 {
+		asked := multi.Reads().Elements[0].Run.Most
+		var m object.Mutation
+		multi.Eval(new(object.Input), &object.View{Keys: []object.KeyState{{Row: object.KeyRow{HasElements: true}}}}, &m)
+		if now := multi.Reads().Elements[0].Run.Most; !m.WantsMore() || now < 2*asked {
+			t.Fatalf("after %d elements it asks for %d", asked, now)
+		}
+	}
+}

@@ -22,14 +22,18 @@ type Multi struct {
 
 	elements []object.ElementRef // of all operations
 	more     bool                // an operation has to see more than elements say
+	tries    int                 // how often that was so
 }
+
+// maxDoublings is how often the runs of a transaction get twice as long because others took their elements first.
+const maxDoublings = 6
 
 // NewMulti returns the transaction of ops, each made by a Parser or Constant, none of them a Multi. When a watched key's
 // version is another by then nothing is done and the reply is the nil array. All keys, the watched ones too, are of one
 // slot.
 func NewMulti(ops []Op, watched []Watched) *Multi {
 	t := &Multi{ops: ops, blind: len(watched) == 0, watched: watched}
-	t.counts = make([]int32, len(ops))
+	t.counts, t.place = make([]int32, len(ops)), make([]int32, 0, len(ops))
 	for i, op := range ops {
 		r := op.Reads()
 		t.blind = t.blind && r.Blind
@@ -81,15 +85,13 @@ func (t *Multi) addRun(e object.ElementRef) bool {
 	if !joinsRuns(e.Run) {
 		return false
 	}
-	run := *e.Run
 	for i := range t.elements {
-		if o := &t.elements[i]; o.Key == e.Key && o.Run != nil && o.Run.Last == run.Last {
-			run.Most += o.Run.Most
-			o.Run = &run
+		if o := &t.elements[i]; o.Key == e.Key && o.Run != nil && o.Run.Last == e.Run.Last {
+			o.Run.Most += e.Run.Most
 			return true
 		}
 	}
-	e.Run = &run
+	e.Run = new(*e.Run)
 	t.elements = append(t.elements, e)
 	return true
 }
@@ -137,8 +139,13 @@ func (t *Multi) countMixed() {
 // Reads implements Op: the union of what its operations and its watches touch. It is blind when all its operations are.
 func (t *Multi) Reads() object.ReadSet {
 	if t.more {
-		t.more = false
+		t.more, t.tries = false, t.tries+1
 		t.collect()
+		for _, e := range t.elements {
+			if e.Run != nil { // only the first operation that saw too little asks for more, but the others will see too little as well
+				e.Run.Most += min(e.Run.Most, maxRun) * (1<<min(t.tries, maxDoublings) - 1)
+			}
+		}
 	}
 	return object.ReadSet{Keys: t.union.keys, Elements: t.elements, Blind: t.blind, Ticks: len(t.ops)}
 }
@@ -154,7 +161,11 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 	if !t.blind {
 		run.states = append(run.states, v.Keys...) // the view is not ours to change
 		for i := range run.states {
-			run.states[i].Elements = slices.Clone(run.states[i].Elements)
+			if k := &run.states[i]; len(run.states) == 1 && k.Row.HasElements { // each operation may add one
+				k.Elements = append(make([]object.ElementState, 0, max(len(k.Elements), len(t.ops))), k.Elements...)
+			} else {
+				k.Elements = slices.Clone(k.Elements)
+			}
 		}
 	}
 	replies := make([]resp.Value, len(t.ops))
@@ -180,6 +191,7 @@ type execution struct {
 	in     object.Input
 	blind  bool
 	states []object.KeyState // of the union, with what was done so far
+	within object.Input      // scratch: what one operation may know
 	view   object.View       // scratch: what one operation sees
 	own    object.Mutation   // scratch: what one operation changes
 }
@@ -187,15 +199,22 @@ type execution struct {
 // step evaluates operation i, whose keys are at place, and adds its changes to m as changes of the union's keys.
 func (x *execution) step(op Op, i int, place []int32, m *object.Mutation) resp.Value {
 	stamp := x.in.Stamp.Tick(i)
-	x.view.Keys = x.view.Keys[:0]
-	if !x.blind {
+	x.view.Keys = nil
+	switch {
+	case x.blind:
+	case len(place) == 1: // a state is much to copy
+		x.view.Keys = x.states[place[0]:][:1:1]
+		x.view.Keys[0].Look(stamp.HLC)
+	default:
+		x.view.Keys = make([]object.KeyState, 0, len(place))
 		for _, p := range place {
 			x.states[p].Look(stamp.HLC)
 			x.view.Keys = append(x.view.Keys, x.states[p])
 		}
 	}
 	x.own.Reset()
-	reply := op.Eval(inputWithin(&x.in, stamp, draw(x.in.Rand, i)), &x.view, &x.own)
+	x.within = *inputWithin(&x.in, stamp, draw(x.in.Rand, i))
+	reply := op.Eval(&x.within, &x.view, &x.own)
 	for _, c := range x.own.Changes {
 		c.Key, c.Tick = int(place[c.Key]), i
 		if !x.blind {

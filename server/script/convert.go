@@ -22,6 +22,13 @@ func (vm *machine) toLua(v *resp.Value) lua.LValue {
 		return vm.errorTable(v.Str)
 	case resp.KindArray, resp.KindPush:
 		return vm.list(v.Elems)
+	case resp.KindBulks:
+		t := L.NewTable()
+		for i, s := range v.Strings() {
+			L.G.Meter.Step(1)
+			t.RawSetInt(i+1, vm.text(s))
+		}
+		return t
 	}
 	if vm.resp3 {
 		return vm.toLua3(v)

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
+)
+
+// UpcomingKeys is how many keys are prefetched at once.
+const UpcomingKeys = 16
+
+// maxUpcomingName bounds the memory of an Upcoming: keys with longer names are not prefetched.
+const maxUpcomingName = 128
+
+// Upcoming is the keys of the next operations of a pipeline.
+type Upcoming struct {
+	n     int
+	refs  [UpcomingKeys]object.KeyRef
+	slots [UpcomingKeys]object.Slot
+	rows  [UpcomingKeys][]byte // their engine keys
+}
+
+// Add adds a key, if there is room.
+func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) {
+	if u.n < UpcomingKeys && len(ref.Name) <= maxUpcomingName {
+		u.refs[u.n], u.slots[u.n] = ref, slot
+		u.n++
+	}
+}
+
+// prefetcher is a store that can bring rows into the processor's caches.
+type prefetcher interface {
+	Prefetch(keys [][]byte)
+}
+
+// Prefetch brings the partitions and the rows of upcoming keys into the processor's caches, and empties u. Their operations would each
+// wait for memory five times, one after the other.
+func (n *Node) Prefetch(u *Upcoming) {
+	if store, ok := n.store.(prefetcher); ok && u.n > 1 {
+		for i, slot := range u.slots[:u.n] {
+			prefetch.At(n.partitionOf(slot), prefetch.Line)
+			u.rows[i] = object.AppendRowKey(u.rows[i][:0], n.secret, slot, u.refs[i], nil)
+		}
+		store.Prefetch(u.rows[:u.n])
+		for _, slot := range u.slots[:u.n] {
+			prefetch.At(n.partitionOf(slot).core, 2*prefetch.Line)
+		}
+	}
+	clear(u.refs[:u.n])
+	u.n = 0
+}

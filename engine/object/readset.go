@@ -1,0 +1,63 @@
+package object
+
+import (
+	"iter"
+	"math/bits"
+)
+
+// ReadSet is what an operation needs to see. It is passed by value for every command, so it is small.
+type ReadSet struct {
+	// Keys are all the keys that the operation touches, no two equal, all of one slot. The View holds them in this order.
+	Keys []KeyRef
+	// Elements are the elements that it must see beside the key rows. Those that it changes are among them, but for those of a key that
+	// it clears first. Without any an operation knows the type of each key, and so whether it exists.
+	Elements []ElementRef
+	// Blind says that the operation writes without looking: its coordinator need not gather the rows from other
+	// replicas first, and Eval does not look at the View.
+	Blind bool
+	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
+	// the replicas that its read level asks had seen.
+	Flush DBSet
+	// Ticks is how many stamps the operation takes, one after the other; 0 counts as 1.
+	Ticks int
+	// Open says that the operation finds out as it runs what else it has to see: a script. It is given Input.Load where possible, and
+	// its Reads grow by what it loads.
+	Open bool
+}
+
+// ElementRef names one element of a key of a read set, a run of them, all of them, or their number.
+type ElementRef struct {
+	Key   int    // index into Keys
+	Sub   []byte // empty for all elements
+	Count bool   // with an empty Sub: KeyState.Count is exact, and no element is in the view
+	Run   *Run   // with an empty Sub: only these elements
+	Long  bool   // with an empty Sub: as Count where KeyState.Long says so, else all elements
+}
+
+// Whole reports whether it names all elements.
+func (e *ElementRef) Whole() bool { return len(e.Sub) == 0 && !e.Count && e.Run == nil }
+
+// DBSet is a set of databases, a bit each.
+type DBSet uint16
+
+// DBSetOf returns the set of some databases. REQUIRES: each is below DBCount.
+func DBSetOf(dbs ...uint8) (s DBSet) {
+	for _, db := range dbs {
+		s |= 1 << db
+	}
+	return s
+}
+
+// Has reports whether a database is in the set.
+func (s DBSet) Has(db uint8) bool { return s>>db&1 != 0 }
+
+// All yields the databases of the set, ascending.
+func (s DBSet) All() iter.Seq[uint8] {
+	return func(yield func(uint8) bool) {
+		for left := uint16(s); left != 0; left &= left - 1 {
+			if !yield(uint8(bits.TrailingZeros16(left))) {
+				return
+			}
+		}
+	}
+}
