@@ -154,6 +154,15 @@ tracking: ## cached reads at every node for TIME (10m) while others write and no
 queue: ## a queue of QUEUE_RATE (2000) jobs a second for QUEUE (300) seconds on three nodes, one of them killed; every job is done
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestQueue -v $(BLACKBOX)/queue
 
+.PHONY: collections
+collections: ## a hash, a set, a sorted set and a list of ELEMENTS (1000000): what writes, reads and DEL take
+	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestLongCollections -v $(BLACKBOX)/collections
+
+.PHONY: redis-benchmark
+redis-benchmark: ## redis-benchmark's default tests on both ports of a node and of a ring; their CPU beside Redis (REQUESTS, ROUNDS)
+	@.ci/tools test
+	$(GO) test -tags blackbox -count=1 -timeout 60m -run 'TestDefaultList|TestCPU' -v $(BLACKBOX)/collections
+
 .PHONY: churn
 churn: ## keys with a TTL and a queue for CHURN (600) seconds on three nodes: disks and memory level off; CHURN_CHART=file.svg draws it
 	CHURN_CHART=$(abspath $(CHURN_CHART)) $(GO) test -tags blackbox -count=1 -timeout 60m -run TestLevelsOff -v $(BLACKBOX)/churn

@@ -77,8 +77,13 @@ func (n *Node) Metric(name, label string) (sum float64, err error) {
 const clockTicks = 100
 
 // CPU is the time that the node's process has had of processors, in user and kernel mode. Where the system does not tell, 0.
-func (n *Node) CPU() time.Duration {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.PID()))
+func (n *Node) CPU() time.Duration { return processCPU(n.PID()) }
+
+// CPU is as that of a Node.
+func (r *Redis) CPU() time.Duration { return processCPU(r.PID()) }
+
+func processCPU(pid int) time.Duration {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0
 	}

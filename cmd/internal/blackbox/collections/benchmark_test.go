@@ -1,0 +1,122 @@
+//go:build blackbox
+
+package collections
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
+)
+
+// defaultTests are those of redis-benchmark 7.0, in its order.
+const defaultTests = "PING_INLINE PING_MBULK SET GET INCR LPUSH RPUSH LPOP RPOP SADD HSET SPOP ZADD ZPOPMIN LRANGE_100 LRANGE_300 LRANGE_500 LRANGE_600 MSET"
+
+// redisBenchmark returns the command that sends so many requests of each test to a server.
+func redisBenchmark(t *testing.T, addr string, requests, depth int, more ...string) *exec.Cmd {
+	host, port := harness.HostPort(t, addr)
+	args := []string{"-q", "-h", host, "-p", strconv.Itoa(port), "-n", strconv.Itoa(requests), "-P", strconv.Itoa(depth)}
+	return exec.CommandContext(t.Context(), harness.Tool(t, "redis-benchmark"), append(args, more...)...)
+}
+
+// finishedTests runs redis-benchmark, which stops at the first error reply, and returns the tests that it has a result for.
+func finishedTests(t *testing.T, cmd *exec.Cmd) (names []string) {
+	t.Helper()
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", cmd.Args, err, out[max(len(out)-500, 0):])
+	}
+	for lines := bufio.NewScanner(bytes.NewReader(bytes.ReplaceAll(out, []byte("\r"), []byte("\n")))); lines.Scan(); {
+		if line := lines.Text(); strings.Contains(line, "requests per second") && !strings.Contains(line, "needed to") {
+			names = append(names, strings.TrimSuffix(strings.Fields(line)[0], ":"))
+		}
+	}
+	return names
+}
+
+func TestDefaultListRunsToItsEnd(t *testing.T) {
+	requests := harness.Number(t, "REQUESTS", 30000, 160)
+	alone, member := harness.StartRondo(t, harness.Options{}), harness.StartRing(t, 3, harness.Options{}).Nodes[0]
+	for _, c := range []struct {
+		name, addr string
+		flags      []string
+	}{
+		{"node/cluster port", alone.Clients, nil},
+		{"node/forwarding port", alone.Forward, nil},
+		{"ring/cluster port", member.Clients, []string{"--cluster"}},
+		{"ring/forwarding port", member.Forward, nil},
+	} {
+		for _, depth := range []int{1, 16} {
+			t.Run(fmt.Sprintf("%s/P=%d", c.name, depth), func(t *testing.T) {
+				ran := finishedTests(t, redisBenchmark(t, c.addr, requests, depth, c.flags...))
+				if got := strings.Join(ran, " "); !strings.HasPrefix(got, defaultTests) { // later versions have more
+					t.Errorf("tests that ended: %s\nwant: %s", got, defaultTests)
+				}
+			})
+		}
+	}
+}
+
+// server is one side of the comparison.
+type server struct {
+	addr string
+	cpu  func() time.Duration
+}
+
+// TestCPUBesideRedis has the servers on one core and the client on another, as `rondo bench compare` does.
+func TestCPUBesideRedis(t *testing.T) {
+	if testing.Short() || runtime.NumCPU() < 2 {
+		t.Skip("a measurement on two cores: make redis-benchmark")
+	}
+	taskset := harness.Tool(t, "taskset")
+	redis := harness.StartRedis(t, "--appendonly", "yes", "--appendfsync", "everysec")
+	if out, err := exec.Command(taskset, "-apc", "0", strconv.Itoa(redis.PID())).CombinedOutput(); err != nil {
+		t.Fatalf("taskset: %v: %s", err, out)
+	}
+	node := harness.StartRondo(t, harness.Options{Wrapper: []string{taskset, "-c", "0"}})
+	servers := []server{{redis.Addr, redis.CPU}, {node.Clients, node.CPU}, {node.Forward, node.CPU}}
+	t.Logf("%-17s %9s %20s %20s", "CPU us, medians", "Redis", "cluster port", "forwarding port")
+	for _, depth := range []int{1, 16} {
+		for test := range strings.FieldsSeq(defaultTests) {
+			var costs, ratios [3][]float64
+			for round := range harness.Number(t, "ROUNDS", 5, 1) {
+				for i, s := range servers {
+					costs[i] = append(costs[i], s.cost(t, test, depth))
+					ratios[i] = append(ratios[i], costs[i][round]/costs[0][round])
+				}
+			}
+			t.Logf("%-12s P=%-2d %9.2f %13.2f %5.2fx %13.2f %5.2fx", test, depth, quantile(costs[0], 0.5),
+				quantile(costs[1], 0.5), quantile(ratios[1], 0.5), quantile(costs[2], 0.5), quantile(ratios[2], 0.5))
+		}
+	}
+}
+
+// cost returns the server's CPU time for a request of a test, in microseconds.
+func (s server) cost(t *testing.T, test string, depth int) float64 {
+	requests, what := harness.Number(t, "REQUESTS", 30000, 160), []string{"-t", test}
+	var length int
+	if _, err := fmt.Sscanf(test, "LRANGE_%d", &length); err == nil { // with -t it would push as many elements first
+		finishedTests(t, redisBenchmark(t, s.addr, length, 1, "-t", "lpush"))
+		requests, what = requests*60/length, []string{"LRANGE", "mylist", "0", strconv.Itoa(length - 1)}
+	} else if depth > 1 {
+		requests *= 6
+	}
+	cmd := redisBenchmark(t, s.addr, requests, depth, what...)
+	before := s.cpu()
+	if ran := finishedTests(t, exec.CommandContext(t.Context(), "taskset", append([]string{"-c", "1"}, cmd.Args...)...)); len(ran) != 1 {
+		t.Fatalf("%s: tests that ended: %v", test, ran)
+	}
+	return float64((s.cpu() - before).Microseconds()) / float64(requests)
+}
+
+func quantile[T float64 | time.Duration](samples []T, q float64) T {
+	return slices.Sorted(slices.Values(samples))[int(q*float64(len(samples)))]
+}
