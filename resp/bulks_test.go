@@ -23,6 +23,9 @@ func TestBulksAreAnArrayOfStrings(t *testing.T) {
 				t.Errorf("RESP%d: %q, want %q", proto, got, want)
 			}
 		}
+		if sent, err := ParseCompact(AppendCompact(nil, new(b.Value()))); err != nil || string(sent.AppendTo(nil, 2)) != want {
+			t.Errorf("through another node: %+v, %v", sent, err)
+		}
 		back := make([]string, n)
 		for i, s := range b.Value().Strings() {
 			back[i] = s

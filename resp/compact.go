@@ -71,7 +71,7 @@ func compactNumber(v *Value) byte {
 		return compactBigNumber
 	case KindVerbatim:
 		return compactVerbatim
-	case KindArray:
+	case KindArray, KindBulks:
 		return compactArray
 	case KindMap:
 		return compactMap
@@ -100,6 +100,9 @@ func AppendCompact(dst []byte, v *Value) []byte {
 	case compactDouble:
 		return binary.BigEndian.AppendUint64(append(dst, n), uint64(v.Int))
 	case compactArray, compactMap, compactSet, compactPush, compactPairs:
+		if v.Kind == KindBulks {
+			return appendCompactBulks(dst, v)
+		}
 		dst = binary.AppendUvarint(append(dst, n), uint64(len(v.Elems)))
 		for i := range v.Elems {
 			dst = AppendCompact(dst, &v.Elems[i])
@@ -108,6 +111,15 @@ func AppendCompact(dst []byte, v *Value) []byte {
 	}
 	dst = binary.AppendUvarint(append(dst, n), uint64(len(v.Str)))
 	return append(dst, v.Str...)
+}
+
+// appendCompactBulks appends a KindBulks as an array like any other, which nodes of all versions read.
+func appendCompactBulks(dst []byte, v *Value) []byte {
+	dst = binary.AppendUvarint(append(dst, compactArray), uint64(v.Int))
+	for _, s := range v.Strings() {
+		dst = append(binary.AppendUvarint(append(dst, compactBulk), uint64(len(s))), s...)
+	}
+	return dst
 }
 
 // ParseCompact reads a value that fills b. The value shares b's bytes; its size
