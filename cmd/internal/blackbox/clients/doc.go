@@ -16,7 +16,8 @@
 //
 // Frameworks and cache libraries do on the default port of a node that is alone
 // what applications do with them. Libraries that live on hashes and sets run the
-// test suites of their makers there, and on the forwarding port of a ring.
+// test suites of their makers there, and on the forwarding port of a ring. So do
+// leaderboards, and queues have workers do their jobs, all without a script.
 //
 // The cluster clients also live through a join and through the leave of the node that they were given: no call fails while
 // the one joins, and next to none, for a connection that has just ended, while the other leaves.

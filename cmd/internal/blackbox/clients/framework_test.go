@@ -44,12 +44,18 @@ func TestFrameworks(t *testing.T) {
 // pythonFramework is how testdata/framework.py is run with a module of a Debian package.
 func pythonFramework(pkg, module string) func(*testing.T) []string {
 	return func(t *testing.T) []string {
-		const python = "/usr/bin/python3"
-		if exec.Command(python, "-c", "import redis, "+module).Run() != nil {
-			harness.Missing(t, module+" for Python (Debian: python3-"+pkg+")")
-		}
-		return []string{python, "testdata/framework.py"}
+		return []string{debianPython(t, pkg, module), "testdata/framework.py"}
 	}
+}
+
+// debianPython is the Python that has a module of a Debian package.
+func debianPython(t *testing.T, pkg, module string) string {
+	t.Helper()
+	const python = "/usr/bin/python3"
+	if exec.Command(python, "-c", "import redis, "+module).Run() != nil {
+		harness.Missing(t, module+" for Python (Debian: python3-"+pkg+")")
+	}
+	return python
 }
 
 func nodeFramework(m modules) func(*testing.T) []string {

@@ -28,18 +28,25 @@ func TestSuites(t *testing.T) {
 			host, port := harness.HostPort(t, at.start(t))
 			for _, library := range []string{"acl", "express-redis-cache", "launchdarkly"} {
 				t.Run(library, func(t *testing.T) {
-					ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-					defer cancel()
-					cmd := exec.CommandContext(ctx, node, dir+"/suite.js", library, host, strconv.Itoa(port), at.prefix+library)
-					out, err := cmd.CombinedOutput()
-					if err != nil {
-						t.Errorf("%v\n%s", err, out)
-					}
-					t.Logf("%s", out)
+					runSuite(t, node, dir+"/suite.js", library, host, strconv.Itoa(port), at.prefix+library)
 				})
 			}
 		})
 	}
+}
+
+// runSuite runs a program that tells by its exit status whether it passed.
+func runSuite(t *testing.T, argv ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.WaitDelay = 5 * time.Second // its children may hold the output open
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Error(err)
+	}
+	t.Logf("%s", out)
 }
 
 // suiteSubject is a server, and what keys have to begin with there.
@@ -49,13 +56,14 @@ type suiteSubject struct {
 	start  func(*testing.T) (addr string)
 }
 
-func suiteSubjects() []suiteSubject {
+func suiteSubjects(ringFlags ...string) []suiteSubject {
 	if os.Getenv("BLACKBOX_SUBJECT") == "redis" {
 		return []suiteSubject{{name: "redis", start: func(t *testing.T) string { return harness.StartRedis(t).Addr }}}
 	}
+	ring := harness.Options{Flags: ringFlags}
 	return []suiteSubject{
 		{name: "node", start: func(t *testing.T) string { return harness.StartRondo(t, harness.Options{}).Clients }},
 		// A ring answers SUNION over the keys of one slot only.
-		{name: "ring", prefix: "{of}", start: func(t *testing.T) string { return harness.StartRing(t, 3, harness.Options{}).Nodes[0].Forward }},
+		{name: "ring", prefix: "{of}", start: func(t *testing.T) string { return harness.StartRing(t, 3, ring).Nodes[0].Forward }},
 	}
 }

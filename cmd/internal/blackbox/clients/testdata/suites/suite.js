@@ -1,10 +1,24 @@
-// Runs the test suite that a library ships, as it is: suite.js acl|express-redis-cache|launchdarkly host port prefix.
+// Runs the test suite that a library ships, as it is: suite.js library host port [prefix].
 'use strict';
 const Mocha = require('mocha');
 
 const [library, host, port, prefix] = process.argv.slice(2);
 const mocha = new Mocha({ reporter: 'dot', timeout: 10000 });
 const tests = (name) => require.resolve(`${name}/package.json`).replace('package.json', 'test');
+
+// For suites that know only localhost:6379: the clients of their node-redis 0.8 go to our server, and to database db if there is one.
+// Returns a list that these clients are added to.
+function redirect(name, db) {
+  const redis = require(require.resolve('redis', { paths: [require.resolve(name)] }));
+  const create = redis.createClient, clients = [];
+  redis.createClient = () => {
+    const client = create(+port, host);
+    if (db) client.select(db);
+    clients.push(client);
+    return client;
+  };
+  return clients;
+}
 
 // Each returns how many tests there are at least: fewer are no suite.
 const libraries = {
@@ -45,6 +59,35 @@ const libraries = {
     });
     mocha.addFile(suite);
     return 50;
+  },
+
+  // It uses databases 0 and 15, one key at a time.
+  leaderboard() {
+    redirect(library);
+    mocha.addFile(`${tests(library)}/leaderboard.js`);
+    return 47;
+  },
+
+  // Without the four tests that want a TTL read within a few seconds.
+  'agoragames-leaderboard'() {
+    const clients = redirect(library, 1);
+    const spec = require.resolve(`${library}/spec/spec_helper.js`).replace('spec_helper.js', '');
+    require('coffee-script/register');
+    require(`${spec}spec_helper.js`);
+    for (const kind of ['reverse_competition_ranking_', 'reverse_tie_ranking_', 'competition_ranking_', 'tie_ranking_', '']) {
+      mocha.addFile(`${spec}${kind}leaderboard_spec.coffee`);
+    }
+    // The suite empties the database after each test, on another connection, and waits neither for that nor for the test's last commands.
+    // On any server they could overtake each other, so each is given the time to end.
+    const settle = async () => {
+      for (let busy; (busy = clients.find((c) => !c.closing && c.command_queue.length + c.offline_queue.length));) {
+        await new Promise((answered) => busy.ping(answered));
+      }
+    };
+    mocha.suite.on('suite', (suite) => suite.afterEach(settle)); // before the suite's own hook
+    mocha.suite.afterEach(settle); // and after it
+    mocha.grep(/should (set an )?expire/).invert();
+    return 80;
   },
 };
 
