@@ -135,7 +135,8 @@ func (c *trial) readMiddle() {
 // readWhole reads all elements on one connection, and another key of the partition on a second one meanwhile.
 func (c *trial) readWhole() {
 	c.timed("+OK\r\n", "SET", "{t}other", "v")
-	reader, before := harness.Dial(c, c.node.Clients), c.resident()
+	reader, before := harness.Dial(c, c.node.Clients), c.metric(resident)
+	blocks := c.metric(blockCache)
 	if err := reader.Send(harness.AppendCommand(nil, c.whole...)); err != nil {
 		c.Fatal(err)
 	}
@@ -158,16 +159,19 @@ func (c *trial) readWhole() {
 	most := before
 	for len(took) == 0 || !done.Load() {
 		if took = append(took, c.timed(bulk("v"), "GET", "{t}other")); len(took)%200 == 0 {
-			most = max(most, c.resident())
+			most = max(most, c.metric(resident))
 		}
 	}
-	c.Logf("%s of all: memory grew by %.0f MB; p99 of %d GETs meanwhile %v", c.whole[0], (max(most, c.resident())-before)/1e6, len(took), quantile(took, 0.99))
+	c.Logf("%s of all: memory grew by %.1f MB, the block cache by %.1f; p99 of %d GETs meanwhile %v", c.whole[0],
+		(max(most, c.metric(resident))-before)/1e6, (c.metric(blockCache)-blocks)/1e6, len(took), quantile(took, 0.99))
 }
 
-func (c *trial) resident() float64 {
-	bytes, err := c.node.Metric("rondo_memory_resident_bytes", "")
-	if err != nil || bytes == 0 {
-		c.Fatalf("resident memory: %v, %v", bytes, err)
+const resident, blockCache = "rondo_memory_resident_bytes", "rondo_store_block_cache_bytes"
+
+func (c *trial) metric(name string) float64 {
+	n, err := c.node.Metric(name, "")
+	if err != nil {
+		c.Fatal(err)
 	}
-	return bytes
+	return n
 }
