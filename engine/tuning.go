@@ -15,7 +15,6 @@ func defaultCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
 const (
 	bloomBitsAKey  = 10
 	blockSize      = 8 << 10
-	blockSizeL0    = 32 << 10
 	indexBlockSize = 64 << 10
 	memTables      = 3  // one filling, one flushing, one ready; beyond that writes wait
 	l0Compaction   = 12 // sublevels
@@ -74,7 +73,6 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		size = min(2*size, tableMax)
 		l.Compression = levelCompression(i, len(o.Levels))
 	}
-	o.Levels[0].BlockSize = blockSizeL0
 	return o
 }
 
