@@ -198,7 +198,7 @@ func (k *KeyState) Pack(most int, room *[]byte) bool {
 	rest, changes := r.Packed, k.Elements
 	for len(rest) > 0 {
 		if all && from == to { // what did not change is copied as it is
-			for len(changes) > 0 && !changes[0].dirty {
+			for len(changes) > 0 && changes[0].staysUnder(clear) {
 				changes = changes[1:]
 			}
 			if len(changes) == 0 {
@@ -237,6 +237,11 @@ func (k *KeyState) Pack(most int, room *[]byte) bool {
 		r.HasElements, r.Packed, r.Summaries, r.Dead = false, nil, nil, nil
 	}
 	return true
+}
+
+// staysUnder reports whether an element is to be packed as it was read. One that a clear covers may be in no summary any more.
+func (e *ElementState) staysUnder(clear Stamp) bool {
+	return !e.dirty && e.Row.Key == nil && clear.Before(e.Row.Stamp)
 }
 
 // few reports whether there are no more than packFew elements, tombstones included.
