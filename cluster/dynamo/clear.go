@@ -185,6 +185,10 @@ func (c *clearing) lacks(p *Partition, at *piece, key []byte, k *object.RowKey, 
 		return lacksDatabase(own, its)
 	}
 	var theirs object.KeyState
+	if p.healing != nil {
+		// Every owner has had what is dead up to there. One that has forgotten it leaves it out of its pages, however often it is sent.
+		theirs.Forgotten = p.mark.agreed
+	}
 	theirs.Database = object.MaxOf(c.databases[k.Ref.DB], p.tombstones[k.Ref.DB])
 	if len(k.Sub) > 0 {
 		theirs.Row.Tombstone = at.clear
