@@ -48,6 +48,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 		return ErrClosed
 	}
 	close(s.stop)
+	s.pacer.Close()
 	if err == nil {
 		s.wg.Wait()
 		s.fs.making.close()

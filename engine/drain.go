@@ -81,7 +81,7 @@ func (s *Store) ordered(first, last int, look func() error) error {
 
 // drainSlowly drains a few slots at a time, so that others have their turn.
 func (s *Store) drainSlowly(first, last, n int) error {
-	p := newPace()
+	p := s.pacer.Worker()
 	for ; first <= last; first += drainSlots {
 		s.buffer.moving.Lock()
 		err := s.drain(first, min(last, first+drainSlots-1), n)
@@ -89,7 +89,7 @@ func (s *Store) drainSlowly(first, last, n int) error {
 		if err != nil {
 			return err
 		}
-		p.yield()
+		p.Yield()
 	}
 	return nil
 }
@@ -173,6 +173,7 @@ func (s *Store) retire() error {
 	}
 	s.fs.kept.release(since)
 	s.fs.kept.remove(s.fs.FS)
+	s.sublevels.Store(s.db.Metrics().Levels[0].Sublevels)
 	return nil
 }
 

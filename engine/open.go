@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowcache"
 )
 
@@ -60,6 +61,7 @@ func Open(dir string, o Options) (*Store, error) {
 		markWanted: make(chan struct{}, 1),
 		suspects:   suspects{found: make(chan struct{}, 1)},
 	}
+	s.pacer = pace.New(s.backgroundShare)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
@@ -340,6 +342,7 @@ func (s *Store) release() error {
 	var errs []error
 	s.end()
 	close(s.stop)
+	s.pacer.Close()
 	if s.db != nil {
 		errs = append(errs, s.latch.guard("close", s.db.Close))
 	}

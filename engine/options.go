@@ -95,7 +95,7 @@ func (o Options) withDefaults() Options {
 		o.Compactions = defaultCompactions()
 	}
 	if o.FS == nil {
-		o.FS = vfs.Default
+		o.FS = newOSFS()
 	}
 	if o.OnFatal == nil {
 		o.OnFatal = func(error) {}

@@ -2,40 +2,43 @@ package engine
 
 import (
 	"errors"
-	"runtime"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
+
+	"github.com/rondokv/rondo/engine/pace"
 )
 
-// paceSlice is how long work in the background runs between two yields. Go's scheduler would let it run for 10 ms at a time, which adds to the
-// latency of waiting commands.
-const paceSlice = time.Millisecond
+// Shares of a busy processor that sorting, flushes and compactions get together, in ratio to the time of requests.
+const (
+	usualShare  = 0.5
+	urgentShare = 4 // just before writes would have to wait
+)
 
-// pace lets a goroutine yield the processor once in each paceSlice.
-type pace struct{ yielded time.Time }
+// backgroundShare lets the share grow with what is behind: a little more for each request is better than a stop of all writes.
+func (s *Store) backgroundShare() float64 {
+	buffered := float64(s.buffer.used()) / float64(generations*generationBytes(s.opts.MemTableBytes))
+	return shareAt(max(buffered, float64(s.sublevels.Load())/l0Stop))
+}
 
-func newPace() pace { return pace{time.Now()} }
-
-func (p *pace) yield() {
-	if time.Since(p.yielded) > paceSlice {
-		runtime.Gosched()
-		p.yielded = time.Now()
-	}
+// shareAt returns the share when the write buffer or level 0 is so full; at 1 writes wait.
+func shareAt(full float64) float64 {
+	const calm = 0.7
+	behind := min(max(full-calm, 0)/(1-calm), 1)
+	return usualShare + (urgentShare-usualShare)*behind*behind*behind
 }
 
 // pacer is a block property collector that collects nothing. Pebble calls it once for each block on the goroutine that writes a
 // table, which is the only chance to let that goroutine yield.
-type pacer struct{ pace }
+type pacer struct{ pace.Worker }
 
 var errNoSuffix = errors.New("engine: keys have no suffixes")
 
-func newPacer() pebble.BlockPropertyCollector { return &pacer{newPace()} }
+func (s *Store) newPacer() pebble.BlockPropertyCollector { return &pacer{s.pacer.Worker()} }
 
 // FinishDataBlock yields.
 func (p *pacer) FinishDataBlock(buf []byte) ([]byte, error) {
-	p.yield()
+	p.Yield()
 	return buf, nil
 }
 

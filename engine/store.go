@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
 )
@@ -39,6 +40,9 @@ type Store struct {
 	long     longRows
 
 	snapshots snapshots
+
+	pacer     *pace.Pacer
+	sublevels atomic.Int32 // of level 0, after the last flush of the write buffer
 
 	lost     atomic.Pointer[[]object.Span] // nil: none. Only who holds losing changes it
 	losing   sync.Mutex

@@ -51,7 +51,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		FlushSplitBytes:             tableL0,
 		FlushDelayDeleteRange:       dropDelay,
 		CacheSize:                   s.opts.BlockCacheBytes + memTables*s.opts.MemTableBytes, // includes Pebble's memtables
-		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{newPacer},
+		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{s.newPacer},
 		CompactionConcurrencyRange:  func() (int, int) { return 1, s.opts.Compactions },
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{

@@ -17,7 +17,9 @@ func Rondo() Rules {
 			"bench/ycsb":    {"bench/zipf"},
 			"bench/zipf":    {},
 
-			"engine":            {"engine/object", "engine/rowbuffer", "engine/rowcache"},
+			"engine":            {"engine/object", "engine/pace", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
+			"engine/pace":       {},
+			"engine/sys":        {},
 			"engine/rowbuffer":  {"engine/offheap", "engine/prefetch"},
 			"engine/rowcache":   {"engine/offheap", "engine/prefetch"},
 			"engine/offheap":    {},

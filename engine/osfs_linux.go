@@ -1,0 +1,83 @@
+//go:build amd64 || arm64
+
+package engine
+
+import (
+	"os"
+	"runtime"
+	"unsafe"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sys/unix"
+
+	"github.com/rondokv/rondo/engine/sys"
+)
+
+// osFS is the file system of the operating system. Calls that wait for the disk leave their processor to other goroutines.
+type osFS struct{ vfs.FS }
+
+func newOSFS() vfs.FS { return osFS{vfs.Default} }
+
+// Unwrap returns the file system below.
+func (fs osFS) Unwrap() vfs.FS { return fs.FS }
+
+func (fs osFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	return newOSFile(fs.FS.Create(name, c))
+}
+
+func (fs osFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+	return newOSFile(fs.FS.OpenReadWrite(name, c, opts...))
+}
+
+func (fs osFS) OpenDir(name string) (vfs.File, error) { return newOSFile(fs.FS.OpenDir(name)) }
+
+func (fs osFS) Remove(name string) error {
+	if unlink(name) == nil {
+		return nil
+	}
+	return fs.FS.Remove(name) // a directory, or the error in the usual words
+}
+
+func unlink(name string) error {
+	path, err := unix.BytePtrFromString(name)
+	if err != nil {
+		return err
+	}
+	var pin runtime.Pinner
+	pin.Pin(path)
+	defer pin.Unpin()
+	here := unix.AT_FDCWD
+	return sys.Slow(unix.SYS_UNLINKAT, uintptr(here), uintptr(unsafe.Pointer(path)))
+}
+
+type osFile struct {
+	vfs.File
+	ranges bool // the file system is known to write back a part of a file when asked
+}
+
+func newOSFile(f vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &osFile{File: f}, nil
+}
+
+func (f *osFile) Sync() error {
+	defer runtime.KeepAlive(f)
+	return os.NewSyscallError("fsync", sys.Slow(unix.SYS_FSYNC, f.Fd()))
+}
+
+func (f *osFile) SyncData() error {
+	defer runtime.KeepAlive(f)
+	return sys.Slow(unix.SYS_FDATASYNC, f.Fd())
+}
+
+func (f *osFile) SyncTo(n int64) (full bool, err error) {
+	if !f.ranges {
+		full, err = f.File.SyncTo(n)
+		f.ranges = !full && err == nil
+		return full, err
+	}
+	defer runtime.KeepAlive(f)
+	return false, sys.Slow(unix.SYS_SYNC_FILE_RANGE, f.Fd(), 0, uintptr(n), unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE)
+}

@@ -1,0 +1,9 @@
+// Package pace shares busy processors between requests and work in the background.
+//
+// Go's scheduler has no priorities, and polls the network only when no goroutine can run, or every 10 ms. So a compaction that calls
+// runtime.Gosched still keeps new requests waiting that long. A Worker waits in the poller instead, like a connection:
+//
+//	poll | requests, log, replies | workers | poll | requests, log, replies | workers | ...
+//
+// The workers together then run for a share of the time that they had to wait. While a processor is idle they hardly wait.
+package pace
