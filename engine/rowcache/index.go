@@ -36,7 +36,9 @@ func (s *shard) growIndex() {
 		}
 		s.index[i] = slot
 	}
-	s.sketch.grow(len(s.index))
+	if s.warm {
+		s.sketch.grow(len(s.index))
+	}
 }
 
 // indexDelete takes slot i out and closes the gap: slots behind it that may not stand behind an empty one move up.

@@ -56,9 +56,10 @@ func (r record) fill(tag uint32, units uint32, key, row []byte) {
 	copy(r[headerLen+len(key):], row)
 }
 
-func unitsOf(key, row []byte) uint32 {
-	return uint32((headerLen + len(key) + len(row) + unit - 1) / unit)
-}
+func unitsOf(key, row []byte) uint32 { return unitsFor(len(key) + len(row)) }
+
+// unitsFor returns the size of a record with n bytes of key and row.
+func unitsFor(n int) uint32 { return uint32((headerLen + n + unit - 1) / unit) }
 
 // ring is a queue of records: in at the head, out at the tail. Head and tail count units for ever; modulo units they are
 // places in mem.

@@ -14,6 +14,8 @@ const (
 	maxRecord     = 64 << 10
 	// slackPart: a record may have one part of so many more room than it needs, so that a row which grows or shrinks mostly stays in place.
 	slackPart = 4
+	// headroom is how many bytes a new row can grow in place at least. When it is first overwritten it gains the time of the write that it replaces.
+	headroom = 8
 	// maxSweep bounds how far the main clock is turned for one victim.
 	maxSweep   = 32
 	startSlots = 64
@@ -130,7 +132,7 @@ func (s *shard) put(tag uint32, key, row []byte) {
 	if ok {
 		loc := uint32(s.index[i])
 		r := s.record(loc)
-		if n <= r.units() && r.units() <= n+n/slackPart {
+		if n <= r.units() && r.units() <= n+max(n/slackPart, 1) {
 			r.setRow(row)
 			r.setSince(s.removals.latest.Load())
 			return
@@ -142,8 +144,11 @@ func (s *shard) put(tag uint32, key, row []byte) {
 			q = &s.main // it was let in before
 		}
 		s.drop(i)
-	} else if s.warm {
-		s.sketch.add(tag)
+	} else {
+		n = min(unitsFor(len(key)+len(row)+headroom), s.largest)
+		if s.warm {
+			s.sketch.add(tag)
+		}
 	}
 	for {
 		if r, place, ok := q.push(n); ok {
@@ -158,7 +163,10 @@ func (s *shard) put(tag uint32, key, row []byte) {
 			s.evict()
 		}
 	}
-	s.warm = s.warm || (s.window.used()+s.main.used())*2 > s.window.units+s.main.units
+	if !s.warm && (s.window.used()+s.main.used())*2 > s.window.units+s.main.units {
+		s.warm = true
+		s.sketch.grow(len(s.index))
+	}
 }
 
 // leaveWindow takes the oldest record out of the window, into the main ring if it has been seen more often than what would
