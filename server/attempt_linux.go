@@ -5,6 +5,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/rondokv/rondo/engine/sys"
 )
 
 // attempt is one write that does not wait. It belongs to an outbox, so that a write allocates nothing.
@@ -18,7 +20,7 @@ type attempt struct {
 func (a *attempt) init() {
 	a.fn = func(fd uintptr) bool {
 		for {
-			a.n, a.err = syscall.Write(int(fd), a.b)
+			a.n, a.err = sys.Write(fd, a.b)
 			if !errors.Is(a.err, syscall.EINTR) {
 				return true // also with EAGAIN: RawConn.Write must not wait
 			}

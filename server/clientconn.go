@@ -53,7 +53,8 @@ type wire struct {
 	unsent            atomic.Int64 // bytes of the write under way
 
 	writing       sync.Mutex
-	writeDeadline int64 // srv.nanos
+	out           io.Writer // under writing
+	writeDeadline int64     // srv.nanos
 }
 
 const (

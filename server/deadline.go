@@ -145,7 +145,7 @@ func (w *wire) Write(b []byte) (int, error) {
 	}
 	total := 0
 	for {
-		n, err := w.Conn.Write(b)
+		n, err := w.out.Write(b)
 		total += n
 		w.bytesOut.Store(w.bytesOut.Load() + int64(n))
 		if err == nil || !errors.Is(err, os.ErrDeadlineExceeded) {

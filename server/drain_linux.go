@@ -7,6 +7,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/rondokv/rondo/engine/sys"
 )
 
 // endCheck is the time after which a socket is read again if the last read may have missed the end of the stream.
@@ -39,7 +41,7 @@ func (w *wire) drain(socket syscall.RawConn) error {
 	return socket.Read(func(fd uintptr) (done bool) {
 		for {
 			room := w.room()
-			n, err := syscall.Read(int(fd), room)
+			n, err := sys.Read(fd, room)
 			switch {
 			case n > 0:
 				w.ended = w.took(n)

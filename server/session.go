@@ -7,6 +7,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"github.com/rondokv/rondo/engine/sys"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -94,7 +95,7 @@ type session struct {
 // newSession makes the session and the wire of an accepted connection.
 func newSession(srv *Server, f mode, c net.Conn) *session {
 	s := &session{srv: srv, mode: f, port: f, addr: c.RemoteAddr().String(), laddr: c.LocalAddr().String(), created: srv.nanos()}
-	s.wire = &wire{Conn: c, srv: srv, session: s, serve: s.serve, readAt: s.created, hung: hangup{gone: make(chan struct{})}}
+	s.wire = &wire{Conn: c, out: sys.Socket(c), srv: srv, session: s, serve: s.serve, readAt: s.created, hung: hangup{gone: make(chan struct{})}}
 	s.lastUsed.Store(s.created)
 	s.setProto(2)
 	s.shownTx.Store(-1)

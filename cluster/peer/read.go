@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/sys"
 )
 
 const (
@@ -49,9 +50,9 @@ func newReader(k *link, h *half) *reader {
 // run reads until the connection ends. An error means that the peer violated the protocol.
 func (r *reader) run() error {
 	defer r.end()
-	k := r.link
+	k, conn := r.link, sys.Socket(r.half.conn)
 	for {
-		n, err := r.half.conn.Read(r.buf[r.have:])
+		n, err := conn.Read(r.buf[r.have:])
 		if n > 0 {
 			r.have += n
 			if !k.heard.Load() {

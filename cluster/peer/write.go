@@ -1,18 +1,19 @@
 package peer
 
 import (
-	"net"
+	"io"
 	"runtime"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/sys"
 )
 
 // write writes queued messages until the connection is lost.
 func (k *link) write(h *half) {
 	k.links.owned.Go(func() { k.guard(h) })
-	w := writer{link: k, conn: h.conn}
+	w := writer{link: k, conn: sys.Socket(h.conn)}
 	for {
 		k.mu.Lock()
 		for k.out == h && k.queue.empty() && len(w.long.rest) == 0 {
@@ -87,7 +88,7 @@ func sum(pieces []piece) (bytes, count int, spare []byte) {
 // writer turns queued messages into write calls.
 type writer struct {
 	link     *link
-	conn     net.Conn
+	conn     io.Writer
 	pieces   []piece
 	next     piece  // the next long message
 	longSize int    // frame length of the last long message that was begun

@@ -37,7 +37,7 @@ func Rondo() Rules {
 			"cluster/epoch":    {"cluster/ring", "cluster/paxos"},
 			"cluster/dynamo":   {"cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":   {"engine/object"},
-			"cluster/peer":     {"cluster/wire", "engine/object"},
+			"cluster/peer":     {"cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding": {"cluster/ring", "engine/object"},
 			"cluster/pubsub":   {"cluster/wire", "engine/object"},
 			"cluster/turn":     {"engine/object"},
@@ -57,7 +57,7 @@ func Rondo() Rules {
 			"server/script/lua":       {"server/script/lua/ast", "server/script/lua/parse"},
 			"server/script/lua/parse": {"server/script/lua/ast"},
 			"server/script/lua/ast":   {},
-			"server":                  {"server/command", "server/script", "cluster", "cluster/pubsub", "resp", "engine/object"},
+			"server":                  {"server/command", "server/script", "cluster", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
 
 			"resp/internal/tablegen":    {"resp"},
 			"cmd/rondo":                 {"server", "server/command", "server/script", "bench", "conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/benchreport", "cmd/internal/usage"},
