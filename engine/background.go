@@ -22,7 +22,7 @@ func (s *Store) runSync() {
 			s.disk.check()
 			s.fs.making.provide()
 			s.buffer.look()
-			s.retireOld()
+			s.buffer.wakeDrain()
 			s.refusal.tell(s.Writable())
 			switch {
 			case !s.marker.dirty.Load():

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"hash/maphash"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -20,7 +21,7 @@ import (
 //   - Rows of one slot go to Pebble in the order in which they were written.
 type writeBuffer struct {
 	seed maphash.Seed
-	size int // bytes of a generation
+	size int // bytes of records at which writes wait
 
 	// moving is held while rows go to Pebble, while a range is removed, and while Pebble is asked for rows in order. It comes before mu,
 	// and before all locks of Pebble.
@@ -29,40 +30,24 @@ type writeBuffer struct {
 	rows   []drainedRow // under moving: likewise
 	order  []sortedRow  // under moving: likewise
 
-	mu    sync.Mutex
-	room  sync.Cond         // on mu: a generation is gone, or why there is none may have changed
-	gens  []*generation     // under mu: oldest first; the last one takes writes. Only who holds moving takes some away
-	spare []*rowbuffer.Rows // under mu: memory for the next ones, since new pages are dear
+	mu      sync.Mutex
+	room    sync.Cond         // on mu: a generation is gone, or why there is no room may have changed
+	pool    *rowbuffer.Pool   // under mu
+	stripes [stripes]stripe   // under mu
+	spare   []*rowbuffer.Rows // under mu: empty ones, whose indexes have grown
 
-	known [rowbuffer.Slots]slotKeys // under mu
-	scans uint64                    // under mu: scans of slots that were begun
+	known [object.SlotCount]slotKeys // under mu
+	scans uint64                     // under mu: scans of slots that were begun
 
 	pending pendingLog
 
-	full     chan struct{} // capacity 1: a generation is to go to Pebble
+	full     chan struct{} // capacity 1: a stripe may have to go into tables
 	long     chan int      // capacity 1: a slot has many rows
 	retiring sync.Mutex    // one at a time does so. Before moving
 }
 
-// generation is a part of the buffer that goes to Pebble as a whole.
-type generation struct {
-	rows  *rowbuffer.Rows
-	since uint64 // its rows are in this log or in later ones
-}
-
-const (
-	// generations is how many there are at once. Beyond that writes wait.
-	generations = 4
-	// retired is how many go to Pebble together, at least: small tables would be rewritten more often.
-	retired = 2
-	// longChain is how many rows of a slot are sorted soon: who reads the slot in order waits meanwhile.
-	longChain = 2048
-	// mostRemovals bounds how many removals of ranges a read has to look at, in each generation.
-	mostRemovals = 64
-)
-
 func (w *writeBuffer) init(size int) {
-	w.seed, w.size = maphash.MakeSeed(), size
+	w.seed, w.size, w.pool = maphash.MakeSeed(), size, rowbuffer.NewPool(size)
 	w.room.L = &w.mu
 	w.full, w.long = make(chan struct{}, 1), make(chan int, 1)
 }
@@ -71,26 +56,6 @@ func (w *writeBuffer) init(size int) {
 func (w *writeBuffer) hash(key []byte) uint64 { return maphash.Bytes(w.seed, key) }
 
 func upper(hash uint64) uint32 { return uint32(hash >> 32) }
-
-// beginLocked begins a generation with room for n bytes at least.
-func (w *writeBuffer) beginLocked(n int, log uint64) *generation {
-	var rows *rowbuffer.Rows
-	if last := len(w.spare) - 1; last >= 0 {
-		rows, w.spare = w.spare[last], w.spare[:last]
-	}
-	if rows == nil || rows.Size() < n {
-		if rows != nil {
-			rows.Free()
-		}
-		rows = rowbuffer.New(max(n, w.size))
-	}
-	g := &generation{rows: rows, since: log}
-	w.gens = append(w.gens, g)
-	if len(w.gens) > retired {
-		w.wakeDrain()
-	}
-	return g
-}
 
 // sortSoon has a slot sorted in the background.
 func (w *writeBuffer) sortSoon(slot int) {
@@ -109,8 +74,9 @@ func (w *writeBuffer) wakeDrain() {
 
 // findLocked returns the last write of a row. The row is valid while mu or moving is held.
 func (w *writeBuffer) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
-	for i := len(w.gens) - 1; i >= 0; i-- {
-		if row, found := w.gens[i].rows.Find(upper(hash), key); found != rowbuffer.Unknown {
+	gens := w.stripes[bufferSlot(key)/stripeSlots].gens
+	for i := len(gens) - 1; i >= 0; i-- {
+		if row, found := gens[i].rows.Find(upper(hash), key); found != rowbuffer.Unknown {
 			return row, found
 		}
 	}
@@ -136,76 +102,83 @@ func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 // reports that these are to be logged soon. All are visible at once. It waits for room, unless ranges are removed: then moving is
 // held.
 func (s *Store) bufferRows(b *pebble.Batch, ws []object.Write, removes bool) (many bool, err error) {
-	size := 0
-	for i := range ws {
-		if w := &ws[i]; w.End != nil || isBuffered(w.Key) {
-			size += rowbuffer.EntrySize(w.Key, w.Row)
-		}
-	}
-	if size == 0 {
+	if !slices.ContainsFunc(ws, func(w object.Write) bool { return w.End != nil || isBuffered(w.Key) }) {
 		return false, nil
 	}
-	g, err := s.lockBuffer(size, removes)
-	if err != nil {
-		return false, err
+	buf := &s.buffer
+	buf.mu.Lock()
+	defer buf.mu.Unlock()
+	for !removes && buf.fullLocked() {
+		if err := s.awaitBufferLocked(); err != nil {
+			return false, err
+		}
 	}
-	defer s.buffer.mu.Unlock()
-	for i := range ws {
+	used := buf.pool.Used()
+	for i := 0; i < len(ws) && err == nil; i++ {
 		switch w := &ws[i]; {
 		case w.End != nil:
-			g.rows.RemoveRange(w.Key, w.End)
-			s.buffer.emptiedLocked(w.Key, w.End)
-		case isBuffered(w.Key):
-			slot := bufferSlot(w.Key)
-			entry := g.rows.Add(slot, upper(s.buffer.hash(w.Key)), w.Key, w.Row)
-			if g.rows.Count(slot)%longChain == 0 {
-				s.buffer.sortSoon(slot)
+			for n := range stripesOf(w.Key, w.End).all {
+				s.writableLocked(n).RemoveRange(w.Key, w.End)
 			}
-			if b != nil {
-				err = b.LogData(entry, nil)
-			} else {
-				many, err = s.buffer.pending.addLocked(s.db, entry)
-			}
-			if err != nil {
-				return false, err
-			}
+			buf.emptiedLocked(w.Key, w.End)
+		case !isBuffered(w.Key):
+		case b != nil:
+			err = b.LogData(s.addLocked(w), nil)
+		default:
+			many, err = buf.pending.addLocked(s.db, s.addLocked(w))
 		}
 	}
-	return many, nil
-}
-
-// lockBuffer locks the buffer and returns the generation that takes writes, with room for n bytes. After an error it is not locked. With now
-// it does not wait for room: there may be one generation more.
-func (s *Store) lockBuffer(n int, now bool) (*generation, error) {
-	w := &s.buffer
-	w.mu.Lock()
-	for {
-		g := w.gens[len(w.gens)-1]
-		if g.rows.Room() >= n && g.rows.Removals() < mostRemovals {
-			return g, nil
-		}
-		if now || len(w.gens) < generations {
-			return w.beginLocked(n, s.fs.logs.number()), nil
-		}
-		err := s.refuse()
-		if err == nil {
-			err = s.fs.making.refuses()
-		}
-		if err != nil {
-			w.mu.Unlock()
-			return nil, err
-		}
-		w.room.Wait()
+	if removes || buf.pool.Used() > used {
+		buf.wakeDrain()
 	}
+	return many, err
 }
 
-// awaitRoom waits until the buffer has room for n bytes, or may have another generation.
-func (s *Store) awaitRoom(n int) error {
-	_, err := s.lockBuffer(n, false)
+// addLocked adds a row, and returns its entry.
+func (s *Store) addLocked(w *object.Write) []byte {
+	slot := bufferSlot(w.Key)
+	rows := s.writableLocked(slot / stripeSlots)
+	entry := rows.Add(slot%stripeSlots, upper(s.buffer.hash(w.Key)), w.Key, w.Row)
+	if long, ok := rows.Long(); ok {
+		s.buffer.sortSoon(slot - slot%stripeSlots + long)
+	}
+	return entry
+}
+
+// writableLocked returns the rows that take the writes of a stripe.
+func (s *Store) writableLocked(stripe int) *rowbuffer.Rows {
+	if rows := s.buffer.stripes[stripe].open; rows != nil {
+		return rows
+	}
+	return s.buffer.beginLocked(stripe, s.fs.logs.number(), s.fs.logAge())
+}
+
+func (w *writeBuffer) fullLocked() bool { return w.pool.Used() >= w.size }
+
+// awaitBufferLocked waits until there may be more room, or says why writes are refused.
+func (s *Store) awaitBufferLocked() error {
+	err := s.refuse()
 	if err == nil {
-		s.buffer.mu.Unlock()
+		err = s.fs.making.refuses()
+	}
+	if err == nil {
+		s.buffer.wakeDrain()
+		s.buffer.room.Wait()
 	}
 	return err
+}
+
+// awaitRoom waits until the buffer has room for rows and for removals of ranges.
+func (s *Store) awaitRoom() error {
+	w := &s.buffer
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for w.fullLocked() || slices.ContainsFunc(w.stripes[:], func(t stripe) bool { return t.removals() >= mostRemovals }) {
+		if err := s.awaitBufferLocked(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // look lets writers that wait for room see whether writes are refused meanwhile.
@@ -217,34 +190,22 @@ func (w *writeBuffer) look() {
 
 // free gives the memory back.
 func (w *writeBuffer) free() {
-	for _, g := range w.gens {
-		g.rows.Free()
-	}
-	for _, rows := range w.spare {
-		rows.Free()
-	}
-	w.gens, w.spare = nil, nil
-}
-
-// bytes returns how much memory the buffer has.
-func (w *writeBuffer) bytes() (n int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, g := range w.gens {
-		n += int64(g.rows.Size())
-	}
-	for _, rows := range w.spare {
-		n += int64(rows.Size())
-	}
-	return n
+	w.pool.Free()
+	w.stripes, w.spare = [stripes]stripe{}, nil
 }
 
-// used returns how many bytes of records there are.
-func (w *writeBuffer) used() (n int64) {
+// bytes returns how much memory the buffer has outside of the heap.
+func (w *writeBuffer) bytes() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, g := range w.gens {
-		n += int64(g.rows.Size() - g.rows.Room())
-	}
-	return n
+	return int64(w.pool.Resident())
+}
+
+// used returns about how many bytes of records there are.
+func (w *writeBuffer) used() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return int64(w.pool.Used())
 }

@@ -26,7 +26,7 @@ type twin struct {
 
 func twinKey(n int) []byte {
 	if n < 40 {
-		return enginetest.Key(n)
+		return append(object.AppendSlotKey(nil, uint16(n/2*600)), enginetest.Key(n)[3:]...) // in six stripes
 	}
 	return object.AppendRowKey(nil, object.Secret{}, 12336, object.KeyRef{DB: '0', Name: []byte("set")}, object.Field(fmt.Append(nil, n)))
 }
@@ -142,15 +142,16 @@ func TestBufferAgainstMap(t *testing.T) {
 					t.Fatal(err)
 				}
 			case p < 92:
-				if err := w.s.Flush(); err != nil {
+				if err := w.s.retire(stripeSet(w.r.Uint32()) & allStripes); err != nil {
 					t.Fatal(err)
 				}
 			case p < 95:
 				w.s.cache.Clear()
 				w.compare("all")
 			case p < 97:
-				w.kill()
-				w.compare("a kill")
+				if w.kill(); w.r.IntN(2) == 0 { // the scan would sort all rows
+					w.compare("a kill")
+				}
 			case p < 99: // the first one after a start learns which keys there are
 				if _, _, err := w.s.ExpiredCandidates(1, nil, 1000); err != nil {
 					t.Fatal(err)
@@ -181,9 +182,8 @@ func TestBufferKeepsFewLogs(t *testing.T) {
 		if err := c.Wait(); err != nil {
 			t.Fatal(err)
 		}
-		s.retireOld()
 	}
-	if err := s.retire(); err != nil {
+	if err := s.retire(s.buffer.due(s.fs.logAge())); err != nil {
 		t.Fatal(err)
 	}
 	if n := s.fs.kept.count(); n > mostKept {
@@ -260,7 +260,7 @@ func TestRemovalsWhileNothingRetires(t *testing.T) {
 	defer s.Close()
 	s.buffer.retiring.Lock()
 	defer s.buffer.retiring.Unlock()
-	for i := range (generations + 1) * mostRemovals {
+	for i := range 2 * mostRemovals {
 		c, err := s.DropRange(enginetest.Key(i), enginetest.Key(i+1), nil)
 		if err == nil {
 			err = c.Wait()

@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/pace"
 )
 
 // tableWriteBytes is how much of a table the kernel gets at once. Pebble would hand it each block by itself, which costs twice as much.
@@ -14,13 +16,18 @@ const tableWriteBytes = 256 << 10
 type bufferedTable struct {
 	vfs.File
 	buffer *bufio.Writer
+	worker pace.Worker
 }
 
-func newBufferedTable(f vfs.File) *bufferedTable {
-	return &bufferedTable{f, bufio.NewWriterSize(f, tableWriteBytes)}
+func newBufferedTable(f vfs.File, worker pace.Worker) *bufferedTable {
+	return &bufferedTable{f, bufio.NewWriterSize(f, tableWriteBytes), worker}
 }
 
-func (t *bufferedTable) Write(p []byte) (int, error) { return t.buffer.Write(p) }
+// Write paces the flush or compaction, which waits for each block to be written.
+func (t *bufferedTable) Write(p []byte) (int, error) {
+	t.worker.Yield()
+	return t.buffer.Write(p)
+}
 
 func (t *bufferedTable) Sync() error {
 	if err := t.buffer.Flush(); err != nil {

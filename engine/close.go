@@ -2,10 +2,8 @@ package engine
 
 import (
 	"errors"
-	"math"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
 // Identity returns the node's id, the incarnation of this start, and the cluster's hash secret.
@@ -42,7 +40,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 		return ErrClosed
 	}
 	s.end()
-	sorted := s.drainSlowly(0, rowbuffer.Slots-1, math.MaxInt) == nil // otherwise the next start finds the rows in the log
+	sorted := s.drainSlowly(0, object.SlotCount-1, allRows) == nil // otherwise the next start finds the rows in the log
 	err := s.Sync()
 	if !s.closed.CompareAndSwap(false, true) {
 		return ErrClosed

@@ -16,8 +16,7 @@ import (
 // drainer sorts the rows of one slot after the other.
 type drainer struct {
 	s     *Store
-	gens  []*generation // a later one has no removals, since moving is held
-	rows  []drainedRow  // the last write of a key before the earlier ones
+	rows  []drainedRow // the last write of a key before the earlier ones
 	order []sortedRow
 	b     *pebble.Batch // nil: none
 	keeps bool          // Pebble does not get b
@@ -27,19 +26,37 @@ type drainer struct {
 
 type drainedRow struct {
 	key, row []byte
-	gen      int
-	at       uint32
 }
 
-func (s *Store) newDrainer(gens []*generation) *drainer {
-	return &drainer{s: s, gens: gens, rows: s.buffer.rows, order: s.buffer.order}
+func (s *Store) newDrainer() *drainer {
+	return &drainer{s: s, rows: s.buffer.rows, order: s.buffer.order}
 }
 
 // end gives the memory for rows back.
 func (d *drainer) end() { d.s.buffer.rows, d.s.buffer.order = d.rows[:0], d.order }
 
-// chainsAhead is how many chains before its turn the last record of one is prefetched. Most chains have one or two.
-const chainsAhead = 4
+// The records of a chain are scattered, and each names the next. So several chains are walked in step before their turn: the processor then
+// waits for the memory of all at once.
+const (
+	chainsAhead  = 8
+	recordsAhead = 128 // of each: more would not stay in its cache
+)
+
+func prefetchChains(chains []chain) {
+	var ahead [chainsAhead]rowbuffer.Chain
+	for i := range min(len(chains), chainsAhead) {
+		ahead[i] = chains[i].records
+	}
+	for step, more := 0, len(chains) > 1; more && step < recordsAhead; step++ {
+		more = false
+		for i := range ahead {
+			if c := &ahead[i]; !c.Empty() {
+				c.Next()
+				more = true
+			}
+		}
+	}
+}
 
 // sortAll adds the rows of all chains, slot by slot. It returns how many chains Pebble has for sure.
 func (d *drainer) sortAll(chains []chain) (done int) {
@@ -47,16 +64,10 @@ func (d *drainer) sortAll(chains []chain) (done int) {
 		if d.err != nil {
 			break
 		}
-		if i+chainsAhead < len(chains) {
-			next := chains[i+chainsAhead]
-			d.gens[next.gen].rows.Prefetch(next.last)
+		if i%chainsAhead == 0 {
+			prefetchChains(chains[i:])
 		}
-		rows := d.gens[c.gen].rows
-		for at := c.last; at != 0; {
-			entry, before := rows.Next(at)
-			d.add(c.gen, at, entry)
-			at = before
-		}
+		d.add(c)
 		if i+1 == len(chains) || chains[i+1].slot != c.slot {
 			if d.slot(); (d.b == nil || d.b.Empty()) && d.err == nil {
 				done = i + 1
@@ -66,24 +77,15 @@ func (d *drainer) sortAll(chains []chain) (done int) {
 	return done
 }
 
-func (d *drainer) add(gen int, at uint32, entry []byte) {
-	key, row, err := rowbuffer.ParseEntry(entry)
-	d.err = errors.Join(d.err, err)
-	d.rows = append(d.rows, drainedRow{key, row, gen, at})
-}
-
-// hidden reports whether the row's range was removed after it was written.
-func (d *drainer) hidden(r *drainedRow) bool {
-	for i := r.gen; i < len(d.gens); i++ {
-		at := uint32(0)
-		if i == r.gen {
-			at = r.at
-		}
-		if d.gens[i].rows.Hides(r.key, at) {
-			return true
+// add adds the rows of a chain, but for those that are hidden. Then all earlier writes of their keys are, too.
+func (d *drainer) add(c chain) {
+	for !c.records.Empty() && d.err == nil {
+		var r drainedRow
+		entry, at := c.records.Next()
+		if r.key, r.row, d.err = rowbuffer.ParseEntry(entry); d.err == nil && !c.hides(r.key, at) {
+			d.rows = append(d.rows, r)
 		}
 	}
-	return false
 }
 
 // slot adds the last write of each key to the batch.
@@ -113,7 +115,7 @@ type sortedRow struct {
 	row    uint32 // in rows
 }
 
-// sort puts the last write of each key into order, but for rows that are hidden.
+// sort puts the last write of each key into order.
 func (d *drainer) sort() {
 	d.order = d.order[:0]
 	for i := range d.rows {
@@ -135,7 +137,6 @@ func (d *drainer) sort() {
 	d.order = slices.CompactFunc(d.order, func(a, b sortedRow) bool {
 		return a.begins == b.begins && bytes.Equal(d.rows[a.row].key, d.rows[b.row].key)
 	})
-	d.order = slices.DeleteFunc(d.order, func(o sortedRow) bool { return d.hidden(&d.rows[o.row]) })
 }
 
 // note adds the keys of key rows to those that Pebble has. Removals of others are left out.

@@ -275,7 +275,7 @@ func TestFlippedTable(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	flip(t, theFile(t, dir, "*.sst"), 3000)
+	flip(t, dataTable(t, dir), 3000)
 	s = mustOpen(t, dir, o)
 	defer s.Close()
 	bad := 0

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"errors"
-	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -29,12 +28,12 @@ func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
 func (s *Store) overlay(first, last int, o *pebble.IterOptions) (*pebble.Iterator, error) {
 	s.buffer.moving.Lock()
 	defer s.buffer.moving.Unlock()
-	gens, chains := s.buffer.take(first, last, math.MaxInt)
-	d := s.newDrainer(gens)
+	chains := s.buffer.take(first, last, allRows)
+	d := s.newDrainer()
 	d.b, d.keeps = s.db.NewIndexedBatch(), true
 	d.sortAll(chains)
 	d.end()
-	s.buffer.restore(gens, chains)
+	s.buffer.restore(chains)
 	if d.err != nil {
 		return nil, d.err
 	}

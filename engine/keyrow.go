@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
 // isBuffered reports whether the row under key is one of data, not of a hint or a state. These rows go through the write buffer.
@@ -21,7 +20,7 @@ func bufferSlot(key []byte) int {
 	if len(key) < 3 {
 		return 0
 	}
-	return min(int(binary.BigEndian.Uint16(key[1:])), rowbuffer.Slots-1)
+	return min(int(binary.BigEndian.Uint16(key[1:])), object.SlotCount-1)
 }
 
 // coversSlots reports whether all rows of slots first to end, which is excluded, are in [lo, hi).
@@ -43,7 +42,7 @@ func bufferSlots(lo, hi []byte) (first, last int, some bool) {
 	if bytes.Compare(hi, data) <= 0 || bytes.Compare(lo, end) >= 0 || bytes.Compare(lo, hi) >= 0 {
 		return 0, 0, false
 	}
-	last = rowbuffer.Slots - 1
+	last = object.SlotCount - 1
 	if bytes.Compare(lo, data) > 0 {
 		first = bufferSlot(lo)
 	}

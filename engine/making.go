@@ -21,13 +21,15 @@ const (
 // An empty log is kept ready, open and named, so that the next rotation needs neither a file descriptor nor an inode. If no other
 // can be created after it, writes are refused until that works again.
 type making struct {
-	fs     vfs.FS
-	dir    string
-	ending <-chan struct{} // closed when the store closes, which ends all waits
-	cause  atomic.Pointer[error]
+	fs      vfs.FS
+	dir     string
+	logSize int64           // disk space that Pebble reserves for a log
+	ending  <-chan struct{} // closed when the store closes, which ends all waits
+	cause   atomic.Pointer[error]
 
 	mu    sync.Mutex
 	spare vfs.File // under mu
+	bare  bool     // under mu: spare has no disk space yet
 }
 
 // passes reports whether err is a shortage that may end while the process runs: of room, inodes, quota, open files or memory.
@@ -103,6 +105,10 @@ func (m *making) provide() {
 	if m.spare == nil || m.cause.Load() != nil {
 		m.provideLocked()
 	}
+	if m.spare != nil && m.bare {
+		// Finding the space may read the disk. Pebble would do so at the first write, while all writers wait.
+		_, m.bare = m.spare.Preallocate(0, m.logSize), false // without it the log grows as it is written
+	}
 }
 
 func (m *making) provideLocked() {
@@ -117,7 +123,7 @@ func (m *making) provideLocked() {
 	case m.spare != nil:
 		_, _ = f.Close(), m.fs.Remove(name) // errors do not matter: a leftover does no harm
 	default:
-		m.spare = f
+		m.spare, m.bare = f, true
 	}
 }
 

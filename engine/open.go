@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sort"
 	"strings"
 
@@ -61,6 +62,7 @@ func Open(dir string, o Options) (*Store, error) {
 		markWanted: make(chan struct{}, 1),
 		suspects:   suspects{found: make(chan struct{}, 1)},
 	}
+	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
 	s.pacer = pace.New(s.backgroundShare)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
@@ -81,8 +83,8 @@ func (s *Store) open() error {
 	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
 	s.fs = &syncFS{
 		FS: s.opts.FS, policy: s.opts.Durability, latch: s.latch, logs: newLogSyncer(), stats: &syncStats{},
-		noRoom: s.disk.noRoom, stop: s.stop,
-		making: &making{fs: s.opts.FS, dir: s.rowsPath(), ending: s.ending},
+		noRoom: s.disk.noRoom, stop: s.stop, pacer: s.pacer,
+		making: &making{fs: s.opts.FS, dir: s.rowsPath(), logSize: s.opts.MemTableBytes * 11 / 10, ending: s.ending},
 	}
 	if err := s.identify(fresh); err != nil {
 		return err
@@ -255,7 +257,6 @@ func (s *Store) openRows() error {
 	}
 	s.db = db
 	s.group = newCommitGroup(s.syncPending, s.latch)
-	s.buffer.init(int(generationBytes(s.opts.MemTableBytes)))
 	since, err := s.elementsSince()
 	if err != nil {
 		return err
@@ -314,7 +315,8 @@ func (s *Store) begin() error {
 		}
 	}
 	inc := max(uint64(s.start.Incarnation)+1, uint64(s.opts.Now().UnixMilli())<<16|s.opts.Random64()&0xffff)
-	first := s.buffer.gens[0].since
+	needed := s.buffer.neededLogs(s.fs.logs.number)
+	first := slices.Min(needed[:])
 	err = s.id.update(func(id *identity) {
 		id.Incarnation = object.Incarnation(inc)
 		id.Flags &^= flagClean
@@ -343,6 +345,7 @@ func (s *Store) release() error {
 	s.end()
 	close(s.stop)
 	s.pacer.Close()
+	s.buffer.free()
 	if s.db != nil {
 		errs = append(errs, s.latch.guard("close", s.db.Close))
 	}

@@ -5,6 +5,7 @@ package engine
 import (
 	"os"
 	"runtime"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -52,7 +53,8 @@ func unlink(name string) error {
 
 type osFile struct {
 	vfs.File
-	ranges bool // the file system is known to write back a part of a file when asked
+	reserved atomic.Bool // it may have disk space behind its end
+	ranges   bool        // the file system is known to write back a part of a file when asked
 }
 
 func newOSFile(f vfs.File, err error) (vfs.File, error) {
@@ -80,4 +82,20 @@ func (f *osFile) SyncTo(n int64) (full bool, err error) {
 	}
 	defer runtime.KeepAlive(f)
 	return false, sys.Slow(unix.SYS_SYNC_FILE_RANGE, f.Fd(), 0, uintptr(n), unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE)
+}
+
+func (f *osFile) Preallocate(offset, n int64) error {
+	defer runtime.KeepAlive(f)
+	f.reserved.Store(true)
+	return sys.Slow(unix.SYS_FALLOCATE, f.Fd(), unix.FALLOC_FL_KEEP_SIZE, uintptr(offset), uintptr(n))
+}
+
+// Close frees the space that was reserved and not used: the write buffer may keep many short logs.
+func (f *osFile) Close() error {
+	if f.reserved.Load() {
+		if info, err := f.Stat(); err == nil {
+			_ = sys.Slow(unix.SYS_FTRUNCATE, f.Fd(), uintptr(info.Size())) // otherwise it goes with the file
+		}
+	}
+	return f.File.Close()
 }

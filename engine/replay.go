@@ -36,30 +36,58 @@ func (s *Store) elementsSince() (log uint64, err error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
-// replay fills the write buffer from the logs from the identity's First on, which may begin too early: a row that is in a table by now comes
-// again with all that was written to its key later. It is called after Pebble has read its part of the logs, and brought that into tables.
-//
-// REQUIRES: the logs end with a whole record, as inspect leaves them.
-func (s *Store) replay(logs []logFile, elementsSince uint64) error {
-	w := &s.buffer
-	g := w.beginLocked(0, s.start.First) // nobody else is here yet
-	for _, l := range logs {
-		if l.num < s.start.First {
-			continue
-		}
-		if err := s.replayLog(l, l.num >= elementsSince); err != nil {
-			return &CorruptError{File: l.name, Offset: -1, Err: err}
-		}
+// saveNeeded notes which logs the next start has to read for each stripe. A note that is lost or out of date only lets it read more.
+func (s *Store) saveNeeded(needed neededLogs) error {
+	var v []byte
+	for _, log := range needed {
+		v = binary.BigEndian.AppendUint64(v, log)
 	}
-	if g.rows.Empty() {
-		g.since = s.fs.logs.number()
-	} else {
-		w.beginLocked(0, s.fs.logs.number())
+	if err := s.db.Set([]byte{object.SpaceState, stateNeeded}, appendCRC(v), pebble.NoSync); err != nil {
+		return fmt.Errorf("engine: note which logs are needed: %w", err)
 	}
 	return nil
 }
 
-func (s *Store) replayLog(l logFile, elements bool) error {
+// loadNeeded returns what saveNeeded has noted; zeros if that cannot be read.
+func (s *Store) loadNeeded() (needed neededLogs) {
+	row, err := s.find(nil, []byte{object.SpaceState, stateNeeded}, false)
+	if v, ok := cutCRC(row); err == nil && ok && len(v) == 8*stripes {
+		for n := range needed {
+			needed[n] = binary.BigEndian.Uint64(v[8*n:])
+		}
+	}
+	return needed
+}
+
+// replayer reads one log into the write buffer.
+type replayer struct {
+	buffer   *writeBuffer
+	needed   neededLogs
+	log      uint64
+	elements bool // rows of elements are entries in this log
+}
+
+// replay fills the write buffer from the logs from the identity's First on. For a stripe it may begin too early: a row that is in a table by
+// now comes again with all that was written to its key later. It is called after Pebble has read its part of the logs, and brought that into
+// tables.
+//
+// REQUIRES: the logs end with a whole record, as inspect leaves them.
+func (s *Store) replay(logs []logFile, elementsSince uint64) error {
+	needed := s.loadNeeded()
+	s.buffer.mu.Lock()
+	defer s.buffer.mu.Unlock()
+	for _, l := range logs {
+		if l.num < s.start.First {
+			continue
+		}
+		if err := s.replayLog(l, &replayer{&s.buffer, needed, l.num, l.num >= elementsSince}); err != nil {
+			return &CorruptError{File: l.name, Offset: -1, Err: err}
+		}
+	}
+	return nil
+}
+
+func (s *Store) replayLog(l logFile, to *replayer) error {
 	f, err := s.opts.FS.Open(l.name)
 	if err != nil {
 		return err
@@ -76,7 +104,7 @@ func (s *Store) replayLog(l logFile, elements bool) error {
 			buf, err = appendAll(buf[:0], rec)
 		}
 		if err == nil {
-			err = s.replayBatch(buf, elements)
+			err = to.batch(buf)
 		}
 		if err != nil {
 			return fmt.Errorf("read it again for the write buffer: %w", err)
@@ -105,43 +133,54 @@ func appendAll(b []byte, r io.Reader) ([]byte, error) {
 	}
 }
 
-// replayBatch does to the buffer what the batch did. Without elements their ranges do not matter: later writes may be in Pebble only.
-func (s *Store) replayBatch(repr []byte, elements bool) error {
-	w := &s.buffer
+// batch does to the buffer what the batch did.
+func (p *replayer) batch(repr []byte) error {
 	for r := batchrepr.Read(repr); ; {
 		kind, key, value, ok, err := r.Next()
-		if !ok || err != nil {
+		switch {
+		case !ok || err != nil:
 			return err
-		}
-		g := w.gens[len(w.gens)-1]
-		switch kind {
-		case pebble.InternalKeyKindLogData:
-			if len(key) > 0 {
-				err = w.replayEntry(g, key, s.start.First)
+		case kind == pebble.InternalKeyKindRangeDelete:
+			p.remove(key, value)
+		case kind == pebble.InternalKeyKindLogData && len(key) > 0:
+			if err := p.add(key); err != nil {
+				return err
 			}
-		case pebble.InternalKeyKindRangeDelete:
-			slots := keyRowSlots
-			if elements {
-				slots = bufferSlots
-			}
-			if _, _, some := slots(key, value); some {
-				g.rows.RemoveRange(key, value)
-			}
-		}
-		if err != nil {
-			return err
 		}
 	}
 }
 
-func (w *writeBuffer) replayEntry(g *generation, entry []byte, first uint64) error {
+func (p *replayer) add(entry []byte) error {
 	key, row, err := rowbuffer.ParseEntry(entry)
 	if err != nil {
 		return err
 	}
-	if n := rowbuffer.EntrySize(key, row); g.rows.Room() < n {
-		g = w.beginLocked(n, first)
+	slot := bufferSlot(key)
+	if rows := p.rows(slot / stripeSlots); rows != nil {
+		rows.Add(slot%stripeSlots, upper(p.buffer.hash(key)), key, row)
 	}
-	g.rows.Add(bufferSlot(key), upper(w.hash(key)), key, row)
 	return nil
+}
+
+// remove removes a range. In a log without elements their ranges do not matter: later writes may be in Pebble only.
+func (p *replayer) remove(lo, hi []byte) {
+	if _, _, keys := keyRowSlots(lo, hi); !keys && !p.elements {
+		return
+	}
+	for n := range stripesOf(lo, hi).all {
+		if rows := p.rows(n); rows != nil {
+			rows.RemoveRange(lo, hi)
+		}
+	}
+}
+
+// rows returns the rows of a stripe; nil if what the log has of it is in tables.
+func (p *replayer) rows(stripe int) *rowbuffer.Rows {
+	if p.log < p.needed[stripe] {
+		return nil
+	}
+	if rows := p.buffer.stripes[stripe].open; rows != nil {
+		return rows
+	}
+	return p.buffer.beginLocked(stripe, p.log, logAge{files: -mostKept}) // overdue, or logs would pile up from crash to crash
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -37,7 +38,7 @@ func scrubbed(t *testing.T, dir string, where int64) *Store {
 	if err := s.Close(); err != nil { // Pebble may have the block in memory
 		t.Fatal(err)
 	}
-	if name := theFile(t, dir, "*.sst"); where >= 0 {
+	if name := dataTable(t, dir); where >= 0 {
 		flip(t, name, size(t, name)*where/100)
 	}
 	return mustOpen(t, dir, small(Options{RowCacheBytes: -1}))
@@ -236,7 +237,7 @@ func TestScrubLongRow(t *testing.T) {
 	if err := errors.Join(s.Flush(), s.db.Compact(context.Background(), []byte{0}, []byte{0xff}, false), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	name := theFile(t, dir, "*.sst")
+	name := dataTable(t, dir)
 	flip(t, name, size(t, name)/2)
 	s = mustOpen(t, dir, small(Options{RowCacheBytes: -1}))
 	defer s.Close()
@@ -270,7 +271,7 @@ func TestLoseHints(t *testing.T) {
 	if err := errors.Join(s.Flush(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	name := theFile(t, dir, "*.sst")
+	name := dataTable(t, dir)
 	flip(t, name, size(t, name)/2)
 	s = mustOpen(t, dir, small(Options{RowCacheBytes: -1}))
 	defer s.Close()
@@ -339,4 +340,14 @@ func TestLoseNextToDamage(t *testing.T) {
 		t.Errorf("%d damaged spans are left", len(left))
 	}
 	unreadable(t, s, spans)
+}
+
+// dataTable returns the largest table. The rows of states have a small one of their own.
+func dataTable(t testing.TB, dir string) string {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(dir, rowsDir, "*.sst"))
+	if err != nil || len(names) == 0 {
+		t.Fatalf("no table in %s: %v", dir, err)
+	}
+	return slices.MaxFunc(names, func(a, b string) int { return int(size(t, a) - size(t, b)) })
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
 // snapshots are the open snapshots of a store. Close of the store closes them, since who reads one may be waiting for a client that does
@@ -32,7 +31,7 @@ type snapshot struct {
 // is closed. Once the store is closed its methods return ErrClosed.
 //
 // Rows that were written last are sorted first, which may take a tenth of a second. Who needs one slot only takes SnapshotSlot.
-func (s *Store) Snapshot() object.Snapshot { return s.snapshot(0, rowbuffer.Slots-1) }
+func (s *Store) Snapshot() object.Snapshot { return s.snapshot(0, object.SlotCount-1) }
 
 // SnapshotSlot is Snapshot for the rows of a slot: of others it may show older versions.
 func (s *Store) SnapshotSlot(slot object.Slot) object.Snapshot {

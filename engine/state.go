@@ -14,9 +14,10 @@ import (
 
 // Keys of the state space that belong to this package: 'm' and a byte below 0x20.
 const (
-	stateMark  = 0x01
-	stateSaved = 0x02
-	stateSince = 0x04
+	stateMark   = 0x01
+	stateSaved  = 0x02
+	stateSince  = 0x04
+	stateNeeded = 0x05
 )
 
 func markKey() []byte { return []byte{object.SpaceState, stateMark} }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/pace"
 )
 
 const walCategory = "pebble-wal"
@@ -27,6 +29,7 @@ type syncFS struct {
 	kept   keptLogs
 	rows   vfs.File // Pebble's directory, held open so that syncing a log's name needs no file descriptor
 	stats  *syncStats
+	pacer  *pace.Pacer
 	// failedTables counts the tables that could not be written while Pebble opens.
 	failedTables atomic.Int32
 	// noRoom is called when the disk has no room for a table. The write fails, and Pebble tries again later.
@@ -37,7 +40,7 @@ type syncFS struct {
 
 type syncStats struct {
 	syncs, nanos, maxNanos atomic.Int64
-	walBytes               atomic.Int64
+	walFiles, walBytes     atomic.Int64
 }
 
 func (s *syncStats) add(d time.Duration) {
@@ -64,7 +67,7 @@ func (fs *syncFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error)
 		err = fs.tableFailed("create "+name, err)
 	}
 	if f, err = fs.wrap(f, name, c, err); err == nil && isTable(name) {
-		f = newBufferedTable(f)
+		f = newBufferedTable(f, fs.pacer.Worker(tableWeight(c)))
 	}
 	return f, err
 }
@@ -134,9 +137,12 @@ func (fs *syncFS) wrap(f vfs.File, name string, c vfs.DiskWriteCategory, err err
 	}
 	w := &walFile{File: f, fs: fs, num: num, name: name}
 	fs.logs.add(w)
+	fs.stats.walFiles.Add(1)
 	fs.names.logMade()
 	return w, nil
 }
+
+func (fs *syncFS) logAge() logAge { return logAge{fs.stats.walFiles.Load(), fs.stats.walBytes.Load()} }
 
 // logNumber returns the number of the log file called base.
 func logNumber(base string) (uint64, bool) {

@@ -7,6 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 func defaultCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
@@ -16,10 +18,10 @@ const (
 	bloomBitsAKey  = 10
 	blockSize      = 8 << 10
 	indexBlockSize = 64 << 10
-	memTables      = 3  // one filling, one flushing, one ready; beyond that writes wait
-	l0Compaction   = 12 // sublevels
+	memTables      = 3 // one filling, one flushing, one ready; beyond that writes wait
+	l0Compaction   = 8 // sublevels
 	l0Stop         = 36
-	levelBase      = 64 << 20
+	levelBase      = 256 << 20
 	tableL0        = 4 << 20
 	tableMax       = 64 << 20
 	// dropDelay is how long the drop of a range may stay in a memtable. It frees disk space only once it is in a table, and the
@@ -27,12 +29,12 @@ const (
 	dropDelay = time.Second
 )
 
-// generationBytes returns the size of a generation of the write buffer: two of them fit in a memtable once their rows are sorted.
-func generationBytes(memTable int64) int64 { return memTable * 3 / 8 }
+// bufferBytes returns the size of the write buffer. About two fifths of it go into tables at once at most, which fit in a memtable.
+func bufferBytes(memTable int64) int64 { return 2 * memTable }
 
 // WriteMemory returns how much memory the latest writes take at most, with memtables of that size.
 func WriteMemory(memTable int64) int64 {
-	return memTables*memTable + generations*generationBytes(memTable)
+	return memTables*memTable + bufferBytes(memTable)
 }
 
 // pebbleOptions returns the options of a store. The caller adds FS and cache.
@@ -51,7 +53,6 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		FlushSplitBytes:             tableL0,
 		FlushDelayDeleteRange:       dropDelay,
 		CacheSize:                   s.opts.BlockCacheBytes + memTables*s.opts.MemTableBytes, // includes Pebble's memtables
-		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{s.newPacer},
 		CompactionConcurrencyRange:  func() (int, int) { return 1, s.opts.Compactions },
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
@@ -63,6 +64,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		},
 	}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
+	o.Experimental.SpanPolicyFunc = endTableWithData
 	size := int64(tableL0)
 	for i := range o.Levels {
 		l := &o.Levels[i]
@@ -74,6 +76,14 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		l.Compression = levelCompression(i, len(o.Levels))
 	}
 	return o
+}
+
+// endTableWithData keeps hints and states out of tables of data rows. The table of a stripe would otherwise overlap all stripes behind it.
+func endTableWithData(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+	if isBuffered(first) {
+		end = []byte{object.SpaceData + 1}
+	}
+	return pebble.SpanPolicy{}, end, nil
 }
 
 // levelCompression returns the compression of a level. Level 0 is small and lasts for seconds under load, so it has none. Rows in the

@@ -37,7 +37,7 @@ func (s *Store) apply(ws []object.Write, freeing bool) (object.Commit, error) {
 		return s.commitBuffered(ws, size)
 	}
 	if removes { // later it cannot wait
-		if err := s.awaitRoom(size); err != nil {
+		if err := s.awaitRoom(); err != nil {
 			return nil, fmt.Errorf("engine: buffer rows: %w", err)
 		}
 	}

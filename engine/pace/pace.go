@@ -22,19 +22,20 @@ type Pacer struct {
 	share  func() float64
 	poller poller
 
-	mu   sync.Mutex
-	next *turn // under mu; nil: nobody waits
+	mu    sync.Mutex
+	next  *turn // under mu; nil: nobody waits
+	waits waits // under mu
 }
 
 // turn is what the workers wait for that yielded since the last one.
 type turn struct {
-	workers int           // under Pacer.mu
+	weights int           // under Pacer.mu
 	joined  time.Time     // under Pacer.mu: when the last one came
-	each    time.Duration // set before begun is closed
+	each    time.Duration // for each unit of weight; set before begun is closed
 	begun   chan struct{}
 }
 
-// New returns a Pacer. share says how long workers run, in ratio to the time that they waited; it must not block. Close frees two file
+// New returns a Pacer. share says how long workers run, in ratio to the time that they waited. Close frees two file
 // descriptors.
 func New(share func() float64) *Pacer { return &Pacer{share: share, poller: newPoller()} }
 
@@ -43,43 +44,45 @@ func (p *Pacer) Close() { p.poller.close() }
 
 // Worker is the state of one goroutine that works in the background.
 type Worker struct {
-	pacer *Pacer
-	until time.Time
+	pacer  *Pacer
+	weight int
+	until  time.Time
 }
 
-// Worker returns a worker whose first turn has begun.
-func (p *Pacer) Worker() Worker { return Worker{p, time.Now().Add(shortestTurn)} }
+// Worker returns a worker whose first turn has begun. Workers divide a turn by their weights.
+func (p *Pacer) Worker(weight int) Worker { return Worker{p, weight, time.Now().Add(shortestTurn)} }
 
 // Yield waits for the next turn if this one is over. Call it every 100 microseconds or so, with no lock held that requests need.
 func (w *Worker) Yield() {
 	if time.Until(w.until) < 0 {
-		each := w.pacer.wait()
+		each := w.pacer.wait(w.weight)
 		w.until = time.Now().Add(each)
 	}
 }
 
 // wait returns when the next turn begins, with the caller's part of it.
-func (p *Pacer) wait() time.Duration {
-	t, first := p.join()
+func (p *Pacer) wait(weight int) time.Duration {
+	t, first := p.join(weight)
 	if first {
 		p.letOthersRun()
+		share := p.share()
 		p.mu.Lock()
 		p.next = nil
+		t.each = p.waits.turn(time.Since(t.joined), share) / time.Duration(t.weights)
 		p.mu.Unlock()
-		t.each = turnLength(time.Since(t.joined), p.share()) / time.Duration(t.workers)
 		close(t.begun)
 	}
 	<-t.begun
-	return t.each
+	return t.each * time.Duration(weight)
 }
 
-func (p *Pacer) join() (t *turn, first bool) {
+func (p *Pacer) join(weight int) (t *turn, first bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if first = p.next == nil; first {
 		p.next = &turn{begun: make(chan struct{})}
 	}
-	p.next.workers++
+	p.next.weights += weight
 	p.next.joined = time.Now()
 	return p.next, first
 }
@@ -95,6 +98,14 @@ func (p *Pacer) letOthersRun() {
 	}
 }
 
-func turnLength(waited time.Duration, share float64) time.Duration {
-	return min(max(time.Duration(float64(waited)*share), shortestTurn), longestTurn)
+// waits remembers how long workers have waited of late.
+type waits struct{ usual time.Duration }
+
+// turn returns the length of the turn after a wait. A wait that was longer than usual, as by a garbage collection, shortens it: the two together
+// are the latency of requests.
+func (w *waits) turn(waited time.Duration, share float64) time.Duration {
+	const memory = 16 // about so many waits count
+	w.usual += (min(waited, 2*w.usual+shortestTurn) - w.usual) / memory
+	fair := time.Duration(float64(w.usual) * share)
+	return min(max(fair-max(waited-w.usual, -fair/4), shortestTurn), longestTurn)
 }

@@ -1,7 +1,7 @@
 // Package rowbuffer keeps the latest writes of rows until they are sorted. To add a row costs a copy and one place in a hash table, where a
 // sorted structure costs a search through memory that no cache of the processor holds.
 //
-// Rows is a piece of memory that is filled from its beginning and emptied as a whole. Its records never move or change:
+// Rows fills chunks of a Pool one after the other, and is emptied as a whole. Its records never move or change:
 //
 //	+----------+----------+---------+------------+-----+-----+
 //	| prev u32 | len u32  | kind u8 | keyLen u32 | key | row |      little-endian, padded to 8 bytes
@@ -13,5 +13,5 @@
 //
 // A removal is a record of its own. The removal of a range is remembered by its ends: it hides all that was added before.
 //
-// The package has no locks. One goroutine at a time may change Rows or look into its index; the records of a chain may be read meanwhile.
+// The package has no locks. One goroutine at a time may change the Rows of a pool or look into their indexes; the records of a chain may be read meanwhile.
 package rowbuffer

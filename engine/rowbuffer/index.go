@@ -21,27 +21,27 @@ type index struct {
 
 const (
 	startPlaces = 1 << 10
-	queueLen    = 32
+	queueLen    = 16
 )
 
-// reset empties the index and keeps its memory.
+// reset empties the index and keeps its memory, unless little of it was needed.
 func (x *index) reset() {
-	if x.places == nil {
+	if x.count*8 <= len(x.places) {
 		x.places, x.mask = make([]uint64, startPlaces), startPlaces-1
 	}
 	clear(x.places)
 	x.count, x.queued = 0, 0
 }
 
-func keyAt(mem []byte, at uint32) []byte {
-	entry, _ := entryAt(mem, at)
+func keyAt(mem *records, at uint32) []byte {
+	entry, _ := mem.entry(at)
 	return entry[entryHead:][:binary.LittleEndian.Uint32(entry[1:])]
 }
 
-func holds(mem []byte, at uint32, key []byte) bool { return bytes.Equal(keyAt(mem, at), key) }
+func holds(mem *records, at uint32, key []byte) bool { return bytes.Equal(keyAt(mem, at), key) }
 
 // find returns the key's place, or the empty one where it would be.
-func (x *index) find(mem []byte, hash uint32, key []byte) uint32 {
+func (x *index) find(mem *records, hash uint32, key []byte) uint32 {
 	for i := hash & x.mask; ; i = (i + 1) & x.mask {
 		p := x.places[i]
 		if p == 0 || uint32(p>>32) == hash && holds(mem, uint32(p), key) {
@@ -51,7 +51,7 @@ func (x *index) find(mem []byte, hash uint32, key []byte) uint32 {
 }
 
 // get returns where the last record of a key is, 0 if there is none.
-func (x *index) get(mem []byte, hash uint32, key []byte) uint32 {
+func (x *index) get(mem *records, hash uint32, key []byte) uint32 {
 	for i := x.queued - 1; i >= 0; i-- {
 		if p := x.queue[i]; uint32(p>>32) == hash && holds(mem, uint32(p), key) {
 			return uint32(p)
@@ -61,15 +61,15 @@ func (x *index) get(mem []byte, hash uint32, key []byte) uint32 {
 }
 
 // set makes a record the last one of its key.
-func (x *index) set(mem []byte, hash, at uint32) {
+func (x *index) set(mem *records, hash, at uint32) {
 	x.queue[x.queued] = uint64(hash)<<32 | uint64(at)
 	prefetch.At(&x.places[hash&x.mask], 1)
 	if x.queued++; x.queued < queueLen {
 		return
 	}
 	for _, p := range &x.queue {
-		if was := x.places[uint32(p>>32)&x.mask]; was>>32 == p>>32 {
-			prefetch.At(&mem[int(uint32(was))*unit], prefetch.Line)
+		if was := x.places[uint32(p>>32)&x.mask]; was != 0 && was>>32 == p>>32 {
+			prefetch.At(&mem.from(uint32(was))[0], prefetch.Line)
 		}
 	}
 	for _, p := range &x.queue {
@@ -78,7 +78,7 @@ func (x *index) set(mem []byte, hash, at uint32) {
 	x.queued = 0
 }
 
-func (x *index) enter(mem []byte, place uint64) {
+func (x *index) enter(mem *records, place uint64) {
 	i := x.find(mem, uint32(place>>32), keyAt(mem, uint32(place)))
 	isNew := x.places[i] == 0
 	x.places[i] = place

@@ -5,17 +5,19 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/rondokv/rondo/engine/offheap"
 	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // Slots is how many chains there are.
-const Slots = 16384
+const Slots = 2048
 
 const (
 	unit      = 8 // records begin at multiples of it
 	linkLen   = 8 // prev and len
 	entryHead = 5 // kind and keyLen
+
+	// writeAhead is how much memory is prefetched for the next record.
+	writeAhead = 4 * prefetch.Line
 )
 
 // Kinds of entries.
@@ -24,15 +26,21 @@ const (
 	kindRemove
 )
 
-// EntrySize returns how much room a write needs.
-func EntrySize(key, row []byte) int {
+// recordSize returns how much room a write needs.
+func recordSize(key, row []byte) int {
 	return (linkLen + entryHead + len(key) + len(row) + unit - 1) &^ (unit - 1)
 }
 
-// Rows is a bounded amount of writes.
+// Rows is writes in the order in which they came.
 type Rows struct {
-	mem   []byte
-	used  int
+	pool  *Pool
+	mem   records
+	room  []byte // the rest of the last chunk
+	next  uint32 // the place of room
+	last  uint32 // the place of the last record
+	size  int
+	loose int // 1 + the slot whose chain the last record has yet to join; 0: it has
+	long  int // 1 + a slot whose chain has become long; 0: none
 	index index
 	heads [Slots]head
 	gone  []removal
@@ -47,49 +55,54 @@ type head struct {
 // removal is the removal of a range.
 type removal struct {
 	lo, hi []byte
-	at     uint32 // place of the next record
+	at     uint32 // above the places of earlier records, not above those of later ones
 }
 
-// New returns Rows with room for size bytes of records. Free gives it back.
-func New(size int) *Rows {
-	r := &Rows{mem: offheap.Allocate(unit + size)}
+// New returns Rows that take their memory from a pool. Reset gives it back.
+func New(pool *Pool) *Rows {
+	r := &Rows{pool: pool}
 	r.Reset()
 	return r
 }
 
-// Free gives the memory back.
-func (r *Rows) Free() {
-	offheap.Release(r.mem)
-	r.mem = nil
-}
-
 // Reset forgets all records.
 func (r *Rows) Reset() {
-	r.used = unit // place 0 is none
+	for _, c := range r.mem.chunks {
+		r.pool.put(c)
+	}
 	r.index.reset()
-	r.heads = [Slots]head{}
-	r.gone = nil
+	*r = Rows{pool: r.pool, mem: records{shift: r.pool.shift}, index: r.index}
 }
 
-// Room returns how many bytes of records can be added, by EntrySize.
-func (r *Rows) Room() int { return len(r.mem) - r.used }
+// Size returns how many bytes of the pool the records take.
+func (r *Rows) Size() int { return r.size }
 
-// Size returns how many bytes of records there can be.
-func (r *Rows) Size() int { return len(r.mem) - unit }
-
-// Empty reports whether nothing was added.
-func (r *Rows) Empty() bool { return r.used == unit && len(r.gone) == 0 }
+// place makes room for a record of n bytes.
+func (r *Rows) place(n int) (b []byte, at uint32) {
+	if len(r.room) < n {
+		c := r.pool.get(n)
+		r.mem.chunks = append(r.mem.chunks, c)
+		r.size += len(c.bytes)
+		r.room, r.next = c.bytes, uint32(len(r.mem.chunks))<<r.mem.shift
+	}
+	b, r.room = r.room[:n], r.room[n:]
+	r.last, r.next = r.next, r.next+uint32(n/unit)
+	if len(r.room) > writeAhead {
+		prefetch.At(&r.room[0], writeAhead)
+	}
+	return b, r.last
+}
 
 // Removals returns how many ranges were removed.
 func (r *Rows) Removals() int { return len(r.gone) }
 
-// Add adds a write, a nil row being a removal, and returns its entry. hash is the key's, slot its chain's. REQUIRES: there is room.
+// Add adds a write, a nil row being a removal, and returns its entry. hash is the key's, slot its chain's.
 func (r *Rows) Add(slot int, hash uint32, key, row []byte) (entry []byte) {
-	at := uint32(r.used / unit)
-	b := r.mem[r.used:]
+	r.link()
+	b, at := r.place(recordSize(key, row))
 	n := entryHead + len(key) + len(row)
-	h := &r.heads[slot]
-	binary.LittleEndian.PutUint32(b, h.last)
+	r.loose = slot + 1
+	prefetch.At(&r.heads[slot], 1)
 	binary.LittleEndian.PutUint32(b[4:], uint32(n))
 	entry = b[linkLen : linkLen+n : linkLen+n]
 	entry[0] = kindSet
@@ -99,51 +112,8 @@ func (r *Rows) Add(slot int, hash uint32, key, row []byte) (entry []byte) {
 	binary.LittleEndian.PutUint32(entry[1:], uint32(len(key)))
 	copy(entry[entryHead:], key)
 	copy(entry[entryHead+len(key):], row)
-	r.used += EntrySize(key, row)
-	h.last = at
-	h.count++
-	r.index.set(r.mem, hash, at)
+	r.index.set(&r.mem, hash, at)
 	return entry
-}
-
-// Take empties a slot's chain. The records are read by Next, from the last one back.
-func (r *Rows) Take(slot int) (last uint32) {
-	last = r.heads[slot].last
-	r.heads[slot] = head{}
-	return last
-}
-
-// Count returns about how many records a slot's chain has.
-func (r *Rows) Count(slot int) int { return int(r.heads[slot].count) }
-
-// Restore undoes Take: the records come back before those that were added since. REQUIRES: nobody reads the slot's chain.
-func (r *Rows) Restore(slot int, last uint32) {
-	first := r.heads[slot].last
-	if first == 0 {
-		r.heads[slot].last = last
-		return
-	}
-	for {
-		_, before := entryAt(r.mem, first)
-		if before == 0 {
-			binary.LittleEndian.PutUint32(r.mem[int(first)*unit:], last)
-			return
-		}
-		first = before
-	}
-}
-
-// Next returns the entry of a record of a chain, and the record before it, 0 at the chain's beginning.
-func (r *Rows) Next(at uint32) (entry []byte, before uint32) { return entryAt(r.mem, at) }
-
-// Prefetch says that a record will be read soon.
-func (r *Rows) Prefetch(at uint32) { prefetch.At(&r.mem[int(at)*unit], 4*prefetch.Line) }
-
-// entryAt returns the entry of a record, and the place of the one before it in its chain.
-func entryAt(mem []byte, at uint32) (entry []byte, prev uint32) {
-	b := mem[int(at)*unit:]
-	n := binary.LittleEndian.Uint32(b[4:])
-	return b[linkLen : linkLen+n : linkLen+n], binary.LittleEndian.Uint32(b)
 }
 
 // Found says what Rows knows of a key.
@@ -156,16 +126,16 @@ const (
 	Set
 )
 
-// Find returns the last write of a key. The row must not be changed, and is valid until Reset or Free.
+// Find returns the last write of a key. The row must not be changed, and is valid until Reset.
 func (r *Rows) Find(hash uint32, key []byte) ([]byte, Found) {
-	at := r.index.get(r.mem, hash, key)
+	at := r.index.get(&r.mem, hash, key)
 	if r.Hides(key, at) {
 		return nil, Removed
 	}
 	if at == 0 {
 		return nil, Unknown
 	}
-	entry, _ := entryAt(r.mem, at)
+	entry, _ := r.mem.entry(at)
 	if entry[0] == kindRemove {
 		return nil, Removed
 	}
@@ -184,7 +154,7 @@ func (r *Rows) Hides(key []byte, at uint32) bool {
 
 // RemoveRange hides the keys in [lo, hi) that were written before, here or elsewhere. Their records stay in the chains.
 func (r *Rows) RemoveRange(lo, hi []byte) {
-	r.gone = append(r.gone, removal{bytes.Clone(lo), bytes.Clone(hi), uint32(r.used / unit)})
+	r.gone = append(r.gone, removal{bytes.Clone(lo), bytes.Clone(hi), r.last + 1})
 }
 
 // ErrEntry reports bytes that are no entry.

@@ -16,12 +16,18 @@ func hashOf(key []byte) uint32 {
 	return h.Sum32()
 }
 
+func newPool(t *testing.T, size int) *Pool {
+	p := NewPool(size)
+	t.Cleanup(p.Free)
+	return p
+}
+
 // TestAgainstMap writes, removes and looks up at random, with few keys, so that they collide, and compares with a map.
 func TestAgainstMap(t *testing.T) {
 	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		rows := New(1 << 20)
-		for round := range 2 { // the second one in memory that was used before
+		rows := New(newPool(t, 2<<10<<(seed%10))) // some pools overflow, and some have chunks shorter than a record
+		for round := range 2 {                    // the second one in memory that was used before
 			twin := map[string][]byte{} // a nil row: removed
 			for range 3000 {
 				key := fmt.Appendf(nil, "%03d", r.IntN(500))
@@ -51,32 +57,30 @@ func TestAgainstMap(t *testing.T) {
 				}
 			}
 			rows.Reset()
-			if _, found := rows.Find(hashOf([]byte("001"))&0xff, []byte("001")); found != Unknown || !rows.Empty() {
+			if _, found := rows.Find(hashOf([]byte("001"))&0xff, []byte("001")); found != Unknown || rows.Size() != 0 {
 				t.Fatal("there is something after Reset")
 			}
 		}
-		rows.Free()
 	}
 }
 
 // chain returns the rows of a chain, the last one first.
-func chain(t *testing.T, rows *Rows, at uint32) (all []string) {
+func chain(t *testing.T, c Chain) (all []string) {
 	t.Helper()
-	for at != 0 {
-		entry, before := rows.Next(at)
+	for !c.Empty() {
+		entry, _ := c.Next()
 		_, row, err := ParseEntry(entry)
 		if err != nil {
 			t.Fatal(err)
 		}
-		all, at = append(all, string(row)), before
+		all = append(all, string(row))
 	}
 	return all
 }
 
 // TestChains: a chain that was taken comes back before what was added meanwhile, and its records stay in the index.
 func TestChains(t *testing.T) {
-	rows := New(1 << 12)
-	defer rows.Free()
+	rows := New(newPool(t, 1<<12))
 	add := func(slot int, row string) { rows.Add(slot, 1, []byte("key"+row), []byte(row)) }
 	for _, meanwhile := range []bool{false, true} {
 		rows.Reset()
@@ -84,8 +88,8 @@ func TestChains(t *testing.T) {
 		add(8, "other")
 		add(7, "b")
 		taken := rows.Take(7)
-		if again := rows.Take(7); again != 0 {
-			t.Errorf("taken twice: %v", chain(t, rows, again))
+		if again := rows.Take(7); !again.Empty() {
+			t.Errorf("taken twice: %v", chain(t, again))
 		}
 		want := "[b a]"
 		if meanwhile {
@@ -94,7 +98,7 @@ func TestChains(t *testing.T) {
 			want = "[d c b a]"
 		}
 		rows.Restore(7, taken)
-		if got := fmt.Sprint(chain(t, rows, rows.Take(7))); got != want {
+		if got := fmt.Sprint(chain(t, rows.Take(7))); got != want {
 			t.Errorf("chain %v, want %v", got, want)
 		}
 		if row, found := rows.Find(1, []byte("keya")); found != Set || string(row) != "a" {
@@ -103,20 +107,46 @@ func TestChains(t *testing.T) {
 	}
 }
 
-// TestRoom: EntrySize is what Add takes, to the last byte.
-func TestRoom(t *testing.T) {
-	rows := New(EntrySize([]byte("a"), nil) + EntrySize([]byte("bc"), make([]byte, 100)))
-	defer rows.Free()
-	rows.Add(0, 1, []byte("a"), nil)
-	rows.Add(0, 2, []byte("bc"), make([]byte, 100))
-	if rows.Room() != 0 {
-		t.Errorf("%d bytes are left", rows.Room())
+func TestRowsShareAPool(t *testing.T) {
+	pool := newPool(t, 1<<20)
+	stays, goes := New(pool), New(pool)
+	stays.Add(0, 1, []byte("a"), []byte("stays"))
+	for range 50 {
+		for range 100 {
+			goes.Add(0, 2, []byte("b"), make([]byte, 1000))
+		}
+		goes.Add(0, 2, []byte("b"), make([]byte, 100<<10))
+		if goes.Size() < 200_000 || pool.Used() != stays.Size()+goes.Size() {
+			t.Fatalf("the pool counts %d bytes, its rows %d and %d", pool.Used(), stays.Size(), goes.Size())
+		}
+		goes.Reset()
+	}
+	if pool.Resident() > 128<<10 {
+		t.Errorf("%d bytes were touched: chunks are not used again", pool.Resident())
+	}
+	if row, _ := stays.Find(1, []byte("a")); string(row) != "stays" {
+		t.Errorf("the other row is %q", row)
+	}
+}
+
+func TestLongChainsAreReported(t *testing.T) {
+	rows := New(newPool(t, 1<<20))
+	var told []int
+	for i := range 2 * longChain {
+		for _, slot := range []int{5, 10 + i%3} {
+			rows.Add(slot, 1, []byte("k"), nil)
+			if long, ok := rows.Long(); ok {
+				told = append(told, long)
+			}
+		}
+	}
+	if fmt.Sprint(told) != "[5 5]" {
+		t.Errorf("long are %v, want slot 5 twice", told)
 	}
 }
 
 func TestParseEntry(t *testing.T) {
-	rows := New(1 << 10)
-	defer rows.Free()
+	rows := New(newPool(t, 1<<10))
 	for _, want := range []map[string][]byte{{"k": []byte("row")}, {"k": nil}, {"": {}}} {
 		for key := range maps.Keys(want) {
 			entry := rows.Add(0, 0, []byte(key), want[key])

@@ -1,0 +1,130 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// runDrain brings stripes of the write buffer into tables when they are due.
+func (s *Store) runDrain() {
+	defer s.wg.Done()
+	for {
+		select {
+		case <-s.stop:
+			return
+		case <-s.latch.failed:
+			s.buffer.look()
+			return
+		case <-s.buffer.full:
+		}
+		if due := s.buffer.due(s.fs.logAge()); due != 0 {
+			if s.retire(due) != nil { // it has latched, or no files can be created
+				s.pause()
+			}
+			s.buffer.wakeDrain()
+		}
+	}
+}
+
+// pause lets the next try wait.
+func (s *Store) pause() {
+	select {
+	case <-s.stop:
+	case <-s.latch.failed:
+	case <-time.After(noRoomPause):
+	}
+}
+
+// Flush brings all rows into tables.
+func (s *Store) Flush() error { return s.retire(allStripes) }
+
+// retire brings what some stripes have now into tables, forgets it, and removes the logs that nobody needs then.
+func (s *Store) retire(set stripeSet) error {
+	w := &s.buffer
+	w.retiring.Lock()
+	defer w.retiring.Unlock()
+	w.seal(set)
+	for n := range set.all {
+		if err := s.drainSlowly(n*stripeSlots, (n+1)*stripeSlots-1, sealedRows); err != nil {
+			return err
+		}
+	}
+	if err := s.flushMemTable(); err != nil {
+		return err
+	}
+	w.forget(set)
+	needed := w.neededLogs(s.fs.logs.number)
+	if err := s.saveNeeded(needed); err != nil {
+		return err
+	}
+	first := slices.Min(needed[:])
+	if err := s.id.update(func(id *identity) { id.First = first }); err != nil {
+		return err
+	}
+	s.fs.kept.release(first)
+	s.fs.kept.remove(s.fs.FS)
+	s.sublevels.Store(s.db.Metrics().Levels[0].Sublevels)
+	return nil
+}
+
+func (s *Store) flushMemTable() error {
+	if err := s.fs.making.refuses(); err != nil {
+		return err
+	}
+	flushed, err := s.db.AsyncFlush()
+	if err != nil {
+		return fmt.Errorf("engine: flush: %w", err)
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-s.stop:
+		return ErrClosed
+	case <-s.latch.failed:
+		return s.latch.err()
+	}
+}
+
+// seal lets later writes to some stripes begin new generations, before the memtable is flushed.
+func (w *writeBuffer) seal(set stripeSet) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for n := range set.all {
+		w.stripes[n].open, w.stripes[n].read = nil, false
+	}
+}
+
+// forget drops the sealed generations of some stripes.
+func (w *writeBuffer) forget(set stripeSet) {
+	w.moving.Lock()
+	defer w.moving.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for n := range set.all {
+		t := &w.stripes[n]
+		for len(t.gens) > 0 && t.gens[0].rows != t.open {
+			rows := t.gens[0].rows
+			t.gens = slices.Clone(t.gens[1:])
+			if rows.Reset(); len(w.spare) < stripes {
+				w.spare = append(w.spare, rows)
+			}
+		}
+	}
+	w.room.Broadcast()
+}
+
+// neededLogs says for each stripe in which log its rows begin that are in no table.
+type neededLogs [stripes]uint64
+
+// neededLogs gives an empty stripe the log in use, which present returns.
+func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for n, t := range w.stripes {
+		if needed[n] = present(); len(t.gens) > 0 {
+			needed[n] = t.gens[0].since
+		}
+	}
+	return needed
+}

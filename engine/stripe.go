@@ -1,0 +1,121 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/rowbuffer"
+)
+
+// The write buffer is cut into stripes of neighbouring slots, which share its memory and go into tables one at a time, the fullest first.
+// Tables of different stripes do not overlap. So a sublevel of level 0 holds more writes than the buffer does, as in replacement selection
+// (Knuth, The Art of Computer Programming, 5.4.1), and the work comes in small, even pieces.
+const (
+	stripeSlots = rowbuffer.Slots
+	stripes     = object.SlotCount / stripeSlots
+
+	// mostRemovals bounds how many removals of ranges a read has to look at. At half as many a stripe goes into tables.
+	mostRemovals = 256
+	// mostKept is how many logs may begin before a stripe goes into tables, however little it has.
+	mostKept = 2 * stripes
+)
+
+type stripe struct {
+	open *rowbuffer.Rows // of the last generation, if that takes writes
+	gens []generation    // oldest first. Only who holds moving takes some away
+	read bool            // the memtable has rows of it, which were sorted for a reader
+}
+
+// generation is the writes of a stripe that go into tables together.
+type generation struct {
+	rows  *rowbuffer.Rows
+	since uint64 // its rows are in this log or in later ones
+	began logAge
+}
+
+// logAge says how much has been logged since the store was opened.
+type logAge struct{ files, bytes int64 }
+
+func (t *stripe) removals() (n int) {
+	for _, g := range t.gens {
+		n += g.rows.Removals()
+	}
+	return n
+}
+
+// beginLocked begins a generation.
+func (w *writeBuffer) beginLocked(stripe int, log uint64, now logAge) *rowbuffer.Rows {
+	t := &w.stripes[stripe]
+	if last := len(w.spare) - 1; last >= 0 {
+		t.open, w.spare = w.spare[last], w.spare[:last]
+	} else {
+		t.open = rowbuffer.New(w.pool)
+	}
+	t.gens = append(t.gens, generation{t.open, log, now})
+	return t.open
+}
+
+// stripeSet has a bit for each stripe.
+type stripeSet uint32
+
+const allStripes stripeSet = 1<<stripes - 1
+
+// stripesOf returns the stripes in which rows of [lo, hi) may be.
+func stripesOf(lo, hi []byte) (set stripeSet) {
+	first, last, some := bufferSlots(lo, hi)
+	for n := first / stripeSlots; some && n <= last/stripeSlots; n++ {
+		set |= 1 << n
+	}
+	return set
+}
+
+func (set stripeSet) all(yield func(int) bool) {
+	for n := range stripes {
+		if set&(1<<n) != 0 && !yield(n) {
+			return
+		}
+	}
+}
+
+// stripeLoad is what decides when a stripe goes into tables.
+type stripeLoad struct {
+	stripe, bytes int
+	read          bool
+	overdue       bool // it has many removals, or keeps much of the log, which a start has to read
+}
+
+// due returns the stripes that are to go into tables now.
+func (w *writeBuffer) due(now logAge) stripeSet {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var loads [stripes]stripeLoad
+	for n := range w.stripes {
+		t, l := &w.stripes[n], &loads[n]
+		*l = stripeLoad{stripe: n, read: t.read, overdue: t.removals() >= mostRemovals/2}
+		for _, g := range t.gens {
+			l.bytes += g.rows.Size()
+			l.overdue = l.overdue || now.files-g.began.files > mostKept || now.bytes-g.began.bytes > int64(w.size)*5/2
+		}
+	}
+	return chooseStripes(loads[:], w.size)
+}
+
+// chooseStripes takes the stripes that are overdue, or else the fullest one once the room that is left would just last while it goes. Those
+// that were read go along, since the flush makes a table of them in any case, as long as a memtable has room for them.
+func chooseStripes(loads []stripeLoad, size int) (set stripeSet) {
+	slices.SortFunc(loads, func(a, b stripeLoad) int { return cmp.Compare(b.bytes, a.bytes) })
+	overdue := slices.ContainsFunc(loads, func(l stripeLoad) bool { return l.overdue })
+	used, chosen := 0, 0
+	for i, l := range loads {
+		used += l.bytes
+		if i == 0 && !overdue || (l.overdue || l.read) && chosen < size*2/5 {
+			set |= 1 << l.stripe
+			chosen += l.bytes
+		}
+	}
+	if !overdue && size-used > max(chosen*3/2, size/4) {
+		return 0
+	}
+	return set
+}
