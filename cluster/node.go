@@ -94,6 +94,7 @@ type Options struct {
 
 // Node runs operations on the rows of its store.
 type Node struct {
+	upcoming   sync.Pool // of *Upcoming
 	workspaces sync.Pool // of *dynamo.Workspace
 
 	store  Store

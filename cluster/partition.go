@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // partition drives the core of one partition. It is the unit of locking.
@@ -76,6 +77,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	r := &c.Request
 	var w *dynamo.Workspace
 	if c.several {
+		prefetch.Of(p.core)
 		r = c.send()
 	} else {
 		w = p.node.workspace()
@@ -256,6 +258,9 @@ func settleAll(batches []stored) error {
 	var at instant // one for all, since they are settled one after the other
 	for i := 0; i < len(batches); i++ {
 		b := batches[i]
+		if i+1 < len(batches) {
+			prefetch.Of(batches[i+1].part.core)
+		}
 		if err := b.commit.Wait(); err != nil {
 			b.part.fail()
 			if first == nil {

@@ -49,6 +49,12 @@ func (n *Node) Receive(from object.NodeID, ms []wire.Message) {
 			at = n.instant()
 			n.wake(at.now)
 		}
+		if i%UpcomingKeys == 0 {
+			n.prefetchRows(ms[i:min(i+UpcomingKeys, len(ms))])
+		}
+		if i+1 < len(ms) {
+			n.prefetchCore(ms[i+1])
+		}
 		batches = n.receive(from, m, at, batches)
 	}
 	n.settle(batches, "what peers sent is not durable")
@@ -103,6 +109,12 @@ func (n *Node) receive(from object.NodeID, m wire.Message, at instant, batches [
 		at.now = n.Time()
 	}
 	p.present = at.present
+	switch m.(type) {
+	case *wire.Write:
+		p.core.Prefetch(true)
+	case *wire.Read:
+		p.core.Prefetch(false)
+	}
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
 )
@@ -21,7 +22,7 @@ type Upcoming struct {
 
 // Add adds a key, if there is room.
 func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) {
-	if u.n < UpcomingKeys && len(ref.Name) <= maxUpcomingName {
+	if u.n < UpcomingKeys && slot < object.SlotCount && len(ref.Name) <= maxUpcomingName {
 		u.refs[u.n], u.slots[u.n] = ref, slot
 		u.n++
 	}
@@ -47,4 +48,47 @@ func (n *Node) Prefetch(u *Upcoming) {
 	}
 	clear(u.refs[:u.n])
 	u.n = 0
+}
+
+// prefetchCalls prefetches what Finish needs of the next calls. All other connections have run while the first one waited for the log.
+func prefetchCalls(next []*Call) {
+	if len(next) > 3 {
+		prefetch.Of(next[3])
+	}
+	if len(next) > 1 && len(next[1].stored) > 0 {
+		prefetch.At(next[1].part, 1)
+		prefetch.At(&next[1].stored[0], 1)
+	}
+}
+
+// prefetchRows prefetches the partitions of some messages, and the first row of each.
+func (n *Node) prefetchRows(ms []wire.Message) {
+	u, ok := n.upcoming.Get().(*Upcoming)
+	if !ok {
+		u = new(Upcoming)
+	}
+	for _, m := range ms {
+		if number := int(m.Head().Partition); number < len(n.partitions) {
+			prefetch.Of(&n.partitions[number])
+		}
+		switch m := m.(type) {
+		case *wire.Write:
+			if len(m.Rows) > 0 {
+				u.Add(m.Rows[0].Ref, m.Slot)
+			}
+		case *wire.Read:
+			if len(m.Keys) > 0 {
+				u.Add(m.Keys[0].Ref, m.Slot)
+			}
+		}
+	}
+	n.Prefetch(u)
+	n.upcoming.Put(u)
+}
+
+// prefetchCore prefetches the core that a message is for.
+func (n *Node) prefetchCore(m wire.Message) {
+	if number := int(m.Head().Partition); number < len(n.partitions) {
+		prefetch.Of(n.partitions[number].core)
+	}
 }

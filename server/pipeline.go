@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -92,7 +93,8 @@ func (t *step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 // Detached implements dynamo.Detacher. A script may publish what it has read after its step.
 func (t *step) Detached() bool {
 	_, script := command.Inner(t.op).(*command.Program)
-	return !script && (t.reply.Kind == resp.KindInt || t.reply.Kind == resp.KindBulks)
+	kind := t.reply.Kind
+	return !script && (kind == resp.KindInt || kind == resp.KindBulks || kind == resp.KindSimple || kind == resp.KindNil)
 }
 
 // evalPanic is a panic during the evaluation of an operation.
@@ -107,7 +109,9 @@ func (p *pipeline) push(e *entry, args [][]byte) *step {
 		p.steps = append(p.steps, new(step))
 	}
 	t := p.steps[p.used]
-	p.used++
+	if p.used++; p.used < len(p.steps) {
+		prefetch.Of(p.steps[p.used])
+	}
 	t.e, t.args, t.parts = e, args, nil
 	return t
 }
@@ -238,7 +242,10 @@ func (s *session) answer() {
 	now := s.srv.nanos()
 	took := now - p.since
 	misses := s.srv.events.wanted()&command.EventMiss != 0
-	for _, t := range p.steps[:p.used] {
+	for i, t := range p.steps[:p.used] {
+		if i+2 < p.used {
+			prefetch.Of(p.steps[i+2]) // other connections have run meanwhile
+		}
 		if misses && t.e != nil {
 			s.tellMisses(t)
 		}
