@@ -83,10 +83,17 @@ func measureCluster(ctx context.Context, o ClusterOptions, work string) (r Clust
 			return r, err
 		}
 	}
-	if o.Profile != "" {
-		r.Profiles, err = rondo.profile(ctx)
+	for _, l := range loads {
+		if o.Profile == "" || l.system.name == redisName {
+			continue
+		}
+		profiles, err := l.profile(ctx)
+		if err != nil {
+			return r, fmt.Errorf("%s: %w", l.system.name, err)
+		}
+		r.Profiles = append(r.Profiles, profiles...)
 	}
-	return r, err
+	return r, nil
 }
 
 // rounds gives every system its turns. The order of cells and systems is turned about every other round.

@@ -75,7 +75,7 @@ func compare(ctx context.Context, o *CompareOptions, work string) (r CompareRepo
 		}
 		defer restore()
 	}
-	pool := newPool(Options{Seed: o.seed(), ValueMax: o.ValueSize, Compressible: o.Compressible})
+	pool := newPool(Options{Seed: o.seed(), ValueMax: max(o.ValueSize, largeSize), Compressible: o.Compressible})
 	sides := make([]*side, len(o.Servers))
 	for i, s := range o.Servers {
 		sides[i] = &side{host: newHost(work, i, s), o: o, pool: pool, loaded: map[string]bool{}}
@@ -97,6 +97,16 @@ func compare(ctx context.Context, o *CompareOptions, work string) (r CompareRepo
 		}
 	}
 	r.finish()
+	for i, s := range sides {
+		if o.Profile == "" || !s.server.Profiles {
+			continue
+		}
+		profiles, err := s.profile(ctx, r.Servers[i].Cells)
+		if err != nil {
+			return r, fmt.Errorf("%s: %w", s.server.Name, err)
+		}
+		r.Profiles = append(r.Profiles, profiles...)
+	}
 	return r, nil
 }
 

@@ -39,13 +39,16 @@ func TestCompareTwoRedis(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range r.Servers {
-		if 2*len(s.Cells) != len(DefaultCells()) || s.Version == "" {
+		if len(s.Cells) != len(o.Only) || s.Version == "" {
 			t.Errorf("%s: %d cells, version %q", s.Name, len(s.Cells), s.Version)
 		}
 		for _, c := range s.Cells {
 			m := c.Median
 			if len(c.Samples) != 2 || m.Operations == 0 || m.Throughput <= 0 || m.Latency.P50 <= 0 || m.CPUPerOp <= 0 || c.RSS < 1<<20 {
 				t.Errorf("%s %s: %+v", s.Name, c.Cell, c)
+			}
+			if c.Latency.Count != c.Samples[0].Operations+c.Samples[1].Operations {
+				t.Errorf("%s %s: %d latencies are not those of all rounds", s.Name, c.Cell, c.Latency.Count)
 			}
 			if m.ServerBusy > 1.2 {
 				t.Errorf("%s %s: server used %.2f cores, is pinned to one", s.Name, c.Cell, m.ServerBusy)

@@ -31,7 +31,7 @@ func (c Cell) String() string { return fmt.Sprintf("%s/%d", c.Command, c.Pipelin
 // DefaultCells are commands on strings, hashes and sets at pipeline 1 and 16, and
 // PING before them: the cost of connections and protocol alone.
 func DefaultCells() []Cell {
-	return cellsOf(Ping, Set, Get, HSet, HGet, HGetAll, SAdd, SIsMember, SPop)
+	return slices.Concat(cellsOf(Ping), cellsOf(stringCommands()...), cellsOf(HSet, HGet, HGetAll, SAdd, SIsMember, SPop))
 }
 
 func cellsOf(commands ...Command) (cells []Cell) {
@@ -67,6 +67,7 @@ type CompareOptions struct {
 
 	StartTimeout time.Duration // for a server to answer PING
 	TempDir      string        // parent of the servers' directories; empty = the system's
+	Profile      string        // directory for a CPU profile of each Rondo in each cell; empty = none
 	JSONPath     string        // write the report there, too; empty = do not
 	Progress     io.Writer     // a line a step; nil = none
 }
@@ -116,8 +117,8 @@ func (o CompareOptions) withDefaults() CompareOptions {
 	if len(o.Only) > 0 && slices.Equal(o.Cells, d.Cells) {
 		o.Cells = AllCells()
 	}
-	if o.Driver == RedisBenchmark { // it has one hash and one set
-		o.Cells = slices.DeleteFunc(slices.Clone(o.Cells), func(c Cell) bool { return c.Command.collection() != "" })
+	if o.Driver == RedisBenchmark { // it has one hash and one set, and checks no replies
+		o.Cells = slices.DeleteFunc(slices.Clone(o.Cells), func(c Cell) bool { return !slices.Contains([]Command{Ping, Set, Get}, c.Command) })
 	}
 	if o.Requests == 0 {
 		o.Duration = orDefault(o.Duration, d.Duration)
@@ -160,6 +161,7 @@ func (o CompareOptions) Validate() error {
 		{o.Duration >= 0 && o.WarmUp >= 0, "duration and warm-up", o.Duration, "0 or more"},
 		{o.Driver == Raw || o.Driver == RedisBenchmark, "driver", o.Driver, "raw or redis-benchmark"},
 		{o.Driver == Raw || o.Requests > 0, "requests", o.Requests, "more than 0 with redis-benchmark, which runs by number"},
+		{o.Driver == Raw || o.Profile == "", "profile", o.Profile, "none with redis-benchmark"},
 		{o.Driver == Raw || o.KeyPrefix == "key:", "key prefix", o.KeyPrefix, `"key:" with redis-benchmark`},
 	})
 }

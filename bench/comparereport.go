@@ -12,6 +12,8 @@ type CompareReport struct {
 	Setup   string         `json:"setup"`
 	Servers []ServerReport `json:"servers"`
 	Against string         `json:"against,omitempty"` // the second reference, by name
+
+	Profiles []ProfileReport `json:"profiles,omitempty"`
 }
 
 // ServerReport is what one server did in every cell.
@@ -31,6 +33,10 @@ type CellReport struct {
 	RSS        int64    `json:"rss_bytes"`         // VmRSS after the cell
 	Median     Sample   `json:"median"`            // each figure by itself, so they need not be of one round
 	CPUMin     float64  `json:"cpu_us_per_op_min"`
+
+	// Of all rounds together: a median hides a compaction that falls into few of them.
+	CPUMean float64 `json:"cpu_us_per_op_mean"` // LaterPerOp included
+	Latency Latency `json:"latency"`            // zero with redis-benchmark
 
 	// Against the reference's turn of the same round.
 	ThroughputRatio Ratio `json:"throughput_ratio"`
@@ -94,6 +100,7 @@ func (r *CompareReport) finish() {
 		for j := range r.Servers[i].Cells {
 			c, ref := &r.Servers[i].Cells[j], r.Servers[0].Cells[j].Samples
 			c.Median = medianSample(c.Samples)
+			c.CPUMean = meanCPU(c.Samples) + c.LaterPerOp
 			c.CPUMin = quantile(figures(c.Samples, cpuPerOp), 0)
 			c.ThroughputRatio = ratio(c.Samples, ref, throughput)
 			c.CPURatio = ratio(c.Samples, ref, cpuPerOp)
@@ -114,6 +121,16 @@ func (r *CompareReport) secondReference() int {
 
 func cpuPerOp(s Sample) float64   { return s.CPUPerOp }
 func throughput(s Sample) float64 { return s.Throughput }
+
+// meanCPU is the CPU time of all samples for one of their operations, in microseconds.
+func meanCPU(samples []Sample) float64 {
+	var us, ops float64
+	for _, s := range samples {
+		us += s.CPUPerOp * float64(s.Operations)
+		ops += float64(s.Operations)
+	}
+	return us / max(ops, 1)
+}
 
 // figures takes one figure out of each sample.
 func figures(samples []Sample, get func(Sample) float64) []float64 {

@@ -10,8 +10,9 @@ import (
 
 // legend explains the columns that do not explain themselves.
 const legend = `Medians over the rounds; latencies in ms. CPU = microseconds of the server process per operation (sys: the
-kernel's part; min: the best round; later: work put off until after the cell). Ratios are to the first server in the
-same round: median (quartiles). srv, cli = share of a core; with cli near 100% the client limits ops/s, CPU still holds.
+kernel's part; min: the best round; later: work put off until after the cell; mean: all rounds and later together).
+Ratios are to the first server in the same round: median (quartiles). srv, cli = share of a core; with cli near 100% the
+client limits ops/s, CPU still holds.
 `
 
 // Write prints the table: for each cell one line a server, with its ratios to
@@ -30,7 +31,7 @@ func (r CompareReport) Write(w io.Writer) error {
 		fmt.Fprintf(&b, "%s: version %s%s\n", s.Name, orDefault(s.Version, "unknown"), role)
 	}
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(tw, "cell\tserver\tops/s\tp50\tp99\tp99.9\tCPU us\tsys\tmin\tlater\tRSS MB\tsrv\tcli\tops/s ratio\tCPU ratio\t"+r.againstTitles(second))
+	fmt.Fprintln(tw, "cell\tserver\tops/s\tp50\tp99\tp99.9\tCPU us\tsys\tmin\tlater\tmean\tRSS MB\tsrv\tcli\tops/s ratio\tCPU ratio\t"+r.againstTitles(second))
 	for j := range r.Servers[0].Cells {
 		for i, s := range r.Servers {
 			writeCell(tw, i, s.Name, s.Cells[j])
@@ -39,6 +40,9 @@ func (r CompareReport) Write(w io.Writer) error {
 	}
 	_ = tw.Flush() // into a strings.Builder, which cannot fail
 	b.WriteString(legend)
+	for _, p := range r.Profiles {
+		p.write(&b)
+	}
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("bench: write report: %w", err)
 	}
@@ -52,13 +56,13 @@ func writeCell(w io.Writer, server int, name string, c CellReport) {
 		opsRatio, cpuRatio = "1", "1"
 	}
 	if c.Unknown {
-		fmt.Fprintf(w, "%s\t%s%s", cell, name, strings.Repeat("\t-", 13)+"\t")
+		fmt.Fprintf(w, "%s\t%s%s", cell, name, strings.Repeat("\t-", 14)+"\t")
 		return
 	}
 	m := c.Median
-	fmt.Fprintf(w, "%s\t%s\t%.0f\t%s\t%s\t%s\t%.2f\t%.2f\t%.2f\t%.2f\t%d\t%.0f%%\t%.0f%%\t%s\t%s\t",
+	fmt.Fprintf(w, "%s\t%s\t%.0f\t%s\t%s\t%s\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%d\t%.0f%%\t%.0f%%\t%s\t%s\t",
 		cell, name, m.Throughput, Millis(m.Latency.P50), Millis(m.Latency.P99), orDash(m.Latency.P999),
-		m.CPUPerOp, m.SystemPerOp, c.CPUMin, c.LaterPerOp, c.RSS>>20, m.ServerBusy*100, m.ClientBusy*100, opsRatio, cpuRatio)
+		m.CPUPerOp, m.SystemPerOp, c.CPUMin, c.LaterPerOp, c.CPUMean, c.RSS>>20, m.ServerBusy*100, m.ClientBusy*100, opsRatio, cpuRatio)
 }
 
 // againstTitles are the titles of the columns for the second reference, when there is one.

@@ -46,7 +46,8 @@
 // ranks pass through a bijection of the key numbers first: hot keys are spread
 // over the key space and its slots, and no two ranks share a key.
 //
-// Compare's hashes and sets are a tenth as many, with ten elements each.
+// Compare's hashes and sets are a tenth as many, with ten elements each; its values of 10 KB a hundredth as many.
+// After a command that leaves keys, TTLs or tombstones behind, every server is replaced by a new one and filled again.
 //
 // Values are cut from a pool of random bytes; a given share of each value
 // can be made compressible.
@@ -61,7 +62,7 @@
 //
 // # What this package is not
 //
-// It does not check that replies are right, beyond counting errors and
-// missing keys, and it holds no flags: the command line belongs to its caller.
+// It does not check what values hold, only that replies are of the kind that
+// a cell is named for, and it holds no flags: the command line belongs to its caller.
 // All but Run, Load and OpenLoop need Linux.
 package bench

@@ -98,17 +98,13 @@ func (r *requests) appendValue(dst []byte) []byte {
 	return append(append(dst, "\r\n"...), v...)
 }
 
-// prepare loads the collections that a command needs, unless they are there, and lets the server do what it put off.
+// prepare loads the collections or large values that a command needs, unless they are there, and lets the server do what it put off.
 func (s *side) prepare(ctx context.Context, c Command) error {
 	family := c.collection()
-	if family == "" {
-		return nil
+	if c.large() {
+		family = largeFamily
 	}
-	if c.pops() {
-		scatter := newPermutation(s.reqs.keys, s.o.seed())
-		s.reqs.ordered, s.reqs.scatter, s.popped = true, &scatter, 0
-	}
-	if s.loaded[family] {
+	if family == "" || s.loaded[family] {
 		return nil
 	}
 	r := newRequests(loads(family), *s.o, s.pool)
@@ -121,7 +117,7 @@ func (s *side) prepare(ctx context.Context, c Command) error {
 }
 
 // refill gives each key that a pop took an element from a new one. So each has elementsEach when its turn comes, and what adding them costs is in
-// no figure: the server is quiet before and after.
+// no figure: the server is quiet before and after. Keys that DEL took are set again in the same way.
 func (s *side) refill(ctx context.Context) error {
 	if s.popped == 0 {
 		return nil
@@ -131,7 +127,11 @@ func (s *side) refill(ctx context.Context) error {
 		return err
 	}
 	s.putOff += later
-	r := newRequests(refill, *s.o, s.pool)
+	command := refill
+	if s.reqs.command == Del {
+		command = Set
+	}
+	r := newRequests(command, *s.o, s.pool)
 	r.prefix, r.key, r.keys = s.reqs.prefix, s.reqs.key, s.reqs.keys
 	r.ordered, r.scatter, r.member = true, s.reqs.scatter, elementsEach+s.refills
 	r.at = (s.reqs.at + r.keys - s.popped) % r.keys

@@ -22,6 +22,8 @@ type Server struct {
 	Name string
 	Path string
 	Args []string
+
+	Profiles bool // it serves CPU profiles where a Rondo node does
 }
 
 // RedisServer is a real redis-server with the durability that Rondo has by
@@ -36,7 +38,7 @@ func RedisServer(name, path string, extra ...string) Server {
 
 // RondoServer is a rondo binary. Its other ports follow from {port}.
 func RondoServer(name, path string, extra ...string) Server {
-	return Server{Name: name, Path: path, Args: append([]string{
+	return Server{Name: name, Path: path, Profiles: true, Args: append([]string{
 		"server", "--listen", "127.0.0.1:{port}", "--dir", "{dir}", "--log.level", "warn",
 	}, extra...)}
 }
@@ -53,6 +55,8 @@ func (s Server) args(port int, dir string) []string {
 const (
 	// stopGrace is how long a server may take to end after SIGTERM.
 	stopGrace = 20 * time.Second
+	// thawLimit is how long a server may take to answer after a pause: Redis stands still while its log waits for the disk.
+	thawLimit = 30 * time.Second
 	// startTries bounds new ports after a server that ended at once: another
 	// process may have taken one of its ports in between.
 	startTries = 3
@@ -66,6 +70,7 @@ type process struct {
 	server  Server
 	cmd     *exec.Cmd
 	addr    string
+	admin   string // of a Rondo node
 	logPath string
 	done    chan struct{} // closed when the process has ended
 	exit    error         // set before done is closed
@@ -120,6 +125,7 @@ func launch(s Server, o startOptions) (*process, error) {
 		return nil, fmt.Errorf("start %s: %w", s.Path, err)
 	}
 	p := &process{server: s, cmd: cmd, addr: fmt.Sprintf("127.0.0.1:%d", port), logPath: o.logPath, done: make(chan struct{})}
+	p.admin = fmt.Sprintf("127.0.0.1:%d", port+adminDistance)
 	go func() { p.exit = cmd.Wait(); close(p.done) }()
 	return p, nil
 }
@@ -232,7 +238,11 @@ func (p *process) thaw() error {
 	if err := p.signal("thaw", thawSignal); err != nil {
 		return err
 	}
-	if _, err := p.ask("PING"); err != nil {
+	_, err := p.ask("PING")
+	for begin := time.Now(); errors.Is(err, os.ErrDeadlineExceeded) && time.Since(begin) < thawLimit; {
+		_, err = p.ask("PING")
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("no answer to PING after a pause: %w", err), p.failure())
 	}
 	return nil
@@ -261,13 +271,20 @@ func (p *process) stop() error {
 		return nil
 	case <-t.C:
 	}
-	_ = p.cmd.Process.Kill()
-	<-p.done
+	p.kill()
 	return fmt.Errorf("%s did not stop within %s of SIGTERM", p.server.Name, stopGrace)
 }
 
+// kill ends the server at once.
+func (p *process) kill() {
+	_ = p.cmd.Process.Kill() // it may have ended
+	<-p.done
+}
+
 // derived are the distances of a Rondo node's other ports from its first.
-var derived = [...]int{0, 1000, 10000, 11000, 12000}
+var derived = [...]int{0, 1000, 10000, 11000, adminDistance}
+
+const adminDistance = 12000
 
 // freePorts returns a port that is free now together with those that a Rondo
 // node derives from it.

@@ -26,11 +26,12 @@ const (
 
 // ProfileReport says where the nodes spent their time in one cell.
 type ProfileReport struct {
-	ClusterCell
-	Files    []string `json:"files"` // a node each
-	CPUPerOp float64  `json:"cpu_us_per_op"`
-	Parts    []Part   `json:"parts"` // largest first
-	Top      []Part   `json:"top"`   // functions by their own time
+	ClusterCell          // without a level in a CompareReport
+	Server      string   `json:"server"`
+	Files       []string `json:"files"` // a node each
+	CPUPerOp    float64  `json:"cpu_us_per_op"`
+	Parts       []Part   `json:"parts"` // largest first
+	Top         []Part   `json:"top"`   // functions by their own time
 }
 
 // Part is a share of the samples of a profile.
@@ -57,7 +58,11 @@ func (l *clusterLoad) profile(ctx context.Context) ([]ProfileReport, error) {
 }
 
 func (l *clusterLoad) profileCell(ctx context.Context, cell ClusterCell) (ProfileReport, error) {
-	p := ProfileReport{ClusterCell: cell}
+	p := ProfileReport{ClusterCell: cell, Server: l.system.name}
+	name := strings.ReplaceAll(cell.String(), "/", "-")
+	if p.Server != rondoName {
+		name += "-" + p.Server
+	}
 	client, err := l.connect(ctx, cell)
 	if err != nil {
 		return p, err
@@ -66,9 +71,9 @@ func (l *clusterLoad) profileCell(ctx context.Context, cell ClusterCell) (Profil
 	errs := make([]error, len(l.system.nodes))
 	var fetching sync.WaitGroup
 	for i, n := range l.system.nodes {
-		file := filepath.Join(l.o.Profile, fmt.Sprintf("%s-node%d.pprof", strings.ReplaceAll(cell.String(), "/", "-"), i+1))
+		file := filepath.Join(l.o.Profile, fmt.Sprintf("%s-node%d.pprof", name, i+1))
 		p.Files = append(p.Files, file)
-		fetching.Go(func() { errs[i] = fetchProfile(ctx, n.admin, file) })
+		fetching.Go(func() { errs[i] = fetchProfile(ctx, n.admin, file, profileSpan) })
 	}
 	s, err := l.sample(func() (Sample, error) {
 		s, err := client.run(ctx, profileSpan+time.Second/2)
@@ -82,16 +87,20 @@ func (l *clusterLoad) profileCell(ctx context.Context, cell ClusterCell) (Profil
 		return p, err
 	}
 	p.CPUPerOp = s.CPUPerOp
-	// Without the Go tools the files are all there is.
-	if traces, err := exec.CommandContext(ctx, "go", append([]string{"tool", "pprof", "-traces"}, p.Files...)...).Output(); err == nil {
-		p.Parts, p.Top = readTraces(traces)
-	}
+	p.read(ctx)
 	return p, nil
 }
 
+// read sums up the files. Without the Go tools they are all there is.
+func (p *ProfileReport) read(ctx context.Context) {
+	if traces, err := exec.CommandContext(ctx, "go", append([]string{"tool", "pprof", "-traces"}, p.Files...)...).Output(); err == nil {
+		p.Parts, p.Top = readTraces(traces)
+	}
+}
+
 // fetchProfile takes a CPU profile of the node whose admin address is given.
-func fetchProfile(ctx context.Context, admin, file string) error {
-	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", admin, profileSpan.Seconds())
+func fetchProfile(ctx context.Context, admin, file string, span time.Duration) error {
+	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", admin, span.Seconds())
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
@@ -244,9 +253,13 @@ func (r *traceReader) shares(times map[string]spell) []Part {
 
 // write prints the parts, in microseconds an operation as well, and the functions.
 func (p ProfileReport) write(b *strings.Builder) {
-	fmt.Fprintf(b, "\nprofile of %s, all nodes, %.2f us an operation; files: %s\n", p.ClusterCell, p.CPUPerOp, strings.Join(p.Files, " "))
+	what := p.Cell.String()
+	if p.Level != "" {
+		what = p.ClusterCell.String() + ", all nodes"
+	}
+	fmt.Fprintf(b, "\n%s: profile of %s, %.2f us an operation; files: %s\n", p.Server, what, p.CPUPerOp, strings.Join(p.Files, " "))
 	if len(p.Parts) == 0 {
-		b.WriteString("  (not read: go tool pprof is not to be had)\n")
+		b.WriteString("  (no samples, or go tool pprof is not to be had)\n")
 		return
 	}
 	writeParts(b, "part", p.Parts, p.CPUPerOp)

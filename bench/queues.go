@@ -40,8 +40,8 @@ func AllCells() []Cell {
 	return append(DefaultCells(), cellsOf(LPush, RPush, LPop, RPop, ZAdd, ZPopMin, LRange100, LRange300, LRange500, LRange600)...)
 }
 
-// pops reports whether a command takes an element away, so that it has to be refilled.
-func (c Command) pops() bool { return slices.Contains([]Command{SPop, LPop, RPop, ZPopMin}, c) }
+// pops reports whether a command takes an element or a key away, so that it has to be refilled.
+func (c Command) pops() bool { return slices.Contains([]Command{SPop, LPop, RPop, ZPopMin, Del}, c) }
 
 // queueCollection is collection for the commands of this file.
 func (c Command) queueCollection() string {
@@ -66,6 +66,8 @@ func (c Command) queueCollection() string {
 // loads returns the command that makes the keys of a family.
 func loads(family string) Command {
 	switch family {
+	case largeFamily:
+		return Set10K
 	case "hash:":
 		return loadHash
 	case "list:", "queue:":

@@ -227,7 +227,7 @@ func (c *rawClient) receive(i int) error {
 	}
 	k.have += n
 	now := time.Now()
-	replies, used, err := c.count(k.in[:k.have])
+	replies, used, err := c.count(k.in[:k.have], c.load.requests[k.target].want)
 	if err != nil {
 		return err
 	}
@@ -259,7 +259,7 @@ func (c *rawClient) failed(reply []byte) {
 }
 
 // count scans the whole replies at the start of b.
-func (c *rawClient) count(b []byte) (replies, used int, err error) {
+func (c *rawClient) count(b, want []byte) (replies, used int, err error) {
 	for {
 		n, kind := scanReply(b[used:])
 		switch kind {
@@ -268,7 +268,15 @@ func (c *rawClient) count(b []byte) (replies, used int, err error) {
 		case replyBroken:
 			return 0, 0, fmt.Errorf("bench: not a reply: %.40q", b[used:])
 		case replyNil:
-			c.res.misses++
+			if want == nil || !bytes.HasPrefix(b[used:], want) {
+				c.res.misses++
+			}
+		case replyValue:
+			if !bytes.HasPrefix(b[used:], want) {
+				if c.res.wrong++; c.res.wrong == 1 {
+					c.res.wrongText = string(b[used : used+min(n, 20)])
+				}
+			}
 		case replyError:
 			c.failed(b[used : used+n])
 		}

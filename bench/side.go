@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
 const (
@@ -25,7 +27,8 @@ type side struct {
 	loaded  map[string]bool // collections
 	popped  int64           // by SPOP since the last refill
 	refills int64
-	putOff  time.Duration // of CPU, by the turns before a refill
+	putOff  time.Duration           // of CPU, by the turns before a refill
+	hist    *hdrhistogram.Histogram // of all turns of the cell
 }
 
 // start starts the server, fills the key space and freezes it. Whether it
@@ -77,7 +80,7 @@ const movedShare = 500
 // errUnknownCommand is wrapped when the server is too old for a cell.
 var errUnknownCommand = errors.New("unknown command")
 
-// check makes an error reply or a missing key a failure: such replies cost a
+// check makes an error, a missing key or a wrong reply a failure: such replies cost a
 // server less than the real ones.
 func (r rawResult) check() error {
 	switch {
@@ -89,15 +92,24 @@ func (r rawResult) check() error {
 		return fmt.Errorf("%w: %d of %d send the client to another node", errReplies, r.moved, r.done)
 	}
 	if r.misses > 0 {
-		return fmt.Errorf("%w: %d of %d keys read are missing", errReplies, r.misses, r.done)
+		return fmt.Errorf("%w: %d of %d are nil: keys are missing, or not new", errReplies, r.misses, r.done)
+	}
+	if r.wrong > 0 {
+		return fmt.Errorf("%w: %d of %d are not what the cell expects, the first: %q", errReplies, r.wrong, r.done, r.wrongText)
 	}
 	return nil
 }
 
-// enter connects for a cell and warms it up.
+// enter connects for a cell and warms it up. The depths of one command share a server; after a command that litters there is a new one.
 func (s *side) enter(ctx context.Context, cell Cell) (err error) {
+	s.hist = newHistogram()
 	if s.o.Driver != Raw {
 		return nil
+	}
+	if s.reqs != nil && s.reqs.command != cell.Command && s.reqs.command.litters() {
+		if err := s.renew(ctx); err != nil {
+			return err
+		}
 	}
 	if err := s.proc.thaw(); err != nil {
 		return err
@@ -105,7 +117,15 @@ func (s *side) enter(ctx context.Context, cell Cell) (err error) {
 	if s.client, err = dialRaw([]string{s.proc.addr}, s.o.Clients); err != nil {
 		return err
 	}
-	s.reqs = newRequests(cell.Command, *s.o, s.pool)
+	switch {
+	case s.reqs == nil || s.reqs.command != cell.Command: // otherwise they go on, so that new keys stay new
+		s.reqs, s.popped = newRequests(cell.Command, *s.o, s.pool), 0
+	case cell.Command.pops():
+		if err := s.refill(ctx); err != nil {
+			return errors.Join(err, s.proc.failure())
+		}
+		s.popped, s.putOff = 0, 0
+	}
 	if err := s.prepare(ctx, cell.Command); err != nil {
 		return errors.Join(err, s.proc.failure())
 	}
@@ -130,6 +150,9 @@ func (s *side) load(cell Cell, count int64, span time.Duration) rawLoad {
 	if cell.Command.pops() && (count == 0 || count > s.reqs.keys) {
 		count = s.reqs.keys // then every key lacks an element
 	}
+	if most := max(largeMost/int64(s.o.Rounds), 1); cell.Command == Set10K && (count == 0 || count > most) {
+		count = most
+	}
 	return rawLoad{requests: []*requests{s.reqs}, pipeline: cell.Pipeline, count: count, span: span}
 }
 
@@ -141,15 +164,21 @@ func (s *side) leave() {
 	}
 }
 
-// measure runs one round of a cell.
-func (s *side) measure(ctx context.Context, cell Cell) (Sample, error) {
+// resume makes the server ready for a turn.
+func (s *side) resume(ctx context.Context, cell Cell) error {
 	if err := s.proc.thaw(); err != nil {
-		return Sample{}, err
+		return err
 	}
 	if cell.Command.pops() {
-		if err := s.refill(ctx); err != nil {
-			return Sample{}, errors.Join(err, s.proc.failure())
-		}
+		return errors.Join(s.refill(ctx), s.proc.failure())
+	}
+	return nil
+}
+
+// measure runs one round of a cell.
+func (s *side) measure(ctx context.Context, cell Cell) (Sample, error) {
+	if err := s.resume(ctx, cell); err != nil {
+		return Sample{}, err
 	}
 	drive := s.drive
 	if s.o.Driver == RedisBenchmark {
@@ -177,15 +206,11 @@ func (s *side) drive(ctx context.Context, cell Cell) (Sample, error) {
 		return Sample{}, err
 	}
 	s.popped = res.done
-	sample := Sample{
-		Operations: res.done,
-		Elapsed:    res.elapsed,
-		Throughput: float64(res.done) / res.elapsed.Seconds(),
-		Latency:    summarize(res.hist),
-	}
+	sample := res.sample()
 	if err := m.read(&sample); err != nil {
 		return sample, err
 	}
+	s.hist.Merge(res.hist)
 	return sample, res.check()
 }
 
@@ -212,6 +237,7 @@ func (s *side) finish(ctx context.Context, cell *CellReport) error {
 	for _, sample := range cell.Samples {
 		ops += sample.Operations
 	}
+	cell.Latency = summarize(s.hist)
 	cell.LaterPerOp = perOp(later+s.putOff, ops)
 	s.putOff = 0
 	if cell.RSS, err = processRSS(s.proc.pid()); err != nil {

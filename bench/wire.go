@@ -31,25 +31,26 @@ type requests struct {
 	values  *values
 	rng     *rand.Rand
 	key     []byte // header of the key's bulk string
+	want    []byte // see Command.reply
 }
 
 func newRequests(c Command, o CompareOptions, pool []byte) *requests {
 	rng := rand.New(rand.NewPCG(o.seed(), 0))
-	prefix, keys, size := o.KeyPrefix, o.Keys, o.ValueSize
-	if family := c.collection(); family != "" {
-		prefix, keys, size = family+prefix, o.collections(), o.fieldSize()
-		if family == loadRange.collection() {
-			keys = min(keys, rangeLists)
-		}
-	}
-	return &requests{
+	space := o.keySpace(c)
+	r := &requests{
 		command: c,
-		prefix:  prefix,
-		keys:    keys,
-		values:  &values{pool: pool, min: size, max: size, rng: rng},
+		prefix:  space.prefix,
+		keys:    space.keys,
+		values:  &values{pool: pool, min: space.valueSize, max: space.valueSize, rng: rng},
 		rng:     rng,
-		key:     fmt.Appendf(nil, "$%d\r\n%s", len(prefix)+keyDigits, prefix),
+		key:     fmt.Appendf(nil, "$%d\r\n%s", len(space.prefix)+keyDigits, space.prefix),
+		want:    c.reply(space.valueSize),
 	}
+	if c.pops() || c.creates() { // no key twice
+		scatter := newPermutation(r.keys, o.seed())
+		r.ordered, r.scatter = true, &scatter
+	}
+	return r
 }
 
 // append appends one request.
@@ -57,19 +58,10 @@ func (r *requests) append(dst []byte) []byte {
 	if r.fixed != nil {
 		return append(dst, r.fixed...)
 	}
-	switch r.command {
-	case Set:
-		dst = append(dst, "*3\r\n$3\r\nSET\r\n"...)
-		dst = r.appendValue(r.appendKey(dst))
-	case Get:
-		dst = append(dst, "*2\r\n$3\r\nGET\r\n"...)
-		dst = r.appendKey(dst)
-	case Ping:
-		dst = append(dst, "*1\r\n$4\r\nPING"...)
-	default:
-		dst = r.appendOnElements(dst)
+	if r.command == Ping {
+		return append(dst, "*1\r\n$4\r\nPING\r\n"...)
 	}
-	return append(dst, "\r\n"...)
+	return append(r.appendOnStrings(dst), "\r\n"...)
 }
 
 func (r *requests) appendKey(dst []byte) []byte {

@@ -78,6 +78,20 @@ func TestCompareAgainstAnotherRondoAndRedis(t *testing.T) {
 	}
 }
 
+func TestCompareProfilesBothBuilds(t *testing.T) {
+	dir := t.TempDir()
+	args, _ := compareArgs(t, "--redis", "", "--profile", dir)
+	code, out, errs := command(t, nil, args...)
+	if code != 0 {
+		t.Fatalf("exit status %d: %s", code, errs)
+	}
+	for _, name := range []string{"against", "rondo"} {
+		if _, err := os.Stat(filepath.Join(dir, "get-1-"+name+".pprof")); err != nil || !strings.Contains(out, name+": profile of get/1") {
+			t.Errorf("no profile of %s: %v\n%s", name, err, out)
+		}
+	}
+}
+
 func TestCompareAgainstNothing(t *testing.T) {
 	args, _ := compareArgs(t, "--redis", "", "--against", "/nowhere/rondo")
 	if code, _, errs := command(t, nil, args...); code != 1 || !strings.Contains(errs, "against: ") || !strings.Contains(errs, "/nowhere/rondo") {
