@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // TestStringCells runs commands at both depths and counts what the server holds then: what each did, and nothing of the one before.
@@ -46,6 +48,8 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.close()
+	app := redis.NewClient(&redis.Options{Addr: p.addr})
+	t.Cleanup(func() { _ = app.Close() })
 	pool := newPool(Options{ValueMax: largeSize})
 	for c, spoil := range map[Command]string{GetMiss: "SET %s 1", IncrNew: "SET %s 10", SetNXEx: "SET %s 1", Get10K: "SET %s 1", Expire: "DEL %s", Del: "DEL %s"} {
 		_, key, _ := strings.Cut(string(newRequests(c, o, pool).appendKey(nil)), "\n")
@@ -55,6 +59,10 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 		res, err := client.run(t.Context(), rawLoad{requests: []*requests{newRequests(c, o, pool)}, pipeline: 1, count: 1})
 		if err != nil || !errors.Is(res.check(), errReplies) {
 			t.Errorf("%s after %q: %v, %v", c, spoil, err, res.check())
+		}
+		w := stringWorker{client: app, command: c, space: o.keySpace(c), values: newRequests(c, o, pool).values}
+		if _, expected, _ := w.send(t.Context(), key); expected {
+			t.Errorf("%s after %q passes through go-redis", c, spoil)
 		}
 	}
 }

@@ -68,34 +68,46 @@ func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport,
 	}
 	for _, w := range ycsb.Workloads() {
 		for _, c := range w.Choices() {
-			cell, err := o.cell(ctx, sides, w, c)
+			cell := YCSBCell{Workload: w.Name, Does: w.Does, Choice: c, Rate: o.rate(w)}
+			cell, err := o.cell(ctx, sides, cell, func(s *ycsbSide) openTurn { return s.workloadTurn(w, c) })
 			if err != nil {
 				return r, err
 			}
 			r.Cells = append(r.Cells, cell)
 		}
 	}
-	return r, nil
+	if o.StringDuration > 0 {
+		r.Strings, err = o.measureStrings(ctx, sides)
+	}
+	return r, err
+}
+
+// openTurn is what one server gets in each turn of a cell.
+type openTurn struct {
+	rate    float64
+	span    time.Duration
+	newDoer func(worker int, rng *rand.Rand) doer
 }
 
 // cell measures one workload with one choice of records at all servers.
-func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, w ycsb.Workload, c ycsb.Choice) (YCSBCell, error) {
-	cell := YCSBCell{Workload: w.Name, Does: w.Does, Choice: c, Rate: o.rate(w), Results: make([]YCSBResult, len(sides))}
+func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, cell YCSBCell, turnOf func(*ycsbSide) openTurn) (YCSBCell, error) {
+	cell.Results = make([]YCSBResult, len(sides))
+	loads := make([]openTurn, len(sides))
 	hists := make([]*hdrhistogram.Histogram, len(sides))
 	for i := range hists {
-		hists[i] = newHistogram()
+		loads[i], hists[i] = turnOf(sides[i]), newHistogram()
 	}
 	for round := range o.Rounds {
 		for _, i := range turns(len(sides), round) {
-			if err := sides[i].turn(ctx, w, c, round, &cell.Results[i], hists[i]); err != nil {
-				return cell, fmt.Errorf("%s: workload %s, %s: %w", sides[i].server.Name, w.Name, c, err)
+			if err := sides[i].turn(ctx, loads[i], round, &cell.Results[i], hists[i]); err != nil {
+				return cell, fmt.Errorf("%s: workload %s, %s: %w", sides[i].server.Name, cell.Workload, cell.Choice, err)
 			}
 		}
 	}
 	for i := range sides {
 		res := &cell.Results[i]
 		res.finish(hists[i], cell.Results[0].Samples)
-		o.logf("YCSB %s %-8s %-6s %6.0f ops/s  %7.2f us CPU/op  p50 %s  p99 %s ms", w.Name, c, sides[i].server.Name,
+		o.logf("%-9s %-8s %-6s %6.0f ops/s  %7.2f us CPU/op  p50 %s  p99 %s ms", cell.Workload, cell.Choice, sides[i].server.Name,
 			res.Median.Throughput, res.Median.CPUPerOp, Millis(res.Median.Latency.P50), Millis(res.Median.Latency.P99))
 	}
 	return cell, nil
@@ -114,6 +126,7 @@ type ycsbSide struct {
 	pool    []byte
 	target  *target
 	records *records
+	streams uint64 // of random choices handed out: no turn on strings repeats the keys of an earlier one, which are cached
 }
 
 // start starts the server, loads the records and freezes it. Whether it fails or not, the caller calls end.
@@ -122,10 +135,8 @@ func (s *ycsbSide) start(ctx context.Context) error {
 		return err
 	}
 	load := s.o.load()
-	load.Addrs = []string{s.proc.addr}
-	var err error
-	if s.target, err = dial(ctx, load); err != nil {
-		return errors.Join(err, s.proc.failure())
+	if err := s.connect(ctx); err != nil {
+		return err
 	}
 	s.records = newRecords(s.target.client(0))
 	res := loop(ctx, load, func(_ int, rng *rand.Rand) doer { return newYCSBLoader(s.records, load, s.pool, rng) })
@@ -139,34 +150,46 @@ func (s *ycsbSide) start(ctx context.Context) error {
 	return s.proc.freeze()
 }
 
+func (s *ycsbSide) connect(ctx context.Context) (err error) {
+	o := s.o.load()
+	o.Addrs = []string{s.proc.addr}
+	s.target, err = dial(ctx, o)
+	return errors.Join(err, s.proc.failure())
+}
+
 func (s *ycsbSide) end() error {
 	if s.target != nil {
 		_ = s.target.close() // the measurement is over
+		s.target = nil
 	}
 	return s.host.end()
 }
 
+func (s *ycsbSide) workloadTurn(w ycsb.Workload, c ycsb.Choice) openTurn {
+	room := s.records.count() + int64(2*w.Inserts()*s.o.rate(w)*s.o.Duration.Seconds()*float64(s.o.Rounds))
+	return openTurn{rate: s.o.rate(w), span: s.o.Duration, newDoer: func(_ int, rng *rand.Rand) doer {
+		return &ycsbWorker{records: s.records, ops: ycsb.NewOperations(w, c, s.o.Records, room, rng), values: newValues(s.o.load(), s.pool, rng)}
+	}}
+}
+
 // turn runs a workload for a while and adds what it saw.
-func (s *ycsbSide) turn(ctx context.Context, w ycsb.Workload, c ycsb.Choice, round int, r *YCSBResult, hist *hdrhistogram.Histogram) error {
+func (s *ycsbSide) turn(ctx context.Context, t openTurn, round int, r *YCSBResult, hist *hdrhistogram.Histogram) error {
 	if err := s.proc.thaw(); err != nil {
 		return err
 	}
 	o := s.o.load()
-	o.Pipeline, o.Rate, o.Seed = 1, s.o.rate(w), uint64(round)+1
-	room := s.records.count() + int64(2*w.Inserts()*o.Rate*s.o.Duration.Seconds()*float64(s.o.Rounds))
+	o.Pipeline, o.Rate, o.Seed = 1, t.rate, uint64(round)+1
 	// A turn ends when all that was due in it is answered: what a stall at its end delays counts as well.
 	run := func(d time.Duration) outcome {
 		o.Requests, o.Duration = max(int64(o.Rate*d.Seconds()), 1), d+ycsbPatience
-		return loop(ctx, o, func(_ int, rng *rand.Rand) doer {
-			return &ycsbWorker{records: s.records, ops: ycsb.NewOperations(w, c, s.o.Records, room, rng), values: newValues(o, s.pool, rng)}
-		})
+		return loop(ctx, o, t.newDoer)
 	}
-	run(time.Duration(ycsbWarmUp * float64(s.o.Duration)))
+	run(time.Duration(ycsbWarmUp * float64(t.span)))
 	m, err := startMeter(s.proc.pid())
 	if err != nil {
 		return errors.Join(err, s.proc.failure())
 	}
-	res := run(s.o.Duration)
+	res := run(t.span)
 	all := res.total.all()
 	sample := Sample{Operations: all.TotalCount(), Elapsed: res.elapsed, Throughput: float64(all.TotalCount()) / res.elapsed.Seconds(), Latency: summarize(all)}
 	if err := errors.Join(m.read(&sample), s.proc.failure(), ctx.Err()); err != nil {

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 )
@@ -30,14 +31,15 @@ func TestYCSB(t *testing.T) {
 	o := DefaultYCSBOptions()
 	o.Servers = []Server{RedisServer("a", redis), RedisServer("b", redis)}
 	o.Records, o.Rate, o.ScanRate, o.Clients, o.Rounds, o.Duration, o.TempDir = 1000, 2000, 100, 4, 2, 50*time.Millisecond, t.TempDir()
+	o.Keys, o.StringDuration = 300, o.Duration
 	r, err := MeasureYCSB(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(r.Servers) != 2 || r.Servers[1].Version == "" || len(r.Cells) != o.Cells() || len(r.Cells) != 11 {
+	if len(r.Servers) != 2 || r.Servers[1].Version == "" || len(r.Cells) != o.Cells() || len(r.Cells) != 11 || len(r.Strings) != o.StringCells() || len(r.Strings) != 16 {
 		t.Fatalf("servers %+v, %d cells", r.Servers, len(r.Cells))
 	}
-	for _, c := range r.Cells {
+	for _, c := range slices.Concat(r.Cells, r.Strings) {
 		for i, res := range c.Results {
 			// Whatever was due is answered, however long it takes.
 			if want := int64(c.Rate / 10); res.Count != want || res.Unsent+res.Misses != 0 || len(res.Errors) != 0 {

@@ -20,6 +20,9 @@ type YCSBOptions struct {
 	Rounds   int           `json:"rounds"`    // turns of each server in each workload
 	Duration time.Duration `json:"duration_ns"`
 
+	StringDuration time.Duration `json:"string_duration_ns,omitempty"` // of a turn of a command on strings; 0 = they are left out
+	Keys           int64         `json:"keys,omitempty"`               // of those commands
+
 	ServerCore int `json:"server_core"` // -1 = not pinned
 	ClientCore int `json:"client_core"`
 
@@ -32,6 +35,7 @@ type YCSBOptions struct {
 func DefaultYCSBOptions() YCSBOptions {
 	o := YCSBOptions{
 		Records:      100_000,
+		Keys:         1_000_000,
 		Rate:         4000,
 		ScanRate:     50,
 		Clients:      50,
@@ -46,6 +50,7 @@ func DefaultYCSBOptions() YCSBOptions {
 func (o YCSBOptions) withDefaults() YCSBOptions {
 	d := DefaultYCSBOptions()
 	o.Records = orDefault(o.Records, d.Records)
+	o.Keys = orDefault(o.Keys, d.Keys)
 	o.Rate = orDefault(o.Rate, d.Rate)
 	o.ScanRate = orDefault(o.ScanRate, d.ScanRate)
 	o.Clients = orDefault(o.Clients, d.Clients)
@@ -64,6 +69,8 @@ func (o YCSBOptions) Validate() error {
 		{o.Rate > 0 && o.Rate <= 1e9 && o.ScanRate > 0 && o.ScanRate <= 1e9, "rate", o.Rate, "more than 0 and up to 1e9 operations a second"},
 		{o.Clients > 0 && o.Clients <= maxClients, "clients", o.Clients, "1 to 20000"},
 		{o.Rounds > 0, "rounds", o.Rounds, "1 or more"},
+		{o.Keys >= o.deletes() && o.Keys <= maxKeys, "keys", o.Keys, "as many as DEL takes in its turns, up to 1e12"},
+		{o.StringDuration >= 0, "string duration", o.StringDuration, "0 or more"},
 		{o.Duration > 0, "duration", o.Duration, "more than 0"},
 	})
 }
@@ -97,6 +104,7 @@ type YCSBReport struct {
 	Options YCSBOptions  `json:"options"`
 	Servers []YCSBServer `json:"servers"`
 	Cells   []YCSBCell   `json:"cells"`
+	Strings []YCSBCell   `json:"strings,omitempty"` // Workload is the command
 }
 
 // YCSBServer is a server that was measured.

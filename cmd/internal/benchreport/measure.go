@@ -35,8 +35,9 @@ const rounds = 4
 
 // What the parts of a measurement take of Options.Time. The rest, a twelfth, is for the node's death.
 const (
-	ycsbPart     = 8.0 / 12
-	commandsPart = 3.0 / 12
+	ycsbPart     = 5.0 / 12
+	stringsPart  = 2.0 / 12
+	commandsPart = 4.0 / 12
 )
 
 // The bounds of the run in which a node dies: it takes seconds to be missed, and is not worth more than two minutes.
@@ -56,7 +57,8 @@ func Measure(ctx context.Context, o Options) (Figures, error) {
 	y := bench.DefaultYCSBOptions()
 	y.Servers, y.Rounds, y.Progress, y.TempDir = servers, rounds, o.Progress, o.TempDir
 	y.Duration = turn(o.Time, ycsbPart, y.Cells()*len(servers))
-	say(1, "YCSB", y.Duration*time.Duration(y.Cells()*len(servers)*rounds))
+	y.Keys, y.StringDuration = keys(o.Time), turn(o.Time, stringsPart, y.StringCells()*len(servers))
+	say(1, "YCSB and strings at a fixed rate", time.Duration(float64(o.Time)*(ycsbPart+stringsPart)))
 	var err error
 	if f.YCSB, err = bench.MeasureYCSB(ctx, y); err != nil {
 		return f, err
@@ -65,7 +67,7 @@ func Measure(ctx context.Context, o Options) (Figures, error) {
 	c := bench.DefaultCompareOptions()
 	c.Servers, c.Rounds, c.Progress, c.TempDir = servers, rounds, o.Progress, o.TempDir
 	c.Duration = turn(o.Time, commandsPart, len(c.Cells)*len(servers))
-	c.WarmUp = min(c.WarmUp, c.Duration)
+	c.Keys, c.WarmUp = keys(o.Time), min(c.WarmUp, c.Duration/2)
 	say(2, "commands", c.Duration*time.Duration(len(c.Cells)*len(servers)*rounds))
 	if f.Commands, err = bench.Compare(ctx, c, io.Discard); err != nil {
 		return f, err
@@ -82,6 +84,12 @@ func Measure(ctx context.Context, o Options) (Figures, error) {
 
 // shortForm is the least Options.Time whose figures are worth comparing.
 const shortForm = 5 * time.Minute
+
+// keys is how many strings the servers hold. They are loaded eight times, which must not take longer than the measurements.
+func keys(whole time.Duration) int64 {
+	const perMinute, least, most = 100_000, 10_000, 1_000_000
+	return min(max(int64(whole.Minutes()*perMinute), least), most)
+}
 
 // turn is the length of one turn when so many cells share a part of the time.
 func turn(whole time.Duration, part float64, cells int) time.Duration {

@@ -39,6 +39,7 @@ func fixed() Figures {
 			}},
 		},
 	}
+	f.YCSB.Strings = []bench.YCSBCell{{Workload: "SET_EX", Choice: ycsb.Uniform, Rate: 200, Results: f.YCSB.Cells[1].Results}}
 	f.Commands = bench.CompareReport{Setup: "4 rounds", Servers: []bench.ServerReport{
 		{Name: "redis", Cells: []bench.CellReport{command(bench.Get, 1, 8, 1), command(bench.Get, 16, 2, 1)}},
 		{Name: "rondo", Cells: []bench.CellReport{command(bench.Get, 1, 10, 1.25), command(bench.Get, 16, 1.6, 0.8)}},
@@ -83,6 +84,8 @@ func TestPage(t *testing.T) {
 		"| A | zipfian | 20.0, 42.5 | 2.12x (2.12-2.12) | 0.100, 0.200 | 1.00, 2.00 | 2.00, 4.00 |\n",
 		"| E | zipfian | 1000, 1500 | 1.50x (1.50-1.50) | 1.00, 1.00 | 3.00, 3.00 | -, - |\n", // 2 of 2000 say little about p99.9
 		"| GET | 8.00, 10.0 | 1.25x (1.25-1.25) | 125, 100 | 2.00, 1.60 | 0.80x (0.80-0.80) | 500, 625 |\n",
+		"| SET_EX | uniform | 1000, 1500 | 1.50x",
+		"- rondo, workload SET_EX, uniform: it answered 99 requests a second.",
 		"(TIMEOUT 7, connection refused 3)",
 		"](figures/latency.svg)", "](figures/node-death.svg)",
 	} {
@@ -138,8 +141,16 @@ func TestRefused(t *testing.T) {
 	}
 }
 
+func TestKeys(t *testing.T) {
+	for whole, want := range map[time.Duration]int64{time.Second: 10_000, 5 * time.Minute: 500_000, time.Hour: 1_000_000} {
+		if got := keys(whole); got != want {
+			t.Errorf("%d keys in %s, want %d", got, whole, want)
+		}
+	}
+}
+
 func TestTurn(t *testing.T) {
-	if got := turn(12*time.Minute, ycsbPart, 22); got != 5450*time.Millisecond {
+	if got := turn(12*time.Minute, ycsbPart, 22); got != 3410*time.Millisecond {
 		t.Errorf("a turn of the full form takes %s", got)
 	}
 	if got := turn(time.Second, commandsPart, 36); got != 50*time.Millisecond {

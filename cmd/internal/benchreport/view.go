@@ -48,13 +48,16 @@ func (v view) Short() bool { return v.Time < shortForm }
 
 func number(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 
-// ycsbRow is a line of the table of YCSB.
+// ycsbRow is a line of a table of an open loop.
 type ycsbRow struct {
 	Workload, Choice, CPU, Ratio, P50, P99, P999 string
 }
 
-func (v view) YCSBRows() (rows []ycsbRow) {
-	for _, c := range v.YCSB.Cells {
+func (v view) YCSBRows() []ycsbRow   { return openRows(v.YCSB.Cells) }
+func (v view) StringRows() []ycsbRow { return openRows(v.YCSB.Strings) }
+
+func openRows(cells []bench.YCSBCell) (rows []ycsbRow) {
+	for _, c := range cells {
 		at := func(percentile float64) string {
 			return pair(func(i int) string { return latency(c.Results[i], percentile) })
 		}
@@ -101,9 +104,12 @@ func figure(v float64) string {
 // keepsUp is the share of the requests asked for that a server has to answer in time.
 const keepsUp = 0.95
 
-// Flaws are what went wrong in cells, in words.
-func (v view) Flaws() (lines []string) {
-	for _, c := range v.YCSB.Cells {
+func (v view) Flaws() []string       { return v.flaws(v.YCSB.Cells) }
+func (v view) StringFlaws() []string { return v.flaws(v.YCSB.Strings) }
+
+// flaws are what went wrong in cells, in words.
+func (v view) flaws(cells []bench.YCSBCell) (lines []string) {
+	for _, c := range cells {
 		for i, r := range c.Results {
 			var parts []string
 			say := func(wrong bool, format string, args ...any) {
