@@ -3,7 +3,7 @@
 // Compare, through the operating system's account of the server process, so it
 // measures Rondo and redis-server alike.
 //
-// There are six entry points:
+// There are seven entry points:
 //
 //   - Run drives a mix of SET and GET through go-redis, as an application
 //     would, and reports throughput and HDR percentiles. Load fills the
@@ -18,8 +18,10 @@
 //   - MeasureCluster starts a cluster and says what an operation costs all its
 //     nodes together, at each level, beside a Redis primary with replicas, and
 //     from profiles of the nodes where the time went.
-//   - MeasureYCSB gives several servers the core workloads of YCSB, in turns as Compare does, through go-redis at a constant rate.
+//   - MeasureYCSB gives several servers the core workloads of YCSB, in turns as Compare does, through go-redis at a constant rate;
+//     then Compare's commands on strings in the same way.
 //   - MeasureOutage loads a cluster at a constant rate while one of its nodes is killed and comes back.
+//   - Probe puts single loads of Compare on a server that its caller runs.
 //
 // # Closed and open loops
 //

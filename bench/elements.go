@@ -94,6 +94,9 @@ func appendElement(dst []byte, n int64) []byte {
 
 func (r *requests) appendValue(dst []byte) []byte {
 	v := r.values.next()
+	if r.keyed {
+		v = r.values.of(r.last)
+	}
 	dst = strconv.AppendInt(append(dst, "\r\n$"...), int64(len(v)), 10)
 	return append(append(dst, "\r\n"...), v...)
 }

@@ -59,24 +59,29 @@ func (h *host) end() error {
 // settle waits until the server is quiet and returns the CPU time of the work
 // that it had put off.
 func (h *host) settle(ctx context.Context) (time.Duration, error) {
+	later, err := settle(ctx, h.proc.pid(), quietLimit)
+	return later, errors.Join(err, h.proc.failure())
+}
+
+func settle(ctx context.Context, pid int, limit time.Duration) (time.Duration, error) {
 	tick := time.NewTicker(quietProbe)
 	defer tick.Stop()
-	first, err := processCPU(h.proc.pid())
+	first, err := processCPU(pid)
 	if err != nil {
-		return 0, errors.Join(err, h.proc.failure())
+		return 0, err
 	}
 	last, quiet, begin := first, 0, time.Now()
 	at := begin
-	for quiet < 2 && time.Since(begin) < quietLimit {
+	for quiet < 2 && time.Since(begin) < limit {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}
 		now := time.Now()
-		cpu, err := processCPU(h.proc.pid())
+		cpu, err := processCPU(pid)
 		if err != nil {
-			return 0, errors.Join(err, h.proc.failure())
+			return 0, err
 		}
 		if cpu.sub(last).total.Seconds() < quietShare*now.Sub(at).Seconds() {
 			quiet++

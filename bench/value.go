@@ -55,3 +55,6 @@ func (v *values) next() []byte {
 	at := v.rng.IntN(poolBytes)
 	return v.pool[at : at+size : at+size]
 }
+
+// of returns the value of key number n, of the least size.
+func (v *values) of(n int64) []byte { return v.pool[mix(uint64(n))%poolBytes:][:v.min] }

@@ -27,6 +27,8 @@ type requests struct {
 	at      int64        // the next ordered one
 	scatter *permutation // where the ordered ones lie; nil = in a row
 	member  int64        // that refill adds
+	keyed   bool         // a value follows from its key
+	last    int64        // number of the latest key
 	fixed   []byte       // send this and nothing else
 	values  *values
 	rng     *rand.Rand
@@ -81,6 +83,7 @@ func (r *requests) appendKey(dst []byte) []byte {
 	if r.subset != nil {
 		n = r.subset[n]
 	}
+	r.last = n
 	return appendPadded(append(dst, r.key...), n)
 }
 
