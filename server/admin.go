@@ -38,6 +38,7 @@ func newAdminServer(s *Server) (*adminServer, error) {
 		mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 		mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 		mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+		routeWaitProfiles(mux)
 	}
 	if s.opt.AdminRoutes != nil {
 		s.opt.AdminRoutes(mux)
