@@ -72,7 +72,7 @@ bench-cluster: build ## three nodes under load over all slots: CPU of all of the
 REPORT ?= 12m
 
 .PHONY: bench-report
-bench-report: build ## write docs/benchmarks.md: YCSB and commands beside Redis, a node's death, pictures; 15 minutes (REPORT=30s: a short form)
+bench-report: build ## write docs/benchmarks.md: YCSB and commands beside Redis, a node's death, pictures; 18 minutes (REPORT=30s: a short form)
 	@.ci/tools test
 	$(RONDO) bench report --time $(REPORT) --commit "$$(git describe --always --dirty 2>/dev/null || true)" $(ARGS)
 
@@ -108,6 +108,14 @@ hostile: ## clients that misbehave
 .PHONY: bigdata
 bigdata: ## a data set larger than the caches (needs 10 GB of disk)
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/bigdata
+
+.PHONY: growth
+growth: ## a node grows to KEYS (20000000): cost, memory, disk, write amplification; restarts after kill -9 with full logs
+	$(GO) test -tags blackbox -count=1 -timeout 60m -run TestGrowth -v $(BLACKBOX)/scale
+
+.PHONY: contention
+contention: ## SET and GET with GOMAXPROCS 1 and 2 in ROUNDS (8) on KEYS (1000000); the worst waits of the mutex and block profiles
+	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestContention -v $(BLACKBOX)/scale
 
 # Seeds of the simulator: SEEDS of them from SEED on.
 SEEDS ?= 2000

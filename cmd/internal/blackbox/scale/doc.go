@@ -1,0 +1,5 @@
+// Package scale measures how the cost of one node changes with its keys (make growth) and with its processors (make contention).
+// The tests print times and assert only that replies and values are right. They need Linux.
+//
+// The environment sets their size: KEYS, TURN (seconds of each load), KILLS for growth and ROUNDS for contention.
+package scale
