@@ -329,11 +329,17 @@ func (n *Node) openPartitions(o Options) error {
 // holdsNone reports whether the store holds no row in a space; false if that cannot be determined.
 func (n *Node) holdsNone(space byte) bool {
 	none := true
-	err := n.store.Scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) bool {
-		none = false
-		return false
-	})
-	return err == nil && none
+	// A store sorts the latest writes of all that a scan may reach. Where there are many, a short range mostly has one.
+	for _, hi := range [][]byte{{space, 1}, {space + 1}} {
+		err := n.store.Scan([]byte{space}, hi, func(_, _ []byte) bool {
+			none = false
+			return false
+		})
+		if err != nil || !none {
+			return false
+		}
+	}
+	return true
 }
 
 func (n *Node) someUnreadable() bool {
