@@ -62,6 +62,9 @@ func (c *Call) Pending() bool { return c.pending }
 
 // Reset makes the call ready for another operation, keeping its scratch room.
 func (c *Call) Reset() {
+	if b := c.TakeBuffer(); b != nil {
+		c.part.node.rowBuffers.Put(new(b))
+	}
 	c.Request.Reset()
 	if c.coreRequest != nil {
 		c.coreRequest.Reset()

@@ -95,6 +95,7 @@ type Options struct {
 // Node runs operations on the rows of its store.
 type Node struct {
 	upcoming   sync.Pool // of *Upcoming
+	rowBuffers sync.Pool // of *[]byte: large ones, for workspaces
 	workspaces sync.Pool // of *dynamo.Workspace
 
 	store  Store

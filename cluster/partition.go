@@ -107,10 +107,16 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 
 // workspace returns an idle workspace, most likely the one that this processor has used last.
 func (n *Node) workspace() *dynamo.Workspace {
-	if w, ok := n.workspaces.Get().(*dynamo.Workspace); ok {
-		return w
+	w, ok := n.workspaces.Get().(*dynamo.Workspace)
+	if !ok {
+		w = new(dynamo.Workspace)
 	}
-	return new(dynamo.Workspace)
+	if w.NeedsBuffer() {
+		if b, ok := n.rowBuffers.Get().(*[]byte); ok {
+			w.UseBuffer(*b)
+		}
+	}
+	return w
 }
 
 // tickLocked gives the core its tick.

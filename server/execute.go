@@ -41,6 +41,7 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 	s.flush()
 	s.endBatch()
 	s.pipe.trim()
+	s.returnBuffer()
 	if s.feed != nil {
 		s.startMonitor()
 	}

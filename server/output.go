@@ -23,10 +23,32 @@ func (s *session) emit(v *resp.Value) {
 			return
 		}
 	}
+	if out := s.pipe.out; len(out)+len(v.Str) > keptBytes/2 && cap(out) <= keptBytes {
+		s.borrowBuffer()
+	}
 	s.pipe.out = v.AppendTo(s.pipe.out, s.proto)
 	if len(s.pipe.out) >= writeAt {
 		s.flush()
 	}
+}
+
+// borrowBuffer goes on in a large buffer that another batch has left, if there is one. To grow a new one costs more than to fill it.
+func (s *session) borrowBuffer() {
+	if b, ok := s.srv.replyBuffers.Get().(*[]byte); ok {
+		s.pipe.out, s.pipe.ownOut = append(*b, s.pipe.out...), s.pipe.out[:0]
+	}
+}
+
+// returnBuffer leaves a large buffer to other sessions. REQUIRES: it is written.
+func (s *session) returnBuffer() {
+	p := &s.pipe
+	if cap(p.out) <= keptBytes {
+		return
+	}
+	if cap(p.out) <= 2*writeAt {
+		s.srv.replyBuffers.Put(new(p.out[:0]))
+	}
+	p.out, p.ownOut = p.ownOut, nil
 }
 
 // emitWhole writes a reply that takes several writes. No push comes between them.

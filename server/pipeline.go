@@ -36,6 +36,7 @@ type pipeline struct {
 	walked    int64 // ns for which long collections were read while the replies were sent
 	since     int64 // srv.nanos when the chunk began; for the first of a batch, when the batch was read
 	out       []byte
+	ownOut    []byte // the session's small buffer while out is a borrowed one
 }
 
 // Bounds of a chunk.
@@ -374,8 +375,5 @@ func (p *pipeline) trim() {
 	}
 	if cap(p.pending) > keptSteps {
 		p.pending = nil
-	}
-	if cap(p.out) > keptBytes {
-		p.out = nil
 	}
 }

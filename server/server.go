@@ -36,19 +36,21 @@ type Server struct {
 	sessions sessionSet
 	// readBuffers holds buffers (*[]byte) of readRoom bytes for reading commands.
 	readBuffers sync.Pool
-	upcoming    sync.Pool // of *cluster.Upcoming
-	totals      totals
-	levels      levelCounters
-	remembered  remembered
-	walks       chan struct{} // a place for each walk that gathers names
-	waiting     atomic.Int64  // bytes of commands that wait for other nodes
-	pause       pauseGate
-	slowlog     slowlog
-	monitors    monitorHub
-	hub         *hub
-	events      *KeyEvents
-	tracker     *tracker
-	admin       adminState
+	// replyBuffers holds empty buffers (*[]byte) that are too large for an idle session.
+	replyBuffers sync.Pool
+	upcoming     sync.Pool // of *cluster.Upcoming
+	totals       totals
+	levels       levelCounters
+	remembered   remembered
+	walks        chan struct{} // a place for each walk that gathers names
+	waiting      atomic.Int64  // bytes of commands that wait for other nodes
+	pause        pauseGate
+	slowlog      slowlog
+	monitors     monitorHub
+	hub          *hub
+	events       *KeyEvents
+	tracker      *tracker
+	admin        adminState
 
 	closing      atomic.Bool
 	closed       chan struct{} // closed when Shutdown begins

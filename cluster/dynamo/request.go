@@ -67,7 +67,7 @@ func (e *RemoteError) Error() string { return e.Text }
 // Reset makes the request ready for another operation, keeping its scratch room.
 func (r *Request) Reset() {
 	if r.requestMemory != nil {
-		r.release()
+		r.release(maxIdleScratch)
 	}
 	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err = nil, nil

@@ -26,14 +26,17 @@ type scratch struct {
 // maxIdleScratch is how many bytes of each kind an idle scratch keeps.
 const maxIdleScratch = 4 << 10
 
-func (s *scratch) release() {
-	if cap(s.rows) > maxIdleScratch {
+func (s *scratch) release() { s.keep(maxIdleScratch) }
+
+// keep lets the buffers go that have more than most bytes.
+func (s *scratch) keep(most int) {
+	if cap(s.rows) > most {
 		s.rows = nil
 	}
-	if cap(s.pack) > maxIdleScratch {
+	if cap(s.pack) > most {
 		s.pack = nil
 	}
-	if cap(s.out) > maxIdleScratch {
+	if cap(s.out) > most {
 		s.out = nil
 	}
 }

@@ -12,9 +12,9 @@ type requestMemory struct {
 	arena object.Arena
 }
 
-func (m *requestMemory) release() {
+func (m *requestMemory) release(most int) {
 	m.exec.Release()
-	m.steps.release()
+	m.steps.keep(most)
 	m.steps.long = false
 }
 
@@ -37,6 +37,24 @@ type Workspace struct {
 	ready  Ready
 }
 
+// maxWorkspaceScratch is how many bytes of each kind a Workspace keeps. There are few of them.
+const maxWorkspaceScratch = 64 << 10
+
+// NeedsBuffer reports whether w has left its buffer for rows to a request, and got none back.
+func (w *Workspace) NeedsBuffer() bool { return w.memory.steps.rows == nil }
+
+// UseBuffer gives w what TakeBuffer has returned.
+func (w *Workspace) UseBuffer(b []byte) { w.memory.steps.rows = b }
+
+// TakeBuffer takes the buffer with the rows that r has read, if it is too large for an idle request; else it returns nil. Call it just before
+// Reset.
+func (r *Request) TakeBuffer() (b []byte) {
+	if cap(r.shown) > maxIdleScratch {
+		b, r.shown = r.shown, nil
+	}
+	return b
+}
+
 // Borrow lets the next Begin, which must be of r, run in w. It does nothing where the partition has other replicas.
 func (p *Partition) Borrow(w *Workspace, r *Request) {
 	if r.Write {
@@ -55,7 +73,7 @@ func (p *Partition) Return(w *Workspace, r *Request) {
 	}
 	p.Release()
 	p.ready, r.requestMemory = &p.ownReady, nil
-	w.memory.release()
+	w.memory.release(maxWorkspaceScratch)
 	if op, ok := r.Op.(Detacher); !ok || !op.Detached() {
 		r.shown, w.memory.steps.rows = w.memory.steps.rows, r.shown
 	}
