@@ -33,21 +33,22 @@ func afterCollections(f func()) {
 
 // paceGC makes collections less frequent while the live heap is small.
 func paceGC() {
-	g := &gcPace{live: []metrics.Sample{{Name: "/gc/heap/live:bytes"}}}
+	g := &gcPace{live: []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}}
 	afterCollections(g.adjust)
 }
 
 // adjust adapts the percentage to the last collection.
 func (g *gcPace) adjust() {
 	metrics.Read(g.live)
-	if want := gcPercent(g.live[0].Value.Uint64()); want != g.percent {
+	if want := gcPercent(g.live[0].Value.Uint64(), g.live[1].Value.Uint64()); want != g.percent {
 		g.percent = want
 		debug.SetGCPercent(want)
 	}
 }
 
 // gcPercent returns the percentage for a live heap, in steps of 25, since each change halts the process for some microseconds.
-func gcPercent(live uint64) int {
-	percent := spareHeap * 100 / max(live, 1)
+// A collection takes its time over the part with pointers. While that is small, half as much garbage may accumulate.
+func gcPercent(live, pointers uint64) int {
+	percent := min(max(4*pointers, spareHeap/2), spareHeap) * 100 / max(live, 1)
 	return int(min(max(percent/25*25, ordinaryGC), relaxedGC))
 }

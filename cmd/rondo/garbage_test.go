@@ -11,9 +11,12 @@ func TestGCPercent(t *testing.T) {
 		live uint64
 		want int
 	}{{0, 400}, {10 << 20, 400}, {16 << 20, 400}, {32 << 20, 200}, {50 << 20, 125}, {64 << 20, 100}, {4 << 30, 100}} {
-		if got := gcPercent(c.live); got != c.want {
+		if got := gcPercent(c.live, c.live); got != c.want {
 			t.Errorf("%d MiB alive: %d %%, want %d", c.live>>20, got, c.want)
 		}
+	}
+	if got := gcPercent(16<<20, 4<<20); got != 200 {
+		t.Errorf("16 MiB alive, few with pointers: %d %%, want 200", got)
 	}
 }
 

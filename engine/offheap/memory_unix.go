@@ -5,7 +5,7 @@ package offheap
 import "golang.org/x/sys/unix"
 
 // hugeFrom is the size from which on huge pages are asked for: random reads then miss the TLB less often.
-const hugeFrom = 8 << 20
+const hugeFrom = 2 << 20
 
 // Allocate returns zeroed memory outside of the collected heap; pages cost nothing until they are written.
 func Allocate(n int) []byte {

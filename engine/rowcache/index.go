@@ -1,5 +1,7 @@
 package rowcache
 
+import "github.com/rondokv/rondo/engine/offheap"
+
 // slotAt returns the index slot of a record that is in the index, by its location.
 func (s *shard) slotAt(tag, loc uint32) uint32 {
 	i := tag & s.mask
@@ -24,7 +26,8 @@ func (s *shard) indexAdd(tag, loc uint32) {
 // growIndex doubles the index. Tags are enough to place the slots anew: no record is touched.
 func (s *shard) growIndex() {
 	old := s.index
-	s.index = make([]uint64, 2*len(old))
+	defer offheap.ReleaseWords(old)
+	s.index = offheap.Words(2 * len(old))
 	s.mask = uint32(len(s.index) - 1)
 	for _, slot := range old {
 		if slot == 0 {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math"
 	"sync"
+
+	"github.com/rondokv/rondo/engine/offheap"
 )
 
 const (
@@ -50,7 +52,8 @@ func (s *shard) init(mem []byte) {
 }
 
 func (s *shard) clear() {
-	s.index = make([]uint64, startSlots)
+	offheap.ReleaseWords(s.index)
+	s.index = offheap.Words(startSlots)
 	s.mask = startSlots - 1
 	s.count = 0
 	s.window.head, s.window.tail, s.main.head, s.main.tail = 0, 0, 0, 0
