@@ -2,12 +2,14 @@ package engine
 
 import (
 	"hash/maphash"
+	"math/bits"
 	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
@@ -96,6 +98,27 @@ func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 		return nil, found
 	}
 	return append(dst, row...), found
+}
+
+// prefetch says that get will soon be called for the keys that have a bit in which.
+func (w *writeBuffer) prefetch(keys [][]byte, which uint32) {
+	var hashes [32]uint64
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for left := which; left != 0; left &= left - 1 {
+		i := bits.TrailingZeros32(left)
+		slot := bufferSlot(keys[i])
+		hashes[i] = w.hash(keys[i])
+		prefetch.Of(&w.known[slot])
+		for _, g := range w.stripes[slot/stripeSlots].gens {
+			g.rows.Prefetch(upper(hashes[i]))
+		}
+	}
+	for left := which; left != 0; left &= left - 1 {
+		i := bits.TrailingZeros32(left)
+		known := w.known[bufferSlot(keys[i])].keys
+		prefetch.Front(known[guess(known, hashes[i]):])
+	}
 }
 
 // bufferRows puts the data rows among the writes into the buffer, and their entries into the batch; without one to those that are pending. many

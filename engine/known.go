@@ -3,26 +3,40 @@ package engine
 import "slices"
 
 // slotKeys says which key rows Pebble may have in a slot, by 16 bits of each key's hash. So a key that does not exist is found out without a
-// look into any table, but for one in some hundred. A slot is known from the store's beginning on, or from a scan of the whole slot, such as
+// look into any table, but for one in 32 at most. A slot is known from the store's beginning on, or from a scan of the whole slot, such as
 // that for expired rows which follows each start.
 //
 // Invariant: whoever gives Pebble a key row adds the key first. Keys are only taken out by another scan, or with the whole slot.
 type slotKeys struct {
-	keys  []uint16
-	known bool // keys has all of them
+	keys  []uint16 // ascending
+	known bool     // keys has all of them
 
 	scan uint64   // the scan under way, 0: none
 	next []uint16 // keys that were added since it began
 }
 
-// mostKnown is the number of keys above which a slot is not known: a look at tables costs less then, and the memory is bounded.
-const mostKnown = 1024
+// mostKnown is the number of keys above which a slot is not known, which bounds the memory.
+const mostKnown = 2048
+
+// guess returns about where a hash is among keys, which are spread evenly.
+func guess(keys []uint16, hash uint64) int { return len(keys) * int(uint16(hash)) >> 16 }
+
+// search returns where a hash is among keys, or would be. It mostly touches one line of the processor's cache.
+func search(keys []uint16, hash uint64) (at int, found bool) {
+	for at = guess(keys, hash); at > 0 && keys[at-1] >= uint16(hash); {
+		at--
+	}
+	for at < len(keys) && keys[at] < uint16(hash) {
+		at++
+	}
+	return at, at < len(keys) && keys[at] == uint16(hash)
+}
 
 func with(keys []uint16, hash uint64) []uint16 {
-	if slices.Contains(keys, uint16(hash)) {
-		return keys
+	if at, found := search(keys, hash); !found {
+		return slices.Insert(keys, at, uint16(hash))
 	}
-	return append(keys, uint16(hash))
+	return keys
 }
 
 // add notes a key that Pebble is about to get.
@@ -40,7 +54,8 @@ func (k *slotKeys) add(hash uint64) {
 
 // lacks reports whether Pebble has no row of the key for sure.
 func (k *slotKeys) lacks(hash uint64) bool {
-	return k.known && !slices.Contains(k.keys, uint16(hash))
+	_, found := search(k.keys, hash)
+	return k.known && !found
 }
 
 // learn begins a scan of a slot: the iterator is made after it.

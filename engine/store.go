@@ -82,8 +82,11 @@ func (s *Store) Get(dst, key []byte) ([]byte, error) {
 
 // Prefetch says that the rows under a few keys will be read soon. It does not wait, and reads no disk.
 func (s *Store) Prefetch(keys [][]byte) {
-	if s.cache != nil {
-		s.cache.Prefetch(keys)
+	if s.cache == nil {
+		return
+	}
+	if missing := s.cache.Prefetch(keys); missing != 0 {
+		s.buffer.prefetch(keys, missing)
 	}
 }
 

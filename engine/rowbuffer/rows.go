@@ -142,6 +142,9 @@ func (r *Rows) Find(hash uint32, key []byte) ([]byte, Found) {
 	return entry[entryHead+len(key):], Set
 }
 
+// Prefetch says that a key with this hash will be looked for soon.
+func (r *Rows) Prefetch(hash uint32) { prefetch.At(&r.index.places[hash&r.index.mask], 1) }
+
 // Hides reports whether the range of a key was removed after a record, or at all for record 0.
 func (r *Rows) Hides(key []byte, at uint32) bool {
 	for i := range r.gone {

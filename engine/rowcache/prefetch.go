@@ -8,8 +8,9 @@ const (
 )
 
 // Prefetch brings the rows of the first 16 keys into the processor's caches. A Get waits for memory three times: for the index, for the header of the
-// record, and for its row. Here many keys share each wait. It counts as no use of the rows.
-func (c *Cache) Prefetch(keys [][]byte) {
+// record, and for its row. Here many keys share each wait. It counts as no use of the rows. missing has a bit for each of
+// these keys that the cache lacks.
+func (c *Cache) Prefetch(keys [][]byte) (missing uint32) {
 	var shards [prefetchKeys]*shard
 	var tags [prefetchKeys]uint32
 	keys = keys[:min(len(keys), prefetchKeys)]
@@ -23,14 +24,17 @@ func (c *Cache) Prefetch(keys [][]byte) {
 	for _, whole := range [2]bool{false, true} {
 		for i, s := range shards[:len(keys)] {
 			s.mu.Lock()
-			s.prefetchRecord(tags[i], whole)
+			if !s.prefetchRecord(tags[i], whole) {
+				missing |= 1 << i
+			}
 			s.mu.Unlock()
 		}
 	}
+	return missing
 }
 
 // prefetchRecord prefetches the first record with a tag: its header, or by the length in that the whole.
-func (s *shard) prefetchRecord(tag uint32, whole bool) {
+func (s *shard) prefetchRecord(tag uint32, whole bool) (found bool) {
 	for i := tag & s.mask; s.index[i] != 0; i = (i + 1) & s.mask {
 		if slot := s.index[i]; uint32(slot>>32) == tag {
 			q, place := s.ringAt(uint32(slot))
@@ -39,7 +43,8 @@ func (s *shard) prefetchRecord(tag uint32, whole bool) {
 				n = min(len(q.at(place)), prefetchBytes)
 			}
 			prefetch.At(&q.mem[place*unit], n)
-			return
+			return true
 		}
 	}
+	return false
 }

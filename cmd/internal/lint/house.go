@@ -17,7 +17,7 @@ func Rondo() Rules {
 			"bench/ycsb":    {"bench/zipf"},
 			"bench/zipf":    {},
 
-			"engine":            {"engine/object", "engine/pace", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
+			"engine":            {"engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
 			"engine/pace":       {},
 			"engine/sys":        {},
 			"engine/rowbuffer":  {"engine/offheap", "engine/prefetch"},
