@@ -8,7 +8,9 @@ import (
 
 const (
 	// drainSlots is how many slots are drained in one go: others wait so long for an iterator.
-	drainSlots = 16
+	drainSlots = 64
+	// pacedSlots is the same where there are more: a pacer should be asked often.
+	pacedSlots = 8
 	// drainBytes is about how large the batches are: other writes run in between.
 	drainBytes = 256 << 10
 )
@@ -106,9 +108,9 @@ func (s *Store) ordered(first, last int, look func() error) error {
 // drainSlowly drains a few slots at a time, so that others have their turn.
 func (s *Store) drainSlowly(first, last int, which drained) error {
 	p := s.pacer.Worker(flushWeight)
-	for ; first <= last; first += drainSlots {
+	for ; first <= last; first += pacedSlots {
 		s.buffer.moving.Lock()
-		err := s.drain(first, min(last, first+drainSlots-1), which)
+		err := s.drain(first, min(last, first+pacedSlots-1), which)
 		s.buffer.moving.Unlock()
 		if err != nil {
 			return err

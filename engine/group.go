@@ -62,9 +62,7 @@ func (g *commitGroup) lead() error {
 	if err := g.latch.err(); err != nil {
 		return err
 	}
-	// Runnable goroutines apply their writes first: the larger the group, the cheaper each write.
-	runtime.Gosched()
-	cover := g.applied.Load()
+	cover := g.gather()
 	if err := g.sync(); err != nil {
 		return err
 	}
@@ -73,4 +71,19 @@ func (g *commitGroup) lead() error {
 	}
 	g.synced.Store(cover)
 	return nil
+}
+
+// gather lets runnable goroutines apply their writes, and returns the last ticket. The larger the group, the cheaper each write, and who
+// misses it waits for two. One yield does not always let all others run.
+func (g *commitGroup) gather() uint64 {
+	const mostYields = 3
+	cover := g.applied.Load()
+	for range mostYields {
+		runtime.Gosched()
+		before := cover
+		if cover = g.applied.Load(); cover == before {
+			break
+		}
+	}
+	return cover
 }

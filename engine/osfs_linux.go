@@ -53,8 +53,8 @@ func unlink(name string) error {
 
 type osFile struct {
 	vfs.File
-	reserved atomic.Bool // it may have disk space behind its end
-	ranges   bool        // the file system is known to write back a part of a file when asked
+	reserved atomic.Int64 // it may have disk space up to here
+	ranges   bool         // the file system is known to write back a part of a file when asked
 }
 
 func newOSFile(f vfs.File, err error) (vfs.File, error) {
@@ -86,13 +86,16 @@ func (f *osFile) SyncTo(n int64) (full bool, err error) {
 
 func (f *osFile) Preallocate(offset, n int64) error {
 	defer runtime.KeepAlive(f)
-	f.reserved.Store(true)
+	if offset+n <= f.reserved.Load() {
+		return nil
+	}
+	f.reserved.Store(offset + n)
 	return sys.Slow(unix.SYS_FALLOCATE, f.Fd(), unix.FALLOC_FL_KEEP_SIZE, uintptr(offset), uintptr(n))
 }
 
 // Close frees the space that was reserved and not used: the write buffer may keep many short logs.
 func (f *osFile) Close() error {
-	if f.reserved.Load() {
+	if f.reserved.Load() > 0 {
 		if info, err := f.Stat(); err == nil {
 			_ = sys.Slow(unix.SYS_FTRUNCATE, f.Fd(), uintptr(info.Size())) // otherwise it goes with the file
 		}

@@ -4,7 +4,7 @@ import "github.com/cockroachdb/pebble/v2/vfs"
 
 // Shares of a busy processor that sorting, flushes and compactions get together, in ratio to the time of requests.
 const (
-	usualShare  = 0.45
+	usualShare  = 0.4
 	urgentShare = 3 // just before writes would have to wait
 )
 

@@ -30,7 +30,7 @@ const (
 )
 
 // bufferBytes returns the size of the write buffer. About two fifths of it go into tables at once at most, which fit in a memtable.
-func bufferBytes(memTable int64) int64 { return 2 * memTable }
+func bufferBytes(memTable int64) int64 { return memTable * 7 / 4 }
 
 // WriteMemory returns how much memory the latest writes take at most, with memtables of that size.
 func WriteMemory(memTable int64) int64 {

@@ -7,14 +7,16 @@ import (
 )
 
 const (
-	// Bounds of a turn of all workers. A shorter one would make the waiting dear.
+	// shortestTurn keeps the waiting cheap while processors are idle.
 	shortestTurn = 500 * time.Microsecond
-	longestTurn  = 10 * time.Millisecond
+	// longestWait is how much of a wait counts. Where requests take longer, only a greater share makes turns longer.
+	longestWait = 4 * time.Millisecond
 
 	// A request takes a few steps until it is answered: command, log, reply. Workers let so many pass,
-	mostSteps = 6
-	// or fewer if one took no longer than this: then nobody else ran.
-	emptyStep = 10 * time.Microsecond
+	mostSteps = 12
+	// or fewer if a few in a row took no time: then nobody else wants to run.
+	emptySteps = 3
+	emptyStep  = 10 * time.Microsecond
 )
 
 // Pacer gives turns to workers. Its methods may be called concurrently.
@@ -90,10 +92,11 @@ func (p *Pacer) join(weight int) (t *turn, first bool) {
 // letOthersRun returns once the requests that have arrived are answered. Their clients then send the next ones while the workers run.
 func (p *Pacer) letOthersRun() {
 	p.poller.wait()
-	for range mostSteps {
+	for step, empty := 0, 0; step < mostSteps && empty < emptySteps; step++ {
 		began := time.Now()
-		if runtime.Gosched(); time.Since(began) <= emptyStep {
-			return
+		runtime.Gosched()
+		if empty++; time.Since(began) > emptyStep {
+			empty = 0
 		}
 	}
 }
@@ -106,6 +109,6 @@ type waits struct{ usual time.Duration }
 func (w *waits) turn(waited time.Duration, share float64) time.Duration {
 	const memory = 16 // about so many waits count
 	w.usual += (min(waited, 2*w.usual+shortestTurn) - w.usual) / memory
-	fair := time.Duration(float64(w.usual) * share)
-	return min(max(fair-max(waited-w.usual, -fair/4), shortestTurn), longestTurn)
+	fair := time.Duration(float64(min(w.usual, longestWait)) * share)
+	return max(fair-max(waited-w.usual, -fair/4), shortestTurn)
 }
