@@ -81,8 +81,10 @@ const countAgain = time.Second
 
 // countAll counts the keys of every partition.
 func (n *Node) countAll(ctx context.Context) {
+	yield := n.background()
 	for i := range n.partitions {
 		for said := false; ; {
+			yield()
 			if ctx.Err() != nil {
 				return
 			}

@@ -66,8 +66,9 @@ func (n *Node) HintBytes() map[object.NodeID]int64 {
 
 // countHints counts the hints that were stored at the start.
 func (n *Node) countHints(ctx context.Context) {
+	yield := n.background()
 	for i := range n.partitions {
-		for more := true; more; {
+		for more := true; more; yield() {
 			if ctx.Err() != nil {
 				return
 			}

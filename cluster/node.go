@@ -327,6 +327,14 @@ func (n *Node) openPartitions(o Options) error {
 	return nil
 }
 
+// background returns what a long pass over the store calls between its steps, if the store paces such work.
+func (n *Node) background() (yield func()) {
+	if store, ok := n.store.(interface{ Background() func() }); ok {
+		return store.Background()
+	}
+	return func() {}
+}
+
 // holdsNone reports whether the store holds no row in a space; false if that cannot be determined.
 func (n *Node) holdsNone(space byte) bool {
 	none := true

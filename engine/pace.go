@@ -31,3 +31,10 @@ func shareAt(buffered float64, sublevels int) float64 {
 	behind := min(max((buffered-calm)/(1-calm), float64(sublevels-l0Compaction)/(l0Stop-l0Compaction), 0), 1)
 	return usualShare + (urgentShare-usualShare)*behind*behind*behind
 }
+
+// Background returns a function for one goroutine that reads many rows in the background. Called between its steps, with no lock held, it
+// lets requests have their share of the processor.
+func (s *Store) Background() (yield func()) {
+	w := s.pacer.Worker(compactionWeight)
+	return w.Yield
+}
