@@ -9,6 +9,7 @@ func (s *Store) runSync() {
 	tick := time.NewTicker(s.opts.SyncInterval)
 	defer tick.Stop()
 	s.fs.making.provide()
+	var applies int64
 	for {
 		select {
 		case <-s.stop:
@@ -22,6 +23,7 @@ func (s *Store) runSync() {
 			s.disk.check()
 			s.fs.making.provide()
 			s.buffer.look()
+			applies = s.noteQuiet(applies)
 			s.buffer.wakeDrain()
 			s.refusal.tell(s.Writable())
 			switch {
@@ -33,6 +35,16 @@ func (s *Store) runSync() {
 			}
 		}
 	}
+}
+
+// noteQuiet counts an interval without writes. before is what it returned the last time.
+func (s *Store) noteQuiet(before int64) (applies int64) {
+	if applies = s.stats.applies.Load(); applies == before {
+		s.quiet.Add(1)
+	} else {
+		s.quiet.Store(0)
+	}
+	return applies
 }
 
 // mark syncs the log and then wakes runMark. The two are separate because the commit of the marker row may have to wait for room

@@ -183,10 +183,10 @@ func TestBufferKeepsFewLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.retire(s.buffer.due(s.fs.logAge())); err != nil {
+	if err := s.retire(s.buffer.due(s.fs.logAge(), false)); err != nil {
 		t.Fatal(err)
 	}
-	if n := s.fs.kept.count(); n > mostKept {
+	if n, _ := s.fs.kept.count(); n > mostKept {
 		t.Errorf("%d logs are kept, want %d at most", n, mostKept)
 	}
 	if !has(t, s, 1) {

@@ -99,12 +99,8 @@ func (s *Store) inspectLogs() (tail *logTail, err error) {
 	if logs, err = s.liveLogs(logs); err != nil {
 		return nil, err
 	}
-	if first := s.start.First; first != 0 && first < s.start.Synced.Num && (len(logs) == 0 || logs[0].num > first) {
-		if !s.opts.AcceptDataLoss {
-			return nil, &CorruptError{File: s.opts.FS.PathJoin(s.rowsPath(), fmt.Sprintf("%06d.log", first)), Offset: -1, Err: errors.New(
-				"log: the file is missing; restore a backup, or start with --accept-data-loss to go on without it")}
-		}
-		s.recovery.DamagedLog = true
+	if err := s.requireLogs(s.start.First); err != nil {
+		return nil, err
 	}
 	for i, l := range logs {
 		sc, err := scanFile(s.opts.FS, l.name, l.num)
@@ -166,13 +162,14 @@ func (s *Store) judge(sc logScan, at logPosition, last bool) verdict {
 	return logTorn
 }
 
-// probeMark reads the high-water mark without changing anything.
+// probeMark checks the high-water mark and the list of logs without changing anything.
 func (s *Store) probeMark() error {
 	db, err := pebble.Open(s.rowsPath(), s.readOnly(s.opts.FS))
 	if err != nil {
 		return s.openError(err)
 	}
 	mark, err := readMark(db)
+	_, logs := readNeeded(db)
 	if err = errors.Join(err, db.Close()); err != nil {
 		return s.openError(err)
 	}
@@ -180,5 +177,5 @@ func (s *Store) probeMark() error {
 		s.recovery.Recovered, s.recovery.Expected = mark, s.start.Mark
 		return s.truncatedError()
 	}
-	return nil
+	return s.requireLogs(logs...)
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -10,30 +11,53 @@ import (
 // file may take a tenth of a second, so logs are really removed later, by remove.
 type keptLogs struct {
 	mu    sync.Mutex
-	since uint64            // under mu: logs from this number on are kept
-	names map[uint64]string // under mu: those that Pebble has removed
-	gone  []string          // under mu: those that nobody needs
+	since uint64             // under mu: logs from this number on are kept
+	all   []uint64           // under mu: the logs from since on
+	names map[uint64]keptLog // under mu: those that Pebble has removed
+	gone  []string           // under mu: those that nobody needs
+}
+
+type keptLog struct {
+	name string
+	size int64
+}
+
+// add notes that there is a log.
+func (k *keptLogs) add(num uint64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.all = append(k.all, num)
+}
+
+// numbers returns the logs that are needed, by Pebble or by the write buffer.
+func (k *keptLogs) numbers() []uint64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.Clone(k.all)
 }
 
 // drop takes a log that Pebble has removed.
-func (k *keptLogs) drop(num uint64, name string) {
+func (k *keptLogs) drop(num uint64, l keptLog) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if num < k.since {
-		k.gone = append(k.gone, name)
+		k.gone = append(k.gone, l.name)
 		return
 	}
 	if k.names == nil {
-		k.names = make(map[uint64]string)
+		k.names = make(map[uint64]keptLog)
 	}
-	k.names[num] = name
+	k.names[num] = l
 }
 
-// count returns how many logs are kept that Pebble has removed.
-func (k *keptLogs) count() int {
+// count returns how many logs are kept that Pebble has removed, and their size.
+func (k *keptLogs) count() (files, bytes int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return len(k.names)
+	for _, l := range k.names { //lint:sorted the order does not matter
+		bytes += l.size
+	}
+	return int64(len(k.names)), bytes
 }
 
 // release lets go of the logs before a number: all their rows are in tables.
@@ -41,9 +65,10 @@ func (k *keptLogs) release(since uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.since = since
-	for num, name := range k.names { //lint:sorted the order does not matter
+	k.all = slices.DeleteFunc(k.all, func(num uint64) bool { return num < since })
+	for num, l := range k.names { //lint:sorted the order does not matter
 		if num < since {
-			k.gone = append(k.gone, name)
+			k.gone = append(k.gone, l.name)
 			delete(k.names, num)
 		}
 	}
@@ -63,7 +88,11 @@ func (k *keptLogs) remove(fs vfs.FS) {
 // Remove leaves the removal of a log to keptLogs.
 func (fs *syncFS) Remove(name string) error {
 	if num, ok := logNumber(fs.PathBase(name)); ok && fs.holds(name) {
-		fs.kept.drop(num, name)
+		l := keptLog{name: name}
+		if info, err := fs.Stat(name); err == nil {
+			l.size = info.Size()
+		}
+		fs.kept.drop(num, l)
 		return nil
 	}
 	return fs.FS.Remove(name)

@@ -66,6 +66,8 @@ func (s *Store) Metrics() Metrics {
 		DiskFull: s.disk.full.Load(), DiskFreeBytes: s.disk.free.Load(), DiskReserve: s.disk.reserve,
 		Refused: s.stats.refused.Load(),
 	}
+	files, bytes := s.fs.kept.count()
+	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, m.DiskBytes+bytes
 	total := p.Total()
 	m.Tables, m.TableBytes, m.WriteAmp = total.TablesCount, total.TablesSize, total.WriteAmp()
 	if s.cache != nil {

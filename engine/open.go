@@ -317,6 +317,11 @@ func (s *Store) begin() error {
 	inc := max(uint64(s.start.Incarnation)+1, uint64(s.opts.Now().UnixMilli())<<16|s.opts.Random64()&0xffff)
 	needed := s.buffer.neededLogs(s.fs.logs.number)
 	first := slices.Min(needed[:])
+	if s.recovery.DamagedLog { // the next start is not to miss the same logs
+		if err := s.latch.guard("note the logs", func() error { return s.saveNeeded(needed, pebble.Sync) }); err != nil {
+			return err
+		}
+	}
 	err = s.id.update(func(id *identity) {
 		id.Incarnation = object.Incarnation(inc)
 		id.Flags &^= flagClean

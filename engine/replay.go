@@ -36,29 +36,6 @@ func (s *Store) elementsSince() (log uint64, err error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
-// saveNeeded notes which logs the next start has to read for each stripe. A note that is lost or out of date only lets it read more.
-func (s *Store) saveNeeded(needed neededLogs) error {
-	var v []byte
-	for _, log := range needed {
-		v = binary.BigEndian.AppendUint64(v, log)
-	}
-	if err := s.db.Set([]byte{object.SpaceState, stateNeeded}, appendCRC(v), pebble.NoSync); err != nil {
-		return fmt.Errorf("engine: note which logs are needed: %w", err)
-	}
-	return nil
-}
-
-// loadNeeded returns what saveNeeded has noted; zeros if that cannot be read.
-func (s *Store) loadNeeded() (needed neededLogs) {
-	row, err := s.find(nil, []byte{object.SpaceState, stateNeeded}, false)
-	if v, ok := cutCRC(row); err == nil && ok && len(v) == 8*stripes {
-		for n := range needed {
-			needed[n] = binary.BigEndian.Uint64(v[8*n:])
-		}
-	}
-	return needed
-}
-
 // replayer reads one log into the write buffer.
 type replayer struct {
 	buffer   *writeBuffer
@@ -73,13 +50,14 @@ type replayer struct {
 //
 // REQUIRES: the logs end with a whole record, as inspect leaves them.
 func (s *Store) replay(logs []logFile, elementsSince uint64) error {
-	needed := s.loadNeeded()
+	needed, _ := readNeeded(s.db)
 	s.buffer.mu.Lock()
 	defer s.buffer.mu.Unlock()
 	for _, l := range logs {
 		if l.num < s.start.First {
 			continue
 		}
+		s.fs.kept.add(l.num)
 		if err := s.replayLog(l, &replayer{&s.buffer, needed, l.num, l.num >= elementsSince}); err != nil {
 			return &CorruptError{File: l.name, Offset: -1, Err: err}
 		}

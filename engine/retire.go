@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 )
 
 // runDrain brings stripes of the write buffer into tables when they are due.
@@ -18,7 +20,7 @@ func (s *Store) runDrain() {
 			return
 		case <-s.buffer.full:
 		}
-		if due := s.buffer.due(s.fs.logAge()); due != 0 {
+		if due := s.buffer.due(s.fs.logAge(), s.quiet.Load() >= quietTicks); due != 0 {
 			if s.retire(due) != nil { // it has latched, or no files can be created
 				s.pause()
 			}
@@ -55,7 +57,7 @@ func (s *Store) retire(set stripeSet) error {
 	}
 	w.forget(set)
 	needed := w.neededLogs(s.fs.logs.number)
-	if err := s.saveNeeded(needed); err != nil {
+	if err := s.saveNeeded(needed, pebble.NoSync); err != nil {
 		return err
 	}
 	first := slices.Min(needed[:])
@@ -112,19 +114,4 @@ func (w *writeBuffer) forget(set stripeSet) {
 		}
 	}
 	w.room.Broadcast()
-}
-
-// neededLogs says for each stripe in which log its rows begin that are in no table.
-type neededLogs [stripes]uint64
-
-// neededLogs gives an empty stripe the log in use, which present returns.
-func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for n, t := range w.stripes {
-		if needed[n] = present(); len(t.gens) > 0 {
-			needed[n] = t.gens[0].since
-		}
-	}
-	return needed
 }

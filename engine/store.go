@@ -41,6 +41,7 @@ type Store struct {
 
 	snapshots snapshots
 
+	quiet     atomic.Int32 // sync intervals in a row without a write
 	pacer     *pace.Pacer
 	sublevels atomic.Int32 // of level 0, after the last flush of the write buffer
 

@@ -19,6 +19,9 @@ const (
 	mostRemovals = 256
 	// mostKept is how many logs may begin before a stripe goes into tables, however little it has.
 	mostKept = 2 * stripes
+	// After quietTicks sync intervals without a write it is mostKeptQuiet, so that an idle store frees their room.
+	quietTicks    = 3
+	mostKeptQuiet = 3
 )
 
 type stripe struct {
@@ -86,7 +89,7 @@ type stripeLoad struct {
 }
 
 // due returns the stripes that are to go into tables now.
-func (w *writeBuffer) due(now logAge) stripeSet {
+func (w *writeBuffer) due(now logAge, quiet bool) stripeSet {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var loads [stripes]stripeLoad
@@ -94,6 +97,9 @@ func (w *writeBuffer) due(now logAge) stripeSet {
 		t, l := &w.stripes[n], &loads[n]
 		*l = stripeLoad{stripe: n, read: t.read, overdue: t.removals() >= mostRemovals/2}
 		for _, g := range t.gens {
+			if quiet && now.files-g.began.files > mostKeptQuiet {
+				return 1 << n // alone, which touches little of a memtable
+			}
 			l.bytes += g.rows.Size()
 			l.overdue = l.overdue || now.files-g.began.files > mostKept || now.bytes-g.began.bytes > int64(w.size)*5/2
 		}

@@ -137,6 +137,7 @@ func (fs *syncFS) wrap(f vfs.File, name string, c vfs.DiskWriteCategory, err err
 	}
 	w := &walFile{File: f, fs: fs, num: num, name: name}
 	fs.logs.add(w)
+	fs.kept.add(num)
 	fs.stats.walFiles.Add(1)
 	fs.names.logMade()
 	return w, nil

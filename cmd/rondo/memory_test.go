@@ -18,11 +18,11 @@ func TestFitCaches(t *testing.T) {
 	for _, c := range []struct{ limit, rows, blocks, fitRows, fitBlocks int64 }{
 		{0, 3000, 3000, 3000, 3000}, // no limit
 		{16 << 10, 3000, 3000, 3000, 3000},
-		{256, 3000, 3000, 28, 28},
-		{256, 40, 40, 28, 28},
-		{256, 300, 100, 42, 14},
-		{64, 64, 64, 7, 7},
-		{64, 1, 4096, 1, 13},
+		{256, 3000, 3000, 26, 26},
+		{256, 40, 40, 26, 26},
+		{256, 300, 100, 39, 13},
+		{64, 64, 64, 6, 6},
+		{64, 1, 4096, 1, 12},
 	} {
 		cfg := conf.Config{MemoryLimit: c.limit * mib, CacheRows: c.rows * mib, CacheBlocks: c.blocks * mib}
 		got, changed := fitCaches(cfg)

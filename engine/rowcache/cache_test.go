@@ -223,3 +223,17 @@ func TestRowsThatChangeALittleStayInPlace(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstOverwriteStaysInPlace(t *testing.T) {
+	c := New(1<<20, nil)
+	defer c.Close()
+	for n := range 3 * unit {
+		key := []byte{byte(n)}
+		c.Put(key, make([]byte, n))
+		before := c.Metrics().Bytes
+		c.Put(key, make([]byte, n))
+		if c.Put(key, make([]byte, n+8)); c.Metrics().Bytes != before {
+			t.Errorf("a row of %d bytes has moved", n)
+		}
+	}
+}

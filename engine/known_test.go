@@ -1,0 +1,23 @@
+package engine
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+func TestSlotKeysAgainstMap(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, span := range []uint64{300, 1 << 16} { // a narrow one makes every guess wrong
+		k, twin := slotKeys{known: true}, map[uint64]bool{}
+		for range mostKnown {
+			hash := 1<<16 - 1 - r.Uint64N(span)
+			k.add(hash)
+			twin[hash] = true
+		}
+		for hash := range uint64(1 << 16) {
+			if k.lacks(hash) == twin[hash] {
+				t.Fatalf("hash %d, added %v: lacks says the same", hash, twin[hash])
+			}
+		}
+	}
+}

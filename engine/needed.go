@@ -1,0 +1,76 @@
+package engine
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// neededLogs says for each stripe in which log its rows begin that are in no table.
+type neededLogs [stripes]uint64
+
+// neededLogs gives an empty stripe the log in use, which present returns.
+func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for n, t := range w.stripes {
+		if needed[n] = present(); len(t.gens) > 0 {
+			needed[n] = t.gens[0].since
+		}
+	}
+	return needed
+}
+
+func neededKey() []byte { return []byte{object.SpaceState, stateNeeded} }
+
+// saveNeeded notes which logs the next start has to read for each stripe, and which there are. A note that is lost or out of date only lets
+// it read more and check less.
+func (s *Store) saveNeeded(needed neededLogs, o *pebble.WriteOptions) error {
+	var v []byte
+	for _, log := range append(needed[:], s.fs.kept.numbers()...) {
+		v = binary.BigEndian.AppendUint64(v, log)
+	}
+	if err := s.db.Set(neededKey(), appendCRC(v), o); err != nil {
+		return fmt.Errorf("engine: note which logs are needed: %w", err)
+	}
+	return nil
+}
+
+// readNeeded returns what saveNeeded has noted; zeros if that cannot be read.
+func readNeeded(db *pebble.DB) (needed neededLogs, logs []uint64) {
+	row, closer, err := db.Get(neededKey())
+	if err != nil {
+		return needed, nil
+	}
+	defer func() { _ = closer.Close() }() // it was read
+	for v, _ := cutCRC(row); len(v) >= 8; v = v[8:] {
+		logs = append(logs, binary.BigEndian.Uint64(v))
+	}
+	n := copy(needed[:], logs)
+	return needed, logs[n:]
+}
+
+// requireLogs refuses to go on if one of some logs is missing that the write buffer needs, and that was on the disk for sure.
+func (s *Store) requireLogs(numbers ...uint64) error {
+	logs, err := listLogs(s.opts.FS, s.rowsPath())
+	if err != nil {
+		return err
+	}
+	for _, num := range numbers {
+		sure := s.start.First != 0 && s.start.First <= num && num < s.start.Synced.Num
+		if !sure || slices.ContainsFunc(logs, func(l logFile) bool { return l.num == num }) {
+			continue
+		}
+		if !s.opts.AcceptDataLoss {
+			return &CorruptError{File: s.opts.FS.PathJoin(s.rowsPath(), fmt.Sprintf("%06d.log", num)), Offset: -1, Err: errors.New(
+				"log: the file is missing; restore a backup, or start with --accept-data-loss to go on without it")}
+		}
+		s.recovery.DamagedLog = true
+	}
+	return nil
+}

@@ -1,0 +1,152 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+func TestChooseStripes(t *testing.T) {
+	for _, c := range []struct {
+		name                string
+		bytes               []int // of 100
+		read, overdue, want stripeSet
+	}{
+		{"much room", []int{10, 12, 10, 10, 10, 10}, 0, 0, 0},
+		{"a quarter is left: the fullest", []int{12, 15, 12, 12, 12, 12}, 0, 0, 0b10},
+		{"one hot stripe needs more room meanwhile", []int{0, 0, 40}, 0, 0, 0b100},
+		{"those that were read go along", []int{15, 14, 13, 3}, 0b0110, 0, 0b0111},
+		{"no more than fit in a memtable", []int{24, 23, 22, 21}, 0b1111, 0, 0b0011},
+		{"overdue, however small", []int{20, 0}, 0, 0b10, 0b10},
+	} {
+		var loads []stripeLoad
+		for n, bytes := range c.bytes {
+			loads = append(loads, stripeLoad{n, bytes, c.read>>n&1 != 0, c.overdue>>n&1 != 0})
+		}
+		if got := chooseStripes(loads, 100); got != c.want {
+			t.Errorf("%s: %b, want %b", c.name, got, c.want)
+		}
+	}
+}
+
+// striped is a store in which one row of stripe 0 keeps the logs, while all other stripes went into tables in turn.
+func striped(t *testing.T, dir string) (*Store, map[string]string) {
+	t.Helper()
+	s := mustOpen(t, dir, small(Options{SyncInterval: time.Hour}))
+	t.Cleanup(func() { _ = s.Close() })
+	want := map[string]string{}
+	for n := range stripes {
+		key := dataKey(n*stripeSlots, n)
+		want[string(key)] = fmt.Sprint(n)
+		mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(fmt.Sprint(n))})
+		if err := errors.Join(s.retire(1<<n&^1), s.Sync()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s, want
+}
+
+func TestTablesOfStripesDoNotOverlap(t *testing.T) {
+	s, _ := striped(t, t.TempDir())
+	key := dataKey((stripes-1)*stripeSlots, stripes-1)
+	levels, err := s.db.SSTables()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, table := range slices.Concat(levels...) {
+		if lo, hi := string(table.Smallest.UserKey), string(table.Largest.UserKey); lo <= string(key) && string(key) < hi {
+			t.Errorf("a table reaches from %x to %x", lo, hi)
+		}
+	}
+}
+
+func TestStartSkipsStripesThatAreInTables(t *testing.T) {
+	dir := t.TempDir()
+	_, want := striped(t, dir)
+	s := mustOpen(t, killed(t, dir), small(Options{SyncInterval: time.Hour}))
+	defer s.Close()
+	wantRows(t, s, want)
+	if got := s.Metrics().DiskReads; got < stripes-1 {
+		t.Errorf("%d rows were read from tables: others came into the buffer again", got)
+	}
+}
+
+func TestMissingLogInTheMiddle(t *testing.T) {
+	dir := t.TempDir()
+	s, _ := striped(t, dir)
+	dir = killed(t, dir)
+	name := fmt.Sprintf("%06d.log", s.fs.kept.numbers()[2])
+	if err := os.Remove(filepath.Join(dir, rowsDir, name)); err != nil {
+		t.Fatal(err)
+	}
+	var corrupt *CorruptError
+	if _, err := Open(dir, small(Options{})); !errors.As(err, &corrupt) || filepath.Base(corrupt.File) != name {
+		t.Fatalf("without %s: %v", name, err)
+	}
+	for _, accept := range []bool{true, false} { // once is enough
+		s := mustOpen(t, dir, small(Options{AcceptDataLoss: accept, SyncInterval: time.Hour}))
+		defer s.Close()
+		if s.Recovery().DamagedLog != accept {
+			t.Errorf("accepting %v: %+v", accept, s.Recovery())
+		}
+		dir = killed(t, dir)
+	}
+}
+
+func TestIdleStoreFreesLogs(t *testing.T) {
+	s, _ := striped(t, t.TempDir())
+	if busy, idle := s.buffer.due(s.fs.logAge(), false), s.buffer.due(s.fs.logAge(), true); busy != 0 || idle != 1 {
+		t.Errorf("due are stripes %b while it is busy, and %b while it is idle", busy, idle)
+	}
+}
+
+// TestPowerLossWhileStripesGo writes many times what the buffer holds, and cuts the power at whatever the background is doing.
+func TestPowerLossWhileStripesGo(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	fs, want := vfs.NewCrashableMem(), map[string]string{}
+	for round := range 12 {
+		s := mustOpen(t, "/d", Options{
+			FS: fs, Durability: Always, RowCacheBytes: -1, BlockCacheBytes: 8 << 20, MemTableBytes: 256 << 10, DiskReserve: -1,
+			BootID: func() string { return fmt.Sprint(round) },
+		})
+		wantRows(t, s, want)
+		for i := range 500 + r.IntN(2000) {
+			n := r.IntN(2000)
+			w, v := object.Write{Key: dataKey(n*8, n)}, ""
+			switch p := r.IntN(20); {
+			case p == 0:
+				w.End = object.AppendSlotKey(nil, uint16(n*8+1))
+			case p > 2:
+				v = strings.Repeat(fmt.Sprint(round, i), 1+r.IntN(300))
+				w.Row = enginetest.Row(v)
+			}
+			mustApply(t, s, w)
+			want[string(w.Key)] = v
+		}
+		fs = fs.CrashClone(vfs.CrashCloneCfg{RNG: r})
+		wantRows(t, s, want)
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestShareGrowsWithBacklog(t *testing.T) {
+	if got := shareAt(0.8, l0Compaction); got != usualShare {
+		t.Errorf("without a backlog: %v", got)
+	}
+	if a, b := shareAt(1.2, 0), shareAt(0, l0Stop); a != urgentShare || b != urgentShare {
+		t.Errorf("with a full buffer %v, with a full level 0 %v", a, b)
+	}
+}
