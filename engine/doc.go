@@ -31,6 +31,7 @@
 //	'm' 02 name     SaveState: bytes | crc32c u32
 //	'm' 03 lo       a lost span of keys (lost.go): hi | crc32c u32
 //	'm' 04          the first log in which rows of elements are entries of the write buffer (replay.go): number u64 | crc32c u32
+//	'm' 05          logs of the write buffer (needed.go): the first of each of 8 stripes, then all that there are, u64 each | crc32c u32
 //
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
 // record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.
