@@ -33,7 +33,7 @@ var (
 
 // NewerFormatError reports a directory that a newer version of Rondo has written.
 type NewerFormatError struct {
-	Dir          string
+	Path         string
 	Found, Known uint32
 }
 
@@ -42,7 +42,7 @@ var ErrNewerFormat = errors.New("engine: newer format")
 
 func (e *NewerFormatError) Error() string {
 	return fmt.Sprintf("%s has format %d, this version of rondo reads up to %d: start the newer version, or use another --dir",
-		e.Dir, e.Found, e.Known)
+		e.Path, e.Found, e.Known)
 }
 
 // Is makes errors.Is(err, ErrNewerFormat) true.

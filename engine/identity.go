@@ -137,13 +137,13 @@ func readIdentity(fs vfs.FS, dir string, l *latch) (f *identityFile, ok bool, er
 		return nil, false, fmt.Errorf("engine: open %s: %w", name, err)
 	}
 	f = &identityFile{f: file, latch: l}
-	if err := f.load(dir, name); err != nil {
+	if err := f.load(name); err != nil {
 		return nil, false, errors.Join(err, file.Close())
 	}
 	return f, true, nil
 }
 
-func (f *identityFile) load(dir, name string) error {
+func (f *identityFile) load(name string) error {
 	good, blank := 0, true
 	for slot := range 2 {
 		b := make([]byte, slotLen)
@@ -153,7 +153,7 @@ func (f *identityFile) load(dir, name string) error {
 		blank = blank && allZero(b)
 		id, newer, err := parseIdentity(b)
 		if newer != 0 {
-			return &NewerFormatError{Dir: dir, Found: newer, Known: IdentityFormat}
+			return &NewerFormatError{Path: name, Found: newer, Known: IdentityFormat}
 		}
 		if err != nil {
 			continue

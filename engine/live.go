@@ -21,7 +21,7 @@ func (s *Store) inspectFormat() error {
 		return s.openError(err)
 	}
 	if found, err := strconv.ParseUint(text, 10, 32); err == nil && found > uint64(rowsFormat) {
-		return &NewerFormatError{Dir: s.rowsPath(), Found: uint32(found), Known: uint32(rowsFormat)}
+		return &NewerFormatError{Path: s.rowsPath(), Found: uint32(found), Known: uint32(rowsFormat)}
 	}
 	return nil // Pebble refuses other text
 }
