@@ -1,6 +1,10 @@
 package engine
 
-import "time"
+import (
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
 
 // runSync is the background goroutine. Once in each interval it syncs the log and lets the high-water mark move (under No it only
 // syncs rotated logs), and checks the disk and whether files can be created. It ends when stop is closed.
@@ -63,7 +67,7 @@ func (s *Store) wakeMark() {
 	}
 }
 
-// runMark moves the high-water mark when asked. Under No it only sees to it that nothing is pending for long.
+// runMark moves the high-water mark when asked. Under No it only sees to it that nothing is pending for long, and notes the needed logs.
 func (s *Store) runMark() {
 	defer s.wg.Done()
 	for {
@@ -72,7 +76,9 @@ func (s *Store) runMark() {
 			return
 		case <-s.markWanted:
 			if s.opts.Durability == No {
-				_ = s.logPending() // an error has latched
+				if s.logPending() == nil && s.quiet.Load() == 0 { // an error has latched
+					_ = s.saveNeeded(pebble.NoSync)
+				}
 				continue
 			}
 			_ = s.Sync() // an error has latched

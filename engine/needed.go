@@ -26,11 +26,18 @@ func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
 	return needed
 }
 
+// firstNeeded returns the first log that any stripe needs.
+func (s *Store) firstNeeded() uint64 {
+	needed := s.buffer.neededLogs(s.fs.logs.number)
+	return slices.Min(needed[:])
+}
+
 func neededKey() []byte { return []byte{object.SpaceState, stateNeeded} }
 
 // saveNeeded notes which logs the next start has to read for each stripe, and which there are. A note that is lost or out of date only lets
-// it read more and check less.
-func (s *Store) saveNeeded(needed neededLogs, o *pebble.WriteOptions) error {
+// it read more and check less. It is written once a second, not with each flush, since each table with this row adds a sublevel to level 0.
+func (s *Store) saveNeeded(o *pebble.WriteOptions) error {
+	needed := s.buffer.neededLogs(s.fs.logs.number)
 	var v []byte
 	for _, log := range append(needed[:], s.fs.kept.numbers()...) {
 		v = binary.BigEndian.AppendUint64(v, log)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"sort"
 	"strings"
 
@@ -315,10 +314,9 @@ func (s *Store) begin() error {
 		}
 	}
 	inc := max(uint64(s.start.Incarnation)+1, uint64(s.opts.Now().UnixMilli())<<16|s.opts.Random64()&0xffff)
-	needed := s.buffer.neededLogs(s.fs.logs.number)
-	first := slices.Min(needed[:])
+	first := s.firstNeeded()
 	if s.recovery.DamagedLog { // the next start is not to miss the same logs
-		if err := s.latch.guard("note the logs", func() error { return s.saveNeeded(needed, pebble.Sync) }); err != nil {
+		if err := s.latch.guard("note the logs", func() error { return s.saveNeeded(pebble.Sync) }); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/cockroachdb/pebble/v2/vfs"
+import (
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
 
 // Shares of a busy processor that sorting, flushes and compactions get together, in ratio to the time of requests.
 const (
@@ -30,6 +34,11 @@ func shareAt(buffered float64, sublevels int) float64 {
 	const calm = 0.88
 	behind := min(max((buffered-calm)/(1-calm), float64(sublevels-l0Compaction)/(l0Stop-l0Compaction), 0), 1)
 	return usualShare + (urgentShare-usualShare)*behind*behind*behind
+}
+
+// flushDelay slows flushes, and so writes, while compactions are far behind. At l0Stop Pebble would stop them for seconds.
+func flushDelay(sublevels int) time.Duration {
+	return time.Duration(max(sublevels-2*l0Compaction, 0)) * 25 * time.Millisecond
 }
 
 // Background returns a function for one goroutine that reads many rows in the background. Called between its steps, with no lock held, it

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // runDrain brings stripes of the write buffer into tables when they are due.
@@ -22,19 +20,20 @@ func (s *Store) runDrain() {
 		}
 		if due := s.buffer.due(s.fs.logAge(), s.quiet.Load() >= quietTicks); due != 0 {
 			if s.retire(due) != nil { // it has latched, or no files can be created
-				s.pause()
+				s.pause(noRoomPause)
 			}
+			s.pause(flushDelay(int(s.sublevels.Load())))
 			s.buffer.wakeDrain()
 		}
 	}
 }
 
-// pause lets the next try wait.
-func (s *Store) pause() {
+// pause lets the next flush wait.
+func (s *Store) pause(d time.Duration) {
 	select {
 	case <-s.stop:
 	case <-s.latch.failed:
-	case <-time.After(noRoomPause):
+	case <-time.After(d):
 	}
 }
 
@@ -56,11 +55,7 @@ func (s *Store) retire(set stripeSet) error {
 		return err
 	}
 	w.forget(set)
-	needed := w.neededLogs(s.fs.logs.number)
-	if err := s.saveNeeded(needed, pebble.NoSync); err != nil {
-		return err
-	}
-	first := slices.Min(needed[:])
+	first := s.firstNeeded()
 	if err := s.id.update(func(id *identity) { id.First = first }); err != nil {
 		return err
 	}

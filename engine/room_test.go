@@ -20,7 +20,7 @@ func TestDroppedRangeGivesRoomBack(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if err := s.db.Flush(); err != nil { // the store's own rows rest in another table, and no mark comes later
+	if err := s.Flush(); err != nil { // the store's own rows rest in another table, and no mark comes later
 		t.Fatal(err)
 	}
 	value := make([]byte, 1000)

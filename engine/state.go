@@ -138,6 +138,9 @@ func (s *Store) Sync() error {
 	}
 	s.syncMu.Lock()
 	defer s.syncMu.Unlock()
+	if err := s.saveNeeded(pebble.NoSync); err != nil {
+		return err
+	}
 	n, err := s.writeMark()
 	if err != nil {
 		return err

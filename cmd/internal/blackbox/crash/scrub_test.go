@@ -16,7 +16,7 @@ import (
 
 const (
 	// scrubKeys rows of a KB are more than a node of so little memory keeps out of tables.
-	scrubKeys = 4500
+	scrubKeys = 7000
 	// scrubWithin bounds the search for damage and the copy of a few rows.
 	scrubWithin = time.Minute
 )
