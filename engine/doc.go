@@ -36,8 +36,9 @@
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
 // record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.
 //
-// A Store has four goroutines, which end in Close: runSync syncs the log, checks the disk and whether files can be made; runMark
-// moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order. docs/design/storage.md and damage.md give the reasons and figures.
+// The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; runMark
+// moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order; runReclaim frees the disk
+// after a drop of all rows. docs/design/storage.md and damage.md give the reasons and figures.
 //
 // This package is no replica: it knows nothing of stamps, merging, owners of slots or consistency levels.
 package engine

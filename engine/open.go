@@ -58,6 +58,7 @@ func Open(dir string, o Options) (*Store, error) {
 		expiry:     new(expiryHints),
 		elements:   newElementRows(o.RowCacheBytes),
 		stop:       make(chan struct{}),
+		emptied:    make(chan struct{}, 1),
 		markWanted: make(chan struct{}, 1),
 		suspects:   suspects{found: make(chan struct{}, 1)},
 	}
@@ -66,7 +67,8 @@ func Open(dir string, o Options) (*Store, error) {
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
-	s.wg.Add(4)
+	s.wg.Add(5)
+	go s.runReclaim()
 	go s.runDrain()
 	go s.runSort()
 	go s.runSync()

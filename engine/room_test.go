@@ -49,6 +49,22 @@ func TestDroppedRangeGivesRoomBack(t *testing.T) {
 	awaitTableBytes(t, s, func(n int64) bool { return n < 1<<20 })
 }
 
+func TestDropOfAllRowsFreesLevel0(t *testing.T) {
+	s := mustOpen(t, t.TempDir(), small(Options{}))
+	defer s.Close()
+	for n := range 50 {
+		mustApply(t, s, object.Write{Key: dataKey(n*300, n), Row: make([]byte, 100<<10)})
+	}
+	if err := s.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	awaitTableBytes(t, s, func(n int64) bool { return n > 4<<20 })
+	if _, err := s.DropRange(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount), nil); err != nil {
+		t.Fatal(err)
+	}
+	awaitTableBytes(t, s, func(n int64) bool { return n < 1<<20 })
+}
+
 func awaitTableBytes(t *testing.T, s *Store, ok func(int64) bool) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)

@@ -58,8 +58,9 @@ type Store struct {
 	marker     highWater
 	syncMu     sync.Mutex // one mark at a time
 	markWanted chan struct{}
-	damaged    atomic.Int64 // blocks that Pebble found bad
-	unsaved    sync.Map     // names of which the last SaveState failed: what is saved is out of date
+	emptied    chan struct{} // capacity 1: all data rows were dropped
+	damaged    atomic.Int64  // blocks that Pebble found bad
+	unsaved    sync.Map      // names of which the last SaveState failed: what is saved is out of date
 	closed     atomic.Bool
 	endOnce    sync.Once
 	ending     chan struct{} // closed when Close begins

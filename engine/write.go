@@ -181,7 +181,11 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 		return nil, err
 	}
 	all := append([]object.Write{{Key: lo, End: hi}}, ws...)
-	return s.commitWrites(s.db.NewBatchWithSize(batchSize(size, ws)), all, size)
+	c, err := s.commitWrites(s.db.NewBatchWithSize(batchSize(size, ws)), all, size)
+	if err == nil {
+		s.reclaimSoon(lo, hi)
+	}
+	return c, err
 }
 
 func (s *Store) refuse() error {
