@@ -102,7 +102,7 @@ func (w *twin) restore() {
 	w.open()
 }
 
-func (w *twin) compare(doing string) {
+func (w *twin) compareGets(doing string) {
 	w.t.Helper()
 	for k := range 60 {
 		got := ""
@@ -114,6 +114,11 @@ func (w *twin) compare(doing string) {
 			w.t.Fatalf("after %s %d: row %d is %q, %v, want %q", doing, w.n, k, got, err, w.want[k])
 		}
 	}
+}
+
+func (w *twin) compare(doing string) {
+	w.t.Helper()
+	w.compareGets(doing)
 	seen := 0
 	err := w.s.Scan([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, func(_, _ []byte) bool { seen++; return true })
 	if err != nil || seen != len(w.want) {
@@ -132,6 +137,9 @@ func TestBufferAgainstMap(t *testing.T) {
 		w.open()
 		for range 150 {
 			switch p := w.r.IntN(100); {
+			case p < 1: // without a scan, which would sort all rows
+				w.kill()
+				w.compareGets("a kill")
 			case p < 70:
 				w.apply()
 			case p < 78:
@@ -149,9 +157,8 @@ func TestBufferAgainstMap(t *testing.T) {
 				w.s.cache.Clear()
 				w.compare("all")
 			case p < 97:
-				if w.kill(); w.r.IntN(2) == 0 { // the scan would sort all rows
-					w.compare("a kill")
-				}
+				w.kill()
+				w.compare("a kill")
 			case p < 99: // the first one after a start learns which keys there are
 				if _, _, err := w.s.ExpiredCandidates(1, nil, 1000); err != nil {
 					t.Fatal(err)

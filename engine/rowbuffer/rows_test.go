@@ -57,7 +57,7 @@ func TestAgainstMap(t *testing.T) {
 				}
 			}
 			rows.Reset()
-			if _, found := rows.Find(hashOf([]byte("001"))&0xff, []byte("001")); found != Unknown || rows.Size() != 0 {
+			if _, found := rows.Find(hashOf([]byte("001"))&0xff, []byte("001")); found != Unknown || rows.Size() != 0 || rows.Removals() != 0 {
 				t.Fatal("there is something after Reset")
 			}
 		}
