@@ -28,7 +28,7 @@ func (s *Store) runDrain() {
 	}
 }
 
-// pause lets the next flush wait.
+// pause waits for d, or until the store stops.
 func (s *Store) pause(d time.Duration) {
 	select {
 	case <-s.stop:

@@ -9,8 +9,8 @@ import (
 )
 
 // The write buffer is cut into stripes of neighbouring slots, which share its memory and go into tables one at a time, the fullest first.
-// Tables of different stripes do not overlap. So a sublevel of level 0 holds more writes than the buffer does, as in replacement selection
-// (Knuth, The Art of Computer Programming, 5.4.1), and the work comes in small, even pieces.
+// Tables of different stripes do not overlap. So a sublevel of level 0 holds more writes than the buffer does, as in replacement selection,
+// and the work comes in small, even pieces.
 const (
 	stripeSlots = rowbuffer.Slots
 	stripes     = object.SlotCount / stripeSlots

@@ -15,17 +15,7 @@ import (
 const endCheck = 100 * time.Millisecond
 
 // rawSocket returns the raw socket of a plain TCP connection; nil for others, such as TLS.
-func rawSocket(c net.Conn) syscall.RawConn {
-	t, ok := c.(*net.TCPConn)
-	if !ok {
-		return nil
-	}
-	raw, err := t.SyscallConn()
-	if err != nil {
-		return nil
-	}
-	return raw
-}
+func rawSocket(c net.Conn) syscall.RawConn { return sys.Raw(c) }
 
 // drain reads and serves whenever the socket is readable, until the connection ends or its read deadline passes.
 //

@@ -11,17 +11,26 @@ import (
 // Socket returns what reads and writes a plain TCP connection by Read and Write; any other connection as it is. Deadlines and Close of c
 // apply. One goroutine at a time may read, and one write.
 func Socket(c net.Conn) io.ReadWriter {
-	t, ok := c.(*net.TCPConn)
-	if !ok {
-		return c
-	}
-	raw, err := t.SyscallConn()
-	if err != nil {
+	raw := Raw(c)
+	if raw == nil {
 		return c
 	}
 	s := &socket{raw: raw}
 	s.in.try, s.out.try = s.in.read, s.out.write
 	return s
+}
+
+// Raw returns the raw socket of a plain TCP connection; nil for others, such as TLS.
+func Raw(c net.Conn) syscall.RawConn {
+	t, ok := c.(*net.TCPConn)
+	if !ok {
+		return nil
+	}
+	raw, err := t.SyscallConn()
+	if err != nil {
+		return nil
+	}
+	return raw
 }
 
 type socket struct {
