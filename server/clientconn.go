@@ -26,7 +26,7 @@ type wire struct {
 	srv     *Server
 	session *session
 	// serve runs the commands of one read and answers them; leave ends the connection. The list of commands is valid until serve
-	// returns, their arguments for ever.
+	// returns, their arguments for ever, unless serve sets reusing.
 	serve func(cmds [][][]byte) (leave bool)
 
 	// The fields of the reading side belong to the connection's goroutine.
@@ -38,6 +38,10 @@ type wire struct {
 	pooled *[]byte
 	batch  [][][]byte // the commands being served, each a list of arguments
 	ended  error      // why nothing more is read
+
+	in       input  // of the batch being served
+	borrowed *input // from Server.inputs, for in; nil: in is new
+	reusing  bool   // nothing refers to the arguments of the last batch
 
 	readAt    int64 // srv.nanos at the last read
 	began     int64 // when the unfinished command began; 0: there is none
@@ -125,7 +129,8 @@ func (w *wire) took(n int) error {
 		w.keep(w.first[end:n])
 	}
 	if end > 0 {
-		if err := w.hand(append([]byte(nil), w.first[:end]...)); err != nil {
+		w.copyInput(w.first[:end])
+		if err := w.hand(); err != nil {
 			return err
 		}
 	} else {
@@ -140,7 +145,8 @@ func (w *wire) complete() error {
 		end, v := w.frame.scan(w.buf, &w.lim)
 		switch {
 		case end > 0:
-			if err := w.hand(w.take(end)); err != nil {
+			w.take(end)
+			if err := w.hand(); err != nil {
 				return err
 			}
 		case v == violation:
@@ -198,19 +204,9 @@ func (w *wire) line() (whole bool, err error) {
 	return err == nil, err
 }
 
-// hand serves b, which holds whole commands that scan has checked. The commands keep b.
-func (w *wire) hand(b []byte) error {
-	args := make([][]byte, 0, w.frame.words)
-	for len(b) > 0 {
-		from := len(args)
-		args, b = splitArgs(args, b)
-		w.batch = append(w.batch, args[from:len(args):len(args)])
-	}
-	return w.runBatch()
-}
-
 // runBatch serves the commands in batch, then empties it.
 func (w *wire) runBatch() error {
+	w.reusing = false
 	leave := len(w.batch) > 0 && w.serve(w.batch)
 	clear(w.batch)
 	w.batch = w.batch[:0]
@@ -225,20 +221,19 @@ func (w *wire) runBatch() error {
 	return nil
 }
 
-// take removes the first end bytes from buf and returns them.
-func (w *wire) take(end int) []byte {
+// take moves the first end bytes of buf to the input.
+func (w *wire) take(end int) {
 	whole, rest := w.buf[:end:end], w.buf[end:]
-	if w.pooled != nil { // commands keep their bytes for ever, so these must not belong to the pool
-		whole = append([]byte(nil), whole...)
+	if w.pooled != nil { // commands may keep their bytes for ever, so these must not belong to the pool
+		w.copyInput(whole)
 		w.drop(end)
-		return whole
+		return
 	}
-	w.buf, w.began = nil, 0
+	w.in.bytes, w.buf, w.began = whole, nil, 0
 	w.showServed()
 	if len(rest) > 0 {
 		w.keep(rest)
 	}
-	return whole
 }
 
 func (w *wire) grow(want int) {

@@ -27,11 +27,12 @@ type entry struct {
 
 	row // for all others; empty for a container without a row of its own
 
-	write  bool // the command changes keys
-	joins  bool // it may run together with others of its key
-	family int
-	subs   []*entry // sorted by name
-	stats  commandStats
+	write     bool // the command changes keys
+	joins     bool // it may run together with others of its key
+	transient bool // see isTransient
+	family    int
+	subs      []*entry // sorted by name
+	stats     commandStats
 }
 
 // dispatchTable finds entries by name, ignoring case and without allocating. New builds it, and it never changes.
@@ -89,7 +90,7 @@ func (t *dispatchTable) fill(entries map[string]*entry) error {
 		if e.parse[plainMode] != nil && e.cmd.Is(resp.NoScript) && !e.cmd.Is(resp.ReadOnly) {
 			e.write = true // a script
 		}
-		e.joins = e.mayJoinOthers()
+		e.joins, e.transient = e.mayJoinOthers(), e.isTransient()
 		isSub := strings.Contains(name, "|")
 		if e.refused != "" && !isSub {
 			t.refused = append(t.refused, e)

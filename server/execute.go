@@ -18,7 +18,7 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 			leave = true
 		}
 	}()
-	s.pipe.since = s.wire.readAt
+	s.pipe.since, s.pipe.argsKept = s.wire.readAt, s.tracking != nil
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
 	s.refreshUser()
@@ -45,6 +45,7 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 	if s.feed != nil {
 		s.startMonitor()
 	}
+	s.wire.reusing = !s.pipe.argsKept && !s.leaving
 	return s.leaving
 }
 

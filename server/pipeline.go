@@ -35,6 +35,7 @@ type pipeline struct {
 	presentOf int64
 	walked    int64 // ns for which long collections were read while the replies were sent
 	since     int64 // srv.nanos when the chunk began; for the first of a batch, when the batch was read
+	argsKept  bool  // something may refer to arguments of the batch
 	out       []byte
 	ownOut    []byte // the session's small buffer while out is a borrowed one
 }
@@ -276,6 +277,7 @@ func (s *session) answer() {
 		s.observeSlow(took, limit)
 	}
 	for _, t := range p.steps[:p.used] {
+		p.argsKept = p.argsKept || t.keepsArgs()
 		t.clear()
 	}
 	p.endGroups()

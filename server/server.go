@@ -36,6 +36,7 @@ type Server struct {
 	sessions sessionSet
 	// readBuffers holds buffers (*[]byte) of readRoom bytes for reading commands.
 	readBuffers sync.Pool
+	inputs      sync.Pool // of *input
 	// replyBuffers holds empty buffers (*[]byte) that are too large for an idle session.
 	replyBuffers sync.Pool
 	upcoming     sync.Pool // of *cluster.Upcoming
