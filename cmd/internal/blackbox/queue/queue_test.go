@@ -146,7 +146,8 @@ func (q *run) primary() string {
 	if err != nil {
 		q.t.Fatal(err)
 	}
-	slots, err := c.ClusterSlots(q.t.Context()).Result()
+	//lint:ignore SA1019 cluster clients route by this command
+	slots, err := c.ClusterSlots(q.t.Context()).Result() //nolint:staticcheck // the same
 	if err != nil {
 		q.t.Fatal(err)
 	}
