@@ -60,6 +60,10 @@ func (c *Call) send() *dynamo.Request {
 // same slot must not start before Finish has returned.
 func (c *Call) Pending() bool { return c.pending }
 
+// Released reports whether the node refers to nothing of a finished call's operation. On a ring of several nodes it may, for replicas that
+// have not answered yet.
+func (c *Call) Released() bool { return c.part != nil && !c.several && c.Err == nil }
+
 // Reset makes the call ready for another operation, keeping its scratch room.
 func (c *Call) Reset() {
 	if b := c.TakeBuffer(); b != nil {

@@ -133,6 +133,11 @@ func TestPowerLossWhileStripesGo(t *testing.T) {
 			}
 			mustApply(t, s, w)
 			want[string(w.Key)] = v
+			if r.IntN(100) == 0 { // as once a second: it notes which logs are needed
+				if err := s.Sync(); err != nil {
+					t.Fatal(err)
+				}
+			}
 		}
 		fs = fs.CrashClone(vfs.CrashCloneCfg{RNG: r})
 		wantRows(t, s, want)

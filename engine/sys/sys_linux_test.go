@@ -56,6 +56,12 @@ func TestSocketEnds(t *testing.T) {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("read after the deadline: %v", err)
 	}
+	if err := a.SetReadDeadline(time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("read from a closed connection: %v", err)
+	}
 	for err = nil; err == nil; {
 		_, err = s.Write([]byte("x"))
 	}
