@@ -4,6 +4,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,10 +16,13 @@ import (
 // crashFS keeps what two crashes would leave at every moment at which a name changes: of the machine, and of the process.
 type crashFS struct {
 	*vfs.MemFS
+	mu   sync.Mutex // Pebble removes files in the background
 	left []*vfs.MemFS
 }
 
 func (f *crashFS) crash() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	process := f.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 2))})
 	for _, dir := range []string{"/d/rows", "/d/torn"} { // a clone still has the names that went since the last sync
 		now, _ := f.List(dir) // none: the directory is not there yet
@@ -104,7 +108,9 @@ func TestCutSurvivesCrash(t *testing.T) {
 	if !s.Recovery().TornTail {
 		t.Fatalf("nothing was cut: %+v", s.Recovery())
 	}
+	fs.mu.Lock()
 	left := fs.left
+	fs.mu.Unlock()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

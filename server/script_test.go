@@ -82,6 +82,8 @@ func TestScriptLimits(t *testing.T) {
 	c.want(":1", "EVAL", "redis.call('set', KEYS[1], 'x') local function f() return 1+f() end pcall(f) return redis.call('del', KEYS[1])", "1", "k")
 	c.want(`-ERR user_script:1: stack overflow script: 8dac8411355853de2ec60a5b36a9ce2745404793, on @user_script:1.`, "EVAL", "local function f() return 1+f() end return f()", "0")
 	// What a long script makes and drops does not count.
+	r = newRig(t, func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Minute, Memory: 8 << 20} })
+	c = r.dial(r.forward)
 	c.want(":1003", "EVAL", "local s for i = 1, 20000 do s = ('x'):rep(1000)..(i % 900 + 100) end return #s", "0")
 }
 
