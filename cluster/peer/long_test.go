@@ -91,6 +91,7 @@ func TestLongBound(t *testing.T) {
 			t.Errorf("%d came, %+v", b.count(), s)
 		}
 		close(hold)
+		synctest.Wait()
 		a.links.Send(2, long(10, 2_000_000)) // a single message may exceed the bound
 		synctest.Wait()
 		if s := b.links.Stats()[0]; s.Held != 0 || b.count() != 3 {
