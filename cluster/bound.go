@@ -73,11 +73,14 @@ func (e *evictor) cameNew() {
 // allow sets how many new keys may come before the size is looked at again, and before writes wait. Those that wait go on if there is room.
 func (e *evictor) allow(b *Bound, bytes int64, waits bool) {
 	mean := max(1, e.size.Mean())
-	most := int64(math.MaxInt64)
+	soon, most := int64(math.MaxInt64), int64(math.MaxInt64)
 	if waits {
 		most = int64(float64(b.Bytes+b.Bytes/aheadPart-bytes) / mean)
 	}
-	e.soon.Store(1 + int64(float64(b.Bytes)/soonPart/mean))
+	if b.Bytes > 0 {
+		soon = 1 + int64(float64(b.Bytes)/soonPart/mean)
+	}
+	e.soon.Store(soon)
 	e.most.Store(most)
 	e.ahead.Store(most <= 0)
 	if most > 0 {

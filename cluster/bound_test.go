@@ -102,3 +102,16 @@ func TestBoundHoldsWritersUp(t *testing.T) {
 		t.Errorf("%d evicted of %d", b.node.EvictedKeys(), 5*writers*some)
 	}
 }
+
+// Without a bound new keys do not wake the evictor.
+func TestNoBoundNoWake(t *testing.T) {
+	e := evictor{changed: make(chan struct{}, 1)}
+	e.room.init()
+	e.allow(&Bound{}, 0, false)
+	for range 1000 {
+		e.cameNew()
+	}
+	if len(e.changed) > 0 {
+		t.Error("the evictor is woken")
+	}
+}
