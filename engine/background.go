@@ -18,12 +18,13 @@ func (s *Store) runSync() {
 		select {
 		case <-s.stop:
 			return
-		case <-s.fs.logs.poke: // a log was rotated: sync it and close it
+		case <-s.fs.logs.rotated: // a log was rotated: sync it and close it
 			_, _ = s.fs.logs.sync() // an error has latched
-			s.fs.kept.remove(s.fs.FS)
 			s.fs.making.provide()
+		case <-s.fs.logs.grown:
+			s.fs.logs.writeBack(s.opts.FS)
 		case <-tick.C:
-			s.fs.kept.remove(s.fs.FS)
+			poke(s.retired)
 			s.disk.check()
 			s.fs.making.provide()
 			s.buffer.look()
@@ -60,9 +61,12 @@ func (s *Store) mark() {
 	s.wakeMark()
 }
 
-func (s *Store) wakeMark() {
+func (s *Store) wakeMark() { poke(s.markWanted) }
+
+// poke wakes the goroutine that waits on a channel of capacity 1, or lets its next wait end at once.
+func poke(c chan<- struct{}) {
 	select {
-	case s.markWanted <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

@@ -67,12 +67,7 @@ func (w *writeBuffer) sortSoon(slot int) {
 	}
 }
 
-func (w *writeBuffer) wakeDrain() {
-	select {
-	case w.full <- struct{}{}:
-	default:
-	}
-}
+func (w *writeBuffer) wakeDrain() { poke(w.full) }
 
 // findLocked returns the last write of a row. The row is valid while mu or moving is held.
 func (w *writeBuffer) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {

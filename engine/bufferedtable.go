@@ -3,6 +3,7 @@ package engine
 import (
 	"bufio"
 	"errors"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -12,6 +13,8 @@ import (
 // tableWriteBytes is how much of a table the kernel gets at once. Pebble would hand it each block by itself, which costs twice as much.
 const tableWriteBytes = 256 << 10
 
+var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, tableWriteBytes) }}
+
 // bufferedTable is a table that is being written.
 type bufferedTable struct {
 	vfs.File
@@ -20,7 +23,9 @@ type bufferedTable struct {
 }
 
 func newBufferedTable(f vfs.File, worker pace.Worker) *bufferedTable {
-	return &bufferedTable{f, bufio.NewWriterSize(f, tableWriteBytes), worker}
+	buffer := tableBuffers.Get().(*bufio.Writer)
+	buffer.Reset(f)
+	return &bufferedTable{f, buffer, worker}
 }
 
 // Write paces the flush or compaction, which waits for each block to be written.
@@ -49,4 +54,12 @@ func (t *bufferedTable) SyncTo(n int64) (bool, error) {
 	return false, err
 }
 
-func (t *bufferedTable) Close() error { return errors.Join(t.buffer.Flush(), t.File.Close()) }
+func (t *bufferedTable) Close() error {
+	var err error
+	if t.buffer != nil {
+		err = t.buffer.Flush()
+		tableBuffers.Put(t.buffer)
+		t.buffer = nil
+	}
+	return errors.Join(err, t.File.Close())
+}

@@ -14,6 +14,7 @@ import (
 // after the records of all tickets up to n, or has them, in the same log or a later one. A log is written out completely when it is closed.
 type commitGroup struct {
 	sync  func() error // writes a record with a sync
+	poll  func()       // makes the goroutines of requests that have arrived runnable
 	latch *latch
 
 	applied atomic.Uint64 // tickets drawn
@@ -24,8 +25,8 @@ type commitGroup struct {
 	leading bool      // under mu
 }
 
-func newCommitGroup(sync func() error, l *latch) *commitGroup {
-	g := &commitGroup{sync: sync, latch: l}
+func newCommitGroup(sync func() error, poll func(), l *latch) *commitGroup {
+	g := &commitGroup{sync: sync, poll: poll, latch: l}
 	g.turn.L = &g.mu
 	return g
 }
@@ -73,9 +74,22 @@ func (g *commitGroup) lead() error {
 	return nil
 }
 
-// gather lets runnable goroutines apply their writes, and returns the last ticket. The larger the group, the cheaper each write, and who
-// misses it waits for two. One yield does not always let all others run.
+// largeGroup is how many writes take so long to apply that a poll of the network costs nothing beside them.
+const largeGroup = 128
+
+// gather lets others apply their writes, and returns the last ticket. The larger the group, the cheaper each write, and who misses it waits
+// for two. So a large group also takes the requests that have arrived since it began.
 func (g *commitGroup) gather() uint64 {
+	cover := g.yield()
+	if cover-g.synced.Load() < largeGroup {
+		return cover
+	}
+	g.poll()
+	return g.yield()
+}
+
+// yield lets runnable goroutines run while they bring writes, and returns the last ticket. One Gosched does not always let all others run.
+func (g *commitGroup) yield() uint64 {
 	const mostYields = 3
 	cover := g.applied.Load()
 	for range mostYields {

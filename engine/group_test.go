@@ -93,3 +93,17 @@ func checkAcked(t *testing.T, fs *vfs.MemFS, want map[int]int) {
 		t.Fatal(err)
 	}
 }
+
+// A large group also covers the writes that a poll of the network brings. A small one does not wait for a poll.
+func TestLargeGroupPolls(t *testing.T) {
+	for _, c := range []struct{ writes, covered uint64 }{{largeGroup - 1, largeGroup - 1}, {largeGroup, largeGroup + 1}} {
+		var g *commitGroup
+		g = newCommitGroup(func() error { return nil }, func() { g.join() }, newLatch(nil))
+		for range c.writes {
+			g.join()
+		}
+		if err := g.wait(1); err != nil || g.synced.Load() != c.covered {
+			t.Errorf("%d writes: the group covers %d, want %d; %v", c.writes, g.synced.Load(), c.covered, err)
+		}
+	}
+}

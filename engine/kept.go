@@ -14,7 +14,7 @@ type keptLogs struct {
 	since uint64             // under mu: logs from this number on are kept
 	all   []uint64           // under mu: the logs from since on
 	names map[uint64]keptLog // under mu: those that Pebble has removed
-	gone  []string           // under mu: those that nobody needs
+	gone  []keptLog          // under mu: those that nobody needs
 }
 
 type keptLog struct {
@@ -41,7 +41,7 @@ func (k *keptLogs) drop(num uint64, l keptLog) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if num < k.since {
-		k.gone = append(k.gone, l.name)
+		k.gone = append(k.gone, l)
 		return
 	}
 	if k.names == nil {
@@ -68,7 +68,7 @@ func (k *keptLogs) release(since uint64) {
 	k.all = slices.DeleteFunc(k.all, func(num uint64) bool { return num < since })
 	for num, l := range k.names { //lint:sorted the order does not matter
 		if num < since {
-			k.gone = append(k.gone, l.name)
+			k.gone = append(k.gone, l)
 			delete(k.names, num)
 		}
 	}
@@ -80,9 +80,16 @@ func (k *keptLogs) remove(fs vfs.FS) {
 	gone := k.gone
 	k.gone = nil
 	k.mu.Unlock()
-	for _, name := range gone {
-		_ = fs.Remove(name)
+	for _, l := range gone {
+		_ = fs.Remove(l.name)
 	}
+}
+
+// unneeded returns the logs that remove would remove.
+func (k *keptLogs) unneeded() []keptLog {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.Clone(k.gone)
 }
 
 // Remove leaves the removal of a log to keptLogs.
@@ -96,4 +103,18 @@ func (fs *syncFS) Remove(name string) error {
 		return nil
 	}
 	return fs.FS.Remove(name)
+}
+
+// runRemove removes the logs that nobody needs.
+func (s *Store) runRemove() {
+	defer s.wg.Done()
+	for {
+		select {
+		case <-s.stop:
+			return
+		case <-s.retired:
+			s.evictLogs(s.fs.kept.unneeded())
+			s.fs.kept.remove(s.fs.FS)
+		}
+	}
 }

@@ -60,6 +60,6 @@ func TestSlowRemovalOfLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if gone := s.fs.kept.gone; len(gone) != 0 {
-		t.Errorf("logs are left that nobody needs: %q", gone)
+		t.Errorf("logs are left that nobody needs: %v", gone)
 	}
 }

@@ -59,6 +59,7 @@ func Open(dir string, o Options) (*Store, error) {
 		elements:   newElementRows(o.RowCacheBytes),
 		stop:       make(chan struct{}),
 		emptied:    make(chan struct{}, 1),
+		retired:    make(chan struct{}, 1),
 		markWanted: make(chan struct{}, 1),
 		suspects:   suspects{found: make(chan struct{}, 1)},
 	}
@@ -67,7 +68,8 @@ func Open(dir string, o Options) (*Store, error) {
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
-	s.wg.Add(5)
+	s.wg.Add(6)
+	go s.runRemove()
 	go s.runReclaim()
 	go s.runDrain()
 	go s.runSort()
@@ -257,7 +259,7 @@ func (s *Store) openRows() error {
 		return s.openError(err)
 	}
 	s.db = db
-	s.group = newCommitGroup(s.syncPending, s.latch)
+	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
 	since, err := s.elementsSince()
 	if err != nil {
 		return err

@@ -39,6 +39,20 @@ func (fs osFS) Remove(name string) error {
 	return fs.FS.Remove(name) // a directory, or the error in the usual words
 }
 
+var _ pageCache = osFS{}
+
+// writeBack does not wait for the disk: a call that waits would take the report of a failure away from the next sync.
+func (osFS) writeBack(f vfs.File, n int64) {
+	defer runtime.KeepAlive(f)
+	_ = sys.Slow(unix.SYS_SYNC_FILE_RANGE, f.Fd(), 0, uintptr(n), unix.SYNC_FILE_RANGE_WRITE)
+}
+
+func (fs osFS) evict(name string, n int64) {
+	if f, err := fs.Open(name); err == nil {
+		_, _ = sys.Slow(unix.SYS_FADVISE64, f.Fd(), 0, uintptr(n), unix.FADV_DONTNEED), f.Close()
+	}
+}
+
 func unlink(name string) error {
 	path, err := unix.BytePtrFromString(name)
 	if err != nil {

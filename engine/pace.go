@@ -32,8 +32,9 @@ func (s *Store) backgroundShare() float64 {
 // shareAt lets the share grow as the write buffer or level 0 fills: a little more for each request is better than a stop of all writes.
 func shareAt(buffered float64, sublevels int) float64 {
 	const calm = 0.88
-	behind := min(max((buffered-calm)/(1-calm), float64(sublevels-l0Compaction)/(l0Stop-l0Compaction), 0), 1)
-	return usualShare + (urgentShare-usualShare)*behind*behind*behind
+	buffer := max((buffered-calm)/(1-calm), 0)
+	level0 := max(float64(sublevels-l0Compaction)/(l0Stop-l0Compaction), 0)
+	return usualShare + (urgentShare-usualShare)*min(max(buffer*buffer*buffer, level0*level0), 1)
 }
 
 // flushDelay slows flushes, and so writes, while compactions are far behind. At l0Stop Pebble would stop them for seconds.

@@ -22,6 +22,7 @@ func (s *Store) runDrain() {
 			if s.retire(due) != nil { // it has latched, or no files can be created
 				s.pause(noRoomPause)
 			}
+			poke(s.retired)
 			s.pause(flushDelay(int(s.sublevels.Load())))
 			s.buffer.wakeDrain()
 		}
@@ -38,9 +39,12 @@ func (s *Store) pause(d time.Duration) {
 }
 
 // Flush brings all rows into tables.
-func (s *Store) Flush() error { return s.retire(allStripes) }
+func (s *Store) Flush() error {
+	defer s.fs.kept.remove(s.fs.FS)
+	return s.retire(allStripes)
+}
 
-// retire brings what some stripes have now into tables, forgets it, and removes the logs that nobody needs then.
+// retire brings what some stripes have now into tables, forgets it, and releases the logs that nobody needs then.
 func (s *Store) retire(set stripeSet) error {
 	w := &s.buffer
 	w.retiring.Lock()
@@ -60,7 +64,6 @@ func (s *Store) retire(set stripeSet) error {
 		return err
 	}
 	s.fs.kept.release(first)
-	s.fs.kept.remove(s.fs.FS)
 	s.sublevels.Store(s.db.Metrics().Levels[0].Sublevels)
 	return nil
 }

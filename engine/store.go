@@ -58,6 +58,7 @@ type Store struct {
 	marker     highWater
 	syncMu     sync.Mutex // one mark at a time
 	markWanted chan struct{}
+	retired    chan struct{} // capacity 1: there may be logs to remove
 	emptied    chan struct{} // capacity 1: all data rows were dropped
 	damaged    atomic.Int64  // blocks that Pebble found bad
 	unsaved    sync.Map      // names of which the last SaveState failed: what is saved is out of date

@@ -178,7 +178,9 @@ func (w *walFile) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	n, err := w.File.Write(p)
-	w.written.Add(int64(n))
+	if end := w.written.Add(int64(n)); end%writeBackBytes < int64(n) && w.fs.policy != Always {
+		poke(w.fs.logs.grown)
+	}
 	w.fs.stats.walBytes.Add(int64(n))
 	if err != nil {
 		_ = w.fs.latch.fail("write "+w.name, err)
@@ -195,14 +197,14 @@ func (w *walFile) SyncData() error {
 	return nil
 }
 
-// SyncTo asks for early write-back, which the logSyncer makes unnecessary.
+// SyncTo asks for early write-back, which the logSyncer does in the background.
 func (w *walFile) SyncTo(int64) (bool, error) { return false, nil }
 
 // Close leaves the file to the logSyncer, which syncs and closes it. Pebble rotates logs under its commit lock, where nothing
 // should wait for the disk.
 func (w *walFile) Close() error {
 	w.closing.Store(true)
-	w.fs.logs.wake()
+	poke(w.fs.logs.rotated)
 	return nil
 }
 
@@ -312,7 +314,8 @@ func (g *guardedFile) failed(op string, err error) error {
 // logSyncer syncs log files in the background, and closes those that Pebble has closed. Logs are synced in the order of their
 // numbers. So a prefix of what was written is on the disk, apart from pages that the kernel wrote by itself.
 type logSyncer struct {
-	poke chan struct{} // capacity 1: requests a pass
+	rotated chan struct{} // capacity 1: requests a pass
+	grown   chan struct{} // capacity 1: requests writeBack
 
 	pass sync.Mutex // one pass at a time
 
@@ -321,7 +324,9 @@ type logSyncer struct {
 	last logPosition
 }
 
-func newLogSyncer() *logSyncer { return &logSyncer{poke: make(chan struct{}, 1)} }
+func newLogSyncer() *logSyncer {
+	return &logSyncer{rotated: make(chan struct{}, 1), grown: make(chan struct{}, 1)}
+}
 
 func (l *logSyncer) add(w *walFile) {
 	l.mu.Lock()
@@ -329,21 +334,18 @@ func (l *logSyncer) add(w *walFile) {
 	l.mu.Unlock()
 }
 
-func (l *logSyncer) wake() {
-	select {
-	case l.poke <- struct{}{}:
-	default:
-	}
+// open returns the logs that are not closed yet.
+func (l *logSyncer) open() []*walFile {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.logs)
 }
 
 // sync makes all earlier writes durable, and returns the position up to which the log is synced.
 func (l *logSyncer) sync() (logPosition, error) {
 	l.pass.Lock()
 	defer l.pass.Unlock()
-	l.mu.Lock()
-	logs := append([]*walFile(nil), l.logs...)
-	l.mu.Unlock()
-	for _, w := range logs {
+	for _, w := range l.open() {
 		closing := w.closing.Load() // before the sync: nothing is written after a close
 		if err := w.syncNow(); err != nil {
 			return logPosition{}, err
@@ -365,10 +367,7 @@ func (l *logSyncer) sync() (logPosition, error) {
 
 // syncClosed makes the logs durable that Pebble has closed. Rows reach a table only after their log was closed.
 func (l *logSyncer) syncClosed() error {
-	l.mu.Lock()
-	logs := slices.Clone(l.logs)
-	l.mu.Unlock()
-	for _, w := range logs {
+	for _, w := range l.open() {
 		if !w.closing.Load() {
 			continue
 		}

@@ -13,7 +13,7 @@ const (
 	longestWait = 4 * time.Millisecond
 
 	// A request takes a few steps until it is answered: command, log, reply. Workers let so many pass,
-	mostSteps = 12
+	mostSteps = 20
 	// or fewer if a few in a row took no time: then nobody else wants to run.
 	emptySteps = 3
 	emptyStep  = 10 * time.Microsecond
@@ -22,7 +22,10 @@ const (
 // Pacer gives turns to workers. Its methods may be called concurrently.
 type Pacer struct {
 	share  func() float64
-	poller poller
+	poller poller // for workers
+
+	polling sync.Mutex // held during Poll
+	polled  poller     // under polling
 
 	mu    sync.Mutex
 	next  *turn // under mu; nil: nobody waits
@@ -37,12 +40,33 @@ type turn struct {
 	begun   chan struct{}
 }
 
-// New returns a Pacer. share says how long workers run, in ratio to the time that they waited. Close frees two file
+// New returns a Pacer. share says how long workers run, in ratio to the time that they waited. Close frees four file
 // descriptors.
-func New(share func() float64) *Pacer { return &Pacer{share: share, poller: newPoller()} }
+func New(share func() float64) *Pacer {
+	return &Pacer{share: share, poller: newPoller(), polled: newPoller()}
+}
 
 // Close ends the waiting for the poller. Workers may go on.
-func (p *Pacer) Close() { p.poller.close() }
+func (p *Pacer) Close() {
+	p.poller.close()
+	p.polled.close()
+}
+
+// Poll returns when the goroutines of requests that have arrived can run. It is for a request, so no turn begins meanwhile.
+func (p *Pacer) Poll() {
+	p.polling.Lock()
+	defer p.polling.Unlock()
+	p.polled.wait()
+}
+
+// awaitPoll returns when nobody is in Poll, and reports whether somebody was.
+func (p *Pacer) awaitPoll() (waited bool) {
+	if waited = !p.polling.TryLock(); waited {
+		p.polling.Lock()
+	}
+	p.polling.Unlock()
+	return waited
+}
 
 // Worker is the state of one goroutine that works in the background.
 type Worker struct {
@@ -95,7 +119,7 @@ func (p *Pacer) letOthersRun() {
 	for step, empty := 0, 0; step < mostSteps && empty < emptySteps; step++ {
 		began := time.Now()
 		runtime.Gosched()
-		if empty++; time.Since(began) > emptyStep {
+		if empty++; p.awaitPoll() || time.Since(began) > emptyStep {
 			empty = 0
 		}
 	}
@@ -110,5 +134,5 @@ func (w *waits) turn(waited time.Duration, share float64) time.Duration {
 	const memory = 16 // about so many waits count
 	w.usual += (min(waited, 2*w.usual+shortestTurn) - w.usual) / memory
 	fair := time.Duration(float64(min(w.usual, longestWait)) * share)
-	return max(fair-max(waited-w.usual, -fair/4), shortestTurn)
+	return max(fair-max(waited-w.usual, 0), shortestTurn)
 }
