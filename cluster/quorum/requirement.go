@@ -1,5 +1,7 @@
 package quorum
 
+import "slices"
+
 // MaxNodes is how many nodes one operation can count on: two lists, and as many fallbacks.
 const MaxNodes = 64
 
@@ -147,7 +149,11 @@ func (t *Tally) addDC(r *Requirement, of Lists, dc string) error {
 }
 
 func (t *Tally) add(g group) {
-	t.groups[t.count] = g
+	if t.count < fewGroups {
+		t.few[t.count] = g
+	} else {
+		t.many = slices.Concat(t.groups(), []group{g})
+	}
 	t.count++
 }
 

@@ -31,7 +31,18 @@ type Tally struct {
 	nodes         []Node
 	acked, failed uint64 // by index in nodes
 	count         int    // of groups
-	groups        [2 * MaxReplicas]group
+	few           [fewGroups]group
+	many          []group // all groups where there are more. Copies of a tally share it, so Start makes another
+}
+
+// fewGroups is enough for EACH_QUORUM in two datacenters while a partition moves. Every operation under way has two tallies.
+const fewGroups = 4
+
+func (t *Tally) groups() []group {
+	if t.count > fewGroups {
+		return t.many
+	}
+	return t.few[:t.count]
 }
 
 // Ack counts node i: it holds the write durably, or has answered the read.
@@ -69,8 +80,7 @@ func (t *Tally) Verdict() Verdict {
 		return Pending
 	}
 	v := Won
-	for i := range t.groups[:t.count] {
-		g := &t.groups[i]
+	for _, g := range t.groups() {
 		if bits.OnesCount64(g.mask&^t.failed) < int(g.need) {
 			return Lost
 		}
@@ -112,8 +122,8 @@ func (t *Tally) Check() error {
 
 func (t *Tally) worst(who uint64) (c Count) {
 	worst := -1
-	for i := range t.groups[:t.count] {
-		g := &t.groups[i]
+	groups := t.groups()
+	for i, g := range groups {
 		have := bits.OnesCount64(g.mask & who)
 		if worst >= 0 && int(g.need)-have <= c.Need-c.Have {
 			continue
@@ -121,17 +131,16 @@ func (t *Tally) worst(who uint64) (c Count) {
 		worst = i
 		c = Count{Have: have, Need: int(g.need), Of: int(g.of)}
 	}
-	if worst >= 0 && t.groups[worst].dc {
+	if worst >= 0 && groups[worst].dc {
 		// All of a mask are in the datacenter, so its lowest names it.
-		c.DC = t.nodes[bits.TrailingZeros64(t.groups[worst].mask)].DC
+		c.DC = t.nodes[bits.TrailingZeros64(groups[worst].mask)].DC
 	}
 	return c
 }
 
 // Needs reports whether an ack of node i would bring any condition of the level nearer to being met.
 func (t *Tally) Needs(i int) bool {
-	for j := range t.groups[:t.count] {
-		g := &t.groups[j]
+	for _, g := range t.groups() {
 		if i >= 0 && i < len(t.nodes) && g.mask&^t.acked>>i&1 != 0 && bits.OnesCount64(g.mask&t.acked) < int(g.need) {
 			return true
 		}
@@ -141,8 +150,8 @@ func (t *Tally) Needs(i int) bool {
 
 // Counts reports whether an answer of node i counts toward any condition of the level.
 func (t *Tally) Counts(i int) bool {
-	for j := range t.groups[:t.count] {
-		if i >= 0 && i < len(t.nodes) && t.groups[j].mask>>i&1 != 0 {
+	for _, g := range t.groups() {
+		if i >= 0 && i < len(t.nodes) && g.mask>>i&1 != 0 {
 			return true
 		}
 	}

@@ -249,3 +249,25 @@ func TestNeeds(t *testing.T) {
 		t.Error("nobody is needed")
 	}
 }
+
+// A tally with more conditions than it has room for counts them all, and a copy of it outlives the next Start.
+func TestManyDatacenters(t *testing.T) {
+	each := Choice{Level: EachQuorum}
+	var tally Tally
+	if err := tally.Start(Requirement{Choice: each, Nodes: nodes("B:a", "B:b", "B:c", "B:d", "B:e", "B:f")}); err != nil {
+		t.Fatal(err)
+	}
+	six := tally
+	if err := tally.Start(Requirement{Choice: each, Nodes: nodes("B:a", "B:a", "B:b", "B:c", "B:d", "B:e", "B:f")}); err != nil {
+		t.Fatal(err)
+	}
+	for i, dc := range []string{"a", "b", "c", "d", "e", "f"} {
+		if got, want := six.Acks(), (Count{Need: 1, Of: 1, DC: dc}); got != want || six.Verdict() != Pending {
+			t.Fatalf("after %d acks: %+v, want %+v; %v", i, got, want, six.Verdict())
+		}
+		six.Ack(i)
+	}
+	if six.Verdict() != Won {
+		t.Errorf("all have acked: %v", six.Verdict())
+	}
+}
