@@ -10,40 +10,54 @@ import (
 // that waits for a write leads: it writes what is pending with a sync, which makes all records before it durable too. Goroutines that come
 // meanwhile wait for the next turn.
 //
-// Invariant: a ticket is drawn after its batch was applied, or its entries were pending. So a record written after applied was read as n stands
-// after the records of all tickets up to n, or has them, in the same log or a later one. A log is written out completely when it is closed.
+// Invariant: a write joins a commit after its batch was applied, or its entries were pending. So a record written after a commit was replaced by
+// the next stands after the records of all its writes, or has them, in the same log or a later one. A log is written out completely when it is closed.
 type commitGroup struct {
 	sync  func() error // writes a record with a sync
 	poll  func()       // makes the goroutines of requests that have arrived runnable
 	latch *latch
 
-	applied atomic.Uint64 // tickets drawn
-	synced  atomic.Uint64 // all tickets up to it are as durable as the policy says
+	open   atomic.Pointer[commit] // that writes join
+	synced atomic.Uint64          // the commits up to this number are as durable as the policy says
 
 	mu      sync.Mutex
 	turn    sync.Cond // on mu: a leader has finished
 	leading bool      // under mu
 }
 
+// commit is the writes that one sync makes durable.
+type commit struct {
+	group  *commitGroup
+	number uint64
+	writes atomic.Uint64
+}
+
+// Wait returns when the writes are as durable as the policy says, or with the error that stopped the store.
+func (c *commit) Wait() error { return c.group.wait(c.number) }
+
 func newCommitGroup(sync func() error, poll func(), l *latch) *commitGroup {
 	g := &commitGroup{sync: sync, poll: poll, latch: l}
 	g.turn.L = &g.mu
+	g.open.Store(&commit{group: g, number: 1})
 	return g
 }
 
-// join draws the ticket of a batch that has been applied.
-func (g *commitGroup) join() (ticket uint64) { return g.applied.Add(1) }
+// join returns the commit of a batch that has been applied.
+func (g *commitGroup) join() *commit {
+	c := g.open.Load()
+	c.writes.Add(1)
+	return c
+}
 
-// wait returns once the ticket's batch is durable, or with the error that stopped the store.
-func (g *commitGroup) wait(ticket uint64) error {
-	if g.synced.Load() >= ticket {
+func (g *commitGroup) wait(number uint64) error {
+	if g.synced.Load() >= number {
 		return g.latch.err()
 	}
 	g.mu.Lock()
-	for g.leading && g.synced.Load() < ticket {
+	for g.leading && g.synced.Load() < number {
 		g.turn.Wait()
 	}
-	if g.synced.Load() >= ticket {
+	if g.synced.Load() >= number {
 		g.mu.Unlock()
 		return g.latch.err()
 	}
@@ -63,41 +77,38 @@ func (g *commitGroup) lead() error {
 	if err := g.latch.err(); err != nil {
 		return err
 	}
-	cover := g.gather()
+	c := g.open.Load()
+	g.gather(c)
+	g.open.Store(&commit{group: g, number: c.number + 1})
 	if err := g.sync(); err != nil {
 		return err
 	}
 	if err := g.latch.err(); err != nil {
 		return err
 	}
-	g.synced.Store(cover)
+	g.synced.Store(c.number)
 	return nil
 }
 
 // largeGroup is how many writes take so long to apply that a poll of the network costs nothing beside them.
 const largeGroup = 128
 
-// gather lets others apply their writes, and returns the last ticket. The larger the group, the cheaper each write, and who misses it waits
-// for two. So a large group also takes the requests that have arrived since it began.
-func (g *commitGroup) gather() uint64 {
-	cover := g.yield()
-	if cover-g.synced.Load() < largeGroup {
-		return cover
+// gather lets others apply their writes. The larger the group, the cheaper each write, and who misses it waits for two. So a large group also
+// takes the requests that have arrived since it began.
+func (g *commitGroup) gather(c *commit) {
+	if c.yield(); c.writes.Load() >= largeGroup {
+		g.poll()
+		c.yield()
 	}
-	g.poll()
-	return g.yield()
 }
 
-// yield lets runnable goroutines run while they bring writes, and returns the last ticket. One Gosched does not always let all others run.
-func (g *commitGroup) yield() uint64 {
+// yield lets runnable goroutines run while they bring writes. One Gosched does not always let all others run.
+func (c *commit) yield() {
 	const mostYields = 3
-	cover := g.applied.Load()
 	for range mostYields {
-		runtime.Gosched()
-		before := cover
-		if cover = g.applied.Load(); cover == before {
-			break
+		before := c.writes.Load()
+		if runtime.Gosched(); c.writes.Load() == before {
+			return
 		}
 	}
-	return cover
 }

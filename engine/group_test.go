@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"sync"
@@ -96,14 +97,29 @@ func checkAcked(t *testing.T, fs *vfs.MemFS, want map[int]int) {
 
 // A large group also covers the writes that a poll of the network brings. A small one does not wait for a poll.
 func TestLargeGroupPolls(t *testing.T) {
-	for _, c := range []struct{ writes, covered uint64 }{{largeGroup - 1, largeGroup - 1}, {largeGroup, largeGroup + 1}} {
+	for writes, polls := range map[int]bool{largeGroup - 1: false, largeGroup: true} {
 		var g *commitGroup
-		g = newCommitGroup(func() error { return nil }, func() { g.join() }, newLatch(nil))
-		for range c.writes {
-			g.join()
+		var first, polled *commit
+		g = newCommitGroup(func() error { return nil }, func() { polled = g.join() }, newLatch(nil))
+		for range writes {
+			first = g.join()
 		}
-		if err := g.wait(1); err != nil || g.synced.Load() != c.covered {
-			t.Errorf("%d writes: the group covers %d, want %d; %v", c.writes, g.synced.Load(), c.covered, err)
+		if err := first.Wait(); err != nil || (polled == first) != polls {
+			t.Errorf("%d writes: a polled write is in their commit: %v, want %v; %v", writes, polled == first, polls, err)
 		}
+	}
+}
+
+// A write that comes while the log is synced needs another sync.
+func TestWriteDuringSyncWaitsForTheNext(t *testing.T) {
+	var g *commitGroup
+	var during []*commit
+	g = newCommitGroup(func() error { during = append(during, g.join()); return nil }, func() {}, newLatch(nil))
+	first := g.join()
+	if err := errors.Join(first.Wait(), first.Wait()); err != nil || len(during) != 1 {
+		t.Fatalf("%d syncs for one commit; %v", len(during), err)
+	}
+	if err := during[0].Wait(); err != nil || len(during) != 2 {
+		t.Errorf("%d syncs for two commits; %v", len(during), err)
 	}
 }

@@ -49,8 +49,6 @@ type Store struct {
 	losing   sync.Mutex
 	suspects suspects
 
-	pool sync.Pool // of *commit
-
 	start    identity // as read at Open, with the new incarnation
 	wasClean bool
 	recovery Recovery

@@ -220,23 +220,5 @@ func (s *Store) enqueue(b *pebble.Batch, size int) (object.Commit, error) {
 func (s *Store) join(size int) object.Commit {
 	s.stats.applies.Add(1)
 	s.stats.bytesIn.Add(int64(size))
-	c, _ := s.pool.Get().(*commit)
-	if c == nil {
-		c = &commit{s: s}
-	}
-	c.ticket = s.group.join()
-	return c
-}
-
-// commit is a batch on its way to the disk. It goes back to the pool in Wait.
-type commit struct {
-	s      *Store
-	ticket uint64
-}
-
-// Wait returns when the batch is as durable as the policy says, or with the error that stopped the store.
-func (c *commit) Wait() error {
-	s, ticket := c.s, c.ticket
-	s.pool.Put(c)
-	return s.group.wait(ticket)
+	return s.group.join()
 }
