@@ -13,19 +13,21 @@ import (
 // tableWriteBytes is how much of a table the kernel gets at once. Pebble would hand it each block by itself, which costs twice as much.
 const tableWriteBytes = 256 << 10
 
-var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, tableWriteBytes) }}
-
 // bufferedTable is a table that is being written.
 type bufferedTable struct {
 	vfs.File
-	buffer *bufio.Writer
+	buffer *bufio.Writer // nil after Close
+	spare  *sync.Pool    // of buffers
 	worker pace.Worker
 }
 
-func newBufferedTable(f vfs.File, worker pace.Worker) *bufferedTable {
-	buffer := tableBuffers.Get().(*bufio.Writer)
+func newBufferedTable(f vfs.File, worker pace.Worker, spare *sync.Pool) *bufferedTable {
+	buffer, ok := spare.Get().(*bufio.Writer)
+	if !ok {
+		buffer = bufio.NewWriterSize(nil, tableWriteBytes)
+	}
 	buffer.Reset(f)
-	return &bufferedTable{f, buffer, worker}
+	return &bufferedTable{f, buffer, spare, worker}
 }
 
 // Write paces the flush or compaction, which waits for each block to be written.
@@ -58,7 +60,7 @@ func (t *bufferedTable) Close() error {
 	var err error
 	if t.buffer != nil {
 		err = t.buffer.Flush()
-		tableBuffers.Put(t.buffer)
+		t.spare.Put(t.buffer)
 		t.buffer = nil
 	}
 	return errors.Join(err, t.File.Close())

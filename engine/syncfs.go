@@ -30,6 +30,8 @@ type syncFS struct {
 	rows   vfs.File // Pebble's directory, held open so that syncing a log's name needs no file descriptor
 	stats  *syncStats
 	pacer  *pace.Pacer
+
+	tableBuffers sync.Pool
 	// failedTables counts the tables that could not be written while Pebble opens.
 	failedTables atomic.Int32
 	// noRoom is called when the disk has no room for a table. The write fails, and Pebble tries again later.
@@ -67,7 +69,7 @@ func (fs *syncFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error)
 		err = fs.tableFailed("create "+name, err)
 	}
 	if f, err = fs.wrap(f, name, c, err); err == nil && isTable(name) {
-		f = newBufferedTable(f, fs.pacer.Worker(tableWeight(c)))
+		f = newBufferedTable(f, fs.pacer.Worker(tableWeight(c)), &fs.tableBuffers)
 	}
 	return f, err
 }
