@@ -11,7 +11,6 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // partition drives the core of one partition. It is the unit of locking.
@@ -75,14 +74,13 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	}
 	c.part, c.several = p, !p.alone
 	r := &c.Request
-	var w *dynamo.Workspace
 	if c.several {
-		prefetch.Of(p.core)
+		p.core.PrefetchFields()
 		r = c.send()
-	} else {
-		w = p.node.workspace()
-		p.core.Borrow(w, r)
+		p.core.PrefetchLists()
 	}
+	w := p.node.workspace()
+	p.core.Borrow(w, r)
 	p.present, p.aside = present, c.aside
 	p.core.Begin(now, r)
 	p.aside = false
@@ -98,11 +96,20 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 		}
 	}
 	c.Finished, c.Err, c.Seq = r.Finished, r.Err, r.Seq
-	if w != nil {
-		p.core.Return(w, r)
-		p.node.workspaces.Put(w)
-	}
+	p.returnLocked(w, r)
 	return again
+}
+
+// borrowLocked lets the core's next steps run in a workspace, until returnLocked.
+func (p *partition) borrowLocked() *dynamo.Workspace {
+	w := p.node.workspace()
+	p.core.Borrow(w, nil)
+	return w
+}
+
+func (p *partition) returnLocked(w *dynamo.Workspace, r *dynamo.Request) {
+	p.core.Return(w, r)
+	p.node.workspaces.Put(w)
 }
 
 // workspace returns an idle workspace, most likely the one that this processor has used last.
@@ -122,6 +129,7 @@ func (n *Node) workspace() *dynamo.Workspace {
 // tickLocked gives the core its tick.
 func (p *partition) tickLocked(now dynamo.Time, batches []stored) []stored {
 	p.present = p.node.clock.Physical()
+	defer p.returnLocked(p.borrowLocked(), nil)
 	p.core.Tick(now)
 	return p.readyLocked(now, batches)
 }
@@ -162,7 +170,9 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				p.node.tellRows(r.Writes, r.Stored)
 				p.countLocked(r.Counts)
 				p.countClearsLocked(r.Clears)
-				p.node.hints.countLocked(p.number, r.Hints)
+				if len(r.Hints) > 0 { // number is in a line that the usual write does not touch
+					p.node.hints.countLocked(p.number, r.Hints)
+				}
 			}
 		}
 		p.tellLocked(r)
@@ -264,9 +274,7 @@ func settleAll(batches []stored) error {
 	var at instant // one for all, since they are settled one after the other
 	for i := 0; i < len(batches); i++ {
 		b := batches[i]
-		if i+1 < len(batches) {
-			prefetch.Of(batches[i+1].part.core)
-		}
+		prefetchSettling(batches[i+1:])
 		if err := b.commit.Wait(); err != nil {
 			b.part.fail()
 			if first == nil {
@@ -303,7 +311,9 @@ func (p *partition) settledAt(at *instant, seq uint64, batches []stored) []store
 				*at = p.node.instant()
 			}
 			p.present = at.present
+			w := p.borrowLocked()
 			batches = p.freeLocked(at.now, batches)
+			p.returnLocked(w, nil)
 		}
 		p.wake.Broadcast()
 		p.mu.Unlock()

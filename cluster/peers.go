@@ -53,7 +53,7 @@ func (n *Node) Receive(from object.NodeID, ms []wire.Message) {
 			n.prefetchRows(ms[i:min(i+UpcomingKeys, len(ms))])
 		}
 		if i+1 < len(ms) {
-			n.prefetchCore(ms[i+1])
+			n.partitionFor(ms[i+1]).prefetchLists()
 		}
 		batches = n.receive(from, m, at, batches)
 	}
@@ -109,12 +109,7 @@ func (n *Node) receive(from object.NodeID, m wire.Message, at instant, batches [
 		at.now = n.Time()
 	}
 	p.present = at.present
-	switch m.(type) {
-	case *wire.Write:
-		p.core.Prefetch(true)
-	case *wire.Read:
-		p.core.Prefetch(false)
-	}
+	defer p.returnLocked(p.borrowLocked(), nil)
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
 }

@@ -42,8 +42,9 @@ func (n *Node) Prefetch(u *Upcoming) {
 			u.rows[i] = object.AppendRowKey(u.rows[i][:0], n.secret, slot, u.refs[i], nil)
 		}
 		store.Prefetch(u.rows[:u.n])
+		alone := n.alone.Load()
 		for _, slot := range u.slots[:u.n] {
-			prefetch.At(n.partitionOf(slot).core, 2*prefetch.Line)
+			n.partitionOf(slot).prefetchCore(alone)
 		}
 	}
 	clear(u.refs[:u.n])
@@ -68,9 +69,7 @@ func (n *Node) prefetchRows(ms []wire.Message) {
 		u = new(Upcoming)
 	}
 	for _, m := range ms {
-		if number := int(m.Head().Partition); number < len(n.partitions) {
-			prefetch.Of(&n.partitions[number])
-		}
+		prefetch.At(n.partitionFor(m), 2*prefetch.Line)
 		switch m := m.(type) {
 		case *wire.Write:
 			if len(m.Rows) > 0 {
@@ -84,11 +83,43 @@ func (n *Node) prefetchRows(ms []wire.Message) {
 	}
 	n.Prefetch(u)
 	n.upcoming.Put(u)
+	for _, m := range ms {
+		n.partitionFor(m).prefetchCore(false)
+	}
 }
 
-// prefetchCore prefetches the core that a message is for.
-func (n *Node) prefetchCore(m wire.Message) {
-	if number := int(m.Head().Partition); number < len(n.partitions) {
-		prefetch.Of(n.partitions[number].core)
+// partitionFor returns the partition that a message names, or any if there is no such.
+func (n *Node) partitionFor(m wire.Message) *partition {
+	return &n.partitions[min(int(m.Head().Partition), len(n.partitions)-1)]
+}
+
+// prefetchSettling prefetches the cores that are told of the next batches, if they wait for them.
+func prefetchSettling(next []stored) {
+	if len(next) > 3 {
+		prefetch.At(next[3].part, 2*prefetch.Line)
+	}
+	if len(next) > 1 && next[1].part.holds.Load() {
+		next[1].part.prefetchCore(false)
+	}
+	if len(next) > 0 && next[0].part.holds.Load() {
+		next[0].part.prefetchLists()
+	}
+}
+
+func (p *partition) prefetchCore(alone bool) {
+	switch {
+	case p.core == nil:
+	case alone:
+		prefetch.At(p.core, 2*prefetch.Line)
+	default:
+		p.core.PrefetchFields()
+	}
+}
+
+// prefetchLists does nothing while somebody else has the partition.
+func (p *partition) prefetchLists() {
+	if p.core != nil && p.mu.TryLock() {
+		p.core.PrefetchLists()
+		p.mu.Unlock()
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // phase is what an operation waits for.
@@ -56,7 +57,16 @@ type operation struct {
 	replicate replicate
 	reissue   reissue
 	forward   forward
+
+	// room is for nodes, ids and gather.digests of the usual operation, so that it is one piece of memory.
+	room struct {
+		nodes   [usualReplicas]quorum.Node
+		ids     [usualReplicas]object.NodeID
+		digests [usualReplicas]uint64
+	}
 }
+
+const usualReplicas = 3
 
 // nodeSet is a set of an operation's nodes: bit i is nodes[i].
 type nodeSet uint64
@@ -148,6 +158,7 @@ func (p *Partition) newOperation(r *Request) *operation {
 		p.free = p.free[:n-1]
 	} else {
 		op = new(operation)
+		op.nodes, op.ids, op.gather.digests = op.room.nodes[:0], op.room.ids[:0], op.room.digests[:0]
 	}
 	p.lastID++
 	op.id, op.req, op.write, op.slot, op.deadline = p.lastID, r, r.Write, r.Slot, r.Deadline
@@ -166,7 +177,13 @@ func (p *Partition) list(op *operation) {
 	}
 }
 
-func (p *Partition) find(id uint64) *operation { return p.ops.find(id) }
+func (p *Partition) find(id uint64) *operation {
+	op := p.ops.find(id)
+	if op != nil {
+		prefetch.Of(op) // the step waits for its lines at once, and not for one after the other
+	}
+	return op
+}
 
 // forget ends an operation.
 func (p *Partition) forget(op *operation) {
@@ -177,10 +194,8 @@ func (p *Partition) forget(op *operation) {
 	p.recycle(op)
 }
 
-const maxFree = 64
-
 func (p *Partition) recycle(op *operation) {
-	if len(p.free) == maxFree {
+	if !p.wantsFree() {
 		return
 	}
 	// All phases become zero; slices that are worth it keep their room.

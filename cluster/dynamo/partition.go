@@ -16,16 +16,16 @@ import (
 type Partition struct {
 	// What every operation of a ring of one touches comes first, in two lines of the processor's cache: there are a thousand
 	// partitions, and each is cold when its turn comes.
-	host       Host
-	current    current
-	step       step
-	single     bool   // this node is the only replica
-	alone      bool   // the ring has no other member: nobody else holds rows or hints of the partition
-	operations uint64 // Stats.Operations
-	applied    uint64 // the number of the latest batch
-	opts       *Options
-	ready      *Ready // ownReady, or that of a Workspace
-	ops        table  // under way
+	host        Host
+	current     current
+	step        step
+	single      bool   // this node is the only replica
+	alone       bool   // the ring has no other member: nobody else holds rows or hints of the partition
+	operations  uint64 // Stats.Operations
+	applied     uint64 // the number of the latest batch
+	opts        *Options
+	*stepMemory       // own, or that of a Workspace
+	ops         table // under way
 	// The rows of the databases, as stored. They are kept by field, since a DatabaseRow is a third larger than its Stamp.
 	tombstones [object.DBCount]object.Stamp
 
@@ -36,9 +36,7 @@ type Partition struct {
 	held     queue             // what waits for batches to be durable
 	undo     undo
 
-	ownReady Ready
-	stats    Stats
-
+	// So does what the steps of a replicated partition touch, up to stats.
 	durable   uint64 // batches up to this number are
 	number    ring.Partition
 	firstSlot object.Slot
@@ -57,26 +55,23 @@ type Partition struct {
 	lastID uint64       // of operations and other questions
 	blind  []*operation // those of ops that may be stamped again
 	claim  claim
-	timer  Time         // when Tick is due, or earlier; 0: never
-	free   []*operation // for reuse
+	timer  Time // when Tick is due, or earlier; 0: never
 
-	hinted     []hinted        // the nodes that hints may be kept for, in the order of their ids
-	apart      []object.NodeID // the nodes that lack rows without a hint for them, in the order of their ids
-	replays    []*replay       // batches of hints under way to their nodes
-	nextReplay Time            // when hints may be sent next
-	behind     []cursor        // where to go on after hints that a node did not take
-	transfer   *transfer       // nil: this node has no rows to copy or to hand over
-	compares   []*compare      // comparisons that other nodes make with this node's rows
-	recents    []*recent       // the latest changes of long collections, the latest used last
-	works      []work          // what the last input brought for several operations
-	workDone   int32           // how many of works are done
-	reads      int32           // since the last one that asked all replicas
-	recounted  *recounted      // nil for nothing
+	hinted   []hinted        // the nodes that hints may be kept for, in the order of their ids
+	apart    []object.NodeID // the nodes that lack rows without a hint for them, in the order of their ids
+	transfer *transfer       // nil: this node has no rows to copy or to hand over
+	works    []work          // what the last input brought for several operations
+	workDone int32           // how many of works are done
+	reads    int32           // since the last one that asked all replicas
 
-	local  Execution // of operations that have no request
-	bufs   scratch
-	states []object.KeyState // scratch: rows on the wire
-	refs   []object.KeyRef   // scratch: their keys
+	stats      Stats
+	replays    []*replay  // batches of hints under way to their nodes
+	nextReplay Time       // when hints may be sent next
+	behind     []cursor   // where to go on after hints that a node did not take
+	compares   []*compare // comparisons that other nodes make with this node's rows
+	recents    []*recent  // the latest changes of long collections, the latest used last
+	recounted  *recounted // nil for nothing
+	own        stepMemory
 }
 
 // healing is what takes part in bringing replicas level, and in forgetting what is dead.
@@ -205,7 +200,7 @@ type Event struct {
 func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) (*Partition, error) {
 	opts.Limits = opts.Limits.withDefaults()
 	p := &Partition{host: host, opts: opts, number: number, self: -1}
-	p.ready = &p.ownReady
+	p.stepMemory = &p.own
 	p.lastID = host.Random() >> 1
 	p.setRing(r)
 	if opts.Founds && p.self >= 0 {
@@ -260,6 +255,9 @@ func (p *Partition) setRing(r *ring.Ring) {
 		if object.NodeID(id) == p.opts.ID {
 			p.self = i
 		}
+	}
+	if slices.Equal(p.looks, p.replicas) {
+		p.looks = p.replicas // fewer lines of the processor's cache
 	}
 	p.single = p.self == 0 && len(p.ids) == 1
 }
@@ -328,7 +326,7 @@ func (p *Partition) Quiet() bool {
 // Ready ends the step. See the type.
 func (p *Partition) Ready() *Ready {
 	p.step.open = false
-	return p.ready
+	return &p.ready
 }
 
 // Release lets go of what the last step and its Ready hold on to. A driver of many partitions calls it once it has done what
@@ -338,13 +336,12 @@ func (p *Partition) Release() {
 	if !p.step.kept {
 		return
 	}
-	r := p.ready
+	r := &p.ready
 	if p.current.req == nil || p.current.req != p.current.alone {
 		empty(&r.Messages)
 		empty(&r.Done)
 		r.More = false
-		p.bufs.release()
-		p.states, p.refs = idle(p.states), idle(p.refs)
+		p.releaseRows()
 	}
 	if r.Batch != 0 || len(r.Events)+len(r.Stored) > 0 || p.current.alone == nil {
 		empty(&r.Writes)

@@ -416,7 +416,7 @@ func (p *Partition) unmerge() {
 	p.step.batch = false
 	p.held.dropFrom(p.applied)
 	p.applied--
-	r := p.ready
+	r := &p.ready
 	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch = r.Writes[:0], r.Counts[:0], r.Clears[:0], r.Hints[:0], 0
 	if err := p.load(); err != nil {
 		p.event(Event{Kind: EventCorrupt, Err: err})

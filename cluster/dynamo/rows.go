@@ -26,8 +26,6 @@ type scratch struct {
 // maxIdleScratch is how many bytes of each kind an idle scratch keeps.
 const maxIdleScratch = 4 << 10
 
-func (s *scratch) release() { s.keep(maxIdleScratch) }
-
 // keep lets the buffers go that have more than most bytes.
 func (s *scratch) keep(most int) {
 	if cap(s.rows) > most {

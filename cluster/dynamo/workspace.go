@@ -26,15 +26,49 @@ func (r *Request) needMemory() {
 	r.exec.arena = &r.arena
 }
 
-// Workspace is memory for a request that is finished within Begin. Hundreds of requests and a thousand partitions take turns, so their
-// own memory has left the processor's caches by their next turn. One Workspace that serves them all stays there.
+// stepMemory is what a partition needs from the beginning of a step to its Release. Nothing in it says anything to a later step.
+type stepMemory struct {
+	ready  Ready
+	local  Execution // of operations that have no request
+	bufs   scratch
+	states []object.KeyState // rows on the wire
+	refs   []object.KeyRef   // their keys
+	free   []*operation      // for reuse
+}
+
+// maxFree is how many operations a partition keeps for reuse. A Workspace keeps as many as 64 pipelines have under way.
+const (
+	maxFree          = 64
+	maxWorkspaceFree = 1024
+)
+
+// borrows reports whether the partition works in a Workspace. There are few of them, so they may keep more.
+func (p *Partition) borrows() bool { return p.stepMemory != &p.own }
+
+// wantsFree reports whether another operation is kept for reuse.
+func (p *Partition) wantsFree() bool {
+	return len(p.free) < maxFree || p.borrows() && len(p.free) < maxWorkspaceFree
+}
+
+// releaseRows lets go of the rows that a step has seen, and of large buffers.
+func (p *Partition) releaseRows() {
+	if p.borrows() {
+		p.bufs.keep(maxWorkspaceScratch)
+	} else {
+		p.bufs.keep(maxIdleScratch)
+	}
+	p.states, p.refs = idle(p.states), idle(p.refs)
+}
+
+// Workspace is memory for steps, and for a request that is finished within Begin. Hundreds of requests and a thousand partitions take turns,
+// so their own memory has left the processor's caches by their next turn. One Workspace that serves them all stays there.
 //
-//	Borrow ── Begin ── Quiet, or Ready and Release ── Return
+//	Borrow ── steps, each with Quiet or Ready ── Return
 //
-// The zero Workspace is ready for use.
+// The zero Workspace is ready for use. One partition at a time may have it.
 type Workspace struct {
 	memory requestMemory
-	ready  Ready
+	steps  stepMemory
 }
 
 // maxWorkspaceScratch is how many bytes of each kind a Workspace keeps. There are few of them.
@@ -55,24 +89,27 @@ func (r *Request) TakeBuffer() (b []byte) {
 	return b
 }
 
-// Borrow lets the next Begin, which must be of r, run in w. It does nothing where the partition has other replicas.
+// Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. Where the partition has no other replicas, r runs in w too.
 func (p *Partition) Borrow(w *Workspace, r *Request) {
+	p.Release()
+	p.stepMemory = &w.steps
+	if r == nil || !p.single {
+		return
+	}
 	if r.Write {
 		prefetch.At(&p.healing, 2*prefetch.Line) // the fields that only writes touch
 	}
-	if p.single {
-		p.Release()
-		p.ready, r.requestMemory = &w.ready, &w.memory
-	}
+	r.requestMemory = &w.memory
 }
 
-// Return frees w for other requests. The rows that were read stay with r until its Reset, since the reply may point into them.
+// Return frees w for other partitions. The rows that r has read stay with it until its Reset, since the reply may point into them.
 func (p *Partition) Return(w *Workspace, r *Request) {
-	if r.requestMemory != &w.memory {
+	p.Release()
+	p.stepMemory = &p.own
+	if r == nil || r.requestMemory != &w.memory {
 		return
 	}
-	p.Release()
-	p.ready, r.requestMemory = &p.ownReady, nil
+	r.requestMemory = nil
 	w.memory.release(maxWorkspaceScratch)
 	if op, ok := r.Op.(Detacher); !ok || !op.Detached() {
 		r.shown, w.memory.steps.rows = w.memory.steps.rows, r.shown

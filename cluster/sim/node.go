@@ -40,7 +40,8 @@ type node struct {
 	life        uint32
 	clock       *hlc.Clock
 	parts       []*dynamo.Partition
-	timers      []Time // by partition: when Tick is due; 0: not
+	workspaces  []*dynamo.Workspace // idle
+	timers      []Time              // by partition: when Tick is due; 0: not
 	calls       []*call
 	pausedUntil Time
 	lastPause   Time // when the last pause ended
@@ -231,15 +232,31 @@ func (n *node) resume() {
 // step is one step of a partition's core and what it asks for.
 func (n *node) step(p int, do func(*dynamo.Partition)) {
 	part := n.parts[p]
+	if n.w.plan.release {
+		w := n.borrow()
+		part.Borrow(w, nil)
+		defer func() {
+			part.Return(w, nil)
+			n.workspaces = append(n.workspaces, w)
+		}()
+	}
 	do(part)
 	for n.ready(p) {
 		part.More(n.time())
 	}
 	n.arm(p)
 	n.watchTransfer(p)
-	if n.w.plan.release {
-		part.Release()
+}
+
+// borrow returns the workspace that was used last, unless a step under way has it.
+func (n *node) borrow() *dynamo.Workspace {
+	last := len(n.workspaces) - 1
+	if last < 0 {
+		return new(dynamo.Workspace)
 	}
+	w := n.workspaces[last]
+	n.workspaces = n.workspaces[:last]
+	return w
 }
 
 var errFull = errors.New("sim: the disk is full")

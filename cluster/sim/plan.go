@@ -76,7 +76,7 @@ type plan struct {
 	codec    bool // messages cross the network as bytes
 	frozen   bool // check that messages stay as they were sent
 	copyRows bool // Host.Get copies
-	release  bool // the driver calls Partition.Release
+	release  bool // the partitions of a node take turns in one dynamo.Workspace, and release it after each step
 
 	netMin, netMean Time
 	loss, repeat    float64
