@@ -7,3 +7,5 @@ func Allocate(n int) []byte { return make([]byte, n) }
 
 // Release gives memory of Allocate back.
 func Release([]byte) {}
+
+func discard([]byte) {}

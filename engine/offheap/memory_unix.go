@@ -4,16 +4,13 @@ package offheap
 
 import "golang.org/x/sys/unix"
 
-// hugeFrom is the size from which on huge pages are asked for: random reads then miss the TLB less often.
-const hugeFrom = 2 << 20
-
 // Allocate returns zeroed memory outside of the collected heap; pages cost nothing until they are written.
 func Allocate(n int) []byte {
 	b, err := unix.Mmap(-1, 0, n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
 		return make([]byte, n)
 	}
-	if n >= hugeFrom {
+	if n >= Page { // random reads miss the TLB less often in huge pages
 		adviseHuge(b)
 	}
 	return b

@@ -73,12 +73,13 @@ func check(t *testing.T, c *Cache) {
 			if q.used() > q.units {
 				t.Fatalf("ring holds %d of %d units", q.used(), q.units)
 			}
-			at := q.tail
+			at, dead := q.tail, uint64(0)
 			for at < q.head {
 				place := at % q.units
 				r := q.at(place)
 				at += uint64(r.units())
 				if !r.live() {
+					dead += uint64(r.units())
 					continue
 				}
 				n++
@@ -86,8 +87,8 @@ func check(t *testing.T, c *Cache) {
 					t.Fatalf("record at %d is not what the index finds", place)
 				}
 			}
-			if at != q.head {
-				t.Fatalf("records end at %d, head is %d", at, q.head)
+			if at != q.head || dead != q.dead {
+				t.Fatalf("records end at %d, head is %d; %d units are dead, %d counted", at, q.head, dead, q.dead)
 			}
 		}
 		slots := 0

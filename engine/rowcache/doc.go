@@ -11,7 +11,7 @@
 //	        +---------+------------+------------+-----------+--------+----------+-----------+-----+-----+---------+
 //
 // A unit is 16 bytes. Records never wrap: a record of padding fills the end of a ring. Records leave in the order in which they
-// came; replaced and deleted ones are dead and are skipped.
+// came; replaced ones are dead and are skipped, or compacted away (compact.go).
 //
 // Which rows stay is decided as in W-TinyLFU (Einziger, Friedman, Manes: "TinyLFU: A Highly Efficient Cache Admission Policy",
 // 2017). A new row enters the window. When it leaves the window, it enters the main ring only if a 4-bit count-min sketch has seen

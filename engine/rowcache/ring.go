@@ -25,7 +25,6 @@ func (r record) ref() uint8     { return r[10] }
 func (r record) setRef(n uint8) { r[10] = n }
 func (r record) live() bool     { return r[11] != dead }
 func (r record) absent() bool   { return r[11] == absent }
-func (r record) kill()          { r[11] = dead }
 func (r record) since() uint32  { return binary.LittleEndian.Uint32(r[12:]) }
 func (r record) key() []byte    { return r[headerLen : headerLen+r.keyLen()] }
 
@@ -68,6 +67,8 @@ type ring struct {
 	base       uint32 // of mem's first unit among the shard's
 	units      uint64
 	head, tail uint64
+	dead       uint64 // units of dead records between them
+	discarded  uint64 // where the tail was when memory was last given back
 }
 
 func (q *ring) used() uint64 { return q.head - q.tail }
@@ -84,7 +85,20 @@ func (q *ring) oldest() (r record, place uint64) {
 	return q.at(place), place
 }
 
-func (q *ring) pop(r record) { q.tail += uint64(r.units()) }
+func (q *ring) pop(r record) {
+	q.tail += uint64(r.units())
+	if !r.live() {
+		q.dead -= uint64(r.units())
+	}
+}
+
+// kill kills a record where it stands.
+func (q *ring) kill(r record) {
+	r[11] = dead
+	q.dead += uint64(r.units())
+}
+
+func (q *ring) clear() { q.head, q.tail, q.dead, q.discarded = 0, 0, 0, 0 }
 
 // push makes room for a record of n units at the head if there is room now, padding the ring's end where it must.
 func (q *ring) push(n uint32) (r record, place uint64, ok bool) {
@@ -98,7 +112,7 @@ func (q *ring) push(n uint32) (r record, place uint64, ok bool) {
 	}
 	if pad > 0 {
 		record(q.mem[place*unit:][:headerLen]).fill(0, uint32(pad), nil, nil)
-		record(q.mem[place*unit:]).kill()
+		q.kill(q.mem[place*unit:])
 		place = 0
 	}
 	q.head += pad + uint64(n)

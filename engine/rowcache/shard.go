@@ -16,6 +16,8 @@ const (
 	maxRecord     = 64 << 10
 	// slackPart: a record may have one part of so many more room than it needs, so that a row which grows or shrinks mostly stays in place.
 	slackPart = 4
+	// smallRecord: up to so many units a record gets no such room. It is mostly a string that has got an expiry, and grows no further.
+	smallRecord = 16
 	// headroom is how many bytes a new row can grow in place at least. When it is first overwritten it gains the time of the write that it replaces.
 	headroom = 8
 	// maxSweep bounds how far the main clock is turned for one victim.
@@ -56,7 +58,8 @@ func (s *shard) clear() {
 	s.index = offheap.Words(startSlots)
 	s.mask = startSlots - 1
 	s.count = 0
-	s.window.head, s.window.tail, s.main.head, s.main.tail = 0, 0, 0, 0
+	s.window.clear()
+	s.main.clear()
 	s.warm = false
 	s.sketch = sketch{}
 	s.sketch.grow(startSlots)
@@ -140,7 +143,7 @@ func (s *shard) put(tag uint32, key, row []byte) {
 			r.setSince(s.removals.latest.Load())
 			return
 		}
-		if n > r.units() {
+		if n > r.units() && n > smallRecord {
 			n = min(n+n/slackPart, s.largest)
 		}
 		if loc-1 >= s.main.base {
@@ -169,6 +172,9 @@ func (s *shard) put(tag uint32, key, row []byte) {
 	if !s.warm && (s.window.used()+s.main.used())*2 > s.window.units+s.main.units {
 		s.warm = true
 		s.sketch.grow(len(s.index))
+	}
+	if ok && !s.warm {
+		s.compact(q, n)
 	}
 }
 
@@ -235,7 +241,7 @@ func (s *shard) victim() (record, bool) {
 		case gone:
 			s.forget(r, s.main.location(place))
 		case r.live():
-			s.again(r, s.main.location(place))
+			s.again(&s.main, r, place, r.ref()-1)
 		}
 	}
 	if s.main.used() == 0 {
@@ -245,18 +251,19 @@ func (s *shard) victim() (record, bool) {
 	return r, true
 }
 
-// again puts a record that was hit, and has just left the main ring's tail, back at its head. The two places may overlap.
-func (s *shard) again(r record, from uint32) {
-	ref, n, tag := r.ref(), r.units(), r.tag()
+// again puts a record that has just left a ring's tail back at its head, with that reference count. The two places may overlap.
+func (s *shard) again(q *ring, r record, place uint64, ref uint8) {
+	from := q.location(place)
 	s.scratch = append(s.scratch[:0], r...)
-	to, place, ok := s.main.push(n)
+	r = s.scratch
+	to, place, ok := q.push(r.units())
 	if !ok { // padding took the room
-		s.forget(s.scratch, from)
+		s.forget(r, from)
 		return
 	}
-	copy(to, s.scratch)
-	to.setRef(ref - 1)
-	s.index[s.slotAt(tag, from)] = slotOf(tag, s.main.location(place))
+	copy(to, r)
+	to.setRef(ref)
+	s.index[s.slotAt(r.tag(), from)] = slotOf(r.tag(), q.location(place))
 }
 
 // evict lets the oldest record of the main ring go.
@@ -280,7 +287,8 @@ func (s *shard) forget(r record, from uint32) {
 
 // drop kills the record of an index slot where it stands.
 func (s *shard) drop(i uint32) {
-	s.record(uint32(s.index[i])).kill()
+	q, place := s.ringAt(uint32(s.index[i]))
+	q.kill(q.at(place))
 	s.indexDelete(i)
 	s.count--
 }
