@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/sys"
 )
 
 // run is the goroutine that connects to the peer and writes to it, until the link is removed.
@@ -100,6 +101,7 @@ func (k *link) greet(raw net.Conn, until time.Time) (*half, error) {
 	if err := raw.SetDeadline(until); err != nil {
 		return nil, fmt.Errorf("set deadline: %w", err)
 	}
+	sys.LimitUnsent(raw, pieceBytes) // short messages overtake only what the kernel does not have yet
 	conn := raw
 	if l.tls != nil {
 		var err error

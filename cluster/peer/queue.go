@@ -105,7 +105,9 @@ func (q *queue) close() {
 	q.open, q.frames = nil, 0
 }
 
-func (q *queue) empty() bool { return len(q.open) == 0 && len(q.closed) == 0 && len(q.long) == 0 }
+func (q *queue) hasShort() bool { return len(q.open) > 0 || len(q.closed) > 0 }
+
+func (q *queue) empty() bool { return !q.hasShort() && len(q.long) == 0 }
 
 // take appends all waiting buffers to dst and empties the queue. bytes and count still include what was taken.
 func (q *queue) take(dst []piece) []piece {

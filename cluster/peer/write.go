@@ -16,7 +16,7 @@ func (k *link) write(h *half) {
 	w := writer{link: k, conn: sys.Socket(h.conn)}
 	for {
 		k.mu.Lock()
-		for k.out == h && k.queue.empty() && len(w.long.rest) == 0 {
+		for k.out == h && !w.hasWorkLocked() {
 			k.awake = false
 			k.mu.Unlock()
 			<-k.wake
@@ -30,10 +30,10 @@ func (k *link) write(h *half) {
 		}
 		k.awake, k.writing = true, true
 		w.pieces = k.queue.take(w.pieces[:0])
-		if len(w.long.rest) == 0 {
-			var some bool
-			if w.next, some = k.queue.takeLong(); some {
-				k.pace.began, w.longSize = k.links.now(), w.next.size
+		if len(w.long.rest) == 0 && w.encoded == nil {
+			if next, some := k.queue.takeLong(); some {
+				k.pace.began, w.longSize = k.links.now(), next.size
+				w.encode(next)
 			}
 		}
 		k.mu.Unlock()
@@ -90,11 +90,30 @@ type writer struct {
 	link     *link
 	conn     io.Writer
 	pieces   []piece
-	next     piece  // the next long message
-	longSize int    // frame length of the last long message that was begun
-	long     cutter // the rest of the long message under way
+	encoded  chan []byte // capacity 1: the frame of the next long message, empty if its budget is spent; nil: none is being encoded
+	longSize int         // frame length of the last long message that was begun
+	long     cutter      // the rest of the long message under way
 
 	written, writes, expired uint64 // since last asked
+}
+
+// hasWorkLocked reports whether something can be written, or begun.
+func (w *writer) hasWorkLocked() bool {
+	q := &w.link.queue
+	return q.hasShort() || len(w.long.rest) > 0 || len(w.encoded) > 0 || w.encoded == nil && len(q.long) > 0
+}
+
+// encode makes the frame of a long message on another goroutine. Finding memory for it takes longer than short messages should wait.
+func (w *writer) encode(long piece) {
+	k, encoded := w.link, make(chan []byte, 1)
+	w.encoded = encoded
+	k.links.owned.Go(func() {
+		frame, _ := spend(wire.AppendFrame(object.Room(long.size), long.big), k.links.now()-long.came)
+		encoded <- frame
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.wakeLocked()
+	})
 }
 
 // packer is what a writer needs to encode or pack messages. Links share a few, so idle links hold none.
@@ -145,15 +164,11 @@ const piecesAtOnce = 4
 // writeLong writes some pieces of the long message under way, or of the next one. It returns how many bytes and messages of the
 // queue are done.
 func (w *writer) writeLong() (bytes, count int, err error) {
-	if w.next.big != nil {
-		frame, _ := spend(wire.AppendFrame(object.Room(w.next.size), w.next.big), w.link.links.now()-w.next.came)
-		size := w.next.size
-		w.next = piece{}
-		if len(frame) == 0 {
+	if len(w.encoded) > 0 {
+		if w.long.rest, w.encoded = <-w.encoded, nil; len(w.long.rest) == 0 {
 			w.expired++
-			return size, 1, nil
+			return w.longSize, 1, nil
 		}
-		w.long.rest = frame
 	}
 	before := len(w.long.rest)
 	if before == 0 {

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func connect(t *testing.T) (a, b net.Conn) {
@@ -93,5 +95,24 @@ func TestSlowLetsOthersRun(t *testing.T) {
 	}
 	if err := Slow(syscall.SYS_FSYNC, second.Fd()); !errors.Is(err, syscall.EBADF) {
 		t.Errorf("sync of a closed file: %v", err)
+	}
+}
+
+func TestLimitUnsent(t *testing.T) {
+	const limit = 128 << 10
+	a, _ := connect(t) // nobody reads
+	LimitUnsent(a, limit)
+	var unsent int
+	var err error
+	control := Raw(a).Control(func(fd uintptr) {
+		for b := make([]byte, 4<<10); err == nil; {
+			_, err = Write(fd, b)
+		}
+		if errors.Is(err, syscall.EAGAIN) {
+			unsent, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQNSD)
+		}
+	})
+	if err = errors.Join(err, control); err != nil || unsent == 0 || unsent > 2*limit {
+		t.Errorf("the kernel has taken %d bytes that it cannot send; %v", unsent, err)
 	}
 }

@@ -22,11 +22,12 @@ const (
 	lateFor = 200 * time.Millisecond
 )
 
-// smallWrites has a client at each node write small values until the returned function is called, which tells how many there were and what became
-// of those that failed.
-func smallWrites(nodes []*node) func() (all int, failed []string) {
+// smallWrites has a client at each node write small values until the returned function is called, which tells how many there were, how long
+// the slowest took, and what became of those that failed.
+func smallWrites(nodes []*node) func() (all int, slowest time.Duration, failed []string) {
 	var mu sync.Mutex
 	var all int
+	var slowest time.Duration
 	var failed []string
 	stop := make(chan struct{})
 	var writers sync.WaitGroup
@@ -42,8 +43,10 @@ func smallWrites(nodes []*node) func() (all int, failed []string) {
 					return
 				case <-tick.C:
 				}
+				began := time.Now()
 				reply, end := k.do(AnswerWithin, "SET", fmt.Sprintf("small:%d:%d", n.number, i%50), "x")
 				mu.Lock()
+				slowest = max(slowest, time.Since(began))
 				if all++; end != OK {
 					failed = append(failed, fmt.Sprintf("node %d: %q", n.number, bytes.TrimSpace(reply)))
 				}
@@ -51,10 +54,10 @@ func smallWrites(nodes []*node) func() (all int, failed []string) {
 			}
 		})
 	}
-	return func() (int, []string) {
+	return func() (int, time.Duration, []string) {
 		close(stop)
 		writers.Wait()
-		return all, failed
+		return all, slowest, failed
 	}
 }
 
@@ -69,7 +72,7 @@ func undisturbed(t *testing.T, nodes []*node, what string, run func()) {
 	defer end()
 	before := smallWrites(nodes)
 	pass(quietFor)
-	if all, failed := before(); len(failed) > 0 {
+	if all, _, failed := before(); len(failed) > 0 {
 		t.Skipf("the machine is too busy to tell: %d of %d small writes failed before %s", len(failed), all, what)
 	}
 	machine.Begin()
@@ -78,9 +81,10 @@ func undisturbed(t *testing.T, nodes []*node, what string, run func()) {
 	run()
 	took := time.Since(began)
 	pass(quietFor) // what came of it: flushes, hints, repairs
-	all, failed := during()
+	all, slowest, failed := during()
 	late := machine.Late().Round(time.Millisecond)
-	t.Logf("%s took %v; %d small writes meanwhile; the machine was up to %v late", what, took.Round(time.Millisecond), all, late)
+	t.Logf("%s took %v; %d small writes meanwhile, the slowest %v; the machine was up to %v late", what, took.Round(time.Millisecond), all,
+		slowest.Round(time.Millisecond), late)
 	if len(failed) == 0 {
 		return
 	}
