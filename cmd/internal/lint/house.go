@@ -92,7 +92,7 @@ func Rondo() Rules {
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
 			"github.com/klauspost/compress":       {"cluster/wire"},
 			"pgregory.net/rapid":                  {"engine/enginetest"},
-			"golang.org/x/sys":                    {"bench", "conf", "engine", "engine/offheap", "server", "cmd/..."},
+			"golang.org/x/sys":                    {"bench", "conf", "engine", "engine/offheap", "engine/sys", "server", "cmd/..."},
 		},
 		Pure: []string{
 			"engine/object", "resp", "server/command", "cluster/dynamo",
