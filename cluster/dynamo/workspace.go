@@ -89,11 +89,11 @@ func (r *Request) TakeBuffer() (b []byte) {
 	return b
 }
 
-// Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. Where the partition has no other replicas, r runs in w too.
+// Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
 func (p *Partition) Borrow(w *Workspace, r *Request) {
 	p.Release()
 	p.stepMemory = &w.steps
-	if r == nil || !p.single {
+	if r == nil || !p.alone || !p.single {
 		return
 	}
 	if r.Write {
