@@ -90,6 +90,10 @@ func (p *Partition) execute(now Time, op *operation) {
 		p.drop(now, op, err)
 		return
 	}
+	if r.from.origin.Node != 0 && stamp.HLC > r.from.limit {
+		p.drop(now, op, errPastLimit)
+		return
+	}
 	wrote := stamp.Node != 0
 	op.replicate.stamp, op.reissue.first, op.replicate.ticks = stamp, stamp, max(op.reads.Ticks, 1)
 	send := p.unconfirmed(op, r.exec.View.Keys)

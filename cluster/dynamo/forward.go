@@ -14,6 +14,9 @@ import (
 type forwardedBy struct {
 	node   object.NodeID
 	header wire.Header
+	// As in wire.Forward.
+	limit  object.HLC
+	origin wire.Origin
 }
 
 // localDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
@@ -40,11 +43,15 @@ func (p *Partition) forward(now Time, r *Request, to object.NodeID) {
 func (p *Partition) forwardTo(now Time, op *operation, to object.NodeID) {
 	r := op.req
 	op.forward.tried, op.forward.epoch = append(op.forward.tried, to), p.ring.Epoch()
-	p.send(to, &wire.Forward{
+	m := &wire.Forward{
 		Header: p.header(op.id, op.budget(now)), Slot: r.Slot, Write: r.Write,
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
 		Sloppy: sloppyBits(r), Body: r.Op.(ForwardedOp).AppendBody(nil),
-	})
+	}
+	if r.Write {
+		op.setLimit(now, m, p.opts.ID)
+	}
+	p.send(to, m)
 }
 
 // errMoved is what a peer is told that forwarded an operation to a node which does not coordinate: nothing was done.
@@ -67,6 +74,10 @@ func sloppyBits(r *Request) (bits uint8) {
 
 // receiveForward runs an operation for a peer.
 func (p *Partition) receiveForward(now Time, from object.NodeID, m *wire.Forward) {
+	if m.Limit != 0 && p.host.Now() > m.Limit {
+		p.reject(from, m, wire.StatusExpired)
+		return
+	}
 	op, err := p.host.Parse(m.Slot, m.Body)
 	if err != nil {
 		p.send(from, &wire.ForwardReply{Header: p.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
@@ -77,7 +88,7 @@ func (p *Partition) receiveForward(now Time, from object.NodeID, m *wire.Forward
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
-		from:       forwardedBy{node: from, header: m.Header},
+		from:       forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin},
 	})
 }
 
@@ -90,6 +101,8 @@ func (p *Partition) forwardReply(r *Request) Envelope {
 	switch err := r.Err; {
 	case err == nil:
 		m.Body = r.Op.(ForwardedOp).AppendReply(nil)
+	case r.from.limit != 0 && startsAgain(err):
+		m.Status = wire.StatusExpired
 	case errors.As(err, &unavailable):
 		m.Status, m.Count = wire.StatusUnavailable, wireCount(unavailable.Count)
 	case errors.Is(err, errMoved):
@@ -146,7 +159,15 @@ func (p *Partition) receiveForwardReply(now Time, from object.NodeID, m *wire.Fo
 	case wire.StatusOverloaded:
 		err = ErrOverloaded
 	case wire.StatusTimeout:
-		err = &TimeoutError{Acks: count(m.Count)}
+		timeout := op.timeoutError()
+		timeout.Acks, err = count(m.Count), timeout
+	case wire.StatusExpired:
+		if now < op.forward.limitAt && r.passes == 0 && m.HLC > op.forward.limit {
+			r.passes++
+			p.beginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
+			return
+		}
+		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(p.replicas)}, Progress: NotStarted}
 	case wire.StatusUnable:
 		if !p.tryNext(now, op) {
 			p.forgetForwarded(op)
@@ -182,8 +203,9 @@ func (p *Partition) forwardLost(now Time, op *operation) {
 	if r.Write {
 		p.stats.Timeouts++
 		p.stats.Lost++
+		timeout := op.timeoutError()
 		p.forgetForwarded(op)
-		p.answer(r, &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(p.replicas)}}, 0)
+		p.answer(r, timeout, 0)
 		return
 	}
 	for i, id := range p.ids[:p.lead] {

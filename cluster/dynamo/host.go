@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -65,6 +66,8 @@ type Options struct {
 	Lifetime func(name []byte) int64
 	// Elements has what was read lately of long collections; nil keeps nothing. The driver tells it of rows that it removes itself: see Batch.
 	Elements *elementcache.Cache
+	// KeepReceipt is called with each Write that has a receipt, at the primary and at replicas; nil: none is kept.
+	KeepReceipt func(*wire.Write)
 
 	Limits Limits
 }

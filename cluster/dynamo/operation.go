@@ -136,6 +136,12 @@ type forward struct {
 	tried  []object.NodeID // the nodes, in order: the last one may still reply
 	epoch  ring.Epoch      // this node's, when it was sent to the last one
 	fenced bool            // that node refused it, since it is in a later epoch: the operation begins again with the next ring
+
+	sent    object.HLC  // this node's clock when it was sent to the last one
+	limit   object.HLC  // wire.Forward.Limit
+	limitAt Time        // when limit passes by this node's clock
+	origin  wire.Origin // wire.Forward.Origin
+	unsent  bool        // the link did not take it
 }
 
 // emptied returns a gather without content that keeps the room of the slices.

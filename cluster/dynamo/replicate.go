@@ -20,6 +20,10 @@ func (p *Partition) sendRows(now Time, op *operation, reason wire.Reason, rows [
 		// Some of the rows are of later operations: they must show as well.
 		m.Stamp = op.reissue.first
 	}
+	if reason == wire.ReasonClient && op.req != nil {
+		m.Receipt = op.req.receipt()
+		p.opts.keepReceipt(m)
+	}
 	op.replicate.sent, op.reissue.waits = m, false
 	op.replicate.covered = 1 << op.replica(op.self)
 	if op.from == fromHints {
@@ -93,7 +97,7 @@ func (p *Partition) counted(now Time, op *operation, verdict quorum.Verdict) {
 func (p *Partition) timeout(op *operation) {
 	p.stats.Timeouts++
 	p.stats.Lost++
-	p.answer(op.req, &TimeoutError{Acks: op.acks()}, 0)
+	p.answer(op.req, op.timeoutError(), 0)
 }
 
 // linger keeps an answered operation for what comes late, as long as that is of use.

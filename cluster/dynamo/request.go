@@ -48,9 +48,12 @@ var (
 	ErrNotForwardable = errors.New("dynamo: the operation cannot be forwarded")
 )
 
-// TimeoutError: what was sent may still take effect, or not. Nothing says how far it got but Acks.
+// TimeoutError says that an operation did not meet its level in time. A write may still take effect, unless Progress is NotStarted.
 type TimeoutError struct {
-	Acks quorum.Count
+	Acks     quorum.Count
+	Progress Progress
+	// Attempt is set where Progress is Stored or Forwarded.
+	Attempt Attempt
 }
 
 func (e *TimeoutError) Error() string {

@@ -3,7 +3,6 @@ package dynamo
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -245,11 +244,7 @@ func (p *Partition) expire(now Time, op *operation) {
 	}
 	if op.req != nil {
 		p.stats.Timeouts++
-		acks := op.acks()
-		if op.phase == forwarding {
-			acks = quorum.Count{Need: 1, Of: len(p.replicas)}
-		}
-		p.answer(op.req, &TimeoutError{Acks: acks}, 0)
+		p.answer(op.req, op.timeoutError(), 0)
 		op.req, op.reissue.waits = nil, false
 		op.reads = object.ReadSet{}
 		p.endReissue(op)

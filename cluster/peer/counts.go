@@ -12,6 +12,9 @@ func forOlder(m wire.Message, able abilities) wire.Message {
 	if _, notice := m.(*wire.Notice); notice && able&ableNotices == 0 {
 		return nil
 	}
+	if able&ableReceipts == 0 {
+		m = withoutReceipt(m)
+	}
 	r, ok := m.(*wire.Read)
 	counts, runs, scores, rest := able&ableCounts == 0, able&ableRuns == 0, able&ableScores == 0, able&ableRest == 0
 	unknown := func(k *wire.KeyRead) bool {

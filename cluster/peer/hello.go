@@ -30,17 +30,18 @@ const lowestVersion = 1
 type abilities uint16
 
 const (
-	ablePieces  abilities = 1
-	ableCounts  abilities = 2
-	ableKeyed   abilities = 4
-	ableRuns    abilities = 8
-	ableScores  abilities = 16 // runs of a sorted set by score
-	ableNotices abilities = 32
-	ableBare    abilities = 64  // runs with parts of which only what lives is asked for
-	ableRest    abilities = 128 // wire.KeyRead.Rest
-	ableTallies abilities = 256 // reads members of sorted sets whose scores count
-	ableFew     abilities = 512 // wire.Read.Few
-	ableAll               = ablePieces | ableCounts | ableKeyed | ableRuns | ableScores | ableNotices | ableBare | ableRest | ableTallies | ableFew
+	ablePieces   abilities = 1
+	ableCounts   abilities = 2
+	ableKeyed    abilities = 4
+	ableRuns     abilities = 8
+	ableScores   abilities = 16 // runs of a sorted set by score
+	ableNotices  abilities = 32
+	ableBare     abilities = 64   // runs with parts of which only what lives is asked for
+	ableRest     abilities = 128  // wire.KeyRead.Rest
+	ableTallies  abilities = 256  // reads members of sorted sets whose scores count
+	ableFew      abilities = 512  // wire.Read.Few
+	ableReceipts abilities = 1024 // wire.Forward.Limit and receipts
+	ableAll                = ablePieces | ableCounts | ableKeyed | ableRuns | ableScores | ableNotices | ableBare | ableRest | ableTallies | ableFew | ableReceipts
 )
 
 // maxGreeting bounds a frame of the handshake, in bytes.

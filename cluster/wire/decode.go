@@ -66,9 +66,7 @@ func (r *reader) message(k Kind, h Header) Message {
 		m.Rows = r.rows(nil)
 		return m
 	case KindForward:
-		m := &Forward{Header: h, Slot: r.slot(), Write: r.flags(passWrite) != 0, ReadLevel: r.uint8(), WriteLevel: r.uint8(), Sloppy: r.flags(sloppyBits)}
-		m.Body = r.rest()
-		return m
+		return r.forward(h)
 	case KindAsk:
 		return &Ask{Header: h, What: r.uint8(), Body: r.rest()}
 	case KindAnswer:
@@ -193,7 +191,7 @@ func (r *reader) write(h Header) *Write {
 		r.fail(ErrUnknown)
 	}
 	m.Attempt = r.uint8()
-	f := r.flags(writeTell | writeFor | writeAcks)
+	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt)
 	m.Tell, m.Acks = f&writeTell != 0, f&writeAcks != 0
 	m.Last = object.HLC(r.uint64())
 	m.Stamp = object.Stamp{HLC: object.HLC(r.uint64()), Node: object.NodeID(r.uint64()), Inc: object.Incarnation(r.uint64())}
@@ -202,8 +200,36 @@ func (r *reader) write(h Header) *Write {
 			r.fail(ErrMalformed)
 		}
 	}
+	if f&writeReceipt != 0 {
+		m.Receipt = &Receipt{Origin: r.origin(), Reply: r.bytes()}
+	}
 	m.Rows = r.rows(&one.rows)
 	return m
+}
+
+func (r *reader) forward(h Header) *Forward {
+	m := &Forward{Header: h, Slot: r.slot()}
+	f := r.flags(passWrite | passLimit | passOrigin)
+	m.Write = f&passWrite != 0
+	m.ReadLevel, m.WriteLevel, m.Sloppy = r.uint8(), r.uint8(), r.flags(sloppyBits)
+	if f&passLimit != 0 {
+		if m.Limit = object.HLC(r.uint64()); m.Limit == 0 {
+			r.fail(ErrMalformed)
+		}
+	}
+	if f&passOrigin != 0 {
+		m.Origin = r.origin()
+	}
+	m.Body = r.rest()
+	return m
+}
+
+func (r *reader) origin() Origin {
+	o := Origin{Node: object.NodeID(r.uint64()), Inc: object.Incarnation(r.uint64()), ID: r.uint64()}
+	if o == (Origin{}) {
+		r.fail(ErrMalformed)
+	}
+	return o
 }
 
 const minRow = 3 // shape, database, length of the row

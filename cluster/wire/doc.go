@@ -46,7 +46,7 @@
 //	                        knows; the reply's Epoch says which. The older of the two fetches the ring and asks again
 //	NotReplica   all        by its ring the node is no replica of the partition
 //	Overloaded   all        not begun: the queues are full
-//	Expired      all        not begun: Budget was used up while it waited
+//	Expired      all        not begun: Budget was used up while it waited, or the Limit of a Forward has passed
 //	Drift        Write      HLC is further ahead of the receiver's clock than it accepts; nothing was stored
 //	             Forward    the same
 //	Full         Write      nothing was stored: no room, or no more hints are taken
@@ -89,12 +89,14 @@
 //	  key       shape u8 | db u8 | name bytes | digest u64 ? | n subs, each bytes ?
 //	  shape     1 whole, 2 subs follow, 4 digest follows
 //	ReadReply   status u8 | same bytes | n rows
-//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | n rows
-//	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint
+//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | receipt ? | n rows
+//	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows
+//	  receipt   origin | reply bytes
+//	  origin    node u64 | incarnation u64 | id u64
 //	  stamp     hlc u64 | node u64 | incarnation u64
 //	WriteReply  status u8 | attempt u8 | n rows
-//	Forward     slot u16 | flags u8 | read level u8 | write level u8 | sloppy u8 | body to the end
-//	  flags     1 write
+//	Forward     slot u16 | flags u8 | read level u8 | write level u8 | sloppy u8 | limit hlc u64 ? | origin ? | body to the end
+//	  flags     1 write, 2 limit follows, 4 origin follows
 //	ForwardReply  status u8 | flags u8 | count ? | body to the end
 //	  flags     1 count follows
 //	  count     have u8 | need u8 | of u8 | length of dc u8 | dc

@@ -21,11 +21,14 @@ const (
 	keyBare     = 1 << 5 // each run has Low and High
 	keyRest     = 1 << 6 // Rest follows; without it Rest is 0
 
-	writeTell = 1 << 0
-	writeFor  = 1 << 1 // For follows; without it For is 0
-	writeAcks = 1 << 2
+	writeTell    = 1 << 0
+	writeFor     = 1 << 1 // For follows; without it For is 0
+	writeAcks    = 1 << 2
+	writeReceipt = 1 << 3 // Receipt follows
 
-	passWrite = 1 << 0
+	passWrite  = 1 << 0
+	passLimit  = 1 << 1 // Limit follows; without it Limit is 0
+	passOrigin = 1 << 2 // Origin follows; without it Origin is zero
 	// sloppyBits are the bits that Pass.Sloppy may have.
 	sloppyBits = 3
 
@@ -85,9 +88,7 @@ func appendPlain(dst []byte, m Message) []byte {
 		dst = append(dst, byte(m.Status), m.Attempt)
 		return appendRows(dst, m.Rows)
 	case *Forward:
-		dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
-		dst = append(dst, bit(m.Write, passWrite), m.ReadLevel, m.WriteLevel, m.Sloppy)
-		return append(dst, m.Body...)
+		return appendForward(dst, m)
 	case *Ask:
 		return append(append(dst, m.What), m.Body...)
 	case *Answer:
@@ -153,13 +154,35 @@ func appendRead(dst []byte, m *Read) []byte {
 
 func appendWrite(dst []byte, m *Write) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
-	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks))
+	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
+		bit(m.Receipt != nil, writeReceipt))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Last))
 	dst = appendStamp(dst, m.Stamp)
 	if m.For != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.For))
 	}
+	if r := m.Receipt; r != nil {
+		dst = appendBytes(appendOrigin(dst, r.Origin), r.Reply)
+	}
 	return appendRows(dst, m.Rows)
+}
+
+func appendForward(dst []byte, m *Forward) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
+	dst = append(dst, bit(m.Write, passWrite)|bit(m.Limit != 0, passLimit)|bit(m.Origin != Origin{}, passOrigin), m.ReadLevel, m.WriteLevel, m.Sloppy)
+	if m.Limit != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Limit))
+	}
+	if m.Origin != (Origin{}) {
+		dst = appendOrigin(dst, m.Origin)
+	}
+	return append(dst, m.Body...)
+}
+
+func appendOrigin(dst []byte, o Origin) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Node))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Inc))
+	return binary.BigEndian.AppendUint64(dst, o.ID)
 }
 
 func appendRows(dst []byte, rows []Row) []byte {

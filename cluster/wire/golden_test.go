@@ -60,6 +60,8 @@ func samples() []sample {
 		{"write reply, ack", &WriteReply{Header: reply, Attempt: 1}},
 		{"write reply, hidden", &WriteReply{Header: reply, Status: StatusShadowed, Rows: []Row{{Ref: object.KeyRef{Name: name}, Bytes: row}}}},
 		{"pass", &Forward{Header: sampleHead, Slot: 5, Write: true, ReadLevel: 3, WriteLevel: 4, Sloppy: 3, Body: []byte("*2 GET a")}},
+		{"pass with a limit", &Forward{Header: sampleHead, Slot: 5, Write: true, Limit: 0x0102, Origin: Origin{Node: 7, Inc: 8, ID: 9}, Body: []byte("pop")}},
+		{"write with a receipt", &Write{Header: sampleHead, Slot: 5, Reason: ReasonClient, Receipt: &Receipt{Origin: Origin{Node: 7, Inc: 8, ID: 9}, Reply: []byte("job")}}},
 		{"pass reply", &ForwardReply{Header: reply, Body: []byte("+OK")}},
 		{"ask", &Ask{Header: sampleHead, What: 2, Body: []byte("scan")}},
 		{"notice", &Notice{Header: sampleHead, What: 2, Body: []byte("hi")}},

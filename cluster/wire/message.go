@@ -171,8 +171,23 @@ type Write struct {
 	Last    object.HLC   // of the last stamp that it took, from Stamp on
 	Stamp   object.Stamp // ReasonClient: the operation's own; for other reasons zero
 	For     object.NodeID
-	Acks    bool // with For: the hint counts toward the level, so it must be kept or refused
+	Acks    bool     // with For: the hint counts toward the level, so it must be kept or refused
+	Receipt *Receipt // ReasonClient: of an operation that was forwarded with an Origin; else nil
 	Rows    []Row
+}
+
+// Receipt names the forwarded operation that made a Write, and carries its reply. Replicas keep it for a while, so that the forwarding node can learn
+// the reply although the primary has died.
+type Receipt struct {
+	Origin
+	Reply []byte
+}
+
+// Origin names a forwarded operation within its partition. It stays the same when the operation is passed on.
+type Origin struct {
+	Node object.NodeID // whose client waits
+	Inc  object.Incarnation
+	ID   uint64 // of that node's Forward
 }
 
 // WriteReply answers a Write. StatusOK is an ack: the rows, or greater ones, are as durable there as the policy says.
@@ -190,8 +205,12 @@ type Forward struct {
 	Write      bool
 	ReadLevel  uint8 // quorum.Level
 	WriteLevel uint8
-	Sloppy     uint8  // bit 0: reads, bit 1: writes
-	Body       []byte // the operation, as whoever runs it reads it
+	Sloppy     uint8 // bit 0: reads, bit 1: writes
+	// Limit is the clock reading after which a write must not start; 0: none. The answer is StatusExpired then.
+	Limit object.HLC
+	// Origin asks for a Receipt with the rows; zero: none. The write must then get its stamp by Limit, and not only arrive by then.
+	Origin Origin
+	Body   []byte // the operation, as whoever runs it reads it
 }
 
 // Count is the figures of an error: "need 2 of 3 replicas, 1 reachable", "acks 1 of 2".

@@ -17,12 +17,21 @@ func Size(m Message) (int, error) {
 		if m.For != 0 {
 			s.add(8)
 		}
+		if m.Receipt != nil {
+			s.add(originLen + bytesLen(m.Receipt.Reply))
+		}
 		s.rows(m.Rows)
 	case *WriteReply:
 		s.add(2)
 		s.rows(m.Rows)
 	case *Forward:
 		s.add(2 + 4 + len(m.Body))
+		if m.Limit != 0 {
+			s.add(8)
+		}
+		if m.Origin != (Origin{}) {
+			s.add(originLen)
+		}
 	case *Ask:
 		s.add(1 + len(m.Body))
 	case *Answer:
@@ -51,6 +60,8 @@ func Size(m Message) (int, error) {
 	}
 	return s.n, nil
 }
+
+const originLen = 3 * 8
 
 type sizer struct {
 	n    int

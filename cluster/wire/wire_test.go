@@ -91,6 +91,7 @@ var (
 				Header: anyHead.Draw(t, "head"), Slot: anySlot.Draw(t, "slot"), Reason: Reason(rapid.IntRange(1, int(reasonEnd)-1).Draw(t, "reason")),
 				Attempt: rapid.Uint8().Draw(t, "attempt"), Tell: rapid.Bool().Draw(t, "tell"), Acks: rapid.Bool().Draw(t, "acks"), Last: object.HLC(rapid.Uint64().Draw(t, "last")),
 				Stamp: anyStamp.Draw(t, "stamp"), For: object.NodeID(rapid.Uint64().Draw(t, "for")), Rows: list(t, anyRow, 6),
+				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"),
 			}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
@@ -100,6 +101,7 @@ var (
 			return &Forward{
 				Header: anyHead.Draw(t, "head"), Slot: anySlot.Draw(t, "slot"), Write: rapid.Bool().Draw(t, "write"), ReadLevel: rapid.Uint8().Draw(t, "read"),
 				WriteLevel: rapid.Uint8().Draw(t, "write level"), Sloppy: rapid.Uint8Range(0, sloppyBits).Draw(t, "sloppy"), Body: anyBytes(9000).Draw(t, "body"),
+				Limit: object.HLC(rapid.Uint64().Draw(t, "limit")), Origin: rapid.OneOf(rapid.Just(Origin{}), anyOrigin).Draw(t, "origin"),
 			}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
@@ -289,3 +291,12 @@ func decodeBothWays(t *testing.T, frame []byte) {
 		}
 	}
 }
+
+var (
+	anyOrigin = rapid.Custom(func(t *rapid.T) Origin {
+		return Origin{Node: object.NodeID(rapid.Uint64Min(1).Draw(t, "node")), Inc: object.Incarnation(rapid.Uint64().Draw(t, "inc")), ID: rapid.Uint64().Draw(t, "id")}
+	})
+	anyReceipt = rapid.Custom(func(t *rapid.T) Receipt {
+		return Receipt{Origin: anyOrigin.Draw(t, "origin"), Reply: anyBytes(300).Draw(t, "reply")}
+	})
+)

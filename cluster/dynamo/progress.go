@@ -1,0 +1,106 @@
+package dynamo
+
+import (
+	"errors"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Progress is how far a write had got when it timed out. The driver decides from it whether the write may run again: see
+// docs/design/recovery.md.
+type Progress uint8
+
+// The kinds of progress.
+const (
+	// Unknown means that the write may take effect, and that nobody can be asked about it.
+	Unknown Progress = iota
+	// NotStarted means that the operation has changed nothing, and never will.
+	NotStarted
+	// Stored means that this node has stored the write, and that the operation holds its reply. Too few replicas have acked.
+	Stored
+	// Forwarded means that another node was to run the write. If it did, the replicas that got the rows have a receipt.
+	Forwarded
+)
+
+// Attempt describes a write that timed out.
+type Attempt struct {
+	// Node has stored the write, or is the node that it was forwarded to.
+	Node object.NodeID
+	// Origin names the receipt of a forwarded write.
+	Origin wire.Origin
+	// The first stamp of a forwarded write is above After, and not above Limit. A stored write has exactly the stamps above After and up to Limit.
+	After, Limit object.HLC
+}
+
+// Recoverable is a ForwardedOp whose driver can settle an unknown outcome with a receipt.
+type Recoverable interface {
+	// WantsReceipt reports whether a write is to leave a receipt. AppendReply must have no side effects then.
+	WantsReceipt() bool
+}
+
+// errPastLimit says that a forwarded write would have got a stamp above its limit. Nothing was stored.
+var errPastLimit = errors.New("dynamo: the limit of a forwarded write has passed")
+
+// setLimit sets the limit of a write that is being forwarded. A write with a receipt has half of its time to get a stamp, since storing it and
+// replying take as many messages as forwarding and gathering do. Its node waits for the limit before it repeats the write.
+func (op *operation) setLimit(now Time, m *wire.Forward, self object.NodeID) {
+	r := op.req
+	ms := int64(m.Budget)
+	if o, ok := r.Op.(Recoverable); ok && r.from.node == 0 && o.WantsReceipt() {
+		m.Origin, ms = wire.Origin{Node: self, Inc: m.Asker, ID: m.ID}, ms/2
+	}
+	m.Limit = object.LastOf(m.HLC.Millis() + ms)
+	if r.from.origin.Node != 0 { // this node passes on another node's write
+		m.Origin, m.Limit = r.from.origin, min(m.Limit, r.from.limit)
+	}
+	f := &op.forward
+	f.sent, f.limit, f.limitAt, f.origin, f.unsent = m.HLC, m.Limit, now+Time(ms)*Millisecond, m.Origin, false
+}
+
+// Unsent says that a link did not take a forwarded operation. A driver calls it while it carries out Ready.
+func (p *Partition) Unsent(m *wire.Forward) {
+	if op := p.find(m.ID); op != nil && op.phase == forwarding {
+		op.forward.unsent = true
+	}
+}
+
+// timeoutError returns the error of an operation that ends without meeting its level.
+func (op *operation) timeoutError() *TimeoutError {
+	if op.phase == forwarding {
+		e, f := &TimeoutError{Acks: quorum.Count{Need: 1, Of: op.replicas}}, &op.forward
+		switch {
+		case f.unsent, !op.write:
+			e.Progress = NotStarted
+		case f.origin.Node != 0:
+			e.Progress, e.Attempt = Forwarded, Attempt{Node: f.tried[len(f.tried)-1], Origin: f.origin, After: f.sent, Limit: f.limit}
+		}
+		return e
+	}
+	stamp := op.replicate.stamp
+	if stamp.Node == 0 {
+		return &TimeoutError{Acks: op.acks(), Progress: NotStarted}
+	}
+	return &TimeoutError{Acks: op.acks(), Progress: Stored, Attempt: Attempt{Node: stamp.Node, After: stamp.HLC - 1, Limit: op.last()}}
+}
+
+// startsAgain reports whether a forwarded write has failed before it started, for a reason that is likely to pass.
+func startsAgain(err error) bool {
+	var timeout *TimeoutError
+	return errors.Is(err, errPastLimit) || errors.Is(err, ErrClockCeiling) || errors.As(err, &timeout) && timeout.Progress == NotStarted
+}
+
+// receipt returns the receipt of a request that was evaluated; nil if none is wanted.
+func (r *Request) receipt() *wire.Receipt {
+	if r.from.origin.Node == 0 {
+		return nil
+	}
+	return &wire.Receipt{Origin: r.from.origin, Reply: r.Op.(ForwardedOp).AppendReply(nil)}
+}
+
+func (o *Options) keepReceipt(m *wire.Write) {
+	if m.Receipt != nil && o.KeepReceipt != nil {
+		o.KeepReceipt(m)
+	}
+}
