@@ -11,12 +11,14 @@ import (
 )
 
 // clearing offers what this node stores to an owner: it goes through its own rows wherever the trees differ, a page of its own at
-// a time, asks for the peer's rows of that range, and sends what the peer would take over. When a whole exchange finds nothing of
-// the kind the rows may go. Acks of what is sent only pace it: that it is there, the next exchange tells.
+// a time, asks for the peer's rows of that range, and sends what the peer would take over. The rows may be deleted once the peer has
+// acknowledged all that was sent.
+//
+// A second comparison would be no proof of arrival. An owner leaves purged tombstones out of its pages, however often they are sent, and this
+// node cannot know which tombstones those are: it may have joined after the purge, and cache keys are purged by the owner's clock and settings.
 type clearing struct {
 	databases [object.DBCount]object.Stamp // the peer's tombstone of each database
 	asked     bool                         // for those
-	missing   bool                         // this exchange has found something that the peer lacks
 }
 
 func (*clearing) wants(d *merkle.Difference) bool { return d.Mine.Rows > 0 }
@@ -174,7 +176,6 @@ func (c *clearing) compare(p *Partition, now Time, t *transfer, a *ask, m *wire.
 		t.x.pieces = append([]piece{next}, t.x.pieces...)
 	}
 	p.push(now, t, lacks)
-	c.missing = c.missing || len(lacks) > 0
 	return nil
 }
 
@@ -186,7 +187,7 @@ func (c *clearing) lacks(p *Partition, at *piece, key []byte, k *object.RowKey, 
 	}
 	var theirs object.KeyState
 	if p.healing != nil {
-		// Every owner has had what is dead up to there. One that has forgotten it leaves it out of its pages, however often it is sent.
+		// Every owner has had the tombstones up to there, so they need not be sent.
 		theirs.Forgotten = p.mark.agreed
 	}
 	theirs.Database = object.MaxOf(c.databases[k.Ref.DB], p.tombstones[k.Ref.DB])
@@ -287,15 +288,8 @@ func (p *Partition) pushed(now Time, from object.NodeID, m *wire.WriteReply) boo
 	return true
 }
 
-// offered is for the end of an exchange: when the peer lacked nothing this node's rows may go, else it is looked once more.
+// offered is for the end of an exchange. The peer has acknowledged every row that it lacked, so this node's rows may be deleted.
 func (p *Partition) offered(now Time, t *transfer) {
-	if t.does.(*clearing).missing {
-		peer, scan := t.x.peer, t.x.scan
-		t.does = &clearing{}
-		t.begin(peer)
-		t.x.scan = scan // nothing is stored here any more
-		return
-	}
 	t.x, t.last, t.deletes = nil, 0, true
 	p.deleteSome(now, t)
 }

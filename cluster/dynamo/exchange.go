@@ -324,11 +324,6 @@ func (p *Partition) tickTransfer(now Time) {
 	for _, a := range t.x.asks {
 		switch {
 		case a.due > now:
-		case a.about == askPush:
-			a.tries = askTries // the next exchange tells whether it came
-			if a.carries > 0 {
-				t.slow = min(t.slow+1, mostPatience)
-			}
 		case a.tries == askTries:
 			t.slow = min(t.slow+1, mostPatience)
 			p.giveUp(now, t)
@@ -339,7 +334,6 @@ func (p *Partition) tickTransfer(now Time) {
 			p.send(t.x.peer, a.m)
 		}
 	}
-	t.x.asks = slices.DeleteFunc(t.x.asks, func(a *ask) bool { return a.about == askPush && a.due <= now })
 }
 
 // wakeTransfer lets the next tick come when a transfer needs it.

@@ -69,7 +69,7 @@ type transfer struct {
 	unsynced bool   // TransferRepair: see TransferStatus
 	next     []byte // TransferForget: where to go on
 	after    uint64 // TransferHeal: it begins once the operations up to this id have ended; 0: they have
-	slow     int    // how often an answer did not come in time, or rows did not: each doubles the time that there is
+	slow     int    // how often an answer did not come in time: each doubles the time that there is
 }
 
 // mover is what a transfer does with what an exchange finds.

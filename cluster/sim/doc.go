@@ -81,6 +81,7 @@
 //	strand      a recipe: only hints hold a write, for nodes that stop being owners
 //	linger      a recipe: a plan begins, and is aborted, while an answered write still waits for a replica
 //	bury        a recipe: a key is deleted and forgotten while an older write, a hint or the deletion itself is late
+//	handback    a recipe: a node hands over a tombstone that the owners have purged, by the clock (a cache key) or before the node joined
 //	usurp       a recipe: the second node of the list writes without having heard from the first, whose clock is far ahead
 //
 // Skew goes up to and beyond the drift that clocks accept.

@@ -35,9 +35,10 @@ const (
 	faultShrink // this and those that follow are for staged runs alone
 	faultStrand
 	faultLinger
-	faultBury // in runs of its own
+	faultBury // this and those that follow have runs of their own
+	faultHandBack
 	faultScheduled
-	faultLoss = faultScheduled + iota - 27
+	faultLoss = faultScheduled + iota - 28
 	faultRepeat
 	faultTail
 	faultSkew
@@ -52,12 +53,12 @@ func (f fault) String() string {
 	return [...]string{
 		"burst", "cut", "rift", "split", "isolate", "crash", "blackout", "pause", "slowdisk", "full", "clockstep", "suspect",
 		"usurp", "snatch", "stray", "brink", "aim", "laggard", "deaf", "rival", "outdate", "halfway", "shrink", "strand",
-		"linger", "bury", "loss", "repeat", "tail", "skew", "detector", "changes",
+		"linger", "bury", "handback", "loss", "repeat", "tail", "skew", "detector", "changes",
 	}[f]
 }
 
 // FaultSet is a set of kinds of fault.
-type FaultSet uint32
+type FaultSet uint64
 
 func (s FaultSet) has(f fault) bool { return s>>f&1 != 0 }
 
@@ -222,6 +223,8 @@ func (w *world) inflict(f fault, a, b *node, mask uint64, lasts Time, r rng) {
 		w.linger(r)
 	case faultBury:
 		w.bury(r)
+	case faultHandBack:
+		w.handBack(r)
 	}
 }
 

@@ -87,6 +87,9 @@ func (n *node) makeParts(d *ring.Document) {
 	n.works = make([]ring.Epoch, r.Partitions())
 	n.transfers = make([]transfer, r.Partitions())
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, DC: n.dc, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
+	if w.plan.cacheKeys > 0 {
+		opts.Lifetime = cacheLifetime
+	}
 	for p := range r.Partitions() {
 		part, err := dynamo.NewPartition(n, ring.Partition(p), r, &opts)
 		if err != nil {

@@ -34,7 +34,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.Messages[kind]++
-	w.burial.watch(w, from, e.Message)
+	lost := w.burial.watch(w, from, e.Message)
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))
 		return
@@ -60,7 +60,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	}
 	draw, again := w.network.Float64(), w.network.Float64()
 	deaf := kind == wire.KindRing && w.link(from, to).deaf > 0
-	if w.phase == chaos && (w.link(from, to).cuts > 0 || draw < loss || deaf) || to.gone {
+	if w.phase == chaos && (w.link(from, to).cuts > 0 || draw < loss || deaf || lost) || to.gone {
 		w.totals.Lost++
 		w.trace.line(w.now, to.index, onLost, [3]uint64{uint64(kind), id, uint64(from.index)}, nil)
 		if w.plan.profile == ProfileChaos && from.refused(to) {

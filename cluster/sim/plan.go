@@ -54,6 +54,7 @@ type plan struct {
 
 	keys       []keyPlan
 	common     int // so many of the keys are for clients, the others for workers
+	cacheKeys  int // the last so many keys are a cache
 	workers    int
 	clients    int
 	ops        int
@@ -131,7 +132,9 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.restrict(c)
 	p.drawHandovers(newRNG(seed, drawHandovers), c)
 	p.drawRounds(newRNG(seed, drawRounds), c.Without)
+	p.drawPurges(newRNG(seed, drawPurges), c.Without)
 	p.drawWorkers(newRNG(seed, drawWorkers))
+	p.addCacheKeys()
 	return p
 }
 

@@ -22,9 +22,10 @@ const (
 	drawRounds
 	drawWorkers
 	drawScripts // and of clients, whether the next operation is one
-	drawClient  = 1 << 8
-	drawNode    = 1 << 16
-	drawFault   = 1 << 24
+	drawPurges
+	drawClient = 1 << 8
+	drawNode   = 1 << 16
+	drawFault  = 1 << 24
 )
 
 func newRNG(seed, concern uint64) rng {

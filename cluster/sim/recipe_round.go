@@ -14,7 +14,13 @@ func (p *plan) buries(r rng, without FaultSet) {
 	if !r.chance(0.12) || p.profile != ProfileChaos || p.rings.changes || len(p.members) < 3 || without.has(faultBury) {
 		return
 	}
-	p.faults = [faultKinds]faultPlan{faultBury: {every: 300 * millisecond}}
+	p.calmForRecipe(r, faultBury)
+}
+
+// calmForRecipe leaves one recipe as the only fault of a run, with a fast network and short rounds.
+func (p *plan) calmForRecipe(r rng, recipe fault) {
+	p.faults = [faultKinds]faultPlan{}
+	p.faults[recipe] = faultPlan{every: 300 * millisecond}
 	p.emphasis, p.replicas, p.unasked, p.rounds = onNothing, 3, true, 0
 	slot := p.keys[0].slot
 	p.keys = p.keys[:0]
@@ -41,15 +47,21 @@ type burial struct {
 	until   Time   // no other one is begun before
 	gathers func() // when it begins to copy from others
 	spreads func() // when it asks others to copy
+	purges  func() // when it asks others to purge
+
+	losesPurge bool // the requests to purge are lost
 }
 
-// roundSpreads is the stage of a question of a round that asks for a copy, see dynamo.AskRound.
-const roundSpreads = 4
+// The stages of a round that ask for a copy and for the purge, see dynamo.AskRound.
+const (
+	roundSpreads = 4
+	roundPurges  = 8
+)
 
-// watch is called with all that nodes send.
-func (b *burial) watch(w *world, from *node, m wire.Message) {
-	if b.by != from {
-		return
+// watch is called with all that nodes send. It reports whether the message is lost.
+func (b *burial) watch(w *world, from *node, m wire.Message) (lost bool) {
+	if b.by != from || w.phase != chaos {
+		return false
 	}
 	now := func(hook *func()) {
 		if do := *hook; do != nil {
@@ -61,17 +73,21 @@ func (b *burial) watch(w *world, from *node, m wire.Message) {
 	case *wire.Compare:
 		now(&b.gathers)
 	case *wire.Ask:
-		if m.What == dynamo.AskRound && len(m.Body) > 0 && m.Body[0] == roundSpreads {
+		switch {
+		case m.What != dynamo.AskRound || len(m.Body) == 0:
+		case m.Body[0] == roundSpreads:
 			now(&b.spreads)
+		case m.Body[0] == roundPurges:
+			now(&b.purges)
+			return b.losesPurge
 		}
 	}
+	return false
 }
 
 // bury has a key written and deleted, and a round begun, while something from before is not where it belongs yet.
 func (w *world) bury(r rng) {
-	// One that the clients are done with, or that they have not come to yet.
-	done, most := w.plan.ops-min(w.plan.ops, w.opsLeft), w.plan.common
-	key := (done*most/w.plan.ops + 3 + r.IntN(most-4)) % most
+	key := w.idleKey(r)
 	replicas := w.replicasOf(key)
 	if w.burial.until > w.now || len(replicas) < 3 {
 		return
