@@ -27,6 +27,7 @@ func Rondo() Rules {
 			"engine/memstore":   {"engine/object"},
 			"engine/enginetest": {"engine/object", "engine/memstore"},
 
+			"cluster/catalog":  {"cluster/ring"},
 			"cluster/evict":    {},
 			"cluster/hlc":      {"engine/object"},
 			"cluster/ring":     {},
@@ -48,16 +49,16 @@ func Rondo() Rules {
 			},
 			"cluster/sim": {"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/catalog", "cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
 			"server/command":          {"resp", "engine/object"},
-			"server/script":           {"server/script/lua", "server/command", "resp", "engine/object"},
+			"server/script":           {"server/script/lua", "server/command", "cluster/catalog", "resp", "engine/object"},
 			"server/script/lua":       {"server/script/lua/ast", "server/script/lua/parse"},
 			"server/script/lua/parse": {"server/script/lua/ast"},
 			"server/script/lua/ast":   {},
-			"server":                  {"server/command", "server/script", "cluster", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
+			"server":                  {"server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
 
 			"resp/internal/tablegen":    {"resp"},
 			"cmd/rondo":                 {"server", "server/command", "server/script", "bench", "conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/benchreport", "cmd/internal/usage"},

@@ -1,0 +1,92 @@
+package catalog
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+)
+
+// The first byte of messages and of answers. Values are permanent.
+const (
+	messageCompare  = 1
+	messageTransfer = 2
+
+	answerEqual   = 0
+	answerIndex   = 1
+	answerRecords = 2
+	answerFailed  = 3
+)
+
+const (
+	compareTimeout = time.Second
+	// transferTimeout includes the other node's write to its disk.
+	transferTimeout = 10 * time.Second
+)
+
+// asker sends a message to one node and returns the result of that node's Answer.
+type asker func(message []byte, timeout time.Duration) ([]byte, error)
+
+// exchange gets in sync with one node. After nil, each of the two nodes has stored all that the other had at the call.
+func (c *Catalog) exchange(ask asker) error {
+	ours := c.Snapshot()
+	answer, err := ask(append([]byte{messageCompare}, ours.digest[:]...), compareTimeout)
+	if err != nil || bytes.Equal(answer, []byte{answerEqual}) {
+		return err
+	}
+	theirs, err := decodeAnswer(answer, answerIndex, (*decoder).index)
+	if err != nil {
+		return err
+	}
+	ours = c.Snapshot()
+	transfer := appendRecords(appendIndex([]byte{messageTransfer}, ours.records), ours.missingFrom(theirs))
+	if answer, err = ask(transfer, transferTimeout); err != nil {
+		return err
+	}
+	missing, err := decodeAnswer(answer, answerRecords, (*decoder).records)
+	if err != nil {
+		return err
+	}
+	return c.store(missing)
+}
+
+func decodeAnswer(answer []byte, want uint64, body func(*decoder) []record) ([]record, error) {
+	d := decoder{rest: answer}
+	switch d.number(1) {
+	case want:
+		all := body(&d)
+		return all, d.end()
+	case answerFailed:
+		return nil, fmt.Errorf("catalog: the other node failed: %s", d.rest)
+	}
+	return nil, ErrMalformed
+}
+
+// Answer handles a message from the catalog of another node. It may wait for the disk. Errors are part of the answer.
+func (c *Catalog) Answer(message []byte) []byte {
+	answer, err := c.answer(decoder{rest: message})
+	if err != nil {
+		return append([]byte{answerFailed}, err.Error()...)
+	}
+	return answer
+}
+
+func (c *Catalog) answer(d decoder) ([]byte, error) {
+	switch d.number(1) {
+	case messageCompare:
+		ours := c.Snapshot()
+		if bytes.Equal(d.rest, ours.digest[:]) {
+			return []byte{answerEqual}, nil
+		}
+		return appendIndex([]byte{answerIndex}, ours.records), nil
+	case messageTransfer:
+		theirs, sent := d.index(), d.records()
+		if err := d.end(); err != nil {
+			return nil, err
+		}
+		if err := c.store(sent); err != nil {
+			return nil, err
+		}
+		return appendRecords([]byte{answerRecords}, c.Snapshot().missingFrom(theirs)), nil
+	}
+	return nil, ErrMalformed
+}

@@ -1,0 +1,137 @@
+package catalog
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"iter"
+	"slices"
+	"strings"
+)
+
+// Kind separates the records of the catalog's users. Values are permanent: append only. A node stores and passes on unknown kinds too.
+type Kind uint8
+
+// Libraries are function libraries. A record has the library's name, and its source code as the value.
+const Libraries Kind = 1
+
+// Stamp orders the changes of one kind. It is the wall clock in ns since the Unix epoch, raised above all stamps that the writer has seen.
+type Stamp uint64
+
+// header identifies one version of a record. A tombstone with the empty name deletes all earlier records of its kind.
+type header struct {
+	kind  Kind
+	name  string
+	stamp Stamp
+	sum   uint64 // of the value; 0 for a tombstone
+}
+
+type record struct {
+	header
+	value string
+}
+
+func compareNames(a, b record) int {
+	return cmp.Or(cmp.Compare(a.kind, b.kind), strings.Compare(a.name, b.name))
+}
+
+// compareVersions orders two records of one name. The sum decides between equal stamps, so all nodes choose the same record.
+func compareVersions(a, b record) int {
+	return cmp.Or(cmp.Compare(a.stamp, b.stamp), cmp.Compare(a.sum, b.sum))
+}
+
+func sumOf(value string) uint64 {
+	sum := sha256.Sum256([]byte(value))
+	return max(1, binary.BigEndian.Uint64(sum[:]))
+}
+
+// Edit is one atomic change of the records of a kind. Clear applies first, then Delete, then Put. Names must not be empty.
+type Edit struct {
+	Clear  bool // delete all records, also those that this node has not seen yet
+	Delete []string
+	Put    map[string]string // values by name
+}
+
+func (e Edit) records(kind Kind, at Stamp) []record {
+	var all []record
+	if e.Clear {
+		all = append(all, record{header: header{kind: kind, stamp: at}})
+	}
+	for _, name := range e.Delete {
+		all = append(all, record{header: header{kind: kind, name: name, stamp: at}})
+	}
+	for name, value := range e.Put {
+		all = append(all, record{header{kind, name, at, sumOf(value)}, value})
+	}
+	return all
+}
+
+// Snapshot is the catalog at one moment. It never changes, and a catalog returns the same pointer until its records change.
+type Snapshot struct {
+	records []record // ascending by kind and name, one for each name
+	digest  [sha256.Size]byte
+}
+
+// newSnapshot keeps the latest record of each name, unless a Clear has deleted it. It takes over the slice.
+func newSnapshot(all []record) *Snapshot {
+	slices.SortFunc(all, func(a, b record) int { return cmp.Or(compareNames(a, b), compareVersions(b, a)) })
+	all = slices.CompactFunc(all, func(a, b record) bool { return compareNames(a, b) == 0 })
+	var cleared header
+	all = slices.DeleteFunc(all, func(r record) bool {
+		if r.name == "" { // it comes first in its kind
+			cleared = r.header
+		}
+		return r.kind == cleared.kind && r.stamp < cleared.stamp
+	})
+	return &Snapshot{records: all, digest: sha256.Sum256(appendIndex(nil, all))}
+}
+
+// merge returns the snapshot with more records; s itself if they change nothing.
+func (s *Snapshot) merge(more []record) *Snapshot {
+	if len(more) == 0 {
+		return s
+	}
+	if next := newSnapshot(slices.Concat(s.records, more)); next.digest != s.digest {
+		return next
+	}
+	return s
+}
+
+// missingFrom returns the records that a node with this index lacks, or has in an earlier version.
+func (s *Snapshot) missingFrom(index []record) (missing []record) {
+	for _, r := range s.records {
+		if i, found := slices.BinarySearchFunc(index, r, compareNames); !found || compareVersions(index[i], r) < 0 {
+			missing = append(missing, r)
+		}
+	}
+	return missing
+}
+
+// All returns the names and values of a kind, in ascending order of names.
+func (s *Snapshot) All(kind Kind) iter.Seq2[string, string] {
+	return func(yield func(name, value string) bool) {
+		for _, r := range s.records {
+			if r.kind == kind && r.sum != 0 && !yield(r.name, r.value) {
+				return
+			}
+		}
+	}
+}
+
+// Latest returns the stamp of the latest change of a kind; 0 if there was none.
+func (s *Snapshot) Latest(kind Kind) (latest Stamp) {
+	for _, r := range s.records {
+		if r.kind == kind {
+			latest = max(latest, r.stamp)
+		}
+	}
+	return latest
+}
+
+// size returns about how many bytes the stored snapshot takes.
+func (s *Snapshot) size() (bytes int) {
+	for _, r := range s.records {
+		bytes += minHeaderBytes + len(r.name) + len(r.value)
+	}
+	return bytes
+}
