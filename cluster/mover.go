@@ -298,10 +298,11 @@ func (h *haul) tell(now time.Time) (more bool) {
 		return false
 	}
 	p := epoch.Progress{Epoch: h.epoch, PartitionsDone: uint32(m.Done), PartitionsLeft: uint32(m.Left), BytesDone: m.BytesDone, BytesLeft: m.BytesLeft, Copied: h.told.Copied}
-	if h.stage == ring.Copying && !copying {
+	settled := n.catalog.replicator.Settled(h.epoch)
+	if h.stage == ring.Copying && !copying && settled {
 		p.Copied = h.epoch
 	}
-	if !h.owner && left == 0 && (h.told.Empty == h.epoch || n.keepsNoHints()) {
+	if !h.owner && left == 0 && settled && (h.told.Empty == h.epoch || n.keepsNoHints()) {
 		p.Empty = h.epoch
 	}
 	if p != h.told && (p.News(h.told) || now.Sub(h.looked) >= moveReport) && n.keeper.Progress(p) {

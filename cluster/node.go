@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/hlc"
@@ -88,6 +89,11 @@ type Options struct {
 	// Server answers what the server of another node asks by AskServers; nil: nothing is answered. It is called by any goroutine.
 	Server func(message []byte) ([]byte, error)
 
+	// Catalog is kept in sync with the catalogs of the other members; nil: one in memory. SyncOld does that for a member whose version
+	// has no catalog, by asking its server; nil: such a member counts as down.
+	Catalog *catalog.Catalog
+	SyncOld func(ask func(message []byte) ([]byte, error)) error
+
 	// Now is the wall clock with its monotonic reading; nil for time.Now.
 	Now func() time.Time
 }
@@ -134,6 +140,7 @@ type Node struct {
 	usage         func() Usage
 	server        func([]byte) ([]byte, error)
 	pubsub        *pubsub.Exchange
+	catalog       *catalogLink
 	expiryWatch   atomic.Pointer[expiryWatch]
 	rowWatch      atomic.Pointer[RowWatch]
 	slotShift     uint
@@ -169,7 +176,6 @@ func NewNode(o Options) (*Node, error) {
 		crowd:     make(chan struct{}, 1),
 		keeper:    o.Keeper,
 		usage:     o.Usage,
-		server:    o.Server,
 		rate:      o.TransferRate,
 		mender:    newMender(o.RepairInterval),
 		links:     o.Links, alive: o.Alive, parse: o.Parse,
@@ -200,6 +206,9 @@ func NewNode(o Options) (*Node, error) {
 	counted := n.restoreCounts(o.Counts)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
+	n.catalog = newCatalogLink(n, &o)
+	n.server = n.catalog.answer
+	n.run(func() { n.catalog.replicator.Run(ctx) })
 	n.run(func() { n.keepCeiling(ctx) })
 	for i := range n.commitWaiters {
 		n.run(func() { n.settles(ctx, &n.commitWaiters[i]) })

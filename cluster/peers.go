@@ -166,6 +166,7 @@ func (n *Node) PeerDown(id object.NodeID) {
 // PeerUp reports that a node is reachable again, so its hints may be delivered.
 func (n *Node) PeerUp(id object.NodeID) {
 	n.pubsub.Up(id)
+	n.catalog.replicator.Wake()
 	n.eachLocked(func(p *partition) {
 		if len(p.core.Hinted()) > 0 {
 			p.setTimerLocked()

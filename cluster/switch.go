@@ -39,6 +39,7 @@ func (n *Node) SwitchRing(r *ring.Ring) {
 	}
 	n.unpark()
 	n.mover.again()
+	n.catalog.replicator.Wake()
 }
 
 func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []stored {

@@ -40,8 +40,6 @@ type Options struct {
 
 	// Scripts runs the scripts of clients; nil: an engine of its own.
 	Scripts *script.Engine
-	// KeepLibraries stores the libraries of functions, for AdoptLibraries at the next start; nil: they are lost.
-	KeepLibraries func([]byte) error
 
 	// TLS lets clients connect with TLS; nil: they cannot.
 	TLS *TLSOptions

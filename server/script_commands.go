@@ -1,8 +1,10 @@
 package server
 
 import (
+	"errors"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/script"
 )
@@ -85,7 +87,6 @@ func scriptKill(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func functionLoad(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	s.srv.fetchLibraries()
 	replace := false
 	for _, option := range args[2 : len(args)-1] {
 		if !resp.EqualFold(option, "replace") {
@@ -93,37 +94,56 @@ func functionLoad(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		}
 		replace = true
 	}
-	name, bad := s.srv.opt.Scripts.LoadLibrary(string(args[len(args)-1]), replace)
-	if bad != "" {
-		return bad.Value()
+	name, err := s.srv.opt.Scripts.Libraries().Load(string(args[len(args)-1]), replace)
+	return catalogReply(s, resp.BulkString(name), err)
+}
+
+const errCatalogFull resp.Error = "ERR the function libraries would take more than 64 MB"
+
+// catalogReply returns the reply to a change of the catalog: done, or the error.
+func catalogReply(s *session, done resp.Value, err error) resp.Value {
+	var short *catalog.QuorumError
+	switch {
+	case err == nil:
+		return done
+	case errors.Is(err, catalog.ErrFull):
+		return errCatalogFull.Value()
+	case !errors.As(err, &short):
+		return s.nodeError(err)
 	}
-	return s.srv.spreadLibraries(resp.BulkString(name))
+	acks := resp.Acks{Got: short.Have, Need: short.Need, Of: short.Of}
+	if short.Stored {
+		return resp.Timeout(acks).Value()
+	}
+	return resp.Unavailable(acks, s.port == clusterMode).Value()
 }
 
 func functionDelete(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	s.srv.fetchLibraries()
-	if bad := s.srv.opt.Scripts.DeleteLibrary(string(args[2])); bad != "" {
-		return bad.Value()
-	}
-	return s.srv.spreadLibraries(resp.OK())
+	return catalogReply(s, resp.OK(), s.srv.opt.Scripts.Libraries().Delete(string(args[2])))
 }
 
 func functionFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	s.srv.fetchLibraries()
-	if !flushMode(args) {
+	switch {
+	case len(args) > 3:
+		return resp.SubcommandSyntax(args[0], args[1]).Value()
+	case !flushMode(args):
 		return resp.Errf("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
-	s.srv.opt.Scripts.FlushLibraries()
-	return s.srv.spreadLibraries(resp.OK())
+	return catalogReply(s, resp.OK(), s.srv.opt.Scripts.Libraries().Flush())
+}
+
+// freshLibraries returns the libraries with the changes of all reachable nodes.
+func freshLibraries(s *session) *script.Libraries {
+	libraries := s.srv.opt.Scripts.Libraries()
+	libraries.Refresh()
+	return libraries
 }
 
 func functionDump(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	s.srv.fetchLibraries()
-	return resp.Bulk(s.srv.opt.Scripts.DumpLibraries())
+	return resp.Bulk(freshLibraries(s).Dump())
 }
 
 func functionRestore(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	s.srv.fetchLibraries()
 	policy := script.RestoreAppend
 	if len(args) > 4 {
 		return resp.SubcommandSyntax(args[0], args[1]).Value()
@@ -139,19 +159,18 @@ func functionRestore(s *session, _ *resp.Command, args [][]byte) resp.Value {
 			return resp.Errf("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 		}
 	}
-	if bad := s.srv.opt.Scripts.RestoreLibraries(args[2], policy); bad != "" {
-		return bad.Value()
+	return catalogReply(s, resp.OK(), s.srv.opt.Scripts.Libraries().Restore(args[2], policy))
+}
+
+func countFunctions(libraries []*script.Library) (n int64) {
+	for _, lib := range libraries {
+		n += int64(len(lib.Functions))
 	}
-	return s.srv.spreadLibraries(resp.OK())
+	return n
 }
 
 func functionStats(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	s.srv.fetchLibraries()
-	libs := s.srv.opt.Scripts.Libraries()
-	functions := 0
-	for _, lib := range libs {
-		functions += len(lib.Functions)
-	}
+	libs := freshLibraries(s).All()
 	running := resp.Nil()
 	if name, command, took, ok := s.srv.opt.Scripts.Running(); ok {
 		words := make([]resp.Value, len(command))
@@ -162,11 +181,10 @@ func functionStats(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 			resp.BulkString("duration_ms"), resp.Int(took.Milliseconds()))
 	}
 	return resp.Map(resp.BulkString("running_script"), running, resp.BulkString("engines"), resp.Map(resp.BulkString("LUA"), resp.Map(
-		resp.BulkString("libraries_count"), resp.Int(int64(len(libs))), resp.BulkString("functions_count"), resp.Int(int64(functions)))))
+		resp.BulkString("libraries_count"), resp.Int(int64(len(libs))), resp.BulkString("functions_count"), resp.Int(countFunctions(libs)))))
 }
 
 func functionList(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	s.srv.fetchLibraries()
 	var pattern []byte
 	withCode := false
 	for rest := args[2:]; len(rest) > 0; rest = rest[1:] {
@@ -183,7 +201,7 @@ func functionList(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		}
 	}
 	list := []resp.Value{}
-	for _, lib := range s.srv.opt.Scripts.Libraries() {
+	for _, lib := range freshLibraries(s).All() {
 		if pattern == nil || resp.Match(pattern, []byte(lib.Name), false) {
 			list = append(list, describeLibrary(lib, withCode))
 		}

@@ -1,18 +1,16 @@
 package server
 
-import (
-	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/script"
-)
+import "github.com/rondokv/rondo/server/script"
 
 // What the servers of a ring tell and ask each other about scripts: the first byte of a message. Values are permanent.
 const (
-	toldScript    = 1 // source
-	askedScript   = 2 // hash -> source, nothing for none
-	toldFlush     = 3
-	toldKill      = 4 // -> a byte if a script was ended
-	toldLibraries = 5 // as script.Engine.SaveLibraries
-	askedLibrary  = 6 // -> the same
+	toldScript  = 1 // source
+	askedScript = 2 // hash -> source, nothing for none
+	toldFlush   = 3
+	toldKill    = 4 // -> a byte if a script was ended
+	// These two are used only with nodes that have no catalog: see SyncOldLibraries.
+	toldLibrarySet  = 5 // as script.Libraries.ExportSet
+	askedLibrarySet = 6 // -> the same
 )
 
 // serverRing is a node that reaches the servers of the other nodes.
@@ -21,8 +19,8 @@ type serverRing interface {
 	AskServers(message []byte) [][]byte
 }
 
-// AnswerScripts returns the function that answers the messages of other servers about scripts. keep stores the libraries durably.
-func AnswerScripts(e *script.Engine, keep func([]byte) error) func(message []byte) ([]byte, error) {
+// AnswerScripts returns the function that answers the messages of other servers about scripts.
+func AnswerScripts(e *script.Engine) func(message []byte) ([]byte, error) {
 	return func(message []byte) ([]byte, error) {
 		if len(message) == 0 {
 			return nil, nil
@@ -39,14 +37,10 @@ func AnswerScripts(e *script.Engine, keep func([]byte) error) func(message []byt
 			if e.Kill() {
 				return []byte{1}, nil
 			}
-		case toldLibraries:
-			adopted, err := e.AdoptLibraries(rest)
-			if adopted && keep != nil {
-				err = keep(rest)
-			}
-			return nil, err
-		case askedLibrary:
-			return e.SaveLibraries(), nil
+		case toldLibrarySet:
+			return nil, e.Libraries().ImportSet(rest)
+		case askedLibrarySet:
+			return e.Libraries().ExportSet(), nil
 		}
 		return nil, nil
 	}
@@ -79,26 +73,4 @@ func (s *Server) fetchScript(hash string) (string, bool) {
 		}
 	}
 	return "", false
-}
-
-// fetchLibraries takes over the latest libraries of the ring.
-func (s *Server) fetchLibraries() {
-	for _, saved := range s.askScripts(askedLibrary, nil) {
-		if _, err := s.opt.Scripts.AdoptLibraries(saved); err != nil {
-			s.log.Warn("libraries of another node are ignored", "err", err)
-		}
-	}
-}
-
-// spreadLibraries stores changed libraries and sends them to all other servers. It returns the reply, or why they are not durable.
-func (s *Server) spreadLibraries(reply resp.Value) resp.Value {
-	saved := s.opt.Scripts.SaveLibraries()
-	if s.opt.KeepLibraries != nil {
-		if err := s.opt.KeepLibraries(saved); err != nil {
-			s.log.Error("libraries are lost at the next start", "err", err)
-			return resp.ErrStoreFailed.Value()
-		}
-	}
-	s.tellScripts(toldLibraries, saved)
-	return reply
 }

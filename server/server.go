@@ -104,7 +104,7 @@ func New(o Options) (*Server, error) {
 	s.attachEvents()
 	s.tracker = newTracker(s)
 	s.apply(o.Settings)
-	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Libraries: s.fetchLibraries, Alone: func() bool { return s.topology().alone() }})
+	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().alone() }})
 	if o.Admin != nil {
 		if s.http, err = newAdminServer(s); err != nil {
 			return nil, fmt.Errorf("server: admin: %w", err)

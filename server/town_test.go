@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/ring"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
@@ -131,7 +132,8 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 	engines := make([]*script.Engine, nodes)
 	events := make([]KeyEvents, nodes)
 	for i := range nodes {
-		engines[i] = script.NewEngine(script.Options{Layout: layout})
+		records := catalog.New(catalog.Options{})
+		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records})
 		n, err := cluster.NewNode(cluster.Options{
 			Store: brokenStore{memstore.WithLock(memstore.New()), &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{w, object.NodeID(i + 1)},
@@ -139,7 +141,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],
 				Full: func() bool { return w.nodes[i].Full() }}),
-			Server: AnswerScripts(engines[i], nil),
+			Server: AnswerScripts(engines[i]), Catalog: records,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -86,7 +86,7 @@ func newFront(cfg conf.Config, ln listeners, n *node) (*server.Server, error) {
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure { return append(startFigures(n.store), storeFigures(n.store.Metrics())...) },
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
-		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts, KeepLibraries: n.keepLibraries,
+		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
 		StoreError: storeError, Ready: n.ready, Writable: n.writable,
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }

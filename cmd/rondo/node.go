@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/internal/usage"
@@ -49,6 +50,7 @@ type node struct {
 	// connected is members once it has links. The admin pages use it, which are served before the node is complete.
 	connected atomic.Pointer[membership]
 	scripts   *script.Engine // runs the scripts of all clients
+	catalog   *catalog.Catalog
 	meter     *usage.Meter
 	backups   *backups
 	dir       string // the data directory
@@ -78,6 +80,7 @@ func start(ctx context.Context, cfg conf.Config, log *logging, out io.Writer) (_
 		return nil, err
 	}
 	logRecovery(log, n.store.Recovery())
+	n.catalog = n.openCatalog()
 	n.scripts = n.newScripts(cfg)
 	n.meter = usage.New(n.store, cfg.Dir)
 	n.backups, n.dir, n.copyRate = newBackups(), cfg.Dir, cfg.TransferRate
@@ -94,6 +97,7 @@ func start(ctx context.Context, cfg conf.Config, log *logging, out io.Writer) (_
 	if ln, err = n.enter(ctx, cfg, ln, out); err != nil {
 		return nil, err
 	}
+	n.catalog.Refresh() // the first client must not see what was replaced while the node was down
 	n.meter.Start(n.core)
 	if n.front, err = newFront(cfg, ln, n); err != nil {
 		return nil, err
@@ -207,7 +211,8 @@ func startCluster(cfg conf.Config, n *node) (*cluster.Node, error) {
 			Events: &n.events,
 			Full:   func() bool { c := core.Load(); return c != nil && c.Full() },
 		})
-		o.Server = n.answerServers(server.AnswerScripts(n.scripts, n.keepLibraries))
+		o.Server = n.answerServers(server.AnswerScripts(n.scripts))
+		o.Catalog, o.SyncOld = n.catalog, n.syncOld
 		o.DC = n.state.Document().Holds(id).DC
 		o.Keeper, o.TransferRate = n.members.Keeper(), cfg.TransferRate
 	}

@@ -9,8 +9,8 @@
 //	                   |
 //	                machine: one interpreter of package lua, with its libraries read-only; an Engine keeps some
 //
-// An Engine has the limits, the sources that EVALSHA finds by their SHA-1, and the libraries of FUNCTION. The operation that another node runs
-// brings the source with it.
+// An Engine has the limits, the sources that EVALSHA finds by their SHA-1, and the Libraries of FUNCTION, which live in the catalog.
+// The operation that another node runs brings the source with it.
 //
 // Where it differs from Redis is told in docs/scripts.md.
 package script

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc64"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -25,14 +26,12 @@ func dumpSum(b []byte) uint64 {
 	return ^crc64.Update(^uint64(0), crc64.MakeTable(0x95ac9329ac4bc9b5), b)
 }
 
-// DumpLibraries returns all libraries as FUNCTION DUMP does.
-func (e *Engine) DumpLibraries() []byte { return libraries(e.Libraries()).dump() }
-
-func (ls libraries) dump() []byte {
-	var out []byte
-	for _, lib := range ls {
+// appendPayload appends the libraries of a catalog as FUNCTION DUMP returns them.
+func appendPayload(out []byte, s *catalog.Snapshot) []byte {
+	start := len(out)
+	for _, source := range s.All(catalog.Libraries) {
 		out = append(out, dumpFunction)
-		switch n := len(lib.Source); {
+		switch n := len(source); {
 		case n < 1<<6:
 			out = append(out, byte(n))
 		case n < 1<<14:
@@ -40,37 +39,14 @@ func (ls libraries) dump() []byte {
 		default:
 			out = binary.BigEndian.AppendUint32(append(out, 0x80), uint32(n))
 		}
-		out = append(out, lib.Source...)
+		out = append(out, source...)
 	}
 	out = binary.LittleEndian.AppendUint16(out, dumpVersion)
-	return binary.LittleEndian.AppendUint64(out, dumpSum(out))
+	return binary.LittleEndian.AppendUint64(out, dumpSum(out[start:]))
 }
 
-// RestorePolicy is what RestoreLibraries does with the libraries that are there.
-type RestorePolicy uint8
-
-const (
-	RestoreAppend  RestorePolicy = iota // a library of the same name is an error
-	RestoreReplace                      // it is replaced
-	RestoreFlush                        // all are removed first
-)
-
-// RestoreLibraries adds the libraries of a payload: all of them or none.
-func (e *Engine) RestoreLibraries(payload []byte, policy RestorePolicy) resp.Error {
-	all, bad := e.readPayload(payload)
-	if bad != "" {
-		return bad
-	}
-	return e.changeLibraries(func(ls libraries) (libraries, resp.Error) {
-		if policy == RestoreFlush {
-			ls = nil
-		}
-		return ls.withAll(all, policy == RestoreReplace)
-	})
-}
-
-// readPayload reads the libraries of a payload, and runs the code of each.
-func (e *Engine) readPayload(payload []byte) (all []*Library, _ resp.Error) {
+// readPayload returns the sources of the libraries in a payload.
+func readPayload(payload []byte) (sources []string, _ resp.Error) {
 	if len(payload) < dumpFooter {
 		return nil, errPayload
 	}
@@ -84,13 +60,9 @@ func (e *Engine) readPayload(payload []byte) (all []*Library, _ resp.Error) {
 		if in.bad || kind != dumpFunction {
 			return nil, "ERR given type is not a function"
 		}
-		lib, bad := e.readLibrary(string(source))
-		if bad != "" {
-			return nil, bad
-		}
-		all = append(all, lib)
+		sources = append(sources, string(source))
 	}
-	return all, ""
+	return sources, ""
 }
 
 // dumpReader reads a payload. bad is set where it ends early or makes no sense.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -30,26 +31,27 @@ type Options struct {
 	Now func() int64
 	// Layout says where the keys lie that scripts touch.
 	Layout command.Layout
+	// Catalog holds the function libraries; nil: they are kept in memory only.
+	Catalog *catalog.Catalog
 	// Log takes what scripts log, at a level of Redis from 0 (debug) to 3 (warning); nil: it is dropped.
 	Log func(level int, text string)
 }
 
 // Engine runs scripts. Its methods may be called concurrently.
 type Engine struct {
-	opt      Options
-	limits   atomic.Pointer[Limits]
-	machines sync.Pool // of *machine
-	running  atomic.Int64
-	kills    atomic.Int64 // grows with each SCRIPT KILL
-	current  atomic.Pointer[runningFunction]
+	opt       Options
+	limits    atomic.Pointer[Limits]
+	machines  sync.Pool // of *machine
+	running   atomic.Int64
+	kills     atomic.Int64 // grows with each SCRIPT KILL
+	current   atomic.Pointer[runningFunction]
+	libraries *Libraries
 
-	mu        sync.Mutex
-	scripts   map[string]*Script // by hash
-	kept      int                // bytes of their sources
-	libraries libraries
-	version   uint64 // of the libraries
-	fetch     Ring
-	messages  Messages
+	mu       sync.Mutex
+	scripts  map[string]*Script // by hash
+	kept     int                // bytes of their sources
+	fetch    Ring
+	messages Messages
 }
 
 // Script is a compiled script.
@@ -78,17 +80,22 @@ func NewEngine(o Options) *Engine {
 		start := time.Now()
 		o.Now = func() int64 { return int64(time.Since(start)) }
 	}
+	if o.Catalog == nil {
+		o.Catalog = catalog.New(catalog.Options{})
+	}
 	e := &Engine{opt: o, scripts: make(map[string]*Script)}
+	e.libraries = &Libraries{engine: e, catalog: o.Catalog}
 	e.SetLimits(DefaultLimits())
 	return e
 }
 
-// Ring are the other nodes. They may know scripts and libraries that this one does not.
+// Libraries returns the function libraries.
+func (e *Engine) Libraries() *Libraries { return e.libraries }
+
+// Ring are the other nodes. They may know scripts that this one does not.
 type Ring struct {
 	// Script returns the source of a script; false: nobody knows it.
 	Script func(hash string) (string, bool)
-	// Libraries makes the engine adopt later libraries of others.
-	Libraries func()
 	// Alone reports whether there are other nodes at all.
 	Alone func() bool
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -61,57 +62,75 @@ func parseLibrary(source string) (*Library, resp.Error) {
 	if len(source) > maxSource {
 		return nil, errSource
 	}
+	name, bad := libraryName(source)
+	if bad != "" {
+		return nil, bad
+	}
+	proto, err := lua.CompileSource(source[strings.IndexByte(source, '\n'):], "@user_function")
+	if err != nil {
+		return nil, resp.Error("ERR Error compiling function: " + err.Error())
+	}
+	return &Library{Name: name, Source: source, proto: proto}, ""
+}
+
+// libraryName reads the first line of a library: #!lua name=shop.
+func libraryName(source string) (name string, _ resp.Error) {
 	if !strings.HasPrefix(source, "#!") {
-		return nil, errNoMetadata
+		return "", errNoMetadata
 	}
 	line, _, ok := strings.Cut(source, "\n")
 	if !ok {
-		return nil, errBadMetadata
+		return "", errBadMetadata
 	}
-	lib := &Library{Source: source}
-	words := strings.Fields(line[2:])
-	if len(words) == 0 {
-		return nil, errBadMetadata
-	}
+	words := strings.Fields(line)
 	for _, word := range words[1:] {
-		name, ok := strings.CutPrefix(word, "name=")
+		value, ok := strings.CutPrefix(word, "name=")
 		switch {
 		case !ok:
-			return nil, resp.Error("ERR Invalid metadata value given: " + word)
-		case lib.Name != "":
-			return nil, errTwoNames
+			return "", resp.Error("ERR Invalid metadata value given: " + word)
+		case name != "":
+			return "", errTwoNames
 		}
-		lib.Name = name
+		name = unquoted(value)
 	}
-	switch {
-	case lib.Name == "":
-		return nil, errNoLibName
-	case !validName(lib.Name):
-		return nil, errLibName
-	case !strings.EqualFold(words[0], "lua"):
-		return nil, resp.Error("ERR Engine '" + words[0] + "' not found")
+	switch engine := words[0][len("#!"):]; {
+	case name == "":
+		return "", errNoLibName
+	case !validName(name):
+		return "", errLibName
+	case !strings.EqualFold(engine, "lua"):
+		return "", resp.Error("ERR Engine '" + engine + "' not found")
 	}
-	var err error
-	if lib.proto, err = lua.CompileSource(source[len(line):], "@user_function"); err != nil {
-		return nil, resp.Error("ERR Error compiling function: " + err.Error())
+	return name, ""
+}
+
+func unquoted(text string) string {
+	if last := len(text) - 1; last > 0 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'') {
+		return text[1:last]
 	}
-	return lib, ""
+	return text
 }
 
 // register runs the code of a library for the first time.
 func (e *Engine) register(lib *Library) (bad resp.Error) {
 	defer func() {
-		if cause, ok := recover().(resp.Error); ok {
+		switch cause := recover().(type) {
+		case nil:
+		case resp.Error: // a limit, or FUNCTION KILL
 			bad = cause
+		default: // a stored library is loaded outside any client's command, and must not end the node
+			bad = resp.Error(fmt.Sprint("ERR Error registering functions: ", cause))
 		}
 	}()
 	e.run(nil, nil, 0, true, func(vm *machine) resp.Value {
-		l, err := vm.load(lib)
-		if err.IsError() {
-			bad = resp.Error("ERR Error registering functions: " + err.Str)
-		} else if lib.Functions = l.functions; len(l.functions) == 0 {
-			bad = errNoFunctions
-		}
+		vm.guard(func() {
+			l, err := vm.load(lib)
+			if err.IsError() {
+				bad = resp.Error("ERR Error registering functions: " + err.Str)
+			} else if lib.Functions = l.functions; len(l.functions) == 0 {
+				bad = errNoFunctions
+			}
+		})
 		return resp.Value{}
 	})
 	return bad

@@ -1,0 +1,239 @@
+package script
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/resp"
+)
+
+// Libraries are the function libraries of the cluster. Their sources are records of the catalog, and each node compiles them for itself.
+// The methods may be called concurrently. An error is a resp.Error or an error of catalog.Catalog.Change.
+type Libraries struct {
+	engine  *Engine
+	catalog *catalog.Catalog
+
+	compiling sync.Mutex // held while compiled is replaced
+	compiled  atomic.Pointer[compiled]
+}
+
+// compiled are the libraries of one snapshot of the catalog.
+type compiled struct {
+	of        *catalog.Snapshot
+	libraries libraries
+	functions map[string]callable // by name in lower case
+	// retryAt is when libraries that failed to load are tried again, by Options.Now; 0: none has failed.
+	retryAt int64
+}
+
+type callable struct {
+	library  *Library
+	function *Function
+}
+
+// retryAfter is the pause between attempts to load a stored library. An attempt can fail by a time limit or by FUNCTION KILL.
+const retryAfter = 10 * time.Second
+
+// All returns the libraries that this node has, sorted by name. A library that failed to load here has no functions.
+func (l *Libraries) All() []*Library { return l.current().libraries }
+
+// Refresh fetches the changes that this node has missed from the other nodes.
+func (l *Libraries) Refresh() { l.catalog.Refresh() }
+
+// Load adds a library and returns its name. With replace it may take the place of a library of that name.
+func (l *Libraries) Load(source string, replace bool) (string, error) {
+	lib, bad := parseLibrary(source)
+	if bad != "" {
+		return "", bad
+	}
+	return lib.Name, l.change(func(now libraries) (catalog.Edit, resp.Error) {
+		if !replace && now.named(lib.Name) != nil {
+			return catalog.Edit{}, resp.Error("ERR Library '" + lib.Name + "' already exists")
+		}
+		if bad := l.engine.register(lib); bad != "" {
+			return catalog.Edit{}, bad
+		}
+		return catalog.Edit{Put: libraries{lib}.sources()}, now.admit(libraries{lib}, replace)
+	})
+}
+
+// Delete removes a library.
+func (l *Libraries) Delete(name string) error {
+	return l.change(func(now libraries) (catalog.Edit, resp.Error) {
+		if now.named(name) == nil {
+			return catalog.Edit{}, "ERR Library not found"
+		}
+		return catalog.Edit{Delete: []string{name}}, ""
+	})
+}
+
+// Flush removes all libraries.
+func (l *Libraries) Flush() error {
+	return l.change(func(libraries) (catalog.Edit, resp.Error) { return catalog.Edit{Clear: true}, "" })
+}
+
+// RestorePolicy is what Restore does with the libraries that exist.
+type RestorePolicy uint8
+
+const (
+	RestoreAppend  RestorePolicy = iota // a library of the same name is an error
+	RestoreReplace                      // it is replaced
+	RestoreFlush                        // all are removed first
+)
+
+// Restore adds the libraries of a payload of FUNCTION DUMP: all of them or none.
+func (l *Libraries) Restore(payload []byte, policy RestorePolicy) error {
+	sources, bad := readPayload(payload)
+	if bad != "" {
+		return bad
+	}
+	added := make(libraries, len(sources))
+	for i, source := range sources {
+		if added[i], bad = l.engine.readLibrary(source); bad != "" {
+			return bad
+		}
+	}
+	return l.change(func(now libraries) (catalog.Edit, resp.Error) {
+		if policy == RestoreFlush {
+			now = nil
+		}
+		return catalog.Edit{Clear: policy == RestoreFlush, Put: added.sources()}, now.admit(added, policy == RestoreReplace)
+	})
+}
+
+// Dump returns the payload of FUNCTION DUMP.
+func (l *Libraries) Dump() []byte { return appendPayload(nil, l.catalog.Snapshot()) }
+
+func (l *Libraries) change(plan func(now libraries) (catalog.Edit, resp.Error)) error {
+	return l.catalog.Change(catalog.Libraries, func(*catalog.Snapshot) (catalog.Edit, error) {
+		// These libraries may be newer than the snapshot, but never older.
+		edit, bad := plan(l.All())
+		if bad != "" {
+			return edit, bad
+		}
+		return edit, nil
+	})
+}
+
+// find returns a function and its library, nil for none. As in Redis the case of its name does not matter.
+func (l *Libraries) find(function string) (*Library, *Function) {
+	c := l.current().functions[strings.ToLower(function)]
+	return c.library, c.function
+}
+
+// findAnywhere is find, but asks the other nodes before it returns nil.
+func (l *Libraries) findAnywhere(function string) (*Library, *Function) {
+	if lib, f := l.find(function); f != nil {
+		return lib, f
+	}
+	l.Refresh()
+	l.compile()
+	return l.find(function)
+}
+
+func (l *Libraries) current() *compiled {
+	if c := l.compiled.Load(); c != nil && c.of == l.catalog.Snapshot() {
+		return c
+	}
+	return l.compile()
+}
+
+// compile loads the libraries that have changed, and those that are due for another attempt.
+func (l *Libraries) compile() *compiled {
+	l.compiling.Lock()
+	defer l.compiling.Unlock()
+	old := l.compiled.Load()
+	if old == nil {
+		old = new(compiled)
+	}
+	snapshot, retry := l.catalog.Snapshot(), old.retryAt != 0 && l.engine.opt.Now() >= old.retryAt
+	if old.of == snapshot && !retry {
+		return old
+	}
+	next := &compiled{of: snapshot, functions: make(map[string]callable, len(old.functions))}
+	for name, source := range snapshot.All(catalog.Libraries) {
+		lib := old.libraries.named(name)
+		if lib == nil || lib.Source != source || retry && len(lib.Functions) == 0 {
+			lib = l.loadStored(name, source)
+		}
+		if len(lib.Functions) == 0 {
+			next.retryAt = l.engine.opt.Now() + int64(retryAfter)
+		}
+		next.add(lib)
+	}
+	l.compiled.Store(next)
+	return next
+}
+
+// loadStored returns a library without functions if the source fails to load, so that it can still be listed, replaced and deleted.
+func (l *Libraries) loadStored(name, source string) *Library {
+	lib, bad := l.engine.readLibrary(source)
+	if bad == "" {
+		return lib
+	}
+	if log := l.engine.opt.Log; log != nil {
+		const warning = 3
+		log(warning, "function library "+name+" cannot be loaded: "+string(bad))
+	}
+	return &Library{Name: name, Source: source}
+}
+
+// add appends a library. Two libraries that were loaded at the same time may have a function of one name: the first library wins.
+func (c *compiled) add(lib *Library) {
+	c.libraries = append(c.libraries, lib)
+	for i := range lib.Functions {
+		if name := strings.ToLower(lib.Functions[i].Name); c.functions[name].function == nil {
+			c.functions[name] = callable{lib, &lib.Functions[i]}
+		}
+	}
+}
+
+type libraries []*Library
+
+// named returns the library of a name, nil for none. REQUIRES: the libraries are sorted by name.
+func (ls libraries) named(name string) *Library {
+	if i, found := slices.BinarySearchFunc(ls, name, func(l *Library, name string) int { return strings.Compare(l.Name, name) }); found {
+		return ls[i]
+	}
+	return nil
+}
+
+func (ls libraries) sources() map[string]string {
+	sources := make(map[string]string, len(ls))
+	for _, lib := range ls {
+		sources[lib.Name] = lib.Source
+	}
+	return sources
+}
+
+// admit returns why more libraries cannot be added: a library or a function of the same name exists.
+func (ls libraries) admit(added libraries, replace bool) resp.Error {
+	final := make(map[string]*Library, len(ls)+len(added))
+	for _, lib := range ls {
+		final[lib.Name] = lib
+	}
+	for _, lib := range added {
+		if final[lib.Name] != nil && !replace {
+			return resp.Error("ERR Library " + lib.Name + " already exists")
+		}
+		final[lib.Name] = lib
+	}
+	owners := make(map[string]*Library)
+	for i, lib := range slices.Concat(ls, added) {
+		if final[lib.Name] != lib {
+			continue
+		}
+		for _, f := range lib.Functions {
+			name := strings.ToLower(f.Name)
+			if owner := owners[name]; owner != nil && owner != lib && i >= len(ls) {
+				return resp.Error("ERR Function " + f.Name + " already exists")
+			}
+			owners[name] = lib
+		}
+	}
+	return ""
+}

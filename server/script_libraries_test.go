@@ -1,0 +1,63 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rondokv/rondo/server/script"
+)
+
+func constantLibrary(name string, result int) string {
+	return fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)", name, result)
+}
+
+func TestLibrariesOnRing(t *testing.T) {
+	w := newTown(t, 5, 3)
+	var clients []*client
+	for _, r := range w.servers {
+		clients = append(clients, r.dial(r.forward))
+	}
+	for i, c := range clients {
+		c.want(`"f"`, "FUNCTION", "LOAD", "REPLACE", constantLibrary("f", i))
+		for _, other := range clients {
+			other.want(fmt.Sprint(":", i), "FCALL", "f", "0")
+		}
+	}
+	clients[1].want("-ERR Library 'f' already exists", "FUNCTION", "LOAD", constantLibrary("f", 9))
+	clients[1].want("OK", "MULTI")
+	clients[1].want("QUEUED", "FUNCTION", "LOAD", constantLibrary("g", 1))
+	clients[1].want(`["g"]`, "EXEC")
+	w.kill(4, 2)
+	w.kill(3, 3)
+	clients[0].want("OK", "FUNCTION", "DELETE", "g")
+	clients[2].want("-ERR Function not found", "FCALL", "g", "0")
+	w.kill(2, 4)
+	clients[0].want("-UNAVAILABLE need 3 of 5 replicas, 2 reachable", "FUNCTION", "FLUSH")
+	clients[0].want(":4", "FCALL", "f", "0")
+}
+
+// The other node gets only the messages that a version without a catalog knows.
+func TestSyncOldLibraries(t *testing.T) {
+	ours, theirs := script.NewEngine(script.Options{}), script.NewEngine(script.Options{})
+	for i, e := range []*script.Engine{ours, theirs, ours} {
+		if _, err := e.Libraries().Load(constantLibrary(fmt.Sprint("f", i), i), false); err != nil {
+			t.Fatal(err)
+		}
+		if err := SyncOldLibraries(ours.Libraries(), AnswerScripts(theirs)); err != nil {
+			t.Fatal(err)
+		}
+		if a, b := len(ours.Libraries().All()), len(theirs.Libraries().All()); a != i+1 || b != i+1 {
+			t.Errorf("after %d changes: %d and %d libraries", i+1, a, b)
+		}
+	}
+}
+
+// Replies are those of redis-server 7.0.15.
+func TestLibraryMetadata(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	const body = "\nredis.register_function('f', function() end)"
+	c.want(`"foo"`, "FUNCTION", "LOAD", `#!lua name="foo"`+body)
+	c.want("-ERR Engine '' not found", "FUNCTION", "LOAD", "#! name=t"+body)
+	c.want("-ERR unknown subcommand or wrong number of arguments for 'FLUSH'. Try FUNCTION HELP.", "FUNCTION", "FLUSH", "sync", "x")
+}
