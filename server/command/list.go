@@ -93,6 +93,11 @@ func (r reach) of(k *object.KeyState, ref *object.ElementRef, m *object.Mutation
 	if r.skip > 0 {
 		return r.ofPlaces(k, new(r.run()), ref, m)
 	}
+	if r.n > maxRun && ref.Run != nil { // LTRIM learns only from the length how far it reaches
+		ref.Run = nil
+		m.ReadMore()
+		return nil, false
+	}
 	run := r.run()
 	if !reaches(k, &run, ref, m) {
 		return nil, false
