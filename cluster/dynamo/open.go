@@ -3,6 +3,7 @@ package dynamo
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -11,7 +12,7 @@ import (
 // its view on the way, and it runs once. On a ring of several it first runs on this node's own rows, and nothing of that counts. Then all that
 // it has touched is gathered as for any other operation, and it runs again. Where that takes it to other keys, both happen once more.
 
-// errLate says that a row was loaded which is stamped above the operation.
+// errLate says that a row was loaded which is stamped above the operation, or has expired since it began. It runs again with a later stamp.
 var errLate = errors.New("dynamo: a loaded row is later than the operation")
 
 // exploreTries is how often an operation is run to find out what it reads, before it is gathered.
@@ -79,12 +80,18 @@ func (r *Request) grow(more *object.ReadSet, where func(key int) (*Partition, ob
 func (r *Request) settleGrown(key int, more *object.ReadSet, where func(key int) (*Partition, object.Slot)) error {
 	p, slot := where(key)
 	k := &r.exec.View.Keys[key]
+	counts := k.Row.Summaries
 	if err := p.readyElements(k, slot, more.Keys[key]); err != nil {
 		return err
 	}
-	now := r.exec.in.Stamp.HLC
+	now, loadedUnder := r.exec.in.Stamp.HLC, k.Clear
 	k.Look(now)
-	if r.Write && k.Latest().HLC >= now {
+	// Elements are loaded and counted as of the node's clock, which goes on while a script runs. A key or a field that has expired since the
+	// operation's stamp was taken for dead, though the operation sees it alive.
+	keyExpired := k.Row.HasElements && k.Clear.Before(loadedUnder)
+	fieldsExpired := p.host.Now().Millis() > now.Millis() && !slices.Equal(counts, k.Row.Summaries) &&
+		slices.ContainsFunc(counts, func(s object.Summary) bool { return s.Expires != 0 })
+	if keyExpired || fieldsExpired || r.Write && k.Latest().HLC >= now {
 		return errLate
 	}
 	return nil

@@ -16,8 +16,8 @@ func (p *Partition) loadByScore(k *object.KeyState, slot object.Slot, ref object
 	k.Look(p.host.Now())
 	none := !k.Row.HasElements || len(k.Row.Summaries) > 0 && !k.Uncounted() && k.Count(object.SubZSetMember) == 0
 	switch {
-	case none:
-		k.Runs = append(k.Runs, object.Run{From: r.From, To: r.To, Skip: r.Skip, Tally: r.Tally, Last: r.Last})
+	case none: // the members that the run leaves out can only be ones that are added to the view
+		k.Runs = append(k.Runs, object.Run{From: r.From, To: r.To, Skip: r.Skip, Live: r.Skip, Tally: r.Tally, Last: r.Last})
 		return nil
 	case !k.Row.Indexed:
 		return p.loadWhole(k, slot, ref, fromData) // they are few, or an earlier version has stored them

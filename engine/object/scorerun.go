@@ -36,15 +36,23 @@ func (k *KeyState) Ranked(r *Run) (members []ElementState, enough bool) {
 			return nil, false
 		}
 		in := &k.Runs[i]
-		if r.Skip > 0 {
-			whole = in.Most == 0
+		from, to = later(in.From, from), earlier(in.To, to)
+		switch {
+		case r.Skip == 0:
+			whole = bytes.Compare(in.From, r.From) <= 0 && bytes.Compare(in.To, r.To) >= 0
+		case bytes.Equal(in.From, in.To): // too few members are stored; those that were added since cannot be placed among them
+			return nil, k.Count(SubZSetMember) <= r.Skip
+		default:
 			if skip = in.Live - k.moved(in.before(r)); skip < 0 {
 				return nil, false
 			}
-		} else {
-			whole = bytes.Compare(in.From, from) <= 0 && bytes.Compare(in.To, to) >= 0
+			// Where the view has the stored members up to the far end, members that were added beyond them count too.
+			if whole = in.Most == 0; whole && r.Last {
+				from = r.From
+			} else if whole {
+				to = r.To
+			}
 		}
-		from, to = later(in.From, from), earlier(in.To, to)
 	}
 	members = make([]ElementState, 0, len(k.Elements))
 	for i := range k.Elements {

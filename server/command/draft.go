@@ -7,23 +7,53 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// addElement gives a state one element that the view has gained. Where it had to read all, it has all.
-func addElement(k, from *object.KeyState, sub []byte) {
-	if from.AllElements && !k.AllElements {
-		addElements(k, from)
+// draft is a key as a program sees it: a copy of the view's key, with the program's changes applied. The view itself stays as it is stored.
+type draft struct {
+	object.KeyState
+	clear  object.Stamp     // of the view's key
+	counts []object.Summary // of the view's key, which replaces the slice and never changes it
+}
+
+// newDraft copies a key of the view. REQUIRES: Look was called with the operation's stamp.
+func newDraft(from *object.KeyState) draft {
+	d := draft{KeyState: *from, clear: from.Clear, counts: from.Row.Summaries}
+	d.Elements, d.Runs = slices.Clone(from.Elements), joinRuns(from.Runs)
+	return d
+}
+
+// at returns the key as a command at that time sees it.
+//
+// Once the key was deleted, replaced or has expired during the program, every stored element is dead, and the draft holds all that live.
+// The ranks and counts in Runs are those of the stored elements, so the command must not use them.
+func (d *draft) at(now object.HLC) object.KeyState {
+	d.Look(now)
+	k := d.KeyState
+	k.AllElements = k.AllElements || d.clear.Before(d.Clear)
+	return k
+}
+
+// recounted reports whether a load has counted the stored elements again, because fields have expired. The draft's counts are wrong then.
+func (d *draft) recounted(from *object.KeyState) bool {
+	return !slices.Equal(d.counts, from.Row.Summaries)
+}
+
+// addElement adds one element that the view has gained, or all elements if the view had to load all.
+func (d *draft) addElement(from *object.KeyState, sub []byte) {
+	if from.AllElements && !d.AllElements {
+		d.addElements(from)
 		return
 	}
 	if i, ok := from.FindElement(sub); ok {
-		if at, known := k.FindElement(sub); !known {
-			k.Elements = slices.Insert(k.Elements, at, from.Elements[i])
+		if at, known := d.FindElement(sub); !known {
+			d.Elements = slices.Insert(d.Elements, at, from.Elements[i])
 		}
 	}
 }
 
-// addElements gives a state the elements that the view has gained.
-func addElements(k, from *object.KeyState) {
-	k.AllElements, k.Runs, k.Scope = from.AllElements, joinRuns(from.Runs), from.Scope
-	old := k.Elements
+// addElements adds the elements that the view has gained.
+func (d *draft) addElements(from *object.KeyState) {
+	d.AllElements, d.Runs, d.Scope = from.AllElements, joinRuns(from.Runs), from.Scope
+	old := d.Elements
 	merged := make([]object.ElementState, 0, max(len(old), len(from.Elements)))
 	for i := range from.Elements {
 		e := &from.Elements[i]
@@ -36,7 +66,7 @@ func addElements(k, from *object.KeyState) {
 		}
 		merged = append(merged, *e)
 	}
-	k.Elements = append(merged, old...)
+	d.Elements = append(merged, old...)
 }
 
 // joinRuns makes one of ranges that meet: who looks how far the view reaches sees the first one only. Those that depend on all members stay

@@ -10,7 +10,7 @@ const manyElements = 256
 // readsMost reports whether a program that reads one element more of a key should rather read all.
 func (s *Steps) readsMost(e *object.ElementRef) bool {
 	n := len(s.p.touched[e.Key].subs)
-	return n >= manyElements && n&(n-1) == 0 && len(e.Sub) > 0 && e.Key < len(s.states) && s.states[e.Key].Count(e.Sub[0]) <= 16*n
+	return n >= manyElements && n&(n-1) == 0 && len(e.Sub) > 0 && e.Key < len(s.drafts) && s.drafts[e.Key].Count(e.Sub[0]) <= 16*n
 }
 
 // need notes an element that has to be seen.

@@ -54,8 +54,8 @@ type Steps struct {
 	in       *object.Input
 	v        *object.View
 	m        *object.Mutation
-	states   []object.KeyState // of the union, with what was done so far
-	elements int               // of p.elements are in the view
+	drafts   []draft // of the union
+	elements int     // of p.elements are in the view
 	tick     int
 	calls    int
 	place    []int32
@@ -160,11 +160,8 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 
 // follow takes over the keys that the view has gained.
 func (s *Steps) follow() {
-	for i := len(s.states); i < len(s.v.Keys); i++ {
-		k := s.v.Keys[i] // the view is not the program's to change
-		k.Elements = append([]object.ElementState(nil), k.Elements...)
-		k.Runs = joinRuns(k.Runs)
-		s.states = append(s.states, k)
+	for i := len(s.drafts); i < len(s.v.Keys); i++ {
+		s.drafts = append(s.drafts, newDraft(&s.v.Keys[i]))
 	}
 }
 
@@ -232,7 +229,7 @@ func (s *Steps) see(reads *object.ReadSet) resp.Error {
 		if !reads.Blind {
 			named[e.Key] = true
 		}
-		e.Key = int(s.place[e.Key])
+		e.Key, e.Long = int(s.place[e.Key]), false // the program needs the reply itself, not a description
 		if s.readsMost(&e) {
 			e = object.ElementRef{Key: e.Key}
 		}
@@ -275,20 +272,36 @@ func (s *Steps) load() {
 	if err != nil {
 		panic(more{again: !errors.Is(err, object.ErrElsewhere)})
 	}
-	known := len(s.states)
+	known := len(s.drafts)
 	s.follow()
 	last := -1
 	for _, e := range p.elements[s.elements:] {
 		switch {
 		case e.Key >= known || e.Key == last:
+		case s.drafts[e.Key].recounted(&s.v.Keys[e.Key]):
+			s.redraft(e.Key)
+			last = e.Key
 		case len(e.Sub) > 0:
-			addElement(&s.states[e.Key], &s.v.Keys[e.Key], e.Sub)
+			s.drafts[e.Key].addElement(&s.v.Keys[e.Key], e.Sub)
 		default:
-			addElements(&s.states[e.Key], &s.v.Keys[e.Key])
+			s.drafts[e.Key].addElements(&s.v.Keys[e.Key])
 			last = e.Key
 		}
 	}
 	s.elements = len(p.elements)
+}
+
+// redraft makes the draft of a key again from the view and the program's changes.
+func (s *Steps) redraft(key int) {
+	d := &s.drafts[key]
+	*d = newDraft(&s.v.Keys[key])
+	for i := range s.m.Changes {
+		if c := &s.m.Changes[i]; c.Key == key {
+			stamp := s.in.Stamp.Tick(c.Tick)
+			d.Look(stamp.HLC)
+			d.Apply(c, stamp)
+		}
+	}
 }
 
 // step evaluates an operation whose keys are at place. done is false if it has to see more.
@@ -296,8 +309,7 @@ func (s *Steps) step(op Op) (reply resp.Value, done bool) {
 	stamp := s.in.Stamp.Tick(s.tick)
 	s.view.Keys = s.view.Keys[:0]
 	for _, i := range s.place {
-		s.states[i].Look(stamp.HLC)
-		s.view.Keys = append(s.view.Keys, s.states[i])
+		s.view.Keys = append(s.view.Keys, s.drafts[i].at(stamp.HLC))
 	}
 	s.own.Reset()
 	reply = op.Eval(inputWithin(s.in, stamp, draw(s.p.rand, s.calls)), &s.view, &s.own)
@@ -306,7 +318,7 @@ func (s *Steps) step(op Op) (reply resp.Value, done bool) {
 	}
 	for _, c := range s.own.Changes {
 		c.Key, c.Tick = int(s.place[c.Key]), s.tick
-		s.states[c.Key].Apply(&c, stamp)
+		s.drafts[c.Key].Apply(&c, stamp)
 		s.m.Changes = append(s.m.Changes, c)
 	}
 	if len(s.own.Changes) > 0 {

@@ -76,3 +76,23 @@ func TestProgramOverParts(t *testing.T) {
 		}
 	}
 }
+
+// A load may count the fields of a hash again, because some have expired. The program takes over that number, with its own changes.
+func TestProgramAfterRecount(t *testing.T) {
+	s := newStore(t)
+	s.do("HSET", "h", "a", "1", "b", "2", "c", "3")
+	s.do("HPEXPIRE", "h", "10", "FIELDS", "2", "a", "b")
+	view := &object.View{Keys: []object.KeyState{s.state(ref("h"), s.now)}}
+	s.forwardTime(100)
+	in := &object.Input{Stamp: object.Stamp{HLC: s.now + 1, Node: testNode, Inc: 1}}
+	in.Load = func(more *object.ReadSet) error {
+		if more.Elements[0].Count {
+			view.Keys[0].Row.Summaries = s.state(ref("h"), s.now).Row.Summaries
+		}
+		return nil
+	}
+	got := s.program([][]string{words("HSET h d 4"), words("HLEN h")}).Eval(in, view, new(object.Mutation))
+	if show(got) != "*2 :1 :2" {
+		t.Errorf("HSET and HLEN: %s", show(got))
+	}
+}

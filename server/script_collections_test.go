@@ -1,0 +1,146 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// callEach is a script that runs each of its arguments as a command on KEYS[1], and returns the replies.
+const callEach = `local replies = {}
+for i, line in ipairs(ARGV) do
+  local args = {}
+  for word in line:gmatch('%S+') do args[#args+1] = word end
+  table.insert(args, 2, KEYS[1])
+  replies[i] = redis.call(unpack(args))
+end
+return replies`
+
+// adding returns the line that adds the elements e<from> to e<to-1>. The number is also the score or the value.
+func adding(verb string, from, to int) string {
+	var b strings.Builder
+	b.WriteString(verb)
+	for i := from; i < to; i++ {
+		switch verb {
+		case "ZADD":
+			fmt.Fprintf(&b, " %d e%d", i, i)
+		case "HSET":
+			fmt.Fprintf(&b, " e%d %d", i, i)
+		default:
+			fmt.Fprintf(&b, " e%d", i)
+		}
+	}
+	return b.String()
+}
+
+func onKey(key, line string) []string { return slices.Insert(strings.Fields(line), 1, key) }
+
+// standaloneAndRing runs a test with a client of a standalone node, and with one of a ring of three.
+func standaloneAndRing(t *testing.T, test func(t *testing.T, c *client)) {
+	t.Run("standalone", func(t *testing.T) {
+		r := newRig(t)
+		test(t, r.dial(r.forward))
+	})
+	t.Run("ring", func(t *testing.T) {
+		r := newTown(t, 3, 3).servers[0]
+		test(t, r.dial(r.forward))
+	})
+}
+
+// Commands on a large collection reply the same in a script and in a transaction as one by one.
+func TestLargeCollectionsInScripts(t *testing.T) {
+	manyWrites := slices.Repeat([]string{"EXPIRE 1000"}, 70) // more than a script has stamps for at first, so it runs again
+	cases := []struct {
+		name, stored string
+		lines        []string
+	}{
+		{"whole set", adding("SADD", 0, 600), append([]string{"SMEMBERS", "SPOP 0"}, manyWrites...)},
+		{"whole hash", adding("HSET", 0, 600), append([]string{"HGETALL", "HVALS"}, manyWrites...)},
+		{"whole list", adding("RPUSH", 0, 600), append([]string{"LRANGE 0 -1"}, manyWrites...)},
+		{"whole sorted set, then a rank", adding("ZADD", 0, 600), append([]string{"ZRANGE 0 -1", "ZRANK e300"}, manyWrites...)},
+		{"far ranks of a new sorted set", "DEL", []string{"ZADD 7 a", "ZREMRANGEBYRANK 2000 1000000", "ZCARD", "ZREVRANGE 2000 2001"}},
+		{"far ranks of a new large sorted set", "DEL", []string{adding("ZADD", 0, 1100), "ZRANGE 1050 1052", "ZREVRANGE 1050 1052"}},
+		{"members added beyond the stored ones", adding("ZADD", 0, 1100), []string{"ZADD 5000 top -5 bottom", "ZRANGE 1099 1200", "ZREVRANGE 1099 1200"}},
+		{"a sorted set grows to a far rank", adding("ZADD", 0, 600), []string{adding("ZADD", 600, 1200), "ZRANGE 1100 1102"}},
+		{"ranks after DEL", adding("ZADD", 0, 1100), []string{"ZCOUNT 0 100", "DEL", "ZADD 50 a 60 b", "ZRANK b", "ZREVRANK b", "ZCOUNT 0 100", "ZRANGE 1001 1005"}},
+		{"ranks after an expiry", adding("ZADD", 0, 600), []string{"PEXPIRE 0", "ZCOUNT 0 100", "ZADD 50 e7", "ZRANK e7"}},
+		{"places after DEL", adding("RPUSH", 0, 1100), []string{"LINDEX 1050", "DEL", "LINDEX 1050", adding("LPUSH", 0, 1100), "LINDEX 1050"}},
+	}
+	standaloneAndRing(t, func(t *testing.T, c *client) {
+		for i, tc := range cases {
+			key := func(way string) string {
+				c.do(onKey(way+strconv.Itoa(i), tc.stored)...)
+				return way + strconv.Itoa(i)
+			}
+			single, scripted, queued := key("single"), key("script"), key("multi")
+			var want []resp.Value
+			for _, line := range tc.lines {
+				want = append(want, c.do(onKey(single, line)...))
+			}
+			got := map[string]resp.Value{"script": c.do(append([]string{"EVAL", callEach, "1", scripted}, tc.lines...)...)}
+			c.do("MULTI")
+			for _, line := range tc.lines {
+				c.do(onKey(queued, line)...)
+			}
+			got["transaction"] = c.do("EXEC")
+			for way, replies := range got {
+				if show(replies) != show(resp.Array(want...)) {
+					t.Errorf("%s, in a %s:\n got %.300s\nwant %.300s", tc.name, way, show(replies), show(resp.Array(want...)))
+				}
+			}
+		}
+	})
+}
+
+// LTRIM removes more elements than an operation asks for as a run.
+func TestTrimOfVeryMany(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	c.want(":100020", onKey("l", adding("RPUSH", 0, 100_020))...)
+	c.want("OK", "LTRIM", "l", "100010", "-1")
+	c.want(":10", "LLEN", "l")
+}
+
+// A script sees one instant, although a key or its fields expire while it runs. In each case two commands must tell the same number.
+func TestExpiryDuringScript(t *testing.T) {
+	const expiresIn = "150"
+	cases := []struct{ stored, expire, before, after string }{
+		{adding("ZADD", 0, 600), "PEXPIRE " + expiresIn, "ZCARD", "ZCOUNT -inf +inf"},
+		{adding("HSET", 0, 1), "HPEXPIRE " + expiresIn + " FIELDS 1 e0", "HEXISTS e0", "HLEN"},
+	}
+	table := command.New(command.DefaultLimits())
+	for _, tc := range cases {
+		r := newRig(t)
+		c := r.dial(r.forward)
+		c.do(onKey("k", tc.stored)...)
+		c.do(onKey("k", tc.expire)...)
+		c.do("SET", "clock", "1", "PX", expiresIn)
+		call := func(s *command.Steps, line string) resp.Value {
+			var args [][]byte
+			for _, word := range onKey("k", strings.ToLower(line)) {
+				args = append(args, []byte(word))
+			}
+			op, _ := table[string(args[0])].Parse(args, 0)
+			return s.Call(op)
+		}
+		script := &step{op: command.NewProgram([]object.KeyRef{{Name: []byte("k")}}, func(s *command.Steps) resp.Value {
+			before := call(s, tc.before)
+			eventually(t, "the expiry has passed", func() bool { return c.do("EXISTS", "clock").Int == 0 })
+			c.do("SET", "{clock}moves", "1")
+			return resp.Array(before, call(s, tc.after))
+		})}
+		script.call.Op, script.call.Slot, script.call.Write = script, command.Slot([]byte("k")), true
+		r.node.Start(&script.call)
+		r.node.Finish([]*cluster.Call{&script.call})
+		if got := script.reply.Elems; script.call.Err != nil || len(got) != 2 || got[0].Int != got[1].Int {
+			t.Errorf("%s and %s: %s, %v", tc.before, tc.after, show(script.reply), script.call.Err)
+		}
+	}
+}
