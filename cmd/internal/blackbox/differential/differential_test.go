@@ -25,9 +25,9 @@ const (
 
 func againstItself() bool { return os.Getenv("BLACKBOX_SUBJECT") == "redis" }
 
-// startPair starts two servers to compare. BLACKBOX_SUBJECT=redis compares
+// startPair starts two servers to compare; flags are for Rondo. BLACKBOX_SUBJECT=redis compares
 // redis-server with itself, which shows what is wrong with the comparison.
-func startPair(t *testing.T, port Port) *Pair {
+func startPair(t *testing.T, port Port, flags ...string) *Pair {
 	t.Helper()
 	p := &Pair{Port: port, Timeout: 10 * time.Second, Excused: map[string]int{}}
 	redis := func() string {
@@ -42,10 +42,10 @@ func startPair(t *testing.T, port Port) *Pair {
 		return p
 	}
 	if port == Ring {
-		p.Rondo = harness.StartRing(t, 3, harness.Options{}).Nodes[0].Forward
+		p.Rondo = harness.StartRing(t, 3, harness.Options{Flags: flags}).Nodes[0].Forward
 		return p
 	}
-	node := harness.StartRondo(t, harness.Options{})
+	node := harness.StartRondo(t, harness.Options{Flags: flags})
 	if p.Rondo = node.Clients; port == Forward {
 		p.Rondo = node.Forward
 	}

@@ -16,6 +16,9 @@
 // of one epoch is all that a difference depends on. A seed and an epoch's
 // number make the same script every time.
 //
+// NewLargeRound makes scripts of another kind: Lua scripts and transactions of up
+// to 120 reads and writes on collections of up to 3,000 elements.
+//
 // Replies are compared as bytes. Bytes that differ must be excused by exactly
 // the reasons of reasons.go: each has a name, a text for people, and is counted
 // and printed. Some reasons are about replies that no two servers could give

@@ -24,7 +24,7 @@ type Pair struct {
 type Difference struct {
 	Index        int // of the step
 	Step         Step
-	Queued       []string // the command of a transaction whose reply differs, within EXEC's
+	Queued       []string // the command of a transaction or script whose reply differs; Redis and Rondo are its replies then
 	Redis, Rondo string
 }
 
@@ -245,19 +245,46 @@ func (r *run) compare(step Step, redis, rondo []byte) *Difference {
 		switching := slices.ContainsFunc(queue, func(args []string) bool { return strings.EqualFold(args[0], "HELLO") })
 		for i := range queue {
 			e := newExchange(r.pair.Port, queue[i], a.Elems[i], b.Elems[i])
-			if e.Switching = switching; !r.alike(e) {
-				d.Queued = queue[i]
-				return d
+			e.Switching = switching
+			if odd := r.unlike(e); odd != nil {
+				return d.within(odd)
 			}
 		}
 		return nil
 	}
 	e := newExchange(r.pair.Port, args, a, b)
 	e.Watching = r.watching[step.Conn]
-	if r.alike(e) {
+	switch odd := r.unlike(e); {
+	case odd == nil:
 		return nil
+	case scriptCalls(args) != nil:
+		return d.within(odd)
 	}
 	return d
+}
+
+// within narrows a difference to one command of a transaction or script.
+func (d *Difference) within(e *Exchange) *Difference {
+	d.Queued, d.Redis, d.Rondo = e.Args, e.Redis.key(), e.Rondo.key()
+	return d
+}
+
+// unlike returns the exchange if its replies differ without an excuse, else nil. A script that runs a list of commands is compared
+// command by command.
+func (r *run) unlike(e Exchange) *Exchange {
+	calls := scriptCalls(e.Args)
+	if n := len(calls); n == 0 || len(e.Redis.Elems) != n || len(e.Rondo.Elems) != n {
+		if r.alike(e) {
+			return nil
+		}
+		return &e
+	}
+	for i, args := range calls {
+		if odd := r.unlike(newExchange(e.Port, args, e.Redis.Elems[i], e.Rondo.Elems[i])); odd != nil {
+			return odd
+		}
+	}
+	return nil
 }
 
 // follow notes what Redis's reply to a step made of its connection.

@@ -10,7 +10,7 @@ func report(port Port, seed uint64, e Epoch, script []Step, d *Difference, pipel
 	var b strings.Builder
 	fmt.Fprintf(&b, "replies differ on the %s port (DIFF_SEED=%d DIFF_EPOCH=%d, step %d of %d)\n", port, seed, e.Number, d.Index, len(script))
 	if len(d.Queued) > 0 {
-		fmt.Fprintf(&b, "  in EXEC, the reply to %q\n", d.Queued)
+		fmt.Fprintf(&b, "  within it, the reply to %q\n", d.Queued)
 	}
 	shown := script[:min(len(script), d.Index+1)]
 	if skip := len(shown) - 40; skip > 0 {
