@@ -274,7 +274,7 @@ func (n *Node) answerCounts(body []byte) ([]byte, error) {
 	}
 	var out []byte
 	for slot := range object.SlotCount {
-		if keys := n.counts.slots[body[0]][slot].Load(); keys > 0 {
+		if keys := n.counts.slots[body[0]][slot].keys.Load(); keys > 0 {
 			out = binary.BigEndian.AppendUint16(out, uint16(slot))
 			out = binary.BigEndian.AppendUint32(out, uint32(keys))
 		}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -76,10 +77,8 @@ func TestBoundHoldsWritersUp(t *testing.T) {
 	for i := range some {
 		b.set(0, fmt.Sprintf("old%08d", i), "v", 0)
 	}
-	b.node.SetBound(Bound{Bytes: 1 << 30, Policy: evict.AllKeysRandom.String(), Samples: 5})
-	time.Sleep(time.Second)
 	b.node.SetBound(Bound{Bytes: b.node.DataBytes(), Policy: evict.AllKeysRandom.String(), Samples: 5})
-	for b.node.evictor.most.Load() > some { // it has not seen the bound yet
+	for b.node.evictor.waitAt.Load() == 0 { // it has not seen the bound yet
 		runtime.Gosched()
 	}
 	var most atomic.Int64
@@ -107,11 +106,71 @@ func TestBoundHoldsWritersUp(t *testing.T) {
 func TestNoBoundNoWake(t *testing.T) {
 	e := evictor{changed: make(chan struct{}, 1)}
 	e.room.init()
-	e.allow(&Bound{}, 0, false)
-	for range 1000 {
-		e.cameNew()
+	e.watch(0, 0, 0)
+	for i := range int64(1000) {
+		e.notice(i)
 	}
 	if len(e.changed) > 0 {
 		t.Error("the evictor is woken")
 	}
+}
+
+// One large element among many small ones counts as what it is.
+func TestBoundWithOneLargeElement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := start(t, newHeldStore(), nil, 0)
+		defer b.node.Close()
+		b.node.SetBound(Bound{Bytes: 1 << 20, Policy: evict.AllKeysLRU.String(), Samples: 5})
+		b.hash("log", 3000, 0)
+		b.setField("log", "", strings.Repeat("x", 200_000), 0)
+		time.Sleep(10 * time.Second)
+		if n := b.node.EvictedKeys(); n != 0 {
+			t.Errorf("%d keys were evicted with %d bytes of data", n, b.node.DataBytes())
+		}
+		b.setField("log", "more", strings.Repeat("x", 1<<20), 0) // no new key
+		synctest.Wait()
+		if n := b.node.EvictedKeys(); n != 1 || b.node.DataBytes() != 0 {
+			t.Errorf("%d keys were evicted, %d bytes are left", n, b.node.DataBytes())
+		}
+	})
+}
+
+// Without eviction the write that exceeds the bound is the last, and a delete makes the next one possible at once.
+func TestFullAtOnce(t *testing.T) {
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	b.node.SetBound(Bound{Bytes: 100_000})
+	for i := range 500 {
+		b.set(0, fmt.Sprint("small", i), "v", 0)
+	}
+	if b.node.Full() {
+		t.Fatalf("full with %d bytes", b.node.DataBytes())
+	}
+	if b.set(0, "small0", strings.Repeat("x", 100_000), 0); !b.node.Full() {
+		t.Fatalf("not full with %d bytes", b.node.DataBytes())
+	}
+	if b.del("small0"); b.node.Full() {
+		t.Fatalf("still full with %d bytes", b.node.DataBytes())
+	}
+}
+
+// A hash whose fields have all expired is evicted before any live key, and does not count as an evicted key.
+func TestDeadHashesAreEvictedFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := start(t, newHeldStore(), nil, 0)
+		defer b.node.Close()
+		b.node.stop() // the sweep would be first
+		for i := range 20 {
+			b.set(0, fmt.Sprint("live", i), "v", 0)
+			b.expiring(fmt.Sprint("dead", i), 2, 2)
+		}
+		time.Sleep(time.Minute)
+		bound := &limit{Bound{Bytes: b.node.DataBytes() * 2 / 3, Samples: 5}, evict.AllKeysRandom}
+		if _, err := b.node.keepWithin(t.Context(), bound); err != nil {
+			t.Fatal(err)
+		}
+		if live := b.scanAll(0, 100); len(live) != 20 || b.node.EvictedKeys() != 0 || b.node.DataBytes() > bound.Bytes {
+			t.Errorf("%d live keys are left, %d were evicted, %d of %d bytes", len(live), b.node.EvictedKeys(), b.node.DataBytes(), bound.Bytes)
+		}
+	})
 }

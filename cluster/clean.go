@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -30,7 +31,7 @@ func (n *Node) clean(ctx context.Context) {
 		}
 		for i := range n.partitions {
 			if !n.alone.Load() {
-				break // only a node that is alone may drop rows, see sweep
+				break // only a node that is alone may drop rows
 			}
 			for db := range object.DBCount {
 				if err := n.cleanDatabase(ctx, i, uint8(db)); err != nil && ctx.Err() == nil && !errors.Is(err, errSeveral) {
@@ -134,4 +135,17 @@ func (n *Node) cleaned(i int, db uint8, tombstone object.Stamp) error {
 	batch := p.core.Batch(nil)
 	p.mu.Unlock()
 	return settleAll([]stored{{p, commit, batch}})
+}
+
+// collectKey returns the writes that remove a key with its elements; false when it is not dead at the node's watermark, its clock.
+func (n *Node) collectKey(k *object.KeyState, key []byte) (ws []object.Write, gone bool) {
+	g := n.clock.Read()
+	elements := k.Row.CollectElements(k.Database, g)
+	if !k.Row.Collect(k.Database, g) {
+		return nil, false
+	}
+	if elements {
+		ws = dynamo.RemoveElements(n.store.Scan, key)
+	}
+	return append(ws, object.Write{Key: bytes.Clone(key)}), true
 }

@@ -11,25 +11,69 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// counts holds the number of keys by slot and database. It changes with the rows, is saved at a clean stop, and is made again in
-// the background after an unclean one. An expired key counts until its row is removed, so no clock is needed.
+// counts holds the number of keys and their size, by slot and database. It changes with the rows, is saved at a clean stop, and is made again
+// in the background after an unclean one. An expired key counts until its row is removed, so no clock is needed.
 //
 // While a partition is being counted, its countedTo divides its keys. Keys below it are in the counts, and every write updates
 // them. The scan will meet the keys above it.
 type counts struct {
 	keys    [object.DBCount]atomic.Int64
 	expires [object.DBCount]atomic.Int64
-	slots   [object.DBCount][object.SlotCount]atomic.Int32
+	bytes   atomic.Int64 // of all databases
+	slots   [object.DBCount][object.SlotCount]slotCounts
 	missing atomic.Int32 // partitions not yet counted
+	partial atomic.Int32 // partitions with keys whose size is not complete yet: see measure.go
 }
 
-func (c *counts) add(slot object.Slot, db uint8, keys, expires int) {
-	if keys != 0 {
-		c.keys[db].Add(int64(keys))
-		c.slots[db][slot].Add(int32(keys))
+// slotCounts are the counts of one database in one slot. They change under the partition's mutex.
+type slotCounts struct {
+	keys, expires atomic.Int32
+	bytes         atomic.Int64
+}
+
+// tally is a number of keys, how many of them have an expiry, and their size.
+type tally struct{ keys, expires, bytes int64 }
+
+// tallyOf returns what a key adds to the counts. key is the engine key of its row.
+func tallyOf(p dynamo.Presence, key []byte) tally {
+	return tally{int64(one(p.Stored)), int64(one(p.Expires)), p.Size.Total(len(key))}
+}
+
+func (t tally) plus(u tally) tally {
+	return tally{t.keys + u.keys, t.expires + u.expires, t.bytes + u.bytes}
+}
+
+func (t tally) minus(u tally) tally {
+	return tally{t.keys - u.keys, t.expires - u.expires, t.bytes - u.bytes}
+}
+
+func (c *counts) in(slot object.Slot, db uint8) tally {
+	s := &c.slots[db][slot]
+	return tally{int64(s.keys.Load()), int64(s.expires.Load()), s.bytes.Load()}
+}
+
+func (c *counts) add(slot object.Slot, db uint8, t tally) {
+	s := &c.slots[db][slot]
+	if t.keys != 0 {
+		c.keys[db].Add(t.keys)
+		s.keys.Add(int32(t.keys))
 	}
-	if expires != 0 {
-		c.expires[db].Add(int64(expires))
+	if t.expires != 0 {
+		c.expires[db].Add(t.expires)
+		s.expires.Add(int32(t.expires))
+	}
+	if t.bytes != 0 {
+		c.bytes.Add(t.bytes)
+		s.bytes.Add(t.bytes)
+	}
+}
+
+func (c *counts) set(slot object.Slot, db uint8, t tally) { c.add(slot, db, t.minus(c.in(slot, db))) }
+
+// forget sets the counts of a database to zero.
+func (c *counts) forget(db int) {
+	for slot := range object.Slot(object.SlotCount) {
+		c.set(slot, uint8(db), tally{})
 	}
 }
 
@@ -38,11 +82,6 @@ func one(b bool) int {
 		return 1
 	}
 	return 0
-}
-
-// move changes the counts for a key whose presence has changed.
-func (c *counts) move(slot object.Slot, db uint8, from, to dynamo.Presence) {
-	c.add(slot, db, one(to.Stored)-one(from.Stored), one(to.Expires)-one(from.Expires))
 }
 
 // countLocked updates the counts for the changes of a batch, and wakes who waits for one of its keys.
@@ -59,11 +98,9 @@ func (p *partition) countLocked(changes []dynamo.Count) {
 				uses.Forget(useHash(c.Key))
 			}
 		}
-		if p.countsLocked(c.Key) && !p.lostLocked(c.Key) {
-			if c.After.Stored && !c.Before.Stored {
-				p.node.evictor.cameNew()
-			}
-			p.node.counts.move(c.Slot, c.DB, c.Before, c.After)
+		if c.Before != c.After && p.countsLocked(c.Key) && !p.lostLocked(c.Key) {
+			p.node.counts.add(c.Slot, c.DB, tallyOf(c.After, c.Key).minus(tallyOf(c.Before, c.Key)))
+			p.node.evictor.notice(p.node.counts.bytes.Load())
 		}
 	}
 }
@@ -79,49 +116,67 @@ const countChunk = 512
 // countAgain is how long counting rests after rows that cannot be read.
 const countAgain = time.Second
 
-// countAll counts the keys of every partition.
+// countAll counts the keys of every partition, and then completes the sizes that older store formats lack.
 func (n *Node) countAll(ctx context.Context) {
 	yield := n.background()
+	var partial []*partition
 	for i := range n.partitions {
-		for said := false; ; {
+		p, lacks := &n.partitions[i], false
+		count := func() (more bool, err error) {
 			yield()
-			if ctx.Err() != nil {
-				return
-			}
-			more, err := n.countSome(i)
-			if err != nil { // rows that are damaged may be replaced
-				if !said {
-					n.log.Error("keys not counted yet", "partition", i, "error", err)
-				}
-				said = true
-				select {
-				case <-ctx.Done():
-				case <-time.After(countAgain):
-				}
-				continue
-			}
-			if !more {
-				break
-			}
+			return p.countSome(&lacks)
+		}
+		if !n.persist(ctx, p, count) {
+			return
+		}
+		if lacks {
+			partial = append(partial, p)
+			n.counts.partial.Add(1)
 		}
 		n.counts.missing.Add(-1)
 	}
 	n.log.Info("keys counted", "keys", n.counts.keys[0].Load())
+	poke(n.evictor.changed)
+	for _, p := range partial {
+		if !n.persist(ctx, p, func() (bool, error) { return false, p.measureAll(ctx, yield) }) {
+			return
+		}
+		n.counts.partial.Add(-1)
+	}
 }
 
-// countSome counts the next rows of partition i and reports whether there are more.
-func (n *Node) countSome(i int) (more bool, err error) {
-	p := &n.partitions[i]
+// persist calls step until there is no more to do; false when ctx has ended. It tries again after errors, since damaged rows may be replaced.
+func (n *Node) persist(ctx context.Context, p *partition, step func() (more bool, err error)) bool {
+	for said := false; ctx.Err() == nil; {
+		more, err := step()
+		switch {
+		case err == nil && !more:
+			return true
+		case err == nil || ctx.Err() != nil:
+			continue
+		case !said:
+			n.log.Error("keys not counted yet", "partition", p.number, "error", err)
+			said = true
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(countAgain):
+		}
+	}
+	return false
+}
+
+// countSome counts the next rows of the partition and reports whether there are more. It sets partial if the size of a key is not complete.
+func (p *partition) countSome(partial *bool) (more bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	lo, end := n.partitionRange(i)
+	lo, end := p.node.partitionRange(p.number)
 	if p.countedTo != nil {
-		lo = p.countedTo
+		lo = bytes.Clone(p.countedTo)
 	}
 	seen := 0
-	err = scanKeys(n.store, lo, end, func(rk object.RowKey, key, row []byte) (bool, error) {
-		if seen == countChunk {
-			p.countedTo = bytes.Clone(key)
+	err = scanKeys(p.node.store, lo, end, func(rk object.RowKey, key, row []byte) (bool, error) {
+		if more = seen == countChunk; more {
 			return false, nil
 		}
 		seen++
@@ -129,17 +184,15 @@ func (n *Node) countSome(i int) (more bool, err error) {
 		if err := k.Row.DecodeRow(row); err != nil {
 			return false, err
 		}
-		n.counts.move(rk.Slot, rk.Ref.DB, dynamo.Presence{}, dynamo.PresenceOf(&k))
+		*partial = *partial || k.Row.Partial()
+		p.node.counts.add(rk.Slot, rk.Ref.DB, tallyOf(dynamo.PresenceOf(&k), key))
+		p.countedTo = append(append(p.countedTo[:0], key...), 0)
 		return true, nil
 	})
-	switch {
-	case err != nil:
-		return false, err
-	case seen == countChunk && !bytes.Equal(lo, p.countedTo):
-		return true, nil
+	if err == nil && !more {
+		p.counted, p.countedTo = true, nil
 	}
-	p.counted, p.countedTo = true, nil
-	return false, nil
+	return more, err
 }
 
 // Size returns how many keys a database holds. Expired keys are included until they are removed. After an unclean stop it returns
@@ -156,7 +209,7 @@ func (n *Node) SlotSize(slot object.Slot) (int64, error) {
 	if n.counts.missing.Load() > 0 {
 		return 0, ErrCounting
 	}
-	return int64(n.counts.slots[0][slot].Load()), nil
+	return n.counts.in(slot, 0).keys, nil
 }
 
 // DatabaseInfo is what INFO keyspace shows of a database.
@@ -174,23 +227,29 @@ func (n *Node) Keyspace() [object.DBCount]DatabaseInfo {
 	return out
 }
 
-const countsFormat = 1
+// DataBytes returns the size of all keys that the node stores, before compression. It is too low while keys are being counted.
+func (n *Node) DataBytes() int64 { return n.counts.bytes.Load() }
+
+// countsFormat is the first byte of saved counts. Format 1 had no sizes, so the keys are counted again.
+const countsFormat = 2
 
 // SaveCounts returns the counts for Options.Counts of the next start, nil while they are not known. REQUIRES: Close has
 // returned.
 func (n *Node) SaveCounts() []byte {
-	if n.counts.missing.Load() > 0 {
+	if n.counts.missing.Load() > 0 || n.counts.partial.Load() > 0 {
 		return nil
 	}
 	b := []byte{countsFormat}
-	for db := range object.DBCount {
-		b = binary.AppendVarint(b, n.counts.expires[db].Load())
-		b = binary.AppendVarint(b, n.counts.keys[db].Load())
-		if n.counts.keys[db].Load() == 0 {
+	for db := range uint8(object.DBCount) {
+		keys := n.counts.keys[db].Load()
+		if b = binary.AppendVarint(b, keys); keys == 0 {
 			continue
 		}
-		for s := range object.SlotCount {
-			b = binary.AppendVarint(b, int64(n.counts.slots[db][s].Load()))
+		for slot := range object.Slot(object.SlotCount) {
+			t := n.counts.in(slot, db)
+			if b = binary.AppendVarint(b, t.keys); t.keys != 0 {
+				b = binary.AppendVarint(binary.AppendVarint(b, t.expires), t.bytes)
+			}
 		}
 	}
 	return b
@@ -198,12 +257,9 @@ func (n *Node) SaveCounts() []byte {
 
 // restoreCounts takes over saved counts; false when the keys must be counted again. An empty store needs no saved counts.
 func (n *Node) restoreCounts(b []byte) bool {
-	if !n.counts.restore(b) {
-		n.counts = counts{}
-		if !n.holdsNone(object.SpaceData) {
-			n.counts.missing.Store(int32(len(n.partitions)))
-			return false
-		}
+	if !n.counts.restore(b) && !n.holdsNone(object.SpaceData) {
+		n.counts.missing.Store(int32(len(n.partitions)))
+		return false
 	}
 	for i := range n.partitions {
 		n.partitions[i].counted = true
@@ -211,6 +267,7 @@ func (n *Node) restoreCounts(b []byte) bool {
 	return true
 }
 
+// restore adds saved counts to empty ones. They stay empty if b cannot be read.
 func (c *counts) restore(b []byte) bool {
 	if len(b) == 0 || b[0] != countsFormat {
 		return false
@@ -225,54 +282,60 @@ func (c *counts) restore(b []byte) bool {
 		b = b[w:]
 		return v
 	}
-	for db := range object.DBCount {
-		c.expires[db].Store(next())
+	for db := range uint8(object.DBCount) {
 		keys := next()
-		c.keys[db].Store(keys)
 		if keys == 0 {
 			continue
 		}
-		for s := range object.SlotCount {
-			v := next()
-			keys -= v
-			c.slots[db][s].Store(int32(v))
+		for slot := range object.Slot(object.SlotCount) {
+			if some := next(); some != 0 {
+				c.add(slot, db, tally{keys: some, expires: next(), bytes: next()})
+			}
 		}
-		ok = ok && keys == 0
+		ok = ok && keys == c.keys[db].Load()
 	}
-	return ok && len(b) == 0
+	if ok && len(b) == 0 {
+		return true
+	}
+	for db := range object.DBCount {
+		c.forget(db)
+	}
+	return false
 }
 
-// countClearsLocked subtracts the keys that a batch cleared of a database. It reads all rows of the database in the partition,
-// with the mutex held.
+// countClearsLocked counts the keys again that are left of the databases that a batch has cleared. It reads all key rows of these databases in
+// the partition, with the mutex held.
 func (p *partition) countClearsLocked(clears []dynamo.Clear) {
-	for i := range clears {
-		if err := p.uncountLocked(&clears[i]); err != nil {
-			p.node.log.Error("keys of a cleared database are still counted", "db", clears[i].DB, "error", err)
+	for _, c := range clears {
+		for slot := c.First; slot < c.First+1<<p.node.slotShift; slot++ {
+			// The batch's own keys are counted already, but perhaps under another tombstone than the rest of the slot.
+			if p.node.counts.in(slot, c.DB) == (tally{}) {
+				continue
+			}
+			if err := p.recountSlotLocked(slot, c.DB); err != nil {
+				p.node.log.Error("keys of a cleared database are still counted", "db", c.DB, "error", err)
+			}
 		}
 	}
 }
 
-func (p *partition) uncountLocked(c *dynamo.Clear) error {
-	for slot := c.First; slot < c.First+1<<p.node.slotShift; slot++ {
-		if p.counted && p.node.counts.slots[c.DB][slot].Load() == 0 {
-			continue
+// recountSlotLocked replaces the counts of a database in a slot with those of its rows.
+func (p *partition) recountSlotLocked(slot object.Slot, db uint8) error {
+	var sum tally
+	lo, hi := object.AppendScanKey(nil, slot, db, 0), object.AppendDatabaseKey(nil, slot, db+1)
+	err := scanKeys(p.node.store, lo, hi, func(_ object.RowKey, key, row []byte) (bool, error) {
+		if !p.countsLocked(key) {
+			return false, nil
 		}
-		lo, hi := object.AppendScanKey(nil, slot, c.DB, 0), object.AppendDatabaseKey(nil, slot, c.DB+1)
-		err := scanKeys(p.node.store, lo, hi, func(_ object.RowKey, key, row []byte) (bool, error) {
-			var before, after object.KeyState
-			if err := before.Row.DecodeRow(row); err != nil {
-				return false, err
-			}
-			if !p.countsLocked(key) {
-				return true, nil
-			}
-			after.Row, before.Database, after.Database = before.Row, c.Before, c.After
-			p.node.counts.move(slot, c.DB, dynamo.PresenceOf(&before), dynamo.PresenceOf(&after))
-			return true, nil
-		})
-		if err != nil {
-			return err
+		k := object.KeyState{Database: p.tombstoneLocked(db)}
+		if err := k.Row.DecodeRow(row); err != nil {
+			return false, err
 		}
+		sum = sum.plus(tallyOf(dynamo.PresenceOf(&k), key))
+		return true, nil
+	})
+	if err == nil {
+		p.node.counts.set(slot, db, sum)
 	}
-	return nil
+	return err
 }

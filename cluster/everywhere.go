@@ -142,7 +142,7 @@ func (r RingNode) Size(scope Scope, db uint8) (int64, error) {
 	var sum int64
 	for slot := range object.Slot(object.SlotCount) {
 		if r.isPrimary(slot) {
-			sum += int64(r.counts.slots[db][slot].Load())
+			sum += int64(r.counts.slots[db][slot].keys.Load())
 		}
 	}
 	if scope == ScopeOwn {

@@ -15,10 +15,11 @@ const evictBatch = 64
 
 // letGo deletes a few keys, the least used of those that it looks at, and returns their bytes; 0 when there were none to delete.
 func (n *Node) letGo(policy evict.Policy, samples int, over int64) (freed int64, err error) {
-	if n.evictor.own.keys() == 0 {
+	own := &n.evictor.own
+	if own.keys() == 0 {
 		return 0, nil
 	}
-	want := int(min(evictBatch, 1+float64(over)/max(1, n.evictor.size.Mean())))
+	want := int(min(evictBatch, 1+over/max(1, own.bytes/own.keys())))
 	keys, err := n.candidates(policy, max(runKeys, want*max(1, samples)))
 	if err != nil || len(keys) == 0 {
 		return 0, err
@@ -26,12 +27,12 @@ func (n *Node) letGo(policy evict.Policy, samples int, over int64) (freed int64,
 	n.order(keys, policy)
 	// Where few were found all of them would go otherwise.
 	want = min(want, max(1, len(keys)/max(1, samples)))
-	keys = slices.DeleteFunc(keys[:want], func(k weighed) bool { return !n.isPrimary(k.rk.Slot) }) // the ring may have changed
+	keys = slices.DeleteFunc(keys[:want], func(k candidate) bool { return !n.isPrimary(k.rk.Slot) }) // the ring may have changed
 	var calls []*Call
 	for i := range keys {
 		k := &keys[i]
 		c := new(Call)
-		c.Op, c.Slot, c.Write, c.aside = &evictOp{keys: [1]object.KeyRef{k.rk.Ref}, node: n}, k.rk.Slot, true, true
+		c.Op, c.Slot, c.Write, c.aside = &evictOp{keys: [1]object.KeyRef{k.rk.Ref}, slot: k.rk.Slot, node: n}, k.rk.Slot, true, true
 		n.Start(c)
 		calls = append(calls, c)
 		if freed += k.bytes; freed >= over {
@@ -43,9 +44,7 @@ func (n *Node) letGo(policy evict.Policy, samples int, over int64) (freed int64,
 		if c.Err != nil {
 			freed -= keys[i].bytes // it is found again
 			err = c.Err
-			continue
 		}
-		n.evictor.size.Weigh(keys[i].key, 0)
 	}
 	if freed > 0 {
 		return freed, nil
@@ -54,7 +53,7 @@ func (n *Node) letGo(policy evict.Policy, samples int, over int64) (freed int64,
 }
 
 // candidates draws keys that the policy lets go.
-func (n *Node) candidates(policy evict.Policy, want int) (found []weighed, err error) {
+func (n *Node) candidates(policy evict.Policy, want int) (found []candidate, err error) {
 	seen := map[string]bool{}
 	// Where few keys have an expiry many are looked at in vain.
 	for tries := 4 + 4*want/runKeys; tries > 0 && len(found) < want; tries-- {
@@ -74,7 +73,7 @@ func (n *Node) candidates(policy evict.Policy, want int) (found []weighed, err e
 }
 
 // order sorts keys, those first that go first: the expired, then by the policy.
-func (n *Node) order(keys []weighed, policy evict.Policy) {
+func (n *Node) order(keys []candidate, policy evict.Policy) {
 	uses, now := n.evictor.uses.Load(), ticksOf(n.clock.Read())
 	for i := range keys {
 		k := &keys[i]
@@ -89,31 +88,39 @@ func (n *Node) order(keys []weighed, policy evict.Policy) {
 			k.rank = rand.Int64()
 		}
 	}
-	slices.SortFunc(keys, func(a, b weighed) int { return cmp.Compare(b.rank, a.rank) })
+	slices.SortFunc(keys, func(a, b candidate) int { return cmp.Compare(b.rank, a.rank) })
 }
 
 // evictOp deletes a key as DEL does.
 type evictOp struct {
-	keys    [1]object.KeyRef
-	node    *Node
-	expired bool
+	keys [1]object.KeyRef
+	slot object.Slot
+	node *Node
+
+	existed, expired bool // when it was evaluated. If neither, only expired fields were left
 }
 
 func (o *evictOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:]} }
 
 func (o *evictOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
-	if o.expired = v.Keys[0].HidesExpired(); o.expired || v.Keys[0].Exists() {
+	k := &v.Keys[0]
+	if o.existed, o.expired = k.Exists(), k.HidesExpired(); o.existed || o.expired || k.Row.HasElements {
 		m.Delete(0)
 	}
 }
 
 // Stored implements dynamo.Storer.
 func (o *evictOp) Stored() {
-	if o.expired {
-		return
-	}
-	o.node.evictor.evicted.Add(1)
-	if tell := o.node.evictor.tell.Load(); tell != nil {
-		(*tell)(o.keys[0])
+	n, key := o.node, o.keys[0]
+	switch {
+	case o.expired:
+		n.keyExpired(key)
+	case !o.existed:
+		n.fieldsRemoved(n.partitionOf(o.slot), key)
+	default:
+		n.evictor.evicted.Add(1)
+		if tell := n.evictor.tell.Load(); tell != nil {
+			(*tell)(key)
+		}
 	}
 }

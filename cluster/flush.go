@@ -114,11 +114,3 @@ func (n *Node) applyFlush(writes []object.Write, drop bool) (object.Commit, erro
 	hi := object.AppendSlotKey(nil, object.SlotCount)
 	return n.store.DropRange(lo, hi, writes)
 }
-
-func (c *counts) forget(db int) {
-	c.keys[db].Store(0)
-	c.expires[db].Store(0)
-	for s := range c.slots[db] {
-		c.slots[db][s].Store(0)
-	}
-}

@@ -253,20 +253,10 @@ func (p *partition) recountLocked(span object.Span) error {
 		if _, some := span.Clip(in); !some {
 			continue
 		}
-		var keys [object.DBCount]int
-		err := scanKeys(p.node.store, in.Lo, in.Hi, func(rk object.RowKey, _, row []byte) (bool, error) {
-			k := object.KeyState{Database: p.tombstoneLocked(rk.Ref.DB)}
-			if err := k.Row.DecodeRow(row); err != nil {
-				return false, err
+		for db := range uint8(object.DBCount) {
+			if err := p.recountSlotLocked(slot, db); err != nil {
+				return err
 			}
-			keys[rk.Ref.DB] += one(k.Row.Stored(k.Database))
-			return true, nil
-		})
-		if err != nil {
-			return err
-		}
-		for db, n := range keys {
-			p.node.counts.add(slot, uint8(db), n-int(p.node.counts.slots[db][slot].Load()), 0)
 		}
 	}
 	return nil

@@ -89,7 +89,7 @@ func TestScansLeaveOutExpiredHashes(t *testing.T) {
 		defer b.node.Close()
 		b.expiring("some", 10, 3)
 		b.expiring("all", 10, 10)
-		b.node.alone.Store(false) // the sweep is for a node that is alone
+		b.node.stop() // the sweep
 		time.Sleep(6 * time.Second)
 		if got := b.scanAll(0, 10); !slices.Equal(got, []string{"some"}) {
 			t.Errorf("a scan finds %v", got)
@@ -120,7 +120,7 @@ func TestCountAfterExpiryLasts(t *testing.T) {
 		b := start(t, newHeldStore(), nil, 0)
 		defer b.node.Close()
 		b.expiring("h", 2000, 5)
-		b.node.alone.Store(false)
+		b.node.stop() // the sweep
 		time.Sleep(6 * time.Second)
 		stored := func() object.Summary {
 			row, err := b.store.Get(nil, object.AppendRowKey(nil, b.node.secret, slotOf("h"), object.KeyRef{Name: []byte("h")}, nil))

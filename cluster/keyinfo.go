@@ -22,7 +22,7 @@ type KeyReport struct {
 	// values; the fields below give their numbers.
 	Found    bool
 	Key      object.KeyState
-	Bytes    int          // of the key row
+	Bytes    int          // of the key row, and of the rows of its elements with their keys
 	Text     int          // of the value
 	Elements int          // element rows, including dead ones, at most maxKeyElements
 	Element  object.Stamp // the latest stamp of the elements
@@ -101,7 +101,8 @@ func (n *Node) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error
 		if err := to.Key.Row.DecodeRow(row); err != nil {
 			return fmt.Errorf("read key: %w", err)
 		}
-		to.Found, to.Bytes = true, len(row)
+		to.Found, to.Bytes = true, int(to.Key.Row.Size(to.Key.Database).Total(len(own)))-len(own)
+		to.Key.Row = to.Key.Row.WithoutSizes() // the report may go to an older node
 		to.slim()
 	}
 	if to.Elements, to.Element, err = n.elementsOf(own); err != nil {

@@ -40,7 +40,7 @@ func (n *Node) scan(r scanRange, serves func(object.Slot) bool, fn func(name []b
 		if left <= 0 || effort <= 0 {
 			return slot << object.HashBits, nil
 		}
-		if n.counts.missing.Load() == 0 && n.counts.slots[db][slot].Load() == 0 && !n.slotLost(object.Slot(slot)) || serves != nil && !serves(object.Slot(slot)) {
+		if n.counts.missing.Load() == 0 && n.counts.slots[db][slot].keys.Load() == 0 && !n.slotLost(object.Slot(slot)) || serves != nil && !serves(object.Slot(slot)) {
 			continue
 		}
 		stopped := false
@@ -181,7 +181,7 @@ func (n *Node) randomSlot(db uint8) (object.Slot, bool) {
 	}
 	at := rand.Int64N(total)
 	for s := range object.SlotCount {
-		at -= int64(n.counts.slots[db][s].Load())
+		at -= int64(n.counts.slots[db][s].keys.Load())
 		if at < 0 {
 			return object.Slot(s), true
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
@@ -78,8 +79,18 @@ func (e *KeyEvents) tell(name string, key object.KeyRef) {
 	}
 }
 
-// expired tells that a key has expired.
-func (e *KeyEvents) expired(key object.KeyRef) {
+// FieldsExpired implements cluster.ExpiryWatch.
+func (e *KeyEvents) FieldsExpired(key object.KeyRef, last bool) {
+	if e.wanted()&command.EventHash != 0 {
+		e.tell("hexpired", key)
+	}
+	if last && e.wanted()&command.EventGeneric != 0 {
+		e.tell("del", key)
+	}
+}
+
+// KeyExpired implements cluster.ExpiryWatch.
+func (e *KeyEvents) KeyExpired(key object.KeyRef) {
 	if e.wanted()&command.EventExpired != 0 {
 		e.tell("expired", key)
 	}
@@ -94,7 +105,7 @@ func (e *KeyEvents) evicted(key object.KeyRef) {
 
 // expiryTeller is implemented by nodes that look for expired keys and tell of each once.
 type expiryTeller interface {
-	TellExpired(wanted func() bool, tell func(object.KeyRef))
+	WatchExpiry(cluster.ExpiryWatch)
 }
 
 // attachEvents connects the events of keys with the server.
@@ -113,7 +124,7 @@ func (s *Server) attachEvents() {
 		Clients: func(shard bool, channel []byte) int { return s.hub.clients(topic(shard), channel) },
 	})
 	if n, ok := s.node.(expiryTeller); ok {
-		n.TellExpired(func() bool { return s.events.wanted()&command.EventExpired != 0 }, s.events.expired)
+		n.WatchExpiry(s.events)
 	}
 	if n, ok := s.node.(bounded); ok {
 		n.TellEvicted(s.events.evicted)

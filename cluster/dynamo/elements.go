@@ -302,7 +302,7 @@ func (p *Partition) meetElements(k, in *object.KeyState, s *scratch, slot object
 // elements that are dead: no other replica could bring them back.
 func (p *Partition) sumElements(w *keyWrite, g object.HLC) {
 	k := w.k
-	if k.Uncounted() || k.Stale() && k.Count(object.SubHashField) <= walkAlong {
+	if k.Uncounted() || k.Stale() && p.countsAlong(k, w.slot, w.ref) {
 		if err := p.recount(k, w.slot, w.ref); err != nil {
 			p.event(Event{Kind: EventCorrupt, Ref: w.ref, Err: err}) // the next to look at the key tries again
 			return

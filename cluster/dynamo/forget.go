@@ -83,7 +83,7 @@ func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
 	s.key, s.clear = append(s.key[:0], key...), object.MaxOf(k.Database, k.Row.Tombstone)
 	p.tellWindows(&k, at.Ref.Name)
 	k.Look(0) // no expiry has passed: that is for operations to decide
-	changed := false
+	before, changed := presenceOf(&k), false
 	if k.Row.HasElements {
 		var err error
 		if changed, err = s.forgetElements(key, at, &k); err != nil {
@@ -98,6 +98,9 @@ func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
 		p.put(key, k.Row.AppendRow(nil))
 	default:
 		return nil
+	}
+	if after := presenceOf(&k); after != before {
+		p.ready.Counts = append(p.ready.Counts, Count{Slot: at.Slot, DB: at.Ref.DB, Key: key, Before: before, After: after})
 	}
 	p.stats.Forgotten++
 	return nil

@@ -27,7 +27,7 @@ func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.giveUpRound()
 	p.lost = object.JoinSpans(append(slices.Clone(p.lost), spans...))
 	p.guest, p.level, p.compares = nil, false, nil
-	p.ranks, p.recents, p.recounted, p.edges = nil, nil, nil, nil // they are of rows that may be gone
+	p.ranks, p.recents, p.walked, p.edges = nil, nil, nil, nil // they are of rows that may be gone
 	p.opts.Elements.Clear()
 	p.touchAll()
 	p.beginTransfer(false)

@@ -70,7 +70,7 @@ type Partition struct {
 	behind     []cursor   // where to go on after hints that a node did not take
 	compares   []*compare // comparisons that other nodes make with this node's rows
 	recents    []*recent  // the latest changes of long collections, the latest used last
-	recounted  *recounted // nil for nothing
+	walked     *walked    // nil for nothing
 	own        stepMemory
 }
 
@@ -124,7 +124,7 @@ type undo struct {
 // for good.
 type Ready struct {
 	Writes   []object.Write
-	Counts   []Count // what Writes mean for the number of keys
+	Counts   []Count // what Writes mean for the number of keys and their size
 	Clears   []Clear // the databases that Writes clear
 	Hints    []HintChange
 	Batch    uint64 // the number of the batch that Writes make; 0 when there are none
@@ -145,6 +145,7 @@ type Envelope struct {
 type Presence struct {
 	Stored  bool // it counts as a key: only an expiry may hide it
 	Expires bool // a key with an expiry
+	Size    object.Size
 }
 
 // PresenceOf tells of a key row as stored.

@@ -178,8 +178,10 @@ func (p *Partition) loadHint(r interface{ DecodeRow([]byte) error }, key []byte)
 }
 
 func presenceOf(k *object.KeyState) Presence {
-	stored := k.Row.Stored(k.Database)
-	return Presence{Stored: stored, Expires: stored && k.ExpiresEver()}
+	if !k.Row.Stored(k.Database) {
+		return Presence{}
+	}
+	return Presence{Stored: true, Expires: k.ExpiresEver(), Size: k.Row.Size(k.Database)}
 }
 
 // put adds a write to the step's batch. key and row are the batch's for good.

@@ -2,28 +2,39 @@ package dynamo
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // A field expires without a write, so what a key row knows of the number of its fields may be of an earlier time. Nobody walks over all of
 // them for that but who asks for their number.
 
-// walkAlong is up to how many elements a write, or the removal of expired fields, counts anew to store the result.
+// walkAlong is up to how many elements a write counts anew to store the result.
 const walkAlong = 1 << 10
 
-// recounted is what a walk has found of a key whose fields had expired, so that the next operation need not walk, and the next write stores it.
-type recounted struct {
+// walked is what walks over the fields of one stale key have found, so that a run of operations on the key does not repeat them.
+type walked struct {
 	key      []byte           // of the key row
-	was, now []object.Summary // what the key row said, and what it is to say
+	was, now []object.Summary // what the key row said, and what the next write is to store; nil if the fields were not counted
 	dead     object.Dead
+	survivor []byte // the sub of a field that was alive; nil for none
+	long     bool   // the key has too many rows, with its tombstones, to be counted along with a write
 }
 
-// recall takes over the result of the last walk if it was over the same elements.
+// walkedOf returns what is remembered of a key, which may be nothing. It takes the place of any other key.
+func (p *Partition) walkedOf(slot object.Slot, ref object.KeyRef) *walked {
+	key := object.AppendRowKey(nil, p.opts.Secret, slot, ref, nil)
+	if p.walked == nil || !bytes.Equal(p.walked.key, key) {
+		p.walked = &walked{key: key}
+	}
+	return p.walked
+}
+
+// recall takes over the result of the last count if it was over the same elements.
 func (p *Partition) recall(k *object.KeyState, slot object.Slot, ref object.KeyRef) bool {
-	last := p.recounted
+	last := p.walked
 	if last == nil || !slices.Equal(last.was, k.Row.Summaries) || !bytes.Equal(last.key, object.AppendRowKey(nil, p.opts.Secret, slot, ref, nil)) {
 		return false
 	}
@@ -42,15 +53,7 @@ func (p *Partition) countExpired(k *object.KeyState, slot object.Slot, ref objec
 	case k.Scope == object.ScopeElements && k.ExpireAt() == 0:
 		return nil // the elements that it names say what it needs to know
 	case k.Scope != object.ScopeCount:
-		left := false
-		err := p.eachElement(k, slot, ref, false, func(sub []byte, e *object.ElementRow) bool {
-			if i, known := k.FindElement(sub); known {
-				e = &k.Elements[i].Row
-			}
-			left = sub[0] == object.SubHashField && k.Shows(e)
-			return !left && sub[0] == object.SubHashField
-		})
-		if err != nil || left {
+		if lives, err := p.fieldLives(k, slot, ref); err != nil || lives {
 			return err
 		}
 	}
@@ -58,59 +61,48 @@ func (p *Partition) countExpired(k *object.KeyState, slot object.Slot, ref objec
 	if err := p.recount(k, slot, ref); err != nil {
 		return err
 	}
-	p.recounted = &recounted{key: object.AppendRowKey(nil, p.opts.Secret, slot, ref, nil), was: was, now: k.Row.Summaries, dead: k.Row.Dead}
+	last := p.walkedOf(slot, ref)
+	last.was, last.now, last.dead = was, k.Row.Summaries, k.Row.Dead
 	return nil
 }
 
-// Removal is what it takes to remove expired fields of a key from a store.
-type Removal struct {
-	Writes        []object.Write
-	Before, After Presence
+// fieldLives reports whether any field of a key is alive. It begins with the field that it found the last time: the expired fields before that
+// are removed a few at a time, and each of these operations asks again.
+func (p *Partition) fieldLives(k *object.KeyState, slot object.Slot, ref object.KeyRef) (lives bool, err error) {
+	last := p.walkedOf(slot, ref)
+	look := func(sub []byte, e *object.ElementRow) bool {
+		if i, known := k.FindElement(sub); known {
+			e = &k.Elements[i].Row
+		}
+		if lives = sub[0] == object.SubHashField && k.Shows(e); lives {
+			last.survivor = bytes.Clone(sub)
+		}
+		return !lives && sub[0] == object.SubHashField
+	}
+	if last.survivor != nil && k.Row.Packed == nil {
+		err = p.scanSubs(elementcache.Range{Owner: last.key, From: last.survivor, To: []byte{object.SubHashField + 1}}, look)
+	}
+	if err == nil && !lives {
+		err = p.eachElement(k, slot, ref, false, look)
+	}
+	return lives, err
 }
 
-// RemoveExpired removes an expired field from a node that is alone, up to its watermark g, and all others of its key with it unless they are
-// many. The key goes with its last element. There are no writes when nothing has expired.
-func (p *Partition) RemoveExpired(slot object.Slot, ref object.KeyRef, sub []byte, g object.HLC) (r Removal, err error) {
-	var s scratch
-	k := object.KeyState{}
-	if _, err := p.loadKey(&k, &s, nil, slot, ref, false); err != nil || !k.Row.HasElements || k.Row.Packed != nil {
-		return r, err // what expires is not packed
+// countsAlong reports whether a write is to count the fields of a stale key anew, because they have few rows.
+func (p *Partition) countsAlong(k *object.KeyState, slot object.Slot, ref object.KeyRef) bool {
+	switch {
+	case k.Count(object.SubHashField) > walkAlong:
+		return false
+	case p.alone: // it keeps no tombstones
+		return true
 	}
-	r.Before = presenceOf(&k)
-	k.Secret = &p.opts.Secret
-	if k.Look(g); k.Uncounted() {
-		if err := p.recount(&k, slot, ref); err != nil {
-			return r, err
-		}
+	last, rows := p.walkedOf(slot, ref), 0
+	if !last.long {
+		err := p.eachElement(k, slot, ref, false, func([]byte, *object.ElementRow) bool {
+			rows++
+			return rows <= 2*walkAlong
+		})
+		last.long = err == nil && rows > 2*walkAlong
 	}
-	if k.Count(object.SubHashField) <= walkAlong {
-		err = p.loadWhole(&k, slot, ref, fromData)
-	} else {
-		err = p.loadElement(&k, &s, slot, ref, sub, fromData)
-	}
-	if err != nil {
-		return r, fmt.Errorf("remove expired fields: %w", err)
-	}
-	row := object.AppendRowKey(nil, p.opts.Secret, slot, ref, nil)
-	for _, e := range k.CollectExpired(g) {
-		w := object.Write{Key: append(bytes.Clone(row), e.Sub...)}
-		if !e.Row.IsZero() {
-			w.Row = e.Row.AppendRow(nil)
-		}
-		r.Writes = append(r.Writes, w)
-	}
-	if len(r.Writes) == 0 {
-		return r, nil
-	}
-	w := object.Write{Key: row}
-	if k.AllElements && !k.ShowsElements() {
-		r.Writes = RemoveElements(p.host.Scan, row)
-		k.ForgetElements()
-	}
-	if !k.Row.Collect(k.Database, g) {
-		w.Row = k.Row.AppendRow(nil)
-	}
-	r.After = presenceOf(&k)
-	r.Writes = append(r.Writes, w)
-	return r, nil
+	return !last.long
 }

@@ -54,16 +54,13 @@ func (u *Uses) Small(keys int64) bool {
 	return len(u.lines) < maxLines && keys > int64(len(u.lines))*fill
 }
 
-// Grown returns a table of twice the size with the same content. What is used meanwhile may be forgotten.
-func (u *Uses) Grown() *Uses {
-	n := len(u.lines)
-	g := &Uses{frequent: u.frequent, lines: make([]line, 2*n)}
-	for i := range u.lines {
-		for w := range u.lines[i] {
-			e := u.lines[i][w].Load()
-			// An entry does not know to which of its two lines it belongs. In the other one it is soon the oldest.
-			g.lines[i][w].Store(e)
-			g.lines[i+n][w].Store(e)
+// Grown returns a table for a number of keys with the same content. What is used meanwhile may be forgotten. REQUIRES: Small(keys).
+func (u *Uses) Grown(keys int64) *Uses {
+	g := NewUses(keys, u.frequent)
+	for i := range g.lines {
+		// An entry does not know to which of the new lines it belongs. In the others it is soon the oldest.
+		for w := range g.lines[i] {
+			g.lines[i][w].Store(u.lines[i%len(u.lines)][w].Load())
 		}
 	}
 	return g
@@ -150,3 +147,6 @@ func (u *Uses) Idle(hash uint64, now int64) int64 {
 	}
 	return stateMask + 1
 }
+
+// Counter returns how often a key is used, from 0 to 255 on a logarithmic scale; 0 for a key that the table does not know. REQUIRES: Frequent.
+func (u *Uses) Counter(hash uint64, now int64) int { return int(max(0, 255-u.Idle(hash, now))) }

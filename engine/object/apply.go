@@ -9,6 +9,8 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 		c = &late
 	}
 	switch {
+	case c.EndExpiry:
+		k.endElementExpiry(c.Sub)
 	case len(c.Sub) > 0:
 		k.applyElement(c, s)
 	case c.PutSibling || c.DropSiblings:

@@ -98,6 +98,9 @@ func (k *KeyState) putInto(all []Summary, sub []byte, was, now *ElementRow) []Su
 	}
 	k.tellDead(sub, all[at].Floor, was, wasHash)
 	k.tellDead(sub, all[at].Floor, now, nowHash)
+	if s := &all[at]; len(k.Row.Packed) == 0 {
+		s.Bytes += s.Weight(sub, now, k.now) - s.Weight(sub, was, k.now)
+	}
 	all[at].Replace(was, now, wasHash, nowHash, k.now)
 	if was != nil && was.gone(k.Forgotten) {
 		wasHash = 0
@@ -299,20 +302,6 @@ func (k *KeyState) collectElement(e *ElementState, g HLC) bool {
 	}
 	k.summarize(e.Sub, &was, &e.Row)
 	return true
-}
-
-// CollectExpired removes from the view's elements what is dead for good at the watermark g, and returns those that it changed. Where all
-// elements are in the view it counts them anew.
-func (k *KeyState) CollectExpired(g HLC) (changed []*ElementState) {
-	for i := range k.Elements {
-		if e := &k.Elements[i]; e.Row.Key != nil && k.collectElement(e, g) {
-			changed = append(changed, e)
-		}
-	}
-	if k.AllElements {
-		k.Recount(func(func([]byte, *ElementRow) bool) {})
-	}
-	return changed
 }
 
 // Mixed reports whether more than one type is alive. All elements must be in the view then for Type to tell which one shows.

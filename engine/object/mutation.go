@@ -23,6 +23,7 @@ type Change struct {
 	SetElement   bool
 	DropElement  bool
 	KeepTTL      bool // SetElement: the element's expiry stays
+	EndExpiry    bool // an expiry of the element that has passed becomes a tombstone
 	PutSibling   bool
 	DropSiblings bool
 
@@ -124,6 +125,11 @@ func (m *Mutation) SetElementKeepTTL(key int, sub, v []byte) {
 // ExpireElement adds a write of the expiry of one field of a hash: at in ms since the Unix epoch, 0 for none.
 func (m *Mutation) ExpireElement(key int, sub []byte, at int64) {
 	m.Changes = append(m.Changes, Change{Key: key, Sub: sub, SetExpiry: true, ExpireAt: at})
+}
+
+// EndElementExpiry adds the replacement of a field's expiry that has passed with a tombstone: see ElementRow.ExpiryTombstone.
+func (m *Mutation) EndElementExpiry(key int, sub []byte) {
+	m.Changes = append(m.Changes, Change{Key: key, Sub: sub, EndExpiry: true})
 }
 
 // AddToElement adds an increment of one field of a hash.

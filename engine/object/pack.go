@@ -261,6 +261,7 @@ func (k *KeyState) Unpacked() {
 	if k.Row.Packed == nil {
 		return
 	}
+	k.weighUnpacked()
 	if k.Window != 0 && len(k.Row.Summaries) > 0 {
 		k.Row.Dead = Dead{}
 		tell := func(sub []byte, e *ElementRow) {

@@ -21,6 +21,11 @@ type Summary struct {
 	// Expires is the earliest time, in ms since the Unix epoch, at which a counted element expires by itself; 0 for never. Removals leave
 	// it as it is, too. Once it has passed, Count is how many were alive at that time.
 	Expires int64
+
+	// Bytes is the length of the subs and the values of the counted elements. It is not kept while they are packed.
+	Bytes int64
+	// Partial says that the summary was made before store format 4. Bytes is then only the change since, which may be negative.
+	Partial bool
 }
 
 // at returns the time that Count is of.
@@ -93,9 +98,16 @@ const summariesIndexed = 0x20
 // summariesDead is another: the tombstones that the digests cover follow the summaries.
 const summariesDead = 0x10
 
+// summariesSized is another: each summary ends with its Bytes, shifted left by one, and Partial in the lowest bit. Without it they are partial
+// and have no bytes, or the elements are packed.
+const summariesSized = 0x08
+
 // elementsLen returns the length of what appendElements appends.
 func (r *KeyRow) elementsLen() int {
 	n := summariesLen(r.Summaries) + r.Dead.encodedLen()
+	if r.sized() {
+		n += 8 * len(r.Summaries)
+	}
 	if len(r.Packed) > 0 {
 		n += 2 + len(r.Packed)
 	}
@@ -122,7 +134,7 @@ func summariesLen(ss []Summary) int {
 // appendElements appends the summaries, then the length and the bytes of the packed elements, if any.
 func (r *KeyRow) appendElements(dst []byte) []byte {
 	at := len(dst)
-	dst = appendSummaries(dst, r.Summaries)
+	dst = appendSummaries(dst, r.Summaries, r.sized())
 	if r.Indexed {
 		dst[at] |= summariesIndexed
 	}
@@ -137,14 +149,16 @@ func (r *KeyRow) appendElements(dst []byte) []byte {
 	return dst
 }
 
-// appendSummaries appends a count of one byte and the summaries: kind, count, digest, floor, oldest, latest, expires ?.
-func appendSummaries(dst []byte, ss []Summary) []byte {
-	expire := expireEver(ss)
+// appendSummaries appends a count of one byte and the summaries: kind, count, digest, floor, oldest, latest, expires ?, bytes ?.
+func appendSummaries(dst []byte, ss []Summary, sized bool) []byte {
+	first, expire := byte(len(ss)), expireEver(ss)
 	if expire {
-		dst = append(dst, byte(len(ss))|summariesExpire)
-	} else {
-		dst = append(dst, byte(len(ss)))
+		first |= summariesExpire
 	}
+	if sized {
+		first |= summariesSized
+	}
+	dst = append(dst, first)
 	for i := range ss {
 		s := &ss[i]
 		dst = binary.BigEndian.AppendUint64(append(dst, s.Kind), s.Count)
@@ -152,6 +166,13 @@ func appendSummaries(dst []byte, ss []Summary) []byte {
 		dst = appendStamp(appendStamp(appendStamp(dst, s.Floor), s.Oldest), s.Latest)
 		if expire {
 			dst = binary.BigEndian.AppendUint64(dst, uint64(s.Expires))
+		}
+		if sized {
+			bytes := uint64(s.Bytes << 1)
+			if s.Partial {
+				bytes |= 1
+			}
+			dst = binary.BigEndian.AppendUint64(dst, bytes)
 		}
 	}
 	return dst
@@ -164,7 +185,8 @@ func (r *KeyRow) decodeElements(a *Arena, d *reader) {
 	dead := first&summariesDead != 0
 	d.require(!(r.Indexed && packed) && !(dead && packed))
 	if first &^= summariesPacked | summariesIndexed | summariesDead; first != 0 {
-		r.Summaries = d.summaries(a, first)
+		r.Summaries = d.summaries(a, first, packed)
+		d.require((first&summariesSized != 0) == (!packed && r.sized()))
 	} else {
 		d.require(packed)
 	}
@@ -182,11 +204,14 @@ func (r *KeyRow) decodeElements(a *Arena, d *reader) {
 	r.Packed, d.b = Pack(d.b[:size:size]), d.b[size:]
 }
 
-func (d *reader) summaries(a *Arena, first byte) []Summary {
-	n, size := int(first), summaryLen
-	expire := n&summariesExpire != 0
+func (d *reader) summaries(a *Arena, first byte, packed bool) []Summary {
+	n, size := int(first&^(summariesExpire|summariesSized)), summaryLen
+	expire, sized := first&summariesExpire != 0, first&summariesSized != 0
 	if expire {
-		n, size = n&^summariesExpire, summaryLen+8
+		size += 8
+	}
+	if sized {
+		size += 8
 	}
 	d.require(n > 0 && len(d.b) >= n*size)
 	if d.short {
@@ -199,6 +224,10 @@ func (d *reader) summaries(a *Arena, first byte) []Summary {
 		s.Floor, s.Oldest, s.Latest = d.stamp(), d.stamp(), d.stamp()
 		if expire {
 			s.Expires = int64(d.uint64())
+		}
+		if s.Partial = !packed; sized {
+			bytes := int64(d.uint64())
+			s.Bytes, s.Partial = bytes>>1, bytes&1 != 0
 		}
 		d.require(i == 0 || ss[i-1].Kind < ss[i].Kind)
 	}

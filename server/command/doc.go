@@ -24,7 +24,7 @@
 //     the order in which it was written.
 //   - OBJECT REFCOUNT is 1, also for the small integers that Redis shares.
 //   - OBJECT IDLETIME is refused: access times are not kept.
-//   - MEMORY USAGE is the size of the rows as stored.
+//   - MEMORY USAGE is the size that maxmemory counts, whatever SAMPLES says.
 //   - SRANDMEMBER and HRANDFIELD refuse a negative count whose reply would be over 256 MB.
 //   - WATCH on a missing key does not notice a write that was undone by a delete before EXEC.
 //   - SADD writes members that are there too, and WATCH notices it.
@@ -34,7 +34,7 @@
 //
 // Each field of a hash and each member of a set is a row of its own. An operation names what it looks at (object.ElementRef): HGET and SADD
 // their elements, HLEN and SCARD the number, HGETALL and SINTER all. Those on keys of any type name none, since the key's row knows
-// its type, but for RENAME, COPY, MOVE, OBJECT ENCODING and MEMORY USAGE, which look at all.
+// its type, but for RENAME, COPY, MOVE and OBJECT ENCODING, which look at all.
 //
 // # Blind operations
 //

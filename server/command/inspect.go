@@ -97,9 +97,9 @@ func refuseOf(e resp.Error) evalKey {
 	}
 }
 
-// parseMemoryUsage parses MEMORY USAGE: https://redis.io/commands/memory-usage
+// parseMemoryUsage parses MEMORY USAGE: https://redis.io/commands/memory-usage. The reply is the size that maxmemory counts. That is in the key
+// row, so SAMPLES changes nothing.
 func parseMemoryUsage(args [][]byte, db uint8) (Op, resp.Value) {
-	samples := int64(usageSamples)
 	for i := 3; i < len(args); i++ {
 		if !isWord(args[i], "samples") || i+1 == len(args) {
 			return nil, resp.ErrSyntax.Value()
@@ -112,49 +112,12 @@ func parseMemoryUsage(args [][]byte, db uint8) (Op, resp.Value) {
 		case n < 0:
 			return nil, resp.ErrSyntax.Value()
 		}
-		samples = n
 	}
-	ref := object.KeyRef{DB: db, Name: args[2]}
-	eval := func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value { return memoryUsage(k, ref) }
-	return onLongKey(object.TypeNone, ref.Name, db, eval, func(_ *object.Input, k *object.KeyState, long *Long) resp.Value {
-		size, count := keyUsage(k, ref), long.Count
-		long.Answer = func(all Elements, _ Memory) (resp.Value, error) { return sampledUsage(all, ref, size, count, samples) }
-		return resp.None()
-	}), resp.Value{}
-}
-
-// usageSamples is Redis's default.
-const usageSamples = 5
-
-// sampledUsage is memoryUsage for a long collection: its first elements stand for the others, as in Redis. 0 samples are all.
-func sampledUsage(all Elements, ref object.KeyRef, size, count int, samples int64) (resp.Value, error) {
-	seen, sum := 0, 0
-	err := all.Each(func(name []byte, e *object.ElementRow) bool {
-		sum += keyLen(ref) + 1 + len(name) + e.EncodedLen()
-		seen++
-		return int64(seen) != samples
-	})
-	return resp.Int(int64(size + sum*count/max(seen, 1))), err
-}
-
-func keyLen(ref object.KeyRef) int {
-	return len(object.AppendRowKey(nil, object.Secret{}, 0, ref, nil))
-}
-
-// keyUsage is the length of the key's row and of its key.
-func keyUsage(k *object.KeyState, ref object.KeyRef) int { return keyLen(ref) + k.Row.EncodedLen() }
-
-// memoryUsage is the length in bytes of the key's row, of the rows of its living elements, and of the keys of these rows as the store has
-// them, before compression. SAMPLES counts for long collections only.
-func memoryUsage(k *object.KeyState, ref object.KeyRef) resp.Value {
-	if !k.Exists() {
-		return resp.Nil()
-	}
-	key, size := keyLen(ref), keyUsage(k, ref)
-	for i := range k.Elements {
-		if e := &k.Elements[i]; k.Shows(&e.Row) {
-			size += key + len(e.Sub) + e.Row.EncodedLen()
+	keyLen := len(object.AppendRowKey(nil, object.Secret{}, 0, object.KeyRef{DB: db, Name: args[2]}, nil))
+	return onlySubKey(func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+		if !k.Exists() {
+			return resp.Nil()
 		}
-	}
-	return resp.Int(int64(size))
+		return resp.Int(k.Row.Size(k.Database).Total(keyLen))
+	})(args, db)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -100,12 +101,24 @@ func TestLongInspection(t *testing.T) {
 		if v := l.do("OBJECT", "ENCODING", key); v.Str != encoding || show(v) != show(s.do("OBJECT", "ENCODING", key)) {
 			t.Errorf("OBJECT ENCODING %s: %s", key, show(v))
 		}
-		exact := s.do("MEMORY", "USAGE", key).Int
-		if got := l.do("MEMORY", "USAGE", key, "SAMPLES", "0").Int; got != exact {
-			t.Errorf("MEMORY USAGE %s of all is %d, want %d", key, got, exact)
-		}
-		if got := l.do("MEMORY", "USAGE", key).Int; math.Abs(float64(got-exact)) > float64(exact)/20 {
-			t.Errorf("MEMORY USAGE %s is %d, want about %d", key, got, exact)
+	}
+}
+
+// MEMORY USAGE is exact without a look at the elements, whichever of them are large.
+func TestLongMemoryUsage(t *testing.T) {
+	s := newStore(t)
+	s.do("RPUSH", "l", strings.Repeat("x", 100_000))
+	for i := range 50 {
+		s.do("RPUSH", "l", fmt.Sprint(i))
+	}
+	keyLen := len(object.AppendRowKey(nil, testSecret, 0, ref("l"), nil))
+	want := keyLen + len(s.rows[storeKey(ref("l"))])
+	for _, sub := range s.subs(ref("l")) {
+		want += keyLen + len(sub) + len(s.rows[elementKey(ref("l"), sub)])
+	}
+	for _, samples := range []string{"0", "5"} {
+		if got := s.do("MEMORY", "USAGE", "l", "SAMPLES", samples).Int; got != int64(want) {
+			t.Errorf("MEMORY USAGE with %s samples is %d, want %d", samples, got, want)
 		}
 	}
 }

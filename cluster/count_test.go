@@ -1,0 +1,193 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// setField writes one field of a hash; a ttl of 0 is none.
+func (b *bench) setField(name, field, value string, ttl time.Duration) {
+	b.t.Helper()
+	b.onField(name, field, func(m *object.Mutation, in *object.Input, sub []byte) {
+		m.SetElementUntil(0, sub, []byte(value), int64(one(ttl > 0))*(in.Now()+ttl.Milliseconds()))
+	})
+}
+
+func (b *bench) onField(name, field string, do func(m *object.Mutation, in *object.Input, sub []byte)) {
+	b.t.Helper()
+	sub := object.Field([]byte(field))
+	c, o := b.call(name, true, func(m *object.Mutation, in *object.Input) { do(m, in, sub) })
+	o.subs = [][]byte{sub}
+	b.run(c)
+}
+
+// sizeOfRows is the slow twin of Node.DataBytes. It reads every element, and takes no size from a key row. REQUIRES: nothing has expired.
+func sizeOfRows(t testing.TB, n *Node) (sum int64) {
+	t.Helper()
+	var k object.KeyState
+	err := n.store.Scan([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, func(key, row []byte) bool {
+		rk, err := object.ParseRowKey(key)
+		var e object.ElementRow
+		switch {
+		case err != nil || rk.Database:
+		case len(rk.Sub) == 0:
+			k = object.KeyState{Database: n.partitionOf(rk.Slot).tombstoneLocked(rk.Ref.DB)}
+			if err = k.Row.DecodeRow(bytes.Clone(row)); k.Row.Stored(k.Database) {
+				sum += int64(len(key) + len(row))
+			}
+			k.Look(n.clock.Read())
+		default:
+			err = e.DecodeRow(row)
+			if value, _, ok := k.Shown(&object.ElementState{Sub: rk.Sub, Row: e}); ok {
+				first := object.ElementRow{Stamp: e.Stamp, Value: value}
+				sum += int64(len(key) + first.EncodedLen())
+			}
+		}
+		if err != nil {
+			t.Error(err)
+		}
+		return true
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sum
+}
+
+func (b *bench) wantExactSize(when string) {
+	b.t.Helper()
+	synctest.Wait()
+	if got, want := b.node.DataBytes(), sizeOfRows(b.t, b.node); got != want {
+		b.t.Fatalf("%s: %d bytes are counted, the rows have %d", when, got, want)
+	}
+}
+
+// writeAtRandom makes one change of a few keys, whose hashes grow past what is packed, and shrink again.
+func (b *bench) writeAtRandom(r *rand.Rand) {
+	name, field, value := fmt.Sprint("k", r.IntN(5)), fmt.Sprint(r.IntN(40)), strings.Repeat("v", r.IntN(1<<r.IntN(11)))
+	ttl := time.Duration(r.IntN(8)/7*(1+r.IntN(3))) * time.Second
+	switch verb := r.IntN(200); {
+	case verb == 0:
+		if err := b.node.Flush(r.IntN(3) - 1); err != nil {
+			b.t.Fatal(err)
+		}
+	case verb < 3:
+		b.del(name)
+	case verb < 6:
+		c, _ := b.call(name, true, func(m *object.Mutation, in *object.Input) { m.Expire(0, in.Now()+1000) })
+		b.run(c)
+	case verb < 20:
+		b.set(uint8(r.IntN(2)), "s"+name, value, ttl)
+	case verb < 40:
+		b.onField(name, "n"+field, func(m *object.Mutation, _ *object.Input, sub []byte) { m.AddToElement(0, sub, 77) })
+	case verb < 80:
+		b.onField(name, field, func(m *object.Mutation, _ *object.Input, sub []byte) { m.DropElement(0, sub) })
+	default:
+		b.setField(name, field, value, ttl)
+	}
+}
+
+// The counted size is that of the rows after every kind of write, after expiry, and after clean and unclean restarts.
+func TestSizeIsExact(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rand.New(rand.NewPCG(1, 2))
+		b := start(t, newHeldStore(), nil, 0)
+		for round := range 6 {
+			for i := range 250 {
+				b.writeAtRandom(r)
+				b.wantExactSize(fmt.Sprint("write ", i, " of round ", round))
+			}
+			time.Sleep(4 * time.Second)
+			b.wantExactSize("after expiry")
+			b.node.Close()
+			counts := b.node.SaveCounts()
+			if round%2 == 1 {
+				counts = nil
+			}
+			b = start(t, b.store, counts, b.node.Latest())
+			b.writeAtRandom(r) // perhaps while the keys are being counted
+			b.wantExactSize("after a restart")
+		}
+		b.node.Close()
+	})
+}
+
+// Counting ends whatever the number of keys in a partition is.
+func TestCountWholeChunks(t *testing.T) {
+	for _, keys := range []int{countChunk, 2 * countChunk} {
+		b := start(t, newHeldStore(), nil, 0)
+		for i := range keys {
+			b.set(0, fmt.Sprintf("%05dx", i), "v", 0) // all in one slot
+		}
+		b.node.Close()
+		p := b.node.partitionOf(slotOf("00000x"))
+		b.node.counts.forget(0)
+		p.counted = false
+		for steps, more := 0, true; more; steps++ {
+			var err error
+			if more, err = p.countSome(new(bool)); err != nil || steps > 2 {
+				t.Fatalf("%d keys: step %d: %v", keys, steps, err)
+			}
+		}
+		if got, _ := b.node.Size(0); got != int64(keys) {
+			t.Errorf("%d keys are counted of %d", got, keys)
+		}
+	}
+}
+
+// withoutSizes rewrites the key rows of a store as format 3 has them.
+func withoutSizes(t *testing.T, s *heldStore) {
+	t.Helper()
+	for key, row := range s.rows {
+		var r object.KeyRow
+		if !isKeyRow([]byte(key)) {
+			continue
+		}
+		if err := r.DecodeRow(row); err != nil {
+			t.Fatal(err)
+		}
+		old := r.WithoutSizes()
+		s.rows[key] = old.AppendRow(nil)
+	}
+}
+
+// Collections of older store formats get their size in the background, also while they are written.
+func TestOldCollectionsAreMeasured(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := start(t, newHeldStore(), nil, 0)
+		for _, name := range []string{"idle", "written", "replaced", "deleted"} {
+			b.hash(name, 1000, 0)
+		}
+		b.hash("packed", 3, 0)
+		b.node.Close()
+		withoutSizes(t, b.store)
+
+		b = start(t, b.store, b.node.SaveCounts(), b.node.Latest()) // with saved counts nothing is measured in the background
+		measure := func(name string, meanwhile func()) {
+			t.Helper()
+			key := object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
+			if err := b.node.partitionOf(slotOf(name)).measure(t.Context(), key, meanwhile); err != nil {
+				t.Fatal(err)
+			}
+		}
+		b.setField("written", "before", strings.Repeat("x", 5000), 0)
+		measure("written", func() { b.setField("written", "before", "short", 0) })
+		measure("deleted", func() { b.del("deleted") })
+		measure("replaced", func() {
+			b.del("replaced")
+			b.hash("replaced", 500, 0)
+		})
+		b.node.Close()
+
+		b = start(t, b.store, []byte{1}, b.node.Latest()) // counts of format 1
+		defer b.node.Close()
+		b.wantExactSize("after the upgrade")
+	})
+}

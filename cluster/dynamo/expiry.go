@@ -1,0 +1,40 @@
+package dynamo
+
+import "github.com/rondokv/rondo/engine/object"
+
+// ExpiryOp replaces expiries that have passed with tombstones: that of a key, or those of some of its fields. It is an ordinary write at the
+// key's primary, so at QUORUM it has seen every acknowledged PERSIST and EXPIRE, and it leaves alone what these have kept alive.
+type ExpiryOp struct {
+	Key    [1]object.KeyRef
+	Fields [][]byte // subs, no two equal; empty for the key's own expiry
+
+	// Expired is set by Eval if the key's own expiry hid something.
+	Expired bool
+}
+
+// MaxExpiryFields is how many fields one ExpiryOp should name. It bounds for how long the operation holds its partition.
+const MaxExpiryFields = 128
+
+// Reads implements Op.
+func (o *ExpiryOp) Reads() object.ReadSet {
+	reads := object.ReadSet{Keys: o.Key[:]}
+	for _, sub := range o.Fields {
+		reads.Elements = append(reads.Elements, object.ElementRef{Sub: sub})
+	}
+	return reads
+}
+
+// Eval implements Op.
+func (o *ExpiryOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
+	k := &v.Keys[0]
+	if len(o.Fields) == 0 && k.ExpiryPassed() {
+		// The key may have been written since it expired, or have been empty before. Its expiry would stay in the row for ever then.
+		o.Expired = k.HidesExpired()
+		m.Expire(0, 0)
+	}
+	for _, sub := range o.Fields {
+		if k.ElementExpiryPassed(sub) {
+			m.EndElementExpiry(0, sub)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Key rows of store formats 1 to 3 do not have the size of their elements. Writes record their change of size in such a row all the same, so
+// the elements can be measured in a snapshot while clients go on writing: the row lacks the measured size less the change that it had recorded
+// when the snapshot was taken.
+
+// measureLocked is the first step. It returns the key row and a snapshot of the same instant.
+func (p *partition) measureLocked(key []byte) (row object.KeyRow, s object.Snapshot, err error) {
+	encoded, err := p.node.store.Get(nil, key)
+	if err != nil || encoded == nil {
+		return row, nil, err
+	}
+	if err := row.DecodeRow(encoded); err != nil || !row.Partial() {
+		return row, nil, err
+	}
+	return row, p.node.store.Snapshot(), nil
+}
+
+// measureAll completes the sizes of all keys of a partition that lack them.
+func (p *partition) measureAll(ctx context.Context, yield func()) error {
+	lo, hi := p.node.partitionRange(p.number)
+	for lo != nil {
+		var partial [][]byte
+		from := lo
+		lo = nil
+		err := scanKeys(p.node.store, from, hi, func(_ object.RowKey, key, encoded []byte) (bool, error) {
+			if len(partial) == countChunk {
+				lo = bytes.Clone(key)
+				return false, nil
+			}
+			var row object.KeyRow
+			err := row.DecodeRow(encoded)
+			if err == nil && row.Partial() {
+				partial = append(partial, bytes.Clone(key))
+			}
+			return true, err
+		})
+		for i := 0; i < len(partial) && err == nil; i++ {
+			err = p.measure(ctx, partial[i], yield)
+		}
+		if err != nil {
+			return fmt.Errorf("measure collections: %w", err)
+		}
+	}
+	return nil
+}
+
+// measure completes the size of one key. It reads the elements without the partition's mutex.
+func (p *partition) measure(ctx context.Context, key []byte, yield func()) error {
+	p.mu.Lock()
+	row, snapshot, err := p.measureLocked(key)
+	now := p.node.clock.Read()
+	p.mu.Unlock()
+	if snapshot == nil {
+		return err
+	}
+	lacking, seen := map[byte]int64{}, 0
+	for i := range row.Summaries {
+		lacking[row.Summaries[i].Kind] = -row.Summaries[i].Bytes
+	}
+	var bad error
+	lo, hi := object.ElementRange(key)
+	err = snapshot.Scan(lo, hi, func(at, encoded []byte) bool {
+		if seen++; seen%countChunk == 1 {
+			yield()
+		}
+		var e object.ElementRow
+		if bad = e.DecodeRow(encoded); bad != nil {
+			return false
+		}
+		for i := range row.Summaries {
+			s := &row.Summaries[i]
+			lacking[s.Kind] += s.Weight(at[len(key):], &e, now)
+		}
+		return ctx.Err() == nil
+	})
+	if err = errors.Join(err, bad, ctx.Err(), snapshot.Close()); err != nil {
+		return err
+	}
+	return p.rewrite(key, func(k *object.KeyState) bool {
+		for kind, bytes := range lacking {
+			k.Row.Complete(kind, bytes)
+		}
+		return true
+	})
+}
+
+// rewrite stores a key row again if change says that it has changed it, or removes it if nothing is left. The change must be invisible to other
+// replicas, because none of them gets it.
+func (p *partition) rewrite(key []byte, change func(*object.KeyState) bool) error {
+	p.mu.Lock()
+	batches, err := p.rewriteLocked(key, change)
+	p.mu.Unlock()
+	return errors.Join(err, settleAll(batches))
+}
+
+func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool) ([]stored, error) {
+	rk, err := object.ParseRowKey(key)
+	if err != nil || p.core == nil {
+		return nil, err
+	}
+	k, found, err := p.keyLocked(key, rk.Ref.DB)
+	if !found {
+		return nil, err
+	}
+	count := dynamo.Count{Slot: rk.Slot, DB: rk.Ref.DB, Key: key, Before: dynamo.PresenceOf(&k)}
+	if !change(&k) {
+		return nil, nil
+	}
+	w := object.Write{Key: key}
+	if !k.Row.IsZero() || k.Row.HasElements {
+		w.Row = k.Row.AppendRow(nil)
+	}
+	commit, err := p.node.store.ApplyFreeing([]object.Write{w})
+	if err != nil {
+		return nil, err
+	}
+	count.After = dynamo.PresenceOf(&k)
+	p.countLocked([]dynamo.Count{count})
+	return []stored{{p, commit, p.core.Batch(nil)}}, nil
+}
+
+// keyLocked reads a key row.
+func (p *partition) keyLocked(key []byte, db uint8) (k object.KeyState, found bool, err error) {
+	k.Database = p.tombstoneLocked(db)
+	row, err := p.node.store.Get(nil, key)
+	if err != nil || row == nil {
+		return k, false, err
+	}
+	err = k.Row.DecodeRow(row)
+	return k, err == nil, err
+}

@@ -1,0 +1,52 @@
+package object
+
+// An expiry that has passed only hides data, because a replica may have missed that it was moved. The key's primary reads the key at QUORUM and
+// then replaces the expiry with a tombstone, which deletion rounds can purge.
+
+// ExpiryPassed reports whether the key has an expiry that has passed at the time of Look and was not replaced with a tombstone yet.
+func (k *KeyState) ExpiryPassed() bool { return k.passed }
+
+// ElementExpiryPassed is ExpiryPassed for an element in the view.
+func (k *KeyState) ElementExpiryPassed(sub []byte) bool {
+	i, ok := k.FindElement(sub)
+	if !ok {
+		return false
+	}
+	_, passed := k.Elements[i].Row.ExpiryTombstone(k.Clear, k.now)
+	return passed
+}
+
+// ExpiryTombstone returns the tombstone that replaces the element's expiry, if that is above the clear of its key and has passed at now.
+//
+// The tombstone has the last stamp of the expiry's millisecond, not the stamp of the operation that writes it. So it covers exactly what the
+// expiry hid: a later write that the operation has not seen survives, and two nodes that both write it write the same row.
+func (e *ElementRow) ExpiryTombstone(clear Stamp, now HLC) (ElementRow, bool) {
+	if e.Key == nil || !expiryPassed(e.Key.Expiry.At, now) || !clear.Before(e.Key.Expiry.Stamp) {
+		return ElementRow{}, false
+	}
+	at := expiryClear(e.Key.Expiry.At)
+	return ElementRow{Stamp: at, Replaced: at.Below(), Tombstone: true}, true
+}
+
+// endElementExpiry replaces the expiry of an element with its tombstone, if it has passed.
+func (k *KeyState) endElementExpiry(sub []byte) {
+	i, ok := k.FindElement(sub)
+	if !ok {
+		return
+	}
+	if tombstone, passed := k.Elements[i].Row.ExpiryTombstone(k.Clear, k.now); passed {
+		// A merge fails only for different rows with one stamp, and this row is a function of its stamp.
+		_, _ = k.MergeElement(sub, &tombstone)
+	}
+}
+
+// DropCoveredExpiry removes an expiry that the tombstone of the database covers, and the value that it covers. It reports whether there was
+// such an expiry.
+func (r *KeyRow) DropCoveredExpiry(database Stamp) bool {
+	if r.Expiry.At == 0 || database.Before(r.Expiry.Stamp) {
+		return false
+	}
+	r.Expiry = Expiry{}
+	r.dropCovered(database)
+	return true
+}
