@@ -39,7 +39,7 @@ func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration)
 }
 
 // Receive implements peer.Handler.
-func (m *Membership) Receive(from object.NodeID, ms []wire.Message) {
+func (m *Membership) Receive(from object.NodeID, ms []wire.Message, _ func()) {
 	if core := m.core.Load(); core != nil {
 		core.Receive(from, ms)
 		return

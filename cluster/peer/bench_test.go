@@ -20,7 +20,7 @@ type answerer struct {
 	row   []byte
 }
 
-func (a *answerer) Receive(from object.NodeID, ms []wire.Message) {
+func (a *answerer) Receive(from object.NodeID, ms []wire.Message, _ func()) {
 	<-a.ready
 	for _, m := range ms {
 		q, ok := m.(*wire.Read)
@@ -39,7 +39,7 @@ type asker struct {
 	waiting []chan struct{} // by the id of the request
 }
 
-func (a *asker) Receive(_ object.NodeID, ms []wire.Message) {
+func (a *asker) Receive(_ object.NodeID, ms []wire.Message, _ func()) {
 	for _, m := range ms {
 		a.waiting[m.Head().ID] <- struct{}{}
 	}

@@ -39,6 +39,8 @@
 // buffers grow only as bytes arrive, and an idle connection keeps 4 KiB. Long messages are handed over on a goroutine of their own,
 // one at a time for each connection. Those that wait for it are bounded in bytes; more are dropped.
 //
+// The handler can detach a call that takes long. The connection then continues on a new goroutine.
+//
 // ErrRow costs the frame, every other error of wire the connection.
 //
 // # Who is up

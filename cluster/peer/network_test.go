@@ -158,14 +158,19 @@ type node struct {
 	events []string // "up 2", "down 2"
 	hold   chan struct{}
 	more   chan struct{} // signalled by every call
+
+	detaches bool // Receive detaches before it waits for hold
 }
 
-func (n *node) Receive(from object.NodeID, ms []wire.Message) {
+func (n *node) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	n.mu.Lock()
 	n.got = append(n.got, ms...)
-	hold := n.hold
+	hold, detaches := n.hold, n.detaches
 	n.mu.Unlock()
 	n.poke()
+	if detaches {
+		detach()
+	}
 	if hold != nil {
 		<-hold
 	}

@@ -32,7 +32,10 @@ type Handler interface {
 	// It is called on the connection's goroutine, so nothing more is read from that peer meanwhile. If pings wait for longer than
 	// Limits.DownAfter, the peer takes this node for dead. Messages above 256 KiB come one at a time on another goroutine,
 	// concurrently with the others. While a peer replaces its connection, two calls of each kind may be under way.
-	Receive(from object.NodeID, ms []wire.Message)
+	//
+	// A call that takes long may call detach once, from any goroutine, before it returns. The connection then continues on a new
+	// goroutine, and the slice is no longer valid. The handler must limit the number and the bytes of detached calls.
+	Receive(from object.NodeID, ms []wire.Message, detach func())
 	// Up and Down report that the link to a peer began to work in both directions, or ceased to. A peer is down until its first
 	// Up; then the two alternate. They are called one at a time for all peers. Messages may still come from a peer that is down,
 	// and be sent to it: the reports are a little late, and one direction may work alone.

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -41,6 +43,10 @@ type reader struct {
 
 	chunk    []byte // room for short frames
 	messages []wire.Message
+
+	conn  io.Reader
+	ended bool
+	bad   error // how the peer violated the protocol
 }
 
 func newReader(k *link, h *half) *reader {
@@ -50,29 +56,35 @@ func newReader(k *link, h *half) *reader {
 // run reads until the connection ends. An error means that the peer violated the protocol.
 func (r *reader) run() error {
 	defer r.end()
-	k, conn := r.link, sys.Socket(r.half.conn)
-	for {
-		n, err := conn.Read(r.buf[r.have:])
-		if n > 0 {
-			r.have += n
-			if !k.heard.Load() {
-				k.heard.Store(true)
-			}
-			k.bytesIn.Add(uint64(n))
-			full := r.have == len(r.buf)
-			bad := r.split()
-			r.deliver()
-			if bad == nil {
-				bad = r.fit(n, full)
-			}
-			if bad != nil {
-				return bad
-			}
+	r.conn = sys.Socket(r.half.conn)
+	r.link.feed(r)
+	return r.bad
+}
+
+// next implements source: it reads once, and decodes the complete frames.
+func (r *reader) next() ([]wire.Message, bool) {
+	if r.ended {
+		return nil, false
+	}
+	clear(r.messages)
+	if r.messages = r.messages[:0]; cap(r.messages) > keepMessages {
+		r.messages = nil
+	}
+	k := r.link
+	n, err := r.conn.Read(r.buf[r.have:])
+	if n > 0 {
+		r.have += n
+		if !k.heard.Load() {
+			k.heard.Store(true)
 		}
-		if err != nil {
-			return nil // closed by the peer, replaced, or broken
+		k.bytesIn.Add(uint64(n))
+		full := r.have == len(r.buf)
+		if r.bad = r.split(); r.bad == nil {
+			r.bad = r.fit(n, full)
 		}
 	}
+	r.ended = err != nil || r.bad != nil // err: closed by the peer, replaced, or broken
+	return r.messages, true
 }
 
 // split decodes the complete frames of the buffer.
@@ -157,19 +169,6 @@ func (r *reader) control(frame []byte) error {
 	return nil
 }
 
-// deliver hands the decoded messages to the handler.
-func (r *reader) deliver() {
-	if len(r.messages) == 0 {
-		return
-	}
-	r.link.received.Add(uint64(len(r.messages)))
-	r.link.links.handler.Receive(r.link.id, r.messages)
-	clear(r.messages)
-	if r.messages = r.messages[:0]; cap(r.messages) > keepMessages {
-		r.messages = nil
-	}
-}
-
 // fit adapts the size of the buffer. For a frame that does not end in it, it grows, but never beyond twice what has arrived.
 // Otherwise its size follows how much one read returns. full says that the read of n bytes filled the buffer.
 func (r *reader) fit(n int, full bool) error {
@@ -191,7 +190,7 @@ func (r *reader) fit(n int, full bool) error {
 		r.calm = 0
 	default:
 		if r.calm++; r.calm >= calmReads && r.have == 0 {
-			size, r.calm, r.chunk, r.messages = smallBuffer, 0, nil, nil
+			size, r.calm, r.chunk, r.messages = smallBuffer, 0, nil, slices.Clone(r.messages)
 		}
 	}
 	if r.want != 0 {

@@ -10,7 +10,12 @@ import (
 // taker hands the long messages of one connection to the node, on a goroutine of its own. To check, merge and store tens of
 // megabytes takes longer than pings and other messages may wait.
 type taker struct {
+	link   *link
+	half   *half
 	frames chan longFrame
+
+	holds int  // bytes counted for the message that the handler has
+	timed bool // link.handled is the time of that message
 }
 
 // longFrame is the frame of a long message.
@@ -55,9 +60,9 @@ func (r *reader) piece(body []byte) error {
 // hand gives a frame to the taker.
 func (r *reader) hand(f longFrame) {
 	if r.taker == nil {
-		t := &taker{frames: make(chan longFrame, takerFrames)}
+		t := &taker{link: r.link, half: r.half, frames: make(chan longFrame, takerFrames)}
 		r.taker = t
-		r.link.links.owned.Go(func() { t.run(r.link, r.half) })
+		r.link.links.owned.Go(func() { t.link.feed(t) })
 	}
 	select {
 	case r.taker.frames <- f:
@@ -75,37 +80,31 @@ func (r *reader) end() {
 	}
 }
 
-func (t *taker) run(k *link, h *half) {
-	for f := range t.frames {
-		if k.links.ctx.Err() == nil {
-			if err := k.take(&f); err != nil {
-				k.complain(err)
-				k.loseIn(h)
-			}
-		}
-		k.held.Add(-int64(f.size))
+// next implements source: it waits for a long message, and decodes it.
+func (t *taker) next() ([]wire.Message, bool) {
+	k := t.link
+	k.held.Add(-int64(t.holds))
+	if t.timed {
+		k.handled.Store(0)
 	}
-}
-
-// take decodes a long message and hands it to the handler.
-func (k *link) take(f *longFrame) error {
+	f, ok := <-t.frames
+	if t.holds, t.timed = f.size, false; !ok || k.links.ctx.Err() != nil {
+		return nil, ok
+	}
 	m, err := wire.Decode(f.bytes)
-	if errors.Is(err, wire.ErrRow) {
+	switch {
+	case errors.Is(err, wire.ErrRow):
 		k.badRows.Add(1)
-		return nil
-	}
-	if err != nil {
-		return err
+		return nil, true
+	case err != nil:
+		k.complain(err)
+		k.loseIn(t.half)
+		return nil, true
 	}
 	now := k.links.now()
 	if h := m.Head(); h.Budget > 0 { // minus the time since its first piece
 		h.Budget = uint32(max(1, int64(h.Budget)-int64((now-f.began)/time.Millisecond)))
 	}
-	mine := k.handled.CompareAndSwap(0, int64(now)) // fails while the handler has one from an earlier connection
-	k.received.Add(1)
-	k.links.handler.Receive(k.id, []wire.Message{m})
-	if mine {
-		k.handled.Store(0)
-	}
-	return nil
+	t.timed = k.handled.CompareAndSwap(0, int64(now)) // fails while the handler has one from an earlier connection
+	return []wire.Message{m}, true
 }
