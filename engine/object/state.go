@@ -27,9 +27,14 @@ func (k *KeyState) Merge(in *KeyState) (lost bool, err error) {
 	}
 	k.dirty = k.dirty || !sameRow(&was, &k.Row)
 	k.Look(k.now)
+	var added *[]ElementState
+	if len(in.Elements) >= manyInserts {
+		added = new(make([]ElementState, 0, max(len(in.Elements)-len(k.Elements), 0)))
+		defer func() { k.insertSorted(*added) }()
+	}
 	for i := range in.Elements {
 		e := &in.Elements[i]
-		gone, err := k.MergeElement(e.Sub, &e.Row)
+		gone, err := k.mergeElement(e.Sub, &e.Row, added)
 		if err != nil {
 			return false, err
 		}
@@ -41,6 +46,11 @@ func (k *KeyState) Merge(in *KeyState) (lost bool, err error) {
 // MergeElement takes over one element row; sub and the row's value are kept. It ignores an element that a clear covers, since
 // that is dead wherever the clear is known. REQUIRES: the key row and Database were merged before.
 func (k *KeyState) MergeElement(sub []byte, in *ElementRow) (lost bool, err error) {
+	return k.mergeElement(sub, in, nil)
+}
+
+// mergeElement is MergeElement. If added is not nil, an element that the view lacks is appended to it instead of being inserted.
+func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementState) (lost bool, err error) {
 	clear := MaxOf(k.Database, k.Row.Tombstone)
 	if in.IsZero() || !clear.Before(in.Stamp) {
 		return false, nil
@@ -53,7 +63,11 @@ func (k *KeyState) MergeElement(sub []byte, in *ElementRow) (lost bool, err erro
 	k.holdElements(sub[0])
 	i, ok := k.FindElement(sub)
 	if !ok {
-		k.Elements = slices.Insert(k.Elements, i, ElementState{Sub: sub, Row: *in, dirty: true})
+		if e := (ElementState{Sub: sub, Row: *in, dirty: true}); added != nil {
+			*added = append(*added, e)
+		} else {
+			k.Elements = slices.Insert(k.Elements, i, e)
+		}
 		k.summarize(sub, nil, in)
 		return false, nil
 	}
