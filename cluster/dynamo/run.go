@@ -204,17 +204,18 @@ func runsOf(k *wire.KeyRead, key int) (refs []object.ElementRef) {
 	return refs
 }
 
-// withoutRuns returns a key as it is sent after a write: of the runs that were read only what has changed. The replicas that were asked have the
-// rest, and a pop reads more than it takes.
+// withoutRuns returns a key as it is sent after a write: of the runs that were read, or of a whole collection, only the changed elements. The
+// replicas that were asked have the rest, and a pop or LREM reads more than it takes.
 func withoutRuns(k *object.KeyState) *object.KeyState {
-	if len(k.Runs) == 0 {
+	whole := k.AllElements && k.Scope != object.ScopeType // replicas have compared all elements
+	if len(k.Runs) == 0 && !whole {
 		return k
 	}
 	sent := *k
 	sent.Elements = nil
 	for i := range k.Elements {
 		e := &k.Elements[i]
-		if e.Dirty() || !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.Holds(e.Sub) }) {
+		if e.Dirty() || !whole && !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.Holds(e.Sub) }) {
 			sent.Elements = append(sent.Elements, *e)
 		}
 	}
