@@ -7,8 +7,11 @@ import (
 	"sync"
 )
 
-// maxErrorCodes bounds the number of codes that are counted. All codes are the server's own, and there are fewer of them.
-const maxErrorCodes = 128
+// Scripts can return any text as an error, so the number and the length of the codes that are counted have limits.
+const (
+	maxErrorCodes   = 128
+	maxErrorCodeLen = 31
+)
 
 // errorStats counts error replies by their code, the first word.
 type errorStats struct {
@@ -21,9 +24,24 @@ type errorCount struct {
 	count int64
 }
 
+// errorCode returns the code of an error reply, in a form that can be part of a field's name in INFO. As in Redis, a text that does not begin
+// with a short word and a space counts as ERR. A line break counts as a space, which is what the client gets for it.
+func errorCode(text string) string {
+	end := strings.IndexAny(text[:min(len(text), maxErrorCodeLen+1)], " \r\n")
+	if end <= 0 {
+		return "ERR"
+	}
+	return strings.Map(func(r rune) rune {
+		if r <= ' ' || r > '~' || r == ':' || r == '#' {
+			return '_'
+		}
+		return r
+	}, text[:end])
+}
+
 // add counts an error reply by its text.
 func (e *errorStats) add(text string) {
-	code, _, _ := strings.Cut(text, " ")
+	code := errorCode(text)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if n, known := e.counts[code]; known {
