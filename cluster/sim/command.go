@@ -32,21 +32,22 @@ const (
 	verbHIncr
 	verbHExpire
 	verbHPersist
-	verbPush  // at the end that the sign of n says
-	verbPop   // likewise
-	verbScore // of a member: ZADD
-	verbBoost // ZINCRBY
-	verbLeave // ZREM
-	verbRank  // how many members are below a score, and from there on
-	verbFlush // of the database in the partition: a command for each of its keys
-	verbNone  // a script did not get to it
-	verbs     = iota
+	verbHSweep // the removal of an expired field
+	verbPush   // at the end that the sign of n says
+	verbPop    // likewise
+	verbScore  // of a member: ZADD
+	verbBoost  // ZINCRBY
+	verbLeave  // ZREM
+	verbRank   // how many members are below a score, and from there on
+	verbFlush  // of the database in the partition: a command for each of its keys
+	verbNone   // a script did not get to it
+	verbs      = iota
 )
 
 func (v verb) String() string {
 	return [...]string{
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
-		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK", "FLUSH", "none",
+		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK", "FLUSH", "none",
 	}[v]
 }
 

@@ -1,8 +1,11 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -52,6 +55,44 @@ func (n *node) checkSummaries(key int) {
 		walk.Recount(func(func([]byte, *object.ElementRow) bool) {})
 		if found := walk.Row.Summaries[0]; found.Count != s.Count || walk.Sum() != n.sumOf(&k, s) || s.Latest.Before(found.Latest) {
 			n.w.fail("I23 counts", key, "node %d has a summary of %d elements above %v and holds %d:\n%s", n.index, s.Count, s.Floor, found.Count, n.w.replicas(key))
+		} else if k.Row.Packed == nil && found.Bytes != s.Bytes {
+			n.w.fail("I23 counts", key, "node %d has a summary of %d bytes and holds %d:\n%s", n.index, s.Bytes, found.Bytes, n.w.replicas(key))
+		}
+	}
+}
+
+// checkCounts checks that a step reports every change that its batch makes to the presence and the size of a key, since the node's totals are
+// the sum of these reports. The batch is about to be stored. After one that clears a database the node counts anew.
+func (n *node) checkCounts(part *dynamo.Partition, writes []object.Write) {
+	r := part.Ready()
+	if len(r.Clears) > 0 {
+		return
+	}
+	for i, wr := range writes {
+		rk, err := object.ParseRowKey(wr.Key)
+		same := func(later object.Write) bool { return bytes.Equal(later.Key, wr.Key) }
+		if err != nil || rk.Database || len(rk.Sub) > 0 || wr.End != nil || slices.ContainsFunc(writes[i+1:], same) {
+			continue
+		}
+		presence := func(row []byte) dynamo.Presence {
+			k := object.KeyState{Database: part.DatabaseTombstone(rk.Ref.DB)}
+			if row == nil || k.Row.DecodeRow(row) != nil {
+				return dynamo.Presence{}
+			}
+			return dynamo.PresenceOf(&k)
+		}
+		_, old := n.stored(wr.Key, wr.Key)
+		told := presence(old)
+		for _, c := range r.Counts {
+			if bytes.Equal(c.Key, wr.Key) {
+				if c.Before != told {
+					n.w.fail("I23 counts", n.w.keyNamed(rk.Ref.Name), "node %d reports that a key was %+v, and had it as %+v", n.index, c.Before, told)
+				}
+				told = c.After
+			}
+		}
+		if now := presence(wr.Row); told != now {
+			n.w.fail("I23 counts", n.w.keyNamed(rk.Ref.Name), "node %d counts a key as %+v, and stores it as %+v", n.index, told, now)
 		}
 	}
 }

@@ -52,6 +52,7 @@ func (n *node) apply(p int, number uint64, writes []object.Write) {
 	w.trace.line(w.now, n.index, onApply, [3]uint64{uint64(p), number, crcs}, func() string { return n.describeWrites(writes) })
 	w.spy.look(w, n, writes)
 	w.delivered(n, writes)
+	n.checkCounts(n.parts[p], writes)
 	var commit object.Commit
 	apply := func() {
 		var err error

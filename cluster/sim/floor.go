@@ -127,6 +127,8 @@ func (r *record) left(i int) (f floor) {
 		f.expiry = s
 	case verbHSet, verbHSetBlind, verbHDel, verbHIncr, verbHExpire, verbHPersist:
 		f.elements[c.field-'a'] = s
+	case verbHSweep:
+		f.elements[c.field-'a'] = r.results[i].swept
 	}
 	return f
 }

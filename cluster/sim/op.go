@@ -19,6 +19,7 @@ type op struct {
 type result struct {
 	stamp   object.Stamp // of the evaluation, this command's tick; a read's has no node
 	applied bool         // it changed something
+	swept   object.Stamp // of the tombstone that it wrote for an expired field
 	skipped bool         // the script went past it
 	looked  bool         // saw holds what it saw
 	saw     seen
@@ -179,6 +180,8 @@ func (o *op) runElements(i int, c *command, res *result, k *object.KeyState, m *
 	switch c.verb {
 	case verbHIncr, verbHExpire, verbHPersist:
 		o.runTally(i, c, res, k, m)
+	case verbHSweep:
+		runSweep(c, res, k, m)
 	case verbHSetBlind:
 		m.SetElement(i, subOf(c), o.value(c))
 	case verbHSet:

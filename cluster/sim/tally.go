@@ -37,7 +37,7 @@ func tallyWeights(k *keyPlan) (w [verbs]int) {
 // forTally returns what a command of a recipe is on a tally: whatever else it is on other keys, an increment.
 func (k *keyPlan) forTally(c command) command {
 	switch c.verb {
-	case verbGet, verbHGet, verbFlush, verbHIncr, verbHDel, verbHExpire, verbHPersist:
+	case verbGet, verbHGet, verbFlush, verbHIncr, verbHDel, verbHExpire, verbHPersist, verbHSweep:
 		return c
 	}
 	return command{verb: verbHIncr, key: c.key, field: fieldName(0), n: 1}

@@ -114,6 +114,7 @@ func (w *world) start() {
 	}
 	w.scheduleFaults()
 	w.scheduleRevivals()
+	w.scheduleSweeps()
 	w.scheduleOrders()
 	w.scheduleRounds()
 	for i := range p.clients {
