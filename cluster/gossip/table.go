@@ -182,9 +182,9 @@ func (t *table) judge(now time.Time) bool {
 		e.up = state == Alive
 	}
 	t.blameSelf(now)
+	t.holdDown()
 	for id, e := range t.entries {
 		state, doubt := e.verdict(t.foreign(e), unheard[id])
-		e.held = t.hold.Until(e.falls)
 		if state == Alive && now.Before(e.held) {
 			state, doubt = Suspect, Flapping
 		}
@@ -197,6 +197,26 @@ func (t *table) judge(now time.Time) bool {
 	changed := t.changed
 	t.changed = false
 	return changed
+}
+
+// holdDown sets until when members are not used. Two members that are not used can be the majority of a partition. So only the member with the
+// longest hold-down is held, and only while all others are up.
+func (t *table) holdDown() {
+	var worst *entry
+	var until time.Time
+	away := 0
+	for _, e := range t.entries {
+		e.held = time.Time{}
+		if !e.up && !e.told.leaving {
+			away++
+		}
+		if u := t.hold.Until(e.falls); u.After(until) || !u.IsZero() && u.Equal(until) && e.id < worst.id {
+			worst, until = e, u
+		}
+	}
+	if worst != nil && (away == 0 || away == 1 && !worst.up) {
+		worst.held = until
+	}
 }
 
 // foreign says whether a member is of another lineage.

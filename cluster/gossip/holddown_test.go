@@ -1,0 +1,44 @@
+package gossip
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// A hold-down must never cost a majority: in a ring of three it ends when the third node fails, and two members are not held at once.
+func TestHoldDownLeavesAMajority(t *testing.T) {
+	now := time.Unix(1000, 0)
+	table := newTable(1, DefaultHoldDown())
+	link := func(id object.NodeID, up bool) {
+		now = now.Add(time.Second)
+		table.reported(now, id, up)
+		table.judge(now)
+	}
+	flap := func(id object.NodeID, times int) {
+		for range times {
+			link(id, false)
+			link(id, true)
+		}
+	}
+	want := func(when, used string) {
+		t.Helper()
+		if got := fmt.Sprint(table.entries[2].state == Alive, table.entries[3].state == Alive); got != used {
+			t.Errorf("%s: members 2 and 3 are used: %s, want %s", when, got, used)
+		}
+	}
+	for id := object.NodeID(2); id <= 3; id++ {
+		table.rose(now, id, announcement{incarnation: 1}, "")
+		link(id, true)
+	}
+	flap(2, 5)
+	want("2 has flapped", "false true")
+	link(3, false)
+	want("3 is down", "true false")
+	link(3, true)
+	want("3 is back", "false true")
+	flap(3, 6)
+	want("3 has flapped more", "true false")
+}
