@@ -153,7 +153,7 @@ func (n *Node) makeRoom(deadline dynamo.Time, alone bool) error {
 // other writes later could wait for each other for ever.
 //
 // On a ring of several nodes it waits until the Deadline at most, both for other nodes and for the disk, so commit waiters wait
-// for the commits. On a ring of one no other node could answer, and the caller waits for its commits itself, which costs least.
+// for the commits. A ClientOp without a Deadline of its own may be tried again after that. On a ring of one no other node could answer, and the caller waits for its commits itself, which costs least.
 func (n *Node) Finish(calls []*Call) {
 	for i, c := range calls {
 		if len(c.stored) == 0 {
@@ -171,12 +171,16 @@ func (n *Node) Finish(calls []*Call) {
 	for _, c := range calls {
 		switch {
 		case c.pending:
+			open := c.open
 			n.await(c)
 			if errors.Is(c.Err, dynamo.ErrClockCeiling) && n.Time() < c.Deadline {
 				// The ceiling was too near when other nodes had answered. Nothing was done, and Start makes room, which may
 				// wait for the disk.
 				n.Start(c)
 				n.Finish([]*Call{c})
+			}
+			if c.Err != nil && open {
+				n.retryCall(c)
 			}
 		case c.Err != nil || c.part == nil:
 		case c.several:

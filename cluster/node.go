@@ -56,6 +56,8 @@ type Options struct {
 	Alive func(object.NodeID) bool
 	Parse func(slot object.Slot, body []byte) (dynamo.ForwardedOp, error)
 	DC    string // of this node
+	// KeepsReceipts reports whether a node is of a version that keeps the receipts of forwarded writes; nil: all are.
+	KeepsReceipts func(object.NodeID) bool
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
 	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0
@@ -120,6 +122,7 @@ type Node struct {
 	timeout  dynamo.Time // of an operation
 	drifts   drifts
 	asks     asks
+	receipts receipts
 	overload overload
 	// answering bounds how many questions of peers are answered concurrently.
 	answering chan struct{}
@@ -191,6 +194,7 @@ func NewNode(o Options) (*Node, error) {
 	if n.timeout = dynamo.Time(o.Timeout); n.timeout <= 0 {
 		n.timeout = dynamo.Time(DefaultTimeout)
 	}
+	n.receipts = newReceipts(n, o.KeepsReceipts)
 	if n.links == nil {
 		n.links = nobody{}
 	}
@@ -308,6 +312,7 @@ func (n *Node) openPartitions(o Options) error {
 	opts := dynamo.Options{
 		ID: n.id, Inc: n.inc, Secret: n.secret, DC: o.DC, NoHints: n.holdsNone(object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, OldPeers: n.oldPeers, Elements: n.elements,
+		KeepReceipt: n.receipts.log.Keep,
 	}
 	if o.Lifetime != nil {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }

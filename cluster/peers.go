@@ -118,6 +118,10 @@ func (n *Node) receive(from object.NodeID, m wire.Message, at instant, batches [
 func (n *Node) receiveOfNode(from object.NodeID, m wire.Message) bool {
 	switch m := m.(type) {
 	case *wire.Ask:
+		if m.What == askReceipt {
+			n.receipts.answer(from, m)
+			break
+		}
 		n.answer(from, m)
 	case *wire.Answer:
 		n.asks.answered(m)
@@ -137,6 +141,9 @@ func (n *Node) receiveOfNode(from object.NodeID, m wire.Message) bool {
 // for the answer.
 func (p *partition) sendLocked(e dynamo.Envelope) {
 	sent := p.node.links.Send(e.To, e.Message)
+	if m, ok := e.Message.(*wire.Forward); ok && !sent {
+		p.core.Unsent(m)
+	}
 	if _, claims := dynamo.ClaimOf(e.Message); !claims {
 		return
 	}

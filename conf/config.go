@@ -112,6 +112,7 @@ type Config struct {
 	CommandTimeout   time.Duration // a client whose unfinished command comes in at less than 1 KB/s for so long is closed
 
 	OperationTimeout time.Duration // an operation not finished by then is answered with an error
+	CloseOnTimeout   bool          // close the connection in place of a TIMEOUT reply
 	RepairInterval   time.Duration // how often replicas are compared; 0: never
 	CacheGrace       time.Duration // after how long dead keys of a cache go although members are away
 	ScrubInterval    time.Duration // how often files are compared with their checksums; 0: never

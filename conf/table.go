@@ -213,8 +213,12 @@ func timeSettings() []Setting {
 	return []Setting{
 		{
 			Name: "operation-timeout", Group: groupTime,
-			Doc:   "Deadline of an operation that waits for other nodes. It is answered by then, with `TIMEOUT` if its outcome is not known. A write has a second more for each 4 MB of its value. The default is below the shortest default of the common client libraries.",
+			Doc:   "Deadline of an operation that waits for other nodes. A write whose outcome is not known is answered with `TIMEOUT` by then. An operation that is safe to retry may take twice as long, and a pop five times. A write has a second more for each 4 MB of its value. The default is below the shortest default of the common client libraries.",
 			codec: duration("a duration from 1ms to 10m, such as 800ms", span{lo: time.Millisecond, hi: 10 * time.Minute}, func(c *Config) *time.Duration { return &c.OperationTimeout }),
+		}, {
+			Name: "close-on-timeout", Group: groupTime, Runtime: true,
+			Doc:   "Close a client's connection in place of a `TIMEOUT` reply, as a dying Redis does. Use it for applications that reconnect after a lost connection, but stop at an error reply.",
+			codec: boolean(func(c *Config) *bool { return &c.CloseOnTimeout }),
 		}, {
 			Name: "hints.window", Group: groupTime,
 			Doc:   "How long hints are kept for a node that takes none. After that only hints that an acknowledgement counts (ANY, SLOPPY) are added.",

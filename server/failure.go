@@ -93,7 +93,7 @@ func acksOf(c *cluster.Count) resp.Acks {
 	return resp.Acks{Got: c.Have, Need: c.Need, Of: c.Of, DC: c.DC}
 }
 
-// failed is callError for a call of this connection, and counts the error by the call's level.
+// failed is callError for a call of this connection, and counts the error by the call's level. A timeout may end the connection.
 func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome) {
 	l := &s.srv.levels[kind][level]
 	var unavailable *cluster.UnavailableError
@@ -103,6 +103,10 @@ func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome)
 		l.unavailable.Add(1)
 	case errors.As(err, &timeout):
 		l.timeouts.Add(1)
+		if s.srv.live.Load().CloseOnTimeout {
+			s.flush() // the replies before this one
+			s.leaving, s.broken = true, true
+		}
 	case errors.Is(err, cluster.ErrOverloaded):
 		l.overloaded.Add(1)
 	}

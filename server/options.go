@@ -133,6 +133,8 @@ type Settings struct {
 	WriteTimeout      time.Duration // a client that takes no byte of a waiting reply for longer is disconnected
 	// CommandTimeout is how long a command may stay unfinished if it arrives at less than 1 KB/s.
 	CommandTimeout time.Duration
+	// CloseOnTimeout closes a client's connection in place of a TIMEOUT reply.
+	CloseOnTimeout bool
 
 	KeyEvents         string        // the letters of notify-keyspace-events
 	SlowlogSlowerThan time.Duration // 0: every command is logged; negative: none

@@ -70,6 +70,7 @@ type step struct {
 	panicked *evalPanic
 	events   *KeyEvents // of the server
 	writer   *follower  // who is not told of what the operation changes
+	client   *wire
 	db       uint8
 	level    uint8 // index of the level at which it is counted
 	// silent: the client asked for no reply.
@@ -144,7 +145,7 @@ func (s *session) start(t *step, op command.Op, slot object.Slot, write bool) {
 
 // ready sets what the node needs to know of a step.
 func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
-	t.op, t.db, t.events = op, s.db, s.srv.events
+	t.op, t.db, t.events, t.client = op, s.db, s.srv.events, s.wire
 	if s.tracking != nil && s.tracking.noLoop {
 		t.writer = s.tracking.follower
 	}

@@ -34,6 +34,9 @@ type town struct {
 	full    []atomic.Bool           // the queue to the node is full
 	broken  []atomic.Pointer[error] // the error with which the node's store refuses writes
 	held    atomic.Uint64           // id of a node that the others do not use, though all hear all; 0: none
+	// lose reports whether a message is lost on its way, and refuse whether the link does not take it; nil: none is.
+	lose   atomic.Pointer[func(from, to object.NodeID, m peerwire.Message) bool]
+	refuse atomic.Pointer[func(to object.NodeID, m peerwire.Message) bool]
 }
 
 // brokenStore is a store that refuses writes while an error is set.
@@ -71,7 +74,10 @@ type street struct {
 }
 
 func (s street) Send(to object.NodeID, m peerwire.Message) bool {
-	if s.town.mute[to-1].Load() {
+	if refuse := s.town.refuse.Load(); refuse != nil && (*refuse)(to, m) {
+		return false
+	}
+	if lose := s.town.lose.Load(); s.town.mute[to-1].Load() || lose != nil && (*lose)(s.from, to, m) {
 		return true
 	}
 	if s.town.down[s.from-1].Load() || s.town.down[to-1].Load() {

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/script"
@@ -203,6 +204,7 @@ func startCluster(cfg conf.Config, n *node) (*cluster.Node, error) {
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
+		o.KeepsReceipts = func(id object.NodeID) bool { return n.members.Links().KeepsReceipts(id) }
 		o.Parse = server.ForwardedParser(server.ForwardedOptions{
 			MaxString: serverSettings(cfg).MaxBulk, Layout: server.LayoutOf(cfg.OneSlotDatabases()), StoreError: storeError, Scripts: n.scripts,
 			OnPanic: func(cause any, stack []byte) {

@@ -123,6 +123,7 @@ func (s *settings) Rewrite() error {
 func serverSettings(c conf.Config) server.Settings {
 	return server.Settings{
 		RequirePass:       c.RequirePass,
+		CloseOnTimeout:    c.CloseOnTimeout,
 		ProtectedMode:     c.ProtectedMode,
 		MaxClients:        c.MaxClients,
 		IdleTimeout:       c.IdleTimeout,

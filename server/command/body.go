@@ -15,6 +15,10 @@ import (
 //	        = count | command ... | count | watched ...  kind 2: a transaction
 //	        = count | key ...                          kind 3: WATCH
 //	        = count | key ... | kind u8 | rest         kind 4: another kind, with scripts, and keys that these touch
+//	        = first | reply bytes | kind u8 | rest     kind 5: a Repeat of another kind
+//	        = after hlc u64 | count | end ...          kind 6: a Renewal
+//	first   = after hlc u64 | primary u64 | first hlc u64 | last hlc u64
+//	end     = key | flags u8: 1 sorted set, 2 last | elements u64
 //	command = db u8 | name | count | argument ...      arguments without the name; of object|encoding all but OBJECT
 //	watched = key | hlc u64 | node u64 | incarnation u64
 //	key     = db u8 | bytes
@@ -26,6 +30,8 @@ const (
 	bodyMulti   = 2
 	bodyWatch   = 3
 	bodyTouched = 4
+	bodyRepeat  = 5
+	bodyRenewal = 6
 )
 
 // Invocation is a command as its parser gets it.
@@ -68,7 +74,11 @@ func AppendMultiBody(dst []byte, commands []Invocation, watched []Watched) []byt
 
 // AppendTouched appends an operation with scripts. They are known to touch keys, of which one is enough to tell the slot.
 func AppendTouched(dst []byte, keys []object.KeyRef, op interface{ AppendBody([]byte) []byte }) []byte {
-	dst = appendKeys(append(dst, bodyVersion, bodyTouched), keys[:min(len(keys), 1)])
+	return appendInner(appendKeys(append(dst, bodyVersion, bodyTouched), keys[:min(len(keys), 1)]), op)
+}
+
+// appendInner appends the body of an operation within another body.
+func appendInner(dst []byte, op interface{ AppendBody([]byte) []byte }) []byte {
 	from := len(dst)
 	dst = op.AppendBody(dst)
 	return append(dst[:from], dst[from+1:]...) // the version is told once
@@ -136,6 +146,9 @@ func (r *bodyReader) operation() (Op, error) {
 	if version != bodyVersion {
 		return nil, fmt.Errorf("version %d", version)
 	}
+	if kind == bodyRepeat {
+		return r.repeat()
+	}
 	if kind == bodyTouched {
 		keys, err := r.keys()
 		if err != nil {
@@ -158,6 +171,8 @@ func (r *bodyReader) kind(kind byte) (Op, error) {
 		return r.command()
 	case bodyMulti:
 		return r.multi()
+	case bodyRenewal:
+		return r.renewal()
 	case bodyWatch:
 		keys, err := r.keys()
 		if err != nil {

@@ -44,12 +44,13 @@ func Rondo() Rules {
 			"cluster/turn":     {"engine/object"},
 
 			"cluster/elementcache": {"engine/object"},
+			"cluster/receipt":      {"cluster/wire", "engine/object"},
 			"cluster/member": {
 				"cluster", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/wire", "engine/object",
 			},
 			"cluster/sim": {"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/catalog", "cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/catalog", "cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 

@@ -1,0 +1,11 @@
+// Package receipt keeps the replies of recent forwarded writes, so that a node can learn what became of its client's write after the primary has
+// died. docs/design/recovery.md has the protocol.
+//
+// Receipts are written for many operations and read for very few. So a Log is two buffers that are appended to, and a search scans them:
+//
+//	record = partition u16 | origin: node u64, incarnation u64, id u64 | primary u64 | first hlc u64 | last hlc u64 | length u32 | reply
+//
+// Invariant: a Log has every receipt that it was given with a stamp above its horizon.
+//
+// Receipts are in memory only. A restarted node has the time of its start as its horizon, and so says that it does not know.
+package receipt

@@ -1,0 +1,133 @@
+package receipt
+
+import (
+	"bytes"
+	"encoding/binary"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Receipt says that a primary has stored a write.
+type Receipt struct {
+	Primary     object.NodeID
+	First, Last object.HLC // the stamps of the write
+	Reply       []byte
+}
+
+// Name names a forwarded write in the whole ring.
+type Name [nameLen]byte
+
+const (
+	nameLen  = 2 + 3*8
+	fixedLen = 3*8 + 4 // of a receipt, without its reply
+
+	// bufferBytes is the size from which a buffer is full, however recent its receipts are.
+	bufferBytes = 16 << 20
+)
+
+// NameOf returns the name of a write that was forwarded within a partition.
+func NameOf(partition uint16, o wire.Origin) (name Name) {
+	binary.BigEndian.PutUint16(name[:], partition)
+	binary.BigEndian.PutUint64(name[2:], uint64(o.Node))
+	binary.BigEndian.PutUint64(name[10:], uint64(o.Inc))
+	binary.BigEndian.PutUint64(name[18:], o.ID)
+	return name
+}
+
+// Append appends the bytes of a receipt.
+func (r *Receipt) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Primary))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(r.First))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Last))
+	return append(binary.BigEndian.AppendUint32(dst, uint32(len(r.Reply))), r.Reply...)
+}
+
+// Parse reads the receipt at the front of b, and returns what follows it. The reply points into b.
+func Parse(b []byte) (r Receipt, rest []byte, ok bool) {
+	if len(b) < fixedLen || uint64(binary.BigEndian.Uint32(b[24:])) > uint64(len(b)-fixedLen) {
+		return Receipt{}, nil, false
+	}
+	end := fixedLen + int(binary.BigEndian.Uint32(b[24:]))
+	return Receipt{
+		Primary: object.NodeID(binary.BigEndian.Uint64(b)),
+		First:   object.HLC(binary.BigEndian.Uint64(b[8:])), Last: object.HLC(binary.BigEndian.Uint64(b[16:])),
+		Reply: b[fixedLen:end],
+	}, b[end:], true
+}
+
+// Verdict is what a node knows of a forwarded write. Values are sent to other nodes: append only.
+type Verdict uint8
+
+// The verdicts.
+const (
+	// Unknown means that the node has restarted since the write was sent, or has had to drop receipts of that time.
+	Unknown Verdict = iota
+	// Absent means that the rows of the write have not reached the node.
+	Absent
+	// Found means that the node has the receipt.
+	Found
+)
+
+// Log holds the receipts that a node has seen lately. Any goroutine may call its methods.
+type Log struct {
+	keepMs int64
+
+	mu           sync.Mutex
+	older, newer buffer
+	horizon      object.HLC
+}
+
+type buffer struct {
+	records       []byte
+	first, latest object.HLC
+}
+
+// NewLog returns a log for a node whose clock reads now. It keeps each receipt for at least keep, as far as its size allows.
+func NewLog(now object.HLC, keep time.Duration) *Log {
+	return &Log{keepMs: keep.Milliseconds(), horizon: now}
+}
+
+// Keep copies the receipt of a write into the log. REQUIRES: m has a receipt.
+func (l *Log) Keep(m *wire.Write) {
+	name := NameOf(m.Partition, m.Receipt.Origin)
+	r := Receipt{Primary: m.Stamp.Node, First: m.Stamp.HLC, Last: m.Last, Reply: m.Receipt.Reply}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b := &l.newer
+	if used := len(b.records); used >= bufferBytes || used > 0 && r.Last.Millis()-b.first.Millis() > l.keepMs {
+		l.horizon = max(l.horizon, l.older.latest)
+		l.older, l.newer = l.newer, buffer{}
+	}
+	if len(b.records) == 0 {
+		b.first = r.Last
+	}
+	b.records, b.latest = r.Append(append(b.records, name[:]...)), max(b.latest, r.Last)
+}
+
+// Find looks for the receipt of a write that was forwarded when its node's clock read after. Of a write that was stamped more than once it returns
+// the latest receipt.
+func (l *Log) Find(name Name, after object.HLC) (Receipt, Verdict) {
+	l.mu.Lock()
+	older, newer, horizon := l.older, l.newer, l.horizon // records never change, so they are scanned without the mutex
+	l.mu.Unlock()
+	var found Receipt
+	for _, b := range [...]buffer{older, newer} {
+		for rest := b.records; len(rest) > 0 && b.latest > after; {
+			named := bytes.Equal(rest[:nameLen], name[:])
+			var r Receipt
+			if r, rest, _ = Parse(rest[nameLen:]); named {
+				found = r
+			}
+		}
+	}
+	switch {
+	case found.Primary != 0:
+		return found, Found
+	case horizon > after:
+		return Receipt{}, Unknown
+	}
+	return Receipt{}, Absent
+}

@@ -1,0 +1,65 @@
+package receipt
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+func keep(l *Log, id uint64, ms int64, reply []byte) {
+	at := object.HLCOf(ms)
+	l.Keep(&wire.Write{Stamp: object.Stamp{HLC: at, Node: 3}, Last: at + 1, Receipt: &wire.Receipt{Origin: wire.Origin{Node: 1, ID: id}, Reply: reply}})
+}
+
+func find(l *Log, id uint64, ms int64) (Receipt, Verdict) {
+	return l.Find(NameOf(0, wire.Origin{Node: 1, ID: id}), object.HLCOf(ms))
+}
+
+func TestFind(t *testing.T) {
+	l := NewLog(object.HLCOf(100), time.Second)
+	keep(l, 1, 200, []byte("first"))
+	keep(l, 2, 300, nil)
+	keep(l, 1, 400, []byte("stamped again"))
+	if r, v := find(l, 1, 199); v != Found || r.Primary != 3 || r.First != object.HLCOf(400) || r.Last != r.First+1 || string(r.Reply) != "stamped again" {
+		t.Errorf("%+v, %d", r, v)
+	}
+	if _, v := find(l, 3, 199); v != Absent {
+		t.Errorf("a write that never came: %d", v)
+	}
+	if _, v := find(l, 3, 99); v != Unknown {
+		t.Errorf("a write from before the start: %d", v)
+	}
+}
+
+// Whether time or size makes the log drop receipts, it never calls one of them absent, and its memory is bounded.
+func TestDroppedReceiptsAreUnknown(t *testing.T) {
+	for _, c := range []struct {
+		apartMs int64
+		reply   []byte
+	}{{100, nil}, {1, make([]byte, 1<<20)}} {
+		l := NewLog(0, time.Second)
+		const writes = 100
+		for id := range uint64(writes) {
+			keep(l, id, 1+int64(id)*c.apartMs, c.reply)
+		}
+		verdicts := map[Verdict]int{}
+		for id := range uint64(writes) {
+			_, v := find(l, id, int64(id)*c.apartMs)
+			verdicts[v]++
+		}
+		if verdicts[Absent] != 0 || verdicts[Found] < 10 || verdicts[Found] > 32 {
+			t.Errorf("%d ms apart: %v", c.apartMs, verdicts)
+		}
+	}
+}
+
+func TestParseRefusesAShortReceipt(t *testing.T) {
+	b := (&Receipt{Primary: 1, Reply: []byte("reply")}).Append(nil)
+	for n := range b {
+		if _, _, ok := Parse(b[:n]); ok {
+			t.Errorf("%d of %d bytes are a receipt", n, len(b))
+		}
+	}
+}

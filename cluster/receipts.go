@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/receipt"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// askReceipt is the question for a receipt, as wire.Ask.What: receipt.Name | after hlc u64 -> verdict u8 | receipt.
+const askReceipt = 20
+
+// receipts asks the replicas of a partition for the receipt of a forwarded write, and answers such questions.
+type receipts struct {
+	node  *Node
+	log   *receipt.Log
+	keeps func(object.NodeID) bool // Options.KeepsReceipts
+}
+
+func newReceipts(n *Node, keeps func(object.NodeID) bool) receipts {
+	return receipts{node: n, log: receipt.NewLog(n.clock.Read(), time.Duration((2+popPatience)*n.timeout)), keeps: keeps}
+}
+
+// find returns Found as soon as a replica has the receipt. Absent needs the word of a majority, and an answer of every replica that seems alive. The
+// error says that such a replica did not answer.
+func (r *receipts) find(slot object.Slot, a dynamo.Attempt) (Receipt, receipt.Verdict, error) {
+	n := r.node
+	current := n.ring.Load()
+	partition := current.PartitionOf(ring.Slot(slot))
+	owners := current.PreferenceList(partition)
+	name := receipt.NameOf(uint16(partition), a.Origin)
+	if r.keeps != nil && slices.ContainsFunc(owners, func(id ring.NodeID) bool { return object.NodeID(id) != n.id && !r.keeps(object.NodeID(id)) }) {
+		return Receipt{}, receipt.Unknown, nil
+	}
+	absent := 0
+	var silent error
+	for _, id := range slices.Backward(owners) { // the primary is most likely not to answer
+		if !n.hears(object.NodeID(id)) {
+			continue
+		}
+		switch found, verdict, err := r.ask(object.NodeID(id), name, a.After); {
+		case err != nil:
+			silent = err
+		case verdict == receipt.Found:
+			return found, verdict, nil
+		case verdict == receipt.Absent:
+			absent++
+		}
+	}
+	if silent != nil || 2*absent <= len(owners) {
+		return Receipt{}, receipt.Unknown, silent
+	}
+	return Receipt{}, receipt.Absent, nil
+}
+
+func (r *receipts) ask(id object.NodeID, name receipt.Name, after object.HLC) (Receipt, receipt.Verdict, error) {
+	if id == r.node.id {
+		found, verdict := r.log.Find(name, after)
+		return found, verdict, nil
+	}
+	body, err := r.node.askWithin(id, askReceipt, binary.BigEndian.AppendUint64(name[:], uint64(after)), time.Duration(r.node.timeout/4))
+	if err != nil {
+		return Receipt{}, receipt.Unknown, err
+	}
+	if len(body) > 0 {
+		if found, _, ok := receipt.Parse(body[1:]); ok {
+			return found, receipt.Verdict(body[0]), nil
+		}
+	}
+	return Receipt{}, receipt.Unknown, errAsk
+}
+
+// answer answers askReceipt. It takes the asker's clock first: once that has passed the limit of a write, the write cannot start here.
+func (r *receipts) answer(from object.NodeID, m *wire.Ask) {
+	n := r.node
+	reply := &wire.Answer{Status: wire.StatusError}
+	var name receipt.Name
+	if len(m.Body) == len(name)+8 && n.clock.Observe(m.HLC) == nil {
+		copy(name[:], m.Body)
+		found, verdict := r.log.Find(name, object.HLC(binary.BigEndian.Uint64(m.Body[len(name):])))
+		reply.Status, reply.Body = wire.StatusOK, found.Append([]byte{byte(verdict)})
+	}
+	reply.Header = n.header(m.ID)
+	reply.Asker = m.Asker
+	n.links.Send(from, reply)
+}

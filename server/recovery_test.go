@@ -1,0 +1,207 @@
+package server
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// death is how far the primary of the key k gets with a forwarded write before it dies.
+type death struct {
+	name     string
+	runs     bool // the write is on its own disk
+	replicas int  // so many other replicas get the rows
+}
+
+var deaths = []death{
+	{"before the write arrives", false, 0},
+	{"with the write on its disk only", true, 0},
+	{"after one replica has the rows", true, 1},
+	{"before it replies", true, 2},
+}
+
+// failover is a ring in which the primary of the key k dies during the next write of a client.
+type failover struct {
+	*town
+	primary int
+	c       *client // of the node that forwards
+	other   *client // of the next primary
+}
+
+// eachDeath runs a test for each death, with a client at the next primary, at the last replica, and at a node that is no replica.
+func eachDeath(t *testing.T, test func(t *testing.T, f *failover, d death)) {
+	t.Parallel()
+	for i, d := range deaths {
+		for at := i % 2; at < 3; at += 2 - i%2 {
+			t.Run(fmt.Sprint(d.name, ", client at ", at), func(t *testing.T) {
+				t.Parallel()
+				test(t, newFailover(t, at), d)
+			})
+		}
+	}
+}
+
+func newFailover(t *testing.T, at int) *failover {
+	w := newTown(t, 4, 3)
+	homes, other := w.replicasOf("k")
+	r, next := w.servers[append(homes[1:], other)[at]], w.servers[homes[1]]
+	return &failover{town: w, primary: homes[0], c: r.dial(r.forward), other: next.dial(next.forward)}
+}
+
+// dies sends commands, and lets the primary die during the write among them. between runs before the other nodes notice.
+func (f *failover) dies(d death, between func(), commands ...string) {
+	homes, _ := f.replicasOf("k")
+	primary := object.NodeID(f.primary + 1)
+	reached := make(chan struct{}, 16)
+	lose := func(from, to object.NodeID, m peerwire.Message) bool {
+		switch m := m.(type) {
+		case *peerwire.Forward:
+			if to == primary && m.Write && !d.runs {
+				reached <- struct{}{}
+				return true
+			}
+		case *peerwire.Write:
+			if from == primary {
+				if to == object.NodeID(homes[2]+1) { // the last that it is sent to
+					defer func() { reached <- struct{}{} }()
+				}
+				return d.replicas == 0 || d.replicas == 1 && to != object.NodeID(homes[2]+1)
+			}
+		case *peerwire.ForwardReply:
+			return from == primary
+		}
+		return false
+	}
+	f.lose.Store(&lose)
+	for _, c := range commands {
+		f.c.send(encode(strings.Fields(c)...))
+	}
+	<-reached
+	f.nodes[f.primary].Stats() // waits for the step that is sending
+	f.down[f.primary].Store(true)
+	if between != nil {
+		between()
+	}
+	f.kill(f.primary, 2)
+}
+
+// returns brings the primary back with what it has stored.
+func (f *failover) returns() {
+	f.lose.Store(nil)
+	f.down[f.primary].Store(false)
+	f.redraw(3)
+}
+
+func TestPopsOutliveThePrimary(t *testing.T) {
+	eachDeath(t, func(_ *testing.T, f *failover, d death) {
+		f.c.want(":3", "AT", "ALL", "RPUSH", "k", "a", "b", "c")
+		f.dies(d, nil, "BLPOP k 0")
+		f.c.next(`["k" "a"]`)
+		f.returns()
+		f.c.want(`["b" "c"]`, "AT", "ALL", "LRANGE", "k", "0", "-1")
+	})
+}
+
+// The pop is on the dead node's disk only, and newer elements come in front of the one that it took. That element must not vanish when the node returns.
+func TestPopOnADeadDiskTakesNothing(t *testing.T) {
+	t.Parallel()
+	var many, scored []string
+	for i := range 700 {
+		many, scored = append(many, "n"), append(scored, "-"+strconv.Itoa(i+1), "n"+strconv.Itoa(i))
+	}
+	for _, c := range []struct {
+		fill, cover, pop, reply, count, want string
+	}{
+		{"RPUSH k a b", "LPUSH k x", "LPOP k", `"x"`, "LRANGE k 0 -1", `["a" "b"]`},
+		{"RPUSH k a b c", "RPUSH k x y", "RPOP k 2", `["y" "x"]`, "LRANGE k 0 -1", `["a" "b" "c"]`},
+		{"RPUSH k a b", "LPUSH k " + strings.Join(many, " "), "BLMPOP 0 2 {k}none k LEFT", `["k" ["n"]]`, "LRANGE k -2 -1", `["a" "b"]`},
+		{"RPUSH k a b", "LPUSH k x", "BLMOVE k {k}w LEFT LEFT 0", `"x"`, "LRANGE k 0 -1", `["a" "b"]`},
+		{"ZADD k 1 a 2 b", "ZADD k 3 x", "BZPOPMAX k 0", `["k" "x" "3"]`, "ZRANGE k 0 -1 WITHSCORES", `["a" "1" "b" "2"]`},
+		{"ZADD k 1 a 2 b", "ZADD k " + strings.Join(scored, " "), "ZPOPMIN k", `["n699" "-700"]`, "ZRANGE k -2 -1", `["a" "b"]`},
+	} {
+		t.Run(c.pop, func(t *testing.T) {
+			t.Parallel()
+			f := newFailover(t, 1)
+			f.c.do(strings.Fields("AT ALL " + c.fill)...)
+			f.dies(deaths[1], func() { f.other.do(strings.Fields(c.cover)...) }, c.pop)
+			f.c.next(c.reply)
+			f.returns()
+			f.c.want(c.want, strings.Fields("AT ALL "+c.count)...)
+		})
+	}
+}
+
+// Each reply is that of a single run, and the first run does not come back with the dead node.
+func TestOverwritesOutliveThePrimary(t *testing.T) {
+	eachDeath(t, func(_ *testing.T, f *failover, d death) {
+		f.c.want(":2", "AT", "ALL", "HSET", "k", "old", "1", "stays", "1")
+		f.dies(d, nil, "MULTI", "HSET k new 1", "HDEL k old none", "ZADD {k}z 1 a", "EXEC")
+		for _, reply := range []string{"OK", "QUEUED", "QUEUED", "QUEUED", "[:1 :1 :1]"} {
+			f.c.next(reply)
+		}
+		f.c.want(":1", "HDEL", "k", "new")
+		f.returns()
+		f.c.want(`["stays" "1"]`, "AT", "ALL", "HGETALL", "k")
+	})
+}
+
+func TestWritesThatKeepTheirTimeout(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ write, between, left string }{
+		{"INCR k", "", ""},
+		{"SET k 1 NX", "", ""},
+		{"RPUSH k a", "", ""},
+		{"SET k 1", "SET k 2", `"2"`}, // a repeat would undo the other write
+		{"DEL k", "SET k 2", `"2"`},
+	} {
+		t.Run(c.write, func(t *testing.T) {
+			t.Parallel()
+			f := newFailover(t, 1)
+			var between func()
+			if c.between != "" {
+				between = func() { f.other.want("OK", strings.Fields(c.between)...) }
+			}
+			f.dies(deaths[0], between, c.write)
+			f.c.next("-TIMEOUT unknown, acks 0 of 1")
+			if c.left != "" {
+				f.c.want(c.left, "GET", "k")
+			}
+		})
+	}
+}
+
+// A write that no link has taken has not started, whatever the command.
+func TestUnsentWriteRunsAtTheNextPrimary(t *testing.T) {
+	t.Parallel()
+	f := newFailover(t, 1)
+	refused := make(chan struct{}, 16)
+	refuse := func(to object.NodeID, m peerwire.Message) bool {
+		_, forward := m.(*peerwire.Forward)
+		if forward = forward && to == object.NodeID(f.primary+1); forward {
+			refused <- struct{}{}
+		}
+		return forward
+	}
+	f.refuse.Store(&refuse)
+	f.c.send(encode("INCR", "k"))
+	<-refused
+	f.kill(f.primary, 2)
+	f.c.next(":1")
+}
+
+func TestCloseOnTimeout(t *testing.T) {
+	t.Parallel()
+	f := newFailover(t, 1)
+	for _, r := range f.servers {
+		settings := *r.srv.live.Load()
+		settings.CloseOnTimeout = true
+		r.srv.live.Store(&settings)
+	}
+	f.dies(deaths[0], nil, "ECHO before", "INCR k", "ECHO after")
+	f.c.next(`"before"`)
+	f.c.wantEnd()
+}
