@@ -12,6 +12,7 @@ import (
 // else.
 type standstill struct {
 	ticked atomic.Int64 // when the ticker last ran, a dynamo.Time; 0: it does not run
+	ended  atomic.Int64 // when the last standstill was noticed, a dynamo.Time; 0: there was none
 	mu     sync.Mutex   // held until all partitions know
 }
 
@@ -22,6 +23,19 @@ const stoodStill = 500 * dynamo.Millisecond
 func (s *standstill) over(now dynamo.Time) bool {
 	last := dynamo.Time(s.ticked.Load())
 	return last != 0 && now-last > stoodStill
+}
+
+// backlogTime is how long after a standstill the node may still be reading what clients sent during it.
+const backlogTime = 2000 * dynamo.Millisecond
+
+// StoodStill reports whether the node has just come out of a standstill. A standalone node does not notice one.
+func (n *Node) StoodStill() bool {
+	s, now := &n.standstill, n.now()
+	if s.over(now) { // before ended is read: wake sets the two in the opposite order
+		return true
+	}
+	ended := dynamo.Time(s.ended.Load())
+	return now != 0 && ended != 0 && now-ended < backlogTime
 }
 
 // wake must be called with the time before anything else is done at that time. After a standstill it takes the permission to
@@ -37,5 +51,6 @@ func (n *Node) wake(now dynamo.Time) {
 		return // another goroutine has done it
 	}
 	n.eachLocked(func(p *partition) { p.core.StoodStill() })
+	s.ended.Store(int64(now))
 	s.ticked.Store(int64(now))
 }

@@ -27,6 +27,10 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 		if s.pipe.full() {
 			s.answer()
 		}
+		// A client that met a standstill may have given up, and repeated its command at another node.
+		if s.srv.node.StoodStill() && s.dropIfGone() {
+			break
+		}
 		if prefetched <= 0 {
 			prefetched = s.prefetch(cmds)
 		}
@@ -47,6 +51,16 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 	}
 	s.wire.reusing = !s.pipe.argsKept && !s.leaving
 	return s.leaving
+}
+
+// dropIfGone ends the session if its client has closed the connection while commands waited, and reports whether it has. It is not for every
+// command: as in Redis, a client may send commands and close at once.
+func (s *session) dropIfGone() bool {
+	if !s.wire.hung.done.Load() && !s.wire.clientGone() {
+		return false
+	}
+	s.leaving, s.broken = true, true
+	return true
 }
 
 // contain handles a panic: the command that was running gets an error, and the connection is closed.

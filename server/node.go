@@ -24,6 +24,9 @@ type Node interface {
 	// Wait returns a waiter for writes of some keys.
 	Wait(keys []object.KeyRef, of object.Type, slot func(key object.KeyRef) object.Slot) *cluster.Waiter
 
+	// StoodStill reports whether the node has just been paused for so long that clients may have given up.
+	StoodStill() bool
+
 	// Present returns the wall clock's reading, for calls that start right after.
 	Present() object.HLC
 	// NowMillis returns the node's clock, in ms since the Unix epoch.

@@ -58,7 +58,7 @@ func (g *pauseGate) state(now int64, write bool) (wait int64, changed <-chan str
 }
 
 // heldBack waits while CLIENT PAUSE holds the command back. Earlier commands are answered first. It returns false if the command
-// must not run, because its client was killed meanwhile.
+// must not run, because its client has gone meanwhile.
 func (s *session) heldBack(e *entry) (run bool) {
 	write := e.write || e.cmd.Name == "exec" && s.tx.writes
 	if e.cmd.Name == "client|unpause" {
@@ -82,7 +82,7 @@ func (s *session) heldBack(e *entry) (run bool) {
 }
 
 // block waits until the time has passed, changed is closed, or the server stops. Clients see the connection as blocked meanwhile.
-// It returns false if the client was killed; then none of its commands may run.
+// It returns false if the client was killed or has gone; then none of its commands may run.
 func (s *session) block(wait time.Duration, changed <-chan struct{}) bool {
 	s.blocked.Store(true)
 	defer s.blocked.Store(false)
@@ -93,8 +93,6 @@ func (s *session) block(wait time.Duration, changed <-chan struct{}) bool {
 	case <-changed:
 	case <-s.srv.closed:
 	case <-s.wire.hung.gone:
-		s.leaving, s.broken = true, true
-		return false
 	}
-	return true
+	return !s.dropIfGone()
 }
