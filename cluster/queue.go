@@ -17,7 +17,12 @@ type queues struct {
 
 	mu    sync.Mutex // taken with the mutexes of partitions held
 	turns turn.Queues
+	// timers end the places of other nodes that are not refreshed in time.
+	timers map[turn.ID]*time.Timer
 }
+
+// turnTimeout is how long a woken waiter of another node may take to come back, before the next waiter gets its turn.
+const turnTimeout = time.Second
 
 // change calls fn with the queues.
 func (q *queues) change(fn func(*turn.Queues)) {
@@ -57,8 +62,8 @@ func parseWait(body []byte) (since object.HLC, queues []string, ok bool) {
 	return since, queues, true
 }
 
-// takeWait gives another node a place in the queues. The answer comes when a key is written; there is none if that takes longer
-// than waitBudget.
+// takeWait gives a waiter of another node a place in the queues, or refreshes its place. The answer comes when it is the waiter's turn. The place
+// lasts for the budget of the question.
 func (n *Node) takeWait(from object.NodeID, m *wire.Ask) {
 	reply := &wire.Answer{Header: n.header(m.ID)}
 	reply.Asker = m.Asker
@@ -69,17 +74,40 @@ func (n *Node) takeWait(from object.NodeID, m *wire.Ask) {
 		n.links.Send(from, reply)
 		return
 	}
-	p.Wake = func() bool { return n.links.Send(from, reply) }
-	timer := time.AfterFunc(waitBudget, func() {
-		n.queues.change(func(t *turn.Queues) { t.LeaveAway(p.ID, nil) })
-	})
-	p.Left = func() { timer.Stop() }
-	n.queues.change(func(t *turn.Queues) { ok = t.Add(p) })
-	if !ok {
-		timer.Stop()
+	lasts := min(time.Duration(m.Budget)*time.Millisecond, waitBudget)
+	if !n.queues.keep(p, lasts, func() bool { return n.links.Send(from, reply) }) {
 		reply.Status = wire.StatusOverloaded
 		n.links.Send(from, reply)
 	}
+}
+
+// keep adds or refreshes the place of a waiter of another node, which wake tells. It returns false if there are too many places.
+func (q *queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok bool) {
+	q.change(func(t *turn.Queues) {
+		if known := t.Find(p.ID); known != nil {
+			q.timers[p.ID].Reset(lasts)
+			t.Refresh(known)
+			ok = true
+			return
+		}
+		if ok = t.Add(p); !ok {
+			return
+		}
+		timer := time.AfterFunc(lasts, func() { q.change(func(t *turn.Queues) { t.LeaveAway(p.ID, nil) }) })
+		if q.timers == nil {
+			q.timers = make(map[turn.ID]*time.Timer)
+		}
+		q.timers[p.ID] = timer
+		p.Wake = func() bool {
+			timer.Reset(turnTimeout)
+			return wake()
+		}
+		p.Left = func() {
+			timer.Stop()
+			delete(q.timers, p.ID)
+		}
+	})
+	return ok
 }
 
 // endWait takes another node out of the queues, and wakes the next in those that it names.

@@ -9,131 +9,180 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Waiter is a client of this node that waits until a key is written, so that it can try again what found nothing before. Its methods are for
-// one goroutine.
+// Waiter is a client of this node that waits until one of some keys has an element for it. The keys may be in any slots. Its methods are for one
+// goroutine.
 //
-// It stands in the queue of the key's primary, which wakes the one that has waited longest when the key is written. That is only a hint: the
-// waiter runs its operation again, in which others may have been faster. If something is left after that, the write of this operation wakes
-// the next. No element is ever handed to a waiter, which may be gone.
+// For each key it has a seat in the queue of that key's primary, which wakes the longest waiter when the key is written. That is only a hint: the
+// waiter runs its pop again, and wakes the next waiter when it leaves. No element is ever handed to a waiter, whose client may be gone.
 //
 //	client's node                     primary
 //	   | Ask wait, since 12:00 -------->|   into the queue, by since
 //	   | Forward BLPOP ---------------->|   nothing there
 //	   |<------------- ForwardReply nil |
+//	   | Ask wait, each second -------->|   the place is kept
 //	   |                                |   RPUSH
-//	   |<---------------- Answer wait --|   out of the queue
-//	   | Ask wait, since 12:00 -------->|
+//	   |<---------------- Answer wait --|   its turn
+//	   | Ask wait --------------------->|
 //	   | Forward BLPOP ---------------->|
+//	   | Ask end ---------------------->|   out of the queue; the next waiter is woken
 type Waiter struct {
-	node  *Node
-	slot  object.Slot // of the first key; on a ring of several they are in one
-	keys  []string    // the queues that it stands in
-	since object.HLC
+	seats []seat
 	woken chan struct{} // holds one wake
-
-	here    *turn.Place   // in the queues of this node; nil: it is in none
-	primary object.NodeID // the node that was asked for a place in its queues; 0: none
-	ask     atomic.Uint64 // the question to it; 0: it was answered
-	asked   time.Time
 }
 
-// Wait returns a waiter for writes of some keys, once they are of a type. It stands in no queue before Watch.
+// seat is a waiter's place in the queue of one key.
+type seat struct {
+	node  *Node
+	slot  object.Slot
+	queue []string // one name
+	since object.HLC
+	woken chan<- struct{}
+
+	due     atomic.Bool // the key is to be looked at
+	looking bool        // the key was due, and has not been found empty since
+
+	primary  object.NodeID // in whose queue the seat is; 0: in none
+	here     *turn.Place   // if that is this node
+	ask      uint64        // the ID of the questions to it, if it is another node
+	unplaced atomic.Bool   // that node did not take the last question
+}
+
+// waitBudget is how long a node keeps the place of another node's waiter, which may have died.
+const waitBudget = 10 * time.Second
+
+// Wait returns a waiter for elements of a type in some keys. All its keys are due at first.
 func (n *Node) Wait(keys []object.KeyRef, of object.Type, slot func(key object.KeyRef) object.Slot) *Waiter {
-	w := &Waiter{node: n, since: n.clock.Read(), slot: slot(keys[0]), woken: make(chan struct{}, 1)}
-	for _, k := range keys {
-		w.keys = append(w.keys, turn.NameOf(object.AppendRowKey(nil, n.secret, slot(k), k, nil), of))
+	w := &Waiter{seats: make([]seat, len(keys)), woken: make(chan struct{}, 1)}
+	since := n.clock.Read()
+	for i, k := range keys {
+		s := &w.seats[i]
+		s.node, s.slot, s.since, s.woken = n, slot(k), since, w.woken
+		s.queue = []string{turn.NameOf(object.AppendRowKey(nil, n.secret, s.slot, k, nil), of)}
+		s.due.Store(true)
 	}
 	return w
 }
 
-// Woken receives when one of the keys was written after the latest Watch.
+// Woken receives when a key has become due.
 func (w *Waiter) Woken() <-chan struct{} { return w.woken }
 
-// Watch makes sure that the waiter stands in the queue of the node that is the primary now. Call it before each try.
-func (w *Waiter) Watch() {
-	n := w.node
-	primary, ok := n.id, true
-	if !n.alone.Load() {
-		primary, ok = n.primary(w.slot)
+// Due returns the indexes of the keys that the waiter is to look at now. A later write of one of them makes it due again.
+func (w *Waiter) Due() (keys []int) {
+	for i := range w.seats {
+		if s := &w.seats[i]; s.due.Swap(false) {
+			s.join()
+			s.looking = true
+			keys = append(keys, i)
+		}
 	}
-	if w.here != nil && (!ok || primary != n.id) {
-		w.leaveHere(true)
+	return keys
+}
+
+// Empty says that a key had no element for the waiter.
+func (w *Waiter) Empty(key int) { w.seats[key].looking = false }
+
+// Refresh keeps the waiter's places. Call it every second. A key becomes due if its primary has changed, if the waiter has no place, or if it is
+// the first in the queue: a wake can get lost.
+func (w *Waiter) Refresh() {
+	for i := range w.seats {
+		s := &w.seats[i]
+		switch primary := s.currentPrimary(); {
+		case primary == 0, primary != s.primary, s.unplaced.Load():
+			s.wake()
+		case s.here != nil:
+			s.node.queues.change(func(t *turn.Queues) { t.Refresh(s.here) })
+		case !s.due.Load():
+			s.askForPlace()
+		}
 	}
-	if w.primary != 0 && (!ok || primary != w.primary || w.ask.Load() == 0 || time.Since(w.asked) > waitAgain) {
-		w.leaveThere(false)
+}
+
+// End takes the waiter out of its queues. The next waiter is woken for each key that may have an element left.
+func (w *Waiter) End() {
+	for i := range w.seats {
+		s := &w.seats[i]
+		s.leave(s.looking)
+	}
+}
+
+func (s *seat) wake() bool {
+	s.due.Store(true)
+	select {
+	case s.woken <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+// currentPrimary returns 0 if no replica of the key is reachable.
+func (s *seat) currentPrimary() object.NodeID {
+	if s.node.alone.Load() {
+		return s.node.id
+	}
+	if primary, ok := s.node.primary(s.slot); ok {
+		return primary
+	}
+	return 0
+}
+
+// join makes sure that the seat is in the queue of the node that is the primary now.
+func (s *seat) join() {
+	if primary := s.currentPrimary(); primary != s.primary {
+		s.leave(true)
+		s.primary = primary
 	}
 	switch {
-	case !ok:
-	case primary != n.id:
-		w.join(primary)
-	case w.here == nil:
-		w.here = &turn.Place{Since: w.since, Queues: w.keys, Wake: w.wake}
-		n.queues.change(func(t *turn.Queues) { t.Add(w.here) })
+	case s.primary == 0:
+	case s.primary != s.node.id:
+		s.askForPlace()
+	case s.here == nil:
+		s.here = &turn.Place{Since: s.since, Queues: s.queue, Wake: s.wake}
+		s.node.queues.change(func(t *turn.Queues) { t.Add(s.here) })
 	}
 }
 
-func (w *Waiter) leaveHere(wakeNext bool) {
-	w.node.queues.change(func(t *turn.Queues) { t.Leave(w.here, wakeNext) })
-	w.here = nil
-}
-
-// End takes the waiter out of its queue. If it has found nothing, or was woken once more than it needed, the next one is woken in its place.
-func (w *Waiter) End(found bool) {
-	wakeNext := !found || len(w.woken) > 0
-	if w.here != nil {
-		w.leaveHere(wakeNext)
-	}
-	if w.primary != 0 {
-		w.leaveThere(wakeNext)
-	}
-}
-
-func (w *Waiter) wake() bool {
-	select {
-	case w.woken <- struct{}{}:
-		return true
-	default:
-		return false // it has not used the last one yet
-	}
-}
-
-const (
-	// waitBudget is how long a node stays in the queue of another, which may have forgotten it, or died.
-	waitBudget = 10 * time.Second
-	// waitAgain is after how long it asks again for its place.
-	waitAgain = 8 * time.Second
-)
-
-// join asks another node for a place in its queues. An older one does not know the question, and never wakes.
-func (w *Waiter) join(primary object.NodeID) {
-	if w.primary != 0 {
-		return
-	}
-	n := w.node
-	w.primary, w.asked = primary, time.Now()
-	id := n.asks.expect(func(m *wire.Answer) {
+// askForPlace asks the primary for a place, or to keep the one that the seat has. An older primary refuses the second.
+func (s *seat) askForPlace() {
+	n := s.node
+	s.unplaced.Store(false)
+	s.ask = n.asks.expectAgain(s.ask, func(m *wire.Answer) {
 		if m.Status == wire.StatusOK {
-			w.ask.CompareAndSwap(m.ID, 0)
-			w.wake()
+			s.wake()
+		} else {
+			s.unplaced.Store(true)
 		}
 	})
-	w.ask.Store(id)
-	m := &wire.Ask{Header: n.header(id), What: askWait, Body: appendWait(nil, w.since, w.keys)}
+	m := &wire.Ask{Header: n.header(s.ask), What: askWait, Body: appendWait(nil, s.since, s.queue)}
 	m.Budget = uint32(waitBudget.Milliseconds())
-	n.links.Send(primary, m) // if it is lost the client tries without being woken
+	if !n.links.Send(s.primary, m) {
+		s.unplaced.Store(true)
+	}
 }
 
-// leaveThere gives back the place at another node, which the answer has ended already.
-func (w *Waiter) leaveThere(wakeNext bool) {
-	n, primary := w.node, w.primary
-	id := w.ask.Swap(0)
-	w.primary = 0
-	var keys []string
-	if wakeNext {
-		keys = w.keys
+// leave gives up the seat's place. A wake that the waiter has not used goes to the next waiter in any case.
+func (s *seat) leave(wakeNext bool) {
+	n := s.node
+	switch {
+	case s.here != nil:
+		n.queues.change(func(t *turn.Queues) { t.Leave(s.here, wakeNext || s.due.Load()) })
+	case s.primary != 0:
+		n.asks.end(s.ask)
+		var next []string
+		if wakeNext || s.due.Load() {
+			next = s.queue
+		}
+		n.links.Send(s.primary, &wire.Ask{Header: n.header(s.ask), What: askWaitEnd, Body: appendWait(nil, s.since, next)})
 	}
-	if id != 0 || wakeNext {
-		n.asks.end(id)
-		n.links.Send(primary, &wire.Ask{Header: n.header(id), What: askWaitEnd, Body: appendWait(nil, w.since, keys)})
+	s.primary, s.here, s.ask = 0, nil, 0
+}
+
+// expectAgain is expect for a question that is repeated under its ID; 0: it has none yet.
+func (a *asks) expectAgain(id uint64, fn func(*wire.Answer)) uint64 {
+	if id == 0 {
+		return a.expect(fn)
 	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.open[id] = fn
+	return id
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"errors"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -9,28 +8,218 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// A command that waits, such as BLPOP, runs as an ordinary pop. If that finds nothing the session tries again after each write of one of
-// the keys, until the time is up. Nothing else is kept anywhere, so a client that goes takes nothing with it.
+// blockingPop is a command that waits, such as BLPOP. It runs as an ordinary pop. If that finds nothing it waits for its turn at one of the keys,
+// and pops from that key, until its time is up. Nothing else is kept anywhere, so a client that goes takes nothing with it.
+//
+// In a cluster, keys of several slots are popped one at a time from the start, in the order of the arguments.
+type blockingPop struct {
+	s       *session
+	t       *step
+	e       *entry
+	args    [][]byte
+	awaited command.Awaited
+	waiter  *cluster.Waiter // nil during the first try
+}
 
-// retryEvery is how often a waiting command is tried although nothing has woken it: a wake is a hint, which can get lost between nodes. It is
-// also how soon it is noticed that the client has gone.
-const retryEvery = time.Second
+const (
+	// refreshEvery is how often a waiting command refreshes its places, and so how soon it notices that its client has gone.
+	refreshEvery = time.Second
+	// maxWait is from where on a timeout is none.
+	maxWait = 100 * 365 * 24 * time.Hour
+)
 
 const errUnblocked resp.Error = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 
 // runWaiting runs a command that may wait. What came before it is answered first.
 func (s *session) runWaiting(e *entry, args [][]byte) {
 	s.answer()
-	t := s.pipe.push(e, args)
-	t.silent = s.reply != replyOn
-	s.runOperation(t)
-	s.settle()
-	if t.empty() {
+	b := blockingPop{s: s, t: s.pipe.push(e, args), e: e, args: args}
+	b.t.silent = s.reply != replyOn
+	if !b.first() {
 		s.flush()
-		s.awaitWrites(t)
+		b.wait()
 	}
+	if b.t.e != nil { // else it was redirected
+		b.t.e, b.t.args = e, args
+	}
+	s.turn()
 	s.answer()
 	s.skipped()
+}
+
+// first is the first try. It reports whether the step has its reply.
+func (b *blockingPop) first() bool {
+	s := b.s
+	if op, _ := b.e.parse[s.mode](b.args, s.db); op != nil {
+		b.awaited = command.AwaitedBy(op)
+		if _, one := s.slotOf(op); !one && !s.ring.alone() && !b.awaited.Moves {
+			s.mode = plainMode // no node has all the keys, so MOVED cannot help
+			all := make([]int, len(b.awaited.Keys))
+			for i := range all {
+				all[i] = i
+			}
+			return b.popFirstOf(all)
+		}
+	}
+	s.runOperation(b.t)
+	s.settle()
+	return b.answered()
+}
+
+// wait pops when it is the command's turn, until it has found something or its time is up.
+func (b *blockingPop) wait() {
+	s := b.s
+	var expired <-chan time.Time                                             // never
+	if ms, _ := b.e.timeout(b.args); ms > 0 && ms < maxWait.Milliseconds() { // the parser has refused a wrong one
+		timer := time.NewTimer(time.Duration(ms) * time.Millisecond)
+		defer timer.Stop()
+		expired = timer.C
+	}
+	refresh := time.NewTicker(refreshEvery)
+	defer refresh.Stop()
+	b.waiter = s.srv.node.Wait(b.awaited.Keys, b.awaited.Type, s.srv.opt.Layout.Slot)
+	defer b.waiter.End()
+	due := b.waiter.Due()
+	unblock := b.block()
+	defer b.unblock()
+	for ; !b.popFirstOf(due); due = b.waiter.Due() {
+		b.t.give(resp.NilArray())
+		select {
+		case <-b.waiter.Woken():
+		case <-refresh.C:
+			b.waiter.Refresh()
+		case <-expired:
+			return
+		case fail := <-unblock:
+			if fail {
+				b.t.give(errUnblocked.Value())
+			}
+			return
+		case <-s.srv.closed:
+		case <-s.wire.hung.gone:
+		}
+		if s.srv.closing.Load() {
+			s.leaving, s.broken = true, true
+		}
+		if s.leaving || s.dropIfGone() {
+			return
+		}
+	}
+}
+
+// popFirstOf pops from the first of some keys that has an element, and reports whether the step has its reply.
+func (b *blockingPop) popFirstOf(keys []int) bool {
+	if paused, _ := b.s.srv.pause.state(b.s.srv.nanos(), b.e.write); paused > 0 && b.waiter != nil {
+		return false
+	}
+	b.s.ring = b.s.srv.topology()
+	for _, i := range b.existing(keys) {
+		args := b.args
+		if len(b.awaited.Keys) > 1 {
+			args = command.FromOne(args, b.awaited.Keys[i].Name)
+		}
+		b.run(b.e, args)
+		// A key of another type is refused by the first try only: while the command waits, it may become the right type.
+		if b.waiter != nil && b.t.reply.Str == string(resp.ErrWrongType) && b.t.failure() == nil {
+			if b.awaited.Moves && b.refusedByTarget() {
+				return true
+			}
+		} else if b.answered() {
+			return true
+		}
+		b.empty(i)
+	}
+	return false
+}
+
+// existing returns those of several keys that may have an element. It reads them all at once, where pops would have to run one by one.
+func (b *blockingPop) existing(keys []int) []int {
+	if len(keys) < 2 {
+		return keys
+	}
+	s, name := b.s, []byte("exists")
+	e := s.srv.table.find(name)
+	probes := make([]step, len(keys))
+	for i, key := range keys {
+		t := &probes[i]
+		t.e, t.args = e, [][]byte{name, b.awaited.Keys[key].Name}
+		op, _ := e.parse[s.mode](t.args, s.db)
+		slot, _ := s.slotOf(op)
+		s.start(t, op, slot, false)
+	}
+	s.settle()
+	var found []int
+	for i, key := range keys {
+		if t := &probes[i]; t.call.Err != nil || t.reply.Int > 0 { // the pop meets the error again, or does not
+			found = append(found, key)
+		} else {
+			b.empty(key)
+		}
+		probes[i].clear()
+	}
+	return found
+}
+
+func (b *blockingPop) empty(key int) {
+	if b.waiter != nil {
+		b.waiter.Empty(key)
+	}
+}
+
+// run runs a command in place of what the step ran before.
+func (b *blockingPop) run(e *entry, args [][]byte) {
+	s, t := b.s, b.t
+	silent := t.silent
+	t.clear()
+	t.e, t.args, t.silent = e, args, silent
+	s.pipe.since = s.srv.nanos()
+	s.runOperation(t)
+	s.settle()
+}
+
+// answered reports whether the pop that has just run ends the command. A failure that stored nothing does not, once the command waits: the other
+// nodes may be back soon. The first try goes on after such a failure only if the ring has enough replicas.
+func (b *blockingPop) answered() bool {
+	t := b.t
+	err := t.failure()
+	switch {
+	case t.op == nil:
+		return true
+	case err == nil:
+		return !t.reply.IsNil()
+	case cluster.Transient(err):
+		return false
+	}
+	_, known := b.s.srv.callError(err, b.s.port)
+	return b.waiter == nil || known != nothing
+}
+
+// refusedByTarget reports whether it is the target of a move that has the wrong type, while the source has an element.
+func (b *blockingPop) refusedByTarget() bool {
+	name := []byte("llen")
+	b.run(b.s.srv.table.find(name), [][]byte{name, b.args[1]})
+	there := b.t.reply.Int > 0
+	b.t.give(resp.ErrWrongType.Value())
+	return there
+}
+
+// block shows the client as blocked. The channel receives CLIENT UNBLOCK: true for an error.
+func (b *blockingPop) block() <-chan bool {
+	s, c := b.s, make(chan bool, 1)
+	s.mu.Lock()
+	s.unblock = c
+	s.mu.Unlock()
+	s.blocked.Store(true)
+	return c
+}
+
+func (b *blockingPop) unblock() {
+	s := b.s
+	s.blocked.Store(false)
+	s.mu.Lock()
+	s.unblock = nil
+	s.mu.Unlock()
+	s.pipe.since = s.srv.nanos() // the time that it waited is not the command's
 }
 
 // failure returns the error of an operation that is finished.
@@ -41,130 +230,10 @@ func (t *step) failure() error {
 	return t.call.Err
 }
 
-// empty reports whether a waiting command found nothing.
-func (t *step) empty() bool { return t.op != nil && t.failure() == nil && t.reply.IsNil() }
-
-// awaitWrites tries a step again until it finds something, or its time is up.
-func (s *session) awaitWrites(t *step) {
-	ms, _ := t.e.timeout(t.args) // the parser has refused a wrong one
-	deadline := int64(0)         // never
-	if ms > 0 && ms < int64(maxWait/time.Millisecond) {
-		deadline = s.srv.nanos() + ms*int64(time.Millisecond)
-	}
-	awaited := command.AwaitedBy(t.op)
-	w := s.srv.node.Wait(awaited.Keys, awaited.Type, s.srv.opt.Layout.Slot)
-	found := false
-	defer func() { w.End(found) }()
-	unblock := make(chan bool, 1)
-	s.setUnblock(unblock)
-	s.blocked.Store(true)
-	defer func() {
-		s.blocked.Store(false)
-		s.setUnblock(nil)
-		s.pipe.since = s.srv.nanos() // the time that it waited is not the command's
-	}()
-	for {
-		w.Watch()
-		if s.tryAgain(t, &awaited) {
-			found = !t.reply.IsError()
-			return
-		}
-		pause := retryEvery
-		if deadline != 0 {
-			pause = min(pause, time.Duration(deadline-s.srv.nanos()))
-		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-w.Woken():
-		case <-timer.C:
-		case fail := <-unblock:
-			t.give(resp.NilArray())
-			if fail {
-				t.give(errUnblocked.Value())
-			}
-			return
-		case <-s.srv.closed:
-		case <-s.wire.hung.gone:
-		}
-		timer.Stop()
-		switch {
-		case s.srv.closing.Load(), s.wire.hung.done.Load(), s.wire.clientGone():
-			s.leaving, s.broken = true, true
-			return
-		case deadline != 0 && s.srv.nanos() >= deadline:
-			t.give(resp.NilArray())
-			return
-		}
-	}
-}
-
-// maxWait is from where on a timeout is none.
-const maxWait = 100 * 365 * 24 * time.Hour
-
-// tryAgain runs the operation of a waiting step once more, and reports whether the step has its reply.
-func (s *session) tryAgain(t *step, awaited *command.Awaited) bool {
-	if wait, _ := s.srv.pause.state(s.srv.nanos(), t.e.write); wait > 0 {
-		return false
-	}
-	e, args := t.e, t.args
-	if s.runAgain(t, e, args); t.reply.Str != string(resp.ErrWrongType) {
-		return s.settled(t)
-	}
-	if len(awaited.Keys) == 1 {
-		return s.refusedByTarget(t)
-	}
-	defer func() { t.args = args }()
-	for _, key := range awaited.Keys {
-		if s.runAgain(t, e, command.FromOne(args, key.Name)); t.reply.Str != string(resp.ErrWrongType) && s.settled(t) {
-			return true
-		}
-	}
-	return false
-}
-
-// runAgain runs a command in place of what a step ran before.
-func (s *session) runAgain(t *step, e *entry, args [][]byte) {
-	silent := t.silent
-	t.clear()
-	t.e, t.args, t.silent = e, args, silent
-	s.ring = s.srv.topology()
-	s.pipe.since = s.srv.nanos()
-	s.runOperation(t)
-	s.settle()
-}
-
-// settled reports whether a step that was tried again has its reply. An error after which nothing was done is none: the other nodes may be
-// back soon.
-func (s *session) settled(t *step) bool {
-	if err := t.failure(); err != nil && t.op != nil {
-		var timeout *cluster.TimeoutError
-		_, known := s.srv.callError(err, s.port)
-		return errors.As(err, &timeout) || known != nothing
-	}
-	return !t.empty()
-}
-
-// refusedByTarget reports whether a key has the wrong type to which a waiting command would move an element, and not the only one from which it
-// takes: that one may become what is waited for.
-func (s *session) refusedByTarget(t *step) bool {
-	e, args := t.e, t.args
-	s.runAgain(t, s.srv.table.find([]byte("llen")), [][]byte{[]byte("llen"), args[1]})
-	there := t.reply.Int > 0
-	t.give(resp.ErrWrongType.Value())
-	t.e, t.args = e, args
-	return there
-}
-
 // give sets the reply of a step in place of what its operation gave.
 func (t *step) give(reply resp.Value) {
 	t.call.Reset()
 	t.op, t.joint, t.reply = nil, nil, reply
-}
-
-func (s *session) setUnblock(c chan<- bool) {
-	s.mu.Lock()
-	s.unblock = c
-	s.mu.Unlock()
 }
 
 // endWait ends the wait of the session's command, as if its time were up or with an error. It reports whether there was one. Any goroutine

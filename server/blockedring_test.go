@@ -2,10 +2,12 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
 
@@ -66,4 +68,59 @@ func TestWaitersOutliveThePrimary(t *testing.T) {
 	w.kill(first, 2)
 	r.dial(r.forward).want(":1", "RPUSH", "l", "a")
 	c.next(`["l" "a"]`)
+}
+
+// Keys of any slots are served on both ports, by their order in the command and by the order of the waiters.
+func TestWaitersOverSeveralSlots(t *testing.T) {
+	w := newTown(t, 5, 3)
+	r := w.servers[0]
+	c := r.dial(r.forward)
+	for _, port := range []string{r.forward, r.cluster} {
+		pop := r.dial(port)
+		c.want(":1", "RPUSH", "low", "l")
+		c.want(":2", "RPUSH", "high", "h1", "h2")
+		c.want(":1", "ZADD", "z", "1", "m")
+		pop.want("-"+string(resp.ErrWrongType), "BLPOP", "none", "z", "high", "0")
+		pop.want(`["high" "h2"]`, "BRPOP", "none", "high", "low", "0")
+		pop.want(`["high" ["h1"]]`, "BLMPOP", "0", "3", "none", "high", "low", "LEFT", "COUNT", "5")
+		pop.want(`["low" "l"]`, "BLPOP", "high", "low", "z", "0")
+		pop.want(`["z" "m" "1"]`, "BZPOPMIN", "none", "z", "0")
+		pop.want("nilarray", "BZMPOP", "0.01", "2", "none", "z", "MIN")
+		pop.want("-"+string(resp.ErrCrossSlot), "BLMOVE", "high", "low", "LEFT", "LEFT", "0")
+	}
+	queues := make([]string, 300)
+	for i := range queues {
+		queues[i] = fmt.Sprint("queue", i)
+	}
+	var all []*client
+	for i := range 6 {
+		all = append(all, r.waits(c, fmt.Sprint(i+1), slices.Concat([]string{"BLPOP"}, queues, []string{"0"})...))
+	}
+	for i, waiter := range all {
+		c.want(":1", "RPUSH", queues[50*i], "job")
+		waiter.next(fmt.Sprintf(`["%s" "job"]`, queues[50*i]))
+	}
+}
+
+// A burst of elements goes to the waiters in order, on a standalone node and in a cluster.
+func TestWaitersTakeTurns(t *testing.T) {
+	for _, nodes := range []int{1, 5} {
+		w := newTown(t, nodes, min(nodes, 3))
+		homes, other := w.replicasOf("l")
+		for _, r := range []*rig{w.servers[homes[0]], w.servers[other]} {
+			c := r.dial(r.forward)
+			var all []*client
+			push := []string{"RPUSH", "l"}
+			for i := range 40 {
+				all, push = append(all, r.waits(c, fmt.Sprint(i+1), "BLPOP", "l", "0")), append(push, fmt.Sprint(i))
+			}
+			c.want(":20", push[:22]...)
+			for _, element := range push[22:] {
+				c.do("RPUSH", "l", element)
+			}
+			for i, waiter := range all {
+				waiter.next(fmt.Sprintf(`["l" "%d"]`, i))
+			}
+		}
+	}
 }

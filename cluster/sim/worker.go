@@ -212,6 +212,9 @@ func (h *worker) join(cmd command) {
 	if h.place != nil && (h.at != primary || h.life != primary.life) {
 		h.leave(true)
 	}
+	if h.place != nil && h.place.Woken() {
+		primary.turns.Refresh(h.place)
+	}
 	if h.place != nil || !primary.up {
 		return
 	}
@@ -226,7 +229,7 @@ func (h *worker) join(cmd command) {
 	}
 	p.Wake = func() bool {
 		if h.woken {
-			return false
+			return true
 		}
 		h.woken = true
 		h.rousing++

@@ -16,12 +16,18 @@ type Queues struct {
 type Place struct {
 	Since  object.HLC // from when on it waits: the order of the queues
 	Queues []string   // see NameOf
-	// Wake tells it that a key was written; false if it knows that already or cannot be told. It must not wait.
+	// Wake tells the waiter that it is its turn; false if it cannot be told. It must not block.
 	Wake func() bool
-	// ID is set for one of another node, which leaves the queues when it is woken. Left is called then, or when it leaves otherwise.
+	// ID is set for a waiter of another node. Left is called when such a waiter leaves the queues.
 	ID   ID
 	Left func()
+
+	woken bool // a waiter of another node was told, and has not refreshed its place since
 }
+
+// Woken reports whether a waiter of another node was told, and has not refreshed its place since. It holds up its queues meanwhile, so the
+// driver must make it leave if it does not come back soon.
+func (p *Place) Woken() bool { return p.woken }
 
 // ID names the question by which another node waits.
 type ID struct {
@@ -30,7 +36,7 @@ type ID struct {
 	N     uint64
 }
 
-// maxAway bounds the places of other nodes. Clients of others are not woken, and try once a second.
+// maxAway bounds the places of other nodes. A waiter without a place is not woken, and tries once a second.
 const maxAway = 1 << 17
 
 // types are those that somebody can wait for.
@@ -57,6 +63,7 @@ func (q *Queues) Add(p *Place) bool {
 		if len(q.away) >= maxAway || q.away[p.ID] != nil {
 			return false
 		}
+		q.removeEarlier(p)
 		q.away[p.ID] = p
 	}
 	for _, name := range p.Queues {
@@ -72,18 +79,47 @@ func (q *Queues) Add(p *Place) bool {
 	return true
 }
 
-// Leave takes a place out of its queues, and may wake the next in each.
+// removeEarlier removes the place in which the same waiter was woken before. An older node asks under a new ID each time.
+func (q *Queues) removeEarlier(p *Place) {
+	all := q.byName[p.Queues[0]]
+	i := slices.IndexFunc(all, func(o *Place) bool {
+		return o.woken && o.Since == p.Since && o.ID.Node == p.ID.Node && o.ID.Asker == p.ID.Asker && slices.Equal(o.Queues, p.Queues)
+	})
+	if i >= 0 {
+		q.remove(all[i])
+	}
+}
+
+// Find returns the place of a waiter of another node; nil if it has none.
+func (q *Queues) Find(id ID) *Place { return q.away[id] }
+
+// Refresh says that a waiter still waits. One that was woken is about to look. Any other is woken if it is first, since the write that it waits for
+// may have been stored elsewhere, or its last try may have failed.
+func (q *Queues) Refresh(p *Place) {
+	if p.woken {
+		p.woken = false
+		return
+	}
+	for _, name := range p.Queues {
+		if all := q.byName[name]; len(all) > 0 && all[0] == p {
+			q.wake(name)
+			return
+		}
+	}
+}
+
+// Leave takes a place out of its queues. It wakes the next waiter in each if wakeNext is set, or if the place was woken in vain.
 func (q *Queues) Leave(p *Place, wakeNext bool) {
 	q.remove(p)
-	if wakeNext {
+	if wakeNext || p.woken {
 		q.wakeEach(p.Queues)
 	}
 }
 
-// LeaveAway takes another node out of its queues, where it is in any, and wakes the next in those that it names.
+// LeaveAway takes a waiter of another node out of its queues, if it is in any, and wakes the next in the queues that it names.
 func (q *Queues) LeaveAway(id ID, next []string) {
 	if p := q.away[id]; p != nil {
-		q.remove(p)
+		q.Leave(p, false)
 	}
 	q.wakeEach(next)
 }
@@ -117,15 +153,17 @@ func (q *Queues) Written(rowKey []byte) {
 	}
 }
 
-// wake tells the first of a queue who does not know yet.
+// wake tells the first waiter of a queue, and no other: the next one's turn comes when the first has left.
 func (q *Queues) wake(name string) {
-	for _, p := range slices.Clone(q.byName[name]) {
-		told := p.Wake()
-		if p.ID.Node != 0 {
-			q.remove(p)
-		}
-		if told {
+	for len(q.byName[name]) > 0 {
+		p := q.byName[name][0]
+		if p.woken {
 			return
 		}
+		if p.Wake() {
+			p.woken = p.ID.Node != 0
+			return
+		}
+		q.remove(p)
 	}
 }

@@ -7,13 +7,12 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// The queue of a key goes by how long each has waited, not by who came into it first. One who knows already that it may try is passed over. Who
-// waits for another type stands in a queue of its own. Those of other nodes leave when they are woken.
+// A queue is ordered by how long each waiter has waited, and only its first waiter is woken. Each type has a queue of its own.
 func TestOrder(t *testing.T) {
 	var q Queues
 	var woken []string
-	join := func(name string, since object.HLC, busy bool, id uint64, queues ...string) *Place {
-		p := &Place{Since: since, Queues: queues, Wake: func() bool { woken = append(woken, name); return !busy }}
+	join := func(name string, since object.HLC, reachable bool, id uint64, queues ...string) *Place {
+		p := &Place{Since: since, Queues: queues, Wake: func() bool { woken = append(woken, name); return reachable }}
 		if id != 0 {
 			p.ID = ID{Node: 2, N: id}
 			p.Left = func() { woken = append(woken, name+" left") }
@@ -23,25 +22,34 @@ func TestOrder(t *testing.T) {
 		}
 		return p
 	}
-	join("late", 30, false, 0, "k")
-	first := join("first", 10, false, 0, "k", "other")
-	join("busy", 5, true, 0, "k")
-	join("ranked", 7, false, 0, NameOf([]byte("k"), object.TypeSortedSet))
-	away := join("away", 20, false, 9, "k")
-	for _, step := range []struct {
+	late := join("late", 30, true, 0, "k")
+	first := join("first", 10, true, 0, "k", "other")
+	join("dead", 5, false, 8, "k")
+	join("ranked", 7, true, 0, NameOf([]byte("k"), object.TypeSortedSet))
+	away := join("away", 20, true, 9, "k")
+	write := func() { q.Written([]byte("k")) }
+	for i, step := range []struct {
 		do   func()
 		want string
 	}{
-		{func() { q.Written([]byte("k")) }, "[busy first ranked]"},
+		{write, "[dead dead left first ranked]"},
+		{write, "[first ranked]"},
 		{func() { q.Written([]byte("none")) }, "[]"},
-		{func() { q.Leave(first, true) }, "[busy away away left]"},
+		{func() { q.Refresh(late) }, "[]"},
+		{func() { q.Refresh(first) }, "[first]"},
+		{func() { q.Leave(first, true) }, "[away]"},
 		{func() { q.Written([]byte("other")) }, "[]"},
-		{func() { q.LeaveAway(away.ID, []string{"k"}) }, "[busy late]"},
+		{write, "[ranked]"}, // away knows already, and keeps its turn
+		{func() { q.Refresh(away) }, "[]"},
+		{write, "[away ranked]"},
+		{func() { away = join("again", 20, true, 10, "k") }, "[away left]"}, // as an older node asks
+		{write, "[again ranked]"},
+		{func() { q.LeaveAway(away.ID, nil) }, "[again left late]"},
 	} {
 		woken = nil
 		step.do()
 		if got := fmt.Sprint(woken); got != step.want {
-			t.Errorf("woken: %s, want %s", got, step.want)
+			t.Errorf("step %d woke %s, want %s", i, got, step.want)
 		}
 	}
 	if q.Len() != 2 {

@@ -64,17 +64,19 @@ func waitingAlso(parse Parser, i int) Parser {
 type Awaited struct {
 	Keys []object.KeyRef
 	Type object.Type
+	// Moves says that the command pushes the element to another key.
+	Moves bool
 }
 
 // AwaitedBy returns what an operation takes from, which the parser of a waiting command has made.
 func AwaitedBy(op Op) Awaited {
 	switch o := Inner(op).(type) {
 	case *moveElement:
-		return Awaited{o.keys[:1], object.TypeList}
+		return Awaited{Keys: o.keys[:1], Type: object.TypeList, Moves: true}
 	case *popRanked:
-		return Awaited{o.keys, object.TypeSortedSet}
+		return Awaited{Keys: o.keys, Type: object.TypeSortedSet}
 	default:
-		return Awaited{o.Reads().Keys, object.TypeList}
+		return Awaited{Keys: o.Reads().Keys, Type: object.TypeList}
 	}
 }
 
