@@ -82,6 +82,7 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 func (x *execution) run() resp.Value {
 	for i := 0; i < len(x.queue); {
 		end := x.segment(i)
+		x.track(i, end)
 		groups := x.groups(i, end)
 		if len(x.watched) > 0 && len(groups) == 0 {
 			groups = append(groups, &group{slot: x.slot})

@@ -34,9 +34,6 @@ func (x *execution) prepare() resp.Error {
 					db = to
 				}
 			}
-			if t := x.s.tracking; t != nil && q.e.cmd.Name == "client|caching" {
-				_ = clientCaching(x.s, q.e.cmd, q.args) // it is about the commands behind it; its own turn replies
-			}
 			continue
 		}
 		if bad := x.planOperation(i, db, &slots); bad != "" {
@@ -77,7 +74,6 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 	if bad := x.s.ring.refuses(op); bad != "" {
 		return bad
 	}
-	op = x.s.track(q.e, op)
 	slot, one := x.s.slotOf(op)
 	switch {
 	case one || x.alone:
@@ -94,7 +90,6 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 		x.replies[i].reply = bad
 		return ""
 	}
-	w.track(x.s, q.e)
 	p.parts, p.db = w, db
 	for j := range w.parts {
 		if bad := slots.add(w.parts[j].slot); bad != "" {
@@ -102,6 +97,17 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 		}
 	}
 	return ""
+}
+
+// track notes the keys that a segment reads. It cannot be done in prepare, since earlier segments may have changed CLIENT TRACKING.
+func (x *execution) track(from, to int) {
+	for i := from; i < to; i++ {
+		if p := &x.plans[i]; p.parts != nil {
+			p.parts.track(x.s, x.queue[i].e)
+		} else {
+			p.op = x.s.track(x.queue[i].e, p.op)
+		}
+	}
 }
 
 // slotSet holds the slots of a transaction. On the cluster port and under WATCH only one slot is allowed, unless the set is free.
