@@ -52,6 +52,8 @@ var errAsk = errors.New("cluster: a node's answer makes no sense")
 
 // asks are the questions to other nodes that are not answered yet.
 type asks struct {
+	closed <-chan struct{} // ends all waiting; nil: nothing does
+
 	mu     sync.Mutex
 	lastID uint64
 	open   map[uint64]func(*wire.Answer)
@@ -143,6 +145,8 @@ func (a *asks) ask(links Links, to object.NodeID, h wire.Header, what uint8, bod
 			return nil, &RemoteError{Text: string(reply.Body)}
 		}
 		return reply.Body, nil
+	case <-a.closed:
+		return nil, ErrClosed
 	case <-timer.C:
 		return nil, fmt.Errorf("cluster: node %016x did not answer in time", uint64(to))
 	}
