@@ -82,18 +82,25 @@ func parseRemove(args [][]byte, db uint8) (Op, resp.Value) {
 		r.side, most = object.Tail, -most
 	}
 	value := args[3]
-	return newOnList(args[1], db, r, func(_ *object.Input, k *object.KeyState, found []element, m *object.Mutation) resp.Value {
+	o := newOnPrefix(args[1], db, r, func(_ *object.Input, k *object.KeyState, p prefix, m *object.Mutation) (resp.Value, bool) {
 		var gone []element
-		for _, e := range found {
+		for _, e := range p.found {
 			if bytes.Equal(e.value, value) {
 				if gone = append(gone, e); uint64(len(gone)) == most {
 					break
 				}
 			}
 		}
+		if !p.complete && uint64(len(gone)) < most {
+			return resp.Value{}, false
+		}
 		take(m, 0, k, gone)
-		return resp.Int(int64(len(gone)))
-	}), resp.Value{}
+		return resp.Int(int64(len(gone))), true
+	})
+	if most == 0 {
+		o.readAll()
+	}
+	return o, resp.Value{}
 }
 
 // parseInsert parses LINSERT: https://redis.io/commands/linsert
@@ -103,26 +110,36 @@ func parseInsert(args [][]byte, db uint8) (Op, resp.Value) {
 		return nil, resp.ErrSyntax.Value()
 	}
 	pivot, value := args[3], args[4]
-	return newOnList(args[1], db, reach{n: all}, func(in *object.Input, k *object.KeyState, found []element, m *object.Mutation) resp.Value {
+	o := newOnPrefix(args[1], db, reach{n: all}, func(in *object.Input, k *object.KeyState, p prefix, m *object.Mutation) (resp.Value, bool) {
 		if !k.Exists() {
-			return resp.Int(0)
+			return resp.Int(0), true
 		}
-		at := slices.IndexFunc(found, func(e element) bool { return bytes.Equal(e.value, pivot) })
+		at := slices.IndexFunc(p.found, func(e element) bool { return bytes.Equal(e.value, pivot) })
 		if at < 0 {
-			return resp.Int(-1)
+			return resp.Int(-1), p.complete
 		}
 		if behind {
 			at++
 		}
+		sub := positionAt(in.Stamp, p.found, at)
+		fits := len(sub) <= object.PositionMax
+		if !p.complete && (at == len(p.found) || !fits) {
+			return resp.Value{}, false
+		}
 		dropOthers(m, 0, k)
-		insert(m, in.Stamp, found, at, value)
-		return resp.Int(int64(len(found) + 1))
-	}), resp.Value{}
+		if fits {
+			m.SetElement(0, sub, value)
+		} else {
+			insertMoving(m, in.Stamp, p.found, at, value)
+		}
+		return resp.Int(int64(k.Count(object.SubListElement) + 1)), true
+	})
+	o.counts = true
+	return o, resp.Value{}
 }
 
-// insert puts a value at a place in a list. Inserts between the latest two elements, again and again, make positions longer and longer.
-// When one would be too long, the elements from there to the nearer end get new ones.
-func insert(m *object.Mutation, s object.Stamp, list []element, at int, value []byte) {
+// positionAt returns the position for a new element at a place in a list.
+func positionAt(s object.Stamp, list []element, at int) []byte {
 	var left, right []byte
 	if at > 0 {
 		left = list[at-1].name
@@ -130,11 +147,12 @@ func insert(m *object.Mutation, s object.Stamp, list []element, at int, value []
 	if at < len(list) {
 		right = list[at].name
 	}
-	sub := object.ListElementBetween(left, right, s)
-	if len(sub) <= object.PositionMax {
-		m.SetElement(0, sub, value)
-		return
-	}
+	return object.ListElementBetween(left, right, s)
+}
+
+// insertMoving puts a value at a place in a list where its position would be too long. Inserts between the latest two elements, again and
+// again, lead to that. The elements from there to the nearer end get new positions.
+func insertMoving(m *object.Mutation, s object.Stamp, list []element, at int, value []byte) {
 	side, moved := object.Tail, list[at:]
 	if at < len(list)/2 {
 		side, moved = object.Head, slices.Clone(list[:at])
@@ -196,13 +214,18 @@ func parseSearch(args [][]byte, db uint8) (Op, resp.Value) {
 			return nil, resp.ErrSyntax.Value()
 		}
 	}
-	return newOnList(args[1], db, r, func(_ *object.Input, k *object.KeyState, found []element, _ *object.Mutation) resp.Value {
-		return o.reply(found, r.side, k.Count(object.SubListElement))
-	}), resp.Value{}
+	op := newOnPrefix(args[1], db, r, func(_ *object.Input, k *object.KeyState, p prefix, _ *object.Mutation) (resp.Value, bool) {
+		reply, enough := o.reply(p.found, r.side, k.Count(object.SubListElement))
+		return reply, enough || p.complete
+	})
+	if op.counts = r.side == object.Tail; o.count == 0 {
+		op.readAll()
+	}
+	return op, resp.Value{}
 }
 
-// reply answers with the indexes of the matches, in a list of n elements.
-func (o *search) reply(found []element, side object.Side, n int) resp.Value {
+// reply answers with the indexes of the matches, in a list of n elements. It reports whether it has found as many as were asked for.
+func (o *search) reply(found []element, side object.Side, n int) (resp.Value, bool) {
 	var matches []resp.Value
 	skip := o.skip
 	for i := range found {
@@ -217,14 +240,14 @@ func (o *search) reply(found []element, side object.Side, n int) resp.Value {
 			i = n - 1 - i
 		}
 		if matches = append(matches, resp.Int(int64(i))); o.count < 0 {
-			return matches[0]
+			return matches[0], true
 		}
 		if int64(len(matches)) == o.count {
-			break
+			return resp.Array(matches...), true
 		}
 	}
 	if o.count < 0 {
-		return resp.Nil()
+		return resp.Nil(), false
 	}
-	return resp.Array(matches...)
+	return resp.Array(matches...), false
 }
