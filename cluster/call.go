@@ -52,7 +52,7 @@ func (c *Call) send() *dynamo.Request {
 	}
 	r := &c.coreRequest.Request
 	r.Op, r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = c.Op, c.Slot, c.Write, c.Deadline, c.ReadLevel, c.WriteLevel
-	r.ReadsLong = c.ReadsLong
+	r.ReadsLong, r.FixedDeadline = c.ReadsLong, c.FixedDeadline
 	return r
 }
 
@@ -198,13 +198,20 @@ func (n *Node) Finish(calls []*Call) {
 func (n *Node) await(c *Call) {
 	e := c.coreRequest
 	c.pending = false
-	if e.waited(time.Duration(c.Deadline-n.Time())) || c.part.hurry(e) {
-		c.Finished, c.Err, c.Seq = true, e.Err, e.Seq
-		return
+	for !e.waited(time.Duration(c.Deadline - n.Time())) {
+		finished, deadline := c.part.hurry(e)
+		if finished {
+			break
+		}
+		if deadline <= c.Deadline {
+			// It is answered, but what it wrote or saw is not durable yet.
+			c.coreRequest = nil
+			c.Finished, c.Err = true, c.part.late()
+			return
+		}
+		c.Deadline = deadline
 	}
-	// It is answered, but what it wrote or saw is not durable yet.
-	c.coreRequest = nil
-	c.Finished, c.Err = true, c.part.late()
+	c.Finished, c.Err, c.Seq, c.Deadline = true, e.Err, e.Seq, max(c.Deadline, e.Deadline)
 }
 
 // waited reports whether the core has finished the core request within so much time.

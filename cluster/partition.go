@@ -95,7 +95,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 			c.pending = false // the store refused the batch, which ends the call here without waking it
 		}
 	}
-	c.Finished, c.Err, c.Seq = r.Finished, r.Err, r.Seq
+	c.Finished, c.Err, c.Seq, c.Deadline = r.Finished, r.Err, r.Seq, r.Deadline
 	p.returnLocked(w, r)
 	return again
 }
@@ -134,18 +134,19 @@ func (p *partition) tickLocked(now dynamo.Time, batches []stored) []stored {
 	return p.readyLocked(now, batches)
 }
 
-// hurry lets the core end operations whose deadline has passed. It reports whether the core request is finished. If not, the core
-// has its answer and only holds it back until a batch is durable.
-func (p *partition) hurry(e *coreRequest) bool {
+// hurry lets the core end operations whose deadline has passed. It reports whether the core request is finished, and returns its deadline,
+// which the core may have moved. If it is neither finished nor moved, the core has its answer and only holds it back until a batch is durable.
+func (p *partition) hurry(e *coreRequest) (finished bool, deadline dynamo.Time) {
 	p.mu.Lock()
 	batches := p.tickLocked(p.node.Time(), nil)
+	deadline = e.Deadline
 	p.mu.Unlock()
 	p.node.commitWaiters.hand(batches)
 	select {
 	case <-e.done:
-		return true
+		return true, deadline
 	default:
-		return false
+		return false, deadline
 	}
 }
 

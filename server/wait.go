@@ -189,7 +189,7 @@ func (s *session) confirm(want, ms int64) {
 		}
 		op := command.NewWatch(w.keys)
 		t := &step{body: op, op: op}
-		t.call.Op, t.call.Slot, t.call.Deadline = t, w.slot, deadline
+		t.call.Op, t.call.Slot, t.call.Deadline, t.call.FixedDeadline = t, w.slot, deadline, true
 		t.call.ReadLevel.Level = cluster.LevelName(level)
 		t.call.WriteLevel = t.call.ReadLevel
 		s.srv.node.Start(&t.call)

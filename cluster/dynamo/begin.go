@@ -288,8 +288,11 @@ func (p *Partition) hold(batch uint64, h held) {
 }
 
 func (p *Partition) letOut(h held) {
-	if h.message.Message != nil {
-		p.send(h.message.To, h.message.Message)
+	if m := h.message.Message; m != nil {
+		if t := WorkOf(m).Time(); t > 0 { // all that is held is a reply
+			p.sendDelay(h.message.To, m.Head(), t)
+		}
+		p.send(h.message.To, m)
 	}
 	if h.copied != nil {
 		p.copiedDurably(h.copied)

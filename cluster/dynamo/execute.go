@@ -137,7 +137,7 @@ func (p *Partition) answerUnchanged(op *operation) {
 // What it only shows needs those of the level that it was read at, if it may not be on as many replicas yet.
 func (p *Partition) requireAcks(op *operation, wrote bool, send []bool) error {
 	r := op.req
-	if err := sendable(r.exec.View.Keys); err != nil {
+	if err := op.sendable(send); err != nil {
 		return err
 	}
 	if !wrote {
@@ -162,19 +162,31 @@ func (p *Partition) requireAcks(op *operation, wrote bool, send []bool) error {
 }
 
 // sendable reports rows that no message can carry: they would be stored here and nowhere else.
-func sendable(keys []object.KeyState) error {
+func (op *operation) sendable(send []bool) error {
+	keys := op.req.exec.View.Keys
 	size, n := 0, 0
 	for i := range keys {
-		n += 1 + len(keys[i].Elements)
-		size += keys[i].Row.EncodedLen()
-		for j := range keys[i].Elements {
-			size += keys[i].Elements[j].Row.EncodedLen()
+		if !send[i] {
+			continue
+		}
+		k := &keys[i]
+		n, size = n+1, size+k.Row.EncodedLen()
+		changesOnly := op.sendsChangesOnly(i)
+		for j := range k.Elements {
+			if e := &k.Elements[j]; !changesOnly || sentAfterWrite(k, e) {
+				n, size = n+1, size+e.Row.EncodedLen()
+			}
 		}
 	}
-	if size > maxSendBytes || n > wire.MaxRows/2 {
+	if size > maxSendBytes || n > wire.MaxRows-object.DBCount {
 		return ErrTooLarge
 	}
 	return nil
+}
+
+// sendsChangesOnly reports whether the operation has written a key of which the replicas that were asked have the same rows as this node had.
+func (op *operation) sendsChangesOnly(key int) bool {
+	return op.gather.read != nil && op.gather.rows == nil && op.req.exec.wrote(key)
 }
 
 // maxSendBytes leaves room in a frame for keys, and for the rows of databases.
@@ -312,10 +324,11 @@ func (p *Partition) storeView(op *operation, keys []object.KeyState, send []bool
 		if !send[i] {
 			continue
 		}
-		if op.gather.read != nil && op.gather.rows == nil && r.exec.wrote(i) {
-			k = withoutRuns(k)
+		if op.sendsChangesOnly(i) {
+			rows = appendChangedRows(rows, ref, k, stored)
+		} else {
+			rows = appendKeyRows(rows, ref, k, stored)
 		}
-		rows = appendKeyRows(rows, ref, k, stored)
 		if op.gather.read != nil || op.reissue.above != nil {
 			rows = appendDatabaseRow(rows, ref.DB, k.Database)
 		}

@@ -14,6 +14,7 @@ type Execution struct {
 	in       object.Input
 	arena    *object.Arena               // may be nil
 	load     func(*object.ReadSet) error // Input.Load of the next Step
+	written  []bool                      // by key: the last Step changed it; nil if there are few keys
 	released bool                        // all that View.Keys has room for is zero
 }
 
@@ -42,9 +43,16 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	x.mutation.Reset()
 	x.in.Stamp, x.in.Rand, x.in.Load = stamp, random, x.load
 	op.Eval(&x.in, &x.View, &x.mutation)
+	x.written = nil
 	if x.mutation.WantsMore() {
 		x.mutation.Changes = x.mutation.Changes[:0]
 		return false
+	}
+	if n := max(len(x.View.Keys), len(x.mutation.After)); n > fewKeys {
+		x.written = make([]bool, n)
+		for i := range x.mutation.Changes {
+			x.written[x.mutation.Changes[i].Key] = true
+		}
 	}
 	if x.mutation.After != nil {
 		x.take(x.mutation.After)
@@ -79,7 +87,7 @@ func (x *Execution) wantsMore() error {
 func (x *Execution) Release() {
 	x.clear()
 	x.arena.Reset()
-	x.released, x.load = true, nil
+	x.released, x.load, x.written = true, nil, nil
 	x.mutation.Reset()
 	if cap(x.View.Keys) > maxIdleKeys {
 		x.View.Keys = nil
@@ -113,6 +121,9 @@ func (x *Execution) again(stamp object.Stamp, which func(key int) bool) {
 
 // wrote reports whether the last Step changed a key.
 func (x *Execution) wrote(key int) bool {
+	if key < len(x.written) {
+		return x.written[key]
+	}
 	for i := range x.mutation.Changes {
 		if x.mutation.Changes[i].Key == key {
 			return true

@@ -36,6 +36,10 @@ func (p *Partition) forward(now Time, r *Request, to object.NodeID) {
 	p.stats.Passed++
 	op := p.newOperation(r)
 	op.phase, op.self = forwarding, -1
+	if r.from.node == 0 {
+		reads := r.Op.Reads()
+		p.extend(op, Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
+	}
 	p.list(op)
 	p.forwardTo(now, op, to)
 }
@@ -162,6 +166,10 @@ func (p *Partition) receiveForwardReply(now Time, from object.NodeID, m *wire.Fo
 		timeout := op.timeoutError()
 		timeout.Acks, err = count(m.Count), timeout
 	case wire.StatusExpired:
+		if op.delayed && now < op.deadline {
+			p.beginAgain(now, op) // large work has used up its time to start
+			return
+		}
 		if now < op.forward.limitAt && r.passes == 0 && m.HLC > op.forward.limit {
 			r.passes++
 			p.beginAgain(now, op) // that node's clock was ahead, and this node's has followed it now

@@ -65,6 +65,7 @@ func (p *Partition) beginGather(now Time, op *operation, choice quorum.Choice) e
 	if err := p.remember(); err != nil {
 		return err
 	}
+	p.extend(op, workOfGather(keys, &op.reads).Time())
 	p.list(op)
 	p.askReplicas(now, op, own)
 	p.ownWhenDurable(now, held{op: op.id, phase: gathering})

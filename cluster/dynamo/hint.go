@@ -17,7 +17,7 @@ func (p *Partition) deposit(now Time, op *operation, replica int, node object.No
 	m.For = op.ids[replica]
 	m.Acks = op.req != nil && op.tally.Counts(op.index(node))
 	p.send(node, &m)
-	due := now + p.opts.Limits.HintTimeout + op.carryTime()
+	due := now + p.opts.Limits.HintTimeout + WorkOf(&m).Time()
 	op.replicate.deposits = append(op.replicate.deposits, deposit{replica: replica, node: node, due: due})
 	p.wake(due)
 }

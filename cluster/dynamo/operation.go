@@ -41,6 +41,7 @@ type operation struct {
 	slot   object.Slot
 
 	deadline Time
+	delayed  bool // a peer has announced a late reply
 
 	// The nodes that can answer: the replicas in the order of the list, then the fallbacks that stand in for some of them.
 	nodes    []quorum.Node

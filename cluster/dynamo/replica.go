@@ -3,7 +3,6 @@ package dynamo
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -49,6 +48,8 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.receiveForward(now, from, m)
 	case *wire.ForwardReply:
 		p.receiveForwardReply(now, from, m)
+	case *wire.Notice:
+		p.receiveDelay(m)
 	case *wire.Ask:
 		if m.What == AskRound {
 			p.receiveRound(now, from, m)
@@ -424,25 +425,4 @@ func (p *Partition) unmerge() {
 	if err := p.load(); err != nil {
 		p.event(Event{Kind: EventCorrupt, Err: err})
 	}
-}
-
-// rowRefs returns what to read of the keys of rows on the wire. It is good until the next call.
-func (p *Partition) rowRefs(rows []wire.Row) object.ReadSet {
-	reads := object.ReadSet{Keys: p.refs[:0]}
-	for i := range rows {
-		r := &rows[i]
-		if r.Database {
-			continue
-		}
-		at := slices.IndexFunc(reads.Keys, func(ref object.KeyRef) bool { return sameRef(ref, r.Ref) })
-		if at < 0 {
-			at = len(reads.Keys)
-			reads.Keys = append(reads.Keys, r.Ref)
-		}
-		if len(r.Sub) > 0 {
-			reads.Elements = append(reads.Elements, object.ElementRef{Key: at, Sub: r.Sub})
-		}
-	}
-	p.refs = reads.Keys
-	return reads
 }

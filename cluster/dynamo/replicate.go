@@ -11,6 +11,7 @@ import (
 // sendRows sends rows to every replica, or to the fallback that stands in for it, and begins to count the acks. A write-back is
 // not sent to replicas that are known to hold the rows.
 func (p *Partition) sendRows(now Time, op *operation, reason wire.Reason, rows []wire.Row, send []bool) {
+	p.extend(op, workOfRows(rows).Time())
 	m := &wire.Write{
 		Header: p.header(op.id, op.budget(now)), Slot: op.slot, Reason: reason, Attempt: op.replicate.attempt,
 		Tell:  reason == wire.ReasonClient && op.choice.Level.Majority(p.least),

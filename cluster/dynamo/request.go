@@ -17,7 +17,9 @@ type Request struct {
 	// ReadLevel and WriteLevel are what the operation needs. Of an operation that writes, ReadLevel is for what it
 	// looks at first.
 	ReadLevel, WriteLevel quorum.Choice
-	Deadline              Time
+	// Deadline moves back when the operation is large, unless FixedDeadline is set.
+	Deadline      Time
+	FixedDeadline bool
 	// ReadsLong says that the driver can read the elements of a long collection itself. See LeavesLong.
 	ReadsLong bool
 	// Owner is the driver's: how it finds what a Request of Ready.Done belongs to.
@@ -75,5 +77,5 @@ func (r *Request) Reset() {
 	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err = nil, nil
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
-	r.Finished, r.Seq, r.ReadsLong = false, 0, false
+	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline = false, 0, false, false
 }

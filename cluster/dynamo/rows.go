@@ -312,18 +312,28 @@ func (p *Partition) putDatabase(db uint8, tombstone object.Stamp) {
 // appendKeyRows appends the rows of a key as they go on the wire: the key row, and the elements in the view. The key's
 // name is not copied. encoded is the key row's bytes as they go on the wire, nil when they are not there yet.
 func appendKeyRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
-	if !k.Row.IsZero() {
-		if encoded == nil {
-			encoded = k.Row.AppendWireRow(object.Room(k.Row.EncodedLen()))
-		}
-		dst = append(dst, wire.Row{Ref: ref, Bytes: encoded})
-	}
+	dst = appendKeyRow(dst, ref, k, encoded)
 	for i := range k.Elements {
-		if e := &k.Elements[i]; !e.Row.IsZero() {
-			dst = append(dst, wire.Row{Ref: ref, Sub: bytes.Clone(e.Sub), Bytes: e.Row.AppendWireRow(nil)}) // a packed one's sub is in the scratch
-		}
+		dst = appendElementRow(dst, ref, &k.Elements[i])
 	}
 	return dst
+}
+
+func appendKeyRow(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
+	if k.Row.IsZero() {
+		return dst
+	}
+	if encoded == nil {
+		encoded = k.Row.AppendWireRow(object.Room(k.Row.EncodedLen()))
+	}
+	return append(dst, wire.Row{Ref: ref, Bytes: encoded})
+}
+
+func appendElementRow(dst []wire.Row, ref object.KeyRef, e *object.ElementState) []wire.Row {
+	if e.Row.IsZero() {
+		return dst
+	}
+	return append(dst, wire.Row{Ref: ref, Sub: bytes.Clone(e.Sub), Bytes: e.Row.AppendWireRow(nil)}) // a packed one's sub is in the scratch
 }
 
 // appendDatabaseRow appends the row of a key's database when there is a clear.
@@ -347,6 +357,7 @@ func sameRef(a, b object.KeyRef) bool { return a.DB == b.DB && bytes.Equal(a.Nam
 func keyStates(dst []object.KeyState, refs []object.KeyRef, rows []wire.Row) ([]object.KeyState, error) {
 	states := slices.Grow(dst, len(refs))[:len(refs)]
 	clear(states)
+	var index refIndex
 	for i := range rows {
 		r := &rows[i]
 		if r.Database {
@@ -361,7 +372,7 @@ func keyStates(dst []object.KeyState, refs []object.KeyRef, rows []wire.Row) ([]
 			}
 			continue
 		}
-		j := slices.IndexFunc(refs, func(ref object.KeyRef) bool { return sameRef(ref, r.Ref) })
+		j := index.find(refs, r.Ref)
 		if j < 0 {
 			return nil, fmt.Errorf("%w: a row of a key that was not asked for", object.ErrCorrupt)
 		}

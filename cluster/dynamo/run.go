@@ -204,20 +204,20 @@ func runsOf(k *wire.KeyRead, key int) (refs []object.ElementRef) {
 	return refs
 }
 
-// withoutRuns returns a key as it is sent after a write: of the runs that were read, or of a whole collection, only the changed elements. The
-// replicas that were asked have the rest, and a pop or LREM reads more than it takes.
-func withoutRuns(k *object.KeyState) *object.KeyState {
-	whole := k.AllElements && k.Scope != object.ScopeType // replicas have compared all elements
-	if len(k.Runs) == 0 && !whole {
-		return k
-	}
-	sent := *k
-	sent.Elements = nil
+// sentAfterWrite reports whether an element is sent with a write. Of the runs that were read, or of a whole collection, only the changed elements
+// are. The replicas that were asked have the rest, and a pop or LREM reads more than it takes.
+func sentAfterWrite(k *object.KeyState, e *object.ElementState) bool {
+	compared := k.AllElements && k.Scope != object.ScopeType
+	return e.Dirty() || !compared && !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.Holds(e.Sub) })
+}
+
+// appendChangedRows is appendKeyRows for the elements that are sentAfterWrite.
+func appendChangedRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
+	dst = appendKeyRow(dst, ref, k, encoded)
 	for i := range k.Elements {
-		e := &k.Elements[i]
-		if e.Dirty() || !whole && !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.Holds(e.Sub) }) {
-			sent.Elements = append(sent.Elements, *e)
+		if e := &k.Elements[i]; sentAfterWrite(k, e) {
+			dst = appendElementRow(dst, ref, e)
 		}
 	}
-	return &sent
+	return dst
 }

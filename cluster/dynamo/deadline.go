@@ -1,0 +1,125 @@
+package dynamo
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// A large operation gets the Time of its Work when it asks replicas and when it sends rows. A node that waits for the operation, or for a large
+// reply, gets the same time by a NoticeDelay.
+
+// Values of wire.Notice.What. Lower values belong to package pubsub. Header.ID is 0, so a version that does not know them ignores them.
+const (
+	// NoticeDelay says that the reply to a request will be late: ID of the request u64 | delay in ms u32.
+	NoticeDelay = 65
+
+	delayLen = 8 + 4
+)
+
+// The rates are far below what networks, disks and processors do, since they must also hold on a loaded machine.
+const (
+	carryRate = 4 << 20 // bytes a second
+	rowTime   = Millisecond / 20
+
+	// Less work than this fits into any deadline.
+	largeBytes = carryRate / 8
+	largeRows  = 4096
+)
+
+// Work is what an operation, a step or a message reads, writes or carries.
+type Work struct{ Rows, Bytes int }
+
+// Time returns the additional time that the work may take; 0 for small work.
+func (w Work) Time() Time {
+	t := CarryTime(w.Bytes)
+	if w.Rows >= largeRows {
+		t += Time(w.Rows) * rowTime
+	}
+	return t
+}
+
+// CarryTime is how much longer than others an operation, or a message, may take that carries so many bytes.
+func CarryTime(bytes int) Time {
+	if bytes < largeBytes {
+		return 0
+	}
+	return Time(bytes) * 1000 * Millisecond / carryRate
+}
+
+// WorkOf returns the work that a message carries.
+func WorkOf(m wire.Message) Work {
+	switch m := m.(type) {
+	case *wire.Read:
+		w := Work{Rows: len(m.Keys)}
+		for i := range m.Keys {
+			w.Rows += len(m.Keys[i].Elements)
+		}
+		return w
+	case *wire.ReadReply:
+		return workOfRows(m.Rows)
+	case *wire.Write:
+		return workOfRows(m.Rows)
+	case *wire.WriteReply:
+		return workOfRows(m.Rows)
+	case *wire.Forward:
+		return Work{Bytes: len(m.Body)}
+	case *wire.ForwardReply:
+		return Work{Bytes: len(m.Body)}
+	}
+	return Work{}
+}
+
+func workOfRows(rows []wire.Row) Work {
+	w := Work{Rows: len(rows)}
+	for i := range rows {
+		w.Bytes += len(rows[i].Sub) + len(rows[i].Bytes)
+	}
+	return w
+}
+
+// workOfGather returns the work of comparing a view with replicas: they load the same rows, and look for the elements that are named.
+func workOfGather(keys []object.KeyState, reads *object.ReadSet) Work {
+	w := Work{Rows: len(keys)}
+	for i := range keys {
+		w.Rows += len(keys[i].Elements)
+	}
+	w.Rows = max(w.Rows, len(reads.Elements))
+	return w
+}
+
+// extend moves the deadline of an operation back by t, here and at the node that forwarded it.
+func (p *Partition) extend(op *operation, t Time) {
+	r := op.req
+	if t == 0 || r != nil && r.FixedDeadline {
+		return
+	}
+	op.deadline += t
+	if r == nil {
+		return
+	}
+	r.Deadline = op.deadline
+	if r.from.node != 0 {
+		p.sendDelay(r.from.node, &r.from.header, t)
+	}
+}
+
+// sendDelay notifies a node that the reply to its request will take t longer. The notice is short, so it overtakes a long reply.
+func (p *Partition) sendDelay(to object.NodeID, request *wire.Header, t Time) {
+	m := &wire.Notice{Header: p.reply(request), What: NoticeDelay}
+	m.ID = 0
+	m.Body = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, request.ID), uint32(min(t/Millisecond, math.MaxUint32)))
+	p.send(to, m)
+}
+
+func (p *Partition) receiveDelay(m *wire.Notice) {
+	if m.What != NoticeDelay || len(m.Body) < delayLen || m.Asker != p.opts.Inc {
+		return
+	}
+	if op := p.find(binary.BigEndian.Uint64(m.Body)); op != nil && !op.replicate.expired {
+		op.delayed = true
+		p.extend(op, Time(binary.BigEndian.Uint32(m.Body[8:]))*Millisecond)
+	}
+}

@@ -1,0 +1,144 @@
+package dynamo
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// manyFields is enough for an operation to get one more second.
+const manyFields = 20_000
+
+func fieldSub(i int) []byte { return fmt.Appendf([]byte{object.SubHashField}, "%d", i) }
+
+// opFill writes many fields. Only the node that evaluates it can tell that it is large.
+func opFill(key string) *trialOp {
+	return &trialOp{name: "fill " + key, read: object.ReadSet{Keys: keysOf(key)},
+		eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
+			for i := range manyFields {
+				m.SetElement(0, fieldSub(i), []byte("v"))
+			}
+			return "OK"
+		}}
+}
+
+// opDropOne reads all fields and removes one.
+func opDropOne(key string) *trialOp {
+	return &trialOp{name: "drop " + key, read: object.ReadSet{Keys: keysOf(key), Elements: []object.ElementRef{{}}},
+		eval: func(_ *object.Input, v *object.View, m *object.Mutation) string {
+			m.DropElement(0, fieldSub(7))
+			return fmt.Sprint(len(v.Keys[0].Elements))
+		}}
+}
+
+// delay lets time pass while the messages of one kind are on their way.
+func delay[M wire.Message](c *trial, ms int) {
+	c.deliver(func(d parcel) bool { return !kind[M](anything)(d) })
+	c.forward(ms)
+}
+
+func (c *trial) timedOut(r *Request) {
+	c.t.Helper()
+	var timeout *TimeoutError
+	if !r.Finished || !errors.As(r.Err, &timeout) {
+		c.t.Fatalf("%s: finished %v, %v, want a timeout", r.Op.(*trialOp).name, r.Finished, r.Err)
+	}
+}
+
+// A write of many rows gets more time, at the primary and at a node that forwards it. A small write beside it does not.
+func TestDeadlineGrowsWithRowsWritten(t *testing.T) {
+	for _, at := range []object.NodeID{1, 4} {
+		c := newTrial(t, 4, 3, Limits{})
+		large, small := c.write(c.node(at), opFill("h")), c.write(c.node(at), opSet("k", "v"))
+		delay[*wire.Write](c, 800)
+		c.timedOut(small)
+		c.lose(func(d parcel) bool { return WorkOf(d.m).Rows < manyFields })
+		c.forward(900)
+		c.deliver(anything)
+		c.done(large, "OK")
+	}
+}
+
+// The additional time ends too.
+func TestLargeWriteTimesOut(t *testing.T) {
+	c := newTrial(t, 4, 3, Limits{})
+	r := c.write(c.node(4), opFill("h"))
+	delay[*wire.Write](c, 2000)
+	c.timedOut(r)
+}
+
+// An operation that reads many rows gets more time for the replicas to read them too. It sends only the rows that it changes.
+func TestDeadlineGrowsWithRowsRead(t *testing.T) {
+	c := newTrial(t, 4, 3, Limits{})
+	c.write(c.node(1), opFill("h"))
+	c.deliver(anything)
+	r := c.write(c.node(4), opDropOne("h"))
+	delay[*wire.Read](c, 1700)
+	c.deliver(func(d parcel) bool {
+		if m, ok := d.m.(*wire.Write); ok && len(m.Rows) > 2 {
+			t.Fatalf("%d rows are sent for one change", len(m.Rows))
+		}
+		return true
+	})
+	c.done(r, fmt.Sprint(manyFields))
+}
+
+// A node that waits for a long reply is notified, and gives it time to arrive.
+func TestDeadlineGrowsWithTheReply(t *testing.T) {
+	c := newTrial(t, 4, 3, Limits{})
+	value := strings.Repeat("x", carryRate)
+	c.write(c.node(1), opSet("k", value))
+	c.deliver(anything)
+	r := c.begin(c.node(4), opGet("k"), false, strict, strict)
+	delay[*wire.ForwardReply](c, 1700)
+	c.deliver(anything)
+	c.done(r, value)
+}
+
+// An operation that names many elements gets more time from the start, also to reach the primary.
+func TestDeadlineGrowsWithArguments(t *testing.T) {
+	c := newTrial(t, 4, 3, Limits{})
+	o := opFill("h")
+	for i := range manyFields {
+		o.read.Elements = append(o.read.Elements, object.ElementRef{Sub: fieldSub(i)})
+	}
+	r := c.write(c.node(4), o)
+	delay[*wire.Forward](c, 1700)
+	c.deliver(anything)
+	c.done(r, "OK")
+}
+
+func TestFixedDeadlineDoesNotGrow(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{})
+	r := &Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 100*Millisecond, FixedDeadline: true}
+	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
+	delay[*wire.Write](c, 100)
+	c.timedOut(r)
+}
+
+// A write of many keys reaches the replicas with each row under its own key.
+func TestWriteOfManyKeys(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{})
+	o := &trialOp{name: "many", eval: func(_ *object.Input, v *object.View, m *object.Mutation) string {
+		for i := 0; i < len(v.Keys); i += 2 {
+			m.Set(i, fmt.Append(nil, "v", i), 0)
+		}
+		return "OK"
+	}}
+	for i := range 10 * fewKeys {
+		o.read.Keys = append(o.read.Keys, keysOf(fmt.Sprint("k", i))...)
+	}
+	r := c.write(c.node(1), o)
+	c.deliver(anything)
+	c.done(r, "OK")
+	for i := range o.read.Keys {
+		want := map[int]string{0: fmt.Sprint("v", i), 1: "nil"}[i%2]
+		if got := c.get(c.node(2), fmt.Sprint("k", i), 2, 3); got != want {
+			t.Fatalf("key %d: %s", i, got)
+		}
+	}
+}
