@@ -22,14 +22,14 @@ func (s *Store) Copy(dir string) (object.HLC, error) {
 	if err := s.refuse(); err != nil {
 		return 0, err
 	}
-	s.buffer.retiring.Lock() // logs that the write buffer needs stay
-	defer s.buffer.retiring.Unlock()
+	defer s.fs.kept.pin()()
+	since := s.id.get().First // before the checkpoint: its tables have all rows of earlier logs
 	if err := s.logPending(); err != nil {
 		return 0, err
 	}
 	err := s.latch.guard("copy", func() error { return s.db.Checkpoint(dir, pebble.WithFlushedWAL()) })
 	if err == nil {
-		if err = s.copyKept(dir); err != nil {
+		if err = s.copyKept(dir, since); err != nil {
 			err = errors.Join(err, s.opts.FS.RemoveAll(dir))
 		}
 	}
@@ -39,8 +39,8 @@ func (s *Store) Copy(dir string) (object.HLC, error) {
 	return s.id.get().Ceiling, nil // the ceiling was raised before any stamp below it was issued
 }
 
-// copyKept adds the logs that Pebble needs no longer, but the write buffer does.
-func (s *Store) copyKept(dir string) error {
+// copyKept adds the logs from number since on that the checkpoint lacks: Pebble does not need them, but the write buffer does.
+func (s *Store) copyKept(dir string, since uint64) error {
 	fs := s.opts.FS
 	copied, err := listLogs(fs, dir)
 	if err != nil {
@@ -50,7 +50,6 @@ func (s *Store) copyKept(dir string) error {
 	if err != nil {
 		return err
 	}
-	since := s.id.get().First
 	for _, l := range logs {
 		if l.num >= since && len(copied) > 0 && l.num < copied[0].num {
 			if err := vfs.Copy(fs, l.name, fs.PathJoin(dir, fs.PathBase(l.name))); err != nil {

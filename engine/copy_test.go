@@ -6,9 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -144,4 +146,58 @@ func TestCopyFails(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
+}
+
+// slowLinks stops a copy at its first table, as a copy to another file system takes long there.
+type slowLinks struct {
+	vfs.FS
+	once   sync.Once
+	during func()
+}
+
+func (f *slowLinks) Link(_, _ string) error {
+	f.once.Do(f.during)
+	return syscall.EXDEV
+}
+
+// While a copy is slow, the store takes several times as many writes as its buffer holds. The copy still gets the logs that the buffer
+// needed when it began.
+func TestSlowCopyDoesNotStopWrites(t *testing.T) {
+	disk := &slowLinks{FS: vfs.NewMem()}
+	s := mustOpen(t, "/data", small(Options{FS: disk}))
+	defer func() { _ = s.Close() }()
+	put(t, s, 0, "in a table")
+	if err := s.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	buffered := rowKey("a") // in a stripe that the later writes do not fill
+	mustApply(t, s, object.Write{Key: buffered, Row: enginetest.Row("in a log")})
+	for kept := int64(0); kept == 0; kept, _ = s.fs.kept.count() { // until Pebble has given that log up
+		if err := s.flushMemTable(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	written := make(chan error, 1)
+	disk.during = func() {
+		go func() {
+			var err error
+			for n := 1; n < 3*s.buffer.size>>16 && err == nil; n++ {
+				_, err = s.Apply([]object.Write{{Key: enginetest.Key(n), Row: testRow(1<<16, 1)}})
+			}
+			written <- errors.Join(err, s.Flush())
+		}()
+		select {
+		case err := <-written:
+			written <- err
+		case <-time.After(time.Minute):
+			t.Error("writes wait for the copy")
+		}
+	}
+	_, err := s.Copy("/copy/" + rowsDir)
+	if err = errors.Join(err, <-written); err != nil {
+		t.Fatal(err)
+	}
+	c := adopt(t, "/copy", Adoption{Node: 77}, Options{FS: disk.FS})
+	defer func() { _ = c.Close() }()
+	wantRows(t, c, map[string]string{string(enginetest.Key(0)): "in a table", string(buffered): "in a log"})
 }

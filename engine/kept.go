@@ -15,6 +15,7 @@ type keptLogs struct {
 	all   []uint64           // under mu: the logs from since on
 	names map[uint64]keptLog // under mu: those that Pebble has removed
 	gone  []keptLog          // under mu: those that nobody needs
+	pins  int                // under mu: copies of the store in progress
 }
 
 type keptLog struct {
@@ -74,11 +75,25 @@ func (k *keptLogs) release(since uint64) {
 	}
 }
 
-// remove removes the logs that nobody needs. An error leaves a file behind that the next start removes.
+// pin keeps every log on the disk until unpin is called, while the write buffer goes on releasing logs.
+func (k *keptLogs) pin() (unpin func()) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.pins++
+	return func() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.pins--
+	}
+}
+
+// remove removes the logs that nobody needs, unless they are pinned. An error leaves a file behind that the next start removes.
 func (k *keptLogs) remove(fs vfs.FS) {
 	k.mu.Lock()
-	gone := k.gone
-	k.gone = nil
+	var gone []keptLog
+	if k.pins == 0 {
+		gone, k.gone = k.gone, nil
+	}
 	k.mu.Unlock()
 	for _, l := range gone {
 		_ = fs.Remove(l.name)
