@@ -180,6 +180,7 @@ func createIdentity(fs vfs.FS, dir string, id identity, l *latch) (*identityFile
 	if err != nil {
 		return nil, fmt.Errorf("engine: create %s: %w", name, err)
 	}
+	_ = restrict(fs, name) // before it holds the secret. Open logs a mode that cannot be changed
 	f := &identityFile{f: file, latch: l, cur: id}
 	for range 2 {
 		if err := f.update(func(*identity) {}); err != nil {

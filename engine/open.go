@@ -148,6 +148,7 @@ func (s *Store) claim() (fresh bool, err error) {
 			ErrLocked, s.dir, err)
 	}
 	s.lock = lock
+	makePrivate(s.opts, s.dir)
 	return !ours, nil
 }
 
@@ -161,7 +162,7 @@ func makeDir(fs vfs.FS, dir string) error {
 		}
 		parents = append(parents, fs.PathDir(last))
 	}
-	if err := fs.MkdirAll(dir, 0o755); err != nil {
+	if err := fs.MkdirAll(dir, privateDir); err != nil {
 		return fmt.Errorf("engine: make %s: %w", dir, err)
 	}
 	for _, parent := range parents {

@@ -143,7 +143,7 @@ func (r *Restoring) checkEmpty() error {
 // can be.
 func (r *Restoring) fetch(ctx context.Context, m *Manifest) error {
 	to := engine.RowsPath(r.Dir)
-	if err := os.MkdirAll(to, 0o755); err != nil {
+	if err := os.MkdirAll(to, 0o700); err != nil {
 		return err
 	}
 	p := pace{ctx: ctx, began: time.Now(), all: m.Bytes(), tell: r.Progress}
@@ -156,7 +156,7 @@ func (p *pace) place(from, to string) (string, error) {
 	if strings.HasSuffix(from, ".sst") && os.Link(from, to) == nil {
 		return p.sum(from, nil)
 	}
-	f, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	f, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return "", err
 	}
