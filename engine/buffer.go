@@ -25,8 +25,8 @@ type writeBuffer struct {
 	seed maphash.Seed
 	size int // bytes of records at which writes wait
 
-	// moving is held while rows go to Pebble, while a range is removed, and while Pebble is asked for rows in order. It comes before mu,
-	// and before all locks of Pebble.
+	// moving is held while rows go to Pebble, while a range or the pieces of a long data row are removed, and while Pebble is asked for rows
+	// in order. It comes before mu, and before all locks of Pebble.
 	moving sync.Mutex
 	chains []chain      // under moving: memory for drain
 	rows   []drainedRow // under moving: likewise
@@ -116,20 +116,20 @@ func (w *writeBuffer) prefetch(keys [][]byte, which uint32) {
 	}
 }
 
-// bufferRows puts the data rows among the writes into the buffer, and their entries into the batch; without one to those that are pending. many
-// reports that these are to be logged soon. All are visible at once. It waits for room, unless ranges are removed: then moving is
-// held.
-func (s *Store) bufferRows(b *pebble.Batch, ws []object.Write, removes bool) (many bool, err error) {
-	if !slices.ContainsFunc(ws, func(w object.Write) bool { return w.End != nil || isBuffered(w.Key) }) {
-		return false, nil
-	}
+// bufferRows puts the data rows among the writes into the buffer, where all become visible at once. In the same step it adds their entries to
+// the pending log, behind rest: the part of the write that is not data rows, nil for none. many reports that the pending log is to be written
+// soon. It waits for room, unless the caller holds moving.
+func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bool) (many bool, err error) {
 	buf := &s.buffer
 	buf.mu.Lock()
 	defer buf.mu.Unlock()
-	for !removes && buf.fullLocked() {
+	for !holdsMoving && buf.fullLocked() {
 		if err := s.awaitBufferLocked(); err != nil {
 			return false, err
 		}
+	}
+	if rest != nil {
+		err = buf.pending.batchLocked(s.db).Apply(rest, nil)
 	}
 	used := buf.pool.Used()
 	for i := 0; i < len(ws) && err == nil; i++ {
@@ -139,14 +139,11 @@ func (s *Store) bufferRows(b *pebble.Batch, ws []object.Write, removes bool) (ma
 				s.writableLocked(n).RemoveRange(w.Key, w.End)
 			}
 			buf.emptiedLocked(w.Key, w.End)
-		case !isBuffered(w.Key):
-		case b != nil:
-			err = b.LogData(s.addLocked(w), nil)
-		default:
+		case isBuffered(w.Key):
 			many, err = buf.pending.addLocked(s.db, s.addLocked(w))
 		}
 	}
-	if removes || buf.pool.Used() > used {
+	if holdsMoving || buf.pool.Used() > used {
 		buf.wakeDrain()
 	}
 	return many, err

@@ -76,6 +76,7 @@ type longWrites struct {
 	rows []object.Write          // for the write buffer
 	// removes: ranges are among them.
 	removes bool
+	steps   stepFunc
 }
 
 // set adds a write to the batch.
@@ -98,7 +99,7 @@ func (l *longWrites) set(s *Store, b *pebble.Batch, w object.Write) error {
 	if !long {
 		return l.put(b, w)
 	}
-	p, err := s.writePieces(w.Row)
+	p, err := s.writePieces(w.Row, l.steps)
 	if err != nil {
 		return err
 	}
@@ -163,12 +164,22 @@ func (l *longWrites) drop(b *pebble.Batch, key []byte, n piecesNumber) error {
 	return errors.Join(b.DeleteRange(pieceKey(n, 0), piecesEnd(n), nil), b.Delete(longKey(key), nil))
 }
 
-// dropRange removes the pieces of all long rows in [lo, hi).
+// dropRange removes the pieces of all long rows in [lo, hi), including rows that the batch has written.
 func (l *longWrites) dropRange(s *Store, b *pebble.Batch, lo, hi []byte) error {
 	if s.long.all.Load() == 0 {
 		return nil
 	}
+	for key, n := range l.now { //lint:sorted the removals are independent of each other
+		if n != (piecesNumber{}) && key >= string(lo) && key < string(hi) {
+			if err := l.drop(b, []byte(key), n); err != nil {
+				return err
+			}
+		}
+	}
 	return s.eachKey(longKey(lo), longKey(hi), func(key, v []byte) error {
+		if _, replaced := l.now[string(key[1:])]; replaced {
+			return nil // the batch removes these pieces already
+		}
 		p, ok := parseStub(v)
 		if !ok {
 			return object.ErrCorrupt
@@ -185,7 +196,7 @@ func (l *longWrites) done(s *Store) {
 }
 
 // writePieces stores a row's pieces. The caller stores the stub that refers to them.
-func (s *Store) writePieces(row []byte) (*stub, error) {
+func (s *Store) writePieces(row []byte, steps stepFunc) (*stub, error) {
 	p := &stub{length: len(row), begins: row[:stubBegins]}
 	binary.BigEndian.PutUint64(p.number[:], uint64(s.start.Incarnation))
 	binary.BigEndian.PutUint64(p.number[8:], s.long.last.Add(1))
@@ -207,6 +218,7 @@ func (s *Store) writePieces(row []byte) (*stub, error) {
 		if err = errors.Join(err, b.Close()); err != nil {
 			return nil, fmt.Errorf("engine: store pieces: %w", err)
 		}
+		steps.reached(stepPieces)
 	}
 	return p, nil
 }

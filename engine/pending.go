@@ -9,8 +9,11 @@ import (
 // pendingLog has entries of the write buffer that are on their way to Pebble's log: those of many writes go there as one batch, when somebody
 // waits for one of them, when there are many, and before any other batch.
 //
-// Invariant: entries of one key are in the log in the order of the writes. So next is taken, and given to Pebble, with order held; and a batch
-// that has entries of its own follows what was pending.
+// Invariants:
+//
+//   - A write with data rows is added here as a whole, with its hints, states and changes to long rows, under the same hold of the buffer's mutex
+//     that makes its rows visible. So no drain can give Pebble one of its rows before the log has all of the write.
+//   - Writes are in the log in the order in which they became visible. So next is taken, and given to Pebble, with order held.
 type pendingLog struct {
 	order sync.Mutex    // before the mutex of the write buffer
 	next  *pebble.Batch // under the mutex of the write buffer, nil: none
@@ -20,16 +23,22 @@ type pendingLog struct {
 // mostPending is about how many bytes of entries are kept back.
 const mostPending = 256 << 10
 
-// addLocked adds an entry, and reports whether there are many.
-func (p *pendingLog) addLocked(db *pebble.DB, entry []byte) (many bool, err error) {
+// batchLocked returns the batch that takes what is pending.
+func (p *pendingLog) batchLocked(db *pebble.DB) *pebble.Batch {
 	if p.next == nil {
 		p.next, p.spare = p.spare, nil
 	}
 	if p.next == nil {
 		p.next = db.NewBatchWithSize(batchOverhead + 4<<10)
 	}
-	err = p.next.LogData(entry, nil)
-	return p.next.Len() >= mostPending, err
+	return p.next
+}
+
+// addLocked adds an entry, and reports whether there are many.
+func (p *pendingLog) addLocked(db *pebble.DB, entry []byte) (many bool, err error) {
+	b := p.batchLocked(db)
+	err = b.LogData(entry, nil)
+	return b.Len() >= mostPending, err
 }
 
 // takePending takes the pending entries out; nil: there are none. REQUIRES: order is held until Pebble has them.

@@ -57,7 +57,7 @@ func (s *Store) applyState(w object.Write) (object.Commit, error) {
 	if err := s.disk.admit(int64(size), true); err != nil {
 		return nil, err
 	}
-	return s.commitWrites(s.db.NewBatchWithSize(size), ws, size)
+	return s.commitWrites(s.db.NewBatchWithSize(size), ws, size, nil)
 }
 
 // allSaved reports whether the last SaveState of every name succeeded.
@@ -124,11 +124,10 @@ func (s *Store) writeMark() (uint64, error) {
 	if err := b.Set(markKey(), appendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {
 		return 0, errors.Join(err, b.Close())
 	}
-	c, err := s.enqueue(b, 0) // not commit, which would make the next mark necessary
-	if err != nil {
-		return 0, err
+	if err := errors.Join(s.applyBatch(b), b.Close()); err != nil {
+		return 0, fmt.Errorf("engine: write high-water mark: %w", err)
 	}
-	return n, c.Wait()
+	return n, s.join(0).Wait()
 }
 
 // Sync makes everything durable that was applied before the call, under every policy, and records it with the high-water mark.

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -12,13 +13,15 @@ import (
 // Apply makes the writes visible in one step and queues them for the log; Wait of the Commit returns when they are as
 // durable as the policy says. Keys and rows are the caller's again when it returns. After an error nothing was stored.
 // It may wait for room in the memtables (flushes fell behind), never for a sync.
-func (s *Store) Apply(ws []object.Write) (object.Commit, error) { return s.apply(ws, false) }
+func (s *Store) Apply(ws []object.Write) (object.Commit, error) { return s.apply(ws, false, nil) }
 
 // ApplyFreeing is Apply for writes that make the store smaller in the end though they carry rows (a delete writes a small
 // row over a big one): they may use the room that DiskReserve keeps.
-func (s *Store) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.apply(ws, true) }
+func (s *Store) ApplyFreeing(ws []object.Write) (object.Commit, error) {
+	return s.apply(ws, true, nil)
+}
 
-func (s *Store) apply(ws []object.Write, freeing bool) (object.Commit, error) {
+func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.Commit, error) {
 	if err := s.refuse(); err != nil {
 		return nil, err
 	}
@@ -34,7 +37,7 @@ func (s *Store) apply(ws []object.Write, freeing bool) (object.Commit, error) {
 		return nil, err
 	}
 	if buffered {
-		return s.commitBuffered(ws, size)
+		return s.commitBuffered(ws, size, steps)
 	}
 	if removes { // later it cannot wait
 		if err := s.awaitRoom(); err != nil {
@@ -43,25 +46,29 @@ func (s *Store) apply(ws []object.Write, freeing bool) (object.Commit, error) {
 	}
 	b := s.db.NewBatchWithSize(batchSize(size, ws))
 	object.Touch(b.Repr())
-	return s.commitWrites(b, ws, size)
+	return s.commitWrites(b, ws, size, steps)
 }
 
-// batchSize is how many of the bytes of the writes go into their batch: long rows do not.
+// batchSize is how many of the bytes of the writes go into their batch: long rows and data rows do not.
 func batchSize(size int, ws []object.Write) int {
 	for i := range ws {
-		if isLong(ws[i]) {
-			size += 2*(writeOverhead+stubLen) + writeOverhead + len(ws[i].Key) - len(ws[i].Row)
+		switch w := &ws[i]; {
+		case isLong(*w):
+			size += 2*(writeOverhead+stubLen) + writeOverhead + len(w.Key) - len(w.Row)
+		case isBuffered(w.Key):
+			size -= len(w.Row)
 		}
 	}
 	return size
 }
 
 // commitBuffered adds rows to the write buffer.
-func (s *Store) commitBuffered(ws []object.Write, size int) (object.Commit, error) {
+func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
 	many, err := s.bufferRows(nil, ws, false)
 	if err != nil {
 		return nil, fmt.Errorf("engine: buffer rows: %w", err)
 	}
+	steps.reached(stepBuffered)
 	if many {
 		if err := s.logPending(); err != nil {
 			return nil, err
@@ -74,24 +81,29 @@ func (s *Store) commitBuffered(ws []object.Write, size int) (object.Commit, erro
 	return s.join(size), nil
 }
 
-// commitWrites adds the writes to the batch, or to the write buffer, and hands the batch to Pebble.
-func (s *Store) commitWrites(b *pebble.Batch, ws []object.Write, size int) (object.Commit, error) {
-	var long longWrites
+// commitWrites adds the writes to the batch, or to the write buffer, and hands the batch to Pebble. It closes the batch.
+func (s *Store) commitWrites(b *pebble.Batch, ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
+	long := longWrites{steps: steps}
 	rows, err := s.build(b, &long, ws)
-	if err == nil && long.removes {
-		s.buffer.moving.Lock() // until Pebble has removed the range, too
-		defer s.buffer.moving.Unlock()
-	}
-	if err == nil {
-		_, err = s.bufferRows(b, rows, long.removes)
+	steps.reached(stepBuilt)
+	// A scan must not find a stub whose pieces are gone, and a drain must not give Pebble a row of a range after its removal.
+	exclusive := long.removes || slices.ContainsFunc(long.gone, isBuffered)
+	if err == nil && exclusive && !long.removes {
+		err = s.awaitRoom() // the drain that makes room needs moving
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("engine: build batch: %w", err), b.Close())
 	}
-	c, err := s.commit(b, size)
-	if err != nil {
-		return nil, err
+	if exclusive {
+		s.buffer.moving.Lock()
+		defer s.buffer.moving.Unlock()
 	}
+	if err := errors.Join(s.publish(b, rows, exclusive, steps), b.Close()); err != nil {
+		return nil, fmt.Errorf("engine: apply: %w", err)
+	}
+	s.marker.dirty.Store(true)
+	c := s.join(size)
+	steps.reached(stepLogged)
 	long.done(s)
 	for i := range ws {
 		if w := &ws[i]; w.End == nil {
@@ -104,6 +116,18 @@ func (s *Store) commitWrites(b *pebble.Batch, ws []object.Write, size int) (obje
 		}
 	}
 	return c, nil
+}
+
+// publish makes a write visible: the batch in Pebble, and the data rows among rows in the write buffer.
+func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsMoving bool, steps stepFunc) error {
+	if !slices.ContainsFunc(rows, func(w object.Write) bool { return w.End != nil || isBuffered(w.Key) }) {
+		return s.applyBatch(b)
+	}
+	if _, err := s.bufferRows(b, rows, holdsMoving); err != nil {
+		return err
+	}
+	steps.reached(stepBuffered)
+	return s.logPending()
 }
 
 // build adds the writes to the batch, but for those that go through the write buffer. It returns a list with these, in which there may be others.
@@ -181,7 +205,7 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 		return nil, err
 	}
 	all := append([]object.Write{{Key: lo, End: hi}}, ws...)
-	c, err := s.commitWrites(s.db.NewBatchWithSize(batchSize(size, ws)), all, size)
+	c, err := s.commitWrites(s.db.NewBatchWithSize(batchSize(size, ws)), all, size, nil)
 	if err == nil {
 		s.reclaimSoon(lo, hi)
 	}
@@ -198,22 +222,12 @@ func (s *Store) refuse() error {
 	return nil
 }
 
-// commit hands the batch to Pebble: visible on return, in the log's queue, not waited for.
-func (s *Store) commit(b *pebble.Batch, size int) (object.Commit, error) {
-	c, err := s.enqueue(b, size)
-	s.marker.dirty.Store(true)
-	return c, err
-}
-
-func (s *Store) enqueue(b *pebble.Batch, size int) (object.Commit, error) {
-	err := s.logPending()
-	if err == nil {
-		err = s.db.Apply(b, pebble.NoSync)
+// applyBatch hands Pebble a batch without data rows: visible on return, in the log's queue, not waited for.
+func (s *Store) applyBatch(b *pebble.Batch) error {
+	if err := s.logPending(); err != nil {
+		return err
 	}
-	if err = errors.Join(err, b.Close()); err != nil {
-		return nil, fmt.Errorf("engine: apply: %w", err)
-	}
-	return s.join(size), nil
+	return s.db.Apply(b, pebble.NoSync)
 }
 
 // join counts a batch of so many bytes and returns its commit.

@@ -1,0 +1,201 @@
+package engine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// stepCase is a write, and the rows that were acknowledged before it.
+type stepCase struct {
+	name          string
+	before, write []object.Write
+}
+
+func stepCases() []stepCase {
+	key, e := elementKeys(3)
+	lo, hi := object.ElementRange(key)
+	hint := append(object.AppendHintPrefix(nil, 9), key...)
+	far := object.AppendRowKey(nil, object.Secret{}, object.SlotCount-1, object.KeyRef{Name: []byte("far")}, nil) // in another stripe
+	small, small2, long, long2 := testRow(100, 1), testRow(100, 2), testRow(longRow+1, 3), testRow(longRow+2, 4)
+	type ws = []object.Write
+	set := func(key, row []byte) object.Write { return object.Write{Key: key, Row: row} }
+	elements, slot := object.Write{Key: lo, End: hi}, object.Write{Key: object.AppendSlotKey(nil, 7), End: object.AppendSlotKey(nil, 8)}
+	return []stepCase{
+		{"small over small in two stripes", ws{set(key, small), set(far, small)}, ws{set(key, small2), set(far, small2)}},
+		{"small with a hint", ws{set(key, small), set(far, small)}, ws{set(key, small2), set(far, small2), set(hint, small2)}},
+		{"long over small", ws{set(key, small)}, ws{set(key, long)}},
+		{"small over long", ws{set(key, long)}, ws{set(key, small)}},
+		{"long over long", ws{set(key, long)}, ws{set(key, long2)}},
+		{"delete of long", ws{set(key, long)}, ws{set(key, nil)}},
+		{"long hint", ws{set(key, small), set(hint, long)}, ws{set(key, small2), set(hint, long2)}},
+		{"elements", ws{set(key, small), set(e[0], small), set(e[1], long)}, ws{set(key, small2), set(e[0], long2), set(e[1], nil), set(e[2], small)}},
+		{"range of elements", ws{set(key, small), set(e[0], small), set(e[1], long)}, ws{elements, set(key, small2), set(e[2], small2)}},
+		{"range of a slot", ws{set(key, long), set(e[0], small), set(far, small)}, ws{slot, set(far, small2)}},
+		{"long, then its range", ws{set(e[0], long)}, ws{set(e[0], long2), set(e[1], long2), elements, set(key, small)}},
+		{"two ranges over long", ws{set(e[0], long), set(far, long)}, ws{elements, slot}},
+	}
+}
+
+// interference is what the rest of the store does while a write is stopped.
+type interference struct {
+	name string
+	run  func(*Store) error
+}
+
+func interferences() []interference {
+	return []interference{
+		{"drain", func(s *Store) error { return s.drainSlowly(7, 7, allRows) }},
+		{"flush", func(s *Store) error { return s.retire(1) }},
+	}
+}
+
+// TestCrashAtEachStep stops a write at each of its steps, lets a drain and another write run, and crashes the store. After the crash the
+// write is there completely or not at all, every acknowledged row is readable, and no piece of a long row has leaked.
+func TestCrashAtEachStep(t *testing.T) {
+	for _, c := range stepCases() {
+		for _, other := range interferences() {
+			t.Run(c.name+"/"+other.name, func(t *testing.T) { crashAtEachStep(t, c, other) })
+		}
+	}
+}
+
+func crashAtEachStep(t *testing.T, c stepCase, other interference) {
+	fs := vfs.NewCrashableMem()
+	s := mustOpen(t, "/d", small(Options{FS: fs, Durability: Always, SyncInterval: time.Hour}))
+	defer func() { _ = s.Close() }()
+	mustApply(t, s, c.before...)
+	if err := s.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	before := applied(nil, c.before)
+	var waiting sync.WaitGroup
+	interfere := func() {
+		if err := other.run(s); err != nil {
+			t.Error(err)
+		}
+	}
+	commit, err := s.apply(c.write, false, func(step writeStep) {
+		if s.buffer.moving.TryLock() {
+			s.buffer.moving.Unlock()
+			interfere()
+		} else {
+			waiting.Go(interfere) // a drain has to wait for the end of this write
+		}
+		name := fmt.Append(nil, "bystander ", len(before))
+		bystander := object.Write{Key: object.AppendRowKey(nil, object.Secret{}, 8, object.KeyRef{Name: name}, nil), Row: testRow(50, 9)}
+		mustApply(t, s, bystander)
+		before[string(bystander.Key)] = bystander.Row
+		checkCrash(t, fs, "at step "+string(step), before, applied(before, c.write))
+	})
+	if err == nil {
+		err = commit.Wait()
+	}
+	if waiting.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	after := applied(before, c.write)
+	holds(t, s, after)
+	checkPieces(t, s, after)
+	checkCrash(t, fs, "after the write", after)
+}
+
+// applied returns the rows as they are after the writes.
+func applied(rows map[string][]byte, ws []object.Write) map[string][]byte {
+	after := map[string][]byte{}
+	maps.Copy(after, rows)
+	for _, w := range ws {
+		switch {
+		case w.End != nil:
+			maps.DeleteFunc(after, func(key string, _ []byte) bool { return key >= string(w.Key) && key < string(w.End) })
+		case w.Row == nil:
+			delete(after, string(w.Key))
+		default:
+			after[string(w.Key)] = w.Row
+		}
+	}
+	return after
+}
+
+// checkCrash opens what a loss of power would leave of fs, and checks that it holds one of the allowed sets of rows.
+func checkCrash(t *testing.T, fs *vfs.MemFS, when string, allowed ...map[string][]byte) {
+	t.Helper()
+	left := fs.CrashClone(vfs.CrashCloneCfg{RNG: rand.New(rand.NewPCG(1, 1))})
+	s := mustOpen(t, "/d", small(Options{FS: left, BootID: func() string { return "next" }}))
+	defer func() { _ = s.Close() }()
+	got := map[string][]byte{}
+	for _, space := range []byte{object.SpaceData, object.SpaceHint} {
+		err := s.Scan([]byte{space}, []byte{space + 1}, func(key, row []byte) bool {
+			got[string(key)] = bytes.Clone(row)
+			return true
+		})
+		if err != nil {
+			t.Errorf("%s: %v", when, err)
+			return
+		}
+	}
+	for _, want := range allowed {
+		if maps.EqualFunc(got, want, bytes.Equal) {
+			holds(t, s, want)
+			checkPieces(t, s, want)
+			return
+		}
+	}
+	t.Errorf("%s: the %d rows are a part of the write, or lack an acknowledged row", when, len(got))
+}
+
+// checkPieces checks that the store has the pieces of the long rows among rows, and no others.
+func checkPieces(t *testing.T, s *Store, rows map[string][]byte) {
+	t.Helper()
+	long, want := 0, 0
+	for _, row := range rows {
+		if len(row) > longRow {
+			long++
+			want += 1 + (len(row)+pieceLen-1)/pieceLen // the entry in the index, and the pieces
+		}
+	}
+	if got, counted := pieces(t, s), int(s.long.all.Load()); got != want || counted != long {
+		t.Errorf("%d rows of pieces, want %d; %d long rows are counted, want %d", got, want, counted, long)
+	}
+}
+
+// A scan first drains its slots and then creates its iterator. A write between the two must not remove the pieces of a row whose stub the
+// iterator will find.
+func TestScanWhileLongRowIsReplaced(t *testing.T) {
+	s := mustOpen(t, "/d", small(Options{FS: vfs.NewMem()}))
+	defer func() { _ = s.Close() }()
+	key := rowKey("a")
+	mustApply(t, s, object.Write{Key: key, Row: testRow(longRow+1, 1)})
+	written := make(chan error, 1)
+	err := s.ordered(7, 7, func() error {
+		go func() {
+			_, err := s.Apply([]object.Write{{Key: key, Row: testRow(100, 2)}})
+			written <- err
+		}()
+		select {
+		case err := <-written:
+			written <- err
+		case <-time.After(100 * time.Millisecond): // the write waits for the scan
+		}
+		it, err := s.db.NewIter(nil)
+		if err != nil {
+			return err
+		}
+		if it.SeekGE(key) {
+			_, err = rowAt(it)
+		}
+		return errors.Join(err, it.Close())
+	})
+	if err = errors.Join(err, <-written); err != nil {
+		t.Error(err)
+	}
+}
