@@ -2,6 +2,7 @@ package merkle
 
 import (
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -202,9 +203,7 @@ func TestWalkBesideWrites(t *testing.T) {
 			for _, d := range differences(a, b) {
 				now[d.Leaf], ever[d.Leaf] = true, true
 			}
-			for l := range always {
-				always[l] = now[l]
-			}
+			maps.DeleteFunc(always, func(l Leaf, _ bool) bool { return !now[l] }) // a leaf that was equal once may be missed
 		}
 		note()
 		w := Begin(s, 0)
@@ -230,8 +229,8 @@ func TestWalkBesideWrites(t *testing.T) {
 		for _, d := range w.Take() {
 			found[d.Leaf] = true
 		}
-		for l, yes := range always {
-			if yes && !found[l] {
+		for l := range always {
+			if !found[l] {
 				t.Fatalf("leaf %d differed all along and was not found", l)
 			}
 		}
