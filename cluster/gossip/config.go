@@ -52,7 +52,7 @@ func settings(o *Options, advertise netip.AddrPort, t memberlist.Transport, keys
 	c.PushPullInterval = pushPullInterval
 	c.TCPTimeout = streamTimeout
 	c.DeadNodeReclaimTime = reclaimAfter
-	c.EnableCompression = false // messages are small, and none can expand on arrival
+	c.EnableCompression = false // messages are small. memberlist still decompresses what others send, up to 40 MB a message
 
 	c.Keyring = keys
 	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = true, true
