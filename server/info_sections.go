@@ -111,7 +111,7 @@ func (r *infoReport) memory() {
 	bound := r.srv.live.Load().Bound
 	r.bytes("maxmemory", bound.Bytes)
 	r.text("maxmemory_policy", cmp.Or(bound.Policy, "noeviction"))
-	if b, ok := r.srv.node.(bounded); ok && bound.Bytes > 0 {
+	if b, ok := r.srv.node.(bounded); ok {
 		r.int("maxmemory_data", b.DataBytes()) // what maxmemory bounds
 	}
 	r.float("allocator_frag_ratio", ratio(m.used, m.heap), 2)

@@ -46,7 +46,7 @@ func newMetrics(s *Server) *frontMetrics {
 	if b, ok := s.node.(bounded); ok {
 		m.plain = append(m.plain,
 			plainMetric{desc("evicted_keys_total", "Keys that this node let go because of maxmemory."), prometheus.CounterValue, func() float64 { return float64(b.EvictedKeys()) }},
-			plainMetric{desc("maxmemory_data_bytes", "Data that maxmemory bounds, estimated; 0 without a bound."), prometheus.GaugeValue, func() float64 { return float64(b.DataBytes()) }})
+			plainMetric{desc("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits."), prometheus.GaugeValue, func() float64 { return float64(b.DataBytes()) }})
 	}
 	t := &s.totals
 	counter("connections_received_total", "Client connections accepted.", &t.connections)

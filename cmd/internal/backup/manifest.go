@@ -19,7 +19,7 @@ import (
 
 const (
 	manifestName    = "BACKUP.json"
-	manifestVersion = 1
+	manifestVersion = 2 // 2: the rows are of store format 4
 	rowsName        = "rows"
 )
 
