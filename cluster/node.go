@@ -72,6 +72,9 @@ type Options struct {
 	Keeper       *Keeper
 	TransferRate int64
 
+	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
+	Checkpoints dynamo.Checkpoints
+
 	// RepairInterval is how often each partition's replicas are compared and forget what is dead; 0 for never.
 	RepairInterval time.Duration
 
@@ -312,7 +315,7 @@ func (n *Node) openPartitions(o Options) error {
 	opts := dynamo.Options{
 		ID: n.id, Inc: n.inc, Secret: n.secret, DC: o.DC, NoHints: n.holdsNone(object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, OldPeers: n.oldPeers, Elements: n.elements,
-		KeepReceipt: n.receipts.log.Keep,
+		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints,
 	}
 	if o.Lifetime != nil {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }

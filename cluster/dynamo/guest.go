@@ -23,12 +23,18 @@ type guest struct {
 // receiveRound answers a question of a round once it is done.
 func (p *Partition) receiveRound(now Time, from object.NodeID, m *wire.Ask) {
 	verdict := byte(roundRefused)
-	if q, ok := parseQuestion(m.Body); ok && ring.Epoch(m.Epoch) == p.ring.Epoch() {
+	q, ok := parseQuestion(m.Body)
+	if ok && ring.Epoch(m.Epoch) == p.ring.Epoch() {
 		verdict = p.takePart(now, from, m.ID&(roundIDs-1), &q)
 	}
-	if verdict != 0 {
-		p.sendDurable(from, &wire.Answer{Header: p.reply(&m.Header), Body: []byte{verdict}})
+	if verdict == 0 {
+		return
 	}
+	body := []byte{verdict}
+	if verdict == roundDone && q.stage == stageAgree && p.opts.Checkpoints != nil {
+		body = append(body, 1)
+	}
+	p.sendDurable(from, &wire.Answer{Header: p.reply(&m.Header), Body: body})
 }
 
 // takePart does what a stage asks for, and returns the verdict; 0 while it is not done.
@@ -66,10 +72,13 @@ func (p *Partition) takePart(now Time, from object.NodeID, number uint64, q *que
 			p.apart, g.batch = slices.Clone(g.apart), p.applied
 			p.hold(p.applied, held{}) // so that the driver tells when it is durable
 		}
-		done = true
+		done = p.opts.passCheckpoint(q, p.ring.Epoch())
 	case stageForget:
 		if p.mark.agreed != q.mark {
 			return roundRefused
+		}
+		if !p.opts.passCheckpoint(q, p.ring.Epoch()) {
+			return 0
 		}
 		if p.mark.used != q.mark {
 			m := p.mark

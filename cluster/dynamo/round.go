@@ -29,8 +29,11 @@ import (
 // Where some member cannot be reached, or is of a version that does not know the questions, only gather and spread are done, with those that
 // can: then replicas come level, and nothing is forgotten.
 
-// AskRound is a question of a round, as wire.Ask.What: stage u8 | round u64 | mark u64 | floor u64 -> verdict u8. There is no answer until it is
+// AskRound is a question of a round, as wire.Ask.What: stage u8 | round u64 | mark u64 | floor u64 | checkpointed u8 ? -> verdict u8 | checkpointed u8 ?. There is no answer until it is
 // done, so the question is repeated. Verdict 1 says that it is done, 2 that the node takes no part.
+//
+// In the answer to agree, checkpointed says that the node has synced the round's checkpoint (package rollback). In the question to forget it says
+// that all members have. Versions without checkpoints send neither byte, and ignore both.
 //
 // A node of a version that does not know the question answers with an error.
 const AskRound = 10
@@ -65,6 +68,7 @@ type round struct {
 	id       uint64
 	stage    roundStage
 	forgets  bool            // all members take part
+	synced   int             // how many other members have confirmed the round's checkpoint
 	mark     object.HLC      // the end of the last window before it began
 	floor    object.HLC      // when the stage before had ended
 	question uint64          // the number of the stage's question
@@ -81,12 +85,18 @@ type question struct {
 	stage       roundStage
 	round       uint64
 	mark, floor object.HLC
+
+	checkpointed bool
 }
 
 func (q *question) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(append(dst, byte(q.stage)), q.round)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.mark))
-	return binary.BigEndian.AppendUint64(dst, uint64(q.floor))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(q.floor))
+	if q.checkpointed {
+		dst = append(dst, 1)
+	}
+	return dst
 }
 
 func parseQuestion(b []byte) (q question, ok bool) {
@@ -95,6 +105,7 @@ func parseQuestion(b []byte) (q question, ok bool) {
 	}
 	q.stage, q.round = roundStage(b[0]), binary.BigEndian.Uint64(b[1:])
 	q.mark, q.floor = object.HLC(binary.BigEndian.Uint64(b[9:])), object.HLC(binary.BigEndian.Uint64(b[17:]))
+	q.checkpointed = len(b) > roundBody && b[roundBody] == 1
 	return q, q.stage >= stageSettle && q.stage < stageEnd && q.stage != stageGather
 }
 
@@ -203,6 +214,8 @@ func (p *Partition) tickRound(now Time) {
 		return
 	}
 	q := question{stage: r.stage, round: r.id, mark: r.mark, floor: r.floor}
+	// This node has passed agree, so it has synced the checkpoint if it keeps any.
+	q.checkpointed = r.stage == stageForget && p.opts.Checkpoints != nil && r.synced == len(p.ring.Members())-1
 	body := q.append(nil)
 	for _, id := range slices.Clone(r.waits) {
 		if id == p.opts.ID {
@@ -264,6 +277,9 @@ func (p *Partition) receiveRoundAnswer(now Time, from object.NodeID, m *wire.Ans
 		}
 		p.roundAnswered(now, from, roundDone)
 	case m.Status == wire.StatusOK && len(m.Body) > 0:
+		if r.stage == stageAgree && m.Body[0] == roundDone && len(m.Body) > 1 && m.Body[1] == 1 {
+			r.synced++
+		}
 		p.roundAnswered(now, from, m.Body[0])
 	}
 }

@@ -123,6 +123,9 @@ func (m *Membership) admit(c *State, secret object.Secret) error {
 		return err
 	}
 	c.doc, c.ring = &d, v.Ring
+	if err := m.guard.start(d.Epoch); err != nil {
+		return err
+	}
 	return m.place(v)
 }
 

@@ -11,7 +11,7 @@ import (
 // Send implements cluster.Links.
 func (m *Membership) Send(to object.NodeID, msg wire.Message) bool {
 	links := m.links.Load()
-	return links != nil && links.Send(to, msg)
+	return links != nil && !m.guard.rolledBack.Load() && links.Send(to, msg)
 }
 
 // Crowded implements cluster.Crowder.

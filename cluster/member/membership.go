@@ -30,6 +30,8 @@ type Options struct {
 	Load func(now time.Time) (uint32, bool)
 	// Auto lets the node make plans by itself while it is the conductor.
 	Auto bool
+	// AcceptDataLoss lets the node serve although its data directory is an old copy.
+	AcceptDataLoss bool
 }
 
 // Stop is a reason to stop a node whose store is intact.
@@ -50,6 +52,7 @@ type Membership struct {
 	o      Options
 
 	keeper *cluster.Keeper
+	guard  *Guard
 	entry  cluster.Applicant
 	early  early
 	links  atomic.Pointer[peer.Links]                     // nil before Connect: nothing is sent
@@ -89,6 +92,10 @@ func New(c *State, o Options) (*Membership, error) {
 		news: make(chan struct{}, 1), poke: make(chan struct{}, 1),
 	}
 	m.entry.Inc, m.entry.Links = inc, m
+	m.guard = &Guard{
+		self: id, store: c.store, dir: c.Dir, acceptLoss: o.AcceptDataLoss, log: c.Logger, stop: o.End, wake: make(chan struct{}, 1),
+		isMember: func(id object.NodeID) bool { return m.view.Load().Member(id) != nil },
+	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
 	if err := m.keep(); err != nil {
@@ -100,6 +107,9 @@ func New(c *State, o Options) (*Membership, error) {
 	v, err := newRingView(c.doc.Document)
 	if err != nil {
 		return nil, err
+	}
+	if err := m.guard.start(c.doc.Epoch); err != nil {
+		return m, err
 	}
 	return m, m.place(v)
 }
@@ -115,6 +125,9 @@ func (m *Membership) View() *RingView { return m.view.Load() }
 
 // Keeper returns the node's part in changing the ring.
 func (m *Membership) Keeper() *cluster.Keeper { return m.keeper }
+
+// Guard returns the node's part in recognising old copies of data directories.
+func (m *Membership) Guard() *Guard { return m.guard }
 
 // Links returns the links to the other nodes; nil before Connect.
 func (m *Membership) Links() *peer.Links { return m.links.Load() }
@@ -149,7 +162,7 @@ func (m *Membership) link(v gossip.View) {
 
 // Connect starts the links to the other nodes and follows changes.
 func (m *Membership) Connect(c *State, o peer.Options) error {
-	o.Handler = m
+	o.Handler, o.Guard = m, m.guard
 	links, err := peer.New(o)
 	if err != nil {
 		return err
@@ -159,6 +172,7 @@ func (m *Membership) Connect(c *State, o peer.Options) error {
 	m.cancel = cancel
 	m.refresh()
 	m.done.Go(func() { m.follow(ctx) })
+	m.done.Go(func() { m.guard.run(ctx) })
 	c.feed.to.Store(m)
 	m.changed(gossip.View{}) // catch up with changes since the last look
 	return nil
@@ -214,13 +228,48 @@ func (m *Membership) changed(gossip.View) {
 func (m *Membership) Settle(ctx context.Context) {
 	t := time.NewTicker(5 * time.Millisecond)
 	defer t.Stop()
-	for !m.complete() {
+	for !m.complete() && m.guard.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.C:
 		}
 	}
+}
+
+// verifyFor bounds how long a starting node waits for its first link to a member that gossip shows alive.
+const verifyFor = 3 * time.Second
+
+// Verify waits until the handshake with a member has shown that the data directory is no old copy, and returns Guard.Err. It does not wait while
+// all other members are down.
+func (m *Membership) Verify(ctx context.Context) error {
+	ctx, done := context.WithTimeout(ctx, verifyFor)
+	defer done()
+	t := time.NewTicker(5 * time.Millisecond)
+	defer t.Stop()
+	for ctx.Err() == nil && m.guard.Err() == nil && m.awaitsFirstLink() {
+		select {
+		case <-ctx.Done():
+		case <-t.C:
+		}
+	}
+	return m.guard.Err()
+}
+
+// awaitsFirstLink reports whether gossip shows another member alive, and no member is linked.
+func (m *Membership) awaitsFirstLink() (alive bool) {
+	for _, other := range m.view.Load().Ring.Members() {
+		id := object.NodeID(other.ID)
+		if id == m.self {
+			continue
+		}
+		if m.isLinked(id) {
+			return false
+		}
+		g, heard := m.gossip.View().Get(id)
+		alive = alive || heard && g.Up()
+	}
+	return alive
 }
 
 func (m *Membership) complete() bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // accept is the goroutine that accepts connections.
@@ -105,7 +106,7 @@ func (l *Links) welcome(raw net.Conn) (*link, *half) {
 		l.refuse(raw, conn, reason, uint64(said.from), err)
 		return nil, nil
 	}
-	w := welcome{version: min(said.highest, wire.Version), node: l.self, inc: l.inc, able: said.able & ableAll}
+	w := welcome{version: min(said.highest, wire.Version), node: l.self, inc: l.inc, able: said.able & ableAll, status: l.guard.Status(said.from)}
 	if _, err := conn.Write(appendWelcome(nil, &w)); err != nil {
 		l.refuse(raw, nil, RefusedGarbage, uint64(said.from), err)
 		return nil, nil
@@ -136,6 +137,10 @@ func (l *Links) judge(conn net.Conn, h *hello) (*link, Refusal, error) {
 			return nil, RefusedIdentity, err
 		}
 	}
+	// An old copy may not know the members of today, so it learns from nodes that it takes for strangers, too.
+	if !l.guard.Admit(h.from, h.status) {
+		return nil, RefusedRollback, nil
+	}
 	if k == nil {
 		return nil, RefusedUnknown, nil
 	}
@@ -152,7 +157,7 @@ func (l *Links) refuse(raw, conn net.Conn, reason Refusal, from uint64, err erro
 		return
 	}
 	if conn != nil {
-		_, _ = conn.Write(appendRefusal(nil, reason)) // within the time of the handshake
+		_, _ = conn.Write(appendRefusal(nil, reason, l.guard.Status(object.NodeID(from)))) // within the time of the handshake
 	}
 	l.mu.Lock()
 	say, more := l.grumbled[reason].now(l.now())

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -33,7 +34,7 @@ func TestGolden(t *testing.T) {
 	more.able = ablePieces | ableTallies
 	for _, frame := range [][]byte{
 		appendHello(nil, &sampleHello), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718}),
-		appendRefusal(nil, RefusedOlder), appendBeat(nil, kindPing, 0x2122232425262728), appendBeat(nil, kindPong, 0x2122232425262728),
+		appendRefusal(nil, RefusedOlder, rollback.Status{}), appendBeat(nil, kindPing, 0x2122232425262728), appendBeat(nil, kindPong, 0x2122232425262728),
 		appendHello(nil, &able), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718, able: ablePieces}),
 		appendHello(nil, &more),
 		(&cutter{rest: []byte("the frame of a message")}).append(nil),

@@ -109,7 +109,7 @@ func (k *link) greet(raw net.Conn, until time.Time) (*half, error) {
 			return nil, err
 		}
 	}
-	h := hello{lowest: lowestVersion, highest: wire.Version, cluster: k.cluster(), from: l.self, to: k.id, inc: l.inc, able: ableAll}
+	h := hello{lowest: lowestVersion, highest: wire.Version, cluster: k.cluster(), from: l.self, to: k.id, inc: l.inc, able: ableAll, status: l.guard.Status(k.id)}
 	if _, err := conn.Write(appendHello(nil, &h)); err != nil {
 		return nil, fmt.Errorf("say hello: %w", err)
 	}
@@ -120,11 +120,14 @@ func (k *link) greet(raw net.Conn, until time.Time) (*half, error) {
 	w, err := decodeWelcome(kind, body)
 	switch {
 	case err != nil:
+		l.guard.Admit(k.id, w.status) // a refusal may say that this node is rolled back
 		return nil, err
 	case w.node != k.id:
 		return nil, fmt.Errorf("%w: %016x", errMeant, uint64(w.node))
 	case w.version < lowestVersion || w.version > wire.Version:
 		return nil, fmt.Errorf("%w: version %d, this node speaks %d to %d", errGreeting, w.version, lowestVersion, wire.Version)
+	case !l.guard.Admit(k.id, w.status):
+		return nil, errRolledBack
 	}
 	if err := raw.SetDeadline(time.Time{}); err != nil {
 		return nil, fmt.Errorf("set deadline: %w", err)
@@ -151,7 +154,7 @@ func (k *link) failed(err error) {
 		return
 	}
 	level := slog.LevelInfo
-	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) {
+	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) {
 		level = slog.LevelWarn // waiting will not help
 	}
 	k.links.log.Log(k.links.ctx, level, "cannot connect to peer", "peer", k.name(), "addr", addr, "err", err, "unreported", more)

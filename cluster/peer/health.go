@@ -73,6 +73,7 @@ func (k *link) silentLocked(now, late time.Duration) bool {
 func (k *link) pingLocked(now time.Duration) {
 	k.ping = ping{n: k.ping.n + 1, at: now, open: true}
 	k.traffic = false
+	k.sendStatusLocked()
 	k.queue.control(kindPing, k.ping.n)
 }
 

@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 
+	"github.com/rondokv/rondo/cluster/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,6 +21,7 @@ const (
 	kindPong    = wire.KindTransport + 3
 	kindRefusal = wire.KindTransport + 4
 	kindPiece   = wire.KindTransport + 5
+	kindStatus  = wire.KindTransport + 6
 )
 
 // lowestVersion is the oldest version of frames that this node can read; wire.Version is the newest.
@@ -36,12 +38,14 @@ const (
 	ableRuns     abilities = 8
 	ableScores   abilities = 16 // runs of a sorted set by score
 	ableNotices  abilities = 32
-	ableBare     abilities = 64   // runs with parts of which only what lives is asked for
-	ableRest     abilities = 128  // wire.KeyRead.Rest
-	ableTallies  abilities = 256  // reads members of sorted sets whose scores count
-	ableFew      abilities = 512  // wire.Read.Few
-	ableReceipts abilities = 1024 // wire.Forward.Limit and receipts
-	ableAll                = ablePieces | ableCounts | ableKeyed | ableRuns | ableScores | ableNotices | ableBare | ableRest | ableTallies | ableFew | ableReceipts
+	ableBare     abilities = 64    // runs with parts of which only what lives is asked for
+	ableRest     abilities = 128   // wire.KeyRead.Rest
+	ableTallies  abilities = 256   // reads members of sorted sets whose scores count
+	ableFew      abilities = 512   // wire.Read.Few
+	ableReceipts abilities = 1024  // wire.Forward.Limit and receipts
+	ableStatus   abilities = 32768 // rollback.Status in the greetings and in frames of its own
+	ableAll                = ablePieces | ableCounts | ableKeyed | ableRuns | ableScores | ableNotices | ableBare | ableRest | ableTallies | ableFew | ableReceipts |
+		ableStatus
 )
 
 // maxGreeting bounds a frame of the handshake, in bytes.
@@ -63,7 +67,8 @@ const (
 	RefusedIdentity Refusal = 9  // the certificate is of another node
 	RefusedOlder    Refusal = 10 // a newer incarnation of that node has been met
 	RefusedLeft     Refusal = 11 // the recovery of this cluster gave the node up
-	refusalEnd      Refusal = 12 // one past the last
+	RefusedRollback Refusal = 12 // one of the two nodes runs from an old copy of its data directory
+	refusalEnd      Refusal = 13 // one past the last
 )
 
 // String returns the reason, for people.
@@ -91,6 +96,8 @@ func (r Refusal) String() string {
 		return "an older incarnation than one met before"
 	case RefusedLeft:
 		return "left behind when the ring was recovered: empty its data directory and start it with --join"
+	case RefusedRollback:
+		return "one of the two nodes runs from an old copy of its data directory, and will stop"
 	}
 	return fmt.Sprintf("refusal %d", uint8(r))
 }
@@ -114,6 +121,7 @@ type hello struct {
 	from, to        object.NodeID
 	inc             object.Incarnation
 	able            abilities
+	status          rollback.Status
 }
 
 const (
@@ -128,7 +136,7 @@ func appendHello(dst []byte, h *hello) []byte {
 	body = binary.BigEndian.AppendUint64(body, uint64(h.from))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.to))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.inc))
-	return wire.AppendControl(dst, kindHello, appendAble(body, h.able))
+	return wire.AppendControl(dst, kindHello, appendStatus(appendAble(body, h.able), h.able, h.status))
 }
 
 // decodeHello accepts longer bodies too: newer versions may send more fields.
@@ -141,7 +149,9 @@ func decodeHello(body []byte) (hello, error) {
 	h.to = object.NodeID(binary.BigEndian.Uint64(body[26:]))
 	h.inc = object.Incarnation(binary.BigEndian.Uint64(body[34:]))
 	h.able = ableOf(body[helloLen:])
-	return h, nil
+	var err error
+	h.status, err = statusOf(body[helloLen:])
+	return h, err
 }
 
 // welcome answers a hello that is accepted.
@@ -150,13 +160,14 @@ type welcome struct {
 	node    object.NodeID
 	inc     object.Incarnation
 	able    abilities // of both sides
+	status  rollback.Status
 }
 
 func appendWelcome(dst []byte, w *welcome) []byte {
 	body := append(make([]byte, 0, welcomeLen), w.version)
 	body = binary.BigEndian.AppendUint64(body, uint64(w.node))
 	body = binary.BigEndian.AppendUint64(body, uint64(w.inc))
-	return wire.AppendControl(dst, kindWelcome, appendAble(body, w.able))
+	return wire.AppendControl(dst, kindWelcome, appendStatus(appendAble(body, w.able), w.able, w.status))
 }
 
 func appendAble(body []byte, able abilities) []byte {
@@ -180,22 +191,30 @@ func ableOf(rest []byte) abilities {
 	return (abilities(rest[0]) | abilities(rest[1])<<8) & ableAll
 }
 
-// decodeWelcome returns the answer to a hello, or a *RefusedError.
+// decodeWelcome returns the answer to a hello, or a *RefusedError. With RefusedRollback the welcome has the peer's status.
 func decodeWelcome(k wire.Kind, body []byte) (welcome, error) {
 	switch {
+	case k == kindRefusal && body[0] == byte(RefusedRollback):
+		status, err := rollback.ParseStatus(body[1:])
+		return welcome{status: status}, errors.Join(&RefusedError{Reason: RefusedRollback}, err)
 	case k == kindRefusal && body[0] > 0 && body[0] < byte(refusalEnd):
 		return welcome{}, &RefusedError{Reason: Refusal(body[0])}
 	case k != kindWelcome || len(body) < welcomeLen:
 		return welcome{}, fmt.Errorf("%w: %s of %d bytes instead of a welcome", errGreeting, k, len(body))
 	}
+	status, err := statusOf(body[welcomeLen:])
 	return welcome{
 		version: body[0], node: object.NodeID(binary.BigEndian.Uint64(body[1:])), inc: object.Incarnation(binary.BigEndian.Uint64(body[9:])),
-		able: ableOf(body[welcomeLen:]),
-	}, nil
+		able: ableOf(body[welcomeLen:]), status: status,
+	}, err
 }
 
-func appendRefusal(dst []byte, r Refusal) []byte {
-	return wire.AppendControl(dst, kindRefusal, []byte{byte(r)})
+func appendRefusal(dst []byte, r Refusal, s rollback.Status) []byte {
+	body := []byte{byte(r)}
+	if r == RefusedRollback {
+		body = s.Append(body)
+	}
+	return wire.AppendControl(dst, kindRefusal, body)
 }
 
 // appendBeat appends a ping or a pong. A pong repeats the number of its ping.

@@ -25,6 +25,7 @@ type Links struct {
 	dialer   func(ctx context.Context, addr string) (net.Conn, error)
 	tls      *identity // nil: no TLS
 	handler  Handler
+	guard    Guard
 	limits   Limits
 	log      *slog.Logger
 
@@ -55,12 +56,15 @@ func New(o Options) (*Links, error) {
 		return nil, errors.New("peer: Self, Listener and Handler are required")
 	}
 	l := &Links{
-		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler,
+		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler, guard: o.Guard,
 		limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
 		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}),
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
+	}
+	if l.guard == nil {
+		l.guard = unguarded{}
 	}
 	if l.dialer == nil {
 		l.dialer = dialTCP

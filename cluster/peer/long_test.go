@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -177,7 +178,7 @@ func TestOlderPeer(t *testing.T) {
 			t.Fatal(err)
 		}
 		kind, body, err := readGreeting(conn)
-		if err != nil || kind != kindHello || len(body) != helloLen+2 {
+		if err != nil || kind != kindHello || len(body) != helloLen+2+rollback.StatusLen {
 			t.Fatalf("%s of %d bytes: %v", kind, len(body), err)
 		}
 		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: able}))

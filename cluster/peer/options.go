@@ -59,6 +59,7 @@ type Options struct {
 	// before each handshake of either side, and returns renewed certificates.
 	TLS     *tls.Config
 	Handler Handler
+	Guard   Guard // nil: old copies of data directories are not recognised
 	Limits  Limits
 	Logger  *slog.Logger // nil: nothing is logged
 }

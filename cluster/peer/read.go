@@ -148,7 +148,7 @@ func (r *reader) message(frame []byte) error {
 	return nil
 }
 
-// control handles a ping, a pong or a piece.
+// control handles a ping, a pong, a piece or a status.
 func (r *reader) control(frame []byte) error {
 	kind, body, err := wire.Control(frame)
 	if err != nil {
@@ -156,6 +156,9 @@ func (r *reader) control(frame []byte) error {
 	}
 	if kind == kindPiece && r.half.able&ablePieces != 0 {
 		return r.piece(body)
+	}
+	if kind == kindStatus && r.half.able&ableStatus != 0 {
+		return r.link.receiveStatus(body)
 	}
 	if (kind != kindPing && kind != kindPong) || len(body) != 8 {
 		return fmt.Errorf("%w: %s of %d bytes", wire.ErrUnknown, kind, len(body))

@@ -82,6 +82,7 @@
 //	linger      a recipe: a plan begins, and is aborted, while an answered write still waits for a replica
 //	bury        a recipe: a key is deleted and forgotten while an older write, a hint or the deletion itself is late
 //	handback    a recipe: a node hands over a tombstone that the owners have purged, by the clock (a cache key) or before the node joined
+//	rollback    a recipe: a node starts from a copy of its disk from before a purge, or loses power during the purge
 //	usurp       a recipe: the second node of the list writes without having heard from the first, whose clock is far ahead
 //
 // Skew goes up to and beyond the drift that clocks accept.
@@ -122,6 +123,7 @@
 //	I28 turns       where nothing is lost and nothing fails, nobody waits beside an element for which nobody was woken
 //	I29 forgets     what is removed after a deletion round was dead, nothing that it had covered shows again, and at the end nothing dead is left
 //	I30 level       after a round without faults all replicas hold the same, though nobody has read it
+//	I31 rollback    no member takes a message from a node whose disk is older than a purge, and no other node is taken for such a node
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, and the effects of a real kernel on sockets.

@@ -255,7 +255,7 @@ func (w *world) checkLeft(n *node, at ring.Epoch) {
 // adopted notes that all partitions of a node work by a document. I18: its epochs ascend.
 func (w *world) adopted(n *node, d *ring.Document) {
 	for e := int(d.Epoch) + 1; e < len(w.adoptedBy); e++ {
-		if w.adoptedBy[e]>>n.index&1 != 0 {
+		if w.adoptedBy[e]>>n.index&1 != 0 && !n.guard.oldDisk {
 			w.fail("I18 epochs", -1, "node %d goes back from epoch %d to %d", n.index, e, d.Epoch)
 		}
 	}

@@ -37,8 +37,9 @@ const (
 	faultLinger
 	faultBury // this and those that follow have runs of their own
 	faultHandBack
+	faultRollBack
 	faultScheduled
-	faultLoss = faultScheduled + iota - 28
+	faultLoss = faultScheduled + iota - 29
 	faultRepeat
 	faultTail
 	faultSkew
@@ -53,7 +54,7 @@ func (f fault) String() string {
 	return [...]string{
 		"burst", "cut", "rift", "split", "isolate", "crash", "blackout", "pause", "slowdisk", "full", "clockstep", "suspect",
 		"usurp", "snatch", "stray", "brink", "aim", "laggard", "deaf", "rival", "outdate", "halfway", "shrink", "strand",
-		"linger", "bury", "handback", "loss", "repeat", "tail", "skew", "detector", "changes",
+		"linger", "bury", "handback", "rollback", "loss", "repeat", "tail", "skew", "detector", "changes",
 	}[f]
 }
 
@@ -225,6 +226,8 @@ func (w *world) inflict(f fault, a, b *node, mask uint64, lasts Time, r rng) {
 		w.bury(r)
 	case faultHandBack:
 		w.handBack(r)
+	case faultRollBack:
+		w.rollBack(r)
 	}
 }
 

@@ -21,6 +21,7 @@ func (n *node) lookOften() {
 			n.newer(x.id, e)
 		}
 	}
+	n.guard.ping()
 	n.noteProgress()
 	w.after(w.plan.rings.look, n, n.lookOften)
 }

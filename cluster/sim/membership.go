@@ -73,7 +73,7 @@ func (n *node) stopPart() {
 	if n.saving && n.random.chance(0.5) {
 		n.keep(n.effects[0].Save)
 	}
-	n.machine = nil
+	n.machine, n.guard.detector = nil, nil
 	n.effects, n.parked = nil, nil
 	n.switching = false
 }
@@ -87,6 +87,8 @@ func (n *node) makeParts(d *ring.Document) {
 	n.works = make([]ring.Epoch, r.Partitions())
 	n.transfers = make([]transfer, r.Partitions())
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, DC: n.dc, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
+	opts.Checkpoints = &n.guard
+	n.guard.start(d.Epoch)
 	if w.plan.cacheKeys > 0 {
 		opts.Lifetime = cacheLifetime
 	}

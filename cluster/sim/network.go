@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -28,6 +29,9 @@ type parcel struct {
 	from, to *node
 	message  wire.Message
 	frame    []byte // in runs over bytes, and to see whether a value changes
+
+	life  uint32          // of the sender
+	hello rollback.Status // of the sender, when it sent the message
 }
 
 func (w *world) send(from *node, e dynamo.Envelope) {
@@ -41,7 +45,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	}
 	id := e.Message.Head().ID
 	w.trace.line(w.now, from.index, onSend, [3]uint64{uint64(kind), id, uint64(to.index)}, func() string { return describe(e.Message, to) })
-	p := parcel{from: from, to: to, message: e.Message}
+	p := parcel{from: from, to: to, message: e.Message, life: from.life, hello: from.guard.statusFor(to)}
 	if w.plan.codec || w.plan.frozen {
 		frame, err := w.encoder.AppendFrame(nil, e.Message)
 		if err != nil {
@@ -118,6 +122,9 @@ func (w *world) deliver(p parcel) {
 	m := p.message
 	head := m.Head()
 	w.trace.line(w.now, p.to.index, onDeliver, [3]uint64{uint64(m.Kind()), head.ID, uint64(p.from.index)}, nil)
+	if !p.to.guard.admits(&p) {
+		return
+	}
 	if w.plan.frozen {
 		w.totals.Checks[checkFrozen]++
 		if frame, err := w.encoder.AppendFrame(nil, m); err != nil || !bytes.Equal(frame, p.frame) {

@@ -36,6 +36,7 @@ type node struct {
 	dynamo.Pace
 	hints       int // bytes of those in the store
 	turns       turn.Queues
+	guard       guard
 	up          bool
 	life        uint32
 	clock       *hlc.Clock
@@ -85,6 +86,7 @@ func newNode(w *world, index int, m ring.Node) *node {
 		n.rate = Time(n.random.IntN(2*r+1) - r)
 	}
 	n.detector.init(n)
+	n.guard.n = n
 	return n
 }
 

@@ -24,8 +24,8 @@ func cacheLifetime(name []byte) int64 {
 // a stable ring, so these runs have no other faults.
 func (p *plan) drawPurges(r rng, without FaultSet) {
 	g := &p.rings
-	recipe := faultHandBack
-	if !r.chance(0.1) || p.profile != ProfileChaos || g.staged || p.faults[faultBury].every > 0 || len(p.members) < 3 {
+	drawn, recipe := r.chance(0.1), oneOf(r, faultHandBack, faultRollBack)
+	if !drawn || p.profile != ProfileChaos || g.staged || p.faults[faultBury].every > 0 || len(p.members) < 3 {
 		return
 	}
 	if without.has(recipe) || without.has(faultChanges) {

@@ -87,7 +87,7 @@ func (n *node) meet(ctx context.Context, cfg conf.Config, ln listeners, out io.W
 		return err
 	}
 	n.members.Settle(settle)
-	return nil
+	return n.members.Verify(ctx)
 }
 
 // teller reports what a node that does not serve yet is waiting for.

@@ -61,7 +61,7 @@ func newMembership(cfg conf.Config, n *node) (m *membership, err error) {
 			default: // the node is stopping already
 			}
 		},
-		Tell: m.tell, ClientID: server.ClientNodeID, Load: meter.Read, Auto: cfg.Rebalance == conf.RebalanceAuto,
+		Tell: m.tell, ClientID: server.ClientNodeID, Load: meter.Read, Auto: cfg.Rebalance == conf.RebalanceAuto, AcceptDataLoss: cfg.AcceptDataLoss,
 	})
 	return m, err
 }

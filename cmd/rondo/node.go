@@ -216,7 +216,7 @@ func startCluster(cfg conf.Config, n *node) (*cluster.Node, error) {
 		o.Server = n.answerServers(server.AnswerScripts(n.scripts))
 		o.Catalog, o.SyncOld = n.catalog, n.syncOld
 		o.DC = n.state.Document().Holds(id).DC
-		o.Keeper, o.TransferRate = n.members.Keeper(), cfg.TransferRate
+		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), cfg.TransferRate
 	}
 	made, err := cluster.NewNode(o)
 	if err != nil {

@@ -36,19 +36,20 @@ func Rondo() Rules {
 			"cluster/paxos":    {},
 			"cluster/wire":     {"engine/object"},
 			"cluster/epoch":    {"cluster/ring", "cluster/paxos"},
-			"cluster/dynamo":   {"cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/wire", "engine/object", "engine/prefetch"},
+			"cluster/dynamo":   {"cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":   {"engine/object"},
-			"cluster/peer":     {"cluster/wire", "engine/object", "engine/sys"},
+			"cluster/peer":     {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding": {"cluster/ring", "engine/object"},
+			"cluster/rollback": {"cluster/ring", "engine/object"},
 			"cluster/pubsub":   {"cluster/wire", "engine/object"},
 			"cluster/turn":     {"engine/object"},
 
 			"cluster/elementcache": {"engine/object"},
 			"cluster/receipt":      {"cluster/wire", "engine/object"},
 			"cluster/member": {
-				"cluster", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/wire", "engine/object",
+				"cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
 			},
-			"cluster/sim": {"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim": {"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"cluster/catalog", "cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
@@ -99,7 +100,7 @@ func Rondo() Rules {
 		Pure: []string{
 			"engine/object", "resp", "server/command", "cluster/dynamo",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch",
-			"cluster/founding", "cluster/turn", "bench/ycsb", "bench/zipf",
+			"cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
 		},
 		ThirdParty: []string{
 			"server/script/lua/alloc.go", "server/script/lua/compile.go", "server/script/lua/state.go", "server/script/lua/vm.go",

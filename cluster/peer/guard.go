@@ -1,0 +1,71 @@
+package peer
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/rondokv/rondo/cluster/rollback"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Guard keeps nodes that run from an old copy of their data directory off the links. Links call it from any goroutine, also under their locks.
+// So no method may wait, or call Links.
+type Guard interface {
+	// Status returns the status to send to a peer, in the handshake and with each ping.
+	Status(to object.NodeID) rollback.Status
+	// Admit takes in the status of a node of this cluster, which need not be a peer. It reports whether a connection with that node may begin.
+	Admit(from object.NodeID, s rollback.Status) bool
+}
+
+// unguarded is the Guard that admits every node.
+type unguarded struct{}
+
+func (unguarded) Status(object.NodeID) rollback.Status      { return rollback.Status{} }
+func (unguarded) Admit(object.NodeID, rollback.Status) bool { return true }
+
+var errRolledBack = errors.New("peer: " + RefusedRollback.String())
+
+// appendStatus appends the status of a greeting behind its abilities.
+func appendStatus(body []byte, able abilities, s rollback.Status) []byte {
+	if able&ableStatus == 0 {
+		return body
+	}
+	return s.Append(body)
+}
+
+// statusOf reads the status behind the fixed fields and the abilities of a greeting.
+func statusOf(rest []byte) (rollback.Status, error) {
+	if ableOf(rest)&ableStatus == 0 {
+		return rollback.Status{}, nil
+	}
+	s, err := rollback.ParseStatus(rest[2:])
+	if err != nil {
+		return s, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	return s, nil
+}
+
+// sendStatusLocked queues this node's status, if it has one and the peer can read it. REQUIRES: there is a connection out.
+func (k *link) sendStatusLocked() {
+	if k.out.able&ableStatus == 0 {
+		return
+	}
+	if s := k.links.guard.Status(k.id); s != (rollback.Status{}) {
+		k.queue.room(0, 0)
+		before := len(k.queue.open)
+		k.queue.open = wire.AppendControl(k.queue.open, kindStatus, s.Append(make([]byte, 0, rollback.StatusLen)))
+		k.queue.bytes += len(k.queue.open) - before
+	}
+}
+
+// receiveStatus takes in a status frame. The connection stays, since the frame may be older than a round that the peer has passed meanwhile.
+// A peer that is rolled back learns that from this node's next status, and stops.
+func (k *link) receiveStatus(body []byte) error {
+	s, err := rollback.ParseStatus(body)
+	if err != nil {
+		return fmt.Errorf("%w: %w", wire.ErrUnknown, err)
+	}
+	k.links.guard.Admit(k.id, s)
+	return nil
+}
