@@ -19,7 +19,8 @@ import (
 //	1  no write buffer
 //	2  key rows go through it
 //	3  all data rows do (replay.go)
-const IdentityFormat = 3
+//	4  key rows have the size of their elements
+const IdentityFormat = 4
 
 const (
 	identityName = "RONDO"
