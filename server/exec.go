@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
@@ -24,6 +25,7 @@ type execution struct {
 	alone   bool        // the node is alone on its ring
 	joined  bool        // the node was alone when the transaction began, but is not now
 	stopped bool        // the node ceased to be alone while the transaction ran
+	begun   bool        // a segment or a write has run, so maxmemory refuses no later part
 }
 
 // result is the reply to one command. If that is an error of the node, known says what is known of the outcome.
@@ -53,6 +55,9 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	failed, wide := s.tx.failed, s.tx.wide
 	s.tx.close()
 	s.showTransaction()
+	if s.srv.full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
+		return command.ErrTransactionOOM.Value()
+	}
 	if failed && s.mode == plainMode {
 		return resp.ErrExecAbort.Value()
 	}
@@ -100,7 +105,7 @@ func (x *execution) run() resp.Value {
 			return failed
 		}
 		x.finishSegment(i, end)
-		i = end
+		i, x.begun = end, true
 	}
 	if len(x.watched) > 0 { // an empty queue under WATCH
 		if touched, failed := x.runGroups([]*group{{slot: x.slot}}); touched {
@@ -181,8 +186,8 @@ func (x *execution) runGroups(groups []*group) (touched bool, failed resp.Value)
 	for i, g := range groups {
 		x.start(g)
 		calls = append(calls, &g.step.call)
-		if g.step.call.Pending() || guarded && i == 0 {
-			// The next slot begins only after this one is done, and not at all if a watched key has changed.
+		if g.step.call.Pending() || g.step.reply.IsError() || guarded && i == 0 {
+			// The next slot begins only after this one is done, and not at all if a watched key has changed or maxmemory has refused it.
 			x.s.srv.node.Finish(calls)
 			x.s.wait(-x.s.pipe.waits)
 			x.s.noteWrites(calls)
@@ -214,6 +219,12 @@ func (x *execution) start(g *group) {
 	if scripted {
 		t.body = &touchedBody{script, t.body}
 	}
+	options := x.s.operationOptions(command.AdmitWhole)
+	if x.begun {
+		options.Admission = command.Admitted
+	}
+	options.Apply(op)
+	t.body, x.begun = x.s.srv.withOptions(t.body, options), x.begun || g.write
 	if x.alone {
 		g.slot, one = x.s.slotOf(op)
 		if scripted {
@@ -270,7 +281,7 @@ func (x *execution) settle(g *group, whole bool) (touched bool, failed resp.Valu
 	}
 	switch {
 	case t.reply.IsError():
-		return false, t.reply // the evaluation panicked
+		return false, t.reply // maxmemory has refused the transaction, or the evaluation panicked
 	case t.reply.IsNil():
 		return true, resp.Value{}
 	case len(t.reply.Elems) != len(g.dst):
@@ -290,10 +301,11 @@ func (x *execution) finishSegment(from, to int) {
 			x.replies[i].reply = x.plans[i].parts.gather()
 		}
 		eachOp(x.plans[i].op, x.plans[i].parts, x.s.tracked)
-		if q.e.run == nil {
+		command.Conclude(x.plans[i].done)
+		r := &x.replies[i].reply
+		if q.e.run == nil || r.IsError() { // the user may have lost the right to it
 			continue
 		}
-		r := &x.replies[i].reply
 		*r = q.e.run(x.s, q.e.cmd, q.args)
 		if r.Kind == resp.KindNone {
 			*r = resp.Nil() // every element of an array needs a value

@@ -113,6 +113,9 @@ func (s *session) execute(e *entry, args [][]byte) {
 		return
 	}
 	switch {
+	case e.run != nil && e.cmd.Is(resp.DenyOOM) && s.srv.full():
+		s.reject(e, args, resp.ErrOOM)
+		return
 	case e.run != nil:
 		s.runHandler(e, args)
 	case e.timeout != nil:

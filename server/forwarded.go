@@ -2,6 +2,7 @@ package server
 
 import (
 	"runtime/debug"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
@@ -28,7 +29,7 @@ func (t *step) AppendBody(dst []byte) []byte {
 
 // Bytes implements cluster.Sized.
 func (t *step) Bytes() (n int) {
-	if b, ok := t.body.(*multiBody); ok {
+	if b, ok := withoutOptions(t.body).(*multiBody); ok {
 		for i := range b.commands {
 			n += command.SizeOf(b.commands[i].Args)
 		}
@@ -65,6 +66,37 @@ type multiBody struct {
 // AppendBody implements bodyAppender.
 func (b *multiBody) AppendBody(dst []byte) []byte {
 	return command.AppendMultiBody(dst, b.commands, b.watched)
+}
+
+// optionsBody is a script or a transaction with its options, to be sent to another node.
+type optionsBody struct {
+	bodyAppender
+	options command.Options
+	srv     *Server
+}
+
+func (s *Server) withOptions(body bodyAppender, o command.Options) bodyAppender {
+	if o == (command.Options{}) {
+		return body
+	}
+	return &optionsBody{body, o, s}
+}
+
+func withoutOptions(body bodyAppender) bodyAppender {
+	if b, ok := body.(*optionsBody); ok {
+		return b.bodyAppender
+	}
+	return body
+}
+
+// AppendBody implements bodyAppender. It leaves the options out while a live member cannot read them: any member may get the operation.
+func (b *optionsBody) AppendBody(dst []byte) []byte {
+	if lacks := b.srv.opt.LacksOptions; lacks != nil {
+		if slices.ContainsFunc(b.srv.topology().Members, func(m Member) bool { return !m.Failed && lacks(m.Node) }) {
+			return b.bodyAppender.AppendBody(dst)
+		}
+	}
+	return b.options.AppendBody(dst, b.bodyAppender)
 }
 
 // ForwardedOptions are the options of ForwardedParser.

@@ -32,6 +32,8 @@ type Options struct {
 
 	// Topology returns the ring as cluster clients see it, never nil; nil: this node is alone.
 	Topology TopologySource
+	// LacksOptions reports whether a member runs a version that cannot read command.Options; nil: none does.
+	LacksOptions func(object.NodeID) bool
 	// Links returns the connections to other nodes, for CLUSTER LINKS; nil: there are none.
 	Links func() []Link
 

@@ -13,6 +13,7 @@ type plan struct {
 	slot  object.Slot
 	db    uint8
 	parts *scattered
+	done  command.Op // a script that touches no key: it has run, but its messages wait for its turn
 }
 
 // errJoined ends a transaction over several slots that is not possible any more, because the node is not alone now.
@@ -28,6 +29,12 @@ func (x *execution) prepare() resp.Error {
 		slots.fix(x.slot)
 	}
 	for i, q := range x.queue {
+		if !x.s.rights.all() && !q.e.cmd.Is(resp.NoAuth) { // they may have changed since the command was queued
+			if bad := x.s.mayNot(q.e); bad != "" {
+				x.replies[i].reply = bad.Value()
+				continue
+			}
+		}
 		if q.e.parse[x.s.mode] == nil {
 			if q.e.cmd.Name == "select" {
 				if to, bad := parseDB(q.args[1]); bad == "" {
@@ -66,8 +73,9 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 		return ""
 	}
 	if script, ok := command.Inner(op).(*command.Program); ok {
+		x.s.operationOptions(command.Admitted).Apply(script) // a probe writes nothing
 		if reply, ended := x.s.probe(script, x.alone); ended {
-			x.replies[i].reply = reply
+			x.replies[i].reply, p.done = reply, script
 			return ""
 		}
 	}

@@ -8,15 +8,15 @@ import (
 
 func pubsubRows() []row {
 	return []row{
-		{name: "subscribe", run: subscribeCommand, pushes: true, channels: true},
-		{name: "psubscribe", run: subscribeCommand, pushes: true, channels: true},
-		{name: "ssubscribe", run: subscribeCommand, pushes: true, channels: true},
+		{name: "subscribe", run: subscribeCommand, pushes: true},
+		{name: "psubscribe", run: subscribeCommand, pushes: true},
+		{name: "ssubscribe", run: subscribeCommand, pushes: true},
 		{name: "unsubscribe", run: unsubscribeCommand, pushes: true},
 		{name: "punsubscribe", run: unsubscribeCommand, pushes: true},
 		{name: "sunsubscribe", run: unsubscribeCommand, pushes: true},
 
-		{name: "publish", run: publishCommand, channels: true},
-		{name: "spublish", run: publishCommand, channels: true},
+		{name: "publish", run: publishCommand},
+		{name: "spublish", run: publishCommand},
 
 		{name: "pubsub|channels", run: pubsubChannels},
 		{name: "pubsub|help", run: helpCommand},

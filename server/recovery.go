@@ -11,7 +11,7 @@ var _ cluster.ClientOp = (*step)(nil)
 
 // recovery returns how the step's write is completed if its primary dies.
 func (t *step) recovery() command.Recovery {
-	switch body := t.body.(type) {
+	switch body := withoutOptions(t.body).(type) {
 	case nil:
 		return command.RecoveryOf(command.Invocation{Name: t.e.cmd.Name, Args: t.args})
 	case *multiBody:

@@ -11,7 +11,10 @@ import (
 // runScript starts the script of a step.
 func (s *session) runScript(t *step, script *command.Program) {
 	alone, declared := s.ring.alone(), len(script.Reads().Keys) > 0
+	options := s.operationOptions(command.AdmitEach)
+	options.Apply(script)
 	if reply, ended := s.probe(script, alone); ended {
+		command.Conclude(script)
 		t.reply = reply
 		return
 	}
@@ -27,7 +30,7 @@ func (s *session) runScript(t *step, script *command.Program) {
 	case one && declared && s.sendsElsewhere() && s.moved(t, slot):
 		return
 	case one:
-		t.body = script
+		t.body = s.srv.withOptions(script, options)
 		s.start(t, script, slot, t.e.write)
 		if t.call.Pending() || !script.Elsewhere() {
 			return // a pending call belongs to the node
@@ -38,7 +41,8 @@ func (s *session) runScript(t *step, script *command.Program) {
 	}
 }
 
-// probe runs a script that names no keys up to the first one that it touches, to learn its slot. If it ends before, it is done.
+// probe runs a script that names no keys up to the first one that it touches, to learn its slot. If it ends before, it is done, except for
+// command.Conclude.
 func (s *session) probe(script *command.Program, alone bool) (reply resp.Value, ended bool) {
 	if alone {
 		script.SetReach(command.ReachMore)
@@ -50,10 +54,12 @@ func (s *session) probe(script *command.Program, alone bool) (reply resp.Value, 
 	var m object.Mutation
 	t.Eval(&object.Input{Stamp: object.Stamp{HLC: s.srv.node.Present()}, Rand: rand.Uint64()}, &object.View{}, &m)
 	s.checkPanic(&t)
-	if ended = !m.WantsMore(); ended {
-		t.conclude()
-	}
-	return t.reply, ended
+	return t.reply, !m.WantsMore()
+}
+
+// operationOptions returns the options of a script or transaction of this client.
+func (s *session) operationOptions(a command.Admission) command.Options {
+	return command.Options{Admission: a, NoChannels: !s.rights.Channels}
 }
 
 // conclude sends the messages of a script that this node has run.

@@ -22,8 +22,6 @@ type row struct {
 	pushes bool
 	// confined: a RESP2 client that has subscribed to something may run the command, as those with pushes.
 	confined bool
-	// channels: the arguments name channels, for which the user needs the right.
-	channels bool
 	// refused: why Rondo refuses this command of Redis, and what to use instead.
 	refused string
 }

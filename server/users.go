@@ -173,7 +173,7 @@ func (s *session) mayNot(e *entry) resp.Error {
 	case !s.rights.Keys && e.cmd.HasKeys():
 		s.srv.totals.deniedRun.Add(1)
 		return resp.ErrNoPermKey
-	case !s.rights.Channels && e.channels:
+	case !s.rights.Channels && e.cmd.NeedsChannels():
 		s.srv.totals.deniedRun.Add(1)
 		return resp.ErrNoPermChannel
 	}

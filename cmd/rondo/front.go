@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server"
 )
 
@@ -94,6 +95,7 @@ func newFront(cfg conf.Config, ln listeners, n *node) (*server.Server, error) {
 		o.Node = cluster.RingNode{Node: n.core}
 		_, o.PeerPort, _ = splitHostPort(n.state.Meta().Peer)
 		o.Topology, o.Links = n.members, n.members.clientLinks
+		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }
 		o.ReplicationInfo = func() []server.Figure { return append(replicationInfo(n.core), n.members.movesInfo()...) }
 		o.Collectors = append(o.Collectors, newMembersCollector(n.members), movesCollector{n.members})
 	}

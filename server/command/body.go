@@ -17,6 +17,8 @@ import (
 //	        = count | key ... | kind u8 | rest         kind 4: another kind, with scripts, and keys that these touch
 //	        = first | reply bytes | kind u8 | rest     kind 5: a Repeat of another kind
 //	        = after hlc u64 | count | end ...          kind 6: a Renewal
+//	        = options u8 | kind u8 | rest              kind 7: one of the kinds 1 to 4, with Options
+//	options = the Admission, plus 4 for NoChannels
 //	first   = after hlc u64 | primary u64 | first hlc u64 | last hlc u64
 //	end     = key | flags u8: 1 sorted set, 2 last | elements u64
 //	command = db u8 | name | count | argument ...      arguments without the name; of object|encoding all but OBJECT
@@ -32,6 +34,7 @@ const (
 	bodyTouched = 4
 	bodyRepeat  = 5
 	bodyRenewal = 6
+	bodyOptions = 7
 )
 
 // Invocation is a command as its parser gets it.
@@ -149,6 +152,10 @@ func (r *bodyReader) operation() (Op, error) {
 	if kind == bodyRepeat {
 		return r.repeat()
 	}
+	return r.withOptions(kind)
+}
+
+func (r *bodyReader) withTouched(kind byte) (Op, error) {
 	if kind == bodyTouched {
 		keys, err := r.keys()
 		if err != nil {

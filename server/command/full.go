@@ -1,20 +1,53 @@
 package command
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
-// outOfRoom is an operation that is refused where it would run, because there is more data there than maxmemory allows.
-type outOfRoom struct{ Op }
+// A node that is over maxmemory refuses commands that need memory. A script or a transaction is refused before its first write or not at
+// all. The node that runs an operation decides: it parses a forwarded command again.
+
+// Admission says how maxmemory applies to the commands of an operation. Values are permanent.
+type Admission uint8
+
+const (
+	// AdmitEach refuses single commands: those of a pipeline, or those of a script up to its first write.
+	AdmitEach Admission = iota
+	// AdmitWhole refuses the whole transaction if one of its commands would be refused.
+	AdmitWhole
+	// Admitted refuses nothing, because an earlier part of the transaction has run.
+	Admitted
+)
+
+// ErrTransactionOOM refuses a whole transaction.
+const ErrTransactionOOM = "EXECABORT Transaction discarded because of: " + resp.ErrOOM
+
+// overLimit is a command that needs memory, and was parsed while the node was over maxmemory. No other type wraps it.
+type overLimit struct{ Op }
 
 // Eval implements Op.
-func (outOfRoom) Eval(*object.Input, *object.View, *object.Mutation) resp.Value {
+func (overLimit) Eval(*object.Input, *object.View, *object.Mutation) resp.Value {
 	return resp.ErrOOM.Value()
 }
 
-// refuseWhenFull makes a command that needs room answer so while full says that there is none. The node of the keys decides: it parses a
-// command that another node has sent again.
+// OverLimit reports whether maxmemory refuses a command, unless it is part of an operation that was admitted.
+func OverLimit(op Op) bool {
+	_, over := op.(overLimit)
+	return over
+}
+
+// admit returns the command without its refusal.
+func admit(op Op) Op {
+	if over, ok := op.(overLimit); ok {
+		return over.Op
+	}
+	return op
+}
+
+// refuseWhenFull makes a command that needs memory answer OOM if full reports true when it is parsed.
 func (c *Command) refuseWhenFull(full func() bool) Parser {
 	parse := c.Parse
 	if !c.Facts.Is(resp.DenyOOM) {
@@ -23,8 +56,35 @@ func (c *Command) refuseWhenFull(full func() bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		op, reply := parse(args, db)
 		if op != nil && full() {
-			return outOfRoom{op}, reply
+			return overLimit{op}, reply
 		}
 		return op, reply
 	}
+}
+
+func (t *Multi) setAdmission(a Admission) {
+	switch a {
+	case AdmitWhole:
+		t.refused = slices.ContainsFunc(t.ops, OverLimit)
+	case Admitted:
+		t.refused = false
+		for i, op := range t.ops {
+			t.ops[i] = admit(op)
+		}
+	}
+}
+
+// Admit lets the program run to its end, whatever maxmemory says. A write admits it too.
+func (s *Steps) Admit() { s.admitted = true }
+
+// RefuseOverLimit is called where the program needs memory and the node is over maxmemory. It returns the error for the script, or none if the
+// program was admitted. It ends a transaction that was not, and does not return then.
+func (s *Steps) RefuseOverLimit() resp.Error {
+	switch admission := s.p.options.Admission; {
+	case s.admitted, admission == Admitted:
+		return ""
+	case admission == AdmitWhole:
+		panic(ErrTransactionOOM)
+	}
+	return resp.ErrOOM
 }

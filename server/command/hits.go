@@ -72,7 +72,7 @@ func (c *Command) Counted() Parser {
 	parse := c.Parse
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		op, reply := parse(args, db)
-		if _, notes := op.(tallied); op == nil || notes {
+		if _, notes := op.(tallied); op == nil || notes || OverLimit(op) {
 			return op, reply
 		}
 		return &witness{Op: op}, reply

@@ -14,7 +14,8 @@ func Inner(op Op) Op {
 	}
 }
 
-func (o *noting) about() Op  { return o.Op }
-func (o *missing) about() Op { return o.Op }
-func (w *witness) about() Op { return w.Op }
-func (t *Tracked) about() Op { return t.Op }
+func (o *noting) about() Op   { return o.Op }
+func (o *missing) about() Op  { return o.Op }
+func (w *witness) about() Op  { return w.Op }
+func (o overLimit) about() Op { return o.Op }
+func (t *Tracked) about() Op  { return t.Op }

@@ -14,6 +14,7 @@ import (
 type Multi struct {
 	ops     []Op
 	blind   bool
+	refused bool // by maxmemory
 	union   union
 	place   []int32 // of the keys of the ops, one op after the other, in union.keys
 	counts  []int32 // how many of place are each op's
@@ -152,6 +153,9 @@ func (t *Multi) Reads() object.ReadSet {
 
 // Eval implements Op.
 func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	if t.refused {
+		return ErrTransactionOOM.Value()
+	}
 	for i, g := range t.guards {
 		if v.Keys[g].Version() != t.watched[i].Version {
 			return resp.NilArray()

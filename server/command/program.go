@@ -12,10 +12,11 @@ import (
 // transaction with a script in it. What it has to see is known only once it has run. Until its view holds all of that, nothing that it
 // changes counts, and it runs again from the start with the same time and the same random numbers.
 type Program struct {
-	main   func(s *Steps) resp.Value
-	reach  Reach
-	union  union
-	layout Layout
+	main    func(s *Steps) resp.Value
+	reach   Reach
+	union   union
+	layout  Layout
+	options Options
 
 	touched  []touched // by key
 	elements []object.ElementRef
@@ -58,6 +59,7 @@ type Steps struct {
 	elements int     // of p.elements are in the view
 	tick     int
 	calls    int
+	admitted bool // maxmemory refuses nothing from here on
 	place    []int32
 	view     object.View
 	own      object.Mutation
@@ -184,6 +186,12 @@ func (s *Steps) Call(op Op) resp.Value {
 		reads := op.Reads()
 		if bad := s.see(&reads); bad != "" {
 			return bad.Value()
+		}
+		if OverLimit(op) { // after see, so that a script without declared keys has come to the node of its keys
+			if bad := s.RefuseOverLimit(); bad != "" {
+				return bad.Value()
+			}
+			op = admit(op)
 		}
 		if s.elements == seen { // it has all that it asks for, and asks again
 			s.seeAll()
@@ -322,6 +330,7 @@ func (s *Steps) step(op Op) (reply resp.Value, done bool) {
 		s.m.Changes = append(s.m.Changes, c)
 	}
 	if len(s.own.Changes) > 0 {
+		s.Admit()
 		s.nextTick()
 	}
 	return reply, true
@@ -355,6 +364,9 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 		keys = append(keys, watched[i].Key)
 	}
 	return NewProgram(keys, func(s *Steps) resp.Value {
+		if slices.ContainsFunc(ops, OverLimit) {
+			s.RefuseOverLimit()
+		}
 		if s.changed(watched) {
 			return resp.NilArray()
 		}

@@ -81,8 +81,12 @@ type Repeat struct {
 // ErrUndecided is the reply of a Repeat that did not run.
 const ErrUndecided resp.Error = "TIMEOUT unknown, another write came in between"
 
-// NewRepeat returns the second run of op. REQUIRES: its recovery is ByRepeat.
-func NewRepeat(op Op, first FirstRun) *Repeat { return &Repeat{op: op, first: first} }
+// NewRepeat returns the second run of op. maxmemory does not refuse it, since the first run may have been stored. REQUIRES: its recovery is
+// ByRepeat.
+func NewRepeat(op Op, first FirstRun) *Repeat {
+	Options{Admission: Admitted}.Apply(op)
+	return &Repeat{op: admit(op), first: first}
+}
 
 // Reads implements Op.
 func (r *Repeat) Reads() object.ReadSet {
@@ -158,7 +162,7 @@ func (r *bodyReader) repeat() (op Op, err error) {
 	if f.Reply, err = resp.ParseCompact(reply); err != nil {
 		return nil, err
 	}
-	if op, err = r.kind(r.byte()); err != nil {
+	if op, err = r.withOptions(r.byte()); err != nil {
 		return nil, err
 	}
 	return NewRepeat(op, f), nil

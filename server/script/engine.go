@@ -45,6 +45,7 @@ type Engine struct {
 	running   atomic.Int64
 	kills     atomic.Int64 // grows with each SCRIPT KILL
 	current   atomic.Pointer[runningFunction]
+	full      atomic.Pointer[func() bool]
 	libraries *Libraries
 
 	mu       sync.Mutex
@@ -58,9 +59,8 @@ type Engine struct {
 type Script struct {
 	Hash, Source string
 
-	proto    *lua.FunctionProto
-	flagged  bool // it has a line of flags
-	readOnly bool
+	proto *lua.FunctionProto
+	mode  mode
 }
 
 // maxSource bounds the length of a script: what it takes once it is compiled is some times that.
@@ -231,7 +231,7 @@ func (s *Script) readFlags(line string) resp.Error {
 	if words[0] != "#!lua" {
 		return resp.Error("ERR Unexpected engine in script shebang: " + words[0])
 	}
-	s.flagged = true
+	var flags []string
 	for _, word := range words[1:] {
 		list, ok := strings.CutPrefix(word, "flags=")
 		if !ok {
@@ -244,9 +244,10 @@ func (s *Script) readFlags(line string) resp.Error {
 			if !slices.Contains(flagNames, flag) {
 				return resp.Error("ERR Unexpected flag in script shebang: " + flag)
 			}
-			s.readOnly = s.readOnly || flag == "no-writes"
+			flags = append(flags, flag)
 		}
 	}
+	s.mode = declaredMode(flags)
 	return ""
 }
 
@@ -269,7 +270,10 @@ func (e *Engine) run(s *command.Steps, table command.Table, db uint8, readOnly b
 // program returns the operation that a script is.
 func (e *Engine) program(s *Script, table command.Table, keys []object.KeyRef, args [][]byte, db uint8, readOnly bool) *command.Program {
 	return command.NewProgram(keys, func(steps *command.Steps) resp.Value {
-		return e.run(steps, table, db, readOnly || s.readOnly, func(vm *machine) resp.Value {
+		if bad := e.admit(steps, s.mode); bad != "" {
+			return bad.Value()
+		}
+		return e.run(steps, table, db, readOnly || s.mode.readOnly, func(vm *machine) resp.Value {
 			k, a := vm.arguments(keys, args)
 			g := vm.L.G.Global
 			g.RawSetString("KEYS", k)

@@ -21,7 +21,7 @@ func (e *Engine) parseCall(table command.Table, readOnly bool) command.Parser {
 		switch {
 		case bad != "":
 			return nil, bad.Value()
-		case readOnly && !f.readOnly():
+		case readOnly && !f.mode().readOnly:
 			return nil, errNotReadOnly.Value()
 		}
 		p := e.callProgram(lib, f, table, keys, rest, db, args)
@@ -63,9 +63,13 @@ func (e *Engine) parsePassedCall(table command.Table, readOnly bool) command.Par
 // callProgram returns the operation that a call of a function is.
 func (e *Engine) callProgram(lib *Library, f *Function, table command.Table, keys []object.KeyRef, args [][]byte, db uint8, words [][]byte) *command.Program {
 	return command.NewProgram(keys, func(s *command.Steps) resp.Value {
+		mode := f.mode()
+		if bad := e.admit(s, mode); bad != "" {
+			return bad.Value()
+		}
 		e.current.Store(&runningFunction{name: f.Name, command: words, since: e.opt.Now()})
 		defer e.current.Store(nil)
-		return e.run(s, table, db, f.readOnly(), func(vm *machine) resp.Value {
+		return e.run(s, table, db, mode.readOnly, func(vm *machine) resp.Value {
 			k, a := vm.arguments(keys, args)
 			return vm.callFunction(lib, f.Name, k, a)
 		})

@@ -25,7 +25,7 @@ type Function struct {
 	Flags       []string
 }
 
-func (f *Function) readOnly() bool { return slices.Contains(f.Flags, "no-writes") }
+func (f *Function) mode() mode { return declaredMode(f.Flags) }
 
 // loading is a library while its code runs. That happens when it is loaded, and anew for each call of one of its functions: a call finds
 // none of what another one left in the library's variables.

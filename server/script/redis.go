@@ -23,6 +23,7 @@ const (
 	errArity       resp.Error = "ERR Wrong number of args calling Redis command from script"
 	errNotAllowed  resp.Error = "ERR This Redis command is not allowed from script"
 	errReadOnly    resp.Error = "ERR Write commands are not allowed from read-only scripts."
+	errNoChannels  resp.Error = "ERR The user executing the script can't publish to the channel mentioned in the command"
 )
 
 // Version is the version of Redis that scripts are told.
@@ -122,17 +123,27 @@ func (vm *machine) command(L *lua.LState, args [][]byte) resp.Value {
 		return errArity.Value()
 	case facts.Is(resp.NoScript):
 		return errNotAllowed.Value()
+	case !vm.mayRun(facts):
+		return errNoChannels.Value()
 	case vm.readOnly && (facts.Is(resp.Write) || facts.Is(resp.MayReplicate)):
 		return errReadOnly.Value()
 	case c == nil:
 		return vm.other(facts.Name, args)
 	}
 	op, reply := c.Parse(args, vm.db)
+	if facts.Is(resp.Write) && !command.OverLimit(op) {
+		vm.steps.Admit() // as in Redis, also if the command changes nothing
+	}
 	if op == nil {
 		return reply
 	}
 	L.G.Meter.Step(20)
 	return vm.steps.Call(op)
+}
+
+// mayRun reports whether the script's user may run a command. A user who may run scripts has the rights to all commands and keys.
+func (vm *machine) mayRun(facts *resp.Command) bool {
+	return vm.steps.MayUseChannels() || !facts.NeedsChannels()
 }
 
 // find returns the facts of a command, and its row if it is one on keys.
@@ -255,7 +266,7 @@ func (vm *machine) redisLog(L *lua.LState) int {
 	if !ok {
 		vm.fail(L, "ERR First argument must be a number (log level).")
 	}
-	if n < 0 || n > 3 {
+	if !withinThree(n) {
 		vm.fail(L, "ERR Invalid debug level.")
 	}
 	var words []string
@@ -269,6 +280,9 @@ func (vm *machine) redisLog(L *lua.LState) int {
 	}
 	return 0
 }
+
+// withinThree reports whether the whole part of a number is 0 to 3. It is false for NaN.
+func withinThree(n lua.LNumber) bool { return n > -1 && n < 4 }
 
 func (vm *machine) setResp(L *lua.LState) int {
 	if L.GetTop() != 1 {
@@ -287,22 +301,22 @@ func (vm *machine) setRepl(L *lua.LState) int {
 	if L.GetTop() != 1 {
 		vm.fail(L, "ERR redis.set_repl() requires two arguments.")
 	}
-	if n, _ := lua.ToNumber(L.Get(1)); n < 0 || n > 3 {
+	if n, _ := lua.ToNumber(L.Get(1)); !withinThree(n) {
 		vm.fail(L, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0
 }
 
-// aclCheck is true for every command: a user who may run a script may run them all.
 func (vm *machine) aclCheck(L *lua.LState) int {
 	args, bad := commandArgs(L)
 	if bad != "" {
 		vm.fail(L, bad)
 	}
-	if facts, _ := vm.find(args); facts == nil {
+	facts, _ := vm.find(args)
+	if facts == nil {
 		vm.fail(L, "ERR Invalid command passed to redis.acl_check_cmd()")
 	}
-	L.Push(lua.LTrue)
+	L.Push(lua.LBool(vm.mayRun(facts)))
 	return 1
 }
 

@@ -76,7 +76,7 @@ func (e *Engine) parseEval(table command.Table, byHash, readOnly bool) command.P
 		} else if s, bad = e.Load(string(args[1])); bad != "" {
 			return nil, bad.Value()
 		}
-		if readOnly && s.flagged && !s.readOnly {
+		if readOnly && s.mode.declared && !s.mode.readOnly {
 			return nil, errNotReadOnly.Value()
 		}
 		p := e.program(s, table, keys, rest, db, readOnly)
