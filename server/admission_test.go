@@ -149,7 +149,9 @@ func TestSlotsOverMaxmemory(t *testing.T) {
 	c.want("OK", "MSET", free, "old", full, "old")
 	w.servers[1].exceedLimit()
 
-	c.queue([]string{"GET", free}, []string{"SET", full, "new"}, []string{"DEL", free})
+	c.queue([]string{"GET", free}, []string{"SET", full, "new"})
+	c.want(oomExecReply, "EXEC")
+	c.queue([]string{"SET", full, "new"}, []string{"DEL", free})
 	c.want(oomExecReply, "EXEC")
 	c.want(`["old" "old"]`, "MGET", free, full)
 
