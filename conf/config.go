@@ -102,6 +102,7 @@ type Config struct {
 	ProtectedMode bool   // without a password answer only loopback clients
 
 	MaxClients       int
+	TrackingMaxKeys  int
 	IdleTimeout      time.Duration // close a client that sent nothing for so long; 0 never
 	TCPKeepAlive     time.Duration // 0 off
 	MaxBulk          int64         // longest argument
@@ -155,6 +156,7 @@ func Default() Config {
 		MaxMemorySamples:        5,
 		ProtectedMode:           true,
 		MaxClients:              10000,
+		TrackingMaxKeys:         1_000_000,
 		TCPKeepAlive:            300 * time.Second,
 		MaxBulk:                 64 * mb,
 		QueryBufferLimit:        1 * gb,

@@ -178,6 +178,10 @@ func clientSettings() []Setting {
 			Doc:   "Most connections at once. Further ones are answered with an error and closed.",
 			codec: integer(1, 1_000_000, func(c *Config) *int { return &c.MaxClients }),
 		}, {
+			Name: "tracking-table-max-keys", Group: groupClients, Redis: "tracking-table-max-keys", Runtime: true,
+			Doc:   "How many keys a node tracks for [client-side caches](messages.md#copies-in-clients). Above the limit it invalidates random keys. 0: no limit.",
+			codec: integer(0, 1_000_000_000, func(c *Config) *int { return &c.TrackingMaxKeys }),
+		}, {
 			Name: "timeout", Group: groupClients, Redis: "timeout", Unit: "seconds", Runtime: true,
 			Doc:   "Close a client that has sent nothing for this long. 0: never.",
 			codec: duration("whole seconds such as 300 or 5m; 0 is never", span{0, math.MaxInt32 * time.Second, time.Second}, func(c *Config) *time.Duration { return &c.IdleTimeout }),

@@ -198,6 +198,7 @@ func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 	}
 	t := s.pipe.push(nil, args)
 	t.reply = why.Value()
+	s.choiceEnds(e)
 	t.silent = s.reply != replyOn
 	s.skipped()
 }

@@ -138,6 +138,8 @@ type Settings struct {
 	// CloseOnTimeout closes a client's connection in place of a TIMEOUT reply.
 	CloseOnTimeout bool
 
+	TrackingMaxKeys int // for CLIENT TRACKING; 0: no limit
+
 	KeyEvents         string        // the letters of notify-keyspace-events
 	SlowlogSlowerThan time.Duration // 0: every command is logged; negative: none
 	SlowlogMaxLen     int
@@ -161,6 +163,7 @@ func DefaultSettings() Settings {
 		CommandTimeout:    60 * time.Second,
 		SlowlogSlowerThan: 10 * time.Millisecond,
 		SlowlogMaxLen:     128,
+		TrackingMaxKeys:   1_000_000,
 		Scripts:           script.DefaultLimits(),
 	}
 }

@@ -1,7 +1,8 @@
 package server
 
 import (
-	"container/heap"
+	"hash/maphash"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +17,8 @@ import (
 // tracker knows which clients keep copies of which keys, and tells them when a copy may be out of date (CLIENT TRACKING).
 //
 // A key is noted before the read begins, since the node may load a row long before it evaluates the read. The client holds its turn from then
-// until the reply is written, so an invalidation never overtakes the value that it is about.
+// until the reply is written, so an invalidation never overtakes the value that it is about. A script's keys are known only when it
+// reads them, so they are noted then, and checked for changes since the script began.
 //
 // A replica that other nodes cannot reach, or do not use, hears of changes late. So clients are told to forget everything when the ring or the
 // liveness of a node changes, and once a second what they have read of slots with a replica that is away; or all that they have read, while
@@ -26,26 +28,16 @@ type tracker struct {
 	clients atomic.Int32
 	flushed chan struct{} // signalled when everything must be forgotten
 
-	mu        sync.Mutex
-	followers map[*follower]struct{}
-	casters   map[*follower]struct{} // those of followers with BCAST
-	keys      map[string]*copies
-	due       dueHeap
-	held      int64 // number of copies
+	mu      sync.Mutex
+	caches  map[*clientCache]struct{}
+	casters map[*clientCache]struct{} // those of caches with BCAST
+	table   trackTable
+	changes changeLog
 }
-
-// copies are who keeps a key.
-type copies struct {
-	followers []*follower
-	dbs       object.DBSet // that the key was read in
-	expireAt  int64        // when the first copy is void, in ms since the Unix epoch; 0: never
-}
-
-// maxTracked bounds the keys in the table, like Redis's tracking-table-max-keys. Beyond it clients are told to forget some.
-const maxTracked = 1_000_000
 
 func newTracker(s *Server) *tracker {
-	t := &tracker{srv: s, flushed: make(chan struct{}, 1), followers: make(map[*follower]struct{}), casters: make(map[*follower]struct{}), keys: make(map[string]*copies)}
+	t := &tracker{srv: s, flushed: make(chan struct{}, 1), caches: make(map[*clientCache]struct{}), casters: make(map[*clientCache]struct{})}
+	t.changes.seed = maphash.MakeSeed()
 	if n, ok := s.node.(interface{ WatchRows(cluster.RowWatch) }); ok {
 		n.WatchRows(t)
 	}
@@ -57,16 +49,19 @@ func (t *tracker) Watches() bool { return t.clients.Load() > 0 }
 
 // Changed implements cluster.RowWatch.
 func (t *tracker) Changed(key []byte, by any) {
-	var writer *follower
-	if s, ok := by.(*step); ok {
-		writer = s.writer
+	var writer *clientCache
+	if s, ok := by.(*step); ok && s.writer != nil {
+		writer = s.writer.cache
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.forgetLocked(string(key), writer)
-	for f := range t.casters {
-		if f != writer && f.wants(string(key)) {
-			f.invalidate(key)
+	t.changes.add(key)
+	if k := t.table.keys[string(key)]; k != nil {
+		t.forgetLocked(k, writer)
+	}
+	for c := range t.casters {
+		if c != writer && c.follower.wants(string(key)) {
+			c.follower.invalidate(key)
 		}
 	}
 }
@@ -79,53 +74,92 @@ func (t *tracker) Flushed() {
 	}
 }
 
-// follow adds a client.
+// follow adds a client, or gives it other options. The keys that it has read stay tracked.
 func (t *tracker) follow(f *follower) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.followers[f] = struct{}{}
+	f.cache.follower = f
+	t.caches[f.cache] = struct{}{}
 	if f.bcast {
-		t.casters[f] = struct{}{}
+		t.casters[f.cache] = struct{}{}
 	}
-	t.clients.Store(int32(len(t.followers)))
+	t.clients.Store(int32(len(t.caches)))
 }
 
-// leave removes a client. Its copies are left to be found void.
-func (t *tracker) leave(f *follower) {
+// trackerBatch is how many keys are removed at a time. Writes wait for the tracker's mutex meanwhile.
+const trackerBatch = 1024
+
+// leave removes a client and its copies.
+func (t *tracker) leave(c *clientCache) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f.gone = true
-	delete(t.followers, f)
-	delete(t.casters, f)
-	t.clients.Store(int32(len(t.followers)))
-	if len(t.followers) == 0 {
-		clear(t.keys)
-		t.due, t.held = nil, 0
+	c.follower = nil
+	delete(t.casters, c)
+	removed := 0
+	for k := range c.keys {
+		t.table.remove(c, k)
+		if removed++; removed%trackerBatch == 0 {
+			t.mu.Unlock()
+			runtime.Gosched()
+			t.mu.Lock()
+		}
+	}
+	delete(t.caches, c)
+	t.clients.Store(int32(len(t.caches)))
+	if len(t.caches) == 0 {
+		t.table = trackTable{} // a map keeps its memory
 	}
 }
 
 // note records that a client gets a copy of a key.
-func (t *tracker) note(f *follower, key object.KeyRef) {
+func (t *tracker) note(c *clientCache, key object.KeyRef) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if f.gone {
-		return
+	t.noteLocked(c, key)
+}
+
+func (t *tracker) noteLocked(c *clientCache, key object.KeyRef) {
+	if c.follower != nil {
+		t.table.add(c, key)
+		t.evictLocked(1)
 	}
-	c := t.keys[string(key.Name)]
-	if c == nil {
-		if len(t.keys) >= maxTracked {
-			for name := range t.keys { // any
-				t.forgetLocked(name, nil)
-				break
-			}
+}
+
+// noteFromNow returns note for keys that are known only after they were loaded. If such a key has changed since this call, the client
+// may get the old value, and is told to forget it.
+func (t *tracker) noteFromNow(c *clientCache) func(object.KeyRef) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	began := t.changes.count
+	return func(key object.KeyRef) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if !t.changes.changedSince(key.Name, began) {
+			t.noteLocked(c, key)
+		} else if c.follower != nil {
+			c.follower.invalidate(key.Name)
 		}
-		c = new(copies)
-		t.keys[string(key.Name)] = c
 	}
-	c.dbs |= object.DBSetOf(key.DB)
-	if !slices.Contains(c.followers, f) {
-		c.followers = append(c.followers, f)
-		t.held++
+}
+
+// evictLocked invalidates up to so many random keys while the table is above its limit, and reports whether it fits now.
+func (t *tracker) evictLocked(most int) (fits bool) {
+	limit := t.srv.live.Load().TrackingMaxKeys
+	for ; limit > 0 && len(t.table.keys) > limit; most-- {
+		if most == 0 {
+			return false
+		}
+		t.forgetLocked(t.table.random(), nil)
+	}
+	return true
+}
+
+// shrink applies a limit that was lowered.
+func (t *tracker) shrink() {
+	for fits := false; !fits; {
+		t.mu.Lock()
+		fits = t.evictLocked(trackerBatch)
+		t.mu.Unlock()
 	}
 }
 
@@ -133,23 +167,23 @@ func (t *tracker) note(f *follower, key object.KeyRef) {
 func (t *tracker) expires(key object.KeyRef, at int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c := t.keys[string(key.Name)]; c != nil && (c.expireAt == 0 || at < c.expireAt) {
-		c.expireAt = at
-		heap.Push(&t.due, dueKey{at, string(key.Name)})
+	if k := t.table.keys[string(key.Name)]; k != nil {
+		t.table.expire(k, at)
 	}
 }
 
-// forgetLocked tells all who keep a key that it has changed, but for the writer. They are told once, until they read it again.
-func (t *tracker) forgetLocked(name string, writer *follower) {
-	c := t.keys[name]
-	if c == nil {
-		return
-	}
-	delete(t.keys, name)
-	t.held -= int64(len(c.followers))
-	for _, f := range c.followers {
-		if f != writer && !f.gone {
-			f.invalidate([]byte(name))
+// forgetLocked invalidates the copies of a key. A client is notified once, until it reads the key again.
+//
+// The writer, a client with NOLOOP, is not notified and so keeps its entry. The entry may belong to a read that follows the write in a
+// pipeline or transaction, since reads are noted before they begin.
+func (t *tracker) forgetLocked(k *trackedKey, writer *clientCache) {
+	for _, c := range slices.Backward(k.caches) { // remove fills the gap from the end
+		if c == writer {
+			continue
+		}
+		t.table.remove(c, k)
+		if c.follower != nil {
+			c.follower.invalidate([]byte(k.name))
 		}
 	}
 }
@@ -158,10 +192,14 @@ func (t *tracker) forgetLocked(name string, writer *follower) {
 func (t *tracker) forgetAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	clear(t.keys)
-	t.due, t.held = nil, 0
-	for f := range t.followers {
-		f.invalidate(nil)
+	t.table = trackTable{}
+	for c := range t.caches {
+		if c.follower == nil {
+			clear(c.keys) // leave is ranging over this map
+			continue
+		}
+		c.keys = nil
+		c.follower.invalidate(nil)
 	}
 }
 
@@ -169,10 +207,10 @@ func (t *tracker) forgetAll() {
 func (t *tracker) forgetIf(fn func(key object.KeyRef) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for name, c := range t.keys {
-		for db := range c.dbs.All() {
+	for name, k := range t.table.keys {
+		for db := range k.dbs.All() {
 			if fn(object.KeyRef{DB: db, Name: []byte(name)}) {
-				t.forgetLocked(name, nil)
+				t.forgetLocked(k, nil)
 				break
 			}
 		}
@@ -183,8 +221,8 @@ func (t *tracker) forgetIf(fn func(key object.KeyRef) bool) {
 func (t *tracker) forgetCasts() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for f := range t.casters {
-		f.invalidate(nil)
+	for c := range t.casters {
+		c.follower.invalidate(nil)
 	}
 }
 
@@ -192,11 +230,8 @@ func (t *tracker) forgetCasts() {
 func (t *tracker) forgetExpired(now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for len(t.due) > 0 && t.due[0].at <= now {
-		d := heap.Pop(&t.due).(dueKey)
-		if c := t.keys[d.name]; c != nil && c.expireAt != 0 && c.expireAt <= now {
-			t.forgetLocked(d.name, nil)
-		}
+	for k := t.table.expired(now); k != nil; k = t.table.expired(now) {
+		t.forgetLocked(k, nil)
 	}
 }
 
@@ -204,10 +239,10 @@ func (t *tracker) forgetExpired(now int64) {
 func (t *tracker) figures() (keys, copies, prefixes int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for f := range t.casters {
-		prefixes += int64(max(len(f.prefixes), 1))
+	for c := range t.casters {
+		prefixes += int64(len(c.follower.prefixes))
 	}
-	return int64(len(t.keys)), t.held, prefixes
+	return int64(len(t.table.keys)), t.table.copies, prefixes
 }
 
 const (
@@ -241,6 +276,7 @@ func (t *tracker) run() {
 			t.forgetAll()
 			t.endPartial(now)
 		}
+		t.shrink()
 		t.forgetExpired(t.srv.node.NowMillis())
 		if at := t.srv.nanos(); at-doubted >= int64(doubtEvery) {
 			doubted = at
@@ -280,8 +316,8 @@ func (t *tracker) runDoubts() {
 func (t *tracker) endPartial(ring *Topology) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for f := range t.casters {
-		if f.whole && !ring.holdsAll() {
+	for c := range t.casters {
+		if f := c.follower; f.whole && !ring.holdsAll() {
 			f.session.kill()
 		}
 	}
@@ -298,16 +334,16 @@ type follower struct {
 	to       *session // who is told; nil: the client itself
 	id       int64    // of to
 	bcast    bool
-	prefixes []string // of bcast; none: all keys
+	prefixes []string // of bcast; the empty one stands for all keys
 	whole    bool     // bcast, and the client counts on this node for the keys of the whole ring
 	broken   atomic.Bool
 
-	gone bool // guarded by the tracker
+	cache *clientCache // its fields are guarded by the tracker
 }
 
 // wants reports whether a client with BCAST hears of a key.
 func (f *follower) wants(key string) bool {
-	return len(f.prefixes) == 0 || slices.ContainsFunc(f.prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
+	return slices.ContainsFunc(f.prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 }
 
 // invalidationChannel is what RESP2 clients subscribe to for the invalidations of other connections.
@@ -345,27 +381,4 @@ func (f *follower) breakOff() {
 	if o := f.session.box.Load(); o != nil && f.session.shownRES.Load() == 3 {
 		o.put(resp.Push(resp.BulkString("tracking-redir-broken"), resp.Int(f.id)).AppendTo(nil, 3))
 	}
-}
-
-// dueKey is a key and when a copy of it becomes void.
-type dueKey struct {
-	at   int64
-	name string
-}
-
-type dueHeap []dueKey
-
-func (h dueHeap) Len() int           { return len(h) }
-func (h dueHeap) Less(i, j int) bool { return h[i].at < h[j].at }
-func (h dueHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-
-// Push implements heap.Interface.
-func (h *dueHeap) Push(x any) { *h = append(*h, x.(dueKey)) }
-
-// Pop implements heap.Interface.
-func (h *dueHeap) Pop() any {
-	old := *h
-	x := old[len(old)-1]
-	*h = old[:len(old)-1]
-	return x
 }

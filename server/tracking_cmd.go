@@ -54,7 +54,11 @@ func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if next.to != nil && !next.to.openBox() {
 		return errRedirBusy.Value()
 	}
-	s.stopTracking()
+	if now := s.tracking; now != nil {
+		next.cache, next.chosen = now.cache, now.chosen
+	} else {
+		next.cache = new(clientCache)
+	}
 	s.tracking = &next
 	s.following.Store(next.follower)
 	s.srv.tracker.follow(next.follower)
@@ -125,9 +129,13 @@ func (t *tracking) check(now *tracking) resp.Error {
 			}
 		}
 	}
-	if now != nil {
-		t.prefixes = append(slices.Clone(now.prefixes), t.prefixes...)
+	if t.bcast && len(t.prefixes) == 0 && (now == nil || !slices.Contains(now.prefixes, "")) {
+		t.prefixes = []string{""}
 	}
+	if now != nil {
+		t.prefixes = slices.Concat(now.prefixes, t.prefixes)
+	}
+	slices.Sort(t.prefixes)
 	return ""
 }
 
@@ -136,7 +144,7 @@ func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPr
 // stopTracking ends CLIENT TRACKING, if the client has it.
 func (s *session) stopTracking() {
 	if s.tracking != nil {
-		s.srv.tracker.leave(s.tracking.follower)
+		s.srv.tracker.leave(s.tracking.cache)
 		s.tracking = nil
 		s.following.Store(nil)
 	}
@@ -213,28 +221,36 @@ func clientTrackingInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 // track notes the keys of which the client will have copies. It is called before the operation begins.
 func (s *session) track(e *entry, op command.Op) command.Op {
 	t := s.tracking
-	if t == nil || op == nil || t.bcast || t.optIn && !t.chosen || t.optOut && t.chosen || !e.cmd.Is(resp.ReadOnly) {
+	if t == nil || op == nil || t.bcast || t.optIn && !t.chosen || t.optOut && t.chosen {
+		return op
+	}
+	tracker := s.srv.tracker
+	if script, ok := command.Inner(op).(*command.Program); ok {
+		script.Track(tracker.noteFromNow(t.cache), tracker.expires)
+		return op
+	}
+	if !e.cmd.Is(resp.ReadOnly) {
 		return op
 	}
 	for _, key := range op.Reads().Keys {
-		s.srv.tracker.note(t.follower, key)
+		tracker.note(t.cache, key)
 	}
-	return &command.Tracked{Op: op, Expires: s.srv.tracker.expires}
+	return &command.Tracked{Op: op, Expires: tracker.expires}
 }
 
 // tracked is called with an operation that is done. If another node ran it, this one does not hear of changes of its keys, so the client must not
 // keep them.
 func (s *session) tracked(op command.Op) {
-	if o, ok := op.(*command.Tracked); ok && !o.Seen && s.tracking != nil {
-		for _, key := range o.Reads().Keys {
+	if s.tracking != nil && command.TrackedElsewhere(op) {
+		for _, key := range op.Reads().Keys {
 			s.tracking.invalidate(key.Name)
 		}
 	}
 }
 
-// choiceEnds ends what CLIENT CACHING has chosen, after the command or transaction that it was about.
+// choiceEnds ends what CLIENT CACHING has chosen, after the command or transaction that it was about. e is nil for an unknown command.
 func (s *session) choiceEnds(e *entry) {
-	if t := s.tracking; t != nil && t.chosen && !s.tx.open && !strings.HasPrefix(e.cmd.Name, "client|") {
+	if t := s.tracking; t != nil && t.chosen && !s.tx.open && (e == nil || !strings.HasPrefix(e.cmd.Name, "client|")) {
 		t.chosen = false
 	}
 }

@@ -126,6 +126,7 @@ func serverSettings(c conf.Config) server.Settings {
 		CloseOnTimeout:    c.CloseOnTimeout,
 		ProtectedMode:     c.ProtectedMode,
 		MaxClients:        c.MaxClients,
+		TrackingMaxKeys:   c.TrackingMaxKeys,
 		IdleTimeout:       c.IdleTimeout,
 		TCPKeepAlive:      c.TCPKeepAlive,
 		MaxBulk:           c.MaxBulk,

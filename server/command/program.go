@@ -25,6 +25,8 @@ type Program struct {
 	passed Invocation // as what it travels to another node
 	events []Event    // of what the last evaluation has run
 
+	tracked *scriptReads // nil: the client keeps no copies
+
 	began     bool
 	now       int64 // of the first evaluation, in ms
 	rand      uint64
@@ -64,6 +66,7 @@ type Steps struct {
 	view     object.View
 	own      object.Mutation
 	after    []func()
+	tracked  *scriptReads // of the script that runs
 }
 
 // more ends an evaluation whose view has too little. It is the value of a panic, since a script in the middle of a function has to end too.

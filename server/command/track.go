@@ -37,3 +37,43 @@ func (t *Tracked) lookups() *tally {
 	}
 	return new(tally)
 }
+
+// scriptReads tracks the keys that the read-only commands of a script read.
+type scriptReads struct {
+	note    func(key object.KeyRef)
+	expires func(key object.KeyRef, at int64)
+	seen    bool // the script came to its end at this node
+}
+
+// Track says that the client keeps copies of what the script reads. note is called during Eval with the keys of each Steps.Read, which
+// may have been loaded earlier. expires is as Tracked.Expires.
+func (p *Program) Track(note func(key object.KeyRef), expires func(key object.KeyRef, at int64)) {
+	p.tracked = &scriptReads{note: note, expires: expires}
+	main := p.main
+	p.main = func(s *Steps) resp.Value {
+		s.tracked = p.tracked // in a transaction, s belongs to another program
+		reply := main(s)
+		s.tracked, p.tracked.seen = nil, true
+		return reply
+	}
+}
+
+// Read is Call for a read-only command of a script.
+func (s *Steps) Read(op Op) resp.Value {
+	if s.tracked == nil {
+		return s.Call(op)
+	}
+	for _, key := range op.Reads().Keys {
+		s.tracked.note(key)
+	}
+	return s.Call(&Tracked{Op: op, Expires: s.tracked.expires})
+}
+
+// TrackedElsewhere reports whether a finished operation is tracked, but was run by another node.
+func TrackedElsewhere(op Op) bool {
+	if script, ok := Inner(op).(*Program); ok {
+		return script.tracked != nil && !script.tracked.seen
+	}
+	t, ok := op.(*Tracked)
+	return ok && !t.Seen
+}

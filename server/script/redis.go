@@ -138,6 +138,9 @@ func (vm *machine) command(L *lua.LState, args [][]byte) resp.Value {
 		return reply
 	}
 	L.G.Meter.Step(20)
+	if facts.Is(resp.ReadOnly) {
+		return vm.steps.Read(op)
+	}
 	return vm.steps.Call(op)
 }
 

@@ -1,0 +1,215 @@
+package server
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// trackedScripts replaces the names of scripts in a test's commands with their sources.
+func trackedScripts() *strings.Replacer {
+	return strings.NewReplacer("$get", "return redis.call('get', 'k')", "$incr", "return redis.call('incr', 'k')",
+		"$both", "redis.call('incr', 'k') return redis.call('get', 'k')")
+}
+
+// invalidations sends commands, which are separated by '|', in one batch. It returns the keys of the invalidations that come before the
+// reply to a later PING.
+func (c *client) invalidations(commands string) (keys []string) {
+	c.t.Helper()
+	for _, batch := range [][]string{strings.Split(commands, "|"), {"PING"}} {
+		var out []byte
+		for _, command := range batch {
+			words := strings.Fields(command)
+			for i := range words {
+				words[i] = trackedScripts().Replace(words[i])
+			}
+			out = append(out, encode(words...)...)
+		}
+		c.send(out)
+		for left := len(batch); left > 0; {
+			v, err := c.read()
+			switch {
+			case err != nil:
+				c.t.Fatal(err)
+			case v.Kind != resp.KindPush:
+				left--
+			default:
+				for _, key := range v.Elems[1].Elems {
+					keys = append(keys, key.Str)
+				}
+			}
+		}
+	}
+	return keys
+}
+
+// After each of these reads of k, the client hears of the next write, or was told to forget k already.
+func TestEveryReadIsTracked(t *testing.T) {
+	cases := []string{
+		"ON|GET k|CLIENT TRACKING ON NOLOOP",
+		"ON|EVAL $get 1 k",
+		"ON|EVAL $get 0",
+		"ON|EVAL_RO $get 1 k",
+		"ON|EVAL_RO $get 0",
+		"ON|FCALL get 1 k",
+		"ON|FCALL_RO get 0",
+		"ON|MULTI|EVAL $get 1 k|EXEC",
+		"ON|MULTI|EVAL $get 0|EXEC",
+		"ON|MULTI|EVAL $incr 1 k|GET k|EXEC",
+		"ON|MGET a k b",
+		"ON|MULTI|MGET a k b|EXEC",
+		"ON NOLOOP|SET k 1|GET k",
+		"ON NOLOOP|MULTI|SET k 1|GET k|EXEC",
+		"ON NOLOOP|EVAL $both 1 k",
+		"OFF|MULTI|CLIENT TRACKING ON|GET k|EXEC",
+		"ON|MULTI|CLIENT TRACKING OFF|CLIENT TRACKING ON|MGET a k|EXEC",
+		"ON OPTIN|CLIENT CACHING YES|EVAL $get 1 k",
+		"ON OPTIN|CLIENT CACHING YES|CLIENT TRACKING ON OPTIN|GET k",
+		"ON OPTIN|MULTI|CLIENT CACHING YES|GET k|EXEC",
+		"ON OPTOUT|CLIENT CACHING NO|NOSUCH|GET k",
+		"ON OPTOUT|CLIENT CACHING NO|GET|GET k",
+		"ON OPTOUT|MULTI|GET k|CLIENT CACHING NO|EXEC",
+	}
+	for nodes, replicas := range map[int]int{1: 1, 5: 3} {
+		w := newTown(t, nodes, replicas)
+		writer := w.servers[0].dial(w.servers[0].forward)
+		writer.want(`"lib"`, "FUNCTION", "LOAD",
+			"#!lua name=lib\nredis.register_function{function_name='get', flags={'no-writes'}, callback=function() return redis.call('get', 'k') end}")
+		for i, r := range w.servers {
+			for _, commands := range cases {
+				t.Run(fmt.Sprintf("node %d of %d/%s", i+1, nodes, commands), func(*testing.T) {
+					c := r.resp3(r.forward)
+					early := c.invalidations("CLIENT TRACKING " + commands)
+					writer.want("OK", "AT", "ALL", "SET", "k", "2")
+					if !slices.Contains(early, "k") {
+						c.next(forgetK)
+					}
+					c.invalidations("CLIENT TRACKING OFF")
+				})
+			}
+		}
+	}
+}
+
+func TestScriptsTrackOnlyTheirReads(t *testing.T) {
+	r := newRig(t)
+	c, w := r.resp3(r.cluster), r.dial(r.cluster)
+	got := c.invalidations("CLIENT TRACKING ON|EVAL $incr 1 k|CLIENT TRACKING ON OPTIN|EVAL $get 1 k")
+	w.want("OK", "SET", "k", "1")
+	if got = append(got, c.invalidations("PING")...); len(got) > 0 {
+		t.Errorf("invalidated %v", got)
+	}
+}
+
+func TestBroadcastKeepsItsPrefixes(t *testing.T) {
+	r := newRig(t)
+	c, w := r.resp3(r.cluster), r.dial(r.cluster)
+	c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "a")
+	c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
+	c.want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
+	c.want(`{"flags" <"on" "bcast"> "redirect" :0 "prefixes" ["" "a"]}`, "CLIENT", "TRACKINGINFO")
+	c.want("-ERR Prefix 'b' overlaps with an existing prefix ''. Prefixes for a single client must not overlap.", "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "b")
+	w.want("OK", "SET", "k", "1")
+	c.next(forgetK)
+}
+
+// A write may come between the loading of a script's key and the command that reads it.
+func TestChangeBeforeScriptReadsIsReported(t *testing.T) {
+	r := newRig(t)
+	c := r.resp3(r.cluster)
+	id := c.do("CLIENT", "ID").Int
+	c.want("OK", "CLIENT", "TRACKING", "ON")
+	note := r.srv.tracker.noteFromNow(r.srv.sessions.find(id).following.Load().cache)
+	r.dial(r.cluster).want("OK", "SET", "k", "1")
+	note(object.KeyRef{Name: []byte("k")})
+	c.next(forgetK)
+}
+
+func TestTrackingTableHasALimit(t *testing.T) {
+	r := newRig(t, func(o *Options) { o.Settings.TrackingMaxKeys = 100 })
+	c := r.resp3(r.forward)
+	commands := "CLIENT TRACKING ON"
+	for i := range 1000 {
+		commands += "|GET " + strconv.Itoa(i)
+	}
+	forgotten := len(c.invalidations(commands))
+	if keys, _, _ := r.srv.tracker.figures(); keys != 100 || forgotten != 900 {
+		t.Errorf("%d keys are tracked, %d were invalidated", keys, forgotten)
+	}
+	lower := r.srv.Settings()
+	lower.TrackingMaxKeys = 10
+	r.srv.apply(lower)
+	eventually(t, "the lower limit", func() bool { keys, _, _ := r.srv.tracker.figures(); return keys == 10 })
+}
+
+func TestTrackerKeepsNothingOfThePast(t *testing.T) {
+	r := newRig(t)
+	stays, goes, w := r.resp3(r.forward), r.resp3(r.forward), r.dial(r.forward)
+	stays.want("OK", "CLIENT", "TRACKING", "ON")
+	for range 20 {
+		w.want("OK", "SET", "k", "1", "EX", "1000")
+		stays.invalidations("GET k")
+	}
+	goes.want("OK", "CLIENT", "TRACKING", "ON")
+	keys := []string{"EXISTS", "k"}
+	for i := range 3 * trackerBatch {
+		keys = append(keys, strconv.Itoa(i))
+	}
+	goes.want(":1", keys...)
+	_ = goes.conn.Close()
+	tr := r.srv.tracker
+	eventually(t, "the end of the connection", func() bool { return tr.clients.Load() == 1 })
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	if len(tr.table.keys) != 1 || tr.table.copies != 1 || len(tr.table.due) != 1 {
+		t.Errorf("%d keys, %d copies, %d expiries", len(tr.table.keys), tr.table.copies, len(tr.table.due))
+	}
+}
+
+func TestTrackTableAgainstPlainMaps(t *testing.T) {
+	type pair struct {
+		cache *clientCache
+		key   string
+	}
+	r := rand.New(rand.NewPCG(1, 2))
+	var table trackTable
+	caches, pairs, expiries := make([]clientCache, 4), map[pair]bool{}, map[string]int64{}
+	for range 20_000 {
+		p := pair{&caches[r.IntN(len(caches))], strconv.Itoa(r.IntN(20))}
+		if !pairs[p] {
+			table.add(p.cache, object.KeyRef{Name: []byte(p.key)})
+			pairs[p] = true
+		} else if at := 1 + r.Int64N(1000); r.IntN(3) == 0 {
+			table.expire(table.keys[p.key], at)
+			if old, ok := expiries[p.key]; !ok || at < old {
+				expiries[p.key] = at
+			}
+		} else {
+			table.remove(p.cache, table.keys[p.key])
+			delete(pairs, p)
+			if table.keys[p.key] == nil {
+				delete(expiries, p.key)
+			}
+		}
+		copies := 0
+		for name, k := range table.keys {
+			for _, c := range k.caches {
+				if copies++; !pairs[pair{c, name}] {
+					t.Fatalf("key %s has a wrong client", name)
+				}
+			}
+			if at := expiries[name]; at != k.expireAt || at != 0 && table.expired(at) == nil {
+				t.Fatalf("key %s expires at %d, want %d", name, k.expireAt, at)
+			}
+		}
+		if copies != len(pairs) || table.copies != int64(copies) || len(table.due) != len(expiries) {
+			t.Fatalf("%d and %d copies, want %d; %d expiries, want %d", copies, table.copies, len(pairs), len(table.due), len(expiries))
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package server
+
+import (
+	"container/heap"
+	"hash/maphash"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// trackTable records which clients have cached which keys. Each entry is linked from both sides, so a key, a client and an expiry are
+// removed without a search and leave nothing behind. It is not safe for concurrent use.
+type trackTable struct {
+	keys   map[string]*trackedKey
+	due    dueHeap // the keys that expire
+	copies int64   // pairs of a key and a client
+}
+
+// trackedKey is a key that at least one client has cached.
+type trackedKey struct {
+	name     string
+	caches   []*clientCache
+	dbs      object.DBSet // that the key was read in
+	expireAt int64        // when the first copy expires, in ms since the Unix epoch; 0: never
+	dueIndex int          // in trackTable.due, if expireAt is set
+}
+
+// clientCache is the cache of one client, from CLIENT TRACKING ON until OFF.
+type clientCache struct {
+	follower *follower           // the client's present options; nil after OFF
+	keys     map[*trackedKey]int // with the index of this cache in trackedKey.caches
+}
+
+// add records that a client has a copy of a key.
+func (t *trackTable) add(c *clientCache, key object.KeyRef) {
+	k := t.keys[string(key.Name)]
+	if k == nil {
+		if t.keys == nil {
+			t.keys = make(map[string]*trackedKey)
+		}
+		k = &trackedKey{name: string(key.Name)}
+		t.keys[k.name] = k
+	}
+	k.dbs |= object.DBSetOf(key.DB)
+	if _, known := c.keys[k]; known {
+		return
+	}
+	if c.keys == nil {
+		c.keys = make(map[*trackedKey]int)
+	}
+	c.keys[k] = len(k.caches)
+	k.caches = append(k.caches, c)
+	t.copies++
+}
+
+// remove deletes a client's copy of a key, and the key with its last copy. REQUIRES: the client has the copy.
+func (t *trackTable) remove(c *clientCache, k *trackedKey) {
+	at, last := c.keys[k], len(k.caches)-1
+	moved := k.caches[last]
+	k.caches[at], moved.keys[k] = moved, at
+	k.caches[last] = nil
+	k.caches = k.caches[:last]
+	delete(c.keys, k)
+	t.copies--
+	if last > 0 {
+		return
+	}
+	delete(t.keys, k.name)
+	if k.expireAt != 0 {
+		heap.Remove(&t.due, k.dueIndex)
+	}
+}
+
+// expire records that a copy of a key expires at a time, unless another copy expires earlier.
+func (t *trackTable) expire(k *trackedKey, at int64) {
+	switch {
+	case k.expireAt == 0:
+		k.expireAt = at
+		heap.Push(&t.due, k)
+	case at < k.expireAt:
+		k.expireAt = at
+		heap.Fix(&t.due, k.dueIndex)
+	}
+}
+
+// expired returns a key with a copy that has expired by now; nil if there is none.
+func (t *trackTable) expired(now int64) *trackedKey {
+	if len(t.due) > 0 && t.due[0].expireAt <= now {
+		return t.due[0]
+	}
+	return nil
+}
+
+// random returns some key; nil if the table is empty.
+func (t *trackTable) random() *trackedKey {
+	for _, k := range t.keys {
+		return k
+	}
+	return nil
+}
+
+type dueHeap []*trackedKey
+
+func (h dueHeap) Len() int           { return len(h) }
+func (h dueHeap) Less(i, j int) bool { return h[i].expireAt < h[j].expireAt }
+
+func (h dueHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].dueIndex, h[j].dueIndex = i, j
+}
+
+// Push implements heap.Interface.
+func (h *dueHeap) Push(x any) {
+	k := x.(*trackedKey)
+	k.dueIndex = len(*h)
+	*h = append(*h, k)
+}
+
+// Pop implements heap.Interface.
+func (h *dueHeap) Pop() any {
+	last := len(*h) - 1
+	k := (*h)[last]
+	(*h)[last] = nil
+	*h = (*h)[:last]
+	return k
+}
+
+// changeLog tells whether a key may have changed since some moment, in constant space. Keys share its entries, so it may report a change
+// of another key. It never misses one. It is not safe for concurrent use.
+type changeLog struct {
+	seed  maphash.Seed
+	count uint64          // of all changes: the present moment
+	last  [1 << 14]uint64 // count at the last change, by the hash of the key
+}
+
+func (l *changeLog) entry(key []byte) *uint64 {
+	return &l.last[maphash.Bytes(l.seed, key)%uint64(len(l.last))]
+}
+
+func (l *changeLog) add(key []byte) {
+	l.count++
+	*l.entry(key) = l.count
+}
+
+func (l *changeLog) changedSince(key []byte, moment uint64) bool { return *l.entry(key) > moment }
