@@ -39,6 +39,8 @@ const (
 	askHears = 13
 	// begin u8 -> node u64 | running u64 | u64*: 1 asks for a scrub; see Scrub.fields
 	askScrub = 14
+	// receipt.Name | after hlc u64 -> verdict u8 | receipt
+	askReceipt = 15
 )
 
 const (
@@ -160,6 +162,9 @@ func (n *Node) header(id uint64) wire.Header {
 // these goroutines is bounded; further questions are refused.
 func (n *Node) answer(from object.NodeID, m *wire.Ask) {
 	switch m.What {
+	case askReceipt:
+		n.receipts.answer(from, m)
+		return
 	case askWait:
 		n.takeWait(from, m)
 		return

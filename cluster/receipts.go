@@ -12,9 +12,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// askReceipt is the question for a receipt, as wire.Ask.What: receipt.Name | after hlc u64 -> verdict u8 | receipt.
-const askReceipt = 20
-
 // receipts asks the replicas of a partition for the receipt of a forwarded write, and answers such questions.
 type receipts struct {
 	node  *Node

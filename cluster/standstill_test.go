@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 )
@@ -23,5 +24,25 @@ func TestStandstill(t *testing.T) {
 		if got := s.over(c.now); got != c.over {
 			t.Errorf("%s: %v", c.name, got)
 		}
+	}
+}
+
+func TestStoodStillLastsForTheBacklog(t *testing.T) {
+	n := &Node{started: time.Now().Add(-time.Hour)}
+	ago := func(d time.Duration) int64 { return int64(n.Time()) - int64(d) }
+	if n.StoodStill() {
+		t.Error("a node that has never ticked has stood still")
+	}
+	n.standstill.ticked.Store(ago(time.Minute))
+	if !n.StoodStill() {
+		t.Error("a standstill that the ticker has not noticed yet does not count")
+	}
+	n.wake(n.Time())
+	n.standstill.ticked.Store(ago(-time.Hour))
+	if !n.StoodStill() {
+		t.Error("a standstill that has just ended does not count")
+	}
+	if n.standstill.ended.Store(ago(time.Minute)); n.StoodStill() {
+		t.Error("a standstill counts for ever")
 	}
 }

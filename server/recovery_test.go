@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
@@ -204,4 +205,18 @@ func TestCloseOnTimeout(t *testing.T) {
 	f.dies(deaths[0], nil, "ECHO before", "INCR k", "ECHO after")
 	f.c.next(`"before"`)
 	f.c.wantEnd()
+}
+
+// A node that is no replica forwards reads too. The first replica is silent, and is found dead only after the read has timed out.
+func TestReadOutlivesASilentReplica(t *testing.T) {
+	t.Parallel()
+	f := newFailover(t, 2)
+	f.c.want("OK", "AT", "ALL", "SET", "k", "v")
+	var forwards atomic.Int32
+	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+		_, forward := m.(*peerwire.Forward)
+		return forward && forwards.Add(1) == 1
+	}
+	f.lose.Store(&lose)
+	f.c.want(`"v"`, "GET", "k")
 }
