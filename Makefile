@@ -162,6 +162,11 @@ tracking: ## cached reads at every node for TIME (10m) while others write and no
 queue: ## a queue of QUEUE_RATE (2000) jobs a second for QUEUE (300) seconds on three nodes, one of them killed; every job is done
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestQueue -v $(BLACKBOX)/queue
 
+.PHONY: workers
+workers: ## Celery and Sidekiq do WORKER_JOBS (20000) jobs each while other nodes are killed WORKER_KILLS (20) times
+	@.ci/tools clients
+	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/workers
+
 .PHONY: collections
 collections: ## a hash, a set, a sorted set and a list of ELEMENTS (1000000): what writes, reads and DEL take
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestLongCollections -v $(BLACKBOX)/collections
