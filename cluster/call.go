@@ -28,6 +28,7 @@ type Call struct {
 	open        bool         // no Deadline was set by the caller
 	aside       bool         // it is no use of its keys: they are no less likely to be evicted
 	several     bool         // begun on a ring of several nodes, where the Deadline is kept
+	storeWait   dynamo.Time  // how far the Deadline has moved while this node's store was busy
 	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it
 
 	snapshot object.Snapshot // of an operation that reads a long collection; nil: there is none
@@ -52,7 +53,7 @@ func (c *Call) send() *dynamo.Request {
 	}
 	r := &c.coreRequest.Request
 	r.Op, r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = c.Op, c.Slot, c.Write, c.Deadline, c.ReadLevel, c.WriteLevel
-	r.ReadsLong, r.FixedDeadline = c.ReadsLong, c.FixedDeadline
+	r.ReadsLong, r.FixedDeadline, r.Bytes = c.ReadsLong, c.FixedDeadline, c.Bytes
 	return r
 }
 
@@ -75,7 +76,7 @@ func (c *Call) Reset() {
 	}
 	c.closeSnapshot()
 	clear(c.stored)
-	c.Present, c.part, c.stored, c.pending, c.several = 0, nil, c.stored[:0], false, false
+	c.Present, c.part, c.stored, c.pending, c.several, c.storeWait = 0, nil, c.stored[:0], false, false, 0
 }
 
 const (
@@ -111,7 +112,8 @@ func (n *Node) Start(c *Call) {
 	c.open = c.Deadline == 0
 	timeout := n.timeout
 	if !alone {
-		timeout += longer(c.Op)
+		c.Bytes = sizeOf(c.Op)
+		timeout += dynamo.CarryTime(c.Bytes)
 	}
 	c.setDefaults(now, timeout)
 	if !alone && (n.crowded(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.tooLong(c, now)) {
@@ -184,7 +186,7 @@ func (n *Node) Finish(calls []*Call) {
 			}
 		case c.Err != nil || c.part == nil:
 		case c.several:
-			c.Err = c.part.awaitUntil(c.Seq, c.Deadline)
+			c.Err = n.awaitDurable(c)
 		case !c.part.await(c.Seq):
 			c.Err = ErrNotDurable
 		}
@@ -203,15 +205,26 @@ func (n *Node) await(c *Call) {
 		if finished {
 			break
 		}
-		if deadline <= c.Deadline {
+		if deadline > c.Deadline {
+			c.Deadline = deadline
+		} else if !n.busyNodes.extendWait(c) {
 			// It is answered, but what it wrote or saw is not durable yet.
 			c.coreRequest = nil
 			c.Finished, c.Err = true, c.part.late()
 			return
 		}
-		c.Deadline = deadline
 	}
 	c.Finished, c.Err, c.Seq, c.Deadline = true, e.Err, e.Seq, max(c.Deadline, e.Deadline)
+}
+
+// awaitDurable waits until the batches that a finished call wrote or saw are durable, or its deadline has passed.
+func (n *Node) awaitDurable(c *Call) error {
+	for {
+		err := c.part.awaitUntil(c.Seq, c.Deadline)
+		if err == nil || errors.Is(err, ErrNotDurable) || !n.busyNodes.extendWait(c) {
+			return err
+		}
+	}
 }
 
 // waited reports whether the core has finished the core request within so much time.

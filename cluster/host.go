@@ -18,6 +18,7 @@ var _ dynamo.Host = (*partition)(nil)
 // Get implements dynamo.Host.
 func (p *partition) Get(dst, key []byte) ([]byte, error) {
 	row, err := p.rows().Get(dst, key)
+	p.workedLocked(dynamo.Work{Rows: 1, Bytes: len(row)})
 	if p.dark && err != nil && isDatabase(key) {
 		return nil, nil
 	}
@@ -29,12 +30,12 @@ func (p *partition) Get(dst, key []byte) ([]byte, error) {
 
 // Scan implements dynamo.Host.
 func (p *partition) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return p.rows().Scan(lo, hi, fn)
+	return p.rows().Scan(lo, hi, p.meteredLocked(fn))
 }
 
 // ScanBack implements dynamo.Host.
 func (p *partition) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return p.rows().ScanBack(lo, hi, fn)
+	return p.rows().ScanBack(lo, hi, p.meteredLocked(fn))
 }
 
 // rows returns where the step under way reads.

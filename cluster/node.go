@@ -136,6 +136,8 @@ type Node struct {
 	commitWaiters commitWaiters
 	room          room
 	parked        parked
+	inbox         Inbox
+	busyNodes     busyNodes
 	queues        queues
 	standstill    standstill
 	mover         mover
@@ -193,6 +195,7 @@ func NewNode(o Options) (*Node, error) {
 	n.evictor.room.init()
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.room.init()
+	n.inbox.node, n.busyNodes.node = n, n
 	n.scrubber.init(&o)
 	if n.timeout = dynamo.Time(o.Timeout); n.timeout <= 0 {
 		n.timeout = dynamo.Time(DefaultTimeout)
@@ -315,6 +318,7 @@ func (n *Node) openPartitions(o Options) error {
 	opts := dynamo.Options{
 		ID: n.id, Inc: n.inc, Secret: n.secret, DC: o.DC, NoHints: n.holdsNone(object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, OldPeers: n.oldPeers, Elements: n.elements,
+		BusyUntil: n.busyNodes.until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints,
 	}
 	if o.Lifetime != nil {
@@ -328,7 +332,7 @@ func (n *Node) openPartitions(o Options) error {
 	}
 	for i := range n.partitions {
 		p := &n.partitions[i]
-		p.node, p.number, p.wake.L, p.alone = n, i, &p.mu, n.alone.Load()
+		p.node, p.number, p.alone = n, i, n.alone.Load()
 		core, err := dynamo.NewPartition(p, ring.Partition(i), r, &opts)
 		if err != nil && p.darken(err) {
 			core, err = dynamo.NewPartition(p, ring.Partition(i), r, &opts)

@@ -36,17 +36,22 @@ type partition struct {
 	left    bool // the step under way looks at what is left of lost rows
 	dark    bool // rows of databases may be unreadable, and all others are quarantined
 
-	ticking    atomic.Bool  // a separate goroutine is giving the core its tick
-	timer      atomic.Int64 // when the core needs a tick, a dynamo.Time; 0: never
-	wake       sync.Cond    // on mu
-	number     int          // fixed
-	unreadable error        // why the partition is not served. Set before the node runs, like core
+	ticking  atomic.Bool             // a separate goroutine is giving the core its tick
+	timer    atomic.Int64            // when the core needs a tick, a dynamo.Time; 0: never
+	backlog  atomic.Pointer[backlog] // nil unless a step was detached from its link
+	settling atomic.Bool             // a separate goroutine waits for the mutex, to handle durable batches
 
 	// guarded by mu:
-	told      uint64 // the core knows that batches up to this number are durable
-	countedTo []byte // while keys are being counted: keys below this are in the counts
-	reads     uint32 // reads that asked other nodes
-	answers   uint32 // answers to them
+	standstills uint32 // of the node, that the core knows of
+	meter       stepMeter
+	told        uint64     // the core knows that batches up to this number are durable
+	reads       uint32     // reads that asked other nodes
+	answers     uint32     // answers to them
+	countedTo   []byte     // while keys are being counted: keys below this are in the counts
+	wake        *sync.Cond // on mu; nil until a reader has had to wait
+
+	number     int   // fixed
+	unreadable error // why the partition is not served. Set before the node runs, like core
 
 	// The size is a multiple of a line's: partitions lie next to each other, and each begins one.
 }
@@ -65,8 +70,16 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 		c.Err = p.unreadable
 		return false
 	}
-	p.mu.Lock()
+	waited := p.lock()
 	defer p.mu.Unlock()
+	if waited && now != 0 && p.node.busyNodes.isBusy() { // the wait for a large step does not count
+		at := p.node.instant()
+		p.node.wake(at.now)
+		if !c.FixedDeadline {
+			c.Deadline += max(at.now-now, 0)
+		}
+		now, present = at.now, at.present
+	}
 	if now == 0 && !p.alone { // the ring has grown since Start checked it
 		if now = p.node.Time(); c.open {
 			c.Deadline += now
@@ -81,6 +94,10 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	}
 	w := p.node.workspace()
 	p.core.Borrow(w, r)
+	p.enterLocked()
+	if c.several {
+		p.workedLocked(dynamo.ArgumentWork(r.Bytes))
+	}
 	p.present, p.aside = present, c.aside
 	p.core.Begin(now, r)
 	p.aside = false
@@ -104,10 +121,12 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 func (p *partition) borrowLocked() *dynamo.Workspace {
 	w := p.node.workspace()
 	p.core.Borrow(w, nil)
+	p.enterLocked()
 	return w
 }
 
 func (p *partition) returnLocked(w *dynamo.Workspace, r *dynamo.Request) {
+	p.leaveLocked()
 	p.core.Return(w, r)
 	p.node.workspaces.Put(w)
 }
@@ -162,6 +181,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 	for {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
+			p.storingLocked(r.Writes)
 			commit, err := p.node.store.Apply(r.Writes)
 			if err != nil {
 				p.core.Refused(fmt.Errorf("store: %w", err))
@@ -249,13 +269,21 @@ func (p *partition) tombstoneLocked(db uint8) object.Stamp {
 	return p.core.DatabaseTombstone(db)
 }
 
-// eachLocked calls fn with every partition that is served, with its mutex held.
+// eachLocked calls fn with every partition that is served, with its mutex held. Partitions whose mutex is taken come last, since one may be in
+// a long step.
 func (n *Node) eachLocked(fn func(*partition)) {
+	var taken []*partition
 	for i := range n.partitions {
-		p := &n.partitions[i]
-		if p.unreadable != nil {
-			continue
+		switch p := &n.partitions[i]; {
+		case p.unreadable != nil:
+		case p.mu.TryLock():
+			fn(p)
+			p.mu.Unlock()
+		default:
+			taken = append(taken, p)
 		}
+	}
+	for _, p := range taken {
 		p.mu.Lock()
 		fn(p)
 		p.mu.Unlock()
@@ -305,20 +333,31 @@ func (p *partition) settledAt(at *instant, seq uint64, batches []stored) []store
 			break
 		}
 	}
-	if p.waiting.Load() > 0 || p.holds.Load() {
-		p.mu.Lock()
-		if p.holds.Load() {
-			if at.present == 0 {
-				*at = p.node.instant()
-			}
-			p.present = at.present
-			w := p.borrowLocked()
-			batches = p.freeLocked(at.now, batches)
-			p.returnLocked(w, nil)
-		}
-		p.wake.Broadcast()
-		p.mu.Unlock()
+	if p.waiting.Load() == 0 && !p.holds.Load() {
+		return batches
 	}
+	if p.node.alone.Load() {
+		p.mu.Lock()
+	} else if !p.mu.TryLock() {
+		p.settleLater()
+		return batches
+	}
+	defer p.mu.Unlock()
+	return p.settledLocked(at, batches)
+}
+
+// settledLocked notifies the core and the waiting reads that batches are durable.
+func (p *partition) settledLocked(at *instant, batches []stored) []stored {
+	if p.holds.Load() {
+		if at.present == 0 {
+			*at = p.node.instant()
+		}
+		p.present = at.present
+		w := p.borrowLocked()
+		batches = p.freeLocked(at.now, batches)
+		p.returnLocked(w, nil)
+	}
+	p.wakeReadersLocked()
 	return batches
 }
 
@@ -326,7 +365,7 @@ func (p *partition) settledAt(at *instant, seq uint64, batches []stored) []store
 func (p *partition) fail() {
 	p.failed.Store(true)
 	p.mu.Lock()
-	p.wake.Broadcast()
+	p.wakeReadersLocked()
 	p.mu.Unlock()
 }
 
@@ -339,7 +378,7 @@ func (p *partition) awaitUntil(seq uint64, deadline dynamo.Time) error {
 	timer := time.AfterFunc(time.Duration(deadline-p.node.Time()), func() {
 		p.mu.Lock()
 		late = true
-		p.wake.Broadcast()
+		p.wakeReadersLocked()
 		p.mu.Unlock()
 	})
 	defer timer.Stop()
@@ -348,7 +387,7 @@ func (p *partition) awaitUntil(seq uint64, deadline dynamo.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.durable.Load() < seq && !p.failed.Load() && !late {
-		p.wake.Wait()
+		p.sleepLocked()
 	}
 	switch {
 	case p.durable.Load() >= seq:
@@ -367,9 +406,22 @@ func (p *partition) await(seq uint64) bool {
 	p.waiting.Add(1)
 	p.mu.Lock()
 	for p.durable.Load() < seq && !p.failed.Load() {
-		p.wake.Wait()
+		p.sleepLocked()
 	}
 	p.mu.Unlock()
 	p.waiting.Add(-1)
 	return p.durable.Load() >= seq
+}
+
+func (p *partition) sleepLocked() {
+	if p.wake == nil {
+		p.wake = sync.NewCond(&p.mu)
+	}
+	p.wake.Wait()
+}
+
+func (p *partition) wakeReadersLocked() {
+	if p.wake != nil {
+		p.wake.Broadcast()
+	}
 }

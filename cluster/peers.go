@@ -39,29 +39,8 @@ const (
 	holdDoubt = 10 * time.Second
 )
 
-// Receive handles the messages of one read from a peer. It returns when all that they stored is as durable as the policy says.
-// Messages that arrive meanwhile are handled together and share the next sync.
-func (n *Node) Receive(from object.NodeID, ms []wire.Message) {
-	batches := make([]stored, 0, len(ms))
-	var at instant
-	for i, m := range ms {
-		if i%receiveAtOnce == 0 {
-			at = n.instant()
-			n.wake(at.now)
-		}
-		if i%UpcomingKeys == 0 {
-			n.prefetchRows(ms[i:min(i+UpcomingKeys, len(ms))])
-		}
-		if i+1 < len(ms) {
-			n.partitionFor(ms[i+1]).prefetchLists()
-		}
-		batches = n.receive(from, m, at, batches)
-	}
-	n.settle(batches, "what peers sent is not durable")
-}
-
-// receiveAtOnce is how many messages share one reading of the clocks.
-const receiveAtOnce = 64
+// Receive is Inbox.Receive for messages that no link is waiting behind.
+func (n *Node) Receive(from object.NodeID, ms []wire.Message) { n.inbox.Receive(from, ms, nil) }
 
 // instant is a reading of the clocks that several steps share.
 type instant struct {
@@ -71,7 +50,8 @@ type instant struct {
 
 func (n *Node) instant() instant { return instant{n.clock.Physical(), n.now()} }
 
-func (n *Node) receive(from object.NodeID, m wire.Message, at instant, batches []stored) []stored {
+// route returns the partition whose core gets a message. It returns nil if it has handled, parked or dropped the message itself.
+func (n *Node) route(from object.NodeID, m wire.Message, at instant) *partition {
 	h := m.Head()
 	number := int(h.Partition)
 	if claimed, ok := dynamo.ClaimOf(m); ok {
@@ -79,37 +59,50 @@ func (n *Node) receive(from object.NodeID, m wire.Message, at instant, batches [
 	} else if of, ok := dynamo.RoundOf(m); ok {
 		number = int(of)
 	} else if n.receiveOfNode(from, m) {
-		return batches
+		return nil
 	}
 	if ask, ok := m.(*wire.Ask); ok && number < len(n.partitions) && n.partitions[number].unreadable != nil {
 		n.answer(from, ask) // it is answered as an unknown question, which counts as permission: this node runs no writes there
-		return batches
+		return nil
 	}
 	if number >= len(n.partitions) || n.partitions[number].unreadable != nil {
-		return batches // to the peer this node seems silent
+		return nil // to the peer this node seems silent
 	}
 	if h.Epoch > uint64(n.ring.Load().Epoch()) && n.park(from, m) {
-		return batches
+		return nil
 	}
 	if n.refuses(from, m, at.present) {
-		return batches
+		return nil
 	}
-	p := &n.partitions[number]
+	return &n.partitions[number]
+}
+
+// receive steps the core with a message, and appends the batches that it stores. It updates at if it has to wait for the mutex.
+func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, batches []stored) []stored {
+	n := p.node
 	// Before a row with a stamp from this message is stored, the ceiling must be above the stamp. It is raised here, since
 	// nothing may wait for the disk under the mutex. If the reading is too far ahead, the core refuses the message.
-	if n.clock.ObserveAt(h.HLC, at.present) == nil && !n.clock.HasRoom(at.present) {
+	if n.clock.ObserveAt(m.Head().HLC, at.present) == nil && !n.clock.HasRoom(at.present) {
 		if err := n.clock.MakeRoom(hlc.Margin); err != nil {
 			n.log.Error("clock ceiling not raised", "error", err)
 			return batches
 		}
 	}
-	p.mu.Lock()
+	if p.lock() {
+		*at = n.instant()
+		n.wake(at.now)
+	}
 	defer p.mu.Unlock()
 	if at.now == 0 && !p.alone {
 		at.now = n.Time()
 	}
 	p.present = at.present
 	defer p.returnLocked(p.borrowLocked(), nil)
+	if f, ok := m.(*wire.Forward); ok {
+		p.workedLocked(dynamo.ArgumentWork(len(f.Body)))
+	} else {
+		p.workedLocked(dynamo.WorkOf(m))
+	}
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
 }
@@ -126,7 +119,14 @@ func (n *Node) receiveOfNode(from object.NodeID, m wire.Message) bool {
 	case *wire.Answer:
 		n.asks.answered(m)
 	case *wire.Notice:
-		n.pubsub.Receive(from, m)
+		switch m.What {
+		case dynamo.NoticeDelay:
+			return false
+		case dynamo.NoticeBusy:
+			n.busyNodes.receive(from, m)
+		default:
+			n.pubsub.Receive(from, m)
+		}
 	case *wire.Ring:
 		if n.keeper != nil {
 			n.keeper.Receive(from, m)
@@ -157,15 +157,15 @@ func (p *partition) sendLocked(e dynamo.Envelope) {
 
 // PeerDown reports that a node is not reachable any more, so operations stop waiting for it.
 func (n *Node) PeerDown(id object.NodeID) {
-	var batches []stored
 	n.eachLocked(func(p *partition) {
 		if p.core.Busy() {
 			p.present = n.clock.Physical()
+			p.enterLocked()
 			p.core.Unreachable(n.now(), id)
-			batches = p.readyLocked(n.now(), batches)
+			n.commitWaiters.hand(p.readyLocked(n.now(), nil))
+			p.leaveLocked()
 		}
 	})
-	n.commitWaiters.hand(batches)
 	n.away(id)
 	n.pubsub.Down(id)
 }
@@ -201,6 +201,8 @@ func (n *Node) ticks(ctx context.Context) {
 		now := n.now()
 		n.wake(now)
 		n.standstill.ticked.Store(int64(now))
+		n.busyNodes.tick(now)
+		n.inbox.tick(now)
 		for i := range n.partitions {
 			p := &n.partitions[i]
 			if at := p.timer.Load(); at == 0 || dynamo.Time(at) > now {

@@ -74,3 +74,17 @@ func (n *Node) settles(ctx context.Context, s *commitWaiter) {
 		}
 	}
 }
+
+// settleLater calls settledLocked once the mutex is free. The holder may be in a long step, and the caller has the batches of other partitions too.
+func (p *partition) settleLater() {
+	if !p.settling.CompareAndSwap(false, true) {
+		return
+	}
+	p.node.run(func() {
+		p.mu.Lock()
+		p.settling.Store(false)
+		batches := p.settledLocked(new(instant), nil)
+		p.mu.Unlock()
+		p.node.commitWaiters.hand(batches)
+	})
+}

@@ -11,9 +11,10 @@ import (
 // find a silent node dead after 700 ms and take over as primaries. This node must take that into account before it does anything
 // else.
 type standstill struct {
-	ticked atomic.Int64 // when the ticker last ran, a dynamo.Time; 0: it does not run
-	ended  atomic.Int64 // when the last standstill was noticed, a dynamo.Time; 0: there was none
-	mu     sync.Mutex   // held until all partitions know
+	ticked atomic.Int64  // when the ticker last ran, a dynamo.Time; 0: it does not run
+	ended  atomic.Int64  // when the last standstill was noticed, a dynamo.Time; 0: there was none
+	count  atomic.Uint32 // standstills so far. A partition compares it before each step
+	mu     sync.Mutex    // held while one is counted
 }
 
 // stoodStill is less than the time after which other nodes find this one dead.
@@ -38,8 +39,8 @@ func (n *Node) StoodStill() bool {
 	return now != 0 && ended != 0 && now-ended < backlogTime
 }
 
-// wake must be called with the time before anything else is done at that time. After a standstill it takes the permission to
-// write from all partitions, so that they ask for it again. REQUIRES: no partition's mutex is held.
+// wake must be called with the time before anything else is done at that time. After a standstill each partition
+// loses the permission to write before its next step, and asks for it again.
 func (n *Node) wake(now dynamo.Time) {
 	s := &n.standstill
 	if !s.over(now) {
@@ -50,7 +51,7 @@ func (n *Node) wake(now dynamo.Time) {
 	if !s.over(now) {
 		return // another goroutine has done it
 	}
-	n.eachLocked(func(p *partition) { p.core.StoodStill() })
+	s.count.Add(1)
 	s.ended.Store(int64(now))
 	s.ticked.Store(int64(now))
 }

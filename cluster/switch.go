@@ -48,6 +48,8 @@ func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []sto
 	defer p.mu.Unlock()
 	p.present, p.alone = present, alone
 	now := p.node.Time()
+	p.enterLocked()
+	defer p.leaveLocked()
 	p.core.SwitchRing(now, r)
 	batches = p.readyLocked(now, batches)
 	if alone {
@@ -168,7 +170,9 @@ func (n *Node) unpark() {
 		if i%receiveAtOnce == 0 {
 			at = n.instant()
 		}
-		batches = n.receive(m.from, m.message, at, batches)
+		if p := n.route(m.from, m.message, at); p != nil {
+			batches = p.receive(m.from, m.message, &at, batches)
+		}
 	}
 	n.commitWaiters.hand(batches)
 }

@@ -206,6 +206,9 @@ func (p *Partition) sendClaim(to object.NodeID, question uint64, flags byte, bud
 func (p *Partition) tickClaim(now Time) {
 	switch c := &p.claim; {
 	case !c.asking():
+	case c.until <= now && slices.ContainsFunc(c.missing, func(m missing) bool { return p.busyUntil(m.node) > now }):
+		c.until = now + askAgainAfter // the question may be waiting behind a large step
+		p.askPermissions(now)
 	case c.until <= now:
 		for _, m := range c.missing {
 			p.bypass(m.node)
@@ -244,7 +247,7 @@ func (p *Partition) receiveClaim(now Time, from object.NodeID, m *wire.Ask) {
 // old. The operation has begun again, or has ended if its deadline has passed.
 func (p *Partition) gatheredBefore(now Time, op *operation) bool {
 	switch {
-	case now >= op.deadline: // this node stood still
+	case now >= op.deadline && !p.waitsForBusy(now, op): // this node stood still
 		p.expire(now, op)
 	case op.gather.bypasses != p.claim.bypasses() && p.exclusive(op.req):
 		p.beginAgain(now, op)

@@ -8,11 +8,16 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A large operation gets the Time of its Work when it asks replicas and when it sends rows. A node that waits for the operation, or for a large
-// reply, gets the same time by a NoticeDelay.
+// A deadline moves for two reasons, and never for a small operation among idle nodes:
+//
+//   - The operation is large. It gets the Time of its Work when it asks replicas and when it sends rows. A node that waits for the operation,
+//     or for a large reply, gets the same time by a NoticeDelay.
+//   - An owner of the partition, or this node, is busy with a large step of any operation: see Options.BusyUntil.
 
 // Values of wire.Notice.What. Lower values belong to package pubsub. Header.ID is 0, so a version that does not know them ignores them.
 const (
+	// NoticeBusy says that the sender runs a large step. Operations that depend on the sender wait for Header.Budget more. There is no body.
+	NoticeBusy = 64
 	// NoticeDelay says that the reply to a request will be late: ID of the request u64 | delay in ms u32.
 	NoticeDelay = 65
 
@@ -27,6 +32,9 @@ const (
 	// Less work than this fits into any deadline.
 	largeBytes = carryRate / 8
 	largeRows  = 4096
+
+	// MaxBusyWait limits how long one operation waits for busy nodes. Its message may have been lost, and a node may never be idle.
+	MaxBusyWait = 120_000 * Millisecond
 )
 
 // Work is what an operation, a step or a message reads, writes or carries.
@@ -90,6 +98,18 @@ func workOfGather(keys []object.KeyState, reads *object.ReadSet) Work {
 	return w
 }
 
+// ArgumentWork estimates the work of evaluating arguments of so many bytes: they may be many short elements.
+func ArgumentWork(bytes int) Work { return Work{Rows: min(bytes/8, wire.MaxRows)} }
+
+// resume reports to the driver that this step continues an operation, if the operation is large.
+func (p *Partition) resume(op *operation) {
+	w := ArgumentWork(op.req.Bytes)
+	w.Rows = max(w.Rows, len(op.reads.Keys)+len(op.reads.Elements))
+	if w.Rows >= largeRows && p.opts.Working != nil {
+		p.opts.Working(p.number, w)
+	}
+}
+
 // extend moves the deadline of an operation back by t, here and at the node that forwarded it.
 func (p *Partition) extend(op *operation, t Time) {
 	r := op.req
@@ -122,4 +142,32 @@ func (p *Partition) receiveDelay(m *wire.Notice) {
 		op.delayed = true
 		p.extend(op, Time(binary.BigEndian.Uint32(m.Body[8:]))*Millisecond)
 	}
+}
+
+// waitsForBusy is called when an operation is out of time. If a node that the operation depends on is busy, it moves the deadline and returns true.
+func (p *Partition) waitsForBusy(now Time, op *operation) bool {
+	if op.req != nil && op.req.FixedDeadline {
+		return false
+	}
+	until := p.busyUntil(p.opts.ID)
+	for _, id := range op.ids {
+		until = max(until, p.busyUntil(id))
+	}
+	until = min(until, op.deadline+MaxBusyWait-op.busyWait)
+	if until <= now+group { // an operation may end a group early
+		return false
+	}
+	more := max(until-op.deadline, 0)
+	op.deadline, op.busyWait = op.deadline+more, op.busyWait+more
+	if r := op.req; r != nil {
+		r.Deadline, r.busyWait = op.deadline, op.busyWait
+	}
+	return true
+}
+
+func (p *Partition) busyUntil(id object.NodeID) Time {
+	if p.opts.BusyUntil == nil {
+		return 0
+	}
+	return p.opts.BusyUntil(id)
 }

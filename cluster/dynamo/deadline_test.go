@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -140,5 +141,85 @@ func TestWriteOfManyKeys(t *testing.T) {
 		if got := c.get(c.node(2), fmt.Sprint("k", i), 2, 3); got != want {
 			t.Fatalf("key %d: %s", i, got)
 		}
+	}
+}
+
+// busy makes all nodes take one node for busy until then.
+func (c *trial) busy(node object.NodeID, until Time) {
+	for _, n := range c.nodes {
+		n.p.opts.BusyUntil = func(id object.NodeID) Time {
+			if id == node {
+				return until
+			}
+			return 0
+		}
+	}
+}
+
+// A small operation waits for as long as an owner is busy, in each of its phases.
+func TestWaitsForBusyOwner(t *testing.T) {
+	for name, held := range map[string]func(*trial, int){
+		"forward": delay[*wire.Forward], "read": delay[*wire.Read], "write": delay[*wire.Write], "reply": delay[*wire.ForwardReply],
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTrial(t, 4, 3, Limits{})
+			c.busy(2, c.now+5000*Millisecond)
+			r := c.write(c.node(4), opAppend("k", "v"))
+			held(c, 4000)
+			c.deliver(anything)
+			c.done(r, "v")
+		})
+	}
+}
+
+func TestWaitForBusyOwnerEnds(t *testing.T) {
+	for _, s := range []struct {
+		name       string
+		busy       object.NodeID
+		busyFor    Time
+		answeredMs int
+	}{
+		{"the busy node is no owner", 4, 5000 * Millisecond, 800},
+		{"the owner becomes idle or silent", 2, 2000 * Millisecond, 2000},
+		{"the owner is never idle", 2, 10 * MaxBusyWait, 800 + int(MaxBusyWait/Millisecond)},
+	} {
+		t.Run(s.name, func(t *testing.T) {
+			c := newTrial(t, 4, 3, Limits{})
+			c.busy(s.busy, c.now+s.busyFor)
+			r := c.write(c.node(1), opSet("k", "v"))
+			if c.forward(s.answeredMs - 10); r.Finished {
+				t.Fatalf("answered early: %v", r.Err)
+			}
+			c.forward(10)
+			c.timedOut(r)
+		})
+	}
+}
+
+// A node does not bypass a busy owner that has not yet answered its question for the permission to write.
+func TestBusyOwnerIsNotBypassed(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{})
+	c.busy(2, c.now+5000*Millisecond)
+	c.node(1).p.StoodStill()
+	r := c.write(c.node(1), opSet("k", "v"))
+	c.deliver(amid(1, 3))
+	c.forward(4000)
+	if c.deliver(amid(1, 3)); r.Finished {
+		t.Fatalf("answered without the permission: %v", r.Err)
+	}
+	c.deliver(anything)
+	c.done(r, "OK")
+}
+
+// The driver learns that the step which evaluates a large operation is large, although a small message has caused it.
+func TestEvaluationIsAnnounced(t *testing.T) {
+	c := newTrial(t, 3, 3, Limits{})
+	r := &Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 800*Millisecond, Bytes: 8 * manyFields}
+	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
+	rows := 0
+	c.node(1).p.opts.Working = func(_ ring.Partition, w Work) { rows += w.Rows }
+	c.deliver(anything)
+	if c.done(r, "OK"); rows != manyFields {
+		t.Errorf("%d rows were announced", rows)
 	}
 }

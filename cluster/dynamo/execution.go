@@ -1,6 +1,8 @@
 package dynamo
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -14,7 +16,7 @@ type Execution struct {
 	in       object.Input
 	arena    *object.Arena               // may be nil
 	load     func(*object.ReadSet) error // Input.Load of the next Step
-	written  []bool                      // by key: the last Step changed it; nil if there are few keys
+	byKey    bool                        // the last Step made many changes, in the order of their keys
 	released bool                        // all that View.Keys has room for is zero
 }
 
@@ -43,17 +45,12 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	x.mutation.Reset()
 	x.in.Stamp, x.in.Rand, x.in.Load = stamp, random, x.load
 	op.Eval(&x.in, &x.View, &x.mutation)
-	x.written = nil
+	x.byKey = false
 	if x.mutation.WantsMore() {
 		x.mutation.Changes = x.mutation.Changes[:0]
 		return false
 	}
-	if n := max(len(x.View.Keys), len(x.mutation.After)); n > fewKeys {
-		x.written = make([]bool, n)
-		for i := range x.mutation.Changes {
-			x.written[x.mutation.Changes[i].Key] = true
-		}
-	}
+	x.byKey = len(x.mutation.Changes) > fewKeys && slices.IsSortedFunc(x.mutation.Changes, func(a, b object.Change) int { return a.Key - b.Key })
 	if x.mutation.After != nil {
 		x.take(x.mutation.After)
 		return len(x.mutation.Changes) > 0
@@ -87,7 +84,7 @@ func (x *Execution) wantsMore() error {
 func (x *Execution) Release() {
 	x.clear()
 	x.arena.Reset()
-	x.released, x.load, x.written = true, nil, nil
+	x.released, x.load = true, nil
 	x.mutation.Reset()
 	if cap(x.View.Keys) > maxIdleKeys {
 		x.View.Keys = nil
@@ -121,8 +118,9 @@ func (x *Execution) again(stamp object.Stamp, which func(key int) bool) {
 
 // wrote reports whether the last Step changed a key.
 func (x *Execution) wrote(key int) bool {
-	if key < len(x.written) {
-		return x.written[key]
+	if x.byKey {
+		_, found := slices.BinarySearchFunc(x.mutation.Changes, key, func(c object.Change, key int) int { return c.Key - key })
+		return found
 	}
 	for i := range x.mutation.Changes {
 		if x.mutation.Changes[i].Key == key {

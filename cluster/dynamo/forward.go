@@ -88,7 +88,7 @@ func (p *Partition) receiveForward(now Time, from object.NodeID, m *wire.Forward
 		return
 	}
 	p.begin(now, &Request{
-		Op: op, Slot: m.Slot, Write: m.Write,
+		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body),
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
@@ -166,7 +166,7 @@ func (p *Partition) receiveForwardReply(now Time, from object.NodeID, m *wire.Fo
 		timeout := op.timeoutError()
 		timeout.Acks, err = count(m.Count), timeout
 	case wire.StatusExpired:
-		if op.delayed && now < op.deadline {
+		if op.delayed && now < op.deadline || p.waitsForBusy(now, op) {
 			p.beginAgain(now, op) // large work has used up its time to start
 			return
 		}

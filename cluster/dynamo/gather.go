@@ -362,6 +362,7 @@ func (p *Partition) takeRows(op *operation, node int, m *wire.ReadReply) ([]obje
 func (p *Partition) gathered(now Time, op *operation) {
 	op.gather.speculateAt = 0
 	r := op.req
+	p.resume(op)
 	straddles := slices.ContainsFunc(r.exec.View.Keys, func(k object.KeyState) bool { return p.expiredSince(op, &k) })
 	if op.write || op.gather.rows != nil || straddles {
 		p.execute(now, op)

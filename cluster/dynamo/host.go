@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -68,6 +69,11 @@ type Options struct {
 	Checkpoints Checkpoints
 	// Elements has what was read lately of long collections; nil keeps nothing. The driver tells it of rows that it removes itself: see Batch.
 	Elements *elementcache.Cache
+	// BusyUntil returns until when a node counts as busy with a large step; nil: no node ever is. Operations that depend on the node do not time
+	// out before that.
+	BusyUntil func(object.NodeID) Time
+	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
+	Working func(ring.Partition, Work)
 	// KeepReceipt is called with each Write that has a receipt, at the primary and at replicas; nil: none is kept.
 	KeepReceipt func(*wire.Write)
 

@@ -41,6 +41,7 @@ type operation struct {
 	slot   object.Slot
 
 	deadline Time
+	busyWait Time // how far the deadline has moved for busy nodes
 	delayed  bool // a peer has announced a late reply
 
 	// The nodes that can answer: the replicas in the order of the list, then the fallbacks that stand in for some of them.
@@ -169,7 +170,7 @@ func (p *Partition) newOperation(r *Request) *operation {
 	}
 	p.lastID++
 	op.id, op.req, op.write, op.slot, op.deadline = p.lastID, r, r.Write, r.Slot, r.Deadline
-	op.replicas, op.self = len(p.replicas), p.self
+	op.replicas, op.self, op.busyWait = len(p.replicas), p.self, r.busyWait
 	op.nodes = append(op.nodes[:0], p.replicas...)
 	op.ids = append(op.ids[:0], p.ids...)
 	return op

@@ -17,9 +17,11 @@ type Request struct {
 	// ReadLevel and WriteLevel are what the operation needs. Of an operation that writes, ReadLevel is for what it
 	// looks at first.
 	ReadLevel, WriteLevel quorum.Choice
-	// Deadline moves back when the operation is large, unless FixedDeadline is set.
+	// Deadline moves back when the operation is large, or waits for a node that is busy with a large one, unless FixedDeadline is set.
 	Deadline      Time
 	FixedDeadline bool
+	// Bytes is the size of the arguments; 0 if it is not known.
+	Bytes int
 	// ReadsLong says that the driver can read the elements of a long collection itself. See LeavesLong.
 	ReadsLong bool
 	// Owner is the driver's: how it finds what a Request of Ready.Done belongs to.
@@ -35,7 +37,8 @@ type Request struct {
 	shown          []byte      // the rows that it has read in a Workspace
 	from           forwardedBy // whom to answer, of an operation that a peer forwarded
 
-	passes int // how often it went to the next owner, because rows were unreadable
+	passes   int  // how often it went to the next owner, because rows were unreadable
+	busyWait Time // as in operation, which is replaced when the request begins again
 }
 
 // Errors of requests. The first three say that nothing was stored.
@@ -77,5 +80,5 @@ func (r *Request) Reset() {
 	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err = nil, nil
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
-	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline = false, 0, false, false
+	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.busyWait = false, 0, false, false, 0, 0
 }

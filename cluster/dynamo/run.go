@@ -189,7 +189,7 @@ func (op *operation) told(key int, sub []byte) bool {
 
 // readMore begins an operation again that has to see more.
 func (p *Partition) readMore(now Time, op *operation) {
-	if now >= op.deadline {
+	if now >= op.deadline && !p.waitsForBusy(now, op) {
 		p.expire(now, op)
 		return
 	}

@@ -68,6 +68,7 @@ func (p *Partition) switchOperation(now Time, op *operation) {
 // beginAgain begins an operation once more of which nothing was stored.
 func (p *Partition) beginAgain(now Time, op *operation) {
 	r := op.req
+	p.resume(op)
 	op.req = nil
 	p.forget(op)
 	p.operations-- // it was counted when it was begun

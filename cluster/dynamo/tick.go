@@ -218,7 +218,7 @@ func (p *Partition) tickOperation(now Time, op *operation) {
 		op.replicate.deposits = slices.Delete(op.replicate.deposits, i, i+1)
 		p.keepHints(op, d.replica)
 	}
-	if op.replicate.expired || op.ends() <= now {
+	if op.replicate.expired || op.ends() <= now && !p.waitsForBusy(now, op) {
 		p.expire(now, op)
 		return
 	}

@@ -39,9 +39,9 @@ func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration)
 }
 
 // Receive implements peer.Handler.
-func (m *Membership) Receive(from object.NodeID, ms []wire.Message, _ func()) {
+func (m *Membership) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	if core := m.core.Load(); core != nil {
-		core.Receive(from, ms)
+		core.Inbox().Receive(from, ms, detach)
 		return
 	}
 	var requests []wire.Message

@@ -1,0 +1,156 @@
+package cluster
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Inbox hands the messages of peers to partitions. The link's reader runs each step itself, which costs least. But a step can take
+// seconds, and the link carries pings and the messages of all other partitions too. So the ticker detaches a step that takes long:
+//
+//	reader   ── step ── step ── long step of partition 7 ──────────────── backlog of partition 7 ── ends
+//	ticker                        └─ detaches it
+//	new goroutine                       └─ other messages of the read ── wait for the disk ── the link gets a new reader
+//
+// Until the backlog is empty, readers add the partition's messages to it and do not wait for the mutex.
+type Inbox struct {
+	node *Node
+	idle sync.Pool // of *delivery
+
+	mu      sync.Mutex
+	watched []*delivery
+	bytes   int // of all backlogs
+}
+
+const (
+	// detachAfter is how long a step may delay the other messages of its link.
+	detachAfter = 8 * dynamo.Millisecond
+	// receiveAtOnce is how many messages share one reading of the clocks.
+	receiveAtOnce = 64
+)
+
+// delivery is the messages of one read. It belongs to the goroutine that runs its steps, and passes to the ticker when the ticker clears step.
+type delivery struct {
+	from    object.NodeID
+	rest    []wire.Message // not handled yet
+	batches []stored
+	detach  func()
+
+	steps   uint64        // begun so far, also for earlier reads
+	step    atomic.Uint64 // the number of the step under way; 0: none
+	part    *partition    // of that step
+	message wire.Message  // of that step
+
+	// guarded by Inbox.mu:
+	seen     uint64 // step, when the ticker last looked
+	seenAt   dynamo.Time
+	detached chan struct{} // closed once detach was called; nil until a step is detached
+}
+
+// Inbox returns the receiver for the node's links.
+func (n *Node) Inbox() *Inbox { return &n.inbox }
+
+// Receive handles the messages of one read from a peer. Unless a step is detached or a partition has a backlog, it returns when all that
+// the messages stored is as durable as the policy says. Messages that arrive meanwhile are handled together and share the next sync.
+//
+// detach is that of peer.Handler. If it is nil, no step is detached.
+func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
+	d, ok := in.idle.Get().(*delivery)
+	if !ok {
+		d = new(delivery)
+	}
+	d.from, d.rest, d.detach = from, ms, detach
+	if detach != nil {
+		in.mu.Lock()
+		in.watched = append(in.watched, d)
+		in.mu.Unlock()
+	}
+	if !in.deliver(d) {
+		<-d.detached
+		return
+	}
+	clear(d.batches)
+	d.rest, d.batches, d.detach, d.message = nil, d.batches[:0], nil, nil
+	in.idle.Put(d)
+}
+
+// deliver handles the rest of a delivery. It returns false if one of its steps was detached: another goroutine has the delivery then.
+func (in *Inbox) deliver(d *delivery) bool {
+	n := in.node
+	var at instant
+	var room [2]stored
+	for i := 0; len(d.rest) > 0; i++ {
+		if i%receiveAtOnce == 0 {
+			at = n.instant()
+			n.wake(at.now)
+		}
+		if i%UpcomingKeys == 0 {
+			n.prefetchRows(d.rest[:min(UpcomingKeys, len(d.rest))])
+		}
+		from, m := d.from, d.rest[0]
+		if d.rest = d.rest[1:]; len(d.rest) > 0 {
+			n.partitionFor(d.rest[0]).prefetchLists()
+		}
+		p := n.route(from, m, at)
+		if p == nil || p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
+			continue
+		}
+		d.steps++
+		step := d.steps
+		d.part, d.message = p, m
+		d.step.Store(step)
+		batches := p.receive(from, m, &at, room[:0])
+		if !d.step.CompareAndSwap(step, 0) {
+			n.commitWaiters.hand(batches)
+			in.drain(p)
+			return false
+		}
+		d.batches = append(d.batches, batches...)
+	}
+	if d.detach != nil {
+		in.unwatch(d)
+	}
+	n.settle(d.batches, "what peers sent is not durable")
+	return true
+}
+
+func (in *Inbox) unwatch(d *delivery) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	i := slices.Index(in.watched, d)
+	in.watched = slices.Delete(in.watched, i, i+1)
+}
+
+// tick detaches the steps that have taken too long. Only the ticker calls it.
+func (in *Inbox) tick(now dynamo.Time) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, d := range in.watched {
+		switch step := d.step.Load(); {
+		case step != d.seen:
+			d.seen, d.seenAt = step, now
+		case step == 0 || now-d.seenAt < detachAfter || in.bytes >= maxBacklogBytes:
+		case d.step.CompareAndSwap(step, 0):
+			in.detachLocked(d, now)
+		}
+	}
+}
+
+// detachLocked leaves a step to its goroutine, and continues the delivery on a new goroutine.
+func (in *Inbox) detachLocked(d *delivery, now dynamo.Time) {
+	in.openBacklogLocked(d.part, d.message, now)
+	if d.detached == nil {
+		d.detached = make(chan struct{})
+	}
+	in.node.run(func() {
+		if in.deliver(d) {
+			d.detach()
+			close(d.detached)
+		}
+	})
+}
