@@ -267,6 +267,8 @@ func (p *Partition) receiveRoundAnswer(now Time, from object.NodeID, m *wire.Ans
 	case m.Status == wire.StatusEpoch:
 		p.outdated(from, &m.Header, m.Status)
 		p.giveUpRound()
+	case m.Status == wire.StatusError && r.stage > stageSpread:
+		p.giveUpRound() // the member was restarted since the round began, and may hold hints
 	case m.Status == wire.StatusError:
 		// It does not know the question. Then nothing is forgotten, and it copies nothing.
 		r.forgets = false

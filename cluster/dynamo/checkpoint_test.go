@@ -1,0 +1,80 @@
+package dynamo
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/rollback"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// checkpointLog is Checkpoints that are synced at once.
+type checkpointLog struct{ reached, required rollback.Checkpoint }
+
+func (l *checkpointLog) Reach(c rollback.Checkpoint) bool {
+	l.reached = c
+	return true
+}
+
+func (l *checkpointLog) Require(c rollback.Checkpoint, _ object.HLC) bool {
+	l.required = c
+	return true
+}
+
+// A round purges beside a member of a version without checkpoints, but must not require a checkpoint: that member would be refused after its upgrade.
+func TestCheckpointIsRequiredOnlyIfAllHaveIt(t *testing.T) {
+	for name, older := range map[string]int{"no older version": -1, "the primary": 0, "an owner": 1, "a member that is no owner": 3} {
+		s, err := newStage(4, 3, nil, Limits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		logs := make([]checkpointLog, len(s.nodes))
+		for i, a := range s.nodes {
+			if i != older {
+				a.p.opts.Checkpoints = &logs[i]
+			}
+		}
+		if err := s.round(s.nodes[0], nil); err != nil || s.nodes[0].p.Stats().RoundsForgot != 1 {
+			t.Fatalf("%s: the round has not purged: %v", name, err)
+		}
+		want := rollback.Checkpoint{}
+		if older < 0 {
+			if want = logs[3].reached; want == (rollback.Checkpoint{}) {
+				t.Errorf("%s: the member that is no owner has no checkpoint", name)
+			}
+		}
+		for i := range 3 {
+			if logs[i].required != want {
+				t.Errorf("%s: owner %d requires %v, want %v", name, i, logs[i].required, want)
+			}
+		}
+	}
+}
+
+// A member that was restarted with an unreadable partition, or with an older version, answers with an error. It may still hold hints, so the round
+// must not purge, however far it has come.
+func TestErrorLateInRoundPurgesNothing(t *testing.T) {
+	for _, stage := range []string{"settle-again", "deliver-again", "agree"} {
+		s, err := newStage(4, 3, nil, Limits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		a, d := s.nodes[0], s.nodes[3]
+		if err := s.round(a, []string{"spread"}); err != nil {
+			t.Fatal(err)
+		}
+		s.step(a, "skips ahead", func(p *Partition) {
+			p.beginStep()
+			p.enter(s.now, roundStage(slices.Index(stageNames, stage)))
+		})
+		refusal := &wire.Answer{Header: wire.Header{ID: a.p.round.question, Asker: a.p.opts.Inc}, Status: wire.StatusError}
+		s.step(a, "gets an error", func(p *Partition) {
+			p.beginStep()
+			p.receiveRoundAnswer(s.now, d.id, refusal)
+		})
+		if a.p.Round() {
+			t.Errorf("after an error in %s the round goes on", stage)
+		}
+	}
+}
