@@ -215,7 +215,7 @@ func NewNode(o Options) (*Node, error) {
 	n.pubsub = n.newPubSub()
 	counted := n.restoreCounts(o.Counts)
 	ctx, stop := context.WithCancel(context.Background())
-	n.stop = stop
+	n.stop, n.asks.closed = stop, ctx.Done()
 	n.catalog = newCatalogLink(n, &o)
 	n.server = n.catalog.answer
 	n.run(func() { n.catalog.replicator.Run(ctx) })
