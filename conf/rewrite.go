@@ -18,7 +18,9 @@ var ErrNoFile = errors.New("the node was started without a configuration file")
 
 // Rewrite writes the values that the named settings have in c into the file
 // that c was read from. The file's other keys, comments and order stay. It is
-// replaced whole: a crash leaves the old file or the new one.
+// replaced whole: a crash leaves the old file or the new one. That takes write
+// access to its directory. A file that gets a secret loses all permissions of
+// other users.
 func Rewrite(c Config, names []string) error {
 	if c.File == "" {
 		return ErrNoFile
@@ -34,12 +36,14 @@ func Rewrite(c Config, names []string) error {
 	if doc == nil {
 		doc = &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
 	}
+	secret := false
 	for _, name := range names {
 		s, ok := byName(name)
 		if !ok {
 			return &Error{Setting: name, Unknown: true, Meant: Suggest(name)}
 		}
 		setNode(doc.Content[0], name, s.Get(c))
+		secret = secret || s.Secret
 	}
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
@@ -54,7 +58,7 @@ func Rewrite(c Config, names []string) error {
 	if t.crlf {
 		content = bytes.ReplaceAll(content, []byte("\n"), []byte("\r\n"))
 	}
-	return replaceFile(c.File, content)
+	return replaceFile(c.File, content, secret)
 }
 
 // setNode changes the key where it stands, flat or nested, or appends it.
@@ -75,12 +79,21 @@ func setNode(m *yaml.Node, name, text string) {
 	m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, value)
 }
 
-func replaceFile(file string, content []byte) (err error) {
+func replaceFile(file string, content []byte, secret bool) (err error) {
+	if target, err := filepath.EvalSymlinks(file); err == nil {
+		file = target // the link stays a link
+	}
 	mode := fs.FileMode(0o600) // it may hold a password
 	if st, err := os.Stat(file); err == nil {
 		mode = st.Mode().Perm()
 	}
+	if secret {
+		mode &^= 0o007
+	}
 	tmp, err := os.CreateTemp(filepath.Dir(file), ".rondo-*.yaml")
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("rewrite %s: the node's user needs write access to the directory %s: %w", file, filepath.Dir(file), fs.ErrPermission)
+	}
 	if err != nil {
 		return fmt.Errorf("rewrite %s: %w", file, err)
 	}
