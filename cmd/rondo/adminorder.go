@@ -152,12 +152,17 @@ const ordersFrom = "orders are taken on the node's own machine, or with its requ
 // orderHeader marks requests of rondo admin.
 const orderHeader = "Rondo-Admin"
 
-func (n *node) mayOrder(r *http.Request) bool {
-	if r.Header.Get(orderHeader) == "" {
-		return false
-	}
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	if ip := net.ParseIP(host); err == nil && ip != nil && ip.IsLoopback() {
+func (n *node) mayOrder(r *http.Request) bool { return r.Header.Get(orderHeader) != "" && n.trusts(r) }
+
+// remoteHost returns the IP address that a request came from; empty if it is unknown.
+func remoteHost(r *http.Request) string {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	return host
+}
+
+// trusts reports whether a request comes from this machine, or has the password.
+func (n *node) trusts(r *http.Request) bool {
+	if net.ParseIP(remoteHost(r)).IsLoopback() {
 		return true
 	}
 	pass, given := n.password(), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")

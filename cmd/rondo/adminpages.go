@@ -124,9 +124,7 @@ func (n *node) adminRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /admin/scrub", n.takeScrub)
 	mux.HandleFunc("GET /admin/scrub", func(w http.ResponseWriter, _ *http.Request) { n.showScrub(w, false) })
 	mux.HandleFunc("POST /admin/backup", n.takeBackup)
-	mux.HandleFunc("GET /admin/backup", func(w http.ResponseWriter, r *http.Request) {
-		n.showBackup(w, backupAsk{Name: r.URL.Query().Get("name")})
-	})
+	mux.HandleFunc("GET /admin/backup", n.getBackup)
 	n.adviseRoute(mux)
 }
 

@@ -59,8 +59,9 @@ type backups struct {
 	end  context.CancelFunc
 	done sync.WaitGroup
 
-	mu   sync.Mutex
-	last backupLine
+	mu      sync.Mutex
+	last    backupLine
+	starter string // the host whose request to this node started the last backup
 }
 
 func newBackups() *backups {
@@ -214,11 +215,12 @@ func (n *node) takeBackup(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	ask.Begin = true
-	n.showBackup(w, ask)
+	n.backups.noteStarter(remoteHost(r))
+	p, err := n.askBackup(ask)
+	writeBackup(w, p, err)
 }
 
-func (n *node) showBackup(w http.ResponseWriter, ask backupAsk) {
-	p, err := n.askBackup(ask)
+func writeBackup(w http.ResponseWriter, p backupPage, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
