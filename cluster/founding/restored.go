@@ -59,8 +59,8 @@ func Restored(d *Document, to Restore) (*Document, map[object.NodeID]object.Node
 	}
 	cluster := draw(0)
 	next.Cluster, next.Epoch, next.Parent = hex.EncodeToString(cluster[:len(former)]), d.Epoch+1, d.Hash()
-	if to.Name != "" {
-		next.Name = to.Name
+	if to.Name != "" && to.Name != d.Name {
+		next.Name, next.Founders = to.Name, nil // nodes dial their founders, and these belong to the ring with the old name
 	}
 	out := NewDocument(&next)
 	out.Phase, out.Former, out.Restored = Formed, former, true

@@ -15,13 +15,16 @@ func RingOf(store Store) (*founding.Document, error) {
 }
 
 // Restore makes the store of a restored node, self, one of the ring d. The node's own addresses are those of the machine that it had, and
-// are dropped. The other members are looked for where they were.
-func Restore(store Store, d *founding.Document, self object.NodeID) error {
+// are dropped. The other members are looked for where they were, unless the ring was renamed: then it is to run beside the ring
+// that the backup is of, whose nodes still have those addresses.
+func Restore(store Store, d *founding.Document, self object.NodeID, renamed bool) error {
 	next, inner := *d, *d.Document
 	inner.Members = slices.Clone(d.Members)
 	for i := range inner.Members {
 		if m := &inner.Members[i]; m.ID == ring.NodeID(self) {
 			m.Client, m.Forward, m.Peer, m.Gossip = "", "", "", ""
+		} else if renamed {
+			m.Peer, m.Gossip = "", "" // clients need some address for a member, even while it is shown as failed
 		}
 	}
 	next.Document = &inner

@@ -217,6 +217,14 @@ func TestRestoreBesideTheRing(t *testing.T) {
 			t.Errorf("node %d: %s, want %s", i+1, got, want)
 		}
 	}
+	for i := range 2 {
+		if log := c.log(t, i); strings.Contains(log, "unacceptable label") {
+			t.Errorf("the restored nodes have dialled node %d:\n%s", i+1, log)
+		}
+		if info, err := os.Stat(c.Nodes[i+2].Dir); err != nil || info.Mode().Perm() != 0o700 {
+			t.Errorf("the restored directory: %v, %v", info, err)
+		}
+	}
 }
 
 func TestRestoreIsRefused(t *testing.T) {

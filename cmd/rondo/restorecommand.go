@@ -103,6 +103,9 @@ func restoredText(dir string, r *backup.Restored) string {
 	if r.Ring != nil && len(r.Ring.Members) > 1 {
 		fmt.Fprintf(&b, "It is one of the %d members of ring %08x, epoch %d: the others must say the same ring. Restore them all, then start them.\n",
 			len(r.Ring.Members), r.Ring.Short, r.Ring.Epoch)
+		if r.Renamed {
+			b.WriteString("The renamed ring does not use the old addresses. Start each node with --join and the gossip address of another restored node.\n")
+		}
 	}
 	b.WriteString("With peer-tls it needs a certificate for its new id.\n")
 	return b.String()

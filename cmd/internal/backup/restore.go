@@ -34,6 +34,7 @@ type Restored struct {
 	Node     object.NodeID
 	Ring     *founding.Document // nil: it will make one of its own
 	Manifest *Manifest
+	Renamed  bool // the ring has another name than in the backup, and does not dial the old addresses
 }
 
 // Restore makes the data directory. A directory that an interrupted Restore left behind is refused by the next one, and by a node.
@@ -57,6 +58,7 @@ func (r *Restoring) Restore(ctx context.Context) (*Restored, error) {
 		} else if err != nil {
 			return nil, err
 		}
+		out.Renamed = out.Ring.Name != was.Name
 	}
 	if out.Node = ids[m.Node]; out.Node == 0 {
 		out.Node = newID()
@@ -86,7 +88,7 @@ func (r *Restoring) change(s *engine.Store, out *Restored, ids map[object.NodeID
 	if out.Ring == nil {
 		return nil
 	}
-	return member.Restore(s, out.Ring, out.Node)
+	return member.Restore(s, out.Ring, out.Node, out.Renamed)
 }
 
 // hintBatch is how many bytes of hints are moved at once.
