@@ -22,7 +22,7 @@ type Copies struct {
 	Hinted    int `json:"hinted"`    // a copy is behind, and hints are on their way
 	Apart     int `json:"apart"`     // a copy is behind until the next repair
 	Damaged   int `json:"damaged"`   // a copy had damaged rows, which are being fetched from the others
-	Unchecked int `json:"unchecked"` // nothing is known to be missing, but an owner was away since the last repair
+	Unchecked int `json:"unchecked"` // nothing is known to be missing, but no repair has run since the ring was formed or an owner was down
 	Asked     int `json:"repairs_left"`
 	Silent    int `json:"silent_nodes"` // that did not say what they know
 }
@@ -47,7 +47,7 @@ func (n *Node) copiesHere() []byte {
 			if len(p.core.Lost()) > 0 {
 				flags |= copiesLost
 			}
-			if p.core.Level() {
+			if p.alone || p.core.Level() {
 				flags |= copiesLevel
 			}
 			p.mu.Unlock()

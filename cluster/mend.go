@@ -44,8 +44,12 @@ func (m *mender) add(partition int) {
 	poke(m.wake)
 }
 
-// Repair asks for a round of each of some partitions now, as far as this node is their primary. It returns of how many.
+// Repair asks for a round of each of some partitions now, as far as this node is their primary. It returns of how many. A standalone
+// node has no replicas to compare, and begins none.
 func (n *Node) Repair(partitions []int) (count int) {
+	if n.alone.Load() {
+		return 0
+	}
 	m := &n.mender
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -78,6 +82,9 @@ type rota struct {
 
 // mend is the mender's goroutine.
 func (n *Node) mend(ctx context.Context) {
+	if n.mender.interval > 0 {
+		n.run(func() { runCatchUp(ctx, n) })
+	}
 	r := rota{begun: make([]time.Time, len(n.partitions)), due: time.Now()}
 	pace := bucket{rate: float64(n.rate)}
 	t := time.NewTimer(0)
@@ -90,6 +97,7 @@ func (n *Node) mend(ctx context.Context) {
 		case <-t.C:
 		}
 		if n.alone.Load() {
+			n.mender.cancel() // the ring may have shrunk while repairs were waiting
 			t.Reset(time.Second)
 			continue
 		}
@@ -108,6 +116,13 @@ func (n *Node) mend(ctx context.Context) {
 		}
 		t.Reset(rest)
 	}
+}
+
+// cancel drops the requests for rounds.
+func (m *mender) cancel() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.asked, m.begun = nil, nil
 }
 
 func (m *mender) some() bool {

@@ -22,7 +22,15 @@ type repairOrder struct {
 
 // repairReply is its answer.
 type repairReply struct {
-	Partitions int `json:"partitions"` // that are being repaired
+	Partitions int  `json:"partitions"`           // that are being repaired
+	Standalone bool `json:"standalone,omitempty"` // the ring has one node, so there is nothing to repair
+}
+
+func (r repairReply) text() string {
+	if r.Standalone {
+		return "nothing to repair: a standalone node has no replicas to compare"
+	}
+	return fmt.Sprintf("%d partitions are being repaired", r.Partitions)
 }
 
 // takeRepair begins repairs on all nodes that can be reached.
@@ -44,7 +52,7 @@ func (n *node) takeRepair(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	writeJSON(w, repairReply{m.Core().RepairAll(o.Partitions)})
+	writeJSON(w, repairReply{Partitions: m.Core().RepairAll(o.Partitions), Standalone: len(m.View().Document.Members) == 1})
 }
 
 func newRepair(p process) *cobra.Command {
@@ -78,10 +86,10 @@ func (o *ordering) repair(ctx context.Context, w io.Writer, order repairOrder) e
 		if _, err := w.Write(body); err != nil {
 			return err
 		}
-	} else if _, err := fmt.Fprintf(w, "%d partitions are being repaired\n", reply.Partitions); err != nil {
+	} else if _, err := fmt.Fprintln(w, reply.text()); err != nil {
 		return err
 	}
-	if !o.watch {
+	if !o.watch || reply.Standalone {
 		return nil
 	}
 	return o.watchRepair(ctx, w, reply.Partitions)
@@ -91,7 +99,7 @@ func (o *ordering) repair(ctx context.Context, w io.Writer, order repairOrder) e
 func (o *ordering) watchRepair(ctx context.Context, w io.Writer, all int) error {
 	t := time.NewTicker(watchEvery)
 	defer t.Stop()
-	for {
+	for last := ""; ; {
 		body, err := askNode(ctx, o.addr, "/admin/ring")
 		if err != nil {
 			return err
@@ -106,8 +114,11 @@ func (o *ordering) watchRepair(ctx context.Context, w io.Writer, all int) error 
 		if o.asJSON {
 			text = strings.TrimSpace(string(body))
 		}
-		if _, err := fmt.Fprintln(w, text); err != nil {
-			return err
+		if o.asJSON || text != last {
+			if _, err := fmt.Fprintln(w, text); err != nil {
+				return err
+			}
+			last = text
 		}
 		if p.Copies.Asked == 0 {
 			return nil
@@ -132,7 +143,7 @@ func copiesText(c *cluster.Copies) string {
 	add(c.Hinted, "with a copy that is behind: hints are on their way")
 	add(c.Apart, "with a copy that is behind until the next repair")
 	add(c.Damaged, "with a copy whose damaged rows are being fetched")
-	add(c.Unchecked, "not compared since one of their nodes was away")
+	add(c.Unchecked, "partitions not compared yet")
 	add(c.Silent, "nodes do not say what they know")
 	return strings.Join(parts, ", ")
 }

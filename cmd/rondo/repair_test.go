@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -108,4 +109,50 @@ func TestAllHaveMoved(t *testing.T) {
 	c.stop(t, 1)
 	c.start(t, 1, "--join", moved[0].Gossip)
 	eventually(t, func() error { return expect(say(t, moved[0].Forward, "AT ALL SET a c"), "+OK") })
+}
+
+// A standalone node has nothing to repair: the watch ends, and the status reports no outage.
+func TestRepairOfStandaloneNode(t *testing.T) {
+	c := startChild(t, t.TempDir())
+	code, out, errs := command(t, nil, "admin", "repair", "--watch", "--addr", c.admin)
+	if code != 0 || !strings.Contains(out, "nothing to repair") {
+		t.Errorf("repair: %d: %s%s", code, out, errs)
+	}
+	code, out, errs = command(t, nil, "admin", "ring", "status", "--addr", c.admin)
+	if code != 0 || strings.Contains(out, "not compared") {
+		t.Errorf("status: %d: %s%s", code, out, errs)
+	}
+}
+
+// A node that returns after its hints were dropped gets the writes that it missed without waiting for repair.interval, also in the
+// partitions whose primary it is.
+func TestRepairAfterDroppedHints(t *testing.T) {
+	const keys = 40
+	c := newTheatre(t, 3, 3, "--repair.interval", "240h", "--hints.window", "1s", "--partition.slots", "1024")
+	if out := c.obeyed(t, 0, "ring", "status"); !strings.Contains(out, "not compared yet") || strings.Contains(out, "away") {
+		t.Errorf("a new ring:\n%s", out)
+	}
+	c.kill(t, 0, 2)
+	value := 0
+	eventually(t, func() error { // until the window has passed
+		value++
+		for i := range keys {
+			if err := expect(say(t, c.Nodes[0].Forward, fmt.Sprintf("SET key:%d %d", i, value)), "+OK"); err != nil {
+				return err
+			}
+		}
+		if p := c.status(t, 0); p.Copies.Hinted > 0 || p.Copies.Apart == 0 {
+			return fmt.Errorf("hints are still kept: %+v", p.Copies)
+		}
+		return nil
+	})
+	c.start(t, 2)
+	c.ready(t, 2)
+	c.await(t, 0, "repaired", func(p *ringPage) bool { return p.Copies.Apart+p.Copies.Hinted+p.Copies.Silent == 0 })
+	c.kill(t, 2, 0, 1)
+	for i := range keys {
+		if got := say(t, c.Nodes[2].Forward, fmt.Sprintf("AT ONE GET key:%d", i)); got != fmt.Sprint(value) {
+			t.Errorf("key %d: %s", i, got)
+		}
+	}
 }

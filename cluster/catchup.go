@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// catchUpEvery is how often a node looks for replicas that lack writes of which it keeps no hints.
+const catchUpEvery = time.Second
+
+// catchUp decides when to ask for the repair of partitions whose hints were dropped, ahead of repair.interval. Only the node that dropped
+// the hints knows of them, and the primary that conducts the repair is often the node that has just returned.
+//
+// A request can be lost, and a repair can be given up. So the request is repeated while rows are known to be missing, with pauses that double.
+type catchUp struct {
+	longest time.Duration // of the pauses
+
+	nodes []object.NodeID // that were behind at any look since all were last in sync
+	pause time.Duration
+	next  time.Time
+}
+
+// due reports whether to ask now, given the reachable nodes that are behind.
+func (c *catchUp) due(now time.Time, behind []object.NodeID) bool {
+	if len(behind) == 0 {
+		c.nodes = nil
+		return false
+	}
+	for _, id := range behind {
+		if !slices.Contains(c.nodes, id) {
+			c.nodes, c.pause, c.next = append(c.nodes, id), catchUpEvery, now
+		}
+	}
+	if now.Before(c.next) {
+		return false
+	}
+	c.pause = min(2*c.pause, c.longest)
+	c.next = now.Add(c.pause)
+	return true
+}
+
+// replicasBehind returns the partitions in which a reachable owner lacks rows that no hint will bring, and these owners. Hints that were kept
+// go first, since they are cheaper than a repair.
+func replicasBehind(n *Node) (partitions []int, nodes []object.NodeID) {
+	n.eachLocked(func(p *partition) {
+		behind := slices.DeleteFunc(p.core.Apart(), func(id object.NodeID) bool {
+			return !n.hears(id) || slices.Contains(p.core.Hinted(), id)
+		})
+		if len(behind) > 0 {
+			partitions, nodes = append(partitions, p.number), append(nodes, behind...)
+		}
+	})
+	slices.Sort(nodes)
+	return partitions, slices.Compact(nodes)
+}
+
+// runCatchUp has the replicas repaired that are behind, until ctx ends.
+func runCatchUp(ctx context.Context, n *Node) {
+	c := catchUp{longest: n.mender.interval}
+	t := time.NewTicker(catchUpEvery)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		if n.alone.Load() {
+			continue
+		}
+		if partitions, nodes := replicasBehind(n); c.due(time.Now(), nodes) {
+			n.RepairAll(partitions)
+		}
+	}
+}
