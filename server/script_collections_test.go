@@ -145,3 +145,30 @@ func TestExpiryDuringScript(t *testing.T) {
 		}
 	}
 }
+
+// A replica that has missed writes answers far ranks with what the other replicas know, in a script too.
+func TestFarRanksAtStaleReplica(t *testing.T) {
+	w := newTown(t, 3, 3)
+	for i, tc := range []struct{ missed, read, want string }{
+		{"ZADD 5000 top", "ZRANGE 1099 1200", `["e1099" "top"]`},
+		{"ZADD -5 bottom", "ZREVRANGE 1099 1200", `["e0" "bottom"]`},
+		{"ZADD -5 bottom 5000 top", "ZRANGE 1101 1200", `["top"]`},
+		{"DEL", "ZCOUNT 0 100", ":0"},
+	} {
+		for _, scripted := range []bool{false, true} {
+			key := fmt.Sprint(scripted, i)
+			replicas := w.replicas(key)
+			primary, stale := w.servers[replicas[0]-1], w.servers[replicas[1]-1]
+			c := primary.dial(primary.forward)
+			c.do(append([]string{"AT", "ALL"}, onKey(key, adding("ZADD", 0, 1100))...)...)
+			w.mute[replicas[1]-1].Store(true)
+			c.do(onKey(key, tc.missed)...)
+			w.mute[replicas[1]-1].Store(false)
+			if c = stale.dial(stale.forward); scripted {
+				c.want("["+tc.want+"]", "EVAL_RO", callEach, "1", key, tc.read)
+			} else {
+				c.want(tc.want, onKey(key, tc.read)...)
+			}
+		}
+	}
+}

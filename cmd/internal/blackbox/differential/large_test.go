@@ -30,7 +30,8 @@ func TestLargeCollections(t *testing.T) {
 				}
 				if d != nil {
 					failed++
-					t.Errorf("DIFF_SEED=%d DIFF_ROUND=%d, step %d: %s %.6q\nredis %.300q\nrondo %.300q", seed, round, d.Index, d.Step.name(), d.Queued, d.Redis, d.Rondo)
+					t.Errorf("DIFF_SEED=%d DIFF_ROUND=%d, step %d: %s %.20q\nredis %.300q\nrondo %.300q",
+						seed, round, d.Index, d.Step.name(), d.Queued[:min(len(d.Queued), 8)], d.Redis, d.Rondo)
 				}
 			}
 		})
