@@ -60,6 +60,12 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 //
 // detach is that of peer.Handler. If it is nil, no step is detached.
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
+	for _, m := range ms {
+		// Before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
+		if w, ok := m.(*wire.Write); ok && w.Receipt != nil {
+			in.node.receipts.log.Keep(w)
+		}
+	}
 	d, ok := in.idle.Get().(*delivery)
 	if !ok {
 		d = new(delivery)

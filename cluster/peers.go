@@ -111,10 +111,6 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 func (n *Node) receiveOfNode(from object.NodeID, m wire.Message) bool {
 	switch m := m.(type) {
 	case *wire.Ask:
-		if m.What == askReceipt {
-			n.receipts.answer(from, m)
-			break
-		}
 		n.answer(from, m)
 	case *wire.Answer:
 		n.asks.answered(m)

@@ -74,7 +74,7 @@ type Options struct {
 	BusyUntil func(object.NodeID) Time
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, Work)
-	// KeepReceipt is called with each Write that has a receipt, at the primary and at replicas; nil: none is kept.
+	// KeepReceipt is called with each Write that this node makes with a receipt; nil: none is kept. The driver keeps those that it receives.
 	KeepReceipt func(*wire.Write)
 
 	Limits Limits

@@ -16,9 +16,6 @@ import (
 func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	p.beginStep()
 	h := m.Head()
-	if w, ok := m.(*wire.Write); ok {
-		p.opts.keepReceipt(w) // also if the rows are refused: the primary has stored them
-	}
 	if err := p.host.Observe(h.HLC); err != nil {
 		p.stats.Refused++
 		p.event(Event{Kind: EventDrift, Peer: from, Err: err})
