@@ -39,7 +39,7 @@ test: ## install what the tests need, run them all and end with a line of counts
 
 .PHONY: race
 race: ## run the tests under the race detector
-	$(GO) test -race -timeout 30m ./...
+	RAPID_SEED=1 $(GO) test -race -timeout 30m ./...
 
 .PHONY: lint
 lint: ## gofmt, go vet, staticcheck and the rules of the house
@@ -79,7 +79,7 @@ bench-report: build ## write docs/benchmarks.md: YCSB and commands beside Redis,
 .PHONY: cover
 cover: ## run the tests and print the coverage of each package
 	@mkdir -p $(BIN)
-	$(GO) test -coverprofile=$(BIN)/cover.out -coverpkg=./... ./...
+	RAPID_SEED=1 $(GO) test -coverprofile=$(BIN)/cover.out -coverpkg=./... ./...
 	@$(GO) tool cover -func=$(BIN)/cover.out | tail -n 1
 	@echo "by line: go tool cover -html=$(BIN)/cover.out"
 
@@ -187,9 +187,8 @@ moves: ## nodes join, leave, are replaced and killed under load, a ring of 10000
 	$(GO) test -tags blackbox -count=1 -timeout 10m -v -run TestDatacenters $(BLACKBOX)/chaos
 
 .PHONY: soak
-soak: ## the simulator, the random and the crash tests, for an hour each
-	$(GO) run ./cmd/internal/sim -for 1h -seed $$(date +%s)000
-	SOAK=1h $(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/differential $(BLACKBOX)/crash
+soak: ## all random tests with fresh seeds; the simulator, the differential and the crash tests for an hour each
+	@.ci/soak
 
 .PHONY: clean
 clean: ## remove bin; the data directory stays

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // twin is a store and a map with the same rows. Keys 0-39 are of key rows, 40-59 of elements.
@@ -132,7 +133,7 @@ func TestBufferAgainstMap(t *testing.T) {
 	if testing.Short() {
 		seeds = 15
 	}
-	for seed := range seeds {
+	for seed := range testseed.Range(seeds) {
 		w := &twin{t: t, fs: vfs.NewCrashableMem(), dir: "/d", r: rand.New(rand.NewPCG(seed, 5)), want: map[int]string{}}
 		w.open()
 		for range 150 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // members is a store of sets, all in one slot, with a small row cache, so that most reads go further.
@@ -112,7 +113,7 @@ func (m *members) noteExpiry() {
 func TestElementRows(t *testing.T) {
 	m := &members{t: t, fs: vfs.NewMem(), has: map[string]bool{}}
 	m.open()
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	some := func() {
 		for range 200 {
 			w := object.Write{Key: memberKey(r.IntN(3), r.IntN(40_000)), Row: enginetest.Row("")}

@@ -3,10 +3,12 @@ package engine
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestSlotKeysAgainstMap(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	for _, span := range []uint64{300, 1 << 16} { // a narrow one makes every guess wrong
 		k, twin := slotKeys{known: true}, map[uint64]bool{}
 		for range mostKnown {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestChooseStripes(t *testing.T) {
@@ -113,7 +114,7 @@ func TestIdleStoreFreesLogs(t *testing.T) {
 
 // TestPowerLossWhileStripesGo writes many times what the buffer holds, and cuts the power at whatever the background is doing.
 func TestPowerLossWhileStripesGo(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	fs, want := vfs.NewCrashableMem(), map[string]string{}
 	for round := range 12 {
 		s := mustOpen(t, "/d", Options{

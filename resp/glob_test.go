@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestMatch(t *testing.T) {
@@ -172,7 +174,7 @@ func drawBytes(rng *rand.Rand, from string, n int) []byte {
 }
 
 func TestMatchAgainstTwin(t *testing.T) {
-	rng := rand.New(rand.NewPCG(5, 6))
+	rng := rand.New(rand.NewPCG(testseed.First()+5, 6))
 	matched := 0
 	for range 60000 {
 		p := drawBytes(rng, globBytes, rng.IntN(9))
@@ -195,7 +197,7 @@ func TestMatchAgainstTwin(t *testing.T) {
 // for CONFIG GET, which ignores case.
 func TestMatchEqualsRedis(t *testing.T) {
 	r := startRedis(t)
-	rng := rand.New(rand.NewPCG(7, 8))
+	rng := rand.New(rand.NewPCG(testseed.First()+7, 8))
 	keys := []string{""}
 	for range 400 {
 		keys = append(keys, string(drawBytes(rng, "aabbcABz[]^-\\*\x80\xff", 1+rng.IntN(5))))

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestParseInt(t *testing.T) {
@@ -145,7 +147,7 @@ func drawFloat(rng *rand.Rand) string {
 // real server, whose long double is the hardware's.
 func TestIncrByFloatEqualsRedis(t *testing.T) {
 	r := startRedis(t)
-	rng := rand.New(rand.NewPCG(3, 4))
+	rng := rand.New(rand.NewPCG(testseed.First()+3, 4))
 	pairs := [][2]string{}
 	for _, a := range oddFloats {
 		for _, b := range oddFloats {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // TestRowsAndDocsEqualRedis compares COMMAND INFO and COMMAND DOCS of every
@@ -83,7 +85,7 @@ func TestSetDocsDifferOnlyByConditions(t *testing.T) {
 // GETKEYSANDFLAGS of the real server.
 func TestGetKeysEqualsRedis(t *testing.T) {
 	r := startRedis(t)
-	rng := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	words := []string{"a", "b", "GET", "get", "ifx", "NX", "1", "2", "-1", "0", "x", "keys", "streams", "store", "", "1.5", " 2", "+1", "3x", "01", "-2.5", "99999999999999999999"}
 	var reqs [][]string
 	var want []Value

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -17,7 +18,7 @@ import (
 func TestStreamsAsRedisTakesThem(t *testing.T) {
 	redis := realRedis(t, false).conn.RemoteAddr().String()
 	r := newRig(t, func(o *Options) { o.Settings.MaxBulk = 512 << 20 })
-	rng := rand.New(rand.NewPCG(7, 7))
+	rng := rand.New(rand.NewPCG(testseed.First()+7, 7))
 	streams := []string{
 		"*-2147483649\r\n", "*2147483648\r\n", "$5\r\nhellx\r\n", "*1\r\n$536870913\r\n", "*3\r\n:1\r\n", "*1\r\n\r\n",
 		"ECHO \"\\x4a\\x4\\q\"\r\n", "ECHO 'a\\\\b\\'c\\n'\r\n", "ECHO a\"b c\"\r\n", "ECHO a'b c' d\r\n", "ECHO \"a\"\t'b'\r\n",

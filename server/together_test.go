@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // writesOf returns commands of which many write the same key one after the other, some of them in vain.
@@ -38,7 +40,7 @@ func writesOf(rnd *rand.Rand, tag string, n int) [][]string {
 func TestTogether(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
 		one, many := newRig(t), newRig(t)
-		for seed := range uint64(40) {
+		for seed := range testseed.Range(40) {
 			playTogether(t, one, many, seed, 400)
 		}
 		names := []string{"lpush", "hset", "incr"}
@@ -48,7 +50,7 @@ func TestTogether(t *testing.T) {
 	})
 	t.Run("ring", func(t *testing.T) {
 		one, ring := newRig(t), newTown(t, 3, 3)
-		for seed := range uint64(20) {
+		for seed := range testseed.Range(20) {
 			playTogether(t, one, ring.servers[seed%3], seed, 300)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func wantShort(t *testing.T, err error, want QuorumError) {
@@ -90,7 +91,7 @@ func TestConcurrentChangesOfDifferentNamesAllStay(t *testing.T) {
 
 // Under lost messages, splits, restarts and wrong clocks, a name has its last acknowledged value, or a value whose change timed out.
 func TestRandomFaults(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range testseed.Range(100) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		n := newNetwork(t, 1+r.IntN(6))
 		pick := func() *member { return n.nodes[ring.NodeID(1+r.IntN(len(n.nodes)))] }

@@ -12,12 +12,13 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // No message of a peer may end the process: replies of others, of other attempts, twice, cut short, with rows of other keys
 // or of none, in every state of an operation.
 func TestBogusReplies(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(300) {
 		bogus(t, seed)
 	}
 }

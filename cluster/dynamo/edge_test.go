@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // opField writes one field, or removes it where length is 0.
@@ -81,7 +82,7 @@ func TestPopsDoNotWalkOverTombstones(t *testing.T) {
 
 // Pops give the first or last field that lives, whatever is written before the edges that the nodes remember.
 func TestPopsAgainstATwin(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range testseed.Range(40) {
 		rnd := rand.New(rand.NewPCG(seed, 9))
 		nodes := 1 + 2*int(seed%2)
 		c := newTrial(t, nodes, nodes, Limits{PackBytes: 1 + 200*int(seed%3)})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // TestLossLosesNothing is TestMovesLoseNothing with owners that lose rows, one at a time: what a majority had acked is still there, and no read goes
@@ -18,7 +19,7 @@ func TestLossLosesNothing(t *testing.T) {
 		seeds = 20
 	}
 	losses, regained := 0, 0
-	for seed := range uint64(seeds) {
+	for seed := range testseed.Range(seeds) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			s, err := newStageOf("cluster nodes=7 replicas=3 repair-one-in=16")
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // TestMovesLoseNothing moves a partition about among random operations and faults, with the barriers that the epochs promise. What
@@ -19,7 +20,7 @@ func TestMovesLoseNothing(t *testing.T) {
 		seeds = 10
 	}
 	begun, moved := 0, 0
-	for seed := range uint64(seeds) {
+	for seed := range testseed.Range(seeds) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			s, err := newStageOf("cluster nodes=7 replicas=3 repair-one-in=16")
 			if err != nil {

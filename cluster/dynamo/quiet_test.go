@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // TestNothingIsLeft runs thousands of random operations among random faults, heals, and looks for what was left: operations,
@@ -13,7 +15,7 @@ func TestNothingIsLeft(t *testing.T) {
 	if testing.Short() {
 		operations = 1_000
 	}
-	for seed := range uint64(4) {
+	for seed := range testseed.Range(4) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			s, err := newStageOf("cluster nodes=5 replicas=3 repair-one-in=16")
 			if err != nil {

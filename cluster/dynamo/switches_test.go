@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // TestSwitchesEndNothing has operations under way at every point of a planned change: all nodes live, no message is lost, and each
@@ -37,7 +38,7 @@ func TestSwitchesEndNothing(t *testing.T) {
 	for _, m := range moves {
 		t.Run(m.name, func(t *testing.T) {
 			ended, unclear := 0, 0
-			for seed := range uint64(seeds) {
+			for seed := range testseed.Range(seeds) {
 				w := newSwitches(t, m.from, m.to, seed)
 				w.play()
 				ended, unclear = ended+len(w.s.requests), unclear+w.unclear

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // fake is a store that counts how many rows it was asked for.
@@ -92,7 +93,7 @@ func read(t *testing.T, c *Cache, f *fake, in Range, most int) (got []string) {
 
 // Whatever is written and read, a scan shows what the store has.
 func TestCacheIsAsTheStore(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(300) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		f, c := &fake{rows: map[string]string{}}, New(4<<10)
 		sub := func() []byte { return fmt.Appendf(nil, "\x05%02d", r.IntN(90)) }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestRecovery(t *testing.T) {
@@ -57,7 +58,7 @@ func TestRecovery(t *testing.T) {
 // The node that gets the command need not be a voter afterwards, and messages may be lost.
 func TestRecoveryOverABadNetwork(t *testing.T) {
 	const next = "ffeeddccbbaa99887766554433221100"
-	for seed := range uint64(20) {
+	for seed := range testseed.Range(20) {
 		w := newWorld(t, seed, 5)
 		w.wait(3 * Second)
 		w.loss, w.double, w.slowest = 0.3, 0.3, 500*Millisecond

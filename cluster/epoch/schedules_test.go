@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 var schedules = flag.Int("schedules", 60, "how many random schedules are played")
@@ -14,7 +15,7 @@ var schedules = flag.Int("schedules", 60, "how many random schedules are played"
 // faults have ended, all wanted changes are carried out.
 func TestSchedules(t *testing.T) {
 	total := map[string]int{}
-	for seed := range uint64(*schedules) {
+	for seed := range testseed.Range(*schedules) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := chaos(t, seed)
 			for k, n := range w.counts {
@@ -134,7 +135,7 @@ func (w *world) quiet() bool {
 // Every node takes itself for the conductor, proposes something else, and often dies right after a save. All promises and
 // acceptances must hold.
 func TestDuels(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range testseed.Range(150) {
 		w := newWorld(t, seed, 3)
 		w.auto, w.blind, w.loss, w.dies = false, 1, 0.25, 0.25
 		w.slowest, w.sync = 400*Millisecond, 100*Millisecond

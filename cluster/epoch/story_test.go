@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/paxos"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestOneJoins(t *testing.T) {
@@ -177,7 +178,7 @@ func TestANodeSleepsThroughManyEpochs(t *testing.T) {
 
 // Each half of the nodes takes the other half for dead, but messages arrive.
 func TestTwoConductors(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range testseed.Range(20) {
 		w := newWorld(t, 20+seed, 5)
 		w.blind = 0.5
 		w.join(6, 7)

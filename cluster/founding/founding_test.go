@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // founder is a node of a simulated founding, without gossip.
@@ -188,7 +189,7 @@ func TestFounderWithAnEmptiedDirectory(t *testing.T) {
 // Whatever each founder sees and when, and whichever of them crash or are replaced, no two founders form different rings.
 func TestFoundingNeverForks(t *testing.T) {
 	formed := 0
-	for seed := range uint64(3000) {
+	for seed := range testseed.Range(3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		c := charterOf(func(c *Charter) { c.Slots = 1024 })
 		all := []*founder{newFounder(c, 1, 1), newFounder(c, 2, 2), newFounder(c, 3, 3)}

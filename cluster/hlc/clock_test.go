@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // machine is a node's hardware: clocks that a test turns, and a disk that outlives the node's clock.
@@ -277,7 +278,7 @@ func TestEndOfTheRange(t *testing.T) {
 // TestLives runs nodes through everything at once: time passes, the wall clock steps, peers' readings come in, rightly and
 // wrongly, the disk refuses, and the node crashes, at times between the disk's write and the clock's notice of it.
 func TestLives(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(300) {
 		lives(t, seed, 0)
 		lives(t, seed, 1)
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestSnapshotsAreTheTree(t *testing.T) {
@@ -99,7 +101,7 @@ func FuzzSnapshot(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	rng := rand.New(rand.NewPCG(4, 4))
+	rng := rand.New(rand.NewPCG(testseed.First()+4, 4))
 	for _, n := range []int{0, 1, 10, 1000} {
 		b, err := build(s, randomRows(rng, s, n)).AppendSnapshot(nil, Mark{1, 2, 3})
 		if err != nil {

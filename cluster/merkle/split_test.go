@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // A stored row, as a scan gives it.
@@ -152,7 +154,7 @@ func TestSplitLosesNoDifference(t *testing.T) {
 
 // One row of a collection of a hundred thousand, all at one key hash, is found in three scans.
 func TestOneRowOfALargeCollection(t *testing.T) {
-	rng := rand.New(rand.NewPCG(3, 3))
+	rng := rand.New(rand.NewPCG(testseed.First()+3, 3))
 	s, err := NewShape(16, 1024)
 	if err != nil {
 		t.Fatal(err)

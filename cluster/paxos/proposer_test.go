@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestBallotAboveAllThatWereUsed(t *testing.T) {
@@ -107,7 +109,7 @@ func TestWaitsGrowToABound(t *testing.T) {
 // Proposers with equal waits would outbid each other again and again.
 func TestWaitsDiffer(t *testing.T) {
 	drawn := map[Time]bool{}
-	for seed := range uint64(20) {
+	for seed := range testseed.Range(20) {
 		g := newGroup(t, 3, 0)
 		cfg := g.config(1)
 		cfg.Seed = seed
@@ -285,7 +287,7 @@ func TestJudge(t *testing.T) {
 // too short for them.
 func TestDuelsEnd(t *testing.T) {
 	worst, ballots, races := Time(0), 0, 2000
-	for seed := range uint64(races) {
+	for seed := range testseed.Range(races) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		voters, proposers := 3+rng.IntN(5), 2+rng.IntN(3)
 		took, begun, err := duel(rng, voters, proposers, Time(5+rng.IntN(56))*Millisecond)

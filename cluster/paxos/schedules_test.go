@@ -6,11 +6,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 var (
 	schedules = flag.Int("schedules", 3000, "how many random schedules to play")
-	firstSeed = flag.Uint64("seed", 1, "the seed of the first")
+	firstSeed = flag.Uint64("seed", testseed.First()+1, "the seed of the first")
 )
 
 // playAll plays schedules on all processors.

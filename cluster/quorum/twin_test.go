@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // enough is the dumb twin: whether the nodes in set satisfy the requirement, by its words, with maps and lists and no masks.
@@ -100,7 +102,7 @@ func twinVerdict(r Requirement, state []int) Verdict {
 // Every state of answers of many small requirements: the verdict is the twin's, and no further answer changes it once it
 // is final.
 func TestTallyAgainstTwin(t *testing.T) {
-	const seed = 1
+	seed := testseed.First() + 1
 	rng := rand.New(rand.NewPCG(seed, 0))
 	started, verdicts := 0, map[Verdict]int{}
 	for round := range 4000 {

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // sites makes nodes in two datacenters, with the given numbers.
@@ -114,7 +116,7 @@ func TestPerDC(t *testing.T) {
 
 // TestPerDCAnyChange: any such ring can become any other, including rings with one N for all datacenters.
 func TestPerDCAnyChange(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range testseed.Range(150) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		options := func() (Options, map[string]int) {
 			if r.IntN(4) == 0 {

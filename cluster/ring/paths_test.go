@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // crowd draws 3 to 24 nodes in up to 6 racks and 3 datacenters.
@@ -47,7 +49,7 @@ func anyTable(t *testing.T, r *rand.Rand, ms []Node, n, slots, skew int) *Ring {
 // lists and tight racks. Every hole must be filled, and every node must reach its quota.
 func TestThereIsAlwaysAPath(t *testing.T) {
 	far := 0 // searches that had to use links with a move
-	for seed := range uint64(6000) {
+	for seed := range testseed.Range(6000) {
 		r := rand.New(rand.NewPCG(seed, 7))
 		before, after := crowd(r), crowd(r)
 		slots := Slots >> r.IntN(6)

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // Operators know nodes by 16 hex digits.
@@ -279,7 +281,7 @@ func (w *walk) learn() {
 func TestAnyWalk(t *testing.T) {
 	seen := map[string]int{}
 	epochs, most, moves, bound := 0, 0, 0, 0
-	for seed := range uint64(400) {
+	for seed := range testseed.Range(400) {
 		r := rand.New(rand.NewPCG(seed, 11))
 		first := nodes(1, 1+r.IntN(5), r.IntN(4))
 		w := &walk{r: r, d: founded(t, first, 1+r.IntN(4), 1024<<r.IntN(5)), known: map[NodeID]Known{}, id: NodeID(len(first))}

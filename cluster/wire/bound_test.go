@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // frameOf makes a frame with any body, sealed.
@@ -147,7 +148,7 @@ func TestBomb(t *testing.T) {
 // A frame is packed only when it is long, when that pays, and when the receiver will take it.
 func TestWhenFramesArePacked(t *testing.T) {
 	noise := make([]byte, 64<<10)
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	for i := range noise {
 		noise[i] = byte(r.Uint32())
 	}

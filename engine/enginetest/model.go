@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 const modelKeys = 40
@@ -116,7 +117,7 @@ func testCrashKeepsSynced(t *testing.T, h *Harness) {
 		t.Skip("this harness cannot crash")
 	}
 	s := h.Open()
-	for seed := range uint64(crashSeeds) {
+	for seed := range testseed.Range(crashSeeds) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		synced := map[int]string{}
 		maybe := map[int][]string{}
@@ -159,7 +160,7 @@ func testCrashKeepsPrefix(t *testing.T, h *Harness) {
 		t.Skip("this harness cannot crash")
 	}
 	s := h.Open()
-	for seed := range uint64(crashSeeds) {
+	for seed := range testseed.Range(crashSeeds) {
 		const batches = 40
 		base := int(seed) * 1000
 		for i := range batches {

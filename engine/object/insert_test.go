@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func randomChanges(r *rand.Rand, n int) []Change {
@@ -42,7 +44,7 @@ func changedBy(seed uint64, node NodeID, prepare bool) *KeyState {
 
 // Inserting elements in one pass gives the same key as inserting them one by one.
 func TestInsertInOnePass(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range testseed.Range(50) {
 		got, want := changedBy(seed, 1, true), changedBy(seed, 1, false)
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("seed %d: PrepareChanges changes the result", seed)

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestPositionsOfPushes(t *testing.T) {
@@ -67,7 +69,7 @@ func (m *listModel) merge(in *listModel) {
 // Replicas that push, insert and remove, and now and then merge, never make one position twice, put each element where it was asked for, and
 // keep the order of what they had.
 func TestPositionsOfReplicas(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(300) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		made := map[string]bool{}
 		nodes := []*listModel{{node: 1, made: made}, {node: 2, made: made}, {node: ^NodeID(0), made: made}}

@@ -5,7 +5,8 @@ import (
 	"cmp"
 	"math"
 	"testing"
-	"testing/quick"
+
+	"pgregory.net/rapid"
 )
 
 func TestScoresSortAsNumbers(t *testing.T) {
@@ -21,9 +22,11 @@ func TestScoresSortAsNumbers(t *testing.T) {
 			}
 		}
 	}
-	if err := quick.Check(compare, nil); err != nil {
-		t.Error(err)
-	}
+	rapid.Check(t, func(t *rapid.T) {
+		if a, b := rapid.Float64().Draw(t, "a"), rapid.Float64().Draw(t, "b"); !compare(a, b) {
+			t.Errorf("%g and %g: % x, % x", a, b, AppendScore(nil, a), AppendScore(nil, b))
+		}
+	})
 	if got := AppendScore(nil, math.Copysign(0, -1)); !bytes.Equal(got, AppendScore(nil, 0)) {
 		t.Errorf("-0 is % x", got)
 	}

@@ -4,10 +4,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func TestSortElements(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		es := make([]ElementState, r.IntN(60))
 		var want []string

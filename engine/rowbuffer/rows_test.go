@@ -8,6 +8,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 func hashOf(key []byte) uint32 {
@@ -24,7 +26,7 @@ func newPool(t *testing.T, size int) *Pool {
 
 // TestAgainstMap writes, removes and looks up at random, with few keys, so that they collide, and compares with a map.
 func TestAgainstMap(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range testseed.Range(50) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		rows := New(newPool(t, 2<<10<<(seed%10))) // some pools overflow, and some have chunks shorter than a record
 		for round := range 2 {                    // the second one in memory that was used before

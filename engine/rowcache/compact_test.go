@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 // resident returns the memory of the process in bytes, 0 where the system does not tell.
@@ -33,7 +35,7 @@ func TestRowsThatMoveLeaveLittleBehind(t *testing.T) {
 	for i := range keys {
 		keys[i] = key(i)
 	}
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	before := resident()
 	for _, n := range []int{short, long, short, long, short, long, short} {
 		for _, i := range r.Perm(rows) {

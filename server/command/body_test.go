@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -37,7 +38,7 @@ var tagSlot = command.Slot([]byte("{t}"))
 // An operation that was forwarded replies what the original does, and leaves the same rows.
 func TestBodyIsTheCommand(t *testing.T) {
 	passed := 0
-	for seed := range uint64(200) {
+	for seed := range testseed.Range(200) {
 		here, there := newStore(t), newStore(t)
 		g := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), now: func() int64 { return here.now.Millis() }}
 		for range 30 {
@@ -135,7 +136,7 @@ func TestBodyRefused(t *testing.T) {
 
 // FuzzParseBody wants no panic, and no operation beyond its slot.
 func FuzzParseBody(f *testing.F) {
-	g := &generator{Rand: rand.New(rand.NewPCG(1, 2)), now: func() int64 { return 1_700_000_000_000 }}
+	g := &generator{Rand: rand.New(rand.NewPCG(testseed.First()+1, 2)), now: func() int64 { return 1_700_000_000_000 }}
 	for range 100 {
 		args := tagged(byteArgs(g.line()))
 		if c := factsOf(args); c != nil {

@@ -8,12 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -115,10 +115,7 @@ func TestDifferential(t *testing.T) {
 	if testing.Short() {
 		rounds = 3000
 	}
-	seed := uint64(time.Now().UnixNano())
-	if v := os.Getenv("RONDO_TEST_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
+	seed := testseed.First()
 	t.Logf("seed %d", seed)
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), now: func() int64 { return time.Now().UnixMilli() }}
 	for i := range rounds {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -131,10 +132,7 @@ func TestDifferentialFields(t *testing.T) {
 		t.Skip("REDIS_8 names no redis-server")
 	}
 	r, s := startRedisOf(t, path), newStore(t)
-	seed := uint64(time.Now().UnixNano())
-	if v := os.Getenv("RONDO_TEST_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
+	seed := testseed.First()
 	t.Logf("seed %d", seed)
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 2)), now: func() int64 { return time.Now().UnixMilli() }}
 	good := 0

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -193,7 +194,7 @@ func TestInsertsBetweenTheLatest(t *testing.T) {
 
 // Random commands on one list, against a slice.
 func TestListsAgainstATwin(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range testseed.Range(50) {
 		rnd := rand.New(rand.NewPCG(seed, 5))
 		s := newStore(t)
 		var twin []string

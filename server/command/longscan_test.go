@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -65,7 +66,7 @@ func (l *long) do(args ...string) resp.Value {
 	l.now++
 	view := object.View{Keys: []object.KeyState{l.load(&count, 0, l.now)}}
 	view.Keys[0].Long = true
-	reply := op.Eval(&object.Input{Rand: rand.Uint64()}, &view, new(object.Mutation))
+	reply := op.Eval(&object.Input{Rand: rand.New(rand.NewPCG(testseed.First(), uint64(l.now))).Uint64()}, &view, new(object.Mutation))
 	d := op.(command.LongReader).LongReply()
 	if d == nil {
 		return reply

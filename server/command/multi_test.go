@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -128,7 +129,7 @@ func TestWatch(t *testing.T) {
 
 // A transaction leaves the same bytes and replies as its commands one after the other.
 func TestMultiIsItsCommandsInOrder(t *testing.T) {
-	for seed := range uint64(3000) {
+	for seed := range testseed.Range(3000) {
 		one, all := newStore(t), newStore(t)
 		g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), now: func() int64 { return one.now.Millis() }}
 		for round := range 4 {

@@ -2,11 +2,11 @@ package command
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 type elementNames []string
@@ -24,6 +24,7 @@ func (elementNames) Get([][]byte, func(int, *object.ElementRow)) error { return 
 
 // Walks with little room find the names piece by piece, in the order of their hashes, and none twice.
 func TestWalkByHash(t *testing.T) {
+	rnd := testseed.Rand()
 	var all elementNames
 	for i := range 3000 {
 		all = append(all, fmt.Sprint(i*i))
@@ -48,7 +49,7 @@ func TestWalkByHash(t *testing.T) {
 			}
 			walks++
 			for last := from; len(found.List) > 0; {
-				page, next := found.page(1+rand.IntN(5), rand.Uint64())
+				page, next := found.page(1+rnd.IntN(5), rnd.Uint64())
 				for _, name := range page {
 					h := scanHash(name)
 					if h < last {
@@ -75,12 +76,13 @@ func TestWalkByHash(t *testing.T) {
 
 // A walk over long names draws few of them, but as many as are asked for.
 func TestDrawnNamesAreBounded(t *testing.T) {
+	rnd := testseed.Rand()
 	var all elementNames
 	for i := range 2000 {
 		all = append(all, fmt.Sprintf("%010000d", i))
 	}
 	for _, least := range []int{1, 500} {
-		d := drawer{random: rand.Uint64(), size: len(all)}
+		d := drawer{random: rnd.Uint64(), size: len(all)}
 		n, err := d.walk(all, least)
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -43,7 +44,7 @@ func (s *store) runOpen(p command.Op) (reply resp.Value, times int) {
 
 // A program does what its commands do one after the other, though it learns as it runs what they read.
 func TestProgramIsItsCommands(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(1, 2))
+	rnd := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	verbs := []string{
 		"SET k v", "INCR k", "APPEND k x", "GET k", "DEL k", "EXPIRE k 100", "TTL k", "TYPE k", "EXISTS k", "HSET k f v", "HSET k g v", "HGET k f", "HDEL k f", "HLEN k",
 		"HGETALL k", "SADD k m", "SCARD k", "SREM k m", "SMEMBERS k", "RENAME k l", "COPY k l", "PERSIST k", "HINCRBY k n 2", "SMOVE k l m", "MGET k l",

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/internal/testseed"
 )
 
 const gib = 1 << 30
@@ -217,7 +218,7 @@ func placesText(a Advice) string {
 // the exception: where racks or weights are uneven.
 func TestAdviceFollowed(t *testing.T) {
 	counts := map[string]int{}
-	for seed := range uint64(3000) {
+	for seed := range testseed.Range(3000) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		f := randomFacts(r)
 		a := Give(f, DefaultLimits())
@@ -313,7 +314,7 @@ func follow(f Facts, a Advice) Facts {
 }
 
 func TestSpreadGivesAllOut(t *testing.T) {
-	for seed := range uint64(2000) {
+	for seed := range testseed.Range(2000) {
 		r := rand.New(rand.NewPCG(seed, 6))
 		var nodes []*member
 		for i := range 1 + r.IntN(20) {
@@ -335,7 +336,7 @@ func TestSpreadGivesAllOut(t *testing.T) {
 }
 
 func TestAdviceIsTheSameForTheSameFacts(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range testseed.Range(200) {
 		f := randomFacts(rand.New(rand.NewPCG(seed, 7)))
 		b, err := json.Marshal(f)
 		if err != nil {

@@ -25,7 +25,8 @@ func Rondo() Rules {
 			"engine/offheap":    {},
 			"engine/prefetch":   {},
 			"engine/memstore":   {"engine/object"},
-			"engine/enginetest": {"engine/object", "engine/memstore"},
+			"internal/testseed": {},
+			"engine/enginetest": {"engine/object", "engine/memstore", "internal/testseed"},
 
 			"cluster/catalog":  {"cluster/ring"},
 			"cluster/evict":    {},

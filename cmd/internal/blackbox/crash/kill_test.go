@@ -26,7 +26,7 @@ const maxComplaints = 10
 
 func seed(t *testing.T) uint64 {
 	t.Helper()
-	s := uint64(harness.Number(t, "SEED", int(rand.Uint32()), int(rand.Uint32())))
+	s := uint64(harness.Number(t, "SEED", int(rand.Uint32()), 1))
 	t.Logf("SEED=%d", s)
 	return s
 }

@@ -1,0 +1,37 @@
+package testseed
+
+import (
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"os"
+	"strconv"
+)
+
+// First returns the value of SEED, or 0 if it is not set. It panics if SEED is not a whole number.
+func First() uint64 {
+	text := os.Getenv("SEED")
+	if text == "" {
+		return 0
+	}
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		panic(fmt.Sprintf("SEED: %v", err))
+	}
+	return seed
+}
+
+// Range yields n seeds, starting at First.
+func Range[N int | uint64](n N) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		first := First()
+		for i := range uint64(n) {
+			if !yield(first + i) {
+				return
+			}
+		}
+	}
+}
+
+// Rand returns a generator for a test that needs only one seed.
+func Rand() *rand.Rand { return rand.New(rand.NewPCG(First(), 0)) }
