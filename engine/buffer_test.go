@@ -11,7 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // twin is a store and a map with the same rows. Keys 0-39 are of key rows, 40-59 of elements.

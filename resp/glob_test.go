@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestMatch(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // TestRowsAndDocsEqualRedis compares COMMAND INFO and COMMAND DOCS of every

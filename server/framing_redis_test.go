@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func wantShort(t *testing.T, err error, want QuorumError) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // TestLossLosesNothing is TestMovesLoseNothing with owners that lose rows, one at a time: what a majority had acked is still there, and no read goes

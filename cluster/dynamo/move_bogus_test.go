@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // No message about a move may end the process: answers to nothing, of others, with rows of other ranges, cut short or made up.

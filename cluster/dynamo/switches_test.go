@@ -9,7 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // TestSwitchesEndNothing has operations under way at every point of a planned change: all nodes live, no message is lost, and each

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // fake is a store that counts how many rows it was asked for.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestRecovery(t *testing.T) {

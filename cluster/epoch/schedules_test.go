@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 var schedules = flag.Int("schedules", 60, "how many random schedules are played")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/paxos"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestOneJoins(t *testing.T) {

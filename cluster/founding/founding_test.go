@@ -11,7 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // founder is a node of a simulated founding, without gossip.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // machine is a node's hardware: clocks that a test turns, and a disk that outlives the node's clock.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestBallotAboveAllThatWereUsed(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestPositionsOfPushes(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func TestSortElements(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 func key(i int) []byte { return fmt.Appendf(nil, "key%06d", i) }

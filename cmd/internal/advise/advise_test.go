@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/internal/testseed"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 const gib = 1 << 30

@@ -25,8 +25,8 @@ func Rondo() Rules {
 			"engine/offheap":    {},
 			"engine/prefetch":   {},
 			"engine/memstore":   {"engine/object"},
-			"internal/testseed": {},
-			"engine/enginetest": {"engine/object", "engine/memstore", "internal/testseed"},
+			"engine/testseed":   {},
+			"engine/enginetest": {"engine/object", "engine/memstore", "engine/testseed"},
 
 			"cluster/catalog":  {"cluster/ring"},
 			"cluster/evict":    {},
