@@ -78,13 +78,14 @@ func TestEveryReadIsTracked(t *testing.T) {
 	}
 	for nodes, replicas := range map[int]int{1: 1, 5: 3} {
 		w := newTown(t, nodes, replicas)
-		writer := w.servers[0].dial(w.servers[0].forward)
-		writer.want(`"lib"`, "FUNCTION", "LOAD",
+		first := w.servers[0]
+		first.dial(first.forward).want(`"lib"`, "FUNCTION", "LOAD",
 			"#!lua name=lib\nredis.register_function{function_name='get', flags={'no-writes'}, callback=function() return redis.call('get', 'k') end}")
 		for i, r := range w.servers {
 			for _, commands := range cases {
-				t.Run(fmt.Sprintf("node %d of %d/%s", i+1, nodes, commands), func(*testing.T) {
-					c := r.resp3(r.forward)
+				t.Run(fmt.Sprintf("node %d of %d/%s", i+1, nodes, commands), func(t *testing.T) {
+					c, writer := r.resp3(r.forward), first.dial(first.forward)
+					c.t, writer.t = t, t
 					early := c.invalidations("CLIENT TRACKING " + commands)
 					writer.want("OK", "AT", "ALL", "SET", "k", "2")
 					if !slices.Contains(early, "k") {
