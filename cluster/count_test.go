@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -173,7 +174,8 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		measure := func(name string, meanwhile func()) {
 			t.Helper()
 			key := object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
-			if err := b.node.partitionOf(slotOf(name)).measure(t.Context(), key, meanwhile); err != nil {
+			batches, err := b.node.partitionOf(slotOf(name)).measure(t.Context(), key, meanwhile)
+			if err = errors.Join(err, settleAll(batches)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -14,11 +14,15 @@ import (
 
 func (c *Call) openSnapshot() {
 	c.closeSnapshot()
-	if s, ok := c.part.node.store.(slotSnapshots); ok {
-		c.snapshot = s.SnapshotSlot(c.Slot)
-		return
+	c.snapshot = c.part.node.snapshotOf(c.Slot)
+}
+
+// snapshotOf returns a snapshot that shows at least one slot as it is now.
+func (n *Node) snapshotOf(slot object.Slot) object.Snapshot {
+	if s, ok := n.store.(slotSnapshots); ok {
+		return s.SnapshotSlot(slot)
 	}
-	c.snapshot = c.part.node.store.Snapshot()
+	return n.store.Snapshot()
 }
 
 // slotSnapshots is a store whose snapshot costs less if it need show one slot only.

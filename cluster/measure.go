@@ -14,18 +14,6 @@ import (
 // the elements can be measured in a snapshot while clients go on writing: the row lacks the measured size less the change that it had recorded
 // when the snapshot was taken.
 
-// measureLocked is the first step. It returns the key row and a snapshot of the same instant.
-func (p *partition) measureLocked(key []byte) (row object.KeyRow, s object.Snapshot, err error) {
-	encoded, err := p.node.store.Get(nil, key)
-	if err != nil || encoded == nil {
-		return row, nil, err
-	}
-	if err := row.DecodeRow(encoded); err != nil || !row.Partial() {
-		return row, nil, err
-	}
-	return row, p.node.store.Snapshot(), nil
-}
-
 // measureAll completes the sizes of all keys of a partition that lack them.
 func (p *partition) measureAll(ctx context.Context, yield func()) error {
 	lo, hi := p.node.partitionRange(p.number)
@@ -45,10 +33,13 @@ func (p *partition) measureAll(ctx context.Context, yield func()) error {
 			}
 			return true, err
 		})
+		var batches []stored
 		for i := 0; i < len(partial) && err == nil; i++ {
-			err = p.measure(ctx, partial[i], yield)
+			var more []stored
+			more, err = p.measure(ctx, partial[i], yield)
+			batches = append(batches, more...)
 		}
-		if err != nil {
+		if err = errors.Join(err, settleAll(batches)); err != nil {
 			return fmt.Errorf("measure collections: %w", err)
 		}
 	}
@@ -56,18 +47,22 @@ func (p *partition) measureAll(ctx context.Context, yield func()) error {
 }
 
 // measure completes the size of one key. It reads the elements without the partition's mutex.
-func (p *partition) measure(ctx context.Context, key []byte, yield func()) error {
+func (p *partition) measure(ctx context.Context, key []byte, yield func()) ([]stored, error) {
+	rk, err := object.ParseRowKey(key)
+	if err != nil {
+		return nil, err
+	}
 	p.mu.Lock()
-	row, snapshot, err := p.measureLocked(key)
-	now := p.node.clock.Read()
+	k, _, err := p.keyLocked(key, rk.Ref.DB)
+	if err != nil || !k.Row.Partial() {
+		p.mu.Unlock()
+		return nil, err
+	}
+	snapshot, now := p.node.snapshotOf(rk.Slot), p.node.clock.Read()
 	p.mu.Unlock()
-	if snapshot == nil {
-		return err
-	}
-	lacking, seen := map[byte]int64{}, 0
-	for i := range row.Summaries {
-		lacking[row.Summaries[i].Kind] = -row.Summaries[i].Bytes
-	}
+
+	summaries, seen := k.Row.Summaries, 0
+	measured := make([]int64, len(summaries))
 	var bad error
 	lo, hi := object.ElementRange(key)
 	err = snapshot.Scan(lo, hi, func(at, encoded []byte) bool {
@@ -78,32 +73,27 @@ func (p *partition) measure(ctx context.Context, key []byte, yield func()) error
 		if bad = e.DecodeRow(encoded); bad != nil {
 			return false
 		}
-		for i := range row.Summaries {
-			s := &row.Summaries[i]
-			lacking[s.Kind] += s.Weight(at[len(key):], &e, now)
+		for i := range summaries {
+			measured[i] += summaries[i].Weight(at[len(key):], &e, now)
 		}
 		return ctx.Err() == nil
 	})
 	if err = errors.Join(err, bad, ctx.Err(), snapshot.Close()); err != nil {
-		return err
+		return nil, err
 	}
-	return p.rewrite(key, func(k *object.KeyState) bool {
-		for kind, bytes := range lacking {
-			k.Row.Complete(kind, bytes)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.rewriteLocked(key, func(k *object.KeyState) bool {
+		for i, s := range summaries {
+			k.Row.Complete(s.Kind, measured[i]-s.Bytes)
 		}
 		return true
 	})
 }
 
-// rewrite stores a key row again if change says that it has changed it, or removes it if nothing is left. The change must be invisible to other
-// replicas, because none of them gets it.
-func (p *partition) rewrite(key []byte, change func(*object.KeyState) bool) error {
-	p.mu.Lock()
-	batches, err := p.rewriteLocked(key, change)
-	p.mu.Unlock()
-	return errors.Join(err, settleAll(batches))
-}
-
+// rewriteLocked stores a key row again if change says that it has changed it, or removes it if nothing is left. The change must be invisible to
+// other replicas, because none of them gets it.
 func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool) ([]stored, error) {
 	rk, err := object.ParseRowKey(key)
 	if err != nil || p.core == nil {
