@@ -215,11 +215,11 @@ func (n *Node) keepUses(l *limit) {
 	}
 }
 
-// Frequency returns the LFU counter of a key, as OBJECT FREQ does; false without an LFU policy.
-func (n *Node) Frequency(slot object.Slot, key object.KeyRef) (int, bool) {
+// frequency returns the LFU counter of a key, as OBJECT FREQ does; false without an LFU policy.
+func (n *Node) frequency(key object.KeyRef) (int, bool) {
 	uses := n.evictor.uses.Load()
 	if uses == nil || !uses.Frequent() {
 		return 0, false
 	}
-	return uses.Counter(useHash(object.AppendRowKey(nil, n.secret, slot, key, nil)), ticksOf(n.clock.Physical())), true
+	return uses.Counter(useHash(object.AppendRowKey(nil, n.secret, 0, key, nil)), ticksOf(n.clock.Physical())), true
 }

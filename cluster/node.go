@@ -321,6 +321,7 @@ func (n *Node) openPartitions(o Options) error {
 		BusyUntil: n.busyNodes.until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints,
 	}
+	opts.Frequency, opts.Peek = n.frequency, n.store.Get
 	if o.Lifetime != nil {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)

@@ -19,8 +19,8 @@ type candidate struct {
 	rank    int64 // the greater, the sooner it is evicted
 }
 
-// useHash returns the hash by which the uses of a key are noted, from the engine key of its row.
-func useHash(key []byte) uint64 { return binary.BigEndian.Uint64(key[1:]) }
+// useHash returns the hash by which the uses of a key are noted, from the engine key of its row: its database and its key hash.
+func useHash(key []byte) uint64 { return binary.BigEndian.Uint64(key[1:]) & (1<<48 - 1) }
 
 // isKeyRow reports whether an engine key is that of a key's own row.
 func isKeyRow(key []byte) bool {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/resp"
 )
 
 // bind bounds the data of a server.
@@ -110,6 +111,36 @@ func TestBoundOnARing(t *testing.T) {
 	for i, n := range w.nodes {
 		if info := n.Keyspace()[0]; info.Keys != int64(left) {
 			t.Errorf("node %d has %d keys, a read of all replicas finds %d", i+1, info.Keys, left)
+		}
+	}
+}
+
+// With an LFU policy every node answers OBJECT FREQ alike, with or without a limit, and asking is no use of the key.
+func TestObjectFreq(t *testing.T) {
+	for _, nodes := range []int{1, 4} {
+		w := newTown(t, nodes, min(nodes, 3))
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.want("OK", "SET", "before", "v")
+		c.want("-"+string(resp.ErrNoLFUPolicy), "OBJECT", "FREQ", "before")
+		for _, s := range w.servers {
+			s.bind(cluster.Bound{Policy: "allkeys-lfu"})
+		}
+		c.want("OK", "SET", "cold", "v")
+		c.want("OK", "SET", "hot", "v")
+		for range 300 {
+			c.do("AT", "ALL", "GET", "hot")
+		}
+		for i, s := range w.servers {
+			c := s.dial(s.forward)
+			c.want("nil", "OBJECT", "FREQ", "none")
+			c.want(":0", "OBJECT", "FREQ", "before")
+			// A counter falls by one when a new minute begins.
+			if cold, hot := c.do("OBJECT", "FREQ", "cold").Int, c.do("OBJECT", "FREQ", "hot").Int; cold < 4 || cold > 5 || hot < 6 {
+				t.Errorf("node %d of %d: the cold key has %d, the hot key %d", i, nodes, cold, hot)
+			}
+			if got := c.do("EVAL", "return redis.call('object', 'freq', KEYS[1])", "1", "hot"); got.Int < 5 {
+				t.Errorf("node %d of %d: a script gets %v", i, nodes, got)
+			}
 		}
 	}
 }

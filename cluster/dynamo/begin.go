@@ -31,6 +31,7 @@ func (p *Partition) begin(now Time, r *Request) {
 		p.runAlone(r, &reads)
 		return
 	}
+	r.Write = r.Write || reads.Frequency // a write that changes nothing is a read at the primary
 	if !r.Write && p.leads() {
 		p.runRead(now, r, &reads, fromData)
 		return
@@ -231,6 +232,7 @@ func (p *Partition) runHere(r *Request, reads *object.ReadSet) (object.Stamp, er
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
 func (p *Partition) evaluate(r *Request, reads *object.ReadSet) (object.Stamp, error) {
+	r.exec.in.Frequency = p.opts.Frequency
 	if !r.Write {
 		r.exec.Step(r.Op, object.Stamp{HLC: p.host.Now()}, p.host.Random())
 		return object.Stamp{}, r.exec.wantsMore()

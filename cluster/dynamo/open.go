@@ -21,6 +21,7 @@ const exploreTries = 8
 // explore runs an open operation on this node's own rows, to learn what it reads.
 func (p *Partition) explore(r *Request, reads *object.ReadSet) {
 	x := &r.exec
+	x.in.Frequency = p.opts.Frequency
 	for range exploreTries {
 		r.steps.readOnly = true
 		err := p.loadView(x, &r.steps, r.Slot, reads, fromData)

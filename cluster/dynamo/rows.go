@@ -20,6 +20,7 @@ type scratch struct {
 	pack     []byte // see keyWrite
 	readOnly bool   // nothing will be stored: before and had are not needed
 	mayLong  bool   // the driver reads the elements of long collections itself
+	peek     bool   // reading a key is no use of it
 	long     bool   // the view has such a collection
 }
 
@@ -73,7 +74,7 @@ const (
 // loadView reads the keys of an operation. Rows that cannot be read are an error: they are not absent.
 func (p *Partition) loadView(x *Execution, s *scratch, slot object.Slot, rs *object.ReadSet, from source) error {
 	x.Begin(len(rs.Keys))
-	s.long = false
+	s.long, s.peek = false, rs.Frequency && p.opts.Peek != nil
 	s.before, s.had = s.before[:0], s.had[:0]
 	room := s.rows[:0]
 	for i := range rs.Keys {
@@ -117,7 +118,13 @@ func (p *Partition) loadView(x *Execution, s *scratch, slot object.Slot, rs *obj
 // loadKey reads a key row into k, in room if that is enough.
 func (p *Partition) loadKey(k *object.KeyState, s *scratch, room []byte, slot object.Slot, ref object.KeyRef, first bool) ([]byte, error) {
 	s.key = object.AppendHashedKey(s.key[:0], slot, ref, k.KeyHash(&p.opts.Secret, ref.Name))
-	row, err := p.host.Get(room, s.key)
+	var row []byte
+	var err error
+	if s.peek {
+		row, err = p.opts.Peek(room, s.key)
+	} else {
+		row, err = p.host.Get(room, s.key)
+	}
 	if err != nil {
 		return room, fmt.Errorf("read key: %w", err)
 	}

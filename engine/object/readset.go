@@ -15,6 +15,9 @@ type ReadSet struct {
 	// Blind says that the operation writes without looking: its coordinator need not gather the rows from other
 	// replicas first, and Eval does not look at the View.
 	Blind bool
+	// Frequency says that the operation asks how often its keys are used. It is no use of them, and it runs at the primary, which takes part in
+	// more uses than the other replicas.
+	Frequency bool
 	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
 	// the replicas that its read level asks had seen.
 	Flush DBSet

@@ -51,6 +51,8 @@ type Input struct {
 	OldPeers func(kind byte) bool
 	// Alone says that no other node holds rows: nobody writes at the same time.
 	Alone bool
+	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
+	Frequency func(key KeyRef) (counter int, counted bool)
 	// Load adds to the view of an operation that is Open. The keys of more are all that the operation has, those of the view first, and its
 	// elements only those that are to be added. After an error the operation calls Mutation.ReadMore. nil: nothing can be added.
 	Load func(more *ReadSet) error

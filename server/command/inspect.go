@@ -86,6 +86,29 @@ func evalRefCount(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.
 	return resp.Int(1)
 }
 
+// frequency is OBJECT FREQ: https://redis.io/commands/object-freq
+type frequency struct{ oneKey }
+
+func parseFrequency(args [][]byte, db uint8) (Op, resp.Value) {
+	return &frequency{onKey(args[2], db)}, resp.Value{}
+}
+
+// Reads implements Op.
+func (o *frequency) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Frequency: true} }
+
+// Eval implements Op.
+func (o *frequency) Eval(in *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+	if !v.Keys[0].Exists() {
+		return resp.Nil()
+	}
+	if in.Frequency != nil {
+		if counter, counted := in.Frequency(o.keys[0]); counted {
+			return resp.Int(int64(counter))
+		}
+	}
+	return resp.ErrNoLFUPolicy.Value()
+}
+
 // refuseOf answers with an error for a key that exists and nil for one that does not, as Redis does for what its policy
 // does not keep.
 func refuseOf(e resp.Error) evalKey {

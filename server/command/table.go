@@ -177,7 +177,7 @@ func keyCommands(l Limits) []Command {
 		{Name: "object|encoding", Parse: parseEncoding, Hits: HitUnlessNil},
 		{Name: "object|refcount", Parse: onlySubKey(evalRefCount), Hits: HitUnlessNil},
 		{Name: "object|idletime", Parse: onlySubKey(refuseOf(errNoAccessTimes)), Hits: HitSeen, Unlisted: true},
-		{Name: "object|freq", Parse: onlySubKey(refuseOf(resp.ErrNoLFUPolicy)), Hits: HitSeen},
+		{Name: "object|freq", Parse: parseFrequency, Hits: HitSeen},
 		{Name: "memory|usage", Parse: parseMemoryUsage},
 	}
 }
