@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -15,6 +16,7 @@ import (
 // A node is busy only for as long as the work that it has counted can take. So a disk that hangs does not make it busy.
 type busyNodes struct {
 	node *Node
+	self atomic.Bool // this node is busy
 
 	mu       sync.Mutex // taken with the mutexes of partitions held
 	steps    []*largeStep
@@ -137,6 +139,9 @@ func (b *busyNodes) refresh(now dynamo.Time) bool {
 	busy := slices.ContainsFunc(b.steps, func(s *largeStep) bool { return s.counts(now) })
 	b.steps = slices.DeleteFunc(b.steps, func(s *largeStep) bool { return s.ended && (now >= s.due || s.part.durable.Load() >= s.batch) })
 	if !busy {
+		if b.self.Load() && b.nodes[b.node.id] <= now {
+			b.self.Store(false)
+		}
 		return false
 	}
 	b.markLocked(b.node.id, now+b.node.timeout)
@@ -159,11 +164,13 @@ func (b *busyNodes) markLocked(id object.NodeID, until dynamo.Time) {
 	if b.nodes == nil {
 		b.nodes = make(map[object.NodeID]dynamo.Time)
 	}
-	b.nodes[id] = max(b.nodes[id], until)
+	if b.nodes[id] = max(b.nodes[id], until); id == b.node.id {
+		b.self.Store(true)
+	}
 }
 
-// isBusy reports whether this node is busy.
-func (b *busyNodes) isBusy() bool { return b.until(b.node.id) > b.node.Time() }
+// isBusy reports whether this node is busy, as of the latest tick or large step.
+func (b *busyNodes) isBusy() bool { return b.self.Load() }
 
 // until implements dynamo.Options.BusyUntil.
 func (b *busyNodes) until(id object.NodeID) dynamo.Time {

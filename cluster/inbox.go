@@ -17,7 +17,8 @@ import (
 //	ticker                        └─ detaches it
 //	new goroutine                       └─ other messages of the read ── wait for the disk ── the link gets a new reader
 //
-// Until the backlog is empty, readers add the partition's messages to it and do not wait for the mutex.
+// Until the backlog is empty, readers add the partition's messages to it and do not wait for the mutex. A large step also holds
+// the store for some time. So while the node is busy, readers neither prefetch rows nor wait for the disk.
 type Inbox struct {
 	node *Node
 	idle sync.Pool // of *delivery
@@ -32,6 +33,8 @@ const (
 	detachAfter = 8 * dynamo.Millisecond
 	// receiveAtOnce is how many messages share one reading of the clocks.
 	receiveAtOnce = 64
+	// waitsForStore marks the number of a step that only waits for the store.
+	waitsForStore = 1
 )
 
 // delivery is the messages of one read. It belongs to the goroutine that runs its steps, and passes to the ticker when the ticker clears step.
@@ -41,7 +44,7 @@ type delivery struct {
 	batches []stored
 	detach  func()
 
-	steps   uint64        // begun so far, also for earlier reads
+	steps   uint64        // grows with each step, also across reads
 	step    atomic.Uint64 // the number of the step under way; 0: none
 	part    *partition    // of that step
 	message wire.Message  // of that step
@@ -95,8 +98,8 @@ func (in *Inbox) deliver(d *delivery) bool {
 			at = n.instant()
 			n.wake(at.now)
 		}
-		if i%UpcomingKeys == 0 {
-			n.prefetchRows(d.rest[:min(UpcomingKeys, len(d.rest))])
+		if i%UpcomingKeys == 0 && !in.prefetch(d) {
+			return false
 		}
 		from, m := d.from, d.rest[0]
 		if d.rest = d.rest[1:]; len(d.rest) > 0 {
@@ -106,24 +109,66 @@ func (in *Inbox) deliver(d *delivery) bool {
 		if p == nil || p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
 			continue
 		}
-		d.steps++
-		step := d.steps
-		d.part, d.message = p, m
-		d.step.Store(step)
+		step := d.begin(p, m)
 		batches := p.receive(from, m, &at, room[:0])
-		if !d.step.CompareAndSwap(step, 0) {
+		if !d.end(step) {
 			n.commitWaiters.hand(batches)
 			in.drain(p)
 			return false
 		}
 		d.batches = append(d.batches, batches...)
 	}
+	if len(d.batches) > 0 && !in.settle(d) {
+		return false
+	}
 	if d.detach != nil {
 		in.unwatch(d)
 	}
-	n.settle(d.batches, "what peers sent is not durable")
 	return true
 }
+
+// prefetch prefetches the rows of the next messages. It returns false if it was detached.
+func (in *Inbox) prefetch(d *delivery) bool {
+	if in.node.busyNodes.isBusy() {
+		return true
+	}
+	var next [UpcomingKeys]wire.Message // rest is not valid after a detach
+	count := copy(next[:], d.rest)
+	step := d.begin(nil, nil)
+	in.node.prefetchRows(next[:count])
+	return d.end(step)
+}
+
+// settle waits until the batches of a delivery are durable. It returns false if it was detached.
+func (in *Inbox) settle(d *delivery) bool {
+	n, batches := in.node, d.batches
+	if d.detach != nil && n.busyNodes.isBusy() {
+		n.commitWaiters.hand(batches)
+		return true
+	}
+	d.batches = nil
+	step := d.begin(nil, nil)
+	n.settle(batches, "what peers sent is not durable")
+	if !d.end(step) {
+		return false
+	}
+	d.batches = batches
+	return true
+}
+
+// begin lets the ticker detach what follows, until end. p and m are nil for a wait for the store.
+func (d *delivery) begin(p *partition, m wire.Message) (step uint64) {
+	d.steps += 2
+	if step = d.steps; p == nil {
+		step |= waitsForStore
+	}
+	d.part, d.message = p, m
+	d.step.Store(step)
+	return step
+}
+
+// end reports whether the caller still has the delivery.
+func (d *delivery) end(step uint64) bool { return d.step.CompareAndSwap(step, 0) }
 
 func (in *Inbox) unwatch(d *delivery) {
 	in.mu.Lock()
@@ -141,6 +186,7 @@ func (in *Inbox) tick(now dynamo.Time) {
 		case step != d.seen:
 			d.seen, d.seenAt = step, now
 		case step == 0 || now-d.seenAt < detachAfter || in.bytes >= maxBacklogBytes:
+		case step&waitsForStore != 0 && !in.node.busyNodes.isBusy(): // a disk that hangs must stop the link
 		case d.step.CompareAndSwap(step, 0):
 			in.detachLocked(d, now)
 		}
@@ -149,7 +195,9 @@ func (in *Inbox) tick(now dynamo.Time) {
 
 // detachLocked leaves a step to its goroutine, and continues the delivery on a new goroutine.
 func (in *Inbox) detachLocked(d *delivery, now dynamo.Time) {
-	in.openBacklogLocked(d.part, d.message, now)
+	if d.part != nil {
+		in.openBacklogLocked(d.part, d.message, now)
+	}
 	if d.detached == nil {
 		d.detached = make(chan struct{})
 	}

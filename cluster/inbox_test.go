@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"bytes"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -161,6 +163,29 @@ func TestReaderWaitsForBacklog(t *testing.T) {
 			sent.expectReplies(t, 1, 2, 4)
 		})
 	}
+}
+
+// A reader that waits for the disk goes on once a large step explains the wait.
+func TestReaderPassesABusyStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newHeldStore()
+		n, _ := amongSilent(t, store)
+		defer store.Release()
+		synctest.Wait()
+		store.held = true
+		small := largeWrite(n).(*wire.Write)
+		small.Rows, small.Slot, small.Partition = small.Rows[:1], n.firstSlot(1), 1
+		var detached atomic.Bool
+		go n.Inbox().Receive(3, []wire.Message{small}, func() { detached.Store(true) })
+		if time.Sleep(time.Second); detached.Load() {
+			t.Error("the disk hangs, and the link goes on")
+		}
+		go n.Receive(2, []wire.Message{largeWrite(n)})
+		if time.Sleep(100 * time.Millisecond); !detached.Load() {
+			t.Error("the link waits behind a large batch")
+		}
+		n.Inbox().Receive(3, []wire.Message{small}, func() { t.Error("a reader of a busy node waited for the disk") })
+	})
 }
 
 // Neither a commit waiter nor the handling of a standstill waits for a partition that is in a long step.
