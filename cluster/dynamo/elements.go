@@ -152,7 +152,7 @@ func (p *Partition) scanSubs(in elementcache.Range, fn func(sub []byte, e *objec
 
 // addStored appends a stored element to the view, which the caller sorts. REQUIRES: sub and what the row points to stay valid.
 func addStored(k *object.KeyState, sub []byte, e *object.ElementRow) {
-	k.Elements = append(k.Elements, object.ElementState{})
+	k.Elements = append(roomForOne(k.Elements), object.ElementState{})
 	last := &k.Elements[len(k.Elements)-1]
 	last.Sub, last.Row = sub, *e
 }
@@ -193,6 +193,7 @@ func (p *Partition) loadElement(k *object.KeyState, s *scratch, slot object.Slot
 		return fmt.Errorf("read element: %w", err)
 	}
 	if row != nil {
+		k.Elements = roomForOne(k.Elements)
 		k.InsertElement(at, sub).Row = e
 	}
 	return nil

@@ -50,9 +50,20 @@ func (p *Partition) rowRefs(rows []wire.Row) object.ReadSet {
 			reads.Keys = append(reads.Keys, r.Ref)
 		}
 		if len(r.Sub) > 0 {
+			if reads.Elements == nil {
+				reads.Elements = make([]object.ElementRef, 0, len(rows)-i)
+			}
 			reads.Elements = append(reads.Elements, object.ElementRef{Key: at, Sub: r.Sub})
 		}
 	}
 	p.refs = reads.Keys
 	return reads
+}
+
+// roomForOne doubles a long slice that is full. append would add only a quarter, and so copy each element five times.
+func roomForOne[T any](s []T) []T {
+	if len(s) < cap(s) || len(s) < 1024 {
+		return s
+	}
+	return slices.Grow(s, len(s))
 }

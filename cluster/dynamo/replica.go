@@ -272,7 +272,7 @@ func readSetOf(m *wire.Read) object.ReadSet {
 			if k.Rest != 0 {
 				break // they are of use only where the digests differ
 			}
-			reads.Elements = append(reads.Elements, object.ElementRef{Key: i, Sub: sub})
+			reads.Elements = append(roomForOne(reads.Elements), object.ElementRef{Key: i, Sub: sub})
 		}
 		reads.Elements = append(reads.Elements, runsOf(k, i)...)
 	}

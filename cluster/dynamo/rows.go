@@ -201,7 +201,7 @@ func (p *Partition) put(key, row []byte) {
 	p.step.some = true
 	p.touch(key)
 	p.opts.Elements.Put(key, row)
-	p.ready.Writes = append(p.ready.Writes, object.Write{Key: key, Row: row})
+	p.ready.Writes = append(roomForOne(p.ready.Writes), object.Write{Key: key, Row: row})
 }
 
 // remove adds to the step's batch that elements of one key go: the one under key, or where end is set all from it on, before end.
@@ -383,6 +383,7 @@ func keyStates(dst []object.KeyState, refs []object.KeyRef, rows []wire.Row) ([]
 		if j < 0 {
 			return nil, fmt.Errorf("%w: a row of a key that was not asked for", object.ErrCorrupt)
 		}
+		states[j].Elements = roomForOne(states[j].Elements)
 		if err := decodeInto(&states[j], r); err != nil {
 			return nil, err
 		}
