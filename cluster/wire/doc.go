@@ -15,7 +15,8 @@
 //	Fetch     a new owner that copies                         an old owner: the rows of ranges that differ
 //
 // ReadReply, WriteReply, ForwardReply, Answer, Compared and Fetched answer them. Ring carries messages about the ring itself, and
-// Notice those of package pubsub; they have no reply. A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
+// Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
+// A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
 // missing reply says nothing, and a repeated Write does no harm, since rows merge.
 //
 // A reply repeats the request's Partition, ID and Asker. ID names the request at the asking node, and Asker is that node's

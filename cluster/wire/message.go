@@ -241,7 +241,7 @@ type Answer struct {
 	Body   []byte // StatusOK: the answer. StatusError: the error's text
 }
 
-// Notice tells a node something that concerns no partition and has no reply. Header.ID numbers the notices of one sender. Only nodes that
+// Notice tells a node something and has no reply. Header.ID numbers the notices of one sender; 0: this one has no number. Only nodes that
 // know the kind may be sent one.
 type Notice struct {
 	Header
