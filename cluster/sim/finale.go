@@ -52,6 +52,9 @@ func (w *world) heal() {
 			n.resume()
 		}
 	}
+	if w.plan.faults[faultRollBack].every > 0 {
+		w.order() // the operator has been idle, and must remove a node that is found rolled back
+	}
 	w.after(50*millisecond, nil, w.final.wait)
 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rollback"
@@ -134,11 +135,16 @@ func (w *world) stopRolledBack(n *node) {
 	n.gone, w.lost = true, true
 	w.totals.NodesLost++
 	w.after(0, n, func() { n.die(0, 0) })
-	w.after(100*millisecond, nil, func() {
-		if w.phase == chaos { // later the operator removes it anyway
-			w.wish(w.orders, n)
-			w.grant()
-		}
+	// A node that is replaced while it seems alive is expected to hand over its rows. So the order waits until all members see it down.
+	seenDown := func() bool {
+		return !slices.ContainsFunc(w.doc.Members, func(m ring.Member) bool {
+			other := w.nodeWith(m.ID)
+			return other != n && (!other.up || other.alive(n))
+		})
+	}
+	w.await(seenDown, func() {
+		w.wish(w.orders, n)
+		w.grant()
 	})
 }
 
