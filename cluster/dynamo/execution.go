@@ -55,7 +55,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 		x.take(x.mutation.After)
 		return len(x.mutation.Changes) > 0
 	}
-	x.View.PrepareChanges(x.mutation.Changes)
+	object.PrepareChanges(x.mutation.Changes, func(key int) *object.KeyState { return &x.View.Keys[key] })
 	for i := range x.mutation.Changes {
 		c := &x.mutation.Changes[i]
 		k := &x.View.Keys[c.Key]

@@ -10,30 +10,37 @@ import (
 // manyInserts is the number of elements from which that pays.
 const manyInserts = 32
 
-// PrepareChanges adds an element without a row for each element that the changes write and the view lacks. Apply then moves no element.
-// REQUIRES: all changes are applied next.
-func (v *View) PrepareChanges(changes []Change) {
+// PrepareChanges adds an element without a row for each element that the changes write and their key lacks. Apply then moves no element.
+// stateOf returns the state of a Change.Key, or nil to leave that key out. REQUIRES: the changes are applied next.
+func PrepareChanges(changes []Change, stateOf func(key int) *KeyState) {
 	if len(changes) < manyInserts {
 		return
 	}
-	lacking := make([][][]byte, len(v.Keys))
+	var lacking [][][]byte // by key
 	for i := range changes {
 		c := &changes[i]
-		if len(c.Sub) == 0 {
+		k := stateOf(c.Key)
+		if len(c.Sub) == 0 || k == nil {
 			continue
 		}
-		if _, known := v.Keys[c.Key].FindElement(c.Sub); !known {
+		if _, known := k.FindElement(c.Sub); !known {
+			for len(lacking) <= c.Key {
+				lacking = append(lacking, nil)
+			}
 			lacking[c.Key] = append(lacking[c.Key], c.Sub)
 		}
 	}
 	for key, subs := range lacking {
+		if len(subs) == 0 {
+			continue
+		}
 		slices.SortFunc(subs, bytes.Compare)
 		subs = slices.CompactFunc(subs, bytes.Equal)
 		added := make([]ElementState, len(subs))
 		for i, sub := range subs {
 			added[i].Sub = sub
 		}
-		v.Keys[key].insertSorted(added)
+		stateOf(key).insertSorted(added)
 	}
 }
 

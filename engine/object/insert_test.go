@@ -29,7 +29,7 @@ func changedBy(seed uint64, node NodeID, prepare bool) *KeyState {
 	for op := range 2 {
 		changes := randomChanges(r, r.IntN(200))
 		if prepare {
-			v.PrepareChanges(changes)
+			PrepareChanges(changes, func(key int) *KeyState { return &v.Keys[key] })
 		}
 		had := len(v.Keys[0].Elements)
 		for i := range changes {

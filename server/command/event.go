@@ -141,6 +141,12 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 		if t.known {
 			after = v.Keys[i]
 			after.Elements = slices.Clone(after.Elements)
+			object.PrepareChanges(m.Changes[first:], func(key int) *object.KeyState {
+				if key != i {
+					return nil
+				}
+				return &after
+			})
 		}
 		for j := first; j < len(m.Changes); j++ {
 			c := m.Changes[j]

@@ -219,6 +219,9 @@ func (x *execution) step(op Op, i int, place []int32, m *object.Mutation) resp.V
 	x.own.Reset()
 	x.within = *inputWithin(&x.in, stamp, draw(x.in.Rand, i))
 	reply := op.Eval(&x.within, &x.view, &x.own)
+	if !x.blind {
+		object.PrepareChanges(x.own.Changes, func(key int) *object.KeyState { return &x.states[place[key]] })
+	}
 	for _, c := range x.own.Changes {
 		c.Key, c.Tick = int(place[c.Key]), i
 		if !x.blind {

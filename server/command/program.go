@@ -327,6 +327,7 @@ func (s *Steps) step(op Op) (reply resp.Value, done bool) {
 	if s.own.WantsMore() {
 		return reply, false
 	}
+	object.PrepareChanges(s.own.Changes, func(key int) *object.KeyState { return &s.drafts[s.place[key]].KeyState })
 	for _, c := range s.own.Changes {
 		c.Key, c.Tick = int(s.place[c.Key]), s.tick
 		s.drafts[c.Key].Apply(&c, stamp)
