@@ -100,6 +100,7 @@ func TestSizeIsExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 2))
 		b := start(t, newHeldStore(), nil, 0)
+		defer func() { b.node.Close() }()
 		for round := range 6 {
 			for i := range 250 {
 				b.writeAtRandom(r)
@@ -116,7 +117,6 @@ func TestSizeIsExact(t *testing.T) {
 			b.writeAtRandom(r) // perhaps while the keys are being counted
 			b.wantExactSize("after a restart")
 		}
-		b.node.Close()
 	})
 }
 
