@@ -211,14 +211,14 @@ func (p *Partition) runHere(r *Request, reads *object.ReadSet) (object.Stamp, er
 	for {
 		r.steps.readOnly = !r.Write
 		if reads.Open {
-			r.exec.load = p.loader(r)
+			r.exec.in.Load = p.loader(r)
 		}
 		var stamp object.Stamp
 		err := p.loadOrLeave(r, reads, fromData)
 		if err == nil {
 			stamp, err = p.evaluate(r, reads)
 		}
-		r.steps.readOnly, r.exec.load = false, nil
+		r.steps.readOnly, r.exec.in.Load = false, nil
 		again := errors.Is(err, errReadMore)
 		if again || reads.Open {
 			*reads = r.Op.Reads()

@@ -13,11 +13,10 @@ type Execution struct {
 	// After Step the keys that are Dirty hold the whole rows to store.
 	View     object.View
 	mutation object.Mutation
-	in       object.Input
-	arena    *object.Arena               // may be nil
-	load     func(*object.ReadSet) error // Input.Load of the next Step
-	byKey    bool                        // the last Step made many changes, in the order of their keys
-	released bool                        // all that View.Keys has room for is zero
+	in       object.Input  // its Load is set for the next Step only
+	arena    *object.Arena // may be nil
+	byKey    bool          // the last Step made many changes, in the order of their keys
+	released bool          // all that View.Keys has room for is zero
 }
 
 // Begin makes room for n keys, all without rows.
@@ -43,7 +42,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 		x.View.Keys[i].Look(stamp.HLC)
 	}
 	x.mutation.Reset()
-	x.in.Stamp, x.in.Rand, x.in.Load = stamp, random, x.load
+	x.in.Stamp, x.in.Rand = stamp, random
 	op.Eval(&x.in, &x.View, &x.mutation)
 	x.byKey = false
 	if x.mutation.WantsMore() {
@@ -84,7 +83,7 @@ func (x *Execution) wantsMore() error {
 func (x *Execution) Release() {
 	x.clear()
 	x.arena.Reset()
-	x.released, x.load = true, nil
+	x.released, x.in.Load = true, nil
 	x.mutation.Reset()
 	if cap(x.View.Keys) > maxIdleKeys {
 		x.View.Keys = nil

@@ -44,14 +44,14 @@ func (j *Joint) Begin() {
 			if r.Err = j.locate(&reads); r.Err != nil {
 				return
 			}
-			r.exec.load = j.grow
+			r.exec.in.Load = j.grow
 		}
 		if r.Err = j.load(&reads); r.Err == nil {
 			stamp, r.Err = first.evaluate(r, &reads)
 		}
 	}
 	if reads.Open {
-		r.exec.load = nil
+		r.exec.in.Load = nil
 		reads = r.Op.Reads()
 	}
 	if r.Err != nil {

@@ -27,9 +27,9 @@ func (p *Partition) explore(r *Request, reads *object.ReadSet) {
 		err := p.loadView(x, &r.steps, r.Slot, reads, fromData)
 		if err == nil {
 			if hlc, ok := p.host.Tick(x.latest(), max(reads.Ticks, 1)); ok {
-				x.load = p.loader(r)
+				x.in.Load = p.loader(r)
 				x.Step(r.Op, object.Stamp{HLC: hlc, Node: p.opts.ID, Inc: p.opts.Inc}, p.host.Random())
-				x.load = nil
+				x.in.Load = nil
 			}
 		}
 		r.steps.readOnly = false
