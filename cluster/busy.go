@@ -18,13 +18,19 @@ type busyNodes struct {
 	node *Node
 	self atomic.Bool // this node is busy
 
+	// A large batch can fill the store's write buffer, so that later batches wait although it is durable.
+	watching atomic.Bool  // steps is not empty: batches are counted
+	storing  atomic.Int32 // batches that the store has not taken yet
+	stored   atomic.Bool  // the store has taken a batch since the last tick
+
 	mu       sync.Mutex // taken with the mutexes of partitions held
 	steps    []*largeStep
 	nodes    map[object.NodeID]dynamo.Time // until when operations wait for a node; this node is among them
+	storedAt dynamo.Time                   // when no batch was last seen waiting for the store
 	notified dynamo.Time                   // when the other members were last notified
 }
 
-// largeStep lasts until its batch is durable.
+// largeStep is kept until it has ended and is due.
 type largeStep struct {
 	part  *partition
 	began dynamo.Time
@@ -52,10 +58,10 @@ type stepMeter struct {
 	large *largeStep  // nil while the step is small
 }
 
-// storingLocked counts a batch that the step is about to store.
-func (p *partition) storingLocked(ws []object.Write) {
+// applyLocked stores a batch of the step, and counts it.
+func (p *partition) applyLocked(ws []object.Write) (object.Commit, error) {
 	if !p.meter.on {
-		return
+		return p.node.store.Apply(ws)
 	}
 	w := dynamo.Work{Rows: len(ws)}
 	for i := range ws {
@@ -64,6 +70,12 @@ func (p *partition) storingLocked(ws []object.Write) {
 	if p.workedLocked(w); p.meter.large != nil {
 		p.meter.large.commit += w.Time()
 	}
+	if b := &p.node.busyNodes; b.watching.Load() {
+		b.storing.Add(1)
+		defer b.storing.Add(-1)
+		defer b.stored.Store(true)
+	}
+	return p.node.store.Apply(ws)
 }
 
 // meteredLocked returns fn, which also counts the rows of a scan.
@@ -98,6 +110,7 @@ func (b *busyNodes) grow(s *largeStep, p *partition, t dynamo.Time) *largeStep {
 	if s == nil {
 		s = &largeStep{part: p, began: now, due: now + dueBase}
 		b.steps = append(b.steps, s)
+		b.watching.Store(true)
 	}
 	s.due = max(s.due, now) + dueFactor*t
 	return s
@@ -136,8 +149,17 @@ func (b *busyNodes) tick(now dynamo.Time) {
 func (b *busyNodes) refresh(now dynamo.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	busy := slices.ContainsFunc(b.steps, func(s *largeStep) bool { return s.counts(now) })
-	b.steps = slices.DeleteFunc(b.steps, func(s *largeStep) bool { return s.ended && (now >= s.due || s.part.durable.Load() >= s.batch) })
+	if b.stored.Swap(false) || b.storing.Load() == 0 {
+		b.storedAt = now
+	}
+	storeFull := now-b.storedAt >= busyAfter
+	busy := slices.ContainsFunc(b.steps, func(s *largeStep) bool {
+		return s.counts(now) && (!s.ended || s.part.durable.Load() < s.batch || storeFull)
+	})
+	if len(b.steps) > 0 {
+		b.steps = slices.DeleteFunc(b.steps, func(s *largeStep) bool { return s.ended && now >= s.due })
+		b.watching.Store(len(b.steps) > 0)
+	}
 	if !busy {
 		if b.self.Load() && b.nodes[b.node.id] <= now {
 			b.self.Store(false)

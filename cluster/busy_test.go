@@ -72,6 +72,46 @@ func TestLargeBatchMakesTheNodeBusy(t *testing.T) {
 	})
 }
 
+// fullStore takes no batch while room is an open channel.
+type fullStore struct {
+	*heldStore
+	room chan struct{}
+}
+
+func (s *fullStore) Apply(ws []object.Write) (object.Commit, error) {
+	if s.room != nil {
+		<-s.room
+	}
+	return s.heldStore.Apply(ws)
+}
+
+// A large batch that is durable makes the node busy only while later batches wait for room.
+func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := &fullStore{heldStore: newHeldStore()}
+		n, _ := amongSilent(t, store)
+		n.Receive(2, []wire.Message{largeWrite(n)})
+		if time.Sleep(time.Second); n.busyNodes.isBusy() {
+			t.Error("busy although nothing waits")
+		}
+		synctest.Wait()
+		store.room = make(chan struct{})
+		defer close(store.room)
+		go func() { // without the mutex, which would stop the test's clock
+			waiting := partition{node: n, meter: stepMeter{on: true}}
+			if _, err := waiting.applyLocked(nil); err != nil {
+				t.Error(err)
+			}
+		}()
+		if time.Sleep(100 * time.Millisecond); !n.busyNodes.isBusy() {
+			t.Error("not busy although a batch waits for room")
+		}
+		if time.Sleep(10 * time.Second); n.busyNodes.isBusy() {
+			t.Error("still busy long after the large batch")
+		}
+	})
+}
+
 // A peer is busy for as long as it says so.
 func TestBusyPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

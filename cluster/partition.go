@@ -181,8 +181,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 	for {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
-			p.storingLocked(r.Writes)
-			commit, err := p.node.store.Apply(r.Writes)
+			commit, err := p.applyLocked(r.Writes)
 			if err != nil {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()
