@@ -369,7 +369,7 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 	}
 	return NewProgram(keys, func(s *Steps) resp.Value {
 		if slices.ContainsFunc(ops, OverLimit) {
-			s.RefuseOverLimit()
+			_ = s.RefuseOverLimit() // it ends a transaction that is refused as a whole; else each command is judged
 		}
 		if s.changed(watched) {
 			return resp.NilArray()

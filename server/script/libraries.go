@@ -79,6 +79,7 @@ func (l *Libraries) Flush() error {
 // RestorePolicy is what Restore does with the libraries that exist.
 type RestorePolicy uint8
 
+// The policies.
 const (
 	RestoreAppend  RestorePolicy = iota // a library of the same name is an error
 	RestoreReplace                      // it is replaced
