@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/receipt"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -69,7 +70,7 @@ func (n *Node) retryCall(c *Call) {
 	for c.Err != nil {
 		var timeout *TimeoutError
 		switch {
-		case Transient(c.Err):
+		case r.mayPass(c.Err):
 			if !r.wait(r.end) || op.Abandoned() {
 				return
 			}
@@ -83,6 +84,20 @@ func (n *Node) retryCall(c *Call) {
 			return
 		}
 	}
+}
+
+// mayPass reports whether a try has stored nothing, and the next one may succeed. That is also so if replicas were missing that this node reaches
+// now: an operation counts the replicas of its start, and other nodes notice a change a moment later. That gets only the first few tries.
+func (r *retry) mayPass(err error) bool {
+	var unavailable *UnavailableError
+	if Transient(err) || !errors.As(err, &unavailable) || unavailable.DC != "" || r.pause == longestRetryPause {
+		return Transient(err)
+	}
+	reachable := 0
+	for _, id := range r.node.ring.Load().Lookup(ring.Slot(r.call.Slot)) {
+		reachable += one(r.node.hears(object.NodeID(id)))
+	}
+	return reachable >= unavailable.Need
 }
 
 // wait pauses before another try. It returns false if there is no time left for one.
@@ -109,7 +124,7 @@ func (r *retry) write(op ForwardedOp, end Time) bool {
 		var c Call
 		c.Op, c.Slot, c.Write, c.ReadLevel, c.WriteLevel = op, r.call.Slot, true, r.call.ReadLevel, r.call.WriteLevel
 		r.run(&c, end)
-		if !Transient(c.Err) || !r.wait(end) {
+		if !r.mayPass(c.Err) || !r.wait(end) {
 			return c.Err == nil
 		}
 	}

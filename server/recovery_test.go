@@ -220,3 +220,27 @@ func TestReadOutlivesASilentReplica(t *testing.T) {
 	f.lose.Store(&lose)
 	f.c.want(`"v"`, "GET", "k")
 }
+
+// One replica is held down when a write begins. The other dies while the write reads, which ends the hold-down.
+func TestWriteUsesAReplicaThatWasHeldDown(t *testing.T) {
+	t.Parallel()
+	w := newTown(t, 3, 3)
+	homes, _ := w.replicasOf("k")
+	w.held.Store(uint64(homes[1] + 1))
+	asked := make(chan struct{}, 16)
+	lose := func(_, to object.NodeID, m peerwire.Message) bool {
+		_, read := m.(*peerwire.Read)
+		if read = read && to == object.NodeID(homes[2]+1) && w.held.Load() != 0; read {
+			asked <- struct{}{}
+		}
+		return read
+	}
+	w.lose.Store(&lose)
+	r := w.servers[homes[0]]
+	c := r.dial(r.forward)
+	c.send(encode("INCR", "k"))
+	<-asked
+	w.held.Store(0)
+	w.kill(homes[2], 2)
+	c.next(":1")
+}

@@ -83,10 +83,10 @@ func (m *Membership) Up(id object.NodeID) {
 
 // Down implements peer.Handler. Alive returns false before the core is told.
 func (m *Membership) Down(id object.NodeID) {
+	m.gossip.ReportLink(id, false) // first: it ends another member's hold-down at the same instant
 	if up := (*m.linked.Load())[id]; up != nil {
 		up.Store(false)
 	}
-	m.gossip.ReportLink(id, false)
 	if core := m.core.Load(); core != nil {
 		core.PeerDown(id)
 	}
