@@ -157,6 +157,8 @@ func TestOneWayCutWithoutLinks(t *testing.T) {
 func TestFlappingIsHeldDown(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		nodes := cluster(t, n, 4)
+		nodes[0].ReportLink(2, true)
+		nodes[0].ReportLink(3, true)
 		away := 0
 		for i := range 6 {
 			nodes[0].ReportLink(4, false)

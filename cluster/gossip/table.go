@@ -200,21 +200,21 @@ func (t *table) judge(now time.Time) bool {
 }
 
 // holdDown sets until when members are not used. Two members that are not used can be the majority of a partition. So only the member with the
-// longest hold-down is held, and only while all others are up.
+// longest hold-down is held, and only while all others are up and linked. Gossip hears of a restarted member before it can be used.
 func (t *table) holdDown() {
 	var worst *entry
 	var until time.Time
-	away := 0
+	var away []*entry
 	for _, e := range t.entries {
 		e.held = time.Time{}
-		if !e.up && !e.told.leaving {
-			away++
+		if (!e.up || e.link != linkUp) && !e.told.leaving {
+			away = append(away, e)
 		}
 		if u := t.hold.Until(e.falls); u.After(until) || !u.IsZero() && u.Equal(until) && e.id < worst.id {
 			worst, until = e, u
 		}
 	}
-	if worst != nil && (away == 0 || away == 1 && !worst.up) {
+	if worst != nil && (len(away) == 0 || len(away) == 1 && away[0] == worst) {
 		worst.held = until
 	}
 }
