@@ -75,6 +75,9 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		level := new(slog.LevelVar)
 		s := newSettings(conf.Default(), level)
 		value := values[row.Kind]
+		if row.Kind == conf.KindBool && row.Get(conf.Default()) == value {
+			value = "yes"
+		}
 		for _, v := range row.Values {
 			if v != row.Get(conf.Default()) {
 				value = v
