@@ -57,6 +57,10 @@ func (f *finale) rounds() {
 		}
 		return
 	}
+	if f.epoch != w.doc.Epoch { // a late admin command, which may leave a single node, and so no rounds
+		f.wait()
+		return
+	}
 	if w.now-l.since > maxQuiet {
 		w.fail("I29 forgets", -1, "after %d s without faults no round has ended: %+v", maxQuiet/second, f.primary(l.due[0]).parts[l.due[0]].Stats())
 		return
