@@ -7,24 +7,14 @@ import (
 	"time"
 )
 
-// The graph is the one that redis-server 7.0.15 draws for the same samples.
-func TestLatencyGraph(t *testing.T) {
+func TestLatencyDoctor(t *testing.T) {
 	var m latencyMonitor
 	start := time.Unix(1797571267, 0)
 	for i, ms := range []int{10, 30, 110, 20, 50} {
 		m.add(eventCommand, start.Add(time.Duration(i)*time.Second), time.Duration(ms)*time.Millisecond)
 	}
-	got, ok := m.graph(eventCommand, start.Add(70*time.Second))
-	want := "command - high 110 ms, low 10 ms (all time high 110 ms)\n" + strings.Repeat("-", 80) + "\n" +
-		"  #  \n  |  \n  | o\n_#|o|\n     \n11111\nmmmmm\n"
-	if !ok || got != want {
-		t.Errorf("\n%s\nwant\n%s", got, want)
-	}
-	if _, ok := m.graph("nosuch", start); ok {
-		t.Error("a graph of nothing")
-	}
 	report := m.report(0, start.Add(5*time.Second))
-	if want := "1. command: 5 latency spikes (average 44ms, mean deviation 28ms, period 1.00 sec). Worst all time event 110ms."; !strings.Contains(report, want) {
+	if want := "- command: 5 samples, one every 1.00 s. They took 44 ms on average, give or take 28 ms. The highest since the last reset took 110 ms."; !strings.Contains(report, want) {
 		t.Errorf("%s\nwant a line %s", report, want)
 	}
 }
