@@ -12,24 +12,23 @@ import (
 // PARTIAL a part of it does.
 
 // ErrDiskFull refuses writes that would take room; reads and deletes go on.
-const ErrDiskFull Error = "MISCONF Free disk space is below the reserve: writes that need room are refused until space is freed. Reads and deletes still work. Please check the logs for details."
+const ErrDiskFull Error = "MISCONF Free disk space is below the reserve: writes that need room are refused until space is freed. Reads and deletes still work. The node's log has the cause."
 
 // ErrNoFiles refuses all writes of a store that can make no files: for want of inodes, quota or file descriptors.
-const ErrNoFiles Error = "MISCONF The store cannot make files: writes are refused until it can. Reads still work. Please check the logs for details."
+const ErrNoFiles Error = "MISCONF The store cannot make files: writes are refused until it can. Reads still work. The node's log has the cause."
 
 // ErrStoreFailed refuses everything that a store that stopped after a failed
 // write cannot do.
-const ErrStoreFailed Error = "MISCONF The store failed to write and has stopped; nothing more is acknowledged until the node is restarted. Please check the logs for details."
+const ErrStoreFailed Error = "MISCONF The store failed to write and has stopped; nothing more is acknowledged until the node is restarted. The node's log has the cause."
 
 // ErrUnreadable answers a read of a row that did not pass its checksum.
 const ErrUnreadable Error = "UNAVAILABLE the row is unreadable on this node and quarantined; it is not known to be absent"
 
-// ErrProtected is sent to a peer off loopback while no password is set.
-const ErrProtected Error = "DENIED Rondo is running in protected mode because no password is set and it listens on an address that is not loopback. In this mode connections are only accepted from the loopback interface. " +
-	"If you want to connect from other computers you may adopt one of the following solutions: " +
-	"1) Set a password: send the command 'CONFIG SET requirepass <password>' from the loopback interface, or start the node with '--requirepass <password>', RONDO_REQUIREPASS, or requirepass in its configuration file. " +
-	"2) Just disable protected mode with 'CONFIG SET protected-mode no' from the loopback interface, or start the node with '--protected-mode no'; MAKE SURE that it cannot be reached from the internet if you do so. " +
-	"NOTE: You only need to do one of the above things in order for the node to start accepting connections from the outside."
+// ErrProtected is sent to a client on another machine while no password is set. Clients recognize it by its first word.
+const ErrProtected Error = "DENIED Rondo is running in protected mode: this node has no password, so it serves only clients on its own machine. " +
+	"To let this client in, restart the node with a password (--requirepass, RONDO_REQUIREPASS or requirepass in the configuration file), " +
+	"or run 'CONFIG SET requirepass <password>' on the node's machine. " +
+	"On a trusted network you can set protected-mode to no instead; anyone who reaches the port can then read and change all data."
 
 // Moved sends a client of the cluster port to the node that serves slot.
 func Moved(slot uint16, addr string) Error {

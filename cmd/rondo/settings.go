@@ -77,7 +77,7 @@ func (s *settings) Set(changes []server.ConfigItem) (server.Settings, error) {
 	}
 	if most := mostClients(); next.MaxClients > most && next.MaxClients != s.cfg.MaxClients {
 		return server.Settings{}, &server.ConfigError{Name: "maxclients",
-			Reason: fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most)}
+			Reason: fmt.Sprintf("the limit on open files is too low for that many clients: raise it (ulimit -n) and restart the node, or try with %d", most)}
 	}
 	if secure {
 		if err := s.setTLS(next); err != nil {
