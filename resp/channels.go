@@ -8,3 +8,6 @@ func (c *Command) NeedsChannels() bool {
 	}
 	return false
 }
+
+// Publishes reports whether the command sends a message to subscribers.
+func (c *Command) Publishes() bool { return c.Name == "publish" || c.Name == "spublish" }

@@ -42,15 +42,12 @@ func (t *step) Bytes() (n int) {
 func (t *step) AppendReply(dst []byte) []byte { return resp.AppendCompact(dst, &t.reply) }
 
 // TakeReply implements cluster.ForwardedOp.
-func (t *step) TakeReply(reply []byte) {
-	command.Forget(t.op)
-	t.reply = takenReply(reply)
-}
+func (t *step) TakeReply(reply []byte) { t.reply = takenReply(t.op, reply) }
 
 const errBadReply resp.Error = "ERR the node that ran the operation answered what this version cannot read; it was done"
 
-func takenReply(b []byte) resp.Value {
-	v, err := resp.ParseCompact(b)
+func takenReply(op command.Op, b []byte) resp.Value {
+	v, err := command.TakeReply(op, b)
 	if err != nil {
 		return errBadReply.Value()
 	}
@@ -190,8 +187,8 @@ func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body.
 // AppendReply implements cluster.ForwardedOp.
 func (o *forwardedOp) AppendReply(dst []byte) []byte {
 	command.Conclude(o.op)
-	return resp.AppendCompact(dst, &o.reply)
+	return command.AppendReply(dst, o.op, &o.reply)
 }
 
 // TakeReply implements cluster.ForwardedOp.
-func (o *forwardedOp) TakeReply(reply []byte) { o.reply = takenReply(reply) }
+func (o *forwardedOp) TakeReply(reply []byte) { o.reply = takenReply(o.op, reply) }

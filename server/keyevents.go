@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/script"
 )
 
 // KeyEvents tells subscribers what becomes of keys, as notify-keyspace-events asks for. The server of a node and the operations that other
@@ -111,18 +110,6 @@ type expiryTeller interface {
 // attachEvents connects the events of keys with the server.
 func (s *Server) attachEvents() {
 	s.events.hub.Store(s.hub)
-	topic := func(shard bool) pubsub.Topic {
-		if shard {
-			return pubsub.Shard
-		}
-		return pubsub.Channel
-	}
-	s.opt.Scripts.SetMessages(script.Messages{
-		Publish: func(shard bool, channel, payload []byte) {
-			s.hub.publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
-		},
-		Clients: func(shard bool, channel []byte) int { return s.hub.clients(topic(shard), channel) },
-	})
 	if n, ok := s.node.(expiryTeller); ok {
 		n.WatchExpiry(s.events)
 	}

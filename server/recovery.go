@@ -53,7 +53,7 @@ func (t *step) Renewal(after object.HLC) cluster.ForwardedOp {
 func (t *step) Repeat(after object.HLC, first *cluster.Receipt) cluster.Repeat {
 	body := &repeatBody{first: command.FirstRun{After: after, Reply: resp.Nil()}, write: t}
 	if first != nil {
-		body.first = command.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: takenReply(first.Reply)}
+		body.first = command.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: takenReply(t.op, first.Reply)}
 	}
 	return repeatStep{&step{op: command.NewRepeat(t.op, body.first), body: body, events: t.events, writer: t.writer}}
 }

@@ -54,7 +54,7 @@ func (s *session) probe(script *command.Program, alone bool) (reply resp.Value, 
 	var m object.Mutation
 	t.Eval(&object.Input{Stamp: object.Stamp{HLC: s.srv.node.Present()}, Rand: rand.Uint64()}, &object.View{}, &m)
 	s.checkPanic(&t)
-	return t.reply, !m.WantsMore()
+	return t.reply, !m.WantsMore() && !script.Elsewhere()
 }
 
 // operationOptions returns the options of a script or transaction of this client.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -14,13 +15,13 @@ func TestScriptsPublish(t *testing.T) {
 	var mu sync.Mutex
 	sent := make(map[string]int)
 	listen := func(s *Server) { // in place of the server's own way
-		s.opt.Scripts.SetMessages(script.Messages{
+		s.opt.Scripts.SetServices(command.Services{
 			Publish: func(shard bool, channel, payload []byte) {
 				mu.Lock()
 				defer mu.Unlock()
 				sent[fmt.Sprintf("%s %s %v", channel, payload, shard)]++
 			},
-			Clients: func(_ bool, channel []byte) int { return len(channel) },
+			Subscribers: func(_ bool, channel []byte) int { return len(channel) },
 		})
 	}
 	once := func(message string) {

@@ -105,6 +105,7 @@ func New(o Options) (*Server, error) {
 	s.tracker = newTracker(s)
 	s.apply(o.Settings)
 	o.Scripts.SetFull(s.full)
+	o.Scripts.SetServices(scriptServices(s))
 	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().alone() }})
 	if o.Admin != nil {
 		if s.http, err = newAdminServer(s); err != nil {

@@ -43,9 +43,24 @@ type Mutation struct {
 	Changes []Change
 	// After is the view with all changes applied, of an operation that had to work it out; nil of others. It is given away.
 	After []KeyState
+	// Limit is the most bytes that Fits allows; 0: no limit. It is set for the commands of a script.
+	Limit int
 
-	more bool // ReadMore was called
+	refused int  // see Refused
+	more    bool // ReadMore was called
 }
+
+// Fits reports whether an operation may take n bytes. An operation asks before it builds something far larger than its arguments. After
+// false it may return any reply, since its script is ended.
+func (m *Mutation) Fits(n int) bool {
+	if m.Limit > 0 && n > m.Limit {
+		m.refused = n
+	}
+	return m.refused == 0
+}
+
+// Refused returns the bytes that Fits has refused since the last Reset, or 0.
+func (m *Mutation) Refused() int { return m.refused }
 
 // ReadMore says that the view has too little of what the operation has to see. Nothing of this evaluation counts: the operation is asked
 // once more what it reads, and runs again.
@@ -57,7 +72,7 @@ func (m *Mutation) WantsMore() bool { return m.more }
 // Reset empties the mutation for another use.
 func (m *Mutation) Reset() {
 	clear(m.Changes)
-	m.Changes, m.After, m.more = m.Changes[:0], nil, false
+	*m = Mutation{Changes: m.Changes[:0]}
 }
 
 // Delete adds the removal of key.

@@ -14,13 +14,6 @@ func Conclude(op Op) {
 	}
 }
 
-// Forget makes Conclude do nothing: another node ran the operation.
-func Forget(op Op) {
-	if p := programOf(op); p != nil {
-		p.after = nil
-	}
-}
-
 // programOf returns the program that an operation is, also where another type notes something about it; nil: it is none.
 func programOf(op Op) *Program {
 	p, _ := Inner(op).(*Program)

@@ -120,7 +120,7 @@ func TestBodyRefused(t *testing.T) {
 		"nothing": nil, "newer version": newer, "unknown kind": {1, 9}, "rest": append(bytes.Clone(good), 0),
 		"another slot": other.AppendBody(nil), "arity": few.AppendBody(nil), "not on keys": ping.AppendBody(nil),
 		"syntax": wrong.AppendBody(nil), "database": far.AppendBody(nil), "a transaction of nothing": command.AppendMultiBody(nil, nil, nil),
-		"unknown options": append([]byte{1, 7, 8}, good[1:]...), "unknown admission": append([]byte{1, 7, 3}, good[1:]...),
+		"unknown options": append([]byte{1, 7, 128}, good[1:]...), "unknown admission": append([]byte{1, 7, 3}, good[1:]...),
 		"count of what is not there": {1, 2, 0xff, 0xff, 0xff, 0xff, 0x0f},
 	} {
 		if op, err := command.ParseBody(table, 0, tagSlot, body); !errors.Is(err, command.ErrBody) || op != nil {

@@ -49,6 +49,7 @@ func dropOthers(m *object.Mutation, key int, k *object.KeyState) {
 // storeResult makes key a collection of n elements, or nothing when there are none, and answers with their number.
 func storeResult(m *object.Mutation, key int, k *object.KeyState, n int, element func(i int) (sub, value []byte)) resp.Value {
 	switch {
+	case !m.Fits(n * changeCost):
 	case n > 0:
 		m.ClearOld(key, 0)
 		for i := range n {

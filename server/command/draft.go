@@ -12,6 +12,8 @@ type draft struct {
 	object.KeyState
 	clear  object.Stamp     // of the view's key
 	counts []object.Summary // of the view's key, which replaces the slice and never changes it
+	loaded int              // bytes of the view's key, as loadedSize counts them; 0 until a script uses the key
+	large  map[string]int   // the changes that hold large values, by sub; that of a string is empty
 }
 
 // newDraft copies a key of the view. REQUIRES: Look was called with the operation's stamp.
@@ -37,17 +39,16 @@ func (d *draft) recounted(from *object.KeyState) bool {
 	return !slices.Equal(d.counts, from.Row.Summaries)
 }
 
-// addElement adds one element that the view has gained, or all elements if the view had to load all.
-func (d *draft) addElement(from *object.KeyState, sub []byte) {
-	if from.AllElements && !d.AllElements {
-		d.addElements(from)
-		return
+// addElement adds one element that the view has gained, and returns its size.
+func (d *draft) addElement(from *object.KeyState, sub []byte) int {
+	i, ok := from.FindElement(sub)
+	if !ok {
+		return 0
 	}
-	if i, ok := from.FindElement(sub); ok {
-		if at, known := d.FindElement(sub); !known {
-			d.Elements = slices.Insert(d.Elements, at, from.Elements[i])
-		}
+	if at, known := d.FindElement(sub); !known {
+		d.Elements = slices.Insert(d.Elements, at, from.Elements[i])
 	}
+	return elementSize(&from.Elements[i])
 }
 
 // addElements adds the elements that the view has gained.

@@ -66,11 +66,14 @@ func parseDrawing(t object.Type, args [][]byte, db uint8) (Op, resp.Value) {
 	return onLongKey(t, args[1], db, o.eval, o.evalLong), resp.Value{}
 }
 
-func (o *drawing) eval(in *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+func (o *drawing) eval(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 	all := liveElements(k, o.shows)
 	if o.count >= 0 {
 		all = choose(in.Rand, all, o.count)
 	} else if len(all) > 0 {
+		if -o.count <= drawnMax/drawnCost && !m.Fits(int(-o.count)*drawnCost) {
+			return resp.Value{}
+		}
 		var ok bool
 		if all, ok = drawEach(in.Rand, all, -o.count); !ok {
 			return resp.ErrOutOfRange.Value()

@@ -32,6 +32,9 @@ func (o *appendTo) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	if int64(n) > o.max {
 		return resp.ErrStringTooLong.Value()
 	}
+	if !m.Fits(n) {
+		return resp.Value{}
+	}
 	b := t.AppendTo(make([]byte, 0, n))
 	m.Write(0, append(b, o.tail...))
 	return resp.Int(int64(n))
@@ -72,7 +75,11 @@ func (o *setRange) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	if o.offset > math.MaxInt64-int64(len(o.patch)) || o.offset+int64(len(o.patch)) > o.max {
 		return resp.ErrStringTooLong.Value()
 	}
-	b := make([]byte, max(old, int(o.offset)+len(o.patch)))
+	n := max(old, int(o.offset)+len(o.patch))
+	if !m.Fits(n) {
+		return resp.Value{}
+	}
+	b := make([]byte, n)
 	if found {
 		t.AppendTo(b[:0])
 	}

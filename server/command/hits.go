@@ -72,11 +72,19 @@ func (c *Command) Counted() Parser {
 	parse := c.Parse
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		op, reply := parse(args, db)
-		if _, notes := op.(tallied); op == nil || notes || OverLimit(op) {
-			return op, reply
-		}
-		return &witness{Op: op}, reply
+		return c.counted(op), reply
 	}
+}
+
+// counted returns the command's operation in a form that notes its lookups, if the reply does not tell them.
+func (c *Command) counted(op Op) Op {
+	if c.Hits != HitSeen {
+		return op
+	}
+	if _, notes := op.(tallied); op == nil || notes || OverLimit(op) {
+		return op
+	}
+	return &witness{Op: op}
 }
 
 // Found tells how many keys a command found and missed. op was made by Counted; it is nil where the command ran in parts.

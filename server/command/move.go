@@ -85,6 +85,9 @@ func copyValue(m *object.Mutation, to int, from *object.KeyState) {
 		return
 	}
 	kind := elementKind(from.Type())
+	if !m.Fits(from.Count(kind) * changeCost) {
+		return
+	}
 	m.ClearOld(to, 0)
 	for i := range from.Elements {
 		e := &from.Elements[i]

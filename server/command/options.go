@@ -7,6 +7,12 @@ type Options struct {
 	Admission Admission
 	// NoChannels says that the user may not use channels, so scripts may not publish.
 	NoChannels bool
+	// Report asks another node to send the Report of each script with the reply.
+	Report bool
+	// Monitored says that the client's node has a monitor, so reports list each command.
+	Monitored bool
+	// ClusterPort and ClusterMode say how the client is connected. INFO and PUBSUB depend on it.
+	ClusterPort, ClusterMode bool
 }
 
 // Apply sets the options of a script or a transaction, before it runs. Other operations have none.
@@ -19,20 +25,34 @@ func (o Options) Apply(op Op) {
 	}
 }
 
-// MayUseChannels reports whether the program's user has the right to channels.
-func (s *Steps) MayUseChannels() bool { return !s.p.options.NoChannels }
-
 // The bits of the options in a body.
 const (
 	optionAdmission  = 3
-	optionNoChannels = 4
+	optionNoChannels = 1 << (iota + 1)
+	optionReport
+	optionMonitored
+	optionClusterPort
+	optionClusterMode
 )
+
+// flag is an option that takes one bit.
+type flag struct {
+	bit byte
+	set *bool
+}
+
+func (o *Options) flags() [5]flag {
+	return [...]flag{{optionNoChannels, &o.NoChannels}, {optionReport, &o.Report}, {optionMonitored, &o.Monitored},
+		{optionClusterPort, &o.ClusterPort}, {optionClusterMode, &o.ClusterMode}}
+}
 
 // AppendBody appends an operation with these options. Versions that know no options cannot read that.
 func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte }) []byte {
 	bits := byte(o.Admission)
-	if o.NoChannels {
-		bits |= optionNoChannels
+	for _, f := range o.flags() {
+		if *f.set {
+			bits |= f.bit
+		}
 	}
 	return appendInner(append(dst, bodyVersion, bodyOptions, bits), op)
 }
@@ -42,8 +62,12 @@ func (r *bodyReader) withOptions(kind byte) (Op, error) {
 		return r.withTouched(kind)
 	}
 	bits := r.byte()
-	o := Options{Admission: Admission(bits & optionAdmission), NoChannels: bits&optionNoChannels != 0}
-	if bits&^(optionAdmission|optionNoChannels) != 0 || o.Admission > Admitted {
+	o := Options{Admission: Admission(bits & optionAdmission)}
+	unknown := bits &^ optionAdmission
+	for _, f := range o.flags() {
+		*f.set, unknown = bits&f.bit != 0, unknown&^f.bit
+	}
+	if unknown != 0 || o.Admission > Admitted {
 		return nil, fmt.Errorf("options %#x", bits)
 	}
 	op, err := r.withTouched(r.byte())

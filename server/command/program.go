@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"slices"
+	"unsafe"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -17,13 +18,16 @@ type Program struct {
 	union   union
 	layout  Layout
 	options Options
+	caller  *Caller // of a script
+	parts   []Op    // of a transaction
 
 	touched  []touched // by key
 	elements []object.ElementRef
 	ticks    int
 
-	passed Invocation // as what it travels to another node
-	events []Event    // of what the last evaluation has run
+	passed Invocation // see PassAs
+	source string
+	events []Event // of what the last evaluation has run
 
 	tracked *scriptReads // nil: the client keeps no copies
 
@@ -53,6 +57,7 @@ type touched struct {
 
 // Steps is one evaluation of a program.
 type Steps struct {
+	memory
 	p        *Program
 	in       *object.Input
 	v        *object.View
@@ -63,6 +68,7 @@ type Steps struct {
 	calls    int
 	admitted bool // maxmemory refuses nothing from here on
 	place    []int32
+	wanted   object.ReadSet
 	view     object.View
 	own      object.Mutation
 	after    []func()
@@ -94,17 +100,21 @@ func (p *Program) In(l Layout) *Program {
 	return p
 }
 
-// PassAs says as which command the program travels to another node. args[0] stands for the name.
-func (p *Program) PassAs(name string, args [][]byte, db uint8) {
-	p.passed = Invocation{Name: name, Args: args, DB: db}
+// PassAs says as which command the program is forwarded: name, with source as the first argument and args behind it.
+func (p *Program) PassAs(name, source string, args [][]byte, db uint8) {
+	p.passed, p.source = Invocation{Name: name, Args: args, DB: db}, source
 }
 
-// Passed returns as what the program travels to another node.
-func (p *Program) Passed() Invocation { return p.passed }
+// Passed returns the command as which the program is forwarded.
+func (p *Program) Passed() Invocation {
+	c := p.passed
+	c.Args = append([][]byte{nil, unsafe.Slice(unsafe.StringData(p.source), len(p.source))}, c.Args...) // nobody changes arguments
+	return c
+}
 
 // AppendBody appends the operation as a Table reads it. The other node is told of a key, which the arguments may not name.
 func (p *Program) AppendBody(dst []byte) []byte {
-	return AppendTouched(dst, p.union.keys, &p.passed)
+	return AppendTouched(dst, p.union.keys, new(p.Passed()))
 }
 
 // Events implements Eventful: those of all that it ran, in their order.
@@ -257,10 +267,21 @@ func (s *Steps) see(reads *object.ReadSet) resp.Error {
 			p.need(object.ElementRef{Key: int(i), Count: true})
 		}
 	}
+	s.countLoaded()
 	if len(p.union.keys) > len(s.v.Keys) || len(p.elements) > s.elements {
 		s.load()
+		s.countLoaded()
 	}
 	return ""
+}
+
+// countLoaded counts the keys at place that a script uses for the first time.
+func (s *Steps) countLoaded() {
+	for _, i := range s.place {
+		if int(i) < len(s.drafts) && s.drafts[i].loaded == 0 && s.limiter != nil {
+			s.setLoaded(&s.drafts[i], loadedSize(&s.v.Keys[i]))
+		}
+	}
 }
 
 // seeAll makes sure that the view has all elements of the keys at place.
@@ -279,33 +300,60 @@ func (s *Steps) load() {
 	if s.in.Load == nil {
 		panic(more{again: true})
 	}
-	err := s.in.Load(&object.ReadSet{Keys: p.union.keys, Elements: p.elements[s.elements:]})
-	if err != nil {
-		panic(more{again: !errors.Is(err, object.ErrElsewhere)})
-	}
+	wanted := p.elements[s.elements:]
+	s.checkCollections(wanted)
+	s.loadRows(wanted)
 	known := len(s.drafts)
 	s.follow()
 	last := -1
-	for _, e := range p.elements[s.elements:] {
+	for _, e := range wanted {
+		d, from := &s.drafts[e.Key], &s.v.Keys[e.Key]
 		switch {
 		case e.Key >= known || e.Key == last:
-		case s.drafts[e.Key].recounted(&s.v.Keys[e.Key]):
+			continue
+		case d.recounted(from):
 			s.redraft(e.Key)
-			last = e.Key
-		case len(e.Sub) > 0:
-			s.drafts[e.Key].addElement(&s.v.Keys[e.Key], e.Sub)
+		case len(e.Sub) > 0 && (d.AllElements || !from.AllElements):
+			s.setLoaded(d, d.loaded+d.addElement(from, e.Sub))
+			continue
 		default:
-			s.drafts[e.Key].addElements(&s.v.Keys[e.Key])
-			last = e.Key
+			d.addElements(from)
 		}
+		s.setLoaded(d, loadedSize(from))
+		last = e.Key
 	}
 	s.elements = len(p.elements)
+}
+
+// loadRows adds the program's new keys and some elements to the view, or ends the evaluation.
+func (s *Steps) loadRows(elements []object.ElementRef) {
+	s.wanted = object.ReadSet{Keys: s.p.union.keys, Elements: elements}
+	if err := s.in.Load(&s.wanted); err != nil {
+		panic(more{again: !errors.Is(err, object.ErrElsewhere)})
+	}
+}
+
+// checkCollections ends a script before it loads whole collections that are too large for it. Their key rows have the sizes.
+func (s *Steps) checkCollections(wanted []object.ElementRef) {
+	n := 0
+	for i := range wanted {
+		if e := &wanted[i]; e.Whole() && s.limiter != nil {
+			if e.Key >= len(s.v.Keys) {
+				s.loadRows(nil)
+			}
+			k := &s.v.Keys[e.Key]
+			n += int(k.Row.Size(k.Database).Bytes)
+		}
+	}
+	s.checkLoad(n)
 }
 
 // redraft makes the draft of a key again from the view and the program's changes.
 func (s *Steps) redraft(key int) {
 	d := &s.drafts[key]
+	was := *d
 	*d = newDraft(&s.v.Keys[key])
+	d.loaded, d.large = was.loaded, was.large
 	for i := range s.m.Changes {
 		if c := &s.m.Changes[i]; c.Key == key {
 			stamp := s.in.Stamp.Tick(c.Tick)
@@ -323,15 +371,22 @@ func (s *Steps) step(op Op) (reply resp.Value, done bool) {
 		s.view.Keys = append(s.view.Keys, s.drafts[i].at(stamp.HLC))
 	}
 	s.own.Reset()
+	if s.limiter != nil {
+		s.own.Limit = s.limiter.MaxMemory()
+	}
 	reply = op.Eval(inputWithin(s.in, stamp, draw(s.p.rand, s.calls)), &s.view, &s.own)
 	if s.own.WantsMore() {
 		return reply, false
 	}
+	s.CheckSize(s.own.Refused())
 	object.PrepareChanges(s.own.Changes, func(key int) *object.KeyState { return &s.drafts[s.place[key]].KeyState })
 	for _, c := range s.own.Changes {
 		c.Key, c.Tick = int(s.place[c.Key]), s.tick
 		s.drafts[c.Key].Apply(&c, stamp)
 		s.m.Changes = append(s.m.Changes, c)
+		if s.limiter != nil {
+			s.holdLast(&s.drafts[c.Key], s.m.Changes)
+		}
 	}
 	if len(s.own.Changes) > 0 {
 		s.Admit()
@@ -367,7 +422,7 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 	for i := range watched {
 		keys = append(keys, watched[i].Key)
 	}
-	return NewProgram(keys, func(s *Steps) resp.Value {
+	p := NewProgram(keys, func(s *Steps) resp.Value {
 		if slices.ContainsFunc(ops, OverLimit) {
 			_ = s.RefuseOverLimit() // it ends a transaction that is refused as a whole; else each command is judged
 		}
@@ -383,7 +438,9 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 			}
 		}
 		return resp.Array(replies...)
-	}).In(layout)
+	})
+	p.parts = ops
+	return p.In(layout)
 }
 
 // changed reports whether a watched key has another version by now.

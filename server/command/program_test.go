@@ -168,7 +168,7 @@ func TestProgramBody(t *testing.T) {
 	}
 	table["eval"] = &row
 	p := command.NewProgram([]object.KeyRef{ref("k")}, nil)
-	p.PassAs("eval", byteArgs([]string{"", "k", "0"}), 0)
+	p.PassAs("eval", "k", byteArgs([]string{"0"}), 0)
 	op, err := command.ParseBody(table, 0, command.Slot([]byte("k")), p.AppendBody(nil))
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ func TestHugeIndex(t *testing.T) {
 			t.Fatal(bad)
 		}
 		vm := newMachine(e)
-		vm.begin(nil, nil, 0, true)
+		vm.begin(nil)
 		vm.L.Push(vm.L.NewFunctionFromProto(s.proto))
 		if got := vm.call("", 0); got.Str != want {
 			t.Errorf("%s: %s, want %s", code, got.Str, want)

@@ -46,13 +46,13 @@ type Engine struct {
 	kills     atomic.Int64 // grows with each SCRIPT KILL
 	current   atomic.Pointer[runningFunction]
 	full      atomic.Pointer[func() bool]
+	services  atomic.Pointer[command.Services]
 	libraries *Libraries
 
-	mu       sync.Mutex
-	scripts  map[string]*Script // by hash
-	kept     int                // bytes of their sources
-	fetch    Ring
-	messages Messages
+	mu      sync.Mutex
+	scripts map[string]*Script // by hash
+	kept    int                // bytes of their sources
+	fetch   Ring
 }
 
 // Script is a compiled script.
@@ -182,6 +182,13 @@ func (e *Engine) Source(hash string) (string, bool) {
 	return s.Source, true
 }
 
+// Cached returns how many scripts the engine keeps, and the bytes of their sources.
+func (e *Engine) Cached() (scripts, bytes int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.scripts), e.kept
+}
+
 // Flush forgets all scripts.
 func (e *Engine) Flush() {
 	e.mu.Lock()
@@ -252,7 +259,7 @@ func (s *Script) readFlags(line string) resp.Error {
 }
 
 // run takes a machine for as long as fn runs.
-func (e *Engine) run(s *command.Steps, table command.Table, db uint8, readOnly bool, fn func(vm *machine) resp.Value) resp.Value {
+func (e *Engine) run(c *command.Caller, fn func(vm *machine) resp.Value) resp.Value {
 	vm, _ := e.machines.Get().(*machine)
 	if vm == nil {
 		vm = newMachine(e)
@@ -263,17 +270,17 @@ func (e *Engine) run(s *command.Steps, table command.Table, db uint8, readOnly b
 		vm.end()
 		e.machines.Put(vm)
 	}()
-	vm.begin(s, table, db, readOnly)
+	vm.begin(c)
 	return fn(vm)
 }
 
 // program returns the operation that a script is.
 func (e *Engine) program(s *Script, table command.Table, keys []object.KeyRef, args [][]byte, db uint8, readOnly bool) *command.Program {
-	return command.NewProgram(keys, func(steps *command.Steps) resp.Value {
-		if bad := e.admit(steps, s.mode); bad != "" {
+	return command.NewScript(e.scriptOptions(table, keys, db, readOnly || s.mode.readOnly), func(c *command.Caller) resp.Value {
+		if bad := e.admit(c, s.mode); bad != "" {
 			return bad.Value()
 		}
-		return e.run(steps, table, db, readOnly || s.mode.readOnly, func(vm *machine) resp.Value {
+		return e.run(c, func(vm *machine) resp.Value {
 			k, a := vm.arguments(keys, args)
 			g := vm.L.G.Global
 			g.RawSetString("KEYS", k)
@@ -281,5 +288,5 @@ func (e *Engine) program(s *Script, table command.Table, keys []object.KeyRef, a
 			vm.L.Push(vm.L.NewFunctionFromProto(s.proto))
 			return vm.call(s.Hash, 0)
 		})
-	}).In(e.opt.Layout)
+	})
 }

@@ -23,15 +23,15 @@ func (e *Engine) SetFull(full func() bool) { e.full.Store(&full) }
 
 // admit applies maxmemory to the start of a script. One with declared flags that may write is refused here or not at all. Any other script is
 // refused at a command that needs memory, unless a write command came before.
-func (e *Engine) admit(s *command.Steps, m mode) resp.Error {
+func (e *Engine) admit(c *command.Caller, m mode) resp.Error {
 	if !m.declared || m.readOnly {
 		return ""
 	}
 	if full := e.full.Load(); !m.allowOOM && full != nil && (*full)() {
-		if bad := s.RefuseOverLimit(); bad != "" {
+		if bad := c.RefuseOverLimit(); bad != "" {
 			return bad
 		}
 	}
-	s.Admit()
+	c.Admit()
 	return ""
 }

@@ -29,7 +29,7 @@ func (e *Engine) parseCall(table command.Table, readOnly bool) command.Parser {
 		if readOnly {
 			name = "fcall_ro" + passed
 		}
-		p.PassAs(name, append([][]byte{nil, []byte(lib.Source)}, args[1:]...), db)
+		p.PassAs(name, lib.Source, args[1:], db)
 		return p, resp.Value{}
 	}
 }
@@ -62,18 +62,18 @@ func (e *Engine) parsePassedCall(table command.Table, readOnly bool) command.Par
 
 // callProgram returns the operation that a call of a function is.
 func (e *Engine) callProgram(lib *Library, f *Function, table command.Table, keys []object.KeyRef, args [][]byte, db uint8, words [][]byte) *command.Program {
-	return command.NewProgram(keys, func(s *command.Steps) resp.Value {
-		mode := f.mode()
-		if bad := e.admit(s, mode); bad != "" {
+	mode := f.mode()
+	return command.NewScript(e.scriptOptions(table, keys, db, mode.readOnly), func(c *command.Caller) resp.Value {
+		if bad := e.admit(c, mode); bad != "" {
 			return bad.Value()
 		}
 		e.current.Store(&runningFunction{name: f.Name, command: words, since: e.opt.Now()})
 		defer e.current.Store(nil)
-		return e.run(s, table, db, mode.readOnly, func(vm *machine) resp.Value {
+		return e.run(c, func(vm *machine) resp.Value {
 			k, a := vm.arguments(keys, args)
 			return vm.callFunction(lib, f.Name, k, a)
 		})
-	}).In(e.opt.Layout)
+	})
 }
 
 func (vm *machine) callFunction(lib *Library, name string, keys, args *lua.LTable) resp.Value {

@@ -122,7 +122,7 @@ func (e *Engine) register(lib *Library) (bad resp.Error) {
 			bad = resp.Error(fmt.Sprint("ERR Error registering functions: ", cause))
 		}
 	}()
-	e.run(nil, nil, 0, true, func(vm *machine) resp.Value {
+	e.run(nil, func(vm *machine) resp.Value {
 		vm.guard(func() {
 			l, err := vm.load(lib)
 			if err.IsError() {

@@ -21,20 +21,16 @@ type machine struct {
 	libraryEnv  *lua.LTable // the globals of libraries: it leads to loadGlobals, or to those of scripts
 
 	// Of the script that runs:
-	steps     *command.Steps
-	table     command.Table
-	db        uint8
-	resp3     bool
-	readOnly  bool
-	limits    Limits
-	tooLong   func() resp.Error
-	json      jsonConfig
-	random    random
-	replied   int // bytes of the reply so far
-	published int // bytes of the messages so far
-	ends      int64
-	kills     int64
-	loading   *loading // the library that is being loaded
+	calls   *command.Caller // nil while a library is loaded
+	resp3   bool
+	limits  Limits
+	tooLong func() resp.Error
+	json    jsonConfig
+	random  random
+	replied int // bytes of the reply so far
+	ends    int64
+	kills   int64
+	loading *loading // the library that is being loaded
 }
 
 func newMachine(e *Engine) *machine {
@@ -74,7 +70,7 @@ func newMachine(e *Engine) *machine {
 const stepsBetween = 50_000
 
 // begin makes the machine ready for a script.
-func (vm *machine) begin(s *command.Steps, table command.Table, db uint8, readOnly bool) {
+func (vm *machine) begin(c *command.Caller) {
 	vm.limits = *vm.engine.limits.Load()
 	vm.tooLong = tooLong(vm.limits.Time, "busy-reply-threshold")
 	if wait := vm.limits.Wait / 2; wait > 0 && wait < vm.limits.Time {
@@ -83,11 +79,12 @@ func (vm *machine) begin(s *command.Steps, table command.Table, db uint8, readOn
 			vm.tooLong = tooLong(wait, "operation-timeout")
 		}
 	}
-	vm.steps, vm.table, vm.db, vm.resp3, vm.readOnly = s, table, db, false, readOnly
-	vm.json, vm.replied, vm.published, vm.loading = defaultJSON(), 0, 0, nil
+	vm.calls, vm.resp3 = c, false
+	vm.json, vm.replied, vm.loading = defaultJSON(), 0, nil
 	vm.random = random{}
-	if s != nil {
-		vm.random = newRandom(uint32(s.Rand()))
+	if c != nil {
+		c.Limit(vm)
+		vm.random = newRandom(uint32(c.Rand()))
 	}
 	vm.ends, vm.kills = vm.engine.opt.Now()+int64(vm.limits.Time), vm.engine.kills.Load()
 	vm.L.Reset()
@@ -96,7 +93,7 @@ func (vm *machine) begin(s *command.Steps, table command.Table, db uint8, readOn
 
 // end lets go of what the script had.
 func (vm *machine) end() {
-	vm.steps, vm.table = nil, nil
+	vm.calls = nil
 	vm.L.G.Global.RawSetString("KEYS", lua.LNil)
 	vm.L.G.Global.RawSetString("ARGV", lua.LNil)
 	vm.L.Reset()
@@ -104,14 +101,28 @@ func (vm *machine) end() {
 
 // pause is called each stepsBetween steps.
 func (vm *machine) pause() {
-	switch {
-	case vm.engine.kills.Load() != vm.kills:
-		panic(&lua.Stop{Reason: errKilled})
-	case vm.engine.opt.Now() > vm.ends:
-		panic(&lua.Stop{Reason: vm.tooLong()})
+	if bad := vm.Stopped(); bad != "" {
+		panic(&lua.Stop{Reason: bad})
 	}
 	vm.L.G.Meter.Steps = stepsBetween
 }
+
+// Stopped implements command.Limiter.
+func (vm *machine) Stopped() resp.Error {
+	switch {
+	case vm.engine.kills.Load() != vm.kills:
+		return errKilled
+	case vm.engine.opt.Now() > vm.ends:
+		return vm.tooLong()
+	}
+	return ""
+}
+
+// MaxMemory implements command.Limiter.
+func (vm *machine) MaxMemory() int { return int(vm.limits.Memory) }
+
+// TooLarge implements command.Limiter.
+func (vm *machine) TooLarge() resp.Error { return tooLarge(vm.limits.Memory) }
 
 func (vm *machine) full() {
 	panic(&lua.Stop{Reason: tooLarge(vm.limits.Memory)})

@@ -9,9 +9,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script/lua"
 )
 
@@ -19,11 +17,6 @@ import (
 const (
 	errNoArguments resp.Error = "ERR Please specify at least one argument for this redis lib call"
 	errArgument    resp.Error = "ERR Lua redis lib command arguments must be strings or integers"
-	errUnknown     resp.Error = "ERR Unknown Redis command called from script"
-	errArity       resp.Error = "ERR Wrong number of args calling Redis command from script"
-	errNotAllowed  resp.Error = "ERR This Redis command is not allowed from script"
-	errReadOnly    resp.Error = "ERR Write commands are not allowed from read-only scripts."
-	errNoChannels  resp.Error = "ERR The user executing the script can't publish to the channel mentioned in the command"
 )
 
 // Version is the version of Redis that scripts are told.
@@ -72,7 +65,8 @@ func (vm *machine) redisCall(L *lua.LState, raise bool) int {
 	args, bad := commandArgs(L)
 	v := bad.Value()
 	if bad == "" {
-		v = vm.command(L, args)
+		L.G.Meter.Step(20)
+		v = vm.calls.Call(args)
 	}
 	if v.IsError() {
 		t := vm.errorTable(v.Str)
@@ -111,111 +105,6 @@ func commandArgs(L *lua.LState) ([][]byte, resp.Error) {
 		}
 	}
 	return args, ""
-}
-
-// command runs the command that a script calls.
-func (vm *machine) command(L *lua.LState, args [][]byte) resp.Value {
-	facts, c := vm.find(args)
-	switch {
-	case facts == nil:
-		return errUnknown.Value()
-	case !facts.ArityOK(len(args)):
-		return errArity.Value()
-	case facts.Is(resp.NoScript):
-		return errNotAllowed.Value()
-	case !vm.mayRun(facts):
-		return errNoChannels.Value()
-	case vm.readOnly && (facts.Is(resp.Write) || facts.Is(resp.MayReplicate)):
-		return errReadOnly.Value()
-	case c == nil:
-		return vm.other(facts.Name, args)
-	}
-	op, reply := c.Parse(args, vm.db)
-	if facts.Is(resp.Write) && !command.OverLimit(op) {
-		vm.steps.Admit() // as in Redis, also if the command changes nothing
-	}
-	if op == nil {
-		return reply
-	}
-	L.G.Meter.Step(20)
-	if facts.Is(resp.ReadOnly) {
-		return vm.steps.Read(op)
-	}
-	return vm.steps.Call(op)
-}
-
-// mayRun reports whether the script's user may run a command. A user who may run scripts has the rights to all commands and keys.
-func (vm *machine) mayRun(facts *resp.Command) bool {
-	return vm.steps.MayUseChannels() || !facts.NeedsChannels()
-}
-
-// find returns the facts of a command, and its row if it is one on keys.
-func (vm *machine) find(args [][]byte) (*resp.Command, *command.Command) {
-	if c := vm.table[string(args[0])]; c != nil {
-		return c.Facts, c
-	}
-	name := strings.ToLower(string(args[0]))
-	if strings.Contains(name, "|") {
-		return nil, nil
-	}
-	facts := resp.Lookup(name)
-	if facts != nil && len(facts.Subcommands) > 0 && len(args) > 1 {
-		name += "|" + strings.ToLower(string(args[1]))
-		facts = resp.Lookup(name)
-	}
-	if facts == nil {
-		return nil, nil
-	}
-	return facts, vm.table[name]
-}
-
-// whyNotInScripts is why commands on the whole keyspace and those of the server are refused.
-const whyNotInScripts = "in scripts there are the commands on keys, and PUBLISH, SPUBLISH, PING, ECHO, TIME and SELECT; a script is one operation on keys of one slot"
-
-// other runs what is no command on keys.
-func (vm *machine) other(name string, args [][]byte) resp.Value {
-	switch name {
-	case "ping":
-		switch len(args) {
-		case 1:
-			return resp.Pong()
-		case 2:
-			return resp.Bulk(args[1])
-		}
-		return resp.WrongArity(name).Value()
-	case "echo":
-		return resp.Bulk(args[1])
-	case "time":
-		now := vm.steps.Now()
-		return resp.Array(resp.BulkString(strconv.FormatInt(now/1000, 10)), resp.BulkString(strconv.FormatInt(now%1000*1000, 10)))
-	case "publish", "spublish":
-		return vm.publish(name, args[1], args[2])
-	case "select":
-		n, ok := resp.ParseInt(args[1])
-		switch {
-		case !ok:
-			return resp.ErrNotInteger.Value()
-		case n < 0 || n >= object.DBCount:
-			return resp.ErrDBIndex.Value()
-		}
-		vm.db = uint8(n)
-		return resp.OK()
-	}
-	return resp.NotSupported(name, whyNotInScripts).Value()
-}
-
-// publish is PUBLISH and SPUBLISH in a script: the message is sent once the script is done.
-func (vm *machine) publish(name string, channel, payload []byte) resp.Value {
-	m := vm.engine.messenger()
-	if m.Publish == nil {
-		return resp.NotSupported(name, "this node has no subscribers").Value()
-	}
-	shard := name == "spublish"
-	if vm.published += len(channel) + len(payload); int64(vm.published) > vm.limits.Memory {
-		vm.full()
-	}
-	vm.steps.After(func() { m.Publish(shard, channel, payload) })
-	return resp.Int(int64(m.Clients(shard, channel)))
 }
 
 func redisSHA1(L *lua.LState) int {
@@ -315,11 +204,11 @@ func (vm *machine) aclCheck(L *lua.LState) int {
 	if bad != "" {
 		vm.fail(L, bad)
 	}
-	facts, _ := vm.find(args)
-	if facts == nil {
+	allowed, known := vm.calls.Allowed(args)
+	if !known {
 		vm.fail(L, "ERR Invalid command passed to redis.acl_check_cmd()")
 	}
-	L.Push(lua.LBool(vm.mayRun(facts)))
+	L.Push(lua.LBool(allowed))
 	return 1
 }
 

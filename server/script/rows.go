@@ -84,7 +84,7 @@ func (e *Engine) parseEval(table command.Table, byHash, readOnly bool) command.P
 		if readOnly {
 			name = "eval_ro"
 		}
-		p.PassAs(name, append([][]byte{nil, []byte(s.Source)}, args[2:]...), db)
+		p.PassAs(name, s.Source, args[2:], db)
 		return p, resp.Value{}
 	}
 }

@@ -1,0 +1,234 @@
+package command
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// Errors of redis.call, as Redis 7.0 words them.
+const (
+	errUnknownCall resp.Error = "ERR Unknown Redis command called from script"
+	errCallArity   resp.Error = "ERR Wrong number of args calling Redis command from script"
+	errNotAllowed  resp.Error = "ERR This Redis command is not allowed from script"
+	errReadOnly    resp.Error = "ERR Write commands are not allowed from read-only scripts."
+	errNoChannels  resp.Error = "ERR The user executing the script can't publish to the channel mentioned in the command"
+)
+
+// ScriptOptions are the parameters of NewScript.
+type ScriptOptions struct {
+	Keys     []object.KeyRef // the declared keys
+	DB       uint8
+	ReadOnly bool
+	Table    Table
+	Layout   Layout
+	Services *Services // nil: the commands that need a server are refused
+}
+
+// Services is what scripts need of a server. Any goroutine may call the functions.
+type Services struct {
+	// Publish sends a message to the subscribers of a channel. It must not wait, and may keep its arguments.
+	Publish func(shard bool, channel, payload []byte)
+	// Subscribers returns how many clients of this node would get a message. It is called with partitions locked.
+	Subscribers func(shard bool, channel []byte) int
+	// Run runs or refuses any other command that is not an operation on keys. It is called with partitions locked, so it must not lock one.
+	Run func(c *Caller, cmd *resp.Command, args [][]byte) resp.Value
+}
+
+// Limiter holds the limits of a running script. The script engine implements it.
+type Limiter interface {
+	// MaxMemory returns script-max-memory in bytes.
+	MaxMemory() int
+	// TooLarge returns the error that ends a script which needs more memory.
+	TooLarge() resp.Error
+	// Stopped returns the error that ends a script which was killed or has run too long, else nothing. Long commands call it now and then.
+	Stopped() resp.Error
+}
+
+// Caller runs the commands of one script. A method may end the evaluation with a panic, which must pass through the script engine.
+type Caller struct {
+	*Steps // of the running evaluation; in a transaction they belong to the transaction's program
+
+	opt    ScriptOptions
+	db     uint8
+	report Report
+}
+
+// NewScript returns the operation that runs a script. main is called as that of NewProgram.
+func NewScript(o ScriptOptions, main func(c *Caller) resp.Value) *Program {
+	c := &Caller{opt: o}
+	p := NewProgram(o.Keys, func(s *Steps) resp.Value {
+		c.Steps, c.db = s, o.DB
+		c.report.reset()
+		reply := main(c)
+		s.limiter = nil // the other commands of a transaction have no limits
+		c.report.ended(&reply)
+		return reply
+	})
+	p.caller = c
+	return p.In(o.Layout)
+}
+
+// ReadOnly reports whether an operation is a script that may neither write nor publish.
+func ReadOnly(op Op) bool {
+	p := programOf(op)
+	return p != nil && p.caller != nil && p.caller.opt.ReadOnly
+}
+
+// Limit sets the limits of the script. REQUIRES: it is called before the first Call of each evaluation.
+func (c *Caller) Limit(l Limiter) { c.limiter = l }
+
+// DB returns the database that the script has selected.
+func (c *Caller) DB() uint8 { return c.db }
+
+// Options returns the options that the client's node gave the operation.
+func (c *Caller) Options() Options { return c.p.options }
+
+// Allowed reports whether the script's user may run a command, and whether the command exists.
+func (c *Caller) Allowed(args [][]byte) (allowed, known bool) {
+	facts, _ := c.find(args)
+	return facts != nil && c.mayRun(facts), facts != nil
+}
+
+// mayRun reports whether the script's user may run a command. A user who may run scripts has the rights to all commands and keys.
+func (c *Caller) mayRun(facts *resp.Command) bool {
+	return !c.p.options.NoChannels || !facts.NeedsChannels()
+}
+
+// Call checks and runs one command, and returns its reply. It keeps args. REQUIRES: args is not empty.
+func (c *Caller) Call(args [][]byte) resp.Value {
+	facts, row := c.find(args)
+	if bad := c.check(facts, len(args)); bad != "" {
+		c.report.reject(facts, string(bad))
+		return bad.Value()
+	}
+	var reply resp.Value
+	if row != nil {
+		reply = c.onKeys(row, args)
+	} else {
+		reply = c.other(facts, args)
+	}
+	if reply.IsError() && reply.Str == string(resp.ErrOOM) {
+		c.report.reject(facts, reply.Str)
+		return reply
+	}
+	c.report.count(facts, &reply)
+	if c.p.options.Monitored && !facts.Is(resp.SkipMonitor) && !facts.Is(resp.Admin) {
+		c.report.show(c.db, args)
+	}
+	return reply
+}
+
+// check returns why a command with n arguments may not run, or nothing.
+func (c *Caller) check(facts *resp.Command, n int) resp.Error {
+	switch {
+	case facts == nil:
+		return errUnknownCall
+	case !facts.ArityOK(n):
+		return errCallArity
+	case facts.Is(resp.NoScript):
+		return errNotAllowed
+	case !c.mayRun(facts):
+		return errNoChannels
+	case c.opt.ReadOnly && (facts.Is(resp.Write) || facts.Publishes()):
+		return errReadOnly
+	}
+	return ""
+}
+
+// find returns the facts of a command, and its row if it is an operation on keys.
+func (c *Caller) find(args [][]byte) (*resp.Command, *Command) {
+	var room [32]byte // more than the longest name
+	if len(args[0]) > len(room) {
+		return nil, nil
+	}
+	lower := room[:len(args[0])]
+	for i, b := range args[0] {
+		if b == '|' {
+			return nil, nil
+		}
+		if lower[i] = b; 'A' <= b && b <= 'Z' {
+			lower[i] = b | 0x20
+		}
+	}
+	if row := c.opt.Table[string(lower)]; row != nil {
+		return row.Facts, row
+	}
+	name := string(lower)
+	facts := resp.Lookup(name)
+	if facts != nil && len(facts.Subcommands) > 0 && len(args) > 1 {
+		name += "|" + strings.ToLower(string(args[1]))
+		facts = resp.Lookup(name)
+	}
+	return facts, c.opt.Table[name]
+}
+
+func (c *Caller) onKeys(row *Command, args [][]byte) resp.Value {
+	op, reply := row.Parse(args, c.db)
+	if row.Facts.Is(resp.Write) && !OverLimit(op) {
+		c.Admit() // as in Redis, also if the command changes nothing
+	}
+	if op == nil {
+		return reply
+	}
+	if op = row.counted(op); row.Facts.Is(resp.ReadOnly) {
+		reply = c.Read(op)
+	} else {
+		reply = c.Steps.Call(op)
+	}
+	hits, misses := row.Hits.Found(op, args, &reply)
+	c.report.Hits += hits
+	c.report.Misses += misses
+	return reply
+}
+
+// other runs a command that is not an operation on keys.
+func (c *Caller) other(facts *resp.Command, args [][]byte) resp.Value {
+	switch facts.Name {
+	case "ping":
+		switch len(args) {
+		case 1:
+			return resp.Pong()
+		case 2:
+			return resp.Bulk(args[1])
+		}
+		return resp.WrongArity(facts.Name).Value()
+	case "echo":
+		return resp.Bulk(args[1])
+	case "time":
+		now := c.Now()
+		return resp.Array(resp.BulkString(strconv.FormatInt(now/1000, 10)), resp.BulkString(strconv.FormatInt(now%1000*1000, 10)))
+	case "select":
+		return c.selectDB(args[1])
+	}
+	switch {
+	case c.opt.Services == nil:
+		return resp.NotSupported(facts.Name, "the script runs without a server").Value()
+	case facts.Publishes():
+		return c.publish(facts.Name == "spublish", args[1], args[2])
+	}
+	c.checkStopped() // these commands take far longer than the engine reckons for one
+	return c.opt.Services.Run(c, facts, args)
+}
+
+func (c *Caller) selectDB(arg []byte) resp.Value {
+	n, ok := resp.ParseInt(arg)
+	switch {
+	case !ok:
+		return resp.ErrNotInteger.Value()
+	case n < 0 || n >= object.DBCount:
+		return resp.ErrDBIndex.Value()
+	}
+	c.db = uint8(n)
+	return resp.OK()
+}
+
+// publish keeps a message until the script is done.
+func (c *Caller) publish(shard bool, channel, payload []byte) resp.Value {
+	services := c.opt.Services
+	c.hold(changeCost + len(channel) + len(payload))
+	c.After(func() { services.Publish(shard, channel, payload) })
+	return resp.Int(int64(services.Subscribers(shard, channel)))
+}
