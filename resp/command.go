@@ -18,33 +18,13 @@ type Command struct {
 	Docs        *Doc
 }
 
-// Doc is what COMMAND DOCS says about a command.
+// Doc has the facts of COMMAND DOCS. The sentences are in texts.txt.
 type Doc struct {
-	Summary         string
 	Since           string
 	Group           string
-	Complexity      string
 	Flags           []string // deprecated, syscmd
 	DeprecatedSince string
-	ReplacedBy      string
-	History         []Change
-	Args            []Arg
-}
-
-// Change is a line of a command's history.
-type Change struct{ Since, What string }
-
-// Arg describes an argument, or a group of them when Args is not empty.
-type Arg struct {
-	Name            string
-	Type            string // key, string, integer, double, pattern, unix-time, pure-token, oneof, block
-	Key             int    // index of the key spec plus one; 0: not a key
-	Token           string
-	Summary         string
-	Since           string
-	DeprecatedSince string
-	Flags           []string // optional, multiple, multiple_token
-	Args            []Arg
+	Args            Args
 }
 
 // Is tells whether all of f are among the command's flags.

@@ -46,11 +46,12 @@
 // # Commands
 //
 // [Lookup] finds the facts of a [Command]: arity, flags, key positions,
-// documentation. Those of Redis's commands, served by Rondo or not, are in
-// table_gen.go and docs_gen.go, printed by internal/tablegen from a running
-// redis-server 7.0.15. Those of later versions and of Rondo's own commands are
-// written by hand in later*.go and rondo.go. Which commands are served is said
-// by the tables of packages server and server/command.
+// arguments. Those of Redis's commands, served by Rondo or not, are in
+// table_gen.go, printed by internal/tablegen from a running redis-server 7.0.15.
+// Those of later versions and of Rondo's own commands are written by hand in
+// later.go and rondo.go. The sentences of COMMAND DOCS and HELP are Rondo's own,
+// in texts.txt. Which commands are served is said by the tables of packages
+// server and server/command.
 //
 // The package is not a parser of requests: redcon reads those in package
 // server. [Decode] reads replies and is there for tests and tools.

@@ -1,36 +1,37 @@
 package resp
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Help is the reply to the HELP subcommand of a container: its subcommands,
-// each with its arguments and summary, in the layout of Redis.
+// each with its arguments and summary. HELP itself comes last.
 func (c *Command) Help() Value {
 	name := strings.ToUpper(c.Name)
-	lines := []Value{Simple(name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")}
+	lines := []Value{Simple(name + " <subcommand> [<argument> ...], with one of these subcommands:")}
+	var last []Value
 	for _, s := range c.Subcommands {
+		entry := []Value{Simple(strings.TrimPrefix(s.Syntax(), name+" ")), Simple("    " + s.text().summary + ".")}
 		if strings.HasSuffix(s.Name, "|help") {
-			continue
+			last = entry
+		} else {
+			lines = append(lines, entry...)
 		}
-		head := strings.ToUpper(s.Name[len(c.Name)+1:])
-		if args := syntaxOf(s.Docs.Args, " "); args != "" {
-			head += " " + args
-		}
-		lines = append(lines, Simple(head), Simple("    "+strings.TrimSuffix(s.Docs.Summary, ".")+"."))
 	}
-	return Array(append(lines, Simple("HELP"), Simple("    Print this help."))...)
+	return Array(slices.Concat(lines, last)...)
 }
 
-// Syntax is the command's arguments as its page of the command reference
-// writes them, with the name in front.
+// Syntax is the command's name and arguments, as HELP shows them.
 func (c *Command) Syntax() string {
 	words := strings.ToUpper(strings.ReplaceAll(c.Name, "|", " "))
-	if args := syntaxOf(c.Docs.Args, " "); args != "" {
+	if args := syntaxOf(c.Docs.Args.parse(), " "); args != "" {
 		words += " " + args
 	}
 	return words
 }
 
-func syntaxOf(args []Arg, between string) string {
+func syntaxOf(args []arg, between string) string {
 	parts := make([]string, len(args))
 	for i := range args {
 		parts[i] = args[i].syntax()
@@ -38,52 +39,37 @@ func syntaxOf(args []Arg, between string) string {
 	return strings.Join(parts, between)
 }
 
-func (a *Arg) syntax() string {
+func (a *arg) syntax() string {
 	var inner string
-	optional, multiple, everyToken := a.marks()
-	switch a.Type {
+	switch a.kind {
 	case "pure-token":
-		inner = a.Token
+		inner = a.token
 	case "oneof":
-		inner = a.withToken(syntaxOf(a.Args, "|"), !optional)
+		inner = a.withToken(syntaxOf(a.args, "|"), !a.optional)
 	case "block":
-		inner = a.withToken(syntaxOf(a.Args, " "), false)
+		inner = a.withToken(syntaxOf(a.args, " "), false)
 	default:
-		inner = a.withToken("<"+a.Name+">", false)
+		inner = a.withToken("<"+a.name+">", false)
 	}
-	if multiple {
+	if a.multiple {
 		again := inner
-		if a.Token != "" && !everyToken {
-			again = strings.TrimPrefix(inner, a.Token+" ")
+		if a.token != "" && !a.multipleToken {
+			again = strings.TrimPrefix(inner, a.token+" ")
 		}
 		inner += " [" + again + " ...]"
 	}
-	if optional {
+	if a.optional {
 		return "[" + inner + "]"
 	}
 	return inner
 }
 
-func (a *Arg) withToken(s string, bracket bool) string {
-	if bracket || a.Type == "oneof" && a.Token != "" {
+func (a *arg) withToken(s string, bracket bool) string {
+	if bracket || a.kind == "oneof" && a.token != "" {
 		s = "(" + s + ")"
 	}
-	if a.Token != "" {
-		return a.Token + " " + s
+	if a.token != "" {
+		return a.token + " " + s
 	}
 	return s
-}
-
-func (a *Arg) marks() (optional, multiple, everyToken bool) {
-	for _, f := range a.Flags {
-		switch f {
-		case "optional":
-			optional = true
-		case "multiple":
-			multiple = true
-		case "multiple_token":
-			everyToken = true
-		}
-	}
-	return optional, multiple, everyToken
 }

@@ -2,7 +2,6 @@ package resp
 
 // KeySpec says where some of a command's keys are and what becomes of them.
 type KeySpec struct {
-	Notes string
 	Flags KeyFlags
 	Begin KeyBegin
 	Find  KeyFind

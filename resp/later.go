@@ -1,84 +1,102 @@
 package resp
 
-import "slices"
+import "strings"
 
-// This file holds, by hand, what Rondo has and Redis 7.0 has not. The facts are
-// those of the public command reference of the Redis versions named.
-
-// fromLater are the commands and subcommands of later versions.
+// fromLater are the commands and subcommands that Redis added after 7.0.
 //
-// DELEX key [IFEQ value | IFNE value] is of Redis 8.4, which also has the
-// digest conditions IFDEQ and IFDNE; those are not served.
+// Redis also gives DELEX the conditions IFDEQ and IFDNE, which are not served.
 var fromLater = []Command{
 	{
 		Name: "delex", Arity: -2,
 		Flags:    Write | Fast,
 		FirstKey: 1, LastKey: 1, Step: 1,
 		Categories: CatWrite | CatString | CatFast,
-		KeySpecs: []KeySpec{{
-			Flags: KeyRW | KeyDelete | KeyVariableFlags,
-			Begin: KeyBegin{Index: 1},
-			Find:  KeyFind{Step: 1},
-		}},
-		Docs: &Doc{
-			Summary:    "Delete a key, if asked so only while its string value is, or is not, a given one",
-			Since:      "8.4.0",
-			Group:      "string",
-			Complexity: "O(1)",
-			Args: []Arg{
-				{Name: "key", Type: "key", Key: 1},
-				{Name: "condition", Type: "oneof", Flags: []string{"optional"}, Args: []Arg{
-					{Name: "ifeq-value", Type: "string", Token: "IFEQ"},
-					{Name: "ifne-value", Type: "string", Token: "IFNE"},
-				}},
-			},
-		},
+		KeySpecs:   firstKey(KeyRW | KeyDelete | KeyVariableFlags),
+		Docs:       &Doc{Since: "8.4.0", Group: "string", Args: "key#0 [condition(IFEQ=ifeq-value|IFNE=ifne-value)]"},
 	},
 	{
 		Name: "client|setinfo", Arity: 4,
 		Flags:      NoScript | Loading | Stale,
 		Categories: CatSlow | CatConnection,
-		Docs: &Doc{
-			Summary:    "Tell the server the name or version of the client library",
-			Since:      "7.2.0",
-			Group:      "connection",
-			Complexity: "O(1)",
-			Args: []Arg{{Name: "attr", Type: "oneof", Args: []Arg{
-				{Name: "libname", Type: "string", Token: "LIB-NAME"},
-				{Name: "libver", Type: "string", Token: "LIB-VER"},
-			}}},
-		},
+		Docs:       &Doc{Since: "7.2.0", Group: "connection", Args: "attr(LIB-NAME=libname|LIB-VER=libver)"},
 	},
 	{
 		Name: "client|no-touch", Arity: 3,
 		Flags:      NoScript | Loading | Stale,
 		Categories: CatSlow | CatConnection,
+		Docs:       &Doc{Since: "7.2.0", Group: "connection", Args: "enabled(ON|OFF)"},
+	},
+
+	expiresFields("hexpire", "seconds:integer"),
+	expiresFields("hpexpire", "milliseconds:integer"),
+	expiresFields("hexpireat", "unix-time-seconds:unix-time"),
+	expiresFields("hpexpireat", "unix-time-milliseconds:unix-time"),
+	ofFields("httl", "7.4.0", readsFields, "nondeterministic_output"),
+	ofFields("hpttl", "7.4.0", readsFields, "nondeterministic_output"),
+	ofFields("hexpiretime", "7.4.0", readsFields),
+	ofFields("hpexpiretime", "7.4.0", readsFields),
+	ofFields("hpersist", "7.4.0", KeyRW|KeyUpdate),
+	ofFields("hgetdel", "8.0.0", KeyRW|KeyAccess|KeyDelete),
+	{
+		Name: "hgetex", Arity: -5,
+		Flags:    Write | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatWrite | CatHash | CatFast,
+		KeySpecs:   firstKey(KeyRW | KeyAccess | KeyUpdate),
+		Docs:       &Doc{Since: "8.0.0", Group: "hash", Args: "key#0 [expiration(" + expiryTimes + "|PERSIST)] " + fieldNames},
+	},
+	{
+		Name: "hsetex", Arity: -6,
+		Flags:    Write | DenyOOM | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatWrite | CatHash | CatFast,
+		KeySpecs:   firstKey(KeyRW | KeyUpdate),
 		Docs: &Doc{
-			Summary:    "Choose whether the connection's commands count as use of the keys they touch",
-			Since:      "7.2.0",
-			Group:      "connection",
-			Complexity: "O(1)",
-			Args: []Arg{{Name: "enabled", Type: "oneof", Args: []Arg{
-				{Name: "on", Type: "pure-token", Token: "ON"},
-				{Name: "off", Type: "pure-token", Token: "OFF"},
-			}}},
+			Since: "8.0.0", Group: "hash",
+			Args: "key#0 [condition(FNX|FXX)] [expiration(" + expiryTimes + "|KEEPTTL)] FIELDS=fields(numfields:integer data(field value)+)",
 		},
 	},
+}
+
+const (
+	readsFields = KeyRO | KeyAccess
+	fieldNames  = "FIELDS=fields(numfields:integer field+)"
+	expiryTimes = "EX=seconds:integer|PX=milliseconds:integer|EXAT=unix-time-seconds:unix-time|PXAT=unix-time-milliseconds:unix-time"
+)
+
+// ofFields is a command whose arguments are a key and the names of fields.
+func ofFields(name, since string, key KeyFlags, tips ...string) Command {
+	c := Command{
+		Name: name, Arity: -5,
+		Flags:    Write | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatWrite | CatHash | CatFast,
+		Tips:       tips,
+		KeySpecs:   firstKey(key),
+		Docs:       &Doc{Since: since, Group: "hash", Args: "key#0 " + fieldNames},
+	}
+	if key == readsFields {
+		c.Flags, c.Categories = ReadOnly|Fast, CatRead|CatHash|CatFast
+	}
+	return c
+}
+
+// expiresFields is a command of the HEXPIRE family.
+func expiresFields(name string, when Args) Command {
+	c := ofFields(name, "7.4.0", KeyRW|KeyUpdate)
+	c.Arity = -6
+	c.Docs.Args = "key#0 " + when + " [condition(NX|XX|GT|LT)] " + fieldNames
+	return c
+}
+
+func firstKey(flags KeyFlags) []KeySpec {
+	return []KeySpec{{Flags: flags, Begin: KeyBegin{Index: 1}, Find: KeyFind{Step: 1}}}
 }
 
 // docSetConditions is SET's documentation with the conditions of Redis 8.4
 // beside NX and XX.
 func docSetConditions(set *Doc) *Doc {
-	const since = "8.4.0"
 	d := *set
-	d.History = append(slices.Clip(d.History), Change{since, "Added the `IFEQ` and `IFNE` options."})
-	d.Args = slices.Clone(d.Args)
-	for i := range d.Args {
-		if d.Args[i].Name == "condition" {
-			d.Args[i].Args = append(slices.Clip(d.Args[i].Args),
-				Arg{Name: "ifeq-value", Type: "string", Token: "IFEQ", Since: since},
-				Arg{Name: "ifne-value", Type: "string", Token: "IFNE", Since: since})
-		}
-	}
+	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0", 1))
 	return &d
 }

@@ -1,12 +1,15 @@
 package resp
 
+import "strconv"
+
 // Row is the command's row of COMMAND, ten elements as Redis 7.0 has them:
 // name, arity, flags, first key, last key, step, categories, tips, key specs,
 // subcommands.
 func (c *Command) Row() Value {
+	t := c.text()
 	specs := make([]Value, len(c.KeySpecs))
 	for i := range c.KeySpecs {
-		specs[i] = c.KeySpecs[i].row()
+		specs[i] = c.KeySpecs[i].row(t.labelled("key spec " + strconv.Itoa(i)))
 	}
 	var subs []Value
 	for _, s := range c.Subcommands {
@@ -51,9 +54,9 @@ func bulks(texts []string) []Value {
 	return elems
 }
 
-func (s *KeySpec) row() Value {
+func (s *KeySpec) row(notes string) Value {
 	var m fields
-	m.text("notes", s.Notes)
+	m.text("notes", notes)
 	m.add("flags", words(s.Flags.Names()))
 	if s.Unknown {
 		m.add("begin_search", typedSpec("unknown", nil))
@@ -100,24 +103,24 @@ func typedSpec(kind string, spec fields) Value {
 
 // Doc is the command's value in the map of COMMAND DOCS, whose key is Name.
 func (c *Command) Doc() Value {
-	d := c.Docs
+	d, t := c.Docs, c.text()
 	var m fields
-	m.text("summary", d.Summary)
+	m.text("summary", t.summary)
 	m.text("since", d.Since)
 	m.text("group", d.Group)
-	m.text("complexity", d.Complexity)
+	m.text("complexity", t.complexity)
 	m.set("doc_flags", d.Flags)
 	m.text("deprecated_since", d.DeprecatedSince)
-	m.text("replaced_by", d.ReplacedBy)
-	if len(d.History) > 0 {
-		lines := make([]Value, len(d.History))
-		for i, h := range d.History {
-			lines[i] = Array(BulkString(h.Since), BulkString(h.What))
+	m.text("replaced_by", t.labelled("replaced by"))
+	if history := t.history(); len(history) > 0 {
+		lines := make([]Value, len(history))
+		for i, h := range history {
+			lines[i] = Array(BulkString(h.version), BulkString(h.what))
 		}
 		m.add("history", Set(lines...))
 	}
-	if len(d.Args) > 0 {
-		m.add("arguments", argRows(d.Args))
+	if d.Args != "" {
+		m.add("arguments", argRows(d.Args.parse()))
 	}
 	var subs fields
 	for _, s := range c.Subcommands {
@@ -129,23 +132,22 @@ func (c *Command) Doc() Value {
 	return Map(m...)
 }
 
-func argRows(args []Arg) Value {
+func argRows(args []arg) Value {
 	rows := make([]Value, len(args))
 	for i := range args {
 		a := &args[i]
 		var m fields
-		m.text("name", a.Name)
-		m.text("type", a.Type)
-		if a.Key > 0 {
-			m.num("key_spec_index", a.Key-1)
+		m.text("name", a.name)
+		m.text("type", a.kind)
+		if a.keySpec >= 0 {
+			m.num("key_spec_index", a.keySpec)
 		}
-		m.text("token", a.Token)
-		m.text("summary", a.Summary)
-		m.text("since", a.Since)
-		m.text("deprecated_since", a.DeprecatedSince)
-		m.set("flags", a.Flags)
-		if len(a.Args) > 0 {
-			m.add("arguments", argRows(a.Args))
+		m.text("token", a.token)
+		m.text("since", a.since)
+		m.text("deprecated_since", a.deprecatedSince)
+		m.set("flags", a.flags())
+		if len(a.args) > 0 {
+			m.add("arguments", argRows(a.args))
 		}
 		rows[i] = Map(m...)
 	}

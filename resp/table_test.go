@@ -10,7 +10,8 @@ import (
 )
 
 // TestRowsAndDocsEqualRedis compares COMMAND INFO and COMMAND DOCS of every
-// command with those of the real server.
+// command with those of the real server. The sentences are Rondo's own, but
+// each field that holds one must be there.
 func TestRowsAndDocsEqualRedis(t *testing.T) {
 	r := startRedis(t)
 	r.do("HELLO", "3")
@@ -18,16 +19,39 @@ func TestRowsAndDocsEqualRedis(t *testing.T) {
 		t.Errorf("only %d commands", n)
 	}
 	for i := range fromRedis {
-		c := &fromRedis[i]
+		c := Lookup(fromRedis[i].Name)
 		row := r.do("COMMAND", "INFO", c.Name).Elems[0]
-		if got, want := wire(c.Row()), wire(sortedSubs(row)); got != want {
+		if got, want := wire(facts(c.Row())), wire(facts(sortedSubs(row))); got != want {
 			t.Errorf("COMMAND INFO %s:\n got %q\nwant %q", c.Name, got, want)
 		}
 		doc := r.do("COMMAND", "DOCS", c.Name).Elems[1]
-		if got, want := wire(c.Doc()), wire(sortedSubDocs(doc)); got != want {
+		if got, want := wire(facts(c.Doc())), wire(facts(sortedSubDocs(doc))); got != want {
 			t.Errorf("COMMAND DOCS %s:\n got %q\nwant %q", c.Name, got, want)
 		}
 	}
+}
+
+// facts empties the sentences in a reply of COMMAND INFO or COMMAND DOCS. It
+// also removes the arguments and history that SET got in Redis 8.4.
+func facts(v Value) Value {
+	v.Elems = slices.DeleteFunc(v.Elems, func(e Value) bool {
+		return slices.ContainsFunc(e.Elems, func(field Value) bool { return field.Str == "8.4.0" })
+	})
+	for i := range v.Elems {
+		v.Elems[i] = facts(v.Elems[i])
+		if v.Kind != KindMap || i%2 == 0 {
+			continue
+		}
+		switch v.Elems[i-1].Str {
+		case "summary", "complexity", "replaced_by", "notes":
+			v.Elems[i].Str = ""
+		case "history":
+			for _, change := range v.Elems[i].Elems {
+				change.Elems[1].Str = ""
+			}
+		}
+	}
+	return v
 }
 
 // sortedSubs is the real row with its subcommands sorted.
@@ -55,30 +79,6 @@ func sortedSubDocs(doc Value) Value {
 		}
 	}
 	return doc
-}
-
-// TestSetDocsDifferOnlyByConditions takes the newer options out of SET's
-// documentation and finds that of the real server.
-func TestSetDocsDifferOnlyByConditions(t *testing.T) {
-	r := startRedis(t)
-	r.do("HELLO", "3")
-	own := *Lookup("set")
-	d := *own.Docs
-	d.History = d.History[:len(d.History)-1]
-	d.Args = slices.Clone(d.Args)
-	for i := range d.Args {
-		if d.Args[i].Name == "condition" {
-			n := len(d.Args[i].Args)
-			d.Args[i].Args = d.Args[i].Args[:n-2]
-		}
-	}
-	own.Docs = &d
-	if got, want := wire(own.Doc()), wire(r.do("COMMAND", "DOCS", "set").Elems[1]); got != want {
-		t.Errorf("got %q\nwant %q", got, want)
-	}
-	if s := Lookup("set").Syntax(); !strings.Contains(s, "IFEQ <ifeq-value>|IFNE <ifne-value>") {
-		t.Errorf("syntax %q", s)
-	}
 }
 
 // TestGetKeysEqualsRedis sends random argument lists to COMMAND GETKEYS and
@@ -210,7 +210,7 @@ func TestLookup(t *testing.T) {
 		}
 		all = append(all, names(c.Subcommands)...)
 	}
-	for _, own := range [][]Command{fromRondo, fromLater, fieldExpiry} {
+	for _, own := range [][]Command{fromRondo, fromLater} {
 		for i := range own {
 			all = append(all, own[i].Name)
 		}
@@ -237,6 +237,7 @@ func TestHelpAndSyntax(t *testing.T) {
 		"del":          "DEL <key> [<key> ...]",
 		"expire":       "EXPIRE <key> <seconds> [NX|XX|GT|LT]",
 		"client|reply": "CLIENT REPLY (ON|OFF|SKIP)",
+		"set":          "SET <key> <value> [NX|XX|IFEQ <ifeq-value>|IFNE <ifne-value>] [GET] [EX <seconds>|PX <milliseconds>|EXAT <unix-time-seconds>|PXAT <unix-time-milliseconds>|KEEPTTL]",
 		"time":         "TIME",
 	}
 	for name, want := range cases {
@@ -245,7 +246,7 @@ func TestHelpAndSyntax(t *testing.T) {
 		}
 	}
 	help := string(Lookup("cluster").Help().AppendTo(nil, 2))
-	for _, want := range []string{"+CLUSTER <subcommand> [<arg>", "+KEYSLOT <key>\r\n", "+HELP\r\n"} {
+	for _, want := range []string{"+CLUSTER <subcommand> [<argument>", "+KEYSLOT <key>\r\n", "+HELP\r\n"} {
 		if !strings.Contains(help, want) {
 			t.Errorf("no %q in %s", want, help)
 		}

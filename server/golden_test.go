@@ -72,6 +72,24 @@ func sortElems(v resp.Value) {
 	})
 }
 
+// blankProse empties the sentences in a reply of COMMAND INFO or COMMAND DOCS, since Rondo has its own.
+func blankProse(v resp.Value) {
+	for i, e := range v.Elems {
+		blankProse(e)
+		if i%2 == 0 {
+			continue
+		}
+		switch v.Elems[i-1].Str {
+		case "summary", "complexity", "replaced_by", "notes":
+			v.Elems[i].Str = ""
+		case "history":
+			for _, change := range e.Elems {
+				change.Elems[1].Str = ""
+			}
+		}
+	}
+}
+
 // The replies of both servers are compared as bytes. For lines after ~ the order does not matter.
 func TestRepliesAreThoseOfRedis(t *testing.T) {
 	b := newRig(t)
@@ -92,6 +110,10 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 					args[i] = strings.ReplaceAll(args[i], "''", "")
 				}
 				want, got := theirs.do(args...), ours.do(args...)
+				if strings.HasPrefix(line, "command docs") || strings.HasPrefix(line, "command info") {
+					blankProse(want)
+					blankProse(got)
+				}
 				if anyOrder {
 					sortElems(want)
 					sortElems(got)

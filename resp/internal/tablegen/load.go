@@ -123,7 +123,7 @@ func keySpec(m map[string]resp.Value) (resp.KeySpec, error) {
 	if err != nil {
 		return resp.KeySpec{}, err
 	}
-	s := resp.KeySpec{Notes: m["notes"].Str, Flags: flags}
+	s := resp.KeySpec{Flags: flags}
 	begin, find := object(m["begin_search"]), object(m["find_keys"])
 	b, f := object(begin["spec"]), object(find["spec"])
 	num := func(v resp.Value) int { return int(v.Int) }
@@ -151,42 +151,73 @@ func keySpec(m map[string]resp.Value) (resp.KeySpec, error) {
 	return s, nil
 }
 
+// documentation takes the facts from a command's entry in COMMAND DOCS, and none
+// of its sentences.
 func documentation(v resp.Value) *resp.Doc {
 	m := object(v)
-	d := &resp.Doc{
-		Summary:         m["summary"].Str,
+	return &resp.Doc{
 		Since:           m["since"].Str,
 		Group:           m["group"].Str,
-		Complexity:      m["complexity"].Str,
 		Flags:           texts(m["doc_flags"]),
 		DeprecatedSince: m["deprecated_since"].Str,
-		ReplacedBy:      m["replaced_by"].Str,
-		Args:            arguments(m["arguments"]),
+		Args:            resp.Args(arguments(m["arguments"], " ")),
 	}
-	for _, h := range m["history"].Elems {
-		d.History = append(d.History, resp.Change{Since: h.Elems[0].Str, What: h.Elems[1].Str})
-	}
-	return d
 }
 
-func arguments(v resp.Value) []resp.Arg {
-	var out []resp.Arg
-	for _, e := range v.Elems {
-		m := object(e)
-		a := resp.Arg{
-			Name:            m["name"].Str,
-			Type:            m["type"].Str,
-			Token:           m["token"].Str,
-			Summary:         m["summary"].Str,
-			Since:           m["since"].Str,
-			DeprecatedSince: m["deprecated_since"].Str,
-			Flags:           texts(m["flags"]),
-			Args:            arguments(m["arguments"]),
-		}
-		if k, ok := m["key_spec_index"]; ok {
-			a.Key = int(k.Int) + 1
-		}
-		out = append(out, a)
+// arguments writes a list of arguments in the notation of resp.Args.
+func arguments(list resp.Value, separator string) string {
+	var out []string
+	for _, e := range list.Elems {
+		out = append(out, argument(object(e)))
 	}
-	return out
+	return strings.Join(out, separator)
+}
+
+func argument(m map[string]resp.Value) string {
+	s := argumentWord(m)
+	switch m["type"].Str {
+	case "oneof":
+		s += "(" + arguments(m["arguments"], "|") + ")"
+	case "block":
+		s += "(" + arguments(m["arguments"], " ") + ")"
+	}
+	flags := texts(m["flags"])
+	if slices.Contains(flags, "multiple_token") {
+		s += "++"
+	} else if slices.Contains(flags, "multiple") {
+		s += "+"
+	}
+	if slices.Contains(flags, "optional") {
+		s = "[" + s + "]"
+	}
+	return s
+}
+
+// argumentWord writes TOKEN=name:type#spec@since!deprecated, without the parts
+// that the notation implies.
+func argumentWord(m map[string]resp.Value) string {
+	name, kind, token := m["name"].Str, m["type"].Str, m["token"].Str
+	spec, hasSpec := m["key_spec_index"]
+	s, implied := name, "string"
+	if hasSpec {
+		implied = "key"
+	}
+	if kind != implied && kind != "oneof" && kind != "block" || strings.Contains(name, ":") {
+		s += ":" + kind
+	}
+	if kind == "pure-token" && name == strings.ToLower(token) {
+		s = token
+	} else if token != "" {
+		s = token + "=" + s
+	}
+	if hasSpec {
+		s += fmt.Sprint("#", spec.Int)
+	}
+	if v, ok := m["since"]; ok {
+		s += "@" + v.Str
+	}
+	if v, ok := m["deprecated_since"]; ok {
+		s += "!" + v.Str
+	}
+	return s
 }

@@ -1,5 +1,6 @@
 // Command tablegen prints the table of commands of package resp from what a
-// running redis-server says in COMMAND INFO and COMMAND DOCS.
+// running redis-server says in COMMAND INFO and COMMAND DOCS. It takes only the
+// facts of the protocol. The sentences are written by hand, in resp/texts.txt.
 //
 //	tablegen -server redis-server -out dir     starts a server of its own
 //	tablegen -addr 127.0.0.1:6379 -out dir     asks one that runs
@@ -22,7 +23,7 @@ const wantVersion = "7.0.15"
 func main() {
 	addr := flag.String("addr", "", "host:port of a running redis-server")
 	server := flag.String("server", "redis-server", "program to start when -addr is not given")
-	out := flag.String("out", ".", "directory for the generated files")
+	out := flag.String("out", ".", "directory for the generated file")
 	flag.Parse()
 	if err := run(*addr, *server, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "tablegen:", err)
@@ -47,8 +48,5 @@ func run(addr, server, out string) error {
 	if err != nil {
 		return err
 	}
-	if err := write(filepath.Join(out, "table_gen.go"), printTable(cmds)); err != nil {
-		return err
-	}
-	return write(filepath.Join(out, "docs_gen.go"), printDocs(cmds))
+	return write(filepath.Join(out, "table_gen.go"), printTable(cmds))
 }

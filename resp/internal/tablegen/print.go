@@ -1,10 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"go/format"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/rondokv/rondo/resp"
@@ -26,144 +26,104 @@ func write(path string, src []byte) error {
 	return os.Rename(tmp, path)
 }
 
+// printTable prints one line for each command and subcommand.
 func printTable(cmds []*resp.Command) []byte {
-	var b bytes.Buffer
-	b.WriteString(header)
-	b.WriteString("// fromRedis are the facts of Redis's own commands, sorted by name.\n")
-	b.WriteString("var fromRedis = []Command{\n")
-	for _, c := range cmds {
-		printCommand(&b, c)
-	}
-	b.WriteString("}\n")
-	return b.Bytes()
+	const doc = "// fromRedis are the facts of Redis's own commands, sorted by name.\n"
+	return []byte(header + doc + "var fromRedis = []Command" + commandLines(cmds) + "\n")
 }
 
-func printCommand(b *bytes.Buffer, c *resp.Command) {
-	fmt.Fprintf(b, "{\nName: %q, Arity: %d,\n", c.Name, c.Arity)
-	constants(b, "Flags", flagConst, c.Flags.Names())
-	if c.FirstKey != 0 {
-		fmt.Fprintf(b, "FirstKey: %d, LastKey: %d, Step: %d,\n", c.FirstKey, c.LastKey, c.Step)
+func commandLines(cmds []*resp.Command) string {
+	var b strings.Builder
+	for _, c := range cmds {
+		b.WriteString(commandLiteral(c) + ",\n")
 	}
-	constants(b, "Categories", categoryConst, c.Categories.Names())
-	strs(b, "Tips", c.Tips)
+	return "{\n" + b.String() + "}"
+}
+
+func commandLiteral(c *resp.Command) string {
+	var l literal
+	l.str("Name", c.Name)
+	l.num("Arity", c.Arity)
+	l.constants("Flags", flagConst, c.Flags.Names())
+	l.num("FirstKey", c.FirstKey)
+	l.num("LastKey", c.LastKey)
+	l.num("Step", c.Step)
+	l.constants("Categories", categoryConst, c.Categories.Names())
+	l.strs("Tips", c.Tips)
 	if len(c.KeySpecs) > 0 {
-		b.WriteString("KeySpecs: []KeySpec{\n")
+		var specs literal
 		for i := range c.KeySpecs {
-			printSpec(b, &c.KeySpecs[i])
+			specs = append(specs, specLiteral(&c.KeySpecs[i]))
 		}
-		b.WriteString("},\n")
+		l.add("KeySpecs", "[]KeySpec"+specs.String())
 	}
-	fmt.Fprintf(b, "Docs: &%s,\n", docName(c.Name))
+	l.add("Docs", "&Doc"+docLiteral(c.Docs))
 	if len(c.Subcommands) > 0 {
-		b.WriteString("Subcommands: []*Command{\n")
-		for _, s := range c.Subcommands {
-			printCommand(b, s)
-		}
-		b.WriteString("},\n")
+		l.add("Subcommands", "[]*Command"+commandLines(c.Subcommands))
 	}
-	b.WriteString("},\n")
+	return l.String()
 }
 
-func printSpec(b *bytes.Buffer, s *resp.KeySpec) {
-	b.WriteString("{\n")
-	str(b, "Notes", s.Notes)
-	constants(b, "Flags", keyFlagConst, s.Flags.Names())
+func specLiteral(s *resp.KeySpec) string {
+	var l, begin, find literal
+	l.constants("Flags", keyFlagConst, s.Flags.Names())
 	if s.Unknown {
-		b.WriteString("Unknown: true,\n},\n")
-		return
+		l.add("Unknown", "true")
+		return l.String()
 	}
-	b.WriteString("Begin: KeyBegin{")
-	str(b, "Keyword", s.Begin.Keyword)
-	fmt.Fprintf(b, "Index: %d},\nFind: KeyFind{", s.Begin.Index)
-	f := s.Find
-	if f.NumKeys {
-		fmt.Fprintf(b, "NumKeys: true, NumKeysAt: %d, FirstKey: %d, ", f.NumKeysAt, f.FirstKey)
-	} else {
-		fmt.Fprintf(b, "LastKey: %d, Limit: %d, ", f.LastKey, f.Limit)
+	begin.str("Keyword", s.Begin.Keyword)
+	begin.num("Index", s.Begin.Index)
+	l.add("Begin", "KeyBegin"+begin.String())
+	if s.Find.NumKeys {
+		find.add("NumKeys", "true")
 	}
-	fmt.Fprintf(b, "Step: %d},\n},\n", f.Step)
+	find.num("NumKeysAt", s.Find.NumKeysAt)
+	find.num("FirstKey", s.Find.FirstKey)
+	find.num("LastKey", s.Find.LastKey)
+	find.num("Limit", s.Find.Limit)
+	find.num("Step", s.Find.Step)
+	l.add("Find", "KeyFind"+find.String())
+	return l.String()
 }
 
-func printDocs(cmds []*resp.Command) []byte {
-	var b bytes.Buffer
-	b.WriteString(header)
-	for _, c := range cmds {
-		printDoc(&b, c)
-		for _, s := range c.Subcommands {
-			printDoc(&b, s)
-		}
-	}
-	return b.Bytes()
+func docLiteral(d *resp.Doc) string {
+	var l literal
+	l.str("Since", d.Since)
+	l.str("Group", d.Group)
+	l.strs("Flags", d.Flags)
+	l.str("DeprecatedSince", d.DeprecatedSince)
+	l.str("Args", string(d.Args))
+	return l.String()
 }
 
-func printDoc(b *bytes.Buffer, c *resp.Command) {
-	d := c.Docs
-	fmt.Fprintf(b, "var %s = Doc{\n", docName(c.Name))
-	str(b, "Summary", d.Summary)
-	str(b, "Since", d.Since)
-	str(b, "Group", d.Group)
-	str(b, "Complexity", d.Complexity)
-	strs(b, "Flags", d.Flags)
-	str(b, "DeprecatedSince", d.DeprecatedSince)
-	str(b, "ReplacedBy", d.ReplacedBy)
-	if len(d.History) > 0 {
-		b.WriteString("History: []Change{\n")
-		for _, h := range d.History {
-			fmt.Fprintf(b, "{%q, %q},\n", h.Since, h.What)
-		}
-		b.WriteString("},\n")
+// literal collects the elements of a composite literal. Except for add, its
+// methods leave out zero values.
+type literal []string
+
+func (l *literal) String() string { return "{" + strings.Join(*l, ", ") + "}" }
+
+func (l *literal) add(field, source string) { *l = append(*l, field+": "+source) }
+
+func (l *literal) num(field string, n int) {
+	if n != 0 {
+		l.add(field, strconv.Itoa(n))
 	}
-	printArgs(b, d.Args)
-	b.WriteString("}\n\n")
 }
 
-func printArgs(b *bytes.Buffer, args []resp.Arg) {
-	if len(args) == 0 {
-		return
-	}
-	b.WriteString("Args: []Arg{\n")
-	for i := range args {
-		a := &args[i]
-		fmt.Fprintf(b, "{Name: %q, Type: %q,", a.Name, a.Type)
-		if a.Key > 0 {
-			fmt.Fprintf(b, "Key: %d,", a.Key)
-		}
-		inline(b, "Token", a.Token)
-		inline(b, "Summary", a.Summary)
-		inline(b, "Since", a.Since)
-		inline(b, "DeprecatedSince", a.DeprecatedSince)
-		if len(a.Flags) > 0 {
-			fmt.Fprintf(b, "Flags: %#v,", a.Flags)
-		}
-		if len(a.Args) > 0 {
-			b.WriteString("\n")
-			printArgs(b, a.Args)
-		}
-		b.WriteString("},\n")
-	}
-	b.WriteString("},\n")
-}
-
-func inline(b *bytes.Buffer, field, s string) {
+func (l *literal) str(field, s string) {
 	if s != "" {
-		fmt.Fprintf(b, "%s: %q,", field, s)
+		l.add(field, strconv.Quote(s))
 	}
 }
 
-func str(b *bytes.Buffer, field, s string) {
-	if s != "" {
-		fmt.Fprintf(b, "%s: %q,\n", field, s)
-	}
-}
-
-func strs(b *bytes.Buffer, field string, ss []string) {
+func (l *literal) strs(field string, ss []string) {
 	if len(ss) > 0 {
-		fmt.Fprintf(b, "%s: %#v,\n", field, ss)
+		l.add(field, fmt.Sprintf("%#v", ss))
 	}
 }
 
-// constants prints a set of flags as the constants' names joined by '|'.
-func constants(b *bytes.Buffer, field string, consts map[string]string, names []string) {
+// constants adds a set of flags as the constants' names joined by '|'.
+func (l *literal) constants(field string, consts map[string]string, names []string) {
 	if len(names) == 0 {
 		return
 	}
@@ -171,14 +131,5 @@ func constants(b *bytes.Buffer, field string, consts map[string]string, names []
 	for i, n := range names {
 		out[i] = consts[n]
 	}
-	fmt.Fprintf(b, "%s: %s,\n", field, strings.Join(out, " | "))
-}
-
-// docName is the variable that holds a command's documentation.
-func docName(name string) string {
-	s := "doc"
-	for _, part := range strings.FieldsFunc(name, func(r rune) bool { return r == '|' || r == '-' }) {
-		s += strings.ToUpper(part[:1]) + part[1:]
-	}
-	return s
+	l.add(field, strings.Join(out, " | "))
 }

@@ -34,5 +34,15 @@ func rowAgrees(a, b Reply) bool {
 		return false
 	}
 	a.Elems, b.Elems = slices.Clone(a.Elems[:subcommandsOf]), slices.Clone(b.Elems[:subcommandsOf])
-	return unordered(a) == unordered(b)
+	return unordered(withoutNotes(a)) == unordered(withoutNotes(b))
+}
+
+// withoutNotes empties the notes of key specs, which each server words in its
+// own way.
+func withoutNotes(r Reply) Reply {
+	r.Elems = slices.Clone(r.Elems)
+	for i, e := range r.Elems {
+		r.Elems[i] = withoutNotes(e)
+	}
+	return masked(r, "notes")
 }
