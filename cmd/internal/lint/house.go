@@ -63,7 +63,10 @@ func Rondo() Rules {
 			"server/script/lua/ast":   {},
 			"server":                  {"server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
 
-			"server/lua/pattern": {},
+			"server/lua/pattern":  {},
+			"server/lua":          {"server/lua/bytecode", "server/lua/syntax"},
+			"server/lua/bytecode": {"server/lua/syntax"},
+			"server/lua/syntax":   {},
 
 			"resp/internal/tablegen":    {"resp"},
 			"cmd/rondo":                 {"server", "server/command", "server/script", "bench", "conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/benchreport", "cmd/internal/usage"},

@@ -1,0 +1,25 @@
+package lua
+
+import "testing"
+
+func BenchmarkPrograms(b *testing.B) {
+	for _, c := range []struct{ name, source, want string }{
+		{"calls", `local function fib(n) if n < 2 then return n end return fib(n-1) + fib(n-2) end return fib(27)`, "196418"},
+		{"arithmetic", `local x = 0 for i = 1, 2000000 do x = (x + i * 3) % 1000003 end return x`, "45"},
+		{"tables", `local t, n = {}, 0 for i = 1, 100000 do t['k'..i] = i end for i = 1, 100000 do n = n + t['k'..i] end return n`, "5000050000"},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			chunk, err := Compile(c.source, "=bench")
+			if err != nil {
+				b.Fatal(err)
+			}
+			s := NewState()
+			for b.Loop() {
+				s.Reset(Limits{Memory: 64 << 20})
+				if got := s.Call(s.NewClosure(chunk, s.Globals())).String(); got != c.want {
+					b.Fatalf("got %s, want %s", got, c.want)
+				}
+			}
+		})
+	}
+}

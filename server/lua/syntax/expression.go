@@ -1,0 +1,150 @@
+package syntax
+
+func (p *parser) expressions() []Expression {
+	list := []Expression{p.expression()}
+	for p.accept(tokComma) {
+		list = append(list, p.expression())
+	}
+	return list
+}
+
+func (p *parser) expression() Expression { return p.operation(levelOr) }
+
+// operation parses an expression whose binary operators have at least the given precedence.
+func (p *parser) operation(lowest int) Expression {
+	p.nest()
+	e := p.unary()
+	for p.next.token.level() >= lowest {
+		operator := p.advance().token
+		rightLowest := operator.level()
+		if operator != Concat && operator != Power { // these two associate to the right
+			rightLowest++
+		}
+		right := p.operation(rightLowest)
+		e = &Binary{p.last, operator, e, right}
+	}
+	p.nesting--
+	return e
+}
+
+func (p *parser) unary() Expression {
+	if t := p.next.token; t != Not && t != Minus && t != Length {
+		return p.operand()
+	}
+	operator := p.advance().token
+	operand := p.operation(levelUnary)
+	if n, ok := operand.(*Number); ok && operator == Minus && n.Value != 0 {
+		return &Number{p.last, -n.Value}
+	}
+	return &Unary{p.last, operator, operand}
+}
+
+func (p *parser) operand() Expression {
+	switch l := p.next; l.token {
+	case Nil, True, False:
+		return &Keyword{p.advance().line, l.token}
+	case tokNumber:
+		return &Number{p.advance().line, l.number}
+	case tokString:
+		return &String{p.advance().line, l.text}
+	case tokDots:
+		if !p.scope.function.Vararg {
+			p.fail("cannot use '...' outside a vararg function")
+		}
+		p.scope.usesVarargs = true
+		return &Varargs{p.advance().line}
+	case tokOpenBrace:
+		return p.table(p.advance())
+	case tokFunction:
+		keyword := p.advance()
+		keyword.line = p.next.line
+		return p.function(keyword, false)
+	}
+	e, _ := p.chain()
+	return e
+}
+
+// chain parses a name or an expression in parentheses, with all the indexes and calls that follow it.
+func (p *parser) chain() (e Expression, parenthesized bool) {
+	switch p.next.token {
+	case tokName:
+		e = p.resolve(p.advance())
+	case tokOpen:
+		opening := p.advance()
+		e, parenthesized = p.expression(), true
+		p.closing(tokClose, opening)
+		if IsMultiple(e) {
+			e = &First{p.last, e}
+		}
+	default:
+		p.fail("unexpected symbol")
+	}
+	for ; ; parenthesized = false {
+		switch p.next.token {
+		case tokDot:
+			p.advance()
+			e = p.field(e)
+		case tokOpenBracket:
+			key := p.bracketed()
+			e = &Index{p.last, e, key}
+		case tokColon:
+			p.advance()
+			e = p.call(e, p.expect(tokName).text)
+		case tokOpen, tokOpenBrace, tokString:
+			e = p.call(e, "")
+		default:
+			return e, parenthesized
+		}
+	}
+}
+
+func (p *parser) field(table Expression) Expression {
+	name := p.expect(tokName)
+	return &Index{name.line, table, &String{name.line, name.text}}
+}
+
+func (p *parser) bracketed() Expression {
+	p.expect(tokOpenBracket)
+	key := p.expression()
+	p.expect(tokCloseBracket)
+	return key
+}
+
+func (p *parser) call(target Expression, method string) Expression {
+	c := &Call{Position: p.next.line, Target: target, Method: method}
+	switch p.next.token {
+	case tokString, tokOpenBrace:
+		c.Args = []Expression{p.operand()}
+	case tokOpen:
+		if p.next.line != p.last {
+			p.fail("ambiguous syntax (function call x new statement)")
+		}
+		opening := p.advance()
+		if p.next.token != tokClose {
+			c.Args = p.expressions()
+		}
+		p.closing(tokClose, opening)
+	default:
+		p.fail("function arguments expected")
+	}
+	return c
+}
+
+func (p *parser) table(opening lexeme) Expression {
+	t := &Table{Position: opening.line}
+	for more := true; more && p.next.token != tokCloseBrace; more = p.accept(tokComma) || p.accept(tokSemicolon) {
+		var key Expression
+		switch ahead := p.scanner; {
+		case p.next.token == tokOpenBracket:
+			key = p.bracketed()
+			p.expect(tokAssign)
+		case p.next.token == tokName && ahead.scan().token == tokAssign:
+			name := p.advance()
+			key = &String{name.line, name.text}
+			p.advance()
+		}
+		t.Fields = append(t.Fields, Field{key, p.expression()})
+	}
+	p.closing(tokCloseBrace, opening)
+	return t
+}
