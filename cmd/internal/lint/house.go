@@ -67,6 +67,8 @@ func Rondo() Rules {
 			"server/lua":          {"server/lua/bytecode", "server/lua/syntax"},
 			"server/lua/bytecode": {"server/lua/syntax"},
 			"server/lua/syntax":   {},
+			"server/lua/corelib":  {"server/lua"},
+			"server/lua/luatest":  {"server/lua"},
 
 			"resp/internal/tablegen":    {"resp"},
 			"cmd/rondo":                 {"server", "server/command", "server/script", "bench", "conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/benchreport", "cmd/internal/usage"},
