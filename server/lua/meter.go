@@ -82,6 +82,15 @@ func (m *Meter) Charge(n int) {
 // Release reports that the running GoFunc no longer refers to n bytes that it has charged. They still count if the program can reach them.
 func (m *Meter) Release(n int) { m.pinned = max(m.pinned-n, 0) }
 
+// Mark is a point in the charges of the running GoFunc.
+type Mark int
+
+// Mark returns the present point, for ReleaseSince.
+func (m *Meter) Mark() Mark { return Mark(m.pinned) }
+
+// ReleaseSince is Release for all that the running GoFunc has charged since the mark.
+func (m *Meter) ReleaseSince(mark Mark) { m.pinned = min(m.pinned, int(mark)) }
+
 // SetExternal reports how many bytes the host now holds for the program, such as its pending writes.
 func (m *Meter) SetExternal(n int) {
 	if n > m.external {
