@@ -70,6 +70,10 @@ func Rondo() Rules {
 			"server/lua/corelib":  {"server/lua"},
 			"server/lua/luatest":  {"server/lua"},
 
+			"server/lua/cjson":     {"server/lua"},
+			"server/lua/cmsgpack":  {"server/lua"},
+			"server/lua/structlib": {"server/lua"},
+
 			"resp/internal/tablegen":    {"resp"},
 			"cmd/rondo":                 {"server", "server/command", "server/script", "bench", "conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/benchreport", "cmd/internal/usage"},
 			"cmd/internal/advise":       {"cluster", "engine/object"},
