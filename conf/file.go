@@ -50,6 +50,7 @@ func (w *walker) entry(name string, value *yaml.Node, source string) {
 		w.errs = append(w.errs, &Error{Setting: name, Source: source, Unknown: true, Meant: Suggest(name)})
 		return
 	}
+	name = s.Name
 	if earlier, twice := w.values[name]; twice {
 		w.errs = append(w.errs, &Error{Setting: name, Source: source, Expected: "once; it is set at " + earlier.source + " too"})
 		return
@@ -108,8 +109,8 @@ func onOneLine(n *yaml.Node) (string, error) {
 	return string(b), err
 }
 
-// byName is Lookup without Redis's names: flags, variables and keys have one name each.
+// byName is Lookup without Redis's names: flags and keys have one name each, unless the setting has an alias.
 func byName(name string) (Setting, bool) {
 	s, ok := Lookup(name)
-	return s, ok && s.Name == name
+	return s, ok && (s.Name == name || s.Alias && s.Redis == name)
 }

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -34,13 +35,20 @@ func (l Loaded) Source(name string) string {
 // Bind adds --config and a flag for every setting.
 func Bind(flags *pflag.FlagSet) {
 	flags.String(fileFlag, "", fileDoc)
+	aliases := make(map[string]string)
 	for _, s := range Settings() {
 		text := s.Default()
 		f := flags.VarPF(&flagText{text: text, kind: s.flagType()}, s.Name, "", s.usage())
 		if s.Kind == KindBool {
 			f.NoOptDefVal = "yes"
 		}
+		if s.Alias {
+			aliases[s.Redis] = s.Name
+		}
 	}
+	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(cmp.Or(aliases[name], name))
+	})
 }
 
 // Load puts together the values of flags that Bind has made, of env (as

@@ -66,7 +66,7 @@ func setNode(m *yaml.Node, name, text string) {
 	value := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 	for i := 0; i+1 < len(m.Content); i += 2 {
 		key, old := m.Content[i].Value, m.Content[i+1]
-		if key == name {
+		if s, known := byName(key); key == name || known && s.Alias && s.Name == name {
 			value.LineComment, value.HeadComment, value.FootComment = old.LineComment, old.HeadComment, old.FootComment
 			m.Content[i+1] = value
 			return

@@ -26,6 +26,7 @@ type Setting struct {
 	Group   string // heading in the documentation
 	Unit    string // what a bare number counts; empty where a unit must be written or none makes sense
 	Redis   string // name that CONFIG GET and CONFIG SET know it by as well; empty for none
+	Alias   bool   // the flag and the YAML key may have the name Redis too
 	Doc     string // for people, in sentences
 	Runtime bool   // CONFIG SET may change it
 	Secret  bool   // its value is not shown
