@@ -20,7 +20,7 @@ var ErrNotAlone = errors.New("cluster: the node is not alone on its ring")
 type Joint struct {
 	dynamo.Joint
 	Present object.HLC // as in Call
-	// SlotOf returns the slot of a key, for operations that are Open. All lets them touch keys of any partition; else they touch those of the
+	// SlotOf returns the slot of a key, for operations that are Open. All lets them touch and list keys of any partition; else they touch those of the
 	// partitions that Slots are in, and another key is an object.ErrElsewhere to them.
 	SlotOf func(key object.KeyRef) object.Slot
 	All    bool
@@ -59,6 +59,7 @@ func (n *Node) place(j *Joint) error {
 		j.parts = append(j.parts, n.partitionOf(s))
 	}
 	if j.All {
+		j.Keyspace = lockedKeyspace{n, j.SlotOf}
 		for i := range n.partitions {
 			j.parts = append(j.parts, &n.partitions[i])
 		}

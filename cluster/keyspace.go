@@ -33,6 +33,23 @@ type scanRange struct {
 
 // scan is Scan over the slots of a range for which serves returns true; nil means all. next is 0 only at the end of all slots.
 func (n *Node) scan(r scanRange, serves func(object.Slot) bool, fn func(name []byte, t object.Type)) (next uint64, err error) {
+	return n.walkSlots(r, serves, n.scanSlot, func(name []byte, k *object.KeyState) bool {
+		t := k.Type()
+		if t != object.TypeNone {
+			fn(name, t)
+		}
+		return t != object.TypeNone
+	})
+}
+
+// keyVisitor gets key rows, dead or alive, until it returns false.
+type keyVisitor func(object.RowKey, *object.KeyState) bool
+
+// slotReader visits the key rows of one database in a slot, from a key hash on.
+type slotReader func(slot object.Slot, db uint8, keyHash uint64, visit keyVisitor) error
+
+// walkSlots calls fn with the key rows of a range, until fn has returned true about r.count times.
+func (n *Node) walkSlots(r scanRange, serves func(object.Slot) bool, read slotReader, fn func(name []byte, k *object.KeyState) bool) (next uint64, err error) {
 	db, cursor, count := r.db, r.cursor, r.count
 	left, effort := count, count*scanEffort
 	slot, keyHash := cursor>>object.HashBits, cursor&keyHashMask
@@ -44,7 +61,7 @@ func (n *Node) scan(r scanRange, serves func(object.Slot) bool, fn func(name []b
 			continue
 		}
 		stopped := false
-		err := n.scanSlot(object.Slot(slot), db, keyHash, func(rk object.RowKey, k *object.KeyState) bool {
+		err := read(object.Slot(slot), db, keyHash, func(rk object.RowKey, k *object.KeyState) bool {
 			if rk.KeyHash != keyHash && (left <= 0 || effort <= 0) {
 				// Keys with the same key hash are returned together, since a cursor cannot tell them apart.
 				keyHash, stopped = rk.KeyHash, true
@@ -52,9 +69,8 @@ func (n *Node) scan(r scanRange, serves func(object.Slot) bool, fn func(name []b
 			}
 			keyHash = rk.KeyHash
 			effort--
-			if t := k.Type(); t != object.TypeNone {
+			if fn(rk.Ref.Name, k) {
 				left--
-				fn(rk.Ref.Name, t)
 			}
 			return true
 		})
@@ -72,7 +88,7 @@ func (n *Node) scan(r scanRange, serves func(object.Slot) bool, fn func(name []b
 }
 
 // scanSlot calls fn with the key rows of one database in a slot, dead or alive, until fn returns false.
-func (n *Node) scanSlot(slot object.Slot, db uint8, keyHash uint64, fn func(object.RowKey, *object.KeyState) bool) error {
+func (n *Node) scanSlot(slot object.Slot, db uint8, keyHash uint64, fn keyVisitor) error {
 	p := n.partitionOf(slot)
 	if p.unreadable != nil {
 		return p.unreadable
@@ -80,7 +96,14 @@ func (n *Node) scanSlot(slot object.Slot, db uint8, keyHash uint64, fn func(obje
 	p.mu.Lock()
 	tombstone := p.core.DatabaseTombstone(db)
 	p.mu.Unlock()
-	now := n.clock.Read()
+	if err := n.readSlot(slot, db, keyHash, tombstone, n.clock.Read(), fn); err != nil {
+		return err
+	}
+	return n.awaitPartition(p)
+}
+
+// readSlot is scanSlot for a given tombstone of the database and a given time. It takes no mutex.
+func (n *Node) readSlot(slot object.Slot, db uint8, keyHash uint64, tombstone object.Stamp, now object.HLC, fn keyVisitor) error {
 	lo, hi := object.AppendScanKey(nil, slot, db, keyHash), object.AppendDatabaseKey(nil, slot, db+1)
 	err := scanKeys(n.store, lo, hi, func(rk object.RowKey, key, row []byte) (bool, error) {
 		k := object.KeyState{Database: tombstone}
@@ -97,7 +120,7 @@ func (n *Node) scanSlot(slot object.Slot, db uint8, keyHash uint64, fn func(obje
 	if err != nil {
 		return fmt.Errorf("scan slot %d: %w", slot, err)
 	}
-	return n.awaitPartition(p)
+	return nil
 }
 
 // awaitPartition waits until all visible rows of the partition are as durable as the policy says.

@@ -28,6 +28,7 @@ type entry struct {
 	row // for all others; empty for a container without a row of its own
 
 	write     bool // the command changes keys
+	script    bool // it runs a script or a function
 	joins     bool // it may run together with others of its key
 	transient bool // see isTransient
 	family    int
@@ -42,6 +43,8 @@ type dispatchTable struct {
 	refused []*entry
 	// all are all other commands and subcommands, sorted by full name.
 	all []*entry
+	// named has all entries by their full names.
+	named map[string]*entry
 	// listed are the commands that COMMAND lists, sorted by name.
 	listed []*resp.Command
 }
@@ -68,7 +71,7 @@ func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, er
 		}
 		entries[r.name] = e
 	}
-	t := new(dispatchTable)
+	t := &dispatchTable{named: entries}
 	return t, t.fill(entries)
 }
 
@@ -87,9 +90,8 @@ func (t *dispatchTable) fill(entries map[string]*entry) error {
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		e := entries[name]
 		e.write, e.family = e.cmd.Is(resp.Write), familyOf(e.cmd)
-		if e.parse[plainMode] != nil && e.cmd.Is(resp.NoScript) && !e.cmd.Is(resp.ReadOnly) {
-			e.write = true // a script
-		}
+		e.script = e.parse[plainMode] != nil && e.cmd.Is(resp.NoScript)
+		e.write = e.write || e.script && !e.cmd.Is(resp.ReadOnly)
 		e.joins, e.transient = e.mayJoinOthers(), e.isTransient()
 		isSub := strings.Contains(name, "|")
 		if e.refused != "" && !isSub {

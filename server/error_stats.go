@@ -40,19 +40,21 @@ func errorCode(text string) string {
 }
 
 // add counts an error reply by its text.
-func (e *errorStats) add(text string) {
-	code := errorCode(text)
+func (e *errorStats) add(text string) { e.addCode(errorCode(text), 1) }
+
+// addCode counts error replies by their code.
+func (e *errorStats) addCode(code string, count int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if n, known := e.counts[code]; known {
-		e.counts[code] = n + 1
+		e.counts[code] = n + count
 		return
 	}
 	if e.counts == nil {
 		e.counts = make(map[string]int64)
 	}
 	if len(e.counts) < maxErrorCodes {
-		e.counts[strings.Clone(code)] = 1 // a copy, so that the text can be freed
+		e.counts[strings.Clone(code)] = count // a copy, so that the text can be freed
 	}
 }
 

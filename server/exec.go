@@ -32,6 +32,7 @@ type execution struct {
 type result struct {
 	reply resp.Value
 	known outcome
+	lost  bool // the reply is an error of the node
 }
 
 // group holds the operations of a segment on one slot.
@@ -98,7 +99,7 @@ func (x *execution) run() resp.Value {
 			return resp.NilArray()
 		case x.stopped && i > 0: // earlier segments were done already
 			for j := i; j < len(x.queue); j++ {
-				x.replies[j].reply = failed
+				x.replies[j].reply, x.replies[j].lost = failed, true
 			}
 			return x.reply()
 		case failed.IsError():
@@ -216,10 +217,10 @@ func (x *execution) start(g *group) {
 	op, one := command.NewTransaction(g.ops, x.watched), true
 	t.body = &multiBody{commands: g.from, watched: x.watched}
 	script, scripted := command.Inner(op).(*command.Program)
+	options := command.Options{Admission: command.AdmitWhole}
 	if scripted {
-		t.body = &touchedBody{script, t.body}
+		t.body, options = &touchedBody{script, t.body}, x.s.scriptOptions(command.AdmitWhole)
 	}
-	options := x.s.operationOptions(command.AdmitWhole)
 	if x.begun {
 		options.Admission = command.Admitted
 	}
@@ -229,6 +230,7 @@ func (x *execution) start(g *group) {
 		g.slot, one = x.s.slotOf(op)
 		if scripted {
 			script.SetReach(command.ReachMore)
+			one = one && !script.NeedsAll()
 		}
 	}
 	x.s.ready(t, op, g.slot, g.write)
@@ -275,7 +277,7 @@ func (x *execution) settle(g *group, whole bool) (touched bool, failed resp.Valu
 			return false, bad
 		}
 		for _, dst := range g.dst {
-			dst.reply, dst.known = bad, known
+			dst.reply, dst.known, dst.lost = bad, known, true
 		}
 		return false, resp.Value{}
 	}
@@ -322,6 +324,9 @@ func (x *execution) account() {
 			q.e.stats.failed.Add(1)
 			x.s.srv.countError(r.Str)
 		}
+		if q.e.script {
+			x.s.srv.countCalls(x.report(i))
+		}
 		h, m := q.e.hits.Found(x.plans[i].op, q.args, &x.replies[i].reply)
 		hits, misses = hits+h, misses+m
 	}
@@ -335,7 +340,19 @@ func (x *execution) showMonitors() {
 	if !x.s.srv.monitors.active() {
 		return
 	}
-	for _, q := range x.queue {
-		x.s.showMonitors(q.e, q.args)
+	for i, q := range x.queue {
+		if q.e.script {
+			x.s.showScript(q.args, x.report(i))
+		} else {
+			x.s.showMonitors(q.e, q.args)
+		}
 	}
+}
+
+// report returns which commands the script at i ran; nil if its operation failed.
+func (x *execution) report(i int) *command.Report {
+	if x.replies[i].lost {
+		return nil
+	}
+	return x.plans[i].report()
 }

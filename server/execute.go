@@ -105,7 +105,7 @@ func (s *session) run(args [][]byte) {
 
 // execute runs a command whose entry was found.
 func (s *session) execute(e *entry, args [][]byte) {
-	if s.srv.pause.on.Load() && !s.heldBack(e) {
+	if s.srv.pause.on.Load() && !s.heldBack(e, args) {
 		return
 	}
 	if s.tx.open && !e.inMulti {
@@ -125,6 +125,10 @@ func (s *session) execute(e *entry, args [][]byte) {
 		t.silent = s.reply != replyOn
 		s.runOperation(t)
 		s.skipped()
+		if e.script && s.srv.monitors.active() {
+			s.settle()
+			s.showScript(args, t.report())
+		}
 	}
 	s.choiceEnds(e)
 	if s.srv.monitors.active() {
@@ -275,9 +279,9 @@ func (s *session) slotOf(op command.Op) (slot object.Slot, one bool) {
 	return s.srv.opt.Layout.SlotOf(op.Reads().Keys)
 }
 
-// showMonitors sends a command to the clients that have sent MONITOR.
+// showMonitors sends a command to the clients that have sent MONITOR. Scripts have showScript.
 func (s *session) showMonitors(e *entry, args [][]byte) {
-	if e.cmd.Is(resp.SkipMonitor) || e.cmd.Is(resp.Admin) {
+	if e.script || e.cmd.Is(resp.SkipMonitor) || e.cmd.Is(resp.Admin) {
 		return
 	}
 	s.publish(e.cmd, args)

@@ -114,10 +114,12 @@ func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome)
 }
 
 // nodeError returns the reply to a failed operation on the whole keyspace.
-func (s *session) nodeError(err error) resp.Value {
+func (s *session) nodeError(err error) resp.Value { return s.srv.nodeError(err, s.port) }
+
+func (s *Server) nodeError(err error, port mode) resp.Value {
 	if errors.Is(err, cluster.ErrCounting) {
 		return errCounting.Value()
 	}
-	reply, _ := s.srv.callError(err, s.port)
+	reply, _ := s.callError(err, port)
 	return reply
 }

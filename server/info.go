@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // infoSection is one section of INFO.
@@ -26,6 +27,8 @@ type infoReport struct {
 	srv  *Server
 	mode mode
 	port mode // the mode of the listener
+	// pending is what the writes of the calling script add to the counts of keys.
+	pending [object.DBCount]command.KeyCounts
 }
 
 // infoSections returns the sections of INFO in order. A section's name is its title in lower case.
@@ -52,12 +55,16 @@ func infoSections() []infoSection {
 
 // infoCommand is INFO [section ...].
 func infoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	want := chooseSections(args[1:])
 	r := infoReport{srv: s.srv, mode: s.mode, port: s.port}
+	return r.reply(chooseSections(args[1:]))
+}
+
+// reply returns the sections that want selects.
+func (r *infoReport) reply(want func(infoSection) bool) resp.Value {
 	for _, sec := range infoSections() {
 		if want(sec) {
 			r.section(sec.title)
-			sec.write(&r)
+			sec.write(r)
 		}
 	}
 	return resp.Verbatim(r.String())
@@ -96,6 +103,7 @@ func (r *infoReport) keyspace() {
 		return
 	}
 	for db, n := range k.Keyspace() {
+		n.Keys, n.Expires = n.Keys+r.pending[db].Keys, n.Expires+r.pending[db].Expires
 		if n.Keys <= 0 || db != 0 && r.mode == clusterMode {
 			continue
 		}

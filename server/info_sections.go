@@ -99,15 +99,19 @@ func (r *infoReport) memory() {
 	r.bytes("total_system_memory", total)
 	r.int("used_memory_vm_eval", 0)
 	r.bytes("used_memory_lua", 0)
-	r.int("used_memory_scripts_eval", 0)
-	r.int("number_of_cached_scripts", 0)
-	libraries := r.srv.opt.Scripts.Libraries().All()
+	scripts, scriptBytes := r.srv.opt.Scripts.Cached()
+	r.int("used_memory_scripts_eval", int64(scriptBytes))
+	r.int("number_of_cached_scripts", int64(scripts))
+	libraries, libraryBytes := r.srv.opt.Scripts.Libraries().All(), 0
+	for _, lib := range libraries {
+		libraryBytes += len(lib.Source)
+	}
 	r.int("number_of_functions", countFunctions(libraries))
 	r.int("number_of_libraries", int64(len(libraries)))
 	r.int("used_memory_vm_functions", 0)
 	r.bytes("used_memory_vm_total", 0)
-	r.int("used_memory_functions", 0)
-	r.bytes("used_memory_scripts", 0)
+	r.int("used_memory_functions", int64(libraryBytes))
+	r.bytes("used_memory_scripts", int64(scriptBytes+libraryBytes))
 	bound := r.srv.live.Load().Bound
 	r.bytes("maxmemory", bound.Bytes)
 	r.text("maxmemory_policy", cmp.Or(bound.Policy, "noeviction"))

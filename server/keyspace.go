@@ -130,13 +130,18 @@ func flushAllCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // flushKeys removes all keys. SYNC and ASYNC make no difference, since keys are not freed one by one.
 func (s *session) flushKeys(db int, args [][]byte) resp.Value {
-	if len(args) > 2 || len(args) == 2 && !resp.EqualFold(args[1], "sync") && !resp.EqualFold(args[1], "async") {
+	if !flushArgsOK(args) {
 		return resp.ErrSyntax.Value()
 	}
 	if err := s.srv.keys.Flush(s.mode.scope(), db, s.levels.force.Write); err != nil {
 		return s.nodeError(err)
 	}
 	return resp.OK()
+}
+
+// flushArgsOK checks the arguments of FLUSHDB and FLUSHALL.
+func flushArgsOK(args [][]byte) bool {
+	return len(args) == 1 || len(args) == 2 && (resp.EqualFold(args[1], "sync") || resp.EqualFold(args[1], "async"))
 }
 
 // matchesAll reports whether the pattern is "*". It matches every name, while resp.Match does not let "*" match the empty name.

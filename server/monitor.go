@@ -273,3 +273,12 @@ func (f *monitorFeed) take(buf, line []byte) []byte {
 	buf = append(buf, line...)
 	return append(buf, '\r', '\n')
 }
+
+// cutAll disconnects all monitors, because lines were lost.
+func (h *monitorHub) cutAll() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for f := range h.feeds {
+		f.cut()
+	}
+}

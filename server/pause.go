@@ -1,9 +1,12 @@
 package server
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rondokv/rondo/server/command"
 )
 
 // pauseGate is CLIENT PAUSE. It holds commands back until a certain time, or until a client opens it.
@@ -59,8 +62,8 @@ func (g *pauseGate) state(now int64, write bool) (wait int64, changed <-chan str
 
 // heldBack waits while CLIENT PAUSE holds the command back. Earlier commands are answered first. It returns false if the command
 // must not run, because its client has gone meanwhile.
-func (s *session) heldBack(e *entry) (run bool) {
-	write := e.write || e.cmd.Name == "exec" && s.tx.writes
+func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
+	write := mayWrite(e, args) || e.cmd.Name == "exec" && slices.ContainsFunc(s.tx.queue, func(q queued) bool { return mayWrite(q.e, q.args) })
 	if e.cmd.Name == "client|unpause" {
 		return true
 	}
@@ -79,6 +82,15 @@ func (s *session) heldBack(e *entry) (run bool) {
 			return true
 		}
 	}
+}
+
+// mayWrite reports whether CLIENT PAUSE WRITE holds a command back. A script with the flag no-writes runs.
+func mayWrite(e *entry, args [][]byte) bool {
+	if !e.script || !e.write {
+		return e.write
+	}
+	op, _ := e.parse[plainMode](args, 0)
+	return !command.ReadOnly(op)
 }
 
 // block waits until the time has passed, changed is closed, or the server stops. Clients see the connection as blocked meanwhile.

@@ -67,6 +67,7 @@ type step struct {
 	parts    *scattered     // of a command that is split over several slots, which does not use call
 	joint    *cluster.Joint // the same on a node that is alone
 	body     bodyAppender   // of an operation that is more than one command
+	ran      command.Op     // a script that touched no key, and so needed no call
 	panicked *evalPanic
 	events   *KeyEvents // of the server
 	writer   *follower  // who is not told of what the operation changes
@@ -299,7 +300,7 @@ func (t *step) clear() {
 		t.call.Reset()
 	}
 	t.op, t.reply, t.e, t.args, t.parts, t.joint, t.body, t.writer, t.silent = nil, resp.Value{}, nil, nil, nil, nil, nil, nil, false
-	t.level = 0
+	t.level, t.ran = 0, nil
 }
 
 // account adds the chunk to the commands' counters. Equal commands in a row are added together.
@@ -315,6 +316,9 @@ func (s *session) account(took int64) {
 			if t.reply.Kind == resp.KindError {
 				failed++
 				s.srv.countError(t.reply.Str)
+			}
+			if e != nil && e.script {
+				s.srv.countCalls(t.report())
 			}
 			if e != nil && e.hits != command.HitNone {
 				h, m := e.hits.Found(t.op, t.args, &t.reply)

@@ -73,7 +73,7 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 		return ""
 	}
 	if script, ok := command.Inner(op).(*command.Program); ok {
-		x.s.operationOptions(command.Admitted).Apply(script) // a probe writes nothing
+		x.s.scriptOptions(command.Admitted).Apply(script) // a probe writes nothing
 		if reply, ended := x.s.probe(script, x.alone); ended {
 			x.replies[i].reply, p.done = reply, script
 			return ""
@@ -139,4 +139,12 @@ func (t *slotSet) add(slot object.Slot) resp.Error {
 		t.several = true
 	}
 	return ""
+}
+
+// report returns which commands the plan's script ran; nil if it has none. REQUIRES: the transaction is done.
+func (p *plan) report() *command.Report {
+	if p.done != nil {
+		return command.ReportOf(p.done)
+	}
+	return command.ReportOf(p.op)
 }

@@ -18,12 +18,12 @@ func pubsubRows() []row {
 		{name: "publish", run: publishCommand},
 		{name: "spublish", run: publishCommand},
 
-		{name: "pubsub|channels", run: pubsubChannels},
+		{name: "pubsub|channels", run: pubsubCommand},
 		{name: "pubsub|help", run: helpCommand},
-		{name: "pubsub|numpat", run: pubsubNumPat},
-		{name: "pubsub|numsub", run: pubsubNumSub},
-		{name: "pubsub|shardchannels", run: pubsubChannels},
-		{name: "pubsub|shardnumsub", run: pubsubNumSub},
+		{name: "pubsub|numpat", run: pubsubCommand},
+		{name: "pubsub|numsub", run: pubsubCommand},
+		{name: "pubsub|shardchannels", run: pubsubCommand},
+		{name: "pubsub|shardnumsub", run: pubsubCommand},
 	}
 }
 
@@ -150,34 +150,36 @@ func publishCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	return resp.Int(int64(own + others))
 }
 
-func pubsubChannels(s *session, c *resp.Command, args [][]byte) resp.Value {
-	if len(args) > 3 {
-		return resp.SubcommandSyntax(args[0], args[1]).Value()
-	}
-	var all []resp.Value
-	for _, name := range s.srv.hub.list(topicOf(c), s.mode == plainMode) {
-		if len(args) < 3 || resp.Match(args[2], []byte(name), false) {
-			all = append(all, resp.BulkString(name))
-		}
-	}
-	return resp.Array(all...)
+func pubsubCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
+	return s.srv.hub.describe(c, args, s.mode == plainMode)
 }
 
-func pubsubNumSub(s *session, c *resp.Command, args [][]byte) resp.Value {
+// describe runs a subcommand of PUBSUB other than HELP. With whole it counts the subscribers of other nodes too.
+func (h *hub) describe(c *resp.Command, args [][]byte, whole bool) resp.Value {
 	t := topicOf(c)
 	var all []resp.Value
-	for _, name := range args[2:] {
-		n := s.srv.hub.clients(t, name)
-		if s.mode == plainMode {
-			n += s.srv.hub.exchange.Clients(t, string(name))
+	switch c.Name {
+	case "pubsub|numpat":
+		return resp.Int(int64(len(h.list(pubsub.Pattern, whole))))
+	case "pubsub|numsub", "pubsub|shardnumsub":
+		for _, name := range args[2:] {
+			n := h.clients(t, name)
+			if whole {
+				n += h.exchange.Clients(t, string(name))
+			}
+			all = append(all, resp.Bulk(name), resp.Int(int64(n)))
 		}
-		all = append(all, resp.Bulk(name), resp.Int(int64(n)))
+	default:
+		if len(args) > 3 {
+			return resp.SubcommandSyntax(args[0], args[1]).Value()
+		}
+		for _, name := range h.list(t, whole) {
+			if len(args) < 3 || resp.Match(args[2], []byte(name), false) {
+				all = append(all, resp.BulkString(name))
+			}
+		}
 	}
 	return resp.Array(all...)
-}
-
-func pubsubNumPat(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Int(int64(len(s.srv.hub.list(pubsub.Pattern, s.mode == plainMode))))
 }
 
 // appendSubscription appends the reply to a change of one subscription; name nil: there was none.

@@ -11,14 +11,15 @@ import (
 // runScript starts the script of a step.
 func (s *session) runScript(t *step, script *command.Program) {
 	alone, declared := s.ring.alone(), len(script.Reads().Keys) > 0
-	options := s.operationOptions(command.AdmitEach)
+	options := s.scriptOptions(command.AdmitEach)
 	options.Apply(script)
 	if reply, ended := s.probe(script, alone); ended {
 		command.Conclude(script)
-		t.reply = reply
+		t.reply, t.ran = reply, script
 		return
 	}
 	slot, one := s.slotOf(script)
+	one = one && !script.NeedsAll()
 	bad := s.ring.refuses(script) // it may have found its first key by now
 	switch {
 	case bad != "":
@@ -57,9 +58,23 @@ func (s *session) probe(script *command.Program, alone bool) (reply resp.Value, 
 	return t.reply, !m.WantsMore() && !script.Elsewhere()
 }
 
-// operationOptions returns the options of a script or transaction of this client.
-func (s *session) operationOptions(a command.Admission) command.Options {
-	return command.Options{Admission: a, NoChannels: !s.rights.Channels}
+// scriptOptions returns the options of a script of this client, or of a transaction with scripts.
+func (s *session) scriptOptions(a command.Admission) command.Options {
+	return command.Options{
+		Admission: a, NoChannels: !s.rights.Channels, Report: true, Monitored: s.srv.monitors.active(),
+		ClusterPort: s.port == clusterMode, ClusterMode: s.mode == clusterMode,
+	}
+}
+
+// report returns which commands the step's script ran; nil if it did not run, or its outcome is unknown. REQUIRES: the step is settled.
+func (t *step) report() *command.Report {
+	switch {
+	case t.ran != nil:
+		return command.ReportOf(t.ran)
+	case t.op == nil || t.call.Err != nil || t.joint != nil && t.joint.Err != nil:
+		return nil
+	}
+	return command.ReportOf(t.op)
 }
 
 // conclude sends the messages of a script that this node has run.

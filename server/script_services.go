@@ -1,7 +1,13 @@
 package server
 
 import (
+	"bytes"
+	"math"
+	"slices"
+	"strconv"
+
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -19,10 +25,123 @@ func scriptServices(s *Server) command.Services {
 			s.hub.publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
 		},
 		Subscribers: func(shard bool, channel []byte) int { return s.hub.clients(topic(shard), channel) },
-		Run: func(_ *command.Caller, cmd *resp.Command, _ [][]byte) resp.Value {
-			return resp.NotSupported(cmd.Name, whyNotInScripts).Value()
+		Run: func(c *command.Caller, cmd *resp.Command, args [][]byte) resp.Value {
+			return scriptCall{s, c, cmd, args}.run()
 		},
 	}
 }
 
-const whyNotInScripts = "in scripts there are the commands on keys, and PUBLISH, SPUBLISH, PING, ECHO, TIME and SELECT; a script is one operation on keys of one slot"
+// scriptCall is a script's call of a command that is not an operation on keys. It runs with partitions locked, perhaps at another node
+// than the client's, and perhaps several times.
+type scriptCall struct {
+	srv    *Server
+	caller *command.Caller
+	cmd    *resp.Command
+	args   [][]byte
+}
+
+const (
+	whyNotInScripts = "send it as a command of its own, not from a script"
+	whyNoKeyspace   = "in a cluster a script reaches the keys of one slot only; send the command outside the script, and pass the keys to the script"
+	whyNoRingInfo   = "the section Ring is not available in scripts; send INFO ring as a command of its own"
+)
+
+func (c scriptCall) run() resp.Value {
+	switch c.cmd.Name {
+	case "keys":
+		return c.onKeyspace(c.keys)
+	case "scan":
+		o, bad := parseScan(c.args)
+		if bad != "" {
+			return bad.Value()
+		}
+		return c.onKeyspace(func(all *command.Keyspace) (resp.Value, error) { return c.scan(all, &o) })
+	case "dbsize":
+		return c.onKeyspace(c.size)
+	case "randomkey":
+		return c.onKeyspace(c.randomKey)
+	case "flushdb", "flushall":
+		if !flushArgsOK(c.args) {
+			return resp.ErrSyntax.Value()
+		}
+		return c.onKeyspace(c.flush)
+	case "info":
+		return c.info()
+	case "pubsub|channels", "pubsub|shardchannels", "pubsub|numsub", "pubsub|shardnumsub", "pubsub|numpat":
+		return c.srv.hub.describe(c.cmd, c.args, !c.caller.Options().ClusterMode)
+	}
+	return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
+}
+
+func modeOf(cluster bool) mode {
+	if cluster {
+		return clusterMode
+	}
+	return plainMode
+}
+
+// onKeyspace runs a command on all keys, which only a standalone node can do.
+func (c scriptCall) onKeyspace(run func(*command.Keyspace) (resp.Value, error)) resp.Value {
+	all := c.caller.Keyspace()
+	if all == nil {
+		return resp.NotSupported(c.cmd.Name, whyNoKeyspace).Value()
+	}
+	reply, err := run(all)
+	if err != nil {
+		return c.srv.nodeError(err, modeOf(c.caller.Options().ClusterPort))
+	}
+	return reply
+}
+
+// list returns the names that a scan finds, and its next cursor.
+func (c scriptCall) list(all *command.Keyspace, o *scanOptions) (names []resp.Value, next uint64, err error) {
+	next, err = all.Scan(c.caller.DB(), o.cursor, o.count, func(name []byte, t object.Type) (kept int) {
+		if !o.wants(name, t) {
+			return 0
+		}
+		names = append(names, resp.Bulk(bytes.Clone(name)))
+		return len(name) + 32
+	})
+	return names, next, err
+}
+
+func (c scriptCall) keys(all *command.Keyspace) (resp.Value, error) {
+	names, _, err := c.list(all, &scanOptions{count: math.MaxInt, pattern: append([]byte{}, c.args[1]...)}) // never nil, which matches all
+	return resp.Array(names...), err
+}
+
+func (c scriptCall) scan(all *command.Keyspace, o *scanOptions) (resp.Value, error) {
+	names, next, err := c.list(all, o)
+	return resp.Array(resp.BulkString(strconv.FormatUint(next, 10)), resp.Array(names...)), err
+}
+
+func (c scriptCall) size(all *command.Keyspace) (resp.Value, error) {
+	n, err := all.Size(c.caller.DB())
+	return resp.Int(n), err
+}
+
+func (c scriptCall) randomKey(all *command.Keyspace) (resp.Value, error) {
+	name, ok, err := all.Random(c.caller.DB())
+	if !ok {
+		return resp.Nil(), err
+	}
+	return resp.Bulk(name), err
+}
+
+func (c scriptCall) flush(all *command.Keyspace) (resp.Value, error) {
+	dbs := object.DBSetOf(c.caller.DB())
+	if c.cmd.Name == "flushall" {
+		dbs = 1<<object.DBCount - 1
+	}
+	return resp.OK(), all.Flush(dbs)
+}
+
+// info leaves out the section Ring, whose figures need the locks of the partitions.
+func (c scriptCall) info() resp.Value {
+	if slices.ContainsFunc(c.args[1:], func(name []byte) bool { return resp.EqualFold(name, "ring") }) {
+		return resp.NotSupported(c.cmd.Name, whyNoRingInfo).Value()
+	}
+	o, want := c.caller.Options(), chooseSections(c.args[1:])
+	r := infoReport{srv: c.srv, mode: modeOf(o.ClusterMode), port: modeOf(o.ClusterPort), pending: *c.caller.Pending()}
+	return r.reply(func(s infoSection) bool { return s.title != "Ring" && want(s) })
+}

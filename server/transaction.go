@@ -10,8 +10,7 @@ import (
 // transaction is the state of MULTI and WATCH on one connection.
 type transaction struct {
 	open   bool
-	failed bool // a command could not be queued, so EXEC will fail
-	writes bool
+	failed bool  // a command could not be queued, so EXEC will fail
 	alone  bool  // the node was alone at MULTI, so the queue may use any slots and must run as one operation
 	db     uint8 // of the next command, once those of the queue have run
 	queue  []queued
@@ -78,7 +77,6 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 	}
 	if !s.tx.failed { // a transaction that will fail needs no queue
 		s.tx.queue = append(s.tx.queue, queued{e, args})
-		s.tx.writes = s.tx.writes || e.write
 		s.holdInTransaction(args)
 		s.showTransaction()
 	}

@@ -83,7 +83,7 @@ func (x *Execution) wantsMore() error {
 func (x *Execution) Release() {
 	x.clear()
 	x.arena.Reset()
-	x.released, x.in.Load = true, nil
+	x.released, x.in.Load, x.in.Keyspace = true, nil, nil
 	x.mutation.Reset()
 	if cap(x.View.Keys) > maxIdleKeys {
 		x.View.Keys = nil

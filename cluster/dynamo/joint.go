@@ -19,6 +19,8 @@ type Joint struct {
 	Partitions []*Partition  // no two equal
 	// Locate returns the slot of a key and its place in Partitions, -1 for none. Only operations that are Open need it.
 	Locate func(object.KeyRef) (object.Slot, int)
+	// Keyspace is Input.Keyspace. REQUIRES: it is nil unless Partitions are all partitions.
+	Keyspace object.Keyspace
 }
 
 // Begin runs the operation. It is Finished then, but not stored: the driver asks every partition for its Ready, stores the Writes of all
@@ -44,14 +46,14 @@ func (j *Joint) Begin() {
 			if r.Err = j.locate(&reads); r.Err != nil {
 				return
 			}
-			r.exec.in.Load = j.grow
+			r.exec.in.Load, r.exec.in.Keyspace = j.grow, j.Keyspace
 		}
 		if r.Err = j.load(&reads); r.Err == nil {
 			stamp, r.Err = first.evaluate(r, &reads)
 		}
 	}
 	if reads.Open {
-		r.exec.in.Load = nil
+		r.exec.in.Load, r.exec.in.Keyspace = nil, nil
 		reads = r.Op.Reads()
 	}
 	if r.Err != nil {

@@ -31,18 +31,18 @@ func (m *memory) Held() int { return m.held }
 // hold adds to the bytes of writes and messages, and ends a script that has too many.
 func (m *memory) hold(n int) {
 	m.held += n
-	m.CheckSize(m.held)
+	m.checkSize(m.held)
 }
 
-// CheckSize ends the running script if n bytes are over its limit.
-func (m *memory) CheckSize(n int) {
+// checkSize ends the running script if n bytes are over its limit.
+func (m *memory) checkSize(n int) {
 	if m.limiter != nil && n > m.limiter.MaxMemory() {
 		panic(m.limiter.TooLarge())
 	}
 }
 
 // checkLoad ends the running script if it may not load n more bytes.
-func (m *memory) checkLoad(n int) { m.CheckSize((m.loaded + n) / loadFactor) }
+func (m *memory) checkLoad(n int) { m.checkSize((m.loaded + n) / loadFactor) }
 
 // setLoaded records how many bytes of a key are in the view.
 func (m *memory) setLoaded(d *draft, n int) {

@@ -35,6 +35,8 @@ type Program struct {
 	now       int64 // of the first evaluation, in ms
 	rand      uint64
 	elsewhere bool
+	needsAll  bool       // see NeedsAll
+	listed    int        // how many keys the last evaluation has scanned
 	refused   resp.Error // the program was ended: it would be again
 	after     []func()   // of the last evaluation, if it came to its end
 }
@@ -68,6 +70,8 @@ type Steps struct {
 	calls    int
 	admitted bool // maxmemory refuses nothing from here on
 	place    []int32
+	pending  *pending
+	keyspace *Keyspace
 	wanted   object.ReadSet
 	view     object.View
 	own      object.Mutation
@@ -144,7 +148,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	if !p.began {
 		p.began, p.now, p.rand = true, in.Now(), in.Rand
 	}
-	p.elsewhere, p.events = false, p.events[:0]
+	p.elsewhere, p.events, p.listed = false, p.events[:0], 0
 	if p.refused != "" {
 		return p.refused.Value()
 	}
@@ -378,7 +382,7 @@ func (s *Steps) step(op Op) (reply resp.Value, done bool) {
 	if s.own.WantsMore() {
 		return reply, false
 	}
-	s.CheckSize(s.own.Refused())
+	s.checkSize(s.own.Refused())
 	object.PrepareChanges(s.own.Changes, func(key int) *object.KeyState { return &s.drafts[s.place[key]].KeyState })
 	for _, c := range s.own.Changes {
 		c.Key, c.Tick = int(s.place[c.Key]), s.tick
@@ -402,7 +406,7 @@ func (s *Steps) nextTick() {
 	if s.p.ticks >= maxTicks {
 		panic(ErrManyWrites)
 	}
-	s.p.ticks *= 16
+	s.p.ticks = max(16*s.p.ticks, min(2*s.p.listed, maxTicks/4)) // a script that lists keys tends to write each, and every rerun lists them again
 	panic(more{again: true})
 }
 
@@ -413,10 +417,11 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 	}
 	var keys []object.KeyRef
 	var layout Layout
+	needsAll := false
 	for _, op := range ops {
 		keys = append(keys, op.Reads().Keys...)
 		if script := programOf(op); script != nil {
-			layout = script.layout
+			layout, needsAll = script.layout, needsAll || script.needsAll
 		}
 	}
 	for i := range watched {
@@ -439,7 +444,7 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 		}
 		return resp.Array(replies...)
 	})
-	p.parts = ops
+	p.parts, p.needsAll = ops, needsAll
 	return p.In(layout)
 }
 

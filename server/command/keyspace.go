@@ -1,0 +1,231 @@
+package command
+
+import (
+	"bytes"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// Keyspace is the set of all keys as a script sees it: the stored keys, with the writes of its operation so far. The operation has locked
+// all partitions, so no other client changes a key meanwhile.
+type Keyspace struct {
+	s      *Steps
+	stored object.Keyspace
+	// bySlot has the keys that the operation has written. Scan takes them from here and not from the store.
+	bySlot map[slotOfDB][]writtenKey
+	placed int // so many of pending.keys are in bySlot
+}
+
+type slotOfDB struct {
+	db   uint8
+	slot uint64
+}
+
+type writtenKey struct {
+	index  int // among the program's keys
+	cursor uint64
+}
+
+// scanChunk is how many keys are read between two checks of the script's time.
+const scanChunk = 1000
+
+// Keyspace returns all keys; nil in a cluster, where no node can lock them. On a standalone node it ends an evaluation that has not locked
+// all partitions, and the script runs again.
+func (s *Steps) Keyspace() *Keyspace {
+	switch {
+	case s.p.reach == ReachSlot:
+		return nil
+	case s.in.Keyspace == nil:
+		s.p.needsAll = true
+		panic(more{})
+	case s.keyspace == nil:
+		s.keyspace = &Keyspace{s: s, stored: s.in.Keyspace, bySlot: make(map[slotOfDB][]writtenKey)}
+	}
+	return s.keyspace
+}
+
+// NeedsAll reports whether the program must run with all partitions locked.
+func (p *Program) NeedsAll() bool { return p.needsAll }
+
+// Size returns what DBSIZE replies.
+func (k *Keyspace) Size(db uint8) (int64, error) {
+	n, err := k.stored.Size(db)
+	return n + k.s.Pending()[db].Keys, err
+}
+
+// Scan calls fn for about count keys of db from cursor on, and returns the next cursor, 0 at the end. name is valid during fn only. fn
+// returns how many bytes it keeps; the script is ended when their sum is over its limit.
+func (k *Keyspace) Scan(db uint8, cursor uint64, count int, fn func(name []byte, t object.Type) (kept int)) (next uint64, err error) {
+	size := 0
+	for count > 0 {
+		chunk := min(count, scanChunk)
+		cursor, err = k.scan(db, cursor, chunk, func(name []byte, t object.Type) {
+			if t != object.TypeNone {
+				size += fn(name, t)
+			}
+		})
+		k.s.checkSize(size)
+		if count -= chunk; err != nil || cursor == 0 {
+			break
+		}
+	}
+	return cursor, err
+}
+
+// scan is Scan for one chunk. It also passes expired keys that are still counted, with TypeNone.
+func (k *Keyspace) scan(db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error) {
+	s := k.s
+	s.checkStopped()
+	k.update()
+	now := s.in.Stamp.Tick(s.tick).HLC
+	next, err = k.stored.Scan(db, cursor, count, now, func(name []byte, t object.Type) {
+		s.p.listed++
+		if i, touched := s.p.union.find(object.KeyRef{DB: db, Name: name}); !touched || !s.pending.has(int(i)) {
+			fn(name, t)
+		}
+	})
+	if err != nil || len(k.bySlot) == 0 {
+		return next, err
+	}
+	end := next
+	if end == 0 {
+		end = object.SlotCount << object.HashBits
+	}
+	for slot := cursor >> object.HashBits; slot <= (end-1)>>object.HashBits; slot++ {
+		for _, w := range k.bySlot[slotOfDB{db, slot}] {
+			if w.cursor < cursor || w.cursor >= end {
+				continue
+			}
+			if state := s.drafts[w.index].at(now); state.Row.Stored(state.Database) {
+				fn(s.p.union.keys[w.index].Name, state.Type())
+			}
+		}
+	}
+	return next, nil
+}
+
+// update adds the newly written keys to bySlot.
+func (k *Keyspace) update() {
+	k.s.Pending()
+	for _, i := range k.s.pending.keys[k.placed:] {
+		key := k.s.p.union.keys[i]
+		cursor := k.stored.Cursor(key)
+		at := slotOfDB{key.DB, cursor >> object.HashBits}
+		k.bySlot[at] = append(k.bySlot[at], writtenKey{i, cursor})
+	}
+	k.placed = len(k.s.pending.keys)
+}
+
+// Random returns a random key of db; false if it has none. It draws a slot, and then a place in the first slot from there on that has keys.
+func (k *Keyspace) Random(db uint8) (name []byte, ok bool, err error) {
+	k.s.calls++
+	random := draw(k.s.p.rand, k.s.calls)
+	from := random % (object.SlotCount << object.HashBits)
+	if name, ok, err = k.first(db, from); err == nil && !ok {
+		name, ok, err = k.first(db, 0)
+	}
+	if err != nil || !ok {
+		return nil, false, err
+	}
+	slot := k.stored.Cursor(object.KeyRef{DB: db, Name: name}) >> object.HashBits
+	if other, found, err := k.first(db, slot<<object.HashBits|draw(random, 0)>>(64-object.HashBits)); err != nil || found {
+		return other, found, err
+	}
+	return name, true, nil
+}
+
+// first returns the key of db with the least cursor from a cursor on.
+func (k *Keyspace) first(db uint8, cursor uint64) (name []byte, ok bool, err error) {
+	var least uint64
+	for count := 1; ; count = min(2*count, scanChunk) {
+		cursor, err = k.Scan(db, cursor, count, func(found []byte, _ object.Type) int {
+			if at := k.stored.Cursor(object.KeyRef{DB: db, Name: found}); !ok || at < least {
+				name, ok, least = bytes.Clone(found), true, at
+			}
+			return 0
+		})
+		if err != nil || ok || cursor == 0 {
+			return name, ok, err
+		}
+	}
+}
+
+// Flush deletes the keys of some databases one by one, as a write of the script. As in Redis, it causes no keyspace notifications.
+func (k *Keyspace) Flush(dbs object.DBSet) error {
+	var all dropKeys
+	for db := range dbs.All() {
+		for cursor, more := uint64(0), true; more; more = cursor != 0 {
+			var err error
+			cursor, err = k.scan(db, cursor, scanChunk, func(name []byte, _ object.Type) {
+				all = append(all, object.KeyRef{DB: db, Name: bytes.Clone(name)})
+			})
+			if err != nil {
+				return err
+			}
+			k.s.checkSize(len(all) * keyCost / loadFactor)
+		}
+	}
+	k.s.Admit()
+	k.s.Call(all)
+	return nil
+}
+
+// dropKeys deletes keys, expired ones too.
+type dropKeys []object.KeyRef
+
+// Reads implements Op.
+func (o dropKeys) Reads() object.ReadSet { return object.ReadSet{Keys: o} }
+
+// Eval implements Op.
+func (o dropKeys) Eval(_ *object.Input, _ *object.View, m *object.Mutation) resp.Value {
+	for i := range o {
+		m.Delete(i)
+	}
+	return resp.OK()
+}
+
+// KeyCounts are the number of keys of a database, and of those that have an expiry.
+type KeyCounts struct{ Keys, Expires int64 }
+
+// pending says which keys an evaluation has written. It is brought up to date only when a script asks about the keyspace.
+type pending struct {
+	changes int               // so many changes were taken into account
+	keys    []int             // in the order of their first write
+	counted map[int]KeyCounts // what each of keys counts now
+	delta   [object.DBCount]KeyCounts
+}
+
+func (p *pending) has(key int) bool {
+	_, ok := p.counted[key]
+	return ok
+}
+
+func countsOf(k *object.KeyState) (n KeyCounts) {
+	if k.Row.Stored(k.Database) {
+		if n.Keys = 1; k.ExpiresEver() {
+			n.Expires = 1
+		}
+	}
+	return n
+}
+
+// Pending returns by how much the operation's writes so far change the counts of each database.
+func (s *Steps) Pending() *[object.DBCount]KeyCounts {
+	if s.pending == nil {
+		s.pending = &pending{counted: make(map[int]KeyCounts)}
+	}
+	p := s.pending
+	for ; p.changes < len(s.m.Changes); p.changes++ {
+		i := s.m.Changes[p.changes].Key
+		before, known := p.counted[i]
+		if !known {
+			before, p.keys = countsOf(&s.v.Keys[i]), append(p.keys, i)
+		}
+		after, delta := countsOf(&s.drafts[i].KeyState), &p.delta[s.p.union.keys[i].DB]
+		delta.Keys += after.Keys - before.Keys
+		delta.Expires += after.Expires - before.Expires
+		p.counted[i] = after
+	}
+	return &p.delta
+}

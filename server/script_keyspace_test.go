@@ -1,0 +1,184 @@
+package server
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// listKeys defines Lua functions that return all keys, sorted: keys() by KEYS, scan(count) by a loop of SCAN.
+const listKeys = `
+local function keys() local all = redis.call('keys', '*') table.sort(all) return all end
+local function scan(count, ...)
+	local all, cursor = {}, '0'
+	repeat
+		local page = redis.call('scan', cursor, 'count', count, ...)
+		cursor = page[1]
+		for _, k in ipairs(page[2]) do all[#all+1] = k end
+	until cursor == '0'
+	table.sort(all)
+	return all
+end
+`
+
+func TestScriptsSeeTheirWritesInTheKeyspace(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	c.want("[[] [] :0 nil]", "EVAL", listKeys+"return {keys(), scan(1), redis.call('dbsize'), redis.call('randomkey')}", "0")
+	c.do("MSET", "kept", "1", "deleted", "1", "retyped", "1", "renamed", "1")
+	c.do("SADD", "emptied", "a")
+	c.want(`[["kept" "new" "retyped" "to"] ["new" "retyped"] :4 []]`, "EVAL", listKeys+`
+		redis.call('del', 'deleted', 'retyped') redis.call('srem', 'emptied', 'a') redis.call('rename', 'renamed', 'to')
+		redis.call('hset', 'retyped', 'f', 1) redis.call('hset', 'new', 'f', 1) redis.call('set', 'brief', 1) redis.call('del', 'brief')
+		redis.call('select', 1) redis.call('set', 'other', 1) redis.call('select', 0)
+		return {keys(), scan(1, 'type', 'hash'), redis.call('dbsize'), redis.call('keys', '')}`, "0")
+	c.want(":4", "DBSIZE")
+	c.want(`["kept"]`, "EVAL_RO", "return redis.call('keys', 'k*')", "1", "to")
+
+	c.queue([]string{"SET", "queued", "1", "EX", "100"}, []string{"EVAL", "return redis.call('keys', 'q*')", "0"}, []string{"DEL", "queued"},
+		[]string{"EVAL", "return redis.call('dbsize')", "0"})
+	c.want(`[OK ["queued"] :1 :4]`, "EXEC")
+	c.queue([]string{"EVAL", "return redis.call('dbsize')", "0"})
+	c.want("[:4]", "EXEC")
+
+	c.want(`"keys=5,expires=1"`, "EVAL", "redis.call('setex', 'x', 100, 1) return redis.call('info', 'keyspace'):match('keys=%d+,expires=%d+')", "0")
+	c.want(":5", "EVAL", "local n = 0 while true do local k = redis.call('randomkey') if not k then return n end n = n + redis.call('del', k) end", "0")
+	c.want(":0", "DBSIZE")
+}
+
+// Random writes, compared with what the script has noted in a table, and with the node's answers afterwards.
+func TestScriptKeyspaceAgainstAModel(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	random := rand.New(rand.NewPCG(1, 2))
+	for round := range 20 {
+		args := []string{"EVAL", listKeys + `
+			local model = {}
+			for _, k in ipairs(keys()) do model[k] = true end
+			for i = 1, #ARGV, 2 do
+				local op, k = ARGV[i], ARGV[i+1]
+				if op == '0' then redis.call('set', k, 1) model[k] = true
+				elseif op == '1' then redis.call('del', k) redis.call('sadd', k, 1) model[k] = true
+				elseif op == '2' then redis.call('unlink', k) model[k] = nil
+				elseif op == '3' then if redis.pcall('srem', k, 1) == 1 then model[k] = nil end
+				else
+					local want = {}
+					for name in pairs(model) do want[#want+1] = name end
+					table.sort(want)
+					assert(table.concat(want, ' ') == table.concat(scan(1 + i % 7), ' '), 'SCAN')
+					assert(#want == redis.call('dbsize'), 'DBSIZE')
+					assert(#want == 0 or model[redis.call('randomkey')], 'RANDOMKEY')
+				end
+			end
+			return keys()`, "0"}
+		for range 60 {
+			args = append(args, strconv.Itoa(random.IntN(5)), fmt.Sprintf("{%d}%d", random.IntN(6), random.IntN(8)))
+		}
+		got := c.do(args...)
+		if got.IsError() {
+			t.Fatalf("round %d: %s", round, got.Str)
+		}
+		c.want(show(got), "EVAL", listKeys+"return keys()", "0")
+		c.want(fmt.Sprint(":", len(got.Elems)), "DBSIZE")
+	}
+}
+
+func TestScriptsDeleteByPattern(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	for _, source := range []string{
+		"local n = 0 for _, k in ipairs(redis.call('keys', 'a:*')) do n = n + redis.call('del', k) end return n",
+		"local all = redis.call('keys', 'a:*') local n = 0 for i = 1, #all, 500 do n = n + redis.call('del', unpack(all, i, math.min(i+499, #all))) end return n",
+		`local n, cursor = 0, '0'
+		repeat
+			local page = redis.call('scan', cursor, 'match', 'a:*', 'count', 100)
+			cursor = page[1]
+			if #page[2] > 0 then n = n + redis.call('unlink', unpack(page[2])) end
+		until cursor == '0'
+		return n`,
+	} {
+		c.do("EVAL", "for i = 1, 3000 do redis.call('mset', 'a:'..i, i, 'b:'..i, i) end", "0")
+		c.want(":3000", "EVAL", source, "0")
+		c.want(":3000", "DBSIZE")
+		c.want("[]", "KEYS", "a:*")
+	}
+}
+
+func TestScriptsFlush(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	c.want("OK", "EVAL", "return redis.call('flushdb')", "0")
+	c.do("EVAL", "redis.call('mset', 'a', 1, 'b', 2) redis.call('sadd', 's', 1) redis.call('select', 15) redis.call('set', 'a', 1)", "0")
+	c.wantPrefix("-ERR syntax error", "EVAL", "return redis.call('flushdb', 'now')", "0")
+	c.wantPrefix("-ERR Write commands are not allowed", "EVAL_RO", "return redis.call('flushdb')", "0")
+	c.want(`[["after"] :1 nil]`, "EVAL", `redis.call('set', 'before', 1) redis.call('flushdb', 'async') redis.call('set', 'after', 1)
+		return {redis.call('keys', '*'), redis.call('dbsize'), redis.call('get', 'a')}`, "0")
+	c.want(`["after"]`, "KEYS", "*")
+	c.do("SELECT", "15")
+	c.want(":1", "DBSIZE")
+	c.want("OK", "EVAL", "redis.call('select', 3) return redis.call('flushall')", "0")
+	c.want(":0", "DBSIZE")
+}
+
+// No client changes a key between the commands of a script that lists keys.
+func TestScriptsThatListKeysAreIsolated(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	var movers sync.WaitGroup
+	for i := range 3 {
+		mover := r.dial(r.forward)
+		mover.do("SET", fmt.Sprint(i, ":", 0), "v")
+		movers.Go(func() {
+			for j := range 200 {
+				mover.want("OK", "RENAME", fmt.Sprint(i, ":", j), fmt.Sprint(i, ":", j+1))
+			}
+		})
+	}
+	for range 100 {
+		c.want("[:3 :3 :3]", "EVAL", listKeys+"return {redis.call('exists', unpack(keys())), #scan(1), redis.call('dbsize')}", "0")
+	}
+	movers.Wait()
+}
+
+func TestListingKeysCountsAgainstScriptMemory(t *testing.T) {
+	r := newRig(t, scriptMemory(1<<20))
+	c := r.dial(r.forward)
+	for i := range 40 {
+		c.do("SET", strings.Repeat("k", 30_000)+strconv.Itoa(i), "v")
+	}
+	c.wantPrefix("-"+tookMore, "EVAL", "return #redis.call('keys', '*')", "0")
+	c.want(":4", "EVAL", "return #redis.call('keys', '*0')", "0")
+}
+
+func TestClusterRefusesTheKeyspaceToScripts(t *testing.T) {
+	for _, r := range newTown(t, 3, 2).servers {
+		c := r.dial(r.forward)
+		for _, call := range []string{"'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'flushdb'", "'flushall'"} {
+			for _, before := range []string{"", "redis.call('set', 'k', 1) "} {
+				if reply := c.do("EVAL", before+"return redis.call("+call+")", "0"); !strings.Contains(reply.Str, whyNoKeyspace) {
+					t.Errorf("%s: %s", call, show(reply))
+				}
+			}
+		}
+	}
+}
+
+func TestScriptsCallInfoAndPubSub(t *testing.T) {
+	atEveryNode(t, func(t *testing.T, r *rig) {
+		c, listener := r.dial(r.forward), r.dial(r.forward)
+		channel := r.forward
+		listener.do("SUBSCRIBE", channel)
+		const touch = "redis.call('set', 'k', 1) " // INFO then runs with the key's partition locked
+		c.want(`["7.0.15" "standalone"]`, "EVAL", touch+"return {redis.call('info', 'everything'):match('redis_version:(%S+).*redis_mode:(%S+)')}", "0")
+		c.wantPrefix("-ERR INFO is not supported", "EVAL", touch+"return redis.call('info', 'ring')", "0")
+		c.want(fmt.Sprintf("[%q :1]", channel), "EVAL", touch+"return redis.call('pubsub', 'numsub', ARGV[1])", "0", channel)
+	})
+}
+
+func TestFirstCommandOfAScriptSpansSlots(t *testing.T) {
+	r := newRig(t)
+	r.dial(r.forward).want("OK", "EVAL", "return redis.call('mset', 'a', 1, 'b', 2)", "0")
+}

@@ -1,0 +1,58 @@
+package server
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/server/command"
+)
+
+// The client's node counts and shows the commands of a script once the script is done, wherever and however often it was evaluated.
+
+// countCalls adds the commands of a script to the statistics. They have no time of their own, since the script counts it. r may be nil.
+func (s *Server) countCalls(r *command.Report) {
+	if r == nil {
+		return
+	}
+	var calls int64
+	for _, c := range r.Commands {
+		if e := s.table.named[c.Name]; e != nil {
+			e.stats.calls.Add(c.Calls)
+			addAny(&e.stats.failed, c.Failed)
+			addAny(&e.stats.rejected, c.Rejected)
+		}
+		calls += c.Calls
+	}
+	addAny(&s.totals.commands, calls)
+	addAny(&s.totals.hits, r.Hits)
+	addAny(&s.totals.misses, r.Misses)
+	for _, e := range r.Errors {
+		if e.Count > 0 {
+			s.totals.errors.Add(e.Count)
+			s.admin.errors.addCode(errorCode(e.Code+" "), e.Count)
+		}
+	}
+}
+
+// addAny adds to a counter that all cores share, unless n is 0.
+func addAny(counter *atomic.Int64, n int64) {
+	if n != 0 {
+		counter.Add(n)
+	}
+}
+
+// showScript sends a script and the commands that it ran to the monitors, with no other line in between. r may be nil.
+func (s *session) showScript(args [][]byte, r *command.Report) {
+	now := time.Now()
+	lines := monitorLine(now, int(s.db), s.addr, args)
+	if r != nil {
+		if r.Overflow {
+			s.srv.monitors.cutAll()
+			return
+		}
+		for _, c := range r.Shown {
+			lines = append(append(lines, "\r\n+"...), monitorLine(now, int(c.DB), "lua", c.Args)...)
+		}
+	}
+	s.srv.monitors.publish(lines)
+}

@@ -1,0 +1,117 @@
+package server
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// manyWrites needs more stamps than a first evaluation has, so it runs several times. On a standalone node its keys cause a further run.
+const manyWrites = "for i = 1, 100 do redis.call('INCR', ARGV[1]) end return redis.call('get', ARGV[2])"
+
+// nextLine returns the next line of a monitor, without its time and with the client's address replaced.
+func (c *client) nextLine() string {
+	c.t.Helper()
+	v, err := c.read()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	_, line, _ := strings.Cut(v.Str, " ")
+	return regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllString(line, "client")
+}
+
+// The lines are those of redis-server 7.0.
+func TestMonitorShowsScripts(t *testing.T) {
+	atEveryNode(t, func(t *testing.T, r *rig) {
+		m, c := r.dial(r.forward), r.dial(r.forward)
+		c.do("FUNCTION", "LOAD", "REPLACE", "#!lua name=l\nredis.register_function('f', function(k) return redis.call('strlen', k[1]) end)")
+		m.want("OK", "MONITOR")
+		want := func(lines ...string) {
+			t.Helper()
+			for _, line := range lines {
+				if got := m.nextLine(); got != line {
+					t.Fatalf("got %s, want %s", got, line)
+				}
+			}
+		}
+		wantMany := func() {
+			t.Helper()
+			want(`[0 client] "EVAL" "` + manyWrites + `" "0" "{k}a" "{k}b"`)
+			for range 100 {
+				want(`[0 lua] "INCR" "{k}a"`)
+			}
+			want(`[0 lua] "get" "{k}b"`)
+		}
+		c.do("EVAL", manyWrites, "0", "{k}a", "{k}b")
+		wantMany()
+
+		const noKeys = "redis.pcall('nope') redis.call('select', 2) return redis.call('ping')"
+		c.queue([]string{"EVAL", noKeys, "0"}, []string{"EVAL", manyWrites, "0", "{k}a", "{k}b"}, []string{"GET", "{k}a"}, []string{"FCALL", "f", "1", "{k}a"})
+		c.do("EXEC")
+		want(`[0 client] "MULTI"`, `[0 client] "EVAL" "`+noKeys+`" "0"`, `[2 lua] "select" "2"`, `[2 lua] "ping"`)
+		wantMany()
+		want(`[0 client] "GET" "{k}a"`, `[0 client] "FCALL" "f" "1" "{k}a"`, `[0 lua] "strlen" "{k}a"`, `[0 client] "EXEC"`)
+
+		c.do("EVALSHA", "ff", "0")
+		c.do("EVAL_RO", noKeys, "0")
+		want(`[0 client] "EVALSHA" "ff" "0"`, `[0 client] "EVAL_RO" "`+noKeys+`" "0"`, `[2 lua] "select" "2"`, `[2 lua] "ping"`)
+
+		c.want(":1", "EVAL", "local s = ('x'):rep(1e6) for i = 1, 9 do redis.call('echo', s) end return 1", "0")
+		m.wantEnd() // a monitor misses no line
+	})
+}
+
+func TestStatisticsCountTheCommandsOfScripts(t *testing.T) {
+	atEveryNode(t, func(t *testing.T, r *rig) {
+		c := r.dial(r.forward)
+		c.do("CONFIG", "RESETSTAT")
+		c.do("EVAL", manyWrites, "0", "{k}a", "{k}b")
+		c.queue([]string{"EVAL", manyWrites, "0", "{k}a", "{k}a"}, []string{"EVAL", "return redis.call('echo', 1)", "0"})
+		c.do("EXEC")
+		c.do("EVAL", "redis.pcall('lpush', KEYS[1], 1) redis.pcall('get') redis.pcall('nope') redis.call('lpush', KEYS[1], 1)", "1", "{k}a")
+		c.wantPrefix("-ERR Write commands are not allowed from read-only scripts", "EVAL_RO", "return redis.call('publish', 'c', 'm')", "0")
+		info := regexp.MustCompile(`usec=.*,rej`).ReplaceAllString(c.do("INFO", "everything").Str, "rej")
+		for _, line := range []string{
+			"cmdstat_incr:calls=200,rejected_calls=0,failed_calls=0", "cmdstat_get:calls=2,rejected_calls=1,failed_calls=0",
+			"cmdstat_lpush:calls=2,rejected_calls=0,failed_calls=2", "cmdstat_echo:calls=1,rejected_calls=0,failed_calls=0",
+			"cmdstat_publish:calls=0,rejected_calls=1,failed_calls=0", "cmdstat_eval:calls=4,rejected_calls=0,failed_calls=1",
+			"errorstat_WRONGTYPE:count=2", "errorstat_ERR:count=3", "total_error_replies:5", "total_commands_processed:213",
+			"keyspace_hits:1", "keyspace_misses:1",
+		} {
+			if !strings.Contains(info, "\n"+line+"\r") {
+				t.Errorf("INFO lacks %s", line)
+			}
+		}
+	})
+}
+
+func TestScriptsWithoutWritesRunDuringAPause(t *testing.T) {
+	atEveryNode(t, func(t *testing.T, r *rig) {
+		c, writer := r.dial(r.forward), r.dial(r.forward)
+		const read = "#!lua flags=no-writes\nreturn redis.call('exists', KEYS[1])"
+		hash := c.do("SCRIPT", "LOAD", read).Str
+		c.do("FUNCTION", "LOAD", "REPLACE", "#!lua name=l\nredis.register_function{function_name='f', flags={'no-writes'}, callback=function() return 1 end}")
+		waiting := r.sessionOf(writer)
+		c.want("OK", "CLIENT", "PAUSE", "600000", "WRITE")
+		writer.send(encode("EVAL", "#!lua\nreturn 2", "0"))
+		eventually(t, "the script waits", func() bool { return waiting.blocked.Load() })
+		c.want(":0", "EVAL", read, "1", "k")
+		c.want(":0", "EVALSHA", hash, "1", "k")
+		c.want(":1", "FCALL", "f", "0")
+		c.want(":1", "EVAL_RO", "return 1", "0")
+		c.queue([]string{"EVAL", read, "1", "k"})
+		c.want("[:0]", "EXEC")
+		c.want("OK", "CLIENT", "UNPAUSE")
+		writer.next(":2")
+	})
+}
+
+func TestInfoCountsCachedScripts(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	c.do("SCRIPT", "LOAD", "return 1")
+	c.do("EVAL", "return 22", "0")
+	if info := c.do("INFO", "memory").Str; !strings.Contains(info, "used_memory_scripts_eval:17\r\nnumber_of_cached_scripts:2\r") {
+		t.Error(info)
+	}
+}
