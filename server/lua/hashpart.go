@@ -107,7 +107,7 @@ func (h *hashPart) add(e entry) {
 	}
 	mask := len(h.index) - 1
 	slot := firstSlot(e.key)
-	for h.index[slot&mask] != 0 {
+	for i := h.index[slot&mask]; i != 0 && !h.entries[i-1].key.IsNil(); i = h.index[slot&mask] { // the slot of a taken key is free too
 		slot++
 	}
 	h.index[slot&mask] = int32(len(h.entries))

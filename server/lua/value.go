@@ -51,6 +51,8 @@ const (
 )
 
 // tags supplies addresses for the values that point to nothing.
+//
+//lint:global only the addresses are used; nothing is written
 var tags struct{ number, yes, empty byte }
 
 // hashSeed keeps programs from choosing keys that collide. No result depends on it.
