@@ -25,8 +25,11 @@ func withSignOfNaN(y, x, sign float64) float64 {
 	case math.IsNaN(x):
 		return x
 	}
-	return math.Copysign(y, sign)
+	return math.Copysign(plainNaN(), sign)
 }
+
+// plainNaN is math.NaN without its payload, which struct.pack would show.
+func plainNaN() float64 { return math.Float64frombits(0x7ff8 << 48) }
 
 // signedNaN returns f with a negative NaN outside its domain.
 func signedNaN(f func(float64) float64) func(float64) float64 {
@@ -154,7 +157,7 @@ func fmod(x, y float64) float64 {
 	case math.IsNaN(y):
 		return y
 	case b == 0 || math.IsInf(a, 0):
-		return math.Copysign(math.NaN(), -1)
+		return math.Copysign(plainNaN(), -1)
 	case a < 1<<63 && a == math.Trunc(a) && b == math.Trunc(b):
 		return math.Copysign(float64(int64(a)%int64(b)), x)
 	}

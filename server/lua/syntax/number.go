@@ -47,7 +47,7 @@ func parseUnsigned(text string) (float64, bool) {
 	case strings.EqualFold(text, "inf"), strings.EqualFold(text, "infinity"):
 		return math.Inf(1), true
 	case isNaN(text):
-		return math.NaN(), true
+		return math.Float64frombits(0x7ff8 << 48), true // math.NaN has a payload, which struct.pack would show
 	case !isDigit(text[0]) && text[0] != '.', strings.Contains(text, "_"):
 		return 0, false
 	case len(text) > 2 && strings.EqualFold(text[:2], "0x") && !strings.ContainsAny(text, "pP"):
