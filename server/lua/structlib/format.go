@@ -2,6 +2,7 @@ package structlib
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/rondokv/rondo/server/lua"
@@ -43,7 +44,10 @@ type format struct {
 }
 
 func newFormat(s *lua.State) format {
-	text, _, _ := strings.Cut(s.CheckString(1), "\x00")
+	text := s.CheckString(1)
+	if end := strings.IndexByte(text, 0); end >= 0 {
+		text = text[:end]
+	}
 	s.Meter.StepBytes(len(text))
 	return format{s: s, rest: text, alignment: 1}
 }
@@ -118,7 +122,7 @@ func (f *format) count(otherwise int) int {
 
 // padding returns the number of bytes to skip before o, which would begin at offset.
 func (f *format) padding(o option, offset int) int {
-	if o.size == 0 || o.kind == fixedText {
+	if f.alignment == 1 || o.size == 0 || o.kind == fixedText {
 		return 0
 	}
 	// For a size such as 3 this is no real alignment, but it is the layout that redis-server writes.
@@ -130,24 +134,27 @@ func (f *format) refuse(o option) {
 	f.s.ArgError(1, "invalid format option '"+string([]byte{o.letter})+"'")
 }
 
-// place returns where byte i of a number of size bytes is stored. Byte 0 is the lowest.
-func (f *format) place(i, size int) int {
-	if f.bigEndian {
-		return size - 1 - i
-	}
-	return i
-}
-
+// store fills dst with the lowest bytes of bits.
 func (f *format) store(dst []byte, bits uint64) {
 	for i := range dst {
-		dst[f.place(i, len(dst))] = byte(bits)
+		dst[i] = byte(bits)
 		bits >>= 8
+	}
+	if f.bigEndian {
+		slices.Reverse(dst)
 	}
 }
 
+// load returns the lowest 8 bytes of the number in src.
 func (f *format) load(src string) (bits uint64) {
-	for i := range min(len(src), 8) {
-		bits |= uint64(src[f.place(i, len(src))]) << (8 * i)
+	if f.bigEndian {
+		for i := range len(src) {
+			bits = bits<<8 | uint64(src[i])
+		}
+		return bits
+	}
+	for i := len(src) - 1; i >= 0; i-- {
+		bits = bits<<8 | uint64(src[i])
 	}
 	return bits
 }

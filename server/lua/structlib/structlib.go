@@ -47,7 +47,9 @@ type packer struct {
 }
 
 func (p *packer) write(o option) {
-	clear(p.out.Extend(p.padding(o, p.out.Len())))
+	for range p.padding(o, p.out.Len()) {
+		p.out.AddByte(0)
+	}
 	switch o.kind {
 	case unknown:
 		p.refuse(o)
@@ -133,8 +135,8 @@ type unpacker struct {
 }
 
 func (u *unpacker) read(o option) {
-	u.take(uint64(u.padding(o, u.offset)))
-	field := u.take(uint64(o.size))
+	padding := u.padding(o, u.offset)
+	field := u.take(uint64(padding + o.size))[padding:]
 	switch o.kind {
 	case unknown:
 		u.refuse(o)
@@ -145,13 +147,14 @@ func (u *unpacker) read(o option) {
 	case sizedText:
 		u.push(u.s.CopyString(u.take(u.popLength())))
 	case zeroedText:
-		text, _, found := strings.Cut(u.data[u.offset:], "\x00")
-		u.s.Meter.StepBytes(len(text))
-		if !found {
+		rest := u.data[u.offset:]
+		length := strings.IndexByte(rest, 0)
+		if length < 0 {
+			u.s.Meter.StepBytes(len(rest))
 			u.s.Errorf("unfinished string in data")
 		}
-		u.offset += len(text) + 1
-		u.push(u.s.CopyString(text))
+		u.offset += length + 1
+		u.push(u.s.CopyString(rest[:length]))
 	}
 }
 
