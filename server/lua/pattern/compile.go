@@ -116,13 +116,14 @@ func (c *compiler) emit(in instruction) {
 }
 
 // reserve returns s with a capacity of at least n, and charges for growth.
+// The old array is not deducted, because instructions may point into it.
 func reserve[T any](s []T, n int, meter Meter) []T {
 	if n <= cap(s) {
 		return s
 	}
 	n = max(n, 2*cap(s))
 	var element T
-	meter.Grow((n - cap(s)) * int(unsafe.Sizeof(element)))
+	meter.Grow(n * int(unsafe.Sizeof(element)))
 	return append(make([]T, 0, n), s...)
 }
 

@@ -24,8 +24,14 @@ type choice struct {
 }
 
 // NewMatcher returns a Matcher without a pattern. Call Compile before Find.
+// The Matcher starts with 3 KB of storage, which is enough for the usual
+// patterns and is not reported to the meter.
 func NewMatcher(meter Meter) *Matcher {
-	return &Matcher{work: tally{meter: meter}}
+	return &Matcher{
+		prog:    program{code: make([]instruction, 0, 64), sets: make([]byteSet, 0, 8)},
+		choices: make([]choice, 0, 32),
+		work:    tally{meter: meter},
+	}
 }
 
 // Compile sets the pattern. A leading "^" anchors it. A fault in the pattern is
@@ -39,7 +45,7 @@ func (m *Matcher) Compile(text string) {
 // CompileUnanchored is Compile with a leading "^" as an ordinary byte, which is
 // the rule of string.gmatch.
 func (m *Matcher) CompileUnanchored(text string) {
-	m.anchored = false
+	m.anchored, m.work.pending = false, 0
 	m.prog.compile(text, &m.work)
 	m.choices = reserve(m.choices, m.prog.quantifiers, m.work.meter)
 }

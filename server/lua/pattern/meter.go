@@ -1,12 +1,12 @@
 package pattern
 
 // Meter is notified of the cost of matching. Both methods may panic to stop
-// the work. A Matcher must not be used again after such a panic.
+// the work. After such a panic, a Matcher needs a new call of Compile.
 type Meter interface {
 	// Work reports n units of work. A unit is one instruction or one byte of
 	// the subject, and takes a few nanoseconds at most.
 	Work(n int)
-	// Grow is called before a Matcher grows by n bytes. A Matcher never shrinks.
+	// Grow is called before a Matcher allocates n bytes.
 	Grow(n int)
 }
 
