@@ -246,7 +246,7 @@ func (s *State) after(t *Table, key Value) cursor {
 		return ^cursor(found + 1)
 	}
 	if uint(i) >= uint(cap(t.array)) { // otherwise the traversal has deleted the end of array
-		s.fail("invalid key to 'next'")
+		s.Raise(Literal("invalid key to 'next'"))
 	}
 	return ^cursor(0)
 }
