@@ -14,6 +14,9 @@ type Matcher struct {
 	choices  []choice // the backtrack stack
 	spans    [MaxCaptures]Span
 	work     tally
+
+	text        []byte // a copy of the source of prog if it is short, or else empty
+	compileWork int    // the work of compiling text
 }
 
 // choice is a quantifier that may still end somewhere else.
@@ -31,6 +34,7 @@ func NewMatcher(meter Meter) *Matcher {
 		prog:    program{code: make([]instruction, 0, 64), sets: make([]byteSet, 0, 8)},
 		choices: make([]choice, 0, 32),
 		work:    tally{meter: meter},
+		text:    make([]byte, 0, 64),
 	}
 }
 
@@ -45,10 +49,23 @@ func (m *Matcher) Compile(text string) {
 // CompileUnanchored is Compile with a leading "^" as an ordinary byte, which is
 // the rule of string.gmatch.
 func (m *Matcher) CompileUnanchored(text string) {
-	m.anchored, m.work.pending = false, 0
+	m.anchored = false
+	if m.holds(text) {
+		m.work.pending = m.compileWork // the reported work must not depend on earlier calls
+		return
+	}
+	m.work.pending, m.text = 0, m.text[:0]
 	m.prog.compile(text, &m.work)
 	m.choices = reserve(m.choices, m.prog.quantifiers, m.work.meter)
+	if len(text) <= cap(m.text) {
+		m.text, m.compileWork = append(m.text, text...), m.work.pending
+	}
 }
+
+// Holds reports whether Compile(text) would find its work already done.
+func (m *Matcher) Holds(text string) bool { return m.holds(strings.TrimPrefix(text, "^")) }
+
+func (m *Matcher) holds(text string) bool { return text != "" && string(m.text) == text }
 
 // Anchored reports whether the pattern matches only where a search begins.
 func (m *Matcher) Anchored() bool { return m.anchored }

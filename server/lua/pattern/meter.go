@@ -20,12 +20,14 @@ type tally struct {
 }
 
 func (t *tally) add(n int) {
-	t.pending += n
-	if t.pending >= batch {
+	if t.pending += n; t.pending >= batch {
 		t.flush()
 	}
 }
 
+// flush stays out of line, so that add is small enough to be inlined.
+//
+//go:noinline
 func (t *tally) flush() {
 	n := t.pending
 	t.pending = 0

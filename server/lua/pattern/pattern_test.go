@@ -171,3 +171,21 @@ func TestReuseAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations", allocs)
 	}
 }
+
+func TestWorkDoesNotDependOnEarlierCalls(t *testing.T) {
+	meter := new(counter)
+	m := NewMatcher(meter)
+	var work [2]int
+	for i := range work {
+		if m.Holds("^[ab]+c") != (i == 1) {
+			t.Errorf("Holds is wrong before call %d", i)
+		}
+		meter.work = 0
+		m.Compile("^[ab]+c")
+		_, _, _ = m.Find("abc", 0)
+		work[i] = meter.work
+	}
+	if work[0] != work[1] {
+		t.Errorf("work: %v", work)
+	}
+}

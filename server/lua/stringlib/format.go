@@ -74,19 +74,28 @@ func addField(s *lua.State, out *lua.Buffer, d *directive, arg int) {
 func addQuoted(s *lua.State, out *lua.Buffer, text string) {
 	out.Grow(len(text) + 2)
 	out.AddByte('"')
+	copied := 0
 	for i := range len(text) {
 		s.Meter.Step(1)
-		switch c := text[i]; c {
+		var escape string
+		switch text[i] {
 		case 0:
-			out.Add(`\000`)
+			escape = `\000`
 		case '\r':
-			out.Add(`\r`)
-		case '"', '\\', '\n':
-			out.AddByte('\\')
-			out.AddByte(c)
+			escape = `\r`
+		case '\n':
+			escape = "\\\n"
+		case '"':
+			escape = `\"`
+		case '\\':
+			escape = `\\`
 		default:
-			out.AddByte(c)
+			continue
 		}
+		out.Add(text[copied:i])
+		out.Add(escape)
+		copied = i + 1
 	}
+	out.Add(text[copied:])
 	out.AddByte('"')
 }

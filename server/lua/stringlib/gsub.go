@@ -26,7 +26,7 @@ func (p *matcherPool) gsub(s *lua.State) int {
 		s.ArgError(3, "string/function/table expected")
 	}
 
-	g := substitution{matcher: p.get(s), subject: subject, out: s.NewBuffer()}
+	g := substitution{matcher: p.get(s, text), subject: subject, out: s.NewBuffer()}
 	defer p.put(g.matcher)
 	g.Compile(text)
 	if g.Anchored() {
@@ -55,19 +55,22 @@ func (p *matcherPool) gsub(s *lua.State) int {
 
 // expand appends a replacement string, in which %0 to %9 stand for captures.
 func (g *substitution) expand(template string, match pattern.Span) {
-	for {
+	for template != "" {
 		g.s.Meter.Step(2)
-		i := strings.IndexByte(template, '%')
-		if i < 0 {
-			g.out.Add(template)
-			return
+		if template[0] != '%' {
+			i := strings.IndexByte(template, '%')
+			if i < 0 {
+				i = len(template)
+			}
+			g.out.Add(template[:i])
+			template = template[i:]
+			continue
 		}
-		g.out.Add(template[:i])
-		if i+1 == len(template) {
+		if len(template) == 1 {
 			g.out.AddByte(0) // redis-server takes the terminator of a C string as the escaped byte
 			return
 		}
-		switch c := template[i+1]; {
+		switch c := template[1]; {
 		case c == '0':
 			g.addSpan(match)
 		case isDigit(c):
@@ -79,7 +82,7 @@ func (g *substitution) expand(template string, match pattern.Span) {
 		default:
 			g.out.AddByte(c)
 		}
-		template = template[i+2:]
+		template = template[2:]
 	}
 }
 

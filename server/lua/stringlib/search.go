@@ -1,13 +1,19 @@
 package stringlib
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/server/lua"
 	"github.com/rondokv/rondo/server/lua/pattern"
 )
 
-// matcherPool keeps the idle matchers of one State, so that a search allocates
-// nothing. Several matchers are in use at once when a callback of gsub searches.
-type matcherPool struct{ idle []*matcher }
+// matcherPool keeps the idle matchers of one State, least recently used first.
+// A search allocates nothing, and a loop compiles each of its patterns once.
+// Several matchers are in use at once when a callback of gsub searches.
+type matcherPool struct {
+	idle  []*matcher
+	plain meter // for searches that need no matcher
+}
 
 // maxIdle limits the memory that stays with a State between programs.
 const maxIdle = 4
@@ -15,28 +21,32 @@ const maxIdle = 4
 // matcher connects a pattern.Matcher to a State.
 type matcher struct {
 	*pattern.Matcher
-	s     *lua.State
-	grown bool // it holds charged memory, which must not outlive the call
+	meter
 }
 
-// Work implements pattern.Meter.
-func (m *matcher) Work(n int) { m.s.Meter.Step(n) }
+// meter implements pattern.Meter.
+type meter struct {
+	s     *lua.State
+	grown bool // the matcher holds charged memory, which must not outlive the call
+}
 
-// Grow implements pattern.Meter.
-func (m *matcher) Grow(n int) {
+func (m *meter) Work(n int) { m.s.Meter.Step(n) }
+
+func (m *meter) Grow(n int) {
 	m.grown = true
 	m.s.Meter.Charge(n)
 }
 
-// get returns a matcher, which the caller must put back.
-func (p *matcherPool) get(s *lua.State) *matcher {
-	if last := len(p.idle) - 1; last >= 0 {
-		m := p.idle[last]
-		p.idle[last], p.idle = nil, p.idle[:last]
-		return m
+// get returns the best matcher for compiling text. The caller must put it back.
+func (p *matcherPool) get(s *lua.State, text string) *matcher {
+	for i := len(p.idle) - 1; i >= 0; i-- {
+		if m := p.idle[i]; m.Holds(text) || i == 0 && len(p.idle) == maxIdle {
+			p.idle = slices.Delete(p.idle, i, i+1)
+			return m
+		}
 	}
-	m := &matcher{s: s}
-	m.Matcher = pattern.NewMatcher(m)
+	m := &matcher{meter: meter{s: s}}
+	m.Matcher = pattern.NewMatcher(&m.meter)
 	return m
 }
 
@@ -99,15 +109,15 @@ func searchArgs(s *lua.State) (subject, text string, from int) {
 
 func (p *matcherPool) find(s *lua.State) int {
 	subject, text, from := searchArgs(s)
-	m := p.get(s)
-	defer p.put(m)
-	if s.Arg(4).Truthy() || pattern.IsPlain(text, m) {
-		i := pattern.Index(subject[from:], text, m)
+	if s.Arg(4).Truthy() || pattern.IsPlain(text, &p.plain) {
+		i := pattern.Index(subject[from:], text, &p.plain)
 		if i < 0 {
 			return s.Return(lua.Nil())
 		}
 		return s.Return(lua.Int(from+i+1), lua.Int(from+i+len(text)))
 	}
+	m := p.get(s, text)
+	defer p.put(m)
 	m.Compile(text)
 	match, found := m.next(subject, from)
 	if !found {
@@ -120,7 +130,7 @@ func (p *matcherPool) find(s *lua.State) int {
 
 func (p *matcherPool) match(s *lua.State) int {
 	subject, text, from := searchArgs(s)
-	m := p.get(s)
+	m := p.get(s, text)
 	defer p.put(m)
 	m.Compile(text)
 	match, found := m.next(subject, from)
@@ -130,12 +140,12 @@ func (p *matcherPool) match(s *lua.State) int {
 	return m.pushAll(subject, match)
 }
 
-// gmatch compiles the pattern again for each match. A compiled pattern in the
-// iterator would be memory that the Meter cannot see.
+// gmatch takes a matcher from the pool for each match. A compiled pattern in
+// the iterator would be memory that the Meter cannot see.
 func (p *matcherPool) gmatch(s *lua.State) int {
 	subject, text, from := s.CheckString(1), s.CheckString(2), 0
 	iterator := func(s *lua.State) int {
-		m := p.get(s)
+		m := p.get(s, text)
 		defer p.put(m)
 		m.CompileUnanchored(text)
 		match, found := m.next(subject, from)

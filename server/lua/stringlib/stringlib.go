@@ -13,7 +13,7 @@ const (
 
 // Open defines the table string, and makes its functions the methods of strings.
 func Open(s *lua.State) {
-	matchers := new(matcherPool)
+	matchers := &matcherPool{plain: meter{s: s}}
 	library := s.NewLibrary("string", []lua.Func{
 		{Name: "byte", Fn: byteCodes},
 		{Name: "char", Fn: char},
