@@ -29,11 +29,16 @@ func (s *State) StringFromBytes(b []byte) Value {
 // Buffer builds a string under the Meter. It must not outlive the GoFunc that made it.
 type Buffer struct {
 	meter *Meter
+	spare **smallBuffer
 	bytes []byte
 }
 
+// smallBuffer is where a short string is built. A State passes one from Buffer to Buffer, so that only the finished string is allocated
+// and charged.
+type smallBuffer [256]byte
+
 // NewBuffer returns an empty Buffer.
-func (s *State) NewBuffer() Buffer { return Buffer{meter: &s.Meter} }
+func (s *State) NewBuffer() Buffer { return Buffer{meter: &s.Meter, spare: &s.spareBuffer} }
 
 // Len returns the number of bytes written.
 func (b *Buffer) Len() int { return len(b.bytes) }
@@ -56,12 +61,22 @@ func (b *Buffer) grow(n int) {
 		b.meter.Stop(ErrMemory)
 	}
 	old := cap(b.bytes)
-	size := 2 * old
+	if old == 0 && n <= len(smallBuffer{}) {
+		if *b.spare == nil {
+			*b.spare = new(smallBuffer)
+		}
+		b.bytes, *b.spare = (*b.spare)[:0], nil
+		return
+	}
+	size, charged := 2*old, old
+	if old == len(smallBuffer{}) {
+		charged = 0
+	}
 	if old > 1<<20 {
 		size = old + old/4 // spare capacity counts against the limit
 	}
-	size = min(max(size, len(b.bytes)+n, 64), maxString)
-	b.meter.Charge(size - old)
+	size = min(max(size, len(b.bytes)+n), maxString)
+	b.meter.Charge(size - charged)
 	b.bytes = append(make([]byte, 0, size), b.bytes...)
 }
 
@@ -101,6 +116,11 @@ func (b *Buffer) Extend(n int) []byte {
 func (b *Buffer) Value() Value {
 	built := b.bytes
 	b.bytes = nil
+	if cap(built) == len(smallBuffer{}) {
+		*b.spare = (*smallBuffer)(built[:cap(built)])
+		b.meter.Charge(stringSize(len(built)))
+		return Literal(string(built))
+	}
 	if spare := cap(built) - len(built); spare > len(built)/8 {
 		b.meter.Release(spare)
 		return Literal(string(built))

@@ -19,6 +19,8 @@ type State struct {
 	sealed   uint32 // the value of serial at Seal
 	censuses uint32
 	scratch  []byte // for short concatenations
+
+	spareBuffer *smallBuffer // nil while a Buffer uses it
 }
 
 // Func is a named library function.
