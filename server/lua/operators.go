@@ -30,6 +30,9 @@ func (s *State) Metamethod(v Value, event string) Value {
 	return Value{}
 }
 
+// indexEvent is hashed once, because every call of a method looks it up.
+var indexEvent = Literal("__index").hashed()
+
 // Get returns v[key], with metamethods.
 func (s *State) Get(v, key Value) Value { return s.get(v, key, noRegister) }
 
@@ -41,7 +44,10 @@ func (s *State) get(v, key Value, register int) Value {
 				return found
 			}
 		}
-		handler := s.Metamethod(v, "__index")
+		var handler Value
+		if meta := s.MetaOf(v); meta != nil && len(meta.hash.entries) > 0 {
+			handler = meta.hash.get(indexEvent)
+		}
 		switch {
 		case handler.IsNil() && t != nil:
 			return Value{}
