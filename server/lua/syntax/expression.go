@@ -134,11 +134,11 @@ func (p *parser) table(opening lexeme) Expression {
 	t := &Table{Position: opening.line}
 	for more := true; more && p.next.token != tokCloseBrace; more = p.accept(tokComma) || p.accept(tokSemicolon) {
 		var key Expression
-		switch ahead := p.scanner; {
+		switch {
 		case p.next.token == tokOpenBracket:
 			key = p.bracketed()
 			p.expect(tokAssign)
-		case p.next.token == tokName && ahead.scan().token == tokAssign:
+		case p.next.token == tokName && p.peek() == tokAssign:
 			name := p.advance()
 			key = &String{name.line, name.text}
 			p.advance()
@@ -147,4 +147,13 @@ func (p *parser) table(opening lexeme) Expression {
 	}
 	p.closing(tokCloseBrace, opening)
 	return t
+}
+
+// peek returns the token that follows the next one. As in redis-server, the next one then counts as being on that token's line.
+// So a constructor accepts a line break between a function's name and its arguments.
+func (p *parser) peek() Token {
+	ahead := p.scanner
+	l := ahead.scan()
+	p.next.line = l.line
+	return l.token
 }
