@@ -75,22 +75,33 @@ func (s *State) enter(slot, args, want int) {
 	if len(th.frames) == cap(th.frames) {
 		s.growFrames()
 	}
-	fr := frame{fn: fn, slot: int32(slot), base: int32(slot + 1), args: int32(args), want: int32(want)}
 	if fn.proto == nil {
-		th.frames = append(th.frames, fr)
+		th.pushFrame(fn, slot, args, want)
 		s.runGo(th, fn.native)
 		return
 	}
 	p := fn.proto
 	s.Meter.Step(len(p.Code) + args)
+	base := slot + 1
 	if p.Vararg {
-		fr.base = int32(th.top)
+		base = th.top
 	}
-	th.reserve(&s.Meter, int(fr.base)+p.Registers)
-	params := th.stack[fr.base : int(fr.base)+p.Params]
+	th.reserve(&s.Meter, base+p.Registers)
+	params := th.stack[base : base+p.Params]
 	given := copy(params, th.stack[slot+1:th.top])
 	clear(params[given:])
-	th.frames = append(th.frames, fr)
+	th.pushFrame(fn, slot, args, want).base = int32(base)
+}
+
+// pushFrame fills the frame in place: copying one that was just built from narrow fields stalls the processor.
+//
+// REQUIRES: frames has room.
+func (th *Thread) pushFrame(fn *Function, slot, args, want int) *frame {
+	th.frames = th.frames[:len(th.frames)+1]
+	fr := th.frame()
+	fr.fn, fr.pc, fr.tailCalls = fn, 0, 0
+	fr.slot, fr.base, fr.args, fr.want = int32(slot), int32(slot+1), int32(args), int32(want)
+	return fr
 }
 
 func (s *State) runGo(th *Thread, fn GoFunc) {

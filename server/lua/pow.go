@@ -1,6 +1,9 @@
 package lua
 
-import "math"
+import (
+	"math"
+	"math/bits"
+)
 
 // pow is math.Pow with the last digit that C gives for powers that are multiples of one half.
 func pow(x, y float64) float64 {
@@ -20,6 +23,9 @@ func pow(x, y float64) float64 {
 	if n != math.Trunc(n) || n > 4096 || n == 0 || x == 0 || math.IsInf(x, 0) {
 		return math.Pow(x, y)
 	}
+	if _, e := math.Frexp(x); y > 0 && y == math.Trunc(y) && (max(e, -e)+1)*int(n) < 900 {
+		return smallPower(x, int(y))
+	}
 	base := double(x, 0, 0)
 	if math.Mod(n, 2) == 0 {
 		n /= 2
@@ -38,6 +44,20 @@ func pow(x, y float64) float64 {
 		r = double(q, q*(math.FMA(-q, r.high, 1)-q*r.low), -r.exp)
 	}
 	return math.Ldexp(r.high, r.exp)
+}
+
+// smallPower is the usual case of pow, in which no intermediate result overflows or underflows. REQUIRES: n is positive.
+func smallPower(x float64, n int) float64 {
+	high, low := x, 0.0
+	for bit := bits.Len(uint(n)) - 2; bit >= 0; bit-- {
+		square := float64(high * high)
+		high, low = square, math.FMA(high+high, low, math.FMA(high, high, -square))
+		if n>>bit&1 != 0 {
+			product := float64(high * x)
+			high, low = product, math.FMA(low, x, math.FMA(high, x, -product))
+		}
+	}
+	return high + low
 }
 
 // doubled is (high + low) * 2^exp: a number of twice the digits of a float64. The high part is between 1/2 and 1.

@@ -47,7 +47,7 @@ func twoSum(a, b float64) (sum, rest float64) {
 func polynomial(x float64, coefficients []float64) float64 {
 	y := 0.0
 	for _, c := range coefficients {
-		y = math.FMA(y, x, c)
+		y = float64(y*x) + c
 	}
 	return y
 }
