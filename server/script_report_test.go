@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -111,7 +112,9 @@ func TestInfoCountsCachedScripts(t *testing.T) {
 	c := r.dial(r.forward)
 	c.do("SCRIPT", "LOAD", "return 1")
 	c.do("EVAL", "return 22", "0")
-	if info := c.do("INFO", "memory").Str; !strings.Contains(info, "used_memory_scripts_eval:17\r\nnumber_of_cached_scripts:2\r") {
+	_, bytes := r.srv.opt.Scripts.Cached()
+	want := fmt.Sprintf("used_memory_scripts_eval:%d\r\nnumber_of_cached_scripts:2\r", bytes)
+	if info := c.do("INFO", "memory").Str; bytes == 0 || !strings.Contains(info, want) {
 		t.Error(info)
 	}
 }

@@ -65,7 +65,7 @@ func TestScriptLimits(t *testing.T) {
 		"ran longer":   "redis.call('set', KEYS[1], 'x') while true do pcall(function() while true do end end) end",
 		"a pattern":    "redis.call('set', KEYS[1], 'x') return ('a'):rep(30000):find(('.-'):rep(10)..'b')",
 		"took more":    "redis.call('set', KEYS[1], 'x') local t = {} while true do t[#t+1] = ('x'):rep(10000)..#t end",
-		"one string":   "redis.call('set', KEYS[1], 'x') return ('x'):rep(2^40)",
+		"one string":   "redis.call('set', KEYS[1], 'x') return ('x'):rep(2^30)",
 		"a reply":      "redis.call('set', KEYS[1], 'x') local t = {1} for i = 1, 60 do t = {t, t} end return t",
 		"a coroutine":  "redis.call('set', KEYS[1], 'x') coroutine.wrap(function() while true do end end)()",
 		"a comparison": "redis.call('set', KEYS[1], 'x') local t = {} for i = 1, 100 do t[i] = i end table.sort(t, function() while true do end end)",

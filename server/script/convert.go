@@ -1,190 +1,218 @@
 package script
 
 import (
+	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/script/lua"
+	"github.com/rondokv/rondo/server/lua"
 )
 
-// toLua makes a Lua value of a command's reply, as a client of the protocol version that redis.setresp has chosen sees it.
-func (vm *machine) toLua(v *resp.Value) lua.LValue {
-	L := vm.L
-	L.G.Meter.Step(1)
+// converter translates between replies and Lua values. Both directions are metered.
+type converter struct {
+	s     *lua.State
+	resp3 bool // as chosen by redis.setresp
+}
+
+// toLua makes a Lua value of a command's reply. It copies strings, because they may be small parts of a large row or reply.
+func (c *converter) toLua(v *resp.Value) lua.Value {
+	s := c.s
+	s.Meter.Step(1)
 	switch v.Kind {
 	case resp.KindInt:
-		return lua.LNumber(v.Int)
+		return lua.Number(float64(v.Int))
 	case resp.KindBulk:
-		return vm.text(v.Str)
+		return s.CopyString(v.Str)
 	case resp.KindSimple:
-		return vm.field("ok", vm.text(v.Str))
+		return wrap(s, "ok", s.NewString(v.Str))
 	case resp.KindError:
-		return vm.errorTable(v.Str)
+		t := s.NewTable(0, 2)
+		s.SetField(t, "ignore_error_stats_update", lua.Bool(true))
+		s.SetField(t, "err", s.NewString(v.Str))
+		return t.Value()
 	case resp.KindArray, resp.KindPush:
-		return vm.list(v.Elems)
+		return c.list(v.Elems)
 	case resp.KindBulks:
-		t := L.NewTable()
-		for i, s := range v.Strings() {
-			L.G.Meter.Step(1)
-			t.RawSetInt(i+1, vm.text(s))
+		t := s.NewTable(int(v.Int), 0)
+		for i, text := range v.Strings() {
+			s.SetAt(t, i+1, s.CopyString(text))
 		}
-		return t
+		return t.Value()
 	}
-	if vm.resp3 {
-		return vm.toLua3(v)
+	if c.resp3 {
+		return c.toLua3(v)
 	}
 	switch v.Kind {
 	case resp.KindMap, resp.KindSet, resp.KindPairs:
-		return vm.list(v.Elems)
+		return c.list(v.Elems)
 	case resp.KindDouble:
-		return lua.LString(resp.AppendDouble(nil, v.Float()))
+		var digits [32]byte
+		return s.StringFromBytes(resp.AppendDouble(digits[:0], v.Float()))
 	case resp.KindBool:
-		return lua.LNumber(v.Int)
+		return lua.Int(int(v.Int))
 	case resp.KindBigNumber, resp.KindVerbatim:
-		return vm.text(v.Str)
+		return s.CopyString(v.Str)
 	}
-	return lua.LFalse
+	return lua.Bool(false)
 }
 
-func (vm *machine) toLua3(v *resp.Value) lua.LValue {
+func (c *converter) toLua3(v *resp.Value) lua.Value {
+	s := c.s
 	switch v.Kind {
 	case resp.KindMap:
-		t := vm.L.NewTable()
+		t := s.NewTable(0, len(v.Elems)/2)
 		for i := 0; i < len(v.Elems); i += 2 {
-			vm.L.RawSet(t, vm.toLua(&v.Elems[i]), vm.toLua(&v.Elems[i+1]))
+			s.RawSet(t, c.toLua(&v.Elems[i]), c.toLua(&v.Elems[i+1]))
 		}
-		return vm.field("map", t)
+		return wrap(s, "map", t.Value())
 	case resp.KindSet:
-		t := vm.L.NewTable()
+		t := s.NewTable(0, len(v.Elems))
 		for i := range v.Elems {
-			vm.L.RawSet(t, vm.toLua(&v.Elems[i]), lua.LTrue)
+			s.RawSet(t, c.toLua(&v.Elems[i]), lua.Bool(true))
 		}
-		return vm.field("set", t)
+		return wrap(s, "set", t.Value())
 	case resp.KindPairs:
-		t := vm.L.NewTable()
+		t := s.NewTable(len(v.Elems)/2, 0)
 		for i := 0; i < len(v.Elems); i += 2 {
-			t.RawSetInt(i/2+1, vm.list(v.Elems[i:i+2]))
+			s.SetAt(t, i/2+1, c.list(v.Elems[i:i+2]))
 		}
-		return t
+		return t.Value()
 	case resp.KindDouble:
-		return vm.field("double", lua.LNumber(v.Float()))
+		return wrap(s, "double", lua.Number(v.Float()))
 	case resp.KindBool:
-		return lua.LBool(v.Int != 0)
+		return lua.Bool(v.Int != 0)
 	case resp.KindBigNumber:
-		return vm.field("big_number", vm.text(v.Str))
+		return wrap(s, "big_number", s.CopyString(v.Str))
 	case resp.KindVerbatim:
-		t := vm.L.CreateTable(0, 2)
-		t.RawSetString("string", vm.text(v.Str))
-		t.RawSetString("format", lua.LString("txt"))
-		return vm.field("verbatim_string", t)
+		t := s.NewTable(0, 2)
+		s.SetField(t, "string", s.CopyString(v.Str))
+		s.SetField(t, "format", lua.Literal("txt"))
+		return wrap(s, "verbatim_string", t.Value())
 	}
-	return lua.LNil
+	return lua.Nil()
 }
 
-func (vm *machine) text(s string) lua.LValue {
-	vm.L.G.Meter.Add(len(s) + 16)
-	return lua.LString(s)
-}
-
-// list makes a table of elements. It grows as that of Redis does: its size says what # is where there are holes.
-func (vm *machine) list(elems []resp.Value) lua.LValue {
-	t := vm.L.NewTable()
+func (c *converter) list(elems []resp.Value) lua.Value {
+	t := c.s.NewTable(len(elems), 0)
 	for i := range elems {
-		t.RawSetInt(i+1, vm.toLua(&elems[i]))
+		c.s.SetAt(t, i+1, c.toLua(&elems[i]))
 	}
-	return t
+	return t.Value()
 }
 
-func (vm *machine) field(name string, v lua.LValue) lua.LValue {
-	t := vm.L.CreateTable(0, 1)
-	t.RawSetString(name, v)
-	return t
+// wrap returns the table {name = v}.
+func wrap(s *lua.State, name string, v lua.Value) lua.Value {
+	t := s.NewTable(0, 1)
+	s.SetField(t, name, v)
+	return t.Value()
 }
 
-// errorTable is an error as scripts see it.
-func (vm *machine) errorTable(text string) *lua.LTable {
-	t := vm.L.NewTable()
-	t.RawSetString("err", vm.text(text))
-	t.RawSetString("ignore_error_stats_update", lua.LTrue)
-	return t
-}
-
-// maxReplyDepth is how deep the tables of a reply may be nested.
-const maxReplyDepth = 100
+const (
+	// maxReplyDepth is how deep the tables of a reply may be nested.
+	maxReplyDepth = 100
+	replySize     = int(unsafe.Sizeof(resp.Value{}))
+)
 
 const errReplyDepth resp.Error = "ERR reached lua stack limit"
 
-// toReply makes the reply of what a script returns.
-func (vm *machine) toReply(v lua.LValue, depth int) resp.Value {
-	vm.L.G.Meter.Step(1)
-	if vm.replied += 64; vm.replied > int(vm.limits.Memory) { // one table may be in the reply many times
-		vm.full()
-	}
-	switch v := v.(type) {
-	case lua.LString:
-		return resp.BulkString(string(v))
-	case lua.LNumber:
-		return resp.Int(lua.ToInt64(v))
-	case lua.LBool:
+// toReply makes the reply of what a script returns. A string or table counts each time that it occurs, as it does in the encoded reply.
+func (c *converter) toReply(v lua.Value, depth int) resp.Value {
+	switch v.Kind() {
+	case lua.KindString:
+		text, _ := c.replyText(v)
+		return resp.BulkString(text)
+	case lua.KindNumber:
+		f, _ := v.Number()
+		return resp.Int(lua.Truncate(f))
+	case lua.KindBool:
 		switch {
-		case vm.resp3:
-			return resp.Bool(bool(v))
-		case bool(v):
+		case c.resp3:
+			return resp.Bool(v.Truthy())
+		case v.Truthy():
 			return resp.Int(1)
 		}
-	case *lua.LTable:
+	case lua.KindTable:
 		if depth >= maxReplyDepth {
 			return errReplyDepth.Value()
 		}
-		return vm.tableReply(v, depth+1)
+		return c.tableReply(v.Table(), depth+1)
 	}
 	return resp.Nil()
 }
 
-// cText returns what C takes a string for: it ends at a zero byte.
+// replyText returns v if it is a string, and charges it as a part of the reply.
+func (c *converter) replyText(v lua.Value) (string, bool) {
+	text, ok := v.Str()
+	c.s.Meter.Charge(len(text))
+	return text, ok
+}
+
+func (c *converter) tableReply(t *lua.Table, depth int) resp.Value {
+	if text, ok := c.replyText(t.Field("err")); ok {
+		return resp.Err(resp.Error(cText(text)))
+	}
+	if text, ok := c.replyText(t.Field("ok")); ok {
+		return resp.Simple(cText(text))
+	}
+	if f, ok := t.Field("double").Number(); ok {
+		return resp.Double(f)
+	}
+	if m := t.Field("map").Table(); m != nil {
+		return resp.Map(c.entries(m, depth, true)...)
+	}
+	if m := t.Field("set").Table(); m != nil {
+		return resp.Set(c.entries(m, depth, false)...)
+	}
+	if text, ok := c.replyText(t.Field("big_number")); ok {
+		return resp.BigNumber(strings.ReplaceAll(strings.ReplaceAll(text, "\r", " "), "\n", " "))
+	}
+	if m := t.Field("verbatim_string").Table(); m != nil && m.Field("format").Kind() == lua.KindString {
+		if text, ok := c.replyText(m.Field("string")); ok {
+			return resp.Verbatim(text)
+		}
+	}
+	values := t.Sequence()
+	if hole := slices.IndexFunc(values, lua.Value.IsNil); hole >= 0 {
+		values = values[:hole]
+	}
+	c.s.Meter.Charge(len(values) * replySize)
+	elems := make([]resp.Value, len(values))
+	for i, v := range values {
+		elems[i] = c.toReply(v, depth)
+	}
+	return resp.Array(elems...)
+}
+
+// entries converts the keys of t, with or without their values.
+func (c *converter) entries(t *lua.Table, depth int, withValues bool) []resp.Value {
+	n := 0
+	c.s.Each(t, func(_, _ lua.Value) bool {
+		n++
+		return true
+	})
+	if withValues {
+		n *= 2
+	}
+	c.s.Meter.Charge(n * replySize)
+	elems := make([]resp.Value, 0, n)
+	c.s.Each(t, func(key, v lua.Value) bool {
+		if elems = append(elems, c.toReply(key, depth)); withValues {
+			elems = append(elems, c.toReply(v, depth))
+		}
+		return true
+	})
+	return elems
+}
+
+// cText cuts a text at its first zero byte, as Redis does with statuses and errors.
 func cText(s string) string {
 	text, _, _ := strings.Cut(s, "\x00")
 	return text
 }
 
-// oneLine replaces line breaks, which would end the reply.
-func oneLine(s string) string { return strings.NewReplacer("\r", " ", "\n", " ").Replace(s) }
+// isText reports whether v is a string or a number, which Lua converts to a string where it needs one.
+func isText(v lua.Value) bool { return v.Kind() == lua.KindString || v.Kind() == lua.KindNumber }
 
-func (vm *machine) tableReply(t *lua.LTable, depth int) resp.Value {
-	if s, ok := t.RawGetString("err").(lua.LString); ok {
-		return resp.Err(resp.Error(cText(string(s))))
-	}
-	if s, ok := t.RawGetString("ok").(lua.LString); ok {
-		return resp.Simple(cText(string(s)))
-	}
-	if n, ok := t.RawGetString("double").(lua.LNumber); ok {
-		return resp.Double(float64(n))
-	}
-	if m, ok := t.RawGetString("map").(*lua.LTable); ok {
-		var kvs []resp.Value
-		m.ForEach(func(k, v lua.LValue) { kvs = append(kvs, vm.toReply(k, depth), vm.toReply(v, depth)) })
-		return resp.Map(kvs...)
-	}
-	if m, ok := t.RawGetString("set").(*lua.LTable); ok {
-		var members []resp.Value
-		m.ForEach(func(k, _ lua.LValue) { members = append(members, vm.toReply(k, depth)) })
-		return resp.Set(members...)
-	}
-	if s, ok := t.RawGetString("big_number").(lua.LString); ok {
-		return resp.Value{Kind: resp.KindBigNumber, Str: oneLine(string(s))}
-	}
-	if m, ok := t.RawGetString("verbatim_string").(*lua.LTable); ok {
-		text, isText := m.RawGetString("string").(lua.LString)
-		if _, hasFormat := m.RawGetString("format").(lua.LString); isText && hasFormat {
-			return resp.Verbatim(string(text))
-		}
-	}
-	var elems []resp.Value
-	for i := 1; ; i++ {
-		v := t.RawGetInt(i)
-		if v == lua.LNil {
-			return resp.Array(elems...)
-		}
-		elems = append(elems, vm.toReply(v, depth))
-	}
-}
+// bytesOf returns the bytes of a string without a copy. Nothing may change them.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

@@ -1,16 +1,18 @@
-// Package script runs the scripts and functions of clients: Lua 5.1 with the libraries of Redis 7.0.
+// Package script runs the scripts and functions of clients: Lua 5.1 with the libraries of Redis 7.0. The interpreter is package lua.
 //
-// A script is one operation (command.Program): its commands are evaluated one after the other on rows that the operation sees, and what
-// they change is applied once it has ended. So a script can be ended at any time, and then nothing was done. It may be evaluated several
-// times, until its view has all that it touches. For that it must do the same each time: its time and its random numbers come with the
-// operation, pairs come in a fixed order, and nothing that it leaves in the interpreter is there the next time.
+// A script is one operation (command.Program). Its commands are evaluated in order on the rows that the operation sees, and their changes
+// are applied when the script has ended. So a script can be stopped at any time, and then it has written nothing.
 //
-//	EVAL --parse--> Program --Steps.Call--> operations of the commands that it calls
-//	                   |
-//	                machine: one interpreter of package lua, with its libraries read-only; an Engine keeps some
+// A script may be evaluated several times, until its view has every row that it touches, and it must do the same each time. Its time and
+// its random numbers come with the operation, pairs has a fixed order, and the interpreter keeps nothing from one run to the next.
 //
-// An Engine has the limits, the sources that EVALSHA finds by their SHA-1, and the Libraries of FUNCTION, which live in the catalog.
-// The operation that another node runs brings the source with it.
+//	EVAL, FCALL --parse--> command.Program --> machine --bridge--> command.Caller --> operations of the commands
 //
-// Where it differs from Redis is told in docs/scripts.md.
+//	Engine     the limits, the cache of compiled scripts, the Libraries of FUNCTION, and a pool of machines
+//	machine    one interpreter with read-only libraries
+//	budget     the limits of one run
+//	bridge     redis.call, and the conversion of arguments and replies
+//	loader     runs the code of a library, and implements redis.register_function
+//
+// A forwarded operation carries its source. docs/scripts.md lists the limits and the differences from Redis.
 package script

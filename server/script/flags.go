@@ -7,6 +7,9 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
+// flagNames are the flags that a script or function may have, in the order in which Redis lists them.
+var flagNames = []string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
+
 // mode is what the flags of a script or function, and the command that runs it, say about a run.
 type mode struct {
 	declared bool // it is a function, or a script that begins with #!lua

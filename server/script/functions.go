@@ -8,12 +8,11 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/script/lua"
 )
 
 func (e *Engine) parseCall(table command.Table, readOnly bool) command.Parser {
 	return func(args [][]byte, db uint8) (command.Op, resp.Value) {
-		lib, f := e.libraries.findAnywhere(string(args[1]))
+		lib, f := e.libraries.findAnywhere(borrow(args[1]))
 		if f == nil {
 			return nil, errNoFunction.Value()
 		}
@@ -40,10 +39,10 @@ func (e *Engine) parsePassedCall(table command.Table, readOnly bool) command.Par
 		if len(args) < 4 {
 			return nil, resp.WrongArity("fcall").Value()
 		}
-		lib, f := e.libraries.find(string(args[2]))
+		lib, f := e.libraries.find(borrow(args[2]))
 		if f == nil || lib.Source != string(args[1]) {
 			var bad resp.Error
-			if lib, bad = e.readLibrary(string(args[1])); bad != "" {
+			if lib, bad = e.readLibrary(string(args[1]), 0); bad != "" {
 				return nil, bad.Value()
 			}
 			i := slices.IndexFunc(lib.Functions, func(f Function) bool { return strings.EqualFold(f.Name, string(args[2])) })
@@ -69,29 +68,10 @@ func (e *Engine) callProgram(lib *Library, f *Function, table command.Table, key
 		}
 		e.current.Store(&runningFunction{name: f.Name, command: words, since: e.opt.Now()})
 		defer e.current.Store(nil)
-		return e.run(c, func(vm *machine) resp.Value {
-			k, a := vm.arguments(keys, args)
-			return vm.callFunction(lib, f.Name, k, a)
-		})
+		vm := e.start(c, 0)
+		defer e.finish(vm)
+		return vm.runFunction(lib, f, keys, args)
 	})
-}
-
-func (vm *machine) callFunction(lib *Library, name string, keys, args *lua.LTable) resp.Value {
-	var callback *lua.LFunction
-	vm.guard(func() {
-		l, err := vm.load(lib)
-		if err.IsError() {
-			panic(resp.Error(err.Str))
-		}
-		callback = l.callbacks[name]
-	})
-	if callback == nil {
-		return errNoFunction.Value() // its code registers another function than when it was loaded
-	}
-	vm.L.Push(callback)
-	vm.L.Push(keys)
-	vm.L.Push(args)
-	return vm.call(name, 2)
 }
 
 // Running returns the function that runs on this node, of several the one that began last.

@@ -46,15 +46,16 @@ func (l *Libraries) Refresh() { l.catalog.Refresh() }
 
 // Load adds a library and returns its name. With replace it may take the place of a library of that name.
 func (l *Libraries) Load(source string, replace bool) (string, error) {
-	lib, bad := parseLibrary(source)
+	name, _, bad := libraryHeader(source)
 	if bad != "" {
 		return "", bad
 	}
-	return lib.Name, l.change(func(now libraries) (catalog.Edit, resp.Error) {
-		if !replace && now.named(lib.Name) != nil {
-			return catalog.Edit{}, resp.Error("ERR Library '" + lib.Name + "' already exists")
+	return name, l.change(func(now libraries) (catalog.Edit, resp.Error) {
+		if !replace && now.named(name) != nil {
+			return catalog.Edit{}, resp.Error("ERR Library '" + name + "' already exists")
 		}
-		if bad := l.engine.register(lib); bad != "" {
+		lib, bad := l.engine.readLibrary(source, loadTimeout)
+		if bad != "" {
 			return catalog.Edit{}, bad
 		}
 		return catalog.Edit{Put: libraries{lib}.sources()}, now.admit(libraries{lib}, replace)
@@ -94,7 +95,7 @@ func (l *Libraries) Restore(payload []byte, policy RestorePolicy) error {
 	}
 	added := make(libraries, len(sources))
 	for i, source := range sources {
-		if added[i], bad = l.engine.readLibrary(source); bad != "" {
+		if added[i], bad = l.engine.readLibrary(source, 0); bad != "" {
 			return bad
 		}
 	}
@@ -172,7 +173,7 @@ func (l *Libraries) compile() *compiled {
 
 // loadStored returns a library without functions if the source fails to load, so that it can still be listed, replaced and deleted.
 func (l *Libraries) loadStored(name, source string) *Library {
-	lib, bad := l.engine.readLibrary(source)
+	lib, bad := l.engine.readLibrary(source, 0)
 	if bad == "" {
 		return lib
 	}

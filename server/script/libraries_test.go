@@ -59,10 +59,36 @@ func TestEndlessLibraryReplacesNothing(t *testing.T) {
 	mustLoad(t, e.Libraries(), library("a", ""))
 	e.SetLimits(Limits{Time: time.Nanosecond, Memory: 1 << 20})
 	_, err := e.Libraries().Load(library("a", "while true do end"), true)
-	wantError(t, err, "ERR the script ran longer")
+	wantError(t, err, "ERR Error registering functions: ERR FUNCTION LOAD timeout")
 	if _, f := e.Libraries().find("a"); f == nil {
 		t.Error("the function is gone")
 	}
+}
+
+// Only FUNCTION LOAD has the short limit: a slow library that is stored or restored keeps working.
+func TestLoadTimeout(t *testing.T) {
+	source := library("a", "for i = 1, 4 do redis.log(0, 'the clock is read here') end")
+	from := NewEngine(Options{}).Libraries()
+	mustLoad(t, from, source)
+	now := int64(0)
+	e := NewEngine(Options{Now: func() int64 { now += int64(loadTimeout / 3); return now }})
+	_, err := e.Libraries().Load(source, false)
+	wantError(t, err, string(errLoadTimeout))
+	if err := e.Libraries().Restore(from.Dump(), RestoreAppend); err != nil {
+		t.Fatal(err)
+	}
+	if got := runner(e)("fcall", "a", "0"); got.Int != 1 {
+		t.Errorf("the function returns %v", got)
+	}
+	_, err = e.Libraries().Load(library("a", "no Lua"), false)
+	wantError(t, err, "ERR Library 'a' already exists")
+}
+
+func TestRegisteredFunctionsCountAsMemory(t *testing.T) {
+	e := NewEngine(Options{})
+	e.SetLimits(Limits{Time: time.Minute, Memory: 1 << 20})
+	_, err := e.Libraries().Load(library("a", "for i = 1, 20 do redis.register_function(('f'):rep(1e5)..i, function() end) end"), false)
+	wantError(t, err, "ERR the script took more")
 }
 
 // A stored library that hits the time limit on a busy node is not lost there.

@@ -1,205 +1,144 @@
 package script
 
 import (
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/script/lua"
+	"github.com/rondokv/rondo/server/lua"
+	"github.com/rondokv/rondo/server/lua/cjson"
+	"github.com/rondokv/rondo/server/lua/cmsgpack"
+	"github.com/rondokv/rondo/server/lua/corelib"
+	"github.com/rondokv/rondo/server/lua/stringlib"
+	"github.com/rondokv/rondo/server/lua/structlib"
 )
 
-// machine is one interpreter with its libraries. It runs one script at a time.
+// machine is one interpreter with the libraries of Redis. It runs one script at a time, and keeps nothing from one run to the next.
 type machine struct {
-	engine *Engine
-	L      *lua.LState
-	null   *lua.LUserData // cjson.null
-	onFail *lua.LFunction // gives an error its place
-	api    *lua.LTable    // redis
+	s      *lua.State
+	budget budget
+	poll   func() error // budget.poll, bound once
 
-	loadGlobals *lua.LTable // what the code of a library sees while it is loaded
-	libraryEnv  *lua.LTable // the globals of libraries: it leads to loadGlobals, or to those of scripts
-
-	// Of the script that runs:
-	calls   *command.Caller // nil while a library is loaded
-	resp3   bool
-	limits  Limits
-	tooLong func() resp.Error
-	json    jsonConfig
-	random  random
-	replied int // bytes of the reply so far
-	ends    int64
-	kills   int64
-	loading *loading // the library that is being loaded
+	bridge    bridge
+	random    random
+	loader    loader
+	resetJSON func()
 }
 
 func newMachine(e *Engine) *machine {
-	L := lua.NewState(lua.Options{CallStackSize: 20_000, RegistrySize: 256, RegistryMaxSize: 250_000})
-	vm := &machine{engine: e, L: L, null: &lua.LUserData{Metatable: lua.LNil}}
-	lua.OpenBase(L)
-	lua.OpenTable(L)
-	lua.OpenString(L)
-	lua.OpenMath(L)
-	lua.OpenCoroutine(L)
-	vm.openRandom()
-	vm.openJSON()
-	vm.openMsgpack()
-	vm.openStruct()
-	vm.openBit()
-	vm.openRedis()
-	vm.onFail = L.NewFunction(vm.locate)
-	g := L.G.Global
-	missing := L.NewFunction(func(L *lua.LState) int {
-		L.RaiseError("Script attempted to access nonexistent global variable '%s'", lua.LVAsString(L.Get(2)))
-		return 0
-	})
-	mt := L.NewTable()
-	mt.RawSetString("__index", missing)
-	g.Metatable = mt
-	for _, name := range []string{"KEYS", "ARGV"} {
-		g.RawSetString(name, L.NewTable())
-	}
-	vm.openLibraries(missing)
-	lua.Protect(g)
-	L.GetMetatable(lua.LString("")).(*lua.LTable).ReadOnly = true
-	L.G.Meter.Pause, L.G.Meter.Full = vm.pause, vm.full
+	s := lua.NewState()
+	vm := &machine{s: s, budget: budget{engine: e}, bridge: bridge{converter: converter{s: s}}}
+	vm.poll = vm.budget.poll
+	corelib.Open(s)
+	stringlib.Open(s)
+	vm.resetJSON = cjson.Open(s).Reset
+	cmsgpack.Open(s)
+	structlib.Open(s)
+	openBit(s)
+	vm.random.open(s)
+	openRedis(s, &vm.bridge, e.opt.Log)
+	s.SetGlobal("pcall", s.NewFunction(pcall))
+	vm.setArguments(lua.Bool(false), lua.Bool(false)) // the two variables keep this place in the order of pairs
+	forbidMissing(s, s.Globals())
+	s.Seal(vm.loader.open(s)...)
+	vm.end()
 	return vm
 }
 
-// stepsBetween is how many steps a script runs before its time is looked at: about 2 ms.
-const stepsBetween = 50_000
-
-// begin makes the machine ready for a script.
-func (vm *machine) begin(c *command.Caller) {
-	vm.limits = *vm.engine.limits.Load()
-	vm.tooLong = tooLong(vm.limits.Time, "busy-reply-threshold")
-	if wait := vm.limits.Wait / 2; wait > 0 && wait < vm.limits.Time {
-		if alone := vm.engine.ring().Alone; alone != nil && !alone() {
-			vm.limits.Time = wait
-			vm.tooLong = tooLong(wait, "operation-timeout")
-		}
-	}
-	vm.calls, vm.resp3 = c, false
-	vm.json, vm.replied, vm.loading = defaultJSON(), 0, nil
-	vm.random = random{}
+// begin makes the machine ready for a run.
+func (vm *machine) begin(c *command.Caller, timeout time.Duration) {
+	vm.budget = newBudget(vm.budget.engine, timeout)
+	vm.s.Reset(lua.Limits{Memory: vm.budget.MaxMemory(), Poll: vm.poll})
 	if c != nil {
-		c.Limit(vm)
-		vm.random = newRandom(uint32(c.Rand()))
+		c.Limit(&vm.budget)
+		vm.bridge.caller, vm.bridge.maxCommand = c, vm.budget.MaxMemory()
+		vm.random.seed(uint32(c.Rand()))
 	}
-	vm.ends, vm.kills = vm.engine.opt.Now()+int64(vm.limits.Time), vm.engine.kills.Load()
-	vm.L.Reset()
-	vm.L.G.Meter.Steps, vm.L.G.Meter.Limit = stepsBetween, int(vm.limits.Memory)
 }
 
-// end lets go of what the script had.
+// end drops everything that the run has left, however it ended.
 func (vm *machine) end() {
-	vm.calls = nil
-	vm.L.G.Global.RawSetString("KEYS", lua.LNil)
-	vm.L.G.Global.RawSetString("ARGV", lua.LNil)
-	vm.L.Reset()
+	vm.s.Reset(lua.Limits{})
+	vm.setArguments(lua.Nil(), lua.Nil())
+	vm.bridge.reset()
+	vm.loader.reset()
+	vm.resetJSON()
 }
 
-// pause is called each stepsBetween steps.
-func (vm *machine) pause() {
-	if bad := vm.Stopped(); bad != "" {
-		panic(&lua.Stop{Reason: bad})
-	}
-	vm.L.G.Meter.Steps = stepsBetween
+func (vm *machine) setArguments(keys, args lua.Value) {
+	vm.s.SetGlobal("KEYS", keys)
+	vm.s.SetGlobal("ARGV", args)
 }
 
-// Stopped implements command.Limiter.
-func (vm *machine) Stopped() resp.Error {
-	switch {
-	case vm.engine.kills.Load() != vm.kills:
-		return errKilled
-	case vm.engine.opt.Now() > vm.ends:
-		return vm.tooLong()
-	}
-	return ""
-}
-
-// MaxMemory implements command.Limiter.
-func (vm *machine) MaxMemory() int { return int(vm.limits.Memory) }
-
-// TooLarge implements command.Limiter.
-func (vm *machine) TooLarge() resp.Error { return tooLarge(vm.limits.Memory) }
-
-func (vm *machine) full() {
-	panic(&lua.Stop{Reason: tooLarge(vm.limits.Memory)})
-}
-
-// call runs a function of the script or library name with the arguments that are on the stack behind it, and returns its reply. After a Stop
-// nothing that the operation did counts: it panics with the error.
-func (vm *machine) call(name string, args int) (reply resp.Value) {
-	vm.guard(func() {
-		if err := vm.L.PCall(args, 1, vm.onFail); err != nil {
-			reply = vm.failed(err.Object, name)
-			if vm.L.G.TooDeep { // a limit, as those of time and memory are
-				panic(&lua.Stop{Reason: resp.Error(reply.Str)})
-			}
-			return
-		}
-		reply = vm.toReply(vm.L.Get(-1), 0)
+func (vm *machine) runScript(script *Script, keys []object.KeyRef, args [][]byte) resp.Value {
+	s := vm.s
+	return vm.run(script.Hash, func() lua.Value {
+		vm.setArguments(vm.bridge.arguments(keys, args))
+		main := s.NewClosure(script.code, s.Globals())
+		handOver(s)
+		result := s.Call(main)
+		vm.setArguments(lua.Nil(), lua.Nil()) // an argument that is returned counts only as a part of the reply
+		return result
 	})
-	return reply
 }
 
-// guard runs a part of a script, and makes the error of a Stop the value of the panic that ends the operation.
-func (vm *machine) guard(part func()) {
-	defer func() {
-		switch cause := recover().(type) {
-		case nil:
-		case *lua.Stop:
-			panic(cause.Reason)
-		default:
-			panic(cause)
-		}
-	}()
-	part()
+func (vm *machine) runFunction(lib *Library, f *Function, keys []object.KeyRef, args [][]byte) resp.Value {
+	s := vm.s
+	return vm.run(f.Name, func() lua.Value {
+		callback := vm.loader.callback(lib, f)
+		s.Push(callback)
+		k, a := vm.bridge.arguments(keys, args)
+		s.Pop(1)
+		handOver(s)
+		return s.Call(callback, k, a)
+	})
 }
 
-// locate is the handler of errors: it makes a table of an error, with the place where it was raised.
-func (vm *machine) locate(L *lua.LState) int {
-	t, ok := L.Get(1).(*lua.LTable)
-	if !ok {
-		t = L.NewTable()
-		t.RawSetString("err", lua.LString("ERR "+L.ToStringMeta(L.Get(1)).String()))
+// handOver tells the meter that the values which the host has made are now the program's, so that they count once and may be dropped.
+func handOver(s *lua.State) { s.Meter.ReleaseSince(0) }
+
+// run makes a reply of the result or the error of body. If a limit ends body, run panics with the error, so that the operation writes nothing.
+func (vm *machine) run(name string, body func() lua.Value) (reply resp.Value) {
+	raised, stopped := vm.guard(func() { reply = vm.bridge.toReply(body(), 0) })
+	if stopped != "" {
+		panic(stopped)
 	}
-	if t.ReadOnly {
-		L.Push(t)
-		return 1
+	if raised == nil {
+		return reply
 	}
-	chunk, line := L.RaisedAt()
-	t.RawSetString("source", lua.LString(chunk))
-	t.RawSetString("line", lua.LNumber(line))
-	L.Push(t)
-	return 1
+	text := resp.Error(fmt.Sprintf("%s script: %s, on %s:%d.", errorText(raised), name, raised.Source, raised.Line))
+	if raised.Overflow {
+		panic(text)
+	}
+	return text.Value()
 }
 
-func (vm *machine) failed(err lua.LValue, name string) resp.Value {
-	t, ok := err.(*lua.LTable)
-	if !ok { // the handler itself failed
-		return resp.Errf("ERR Error running script %s, %.100s", name, err.String())
+// guard runs body. It returns the error that the program raised and did not catch, or the limit that stopped it.
+func (vm *machine) guard(body func()) (raised *lua.Error, stopped resp.Error) {
+	err := vm.s.Guard(body)
+	if err == nil {
+		return nil, ""
 	}
-	text := "ERR unknown error"
-	if e := t.RawGetString("err"); lua.LVCanConvToString(e) {
-		text = cText(lua.LVAsString(e))
+	if errors.Is(err, lua.ErrMemory) {
+		return nil, vm.budget.TooLarge()
 	}
-	source, line := t.RawGetString("source"), t.RawGetString("line")
-	if source != lua.LNil && line != lua.LNil {
-		text += fmt.Sprintf(" script: %s, on %s:%s.", name, source, line)
+	if raised, ok := errors.AsType[*lua.Error](err); ok {
+		return raised, ""
 	}
-	return resp.Err(resp.Error(text))
+	return nil, resp.Error(err.Error())
 }
 
-// arguments makes the tables that a script finds its arguments in.
-func (vm *machine) arguments(keys []object.KeyRef, args [][]byte) (k, a *lua.LTable) {
-	k, a = vm.L.CreateTable(len(keys), 0), vm.L.CreateTable(len(args), 0)
-	for i := range keys {
-		k.RawSetInt(i+1, vm.text(string(keys[i].Name)))
+// errorText returns the beginning of the error reply for an error that a program raised.
+func errorText(e *lua.Error) string {
+	t := e.Value.Table()
+	if t == nil {
+		return "ERR " + cText(e.Value.String())
 	}
-	for i := range args {
-		a.RawSetInt(i+1, vm.text(string(args[i])))
+	if text := t.Field("err"); isText(text) {
+		return cText(text.String())
 	}
-	return k, a
+	return "ERR unknown error"
 }

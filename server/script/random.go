@@ -1,11 +1,11 @@
 package script
 
-import "github.com/rondokv/rondo/server/script/lua"
+import "github.com/rondokv/rondo/server/lua"
 
 // random is the generator of math.random: drand48 of POSIX, so that a seed gives the numbers that it gives in Redis.
 type random struct{ x uint64 }
 
-func newRandom(seed uint32) random { return random{uint64(seed)<<16 | 0x330e} }
+func (r *random) seed(seed uint32) { r.x = uint64(seed)<<16 | 0x330e }
 
 // next returns 31 random bits.
 func (r *random) next() uint32 {
@@ -13,34 +13,33 @@ func (r *random) next() uint32 {
 	return uint32(r.x >> 17)
 }
 
-func (vm *machine) openRandom() {
-	vm.L.Register("math", []lua.Entry{{Name: "random", Fn: vm.mathRandom}, {Name: "randomseed", Fn: vm.mathRandomSeed}})
+// open adds the generator to the table math.
+func (r *random) open(s *lua.State) {
+	s.SetFuncs(s.Globals().Field("math").Table(), []lua.Func{{Name: "random", Fn: r.random}, {Name: "randomseed", Fn: r.randomSeed}})
 }
 
-func (vm *machine) mathRandom(L *lua.LState) int {
+func (r *random) random(s *lua.State) int {
 	const most = 1<<31 - 1
-	r := lua.LNumber(vm.random.next()%most) / most
-	low, high, arg := 1, 0, 1
-	switch L.GetTop() {
+	fraction := float64(r.next()%most) / most
+	low, high := 1, 0
+	switch s.NArgs() {
 	case 0:
-		L.Push(r)
-		return 1
+		return s.Return(lua.Number(fraction))
 	case 1:
-		high = L.CheckInt(1)
+		high = s.CheckInt(1)
 	case 2:
-		low, high, arg = L.CheckInt(1), L.CheckInt(2), 2
+		low, high = s.CheckInt(1), s.CheckInt(2)
 	default:
-		L.RaiseError("wrong number of arguments")
+		s.Errorf("wrong number of arguments")
 	}
 	if low > high {
-		L.ArgError(arg, "interval is empty")
+		s.ArgError(s.NArgs(), "interval is empty")
 	}
-	span := lua.LNumber(high) - lua.LNumber(low) + 1
-	L.Push(lua.LNumber(lua.ToInt64(r*span)) + lua.LNumber(low))
-	return 1
+	span := float64(high) - float64(low) + 1
+	return s.Return(lua.Number(float64(lua.Truncate(fraction*span)) + float64(low)))
 }
 
-func (vm *machine) mathRandomSeed(L *lua.LState) int {
-	vm.random = newRandom(uint32(L.CheckInt(1)))
+func (r *random) randomSeed(s *lua.State) int {
+	r.seed(uint32(s.CheckInt(1)))
 	return 0
 }

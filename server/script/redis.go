@@ -1,22 +1,10 @@
 package script
 
 import (
-	"crypto/sha1"
-	"encoding/hex"
-	"fmt"
-	"strconv"
 	"strings"
-	"time"
-	"unsafe"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/script/lua"
-)
-
-// Errors of redis.call and its like, as Redis 7.0 words them.
-const (
-	errNoArguments resp.Error = "ERR Please specify at least one argument for this redis lib call"
-	errArgument    resp.Error = "ERR Lua redis lib command arguments must be strings or integers"
+	"github.com/rondokv/rondo/server/lua"
 )
 
 // Version is the version of Redis that scripts are told.
@@ -25,201 +13,115 @@ const (
 	versionNum = 7<<16 | 0<<8 | 15
 )
 
-// openRedis makes the table redis.
-func (vm *machine) openRedis() {
-	vm.api = vm.L.Register("redis", []lua.Entry{
-		{Name: "call", Fn: func(L *lua.LState) int { return vm.redisCall(L, true) }},
-		{Name: "pcall", Fn: func(L *lua.LState) int { return vm.redisCall(L, false) }},
-		{Name: "log", Fn: vm.redisLog}, {Name: "sha1hex", Fn: redisSHA1},
-		{Name: "error_reply", Fn: vm.errorReply}, {Name: "status_reply", Fn: vm.statusReply},
-		{Name: "setresp", Fn: vm.setResp}, {Name: "set_repl", Fn: vm.setRepl},
-		{Name: "replicate_commands", Fn: func(L *lua.LState) int {
-			L.Push(lua.LTrue)
-			return 1
-		}},
-		{Name: "breakpoint", Fn: func(L *lua.LState) int {
-			L.Push(lua.LFalse) // there is no debugger
-			return 1
-		}},
-		{Name: "debug", Fn: func(*lua.LState) int { return 0 }},
-		{Name: "acl_check_cmd", Fn: vm.aclCheck},
+// openRedis makes the table redis. log may be nil.
+func openRedis(s *lua.State, b *bridge, log func(level int, text string)) {
+	t := s.NewLibrary("redis", []lua.Func{
+		{Name: "call", Fn: b.call},
+		{Name: "pcall", Fn: b.pcall},
+		{Name: "setresp", Fn: b.setResp},
+		{Name: "acl_check_cmd", Fn: b.aclCheck},
+		{Name: "log", Fn: func(s *lua.State) int { return writeLog(s, log) }},
+		{Name: "sha1hex", Fn: sha1Hex},
+		{Name: "error_reply", Fn: errorReply},
+		{Name: "status_reply", Fn: statusReply},
+		{Name: "set_repl", Fn: setRepl},
+		{Name: "replicate_commands", Fn: func(s *lua.State) int { return s.Return(lua.Bool(true)) }},
+		{Name: "breakpoint", Fn: func(s *lua.State) int { return s.Return(lua.Bool(false)) }}, // there is no debugger
+		{Name: "debug", Fn: func(*lua.State) int { return 0 }},
 	})
 	for _, c := range []struct {
 		name string
-		n    lua.LNumber
+		n    int
 	}{
 		{"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
 		{"REPL_NONE", 0}, {"REPL_AOF", 1}, {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2}, {"REPL_ALL", 3}, {"REDIS_VERSION_NUM", versionNum},
 	} {
-		vm.api.RawSetString(c.name, c.n)
+		s.SetField(t, c.name, lua.Int(c.n))
 	}
-	vm.api.RawSetString("REDIS_VERSION", lua.LString(Version))
+	s.SetField(t, "REDIS_VERSION", lua.Literal(Version))
+}
+
+func errorTable(s *lua.State, text resp.Error) lua.Value {
+	return wrap(s, "err", s.NewString(string(text)))
 }
 
 // fail raises an error of the table redis: its text has no position.
-func (vm *machine) fail(L *lua.LState, text resp.Error) {
-	L.Error(vm.field("err", vm.text(string(text))), 0)
+func fail(s *lua.State, text resp.Error) { s.Raise(errorTable(s, text)) }
+
+// sha1Steps is the cost of a hash beside its bytes, of which sha1BytesPerStep take one step.
+const sha1Steps, sha1BytesPerStep = 50, 2
+
+func sha1Hex(s *lua.State) int {
+	if s.NArgs() != 1 {
+		fail(s, "ERR wrong number of arguments")
+	}
+	text, _ := s.ToString(s.Arg(1))
+	s.Meter.Step(sha1Steps + len(text)/sha1BytesPerStep)
+	return s.Return(s.NewString(HashOf(text)))
 }
 
-func (vm *machine) redisCall(L *lua.LState, raise bool) int {
-	args, bad := commandArgs(L)
-	v := bad.Value()
-	if bad == "" {
-		L.G.Meter.Step(20)
-		v = vm.calls.Call(args)
-	}
-	if v.IsError() {
-		t := vm.errorTable(v.Str)
-		if bad != "" {
-			t.RawSetString("ignore_error_stats_update", lua.LNil)
-		}
-		if raise {
-			L.Error(t, 0)
-		}
-		L.Push(t)
-		return 1
-	}
-	L.Push(vm.toLua(&v))
-	return 1
-}
+const errReplyArgument resp.Error = "ERR wrong number or type of arguments"
 
-// commandArgs returns the arguments of the running function as those of a command.
-func commandArgs(L *lua.LState) ([][]byte, resp.Error) {
-	n := L.GetTop()
-	if n == 0 {
-		return nil, errNoArguments
+func statusReply(s *lua.State) int {
+	if s.NArgs() != 1 || s.Arg(1).Kind() != lua.KindString {
+		return s.Return(errorTable(s, errReplyArgument))
 	}
-	args := make([][]byte, n)
-	for i := range args {
-		switch v := L.Get(i + 1).(type) {
-		case lua.LString:
-			args[i] = unsafe.Slice(unsafe.StringData(string(v)), len(v)) // nobody changes arguments
-		case lua.LNumber:
-			if n, ok := v.Whole(); ok {
-				args[i] = strconv.AppendInt(nil, n, 10)
-			} else {
-				args[i] = []byte(lua.FormatG(float64(v), 17))
-			}
-		default:
-			return nil, errArgument
-		}
-	}
-	return args, ""
-}
-
-func redisSHA1(L *lua.LState) int {
-	if L.GetTop() != 1 {
-		L.Error(lua.LString("wrong number of arguments"), 0)
-	}
-	s := lua.LVAsString(L.Get(1))
-	L.G.Meter.Step(len(s) / 16)
-	L.Push(lua.LString(HashOf(s)))
-	return 1
-}
-
-// HashOf returns the name that a script has: its SHA-1.
-func HashOf(source string) string {
-	sum := sha1.Sum([]byte(source))
-	return hex.EncodeToString(sum[:])
-}
-
-const errReplyArgument = "ERR wrong number or type of arguments"
-
-func (vm *machine) statusReply(L *lua.LState) int {
-	s, ok := L.Get(1).(lua.LString)
-	if !ok || L.GetTop() != 1 {
-		L.Push(vm.field("err", vm.text(errReplyArgument)))
-		return 1
-	}
-	L.Push(vm.field("ok", s))
-	return 1
+	return s.Return(wrap(s, "ok", s.Arg(1)))
 }
 
 // errorReply makes an error of a text, which begins with its code if it has several words.
-func (vm *machine) errorReply(L *lua.LState) int {
-	s, ok := L.Get(1).(lua.LString)
-	if !ok || L.GetTop() != 1 {
-		L.Push(vm.field("err", vm.text(errReplyArgument)))
-		return 1
+func errorReply(s *lua.State) int {
+	text, ok := s.Arg(1).Str()
+	if !ok || s.NArgs() != 1 {
+		return s.Return(errorTable(s, errReplyArgument))
 	}
-	text := strings.TrimPrefix(string(s), "-")
-	if !strings.Contains(text, " ") {
-		text = "ERR " + text
+	s.Meter.StepBytes(len(text))
+	text = strings.TrimPrefix(text, "-")
+	code, message, ok := strings.Cut(text, " ")
+	if !ok {
+		code, message = "ERR", text
 	}
-	L.Push(vm.field("err", vm.text(text)))
-	return 1
+	message = strings.Trim(message, "\r\n")
+	s.Meter.Charge(len(code) + 1 + len(message))
+	return s.Return(wrap(s, "err", lua.Literal(code+" "+message)))
 }
 
-func (vm *machine) redisLog(L *lua.LState) int {
-	if L.GetTop() < 2 {
-		vm.fail(L, "ERR redis.log() requires two arguments or more.")
+func writeLog(s *lua.State, log func(level int, text string)) int {
+	if s.NArgs() < 2 {
+		fail(s, "ERR redis.log() requires two arguments or more.")
 	}
-	n, ok := lua.ToNumber(L.Get(1))
+	level, ok := s.ToNumber(s.Arg(1))
 	if !ok {
-		vm.fail(L, "ERR First argument must be a number (log level).")
+		fail(s, "ERR First argument must be a number (log level).")
 	}
-	if !withinThree(n) {
-		vm.fail(L, "ERR Invalid debug level.")
+	if !withinThree(level) {
+		fail(s, "ERR Invalid debug level.")
 	}
-	var words []string
-	for i := 2; i <= L.GetTop(); i++ {
-		if v := L.Get(i); lua.LVCanConvToString(v) {
-			words = append(words, lua.LVAsString(v))
+	line, separator := s.NewBuffer(), ""
+	for i := 2; i <= s.NArgs(); i++ {
+		if word, ok := s.ToString(s.Arg(i)); ok {
+			line.Add(separator)
+			line.Add(word)
+			separator = " "
 		}
 	}
-	if vm.engine.opt.Log != nil {
-		vm.engine.opt.Log(int(n), strings.Join(words, " "))
+	if log != nil {
+		log(int(level), line.Value().String())
 	}
+	s.Meter.Poll()
 	return 0
 }
 
 // withinThree reports whether the whole part of a number is 0 to 3. It is false for NaN.
-func withinThree(n lua.LNumber) bool { return n > -1 && n < 4 }
-
-func (vm *machine) setResp(L *lua.LState) int {
-	if L.GetTop() != 1 {
-		vm.fail(L, "ERR redis.setresp() requires one argument.")
-	}
-	n, _ := lua.ToNumber(L.Get(1))
-	if n != 2 && n != 3 {
-		vm.fail(L, "ERR RESP version must be 2 or 3.")
-	}
-	vm.resp3 = n == 3
-	return 0
-}
+func withinThree(n float64) bool { return n > -1 && n < 4 }
 
 // setRepl is accepted: all replicas get the rows that a script wrote.
-func (vm *machine) setRepl(L *lua.LState) int {
-	if L.GetTop() != 1 {
-		vm.fail(L, "ERR redis.set_repl() requires two arguments.")
+func setRepl(s *lua.State) int {
+	if s.NArgs() != 1 {
+		fail(s, "ERR redis.set_repl() requires two arguments.")
 	}
-	if n, _ := lua.ToNumber(L.Get(1)); !withinThree(n) {
-		vm.fail(L, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
+	if n, _ := s.ToNumber(s.Arg(1)); !withinThree(n) {
+		fail(s, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0
 }
-
-func (vm *machine) aclCheck(L *lua.LState) int {
-	args, bad := commandArgs(L)
-	if bad != "" {
-		vm.fail(L, bad)
-	}
-	allowed, known := vm.calls.Allowed(args)
-	if !known {
-		vm.fail(L, "ERR Invalid command passed to redis.acl_check_cmd()")
-	}
-	L.Push(lua.LBool(allowed))
-	return 1
-}
-
-func tooLong(limit time.Duration, setting string) func() resp.Error {
-	return func() resp.Error {
-		return resp.Error(fmt.Sprintf("ERR the script ran longer than %s and was ended, nothing was written; the setting %s allows more", limit, setting))
-	}
-}
-
-func tooLarge(limit int64) resp.Error {
-	return resp.Error(fmt.Sprintf("ERR the script took more than %d MB of memory and was ended, nothing was written; the setting script-max-memory allows more", limit>>20))
-}
-
-const errKilled resp.Error = "ERR Error running script: Script killed by user with SCRIPT KILL. Nothing was written"

@@ -1,6 +1,8 @@
 package script
 
 import (
+	"unsafe"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -62,18 +64,24 @@ func keysOf(args [][]byte, db uint8, notNumber resp.Error) (keys []object.KeyRef
 	return keys, rest[n:], ""
 }
 
+// borrow returns an argument as a string without a copy. Nothing may keep the string.
+func borrow(arg []byte) string { return unsafe.String(unsafe.SliceData(arg), len(arg)) }
+
 func (e *Engine) parseEval(table command.Table, byHash, readOnly bool) command.Parser {
 	return func(args [][]byte, db uint8) (command.Op, resp.Value) {
+		if byHash && len(args[1]) != hashLength {
+			return nil, errNoScript.Value()
+		}
 		keys, rest, bad := keysOf(args[2:], db, resp.ErrNotInteger)
 		if bad != "" {
 			return nil, bad.Value()
 		}
 		var s *Script
 		if byHash {
-			if s = e.Find(string(args[1])); s == nil {
+			if s = e.Find(borrow(args[1])); s == nil {
 				return nil, errNoScript.Value()
 			}
-		} else if s, bad = e.Load(string(args[1])); bad != "" {
+		} else if s, bad = e.load(borrow(args[1]), sent); bad != "" {
 			return nil, bad.Value()
 		}
 		if readOnly && s.mode.declared && !s.mode.readOnly {

@@ -33,7 +33,7 @@ func (l *Libraries) ImportSet(set []byte) error {
 	}
 	named := make(map[string]string, len(sources))
 	for _, source := range sources {
-		name, bad := libraryName(source)
+		name, _, bad := libraryHeader(source)
 		if bad != "" {
 			return fmt.Errorf("read a set of libraries: %w", bad)
 		}

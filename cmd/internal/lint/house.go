@@ -56,12 +56,9 @@ func Rondo() Rules {
 				"engine/object", "engine/prefetch",
 			},
 
-			"server/command":          {"resp", "engine/object"},
-			"server/script":           {"server/script/lua", "server/command", "cluster/catalog", "resp", "engine/object"},
-			"server/script/lua":       {"server/script/lua/ast", "server/script/lua/parse"},
-			"server/script/lua/parse": {"server/script/lua/ast"},
-			"server/script/lua/ast":   {},
-			"server":                  {"server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
+			"server/command": {"resp", "engine/object"},
+			"server/script":  {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "engine/object"},
+			"server":         {"server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},
@@ -114,9 +111,6 @@ func Rondo() Rules {
 			"engine/object", "resp", "server/command", "cluster/dynamo",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch",
 			"cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
-		},
-		ThirdParty: []string{
-			"server/script/lua/alloc.go", "server/script/lua/compile.go", "server/script/lua/state.go", "server/script/lua/vm.go",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

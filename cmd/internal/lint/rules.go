@@ -30,11 +30,8 @@ type Rules struct {
 	Imports  map[string][]string // package -> packages of this module that it may import
 	External map[string][]string // prefix of a foreign import path -> packages that may import it
 	Pure     []string
-	// ThirdParty are files, or directories as "x/...", that were written elsewhere and stay close to their source: they may be long, and
-	// have package variables and init functions.
-	ThirdParty []string
-	Words      []Word
-	MaxLines   int // of a file that is neither generated nor a test
+	Words    []Word
+	MaxLines int // of a file that is neither generated nor a test
 }
 
 // Word is text that must not appear in any file.
@@ -54,10 +51,8 @@ func Check(root string, r Rules) ([]Finding, error) {
 			continue
 		}
 		all = append(all, r.imports(f)...)
-		if !matchAny(r.ThirdParty, f.name) {
-			all = append(all, r.length(f)...)
-			all = append(all, noInit(f)...)
-		}
+		all = append(all, r.length(f)...)
+		all = append(all, noInit(f)...)
 		if !f.isTest() && r.isPure(f.dir()) {
 			all = append(all, r.purity(f)...)
 		}

@@ -34,9 +34,7 @@ func (r Rules) typed(root string) ([]Finding, error) {
 	for _, p := range loaded {
 		pure := r.isPure(strings.TrimPrefix(p.path, r.Module+"/"))
 		for _, f := range p.files {
-			if !matchAny(r.ThirdParty, w.rel(w.fset.Position(f.Pos()).Filename)) {
-				w.globals(p, f)
-			}
+			w.globals(p, f)
 			if pure {
 				w.mapOrder(p, f)
 			}

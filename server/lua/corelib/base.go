@@ -30,7 +30,7 @@ func openBase(s *lua.State) {
 		{Name: "load", Fn: load},
 		{Name: "loadstring", Fn: loadString},
 		{Name: "pairs", Fn: pairs},
-		{Name: "pcall", Fn: pcall},
+		{Name: "pcall", Fn: PCall},
 		{Name: "rawequal", Fn: rawEqual},
 		{Name: "rawget", Fn: rawGet},
 		{Name: "rawset", Fn: rawSet},
@@ -76,7 +76,8 @@ func raiseAt(s *lua.State, level int, v lua.Value) {
 	s.Raise(v)
 }
 
-func pcall(s *lua.State) int {
+// PCall is the function pcall, for a host that wraps it.
+func PCall(s *lua.State) int {
 	s.CheckAny(1)
 	if err := s.Protect(func() { s.CallStack(s.NArgs() - 1) }); err != nil {
 		return s.Return(lua.Bool(false), err.Value)
