@@ -111,7 +111,11 @@ func (s *State) runGo(th *Thread, fn GoFunc) {
 	m.pinning = true
 	n := fn(s)
 	m.pinned, m.pinning = pinned, false
-	if n != yielded {
+	switch fr := th.frame(); {
+	case n == 1 && fr.want == 1:
+		th.stack[fr.slot] = th.stack[th.top-1]
+		th.frames = th.frames[:len(th.frames)-1]
+	case n != yielded:
 		m.Step(n)
 		th.leave(th.top-n, n)
 	}

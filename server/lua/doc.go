@@ -10,6 +10,7 @@
 //
 // A program gives the same result in every run and on every node. next visits the sequence 1..n first, and then the other keys in the order
 // of their insertion. Tables and functions have serial numbers in place of addresses. There are no weak tables and no finalizers.
+// The exceptions are the last bit of a trigonometric function or of a fractional power, and the sign of NaN, which may depend on the CPU.
 //
 // # Limits
 //

@@ -53,6 +53,13 @@ frames:
 						continue
 					}
 				}
+			case op.GetMethod:
+				if object, name := r[in.B], k[in.C]; name.length() <= op.ShortKey {
+					if method := s.plainMethod(object, name); !method.IsNil() {
+						r[in.A], r[in.A+1] = method, object
+						continue
+					}
+				}
 			case op.GetAt:
 				if t := r[in.B].Table(); t != nil && t.meta == nil && uint(in.C-1) < uint(len(t.array)) {
 					r[in.A] = t.array[in.C-1]
@@ -212,13 +219,19 @@ frames:
 				continue
 
 			case op.Call:
-				fn, slot, n := r[in.A].Function(), fr.base+int32(in.A), len(th.frames)
-				if fn != nil && fn.proto != nil && fn.proto.Params == int(in.B) && !fn.proto.Vararg &&
-					n < cap(th.frames) && int(slot)+fn.proto.Registers < len(th.stack) {
-					fr.pc = int32(pc)
-					th.frames = th.frames[:n+1]
-					th.frames[n] = frame{fn: fn, slot: slot, base: slot + 1, want: in.C}
-					s.Meter.Step(len(fn.proto.Code))
+				fn, slot := r[in.A].Function(), int(fr.base)+int(in.A)
+				if fn == nil || in.B == op.All || len(th.frames) == cap(th.frames) {
+					break
+				}
+				fr.pc = int32(pc)
+				if p := fn.proto; p == nil {
+					th.top = slot + 1 + int(in.B)
+					th.pushFrame(fn, slot, int(in.B), int(in.C))
+					s.runGo(th, fn.native)
+					continue frames
+				} else if p.Params == int(in.B) && !p.Vararg && slot+p.Registers < len(th.stack) {
+					th.pushFrame(fn, slot, 0, int(in.C))
+					s.Meter.Step(len(p.Code))
 					continue frames
 				}
 			case op.Return:
@@ -241,4 +254,23 @@ func branch(in *op.Instruction, pc int, condition bool) int {
 		return int(in.C)
 	}
 	return pc
+}
+
+// plainMethod returns the method that an object has itself or in the table __index of its metatable. Otherwise it returns nil.
+func (s *State) plainMethod(object, name Value) Value {
+	var meta *Table
+	if t := object.Table(); t != nil {
+		if method := t.hash.get(name); !method.IsNil() {
+			return method
+		}
+		meta = t.meta
+	} else if object.is(KindString) {
+		meta = s.stringMeta
+	}
+	if meta != nil {
+		if class := meta.hash.get(indexEvent).Table(); class != nil {
+			return class.hash.get(name)
+		}
+	}
+	return Value{}
 }
