@@ -105,6 +105,9 @@ func (s *State) Reset(l Limits) {
 	s.Meter.reset(l)
 }
 
+// SetLimits starts the Meter again with other limits. REQUIRES: no program has run since Reset.
+func (s *State) SetLimits(l Limits) { s.Meter.reset(l) }
+
 // Guard runs body, which calls Lua code. It returns an *Error that nothing caught, or the reason for which the Meter stopped the program:
 // ErrMemory, the error of Limits.Poll, or the argument of Meter.Stop. After a stop, the State needs a Reset. Other panics pass through.
 func (s *State) Guard(body func()) (err error) {

@@ -51,7 +51,7 @@ func newMachine(e *Engine) *machine {
 // begin makes the machine ready for a run.
 func (vm *machine) begin(c *command.Caller, timeout time.Duration) {
 	vm.budget = newBudget(vm.budget.engine, timeout)
-	vm.s.Reset(lua.Limits{Memory: vm.budget.MaxMemory(), Poll: vm.poll})
+	vm.s.SetLimits(lua.Limits{Memory: vm.budget.MaxMemory(), Poll: vm.poll})
 	if c != nil {
 		c.Limit(&vm.budget)
 		vm.bridge.caller, vm.bridge.maxCommand = c, vm.budget.MaxMemory()
