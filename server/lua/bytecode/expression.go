@@ -82,12 +82,12 @@ func (b *builder) multiple(e syntax.Expression, n int) {
 // call compiles a call whose results go to the next free registers. It returns the first of them, and leaves them free.
 func (b *builder) call(c *syntax.Call, op Op, results int) int {
 	slot, self := b.free, 0
-	if c.Method == "" {
+	if c.Method == nil {
 		b.push(c.Target)
 	} else {
 		object := b.operand(c.Target)
 		b.name(object, c.Target)
-		b.emit(c, GetMethod, slot, object, b.text(c.Method))
+		b.emit(c.Method, GetMethod, slot, object, b.text(c.Method.Value))
 		b.free, self = slot, 1
 		b.reserve(c, 2)
 	}
@@ -95,10 +95,10 @@ func (b *builder) call(c *syntax.Call, op Op, results int) int {
 	if args != All {
 		args += self
 	}
-	if c.Method == "" {
+	if c.Method == nil {
 		b.name(slot, c.Target)
 	} else {
-		b.nameAs(slot, Method, c.Method)
+		b.nameAs(slot, Method, c.Method.Value)
 	}
 	b.emit(c, op, slot, args, results)
 	b.free = slot
@@ -230,9 +230,9 @@ func (b *builder) table(e *syntax.Table) int {
 
 func (b *builder) keyedField(table int, field syntax.Field) {
 	if key, ok := b.fieldKey(field.Key); ok {
-		b.emit(field.Value, SetField, table, key, b.operand(field.Value))
+		b.emit(field, SetField, table, key, b.operand(field.Value))
 		return
 	}
 	both := b.operands(field.Key, field.Value)
-	b.emit(field.Value, Set, table, both[0], both[1])
+	b.emit(field, Set, table, both[0], both[1])
 }

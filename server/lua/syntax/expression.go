@@ -3,6 +3,7 @@ package syntax
 func (p *parser) expressions() []Expression {
 	list := []Expression{p.expression()}
 	for p.accept(tokComma) {
+		p.settle(list[len(list)-1])
 		list = append(list, p.expression())
 	}
 	return list
@@ -16,6 +17,7 @@ func (p *parser) operation(lowest int) Expression {
 	e := p.unary()
 	for p.next.token.level() >= lowest {
 		operator := p.advance().token
+		p.settle(e)
 		rightLowest := operator.level()
 		if operator != Concat && operator != Power { // these two associate to the right
 			rightLowest++
@@ -73,6 +75,7 @@ func (p *parser) chain() (e Expression, parenthesized bool) {
 		opening := p.advance()
 		e, parenthesized = p.expression(), true
 		p.closing(tokClose, opening)
+		p.settle(e)
 		if IsMultiple(e) {
 			e = &First{p.last, e}
 		}
@@ -89,9 +92,11 @@ func (p *parser) chain() (e Expression, parenthesized bool) {
 			e = &Index{p.last, e, key}
 		case tokColon:
 			p.advance()
-			e = p.call(e, p.expect(tokName).text)
+			method := p.expect(tokName)
+			p.settle(e)
+			e = p.call(e, &String{method.line, method.text})
 		case tokOpen, tokOpenBrace, tokString:
-			e = p.call(e, "")
+			e = p.call(e, nil)
 		default:
 			return e, parenthesized
 		}
@@ -110,7 +115,7 @@ func (p *parser) bracketed() Expression {
 	return key
 }
 
-func (p *parser) call(target Expression, method string) Expression {
+func (p *parser) call(target Expression, method *String) Expression {
 	c := &Call{Position: p.next.line, Target: target, Method: method}
 	switch p.next.token {
 	case tokString, tokOpenBrace:
@@ -124,6 +129,9 @@ func (p *parser) call(target Expression, method string) Expression {
 			c.Args = p.expressions()
 		}
 		p.closing(tokClose, opening)
+		if n := len(c.Args); n > 0 {
+			p.settle(c.Args[n-1])
+		}
 	default:
 		p.fail("function arguments expected")
 	}
@@ -132,7 +140,9 @@ func (p *parser) call(target Expression, method string) Expression {
 
 func (p *parser) table(opening lexeme) Expression {
 	t := &Table{Position: opening.line}
+	var item Expression // the last field, if it has no key
 	for more := true; more && p.next.token != tokCloseBrace; more = p.accept(tokComma) || p.accept(tokSemicolon) {
+		p.settle(item)
 		var key Expression
 		switch {
 		case p.next.token == tokOpenBracket:
@@ -143,10 +153,30 @@ func (p *parser) table(opening lexeme) Expression {
 			key = &String{name.line, name.text}
 			p.advance()
 		}
-		t.Fields = append(t.Fields, Field{key, p.expression()})
+		item = p.expression()
+		t.Fields = append(t.Fields, Field{p.last, key, item})
+		if key != nil {
+			item = nil
+		}
 	}
 	p.closing(tokCloseBrace, opening)
+	p.settle(item)
 	return t
+}
+
+// settle gives a global variable or an index the line of the token that was just taken: the comma, operator or bracket that ends it.
+// redis-server reports an error in reading the value at that line. Only the first such token counts.
+func (p *parser) settle(e Expression) {
+	if e == p.settled {
+		return
+	}
+	switch e := e.(type) {
+	case *Global:
+		e.Position = p.last
+	case *Index:
+		e.Position = p.last
+	}
+	p.settled = e
 }
 
 // peek returns the token that follows the next one. As in redis-server, the next one then counts as being on that token's line.

@@ -14,7 +14,8 @@ const (
 type parser struct {
 	scanner scanner
 	next    lexeme
-	last    Position // of the lexeme before next
+	last    Position   // of the lexeme before next
+	settled Expression // the last argument of settle
 	nesting int
 	scope   *scope
 	// visible maps a name to the variables of that name that are in scope, the innermost last.

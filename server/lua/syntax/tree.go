@@ -63,11 +63,11 @@ type (
 		Position
 		Table, Key Expression
 	}
-	// Call is Target(Args), or Target:Method(Args) if Method is not empty.
+	// Call is Target(Args), or Target:Method(Args) if Method is not nil.
 	Call struct {
 		Position
 		Target Expression
-		Method string
+		Method *String
 		Args   []Expression
 	}
 	// First is a Call or Varargs in parentheses, which has exactly one value.
@@ -95,7 +95,10 @@ type (
 )
 
 // Field is a part of a table constructor. Key is nil for an item of the sequence.
-type Field struct{ Key, Value Expression }
+type Field struct {
+	Position
+	Key, Value Expression
+}
 
 // Statement is a *Call, or a pointer to one of the types below.
 type Statement interface{ Line() int }
