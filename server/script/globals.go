@@ -25,6 +25,9 @@ func pcall(s *lua.State) int {
 	if results := stack[len(stack)-n:]; !results[0].Truthy() {
 		if t := results[1].Table(); t != nil && isText(t.Field("err")) {
 			results[1] = t.Field("err")
+		} else if t != nil {
+			s.Push(t.Field("err")) // Redis returns it as a third result
+			n++
 		}
 	}
 	return n
