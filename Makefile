@@ -93,7 +93,7 @@ clients: ## each client library against a node and rings of 3 and 5, a node kill
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/clients $(ARGS)
 
 .PHONY: differential
-differential: ## the same random commands to redis-server and to Rondo: 200000 of seed 1 (DIFF_COMMANDS=500000 DIFF_SEED=7)
+differential: ## compare with redis-server: 200000 random commands, 50000 scripts, 50000 Lua programs (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_SEED)
 	@.ci/tools test
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/differential
 

@@ -19,6 +19,9 @@
 // NewLargeRound makes scripts of another kind: Lua scripts and transactions of up
 // to 120 reads and writes on collections of up to 3,000 elements.
 //
+// LuaGenerator makes short Lua scripts that call commands and libraries. Package
+// luagen makes whole programs that exercise the language itself.
+//
 // Replies are compared as bytes. Bytes that differ must be excused by exactly
 // the reasons of reasons.go: each has a name, a text for people, and is counted
 // and printed. Some reasons are about replies that no two servers could give

@@ -3,12 +3,13 @@ package differential
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strconv"
 	"strings"
 )
 
-// LuaGenerator makes random scripts for EVAL: calculations, tables, the libraries, commands and errors. A script ends by telling of all its
-// variables what they are, tables with their pairs in the order in which they come.
+// LuaGenerator makes random scripts for EVAL: calculations, tables, the libraries, commands and errors. A script ends by printing all its
+// variables, or by returning an expression.
 type LuaGenerator struct {
 	rnd  *rand.Rand
 	vars int // v1 to vN are there
@@ -19,15 +20,43 @@ func NewLuaGenerator(seed uint64) *LuaGenerator {
 	return &LuaGenerator{rnd: rand.New(rand.NewPCG(seed, 0x6c7561))}
 }
 
-// luaShow prints a value, and leaves out addresses.
-const luaShow = `local function show(v, d)
+// luaPrelude hides what Lua leaves undefined, and nothing else: addresses, the order of pairs, and which border is the length of a table
+// with holes.
+//
+//   - show prints a value, with the pairs of a table sorted. The key -0 is the key 0.
+//   - length is the operator #. For a table with holes it only checks that the result is a border.
+//   - encode calls an encoder. If the order of pairs matters, so does the order of errors, and all errors become one.
+//   - encoded is encode for a result that is compared. If the order of pairs matters, it sorts the bytes.
+//   - same keeps Lua from folding constants. Lua 5.1 confuses a folded -0 with 0, and names x in an error about (nil or x).
+const luaPrelude = `local function same(v) return v end
+local function size(t) local n = 0 for _ in pairs(t) do n = n + 1 end return n end
+local function leading(t) local n = 0 while t[n+1] ~= nil do n = n + 1 end return n end
+local function length(v)
+local n = #v
+if type(v) == "table" and table.maxn(v) ~= leading(v) then return (n == 0 or v[n] ~= nil) and v[n+1] == nil end
+return n end
+local function show(v, d)
 if type(v) == "table" then
 if d > 4 then return "..." end
-local o = {} for k, x in pairs(v) do o[#o+1] = show(k, d+1) .. "=" .. show(x, d+1) end
-return "{" .. table.concat(o, ",") .. "}#" .. #v
+local o = {} for k, x in pairs(v) do o[#o+1] = show(k == 0 and 0 or k, d+1) .. "=" .. show(x, d+1) end
+table.sort(o)
+return "{" .. table.concat(o, ",") .. "}#" .. tostring(length(v))
 elseif type(v) == "string" then return string.format("%q", v)
 elseif type(v) == "function" or type(v) == "thread" then return type(v) end
 return tostring(v) end
+local function ordered(v, d)
+if type(v) ~= "table" or d > 4 then return true end
+for _, x in pairs(v) do if not ordered(x, d+1) then return false end end
+return size(v) < 2 or size(v) == leading(v) end
+local function encode(f, v, ...)
+if not ordered(v, 0) and not pcall(f, v, ...) then error("cannot encode", 0) end
+return (f(v, ...)) end
+local function encoded(f, v, ...)
+local s = encode(f, v, ...)
+if ordered(v, 0) then return s end
+local o = {} for i = 1, #s do o[i] = s:byte(i) end
+table.sort(o)
+return table.concat(o, " ") end
 `
 
 func choose[T any](g *LuaGenerator, from ...T) T { return from[g.rnd.IntN(len(from))] }
@@ -36,10 +65,11 @@ func choose[T any](g *LuaGenerator, from ...T) T { return from[g.rnd.IntN(len(fr
 func (g *LuaGenerator) Script() string {
 	g.vars = 0
 	var b strings.Builder
-	if g.rnd.IntN(3) > 0 {
-		b.WriteString(luaShow)
+	shown := g.rnd.IntN(3) > 0
+	for range 1 + g.rnd.IntN(2) {
+		g.vars++
+		fmt.Fprintf(&b, "local v%d = redis.pcall(%s)\n", g.vars, g.command())
 	}
-	shown := b.Len() > 0
 	for range 1 + g.rnd.IntN(6) {
 		b.WriteString(g.statement(3))
 		b.WriteByte('\n')
@@ -49,14 +79,14 @@ func (g *LuaGenerator) Script() string {
 	}
 	if !shown {
 		b.WriteString("return " + g.expression(3))
-		return g.damage(b.String())
+		return luaPrelude + g.damage(b.String())
 	}
 	b.WriteString("return {")
 	for i := range g.vars {
 		fmt.Fprintf(&b, "show(v%d, 0),", i+1)
 	}
 	b.WriteString("}")
-	return g.damage(b.String())
+	return luaPrelude + g.damage(b.String())
 }
 
 // damage makes a few scripts wrong.
@@ -65,6 +95,9 @@ func (g *LuaGenerator) damage(s string) string {
 		return s
 	}
 	at := g.rnd.IntN(len(s))
+	if strings.Contains(s[max(0, at-2):min(len(s), at+2)], "{t}") {
+		return s // another hash tag is another slot
+	}
 	return s[:at] + choose(g, "", " ) ", " end ", " = ", "'", "[[", " local ", "~", " 1x ", ",") + s[at:]
 }
 
@@ -118,15 +151,15 @@ func (g *LuaGenerator) expression(depth int) string {
 	e := func() string { return g.expression(depth - 1) }
 	switch g.rnd.IntN(12) {
 	case 0, 1:
-		return fmt.Sprintf("(%s %s %s)", g.numeric(depth), choose(g, "+", "-", "*", "/", "%", "^"), g.numeric(depth))
+		return fmt.Sprintf("(same(%s) %s %s)", g.numeric(depth), choose(g, "+", "-", "*", "/", "%", "^"), g.numeric(depth))
 	case 2:
-		return fmt.Sprintf("(%s %s %s)", e(), choose(g, "==", "~=", "and", "or", "<", ">=", ".."), e())
+		return fmt.Sprintf("(same(%s) %s %s)", e(), choose(g, "==", "~=", "and", "or", "<", ">=", ".."), e())
 	case 3:
-		return fmt.Sprintf("(%s %s)", choose(g, "not", "#", "-"), e())
+		return fmt.Sprintf(choose(g, "(not %s)", "length(%s)", "(- same(%s))"), e())
 	case 4, 5:
 		return g.table(depth)
 	case 6:
-		return g.redisCall(depth)
+		return g.redisCall()
 	case 7:
 		return g.roundTrip(depth)
 	}
@@ -157,13 +190,29 @@ func (g *LuaGenerator) table(depth int) string {
 	return b.String()
 }
 
-func (g *LuaGenerator) redisCall(depth int) string {
+// list is a table whose length is defined, or one that scripts rely on: a constructor whose last value is not nil.
+func (g *LuaGenerator) list(depth int) string {
+	var b strings.Builder
+	for range g.rnd.IntN(5) {
+		b.WriteString(g.expression(depth-1) + ", ")
+	}
+	return "{" + b.String() + g.text() + "}"
+}
+
+// command is the arguments of redis.call.
+func (g *LuaGenerator) command() string {
 	key := strconv.Quote("{t}" + choose(g, "1", "2", "text", "hash", "set"))
-	command := choose(g,
+	return choose(g,
 		`"get", `+key, `"set", `+key+", "+g.expression(0), `"incr", `+key, `"incrby", `+key+", "+g.number(), `"append", `+key+", "+g.text(), `"exists", `+key, `"type", `+key,
 		`"del", `+key, `"hset", "{t}hash", `+g.text()+", "+g.expression(0), `"hget", "{t}hash", `+g.text(), `"hlen", "{t}hash"`, `"hincrbyfloat", "{t}hash", "n", 1.5`,
 		`"sadd", "{t}set", `+g.number(), `"scard", "{t}set"`, `"sismember", "{t}set", `+g.number(), `"mget", "{t}1", "{t}2"`, `"ping"`, `"echo", `+g.text(), `"strlen", `+key,
-		`"setnx", `+key+", "+g.text(), `"getset", `+key+", "+g.text(), `"expire", `+key+`, 100000`, `"persist", `+key, `"getrange", `+key+`, 0, 2`, `"subscribe", "a"`, `"get", {}`, `"get"`)
+		`"setnx", `+key+", "+g.text(), `"getset", `+key+", "+g.text(), `"expire", `+key+`, 100000`, `"persist", `+key, `"getrange", `+key+`, 0, 2`, `"subscribe", "a"`, `"get", {}`, `"get"`,
+		`"rpush", "{t}list", `+g.expression(0), `"lpop", "{t}list"`, `"lpop", "{t}list", 2`, `"lrange", "{t}list", 0, 3`, `"hmget", "{t}hash", "a", "none", "abc"`,
+		`"zadd", "{t}zset", `+g.number()+", "+g.text(), `"zscore", "{t}zset", `+g.text(), `"zrange", "{t}zset", 0, 2, "withscores"`, `"zpopmin", "{t}zset"`)
+}
+
+func (g *LuaGenerator) redisCall() string {
+	command := g.command()
 	switch g.rnd.IntN(5) {
 	case 0:
 		return fmt.Sprintf("redis.call(%s)", command)
@@ -178,13 +227,13 @@ func (g *LuaGenerator) roundTrip(depth int) string {
 	v := g.expression(depth - 1)
 	switch g.rnd.IntN(8) {
 	case 0:
-		return fmt.Sprintf("cjson.encode(%s)", v)
+		return fmt.Sprintf("encoded(cjson.encode, %s)", v)
 	case 1:
-		return fmt.Sprintf("cjson.decode(cjson.encode(%s))", v)
+		return fmt.Sprintf("cjson.decode(encode(cjson.encode, %s))", v)
 	case 2:
 		return fmt.Sprintf("cjson.decode(%s)", choose(g, `'{"a":[1,2,{"b":null}],"c":1.50,"d":"\\u00e9\\n"}'`, `'[1,2'`, `'{"a" 1}'`, `'[]'`, `'{}'`, `' [ true , false ] '`, `'"x'`, `'-'`, `'1 2'`, `'[1,]'`, `'{"a":1,}'`, `'nul'`, g.text()))
 	case 3:
-		return fmt.Sprintf("cmsgpack.pack(%s, %s)", v, g.number())
+		return fmt.Sprintf("encoded(cmsgpack.pack, %s, %s)", v, g.number())
 	case 4:
 		return fmt.Sprintf("{cmsgpack.unpack(cmsgpack.pack(%s, %s))}", v, g.expression(0))
 	case 5:
@@ -197,26 +246,48 @@ func (g *LuaGenerator) roundTrip(depth int) string {
 }
 
 func (g *LuaGenerator) libraryCall(depth int) string {
-	pattern := choose(g, `"%a+"`, `"(%w+)=(%w+)"`, `"l"`, `"."`, `"^h"`, `"o$"`, `"[%s;]"`, `"[^a-m]+"`, `"(.-)l"`, `"%d*"`, `"()%a()"`, `"%b()"`, `"%f[%w]%w"`, `"(a"`, `"[a"`, `"%"`, g.text())
-	s := choose(g, g.text(), g.text(), g.expression(depth-1))
-	n := choose(g, "1", "2", "-1", "-2", "0", "5", g.number())
-	return choose(g,
-		fmt.Sprintf("{string.find(%s, %s, %s)}", s, pattern, choose(g, "1", "1", "3", "-2")), fmt.Sprintf("{string.match(%s, %s)}", s, pattern),
-		fmt.Sprintf("{string.gsub(%s, %s, %s)}", s, pattern, choose(g, `"<%0>"`, `"%1"`, `""`, `{a = "A", key = 1}`, `string.upper`, `function(x) return x and #x end`)),
-		fmt.Sprintf("string.sub(%s, %s, %s)", s, n, n), fmt.Sprintf("string.rep(%s, %d)", s, g.rnd.IntN(5)), fmt.Sprintf("{string.byte(%s, %s, %s)}", s, n, n),
-		fmt.Sprintf("string.%s(%s)", choose(g, "upper", "lower", "len", "reverse"), s),
-		fmt.Sprintf("string.format(%s, %s, %s)", choose(g, `"%d %s"`, `"%5.2f|%-8s|"`, `"%x %q"`, `"%g %s"`, `"%05d%%%s"`, `"%e %s"`, `"%c%s"`, `"%+i %5.1s"`, `"%G"`, `"%o %.3s"`, `"%y"`), g.numeric(depth), g.expression(depth-1)),
-		fmt.Sprintf("tostring(%s)", g.expressionText(depth)), fmt.Sprintf("tonumber(%s)", g.expression(depth-1)), fmt.Sprintf("tonumber(%s, %s)", g.text(), choose(g, "2", "8", "16", "36", "10", "1")),
-		fmt.Sprintf("type(%s)", g.expression(depth-1)), fmt.Sprintf("math.%s(%s)", choose(g, "floor", "ceil", "abs", "sqrt"), g.numeric(depth)),
-		fmt.Sprintf("math.%s(%s, %s)", choose(g, "max", "min", "fmod", "pow"), g.numeric(depth), g.numeric(depth)), fmt.Sprintf("{math.modf(%s)}", g.numeric(depth)),
-		fmt.Sprintf("table.concat(%s, %s)", choose(g, "{1, 2, 3}", `{"a", 1.5, "b"}`, g.table(depth)), g.text()), fmt.Sprintf("{unpack(%s)}", g.table(depth)), fmt.Sprintf("#%s", g.table(depth)),
-		fmt.Sprintf("{next(%s)}", g.table(depth)), fmt.Sprintf("select(%s, %s, %s)", choose(g, `"#"`, "1", "2", "-1", "0"), g.expression(0), g.expression(0)),
-		fmt.Sprintf("redis.sha1hex(%s)", g.text()), fmt.Sprintf("{pcall(function() %s end)}", g.raise()), fmt.Sprintf("rawequal(%s, %s)", g.expression(0), g.expression(0)),
-		fmt.Sprintf("{coroutine.resume(coroutine.create(function(a) local b = coroutine.yield(a) return b end), %s)}", g.expression(0)),
-		fmt.Sprintf("(loadstring(%q) or tostring)(1)", "return "+g.expression(0)), fmt.Sprintf("table.maxn(%s)", g.table(depth)))
+	call := choose(g,
+		"{string.find($s, $pattern, $start)}", "{string.match($s, $pattern)}", "{string.gsub($s, $pattern, $replacement)}", "string.sub($s, $index, $index)",
+		fmt.Sprintf("string.rep($s, %d)", g.rnd.IntN(5)), "{string.byte($s, $index, $index)}", "string."+choose(g, "upper", "lower", "len", "reverse")+"($s)",
+		"string.format($format, $n, $any)", "tostring($printable)", "tonumber($any)", "tonumber($text, "+choose(g, "2", "8", "16", "36", "10", "1")+")", "type($any)",
+		"math."+choose(g, "floor", "ceil", "abs", "sqrt")+"($n)", "math."+choose(g, "max", "min", "fmod", "pow")+"($n, $n)", "{math.modf($n)}",
+		"table.concat("+choose(g, "{1, 2, 3}", `{"a", 1.5, "b"}`, "$list")+", $text)", "{unpack($list)}", "#$list", "{next($list)}", "table.maxn($table)",
+		"select("+choose(g, `"#"`, "1", "2", "-1", "0")+", $atom, $atom)", "redis.sha1hex($text)", "{pcall(function() $raise end)}", "rawequal($atom, $atom)",
+		"{coroutine.resume(coroutine.create(function(a) local b = coroutine.yield(a) return b end), $atom)}", "(loadstring($source) or tostring)(1)")
+	return os.Expand(call, func(kind string) string { return g.argument(kind, depth) })
 }
 
-// expressionText is an expression that does not print an address.
-func (g *LuaGenerator) expressionText(depth int) string {
-	return choose(g, g.numeric(depth-1), g.text(), "nil", "true")
+// argument makes an argument of a library function.
+func (g *LuaGenerator) argument(kind string, depth int) string {
+	switch kind {
+	case "s":
+		return g.argument(choose(g, "text", "text", "any"), depth)
+	case "text":
+		return g.text()
+	case "n":
+		return g.numeric(depth)
+	case "atom":
+		return g.expression(0)
+	case "list":
+		return g.list(depth)
+	case "table":
+		return g.table(depth)
+	case "raise":
+		return g.raise()
+	case "source":
+		return strconv.Quote("return " + g.expression(0))
+	case "printable": // not an address
+		return choose(g, g.numeric(depth-1), g.text(), "nil", "true")
+	case "start":
+		return choose(g, "1", "1", "3", "-2")
+	case "index":
+		return choose(g, "1", "2", "-1", "-2", "0", "5", g.number())
+	case "pattern":
+		return choose(g, `"%a+"`, `"(%w+)=(%w+)"`, `"l"`, `"."`, `"^h"`, `"o$"`, `"[%s;]"`, `"[^a-m]+"`, `"(.-)l"`, `"%d*"`, `"()%a()"`, `"%b()"`, `"%f[%w]%w"`, `"(a"`, `"[a"`, `"%"`, g.text())
+	case "replacement":
+		return choose(g, `"<%0>"`, `"%1"`, `""`, `{a = "A", key = 1}`, `string.upper`, `function(x) return x and #x end`)
+	case "format":
+		return choose(g, `"%d %s"`, `"%5.2f|%-8s|"`, `"%x %q"`, `"%g %s"`, `"%05d%%%s"`, `"%e %s"`, `"%c%s"`, `"%+i %5.1s"`, `"%G"`, `"%o %.3s"`, `"%y"`)
+	}
+	return g.expression(depth - 1)
 }

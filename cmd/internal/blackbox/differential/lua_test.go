@@ -7,40 +7,34 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// TestRandomScripts runs DIFF_SCRIPTS random scripts of DIFF_SEED on redis-server and on both kinds of ring. Each must have the same reply.
+// TestRandomScripts runs DIFF_SCRIPTS random scripts of DIFF_SEED on redis-server, on a standalone node and on a cluster. Each must have the same reply.
 func TestRandomScripts(t *testing.T) {
-	count := harness.Number(t, "DIFF_SCRIPTS", 20_000, 2_000)
+	count := harness.Number(t, "DIFF_SCRIPTS", 50_000, 1_000)
 	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
 	for _, port := range []Port{Forward, Ring} {
 		t.Run(port.String(), func(t *testing.T) {
-			pair := startPair(t, port)
-			pair.Timeout = 20 * time.Second
+			t.Parallel()
+			servers := dialBoth(t, startPair(t, port))
 			g := NewLuaGenerator(seed)
 			failed, sent := 0, 0
 			for sent < count && failed < maxDifferences {
-				steps := []Step{{Args: []string{"SET", "{t}text", "not a number"}}}
-				for i := range 200 {
-					steps = append(steps, Step{Batch: i + 1, Args: []string{"EVAL", g.Script(), "0"}})
+				steps := []Step{{Args: []string{"FLUSHALL"}}, {Args: []string{"SCRIPT", "FLUSH"}}, {Args: []string{"SET", "{t}text", "not a number"}}}
+				for range min(programsPerBatch, count-sent) {
+					steps = append(steps, Step{Args: []string{"EVAL", g.Script(), "0"}})
+					sent++
 				}
-				for len(steps) > 0 && failed < maxDifferences {
-					d, played, err := pair.Run(steps, 1)
-					if err != nil {
-						t.Fatal(err)
-					}
-					sent += played
-					if d == nil {
-						break
-					}
-					if !sameScripts(d) {
+				redis, rondo := servers.play(steps)
+				for i, step := range steps {
+					script := strings.TrimPrefix(step.Args[min(1, len(step.Args)-1)], luaPrelude)
+					if d := (&Difference{Step: step, Redis: redis[i].String(), Rondo: rondo[i].String()}); d.Redis != d.Rondo && !sameScripts(d) {
 						failed++
-						t.Errorf("%s\nredis %q\nrondo %q", d.Step.Args[1], shorten(d.Redis, 2000), shorten(d.Rondo, 2000))
+						t.Errorf("%s\nredis %q\nrondo %q", script, shorten(d.Redis, 2000), shorten(d.Rondo, 2000))
+						break // the data may differ from here on
 					}
-					steps = steps[d.Index+1:]
 				}
 			}
 			t.Logf("%s port: %d scripts of seed %d", port, sent, seed)
@@ -48,13 +42,9 @@ func TestRandomScripts(t *testing.T) {
 	}
 }
 
-// sameScripts says whether replies differ by addresses alone, or because a table that holds itself is nested without end, or because Debian's
-// redis-server has another release of cmsgpack than Redis itself: it gives strings of 32 to 255 bytes a length of one byte, which the one of
-// Redis cannot read; or because C's library rounds the last digit of a power otherwise.
+// sameScripts reports whether replies differ only by addresses, by the last digits of a power, or because a table that holds itself is
+// nested without end.
 func sameScripts(d *Difference) bool {
-	if strings.Contains(d.Step.Args[1], "cmsgpack.pack") && (strings.Contains(d.Redis, "\xd9") || strings.Contains(d.Redis, "\\u00d9") || strings.Contains(d.Step.Args[1], "# cmsgpack.pack")) {
-		return true
-	}
 	if strings.Contains(d.Rondo, "reached lua stack limit") && strings.Contains(d.Redis, "no reply") {
 		return true
 	}
