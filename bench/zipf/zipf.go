@@ -10,7 +10,7 @@ import (
 // maxBlocks is the number of blocks that cover every positive int64.
 const maxBlocks = 63
 
-// Ranks draws ranks. One goroutine uses it.
+// Ranks is a sampler. It is not safe for concurrent use.
 type Ranks struct {
 	rng *rand.Rand
 	s   float64
@@ -23,7 +23,7 @@ type Ranks struct {
 	area float64 // of all blocks, up to n
 }
 
-// New draws from [0, n) with exponent s. REQUIRES: n > 0, s > 0.
+// New returns a sampler of n ranks for the exponent s. Both must be positive.
 func New(n int64, s float64, rng *rand.Rand) *Ranks {
 	z := &Ranks{rng: rng, s: s}
 	area := 0.0
@@ -36,14 +36,14 @@ func New(n int64, s float64, rng *rand.Rand) *Ranks {
 	return z
 }
 
-// Resize draws from [0, n) from now on. It costs less than a draw. REQUIRES: n > 0.
+// Resize changes the number of ranks, in constant time. n must be positive.
 func (z *Ranks) Resize(n int64) {
 	z.n, z.last = n, bits.Len64(uint64(n))-1
 	_, size := z.block(z.last)
 	z.area = z.before[z.last] + float64(size)*z.height[z.last]
 }
 
-// Next returns a rank.
+// Next draws one sample.
 func (z *Ranks) Next() int64 {
 	for {
 		j, _ := slices.BinarySearch(z.before[1:z.last+1], z.rng.Float64()*z.area)

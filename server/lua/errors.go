@@ -113,7 +113,7 @@ func (s *State) operandError(operation string, v Value, register int) {
 	s.fail(fmt.Sprintf("attempt to %s a %s value", operation, v.Kind()))
 }
 
-// calledAs returns the name by which the running GoFunc was called.
+// calledAs returns the variable, field or method that the caller used to reach the innermost GoFunc.
 func (th *Thread) calledAs() (name string, method bool) {
 	if n := len(th.frames); n >= 2 && th.frames[n-2].proto() != nil {
 		caller := &th.frames[n-2]
