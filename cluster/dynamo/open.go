@@ -50,6 +50,9 @@ func (p *Partition) loader(r *Request) func(*object.ReadSet) error {
 // grow adds keys and elements to a view. where says which partition and slot a key is of.
 func (r *Request) grow(more *object.ReadSet, where func(key int) (*Partition, object.Slot)) error {
 	x, s := &r.exec, &r.steps
+	if len(more.Keys) > cap(x.View.Keys) { // states are large, and append would copy them more often
+		x.View.Keys = slices.Grow(x.View.Keys, len(more.Keys))
+	}
 	for i := len(x.View.Keys); i < len(more.Keys); i++ {
 		p, slot := where(i)
 		x.View.Keys = append(x.View.Keys, object.KeyState{Scope: object.ScopeType})

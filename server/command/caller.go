@@ -52,23 +52,32 @@ type Caller struct {
 	*Steps // of the running evaluation; in a transaction they belong to the transaction's program
 
 	opt    ScriptOptions
+	main   func(c *Caller) resp.Value
 	db     uint8
 	report Report
 }
 
 // NewScript returns the operation that runs a script. main is called as that of NewProgram.
 func NewScript(o ScriptOptions, main func(c *Caller) resp.Value) *Program {
-	c := &Caller{opt: o}
-	p := NewProgram(o.Keys, func(s *Steps) resp.Value {
-		c.Steps, c.db = s, o.DB
-		c.report.reset()
-		reply := main(c)
-		s.limiter = nil // the other commands of a transaction have no limits
-		c.report.ended(&reply)
-		return reply
+	both := new(struct { // one allocation
+		Program
+		caller Caller
 	})
-	p.caller = c
+	both.caller.opt, both.caller.main = o, main
+	p := &both.Program
+	p.init(o.Keys, both.caller.run)
+	p.caller = &both.caller
 	return p.In(o.Layout)
+}
+
+// run evaluates the script once.
+func (c *Caller) run(s *Steps) resp.Value {
+	c.Steps, c.db = s, c.opt.DB
+	c.report.reset()
+	reply := c.main(c)
+	s.limiter = nil // the other commands of a transaction have no limits
+	c.report.ended(&reply)
+	return reply
 }
 
 // ReadOnly reports whether an operation is a script that may neither write nor publish.

@@ -16,22 +16,36 @@ type draft struct {
 	large  map[string]int   // the changes that hold large values, by sub; that of a string is empty
 }
 
-// newDraft copies a key of the view. REQUIRES: Look was called with the operation's stamp.
-func newDraft(from *object.KeyState) draft {
-	d := draft{KeyState: *from, clear: from.Clear, counts: from.Row.Summaries}
-	d.Elements, d.Runs = slices.Clone(from.Elements), joinRuns(from.Runs)
-	return d
+// copyFrom makes the draft show a key of the view. REQUIRES: Look was called with the operation's stamp.
+func (d *draft) copyFrom(from *object.KeyState) {
+	room := d.Elements[:0]
+	if room == nil {
+		room = []object.ElementState{} // for nil, Apply would take memory of the view's arena, which release must not keep
+	}
+	d.KeyState, d.clear, d.counts = *from, from.Clear, from.Row.Summaries
+	d.Elements, d.Runs = append(room, from.Elements...), joinRuns(from.Runs)
 }
 
-// at returns the key as a command at that time sees it.
+// keptElements limits the buffer that a released draft keeps.
+const keptElements = 64
+
+// release empties the draft for another evaluation.
+func (d *draft) release() {
+	room := d.Elements[:cap(d.Elements)]
+	if *d = (draft{}); len(room) <= keptElements {
+		clear(room)
+		d.Elements = room[:0]
+	}
+}
+
+// show sets k to the key as a command at that time sees it.
 //
 // Once the key was deleted, replaced or has expired during the program, every stored element is dead, and the draft holds all that live.
 // The ranks and counts in Runs are those of the stored elements, so the command must not use them.
-func (d *draft) at(now object.HLC) object.KeyState {
+func (d *draft) show(k *object.KeyState, now object.HLC) {
 	d.Look(now)
-	k := d.KeyState
+	*k = d.KeyState
 	k.AllElements = k.AllElements || d.clear.Before(d.Clear)
-	return k
 }
 
 // recounted reports whether a load has counted the stored elements again, because fields have expired. The draft's counts are wrong then.
@@ -55,6 +69,10 @@ func (d *draft) addElement(from *object.KeyState, sub []byte) int {
 func (d *draft) addElements(from *object.KeyState) {
 	d.AllElements, d.Runs, d.Scope = from.AllElements, joinRuns(from.Runs), from.Scope
 	old := d.Elements
+	if len(old) == 0 {
+		d.Elements = append(old, from.Elements...)
+		return
+	}
 	merged := make([]object.ElementState, 0, max(len(old), len(from.Elements)))
 	for i := range from.Elements {
 		e := &from.Elements[i]

@@ -97,7 +97,8 @@ func (k *Keyspace) scan(db uint8, cursor uint64, count int, fn func(name []byte,
 			if w.cursor < cursor || w.cursor >= end {
 				continue
 			}
-			if state := s.drafts[w.index].at(now); state.Row.Stored(state.Database) {
+			var state object.KeyState
+			if s.drafts[w.index].show(&state, now); state.Row.Stored(state.Database) {
 				fn(s.p.union.keys[w.index].Name, state.Type())
 			}
 		}

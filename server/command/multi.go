@@ -217,7 +217,7 @@ func (x *execution) step(op Op, i int, place []int32, m *object.Mutation) resp.V
 		}
 	}
 	x.own.Reset()
-	x.within = *inputWithin(&x.in, stamp, draw(x.in.Rand, i))
+	x.within = inputWithin(&x.in, stamp, draw(x.in.Rand, i))
 	reply := op.Eval(&x.within, &x.view, &x.own)
 	if !x.blind {
 		object.PrepareChanges(x.own.Changes, func(key int) *object.KeyState { return &x.states[place[key]] })
@@ -233,10 +233,10 @@ func (x *execution) step(op Op, i int, place []int32, m *object.Mutation) resp.V
 }
 
 // inputWithin returns what an operation within another may know: what that one does, with a stamp and random bits of its own.
-func inputWithin(outer *object.Input, stamp object.Stamp, random uint64) *object.Input {
+func inputWithin(outer *object.Input, stamp object.Stamp, random uint64) object.Input {
 	in := *outer
 	in.Stamp, in.Rand, in.Load = stamp, random, nil
-	return &in
+	return in
 }
 
 // draw makes the i-th of many random numbers out of one (splitmix64: Steele, Lea, Flood, "Fast Splittable Pseudorandom

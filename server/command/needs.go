@@ -1,6 +1,9 @@
 package command
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -9,7 +12,7 @@ const manyElements = 256
 
 // readsMost reports whether a program that reads one element more of a key should rather read all.
 func (s *Steps) readsMost(e *object.ElementRef) bool {
-	n := len(s.p.touched[e.Key].subs)
+	n := s.p.touched[e.Key].subs
 	return n >= manyElements && n&(n-1) == 0 && len(e.Sub) > 0 && e.Key < len(s.drafts) && s.drafts[e.Key].Count(e.Sub[0]) <= 16*n
 }
 
@@ -31,15 +34,37 @@ func (p *Program) need(e object.ElementRef) {
 			return
 		}
 	default:
-		if _, seen := t.subs[string(e.Sub)]; seen {
+		if !p.addSub(&e) {
 			return
 		}
-		if t.subs == nil {
-			t.subs = make(map[string]struct{})
-		}
-		t.subs[string(e.Sub)] = struct{}{}
+	}
+	if p.elements == nil {
+		p.elements = make([]object.ElementRef, 0, 4)
 	}
 	p.elements = append(p.elements, e)
+}
+
+// fewElements is up to how many elements of a program are searched without an index.
+const fewElements = 8
+
+// addSub counts a single element, and reports whether it is new.
+func (p *Program) addSub(e *object.ElementRef) bool {
+	t := &p.touched[e.Key]
+	first := p.elements[:min(len(p.elements), fewElements)]
+	if slices.ContainsFunc(first, func(o object.ElementRef) bool { return o.Key == e.Key && bytes.Equal(o.Sub, e.Sub) }) {
+		return false
+	}
+	if len(first) == fewElements { // the index has those behind the first
+		if _, seen := t.index[string(e.Sub)]; seen {
+			return false
+		}
+		if t.index == nil {
+			t.index = make(map[string]struct{})
+		}
+		t.index[string(e.Sub)] = struct{}{}
+	}
+	t.subs++
+	return true
 }
 
 func (p *Program) hasRun(e *object.ElementRef) bool {

@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"slices"
+	"sync"
 	"unsafe"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -24,6 +25,9 @@ type Program struct {
 	touched  []touched // by key
 	elements []object.ElementRef
 	ticks    int
+	// Most programs have one key, which needs no allocation.
+	oneKey     [1]object.KeyRef
+	oneTouched [1]touched
 
 	passed Invocation // see PassAs
 	source string
@@ -52,7 +56,8 @@ const (
 
 // touched is what a program has read of a key.
 type touched struct {
-	subs           map[string]struct{}
+	subs           int                 // how many single elements
+	index          map[string]struct{} // see addSub
 	whole, counted bool
 	asWhole        bool // an operation looked at the key that names no element of it
 }
@@ -73,6 +78,7 @@ type Steps struct {
 	pending  *pending
 	keyspace *Keyspace
 	wanted   object.ReadSet
+	within   object.Input
 	view     object.View
 	own      object.Mutation
 	after    []func()
@@ -91,11 +97,17 @@ const (
 // NewProgram returns the operation that main is. It is known to touch keys, each of which may be named more than once. main may be called
 // several times, on any goroutine but one at a time. It may end the whole operation by a panic with a resp.Error: then nothing is changed.
 func NewProgram(keys []object.KeyRef, main func(s *Steps) resp.Value) *Program {
-	p := &Program{main: main, ticks: firstTicks}
+	p := new(Program)
+	p.init(keys, main)
+	return p
+}
+
+func (p *Program) init(keys []object.KeyRef, main func(s *Steps) resp.Value) {
+	p.main, p.ticks = main, firstTicks
+	p.union.keys, p.touched = p.oneKey[:0], p.oneTouched[:0]
 	for _, k := range keys {
 		p.touch(k)
 	}
-	return p
 }
 
 // In says where keys lie, before the program runs; else they lie by their names.
@@ -152,9 +164,11 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	if p.refused != "" {
 		return p.refused.Value()
 	}
-	s := &Steps{p: p, in: in, v: v, m: m, elements: len(p.elements)}
+	s := idleSteps.Get().(*Steps)
+	s.p, s.in, s.v, s.m, s.elements = p, in, v, m, len(p.elements)
 	p.after = nil
 	defer func() {
+		s.release()
 		switch cause := recover().(type) {
 		case nil:
 		case resp.Error: // the program goes beyond a limit
@@ -177,10 +191,35 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	return reply
 }
 
+// idleSteps keeps the buffers of evaluations, which are most of what a short script would allocate.
+var idleSteps = sync.Pool{New: func() any { return new(Steps) }}
+
+// keptItems limits each buffer of idle Steps.
+const keptItems = 16
+
+// release makes s idle. It keeps no rows alive.
+func (s *Steps) release() {
+	if max(cap(s.drafts), cap(s.view.Keys), cap(s.place), cap(s.own.Changes)) > keptItems {
+		return
+	}
+	for i := range s.drafts {
+		s.drafts[i].release()
+	}
+	clear(s.view.Keys[:cap(s.view.Keys)])
+	s.own.Reset()
+	*s = Steps{drafts: s.drafts[:0], place: s.place, view: s.view, own: s.own}
+	idleSteps.Put(s)
+}
+
 // follow takes over the keys that the view has gained.
 func (s *Steps) follow() {
-	for i := len(s.drafts); i < len(s.v.Keys); i++ {
-		s.drafts = append(s.drafts, newDraft(&s.v.Keys[i]))
+	known, all := len(s.drafts), len(s.v.Keys)
+	if all > cap(s.drafts) {
+		s.drafts = slices.Grow(s.drafts, max(all-known, known)) // drafts are large, and append would copy them more often
+	}
+	s.drafts = s.drafts[:all]
+	for i := known; i < all; i++ {
+		s.drafts[i].copyFrom(&s.v.Keys[i])
 	}
 }
 
@@ -267,7 +306,7 @@ func (s *Steps) see(reads *object.ReadSet) resp.Error {
 	}
 	for _, i := range s.place {
 		// Replicas that are asked for single elements of a key agree on these alone.
-		if t := &p.touched[i]; t.asWhole && t.subs != nil && !t.counted && !t.whole {
+		if t := &p.touched[i]; t.asWhole && t.subs > 0 && !t.counted && !t.whole {
 			p.need(object.ElementRef{Key: int(i), Count: true})
 		}
 	}
@@ -355,9 +394,7 @@ func (s *Steps) checkCollections(wanted []object.ElementRef) {
 // redraft makes the draft of a key again from the view and the program's changes.
 func (s *Steps) redraft(key int) {
 	d := &s.drafts[key]
-	was := *d
-	*d = newDraft(&s.v.Keys[key])
-	d.loaded, d.large = was.loaded, was.large
+	d.copyFrom(&s.v.Keys[key])
 	for i := range s.m.Changes {
 		if c := &s.m.Changes[i]; c.Key == key {
 			stamp := s.in.Stamp.Tick(c.Tick)
@@ -370,15 +407,16 @@ func (s *Steps) redraft(key int) {
 // step evaluates an operation whose keys are at place. done is false if it has to see more.
 func (s *Steps) step(op Op) (reply resp.Value, done bool) {
 	stamp := s.in.Stamp.Tick(s.tick)
-	s.view.Keys = s.view.Keys[:0]
-	for _, i := range s.place {
-		s.view.Keys = append(s.view.Keys, s.drafts[i].at(stamp.HLC))
+	s.view.Keys = slices.Grow(s.view.Keys[:0], len(s.place))[:len(s.place)]
+	for at, i := range s.place {
+		s.drafts[i].show(&s.view.Keys[at], stamp.HLC)
 	}
 	s.own.Reset()
 	if s.limiter != nil {
 		s.own.Limit = s.limiter.MaxMemory()
 	}
-	reply = op.Eval(inputWithin(s.in, stamp, draw(s.p.rand, s.calls)), &s.view, &s.own)
+	s.within = inputWithin(s.in, stamp, draw(s.p.rand, s.calls))
+	reply = op.Eval(&s.within, &s.view, &s.own)
 	if s.own.WantsMore() {
 		return reply, false
 	}
