@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
@@ -21,6 +22,7 @@ func scriptServices(s *Server) command.Services {
 		return pubsub.Channel
 	}
 	return command.Services{
+		Pool: new(sync.Pool),
 		Publish: func(shard bool, channel, payload []byte) {
 			s.hub.publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
 		},

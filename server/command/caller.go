@@ -35,6 +35,8 @@ type Services struct {
 	Subscribers func(shard bool, channel []byte) int
 	// Run runs or refuses any other command that is not an operation on keys. It is called with partitions locked, so it must not lock one.
 	Run func(c *Caller, cmd *resp.Command, args [][]byte) resp.Value
+	// Pool may be nil.
+	Pool Pool
 }
 
 // Limiter holds the limits of a running script. The script engine implements it.
@@ -67,6 +69,9 @@ func NewScript(o ScriptOptions, main func(c *Caller) resp.Value) *Program {
 	p := &both.Program
 	p.init(o.Keys, both.caller.run)
 	p.caller = &both.caller
+	if o.Services != nil {
+		p.pool = o.Services.Pool
+	}
 	return p.In(o.Layout)
 }
 

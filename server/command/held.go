@@ -86,6 +86,7 @@ func (m *memory) holdLast(d *draft, changes []object.Change) {
 	switch {
 	case len(d.large) == 0:
 	case c.Clear != object.ClearNone:
+		//lint:sorted each value is freed by itself, so the order has no effect
 		for sub, i := range d.large {
 			if changes[i].Tick < c.Tick {
 				free(sub, i)

@@ -3,7 +3,6 @@ package command
 import (
 	"errors"
 	"slices"
-	"sync"
 	"unsafe"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -19,6 +18,7 @@ type Program struct {
 	union   union
 	layout  Layout
 	options Options
+	pool    Pool    // may be nil
 	caller  *Caller // of a script
 	parts   []Op    // of a transaction
 
@@ -164,7 +164,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	if p.refused != "" {
 		return p.refused.Value()
 	}
-	s := idleSteps.Get().(*Steps)
+	s := p.newSteps()
 	s.p, s.in, s.v, s.m, s.elements = p, in, v, m, len(p.elements)
 	p.after = nil
 	defer func() {
@@ -191,15 +191,28 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	return reply
 }
 
-// idleSteps keeps the buffers of evaluations, which are most of what a short script would allocate.
-var idleSteps = sync.Pool{New: func() any { return new(Steps) }}
+// Pool keeps the buffers of evaluations, which are most of what a short script would allocate. A *sync.Pool is one.
+type Pool interface {
+	Get() any
+	Put(any)
+}
+
+func (p *Program) newSteps() *Steps {
+	if p.pool != nil {
+		if s, ok := p.pool.Get().(*Steps); ok {
+			return s
+		}
+	}
+	return new(Steps)
+}
 
 // keptItems limits each buffer of idle Steps.
 const keptItems = 16
 
 // release makes s idle. It keeps no rows alive.
 func (s *Steps) release() {
-	if max(cap(s.drafts), cap(s.view.Keys), cap(s.place), cap(s.own.Changes)) > keptItems {
+	pool := s.p.pool
+	if pool == nil || max(cap(s.drafts), cap(s.view.Keys), cap(s.place), cap(s.own.Changes)) > keptItems {
 		return
 	}
 	for i := range s.drafts {
@@ -208,7 +221,7 @@ func (s *Steps) release() {
 	clear(s.view.Keys[:cap(s.view.Keys)])
 	s.own.Reset()
 	*s = Steps{drafts: s.drafts[:0], place: s.place, view: s.view, own: s.own}
-	idleSteps.Put(s)
+	pool.Put(s)
 }
 
 // follow takes over the keys that the view has gained.
