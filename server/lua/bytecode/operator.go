@@ -89,6 +89,7 @@ func (b *builder) concat(r int, e *syntax.Binary) {
 			break
 		}
 		parts = append(parts[:len(parts)-1], last.Left, last.Right)
+		e = last // an error has the line of the innermost operation
 	}
 	first := b.free
 	for _, part := range parts {

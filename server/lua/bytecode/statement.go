@@ -145,17 +145,39 @@ func (b *builder) assignOne(at node, target, value syntax.Expression) {
 }
 
 // assignMany evaluates everything before it assigns anything. It assigns from right to left, as redis-server does.
+// Like operands, it reads the function's own variables last, unless the statement would have overwritten them by then.
 func (b *builder) assignMany(s *syntax.Assign) {
+	assignedAt := map[*syntax.Variable]int{}
+	for i, target := range s.Targets {
+		if local, ok := target.(*syntax.Local); ok {
+			assignedAt[local.Variable] = i
+		}
+	}
 	places := make([]place, len(s.Targets))
+	evaluate := func(i int, late bool) {
+		index, ok := s.Targets[i].(*syntax.Index)
+		if !ok {
+			return
+		}
+		part := func(r *int, e syntax.Expression) {
+			local, ok := e.(*syntax.Local)
+			switch readLate := ok && local.Variable.Function == b.source && assignedAt[local.Variable] <= i; {
+			case readLate && late:
+				*r = b.operand(e)
+			case !readLate && !late:
+				*r = b.push(e)
+			}
+		}
+		part(&places[i].table, index.Table)
+		part(&places[i].key, index.Key)
+	}
 	for i, target := range s.Targets {
 		places[i].target = target
-		if index, ok := target.(*syntax.Index); ok {
-			places[i].table = b.push(index.Table)
-			places[i].key = b.push(index.Key)
-		}
+		evaluate(i, false)
 	}
 	first := b.exactly(s, s.Values, len(places))
 	for i := len(places) - 1; i >= 0; i-- {
+		evaluate(i, true)
 		b.store(s, places[i], first+i)
 	}
 }
