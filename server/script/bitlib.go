@@ -25,7 +25,7 @@ func openBit(s *lua.State) {
 		return lua.Func{Name: name, Fn: func(s *lua.State) int {
 			s.Meter.Step(s.NArgs())
 			n := toBit(s, 1)
-			for i := 2; i <= s.NArgs(); i++ {
+			for i := s.NArgs(); i > 1; i-- { // Redis names the last bad argument
 				n = fn(n, toBit(s, i))
 			}
 			return s.Return(lua.Number(float64(int32(n))))
