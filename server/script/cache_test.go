@@ -21,7 +21,7 @@ func TestSameScriptAtOnce(t *testing.T) {
 	e := NewEngine(Options{})
 	first := mustCache(t, e, "return 1", sent)
 	_, before := e.Cached()
-	second, _ := compile("return 1")
+	second, _ := NewEngine(Options{}).compile("return 1")
 	if e.scripts.add(second, sent) != first {
 		t.Error("the second script replaced the first")
 	}

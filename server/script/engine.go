@@ -30,6 +30,7 @@ type Options struct {
 // Engine runs scripts. Its methods may be called concurrently.
 type Engine struct {
 	opt       Options
+	compiler  compiler
 	scripts   *cache
 	libraries *Libraries
 	machines  sync.Pool // of *machine
@@ -101,19 +102,19 @@ func (e *Engine) load(source string, from origin) (*Script, resp.Error) {
 	if s := e.scripts.withSource(source, from); s != nil {
 		return s, ""
 	}
-	s, bad := compile(strings.Clone(source))
+	s, bad := e.compile(strings.Clone(source))
 	if bad != "" {
 		return nil, bad
 	}
 	return e.scripts.add(s, from), ""
 }
 
-func compile(source string) (*Script, resp.Error) {
+func (e *Engine) compile(source string) (*Script, resp.Error) {
 	m, text, bad := scriptHeader(source)
 	if bad != "" {
 		return nil, bad
 	}
-	code, err := lua.Compile(text, "@user_script")
+	code, err := e.compiler.compile(text, "@user_script")
 	if err != nil {
 		return nil, resp.Error("ERR Error compiling script (new function): " + err.Error())
 	}

@@ -48,7 +48,7 @@ func (e *Engine) readLibrary(source string, timeout time.Duration) (lib *Library
 	if bad != "" {
 		return nil, bad
 	}
-	code, err := lua.Compile(text, "@user_function")
+	code, err := e.compiler.compile(text, "@user_function")
 	if err != nil {
 		return nil, resp.Error("ERR Error compiling function: " + err.Error())
 	}
