@@ -108,9 +108,9 @@ func (g *LuaGenerator) statement(depth int) string {
 		case 0:
 			return fmt.Sprintf("if %s then v%d = %s end", e(), g.variable(), e())
 		case 1:
-			return fmt.Sprintf("for i = %d, %d, %d do v%d = %s end", g.rnd.IntN(5), g.rnd.IntN(12), choose(g, 1, 1, 2, -1), g.variable(), choose(g, "i", "i * 2", "("+e()+")"))
+			return fmt.Sprintf("for i = %d, %d, %d do v%d = %s end", g.rnd.IntN(5), g.rnd.IntN(12), choose(g, 1, 1, 2, -1), g.variable(), choose(g, "i", "i * 2", "("+g.closed(depth)+")"))
 		case 2:
-			return fmt.Sprintf("if type(v%[1]d) == 'table' then local k = %[2]s v%[1]d[type(k) ~= 'table' and k or 1] = %[3]s end", g.variable(), e(), e())
+			return fmt.Sprintf("if type(v%[1]d) == 'table' then local k = %[2]s v%[1]d[type(k) ~= 'table' and k or 1] = %[3]s end", g.variable(), e(), g.closed(depth))
 		case 3:
 			return fmt.Sprintf("do local t = {} for i = 1, %d do t[i] = i %% %d end %s v%d = t end", g.rnd.IntN(30), 1+g.rnd.IntN(7),
 				choose(g, "table.sort(t)", "table.sort(t, function(a, b) return a > b end)", "table.insert(t, 1, 9)", "table.remove(t, 2)", "t[#t] = nil", "t[3] = nil", "t.x = 1 t.y = 2 t.x = nil"), g.variable())
@@ -121,6 +121,11 @@ func (g *LuaGenerator) statement(depth int) string {
 	text := e()
 	g.vars++
 	return fmt.Sprintf("local v%d = %s", g.vars, text)
+}
+
+// closed is an expression without variables. Assigning it cannot make a table hold itself, or a value grow with each turn of a loop.
+func (g *LuaGenerator) closed(depth int) string {
+	return (&LuaGenerator{rnd: g.rnd}).expression(depth)
 }
 
 func (g *LuaGenerator) variable() int { return 1 + g.rnd.IntN(g.vars) }

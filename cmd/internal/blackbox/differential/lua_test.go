@@ -18,7 +18,7 @@ func TestRandomScripts(t *testing.T) {
 	for _, port := range []Port{Forward, Ring} {
 		t.Run(port.String(), func(t *testing.T) {
 			t.Parallel()
-			servers := dialBoth(t, startPair(t, port))
+			servers := dialBoth(t, startPair(t, port, "--operation-timeout", "10s")) // a busy machine must not end a script
 			g := NewLuaGenerator(seed)
 			failed, sent := 0, 0
 			for sent < count && failed < maxDifferences {
@@ -30,9 +30,9 @@ func TestRandomScripts(t *testing.T) {
 				redis, rondo := servers.play(steps)
 				for i, step := range steps {
 					script := strings.TrimPrefix(step.Args[min(1, len(step.Args)-1)], luaPrelude)
-					if d := (&Difference{Step: step, Redis: redis[i].String(), Rondo: rondo[i].String()}); d.Redis != d.Rondo && !sameScripts(d) {
+					if a, b := redis[i].String(), rondo[i].String(); a != b && !sameScripts(a, b) {
 						failed++
-						t.Errorf("%s\nredis %q\nrondo %q", script, shorten(d.Redis, 2000), shorten(d.Rondo, 2000))
+						t.Errorf("%s\nredis %q\nrondo %q", script, shorten(a, 2000), shorten(b, 2000))
 						break // the data may differ from here on
 					}
 				}
@@ -42,12 +42,8 @@ func TestRandomScripts(t *testing.T) {
 	}
 }
 
-// sameScripts reports whether replies differ only by addresses, by the last digits of a power, or because a table that holds itself is
-// nested without end.
-func sameScripts(d *Difference) bool {
-	if strings.Contains(d.Rondo, "reached lua stack limit") && strings.Contains(d.Redis, "no reply") {
-		return true
-	}
+// sameScripts reports whether two replies differ only by addresses, or by the last digits of a power.
+func sameScripts(redis, rondo string) bool {
 	address := regexp.MustCompile(`0x[0-9a-f]+`) // of 14 characters in both
 	fraction := regexp.MustCompile(`\d+\.\d{9,}(e[+-]\d+)?`)
 	plain := func(reply string) string {
@@ -56,5 +52,5 @@ func sameScripts(d *Difference) bool {
 			return strconv.FormatFloat(f, 'g', 12, 64)
 		})
 	}
-	return plain(d.Redis) == plain(d.Rondo)
+	return plain(redis) == plain(rondo)
 }
