@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 
@@ -210,4 +211,21 @@ func (n *Node) randomSlot(db uint8) (object.Slot, bool) {
 		}
 	}
 	return 0, false
+}
+
+// lookForFields finds out whether a key that had fields which have expired shows any element yet. key is that of its key row.
+func (n *Node) lookForFields(k *object.KeyState, key []byte) error {
+	lo, hi := object.ElementRange(key)
+	left := false
+	var bad error
+	err := n.store.Scan(lo, hi, func(_, row []byte) bool {
+		var e object.ElementRow
+		bad = e.DecodeRow(row)
+		left = bad == nil && k.Shows(&e)
+		return bad == nil && !left
+	})
+	if !left {
+		k.ForgetElements()
+	}
+	return errors.Join(err, bad)
 }

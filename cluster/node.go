@@ -37,11 +37,6 @@ type Options struct {
 	KeepClock func([]byte) error
 	Uptime    func() hlc.Uptime
 
-	// Keyed is what KeepKeyed was last called with, in any life: the kinds of elements that every member of the ring could read where they count or
-	// expire.
-	Keyed     []byte
-	KeepKeyed func(kinds []byte) error
-
 	// SlotsPerPartition is a power of two, 1 to 1024.
 	SlotsPerPartition int
 
@@ -121,7 +116,6 @@ type Node struct {
 	alive    func(object.NodeID) bool
 	parse    func(object.Slot, []byte) (dynamo.ForwardedOp, error)
 	doubts   doubts
-	keyed    keyed
 	timeout  dynamo.Time // of an operation
 	drifts   drifts
 	asks     asks
@@ -204,8 +198,6 @@ func NewNode(o Options) (*Node, error) {
 	if n.links == nil {
 		n.links = nobody{}
 	}
-	n.keyed.keep = o.KeepKeyed
-	n.keyed.before.Store(int32(len(o.Keyed)))
 	if n.alive == nil {
 		n.alive = func(object.NodeID) bool { return false }
 	}
@@ -317,7 +309,7 @@ func (n *Node) openPartitions(o Options) error {
 	n.elements = elementcache.New(elementBytes)
 	opts := dynamo.Options{
 		ID: n.id, Inc: n.inc, Secret: n.secret, DC: o.DC, NoHints: n.holdsNone(object.SpaceHint),
-		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, OldPeers: n.oldPeers, Elements: n.elements,
+		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busyNodes.until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints,
 	}

@@ -17,9 +17,6 @@ const (
 	ErrFieldOnlyOne     Error = "ERR Only one of FXX or FNX arguments can be specified"
 	ErrGetExOnlyOne     Error = "ERR Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified"
 	ErrSetExOnlyOne     Error = "ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified"
-
-	// ErrFieldsOldPeers is Rondo's own.
-	ErrFieldsOldPeers Error = "ERR fields cannot expire yet: a member of the ring is of an older version, or was not met since this node started"
 )
 
 // UnknownArgument refuses an option of a command that names fields.

@@ -242,7 +242,7 @@ func (p *Partition) evaluate(r *Request, reads *object.ReadSet) (object.Stamp, e
 		return object.Stamp{}, ErrClockCeiling
 	}
 	stamp := object.Stamp{HLC: hlc, Node: p.opts.ID, Inc: p.opts.Inc}
-	r.exec.in.OldPeers, r.exec.in.Alone = p.opts.OldPeers, p.alone
+	r.exec.in.Alone = p.alone
 	changed := r.exec.Step(r.Op, stamp, p.host.Random())
 	if err := r.exec.wantsMore(); err != nil {
 		return object.Stamp{}, err

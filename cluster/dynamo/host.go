@@ -60,8 +60,6 @@ type Options struct {
 	NoHints bool
 	// Founds says that nobody has run a write of the partition yet.
 	Founds bool
-	// OldPeers reports whether a member of the ring is of a version that cannot read elements of a kind that count or expire; nil: none is.
-	OldPeers func(kind byte) bool
 	// Frequency is object.Input's. Peek is Host.Get for a read that it must not count as a use. Both are nil where uses are never counted.
 	Frequency func(key object.KeyRef) (counter int, counted bool)
 	Peek      func(dst, key []byte) (row []byte, err error)

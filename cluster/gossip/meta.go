@@ -198,7 +198,7 @@ func parseAnnouncement(b []byte) (announcement, error) {
 			a.unheard = append(a.unheard, id)
 		}
 	}
-	if len(r.b) > 0 { // older versions do not send it
+	if len(r.b) > 0 { // absent before commit c0c2524. Such a node must be seen, so that its link can be refused with a reason
 		if f := r.take(8); f != nil {
 			a.Lineage = binary.BigEndian.Uint64(f)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -54,10 +55,16 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 	}
 }
 
-// fitsMembers returns an error if this node would look for keys in other slots than the members do.
+// fitsMembers returns an error if a member is too old for this node, or this node would look for keys in other slots than the members do.
 func (m *Membership) fitsMembers(v gossip.View) error {
 	for g := range v.All() {
-		if !g.Waiting && g.Epoch > 0 && g.Up() && g.OneSlot != m.meta.OneSlot {
+		if g.Waiting || g.Epoch == 0 {
+			continue
+		}
+		if m.links.Load().TooOld(g.ID) {
+			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), peer.ErrTooOld)
+		}
+		if g.Up() && g.OneSlot != m.meta.OneSlot {
 			return fmt.Errorf("setting databases.one-slot: node %s of the ring has another value: give this node the same", HexID(g.ID))
 		}
 	}

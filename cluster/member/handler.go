@@ -23,15 +23,6 @@ func (m *Membership) Crowded(to object.NodeID) bool {
 // Linked implements cluster.Linker.
 func (m *Membership) Linked(id object.NodeID) bool { return m.isLinked(id) }
 
-// ReadsKeyed implements cluster.Knower.
-func (m *Membership) ReadsKeyed(id object.NodeID, kind byte) (reads, met bool) {
-	links := m.links.Load()
-	if links == nil {
-		return false, false
-	}
-	return links.ReadsKeyed(id, kind)
-}
-
 // TakesLong implements cluster.LongCrowder.
 func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration) bool {
 	links := m.links.Load()

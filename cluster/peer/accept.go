@@ -127,6 +127,8 @@ func (l *Links) judge(conn net.Conn, h *hello) (*link, Refusal, error) {
 		return nil, RefusedVersion, fmt.Errorf("it speaks %d to %d, this node %d to %d", h.lowest, h.highest, lowestVersion, wire.Version)
 	case foreign != 0:
 		return nil, foreign, fmt.Errorf("cluster %x", h.cluster)
+	case h.able.tooOld():
+		return nil, RefusedVersion, ErrTooOld
 	case h.from == l.self:
 		return nil, RefusedSelf, nil
 	case h.to != l.self:

@@ -23,20 +23,15 @@ var rewrite = flag.Bool("rewrite", false, "write the golden file anew")
 
 var sampleHello = hello{
 	lowest: 1, highest: 1, cluster: ClusterID{0xc0, 15: 0xcf}, from: 0xa1a2a3a4a5a6a7a8, to: 0xb1b2b3b4b5b6b7b8, inc: 0x0102030405060708,
+	able: ableRequired,
 }
 
 // TestGolden: these bytes are permanent.
 func TestGolden(t *testing.T) {
 	var got bytes.Buffer
-	able := sampleHello
-	able.able = ablePieces
-	more := sampleHello
-	more.able = ablePieces | ableTallies
 	for _, frame := range [][]byte{
-		appendHello(nil, &sampleHello), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718}),
+		appendHello(nil, &sampleHello), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718, able: ableRequired}),
 		appendRefusal(nil, RefusedOlder, rollback.Status{}), appendBeat(nil, kindPing, 0x2122232425262728), appendBeat(nil, kindPong, 0x2122232425262728),
-		appendHello(nil, &able), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718, able: ablePieces}),
-		appendHello(nil, &more),
 		(&cutter{rest: []byte("the frame of a message")}).append(nil),
 	} {
 		got.WriteString(hex.EncodeToString(frame) + "\n")
@@ -97,7 +92,7 @@ func closed(t testing.TB, conn net.Conn) {
 
 func greet(t testing.TB, conn net.Conn, change func(*hello)) (welcome, error) {
 	t.Helper()
-	h := hello{lowest: 1, highest: wire.Version, cluster: ours, from: 2, to: 1, inc: 5}
+	h := hello{lowest: 1, highest: wire.Version, cluster: ours, from: 2, to: 1, inc: 5, able: ableRequired}
 	if change != nil {
 		change(&h)
 	}
@@ -137,7 +132,7 @@ func TestHello(t *testing.T) {
 		var refused *RefusedError
 		switch {
 		case c.reason == 0:
-			if err != nil || w != (welcome{version: wire.Version, node: 1, inc: 7}) {
+			if err != nil || w != (welcome{version: wire.Version, node: 1, inc: 7, able: ableRequired}) {
 				t.Errorf("%+v, %v", w, err)
 			}
 		case !errors.As(err, &refused) || refused.Reason != c.reason:
@@ -158,7 +153,7 @@ func TestHello(t *testing.T) {
 
 func TestGarbageInsteadOfHello(t *testing.T) {
 	n, dial := victim(t, Limits{Handshake: 200 * time.Millisecond})
-	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5})
+	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableRequired})
 	bad := bytes.Clone(good)
 	bad[60] ^= 4
 	long := bytes.Clone(good)
@@ -184,7 +179,7 @@ func TestGarbageAfterHello(t *testing.T) {
 	future[4] = 9
 	for name, b := range map[string][]byte{
 		"corrupt": bad, "of another version": future, "cut off": good[:40], "noise": bytes.Repeat([]byte{0x17}, 100_000),
-		"hello again": appendHello(nil, &sampleHello), "piece unasked": wire.AppendControl(nil, kindPiece, pieceBody(0, 0, good)),
+		"hello again": appendHello(nil, &sampleHello), "status unasked": wire.AppendControl(nil, kindStatus, rollback.Status{}.Append(nil)),
 		"long ping": wire.AppendControl(nil, kindPing, make([]byte, 9)), "unknown kind": wire.AppendControl(nil, 0x7f, []byte("x")),
 	} {
 		n, dial := victim(t, Limits{})
@@ -338,7 +333,7 @@ func TestTwoLives(t *testing.T) {
 }
 
 func FuzzAccept(f *testing.F) {
-	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5})
+	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableRequired})
 	f.Add(good)
 	f.Add(append(bytes.Clone(good), appendBeat(nil, kindPing, 1)...))
 	f.Add(append(bytes.Clone(good), wire.AppendFrame(nil, request(1, 800, 9))...))

@@ -18,6 +18,7 @@ func (k *link) run() {
 	var pause time.Duration
 	for !k.gone() {
 		h, err := k.connect()
+		k.tooOld.Store(errors.Is(err, ErrTooOld))
 		if err != nil {
 			k.failed(err)
 		} else {
@@ -126,6 +127,8 @@ func (k *link) greet(raw net.Conn, until time.Time) (*half, error) {
 		return nil, fmt.Errorf("%w: %016x", errMeant, uint64(w.node))
 	case w.version < lowestVersion || w.version > wire.Version:
 		return nil, fmt.Errorf("%w: version %d, this node speaks %d to %d", errGreeting, w.version, lowestVersion, wire.Version)
+	case w.able.tooOld():
+		return nil, ErrTooOld
 	case !l.guard.Admit(k.id, w.status):
 		return nil, errRolledBack
 	}
@@ -154,7 +157,7 @@ func (k *link) failed(err error) {
 		return
 	}
 	level := slog.LevelInfo
-	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) {
+	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) {
 		level = slog.LevelWarn // waiting will not help
 	}
 	k.links.log.Log(k.links.ctx, level, "cannot connect to peer", "peer", k.name(), "addr", addr, "err", err, "unreported", more)

@@ -67,18 +67,17 @@
 //
 // # Handshake
 //
-//	0x40 hello    lowest u8 | highest u8 | cluster 16 bytes | from u64 | to u64 | incarnation u64 | able u8 ? | more u8 ? | status ?
-//	0x41 welcome  version u8 | node u64 | incarnation u64 | able u8 ? | more u8 ? | status ?
+//	0x40 hello    lowest u8 | highest u8 | cluster 16 bytes | from u64 | to u64 | incarnation u64 | able u16 | status ?
+//	0x41 welcome  version u8 | node u64 | incarnation u64 | able u16 | status ?
 //	0x44 refusal  reason u8 | status ?          the status comes with RefusedRollback
 //	0x46 status   status                        before each ping
 //	0x42 ping     number u64
 //	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
 //	  flags       1 data is an S2 block
-//	  able        1 takes pieces, 2 answers reads of the number of elements, 4 reads elements that count or expire, 8 answers reads of runs of elements,
-//	              16 of runs by score, 32 takes notices, 64 answers reads of what lives at the ends of lists, 128 tells what has changed lately; the welcome says what both sides are able to do. Missing: nothing
-//	  more        1 reads members of sorted sets whose scores count, 2 tells in place of all elements that many differ. Missing: nothing
-//	  status      of package rollback. It is sent if more has the bit 128
+//	  able        little-endian bits: 1 to 512 are all required, 1024 limits, receipts and options of forwarded operations, 32768 status.
+//	              The welcome has the bits that both sides have
+//	  status      of package rollback. It is sent if able has its bit
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says
 // which versions of wire's frames it can write, the accepting side chooses one. Hello, welcome and refusal stay in version 1 for
@@ -88,7 +87,7 @@
 //
 //   - of another cluster, or of this cluster before a recovery that the dialing node did not survive;
 //   - with this node's own id, an id other than the intended one (addresses change hands), or an id that is no member;
-//   - without a common version;
+//   - without a common version, or with a peer that is older than commit c0c2524 (ErrTooOld; the dialing side checks this too);
 //   - if the Guard finds that either node runs from an old copy of its data directory;
 //   - with an older incarnation than one met before.
 //

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net"
 
 	"github.com/rondokv/rondo/cluster/rollback"
@@ -32,21 +31,18 @@ const lowestVersion = 1
 type abilities uint16
 
 const (
-	ablePieces   abilities = 1
-	ableCounts   abilities = 2
-	ableKeyed    abilities = 4
-	ableRuns     abilities = 8
-	ableScores   abilities = 16 // runs of a sorted set by score
-	ableNotices  abilities = 32
-	ableBare     abilities = 64    // runs with parts of which only what lives is asked for
-	ableRest     abilities = 128   // wire.KeyRead.Rest
-	ableTallies  abilities = 256   // reads members of sorted sets whose scores count
-	ableFew      abilities = 512   // wire.Read.Few
+	// ableRequired are the ten features of commit c0c2524. A peer that lacks one is refused. They are still announced, since c0c2524
+	// checks each of them.
+	ableRequired abilities = 1023
 	ableReceipts abilities = 1024  // wire.Forward.Limit and receipts
 	ableStatus   abilities = 32768 // rollback.Status in the greetings and in frames of its own
-	ableAll                = ablePieces | ableCounts | ableKeyed | ableRuns | ableScores | ableNotices | ableBare | ableRest | ableTallies | ableFew | ableReceipts |
-		ableStatus
+	ableAll                = ableRequired | ableReceipts | ableStatus
 )
+
+// ErrTooOld is the reason for refusing a peer that lacks a required ability.
+var ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade every node to commit c0c2524 first, then to this release")
+
+func (a abilities) tooOld() bool { return a&ableRequired != ableRequired }
 
 // maxGreeting bounds a frame of the handshake, in bytes.
 const maxGreeting = 512
@@ -59,7 +55,7 @@ const (
 	RefusedGarbage  Refusal = 1  // no hello came, or something else
 	RefusedCrowded  Refusal = 2  // too many connections were in their handshake
 	RefusedTLS      Refusal = 3  // the TLS handshake failed
-	RefusedVersion  Refusal = 4  // no common version of frames
+	RefusedVersion  Refusal = 4  // no common version of frames, or a required ability is missing
 	RefusedCluster  Refusal = 5  // another cluster
 	RefusedSelf     Refusal = 6  // the node's own id
 	RefusedOther    Refusal = 7  // the hello names another node as its receiver
@@ -171,24 +167,15 @@ func appendWelcome(dst []byte, w *welcome) []byte {
 }
 
 func appendAble(body []byte, able abilities) []byte {
-	if able == 0 {
-		return body
-	}
-	if body = append(body, byte(able)); able > math.MaxUint8 {
-		body = append(body, byte(able>>8))
-	}
-	return body
+	return binary.LittleEndian.AppendUint16(body, uint16(able))
 }
 
 // ableOf reads the abilities after the fixed fields of a greeting. A greeting without them means none.
 func ableOf(rest []byte) abilities {
-	switch len(rest) {
-	case 0:
+	if len(rest) < 2 {
 		return 0
-	case 1:
-		return abilities(rest[0])
 	}
-	return (abilities(rest[0]) | abilities(rest[1])<<8) & ableAll
+	return abilities(binary.LittleEndian.Uint16(rest)) & ableAll
 }
 
 // decodeWelcome returns the answer to a hello, or a *RefusedError. With RefusedRollback the welcome has the peer's status.

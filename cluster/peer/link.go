@@ -22,6 +22,7 @@ type link struct {
 
 	crowded  atomic.Bool // see Links.Crowded
 	survivor atomic.Bool // Peer.Former
+	tooOld   atomic.Bool // see Links.TooOld
 
 	mu      sync.Mutex
 	addr    string
@@ -58,7 +59,7 @@ type link struct {
 	received atomic.Uint64
 	bytesIn  atomic.Uint64
 	badRows  atomic.Uint64
-	reads    atomic.Uint32 // metAny and the abilities of the peer that was met last; 0: none was
+	able     atomic.Uint32 // the abilities of the peer when it was last connected; 0: it never was
 	held     atomic.Int64  // bytes of long messages that are arriving or with the handler
 	unheld   atomic.Uint64 // long messages for which there was no room
 	handled  atomic.Int64  // since when the handler has its present long message; 0: it has none
@@ -97,13 +98,8 @@ func newLink(l *Links, p Peer) *link {
 func (k *link) send(m wire.Message) bool {
 	size, err := wire.Size(m)
 	k.mu.Lock()
-	if k.out != nil && k.out.able != ableAll {
-		older := forOlder(m, k.out.able)
-		if older == nil {
-			k.mu.Unlock()
-			return false
-		}
-		if older != m {
+	if k.out != nil && k.out.able&ableReceipts == 0 {
+		if older := withoutReceipt(m); older != m {
 			m = older
 			size, err = wire.Size(m)
 		}
@@ -113,7 +109,7 @@ func (k *link) send(m wire.Message) bool {
 		k.counts.tooLarge++
 	case k.out == nil:
 		k.counts.noLink++
-	case size > longAbove && k.out.able&ablePieces != 0:
+	case size > longAbove:
 		if !k.longRoomLocked(size) {
 			k.counts.full++
 			break
@@ -227,7 +223,7 @@ func (k *link) holdOut(h *half, addr string) error {
 	stale := k.meetLocked(h.inc)
 	h.since = k.links.now()
 	k.out = h
-	k.reads.Store(metAny | uint32(h.able))
+	k.able.Store(uint32(h.able))
 	k.counts.dials++
 	if k.owes {
 		k.queue.control(kindPong, k.owed)
@@ -255,7 +251,7 @@ func (k *link) holdIn(h *half) bool {
 	h.since = k.links.now()
 	h.heard = h.since
 	k.in = h
-	k.reads.Store(metAny | uint32(h.able))
+	k.able.Store(uint32(h.able))
 	k.owes = false
 	if k.out != nil {
 		k.pingLocked(h.since)

@@ -25,7 +25,7 @@ func (p *pace) within(bytes int, d, now time.Duration) bool {
 func (k *link) takesLong(size int, within time.Duration) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.out == nil || k.out.able&ablePieces == 0 {
+	if k.out == nil {
 		return true
 	}
 	return k.longRoomLocked(size) && k.pace.within(k.queue.longBytes+size, within, k.links.now())

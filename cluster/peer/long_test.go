@@ -6,9 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
 )
 
 func long(id uint64, size int) *wire.Forward {
@@ -122,7 +120,7 @@ func TestBrokenLong(t *testing.T) {
 	})
 	k := newLink(&Links{handler: &node{}, start: time.Now(), limits: Limits{}.withDefaults()}, Peer{ID: 2})
 	far, near := net.Pipe()
-	k.in = &half{conn: near, raw: near, able: ablePieces}
+	k.in = &half{conn: near, raw: near}
 	ended := make(chan error)
 	go func() { ended <- newReader(k, k.in).run() }()
 	c := cutter{rest: noise(1_000_000)}
@@ -164,62 +162,4 @@ func TestTakesLong(t *testing.T) {
 			t.Error("it is remembered for ever")
 		}
 	})
-}
-
-// TestOlderPeer: pieces are sent only to peers that support them, as their welcome says. Others get whole frames. What they can read is
-// remembered when they are gone.
-func TestOlderPeer(t *testing.T) {
-	for able, want := range map[abilities]wire.Kind{0: wire.KindForward, ablePieces: kindPiece, ableAll &^ ableTallies: kindPiece, ableAll: kindPiece} {
-		l, far := listen(t), listen(t)
-		n := newNode(t, Options{Self: 1, Listener: l})
-		n.links.SetPeers([]Peer{{ID: 2, Addr: far.Addr().String()}})
-		conn, err := far.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		kind, body, err := readGreeting(conn)
-		if err != nil || kind != kindHello || len(body) != helloLen+2+rollback.StatusLen {
-			t.Fatalf("%s of %d bytes: %v", kind, len(body), err)
-		}
-		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: able}))
-		for !n.links.Send(2, long(1, 400_000)) {
-			<-time.After(time.Millisecond) // until the welcome was read
-		}
-		if got := firstMessage(t, conn); got != want {
-			t.Errorf("to a peer with abilities %d: %s", able, got)
-		}
-		_ = conn.Close()
-		if reads, met := n.links.ReadsKeyed(2, object.SubHashField); !met || reads != (able&ableKeyed != 0) {
-			t.Errorf("with abilities %d it reads fields that count: %v, met %v", able, reads, met)
-		}
-		if reads, _ := n.links.ReadsKeyed(2, object.SubZSetMember); reads != (able == ableAll) {
-			t.Errorf("with abilities %d it reads members that count: %v", able, reads)
-		}
-		if reads, met := n.links.ReadsKeyed(3, object.SubHashField); reads || met {
-			t.Error("a node that is no peer was met")
-		}
-	}
-}
-
-// firstMessage returns the kind of the first frame that is not a ping.
-func firstMessage(t *testing.T, conn net.Conn) wire.Kind {
-	t.Helper()
-	r := newReader(newLink(&Links{}, Peer{ID: 1}), &half{})
-	for {
-		n, err := conn.Read(r.buf[r.have:])
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.have += n
-		for r.have > 5 {
-			if kind := wire.KindOf(r.buf); kind != kindPing {
-				return kind
-			}
-			_, rest, err := wire.Next(r.buf[:r.have])
-			if err != nil {
-				break
-			}
-			r.have = copy(r.buf, rest)
-		}
-	}
 }

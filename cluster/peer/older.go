@@ -11,6 +11,12 @@ func (l *Links) LacksOptions(id object.NodeID) bool {
 	if k == nil {
 		return false
 	}
-	able := k.reads.Load()
-	return able&metAny != 0 && able&uint32(ableOptions) == 0
+	able := k.able.Load()
+	return able != 0 && able&uint32(ableOptions) == 0
+}
+
+// TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.
+func (l *Links) TooOld(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	return k != nil && k.tooOld.Load()
 }

@@ -20,7 +20,7 @@ const (
 // as soon as it wakes. While the writer is busy, full and old buffers are closed. So a growing queue copies nothing, and it is
 // known about when each frame came.
 //
-// Long messages are queued apart, if the peer accepts pieces, and all others overtake them.
+// Long messages are queued apart, and all others overtake them.
 //
 // Invariant: a frame is in the queue or with the writer once, and is never put back.
 type queue struct {

@@ -154,7 +154,7 @@ func (r *reader) control(frame []byte) error {
 	if err != nil {
 		return err
 	}
-	if kind == kindPiece && r.half.able&ablePieces != 0 {
+	if kind == kindPiece {
 		return r.piece(body)
 	}
 	if kind == kindStatus && r.half.able&ableStatus != 0 {

@@ -8,7 +8,7 @@ import (
 // KeepsReceipts reports whether a peer, when it was last connected, honoured the limits of forwarded writes and kept their receipts.
 func (l *Links) KeepsReceipts(id object.NodeID) bool {
 	k := (*l.links.Load())[id]
-	return k != nil && k.reads.Load()&uint32(ableReceipts) != 0
+	return k != nil && k.able.Load()&uint32(ableReceipts) != 0
 }
 
 // withoutReceipt returns m as a peer can read it that knows neither limits nor receipts.

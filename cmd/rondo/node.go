@@ -28,9 +28,6 @@ const countsState = "counts"
 // clockState is the name under which the store keeps the clock's moving ceiling.
 const clockState = "clock"
 
-// keyedState is there once every member of the ring could read fields that count or expire: see cluster.Options.Keyed.
-const keyedState = "keyed"
-
 // node is a started node as the server command sees it.
 type node struct {
 	clients, forward, admin string // bound addresses; empty: off
@@ -177,16 +174,11 @@ func startCluster(cfg conf.Config, n *node) (*cluster.Node, error) {
 	if err != nil {
 		n.log.Warn("the clock may be ahead for a while", "reason", err)
 	}
-	keyed, err := n.store.LoadState(keyedState)
-	if err != nil {
-		n.log.Warn("fields may not expire until all members of the ring are there", "reason", err)
-	}
 	o := cluster.Options{
 		Store: n.store, Logger: n.log.Logger,
 		ID: id, Inc: inc, Secret: secret,
 		Ceiling: n.store.Ceiling(), RaiseCeiling: n.store.RaiseCeiling,
 		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
-		Keyed: keyed, KeepKeyed: func(kinds []byte) error { return n.store.SaveState(keyedState, kinds) },
 		SlotsPerPartition: cfg.PartitionSlots,
 		Counts:            counts,
 		MaxDrift:          cfg.ClockMaxDrift,

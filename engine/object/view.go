@@ -46,9 +46,6 @@ type Input struct {
 	Stamp Stamp
 	// Rand is 64 random bits.
 	Rand uint64
-	// OldPeers reports whether some member of the ring cannot read elements that count or expire, of those whose subs begin with kind: none
-	// may be written then, but for those that do already. nil: there is none.
-	OldPeers func(kind byte) bool
 	// Alone says that no other node holds rows: nobody writes at the same time.
 	Alone bool
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
@@ -59,9 +56,6 @@ type Input struct {
 	// Keyspace is set for an operation that has locked all partitions of a standalone node.
 	Keyspace Keyspace
 }
-
-// MayKey reports whether elements of a kind may begin to count or to expire.
-func (in *Input) MayKey(kind byte) bool { return in.OldPeers == nil || !in.OldPeers(kind) }
 
 // Now returns the operation's time in ms since the Unix epoch.
 func (in *Input) Now() int64 { return in.Stamp.HLC.Millis() }

@@ -2,11 +2,9 @@ package command_test
 
 import (
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
 
@@ -183,58 +181,6 @@ func TestWatchExpiringFields(t *testing.T) {
 		}
 		if got := show(s.run(command.NewMulti(s.queueText("EXISTS h"), watched))); got != want {
 			t.Errorf("%q: %s", between, got)
-		}
-	}
-}
-
-// While a member of the ring is of a version that takes a field with an expiry for damaged, none is written.
-func TestFieldsBesideOldPeers(t *testing.T) {
-	for line, want := range map[string]string{
-		"HEXPIRE h 100 FIELDS 1 a": string(resp.ErrFieldsOldPeers), "HGETEX h EX 100 FIELDS 1 a": string(resp.ErrFieldsOldPeers),
-		"HSETEX h EX 100 FIELDS 1 a 1": string(resp.ErrFieldsOldPeers), "HINCRBY h a 1": "", "HINCRBYFLOAT h a 1": "",
-		"HEXPIRE h 0 FIELDS 1 a": "", "HPERSIST h FIELDS 1 a": "", "HSETEX h FIELDS 1 a 1": "", "HSETEX h KEEPTTL FIELDS 1 a 1": "",
-	} {
-		s := newStore(t)
-		s.do("HSET", "h", "a", "5")
-		op, _ := s.parse(byteArgs(words(line)))
-		in := &object.Input{Stamp: object.Stamp{HLC: s.now + 1, Node: testNode, Inc: 1}, OldPeers: func(byte) bool { return true }}
-		reads := op.Reads()
-		v := &object.View{Keys: []object.KeyState{s.load(&reads, 0, s.now)}}
-		var m object.Mutation
-		if got := op.Eval(in, v, &m); got.IsError() != (want != "") || got.IsError() && !strings.Contains(want, got.Str) {
-			t.Errorf("%s -> %s", line, show(got))
-		}
-		k := &v.Keys[0]
-		for i := range m.Changes {
-			k.Look(in.Stamp.HLC)
-			k.Apply(&m.Changes[i], in.Stamp)
-		}
-		if e := &k.Elements[0].Row; e.Key != nil {
-			t.Errorf("%s writes what old peers cannot read: %+v", line, e)
-		}
-	}
-}
-
-// That goes for a command within a transaction or a script, too.
-func TestFieldsBesideOldPeersWithin(t *testing.T) {
-	for name, within := range map[string]func(s *store) command.Op{
-		"transaction": func(s *store) command.Op {
-			return command.NewMulti(s.queueText("HINCRBY h a 1; HEXPIRE h 100 FIELDS 1 a"), nil)
-		},
-		"script": func(s *store) command.Op {
-			return s.program([][]string{words("HINCRBY h a 1"), words("HEXPIRE h 100 FIELDS 1 a")})
-		},
-	} {
-		s := newStore(t)
-		s.oldPeers = true
-		s.do("HSET", "h", "a", "5")
-		reply, _ := s.runOpen(within(s))
-		if got, want := show(reply), "*2 :6 -"+string(resp.ErrFieldsOldPeers); got != want {
-			t.Errorf("%s: %s, want %s", name, got, want)
-		}
-		var e object.ElementRow
-		if s.decode(elementKey(ref("h"), object.Field([]byte("a"))), &e); e.Key != nil || string(e.Value) != "6" {
-			t.Errorf("%s writes what old peers cannot read: %+v", name, e)
 		}
 	}
 }

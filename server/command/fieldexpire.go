@@ -53,9 +53,6 @@ func (o *hExpire) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 		return resp.InvalidExpire(o.command).Value()
 	}
 	past := at <= in.Now()
-	if !past && k.Exists() && !in.MayKey(object.SubHashField) {
-		return resp.ErrFieldsOldPeers.Value()
-	}
 	elems, done := make([]resp.Value, len(o.options.names)), make([]bool, len(o.elements))
 	for i := range elems {
 		e := o.at(i)

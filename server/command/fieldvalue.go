@@ -74,12 +74,8 @@ func (o *hGetEx) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 		return err.Value()
 	}
 	at, ok := o.options.when.at(in.Now())
-	switch {
-	case !o.options.timed:
-	case !ok:
+	if o.options.timed && !ok {
 		return resp.InvalidExpire("hgetex").Value()
-	case at > in.Now() && k.Exists() && !in.MayKey(object.SubHashField):
-		return resp.ErrFieldsOldPeers.Value()
 	}
 	return o.take(k, len(o.options.names), func(sub []byte) (gone bool) {
 		switch {
@@ -125,9 +121,6 @@ func (o *hSetEx) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	}
 	if err := mismatch(k, object.TypeHash); err != "" {
 		return err.Value()
-	}
-	if o.options.timed && at > in.Now() && !in.MayKey(object.SubHashField) {
-		return resp.ErrFieldsOldPeers.Value()
 	}
 	for i := range o.elements {
 		_, found := k.Element(o.elements[i].Sub)

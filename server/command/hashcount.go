@@ -8,7 +8,7 @@ import (
 )
 
 // hIncrBy: https://redis.io/commands/hincrby. Increments add to the field's totals, so those on two sides of a partition all count. Where
-// there is no other side, or a member of an older version, the field is read and written.
+// there is no other side, the field is read and written.
 type hIncrBy struct {
 	namedElements
 	by int64
@@ -41,7 +41,7 @@ func (o *hIncrBy) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 		return resp.ErrIncrOverflow.Value()
 	}
 	dropOthers(m, 0, k)
-	if in.Alone || !in.MayKey(object.SubHashField) {
+	if in.Alone {
 		m.SetElementKeepTTL(0, sub, resp.AppendInt(nil, n+o.by))
 	} else {
 		m.AddToElement(0, sub, o.by)

@@ -139,10 +139,10 @@ func (o *zaddOptions) allow(was memberWrite, score float64) bool {
 	return !o.nx && (!o.gt || score > was.score) && (!o.lt || score < was.score)
 }
 
-// counts reports whether the increment is written as one, so that those on two sides of a split add up. Where there is no other side, or a member
-// of an older version, or a number is no integer, the sum is written: of two such the later one stays.
+// counts reports whether the increment is written as one, so that those on two sides of a split add up. Where there is no other side,
+// or a number is no integer, the sum is written: of two such the later one stays.
 func (o *addRanked) counts(in *object.Input, sum float64) bool {
-	return !in.Alone && object.ScoreCounts(sum-o.scores[0], o.scores[0]) && in.MayKey(object.SubZSetMember)
+	return !in.Alone && object.ScoreCounts(sum-o.scores[0], o.scores[0])
 }
 
 // write adds the scores to the mutation.

@@ -220,19 +220,18 @@ func TestSortedSetRepliesInRESP3(t *testing.T) {
 		"ZDIFF 1 z", "ZADD one 1 a", "ZRANDMEMBER one 100 WITHSCORES", "ZRANDMEMBER one 100", "ZRANDMEMBER one", "ZRANDMEMBER no", "ZPOPMIN z", "ZPOPMIN z 1", "ZPOPMAX z 2", "ZPOPMAX no", "ZPOPMAX no 1", "ZMPOP 1 z MIN", "ZMPOP 1 z MIN")
 }
 
-// Increments of integers by integers are written as such. Others are, like all where some member of the ring would show them wrong, written as scores.
+// Increments of integers by integers are written as such. Others are written as scores.
 func TestScoresThatCount(t *testing.T) {
 	for _, c := range []struct {
 		line, reply string
-		old, counts bool
+		counts      bool
 	}{
-		{"ZINCRBY z 2 a", "$1 7", false, true}, {"ZINCRBY z -2 new", "$2 -2", false, true}, {"ZADD z INCR 2 a", "$1 7", false, true},
-		{"ZADD z GT INCR -2 a", "$-1", false, false}, {"ZADD z XX INCR 0 a", "$1 5", false, true},
-		{"ZINCRBY z 2 a", "$1 7", true, false}, {"ZINCRBY z 0.5 a", "$3 5.5", false, false}, {"ZINCRBY z 1 half", "$3 1.5", false, false},
-		{"ZINCRBY z inf a", "$3 inf", false, false}, {"ZADD z 2 a", ":0", false, false},
+		{"ZINCRBY z 2 a", "$1 7", true}, {"ZINCRBY z -2 new", "$2 -2", true}, {"ZADD z INCR 2 a", "$1 7", true},
+		{"ZADD z GT INCR -2 a", "$-1", false}, {"ZADD z XX INCR 0 a", "$1 5", true},
+		{"ZINCRBY z 0.5 a", "$3 5.5", false}, {"ZINCRBY z 1 half", "$3 1.5", false},
+		{"ZINCRBY z inf a", "$3 inf", false}, {"ZADD z 2 a", ":0", false},
 	} {
 		s := newStore(t)
-		s.oldPeers = c.old
 		s.do("ZADD", "z", "5", "a", "0.5", "half")
 		op, _ := s.parse(byteArgs(words(c.line)))
 		if got := show(s.run(op)); got != c.reply {
@@ -243,7 +242,7 @@ func TestScoresThatCount(t *testing.T) {
 			counts = counts || s.last.Changes[i].Add
 		}
 		if counts != c.counts {
-			t.Errorf("%s, beside old peers %v: counts %v", c.line, c.old, counts)
+			t.Errorf("%s: counts %v", c.line, counts)
 		}
 	}
 }

@@ -24,7 +24,6 @@ type store struct {
 	last  object.Mutation // of the latest operation
 	read  object.ReadSet  // of the latest operation
 
-	oldPeers bool // a member of the ring cannot read elements that count or expire
 }
 
 func newStore(t testing.TB) *store {
@@ -105,7 +104,7 @@ func (s *store) decode(key string, into interface{ DecodeRow([]byte) error }) {
 // run evaluates op at the next stamps and stores what it changes.
 func (s *store) run(op command.Op) resp.Value {
 	s.now++
-	in := &object.Input{Stamp: object.Stamp{HLC: s.now, Node: testNode, Inc: 1}, Rand: uint64(s.now), OldPeers: func(byte) bool { return s.oldPeers }}
+	in := &object.Input{Stamp: object.Stamp{HLC: s.now, Node: testNode, Inc: 1}, Rand: uint64(s.now)}
 	s.read = op.Reads()
 	s.now += object.HLC(max(s.read.Ticks, 1) - 1)
 	view := new(object.View)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -149,60 +148,4 @@ func TestCountAfterExpiryLasts(t *testing.T) {
 			t.Errorf("stored after a walk and a write: %+v", stored())
 		}
 	})
-}
-
-// versions are links that know in which version nodes were met: how many of keyedKinds they read where they count or expire.
-type versions map[object.NodeID]int
-
-type versionLinks struct {
-	nobody
-	met versions
-}
-
-func (l versionLinks) ReadsKeyed(id object.NodeID, kind byte) (reads, met bool) {
-	known, met := l.met[id]
-	return slices.Contains(keyedKinds[:known], kind), met
-}
-
-// Elements of a kind may count and expire once all members were met in a version that knows it. After a restart that holds for those not met yet.
-func TestOldPeers(t *testing.T) {
-	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 16})
-	if err != nil {
-		t.Fatal(err)
-	}
-	const field, member = object.SubHashField, object.SubZSetMember
-	for name, c := range map[string]struct {
-		met    versions
-		before []byte
-		kind   byte
-		old    bool
-		kept   string
-	}{
-		"nobody was met":           {versions{}, nil, field, true, ""},
-		"one was not":              {versions{2: 2}, nil, field, true, ""},
-		"one is old":               {versions{2: 2, 3: 0}, []byte{field}, field, true, ""},
-		"one knows fields only":    {versions{2: 2, 3: 1}, []byte{field, member}, member, true, ""},
-		"which is enough for them": {versions{2: 2, 3: 1}, nil, field, false, "\x01"},
-		"all are new":              {versions{2: 2, 3: 2}, []byte{field}, member, false, "\x01\x03"},
-		"one was not since":        {versions{2: 2}, []byte{field}, field, false, ""},
-		"nor for members":          {versions{2: 2}, []byte{field}, member, true, ""},
-		"nobody since, all before": {versions{}, []byte{field, member}, member, false, ""},
-	} {
-		saved := make(chan string, 1)
-		n, err := NewNode(Options{
-			Store: newHeldStore(), ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil },
-			Ring: r, Links: versionLinks{met: c.met}, Keyed: c.before, KeepKeyed: func(kinds []byte) error { saved <- string(kinds); return nil },
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if old := n.oldPeers(c.kind); old != c.old {
-			t.Errorf("%s: old peers %v", name, old)
-		}
-		n.Close()
-		close(saved)
-		if kept := <-saved; kept != c.kept {
-			t.Errorf("%s: kept is %q", name, kept)
-		}
-	}
 }
