@@ -21,7 +21,7 @@ const (
 func (r *rig) exceedLimit() {
 	r.t.Helper()
 	r.bind(cluster.Bound{Bytes: 1, Policy: "noeviction"})
-	eventually(r.t, "the node is full", r.srv.full)
+	eventually(r.t, "the node is full", r.srv.node.Full)
 }
 
 // tagAt returns a hash tag whose primary is the i-th server.
@@ -120,7 +120,7 @@ func TestTransactionsOverMaxmemory(t *testing.T) {
 			{[][]string{del}, "[:1]", "nil"},
 		} {
 			primary.bind(cluster.Bound{})
-			eventually(c.t, "the node is not full", func() bool { return !primary.srv.full() })
+			eventually(c.t, "the node is not full", func() bool { return !primary.srv.node.Full() })
 			c.want("OK", "MSET", tag, "old", tag+"other", "x")
 			c.queue(tc.queue...)
 			primary.exceedLimit()

@@ -23,7 +23,7 @@ func TestOutOfRoom(t *testing.T) {
 	c := r.dial(r.forward)
 	c.want("OK", "SET", "a", "b")
 	r.bind(cluster.Bound{Bytes: 1, Policy: "noeviction", Samples: 5})
-	eventually(t, "the node is full", r.srv.full)
+	eventually(t, "the node is full", r.srv.node.Full)
 	c.want(oom, "SET", "a", "c")
 	c.want(oom, "LPUSH", "l", "1")
 	c.want(`"b"`, "GET", "a")
@@ -38,13 +38,13 @@ func TestOutOfRoom(t *testing.T) {
 	c.want(":1", "EXPIRE", "a", "100")
 
 	r.bind(cluster.Bound{Bytes: 1, Policy: "volatile-lru", Samples: 5})
-	eventually(t, "the only key with an expiry is gone", func() bool { return r.srv.runTotals().evicted == 1 && !r.srv.full() })
+	eventually(t, "the only key with an expiry is gone", func() bool { return r.srv.runTotals().evicted == 1 && !r.srv.node.Full() })
 	c.want("nil", "GET", "a")
 	c.want("OK", "SET", "a", "d")
-	eventually(t, "nothing may go", r.srv.full)
+	eventually(t, "nothing may go", r.srv.node.Full)
 	c.want(oom, "SET", "a", "e")
 	c.want(":1", "DEL", "a")
-	eventually(t, "there is room", func() bool { return !r.srv.full() })
+	eventually(t, "there is room", func() bool { return !r.srv.node.Full() })
 	c.want("OK", "SET", "a", "f")
 }
 
@@ -64,7 +64,7 @@ func TestOutOfRoomElsewhere(t *testing.T) {
 		t.Fatalf("%d writes are refused", n)
 	}
 	w.servers[1].bind(cluster.Bound{Bytes: 1, Policy: "noeviction"})
-	eventually(t, "the other node is full", w.servers[1].srv.full)
+	eventually(t, "the other node is full", w.servers[1].srv.node.Full)
 	if n := refused(); n == 0 || n == 40 {
 		t.Errorf("%d of 40 writes are refused, one of two nodes is full", n)
 	}

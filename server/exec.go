@@ -56,7 +56,7 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	failed, wide := s.tx.failed, s.tx.wide
 	s.tx.close()
 	s.showTransaction()
-	if s.srv.full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
+	if s.srv.node.Full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
 		return command.ErrTransactionOOM.Value()
 	}
 	if failed && s.mode == plainMode {

@@ -113,7 +113,7 @@ func (s *session) execute(e *entry, args [][]byte) {
 		return
 	}
 	switch {
-	case e.run != nil && e.cmd.Is(resp.DenyOOM) && s.srv.full():
+	case e.run != nil && e.cmd.Is(resp.DenyOOM) && s.srv.node.Full():
 		s.reject(e, args, resp.ErrOOM)
 		return
 	case e.run != nil:

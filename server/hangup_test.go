@@ -133,7 +133,7 @@ func TestClientsKillEachOther(t *testing.T) {
 // stuckNode does not finish any call until it is released.
 type stuckNode struct {
 	Node
-	Keyspace
+	keyOps
 	stuck, free chan struct{}
 }
 
@@ -151,7 +151,7 @@ func TestShutdownLeavesStuckCommandsBehind(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		node.Node, node.Keyspace = o.Node, keys
+		node.Node, node.keyOps = o.Node, keys
 		o.Node = node
 	})
 	c := r.dial(r.cluster)

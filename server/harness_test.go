@@ -241,3 +241,6 @@ func eventually(t testing.TB, what string, ok func() bool) {
 		time.Sleep(time.Millisecond) // polls; it orders nothing
 	}
 }
+
+// keyOps lets a fake embed a Keyspace without hiding the method Keyspace of its Node.
+type keyOps = Keyspace

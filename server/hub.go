@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -29,21 +28,13 @@ type audience struct {
 	whole   int              // number of these
 }
 
-// exchanger is implemented by nodes that can have others beside them.
-type exchanger interface{ PubSub() *pubsub.Exchange }
-
 func newHub(s *Server) *hub {
-	h := &hub{srv: s}
+	h := &hub{srv: s, exchange: s.node.PubSub()}
 	for t := range h.names {
 		h.names[t] = make(map[string]*audience)
 	}
 	for range min(runtime.GOMAXPROCS(0), 16) {
 		h.postmen = append(h.postmen, &postman{wake: make(chan struct{}, 1)})
-	}
-	if n, ok := s.node.(exchanger); ok {
-		h.exchange = n.PubSub()
-	} else {
-		h.exchange = pubsub.New(pubsub.Options{Members: func() []object.NodeID { return nil }})
 	}
 	h.exchange.Attend(pubsub.User{
 		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },

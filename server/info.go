@@ -89,20 +89,8 @@ func chooseSections(names [][]byte) func(infoSection) bool {
 	}
 }
 
-// keyspaceCounter and expiryCounter are optional methods of a Node.
-type (
-	keyspaceCounter interface {
-		Keyspace() [object.DBCount]cluster.DatabaseInfo
-	}
-	expiryCounter interface{ ExpiredKeys() int64 }
-)
-
 func (r *infoReport) keyspace() {
-	k, ok := r.srv.node.(keyspaceCounter)
-	if !ok {
-		return
-	}
-	for db, n := range k.Keyspace() {
+	for db, n := range r.srv.node.Keyspace() {
 		n.Keys, n.Expires = n.Keys+r.pending[db].Keys, n.Expires+r.pending[db].Expires
 		if n.Keys <= 0 || db != 0 && r.mode == clusterMode {
 			continue

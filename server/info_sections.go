@@ -115,9 +115,7 @@ func (r *infoReport) memory() {
 	bound := r.srv.live.Load().Bound
 	r.bytes("maxmemory", bound.Bytes)
 	r.text("maxmemory_policy", cmp.Or(bound.Policy, "noeviction"))
-	if b, ok := r.srv.node.(bounded); ok {
-		r.int("maxmemory_data", b.DataBytes()) // what maxmemory bounds
-	}
+	r.int("maxmemory_data", r.srv.node.DataBytes()) // what maxmemory bounds
 	r.float("allocator_frag_ratio", ratio(m.used, m.heap), 2)
 	r.int("allocator_frag_bytes", m.used-m.heap)
 	r.float("allocator_rss_ratio", ratio(m.used+m.heapFree, m.used), 2)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
@@ -102,20 +101,11 @@ func (e *KeyEvents) evicted(key object.KeyRef) {
 	}
 }
 
-// expiryTeller is implemented by nodes that look for expired keys and tell of each once.
-type expiryTeller interface {
-	WatchExpiry(cluster.ExpiryWatch)
-}
-
 // attachEvents connects the events of keys with the server.
 func (s *Server) attachEvents() {
 	s.events.hub.Store(s.hub)
-	if n, ok := s.node.(expiryTeller); ok {
-		n.WatchExpiry(s.events)
-	}
-	if n, ok := s.node.(bounded); ok {
-		n.TellEvicted(s.events.evicted)
-	}
+	s.node.WatchExpiry(s.events)
+	s.node.TellEvicted(s.events.evicted)
 }
 
 // Stored implements dynamo.Storer.

@@ -254,7 +254,7 @@ func TestShutdownCommand(t *testing.T) {
 // panicNode panics on demand.
 type panicNode struct {
 	Node
-	Keyspace
+	keyOps
 }
 
 func (panicNode) Keys(cluster.Scope, uint8, func([]byte) bool) error    { panic("keys") }

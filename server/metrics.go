@@ -43,11 +43,9 @@ func newMetrics(s *Server) *frontMetrics {
 	counter := func(name, help string, v *atomic.Int64) {
 		m.plain = append(m.plain, plainMetric{desc(name, help), prometheus.CounterValue, func() float64 { return float64(v.Load()) }})
 	}
-	if b, ok := s.node.(bounded); ok {
-		m.plain = append(m.plain,
-			plainMetric{desc("evicted_keys_total", "Keys that this node let go because of maxmemory."), prometheus.CounterValue, func() float64 { return float64(b.EvictedKeys()) }},
-			plainMetric{desc("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits."), prometheus.GaugeValue, func() float64 { return float64(b.DataBytes()) }})
-	}
+	m.plain = append(m.plain,
+		plainMetric{desc("evicted_keys_total", "Keys that this node let go because of maxmemory."), prometheus.CounterValue, func() float64 { return float64(s.node.EvictedKeys()) }},
+		plainMetric{desc("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits."), prometheus.GaugeValue, func() float64 { return float64(s.node.DataBytes()) }})
 	t := &s.totals
 	counter("connections_received_total", "Client connections accepted.", &t.connections)
 	counter("connections_rejected_total", "Client connections turned away: over maxclients, or by protected mode.", &t.rejected)

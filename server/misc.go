@@ -100,10 +100,8 @@ func memoryStats(c *session, _ *resp.Command, _ [][]byte) resp.Value {
 	m := s.memory()
 	cached := min(max(s.storeBytes().cached, 0), m.used)
 	var keys int64
-	if k, ok := s.node.(keyspaceCounter); ok {
-		for _, db := range k.Keyspace() {
-			keys += db.Keys
-		}
+	for _, db := range s.node.Keyspace() {
+		keys += db.Keys
 	}
 	var kvs []resp.Value
 	num := func(name string, n int64) { kvs = append(kvs, resp.BulkString(name), resp.Int(n)) }

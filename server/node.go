@@ -4,12 +4,19 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // Node is what the server needs of a cluster's node. Its methods may be called concurrently. A node must also have the methods of
 // Keyspace or, if it is alone on its ring, those of ownKeyspace.
 type Node interface {
+	evictor
+	keyCounter
+	ttlSampler
+	keyWatcher
+	peers
+
 	// Start runs a call as far as possible without waiting; Finish waits until the calls may be answered. In between a call
 	// belongs to the node, which may evaluate its operation and take its reply on any goroutine.
 	Start(c *cluster.Call)
@@ -31,6 +38,8 @@ type Node interface {
 	Present() object.HLC
 	// NowMillis returns the node's clock, in ms since the Unix epoch.
 	NowMillis() int64
+	// Time returns the monotonic clock that the deadlines of calls refer to.
+	Time() cluster.Time
 	Identity() (object.NodeID, object.Incarnation)
 
 	// KeyInfo asks every member of the ring what it holds of a key. The reports of replicas come first, in the order of the
@@ -40,6 +49,37 @@ type Node interface {
 	// SlotSize and SlotKeys cover the keys of database 0 that this node stores.
 	SlotSize(slot object.Slot) (int64, error)
 	SlotKeys(slot object.Slot, max int) ([][]byte, error)
+}
+
+// evictor keeps the node's data within maxmemory.
+type evictor interface {
+	SetBound(cluster.Bound)
+	// Full reports whether commands that need more space must be refused.
+	Full() bool
+	EvictedKeys() int64
+	TellEvicted(func(object.KeyRef))
+}
+
+// keyCounter has the node's figures for INFO, MEMORY and metrics.
+type keyCounter interface {
+	Keyspace() [object.DBCount]cluster.DatabaseInfo
+	DataBytes() int64
+	ExpiredKeys() int64
+}
+
+// keyWatcher reports changes of keys, for keyspace notifications and CLIENT TRACKING.
+type keyWatcher interface {
+	WatchExpiry(cluster.ExpiryWatch)
+	WatchRows(cluster.RowWatch)
+}
+
+// peers reaches the other nodes of the cluster.
+type peers interface {
+	PubSub() *pubsub.Exchange
+	// AskServers sends a message to the servers of all live members, and returns the answers that arrive in time.
+	AskServers(message []byte) [][]byte
+	// Heard reports whether the other nodes still send their writes to this node.
+	Heard() bool
 }
 
 // Keyspace has the operations on all keys.

@@ -14,7 +14,7 @@ import (
 // passingNode runs every operation as if another node had forwarded it: operation and reply are encoded and decoded.
 type passingNode struct {
 	Node
-	Keyspace
+	keyOps
 	t     testing.TB
 	parse func(object.Slot, []byte) (cluster.ForwardedOp, error)
 }
@@ -44,7 +44,7 @@ func newPassingRig(t testing.TB) *rig {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.Node = &passingNode{Node: o.Node, Keyspace: keys, t: t, parse: ForwardedParser(ForwardedOptions{MaxString: 1 << 20})}
+		o.Node = &passingNode{Node: o.Node, keyOps: keys, t: t, parse: ForwardedParser(ForwardedOptions{MaxString: 1 << 20})}
 	})
 }
 

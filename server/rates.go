@@ -55,10 +55,8 @@ func (s *Server) sampleRates() {
 		case <-tick.C:
 			in, out := s.netBytes()
 			s.admin.rates.sample(s.nanos(), rateTotals{s.totals.commands.Load(), in, out})
-			s.memory() // records the peak
-			if n, ok := s.node.(ttlSampler); ok {
-				_ = s.admin.ttls.sample(n) // the sweeper reports unreadable rows
-			}
+			s.memory()                      // records the peak
+			_ = s.admin.ttls.sample(s.node) // the sweeper reports unreadable rows
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 // ringNode is a member of a ring of several nodes. Tests set the errors of its calls by slot, and it records the calls.
 type ringNode struct {
 	Node
-	Keyspace
+	keyOps
 
 	mu     sync.Mutex
 	errs   map[object.Slot]error
@@ -65,13 +65,13 @@ func (n *ringNode) Finish(cs []*cluster.Call) {
 
 func (n *ringNode) Size(scope cluster.Scope, db uint8) (int64, error) {
 	n.note(scope)
-	return n.Keyspace.Size(scope, db)
+	return n.keyOps.Size(scope, db)
 }
 
 func (n *ringNode) Flush(scope cluster.Scope, db int, level cluster.Level) error {
 	n.note(scope)
 	n.flush = level
-	return n.Keyspace.Flush(scope, db, level)
+	return n.keyOps.Flush(scope, db, level)
 }
 
 func (n *ringNode) note(scope cluster.Scope) {
@@ -108,7 +108,7 @@ func newRingRig(t testing.TB, v View, change ...func(*Options)) *ringRig {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.node = &ringNode{Node: o.Node, Keyspace: keys, errs: map[object.Slot]error{}}
+		r.node = &ringNode{Node: o.Node, keyOps: keys, errs: map[object.Slot]error{}}
 		o.Node, o.Topology = r.node, r.ring
 	}}, change...)...)
 	return r

@@ -13,12 +13,6 @@ const (
 	askedLibrarySet = 6 // -> the same
 )
 
-// serverRing is a node that reaches the servers of the other nodes.
-type serverRing interface {
-	// AskServers sends a message to all members that are alive, and returns the answers that come in time.
-	AskServers(message []byte) [][]byte
-}
-
 // AnswerScripts returns the function that answers the messages of other servers about scripts.
 func AnswerScripts(e *script.Engine) func(message []byte) ([]byte, error) {
 	return func(message []byte) ([]byte, error) {
@@ -53,11 +47,10 @@ func (s *Server) tellScripts(kind byte, body []byte) (answered bool) {
 
 // askScripts returns the answers that say something.
 func (s *Server) askScripts(kind byte, body []byte) (answers [][]byte) {
-	r, ok := s.node.(serverRing)
-	if !ok || s.topology().alone() {
+	if s.topology().alone() {
 		return nil
 	}
-	for _, a := range r.AskServers(append([]byte{kind}, body...)) {
+	for _, a := range s.node.AskServers(append([]byte{kind}, body...)) {
 		if len(a) > 0 {
 			answers = append(answers, a)
 		}

@@ -82,10 +82,7 @@ func New(o Options) (*Server, error) {
 	if o.Events == nil {
 		o.Events = new(KeyEvents)
 	}
-	limits := command.Limits{MaxString: o.Settings.MaxBulk, Events: o.Events.wanted}
-	if n, ok := o.Node.(bounded); ok {
-		limits.Full = n.Full
-	}
+	limits := command.Limits{MaxString: o.Settings.MaxBulk, Events: o.Events.wanted, Full: o.Node.Full}
 	onKeys := [2]command.Table{plainMode: command.New(limits)}
 	limits.OneDatabase = true
 	onKeys[clusterMode] = command.New(limits)
@@ -104,7 +101,7 @@ func New(o Options) (*Server, error) {
 	s.attachEvents()
 	s.tracker = newTracker(s)
 	s.apply(o.Settings)
-	o.Scripts.SetFull(s.full)
+	o.Scripts.SetFull(s.node.Full)
 	o.Scripts.SetServices(scriptServices(s))
 	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().alone() }})
 	if o.Admin != nil {
@@ -131,9 +128,7 @@ func (s *Server) apply(n Settings) {
 	if n.Scripts.Time > 0 {
 		s.opt.Scripts.SetLimits(n.Scripts)
 	}
-	if b, ok := s.node.(bounded); ok {
-		b.SetBound(n.Bound)
-	}
+	s.node.SetBound(n.Bound)
 	s.slowlog.configure(n.SlowlogSlowerThan, n.SlowlogMaxLen)
 	// Readers that wait must compute their deadlines again.
 	s.sessions.each(func(c *session) { c.wire.poke() })

@@ -99,14 +99,8 @@ func (s *Server) netBytes() (in, out int64) {
 type runTotals struct{ in, out, expired, evicted int64 }
 
 func (s *Server) runTotals() runTotals {
-	var t runTotals
+	t := runTotals{expired: s.node.ExpiredKeys(), evicted: s.node.EvictedKeys()}
 	t.in, t.out = s.netBytes()
-	if e, ok := s.node.(expiryCounter); ok {
-		t.expired = e.ExpiredKeys()
-	}
-	if b, ok := s.node.(bounded); ok {
-		t.evicted = b.EvictedKeys()
-	}
 	return t
 }
 

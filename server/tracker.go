@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
@@ -38,9 +37,7 @@ type tracker struct {
 func newTracker(s *Server) *tracker {
 	t := &tracker{srv: s, flushed: make(chan struct{}, 1), caches: make(map[*clientCache]struct{}), casters: make(map[*clientCache]struct{})}
 	t.changes.seed = maphash.MakeSeed()
-	if n, ok := s.node.(interface{ WatchRows(cluster.RowWatch) }); ok {
-		n.WatchRows(t)
-	}
+	s.node.WatchRows(t)
 	return t
 }
 
@@ -293,10 +290,6 @@ func (t *tracker) run() {
 
 // runDoubts asks other nodes once a second whether they use this one, until the server closes.
 func (t *tracker) runDoubts() {
-	node, ok := t.srv.node.(interface{ Heard() bool })
-	if !ok {
-		return
-	}
 	tick := time.NewTicker(doubtEvery)
 	defer tick.Stop()
 	for {
@@ -305,7 +298,7 @@ func (t *tracker) runDoubts() {
 			return
 		case <-tick.C:
 		}
-		if t.Watches() && !node.Heard() {
+		if t.Watches() && !t.srv.node.Heard() {
 			t.forgetCasts()
 			t.forgetIf(func(object.KeyRef) bool { return true })
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// ttlSampler is an optional method of a Node.
+// ttlSampler reports the TTLs of a few keys, starting at a slot.
 type ttlSampler interface {
 	SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int64)) error
 }

@@ -174,8 +174,8 @@ func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 // confirm finds out whether that many replicas hold the last writes. A timeout of 0 means that of any operation.
 func (s *session) confirm(want, ms int64) {
 	var deadline cluster.Time
-	if clock, ok := s.srv.node.(interface{ Time() cluster.Time }); ok && ms > 0 {
-		deadline = clock.Time() + cluster.Time(min(ms, math.MaxInt32))*cluster.Time(time.Millisecond)
+	if ms > 0 {
+		deadline = s.srv.node.Time() + cluster.Time(min(ms, math.MaxInt32))*cluster.Time(time.Millisecond)
 	}
 	var steps []*step
 	var calls []*cluster.Call
