@@ -50,8 +50,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 		return false
 	}
 	x.byKey = len(x.mutation.Changes) > fewKeys && slices.IsSortedFunc(x.mutation.Changes, func(a, b object.Change) int { return a.Key - b.Key })
-	if x.mutation.After != nil {
-		x.take(x.mutation.After)
+	if x.mutation.Applied {
 		return len(x.mutation.Changes) > 0
 	}
 	object.PrepareChanges(x.mutation.Changes, func(key int) *object.KeyState { return &x.View.Keys[key] })
@@ -63,12 +62,6 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 		k.Apply(c, at)
 	}
 	return len(x.mutation.Changes) > 0
-}
-
-// take makes others the keys of the view.
-func (x *Execution) take(after []object.KeyState) {
-	x.clear()
-	copy(x.View.Keys, after)
 }
 
 // wantsMore returns errReadMore if the last Step has to run again on more.

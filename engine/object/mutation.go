@@ -41,8 +41,9 @@ type Change struct {
 // Mutation is the list of changes of one operation, in order. The zero Mutation changes nothing.
 type Mutation struct {
 	Changes []Change
-	// After is the view with all changes applied, of an operation that had to work it out; nil of others. It is given away.
-	After []KeyState
+	// Applied says that the operation has applied its changes to the view itself, as its last step. Transactions and scripts do, since they
+	// have worked out the result already.
+	Applied bool
 	// Limit is the most bytes that Fits allows; 0: no limit. It is set for the commands of a script.
 	Limit int
 

@@ -184,8 +184,9 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 		}
 		place = place[n:]
 	}
-	if len(m.Changes) > 0 {
-		m.After = run.states
+	if len(m.Changes) > 0 && !t.blind {
+		copy(v.Keys, run.states)
+		m.Applied = true
 	}
 	return resp.Array(replies...)
 }

@@ -152,18 +152,18 @@ func TestMultiIsItsCommandsInOrder(t *testing.T) {
 	}
 }
 
-// Eval must leave the view as it is and do the same again on it.
+// Eval applies its changes to the view, and does the same again on an equal view.
 func TestMultiEvalIsRepeatable(t *testing.T) {
 	s := newStore(t)
 	s.do("SET", "k", "1")
 	op := command.NewMulti(s.queueText("INCR k; APPEND k 0; GET k"), nil)
 	in := &object.Input{Stamp: object.Stamp{HLC: s.now + 1, Node: testNode, Inc: 1}}
-	v := &object.View{Keys: []object.KeyState{s.state(ref("k"), in.Stamp.HLC)}}
 	var replies [2]string
 	for i := range replies {
+		v := &object.View{Keys: []object.KeyState{s.state(ref("k"), in.Stamp.HLC)}}
 		var m object.Mutation
 		replies[i] = show(op.Eval(in, v, &m))
-		if v.Keys[0].Dirty() || len(m.Changes) != 2 || m.Changes[0].Tick != 0 || m.Changes[1].Tick != 1 {
+		if text, _ := v.Keys[0].Text(); !m.Applied || text.Int != 20 || len(m.Changes) != 2 || m.Changes[0].Tick != 0 || m.Changes[1].Tick != 1 {
 			t.Errorf("view %+v, mutation %+v", v.Keys[0], m)
 		}
 	}
