@@ -1,14 +1,9 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -17,15 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 )
-
-// defaultAdmin is the admin address of a node with default settings.
-const defaultAdmin = "127.0.0.1:18379"
-
-// adminTimeout bounds a question to a node.
-const adminTimeout = 5 * time.Second
 
 func newAdmin(p process) *cobra.Command {
 	cmd := &cobra.Command{
@@ -34,19 +25,19 @@ func newAdmin(p process) *cobra.Command {
 		Args:  knownCommand,
 		RunE:  helpAndFail,
 	}
-	node := &cobra.Command{Use: "node", Short: "Nodes, as one of them sees the others; leave, remove, replace", Args: knownCommand, RunE: helpAndFail}
-	node.AddCommand(newAsk("list", "List all nodes: state, addresses, epoch, load", "/admin/nodes", printNodes), newNodeID(p))
+	nodes := &cobra.Command{Use: "node", Short: "Nodes, as one of them sees the others; leave, remove, replace", Args: knownCommand, RunE: helpAndFail}
+	nodes.AddCommand(newShow("list", "List all nodes: state, addresses, epoch, load", "/admin/nodes", printNodes), newNodeID(p))
 	ring := &cobra.Command{Use: "ring", Short: "The ring: who holds what; plans and what they do", Args: knownCommand, RunE: helpAndFail}
 	ring.AddCommand(newRingStatus())
-	ring.AddCommand(ringOrders(p)...)
-	node.AddCommand(nodeOrders(p)...)
-	cmd.AddCommand(node, ring, newRepair(p), newScrub(p), newBackup(p), newAdvise())
+	ring.AddCommand(ringChanges(p)...)
+	nodes.AddCommand(nodeChanges(p)...)
+	cmd.AddCommand(nodes, ring, newRepair(p), newScrub(p), newBackup(p), newAdvise())
 	return cmd
 }
 
 // newRingStatus makes the command that shows the ring, or follows it with --watch.
 func newRingStatus() *cobra.Command {
-	cmd := newAsk("status", "Say how the ring is, how much each node holds and how far changes are", "/admin/ring", printRing)
+	cmd := newShow("status", "Say how the ring is, how much each node holds and how far changes are", "/admin/ring", printRing)
 	ask, watch := cmd.RunE, false
 	cmd.Flags().BoolVar(&watch, "watch", false, "follow a change of the ring until it is done")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -66,13 +57,13 @@ func newRingStatus() *cobra.Command {
 	return cmd
 }
 
-// newAsk makes a command that shows a page of a node's admin HTTP.
-func newAsk(use, short, path string, show func(w io.Writer, body []byte) error) *cobra.Command {
-	addr, asJSON := defaultAdmin, false
+// newShow makes a command that shows a page of a node's admin HTTP.
+func newShow(use, short, path string, show func(w io.Writer, body []byte) error) *cobra.Command {
+	addr, asJSON := adminapi.DefaultAddr, false
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			body, err := askNode(cmd.Context(), addr, path)
+			body, err := adminapi.Client{Addr: addr}.Get(cmd.Context(), path)
 			if err != nil {
 				return err
 			}
@@ -88,37 +79,8 @@ func newAsk(use, short, path string, show func(w io.Writer, body []byte) error) 
 	return cmd
 }
 
-func askNode(ctx context.Context, addr, path string) ([]byte, error) {
-	return askNodeAbout(ctx, addr, path, nil)
-}
-
-func askNodeAbout(ctx context.Context, addr, path string, about url.Values) ([]byte, error) {
-	if _, _, err := net.SplitHostPort(addr); err != nil {
-		return nil, fmt.Errorf("--addr %s: expected host:port of a node's admin HTTP", addr)
-	}
-	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
-	defer cancel()
-	u := url.URL{Scheme: "http", Host: addr, Path: path, RawQuery: about.Encode()}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
-	if err != nil {
-		return nil, err
-	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its admin HTTP (its port + 12000)?", addr, err)
-	}
-	body, err := io.ReadAll(io.LimitReader(res.Body, 64<<20))
-	if err := errors.Join(err, res.Body.Close()); err != nil {
-		return nil, fmt.Errorf("ask the node at --addr %s: %w", addr, err)
-	}
-	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("--addr %s answers %s: is that the admin HTTP of a rondo node?", addr, res.Status)
-	}
-	return body, nil
-}
-
 func printNodes(w io.Writer, body []byte) error {
-	var p nodesPage
+	var p adminapi.NodeList
 	if err := json.Unmarshal(body, &p); err != nil {
 		return fmt.Errorf("read the answer: %w", err)
 	}
@@ -163,7 +125,7 @@ func orDash(text string) string {
 }
 
 func printRing(w io.Writer, body []byte) error {
-	var p ringPage
+	var p adminapi.Ring
 	if err := json.Unmarshal(body, &p); err != nil {
 		return fmt.Errorf("read the answer: %w", err)
 	}
@@ -200,30 +162,30 @@ func printRing(w io.Writer, body []byte) error {
 		if !m.Alive {
 			here = "NO"
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%.1f%%\t%d\t%d\t%s\n", m.ID, m.Client, here, orDash(m.Rack), orDash(m.DC), m.Weight, m.Vnodes, 100*m.Share, m.Firsts, m.Primary, m.moves())
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%.1f%%\t%d\t%d\t%s\n", m.ID, m.Client, here, orDash(m.Rack), orDash(m.DC), m.Weight, m.Vnodes, 100*m.Share, m.Firsts, m.Primary, movesText(&m))
 	}
 	return t.Flush()
 }
 
 // printPlanned shows the changes under way, and the nodes that wait.
-func printPlanned(w io.Writer, p ringPage) error {
+func printPlanned(w io.Writer, p adminapi.Ring) error {
 	var b strings.Builder
 	if p.Stage != "stable" {
-		fmt.Fprintf(&b, "a plan by %s is %s: %s\n", orDash(p.PlanBy), p.Stage, p.total().line(p, movesTotal{}, time.Second))
+		fmt.Fprintf(&b, "a plan by %s is %s: %s\n", orDash(p.PlanBy), p.Stage, totalMoves(p).line(p, movesTotal{}, time.Second))
 	} else if p.Wait != "" {
 		fmt.Fprintf(&b, "%s\n", p.Wait)
 	} else if !p.Cleared {
-		fmt.Fprintf(&b, "%s\n", p.clearingText())
+		fmt.Fprintf(&b, "%s\n", clearingText(p))
 	}
 	if len(p.Waiting) > 0 {
-		fmt.Fprintf(&b, "%s\n", p.waitingText())
+		fmt.Fprintf(&b, "%s\n", waitingText(p))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// moves shows a member's progress in copying and clearing.
-func (m *ringLine) moves() string {
+// movesText shows a member's progress in copying and clearing.
+func movesText(m *adminapi.Member) string {
 	text := "-"
 	if all := m.PartitionsDone + m.PartitionsLeft; all > 0 {
 		text = fmt.Sprintf("%d/%d, %s", m.PartitionsDone, all, megabytes(m.BytesDone))
@@ -249,7 +211,7 @@ that the node will run with. The node must not be running.`,
 			if err != nil {
 				return err
 			}
-			s, err := engine.Open(l.Dir, engine.Options{Secret: givenSecret(l.Config)})
+			s, err := engine.Open(l.Dir, engine.Options{Secret: node.InitialSecret(l.Config)})
 			if err != nil {
 				return err
 			}
@@ -263,4 +225,11 @@ that the node will run with. The node must not be running.`,
 	}
 	bindSettings(cmd)
 	return cmd
+}
+
+func b2i(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

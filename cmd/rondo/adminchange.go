@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os/user"
 	"strconv"
 	"strings"
@@ -15,10 +13,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/conf"
 )
 
-// ordering is the common part of the commands that give orders.
-type ordering struct {
+// adminFlags holds the flags of the admin commands that change something.
+type adminFlags struct {
 	addr     string
 	password string
 	asJSON   bool
@@ -27,8 +28,8 @@ type ordering struct {
 	p        process
 }
 
-func (o *ordering) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
-	o.addr = defaultAdmin
+func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
+	o.addr = adminapi.DefaultAddr
 	cmd.Flags().StringVar(&o.addr, "addr", o.addr, "host:port of the admin HTTP of any member")
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the JSON that the node answered")
 	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node, for orders from another machine (or RONDO_REQUIREPASS)")
@@ -41,8 +42,19 @@ func (o *ordering) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 	return cmd
 }
 
-// give posts an order and shows the result.
-func (o *ordering) give(ctx context.Context, w io.Writer, x order, show func(io.Writer, orderReply) error) error {
+// client returns a client for the node that the flags name.
+func (o *adminFlags) client() adminapi.Client {
+	c := adminapi.Client{Addr: o.addr, Password: o.password}
+	for _, kv := range o.p.env {
+		if v, ok := strings.CutPrefix(kv, "RONDO_REQUIREPASS="); ok && c.Password == "" {
+			c.Password = v
+		}
+	}
+	return c
+}
+
+// change posts a change and shows the result.
+func (o *adminFlags) change(ctx context.Context, w io.Writer, x adminapi.Change, show func(io.Writer, adminapi.ChangeReply) error) error {
 	x.AcceptLoss = o.loss
 	x.By = whoAmI()
 	reply, body, err := o.post(ctx, x)
@@ -55,14 +67,14 @@ func (o *ordering) give(ctx context.Context, w io.Writer, x order, show func(io.
 		}
 	}
 	if !reply.OK {
-		return errors.New(atNode(refusalText(x.Action, reply), o.addr))
+		return errors.New(adminapi.AddAddr(refusalText(x.Action, reply), o.addr))
 	}
 	if !o.asJSON {
 		var text strings.Builder
 		if err := show(&text, reply); err != nil {
 			return err
 		}
-		if _, err := io.WriteString(w, atNode(text.String(), o.addr)); err != nil {
+		if _, err := io.WriteString(w, adminapi.AddAddr(text.String(), o.addr)); err != nil {
 			return err
 		}
 	}
@@ -80,8 +92,8 @@ func whoAmI() string {
 	return u.Username
 }
 
-func (o *ordering) post(ctx context.Context, x order) (reply orderReply, body []byte, err error) {
-	if body, err = o.send(ctx, "/admin/order", x); err != nil {
+func (o *adminFlags) post(ctx context.Context, x adminapi.Change) (reply adminapi.ChangeReply, body []byte, err error) {
+	if body, err = o.client().Post(ctx, "/admin/order", x); err != nil {
 		return reply, nil, err
 	}
 	if err := json.Unmarshal(body, &reply); err != nil {
@@ -90,54 +102,17 @@ func (o *ordering) post(ctx context.Context, x order) (reply orderReply, body []
 	return reply, body, nil
 }
 
-// send posts x as JSON to a page of the node, with what shows that it is an operator's order, and returns the answer.
-func (o *ordering) send(ctx context.Context, path string, x any) ([]byte, error) {
-	text, err := json.Marshal(x)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, orderTimeout+adminTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+o.addr+path, bytes.NewReader(text))
-	if err != nil {
-		return nil, fmt.Errorf("--addr %s: expected host:port of a node's admin HTTP", o.addr)
-	}
-	req.Header.Set(orderHeader, "1")
-	req.Header.Set("Content-Type", "application/json")
-	password := o.password
-	for _, kv := range o.p.env {
-		if v, ok := strings.CutPrefix(kv, "RONDO_REQUIREPASS="); ok && password == "" {
-			password = v
-		}
-	}
-	if password != "" {
-		req.Header.Set("Authorization", "Bearer "+password)
-	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its admin HTTP (its port + 12000)?", o.addr, err)
-	}
-	body, err := io.ReadAll(io.LimitReader(res.Body, 16<<20))
-	if err := errors.Join(err, res.Body.Close()); err != nil {
-		return nil, fmt.Errorf("ask the node at --addr %s: %w", o.addr, err)
-	}
-	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("--addr %s: %s", o.addr, atNode(strings.TrimSpace(string(body)), o.addr))
-	}
-	return body, nil
-}
-
-// done shows what is under way after an order.
-func done(x order) func(io.Writer, orderReply) error {
-	return func(w io.Writer, r orderReply) error {
+// done shows what is under way after a change.
+func done(x adminapi.Change) func(io.Writer, adminapi.ChangeReply) error {
+	return func(w io.Writer, r adminapi.ChangeReply) error {
 		_, err := fmt.Fprintln(w, doneText(x, r))
 		return err
 	}
 }
 
 func newRingPlan(p process) *cobra.Command {
-	o := &ordering{p: p}
-	var x order
+	o := &adminFlags{p: p}
+	var x adminapi.Change
 	var replace, weights []string
 	replicas := ""
 	cmd := &cobra.Command{
@@ -152,7 +127,7 @@ Nodes are named by id, or by one of their addresses.`,
 				if !ok {
 					return fmt.Errorf("--replace %s: expected old=new", r)
 				}
-				x.Replace = append(x.Replace, replacement{old, with})
+				x.Replace = append(x.Replace, adminapi.Replacement{Old: old, New: with})
 			}
 			for _, w := range weights {
 				at := strings.LastIndexByte(w, '=')
@@ -160,14 +135,14 @@ Nodes are named by id, or by one of their addresses.`,
 				if at < 0 || err != nil {
 					return fmt.Errorf("--weight %s: expected node=number", w)
 				}
-				x.Weights = append(x.Weights, weighting{w[:at], uint32(n)})
+				x.Weights = append(x.Weights, adminapi.Weight{Node: w[:at], Weight: uint32(n)})
 			}
 			if replicas != "" {
 				if x.Replicas, x.PerDC, err = parseReplicas(replicas); err != nil {
 					return fmt.Errorf("--replicas %w", err)
 				}
 			}
-			return o.give(cmd.Context(), cmd.OutOrStdout(), x, printPlan)
+			return o.change(cmd.Context(), cmd.OutOrStdout(), x, printPlan)
 		},
 	}
 	f := cmd.Flags()
@@ -180,7 +155,7 @@ Nodes are named by id, or by one of their addresses.`,
 	return o.bind(cmd, true, false)
 }
 
-func printPlan(w io.Writer, r orderReply) error {
+func printPlan(w io.Writer, r adminapi.ChangeReply) error {
 	f := r.Figures
 	if f == nil {
 		return nil
@@ -211,53 +186,57 @@ func printPlan(w io.Writer, r orderReply) error {
 	return err
 }
 
-// newOrder makes a command that gives one order.
-func newOrder(p process, use, short, long string, args cobra.PositionalArgs, loss bool, make func(args []string) order) *cobra.Command {
-	o := &ordering{p: p}
+// newChange makes a command that posts one change.
+func newChange(p process, use, short, long string, args cobra.PositionalArgs, loss bool, make func(args []string) adminapi.Change) *cobra.Command {
+	o := &adminFlags{p: p}
 	cmd := &cobra.Command{
 		Use: use, Short: short, Long: long, Args: args,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			x := make(args)
-			return o.give(cmd.Context(), cmd.OutOrStdout(), x, done(x))
+			return o.change(cmd.Context(), cmd.OutOrStdout(), x, done(x))
 		},
 	}
 	return o.bind(cmd, loss, true)
 }
 
-func ringOrders(p process) []*cobra.Command {
-	simple := func(action string) func([]string) order { return func([]string) order { return order{Action: action} } }
-	auto := newOrder(p, "rebalance auto|manual", "Whether the asked node makes plans by itself, until it starts again", "",
+func ringChanges(p process) []*cobra.Command {
+	simple := func(action string) func([]string) adminapi.Change {
+		return func([]string) adminapi.Change { return adminapi.Change{Action: action} }
+	}
+	auto := newChange(p, "rebalance auto|manual", "Whether the asked node makes plans by itself, until it starts again", "",
 		cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs), false,
-		func(args []string) order { return order{Action: "rebalance", Auto: args[0] == "auto"} })
+		func(args []string) adminapi.Change {
+			return adminapi.Change{Action: "rebalance", Auto: args[0] == "auto"}
+		})
 	auto.ValidArgs = []string{"auto", "manual"}
 	return []*cobra.Command{
 		newRingPlan(p),
-		newOrder(p, "commit", "Carry out what plan has staged", "", cobra.NoArgs, false, simple("commit")),
-		newOrder(p, "abort", "Give up the plan that is copying, or what is staged", "", cobra.NoArgs, false, simple("abort")),
+		newChange(p, "commit", "Carry out what plan has staged", "", cobra.NoArgs, false, simple("commit")),
+		newChange(p, "abort", "Give up the plan that is copying, or what is staged", "", cobra.NoArgs, false, simple("abort")),
 		auto,
 		newRecover(p),
 	}
 }
 
-func nodeOrders(p process) []*cobra.Command {
+func nodeChanges(p process) []*cobra.Command {
 	return []*cobra.Command{
-		newOrder(p, "leave [node]", "Have a node hand over all that it holds and go", "Have a node, the asked one if none is named, hand over all that it holds and go. With --watch\n"+
+		newChange(p, "leave [node]", "Have a node hand over all that it holds and go", "Have a node, the asked one if none is named, hand over all that it holds and go. With --watch\n"+
 			"it returns once the node is no member any more: as a preStop hook, it drains the node.", cobra.MaximumNArgs(1), true,
-			func(args []string) order { return order{Action: "leave", Leave: args} }),
-		newOrder(p, "remove <node>", "Remove a dead node: its data is copied from the others", "", cobra.ExactArgs(1), true,
-			func(args []string) order { return order{Action: "remove", Remove: args} }),
-		newOrder(p, "replace <old> <new>", "Let a node that waits to be admitted take the places of another", "", cobra.ExactArgs(2), true,
-			func(args []string) order {
-				return order{Action: "replace", Replace: []replacement{{args[0], args[1]}}}
+			func(args []string) adminapi.Change { return adminapi.Change{Action: "leave", Leave: args} }),
+		newChange(p, "remove <node>", "Remove a dead node: its data is copied from the others", "", cobra.ExactArgs(1), true,
+			func(args []string) adminapi.Change { return adminapi.Change{Action: "remove", Remove: args} }),
+		newChange(p, "replace <old> <new>", "Let a node that waits to be admitted take the places of another", "", cobra.ExactArgs(2), true,
+			func(args []string) adminapi.Change {
+				return adminapi.Change{Action: "replace", Replace: []adminapi.Replacement{{Old: args[0], New: args[1]}}}
 			}),
-		newOrder(p, "forget <node>", "Drop a dead node that was leaving, without what it still held", "", cobra.ExactArgs(1), true,
-			func(args []string) order { return order{Action: "forget", Remove: args} }),
+		newChange(p, "forget <node>", "Drop a dead node that was leaving, without what it still held", "", cobra.ExactArgs(1), true,
+			func(args []string) adminapi.Change { return adminapi.Change{Action: "forget", Remove: args} }),
 	}
 }
 
 // newRecover makes the command that begins a new lineage after a majority of the voters is lost for good.
 func newRecover(p process) *cobra.Command {
-	o := &ordering{p: p}
+	o := &adminFlags{p: p}
 	var survivors []string
 	sure := false
 	cmd := &cobra.Command{
@@ -271,8 +250,8 @@ by the lost is lost.`,
 				return errors.New("this cannot be undone, and nodes that were taken for lost must not come back with their data: what only they have is " +
 					"lost. To go on: --yes")
 			}
-			x := order{Action: "recover", Survivors: survivors}
-			return o.give(cmd.Context(), cmd.OutOrStdout(), x, done(x))
+			x := adminapi.Change{Action: "recover", Survivors: survivors}
+			return o.change(cmd.Context(), cmd.OutOrStdout(), x, done(x))
 		},
 	}
 	cmd.Flags().StringSliceVar(&survivors, "survivors", nil, "members that go on (default all that the asked node sees alive)")
@@ -282,3 +261,15 @@ by the lost is lost.`,
 
 // watchEvery is how often a watched ring is queried.
 const watchEvery = 500 * time.Millisecond
+
+// parseReplicas parses a number, or numbers by datacenter: eu=3,us=2.
+func parseReplicas(text string) (n int, byDC map[string]int, err error) {
+	if n, err = strconv.Atoi(text); err == nil {
+		return n, nil, nil
+	}
+	byDC, ok := conf.ParseCopies(text)
+	if !ok || byDC == nil {
+		return 0, nil, fmt.Errorf("%q: expected a number, or numbers by datacenter such as eu=3,us=2", text)
+	}
+	return 0, byDC, nil
+}

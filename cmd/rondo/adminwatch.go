@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
-// quietLooks is how many queries in a row must show no work before the watch ends, if it does not follow an order. The members
+// quietPolls is how many queries in a row must show no work before the watch ends, if it does not follow an order. The members
 // need a moment to learn of a node that has just started and waits.
-const quietLooks = 6
+const quietPolls = 6
 
 // watchRing shows progress until the ring is stable, at epoch from or later, and former owners have cleared their rows. If a node
 // leaves, it shows progress until the node is no member any more; if the queried node is the one that leaves, it may be gone by
@@ -28,8 +29,8 @@ func watchRing(ctx context.Context, w io.Writer, addr string, asJSON bool, from 
 	failures, quiet := 0, 0
 	heard := from > 0 // an order reached the node
 	for {
-		body, err := askNode(ctx, addr, "/admin/ring")
-		var p ringPage
+		body, err := adminapi.Client{Addr: addr}.Get(ctx, "/admin/ring")
+		var p adminapi.Ring
 		if err == nil {
 			err = json.Unmarshal(body, &p)
 		}
@@ -45,7 +46,7 @@ func watchRing(ctx context.Context, w io.Writer, addr string, asJSON bool, from 
 			}
 		default:
 			failures, heard = 0, true
-			now := p.total()
+			now := totalMoves(p)
 			line := now.line(p, was, time.Since(at))
 			was, at = now, time.Now()
 			if asJSON {
@@ -58,9 +59,9 @@ func watchRing(ctx context.Context, w io.Writer, addr string, asJSON bool, from 
 				}
 				last = line
 			}
-			if !p.over(from, node, leaves) {
+			if !watchDone(p, from, node, leaves) {
 				quiet = 0
-			} else if quiet++; from > 0 || quiet >= quietLooks {
+			} else if quiet++; from > 0 || quiet >= quietPolls {
 				return nil
 			}
 		}
@@ -72,15 +73,15 @@ func watchRing(ctx context.Context, w io.Writer, addr string, asJSON bool, from 
 	}
 }
 
-// over reports whether the watch is over.
-func (p *ringPage) over(from uint64, node string, leaves bool) bool {
+// watchDone reports whether the watch is over.
+func watchDone(p adminapi.Ring, from uint64, node string, leaves bool) bool {
 	switch {
-	case p.State == stateAlone:
+	case p.State == adminapi.StateStandalone:
 		return true
 	case p.Stage != ring.Stable.String() || p.Epoch < from:
 		return false
 	case leaves: // it has left only after it had handed over and cleared everything
-		return !slices.ContainsFunc(p.Members, func(m ringLine) bool { return m.ID == node })
+		return !slices.ContainsFunc(p.Members, func(m adminapi.Member) bool { return m.ID == node })
 	}
 	return p.Cleared && (from > 0 || !p.Auto || len(p.Waiting) == 0)
 }
@@ -91,7 +92,7 @@ type movesTotal struct {
 	bytesDone, bytesLeft uint64
 }
 
-func (p *ringPage) total() (t movesTotal) {
+func totalMoves(p adminapi.Ring) (t movesTotal) {
 	for _, m := range p.Members {
 		t.done += uint64(m.PartitionsDone)
 		t.left += uint64(m.PartitionsLeft)
@@ -104,13 +105,13 @@ func (p *ringPage) total() (t movesTotal) {
 const barWidth = 30
 
 // line formats the progress with a bar.
-func (t movesTotal) line(p ringPage, was movesTotal, since time.Duration) string {
+func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "epoch %d  %-8s", p.Epoch, p.Stage)
 	if p.Stage == ring.Stable.String() {
-		fmt.Fprintf(&b, " %s", p.clearingText())
+		fmt.Fprintf(&b, " %s", clearingText(p))
 		if len(p.Waiting) > 0 {
-			fmt.Fprintf(&b, "; %s", p.waitingText())
+			fmt.Fprintf(&b, "; %s", waitingText(p))
 		}
 	} else if all := t.done + t.left; all > 0 {
 		full := int(barWidth * t.done / all)
@@ -135,3 +136,46 @@ func (t movesTotal) line(p ringPage, was movesTotal, since time.Duration) string
 }
 
 func megabytes(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
+
+// clearingText says what is left to clear on a stable ring.
+func clearingText(p adminapi.Ring) string {
+	var who, silent []string
+	for i := range p.Members {
+		l := &p.Members[i]
+		switch {
+		case !l.Alive:
+		case l.PartitionsToClear(p.Epoch) > 0:
+			who = append(who, fmt.Sprintf("%s %s", l.ID, movesText(l)))
+		case l.Leaving:
+			who = append(who, l.ID+" leaves once it keeps nothing for others")
+		case l.MovesEpoch > p.Epoch:
+			who = append(who, fmt.Sprintf("%s is at epoch %d already", l.ID, l.MovesEpoch))
+		case l.Adopted > 0 && l.Adopted < p.Epoch:
+			who = append(who, fmt.Sprintf("%s is at epoch %d", l.ID, l.Adopted))
+		case l.MovesEpoch < p.Epoch:
+			silent = append(silent, l.ID)
+		}
+	}
+	switch {
+	case p.Cleared:
+		return "the ring is settled, and nothing is left to be cleared"
+	case p.Clearing > 0:
+		return fmt.Sprintf("the ring is settled; %d partitions are still to be cleared from nodes that held them before: %s", p.Clearing, strings.Join(who, ", "))
+	case len(who) > 0:
+		return "the ring is settled; not done yet: " + strings.Join(who, ", ")
+	}
+	return "the ring is settled; not known yet is what is left to be cleared from " + strings.Join(silent, ", ")
+}
+
+// waitingText says which nodes wait for admission, and for what.
+func waitingText(p adminapi.Ring) string {
+	var who []string
+	for _, x := range p.Waiting {
+		who = append(who, fmt.Sprintf("%s (%s) waits to be admitted", x.ID, x.Client))
+	}
+	next := "rondo admin ring plan and commit admit who waits"
+	if p.Auto {
+		next = "the ring admits who waits by itself, some seconds after the last one came"
+	}
+	return strings.Join(who, ", ") + ": " + next
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/advise"
 )
 
@@ -24,7 +25,7 @@ type exitStatus int
 func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 func newAdvise() *cobra.Command {
-	addr, asJSON, l := "127.0.0.1:18379", false, advise.DefaultLimits()
+	addr, asJSON, l := adminapi.DefaultAddr, false, advise.DefaultLimits()
 	cmd := &cobra.Command{
 		Use:   "advise",
 		Short: "Say whether the ring needs nodes or can spare some, and why",
@@ -43,11 +44,11 @@ Exit status: 0 keep the nodes, 10 add some, 11 remove some, 1 after an error.`,
 			if err := l.Check(); err != nil {
 				return err
 			}
-			body, err := askNode(cmd.Context(), addr, "/admin/advise")
+			body, err := adminapi.Client{Addr: addr}.Get(cmd.Context(), "/admin/advise")
 			if err != nil {
 				return err
 			}
-			var p advicePage
+			var p adminapi.Advice
 			if err := json.Unmarshal(body, &p); err != nil {
 				return fmt.Errorf("read the answer: %w", err)
 			}
@@ -82,7 +83,7 @@ func adviceStatus(a *advise.Advice) error {
 	return nil
 }
 
-func showAdvice(w io.Writer, p advicePage, asJSON bool) error {
+func showAdvice(w io.Writer, p adminapi.Advice, asJSON bool) error {
 	if asJSON {
 		b, err := json.MarshalIndent(p, "", "  ")
 		if err == nil {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 // load writes to a node all the time, each command after the reply of the one before: a key, a count of all keys, and the removal of every
@@ -151,11 +153,11 @@ func TestBackupOfRing(t *testing.T) {
 
 	c.start(t, 3)
 	c.start(t, 4)
-	c.await(t, 0, "aware of two that wait", func(p *ringPage) bool { return len(p.Waiting) == 2 })
+	c.await(t, 0, "aware of two that wait", func(p *adminapi.Ring) bool { return len(p.Waiting) == 2 })
 	c.obeyed(t, 0, "ring", "plan")
 	c.refused(t, 4, "waits to be admitted to the ring", "backup")
 	c.obeyed(t, 0, "ring", "commit", "--watch")
-	c.await(t, 0, "a ring of five", func(p *ringPage) bool { return len(p.Members) == 5 && p.Cleared })
+	c.await(t, 0, "a ring of five", func(p *adminapi.Ring) bool { return len(p.Members) == 5 && p.Cleared })
 	restored(t, c.Nodes[4].Forward, before, after+1)
 }
 
@@ -233,7 +235,7 @@ func TestRestoreIsRefused(t *testing.T) {
 		t.Fatal(got)
 	}
 	c.obeyed(t, 0, "backup", "monday")
-	var p backupPage
+	var p adminapi.BackupStatus
 	if err := json.Unmarshal([]byte(c.obeyed(t, 0, "backup", "tuesday", "--json")), &p); err != nil || len(p.Nodes) != 1 {
 		t.Fatalf("%+v: %v", p, err)
 	}

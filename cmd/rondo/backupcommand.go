@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 // newBackup makes the command that backs up a ring while it serves.
 func newBackup(p process) *cobra.Command {
-	o := &ordering{p: p}
+	o := &adminFlags{p: p}
 	cmd := &cobra.Command{
 		Use:   "backup [name]",
 		Short: "Back up a ring, or a node that is alone, while it serves",
@@ -39,26 +41,26 @@ all files have their checksums. rondo restore makes a data directory of a backup
 }
 
 // backUp gives the order, and follows it to its end.
-func (o *ordering) backUp(ctx context.Context, w io.Writer, name string) error {
-	body, err := o.send(ctx, "/admin/backup", backupAsk{Name: name})
+func (o *adminFlags) backUp(ctx context.Context, w io.Writer, name string) error {
+	body, err := o.client().Post(ctx, "/admin/backup", adminapi.BackupRequest{Name: name})
 	if err != nil {
 		return err
 	}
 	for said := ""; ; {
-		var p backupPage
+		var p adminapi.BackupStatus
 		if err := json.Unmarshal(body, &p); err != nil {
 			return fmt.Errorf("read the answer: %w", err)
 		}
-		text, under := p.progress()
+		text, under := backupProgress(&p)
 		if !under {
 			if o.asJSON {
 				if _, err := w.Write(body); err != nil {
 					return err
 				}
-			} else if err := p.print(w); err != nil {
+			} else if err := printBackup(w, &p); err != nil {
 				return err
 			}
-			return p.verdict()
+			return backupError(&p)
 		}
 		if text != said && !o.asJSON {
 			if _, err := fmt.Fprintln(w, text); err != nil {
@@ -71,19 +73,19 @@ func (o *ordering) backUp(ctx context.Context, w io.Writer, name string) error {
 			return fmt.Errorf("the backup goes on: see GET /admin/backup of the node: %w", ctx.Err())
 		case <-time.After(watchEvery):
 		}
-		if body, err = askNodeAbout(ctx, o.addr, "/admin/backup", url.Values{"name": {name}}); err != nil {
+		if body, err = o.client().Get(ctx, "/admin/backup?name="+url.QueryEscape(name)); err != nil {
 			return err
 		}
 	}
 }
 
-// progress says how far the backup is, and whether any node is still at it.
-func (p *backupPage) progress() (text string, under bool) {
+// backupProgress says how far the backup is, and whether any node is still at it.
+func backupProgress(p *adminapi.BackupStatus) (text string, under bool) {
 	done, all, copying := int64(0), int64(0), 0
 	for _, l := range p.Nodes {
 		done, all = done+l.Done, all+l.All
-		copying += b2i(l.Stage == backupCopying)
-		under = under || l.Stage == backupCopying || l.Stage == backupChecking
+		copying += b2i(l.Stage == adminapi.BackupCopying)
+		under = under || l.Stage == adminapi.BackupCopying || l.Stage == adminapi.BackupChecking
 	}
 	if copying > 0 {
 		return fmt.Sprintf("copying: %d of %d nodes to go", copying, len(p.Nodes)), under
@@ -91,7 +93,7 @@ func (p *backupPage) progress() (text string, under bool) {
 	return fmt.Sprintf("checksums: %s of %s", megabytes(uint64(done)), megabytes(uint64(all))), under
 }
 
-func (p *backupPage) print(w io.Writer) error {
+func printBackup(w io.Writer, p *adminapi.BackupStatus) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t, "NODE\tCLIENTS\tSTATE\tSIZE\tDIRECTORY ON ITS MACHINE") // Flush tells of errors
 	for _, l := range p.Nodes {
@@ -103,12 +105,12 @@ func (p *backupPage) print(w io.Writer) error {
 	return t.Flush()
 }
 
-// verdict returns nil for a backup of the whole ring.
-func (p *backupPage) verdict() error {
+// backupError returns nil for a backup of the whole ring.
+func backupError(p *adminapi.BackupStatus) error {
 	var bad []string
 	for _, l := range p.Nodes {
 		switch {
-		case l.Stage != backupDone:
+		case l.Stage != adminapi.BackupDone:
 			bad = append(bad, fmt.Sprintf("node %s (%s): %s", l.Node, l.Client, l.Error))
 		case l.Ring != p.Nodes[0].Ring:
 			bad = append(bad, fmt.Sprintf("node %s (%s) has a backup of epoch %d, node %s of epoch %d: the ring has changed meanwhile, make another backup",

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 func TestThreeNodes(t *testing.T) {
@@ -69,7 +71,7 @@ func checkForming(t *testing.T, c *trio) {
 		if body, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusServiceUnavailable || !bytes.Contains(body, []byte("waiting for")) {
 			return fmt.Errorf("readyz: %s %s", res.Status, body)
 		}
-		_, err = askNode(t.Context(), c.Nodes[0].Admin, "/healthz")
+		_, err = adminapi.Client{Addr: c.Nodes[0].Admin}.Get(t.Context(), "/healthz")
 		return err
 	})
 }
@@ -174,7 +176,7 @@ func TestMovedAndCopied(t *testing.T) {
 	// The other node has stored the new address. So the two find each other after that node has moved too, although neither is
 	// where the list says.
 	eventually(t, func() error {
-		b, err := askNode(t.Context(), c.Nodes[0].Admin, "/admin/ring")
+		b, err := adminapi.Client{Addr: c.Nodes[0].Admin}.Get(t.Context(), "/admin/ring")
 		if err == nil && !bytes.Contains(b, []byte(other.Nodes[0].Clients)) {
 			err = fmt.Errorf("the new address is not stored: %s", b)
 		}

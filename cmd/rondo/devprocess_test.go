@@ -11,10 +11,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/cmd/internal/dev"
 )
 
 // startDev starts rondo dev and waits for its line of JSON.
-func startDev(t *testing.T, errs *bytes.Buffer, args ...string) (*exec.Cmd, devCluster) {
+func startDev(t *testing.T, errs *bytes.Buffer, args ...string) (*exec.Cmd, dev.Cluster) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], append([]string{"dev", "--json", "--arg=--partition.slots=1024"}, args...)...)
 	cmd.Env = append(os.Environ(), actAsRondo+"=1")
@@ -26,7 +28,7 @@ func startDev(t *testing.T, errs *bytes.Buffer, args ...string) (*exec.Cmd, devC
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	var c devCluster
+	var c dev.Cluster
 	if err := json.NewDecoder(stdout).Decode(&c); err != nil {
 		t.Fatalf("%v: %s", err, errs)
 	}
@@ -34,7 +36,7 @@ func startDev(t *testing.T, errs *bytes.Buffer, args ...string) (*exec.Cmd, devC
 }
 
 // gone returns nil if no node of c accepts connections.
-func gone(c devCluster) error {
+func gone(c dev.Cluster) error {
 	for _, n := range c.Nodes {
 		if conn, err := net.Dial("tcp", n.Clients); err == nil {
 			_ = conn.Close()
@@ -48,7 +50,7 @@ func gone(c devCluster) error {
 // directory.
 func TestDev(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "dev")
-	var first devCluster
+	var first dev.Cluster
 	for round := range 2 {
 		var errs bytes.Buffer
 		cmd, c := startDev(t, &errs, "--nodes", "3", "--replicas", "2", "--dir", dir, "--port", "0")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 const leftBehindText = "left behind when the ring was recovered"
@@ -22,7 +23,7 @@ func TestLeftBehind(t *testing.T) {
 		t.Errorf("with two of three dead:\n%s", out)
 	}
 	c.obeyed(t, 0, "ring", "recover", "--yes", "--watch")
-	after := c.await(t, 0, "alone", func(p *ringPage) bool { return p.Stage == "stable" && len(p.Members) == 1 })
+	after := c.await(t, 0, "alone", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 1 })
 	if after.Cluster == before.Cluster {
 		t.Fatalf("still cluster %s", after.Cluster)
 	}
@@ -61,7 +62,7 @@ func TestLeftBehind(t *testing.T) {
 	}
 	c.Nodes[1].Command = append(withoutFlag(c.Nodes[1].Command, "--founders"), "--join", c.Nodes[0].Gossip)
 	c.start(t, 1)
-	c.await(t, 0, "aware of who waits", func(p *ringPage) bool { return len(p.Waiting) == 1 })
+	c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 	eventually(t, func() error {
 		if code, out, errs := c.order(t, 0, "ring", "plan"); code != 0 {
 			return fmt.Errorf("%s%s", out, errs)

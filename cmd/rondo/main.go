@@ -7,8 +7,7 @@
 //	rondo bench ...     put load on a server
 //	rondo version
 //
-// It is the only package that knows all others. It reads the settings, opens the store, and connects it to the node and the node to the
-// listeners (node.go). It stops them in the opposite order.
+// It parses the command line, handles signals and prints results. The packages under cmd/internal do the work.
 //
 // The exit status is 0 after a stop that was asked for, 1 after an error, and 130 if a second signal cut the stop short. rondo admin
 // advise has further ones.

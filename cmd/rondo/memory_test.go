@@ -9,38 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 const mib = 1 << 20
-
-func TestFitCaches(t *testing.T) {
-	for _, c := range []struct{ limit, rows, blocks, fitRows, fitBlocks int64 }{
-		{0, 3000, 3000, 3000, 3000}, // no limit
-		{16 << 10, 3000, 3000, 3000, 3000},
-		{256, 3000, 3000, 26, 26},
-		{256, 40, 40, 26, 26},
-		{256, 300, 100, 39, 13},
-		{64, 64, 64, 6, 6},
-		{64, 1, 4096, 1, 12},
-	} {
-		cfg := conf.Config{MemoryLimit: c.limit * mib, CacheRows: c.rows * mib, CacheBlocks: c.blocks * mib}
-		got, changed := fitCaches(cfg)
-		if got.CacheRows != c.fitRows*mib || got.CacheBlocks != c.fitBlocks*mib || changed != (c.rows != c.fitRows || c.blocks != c.fitBlocks) {
-			t.Errorf("%+v: %d and %d MiB, changed %v", c, got.CacheRows/mib, got.CacheBlocks/mib, changed)
-		}
-	}
-}
-
-// The runtime gets what the rest of the process leaves, but always a certain part of the limit.
-func TestRuntimeLimit(t *testing.T) {
-	l := &runtimeLimit{whole: 256 * mib, reserved: 100 * mib}
-	for outside, want := range map[int64]int64{0: 156, 100: 156, 120: 136, 122: 132, 250: 64, 900: 64} {
-		if got := l.left(outside * mib); got != want*mib {
-			t.Errorf("%d MiB outside: %d MiB, want %d", outside, got/mib, want)
-		}
-	}
-}
 
 // A node under load keeps within memory.limit, even if the configured caches and the data are larger.
 func TestMemoryLimit(t *testing.T) {
@@ -77,7 +49,7 @@ func TestMemoryLimit(t *testing.T) {
 // gaugeOf returns a metric without labels.
 func gaugeOf(t *testing.T, admin, name string) float64 {
 	t.Helper()
-	page, err := askNode(t.Context(), admin, "/metrics")
+	page, err := adminapi.Client{Addr: admin}.Get(t.Context(), "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}

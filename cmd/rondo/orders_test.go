@@ -3,8 +3,6 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,7 +11,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/dev"
 )
 
 // theatre is a ring that gets orders, and further nodes that may join it.
@@ -71,7 +70,7 @@ func (c *theatre) refused(t *testing.T, i int, want string, args ...string) {
 	}
 }
 
-func (c *theatre) status(t *testing.T, i int) (p ringPage) {
+func (c *theatre) status(t *testing.T, i int) (p adminapi.Ring) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(c.obeyed(t, i, "ring", "status", "--json")), &p); err != nil {
 		t.Fatal(err)
@@ -80,7 +79,7 @@ func (c *theatre) status(t *testing.T, i int) (p ringPage) {
 }
 
 // await asks node i for the ring until the condition holds.
-func (c *theatre) await(t *testing.T, i int, what string, until func(*ringPage) bool) (p ringPage) {
+func (c *theatre) await(t *testing.T, i int, what string, until func(*adminapi.Ring) bool) (p adminapi.Ring) {
 	t.Helper()
 	eventually(t, func() error {
 		if p = c.status(t, i); until(&p) {
@@ -92,8 +91,8 @@ func (c *theatre) await(t *testing.T, i int, what string, until func(*ringPage) 
 }
 
 // of returns the line of node j.
-func (c *theatre) of(p *ringPage, j int) *ringLine {
-	k := slices.IndexFunc(p.Members, func(m ringLine) bool { return m.Client == c.Nodes[j].Clients })
+func (c *theatre) of(p *adminapi.Ring, j int) *adminapi.Member {
+	k := slices.IndexFunc(p.Members, func(m adminapi.Member) bool { return m.Client == c.Nodes[j].Clients })
 	if k < 0 {
 		return nil
 	}
@@ -109,7 +108,7 @@ func (c *theatre) kill(t *testing.T, i int, victims ...int) {
 		}
 		c.end(t, v)
 	}
-	c.await(t, i, "aware of the dead", func(p *ringPage) bool {
+	c.await(t, i, "aware of the dead", func(p *adminapi.Ring) bool {
 		return !slices.ContainsFunc(victims, func(v int) bool { m := c.of(p, v); return m != nil && m.Alive })
 	})
 }
@@ -141,7 +140,7 @@ func TestOrders(t *testing.T) {
 		}
 	}
 	c.start(t, 4)
-	c.await(t, 0, "aware of who waits", func(p *ringPage) bool { return len(p.Waiting) == 1 })
+	c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 	eventually(t, func() error { // the conductor may hear of it a moment later
 		if out := c.obeyed(t, 0, "ring", "plan"); !strings.Contains(out, "joins") || !strings.Contains(out, "vnodes move") {
 			return fmt.Errorf("%s", out)
@@ -160,14 +159,14 @@ func TestOrders(t *testing.T) {
 		!strings.HasSuffix(out, "the ring is settled, and nothing is left to be cleared\n") {
 		t.Errorf("watching ended too early: %+v\n%s", p, out)
 	}
-	c.await(t, 0, "without the fifth", func(p *ringPage) bool { return p.Stage == "stable" && c.of(p, 4) == nil })
+	c.await(t, 0, "without the fifth", func(p *adminapi.Ring) bool { return p.Stage == "stable" && c.of(p, 4) == nil })
 	if code, log := c.end(t, 4); code != 0 {
 		t.Errorf("the node that was not admitted after all ended with %d:\n%s", code, log)
 	}
 
 	c.kill(t, 0, 3)
 	c.obeyed(t, 1, "node", "remove", at(3), "--watch")
-	c.await(t, 0, "without the fourth", func(p *ringPage) bool { return p.Stage == "stable" && c.of(p, 3) == nil })
+	c.await(t, 0, "without the fourth", func(p *adminapi.Ring) bool { return p.Stage == "stable" && c.of(p, 3) == nil })
 	for k := range 500 {
 		if got := say(t, c.Nodes[k%3].Forward, fmt.Sprintf("GET key:%d", k)); got != value {
 			t.Fatalf("key %d: %s", k, got)
@@ -180,14 +179,14 @@ func TestOrders(t *testing.T) {
 func (c *theatre) showsProgress(t *testing.T, i, joiner int) {
 	t.Helper()
 	c.ready(t, joiner)
-	p := c.await(t, i, "copying", func(p *ringPage) bool {
+	p := c.await(t, i, "copying", func(p *adminapi.Ring) bool {
 		m := c.of(p, joiner)
 		return p.Stage == "copying" && m != nil && m.BytesDone > 0 && m.BytesLeft > 0 && m.PartitionsLeft > 0 && p.Wait != ""
 	})
 	if p.Moves == 0 || p.Moves != p.Bound || p.Moving == 0 || p.PlanBy == "" || !strings.Contains(p.Wait, c.of(&p, joiner).ID) {
 		t.Errorf("%+v", p)
 	}
-	own := c.await(t, joiner, "estimating", func(p *ringPage) bool { return p.ETA > 0 && p.Rate > 0 })
+	own := c.await(t, joiner, "estimating", func(p *adminapi.Ring) bool { return p.ETA > 0 && p.Rate > 0 })
 	if own.Rate > 1<<20 {
 		t.Errorf("%.0f bytes a second", own.Rate)
 	}
@@ -223,7 +222,7 @@ func (c *theatre) comesBack(t *testing.T, i int) {
 				return err
 			}
 		}
-		_, err := askNode(t.Context(), c.Nodes[i].Admin, "/admin/ring")
+		_, err := adminapi.Client{Addr: c.Nodes[i].Admin}.Get(t.Context(), "/admin/ring")
 		return err
 	})
 	if code, log := c.end(t, i); code != 1 || !strings.Contains(log, "holds a ring that this node, ") || time.Since(began) < member.GoesOnFor {
@@ -252,17 +251,17 @@ func TestOrdersAmongTheDead(t *testing.T) {
 	c.refused(t, 0, "nothing is staged", "ring", "commit")
 	c.obeyed(t, 0, append(lost, "--accept-data-loss")...)
 	c.obeyed(t, 0, "ring", "commit", "--watch")
-	p := c.await(t, 0, "three", func(p *ringPage) bool { return p.Stage == "stable" && len(p.Members) == 3 })
+	p := c.await(t, 0, "three", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 3 })
 
 	c.kill(t, 0, 2)
 	c.refused(t, 0, "still holds data", "node", "forget", at(2))
 	c.obeyed(t, 0, "node", "leave", at(2))
-	c.await(t, 1, "leaving", func(p *ringPage) bool { m := c.of(p, 2); return p.Stage == "stable" && m != nil && m.Leaving })
+	c.await(t, 1, "leaving", func(p *adminapi.Ring) bool { m := c.of(p, 2); return p.Stage == "stable" && m != nil && m.Leaving })
 	c.obeyed(t, 1, "node", "forget", at(2), "--watch")
-	p = c.await(t, 0, "two", func(p *ringPage) bool { return p.Stage == "stable" && len(p.Members) == 2 })
+	p = c.await(t, 0, "two", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 2 })
 
-	voter := slices.IndexFunc(c.Nodes[:2], func(n devNode) bool {
-		k := slices.IndexFunc(p.Members, func(m ringLine) bool { return m.Client == n.Clients })
+	voter := slices.IndexFunc(c.Nodes[:2], func(n dev.Node) bool {
+		k := slices.IndexFunc(p.Members, func(m adminapi.Member) bool { return m.Client == n.Clients })
 		return len(p.Voters) == 1 && p.Members[k].ID == p.Voters[0]
 	})
 	if voter < 0 {
@@ -273,7 +272,7 @@ func TestOrdersAmongTheDead(t *testing.T) {
 	c.refused(t, other, `no member of the ring is named "`+at(4)+`"`, "ring", "recover", "--yes", "--survivors", at(4))
 	c.refused(t, other, "this node is to be a survivor", "ring", "recover", "--yes", "--survivors", at(voter))
 	c.obeyed(t, other, "ring", "recover", "--yes", "--watch")
-	q := c.await(t, other, "one", func(p *ringPage) bool { return p.Stage == "stable" && len(p.Members) == 1 })
+	q := c.await(t, other, "one", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 1 })
 	if q.Cluster == p.Cluster || q.Epoch <= p.Epoch {
 		t.Errorf("cluster %s, epoch %d after %s, %d", q.Cluster, q.Epoch, p.Cluster, p.Epoch)
 	}
@@ -291,43 +290,8 @@ func TestOrdersAmongTheDead(t *testing.T) {
 	}
 }
 
-// Orders are accepted from this machine, and from clients with the password if there is one. Web pages cannot give orders.
-func TestWhoMayOrder(t *testing.T) {
-	for _, tc := range []struct {
-		from, set, given string
-		header, may      bool
-	}{
-		{"127.0.0.1:9", "", "", true, true},
-		{"[::1]:9", "secret", "", true, true},
-		{"127.0.0.1:9", "", "", false, false},
-		{"10.0.0.7:9", "", "", true, false},
-		{"10.0.0.7:9", "", "secret", true, false},
-		{"10.0.0.7:9", "secret", "", true, false},
-		{"10.0.0.7:9", "secret", "other", true, false},
-		{"10.0.0.7:9", "secret", "secret", true, true},
-		{"10.0.0.7:9", "secret", "secret", false, false},
-	} {
-		cfg := conf.Default()
-		cfg.RequirePass = tc.set
-		n := &node{settings: newSettings(cfg, nil)}
-		r := httptest.NewRequest(http.MethodPost, "/admin/order", strings.NewReader(`{"action":"abort"}`))
-		r.RemoteAddr = tc.from
-		if tc.header {
-			r.Header.Set(orderHeader, "1")
-		}
-		if tc.given != "" {
-			r.Header.Set("Authorization", "Bearer "+tc.given)
-		}
-		w := httptest.NewRecorder()
-		n.takeOrder(w, r)
-		if may := w.Code != http.StatusForbidden; may != tc.may {
-			t.Errorf("%+v: %d %s", tc, w.Code, w.Body)
-		}
-	}
-}
-
 func TestRefusalText(t *testing.T) {
-	got := refusalText("remove", orderReply{Code: epoch.CodeLoss.String(), Text: "why"})
+	got := refusalText("remove", adminapi.ChangeReply{Code: epoch.CodeLoss.String(), Text: "why"})
 	if !strings.Contains(got, "data may be lost: why\n") || !strings.Contains(got, "--accept-data-loss") {
 		t.Errorf("%q", got)
 	}
@@ -338,24 +302,8 @@ func TestRefusalText(t *testing.T) {
 				t.Errorf("%s, %v: %q", action, code, next)
 			}
 		}
-		if text := doneText(order{Action: action}, orderReply{Epoch: 7}); !strings.HasPrefix(text, action+": ") || strings.Contains(text, "it is carried out") && action != "plan" {
+		if text := doneText(adminapi.Change{Action: action}, adminapi.ChangeReply{Epoch: 7}); !strings.HasPrefix(text, action+": ") || strings.Contains(text, "it is carried out") && action != "plan" {
 			t.Errorf("%s: %q", action, text)
 		}
-	}
-}
-
-// Refusals do not contain names of packages.
-func TestWords(t *testing.T) {
-	for text, want := range map[string]string{
-		"ring: bad change: node abcdef0123456789 is alive: it can leave, with its data": "node abcdef0123456789 is alive: it can leave, with its data",
-		"survivors do not answer: abcdef0123456789":                                     "survivors do not answer: abcdef0123456789",
-		"ring: the last node cannot go":                                                 "the last node cannot go",
-	} {
-		if got := words(epoch.Outcome{Code: epoch.CodeRefused, Text: text}); got != want {
-			t.Errorf("%q: %q", text, got)
-		}
-	}
-	if got := words(epoch.Outcome{Code: epoch.CodeLoss, Text: "ring: data may be lost: a majority"}); got != "a majority" {
-		t.Errorf("%q", got)
 	}
 }

@@ -19,15 +19,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/rondokv/rondo/conf"
 )
-
-func confFor(listen string) (conf.Config, error) {
-	c := conf.Default()
-	c.Listen = listen
-	return c.Resolve(conf.Machine{MemoryBytes: 1 << 30, DiskBytes: 1 << 30})
-}
 
 // patience bounds every wait for a process. It is reached only if the test fails.
 const patience = 30 * time.Second

@@ -6,79 +6,46 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
-// repairOrder is POST /admin/repair: no partitions are all of them.
-type repairOrder struct {
-	Partitions []int `json:"partitions,omitempty"`
-}
-
-// repairReply is its answer.
-type repairReply struct {
-	Partitions int  `json:"partitions"`           // that are being repaired
-	Standalone bool `json:"standalone,omitempty"` // the ring has one node, so there is nothing to repair
-}
-
-func (r repairReply) text() string {
+func repairText(r adminapi.RepairReply) string {
 	if r.Standalone {
 		return "nothing to repair: a standalone node has no replicas to compare"
 	}
 	return fmt.Sprintf("%d partitions are being repaired", r.Partitions)
 }
 
-// takeRepair begins repairs on all nodes that can be reached.
-func (n *node) takeRepair(w http.ResponseWriter, r *http.Request) {
-	m := n.ordered(w, r)
-	if m == nil {
-		return
-	}
-	var o repairOrder
-	if err := decodeOrder(r, &o); err != nil && !errors.Is(err, io.EOF) {
-		http.Error(w, "bad order: "+err.Error(), http.StatusBadRequest)
-		return
-	}
-	if all := m.View().Ring.Partitions(); len(o.Partitions) > 0 {
-		for _, p := range o.Partitions {
-			if p < 0 || p >= all {
-				http.Error(w, fmt.Sprintf("no partition %d: they go from 0 to %d", p, all-1), http.StatusBadRequest)
-				return
-			}
-		}
-	}
-	writeJSON(w, repairReply{Partitions: m.Core().RepairAll(o.Partitions), Standalone: len(m.View().Document.Members) == 1})
-}
-
 func newRepair(p process) *cobra.Command {
-	o, order, all := &ordering{p: p}, repairOrder{}, false
+	o, request, all := &adminFlags{p: p}, adminapi.RepairRequest{}, false
 	cmd := &cobra.Command{
 		Use: "repair", Short: "Compare the copies of the keys now, and bring them level", Args: cobra.NoArgs,
 		Long: `Compare the copies of each key on all nodes, bring them level, and remove what was
 deleted or has expired. The nodes do so by themselves once each repair.interval.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if all && len(order.Partitions) > 0 {
+			if all && len(request.Partitions) > 0 {
 				return errors.New("--all and --partition: give one of them")
 			}
-			return o.repair(cmd.Context(), cmd.OutOrStdout(), order)
+			return o.repair(cmd.Context(), cmd.OutOrStdout(), request)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "all partitions, as without --partition")
-	cmd.Flags().IntSliceVar(&order.Partitions, "partition", nil, "only this partition; may be given again")
+	cmd.Flags().IntSliceVar(&request.Partitions, "partition", nil, "only this partition; may be given again")
 	return o.bind(cmd, false, true)
 }
 
-func (o *ordering) repair(ctx context.Context, w io.Writer, order repairOrder) error {
-	body, err := o.send(ctx, "/admin/repair", order)
+func (o *adminFlags) repair(ctx context.Context, w io.Writer, request adminapi.RepairRequest) error {
+	body, err := o.client().Post(ctx, "/admin/repair", request)
 	if err != nil {
 		return err
 	}
-	var reply repairReply
+	var reply adminapi.RepairReply
 	if err := json.Unmarshal(body, &reply); err != nil {
 		return fmt.Errorf("read the answer: %w", err)
 	}
@@ -86,7 +53,7 @@ func (o *ordering) repair(ctx context.Context, w io.Writer, order repairOrder) e
 		if _, err := w.Write(body); err != nil {
 			return err
 		}
-	} else if _, err := fmt.Fprintln(w, reply.text()); err != nil {
+	} else if _, err := fmt.Fprintln(w, repairText(reply)); err != nil {
 		return err
 	}
 	if !o.watch || reply.Standalone {
@@ -96,15 +63,15 @@ func (o *ordering) repair(ctx context.Context, w io.Writer, order repairOrder) e
 }
 
 // watchRepair shows how many repairs have ended, until all have.
-func (o *ordering) watchRepair(ctx context.Context, w io.Writer, all int) error {
+func (o *adminFlags) watchRepair(ctx context.Context, w io.Writer, all int) error {
 	t := time.NewTicker(watchEvery)
 	defer t.Stop()
 	for last := ""; ; {
-		body, err := askNode(ctx, o.addr, "/admin/ring")
+		body, err := o.client().Get(ctx, "/admin/ring")
 		if err != nil {
 			return err
 		}
-		var p ringPage
+		var p adminapi.Ring
 		if err := json.Unmarshal(body, &p); err != nil || p.Copies == nil {
 			return fmt.Errorf("read the answer: no copies in %.100q", body)
 		}

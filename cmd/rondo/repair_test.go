@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 // A founder that has lost its data directory and is started with the same command line is refused, and told what to do. This must
@@ -28,7 +30,7 @@ func TestFounderLosesItsDirectory(t *testing.T) {
 		}
 		c.Nodes[victim].Command = append(withoutFlag(c.Nodes[victim].Command, "--founders"), "--join", steps[1])
 		c.start(t, victim)
-		c.await(t, 0, "aware of who waits", func(p *ringPage) bool { return len(p.Waiting) == 1 })
+		c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 		if admitted {
 			eventually(t, func() error { // the conductor may hear of it a moment later
 				_, out, errs := c.order(t, 0, "ring", "plan")
@@ -37,7 +39,7 @@ func TestFounderLosesItsDirectory(t *testing.T) {
 			c.obeyed(t, 0, "ring", "commit", "--watch")
 		}
 		c.obeyed(t, 0, append(strings.Fields(steps[2]), "--watch")...)
-		c.await(t, 0, "whole again", func(p *ringPage) bool { return len(p.Members) == 3 && p.Whole == p.Partitions })
+		c.await(t, 0, "whole again", func(p *adminapi.Ring) bool { return len(p.Members) == 3 && p.Whole == p.Partitions })
 		eventually(t, func() error { return expect(say(t, c.Nodes[victim].Forward, "AT ALL GET hello"), "world") })
 	}
 }
@@ -59,25 +61,14 @@ func TestNodeIDThenFounders(t *testing.T) {
 
 // Watching a ring without an order does not end while a node waits for automatic admission.
 func TestWatchWaits(t *testing.T) {
-	p := ringPage{State: "formed", Epoch: 7, Stage: "stable", Cleared: true, Auto: true, Members: []ringLine{{ID: "n1"}}, Waiting: []ringLine{{ID: "n2", Client: "host:1"}}}
-	line := p.total().line(p, movesTotal{}, time.Second)
-	if p.over(0, "", false) || !p.over(7, "", false) || !strings.Contains(line, "n2 (host:1) waits to be admitted: the ring admits") {
-		t.Errorf("over %v, after an order %v: %s", p.over(0, "", false), p.over(7, "", false), line)
+	p := adminapi.Ring{State: "formed", Epoch: 7, Stage: "stable", Cleared: true, Auto: true, Members: []adminapi.Member{{ID: "n1"}}, Waiting: []adminapi.Member{{ID: "n2", Client: "host:1"}}}
+	line := totalMoves(p).line(p, movesTotal{}, time.Second)
+	if watchDone(p, 0, "", false) || !watchDone(p, 7, "", false) || !strings.Contains(line, "n2 (host:1) waits to be admitted: the ring admits") {
+		t.Errorf("over %v, after an order %v: %s", watchDone(p, 0, "", false), watchDone(p, 7, "", false), line)
 	}
 	p.Auto = false
-	if line = p.total().line(p, movesTotal{}, time.Second); !p.over(0, "", false) || !strings.Contains(line, "rondo admin ring plan") {
-		t.Errorf("it waits for an operator: over %v, %s", p.over(0, "", false), line)
-	}
-}
-
-func TestAtNode(t *testing.T) {
-	const text = "Follow it with: rondo admin ring status --watch\nor rondo admin node remove"
-	if got := atNode(text, defaultAdmin); got != text {
-		t.Errorf("%q", got)
-	}
-	want := "Follow it with: rondo admin ring status --watch --addr h:1\nor rondo admin node remove --addr h:1"
-	if got := atNode(text, "h:1"); got != want {
-		t.Errorf("%q", got)
+	if line = totalMoves(p).line(p, movesTotal{}, time.Second); !watchDone(p, 0, "", false) || !strings.Contains(line, "rondo admin ring plan") {
+		t.Errorf("it waits for an operator: over %v, %s", watchDone(p, 0, "", false), line)
 	}
 }
 
@@ -148,7 +139,7 @@ func TestRepairAfterDroppedHints(t *testing.T) {
 	})
 	c.start(t, 2)
 	c.ready(t, 2)
-	c.await(t, 0, "repaired", func(p *ringPage) bool { return p.Copies.Apart+p.Copies.Hinted+p.Copies.Silent == 0 })
+	c.await(t, 0, "repaired", func(p *adminapi.Ring) bool { return p.Copies.Apart+p.Copies.Hinted+p.Copies.Silent == 0 })
 	c.kill(t, 2, 0, 1)
 	for i := range keys {
 		if got := say(t, c.Nodes[2].Forward, fmt.Sprintf("AT ONE GET key:%d", i)); got != fmt.Sprint(value) {

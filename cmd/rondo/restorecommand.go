@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/internal/backup"
+	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -76,7 +77,7 @@ func restore(cmd *cobra.Command, from string, cfg conf.Config, to founding.Resto
 		to.Word = rand.Text()
 	}
 	w := cmd.OutOrStdout()
-	r := backup.Restoring{From: from, Dir: cfg.Dir, To: to, Forget: []string{countsState, clockState}, Progress: everyTenth(w)}
+	r := backup.Restoring{From: from, Dir: cfg.Dir, To: to, Forget: node.ProcessStates(), Progress: everyTenth(w)}
 	out, err := r.Restore(cmd.Context())
 	if err != nil {
 		return err

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 // loadConstant returns a command that loads a library with one function of the same name, which returns a number.
@@ -51,7 +53,7 @@ func TestLibrariesAreDurable(t *testing.T) {
 	c.ready(t, 0)
 	check(0)
 
-	c.await(t, 0, "aware of who waits", func(p *ringPage) bool { return len(p.Waiting) == 1 })
+	c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 	c.obeyed(t, 0, "ring", "plan", "--join", "all", "--leave", c.Nodes[0].Clients, "--leave", c.Nodes[1].Clients, "--leave", c.Nodes[2].Clients)
 	c.obeyed(t, 0, "ring", "commit")
 	for i := range 3 {

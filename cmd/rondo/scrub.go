@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -13,53 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
-// scrubPage is /admin/scrub. POST begins a scrub on all nodes that can be reached, too.
-type scrubPage struct {
-	Nodes  []scrubLine `json:"nodes"`
-	Silent int         `json:"silent_nodes"`
-}
-
-type scrubLine struct {
-	Node string `json:"node"`
-	cluster.Scrub
-}
-
-func (n *node) takeScrub(w http.ResponseWriter, r *http.Request) {
-	if !n.mayOrder(r) {
-		http.Error(w, ordersFrom, http.StatusForbidden)
-		return
-	}
-	n.showScrub(w, true)
-}
-
-func (n *node) showScrub(w http.ResponseWriter, begin bool) {
-	state, m := n.progress()
-	var core *cluster.Node
-	switch {
-	case m != nil:
-		core = m.Core()
-	case state == stateAlone:
-		core = n.core
-	}
-	if core == nil {
-		http.Error(w, notYet(state), http.StatusConflict)
-		return
-	}
-	var page scrubPage
-	var all []cluster.Scrub
-	all, page.Silent = core.Scrubs(begin)
-	for _, s := range all {
-		page.Nodes = append(page.Nodes, scrubLine{member.HexID(s.Node), s})
-	}
-	writeJSON(w, page)
-}
-
 func newScrub(p process) *cobra.Command {
-	o := &ordering{p: p}
+	o := &adminFlags{p: p}
 	cmd := &cobra.Command{
 		Use: "scrub", Short: "Compare all files with their checksums now, and replace damaged rows", Args: cobra.NoArgs,
 		Long: `Compare the files of all nodes with their checksums. Damaged rows are fetched from
@@ -70,29 +27,29 @@ scrub.interval, and read no faster than scrub.rate.`,
 	return o.bind(cmd, false, true)
 }
 
-func (o *ordering) scrub(ctx context.Context, w io.Writer) error {
-	body, err := o.send(ctx, "/admin/scrub", struct{}{})
+func (o *adminFlags) scrub(ctx context.Context, w io.Writer) error {
+	body, err := o.client().Post(ctx, "/admin/scrub", struct{}{})
 	if err != nil {
 		return err
 	}
 	t := time.NewTicker(watchEvery)
 	defer t.Stop()
 	for damaged := 0; ; {
-		var p scrubPage
+		var p adminapi.ScrubStatus
 		if err := json.Unmarshal(body, &p); err != nil {
 			return fmt.Errorf("read the answer: %w", err)
 		}
-		show := p.print
+		show := func(w io.Writer) error { return printScrub(w, &p) }
 		if o.asJSON {
 			show = func(w io.Writer) error { _, err := w.Write(body); return err }
 		}
 		if err := show(w); err != nil || !o.watch {
 			return err
 		}
-		if damaged++; !p.damaged() {
+		if damaged++; !anyDamaged(&p) {
 			damaged = 0
 		}
-		if p.over() && (damaged == 0 || damaged >= quietLooks) { // what was just found may be replaced in a moment
+		if scrubDone(&p) && (damaged == 0 || damaged >= quietPolls) { // what was just found may be replaced in a moment
 			return nil
 		}
 		select {
@@ -100,14 +57,14 @@ func (o *ordering) scrub(ctx context.Context, w io.Writer) error {
 			return ctx.Err()
 		case <-t.C:
 		}
-		if body, err = askNode(ctx, o.addr, "/admin/scrub"); err != nil {
+		if body, err = o.client().Get(ctx, "/admin/scrub"); err != nil {
 			return err
 		}
 	}
 }
 
-// over reports whether no node has anything to do any more.
-func (p *scrubPage) over() bool {
+// scrubDone reports whether no node has anything to do any more.
+func scrubDone(p *adminapi.ScrubStatus) bool {
 	for _, s := range p.Nodes {
 		if s.Running || s.Lost > 0 {
 			return false
@@ -116,14 +73,14 @@ func (p *scrubPage) over() bool {
 	return true
 }
 
-func (p *scrubPage) damaged() bool {
-	return slices.ContainsFunc(p.Nodes, func(s scrubLine) bool { return s.Damaged > 0 })
+func anyDamaged(p *adminapi.ScrubStatus) bool {
+	return slices.ContainsFunc(p.Nodes, func(s adminapi.NodeScrub) bool { return s.Damaged > 0 })
 }
 
-func (p *scrubPage) print(w io.Writer) error {
+func printScrub(w io.Writer, p *adminapi.ScrubStatus) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, s := range p.Nodes {
-		_, _ = fmt.Fprintf(t, "%s\t%s\n", s.Node, s.text()) // Flush tells of errors
+		_, _ = fmt.Fprintf(t, "%s\t%s\n", s.Node, scrubText(&s)) // Flush tells of errors
 	}
 	if p.Silent > 0 {
 		_, _ = fmt.Fprintf(t, "%d nodes\tdo not answer, or are of a version that does not scrub\n", p.Silent)
@@ -131,7 +88,7 @@ func (p *scrubPage) print(w io.Writer) error {
 	return t.Flush()
 }
 
-func (s *scrubLine) text() string {
+func scrubText(s *adminapi.NodeScrub) string {
 	var parts []string
 	if s.Running {
 		full := int(barWidth * min(s.Done, s.All) / max(s.All, 1))

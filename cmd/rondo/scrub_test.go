@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 // TestScrubAlone: a node that is alone scrubs its files when it is asked to, and says how it went.
@@ -15,11 +16,11 @@ func TestScrubAlone(t *testing.T) {
 	if code != 0 || !strings.HasSuffix(out, "nothing is damaged\n") {
 		t.Fatalf("%d: %s%s", code, out, errs)
 	}
-	body, err := askNode(t.Context(), c.admin, "/admin/scrub")
+	body, err := adminapi.Client{Addr: c.admin}.Get(t.Context(), "/admin/scrub")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var p scrubPage
+	var p adminapi.ScrubStatus
 	if err := json.Unmarshal(body, &p); err != nil || len(p.Nodes) != 1 || p.Nodes[0].Passes != 1 || p.Nodes[0].Running {
 		t.Errorf("%s, %v", body, err)
 	}
@@ -36,7 +37,7 @@ func TestScrubText(t *testing.T) {
 		{cluster.Scrub{Lost: 4, Damaged: 1}, "damaged rows of 4 partitions are being fetched, damaged rows in 1 places, which no other node can send now"},
 		{cluster.Scrub{Healed: 2}, "nothing is damaged, 2 replaced since the start"},
 	} {
-		if got := (&scrubLine{Scrub: c.s}).text(); got != c.want {
+		if got := scrubText(&adminapi.NodeScrub{Scrub: c.s}); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.s, got, c.want)
 		}
 	}

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 )
@@ -53,13 +55,9 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 		log.Warn("a variable is no setting and is ignored", "variable", v.Variable, "meant", cmp.Or(v.Meant, "unknown"))
 	}
 
-	cfg = keepMemory(l, cfg, p.env, log)
-	if most := mostClients(); cfg.MaxClients > most {
-		log.Warn("maxclients is reduced to what the limit of open files allows: raise that (ulimit -n) for more",
-			"limit", fileLimit(), "asked", cfg.MaxClients, "maxclients", most)
-		cfg.MaxClients = most
-	}
-	n, err := start(ctx, cfg, log, p.out)
+	cfg = node.LimitMemory(l, cfg, p.env, log.Logger)
+	cfg = node.LimitClients(cfg, log.Logger)
+	n, err := node.Start(ctx, cfg, node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version()})
 	if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		log.Info("stopped", "reason", "signal")
 		return nil // while the cluster was forming
@@ -67,18 +65,19 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 	if err != nil {
 		return err
 	}
-	log.Info("ready", "version", version(), "clients", n.clients, "forward", n.forward, "admin", n.admin, "advertise", n.advertise,
-		"dir", cfg.Dir, "durability", cfg.Durability, "replicas.configured", n.configured, "replicas.effective", n.replicas)
+	info := n.Info()
+	log.Info("ready", "version", version(), "clients", info.Clients, "forward", info.Forward, "admin", info.Admin, "advertise", info.Advertise,
+		"dir", cfg.Dir, "durability", cfg.Durability, "replicas.configured", info.Configured, "replicas.effective", info.Replicas)
 	if cfg.LogFormat == conf.LogText {
-		_, _ = fmt.Fprint(p.out, welcome(n, cfg)) // a closed stdout is no reason not to serve
+		_, _ = fmt.Fprint(p.out, welcome(info, cfg)) // a closed stdout is no reason not to serve
 	}
 
 	var reason error
 	select {
 	case <-ctx.Done():
 		log.Info("stopping", "reason", "signal")
-	case reason = <-n.ended:
-		if inOrder(reason) {
+	case reason = <-n.Ended():
+		if storeIntact(reason) {
 			if errors.Is(reason, member.ErrGone) {
 				log.Info("stopping", "reason", reason)
 				reason = nil
@@ -97,7 +96,7 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 	// The context that ended is the reason to stop; the stop has its own time.
 	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cfg.ShutdownTimeout)
 	defer cancel()
-	if err := errors.Join(n.stop(stopCtx), reason); err != nil {
+	if err := errors.Join(n.Stop(stopCtx), reason); err != nil {
 		return err
 	}
 	log.Info("stopped")
@@ -105,7 +104,7 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 }
 
 // welcome tells a person at a terminal where the node is and what to try.
-func welcome(n *node, cfg conf.Config) string {
+func welcome(info node.Info, cfg conf.Config) string {
 	var b strings.Builder
 	line := func(name, value string) {
 		if value != "" {
@@ -113,28 +112,27 @@ func welcome(n *node, cfg conf.Config) string {
 		}
 	}
 	fmt.Fprintf(&b, "Rondo %s is ready.\n", version())
-	line("clients", n.clients)
-	if n.advertise != n.clients {
-		line("", "told to clients as "+n.advertise)
+	line("clients", info.Clients)
+	if info.Advertise != info.Clients {
+		line("", "told to clients as "+info.Advertise)
 	}
-	line("forward", n.forward)
-	if n.admin != "" {
-		line("admin", "http://"+n.admin+"/metrics")
+	line("forward", info.Forward)
+	if info.Admin != "" {
+		line("admin", "http://"+info.Admin+"/metrics")
 	}
 	line("data", cfg.Dir+", durability "+string(cfg.Durability))
 	cluster := ""
-	if n.members != nil {
-		d := n.members.View().Document
+	if d := info.Ring; d != nil {
 		if len(d.Members) > 1 {
 			cluster = " -c"
-			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %d copies of each key", d.Name, d.Epoch, len(d.Members), n.replicas))
+			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %d copies of each key", d.Name, d.Epoch, len(d.Members), info.Replicas))
 		} else {
-			line("copies", "1: this node is alone; others join it with --join "+n.state.Gossip().Address())
+			line("copies", "1: this node is alone; others join it with --join "+info.Gossip)
 		}
 	} else {
 		line("copies", "1: this node is alone")
 	}
-	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", cluster, cliAddress(n.clients))
+	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", cluster, cliAddress(info.Clients))
 	return b.String()
 }
 
@@ -157,4 +155,23 @@ func explainStore(err error) string {
 		}
 	}
 	return ""
+}
+
+// cliAddress formats an address as options of redis-cli, without its defaults.
+func cliAddress(addr string) string {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return ""
+	}
+	flags := " -p " + port
+	if ip := net.ParseIP(host); ip != nil && !ip.IsUnspecified() && host != "127.0.0.1" {
+		flags = " -h " + host + flags
+	}
+	return flags
+}
+
+// storeIntact reports whether the reason for stopping leaves the store intact.
+func storeIntact(reason error) bool {
+	stop := (*member.Stop)(nil)
+	return errors.As(reason, &stop)
 }

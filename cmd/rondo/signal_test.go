@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 // logrotate renames the log file and sends SIGHUP. The node continues, and logs to a new file, also while its cluster is forming.
@@ -102,7 +104,7 @@ func TestLogReaderEnds(t *testing.T) {
 	t.Cleanup(func() { _ = cmd.Process.Kill() }) // it has ended already unless the test failed
 	_ = w.Close()                                // the process has its own
 	eventually(t, func() error {
-		_, err := askNode(t.Context(), c.Nodes[0].Admin, "/readyz")
+		_, err := adminapi.Client{Addr: c.Nodes[0].Admin}.Get(t.Context(), "/readyz")
 		return err
 	})
 	_ = r.Close() // from now on the log has no reader

@@ -12,24 +12,27 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/dev"
 )
 
 // trio is a cluster of real processes on free ports, with the layout of rondo dev.
 type trio struct {
-	*devCluster
+	*dev.Cluster
 	running []*exec.Cmd
 }
 
 // newTrio prepares n nodes and starts none.
 func newTrio(t *testing.T, n int, args ...string) *trio {
 	t.Helper()
-	c, err := layoutDev(t.Context(), devOptions{nodes: n, replicas: 3}, t.TempDir())
+	c, err := dev.NewCluster(t.Context(), dev.Options{Nodes: n, Replicas: 3}, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.moveTo(ownLoopback(t))
-	c.commands(os.Args[0], append([]string{"--cache.rows", "1mb", "--cache.blocks", "8mb", "--partition.slots", "1024"}, args...))
-	return &trio{devCluster: c, running: make([]*exec.Cmd, n)}
+	moveTo(c, ownLoopback(t))
+	c.SetCommands(os.Args[0], append([]string{"--cache.rows", "1mb", "--cache.blocks", "8mb", "--partition.slots", "1024"}, args...))
+	return &trio{Cluster: c, running: make([]*exec.Cmd, n)}
 }
 
 // ownLoopback returns an address of this machine at which no other process takes ports, if there is one; otherwise 127.0.0.1,
@@ -46,7 +49,7 @@ func ownLoopback(t *testing.T) string {
 }
 
 // moveTo changes the nodes' addresses to another address of this machine.
-func (c *devCluster) moveTo(host string) {
+func moveTo(c *dev.Cluster, host string) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		for _, at := range []*string{&n.Clients, &n.Forward, &n.Peer, &n.Gossip, &n.Admin} {
@@ -117,7 +120,7 @@ func eventually(t *testing.T, f func() error) {
 func (c *trio) ready(t *testing.T, i int) {
 	t.Helper()
 	eventually(t, func() error {
-		_, err := askNode(t.Context(), c.Nodes[i].Admin, "/readyz")
+		_, err := adminapi.Client{Addr: c.Nodes[i].Admin}.Get(t.Context(), "/readyz")
 		if err != nil {
 			return fmt.Errorf("node %d: %w\n%s", i+1, err, c.log(t, i))
 		}
@@ -137,11 +140,11 @@ func say(t *testing.T, addr, command string) string {
 
 func (c *trio) ringHash(t *testing.T, i int) string {
 	t.Helper()
-	b, err := askNode(t.Context(), c.Nodes[i].Admin, "/admin/ring")
+	b, err := adminapi.Client{Addr: c.Nodes[i].Admin}.Get(t.Context(), "/admin/ring")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var p ringPage
+	var p adminapi.Ring
 	if err := json.Unmarshal(b, &p); err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +169,7 @@ func expect(got, want string) error {
 	return nil
 }
 
-func listNodes(t *testing.T, admin string) (p nodesPage) {
+func listNodes(t *testing.T, admin string) (p adminapi.NodeList) {
 	t.Helper()
 	code, out, errs := command(t, nil, "admin", "node", "list", "--addr", admin, "--json")
 	if code != 0 {

@@ -72,8 +72,22 @@ func Rondo() Rules {
 			"server/lua/cmsgpack":  {"server/lua"},
 			"server/lua/structlib": {"server/lua"},
 
-			"resp/internal/tablegen":    {"resp"},
-			"cmd/rondo":                 {"server", "server/command", "server/script", "bench", "conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/benchreport", "cmd/internal/usage"},
+			"resp/internal/tablegen": {"resp"},
+			"cmd/rondo": {
+				"bench", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
+				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/node", "cmd/internal/testcert",
+			},
+			"cmd/internal/node": {
+				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
+				"cmd/internal/adminapi", "cmd/internal/adminhttp", "cmd/internal/backup", "cmd/internal/testcert", "cmd/internal/usage",
+			},
+			"cmd/internal/adminhttp": {
+				"engine", "engine/object", "cluster", "cluster/...", "server", "server/...",
+				"cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/usage",
+			},
+			"cmd/internal/adminapi":     {"cluster", "cluster/ring", "engine/object", "cmd/internal/advise"},
+			"cmd/internal/dev":          {"conf", "cmd/internal/adminapi", "cmd/internal/node"},
+			"cmd/internal/testcert":     {},
 			"cmd/internal/advise":       {"cluster", "engine/object"},
 			"cmd/internal/backup":       {"cluster/founding", "cluster/member", "engine", "engine/object"},
 			"cmd/internal/benchreport":  {"bench", "bench/ycsb", "cmd/internal/chart"},
@@ -100,7 +114,7 @@ func Rondo() Rules {
 			"github.com/gomodule/redigo":          {"cmd/internal/blackbox/..."},
 			"github.com/HdrHistogram":             {"bench", "cmd/internal/blackbox/..."},
 			"github.com/maypok86/otter":           {"engine/rowcache", "engine"},
-			"github.com/prometheus/client_golang": {"server", "cmd/rondo"},
+			"github.com/prometheus/client_golang": {"server", "cmd/internal/node"},
 			"github.com/prometheus/client_model":  {"server"},
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
 			"github.com/klauspost/compress":       {"cluster/wire"},

@@ -1,0 +1,63 @@
+package adminapi
+
+// Change is a change of the ring, as rondo admin posts it to /admin/order. It names nodes by their id, as clients know it, or by
+// one of their addresses.
+type Change struct {
+	Action     string         `json:"action"` // plan, commit, abort, leave, remove, replace, forget, recover, rebalance
+	Join       []string       `json:"join,omitempty"`
+	Leave      []string       `json:"leave,omitempty"`
+	Remove     []string       `json:"remove,omitempty"`
+	Replace    []Replacement  `json:"replace,omitempty"`
+	Weights    []Weight       `json:"weights,omitempty"`
+	Replicas   int            `json:"replicas,omitempty"`
+	PerDC      map[string]int `json:"replicas_by_dc,omitempty"`
+	AcceptLoss bool           `json:"accept_data_loss,omitempty"`
+	Survivors  []string       `json:"survivors,omitempty"`
+	Auto       bool           `json:"auto,omitempty"`
+	By         string         `json:"by,omitempty"`
+}
+
+// Replacement gives the partitions of the member Old to the waiting node New.
+type Replacement struct {
+	Old string `json:"old"`
+	New string `json:"new"`
+}
+
+// Weight is the new weight of a member.
+type Weight struct {
+	Node   string `json:"node"`
+	Weight uint32 `json:"weight"`
+}
+
+// ChangeReply is the result of a Change.
+type ChangeReply struct {
+	OK      bool   `json:"ok"`
+	Code    string `json:"code"`
+	Text    string `json:"text,omitempty"`
+	Epoch   uint64 `json:"epoch,omitempty"`
+	Node    string `json:"node,omitempty"` // the subject of the change, if it is a node
+	Figures *Plan  `json:"figures,omitempty"`
+}
+
+// Plan describes the effects of a staged change.
+type Plan struct {
+	Moves      int        `json:"moves"` // vnodes
+	Bound      int        `json:"bound"`
+	Partitions int        `json:"partitions"`
+	Reordered  int        `json:"reordered"`
+	AtOnce     bool       `json:"at_once,omitempty"`
+	Nodes      []PlanNode `json:"nodes"`
+	Warnings   []string   `json:"warnings,omitempty"`
+}
+
+// PlanNode is the effect of a plan on one node.
+type PlanNode struct {
+	ID     string  `json:"id"`
+	Client string  `json:"client,omitempty"`
+	Before int     `json:"before"`
+	After  int     `json:"after"`
+	In     int     `json:"in"` // vnodes to copy
+	Share  float64 `json:"share"`
+	Joins  bool    `json:"joins,omitempty"`
+	Goes   bool    `json:"goes,omitempty"`
+}

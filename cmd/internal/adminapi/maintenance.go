@@ -1,0 +1,71 @@
+package adminapi
+
+import (
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cmd/internal/advise"
+)
+
+// RepairRequest is POST /admin/repair. An empty list means all partitions.
+type RepairRequest struct {
+	Partitions []int `json:"partitions,omitempty"`
+}
+
+// RepairReply is the reply to a RepairRequest.
+type RepairReply struct {
+	Partitions int  `json:"partitions"`           // that are being repaired
+	Standalone bool `json:"standalone,omitempty"` // the ring has one node, so there is nothing to repair
+}
+
+// ScrubStatus is /admin/scrub. POST begins a scrub on all nodes that can be reached, too.
+type ScrubStatus struct {
+	Nodes  []NodeScrub `json:"nodes"`
+	Silent int         `json:"silent_nodes"`
+}
+
+// NodeScrub is the state of the scrub on one node.
+type NodeScrub struct {
+	Node string `json:"node"`
+	cluster.Scrub
+}
+
+// BackupRequest is the body of POST /admin/backup. Nodes also send it to each other, to begin a backup or to ask for its progress.
+type BackupRequest struct {
+	Name  string `json:"name"`
+	Begin bool   `json:"begin,omitempty"`
+}
+
+// The stages of a backup on one node.
+const (
+	BackupCopying  = "copying"  // the copy is not consistent yet
+	BackupChecking = "checking" // it is, and gets its checksums
+	BackupDone     = "done"
+	BackupFailed   = "failed"
+)
+
+// NodeBackup is how far a node is with its last backup.
+type NodeBackup struct {
+	Node   string `json:"node"`
+	Client string `json:"client"`
+	Name   string `json:"name"`
+	Stage  string `json:"stage"`
+	Dir    string `json:"dir,omitempty"` // on that node's machine
+	Done   int64  `json:"done_bytes"`
+	All    int64  `json:"all_bytes"`
+	Ring   string `json:"ring,omitempty"` // hash of the ring that it is of
+	Epoch  uint64 `json:"epoch,omitempty"`
+	Error  string `json:"error,omitempty"`
+}
+
+// BackupStatus is /admin/backup.
+type BackupStatus struct {
+	Name    string       `json:"name"`
+	Nodes   []NodeBackup `json:"nodes"`
+	Missing []NodeBackup `json:"missing,omitempty"` // members that do not answer
+}
+
+// Advice is /admin/advise: the known facts, and the advice that follows from them within some limits.
+type Advice struct {
+	Advice advise.Advice `json:"advice"`
+	Limits advise.Limits `json:"limits"`
+	Facts  advise.Facts  `json:"facts"`
+}

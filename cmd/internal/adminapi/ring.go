@@ -1,0 +1,166 @@
+package adminapi
+
+import (
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// NodeList is /admin/nodes. Names of durations end with their unit.
+type NodeList struct {
+	Self  string `json:"self"`
+	State string `json:"state"` // alone, forming: ..., formed
+	Epoch uint64 `json:"epoch"`
+	Nodes []Node `json:"nodes"`
+}
+
+// Node is one node, as the queried node sees it.
+type Node struct {
+	ID          string  `json:"id"`
+	ClientID    string  `json:"client_id"` // as CLUSTER NODES has it
+	Self        bool    `json:"self,omitempty"`
+	Member      bool    `json:"member"` // of the ring
+	State       string  `json:"state"`
+	Doubt       string  `json:"doubt"`
+	Incarnation uint64  `json:"incarnation"`
+	Heard       string  `json:"last_heard,omitempty"`
+	HeardAgo    int64   `json:"last_heard_ms_ago"` // -1: never
+	RTT         float64 `json:"rtt_ms"`
+	Falls       int     `json:"falls"`
+	HeldUntil   string  `json:"held_until,omitempty"`
+	Epoch       uint64  `json:"epoch"`
+	RingHash    string  `json:"ring_hash"`
+	Client      string  `json:"client"`
+	Forward     string  `json:"forward,omitempty"`
+	Peer        string  `json:"peer"`
+	Gossip      string  `json:"gossip"`
+	Rack        string  `json:"rack,omitempty"`
+	DC          string  `json:"dc,omitempty"`
+	Weight      uint32  `json:"weight"`
+	Vnodes      int     `json:"vnodes"`
+	Slots       int     `json:"slots"` // whose primary it is
+	Load        float64 `json:"load"`  // share of what it can do
+	Link        string  `json:"link"`  // up, down; empty for the node itself
+	LinkRTT     float64 `json:"link_rtt_ms"`
+	Queued      int     `json:"link_queued_bytes"`
+}
+
+// StateStandalone is the state of a node that has no ring, and that no node can join.
+const StateStandalone = "alone"
+
+// Ring is /admin/ring.
+type Ring struct {
+	State      string   `json:"state"`
+	Epoch      uint64   `json:"epoch"`
+	Hash       string   `json:"hash"`
+	Cluster    string   `json:"cluster"` // its id
+	Name       string   `json:"name"`
+	Founders   []string `json:"founders"`
+	Configured int      `json:"replicas_configured"`
+	Replicas   int      `json:"replicas"`
+	Partitions int      `json:"partitions"`
+	Slots      int      `json:"slots_per_partition"`
+	Whole      int      `json:"partitions_whole"`    // with all replicas alive
+	Quorum     int      `json:"partitions_quorum"`   // with a majority alive, or all
+	Minority   int      `json:"partitions_minority"` // with some alive, but no majority: QUORUM is refused
+	Dead       int      `json:"partitions_dead"`     // with none alive
+	Relaxed    []string `json:"relaxed,omitempty"`   // placement rules that cannot be met
+	Members    []Member `json:"members"`
+
+	Copies *cluster.Copies `json:"copies,omitempty"` // partitions by how their copies compare
+
+	Stage     string   `json:"stage"`
+	Conductor string   `json:"conductor,omitempty"`
+	Voters    []string `json:"voters,omitempty"`
+	Auto      bool     `json:"auto"`              // the queried node makes plans by itself
+	PlanBy    string   `json:"plan_by,omitempty"` // origin of the plan under way
+	Moves     int      `json:"moves,omitempty"`   // its vnodes
+	Bound     int      `json:"bound,omitempty"`   // vnodes that any plan would have to move
+	Moving    int      `json:"moving,omitempty"`  // partitions
+	Wait      string   `json:"wait,omitempty"`    // what the next epoch waits for
+	Waiting   []Member `json:"waiting,omitempty"` // nodes that wait to be admitted
+	Rate      float64  `json:"rate_bytes"`        // a second, recently, of the queried node
+	ETA       float64  `json:"eta_seconds"`       // of the queried node; -1: not known
+	Clearing  int      `json:"clearing"`          // on a stable ring: partitions that former owners still store
+	Cleared   bool     `json:"cleared"`           // the ring is stable, and no live node has anything left to clear or hand over
+}
+
+// Member is a member of the ring, or a node that waits to be admitted.
+type Member struct {
+	ID      string  `json:"id"`
+	Client  string  `json:"client"`
+	Alive   bool    `json:"alive"`
+	Weight  uint32  `json:"weight"`
+	Rack    string  `json:"rack,omitempty"`
+	DC      string  `json:"dc,omitempty"`
+	Vnodes  int     `json:"vnodes"`
+	Share   float64 `json:"share"` // of all vnodes
+	Firsts  int     `json:"first_places"`
+	Primary int     `json:"primary_slots"` // now
+
+	Leaving        bool   `json:"leaving,omitempty"`
+	Adopted        uint64 `json:"adopted,omitempty"` // epoch
+	PartitionsDone uint32 `json:"partitions_done,omitempty"`
+	PartitionsLeft uint32 `json:"partitions_left,omitempty"`
+	BytesDone      uint64 `json:"bytes_done,omitempty"`
+	BytesLeft      uint64 `json:"bytes_left,omitempty"`
+	MovesEpoch     uint64 `json:"moves_epoch,omitempty"` // the epoch of these figures
+}
+
+// ETASeconds returns the remaining time; -1: not known.
+func ETASeconds(m cluster.Moves) float64 {
+	if m.ETA < 0 {
+		return -1
+	}
+	return m.ETA.Seconds()
+}
+
+// CountPartitions counts the partitions by how many of their replicas are alive.
+func (p *Ring) CountPartitions(lists [][]object.NodeID, alive map[object.NodeID]bool) {
+	for _, list := range lists {
+		up := 0
+		for _, id := range list {
+			if alive[id] {
+				up++
+			}
+		}
+		if up == len(list) {
+			p.Whole++
+		}
+		switch {
+		case up > len(list)/2:
+			p.Quorum++
+		case up > 0:
+			p.Minority++
+		default:
+			p.Dead++
+		}
+	}
+}
+
+// SetCleared determines what is left of a change once the ring is stable. The change is over when all live nodes have reported, for
+// this ring, that they have nothing to clear.
+func (p *Ring) SetCleared() {
+	if p.Stage != ring.Stable.String() {
+		return
+	}
+	p.Cleared = true
+	for i := range p.Members {
+		l := &p.Members[i]
+		if !l.Alive {
+			continue
+		}
+		p.Clearing += l.PartitionsToClear(p.Epoch)
+		if l.MovesEpoch != p.Epoch || l.PartitionsLeft > 0 || l.Leaving {
+			p.Cleared = false
+		}
+	}
+}
+
+// PartitionsToClear returns how many partitions a member has to clear, if it has reported that for the epoch.
+func (l *Member) PartitionsToClear(epoch uint64) int {
+	if l.MovesEpoch != epoch {
+		return 0
+	}
+	return int(l.PartitionsLeft)
+}

@@ -1,0 +1,160 @@
+package adminhttp
+
+import (
+	"crypto/subtle"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/backup"
+	"github.com/rondokv/rondo/cmd/internal/usage"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/server"
+)
+
+// Options are the parts of a node that the API uses.
+type Options struct {
+	Log   *slog.Logger
+	Store *engine.Store
+	State *member.State // nil for a standalone node that cannot be joined
+	Meter *usage.Meter
+
+	Advertise, Forward string        // the addresses for clients
+	Replicas           int           // the setting replicas
+	Backup             backup.Taking // the settings of every backup; the API sets Name and Progress
+
+	// These parts appear while the node starts. Handlers call the functions concurrently.
+	Membership func() *member.Membership // returns nil until the node has links
+	Topology   func() *server.Topology   // called only after Membership has returned a member with a ring
+	Core       func() *cluster.Node      // called only if State is nil
+	Password   func() string             // the current requirepass
+}
+
+// API is the admin API of one node.
+type API struct {
+	node    Options
+	backups *backups
+	advice  adviceCache
+}
+
+// New returns the API of a node. Close it before the store.
+func New(o Options) *API { return &API{node: o, backups: newBackups()} }
+
+// Close cancels a running backup and waits for it.
+func (api *API) Close() {
+	api.backups.end()
+	api.backups.done.Wait()
+}
+
+// Register adds the handlers to mux.
+func (api *API) Register(mux *http.ServeMux) {
+	mux.HandleFunc("GET /admin/nodes", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, api.nodeList()) })
+	mux.HandleFunc("GET /admin/ring", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.ringStatus(r.Context())) })
+	mux.HandleFunc("POST /admin/order", api.postChange)
+	mux.HandleFunc("POST /admin/repair", api.postRepair)
+	mux.HandleFunc("POST /admin/scrub", api.postScrub)
+	mux.HandleFunc("GET /admin/scrub", func(w http.ResponseWriter, _ *http.Request) { api.showScrub(w, false) })
+	mux.HandleFunc("POST /admin/backup", api.postBackup)
+	mux.HandleFunc("GET /admin/backup", api.getBackup)
+	mux.HandleFunc("GET /admin/advise", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.Advice(r.Context())) })
+}
+
+// progress returns the state of the node on its way to a ring.
+func (api *API) progress() (state string, m *member.Membership) {
+	if api.node.State == nil {
+		return adminapi.StateStandalone, nil
+	}
+	if m := api.node.Membership(); m != nil && m.View() != nil {
+		return "formed", m
+	}
+	if api.node.State.Gone() {
+		return "removed", nil
+	}
+	if api.node.State.Joining() {
+		return "waiting to be admitted", nil
+	}
+	return "forming", nil
+}
+
+func writeJSON(w http.ResponseWriter, v any) {
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(append(b, '\n')) // an error means that the client has gone
+}
+
+// noRingText explains why a node without a ring refuses admin commands, and what to do instead.
+func noRingText(state string) string {
+	switch state {
+	case adminapi.StateStandalone:
+		return "this node is alone and cannot be joined, so there is no ring to change. Start it with gossip and peer addresses that others reach " +
+			"(off loopback with gossip-key and peer-tls, or --insecure): its log says what is missing"
+	case "removed":
+		return "this node is no member of the ring any more: give the order to a member (--addr)"
+	case "waiting to be admitted":
+		return "this node waits to be admitted to the ring: give the order to a member (--addr)"
+	}
+	return "the ring is not formed yet: /readyz of this node says what it waits for"
+}
+
+const maxRequestBytes = 1 << 20
+
+// decodeRequest reads the JSON body of a POST.
+func decodeRequest(r *http.Request, x any) error {
+	dec := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes))
+	dec.DisallowUnknownFields()
+	return dec.Decode(x)
+}
+
+// authorizedMember returns the node's membership. If the request is not authorized or the node has no ring, it replies with an error and returns nil.
+func (api *API) authorizedMember(w http.ResponseWriter, r *http.Request) *member.Membership {
+	if !api.authorized(r) {
+		http.Error(w, forbiddenText, http.StatusForbidden)
+		return nil
+	}
+	state, m := api.progress()
+	if m == nil || m.Keeper() == nil {
+		http.Error(w, noRingText(state), http.StatusConflict)
+		return nil
+	}
+	return m
+}
+
+// forbiddenText is the reply to a POST that is not authorized.
+const forbiddenText = "orders are taken on the node's own machine, or with its requirepass: give --password, or RONDO_REQUIREPASS. " +
+	"A node without requirepass takes none from elsewhere"
+
+func (api *API) authorized(r *http.Request) bool {
+	return r.Header.Get(adminapi.Header) != "" && api.trusts(r)
+}
+
+// remoteHost returns the IP address that a request came from; empty if it is unknown.
+func remoteHost(r *http.Request) string {
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	return host
+}
+
+// trusts reports whether a request comes from this machine, or has the password.
+func (api *API) trusts(r *http.Request) bool {
+	if net.ParseIP(remoteHost(r)).IsLoopback() {
+		return true
+	}
+	pass, given := api.node.Password(), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	return pass != "" && subtle.ConstantTimeCompare([]byte(pass), []byte(given)) == 1
+}
+
+func b2i(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

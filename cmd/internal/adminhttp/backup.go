@@ -1,0 +1,188 @@
+package adminhttp
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/backup"
+)
+
+// backupMessage is the first byte of the messages between nodes about backups. Those of package server have lesser ones.
+const backupMessage = 64
+
+// backups makes one backup at a time of this node.
+type backups struct {
+	stop context.Context
+	end  context.CancelFunc
+	done sync.WaitGroup
+
+	mu      sync.Mutex
+	last    adminapi.NodeBackup
+	starter string // the host whose request to this node started the last backup
+}
+
+func newBackups() *backups {
+	b := new(backups)
+	b.stop, b.end = context.WithCancel(context.Background())
+	return b
+}
+
+// update changes what is told of the last backup.
+func (b *backups) update(change func(*adminapi.NodeBackup)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	change(&b.last)
+}
+
+// line returns how far the backup of that name is; false if the last one had another name.
+func (b *backups) line(name string) (adminapi.NodeBackup, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.last, b.last.Name != "" && (name == "" || name == b.last.Name)
+}
+
+// beginBackup begins a backup of this node, unless one is being made.
+func (api *API) beginBackup(name string) error {
+	if err := backup.CheckName(name); err != nil {
+		return err
+	}
+	id, _, _ := api.node.Store.Identity()
+	b := api.backups
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s := b.last.Stage; s == adminapi.BackupCopying || s == adminapi.BackupChecking {
+		if b.last.Name == name {
+			return nil // another order, or one that came twice
+		}
+		return fmt.Errorf("backup %s is being made: wait for its end", b.last.Name)
+	}
+	if b.stop.Err() != nil {
+		return errors.New("the node is stopping")
+	}
+	b.last = adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: name, Stage: adminapi.BackupCopying, Dir: backup.Where(api.node.Backup.Dir, name)}
+	b.done.Go(func() { api.makeBackup(name) })
+	return nil
+}
+
+func (api *API) makeBackup(name string) {
+	b := api.backups
+	t := api.node.Backup
+	t.Name = name
+	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
+	api.node.Log.Info("backup", "name", name, "state", "begun")
+	m, err := t.Take(b.stop, api.node.Store, func(d *founding.Document) {
+		b.update(func(l *adminapi.NodeBackup) {
+			l.Stage = adminapi.BackupChecking
+			if d != nil {
+				l.Ring, l.Epoch = fmt.Sprintf("%08x", d.Short), uint64(d.Epoch)
+			}
+		})
+	})
+	if err != nil {
+		api.node.Log.Error("backup", "name", name, "error", err)
+		b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Error = adminapi.BackupFailed, err.Error() })
+		return
+	}
+	api.node.Log.Info("backup", "name", name, "state", "done", "bytes", m.Bytes())
+	b.update(func(l *adminapi.NodeBackup) { l.Stage = adminapi.BackupDone })
+}
+
+// HandleMessages returns a handler for messages of other nodes. It answers the messages about backups, and passes the rest to others.
+func (api *API) HandleMessages(others func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
+	return func(message []byte) ([]byte, error) {
+		if len(message) == 0 || message[0] != backupMessage {
+			return others(message)
+		}
+		var ask adminapi.BackupRequest
+		if err := json.Unmarshal(message[1:], &ask); err != nil {
+			return nil, fmt.Errorf("message about a backup: %w", err)
+		}
+		return json.Marshal(api.ownBackup(ask))
+	}
+}
+
+// ownBackup carries out what was asked, and says how far this node is.
+func (api *API) ownBackup(ask adminapi.BackupRequest) adminapi.NodeBackup {
+	if ask.Begin {
+		if err := api.beginBackup(ask.Name); err != nil {
+			id, _, _ := api.node.Store.Identity()
+			return adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: ask.Name, Stage: adminapi.BackupFailed, Error: err.Error()}
+		}
+	}
+	line, ok := api.backups.line(ask.Name)
+	if !ok {
+		line.Name, line.Stage, line.Error = ask.Name, adminapi.BackupFailed, "the node has been restarted since, or was not asked: make another backup"
+	}
+	return line
+}
+
+// askBackup asks all members, this node included, and waits for their answers.
+func (api *API) askBackup(ask adminapi.BackupRequest) (adminapi.BackupStatus, error) {
+	p := adminapi.BackupStatus{Name: ask.Name, Nodes: []adminapi.NodeBackup{api.ownBackup(ask)}}
+	_, m := api.progress()
+	if m == nil {
+		return p, nil
+	}
+	body, err := json.Marshal(ask)
+	if err != nil {
+		return p, err
+	}
+	told := map[string]bool{p.Nodes[0].Node: true}
+	for _, answer := range m.Core().AskServers(append([]byte{backupMessage}, body...)) {
+		var line adminapi.NodeBackup
+		if json.Unmarshal(answer, &line) == nil && line.Node != "" { // else it is of a version without backups
+			p.Nodes, told[line.Node] = append(p.Nodes, line), true
+		}
+	}
+	v := m.Gossip().View()
+	for i := range m.View().Document.Members {
+		a := m.AddressesOf(&m.View().Document.Members[i], v)
+		if id := member.HexID(a.ID); !told[id] {
+			p.Missing = append(p.Missing, adminapi.NodeBackup{Node: id, Client: a.Client})
+		}
+	}
+	return p, nil
+}
+
+// postBackup handles POST /admin/backup, which begins a backup of all members.
+func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
+	if !api.authorized(r) {
+		http.Error(w, forbiddenText, http.StatusForbidden)
+		return
+	}
+	var ask adminapi.BackupRequest
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&ask); err != nil {
+		http.Error(w, "bad order: "+err.Error(), http.StatusBadRequest)
+		return
+	}
+	state, m := api.progress()
+	switch {
+	case m == nil && state != adminapi.StateStandalone:
+		http.Error(w, noRingText(state), http.StatusConflict)
+		return
+	case m != nil && m.View().Document.Stage != ring.Stable:
+		http.Error(w, "the ring is being changed, and a backup of it could not be restored: wait until rondo admin ring status --watch returns", http.StatusConflict)
+		return
+	}
+	ask.Begin = true
+	api.backups.noteStarter(remoteHost(r))
+	p, err := api.askBackup(ask)
+	writeBackup(w, p, err)
+}
+
+func writeBackup(w http.ResponseWriter, p adminapi.BackupStatus, err error) {
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	writeJSON(w, p)
+}

@@ -1,0 +1,88 @@
+package node
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/server"
+)
+
+// usersOf returns the users in the settings. Each may run every command.
+func usersOf(cfg conf.Config) ([]server.User, error) {
+	var all []server.User
+	for _, in := range cfg.UserList() {
+		u := server.User{Name: in.Name, NoPass: in.NoPass, Off: in.Off, Rights: server.AllRights()}
+		if in.Hash != "" {
+			var sum [sha256.Size]byte
+			if _, err := hex.Decode(sum[:], []byte(in.Hash)); err != nil {
+				return nil, fmt.Errorf("setting users: hash of %s: %w", in.Name, err)
+			}
+			u.Passwords = append(u.Passwords, sum)
+		}
+		var err error
+		if u.Levels, err = levelsOf(in.Read, in.Write); err != nil {
+			return nil, fmt.Errorf("setting users: %s: %w", in.Name, err)
+		}
+		all = append(all, u)
+	}
+	return all, nil
+}
+
+// keyspacesOf returns the keyspace rules in the settings.
+func keyspacesOf(cfg conf.Config) ([]server.KeyspaceRule, error) {
+	var all []server.KeyspaceRule
+	for _, in := range cfg.KeyspaceRules() {
+		levels, err := levelsOf(in.Read, in.Write)
+		if err != nil {
+			return nil, fmt.Errorf("setting keyspaces: %s: %w", in.Prefix, err)
+		}
+		all = append(all, server.KeyspaceRule{Prefix: in.Prefix, Levels: levels})
+	}
+	return all, nil
+}
+
+// lifetimesOf returns how long keys live by the keyspace rules that are for a cache; nil when none is.
+func lifetimesOf(rules []conf.KeyspaceRule) func(name []byte) time.Duration {
+	if !slices.ContainsFunc(rules, func(r conf.KeyspaceRule) bool { return r.Cache != "" }) {
+		return nil
+	}
+	type lifetime struct {
+		prefix string
+		of     time.Duration
+	}
+	var all []lifetime
+	for i := range rules {
+		all = append(all, lifetime{rules[i].Prefix, rules[i].Lifetime()})
+	}
+	slices.SortFunc(all, func(a, b lifetime) int { return cmp.Compare(len(b.prefix), len(a.prefix)) }) // the longest prefix decides
+	return func(name []byte) time.Duration {
+		for i := range all {
+			if p := all[i].prefix; len(name) >= len(p) && string(name[:len(p)]) == p {
+				return all[i].of
+			}
+		}
+		return 0
+	}
+}
+
+// levelsOf parses two levels; an empty text means none.
+func levelsOf(read, write string) (l server.Levels, err error) {
+	for _, of := range []struct {
+		text string
+		to   *cluster.Level
+	}{{read, &l.Read}, {write, &l.Write}} {
+		if of.text == "" {
+			continue
+		}
+		if *of.to, err = cluster.ParseLevel([]byte(of.text)); err != nil {
+			return l, err
+		}
+	}
+	return l, nil
+}

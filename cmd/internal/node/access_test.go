@@ -1,0 +1,47 @@
+package node
+
+import (
+	"crypto/sha256"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/server"
+)
+
+func TestUsersAndRulesOfTheSettings(t *testing.T) {
+	cfg, err := conf.Load(nil, "", []string{
+		"RONDO_USERS=[{name: app, password: secret, read: one, write: 2/sloppy}, {name: default, off: yes}]",
+		"RONDO_KEYSPACES=[{prefix: 'session:', read: ONE}]",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	users, err := usersOf(cfg)
+	want := []server.User{
+		{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: server.AllRights(),
+			Levels: server.Levels{Read: cluster.Level{Level: 1}, Write: cluster.Level{Level: 2, Sloppy: true}}},
+		{Name: "default", Off: true, Rights: server.AllRights()},
+	}
+	if err != nil || !reflect.DeepEqual(users, want) {
+		t.Errorf("%v: %+v", err, users)
+	}
+	rules, err := keyspacesOf(cfg)
+	if err != nil || !reflect.DeepEqual(rules, []server.KeyspaceRule{{Prefix: "session:", Levels: server.Levels{Read: cluster.Level{Level: 1}}}}) {
+		t.Errorf("%v: %+v", err, rules)
+	}
+}
+
+func TestLifetimes(t *testing.T) {
+	if lifetimesOf([]conf.KeyspaceRule{{Prefix: "a", Read: "ONE"}}) != nil {
+		t.Error("there is a cache without a rule for one")
+	}
+	of := lifetimesOf([]conf.KeyspaceRule{{Prefix: "page:", Cache: "1h"}, {Prefix: "page:keep:", Read: "ONE"}, {Prefix: "page:short:", Cache: "5s"}})
+	for name, want := range map[string]time.Duration{"page:1": time.Hour, "page:keep:1": 0, "page:short:1": 5 * time.Second, "pag": 0, "": 0} {
+		if got := of([]byte(name)); got != want {
+			t.Errorf("%q lives for %v, want %v", name, got, want)
+		}
+	}
+}

@@ -1,0 +1,13 @@
+package node
+
+import "testing"
+
+func TestKeptFiles(t *testing.T) {
+	for _, c := range []struct{ limit, store int }{
+		{40, 30}, {128, 96}, {256, 104}, {1024, 256}, {4096, 1024}, {65536, 1100}, {1 << 30, 1100},
+	} {
+		if got := keptFiles(c.limit); got != c.store {
+			t.Errorf("of %d open files the store keeps %d, want %d", c.limit, got, c.store)
+		}
+	}
+}

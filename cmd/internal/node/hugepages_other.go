@@ -1,0 +1,6 @@
+//go:build !linux
+
+package node
+
+// reserveHeap does nothing: see the file for Linux.
+func reserveHeap(int64) {}

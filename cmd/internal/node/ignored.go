@@ -1,0 +1,36 @@
+package node
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/conf"
+)
+
+// logIgnoredSettings logs which settings are ignored because they only apply to the first start of a node. Deployments go on passing them,
+// and change them for later nodes. Default values are not logged.
+func logIgnoredSettings(log *slog.Logger, cfg conf.Config, d *founding.Document) {
+	unset, given := conf.Default(), newCharter(cfg)
+	tell := func(setting string, there any, change string) {
+		log.Info("a setting of the first start is not looked at any more: this node has its ring", "setting", setting, "ring", there, "change", change)
+	}
+	if cfg.Founders != "" && !slices.Equal(given.Founders, slices.Sorted(slices.Values(d.Founders))) {
+		tell("founders", strings.Join(d.Founders, ","), "new nodes start with --join")
+	}
+	if cfg.Join != "" && d.Epoch == founding.FirstEpoch && len(d.Founders) == 0 {
+		log.Warn("this node does not join others: its data directory has a ring of its own. To join, it must begin with an empty --dir", "join", cfg.Join)
+	}
+	const byPlan = "rondo admin ring plan --replicas"
+	switch {
+	case cfg.ReplicasByDC != "" && !maps.Equal(given.ByDC, d.PerDC):
+		tell("replicas-by-dc", d.PerDC, byPlan)
+	case cfg.ReplicasByDC == "" && cfg.Replicas != unset.Replicas && cfg.Replicas != d.Replicas:
+		tell("replicas", d.Replicas, byPlan)
+	}
+	if cfg.PartitionSlots != unset.PartitionSlots && cfg.PartitionSlots != d.Slots {
+		tell("partition.slots", d.Slots, "never")
+	}
+}

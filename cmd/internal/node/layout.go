@@ -1,0 +1,56 @@
+package node
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// layoutState is the name under which the store keeps by which layout its keys lie; absent: all lie by their names.
+const layoutState = "layout"
+
+// keepLayout stores the layout. It refuses to change that of a database in which this node holds keys, which nobody would find any more.
+func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error {
+	saved, err := store.LoadState(layoutState)
+	if err != nil {
+		return fmt.Errorf("read where keys lie: %w", err)
+	}
+	was, now := object.DBSet(0), object.DBSetOf(cfg.OneSlotDatabases()...)
+	if len(saved) == 2 {
+		was = object.DBSet(binary.BigEndian.Uint16(saved))
+	}
+	if was == now {
+		return nil
+	}
+	for db := range (was ^ now).All() {
+		holds := false
+		err := core.Keys(db, func([]byte) bool {
+			holds = true
+			return false
+		})
+		if err != nil {
+			return fmt.Errorf("look for keys of database %d: %w", db, err)
+		}
+		if holds {
+			return fmt.Errorf("setting databases.one-slot: it can change for empty databases only, and database %d holds keys. "+
+				"Start with the old value (%s) and empty it by FLUSHDB before you change it", db, namesOf(was))
+		}
+	}
+	return store.SaveState(layoutState, binary.BigEndian.AppendUint16(nil, uint16(now)))
+}
+
+// namesOf writes databases as the setting does.
+func namesOf(dbs object.DBSet) string {
+	var words []string
+	for db := range dbs.All() {
+		words = append(words, strconv.Itoa(int(db)))
+	}
+	return cmp.Or(strings.Join(words, ","), "none")
+}

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/conf"
+)
+
+const mib = 1 << 20
+
+func TestFitCaches(t *testing.T) {
+	for _, c := range []struct{ limit, rows, blocks, fitRows, fitBlocks int64 }{
+		{0, 3000, 3000, 3000, 3000}, // no limit
+		{16 << 10, 3000, 3000, 3000, 3000},
+		{256, 3000, 3000, 26, 26},
+		{256, 40, 40, 26, 26},
+		{256, 300, 100, 39, 13},
+		{64, 64, 64, 6, 6},
+		{64, 1, 4096, 1, 12},
+	} {
+		cfg := conf.Config{MemoryLimit: c.limit * mib, CacheRows: c.rows * mib, CacheBlocks: c.blocks * mib}
+		got, changed := fitCaches(cfg)
+		if got.CacheRows != c.fitRows*mib || got.CacheBlocks != c.fitBlocks*mib || changed != (c.rows != c.fitRows || c.blocks != c.fitBlocks) {
+			t.Errorf("%+v: %d and %d MiB, changed %v", c, got.CacheRows/mib, got.CacheBlocks/mib, changed)
+		}
+	}
+}
+
+// The runtime gets what the rest of the process leaves, but always a certain part of the limit.
+func TestRuntimeLimit(t *testing.T) {
+	l := &runtimeLimit{whole: 256 * mib, reserved: 100 * mib}
+	for outside, want := range map[int64]int64{0: 156, 100: 156, 120: 136, 122: 132, 250: 64, 900: 64} {
+		if got := l.left(outside * mib); got != want*mib {
+			t.Errorf("%d MiB outside: %d MiB, want %d", outside, got/mib, want)
+		}
+	}
+}

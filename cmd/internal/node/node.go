@@ -1,0 +1,351 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cmd/internal/adminhttp"
+	"github.com/rondokv/rondo/cmd/internal/backup"
+	"github.com/rondokv/rondo/cmd/internal/usage"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/script"
+)
+
+// countsState is the name under which the store keeps the numbers of keys.
+const countsState = "counts"
+
+// clockState is the name under which the store keeps the clock's moving ceiling.
+const clockState = "clock"
+
+// ProcessStates returns the names of the stored states that are valid only for the node that wrote them. A restore drops them.
+func ProcessStates() []string { return []string{countsState, clockState} }
+
+// Options are what a node needs from its process.
+type Options struct {
+	Log      *slog.Logger
+	LogLevel *slog.LevelVar // the level of Log, for CONFIG SET
+	Out      io.Writer      // receives the progress of the start, for a person at a terminal
+	Version  string
+}
+
+// Node is a running node.
+type Node struct {
+	clients, forward, admin string // bound addresses; empty: off
+	advertise               string // the address that cluster clients are told
+	replicas, configured    int    // effective and configured N
+
+	ended chan error // see Ended
+
+	version  string
+	out      io.Writer
+	logLevel *slog.LevelVar
+	log      *slog.Logger
+	store    *engine.Store
+	core     *cluster.Node
+	server   *server.Server
+	settings *settings
+	state    *member.State // nil: the node is alone, and no node can join it
+	members  *membership   // nil: the same, or there is no ring yet
+	// connected is members once it has links. The admin pages use it, which are served before the node is complete.
+	connected atomic.Pointer[member.Membership]
+	scripts   *script.Engine // runs the scripts of all clients
+	catalog   *catalog.Catalog
+	meter     *usage.Meter
+	api       *adminhttp.API
+	events    server.KeyEvents
+	watch     sync.WaitGroup
+	unwatch   context.CancelFunc
+}
+
+// Start connects the store, the node and package server, and waits for a ring if there is none yet. If a later step fails, it
+// stops what it has started.
+func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error) {
+	ln, err := listen(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
+	n := &Node{log: o.Log, logLevel: o.LogLevel, out: o.Out, version: o.Version, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
+	defer func() {
+		if err != nil {
+			ln.Close()
+			err = errors.Join(err, n.abortStart(ctx))
+		}
+	}()
+	if n.store, err = engine.Open(cfg.Dir, engineOptions(cfg, n.log, n.ended)); err != nil {
+		return nil, err
+	}
+	logRecovery(n.log, n.store.Recovery())
+	n.catalog = n.openCatalog()
+	n.scripts = n.newScripts(cfg)
+	n.meter = usage.New(n.store, cfg.Dir)
+	if n.state, err = openState(cfg, n); err != nil {
+		return nil, err
+	}
+	if d := n.state.Document(); d != nil {
+		logIgnoredSettings(n.log, cfg, d)
+	}
+	if n.advertise, err = advertise(cfg, ln.clients); err != nil {
+		return nil, err
+	}
+	n.clients, n.forward, n.admin = addr(ln.clients), addr(ln.forward), addr(ln.admin)
+	if ln, err = n.joinRing(ctx, cfg, ln); err != nil {
+		return nil, err
+	}
+	n.catalog.Refresh() // the first client must not see what was replaced while the node was down
+	n.meter.Start(n.core)
+	if n.server, err = newServer(cfg, ln, n); err != nil {
+		return nil, err
+	}
+	n.server.Start()
+	return n, nil
+}
+
+// Ended receives the reason when the node ends by itself: nil after SHUTDOWN, or a *member.Stop if the node must stop but its store
+// is intact. Any other error means that the store has failed; then Stop must not be called.
+func (n *Node) Ended() <-chan error { return n.ended }
+
+// Info describes a running node.
+type Info struct {
+	Clients, Forward, Admin string         // bound addresses; empty if the port is off
+	Advertise               string         // the address that cluster clients get
+	Replicas, Configured    int            // the effective and the configured number of replicas
+	Ring                    *ring.Document // nil if the node cannot be joined
+	Gossip                  string         // the address to join the node at, if Ring is set
+}
+
+// Info returns the addresses and the ring of the node.
+func (n *Node) Info() Info {
+	i := Info{Clients: n.clients, Forward: n.forward, Admin: n.admin, Advertise: n.advertise, Replicas: n.replicas, Configured: n.configured}
+	if n.members != nil {
+		i.Ring, i.Gossip = n.members.View().Document, n.state.Gossip().Address()
+	}
+	return i
+}
+
+// newAPI returns the admin API. REQUIRES: n.state no longer changes.
+func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
+	return adminhttp.New(adminhttp.Options{
+		Log: n.log, Store: n.store, State: n.state, Meter: n.meter,
+		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas,
+		Backup:     backup.Taking{Program: n.version, Dir: cfg.Dir, Rate: cfg.TransferRate},
+		Membership: n.connected.Load,
+		Topology:   func() *server.Topology { return n.members.Topology() },
+		Core:       func() *cluster.Node { return n.core },
+		Password:   n.password,
+	})
+}
+
+// abortStart stops what a failed start has left running.
+func (n *Node) abortStart(ctx context.Context) error {
+	var errs []error
+	if n.unwatch != nil {
+		n.unwatch()
+	}
+	if n.state != nil && n.state.Gossip() != nil {
+		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		errs = append(errs, n.state.Leave(stop))
+	}
+	if n.members != nil {
+		errs = append(errs, n.members.Close())
+	}
+	n.watch.Wait()
+	n.meter.Close()
+	if n.core != nil {
+		n.core.Close()
+	}
+	if n.api != nil {
+		n.api.Close()
+	}
+	if n.store != nil {
+		errs = append(errs, n.store.Close())
+	}
+	return errors.Join(errs...)
+}
+
+func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine.Options {
+	policy := engine.EverySec
+	switch cfg.Durability {
+	case conf.DurabilityAlways:
+		policy = engine.Always
+	case conf.DurabilityNo:
+		policy = engine.No
+	}
+	return engine.Options{
+		Durability:      policy,
+		RowCacheBytes:   cfg.CacheRows,
+		BlockCacheBytes: cfg.CacheBlocks,
+		MemTableBytes:   memtableBytes(cfg.MemoryLimit),
+		DiskReserve:     cfg.DiskReserve,
+		MaxOpenFiles:    tableFiles(),
+		AcceptDataLoss:  cfg.AcceptDataLoss,
+		Secret:          InitialSecret(cfg),
+		OnFatal:         func(err error) { ended <- err },
+		Log:             func(msg string) { log.Info("store", "message", msg) },
+		OnWritable: func(reason error) {
+			if reason != nil {
+				log.Warn("writes are refused", "reason", reason)
+			} else {
+				log.Info("writes are taken again")
+			}
+		},
+	}
+}
+
+func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
+	id, inc, secret := n.store.Identity()
+	var counts []byte
+	if n.store.WasClean() {
+		var err error
+		if counts, err = n.store.LoadState(countsState); err != nil {
+			n.log.Warn("keys are counted anew", "reason", err)
+		}
+	}
+	clock, err := n.store.LoadState(clockState)
+	if err != nil {
+		n.log.Warn("the clock may be ahead for a while", "reason", err)
+	}
+	o := cluster.Options{
+		Store: n.store, Logger: n.log,
+		ID: id, Inc: inc, Secret: secret,
+		Ceiling: n.store.Ceiling(), RaiseCeiling: n.store.RaiseCeiling,
+		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
+		SlotsPerPartition: cfg.PartitionSlots,
+		Counts:            counts,
+		MaxDrift:          cfg.ClockMaxDrift,
+		Timeout:           cfg.OperationTimeout,
+		HintWindow:        cfg.HintsWindow,
+		HintBytes:         cfg.HintsMaxBytes,
+		RepairInterval:    cfg.RepairInterval,
+		Lifetime:          lifetimesOf(cfg.KeyspaceRules()),
+		CacheGrace:        cfg.CacheGrace,
+		ScrubInterval:     cfg.ScrubInterval,
+		ScrubRate:         cfg.ScrubRate,
+		Usage:             n.meter.Usage,
+		Now:               wallClock(),
+	}
+	var core atomic.Pointer[cluster.Node]
+	if n.members != nil {
+		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
+		o.KeepsReceipts = func(id object.NodeID) bool { return n.members.Links().KeepsReceipts(id) }
+		o.Parse = server.ForwardedParser(server.ForwardedOptions{
+			MaxString: serverSettings(cfg).MaxBulk, Layout: server.LayoutOf(cfg.OneSlotDatabases()), StoreError: storeError, Scripts: n.scripts,
+			OnPanic: func(cause any, stack []byte) {
+				n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
+			},
+			Events: &n.events,
+			Full:   func() bool { c := core.Load(); return c != nil && c.Full() },
+		})
+		o.Server = n.api.HandleMessages(server.AnswerScripts(n.scripts))
+		o.Catalog, o.SyncOld = n.catalog, n.syncOld
+		o.DC = n.state.Document().Holds(id).DC
+		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), cfg.TransferRate
+	}
+	made, err := cluster.NewNode(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := keepLayout(cfg, n.store, made); err != nil {
+		made.Close()
+		return nil, err
+	}
+	core.Store(made)
+	return made, nil
+}
+
+// storeError converts an error of the store into an error for clients.
+func storeError(err error) (resp.Error, bool) {
+	switch {
+	case errors.Is(err, engine.ErrDiskFull):
+		return resp.ErrDiskFull, true
+	case errors.Is(err, engine.ErrNoFiles):
+		return resp.ErrNoFiles, true
+	case errors.Is(err, engine.ErrQuarantined):
+		return resp.ErrUnreadable, true
+	case errors.Is(err, engine.ErrFatal), errors.Is(err, engine.ErrClosed):
+		return resp.ErrStoreFailed, true
+	}
+	return "", false
+}
+
+// drainFor bounds how long a stopping node answers the other nodes: until the deadlines of their last requests, and a little
+// longer to store hints for writes that were not acknowledged by then.
+const drainFor = 2 * time.Second
+
+// drain lets operations that peers have forwarded finish, and sends the answers. Clients have theirs already.
+func (n *Node) drain(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, drainFor)
+	defer cancel()
+	return errors.Join(n.core.Drain(ctx), n.members.Links().Drain(ctx))
+}
+
+// Stop notifies the other nodes, closes the client ports, lets commands under way finish until ctx ends, and makes everything
+// durable.
+func (n *Node) Stop(ctx context.Context) error {
+	var errs []error
+	if n.unwatch != nil {
+		n.unwatch()
+	}
+	if n.state != nil {
+		if err := n.state.Gossip().Leave(ctx); err != nil && !errors.Is(err, gossip.ErrClosed) {
+			n.log.Warn("the others were not told that this node goes", "reason", err)
+		}
+	}
+	if err := n.server.Shutdown(ctx); err != nil {
+		n.log.Warn("connections were cut off", "reason", err)
+	}
+	if n.members != nil {
+		n.members.Linger()
+		if err := n.drain(ctx); err != nil {
+			n.log.Warn("the others were left without answers", "reason", err)
+		}
+		errs = append(errs, n.members.Close(), n.state.Gossip().Close())
+	}
+	n.watch.Wait()
+	n.meter.Close()
+	n.core.Close()
+	n.api.Close()
+	if counts := n.core.SaveCounts(); counts != nil {
+		errs = append(errs, n.store.SaveState(countsState, counts))
+	}
+	return errors.Join(append(errs, n.store.CloseAt(n.core.Latest()))...)
+}
+
+// logRecovery logs what an unclean stop has left behind.
+func logRecovery(log *slog.Logger, r engine.Recovery) {
+	switch {
+	case r.TruncatedLog, r.DamagedLog:
+		log.Error("writes are lost and accept-data-loss was given", "file", r.LogFile, "offset", r.LogOffset, "dropped_bytes", r.Dropped,
+			"recovered", r.Recovered, "expected", r.Expected)
+	case r.LostRows:
+		log.Error("damaged rows that no other node has sent yet are given up, for accept-data-loss was given")
+	case r.TornTail:
+		log.Warn("the end of the log was incomplete, as after a power cut", "file", r.LogFile, "offset", r.LogOffset, "dropped_bytes", r.Dropped)
+	}
+	if r.IdentityDamaged {
+		log.Warn("one of two copies of the identity was unreadable and is written anew")
+	}
+}
+
+func addr(ln net.Listener) string {
+	if ln == nil {
+		return ""
+	}
+	return ln.Addr().String()
+}

@@ -1,0 +1,129 @@
+package node
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server"
+)
+
+// advertise returns the address that cluster clients are told.
+func advertise(cfg conf.Config, ln net.Listener) (string, error) {
+	bound, err := netip.ParseAddrPort(ln.Addr().String())
+	if err != nil {
+		return "", fmt.Errorf("address of --listen: %w", err)
+	}
+	local, err := conf.LocalAddrs()
+	if err != nil {
+		return "", err
+	}
+	return cfg.AdvertiseAddr(bound, local)
+}
+
+// forwardAdvertise returns the forwarding port as the other nodes are told it; empty if it is off.
+func forwardAdvertise(advertised string, ln net.Listener) string {
+	if ln == nil {
+		return ""
+	}
+	host, port, err := net.SplitHostPort(ln.Addr().String())
+	if err != nil {
+		return ""
+	}
+	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
+		if host, _, err = net.SplitHostPort(advertised); err != nil {
+			return ""
+		}
+	}
+	return net.JoinHostPort(host, port)
+}
+
+func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
+	host, port, err := splitHostPort(n.advertise)
+	if err != nil {
+		return nil, fmt.Errorf("setting advertise: %w", err)
+	}
+	levels, err := defaultLevels(cfg)
+	if err != nil {
+		return nil, err
+	}
+	users, err := usersOf(cfg)
+	if err != nil {
+		return nil, err
+	}
+	rules, err := keyspacesOf(cfg)
+	if err != nil {
+		return nil, err
+	}
+	secure, clientCerts, err := clientTLS(cfg, n.log)
+	if err != nil {
+		return nil, err
+	}
+	n.settings = newSettings(cfg, n.logLevel)
+	n.settings.clientCerts = clientCerts
+	id, _ := n.core.Identity()
+	_, bound, err := splitHostPort(n.clients)
+	if err != nil {
+		return nil, fmt.Errorf("address of --listen: %w", err)
+	}
+	peer := peerPort(cfg, bound)
+	o := server.Options{
+		Node: n.core, Logger: n.log,
+		Cluster: ln.clients, Forward: ln.forward, Admin: ln.admin, AdminRoutes: n.api.Register,
+		Collectors:   []prometheus.Collector{newStoreCollector(n.store), newAdviceCollector(n.api), memoryCollector{n.store, cfg.MemoryLimit}, scrubCollector{n.core}},
+		Topology:     server.NewRingOfOne(founding.FirstEpoch, server.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
+		TLS:          secure,
+		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
+		Levels:       levels, Users: users, Keyspaces: rules,
+		Advertise: n.advertise, PeerPort: peer,
+		Version: n.version, ConfigFile: cfg.File, Dir: cfg.Dir,
+		Settings: serverSettings(cfg), Config: n.settings,
+		EngineInfo: func() []server.Figure { return append(startFigures(n.store), storeFigures(n.store.Metrics())...) },
+		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
+		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
+		StoreError: storeError, Ready: n.store.Writable, Writable: n.store.Writable,
+	}
+	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
+	if n.members != nil {
+		o.Node = cluster.RingNode{Node: n.core}
+		_, o.PeerPort, _ = splitHostPort(n.state.Meta().Peer)
+		o.Topology, o.Links = n.members, n.members.clientLinks
+		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }
+		o.ReplicationInfo = func() []server.Figure { return append(replicationInfo(n.core), n.members.movesInfo()...) }
+		o.Collectors = append(o.Collectors, newMembersCollector(n.members), movesCollector{n.members})
+	}
+	return server.New(o)
+}
+
+func defaultLevels(cfg conf.Config) (l server.Levels, err error) {
+	if l.Read, err = cluster.ParseLevel([]byte(cfg.ReadLevel)); err != nil {
+		return l, fmt.Errorf("setting consistency.read: %w", err)
+	}
+	if l.Write, err = cluster.ParseLevel([]byte(cfg.WriteLevel)); err != nil {
+		return l, fmt.Errorf("setting consistency.write: %w", err)
+	}
+	return l, nil
+}
+
+// peerPort returns the port that CLUSTER NODES shows for links between nodes. It is 0 if the node listens on any free port and
+// the derived port would be too high.
+func peerPort(cfg conf.Config, bound int) int {
+	_, text, err := net.SplitHostPort(cfg.Peer)
+	if err != nil {
+		return 0
+	}
+	if port, err := strconv.Atoi(text); err == nil && port != 0 {
+		return port
+	}
+	if port := bound + 10000; port <= 65535 {
+		return port
+	}
+	return 0
+}

@@ -1,0 +1,2 @@
+// Package testcert writes certificate files for tests of TLS.
+package testcert

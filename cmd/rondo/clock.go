@@ -1,8 +1,0 @@
-//go:build !clockoffset
-
-package main
-
-import "time"
-
-// wallClock returns the clock that stamps are made of; nil stands for time.Now.
-func wallClock() func() time.Time { return nil }

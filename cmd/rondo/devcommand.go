@@ -1,0 +1,46 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/dev"
+	"github.com/rondokv/rondo/conf"
+)
+
+const (
+	maxDevNodes = 32
+	devPort     = 7001
+)
+
+func newDev(p process) *cobra.Command {
+	o := dev.Options{Nodes: 3, Replicas: conf.Default().Replicas, Port: devPort, In: p.in, Out: p.out, Err: p.err}
+	cmd := &cobra.Command{
+		Use:   "dev",
+		Short: "Run a cluster on this machine, to try things",
+		Long: `Run a cluster of several nodes on this machine: each a process of its own on
+free ports of 127.0.0.1, so that one can be killed like a real one. It prints
+where to connect and what to try; Ctrl-C stops all nodes.
+
+With --dir the cluster is kept there, and goes on from there when it is started
+again; without, its data is in a temporary directory and goes with it.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.Nodes < 1 || o.Nodes > maxDevNodes {
+				return fmt.Errorf("--nodes %d: expected 1 to %d", o.Nodes, maxDevNodes)
+			}
+			o.CheckNodes = cmd.Flags().Changed("nodes")
+			return dev.Run(cmd.Context(), o)
+		},
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.IntVar(&o.Nodes, "nodes", o.Nodes, "number of nodes")
+	f.IntVar(&o.Replicas, "replicas", o.Replicas, "how many nodes keep each key")
+	f.StringVar(&o.Dir, "dir", "", "directory to keep the cluster in (default a temporary one)")
+	f.IntVar(&o.Port, "port", o.Port, "client port of the first node, the others follow where ports are free; 0 takes any")
+	f.BoolVar(&o.JSON, "json", false, "print the nodes' addresses as one line of JSON, for scripts")
+	f.StringArrayVar(&o.Args, "arg", nil, "further argument of every rondo server, such as --durability=always; may be given again")
+	return cmd
+}

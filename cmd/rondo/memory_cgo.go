@@ -1,6 +1,0 @@
-//go:build cgo
-
-package main
-
-// blocksOutside: Pebble takes its block cache and memtables from C's allocator, where there is one.
-const blocksOutside = true

@@ -1,6 +1,0 @@
-//go:build !cgo
-
-package main
-
-// blocksOutside: without C's allocator Pebble takes its block cache and memtables from the Go runtime.
-const blocksOutside = false
