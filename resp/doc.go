@@ -53,6 +53,7 @@
 // in texts.txt. Which commands are served is said by the tables of packages
 // server and server/command.
 //
-// The package is not a parser of requests: redcon reads those in package
-// server. [Decode] reads replies and is there for tests and tools.
+// [Framer] finds the commands in a request stream and checks their limits;
+// [SplitArgs] and [CutInline] return their arguments.
+// [Decode] reads replies and is there for tests and tools.
 package resp

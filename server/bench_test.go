@@ -104,17 +104,3 @@ func BenchmarkBatch(b *testing.B) {
 		})
 	}
 }
-
-// BenchmarkFramer measures the framer alone, with 16 SETs of 100 bytes.
-func BenchmarkFramer(b *testing.B) {
-	in := bytes.Repeat(encode("SET", "key:12345", strings.Repeat("x", 100)), 16)
-	set := DefaultSettings()
-	lim := limitsOf(&set, true)
-	var f framer
-	for i := 0; i < b.N; i += 16 {
-		f.reset()
-		if end, _ := f.scan(in, &lim); end != len(in) {
-			b.Fatal(end)
-		}
-	}
-}

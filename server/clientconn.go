@@ -31,8 +31,8 @@ type wire struct {
 
 	// The fields of the reading side belong to the connection's goroutine.
 	first  []byte // buffer for reads while no unfinished command is in buf
-	frame  framer
-	lim    frameLimits
+	frame  resp.Framer
+	lim    resp.Limits
 	authed bool   // the client has authenticated, so higher limits apply
 	buf    []byte // received bytes that were not served yet; a command begins at buf[0]
 	pooled *[]byte
@@ -91,8 +91,8 @@ func (w *wire) Read(p []byte) (n int, err error) {
 
 // begin prepares for the next command.
 func (w *wire) begin() {
-	w.frame.reset()
-	w.lim = limitsOf(w.srv.live.Load(), w.authed)
+	w.frame.Reset()
+	w.lim = resp.RequestLimits(int(w.srv.live.Load().MaxBulk), w.authed)
 }
 
 // room returns the buffer for the next read.
@@ -102,7 +102,7 @@ func (w *wire) room() []byte {
 	}
 	// buf holds the beginning of a command. It grows as bytes arrive, to at most twice their number, whatever length the command
 	// declares.
-	want := max(readRoom, w.frame.pos+w.frame.body-len(w.buf))
+	want := max(readRoom, w.frame.Needed()-len(w.buf))
 	if cap(w.buf)-len(w.buf) < min(want, readRoom/4) {
 		w.grow(want)
 	}
@@ -124,7 +124,7 @@ func (w *wire) took(n int) error {
 		}
 		return w.complete()
 	}
-	end, _ := w.frame.scan(w.first[:n], &w.lim)
+	end, _ := w.frame.Scan(w.first[:n], &w.lim)
 	if end < n {
 		w.keep(w.first[end:n])
 	}
@@ -142,16 +142,16 @@ func (w *wire) took(n int) error {
 // complete serves the complete commands in buf.
 func (w *wire) complete() error {
 	for len(w.buf) > 0 {
-		end, v := w.frame.scan(w.buf, &w.lim)
+		end, v := w.frame.Scan(w.buf, &w.lim)
 		switch {
 		case end > 0:
 			w.take(end)
 			if err := w.hand(); err != nil {
 				return err
 			}
-		case v == violation:
-			return w.refuse(w.frame.err)
-		case v == oddLine:
+		case v == resp.Violation:
+			return w.refuse(w.frame.Err())
+		case v == resp.InlineCommand:
 			if whole, err := w.line(); !whole {
 				return err
 			}
@@ -179,11 +179,11 @@ func (w *wire) unfinished() {
 // line serves the inline or empty commands at the front of buf as one batch. whole is false if the first is not complete, or the
 // connection ends.
 func (w *wire) line() (whole bool, err error) {
-	words, used, ok := cutLine(w.buf)
+	words, used, ok := resp.CutInline(w.buf)
 	switch {
 	case !ok:
 		return false, w.refuse(resp.ErrProtoQuotes)
-	case used == 0 && len(w.buf) > maxInline:
+	case used == 0 && len(w.buf) > resp.MaxInline:
 		return false, w.refuse(resp.ErrProtoInlineTooBig)
 	case used == 0:
 		w.unfinished()
@@ -197,7 +197,7 @@ func (w *wire) line() (whole bool, err error) {
 		if end += used; end == len(w.buf) || w.buf[end] == '*' {
 			break
 		}
-		words, used, ok = cutLine(w.buf[end:]) // a wrong line is found again once those before it are answered
+		words, used, ok = resp.CutInline(w.buf[end:]) // a wrong line is found again once those before it are answered
 	}
 	w.drop(end)
 	err = w.runBatch()

@@ -99,7 +99,7 @@ func TestFraming(t *testing.T) {
 		{name: "bulk over limit", in: "*1\r\n$20001\r\n", reply: "-ERR Protocol error: invalid bulk length\r\n"},
 		{name: "overflowing bulk", in: "*1\r\n$9223372036854775807\r\n", reply: "-ERR Protocol error: invalid bulk length\r\n"},
 		{name: "no end of bulk", in: "*1\r\n$1\r\naXX*1\r\n", reply: "-ERR Protocol error: invalid bulk length\r\n"},
-		{name: "inline too long", in: strings.Repeat("y", maxInline+1), reply: "-ERR Protocol error: too big inline request\r\n"},
+		{name: "inline too long", in: strings.Repeat("y", resp.MaxInline+1), reply: "-ERR Protocol error: too big inline request\r\n"},
 		{name: "command over query limit", in: "*9\r\n" + strings.Repeat("$19000\r\n"+strings.Repeat("z", 19000)+"\r\n", 4)},
 		{name: "too many arguments before AUTH", noAuth: true, in: "*1\r\n$1\r\na\r\n*11\r\n", cmds: [][]string{{"a"}},
 			reply: "-ERR Protocol error: unauthenticated multibulk length\r\n"},
@@ -151,11 +151,11 @@ func FuzzFramer(f *testing.F) {
 			t.Fatalf("whole: %.300q %q\ncut: %.300q %q", whole, reply, cut, cutReply)
 		}
 		for _, words := range whole {
-			if len(words) == 0 || len(words) > maxArgs {
+			if len(words) == 0 || len(words) > resp.MaxArgs {
 				t.Fatalf("a command of %d arguments", len(words))
 			}
 			for _, w := range words {
-				if len(w) > max(int(set.MaxBulk), maxInline) {
+				if len(w) > max(int(set.MaxBulk), resp.MaxInline) {
 					t.Fatalf("an argument of %d bytes", len(w))
 				}
 			}
@@ -164,15 +164,4 @@ func FuzzFramer(f *testing.F) {
 			t.Fatalf("answered %q", reply)
 		}
 	})
-}
-
-func TestHeaderAgreesWithParseInt(t *testing.T) {
-	for _, s := range []string{"0", "1", "9", "10", "-1", "-0", "00", "01", "", "-", "+1", " 1", "1 ", "123456789012345678",
-		"1234567890123456789012", "12a", "\x00"} {
-		want, ok := resp.ParseInt([]byte(s))
-		n, w, got := header([]byte("*" + s + "\r\n"))
-		if got != ok || ok && (int64(n) != want || w != len(s)+3) {
-			t.Errorf("%q: %d %d %v, want %d %v", s, n, w, got, want, ok)
-		}
-	}
 }

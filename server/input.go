@@ -1,6 +1,10 @@
 package server
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/resp"
+)
 
 // input is the memory of one batch: the bytes of its commands, and their arguments, which point into them.
 //
@@ -24,10 +28,10 @@ func (w *wire) copyInput(b []byte) {
 
 // hand serves the input, which holds whole commands that scan has checked.
 func (w *wire) hand() error {
-	args := slices.Grow(w.in.args[:0], w.frame.words)
+	args := slices.Grow(w.in.args[:0], w.frame.Args())
 	for b := w.in.bytes; len(b) > 0; {
 		from := len(args)
-		args, b = splitArgs(args, b)
+		args, b = resp.SplitArgs(args, b)
 		w.batch = append(w.batch, args[from:len(args):len(args)])
 	}
 	err := w.runBatch()

@@ -1,18 +1,14 @@
-package server
+package resp
 
-import (
-	"bytes"
-
-	"github.com/rondokv/rondo/resp"
-)
+import "bytes"
 
 // This file reads inline commands: a line of words instead of an array, as people type it in telnet.
 
-// cutLine reads the line at the front of b, which is not an array, or is an array without elements. It returns the words, nil for
+// CutInline reads the line at the front of b, which is not an array, or is an array without elements. It returns the words, nil for
 // an empty line, and how many bytes the line has; 0: the line is not complete. ok is false if the quotes do not match.
-func cutLine(b []byte) (words [][]byte, used int, ok bool) {
+func CutInline(b []byte) (words [][]byte, used int, ok bool) {
 	if b[0] == '*' {
-		_, w, _ := header(b)
+		_, w, _ := parseHeader(b)
 		return nil, w, true
 	}
 	end := bytes.IndexByte(b, '\n')
@@ -23,6 +19,6 @@ func cutLine(b []byte) (words [][]byte, used int, ok bool) {
 	if end > 0 && line[end-1] == '\r' {
 		line = line[:end-1]
 	}
-	words, ok = resp.SplitWords(line)
+	words, ok = SplitWords(line)
 	return words, end + 1, ok
 }

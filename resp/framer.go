@@ -1,8 +1,6 @@
-package server
+package resp
 
-import "github.com/rondokv/rondo/resp"
-
-// framer finds the ends of the commands in a request stream. It refuses violations of the protocol and its limits before anything is
+// Framer finds the ends of the commands in a request stream. It refuses violations of the protocol and its limits before anything is
 // allocated for them. It is pure: it takes bytes and returns positions.
 //
 // It remembers its place in an unfinished command, so it looks at no byte of a long command twice. It skips arguments by their length,
@@ -11,18 +9,18 @@ import "github.com/rondokv/rondo/resp"
 // It is stricter than Redis in three cases, in which the stream is out of step: an argument without CR LF behind it, a CR in a header
 // without LF behind it, and a header longer than any number. Two more differences: Redis allows more than 1048576 arguments since
 // version 7, and it waits for ever for the end of an inline command that contains a NUL.
-type framer struct {
+type Framer struct {
 	pos  int // bytes before this position in the buffer were looked at
 	args int // arguments of the unfinished command that are still to come; 0 between commands
 	body int // length of the next argument with its CR LF; 0: a header comes next
 	// words counts the arguments of whole commands, seen also those of the unfinished one.
 	words, seen int
 	whole       int // number of whole commands
-	err         resp.Error
+	err         Error
 }
 
-// frameLimits are the limits for what a request declares.
-type frameLimits struct {
+// Limits are the limits for what a request declares.
+type Limits struct {
 	bulk   int // the longest argument
 	args   int // the number of arguments
 	noAuth bool
@@ -30,40 +28,50 @@ type frameLimits struct {
 
 // Limits that are fixed in Redis too.
 const (
-	maxArgs       = 1 << 20
-	maxInline     = 64 << 10
+	MaxArgs       = 1 << 20  // arguments of a command
+	MaxInline     = 64 << 10 // bytes of an inline command
 	noAuthArgs    = 10
 	noAuthBulk    = 16 << 10
 	maxHeaderSize = 24 // type byte, sign, 19 digits, CR LF, rounded up
 )
 
-func limitsOf(set *Settings, authed bool) frameLimits {
+// RequestLimits returns the limits for a client whose arguments may have maxBulk bytes. They are lower before AUTH.
+func RequestLimits(maxBulk int, authed bool) Limits {
 	if !authed {
-		return frameLimits{bulk: min(noAuthBulk, int(set.MaxBulk)), args: noAuthArgs, noAuth: true}
+		return Limits{bulk: min(noAuthBulk, maxBulk), args: noAuthArgs, noAuth: true}
 	}
-	return frameLimits{bulk: int(set.MaxBulk), args: maxArgs}
+	return Limits{bulk: maxBulk, args: MaxArgs}
 }
 
-// verdict says why scan stopped.
-type verdict uint8
+// Verdict says why Scan stopped.
+type Verdict uint8
 
 const (
-	// needMore: what follows is an unfinished command, or nothing.
-	needMore verdict = iota
-	// oddLine: at pos begins something that is not an array, or an array without elements.
-	oddLine
-	// violation: the protocol is violated at pos; err says how.
-	violation
+	// NeedMore: what follows is an unfinished command, or nothing.
+	NeedMore Verdict = iota
+	// InlineCommand: the next command is something that is not an array, or an array without elements.
+	InlineCommand
+	// Violation: the protocol is violated; Err says how.
+	Violation
 )
 
-// reset prepares the framer for a buffer that begins with a new command.
-func (f *framer) reset() { *f = framer{} }
+// Reset prepares the Framer for a buffer that begins with a new command.
+func (f *Framer) Reset() { *f = Framer{} }
 
-// scan continues in b where it stopped, and returns the end of the last whole command; 0: there is none. Unless reset was called,
+// Err returns the reply to the violation that Scan found.
+func (f *Framer) Err() Error { return f.err }
+
+// Args returns the total number of arguments in the whole commands that Scan found.
+func (f *Framer) Args() int { return f.words }
+
+// Needed returns the length that the buffer must reach to complete the argument that Scan stopped in.
+func (f *Framer) Needed() int { return f.pos + f.body }
+
+// Scan continues in b where it stopped, and returns the end of the last whole command; 0: there is none. Unless Reset was called,
 // b must begin with the bytes of the last call.
-func (f *framer) scan(b []byte, lim *frameLimits) (end int, v verdict) {
+func (f *Framer) Scan(b []byte, lim *Limits) (end int, v Verdict) {
 	pos, args, body := f.pos, f.args, f.body
-	v = needMore
+	v = NeedMore
 	for {
 		if body > 0 {
 			if len(b)-pos < body {
@@ -72,7 +80,7 @@ func (f *framer) scan(b []byte, lim *frameLimits) (end int, v verdict) {
 			pos += body
 			body = 0
 			if b[pos-2] != '\r' || b[pos-1] != '\n' {
-				f.err, v = resp.ErrProtoBulkLen, violation
+				f.err, v = ErrProtoBulkLen, Violation
 				break
 			}
 			if args--; args > 0 {
@@ -86,19 +94,19 @@ func (f *framer) scan(b []byte, lim *frameLimits) (end int, v verdict) {
 		}
 		if args == 0 {
 			if b[pos] != '*' {
-				v = oddLine
+				v = InlineCommand
 				break
 			}
-			n, w, ok := header(b[pos:])
+			n, w, ok := parseHeader(b[pos:])
 			if w == 0 && ok {
 				break
 			}
 			if ok && n <= 0 {
-				v = oddLine
+				v = InlineCommand
 				break
 			}
 			if f.err = countError(n, ok, lim); f.err != "" {
-				v = violation
+				v = Violation
 				break
 			}
 			pos, args = pos+w, n
@@ -106,15 +114,15 @@ func (f *framer) scan(b []byte, lim *frameLimits) (end int, v verdict) {
 			continue
 		}
 		if b[pos] != '$' {
-			f.err, v = resp.ProtoExpectedBulk(b[pos]), violation
+			f.err, v = ProtoExpectedBulk(b[pos]), Violation
 			break
 		}
-		n, w, ok := header(b[pos:])
+		n, w, ok := parseHeader(b[pos:])
 		if w == 0 && ok {
 			break
 		}
 		if f.err = lengthError(n, ok, lim); f.err != "" {
-			v = violation
+			v = Violation
 			break
 		}
 		pos, body = pos+w, n+2
@@ -123,9 +131,9 @@ func (f *framer) scan(b []byte, lim *frameLimits) (end int, v verdict) {
 	return end, v
 }
 
-// drop removes from b all bytes that scan needs no more, those of an unfinished command included, and returns the rest. It is for
+// drop removes from b all bytes that Scan needs no more, those of an unfinished command included, and returns the rest. It is for
 // callers that answer commands without reading them.
-func (f *framer) drop(b []byte) []byte {
+func (f *Framer) drop(b []byte) []byte {
 	done := f.pos
 	if f.body > 2 { // its CR LF is looked at
 		n := min(len(b)-f.pos, f.body-2)
@@ -136,29 +144,29 @@ func (f *framer) drop(b []byte) []byte {
 	return b[:copy(b, b[done:])]
 }
 
-func countError(n int, ok bool, lim *frameLimits) resp.Error {
+func countError(n int, ok bool, lim *Limits) Error {
 	switch {
-	case !ok || n > maxArgs:
-		return resp.ErrProtoMultibulkLen
+	case !ok || n > MaxArgs:
+		return ErrProtoMultibulkLen
 	case n > lim.args:
-		return resp.ErrProtoMultibulkNoPwd
+		return ErrProtoMultibulkNoPwd
 	}
 	return ""
 }
 
-func lengthError(n int, ok bool, lim *frameLimits) resp.Error {
+func lengthError(n int, ok bool, lim *Limits) Error {
 	switch {
 	case ok && n >= 0 && n <= lim.bulk:
 		return ""
 	case ok && n >= 0 && lim.noAuth && n > noAuthBulk:
-		return resp.ErrProtoBulkNoPwd
+		return ErrProtoBulkNoPwd
 	}
-	return resp.ErrProtoBulkLen
+	return ErrProtoBulkLen
 }
 
-// header reads the number between the type byte and CR LF, in the only form that Redis accepts. width is the length of the
+// parseHeader reads the number between the type byte and CR LF, in the only form that Redis accepts. width is the length of the
 // header. If the header is not complete, width is 0 and ok true.
-func header(b []byte) (n, width int, ok bool) {
+func parseHeader(b []byte) (n, width int, ok bool) {
 	i, neg := 1, false
 	if len(b) > 1 && b[1] == '-' {
 		i, neg = 2, true
@@ -196,12 +204,12 @@ func header(b []byte) (n, width int, ok bool) {
 	return n, i + 2, true
 }
 
-// splitArgs appends the arguments of the first command in b, as slices of b, and returns the bytes behind that command. REQUIRES:
-// b holds whole commands that scan has checked.
-func splitArgs(args [][]byte, b []byte) ([][]byte, []byte) {
-	n, pos, _ := header(b)
+// SplitArgs appends the arguments of the first command in b, as slices of b, and returns the bytes behind that command. REQUIRES:
+// b holds whole commands that Scan has checked.
+func SplitArgs(args [][]byte, b []byte) ([][]byte, []byte) {
+	n, pos, _ := parseHeader(b)
 	for range n {
-		size, w, _ := header(b[pos:])
+		size, w, _ := parseHeader(b[pos:])
 		pos += w
 		args = append(args, b[pos:pos+size:pos+size])
 		pos += size + 2
