@@ -322,3 +322,19 @@ func TestSlowlogAndLatency(t *testing.T) {
 	c.want("OK", "SLOWLOG", "RESET")
 	c.want(":1", "SLOWLOG", "LEN") // the entry is RESET itself
 }
+
+func TestSlowlogCount(t *testing.T) {
+	for _, c := range []struct {
+		arg  string
+		want int
+		ok   bool
+	}{{"0", 0, true}, {"-1", -1, true}, {"5", 5, true}, {"-2", 0, false}, {"x", 0, false}, {"9223372036854775807", 1<<31 - 1, true}, {"9223372036854775808", 0, false}} {
+		n, err := slowlogCount(words("slowlog", "get", c.arg))
+		if n != c.want || (err == nil) != c.ok {
+			t.Errorf("%s: %d, %v", c.arg, n, err)
+		}
+	}
+	if n, err := slowlogCount(words("slowlog", "get")); n != 10 || err != nil {
+		t.Errorf("without a count: %d, %v", n, err)
+	}
+}

@@ -155,9 +155,9 @@ func (s *Server) resetStats() {
 		}
 	}
 	for _, e := range s.table.all {
-		e.stats.reset()
+		e.stats.Reset()
 	}
-	s.admin.errors.reset()
+	s.admin.errors.Reset()
 }
 
 // lowerASCII returns a copy of b in lower case.

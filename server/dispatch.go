@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // handler runs one command that is not an operation on keys. The package comment has its contract.
@@ -33,7 +34,7 @@ type entry struct {
 	transient bool // see isTransient
 	family    int
 	subs      []*entry // sorted by name
-	stats     commandStats
+	stats     stats.Command
 }
 
 // dispatchTable finds entries by name, ignoring case and without allocating. New builds it, and it never changes.

@@ -4,20 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
-
-func TestLatencyDoctor(t *testing.T) {
-	var m latencyMonitor
-	start := time.Unix(1797571267, 0)
-	for i, ms := range []int{10, 30, 110, 20, 50} {
-		m.add(eventCommand, start.Add(time.Duration(i)*time.Second), time.Duration(ms)*time.Millisecond)
-	}
-	report := m.report(0, start.Add(5*time.Second))
-	if want := "- command: 5 samples, one every 1.00 s. They took 44 ms on average, give or take 28 ms. The highest since the last reset took 110 ms."; !strings.Contains(report, want) {
-		t.Errorf("%s\nwant a line %s", report, want)
-	}
-}
 
 // The memory that the server holds for a client is shown for that client.
 func TestClientMemory(t *testing.T) {

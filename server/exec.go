@@ -266,7 +266,7 @@ func (x *execution) settle(g *group, whole bool) (touched bool, failed resp.Valu
 	if g.write {
 		kind = indexWrite
 	}
-	x.s.srv.levels[kind][t.level].add(1, x.s.srv.nanos()-x.s.pipe.since)
+	x.s.srv.levels[kind][t.level].latency.Add(1, x.s.srv.nanos()-x.s.pipe.since)
 	if errors.Is(t.call.Err, cluster.ErrNotAlone) {
 		x.stopped = true
 		return false, errJoined.Value()
@@ -319,9 +319,9 @@ func (x *execution) finishSegment(from, to int) {
 func (x *execution) account() {
 	var hits, misses int64
 	for i, q := range x.queue {
-		q.e.stats.calls.Add(1)
+		q.e.stats.Calls.Add(1)
 		if r := &x.replies[i].reply; r.IsError() {
-			q.e.stats.failed.Add(1)
+			q.e.stats.Failed.Add(1)
 			x.s.srv.countError(r.Str)
 		}
 		if q.e.script {

@@ -198,7 +198,7 @@ func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 		s.tx.failed = true
 	}
 	if e != nil {
-		e.stats.rejected.Add(1)
+		e.stats.Rejected.Add(1)
 	}
 	t := s.pipe.push(nil, args)
 	t.reply = why.Value()

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // infoSection is one section of INFO.
@@ -23,7 +24,7 @@ type infoSection struct {
 
 // infoReport is the reply to one INFO of one connection.
 type infoReport struct {
-	infoWriter
+	stats.InfoWriter
 	srv  *Server
 	mode mode
 	port mode // the mode of the listener
@@ -63,7 +64,7 @@ func infoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 func (r *infoReport) reply(want func(infoSection) bool) resp.Value {
 	for _, sec := range infoSections() {
 		if want(sec) {
-			r.section(sec.title)
+			r.Section(sec.title)
 			sec.write(r)
 		}
 	}
@@ -99,20 +100,20 @@ func (r *infoReport) keyspace() {
 		if n.Expires > 0 {
 			ttl = r.srv.admin.ttls[db].Load()
 		}
-		r.text("db"+strconv.Itoa(db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", n.Keys, n.Expires, ttl))
+		r.Text("db"+strconv.Itoa(db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", n.Keys, n.Expires, ttl))
 	}
 }
 
-func (r *infoReport) cluster() { r.bool("cluster_enabled", r.port == clusterMode) }
+func (r *infoReport) cluster() { r.Bool("cluster_enabled", r.port == clusterMode) }
 
 // ring describes the ring as this node sees it.
 func (r *infoReport) ring() {
 	t := r.srv.topology()
-	r.uint("ring_epoch", t.Epoch)
-	r.uint("ring_version", t.Version)
-	r.int("ring_nodes", int64(len(t.Members)))
-	r.int("ring_nodes_alive", int64(t.alive()))
-	r.int("ring_slots_without_home", int64(object.SlotCount-t.served))
+	r.Uint("ring_epoch", t.Epoch)
+	r.Uint("ring_version", t.Version)
+	r.Int("ring_nodes", int64(len(t.Members)))
+	r.Int("ring_nodes_alive", int64(t.alive()))
+	r.Int("ring_slots_without_home", int64(object.SlotCount-t.served))
 	for i := range t.Members {
 		m := &t.Members[i]
 		state, slots := "ok", 0
@@ -122,52 +123,52 @@ func (r *infoReport) ring() {
 		for _, run := range m.Slots {
 			slots += int(run.Last) - int(run.First) + 1
 		}
-		r.text("member"+strconv.Itoa(i), fmt.Sprintf("id=%s,address=%s,state=%s,primary_of_slots=%d", m.ID,
+		r.Text("member"+strconv.Itoa(i), fmt.Sprintf("id=%s,address=%s,state=%s,primary_of_slots=%d", m.ID,
 			net.JoinHostPort(m.Host, strconv.Itoa(m.Port)), state, slots))
 	}
-	r.int("moved_replies", r.srv.totals.moved.Load())
-	r.int("moved_nudges", r.srv.totals.nudges.Load())
+	r.Int("moved_replies", r.srv.totals.moved.Load())
+	r.Int("moved_nudges", r.srv.totals.nudges.Load())
 	if of := r.srv.opt.ReplicationInfo; of != nil {
 		for _, f := range of() {
-			r.text(f.Name, f.Value)
+			r.Text(f.Name, f.Value)
 		}
 	}
 }
 
 // consistency shows the operations by level, for levels that were used.
 func (r *infoReport) consistency() {
-	r.text("level_default", "read="+r.srv.opt.Levels.Read.String()+",write="+r.srv.opt.Levels.Write.String())
+	r.Text("level_default", "read="+r.srv.opt.Levels.Read.String()+",write="+r.srv.opt.Levels.Write.String())
 	r.srv.levels.each(func(kind string, level cluster.Level, l *levelStats) {
-		h := l.histogram()
-		r.text("level_"+kind+"_"+level.String(), fmt.Sprintf(
+		h := l.latency.Snapshot()
+		r.Text("level_"+kind+"_"+level.String(), fmt.Sprintf(
 			"operations=%d,unavailable=%d,timeouts=%d,overloaded=%d,usec_per_operation=%.2f,p50=%.3f,p99=%.3f",
-			h.total, l.unavailable.Load(), l.timeouts.Load(), l.overloaded.Load(), ratio(l.waited.Load()/1000, h.total),
-			h.percentile(50), h.percentile(99)))
+			h.Total, l.unavailable.Load(), l.timeouts.Load(), l.overloaded.Load(), ratio(h.Nanos/1000, h.Total),
+			h.Percentile(50), h.Percentile(99)))
 	})
 }
 
 // replication describes a master without replicas, since Rondo's nodes have no such roles.
 func (r *infoReport) replication() {
 	const none = "0000000000000000000000000000000000000000"
-	r.text("role", "master")
-	r.int("connected_slaves", 0)
-	r.text("master_failover_state", "no-failover")
-	r.text("master_replid", r.srv.runID())
-	r.text("master_replid2", none)
-	r.int("master_repl_offset", 0)
-	r.int("second_repl_offset", -1)
-	r.int("repl_backlog_active", 0)
-	r.int("repl_backlog_size", 0)
-	r.int("repl_backlog_first_byte_offset", 0)
-	r.int("repl_backlog_histlen", 0)
+	r.Text("role", "master")
+	r.Int("connected_slaves", 0)
+	r.Text("master_failover_state", "no-failover")
+	r.Text("master_replid", r.srv.runID())
+	r.Text("master_replid2", none)
+	r.Int("master_repl_offset", 0)
+	r.Int("second_repl_offset", -1)
+	r.Int("repl_backlog_active", 0)
+	r.Int("repl_backlog_size", 0)
+	r.Int("repl_backlog_first_byte_offset", 0)
+	r.Int("repl_backlog_histlen", 0)
 }
 
 func (r *infoReport) cpu() {
 	t := processCPU()
-	r.float("used_cpu_sys", t.sys, 6)
-	r.float("used_cpu_user", t.user, 6)
-	r.float("used_cpu_sys_children", t.childSys, 6)
-	r.float("used_cpu_user_children", t.childUser, 6)
+	r.Float("used_cpu_sys", t.sys, 6)
+	r.Float("used_cpu_user", t.user, 6)
+	r.Float("used_cpu_sys_children", t.childSys, 6)
+	r.Float("used_cpu_user_children", t.childUser, 6)
 }
 
 // rondo shows facts that Redis has no fields for.
@@ -175,30 +176,30 @@ func (r *infoReport) rondo() {
 	s := r.srv
 	_, inc := s.node.Identity()
 	t := s.topology()
-	r.text("rondo_version", s.opt.Version)
-	r.text("node_id", t.Self)
-	r.uint("incarnation", uint64(inc))
+	r.Text("rondo_version", s.opt.Version)
+	r.Text("node_id", t.Self)
+	r.Uint("incarnation", uint64(inc))
 	if n, err := strconv.Atoi(s.setting("replicas")); err == nil {
-		r.int("replicas_configured", int64(n))
+		r.Int("replicas_configured", int64(n))
 	}
-	r.int("replicas_effective", int64(t.Replicas))
+	r.Int("replicas_effective", int64(t.Replicas))
 	if d := s.setting("appendfsync", "durability"); d != "" {
-		r.text("durability", d)
+		r.Text("durability", d)
 	}
-	r.int("scattered_commands", s.totals.scattered.Load())
-	r.int("transactions_over_slots", s.totals.splitMulti.Load())
-	r.int("messages_lost", s.hub.exchange.Lost())
-	r.int("acl_access_denied_auth", s.totals.deniedAuth.Load())
-	r.int("acl_access_denied_cmd", s.totals.deniedRun.Load())
-	r.int("command_panics", s.totals.panics.Load())
-	r.int("closed_protocol_error", s.totals.cutProtocol.Load())
-	r.int("closed_query_buffer_limit", s.totals.cutQuery.Load())
-	r.int("closed_slow_request", s.totals.cutSlow.Load())
-	r.int("closed_output_buffer_limit", s.totals.cutOutput.Load())
-	r.int("closed_unread_reply", s.totals.cutUnread.Load())
-	r.int("closed_idle", s.totals.cutIdle.Load())
+	r.Int("scattered_commands", s.totals.scattered.Load())
+	r.Int("transactions_over_slots", s.totals.splitMulti.Load())
+	r.Int("messages_lost", s.hub.exchange.Lost())
+	r.Int("acl_access_denied_auth", s.totals.deniedAuth.Load())
+	r.Int("acl_access_denied_cmd", s.totals.deniedRun.Load())
+	r.Int("command_panics", s.totals.panics.Load())
+	r.Int("closed_protocol_error", s.totals.cutProtocol.Load())
+	r.Int("closed_query_buffer_limit", s.totals.cutQuery.Load())
+	r.Int("closed_slow_request", s.totals.cutSlow.Load())
+	r.Int("closed_output_buffer_limit", s.totals.cutOutput.Load())
+	r.Int("closed_unread_reply", s.totals.cutUnread.Load())
+	r.Int("closed_idle", s.totals.cutIdle.Load())
 	for _, f := range s.engineFigures() {
-		r.text(f.Name, f.Value)
+		r.Text(f.Name, f.Value)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // Levels are the consistency levels for reads and writes. A zero level means that none was chosen here.
@@ -194,33 +195,24 @@ func levelAt(i int) (l cluster.Level) {
 // levelStats counts the operations at one level: the same ones whose latency it counts.
 type levelStats struct {
 	unavailable, timeouts, overloaded atomic.Int64
-	waited                            atomic.Int64
-	latency                           [latencyBuckets]atomic.Int64 // as in commandStats
+	latency                           stats.Histogram
 }
 
 // levelCounters holds the counters of reads and writes by level.
 type levelCounters [2][levelIndexes]levelStats
 
-// add counts n operations. The client of each waited for the time wait.
-func (l *levelStats) add(n, wait int64) {
-	l.waited.Add(n * wait)
-	l.latency[latencyBucket(wait)].Add(n)
-}
-
 func (l *levelStats) reset() {
-	for _, c := range []*atomic.Int64{&l.unavailable, &l.timeouts, &l.overloaded, &l.waited} {
+	for _, c := range []*atomic.Int64{&l.unavailable, &l.timeouts, &l.overloaded} {
 		c.Store(0)
 	}
-	for i := range l.latency {
-		l.latency[i].Store(0)
-	}
+	l.latency.Reset()
 }
 
 // each calls fn for every level that was used.
 func (c *levelCounters) each(fn func(kind string, level cluster.Level, l *levelStats)) {
 	for kind, name := range [2]string{indexRead: "read", indexWrite: "write"} {
 		for i := range c[kind] {
-			if l := &c[kind][i]; l.histogram().total > 0 {
+			if l := &c[kind][i]; l.latency.Snapshot().Total > 0 {
 				fn(name, levelAt(i), l)
 			}
 		}

@@ -33,9 +33,7 @@ func (d *levelDescs) describe(ch chan<- *prometheus.Desc) {
 // collect sends the metrics of the levels that were used.
 func (d *levelDescs) collect(c *levelCounters, ch chan<- prometheus.Metric) {
 	c.each(func(kind string, level cluster.Level, l *levelStats) {
-		var f familyLatency
-		f.addBuckets(&l.latency, &l.waited)
-		ch <- f.metric(d.latency, kind, level.String())
+		ch <- latencyMetric(l.latency.Snapshot(), d.latency, kind, level.String())
 		for _, m := range []struct {
 			desc *prometheus.Desc
 			n    int64

@@ -91,7 +91,7 @@ func TestOrderOfLevels(t *testing.T) {
 			t.Errorf("%s: the node saw %q, want %q", s.words, r.node.last(), s.saw)
 		}
 	}
-	if got := r.srv.levels[indexWrite][levelIndex(levelOf(t, "ANY"))].histogram().total; got != 4 {
+	if got := r.srv.levels[indexWrite][levelIndex(levelOf(t, "ANY"))].latency.Snapshot().Total; got != 4 {
 		t.Errorf("%d writes counted at the rule's level, want 4", got)
 	}
 }

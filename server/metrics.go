@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // frontMetrics reports the server's counters to Prometheus. It reads them when Prometheus asks, so it costs commands nothing.
@@ -107,24 +108,24 @@ func (m *frontMetrics) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector. Commands that were never called are left out.
 func (m *frontMetrics) Collect(ch chan<- prometheus.Metric) {
-	var byFamily [64]familyLatency
+	var byFamily [64]stats.Snapshot
 	for _, e := range m.srv.table.all {
-		calls, rejected := e.stats.calls.Load(), e.stats.rejected.Load()
+		calls, rejected := e.stats.Calls.Load(), e.stats.Rejected.Load()
 		if calls == 0 && rejected == 0 {
 			continue
 		}
 		for _, c := range []struct {
 			desc  *prometheus.Desc
 			value float64
-		}{{m.commands, float64(calls)}, {m.failed, float64(e.stats.failed.Load())}, {m.rejected, float64(rejected)},
-			{m.seconds, float64(e.stats.nanos.Load()) / 1e9}} {
+		}{{m.commands, float64(calls)}, {m.failed, float64(e.stats.Failed.Load())}, {m.rejected, float64(rejected)},
+			{m.seconds, float64(e.stats.Nanos.Load()) / 1e9}} {
 			ch <- prometheus.MustNewConstMetric(c.desc, prometheus.CounterValue, c.value, e.cmd.Name)
 		}
-		byFamily[e.family].add(&e.stats)
+		byFamily[e.family].Merge(&e.stats.Latency)
 	}
 	for i, name := range families() {
-		if byFamily[i].count > 0 {
-			ch <- byFamily[i].metric(m.latency, name)
+		if byFamily[i].Total > 0 {
+			ch <- latencyMetric(byFamily[i], m.latency, name)
 		}
 	}
 	m.levels.collect(&m.srv.levels, ch)
@@ -133,34 +134,16 @@ func (m *frontMetrics) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// familyLatency is the latency of all commands of a family.
-type familyLatency struct {
-	count   uint64
-	sum     float64
-	buckets [latencyBuckets]uint64
-}
-
-func (f *familyLatency) add(c *commandStats) { f.addBuckets(&c.latency, &c.waited) }
-
-func (f *familyLatency) addBuckets(latency *[latencyBuckets]atomic.Int64, waited *atomic.Int64) {
-	for i := range latency {
-		n := uint64(latency[i].Load())
-		f.buckets[i] += n
-		f.count += n
-	}
-	f.sum += float64(waited.Load()) / 1e9
-}
-
-// metric returns the histogram. Buckets below a microsecond and above half a minute are left out.
-func (f *familyLatency) metric(desc *prometheus.Desc, labels ...string) prometheus.Metric {
+// latencyMetric returns a histogram for Prometheus. Buckets below a microsecond and above half a minute are left out.
+func latencyMetric(h stats.Snapshot, desc *prometheus.Desc, labels ...string) prometheus.Metric {
 	const first, last = 10, 35
 	buckets := make(map[float64]uint64, last-first+1)
 	var below uint64
-	for i, n := range f.buckets {
-		below += n
+	for i, n := range h.Counts {
+		below += uint64(n)
 		if i >= first && i <= last {
 			buckets[math.Ldexp(1e-9, i)] = below
 		}
 	}
-	return prometheus.MustNewConstHistogram(desc, f.count, f.sum, buckets, labels...)
+	return prometheus.MustNewConstHistogram(desc, uint64(h.Total), float64(h.Nanos)/1e9, buckets, labels...)
 }

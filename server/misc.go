@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math"
 	"runtime/debug"
 	"time"
 
@@ -16,35 +17,35 @@ func slowlogGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return failure(err)
 	}
 	var rows []resp.Value
-	for _, e := range s.srv.slowlog.newest(n) {
-		rows = append(rows, e.reply())
+	for _, e := range s.srv.slowlog.Newest(n) {
+		rows = append(rows, e.Reply())
 	}
 	return resp.Array(rows...)
 }
 
 func slowlogLen(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Int(int64(s.srv.slowlog.len()))
+	return resp.Int(int64(s.srv.slowlog.Len()))
 }
 
 func slowlogReset(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	s.srv.slowlog.reset()
+	s.srv.slowlog.Reset()
 	return resp.OK()
 }
 
 func latencyLatest(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return s.srv.admin.latency.latest()
+	return s.srv.admin.latency.Latest()
 }
 
 func latencyHistory(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return s.srv.admin.latency.history(string(args[2]))
+	return s.srv.admin.latency.History(string(args[2]))
 }
 
 func latencyReset(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return resp.Int(int64(s.srv.admin.latency.reset(args[2:])))
+	return resp.Int(int64(s.srv.admin.latency.Reset(args[2:])))
 }
 
 func latencyGraph(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	graph, ok := s.srv.admin.latency.graph(string(args[2]), time.Now())
+	graph, ok := s.srv.admin.latency.Graph(string(args[2]), time.Now())
 	if !ok {
 		return resp.Errf("ERR No samples available for event '%s'", args[2])
 	}
@@ -52,7 +53,7 @@ func latencyGraph(s *session, _ *resp.Command, args [][]byte) resp.Value {
 }
 
 func latencyDoctor(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Verbatim(s.srv.admin.latency.report(s.srv.live.Load().LatencyThreshold, time.Now()))
+	return resp.Verbatim(s.srv.admin.latency.Report(s.srv.live.Load().LatencyThreshold, time.Now()))
 }
 
 // latencyHistogram is LATENCY HISTOGRAM. It shows the named commands that were called, or all if none is named. The name of a
@@ -61,8 +62,8 @@ func latencyHistogram(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	names, all := args[2:], s.srv.table.all
 	var kvs []resp.Value
 	add := func(e *entry) {
-		if h := e.stats.histogram(); h.total > 0 {
-			kvs = append(kvs, resp.BulkString(e.cmd.Name), h.reply())
+		if h := e.stats.Latency.Snapshot(); h.Total > 0 {
+			kvs = append(kvs, resp.BulkString(e.cmd.Name), h.Reply())
 		}
 	}
 	for _, e := range all {
@@ -154,4 +155,16 @@ func roleCommand(*session, *resp.Command, [][]byte) resp.Value {
 // lastsaveCommand returns the time of the start, like a Redis that has never taken a snapshot. Rondo takes none.
 func lastsaveCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	return resp.Int(s.srv.start.Unix())
+}
+
+// slowlogCount reads the count of SLOWLOG GET.
+func slowlogCount(args [][]byte) (int, error) {
+	if len(args) < 3 {
+		return 10, nil
+	}
+	n, ok := resp.ParseInt(args[2])
+	if !ok || n < -1 {
+		return 0, resp.ErrCountMinusOne
+	}
+	return int(min(n, math.MaxInt32)), nil // more than the log ever keeps
 }

@@ -326,10 +326,10 @@ func (s *session) account(took int64) {
 			}
 		}
 		if e != nil { // nil for commands that were refused or queued
-			e.stats.add(n, failed, each*n, took)
+			e.stats.Add(n, failed, each*n, took)
 			commands += n
 			if level != 0 {
-				s.srv.levels[p.steps[i-1].kind()][level].add(n, took)
+				s.srv.levels[p.steps[i-1].kind()][level].latency.Add(n, took)
 			}
 		}
 	}

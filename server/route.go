@@ -61,7 +61,7 @@ func (s *session) moved(t *step, slot object.Slot) bool {
 // redirected answers a step with MOVED. The command does not run.
 func (s *session) redirected(t *step, to resp.Error) {
 	s.srv.totals.moved.Add(1)
-	t.e.stats.rejected.Add(1)
+	t.e.stats.Rejected.Add(1)
 	t.e, t.reply = nil, to.Value()
 }
 

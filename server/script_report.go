@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // The client's node counts and shows the commands of a script once the script is done, wherever and however often it was evaluated.
@@ -17,9 +18,9 @@ func (s *Server) countCalls(r *command.Report) {
 	var calls int64
 	for _, c := range r.Commands {
 		if e := s.table.named[c.Name]; e != nil {
-			e.stats.calls.Add(c.Calls)
-			addAny(&e.stats.failed, c.Failed)
-			addAny(&e.stats.rejected, c.Rejected)
+			e.stats.Calls.Add(c.Calls)
+			addAny(&e.stats.Failed, c.Failed)
+			addAny(&e.stats.Rejected, c.Rejected)
 		}
 		calls += c.Calls
 	}
@@ -29,7 +30,7 @@ func (s *Server) countCalls(r *command.Report) {
 	for _, e := range r.Errors {
 		if e.Count > 0 {
 			s.totals.errors.Add(e.Count)
-			s.admin.errors.addCode(errorCode(e.Code+" "), e.Count)
+			s.admin.errors.AddCode(stats.ErrorCode(e.Code+" "), e.Count)
 		}
 	}
 }

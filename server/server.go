@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // Server serves the clients of one node. Make one with New, then call Start; Shutdown ends it.
@@ -46,7 +47,7 @@ type Server struct {
 	walks        chan struct{} // a place for each walk that gathers names
 	waiting      atomic.Int64  // bytes of commands that wait for other nodes
 	pause        pauseGate
-	slowlog      slowlog
+	slowlog      stats.Slowlog
 	monitors     monitorHub
 	hub          *hub
 	events       *KeyEvents
@@ -129,7 +130,7 @@ func (s *Server) apply(n Settings) {
 		s.opt.Scripts.SetLimits(n.Scripts)
 	}
 	s.node.SetBound(n.Bound)
-	s.slowlog.configure(n.SlowlogSlowerThan, n.SlowlogMaxLen)
+	s.slowlog.Configure(n.SlowlogSlowerThan, n.SlowlogMaxLen)
 	// Readers that wait must compute their deadlines again.
 	s.sessions.each(func(c *session) { c.wire.poke() })
 }

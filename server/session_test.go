@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 func TestBasics(t *testing.T) {
@@ -278,14 +279,14 @@ func TestCommandStats(t *testing.T) {
 	c.next(`"v"`)
 	c.want("-ERR value is not an integer or out of range", "INCR", "k")
 	c.want("-ERR wrong number of arguments for 'get' command", "GET")
-	find := func(name string) *commandStats { return &r.srv.table.find([]byte(name)).stats }
-	if n := find("get").calls.Load(); n != 2 {
+	find := func(name string) *stats.Command { return &r.srv.table.find([]byte(name)).stats }
+	if n := find("get").Calls.Load(); n != 2 {
 		t.Errorf("get: %d calls, want 2", n)
 	}
-	if n := find("GET").rejected.Load(); n != 1 {
+	if n := find("GET").Rejected.Load(); n != 1 {
 		t.Errorf("get: %d rejected, want 1", n)
 	}
-	if n := find("Incr").failed.Load(); n != 1 {
+	if n := find("Incr").Failed.Load(); n != 1 {
 		t.Errorf("incr: %d failed, want 1", n)
 	}
 	if n := r.srv.totals.commands.Load(); n != 4 {

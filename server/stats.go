@@ -1,53 +1,13 @@
 package server
 
 import (
-	"math/bits"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/stats"
 )
-
-// latencyBuckets is the number of buckets. Each covers a power of two of nanoseconds, up to 2^37, which is over two minutes.
-const latencyBuckets = 38
-
-// commandStats counts one command. All connections share the counters, so a batch adds equal commands in a row together. With 16
-// commands in a pipeline that costs a few nanoseconds each.
-type commandStats struct {
-	calls    atomic.Int64
-	failed   atomic.Int64 // ran and replied with an error
-	rejected atomic.Int64 // refused before it ran
-	nanos    atomic.Int64
-	waited   atomic.Int64 // sum of the times counted in latency
-	// latency counts commands by how long their client waited for them inside the server. Bucket i holds times below 2^i ns. The
-	// commands of a pipeline share one time: from the read that brought them until their replies may be written.
-	latency [latencyBuckets]atomic.Int64
-}
-
-// add counts n calls. Together they took nanos, and the client of each waited for the time wait.
-func (c *commandStats) add(n, failed, nanos, wait int64) {
-	c.calls.Add(n)
-	c.nanos.Add(nanos)
-	c.waited.Add(n * wait)
-	if failed != 0 {
-		c.failed.Add(failed)
-	}
-	c.latency[latencyBucket(wait)].Add(n)
-}
-
-// latencyBucket returns the bucket of a duration in nanoseconds.
-func latencyBucket(wait int64) int { return min(bits.Len64(uint64(max(wait, 0))), latencyBuckets-1) }
-
-func (c *commandStats) reset() {
-	c.calls.Store(0)
-	c.failed.Store(0)
-	c.rejected.Store(0)
-	c.nanos.Store(0)
-	c.waited.Store(0)
-	for i := range c.latency {
-		c.latency[i].Store(0)
-	}
-}
 
 // totals are the figures of INFO stats that belong to no single command.
 type totals struct {
@@ -134,4 +94,31 @@ func familyOf(c *resp.Command) int {
 		return i
 	}
 	return len(all) - 1
+}
+
+// rateInterval is how often the per-second figures of INFO are updated.
+const rateInterval = time.Second
+
+// sampleRates updates the figures until the server closes.
+func (s *Server) sampleRates() {
+	s.memory() // records the memory at the start
+	tick := time.NewTicker(rateInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-s.closed:
+			return
+		case <-tick.C:
+			in, out := s.netBytes()
+			s.admin.rates.Sample(s.nanos(), stats.Totals{Commands: s.totals.commands.Load(), BytesIn: in, BytesOut: out})
+			s.memory()                      // records the peak
+			_ = s.admin.ttls.sample(s.node) // the sweeper reports unreadable rows
+		}
+	}
+}
+
+// countError counts an error reply.
+func (s *Server) countError(text string) {
+	s.totals.errors.Add(1)
+	s.admin.errors.Add(text)
 }

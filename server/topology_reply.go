@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // spellings are the encoded replies that show a topology. Many clients ask for them at once when something has changed, so each
@@ -134,18 +135,18 @@ func (r SlotRun) String() string {
 // infoText is CLUSTER INFO. The state is always ok, since some levels are served as long as a node answers, and clients take any
 // other state for a cluster that refuses everything. Slots without a living replica are counted.
 func (t *Topology) infoText() string {
-	var w infoWriter
-	w.text("cluster_state", "ok")
-	w.int("cluster_slots_assigned", object.SlotCount)
-	w.int("cluster_slots_ok", int64(t.served))
-	w.int("cluster_slots_pfail", 0)
-	w.int("cluster_slots_fail", int64(object.SlotCount-t.served))
-	w.int("cluster_known_nodes", int64(len(t.Members)))
-	w.int("cluster_size", int64(len(t.primaries())))
-	w.uint("cluster_current_epoch", t.Epoch)
-	w.uint("cluster_my_epoch", t.Epoch)
-	w.int("cluster_stats_messages_sent", 0)
-	w.int("cluster_stats_messages_received", 0)
-	w.int("total_cluster_links_buffer_limit_exceeded", 0)
+	var w stats.InfoWriter
+	w.Text("cluster_state", "ok")
+	w.Int("cluster_slots_assigned", object.SlotCount)
+	w.Int("cluster_slots_ok", int64(t.served))
+	w.Int("cluster_slots_pfail", 0)
+	w.Int("cluster_slots_fail", int64(object.SlotCount-t.served))
+	w.Int("cluster_known_nodes", int64(len(t.Members)))
+	w.Int("cluster_size", int64(len(t.primaries())))
+	w.Uint("cluster_current_epoch", t.Epoch)
+	w.Uint("cluster_my_epoch", t.Epoch)
+	w.Int("cluster_stats_messages_sent", 0)
+	w.Int("cluster_stats_messages_received", 0)
+	w.Int("total_cluster_links_buffer_limit_exceeded", 0)
 	return w.String()
 }

@@ -206,7 +206,7 @@ func (s *session) runNow(op command.Op, body bodyAppender, slot object.Slot) res
 		s.runJoint(t)
 	}
 	s.checkPanic(t)
-	s.srv.levels[indexRead][t.level].add(1, s.srv.nanos()-s.pipe.since)
+	s.srv.levels[indexRead][t.level].latency.Add(1, s.srv.nanos()-s.pipe.since)
 	if t.call.Err != nil {
 		reply, _ := s.failed(t.call.Err, indexRead, t.level)
 		return reply

@@ -58,7 +58,8 @@ func Rondo() Rules {
 
 			"server/command": {"resp", "engine/object"},
 			"server/script":  {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "engine/object"},
-			"server":         {"server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
+			"server/stats":   {"resp"},
+			"server":         {"server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},

@@ -1,4 +1,4 @@
-package server
+package stats
 
 import (
 	"maps"
@@ -13,20 +13,21 @@ const (
 	maxErrorCodeLen = 31
 )
 
-// errorStats counts error replies by their code, the first word.
-type errorStats struct {
+// Errors counts error replies by their code, the first word.
+type Errors struct {
 	mu     sync.Mutex
 	counts map[string]int64
 }
 
-type errorCount struct {
-	code  string
-	count int64
+// ErrorCount is the number of error replies with one code.
+type ErrorCount struct {
+	Code  string
+	Count int64
 }
 
-// errorCode returns the code of an error reply, in a form that can be part of a field's name in INFO. As in Redis, a text that does not begin
+// ErrorCode returns the code of an error reply, in a form that can be part of a field's name in INFO. As in Redis, a text that does not begin
 // with a short word and a space counts as ERR. A line break counts as a space, which is what the client gets for it.
-func errorCode(text string) string {
+func ErrorCode(text string) string {
 	end := strings.IndexAny(text[:min(len(text), maxErrorCodeLen+1)], " \r\n")
 	if end <= 0 {
 		return "ERR"
@@ -39,11 +40,11 @@ func errorCode(text string) string {
 	}, text[:end])
 }
 
-// add counts an error reply by its text.
-func (e *errorStats) add(text string) { e.addCode(errorCode(text), 1) }
+// Add counts an error reply by its text.
+func (e *Errors) Add(text string) { e.AddCode(ErrorCode(text), 1) }
 
-// addCode counts error replies by their code.
-func (e *errorStats) addCode(code string, count int64) {
+// AddCode counts error replies by their code.
+func (e *Errors) AddCode(code string, count int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if n, known := e.counts[code]; known {
@@ -58,18 +59,19 @@ func (e *errorStats) addCode(code string, count int64) {
 	}
 }
 
-// all returns the counts, sorted by code.
-func (e *errorStats) all() []errorCount {
+// All returns the counts, sorted by code.
+func (e *Errors) All() []ErrorCount {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var out []errorCount
+	var out []ErrorCount
 	for _, code := range slices.Sorted(maps.Keys(e.counts)) {
-		out = append(out, errorCount{code, e.counts[code]})
+		out = append(out, ErrorCount{code, e.counts[code]})
 	}
 	return out
 }
 
-func (e *errorStats) reset() {
+// Reset clears the counts.
+func (e *Errors) Reset() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	clear(e.counts)

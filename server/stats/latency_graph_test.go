@@ -1,4 +1,4 @@
-package server
+package stats
 
 import (
 	"strings"
@@ -25,22 +25,22 @@ command - high 0 ms, low 0 ms (highest since the last reset: 0 ms)
 0s ago  0 ms |
 `},
 	} {
-		if got := "\n" + c.series.graph(eventCommand, start); got != c.want {
+		if got := "\n" + c.series.graph(EventCommand, start); got != c.want {
 			t.Errorf("%s:%swant%s", name, got, c.want)
 		}
 	}
 }
 
 func TestLatencyGraphOfFullSeries(t *testing.T) {
-	var m latencyMonitor
+	var m LatencyMonitor
 	start := time.Unix(1797571267, 0)
-	if _, ok := m.graph(eventCommand, start); ok {
+	if _, ok := m.Graph(EventCommand, start); ok {
 		t.Error("a graph without samples")
 	}
 	for i := range 2 * latencySamples {
-		m.add(eventCommand, start.Add(time.Duration(i)*time.Hour), time.Duration(i)*time.Second)
+		m.Add(EventCommand, start.Add(time.Duration(i)*time.Hour), time.Duration(i)*time.Second)
 	}
-	graph, _ := m.graph(eventCommand, start.AddDate(1, 0, 0))
+	graph, _ := m.Graph(EventCommand, start.AddDate(1, 0, 0))
 	if n := strings.Count(graph, "\n"); n != 1+latencySamples {
 		t.Errorf("%d lines, want a header and %d samples", n, latencySamples)
 	}

@@ -1,4 +1,4 @@
-package server
+package stats
 
 import (
 	"fmt"
@@ -10,8 +10,8 @@ import (
 // graphWidth is the length of the longest bar of LATENCY GRAPH. With its labels, a line fits in 80 columns.
 const graphWidth = 50
 
-// graph is LATENCY GRAPH. It returns false if the event has no samples.
-func (m *latencyMonitor) graph(event string, now time.Time) (string, bool) {
+// Graph is LATENCY GRAPH. It returns false if the event has no samples.
+func (m *LatencyMonitor) Graph(event string, now time.Time) (string, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.events[event]

@@ -1,8 +1,7 @@
-package server
+package stats
 
 import (
 	"fmt"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,35 +15,34 @@ const (
 	slowlogMaxBytes = 128
 )
 
-// slowEntry is a command that took long.
-type slowEntry struct {
-	id       int64
-	when     time.Time
-	duration time.Duration
-	args     []resp.Value
-	addr     string
-	name     string
+// SlowEntry is a command that took long.
+type SlowEntry struct {
+	id         int64
+	args       []resp.Value
+	When       time.Time
+	Duration   time.Duration
+	Addr, Name string // of the client
 }
 
-// slowlog keeps the last slow commands. A fast command costs one atomic load.
-type slowlog struct {
+// Slowlog keeps the last slow commands. A fast command costs one atomic load.
+type Slowlog struct {
 	threshold atomic.Int64 // nanoseconds; negative: off
 	limit     atomic.Int64
 
 	mu      sync.Mutex
-	entries []slowEntry // a circular buffer
+	entries []SlowEntry // a circular buffer
 	next    int         // the index for the next entry
 	lastID  int64
 }
 
-// slow reports whether a command that took d belongs in the log.
-func (l *slowlog) slow(d time.Duration) bool {
+// Slow reports whether a command that took d belongs in the log.
+func (l *Slowlog) Slow(d time.Duration) bool {
 	t := l.threshold.Load()
 	return t >= 0 && int64(d) >= t
 }
 
-// configure sets new limits, and keeps the newest entries.
-func (l *slowlog) configure(slowerThan time.Duration, maxLen int) {
+// Configure sets new limits, and keeps the newest entries.
+func (l *Slowlog) Configure(slowerThan time.Duration, maxLen int) {
 	l.threshold.Store(int64(slowerThan))
 	l.limit.Store(int64(maxLen))
 	l.mu.Lock()
@@ -54,9 +52,9 @@ func (l *slowlog) configure(slowerThan time.Duration, maxLen int) {
 	}
 }
 
-// add logs a command. It copies the parts of the arguments that it keeps, so that the log does not hold large values in memory.
+// Add logs a command. It copies the parts of the arguments that it keeps, so that the log does not hold large values in memory.
 // REQUIRES: args are redacted.
-func (l *slowlog) add(e slowEntry, args [][]byte) {
+func (l *Slowlog) Add(e SlowEntry, args [][]byte) {
 	e.args = trimArgs(args)
 	limit := int(l.limit.Load())
 	l.mu.Lock()
@@ -78,9 +76,9 @@ func (l *slowlog) add(e slowEntry, args [][]byte) {
 }
 
 // newestLocked returns at most n entries, newest first.
-func (l *slowlog) newestLocked(n int) []slowEntry {
+func (l *Slowlog) newestLocked(n int) []SlowEntry {
 	n = min(n, len(l.entries))
-	out := make([]slowEntry, 0, n)
+	out := make([]SlowEntry, 0, n)
 	for i := range n {
 		at := l.next - 1 - i
 		if at < 0 {
@@ -92,15 +90,16 @@ func (l *slowlog) newestLocked(n int) []slowEntry {
 }
 
 // setRingLocked replaces all entries. They are given newest first.
-func (l *slowlog) setRingLocked(newest []slowEntry) {
-	ring := make([]slowEntry, 0, len(newest)+1)
+func (l *Slowlog) setRingLocked(newest []SlowEntry) {
+	ring := make([]SlowEntry, 0, len(newest)+1)
 	for i := len(newest) - 1; i >= 0; i-- {
 		ring = append(ring, newest[i])
 	}
 	l.entries, l.next = ring, 0
 }
 
-func (l *slowlog) newest(n int) []slowEntry {
+// Newest returns at most n entries, newest first; all of them if n is negative.
+func (l *Slowlog) Newest(n int) []SlowEntry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if n < 0 {
@@ -109,23 +108,25 @@ func (l *slowlog) newest(n int) []slowEntry {
 	return l.newestLocked(n)
 }
 
-func (l *slowlog) len() int {
+// Len returns the number of entries.
+func (l *Slowlog) Len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.entries)
 }
 
-func (l *slowlog) reset() {
+// Reset removes all entries.
+func (l *Slowlog) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.entries, l.next = nil, 0
 }
 
-// reply is the entry as SLOWLOG GET shows it.
-func (e *slowEntry) reply() resp.Value {
+// Reply is the entry as SLOWLOG GET shows it.
+func (e *SlowEntry) Reply() resp.Value {
 	return resp.Array(
-		resp.Int(e.id), resp.Int(e.when.Unix()), resp.Int(e.duration.Microseconds()),
-		resp.Array(e.args...), resp.BulkString(e.addr), resp.BulkString(e.name),
+		resp.Int(e.id), resp.Int(e.When.Unix()), resp.Int(e.Duration.Microseconds()),
+		resp.Array(e.args...), resp.BulkString(e.Addr), resp.BulkString(e.Name),
 	)
 }
 
@@ -147,37 +148,4 @@ func trimArgs(args [][]byte) []resp.Value {
 		out = append(out, resp.BulkString(fmt.Sprintf("... (%d more arguments)", len(args)-n)))
 	}
 	return out
-}
-
-// slowlogCount reads the count of SLOWLOG GET.
-func slowlogCount(args [][]byte) (int, error) {
-	if len(args) < 3 {
-		return 10, nil
-	}
-	n, ok := resp.ParseInt(args[2])
-	if !ok || n < -1 {
-		return 0, resp.ErrCountMinusOne
-	}
-	return int(min(n, math.MaxInt32)), nil // more than the log ever keeps
-}
-
-// observeQueue reports the commands of an EXEC to SLOWLOG and LATENCY, as observeSlow does for a chunk, since only their total
-// time is known. As in Redis EXEC itself is not logged.
-func (s *session) observeQueue(queue []queued, took int64) {
-	limit := s.srv.observeFrom.Load()
-	if limit < 0 || took < limit || len(queue) == 0 {
-		return
-	}
-	each := took / int64(len(queue))
-	longest := queue[0]
-	for _, q := range queue {
-		if each >= limit {
-			s.observe(q.e.cmd, q.args, time.Duration(each))
-		} else if len(q.args) > len(longest.args) {
-			longest = q
-		}
-	}
-	if each < limit {
-		s.observe(longest.e.cmd, longest.args, time.Duration(took))
-	}
 }

@@ -1,4 +1,4 @@
-package server
+package stats
 
 import (
 	"fmt"
@@ -12,21 +12,21 @@ import (
 // The circular buffer behaves like a list to which new entries are added at the front.
 func TestSlowlogIsAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var log slowlog
+		var log Slowlog
 		limit := rapid.IntRange(0, 6).Draw(t, "limit")
-		log.configure(0, limit)
+		log.Configure(0, limit)
 		var twin []int64 // ids, newest first
 		next := int64(0)
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			switch rapid.IntRange(0, 9).Draw(t, "step") {
 			case 0:
 				limit = rapid.IntRange(0, 6).Draw(t, "limit")
-				log.configure(0, limit)
+				log.Configure(0, limit)
 			case 1:
-				log.reset()
+				log.Reset()
 				twin = nil
 			default:
-				log.add(slowEntry{}, nil)
+				log.Add(SlowEntry{}, nil)
 				twin = append([]int64{next}, twin...)
 				next++
 			}
@@ -37,11 +37,11 @@ func TestSlowlogIsAList(t *testing.T) {
 				want = twin[:min(n, len(twin))]
 			}
 			var got []int64
-			for _, e := range log.newest(n) {
+			for _, e := range log.Newest(n) {
 				got = append(got, e.id)
 			}
-			if fmt.Sprint(got) != fmt.Sprint(append([]int64(nil), want...)) || log.len() != len(twin) {
-				t.Fatalf("newest(%d) = %v of %d, want %v of %d", n, got, log.len(), want, len(twin))
+			if fmt.Sprint(got) != fmt.Sprint(append([]int64(nil), want...)) || log.Len() != len(twin) {
+				t.Fatalf("newest(%d) = %v of %d, want %v of %d", n, got, log.Len(), want, len(twin))
 			}
 		}
 	})
@@ -57,9 +57,9 @@ func TestSlowlogThreshold(t *testing.T) {
 		{time.Millisecond, time.Millisecond - 1, false},
 		{time.Millisecond, time.Millisecond, true},
 	} {
-		var log slowlog
-		log.configure(c.threshold, 1)
-		if got := log.slow(c.took); got != c.want {
+		var log Slowlog
+		log.Configure(c.threshold, 1)
+		if got := log.Slow(c.took); got != c.want {
 			t.Errorf("threshold %v, took %v: %v", c.threshold, c.took, got)
 		}
 	}
@@ -79,21 +79,5 @@ func TestSlowlogTrimsArguments(t *testing.T) {
 	}
 	if got := trimArgs(args[:32]); len(got) != 32 || got[31].Str != "" {
 		t.Errorf("32 arguments became %d, the last %q", len(got), got[len(got)-1].Str)
-	}
-}
-
-func TestSlowlogCount(t *testing.T) {
-	for _, c := range []struct {
-		arg  string
-		want int
-		ok   bool
-	}{{"0", 0, true}, {"-1", -1, true}, {"5", 5, true}, {"-2", 0, false}, {"x", 0, false}, {"9223372036854775807", 1<<31 - 1, true}, {"9223372036854775808", 0, false}} {
-		n, err := slowlogCount(words("slowlog", "get", c.arg))
-		if n != c.want || (err == nil) != c.ok {
-			t.Errorf("%s: %d, %v", c.arg, n, err)
-		}
-	}
-	if n, err := slowlogCount(words("slowlog", "get")); n != 10 || err != nil {
-		t.Errorf("without a count: %d, %v", n, err)
 	}
 }
