@@ -59,7 +59,10 @@ type stepMeter struct {
 }
 
 // applyLocked stores a batch of the step, and counts it.
-func (p *partition) applyLocked(ws []object.Write) (object.Commit, error) {
+func (p *partition) applyLocked(ws []object.Write, purge bool) (object.Commit, error) {
+	if purge {
+		return p.node.store.ApplyFreeing(ws)
+	}
 	if !p.meter.on {
 		return p.node.store.Apply(ws)
 	}

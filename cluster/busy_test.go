@@ -99,7 +99,7 @@ func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
 		defer close(store.room)
 		go func() { // without the mutex, which would stop the test's clock
 			waiting := partition{node: n, meter: stepMeter{on: true}}
-			if _, err := waiting.applyLocked(nil); err != nil {
+			if _, err := waiting.applyLocked(nil, false); err != nil {
 				t.Error(err)
 			}
 		}()

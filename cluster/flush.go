@@ -8,6 +8,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
+var errSeveral = errors.New("cluster: the ring has several members now")
+
 // Flush clears a database, or all of them with db -1, at one instant. It holds every partition's mutex while one batch writes the
 // new tombstone of each partition's database. All rows of the database are dead from then on. Rows that the batch does not drop
 // are removed in the background.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
 )
 
@@ -18,6 +19,8 @@ const (
 	maxRounds = 128
 	// roundsTogether: so many partitions are looked at each time.
 	roundsTogether = 16
+	// purgeInterval is how often a standalone node looks for the rows of flushed databases.
+	purgeInterval = time.Second
 )
 
 // mender brings replicas level and lets them forget what is dead: it begins the rounds of the partitions whose primary this node is, each once an
@@ -78,6 +81,7 @@ type rota struct {
 	due     time.Time   // when
 	begun   []time.Time // by partition: its last round
 	running []int
+	purged  time.Time // when a standalone node has last looked for flushed rows
 }
 
 // mend is the mender's goroutine.
@@ -95,11 +99,6 @@ func (n *Node) mend(ctx context.Context) {
 			return
 		case <-n.mender.wake:
 		case <-t.C:
-		}
-		if n.alone.Load() {
-			n.mender.cancel() // the ring may have shrunk while repairs were waiting
-			t.Reset(time.Second)
-			continue
 		}
 		began := time.Now()
 		rest := n.beginRounds(&r, began)
@@ -147,7 +146,7 @@ func (n *Node) mendSome(ctx context.Context) (busy bool, bytes uint64) {
 		p.mu.Lock()
 		s := p.core.Transfer()
 		switch {
-		case !p.core.Mends():
+		case !p.core.Mends() || p.alone && s.Role != dynamo.TransferForget: // there is no other replica to copy from
 			p.mends = false
 			m.mu.Lock()
 			m.active = slices.DeleteFunc(m.active, func(a int) bool { return a == i })
@@ -200,6 +199,16 @@ func (n *Node) beginRounds(r *rota, now time.Time) time.Duration {
 		return !p.core.Round()
 	})
 	m := &n.mender
+	if n.alone.Load() { // it needs no round to purge
+		m.cancel() // the ring may have shrunk while repairs were waiting
+		if now.Sub(r.purged) >= purgeInterval {
+			r.purged = now
+			for i := range n.partitions {
+				n.partitions[i].beginPurge()
+			}
+		}
+		return purgeInterval
+	}
 	m.mu.Lock()
 	m.begun = slices.DeleteFunc(m.begun, func(i int) bool { return !slices.Contains(r.running, i) })
 	m.mu.Unlock()
@@ -229,7 +238,7 @@ func (n *Node) beginRounds(r *rota, now time.Time) time.Duration {
 			n.beginRound(r, i, now)
 		}
 		if n.cached {
-			n.forgetCached(i)
+			n.partitions[i].beginPurge()
 		}
 	}
 	if r.due.Before(now) {
@@ -238,18 +247,18 @@ func (n *Node) beginRounds(r *rota, now time.Time) time.Duration {
 	return max(r.due.Sub(now), time.Millisecond)
 }
 
-// forgetCached removes what is dead of a cache's keys, where that waits for members that are away.
-func (n *Node) forgetCached(i int) {
-	p := &n.partitions[i]
+// beginPurge begins a purge that needs no round, if one is due.
+func (p *partition) beginPurge() {
 	if p.unreadable != nil {
 		return
 	}
 	p.mu.Lock()
-	p.present = n.clock.Physical()
-	p.core.ForgetCached()
-	batches := p.readyLocked(n.Time(), nil)
+	p.present = p.node.clock.Physical()
+	p.core.BeginPurge()
+	batches := p.readyLocked(p.node.Time(), nil)
+	p.scheduleRepairLocked()
 	p.mu.Unlock()
-	n.settle(batches, "dead keys of a cache are not removed")
+	p.node.settle(batches, "dead rows are not purged")
 }
 
 func (n *Node) beginRound(r *rota, i int, at time.Time) {

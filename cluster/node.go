@@ -216,7 +216,6 @@ func NewNode(o Options) (*Node, error) {
 		n.run(func() { n.settles(ctx, &n.commitWaiters[i]) })
 	}
 	n.run(func() { n.sweep(ctx) })
-	n.run(func() { n.clean(ctx) })
 	n.run(func() { n.ticks(ctx) })
 	n.run(func() { n.move(ctx) })
 	n.run(func() { n.mend(ctx) })

@@ -181,13 +181,15 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 	for {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
-			commit, err := p.applyLocked(r.Writes)
+			commit, err := p.applyLocked(r.Writes, r.Purge)
 			if err != nil {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()
 			} else {
 				batches = append(batches, stored{p, commit, r.Batch})
-				p.node.tellRows(r.Writes, r.Stored)
+				if !r.Purge {
+					p.node.tellRows(r.Writes, r.Stored)
+				}
 				p.countLocked(r.Counts)
 				p.countClearsLocked(r.Clears)
 				if len(r.Hints) > 0 { // number is in a line that the usual write does not touch
@@ -209,15 +211,20 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 	if !p.alone {
 		p.setTimerLocked()
 		p.regainLocked()
-		if !p.mends && p.core.Mends() {
-			p.mends = true
-			p.node.mender.add(p.number)
-		}
+		p.scheduleRepairLocked()
 	}
 	if p.moving {
 		p.node.mover.poke()
 	}
 	return batches
+}
+
+// scheduleRepairLocked hands the partition to the mender if its core has rows to copy or to purge.
+func (p *partition) scheduleRepairLocked() {
+	if !p.mends && p.core.Mends() {
+		p.mends = true
+		p.node.mender.add(p.number)
+	}
 }
 
 // tellLocked tells operations that they are stored, sends the messages of a step, wakes the calls that it has finished, and reports its events.

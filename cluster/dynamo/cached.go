@@ -28,15 +28,6 @@ func (p *Partition) around(used object.HLC) (more, less object.HLC) {
 	return p.windowAt(used.Millis() + 1 + window), p.windowAt(used.Millis() + 1 - window)
 }
 
-// ForgetCached is the step that begins to remove what is dead of the cache's keys, while deletion rounds are held up.
-func (p *Partition) ForgetCached() {
-	p.beginStep()
-	late := p.windowAt(p.host.Now().Millis() - 2*int64(p.opts.Limits.CacheGrace/Millisecond))
-	if p.opts.Lifetime != nil && p.self >= 0 && !p.alone && p.transfer == nil && p.forgotten() < late {
-		p.transfer = &transfer{role: TransferForget}
-	}
-}
-
 // limit gives the keys that the operation has written an expiry, where they need one and have none.
 func (x *Execution) limit(keys []object.KeyRef, lifetime func([]byte) int64, stamp object.Stamp) {
 	for i := range keys {

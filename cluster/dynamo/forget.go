@@ -7,24 +7,67 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// forgetSome removes some of what a round has let go: keys of which nothing is alive, and the tombstones of elements.
-func (p *Partition) forgetSome(now Time, t *transfer) {
+// BeginPurge is the step that begins a purge without a round, if one is due. A standalone node purges the rows of flushed databases. In a cluster
+// the dead keys of a cache are purged while rounds are held up. Move does the work.
+func (p *Partition) BeginPurge() {
+	p.beginStep()
+	if p.transfer != nil || p.self < 0 {
+		return
+	}
+	late := p.windowAt(p.host.Now().Millis() - 2*int64(p.opts.Limits.CacheGrace/Millisecond))
+	switch {
+	case p.alone && p.leftover != 0:
+		p.transfer = &transfer{role: TransferForget, flushes: &flushes{p.leftover, p.tombstones}}
+	case !p.alone && p.opts.Lifetime != nil && p.forgotten() < late:
+		p.transfer = &transfer{role: TransferForget}
+	}
+}
+
+// flushes are the flushed databases to which a purge is limited, with their tombstones at its beginning.
+type flushes struct {
+	dbs        object.DBSet
+	tombstones [object.DBCount]object.Stamp
+}
+
+// skip returns where a purge continues if it does not cover a row; else nil.
+func (f *flushes) skip(k *object.RowKey) []byte {
+	if f == nil || f.dbs.Has(k.Ref.DB) {
+		return nil
+	}
+	for db := range f.dbs.All() {
+		if db > k.Ref.DB {
+			return object.AppendDatabaseKey(nil, k.Slot, db)
+		}
+	}
+	return object.AppendSlotKey(nil, uint16(k.Slot)+1)
+}
+
+// forgetSome purges the next rows: keys of which nothing is alive, and the tombstones of elements.
+func (p *Partition) forgetSome(t *transfer) {
 	lo, hi := p.bounds()
 	if t.next != nil {
 		lo = t.next
 	}
 	rows, size := 0, 0
-	t.next = nil
+	t.next, p.step.purge = nil, true
 	s := sweep{leftovers: leftovers{p: p}}
 	var bad error
 	err := p.host.Scan(lo, hi, func(key, row []byte) bool {
+		key = bytes.Clone(key)
 		if rows == stepRows || size >= stepBytes {
-			t.next = bytes.Clone(key)
+			t.next = key
 			return false
 		}
 		rows++
 		size += len(key) + len(row)
-		bad = s.forget(bytes.Clone(key), row)
+		var k object.RowKey
+		if k, bad = object.ParseRowKey(key); bad != nil || k.Database {
+			return bad == nil
+		}
+		if t.next = t.flushes.skip(&k); t.next != nil {
+			return false
+		}
+		bad = s.forget(key, &k, row)
 		return bad == nil
 	})
 	if err == nil {
@@ -33,12 +76,27 @@ func (p *Partition) forgetSome(now Time, t *transfer) {
 	if err != nil {
 		p.unmerge()
 		p.event(Event{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
-		p.transfer = nil // the next round tries again
+		p.transfer = nil // the next purge tries again
 		return
 	}
-	if t.next == nil {
-		p.transfer = nil
+	if t.next != nil {
+		return
 	}
+	if p.transfer = nil; t.flushes == nil {
+		return
+	}
+	for db := range t.flushes.dbs.All() {
+		if p.tombstones[db] == t.flushes.tombstones[db] { // else it was flushed again meanwhile
+			p.putPurged(db, p.tombstones[db])
+		}
+	}
+}
+
+// putPurged stores the tombstone of a database that has no rows left which the tombstone covers.
+func (p *Partition) putPurged(db uint8, tombstone object.Stamp) {
+	row := object.DatabaseRow{Tombstone: tombstone}
+	p.SetDatabaseRow(db, row)
+	p.put(p.appendDatabaseKey(nil, db), row.AppendRow(nil))
 }
 
 // sweep is a walk over rows that removes what may go.
@@ -47,16 +105,12 @@ type sweep struct {
 	dropped []byte // the key whose elements all go in this batch
 }
 
-func (s *sweep) forget(key, row []byte) error {
-	k, err := object.ParseRowKey(key)
-	switch {
-	case err != nil || k.Database:
-		return err
-	case len(k.Sub) == 0:
-		return s.forgetKey(key, &k, row)
+func (s *sweep) forget(key []byte, k *object.RowKey, row []byte) error {
+	if len(k.Sub) == 0 {
+		return s.forgetKey(key, k, row)
 	}
 	p, owner := s.p, key[:len(key)-len(k.Sub)]
-	if bytes.Equal(owner, s.dropped) {
+	if bytes.Equal(owner, s.dropped) || p.alone { // a standalone node removes dead elements when it writes their key
 		return nil
 	}
 	if err := s.pass(owner, p.tombstones[k.Ref.DB]); err != nil {
@@ -90,6 +144,9 @@ func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
 			return err
 		}
 	}
+	if p.alone {
+		k.Forgotten = p.host.Now() // no other replica can bring anything back
+	}
 	left := k.Row.Left(k.Database, k.Forgotten)
 	switch {
 	case left.IsZero() && !k.Row.HasElements:
@@ -109,7 +166,7 @@ func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
 // forgetElements removes what may go of a key's elements as far as its row tells. It reports whether the row has changed.
 func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState) (changed bool, err error) {
 	p := s.p
-	if k.Uncounted() || k.Row.Packed == nil && k.Row.Dead == nil { // from before the node told tombstones apart
+	if k.Uncounted() || k.Row.Packed == nil && k.Row.Dead == nil && !p.alone { // from before the node told tombstones apart
 		err := p.recount(k, at.Slot, at.Ref)
 		if err == nil {
 			err = p.reindex(&keyWrite{slot: at.Slot, ref: at.Ref, k: k})
@@ -120,13 +177,15 @@ func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState
 		changed = true
 	}
 	switch {
-	case k.OnlyForgotten():
+	case k.OnlyForgotten() || !s.clear.Before(k.Row.LatestElement()):
 		if k.Row.Packed == nil {
 			p.dropElements(key)
 			s.dropped = key
 		}
 		k.ForgetElements()
 		return true, nil
+	case p.alone:
+		return changed, nil
 	case k.Row.Packed != nil:
 		for sub, e := range k.Row.Packed.All() {
 			addStored(k, sub, e)

@@ -21,6 +21,8 @@ type Joint struct {
 	Locate func(object.KeyRef) (object.Slot, int)
 	// Keyspace is Input.Keyspace. REQUIRES: it is nil unless Partitions are all partitions.
 	Keyspace object.Keyspace
+	// DropsRows is for a flush. It says that the driver deletes all rows of the partitions in the same batch, before it stores the Writes.
+	DropsRows bool
 }
 
 // Begin runs the operation. It is Finished then, but not stored: the driver asks every partition for its Ready, stores the Writes of all
@@ -124,6 +126,25 @@ func (j *Joint) put(stamp object.Stamp, reads *object.ReadSet) {
 		buf = j.Partitions[j.Places[i]].putKey(w, buf, seen)
 	}
 	s.out = buf
+	if reads.Flush != 0 {
+		j.flush(reads.Flush, stamp)
+	}
+}
+
+// flush adds the tombstones of databases to the batches of all partitions.
+func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp) {
+	for _, p := range j.Partitions {
+		for db := range uint8(object.DBCount) {
+			switch {
+			case dbs.Has(db) && j.DropsRows:
+				p.putPurged(db, stamp)
+			case dbs.Has(db):
+				p.putDatabase(db, stamp)
+			case j.DropsRows && !p.tombstones[db].IsZero():
+				p.putPurged(db, p.tombstones[db])
+			}
+		}
+	}
 }
 
 // meetsAlone returns the error of an operation whose level asks for more replicas than this node, or for none that there is.

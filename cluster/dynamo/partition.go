@@ -92,6 +92,7 @@ type step struct {
 	kept  bool // Release was not called yet
 	batch bool // it makes a batch
 	some  bool // it asks for something, or holds something back
+	purge bool // see Ready.Purge
 }
 
 // current is the request that this step executes.
@@ -132,6 +133,7 @@ type Ready struct {
 	Done     []*Request
 	Events   []Event
 	Stored   []Storer // whose changes are among Writes for the first time; they are told once these are stored
+	Purge    bool     // Writes only purge dead rows: no client sees a change, and a full disk should accept them
 	More     bool     // call More before anything else: the input has more to it than fits in one batch
 }
 
@@ -326,7 +328,7 @@ func (p *Partition) Quiet() bool {
 
 // Ready ends the step. See the type.
 func (p *Partition) Ready() *Ready {
-	p.step.open = false
+	p.step.open, p.ready.Purge = false, p.step.purge
 	return &p.ready
 }
 

@@ -22,6 +22,8 @@ func (p *Partition) Refused(err error) {
 		p.answer(p.current.alone, err, 0)
 	case undo.move != nil:
 		p.moveRefused()
+	case p.step.purge:
+		p.transfer = nil // the next purge finds these rows again
 	default: // hints that this node was to keep, or that were delivered and could go
 		p.stats.HintsLost += uint64(len(hints))
 		for _, target := range hints {

@@ -17,7 +17,7 @@ func storyLifetime(name []byte) int64 {
 
 // forget lets a node remove what is dead of a cache's keys.
 func (s *stage) forget(a *actor) error {
-	s.step(a, "forgets", func(p *Partition) { p.ForgetCached() })
+	s.step(a, "forgets", func(p *Partition) { p.BeginPurge() })
 	for range 100 {
 		if !s.mends() {
 			return nil

@@ -18,7 +18,7 @@ const (
 	TransferCopy                // a new owner copies from the old ones
 	TransferClear               // who is no owner hands over what it has, then deletes it
 	TransferRepair              // an owner copies what it lacks from another one: a stage of a round
-	TransferForget              // an owner removes what a round has let go
+	TransferForget              // an owner purges dead rows
 	TransferHeal                // an owner copies rows that it has lost from the others
 )
 
@@ -64,12 +64,13 @@ type transfer struct {
 	paused   Time            // nothing is begun before; 0: not
 	rows     uint64
 	bytes    uint64
-	deletes  bool   // when clearing: the owners have all of it
-	copies   copyOf // TransferRepair: which copy it is
-	unsynced bool   // TransferRepair: see TransferStatus
-	next     []byte // TransferForget: where to go on
-	after    uint64 // TransferHeal: it begins once the operations up to this id have ended; 0: they have
-	slow     int    // how often an answer did not come in time: each doubles the time that there is
+	deletes  bool     // when clearing: the owners have all of it
+	copies   copyOf   // TransferRepair: which copy it is
+	unsynced bool     // TransferRepair: see TransferStatus
+	next     []byte   // TransferForget: where to go on
+	flushes  *flushes // TransferForget: nil for all databases
+	after    uint64   // TransferHeal: it begins once the operations up to this id have ended; 0: they have
+	slow     int      // how often an answer did not come in time: each doubles the time that there is
 }
 
 // mover is what a transfer does with what an exchange finds.
@@ -159,7 +160,7 @@ func (p *Partition) Move(now Time) {
 	}
 	switch {
 	case t.role == TransferForget:
-		p.forgetSome(now, t)
+		p.forgetSome(t)
 	case p.mergeNext(now, t):
 	case t.deletes:
 		p.deleteSome(now, t)

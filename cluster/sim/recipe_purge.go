@@ -121,7 +121,7 @@ func (w *world) leaveAfterCacheGrace(key int, r rng) {
 		leaver := replicas[r.IntN(len(replicas))]
 		for _, n := range replicas {
 			if n != leaver && n.up {
-				n.step(p, func(part *dynamo.Partition) { part.ForgetCached() })
+				n.step(p, func(part *dynamo.Partition) { part.BeginPurge() })
 			}
 		}
 		w.wish(r, leaver)

@@ -12,6 +12,41 @@ import (
 // Deletion rounds begin now and then while clients work, at nodes that take themselves for the primary. At the end there is one of every
 // partition, and then every key is read again.
 
+// schedulePurge lets a standalone node purge the rows of a flushed database soon, while clients work and the ring may grow.
+func (n *node) schedulePurge(p int) {
+	if t := &n.transfers[p]; !t.purges && n.owesPurge(p) {
+		t.purges = true
+		n.w.after(5*millisecond, n, func() {
+			n.transfers[p].purges = false
+			n.step(p, func(part *dynamo.Partition) { part.BeginPurge() })
+		})
+	}
+}
+
+func (n *node) owesPurge(p int) bool {
+	return n.target != nil && len(n.target.Members) == 1 && object.NodeID(n.target.Members[0].ID) == n.id && n.parts[p].DatabaseRow(0).Leftover
+}
+
+// checkPurged is more of I29: a database that is marked as purged has no row that its tombstone covers entirely.
+func (n *node) checkPurged(p int) {
+	row := n.parts[p].DatabaseRow(0)
+	if row.Leftover || row.Tombstone.IsZero() {
+		return
+	}
+	for key := range n.w.plan.keys {
+		if n.w.partitionOf(n.w.plan.keys[key].slot) != p {
+			continue
+		}
+		n.w.totals.Checks[checkForgets]++
+		k := n.keyState(key)
+		left := k.Row.Left(k.Database, 0)
+		above := slices.ContainsFunc(k.Elements, func(e object.ElementState) bool { return k.Database.Before(e.Row.Stamp) })
+		if left.IsZero() && !above && (!k.Row.IsZero() || len(k.Elements) > 0) {
+			n.w.fail("I29 forgets", key, "node %d has ended a purge and still stores a flushed key:\n%s", n.index, n.w.replicas(key))
+		}
+	}
+}
+
 // scheduleRounds lets rounds begin.
 func (w *world) scheduleRounds() {
 	every := w.plan.rounds

@@ -8,10 +8,11 @@ import (
 
 // transfer is what the driver knows of one partition's copy or clearing.
 type transfer struct {
-	role  dynamo.TransferRole
-	done  bool
-	armed bool
-	syncs bool
+	role   dynamo.TransferRole
+	done   bool
+	armed  bool
+	syncs  bool
+	purges bool // a BeginPurge is scheduled
 }
 
 // watchTransfer looks after a step what there is to be moved, and lets Move be called at the run's pace.
@@ -37,6 +38,7 @@ func (n *node) watchTransfer(p int) {
 		}
 		n.noteProgress()
 	}
+	n.schedulePurge(p)
 	if s.Unsynced && !t.syncs {
 		t.syncs = true
 		w.after(10*microsecond+w.disk.around(w.plan.syncMean), n, func() {
@@ -62,7 +64,11 @@ func (n *node) watchTransfer(p int) {
 		w.totals.Moves++
 		w.checkHandedOver(n, s)
 		n.forgetting = s.Role == dynamo.TransferForget
+		leftover := n.parts[p].DatabaseRow(0).Leftover
 		n.step(p, func(part *dynamo.Partition) { part.Move(n.time()) })
+		if n.forgetting && leftover {
+			n.checkPurged(p)
+		}
 		n.forgetting = false
 		n.moving(p)
 	})
