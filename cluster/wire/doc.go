@@ -87,8 +87,9 @@
 //
 //	Read        slot u16 | flags u8 | n keys
 //	  flags     1 compare, 2 hints, 4 few
-//	  key       shape u8 | db u8 | name bytes | digest u64 ? | n subs, each bytes ?
-//	  shape     1 whole, 2 subs follow, 4 digest follows
+//	  key       shape u8 | db u8 | name bytes | digest u64 ? | rest u64 ? | n subs, each bytes ? | n ranges ?
+//	  shape     1 whole, 2 subs follow, 4 digest follows, 8 count, 16 ranges follow, 32 they have low and high, 64 rest follows
+//	  range     from bytes | to bytes | low bytes ? | high bytes ?
 //	ReadReply   status u8 | same bytes | n rows
 //	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | receipt ? | n rows
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows
@@ -143,9 +144,13 @@
 // Kinds, statuses, reasons, flags and versions are permanent: new ones are appended, and none changes its meaning or is reused. The
 // first five bytes of a frame, length and version, are the same in all versions.
 //
-// Within one version the format does not change, not even by an added status. A receiver knows all of its version or refuses with
-// ErrVersion or ErrUnknown, and the connection closes with an error that names both versions. So every addition needs a new
-// Version. Peers agree on a version when they connect, so an upgraded node goes on writing the one that its peer reads.
+// An addition does not change Version, which has always been 1. A receiver closes the connection on a kind, flag or status that it does
+// not know (ErrUnknown). So each addition gets an ability bit in the handshake of package peer, and is sent only to peers that announce
+// the bit. Version is for a change of the frame itself.
+//
+// To add a message, write its type with Kind, bodySize, appendBody and a decode function, and give it a number and a row in kind.go.
+// The row says whether it is a request, and how it is refused: epoch checks and parking follow from that. Then add its handler to
+// dynamo.Partition.Receive if it concerns a partition, or else to the node, and an example to the golden test.
 //
 // Kinds from 0x40 on are reserved for the transport: handshakes and pings. They are no Messages: Decode refuses them, and Control
 // decodes their frames, whose header is zero. The byte after the flags is reserved and 0.

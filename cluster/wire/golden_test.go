@@ -123,17 +123,17 @@ func undump(t *testing.T, text []byte) []byte {
 // The format does not change unnoticed. A difference here needs a new Version.
 func TestGolden(t *testing.T) {
 	var b strings.Builder
-	kinds := map[Kind]bool{}
+	seen := map[Kind]bool{}
 	for _, s := range samples() {
-		kinds[s.message.Kind()] = true
+		seen[s.message.Kind()] = true
 		frame := AppendFrame(nil, s.message)
 		b.WriteString(dump(s.name, frame))
 		if got, err := Decode(frame); err != nil || !reflect.DeepEqual(got, s.message) {
 			t.Errorf("%s: %+v became %+v %v", s.name, s.message, got, err)
 		}
 	}
-	if len(kinds) != int(kindEnd)-1 {
-		t.Errorf("samples of %d kinds", len(kinds))
+	if len(seen) != int(kindEnd)-1 {
+		t.Errorf("samples of %d kinds", len(seen))
 	}
 	if want := golden(t, "frames.txt", []byte(b.String())); b.String() != string(want) {
 		t.Errorf("the bytes of frames changed (-rewrite writes them anew), now:\n%s", b.String())

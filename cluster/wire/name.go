@@ -2,41 +2,6 @@ package wire
 
 import "strconv"
 
-// String returns the kind's name, for people.
-func (k Kind) String() string {
-	switch k {
-	case KindRead:
-		return "Read"
-	case KindReadReply:
-		return "ReadReply"
-	case KindWrite:
-		return "Write"
-	case KindWriteReply:
-		return "WriteReply"
-	case KindForward:
-		return "Pass"
-	case KindForwardReply:
-		return "ForwardReply"
-	case KindAsk:
-		return "Ask"
-	case KindAnswer:
-		return "Answer"
-	case KindRing:
-		return "Ring"
-	case KindCompare:
-		return "Compare"
-	case KindCompared:
-		return "Compared"
-	case KindFetch:
-		return "Fetch"
-	case KindFetched:
-		return "Fetched"
-	case KindNotice:
-		return "Notice"
-	}
-	return "kind " + strconv.Itoa(int(k))
-}
-
 // String returns the status's name, for people.
 func (s Status) String() string {
 	switch s {

@@ -6,17 +6,22 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Ring carries what the nodes say to each other about the ring itself: agreement on the next document, documents, reports.
-// One way: it is not answered. Not fenced: the receiver takes it in every epoch. Header.Partition says nothing.
-type Ring struct {
-	Header
-	Body []byte
-}
-
 // Compare asks a replica to compare its hash tree of the partition with the asker's.
 type Compare struct {
 	Header
 	Body []byte // as package merkle encodes it
+}
+
+// Kind returns KindCompare.
+func (*Compare) Kind() Kind { return KindCompare }
+
+func (m *Compare) bodySize() sizer { return sizer{n: 1 + len(m.Body)} }
+
+func (m *Compare) appendBody(dst []byte) []byte { return append(append(dst, reserved), m.Body...) }
+
+func decodeCompare(r reader, h Header) (Message, error) {
+	m := &Compare{Header: h, Body: r.foreign()}
+	return m, r.End()
 }
 
 // Compared answers a Compare.
@@ -24,6 +29,20 @@ type Compared struct {
 	Header
 	Status Status
 	Body   []byte // StatusOK: as package merkle encodes it
+}
+
+// Kind returns KindCompared.
+func (*Compared) Kind() Kind { return KindCompared }
+
+func (m *Compared) bodySize() sizer { return sizer{n: 1 + len(m.Body)} }
+
+func (m *Compared) appendBody(dst []byte) []byte {
+	return append(append(dst, byte(m.Status)), m.Body...)
+}
+
+func decodeCompared(r reader, h Header) (Message, error) {
+	m := &Compared{Header: h, Status: r.status(), Body: r.Rest()}
+	return m, r.End()
 }
 
 // Fetch asks for rows of the partition: those with engine keys in [From, To), in order, about Limit bytes of them. The keys
@@ -34,10 +53,19 @@ type Fetch struct {
 	Limit    uint32 // bytes of rows; at least one row comes
 }
 
-// KeyedRow is a row and the slot of its key; of a database row the first slot of the partition.
-type KeyedRow struct {
-	Slot object.Slot
-	Row
+// Kind returns KindFetch.
+func (*Fetch) Kind() Kind { return KindFetch }
+
+func (m *Fetch) bodySize() sizer { return sizer{n: bytesLen(m.From) + bytesLen(m.To) + 4} }
+
+func (m *Fetch) appendBody(dst []byte) []byte {
+	dst = appendBytes(appendBytes(dst, m.From), m.To)
+	return binary.BigEndian.AppendUint32(dst, m.Limit)
+}
+
+func decodeFetch(r reader, h Header) (Message, error) {
+	m := &Fetch{Header: h, From: r.Bytes(), To: r.Bytes(), Limit: r.Uint32()}
+	return m, r.End()
 }
 
 // Fetched answers a Fetch.
@@ -48,31 +76,13 @@ type Fetched struct {
 	Next   []byte     // where to go on; empty: that was all
 }
 
-// Kind returns KindRing.
-func (*Ring) Kind() Kind { return KindRing }
-
-// Kind returns KindCompare.
-func (*Compare) Kind() Kind { return KindCompare }
-
-// Kind returns KindCompared.
-func (*Compared) Kind() Kind { return KindCompared }
-
-// Kind returns KindFetch.
-func (*Fetch) Kind() Kind { return KindFetch }
-
 // Kind returns KindFetched.
 func (*Fetched) Kind() Kind { return KindFetched }
 
-// reserved is the first byte of bodies that are another package's: no frame is without a body.
-const reserved = 0
-
-func appendFetch(dst []byte, m *Fetch) []byte {
-	dst = appendBytes(appendBytes(dst, m.From), m.To)
-	return binary.BigEndian.AppendUint32(dst, m.Limit)
-}
-
-func (r *reader) fetch(h Header) *Fetch {
-	return &Fetch{Header: h, From: r.bytes(), To: r.bytes(), Limit: r.uint32()}
+// KeyedRow is a row and the slot of its key; of a database row the first slot of the partition.
+type KeyedRow struct {
+	Slot object.Slot
+	Row
 }
 
 // run returns how many rows from the first on are of one slot.
@@ -84,7 +94,21 @@ func run(rows []KeyedRow) int {
 	return n
 }
 
-func appendFetched(dst []byte, m *Fetched) []byte {
+func (m *Fetched) bodySize() (s sizer) {
+	s.bound(len(m.Rows), MaxRows)
+	s.add(1 + bytesLen(m.Next) + uvarintLen(len(m.Rows)))
+	for rows := m.Rows; len(rows) > 0; {
+		n := run(rows)
+		s.add(2 + uvarintLen(n))
+		for i := range rows[:n] {
+			s.row(&rows[i].Row)
+		}
+		rows = rows[n:]
+	}
+	return s
+}
+
+func (m *Fetched) appendBody(dst []byte) []byte {
 	dst = appendBytes(append(dst, byte(m.Status)), m.Next)
 	dst = binary.AppendUvarint(dst, uint64(len(m.Rows)))
 	for rows := m.Rows; len(rows) > 0; {
@@ -99,40 +123,27 @@ func appendFetched(dst []byte, m *Fetched) []byte {
 	return dst
 }
 
-func (s *sizer) fetched(m *Fetched) {
-	s.bound(len(m.Rows), MaxRows)
-	s.add(1 + bytesLen(m.Next) + uvarintLen(len(m.Rows)))
-	for rows := m.Rows; len(rows) > 0; {
-		n := run(rows)
-		s.add(2 + uvarintLen(n))
-		for i := range rows[:n] {
-			s.row(&rows[i].Row)
-		}
-		rows = rows[n:]
-	}
-}
-
-func (r *reader) fetched(h Header) *Fetched {
-	m := &Fetched{Header: h, Status: r.status(), Next: r.bytes()}
-	n := r.count(minRow, MaxRows)
+func decodeFetched(r reader, h Header) (Message, error) {
+	m := &Fetched{Header: h, Status: r.status(), Next: r.Bytes()}
+	n := r.Count(minRow, MaxRows)
 	if n == 0 {
-		return m
+		return m, r.End()
 	}
 	m.Rows = make([]KeyedRow, n)
-	for rest := m.Rows; len(rest) > 0 && r.err == nil; {
+	for rest := m.Rows; len(rest) > 0 && r.Err() == nil; {
 		slot := r.slot()
-		n := r.count(minRow, len(rest))
+		n := r.Count(minRow, len(rest))
 		if n == 0 || len(rest) < len(m.Rows) && slot == m.Rows[len(m.Rows)-len(rest)-1].Slot {
-			r.fail(ErrMalformed)
+			r.Fail(ErrMalformed)
 			break
 		}
 		for i := range rest[:n] {
 			rest[i].Slot = slot
-			if r.row(&rest[i].Row); r.err != nil {
+			if r.row(&rest[i].Row); r.Err() != nil {
 				break
 			}
 		}
 		rest = rest[n:]
 	}
-	return m
+	return m, r.End()
 }

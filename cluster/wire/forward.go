@@ -1,0 +1,145 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Forward hands a client's operation to the node that is to run it.
+type Forward struct {
+	Header
+	Slot       object.Slot
+	Write      bool
+	ReadLevel  uint8 // quorum.Level
+	WriteLevel uint8
+	Sloppy     uint8 // bit 0: reads, bit 1: writes
+	// Limit is the clock reading after which a write must not start; 0: none. The answer is StatusExpired then.
+	Limit object.HLC
+	// Origin asks for a Receipt with the rows; zero: none. The write must then get its stamp by Limit, and not only arrive by then.
+	Origin Origin
+	Body   []byte // the operation, as whoever runs it reads it
+}
+
+// Kind returns KindForward.
+func (*Forward) Kind() Kind { return KindForward }
+
+// Origin names a forwarded operation within its partition. It stays the same when the operation is passed on.
+type Origin struct {
+	Node object.NodeID // whose client waits
+	Inc  object.Incarnation
+	ID   uint64 // of that node's Forward
+}
+
+const originLen = 3 * 8
+
+// Flags in the body of a Forward and its reply.
+const (
+	forwardWrite  = 1 << 0
+	forwardLimit  = 1 << 1 // Limit follows; without it Limit is 0
+	forwardOrigin = 1 << 2 // Origin follows; without it Origin is zero
+	// sloppyBits are the bits that Forward.Sloppy may have.
+	sloppyBits = 3
+
+	replyCount = 1 << 0 // Count follows; without it Count is zero
+)
+
+func (m *Forward) bodySize() (s sizer) {
+	s.add(2 + 4 + len(m.Body))
+	if m.Limit != 0 {
+		s.add(8)
+	}
+	if m.Origin != (Origin{}) {
+		s.add(originLen)
+	}
+	return s
+}
+
+func (m *Forward) appendBody(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
+	dst = append(dst, bit(m.Write, forwardWrite)|bit(m.Limit != 0, forwardLimit)|bit(m.Origin != Origin{}, forwardOrigin), m.ReadLevel, m.WriteLevel, m.Sloppy)
+	if m.Limit != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Limit))
+	}
+	if m.Origin != (Origin{}) {
+		dst = appendOrigin(dst, m.Origin)
+	}
+	return append(dst, m.Body...)
+}
+
+func appendOrigin(dst []byte, o Origin) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Node))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Inc))
+	return binary.BigEndian.AppendUint64(dst, o.ID)
+}
+
+func decodeForward(r reader, h Header) (Message, error) {
+	m := &Forward{Header: h, Slot: r.slot()}
+	f := r.flags(forwardWrite | forwardLimit | forwardOrigin)
+	m.Write = f&forwardWrite != 0
+	m.ReadLevel, m.WriteLevel, m.Sloppy = r.Uint8(), r.Uint8(), r.flags(sloppyBits)
+	if f&forwardLimit != 0 {
+		if m.Limit = object.HLC(r.Uint64()); m.Limit == 0 {
+			r.Fail(ErrMalformed)
+		}
+	}
+	if f&forwardOrigin != 0 {
+		m.Origin = r.origin()
+	}
+	m.Body = r.Rest()
+	return m, r.End()
+}
+
+func (r *reader) origin() Origin {
+	o := Origin{Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64()), ID: r.Uint64()}
+	if o == (Origin{}) {
+		r.Fail(ErrMalformed)
+	}
+	return o
+}
+
+// ForwardReply answers a Forward.
+type ForwardReply struct {
+	Header
+	Status Status
+	Count  Count  // StatusUnavailable, StatusTimeout
+	Body   []byte // StatusOK: the reply. StatusLevel, StatusError: the error's text
+}
+
+// Kind returns KindForwardReply.
+func (*ForwardReply) Kind() Kind { return KindForwardReply }
+
+// Count is the figures of an error: "need 2 of 3 replicas, 1 reachable", "acks 1 of 2".
+type Count struct {
+	Have, Need, Of uint8
+	DC             string
+}
+
+func (m *ForwardReply) bodySize() (s sizer) {
+	s.add(2 + len(m.Body))
+	if m.Count != (Count{}) {
+		s.add(4 + len(m.Count.DC))
+		s.bound(len(m.Count.DC), MaxDC)
+	}
+	return s
+}
+
+func (m *ForwardReply) appendBody(dst []byte) []byte {
+	dst = append(dst, byte(m.Status), bit(m.Count != Count{}, replyCount))
+	if m.Count != (Count{}) {
+		dst = append(dst, m.Count.Have, m.Count.Need, m.Count.Of, byte(len(m.Count.DC)))
+		dst = append(dst, m.Count.DC...)
+	}
+	return append(dst, m.Body...)
+}
+
+func decodeForwardReply(r reader, h Header) (Message, error) {
+	m := &ForwardReply{Header: h, Status: r.status()}
+	if r.flags(replyCount) != 0 {
+		m.Count = Count{Have: r.Uint8(), Need: r.Uint8(), Of: r.Uint8()}
+		m.Count.DC = string(r.Take(int(r.Uint8())))
+		r.Require(m.Count != Count{})
+	}
+	m.Body = r.Rest()
+	return m, r.End()
+}

@@ -1,0 +1,106 @@
+package wire
+
+import (
+	"strconv"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Kind says which message a frame holds. Values are for ever: append only.
+type Kind uint8
+
+// The kinds of message.
+const (
+	KindRead         Kind = 1
+	KindReadReply    Kind = 2
+	KindWrite        Kind = 3
+	KindWriteReply   Kind = 4
+	KindForward      Kind = 5
+	KindForwardReply Kind = 6
+	KindAsk          Kind = 7
+	KindAnswer       Kind = 8
+	KindRing         Kind = 9
+	KindCompare      Kind = 10
+	KindCompared     Kind = 11
+	KindFetch        Kind = 12
+	KindFetched      Kind = 13
+	KindNotice       Kind = 14
+)
+
+// kindInfo is a row of the table of messages.
+type kindInfo struct {
+	name string
+	// decode reads the body. It takes the reader by value, which keeps the reader off the heap.
+	decode func(r reader, h Header) (Message, error)
+	// slot returns the slot of a request about keys; nil for other kinds.
+	slot func(m Message) object.Slot
+	// refuse makes the reply to a request that is not handled; nil for kinds that are no requests.
+	refuse func(m Message, h Header, s Status) Message
+}
+
+// kinds is the table of messages. The package comment says how to add a row.
+var kinds = [...]kindInfo{
+	KindRead: {
+		name: "Read", decode: decodeRead,
+		slot:   func(m Message) object.Slot { return m.(*Read).Slot },
+		refuse: func(_ Message, h Header, s Status) Message { return &ReadReply{Header: h, Status: s} },
+	},
+	KindWrite: {
+		name: "Write", decode: decodeWrite,
+		slot: func(m Message) object.Slot { return m.(*Write).Slot },
+		refuse: func(m Message, h Header, s Status) Message {
+			return &WriteReply{Header: h, Status: s, Attempt: m.(*Write).Attempt}
+		},
+	},
+	KindForward: {
+		name: "Forward", decode: decodeForward,
+		slot:   func(m Message) object.Slot { return m.(*Forward).Slot },
+		refuse: func(_ Message, h Header, s Status) Message { return &ForwardReply{Header: h, Status: s} },
+	},
+	KindAsk: {
+		name: "Ask", decode: decodeAsk,
+		refuse: func(_ Message, h Header, s Status) Message { return &Answer{Header: h, Status: s} },
+	},
+	KindCompare: {
+		name: "Compare", decode: decodeCompare,
+		refuse: func(_ Message, h Header, s Status) Message { return &Compared{Header: h, Status: s} },
+	},
+	KindFetch: {
+		name: "Fetch", decode: decodeFetch,
+		refuse: func(_ Message, h Header, s Status) Message { return &Fetched{Header: h, Status: s} },
+	},
+
+	KindReadReply:    {name: "ReadReply", decode: decodeReadReply},
+	KindWriteReply:   {name: "WriteReply", decode: decodeWriteReply},
+	KindForwardReply: {name: "ForwardReply", decode: decodeForwardReply},
+	KindAnswer:       {name: "Answer", decode: decodeAnswer},
+	KindCompared:     {name: "Compared", decode: decodeCompared},
+	KindFetched:      {name: "Fetched", decode: decodeFetched},
+	KindRing:         {name: "Ring", decode: decodeRing},
+	KindNotice:       {name: "Notice", decode: decodeNotice},
+}
+
+func (k Kind) known() bool { return int(k) < len(kinds) && kinds[k].decode != nil }
+
+// String returns the kind's name, for people.
+func (k Kind) String() string {
+	if !k.known() {
+		return "kind " + strconv.Itoa(int(k))
+	}
+	return kinds[k].name
+}
+
+// IsRequest reports whether m expects a reply. The receiver checks the epoch of a request. A reply is valid in any epoch: rows that were
+// stored stay stored, and an operation that began in an earlier epoch has ended.
+func IsRequest(m Message) bool { return kinds[m.Kind()].refuse != nil }
+
+// Refusal returns the reply with header h and status s to a request that is not handled. REQUIRES: IsRequest(m).
+func Refusal(m Message, h Header, s Status) Message { return kinds[m.Kind()].refuse(m, h, s) }
+
+// SlotOf returns the slot of a request about keys. It returns false for other messages.
+func SlotOf(m Message) (object.Slot, bool) {
+	if slot := kinds[m.Kind()].slot; slot != nil {
+		return slot(m), true
+	}
+	return 0, false
+}

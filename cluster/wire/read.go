@@ -1,0 +1,247 @@
+package wire
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Read asks a replica for its rows of some keys of one slot.
+type Read struct {
+	Header
+	Slot object.Slot
+	// Compare: the digests say what the asker has; keys that digest alike are not sent.
+	Compare bool
+	// Hints: asks a fallback for what it holds for replicas.
+	Hints bool
+	// Few: of a key with Count, if it has many elements, only those are wanted that have changed lately, else StatusMany.
+	Few  bool
+	Keys []KeyRead
+}
+
+// Kind returns KindRead.
+func (*Read) Kind() Kind { return KindRead }
+
+// KeyRead is one key of a Read.
+type KeyRead struct {
+	Ref      object.KeyRef
+	Digest   uint64   // of what the asker has, when Read.Compare
+	Whole    bool     // all elements of the key
+	Elements [][]byte // subs of single elements
+	Count    bool     // the exact number of elements: Digest speaks of all of them
+	Runs     []Run    // all elements of some ranges
+	// Rest is, with Count, the sum of the hashes of all elements that Elements does not name; 0 when it is not told. See ReadReply.Same.
+	Rest uint64
+}
+
+// Run is a range of subs: those from From on that are below To.
+type Run struct {
+	From, To []byte
+	// Before Low and from High on only what lives is asked for; empty: nowhere.
+	Low, High []byte
+}
+
+// Bare reports whether a run has Low or High.
+func (k *KeyRead) Bare() bool {
+	return slices.ContainsFunc(k.Runs, func(r Run) bool { return len(r.Low)+len(r.High) > 0 })
+}
+
+// ByScore reports whether the subs are those of a sorted set's index by score. The members with such scores are meant then.
+func (r Run) ByScore() bool { return len(r.From) > 0 && r.From[0] == object.SubZSetScore }
+
+// Flags in the body of a Read.
+const (
+	readCompare = 1 << 0
+	readHints   = 1 << 1
+	readFew     = 1 << 2
+
+	keyWhole    = 1 << 0
+	keyElements = 1 << 1 // single elements follow
+	keyDigest   = 1 << 2 // the digest follows; without it the digest is 0
+	keyCount    = 1 << 3
+	keyRuns     = 1 << 4 // runs of elements follow
+	keyBare     = 1 << 5 // each run has Low and High
+	keyRest     = 1 << 6 // Rest follows; without it Rest is 0
+)
+
+func (m *Read) bodySize() (s sizer) {
+	s.bound(len(m.Keys), MaxKeys)
+	s.add(3 + uvarintLen(len(m.Keys)))
+	elements := 0
+	for i := range m.Keys {
+		k := &m.Keys[i]
+		s.add(2 + bytesLen(k.Ref.Name))
+		if k.Digest != 0 {
+			s.add(8)
+		}
+		if k.Rest != 0 {
+			s.add(8)
+		}
+		if len(k.Elements) > 0 {
+			elements += len(k.Elements)
+			s.bound(elements, MaxElements)
+			s.add(uvarintLen(len(k.Elements)))
+			for _, sub := range k.Elements {
+				s.add(bytesLen(sub))
+			}
+		}
+		if len(k.Runs) > 0 {
+			elements += len(k.Runs)
+			s.bound(elements, MaxElements)
+			s.add(uvarintLen(len(k.Runs)))
+			bare := k.Bare()
+			for _, r := range k.Runs {
+				s.add(bytesLen(r.From) + bytesLen(r.To))
+				if bare {
+					s.add(bytesLen(r.Low) + bytesLen(r.High))
+				}
+			}
+		}
+	}
+	return s
+}
+
+func (m *Read) appendBody(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
+	dst = append(dst, bit(m.Compare, readCompare)|bit(m.Hints, readHints)|bit(m.Few, readFew))
+	dst = binary.AppendUvarint(dst, uint64(len(m.Keys)))
+	for i := range m.Keys {
+		k := &m.Keys[i]
+		shape := bit(k.Whole, keyWhole) | bit(len(k.Elements) > 0, keyElements) | bit(k.Digest != 0, keyDigest) | bit(k.Count, keyCount) |
+			bit(len(k.Runs) > 0, keyRuns) | bit(k.Bare(), keyBare) | bit(k.Rest != 0, keyRest)
+		dst = append(dst, shape, k.Ref.DB)
+		dst = appendBytes(dst, k.Ref.Name)
+		if k.Digest != 0 {
+			dst = binary.BigEndian.AppendUint64(dst, k.Digest)
+		}
+		if k.Rest != 0 {
+			dst = binary.BigEndian.AppendUint64(dst, k.Rest)
+		}
+		if len(k.Elements) > 0 {
+			dst = binary.AppendUvarint(dst, uint64(len(k.Elements)))
+			for _, sub := range k.Elements {
+				dst = appendBytes(dst, sub)
+			}
+		}
+		if len(k.Runs) > 0 {
+			dst = binary.AppendUvarint(dst, uint64(len(k.Runs)))
+			bare := k.Bare()
+			for _, r := range k.Runs {
+				dst = appendBytes(appendBytes(dst, r.From), r.To)
+				if bare {
+					dst = appendBytes(appendBytes(dst, r.Low), r.High)
+				}
+			}
+		}
+	}
+	return dst
+}
+
+func decodeRead(r reader, h Header) (Message, error) {
+	// The usual Read has one key: message and key are one piece of memory.
+	one := &struct {
+		Read
+		keys [1]KeyRead
+	}{}
+	m := &one.Read
+	m.Header = h
+	m.Slot = r.slot()
+	f := r.flags(readCompare | readHints | readFew)
+	m.Compare, m.Hints, m.Few = f&readCompare != 0, f&readHints != 0, f&readFew != 0
+	const minKey = 3 // shape, database, length of the name
+	n := r.Count(minKey, MaxKeys)
+	switch {
+	case n == 1:
+		m.Keys = one.keys[:]
+	case n > 1:
+		m.Keys = make([]KeyRead, n)
+	}
+	for i := range m.Keys {
+		r.key(&m.Keys[i])
+	}
+	return m, r.End()
+}
+
+func (r *reader) key(k *KeyRead) {
+	f := r.flags(keyWhole | keyElements | keyDigest | keyCount | keyRuns | keyBare | keyRest)
+	k.Whole, k.Count = f&keyWhole != 0, f&keyCount != 0
+	k.Ref.DB = r.database()
+	k.Ref.Name = r.Bytes()
+	if f&keyDigest != 0 {
+		if k.Digest = r.Uint64(); k.Digest == 0 {
+			r.Fail(ErrMalformed)
+		}
+	}
+	if f&keyRest != 0 {
+		if k.Rest = r.Uint64(); k.Rest == 0 {
+			r.Fail(ErrMalformed)
+		}
+	}
+	if f&keyElements != 0 {
+		k.Elements = make([][]byte, r.some(1))
+		for i := range k.Elements {
+			k.Elements[i] = r.Bytes()
+		}
+	}
+	if f&keyRuns != 0 {
+		k.Runs = make([]Run, r.some(2))
+		for i := range k.Runs {
+			k.Runs[i] = Run{From: r.Bytes(), To: r.Bytes()}
+			if f&keyBare != 0 {
+				k.Runs[i].Low, k.Runs[i].High = r.Bytes(), r.Bytes()
+			}
+		}
+	}
+	if k.Bare() != (f&keyBare != 0) {
+		r.Fail(ErrMalformed)
+	}
+}
+
+// some reads how many elements or runs of them follow, at least one, each of so many bytes at least.
+func (r *reader) some(size int) int {
+	n := r.Count(size, MaxElements-r.elements)
+	if n == 0 {
+		r.Fail(ErrMalformed)
+	}
+	r.elements += n
+	return n
+}
+
+// ReadReply answers a Read.
+type ReadReply struct {
+	Header
+	Status Status
+	// Same has bit i%8 of byte i/8 set when key i digests as the asker's does; nothing is sent of it then.
+	// As many bits behind these say that key i differs in no other elements than KeyRead.Elements, told with KeyRead.Rest, and Rows.
+	Same []byte
+	// Rows are those of the other keys: the key row, the elements that were asked for and exist, and the database rows
+	// of their databases where there are any.
+	Rows []Row
+}
+
+// Kind returns KindReadReply.
+func (*ReadReply) Kind() Kind { return KindReadReply }
+
+func (m *ReadReply) bodySize() (s sizer) {
+	s.add(1 + bytesLen(m.Same))
+	s.rows(m.Rows)
+	return s
+}
+
+func (m *ReadReply) appendBody(dst []byte) []byte {
+	return appendRows(appendBytes(append(dst, byte(m.Status)), m.Same), m.Rows)
+}
+
+func decodeReadReply(r reader, h Header) (Message, error) {
+	one := &struct {
+		ReadReply
+		rows [1]Row
+	}{}
+	m := &one.ReadReply
+	m.Header = h
+	m.Status = r.status()
+	m.Same = r.Bytes()
+	m.Rows = r.rows(&one.rows)
+	return m, r.End()
+}

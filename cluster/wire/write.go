@@ -1,0 +1,140 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Write brings whole rows, which the receiver merges into its own. With For it keeps them as hints instead.
+type Write struct {
+	Header
+	Slot    object.Slot
+	Reason  Reason
+	Attempt uint8        // which stamping of the operation this is, from 0; the reply repeats it
+	Tell    bool         // whether another write shadows the rows: StatusShadowed is wanted
+	Last    object.HLC   // of the last stamp that it took, from Stamp on
+	Stamp   object.Stamp // ReasonClient: the operation's own; for other reasons zero
+	For     object.NodeID
+	Acks    bool     // with For: the hint counts toward the level, so it must be kept or refused
+	Receipt *Receipt // ReasonClient: of an operation that was forwarded with an Origin; else nil
+	Rows    []Row
+}
+
+// Kind returns KindWrite.
+func (*Write) Kind() Kind { return KindWrite }
+
+// Reason says why rows are written. Values are for ever: append only.
+type Reason uint8
+
+// The reasons.
+const (
+	ReasonClient    Reason = 1 // a client's write, by the node that stamped it
+	ReasonWriteBack Reason = 2 // an answer waits until a quorum holds what it shows
+	ReasonRepair    Reason = 3 // read repair: nobody waits
+	ReasonHint      Reason = 4 // a hint being delivered
+	ReasonTransfer  Reason = 5 // rows that a node which does not own them hands over before it deletes its own
+	reasonEnd       Reason = 6 // one past the last
+)
+
+// Receipt names the forwarded operation that made a Write, and carries its reply. Replicas keep it for a while, so that the forwarding node can learn
+// the reply although the primary has died.
+type Receipt struct {
+	Origin
+	Reply []byte
+}
+
+// Flags in the body of a Write.
+const (
+	writeTell    = 1 << 0
+	writeFor     = 1 << 1 // For follows; without it For is 0
+	writeAcks    = 1 << 2
+	writeReceipt = 1 << 3 // Receipt follows
+)
+
+func (m *Write) bodySize() (s sizer) {
+	s.add(2 + 3 + 8 + 24)
+	if m.For != 0 {
+		s.add(8)
+	}
+	if m.Receipt != nil {
+		s.add(originLen + bytesLen(m.Receipt.Reply))
+	}
+	s.rows(m.Rows)
+	return s
+}
+
+func (m *Write) appendBody(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
+	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
+		bit(m.Receipt != nil, writeReceipt))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Last))
+	dst = appendStamp(dst, m.Stamp)
+	if m.For != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(m.For))
+	}
+	if r := m.Receipt; r != nil {
+		dst = appendBytes(appendOrigin(dst, r.Origin), r.Reply)
+	}
+	return appendRows(dst, m.Rows)
+}
+
+func appendStamp(dst []byte, s object.Stamp) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, uint64(s.HLC))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(s.Node))
+	return binary.BigEndian.AppendUint64(dst, uint64(s.Inc))
+}
+
+func decodeWrite(r reader, h Header) (Message, error) {
+	one := &struct {
+		Write
+		rows [1]Row
+	}{}
+	m := &one.Write
+	m.Header = h
+	m.Slot = r.slot()
+	if m.Reason = Reason(r.Uint8()); m.Reason == 0 || m.Reason >= reasonEnd {
+		r.Fail(ErrUnknown)
+	}
+	m.Attempt = r.Uint8()
+	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt)
+	m.Tell, m.Acks = f&writeTell != 0, f&writeAcks != 0
+	m.Last = object.HLC(r.Uint64())
+	m.Stamp = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
+	if f&writeFor != 0 {
+		if m.For = object.NodeID(r.Uint64()); m.For == 0 {
+			r.Fail(ErrMalformed)
+		}
+	}
+	if f&writeReceipt != 0 {
+		m.Receipt = &Receipt{Origin: r.origin(), Reply: r.Bytes()}
+	}
+	m.Rows = r.rows(&one.rows)
+	return m, r.End()
+}
+
+// WriteReply answers a Write. StatusOK is an ack: the rows, or greater ones, are as durable there as the policy says.
+type WriteReply struct {
+	Header
+	Status  Status
+	Attempt uint8
+	Rows    []Row // StatusShadowed: what shadows the write
+}
+
+// Kind returns KindWriteReply.
+func (*WriteReply) Kind() Kind { return KindWriteReply }
+
+func (m *WriteReply) bodySize() (s sizer) {
+	s.add(2)
+	s.rows(m.Rows)
+	return s
+}
+
+func (m *WriteReply) appendBody(dst []byte) []byte {
+	return appendRows(append(dst, byte(m.Status), m.Attempt), m.Rows)
+}
+
+func decodeWriteReply(r reader, h Header) (Message, error) {
+	m := &WriteReply{Header: h, Status: r.status(), Attempt: r.Uint8(), Rows: r.rows(nil)}
+	return m, r.End()
+}
