@@ -107,9 +107,7 @@ func (n *Node) park(from object.NodeID, m wire.Message) bool {
 		return false
 	}
 	n.keeper.Newer(from, ring.Epoch(h.Epoch))
-	switch m.(type) {
-	case *wire.Read, *wire.Write, *wire.Forward, *wire.Compare, *wire.Fetch, *wire.Ask:
-	default:
+	if !wire.IsRequest(m) {
 		return false
 	}
 	size, err := wire.Size(m)

@@ -11,7 +11,7 @@ import (
 
 // Receive takes a peer's message. The message is this node's for good, but may be shared: it is not changed.
 //
-// Messages may be lost, delayed, reordered and repeated, but a Pass must not come twice: it would run twice. Links over TCP
+// Messages may be lost, delayed, reordered and repeated, but a Forward must not come twice: it would run twice. Links over TCP
 // that never send again see to that.
 func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	p.beginStep()
@@ -22,12 +22,12 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.reject(from, m, wire.StatusDrift)
 		return
 	}
-	if e := ring.Epoch(h.Epoch); (e < p.since || e > p.ring.Epoch()) && isRequest(m) {
+	if e := ring.Epoch(h.Epoch); (e < p.since || e > p.ring.Epoch()) && wire.IsRequest(m) {
 		p.stats.Fenced++
 		p.reject(from, m, wire.StatusEpoch)
 		return
 	}
-	if slot, ok := slotOf(m); ok && p.ring.PartitionOf(ring.Slot(slot)) != p.number {
+	if slot, ok := wire.SlotOf(m); ok && p.ring.PartitionOf(ring.Slot(slot)) != p.number {
 		p.stats.Refused++
 		p.reject(from, m, wire.StatusNotReplica)
 		return
@@ -81,29 +81,6 @@ func (p *Partition) receiveTransfer(now Time, from object.NodeID, m wire.Message
 	}
 }
 
-// slotOf returns the slot that a request is for.
-func slotOf(m wire.Message) (object.Slot, bool) {
-	switch m := m.(type) {
-	case *wire.Read:
-		return m.Slot, true
-	case *wire.Write:
-		return m.Slot, true
-	case *wire.Forward:
-		return m.Slot, true
-	}
-	return 0, false
-}
-
-// isRequest reports whether m asks for something. What answers holds whatever the epoch: rows that were stored durably stay
-// so, and what was gathered for an operation in an earlier epoch finds it gone.
-func isRequest(m wire.Message) bool {
-	switch m.(type) {
-	case *wire.Read, *wire.Write, *wire.Forward, *wire.Compare, *wire.Fetch, *wire.Ask:
-		return true
-	}
-	return false
-}
-
 // outdated reports whether a refusal says that this node is behind: it will be told of the newer ring, and what is under way goes
 // on then.
 func (p *Partition) outdated(from object.NodeID, h *wire.Header, s wire.Status) bool {
@@ -116,19 +93,8 @@ func (p *Partition) outdated(from object.NodeID, h *wire.Header, s wire.Status) 
 
 // reject answers a request that is not looked at. A reply that is not looked at counts as none.
 func (p *Partition) reject(from object.NodeID, m wire.Message, s wire.Status) {
-	switch m := m.(type) {
-	case *wire.Read:
-		p.send(from, &wire.ReadReply{Header: p.reply(&m.Header), Status: s})
-	case *wire.Write:
-		p.send(from, &wire.WriteReply{Header: p.reply(&m.Header), Status: s, Attempt: m.Attempt})
-	case *wire.Forward:
-		p.send(from, &wire.ForwardReply{Header: p.reply(&m.Header), Status: s})
-	case *wire.Ask:
-		p.send(from, &wire.Answer{Header: p.reply(&m.Header), Status: s})
-	case *wire.Compare:
-		p.send(from, &wire.Compared{Header: p.reply(&m.Header), Status: s})
-	case *wire.Fetch:
-		p.send(from, &wire.Fetched{Header: p.reply(&m.Header), Status: s})
+	if wire.IsRequest(m) {
+		p.send(from, wire.Refusal(m, p.reply(m.Head()), s))
 	}
 }
 

@@ -228,7 +228,7 @@ func (w *switches) deliver(i int) {
 	w.t.Helper()
 	l := w.s.held[i]
 	w.s.held = slices.Delete(w.s.held, i, i+1)
-	if isRequest(l.m) && ring.Epoch(l.m.Head().Epoch) > w.s.epochs[l.to].Epoch() {
+	if wire.IsRequest(l.m) && ring.Epoch(l.m.Head().Epoch) > w.s.epochs[l.to].Epoch() {
 		w.parked[l.to] = append(w.parked[l.to], l)
 		return
 	}

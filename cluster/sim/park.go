@@ -35,7 +35,7 @@ func (n *node) receiveRing(from *node, m wire.Message) bool {
 		return true // it waits to be admitted
 	}
 	p := int(head.Partition)
-	if p >= len(n.parts) || ring.Epoch(head.Epoch) <= n.works[p] || !asks(m) {
+	if p >= len(n.parts) || ring.Epoch(head.Epoch) <= n.works[p] || !wire.IsRequest(m) {
 		return false
 	}
 	g := &n.w.plan.rings
@@ -54,15 +54,6 @@ func (n *node) receiveRing(from *node, m wire.Message) bool {
 		}
 	})
 	return true
-}
-
-// asks reports whether a message is a request.
-func asks(m wire.Message) bool {
-	switch m.Kind() {
-	case wire.KindRead, wire.KindWrite, wire.KindForward, wire.KindCompare, wire.KindFetch, wire.KindAsk:
-		return true
-	}
-	return false
 }
 
 // unpark hands a partition's requests on that are not of a newer epoch any more.
