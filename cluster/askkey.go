@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -62,12 +63,12 @@ func (r *KeyReport) append(dst []byte) []byte {
 
 // parse reads an answer to askKey.
 func (r *KeyReport) parse(body []byte) error {
-	in := answerReader{rest: body}
+	in := answerReader{codec.NewReader(body, errAsk)}
 	r.Key.Database = in.stamp()
-	if r.Found = in.byte() == 1; r.Found {
+	if r.Found = in.Uint8() == 1; r.Found {
 		r.Bytes, r.Text = in.number(), in.number()
-		row := in.take(in.number())
-		if in.bad {
+		row := in.Take(in.number())
+		if in.Err() != nil {
 			return errAsk
 		}
 		if err := r.Key.Row.DecodeRow(row); err != nil {
@@ -75,15 +76,12 @@ func (r *KeyReport) parse(body []byte) error {
 		}
 	}
 	r.Elements, r.Element = in.number(), in.stamp()
-	for !in.bad && len(in.rest) > 0 {
-		h := KeyHint{For: object.NodeID(in.uint64())}
+	for in.Len() > 0 {
+		h := KeyHint{For: object.NodeID(in.Uint64())}
 		h.Rows, h.Bytes, h.Latest = in.number(), in.number(), in.stamp()
 		r.Hints = append(r.Hints, h)
 	}
-	if in.bad {
-		return errAsk
-	}
-	return nil
+	return in.Err()
 }
 
 func appendStamp(dst []byte, s object.Stamp) []byte {
@@ -92,46 +90,11 @@ func appendStamp(dst []byte, s object.Stamp) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(s.Inc))
 }
 
-// answerReader decodes an answer. bad is set when it was too short or a number was out of bounds.
-type answerReader struct {
-	rest []byte
-	bad  bool
-}
-
-func (in *answerReader) take(n int) []byte {
-	if in.bad || n > len(in.rest) {
-		in.bad = true
-		return nil
-	}
-	b := in.rest[:n]
-	in.rest = in.rest[n:]
-	return b
-}
-
-func (in *answerReader) byte() byte {
-	if b := in.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (in *answerReader) uint64() uint64 {
-	if b := in.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
-}
+// answerReader decodes an answer.
+type answerReader struct{ codec.Reader }
 
 func (in *answerReader) stamp() object.Stamp {
-	return object.Stamp{HLC: object.HLC(in.uint64()), Node: object.NodeID(in.uint64()), Inc: object.Incarnation(in.uint64())}
+	return object.Stamp{HLC: object.HLC(in.Uint64()), Node: object.NodeID(in.Uint64()), Inc: object.Incarnation(in.Uint64())}
 }
 
-func (in *answerReader) number() int {
-	v, w := binary.Uvarint(in.rest)
-	if in.bad || w <= 0 || v > 1<<40 {
-		in.bad = true
-		return 0
-	}
-	in.rest = in.rest[w:]
-	return int(v)
-}
+func (in *answerReader) number() int { return int(in.Uvarint(1 << 40)) }

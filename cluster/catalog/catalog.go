@@ -63,9 +63,9 @@ func (c *Catalog) Load(stored []byte) error {
 	if stored[0] != storedFormat {
 		return fmt.Errorf("%w: unknown format %d", ErrMalformed, stored[0])
 	}
-	d := decoder{rest: stored[1:]}
+	d := newDecoder(stored[1:])
 	all := d.records()
-	if err := d.end(); err != nil {
+	if err := d.End(); err != nil {
 		return err
 	}
 	c.current.Store(newSnapshot(all))

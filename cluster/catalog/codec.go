@@ -3,6 +3,8 @@ package catalog
 import (
 	"encoding/binary"
 	"errors"
+
+	"github.com/rondokv/rondo/cluster/codec"
 )
 
 // ErrMalformed reports a stored catalog or a message that cannot be decoded.
@@ -38,67 +40,31 @@ func appendRecords(dst []byte, all []record) []byte {
 	return dst
 }
 
-// decoder reads the bytes of the package comment. After an error it returns zero values, and end reports the error.
-type decoder struct {
-	rest []byte
-	bad  bool
-}
+// decoder reads the bytes of the package comment.
+type decoder struct{ codec.Reader }
 
-func (d *decoder) take(n uint64) []byte {
-	if d.bad = d.bad || n > uint64(len(d.rest)); d.bad {
-		return nil
-	}
-	b := d.rest[:n]
-	d.rest = d.rest[n:]
-	return b
-}
+func newDecoder(b []byte) decoder { return decoder{codec.NewReader(b, ErrMalformed)} }
 
-// number reads a big-endian number of so many bytes.
-func (d *decoder) number(bytes uint64) (n uint64) {
-	for _, b := range d.take(bytes) {
-		n = n<<8 | uint64(b)
-	}
-	return n
-}
-
-func (d *decoder) uvarint() uint64 {
-	n, width := binary.Uvarint(d.rest)
-	if d.bad = d.bad || width <= 0; d.bad {
-		return 0
-	}
-	d.rest = d.rest[width:]
-	return n
-}
-
-func (d *decoder) text() string { return string(d.take(d.uvarint())) }
+func (d *decoder) text() string { return string(d.Bytes()) }
 
 func (d *decoder) header() header {
-	return header{kind: Kind(d.number(1)), name: d.text(), stamp: Stamp(d.number(8)), sum: d.number(8)}
+	return header{kind: Kind(d.Uint8()), name: d.text(), stamp: Stamp(d.Uint64()), sum: d.Uint64()}
 }
 
 // index returns records without their values.
 func (d *decoder) index() (all []record) {
-	for n := d.uvarint(); n > 0 && !d.bad; n-- {
+	for n := d.Count(1, d.Len()); n > 0 && d.Err() == nil; n-- {
 		all = append(all, record{header: d.header()})
 	}
 	return all
 }
 
 func (d *decoder) records() (all []record) {
-	for n := d.uvarint(); n > 0 && !d.bad; n-- {
+	for n := d.Count(1, d.Len()); n > 0 && d.Err() == nil; n-- {
 		r := record{d.header(), d.text()}
 		tombstone := r.sum == 0 && r.value == ""
-		if !tombstone && (r.name == "" || r.sum != sumOf(r.value)) {
-			d.bad = true
-		}
+		d.Require(tombstone || r.name != "" && r.sum == sumOf(r.value))
 		all = append(all, r)
 	}
 	return all
-}
-
-func (d *decoder) end() error {
-	if d.bad || len(d.rest) > 0 {
-		return ErrMalformed
-	}
-	return nil
 }

@@ -49,21 +49,21 @@ func (c *Catalog) exchange(ask asker) error {
 	return c.store(missing)
 }
 
-func decodeAnswer(answer []byte, want uint64, body func(*decoder) []record) ([]record, error) {
-	d := decoder{rest: answer}
-	switch d.number(1) {
+func decodeAnswer(answer []byte, want byte, body func(*decoder) []record) ([]record, error) {
+	d := newDecoder(answer)
+	switch d.Uint8() {
 	case want:
 		all := body(&d)
-		return all, d.end()
+		return all, d.End()
 	case answerFailed:
-		return nil, fmt.Errorf("catalog: the other node failed: %s", d.rest)
+		return nil, fmt.Errorf("catalog: the other node failed: %s", d.Rest())
 	}
 	return nil, ErrMalformed
 }
 
 // Answer handles a message from the catalog of another node. It may wait for the disk. Errors are part of the answer.
 func (c *Catalog) Answer(message []byte) []byte {
-	answer, err := c.answer(decoder{rest: message})
+	answer, err := c.answer(newDecoder(message))
 	if err != nil {
 		return append([]byte{answerFailed}, err.Error()...)
 	}
@@ -71,16 +71,16 @@ func (c *Catalog) Answer(message []byte) []byte {
 }
 
 func (c *Catalog) answer(d decoder) ([]byte, error) {
-	switch d.number(1) {
+	switch d.Uint8() {
 	case messageCompare:
 		ours := c.Snapshot()
-		if bytes.Equal(d.rest, ours.digest[:]) {
+		if bytes.Equal(d.Rest(), ours.digest[:]) {
 			return []byte{answerEqual}, nil
 		}
 		return appendIndex([]byte{answerIndex}, ours.records), nil
 	case messageTransfer:
 		theirs, sent := d.index(), d.records()
-		if err := d.end(); err != nil {
+		if err := d.End(); err != nil {
 			return nil, err
 		}
 		if err := c.store(sent); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/paxos"
 	"github.com/rondokv/rondo/cluster/ring"
 )
@@ -132,21 +133,21 @@ func (m *Machine) receive(now Time, from ring.NodeID, body []byte) error {
 	if body[0] < version || body[0] > newest {
 		return fmt.Errorf("%w: version %d of kind %d, this node speaks %d to %d", ErrMessage, body[0], k, version, newest)
 	}
-	r := reader{b: body[bodyHead:], version: body[0]}
+	r := reader{Reader: codec.NewReader(body[bodyHead:], ErrMessage), version: body[0]}
 	switch k {
 	case kindPaxos:
-		return m.receivePaxos(now, from, append([]byte(nil), r.b...)) // registers keep values
+		return m.receivePaxos(now, from, append([]byte(nil), r.Rest()...)) // registers keep values
 	case kindDocument:
-		return m.receiveDocument(now, from, r.b)
+		return m.receiveDocument(now, from, r.Rest())
 	case kindLineage:
 		old := r.cluster()
-		if r.short || old == "" {
+		if r.Err() != nil || old == "" {
 			return fmt.Errorf("%w: kind %d", ErrMessage, k)
 		}
-		return m.receiveLineage(now, from, old, r.b)
+		return m.receiveLineage(now, from, old, r.Rest())
 	case kindCommand, kindAnswer:
-		p := passed{inc: r.uint64(), id: r.uint64(), text: r.b}
-		if r.short || len(p.text) > MaxCommand {
+		p := passed{inc: r.Uint64(), id: r.Uint64(), text: r.Rest()}
+		if r.Err() != nil || len(p.text) > MaxCommand {
 			return fmt.Errorf("%w: kind %d of %d bytes", ErrMessage, k, len(body))
 		}
 		if k == kindCommand {
@@ -164,22 +165,20 @@ func (m *Machine) receiveShort(now Time, from ring.NodeID, k kind, r reader) err
 	var do func() error
 	switch k {
 	case kindWant:
-		w := want{cluster, ring.Epoch(r.uint64())}
+		w := want{cluster, ring.Epoch(r.Uint64())}
 		do = func() error { m.receiveWant(from, w); return nil }
 	case kindHeard:
-		h := heard{cluster, ring.Epoch(r.uint64()), r.hash()}
+		h := heard{cluster, ring.Epoch(r.Uint64()), r.hash()}
 		do = func() error { return m.receiveHeard(now, from, h) }
 	case kindReport:
-		x := report{cluster: cluster, epoch: ring.Epoch(r.uint64()), hash: r.hash(), adopted: ring.Epoch(r.uint64()), inc: r.uint64(), seq: r.uint64()}
+		x := report{cluster: cluster, epoch: ring.Epoch(r.Uint64()), hash: r.hash(), adopted: ring.Epoch(r.Uint64()), inc: r.Uint64(), seq: r.Uint64()}
 		x.progress = r.progress()
-		if cluster == "" || x.epoch == 0 || x.adopted > x.epoch {
-			r.short = true
-		}
+		r.Require(cluster != "" && x.epoch != 0 && x.adopted <= x.epoch)
 		do = func() error { return m.receiveReport(now, from, x) }
 	default:
 		return fmt.Errorf("%w: kind %d", ErrMessage, k)
 	}
-	if r.short || len(r.b) > 0 {
+	if r.End() != nil {
 		return fmt.Errorf("%w: kind %d", ErrMessage, k)
 	}
 	if m.doc != nil && cluster != "" && cluster != m.doc.Cluster {
@@ -188,57 +187,26 @@ func (m *Machine) receiveShort(now Time, from ring.NodeID, k kind, r reader) err
 	return do()
 }
 
-// A reader decodes fields from the front of b. If b is too short, it returns zeros and sets short.
+// reader reads the fields of a body.
 type reader struct {
-	b       []byte
+	codec.Reader
 	version byte // of the body
-	short   bool
-}
-
-func (r *reader) take(n int) []byte {
-	if n > len(r.b) {
-		r.b, r.short = nil, true
-		return nil
-	}
-	taken := r.b[:n]
-	r.b = r.b[n:]
-	return taken
-}
-
-func (r *reader) uint32() uint32 {
-	if b := r.take(4); b != nil {
-		return binary.BigEndian.Uint32(b)
-	}
-	return 0
-}
-
-func (r *reader) uint64() uint64 {
-	if b := r.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
 }
 
 func (r *reader) progress() Progress {
 	p := Progress{
-		Copied: ring.Epoch(r.uint64()), Empty: ring.Epoch(r.uint64()),
-		PartitionsDone: r.uint32(), PartitionsLeft: r.uint32(), BytesDone: r.uint64(), BytesLeft: r.uint64(),
+		Copied: ring.Epoch(r.Uint64()), Empty: ring.Epoch(r.Uint64()),
+		PartitionsDone: r.Uint32(), PartitionsLeft: r.Uint32(), BytesDone: r.Uint64(), BytesLeft: r.Uint64(),
 	}
 	if r.version >= 2 {
-		p.Epoch = ring.Epoch(r.uint64())
+		p.Epoch = ring.Epoch(r.Uint64())
 	}
 	return p
 }
 
 func (r *reader) hash() (h ring.Hash) {
-	copy(h[:], r.take(len(h)))
+	copy(h[:], r.Take(len(h)))
 	return h
 }
 
-func (r *reader) cluster() string {
-	n := r.take(1)
-	if n == nil {
-		return ""
-	}
-	return string(r.take(int(n[0])))
-}
+func (r *reader) cluster() string { return string(r.Take(int(r.Uint8()))) }

@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -180,35 +181,25 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	a.RingHash = binary.BigEndian.Uint64(b[18:])
 	a.Load = binary.BigEndian.Uint32(b[26:])
 	a.Weight = binary.BigEndian.Uint32(b[30:])
-	r := metaReader{b: b[metaHead:]}
+	r := metaReader{Reader: codec.NewReader(b[metaHead:], ErrMeta)}
 	a.Client, a.Forward, a.Peer = r.address(), r.address(), r.address()
-	a.Rack, a.DC = r.text(int(r.byte())), r.text(int(r.byte()))
-	for range r.count(maxKeys) {
-		if f := r.take(4); f != nil {
-			a.keys = append(a.keys, binary.BigEndian.Uint32(f))
-		}
+	a.Rack, a.DC = r.text(r.Uint8()), r.text(r.Uint8())
+	for range r.Uvarint(maxKeys) {
+		a.keys = append(a.keys, r.Uint32())
 	}
-	for range r.count(maxUnheard) {
-		if f := r.take(8); f != nil {
-			id := object.NodeID(binary.BigEndian.Uint64(f))
-			// Ascending, so that no node is listed twice.
-			if n := len(a.unheard); id == 0 || n > 0 && id <= a.unheard[n-1] {
-				r.bad = true
-			}
-			a.unheard = append(a.unheard, id)
-		}
+	for range r.Uvarint(maxUnheard) {
+		id, n := object.NodeID(r.Uint64()), len(a.unheard)
+		r.Require(id != 0 && (n == 0 || id > a.unheard[n-1])) // ascending, so that no node is listed twice
+		a.unheard = append(a.unheard, id)
 	}
-	if len(r.b) > 0 { // absent before commit c0c2524. Such a node must be seen, so that its link can be refused with a reason
-		if f := r.take(8); f != nil {
-			a.Lineage = binary.BigEndian.Uint64(f)
-		}
+	// Releases before commit c0c2524 may lack the last two fields. Such a node must be seen, so that its link is refused with a reason.
+	if r.Len() > 0 {
+		a.Lineage = r.Uint64()
 	}
-	if len(r.b) > 0 { // nor this
-		if f := r.take(2); f != nil {
-			a.OneSlot = object.DBSet(binary.BigEndian.Uint16(f))
-		}
+	if r.Len() > 0 {
+		a.OneSlot = object.DBSet(r.Uint16())
 	}
-	if r.bad {
+	if r.Err() != nil {
 		return announcement{}, fmt.Errorf("%w: cut short or out of bounds", ErrMeta)
 	}
 	if err := a.check(); err != nil {
@@ -217,55 +208,24 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	return a, nil
 }
 
-// metaReader reads fields of varying length. After an error every field reads as empty.
+// metaReader reads fields of varying length.
 type metaReader struct {
-	b    []byte
-	host string
-	bad  bool
+	codec.Reader
+	host string // of the address before
 }
 
-func (r *metaReader) take(n int) []byte {
-	if r.bad || len(r.b) < n {
-		r.bad = true
-		return nil
-	}
-	f := r.b[:n]
-	r.b = r.b[n:]
-	return f
-}
-
-func (r *metaReader) byte() byte {
-	if f := r.take(1); f != nil {
-		return f[0]
-	}
-	return 0
-}
-
-func (r *metaReader) text(n int) string { return string(r.take(n)) }
-
-func (r *metaReader) count(most int) int {
-	n := int(r.byte())
-	if n > most {
-		r.bad = true
-		return 0
-	}
-	return n
-}
+func (r *metaReader) text(n uint8) string { return string(r.Take(int(n))) }
 
 func (r *metaReader) address() string {
-	switch n := r.byte(); {
-	case n == noAddress:
-		return ""
-	case n > 0:
-		r.host = r.text(int(n))
-	case r.host == "":
-		r.bad = true
-	}
-	f := r.take(2)
-	if f == nil {
+	n := r.Uint8()
+	if n == noAddress {
 		return ""
 	}
-	return net.JoinHostPort(r.host, strconv.Itoa(int(binary.BigEndian.Uint16(f))))
+	if n > 0 {
+		r.host = r.text(n)
+	}
+	r.Require(r.host != "")
+	return net.JoinHostPort(r.host, strconv.Itoa(int(r.Uint16())))
 }
 
 // sameButLoad says whether two announcements differ in nothing, or in load alone.

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/rondokv/rondo/cluster/codec"
 )
 
 // The versions of the formats. Each new field needs a new version; the package comment draws the bytes.
@@ -52,21 +54,21 @@ func DecodeMessage(b []byte) (Message, error) {
 	if len(b) > MaxMessage {
 		return Message{}, fmt.Errorf("decode message: %w: %d bytes", ErrMalformed, len(b))
 	}
-	r := reader{b: b}
-	if v := r.uint8(); len(b) > 0 && v != messageVersion {
+	r := reader{codec.NewReader(b, ErrMalformed)}
+	if v := r.Uint8(); len(b) > 0 && v != messageVersion {
 		return Message{}, fmt.Errorf("decode message: %w %d, this node speaks %d", ErrVersion, v, messageVersion)
 	}
-	m := Message{Kind: Kind(r.uint8()), Epoch: r.uint64(), Parent: r.hash(), From: NodeID(r.uint64()), To: NodeID(r.uint64()), Ballot: r.ballot()}
+	m := Message{Kind: Kind(r.Uint8()), Epoch: r.Uint64(), Parent: r.hash(), From: NodeID(r.Uint64()), To: NodeID(r.Uint64()), Ballot: r.ballot()}
 	switch m.Kind {
 	case Promise:
 		m.AcceptedBallot = r.ballot()
 	case Reject:
 		m.Promised = r.ballot()
 	case Elsewhere:
-		m.Known = r.uint64()
+		m.Known = r.Uint64()
 	}
-	m.Value = r.rest()
-	if r.short {
+	m.Value = r.Rest()
+	if r.Err() != nil {
 		return Message{}, fmt.Errorf("decode message: %w: %s of %d bytes", ErrMalformed, m.Kind, len(b))
 	}
 	if err := m.check(); err != nil {
@@ -100,14 +102,14 @@ func DecodeState(b []byte) (State, error) {
 	if err != nil {
 		return State{}, fmt.Errorf("decode state: %w", err)
 	}
-	r := reader{b: body}
-	if v := r.uint8(); v != stateVersion {
+	r := reader{codec.NewReader(body, ErrMalformed)}
+	if v := r.Uint8(); v != stateVersion {
 		return State{}, fmt.Errorf("decode state: %w %d, this node knows %d", ErrVersion, v, stateVersion)
 	}
-	flags := r.uint8()
-	s := State{Decided: flags == stateDecided, Epoch: r.uint64(), Parent: r.hash(), Promised: r.ballot(), Accepted: r.ballot()}
-	s.Value = r.rest()
-	if r.short || flags > stateDecided {
+	flags := r.Uint8()
+	s := State{Decided: flags == stateDecided, Epoch: r.Uint64(), Parent: r.hash(), Promised: r.ballot(), Accepted: r.ballot()}
+	s.Value = r.Rest()
+	if r.Err() != nil || flags > stateDecided {
 		return State{}, fmt.Errorf("decode state: %w: flags %d, %d bytes", ErrMalformed, flags, len(b))
 	}
 	if err := s.check(); err != nil {
@@ -140,47 +142,12 @@ func cutSum(b []byte, limit int) ([]byte, error) {
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// reader decodes fields from the front of b. If b is too short, it returns zeros and sets short.
-type reader struct {
-	b     []byte
-	short bool
-}
-
-func (r *reader) take(n int) []byte {
-	if n > len(r.b) {
-		r.b, r.short = nil, true
-		return nil
-	}
-	taken := r.b[:n]
-	r.b = r.b[n:]
-	return taken
-}
-
-func (r *reader) uint8() byte {
-	if b := r.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *reader) uint64() uint64 {
-	if b := r.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
-}
+// reader reads the fields of messages and states.
+type reader struct{ codec.Reader }
 
 func (r *reader) hash() (h Hash) {
-	copy(h[:], r.take(len(h)))
+	copy(h[:], r.Take(len(h)))
 	return h
 }
 
-func (r *reader) ballot() Ballot { return Ballot{Round: r.uint64(), Node: NodeID(r.uint64())} }
-
-// rest returns the remaining bytes; nil: there are none.
-func (r *reader) rest() []byte {
-	if len(r.b) == 0 {
-		return nil
-	}
-	return r.take(len(r.b))
-}
+func (r *reader) ballot() Ballot { return Ballot{Round: r.Uint64(), Node: NodeID(r.Uint64())} }

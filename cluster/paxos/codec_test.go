@@ -76,14 +76,14 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// codec is one of the three formats.
-type codec struct {
+// format is one of the three formats.
+type format struct {
 	name  string
 	again func([]byte) ([]byte, error) // decodes the bytes and encodes the result
 }
 
-func codecs() []codec {
-	return []codec{
+func codecs() []format {
+	return []format{
 		{"message", func(b []byte) ([]byte, error) {
 			m, err := DecodeMessage(b)
 			return AppendMessage(nil, m), err
@@ -179,7 +179,7 @@ func TestOtherVersions(t *testing.T) {
 }
 
 // fuzz checks that decoded bytes are encoded to the same bytes, so no value has two encodings.
-func fuzz(f *testing.F, c codec, seeds ...[]byte) {
+func fuzz(f *testing.F, c format, seeds ...[]byte) {
 	for _, b := range seeds {
 		f.Add(b)
 	}
@@ -200,7 +200,7 @@ func FuzzDecodeMessage(f *testing.F) {
 }
 
 // sealed adds a right checksum, so that the fuzzer gets past its check.
-func sealed(c codec) codec {
+func sealed(c codec) format {
 	again := c.again
 	c.again = func(b []byte) ([]byte, error) {
 		out, err := again(appendSum(slices.Clone(b), 0))
