@@ -28,17 +28,18 @@ func Rondo() Rules {
 			"engine/testseed":   {},
 			"engine/enginetest": {"engine/object", "engine/memstore", "engine/testseed"},
 
-			"cluster/catalog":  {"cluster/ring"},
+			"cluster/catalog":  {"cluster/codec", "cluster/ring"},
 			"cluster/evict":    {},
+			"cluster/codec":    {},
 			"cluster/hlc":      {"engine/object"},
 			"cluster/ring":     {},
 			"cluster/quorum":   {},
-			"cluster/merkle":   {},
-			"cluster/paxos":    {},
-			"cluster/wire":     {"engine/object"},
-			"cluster/epoch":    {"cluster/ring", "cluster/paxos"},
+			"cluster/merkle":   {"cluster/codec"},
+			"cluster/paxos":    {"cluster/codec"},
+			"cluster/wire":     {"cluster/codec", "engine/object"},
+			"cluster/epoch":    {"cluster/codec", "cluster/ring", "cluster/paxos"},
 			"cluster/dynamo":   {"cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
-			"cluster/gossip":   {"engine/object"},
+			"cluster/gossip":   {"cluster/codec", "engine/object"},
 			"cluster/peer":     {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding": {"cluster/ring", "engine/object"},
 			"cluster/rollback": {"cluster/ring", "engine/object"},
@@ -52,7 +53,7 @@ func Rondo() Rules {
 			},
 			"cluster/sim": {"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/catalog", "cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
@@ -125,7 +126,7 @@ func Rondo() Rules {
 		Pure: []string{
 			"engine/object", "resp", "server/command", "cluster/dynamo",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch",
-			"cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
+			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{
