@@ -200,7 +200,7 @@ func FuzzDecodeMessage(f *testing.F) {
 }
 
 // sealed adds a right checksum, so that the fuzzer gets past its check.
-func sealed(c codec) format {
+func sealed(c format) format {
 	again := c.again
 	c.again = func(b []byte) ([]byte, error) {
 		out, err := again(appendSum(slices.Clone(b), 0))
