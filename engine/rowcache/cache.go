@@ -17,9 +17,6 @@ const (
 	recordOverhead = headerLen + unit/2
 )
 
-// EntryOverhead is about what an entry costs beside its key and row, in bytes: header, padding, its share of the index.
-const EntryOverhead = recordOverhead + 20
-
 // Cache is a cache of rows by key. Its methods may be called concurrently.
 type Cache struct {
 	seed   maphash.Seed

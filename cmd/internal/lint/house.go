@@ -115,7 +115,6 @@ func Rondo() Rules {
 			"github.com/redis/rueidis":            {"cmd/internal/blackbox/..."},
 			"github.com/gomodule/redigo":          {"cmd/internal/blackbox/..."},
 			"github.com/HdrHistogram":             {"bench", "cmd/internal/blackbox/..."},
-			"github.com/maypok86/otter":           {"engine/rowcache", "engine"},
 			"github.com/prometheus/client_golang": {"server", "cmd/internal/node"},
 			"github.com/prometheus/client_model":  {"server"},
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
