@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -35,7 +36,7 @@ type slotCounts struct {
 type tally struct{ keys, expires, bytes int64 }
 
 // tallyOf returns what a key adds to the counts. key is the engine key of its row.
-func tallyOf(p dynamo.Presence, key []byte) tally {
+func tallyOf(p rows.Presence, key []byte) tally {
 	return tally{int64(one(p.Stored)), int64(one(p.Expires)), p.Size.Total(len(key))}
 }
 
@@ -85,7 +86,7 @@ func one(b bool) int {
 }
 
 // countLocked updates the counts for the changes of a batch, and wakes who waits for one of its keys.
-func (p *partition) countLocked(changes []dynamo.Count) {
+func (p *partition) countLocked(changes []rows.Count) {
 	for i := range changes {
 		c := &changes[i]
 		if c.After.Stored && p.node.queues.some.Load() > 0 {
@@ -185,7 +186,7 @@ func (p *partition) countSome(partial *bool) (more bool, err error) {
 			return false, err
 		}
 		*partial = *partial || k.Row.Partial()
-		p.node.counts.add(rk.Slot, rk.Ref.DB, tallyOf(dynamo.PresenceOf(&k), key))
+		p.node.counts.add(rk.Slot, rk.Ref.DB, tallyOf(rows.PresenceOf(&k), key))
 		p.countedTo = append(append(p.countedTo[:0], key...), 0)
 		return true, nil
 	})
@@ -331,7 +332,7 @@ func (p *partition) recountSlotLocked(slot object.Slot, db uint8) error {
 		if err := k.Row.DecodeRow(row); err != nil {
 			return false, err
 		}
-		sum = sum.plus(tallyOf(dynamo.PresenceOf(&k), key))
+		sum = sum.plus(tallyOf(rows.PresenceOf(&k), key))
 		return true, nil
 	})
 	if err == nil {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -129,7 +129,7 @@ func (r *KeyReport) slim() {
 func (n *Node) elementsOf(key []byte) (count int, latest object.Stamp, err error) {
 	var bad error
 	lo := append(bytes.Clone(key), 0)
-	err = dynamo.ScanRows(n.store, lo, after(key), func(_, row []byte) bool {
+	err = rows.Scan(n.store, lo, after(key), func(_, row []byte) bool {
 		var e object.ElementRow
 		if bad = e.DecodeRow(row); bad != nil {
 			return false

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -40,14 +41,14 @@ func TestElementsOfALongHash(t *testing.T) {
 	}
 	defer n.Close()
 	b := &bench{t: t, node: n}
-	for _, size := range []int{dynamo.LongElements, dynamo.LongElements + 1, 2000} {
+	for _, size := range []int{rows.LongElements, rows.LongElements + 1, 2000} {
 		name := fmt.Sprint("hash", size)
 		b.hash(name, size, 0)
 		for _, able := range []bool{false, true} {
 			o := &wholeOp{ref: object.KeyRef{Name: []byte(name)}}
 			c := &Call{Request: dynamo.Request{Op: o, Slot: slotOf(name), ReadsLong: able}}
 			b.run(c)
-			if long := able && size > dynamo.LongElements; o.long != long || o.count != size || (o.loads == 0) != long {
+			if long := able && size > rows.LongElements; o.long != long || o.count != size || (o.loads == 0) != long {
 				t.Fatalf("%d elements, able %v: long %v, %d counted, %d loaded", size, able, o.long, o.count, o.loads)
 			}
 			if !o.long {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -103,7 +103,7 @@ func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool
 	if !found {
 		return nil, err
 	}
-	count := dynamo.Count{Slot: rk.Slot, DB: rk.Ref.DB, Key: key, Before: dynamo.PresenceOf(&k)}
+	count := rows.Count{Slot: rk.Slot, DB: rk.Ref.DB, Key: key, Before: rows.PresenceOf(&k)}
 	if !change(&k) {
 		return nil, nil
 	}
@@ -115,8 +115,8 @@ func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool
 	if err != nil {
 		return nil, err
 	}
-	count.After = dynamo.PresenceOf(&k)
-	p.countLocked([]dynamo.Count{count})
+	count.After = rows.PresenceOf(&k)
+	p.countLocked([]rows.Count{count})
 	return []stored{{p, commit, p.core.Batch(nil)}}, nil
 }
 

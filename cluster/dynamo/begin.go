@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -21,7 +22,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 func (p *Partition) begin(now Time, r *Request) {
 	p.operations++
 	r.needMemory()
-	if p.overloaded() {
+	if !p.single && p.overloaded() {
 		p.stats.Overloaded++
 		p.answer(r, ErrOverloaded, 0)
 		return
@@ -189,15 +190,15 @@ func (p *Partition) runAlone(r *Request, reads *object.ReadSet) {
 		return
 	}
 	if stamp.Node != 0 {
-		buf := s.out[:0]
+		buf := s.Out[:0]
 		g := object.HLC(0)
 		if p.alone {
 			g = stamp.HLC + object.HLC(max(reads.Ticks, 1)-1) // all the replicas there are have seen this
 		}
 		for i := range reads.Keys {
-			buf = p.putKey(keyWrite{r.Slot, reads.Keys[i], &r.exec.View.Keys[i], s.before[i], s.had[i], s}, buf, g)
+			buf = p.store.Key(&r.exec.View.Keys[i], r.Slot, reads.Keys[i]).Put(rows.Write{Scratch: s, Index: i, Once: true, Purge: g}, buf)
 		}
-		s.out = buf
+		s.Out = buf
 		p.stored(r.Op)
 		for db := range reads.Flush.All() {
 			p.putDatabase(db, stamp)
@@ -209,7 +210,7 @@ func (p *Partition) runAlone(r *Request, reads *object.ReadSet) {
 // runHere evaluates an operation on this node's own rows, more than once if it has to read more.
 func (p *Partition) runHere(r *Request, reads *object.ReadSet) (object.Stamp, error) {
 	for {
-		r.steps.readOnly = !r.Write
+		r.steps.ReadOnly = !r.Write
 		if reads.Open {
 			r.exec.in.Load = p.loader(r)
 		}
@@ -218,7 +219,7 @@ func (p *Partition) runHere(r *Request, reads *object.ReadSet) (object.Stamp, er
 		if err == nil {
 			stamp, err = p.evaluate(r, reads)
 		}
-		r.steps.readOnly, r.exec.in.Load = false, nil
+		r.steps.ReadOnly, r.exec.in.Load = false, nil
 		again := errors.Is(err, errReadMore)
 		if again || reads.Open {
 			*reads = r.Op.Reads()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/merkle"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -83,12 +84,12 @@ func (c *clearing) page(p *Partition, now Time, t *transfer, next piece) {
 
 // ownPage returns the keys of the first and the last row of the next page of a piece; nil when there is none.
 func (p *Partition) ownPage(next piece) (first, last []byte, err error) {
-	rows, size := 0, 0
-	err = ScanRows(p.host, next.from, next.to, func(key, row []byte) bool {
-		if rows == stepRows || size >= stepBytes/2 {
+	seen, size := 0, 0
+	err = rows.Scan(p.host, next.from, next.to, func(key, row []byte) bool {
+		if seen == stepRows || size >= stepBytes/2 {
 			return false
 		}
-		if rows++; rows == 1 {
+		if seen++; seen == 1 {
 			first = bytes.Clone(key)
 		}
 		size += len(key) + len(row)
@@ -135,7 +136,7 @@ func (c *clearing) compare(p *Partition, now Time, t *transfer, a *ask, m *wire.
 	var lacks []wire.KeyedRow
 	var bad error
 	var key []byte
-	err := ScanRows(p.host, asked.From, end, func(own, row []byte) bool {
+	err := rows.Scan(p.host, asked.From, end, func(own, row []byte) bool {
 		own = bytes.Clone(own)
 		k, err := object.ParseRowKey(own)
 		if bad = err; bad != nil {
@@ -352,5 +353,5 @@ func (p *Partition) deleteRow(key []byte, k *object.RowKey, row []byte) {
 	if err := state.Row.DecodeRow(row); err != nil {
 		return
 	}
-	p.ready.Counts = append(p.ready.Counts, Count{Slot: k.Slot, DB: k.Ref.DB, Key: key, Before: presenceOf(&state)})
+	p.ready.Counts = append(p.ready.Counts, rows.Count{Slot: k.Slot, DB: k.Ref.DB, Key: key, Before: rows.PresenceOf(&state)})
 }

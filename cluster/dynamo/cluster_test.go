@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -61,7 +62,7 @@ func (m *member) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 }
 
 // scanBack is ScanBack by Scan.
-func scanBack(rows Rows, lo, hi []byte, fn func(key, row []byte) bool) error {
+func scanBack(rows rows.Reader, lo, hi []byte, fn func(key, row []byte) bool) error {
 	type pair struct{ key, row []byte }
 	var all []pair
 	err := rows.Scan(lo, hi, func(key, row []byte) bool {

@@ -53,7 +53,7 @@ func (p *Partition) countMoved(t *transfer, rows, size int, in bool) {
 
 // mergePage merges a page of rows, which is in the order of their keys, key by key into this node's own.
 func (p *Partition) mergePage(rows []wire.KeyedRow) error {
-	p.bufs.out = make([]byte, 0, stepBytes/4)
+	p.bufs.Out = make([]byte, 0, stepBytes/4)
 	x := &p.local
 	defer x.Release()
 	var run []wire.Row
@@ -77,7 +77,7 @@ func (p *Partition) mergePage(rows []wire.KeyedRow) error {
 			return err
 		}
 		// What was written is the batch's.
-		p.bufs.out = p.bufs.out[len(p.bufs.out):]
+		p.bufs.Out = p.bufs.Out[len(p.bufs.Out):]
 	}
 	return nil
 }

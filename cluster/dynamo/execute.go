@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -221,8 +222,9 @@ func (p *Partition) reload(op *operation) error {
 		return err
 	}
 	for i := range op.gather.rows {
+		key := p.store.Key(&r.exec.View.Keys[i], r.Slot, op.reads.Keys[i])
 		if op.from == fromData {
-			if err := p.meetRows(&r.exec.View.Keys[i], &op.gather.rows[i], &r.steps, r.Slot, &op.gather.read.Keys[i]); err != nil {
+			if err := key.LoadForMerge(&r.steps, &op.gather.read.Keys[i], &op.gather.rows[i]); err != nil {
 				return err
 			}
 		}
@@ -233,7 +235,7 @@ func (p *Partition) reload(op *operation) error {
 		}
 		p.conflict(lost, op.reads.Keys[i])
 		if op.from == fromData {
-			if err := p.countElements(&r.exec.View.Keys[i], r.Slot, op.reads.Keys[i]); err != nil {
+			if err := key.Count(); err != nil {
 				return err
 			}
 		}
@@ -247,7 +249,7 @@ func (p *Partition) unconfirmed(op *operation, keys []object.KeyState) []bool {
 	send := make([]bool, len(keys))
 	if op.gather.read == nil {
 		for i := range keys {
-			send[i] = changed(&keys[i])
+			send[i] = rows.Changed(&keys[i])
 		}
 		return send
 	}
@@ -285,18 +287,6 @@ func (op *operation) enoughHold(key int) bool {
 	return verdict == quorum.Won
 }
 
-func changed(k *object.KeyState) bool {
-	if k.Dirty() {
-		return true
-	}
-	for i := range k.Elements {
-		if k.Elements[i].Dirty() {
-			return true
-		}
-	}
-	return false
-}
-
 // storeView adds to the batch what changed in the view, and returns the rows to send.
 func (p *Partition) storeView(op *operation, keys []object.KeyState, send []bool) []wire.Row {
 	r := op.req
@@ -309,14 +299,14 @@ func (p *Partition) storeView(op *operation, keys []object.KeyState, send []bool
 	}
 	// Both the store and the messages have the rows in buf.
 	buf := object.Room(size)
-	rows := make([]wire.Row, 0, n)
+	out := make([]wire.Row, 0, n)
 	for i := range keys {
 		k, ref := &keys[i], op.reads.Keys[i]
 		var stored []byte
 		if op.from == fromData {
 			p.putDatabase(ref.DB, k.Database)
 			at := len(p.ready.Writes)
-			buf = p.putKey(keyWrite{op.slot, ref, k, r.steps.before[i], r.steps.had[i], nil}, buf, 0)
+			buf = p.store.Key(k, op.slot, ref).Put(rows.Write{Scratch: &r.steps, Index: i}, buf)
 			if k.Dirty() && k.Row.LocalFree() {
 				stored = p.ready.Writes[at].Row
 			}
@@ -325,20 +315,20 @@ func (p *Partition) storeView(op *operation, keys []object.KeyState, send []bool
 			continue
 		}
 		if op.sendsChangesOnly(i) {
-			rows = appendChangedRows(rows, ref, k, stored)
+			out = appendChangedRows(out, ref, k, stored)
 		} else {
-			rows = appendKeyRows(rows, ref, k, stored)
+			out = appendKeyRows(out, ref, k, stored)
 		}
 		if op.gather.read != nil || op.reissue.above != nil {
-			rows = appendDatabaseRow(rows, ref.DB, k.Database)
+			out = appendDatabaseRow(out, ref.DB, k.Database)
 		}
 	}
 	for db := range op.reads.Flush.All() {
 		p.putDatabase(db, op.replicate.stamp)
-		rows = appendDatabaseRow(rows, db, op.replicate.stamp)
+		out = appendDatabaseRow(out, db, op.replicate.stamp)
 	}
 	if op.from == fromHints {
-		p.keepCounted(op, rows)
+		p.keepCounted(op, out)
 	}
-	return rows
+	return out
 }

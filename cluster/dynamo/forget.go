@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -137,7 +138,7 @@ func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
 	s.key, s.clear = append(s.key[:0], key...), object.MaxOf(k.Database, k.Row.Tombstone)
 	p.tellWindows(&k, at.Ref.Name)
 	k.Look(0) // no expiry has passed: that is for operations to decide
-	before, changed := presenceOf(&k), false
+	before, changed := rows.PresenceOf(&k), false
 	if k.Row.HasElements {
 		var err error
 		if changed, err = s.forgetElements(key, at, &k); err != nil {
@@ -156,8 +157,8 @@ func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
 	default:
 		return nil
 	}
-	if after := presenceOf(&k); after != before {
-		p.ready.Counts = append(p.ready.Counts, Count{Slot: at.Slot, DB: at.Ref.DB, Key: key, Before: before, After: after})
+	if after := rows.PresenceOf(&k); after != before {
+		p.ready.Counts = append(p.ready.Counts, rows.Count{Slot: at.Slot, DB: at.Ref.DB, Key: key, Before: before, After: after})
 	}
 	p.stats.Forgotten++
 	return nil
@@ -166,10 +167,11 @@ func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
 // forgetElements removes what may go of a key's elements as far as its row tells. It reports whether the row has changed.
 func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState) (changed bool, err error) {
 	p := s.p
+	stored := p.store.Key(k, at.Slot, at.Ref)
 	if k.Uncounted() || k.Row.Packed == nil && k.Row.Dead == nil && !p.alone { // from before the node told tombstones apart
-		err := p.recount(k, at.Slot, at.Ref)
+		err := stored.Recount()
 		if err == nil {
-			err = p.reindex(&keyWrite{slot: at.Slot, ref: at.Ref, k: k})
+			err = stored.Reindex()
 		}
 		if err != nil {
 			return false, err
@@ -179,7 +181,7 @@ func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState
 	switch {
 	case k.OnlyForgotten() || !s.clear.Before(k.Row.LatestElement()):
 		if k.Row.Packed == nil {
-			p.dropElements(key)
+			stored.DropElements()
 			s.dropped = key
 		}
 		k.ForgetElements()
@@ -187,10 +189,7 @@ func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState
 	case p.alone:
 		return changed, nil
 	case k.Row.Packed != nil:
-		for sub, e := range k.Row.Packed.All() {
-			addStored(k, sub, e)
-		}
-		k.AllElements = true
+		k.Elements, k.AllElements = k.Row.Packed.AppendElements(nil), true
 		if !k.Forget(k.Forgotten) {
 			return changed, nil
 		}

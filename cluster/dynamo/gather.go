@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -121,7 +122,7 @@ func (p *Partition) askReplicas(now Time, op *operation, own []uint64) {
 		switch k := &m.Keys[e.Key]; {
 		case e.Count, e.Long:
 			k.Count = true
-		case e.Run != nil && (e.Run.ByScore() || e.Run.Skip > 0) && op.req.exec.View.Keys[e.Key].Scope == object.ScopeCount: // the digest of all speaks of it
+		case e.Run != nil && rows.Counted(&op.req.exec.View.Keys[e.Key], e.Run):
 		case e.Run != nil:
 			k.Runs = append(k.Runs, wire.Run{From: e.Run.From, To: e.Run.To, Low: e.Run.Low, High: e.Run.High})
 		case len(e.Sub) == 0:
@@ -131,7 +132,7 @@ func (p *Partition) askReplicas(now Time, op *operation, own []uint64) {
 		}
 	}
 	for i := range m.Keys {
-		p.tellRecent(&m.Keys[i], op.slot, &op.req.exec.View.Keys[i])
+		p.store.Key(&op.req.exec.View.Keys[i], op.slot, refs[i]).TellRecent(&m.Keys[i])
 		m.Few = m.Few || m.Keys[i].Count
 	}
 	op.gather.read = m

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/merkle"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -221,7 +222,7 @@ func (p *Partition) scanJob(j *leafJob, b *budget) error {
 		at := &j.ranges[0]
 		var next []byte
 		var bad error
-		err := ScanRows(p.host, at[0], at[1], func(key, row []byte) bool {
+		err := rows.Scan(p.host, at[0], at[1], func(key, row []byte) bool {
 			if !b.left() {
 				next = bytes.Clone(key)
 				return false

@@ -3,6 +3,7 @@ package dynamo
 import (
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -79,6 +80,8 @@ type Options struct {
 	KeepReceipt func(*wire.Write)
 
 	Limits Limits
+
+	rows rows.Options // made of the others
 }
 
 // Limits bound what a partition's core holds and how long it waits. Zero fields take the defaults.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -87,29 +88,32 @@ func (j *Joint) grow(more *object.ReadSet) error {
 	return j.Request.grow(more, func(key int) (*Partition, object.Slot) { return j.Partitions[j.Places[key]], j.Slots[key] })
 }
 
+// key returns key i of the operation in its partition.
+func (j *Joint) key(i int, ref object.KeyRef) rows.Key {
+	return j.Partitions[j.Places[i]].store.Key(&j.exec.View.Keys[i], j.Slots[i], ref)
+}
+
 // load reads the keys of the operation, each from its own partition.
 func (j *Joint) load(reads *object.ReadSet) error {
 	x, s := &j.exec, &j.steps
 	x.Begin(len(reads.Keys))
-	s.before, s.had, s.readOnly = s.before[:0], s.had[:0], !j.Write
-	room := s.rows[:0]
+	s.Begin(reads)
+	s.ReadOnly = !j.Write
+	room := s.Rows[:0]
 	for i, ref := range reads.Keys {
-		k, err := &x.View.Keys[i], error(nil)
-		if room, err = j.Partitions[j.Places[i]].loadKey(k, s, room, j.Slots[i], ref, i == 0); err != nil {
+		var err error
+		if room, err = j.key(i, ref).LoadRow(s, room, i == 0); err != nil {
 			return err
-		}
-		if j.Write {
-			s.before = append(s.before, presenceOf(k))
 		}
 	}
 	for i, e := range reads.Elements {
 		one := object.ReadSet{Keys: reads.Keys, Elements: reads.Elements[i : i+1]}
-		if err := j.Partitions[j.Places[e.Key]].loadElements(x, s, j.Slots[e.Key], &one, fromData); err != nil {
+		if err := j.Partitions[j.Places[e.Key]].store.LoadElements(x.View.Keys, s, j.Slots[e.Key], &one); err != nil {
 			return fmt.Errorf("read key: %w", err)
 		}
 	}
 	for i, ref := range reads.Keys {
-		if err := j.Partitions[j.Places[i]].readyElements(&x.View.Keys[i], j.Slots[i], ref); err != nil {
+		if err := j.key(i, ref).Ready(); err != nil {
 			return err
 		}
 	}
@@ -120,12 +124,11 @@ func (j *Joint) load(reads *object.ReadSet) error {
 func (j *Joint) put(stamp object.Stamp, reads *object.ReadSet) {
 	s := &j.steps
 	seen := stamp.HLC + object.HLC(max(reads.Ticks, 1)-1) // all the replicas there are have seen this
-	buf := s.out[:0]
+	buf := s.Out[:0]
 	for i, ref := range reads.Keys {
-		w := keyWrite{j.Slots[i], ref, &j.exec.View.Keys[i], s.before[i], s.had[i], nil}
-		buf = j.Partitions[j.Places[i]].putKey(w, buf, seen)
+		buf = j.key(i, ref).Put(rows.Write{Scratch: s, Index: i, Purge: seen}, buf)
 	}
-	s.out = buf
+	s.Out = buf
 	if reads.Flush != 0 {
 		j.flush(reads.Flush, stamp)
 	}

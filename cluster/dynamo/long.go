@@ -16,38 +16,17 @@ import (
 //
 // A node that runs an operation for another one's client loads the elements, too.
 
-// LongElements is up to how many elements of a key are loaded in any case.
-const LongElements = 512
-
 // loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
 func (p *Partition) loadOrLeave(r *Request, reads *object.ReadSet, from source) error {
-	r.steps.mayLong = r.ReadsLong && (!r.Write || p.single) && from == fromData
+	r.steps.MayLong = r.ReadsLong && (!r.Write || p.single) && from == fromData
 	err := p.loadView(&r.exec, &r.steps, r.Slot, reads, from)
-	r.steps.mayLong = false
+	r.steps.MayLong = false
 	return err
 }
 
 // LeavesLong reports whether the view leaves elements out that the reply may show. The driver asks it before the next step, and takes a
 // snapshot of its store if so.
-func (r *Request) LeavesLong() bool { return r.steps.long }
-
-// loadLong reads all elements of a key that e asks for, unless they are too many and the driver can do so. If e asks for their number, too,
-// it only finds out whether they are.
-func (p *Partition) loadLong(k *object.KeyState, s *scratch, slot object.Slot, ref object.KeyRef, from source, e object.ElementRef) error {
-	if e.Long && s.mayLong && k.Row.HasElements && k.Elements == nil {
-		if err := p.countElements(k, slot, ref); err != nil {
-			return err
-		}
-		if !k.Mixed() && k.Alive() > LongElements {
-			k.Long, s.long = true, true
-			return nil
-		}
-	}
-	if e.Count {
-		return nil
-	}
-	return p.loadWhole(k, slot, ref, from)
-}
+func (r *Request) LeavesLong() bool { return r.steps.Long }
 
 // asksFirst runs an operation that writes, and that needs names of elements where these are too many to load: SPOP. It is evaluated on what
 // this node knows of their number, changes nothing and is answered. Then its driver begins it again with names.
@@ -59,13 +38,13 @@ func (p *Partition) asksFirst(r *Request, reads *object.ReadSet) bool {
 	for i := range look.Elements {
 		look.Elements[i].Count = true
 	}
-	r.steps.mayLong = true
+	r.steps.MayLong = true
 	err := p.loadView(&r.exec, &r.steps, r.Slot, &look, fromData)
-	r.steps.mayLong = false
+	r.steps.MayLong = false
 	switch {
 	case err != nil:
 		p.refuse(r, err)
-	case !r.steps.long:
+	case !r.steps.Long:
 		return false
 	default:
 		r.exec.Step(r.Op, object.Stamp{HLC: p.host.Now()}, p.host.Random())

@@ -27,8 +27,7 @@ func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.giveUpRound()
 	p.lost = object.JoinSpans(append(slices.Clone(p.lost), spans...))
 	p.guest, p.level, p.compares = nil, false, nil
-	p.ranks, p.recents, p.walked, p.edges = nil, nil, nil, nil // they are of rows that may be gone
-	p.opts.Elements.Clear()
+	p.store.Reset()
 	p.touchAll()
 	p.beginTransfer(false)
 	p.wake(now)

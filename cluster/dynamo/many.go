@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"errors"
 	"math/bits"
 )
 
@@ -14,9 +13,6 @@ import (
 //	          └─ c does not agree either: a may be the one that was away. It lets b run the operation
 //
 // Only where that does not help, all elements are asked for.
-
-// errMany is what a replica finds that differs in many elements from an asker who does not want them.
-var errMany = errors.New("dynamo: many elements differ")
 
 // differsInMany takes the reply of node i that it does not send what differs.
 func (p *Partition) differsInMany(now Time, op *operation, i int) {

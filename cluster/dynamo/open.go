@@ -23,7 +23,7 @@ func (p *Partition) explore(r *Request, reads *object.ReadSet) {
 	x := &r.exec
 	x.in.Frequency = p.opts.Frequency
 	for range exploreTries {
-		r.steps.readOnly = true
+		r.steps.ReadOnly = true
 		err := p.loadView(x, &r.steps, r.Slot, reads, fromData)
 		if err == nil {
 			if hlc, ok := p.host.Tick(x.latest(), max(reads.Ticks, 1)); ok {
@@ -32,7 +32,7 @@ func (p *Partition) explore(r *Request, reads *object.ReadSet) {
 				x.in.Load = nil
 			}
 		}
-		r.steps.readOnly = false
+		r.steps.ReadOnly = false
 		*reads = r.Op.Reads()
 		if err != nil || !x.mutation.WantsMore() {
 			return // an error comes again when the rows are gathered
@@ -56,12 +56,8 @@ func (r *Request) grow(more *object.ReadSet, where func(key int) (*Partition, ob
 	for i := len(x.View.Keys); i < len(more.Keys); i++ {
 		p, slot := where(i)
 		x.View.Keys = append(x.View.Keys, object.KeyState{Scope: object.ScopeType})
-		k := &x.View.Keys[i]
-		if _, err := p.loadKey(k, s, nil, slot, more.Keys[i], false); err != nil {
+		if _, err := p.store.Key(&x.View.Keys[i], slot, more.Keys[i]).LoadRow(s, nil, false); err != nil {
 			return err
-		}
-		if !s.readOnly {
-			s.before = append(s.before, presenceOf(k))
 		}
 		if err := r.settleGrown(i, more, where); err != nil {
 			return err
@@ -70,7 +66,7 @@ func (r *Request) grow(more *object.ReadSet, where func(key int) (*Partition, ob
 	for i, e := range more.Elements {
 		p, slot := where(e.Key)
 		one := object.ReadSet{Keys: more.Keys, Elements: more.Elements[i : i+1]}
-		if err := p.loadElements(x, s, slot, &one, fromData); err != nil {
+		if err := p.store.LoadElements(x.View.Keys, s, slot, &one); err != nil {
 			return fmt.Errorf("read key: %w", err)
 		}
 		if err := r.settleGrown(e.Key, more, where); err != nil {
@@ -85,7 +81,7 @@ func (r *Request) settleGrown(key int, more *object.ReadSet, where func(key int)
 	p, slot := where(key)
 	k := &r.exec.View.Keys[key]
 	counts := k.Row.Summaries
-	if err := p.readyElements(k, slot, more.Keys[key]); err != nil {
+	if err := p.store.Key(k, slot, more.Keys[key]).Ready(); err != nil {
 		return err
 	}
 	now, loadedUnder := r.exec.in.Stamp.HLC, k.Clear

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -24,19 +25,18 @@ type Partition struct {
 	operations  uint64 // Stats.Operations
 	applied     uint64 // the number of the latest batch
 	opts        *Options
-	*stepMemory       // own, or that of a Workspace
-	ops         table // under way
+	*stepMemory // own, or that of a Workspace
+	store       rows.Store
 	// The rows of the databases, as stored. They are kept by field, since a DatabaseRow is a third larger than its Stamp.
 	tombstones [object.DBCount]object.Stamp
 
 	// What writes touch beside that lies together, too.
-	*healing                   // nil on a ring that never had another member
-	edges    map[string]*edges // where the elements of some keys begin and end: edge.go
-	ranks    []*ranks          // what is remembered of indexes by score, the latest used last
-	held     queue             // what waits for batches to be durable
+	*healing       // nil on a ring that never had another member
+	held     queue // what waits for batches to be durable
 	undo     undo
 
 	// So does what the steps of a replicated partition touch, up to stats.
+	ops       table  // under way
 	durable   uint64 // batches up to this number are
 	number    ring.Partition
 	firstSlot object.Slot
@@ -69,8 +69,6 @@ type Partition struct {
 	nextReplay Time       // when hints may be sent next
 	behind     []cursor   // where to go on after hints that a node did not take
 	compares   []*compare // comparisons that other nodes make with this node's rows
-	recents    []*recent  // the latest changes of long collections, the latest used last
-	walked     *walked    // nil for nothing
 	own        stepMemory
 }
 
@@ -125,8 +123,8 @@ type undo struct {
 // for good.
 type Ready struct {
 	Writes   []object.Write
-	Counts   []Count // what Writes mean for the number of keys and their size
-	Clears   []Clear // the databases that Writes clear
+	Counts   []rows.Count // what Writes mean for the number of keys and their size
+	Clears   []Clear      // the databases that Writes clear
 	Hints    []HintChange
 	Batch    uint64 // the number of the batch that Writes make; 0 when there are none
 	Messages []Envelope
@@ -141,24 +139,6 @@ type Ready struct {
 type Envelope struct {
 	To      object.NodeID
 	Message wire.Message
-}
-
-// Presence is what counts of keys need to know of a row.
-type Presence struct {
-	Stored  bool // it counts as a key: only an expiry may hide it
-	Expires bool // a key with an expiry
-	Size    object.Size
-}
-
-// PresenceOf tells of a key row as stored.
-func PresenceOf(k *object.KeyState) Presence { return presenceOf(k) }
-
-// Count is a key whose presence a batch may change.
-type Count struct {
-	Slot          object.Slot
-	DB            uint8
-	Key           []byte // the engine key of the key row
-	Before, After Presence
 }
 
 // Clear is a database of the partition that a batch clears: up to Before it was cleared already.
@@ -203,7 +183,11 @@ type Event struct {
 func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) (*Partition, error) {
 	opts.Limits = opts.Limits.withDefaults()
 	p := &Partition{host: host, opts: opts, number: number, self: -1}
-	p.stepMemory = &p.own
+	opts.rows = rows.Options{
+		Secret: opts.Secret, Elements: opts.Elements, Peek: opts.Peek,
+		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock,
+	}
+	p.stepMemory, p.store = &p.own, rows.NewStore((*rowHost)(p), &opts.rows)
 	p.lastID = host.Random() >> 1
 	p.setRing(r)
 	if opts.Founds && p.self >= 0 {

@@ -138,7 +138,8 @@ func TestOldDifferencesAreFound(t *testing.T) {
 		if i == 5 {
 			c.deliver(amid(1, 2))
 			c.lose(anything)
-			a.p.recents, c.node(2).p.recents = nil, nil
+			a.p.store.Reset()
+			c.node(2).p.store.Reset()
 		}
 		if c.deliver(anything); !r.Finished {
 			t.Fatalf("write %d is not finished", i)

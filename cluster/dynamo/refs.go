@@ -59,11 +59,3 @@ func (p *Partition) rowRefs(rows []wire.Row) object.ReadSet {
 	p.refs = reads.Keys
 	return reads
 }
-
-// roomForOne doubles a long slice that is full. append would add only a quarter, and so copy each element five times.
-func roomForOne[T any](s []T) []T {
-	if len(s) < cap(s) || len(s) < 1024 {
-		return s
-	}
-	return slices.Grow(s, len(s))
-}

@@ -3,6 +3,7 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -35,7 +36,7 @@ func (p *Partition) repairLate(op *operation, i int, states []object.KeyState) {
 
 // mergeLate merges the rows that replica i replied with into this node's, and returns the rows that the replica lacks. its are
 // the digests of the replica's rows.
-func (p *Partition) mergeLate(op *operation, i int, its []uint64, states []object.KeyState) (rows []wire.Row) {
+func (p *Partition) mergeLate(op *operation, i int, its []uint64, states []object.KeyState) (lacks []wire.Row) {
 	reads := readSetOf(op.gather.read)
 	x := &p.local
 	defer x.Release()
@@ -49,7 +50,7 @@ func (p *Partition) mergeLate(op *operation, i int, its []uint64, states []objec
 			continue
 		}
 		if states != nil {
-			if err := p.meetRows(k, &states[j], &p.bufs, op.slot, &op.gather.read.Keys[j]); err != nil {
+			if err := p.store.Key(k, op.slot, ref).LoadForMerge(&p.bufs, &op.gather.read.Keys[j], &states[j]); err != nil {
 				p.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
 				continue
 			}
@@ -61,12 +62,12 @@ func (p *Partition) mergeLate(op *operation, i int, its []uint64, states []objec
 			p.conflict(lost, ref)
 		}
 		p.putDatabase(ref.DB, k.Database)
-		p.putKey(keyWrite{op.slot, ref, k, p.bufs.before[j], p.bufs.had[j], nil}, nil, 0)
+		p.store.Key(k, op.slot, ref).Put(rows.Write{Scratch: &p.bufs, Index: j}, nil)
 		if k.Digest(p.opts.Secret) == its[j] {
 			continue // the replica was ahead
 		}
-		rows = appendKeyRows(rows, ref, k, nil)
-		rows = appendDatabaseRow(rows, ref.DB, k.Database)
+		lacks = appendKeyRows(lacks, ref, k, nil)
+		lacks = appendDatabaseRow(lacks, ref.DB, k.Database)
 	}
-	return rows
+	return lacks
 }

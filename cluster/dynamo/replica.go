@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -173,8 +174,11 @@ func (p *Partition) receiveRead(from object.NodeID, m *wire.Read) {
 			continue
 		}
 		if src == fromData {
-			err := p.readDifference(reply, m, i, &keys[i])
-			if errors.Is(err, errMany) {
+			few, err := p.store.Key(&keys[i], m.Slot, refs[i]).LoadDifference(&p.bufs, &m.Keys[i], m.Few)
+			if few {
+				setFew(reply, i, len(keys))
+			}
+			if errors.Is(err, rows.ErrMany) {
 				x.Release()
 				p.reject(from, m, wire.StatusMany)
 				return
@@ -238,7 +242,7 @@ func readSetOf(m *wire.Read) object.ReadSet {
 			if k.Rest != 0 {
 				break // they are of use only where the digests differ
 			}
-			reads.Elements = append(roomForOne(reads.Elements), object.ElementRef{Key: i, Sub: sub})
+			reads.Elements = append(rows.RoomForOne(reads.Elements), object.ElementRef{Key: i, Sub: sub})
 		}
 		reads.Elements = append(reads.Elements, runsOf(k, i)...)
 	}
@@ -337,14 +341,13 @@ func (p *Partition) mergeRows(slot object.Slot, rows []wire.Row) error {
 // mergeKeys loads the keys of rows, merges the rows into them and adds what changed to the batch. It returns the rows as
 // states, in the order of the keys.
 func (p *Partition) mergeKeys(x *Execution, slot object.Slot, reads *object.ReadSet, m *wire.Write) ([]object.KeyState, error) {
-	rows := m.Rows
-	states, err := keyStates(p.states[:0], reads.Keys, rows)
+	states, err := keyStates(p.states[:0], reads.Keys, m.Rows)
 	p.states = states
 	if err != nil {
 		return nil, err
 	}
-	for i := range rows {
-		if r := &rows[i]; r.Database {
+	for i := range m.Rows {
+		if r := &m.Rows[i]; r.Database {
 			var d object.DatabaseRow
 			if err := d.DecodeRow(r.Bytes); err != nil {
 				return nil, err
@@ -355,12 +358,13 @@ func (p *Partition) mergeKeys(x *Execution, slot object.Slot, reads *object.Read
 	if err := p.loadView(x, &p.bufs, slot, reads, fromData); err != nil {
 		return nil, err
 	}
-	buf := p.bufs.out[:0]
+	buf := p.bufs.Out[:0]
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
+		key := p.store.Key(k, slot, reads.Keys[i])
 		// An element may outlive the clear of an operation that must not be shadowed.
 		if c := states[i].Row.Tombstone; m.Tell && c.Before(k.Row.LatestElement()) && c.Node == m.Stamp.Node && c.HLC >= m.Stamp.HLC && c.HLC <= m.Last {
-			if err := p.loadWhole(k, slot, reads.Keys[i], fromData); err != nil {
+			if err := key.LoadAll(); err != nil {
 				return nil, err
 			}
 		}
@@ -369,9 +373,9 @@ func (p *Partition) mergeKeys(x *Execution, slot object.Slot, reads *object.Read
 			return nil, fmt.Errorf("merge key: %w", err)
 		}
 		p.conflict(lost, reads.Keys[i])
-		buf = p.putKey(keyWrite{slot, reads.Keys[i], k, p.bufs.before[i], p.bufs.had[i], &p.bufs}, buf, 0)
+		buf = key.Put(rows.Write{Scratch: &p.bufs, Index: i, Once: true}, buf)
 	}
-	p.bufs.out = buf
+	p.bufs.Out = buf
 	return states, nil
 }
 

@@ -156,7 +156,7 @@ func TestIdleRoomIsBounded(t *testing.T) {
 	c.plant(b, 1, 0, opSet("k", string(make([]byte, 1<<20))))
 	c.plant(b, 1, 0, opSet("j", "v"))
 	b.p.Release()
-	if n := cap(b.p.bufs.out) + cap(b.p.bufs.rows); n > 2*maxIdleScratch {
+	if n := cap(b.p.bufs.Out) + cap(b.p.bufs.Rows); n > 2*maxIdleScratch {
 		t.Fatalf("an idle partition keeps %d bytes of room", n)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/merkle"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -182,7 +183,7 @@ func (p *Partition) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 	}
 	var err error
 	for _, r := range rangesOf(m) {
-		if err = ScanRows(p.host, r[0], r[1], take); err != nil || bad != nil || reply.Next != nil {
+		if err = rows.Scan(p.host, r[0], r[1], take); err != nil || bad != nil || reply.Next != nil {
 			break
 		}
 	}

@@ -3,6 +3,7 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -49,8 +50,8 @@ func (l Limits) withDefaults() Limits {
 	number(&l.ReplayBytes, defaultReplayBytes)
 	number(&l.Reissues, defaultReissues)
 	number(&l.PackBytes, object.PackMax)
-	number(&l.TellRecent, LongElements)
-	number(&l.RankBlock, defaultRankBlock)
+	number(&l.TellRecent, rows.LongElements)
+	number(&l.RankBlock, rows.DefaultRankBlock)
 	span(&l.Speculate, defaultSpeculate)
 	span(&l.HintTimeout, defaultHintTimeout)
 	span(&l.HintWindow, defaultHintWindow)

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
 )
@@ -8,14 +9,14 @@ import (
 // requestMemory is what a request needs while it is evaluated and stored.
 type requestMemory struct {
 	exec  Execution
-	steps scratch
+	steps rows.Scratch
 	arena object.Arena
 }
 
 func (m *requestMemory) release(most int) {
 	m.exec.Release()
-	m.steps.keep(most)
-	m.steps.long = false
+	m.steps.Trim(most)
+	m.steps.Long = false
 }
 
 // needMemory gives a request memory of its own, unless it has some.
@@ -30,7 +31,7 @@ func (r *Request) needMemory() {
 type stepMemory struct {
 	ready  Ready
 	local  Execution // of operations that have no request
-	bufs   scratch
+	bufs   rows.Scratch
 	states []object.KeyState // rows on the wire
 	refs   []object.KeyRef   // their keys
 	free   []*operation      // for reuse
@@ -53,9 +54,9 @@ func (p *Partition) wantsFree() bool {
 // releaseRows lets go of the rows that a step has seen, and of large buffers.
 func (p *Partition) releaseRows() {
 	if p.borrows() {
-		p.bufs.keep(maxWorkspaceScratch)
+		p.bufs.Trim(maxWorkspaceScratch)
 	} else {
-		p.bufs.keep(maxIdleScratch)
+		p.bufs.Trim(maxIdleScratch)
 	}
 	p.states, p.refs = idle(p.states), idle(p.refs)
 }
@@ -75,10 +76,10 @@ type Workspace struct {
 const maxWorkspaceScratch = 64 << 10
 
 // NeedsBuffer reports whether w has left its buffer for rows to a request, and got none back.
-func (w *Workspace) NeedsBuffer() bool { return w.memory.steps.rows == nil }
+func (w *Workspace) NeedsBuffer() bool { return w.memory.steps.Rows == nil }
 
 // UseBuffer gives w what TakeBuffer has returned.
-func (w *Workspace) UseBuffer(b []byte) { w.memory.steps.rows = b }
+func (w *Workspace) UseBuffer(b []byte) { w.memory.steps.Rows = b }
 
 // TakeBuffer takes the buffer with the rows that r has read, if it is too large for an idle request; else it returns nil. Call it just before
 // Reset.
@@ -112,7 +113,7 @@ func (p *Partition) Return(w *Workspace, r *Request) {
 	r.requestMemory = nil
 	w.memory.release(maxWorkspaceScratch)
 	if op, ok := r.Op.(Detacher); !ok || !op.Detached() {
-		r.shown, w.memory.steps.rows = w.memory.steps.rows, r.shown
+		r.shown, w.memory.steps.Rows = w.memory.steps.Rows, r.shown
 	}
 }
 

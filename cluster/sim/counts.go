@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -74,12 +75,12 @@ func (n *node) checkCounts(part *dynamo.Partition, writes []object.Write) {
 		if err != nil || rk.Database || len(rk.Sub) > 0 || wr.End != nil || slices.ContainsFunc(writes[i+1:], same) {
 			continue
 		}
-		presence := func(row []byte) dynamo.Presence {
+		presence := func(row []byte) rows.Presence {
 			k := object.KeyState{Database: part.DatabaseTombstone(rk.Ref.DB)}
 			if row == nil || k.Row.DecodeRow(row) != nil {
-				return dynamo.Presence{}
+				return rows.Presence{}
 			}
-			return dynamo.PresenceOf(&k)
+			return rows.PresenceOf(&k)
 		}
 		_, old := n.stored(wr.Key, wr.Key)
 		told := presence(old)

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -309,7 +309,7 @@ func (n *node) keyState(key int) (k object.KeyState) {
 	}
 	lo := object.AppendRowKey(nil, n.w.secret, plan.slot, plan.ref(), nil)
 	hi := append(bytes.Clone(lo), 0xff)
-	err := dynamo.ScanRows(n.store, lo, hi, func(at, row []byte) bool {
+	err := rows.Scan(n.store, lo, hi, func(at, row []byte) bool {
 		rk, err := object.ParseRowKey(at)
 		switch {
 		case err != nil:

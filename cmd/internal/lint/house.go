@@ -38,7 +38,8 @@ func Rondo() Rules {
 			"cluster/paxos":    {"cluster/codec"},
 			"cluster/wire":     {"cluster/codec", "engine/object"},
 			"cluster/epoch":    {"cluster/codec", "cluster/ring", "cluster/paxos"},
-			"cluster/dynamo":   {"cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
+			"cluster/rows":     {"cluster/elementcache", "cluster/wire", "engine/object"},
+			"cluster/dynamo":   {"cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":   {"cluster/codec", "engine/object"},
 			"cluster/peer":     {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding": {"cluster/ring", "engine/object"},
@@ -51,9 +52,9 @@ func Rondo() Rules {
 			"cluster/member": {
 				"cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
 			},
-			"cluster/sim": {"cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim": {"cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
@@ -123,7 +124,7 @@ func Rondo() Rules {
 			"golang.org/x/sys":                    {"bench", "conf", "engine", "engine/offheap", "engine/sys", "server", "cmd/..."},
 		},
 		Pure: []string{
-			"engine/object", "resp", "server/command", "cluster/dynamo",
+			"engine/object", "resp", "server/command", "cluster/dynamo", "cluster/rows",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
 		},

@@ -1,4 +1,4 @@
-package dynamo
+package rows
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 )
 
 // ranks is what a node remembers of one index by score, so that it needs not walk over it: where the first living member is, and, once a
-// rank in the middle was asked for, how many live in each block of the index. So it does of a list (places.go). It is memory only and can be dropped at any time.
+// rank in the middle was asked for, how many live in each block of the index. So it does of a list (list.go). It is memory only and can be dropped at any time.
 //
 // Invariant: it speaks of the index whose members have this digest and that is seen under this clear. So what it does not hear of, such as a
 // batch that the store refused, makes it void and never wrong.
@@ -25,6 +25,9 @@ type ranks struct {
 	size      int // how many members a block should have
 }
 
+// DefaultRankBlock is the usual Options.RankBlock.
+const DefaultRankBlock = 256
+
 // rankBlock is the living members from a sub on, up to the next block.
 type rankBlock struct {
 	from []byte
@@ -33,49 +36,42 @@ type rankBlock struct {
 
 const (
 	// maxRanks is of how many indexes a partition remembers something: some 200 KB each at most, with names of usual length.
-	maxRanks         = 4
-	defaultRankBlock = 256
+	maxRanks = 4
 	// Blocks are so large that there are about blocksWanted of them. Above twice as many they are made anew.
 	blocksWanted = 2048
 )
 
 // ranksOf returns what is known of the index of a key as it is stored, and notes that it was of use; nil when nothing is, or it does not hold
 // any more.
-func (p *Partition) ranksOf(row []byte, k *object.KeyState, kind byte) *ranks {
-	i := slices.IndexFunc(p.ranks, func(r *ranks) bool { return r.kind == kind && r.key == string(row) })
+func (key Key) ranksOf(row []byte, kind byte) *ranks {
+	k := key.state
+	i := slices.IndexFunc(key.cache().ranks, func(r *ranks) bool { return r.kind == kind && r.key == string(row) })
 	if i < 0 {
 		return nil
 	}
-	r := p.ranks[i]
-	p.ranks = slices.Delete(p.ranks, i, i+1)
-	digest, change := k.RankedDigest(countedKind(kind))
+	r := key.cache().ranks[i]
+	key.cache().ranks = slices.Delete(key.cache().ranks, i, i+1)
+	digest, change := k.RankedDigest(indexedKind(kind))
 	if r.digest^change != digest || r.clear != k.Clear {
 		return nil
 	}
-	p.ranks = append(p.ranks, r)
+	key.cache().ranks = append(key.cache().ranks, r)
 	return r
 }
 
 // newRanks begins to remember something of an index.
-func (p *Partition) newRanks(row []byte, k *object.KeyState, kind byte) *ranks {
-	if len(p.ranks) == maxRanks {
-		p.ranks = slices.Delete(p.ranks, 0, 1)
+func (key Key) newRanks(row []byte, kind byte) *ranks {
+	k := key.state
+	if len(key.cache().ranks) == maxRanks {
+		key.cache().ranks = slices.Delete(key.cache().ranks, 0, 1)
 	}
-	digest, _ := k.RankedDigest(countedKind(kind)) // nothing has changed yet
+	digest, _ := k.RankedDigest(indexedKind(kind)) // nothing has changed yet
 	r := &ranks{
-		key: string(row), kind: kind, clear: k.Clear, least: p.opts.Limits.RankBlock,
+		key: string(row), kind: kind, clear: k.Clear, least: key.opts.RankBlock,
 		low: []byte{kind}, high: []byte{kind + 1}, digest: digest,
 	}
-	p.ranks = append(p.ranks, r)
+	key.cache().ranks = append(key.cache().ranks, r)
 	return r
-}
-
-// countedKind returns the type byte of the elements that rows of a kind stand for.
-func countedKind(kind byte) byte {
-	if kind == object.SubZSetScore {
-		return object.SubZSetMember
-	}
-	return kind
 }
 
 // place returns the block in which a sub is or belongs.

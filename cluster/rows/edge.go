@@ -1,4 +1,4 @@
-package dynamo
+package rows
 
 import (
 	"bytes"
@@ -6,9 +6,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A queue leaves a tombstone for each element that was popped: on the disk for good on a ring of several, in the store's log-structured tree
-// until it is compacted on a node that is alone. So the partition remembers, for keys whose ends were read, where their first and their last
-// living element are. It is in memory only: after a start the first pop walks over all tombstones once.
+// A queue leaves a tombstone for each popped element: in a cluster until it is purged, on a standalone node until the store has compacted it.
+// So the partition remembers where the first and the last live element of a key are. After a start the first pop walks over the tombstones once.
 
 // edges are bounds of what lives under one key, among the elements of one type.
 type edges struct {
@@ -25,12 +24,13 @@ func appendEdgeKey(dst []byte, ref object.KeyRef, kind byte) []byte {
 }
 
 // edgesOf returns what is remembered of a key; the zero value for nothing.
-func (p *Partition) edgesOf(k *object.KeyState, ref object.KeyRef, kind byte) edges {
-	if len(p.edges) == 0 {
+func (key Key) edgesOf(kind byte) edges {
+	k := key.state
+	if key.caches == nil || len(key.caches.edges) == 0 {
 		return edges{}
 	}
 	var room [128]byte
-	e := p.edges[string(appendEdgeKey(room[:0], ref, kind))]
+	e := key.cache().edges[string(appendEdgeKey(room[:0], key.ref, kind))]
 	if e == nil || k.Clear.Before(e.clear) {
 		return edges{}
 	}
@@ -38,8 +38,9 @@ func (p *Partition) edgesOf(k *object.KeyState, ref object.KeyRef, kind byte) ed
 }
 
 // setEdge remembers that nothing lives before at, or from it on where last is set. What was known of the other end stays.
-func (p *Partition) setEdge(k *object.KeyState, ref object.KeyRef, kind byte, at []byte, last bool) {
-	was := p.edgesOf(k, ref, kind)
+func (key Key) setEdge(kind byte, at []byte, last bool) {
+	k := key.state
+	was := key.edgesOf(kind)
 	if last && bytes.Equal(was.last, at) || !last && bytes.Equal(was.first, at) {
 		return
 	}
@@ -49,19 +50,19 @@ func (p *Partition) setEdge(k *object.KeyState, ref object.KeyRef, kind byte, at
 		was.first = bytes.Clone(at)
 	}
 	was.clear = k.Clear
-	if p.edges == nil || len(p.edges) >= maxEdges {
-		p.edges = make(map[string]*edges)
+	if key.cache().edges == nil || len(key.cache().edges) >= maxEdges {
+		key.cache().edges = make(map[string]*edges)
 	}
-	p.edges[string(appendEdgeKey(nil, ref, kind))] = new(was)
+	key.cache().edges[string(appendEdgeKey(nil, key.ref, kind))] = new(was)
 }
 
 // widenEdges is for an element that is stored.
-func (p *Partition) widenEdges(ref object.KeyRef, sub []byte) {
-	if len(p.edges) == 0 {
+func (key Key) widenEdges(sub []byte) {
+	if key.caches == nil || len(key.caches.edges) == 0 {
 		return
 	}
 	var room [128]byte
-	e := p.edges[string(appendEdgeKey(room[:0], ref, sub[0]))]
+	e := key.cache().edges[string(appendEdgeKey(room[:0], key.ref, sub[0]))]
 	if e == nil {
 		return
 	}
@@ -75,12 +76,13 @@ func (p *Partition) widenEdges(ref object.KeyRef, sub []byte) {
 
 // withinEdges returns the range that a run covers, and what of it has to be read here: where nothing lives only as far as this node does not
 // know that itself.
-func (p *Partition) withinEdges(k *object.KeyState, ref object.KeyRef, r *object.Run) (covered, read object.Run) {
+func (key Key) withinEdges(r *object.Run) (covered, read object.Run) {
+	k := key.state
 	covered, read = object.Run{From: r.From, To: r.To, Low: r.Low, High: r.High}, *r
 	if len(r.From) == 0 || k.Row.Packed != nil {
 		return covered, read
 	}
-	known := p.edgesOf(k, ref, r.From[0])
+	known := key.edgesOf(r.From[0])
 	within := func(at []byte) bool {
 		return at != nil && bytes.Compare(r.From, at) <= 0 && bytes.Compare(at, r.To) <= 0
 	}
@@ -104,7 +106,7 @@ func (p *Partition) withinEdges(k *object.KeyState, ref object.KeyRef, r *object
 
 // rememberEdges takes over what a run has shown of the ends of the key's elements of a type, which is where its bounds are that type alone.
 // near and far are the living elements of it that were read first and last, nil for none.
-func (p *Partition) rememberEdges(k *object.KeyState, ref object.KeyRef, in *object.Run, near, far []byte, backward bool) {
+func (key Key) rememberEdges(in *object.Run, near, far []byte, backward bool) {
 	if len(in.From) == 0 {
 		return
 	}
@@ -116,7 +118,7 @@ func (p *Partition) rememberEdges(k *object.KeyState, ref object.KeyRef, in *obj
 		if first == nil {
 			first = in.To
 		}
-		p.setEdge(k, ref, in.From[0], first, false)
+		key.setEdge(in.From[0], first, false)
 	}
 	if len(in.To) == 1 {
 		if last == nil {
@@ -124,6 +126,6 @@ func (p *Partition) rememberEdges(k *object.KeyState, ref object.KeyRef, in *obj
 		} else {
 			last = append(bytes.Clone(last), 0)
 		}
-		p.setEdge(k, ref, in.To[0]-1, last, true)
+		key.setEdge(in.To[0]-1, last, true)
 	}
 }

@@ -1,4 +1,4 @@
-package dynamo
+package rows
 
 import (
 	"bytes"
@@ -7,15 +7,23 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// putIndex keeps the index by score in step with the members of a sorted set that have rows of their own: see object.IndexSub. It comes before
-// the key row is written, which says whether there is an index. unpacked says that the members had none until now.
+// zsetIndex orders the members of a sorted set by score. Each member has one index row: see object.IndexSub.
+type zsetIndex struct{}
+
+func (zsetIndex) serves(r *object.Run) bool { return r.ByScore() }
+
+func (zsetIndex) kinds() (elements, own byte) { return object.SubZSetMember, object.SubZSetScore }
+
+// update keeps the index by score in step with the members of a sorted set that have rows of their own: see object.IndexSub. It comes before
+// the key row is written, which says whether there is an index.
 //
 // The index row that a member's stored version has goes even if that version is dead: else it would stay for ever. One is left only where
 // a member was written unseen, after a clear. The clear covers it.
-func (p *Partition) putIndex(w *keyWrite, unpacked bool) {
-	k := w.k
+func (x zsetIndex) update(key Key) {
+	k := key.state
+	unpacked := k.Row.Packed != nil // the members had no rows until now
 	if k.Reindex() {
-		p.dropIndex(w)
+		x.drop(key)
 		unpacked = true
 	}
 	if !k.Row.Indexed {
@@ -23,9 +31,9 @@ func (p *Partition) putIndex(w *keyWrite, unpacked bool) {
 		if !unpacked && !changes {
 			return
 		}
-		some, err := p.indexStored(w)
+		some, err := x.indexStored(key)
 		if err != nil {
-			p.event(Event{Kind: EventCorrupt, Ref: w.ref, Err: err}) // the next write of a member tries again
+			key.host.Corrupt(key.ref, err) // the next write of a member tries again
 			return
 		}
 		if !some && !changes {
@@ -33,8 +41,8 @@ func (p *Partition) putIndex(w *keyWrite, unpacked bool) {
 		}
 		k.StartIndex()
 	}
-	row := object.AppendRowKey(nil, p.opts.Secret, w.slot, w.ref, nil)
-	known := p.ranksOf(row, k, object.SubZSetScore)
+	row := key.rowKey(nil)
+	known := key.ranksOf(row, object.SubZSetScore)
 	if unpacked {
 		known = nil
 	}
@@ -49,12 +57,12 @@ func (p *Partition) putIndex(w *keyWrite, unpacked bool) {
 		var gone, now []byte
 		if was != nil && moves && !unpacked {
 			gone = object.IndexSub(was, e.Sub)
-			p.put(append(slices.Clip(row), gone...), nil)
+			key.put(append(slices.Clip(row), gone...), nil)
 		}
 		if stays {
 			now = object.IndexSub(score, e.Sub)
 			r := object.IndexRow(&e.Row)
-			p.put(append(slices.Clip(row), now...), r.AppendRow(nil))
+			key.put(append(slices.Clip(row), now...), r.AppendRow(nil))
 		}
 		if known == nil {
 			continue
@@ -72,21 +80,23 @@ func (p *Partition) putIndex(w *keyWrite, unpacked bool) {
 	}
 }
 
-func (p *Partition) dropIndex(w *keyWrite) {
-	row := object.AppendRowKey(nil, p.opts.Secret, w.slot, w.ref, []byte{object.SubZSetScore})
-	p.remove(row, append(row[:len(row)-1:len(row)-1], object.SubZSetScore+1))
-	w.k.Row.Indexed = false
+func (zsetIndex) drop(key Key) {
+	k := key.state
+	row := key.rowKey([]byte{object.SubZSetScore})
+	key.host.Put(object.Write{Key: row, End: key.rowKey([]byte{object.SubZSetScore + 1})})
+	k.Row.Indexed = false
 }
 
-// reindex makes the index of a key anew whose members do not change, if a clear has changed their scores.
-func (p *Partition) reindex(w *keyWrite) error {
-	if !w.k.Reindex() {
+// rebuild makes the index of a key anew whose members do not change, if a clear has changed their scores.
+func (x zsetIndex) rebuild(key Key) error {
+	k := key.state
+	if !k.Reindex() {
 		return nil
 	}
-	p.dropIndex(w)
-	some, err := p.indexStored(w)
+	x.drop(key)
+	some, err := x.indexStored(key)
 	if some {
-		w.k.StartIndex()
+		k.StartIndex()
 	}
 	return err
 }
@@ -101,9 +111,9 @@ func changesMember(k *object.KeyState) bool {
 }
 
 // indexStored makes the index rows of the members that are stored and do not change. It reports whether there are any.
-func (p *Partition) indexStored(w *keyWrite) (some bool, err error) {
-	k, slot, ref := w.k, w.slot, w.ref // w itself need not be allocated
-	err = p.eachElement(k, slot, ref, false, func(sub []byte, e *object.ElementRow) bool {
+func (zsetIndex) indexStored(key Key) (some bool, err error) {
+	k := key.state
+	err = key.eachElement(false, func(sub []byte, e *object.ElementRow) bool {
 		if sub[0] != object.SubZSetMember {
 			return sub[0] < object.SubZSetMember
 		}
@@ -111,7 +121,7 @@ func (p *Partition) indexStored(w *keyWrite) (some bool, err error) {
 		score, stays := k.IndexedScore(e)
 		if i, known := k.FindElement(sub); stays && (!known || !k.Elements[i].Dirty()) {
 			r := object.IndexRow(e)
-			p.put(object.AppendRowKey(nil, p.opts.Secret, slot, ref, object.IndexSub(score, sub)), r.AppendRow(nil))
+			key.put(key.rowKey(object.IndexSub(score, sub)), r.AppendRow(nil))
 		}
 		return true
 	})

@@ -1,4 +1,4 @@
-package dynamo
+package rows
 
 import (
 	"bytes"
@@ -6,23 +6,15 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Rows is where rows are read from.
-type Rows interface {
-	// Get returns the row under an engine key, nil when there is none. dst is empty; the row may come in its spare room.
-	Get(dst, key []byte) (row []byte, err error)
-	// Scan calls fn with the rows of [lo, hi) in ascending order until fn returns false. key and row are valid during fn.
-	Scan(lo, hi []byte, fn func(key, row []byte) bool) error
-}
-
-// ScanRows is Scan for rows of keys as other nodes know them: each element has a row of its own, also where the store has packed the
+// Scan is Reader.Scan for rows of keys as other nodes know them: each element has a row of its own, also where the store has packed the
 // elements into the key row, and there is no index by score.
-func ScanRows(rows Rows, lo, hi []byte, fn func(key, row []byte) bool) error {
-	more, err := restOfPack(rows, lo, hi, fn)
+func Scan(r Reader, lo, hi []byte, fn func(key, row []byte) bool) error {
+	more, err := restOfPack(r, lo, hi, fn)
 	if !more || err != nil {
 		return err
 	}
 	var bad error
-	err = rows.Scan(lo, hi, func(key, row []byte) bool {
+	err = r.Scan(lo, hi, func(key, row []byte) bool {
 		if object.InIndex(key) {
 			return true
 		}
@@ -39,13 +31,13 @@ func ScanRows(rows Rows, lo, hi []byte, fn func(key, row []byte) bool) error {
 }
 
 // restOfPack is for a scan that begins among the elements of a key: the key row, which may have them, lies before that.
-func restOfPack(rows Rows, lo, hi []byte, fn func(key, row []byte) bool) (more bool, err error) {
+func restOfPack(r Reader, lo, hi []byte, fn func(key, row []byte) bool) (more bool, err error) {
 	k, err := object.ParseRowKey(lo)
 	if err != nil || len(k.Sub) == 0 {
 		return true, nil // lo is a bound, or the key of a key row
 	}
 	owner := lo[:len(lo)-len(k.Sub)]
-	row, err := rows.Get(nil, owner)
+	row, err := r.Get(nil, owner)
 	if err != nil || row == nil {
 		return true, err
 	}

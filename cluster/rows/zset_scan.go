@@ -1,4 +1,4 @@
-package dynamo
+package rows
 
 import (
 	"bytes"
@@ -7,30 +7,27 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A run by score is read through the index. Other replicas are asked for their members with scores in the same range, and by name for those
-// that were found here: one of these may have been removed, or have got another score, which the range alone would not tell. Where ranks
-// matter all members do, and replicas compare the digest of all.
-
-// loadByScore reads a run of members in the order of their ranks, and notes in k.Runs which range that is, or how many live in it.
-func (p *Partition) loadByScore(k *object.KeyState, slot object.Slot, ref object.KeyRef, r *object.Run) error {
-	k.Look(p.host.Now())
+// load reads a run of members in the order of their ranks, and notes in k.Runs which range that is, or how many live in it.
+func (zsetIndex) load(key Key, r *object.Run) error {
+	k := key.state
+	k.Look(key.host.Now())
 	none := !k.Row.HasElements || len(k.Row.Summaries) > 0 && !k.Uncounted() && k.Count(object.SubZSetMember) == 0
 	switch {
 	case none: // the members that the run leaves out can only be ones that are added to the view
 		k.Runs = append(k.Runs, object.Run{From: r.From, To: r.To, Skip: r.Skip, Live: r.Skip, Tally: r.Tally, Last: r.Last})
 		return nil
 	case !k.Row.Indexed:
-		return p.loadWhole(k, slot, ref, fromData) // they are few, or an earlier version has stored them
+		return key.LoadAll() // they are few, or an earlier version has stored them
 	}
 	if k.Uncounted() {
-		if err := p.recount(k, slot, ref); err != nil {
+		if err := key.Recount(); err != nil {
 			return err
 		}
 	}
 	if k.Reindex() {
-		return p.loadWhole(k, slot, ref, fromData) // until the next write has mended the index
+		return key.LoadAll() // until the next write has mended the index
 	}
-	s := p.scanOf(k, slot, ref)
+	s := newIndexScan(key)
 	if r.Tally {
 		n, err := s.tally(r)
 		k.Runs = append(k.Runs, object.Run{From: r.From, To: r.To, Tally: true, Live: n})
@@ -40,7 +37,7 @@ func (p *Partition) loadByScore(k *object.KeyState, slot object.Slot, ref object
 	if k.Elements == nil {
 		k.Elements = elementcache.TakeRoom()
 	}
-	covered, err := s.members(r, p.spare(ref), func(e object.ElementState) {
+	covered, err := s.members(r, key.host.Contended(key.ref), func(e object.ElementState) {
 		if !holdsElement(have, e.Sub) {
 			k.Elements = append(k.Elements, e)
 		}
@@ -50,50 +47,20 @@ func (p *Partition) loadByScore(k *object.KeyState, slot object.Slot, ref object
 	return err
 }
 
-// maxNamed is up to how many members others are asked for by name. For more the digest of all is cheaper, as long as replicas agree.
-const maxNamed = 1000
-
-// fixScores decides how replicas compare what the operation has read of a key by score.
-func (op *operation) fixScores(key int, k *object.KeyState) {
-	all, some := false, false
-	for i := range op.reads.Elements {
-		e := &op.reads.Elements[i]
-		if e.Key != key || e.Run == nil || !e.Run.ByScore() {
-			continue
-		}
-		if some = true; k.AllElements {
-			e.Run = nil
-		} else {
-			all = all || e.Run.OfAll()
-		}
-	}
-	switch {
-	case !some || k.AllElements:
-	case all || k.Scope == object.ScopeCount || len(k.Elements) > maxNamed:
-		k.Scope = object.ScopeCount
-		op.reads.Elements = append(op.reads.Elements, object.ElementRef{Key: key, Count: true})
-	default:
-		for i := range k.Elements {
-			if sub := k.Elements[i].Sub; sub[0] == object.SubZSetMember {
-				op.reads.Elements = append(op.reads.Elements, object.ElementRef{Key: key, Sub: sub})
-			}
-		}
-	}
-}
-
 // indexScan reads the index of one key.
 type indexScan struct {
-	p     *Partition
+	key   Key
 	row   []byte // the engine key of the key row
 	clear object.Stamp
 	count int // how many members live
 	known *ranks
 }
 
-func (p *Partition) scanOf(k *object.KeyState, slot object.Slot, ref object.KeyRef) *indexScan {
-	s := &indexScan{p: p, row: object.AppendRowKey(nil, p.opts.Secret, slot, ref, nil), clear: k.Clear, count: k.Count(object.SubZSetMember)}
-	if s.known = p.ranksOf(s.row, k, object.SubZSetScore); s.known == nil {
-		s.known = p.newRanks(s.row, k, object.SubZSetScore)
+func newIndexScan(key Key) *indexScan {
+	k := key.state
+	s := &indexScan{key: key, row: key.rowKey(nil), clear: k.Clear, count: k.Count(object.SubZSetMember)}
+	if s.known = key.ranksOf(s.row, object.SubZSetScore); s.known == nil {
+		s.known = key.newRanks(s.row, object.SubZSetScore)
 	}
 	return s
 }
@@ -105,7 +72,7 @@ func (s *indexScan) each(lo, hi []byte, back, fill bool, fn func(sub []byte, e *
 		return nil
 	}
 	in := elementcache.Range{Owner: s.row, From: lo, To: hi, Back: back, Fill: fill}
-	return s.p.scanSubs(in, func(sub []byte, e *object.ElementRow) bool {
+	return s.key.scan(in, func(sub []byte, e *object.ElementRow) bool {
 		return !s.clear.Before(e.Stamp) || fn(sub, e)
 	})
 }
@@ -191,7 +158,7 @@ func (s *indexScan) members(r *object.Run, spare int, take func(object.ElementSt
 
 // spare is how many members a run by rank has more at either end: other replicas may know of some that ranks have changed by.
 func (s *indexScan) spare() int {
-	if s.p.single {
+	if s.key.host.OnlyReplica() {
 		return 0
 	}
 	return maxToldRecent
@@ -207,18 +174,4 @@ func (s *indexScan) first(r *object.Run, sub []byte) {
 	case r.Last && bytes.Compare(r.To, s.known.high) >= 0:
 		s.known.high = append(bytes.Clone(sub), 0)
 	}
-}
-
-func latest(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return b
-	}
-	return a
-}
-
-func earliest(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return a
-	}
-	return b
 }

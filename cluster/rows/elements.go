@@ -1,0 +1,155 @@
+package rows
+
+import (
+	"fmt"
+
+	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// loadElement reads one element into the view.
+func (key Key) loadElement(s *Scratch, sub []byte) error {
+	k := key.state
+	at, known := k.FindElement(sub)
+	if !k.Row.HasElements || known {
+		return nil
+	}
+	if k.Row.Packed != nil {
+		if e, ok := k.Row.Packed.Find(sub); ok {
+			k.InsertElement(at, sub).Row = e
+		}
+		return nil
+	}
+	s.key = append(key.appendRowKey(s.key[:0]), sub...)
+	row, known := key.opts.Elements.Get(s.key)
+	var err error
+	if !known {
+		row, err = key.host.Get(nil, s.key)
+	}
+	var e object.ElementRow
+	if err == nil && row != nil {
+		err = e.DecodeRow(row)
+	}
+	if err != nil {
+		return fmt.Errorf("read element: %w", err)
+	}
+	if row != nil {
+		k.Elements = RoomForOne(k.Elements)
+		k.InsertElement(at, sub).Row = e
+	}
+	return nil
+}
+
+// LoadAll reads all elements of the key.
+func (key Key) LoadAll() error {
+	k := key.state
+	k.AllElements = true
+	if !k.Row.HasElements {
+		return nil
+	}
+	if k.Row.Packed != nil && len(k.Elements) == 0 {
+		k.Elements = k.Row.Packed.AppendElements(elementcache.TakeRoom())
+		return nil
+	}
+	return key.loadSome(false)
+}
+
+// evidence is how many element rows a replica sends of a key when it disagrees about its type, and a living one if there is any. With them
+// the asker sees what lives here, and of a small collection also what is dead.
+const evidence = 128
+
+// loadSome reads elements of a key beside those that the view has: all, or as evidence a few of those above the clear.
+func (key Key) loadSome(few bool) error {
+	k := key.state
+	have := k.Elements
+	k.Elements = elementcache.TakeRoom()
+	seen, lacks := 0, k.ShowsElements()
+	err := key.eachElement(true, func(sub []byte, e *object.ElementRow) bool {
+		if few {
+			if !k.Clear.Before(e.Stamp) {
+				return true
+			}
+			alive := k.Shows(e)
+			if seen++; seen > evidence && !(lacks && alive) {
+				return lacks
+			}
+			lacks = lacks && !alive
+		}
+		if !holdsElement(have, sub) {
+			addStored(k, sub, e)
+		}
+		return true
+	})
+	k.Elements = append(k.Elements, have...)
+	sortElements(k)
+	return err
+}
+
+// eachElement calls fn with the stored elements of a key until it returns false. sub and what the row points to are valid during the call;
+// with keep for as long as the key row.
+func (key Key) eachElement(keep bool, fn func(sub []byte, e *object.ElementRow) bool) error {
+	k := key.state
+	if k.Row.Packed == nil {
+		return key.scanElements(key.rowKey(nil), keep, fn)
+	}
+	for sub, e := range k.Row.Packed.All() {
+		if !fn(sub, e) {
+			break
+		}
+	}
+	return nil
+}
+
+// scanElements is eachElement for the element rows under an engine key. It skips the rows of indexes, which lie among them.
+func (s *shared) scanElements(owner []byte, keep bool, fn func(sub []byte, e *object.ElementRow) bool) error {
+	in := elementcache.Range{Owner: owner, From: []byte{0}, To: []byte{0xff}, Keep: keep, Fill: keep}
+	var kind, index byte
+	each := func(sub []byte, e *object.ElementRow) bool {
+		if sub[0] != kind && isIndexRow(sub[0]) {
+			index = sub[0]
+			return false
+		}
+		kind = sub[0]
+		return fn(sub, e)
+	}
+	for {
+		if err := s.scan(in, each); err != nil || index == 0 {
+			return err
+		}
+		in.From, index = []byte{index + 1}, 0
+	}
+}
+
+// scan calls fn with the element rows of a range until it returns false. e is valid during the call.
+func (s *shared) scan(in elementcache.Range, fn func(sub []byte, e *object.ElementRow) bool) error {
+	in.Fill = in.Fill && !s.host.Pending() // else the store lacks what this step writes
+	var bad error
+	var e object.ElementRow
+	err := s.opts.Elements.Scan(s.host, in, func(sub, row []byte) bool {
+		if bad = e.DecodeRow(row); bad != nil {
+			return false
+		}
+		return fn(sub, &e)
+	})
+	if err == nil {
+		err = bad
+	}
+	if err != nil {
+		return fmt.Errorf("read elements: %w", err)
+	}
+	return nil
+}
+
+// addStored appends a stored element to the view, which the caller sorts. REQUIRES: sub and what the row points to stay valid.
+func addStored(k *object.KeyState, sub []byte, e *object.ElementRow) {
+	k.Elements = append(RoomForOne(k.Elements), object.ElementState{})
+	last := &k.Elements[len(k.Elements)-1]
+	last.Sub, last.Row = sub, *e
+}
+
+func holdsElement(sorted []object.ElementState, sub []byte) bool {
+	_, known := object.FindElement(sorted, sub)
+	return known
+}
+
+func sortElements(k *object.KeyState) { object.SortElements(k.Elements, object.BySub) }

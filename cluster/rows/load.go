@@ -1,0 +1,175 @@
+package rows
+
+import (
+	"fmt"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Load reads what rs asks for into keys, which has an empty state for each of rs.Keys. A row that cannot be read is an error, not an absent row.
+func (st *Store) Load(keys []object.KeyState, s *Scratch, slot object.Slot, rs *object.ReadSet) (err error) {
+	s.Begin(rs)
+	room := s.Rows[:0]
+	for i := range rs.Keys {
+		keys[i].Scope = object.ScopeType
+		if room, err = st.Key(&keys[i], slot, rs.Keys[i]).LoadRow(s, room, i == 0); err != nil {
+			return err
+		}
+	}
+	if len(rs.Elements) > 0 {
+		if err := st.LoadElements(keys, s, slot, rs); err != nil {
+			return err
+		}
+	}
+	for i := range rs.Keys {
+		if err := st.Key(&keys[i], slot, rs.Keys[i]).Ready(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// LoadRow reads the key row, into room if it fits, and returns what is left of room. first says that it is the first key since s.Begin.
+func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
+	k := key.state
+	s.key = key.appendRowKey(s.key[:0])
+	var row []byte
+	var err error
+	if s.peek && key.opts.Peek != nil {
+		row, err = key.opts.Peek(room, s.key)
+	} else {
+		row, err = key.host.Get(room, s.key)
+	}
+	if err != nil {
+		return room, fmt.Errorf("read key: %w", err)
+	}
+	k.Database = key.host.Database(key.ref.DB)
+	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
+	if row != nil {
+		switch {
+		case cap(row) == cap(room):
+			room = row[len(row):]
+		case first:
+			s.Rows = row[:0] // the row did not fit: keep its buffer for the next operation
+			room = row[len(row):]
+		}
+		if err := k.Row.DecodeRowIn(k.Arena, row); err != nil {
+			return room, fmt.Errorf("read key: %w", err)
+		}
+	}
+	if !s.ReadOnly {
+		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), row != nil})
+	}
+	return room, nil
+}
+
+// LoadElements reads rs.Elements. REQUIRES: the key rows are loaded.
+func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Slot, rs *object.ReadSet) error {
+	for _, e := range rs.Elements {
+		k := &keys[e.Key]
+		widenScope(k, e)
+		if (e.Whole() || e.Long) && !k.AllElements {
+			if err := st.Key(k, slot, rs.Keys[e.Key]).loadLong(s, e); err != nil {
+				return err
+			}
+		}
+	}
+	for _, e := range rs.Elements {
+		key := st.Key(&keys[e.Key], slot, rs.Keys[e.Key])
+		var err error
+		switch {
+		case key.state.AllElements:
+		case e.Run == nil && len(e.Sub) > 0:
+			err = key.loadElement(s, e.Sub)
+		case e.Run == nil:
+		case indexOf(e.Run) != nil:
+			err = indexOf(e.Run).load(key, e.Run)
+		default:
+			err = key.loadRun(e.Run)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// widenScope makes the digest of a key cover what e asks for.
+func widenScope(k *object.KeyState, e object.ElementRef) {
+	switch {
+	case e.Count, e.Long:
+		k.Scope = object.ScopeCount
+	case k.Scope != object.ScopeCount:
+		k.Scope = object.ScopeElements
+	}
+}
+
+// LongElements is the number of elements up to which a collection is always loaded for a reply that shows all of them. The driver
+// reads longer collections from a snapshot, without the partition's lock.
+const LongElements = 512
+
+// loadLong reads all elements of a key that e asks for, unless they are too many and the driver can do so. If e asks for their number, too,
+// it only finds out whether they are.
+func (key Key) loadLong(s *Scratch, e object.ElementRef) error {
+	k := key.state
+	if e.Long && s.MayLong && k.Row.HasElements && k.Elements == nil {
+		if err := key.Count(); err != nil {
+			return err
+		}
+		if !k.Mixed() && k.Alive() > LongElements {
+			k.Long, s.Long = true, true
+			return nil
+		}
+	}
+	if e.Count {
+		return nil
+	}
+	return key.LoadAll()
+}
+
+// Ready makes a loaded key ready for its elements to be changed. It counts them where the key row does not know how many there
+// are, and reads all where more than one type is alive.
+func (key Key) Ready() error {
+	k := key.state
+	k.Secret = &key.opts.Secret
+	if !k.Row.HasElements {
+		return nil
+	}
+	if err := key.Count(); err != nil {
+		return err
+	}
+	if k.Mixed() && !k.AllElements {
+		if err := key.LoadAll(); err != nil {
+			return err
+		}
+	}
+	k.Settle()
+	many := k.Alive() >= key.opts.TellRecent || len(k.Row.Dead) > 0 // a queue is short, and has a tombstone for each job that was done
+	k.Track = !key.host.OnlyReplica() && k.Row.Packed == nil && many
+	return nil
+}
+
+// Count counts the elements of a key where its summaries do not know how many there are: a clear that came from another replica
+// may fall among them.
+func (key Key) Count() error {
+	k := key.state
+	k.Look(key.host.Now())
+	switch {
+	case k.Uncounted():
+		return key.Recount()
+	case k.Stale():
+		return key.countExpired()
+	}
+	return nil
+}
+
+// Recount makes the summaries of a key anew.
+func (key Key) Recount() error {
+	k := key.state
+	k.Secret = &key.opts.Secret
+	var err error
+	k.Recount(func(yield func([]byte, *object.ElementRow) bool) {
+		err = key.eachElement(false, yield)
+	})
+	return err
+}

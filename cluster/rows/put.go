@@ -1,0 +1,178 @@
+package rows
+
+import (
+	"bytes"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Presence is what the counts of keys need to know of a key row.
+type Presence struct {
+	Stored  bool // it counts as a key: only an expiry may hide it
+	Expires bool // a key with an expiry
+	Size    object.Size
+}
+
+// PresenceOf describes a key row as stored.
+func PresenceOf(k *object.KeyState) Presence {
+	if !k.Row.Stored(k.Database) {
+		return Presence{}
+	}
+	return Presence{Stored: true, Expires: k.ExpiresEver(), Size: k.Row.Size(k.Database)}
+}
+
+// Count is a key whose presence a batch may change.
+type Count struct {
+	Slot          object.Slot
+	DB            uint8
+	Key           []byte // the engine key of the key row
+	Before, After Presence
+}
+
+// Write says how Put stores a key.
+type Write struct {
+	Scratch *Scratch // that the key was loaded with
+	Index   int      // of the key in its read set
+	// Once says that the state is neither stored again nor sent, so its packed elements may be encoded in Scratch.
+	Once bool
+	// Purge is up to where tombstones are removed at once. It is 0 unless the node is standalone.
+	Purge object.HLC
+}
+
+// Changed reports whether a key has rows to store.
+func Changed(k *object.KeyState) bool {
+	if k.Dirty() {
+		return true
+	}
+	for i := range k.Elements {
+		if k.Elements[i].Dirty() {
+			return true
+		}
+	}
+	return false
+}
+
+// Put adds the changed rows of the key to the batch. It encodes them in the spare room of buf, which it returns.
+func (key Key) Put(w Write, buf []byte) []byte {
+	k := key.state
+	packed := false
+	if k.Row.HasElements && Changed(k) {
+		key.sumElements(w.Purge)
+		room := new([]byte)
+		if w.Once {
+			room = &w.Scratch.pack
+		}
+		if packed = k.Pack(key.opts.PackBytes, room); !packed {
+			for _, x := range indexes() {
+				x.update(key)
+			}
+			buf = key.unpack(buf)
+		}
+	}
+	if k.Dirty() {
+		was, start := &w.Scratch.loaded[w.Index], len(buf)
+		var at, row []byte
+		if w.Purge != 0 && k.Row.Collect(k.Database, w.Purge) && !k.Row.HasElements {
+			if !was.exists {
+				return buf
+			}
+			buf = key.appendRowKey(buf)
+			at = buf[start:len(buf):len(buf)]
+		} else {
+			buf = object.Grow(buf, object.RowKeyLen(key.ref)+k.Row.EncodedLen())
+			start = len(buf)
+			buf = key.appendRowKey(buf)
+			end := len(buf)
+			buf = k.Row.AppendRow(buf)
+			at, row = buf[start:end:end], buf[end:len(buf):len(buf)]
+		}
+		key.put(at, row)
+		key.host.Count(Count{Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k)})
+	}
+	for i := range k.Elements {
+		if e := &k.Elements[i]; e.Dirty() && !packed {
+			buf = key.putElement(e.Sub, &e.Row, buf)
+		}
+	}
+	if k.Track {
+		key.noteRecent()
+	}
+	return buf
+}
+
+func (s *shared) put(key, row []byte) { s.host.Put(object.Write{Key: key, Row: row}) }
+
+// putElement adds the row of an element to the batch, or its removal, written to the spare room of buf, which it returns.
+func (key Key) putElement(sub []byte, e *object.ElementRow, buf []byte) []byte {
+	buf = object.Grow(buf, object.RowKeyLen(key.ref)+len(sub)+e.EncodedLen())
+	start := len(buf)
+	buf = append(key.appendRowKey(buf), sub...)
+	end := len(buf)
+	if e.IsZero() {
+		key.put(buf[start:end:end], nil)
+		return buf
+	}
+	key.widenEdges(sub)
+	buf = e.AppendRow(buf)
+	key.put(buf[start:end:end], buf[end:len(buf):len(buf)])
+	return buf
+}
+
+// unpack gives the packed elements of a key rows of their own, for they have become too many.
+func (key Key) unpack(buf []byte) []byte {
+	k := key.state
+	for sub, e := range k.Row.Packed.All() {
+		if i, known := k.FindElement(sub); !known || !k.Elements[i].Dirty() {
+			buf = key.putElement(sub, e, buf)
+		}
+	}
+	k.Unpacked()
+	return buf
+}
+
+// sumElements makes the summaries of a key fit to be stored with its elements. On a node that is alone, up to g, it also removes the
+// elements that are dead: no other replica could bring them back.
+func (key Key) sumElements(g object.HLC) {
+	k := key.state
+	if k.Uncounted() || k.Stale() && key.countsAlong() {
+		if err := key.Recount(); err != nil {
+			key.host.Corrupt(key.ref, err) // the next to look at the key tries again
+			return
+		}
+	}
+	if g == 0 {
+		return
+	}
+	alive := k.ShowsElements()
+	if !alive || k.Bare() {
+		if k.Row.Packed == nil {
+			key.DropElements()
+		}
+		k.Row.Packed, k.Row.Indexed = object.Pack{}, false
+	}
+	if alive {
+		k.DropDead(g)
+		return
+	}
+	k.ForgetElements()
+}
+
+// fewElements is up to how many element rows are removed one by one. For more one removal of a range costs less, though it makes reads
+// near by slower until it is compacted.
+const fewElements = 256
+
+// DropElements removes all element rows of the key.
+func (key Key) DropElements() {
+	var ws []object.Write
+	lo, hi := object.ElementRange(key.rowKey(nil))
+	err := key.host.Scan(lo, hi, func(at, _ []byte) bool {
+		ws = append(ws, object.Write{Key: bytes.Clone(at)})
+		return len(ws) <= fewElements
+	})
+	if err != nil || len(ws) > fewElements {
+		ws = []object.Write{{Key: lo, End: hi}}
+	}
+	for _, w := range ws {
+		key.host.Put(w)
+	}
+}

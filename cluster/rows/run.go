@@ -1,0 +1,105 @@
+package rows
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// loadRun reads a run of elements, beside those that the view has, and notes in k.Runs which range that is.
+func (key Key) loadRun(r *object.Run) error {
+	k := key.state
+	k.Look(key.host.Now())
+	covered, read := key.withinEdges(r)
+	most := r.Most
+	if most > 0 {
+		most += key.host.Contended(key.ref)
+	}
+	have := k.Elements
+	k.Elements = elementcache.TakeRoom()
+	live := 0
+	var near, far []byte // the living elements that came first and last
+	take := func(sub []byte, e *object.ElementRow) bool {
+		shows := k.Shows(e)
+		if !shows && covered.Bare(sub) {
+			return true
+		}
+		if len(have) == 0 || !holdsElement(have, sub) {
+			addStored(k, sub, e)
+		}
+		if shows {
+			if live++; live == 1 {
+				near = sub
+			}
+			far = sub
+		}
+		if live < most || most == 0 {
+			return true
+		}
+		if r.Last {
+			covered.From = bytes.Clone(sub)
+		} else {
+			covered.To = append(bytes.Clone(sub), 0)
+		}
+		return false
+	}
+	err := key.eachOfRun(&read, take)
+	if err == nil && k.Row.HasElements && k.Row.Packed == nil {
+		key.rememberEdges(&covered, near, far, r.Last)
+	}
+	if r.Last {
+		slices.Reverse(k.Elements)
+	}
+	if len(have) > 0 {
+		k.Elements = append(k.Elements, have...)
+		sortElements(k)
+	}
+	k.Runs = append(k.Runs, covered)
+	return err
+}
+
+// eachOfRun calls fn with the stored elements between the bounds of a run, from its end on where Last is set, until it returns false. sub and
+// what the row points to stay valid as long as the key row.
+func (key Key) eachOfRun(r *object.Run, fn func(sub []byte, e *object.ElementRow) bool) error {
+	k := key.state
+	if !k.Row.HasElements {
+		return nil
+	}
+	if k.Row.Packed != nil {
+		eachPacked(k.Row.Packed, r, fn)
+		return nil
+	}
+	owner := key.rowKey(nil)
+	edge := r.Last && r.High != nil || !r.Last && r.Low != nil
+	return key.scan(elementcache.Range{Owner: owner, From: r.From, To: r.To, Back: r.Last, Keep: true, Fill: true, Edge: edge, Dense: key.host.Standalone()}, fn)
+}
+
+func eachPacked(p object.Pack, r *object.Run, fn func(sub []byte, e *object.ElementRow) bool) {
+	all := p.AppendElements(elementcache.TakeRoom())
+	defer elementcache.GiveRoom(all)
+	for i := range all {
+		e := &all[i]
+		if r.Last {
+			e = &all[len(all)-1-i]
+		}
+		if r.Holds(e.Sub) && !fn(e.Sub, &e.Row) {
+			return
+		}
+	}
+}
+
+func latest(a, b []byte) []byte {
+	if bytes.Compare(a, b) < 0 {
+		return b
+	}
+	return a
+}
+
+func earliest(a, b []byte) []byte {
+	if bytes.Compare(a, b) < 0 {
+		return a
+	}
+	return b
+}
