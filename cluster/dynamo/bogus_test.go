@@ -98,8 +98,8 @@ func bogus(t *testing.T, seed uint64) {
 		}
 	}
 	for _, n := range c.nodes {
-		if n.p.ops.len() > 0 {
-			t.Fatalf("seed %d: node %d keeps %d operations", seed, n.id, n.p.ops.len())
+		if n.p.coord.ops.table.len() > 0 {
+			t.Fatalf("seed %d: node %d keeps %d operations", seed, n.id, n.p.coord.ops.table.len())
 		}
 	}
 }
@@ -180,12 +180,12 @@ func TestTickWorksOnWhatIsDue(t *testing.T) {
 		c.deliver(amid(1, 2))
 		c.mail = nil
 	}
-	if a.p.ops.len() != 1000 {
+	if a.p.coord.ops.table.len() != 1000 {
 		t.Fatal("the schedule does not fit")
 	}
 	c.now += 705 * Millisecond
 	a.step(func(p *Partition) { p.Tick(c.now) })
-	if n := cap(a.p.works); n > 500 {
+	if n := cap(a.p.agenda.works); n > 500 {
 		t.Fatalf("100 of 1000 operations were due, and there was work for %d", n)
 	}
 }

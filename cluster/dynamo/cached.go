@@ -5,27 +5,27 @@ import "github.com/rondokv/rondo/engine/object"
 // Some keys are a cache (Options.Lifetime). All of them expire, and what is dead among them is forgotten after a while, whether or not all members have agreed:
 // a replica that was away for longer may show such a key again, until it expires.
 
-// forgottenOf is forgotten for one key.
-func (p *Partition) forgottenOf(name []byte) object.HLC {
-	f := p.forgotten()
-	if p.opts.Lifetime == nil || p.self < 0 || p.alone || p.opts.Lifetime(name) == 0 {
+// purgedOf is purged for one key.
+func (en *env) purgedOf(name []byte) object.HLC {
+	f := en.purged()
+	if en.opts.Lifetime == nil || en.place.self < 0 || en.alone || en.opts.Lifetime(name) == 0 {
 		return f
 	}
-	return max(f, p.windowAt(p.host.Now().Millis()-int64(p.opts.Limits.CacheGrace/Millisecond)))
+	return max(f, en.windowAt(en.host.Now().Millis()-int64(en.opts.Limits.CacheGrace/Millisecond)))
 }
 
 // windowAt returns the end of the last window that had ended at a time in ms.
-func (p *Partition) windowAt(ms int64) object.HLC {
-	return object.WindowEnd(object.HLCOf(ms), p.opts.Limits.DeadWindow)
+func (en *env) windowAt(ms int64) object.HLC {
+	return object.WindowEnd(object.HLCOf(ms), en.opts.Limits.DeadWindow)
 }
 
 // around returns up to where other replicas may have forgotten a key that is forgotten here up to used: further, and less far.
-func (p *Partition) around(used object.HLC) (more, less object.HLC) {
-	if used <= p.mark.used {
-		return p.mark.agreed, p.mark.before
+func (en *env) around(used object.HLC) (more, less object.HLC) {
+	if used <= en.mark.used {
+		return en.mark.agreed, en.mark.before
 	}
-	window := int64(1) << p.opts.Limits.DeadWindow
-	return p.windowAt(used.Millis() + 1 + window), p.windowAt(used.Millis() + 1 - window)
+	window := int64(1) << en.opts.Limits.DeadWindow
+	return en.windowAt(used.Millis() + 1 + window), en.windowAt(used.Millis() + 1 - window)
 }
 
 // limit gives the keys that the operation has written an expiry, where they need one and have none.

@@ -66,12 +66,12 @@ func TestErrorLateInRoundPurgesNothing(t *testing.T) {
 		}
 		s.step(a, "skips ahead", func(p *Partition) {
 			p.beginStep()
-			p.enter(s.now, roundStage(slices.Index(stageNames, stage)))
+			p.conductor.enter(s.now, roundStage(slices.Index(stageNames, stage)))
 		})
-		refusal := &wire.Answer{Header: wire.Header{ID: a.p.round.question, Asker: a.p.opts.Inc}, Status: wire.StatusError}
+		refusal := &wire.Answer{Header: wire.Header{ID: a.p.conductor.round.question, Asker: a.p.opts.Inc}, Status: wire.StatusError}
 		s.step(a, "gets an error", func(p *Partition) {
 			p.beginStep()
-			p.receiveRoundAnswer(s.now, d.id, refusal)
+			p.conductor.receiveAnswer(s.now, d.id, refusal)
 		})
 		if a.p.Round() {
 			t.Errorf("after an error in %s the round goes on", stage)

@@ -62,6 +62,10 @@ func ClaimOf(m wire.Message) (ring.Partition, bool) {
 
 // claim is a node's right to run the writes of a partition.
 type claim struct {
+	*env
+	ops   *operations
+	hints *hintStore
+
 	missing  []missing // permissions; none: this node may run them
 	*contest           // nil until a permission is asked for, here or by another owner: most partitions never need one
 }
@@ -97,11 +101,11 @@ type deferred struct {
 }
 
 // contested returns the state of the partition's contest, and makes it when there is none.
-func (p *Partition) contested() *contest {
-	if p.claim.contest == nil {
-		p.claim.contest = new(contest)
+func (c *claim) contested() *contest {
+	if c.contest == nil {
+		c.contest = new(contest)
 	}
-	return p.claim.contest
+	return c.contest
 }
 
 // asking reports whether this node waits for permissions.
@@ -124,19 +128,26 @@ func (c *claim) bypasses() uint64 {
 }
 
 // resetPermissions takes the permissions of some owners from this node, and gives it those of all others.
-func (p *Partition) resetPermissions(without []object.NodeID) {
-	p.claim.missing = nil
+func (c *claim) resetPermissions(without []object.NodeID) {
+	c.missing = nil
 	for _, id := range without {
-		p.losePermission(id)
+		c.losePermission(id)
 	}
 }
 
-func (p *Partition) losePermission(of object.NodeID) {
-	c := &p.claim
+func (c *claim) losePermission(of object.NodeID) {
 	if i := slices.IndexFunc(c.missing, func(m missing) bool { return m.node == of }); i >= 0 {
 		c.missing[i].question = 0
-	} else if of != p.opts.ID {
+	} else if of != c.opts.ID {
 		c.missing = append(c.missing, missing{node: of})
+	}
+}
+
+// ownersChanged drops the permissions that are no longer needed, and the open questions: the operations that wait for them begin again.
+func (c *claim) ownersChanged() {
+	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return !c.place.owns(m.node) })
+	if c.asking() {
+		c.until = 0
 	}
 }
 
@@ -145,46 +156,16 @@ func (p *Partition) StoodStill() {
 	if p.single {
 		return
 	}
-	p.resetPermissions(p.ids)
-	if p.ops.len() > 0 {
-		p.contested().timesBypassed++ // what they have gathered is older than that
-	}
-}
-
-// exclusive reports whether an operation needs the claim. Levels below QUORUM promise nothing that two primaries could break.
-func (p *Partition) exclusive(r *Request) bool {
-	return r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(p.least)
-}
-
-// runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
-func (p *Partition) runPrimary(now Time, r *Request, reads *object.ReadSet) {
-	c := &p.claim
-	if !p.exclusive(r) || len(c.missing) == 0 && (!c.defers() || c.decided) {
-		p.runWrite(now, r, reads, fromData)
-		return
-	}
-	p.contested()
-	switch {
-	case now < c.primaryUntil && c.primary != r.from.node && (c.decided || p.host.Alive(c.primary)):
-		p.forward(now, r, c.primary)
-	case now < c.primaryUntil && c.primary == r.from.node && c.decided:
-		p.refuse(r, errMoved) // the node that forwarded it has become the primary since
-	default:
-		op := p.newOperation(r)
-		op.phase = claiming
-		p.list(op)
-		if !c.asking() && len(c.missing) > 0 {
-			c.until = now + permissionTimeout
-			p.askPermissions(now)
-		}
+	p.claim.resetPermissions(p.place.ids)
+	if p.coord.ops.table.len() > 0 {
+		p.claim.contested().timesBypassed++ // what they have gathered is older than that
 	}
 }
 
 // askPermissions asks every owner whose permission is missing.
-func (p *Partition) askPermissions(now Time) {
-	c := &p.claim
+func (c *claim) askPermissions(now Time) {
 	c.again = now + askAgainAfter
-	p.wake(min(c.again, c.until))
+	c.agenda.wake(min(c.again, c.until))
 	budget := uint32(max(1, (c.until-now)/Millisecond))
 	for i := range c.missing {
 		m := &c.missing[i]
@@ -192,125 +173,95 @@ func (p *Partition) askPermissions(now Time) {
 			c.questions++
 			m.question = c.questions
 		}
-		p.sendClaim(m.node, m.question, 0, budget)
+		c.send(m.node, m.question, 0, budget)
 	}
 }
 
-// sendClaim sends a question. Number 0 asks nothing: it only brings the flags.
-func (p *Partition) sendClaim(to object.NodeID, question uint64, flags byte, budget uint32) {
-	id := claimIDs | uint64(p.number)<<claimShift | question&(roundIDs-1)
-	p.send(to, &wire.Ask{Header: p.header(id, budget), What: AskClaim, Body: []byte{flags}})
+// send sends a question. Number 0 asks nothing: it only brings the flags.
+func (c *claim) send(to object.NodeID, question uint64, flags byte, budget uint32) {
+	id := claimIDs | uint64(c.place.number)<<claimShift | question&(roundIDs-1)
+	c.out.send(to, &wire.Ask{Header: c.out.header(id, budget), What: AskClaim, Body: []byte{flags}})
 }
 
-// tickClaim repeats questions that are not answered, and in the end bypasses the owners that do not answer.
-func (p *Partition) tickClaim(now Time) {
-	switch c := &p.claim; {
+// wake sets the timer for the open questions.
+func (c *claim) wake() {
+	if c.asking() {
+		c.agenda.wake(min(c.again, c.until))
+	}
+}
+
+// tick repeats questions that are not answered, and in the end bypasses the owners that do not answer.
+func (c *claim) tick(now Time) {
+	switch {
 	case !c.asking():
-	case c.until <= now && slices.ContainsFunc(c.missing, func(m missing) bool { return p.busyUntil(m.node) > now }):
+	case c.until <= now && slices.ContainsFunc(c.missing, func(m missing) bool { return c.busyUntil(m.node) > now }):
 		c.until = now + askAgainAfter // the question may be waiting behind a large step
-		p.askPermissions(now)
+		c.askPermissions(now)
 	case c.until <= now:
 		for _, m := range c.missing {
-			p.bypass(m.node)
+			c.bypass(m.node)
 		}
-		p.takeClaim()
+		c.take()
 	case c.again <= now:
-		p.askPermissions(now)
+		c.askPermissions(now)
 	}
 }
 
-// receiveClaim answers an owner that asks for permission, or that has bypassed this node.
-func (p *Partition) receiveClaim(now Time, from object.NodeID, m *wire.Ask) {
-	c := &p.claim
-	p.contested()
+// receive answers an owner that asks for permission, or that has bypassed this node.
+func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
+	c.contested()
 	// It does not run writes, or it would not ask.
 	c.bypassed = slices.DeleteFunc(c.bypassed, func(id object.NodeID) bool { return id == from })
 	switch {
 	case len(m.Body) > 0 && m.Body[0]&claimBypassed != 0:
 		c.timesBypassed++ // what this node has gathered may be older than what the other has written
-		p.losePermission(from)
-		p.answerClaim(from, &m.Header, claimGiven)
-	case p.isPrimary() && !p.host.Alive(from) && p.precedes(from),
-		m.Epoch == uint64(p.ring.Epoch()) && p.keepsLead(from):
-		p.answerClaim(from, &m.Header, claimRefused)
-	case c.asking() && p.precedes(from) && p.drained():
-		p.answerClaim(from, &m.Header, claimGiven)
-		p.losePermission(from)
-		p.askPermissions(now)
+		c.losePermission(from)
+		c.answer(from, &m.Header, claimGiven)
+	case c.isPrimary() && !c.host.Alive(from) && c.place.precedes(from),
+		m.Epoch == uint64(c.place.ring.Epoch()) && c.keepsLead(from):
+		c.answer(from, &m.Header, claimRefused)
+	case c.asking() && c.place.precedes(from) && c.ops.drained():
+		c.answer(from, &m.Header, claimGiven)
+		c.losePermission(from)
+		c.askPermissions(now)
 	default:
 		c.deferred = slices.DeleteFunc(c.deferred, func(d deferred) bool { return d.from == from })
 		c.deferred = append(c.deferred, deferred{from, m.Header})
 	}
 }
 
-// gatheredBefore reports whether another owner may have run writes since an operation gathered: what it gathered is then too
-// old. The operation has begun again, or has ended if its deadline has passed.
-func (p *Partition) gatheredBefore(now Time, op *operation) bool {
-	switch {
-	case now >= op.deadline && !p.waitsForBusy(now, op): // this node stood still
-		p.expire(now, op)
-	case op.gather.bypasses != p.claim.bypasses() && p.exclusive(op.req):
-		p.beginAgain(now, op)
-	default:
-		return false
-	}
-	return true
-}
-
-// isPrimary reports whether this node is the first live one of the list in its own view.
-func (p *Partition) isPrimary() bool {
-	return p.leads() && !slices.ContainsFunc(p.ids[:p.self], p.host.Alive)
-}
-
 // keepsLead reports whether this node goes on as the primary in place of one that is back, and has yet to get what it has missed: a pop there would
 // begin with elements that are long gone.
-func (p *Partition) keepsLead(from object.NodeID) bool {
-	c := &p.claim
-	return len(p.hinted) > 0 && p.leads() && !c.asking() && len(c.missing) == 0 && p.precedes(from) && p.hintsOf(from) != nil
-}
-
-// precedes reports whether a node comes before this one on the list.
-func (p *Partition) precedes(id object.NodeID) bool {
-	i := slices.Index(p.ids[:p.lead], id)
-	return i >= 0 && (!p.leads() || i < p.self)
-}
-
-// drained reports whether this node has no write under way that needs the claim.
-func (p *Partition) drained() bool {
-	return !slices.ContainsFunc(p.ops.entries, func(e tableEntry) bool {
-		op := e.op
-		return op != nil && op.req != nil && (op.phase == gathering || op.phase == awaiting) && p.exclusive(op.req)
-	})
+func (c *claim) keepsLead(from object.NodeID) bool {
+	return len(c.hints.targets) > 0 && c.place.leads() && !c.asking() && len(c.missing) == 0 && c.place.precedes(from) && c.hints.target(from) != nil
 }
 
 // answerDeferred gives permission to the owners that wait for it, once this node's writes have ended. It reports whether
 // operations that wait here are to begin again.
-func (p *Partition) answerDeferred() bool {
-	c := &p.claim
-	if !c.defers() || c.asking() || len(p.works) > 0 || !p.drained() {
+func (c *claim) answerDeferred() bool {
+	if !c.defers() || c.asking() || len(c.agenda.works) > 0 || !c.ops.drained() {
 		return false
 	}
 	for _, d := range c.deferred {
-		p.answerClaim(d.from, &d.header, claimGiven)
-		p.losePermission(d.from)
+		c.answer(d.from, &d.header, claimGiven)
+		c.losePermission(d.from)
 	}
 	c.deferred = c.deferred[:0]
-	p.claimDecided()
-	return len(p.works) > 0
+	c.wakeWaiting()
+	return len(c.agenda.works) > 0
 }
 
-func (p *Partition) answerClaim(to object.NodeID, h *wire.Header, verdict byte) {
-	p.send(to, &wire.Answer{Header: p.reply(h), Body: []byte{verdict}})
+func (c *claim) answer(to object.NodeID, h *wire.Header, verdict byte) {
+	c.out.send(to, &wire.Answer{Header: c.out.reply(h), Body: []byte{verdict}})
 }
 
-// receiveClaimAnswer takes the answer of an owner that was asked, or that was told that it is bypassed.
-func (p *Partition) receiveClaimAnswer(now Time, from object.NodeID, m *wire.Answer) {
-	c := &p.claim
-	if c.contest == nil || m.Asker != p.opts.Inc {
+// receiveAnswer takes the answer of an owner that was asked, or that was told that it is bypassed.
+func (c *claim) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
+	if c.contest == nil || m.Asker != c.opts.Inc {
 		return
 	}
 	if m.Status == wire.StatusEpoch {
-		p.outdated(from, &m.Header, m.Status)
+		c.out.outdated(from, &m.Header, m.Status)
 		return // one of the two is behind, and will not be for long
 	}
 	question := m.ID & (roundIDs - 1)
@@ -323,57 +274,55 @@ func (p *Partition) receiveClaimAnswer(now Time, from object.NodeID, m *wire.Ans
 	}
 	if m.Status == wire.StatusOK && len(m.Body) > 0 && m.Body[0] == claimRefused {
 		c.until, c.primary, c.primaryUntil = 0, from, now+deferFor
-		p.claimDecided()
+		c.wakeWaiting()
 		return
 	}
-	p.needNoMore(from)
+	c.needNoMore(from)
 }
 
 // needNoMore is for an owner that has given permission, or is bypassed.
-func (p *Partition) needNoMore(from object.NodeID) {
-	c := &p.claim
+func (c *claim) needNoMore(from object.NodeID) {
 	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return m.node == from })
 	if c.asking() && len(c.missing) == 0 {
-		p.takeClaim()
+		c.take()
 	}
 }
 
-// takeClaim is for when no permission is missing any more, or waited for.
-func (p *Partition) takeClaim() {
-	c := &p.claim
+// take is for when no permission is missing any more, or waited for.
+func (c *claim) take() {
 	c.missing, c.until, c.primaryUntil = c.missing[:0], 0, 0
-	p.claimDecided()
+	c.wakeWaiting()
 }
 
-// claimDecided lets the operations begin again that have waited for the decision which node runs them.
-func (p *Partition) claimDecided() {
-	p.forEach(work{kind: workClaim}, func(op *operation) bool { return op.phase == claiming })
+// wakeWaiting lets the operations begin again that have waited for the decision which node runs them.
+func (c *claim) wakeWaiting() {
+	c.ops.forEach(work{kind: workClaim}, func(op *operation) bool { return op.phase == claiming })
 }
 
 // Unasked says that a question for permission was not sent, since there is no link to the node: it is bypassed. A driver calls
 // it while it carries out Ready, and More afterwards.
 func (p *Partition) Unasked(id object.NodeID) {
-	p.works = append(p.works, work{kind: workUnasked, node: id})
-	p.ready.More = true
+	p.agenda.add(work{kind: workUnasked, node: id})
+	p.out.ready.More = true
 }
 
-func (p *Partition) cannotAsk(id object.NodeID) {
-	if c := &p.claim; c.asking() && slices.ContainsFunc(c.missing, func(m missing) bool { return m.node == id }) {
-		p.bypass(id)
-		p.needNoMore(id)
+func (c *claim) cannotAsk(id object.NodeID) {
+	if c.asking() && slices.ContainsFunc(c.missing, func(m missing) bool { return m.node == id }) {
+		c.bypass(id)
+		c.needNoMore(id)
 	}
 }
 
 // bypass takes note that this node runs writes without the permission of an owner, which may run writes as well.
-func (p *Partition) bypass(id object.NodeID) {
-	if c := &p.claim; !slices.Contains(c.bypassed, id) {
+func (c *claim) bypass(id object.NodeID) {
+	if !slices.Contains(c.bypassed, id) {
 		c.bypassed = append(c.bypassed, id)
 	}
 }
 
-// tellBypassed tells a node that it was bypassed, if it was. It must know before it gets any answer of this node, to gather anew.
-func (p *Partition) tellBypassed(to object.NodeID) {
-	if c := &p.claim; c.contest != nil && len(c.bypassed) > 0 && slices.Contains(c.bypassed, to) {
-		p.sendClaim(to, 0, claimBypassed, 0)
+// notifyBypassed tells a node that it was bypassed, if it was. It must know before it gets any answer of this node, to gather anew.
+func (c *claim) notifyBypassed(to object.NodeID) {
+	if c.contest != nil && len(c.bypassed) > 0 && slices.Contains(c.bypassed, to) {
+		c.send(to, 0, claimBypassed, 0)
 	}
 }

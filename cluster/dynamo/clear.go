@@ -29,20 +29,20 @@ func (*clearing) waits(x *exchange) bool {
 }
 
 // clearWithNext begins an exchange with a live owner.
-func (p *Partition) clearWithNext(now Time, t *transfer) {
-	some, err := p.storesSome()
+func (tr *transfers) clearWithNext(now Time, t *transfer) {
+	some, err := tr.storesSome()
 	switch {
 	case err != nil:
-		p.event(Event{Kind: EventCorrupt, Err: err})
-		p.pauseMove(now, t)
+		tr.out.event(Event{Kind: EventCorrupt, Err: err})
+		tr.pause(now, t)
 		return
 	case !some:
-		p.transfer = nil
+		tr.active = nil
 		return
 	}
-	peer, ok := p.choose(t, p.ring.PreferenceList(p.number), func(object.NodeID) bool { return true })
+	peer, ok := tr.choose(t, tr.place.ring.PreferenceList(tr.place.number), func(object.NodeID) bool { return true })
 	if !ok {
-		p.pauseMove(now, t)
+		tr.pause(now, t)
 		return
 	}
 	t.does = &clearing{}
@@ -50,21 +50,21 @@ func (p *Partition) clearWithNext(now Time, t *transfer) {
 }
 
 // page asks for the peer's rows of the range that this node's next rows of the piece are in.
-func (c *clearing) page(p *Partition, now Time, t *transfer, next piece) {
+func (c *clearing) page(tr *transfers, now Time, t *transfer, next piece) {
 	x := t.x
 	if !c.asked {
 		c.asked = true // before all else: what a clear of the peer's covers it would not take over
 		x.pieces = append([]piece{next}, x.pieces...)
 		for db := range uint8(object.DBCount) {
-			key := p.appendDatabaseKey(nil, db)
-			p.askFetch(now, x, &ask{about: askClears}, key, append(bytes.Clone(key), 0))
+			key := tr.appendDatabaseKey(nil, db)
+			tr.askFetch(now, x, &ask{about: askClears}, key, append(bytes.Clone(key), 0))
 		}
 		return
 	}
-	first, last, err := p.ownPage(next)
+	first, last, err := tr.ownPage(next)
 	if err != nil {
-		p.event(Event{Kind: EventCorrupt, Err: err})
-		p.giveUp(now, t)
+		tr.out.event(Event{Kind: EventCorrupt, Err: err})
+		tr.giveUp(now, t)
 		return
 	}
 	if first == nil {
@@ -74,18 +74,18 @@ func (c *clearing) page(p *Partition, now Time, t *transfer, next piece) {
 	if err == nil && len(k.Sub) > 0 {
 		// Whether the peer would take over an element depends on its key row.
 		if key := first[:len(first)-len(k.Sub)]; !bytes.Equal(key, next.key) {
-			p.askFetch(now, x, &ask{about: askKey, piece: next, end: key}, key, append(bytes.Clone(key), 0))
+			tr.askFetch(now, x, &ask{about: askKey, piece: next, end: key}, key, append(bytes.Clone(key), 0))
 			return
 		}
 	}
 	end := append(last, 0)
-	p.askFetch(now, x, &ask{about: askPage, piece: next, end: end}, first, end)
+	tr.askFetch(now, x, &ask{about: askPage, piece: next, end: end}, first, end)
 }
 
 // ownPage returns the keys of the first and the last row of the next page of a piece; nil when there is none.
-func (p *Partition) ownPage(next piece) (first, last []byte, err error) {
+func (tr *transfers) ownPage(next piece) (first, last []byte, err error) {
 	seen, size := 0, 0
-	err = rows.Scan(p.host, next.from, next.to, func(key, row []byte) bool {
+	err = rows.Scan(tr.host, next.from, next.to, func(key, row []byte) bool {
 		if seen == stepRows || size >= stepBytes/2 {
 			return false
 		}
@@ -99,7 +99,7 @@ func (p *Partition) ownPage(next piece) (first, last []byte, err error) {
 	return first, last, err
 }
 
-func (c *clearing) took(p *Partition, now Time, t *transfer, a *ask, m *wire.Fetched) {
+func (c *clearing) took(tr *transfers, now Time, t *transfer, a *ask, m *wire.Fetched) {
 	var err error
 	switch a.about {
 	case askClears:
@@ -116,16 +116,16 @@ func (c *clearing) took(p *Partition, now Time, t *transfer, a *ask, m *wire.Fet
 		a.piece.key, a.piece.clear = a.end, k.Tombstone
 		t.x.pieces = append([]piece{a.piece}, t.x.pieces...)
 	default:
-		err = c.compare(p, now, t, a, m)
+		err = c.compare(tr, now, t, a, m)
 	}
 	if err != nil {
-		p.event(Event{Kind: EventCorrupt, Peer: t.x.peer, Err: err})
-		p.giveUp(now, t)
+		tr.out.event(Event{Kind: EventCorrupt, Peer: t.x.peer, Err: err})
+		tr.giveUp(now, t)
 	}
 }
 
 // compare finds what the peer lacks of this node's rows in the range of a page, and sends it.
-func (c *clearing) compare(p *Partition, now Time, t *transfer, a *ask, m *wire.Fetched) error {
+func (c *clearing) compare(tr *transfers, now Time, t *transfer, a *ask, m *wire.Fetched) error {
 	asked := a.m.(*wire.Fetch)
 	end := a.end
 	if len(m.Next) > 0 {
@@ -136,7 +136,7 @@ func (c *clearing) compare(p *Partition, now Time, t *transfer, a *ask, m *wire.
 	var lacks []wire.KeyedRow
 	var bad error
 	var key []byte
-	err := rows.Scan(p.host, asked.From, end, func(own, row []byte) bool {
+	err := rows.Scan(tr.host, asked.From, end, func(own, row []byte) bool {
 		own = bytes.Clone(own)
 		k, err := object.ParseRowKey(own)
 		if bad = err; bad != nil {
@@ -144,7 +144,7 @@ func (c *clearing) compare(p *Partition, now Time, t *transfer, a *ask, m *wire.
 		}
 		var its []byte
 		for len(theirs) > 0 {
-			key = p.keyOf(key[:0], &theirs[0])
+			key = tr.keyOf(key[:0], &theirs[0])
 			order := bytes.Compare(key, own)
 			if order > 0 {
 				break
@@ -159,7 +159,7 @@ func (c *clearing) compare(p *Partition, now Time, t *transfer, a *ask, m *wire.
 			return false
 		}
 		lack := false
-		if lack, bad = c.lacks(p, &next, own, &k, sent, its); bad != nil {
+		if lack, bad = c.lacks(tr, &next, own, &k, sent, its); bad != nil {
 			return false
 		}
 		if lack {
@@ -176,25 +176,22 @@ func (c *clearing) compare(p *Partition, now Time, t *transfer, a *ask, m *wire.
 	if bytes.Compare(next.from, next.to) < 0 {
 		t.x.pieces = append([]piece{next}, t.x.pieces...)
 	}
-	p.push(now, t, lacks)
+	tr.push(now, t, lacks)
 	return nil
 }
 
 // lacks reports whether the peer would take over something of a row of this node's: its is the peer's version, if any. at is where
 // the walk over the rows is: at a key row it takes note of the peer's clear.
-func (c *clearing) lacks(p *Partition, at *piece, key []byte, k *object.RowKey, own, its []byte) (bool, error) {
+func (c *clearing) lacks(tr *transfers, at *piece, key []byte, k *object.RowKey, own, its []byte) (bool, error) {
 	if k.Database {
 		return lacksDatabase(own, its)
 	}
-	var theirs object.KeyState
-	if p.healing != nil {
-		// Every owner has had the tombstones up to there, so they need not be sent.
-		theirs.Forgotten = p.mark.agreed
-	}
-	theirs.Database = object.MaxOf(c.databases[k.Ref.DB], p.tombstones[k.Ref.DB])
+	// Every owner has had the tombstones up to the agreed mark, so they need not be sent.
+	theirs := object.KeyState{Forgotten: tr.mark.agreed}
+	theirs.Database = object.MaxOf(c.databases[k.Ref.DB], tr.tombstones[k.Ref.DB])
 	if len(k.Sub) > 0 {
 		theirs.Row.Tombstone = at.clear
-		return p.lacksElement(&theirs, k.Sub, own, its)
+		return tr.lacksElement(&theirs, k.Sub, own, its)
 	}
 	if its != nil {
 		if err := theirs.Row.DecodeRow(its); err != nil {
@@ -210,12 +207,12 @@ func (c *clearing) lacks(p *Partition, at *piece, key []byte, k *object.RowKey, 
 	if err := mine.Row.DecodeRow(own); err != nil {
 		return false, err
 	}
-	before := theirs.Digest(p.opts.Secret)
+	before := theirs.Digest(tr.opts.Secret)
 	if _, err := theirs.Merge(&mine); err != nil {
 		return false, err
 	}
 	at.clear = theirs.Row.Tombstone
-	return theirs.Digest(p.opts.Secret) != before, nil
+	return theirs.Digest(tr.opts.Secret) != before, nil
 }
 
 // lacksDatabase reports whether a database's tombstone is later here than in the peer's version of the row, if there is one.
@@ -232,12 +229,12 @@ func lacksDatabase(own, its []byte) (bool, error) {
 	return theirs.Tombstone.Before(mine.Tombstone), nil
 }
 
-func (p *Partition) lacksElement(theirs *object.KeyState, sub, own, its []byte) (bool, error) {
+func (tr *transfers) lacksElement(theirs *object.KeyState, sub, own, its []byte) (bool, error) {
 	for i, row := range [][]byte{its, own} {
 		if row == nil {
 			continue
 		}
-		before := theirs.Digest(p.opts.Secret)
+		before := theirs.Digest(tr.opts.Secret)
 		var e object.ElementRow
 		if err := e.DecodeRow(row); err != nil {
 			return false, err
@@ -246,14 +243,14 @@ func (p *Partition) lacksElement(theirs *object.KeyState, sub, own, its []byte) 
 			return false, err
 		}
 		if i == 1 {
-			return theirs.Digest(p.opts.Secret) != before, nil
+			return theirs.Digest(tr.opts.Secret) != before, nil
 		}
 	}
 	return false, nil
 }
 
 // push sends the peer what it lacks, slot by slot.
-func (p *Partition) push(now Time, t *transfer, rows []wire.KeyedRow) {
+func (tr *transfers) push(now Time, t *transfer, rows []wire.KeyedRow) {
 	size := 0
 	for len(rows) > 0 {
 		n := 1
@@ -266,43 +263,43 @@ func (p *Partition) push(now Time, t *transfer, rows []wire.KeyedRow) {
 			size += len(sent[i].Ref.Name) + len(sent[i].Sub) + len(sent[i].Bytes)
 		}
 		slot := rows[0].Slot
-		p.askPeer(now, t.x, &ask{about: askPush, carries: CarryTime(size - before)}, func(h wire.Header) wire.Message {
+		tr.askPeer(now, t.x, &ask{about: askPush, carries: CarryTime(size - before)}, func(h wire.Header) wire.Message {
 			return &wire.Write{Header: h, Slot: slot, Reason: wire.ReasonTransfer, Rows: sent}
 		})
 		t.rows += uint64(n)
-		p.stats.MovedOut += uint64(n)
+		tr.stats.MovedOut += uint64(n)
 		rows = rows[n:]
 	}
 	t.bytes += uint64(size)
-	p.stats.MovedBytesOut += uint64(size)
+	tr.stats.MovedBytesOut += uint64(size)
 }
 
 // pushed takes the answer to rows that were handed over. It reports whether it was one.
-func (p *Partition) pushed(now Time, from object.NodeID, m *wire.WriteReply) bool {
-	a := p.answered(from, &m.Header, askPush)
+func (tr *transfers) pushed(now Time, from object.NodeID, m *wire.WriteReply) bool {
+	a := tr.answered(from, &m.Header, askPush)
 	if a == nil {
 		return false
 	}
 	if m.Status != wire.StatusOK {
-		p.refusedBy(now, p.transfer, &m.Header, m.Status, a)
+		tr.refusedBy(now, tr.active, &m.Header, m.Status, a)
 	}
 	return true
 }
 
 // offered is for the end of an exchange. The peer has acknowledged every row that it lacked, so this node's rows may be deleted.
-func (p *Partition) offered(now Time, t *transfer) {
+func (tr *transfers) offered(now Time, t *transfer) {
 	t.x, t.last, t.deletes = nil, 0, true
-	p.deleteSome(now, t)
+	tr.deleteSome(now, t)
 }
 
 // deleteSome lets some of the rows go, those of databases last, for what they cover must not come back.
-func (p *Partition) deleteSome(now Time, t *transfer) {
-	p.undo.move = &moved{t: t, now: now}
-	lo, hi := p.bounds()
+func (tr *transfers) deleteSome(now Time, t *transfer) {
+	tr.out.undo.move = &moved{t: t, now: now}
+	lo, hi := tr.place.bounds()
 	rows, size := 0, 0
 	var databases []object.RowKey
 	var bad error
-	err := p.host.Scan(lo, hi, func(key, row []byte) bool {
+	err := tr.host.Scan(lo, hi, func(key, row []byte) bool {
 		if rows == stepRows || size >= stepBytes {
 			return false
 		}
@@ -318,40 +315,40 @@ func (p *Partition) deleteSome(now Time, t *transfer) {
 		}
 		rows++
 		size += len(key) + len(row)
-		p.deleteRow(key, &k, row)
+		tr.deleteRow(key, &k, row)
 		return true
 	})
 	if err == nil {
 		err = bad
 	}
 	if err != nil {
-		p.unmerge()
-		p.event(Event{Kind: EventCorrupt, Err: err})
-		p.pauseMove(now, t)
+		tr.rollBack()
+		tr.out.event(Event{Kind: EventCorrupt, Err: err})
+		tr.pause(now, t)
 		return
 	}
-	p.countMoved(t, rows, size, false)
+	tr.countMoved(t, rows, size, false)
 	if rows > 0 {
 		return
 	}
 	for _, k := range databases {
-		p.put(p.appendDatabaseKey(nil, k.Ref.DB), nil)
-		p.SetDatabaseRow(k.Ref.DB, object.DatabaseRow{})
+		tr.out.put(tr.appendDatabaseKey(nil, k.Ref.DB), nil)
+		tr.SetDatabaseRow(k.Ref.DB, object.DatabaseRow{})
 	}
 	if len(databases) == 0 {
-		p.transfer = nil
+		tr.active = nil
 	}
 }
 
 // deleteRow adds to the batch that a row goes. What cannot be read goes too: an owner has the rest.
-func (p *Partition) deleteRow(key []byte, k *object.RowKey, row []byte) {
-	p.put(key, nil)
+func (tr *transfers) deleteRow(key []byte, k *object.RowKey, row []byte) {
+	tr.out.put(key, nil)
 	if len(k.Sub) > 0 {
 		return
 	}
-	state := object.KeyState{Database: p.tombstones[k.Ref.DB]}
+	state := object.KeyState{Database: tr.tombstones[k.Ref.DB]}
 	if err := state.Row.DecodeRow(row); err != nil {
 		return
 	}
-	p.ready.Counts = append(p.ready.Counts, rows.Count{Slot: k.Slot, DB: k.Ref.DB, Key: key, Before: rows.PresenceOf(&state)})
+	tr.out.ready.Counts = append(tr.out.ready.Counts, rows.Count{Slot: k.Slot, DB: k.Ref.DB, Key: key, Before: rows.PresenceOf(&state)})
 }

@@ -19,21 +19,21 @@ import (
 // So that reply of e counts only if e was asked after all the others had replied: it is asked twice.
 
 // notCopied takes the reply of node i that it has not begun to copy.
-func (p *Partition) notCopied(now Time, op *operation, i int) {
+func (co *coordinator) notCopied(now Time, op *operation, i int) {
 	op.gather.answered |= 1 << i
 	op.gather.notCopied |= 1 << i
 	if op.phase != gathering {
 		return
 	}
 	if op.gather.confirming {
-		p.looked(now, op, i)
+		co.looked(now, op, i)
 		return
 	}
-	p.confirm(now, op)
+	co.confirm(now, op)
 }
 
 // confirm asks the nodes that have not begun to copy once more, as soon as only their replies are missing for the level.
-func (p *Partition) confirm(now Time, op *operation) {
+func (co *coordinator) confirm(now Time, op *operation) {
 	if op.gather.notCopied == 0 || op.gather.confirming || op.phase != gathering {
 		return
 	}
@@ -50,21 +50,20 @@ func (p *Partition) confirm(now Time, op *operation) {
 	op.gather.answered &^= again
 	op.gather.confirming, op.gather.notCopied = true, 0
 	m := *op.gather.read
-	p.askAnew(op, &m, again)
+	co.askAnew(op, &m, again)
 }
 
 // askAnew sends some nodes a question in place of the first one: under another id, so that no answer to the first passes for one to the second.
-func (p *Partition) askAnew(op *operation, m *wire.Read, again nodeSet) {
-	p.ops.remove(op.id)
-	p.lastID++
-	op.id = p.lastID
-	p.ops.add(op)
+func (co *coordinator) askAnew(op *operation, m *wire.Read, again nodeSet) {
+	co.ops.table.remove(op.id)
+	op.id = co.out.nextID()
+	co.ops.table.add(op)
 	m.ID = op.id
 	op.gather.read = m
 	op.gather.asked, op.gather.askedFirst = op.gather.answered, 0
 	for i := range op.nodes {
 		if again.has(i) {
-			p.ask(op, i)
+			co.ask(op, i)
 		}
 	}
 }

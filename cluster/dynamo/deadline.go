@@ -2,7 +2,6 @@ package dynamo
 
 import (
 	"encoding/binary"
-	"math"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -102,16 +101,16 @@ func workOfGather(keys []object.KeyState, reads *object.ReadSet) Work {
 func ArgumentWork(bytes int) Work { return Work{Rows: min(bytes/8, wire.MaxRows)} }
 
 // resume reports to the driver that this step continues an operation, if the operation is large.
-func (p *Partition) resume(op *operation) {
+func (ot *operations) resume(op *operation) {
 	w := ArgumentWork(op.req.Bytes)
 	w.Rows = max(w.Rows, len(op.reads.Keys)+len(op.reads.Elements))
-	if w.Rows >= largeRows && p.opts.Working != nil {
-		p.opts.Working(p.number, w)
+	if w.Rows >= largeRows && ot.opts.Working != nil {
+		ot.opts.Working(ot.place.number, w)
 	}
 }
 
 // extend moves the deadline of an operation back by t, here and at the node that forwarded it.
-func (p *Partition) extend(op *operation, t Time) {
+func (ot *operations) extend(op *operation, t Time) {
 	r := op.req
 	if t == 0 || r != nil && r.FixedDeadline {
 		return
@@ -122,36 +121,28 @@ func (p *Partition) extend(op *operation, t Time) {
 	}
 	r.Deadline = op.deadline
 	if r.from.node != 0 {
-		p.sendDelay(r.from.node, &r.from.header, t)
+		ot.out.sendDelay(r.from.node, &r.from.header, t)
 	}
 }
 
-// sendDelay notifies a node that the reply to its request will take t longer. The notice is short, so it overtakes a long reply.
-func (p *Partition) sendDelay(to object.NodeID, request *wire.Header, t Time) {
-	m := &wire.Notice{Header: p.reply(request), What: NoticeDelay}
-	m.ID = 0
-	m.Body = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, request.ID), uint32(min(t/Millisecond, math.MaxUint32)))
-	p.send(to, m)
-}
-
-func (p *Partition) receiveDelay(m *wire.Notice) {
-	if m.What != NoticeDelay || len(m.Body) < delayLen || m.Asker != p.opts.Inc {
+func (ot *operations) receiveDelay(m *wire.Notice) {
+	if m.What != NoticeDelay || len(m.Body) < delayLen || m.Asker != ot.opts.Inc {
 		return
 	}
-	if op := p.find(binary.BigEndian.Uint64(m.Body)); op != nil && !op.replicate.expired {
+	if op := ot.find(binary.BigEndian.Uint64(m.Body)); op != nil && !op.replicate.expired {
 		op.delayed = true
-		p.extend(op, Time(binary.BigEndian.Uint32(m.Body[8:]))*Millisecond)
+		ot.extend(op, Time(binary.BigEndian.Uint32(m.Body[8:]))*Millisecond)
 	}
 }
 
 // waitsForBusy is called when an operation is out of time. If a node that the operation depends on is busy, it moves the deadline and returns true.
-func (p *Partition) waitsForBusy(now Time, op *operation) bool {
+func (ot *operations) waitsForBusy(now Time, op *operation) bool {
 	if op.req != nil && op.req.FixedDeadline {
 		return false
 	}
-	until := p.busyUntil(p.opts.ID)
+	until := ot.busyUntil(ot.opts.ID)
 	for _, id := range op.ids {
-		until = max(until, p.busyUntil(id))
+		until = max(until, ot.busyUntil(id))
 	}
 	until = min(until, op.deadline+MaxBusyWait-op.busyWait)
 	if until <= now+group { // an operation may end a group early
@@ -163,11 +154,4 @@ func (p *Partition) waitsForBusy(now Time, op *operation) bool {
 		r.Deadline, r.busyWait = op.deadline, op.busyWait
 	}
 	return true
-}
-
-func (p *Partition) busyUntil(id object.NodeID) Time {
-	if p.opts.BusyUntil == nil {
-		return 0
-	}
-	return p.opts.BusyUntil(id)
 }

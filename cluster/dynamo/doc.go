@@ -32,6 +32,26 @@
 //		mu.Lock(); p.Durable(now, batch); ...; mu.Unlock()
 //	}
 //
+// # The parts
+//
+// Partition has the entry points, and passes each input to a role. A role has its own state, and depends only on env and on the roles
+// that are named beside it (Partition.connect):
+//
+//	role            job                                                     depends on
+//	operations      the operations under way: answers, deadlines, their end
+//	hintStore       keeps hints and replays them
+//	claim           the primary's right to run writes                       operations, hintStore
+//	coordinator     gathers, evaluates, stores, replicates, counts acks     operations, hintStore, claim, forwarder
+//	forwarder       lets another node run an operation                      operations, coordinator (as runner)
+//	transfers       copies, hands over, repairs, purges and recovers rows   operations, conductor (as aborter)
+//	transferSource  serves the transfers of other nodes
+//	replica         answers other coordinators' reads and writes            hintStore, claim, transfers
+//	participant     this node's part in a repair and purge round            operations, hintStore, transfers
+//	conductor       leads such a round                                      participant, transfers
+//
+// env knows no role. It has the Host, the owners (placement), the local rows, the timer (agenda), and the output, to which every role
+// writes its rows, messages and answers.
+//
 // # Rings that change
 //
 // SwitchRing takes a partition into a later epoch; Transfer says what the node has to move then, and each Move is a bounded step

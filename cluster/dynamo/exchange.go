@@ -69,25 +69,24 @@ const (
 	askPush                      // Write of rows that the peer lacks
 )
 
-// ask sends a question and waits for its answer.
-func (p *Partition) askPeer(now Time, x *exchange, a *ask, m func(wire.Header) wire.Message) {
-	p.lastID++
-	wait := p.answerTime(a, 1)
-	a.id, a.tries, a.due = p.lastID, 1, now+wait
-	a.m = m(p.header(a.id, uint32(wait/Millisecond)))
+// askPeer sends a question and waits for its answer.
+func (tr *transfers) askPeer(now Time, x *exchange, a *ask, m func(wire.Header) wire.Message) {
+	wait := tr.answerTime(a, 1)
+	a.id, a.tries, a.due = tr.out.nextID(), 1, now+wait
+	a.m = m(tr.out.header(a.id, uint32(wait/Millisecond)))
 	x.asks = append(x.asks, a)
-	p.send(x.peer, a.m)
-	p.wake(a.due)
+	tr.out.send(x.peer, a.m)
+	tr.agenda.wake(a.due)
 }
 
 // answerTime is how long a question waits for its answer when it is sent for the nth time. It doubles each time, because the length of the answer
 // and the speed of the link are unknown. Asked again too early, the peer sends the rows twice; given up too early, the move never ends.
-func (p *Partition) answerTime(a *ask, n int) Time {
-	return (p.opts.Limits.ReplayTimeout + a.carries) << min(p.transfer.slow+n-1, mostPatience)
+func (tr *transfers) answerTime(a *ask, n int) Time {
+	return (tr.opts.Limits.ReplayTimeout + a.carries) << min(tr.active.slow+n-1, mostPatience)
 }
 
-func (p *Partition) askFetch(now Time, x *exchange, a *ask, from, to []byte) {
-	p.askPeer(now, x, a, func(h wire.Header) wire.Message {
+func (tr *transfers) askFetch(now Time, x *exchange, a *ask, from, to []byte) {
+	tr.askPeer(now, x, a, func(h wire.Header) wire.Message {
 		limit := uint32(stepBytes)
 		if a.piece.leaf {
 			limit |= fetchLeaf
@@ -97,9 +96,9 @@ func (p *Partition) askFetch(now Time, x *exchange, a *ask, from, to []byte) {
 }
 
 // answered takes the question that an answer is for off the list; nil when there is none.
-func (p *Partition) answered(from object.NodeID, h *wire.Header, about ...askKind) *ask {
-	t := p.transfer
-	if t == nil || t.x == nil || t.x.peer != from || h.Asker != p.opts.Inc {
+func (tr *transfers) answered(from object.NodeID, h *wire.Header, about ...askKind) *ask {
+	t := tr.active
+	if t == nil || t.x == nil || t.x.peer != from || h.Asker != tr.opts.Inc {
 		return nil
 	}
 	i := slices.IndexFunc(t.x.asks, func(a *ask) bool { return a.id == h.ID && slices.Contains(about, a.about) })
@@ -111,35 +110,35 @@ func (p *Partition) answered(from object.NodeID, h *wire.Header, about ...askKin
 	return a
 }
 
-// goOn takes the exchange one piece of work further. It reports whether the exchange has ended.
-func (p *Partition) goOn(now Time, t *transfer) (ended bool) {
+// advance takes the exchange one piece of work further. It reports whether the exchange has ended.
+func (tr *transfers) advance(now Time, t *transfer) (ended bool) {
 	x := t.x
 	switch {
 	case !x.scan.done:
-		if err := p.scanSome(&x.scan); err != nil {
-			p.event(Event{Kind: EventCorrupt, Err: err})
-			p.giveUp(now, t)
+		if err := tr.hashes().scanSome(&x.scan); err != nil {
+			tr.out.event(Event{Kind: EventCorrupt, Err: err})
+			tr.giveUp(now, t)
 		}
 		return false
 	case !x.walks:
 		x.walks = true
-		x.walk = merkle.Begin(p.shape(), uint32(p.host.Random()))
+		x.walk = merkle.Begin(tr.place.shape(), uint32(tr.host.Random()))
 	}
 	if !x.walk.Ended() {
 		if len(x.asks) == 0 {
-			p.askTree(now, t)
+			tr.askTree(now, t)
 		}
 		return false
 	}
 	for len(x.pieces) < maxAsks && len(x.leaves) > 0 {
-		p.cut(t)
+		tr.cut(t)
 	}
 	switch {
 	case len(x.asks) >= maxAsks || t.does.waits(x):
 	case len(x.pieces) > 0:
 		next := x.pieces[0]
 		x.pieces = x.pieces[1:]
-		t.does.page(p, now, t, next)
+		t.does.page(tr, now, t, next)
 	default:
 		return len(x.asks) == 0 && len(x.leaves) == 0
 	}
@@ -151,34 +150,34 @@ func (p *Partition) goOn(now Time, t *transfer) (ended bool) {
 const fetchLeaf = 1 << 31
 
 // askTree asks the next question of the walk.
-func (p *Partition) askTree(now Time, t *transfer) {
+func (tr *transfers) askTree(now Time, t *transfer) {
 	t.begun = true
-	q, ok := t.x.walk.Next(p.hashes().tree)
+	q, ok := t.x.walk.Next(tr.hashes().tree)
 	if !ok {
 		return
 	}
-	p.askPeer(now, t.x, &ask{about: askTree}, func(h wire.Header) wire.Message {
+	tr.askPeer(now, t.x, &ask{about: askTree}, func(h wire.Header) wire.Message {
 		return &wire.Compare{Header: h, Body: merkle.AppendQuestion(nil, &q)}
 	})
 }
 
 // receiveCompared goes on with the walk.
-func (p *Partition) receiveCompared(now Time, from object.NodeID, m *wire.Compared) {
-	t := p.transfer
-	a := p.answered(from, &m.Header, askTree)
+func (tr *transfers) receiveCompared(now Time, from object.NodeID, m *wire.Compared) {
+	t := tr.active
+	a := tr.answered(from, &m.Header, askTree)
 	if a == nil {
 		return
 	}
 	if m.Status != wire.StatusOK {
-		p.refusedBy(now, t, &m.Header, m.Status, a)
+		tr.refusedBy(now, t, &m.Header, m.Status, a)
 		return
 	}
 	r, err := merkle.DecodeReply(m.Body)
 	if err == nil {
-		err = t.x.walk.Step(p.hashes().tree, &r)
+		err = t.x.walk.Step(tr.hashes().tree, &r)
 	}
 	if err != nil {
-		p.giveUp(now, t)
+		tr.giveUp(now, t)
 		return
 	}
 	for _, d := range t.x.walk.Take() {
@@ -189,9 +188,9 @@ func (p *Partition) receiveCompared(now Time, from object.NodeID, m *wire.Compar
 }
 
 // cut makes pieces of the leaves of the next slot, or slots, that differ.
-func (p *Partition) cut(t *transfer) {
-	x, shape := t.x, p.shape()
-	first := uint16(p.firstSlot)
+func (tr *transfers) cut(t *transfer) {
+	x, shape := t.x, tr.place.shape()
+	first := uint16(tr.place.firstSlot)
 	slot := shape.Range(x.leaves[0].Leaf).Slot
 	n, rows := 0, 0
 	for n < len(x.leaves) && shape.Range(x.leaves[n].Leaf).Slot == slot {
@@ -201,7 +200,7 @@ func (p *Partition) cut(t *transfer) {
 	perSlot := shape.Leaves() / shape.Slots()
 	r := shape.Range(x.leaves[0].Leaf)
 	few := t.role == TransferRepair && !r.Databases() // replicas differ in single rows, new owners in all
-	if n*2 >= perSlot || !few && rows+p.rowsIn(x, slot) <= wholeSlot {
+	if n*2 >= perSlot || !few && rows+tr.rowsIn(x, slot) <= wholeSlot {
 		x.leaves = x.leaves[n:]
 		next := piece{from: object.AppendSlotKey(nil, first+slot), to: object.AppendSlotKey(nil, first+slot+1), rows: rows}
 		if i := len(x.pieces) - 1; i >= 0 && bytes.Equal(x.pieces[i].to, next.from) && x.pieces[i].rows+rows <= stepRows {
@@ -228,44 +227,44 @@ func (p *Partition) cut(t *transfer) {
 }
 
 // rowsIn returns how many rows this node had in a slot when it was scanned.
-func (p *Partition) rowsIn(x *exchange, slot uint16) (n int) {
-	shape := p.shape()
+func (tr *transfers) rowsIn(x *exchange, slot uint16) (n int) {
+	shape := tr.place.shape()
 	perSlot := shape.Leaves() / shape.Slots()
 	for l := range perSlot {
-		_, rows := p.hashes().tree.Leaf(merkle.Leaf(int(slot)*perSlot + l))
+		_, rows := tr.hashes().tree.Leaf(merkle.Leaf(int(slot)*perSlot + l))
 		n += rows
 	}
 	return n
 }
 
 // receiveFetched takes a page.
-func (p *Partition) receiveFetched(now Time, from object.NodeID, m *wire.Fetched) {
-	t := p.transfer
-	a := p.answered(from, &m.Header, askPage, askKey, askClears)
+func (tr *transfers) receiveFetched(now Time, from object.NodeID, m *wire.Fetched) {
+	t := tr.active
+	a := tr.answered(from, &m.Header, askPage, askKey, askClears)
 	if a == nil {
 		return
 	}
 	gone := m.Status == wire.StatusNotCopied && t.role == TransferHeal // that owner has lost these rows, too
 	if m.Status != wire.StatusOK && !gone {
-		p.refusedBy(now, t, &m.Header, m.Status, a)
+		tr.refusedBy(now, t, &m.Header, m.Status, a)
 		return
 	}
 	asked := a.m.(*wire.Fetch)
-	if !p.fits(asked, m) {
-		p.stats.Refused++
-		p.giveUp(now, t)
+	if !tr.fits(asked, m) {
+		tr.stats.Refused++
+		tr.giveUp(now, t)
 		return
 	}
-	t.does.took(p, now, t, a, m)
+	t.does.took(tr, now, t, a, m)
 }
 
 // fits reports whether a page holds what was asked for: rows of the range in the order of their keys.
-func (p *Partition) fits(asked *wire.Fetch, m *wire.Fetched) bool {
+func (tr *transfers) fits(asked *wire.Fetch, m *wire.Fetched) bool {
 	last := asked.From
 	var key []byte
 	for i := range m.Rows {
 		r := &m.Rows[i]
-		key = p.keyOf(nil, r)
+		key = tr.keyOf(nil, r)
 		if c := bytes.Compare(key, last); c < 0 || c == 0 && i > 0 || bytes.Compare(key, asked.To) >= 0 {
 			return false
 		}
@@ -277,44 +276,39 @@ func (p *Partition) fits(asked *wire.Fetch, m *wire.Fetched) bool {
 	return bytes.Compare(m.Next, last) > 0 && bytes.Compare(m.Next, asked.To) < 0
 }
 
-// keyOf appends the engine key of a row on the wire.
-func (p *Partition) keyOf(dst []byte, r *wire.KeyedRow) []byte {
-	if r.Database {
-		return p.appendDatabaseKey(dst, r.Ref.DB)
-	}
-	return object.AppendRowKey(dst, p.opts.Secret, r.Slot, r.Ref, r.Sub)
-}
-
 // refusedBy is for an answer that is a refusal. Where this node is behind, it waits for the ring that it will be given.
-func (p *Partition) refusedBy(now Time, t *transfer, h *wire.Header, s wire.Status, a *ask) {
+func (tr *transfers) refusedBy(now Time, t *transfer, h *wire.Header, s wire.Status, a *ask) {
 	switch {
-	case p.outdated(t.x.peer, h, s):
+	case tr.out.outdated(t.x.peer, h, s):
 		t.x.asks = append(t.x.asks, a)
 	case a.about == askTree && s == wire.StatusOverloaded:
-		a.tries, a.due = 1, now+p.opts.Limits.ReplayTimeout
+		a.tries, a.due = 1, now+tr.opts.Limits.ReplayTimeout
 		t.x.asks = append(t.x.asks, a)
-		p.wake(a.due)
-	case t.role == TransferRepair && s == wire.StatusUnable && p.Round():
-		p.giveUpRound() // the other has damaged rows, and will not have healed them soon
+		tr.agenda.wake(a.due)
+	case t.role == TransferRepair && s == wire.StatusUnable && tr.round.abort():
+		// The peer has damaged rows, and will not have healed them soon.
 	default:
-		p.giveUp(now, t)
+		tr.giveUp(now, t)
 	}
 }
 
 // giveUp ends an exchange that cannot go on. After a pause another one begins, with another peer if there is one.
-func (p *Partition) giveUp(now Time, t *transfer) {
+func (tr *transfers) giveUp(now Time, t *transfer) {
 	t.last, t.x = t.x.peer, nil
-	p.pauseMove(now, t)
+	tr.pause(now, t)
 }
 
-func (p *Partition) pauseMove(now Time, t *transfer) {
+func (tr *transfers) pause(now Time, t *transfer) {
 	t.paused = now + movePause
-	p.wake(t.paused)
+	tr.agenda.wake(t.paused)
 }
 
-// tickTransfer sends questions again that were not answered, and ends a pause.
-func (p *Partition) tickTransfer(now Time) {
-	t := p.transfer
+// tick sends questions again that were not answered, and ends a pause.
+func (tr *transfers) tick(now Time) {
+	t := tr.active
+	if t == nil {
+		return
+	}
 	if t.paused != 0 && t.paused <= now {
 		t.paused = 0
 	}
@@ -326,25 +320,28 @@ func (p *Partition) tickTransfer(now Time) {
 		case a.due > now:
 		case a.tries == askTries:
 			t.slow = min(t.slow+1, mostPatience)
-			p.giveUp(now, t)
+			tr.giveUp(now, t)
 			return
 		default:
 			a.tries++
-			a.due = now + p.answerTime(a, a.tries)
-			p.send(t.x.peer, a.m)
+			a.due = now + tr.answerTime(a, a.tries)
+			tr.out.send(t.x.peer, a.m)
 		}
 	}
 }
 
-// wakeTransfer lets the next tick come when a transfer needs it.
-func (p *Partition) wakeTransfer() {
-	t := p.transfer
+// wake lets the next tick come when a transfer needs it.
+func (tr *transfers) wake() {
+	t := tr.active
+	if t == nil {
+		return
+	}
 	if t.paused != 0 {
-		p.wake(t.paused)
+		tr.agenda.wake(t.paused)
 	}
 	if t.x != nil {
 		for _, a := range t.x.asks {
-			p.wake(a.due)
+			tr.agenda.wake(a.due)
 		}
 	}
 }

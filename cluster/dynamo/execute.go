@@ -11,47 +11,47 @@ import (
 )
 
 // runWrite coordinates an operation that may write, at the primary.
-func (p *Partition) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
-	if from == fromData && p.asksFirst(r, reads) {
+func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
+	if from == fromData && co.asksFirst(r, reads) {
 		return
 	}
 	if reads.Open && from == fromData {
-		p.explore(r, reads)
+		co.explore(r, reads)
 	}
-	op := p.newOperation(r)
-	op.reads, op.from, op.blind, op.gather.bypasses = *reads, from, reads.Blind, p.claim.bypasses()
-	if err := p.beginWrite(now, op); err != nil {
-		p.recycle(op)
-		p.refuseHere(now, r, err)
+	op := co.ops.create(r)
+	op.reads, op.from, op.blind, op.gather.bypasses = *reads, from, reads.Blind, co.claim.bypasses()
+	if err := co.beginWrite(now, op); err != nil {
+		co.ops.recycle(op)
+		co.forwarder.refuseHere(now, r, err)
 	}
 }
 
 // beginWrite makes sure that enough nodes are alive, and gathers what the operation looks at. The error says that nothing was
 // stored and that the operation is not under way.
-func (p *Partition) beginWrite(now Time, op *operation) error {
+func (co *coordinator) beginWrite(now Time, op *operation) error {
 	r := op.req
-	p.joinFallbacks(op)
-	if err := p.requireNow(op, r.WriteLevel, true); err != nil {
+	co.joinFallbacks(op)
+	if err := co.requireNow(op, r.WriteLevel, true); err != nil {
 		return err
 	}
-	if op.from == fromHints && !p.host.HintRoom() {
-		return p.hintsFull(op)
+	if op.from == fromHints && !co.host.HintRoom() {
+		return co.hintsFull(op)
 	}
 	if op.blind {
-		if err := p.loadView(&r.exec, &r.steps, r.Slot, &op.reads, op.from); err != nil {
+		if err := co.loadView(&r.exec, &r.steps, r.Slot, &op.reads, op.from); err != nil {
 			return err
 		}
-		p.execute(now, op)
+		co.execute(now, op)
 		return nil
 	}
-	return p.beginGather(now, op, p.gatherLevel(r))
+	return co.beginGather(now, op, co.gatherLevel(r))
 }
 
 // gatherLevel is at which level an operation looks before it writes: a write that a quorum acks must have seen what one
 // acked before. While the number of replicas changes, ONE may be a majority of the new list and none of the other.
-func (p *Partition) gatherLevel(r *Request) quorum.Choice {
+func (co *coordinator) gatherLevel(r *Request) quorum.Choice {
 	sloppier := r.ReadLevel.Sloppy && !r.WriteLevel.Sloppy
-	if r.WriteLevel.Level.Majority(p.least) && (sloppier || !r.ReadLevel.Level.Majority(p.most)) {
+	if r.WriteLevel.Level.Majority(co.place.least) && (sloppier || !r.ReadLevel.Level.Majority(co.place.most)) {
 		return quorum.Choice{Level: quorum.Quorum, Sloppy: r.WriteLevel.Sloppy}
 	}
 	return r.ReadLevel
@@ -59,98 +59,98 @@ func (p *Partition) gatherLevel(r *Request) quorum.Choice {
 
 // execute evaluates the operation on this node's rows as they are now, with the gathered rows merged into them. It stores what
 // changed and sends whole rows to all replicas. All of it is one step: nothing comes in between.
-func (p *Partition) execute(now Time, op *operation) {
+func (co *coordinator) execute(now Time, op *operation) {
 	r := op.req
-	if op.write && op.gather.read != nil && op.from == fromData && p.gatheredBefore(now, op) {
+	if op.write && op.gather.read != nil && op.from == fromData && co.gatheredBefore(now, op) {
 		return
 	}
-	p.undo.op = op
+	co.out.undo.op = op
 	if op.gather.rows != nil {
-		p.stats.Differing++
+		co.stats.Differing++
 	}
 	var own []bool
 	if op.gather.read != nil {
-		if err := p.reload(op); err != nil {
-			p.drop(now, op, err)
+		if err := co.reload(op); err != nil {
+			co.drop(now, op, err)
 			return
 		}
 		if op.cameLate() {
-			p.readMore(now, op)
+			co.readMore(now, op)
 			return
 		}
-		if len(p.blind) > 0 {
-			own = p.latestAreOwn(r.exec.View.Keys)
+		if len(co.ops.blind) > 0 {
+			own = co.latestAreOwn(r.exec.View.Keys)
 		}
 	}
-	stamp, err := p.evaluate(r, &op.reads)
+	stamp, err := co.evaluate(r, &op.reads)
 	if errors.Is(err, errReadMore) {
-		p.readMore(now, op)
+		co.readMore(now, op)
 		return
 	}
 	if err != nil {
-		p.drop(now, op, err)
+		co.drop(now, op, err)
 		return
 	}
 	if r.from.origin.Node != 0 && stamp.HLC > r.from.limit {
-		p.drop(now, op, errPastLimit)
+		co.drop(now, op, errPastLimit)
 		return
 	}
 	wrote := stamp.Node != 0
 	op.replicate.stamp, op.reissue.first, op.replicate.ticks = stamp, stamp, max(op.reads.Ticks, 1)
-	send := p.unconfirmed(op, r.exec.View.Keys)
+	send := co.unconfirmed(op, r.exec.View.Keys)
 	if !slices.Contains(send, true) && op.reads.Flush == 0 {
 		if op.gather.rows != nil {
-			p.storeView(op, r.exec.View.Keys, send) // other replicas know more than this node
+			co.storeView(op, r.exec.View.Keys, send) // other replicas know more than this node
 		}
-		p.answerUnchanged(op)
+		co.answerUnchanged(op)
 		return
 	}
-	if err := p.requireAcks(op, wrote, send); err != nil {
-		p.drop(now, op, err)
+	if err := co.requireAcks(op, wrote, send); err != nil {
+		co.drop(now, op, err)
 		return
 	}
 	reason := wire.ReasonWriteBack
 	if wrote {
 		reason = wire.ReasonClient
-		p.stored(r.Op)
-		p.overtake(op, own)
+		co.out.stored(r.Op)
+		co.overtake(op, own)
 		if op.blind {
-			p.blind = append(p.blind, op)
+			co.ops.blind = append(co.ops.blind, op)
 		}
 	}
-	rows := p.storeView(op, r.exec.View.Keys, send)
-	p.list(op)
+	rows := co.storeView(op, r.exec.View.Keys, send)
+	co.ops.list(op)
 	op.phase = awaiting
-	p.sendRows(now, op, reason, rows, send)
+	co.sendRows(now, op, reason, rows, send)
 }
 
 // answerUnchanged answers an operation that changed nothing and shows only what enough replicas hold.
-func (p *Partition) answerUnchanged(op *operation) {
-	batch := p.applied
+func (co *coordinator) answerUnchanged(op *operation) {
+	batch := co.out.applied
 	if op.gather.read != nil {
 		batch = 0 // the rows that others replied with are durable there
 	}
-	p.answer(op.req, nil, batch)
-	p.linger(op)
+	co.ops.answer(op.req, nil, batch)
+	co.ops.linger(op)
 }
 
 // requireAcks starts the tallies of the acks that the answer needs. What the operation wrote needs those of the write level.
 // What it only shows needs those of the level that it was read at, if it may not be on as many replicas yet.
-func (p *Partition) requireAcks(op *operation, wrote bool, send []bool) error {
+func (co *coordinator) requireAcks(op *operation, wrote bool, send []bool) error {
 	r := op.req
 	if err := op.sendable(send); err != nil {
 		return err
 	}
 	if !wrote {
-		if err := p.remember(); err != nil {
+		if err := co.remember(); err != nil {
 			return err
 		}
-		p.stats.WriteBacks++
+		co.stats.WriteBacks++
 		op.blind = false
-		return p.requireNow(op, op.choice, false)
+		return co.requireNow(op, op.choice, false)
 	}
-	if op.choice != r.WriteLevel && p.showsMore(op, send) {
-		if err := op.replicate.shown.Start(quorum.Requirement{Choice: op.choice, Local: p.localDC(r), Nodes: op.nodes}); err != nil {
+	if op.choice != r.WriteLevel && co.showsMore(op, send) {
+		if err := op.replicate.shown.Start(quorum.Requirement{Choice: op.choice, Local: co.localDC(r), Nodes: op.nodes}); err != nil {
 			return err
 		}
 		op.replicate.countsShown, op.replicate.shownChoice = true, op.choice
@@ -159,7 +159,7 @@ func (p *Partition) requireAcks(op *operation, wrote bool, send []bool) error {
 		return nil // beginWrite has started the tally
 	}
 	// The tally has counted the gather, and nodes may have died since.
-	return p.requireNow(op, r.WriteLevel, true)
+	return co.requireNow(op, r.WriteLevel, true)
 }
 
 // sendable reports rows that no message can carry: they would be stored here and nowhere else.
@@ -195,7 +195,7 @@ const maxSendBytes = wire.MaxFrame / 2
 
 // showsMore reports whether the answer may show rows that were not written and that are not known to be on as many replicas as
 // they were read from.
-func (p *Partition) showsMore(op *operation, send []bool) bool {
+func (co *coordinator) showsMore(op *operation, send []bool) bool {
 	if op.gather.read == nil {
 		return false
 	}
@@ -208,21 +208,21 @@ func (p *Partition) showsMore(op *operation, send []bool) bool {
 }
 
 // requireNow starts the tally for a level and makes sure that enough nodes are alive.
-func (p *Partition) requireNow(op *operation, choice quorum.Choice, write bool) error {
-	if err := p.require(op, choice, write); err != nil {
+func (co *coordinator) requireNow(op *operation, choice quorum.Choice, write bool) error {
+	if err := co.require(op, choice, write); err != nil {
 		return err
 	}
 	return op.tally.Check()
 }
 
 // reload reads this node's rows of this instant, in place of those that were compared, and merges what was gathered.
-func (p *Partition) reload(op *operation) error {
+func (co *coordinator) reload(op *operation) error {
 	r := op.req
-	if err := p.loadView(&r.exec, &r.steps, r.Slot, &op.reads, op.from); err != nil {
+	if err := co.loadView(&r.exec, &r.steps, r.Slot, &op.reads, op.from); err != nil {
 		return err
 	}
 	for i := range op.gather.rows {
-		key := p.store.Key(&r.exec.View.Keys[i], r.Slot, op.reads.Keys[i])
+		key := co.store.Key(&r.exec.View.Keys[i], r.Slot, op.reads.Keys[i])
 		if op.from == fromData {
 			if err := key.LoadForMerge(&r.steps, &op.gather.read.Keys[i], &op.gather.rows[i]); err != nil {
 				return err
@@ -230,10 +230,10 @@ func (p *Partition) reload(op *operation) error {
 		}
 		lost, err := r.exec.View.Keys[i].Merge(&op.gather.rows[i])
 		if err != nil {
-			p.event(Event{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
+			co.out.event(Event{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
 			return err
 		}
-		p.conflict(lost, op.reads.Keys[i])
+		co.conflict(lost, op.reads.Keys[i])
 		if op.from == fromData {
 			if err := key.Count(); err != nil {
 				return err
@@ -245,7 +245,7 @@ func (p *Partition) reload(op *operation) error {
 
 // unconfirmed returns, by key, whether its rows must be sent: the operation changed them, or shows what fewer replicas may hold
 // than its level reads.
-func (p *Partition) unconfirmed(op *operation, keys []object.KeyState) []bool {
+func (co *coordinator) unconfirmed(op *operation, keys []object.KeyState) []bool {
 	send := make([]bool, len(keys))
 	if op.gather.read == nil {
 		for i := range keys {
@@ -257,10 +257,10 @@ func (p *Partition) unconfirmed(op *operation, keys []object.KeyState) []bool {
 	g.final = g.final[:0]
 	for i := range keys {
 		send[i] = op.req.exec.wrote(i) // a push to a list does not change what the digest of its type speaks of
-		if p.expiredSince(op, &keys[i]) {
+		if co.expiredSince(op, &keys[i]) {
 			send[i], g.expiredSince = true, true
 		}
-		g.final = append(g.final, keys[i].Digest(p.opts.Secret))
+		g.final = append(g.final, keys[i].Digest(co.opts.Secret))
 	}
 	own := g.digests[op.self*len(keys):][:len(keys)]
 	for i := range keys {
@@ -288,7 +288,7 @@ func (op *operation) enoughHold(key int) bool {
 }
 
 // storeView adds to the batch what changed in the view, and returns the rows to send.
-func (p *Partition) storeView(op *operation, keys []object.KeyState, send []bool) []wire.Row {
+func (co *coordinator) storeView(op *operation, keys []object.KeyState, send []bool) []wire.Row {
 	r := op.req
 	size, n := 0, 0
 	for i := range keys {
@@ -304,11 +304,11 @@ func (p *Partition) storeView(op *operation, keys []object.KeyState, send []bool
 		k, ref := &keys[i], op.reads.Keys[i]
 		var stored []byte
 		if op.from == fromData {
-			p.putDatabase(ref.DB, k.Database)
-			at := len(p.ready.Writes)
-			buf = p.store.Key(k, op.slot, ref).Put(rows.Write{Scratch: &r.steps, Index: i}, buf)
+			co.putDatabase(ref.DB, k.Database)
+			at := len(co.out.ready.Writes)
+			buf = co.store.Key(k, op.slot, ref).Put(rows.Write{Scratch: &r.steps, Index: i}, buf)
 			if k.Dirty() && k.Row.LocalFree() {
-				stored = p.ready.Writes[at].Row
+				stored = co.out.ready.Writes[at].Row
 			}
 		}
 		if !send[i] {
@@ -324,11 +324,49 @@ func (p *Partition) storeView(op *operation, keys []object.KeyState, send []bool
 		}
 	}
 	for db := range op.reads.Flush.All() {
-		p.putDatabase(db, op.replicate.stamp)
+		co.putDatabase(db, op.replicate.stamp)
 		out = appendDatabaseRow(out, db, op.replicate.stamp)
 	}
 	if op.from == fromHints {
-		p.keepCounted(op, out)
+		co.keepCounted(op, out)
 	}
 	return out
+}
+
+// runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
+func (co *coordinator) runPrimary(now Time, r *Request, reads *object.ReadSet) {
+	c := co.claim
+	if !co.place.exclusive(r) || len(c.missing) == 0 && (!c.defers() || c.decided) {
+		co.runWrite(now, r, reads, fromData)
+		return
+	}
+	c.contested()
+	switch {
+	case now < c.primaryUntil && c.primary != r.from.node && (c.decided || co.host.Alive(c.primary)):
+		co.forwarder.forward(now, r, c.primary)
+	case now < c.primaryUntil && c.primary == r.from.node && c.decided:
+		co.ops.refuse(r, errMoved) // the node that forwarded it has become the primary since
+	default:
+		op := co.ops.create(r)
+		op.phase = claiming
+		co.ops.list(op)
+		if !c.asking() && len(c.missing) > 0 {
+			c.until = now + permissionTimeout
+			c.askPermissions(now)
+		}
+	}
+}
+
+// gatheredBefore reports whether another owner may have run writes since an operation gathered: what it gathered is then too
+// old. The operation has begun again, or has ended if its deadline has passed.
+func (co *coordinator) gatheredBefore(now Time, op *operation) bool {
+	switch {
+	case now >= op.deadline && !co.ops.waitsForBusy(now, op): // this node stood still
+		co.expire(now, op)
+	case op.gather.bypasses != co.claim.bypasses() && co.place.exclusive(op.req):
+		co.beginAgain(now, op)
+	default:
+		return false
+	}
+	return true
 }

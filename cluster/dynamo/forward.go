@@ -5,10 +5,29 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
+
+// forwarder sends operations to the nodes that are to run them and waits for the replies. It also accepts the operations that peers forward.
+type forwarder struct {
+	*env
+	ops    *operations
+	runner runner
+}
+
+// runner is the coordinator, as the forwarder needs it.
+type runner interface {
+	// begin starts a request, and beginAgain restarts an operation of which nothing was stored. Both may forward it.
+	begin(Time, *Request)
+	beginAgain(Time, *operation)
+	// runAsOwner starts a request at this node, although another node would be chosen.
+	runAsOwner(Time, *Request)
+	// choose returns the index of the owner that is to run a request, -1 when none is alive.
+	choose(*Request) int
+	// unavailable answers that too few nodes are alive.
+	unavailable(*Request)
+}
 
 // forwardedBy is who forwarded an operation; node 0 for nobody.
 type forwardedBy struct {
@@ -19,43 +38,35 @@ type forwardedBy struct {
 	origin wire.Origin
 }
 
-// localDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
-func (p *Partition) localDC(r *Request) string {
-	if r == nil || r.from.node == 0 || p.opts.DC == "" {
-		return p.opts.DC
-	}
-	return p.ring.DC(ring.NodeID(r.from.node))
-}
-
 // forward hands an operation to the node that is to run it.
-func (p *Partition) forward(now Time, r *Request, to object.NodeID) {
+func (fw *forwarder) forward(now Time, r *Request, to object.NodeID) {
 	if _, ok := r.Op.(ForwardedOp); !ok {
-		p.refuse(r, ErrNotForwardable)
+		fw.ops.refuse(r, ErrNotForwardable)
 		return
 	}
-	p.stats.Passed++
-	op := p.newOperation(r)
+	fw.stats.Passed++
+	op := fw.ops.create(r)
 	op.phase, op.self = forwarding, -1
 	if r.from.node == 0 {
 		reads := r.Op.Reads()
-		p.extend(op, Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
+		fw.ops.extend(op, Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
 	}
-	p.list(op)
-	p.forwardTo(now, op, to)
+	fw.ops.list(op)
+	fw.forwardTo(now, op, to)
 }
 
-func (p *Partition) forwardTo(now Time, op *operation, to object.NodeID) {
+func (fw *forwarder) forwardTo(now Time, op *operation, to object.NodeID) {
 	r := op.req
-	op.forward.tried, op.forward.epoch = append(op.forward.tried, to), p.ring.Epoch()
+	op.forward.tried, op.forward.epoch = append(op.forward.tried, to), fw.place.ring.Epoch()
 	m := &wire.Forward{
-		Header: p.header(op.id, op.budget(now)), Slot: r.Slot, Write: r.Write,
+		Header: fw.out.header(op.id, op.budget(now)), Slot: r.Slot, Write: r.Write,
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
 		Sloppy: sloppyBits(r), Body: r.Op.(ForwardedOp).AppendBody(nil),
 	}
 	if r.Write {
-		op.setLimit(now, m, p.opts.ID)
+		op.setLimit(now, m, fw.opts.ID)
 	}
-	p.send(to, m)
+	fw.out.send(to, m)
 }
 
 // errMoved is what a peer is told that forwarded an operation to a node which does not coordinate: nothing was done.
@@ -77,17 +88,17 @@ func sloppyBits(r *Request) (bits uint8) {
 }
 
 // receiveForward runs an operation for a peer.
-func (p *Partition) receiveForward(now Time, from object.NodeID, m *wire.Forward) {
-	if m.Limit != 0 && p.host.Now() > m.Limit {
-		p.reject(from, m, wire.StatusExpired)
+func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forward) {
+	if m.Limit != 0 && fw.host.Now() > m.Limit {
+		fw.out.reject(from, m, wire.StatusExpired)
 		return
 	}
-	op, err := p.host.Parse(m.Slot, m.Body)
+	op, err := fw.host.Parse(m.Slot, m.Body)
 	if err != nil {
-		p.send(from, &wire.ForwardReply{Header: p.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
+		fw.out.send(from, &wire.ForwardReply{Header: fw.out.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
-	p.begin(now, &Request{
+	fw.runner.begin(now, &Request{
 		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body),
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
@@ -97,8 +108,8 @@ func (p *Partition) receiveForward(now Time, from object.NodeID, m *wire.Forward
 }
 
 // forwardReply puts what became of a request into words for the node that forwarded it.
-func (p *Partition) forwardReply(r *Request) Envelope {
-	m := &wire.ForwardReply{Header: p.reply(&r.from.header)}
+func (ot *operations) forwardReply(r *Request) Envelope {
+	m := &wire.ForwardReply{Header: ot.out.reply(&r.from.header)}
 	var unavailable *quorum.UnavailableError
 	var timeout *TimeoutError
 	var level *quorum.LevelError
@@ -144,12 +155,12 @@ func count(c wire.Count) quorum.Count {
 }
 
 // receiveForwardReply answers the client of an operation that ran elsewhere.
-func (p *Partition) receiveForwardReply(now Time, from object.NodeID, m *wire.ForwardReply) {
-	op := p.find(m.ID)
-	if op == nil || op.phase != forwarding || m.Asker != p.opts.Inc || !slices.Contains(op.forward.tried, from) {
+func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.ForwardReply) {
+	op := fw.ops.find(m.ID)
+	if op == nil || op.phase != forwarding || m.Asker != fw.opts.Inc || !slices.Contains(op.forward.tried, from) {
 		return
 	}
-	if p.outdated(from, &m.Header, m.Status) {
+	if fw.out.outdated(from, &m.Header, m.Status) {
 		op.forward.fenced = true
 		return
 	}
@@ -166,64 +177,59 @@ func (p *Partition) receiveForwardReply(now Time, from object.NodeID, m *wire.Fo
 		timeout := op.timeoutError()
 		timeout.Acks, err = count(m.Count), timeout
 	case wire.StatusExpired:
-		if op.delayed && now < op.deadline || p.waitsForBusy(now, op) {
-			p.beginAgain(now, op) // large work has used up its time to start
+		if op.delayed && now < op.deadline || fw.ops.waitsForBusy(now, op) {
+			fw.runner.beginAgain(now, op) // large work has used up its time to start
 			return
 		}
 		if now < op.forward.limitAt && r.passes == 0 && m.HLC > op.forward.limit {
 			r.passes++
-			p.beginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
+			fw.runner.beginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
 			return
 		}
-		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(p.replicas)}, Progress: NotStarted}
+		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.place.replicas)}, Progress: NotStarted}
 	case wire.StatusUnable:
-		if !p.tryNext(now, op) {
-			p.forgetForwarded(op)
-			p.unavailable(r)
+		if !fw.tryNext(now, op) {
+			fw.ops.detach(op)
+			fw.runner.unavailable(r)
 		}
 		return
 	case wire.StatusEpoch, wire.StatusNotReplica, wire.StatusDrift:
 		// It was not run there.
-		if m.Status == wire.StatusEpoch && (op.forward.epoch < p.ring.Epoch() || r.Write && p.coordinator(r) == p.self && p.leads()) {
-			p.beginAgain(now, op)
+		if m.Status == wire.StatusEpoch && (op.forward.epoch < fw.place.ring.Epoch() || r.Write && fw.runner.choose(r) == fw.place.self && fw.place.leads()) {
+			fw.runner.beginAgain(now, op)
 			return
 		}
 		// To this node the one that should have is as good as unreachable.
-		p.forgetForwarded(op)
-		p.unavailable(r)
+		fw.ops.detach(op)
+		fw.runner.unavailable(r)
 		return
 	default:
 		err = &RemoteError{Text: string(m.Body)}
 	}
-	p.forgetForwarded(op)
-	p.answer(r, err, 0)
-}
-
-func (p *Partition) forgetForwarded(op *operation) {
-	op.req = nil
-	p.forget(op)
+	fw.ops.detach(op)
+	fw.ops.answer(r, err, 0)
 }
 
 // forwardLost is for an operation whose node was found dead before it answered. A read goes to another; of a write nobody knows
 // whether it ran.
-func (p *Partition) forwardLost(now Time, op *operation) {
+func (fw *forwarder) forwardLost(now Time, op *operation) {
 	r := op.req
 	if r.Write {
-		p.stats.Timeouts++
-		p.stats.Lost++
+		fw.stats.Timeouts++
+		fw.stats.Lost++
 		timeout := op.timeoutError()
-		p.forgetForwarded(op)
-		p.answer(r, timeout, 0)
+		fw.ops.detach(op)
+		fw.ops.answer(r, timeout, 0)
 		return
 	}
-	for i, id := range p.ids[:p.lead] {
-		if i != p.self && p.host.Alive(id) && !op.wasAsked(id) {
-			p.forwardTo(now, op, id)
+	for i, id := range fw.place.ids[:fw.place.lead] {
+		if i != fw.place.self && fw.host.Alive(id) && !op.wasAsked(id) {
+			fw.forwardTo(now, op, id)
 			return
 		}
 	}
-	p.forgetForwarded(op)
-	p.unavailable(r)
+	fw.ops.detach(op)
+	fw.runner.unavailable(r)
 }
 
 // wasAsked reports whether an operation was forwarded to a node, or that is this one and could not run it.

@@ -11,25 +11,25 @@ import (
 )
 
 // runRead coordinates an operation that writes nothing.
-func (p *Partition) runRead(now Time, r *Request, reads *object.ReadSet, from source) {
+func (co *coordinator) runRead(now Time, r *Request, reads *object.ReadSet, from source) {
 	if reads.Open && from == fromData {
-		p.explore(r, reads)
+		co.explore(r, reads)
 	}
-	op := p.newOperation(r)
+	op := co.ops.create(r)
 	op.reads, op.from = *reads, from
-	if err := p.beginGather(now, op, r.ReadLevel); err != nil {
-		p.recycle(op)
-		p.refuseHere(now, r, err)
+	if err := co.beginGather(now, op, r.ReadLevel); err != nil {
+		co.ops.recycle(op)
+		co.forwarder.refuseHere(now, r, err)
 	}
 }
 
 // beginGather reads this node's rows and asks as many others as the level needs. When it needs none the operation goes on
 // at once.
-func (p *Partition) beginGather(now Time, op *operation, choice quorum.Choice) error {
+func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice) error {
 	if op.from == fromHints || choice.Sloppy {
-		p.joinFallbacks(op)
+		co.joinFallbacks(op)
 	}
-	err := p.requireLook(op, choice)
+	err := co.requireLook(op, choice)
 	if err == nil {
 		err = op.tally.Check()
 	}
@@ -37,7 +37,7 @@ func (p *Partition) beginGather(now Time, op *operation, choice quorum.Choice) e
 		return err
 	}
 	r := op.req
-	if err := p.loadOrLeave(r, &op.reads, op.from); err != nil {
+	if err := co.loadOrLeave(r, &op.reads, op.from); err != nil {
 		return err
 	}
 	if op.from == fromHints && !op.write && !holdsSome(&r.exec.View) {
@@ -53,23 +53,23 @@ func (p *Partition) beginGather(now Time, op *operation, choice quorum.Choice) e
 	probe := op.tally
 	if probe.Ack(op.self) == quorum.Won {
 		op.gather.answered = 1 << op.self
-		p.gathered(now, op)
+		co.gathered(now, op)
 		return nil
 	}
 	keys := r.exec.View.Keys
 	op.gather.digests = slices.Grow(op.gather.digests[:0], len(op.nodes)*len(keys))[:len(op.nodes)*len(keys)]
 	own := op.gather.digests[op.self*len(keys):][:len(keys)]
 	for i := range keys {
-		own[i] = keys[i].Digest(p.opts.Secret)
+		own[i] = keys[i].Digest(co.opts.Secret)
 	}
 	op.gather.answered = 1 << op.self
-	if err := p.remember(); err != nil {
+	if err := co.remember(); err != nil {
 		return err
 	}
-	p.extend(op, workOfGather(keys, &op.reads).Time())
-	p.list(op)
-	p.askReplicas(now, op, own)
-	p.ownWhenDurable(now, held{op: op.id, phase: gathering})
+	co.ops.extend(op, workOfGather(keys, &op.reads).Time())
+	co.ops.list(op)
+	co.askReplicas(now, op, own)
+	co.ownWhenDurable(now, held{op: op.id, phase: gathering})
 	return nil
 }
 
@@ -86,35 +86,26 @@ func holdsSome(v *object.View) bool {
 // expiredSince reports whether the expiry of a key, or of a field in the view, has passed since the replicas were asked, at a time that the
 // clock has from their answers, or from the wait for them. Not enough others have heard of that time: what is seen expire now they could show
 // again. Then the answer waits for a write-back, which brings it to them.
-func (p *Partition) expiredSince(op *operation, k *object.KeyState) bool {
-	return op.gather.read != nil && k.ExpiredBetween(op.gather.read.HLC, p.host.Now())
-}
-
-// remember lets the clock not fall behind what it says now: others are told of this time, and this node counts as one that
-// knows it, also when its wall clock is set back.
-func (p *Partition) remember() error {
-	if err := p.host.Observe(p.host.Now()); err != nil {
-		return ErrClockCeiling
-	}
-	return nil
+func (co *coordinator) expiredSince(op *operation, k *object.KeyState) bool {
+	return op.gather.read != nil && k.ExpiredBetween(op.gather.read.HLC, co.host.Now())
 }
 
 // joinFallbacks adds the fallbacks to the operation's nodes. At a fallback that coordinates this node is the first.
-func (p *Partition) joinFallbacks(op *operation) {
+func (co *coordinator) joinFallbacks(op *operation) {
 	if len(op.standIn) > 0 {
 		return // joined before
 	}
-	p.addFallbacks(op)
+	co.addFallbacks(op)
 	if op.from == fromHints {
-		op.self = op.index(p.opts.ID)
+		op.self = op.index(co.opts.ID)
 	}
 }
 
 // askReplicas sends the Read to the nearest replicas that are enough with this node, now and then to all.
-func (p *Partition) askReplicas(now Time, op *operation, own []uint64) {
+func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 	refs := op.reads.Keys
 	m := newRead(len(refs))
-	m.Header, m.Slot, m.Compare = p.header(op.id, op.budget(now)), op.slot, true
+	m.Header, m.Slot, m.Compare = co.out.header(op.id, op.budget(now)), op.slot, true
 	for i := range refs {
 		m.Keys[i] = wire.KeyRead{Ref: refs[i], Digest: own[i]}
 	}
@@ -132,40 +123,40 @@ func (p *Partition) askReplicas(now Time, op *operation, own []uint64) {
 		}
 	}
 	for i := range m.Keys {
-		p.store.Key(&op.req.exec.View.Keys[i], op.slot, refs[i]).TellRecent(&m.Keys[i])
+		co.store.Key(&op.req.exec.View.Keys[i], op.slot, refs[i]).TellRecent(&m.Keys[i])
 		m.Few = m.Few || m.Keys[i].Count
 	}
 	op.gather.read = m
-	p.reads++
-	all := int(p.reads) >= p.opts.Limits.RepairOneIn
+	co.reads++
+	all := int(co.reads) >= co.opts.Limits.RepairOneIn
 	if all {
-		p.reads = 0
+		co.reads = 0
 	}
 	probe := op.tally
 	probe.Ack(op.self)
 	each := func(lack bool) {
 		for i := range op.nodes {
 			// In the order of the list from this node on, so that the load of reads spreads over the replicas.
-			if op.self < p.lead && i < p.lead {
-				i = (op.self + i) % p.lead
+			if op.self < co.place.lead && i < co.place.lead {
+				i = (op.self + i) % co.place.lead
 			}
-			if i == op.self || op.tally.Failed(i) || lack != p.lacksRows(op.ids[i]) {
+			if i == op.self || op.tally.Failed(i) || lack != co.hints.lacksRows(op.ids[i]) {
 				continue
 			}
-			if probe.Needs(i) || all && !lack && p.looksAt(op, i) {
-				p.ask(op, i)
+			if probe.Needs(i) || all && !lack && co.looksAt(op, i) {
+				co.ask(op, i)
 				probe.Ack(i)
 			}
 		}
 	}
-	if each(false); len(p.hinted)+len(p.apart) > 0 {
+	if each(false); len(co.hints.targets)+len(co.outOfSync.nodes) > 0 {
 		each(true) // these are known to be stale: only where no others are left
 	}
 	op.gather.askedAt, op.gather.askedFirst = now, op.gather.asked
-	slow := p.host.ReadBegins()
-	if p.unasked(op) != 0 {
-		op.gather.speculateAt = now + p.patience(slow)
-		p.wake(op.gather.speculateAt)
+	slow := co.host.ReadBegins()
+	if co.unasked(op) != 0 {
+		op.gather.speculateAt = now + co.patience(slow)
+		co.agenda.wake(op.gather.speculateAt)
 	}
 }
 
@@ -183,9 +174,11 @@ func newRead(keys int) *wire.Read {
 }
 
 // looksAt reports whether node i is a replica that may be read, whether or not it counts.
-func (p *Partition) looksAt(op *operation, i int) bool { return i < op.replicas && p.looks[i].Of != 0 }
+func (co *coordinator) looksAt(op *operation, i int) bool {
+	return i < op.replicas && co.place.looks[i].Of != 0
+}
 
-func (p *Partition) ask(op *operation, i int) {
+func (co *coordinator) ask(op *operation, i int) {
 	op.gather.asked |= 1 << i
 	m := op.gather.read
 	if i >= op.replicas {
@@ -193,11 +186,11 @@ func (p *Partition) ask(op *operation, i int) {
 		hints.Hints = true
 		m = &hints
 	}
-	p.send(op.ids[i], m)
+	co.out.send(op.ids[i], m)
 }
 
 // unasked returns the live nodes that were not asked.
-func (p *Partition) unasked(op *operation) (nodes nodeSet) {
+func (co *coordinator) unasked(op *operation) (nodes nodeSet) {
 	for i := range op.nodes {
 		if i != op.self && !op.gather.asked.has(i) && !op.tally.Failed(i) && op.readable(i) {
 			nodes |= 1 << i
@@ -211,42 +204,42 @@ func (p *Partition) unasked(op *operation) (nodes nodeSet) {
 func (op *operation) readable(i int) bool { return op.tally.Counts(i) }
 
 // askRest asks the replicas that were left out: some were slow, failed, or differ.
-func (p *Partition) askRest(op *operation) {
+func (co *coordinator) askRest(op *operation) {
 	op.gather.speculateAt = 0
-	rest := p.unasked(op)
+	rest := co.unasked(op)
 	for i := range op.nodes {
 		if rest.has(i) {
-			p.ask(op, i)
+			co.ask(op, i)
 		}
 	}
 }
 
 // ownWhenDurable counts this node's own rows once all that it has stored is durable.
-func (p *Partition) ownWhenDurable(now Time, h held) {
-	if p.applied > p.durable {
-		p.hold(p.applied, h)
+func (co *coordinator) ownWhenDurable(now Time, h held) {
+	if co.out.applied > co.out.durable {
+		co.out.hold(co.out.applied, h)
 		return
 	}
-	p.ownRowsDurable(now, h.work())
+	co.ownRowsDurable(now, h.work())
 }
 
 // ownRowsDurable counts this node's own rows, as read or as stored, toward the level.
-func (p *Partition) ownRowsDurable(now Time, h work) {
-	op := p.find(h.op)
+func (co *coordinator) ownRowsDurable(now Time, h work) {
+	op := co.ops.find(h.op)
 	if op == nil || op.phase != h.phase || op.replicate.attempt != h.attempt {
 		return
 	}
 	switch op.phase {
 	case gathering:
-		p.looked(now, op, op.self)
+		co.looked(now, op, op.self)
 	case awaiting:
-		p.counted(now, op, op.ack(op.self))
+		co.counted(now, op, op.ack(op.self))
 	}
 }
 
-func (p *Partition) receiveReadReply(now Time, from object.NodeID, m *wire.ReadReply) {
-	op := p.find(m.ID)
-	if op == nil || op.gather.read == nil || m.Asker != p.opts.Inc {
+func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.ReadReply) {
+	op := co.ops.find(m.ID)
+	if op == nil || op.gather.read == nil || m.Asker != co.opts.Inc {
 		return
 	}
 	i := op.index(from)
@@ -256,65 +249,65 @@ func (p *Partition) receiveReadReply(now Time, from object.NodeID, m *wire.ReadR
 	switch m.Status {
 	case wire.StatusOK:
 	case wire.StatusNotCopied:
-		p.notCopied(now, op, i)
+		co.notCopied(now, op, i)
 		return
 	case wire.StatusMany:
-		p.differsInMany(now, op, i)
+		co.differsInMany(now, op, i)
 		return
 	default:
-		if !p.outdated(from, &m.Header, m.Status) {
-			p.readFailed(now, op, i)
+		if !co.out.outdated(from, &m.Header, m.Status) {
+			co.readFailed(now, op, i)
 		}
 		return
 	}
-	states, err := p.takeRows(op, i, m)
+	states, err := co.takeRows(op, i, m)
 	if err != nil {
-		p.event(Event{Kind: EventCorrupt, Peer: from, Ref: op.gather.read.Keys[0].Ref, Err: err})
-		p.readFailed(now, op, i)
+		co.out.event(Event{Kind: EventCorrupt, Peer: from, Ref: op.gather.read.Keys[0].Ref, Err: err})
+		co.readFailed(now, op, i)
 		return
 	}
 	op.gather.answered |= 1 << i
 	if op.gather.askedFirst.has(i) {
-		p.host.ReadTook(now - op.gather.askedAt)
+		co.host.ReadTook(now - op.gather.askedAt)
 	}
 	if op.phase != gathering {
-		p.repairLate(op, i, states)
+		co.repairLate(op, i, states)
 		return
 	}
-	if !p.looked(now, op, i) && states != nil {
-		p.askRest(op)
+	if !co.looked(now, op, i) && states != nil {
+		co.askRest(op)
 	}
 }
 
 // looked counts the rows of node i as seen. It reports whether that was enough and the operation went on.
-func (p *Partition) looked(now Time, op *operation, i int) bool {
+func (co *coordinator) looked(now Time, op *operation, i int) bool {
 	if op.tally.Ack(i) == quorum.Won {
-		p.gathered(now, op)
+		co.gathered(now, op)
 		return true
 	}
-	p.confirm(now, op)
-	p.settleMany(now, op)
+	co.confirm(now, op)
+	co.settleMany(now, op)
 	return false
 }
 
 // readFailed counts a replica out while rows are being gathered.
-func (p *Partition) readFailed(now Time, op *operation, i int) {
+func (co *coordinator) readFailed(now Time, op *operation, i int) {
 	if op.phase != gathering {
 		return
 	}
 	verdict := op.tally.Fail(i)
-	p.askRest(op)
+	co.askRest(op)
 	if verdict == quorum.Lost {
-		p.refuse(op.req, &quorum.UnavailableError{Count: op.tally.Reachable()})
-		p.forget(op)
+		co.ops.refuse(op.req, &quorum.UnavailableError{Count: op.tally.Reachable()})
+		co.ops.end(op)
 		return
 	}
-	p.settleMany(now, op)
+	co.settleMany(now, op)
 }
 
 // takeRows takes over what a replica answered: how its keys digest, and while the rows are wanted what they hold. It returns
 // the rows, nil when they are as this node's own were.
-func (p *Partition) takeRows(op *operation, node int, m *wire.ReadReply) ([]object.KeyState, error) {
+func (co *coordinator) takeRows(op *operation, node int, m *wire.ReadReply) ([]object.KeyState, error) {
 	k := len(op.gather.read.Keys)
 	own, its := op.gather.digests[op.self*k:][:k], op.gather.digests[node*k:][:k]
 	same := func(i int) bool { return i/8 < len(m.Same) && m.Same[i/8]>>(i%8)&1 != 0 }
@@ -337,9 +330,9 @@ func (p *Partition) takeRows(op *operation, node int, m *wire.ReadReply) ([]obje
 			its[i] = ^own[i] // any other
 			states[i].Scope = object.ScopeElements
 		case !same(i):
-			states[i].Look(p.host.Now())
-			p.tellWindows(&states[i], op.gather.read.Keys[i].Ref.Name)
-			its[i] = states[i].Digest(p.opts.Secret)
+			states[i].Look(co.host.Now())
+			co.tellWindows(&states[i], op.gather.read.Keys[i].Ref.Name)
+			its[i] = states[i].Digest(co.opts.Secret)
 		default:
 			states[i].Scope = object.ScopeElements // nothing differs
 		}
@@ -360,33 +353,33 @@ func (p *Partition) takeRows(op *operation, node int, m *wire.ReadReply) ([]obje
 }
 
 // gathered goes on once enough replicas have answered.
-func (p *Partition) gathered(now Time, op *operation) {
+func (co *coordinator) gathered(now Time, op *operation) {
 	op.gather.speculateAt = 0
 	r := op.req
-	p.resume(op)
-	straddles := slices.ContainsFunc(r.exec.View.Keys, func(k object.KeyState) bool { return p.expiredSince(op, &k) })
+	co.ops.resume(op)
+	straddles := slices.ContainsFunc(r.exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })
 	if op.write || op.gather.rows != nil || straddles {
-		p.execute(now, op)
+		co.execute(now, op)
 		return
 	}
 	// All are as this node's own rows were.
-	switch _, err := p.evaluate(r, &op.reads); {
+	switch _, err := co.evaluate(r, &op.reads); {
 	case errors.Is(err, errReadMore):
-		p.readMore(now, op)
+		co.readMore(now, op)
 	case err != nil:
-		p.drop(now, op, err)
+		co.drop(now, op, err)
 	default:
-		p.answerUnchanged(op)
+		co.answerUnchanged(op)
 	}
 }
 
 // drop answers with an error of an operation that stored nothing.
-func (p *Partition) drop(now Time, op *operation, err error) {
-	if r := op.req; p.passesOn(r, err) {
-		p.forgetForwarded(op)
-		p.refuseHere(now, r, err)
+func (co *coordinator) drop(now Time, op *operation, err error) {
+	if r := op.req; co.forwarder.passesOn(r, err) {
+		co.ops.detach(op)
+		co.forwarder.refuseHere(now, r, err)
 		return
 	}
-	p.refuse(op.req, err)
-	p.forget(op)
+	co.ops.refuse(op.req, err)
+	co.ops.end(op)
 }

@@ -22,9 +22,10 @@ const (
 
 // hashTree is the partition's tree.
 type hashTree struct {
+	*env
 	tree   *merkle.Tree
 	stale  leafSet
-	mortal leafSet      // leaves with something dead that a deletion round will let go
+	mortal leafSet      // leaves with something dead that a round will purge
 	dbs    object.DBSet // databases that may have rows
 }
 
@@ -56,40 +57,44 @@ func (s leafSet) next(from merkle.Leaf) (merkle.Leaf, bool) {
 }
 
 // hashes returns the partition's tree. A new one is stale all over.
-func (p *Partition) hashes() *hashTree {
-	if p.healing == nil {
-		p.healing = new(healing)
-	}
-	if p.tree == nil {
-		shape := p.shape()
+func (en *env) hashes() *hashTree {
+	if en.out.tree == nil {
+		shape := en.place.shape()
 		words := (shape.Leaves() + 63) / 64
-		p.tree = &hashTree{tree: shape.New(), stale: make(leafSet, words), mortal: make(leafSet, words)}
-		p.touchAll()
+		en.out.tree = &hashTree{env: en, tree: shape.New(), stale: make(leafSet, words), mortal: make(leafSet, words)}
+		en.out.tree.touchAll()
 	}
-	return p.tree
+	return en.out.tree
 }
 
-// touchAll marks all leaves. What they say stays until they are scanned: a comparison may be under way.
-func (p *Partition) touchAll() {
-	if p.healing != nil && p.tree != nil {
-		for i := range p.tree.stale {
-			p.tree.stale[i] = ^uint64(0)
+// touchAll marks all leaves. Their sums stay until they are scanned: a comparison may be under way. h may be nil.
+func (h *hashTree) touchAll() {
+	if h != nil {
+		for i := range h.stale {
+			h.stale[i] = ^uint64(0)
 		}
 	}
 }
 
-// touch marks the leaf of a row that is about to change.
-func (p *Partition) touch(key []byte) {
-	if p.healing == nil || p.tree == nil || key[0] != object.SpaceData {
+// touchMortal marks the leaves that a purge may change. h may be nil.
+func (h *hashTree) touchMortal() {
+	if h != nil {
+		h.stale.addAll(h.mortal)
+	}
+}
+
+// touch marks the leaf of a row that is about to change. h may be nil.
+func (h *hashTree) touch(key []byte) {
+	if h == nil || key[0] != object.SpaceData {
 		return
 	}
 	if len(key) < object.ScanKeyLen { // a database's row: what it clears may be anywhere
-		p.touchAll()
+		h.touchAll()
 		return
 	}
 	slot, db, keyHash := object.ParseScanKey(key)
-	p.tree.dbs |= object.DBSetOf(db)
-	p.tree.stale.add(p.shape().Leaf(uint16(slot-p.firstSlot), keyHash))
+	h.dbs |= object.DBSetOf(db)
+	h.stale.add(h.place.shape().Leaf(uint16(slot-h.place.firstSlot), keyHash))
 }
 
 // treeScan brings the partition's tree up to the rows as they are when it begins, a bounded piece at a time. Rows that change meanwhile are in
@@ -109,44 +114,26 @@ type leafJob struct {
 	ranges [][2][]byte // of engine keys, still to be scanned
 }
 
-// shape is how the partition is cut into leaves: the same on all nodes.
-func (p *Partition) shape() merkle.Shape {
-	slots := p.ring.SlotsPerPartition()
-	s, err := merkle.NewShape(slots, max(slots, merkle.DefaultLeaves))
-	if err != nil {
-		panic("dynamo: no tree for a partition: " + err.Error())
-	}
-	return s
-}
-
-// bounds returns between which engine keys the rows of the partition lie.
-func (p *Partition) bounds() (lo, hi []byte) {
-	first := uint16(p.firstSlot)
-	return object.AppendSlotKey(nil, first), object.AppendSlotKey(nil, first+uint16(p.ring.SlotsPerPartition()))
-}
-
 // scanSome goes on with the tree.
-func (p *Partition) scanSome(s *treeScan) error {
-	h := p.hashes()
-	if !s.begun && p.opts.Lifetime != nil {
-		h.stale.addAll(h.mortal) // time alone may have forgotten some of it
+func (h *hashTree) scanSome(s *treeScan) error {
+	if !s.begun && h.opts.Lifetime != nil {
+		h.touchMortal() // time alone may have purged some of it
 	}
 	if !s.begun {
 		s.begun, s.todo = true, slices.Clone(h.stale)
 	}
 	budget := budget{rows: stepRows, bytes: stepBytes}
 	for budget.left() {
-		if len(s.job.ranges) == 0 && !p.nextJob(s) {
+		if len(s.job.ranges) == 0 && !h.nextJob(s) {
 			s.done = true
 			return nil
 		}
-		if err := p.scanJob(&s.job, &budget); err != nil {
+		if err := h.scanJob(&s.job, &budget); err != nil {
 			return fmt.Errorf("scan rows: %w", err)
 		}
 		if len(s.job.ranges) > 0 {
 			continue // the rest comes in the next step
 		}
-		h = p.hashes()
 		for i, sum := range s.job.sums {
 			l := s.job.first + merkle.Leaf(i)
 			if h.tree.Set(l, sum); s.job.mortal[i] {
@@ -166,8 +153,8 @@ func (b *budget) left() bool { return b.rows > 0 && b.bytes > 0 }
 
 // nextJob takes the next leaves that are to be scanned: one, or all of its slot and of those behind it if many are. What is written from now on is for
 // the next scan.
-func (p *Partition) nextJob(s *treeScan) bool {
-	h, shape := p.hashes(), p.shape()
+func (h *hashTree) nextJob(s *treeScan) bool {
+	shape := h.place.shape()
 	l, ok := s.todo.next(s.job.first)
 	for ; ok && !h.stale.has(l); l, ok = s.todo.next(l) { // another comparison has scanned it meanwhile
 		s.todo.remove(l)
@@ -186,7 +173,7 @@ func (p *Partition) nextJob(s *treeScan) bool {
 		}
 		return count*4 >= int(perSlot)
 	}
-	slot := p.firstSlot + object.Slot(r.Slot)
+	slot := h.place.firstSlot + object.Slot(r.Slot)
 	j := &s.job
 	j.first, j.ranges = l, j.ranges[:0]
 	if many(merkle.Leaf(r.Slot)) || r.Databases() {
@@ -197,7 +184,7 @@ func (p *Partition) nextJob(s *treeScan) bool {
 		n := end*perSlot - first
 		j.first = first
 		j.sums, j.mortal = make([]merkle.Sum, n), make([]bool, n)
-		j.ranges = append(j.ranges, [2][]byte{object.AppendSlotKey(nil, uint16(slot)), object.AppendSlotKey(nil, uint16(p.firstSlot)+uint16(end))})
+		j.ranges = append(j.ranges, [2][]byte{object.AppendSlotKey(nil, uint16(slot)), object.AppendSlotKey(nil, uint16(h.place.firstSlot)+uint16(end))})
 	} else {
 		j.sums, j.mortal = make([]merkle.Sum, 1), make([]bool, 1)
 		lo, hi := r.KeyHashes()
@@ -213,16 +200,16 @@ func (p *Partition) nextJob(s *treeScan) bool {
 }
 
 // scanJob adds rows to the sums of a job.
-func (p *Partition) scanJob(j *leafJob, b *budget) error {
-	h, shape := p.hashes(), p.shape()
-	hasher := merkle.NewHasher(merkle.Secret(p.opts.Secret))
-	left := leftovers{p: p}
+func (h *hashTree) scanJob(j *leafJob, b *budget) error {
+	shape := h.place.shape()
+	hasher := merkle.NewHasher(merkle.Secret(h.opts.Secret))
+	left := leftovers{env: h.env}
 	var room []byte
 	for len(j.ranges) > 0 && b.left() {
 		at := &j.ranges[0]
 		var next []byte
 		var bad error
-		err := rows.Scan(p.host, at[0], at[1], func(key, row []byte) bool {
+		err := rows.Scan(h.host, at[0], at[1], func(key, row []byte) bool {
 			if !b.left() {
 				next = bytes.Clone(key)
 				return false
@@ -240,7 +227,7 @@ func (p *Partition) scanJob(j *leafJob, b *budget) error {
 			if len(room) == 0 {
 				return true
 			}
-			i := shape.Leaf(uint16(k.Slot-p.firstSlot), k.KeyHash) - j.first
+			i := shape.Leaf(uint16(k.Slot-h.place.firstSlot), k.KeyHash) - j.first
 			j.sums[i].Hash ^= hasher.RowHash(key, room)
 			j.sums[i].Rows++
 			j.mortal[i] = j.mortal[i] || left.mortal
@@ -262,18 +249,18 @@ func (p *Partition) scanJob(j *leafJob, b *budget) error {
 }
 
 // leftovers tells of stored rows, in the order of their keys, what of them other replicas need: nothing of what a clear covers, for they have
-// the clear, nor of what a deletion round has let go.
+// the clear, nor of what a round has purged.
 type leftovers struct {
-	p     *Partition
+	env   *env
 	key   []byte       // the last key row that was passed
 	clear object.Stamp // of its elements
 
-	mortal bool // the row that was passed last is dead, and will be forgotten
+	mortal bool // the row that was passed last is dead, and will be purged
 }
 
 // appendCanonical appends what is hashed of a row; nothing when nothing of it is left.
 func (l *leftovers) appendCanonical(dst, key []byte, k *object.RowKey, row []byte) ([]byte, error) {
-	database, forgotten := l.p.tombstones[k.Ref.DB], l.p.forgottenOf(k.Ref.Name)
+	database, forgotten := l.env.tombstones[k.Ref.DB], l.env.purgedOf(k.Ref.Name)
 	switch {
 	case k.Database:
 		var d object.DatabaseRow
@@ -308,7 +295,7 @@ func (l *leftovers) pass(key []byte, database object.Stamp) error {
 	if bytes.Equal(key, l.key) {
 		return nil
 	}
-	row, err := l.p.host.Get(nil, key)
+	row, err := l.env.host.Get(nil, key)
 	var r object.KeyRow
 	if err == nil && row != nil {
 		err = r.DecodeRow(row)

@@ -9,63 +9,28 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
+// hintStore keeps rows for owners that have missed writes, and replays them when these owners are back.
+type hintStore struct {
+	*env
+	targets    []hintTarget // the nodes that hints may be kept for, in the order of their ids
+	replays    []*replay    // batches of hints on their way to their nodes
+	nextReplay Time         // when hints may be sent next
+	cursors    []cursor     // where to go on after hints that a node did not take
+}
+
 // Hints are rows under 'h' | node u64 | the row's engine key, merged by key: a thousand writes of one key are one hint.
 
-// deposit sends the operation's rows to a fallback, which keeps them for a replica.
-func (p *Partition) deposit(now Time, op *operation, replica int, node object.NodeID) {
-	m := *op.replicate.sent
-	m.For = op.ids[replica]
-	m.Acks = op.req != nil && op.tally.Counts(op.index(node))
-	p.send(node, &m)
-	due := now + p.opts.Limits.HintTimeout + WorkOf(&m).Time()
-	op.replicate.deposits = append(op.replicate.deposits, deposit{replica: replica, node: node, due: due})
-	p.wake(due)
-}
-
-// handOff sees to a hint for a replica that did not take the rows.
-func (p *Partition) handOff(now Time, op *operation, replica int) {
-	it := p.ring.Fallbacks(p.number)
-	id, ok := p.nextFallback(&it, op)
-	if !ok {
-		p.keepHints(op, replica)
-		return
-	}
-	p.addFallback(op, id, replica)
-	p.deposit(now, op, replica, id)
-}
-
-func (op *operation) hasDeposit(replica int) bool {
-	return slices.ContainsFunc(op.replicate.deposits, func(d deposit) bool { return d.replica == replica })
-}
-
-func (op *operation) dropDeposit(replica int) {
-	op.replicate.deposits = slices.DeleteFunc(op.replicate.deposits, func(d deposit) bool { return d.replica == replica })
-}
-
-// keepHints keeps the rows that an operation sent here for a replica, within the bounds: no ack counts them.
-func (p *Partition) keepHints(op *operation, replica int) {
-	op.replicate.covered |= 1 << replica
-	target := op.ids[replica]
-	if !p.takesHints(target, op.replicate.sent) {
-		p.dropHints(target, op.replicate.sent)
-		return
-	}
-	if err := p.mergeHints(target, op.replicate.sent); err != nil {
-		p.event(Event{Kind: EventCorrupt, Peer: target, Err: err})
-	}
-}
-
-// mergeHints merges the rows of a Write into the hints for a node.
-func (p *Partition) mergeHints(target object.NodeID, m *wire.Write) error {
+// merge merges the rows of a Write into the hints for a node.
+func (hs *hintStore) merge(target object.NodeID, m *wire.Write) error {
 	for i := range m.Rows {
 		r := &m.Rows[i]
 		key := object.AppendHintPrefix(nil, target)
 		if r.Database {
-			key = p.appendDatabaseKey(key, r.Ref.DB)
+			key = hs.appendDatabaseKey(key, r.Ref.DB)
 		} else {
-			key = object.AppendRowKey(key, p.opts.Secret, m.Slot, r.Ref, r.Sub)
+			key = object.AppendRowKey(key, hs.opts.Secret, m.Slot, r.Ref, r.Sub)
 		}
-		have, err := p.host.Get(nil, key)
+		have, err := hs.host.Get(nil, key)
 		if err != nil {
 			return fmt.Errorf("read hint: %w", err)
 		}
@@ -74,16 +39,16 @@ func (p *Partition) mergeHints(target object.NodeID, m *wire.Write) error {
 			return fmt.Errorf("merge hint: %w", err)
 		}
 		if have == nil || !bytes.Equal(have, row) {
-			p.putHint(key, have, row)
-			p.stats.HintsStored++
+			hs.put(key, have, row)
+			hs.stats.HintsStored++
 		}
 	}
-	if p.hintsOf(target) == nil {
+	if hs.target(target) == nil {
 		since := m.Stamp.HLC
 		if since == 0 {
-			since = p.host.Now()
+			since = hs.host.Now()
 		}
-		p.addHinted(target, since)
+		hs.addTarget(target, since)
 	}
 	return nil
 }
@@ -157,55 +122,81 @@ type cursor struct {
 }
 
 // takeCursor returns the least key to go on from with a node's hints, nil for the first.
-func (p *Partition) takeCursor(target object.NodeID) []byte {
-	i := slices.IndexFunc(p.behind, func(c cursor) bool { return c.target == target })
+func (hs *hintStore) takeCursor(target object.NodeID) []byte {
+	i := slices.IndexFunc(hs.cursors, func(c cursor) bool { return c.target == target })
 	if i < 0 {
 		return nil
 	}
-	key := append(p.behind[i].key, 0)
-	p.behind = slices.Delete(p.behind, i, i+1)
+	key := append(hs.cursors[i].key, 0)
+	hs.cursors = slices.Delete(hs.cursors, i, i+1)
 	return key
 }
 
-// goOnBehind lets the hints come next that are behind a batch. What is left in the store of hints that have gone would have to be walked over each
+// advanceCursor lets the hints come next that are behind a batch. What is left in the store of hints that have gone would have to be walked over each
 // time otherwise, and a node may not be able to take one of a batch for long.
-func (p *Partition) goOnBehind(b *replay) {
-	p.behind = append(slices.DeleteFunc(p.behind, func(c cursor) bool { return c.target == b.target }), cursor{b.target, b.keys[len(b.keys)-1]})
+func (hs *hintStore) advanceCursor(b *replay) {
+	hs.cursors = append(slices.DeleteFunc(hs.cursors, func(c cursor) bool { return c.target == b.target }), cursor{b.target, b.keys[len(b.keys)-1]})
 }
 
-// replayHints sends the next hints of every node that is back.
-func (p *Partition) replayHints(now Time) {
-	if p.retargetHints() {
-		p.nextReplay = now + nextBatchPause
+// deliverable reports whether some hints have a target that is alive, or that is no owner any more.
+func (hs *hintStore) deliverable() bool {
+	return slices.ContainsFunc(hs.targets, func(h hintTarget) bool { return hs.host.Alive(h.node) || !hs.place.owns(h.node) })
+}
+
+// tick gives up the batches that were not acked in time, and schedules the next replay.
+func (hs *hintStore) tick(now Time) {
+	hs.replays = slices.DeleteFunc(hs.replays, func(r *replay) bool { return r.due <= now })
+	if len(hs.targets) > 0 && hs.nextReplay <= now {
+		hs.nextReplay = now + replayPause
+		hs.agenda.add(work{kind: workReplay})
+	}
+}
+
+// wake sets the timer for the batches that are on their way.
+func (hs *hintStore) wake() {
+	for _, r := range hs.replays {
+		hs.agenda.wake(r.due)
+	}
+}
+
+// peerDown gives up the batch that is on its way to a node.
+func (hs *hintStore) peerDown(node object.NodeID) {
+	hs.replays = slices.DeleteFunc(hs.replays, func(r *replay) bool { return r.target == node })
+}
+
+// replay sends the next hints of every node that is back.
+func (hs *hintStore) replay(now Time) {
+	if hs.retarget() {
+		hs.nextReplay = now + nextBatchPause
 		return
 	}
-	for i := 0; i < len(p.hinted); {
-		target := p.hinted[i].node
-		sending := slices.ContainsFunc(p.replays, func(r *replay) bool { return r.target == target })
-		if sending || !p.host.Alive(target) || p.sendHints(now, target, p.takeCursor(target)) {
+	for i := 0; i < len(hs.targets); {
+		target := hs.targets[i].node
+		sending := slices.ContainsFunc(hs.replays, func(r *replay) bool { return r.target == target })
+		if sending || !hs.host.Alive(target) || hs.send(now, target, hs.takeCursor(target)) {
 			i++
 			continue
 		}
-		p.hinted = slices.Delete(p.hinted, i, i+1)
+		hs.targets = slices.Delete(hs.targets, i, i+1)
 	}
 }
 
-// readHints reads a batch of a node's hints, of one slot, from a key on. Where there are none it begins with the first.
-func (p *Partition) readHints(target object.NodeID, from []byte) (*replay, *wire.Write, error) {
-	lo, hi := p.hintRange(target)
+// read reads a batch of a node's hints, of one slot, from a key on. Where there are none it begins with the first.
+func (hs *hintStore) read(target object.NodeID, from []byte) (*replay, *wire.Write, error) {
+	lo, hi := hs.place.hintRange(target)
 	if from != nil {
 		lo = from
 	}
 	b, m := &replay{target: target}, &wire.Write{Reason: wire.ReasonHint}
 	size := 0
 	var bad error
-	err := p.host.Scan(lo, hi, func(key, row []byte) bool {
+	err := hs.host.Scan(lo, hi, func(key, row []byte) bool {
 		k, err := object.ParseRowKey(bytes.Clone(key[object.HintPrefixLen:]))
 		if err != nil {
 			bad = err
 			return false
 		}
-		if len(b.keys) > 0 && (k.Slot != m.Slot || len(b.keys) == p.opts.Limits.ReplayRows || size > p.opts.Limits.ReplayBytes) {
+		if len(b.keys) > 0 && (k.Slot != m.Slot || len(b.keys) == hs.opts.Limits.ReplayRows || size > hs.opts.Limits.ReplayBytes) {
 			return false
 		}
 		m.Slot = k.Slot
@@ -222,70 +213,69 @@ func (p *Partition) readHints(target object.NodeID, from []byte) (*replay, *wire
 		return nil, nil, fmt.Errorf("read hints: %w", err)
 	}
 	if len(b.keys) == 0 && from != nil {
-		return p.readHints(target, nil)
+		return hs.read(target, nil)
 	}
 	return b, m, nil
 }
 
-// sendHints sends a batch of a node's hints, from a key on; false when there are none at all.
-func (p *Partition) sendHints(now Time, target object.NodeID, from []byte) bool {
-	b, m, err := p.readHints(target, from)
+// send sends a batch of a node's hints, from a key on; false when there are none at all.
+func (hs *hintStore) send(now Time, target object.NodeID, from []byte) bool {
+	b, m, err := hs.read(target, from)
 	if err != nil {
-		p.event(Event{Kind: EventCorrupt, Peer: target, Err: err})
+		hs.out.event(Event{Kind: EventCorrupt, Peer: target, Err: err})
 		return true
 	}
 	if len(b.keys) == 0 {
 		return false
 	}
-	p.lastID++
-	wait := p.opts.Limits.ReplayTimeout
+	wait := hs.opts.Limits.ReplayTimeout
 	for _, row := range b.rows {
 		wait += CarryTime(len(row))
 	}
-	b.id, b.sent, b.due = p.lastID, now, now+wait
-	p.replays = append(p.replays, b)
-	p.wake(b.due)
-	m.Header = p.header(b.id, uint32(wait/Millisecond))
-	p.send(target, m)
+	b.id, b.sent, b.due = hs.out.nextID(), now, now+wait
+	hs.replays = append(hs.replays, b)
+	hs.agenda.wake(b.due)
+	m.Header = hs.out.header(b.id, uint32(wait/Millisecond))
+	hs.out.send(target, m)
 	return true
 }
 
 // replayed takes the answer to a batch of hints: those that arrived and were not added to since go. It reports whether
 // the answer was one.
-func (p *Partition) replayed(now Time, from object.NodeID, m *wire.WriteReply) bool {
-	i := slices.IndexFunc(p.replays, func(r *replay) bool { return r.id == m.ID && r.target == from })
+func (hs *hintStore) replayed(now Time, from object.NodeID, m *wire.WriteReply) bool {
+	i := slices.IndexFunc(hs.replays, func(r *replay) bool { return r.id == m.ID && r.target == from })
 	if i < 0 {
 		return false
 	}
-	b := p.replays[i]
-	p.goOnBehind(b)
+	b := hs.replays[i]
+	hs.advanceCursor(b)
 	if m.Status != wire.StatusOK {
 		return true // it is sent again when it is due
 	}
-	p.replays = slices.Delete(p.replays, i, i+1)
+	hs.replays = slices.Delete(hs.replays, i, i+1)
 	for j, key := range b.keys {
-		row, err := p.host.Get(nil, key)
+		row, err := hs.host.Get(nil, key)
 		if err == nil && bytes.Equal(row, b.rows[j]) {
-			p.putHint(key, row, nil)
-			p.stats.HintsReplayed++
+			hs.put(key, row, nil)
+			hs.stats.HintsReplayed++
 		}
 	}
-	if h := p.hintsOf(from); h != nil {
-		h.since = p.host.Now() // it takes them
+	if h := hs.target(from); h != nil {
+		h.since = hs.host.Now() // it takes them
 	}
 	// Clients come first: on a busy machine a batch takes long, and so does the pause.
-	p.nextReplay = now + min(max(nextBatchPause, replayRest*(now-b.sent)), replayPause)
+	hs.nextReplay = now + min(max(nextBatchPause, replayRest*(now-b.sent)), replayPause)
 	return true
 }
 
-// findHints fills in for whom hints are kept, after a start.
-func (p *Partition) findHints() error {
-	p.hinted = p.hinted[:0]
+// load fills in for whom hints are kept, after a start.
+func (hs *hintStore) load() error {
+	hs.targets = hs.targets[:0]
 	lo := []byte{object.SpaceHint}
 	for {
 		var target object.NodeID
 		found := false
-		err := p.host.Scan(lo, []byte{object.SpaceHint + 1}, func(key, _ []byte) bool {
+		err := hs.host.Scan(lo, []byte{object.SpaceHint + 1}, func(key, _ []byte) bool {
 			target, found = object.ParseHintPrefix(key)
 			return false
 		})
@@ -295,7 +285,7 @@ func (p *Partition) findHints() error {
 		if !found {
 			return nil
 		}
-		if err := p.findHintsOf(target); err != nil {
+		if err := hs.loadTarget(target); err != nil {
 			return err
 		}
 		if target+1 == 0 {
@@ -305,22 +295,51 @@ func (p *Partition) findHints() error {
 	}
 }
 
-// hintRange returns between which engine keys the partition's hints for a node lie.
-func (p *Partition) hintRange(target object.NodeID) (lo, hi []byte) {
-	lo = object.AppendSlotKey(object.AppendHintPrefix(nil, target), uint16(p.firstSlot))
-	hi = object.AppendSlotKey(object.AppendHintPrefix(nil, target), uint16(p.firstSlot)+uint16(p.ring.SlotsPerPartition()))
-	return lo, hi
-}
-
-// findHintsOf looks for hints for a node. Since when it takes none is not known any more: the first hint says about when.
-func (p *Partition) findHintsOf(target object.NodeID) error {
-	lo, hi := p.hintRange(target)
-	return p.host.Scan(lo, hi, func(key, row []byte) bool {
+// loadTarget looks for hints for a node. Since when it takes none is not known any more: the first hint says about when.
+func (hs *hintStore) loadTarget(target object.NodeID) error {
+	lo, hi := hs.place.hintRange(target)
+	return hs.host.Scan(lo, hi, func(key, row []byte) bool {
 		since := hintedAt(key, row)
 		if since == 0 {
-			since = p.host.Now()
+			since = hs.host.Now()
 		}
-		p.addHinted(target, since)
+		hs.addTarget(target, since)
 		return false
 	})
+}
+
+// retarget makes of hints for a node that is no owner any more rows of this node, if it is one, and hints for all others
+// that are. It reports whether it did a batch of it; there may be more.
+func (hs *hintStore) retarget() bool {
+	i := slices.IndexFunc(hs.targets, func(h hintTarget) bool { return !hs.place.owns(h.node) })
+	if i < 0 {
+		return false
+	}
+	b, m, err := hs.read(hs.targets[i].node, hs.takeCursor(hs.targets[i].node))
+	if err != nil {
+		hs.out.event(Event{Kind: EventCorrupt, Peer: hs.targets[i].node, Err: err})
+		return false
+	}
+	if len(b.keys) == 0 {
+		hs.targets = slices.Delete(hs.targets, i, i+1)
+		return true
+	}
+	m.Reason, m.Acks = wire.ReasonTransfer, true // whether an ack counted them is not known
+	for _, id := range hs.place.ids {
+		if id == hs.opts.ID {
+			err = hs.mergeRows(m.Slot, m.Rows)
+		} else {
+			err = hs.merge(id, m)
+		}
+		if err != nil {
+			hs.rollBack()
+			hs.out.event(Event{Kind: EventCorrupt, Peer: id, Err: err})
+			return false
+		}
+	}
+	for j, key := range b.keys {
+		hs.put(key, b.rows[j], nil)
+	}
+	hs.advanceCursor(b)
+	return true
 }

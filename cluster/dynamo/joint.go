@@ -34,11 +34,11 @@ func (j *Joint) Begin() {
 	r.Finished, r.Err, r.Seq = true, nil, 0
 	for _, p := range j.Partitions {
 		p.beginStep()
-		p.current = current{req: r, alone: r}
+		p.out.current = current{req: r, alone: r}
 	}
 	first := j.Partitions[0]
-	first.operations++
-	if r.Err = first.meetsAlone(r); r.Err != nil {
+	first.coord.begun++
+	if r.Err = first.coord.meetsAlone(r); r.Err != nil {
 		return
 	}
 	var reads object.ReadSet
@@ -52,7 +52,7 @@ func (j *Joint) Begin() {
 			r.exec.in.Load, r.exec.in.Keyspace = j.grow, j.Keyspace
 		}
 		if r.Err = j.load(&reads); r.Err == nil {
-			stamp, r.Err = first.evaluate(r, &reads)
+			stamp, r.Err = first.coord.evaluate(r, &reads)
 		}
 	}
 	if reads.Open {
@@ -64,7 +64,7 @@ func (j *Joint) Begin() {
 	}
 	if stamp.Node != 0 {
 		j.put(stamp, &reads)
-		first.stored(r.Op)
+		first.out.stored(r.Op)
 	}
 }
 
@@ -85,7 +85,7 @@ func (j *Joint) grow(more *object.ReadSet) error {
 	if err := j.locate(more); err != nil {
 		return err
 	}
-	return j.Request.grow(more, func(key int) (*Partition, object.Slot) { return j.Partitions[j.Places[key]], j.Slots[key] })
+	return j.Request.grow(more, func(key int) (*env, object.Slot) { return &j.Partitions[j.Places[key]].env, j.Slots[key] })
 }
 
 // key returns key i of the operation in its partition.
@@ -151,7 +151,7 @@ func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp) {
 }
 
 // meetsAlone returns the error of an operation whose level asks for more replicas than this node, or for none that there is.
-func (p *Partition) meetsAlone(r *Request) error {
+func (co *coordinator) meetsAlone(r *Request) error {
 	choice := r.ReadLevel
 	if r.Write {
 		choice = r.WriteLevel
@@ -160,5 +160,5 @@ func (p *Partition) meetsAlone(r *Request) error {
 		return nil // the common ones ask for one replica of one
 	}
 	var t quorum.Tally
-	return t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: p.localDC(r), Nodes: p.replicas})
+	return t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: co.localDC(r), Nodes: co.place.replicas})
 }

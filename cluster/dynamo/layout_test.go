@@ -5,10 +5,14 @@ import (
 	"unsafe"
 )
 
-// TestPartitionLines sees to it that what every operation of a ring of one touches fits into two lines of the cache.
+// TestPartitionLines checks that the fields which every operation of a standalone node touches lie together: those of env in two lines of the
+// cache, and those of the coordinator within the length of one.
 func TestPartitionLines(t *testing.T) {
 	var p Partition
-	if end := unsafe.Offsetof(p.tombstones) + unsafe.Sizeof(p.tombstones[0]); end > 2*64 {
-		t.Errorf("the tombstone of database 0 ends at %d", end)
+	if end := unsafe.Offsetof(p.out) + unsafe.Offsetof(p.out.opts) + unsafe.Sizeof(p.out.opts); end > 2*64 {
+		t.Errorf("the fields of env end at %d", end)
+	}
+	if end := unsafe.Offsetof(p.coord.ops) + unsafe.Offsetof(p.coord.ops.table) + unsafe.Sizeof(p.coord.ops.table); end > 64 {
+		t.Errorf("the fields of the coordinator end at %d", end)
 	}
 }

@@ -17,9 +17,9 @@ import (
 // A node that runs an operation for another one's client loads the elements, too.
 
 // loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
-func (p *Partition) loadOrLeave(r *Request, reads *object.ReadSet, from source) error {
-	r.steps.MayLong = r.ReadsLong && (!r.Write || p.single) && from == fromData
-	err := p.loadView(&r.exec, &r.steps, r.Slot, reads, from)
+func (co *coordinator) loadOrLeave(r *Request, reads *object.ReadSet, from source) error {
+	r.steps.MayLong = r.ReadsLong && (!r.Write || co.single) && from == fromData
+	err := co.loadView(&r.exec, &r.steps, r.Slot, reads, from)
 	r.steps.MayLong = false
 	return err
 }
@@ -30,7 +30,7 @@ func (r *Request) LeavesLong() bool { return r.steps.Long }
 
 // asksFirst runs an operation that writes, and that needs names of elements where these are too many to load: SPOP. It is evaluated on what
 // this node knows of their number, changes nothing and is answered. Then its driver begins it again with names.
-func (p *Partition) asksFirst(r *Request, reads *object.ReadSet) bool {
+func (co *coordinator) asksFirst(r *Request, reads *object.ReadSet) bool {
 	if !r.ReadsLong || !slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Long }) {
 		return false
 	}
@@ -39,16 +39,16 @@ func (p *Partition) asksFirst(r *Request, reads *object.ReadSet) bool {
 		look.Elements[i].Count = true
 	}
 	r.steps.MayLong = true
-	err := p.loadView(&r.exec, &r.steps, r.Slot, &look, fromData)
+	err := co.loadView(&r.exec, &r.steps, r.Slot, &look, fromData)
 	r.steps.MayLong = false
 	switch {
 	case err != nil:
-		p.refuse(r, err)
+		co.ops.refuse(r, err)
 	case !r.steps.Long:
 		return false
 	default:
-		r.exec.Step(r.Op, object.Stamp{HLC: p.host.Now()}, p.host.Random())
-		p.answer(r, nil, p.applied)
+		r.exec.Step(r.Op, object.Stamp{HLC: co.host.Now()}, co.host.Random())
+		co.ops.answer(r, nil, co.out.applied)
 	}
 	return true
 }

@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/merkle"
@@ -21,94 +20,92 @@ import (
 // While Transfer says Left, Move needs to see what is left, and what was merged since: for that call only the Host reads these rows.
 func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.beginStep()
-	if p.healing == nil {
-		p.healing = new(healing)
-	}
-	p.giveUpRound()
-	p.lost = object.JoinSpans(append(slices.Clone(p.lost), spans...))
-	p.guest, p.level, p.compares = nil, false, nil
+	p.conductor.abort()
+	p.lost.spans = object.JoinSpans(append(slices.Clone(p.lost.spans), spans...))
+	p.participant.round, p.conductor.inSync, p.source.compares = nil, false, nil
 	p.store.Reset()
-	p.touchAll()
-	p.beginTransfer(false)
-	p.wake(now)
+	p.out.tree.touchAll()
+	p.transfers.plan(false)
+	p.agenda.wake(now)
 }
 
 // CanRegain reports whether rows that this node loses can be had from others: all other owners can be reached, and there are some. Who is no owner
 // needs none.
 func (p *Partition) CanRegain() bool {
-	for i, id := range p.ids {
-		if i != p.self && !p.host.Alive(id) {
+	for i, id := range p.place.ids {
+		if i != p.place.self && !p.host.Alive(id) {
 			return false
 		}
 	}
-	return p.self < 0 || len(p.ids) > 1
+	return p.place.self < 0 || len(p.place.ids) > 1
 }
 
 // LoseHints says that hints of this node are gone: those that they may have been for lack rows until the next repair. It is no step.
 func (p *Partition) LoseHints() {
-	for _, h := range p.hinted {
-		p.leaveApart(h.node)
+	for _, h := range p.hints.targets {
+		p.outOfSync.add(h.node)
 	}
 }
 
-// misses reports whether this node has lost rows of the partition and not regained them.
-func (p *Partition) misses() bool { return p.healing != nil && len(p.lost) > 0 }
+// lostRows records which rows of the partition this node has lost.
+type lostRows struct {
+	spans    []object.Span // not regained yet
+	regained []object.Span // regained, and not yet reported to the driver
+}
+
+// any reports whether some rows are still missing.
+func (l *lostRows) any() bool { return len(l.spans) > 0 }
 
 // Lost returns the spans of the partition that this node has lost.
 func (p *Partition) Lost() []object.Span {
-	if p.healing == nil {
-		return nil
-	}
-	return p.lost
+	return p.lost.spans
 }
 
 // Regained returns the spans of which all rows are there again, and durable: the Host reads them from now on. They are returned once.
 func (p *Partition) Regained() (spans []object.Span) {
-	if p.healing != nil {
-		if spans = p.regained; len(spans) > 0 {
-			p.regained = nil
-		}
+	if spans = p.lost.regained; len(spans) > 0 {
+		p.lost.regained = nil
 	}
 	return spans
 }
 
 // regain ends the search for lost rows, if there were any.
-func (p *Partition) regain() {
-	if !p.misses() {
+func (tr *transfers) regain() {
+	if !tr.lost.any() {
 		return
 	}
-	p.regained, p.lost = append(p.regained, p.lost...), nil
-	p.touchAll()
+	tr.lost.regained, tr.lost.spans = append(tr.lost.regained, tr.lost.spans...), nil
+	tr.out.tree.touchAll()
 }
 
 // beginHeal lets this node look for the rows that it has lost. What else it has to copy brings them too. Who is no owner needs none.
-func (p *Partition) beginHeal() {
-	switch t := p.transfer; {
-	case !p.misses():
-	case p.self < 0:
-		p.regain()
+func (tr *transfers) beginHeal() {
+	switch t := tr.active; {
+	case !tr.lost.any():
+	case tr.place.self < 0:
+		tr.regain()
 	case t != nil && t.role == TransferCopy:
 		t.does = regaining{}
 	default:
-		p.transfer = &transfer{role: TransferHeal, does: regaining{}, after: p.lastID}
+		tr.active = &transfer{role: TransferHeal, does: regaining{}, after: tr.out.lastID}
 	}
 }
 
 // healFromNext begins to copy the lost rows from the next owner.
-func (p *Partition) healFromNext(now Time, t *transfer) {
+func (tr *transfers) healFromNext(now Time, t *transfer) {
 	switch {
-	case t.after != 0 && !p.settledUpTo(t.after):
-		p.pauseMove(now, t)
+	case t.after != 0 && !tr.ops.endedUpTo(t.after):
+		tr.pause(now, t)
 		return
 	case t.after != 0: // acks of this node may still count for operations of others
-		t.after, t.paused = 0, now+p.opts.Limits.RoundPause
-		p.wake(t.paused)
+		t.after, t.paused = 0, now+tr.opts.Limits.RoundPause
+		tr.agenda.wake(t.paused)
 		return
 	}
 	left := 0
-	source, ok := p.choose(t, p.ring.Owners(p.number), func(id object.NodeID) bool { return !slices.Contains(t.sources, id) })
-	for _, id := range p.ids {
-		if id != p.opts.ID && !slices.Contains(t.sources, id) {
+	source, ok := tr.choose(t, tr.place.ring.Owners(tr.place.number), func(id object.NodeID) bool { return !slices.Contains(t.sources, id) })
+	for _, id := range tr.place.ids {
+		if id != tr.opts.ID && !slices.Contains(t.sources, id) {
 			left++
 		}
 	}
@@ -116,11 +113,11 @@ func (p *Partition) healFromNext(now Time, t *transfer) {
 	case left == 0:
 		t.unsynced = true
 	case !ok:
-		p.pauseMove(now, t)
+		tr.pause(now, t)
 	default:
 		t.begin(source)
 		t.x.scan.done, t.x.walks = true, true // nothing needs to be compared
-		for _, s := range p.lost {
+		for _, s := range tr.lost.spans {
 			t.x.pieces = append(t.x.pieces, piece{from: s.Lo, to: s.Hi})
 		}
 	}
@@ -133,7 +130,7 @@ func (regaining) waits(x *exchange) bool { return len(x.pages) > 0 }
 
 func (regaining) wants(d *merkle.Difference) bool { return copying{}.wants(d) }
 
-func (regaining) took(_ *Partition, _ Time, t *transfer, a *ask, m *wire.Fetched) {
+func (regaining) took(_ *transfers, _ Time, t *transfer, a *ask, m *wire.Fetched) {
 	t.x.pages = append(t.x.pages, fetched{a, m})
 }
 
@@ -144,45 +141,19 @@ type fetched struct {
 }
 
 // mergeNext merges the next page; false when there is none.
-func (p *Partition) mergeNext(now Time, t *transfer) bool {
+func (tr *transfers) mergeNext(now Time, t *transfer) bool {
 	if t.x == nil || len(t.x.pages) == 0 {
 		return false
 	}
 	next := t.x.pages[0]
 	t.x.pages = t.x.pages[1:]
-	copying{}.took(p, now, t, next.a, next.m)
+	copying{}.took(tr, now, t, next.a, next.m)
 	return true
 }
 
-// missing answers a Fetch that begins with rows that this node has lost as well, and shortens one that meets them later.
-func (p *Partition) missing(from object.NodeID, m *wire.Fetch) (*wire.Fetch, bool) {
-	if !p.misses() {
-		return m, false
-	}
-	asked := object.Span{Lo: m.From, Hi: m.To}
-	for _, s := range p.lost {
-		gap, some := s.Clip(asked)
-		switch {
-		case !some:
-			continue
-		case bytes.Equal(gap.Lo, m.From):
-			reply := &wire.Fetched{Header: p.reply(&m.Header), Status: wire.StatusNotCopied}
-			if bytes.Compare(gap.Hi, m.To) < 0 {
-				reply.Next = gap.Hi
-			}
-			p.send(from, reply)
-			return nil, true
-		}
-		short := *m
-		short.To = gap.Lo
-		return &short, false
-	}
-	return m, false
-}
-
-// allElse reports whether all other old owners were copied from: then more cannot be had.
-func (p *Partition) allElse(t *transfer) bool {
-	return !slices.ContainsFunc(p.ring.PreferenceList(p.number), func(id ring.NodeID) bool {
-		return id != ring.NodeID(p.opts.ID) && !slices.Contains(t.sources, object.NodeID(id))
+// copiedFromAll reports whether all other old owners were copied from: then more cannot be had.
+func (tr *transfers) copiedFromAll(t *transfer) bool {
+	return !slices.ContainsFunc(tr.place.ring.PreferenceList(tr.place.number), func(id ring.NodeID) bool {
+		return id != ring.NodeID(tr.opts.ID) && !slices.Contains(t.sources, object.NodeID(id))
 	})
 }

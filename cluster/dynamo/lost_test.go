@@ -80,7 +80,7 @@ func TestLostRowsComeBack(t *testing.T) {
 			}
 			c.drain(a)
 			c.heal(5000)
-			if len(a.lost) != 0 || a.p.misses() {
+			if len(a.lost) != 0 || a.p.lost.any() {
 				t.Fatalf("still lost: %v", a.lost)
 			}
 			for i := range 3 {

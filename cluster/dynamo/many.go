@@ -1,8 +1,6 @@
 package dynamo
 
-import (
-	"math/bits"
-)
+import "math/bits"
 
 // A replica that was away can lack hundreds of thousands of elements of a long collection. While they are sent and merged, which takes seconds, both
 // nodes do nothing else for the partition. Who asks how many elements there are needs none of them, if enough others agree:
@@ -15,42 +13,42 @@ import (
 // Only where that does not help, all elements are asked for.
 
 // differsInMany takes the reply of node i that it does not send what differs.
-func (p *Partition) differsInMany(now Time, op *operation, i int) {
+func (co *coordinator) differsInMany(now Time, op *operation, i int) {
 	op.gather.answered |= 1 << i
 	if op.phase != gathering {
 		return // a round sees to it
 	}
 	op.gather.many |= 1 << i
-	p.askRest(op)
-	p.settleMany(now, op)
+	co.askRest(op)
+	co.settleMany(now, op)
 }
 
 // settleMany goes on with an operation once all have replied, and too few agree because some differ in many elements.
-func (p *Partition) settleMany(now Time, op *operation) {
+func (co *coordinator) settleMany(now Time, op *operation) {
 	if op.gather.many == 0 || op.phase != gathering {
 		return
 	}
 	for i := range op.nodes {
 		if op.gather.asked.has(i) && !op.gather.answered.has(i) && !op.tally.Failed(i) {
 			if op.gather.speculateAt == 0 {
-				op.gather.speculateAt = now + p.opts.Limits.Speculate // it may be dead
-				p.wake(op.gather.speculateAt)
+				op.gather.speculateAt = now + co.opts.Limits.Speculate // it may be dead
+				co.agenda.wake(op.gather.speculateAt)
 			}
 			return
 		}
 	}
-	p.despiteMany(now, op)
+	co.despiteMany(now, op)
 }
 
 // despiteMany lets a node run the operation that differs in many elements from this one, or asks for these.
-func (p *Partition) despiteMany(now Time, op *operation) {
+func (co *coordinator) despiteMany(now Time, op *operation) {
 	r := op.req
 	first := bits.TrailingZeros64(uint64(op.gather.many))
-	if _, ok := r.Op.(ForwardedOp); ok && !op.write && r.from.node == 0 && r.passes == 0 && first < p.lead {
+	if _, ok := r.Op.(ForwardedOp); ok && !op.write && r.from.node == 0 && r.passes == 0 && first < co.place.lead {
 		r.passes++
 		to := op.ids[first]
-		p.forgetForwarded(op)
-		p.forward(now, r, to)
+		co.ops.detach(op)
+		co.forwarder.forward(now, r, to)
 		return
 	}
 	many := op.gather.many
@@ -58,5 +56,5 @@ func (p *Partition) despiteMany(now Time, op *operation) {
 	op.gather.many, op.gather.speculateAt = 0, 0
 	m := *op.gather.read
 	m.Few = false
-	p.askAnew(op, &m, many)
+	co.askAnew(op, &m, many)
 }

@@ -37,8 +37,8 @@ func (m *mark) appendRow(dst []byte) []byte {
 }
 
 // loadMark reads what was stored of earlier rounds.
-func (p *Partition) loadMark() error {
-	row, err := p.host.Get(nil, appendMarkKey(nil, p.firstSlot))
+func (en *env) loadMark() error {
+	row, err := en.host.Get(nil, appendMarkKey(nil, en.place.firstSlot))
 	var r object.KeyRow
 	if err == nil && row != nil {
 		err = r.DecodeRow(row)
@@ -46,45 +46,39 @@ func (p *Partition) loadMark() error {
 	if err != nil {
 		return fmt.Errorf("read up to where the partition has forgotten: %w", err)
 	}
-	if p.healing == nil {
-		if row == nil {
-			return nil
-		}
-		p.healing = new(healing)
-	}
 	// The floor may have been promised and not stored.
-	p.mark = mark{
-		agreed: r.Tombstone.HLC, used: r.Expiry.Stamp.HLC, floor: max(p.mark.floor, object.HLC(r.Tombstone.Inc)), epoch: ring.Epoch(r.Tombstone.Node),
+	en.mark = mark{
+		agreed: r.Tombstone.HLC, used: r.Expiry.Stamp.HLC, floor: max(en.mark.floor, object.HLC(r.Tombstone.Inc)), epoch: ring.Epoch(r.Tombstone.Node),
 	}
-	p.since = max(p.since, p.mark.epoch)
+	en.place.since = max(en.place.since, en.mark.epoch)
 	return nil
 }
 
 // putMark adds the mark to the batch.
-func (p *Partition) putMark(m mark) {
-	p.mark = m
-	p.put(appendMarkKey(nil, p.firstSlot), m.appendRow(nil))
+func (en *env) putMark(m mark) {
+	en.mark = m
+	en.out.put(appendMarkKey(nil, en.place.firstSlot), m.appendRow(nil))
 }
 
-// forgotten returns up to where what is dead counts as absent here. A node that is no owner hands over all that it has.
-func (p *Partition) forgotten() object.HLC {
-	if p.self < 0 || p.healing == nil {
+// purged returns up to where what is dead counts as absent here. A node that is no owner hands over all that it has.
+func (en *env) purged() object.HLC {
+	if en.place.self < 0 {
 		return 0
 	}
-	return p.mark.used
+	return en.mark.used
 }
 
 // Forgotten returns up to where the node has forgotten what is dead in the partition.
-func (p *Partition) Forgotten() object.HLC { return p.forgotten() }
+func (p *Partition) Forgotten() object.HLC { return p.purged() }
 
 // tellWindows sets what the digests of a key have to know of deletion rounds.
-func (p *Partition) tellWindows(k *object.KeyState, name []byte) {
-	if !p.alone {
-		k.Forgotten, k.Window = p.forgottenOf(name), p.opts.Limits.DeadWindow
+func (en *env) tellWindows(k *object.KeyState, name []byte) {
+	if !en.alone {
+		k.Forgotten, k.Window = en.purgedOf(name), en.opts.Limits.DeadWindow
 	}
 }
 
 // outdatedRows reports whether a message may carry rows from before the last deletion round.
-func (p *Partition) outdatedRows(sent object.HLC) bool {
-	return p.healing != nil && sent <= p.mark.floor
+func (en *env) outdatedRows(sent object.HLC) bool {
+	return sent <= en.mark.floor
 }

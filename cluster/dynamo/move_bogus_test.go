@@ -57,8 +57,8 @@ func TestBogusMoves(t *testing.T) {
 // bogusMove lets a node receive what nobody sent.
 func bogusMove(r *rand.Rand, s *stage, a *actor) {
 	from := object.NodeID(r.IntN(len(s.nodes)) + 1)
-	h := wire.Header{Epoch: uint64(s.ring.Epoch()), Asker: object.Incarnation(1 + r.IntN(2)), ID: a.p.lastID - uint64(r.IntN(20)), HLC: a.Now()}
-	if t := a.p.transfer; t != nil && t.x != nil && len(t.x.asks) > 0 {
+	h := wire.Header{Epoch: uint64(s.ring.Epoch()), Asker: object.Incarnation(1 + r.IntN(2)), ID: a.p.out.lastID - uint64(r.IntN(20)), HLC: a.Now()}
+	if t := a.p.transfers.active; t != nil && t.x != nil && len(t.x.asks) > 0 {
 		from, h.ID, h.Asker = t.x.peer, t.x.asks[r.IntN(len(t.x.asks))].id, object.Incarnation(a.lives)
 	}
 	junk := func() []byte { return []byte(fmt.Sprint("d\x00", r.Uint64())[:r.IntN(12)]) }
@@ -66,7 +66,7 @@ func bogusMove(r *rand.Rand, s *stage, a *actor) {
 	if r.IntN(3) == 0 {
 		status = wire.Status(r.IntN(14))
 	}
-	lo, hi := a.p.bounds()
+	lo, hi := a.p.place.bounds()
 	var m wire.Message
 	switch r.IntN(5) {
 	case 0:
@@ -114,8 +114,8 @@ func bogusRow(r *rand.Rand) wire.KeyedRow {
 }
 
 func walkQuestion(r *rand.Rand, a *actor) ([]byte, bool) {
-	w := merkle.Begin(a.p.shape(), r.Uint32())
-	q, ok := w.Next(a.p.shape().New())
+	w := merkle.Begin(a.p.place.shape(), r.Uint32())
+	q, ok := w.Next(a.p.place.shape().New())
 	if r.IntN(2) == 0 {
 		q.Level, q.Root, q.Nodes = 1, 0, []uint16{uint16(r.IntN(40))}
 	}
@@ -123,11 +123,11 @@ func walkQuestion(r *rand.Rand, a *actor) ([]byte, bool) {
 }
 
 func bogusReply(r *rand.Rand, a *actor) []byte {
-	t := a.p.transfer
+	t := a.p.transfers.active
 	if t == nil || t.x == nil || !t.x.walks {
 		return []byte{1, 'r'}
 	}
-	other := a.p.shape().New()
+	other := a.p.place.shape().New()
 	other.Change(merkle.Leaf(r.IntN(1024)), 0, r.Uint64())
 	q, ok := t.x.walk.Next(a.p.hashes().tree)
 	if !ok {

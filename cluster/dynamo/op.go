@@ -17,13 +17,6 @@ type Storer interface {
 	Stored()
 }
 
-// stored notes that an operation's changes are among the writes of the step.
-func (p *Partition) stored(op Op) {
-	if s, ok := op.(Storer); ok {
-		p.ready.Stored = append(p.ready.Stored, s)
-	}
-}
-
 // ErrorWriter is a ForwardedOp that says errors in words of its own to the node whose client waits: see RemoteError.
 type ErrorWriter interface {
 	AppendError(dst []byte, err error) []byte

@@ -19,16 +19,16 @@ var errLate = errors.New("dynamo: a loaded row is later than the operation")
 const exploreTries = 8
 
 // explore runs an open operation on this node's own rows, to learn what it reads.
-func (p *Partition) explore(r *Request, reads *object.ReadSet) {
+func (co *coordinator) explore(r *Request, reads *object.ReadSet) {
 	x := &r.exec
-	x.in.Frequency = p.opts.Frequency
+	x.in.Frequency = co.opts.Frequency
 	for range exploreTries {
 		r.steps.ReadOnly = true
-		err := p.loadView(x, &r.steps, r.Slot, reads, fromData)
+		err := co.loadView(x, &r.steps, r.Slot, reads, fromData)
 		if err == nil {
-			if hlc, ok := p.host.Tick(x.latest(), max(reads.Ticks, 1)); ok {
-				x.in.Load = p.loader(r)
-				x.Step(r.Op, object.Stamp{HLC: hlc, Node: p.opts.ID, Inc: p.opts.Inc}, p.host.Random())
+			if hlc, ok := co.host.Tick(x.latest(), max(reads.Ticks, 1)); ok {
+				x.in.Load = co.loader(r)
+				x.Step(r.Op, object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}, co.host.Random())
 				x.in.Load = nil
 			}
 		}
@@ -41,22 +41,22 @@ func (p *Partition) explore(r *Request, reads *object.ReadSet) {
 }
 
 // loader returns what adds rows of this partition to the view of a request.
-func (p *Partition) loader(r *Request) func(*object.ReadSet) error {
+func (co *coordinator) loader(r *Request) func(*object.ReadSet) error {
 	return func(more *object.ReadSet) error {
-		return r.grow(more, func(int) (*Partition, object.Slot) { return p, r.Slot })
+		return r.grow(more, func(int) (*env, object.Slot) { return co.env, r.Slot })
 	}
 }
 
 // grow adds keys and elements to a view. where says which partition and slot a key is of.
-func (r *Request) grow(more *object.ReadSet, where func(key int) (*Partition, object.Slot)) error {
+func (r *Request) grow(more *object.ReadSet, where func(key int) (*env, object.Slot)) error {
 	x, s := &r.exec, &r.steps
 	if len(more.Keys) > cap(x.View.Keys) { // states are large, and append would copy them more often
 		x.View.Keys = slices.Grow(x.View.Keys, len(more.Keys))
 	}
 	for i := len(x.View.Keys); i < len(more.Keys); i++ {
-		p, slot := where(i)
+		en, slot := where(i)
 		x.View.Keys = append(x.View.Keys, object.KeyState{Scope: object.ScopeType})
-		if _, err := p.store.Key(&x.View.Keys[i], slot, more.Keys[i]).LoadRow(s, nil, false); err != nil {
+		if _, err := en.store.Key(&x.View.Keys[i], slot, more.Keys[i]).LoadRow(s, nil, false); err != nil {
 			return err
 		}
 		if err := r.settleGrown(i, more, where); err != nil {
@@ -64,9 +64,9 @@ func (r *Request) grow(more *object.ReadSet, where func(key int) (*Partition, ob
 		}
 	}
 	for i, e := range more.Elements {
-		p, slot := where(e.Key)
+		en, slot := where(e.Key)
 		one := object.ReadSet{Keys: more.Keys, Elements: more.Elements[i : i+1]}
-		if err := p.store.LoadElements(x.View.Keys, s, slot, &one); err != nil {
+		if err := en.store.LoadElements(x.View.Keys, s, slot, &one); err != nil {
 			return fmt.Errorf("read key: %w", err)
 		}
 		if err := r.settleGrown(e.Key, more, where); err != nil {
@@ -77,11 +77,11 @@ func (r *Request) grow(more *object.ReadSet, where func(key int) (*Partition, ob
 }
 
 // settleGrown makes a key ready to be seen after something of it was loaded.
-func (r *Request) settleGrown(key int, more *object.ReadSet, where func(key int) (*Partition, object.Slot)) error {
-	p, slot := where(key)
+func (r *Request) settleGrown(key int, more *object.ReadSet, where func(key int) (*env, object.Slot)) error {
+	en, slot := where(key)
 	k := &r.exec.View.Keys[key]
 	counts := k.Row.Summaries
-	if err := p.store.Key(k, slot, more.Keys[key]).Ready(); err != nil {
+	if err := en.store.Key(k, slot, more.Keys[key]).Ready(); err != nil {
 		return err
 	}
 	now, loadedUnder := r.exec.in.Stamp.HLC, k.Clear
@@ -89,7 +89,7 @@ func (r *Request) settleGrown(key int, more *object.ReadSet, where func(key int)
 	// Elements are loaded and counted as of the node's clock, which goes on while a script runs. A key or a field that has expired since the
 	// operation's stamp was taken for dead, though the operation sees it alive.
 	keyExpired := k.Row.HasElements && k.Clear.Before(loadedUnder)
-	fieldsExpired := p.host.Now().Millis() > now.Millis() && !slices.Equal(counts, k.Row.Summaries) &&
+	fieldsExpired := en.host.Now().Millis() > now.Millis() && !slices.Equal(counts, k.Row.Summaries) &&
 		slices.ContainsFunc(counts, func(s object.Summary) bool { return s.Expires != 0 })
 	if keyExpired || fieldsExpired || r.Write && k.Latest().HLC >= now {
 		return errLate

@@ -8,7 +8,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // phase is what an operation waits for.
@@ -34,7 +33,7 @@ type operation struct {
 	req    *Request       // nil once it was answered
 	reads  object.ReadSet // of the request; empty once it was answered
 	phase  phase
-	listed bool   // it is in Partition.ops
+	listed bool   // it is in operations.table
 	write  bool   // Request.Write
 	blind  bool   // it writes what it has not read, and may still be stamped again
 	from   source // which rows this node reads and writes: its data, or as a fallback its hints
@@ -158,64 +157,6 @@ type deposit struct {
 	due     Time          // when this node keeps the hint itself, if the fallback has not acked
 }
 
-// newOperation returns an operation with an id, not yet listed.
-func (p *Partition) newOperation(r *Request) *operation {
-	var op *operation
-	if n := len(p.free); n > 0 {
-		op = p.free[n-1]
-		p.free = p.free[:n-1]
-	} else {
-		op = new(operation)
-		op.nodes, op.ids, op.gather.digests = op.room.nodes[:0], op.room.ids[:0], op.room.digests[:0]
-	}
-	p.lastID++
-	op.id, op.req, op.write, op.slot, op.deadline = p.lastID, r, r.Write, r.Slot, r.Deadline
-	op.replicas, op.self, op.busyWait = len(p.replicas), p.self, r.busyWait
-	op.nodes = append(op.nodes[:0], p.replicas...)
-	op.ids = append(op.ids[:0], p.ids...)
-	return op
-}
-
-// list makes the operation findable. It is listed last: ids ascend.
-func (p *Partition) list(op *operation) {
-	if !op.listed {
-		op.listed = true
-		p.ops.add(op)
-		p.wake(op.due())
-	}
-}
-
-func (p *Partition) find(id uint64) *operation {
-	op := p.ops.find(id)
-	if op != nil {
-		prefetch.Of(op) // the step waits for its lines at once, and not for one after the other
-	}
-	return op
-}
-
-// forget ends an operation.
-func (p *Partition) forget(op *operation) {
-	if op.listed {
-		p.ops.remove(op.id)
-		p.endReissue(op)
-	}
-	p.recycle(op)
-}
-
-func (p *Partition) recycle(op *operation) {
-	if !p.wantsFree() {
-		return
-	}
-	// All phases become zero; slices that are worth it keep their room.
-	*op = operation{
-		nodes: op.nodes[:0], ids: op.ids[:0], standIn: op.standIn[:0],
-		gather:    op.gather.emptied(),
-		replicate: replicate{deposits: op.replicate.deposits[:0]},
-		forward:   forward{tried: op.forward.tried[:0]},
-	}
-	p.free = append(p.free, op)
-}
-
 // index returns which of the operation's nodes id is, -1 if none.
 func (op *operation) index(id object.NodeID) int { return slices.Index(op.ids, id) }
 
@@ -228,31 +169,31 @@ func (op *operation) replica(i int) int {
 }
 
 // require starts the tally for a level of who is to hold rows, with the nodes that are dead as failed.
-func (p *Partition) require(op *operation, choice quorum.Choice, write bool) error {
-	return p.requireOf(op, choice, write, op.nodes)
+func (co *coordinator) require(op *operation, choice quorum.Choice, write bool) error {
+	return co.requireOf(op, choice, write, op.nodes)
 }
 
 // requireLook is require for who is to be asked: while a partition moves and reads have left its old owners, not those.
-func (p *Partition) requireLook(op *operation, choice quorum.Choice) error {
+func (co *coordinator) requireLook(op *operation, choice quorum.Choice) error {
 	nodes := op.nodes
-	if p.ring.Stage() == ring.Reading {
+	if co.place.ring.Stage() == ring.Reading {
 		op.gather.nodes = append(op.gather.nodes[:0], nodes...)
 		for i := range op.gather.nodes {
 			op.gather.nodes[i].Of &= quorum.Before
 		}
 		nodes = op.gather.nodes
 	}
-	return p.requireOf(op, choice, false, nodes)
+	return co.requireOf(op, choice, false, nodes)
 }
 
-func (p *Partition) requireOf(op *operation, choice quorum.Choice, write bool, nodes []quorum.Node) error {
+func (co *coordinator) requireOf(op *operation, choice quorum.Choice, write bool, nodes []quorum.Node) error {
 	op.choice = choice
-	err := op.tally.Start(quorum.Requirement{Choice: choice, Write: write, Local: p.localDC(op.req), Nodes: nodes})
+	err := op.tally.Start(quorum.Requirement{Choice: choice, Write: write, Local: co.localDC(op.req), Nodes: nodes})
 	if err != nil {
 		return err
 	}
 	for i, id := range op.ids {
-		if i != op.self && !p.host.Alive(id) {
+		if i != op.self && !co.host.Alive(id) {
 			op.tally.Fail(i)
 		}
 	}
@@ -263,31 +204,31 @@ func (p *Partition) requireOf(op *operation, choice quorum.Choice, write bool, n
 }
 
 // addFallbacks lets the next live nodes off the list stand in for the dead replicas.
-func (p *Partition) addFallbacks(op *operation) {
-	if op.from == fromData && p.allAlive(op) {
+func (co *coordinator) addFallbacks(op *operation) {
+	if op.from == fromData && co.allAlive(op) {
 		return // an iterator is large to make
 	}
-	it := p.ring.Fallbacks(p.number)
+	it := co.place.ring.Fallbacks(co.place.number)
 	for replica := range op.replicas {
-		if replica == p.self || p.host.Alive(op.ids[replica]) && op.from == fromData {
+		if replica == co.place.self || co.host.Alive(op.ids[replica]) && op.from == fromData {
 			continue
 		}
 		// A fallback that coordinates is the first, whoever stands before it in the views of others.
-		id, ok := p.opts.ID, true
+		id, ok := co.opts.ID, true
 		if op.from == fromData || len(op.standIn) > 0 {
-			id, ok = p.nextFallback(&it, op)
+			id, ok = co.nextFallback(&it, op)
 		}
 		if !ok {
 			return
 		}
-		p.addFallback(op, id, replica)
+		co.addFallback(op, id, replica)
 	}
 }
 
 // allAlive reports whether all replicas are thought to be reachable.
-func (p *Partition) allAlive(op *operation) bool {
+func (co *coordinator) allAlive(op *operation) bool {
 	for i, id := range op.ids[:op.replicas] {
-		if i != op.self && !p.host.Alive(id) {
+		if i != op.self && !co.host.Alive(id) {
 			return false
 		}
 	}
@@ -295,8 +236,8 @@ func (p *Partition) allAlive(op *operation) bool {
 }
 
 // addFallback lets a node off the list stand in for a replica.
-func (p *Partition) addFallback(op *operation, id object.NodeID, replica int) {
-	op.nodes = append(op.nodes, quorum.Node{DC: p.ring.DC(ring.NodeID(id)), Of: op.nodes[replica].Of, Fallback: true})
+func (co *coordinator) addFallback(op *operation, id object.NodeID, replica int) {
+	op.nodes = append(op.nodes, quorum.Node{DC: co.place.ring.DC(ring.NodeID(id)), Of: op.nodes[replica].Of, Fallback: true})
 	op.ids = append(op.ids, id)
 	op.standIn = append(op.standIn, replica)
 }

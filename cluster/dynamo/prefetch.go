@@ -11,21 +11,18 @@ import (
 
 // PrefetchFields prefetches the fields that the steps of a replicated partition touch. It reads nothing, so it needs no mutex.
 func (p *Partition) PrefetchFields() {
-	prefetch.At(p, 2*prefetch.Line)
-	prefetch.At(&p.healing, int(unsafe.Offsetof(p.stats)-unsafe.Offsetof(p.healing)))
+	prefetch.At(p, int(unsafe.Offsetof(p.tombstones)+unsafe.Sizeof(p.tombstones[0])))
+	prefetch.At(&p.coord, int(unsafe.Offsetof(p.source)-unsafe.Offsetof(p.coord)))
 }
 
 // PrefetchLists prefetches what these fields point to.
 func (p *Partition) PrefetchLists() {
-	prefetch.Front(p.ops.entries)
-	prefetch.Front(p.held.items)
-	prefetch.Front(p.works)
-	prefetch.Front(p.blind)
-	prefetch.Front(p.ids)
-	prefetch.Front(p.replicas)
-	if p.healing != nil {
-		prefetch.Of(p.healing)
-	}
+	prefetch.Front(p.coord.ops.table.entries)
+	prefetch.Front(p.out.held.items)
+	prefetch.Front(p.agenda.works)
+	prefetch.Front(p.coord.ops.blind)
+	prefetch.Front(p.place.ids)
+	prefetch.Front(p.place.replicas)
 	if p.claim.contest != nil {
 		prefetch.Of(p.claim.contest)
 	}

@@ -61,7 +61,7 @@ func (op *operation) setLimit(now Time, m *wire.Forward, self object.NodeID) {
 
 // Unsent says that a link did not take a forwarded operation. A driver calls it while it carries out Ready.
 func (p *Partition) Unsent(m *wire.Forward) {
-	if op := p.find(m.ID); op != nil && op.phase == forwarding {
+	if op := p.coord.ops.find(m.ID); op != nil && op.phase == forwarding {
 		op.forward.unsent = true
 	}
 }

@@ -31,8 +31,8 @@ func TestNothingIsLeft(t *testing.T) {
 			}
 			for _, a := range s.nodes {
 				p := a.p
-				if p.ops.len() > 0 || p.held.len() > 0 || len(p.replays) > 0 || len(p.free) > maxFree {
-					t.Errorf("%s is left with %d operations, %d held, %d replays, %d free", a.name, p.ops.len(), p.held.len(), len(p.replays), len(p.free))
+				if p.coord.ops.table.len() > 0 || p.out.held.len() > 0 || len(p.hints.replays) > 0 || len(p.free) > maxFree {
+					t.Errorf("%s is left with %d operations, %d held, %d replays, %d free", a.name, p.coord.ops.table.len(), p.out.held.len(), len(p.hints.replays), len(p.free))
 				}
 				for _, op := range p.free {
 					if op.req != nil || op.replicate.sent != nil || op.gather.read != nil || op.listed || op.gather.rows != nil {

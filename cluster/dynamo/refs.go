@@ -36,8 +36,8 @@ func (x *refIndex) find(refs []object.KeyRef, ref object.KeyRef) int {
 }
 
 // rowRefs returns what to read of the keys of rows on the wire. It is good until the next call.
-func (p *Partition) rowRefs(rows []wire.Row) object.ReadSet {
-	reads := object.ReadSet{Keys: p.refs[:0]}
+func (en *env) rowRefs(rows []wire.Row) object.ReadSet {
+	reads := object.ReadSet{Keys: en.refs[:0]}
 	var index refIndex
 	for i := range rows {
 		r := &rows[i]
@@ -56,6 +56,6 @@ func (p *Partition) rowRefs(rows []wire.Row) object.ReadSet {
 			reads.Elements = append(reads.Elements, object.ElementRef{Key: at, Sub: r.Sub})
 		}
 	}
-	p.refs = reads.Keys
+	en.refs = reads.Keys
 	return reads
 }

@@ -1,50 +1,58 @@
 package dynamo
 
-import "github.com/rondokv/rondo/cluster/wire"
+import (
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // Refused takes back what the step did because the store refused its writes: nothing was stored.
 func (p *Partition) Refused(err error) {
-	empty(&p.ready.Stored)
-	if !p.step.batch {
+	empty(&p.out.ready.Stored)
+	if !p.out.step.batch {
 		return
 	}
-	p.opts.Elements.Forget(p.ready.Writes)
-	hints := lostHints(p.ready.Writes)
-	p.unmerge()
-	undo := &p.undo
+	p.opts.Elements.Forget(p.out.ready.Writes)
+	hints := lostHints(p.out.ready.Writes)
+	p.rollBack()
+	undo := &p.out.undo
 	switch {
 	case undo.reply != nil: // a peer's rows
 		undo.reply.Status, undo.reply.Rows = wire.StatusFull, nil
-		p.send(undo.replyTo, undo.reply)
+		p.out.send(undo.replyTo, undo.reply)
 	case undo.op != nil && undo.op.req != nil:
-		p.operationRefused(undo.op, err)
-	case p.current.alone != nil:
-		p.answer(p.current.alone, err, 0)
+		p.coord.operationRefused(undo.op, err)
+	case p.out.current.alone != nil:
+		p.coord.ops.answer(p.out.current.alone, err, 0)
 	case undo.move != nil:
-		p.moveRefused()
-	case p.step.purge:
-		p.transfer = nil // the next purge finds these rows again
+		p.transfers.refused()
+	case p.out.step.purge:
+		p.transfers.active = nil // the next purge finds these rows again
 	default: // hints that this node was to keep, or that were delivered and could go
-		p.stats.HintsLost += uint64(len(hints))
-		for _, target := range hints {
-			p.leaveApart(target)
-		}
-		p.nextReplay += replayPause // no hurry to deliver the same ones again
+		p.hints.refused(hints)
 	}
 }
 
 // operationRefused is for an operation whose rows the store refused. One that changed nothing goes on: others may hold what it shows.
-func (p *Partition) operationRefused(op *operation, err error) {
+func (co *coordinator) operationRefused(op *operation, err error) {
 	if sent := op.replicate.sent; sent != nil && sent.Reason == wire.ReasonWriteBack {
-		p.counted(0, op, op.fail(op.self))
+		co.counted(0, op, op.fail(op.self))
 		return
 	}
-	clear(p.ready.Messages[p.undo.messages:])
-	p.ready.Messages = p.ready.Messages[:p.undo.messages]
+	clear(co.out.ready.Messages[co.out.undo.messages:])
+	co.out.ready.Messages = co.out.ready.Messages[:co.out.undo.messages]
 	if op.replicate.attempt > 0 {
-		p.timeout(op) // it was stored under an earlier stamp
+		co.ops.timeout(op) // it was stored under an earlier stamp
 	} else {
-		p.answer(op.req, err, 0)
+		co.ops.answer(op.req, err, 0)
 	}
-	p.forget(op)
+	co.ops.end(op)
+}
+
+// refused handles a batch that the store did not take. targets has the node of each hint that the batch was to store.
+func (hs *hintStore) refused(targets []object.NodeID) {
+	hs.stats.HintsLost += uint64(len(targets))
+	for _, target := range targets {
+		hs.outOfSync.add(target)
+	}
+	hs.nextReplay += replayPause // no hurry to deliver the same ones again
 }

@@ -22,22 +22,22 @@ const againPause = 5 * Millisecond
 // Two kinds of operation are not stamped again, and the replica counts as failed. One that has gathered has seen all that a
 // quorum had acked, so what shadows it is concurrent. And the writer of what shadows a blind write may have seen that write, if
 // it took this node for dead and ran operations on top of it: a new stamp would take those back.
-func (p *Partition) shadowed(now Time, op *operation, i int, m *wire.WriteReply) {
-	again, err := p.mergeShadow(op, m)
+func (co *coordinator) shadowed(now Time, op *operation, i int, m *wire.WriteReply) {
+	again, err := co.mergeShadow(op, m)
 	if err != nil {
-		p.event(Event{Kind: EventCorrupt, Peer: op.ids[i], Err: err})
+		co.out.event(Event{Kind: EventCorrupt, Peer: op.ids[i], Err: err})
 	}
 	if !again {
-		p.counted(now, op, op.fail(i))
+		co.counted(now, op, op.fail(i))
 		return
 	}
-	p.reissue(now, op)
+	co.reissue(now, op)
 }
 
 // mergeShadow takes over the rows that shadow an operation, and reports whether it may be stamped again above them.
-func (p *Partition) mergeShadow(op *operation, m *wire.WriteReply) (again bool, err error) {
-	if op.req == nil || !op.blind || op.phase != awaiting || op.reissue.times >= p.opts.Limits.Reissues {
-		return false, p.mergeRows(op.slot, m.Rows)
+func (co *coordinator) mergeShadow(op *operation, m *wire.WriteReply) (again bool, err error) {
+	if op.req == nil || !op.blind || op.phase != awaiting || op.reissue.times >= co.opts.Limits.Reissues {
+		return false, co.mergeRows(op.slot, m.Rows)
 	}
 	above, err := keyStates(nil, op.reads.Keys, m.Rows)
 	if err != nil {
@@ -49,8 +49,8 @@ func (p *Partition) mergeShadow(op *operation, m *wire.WriteReply) (again bool, 
 	}
 	for i := range above {
 		if !op.unseenBy(&above[i], &sent[i]) {
-			p.stats.Unclear++
-			return false, p.mergeRows(op.slot, m.Rows)
+			co.stats.Unclear++
+			return false, co.mergeRows(op.slot, m.Rows)
 		}
 	}
 	if op.reissue.above == nil {
@@ -76,48 +76,48 @@ func (op *operation) unseenBy(above, sent *object.KeyState) bool {
 //
 // A key that a later operation of this primary has written keeps that operation's value: its client may know that it came
 // later. The blind operation then waits for acks of the row as it is.
-func (p *Partition) reissue(now Time, op *operation) {
+func (co *coordinator) reissue(now Time, op *operation) {
 	r := op.req
 	if r == nil || op.phase != awaiting {
 		return
 	}
-	later, ok := p.mergeAbove(op)
+	later, ok := co.mergeAbove(op)
 	if later != 0 {
-		p.awaitLater(now, op, later)
+		co.awaitLater(now, op, later)
 		return
 	}
 	var hlc object.HLC
 	if ok {
-		hlc, ok = p.host.Tick(r.exec.latest(), op.replicate.ticks)
+		hlc, ok = co.host.Tick(r.exec.latest(), op.replicate.ticks)
 	}
 	if !ok {
-		p.counted(now, op, quorum.Lost)
+		co.counted(now, op, quorum.Lost)
 		return
 	}
-	p.stats.Reissues++
+	co.stats.Reissues++
 	op.replicate.attempt++
 	op.reissue.times++
-	op.replicate.stamp = object.Stamp{HLC: hlc, Node: p.opts.ID, Inc: p.opts.Inc}
+	op.replicate.stamp = object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
 	r.exec.again(op.replicate.stamp, func(key int) bool { return op.overtaker(key) == 0 })
 	keys := r.exec.View.Keys
 	send := make([]bool, len(keys))
 	for i := range send {
 		send[i] = true
 	}
-	p.undo.op = op
-	if err := p.require(op, op.choice, true); err != nil {
+	co.out.undo.op = op
+	if err := co.require(op, op.choice, true); err != nil {
 		panic("dynamo: a level that could be met cannot be met: " + err.Error())
 	}
-	rows := p.storeView(op, keys, send)
-	p.sendRows(now, op, wire.ReasonClient, rows, send)
+	rows := co.storeView(op, keys, send)
+	co.sendRows(now, op, wire.ReasonClient, rows, send)
 }
 
 // mergeAbove reads the operation's keys as they are now, and merges what shadows the operation into them. It returns a later
 // operation of this primary that is shadowed too and must be stamped again first, 0 for none. ok is false when the operation
 // must not be stamped again.
-func (p *Partition) mergeAbove(op *operation) (later uint64, ok bool) {
+func (co *coordinator) mergeAbove(op *operation) (later uint64, ok bool) {
 	r, reads := op.req, op.readsAbove()
-	if err := p.loadView(&r.exec, &r.steps, r.Slot, &reads, op.from); err != nil {
+	if err := co.loadView(&r.exec, &r.steps, r.Slot, &reads, op.from); err != nil {
 		return 0, false
 	}
 	sent, err := keyStates(nil, op.reads.Keys, op.replicate.sent.Rows)
@@ -128,18 +128,18 @@ func (p *Partition) mergeAbove(op *operation) (later uint64, ok bool) {
 	for i := range keys {
 		// Another primary may have run an operation on top of this one, whose rows came here since.
 		if op.overtaker(i) == 0 && !op.unseenBy(&keys[i], &sent[i]) {
-			p.stats.Unclear++
+			co.stats.Unclear++
 			return 0, false
 		}
 	}
 	for i := range keys {
 		lost, err := keys[i].Merge(&op.reissue.above[i])
 		if err != nil {
-			p.event(Event{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
+			co.out.event(Event{Kind: EventCorrupt, Ref: op.reads.Keys[i], Err: err})
 			return 0, false
 		}
-		p.conflict(lost, op.reads.Keys[i])
-		if later := op.overtaker(i); later == overtakenUnseen || later != 0 && !p.latestIsOwn(&keys[i]) {
+		co.conflict(lost, op.reads.Keys[i])
+		if later := op.overtaker(i); later == overtakenUnseen || later != 0 && !co.latestIsOwn(&keys[i]) {
 			return later, false
 		}
 	}
@@ -174,18 +174,18 @@ func (op *operation) overtaker(key int) uint64 {
 const overtakenUnseen = math.MaxUint64
 
 // latestAreOwn returns latestIsOwn by key.
-func (p *Partition) latestAreOwn(keys []object.KeyState) []bool {
+func (co *coordinator) latestAreOwn(keys []object.KeyState) []bool {
 	own := make([]bool, len(keys))
 	for i := range keys {
-		own[i] = p.latestIsOwn(&keys[i])
+		own[i] = co.latestIsOwn(&keys[i])
 	}
 	return own
 }
 
 // overtake marks the keys that op has written in the earlier blind operations that may still be stamped again. own is
 // latestAreOwn of the rows that op was evaluated on, nil for a blind one.
-func (p *Partition) overtake(op *operation, own []bool) {
-	for _, before := range p.blind {
+func (co *coordinator) overtake(op *operation, own []bool) {
+	for _, before := range co.ops.blind {
 		if before == op {
 			continue
 		}
@@ -208,13 +208,6 @@ func (p *Partition) overtake(op *operation, own []bool) {
 	}
 }
 
-// endReissue is for an operation that will not be stamped again.
-func (p *Partition) endReissue(op *operation) {
-	if i := slices.Index(p.blind, op); i >= 0 {
-		p.blind = slices.Delete(p.blind, i, i+1)
-	}
-}
-
 // writes reports whether the evaluated operation writes a key, and the key's index in its own; -1 when it clears the key's
 // database.
 func (op *operation) writes(slot object.Slot, ref object.KeyRef) (key int, writes bool) {
@@ -233,23 +226,23 @@ func (op *operation) writes(slot object.Slot, ref object.KeyRef) (key int, write
 }
 
 // latestIsOwn reports whether the latest value or clear of a key was written by this node.
-func (p *Partition) latestIsOwn(k *object.KeyState) bool {
+func (co *coordinator) latestIsOwn(k *object.KeyState) bool {
 	value, clear := k.Row.Value.Stamp, object.MaxOf(k.Database, k.Row.Tombstone)
 	if value.Before(clear) {
-		return clear.Node == p.opts.ID && (clear.Inc == p.opts.Inc || clear.Inc == p.opts.Inc-1) // Stamp.Below lowers Inc
+		return clear.Node == co.opts.ID && (clear.Inc == co.opts.Inc || clear.Inc == co.opts.Inc-1) // Stamp.Below lowers Inc
 	}
-	return value.Node == p.opts.ID && value.Inc == p.opts.Inc
+	return value.Node == co.opts.ID && value.Inc == co.opts.Inc
 }
 
 // awaitLater makes an operation wait until a later one, which has written the same key and is shadowed as well, was stamped
 // again. Then this one is sent again, with the rows as they are. If the later one will not be stamped again, nothing can be
 // promised.
-func (p *Partition) awaitLater(now Time, op *operation, id uint64) {
-	later := p.find(id)
-	if later == nil || later.req == nil || !later.blind || later.phase != awaiting || later.reissue.times >= p.opts.Limits.Reissues {
-		p.counted(now, op, quorum.Lost)
+func (co *coordinator) awaitLater(now Time, op *operation, id uint64) {
+	later := co.ops.find(id)
+	if later == nil || later.req == nil || !later.blind || later.phase != awaiting || later.reissue.times >= co.opts.Limits.Reissues {
+		co.counted(now, op, quorum.Lost)
 		return
 	}
 	op.reissue.waits, op.reissue.at = true, now+againPause
-	p.wake(op.reissue.at)
+	co.agenda.wake(op.reissue.at)
 }

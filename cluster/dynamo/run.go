@@ -19,8 +19,8 @@ var errReadMore = errors.New("dynamo: the operation reads more")
 
 // spare returns how many elements of a key an operation reads beyond those that it asks for: others that read a run of it are under way, and may
 // remove as many before it runs.
-func (p *Partition) spare(ref object.KeyRef) (n int) {
-	latest := p.ops.entries[max(len(p.ops.entries)-maxLooked, 0):]
+func (t *table) spare(ref object.KeyRef) (n int) {
+	latest := t.entries[max(len(t.entries)-maxLooked, 0):]
 	for i := range latest {
 		if op := latest[i].op; op != nil && op.phase == gathering && op.write && n < maxSpare && op.takesFrom(ref) {
 			n += op.gather.takes
@@ -79,12 +79,12 @@ func (op *operation) told(key int, sub []byte) bool {
 }
 
 // readMore begins an operation again that has to see more.
-func (p *Partition) readMore(now Time, op *operation) {
-	if now >= op.deadline && !p.waitsForBusy(now, op) {
-		p.expire(now, op)
+func (co *coordinator) readMore(now Time, op *operation) {
+	if now >= op.deadline && !co.ops.waitsForBusy(now, op) {
+		co.expire(now, op)
 		return
 	}
-	p.beginAgain(now, op)
+	co.beginAgain(now, op)
 }
 
 // runsOf returns the runs of a key that a Read asks for.

@@ -18,6 +18,12 @@ const (
 	compareKeeps = 10_000 * Millisecond
 )
 
+// transferSource serves other nodes' transfers: it answers questions about this node's hash tree, and sends pages of rows.
+type transferSource struct {
+	*env
+	compares []*compare
+}
+
 // compare is another node's comparison of its rows with this node's. Each has a tree of its own, which is of rows as they were
 // after its first question: a copy must find whatever was here when it began.
 type compare struct {
@@ -31,127 +37,127 @@ type compare struct {
 }
 
 // receiveCompare answers a question about the hash tree of this node's rows, once there is one.
-func (p *Partition) receiveCompare(now Time, from object.NodeID, m *wire.Compare) {
+func (ts *transferSource) receiveCompare(now Time, from object.NodeID, m *wire.Compare) {
 	q, err := merkle.DecodeQuestion(m.Body)
 	switch {
-	case p.self < 0:
-		p.stats.Refused++
-		p.reject(from, m, wire.StatusNotReplica)
+	case ts.place.self < 0:
+		ts.stats.Refused++
+		ts.out.reject(from, m, wire.StatusNotReplica)
 		return
-	case err != nil || q.Shape != p.shape():
-		p.stats.Refused++
-		p.reject(from, m, wire.StatusError)
+	case err != nil || q.Shape != ts.place.shape():
+		ts.stats.Refused++
+		ts.out.reject(from, m, wire.StatusError)
 		return
-	case p.misses(): // its tree would say that the owners never had what is lost here
-		p.reject(from, m, wire.StatusUnable)
+	case ts.lost.any(): // its tree would say that the owners never had what is lost here
+		ts.out.reject(from, m, wire.StatusUnable)
 		return
 	}
-	i := slices.IndexFunc(p.compares, func(c *compare) bool { return c.asker == from })
-	if q.Level == 0 && (i < 0 || p.compares[i].begun != m.ID || p.compares[i].inc != m.Asker) {
+	i := slices.IndexFunc(ts.compares, func(c *compare) bool { return c.asker == from })
+	if q.Level == 0 && (i < 0 || ts.compares[i].begun != m.ID || ts.compares[i].inc != m.Asker) {
 		c := &compare{asker: from, inc: m.Asker, begun: m.ID}
 		switch {
 		case i >= 0:
-			p.compares[i] = c
-		case len(p.compares) == maxCompares:
-			p.reject(from, m, wire.StatusOverloaded)
+			ts.compares[i] = c
+		case len(ts.compares) == maxCompares:
+			ts.out.reject(from, m, wire.StatusOverloaded)
 			return
 		default:
-			i = len(p.compares)
-			p.compares = append(p.compares, c)
+			i = len(ts.compares)
+			ts.compares = append(ts.compares, c)
 		}
 	}
-	if i < 0 || p.compares[i].inc != m.Asker {
-		p.reject(from, m, wire.StatusExpired) // the tree is gone: begin again
+	if i < 0 || ts.compares[i].inc != m.Asker {
+		ts.out.reject(from, m, wire.StatusExpired) // the tree is gone: begin again
 		return
 	}
-	c := p.compares[i]
+	c := ts.compares[i]
 	again := c.open != nil && c.header.ID == m.ID
 	c.header, c.open, c.until = m.Header, &q, now+compareKeeps
 	if c.scan.done {
-		p.answerCompare(c)
-		p.wake(c.until)
+		ts.answerCompare(c)
+		ts.agenda.wake(c.until)
 		return
 	}
 	if again {
-		p.reject(from, m, wire.StatusOverloaded) // not yet
+		ts.out.reject(from, m, wire.StatusOverloaded) // not yet
 	}
-	p.wake(now)
+	ts.agenda.wake(now)
 }
 
 // answerCompare answers the question that waits.
-func (p *Partition) answerCompare(c *compare) {
-	m := &wire.Compared{Header: p.reply(&c.header)}
-	r, err := p.hashes().tree.Answer(c.open)
+func (ts *transferSource) answerCompare(c *compare) {
+	m := &wire.Compared{Header: ts.out.reply(&c.header)}
+	r, err := ts.hashes().tree.Answer(c.open)
 	if err != nil {
 		m.Status = wire.StatusError
 	} else {
 		m.Body = merkle.AppendReply(nil, &r)
 	}
 	c.open = nil
-	p.sendDurable(c.asker, m)
+	ts.out.sendDurable(c.asker, m)
 }
 
-// tickCompares goes on with the first tree that is asked about and not done, and lets go those that nobody asks about.
-func (p *Partition) tickCompares(now Time) {
-	p.compares = slices.DeleteFunc(p.compares, func(c *compare) bool { return c.until <= now })
-	for _, c := range p.compares {
+// tick goes on with the first tree that is asked about and not done, and lets go those that nobody asks about.
+func (ts *transferSource) tick(now Time) {
+	ts.compares = slices.DeleteFunc(ts.compares, func(c *compare) bool { return c.until <= now })
+	for _, c := range ts.compares {
 		if c.scan.done {
 			continue
 		}
-		if err := p.scanSome(&c.scan); err != nil {
-			p.event(Event{Kind: EventCorrupt, Err: err})
-			p.send(c.asker, &wire.Compared{Header: p.reply(&c.header), Status: wire.StatusUnable})
+		if err := ts.hashes().scanSome(&c.scan); err != nil {
+			ts.out.event(Event{Kind: EventCorrupt, Err: err})
+			ts.out.send(c.asker, &wire.Compared{Header: ts.out.reply(&c.header), Status: wire.StatusUnable})
 			c.until = now
 		} else if c.scan.done {
-			p.answerCompare(c)
+			ts.answerCompare(c)
 		}
 		return
 	}
 }
 
-// wakeCompares lets the next tick come when a comparison needs it.
-func (p *Partition) wakeCompares() {
-	for _, c := range p.compares {
+// wake lets the next tick come when a comparison needs it.
+func (ts *transferSource) wake() {
+	for _, c := range ts.compares {
 		if !c.scan.done {
-			p.wake(1) // at once
+			ts.agenda.wake(1) // at once
 		}
-		p.wake(c.until)
+		ts.agenda.wake(c.until)
 	}
 }
 
 // receiveFetch answers with a page of this node's rows.
-func (p *Partition) receiveFetch(from object.NodeID, m *wire.Fetch) {
-	lo, hi := p.bounds()
+func (ts *transferSource) receiveFetch(from object.NodeID, m *wire.Fetch) {
+	lo, hi := ts.place.bounds()
 	switch {
-	case p.self < 0:
-		p.stats.Refused++
-		p.reject(from, m, wire.StatusNotReplica)
+	case ts.place.self < 0:
+		ts.stats.Refused++
+		ts.out.reject(from, m, wire.StatusNotReplica)
 		return
 	case bytes.Compare(m.From, lo) < 0 || bytes.Compare(m.To, hi) > 0 || bytes.Compare(m.From, m.To) >= 0:
-		p.stats.Refused++
-		p.reject(from, m, wire.StatusError)
+		ts.stats.Refused++
+		ts.out.reject(from, m, wire.StatusError)
 		return
 	}
-	m, gone := p.missing(from, m)
+	m, gone := ts.skipLost(from, m)
 	if gone {
 		return
 	}
-	reply, size, err := p.page(m)
+	reply, size, err := ts.page(m)
 	if err != nil {
-		p.unable(from, m, object.KeyRef{}, err)
+		ts.unable(from, m, object.KeyRef{}, err)
 		return
 	}
-	p.stats.MovedOut += uint64(len(reply.Rows))
-	p.stats.MovedBytesOut += uint64(size)
-	p.sendDurable(from, reply)
+	ts.stats.MovedOut += uint64(len(reply.Rows))
+	ts.stats.MovedBytesOut += uint64(size)
+	ts.out.sendDurable(from, reply)
 }
 
 // page reads the rows that a Fetch asks for, at least one if there is any.
-func (p *Partition) page(m *wire.Fetch) (*wire.Fetched, int, error) {
-	reply := &wire.Fetched{Header: p.reply(&m.Header)}
+func (ts *transferSource) page(m *wire.Fetch) (*wire.Fetched, int, error) {
+	reply := &wire.Fetched{Header: ts.out.reply(&m.Header)}
 	limit := min(int(m.Limit&^fetchLeaf), stepBytes)
 	size, seen := 0, 0
-	left := leftovers{p: p}
+	left := leftovers{env: ts.env}
 	var bad error
 	take := func(key, row []byte) bool {
 		if seen > 0 && (seen == stepRows || size >= limit) {
@@ -183,7 +189,7 @@ func (p *Partition) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 	}
 	var err error
 	for _, r := range rangesOf(m) {
-		if err = rows.Scan(p.host, r[0], r[1], take); err != nil || bad != nil || reply.Next != nil {
+		if err = rows.Scan(ts.host, r[0], r[1], take); err != nil || bad != nil || reply.Next != nil {
 			break
 		}
 	}
@@ -237,4 +243,30 @@ func sentRow(k *object.RowKey, row []byte) ([]byte, error) {
 		return bytes.Clone(row), nil
 	}
 	return r.AppendWireRow(nil), nil
+}
+
+// skipLost answers a Fetch that begins with rows that this node has lost as well, and shortens one that meets them later.
+func (ts *transferSource) skipLost(from object.NodeID, m *wire.Fetch) (*wire.Fetch, bool) {
+	if !ts.lost.any() {
+		return m, false
+	}
+	asked := object.Span{Lo: m.From, Hi: m.To}
+	for _, s := range ts.lost.spans {
+		gap, some := s.Clip(asked)
+		switch {
+		case !some:
+			continue
+		case bytes.Equal(gap.Lo, m.From):
+			reply := &wire.Fetched{Header: ts.out.reply(&m.Header), Status: wire.StatusNotCopied}
+			if bytes.Compare(gap.Hi, m.To) < 0 {
+				reply.Next = gap.Hi
+			}
+			ts.out.send(from, reply)
+			return nil, true
+		}
+		short := *m
+		short.To = gap.Lo
+		return &short, false
+	}
+	return m, false
 }

@@ -43,7 +43,7 @@ func (s *stage) round(a *actor, f []string) error {
 	}
 	s.deliverAll()
 	for range 1000 {
-		if a.p.Round() && a.p.round.stage >= until {
+		if a.p.Round() && a.p.conductor.round.stage >= until {
 			return nil
 		}
 		if some := s.mends(); a.p.Stats().Rounds > before.Rounds && !some {

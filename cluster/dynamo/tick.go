@@ -69,17 +69,20 @@ func (l Limits) withDefaults() Limits {
 // Durable says that all batches up to one are as durable as the policy says.
 func (p *Partition) Durable(now Time, batch uint64) {
 	p.beginStep()
-	p.durable = max(p.durable, batch)
+	p.out.durable = max(p.out.durable, batch)
 	for {
-		h, ok := p.held.pop(p.durable)
+		h, ok := p.out.held.pop(p.out.durable)
 		if !ok {
 			break
 		}
-		if h.op != 0 {
-			p.works = append(p.works, h.work())
-			continue
+		switch {
+		case h.op != 0:
+			p.agenda.add(h.work())
+		case h.copied != nil:
+			p.transfers.copiedDurably(h.copied)
+		default:
+			p.out.letOut(h)
 		}
-		p.letOut(h)
 	}
 	p.doWork(now)
 }
@@ -87,25 +90,23 @@ func (p *Partition) Durable(now Time, batch uint64) {
 // Unreachable says that a node was found dead: nobody needs to wait for it any more.
 func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.beginStep()
-	p.replays = slices.DeleteFunc(p.replays, func(r *replay) bool { return r.target == node })
-	p.transferLost(now, node)
-	if p.Round() && slices.Contains(p.round.waits, node) {
-		p.giveUpRound()
-	}
+	p.hints.peerDown(node)
+	p.transfers.peerDown(now, node)
+	p.conductor.peerDown(node)
 	if p.claim.asking() {
-		p.askPermissions(now) // there may be a link to the node all the same
+		p.claim.askPermissions(now) // there may be a link to the node all the same
 	}
-	p.forEach(work{kind: workDead, node: node}, nil)
+	p.coord.ops.forEach(work{kind: workDead, node: node}, nil)
 	p.doWork(now)
 }
 
-func (p *Partition) nodeDied(now Time, op *operation, node object.NodeID) {
+func (co *coordinator) nodeDied(now Time, op *operation, node object.NodeID) {
 	if op.phase == forwarding {
 		if op.forward.fenced {
 			return
 		}
 		if op.forward.tried[len(op.forward.tried)-1] == node {
-			p.forwardLost(now, op)
+			co.forwarder.forwardLost(now, op)
 		}
 		return
 	}
@@ -113,49 +114,35 @@ func (p *Partition) nodeDied(now Time, op *operation, node object.NodeID) {
 	switch {
 	case i < 0 || i == op.self:
 	case op.phase == gathering:
-		p.readFailed(now, op, i)
+		co.readFailed(now, op, i)
 	case op.replicate.sent != nil && op.replicate.covered>>op.replica(i)&1 == 0:
-		p.missed(now, op, i)
+		co.missed(now, op, i)
 	}
 }
 
 // NextTimer returns when Tick is due, false when nothing waits for the time to pass. A step can change it, and so can a
 // node that comes back: hints wait for it.
 func (p *Partition) NextTimer() (Time, bool) {
-	at := p.timer
-	if slices.ContainsFunc(p.hinted, func(h hinted) bool { return p.host.Alive(h.node) || !p.owns(h.node) }) && (at == 0 || p.nextReplay < at) {
-		at = max(1, p.nextReplay)
+	at := p.agenda.timer
+	if p.hints.deliverable() && (at == 0 || p.hints.nextReplay < at) {
+		at = max(1, p.hints.nextReplay)
 	}
 	return at, at != 0
 }
 
-// wake lets the next tick be at t at the latest. Invariant: timer is not later than anything that is due.
-func (p *Partition) wake(t Time) {
-	t = max(t, 1)
-	if p.timer == 0 || t < p.timer {
-		p.timer = t
-	}
-}
-
 // setTimer finds out anew when something is due.
 func (p *Partition) setTimer() {
-	p.timer = 0
-	for _, e := range p.ops.entries {
+	p.agenda.timer = 0
+	for _, e := range p.coord.ops.table.entries {
 		if e.op != nil {
-			p.wake(e.op.due())
+			p.agenda.wake(e.op.due())
 		}
 	}
-	for _, r := range p.replays {
-		p.wake(r.due)
-	}
-	if p.transfer != nil {
-		p.wakeTransfer()
-	}
-	p.wakeCompares()
-	p.wakeRound()
-	if p.claim.asking() {
-		p.wake(min(p.claim.again, p.claim.until))
-	}
+	p.hints.wake()
+	p.transfers.wake()
+	p.source.wake()
+	p.conductor.wake()
+	p.claim.wake()
 }
 
 // Operations end in groups: thousands that linger for a silent replica must not take a tick each.
@@ -190,25 +177,19 @@ func (op *operation) due() Time {
 // Tick does what the time has come for.
 func (p *Partition) Tick(now Time) {
 	p.beginStep()
-	p.replays = slices.DeleteFunc(p.replays, func(r *replay) bool { return r.due <= now })
-	p.forEach(work{kind: workTick}, func(op *operation) bool { return op.due() <= now })
-	if len(p.hinted) > 0 && p.nextReplay <= now {
-		p.nextReplay = now + replayPause
-		p.works = append(p.works, work{kind: workReplay})
+	p.coord.ops.forEach(work{kind: workTick}, func(op *operation) bool { return op.due() <= now })
+	p.hints.tick(now)
+	p.claim.tick(now)
+	p.transfers.tick(now)
+	if len(p.source.compares) > 0 {
+		p.agenda.add(work{kind: workCompares})
 	}
-	p.tickClaim(now)
-	if p.transfer != nil {
-		p.tickTransfer(now)
-	}
-	if len(p.compares) > 0 {
-		p.works = append(p.works, work{kind: workCompares})
-	}
-	p.tickRound(now)
+	p.conductor.tick(now)
 	p.doWork(now)
 	p.setTimer()
 }
 
-func (p *Partition) tickOperation(now Time, op *operation) {
+func (co *coordinator) tickOperation(now Time, op *operation) {
 	for i := 0; i < len(op.replicate.deposits); {
 		d := op.replicate.deposits[i]
 		if d.due > now {
@@ -217,41 +198,41 @@ func (p *Partition) tickOperation(now Time, op *operation) {
 		}
 		// The fallback did not take it in time: the hint stays here.
 		op.replicate.deposits = slices.Delete(op.replicate.deposits, i, i+1)
-		p.keepHints(op, d.replica)
+		co.keepHints(op, d.replica)
 	}
-	if op.replicate.expired || op.ends() <= now && !p.waitsForBusy(now, op) {
-		p.expire(now, op)
+	if op.replicate.expired || op.ends() <= now && !co.ops.waitsForBusy(now, op) {
+		co.expire(now, op)
 		return
 	}
 	if op.gather.speculateAt != 0 && op.gather.speculateAt <= now {
-		p.speculate(now, op)
+		co.speculate(now, op)
 	}
 	if op.reissue.waits && op.reissue.at <= now {
 		op.reissue.waits = false
-		p.reissue(now, op)
+		co.reissue(now, op)
 		return
 	}
-	p.finishLingering(op)
+	co.ops.finishLingering(op)
 }
 
 // expire ends an operation at its deadline: the client is told that nobody knows, and replicas that have not acked get a
 // hint.
-func (p *Partition) expire(now Time, op *operation) {
+func (co *coordinator) expire(now Time, op *operation) {
 	if op.forward.fenced || op.phase == claiming {
 		r := op.req
-		p.forgetForwarded(op)
-		p.unavailable(r)
+		co.ops.detach(op)
+		co.unavailable(r)
 		return
 	}
 	if op.req != nil {
-		p.stats.Timeouts++
-		p.answer(op.req, op.timeoutError(), 0)
+		co.stats.Timeouts++
+		co.ops.answer(op.req, op.timeoutError(), 0)
 		op.req, op.reissue.waits = nil, false
 		op.reads = object.ReadSet{}
-		p.endReissue(op)
+		co.ops.endReissue(op)
 	}
 	if op.replicate.sent == nil || op.replicate.sent.Reason != wire.ReasonClient {
-		p.forget(op)
+		co.ops.end(op)
 		return
 	}
 	op.phase = lingering
@@ -259,11 +240,11 @@ func (p *Partition) expire(now Time, op *operation) {
 		op.replicate.expired = true
 		for replica := range op.replicas {
 			if replica != op.self && !op.replicate.covered.has(replica) && !op.hasDeposit(replica) {
-				p.handOff(now, op, replica)
+				co.handOff(now, op, replica)
 			}
 		}
 	}
 	if len(op.replicate.deposits) == 0 {
-		p.forget(op)
+		co.ops.end(op)
 	}
 }

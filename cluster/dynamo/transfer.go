@@ -27,8 +27,8 @@ func (r TransferRole) String() string {
 	return [...]string{TransferNone: "none", TransferCopy: "copy", TransferClear: "clear", TransferRepair: "repair", TransferForget: "forget", TransferHeal: "heal"}[r]
 }
 
-// mends reports whether the role is part of a round or of healing, and of no move.
-func (r TransferRole) mends() bool { return r >= TransferRepair }
+// repairs reports whether the role is part of a round or of healing, and of no move.
+func (r TransferRole) repairs() bool { return r >= TransferRepair }
 
 // TransferStatus is how far a node is with what it takes over or hands over of a partition.
 type TransferStatus struct {
@@ -50,6 +50,22 @@ type TransferStatus struct {
 	// LeavesLeft is how many leaves of the hash tree, of those that differ, are still to be gone through in the exchange under way.
 	LeavesLeft int
 }
+
+// transfers runs the one transfer that a partition can have at a time: a copy, a hand-over, a repair, a purge or the recovery of lost rows.
+type transfers struct {
+	*env
+	ops   *operations
+	round aborter // that this node conducts
+
+	active *transfer // nil: there is nothing to do
+	copied copyOf    // the latest copy that a round has asked for and that is complete and durable
+}
+
+// aborter ends a round that a transfer cannot complete. It reports whether there was one.
+type aborter interface{ abort() bool }
+
+// exchanging reports whether rows are being compared with a peer.
+func (tr *transfers) exchanging() bool { return tr.active != nil && tr.active.x != nil }
 
 // transfer is what this node takes over of the partition, or hands over.
 type transfer struct {
@@ -80,53 +96,44 @@ type mover interface {
 	// waits reports whether no page may be asked for until what is under way was answered.
 	waits(*exchange) bool
 	// page asks for the next page of a piece.
-	page(*Partition, Time, *transfer, piece)
+	page(*transfers, Time, *transfer, piece)
 	// took takes the answer to what page asked.
-	took(*Partition, Time, *transfer, *ask, *wire.Fetched)
+	took(*transfers, Time, *transfer, *ask, *wire.Fetched)
 }
 
-// beginTransfer finds out what this node has to do in the ring of now. live says that the node has been running since before
+// plan finds out what this node has to do in the ring of now. live says that the node has been running since before
 // it: then it knows that it has not begun to copy.
-func (p *Partition) beginTransfer(live bool) {
-	p.transfer = nil
-	p.compares = nil
+func (tr *transfers) plan(live bool) {
+	tr.active = nil
 	switch {
-	case slices.Contains(p.ring.Copiers(p.number), ring.NodeID(p.opts.ID)):
-		p.transfer = &transfer{role: TransferCopy, begun: !live, does: copying{}}
-	case p.self < 0:
+	case slices.Contains(tr.place.ring.Copiers(tr.place.number), ring.NodeID(tr.opts.ID)):
+		tr.active = &transfer{role: TransferCopy, begun: !live, does: copying{}}
+	case tr.place.self < 0:
 		// Where that cannot be found out it comes to light as it is done.
-		if some, err := p.storesSome(); some || err != nil {
-			p.transfer = &transfer{role: TransferClear, does: &clearing{}}
+		if some, err := tr.storesSome(); some || err != nil {
+			tr.active = &transfer{role: TransferClear, does: &clearing{}}
 		}
 	}
-	p.beginHeal()
-}
-
-// storesSome reports whether this node stores any row of the partition.
-func (p *Partition) storesSome() (some bool, err error) {
-	lo, hi := p.bounds()
-	err = p.host.Scan(lo, hi, func([]byte, []byte) bool {
-		some = true
-		return false
-	})
-	return some, err
+	tr.beginHeal()
 }
 
 // awaitsCopy reports whether this node is on the new list only and has not begun to copy.
-func (p *Partition) awaitsCopy() bool {
-	t := p.transfer
-	return t != nil && t.role == TransferCopy && !t.begun && !p.leads()
+func (tr *transfers) awaitsCopy() bool {
+	t := tr.active
+	return t != nil && t.role == TransferCopy && !t.begun && !tr.place.leads()
 }
 
 // Transfer returns what there is to be moved. A driver asks after NewPartition and SwitchRing, and around each Move.
-func (p *Partition) Transfer() TransferStatus {
-	t := p.transfer
+func (p *Partition) Transfer() TransferStatus { return p.transfers.status() }
+
+func (tr *transfers) status() TransferStatus {
+	t := tr.active
 	if t == nil {
 		return TransferStatus{}
 	}
-	s := TransferStatus{Role: t.role, Done: t.done, Rows: t.rows, Bytes: t.bytes, Busy: t.settles || t.unsynced || t.paused != 0, Unsynced: t.unsynced, Left: p.misses()}
+	s := TransferStatus{Role: t.role, Done: t.done, Rows: t.rows, Bytes: t.bytes, Busy: t.settles || t.unsynced || t.paused != 0, Unsynced: t.unsynced, Left: tr.lost.any()}
 	if t.role == TransferCopy {
-		s.Sources, s.Needed = len(t.sources), p.sourcesNeeded()
+		s.Sources, s.Needed = len(t.sources), tr.sourcesNeeded()
 	}
 	if x := t.x; x != nil {
 		s.LeavesLeft = len(x.leaves)
@@ -138,13 +145,15 @@ func (p *Partition) Transfer() TransferStatus {
 }
 
 // Mends reports whether this node has something to copy or to remove because of a round: Move does it.
-func (p *Partition) Mends() bool { return p.transfer != nil && p.transfer.role.mends() }
+func (p *Partition) Mends() bool {
+	return p.transfers.active != nil && p.transfers.active.role.repairs()
+}
 
 // sourcesNeeded returns of how many others a copy is made at least.
-func (p *Partition) sourcesNeeded() int {
-	list := p.ring.PreferenceList(p.number)
+func (tr *transfers) sourcesNeeded() int {
+	list := tr.place.ring.PreferenceList(tr.place.number)
 	n := len(list)/2 + 1
-	if slices.Contains(list, ring.NodeID(p.opts.ID)) {
+	if slices.Contains(list, ring.NodeID(tr.opts.ID)) {
 		n--
 	}
 	return n
@@ -154,59 +163,63 @@ func (p *Partition) sourcesNeeded() int {
 // question is sent. It does nothing when there is nothing to do.
 func (p *Partition) Move(now Time) {
 	p.beginStep()
-	t := p.transfer
+	p.transfers.move(now)
+}
+
+func (tr *transfers) move(now Time) {
+	t := tr.active
 	if t == nil || t.done || t.settles || t.unsynced || t.paused != 0 {
 		return
 	}
 	switch {
 	case t.role == TransferForget:
-		p.forgetSome(t)
-	case p.mergeNext(now, t):
+		tr.purgeSome(t)
+	case tr.mergeNext(now, t):
 	case t.deletes:
-		p.deleteSome(now, t)
+		tr.deleteSome(now, t)
 	case t.x != nil:
-		if p.goOn(now, t) {
-			p.exchanged(now, t)
+		if tr.advance(now, t) {
+			tr.exchanged(now, t)
 		}
 	case t.role == TransferCopy:
-		if p.copyFromNext(now, t); t.done {
-			p.regain()
+		if tr.copyFromNext(now, t); t.done {
+			tr.regain()
 		}
 	case t.role == TransferHeal:
-		p.healFromNext(now, t)
-	case t.role == TransferRepair && p.host.Alive(t.copies.from):
+		tr.healFromNext(now, t)
+	case t.role == TransferRepair && tr.host.Alive(t.copies.from):
 		t.begin(t.copies.from)
 	case t.role == TransferRepair:
-		p.pauseMove(now, t)
+		tr.pause(now, t)
 	default:
-		p.clearWithNext(now, t)
+		tr.clearWithNext(now, t)
 	}
 }
 
 // exchanged is for the end of an exchange: all that differed was gone through.
-func (p *Partition) exchanged(now Time, t *transfer) {
+func (tr *transfers) exchanged(now Time, t *transfer) {
 	if t.role == TransferClear {
-		p.offered(now, t)
+		tr.offered(now, t)
 		return
 	}
 	t.settles = true
-	if p.applied > p.durable {
-		p.hold(p.applied, held{copied: t})
+	if tr.out.applied > tr.out.durable {
+		tr.out.hold(tr.out.applied, held{copied: t})
 		return
 	}
-	p.copiedDurably(t)
+	tr.copiedDurably(t)
 }
 
 // begin begins an exchange with a peer.
 func (t *transfer) begin(peer object.NodeID) { t.x = &exchange{peer: peer} }
 
 // choose returns which of the candidates to turn to next: the first that is alive, but rather not the one that failed last.
-func (p *Partition) choose(t *transfer, candidates []ring.NodeID, fit func(object.NodeID) bool) (object.NodeID, bool) {
+func (tr *transfers) choose(t *transfer, candidates []ring.NodeID, fit func(object.NodeID) bool) (object.NodeID, bool) {
 	var again object.NodeID
 	for _, c := range candidates {
 		id := object.NodeID(c)
 		switch {
-		case id == p.opts.ID || !fit(id) || !p.host.Alive(id):
+		case id == tr.opts.ID || !fit(id) || !tr.host.Alive(id):
 		case id == t.last:
 			again = id
 		default:
@@ -216,24 +229,24 @@ func (p *Partition) choose(t *transfer, candidates []ring.NodeID, fit func(objec
 	return again, again != 0
 }
 
-// transferLost is for a peer that was found dead.
-func (p *Partition) transferLost(now Time, node object.NodeID) {
-	if t := p.transfer; t != nil && t.x != nil && t.x.peer == node && !t.settles {
-		p.giveUp(now, t)
+// peerDown is for a peer that was found dead.
+func (tr *transfers) peerDown(now Time, node object.NodeID) {
+	if t := tr.active; t != nil && t.x != nil && t.x.peer == node && !t.settles {
+		tr.giveUp(now, t)
 	}
 }
 
-// moveRefused is for a batch of a transfer that the store refused: there will be room again, or not.
-func (p *Partition) moveRefused() {
-	m := p.undo.move
+// refused is for a batch of a transfer that the store refused: there will be room again, or not.
+func (tr *transfers) refused() {
+	m := tr.out.undo.move
 	t := m.t
 	t.rows, t.bytes = t.rows-m.rows, t.bytes-m.bytes
-	p.stats.MovedIn, p.stats.MovedBytesIn = p.stats.MovedIn-m.in, p.stats.MovedBytesIn-m.inBytes
+	tr.stats.MovedIn, tr.stats.MovedBytesIn = tr.stats.MovedIn-m.in, tr.stats.MovedBytesIn-m.inBytes
 	if t.x != nil {
-		p.giveUp(m.now, t)
+		tr.giveUp(m.now, t)
 		return
 	}
-	p.pauseMove(m.now, t)
+	tr.pause(m.now, t)
 }
 
 // moved is what a step of a transfer counted, to be taken back if its batch is refused.
@@ -242,4 +255,9 @@ type moved struct {
 	now         Time
 	rows, bytes uint64
 	in, inBytes uint64
+}
+
+// moving reports whether the partition has or will have other owners, or rows that are not these owners', or lacks some that this node has lost.
+func (tr *transfers) moving() bool {
+	return len(tr.place.ring.Moving(tr.place.number)) > 0 || tr.lost.any() || tr.active != nil && !tr.active.role.repairs()
 }

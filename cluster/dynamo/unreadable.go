@@ -9,29 +9,29 @@ import (
 // An owner whose own rows are damaged lets another owner run the operation: nothing was stored, and a quorum of the others can answer.
 
 // refuseHere answers with an error of an operation of which nothing was stored, unless another owner may run it.
-func (p *Partition) refuseHere(now Time, r *Request, err error) {
-	if !p.passesOn(r, err) {
-		p.refuse(r, err)
+func (fw *forwarder) refuseHere(now Time, r *Request, err error) {
+	if !fw.passesOn(r, err) {
+		fw.ops.refuse(r, err)
 		return
 	}
-	p.stats.Passed++
-	op := p.newOperation(r)
+	fw.stats.Passed++
+	op := fw.ops.create(r)
 	op.phase, op.self = forwarding, -1
-	op.forward.tried = append(op.forward.tried, p.opts.ID)
-	p.list(op)
-	if !p.tryNext(now, op) {
-		p.forgetForwarded(op)
-		p.refuse(r, err)
+	op.forward.tried = append(op.forward.tried, fw.opts.ID)
+	fw.ops.list(op)
+	if !fw.tryNext(now, op) {
+		fw.ops.detach(op)
+		fw.ops.refuse(r, err)
 	}
 }
 
 // passesOn reports whether an error is about this node's rows only, and another owner can be asked.
-func (p *Partition) passesOn(r *Request, err error) bool {
+func (fw *forwarder) passesOn(r *Request, err error) bool {
 	if _, ok := r.Op.(ForwardedOp); !ok || r.from.node != 0 || !errors.Is(err, object.ErrCorrupt) {
 		return false
 	}
-	for i, id := range p.ids[:p.lead] {
-		if i != p.self && p.host.Alive(id) {
+	for i, id := range fw.place.ids[:fw.place.lead] {
+		if i != fw.place.self && fw.host.Alive(id) {
 			return true
 		}
 	}
@@ -40,26 +40,31 @@ func (p *Partition) passesOn(r *Request, err error) bool {
 
 // tryNext lets an owner run a forwarded operation that none of those could that were asked before; false when there is no other. Owners may send an
 // operation to and fro that do not agree on the primary: so there is a bound.
-func (p *Partition) tryNext(now Time, op *operation) bool {
+func (fw *forwarder) tryNext(now Time, op *operation) bool {
 	r := op.req
-	if r.passes++; r.passes > 2*len(p.ids) {
+	if r.passes++; r.passes > 2*len(fw.place.ids) {
 		return false
 	}
-	if p.leads() && !op.wasAsked(p.opts.ID) {
-		p.forgetForwarded(op)
-		reads := r.Op.Reads()
-		if r.Write {
-			p.runPrimary(now, r, &reads)
-		} else {
-			p.runRead(now, r, &reads, fromData)
-		}
+	if fw.place.leads() && !op.wasAsked(fw.opts.ID) {
+		fw.ops.detach(op)
+		fw.runner.runAsOwner(now, r)
 		return true
 	}
-	for i, id := range p.ids[:p.lead] {
-		if i != p.self && p.host.Alive(id) && !op.wasAsked(id) {
-			p.forwardTo(now, op, id)
+	for i, id := range fw.place.ids[:fw.place.lead] {
+		if i != fw.place.self && fw.host.Alive(id) && !op.wasAsked(id) {
+			fw.forwardTo(now, op, id)
 			return true
 		}
 	}
 	return false
+}
+
+// runAsOwner implements runner.
+func (co *coordinator) runAsOwner(now Time, r *Request) {
+	reads := r.Op.Reads()
+	if r.Write {
+		co.runPrimary(now, r, &reads)
+	} else {
+		co.runRead(now, r, &reads, fromData)
+	}
 }

@@ -2,6 +2,15 @@ package dynamo
 
 import "github.com/rondokv/rondo/engine/object"
 
+// agenda is what a partition has to do later: in further steps for the same input, and at the next tick.
+type agenda struct {
+	timer    Time   // when Tick is due, or earlier; 0: never
+	works    []work // what the last input brought for several operations
+	workDone int    // how many of works are done
+}
+
+func (ag *agenda) add(w work) { ag.works = append(ag.works, w) }
+
 // A step stores one batch, and the rows of that batch are not in the Host's store until the driver has put them there. So no
 // two operations may read and write rows in one step: the second would not see what the first put. What one input brings
 // for several operations is done one after the other, each in a step of its own.
@@ -42,62 +51,60 @@ func (p *Partition) More(now Time) {
 // doWork does what there is to do until something of it makes a batch.
 func (p *Partition) doWork(now Time) {
 	p.doWorks(now)
-	if p.answerDeferred() {
+	if p.claim.answerDeferred() {
 		p.doWorks(now)
 	}
-	p.ready.More = len(p.works) > 0
+	p.out.ready.More = len(p.agenda.works) > 0
 }
 
 // doWorks is doWork without what the end of it lets others do.
 func (p *Partition) doWorks(now Time) {
-	for int(p.workDone) < len(p.works) && !p.step.batch {
-		w := p.works[p.workDone]
-		p.workDone++
-		p.undo.op, p.current.alone = nil, nil // of what was done before in this step, which made no batch
+	for p.agenda.workDone < len(p.agenda.works) && !p.out.step.batch {
+		w := p.agenda.works[p.agenda.workDone]
+		p.agenda.workDone++
+		p.out.undo.op, p.out.current.alone = nil, nil // of what was done before in this step, which made no batch
 		switch w.kind {
 		case workOwnRows:
-			p.ownRowsDurable(now, w)
+			p.coord.ownRowsDurable(now, w)
 		case workReplay:
-			p.replayHints(now)
+			p.hints.replay(now)
 		case workUnasked:
-			p.cannotAsk(w.node)
+			p.claim.cannotAsk(w.node)
 		case workCompares:
-			p.tickCompares(now)
+			p.source.tick(now)
 		default:
-			if op := p.find(w.op); op != nil {
-				p.workOn(now, op, w)
+			if op := p.coord.ops.find(w.op); op != nil {
+				p.coord.workOn(now, op, w)
 			}
 		}
 	}
-	if int(p.workDone) == len(p.works) {
-		p.works, p.workDone = p.works[:0], 0
-		if cap(p.works) > maxIdleWork {
-			p.works = nil
+	if p.agenda.workDone == len(p.agenda.works) {
+		p.agenda.works, p.agenda.workDone = p.agenda.works[:0], 0
+		if cap(p.agenda.works) > maxIdleWork {
+			p.agenda.works = nil
 		}
 	}
 }
 
-func (p *Partition) workOn(now Time, op *operation, w work) {
+func (co *coordinator) workOn(now Time, op *operation, w work) {
 	switch w.kind {
 	case workDead:
-		p.nodeDied(now, op, w.node)
+		co.nodeDied(now, op, w.node)
 	case workSwitch:
-		p.switchOperation(now, op)
+		co.switchOperation(now, op)
 	case workClaim:
-		p.claim.decided = true
-		p.beginAgain(now, op)
-		p.claim.decided = false
+		co.claim.decided = true
+		co.beginAgain(now, op)
+		co.claim.decided = false
 	default:
-		p.tickOperation(now, op)
+		co.tickOperation(now, op)
 	}
 }
 
-// forEach adds work for every operation under way that wanted names; nil names all.
-func (p *Partition) forEach(w work, wanted func(*operation) bool) {
-	for _, e := range p.ops.entries {
-		if e.op != nil && (wanted == nil || wanted(e.op)) {
-			w.op = e.id
-			p.works = append(p.works, w)
-		}
+// wake lets the next tick be at t at the latest. Invariant: timer is not later than anything that is due.
+func (ag *agenda) wake(t Time) {
+	t = max(t, 1)
+	if ag.timer == 0 || t < ag.timer {
+		ag.timer = t
 	}
 }

@@ -35,6 +35,7 @@ type stepMemory struct {
 	states []object.KeyState // rows on the wire
 	refs   []object.KeyRef   // their keys
 	free   []*operation      // for reuse
+	shared bool              // it is a Workspace's. There are few of those, so they may keep more
 }
 
 // maxFree is how many operations a partition keeps for reuse. A Workspace keeps as many as 64 pipelines have under way.
@@ -43,17 +44,28 @@ const (
 	maxWorkspaceFree = 1024
 )
 
-// borrows reports whether the partition works in a Workspace. There are few of them, so they may keep more.
-func (p *Partition) borrows() bool { return p.stepMemory != &p.own }
+// needMemory lets the next step run in the partition's own memory, unless it has borrowed a Workspace.
+func (p *Partition) needMemory() {
+	if p.stepMemory != nil {
+		return
+	}
+	if p.own == nil {
+		p.own = new(stepMemory)
+	}
+	p.useMemory(p.own)
+}
+
+// useMemory lets the next steps run in m.
+func (en *env) useMemory(m *stepMemory) { en.stepMemory, en.out.ready = m, &m.ready }
 
 // wantsFree reports whether another operation is kept for reuse.
-func (p *Partition) wantsFree() bool {
-	return len(p.free) < maxFree || p.borrows() && len(p.free) < maxWorkspaceFree
+func (ot *operations) wantsFree() bool {
+	return len(ot.free) < maxFree || ot.shared && len(ot.free) < maxWorkspaceFree
 }
 
 // releaseRows lets go of the rows that a step has seen, and of large buffers.
 func (p *Partition) releaseRows() {
-	if p.borrows() {
+	if p.shared {
 		p.bufs.Trim(maxWorkspaceScratch)
 	} else {
 		p.bufs.Trim(maxIdleScratch)
@@ -93,12 +105,15 @@ func (r *Request) TakeBuffer() (b []byte) {
 // Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
 func (p *Partition) Borrow(w *Workspace, r *Request) {
 	p.Release()
-	p.stepMemory = &w.steps
+	w.steps.shared = true
+	p.useMemory(&w.steps)
 	if r == nil || !p.alone || !p.single {
 		return
 	}
+	prefetch.At(&p.coord, prefetch.Line)
+	prefetch.Of(&p.tombstones[0])
 	if r.Write {
-		prefetch.At(&p.healing, 2*prefetch.Line) // the fields that only writes touch
+		prefetch.At(&p.out.tree, 2*prefetch.Line) // the fields that only writes touch
 	}
 	r.requestMemory = &w.memory
 }
@@ -106,7 +121,7 @@ func (p *Partition) Borrow(w *Workspace, r *Request) {
 // Return frees w for other partitions. The rows that r has read stay with it until its Reset, since the reply may point into them.
 func (p *Partition) Return(w *Workspace, r *Request) {
 	p.Release()
-	p.stepMemory = &p.own
+	p.stepMemory, p.out.ready = nil, nil
 	if r == nil || r.requestMemory != &w.memory {
 		return
 	}

@@ -12,16 +12,21 @@ import (
 // the dead keys of a cache are purged while rounds are held up. Move does the work.
 func (p *Partition) BeginPurge() {
 	p.beginStep()
-	if p.transfer != nil || p.self < 0 {
+	if p.transfers.active != nil || p.place.self < 0 {
 		return
 	}
 	late := p.windowAt(p.host.Now().Millis() - 2*int64(p.opts.Limits.CacheGrace/Millisecond))
 	switch {
 	case p.alone && p.leftover != 0:
-		p.transfer = &transfer{role: TransferForget, flushes: &flushes{p.leftover, p.tombstones}}
-	case !p.alone && p.opts.Lifetime != nil && p.forgotten() < late:
-		p.transfer = &transfer{role: TransferForget}
+		p.transfers.beginPurge(&flushes{p.leftover, p.tombstones})
+	case !p.alone && p.opts.Lifetime != nil && p.purged() < late:
+		p.transfers.beginPurge(nil)
 	}
+}
+
+// beginPurge starts to remove dead rows, in place of any other transfer. only is nil for all databases.
+func (tr *transfers) beginPurge(only *flushes) {
+	tr.active = &transfer{role: TransferForget, flushes: only}
 }
 
 // flushes are the flushed databases to which a purge is limited, with their tombstones at its beginning.
@@ -43,17 +48,17 @@ func (f *flushes) skip(k *object.RowKey) []byte {
 	return object.AppendSlotKey(nil, uint16(k.Slot)+1)
 }
 
-// forgetSome purges the next rows: keys of which nothing is alive, and the tombstones of elements.
-func (p *Partition) forgetSome(t *transfer) {
-	lo, hi := p.bounds()
+// purgeSome purges the next rows: keys of which nothing is alive, and the tombstones of elements.
+func (tr *transfers) purgeSome(t *transfer) {
+	lo, hi := tr.place.bounds()
 	if t.next != nil {
 		lo = t.next
 	}
 	rows, size := 0, 0
-	t.next, p.step.purge = nil, true
-	s := sweep{leftovers: leftovers{p: p}}
+	t.next, tr.out.step.purge = nil, true
+	s := sweep{leftovers: leftovers{env: tr.env}}
 	var bad error
-	err := p.host.Scan(lo, hi, func(key, row []byte) bool {
+	err := tr.host.Scan(lo, hi, func(key, row []byte) bool {
 		key = bytes.Clone(key)
 		if rows == stepRows || size >= stepBytes {
 			t.next = key
@@ -68,36 +73,36 @@ func (p *Partition) forgetSome(t *transfer) {
 		if t.next = t.flushes.skip(&k); t.next != nil {
 			return false
 		}
-		bad = s.forget(key, &k, row)
+		bad = s.purge(key, &k, row)
 		return bad == nil
 	})
 	if err == nil {
 		err = bad
 	}
 	if err != nil {
-		p.unmerge()
-		p.event(Event{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
-		p.transfer = nil // the next purge tries again
+		tr.rollBack()
+		tr.out.event(Event{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
+		tr.active = nil // the next purge tries again
 		return
 	}
 	if t.next != nil {
 		return
 	}
-	if p.transfer = nil; t.flushes == nil {
+	if tr.active = nil; t.flushes == nil {
 		return
 	}
 	for db := range t.flushes.dbs.All() {
-		if p.tombstones[db] == t.flushes.tombstones[db] { // else it was flushed again meanwhile
-			p.putPurged(db, p.tombstones[db])
+		if tr.tombstones[db] == t.flushes.tombstones[db] { // else it was flushed again meanwhile
+			tr.putPurged(db, tr.tombstones[db])
 		}
 	}
 }
 
 // putPurged stores the tombstone of a database that has no rows left which the tombstone covers.
-func (p *Partition) putPurged(db uint8, tombstone object.Stamp) {
+func (en *env) putPurged(db uint8, tombstone object.Stamp) {
 	row := object.DatabaseRow{Tombstone: tombstone}
-	p.SetDatabaseRow(db, row)
-	p.put(p.appendDatabaseKey(nil, db), row.AppendRow(nil))
+	en.SetDatabaseRow(db, row)
+	en.out.put(en.appendDatabaseKey(nil, db), row.AppendRow(nil))
 }
 
 // sweep is a walk over rows that removes what may go.
@@ -106,69 +111,69 @@ type sweep struct {
 	dropped []byte // the key whose elements all go in this batch
 }
 
-func (s *sweep) forget(key []byte, k *object.RowKey, row []byte) error {
+func (s *sweep) purge(key []byte, k *object.RowKey, row []byte) error {
 	if len(k.Sub) == 0 {
-		return s.forgetKey(key, k, row)
+		return s.purgeKey(key, k, row)
 	}
-	p, owner := s.p, key[:len(key)-len(k.Sub)]
-	if bytes.Equal(owner, s.dropped) || p.alone { // a standalone node removes dead elements when it writes their key
+	en, owner := s.env, key[:len(key)-len(k.Sub)]
+	if bytes.Equal(owner, s.dropped) || en.alone { // a standalone node removes dead elements when it writes their key
 		return nil
 	}
-	if err := s.pass(owner, p.tombstones[k.Ref.DB]); err != nil {
+	if err := s.pass(owner, en.tombstones[k.Ref.DB]); err != nil {
 		return err
 	}
 	var e object.ElementRow
 	if err := e.DecodeRow(row); err != nil {
 		return err
 	}
-	if e.Forgotten(s.clear, p.forgottenOf(k.Ref.Name)) {
-		p.put(key, nil)
-		p.stats.Forgotten++
+	if e.Forgotten(s.clear, en.purgedOf(k.Ref.Name)) {
+		en.out.put(key, nil)
+		en.stats.Forgotten++
 	}
 	return nil
 }
 
-// forgetKey removes what may go of a key row, and of packed elements.
-func (s *sweep) forgetKey(key []byte, at *object.RowKey, row []byte) error {
-	p := s.p
-	k := object.KeyState{Database: p.tombstones[at.Ref.DB], Secret: &p.opts.Secret}
+// purgeKey removes what may go of a key row, and of packed elements.
+func (s *sweep) purgeKey(key []byte, at *object.RowKey, row []byte) error {
+	en := s.env
+	k := object.KeyState{Database: en.tombstones[at.Ref.DB], Secret: &en.opts.Secret}
 	if err := k.Row.DecodeRow(row); err != nil {
 		return err
 	}
 	s.key, s.clear = append(s.key[:0], key...), object.MaxOf(k.Database, k.Row.Tombstone)
-	p.tellWindows(&k, at.Ref.Name)
+	en.tellWindows(&k, at.Ref.Name)
 	k.Look(0) // no expiry has passed: that is for operations to decide
 	before, changed := rows.PresenceOf(&k), false
 	if k.Row.HasElements {
 		var err error
-		if changed, err = s.forgetElements(key, at, &k); err != nil {
+		if changed, err = s.purgeElements(key, at, &k); err != nil {
 			return err
 		}
 	}
-	if p.alone {
-		k.Forgotten = p.host.Now() // no other replica can bring anything back
+	if en.alone {
+		k.Forgotten = en.host.Now() // no other replica can bring anything back
 	}
 	left := k.Row.Left(k.Database, k.Forgotten)
 	switch {
 	case left.IsZero() && !k.Row.HasElements:
-		p.put(key, nil)
+		en.out.put(key, nil)
 	case changed:
-		p.put(key, k.Row.AppendRow(nil))
+		en.out.put(key, k.Row.AppendRow(nil))
 	default:
 		return nil
 	}
 	if after := rows.PresenceOf(&k); after != before {
-		p.ready.Counts = append(p.ready.Counts, rows.Count{Slot: at.Slot, DB: at.Ref.DB, Key: key, Before: before, After: after})
+		en.out.ready.Counts = append(en.out.ready.Counts, rows.Count{Slot: at.Slot, DB: at.Ref.DB, Key: key, Before: before, After: after})
 	}
-	p.stats.Forgotten++
+	en.stats.Forgotten++
 	return nil
 }
 
-// forgetElements removes what may go of a key's elements as far as its row tells. It reports whether the row has changed.
-func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState) (changed bool, err error) {
-	p := s.p
-	stored := p.store.Key(k, at.Slot, at.Ref)
-	if k.Uncounted() || k.Row.Packed == nil && k.Row.Dead == nil && !p.alone { // from before the node told tombstones apart
+// purgeElements removes what may go of a key's elements as far as its row tells. It reports whether the row has changed.
+func (s *sweep) purgeElements(key []byte, at *object.RowKey, k *object.KeyState) (changed bool, err error) {
+	en := s.env
+	stored := en.store.Key(k, at.Slot, at.Ref)
+	if k.Uncounted() || k.Row.Packed == nil && k.Row.Dead == nil && !en.alone { // from before the node told tombstones apart
 		err := stored.Recount()
 		if err == nil {
 			err = stored.Reindex()
@@ -186,7 +191,7 @@ func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState
 		}
 		k.ForgetElements()
 		return true, nil
-	case p.alone:
+	case en.alone:
 		return changed, nil
 	case k.Row.Packed != nil:
 		k.Elements, k.AllElements = k.Row.Packed.AppendElements(nil), true
@@ -194,8 +199,8 @@ func (s *sweep) forgetElements(key []byte, at *object.RowKey, k *object.KeyState
 			return changed, nil
 		}
 		var room []byte
-		return k.Pack(max(p.opts.Limits.PackBytes, len(k.Row.Packed)), &room), nil
+		return k.Pack(max(en.opts.Limits.PackBytes, len(k.Row.Packed)), &room), nil
 	}
-	_, less := p.around(k.Forgotten)
+	_, less := en.around(k.Forgotten)
 	return k.DropWindows(less) || changed, nil
 }

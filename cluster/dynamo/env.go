@@ -1,0 +1,114 @@
+package dynamo
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// env is what every role of a partition works with: the node, the partition's owners, its local rows and the step's output. It knows no role.
+type env struct {
+	// An operation on a standalone node touches the fields up to the beginning of out: see TestPartitionLines.
+	host        Host
+	opts        *Options
+	*stepMemory // the partition's own, or that of a Workspace; nil after Return
+	store       rows.Store
+	single      bool         // this node is the only replica
+	alone       bool         // the ring has no other member: nobody else holds rows or hints of the partition
+	leftover    object.DBSet // the other field of the rows of the databases
+	out         output
+
+	place     placement
+	agenda    agenda
+	stats     *Stats
+	mark      mark
+	lost      lostRows
+	outOfSync outOfSync
+	underWay  *table // the operations of this node, for rowHost.Contended
+	// The rows of the databases, as stored. They are kept by field, since a DatabaseRow is a third larger than its Stamp.
+	tombstones [object.DBCount]object.Stamp
+}
+
+// setRing puts the partition into an epoch. r must have as many slots a partition as every ring before.
+func (en *env) setRing(r *ring.Ring) {
+	en.place.set(r, en.opts.ID)
+	en.place.since = max(en.place.since, en.mark.epoch)
+	en.alone = len(r.Members()) == 1
+	en.single = en.place.self == 0 && len(en.place.ids) == 1
+}
+
+// isPrimary reports whether this node is the first live one of the list in its own view.
+func (en *env) isPrimary() bool {
+	return en.place.leads() && !slices.ContainsFunc(en.place.ids[:en.place.self], en.host.Alive)
+}
+
+func (en *env) busyUntil(id object.NodeID) Time {
+	if en.opts.BusyUntil == nil {
+		return 0
+	}
+	return en.opts.BusyUntil(id)
+}
+
+// localDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
+func (en *env) localDC(r *Request) string {
+	if r == nil || r.from.node == 0 || en.opts.DC == "" {
+		return en.opts.DC
+	}
+	return en.place.ring.DC(ring.NodeID(r.from.node))
+}
+
+// remember lets the clock not fall behind what it says now: others are told of this time, and this node counts as one that
+// knows it, also when its wall clock is set back.
+func (en *env) remember() error {
+	if err := en.host.Observe(en.host.Now()); err != nil {
+		return ErrClockCeiling
+	}
+	return nil
+}
+
+// SetDatabaseRow takes over the row of a database that the driver has stored itself.
+func (en *env) SetDatabaseRow(db uint8, row object.DatabaseRow) {
+	en.tombstones[db] = row.Tombstone
+	en.leftover &^= object.DBSetOf(db)
+	if row.Leftover {
+		en.leftover |= object.DBSetOf(db)
+	}
+}
+
+func (en *env) conflict(lost bool, ref object.KeyRef) {
+	if lost {
+		en.stats.Conflicts++
+		en.out.event(Event{Kind: EventConflict, Ref: ref})
+	}
+}
+
+func (en *env) unable(from object.NodeID, m wire.Message, ref object.KeyRef, err error) {
+	en.stats.Refused++
+	if !en.lost.any() { // else it is known
+		en.out.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
+	}
+	en.out.reject(from, m, wire.StatusUnable)
+}
+
+// rollBack discards the batch of this step, and reloads the state that the batch had changed in memory.
+func (en *env) rollBack() {
+	if !en.out.dropBatch() {
+		return
+	}
+	if err := en.load(); err != nil {
+		en.out.event(Event{Kind: EventCorrupt, Err: err})
+	}
+}
+
+// storesSome reports whether this node stores any row of the partition.
+func (en *env) storesSome() (some bool, err error) {
+	lo, hi := en.place.bounds()
+	err = en.host.Scan(lo, hi, func([]byte, []byte) bool {
+		some = true
+		return false
+	})
+	return some, err
+}

@@ -1,0 +1,192 @@
+package dynamo
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/prefetch"
+)
+
+// operations holds the operations that are under way at this node, from their creation through their answer to their end. It also
+// moves their deadlines (deadline.go).
+type operations struct {
+	*env
+	table table
+	blind []*operation // the blind writes that may still be stamped again
+}
+
+// overloaded reports whether too many clients wait, or too many operations linger for replicas that are silent.
+func (ot *operations) overloaded() bool {
+	if n := ot.table.len(); n == 0 || n < ot.opts.Limits.InFlight {
+		return false
+	}
+	waiting := 0
+	for _, e := range ot.table.entries {
+		if e.op != nil && e.op.req != nil {
+			waiting++
+		}
+	}
+	return waiting >= ot.opts.Limits.InFlight || ot.table.len() >= maxLingering*ot.opts.Limits.InFlight
+}
+
+// maxLingering is how many operations there may be, answered ones among them, for each that may wait.
+const maxLingering = 8
+
+// refuse answers with an error of an operation of which nothing was stored.
+func (ot *operations) refuse(r *Request, err error) {
+	var unavailable *quorum.UnavailableError
+	if errors.As(err, &unavailable) {
+		ot.stats.Unavailable++
+	}
+	ot.answer(r, err, 0)
+}
+
+// answer finishes a request: with err, or with the reply that it holds once batch is durable.
+func (ot *operations) answer(r *Request, err error, batch uint64) {
+	r.Err = err
+	switch {
+	case ot.out.current.req == r:
+		r.Finished, r.Seq = true, batch
+	case r.from.node != 0:
+		ot.out.release(batch, held{message: ot.forwardReply(r)})
+	default:
+		ot.out.release(batch, held{request: r})
+	}
+}
+
+// drained reports whether this node has no write under way that needs the claim.
+func (ot *operations) drained() bool {
+	return !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
+		op := e.op
+		return op != nil && op.req != nil && (op.phase == gathering || op.phase == awaiting) && ot.place.exclusive(op.req)
+	})
+}
+
+// detach ends an operation without answering its request.
+func (ot *operations) detach(op *operation) {
+	op.req = nil
+	ot.end(op)
+}
+
+// endedUpTo reports whether all operations up to an id have ended. Those that another node runs hold no rows here.
+func (ot *operations) endedUpTo(id uint64) bool {
+	return !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
+		return e.op != nil && e.id <= id && e.op.phase != forwarding && e.op.phase != claiming
+	})
+}
+
+// create returns an operation with an id, not yet listed.
+func (ot *operations) create(r *Request) *operation {
+	var op *operation
+	if n := len(ot.free); n > 0 {
+		op = ot.free[n-1]
+		ot.free = ot.free[:n-1]
+	} else {
+		op = new(operation)
+		op.nodes, op.ids, op.gather.digests = op.room.nodes[:0], op.room.ids[:0], op.room.digests[:0]
+	}
+	op.id, op.req, op.write, op.slot, op.deadline = ot.out.nextID(), r, r.Write, r.Slot, r.Deadline
+	op.replicas, op.self, op.busyWait = len(ot.place.replicas), ot.place.self, r.busyWait
+	op.nodes = append(op.nodes[:0], ot.place.replicas...)
+	op.ids = append(op.ids[:0], ot.place.ids...)
+	return op
+}
+
+// list makes the operation findable. It is listed last: ids ascend.
+func (ot *operations) list(op *operation) {
+	if !op.listed {
+		op.listed = true
+		ot.table.add(op)
+		ot.agenda.wake(op.due())
+	}
+}
+
+func (ot *operations) find(id uint64) *operation {
+	op := ot.table.find(id)
+	if op != nil {
+		prefetch.Of(op) // the step waits for its lines at once, and not for one after the other
+	}
+	return op
+}
+
+// end ends an operation.
+func (ot *operations) end(op *operation) {
+	if op.listed {
+		ot.table.remove(op.id)
+		ot.endReissue(op)
+	}
+	ot.recycle(op)
+}
+
+func (ot *operations) recycle(op *operation) {
+	if !ot.wantsFree() {
+		return
+	}
+	// All phases become zero; slices that are worth it keep their room.
+	*op = operation{
+		nodes: op.nodes[:0], ids: op.ids[:0], standIn: op.standIn[:0],
+		gather:    op.gather.emptied(),
+		replicate: replicate{deposits: op.replicate.deposits[:0]},
+		forward:   forward{tried: op.forward.tried[:0]},
+	}
+	ot.free = append(ot.free, op)
+}
+
+// endReissue is for an operation that will not be stamped again.
+func (ot *operations) endReissue(op *operation) {
+	if i := slices.Index(ot.blind, op); i >= 0 {
+		ot.blind = slices.Delete(ot.blind, i, i+1)
+	}
+}
+
+// timeout answers that nobody knows whether the operation takes effect, before its deadline: nothing can make it succeed any
+// more.
+func (ot *operations) timeout(op *operation) {
+	ot.stats.Timeouts++
+	ot.stats.Lost++
+	ot.answer(op.req, op.timeoutError(), 0)
+}
+
+// linger keeps an answered operation for what comes late, as long as that is of use.
+func (ot *operations) linger(op *operation) {
+	op.req, op.reissue.waits = nil, false
+	op.reads = object.ReadSet{} // the request's
+	ot.endReissue(op)
+	if !op.listed {
+		ot.recycle(op)
+		return
+	}
+	op.phase = lingering
+	ot.finishLingering(op)
+}
+
+// finishLingering lets an answered operation go once nothing is missing.
+func (ot *operations) finishLingering(op *operation) {
+	if op.phase != lingering {
+		return
+	}
+	switch {
+	case op.replicate.sent == nil:
+		if op.gather.asked&^op.gather.answered != 0 {
+			return
+		}
+	case op.replicate.sent.Reason == wire.ReasonClient:
+		if op.replicate.covered != 1<<op.replicas-1 || len(op.replicate.deposits) > 0 {
+			return
+		}
+	}
+	ot.end(op)
+}
+
+// forEach adds work for every operation under way that wanted names; nil names all.
+func (ot *operations) forEach(w work, wanted func(*operation) bool) {
+	for _, e := range ot.table.entries {
+		if e.op != nil && (wanted == nil || wanted(e.op)) {
+			w.op = e.id
+			ot.agenda.add(w)
+		}
+	}
+}

@@ -1,0 +1,180 @@
+package dynamo
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// output collects what the roles produce in a step: the batch, messages, answers and events. It holds back whatever must not leave the node
+// before a batch is durable.
+type output struct {
+	current current
+	step    step
+	applied uint64 // the number of the latest batch
+	ready   *Ready // in the stepMemory
+
+	opts *Options
+	tree *hashTree // in which writes mark their leaves; nil until rows are first compared
+	undo undo
+
+	durable uint64 // batches up to this number are durable
+	held    queue  // what waits for later batches
+	lastID  uint64 // of operations and other requests to peers
+	host    Host   // for the clock in headers
+	place   *placement
+	stats   *Stats
+}
+
+// nextID returns a new id for an operation or another request to a peer. Ids ascend.
+func (o *output) nextID() uint64 {
+	o.lastID++
+	return o.lastID
+}
+
+// release lets h out once batch is durable: at once, or when Durable says so.
+func (o *output) release(batch uint64, h held) {
+	if batch > o.durable {
+		o.hold(batch, h)
+		return
+	}
+	o.letOut(h)
+}
+
+// hold keeps h back until batch is durable.
+func (o *output) hold(batch uint64, h held) {
+	h.batch = batch
+	o.step.some = true
+	o.held.push(h)
+}
+
+func (o *output) letOut(h held) {
+	if m := h.message.Message; m != nil {
+		if t := WorkOf(m).Time(); t > 0 { // all that is held is a reply
+			o.sendDelay(h.message.To, m.Head(), t)
+		}
+		o.send(h.message.To, m)
+	}
+	if h.request != nil {
+		h.request.Finished = true
+		o.step.some = true
+		o.ready.Done = append(o.ready.Done, h.request)
+	}
+}
+
+// sendDelay notifies a node that the reply to its request will take t longer. The notice is short, so it overtakes a long reply.
+func (o *output) sendDelay(to object.NodeID, request *wire.Header, t Time) {
+	m := &wire.Notice{Header: o.reply(request), What: NoticeDelay}
+	m.ID = 0
+	m.Body = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, request.ID), uint32(min(t/Millisecond, math.MaxUint32)))
+	o.send(to, m)
+}
+
+// stored notes that an operation's changes are among the writes of the step.
+func (o *output) stored(op Op) {
+	if s, ok := op.(Storer); ok {
+		o.ready.Stored = append(o.ready.Stored, s)
+	}
+}
+
+// step is how far the present step is.
+type step struct {
+	open  bool // Ready was not called yet
+	kept  bool // Release was not called yet
+	batch bool // it makes a batch
+	some  bool // it asks for something, or holds something back
+	purge bool // see Ready.Purge
+}
+
+// current is the request that this step executes.
+type current struct {
+	req   *Request // that Begin was called with; nil in any other step
+	alone *Request // that runs without an operation, as all do on a ring of one; it may be a peer's
+}
+
+// undo is what else the present step has done, so that Refused can take it back.
+type undo struct {
+	messages int // how many there were before the batch
+	op       *operation
+	move     *moved // by a transfer
+	reply    *wire.WriteReply
+	replyTo  object.NodeID
+}
+
+// outdated reports whether a refusal says that this node is behind: it will be told of the newer ring, and what is under way goes
+// on then.
+func (o *output) outdated(from object.NodeID, h *wire.Header, s wire.Status) bool {
+	if s != wire.StatusEpoch || ring.Epoch(h.Epoch) <= o.place.ring.Epoch() {
+		return false
+	}
+	o.event(Event{Kind: EventNewer, Peer: from, Epoch: ring.Epoch(h.Epoch)})
+	return true
+}
+
+// reject answers a request that is not looked at. A reply that is not looked at counts as none.
+func (o *output) reject(from object.NodeID, m wire.Message, s wire.Status) {
+	if wire.IsRequest(m) {
+		o.send(from, wire.Refusal(m, o.reply(m.Head()), s))
+	}
+}
+
+func (o *output) header(id uint64, budget uint32) wire.Header {
+	return wire.Header{
+		Partition: uint16(o.place.number), Epoch: uint64(o.place.ring.Epoch()), HLC: o.host.Now(), ID: id, Asker: o.opts.Inc, Budget: budget,
+	}
+}
+
+// reply returns the header of the answer to a request.
+func (o *output) reply(to *wire.Header) wire.Header {
+	h := o.header(to.ID, 0)
+	h.Asker = to.Asker
+	return h
+}
+
+func (o *output) send(to object.NodeID, m wire.Message) {
+	o.step.some = true
+	o.ready.Messages = append(o.ready.Messages, Envelope{To: to, Message: m})
+}
+
+// sendDurable sends m once all that this node has stored is durable: what it says of rows must outlive a crash.
+func (o *output) sendDurable(to object.NodeID, m wire.Message) {
+	o.release(o.applied, held{message: Envelope{To: to, Message: m}})
+}
+
+func (o *output) event(e Event) {
+	if e.Kind == EventCorrupt {
+		o.stats.Corrupt++
+	}
+	o.step.some = true
+	o.ready.Events = append(o.ready.Events, e)
+}
+
+// put adds a write to the step's batch. key and row are the batch's for good.
+func (o *output) put(key, row []byte) {
+	if !o.step.batch {
+		o.step.batch, o.undo.messages = true, len(o.ready.Messages)
+		o.applied++
+		o.ready.Batch = o.applied
+	}
+	o.step.some = true
+	o.tree.touch(key)
+	o.opts.Elements.Put(key, row)
+	o.ready.Writes = append(rows.RoomForOne(o.ready.Writes), object.Write{Key: key, Row: row})
+}
+
+// dropBatch discards the batch of this step and all that waits for it. It reports whether there was a batch.
+func (o *output) dropBatch() bool {
+	if !o.step.batch {
+		return false
+	}
+	o.step.batch = false
+	o.held.dropFrom(o.applied)
+	o.applied--
+	r := o.ready
+	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch = r.Writes[:0], r.Counts[:0], r.Clears[:0], r.Hints[:0], 0
+	return true
+}

@@ -1,0 +1,107 @@
+package dynamo
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// participant does this node's part in the rounds of a partition, whichever node conducts them.
+type participant struct {
+	*env
+	ops       *operations
+	hints     *hintStore
+	transfers *transfers
+
+	round *joinedRound // the latest; nil: none
+}
+
+// joinedRound is a participant's state in one round. It is in memory only: a node that has restarted has no part in a round that began before.
+type joinedRound struct {
+	by        object.NodeID
+	round     uint64
+	question  uint64
+	before    uint64 // operations up to this id had begun when the question came
+	fromStart bool   // this node has participated since the first stage
+	batch     uint64 // the batch that stores the mark
+}
+
+// storing reports whether the round's mark is not durable yet.
+func (pt *participant) storing() bool { return pt.round != nil && pt.round.batch > pt.out.durable }
+
+// receive answers a question of a round once it is done.
+func (pt *participant) receive(now Time, from object.NodeID, m *wire.Ask) {
+	verdict := byte(roundRefused)
+	q, ok := parseQuestion(m.Body)
+	if ok && ring.Epoch(m.Epoch) == pt.place.ring.Epoch() {
+		verdict = pt.perform(now, from, m.ID&(roundIDs-1), &q)
+	}
+	if verdict == 0 {
+		return
+	}
+	body := []byte{verdict}
+	if verdict == roundDone && q.stage == stageAgree && pt.opts.Checkpoints != nil {
+		body = append(body, 1)
+	}
+	pt.out.sendDurable(from, &wire.Answer{Header: pt.out.reply(&m.Header), Body: body})
+}
+
+// perform does what a stage asks for, and returns the verdict; 0 while it is not done.
+func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *question) byte {
+	if pt.transfers.moving() {
+		return roundRefused
+	}
+	g := pt.round
+	if g == nil || g.by != from || g.round != q.round {
+		if q.stage != stageSettle && q.stage != stageSpread {
+			return roundRefused
+		}
+		g = &joinedRound{by: from, round: q.round, fromStart: q.stage == stageSettle}
+		pt.round, pt.outOfSync.sinceJoined = g, nil
+	}
+	if g.question != number {
+		g.question, g.before = number, pt.out.lastID
+	}
+	done := false
+	switch q.stage {
+	case stageSettle, stageSettleAgain:
+		done = pt.ops.endedUpTo(g.before)
+	case stageDeliver, stageDeliverAgain:
+		pt.mark.floor = max(pt.mark.floor, q.floor) // in memory: a later stage stores it
+		done = len(pt.hints.targets) == 0
+	case stageSpread:
+		done = pt.place.self >= 0 && pt.transfers.copiedFrom(now, from, number)
+	case stageAgree:
+		if !g.fromStart {
+			return roundRefused
+		}
+		if m := (mark{agreed: q.mark, used: pt.mark.used, before: pt.mark.before, floor: q.floor, epoch: pt.place.ring.Epoch()}); m != pt.mark {
+			pt.putMark(m)
+			pt.place.since = max(pt.place.since, m.epoch)
+			pt.outOfSync.nodes, g.batch = slices.Clone(pt.outOfSync.sinceJoined), pt.out.applied
+			pt.out.hold(pt.out.applied, held{}) // so that the driver tells when it is durable
+		}
+		done = pt.opts.passCheckpoint(q, pt.place.ring.Epoch())
+	case stagePurge:
+		if pt.mark.agreed != q.mark {
+			return roundRefused
+		}
+		if !pt.opts.passCheckpoint(q, pt.place.ring.Epoch()) {
+			return 0
+		}
+		if pt.mark.used != q.mark {
+			m := pt.mark
+			m.used, m.before = q.mark, m.used
+			pt.putMark(m)
+			pt.out.tree.touchMortal()
+			pt.transfers.beginPurge(nil)
+		}
+		done = true
+	}
+	if done {
+		return roundDone
+	}
+	return 0
+}
