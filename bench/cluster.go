@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // MeasureCluster starts a Rondo cluster and what it is compared with, loads each over all its slots, and prints what an
@@ -129,7 +131,7 @@ type clusterLoad struct {
 	cells  []ClusterCellReport
 
 	seen   bool // a turn has ended
-	last   cpuTimes
+	last   proc.CPUTimes
 	idle   time.Duration // CPU between turns
 	writes int64         // SETs in turns
 	voided int           // turns that were had again
@@ -276,7 +278,7 @@ func (l *clusterLoad) turn(ctx context.Context, cell ClusterCell) (Sample, error
 		return Sample{}, err
 	}
 	if l.seen {
-		l.idle += before.sub(l.last).total
+		l.idle += before.Sub(l.last).Total
 	}
 	client, err := l.connect(ctx, cell)
 	if err != nil {
@@ -305,16 +307,16 @@ func (l *clusterLoad) sample(run func() (Sample, error)) (Sample, error) {
 	if err = errors.Join(err, cerr); err != nil {
 		return Sample{}, err
 	}
-	begin, own := time.Now(), ownCPU()
+	begin, own := time.Now(), proc.OwnCPU()
 	s, err := run()
 	if err != nil {
 		return s, err
 	}
 	after, err := l.system.cpu()
-	span, used, client := time.Since(begin).Seconds(), after.sub(before), ownCPU()-own
+	span, used, client := time.Since(begin).Seconds(), after.Sub(before), proc.OwnCPU()-own
 	callsAfter, cerr := l.system.calls()
-	s.CPUPerOp, s.SystemPerOp = perOp(used.total, s.Operations), perOp(used.system, s.Operations)
+	s.CPUPerOp, s.SystemPerOp = perOp(used.Total, s.Operations), perOp(used.System, s.Operations)
 	s.CallsPerOp = float64(callsAfter-calls) / float64(max(s.Operations, 1))
-	s.ServerBusy, s.ClientBusy = used.total.Seconds()/span, client.Seconds()/span
+	s.ServerBusy, s.ClientBusy = used.Total.Seconds()/span, client.Seconds()/span
 	return s, errors.Join(err, cerr)
 }

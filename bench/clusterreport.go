@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // ClusterReport is the outcome of MeasureCluster.
@@ -70,7 +72,7 @@ what was taken elsewhere, and the aims, compare by their ratio to Redis there be
 
 func newClusterReport(o ClusterOptions, loads []*clusterLoad) ClusterReport {
 	r := ClusterReport{
-		Machine: machine(),
+		Machine: proc.Machine(),
 		Setup: fmt.Sprintf("%d nodes, %d copies; %d connections over all slots, %d-byte values, %d keys; %d rounds of %s a cell; %s client",
 			o.Nodes, min(o.Nodes, 3), o.Clients, o.ValueSize, o.Keys, o.Rounds, o.Duration, o.Driver),
 	}

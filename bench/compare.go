@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"slices"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // seed makes every server see the same requests.
@@ -69,7 +71,7 @@ func writeJSON(path string, r any) error {
 func compare(ctx context.Context, o *CompareOptions, work string) (r CompareReport, err error) {
 	r = newCompareReport(*o)
 	if o.ClientCore >= 0 {
-		restore, err := pinSelf(o.ClientCore, 1)
+		restore, err := proc.PinSelf(o.ClientCore, 1)
 		if err != nil {
 			return r, err
 		}

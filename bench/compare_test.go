@@ -202,10 +202,3 @@ func TestCompareByRequests(t *testing.T) {
 		t.Errorf("%d operations in a turn, want 4004", got)
 	}
 }
-
-func TestFreePorts(t *testing.T) {
-	port, err := freePorts()
-	if err != nil || port < 1024 || port+derived[len(derived)-1] > 65_535 {
-		t.Errorf("port %d, %v", port, err)
-	}
-}

@@ -42,7 +42,7 @@ func (s *side) profileCell(ctx context.Context, cell Cell) (ProfileReport, error
 	if err := s.resume(ctx, cell); err != nil {
 		return p, err
 	}
-	m, err := startMeter(s.proc.pid())
+	m, err := startMeter(s.proc.PID())
 	if err != nil {
 		return p, err
 	}

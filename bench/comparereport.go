@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // CompareReport is the outcome of Compare. Servers[0] is the reference.
@@ -70,7 +72,7 @@ type Sample struct {
 }
 
 func newCompareReport(o CompareOptions) CompareReport {
-	r := CompareReport{Machine: machine(), Setup: setup(o), Servers: make([]ServerReport, len(o.Servers)), Against: o.Against}
+	r := CompareReport{Machine: proc.Machine(), Setup: setup(o), Servers: make([]ServerReport, len(o.Servers)), Against: o.Against}
 	for i, s := range o.Servers {
 		r.Servers[i].Name = s.Name
 		for _, c := range o.Cells {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 const (
@@ -59,14 +61,14 @@ func (h *host) end() error {
 // settle waits until the server is quiet and returns the CPU time of the work
 // that it had put off.
 func (h *host) settle(ctx context.Context) (time.Duration, error) {
-	later, err := settle(ctx, h.proc.pid(), quietLimit)
+	later, err := settle(ctx, h.proc.PID(), quietLimit)
 	return later, errors.Join(err, h.proc.failure())
 }
 
 func settle(ctx context.Context, pid int, limit time.Duration) (time.Duration, error) {
 	tick := time.NewTicker(quietProbe)
 	defer tick.Stop()
-	first, err := processCPU(pid)
+	first, err := proc.CPU(pid)
 	if err != nil {
 		return 0, err
 	}
@@ -79,18 +81,18 @@ func settle(ctx context.Context, pid int, limit time.Duration) (time.Duration, e
 			return 0, ctx.Err()
 		}
 		now := time.Now()
-		cpu, err := processCPU(pid)
+		cpu, err := proc.CPU(pid)
 		if err != nil {
 			return 0, err
 		}
-		if cpu.sub(last).total.Seconds() < quietShare*now.Sub(at).Seconds() {
+		if cpu.Sub(last).Total.Seconds() < quietShare*now.Sub(at).Seconds() {
 			quiet++
 		} else {
 			quiet = 0
 		}
 		last, at = cpu, now
 	}
-	return last.sub(first).total, nil
+	return last.Sub(first).Total, nil
 }
 
 // fileName makes a server's name fit for a directory.

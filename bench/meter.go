@@ -1,32 +1,36 @@
 package bench
 
-import "time"
+import (
+	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
+)
 
 // meter takes the CPU time of server and client over a stretch.
 type meter struct {
 	pid    int
 	begin  time.Time
-	server cpuTimes
+	server proc.CPUTimes
 	client time.Duration
 }
 
 func startMeter(pid int) (*meter, error) {
-	cpu, err := processCPU(pid)
-	return &meter{pid: pid, begin: time.Now(), server: cpu, client: ownCPU()}, err
+	cpu, err := proc.CPU(pid)
+	return &meter{pid: pid, begin: time.Now(), server: cpu, client: proc.OwnCPU()}, err
 }
 
 // read sets the CPU figures of s. REQUIRES: s.Operations is set.
 func (m *meter) read(s *Sample) error {
-	now, err := processCPU(m.pid)
+	now, err := proc.CPU(m.pid)
 	if err != nil {
 		return err
 	}
 	span := time.Since(m.begin).Seconds()
-	used := now.sub(m.server)
-	s.CPUPerOp = perOp(used.total, s.Operations)
-	s.SystemPerOp = perOp(used.system, s.Operations)
-	s.ServerBusy = used.total.Seconds() / span
-	s.ClientBusy = (ownCPU() - m.client).Seconds() / span
+	used := now.Sub(m.server)
+	s.CPUPerOp = perOp(used.Total, s.Operations)
+	s.SystemPerOp = perOp(used.System, s.Operations)
+	s.ServerBusy = used.Total.Seconds() / span
+	s.ClientBusy = (proc.OwnCPU() - m.client).Seconds() / span
 	return nil
 }
 

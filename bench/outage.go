@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // OutageOptions describe a run in which a node dies. Zero fields take the defaults of DefaultOutageOptions.
@@ -141,7 +143,7 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 // returned is nil when a node has died and serves again: the curves would show something else otherwise.
 func (s *system) returned(node int) error {
 	n := s.nodes[node]
-	if _, err := processCPU(n.pid); err == nil {
+	if _, err := proc.CPU(n.pid); err == nil {
 		return fmt.Errorf("node %d was not killed", node+1)
 	}
 	if _, err := (&process{addr: n.addr}).ask("PING"); err != nil {

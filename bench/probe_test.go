@@ -8,7 +8,7 @@ import (
 func TestProbeSetsItsEntries(t *testing.T) {
 	compareOptions(t) // skips where there is no raw client
 	server, p := startRedis(t), NewProbe()
-	b := Burst{Addr: server.addr, PID: server.pid(), Cell: Cell{Set, 16}, First: 10, Keys: 30}
+	b := Burst{Addr: server.addr, PID: server.PID(), Cell: Cell{Set, 16}, First: 10, Keys: 30}
 	if s, err := p.Run(t.Context(), b); err != nil || s.Operations != 20 {
 		t.Fatalf("%+v, %v", s, err)
 	}

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // Server is a server to compare: a program and its arguments, in which {port}
@@ -60,20 +60,17 @@ const (
 	// startTries bounds new ports after a server that ended at once: another
 	// process may have taken one of its ports in between.
 	startTries = 3
-	// logTail is how much of a server's log an error quotes.
-	logTail = 1 << 10
+	// logLines is how many lines of a server's log an error quotes.
+	logLines = 10
 )
 
-// process is a running server, a child of ours: its pid stays its own until
-// stop has waited for it.
+// process is a running Server.
 type process struct {
+	*proc.Process
 	server  Server
-	cmd     *exec.Cmd
 	addr    string
 	admin   string // of a Rondo node
 	logPath string
-	done    chan struct{} // closed when the process has ended
-	exit    error         // set before done is closed
 }
 
 type startOptions struct {
@@ -95,7 +92,7 @@ func startServer(ctx context.Context, s Server, o startOptions) (*process, error
 		if err == nil {
 			return p, nil
 		}
-		ended := p.ended()
+		ended := p.Exited()
 		errs = append(errs, err, p.stop())
 		if !ended || ctx.Err() != nil {
 			break
@@ -105,7 +102,7 @@ func startServer(ctx context.Context, s Server, o startOptions) (*process, error
 }
 
 func launch(s Server, o startOptions) (*process, error) {
-	port, err := freePorts()
+	port, err := proc.FreePort()
 	if err != nil {
 		return nil, err
 	}
@@ -113,21 +110,14 @@ func launch(s Server, o startOptions) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, err := os.OpenFile(o.logPath, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
-	if err != nil {
-		return nil, fmt.Errorf("server log: %w", err)
-	}
-	defer func() { _ = log.Close() }() // the child has its own descriptor
 	cmd := exec.Command(path, s.args(port, o.dir)...)
 	cmd.Dir = o.dir
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := startPinned(cmd, o.core); err != nil {
+	child, err := proc.StartPinned(cmd, o.core, o.logPath)
+	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", s.Path, err)
 	}
-	p := &process{server: s, cmd: cmd, addr: fmt.Sprintf("127.0.0.1:%d", port), logPath: o.logPath, done: make(chan struct{})}
-	p.admin = fmt.Sprintf("127.0.0.1:%d", port+adminDistance)
-	go func() { p.exit = cmd.Wait(); close(p.done) }()
-	return p, nil
+	at := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+	return &process{Process: child, server: s, addr: at(port), admin: at(port + adminDistance), logPath: o.logPath}, nil
 }
 
 // absolute finds a program as a shell would, for a child with a working
@@ -143,51 +133,38 @@ func absolute(program string) (string, error) {
 	return path, nil
 }
 
-func (p *process) pid() int { return p.cmd.Process.Pid }
-
-func (p *process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// failure is an error that says how the server ended, nil while it runs.
+// failure returns an error that says how the server ended, or nil while it runs.
 func (p *process) failure() error {
-	if !p.ended() {
+	if !p.Exited() {
 		return nil
 	}
-	status := "exit status 0"
-	if p.exit != nil {
-		status = p.exit.Error()
+	return fmt.Errorf("the server ended: %s; its log ends:\n%s", p.Status(), proc.Tail(p.logPath, logLines))
+}
+
+// explain adds the failed action and the server's failure to err, if err is not nil.
+func (p *process) explain(action string, err error) error {
+	if err == nil {
+		return nil
 	}
-	tail, err := os.ReadFile(p.logPath)
-	if err != nil {
-		return fmt.Errorf("the server ended: %s: %w", status, err)
+	return errors.Join(fmt.Errorf("%s %s: %w", action, p.server.Name, err), p.failure())
+}
+
+// stop stops the server. The exit status is ignored: failure reports a server that ended by itself.
+func (p *process) stop() error {
+	if err := p.Stop(stopGrace); errors.Is(err, proc.ErrKilled) {
+		return fmt.Errorf("stop %s: %w", p.server.Name, err)
 	}
-	return fmt.Errorf("the server ended: %s; its log ends:\n%s", status, tail[max(0, len(tail)-logTail):])
+	return nil
 }
 
 // awaitReady polls until the server answers PING.
 func (p *process) awaitReady(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-p.done:
-			return p.failure()
-		case <-ctx.Done():
-			return fmt.Errorf("no answer to PING at %s: %w", p.addr, ctx.Err())
-		case <-tick.C:
-		}
-		if reply, err := p.ask("PING"); err == nil && strings.HasPrefix(reply, "+PONG") {
-			return nil
-		}
-	}
+	return p.explain("no answer to PING from", p.Await(ctx, func() bool {
+		reply, err := p.ask("PING")
+		return err == nil && strings.HasPrefix(reply, "+PONG")
+	}))
 }
 
 // ask sends one inline command and returns the first kilobytes of its reply.
@@ -230,12 +207,12 @@ func (p *process) version() string {
 
 // freeze stops the server's execution until thaw.
 func (p *process) freeze() error {
-	return p.signal("freeze", freezeSignal)
+	return p.explain("freeze", p.Pause())
 }
 
 // thaw lets the server go on, and returns when it answers again.
 func (p *process) thaw() error {
-	if err := p.signal("thaw", thawSignal); err != nil {
+	if err := p.explain("thaw", p.Resume()); err != nil {
 		return err
 	}
 	_, err := p.ask("PING")
@@ -248,63 +225,5 @@ func (p *process) thaw() error {
 	return nil
 }
 
-func (p *process) signal(what string, sig os.Signal) error {
-	if err := p.cmd.Process.Signal(sig); err != nil {
-		return errors.Join(fmt.Errorf("%s %s: %w", what, p.server.Name, err), p.failure())
-	}
-	return nil
-}
-
-// stop ends the server: SIGTERM, then SIGKILL when it does not end in time,
-// which is an error. A server that had ended by itself is none here; failure
-// tells.
-func (p *process) stop() error {
-	if p.ended() {
-		return nil
-	}
-	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	_ = p.cmd.Process.Signal(thawSignal) // a frozen process does not see the first
-	t := time.NewTimer(stopGrace)
-	defer t.Stop()
-	select {
-	case <-p.done:
-		return nil
-	case <-t.C:
-	}
-	p.kill()
-	return fmt.Errorf("%s did not stop within %s of SIGTERM", p.server.Name, stopGrace)
-}
-
-// kill ends the server at once.
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may have ended
-	<-p.done
-}
-
-// derived are the distances of a Rondo node's other ports from its first.
-var derived = [...]int{0, 1000, 10000, 11000, adminDistance}
-
+// adminDistance is the distance of the admin port of a Rondo node from its client port.
 const adminDistance = 12000
-
-// freePorts returns a port that is free now together with those that a Rondo
-// node derives from it.
-func freePorts() (int, error) {
-	const lowest, tries = 10_000, 200
-	highest := 65_535 - derived[len(derived)-1]
-	for range tries {
-		port := lowest + rand.IntN(highest-lowest)
-		free := true
-		for _, d := range derived {
-			l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+d))
-			if err != nil {
-				free = false
-				break
-			}
-			_ = l.Close()
-		}
-		if free {
-			return port, nil
-		}
-	}
-	return 0, fmt.Errorf("no free set of ports in %d tries", tries)
-}

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // driveRedisBenchmark runs one cell with redis-benchmark, pinned like us.
@@ -27,7 +29,7 @@ func (s *side) driveRedisBenchmark(ctx context.Context, cell Cell) (Sample, erro
 	cmd := exec.Command(s.o.RedisBenchmarkPath, "-h", host, "-p", port, "-c", strconv.Itoa(s.o.Clients),
 		"-d", strconv.Itoa(s.o.ValueSize), "-r", strconv.FormatInt(s.o.Keys, 10), "-P", strconv.Itoa(cell.Pipeline),
 		"-n", strconv.FormatInt(n, 10), "-t", test, "--threads", "1", "--csv")
-	m, err := startMeter(s.proc.pid())
+	m, err := startMeter(s.proc.PID())
 	if err != nil {
 		return Sample{}, err
 	}
@@ -49,20 +51,18 @@ func (s *side) driveRedisBenchmark(ctx context.Context, cell Cell) (Sample, erro
 func runPinned(ctx context.Context, cmd *exec.Cmd, core int) ([]byte, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	if err := startPinned(cmd, core); err != nil {
+	p, err := proc.StartPinned(cmd, core, "")
+	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", cmd.Path, err)
 	}
-	done := make(chan error, 1)
-	go func() { done <- cmd.Wait() }()
 	select {
-	case err := <-done:
-		if err != nil {
+	case <-p.Done():
+		if err := p.Wait(); err != nil {
 			return nil, fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Path), err, bytes.TrimSpace(stderr.Bytes()))
 		}
 		return stdout.Bytes(), nil
 	case <-ctx.Done():
-		_ = cmd.Process.Kill()
-		<-done
+		p.Kill()
 		return nil, ctx.Err()
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 const (
@@ -193,7 +195,7 @@ func (s *side) measure(ctx context.Context, cell Cell) (Sample, error) {
 
 // drive runs one round of a cell with the raw client.
 func (s *side) drive(ctx context.Context, cell Cell) (Sample, error) {
-	m, err := startMeter(s.proc.pid())
+	m, err := startMeter(s.proc.PID())
 	if err != nil {
 		return Sample{}, err
 	}
@@ -240,7 +242,7 @@ func (s *side) finish(ctx context.Context, cell *CellReport) error {
 	cell.Latency = summarize(s.hist)
 	cell.LaterPerOp = perOp(later+s.putOff, ops)
 	s.putOff = 0
-	if cell.RSS, err = processRSS(s.proc.pid()); err != nil {
+	if cell.RSS, err = proc.RSS(s.proc.PID()); err != nil {
 		return errors.Join(err, s.proc.failure())
 	}
 	return s.proc.freeze()

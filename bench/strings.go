@@ -110,7 +110,7 @@ func (r *requests) appendOnStrings(dst []byte) []byte {
 // renew replaces the server by one that holds the filled key space and nothing else. Deleting instead would leave tombstones
 // with one kind of server and none with the other.
 func (s *side) renew(ctx context.Context) error {
-	s.proc.kill() // its data is not worth an orderly end
+	s.proc.Kill() // its data is not worth an orderly end
 	if err := s.end(); err != nil {
 		return err
 	}

@@ -12,8 +12,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // system is several server processes that hold the same keys between them: a Rondo cluster, or a Redis primary with its
@@ -47,14 +48,14 @@ func (s *system) end() error {
 }
 
 // cpu is the CPU time of all processes together.
-func (s *system) cpu() (cpuTimes, error) {
-	var sum cpuTimes
+func (s *system) cpu() (proc.CPUTimes, error) {
+	var sum proc.CPUTimes
 	for _, n := range s.nodes {
-		c, err := processCPU(n.pid)
+		c, err := proc.CPU(n.pid)
 		if err != nil {
 			return sum, err
 		}
-		sum.user, sum.system, sum.total = sum.user+c.user, sum.system+c.system, sum.total+c.total
+		sum.User, sum.System, sum.Total = sum.User+c.User, sum.System+c.System, sum.Total+c.Total
 	}
 	return sum, nil
 }
@@ -63,7 +64,7 @@ func (s *system) cpu() (cpuTimes, error) {
 func (s *system) calls() (int64, error) {
 	var sum int64
 	for _, n := range s.nodes {
-		c, err := processCalls(n.pid)
+		c, err := proc.IOCalls(n.pid)
 		if err != nil {
 			return sum, err
 		}
@@ -117,23 +118,24 @@ func startRondo(ctx context.Context, o ClusterOptions, name, program, dir string
 	for _, a := range o.RondoArgs {
 		args = append(args, "--arg="+a)
 	}
-	log, err := os.Create(filepath.Join(dir, "dev.log"))
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = log.Close() }() // the child has its own descriptor
+	log := filepath.Join(dir, "dev.log")
 	cmd := exec.Command(path, args...)
-	cmd.Stderr = log
 	out, err := cmd.StdoutPipe()
 	in, ierr := cmd.StdinPipe()
+	var child *proc.Process
 	if err = errors.Join(err, ierr); err == nil {
-		err = startPinned(cmd, -1)
+		child, err = proc.StartPinned(cmd, -1, log)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", program, err)
 	}
 	s := &system{name: name, levels: true, slotted: true}
-	s.stop = func() error { return endChild(name, cmd) }
+	s.stop = func() error {
+		if err := child.Stop(stopGrace); err != nil {
+			return fmt.Errorf("stop %s: %w", name, err)
+		}
+		return nil
+	}
 	s.revive = func() error { // as Enter does at a terminal
 		_, err := io.WriteString(in, "\n")
 		return err
@@ -152,32 +154,11 @@ func startRondo(ctx context.Context, o ClusterOptions, name, program, dir string
 		err = fmt.Errorf("the cluster is not formed after %s", o.StartTimeout)
 	}
 	if err != nil {
-		tail, _ := os.ReadFile(log.Name()) // the error is worth more than its trimmings
-		return nil, errors.Join(fmt.Errorf("%w; it said: %s", err, tail[max(0, len(tail)-logTail):]), s.end())
+		return nil, errors.Join(fmt.Errorf("%w; it said: %s", err, proc.Tail(log, logLines)), s.end())
 	}
 	s.entry = s.nodes[0].addr
 	s.version = (&process{addr: s.entry}).version()
 	return s, nil
-}
-
-// endChild ends a child that was not waited for: SIGTERM, then SIGKILL.
-func endChild(name string, cmd *exec.Cmd) error {
-	_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended
-	done := make(chan error, 1)
-	go func() { done <- cmd.Wait() }()
-	t := time.NewTimer(stopGrace)
-	defer t.Stop()
-	select {
-	case err := <-done:
-		if err != nil {
-			return fmt.Errorf("stop %s: %w", name, err)
-		}
-		return nil
-	case <-t.C:
-	}
-	_ = cmd.Process.Kill()
-	<-done
-	return fmt.Errorf("%s did not stop within %s of SIGTERM", name, stopGrace)
 }
 
 // startReplicated starts a primary and o.Nodes-1 replicas of it, each with an append-only file that is synced every second.
@@ -213,7 +194,7 @@ func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (_
 			return nil, err
 		}
 		all = append(all, p)
-		s.nodes = append(s.nodes, systemNode{addr: p.addr, pid: p.pid(), dir: data})
+		s.nodes = append(s.nodes, systemNode{addr: p.addr, pid: p.PID(), dir: data})
 	}
 	s.entry, s.version = all[0].addr, all[0].version()
 	return s, awaitReplicas(ctx, all[0], o.Nodes-1, o.StartTimeout)
@@ -223,17 +204,9 @@ func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (_
 func awaitReplicas(ctx context.Context, primary *process, count int, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	err := primary.Await(ctx, func() bool {
 		info, err := primary.ask("INFO replication")
-		if err == nil && strings.Count(info, "state=online") >= count {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return errors.Join(fmt.Errorf("the %d replicas do not follow: %w", count, ctx.Err()), err)
-		case <-tick.C:
-		}
-	}
+		return err == nil && strings.Count(info, "state=online") >= count
+	})
+	return primary.explain(fmt.Sprintf("wait for %d replicas of", count), err)
 }

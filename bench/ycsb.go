@@ -10,6 +10,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
@@ -43,9 +44,9 @@ func MeasureYCSB(ctx context.Context, o YCSBOptions) (YCSBReport, error) {
 }
 
 func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport, err error) {
-	r = YCSBReport{Machine: machine(), Options: o}
+	r = YCSBReport{Machine: proc.Machine(), Options: o}
 	if o.ClientCore >= 0 {
-		restore, err := pinSelf(o.ClientCore, clientThreads)
+		restore, err := proc.PinSelf(o.ClientCore, clientThreads)
 		if err != nil {
 			return r, err
 		}
@@ -185,7 +186,7 @@ func (s *ycsbSide) turn(ctx context.Context, t openTurn, round int, r *YCSBResul
 		return loop(ctx, o, t.newDoer)
 	}
 	run(time.Duration(ycsbWarmUp * float64(t.span)))
-	m, err := startMeter(s.proc.pid())
+	m, err := startMeter(s.proc.PID())
 	if err != nil {
 		return errors.Join(err, s.proc.failure())
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
@@ -61,7 +62,7 @@ const clusterFile = "cluster.json"
 
 // Run runs a cluster until ctx ends.
 func Run(ctx context.Context, o Options) (err error) {
-	runtime.LockOSThread() // see detach
+	runtime.LockOSThread() // see proc.Options.OnParentDeath
 	defer runtime.UnlockOSThread()
 	if o.Dir == "" {
 		if o.Dir, err = os.MkdirTemp("", "rondo-dev-"); err != nil {
@@ -235,7 +236,7 @@ func (c *Cluster) formed(ctx context.Context, s *supervisor) error {
 				return fmt.Errorf("the cluster is not formed: node %d: %w; see %s", i+1, err, c.Nodes[i].Log)
 			case end := <-s.ends:
 				s.running[end.at] = nil
-				return fmt.Errorf("node %d ended: %s", end.at+1, lastLine(c.Nodes[end.at].Log))
+				return fmt.Errorf("node %d ended: %s", end.at+1, proc.Tail(c.Nodes[end.at].Log, 1))
 			case <-t.C:
 			}
 		}

@@ -13,7 +13,8 @@ func Rondo() Rules {
 			"conf":          {},
 			"resp":          {},
 			"engine/object": {},
-			"bench":         {"bench/ycsb", "bench/zipf"},
+			"bench":         {"bench/proc", "bench/ycsb", "bench/zipf"},
+			"bench/proc":    {},
 			"bench/ycsb":    {"bench/zipf"},
 			"bench/zipf":    {},
 
@@ -89,7 +90,7 @@ func Rondo() Rules {
 				"cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/usage",
 			},
 			"cmd/internal/adminapi":     {"cluster", "cluster/ring", "engine/object", "cmd/internal/advise"},
-			"cmd/internal/dev":          {"conf", "cmd/internal/adminapi", "cmd/internal/node"},
+			"cmd/internal/dev":          {"bench/proc", "conf", "cmd/internal/adminapi", "cmd/internal/node"},
 			"cmd/internal/testcert":     {},
 			"cmd/internal/advise":       {"cluster", "engine/object"},
 			"cmd/internal/backup":       {"cluster/founding", "cluster/member", "engine", "engine/object"},
@@ -101,7 +102,7 @@ func Rondo() Rules {
 			"cmd/internal/testcount":    {},
 			"cmd/internal/sim":          {"cluster/sim"},
 			"cmd/internal/mutants":      {},
-			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "bench", "conf", "engine/...", "cluster", "server", "resp"},
+			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp"},
 		},
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server"},
@@ -121,7 +122,7 @@ func Rondo() Rules {
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
 			"github.com/klauspost/compress":       {"cluster/wire"},
 			"pgregory.net/rapid":                  {"engine/enginetest"},
-			"golang.org/x/sys":                    {"bench", "conf", "engine", "engine/offheap", "engine/sys", "server", "cmd/..."},
+			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/offheap", "engine/sys", "server", "cmd/..."},
 		},
 		Pure: []string{
 			"engine/object", "resp", "server/command", "cluster/dynamo", "cluster/rows",

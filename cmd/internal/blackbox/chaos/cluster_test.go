@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 const (
@@ -67,7 +67,7 @@ func startClusterOf(t *testing.T, size int, flags func(i int) []string) *cluster
 	var ports []int
 	var founders []string
 	for i := range size {
-		port, err := harness.FreePort()
+		port, err := proc.FreePort()
 		if err != nil {
 			t.Fatal(err)
 		}

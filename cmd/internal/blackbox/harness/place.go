@@ -2,9 +2,13 @@ package harness
 
 import (
 	"bytes"
+	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // place is where a server keeps its things during a test.
@@ -31,7 +35,7 @@ func newPlace(t testing.TB, name string) place {
 
 func mustPort(t testing.TB) int {
 	t.Helper()
-	port, err := FreePort()
+	port, err := proc.FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,3 +47,5 @@ func portTaken(log string) bool {
 	text, err := os.ReadFile(log)
 	return err == nil && (bytes.Contains(text, []byte("in use")) || bytes.Contains(text, []byte("bind:")))
 }
+
+func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

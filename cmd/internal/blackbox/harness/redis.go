@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // Redis is a redis-server of this test. It keeps nothing on disk.
@@ -12,7 +14,7 @@ type Redis struct {
 	Log  string
 
 	t       testing.TB
-	running *process
+	running *proc.Process
 }
 
 // StartRedis starts a redis-server with more arguments of its command line,
@@ -45,7 +47,7 @@ func startRedis(t testing.TB, argsFor func(port int) []string, ready func(addr s
 	r := &Redis{t: t, Log: place.log}
 	t.Cleanup(func() {
 		if r.running != nil {
-			r.running.kill()
+			r.running.Kill()
 		}
 	})
 	for attempt := 1; ; attempt++ {
@@ -57,10 +59,10 @@ func startRedis(t testing.TB, argsFor func(port int) []string, ready func(addr s
 		if r.running, err = startProcess(r.Log, nil, argv...); err != nil {
 			t.Fatal(err)
 		}
-		if err = r.running.await("answer to PING", func() bool { return ready(r.Addr) }); err == nil {
+		if err = await(r.running, "answer to PING", func() bool { return ready(r.Addr) }); err == nil {
 			return r
 		}
-		r.running.kill()
+		r.running.Kill()
 		if attempt == 5 || !portTaken(r.Log) {
 			t.Fatalf("redis-server: %v\n%s", err, logTail(r.Log))
 		}
@@ -68,7 +70,7 @@ func startRedis(t testing.TB, argsFor func(port int) []string, ready func(addr s
 }
 
 // PID is the process id of the server.
-func (r *Redis) PID() int { return r.running.cmd.Process.Pid }
+func (r *Redis) PID() int { return r.running.PID() }
 
 // Running says whether the server has not ended.
-func (r *Redis) Running() bool { return !r.running.exited() }
+func (r *Redis) Running() bool { return !r.running.Exited() }

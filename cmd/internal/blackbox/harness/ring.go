@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // Ring is a cluster of nodes that were given one list of founders.
@@ -74,7 +76,7 @@ func (r *Ring) Join(t testing.TB, name string, o Options) *Node {
 // AwaitWhole waits until node n sees every node of the ring alive.
 func (r *Ring) AwaitWhole(t testing.TB, n *Node) {
 	t.Helper()
-	err := n.running.await("view of the whole ring", func() bool {
+	err := await(n.running, "view of the whole ring", func() bool {
 		nodes := ask(n.Clients, "CLUSTER", "NODES")
 		return strings.Count(nodes, "master") == len(r.Nodes) && !strings.Contains(nodes, "fail")
 	})
@@ -89,13 +91,13 @@ func freePorts(t testing.TB, count int) (ports []int) {
 	taken := map[int]bool{}
 	for deadline := time.Now().Add(readyWithin); len(ports) < count; {
 		if time.Now().After(deadline) {
-			t.Fatal(errNoPort)
+			t.Fatal(proc.ErrNoPort)
 		}
 		port := mustPort(t)
-		if slices.ContainsFunc(derivedPorts(), func(d int) bool { return taken[port+d] }) {
+		if slices.ContainsFunc(proc.DerivedPorts(), func(d int) bool { return taken[port+d] }) {
 			continue
 		}
-		for _, d := range derivedPorts() {
+		for _, d := range proc.DerivedPorts() {
 			taken[port+d] = true
 		}
 		ports = append(ports, port)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // Options say how a Rondo node is started. The zero value is a node with the
@@ -32,7 +34,7 @@ type Node struct {
 	t       testing.TB
 	opts    Options
 	port    int
-	running *process
+	running *proc.Process
 }
 
 // StartRondo starts a node and waits until it answers. The node ends with the
@@ -77,7 +79,7 @@ func (n *Node) launch() error {
 		return err
 	}
 	if err := n.await(); err != nil {
-		n.running.kill()
+		n.running.Kill()
 		return err
 	}
 	return nil
@@ -102,7 +104,7 @@ func (n *Node) begin() error {
 
 // await waits until the process answers on both ports.
 func (n *Node) await() error {
-	return n.running.await("answer to PING", func() bool { return answersPing(n.Clients) && answersPing(n.Forward) })
+	return await(n.running, "answer to PING", func() bool { return answersPing(n.Clients) && answersPing(n.Forward) })
 }
 
 // Await waits until a node that was only begun, as Join does, answers on both ports.
@@ -133,37 +135,37 @@ func (n *Node) TryStart() error {
 // Stop asks the node to end (SIGTERM) and fails the test unless it exits 0.
 func (n *Node) Stop() {
 	n.t.Helper()
-	if err := n.running.stop(); err != nil {
+	if err := n.running.Stop(stopWithin); err != nil {
 		n.t.Errorf("rondo server after SIGTERM: %v\n%s", err, logTail(n.Log))
 	}
 }
 
 // Kill ends the node at once (SIGKILL) and waits until it is gone.
-func (n *Node) Kill() { n.running.kill() }
+func (n *Node) Kill() { n.running.Kill() }
 
 // Signal sends a signal to the node, SIGSTOP for instance.
 func (n *Node) Signal(s os.Signal) {
 	n.t.Helper()
-	if err := n.running.cmd.Process.Signal(s); err != nil {
+	if err := n.running.Signal(s); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
 // Exited is closed once the process that runs now has ended.
-func (n *Node) Exited() <-chan struct{} { return n.running.done }
+func (n *Node) Exited() <-chan struct{} { return n.running.Done() }
 
 // Running says whether the node's process has not ended.
-func (n *Node) Running() bool { return n.running != nil && !n.running.exited() }
+func (n *Node) Running() bool { return n.running != nil && !n.running.Exited() }
 
 // PID is the process id of the node, or of its wrapper.
-func (n *Node) PID() int { return n.running.cmd.Process.Pid }
+func (n *Node) PID() int { return n.running.PID() }
 
 // LogTail is the end of what the node wrote.
 func (n *Node) LogTail() string { return logTail(n.Log) }
 
 func (n *Node) end() {
 	if n.Running() {
-		n.running.kill()
+		n.running.Kill()
 	}
 	if n.t.Failed() {
 		n.t.Logf("rondo at %s ended its log with:\n%s", n.Clients, logTail(n.Log))

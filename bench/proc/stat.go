@@ -1,4 +1,4 @@
-package bench
+package proc
 
 import (
 	"bytes"
@@ -12,40 +12,41 @@ import (
 // on every Linux platform that Go runs on.
 const clockTick = 10 * time.Millisecond
 
-// cpuTimes is the CPU time of a process.
-type cpuTimes struct {
-	user, system time.Duration // to 10 ms
-	total        time.Duration // to the nanosecond where the kernel says so
+// CPUTimes is the CPU time of a process.
+type CPUTimes struct {
+	User, System time.Duration // to 10 ms
+	Total        time.Duration // to the nanosecond where the kernel says so
 }
 
-func (c cpuTimes) sub(b cpuTimes) cpuTimes {
-	return cpuTimes{user: c.user - b.user, system: c.system - b.system, total: c.total - b.total}
+// Sub returns c minus b.
+func (c CPUTimes) Sub(b CPUTimes) CPUTimes {
+	return CPUTimes{User: c.User - b.User, System: c.System - b.System, Total: c.Total - b.Total}
 }
 
 // parseStat reads utime and stime, fields 14 and 15, of /proc/PID/stat. The
 // second field is the command's name in parentheses, which may itself hold
 // spaces and parentheses, so fields count from the last ")".
-func parseStat(stat []byte) (cpuTimes, error) {
+func parseStat(stat []byte) (CPUTimes, error) {
 	_, name, ok := bytes.Cut(stat, []byte("("))
 	end := bytes.LastIndexByte(name, ')')
 	if !ok || end < 0 {
-		return cpuTimes{}, fmt.Errorf("bench: no command name in stat %.60q", stat)
+		return CPUTimes{}, fmt.Errorf("bench: no command name in stat %.60q", stat)
 	}
 	const firstField, utime = 3, 14
 	fields := bytes.Fields(name[end+1:])
 	if len(fields) < utime+2-firstField {
-		return cpuTimes{}, fmt.Errorf("bench: %d fields in stat, too few", len(fields)+firstField-1)
+		return CPUTimes{}, fmt.Errorf("bench: %d fields in stat, too few", len(fields)+firstField-1)
 	}
 	var ticks [2]uint64
 	for i := range ticks {
 		n, err := strconv.ParseUint(string(fields[utime-firstField+i]), 10, 63)
 		if err != nil {
-			return cpuTimes{}, fmt.Errorf("bench: CPU time in stat: %w", err)
+			return CPUTimes{}, fmt.Errorf("bench: CPU time in stat: %w", err)
 		}
 		ticks[i] = n
 	}
-	c := cpuTimes{user: time.Duration(ticks[0]) * clockTick, system: time.Duration(ticks[1]) * clockTick}
-	c.total = c.user + c.system
+	c := CPUTimes{User: time.Duration(ticks[0]) * clockTick, System: time.Duration(ticks[1]) * clockTick}
+	c.Total = c.User + c.System
 	return c, nil
 }
 

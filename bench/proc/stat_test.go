@@ -1,4 +1,4 @@
-package bench
+package proc
 
 import (
 	"os"
@@ -15,7 +15,7 @@ func TestParseStat(t *testing.T) {
 			t.Errorf("%q: %v", name, err)
 			continue
 		}
-		if c.user != 12340*time.Millisecond || c.system != 5670*time.Millisecond || c.total != 18010*time.Millisecond {
+		if c.User != 12340*time.Millisecond || c.System != 5670*time.Millisecond || c.Total != 18010*time.Millisecond {
 			t.Errorf("%q: %+v", name, c)
 		}
 	}
@@ -42,25 +42,24 @@ func TestProcessCPUOfSelf(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("reads /proc")
 	}
-	before, err := processCPU(os.Getpid())
+	before, err := CPU(os.Getpid())
 	if err != nil {
 		t.Fatal(err)
 	}
-	own := ownCPU()
-	var sink int64
+	own := OwnCPU()
 	const burn = 50 * time.Millisecond
-	for ownCPU()-own < burn {
-		sink += newPermutation(1000, 1).apply(5)
+	for OwnCPU()-own < burn {
+		runtime.Gosched()
 	}
-	after, err := processCPU(os.Getpid())
+	after, err := CPU(os.Getpid())
 	if err != nil {
 		t.Fatal(err)
 	}
 	// Other tests may burn more at the same time; never less.
-	if used := after.sub(before).total; used < burn-2*clockTick || used > 100*burn {
+	if used := after.Sub(before).Total; used < burn-2*clockTick || used > 100*burn {
 		t.Errorf("burnt %v, measured %v", burn, used)
 	}
-	if rss, err := processRSS(os.Getpid()); err != nil || rss < 1<<20 {
+	if rss, err := RSS(os.Getpid()); err != nil || rss < 1<<20 {
 		t.Errorf("RSS %d, %v", rss, err)
 	}
 }

@@ -1,4 +1,4 @@
-package harness
+package proc
 
 import (
 	"errors"
@@ -15,14 +15,15 @@ const (
 	highestPort = 20700
 )
 
-var errNoPort = errors.New("no port found whose derived ports are free as well")
+// ErrNoPort means that too many ports are in use.
+var ErrNoPort = errors.New("no port found whose derived ports are free as well")
 
-// derivedPorts are the offsets of the ports that a node opens.
-func derivedPorts() []int { return []int{0, 1000, 10000, 11000, 12000} }
+// DerivedPorts are the offsets of the ports that a node opens.
+func DerivedPorts() []int { return []int{0, 1000, 10000, 11000, 12000} }
 
 // FreePort finds a port that is free on loopback together with those derived
-// from it. Another process may take it before it is used: StartRondo and
-// StartRedis try again.
+// from it. Another process may take it before it is used: the caller
+// should then try again.
 func FreePort() (int, error) {
 	for range 200 {
 		port := lowestPort + rand.IntN(highestPort-lowestPort)
@@ -30,12 +31,12 @@ func FreePort() (int, error) {
 			return port, nil
 		}
 	}
-	return 0, errNoPort
+	return 0, ErrNoPort
 }
 
 func allFree(port int) bool {
-	for _, d := range derivedPorts() {
-		l, err := net.Listen("tcp", loopback(port+d))
+	for _, d := range DerivedPorts() {
+		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port+d))
 		if err != nil {
 			return false
 		}
@@ -43,5 +44,3 @@ func allFree(port int) bool {
 	}
 	return true
 }
-
-func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

@@ -1,6 +1,7 @@
-package bench
+package proc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -14,16 +15,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The signals that freeze and thaw a server.
-const (
-	freezeSignal = syscall.SIGSTOP
-	thawSignal   = syscall.SIGCONT
-)
+func attributes(o Options) *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Setpgid: o.OwnGroup, Pdeathsig: cmp.Or(o.OnParentDeath, syscall.SIGKILL)}
+}
 
-// pinSelf moves every thread of this process to one core, where so many at once run
+// Pause suspends the process until Resume.
+func (p *Process) Pause() error { return p.Signal(syscall.SIGSTOP) }
+
+// Resume continues a paused process.
+func (p *Process) Resume() error { return p.Signal(syscall.SIGCONT) }
+
+// PinSelf moves every thread of this process to one core, where so many at once run
 // goroutines, and returns what undoes it. Threads that start later inherit
 // the core from the thread that starts them.
-func pinSelf(core, threads int) (restore func(), err error) {
+func PinSelf(core, threads int) (restore func(), err error) {
 	var before, set unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &before); err != nil {
 		return nil, fmt.Errorf("bench: read affinity: %w", err)
@@ -66,36 +71,34 @@ func pinThreads(set *unix.CPUSet) error {
 	return nil
 }
 
-// startPinned starts cmd on one core, or on any when core is negative. The
+// StartPinned starts cmd on one core, or on any when core is negative. The
 // child inherits the core from the thread that forks it, so it has it before
 // its first instruction, when a Go runtime counts its processors. The child
-// gets its own process group, for a terminal's Ctrl-C to reach only us,
-// and is killed should this process die without stopping it.
-func startPinned(cmd *exec.Cmd, core int) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+// gets its own process group. For log see Options.Log.
+func StartPinned(cmd *exec.Cmd, core int, log string) (*Process, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if core >= 0 {
 		var before, set unix.CPUSet
 		if err := unix.SchedGetaffinity(0, &before); err != nil {
-			return fmt.Errorf("bench: read affinity: %w", err)
+			return nil, fmt.Errorf("bench: read affinity: %w", err)
 		}
 		set.Set(core)
 		if err := unix.SchedSetaffinity(0, &set); err != nil {
-			return fmt.Errorf("bench: pin to core %d: %w", core, err)
+			return nil, fmt.Errorf("bench: pin to core %d: %w", core, err)
 		}
 		defer func() { _ = unix.SchedSetaffinity(0, &before) }()
 	}
-	return cmd.Start()
+	return Start(cmd, Options{Log: log, OwnGroup: true})
 }
 
-// processCPU returns the CPU time that process pid has used, its ended threads
+// CPU returns the CPU time that process pid has used, its ended threads
 // included. The process's CPU clock has nanoseconds; /proc/PID/stat, which
 // alone tells user from system time, has hundredths of a second.
-func processCPU(pid int) (cpuTimes, error) {
+func CPU(pid int) (CPUTimes, error) {
 	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	if err != nil {
-		return cpuTimes{}, fmt.Errorf("bench: CPU time of process %d: %w", pid, err)
+		return CPUTimes{}, fmt.Errorf("bench: CPU time of process %d: %w", pid, err)
 	}
 	c, err := parseStat(stat)
 	if err != nil {
@@ -104,13 +107,13 @@ func processCPU(pid int) (cpuTimes, error) {
 	const schedClock = 2 // CPUCLOCK_SCHED of the kernel's posix-timers
 	var ts unix.Timespec
 	if unix.ClockGettime(int32(^pid<<3|schedClock), &ts) == nil {
-		c.total = time.Duration(ts.Nano())
+		c.Total = time.Duration(ts.Nano())
 	}
 	return c, nil
 }
 
-// processCalls returns how many calls of the kinds of read and write process pid has made.
-func processCalls(pid int) (int64, error) {
+// IOCalls returns how many calls of the kinds of read and write process pid has made.
+func IOCalls(pid int) (int64, error) {
 	io, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/io")
 	if err != nil {
 		return 0, fmt.Errorf("bench: calls of process %d: %w", pid, err)
@@ -118,8 +121,8 @@ func processCalls(pid int) (int64, error) {
 	return parseIO(io)
 }
 
-// processRSS returns the resident memory of process pid in bytes.
-func processRSS(pid int) (int64, error) {
+// RSS returns the resident memory of process pid in bytes.
+func RSS(pid int) (int64, error) {
 	status, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
 	if err != nil {
 		return 0, fmt.Errorf("bench: memory of process %d: %w", pid, err)
@@ -127,8 +130,8 @@ func processRSS(pid int) (int64, error) {
 	return parseRSS(status)
 }
 
-// ownCPU is the CPU time of this process and its ended children.
-func ownCPU() time.Duration {
+// OwnCPU is the CPU time of this process and its ended children.
+func OwnCPU() time.Duration {
 	var sum time.Duration
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
 		var ru syscall.Rusage
@@ -139,8 +142,8 @@ func ownCPU() time.Duration {
 	return sum
 }
 
-// machine describes the host in a few words.
-func machine() string {
+// Machine describes the host in a few words.
+func Machine() string {
 	var u unix.Utsname
 	_ = unix.Uname(&u)
 	model := "unknown CPU"

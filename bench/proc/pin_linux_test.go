@@ -1,4 +1,4 @@
-package bench
+package proc
 
 import (
 	"os/exec"
@@ -18,7 +18,7 @@ func TestPinSelf(t *testing.T) {
 	for !before.IsSet(core) {
 		core++
 	}
-	restore, err := pinSelf(core, 1)
+	restore, err := PinSelf(core, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,10 +44,11 @@ func TestStartPinned(t *testing.T) {
 	var out strings.Builder
 	cmd := exec.Command("sh", "-c", "grep Cpus_allowed_list /proc/self/status")
 	cmd.Stdout = &out
-	if err := startPinned(cmd, core); err != nil {
+	p, err := StartPinned(cmd, core, "")
+	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Wait(); err != nil {
+	if err := p.Wait(); err != nil {
 		t.Fatal(err)
 	}
 	if fields := strings.Fields(out.String()); len(fields) != 2 || fields[1] != string(rune('0'+core)) {

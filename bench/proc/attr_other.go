@@ -1,0 +1,7 @@
+//go:build !unix
+
+package proc
+
+import "syscall"
+
+func attributes(Options) *syscall.SysProcAttr { return nil }
