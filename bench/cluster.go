@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -138,7 +139,7 @@ type clusterLoad struct {
 }
 
 func newClusterLoad(o ClusterOptions, s *system) *clusterLoad {
-	l := &clusterLoad{o: o, system: s, pool: newPool(Options{Seed: 1, ValueMax: o.ValueSize})}
+	l := &clusterLoad{o: o, system: s, pool: load.NewPool(load.Options{Seed: 1, ValueMax: o.ValueSize})}
 	for _, c := range o.cells() {
 		if s.levels || c.Level == o.lastLevel(c.Cell) {
 			l.cells = append(l.cells, ClusterCellReport{ClusterCell: c})

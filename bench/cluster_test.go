@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 func TestKeySlot(t *testing.T) {
@@ -81,7 +83,7 @@ func TestSplitGivesEachKeyToItsNode(t *testing.T) {
 	seen := map[int64]bool{}
 	for at, list := range m.split("k:", keys) {
 		for _, n := range list {
-			if slot := keySlot(appendKey(nil, "k:", n)); m.of[slot] != at || seen[n] {
+			if slot := keySlot(load.AppendKey(nil, "k:", n)); m.of[slot] != at || seen[n] {
 				t.Fatalf("key %d of slot %d at %s, seen before: %t", n, slot, m.addrs[at], seen[n])
 			}
 			seen[n] = true
@@ -90,7 +92,7 @@ func TestSplitGivesEachKeyToItsNode(t *testing.T) {
 	if len(seen) != keys {
 		t.Errorf("%d of %d keys", len(seen), keys)
 	}
-	r := newRequests(Get, CompareOptions{Keys: keys, KeyPrefix: "k:", ValueSize: 1}, newPool(Options{Seed: 1, ValueMax: 1}))
+	r := newRequests(Get, CompareOptions{Keys: keys, KeyPrefix: "k:", ValueSize: 1}, load.NewPool(load.Options{Seed: 1, ValueMax: 1}))
 	r.subset, r.ordered = []int64{7, 42}, true
 	if got := string(r.append(r.append(r.append(nil)))); strings.Count(got, "000007") != 2 || strings.Count(got, "000042") != 1 {
 		t.Errorf("requests of two keys in turn: %q", got)
@@ -212,7 +214,7 @@ func testLoad(o ClusterOptions, name string, cpu ...float64) *clusterLoad {
 	l := newClusterLoad(o, &system{name: name, levels: name != redisName})
 	for i := range l.cells {
 		for _, us := range cpu {
-			l.cells[i].Samples = append(l.cells[i].Samples, Sample{Operations: 100, CPUPerOp: us, Throughput: 1000, Latency: Latency{P50: time.Millisecond}})
+			l.cells[i].Samples = append(l.cells[i].Samples, Sample{Operations: 100, CPUPerOp: us, Throughput: 1000, Latency: load.Latency{P50: time.Millisecond}})
 		}
 	}
 	return l

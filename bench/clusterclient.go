@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // clusterClient loads a system with the requests of one cell. What it returns with errReplies was measured, but is void.
@@ -66,24 +68,24 @@ func (c *rawCluster) run(ctx context.Context, span time.Duration) (Sample, error
 	s := Sample{Operations: res.done, Elapsed: res.elapsed}
 	if res.done > 0 {
 		s.Throughput = float64(res.done) / res.elapsed.Seconds()
-		s.Latency = summarize(res.hist)
+		s.Latency = load.Summarize(res.hist)
 	}
 	return s, res.check()
 }
 
 // goRedisCluster is go-redis, as an application would use it: it splits a pipeline by nodes and waits for all parts.
 type goRedisCluster struct {
-	o Options
-	t *target
+	o load.Options
+	t *load.Target
 }
 
 func (l *clusterLoad) connectGoRedis(ctx context.Context, cell ClusterCell) (clusterClient, error) {
-	o := Options{
+	o := load.Options{
 		Addrs: slices.Clone(l.addrs()), Clients: l.o.Clients, Pipeline: cell.Pipeline,
 		Keys: l.o.Keys, KeyPrefix: l.o.KeyPrefix, ValueMin: l.o.ValueSize, ValueMax: l.o.ValueSize,
 	}
 	if l.slots != nil {
-		o.Topology = Cluster
+		o.Topology = load.Cluster
 	}
 	if l.system.levels {
 		o.Level = cell.Level
@@ -91,22 +93,22 @@ func (l *clusterLoad) connectGoRedis(ctx context.Context, cell ClusterCell) (clu
 	if cell.Command == Get {
 		o.ReadRatio = 1
 	}
-	o = o.withDefaults()
-	t, err := dial(ctx, o)
+	o = o.WithDefaults()
+	t, err := load.Dial(ctx, o)
 	return &goRedisCluster{o, t}, err
 }
 
-func (c *goRedisCluster) close() { _ = c.t.close() } // the measurement is over
+func (c *goRedisCluster) close() { _ = c.t.Close() } // the measurement is over
 
 func (c *goRedisCluster) run(ctx context.Context, span time.Duration) (Sample, error) {
 	c.o.Duration = span
-	r, err := drive(ctx, c.o, c.t)
+	r, err := load.Drive(ctx, c.o, c.t)
 	if err != nil {
 		return Sample{}, err
 	}
 	s := Sample{Operations: r.All.Count, Elapsed: r.Elapsed, Throughput: r.Throughput, Latency: r.All}
 	if n := r.ErrorCount() + r.Misses; n > 0 {
-		return s, fmt.Errorf("%w: errors %s, missing keys %d", errReplies, errorList(r.Errors), r.Misses)
+		return s, fmt.Errorf("%w: errors %s, missing keys %d", errReplies, load.ErrorList(r.Errors), r.Misses)
 	}
 	return s, nil
 }

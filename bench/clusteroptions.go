@@ -1,12 +1,15 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // ClusterCell is one measurement of a cluster: a command at a pipeline depth, at a level.
@@ -82,15 +85,15 @@ func DefaultClusterOptions() ClusterOptions {
 
 func (o ClusterOptions) withDefaults() ClusterOptions {
 	d := DefaultClusterOptions()
-	o.Nodes = orDefault(o.Nodes, d.Nodes)
-	o.Rounds = orDefault(o.Rounds, d.Rounds)
-	o.Clients = orDefault(o.Clients, d.Clients)
-	o.Keys = orDefault(o.Keys, d.Keys)
-	o.KeyPrefix = orDefault(o.KeyPrefix, d.KeyPrefix)
-	o.ValueSize = orDefault(o.ValueSize, d.ValueSize)
-	o.Driver = orDefault(o.Driver, d.Driver)
-	o.Duration = orDefault(o.Duration, d.Duration)
-	o.StartTimeout = orDefault(o.StartTimeout, d.StartTimeout)
+	o.Nodes = cmp.Or(o.Nodes, d.Nodes)
+	o.Rounds = cmp.Or(o.Rounds, d.Rounds)
+	o.Clients = cmp.Or(o.Clients, d.Clients)
+	o.Keys = cmp.Or(o.Keys, d.Keys)
+	o.KeyPrefix = cmp.Or(o.KeyPrefix, d.KeyPrefix)
+	o.ValueSize = cmp.Or(o.ValueSize, d.ValueSize)
+	o.Driver = cmp.Or(o.Driver, d.Driver)
+	o.Duration = cmp.Or(o.Duration, d.Duration)
+	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
 	if len(o.Levels) == 0 {
 		o.Levels = d.Levels
 	}
@@ -131,26 +134,26 @@ func (o ClusterOptions) lastLevel(c Cell) string {
 func (o ClusterOptions) Validate() error {
 	o = o.withDefaults()
 	for _, p := range o.Pipelines {
-		if p < 1 || p > maxPipeline {
-			return optionError("pipeline", p, "1 to 100000")
+		if p < 1 || p > load.MaxPipeline {
+			return load.Expect(false, "pipeline", p, "1 to 100000")
 		}
 	}
 	for _, l := range o.Levels {
 		if strings.Trim(strings.ToUpper(l), "ABCDEFGHIJKLMNOPQRSTUVWXYZ_/0123456789") != "" || l == "" {
-			return optionError("level", fmt.Sprintf("%q", l), "a level such as ONE or QUORUM")
+			return load.Expect(false, "level", fmt.Sprintf("%q", l), "a level such as ONE or QUORUM")
 		}
 	}
-	return firstFault([]check{
-		{o.Rondo != "", "rondo", `""`, "the path of a rondo"},
-		{len(o.cells()) > 0, "only", strings.Join(o.Only, ","), "cells such as quorum/set/16, or parts of their names"},
-		{o.Nodes >= 1 && o.Nodes <= 64, "nodes", o.Nodes, "1 to 64"},
-		{o.Rounds > 0, "rounds", o.Rounds, "1 or more"},
-		{o.Clients >= o.Nodes && o.Clients <= maxClients, "clients", o.Clients, "one a node at least, 20000 at most"},
-		{o.Keys >= 1000 && o.Keys <= maxClusterKeys, "keys", o.Keys, "1000 to 1e8"},
-		{o.ValueSize > 0 && o.ValueSize <= maxValueSize, "value size", o.ValueSize, "1 byte to 512 MB"},
-		{o.Driver == Raw || o.Driver == GoRedis, "driver", o.Driver, "raw or go-redis"},
-		{o.Duration > 0 && o.WarmUp >= 0, "duration and warm-up", o.Duration, "more than 0"},
-	})
+	return cmp.Or(
+		load.Expect(o.Rondo != "", "rondo", `""`, "the path of a rondo"),
+		load.Expect(len(o.cells()) > 0, "only", strings.Join(o.Only, ","), "cells such as quorum/set/16, or parts of their names"),
+		load.Expect(o.Nodes >= 1 && o.Nodes <= 64, "nodes", o.Nodes, "1 to 64"),
+		load.Expect(o.Rounds > 0, "rounds", o.Rounds, "1 or more"),
+		load.Expect(o.Clients >= o.Nodes && o.Clients <= load.MaxClients, "clients", o.Clients, "one a node at least, 20000 at most"),
+		load.Expect(o.Keys >= 1000 && o.Keys <= maxClusterKeys, "keys", o.Keys, "1000 to 1e8"),
+		load.Expect(o.ValueSize > 0 && o.ValueSize <= load.MaxValueSize, "value size", o.ValueSize, "1 byte to 512 MB"),
+		load.Expect(o.Driver == Raw || o.Driver == GoRedis, "driver", o.Driver, "raw or go-redis"),
+		load.Expect(o.Duration > 0 && o.WarmUp >= 0, "duration and warm-up", o.Duration, "more than 0"),
+	)
 }
 
 // maxClusterKeys bounds the lists of which key is whose.

@@ -1,11 +1,13 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
 	"text/tabwriter"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -127,7 +129,7 @@ func (r ClusterReport) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n%s\n", r.Machine, r.Setup)
 	for _, s := range r.Systems {
-		fmt.Fprintf(&b, "%s: version %s\n", s.Name, orDefault(s.Version, "unknown"))
+		fmt.Fprintf(&b, "%s: version %s\n", s.Name, cmp.Or(s.Version, "unknown"))
 	}
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(tw, "level\tcell\tsystem\tCPU us\tquartiles\tsys\tr+w\taim\tops/s\tp50\tp99\tp99.9\tcores\tcli\tCPU to redis\tto against\t")
@@ -159,7 +161,7 @@ func writeOneSlot(b *strings.Builder, all []OneSlotReport) {
 	for _, c := range all {
 		s := c.Sample
 		fmt.Fprintf(b, "  %s P=%-2d  %7.0f ops/s  p50 %s  p99 %s ms  CPU us %.2f\n",
-			strings.ToUpper(string(c.Command)), c.Pipeline, s.Throughput, Millis(s.Latency.P50), Millis(s.Latency.P99), s.CPUPerOp)
+			strings.ToUpper(string(c.Command)), c.Pipeline, s.Throughput, load.Millis(s.Latency.P50), load.Millis(s.Latency.P99), s.CPUPerOp)
 	}
 }
 
@@ -193,7 +195,7 @@ func (row clusterRow) write(w io.Writer) {
 	c, m := row.cell, row.cell.Median
 	fmt.Fprintf(w, "%s\t%s P=%d\t%s\t%.2f\t%.2f-%.2f\t%.2f\t%.2f\t%s\t%.0f\t%s\t%s\t%s\t%.2f\t%.2f\t%s\t%s\t\n",
 		row.level, strings.ToUpper(string(c.Command)), c.Pipeline, row.system, c.CPU.Median, c.CPU.Low, c.CPU.High, m.SystemPerOp, m.CallsPerOp,
-		aimOf(row.system, c.ClusterCell), m.Throughput, Millis(m.Latency.P50), Millis(m.Latency.P99), Millis(m.Latency.P999),
+		aimOf(row.system, c.ClusterCell), m.Throughput, load.Millis(m.Latency.P50), load.Millis(m.Latency.P99), load.Millis(m.Latency.P999),
 		m.ServerBusy, m.ClientBusy, ratioOrNothing(c.ToRedis), ratioOrNothing(c.ToAgainst))
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -77,7 +78,7 @@ func compare(ctx context.Context, o *CompareOptions, work string) (r CompareRepo
 		}
 		defer restore()
 	}
-	pool := newPool(Options{Seed: o.seed(), ValueMax: max(o.ValueSize, largeSize), Compressible: o.Compressible})
+	pool := load.NewPool(load.Options{Seed: o.seed(), ValueMax: max(o.ValueSize, largeSize), Compressible: o.Compressible})
 	sides := make([]*side, len(o.Servers))
 	for i, s := range o.Servers {
 		sides[i] = &side{host: newHost(work, i, s), o: o, pool: pool, loaded: map[string]bool{}}
@@ -166,7 +167,7 @@ func compareCell(ctx context.Context, sides []*side, reports []ServerReport, j i
 			return err
 		}
 		m := medianSample(c.Samples)
-		o.logf("%-12s %-12s %9.0f ops/s  %6.2f us CPU/op  p99 %s ms", s.server.Name, cell, m.Throughput, m.CPUPerOp, Millis(m.Latency.P99))
+		o.logf("%-12s %-12s %9.0f ops/s  %6.2f us CPU/op  p99 %s ms", s.server.Name, cell, m.Throughput, m.CPUPerOp, load.Millis(m.Latency.P99))
 		return nil
 	})
 }

@@ -1,12 +1,15 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // Driver is the client that loads the servers under comparison.
@@ -103,14 +106,14 @@ func twoCores() (server, client int) {
 
 func (o CompareOptions) withDefaults() CompareOptions {
 	d := DefaultCompareOptions()
-	o.Rounds = orDefault(o.Rounds, d.Rounds)
-	o.Clients = orDefault(o.Clients, d.Clients)
-	o.Keys = orDefault(o.Keys, d.Keys)
-	o.KeyPrefix = orDefault(o.KeyPrefix, d.KeyPrefix)
-	o.ValueSize = orDefault(o.ValueSize, d.ValueSize)
-	o.Driver = orDefault(o.Driver, d.Driver)
-	o.RedisBenchmarkPath = orDefault(o.RedisBenchmarkPath, d.RedisBenchmarkPath)
-	o.StartTimeout = orDefault(o.StartTimeout, d.StartTimeout)
+	o.Rounds = cmp.Or(o.Rounds, d.Rounds)
+	o.Clients = cmp.Or(o.Clients, d.Clients)
+	o.Keys = cmp.Or(o.Keys, d.Keys)
+	o.KeyPrefix = cmp.Or(o.KeyPrefix, d.KeyPrefix)
+	o.ValueSize = cmp.Or(o.ValueSize, d.ValueSize)
+	o.Driver = cmp.Or(o.Driver, d.Driver)
+	o.RedisBenchmarkPath = cmp.Or(o.RedisBenchmarkPath, d.RedisBenchmarkPath)
+	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
 	if len(o.Cells) == 0 {
 		o.Cells = d.Cells
 	}
@@ -121,7 +124,7 @@ func (o CompareOptions) withDefaults() CompareOptions {
 		o.Cells = slices.DeleteFunc(slices.Clone(o.Cells), func(c Cell) bool { return !slices.Contains([]Command{Ping, Set, Get}, c.Command) })
 	}
 	if o.Requests == 0 {
-		o.Duration = orDefault(o.Duration, d.Duration)
+		o.Duration = cmp.Or(o.Duration, d.Duration)
 	}
 	if len(o.Only) > 0 {
 		o.Cells = slices.DeleteFunc(slices.Clone(o.Cells), func(c Cell) bool {
@@ -137,31 +140,31 @@ func (o CompareOptions) Validate() error {
 	names := map[string]bool{}
 	for _, s := range o.Servers {
 		if s.Name == "" || names[s.Name] {
-			return optionError("server name", fmt.Sprintf("%q", s.Name), "names that differ and are not empty")
+			return load.Expect(false, "server name", fmt.Sprintf("%q", s.Name), "names that differ and are not empty")
 		}
 		names[s.Name] = true
 	}
 	for _, c := range o.Cells {
-		if c.Pipeline < 1 || c.Pipeline > maxPipeline || !slices.Contains(AllCells(), Cell{c.Command, 1}) {
-			return optionError("cell", c, "a command that is measured, at a pipeline of 1 to 100000")
+		if c.Pipeline < 1 || c.Pipeline > load.MaxPipeline || !slices.Contains(AllCells(), Cell{c.Command, 1}) {
+			return load.Expect(false, "cell", c, "a command that is measured, at a pipeline of 1 to 100000")
 		}
 	}
 	if o.Against != "" && !names[o.Against] {
-		return optionError("against", fmt.Sprintf("%q", o.Against), "the name of one of the servers")
+		return load.Expect(false, "against", fmt.Sprintf("%q", o.Against), "the name of one of the servers")
 	}
-	return firstFault([]check{
-		{len(o.Servers) > 0, "servers", len(o.Servers), "one or more"},
-		{len(o.Cells) > 0, "only", strings.Join(o.Only, ","), "cells such as set/16, or commands"},
-		{o.Rounds > 0, "rounds", o.Rounds, "1 or more"},
-		{o.Clients > 0 && o.Clients <= maxClients, "clients", o.Clients, "1 to 20000"},
-		{o.Keys > 0 && o.Keys <= maxKeys, "keys", o.Keys, "1 to 1e12"},
-		{o.ValueSize > 0 && o.ValueSize <= maxValueSize, "value size", o.ValueSize, "1 byte to 512 MB"},
-		{o.Compressible >= 0 && o.Compressible <= 1, "compressible", o.Compressible, "0 to 1"},
-		{o.Requests >= 0, "requests", o.Requests, "0 or more"},
-		{o.Duration >= 0 && o.WarmUp >= 0, "duration and warm-up", o.Duration, "0 or more"},
-		{o.Driver == Raw || o.Driver == RedisBenchmark, "driver", o.Driver, "raw or redis-benchmark"},
-		{o.Driver == Raw || o.Requests > 0, "requests", o.Requests, "more than 0 with redis-benchmark, which runs by number"},
-		{o.Driver == Raw || o.Profile == "", "profile", o.Profile, "none with redis-benchmark"},
-		{o.Driver == Raw || o.KeyPrefix == "key:", "key prefix", o.KeyPrefix, `"key:" with redis-benchmark`},
-	})
+	return cmp.Or(
+		load.Expect(len(o.Servers) > 0, "servers", len(o.Servers), "one or more"),
+		load.Expect(len(o.Cells) > 0, "only", strings.Join(o.Only, ","), "cells such as set/16, or commands"),
+		load.Expect(o.Rounds > 0, "rounds", o.Rounds, "1 or more"),
+		load.Expect(o.Clients > 0 && o.Clients <= load.MaxClients, "clients", o.Clients, "1 to 20000"),
+		load.Expect(o.Keys > 0 && o.Keys <= load.MaxKeys, "keys", o.Keys, "1 to 1e12"),
+		load.Expect(o.ValueSize > 0 && o.ValueSize <= load.MaxValueSize, "value size", o.ValueSize, "1 byte to 512 MB"),
+		load.Expect(o.Compressible >= 0 && o.Compressible <= 1, "compressible", o.Compressible, "0 to 1"),
+		load.Expect(o.Requests >= 0, "requests", o.Requests, "0 or more"),
+		load.Expect(o.Duration >= 0 && o.WarmUp >= 0, "duration and warm-up", o.Duration, "0 or more"),
+		load.Expect(o.Driver == Raw || o.Driver == RedisBenchmark, "driver", o.Driver, "raw or redis-benchmark"),
+		load.Expect(o.Driver == Raw || o.Requests > 0, "requests", o.Requests, "more than 0 with redis-benchmark, which runs by number"),
+		load.Expect(o.Driver == Raw || o.Profile == "", "profile", o.Profile, "none with redis-benchmark"),
+		load.Expect(o.Driver == Raw || o.KeyPrefix == "key:", "key prefix", o.KeyPrefix, `"key:" with redis-benchmark`),
+	)
 }

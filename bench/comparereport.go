@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -37,8 +38,8 @@ type CellReport struct {
 	CPUMin     float64  `json:"cpu_us_per_op_min"`
 
 	// Of all rounds together: a median hides a compaction that falls into few of them.
-	CPUMean float64 `json:"cpu_us_per_op_mean"` // LaterPerOp included
-	Latency Latency `json:"latency"`            // zero with redis-benchmark
+	CPUMean float64      `json:"cpu_us_per_op_mean"` // LaterPerOp included
+	Latency load.Latency `json:"latency"`            // zero with redis-benchmark
 
 	// Against the reference's turn of the same round.
 	ThroughputRatio Ratio `json:"throughput_ratio"`
@@ -62,7 +63,7 @@ type Sample struct {
 	Operations int64         `json:"operations"`
 	Elapsed    time.Duration `json:"elapsed_ns"`
 	Throughput float64       `json:"throughput"` // operations/s
-	Latency    Latency       `json:"latency"`
+	Latency    load.Latency  `json:"latency"`
 
 	CPUPerOp    float64 `json:"cpu_us_per_op"`         // of the server process, all threads
 	SystemPerOp float64 `json:"system_us_per_op"`      // the kernel's part of it
@@ -179,7 +180,7 @@ func medianSample(samples []Sample) Sample {
 		Operations: int64(of(func(s Sample) float64 { return float64(s.Operations) })),
 		Elapsed:    duration(func(s Sample) time.Duration { return s.Elapsed }),
 		Throughput: of(throughput),
-		Latency: Latency{
+		Latency: load.Latency{
 			Count: int64(of(func(s Sample) float64 { return float64(s.Latency.Count) })),
 			Mean:  duration(func(s Sample) time.Duration { return s.Latency.Mean }),
 			P50:   duration(func(s Sample) time.Duration { return s.Latency.P50 }),

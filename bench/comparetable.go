@@ -1,11 +1,14 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // legend explains the columns that do not explain themselves.
@@ -28,7 +31,7 @@ func (r CompareReport) Write(w io.Writer) error {
 		} else if i > 0 && i == second {
 			role = ", the second reference"
 		}
-		fmt.Fprintf(&b, "%s: version %s%s\n", s.Name, orDefault(s.Version, "unknown"), role)
+		fmt.Fprintf(&b, "%s: version %s%s\n", s.Name, cmp.Or(s.Version, "unknown"), role)
 	}
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(tw, "cell\tserver\tops/s\tp50\tp99\tp99.9\tCPU us\tsys\tmin\tlater\tmean\tRSS MB\tsrv\tcli\tops/s ratio\tCPU ratio\t"+r.againstTitles(second))
@@ -61,7 +64,7 @@ func writeCell(w io.Writer, server int, name string, c CellReport) {
 	}
 	m := c.Median
 	fmt.Fprintf(w, "%s\t%s\t%.0f\t%s\t%s\t%s\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%d\t%.0f%%\t%.0f%%\t%s\t%s\t",
-		cell, name, m.Throughput, Millis(m.Latency.P50), Millis(m.Latency.P99), orDash(m.Latency.P999),
+		cell, name, m.Throughput, load.Millis(m.Latency.P50), load.Millis(m.Latency.P99), orDash(m.Latency.P999),
 		m.CPUPerOp, m.SystemPerOp, c.CPUMin, c.LaterPerOp, c.CPUMean, c.RSS>>20, m.ServerBusy*100, m.ClientBusy*100, opsRatio, cpuRatio)
 }
 
@@ -99,5 +102,5 @@ func orDash(d time.Duration) string {
 	if d == 0 {
 		return "-"
 	}
-	return Millis(d)
+	return load.Millis(d)
 }

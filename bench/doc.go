@@ -1,15 +1,7 @@
-// Package bench loads a server that speaks the Redis protocol and says how
-// fast it answered. It knows its target only through the protocol and, for
-// Compare, through the operating system's account of the server process, so it
-// measures Rondo and redis-server alike.
+// Package bench starts servers, loads them and compares what they cost. It knows a server only through the Redis protocol and the
+// operating system's accounting, so it measures Rondo and redis-server alike. Package load generates the go-redis load, and package
+// proc runs the processes.
 //
-// There are seven entry points:
-//
-//   - Run drives a mix of SET and GET through go-redis, as an application
-//     would, and reports throughput and HDR percentiles. Load fills the
-//     key space first.
-//   - OpenLoop is Run fixed to uniform GETs at a constant rate, the shape of
-//     load that shows how a data set larger than memory behaves.
 //   - Compare starts several servers, gives them short turns, pins servers and
 //     client to a core each, and prints what every server costs. It drives them
 //     through a raw epoll client, because go-redis spends more CPU on a lone
@@ -23,36 +15,10 @@
 //   - MeasureOutage loads a cluster at a constant rate while one of its nodes is killed and comes back.
 //   - Probe puts single loads of Compare on a server that its caller runs.
 //
-// # Closed and open loops
-//
-// Without a rate, each connection sends its next pipeline when the replies to
-// the last one have arrived (a closed loop), and latency counts from the
-// sending. A server that stalls then also stalls the client, which sends
-// nothing in the meantime: the stall shows as one slow request for each
-// connection instead of thousands ("coordinated omission").
-//
-// With a rate, every request has an intended start, start + n/rate, fixed
-// before the run. Latency counts from the intended start whatever the reason
-// that delayed the sending: a busy connection, a full queue, the client's own
-// scheduling. When the server cannot keep up, latency grows with the length
-// of the run, as it would for users.
-//
-// The commands of one pipeline share one latency: from its (intended) start
-// to, in Run, the end of the whole pipeline and, in Compare's raw client, the
-// arrival of each reply.
-//
-// # Keys and values
-//
-// Keys are prefix + 12 decimal digits ("key:000000000042", the form
-// redis-benchmark uses, so that either can load data for the other). Zipfian
-// ranks pass through a bijection of the key numbers first: hot keys are spread
-// over the key space and its slots, and no two ranks share a key.
+// # Keys
 //
 // Compare's hashes and sets are a tenth as many, with ten elements each; its values of 10 KB a hundredth as many.
 // After a command that leaves keys, TTLs or tombstones behind, every server is replaced by a new one and filled again.
-//
-// Values are cut from a pool of random bytes; a given share of each value
-// can be made compressible.
 //
 // # CPU per operation
 //
@@ -66,5 +32,5 @@
 //
 // It does not check what values hold, only that replies are of the kind that
 // a cell is named for, and it holds no flags: the command line belongs to its caller.
-// All but Run, Load and OpenLoop need Linux.
+// It needs Linux.
 package bench

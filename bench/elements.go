@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"strconv"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // Commands on hashes and sets. Each has keys of its own, a tenth of those of strings, with elementsEach elements each, which are loaded when
@@ -89,13 +91,13 @@ func (r *requests) appendOnElements(dst []byte) []byte {
 
 // appendElement appends the name of a field or a member after what stands before it.
 func appendElement(dst []byte, n int64) []byte {
-	return appendPadded(append(dst, "\r\n$20\r\nelement:"...), n)
+	return load.AppendPadded(append(dst, "\r\n$20\r\nelement:"...), n)
 }
 
 func (r *requests) appendValue(dst []byte) []byte {
-	v := r.values.next()
+	v := r.values.Next()
 	if r.keyed {
-		v = r.values.of(r.last)
+		v = r.values.Of(r.last)
 	}
 	dst = strconv.AppendInt(append(dst, "\r\n$"...), int64(len(v)), 10)
 	return append(append(dst, "\r\n"...), v...)

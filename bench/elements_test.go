@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // TestPopsFindFullKeys looks that each key has as many elements when a turn begins.
@@ -14,7 +16,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 	o := compareOptions(t)
 	o.Requests = 10 * o.Keys // so that the keys end a turn
 	p := startRedis(t)
-	s := &side{host: host{server: Server{Name: "redis"}, proc: p}, o: &o, pool: newPool(Options{Seed: 1, ValueMax: o.ValueSize}), loaded: map[string]bool{}}
+	s := &side{host: host{server: Server{Name: "redis"}, proc: p}, o: &o, pool: load.NewPool(load.Options{Seed: 1, ValueMax: o.ValueSize}), loaded: map[string]bool{}}
 	t.Cleanup(s.leave)
 	c := redis.NewClient(&redis.Options{Addr: p.addr})
 	t.Cleanup(func() { _ = c.Close() })
@@ -35,7 +37,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 				t.Errorf("%s: %d operations on %d keys", command, sample.Operations, keys)
 			}
 			for i := range keys {
-				key := string(appendKey(nil, command.collection()+o.KeyPrefix, i))
+				key := string(load.AppendKey(nil, command.collection()+o.KeyPrefix, i))
 				if n, err := c.Do(t.Context(), count, key).Int(); err != nil || n != elementsEach-1 {
 					t.Fatalf("%s: after turn %d %s has %d elements: %v", command, round, key, n, err)
 				}

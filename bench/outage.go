@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -41,12 +43,12 @@ func DefaultOutageOptions() OutageOptions {
 
 func (o OutageOptions) withDefaults() OutageOptions {
 	d := DefaultOutageOptions()
-	o.Nodes = orDefault(o.Nodes, d.Nodes)
-	o.Clients = orDefault(o.Clients, d.Clients)
-	o.Rate = orDefault(o.Rate, d.Rate)
-	o.Keys = orDefault(o.Keys, d.Keys)
-	o.ValueSize = orDefault(o.ValueSize, d.ValueSize)
-	o.StartTimeout = orDefault(o.StartTimeout, d.StartTimeout)
+	o.Nodes = cmp.Or(o.Nodes, d.Nodes)
+	o.Clients = cmp.Or(o.Clients, d.Clients)
+	o.Rate = cmp.Or(o.Rate, d.Rate)
+	o.Keys = cmp.Or(o.Keys, d.Keys)
+	o.ValueSize = cmp.Or(o.ValueSize, d.ValueSize)
+	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
 	if o.Duration == 0 {
 		o.Duration, o.Killed, o.Started = d.Duration, d.Killed, d.Started
 	}
@@ -58,28 +60,28 @@ func (o OutageOptions) Validate() error {
 	o = o.withDefaults()
 	switch {
 	case o.Rondo == "":
-		return optionError("rondo", `""`, "the path of a rondo")
+		return load.Expect(false, "rondo", `""`, "the path of a rondo")
 	case o.Nodes < 3:
-		return optionError("nodes", o.Nodes, "3 or more: two of three copies have to stay")
+		return load.Expect(false, "nodes", o.Nodes, "3 or more: two of three copies have to stay")
 	case o.Killed <= 0 || o.Started <= o.Killed || o.Duration <= o.Started:
-		return optionError("duration", fmt.Sprintf("%s, killed at %s, started at %s", o.Duration, o.Killed, o.Started), "times that follow each other")
+		return load.Expect(false, "duration", fmt.Sprintf("%s, killed at %s, started at %s", o.Duration, o.Killed, o.Started), "times that follow each other")
 	}
 	return o.load().Validate()
 }
 
 // load is what the clients do.
-func (o OutageOptions) load(addrs ...string) Options {
-	return Options{
-		Addrs: addrs, Topology: Cluster, Clients: o.Clients, Rate: o.Rate, ReadRatio: 0.5, Keys: o.Keys,
+func (o OutageOptions) load(addrs ...string) load.Options {
+	return load.Options{
+		Addrs: addrs, Topology: load.Cluster, Clients: o.Clients, Rate: o.Rate, ReadRatio: 0.5, Keys: o.Keys,
 		ValueMin: o.ValueSize, ValueMax: o.ValueSize, Duration: o.Duration, Progress: o.Progress,
-	}.withDefaults()
+	}.WithDefaults()
 }
 
 // OutageReport is the outcome of MeasureOutage.
 type OutageReport struct {
 	Options OutageOptions `json:"options"`
 	Version string        `json:"version"`
-	Run     Report        `json:"run"` // its Seconds are the curves
+	Run     load.Report   `json:"run"` // its Seconds are the curves
 }
 
 // MeasureOutage starts a cluster, loads it in an open loop through a cluster client, and kills one of the nodes as kill -9 does. Later
@@ -110,15 +112,15 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 	for _, n := range s.nodes {
 		addrs = append(addrs, n.addr)
 	}
-	load := o.load(addrs...)
-	if _, err := Load(ctx, load, orDiscard(o.Progress)); err != nil {
+	clients := o.load(addrs...)
+	if _, err := load.Fill(ctx, clients, orDiscard(o.Progress)); err != nil {
 		return r, err
 	}
-	t, err := dial(ctx, load)
+	t, err := load.Dial(ctx, clients)
 	if err != nil {
 		return r, err
 	}
-	defer func() { _ = t.close() }() // the measurement is over
+	defer func() { _ = t.Close() }() // the measurement is over
 
 	logging.Disable() // go-redis prints a line for each try to reach the dead node
 	defer logging.Enable()
@@ -130,7 +132,7 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 			cancel(err)
 		}
 	}()
-	run, err := drive(ctx, load, t)
+	run, err := load.Drive(ctx, clients, t)
 	cause := context.Cause(ctx)
 	cancel(nil)
 	<-fate

@@ -1,11 +1,14 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // Probe puts the loads of Compare on a server that its caller runs: 50 raw connections, 100-byte values. Each key always gets the
@@ -19,7 +22,7 @@ type Probe struct {
 // NewProbe returns a Probe. All of them have the same keys and values.
 func NewProbe() *Probe {
 	o := DefaultCompareOptions()
-	return &Probe{o: o, pool: newPool(Options{Seed: o.seed(), ValueMax: o.ValueSize})}
+	return &Probe{o: o, pool: load.NewPool(load.Options{Seed: o.seed(), ValueMax: o.ValueSize})}
 }
 
 // Burst is one load of a Probe.
@@ -35,16 +38,16 @@ type Burst struct {
 
 // Entry returns key number n and its value.
 func (p *Probe) Entry(n int64) (key, value string) {
-	return string(appendKey(nil, p.o.KeyPrefix, n)), string((&values{pool: p.pool, min: p.o.ValueSize}).of(n))
+	return string(load.AppendKey(nil, p.o.KeyPrefix, n)), string(load.NewValues(load.Options{ValueMin: p.o.ValueSize}, p.pool, nil).Of(n))
 }
 
 // Run sends a burst. A reply that the cell does not expect is an error.
 func (p *Probe) Run(ctx context.Context, b Burst) (Sample, error) {
-	if err := firstFault([]check{
-		{b.Command == Set || b.Command == Get || b.Command == GetMiss, "command", b.Command, "set, get or get_miss"},
-		{b.Pipeline > 0 && b.Pipeline <= maxPipeline, "pipeline", b.Pipeline, "1 to 100000"},
-		{b.First >= 0 && b.First < b.Keys && b.Keys <= maxKeys, "keys", b.Keys, "more than first, up to 1e12"},
-	}); err != nil {
+	if err := cmp.Or(
+		load.Expect(b.Command == Set || b.Command == Get || b.Command == GetMiss, "command", b.Command, "set, get or get_miss"),
+		load.Expect(b.Pipeline > 0 && b.Pipeline <= load.MaxPipeline, "pipeline", b.Pipeline, "1 to 100000"),
+		load.Expect(b.First >= 0 && b.First < b.Keys && b.Keys <= load.MaxKeys, "keys", b.Keys, "more than first, up to 1e12"),
+	); err != nil {
 		return Sample{}, err
 	}
 	client, err := dialRaw([]string{b.Addr}, p.o.Clients)

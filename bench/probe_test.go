@@ -3,6 +3,8 @@ package bench
 import (
 	"errors"
 	"testing"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 func TestProbeSetsItsEntries(t *testing.T) {
@@ -19,7 +21,7 @@ func TestProbeSetsItsEntries(t *testing.T) {
 		}
 	}
 	b.First = b.Keys
-	if _, err := p.Run(t.Context(), b); !errors.Is(err, ErrOption) {
+	if _, err := p.Run(t.Context(), b); !errors.Is(err, load.ErrOption) {
 		t.Errorf("a burst without keys: %v", err)
 	}
 }

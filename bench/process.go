@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,7 +199,7 @@ func (p *process) version() string {
 		}
 		for line := range strings.Lines(reply) {
 			if v, ok := strings.CutPrefix(line, field.name); ok {
-				return orDefault(strings.TrimSpace(v), "unreleased")
+				return cmp.Or(strings.TrimSpace(v), "unreleased")
 			}
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // Commands on lists and sorted sets, measured where they are asked for. Each list and sorted set has elementsEach elements at first.
@@ -135,5 +137,5 @@ func (r *requests) appendRefill(dst []byte) []byte {
 
 // appendMember appends a score, of twelve digits, and a member.
 func (r *requests) appendMember(dst []byte, member int64) []byte {
-	return appendElement(appendPadded(append(dst, "\r\n$12\r\n"...), r.rng.Int64N(maxScore)), member)
+	return appendElement(load.AppendPadded(append(dst, "\r\n$12\r\n"...), r.rng.Int64N(maxScore)), member)
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // rawLoad is one load for the raw client: requests until count are sent or the
@@ -30,5 +32,5 @@ type rawResult struct {
 
 // sample has the figures that the client knows.
 func (r rawResult) sample() Sample {
-	return Sample{Operations: r.done, Elapsed: r.elapsed, Throughput: float64(r.done) / r.elapsed.Seconds(), Latency: summarize(r.hist)}
+	return Sample{Operations: r.done, Elapsed: r.elapsed, Throughput: float64(r.done) / r.elapsed.Seconds(), Latency: load.Summarize(r.hist)}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // stallLimit ends a load when nothing at all has been answered for so long.
@@ -105,7 +107,7 @@ func (c *rawClient) close() {
 func (c *rawClient) run(ctx context.Context, l rawLoad) (rawResult, error) {
 	begin := time.Now()
 	c.load, c.left, c.open = l, l.count, 0
-	c.res = rawResult{hist: newHistogram()}
+	c.res = rawResult{hist: load.NewHistogram()}
 	c.lastReply = begin
 	c.deadline = time.Time{}
 	if l.span > 0 {
@@ -238,7 +240,7 @@ func (c *rawClient) receive(i int) error {
 	if k.await -= replies; k.await < 0 {
 		return errors.New("bench: more replies than requests")
 	}
-	record(c.res.hist, now.Sub(k.from), int64(replies))
+	load.Record(c.res.hist, now.Sub(k.from), int64(replies))
 	c.res.done += int64(replies)
 	c.lastReply = now
 	if k.await == 0 {

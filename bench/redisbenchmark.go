@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -94,6 +95,6 @@ func parseRedisBenchmark(out []byte) (Sample, error) {
 	if s.Throughput <= 0 {
 		return s, fmt.Errorf("redis-benchmark: no throughput in columns %v", rows[0])
 	}
-	s.Latency = Latency{Mean: ms("avg"), P50: ms("p50"), P99: ms("p99"), Max: ms("max")}
+	s.Latency = load.Latency{Mean: ms("avg"), P50: ms("p50"), P99: ms("p99"), Max: ms("max")}
 	return s, nil
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
@@ -29,18 +31,18 @@ func golden(t *testing.T, name string, got []byte) {
 	}
 }
 
-func latencies(n int64, p50 time.Duration) Latency {
-	return Latency{Count: n, Mean: p50, P50: p50, P99: 4 * p50, P999: 11 * p50, Max: 300 * p50}
+func latencies(n int64, p50 time.Duration) load.Latency {
+	return load.Latency{Count: n, Mean: p50, P50: p50, P99: 4 * p50, P999: 11 * p50, Max: 300 * p50}
 }
 
 func TestReportTable(t *testing.T) {
 	var b bytes.Buffer
-	r := Report{
+	r := load.Report{
 		Title: "50 clients, pipeline 1, 80% GET, 1000000 zipfian keys", Elapsed: 10 * time.Second, Throughput: 100_000,
 		All: latencies(1_000_000, 260*time.Microsecond), Reads: latencies(800_000, 250*time.Microsecond), Writes: latencies(200_000, 300*time.Microsecond),
 		Misses: 12, Errors: map[string]int64{"timeout": 2, "OOM": 31, "ERR": 2},
 	}
-	reads := Report{
+	reads := load.Report{
 		Title: "reads only", Elapsed: 2 * time.Second, Rate: 2000, All: latencies(3000, time.Millisecond), Reads: latencies(3000, time.Millisecond), Unsent: 1000,
 	}
 	if err := errors.Join(r.Write(&b), reads.Write(&b)); err != nil {

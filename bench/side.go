@@ -9,6 +9,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
 
@@ -104,7 +105,7 @@ func (r rawResult) check() error {
 
 // enter connects for a cell and warms it up. The depths of one command share a server; after a command that litters there is a new one.
 func (s *side) enter(ctx context.Context, cell Cell) (err error) {
-	s.hist = newHistogram()
+	s.hist = load.NewHistogram()
 	if s.o.Driver != Raw {
 		return nil
 	}
@@ -239,7 +240,7 @@ func (s *side) finish(ctx context.Context, cell *CellReport) error {
 	for _, sample := range cell.Samples {
 		ops += sample.Operations
 	}
-	cell.Latency = summarize(s.hist)
+	cell.Latency = load.Summarize(s.hist)
 	cell.LaterPerOp = perOp(later+s.putOff, ops)
 	s.putOff = 0
 	if cell.RSS, err = proc.RSS(s.proc.PID()); err != nil {

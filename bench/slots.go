@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 const slotCount = 16384
@@ -79,7 +81,7 @@ func (m *slotMap) split(prefix string, keys int64) [][]int64 {
 	lists := make([][]int64, len(m.addrs))
 	var key []byte
 	for n := range keys {
-		key = appendKey(key[:0], prefix, n)
+		key = load.AppendKey(key[:0], prefix, n)
 		at := m.of[keySlot(key)]
 		lists[at] = append(lists[at], n)
 	}

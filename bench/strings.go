@@ -24,7 +24,7 @@ const (
 	largeFamily = "large:"
 	// largeMost bounds the requests of all rounds of a Set10K cell, by ending turns early: Redis keeps them in its log, 10 GB.
 	largeMost = 1_000_000
-	// unusedKeys is how many numbers absent and new keys are taken from: more than any run sends, within keyDigits.
+	// unusedKeys is how many numbers absent and new keys are taken from: more than any run sends, within load.KeyDigits.
 	unusedKeys = 1 << 38
 	// longTTL, in seconds, outlasts any run.
 	longTTL     = "86400"

@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // TestStringCells runs commands at both depths and counts what the server holds then: what each did, and nothing of the one before.
 func TestStringCells(t *testing.T) {
 	o := compareOptions(t)
 	o.Keys, o.Requests, o.WarmUp = 20, 500, 0 // 2500 requests of each command reach every key
-	s := &side{host: newHost(o.TempDir, 0, o.Servers[0]), o: &o, pool: newPool(Options{ValueMax: largeSize}), loaded: map[string]bool{}}
+	s := &side{host: newHost(o.TempDir, 0, o.Servers[0]), o: &o, pool: load.NewPool(load.Options{ValueMax: largeSize}), loaded: map[string]bool{}}
 	t.Cleanup(func() { _ = s.end() })
 	if err := s.start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -50,7 +52,7 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 	defer client.close()
 	app := redis.NewClient(&redis.Options{Addr: p.addr})
 	t.Cleanup(func() { _ = app.Close() })
-	pool := newPool(Options{ValueMax: largeSize})
+	pool := load.NewPool(load.Options{ValueMax: largeSize})
 	for c, spoil := range map[Command]string{GetMiss: "SET %s 1", IncrNew: "SET %s 10", SetNXEx: "SET %s 1", Get10K: "SET %s 1", Expire: "DEL %s", Del: "DEL %s"} {
 		_, key, _ := strings.Cut(string(newRequests(c, o, pool).appendKey(nil)), "\n")
 		if _, err := p.ask(fmt.Sprintf(spoil, key)); err != nil {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 // Command is what a cell of a comparison sends.
@@ -22,15 +24,15 @@ type requests struct {
 	command Command
 	prefix  string
 	keys    int64
-	subset  []int64      // the numbers to choose from; nil = all below keys
-	ordered bool         // in order instead of uniformly
-	at      int64        // the next ordered one
-	scatter *permutation // where the ordered ones lie; nil = in a row
-	member  int64        // that refill adds
-	keyed   bool         // a value follows from its key
-	last    int64        // number of the latest key
-	fixed   []byte       // send this and nothing else
-	values  *values
+	subset  []int64           // the numbers to choose from; nil = all below keys
+	ordered bool              // in order instead of uniformly
+	at      int64             // the next ordered one
+	scatter *load.Permutation // where the ordered ones lie; nil = in a row
+	member  int64             // that refill adds
+	keyed   bool              // a value follows from its key
+	last    int64             // number of the latest key
+	fixed   []byte            // send this and nothing else
+	values  *load.Values
 	rng     *rand.Rand
 	key     []byte // header of the key's bulk string
 	want    []byte // see Command.reply
@@ -43,13 +45,13 @@ func newRequests(c Command, o CompareOptions, pool []byte) *requests {
 		command: c,
 		prefix:  space.prefix,
 		keys:    space.keys,
-		values:  &values{pool: pool, min: space.valueSize, max: space.valueSize, rng: rng},
+		values:  load.NewValues(load.Options{ValueMin: space.valueSize, ValueMax: space.valueSize}, pool, rng),
 		rng:     rng,
-		key:     fmt.Appendf(nil, "$%d\r\n%s", len(space.prefix)+keyDigits, space.prefix),
+		key:     fmt.Appendf(nil, "$%d\r\n%s", len(space.prefix)+load.KeyDigits, space.prefix),
 		want:    c.reply(space.valueSize),
 	}
 	if c.pops() || c.creates() { // no key twice
-		scatter := newPermutation(r.keys, o.seed())
+		scatter := load.NewPermutation(r.keys, o.seed())
 		r.ordered, r.scatter = true, &scatter
 	}
 	return r
@@ -75,7 +77,7 @@ func (r *requests) appendKey(dst []byte) []byte {
 	if r.ordered {
 		r.at = (r.at + 1) % count
 		if r.scatter != nil {
-			n = r.scatter.apply(n)
+			n = r.scatter.Apply(n)
 		}
 	} else {
 		n = r.rng.Int64N(count)
@@ -84,7 +86,7 @@ func (r *requests) appendKey(dst []byte) []byte {
 		n = r.subset[n]
 	}
 	r.last = n
-	return appendPadded(append(dst, r.key...), n)
+	return load.AppendPadded(append(dst, r.key...), n)
 }
 
 // replyKind is what a scanned reply was.
@@ -169,7 +171,7 @@ func scanArray(b []byte, end int) (int, replyKind) {
 
 func scanSize(digits []byte) (size int, ok bool) {
 	for _, c := range digits {
-		if c < '0' || c > '9' || size > maxValueSize {
+		if c < '0' || c > '9' || size > load.MaxValueSize {
 			return 0, false
 		}
 		size = size*10 + int(c-'0')

@@ -3,16 +3,20 @@ package bench
 import (
 	"bufio"
 	"bytes"
+	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/bench/load"
 )
 
 func TestRequests(t *testing.T) {
 	o := DefaultCompareOptions()
 	o.ValueSize = 3
 	o.Keys = 2
-	pool := []byte(strings.Repeat("v", poolBytes+8))
+	pool := []byte(strings.Repeat("v", load.PoolBytes+8))
 	for c, want := range map[Command]string{
 		Ping: "*1\r\n$4\r\nPING\r\n*1\r\n$4\r\nPING\r\n*1\r\n$4\r\nPING\r\n",
 		Get: "*2\r\n$3\r\nGET\r\n$16\r\nkey:000000000000\r\n*2\r\n$3\r\nGET\r\n$16\r\nkey:000000000001\r\n" +
@@ -35,7 +39,7 @@ func TestRequests(t *testing.T) {
 func TestRequestsOnElements(t *testing.T) {
 	o := DefaultCompareOptions()
 	o.ValueSize, o.Keys = 15, 10 // so there is one hash and one set
-	pool := []byte(strings.Repeat("v", poolBytes+8))
+	pool := []byte(strings.Repeat("v", load.PoolBytes+8))
 	for c, want := range map[Command]string{
 		HSet:      `^HSET hash:key:0{12} element:0{11}\d vvv $`,
 		HGet:      `^HGET hash:key:0{12} element:0{11}\d $`,
@@ -120,4 +124,24 @@ func FuzzScanReply(f *testing.F) {
 			t.Errorf("scanReply(%q) = %d, %v", b, n, kind)
 		}
 	})
+}
+
+// readCommand reads one array of bulk strings.
+func readCommand(in *bufio.Reader) ([]string, error) {
+	var n int
+	if _, err := fmt.Fscanf(in, "*%d\r\n", &n); err != nil {
+		return nil, err
+	}
+	args := make([]string, n)
+	for i := range args {
+		if _, err := fmt.Fscanf(in, "$%d\r\n", &n); err != nil {
+			return nil, err
+		}
+		arg := make([]byte, n+len("\r\n"))
+		if _, err := io.ReadFull(in, arg); err != nil {
+			return nil, err
+		}
+		args[i] = string(arg[:n])
+	}
+	return args, nil
 }

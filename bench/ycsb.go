@@ -10,6 +10,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
@@ -54,7 +55,7 @@ func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport,
 	}
 	sides := make([]*ycsbSide, len(o.Servers))
 	for i, s := range o.Servers {
-		sides[i] = &ycsbSide{host: newHost(work, i, s), o: o, pool: newPool(o.load())}
+		sides[i] = &ycsbSide{host: newHost(work, i, s), o: o, pool: load.NewPool(o.load())}
 	}
 	defer func() {
 		for _, s := range sides {
@@ -87,7 +88,7 @@ func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport,
 type openTurn struct {
 	rate    float64
 	span    time.Duration
-	newDoer func(worker int, rng *rand.Rand) doer
+	newDoer func(worker int, rng *rand.Rand) load.Doer
 }
 
 // cell measures one workload with one choice of records at all servers.
@@ -96,7 +97,7 @@ func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, cell YCSBCell,
 	loads := make([]openTurn, len(sides))
 	hists := make([]*hdrhistogram.Histogram, len(sides))
 	for i := range hists {
-		loads[i], hists[i] = turnOf(sides[i]), newHistogram()
+		loads[i], hists[i] = turnOf(sides[i]), load.NewHistogram()
 	}
 	for round := range o.Rounds {
 		for _, i := range turns(len(sides), round) {
@@ -109,7 +110,7 @@ func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, cell YCSBCell,
 		res := &cell.Results[i]
 		res.finish(hists[i], cell.Results[0].Samples)
 		o.logf("%-9s %-8s %-6s %6.0f ops/s  %7.2f us CPU/op  p50 %s  p99 %s ms", cell.Workload, cell.Choice, sides[i].server.Name,
-			res.Median.Throughput, res.Median.CPUPerOp, Millis(res.Median.Latency.P50), Millis(res.Median.Latency.P99))
+			res.Median.Throughput, res.Median.CPUPerOp, load.Millis(res.Median.Latency.P50), load.Millis(res.Median.Latency.P99))
 	}
 	return cell, nil
 }
@@ -125,7 +126,7 @@ type ycsbSide struct {
 	host
 	o       YCSBOptions
 	pool    []byte
-	target  *target
+	target  *load.Target
 	records *records
 	streams uint64 // of random choices handed out: no turn on strings repeats the keys of an earlier one, which are cached
 }
@@ -135,16 +136,16 @@ func (s *ycsbSide) start(ctx context.Context) error {
 	if err := s.launch(ctx, s.o.ServerCore, s.o.StartTimeout); err != nil {
 		return err
 	}
-	load := s.o.load()
+	o := s.o.load()
 	if err := s.connect(ctx); err != nil {
 		return err
 	}
-	s.records = newRecords(s.target.client(0))
-	res := loop(ctx, load, func(_ int, rng *rand.Rand) doer { return newYCSBLoader(s.records, load, s.pool, rng) })
-	if failed := res.total.errorCount(); failed > 0 || ctx.Err() != nil {
-		return errors.Join(fmt.Errorf("load: %d of %d records are there, errors: %s", s.records.count(), s.o.Records, errorList(res.total.errors)), ctx.Err(), s.proc.failure())
+	s.records = newRecords(s.target.Client(0))
+	res, _ := load.Loop(ctx, o, func(_ int, rng *rand.Rand) load.Doer { return newYCSBLoader(s.records, o, s.pool, rng) })
+	if res.ErrorCount() > 0 || ctx.Err() != nil {
+		return errors.Join(fmt.Errorf("load: %d of %d records are there, errors: %s", s.records.count(), s.o.Records, load.ErrorList(res.Errors)), ctx.Err(), s.proc.failure())
 	}
-	s.o.logf("%s: loaded %d records in %.1f s", s.server.Name, s.o.Records, res.elapsed.Seconds())
+	s.o.logf("%s: loaded %d records in %.1f s", s.server.Name, s.o.Records, res.Elapsed.Seconds())
 	if _, err := s.settle(ctx); err != nil {
 		return err
 	}
@@ -154,13 +155,13 @@ func (s *ycsbSide) start(ctx context.Context) error {
 func (s *ycsbSide) connect(ctx context.Context) (err error) {
 	o := s.o.load()
 	o.Addrs = []string{s.proc.addr}
-	s.target, err = dial(ctx, o)
+	s.target, err = load.Dial(ctx, o)
 	return errors.Join(err, s.proc.failure())
 }
 
 func (s *ycsbSide) end() error {
 	if s.target != nil {
-		_ = s.target.close() // the measurement is over
+		_ = s.target.Close() // the measurement is over
 		s.target = nil
 	}
 	return s.host.end()
@@ -168,8 +169,8 @@ func (s *ycsbSide) end() error {
 
 func (s *ycsbSide) workloadTurn(w ycsb.Workload, c ycsb.Choice) openTurn {
 	room := s.records.count() + int64(2*w.Inserts()*s.o.rate(w)*s.o.Duration.Seconds()*float64(s.o.Rounds))
-	return openTurn{rate: s.o.rate(w), span: s.o.Duration, newDoer: func(_ int, rng *rand.Rand) doer {
-		return &ycsbWorker{records: s.records, ops: ycsb.NewOperations(w, c, s.o.Records, room, rng), values: newValues(s.o.load(), s.pool, rng)}
+	return openTurn{rate: s.o.rate(w), span: s.o.Duration, newDoer: func(_ int, rng *rand.Rand) load.Doer {
+		return &ycsbWorker{records: s.records, ops: ycsb.NewOperations(w, c, s.o.Records, room, rng), values: load.NewValues(s.o.load(), s.pool, rng)}
 	}}
 }
 
@@ -181,18 +182,17 @@ func (s *ycsbSide) turn(ctx context.Context, t openTurn, round int, r *YCSBResul
 	o := s.o.load()
 	o.Pipeline, o.Rate, o.Seed = 1, t.rate, uint64(round)+1
 	// A turn ends when all that was due in it is answered: what a stall at its end delays counts as well.
-	run := func(d time.Duration) outcome {
+	run := func(d time.Duration) (load.Report, *hdrhistogram.Histogram) {
 		o.Requests, o.Duration = max(int64(o.Rate*d.Seconds()), 1), d+ycsbPatience
-		return loop(ctx, o, t.newDoer)
+		return load.Loop(ctx, o, t.newDoer)
 	}
 	run(time.Duration(ycsbWarmUp * float64(t.span)))
 	m, err := startMeter(s.proc.PID())
 	if err != nil {
 		return errors.Join(err, s.proc.failure())
 	}
-	res := run(t.span)
-	all := res.total.all()
-	sample := Sample{Operations: all.TotalCount(), Elapsed: res.elapsed, Throughput: float64(all.TotalCount()) / res.elapsed.Seconds(), Latency: summarize(all)}
+	res, all := run(t.span)
+	sample := Sample{Operations: res.All.Count, Elapsed: res.Elapsed, Throughput: res.Throughput, Latency: res.All}
 	if err := errors.Join(m.read(&sample), s.proc.failure(), ctx.Err()); err != nil {
 		return err
 	}

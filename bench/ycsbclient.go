@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
@@ -59,47 +60,47 @@ func (r *records) inserted(n int64) {
 type ycsbWorker struct {
 	records *records
 	ops     *ycsb.Operations
-	values  *values
+	values  *load.Values
 }
 
-func (w *ycsbWorker) do(ctx context.Context, n int, b *batch) {
+func (w *ycsbWorker) Do(ctx context.Context, n int, b *load.Batch) {
 	for range n {
-		k, err := reads, error(nil)
+		k, err := load.Reads, error(nil)
 		switch op := w.ops.Next(w.records.count()); op.Kind {
 		case ycsb.Read:
 			err = w.read(ctx, recordKey(op.Record), b)
 		case ycsb.Scan:
 			err = w.scan(ctx, op, b)
 		case ycsb.Update:
-			k, err = writes, w.update(ctx, op)
+			k, err = load.Writes, w.update(ctx, op)
 		case ycsb.ReadModifyWrite:
-			k, err = writes, w.read(ctx, recordKey(op.Record), b)
+			k, err = load.Writes, w.read(ctx, recordKey(op.Record), b)
 			if err == nil {
 				err = w.update(ctx, op)
 			}
 		case ycsb.Insert:
-			k, err = writes, w.insert(ctx)
+			k, err = load.Writes, w.insert(ctx)
 		}
 		if err != nil {
-			b.errs = append(b.errs, err)
+			b.Errs = append(b.Errs, err)
 		} else {
-			b.done[k]++
+			b.Done[k]++
 		}
 	}
 }
 
 func recordKey(n int64) string { return string(ycsb.AppendKey(make([]byte, 0, 32), n)) }
 
-func (w *ycsbWorker) read(ctx context.Context, key string, b *batch) error {
+func (w *ycsbWorker) read(ctx context.Context, key string, b *load.Batch) error {
 	fields, err := w.records.client.HGetAll(ctx, key).Result()
 	if err == nil && len(fields) == 0 {
-		b.misses++
+		b.Misses++
 	}
 	return err
 }
 
 // scan finds the keys in the index and reads one record after the other.
-func (w *ycsbWorker) scan(ctx context.Context, op ycsb.Operation, b *batch) error {
+func (w *ycsbWorker) scan(ctx context.Context, op ycsb.Operation, b *load.Batch) error {
 	from := strconv.FormatFloat(ycsb.Score([]byte(recordKey(op.Record))), 'f', -1, 64)
 	by := &redis.ZRangeBy{Min: from, Max: "+inf", Count: int64(op.Length)}
 	keys, err := w.records.client.ZRangeByScore(ctx, ycsb.Index, by).Result()
@@ -112,7 +113,7 @@ func (w *ycsbWorker) scan(ctx context.Context, op ycsb.Operation, b *batch) erro
 }
 
 func (w *ycsbWorker) update(ctx context.Context, op ycsb.Operation) error {
-	return w.records.client.HSet(ctx, recordKey(op.Record), fieldName(op.Field), w.values.next()).Err()
+	return w.records.client.HSet(ctx, recordKey(op.Record), fieldName(op.Field), w.values.Next()).Err()
 }
 
 func fieldName(i int) string { return "field" + strconv.Itoa(i) }
@@ -133,7 +134,7 @@ func indexed(key string) redis.Z { return redis.Z{Score: ycsb.Score([]byte(key))
 func (w *ycsbWorker) fields() []any {
 	all := make([]any, 0, 2*ycsb.Fields)
 	for i := range ycsb.Fields {
-		all = append(all, fieldName(i), w.values.next())
+		all = append(all, fieldName(i), w.values.Next())
 	}
 	return all
 }
@@ -141,11 +142,11 @@ func (w *ycsbWorker) fields() []any {
 // ycsbLoader inserts records, many at once.
 type ycsbLoader struct{ ycsbWorker }
 
-func newYCSBLoader(r *records, o Options, pool []byte, rng *rand.Rand) *ycsbLoader {
-	return &ycsbLoader{ycsbWorker{records: r, values: newValues(o, pool, rng)}}
+func newYCSBLoader(r *records, o load.Options, pool []byte, rng *rand.Rand) *ycsbLoader {
+	return &ycsbLoader{ycsbWorker{records: r, values: load.NewValues(o, pool, rng)}}
 }
 
-func (l *ycsbLoader) do(ctx context.Context, n int, b *batch) {
+func (l *ycsbLoader) Do(ctx context.Context, n int, b *load.Batch) {
 	pipe := l.records.client.Pipeline()
 	index := make([]redis.Z, n)
 	for i := range n {
@@ -157,8 +158,8 @@ func (l *ycsbLoader) do(ctx context.Context, n int, b *batch) {
 	}
 	pipe.ZAdd(ctx, ycsb.Index, index...)
 	if _, err := pipe.Exec(ctx); err != nil {
-		b.errs = append(b.errs, err)
+		b.Errs = append(b.Errs, err)
 		return
 	}
-	b.done[writes] += int64(n)
+	b.Done[load.Writes] += int64(n)
 }

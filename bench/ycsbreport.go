@@ -1,11 +1,13 @@
 package bench
 
 import (
+	"cmp"
 	"io"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
@@ -49,30 +51,30 @@ func DefaultYCSBOptions() YCSBOptions {
 
 func (o YCSBOptions) withDefaults() YCSBOptions {
 	d := DefaultYCSBOptions()
-	o.Records = orDefault(o.Records, d.Records)
-	o.Keys = orDefault(o.Keys, d.Keys)
-	o.Rate = orDefault(o.Rate, d.Rate)
-	o.ScanRate = orDefault(o.ScanRate, d.ScanRate)
-	o.Clients = orDefault(o.Clients, d.Clients)
-	o.Rounds = orDefault(o.Rounds, d.Rounds)
-	o.Duration = orDefault(o.Duration, d.Duration)
-	o.StartTimeout = orDefault(o.StartTimeout, d.StartTimeout)
+	o.Records = cmp.Or(o.Records, d.Records)
+	o.Keys = cmp.Or(o.Keys, d.Keys)
+	o.Rate = cmp.Or(o.Rate, d.Rate)
+	o.ScanRate = cmp.Or(o.ScanRate, d.ScanRate)
+	o.Clients = cmp.Or(o.Clients, d.Clients)
+	o.Rounds = cmp.Or(o.Rounds, d.Rounds)
+	o.Duration = cmp.Or(o.Duration, d.Duration)
+	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
 	return o
 }
 
 // Validate reports the first option that makes no sense.
 func (o YCSBOptions) Validate() error {
 	o = o.withDefaults()
-	return firstFault([]check{
-		{len(o.Servers) > 0, "servers", len(o.Servers), "one or more"},
-		{o.Records >= 1000 && o.Records <= maxClusterKeys, "records", o.Records, "1000 to 1e8"},
-		{o.Rate > 0 && o.Rate <= 1e9 && o.ScanRate > 0 && o.ScanRate <= 1e9, "rate", o.Rate, "more than 0 and up to 1e9 operations a second"},
-		{o.Clients > 0 && o.Clients <= maxClients, "clients", o.Clients, "1 to 20000"},
-		{o.Rounds > 0, "rounds", o.Rounds, "1 or more"},
-		{o.Keys >= o.deletes() && o.Keys <= maxKeys, "keys", o.Keys, "as many as DEL takes in its turns, up to 1e12"},
-		{o.StringDuration >= 0, "string duration", o.StringDuration, "0 or more"},
-		{o.Duration > 0, "duration", o.Duration, "more than 0"},
-	})
+	return cmp.Or(
+		load.Expect(len(o.Servers) > 0, "servers", len(o.Servers), "one or more"),
+		load.Expect(o.Records >= 1000 && o.Records <= maxClusterKeys, "records", o.Records, "1000 to 1e8"),
+		load.Expect(o.Rate > 0 && o.Rate <= 1e9 && o.ScanRate > 0 && o.ScanRate <= 1e9, "rate", o.Rate, "more than 0 and up to 1e9 operations a second"),
+		load.Expect(o.Clients > 0 && o.Clients <= load.MaxClients, "clients", o.Clients, "1 to 20000"),
+		load.Expect(o.Rounds > 0, "rounds", o.Rounds, "1 or more"),
+		load.Expect(o.Keys >= o.deletes() && o.Keys <= load.MaxKeys, "keys", o.Keys, "as many as DEL takes in its turns, up to 1e12"),
+		load.Expect(o.StringDuration >= 0, "string duration", o.StringDuration, "0 or more"),
+		load.Expect(o.Duration > 0, "duration", o.Duration, "more than 0"),
+	)
 }
 
 // Cells is the number of workloads, with each choice of records.
@@ -92,10 +94,10 @@ func (o YCSBOptions) rate(w ycsb.Workload) float64 {
 }
 
 // load are the options of the loop that loads the records, for the connections as well.
-func (o YCSBOptions) load() Options {
-	return Options{
+func (o YCSBOptions) load() load.Options {
+	return load.Options{
 		Clients: o.Clients, Requests: o.Records, Pipeline: ycsbLoadDepth, Seed: 1, ValueMin: ycsb.FieldBytes, ValueMax: ycsb.FieldBytes,
-	}.withDefaults()
+	}.WithDefaults()
 }
 
 // YCSBReport is the outcome of MeasureYCSB.
@@ -138,11 +140,11 @@ type YCSBResult struct {
 func Percentiles() []float64 { return []float64{50, 90, 99, 99.9, 99.99} }
 
 // add counts a turn.
-func (r *YCSBResult) add(s Sample, res outcome) {
+func (r *YCSBResult) add(s Sample, res load.Report) {
 	r.Samples = append(r.Samples, s)
-	r.Misses += res.total.misses
-	r.Unsent += res.unsent
-	for kind, n := range res.total.errors {
+	r.Misses += res.Misses
+	r.Unsent += res.Unsent
+	for kind, n := range res.Errors {
 		if r.Errors == nil {
 			r.Errors = map[string]int64{}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
@@ -72,7 +73,7 @@ func (s *ycsbSide) startStrings(ctx context.Context) error {
 	}
 	o := s.o.stringOptions()
 	o.WarmUp = 0
-	s.pool = newPool(Options{Seed: o.seed(), ValueMax: largeSize})
+	s.pool = load.NewPool(load.Options{Seed: o.seed(), ValueMax: largeSize})
 	filler := side{host: s.host, o: &o, pool: s.pool, loaded: map[string]bool{}}
 	defer filler.leave()
 	err := filler.start(ctx)
@@ -91,12 +92,12 @@ func (s *ycsbSide) startStrings(ctx context.Context) error {
 
 func (s *ycsbSide) stringTurn(c Command, choice ycsb.Choice) openTurn {
 	space := s.o.stringOptions().keySpace(c)
-	o := Options{Keys: space.keys, Distribution: Distribution(choice), ValueMax: space.valueSize}.withDefaults()
-	once := &eachOnce{order: newPermutation(space.keys, o.Seed)}
-	return openTurn{rate: s.o.Rate, span: s.o.StringDuration, newDoer: func(_ int, rng *rand.Rand) doer {
+	o := load.Options{Keys: space.keys, Distribution: load.Distribution(choice), ValueMax: space.valueSize}.WithDefaults()
+	once := &eachOnce{keys: space.keys, order: load.NewPermutation(space.keys, o.Seed)}
+	return openTurn{rate: s.o.Rate, span: s.o.StringDuration, newDoer: func(_ int, rng *rand.Rand) load.Doer {
 		s.streams++
 		rng = rand.New(rand.NewPCG(rng.Uint64(), s.streams))
-		w := &stringWorker{client: s.target.client(0), command: c, space: space, keys: newChooser(o, rng), values: newValues(o, s.pool, rng)}
+		w := &stringWorker{client: s.target.Client(0), command: c, space: space, keys: load.NewChooser(o, rng), values: load.NewValues(o, s.pool, rng)}
 		if c == Del || c.creates() {
 			w.keys = once
 		}
@@ -106,51 +107,52 @@ func (s *ycsbSide) stringTurn(c Command, choice ycsb.Choice) openTurn {
 
 // eachOnce is a chooser that workers share, and that repeats no key before it has used all.
 type eachOnce struct {
-	order permutation
+	order load.Permutation
+	keys  int64
 	taken atomic.Int64
 }
 
-func (e *eachOnce) next() int64 { return e.order.apply(e.taken.Add(1) % int64(e.order.n)) }
+func (e *eachOnce) Next() int64 { return e.order.Apply(e.taken.Add(1) % e.keys) }
 
 // stringWorker sends one command on strings. A reply that its cell does not expect counts as a miss.
 type stringWorker struct {
 	client  redis.UniversalClient
 	command Command
 	space   keySpace
-	keys    chooser
-	values  *values
+	keys    load.Chooser
+	values  *load.Values
 }
 
-func (w *stringWorker) do(ctx context.Context, n int, b *batch) {
+func (w *stringWorker) Do(ctx context.Context, n int, b *load.Batch) {
 	for range n {
-		k, expected, err := w.send(ctx, string(appendKey(make([]byte, 0, 64), w.space.prefix, w.keys.next())))
+		k, expected, err := w.send(ctx, string(load.AppendKey(make([]byte, 0, 64), w.space.prefix, w.keys.Next())))
 		if err != nil && !errors.Is(err, redis.Nil) {
-			b.errs = append(b.errs, err)
+			b.Errs = append(b.Errs, err)
 			continue
 		}
-		b.done[k]++
+		b.Done[k]++
 		if !expected {
-			b.misses++
+			b.Misses++
 		}
 	}
 }
 
-func (w *stringWorker) send(ctx context.Context, key string) (k kind, expected bool, err error) {
-	write := func(want any, args ...any) (kind, bool, error) {
+func (w *stringWorker) send(ctx context.Context, key string) (k load.Kind, expected bool, err error) {
+	write := func(want any, args ...any) (load.Kind, bool, error) {
 		got, err := w.client.Do(ctx, args...).Result()
-		return writes, got == want, err
+		return load.Writes, got == want, err
 	}
 	switch w.command {
 	case Get, Get10K:
 		v, err := w.client.Get(ctx, key).Result()
-		return reads, len(v) == w.space.valueSize, err
+		return load.Reads, len(v) == w.space.valueSize, err
 	case GetMiss:
 		err := w.client.Get(ctx, key).Err()
-		return reads, errors.Is(err, redis.Nil), err
+		return load.Reads, errors.Is(err, redis.Nil), err
 	case SetEx:
-		return write("OK", "SET", key, w.values.next(), "EX", longTTL)
+		return write("OK", "SET", key, w.values.Next(), "EX", longTTL)
 	case SetNXEx:
-		return write("OK", "SET", key, w.values.next(), "NX", "EX", longTTL)
+		return write("OK", "SET", key, w.values.Next(), "NX", "EX", longTTL)
 	case IncrNew:
 		return write(int64(1), "INCR", key)
 	case Expire:
@@ -158,5 +160,5 @@ func (w *stringWorker) send(ctx context.Context, key string) (k kind, expected b
 	case Del:
 		return write(int64(1), "DEL", key)
 	}
-	return write("OK", "SET", key, w.values.next())
+	return write("OK", "SET", key, w.values.Next())
 }

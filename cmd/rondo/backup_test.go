@@ -15,27 +15,27 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
-// load writes to a node all the time, each command after the reply of the one before: a key, a count of all keys, and the removal of every
+// writeLoad writes to a node all the time, each command after the reply of the one before: a key, a count of all keys, and the removal of every
 // tenth key.
-type load struct {
+type writeLoad struct {
 	acked atomic.Int64 // keys; removals are behind by one at most
 	stop  chan struct{}
 	ended chan error
 }
 
-func startLoad(t *testing.T, addr string) *load {
+func startLoad(t *testing.T, addr string) *writeLoad {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", addr, patience)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	l := &load{stop: make(chan struct{}), ended: make(chan error, 1)}
+	l := &writeLoad{stop: make(chan struct{}), ended: make(chan error, 1)}
 	go func() { l.ended <- l.run(conn) }()
 	return l
 }
 
-func (l *load) run(conn net.Conn) error {
+func (l *writeLoad) run(conn net.Conn) error {
 	replies := bufio.NewReader(conn)
 	for i := 0; ; i++ {
 		select {
@@ -60,7 +60,7 @@ func (l *load) run(conn net.Conn) error {
 }
 
 // finish ends the load, and returns how many keys were acknowledged.
-func (l *load) finish(t *testing.T) int {
+func (l *writeLoad) finish(t *testing.T) int {
 	t.Helper()
 	close(l.stop)
 	if err := <-l.ended; err != nil {

@@ -8,12 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/load"
 )
 
 func newBench() *cobra.Command {
-	o := bench.DefaultOptions()
+	o := load.DefaultOptions()
 	topology, keys := string(o.Topology), string(o.Distribution)
-	load := false
+	fill := false
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Put load on a server and report what it did",
@@ -21,17 +22,14 @@ func newBench() *cobra.Command {
 latency. "bench compare" starts servers itself and puts them side by side.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			o.Topology, o.Distribution = bench.Topology(topology), bench.Distribution(keys)
+			o.Topology, o.Distribution = load.Topology(topology), load.Distribution(keys)
 			o.Progress = cmd.ErrOrStderr()
 			if cmd.Flags().Changed("requests") && !cmd.Flags().Changed("duration") {
 				o.Duration = 0
 			}
-			run := bench.Run
-			switch {
-			case load:
-				run = bench.Load
-			case o.Rate > 0 && o.ReadRatio == 1 && o.Pipeline == 1:
-				run = bench.OpenLoop
+			run := load.Run
+			if fill {
+				run = load.Fill
 			}
 			_, err := run(cmd.Context(), o, cmd.OutOrStdout())
 			return err
@@ -62,7 +60,7 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 	f.Float64Var(&o.Compressible, "compressible", o.Compressible, "share of a value that is repeated text, 0 to 1")
 	f.Uint64Var(&o.Seed, "seed", o.Seed, "seed of all random choices")
 	f.BoolVar(&o.LoadFirst, "load-first", o.LoadFirst, "set every key once before the measurement")
-	f.BoolVar(&load, "load", false, "set every key once and measure nothing else")
+	f.BoolVar(&fill, "load", false, "set every key once and measure nothing else")
 	cmd.AddCommand(newCompare(), newBenchCluster(), newBenchReport())
 	return cmd
 }

@@ -233,6 +233,10 @@ func TestBench(t *testing.T) {
 		t.Errorf("exit status %d\n%s\n%s", code, out, errs)
 	}
 	ask(t, c.dial(t), "DBSIZE", ":50\r\n")
+	code, out, errs = command(t, nil, "bench", "--addr", c.clients, "--requests", "20", "--keys", "50", "--rate", "1000", "--read-ratio", "1", "--distribution", "zipfian")
+	if code != 0 || !strings.Contains(out, "50 zipfian keys") {
+		t.Errorf("GETs at a constant rate ignore --distribution: exit status %d\n%s\n%s", code, out, errs)
+	}
 	if code, _, errs := command(t, nil, "bench", "--addr", c.clients, "--distribution", "normal"); code != 1 || !strings.Contains(errs, "uniform or zipfian") {
 		t.Errorf("a bad option: exit status %d, %s", code, errs)
 	}

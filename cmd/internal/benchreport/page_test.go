@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
@@ -44,9 +45,9 @@ func fixed() Figures {
 		{Name: "redis", Cells: []bench.CellReport{command(bench.Get, 1, 8, 1), command(bench.Get, 16, 2, 1)}},
 		{Name: "rondo", Cells: []bench.CellReport{command(bench.Get, 1, 10, 1.25), command(bench.Get, 16, 1.6, 0.8)}},
 	}}
-	f.Outage = bench.OutageReport{Options: bench.DefaultOutageOptions(), Run: bench.Report{
-		All: bench.Latency{Count: 5990, Max: 1500 * time.Millisecond}, Errors: map[string]int64{"TIMEOUT": 7, "connection refused": 3},
-		Seconds: []bench.Second{
+	f.Outage = bench.OutageReport{Options: bench.DefaultOutageOptions(), Run: load.Report{
+		All: load.Latency{Count: 5990, Max: 1500 * time.Millisecond}, Errors: map[string]int64{"TIMEOUT": 7, "connection refused": 3},
+		Seconds: []load.Second{
 			{Throughput: 2000, P50: time.Millisecond, P99: 10 * time.Millisecond, Max: 20 * time.Millisecond}, {Errors: 10}, {Throughput: 1990, P50: time.Millisecond, P99: 100 * time.Millisecond, Max: 1500 * time.Millisecond},
 		},
 	}}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
@@ -76,7 +77,7 @@ func latency(r bench.YCSBResult, percentile float64) string {
 	if i >= shown(r) {
 		return "-"
 	}
-	return bench.Millis(r.Curve[i])
+	return load.Millis(r.Curve[i])
 }
 
 // shown is how many of the percentiles stand for enough requests.
@@ -214,12 +215,12 @@ func (v view) Kinds() string {
 }
 
 func (v view) WorstP99() string {
-	worst := slices.MaxFunc(v.Outage.Run.Seconds, func(a, b bench.Second) int { return cmp.Compare(a.P99, b.P99) })
+	worst := slices.MaxFunc(v.Outage.Run.Seconds, func(a, b load.Second) int { return cmp.Compare(a.P99, b.P99) })
 	return duration(worst.P99)
 }
 
 func (v view) LeastThroughput() string {
-	least := slices.MinFunc(v.Outage.Run.Seconds, func(a, b bench.Second) int { return cmp.Compare(a.Throughput, b.Throughput) })
+	least := slices.MinFunc(v.Outage.Run.Seconds, func(a, b load.Second) int { return cmp.Compare(a.Throughput, b.Throughput) })
 	return strconv.FormatFloat(least.Throughput, 'f', 0, 64)
 }
 
@@ -228,5 +229,5 @@ func duration(d time.Duration) string {
 	if d >= time.Second {
 		return fmt.Sprintf("%.1f s", d.Seconds())
 	}
-	return bench.Millis(d) + " ms"
+	return load.Millis(d) + " ms"
 }

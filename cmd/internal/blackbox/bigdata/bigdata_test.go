@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
@@ -55,8 +55,8 @@ type run struct {
 	keys int64
 }
 
-func (r *run) options() bench.Options {
-	o := bench.DefaultOptions()
+func (r *run) options() load.Options {
+	o := load.DefaultOptions()
 	o.Addrs = []string{r.node.Clients}
 	o.Clients = 8
 	o.Keys = r.keys
@@ -81,7 +81,7 @@ func (r *run) load() {
 	t.Helper()
 	done := profile(t, r.node, "load-cpu.pprof", "profile?seconds=20")
 	begin := time.Now()
-	report, err := bench.Load(context.Background(), r.options(), output{t})
+	report, err := load.Fill(context.Background(), r.options(), output{t})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,11 +115,11 @@ func (r *run) read(when string) {
 	seconds := harness.Float(t, "BIGDATA_SECONDS", 60, 3)
 	o := r.options()
 	o.Clients = 50
-	o.Rate = readRate
+	o.Rate, o.ReadRatio = readRate, 1
 	o.Duration = time.Duration(seconds * float64(time.Second))
 	name := strings.ReplaceAll(when, " ", "-")
 	done := profile(t, r.node, "read-cpu-"+name+".pprof", "profile?seconds="+strconv.Itoa(max(1, int(seconds)/2)))
-	report, err := bench.OpenLoop(context.Background(), o, output{t})
+	report, err := load.Run(context.Background(), o, output{t})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func (r *run) killAndStart() {
 	o.ReadRatio = 0
 	o.Pipeline = 16
 	o.Duration = time.Duration(harness.Float(t, "BIGDATA_SECONDS", 60, 3) / 6 * float64(time.Second))
-	if _, err := bench.Run(context.Background(), o, output{t}); err != nil {
+	if _, err := load.Run(context.Background(), o, output{t}); err != nil {
 		t.Fatal(err)
 	}
 	r.node.Kill()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
@@ -38,7 +39,7 @@ func (n *node) stage(keys int64, span time.Duration) {
 		if writes {
 			amplification = fmt.Sprintf("%.1f", float64(n.written()-before)/float64(s.Operations)/float64(len(key)+len(value)))
 		}
-		n.t.Logf("%9d %-12s %7.2f %8.0f %7s %7d %8d %14s", keys, name, s.CPUPerOp, s.Throughput, bench.Millis(s.Latency.P99),
+		n.t.Logf("%9d %-12s %7.2f %8.0f %7s %7d %8d %14s", keys, name, s.CPUPerOp, s.Throughput, load.Millis(s.Latency.P99),
 			n.figure("status", "VmRSS")>>10, n.fileBytes("")>>20, amplification)
 	}
 	n.t.Logf("%9s %-12s %7s %8s %7s %7s %8s %14s", "keys", "cell", "CPU us", "ops/s", "p99 ms", "RSS MB", "disk MB", "amplification")
@@ -73,7 +74,7 @@ func (n *node) restarts(kills int, watch time.Duration) {
 		if got := harness.Dial(n.t, n.Clients).Do("GET", "mark"); got != bulk(mark) {
 			n.t.Fatalf("the write before kill -9 reads %q, want %q", got, mark)
 		}
-		n.t.Logf("%9d kill -9 with %d bytes of logs (largest seen before: %d): a GET is answered after %s ms", n.keys, logs, largest, bench.Millis(time.Since(begin)))
+		n.t.Logf("%9d kill -9 with %d bytes of logs (largest seen before: %d): a GET is answered after %s ms", n.keys, logs, largest, load.Millis(time.Since(begin)))
 		n.verify()
 	}
 	n.run(bench.Burst{Cell: pipelinedSets(), First: n.keys - 1}) // what the restarts put off is not the next stage's

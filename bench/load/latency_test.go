@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"errors"
@@ -15,18 +15,18 @@ import (
 // TestSummarize compares with percentiles of the sorted values themselves.
 func TestSummarize(t *testing.T) {
 	rng := testRNG()
-	h := newHistogram()
+	h := NewHistogram()
 	var all []time.Duration
 	for range 50_000 {
 		d := time.Duration(math.Exp(rng.NormFloat64()+12)) + 10*time.Microsecond
 		n := 1 + rng.Int64N(3)
-		record(h, d, n)
+		Record(h, d, n)
 		for range n {
 			all = append(all, d)
 		}
 	}
 	slices.Sort(all)
-	got := summarize(h)
+	got := Summarize(h)
 	if got.Count != int64(len(all)) {
 		t.Fatalf("count %d, want %d", got.Count, len(all))
 	}
@@ -43,14 +43,14 @@ func TestSummarize(t *testing.T) {
 }
 
 func TestRecordOutsideCountsAtTheBorder(t *testing.T) {
-	h := newHistogram()
-	record(h, -time.Second, 1)
-	record(h, 0, 1)
-	record(h, time.Hour, 1)
-	if l := summarize(h); l.Count != 3 || l.Max < 2*time.Minute || l.P50 > 2*time.Microsecond {
+	h := NewHistogram()
+	Record(h, -time.Second, 1)
+	Record(h, 0, 1)
+	Record(h, time.Hour, 1)
+	if l := Summarize(h); l.Count != 3 || l.Max < 2*time.Minute || l.P50 > 2*time.Microsecond {
 		t.Errorf("got %+v", l)
 	}
-	if l := summarize(newHistogram()); l != (Latency{}) {
+	if l := Summarize(NewHistogram()); l != (Latency{}) {
 		t.Errorf("of nothing: %+v", l)
 	}
 }
@@ -59,14 +59,14 @@ func TestRecorderDrain(t *testing.T) {
 	r := newRecorder(3)
 	total := newTally()
 	for w := range 3 {
-		b := &batch{latency: time.Duration(w+1) * time.Millisecond, misses: 1, errs: []error{io.EOF}}
-		b.done[reads], b.done[writes] = 2, 1
+		b := &Batch{latency: time.Duration(w+1) * time.Millisecond, Misses: 1, Errs: []error{io.EOF}}
+		b.Done[Reads], b.Done[Writes] = 2, 1
 		r.shard(w).record(b)
 	}
 	r.drain(total)
 	r.drain(total) // nothing is counted twice
-	if got := summarize(total.all()); got.Count != 9 || total.hist[reads].TotalCount() != 6 {
-		t.Errorf("count %d, reads %d; want 9, 6", got.Count, total.hist[reads].TotalCount())
+	if got := Summarize(total.all()); got.Count != 9 || total.hist[Reads].TotalCount() != 6 {
+		t.Errorf("count %d, reads %d; want 9, 6", got.Count, total.hist[Reads].TotalCount())
 	}
 	if total.misses != 3 || total.errors["connection closed"] != 3 || total.errorCount() != 3 {
 		t.Errorf("misses %d, errors %v", total.misses, total.errors)

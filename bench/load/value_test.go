@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"bytes"
@@ -8,10 +8,10 @@ import (
 
 func TestValueSizes(t *testing.T) {
 	o := Options{ValueMin: 10, ValueMax: 14, Seed: 1}
-	v := newValues(o, newPool(o), testRNG())
+	v := NewValues(o, NewPool(o), testRNG())
 	seen := map[int]int{}
 	for range 5000 {
-		seen[len(v.next())]++
+		seen[len(v.Next())]++
 	}
 	for size := 10; size <= 14; size++ {
 		if seen[size] < 800 {
@@ -27,14 +27,14 @@ func TestValueSizes(t *testing.T) {
 func TestCompressible(t *testing.T) {
 	for _, c := range []struct{ share, low, high float64 }{{0, 0.99, 1.02}, {0.5, 0.45, 0.65}, {1, 0, 0.05}} {
 		o := Options{ValueMin: 1000, ValueMax: 1000, Compressible: c.share, Seed: 1}
-		v := newValues(o, newPool(o), testRNG())
+		v := NewValues(o, NewPool(o), testRNG())
 		var out bytes.Buffer
 		w, err := flate.NewWriter(&out, flate.DefaultCompression)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range 1000 {
-			if _, err := w.Write(v.next()); err != nil {
+			if _, err := w.Write(v.Next()); err != nil {
 				t.Fatal(err)
 			}
 		}

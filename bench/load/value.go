@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"encoding/binary"
@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// poolBytes is much more than a block compressor looks back over, so that
+	// PoolBytes is much more than a block compressor looks back over, so that
 	// the random bytes of two values in one block hardly ever coincide.
-	poolBytes = 8 << 20
+	PoolBytes = 8 << 20
 	// poolStretch is how often random bytes and filler take turns.
 	poolStretch = 128
 )
@@ -16,19 +16,19 @@ const (
 // filler is what the compressible part of a value repeats.
 const filler = `{"name":"rondo","kind":"bench","state":"ok"},`
 
-// values cuts values from a pool. One goroutine uses it; the pool is read only
+// Values cuts values from a pool. One goroutine uses it; the pool is read only
 // and shared.
-type values struct {
+type Values struct {
 	pool     []byte
 	min, max int
 	rng      *rand.Rand
 }
 
-// newPool returns bytes enough to cut the values of o from. In each stretch the
+// NewPool returns bytes enough to cut the values of o from. In each stretch the
 // share o.Compressible is text that every stretch repeats.
-func newPool(o Options) []byte {
+func NewPool(o Options) []byte {
 	rng := rand.New(rand.NewPCG(o.Seed, 0x76616c7565))
-	pool := make([]byte, poolBytes+o.ValueMax+8)
+	pool := make([]byte, PoolBytes+o.ValueMax+8)
 	for i := 0; i+8 <= len(pool); i += 8 {
 		binary.LittleEndian.PutUint64(pool[i:], rng.Uint64())
 	}
@@ -42,19 +42,20 @@ func newPool(o Options) []byte {
 	return pool
 }
 
-func newValues(o Options, pool []byte, rng *rand.Rand) *values {
-	return &values{pool: pool, min: o.ValueMin, max: o.ValueMax, rng: rng}
+// NewValues returns values of the sizes that o asks for. The pool comes from NewPool.
+func NewValues(o Options, pool []byte, rng *rand.Rand) *Values {
+	return &Values{pool: pool, min: o.ValueMin, max: o.ValueMax, rng: rng}
 }
 
-// next returns a value, valid for ever. The caller never changes it.
-func (v *values) next() []byte {
+// Next returns a value, valid for ever. The caller never changes it.
+func (v *Values) Next() []byte {
 	size := v.min
 	if v.max > v.min {
 		size += v.rng.IntN(v.max - v.min + 1)
 	}
-	at := v.rng.IntN(poolBytes)
+	at := v.rng.IntN(PoolBytes)
 	return v.pool[at : at+size : at+size]
 }
 
-// of returns the value of key number n, of the least size.
-func (v *values) of(n int64) []byte { return v.pool[mix(uint64(n))%poolBytes:][:v.min] }
+// Of returns the value of key number n, of the least size.
+func (v *Values) Of(n int64) []byte { return v.pool[mix(uint64(n))%PoolBytes:][:v.min] }

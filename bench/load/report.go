@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Report is the outcome of Run, Load or OpenLoop. Latencies count answered
+// Report is the outcome of Run or Fill. Latencies count answered
 // commands; a failed command counts in Errors only.
 type Report struct {
 	Title      string           `json:"title"`
@@ -31,9 +31,9 @@ func newReport(title string, o Options, t *tally, elapsed time.Duration) Report 
 		Title:   title,
 		Elapsed: elapsed,
 		Rate:    o.Rate,
-		All:     summarize(t.all()),
-		Reads:   summarize(t.hist[reads]),
-		Writes:  summarize(t.hist[writes]),
+		All:     Summarize(t.all()),
+		Reads:   Summarize(t.hist[Reads]),
+		Writes:  Summarize(t.hist[Writes]),
 		Misses:  t.misses,
 		Errors:  maps.Clone(t.errors),
 	}
@@ -72,7 +72,7 @@ func (r Report) Write(w io.Writer) error {
 		r.writeRow(tw, "all", r.All)
 	}
 	_ = tw.Flush() // into a strings.Builder, which cannot fail
-	fmt.Fprintf(&b, "misses %d, errors: %s\n", r.Misses, errorList(r.Errors))
+	fmt.Fprintf(&b, "misses %d, errors: %s\n", r.Misses, ErrorList(r.Errors))
 	if r.Unsent > 0 {
 		fmt.Fprintf(&b, "%d commands were due and never sent: the server did not keep up, true latencies are worse\n", r.Unsent)
 	}
@@ -87,8 +87,8 @@ func (r Report) writeRow(w io.Writer, name string, l Latency) {
 		Millis(l.Mean), Millis(l.P50), Millis(l.P99), Millis(l.P999), Millis(l.Max))
 }
 
-// errorList prints errors by kind, the most frequent first.
-func errorList(errs map[string]int64) string {
+// ErrorList prints errors by kind, the most frequent first.
+func ErrorList(errs map[string]int64) string {
 	if len(errs) == 0 {
 		return "none"
 	}

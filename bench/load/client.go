@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"context"
@@ -8,15 +8,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// target is the set of clients of one run. Workers share them; with Forward,
+// Target is the set of clients of one run. Workers share them; with Forward,
 // worker i uses client i modulo their number.
-type target struct {
+type Target struct {
 	clients []redis.UniversalClient
 }
 
-// dial opens the clients and checks that each answers PING.
-func dial(ctx context.Context, o Options) (*target, error) {
-	t := &target{}
+// Dial opens the clients and checks that each answers PING.
+func Dial(ctx context.Context, o Options) (*Target, error) {
+	t := &Target{}
 	switch o.Topology {
 	case Cluster:
 		t.clients = append(t.clients, redis.NewClusterClient(clientOptions(o, o.Addrs, o.Clients).Cluster()))
@@ -30,15 +30,17 @@ func dial(ctx context.Context, o Options) (*target, error) {
 	}
 	for i, c := range t.clients {
 		if err := c.Ping(ctx).Err(); err != nil {
-			return nil, errors.Join(fmt.Errorf("bench: ping %s: %w", o.Addrs[i], err), t.close())
+			return nil, errors.Join(fmt.Errorf("bench: ping %s: %w", o.Addrs[i], err), t.Close())
 		}
 	}
 	return t, nil
 }
 
-func (t *target) client(worker int) redis.UniversalClient { return t.clients[worker%len(t.clients)] }
+// Client returns the client of a worker.
+func (t *Target) Client(worker int) redis.UniversalClient { return t.clients[worker%len(t.clients)] }
 
-func (t *target) close() error {
+// Close closes all clients.
+func (t *Target) Close() error {
 	var errs []error
 	for _, c := range t.clients {
 		errs = append(errs, c.Close())

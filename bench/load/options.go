@@ -1,6 +1,7 @@
-package bench
+package load
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,10 +29,10 @@ const (
 
 // Bounds of the options. They keep a typing error from exhausting the machine.
 const (
-	maxClients   = 20_000
-	maxPipeline  = 100_000
-	maxValueSize = 512 << 20
-	maxKeys      = 1_000_000_000_000 // twelve digits
+	MaxClients   = 20_000
+	MaxPipeline  = 100_000
+	MaxValueSize = 512 << 20
+	MaxKeys      = 1_000_000_000_000 // twelve digits
 )
 
 // Options describe one load. The zero value of a field means its default, as
@@ -88,95 +89,65 @@ func DefaultOptions() Options {
 	}
 }
 
-// withDefaults fills what has no meaning as zero. Duration stays zero when
+// WithDefaults fills what has no meaning as zero. Duration stays zero when
 // Requests bounds the run.
-func (o Options) withDefaults() Options {
+func (o Options) WithDefaults() Options {
 	d := DefaultOptions()
 	if len(o.Addrs) == 0 {
 		o.Addrs = d.Addrs
 	}
-	o.Topology = orDefault(o.Topology, d.Topology)
-	o.Protocol = orDefault(o.Protocol, d.Protocol)
-	o.Clients = orDefault(o.Clients, d.Clients)
-	o.Pipeline = orDefault(o.Pipeline, d.Pipeline)
-	o.Timeout = orDefault(o.Timeout, d.Timeout)
-	o.Keys = orDefault(o.Keys, d.Keys)
-	o.KeyPrefix = orDefault(o.KeyPrefix, d.KeyPrefix)
-	o.Distribution = orDefault(o.Distribution, d.Distribution)
-	o.ZipfExponent = orDefault(o.ZipfExponent, d.ZipfExponent)
-	o.Seed = orDefault(o.Seed, d.Seed)
+	o.Topology = cmp.Or(o.Topology, d.Topology)
+	o.Protocol = cmp.Or(o.Protocol, d.Protocol)
+	o.Clients = cmp.Or(o.Clients, d.Clients)
+	o.Pipeline = cmp.Or(o.Pipeline, d.Pipeline)
+	o.Timeout = cmp.Or(o.Timeout, d.Timeout)
+	o.Keys = cmp.Or(o.Keys, d.Keys)
+	o.KeyPrefix = cmp.Or(o.KeyPrefix, d.KeyPrefix)
+	o.Distribution = cmp.Or(o.Distribution, d.Distribution)
+	o.ZipfExponent = cmp.Or(o.ZipfExponent, d.ZipfExponent)
+	o.Seed = cmp.Or(o.Seed, d.Seed)
 	if o.ValueMin == 0 && o.ValueMax == 0 {
 		o.ValueMin, o.ValueMax = d.ValueMin, d.ValueMax
 	}
-	o.ValueMin = orDefault(o.ValueMin, o.ValueMax)
-	o.ValueMax = orDefault(o.ValueMax, o.ValueMin)
+	o.ValueMin = cmp.Or(o.ValueMin, o.ValueMax)
+	o.ValueMax = cmp.Or(o.ValueMax, o.ValueMin)
 	if o.Requests == 0 {
-		o.Duration = orDefault(o.Duration, d.Duration)
+		o.Duration = cmp.Or(o.Duration, d.Duration)
 	}
 	return o
-}
-
-func orDefault[T comparable](v, def T) T {
-	var zero T
-	if v == zero {
-		return def
-	}
-	return v
 }
 
 // ErrOption is wrapped by every error that names a bad option.
 var ErrOption = errors.New("bad bench option")
 
-func optionError(name string, got any, want string) error {
-	return fmt.Errorf("%w: %s is %v, expected %s", ErrOption, name, got, want)
-}
-
-// check is an option, and whether it makes sense.
-type check struct {
-	ok   bool
-	name string
-	got  any
-	want string
-}
-
-// firstFault reports the first check that fails.
-func firstFault(checks []check) error {
-	for _, c := range checks {
-		if !c.ok {
-			return optionError(c.name, c.got, c.want)
-		}
+// Expect returns nil if ok is true. Otherwise it returns an ErrOption that names the option, its value and what was expected.
+func Expect(ok bool, name string, got any, want string) error {
+	if ok {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("%w: %s is %v, expected %s", ErrOption, name, got, want)
 }
 
 // Validate reports the first option that makes no sense, with what was
 // expected. Zero values that have defaults pass.
 func (o Options) Validate() error {
-	o = o.withDefaults()
-	switch o.Topology {
-	case Single, Cluster, Forward:
-	default:
-		return optionError("topology", o.Topology, "single, cluster or forward")
-	}
-	switch o.Distribution {
-	case Uniform, Zipfian:
-	default:
-		return optionError("distribution", o.Distribution, "uniform or zipfian")
-	}
-	return firstFault([]check{
-		{o.Protocol == 2 || o.Protocol == 3, "protocol", o.Protocol, "2 or 3"},
-		{o.Clients > 0 && o.Clients <= maxClients, "clients", o.Clients, "1 to 20000"},
-		{o.Pipeline > 0 && o.Pipeline <= maxPipeline, "pipeline", o.Pipeline, "1 to 100000"},
-		{o.Requests >= 0, "requests", o.Requests, "0 or more"},
-		{o.Duration >= 0, "duration", o.Duration, "0 or more"},
-		{o.Rate >= 0 && o.Rate <= 1e9, "rate", o.Rate, "0 to 1e9 commands a second"},
-		{o.Timeout > 0, "timeout", o.Timeout, "more than 0"},
-		{o.ReadRatio >= 0 && o.ReadRatio <= 1, "read ratio", o.ReadRatio, "0 to 1"},
-		{o.Keys > 0 && o.Keys <= maxKeys, "keys", o.Keys, "1 to 1e12"},
-		{o.ZipfExponent > 0 && o.ZipfExponent < 10, "zipf exponent", o.ZipfExponent, "more than 0, less than 10"},
-		{o.ValueMin > 0, "value min", o.ValueMin, "1 or more"},
-		{o.ValueMax >= o.ValueMin && o.ValueMax <= maxValueSize, "value max", o.ValueMax, "value min to 512 MB"},
-		{o.Compressible >= 0 && o.Compressible <= 1, "compressible", o.Compressible, "0 to 1"},
-		{o.DB >= 0 && (o.DB == 0 || o.Topology != Cluster), "db", o.DB, "0 or more, 0 for a cluster"},
-	})
+	o = o.WithDefaults()
+	return cmp.Or(
+		Expect(o.Topology == Single || o.Topology == Cluster || o.Topology == Forward, "topology", o.Topology, "single, cluster or forward"),
+		Expect(o.Distribution == Uniform || o.Distribution == Zipfian, "distribution", o.Distribution, "uniform or zipfian"),
+		Expect(o.Protocol == 2 || o.Protocol == 3, "protocol", o.Protocol, "2 or 3"),
+		Expect(o.Clients > 0 && o.Clients <= MaxClients, "clients", o.Clients, "1 to 20000"),
+		Expect(o.Pipeline > 0 && o.Pipeline <= MaxPipeline, "pipeline", o.Pipeline, "1 to 100000"),
+		Expect(o.Requests >= 0, "requests", o.Requests, "0 or more"),
+		Expect(o.Duration >= 0, "duration", o.Duration, "0 or more"),
+		Expect(o.Rate >= 0 && o.Rate <= 1e9, "rate", o.Rate, "0 to 1e9 commands a second"),
+		Expect(o.Timeout > 0, "timeout", o.Timeout, "more than 0"),
+		Expect(o.ReadRatio >= 0 && o.ReadRatio <= 1, "read ratio", o.ReadRatio, "0 to 1"),
+		Expect(o.Keys > 0 && o.Keys <= MaxKeys, "keys", o.Keys, "1 to 1e12"),
+		Expect(o.ZipfExponent > 0 && o.ZipfExponent < 10, "zipf exponent", o.ZipfExponent, "more than 0, less than 10"),
+		Expect(o.ValueMin > 0, "value min", o.ValueMin, "1 or more"),
+		Expect(o.ValueMax >= o.ValueMin && o.ValueMax <= MaxValueSize, "value max", o.ValueMax, "value min to 512 MB"),
+		Expect(o.Compressible >= 0 && o.Compressible <= 1, "compressible", o.Compressible, "0 to 1"),
+		Expect(o.DB >= 0 && (o.DB == 0 || o.Topology != Cluster), "db", o.DB, "0 or more, 0 for a cluster"),
+	)
 }

@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"context"
@@ -14,23 +14,23 @@ import (
 // not what is measured.
 const loadPipeline = 64
 
-// Load sets every key 0..Keys-1 once, in order but for the workers' overlap,
+// Fill sets every key 0..Keys-1 once, in order but for the workers' overlap,
 // with values as o asks, and writes one line to out. It uses no rate. The first
 // failed command ends it with an error: a key space with holes would
 // make the numbers that follow wrong.
-func Load(ctx context.Context, o Options, out io.Writer) (Report, error) {
+func Fill(ctx context.Context, o Options, out io.Writer) (Report, error) {
 	if err := o.Validate(); err != nil {
 		return Report{}, err
 	}
-	o = o.withDefaults()
+	o = o.WithDefaults()
 	o.Rate = 0
 	o.Pipeline = max(o.Pipeline, min(loadPipeline, max(1, 4<<20/o.ValueMax)))
-	t, err := dial(ctx, o)
+	t, err := Dial(ctx, o)
 	if err != nil {
 		return Report{}, err
 	}
-	r, err := load(ctx, o, t)
-	if err = errors.Join(err, t.close()); err != nil {
+	r, err := fill(ctx, o, t)
+	if err = errors.Join(err, t.Close()); err != nil {
 		return r, err
 	}
 	_, err = fmt.Fprintf(out, "loaded %d keys of %s in %.1f s, %.0f/s\n",
@@ -45,12 +45,12 @@ func sizeRange(o Options) string {
 	return fmt.Sprintf("%d to %d bytes", o.ValueMin, o.ValueMax)
 }
 
-func load(ctx context.Context, o Options, t *target) (Report, error) {
+func fill(ctx context.Context, o Options, t *Target) (Report, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	workers := int(min(int64(o.Clients), (o.Keys+int64(o.Pipeline)-1)/int64(o.Pipeline)))
 	rec := newRecorder(workers)
-	pool := newPool(o)
+	pool := NewPool(o)
 	total := newTally()
 	var next, stored atomic.Int64
 
@@ -58,7 +58,7 @@ func load(ctx context.Context, o Options, t *target) (Report, error) {
 	var wg sync.WaitGroup
 	for i := range workers {
 		l := &loader{
-			mixer:  newMixer(o, pool, t.client(i), workerRNG(o, i)),
+			mixer:  newMixer(o, pool, t.Client(i), workerRNG(o, i)),
 			shard:  rec.shard(i),
 			next:   &next,
 			stored: &stored,
@@ -99,13 +99,13 @@ func (l *loader) run(ctx context.Context) error {
 		from := time.Now()
 		pipe := l.client.Pipeline()
 		for n := first; n < last; n++ {
-			pipe.Set(ctx, string(appendKey(make([]byte, 0, 64), l.o.KeyPrefix, n)), l.values.next(), 0)
+			pipe.Set(ctx, string(AppendKey(make([]byte, 0, 64), l.o.KeyPrefix, n)), l.values.Next(), 0)
 		}
 		if _, err := pipe.Exec(ctx); err != nil {
 			return err
 		}
-		b := batch{latency: time.Since(from)}
-		b.done[writes] = last - first
+		b := Batch{latency: time.Since(from)}
+		b.Done[Writes] = last - first
 		l.shard.record(&b)
 		l.stored.Add(last - first)
 	}

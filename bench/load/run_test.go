@@ -1,13 +1,11 @@
-package bench
+package load
 
 import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"net"
-	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -157,7 +155,7 @@ func TestOpenLoopSeesAStall(t *testing.T) {
 
 	o.Addrs = []string{fakeServer(t, stalling)}
 	o.Rate = 1000
-	open, err := OpenLoop(t.Context(), o, io.Discard)
+	open, err := Run(t.Context(), o, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,65 +202,7 @@ func TestLoadStopsAtTheFirstError(t *testing.T) {
 		}
 		return "+OK\r\n"
 	})
-	if _, err := Load(t.Context(), testOptions(addr), io.Discard); err == nil || !strings.Contains(err.Error(), "OOM") {
+	if _, err := Fill(t.Context(), testOptions(addr), io.Discard); err == nil || !strings.Contains(err.Error(), "OOM") {
 		t.Errorf("err = %v", err)
-	}
-}
-
-// redisPath skips the test where no redis-server is installed.
-func redisPath(t *testing.T) string {
-	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed")
-	}
-	return path
-}
-
-func startRedis(t *testing.T) *process {
-	t.Helper()
-	dir := t.TempDir()
-	p, err := startServer(t.Context(), RedisServer("redis", redisPath(t)),
-		startOptions{dir: dir, logPath: dir + "/server.log", core: -1, timeout: 20 * time.Second})
-	if errors.Is(err, errors.ErrUnsupported) {
-		t.Skip(err)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := p.stop(); err != nil {
-			t.Error(err)
-		}
-	})
-	return p
-}
-
-func TestRunAgainstRedis(t *testing.T) {
-	p := startRedis(t)
-	for _, o := range []Options{
-		{Protocol: 3, LoadFirst: true, ReadRatio: 1},
-		{Protocol: 2, Pipeline: 16, ReadRatio: 0.5, Distribution: Zipfian, ValueMin: 1, ValueMax: 2000, Compressible: 0.5},
-		{Topology: Forward, Addrs: []string{p.addr, p.addr}, ReadRatio: 0.5, Rate: 5000},
-	} {
-		if len(o.Addrs) == 0 {
-			o.Addrs = []string{p.addr}
-		}
-		o.Clients, o.Keys, o.Requests = 5, 1000, 2000
-		var out, progress bytes.Buffer
-		o.Progress = &progress
-		r, err := Run(t.Context(), o, &out)
-		if err != nil {
-			t.Fatalf("%+v: %v", o, err)
-		}
-		if r.All.Count != 2000 || r.Misses != 0 || len(r.Errors) != 0 {
-			t.Errorf("%+v", r)
-		}
-		if r.All.P50 <= 0 || r.All.P50 > r.All.P99 || r.All.P99 > r.All.P999 || r.All.P999 > r.All.Max {
-			t.Errorf("latencies out of order: %+v", r.All)
-		}
-	}
-	if reply, err := p.ask("DBSIZE"); err != nil || strings.TrimSpace(reply) != ":1000" {
-		t.Errorf("DBSIZE %q, %v: want the 1000 keys loaded", reply, err)
 	}
 }

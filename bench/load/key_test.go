@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"math/rand/v2"
@@ -8,8 +8,8 @@ import (
 func testRNG() *rand.Rand { return rand.New(rand.NewPCG(7, 11)) }
 
 func TestAppendKey(t *testing.T) {
-	for n, want := range map[int64]string{0: "key:000000000000", 42: "key:000000000042", maxKeys - 1: "key:999999999999"} {
-		if got := string(appendKey(nil, "key:", n)); got != want {
+	for n, want := range map[int64]string{0: "key:000000000000", 42: "key:000000000042", MaxKeys - 1: "key:999999999999"} {
+		if got := string(AppendKey(nil, "key:", n)); got != want {
 			t.Errorf("appendKey(%d) = %q, want %q", n, got, want)
 		}
 	}
@@ -18,11 +18,11 @@ func TestAppendKey(t *testing.T) {
 func TestPermutationIsBijection(t *testing.T) {
 	for _, n := range []int64{1, 2, 3, 4, 5, 7, 8, 9, 16, 17, 100, 255, 256, 257, 1000, 65_537} {
 		for _, seed := range []uint64{0, 1, 99} {
-			p := newPermutation(n, seed)
+			p := NewPermutation(n, seed)
 			seen := make([]bool, n)
 			fixed := int64(0)
 			for v := range n {
-				w := p.apply(v)
+				w := p.Apply(v)
 				if w < 0 || w >= n {
 					t.Fatalf("n=%d seed=%d: %d -> %d, outside", n, seed, v, w)
 				}
@@ -44,10 +44,10 @@ func TestPermutationIsBijection(t *testing.T) {
 // TestZipfianKeysSpread checks that the popular keys are not neighbours: the
 // ten most popular lie in several tenths of the key space.
 func TestZipfianKeysSpread(t *testing.T) {
-	p := newPermutation(1_000_000, 1)
+	p := NewPermutation(1_000_000, 1)
 	tenths := map[int64]bool{}
 	for rank := range int64(10) {
-		tenths[p.apply(rank)/100_000] = true
+		tenths[p.Apply(rank)/100_000] = true
 	}
 	if len(tenths) < 5 {
 		t.Errorf("the ten most popular keys lie in %d tenths of the key space", len(tenths))
@@ -55,10 +55,10 @@ func TestZipfianKeysSpread(t *testing.T) {
 }
 
 func TestUniformCoversAll(t *testing.T) {
-	c := newChooser(Options{Distribution: Uniform, Keys: 100}, testRNG())
+	c := NewChooser(Options{Distribution: Uniform, Keys: 100}, testRNG())
 	seen := map[int64]int{}
 	for range 100_000 {
-		seen[c.next()]++
+		seen[c.Next()]++
 	}
 	for k := range int64(100) {
 		if seen[k] < 800 || seen[k] > 1200 {
@@ -68,9 +68,9 @@ func TestUniformCoversAll(t *testing.T) {
 }
 
 func BenchmarkZipfian(b *testing.B) {
-	c := newChooser(Options{Distribution: Zipfian, Keys: 1_000_000, ZipfExponent: 0.99, Seed: 1}, testRNG())
+	c := NewChooser(Options{Distribution: Zipfian, Keys: 1_000_000, ZipfExponent: 0.99, Seed: 1}, testRNG())
 	b.ReportAllocs()
 	for b.Loop() {
-		c.next()
+		c.Next()
 	}
 }

@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"fmt"
@@ -27,7 +27,7 @@ func watch(w io.Writer, done <-chan struct{}, begin time.Time, rec *recorder, to
 		case now := <-tick.C:
 			step := newTally()
 			rec.drain(step)
-			l := summarize(step.all())
+			l := Summarize(step.all())
 			s := Second{Throughput: float64(l.Count) / now.Sub(last).Seconds(), P50: l.P50, P99: l.P99, Max: l.Max, Errors: step.errorCount()}
 			seconds = append(seconds, s)
 			if w != nil {

@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"time"
@@ -13,12 +13,13 @@ const (
 	highestLatency = int64(2 * time.Minute)
 )
 
-func newHistogram() *hdrhistogram.Histogram {
+// NewHistogram returns an empty histogram of latencies.
+func NewHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(lowestLatency, highestLatency, 3)
 }
 
-// record counts n operations of latency d.
-func record(h *hdrhistogram.Histogram, d time.Duration, n int64) {
+// Record counts n operations of latency d.
+func Record(h *hdrhistogram.Histogram, d time.Duration, n int64) {
 	v := min(max(int64(d), lowestLatency), highestLatency)
 	_ = h.RecordValues(v, n) // fails only outside the bounds
 }
@@ -33,7 +34,8 @@ type Latency struct {
 	Max   time.Duration `json:"max_ns"`
 }
 
-func summarize(h *hdrhistogram.Histogram) Latency {
+// Summarize returns the count and the percentiles of h.
+func Summarize(h *hdrhistogram.Histogram) Latency {
 	if h.TotalCount() == 0 {
 		return Latency{}
 	}

@@ -1,6 +1,7 @@
-package bench
+package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -20,64 +22,42 @@ func Run(ctx context.Context, o Options, out io.Writer) (Report, error) {
 	if err := o.Validate(); err != nil {
 		return Report{}, err
 	}
-	o = o.withDefaults()
+	o = o.WithDefaults()
 	if o.LoadFirst {
-		if _, err := Load(ctx, o, out); err != nil {
+		if _, err := Fill(ctx, o, out); err != nil {
 			return Report{}, err
 		}
 	}
-	t, err := dial(ctx, o)
+	t, err := Dial(ctx, o)
 	if err != nil {
 		return Report{}, err
 	}
-	r, err := drive(ctx, o, t)
-	if err = errors.Join(err, t.close()); err != nil {
+	r, err := Drive(ctx, o, t)
+	if err = errors.Join(err, t.Close()); err != nil {
 		return r, err
 	}
 	return r, r.Write(out)
 }
 
-// OpenLoop reads uniformly chosen keys at a constant rate, o.Rate, for
-// o.Duration. The other choices of o stand, except that it never writes.
-func OpenLoop(ctx context.Context, o Options, out io.Writer) (Report, error) {
-	if o.Rate <= 0 {
-		return Report{}, optionError("rate", o.Rate, "more than 0 for an open loop")
-	}
-	o.Distribution = Uniform
-	o.ReadRatio = 1
-	o.Pipeline = 1
-	return Run(ctx, o, out)
-}
-
-// drive runs the mix of SET and GET to the end of the run and reports.
-func drive(ctx context.Context, o Options, t *target) (Report, error) {
-	pool := newPool(o)
-	res := loop(ctx, o, func(worker int, rng *rand.Rand) doer { return newMixer(o, pool, t.client(worker), rng) })
-	title := fmt.Sprintf("%d clients, pipeline %d, %.0f%% GET, %d %s keys", o.Clients, o.Pipeline, o.ReadRatio*100, o.Keys, o.Distribution)
-	r := newReport(title, o, res.total, res.elapsed)
-	r.Unsent, r.Seconds = res.unsent, res.seconds
+// Drive runs the mix of SET and GET to the end of the run and reports.
+func Drive(ctx context.Context, o Options, t *Target) (Report, error) {
+	pool := NewPool(o)
+	r, _ := Loop(ctx, o, func(worker int, rng *rand.Rand) Doer { return newMixer(o, pool, t.Client(worker), rng) })
+	r.Title = fmt.Sprintf("%d clients, pipeline %d, %.0f%% GET, %d %s keys", o.Clients, o.Pipeline, o.ReadRatio*100, o.Keys, o.Distribution)
 	if r.All.Count == 0 {
-		return r, fmt.Errorf("bench: no command was answered, errors: %s", errorList(r.Errors))
+		return r, fmt.Errorf("bench: no command was answered, errors: %s", ErrorList(r.Errors))
 	}
 	return r, nil
 }
 
-// doer does what one worker sends. One goroutine uses it.
-type doer interface {
-	// do sends n commands together, waits for the replies, and counts them in b. Its latency is not do's matter.
-	do(ctx context.Context, n int, b *batch)
+// Doer does what one worker sends. One goroutine uses it.
+type Doer interface {
+	// Do sends n commands together, waits for the replies, and counts them in b. Its latency is measured by the caller.
+	Do(ctx context.Context, n int, b *Batch)
 }
 
-// outcome is what a loop has done.
-type outcome struct {
-	total   *tally
-	elapsed time.Duration
-	unsent  int64
-	seconds []Second
-}
-
-// loop lets o.Clients workers do what is due until the run is over.
-func loop(ctx context.Context, o Options, newDoer func(worker int, rng *rand.Rand) doer) outcome {
+// Loop lets o.Clients workers do what is due until the run is over. It returns a report without a title, and all latencies.
+func Loop(ctx context.Context, o Options, newDoer func(worker int, rng *rand.Rand) Doer) (Report, *hdrhistogram.Histogram) {
 	runCtx := ctx
 	if o.Duration > 0 {
 		var stop context.CancelFunc
@@ -102,13 +82,14 @@ func loop(ctx context.Context, o Options, newDoer func(worker int, rng *rand.Ran
 	}
 	done := make(chan struct{})
 	go func() { wg.Wait(); close(done) }()
-	res := outcome{total: newTally()}
-	res.seconds = watch(o.Progress, done, begin, rec, res.total)
+	total := newTally()
+	seconds := watch(o.Progress, done, begin, rec, total)
 
-	res.elapsed = time.Since(begin)
-	rec.drain(res.total)
-	res.unsent = sched.unsent(min(res.elapsed, orDefault(o.Duration, res.elapsed)))
-	return res
+	elapsed := time.Since(begin)
+	rec.drain(total)
+	r := newReport("", o, total, elapsed)
+	r.Seconds, r.Unsent = seconds, sched.unsent(min(elapsed, cmp.Or(o.Duration, elapsed)))
+	return r, total.all()
 }
 
 // workerRNG makes the choices of one worker.
@@ -118,10 +99,10 @@ func workerRNG(o Options, worker int) *rand.Rand {
 
 // worker is one connection's loop.
 type worker struct {
-	doer  doer
+	doer  Doer
 	shard *shard
 	rng   *rand.Rand
-	batch batch
+	batch Batch
 }
 
 // run sends pipelines until runCtx ends or the schedule is used up. What is
@@ -132,14 +113,14 @@ func (w *worker) run(callCtx, runCtx context.Context, sched *schedule) {
 		if !ok {
 			return
 		}
-		w.batch = batch{errs: w.batch.errs[:0]}
-		w.doer.do(callCtx, n, &w.batch)
+		w.batch = Batch{Errs: w.batch.Errs[:0]}
+		w.doer.Do(callCtx, n, &w.batch)
 		w.batch.latency = time.Since(from)
 		if callCtx.Err() != nil {
 			return // the failures of a cancelled call are not the server's
 		}
 		w.shard.record(&w.batch)
-		if len(w.batch.errs) > 0 {
+		if len(w.batch.Errs) > 0 {
 			w.backOff(runCtx)
 		}
 	}
@@ -160,15 +141,15 @@ type mixer struct {
 	o      Options
 	client redis.UniversalClient
 	rng    *rand.Rand
-	keys   chooser
-	values *values
+	keys   Chooser
+	values *Values
 }
 
 func newMixer(o Options, pool []byte, c redis.UniversalClient, rng *rand.Rand) *mixer {
-	return &mixer{o: o, client: c, rng: rng, keys: newChooser(o, rng), values: newValues(o, pool, rng)}
+	return &mixer{o: o, client: c, rng: rng, keys: NewChooser(o, rng), values: NewValues(o, pool, rng)}
 }
 
-func (m *mixer) do(ctx context.Context, n int, b *batch) {
+func (m *mixer) Do(ctx context.Context, n int, b *Batch) {
 	if n == 1 {
 		b.count(m.command(ctx, m.client))
 		return
@@ -185,26 +166,26 @@ func (m *mixer) do(ctx context.Context, n int, b *batch) {
 }
 
 func (m *mixer) command(ctx context.Context, c redis.Cmdable) redis.Cmder {
-	key := string(appendKey(make([]byte, 0, 64), m.o.KeyPrefix, m.keys.next()))
+	key := string(AppendKey(make([]byte, 0, 64), m.o.KeyPrefix, m.keys.Next()))
 	if m.o.ReadRatio > 0 && m.rng.Float64() < m.o.ReadRatio {
 		return c.Get(ctx, key)
 	}
-	return c.Set(ctx, key, m.values.next(), 0)
+	return c.Set(ctx, key, m.values.Next(), 0)
 }
 
 // count adds the reply to a GET or SET.
-func (b *batch) count(c redis.Cmder) {
-	k := writes
+func (b *Batch) count(c redis.Cmder) {
+	k := Writes
 	if _, get := c.(*redis.StringCmd); get {
-		k = reads
+		k = Reads
 	}
 	switch err := c.Err(); {
 	case err == nil:
-		b.done[k]++
+		b.Done[k]++
 	case errors.Is(err, redis.Nil):
-		b.done[k]++
-		b.misses++
+		b.Done[k]++
+		b.Misses++
 	default:
-		b.errs = append(b.errs, err)
+		b.Errs = append(b.Errs, err)
 	}
 }

@@ -1,4 +1,4 @@
-package bench
+package load
 
 import (
 	"context"
@@ -20,12 +20,13 @@ import (
 // histogram is some 220 KB.
 const recorderShards = 32
 
-// kind is what a command did, for the report.
-type kind int
+// Kind is what a command did, for the report.
+type Kind int
 
+// The kinds of commands.
 const (
-	reads kind = iota
-	writes
+	Reads Kind = iota
+	Writes
 	kinds
 )
 
@@ -39,7 +40,7 @@ type tally struct {
 func newTally() *tally {
 	t := &tally{errors: map[string]int64{}}
 	for k := range t.hist {
-		t.hist[k] = newHistogram()
+		t.hist[k] = NewHistogram()
 	}
 	return t
 }
@@ -59,7 +60,7 @@ func (t *tally) drainInto(dst *tally) {
 }
 
 func (t *tally) all() *hdrhistogram.Histogram {
-	h := newHistogram()
+	h := NewHistogram()
 	for _, part := range t.hist {
 		h.Merge(part)
 	}
@@ -105,24 +106,24 @@ func (r *recorder) drain(dst *tally) {
 	}
 }
 
-// batch is the outcome of one pipeline.
-type batch struct {
+// Batch is the outcome of one pipeline.
+type Batch struct {
 	latency time.Duration
-	done    [kinds]int64
-	misses  int64
-	errs    []error
+	Done    [kinds]int64 // answered commands
+	Misses  int64
+	Errs    []error
 }
 
-func (s *shard) record(b *batch) {
+func (s *shard) record(b *Batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for k, n := range b.done {
+	for k, n := range b.Done {
 		if n > 0 {
-			record(s.hist[k], b.latency, n)
+			Record(s.hist[k], b.latency, n)
 		}
 	}
-	s.misses += b.misses
-	for _, err := range b.errs {
+	s.misses += b.Misses
+	for _, err := range b.Errs {
 		s.errors[errorKind(err)]++
 	}
 }
