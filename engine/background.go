@@ -12,21 +12,21 @@ func (s *Store) runSync() {
 	defer s.wg.Done()
 	tick := time.NewTicker(s.opts.SyncInterval)
 	defer tick.Stop()
-	s.fs.making.provide()
+	s.fs.Prepare()
 	var applies int64
 	for {
 		select {
 		case <-s.stop:
 			return
-		case <-s.fs.logs.rotated: // a log was rotated: sync it and close it
-			_, _ = s.fs.logs.sync() // an error has latched
-			s.fs.making.provide()
-		case <-s.fs.logs.grown:
-			s.fs.logs.writeBack(s.opts.FS)
+		case <-s.fs.Rotated(): // a log was rotated: sync it and close it
+			_, _ = s.fs.Sync() // an error has latched
+			s.fs.Prepare()
+		case <-s.fs.Grown():
+			s.fs.WriteBack()
 		case <-tick.C:
 			poke(s.retired)
 			s.disk.check()
-			s.fs.making.provide()
+			s.fs.Prepare()
 			s.buffer.look()
 			applies = s.noteQuiet(applies)
 			s.buffer.wakeDrain()
@@ -55,7 +55,7 @@ func (s *Store) noteQuiet(before int64) (applies int64) {
 // mark syncs the log and then wakes runMark. The two are separate because the commit of the marker row may have to wait for room
 // in the memtables, and the sync of acknowledged writes must not.
 func (s *Store) mark() {
-	if _, err := s.fs.logs.sync(); err != nil {
+	if _, err := s.fs.Sync(); err != nil {
 		return
 	}
 	s.wakeMark()

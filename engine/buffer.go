@@ -165,7 +165,7 @@ func (s *Store) writableLocked(stripe int) *rowbuffer.Rows {
 	if rows := s.buffer.stripes[stripe].open; rows != nil {
 		return rows
 	}
-	return s.buffer.beginLocked(stripe, s.fs.logs.number(), s.fs.logAge())
+	return s.buffer.beginLocked(stripe, s.fs.CurrentLog(), s.fs.Age())
 }
 
 func (w *writeBuffer) fullLocked() bool { return w.pool.Used() >= w.size }
@@ -174,7 +174,7 @@ func (w *writeBuffer) fullLocked() bool { return w.pool.Used() >= w.size }
 func (s *Store) awaitBufferLocked() error {
 	err := s.refuse()
 	if err == nil {
-		err = s.fs.making.refuses()
+		err = s.fs.CanCreate()
 	}
 	if err == nil {
 		s.buffer.wakeDrain()

@@ -191,10 +191,10 @@ func TestBufferKeepsFewLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.retire(s.buffer.due(s.fs.logAge(), false)); err != nil {
+	if err := s.retire(s.buffer.due(s.fs.Age(), false)); err != nil {
 		t.Fatal(err)
 	}
-	if n, _ := s.fs.kept.count(); n > mostKept {
+	if n, _ := s.fs.Kept().Count(); n > mostKept {
 		t.Errorf("%d logs are kept, want %d at most", n, mostKept)
 	}
 	if !has(t, s, 1) {
@@ -247,7 +247,7 @@ func TestAbsentKeysReadNoTable(t *testing.T) {
 func TestScanAfterFailure(t *testing.T) {
 	s := mustOpen(t, "/d", small(Options{FS: vfs.NewMem(), SyncInterval: time.Hour}))
 	put(t, s, 1, "x")
-	failed := s.latch.fail("test", errors.New("broken"))
+	failed := s.latch.Fail("test", errors.New("broken"))
 	for i := range 2 {
 		err := s.Scan(enginetest.Key(0), enginetest.Key(9), func(_, _ []byte) bool { return true })
 		if !errors.Is(err, ErrFatal) {

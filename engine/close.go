@@ -49,20 +49,18 @@ func (s *Store) CloseAt(last object.HLC) error {
 	s.pacer.Close()
 	if err == nil {
 		s.wg.Wait()
-		s.fs.making.close()
-		err = errors.Join(s.snapshots.end(), s.latch.guard("close", s.db.Close))
-		s.fs.kept.remove(s.fs.FS)
+		s.fs.RemoveSpare()
+		err = errors.Join(s.snapshots.end(), s.latch.Guard("close", s.db.Close))
+		s.fs.RemoveUnneeded()
 		s.buffer.free()
 	}
 	if s.cache != nil {
 		s.cache.Close()
 	}
+	// After a failure Pebble may be stopped for good with its locks held. So it is not closed, and calls into it are not
+	// waited for. They can acknowledge nothing.
 	if err == nil {
-		_, err = s.fs.logs.sync()
-	} else {
-		// After a failure Pebble may be stopped for good with its locks held. So it is not closed, and calls into it are not
-		// waited for. They can acknowledge nothing.
-		s.fs.logs.abandon()
+		_, err = s.fs.Sync()
 	}
 	if err == nil {
 		err = s.id.update(func(id *identity) {
@@ -77,7 +75,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 			}
 		})
 	}
-	return errors.Join(err, s.id.close(), s.fs.rows.Close(), s.lock.Close())
+	return errors.Join(err, s.id.close(), s.fs.Close(), s.lock.Close())
 }
 
 // end ends all waits for a file that cannot be made.

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -22,12 +23,12 @@ func (s *Store) Copy(dir string) (object.HLC, error) {
 	if err := s.refuse(); err != nil {
 		return 0, err
 	}
-	defer s.fs.kept.pin()()
+	defer s.fs.Kept().Pin()()
 	since := s.id.get().First // before the checkpoint: its tables have all rows of earlier logs
 	if err := s.logPending(); err != nil {
 		return 0, err
 	}
-	err := s.latch.guard("copy", func() error { return s.db.Checkpoint(dir, pebble.WithFlushedWAL()) })
+	err := s.latch.Guard("copy", func() error { return s.db.Checkpoint(dir, pebble.WithFlushedWAL()) })
 	if err == nil {
 		if err = s.copyKept(dir, since); err != nil {
 			err = errors.Join(err, s.opts.FS.RemoveAll(dir))
@@ -76,7 +77,7 @@ func RowsPath(dir string) string { return Options{}.withDefaults().FS.PathJoin(d
 // valid in it.
 func Adopt(dir string, a Adoption, o Options) (err error) {
 	o = o.withDefaults()
-	l := newLatch(o.OnFatal)
+	l := logfs.NewLatch(o.OnFatal)
 	logs, err := listLogs(o.FS, o.FS.PathJoin(dir, rowsDir))
 	if err != nil {
 		return err

@@ -63,7 +63,7 @@ func TestCopyUnderWrites(t *testing.T) {
 		}
 	}()
 	for applied.Load() < 5000 { // some in tables, some in the log only
-		if err := s.latch.err(); err != nil {
+		if err := s.latch.Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -172,7 +172,7 @@ func TestSlowCopyDoesNotStopWrites(t *testing.T) {
 	}
 	buffered := rowKey("a") // in a stripe that the later writes do not fill
 	mustApply(t, s, object.Write{Key: buffered, Row: enginetest.Row("in a log")})
-	for kept := int64(0); kept == 0; kept, _ = s.fs.kept.count() { // until Pebble has given that log up
+	for kept := int64(0); kept == 0; kept, _ = s.fs.Kept().Count() { // until Pebble has given that log up
 		if err := s.flushMemTable(); err != nil {
 			t.Fatal(err)
 		}

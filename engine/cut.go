@@ -7,13 +7,16 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/verify"
 )
 
 // cut ends the log after the last whole record of its first file, and keeps copies of the rest in tornDir.
 //
 // If it is interrupted, the next start judges the same record and cuts again. First the copies are made durable. Then the later
 // files are removed, because their rows must not follow a gap. Then the first file is shortened, in one rename.
-func (s *Store) cut(logs []logFile, sc logScan) error {
+func (s *Store) cut(logs []logFile, sc verify.Log) error {
 	fs, first := s.opts.FS, logs[0]
 	aside := fs.PathJoin(s.dir, tornDir)
 	if err := s.clearAside(aside, first.num); err != nil {
@@ -55,7 +58,7 @@ func (s *Store) clearAside(aside string, first uint64) error {
 	}
 	names, err := fs.List(aside)
 	for _, n := range names {
-		if num, ok := logNumber(n); !ok || num < first {
+		if num, ok := logfs.LogNumber(n); !ok || num < first {
 			err = errors.Join(err, fs.Remove(fs.PathJoin(aside, n)))
 		}
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/logfs"
 )
 
 // crashFS keeps what two crashes would leave at every moment at which a name changes: of the machine, and of the process.
@@ -64,7 +66,7 @@ func shorten(t *testing.T, fs vfs.FS, name string, n int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	to, err := fs.Create(name, walCategory)
+	to, err := fs.Create(name, logfs.LogCategory)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,12 +93,16 @@ func TestCutSurvivesCrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	put(t, s, rows, "torn")
-	log := s.fs.logs.logs[len(s.fs.logs.logs)-1]
+	log := logFile{name: mem.PathJoin(s.rowsPath(), fmt.Sprintf("%06d.log", s.fs.CurrentLog()))}
 	found := mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	size := log.written.Load() // with the end mark of the close, which the copy lacks
+	closed, err := mem.Stat(log.name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	size := closed.Size() // with the end mark of the close, which the copy lacks
 	info, err := found.Stat(log.name)
 	if err != nil || info.Size() >= size {
 		t.Fatalf("log of %d bytes, %v", size, err)

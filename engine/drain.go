@@ -127,7 +127,7 @@ func (s *Store) runSort() {
 		select {
 		case <-s.stop:
 			return
-		case <-s.latch.failed:
+		case <-s.latch.Failed():
 			return
 		case slot := <-s.buffer.long:
 			s.buffer.moving.Lock()

@@ -167,7 +167,7 @@ func (d *drainer) apply() {
 	d.b = nil
 	many := b.Len() >= drainBytes
 	if d.err == nil {
-		d.err = d.s.fs.making.refuses() // the batch may need a new log, which Pebble would wait for with all writes locked
+		d.err = d.s.fs.CanCreate() // the batch may need a new log, which Pebble would wait for with all writes locked
 	}
 	if d.err == nil && !b.Empty() {
 		d.err = d.s.applyAfterPending(b)

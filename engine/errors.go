@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -18,7 +19,7 @@ var (
 	ErrDiskFull = errors.New("engine: disk full")
 	// ErrNoFiles reports a write refused because the store cannot create files: inodes, quota or file descriptors have run out.
 	// Nothing was stored.
-	ErrNoFiles = errors.New("engine: no files can be made")
+	ErrNoFiles = logfs.ErrNoFiles
 	// ErrQuarantined reports a row or block whose bytes are damaged. It never means that the row is absent.
 	ErrQuarantined = errors.New("engine: row quarantined")
 	// ErrTruncatedLog reports that rows which were durable are gone.
@@ -26,7 +27,7 @@ var (
 	// ErrCorrupt reports damaged bytes in a file of the store.
 	ErrCorrupt = errors.New("engine: store is damaged")
 	// ErrFatal reports a failed write or fsync. What is on the disk is unknown, and the store takes no more writes.
-	ErrFatal = errors.New("engine: stopped after a failed write")
+	ErrFatal = logfs.ErrFatal
 	// ErrClosed reports use of a closed store.
 	ErrClosed = errors.New("engine: store is closed")
 )

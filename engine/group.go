@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+
+	"github.com/rondokv/rondo/engine/logfs"
 )
 
 // commitGroup makes writes durable together. Their records wait in the log writer's memory, or are pending (pending.go). The first goroutine
@@ -15,7 +17,7 @@ import (
 type commitGroup struct {
 	sync  func() error // writes a record with a sync
 	poll  func()       // makes the goroutines of requests that have arrived runnable
-	latch *latch
+	latch *logfs.Latch
 
 	open   atomic.Pointer[commit] // that writes join
 	synced atomic.Uint64          // the commits up to this number are as durable as the policy says
@@ -35,7 +37,7 @@ type commit struct {
 // Wait returns when the writes are as durable as the policy says, or with the error that stopped the store.
 func (c *commit) Wait() error { return c.group.wait(c.number) }
 
-func newCommitGroup(sync func() error, poll func(), l *latch) *commitGroup {
+func newCommitGroup(sync func() error, poll func(), l *logfs.Latch) *commitGroup {
 	g := &commitGroup{sync: sync, poll: poll, latch: l}
 	g.turn.L = &g.mu
 	g.open.Store(&commit{group: g, number: 1})
@@ -51,7 +53,7 @@ func (g *commitGroup) join() *commit {
 
 func (g *commitGroup) wait(number uint64) error {
 	if g.synced.Load() >= number {
-		return g.latch.err()
+		return g.latch.Err()
 	}
 	g.mu.Lock()
 	for g.leading && g.synced.Load() < number {
@@ -59,7 +61,7 @@ func (g *commitGroup) wait(number uint64) error {
 	}
 	if g.synced.Load() >= number {
 		g.mu.Unlock()
-		return g.latch.err()
+		return g.latch.Err()
 	}
 	g.leading = true
 	g.mu.Unlock()
@@ -74,7 +76,7 @@ func (g *commitGroup) wait(number uint64) error {
 }
 
 func (g *commitGroup) lead() error {
-	if err := g.latch.err(); err != nil {
+	if err := g.latch.Err(); err != nil {
 		return err
 	}
 	c := g.open.Load()
@@ -83,7 +85,7 @@ func (g *commitGroup) lead() error {
 	if err := g.sync(); err != nil {
 		return err
 	}
-	if err := g.latch.err(); err != nil {
+	if err := g.latch.Err(); err != nil {
 		return err
 	}
 	g.synced.Store(c.number)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/logfs"
 )
 
 // slowSyncFS takes its time for each sync, so that batches are applied while one is under way.
@@ -25,7 +27,7 @@ func (f slowSyncFile) Sync() error { return f.SyncData() }
 
 func (fs slowSyncFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := fs.FS.Create(name, c)
-	if err != nil || c != walCategory {
+	if err != nil || c != logfs.LogCategory {
 		return f, err
 	}
 	return slowSyncFile{f}, nil
@@ -100,7 +102,7 @@ func TestLargeGroupPolls(t *testing.T) {
 	for writes, polls := range map[int]bool{largeGroup - 1: false, largeGroup: true} {
 		var g *commitGroup
 		var first, polled *commit
-		g = newCommitGroup(func() error { return nil }, func() { polled = g.join() }, newLatch(nil))
+		g = newCommitGroup(func() error { return nil }, func() { polled = g.join() }, logfs.NewLatch(nil))
 		for range writes {
 			first = g.join()
 		}
@@ -114,7 +116,7 @@ func TestLargeGroupPolls(t *testing.T) {
 func TestWriteDuringSyncWaitsForTheNext(t *testing.T) {
 	var g *commitGroup
 	var during []*commit
-	g = newCommitGroup(func() error { during = append(during, g.join()); return nil }, func() {}, newLatch(nil))
+	g = newCommitGroup(func() error { during = append(during, g.join()); return nil }, func() {}, logfs.NewLatch(nil))
 	first := g.join()
 	if err := errors.Join(first.Wait(), first.Wait()); err != nil || len(during) != 1 {
 		t.Fatalf("%d syncs for one commit; %v", len(during), err)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -38,16 +40,6 @@ const (
 	flagStoreMade             // Pebble's directory was made completely
 )
 
-// logPosition is a position in the sequence of log files.
-type logPosition struct {
-	Num    uint64 // the log file's number
-	Offset uint64 // bytes from its beginning
-}
-
-func (p logPosition) before(q logPosition) bool {
-	return p.Num < q.Num || p.Num == q.Num && p.Offset < q.Offset
-}
-
 // identity is what one slot holds: see the package comment for the bytes.
 type identity struct {
 	Seq         uint64
@@ -55,10 +47,10 @@ type identity struct {
 	Secret      object.Secret
 	Incarnation object.Incarnation
 	Ceiling     object.HLC
-	Mark        uint64      // high-water mark: the counter of a marker row known to be on the disk
-	Synced      logPosition // everything before it is on the disk
-	First       uint64      // the first log that may have rows which only the write buffer had; 0: none has
-	Boot        uint64      // hash of the kernel's boot id, 0 = unknown
+	Mark        uint64         // high-water mark: the counter of a marker row known to be on the disk
+	Synced      logfs.Position // everything before it is on the disk
+	First       uint64         // the first log that may have rows which only the write buffer had; 0: none has
+	Boot        uint64         // hash of the kernel's boot id, 0 = unknown
 	Durability  Durability
 	Flags       uint8
 }
@@ -103,7 +95,7 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 	id = identity{
 		Seq: u(0), Node: object.NodeID(u(1)), Secret: object.Secret{K0: u(2), K1: u(3)},
 		Incarnation: object.Incarnation(u(4)), Ceiling: object.HLC(u(5)),
-		Mark: u(6), Synced: logPosition{Num: u(7), Offset: u(8)}, Boot: u(9),
+		Mark: u(6), Synced: logfs.Position{Num: u(7), Offset: u(8)}, Boot: u(9),
 		Durability: Durability(b[96]), Flags: b[97],
 	}
 	if n == slotLen {
@@ -115,7 +107,7 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 // identityFile keeps the identity in two slots that are written in turn. Each write is one write in place and one fsync. A new
 // file would need a rename, and an fsync of the directory too.
 type identityFile struct {
-	latch *latch
+	latch *logfs.Latch
 	// damaged is set when one of two slots that should both be there could not be read.
 	damaged bool
 
@@ -125,7 +117,7 @@ type identityFile struct {
 }
 
 // readIdentity opens the file; ok is false when there is none.
-func readIdentity(fs vfs.FS, dir string, l *latch) (f *identityFile, ok bool, err error) {
+func readIdentity(fs vfs.FS, dir string, l *logfs.Latch) (f *identityFile, ok bool, err error) {
 	name := fs.PathJoin(dir, identityName)
 	if _, err := fs.Stat(name); err != nil {
 		if isNotExist(err) {
@@ -151,7 +143,7 @@ func (f *identityFile) load(name string) error {
 		if _, err := f.f.ReadAt(b, int64(slot)*slotStride); err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("engine: read %s: %w", name, err)
 		}
-		blank = blank && allZero(b)
+		blank = blank && len(bytes.TrimLeft(b, "\x00")) == 0
 		id, newer, err := parseIdentity(b)
 		if newer != 0 {
 			return &NewerFormatError{Path: name, Found: newer, Known: IdentityFormat}
@@ -175,7 +167,7 @@ func (f *identityFile) load(name string) error {
 }
 
 // createIdentity writes both slots of a new file and makes its name durable.
-func createIdentity(fs vfs.FS, dir string, id identity, l *latch) (*identityFile, error) {
+func createIdentity(fs vfs.FS, dir string, id identity, l *logfs.Latch) (*identityFile, error) {
 	name := fs.PathJoin(dir, identityName)
 	file, err := fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -198,7 +190,7 @@ func createIdentity(fs vfs.FS, dir string, id identity, l *latch) (*identityFile
 func (f *identityFile) update(change func(*identity)) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.latch.err(); err != nil {
+	if err := f.latch.Err(); err != nil {
 		return err
 	}
 	next := f.cur
@@ -206,10 +198,10 @@ func (f *identityFile) update(change func(*identity)) error {
 	next.Seq++
 	b := next.appendTo(make([]byte, 0, slotLen))
 	if _, err := f.f.WriteAt(b, int64(next.Seq%2)*slotStride); err != nil {
-		return f.latch.fail("write identity", err)
+		return f.latch.Fail("write identity", err)
 	}
 	if err := f.f.SyncData(); err != nil {
-		return f.latch.fail("sync identity", err)
+		return f.latch.Fail("sync identity", err)
 	}
 	f.cur = next
 	return nil

@@ -7,6 +7,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/verify"
 )
 
 // inspect verifies what Pebble does not check well enough, before Pebble may change anything:
@@ -32,13 +35,13 @@ func (s *Store) inspect() error {
 	// Pebble too takes this for the end of the log. But the file may still exist after the next crash, when it is not the last
 	// log any more, and must not look damaged then.
 	s.recovery.TornTail = true
-	return s.cut([]logFile{tail.logFile}, tail.logScan)
+	return s.cut([]logFile{tail.logFile}, tail.Log)
 }
 
 // logTail is a log with bytes after its last whole record.
 type logTail struct {
 	logFile
-	logScan
+	verify.Log
 }
 
 // sameBoot reports that the kernel has run since the store was last open. Then no power was lost, and every written byte must be
@@ -56,13 +59,13 @@ func (s *Store) inspectManifest() error {
 	if !desc.Exists {
 		return &CorruptError{File: dir, Offset: -1, Err: errors.New("the store's manifest is missing")}
 	}
-	sc, err := scanFile(fs, desc.ManifestFilename, 0)
+	sc, err := verify.ScanLog(fs, desc.ManifestFilename, 0)
 	if err != nil {
 		return err
 	}
 	// An edit that was being written at a power failure is no damage: nothing relies on it before it is synced.
-	torn := sc.End == endShort || sc.End == endBad && sc.Upto == sc.Size && !s.sameBoot()
-	if sc.End == endClean || torn && !s.wasClean {
+	torn := sc.End == verify.EndShort || sc.End == verify.EndBad && sc.Upto == sc.Size && !s.sameBoot()
+	if sc.End == verify.EndClean || torn && !s.wasClean {
 		return nil
 	}
 	return &CorruptError{File: desc.ManifestFilename, Offset: sc.At, Err: fmt.Errorf("manifest: %s", sc.End)}
@@ -81,7 +84,7 @@ func listLogs(fs vfs.FS, dir string) ([]logFile, error) {
 	}
 	var logs []logFile
 	for _, n := range names {
-		if num, ok := logNumber(n); ok {
+		if num, ok := logfs.LogNumber(n); ok {
 			logs = append(logs, logFile{name: fs.PathJoin(dir, n), num: num})
 		}
 	}
@@ -103,12 +106,12 @@ func (s *Store) inspectLogs() (tail *logTail, err error) {
 		return nil, err
 	}
 	for i, l := range logs {
-		sc, err := scanFile(s.opts.FS, l.name, l.num)
+		sc, err := verify.ScanLog(s.opts.FS, l.name, l.num)
 		if err != nil {
 			return nil, err
 		}
 		last := i == len(logs)-1
-		switch s.judge(sc, logPosition{Num: l.num, Offset: uint64(sc.At)}, last) {
+		switch s.judge(sc, logfs.Position{Num: l.num, Offset: uint64(sc.At)}, last) {
 		case logWhole:
 			continue
 		case logEnds:
@@ -143,14 +146,14 @@ const (
 //   - If the last log is cut off within a record, it is the end.
 //   - Under the same boot no power was lost, so it is damage.
 //   - After a power failure it is a torn tail. Under Always Pebble decides, since its marks are exact then.
-func (s *Store) judge(sc logScan, at logPosition, last bool) verdict {
-	if sc.End == endClean {
+func (s *Store) judge(sc verify.Log, at logfs.Position, last bool) verdict {
+	if sc.End == verify.EndClean {
 		return logWhole
 	}
-	if s.wasClean || at.before(s.start.Synced) {
+	if s.wasClean || at.Before(s.start.Synced) {
 		return logDamaged
 	}
-	if sc.End == endShort && last {
+	if sc.End == verify.EndShort && last {
 		return logEnds
 	}
 	if s.sameBoot() {

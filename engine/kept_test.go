@@ -2,6 +2,7 @@ package engine
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -59,7 +60,8 @@ func TestSlowRemovalOfLogs(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if gone := s.fs.kept.gone; len(gone) != 0 {
-		t.Errorf("logs are left that nobody needs: %v", gone)
+	logs, err := listLogs(fs, s.rowsPath())
+	if needed := s.fs.Kept().Numbers(); err != nil || slices.ContainsFunc(logs, func(l logFile) bool { return !slices.Contains(needed, l.num) }) {
+		t.Errorf("the logs %v are left (%v), but only %v are needed", logs, err, needed)
 	}
 }

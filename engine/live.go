@@ -8,6 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
+
+	"github.com/rondokv/rondo/engine/logfs"
 )
 
 // rowsFormat is Pebble's format major version. It is raised on purpose, never by an upgrade of the library, because older
@@ -71,7 +73,7 @@ type firstLogFS struct {
 }
 
 func (f *firstLogFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
-	num, ok := logNumber(f.PathBase(name))
+	num, ok := logfs.LogNumber(f.PathBase(name))
 	if !ok {
 		return f.FS.Open(name, o...)
 	}

@@ -49,12 +49,6 @@ func (f *dirFS) count() int {
 	return f.syncs
 }
 
-func (s *Store) logNumber() uint64 {
-	s.fs.logs.mu.Lock()
-	defer s.fs.logs.mu.Unlock()
-	return s.fs.logs.logs[len(s.fs.logs.logs)-1].num
-}
-
 // TestRotationWaitsForNoDirectory: while no directory can be synced a log is rotated and writes go on, but under Always, where they
 // promise to survive the machine.
 func TestRotationWaitsForNoDirectory(t *testing.T) {
@@ -62,11 +56,11 @@ func TestRotationWaitsForNoDirectory(t *testing.T) {
 	s := mustOpen(t, "data", small(Options{FS: fs, Durability: EverySec, SyncInterval: time.Hour}))
 	hold := make(chan struct{})
 	fs.set(hold)
-	first, row := s.logNumber(), make([]byte, 64<<10)
+	first, row := s.fs.CurrentLog(), make([]byte, 64<<10)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for i := 0; s.logNumber() < first+2; i++ { // the first memtables of a store are small
+		for i := 0; s.fs.CurrentLog() < first+2; i++ { // the first memtables of a store are small
 			put(t, s, i, string(row))
 		}
 	}()
@@ -106,10 +100,10 @@ func TestTablesAreNamed(t *testing.T) {
 func TestLogsSurvivePowerLoss(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	s := mustOpen(t, "data", small(Options{FS: fs, Durability: Always}))
-	first, row := s.logNumber(), make([]byte, 32<<10)
+	first, row := s.fs.CurrentLog(), make([]byte, 32<<10)
 	for i := 0; ; i++ {
 		put(t, s, i, string(row))
-		if s.logNumber() == first {
+		if s.fs.CurrentLog() == first {
 			continue
 		}
 		put(t, s, 1_000_000, "last")

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/verify"
 )
 
 // Rows in damaged blocks stop every compaction that meets them. On a ring of several nodes they can be had from others. So the owner of the store
@@ -63,7 +64,7 @@ func (s *Store) loadLost() error {
 	}
 	if len(all) > 0 && s.opts.AcceptDataLoss { // who would have the rows may be gone for good
 		s.recovery.LostRows = true
-		if err := s.latch.guard("forget lost rows", func() error {
+		if err := s.latch.Guard("forget lost rows", func() error {
 			return s.db.DeleteRange(lostKey(nil), []byte{object.SpaceState, stateLost + 1}, pebble.Sync)
 		}); err != nil {
 			return fmt.Errorf("engine: forget which rows are lost: %w", err)
@@ -196,8 +197,8 @@ func (s *Store) cuttable(span object.Span) error {
 
 // readableAround reports an error when the rows cannot be read that a part of a table keeps next to a span.
 func (s *Store) readableAround(name string, part, span object.Span) (err error) {
-	f, err := openTable(s.opts.FS, name, s.pebbleOptions())
-	defer f.close()
+	f, err := verify.OpenTable(s.opts.FS, name, s.pebbleOptions())
+	defer f.Close()
 	if isNotExist(err) {
 		return nil // a compaction has read all of it
 	}
@@ -205,10 +206,10 @@ func (s *Store) readableAround(name string, part, span object.Span) (err error) 
 		return err
 	}
 	if bytes.Compare(part.Lo, span.Lo) < 0 {
-		_, err = f.seek(span.Lo, true)
+		_, err = f.Nearest(span.Lo, true)
 	}
 	if err == nil && bytes.Compare(span.Hi, part.Hi) < 0 {
-		_, err = f.seek(span.Hi, false)
+		_, err = f.Nearest(span.Hi, false)
 	}
 	return err
 }

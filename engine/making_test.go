@@ -118,13 +118,13 @@ func TestCloseWithoutFiles(t *testing.T) {
 	put(t, s, 1, "x")
 	full := error(syscall.EMFILE)
 	cause.Store(&full)
-	s.fs.making.close() // no log is ready
+	s.fs.RemoveSpare() // no log is ready
 	flushed := make(chan error, 1)
 	go func() {
 		_, err := s.db.AsyncFlush()
 		flushed <- err
 	}()
-	for s.fs.making.refuses() == nil {
+	for s.fs.CanCreate() == nil {
 		runtime.Gosched()
 	}
 	if err := s.Close(); !errors.Is(err, syscall.EMFILE) {
@@ -152,46 +152,6 @@ func TestOpenWithoutFiles(t *testing.T) {
 			t.Errorf("%s: %v", part, err)
 		}
 	}
-}
-
-// failOnce is a file whose first sync fails, as the kernel tells of it: once.
-type failOnce struct {
-	vfs.File
-	syncs   atomic.Int32
-	entered chan struct{}
-	release chan struct{}
-}
-
-func (f *failOnce) SyncData() error {
-	if f.syncs.Add(1) > 1 {
-		return nil
-	}
-	close(f.entered)
-	<-f.release
-	return syscall.EIO
-}
-
-// TestSyncsOfOneLog: of two that sync one log at a time, both hear that it failed.
-func TestSyncsOfOneLog(t *testing.T) {
-	s := mustOpen(t, "/d", small(Options{FS: vfs.NewMem(), SyncInterval: time.Hour}))
-	f := &failOnce{entered: make(chan struct{}), release: make(chan struct{})}
-	w := &walFile{File: f, fs: s.fs, name: "log"}
-	w.written.Store(1)
-	errs := make(chan error, 2)
-	sync := func() { errs <- w.syncNow() }
-	go sync()
-	<-f.entered
-	go sync()
-	for range 10_000 { // time for the second one to succeed beside the first
-		runtime.Gosched()
-	}
-	close(f.release)
-	for range 2 {
-		if err := <-errs; !errors.Is(err, syscall.EIO) {
-			t.Errorf("a sync returned %v", err)
-		}
-	}
-	_ = s.Close() // it has failed
 }
 
 // TestUnsavedStateIsNotClean: where state could not be saved, the next start must not believe what was saved before.

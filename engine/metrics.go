@@ -46,10 +46,10 @@ func (s *Store) Metrics() Metrics {
 	if s.closed.Load() {
 		return Metrics{}
 	}
-	if s.latch.err() != nil { // Pebble may stand with its lock held
+	if s.latch.Err() != nil { // Pebble may stand with its lock held
 		return Metrics{Failed: true, QuarantinedRows: s.stats.quarantined.Load(), DamagedBlocks: s.damaged.Load()}
 	}
-	p := s.db.Metrics()
+	p, syncs := s.db.Metrics(), s.fs.SyncStats()
 	m := Metrics{
 		BlockCacheHits: p.BlockCache.Hits, BlockCacheMisses: p.BlockCache.Misses, BlockCacheBytes: p.BlockCache.Size,
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
@@ -58,15 +58,14 @@ func (s *Store) Metrics() Metrics {
 		L0Tables: p.Levels[0].TablesCount, L0Sublevels: int64(p.Levels[0].Sublevels),
 		Compactions: p.Compact.Count, Flushes: p.Flush.Count, CompactionDebtBytes: int64(p.Compact.EstimatedDebt),
 		ReadAmp:  int64(p.ReadAmp()),
-		WALFiles: p.WAL.Files, WALBytes: int64(p.WAL.Size), WALBytesWritten: s.fs.stats.walBytes.Load(),
+		WALFiles: p.WAL.Files, WALBytes: int64(p.WAL.Size), WALBytesWritten: s.fs.Age().Bytes,
 		DiskBytes: int64(p.DiskSpaceUsage()), TableCacheTables: p.FileCache.TableCount,
-		Syncs: s.fs.stats.syncs.Load(), SyncTime: time.Duration(s.fs.stats.nanos.Load()),
-		MaxSync:         time.Duration(s.fs.stats.maxNanos.Load()),
+		Syncs: syncs.Count, SyncTime: syncs.Total, MaxSync: syncs.Longest,
 		QuarantinedRows: s.stats.quarantined.Load(), DamagedBlocks: s.damaged.Load(),
 		DiskFull: s.disk.full.Load(), DiskFreeBytes: s.disk.free.Load(), DiskReserve: s.disk.reserve,
 		Refused: s.stats.refused.Load(),
 	}
-	files, bytes := s.fs.kept.count()
+	files, bytes := s.fs.Kept().Count()
 	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, m.DiskBytes+bytes
 	total := p.Total()
 	m.Tables, m.TableBytes, m.WriteAmp = total.TablesCount, total.TablesSize, total.WriteAmp()

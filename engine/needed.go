@@ -28,7 +28,7 @@ func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
 
 // firstNeeded returns the first log that any stripe needs.
 func (s *Store) firstNeeded() uint64 {
-	needed := s.buffer.neededLogs(s.fs.logs.number)
+	needed := s.buffer.neededLogs(s.fs.CurrentLog)
 	return slices.Min(needed[:])
 }
 
@@ -37,9 +37,9 @@ func neededKey() []byte { return []byte{object.SpaceState, stateNeeded} }
 // saveNeeded notes which logs the next start has to read for each stripe, and which there are. A note that is lost or out of date only lets
 // it read more and check less. It is written once a second, not with each flush, since each table with this row adds a sublevel to level 0.
 func (s *Store) saveNeeded(o *pebble.WriteOptions) error {
-	needed := s.buffer.neededLogs(s.fs.logs.number)
+	needed := s.buffer.neededLogs(s.fs.CurrentLog)
 	var v []byte
-	for _, log := range append(needed[:], s.fs.kept.numbers()...) {
+	for _, log := range append(needed[:], s.fs.Kept().Numbers()...) {
 		v = binary.BigEndian.AppendUint64(v, log)
 	}
 	if err := s.db.Set(neededKey(), appendCRC(v), o); err != nil {

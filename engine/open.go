@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowcache"
@@ -51,7 +52,7 @@ func Open(dir string, o Options) (*Store, error) {
 	o = o.withDefaults()
 	s := &Store{
 		opts: o, dir: dir,
-		latch:      newLatch(o.OnFatal),
+		latch:      logfs.NewLatch(o.OnFatal),
 		complain:   newComplaints(o.Log, o.Now),
 		refusal:    refusal{onWritable: o.OnWritable},
 		ending:     make(chan struct{}),
@@ -84,11 +85,11 @@ func (s *Store) open() error {
 		return err
 	}
 	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
-	s.fs = &syncFS{
-		FS: s.opts.FS, policy: s.opts.Durability, latch: s.latch, logs: newLogSyncer(), stats: &syncStats{},
-		noRoom: s.disk.noRoom, stop: s.stop, pacer: s.pacer,
-		making: &making{fs: s.opts.FS, dir: s.rowsPath(), logSize: s.opts.MemTableBytes * 11 / 10, ending: s.ending},
-	}
+	s.fs = logfs.New(logfs.Options{
+		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
+		Latch: s.latch, DiskFull: s.disk.noRoom, Closing: s.ending, Stopped: s.stop,
+		TableWorker: func(c vfs.DiskWriteCategory) pace.Worker { return s.pacer.Worker(tableWeight(c)) },
+	})
 	if err := s.identify(fresh); err != nil {
 		return err
 	}
@@ -232,10 +233,10 @@ func (s *Store) openRows() error {
 		if err != nil {
 			return s.openError(err)
 		}
-		if err := s.latch.guard("close", db.Close); err != nil {
+		if err := s.latch.Guard("close", db.Close); err != nil {
 			return fmt.Errorf("engine: close new store: %w", err)
 		}
-		if _, err := s.fs.logs.sync(); err != nil {
+		if _, err := s.fs.Sync(); err != nil {
 			return err
 		}
 		if err := s.id.update(func(id *identity) { id.Flags |= flagStoreMade }); err != nil {
@@ -249,7 +250,7 @@ func (s *Store) openRows() error {
 		return err
 	}
 	if s.start.First != 0 {
-		s.fs.kept.since = s.start.First
+		s.fs.Kept().Release(s.start.First)
 	} else {
 		logs = nil
 	}
@@ -269,19 +270,11 @@ func (s *Store) openRows() error {
 }
 
 func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
-	if s.fs.rows == nil {
-		if s.fs.rows, err = s.opts.FS.OpenDir(dir); err != nil {
-			return nil, err
-		}
-	}
-	s.fs.failedTables.Store(0)
-	c := newCompactions(s.fs.names.open)
+	c := newCompactions(s.fs.Opening)
 	o.Experimental.CompactionScheduler = c
-	s.fs.names.opening()
 	defer c.wake()
-	defer s.fs.names.opened()
 	opened := make(chan *pebble.DB, 1)
-	err = s.latch.guard("open", func() error {
+	err = s.fs.OpenPebble(func() error {
 		db, err := pebble.Open(dir, o)
 		opened <- db
 		return err
@@ -321,7 +314,7 @@ func (s *Store) begin() error {
 	inc := max(uint64(s.start.Incarnation)+1, uint64(s.opts.Now().UnixMilli())<<16|s.opts.Random64()&0xffff)
 	first := s.firstNeeded()
 	if s.recovery.DamagedLog { // the next start is not to miss the same logs
-		if err := s.latch.guard("note the logs", func() error { return s.saveNeeded(pebble.Sync) }); err != nil {
+		if err := s.latch.Guard("note the logs", func() error { return s.saveNeeded(pebble.Sync) }); err != nil {
 			return err
 		}
 	}
@@ -337,7 +330,7 @@ func (s *Store) begin() error {
 	if err != nil {
 		return err
 	}
-	s.fs.kept.release(first)
+	s.fs.Kept().Release(first)
 	return errors.Join(s.openLong(), s.loadLost())
 }
 
@@ -355,13 +348,10 @@ func (s *Store) release() error {
 	s.pacer.Close()
 	s.buffer.free()
 	if s.db != nil {
-		errs = append(errs, s.latch.guard("close", s.db.Close))
+		errs = append(errs, s.latch.Guard("close", s.db.Close))
 	}
 	if s.fs != nil {
-		s.fs.logs.abandon()
-		if s.fs.rows != nil {
-			errs = append(errs, s.fs.rows.Close())
-		}
+		errs = append(errs, s.fs.Close())
 	}
 	if s.id != nil {
 		errs = append(errs, s.id.close())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -95,7 +96,7 @@ func (o Options) withDefaults() Options {
 		o.Compactions = defaultCompactions()
 	}
 	if o.FS == nil {
-		o.FS = newOSFS()
+		o.FS = logfs.OS()
 	}
 	if o.OnFatal == nil {
 		o.OnFatal = func(error) {}

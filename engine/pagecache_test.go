@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -19,8 +20,8 @@ type hintedFS struct {
 	evicted chan string
 }
 
-func (fs hintedFS) writeBack(f vfs.File, n int64) {
-	if info, err := f.Stat(); err != nil || n > info.Size() || n%writeBackBytes != 0 {
+func (fs hintedFS) WriteBack(f vfs.File, n int64) {
+	if info, err := f.Stat(); err != nil || n > info.Size() || n%logfs.WriteBackBytes != 0 {
 		fs.t.Errorf("write-back of %d bytes reaches the end of the log: %v, %v", n, info, err)
 	}
 	select {
@@ -29,7 +30,7 @@ func (fs hintedFS) writeBack(f vfs.File, n int64) {
 	}
 }
 
-func (fs hintedFS) evict(name string, _ int64) {
+func (fs hintedFS) Evict(name string, _ int64) {
 	if _, err := fs.Stat(name); err != nil {
 		fs.t.Errorf("evicted after its removal: %v", err)
 	}
@@ -43,7 +44,7 @@ func (fs hintedFS) evict(name string, _ int64) {
 func TestLogsAreWrittenBackAndEvicted(t *testing.T) {
 	fs := hintedFS{vfs.NewMem(), t, make(chan int64, 1), make(chan string, 1)}
 	o := small(Options{FS: fs})
-	o.MemTableBytes = 8 * evictBytes
+	o.MemTableBytes = 8 * logfs.EvictBytes
 	s := mustOpen(t, "data", o)
 	row := enginetest.Row(string(make([]byte, 32<<10)))
 	for i, end := 0, time.Now().Add(time.Minute); (len(fs.written) == 0 || len(fs.evicted) == 0) && time.Now().Before(end); i++ {

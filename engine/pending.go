@@ -71,7 +71,7 @@ func (s *Store) logPending() error { return s.applyAfterPending(nil) }
 // applyAfterPending gives Pebble a batch of rows from the buffer, nil for none, in one record with the entries that are pending: what was written in
 // one step is in the log as a whole before Pebble has a part of it.
 func (s *Store) applyAfterPending(rows *pebble.Batch) error {
-	if err := s.latch.err(); err != nil { // Pebble may stand with its locks held
+	if err := s.latch.Err(); err != nil { // Pebble may stand with its locks held
 		return err
 	}
 	w := &s.buffer
@@ -92,7 +92,7 @@ func (s *Store) applyAfterPending(rows *pebble.Batch) error {
 		err = s.db.Apply(b, pebble.NoSync)
 	}
 	if err != nil {
-		return s.latch.fail("log", err)
+		return s.latch.Fail("log", err)
 	}
 	return w.recycleBatch(b)
 }
@@ -115,7 +115,7 @@ func (s *Store) syncPending() error {
 		err = b.SyncWait()
 	}
 	if err != nil {
-		return s.latch.fail("commit", err)
+		return s.latch.Fail("commit", err)
 	}
 	return w.recycleBatch(b)
 }

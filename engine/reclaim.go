@@ -33,7 +33,7 @@ func (s *Store) runReclaim() {
 		case <-s.emptied:
 		}
 		s.pause(2 * dropDelay) // Pebble does its part first
-		if s.refuse() != nil || s.fs.making.refuses() != nil || s.db.Metrics().Levels[0].TablesSize < s.opts.MemTableBytes {
+		if s.refuse() != nil || s.fs.CanCreate() != nil || s.db.Metrics().Levels[0].TablesSize < s.opts.MemTableBytes {
 			continue
 		}
 		if err := s.db.Compact(ctx, []byte{object.SpaceData}, []byte{object.SpaceData + 1}, true); err != nil && ctx.Err() == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 	"github.com/cockroachdb/pebble/v2/record"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
@@ -23,7 +24,7 @@ func (s *Store) elementsSince() (log uint64, err error) {
 		return 0, err
 	}
 	if row == nil {
-		log = s.fs.logs.number()
+		log = s.fs.CurrentLog()
 		if err := s.db.Set(key, appendCRC(binary.BigEndian.AppendUint64(nil, log)), pebble.NoSync); err != nil {
 			return 0, fmt.Errorf("engine: note the format of the log: %w", err)
 		}
@@ -57,7 +58,7 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 		if l.num < s.start.First {
 			continue
 		}
-		s.fs.kept.add(l.num)
+		s.fs.Kept().Add(l.num)
 		if err := s.replayLog(l, &replayer{&s.buffer, needed, l.num, l.num >= elementsSince}); err != nil {
 			return &CorruptError{File: l.name, Offset: -1, Err: err}
 		}
@@ -160,5 +161,5 @@ func (p *replayer) rows(stripe int) *rowbuffer.Rows {
 	if rows := p.buffer.stripes[stripe].open; rows != nil {
 		return rows
 	}
-	return p.buffer.beginLocked(stripe, p.log, logAge{files: -mostKept}) // overdue, or logs would pile up from crash to crash
+	return p.buffer.beginLocked(stripe, p.log, logfs.Age{Files: -mostKept}) // overdue, or logs would pile up from crash to crash
 }

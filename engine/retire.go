@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/engine/logfs"
 )
 
 // runDrain brings stripes of the write buffer into tables when they are due.
@@ -13,14 +15,14 @@ func (s *Store) runDrain() {
 		select {
 		case <-s.stop:
 			return
-		case <-s.latch.failed:
+		case <-s.latch.Failed():
 			s.buffer.look()
 			return
 		case <-s.buffer.full:
 		}
-		if due := s.buffer.due(s.fs.logAge(), s.quiet.Load() >= quietTicks); due != 0 {
+		if due := s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks); due != 0 {
 			if s.retire(due) != nil { // it has latched, or no files can be created
-				s.pause(noRoomPause)
+				s.pause(logfs.RetryPause)
 			}
 			poke(s.retired)
 			s.pause(flushDelay(int(s.sublevels.Load())))
@@ -33,14 +35,14 @@ func (s *Store) runDrain() {
 func (s *Store) pause(d time.Duration) {
 	select {
 	case <-s.stop:
-	case <-s.latch.failed:
+	case <-s.latch.Failed():
 	case <-time.After(d):
 	}
 }
 
 // Flush brings all rows into tables.
 func (s *Store) Flush() error {
-	defer s.fs.kept.remove(s.fs.FS)
+	defer s.fs.RemoveUnneeded()
 	return s.retire(allStripes)
 }
 
@@ -63,13 +65,13 @@ func (s *Store) retire(set stripeSet) error {
 	if err := s.id.update(func(id *identity) { id.First = first }); err != nil {
 		return err
 	}
-	s.fs.kept.release(first)
+	s.fs.Kept().Release(first)
 	s.sublevels.Store(s.db.Metrics().Levels[0].Sublevels)
 	return nil
 }
 
 func (s *Store) flushMemTable() error {
-	if err := s.fs.making.refuses(); err != nil {
+	if err := s.fs.CanCreate(); err != nil {
 		return err
 	}
 	flushed, err := s.db.AsyncFlush()
@@ -81,8 +83,8 @@ func (s *Store) flushMemTable() error {
 		return nil
 	case <-s.stop:
 		return ErrClosed
-	case <-s.latch.failed:
-		return s.latch.err()
+	case <-s.latch.Failed():
+		return s.latch.Err()
 	}
 }
 
@@ -112,4 +114,18 @@ func (w *writeBuffer) forget(set stripeSet) {
 		}
 	}
 	w.room.Broadcast()
+}
+
+// runRemove removes the logs that are no longer needed.
+func (s *Store) runRemove() {
+	defer s.wg.Done()
+	for {
+		select {
+		case <-s.stop:
+			return
+		case <-s.retired:
+			s.fs.EvictUnneeded(s.pause)
+			s.fs.RemoveUnneeded()
+		}
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/verify"
 )
 
 // Scrub reads all tables and compares their blocks with their checksums, at most rate bytes a second; 0 for no bound. found gets the spans of keys
@@ -104,12 +105,12 @@ type tableCheck struct {
 
 // table returns what is damaged of a table.
 func (c *tableCheck) table(t table) ([]object.Span, error) {
-	f, err := openTable(c.s.opts.FS, t.name, c.options)
-	defer f.close()
-	f.readDisk()
+	f, err := verify.OpenTable(c.s.opts.FS, t.name, c.options)
+	defer f.Close()
+	f.DropCache()
 	var rows, others []block.Handle
 	if err == nil {
-		rows, others, err = f.blocks()
+		rows, others, err = f.Blocks()
 	}
 	switch {
 	case isNotExist(err):
@@ -148,7 +149,7 @@ func (c *tableCheck) whole(t table, err error) []object.Span {
 }
 
 // spans returns what the damaged blocks of rows cover of what the store reads of the table.
-func (c *tableCheck) spans(f *tableFile, t table, bad []int) (damaged []object.Span) {
+func (c *tableCheck) spans(f *verify.Table, t table, bad []int) (damaged []object.Span) {
 	whole := object.Span{Lo: t.spans[0].Lo, Hi: t.spans[0].Hi}
 	for _, s := range t.spans {
 		whole.Lo = slices.MinFunc([][]byte{whole.Lo, s.Lo}, bytes.Compare)
@@ -159,7 +160,7 @@ func (c *tableCheck) spans(f *tableFile, t table, bad []int) (damaged []object.S
 		for n < len(bad) && bad[n] == bad[n-1]+1 {
 			n++
 		}
-		span, err := f.around(bad[0], bad[n-1], whole)
+		span, err := f.Around(bad[0], bad[n-1], whole)
 		if err != nil { // the file changes under our hands
 			return c.whole(t, err)
 		}
@@ -175,8 +176,8 @@ func (c *tableCheck) spans(f *tableFile, t table, bad []int) (damaged []object.S
 }
 
 // block checks a block, and waits until the next may be read.
-func (c *tableCheck) block(f *tableFile, h block.Handle) error {
-	err := f.check(h)
+func (c *tableCheck) block(f *verify.Table, h block.Handle) error {
+	err := f.Check(h)
 	n := int64(h.Length)
 	c.read += n
 	c.done += n

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/sstable"
+
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -203,15 +205,22 @@ func TestDamagedFilter(t *testing.T) {
 		t.Fatal(err)
 	}
 	name := slices.MaxFunc(tables, func(a, b table) int { return cmp.Compare(a.size, b.size) }).name
-	f, err := openTable(s.opts.FS, name, s.pebbleOptions())
+	file, err := s.opts.FS.Open(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := f.r.Layout()
-	if err != nil || len(l.Filter) != 1 {
+	readable, err := sstable.NewSimpleReadable(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := sstable.NewReader(t.Context(), readable, s.pebbleOptions().MakeReaderOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := r.Layout()
+	if err = errors.Join(err, r.Close()); err != nil || len(l.Filter) != 1 {
 		t.Fatalf("%d filters, %v", len(l.Filter), err)
 	}
-	f.close()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -144,7 +144,7 @@ func (s *Store) Sync() error {
 	if err != nil {
 		return err
 	}
-	at, err := s.fs.logs.sync()
+	at, err := s.fs.Sync()
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -22,8 +23,8 @@ type Store struct {
 	opts     Options
 	dir      string
 	db       *pebble.DB
-	fs       *syncFS
-	latch    *latch
+	fs       *logfs.FS
+	latch    *logfs.Latch
 	id       *identityFile
 	lock     io.Closer
 	cache    *rowcache.Cache // nil when turned off

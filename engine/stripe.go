@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
@@ -34,11 +35,8 @@ type stripe struct {
 type generation struct {
 	rows  *rowbuffer.Rows
 	since uint64 // its rows are in this log or in later ones
-	began logAge
+	began logfs.Age
 }
-
-// logAge says how much has been logged since the store was opened.
-type logAge struct{ files, bytes int64 }
 
 func (t *stripe) removals() (n int) {
 	for _, g := range t.gens {
@@ -48,7 +46,7 @@ func (t *stripe) removals() (n int) {
 }
 
 // beginLocked begins a generation.
-func (w *writeBuffer) beginLocked(stripe int, log uint64, now logAge) *rowbuffer.Rows {
+func (w *writeBuffer) beginLocked(stripe int, log uint64, now logfs.Age) *rowbuffer.Rows {
 	t := &w.stripes[stripe]
 	if last := len(w.spare) - 1; last >= 0 {
 		t.open, w.spare = w.spare[last], w.spare[:last]
@@ -89,7 +87,7 @@ type stripeLoad struct {
 }
 
 // due returns the stripes that are to go into tables now.
-func (w *writeBuffer) due(now logAge, quiet bool) stripeSet {
+func (w *writeBuffer) due(now logfs.Age, quiet bool) stripeSet {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var loads [stripes]stripeLoad
@@ -97,11 +95,11 @@ func (w *writeBuffer) due(now logAge, quiet bool) stripeSet {
 		t, l := &w.stripes[n], &loads[n]
 		*l = stripeLoad{stripe: n, read: t.read, overdue: t.removals() >= mostRemovals/2}
 		for _, g := range t.gens {
-			if quiet && now.files-g.began.files > mostKeptQuiet {
+			if quiet && now.Files-g.began.Files > mostKeptQuiet {
 				return 1 << n // alone, which touches little of a memtable
 			}
 			l.bytes += g.rows.Size()
-			l.overdue = l.overdue || now.files-g.began.files > mostKept || now.bytes-g.began.bytes > int64(w.size)*5/2
+			l.overdue = l.overdue || now.Files-g.began.Files > mostKept || now.Bytes-g.began.Bytes > int64(w.size)*5/2
 		}
 	}
 	return chooseStripes(loads[:], w.size)

@@ -87,7 +87,7 @@ func TestMissingLogInTheMiddle(t *testing.T) {
 	dir := t.TempDir()
 	s, _ := striped(t, dir)
 	dir = killed(t, dir)
-	name := fmt.Sprintf("%06d.log", s.fs.kept.numbers()[2])
+	name := fmt.Sprintf("%06d.log", s.fs.Kept().Numbers()[2])
 	if err := os.Remove(filepath.Join(dir, rowsDir, name)); err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestMissingLogInTheMiddle(t *testing.T) {
 
 func TestIdleStoreFreesLogs(t *testing.T) {
 	s, _ := striped(t, t.TempDir())
-	if busy, idle := s.buffer.due(s.fs.logAge(), false), s.buffer.due(s.fs.logAge(), true); busy != 0 || idle != 1 {
+	if busy, idle := s.buffer.due(s.fs.Age(), false), s.buffer.due(s.fs.Age(), true); busy != 0 || idle != 1 {
 		t.Errorf("due are stripes %b while it is busy, and %b while it is idle", busy, idle)
 	}
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"runtime"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
+	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -96,4 +98,21 @@ func levelCompression(level, levels int) func() *sstable.CompressionProfile {
 		return func() *sstable.CompressionProfile { return sstable.FastestCompression }
 	}
 	return func() *sstable.CompressionProfile { return sstable.BalancedCompression }
+}
+
+// pebbleLog forwards Pebble's log lines. Pebble calls Fatalf, which ends the process, when it cannot trust its state any more,
+// for example after a failed sync of the manifest. Here Fatalf stops the store and blocks its goroutine for ever, with the locks
+// that it holds: Pebble must not go on, and OnFatal ends the process.
+type pebbleLog struct {
+	latch *logfs.Latch
+	log   func(string)
+}
+
+func (pebbleLog) Infof(string, ...any) {}
+
+func (p pebbleLog) Errorf(format string, args ...any) { p.log(fmt.Sprintf(format, args...)) }
+
+func (p pebbleLog) Fatalf(format string, args ...any) {
+	_ = p.latch.Fail("pebble", fmt.Errorf(format, args...))
+	select {}
 }

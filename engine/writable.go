@@ -8,7 +8,7 @@ func (s *Store) Writable() error {
 	if err := s.refuse(); err != nil {
 		return err
 	}
-	if err := s.fs.making.refuses(); err != nil {
+	if err := s.fs.CanCreate(); err != nil {
 		return err
 	}
 	return s.disk.refuses()
@@ -16,7 +16,7 @@ func (s *Store) Writable() error {
 
 // admit refuses a write if there is no room, or if no files can be created.
 func (s *Store) admit(size int, freeing bool) error {
-	err := s.fs.making.refuses() // deletes too: only new tables free room
+	err := s.fs.CanCreate() // deletes too: only new tables free room
 	if err == nil {
 		err = s.disk.admit(int64(size), freeing)
 	}

@@ -213,7 +213,7 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 }
 
 func (s *Store) refuse() error {
-	if err := s.latch.err(); err != nil {
+	if err := s.latch.Err(); err != nil {
 		return err
 	}
 	if s.closed.Load() {

@@ -1,4 +1,4 @@
-package engine
+package verify
 
 import (
 	"cmp"
@@ -18,21 +18,21 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// tableFile is a table whose blocks are checked one by one, as they are on the disk: without Pebble's cache.
-type tableFile struct {
+// Table is a table whose blocks are checked one by one, as they are on the disk: without Pebble's cache.
+type Table struct {
 	f    vfs.File
 	r    *sstable.Reader
 	sum  block.ChecksumType
 	room []byte
 }
 
-// openTable opens a table. REQUIRES: close is called, also after an error.
-func openTable(fs vfs.FS, name string, o *pebble.Options) (*tableFile, error) {
+// OpenTable opens a table. REQUIRES: Close is called, also after an error.
+func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 	f, err := fs.Open(name)
 	if err != nil {
-		return &tableFile{}, err
+		return &Table{}, err
 	}
-	t := &tableFile{f: f}
+	t := &Table{f: f}
 	readable, err := sstable.NewSimpleReadable(f)
 	if err != nil {
 		return t, err
@@ -44,7 +44,8 @@ func openTable(fs vfs.FS, name string, o *pebble.Options) (*tableFile, error) {
 	return t, nil
 }
 
-func (t *tableFile) close() {
+// Close closes the file.
+func (t *Table) Close() {
 	switch { // it was read
 	case t.r != nil:
 		_ = t.r.Close()
@@ -53,8 +54,8 @@ func (t *tableFile) close() {
 	}
 }
 
-// check reads a block and compares it with its checksum.
-func (t *tableFile) check(h block.Handle) error {
+// Check reads a block and compares it with its checksum.
+func (t *Table) Check(h block.Handle) error {
 	n := int(h.Length) + block.TrailerLen
 	t.room = slices.Grow(t.room[:0], n)[:n]
 	if _, err := t.f.ReadAt(t.room, int64(h.Offset)); err != nil {
@@ -63,8 +64,8 @@ func (t *tableFile) check(h block.Handle) error {
 	return block.ValidateChecksum(t.sum, t.room, h)
 }
 
-// blocks returns the blocks of the table's rows in their order, and all others. The table is read no further than its index.
-func (t *tableFile) blocks() (rows, others []block.Handle, err error) {
+// Blocks returns the blocks of the table's rows in their order, and all others. The table is read no further than its index.
+func (t *Table) Blocks() (rows, others []block.Handle, err error) {
 	l, err := t.r.Layout()
 	if err != nil {
 		return nil, nil, err
@@ -83,7 +84,7 @@ func (t *tableFile) blocks() (rows, others []block.Handle, err error) {
 }
 
 // separators returns, for each block of rows, a key that is not below any of its rows, and below those of the next block.
-func (t *tableFile) separators() (keys [][]byte, err error) {
+func (t *Table) separators() (keys [][]byte, err error) {
 	l, err := t.r.Layout()
 	if err != nil {
 		return nil, err
@@ -109,8 +110,8 @@ func (t *tableFile) separators() (keys [][]byte, err error) {
 	return keys, nil
 }
 
-// seek returns the first row key from a key on, or the last one before it, of the blocks that can be read.
-func (t *tableFile) seek(key []byte, back bool) ([]byte, error) {
+// Nearest returns the first row key from a key on, or the last one before it, of the blocks that can be read.
+func (t *Table) Nearest(key []byte, back bool) ([]byte, error) {
 	it, err := t.r.NewIter(block.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
 	if err != nil {
 		return nil, err
@@ -126,9 +127,9 @@ func (t *tableFile) seek(key []byte, back bool) ([]byte, error) {
 	return found, errors.Join(it.Error(), it.Close())
 }
 
-// around returns the span of the keys that blocks first to last of the rows, counted from 0, may have rows of. Keys of which other blocks have a part
+// Around returns the span of the keys that blocks first to last of the rows, counted from 0, may have rows of. Keys of which other blocks have a part
 // are in it as a whole.
-func (t *tableFile) around(first, last int, table object.Span) (object.Span, error) {
+func (t *Table) Around(first, last int, table object.Span) (object.Span, error) {
 	seps, err := t.separators()
 	if err != nil {
 		return object.Span{}, fmt.Errorf("read the index: %w", err)
@@ -136,9 +137,9 @@ func (t *tableFile) around(first, last int, table object.Span) (object.Span, err
 	s := table
 	if first > 0 {
 		// The separator itself may be a row of the block before: that is readable, what is behind it is not.
-		before, err := t.seek(seps[first-1], false)
+		before, err := t.Nearest(seps[first-1], false)
 		if err != nil || string(before) != string(seps[first-1]) {
-			if before, err = t.seek(seps[first-1], true); err != nil {
+			if before, err = t.Nearest(seps[first-1], true); err != nil {
 				return object.Span{}, err
 			}
 		}
@@ -147,7 +148,7 @@ func (t *tableFile) around(first, last int, table object.Span) (object.Span, err
 		}
 	}
 	if last+1 < len(seps) {
-		next, err := t.seek(append(seps[last], 0), false)
+		next, err := t.Nearest(append(seps[last], 0), false)
 		if err != nil {
 			return object.Span{}, err
 		}

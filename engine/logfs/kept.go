@@ -1,4 +1,4 @@
-package engine
+package logfs
 
 import (
 	"slices"
@@ -7,9 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// keptLogs are logs that Pebble needs no longer, but the write buffer does. Pebble removes logs under the lock of all writes, and to remove a large
+// KeptLogs are logs that Pebble needs no longer, but the write buffer does. Pebble removes logs under the lock of all writes, and to remove a large
 // file may take a tenth of a second, so logs are really removed later, by remove.
-type keptLogs struct {
+type KeptLogs struct {
 	mu    sync.Mutex
 	since uint64             // under mu: logs from this number on are kept
 	all   []uint64           // under mu: the logs from since on
@@ -23,22 +23,22 @@ type keptLog struct {
 	size int64
 }
 
-// add notes that there is a log.
-func (k *keptLogs) add(num uint64) {
+// Add notes that there is a log.
+func (k *KeptLogs) Add(num uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.all = append(k.all, num)
 }
 
-// numbers returns the logs that are needed, by Pebble or by the write buffer.
-func (k *keptLogs) numbers() []uint64 {
+// Numbers returns the logs that are needed, by Pebble or by the write buffer.
+func (k *KeptLogs) Numbers() []uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.Clone(k.all)
 }
 
 // drop takes a log that Pebble has removed.
-func (k *keptLogs) drop(num uint64, l keptLog) {
+func (k *KeptLogs) drop(num uint64, l keptLog) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if num < k.since {
@@ -51,8 +51,8 @@ func (k *keptLogs) drop(num uint64, l keptLog) {
 	k.names[num] = l
 }
 
-// count returns how many logs are kept that Pebble has removed, and their size.
-func (k *keptLogs) count() (files, bytes int64) {
+// Count returns how many logs are kept that Pebble has removed, and their size.
+func (k *KeptLogs) Count() (files, bytes int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, l := range k.names { //lint:sorted the order does not matter
@@ -61,8 +61,8 @@ func (k *keptLogs) count() (files, bytes int64) {
 	return int64(len(k.names)), bytes
 }
 
-// release lets go of the logs before a number: all their rows are in tables.
-func (k *keptLogs) release(since uint64) {
+// Release gives up the logs before a number: all their rows are in tables.
+func (k *KeptLogs) Release(since uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.since = since
@@ -75,8 +75,8 @@ func (k *keptLogs) release(since uint64) {
 	}
 }
 
-// pin keeps every log on the disk until unpin is called, while the write buffer goes on releasing logs.
-func (k *keptLogs) pin() (unpin func()) {
+// Pin keeps every log on the disk until unpin is called, while the write buffer goes on releasing logs.
+func (k *KeptLogs) Pin() (unpin func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.pins++
@@ -88,7 +88,7 @@ func (k *keptLogs) pin() (unpin func()) {
 }
 
 // remove removes the logs that nobody needs, unless they are pinned. An error leaves a file behind that the next start removes.
-func (k *keptLogs) remove(fs vfs.FS) {
+func (k *KeptLogs) remove(fs vfs.FS) {
 	k.mu.Lock()
 	var gone []keptLog
 	if k.pins == 0 {
@@ -101,15 +101,15 @@ func (k *keptLogs) remove(fs vfs.FS) {
 }
 
 // unneeded returns the logs that remove would remove.
-func (k *keptLogs) unneeded() []keptLog {
+func (k *KeptLogs) unneeded() []keptLog {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.Clone(k.gone)
 }
 
-// Remove leaves the removal of a log to keptLogs.
-func (fs *syncFS) Remove(name string) error {
-	if num, ok := logNumber(fs.PathBase(name)); ok && fs.holds(name) {
+// Remove leaves the removal of a log to KeptLogs.
+func (fs *FS) Remove(name string) error {
+	if num, ok := LogNumber(fs.PathBase(name)); ok && fs.holds(name) {
 		l := keptLog{name: name}
 		if info, err := fs.Stat(name); err == nil {
 			l.size = info.Size()
@@ -118,18 +118,4 @@ func (fs *syncFS) Remove(name string) error {
 		return nil
 	}
 	return fs.FS.Remove(name)
-}
-
-// runRemove removes the logs that nobody needs.
-func (s *Store) runRemove() {
-	defer s.wg.Done()
-	for {
-		select {
-		case <-s.stop:
-			return
-		case <-s.retired:
-			s.evictLogs(s.fs.kept.unneeded())
-			s.fs.kept.remove(s.fs.FS)
-		}
-	}
 }

@@ -1,4 +1,4 @@
-package engine
+package verify
 
 import (
 	"bufio"
@@ -11,27 +11,28 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// logEnd says how the records of a file end.
-type logEnd uint8
+// End says how the records of a file end.
+type End uint8
 
+// The ways in which a file can end.
 const (
-	// endClean: at an end mark, or at the file's end between two records.
-	endClean logEnd = iota
-	// endShort: within a record, with nothing behind but zeros: a write that was cut off.
-	endShort
-	// endForeign: bytes of another log follow, as in a reused file.
-	endForeign
-	// endBad: bytes of this log follow, but not as they were written.
-	endBad
+	// EndClean: at an end mark, or at the file's end between two records.
+	EndClean End = iota
+	// EndShort: within a record, with nothing behind but zeros: a write that was cut off.
+	EndShort
+	// EndForeign: bytes of another log follow, as in a reused file.
+	EndForeign
+	// EndBad: bytes of this log follow, but not as they were written.
+	EndBad
 )
 
-func (e logEnd) String() string {
+func (e End) String() string {
 	return [...]string{"clean", "cut off", "bytes of another log", "bad checksum or header"}[e]
 }
 
-// logScan is what scanLog found.
-type logScan struct {
-	End  logEnd
+// Log is what ScanLog found.
+type Log struct {
+	End  End
 	At   int64 // end of the last whole record
 	Upto int64 // end of the damaged chunk by its own header, at most Size
 	Size int64
@@ -58,34 +59,33 @@ const (
 	typeLastSync  = 12
 )
 
-// scanLog reads a log (num is its number) or a manifest (num 0) from its beginning to its last whole record.
-func scanLog(f vfs.File, num uint64) (logScan, error) {
+func scanLog(f vfs.File, num uint64) (Log, error) {
 	info, err := f.Stat()
 	if err != nil {
-		return logScan{}, err
+		return Log{}, err
 	}
 	sc := scanner{num: uint32(num), r: bufio.NewReaderSize(io.NewSectionReader(f, 0, info.Size()), scanBlock)}
 	sc.Size = info.Size()
 	for {
 		n, err := io.ReadFull(sc.r, sc.buf[:])
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, io.EOF) {
-			return logScan{}, err
+			return Log{}, err
 		}
 		if sc.block(sc.buf[:n]) {
-			return sc.logScan, nil
+			return sc.Log, nil
 		}
 		sc.base += int64(n)
 		if n < scanBlock {
 			if sc.open {
-				sc.End, sc.Upto = endShort, sc.Size
+				sc.End, sc.Upto = EndShort, sc.Size
 			}
-			return sc.logScan, nil
+			return sc.Log, nil
 		}
 	}
 }
 
 type scanner struct {
-	logScan
+	Log
 	num  uint32
 	r    *bufio.Reader
 	buf  [scanBlock]byte
@@ -102,7 +102,7 @@ func (s *scanner) block(b []byte) bool {
 		}
 		n, end, done := s.chunk(rest, len(b) == scanBlock)
 		if done {
-			if end != endClean || s.open {
+			if end != EndClean || s.open {
 				s.End, s.Upto = end, min(s.Size, s.base+int64(at+max(n, 0)))
 			}
 			return true
@@ -115,53 +115,53 @@ func (s *scanner) block(b []byte) bool {
 }
 
 // chunk checks the chunk at the beginning of rest. It returns its length, or done and the reason.
-func (s *scanner) chunk(rest []byte, whole bool) (n int, end logEnd, done bool) {
+func (s *scanner) chunk(rest []byte, whole bool) (n int, end End, done bool) {
 	if len(rest) < headerPlain {
 		if whole { // a rest of a block that is too short for a header must be zeros
-			return len(rest), endBad, true
+			return len(rest), EndBad, true
 		}
-		return len(rest), endShort, true
+		return len(rest), EndShort, true
 	}
 	length, typ := int(binary.LittleEndian.Uint16(rest[4:])), rest[6]
 	header := headerSync
 	switch {
 	case typ == 0 || typ > typeLastSync || s.num == 0 && typ > typeLastPlain || s.num != 0 && typ <= typeLastPlain:
 		if allZero(rest) && s.zerosFollow() {
-			return len(rest), endShort, true
+			return len(rest), EndShort, true
 		}
-		return len(rest), endBad, true
+		return len(rest), EndBad, true
 	case typ <= typeLastPlain:
 		header = headerPlain
 	case typ <= typeLastLog:
 		header = headerLog
 	}
 	if len(rest) < header {
-		return len(rest), endShort, true
+		return len(rest), EndShort, true
 	}
 	if s.num != 0 {
 		if got := binary.LittleEndian.Uint32(rest[7:]); got != s.num {
 			if got == s.num+1 && length == 0 && !s.open {
-				return header, endClean, true
+				return header, EndClean, true
 			}
-			return header, endForeign, true
+			return header, EndForeign, true
 		}
 	}
 	n = header + length
 	if n > len(rest) {
 		if whole {
-			return len(rest), endBad, true
+			return len(rest), EndBad, true
 		}
-		return len(rest), endShort, true
+		return len(rest), EndShort, true
 	}
 	if maskedCRC(rest[6:n]) != binary.LittleEndian.Uint32(rest) {
-		return n, endBad, true
+		return n, EndBad, true
 	}
-	if pos := (typ-1)%4 + 1; (pos == typeFull || pos == typeFirst) == s.open {
-		return n, endBad, true
-	} else {
-		s.open = pos == typeFirst || pos == typeMiddle
+	pos := (typ-1)%4 + 1
+	if (pos == typeFull || pos == typeFirst) == s.open {
+		return n, EndBad, true
 	}
-	return n, endClean, false
+	s.open = pos == typeFirst || pos == typeMiddle
+	return n, EndClean, false
 }
 
 // zerosFollow reports whether the rest of the file is zeros.
@@ -188,19 +188,19 @@ func allZero(b []byte) bool {
 }
 
 func maskedCRC(b []byte) uint32 {
-	c := crc32.Checksum(b, castagnoli)
+	c := crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))
 	return (c>>15 | c<<17) + 0xa282ead8
 }
 
-// scanFile is scanLog on the file called name.
-func scanFile(fs vfs.FS, name string, num uint64) (logScan, error) {
+// ScanLog reads a log (num is its number) or a manifest (num is 0) up to its last whole record.
+func ScanLog(fs vfs.FS, name string, num uint64) (Log, error) {
 	f, err := fs.Open(name)
 	if err != nil {
-		return logScan{}, fmt.Errorf("engine: open %s: %w", name, err)
+		return Log{}, fmt.Errorf("engine: open %s: %w", name, err)
 	}
 	sc, err := scanLog(f, num)
 	if err = errors.Join(err, f.Close()); err != nil {
-		return logScan{}, fmt.Errorf("engine: read %s: %w", name, err)
+		return Log{}, fmt.Errorf("engine: read %s: %w", name, err)
 	}
 	return sc, nil
 }

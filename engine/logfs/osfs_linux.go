@@ -1,6 +1,6 @@
 //go:build amd64 || arm64
 
-package engine
+package logfs
 
 import (
 	"os"
@@ -17,7 +17,8 @@ import (
 // osFS is the file system of the operating system. Calls that wait for the disk leave their processor to other goroutines.
 type osFS struct{ vfs.FS }
 
-func newOSFS() vfs.FS { return osFS{vfs.Default} }
+// OS returns the file system of the operating system.
+func OS() vfs.FS { return osFS{vfs.Default} }
 
 // Unwrap returns the file system below.
 func (fs osFS) Unwrap() vfs.FS { return fs.FS }
@@ -39,15 +40,15 @@ func (fs osFS) Remove(name string) error {
 	return fs.FS.Remove(name) // a directory, or the error in the usual words
 }
 
-var _ pageCache = osFS{}
+var _ PageCache = osFS{}
 
-// writeBack does not wait for the disk: a call that waits would take the report of a failure away from the next sync.
-func (osFS) writeBack(f vfs.File, n int64) {
+// WriteBack does not wait for the disk: a call that waits would take the report of a failure away from the next sync.
+func (osFS) WriteBack(f vfs.File, n int64) {
 	defer runtime.KeepAlive(f)
 	_ = sys.Slow(unix.SYS_SYNC_FILE_RANGE, f.Fd(), 0, uintptr(n), unix.SYNC_FILE_RANGE_WRITE)
 }
 
-func (fs osFS) evict(name string, n int64) {
+func (fs osFS) Evict(name string, n int64) {
 	if f, err := fs.Open(name); err == nil {
 		_, _ = sys.Slow(unix.SYS_FADVISE64, f.Fd(), 0, uintptr(n), unix.FADV_DONTNEED), f.Close()
 	}

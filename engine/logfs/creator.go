@@ -1,4 +1,4 @@
-package engine
+package logfs
 
 import (
 	"errors"
@@ -16,11 +16,11 @@ const (
 	probeName = "probe"
 )
 
-// making creates files for Pebble, which panics if it cannot create a log, and gives up if it cannot create a manifest.
+// creator creates files for Pebble, which panics if it cannot create a log, and gives up if it cannot create a manifest.
 //
 // An empty log is kept ready, open and named, so that the next rotation needs neither a file descriptor nor an inode. If no other
 // can be created after it, writes are refused until that works again.
-type making struct {
+type creator struct {
 	fs      vfs.FS
 	dir     string
 	logSize int64           // disk space that Pebble reserves for a log
@@ -32,8 +32,8 @@ type making struct {
 	bare  bool     // under mu: spare has no disk space yet
 }
 
-// passes reports whether err is a shortage that may end while the process runs: of room, inodes, quota, open files or memory.
-func passes(err error) bool {
+// isTemporary reports whether err is a shortage that may end while the process runs: of room, inodes, quota, open files or memory.
+func isTemporary(err error) bool {
 	for _, want := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM} {
 		if errors.Is(err, want) {
 			return true
@@ -43,14 +43,14 @@ func passes(err error) bool {
 }
 
 // refuses returns nil as long as files can be created.
-func (m *making) refuses() error {
+func (m *creator) refuses() error {
 	if cause := m.cause.Load(); cause != nil {
 		return fmt.Errorf("%w in %s: %w", ErrNoFiles, m.dir, *cause)
 	}
 	return nil
 }
 
-func (m *making) note(err error) {
+func (m *creator) note(err error) {
 	if err == nil {
 		m.cause.Store(nil)
 	} else {
@@ -60,7 +60,7 @@ func (m *making) note(err error) {
 
 // file creates a file. With again it tries until that works, unless the error is permanent. Pebble itself tries again for tables
 // only.
-func (m *making) file(name string, c vfs.DiskWriteCategory, again bool) (vfs.File, error) {
+func (m *creator) file(name string, c vfs.DiskWriteCategory, again bool) (vfs.File, error) {
 	for {
 		f, err := m.fs.Create(name, c)
 		m.note(err)
@@ -68,11 +68,11 @@ func (m *making) file(name string, c vfs.DiskWriteCategory, again bool) (vfs.Fil
 			return f, nil
 		}
 		select {
-		case <-time.After(noRoomPause): // also without again: Pebble would try again at once
+		case <-time.After(RetryPause): // also without again: Pebble would try again at once
 		case <-m.ending:
 			return nil, err
 		}
-		if !again || !passes(err) {
+		if !again || !isTemporary(err) {
 			return nil, err
 		}
 	}
@@ -80,7 +80,7 @@ func (m *making) file(name string, c vfs.DiskWriteCategory, again bool) (vfs.Fil
 
 // log creates the log called name from the spare one, if there is one. It makes the next spare log at once, since the very next
 // write may need it.
-func (m *making) log(name string, again bool) (vfs.File, error) {
+func (m *creator) log(name string, again bool) (vfs.File, error) {
 	m.mu.Lock()
 	f := m.spare
 	m.spare = nil
@@ -95,11 +95,11 @@ func (m *making) log(name string, again bool) (vfs.File, error) {
 	if f != nil {
 		return f, nil
 	}
-	return m.file(name, walCategory, again)
+	return m.file(name, LogCategory, again)
 }
 
 // provide makes a spare log if there is none, and checks whether files can be created again.
-func (m *making) provide() {
+func (m *creator) provide() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.spare == nil || m.cause.Load() != nil {
@@ -111,12 +111,12 @@ func (m *making) provide() {
 	}
 }
 
-func (m *making) provideLocked() {
+func (m *creator) provideLocked() {
 	name := m.fs.PathJoin(m.dir, spareName)
 	if m.spare != nil {
 		name = m.fs.PathJoin(m.dir, probeName)
 	}
-	f, err := m.fs.Create(name, walCategory)
+	f, err := m.fs.Create(name, LogCategory)
 	m.note(err)
 	switch {
 	case err != nil:
@@ -128,7 +128,7 @@ func (m *making) provideLocked() {
 }
 
 // close removes the spare log.
-func (m *making) close() {
+func (m *creator) close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.spare != nil {
@@ -139,4 +139,4 @@ func (m *making) close() {
 
 // lostFile replaces a log that could not be created, in a store that has failed. Pebble would panic without one. Writes to it are
 // never acknowledged.
-func lostFile() (vfs.File, error) { return vfs.NewMem().Create("lost", walCategory) }
+func lostFile() (vfs.File, error) { return vfs.NewMem().Create("lost", LogCategory) }

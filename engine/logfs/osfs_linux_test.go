@@ -1,17 +1,18 @@
 //go:build amd64 || arm64
 
-package engine
+package logfs
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
 )
 
 func TestClosedFileKeepsNoReserve(t *testing.T) {
-	fs, name := newOSFS(), filepath.Join(t.TempDir(), "log")
-	f, err := fs.Create(name, walCategory)
+	fs, name := OS(), filepath.Join(t.TempDir(), "log")
+	f, err := fs.Create(name, LogCategory)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +27,7 @@ func TestClosedFileKeepsNoReserve(t *testing.T) {
 	if st.Size != 6 || st.Blocks*512 > 1<<20 {
 		t.Errorf("%d bytes in %d blocks", st.Size, st.Blocks)
 	}
-	if err := fs.Remove(name); !isNotExist(err) {
+	if err := fs.Remove(name); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("removed again: %v", err)
 	}
 }
