@@ -16,16 +16,16 @@ import (
 //
 // If it is interrupted, the next start judges the same record and cuts again. First the copies are made durable. Then the later
 // files are removed, because their rows must not follow a gap. Then the first file is shortened, in one rename.
-func (s *Store) cut(logs []logFile, sc verify.Log) error {
-	fs, first := s.opts.FS, logs[0]
-	aside := fs.PathJoin(s.dir, tornDir)
-	if err := s.clearAside(aside, first.num); err != nil {
+func (in *inspector) cut(logs []logFile, sc verify.Log) error {
+	fs, first := in.fs, logs[0]
+	aside := fs.PathJoin(in.dir, tornDir)
+	if err := in.clearAside(aside, first.num); err != nil {
 		return err
 	}
-	s.recovery.LogFile, s.recovery.LogOffset, s.recovery.Dropped = first.name, sc.At, sc.Size-sc.At
+	in.recovery.LogFile, in.recovery.LogOffset, in.recovery.Dropped = first.name, sc.At, sc.Size-sc.At
 	for i, l := range logs {
 		if info, err := fs.Stat(l.name); err == nil && i > 0 {
-			s.recovery.Dropped += info.Size()
+			in.recovery.Dropped += info.Size()
 		}
 		if err := copyAside(fs, l.name, fs.PathJoin(aside, fs.PathBase(l.name))); err != nil {
 			return fmt.Errorf("engine: keep a copy of %s: %w", l.name, err)
@@ -39,20 +39,20 @@ func (s *Store) cut(logs []logFile, sc verify.Log) error {
 		return err
 	}
 	for _, l := range slices.Backward(logs[1:]) { // last one first, so that no gap appears
-		if err := errors.Join(fs.Remove(l.name), syncDir(fs, s.rowsPath())); err != nil {
+		if err := errors.Join(fs.Remove(l.name), syncDir(fs, in.rows)); err != nil {
 			return fmt.Errorf("engine: set %s aside: %w", l.name, err)
 		}
 	}
 	if err := fs.Rename(prefix, first.name); err != nil {
 		return fmt.Errorf("engine: cut %s: %w", first.name, err)
 	}
-	return errors.Join(syncDir(fs, s.rowsPath()), syncDir(fs, aside))
+	return errors.Join(syncDir(fs, in.rows), syncDir(fs, aside))
 }
 
 // clearAside makes the directory for the copies, and removes those of earlier cuts. Copies of logs from first on are of this cut,
 // which was interrupted, and may be the only ones.
-func (s *Store) clearAside(aside string, first uint64) error {
-	fs := s.opts.FS
+func (in *inspector) clearAside(aside string, first uint64) error {
+	fs := in.fs
 	if err := makeDir(fs, aside); err != nil {
 		return err
 	}

@@ -9,14 +9,16 @@ import (
 // elementRows knows which hash fields, set members and sorted set members have rows, by 32 bits of each row's hash. So a new one is found to be
 // new without a look into any table. List elements are left out: nobody asks for one that is not there.
 //
-// A slot is known from the store's beginning on, or once all its rows were looked through for expired ones. Rows that were removed stay in its
-// set, which says too much then and never too little. When many were removed the slot is looked through again.
+// A slot is known from the store's beginning on, or once all its rows were scanned for expired ones. Rows that were removed stay in its
+// set, which says too much then and never too little. When many were removed the slot is scanned again.
 //
 // Invariant: a row is noted before the Apply that stores it returns. Callers serialize that with every Get of the row.
 type elementRows struct {
 	slots  [object.SlotCount]slotElements
 	mu     [elementLocks]sync.Mutex // of the slots with the same remainder
 	places places
+	hash   func(key []byte) uint64
+	rescan func(slot int) // asks for another scan of a slot
 }
 
 // slotElements is the set of a slot: open addressing. A hash also says where the search for it begins, so that the set grows without the rows.
@@ -25,7 +27,7 @@ type slotElements struct {
 	count  uint32
 	gone   uint32    // about how many of them have no row any more
 	known  bool      // hashes has all rows
-	look   *slotLook // that will make it known, nil: none. Rows that come meanwhile are noted, too
+	scan   *slotScan // that will make it known, nil: none. Rows that come meanwhile are noted, too
 }
 
 const (
@@ -34,7 +36,7 @@ const (
 	elementShare = 8
 	// leastPlaces is how many places the set of a slot begins with.
 	leastPlaces = 16
-	// leastGone is how many rows must have been removed before a slot is looked through again.
+	// leastGone is how many rows must have been removed before a slot is scanned again.
 	leastGone = 4096
 )
 
@@ -55,20 +57,13 @@ func (p *places) take(n int) bool {
 	return true
 }
 
-// elementOf returns the slot and the hash of a row that elementRows knows about; false for other rows.
-func (s *Store) elementOf(key []byte) (slot int, hash uint32, ok bool) {
+// locate returns the slot and the hash of a row that elementRows knows about; false for other rows.
+func (e *elementRows) locate(key []byte) (slot int, hash uint32, ok bool) {
 	n := object.KeyRowLen(key)
 	if n == 0 || key[n] != object.SubHashField && key[n] != object.SubSetMember && key[n] != object.SubZSetMember {
 		return 0, 0, false
 	}
-	return bufferSlot(key), max(uint32(s.buffer.hash(key)), 1), true
-}
-
-// newElementRows returns one for a store with a row cache of some bytes.
-func newElementRows(cache int64) *elementRows {
-	e := new(elementRows)
-	e.places.most = int(max(0, cache) / elementShare / 4)
-	return e
+	return bufferSlot(key), max(uint32(e.hash(key)), 1), true
 }
 
 func (e *elementRows) lock(slot int) (*slotElements, *sync.Mutex) {
@@ -77,36 +72,36 @@ func (e *elementRows) lock(slot int) (*slotElements, *sync.Mutex) {
 	return &e.slots[slot], mu
 }
 
-// lacksElement reports whether there is no row under an element's key for sure.
-func (s *Store) lacksElement(key []byte) bool {
-	slot, hash, ok := s.elementOf(key)
+// lacks reports whether there is no row under an element's key for sure.
+func (e *elementRows) lacks(key []byte) bool {
+	slot, hash, ok := e.locate(key)
 	if !ok {
 		return false
 	}
-	k, mu := s.elements.lock(slot)
+	k, mu := e.lock(slot)
 	defer mu.Unlock()
 	return k.known && (k.count == 0 || k.hashes[k.find(hash)] == 0)
 }
 
-// noteElement notes a write of an element's row, a nil row being a removal.
-func (s *Store) noteElement(key, row []byte) {
-	slot, hash, ok := s.elementOf(key)
+// note notes a write of an element's row, a nil row being a removal.
+func (e *elementRows) note(key, row []byte) {
+	slot, hash, ok := e.locate(key)
 	if !ok {
 		return
 	}
-	k, mu := s.elements.lock(slot)
+	k, mu := e.lock(slot)
 	defer mu.Unlock()
 	switch {
-	case !k.known && k.look == nil:
+	case !k.known && k.scan == nil:
 	case row == nil:
 		k.gone++
 	default:
-		s.addElement(slot, k, hash)
+		e.add(slot, k, hash)
 	}
 }
 
 // noteRemoved notes that the rows in [lo, hi) are gone.
-func (s *Store) noteRemoved(lo, hi []byte) {
+func (e *elementRows) noteRemoved(lo, hi []byte) {
 	first, last, several := keyRowSlots(lo, hi)
 	if !several {
 		if object.KeyRowLen(lo) == 0 {
@@ -116,9 +111,9 @@ func (s *Store) noteRemoved(lo, hi []byte) {
 		last = first
 	}
 	for slot := first; slot <= last; slot++ {
-		k, mu := s.elements.lock(slot)
+		k, mu := e.lock(slot)
 		if coversSlots(lo, hi, slot, slot+1) {
-			s.elements.forget(k)
+			e.forget(k)
 			k.known = true
 		} else {
 			k.gone = k.count // nobody knows
@@ -136,16 +131,15 @@ func (k *slotElements) find(hash uint32) uint32 {
 	}
 }
 
-// addElement adds a hash to a slot's set. When there is no room for it, or when most of the set may be gone, the slot is not known any more.
-func (s *Store) addElement(slot int, k *slotElements, hash uint32) {
-	e := s.elements
+// add adds a hash to a slot's set. When there is no room for it, or when most of the set may be gone, the slot is not known any more.
+func (e *elementRows) add(slot int, k *slotElements, hash uint32) {
 	if int(k.count)*4 >= len(k.hashes)*3 {
 		old := k.hashes
 		stale := k.gone >= leastGone && k.gone > k.count/2
 		if stale || !e.places.take(max(leastPlaces, len(old))) {
 			e.forget(k)
 			if stale {
-				s.expiry.lower(slot, 0) // it is looked through again
+				e.rescan(slot)
 			}
 			return
 		}
@@ -168,25 +162,25 @@ func (e *elementRows) forget(k *slotElements) {
 	*k = slotElements{}
 }
 
-// learnElements says that a look through a slot begins: its iterator is made after it. It reports whether sawElements is to be told of the rows.
-func (s *Store) learnElements(l *slotLook) bool {
-	k, mu := s.elements.lock(l.slot)
+// beginScan says that a scan of a slot begins: its iterator is made after it. It reports whether addScanned is to be told of the rows.
+func (e *elementRows) beginScan(l *slotScan) bool {
+	k, mu := e.lock(l.slot)
 	defer mu.Unlock()
 	if !k.known {
-		s.elements.forget(k)
-		k.look = l
+		e.forget(k)
+		k.scan = l
 	}
 	return !k.known
 }
 
-// sawElements adds rows that a look has seen. end: it has seen all of the slot.
-func (s *Store) sawElements(l *slotLook, hashes []uint32, end bool) {
-	k, mu := s.elements.lock(l.slot)
+// addScanned adds rows that a scan has seen. end: it has seen all of the slot.
+func (e *elementRows) addScanned(l *slotScan, hashes []uint32, end bool) {
+	k, mu := e.lock(l.slot)
 	defer mu.Unlock()
-	for i := 0; i < len(hashes) && k.look == l; i++ {
-		s.addElement(l.slot, k, hashes[i])
+	for i := 0; i < len(hashes) && k.scan == l; i++ {
+		e.add(l.slot, k, hashes[i])
 	}
-	if k.look == l && end {
-		k.known, k.look = true, nil
+	if k.scan == l && end {
+		k.known, k.scan = true, nil
 	}
 }

@@ -101,9 +101,9 @@ func (m *members) known() bool {
 func (m *members) noteExpiry() {
 	m.t.Helper()
 	first, once := slices.Min(slices.Collect(maps.Keys(m.has))), sync.Once{}
-	m.s.expiry.lower(membersSlot, 0)
+	m.s.slots.expiry.lower(membersSlot, 0)
 	m.look(func() { once.Do(func() { m.apply(object.Write{Key: []byte(first), Row: expiring(77)}) }) })
-	if bound := m.s.expiry[membersSlot].Load(); bound != 77 {
+	if bound := m.s.slots.expiry[membersSlot].Load(); bound != 77 {
 		m.t.Errorf("the first row of the slot expires at 77, its bound is %d", bound)
 	}
 	m.apply(object.Write{Key: []byte(first)})
@@ -143,7 +143,7 @@ func TestElementRows(t *testing.T) {
 		if !m.known() {
 			t.Error("nothing is known after a look at all rows")
 		}
-		if bound := m.s.expiry[membersSlot].Load(); bound != noExpiry {
+		if bound := m.s.slots.expiry[membersSlot].Load(); bound != noExpiry {
 			t.Errorf("the slot would be looked through again: its bound is %d", bound)
 		}
 		m.noteExpiry()
@@ -161,7 +161,7 @@ func TestElementRows(t *testing.T) {
 		}
 	}
 	m.look(func() {})
-	if used := m.s.elements.places.used; !m.known() || used > 1<<17 {
+	if used := m.s.slots.elements.places.used; !m.known() || used > 1<<17 {
 		t.Errorf("known %v, %d places for %d rows", m.known(), used, len(m.has))
 	}
 	if err := m.s.Close(); err != nil {
@@ -198,10 +198,10 @@ func TestElementRowsMeanwhile(t *testing.T) {
 		})
 	}
 	for written.Load() < 15_000 && !t.Failed() {
-		k, mu := m.s.elements.lock(membersSlot)
-		m.s.elements.forget(k)
+		k, mu := m.s.slots.elements.lock(membersSlot)
+		m.s.slots.elements.forget(k)
 		mu.Unlock()
-		m.s.expiry.lower(membersSlot, 0)
+		m.s.slots.expiry.lower(membersSlot, 0)
 		m.look(func() {})
 	}
 	done.Wait()

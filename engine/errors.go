@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -98,4 +100,21 @@ func oneLine(err error) string {
 	}
 	text := strings.ReplaceAll(err.Error(), "\n<corruption detail carrier>", "")
 	return strings.ReplaceAll(text, "\n", "; ")
+}
+
+// openError names the file that Pebble found damaged.
+func openError(rows string, err error) error {
+	if errors.Is(err, pebble.ErrDBDoesNotExist) || isNotExist(err) {
+		return &CorruptError{File: rows, Offset: -1, Err: fmt.Errorf("files are missing: %w", err)}
+	}
+	if pebble.IsCorruptionError(err) {
+		return &CorruptError{File: rows, Offset: -1, Err: err}
+	}
+	return fmt.Errorf("engine: open %s: %w", rows, err)
+}
+
+func truncatedError(dir string, r *Recovery) error {
+	return fmt.Errorf("%w: %s: the rows end at mark %d, mark %d was on the disk before: writes that were durable are gone; "+
+		"restore a backup, or start with --accept-data-loss to go on with what is left",
+		ErrTruncatedLog, dir, r.Recovered, r.Expected)
 }

@@ -28,20 +28,6 @@ func lower(bound *atomic.Int64, at int64) {
 	}
 }
 
-// noteExpiry records a write. REQUIRES: the write is visible already, so that a scan of the slot which overwrites this note sees the row.
-func (s *Store) noteExpiry(key, row []byte) {
-	if len(key) < 3 || key[0] != object.SpaceData {
-		return
-	}
-	at, ok := object.PeekExpiry(row)
-	if slot := int(binary.BigEndian.Uint16(key[1:])); ok && slot < len(s.expiry) {
-		s.expiry.lower(slot, at)
-		if l := s.look.Load(); l != nil && l.slot == slot {
-			l.lower(at)
-		}
-	}
-}
-
 // expiredLook bounds how many rows one call of ExpiredCandidates reads, so that it takes milliseconds only.
 const expiredLook = 10_000
 
@@ -62,7 +48,7 @@ func (s *Store) ExpiredCandidates(before int64, after []byte, limit int) (keys [
 		first = int(binary.BigEndian.Uint16(after[1:]))
 	}
 	for slot := first; slot < object.SlotCount; slot++ {
-		if s.expiry[slot].Load() >= before {
+		if s.slots.expiry[slot].Load() >= before {
 			continue
 		}
 		lo := object.AppendSlotKey(nil, uint16(slot))
@@ -85,11 +71,11 @@ func (s *Store) expiredIn(slot int, lo []byte, before int64, keys *[][]byte, lim
 	if s.closed.Load() {
 		return nil, ErrClosed
 	}
-	old := s.expiry[slot].Swap(noExpiry) // noteExpiry lowers it again for concurrent writes
-	l := s.beginLook(slot, lo)
+	old := s.slots.expiry[slot].Swap(noExpiry) // noteExpiry lowers it again for concurrent writes
+	l := s.slots.beginScan(slot, lo)
 	it, err := s.iterate(lo, object.AppendSlotKey(nil, uint16(slot)+1))
 	if err != nil {
-		s.expiry.lower(slot, old)
+		s.slots.expiry.lower(slot, old)
 		return nil, s.readError(lo, err)
 	}
 	for ok := it.First(); ok && last == nil; ok = it.Next() {
@@ -97,7 +83,7 @@ func (s *Store) expiredIn(slot int, lo []byte, before int64, keys *[][]byte, lim
 		if err != nil {
 			break // Close reports it
 		}
-		l.sees(s, it.Key())
+		l.sees(s.slots, it.Key())
 		at, ok := object.PeekExpiry(rowBegins(row))
 		if ok {
 			l.lower(at)
@@ -110,16 +96,16 @@ func (s *Store) expiredIn(slot int, lo []byte, before int64, keys *[][]byte, lim
 		}
 	}
 	err = it.Close()
-	if err != nil || last != nil || !s.endLook(l) {
-		s.expiry.lower(slot, min(old, l.least.Load())) // the rest was not seen
+	if err != nil || last != nil || !s.slots.endScan(l) {
+		s.slots.expiry.lower(slot, min(old, l.least.Load())) // the rest was not seen
 	} else {
-		s.expiry.lower(slot, l.least.Load())
+		s.slots.expiry.lower(slot, l.least.Load())
 	}
 	if err != nil {
 		return nil, s.readError(nil, err)
 	}
 	if last != nil {
-		s.pauseLook(l, last)
+		s.slots.pauseScan(l, last)
 	}
 	return last, nil
 }

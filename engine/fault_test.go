@@ -322,11 +322,9 @@ func TestBadRow(t *testing.T) {
 	if err := s.Scan(enginetest.Key(0), enginetest.Key(9), all); !errors.As(err, &q) || string(q.Key) != string(enginetest.Key(1)) {
 		t.Fatalf("scan over a bad row: %v", err)
 	}
-	good, bad := 0, 0
-	err = s.ScanSkipping(enginetest.Key(0), enginetest.Key(9),
-		func(_, _ []byte) bool { good++; return true }, func([]byte, error) { bad++ })
-	if err != nil || good != 2 || bad != 1 {
-		t.Fatalf("skipping scan: %d good, %d bad, %v", good, bad, err)
+	behind := 0
+	if err := s.Scan(append(q.Key, 0), enginetest.Key(9), func(_, _ []byte) bool { behind++; return true }); err != nil || behind != 1 {
+		t.Fatalf("scan behind the bad row: %d rows, %v", behind, err)
 	}
 }
 

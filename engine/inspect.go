@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -12,30 +13,45 @@ import (
 	"github.com/rondokv/rondo/engine/verify"
 )
 
-// inspect verifies what Pebble does not check well enough, before Pebble may change anything:
+// inspector checks a data directory at Open. It may cut off the end of a log, and changes nothing else.
+type inspector struct {
+	fs            vfs.FS
+	dir, rows     string
+	pebbleOptions func() *pebble.Options
+	acceptLoss    bool
+
+	last     identity // as the last run left it
+	wasClean bool
+	// sameBoot: the kernel has run since the store was last open. Then no power was lost, and every written byte must be there.
+	sameBoot bool
+
+	recovery *Recovery // takes the findings
+}
+
+// run verifies what Pebble does not check well enough, before Pebble may change anything:
 //
 //   - The manifest. After a bad record Pebble goes on with an older set of tables and removes the others.
 //   - The logs. Pebble tells damage from the end by marks of what was synced. These lag by up to a block or a batch. Under
 //     EverySec and No they run ahead, so that a torn tail looks like damage.
 //   - The high-water mark, through a read-only open.
-func (s *Store) inspect() error {
-	if err := s.inspectFormat(); err != nil {
+func (in *inspector) run() error {
+	if err := in.checkFormat(); err != nil {
 		return err
 	}
-	if err := s.inspectManifest(); err != nil {
+	if err := in.checkManifest(); err != nil {
 		return err
 	}
-	tail, err := s.inspectLogs()
+	tail, err := in.checkLogs()
 	if err != nil {
 		return err
 	}
-	if err := s.probeMark(); err != nil || tail == nil {
+	if err := in.probeMark(); err != nil || tail == nil {
 		return err
 	}
 	// Pebble too takes this for the end of the log. But the file may still exist after the next crash, when it is not the last
 	// log any more, and must not look damaged then.
-	s.recovery.TornTail = true
-	return s.cut([]logFile{tail.logFile}, tail.Log)
+	in.recovery.TornTail = true
+	return in.cut([]logFile{tail.logFile}, tail.Log)
 }
 
 // logTail is a log with bytes after its last whole record.
@@ -44,17 +60,11 @@ type logTail struct {
 	verify.Log
 }
 
-// sameBoot reports that the kernel has run since the store was last open. Then no power was lost, and every written byte must be
-// there.
-func (s *Store) sameBoot() bool {
-	return s.start.Boot != 0 && s.start.Boot == bootHash(s.opts.BootID())
-}
-
-func (s *Store) inspectManifest() error {
-	fs, dir := s.opts.FS, s.rowsPath()
+func (in *inspector) checkManifest() error {
+	fs, dir := in.fs, in.rows
 	desc, err := pebble.Peek(dir, fs)
 	if err != nil {
-		return s.openError(err)
+		return openError(in.rows, err)
 	}
 	if !desc.Exists {
 		return &CorruptError{File: dir, Offset: -1, Err: errors.New("the store's manifest is missing")}
@@ -64,8 +74,8 @@ func (s *Store) inspectManifest() error {
 		return err
 	}
 	// An edit that was being written at a power failure is no damage: nothing relies on it before it is synced.
-	torn := sc.End == verify.EndShort || sc.End == verify.EndBad && sc.Upto == sc.Size && !s.sameBoot()
-	if sc.End == verify.EndClean || torn && !s.wasClean {
+	torn := sc.End == verify.EndShort || sc.End == verify.EndBad && sc.Upto == sc.Size && !in.sameBoot
+	if sc.End == verify.EndClean || torn && !in.wasClean {
 		return nil
 	}
 	return &CorruptError{File: desc.ManifestFilename, Offset: sc.At, Err: fmt.Errorf("manifest: %s", sc.End)}
@@ -92,41 +102,41 @@ func listLogs(fs vfs.FS, dir string) ([]logFile, error) {
 	return logs, nil
 }
 
-// inspectLogs judges the first log that does not end cleanly, of those that Pebble will read. If that is neither clean nor
+// checkLogs judges the first log that does not end cleanly, of those that Pebble will read. If that is neither clean nor
 // damaged, it is returned as tail.
-func (s *Store) inspectLogs() (tail *logTail, err error) {
-	logs, err := listLogs(s.opts.FS, s.rowsPath())
+func (in *inspector) checkLogs() (tail *logTail, err error) {
+	logs, err := listLogs(in.fs, in.rows)
 	if err != nil {
 		return nil, err
 	}
-	if logs, err = s.liveLogs(logs); err != nil {
+	if logs, err = in.liveLogs(logs); err != nil {
 		return nil, err
 	}
-	if err := s.requireLogs(s.start.First); err != nil {
+	if err := in.requireLogs(in.last.First); err != nil {
 		return nil, err
 	}
 	for i, l := range logs {
-		sc, err := verify.ScanLog(s.opts.FS, l.name, l.num)
+		sc, err := verify.ScanLog(in.fs, l.name, l.num)
 		if err != nil {
 			return nil, err
 		}
 		last := i == len(logs)-1
-		switch s.judge(sc, logfs.Position{Num: l.num, Offset: uint64(sc.At)}, last) {
+		switch in.judge(sc, logfs.Position{Num: l.num, Offset: uint64(sc.At)}, last) {
 		case logWhole:
 			continue
 		case logEnds:
 			tail = &logTail{l, sc}
 			continue
 		case logTorn:
-			s.recovery.TornTail = true
+			in.recovery.TornTail = true
 		case logDamaged:
-			if !s.opts.AcceptDataLoss {
+			if !in.acceptLoss {
 				return nil, &CorruptError{File: l.name, Offset: sc.At, Err: fmt.Errorf("log: %s, %d bytes follow; "+
 					"restore a backup, or start with --accept-data-loss to go on without them", sc.End, sc.Size-sc.At)}
 			}
-			s.recovery.DamagedLog = true
+			in.recovery.DamagedLog = true
 		}
-		return nil, s.cut(logs[i:], sc)
+		return nil, in.cut(logs[i:], sc)
 	}
 	return tail, nil
 }
@@ -146,39 +156,59 @@ const (
 //   - If the last log is cut off within a record, it is the end.
 //   - Under the same boot no power was lost, so it is damage.
 //   - After a power failure it is a torn tail. Under Always Pebble decides, since its marks are exact then.
-func (s *Store) judge(sc verify.Log, at logfs.Position, last bool) verdict {
+func (in *inspector) judge(sc verify.Log, at logfs.Position, last bool) verdict {
 	if sc.End == verify.EndClean {
 		return logWhole
 	}
-	if s.wasClean || at.Before(s.start.Synced) {
+	if in.wasClean || at.Before(in.last.Synced) {
 		return logDamaged
 	}
 	if sc.End == verify.EndShort && last {
 		return logEnds
 	}
-	if s.sameBoot() {
+	if in.sameBoot {
 		return logDamaged
 	}
-	if s.start.Durability == Always {
+	if in.last.Durability == Always {
 		return logEnds
 	}
 	return logTorn
 }
 
 // probeMark checks the high-water mark and the list of logs without changing anything.
-func (s *Store) probeMark() error {
-	db, err := pebble.Open(s.rowsPath(), s.readOnly(s.opts.FS))
+func (in *inspector) probeMark() error {
+	db, err := pebble.Open(in.rows, in.readOnly(in.fs))
 	if err != nil {
-		return s.openError(err)
+		return openError(in.rows, err)
 	}
 	mark, err := readMark(db)
 	_, logs := readNeeded(db)
 	if err = errors.Join(err, db.Close()); err != nil {
-		return s.openError(err)
+		return openError(in.rows, err)
 	}
-	if mark < s.start.Mark && !s.opts.AcceptDataLoss {
-		s.recovery.Recovered, s.recovery.Expected = mark, s.start.Mark
-		return s.truncatedError()
+	if mark < in.last.Mark && !in.acceptLoss {
+		in.recovery.Recovered, in.recovery.Expected = mark, in.last.Mark
+		return truncatedError(in.dir, in.recovery)
 	}
-	return s.requireLogs(logs...)
+	return in.requireLogs(logs...)
+}
+
+// requireLogs refuses to go on if one of some logs is missing that the write buffer needs, and that was on the disk for sure.
+func (in *inspector) requireLogs(numbers ...uint64) error {
+	logs, err := listLogs(in.fs, in.rows)
+	if err != nil {
+		return err
+	}
+	for _, num := range numbers {
+		sure := in.last.First != 0 && in.last.First <= num && num < in.last.Synced.Num
+		if !sure || slices.ContainsFunc(logs, func(l logFile) bool { return l.num == num }) {
+			continue
+		}
+		if !in.acceptLoss {
+			return &CorruptError{File: in.fs.PathJoin(in.rows, fmt.Sprintf("%06d.log", num)), Offset: -1, Err: errors.New(
+				"log: the file is missing; restore a backup, or start with --accept-data-loss to go on without it")}
+		}
+		in.recovery.DamagedLog = true
+	}
+	return nil
 }

@@ -16,14 +16,14 @@ import (
 // versions of Rondo cannot open a newer format.
 const rowsFormat = pebble.FormatValueSeparation
 
-// inspectFormat refuses rows of a newer format, with a better message than that of Pebble.
-func (s *Store) inspectFormat() error {
-	text, err := atomicfs.ReadMarker(s.opts.FS, s.rowsPath(), "format-version")
+// checkFormat refuses rows of a newer format, with a better message than that of Pebble.
+func (in *inspector) checkFormat() error {
+	text, err := atomicfs.ReadMarker(in.fs, in.rows, "format-version")
 	if err != nil {
-		return s.openError(err)
+		return openError(in.rows, err)
 	}
 	if found, err := strconv.ParseUint(text, 10, 32); err == nil && found > uint64(rowsFormat) {
-		return &NewerFormatError{Path: s.rowsPath(), Found: uint32(found), Known: uint32(rowsFormat)}
+		return &NewerFormatError{Path: in.rows, Found: uint32(found), Known: uint32(rowsFormat)}
 	}
 	return nil // Pebble refuses other text
 }
@@ -31,9 +31,9 @@ func (s *Store) inspectFormat() error {
 // liveLogs returns the logs that Pebble or the write buffer will read; logs ascend. Pebble keeps older ones too, whose rows are in tables. The
 // manifest says which log is the first to be read, in a format of Pebble's own. So Pebble is asked: it opens read-only, up to the
 // first log that it wants.
-func (s *Store) liveLogs(logs []logFile) ([]logFile, error) {
-	fs := &firstLogFS{FS: s.opts.FS}
-	db, err := pebble.Open(s.rowsPath(), s.readOnly(fs))
+func (in *inspector) liveLogs(logs []logFile) ([]logFile, error) {
+	fs := &firstLogFS{FS: in.fs}
+	db, err := pebble.Open(in.rows, in.readOnly(fs))
 	first, found := fs.asked()
 	switch {
 	case err == nil:
@@ -42,10 +42,10 @@ func (s *Store) liveLogs(logs []logFile) ([]logFile, error) {
 		err = nil
 	}
 	if err != nil {
-		return nil, s.openError(err)
+		return nil, openError(in.rows, err)
 	}
-	if s.start.First != 0 && (!found || s.start.First < first) {
-		first, found = s.start.First, true // the write buffer needs more of them
+	if in.last.First != 0 && (!found || in.last.First < first) {
+		first, found = in.last.First, true // the write buffer needs more of them
 	}
 	for i, l := range logs {
 		if found && l.num >= first {
@@ -56,8 +56,8 @@ func (s *Store) liveLogs(logs []logFile) ([]logFile, error) {
 }
 
 // readOnly returns the options of an open that changes nothing.
-func (s *Store) readOnly(fs vfs.FS) *pebble.Options {
-	o := s.pebbleOptions()
+func (in *inspector) readOnly(fs vfs.FS) *pebble.Options {
+	o := in.pebbleOptions()
 	o.FS, o.ReadOnly, o.ErrorIfNotExists, o.CacheSize = fs, true, true, 1<<20
 	return o
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -60,24 +59,4 @@ func readNeeded(db *pebble.DB) (needed neededLogs, logs []uint64) {
 	}
 	n := copy(needed[:], logs)
 	return needed, logs[n:]
-}
-
-// requireLogs refuses to go on if one of some logs is missing that the write buffer needs, and that was on the disk for sure.
-func (s *Store) requireLogs(numbers ...uint64) error {
-	logs, err := listLogs(s.opts.FS, s.rowsPath())
-	if err != nil {
-		return err
-	}
-	for _, num := range numbers {
-		sure := s.start.First != 0 && s.start.First <= num && num < s.start.Synced.Num
-		if !sure || slices.ContainsFunc(logs, func(l logFile) bool { return l.num == num }) {
-			continue
-		}
-		if !s.opts.AcceptDataLoss {
-			return &CorruptError{File: s.opts.FS.PathJoin(s.rowsPath(), fmt.Sprintf("%06d.log", num)), Offset: -1, Err: errors.New(
-				"log: the file is missing; restore a backup, or start with --accept-data-loss to go on without it")}
-		}
-		s.recovery.DamagedLog = true
-	}
-	return nil
 }

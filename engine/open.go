@@ -56,8 +56,6 @@ func Open(dir string, o Options) (*Store, error) {
 		complain:   newComplaints(o.Log, o.Now),
 		refusal:    refusal{onWritable: o.OnWritable},
 		ending:     make(chan struct{}),
-		expiry:     new(expiryHints),
-		elements:   newElementRows(o.RowCacheBytes),
 		stop:       make(chan struct{}),
 		emptied:    make(chan struct{}, 1),
 		retired:    make(chan struct{}, 1),
@@ -65,6 +63,7 @@ func Open(dir string, o Options) (*Store, error) {
 		suspects:   suspects{found: make(chan struct{}, 1)},
 	}
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
+	s.slots = newSlotIndex(&s.buffer, o.RowCacheBytes)
 	s.pacer = pace.New(s.backgroundShare)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
@@ -97,11 +96,7 @@ func (s *Store) open() error {
 		return err
 	}
 	if s.recovery.Fresh {
-		for i := range s.expiry {
-			s.expiry[i].Store(noExpiry)
-			s.buffer.known[i].known = true
-			s.elements.slots[i].known = true
-		}
+		s.slots.markEmpty()
 	}
 	if s.opts.RowCacheBytes > 0 {
 		s.cache = rowcache.New(s.opts.RowCacheBytes, object.KeyRowLen)
@@ -231,7 +226,7 @@ func (s *Store) openRows() error {
 		}
 		db, err := s.openPebble(dir, s.pebbleOptions())
 		if err != nil {
-			return s.openError(err)
+			return openError(s.rowsPath(), err)
 		}
 		if err := s.latch.Guard("close", db.Close); err != nil {
 			return fmt.Errorf("engine: close new store: %w", err)
@@ -242,7 +237,7 @@ func (s *Store) openRows() error {
 		if err := s.id.update(func(id *identity) { id.Flags |= flagStoreMade }); err != nil {
 			return err
 		}
-	} else if err := s.inspect(); err != nil {
+	} else if err := s.inspector().run(); err != nil {
 		return err
 	}
 	logs, err := listLogs(s.opts.FS, s.rowsPath())
@@ -258,7 +253,7 @@ func (s *Store) openRows() error {
 	o.ErrorIfNotExists = true
 	db, err := s.openPebble(dir, o)
 	if err != nil {
-		return s.openError(err)
+		return openError(s.rowsPath(), err)
 	}
 	s.db = db
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
@@ -267,6 +262,14 @@ func (s *Store) openRows() error {
 		return err
 	}
 	return s.replay(logs, since)
+}
+
+func (s *Store) inspector() *inspector {
+	return &inspector{
+		fs: s.opts.FS, dir: s.dir, rows: s.rowsPath(), pebbleOptions: s.pebbleOptions, acceptLoss: s.opts.AcceptDataLoss,
+		last: s.start, wasClean: s.wasClean, sameBoot: s.start.Boot != 0 && s.start.Boot == bootHash(s.opts.BootID()),
+		recovery: &s.recovery,
+	}
 }
 
 func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
@@ -287,17 +290,6 @@ func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err er
 
 func (s *Store) rowsPath() string { return s.opts.FS.PathJoin(s.dir, rowsDir) }
 
-// openError names the file that Pebble found damaged.
-func (s *Store) openError(err error) error {
-	if errors.Is(err, pebble.ErrDBDoesNotExist) || isNotExist(err) {
-		return &CorruptError{File: s.rowsPath(), Offset: -1, Err: fmt.Errorf("files are missing: %w", err)}
-	}
-	if pebble.IsCorruptionError(err) {
-		return &CorruptError{File: s.rowsPath(), Offset: -1, Err: err}
-	}
-	return fmt.Errorf("engine: open %s: %w", s.rowsPath(), err)
-}
-
 // begin takes the new incarnation and starts a new mark.
 func (s *Store) begin() error {
 	mark, err := readMark(s.db)
@@ -307,8 +299,8 @@ func (s *Store) begin() error {
 	if mark < s.start.Mark {
 		s.recovery.TruncatedLog = true
 		s.recovery.Recovered, s.recovery.Expected = mark, s.start.Mark
-		if !s.opts.AcceptDataLoss { // inspect has refused before; this is for a log that changed under our hands
-			return s.truncatedError()
+		if !s.opts.AcceptDataLoss { // the inspector has refused before; this is for a log that has changed since
+			return truncatedError(s.dir, &s.recovery)
 		}
 	}
 	inc := max(uint64(s.start.Incarnation)+1, uint64(s.opts.Now().UnixMilli())<<16|s.opts.Random64()&0xffff)
@@ -332,12 +324,6 @@ func (s *Store) begin() error {
 	}
 	s.fs.Kept().Release(first)
 	return errors.Join(s.openLong(), s.loadLost())
-}
-
-func (s *Store) truncatedError() error {
-	return fmt.Errorf("%w: %s: the rows end at mark %d, mark %d was on the disk before: writes that were durable are gone; "+
-		"restore a backup, or start with --accept-data-loss to go on with what is left",
-		ErrTruncatedLog, s.dir, s.recovery.Recovered, s.recovery.Expected)
 }
 
 // release gives back what a failed Open holds.

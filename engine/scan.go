@@ -11,7 +11,7 @@ import (
 
 // Scan calls fn for the rows in [lo, hi) in ascending order, as they were when it began. key and row are valid only during
 // fn; false ends the scan. A row that cannot be read ends it with a QuarantinedError: a caller that can do without goes on
-// behind the error's Key, or uses ScanSkipping.
+// behind the error's Key.
 func (s *Store) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return s.scanStrictly(s.iterate, false, lo, hi, fn)
 }
@@ -19,15 +19,6 @@ func (s *Store) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 // ScanBack is Scan in descending order.
 func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return s.scanStrictly(s.iterate, true, lo, hi, fn)
-}
-
-// ScanSkipping is Scan, but rows with a bad checksum go to bad and the scan continues. A lost span is one such row.
-func (s *Store) ScanSkipping(lo, hi []byte, fn func(key, row []byte) bool, bad func(key []byte, err error)) error {
-	return s.scan(s.iterate, false, lo, hi, fn, func(key []byte, err error) bool {
-		s.stats.quarantined.Add(1)
-		bad(key, err)
-		return true
-	})
 }
 
 func (s *Store) scanStrictly(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool) error {

@@ -30,10 +30,7 @@ type Store struct {
 	cache    *rowcache.Cache // nil when turned off
 	disk     *diskGauge
 	stats    storeStats
-	expiry   *expiryHints
-	elements *elementRows
-	look     atomic.Pointer[slotLook] // the latest that began with its slot
-	looking  sync.Mutex               // to begin a look, to pause it
+	slots    *slotIndex
 	group    *commitGroup
 	buffer   writeBuffer
 	complain *complaints
@@ -94,7 +91,7 @@ func (s *Store) Prefetch(keys [][]byte) {
 
 // get is Get without regard to what is lost.
 func (s *Store) get(dst, key []byte) ([]byte, error) {
-	if s.lacksElement(key) {
+	if s.slots.elements.lacks(key) {
 		return nil, nil
 	}
 	if s.caches(key) {

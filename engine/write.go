@@ -109,7 +109,7 @@ func (s *Store) commitWrites(b *pebble.Batch, ws []object.Write, size int, steps
 		if w := &ws[i]; w.End == nil {
 			s.note(w.Key, w.Row)
 		} else {
-			s.noteRemoved(w.Key, w.End)
+			s.slots.elements.noteRemoved(w.Key, w.End)
 			if s.cache != nil {
 				s.forgetRange(w.Key, w.End)
 			}
@@ -178,10 +178,7 @@ func (s *Store) note(key, row []byte) {
 	if object.InIndex(key) {
 		return // only scans read it, and they do not look here
 	}
-	if row != nil {
-		s.noteExpiry(key, row)
-	}
-	s.noteElement(key, row)
+	s.slots.note(key, row)
 	switch {
 	case !s.caches(key):
 	case row == nil:
