@@ -40,5 +40,7 @@
 // moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order; runReclaim frees the disk
 // after a drop of all rows. docs/design/storage.md and damage.md give the reasons and figures.
 //
+// Package logfs is the file system below Pebble, and package verify checks its files.
+//
 // This package is no replica: it knows nothing of stamps, merging, owners of slots or consistency levels.
 package engine

@@ -6,8 +6,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// elementRows knows which hash fields, set members and sorted set members have rows, by 32 bits of each row's hash. So a new one is found to be
-// new without a look into any table. List elements are left out: nobody asks for one that is not there.
+// elementRows knows which elements that are found by name have rows, by 32 bits of each row's hash. So a new one is found to be
+// new without a look into any table. Elements that only scans read are left out.
 //
 // A slot is known from the store's beginning on, or once all its rows were scanned for expired ones. Rows that were removed stay in its
 // set, which says too much then and never too little. When many were removed the slot is scanned again.
@@ -60,7 +60,7 @@ func (p *places) take(n int) bool {
 // locate returns the slot and the hash of a row that elementRows knows about; false for other rows.
 func (e *elementRows) locate(key []byte) (slot int, hash uint32, ok bool) {
 	n := object.KeyRowLen(key)
-	if n == 0 || key[n] != object.SubHashField && key[n] != object.SubSetMember && key[n] != object.SubZSetMember {
+	if n == 0 || !object.FoundByName(key[n]) {
 		return 0, 0, false
 	}
 	return bufferSlot(key), max(uint32(e.hash(key)), 1), true

@@ -2,14 +2,12 @@ package engine
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/verify"
 )
 
 // Rows in damaged blocks stop every compaction that meets them. On a ring of several nodes they can be had from others. So the owner of the store
@@ -129,7 +127,7 @@ func (s *Store) Lose(span object.Span, keep []object.Write) error {
 		return err
 	}
 	for _, cut := range cuts {
-		if err := s.cutOut(cut); err != nil {
+		if err := s.tables.cutOut(cut); err != nil {
 			return err
 		}
 	}
@@ -159,59 +157,9 @@ func (s *Store) cutsFor(span object.Span) ([]object.Span, error) {
 		return nil
 	})
 	for _, cut := range cuts {
-		err = errors.Join(err, s.cuttable(cut))
+		err = errors.Join(err, s.tables.cuttable(cut))
 	}
 	return cuts, err
-}
-
-// cutOut takes a span out of all tables.
-func (s *Store) cutOut(span object.Span) error {
-	if err := s.cuttable(span); err != nil {
-		return err
-	}
-	if err := s.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi}); err != nil {
-		return fmt.Errorf("engine: cut out rows: %w", err)
-	}
-	return nil
-}
-
-// cuttable reports an error where a table is damaged next to a span. Pebble looks for the rows there when it cuts, and takes a block that it cannot read
-// for the end of the table: all rows on that side would go.
-func (s *Store) cuttable(span object.Span) error {
-	tables, err := s.tables()
-	if err != nil {
-		return err
-	}
-	for _, t := range tables {
-		for _, part := range t.spans {
-			if _, some := part.Clip(span); !some || span.Has(part.Lo) && bytes.Compare(part.Hi, span.Hi) <= 0 {
-				continue // it stays as it is, or goes as a whole
-			}
-			if err := s.readableAround(t.name, part, span); err != nil {
-				return fmt.Errorf("engine: %s is damaged next to the rows that are cut out: %w", t.name, err)
-			}
-		}
-	}
-	return nil
-}
-
-// readableAround reports an error when the rows cannot be read that a part of a table keeps next to a span.
-func (s *Store) readableAround(name string, part, span object.Span) (err error) {
-	f, err := verify.OpenTable(s.opts.FS, name, s.pebbleOptions())
-	defer f.Close()
-	if isNotExist(err) {
-		return nil // a compaction has read all of it
-	}
-	if err != nil {
-		return err
-	}
-	if bytes.Compare(part.Lo, span.Lo) < 0 {
-		_, err = f.Nearest(span.Lo, true)
-	}
-	if err == nil && bytes.Compare(span.Hi, part.Hi) < 0 {
-		_, err = f.Nearest(span.Hi, false)
-	}
-	return err
 }
 
 // Regain says that the rows of a span are complete again. It is durable once the Commit is.
@@ -241,16 +189,10 @@ func (l left) Get(dst, key []byte) ([]byte, error) { return l.s.get(dst, key) }
 
 // Scan implements object.Rows.
 func (l left) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return l.scan(false, lo, hi, fn)
+	return l.s.scanPresent(l.s.iterate, false, lo, hi, fn)
 }
 
 // ScanBack implements object.Rows.
 func (l left) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return l.scan(true, lo, hi, fn)
-}
-
-func (l left) scan(back bool, lo, hi []byte, fn func(key, row []byte) bool) error {
-	return l.s.strictly(fn, func(fn func(key, row []byte) bool, bad func([]byte, error) bool) error {
-		return l.s.scanLeft(l.s.iterate, back, lo, hi, fn, bad)
-	})
+	return l.s.scanPresent(l.s.iterate, true, lo, hi, fn)
 }

@@ -57,5 +57,5 @@ func (s *Store) cutOutDead(span object.Span) error {
 	if errors.Is(err, written) {
 		return nil
 	}
-	return errors.Join(err, s.cutOut(span))
+	return errors.Join(err, s.tables.cutOut(span))
 }

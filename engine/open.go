@@ -256,6 +256,7 @@ func (s *Store) openRows() error {
 		return openError(s.rowsPath(), err)
 	}
 	s.db = db
+	s.tables = tableSet{db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse}
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
 	since, err := s.elementsSince()
 	if err != nil {

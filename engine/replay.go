@@ -49,7 +49,7 @@ type replayer struct {
 // now comes again with all that was written to its key later. It is called after Pebble has read its part of the logs, and brought that into
 // tables.
 //
-// REQUIRES: the logs end with a whole record, as inspect leaves them.
+// REQUIRES: the logs end with a whole record, as the inspector leaves them.
 func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 	needed, _ := readNeeded(s.db)
 	s.buffer.mu.Lock()

@@ -13,28 +13,12 @@ import (
 // fn; false ends the scan. A row that cannot be read ends it with a QuarantinedError: a caller that can do without goes on
 // behind the error's Key.
 func (s *Store) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return s.scanStrictly(s.iterate, false, lo, hi, fn)
+	return s.scan(s.iterate, false, lo, hi, fn)
 }
 
 // ScanBack is Scan in descending order.
 func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return s.scanStrictly(s.iterate, true, lo, hi, fn)
-}
-
-func (s *Store) scanStrictly(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool) error {
-	return s.strictly(fn, func(fn func(key, row []byte) bool, bad func([]byte, error) bool) error {
-		return s.scan(open, back, lo, hi, fn, bad)
-	})
-}
-
-// strictly lets a scan end at the first row that cannot be read.
-func (s *Store) strictly(fn func(key, row []byte) bool, scan func(fn func(key, row []byte) bool, bad func([]byte, error) bool) error) error {
-	var found error
-	err := scan(fn, func(key []byte, err error) bool {
-		found = s.quarantine(key, err)
-		return false
-	})
-	return errors.Join(err, found)
+	return s.scan(s.iterate, true, lo, hi, fn)
 }
 
 // rowAt returns the row that an iterator is at, a long one put together, after a look at its checksum.
@@ -54,52 +38,6 @@ func rowAt(it *pebble.Iterator) ([]byte, error) {
 // opener returns an iterator over [lo, hi) of the store as it is, or of a snapshot.
 type opener func(lo, hi []byte) (*pebble.Iterator, error)
 
-// scan is scanLeft, and each lost span is a row that cannot be read.
-func (s *Store) scan(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool, bad func(key []byte, err error) bool) error {
-	lost := s.lost.Load()
-	look := func(lo, hi []byte) (*pebble.Iterator, error) {
-		it, err := open(lo, hi)
-		if err == nil && s.lost.Load() != lost { // rows may have gone since
-			return nil, errors.Join(s.quarantine(lo, errLost), it.Close())
-		}
-		return it, err
-	}
-	for {
-		gap, some := firstSpan(lost, back, object.Span{Lo: lo, Hi: hi})
-		if !some {
-			return s.scanLeft(look, back, lo, hi, fn, bad)
-		}
-		from, to := lo, gap.Lo
-		if back {
-			from, to = gap.Hi, hi
-		}
-		ended := false
-		if bytes.Compare(from, to) < 0 {
-			err := s.scanLeft(look, back, from, to, func(key, row []byte) bool {
-				ended = !fn(key, row)
-				return !ended
-			}, func(key []byte, err error) bool {
-				ended = !bad(key, err)
-				return !ended
-			})
-			if err != nil || ended {
-				return err
-			}
-		}
-		if !bad(gap.Lo, errLost) {
-			return nil
-		}
-		if back {
-			hi = gap.Lo
-		} else {
-			lo = gap.Hi
-		}
-		if bytes.Compare(lo, hi) >= 0 {
-			return nil
-		}
-	}
-}
-
 // firstSpan returns what the first of some spans, in the order of a scan, has in common with its range.
 func firstSpan(spans *[]object.Span, back bool, in object.Span) (first object.Span, some bool) {
 	if spans == nil {
@@ -113,8 +51,40 @@ func firstSpan(spans *[]object.Span, back bool, in object.Span) (first object.Sp
 	return first, some
 }
 
-// scanLeft calls fn for the rows that there are, and bad for those that cannot be read, until one of them returns false.
-func (s *Store) scanLeft(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool, bad func(key []byte, err error) bool) error {
+// scan is scanPresent, except that a lost span is a row that cannot be read.
+func (s *Store) scan(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool) error {
+	lost := s.lost.Load()
+	openUnchanged := func(lo, hi []byte) (*pebble.Iterator, error) {
+		it, err := open(lo, hi)
+		if err == nil && s.lost.Load() != lost { // rows may have been removed since
+			return nil, errors.Join(s.quarantine(lo, errLost), it.Close())
+		}
+		return it, err
+	}
+	gap, some := firstSpan(lost, back, object.Span{Lo: lo, Hi: hi})
+	switch {
+	case !some:
+		return s.scanPresent(openUnchanged, back, lo, hi, fn)
+	case back:
+		lo = gap.Hi
+	default:
+		hi = gap.Lo
+	}
+	if bytes.Compare(lo, hi) < 0 {
+		more := true
+		err := s.scanPresent(openUnchanged, back, lo, hi, func(key, row []byte) bool {
+			more = fn(key, row)
+			return more
+		})
+		if err != nil || !more {
+			return err
+		}
+	}
+	return s.quarantine(gap.Lo, errLost)
+}
+
+// scanPresent calls fn for the stored rows, until fn returns false or a row cannot be read.
+func (s *Store) scanPresent(open opener, back bool, lo, hi []byte, fn func(key, row []byte) bool) error {
 	if s.closed.Load() {
 		return ErrClosed
 	}
@@ -126,21 +96,20 @@ func (s *Store) scanLeft(open opener, back bool, lo, hi []byte, fn func(key, row
 	if back {
 		first, next = it.Last, it.Prev
 	}
+	var damaged error
 	for ok := first(); ok; ok = next() {
 		key := it.Key()
 		row, err := rowAt(it)
 		if err != nil {
-			if !bad(key, err) {
-				break
-			}
-			continue
+			damaged = s.quarantine(key, err)
+			break
 		}
 		if !fn(key, row) {
 			break
 		}
 	}
 	if err := it.Close(); err != nil {
-		return s.readError(nil, err)
+		return errors.Join(s.readError(nil, err), damaged)
 	}
-	return nil
+	return damaged
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -23,7 +22,7 @@ import (
 //
 // Tables that are made meanwhile are left to the next pass. Rows in damaged blocks stay as they are, and reading them is an ErrQuarantined.
 func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(done, all int64), found func(object.Span)) error {
-	tables, err := s.tables()
+	tables, err := s.tables.list()
 	if err != nil {
 		return err
 	}
@@ -51,43 +50,6 @@ func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(
 	}
 	tell(c.done, c.all)
 	return nil
-}
-
-// table is a live file with rows.
-type table struct {
-	name string
-	size int64
-	// The spans of keys that the store reads of it: after a part was cut out there may be several.
-	spans []object.Span
-}
-
-// tables returns the live tables.
-func (s *Store) tables() ([]table, error) {
-	if err := s.refuse(); err != nil {
-		return nil, err
-	}
-	levels, err := s.db.SSTables()
-	if err != nil {
-		return nil, fmt.Errorf("engine: list tables: %w", err)
-	}
-	byName := make(map[string]int)
-	var all []table
-	for _, level := range levels {
-		for i := range level {
-			info := &level[i]
-			name := s.opts.FS.PathJoin(s.rowsPath(), fmt.Sprintf("%06d.sst", uint64(info.BackingSSTNum)))
-			at, known := byName[name]
-			if !known {
-				at = len(all)
-				byName[name] = at
-				all = append(all, table{name: name})
-			}
-			span := object.Span{Lo: object.KeyStart(info.Smallest.UserKey), Hi: object.KeyEnd(info.Largest.UserKey)}
-			all[at].spans = append(all[at].spans, span)
-			all[at].size += int64(info.Size)
-		}
-	}
-	return all, nil
 }
 
 // tableCheck is a pass over tables.

@@ -200,7 +200,7 @@ func TestLoseAndRegain(t *testing.T) {
 func TestDamagedFilter(t *testing.T) {
 	dir := t.TempDir()
 	s := scrubbed(t, dir, -1)
-	tables, err := s.tables()
+	tables, err := s.tables.list()
 	if err != nil {
 		t.Fatal(err)
 	}

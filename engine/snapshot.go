@@ -74,7 +74,7 @@ func (v *snapshot) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	open := func(lo, hi []byte) (*pebble.Iterator, error) {
 		return v.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
 	}
-	return v.s.scanStrictly(open, false, lo, hi, fn)
+	return v.s.scan(open, false, lo, hi, fn)
 }
 
 // Get implements object.Snapshot.

@@ -31,6 +31,7 @@ type Store struct {
 	disk     *diskGauge
 	stats    storeStats
 	slots    *slotIndex
+	tables   tableSet
 	group    *commitGroup
 	buffer   writeBuffer
 	complain *complaints
@@ -102,10 +103,10 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 	return s.load(dst, key)
 }
 
-// caches reports whether a row belongs in the row cache. Elements of lists are read by scans, and would only push others out.
+// caches reports whether a row belongs in the row cache. Elements that only scans read would push other rows out.
 func (s *Store) caches(key []byte) bool {
 	n := object.KeyRowLen(key)
-	return s.cache != nil && (n == 0 || key[n] != object.SubListElement)
+	return s.cache != nil && (n == 0 || object.FoundByName(key[n]))
 }
 
 // load reads a row from Pebble into the cache.

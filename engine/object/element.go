@@ -17,6 +17,11 @@ const (
 	SubStreamEntry = 6
 )
 
+// FoundByName reports whether commands look up single elements of a kind. Elements of the other kinds are read by scans.
+func FoundByName(kind byte) bool {
+	return kind == SubHashField || kind == SubSetMember || kind == SubZSetMember
+}
+
 // ElementRow is the row of one element of a collection: its latest write, or a tombstone.
 type ElementRow struct {
 	Stamp     Stamp

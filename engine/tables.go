@@ -1,0 +1,109 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/verify"
+)
+
+// tableSet lists Pebble's tables, and cuts spans out of them.
+type tableSet struct {
+	db      *pebble.DB
+	fs      vfs.FS
+	dir     string
+	options *pebble.Options // for reading a table
+	usable  func() error    // fails once the store is closed or has failed
+}
+
+// table is a live file with rows.
+type table struct {
+	name string
+	size int64
+	// The spans of keys that the store reads of it: after a part was cut out there may be several.
+	spans []object.Span
+}
+
+// list returns the live tables.
+func (ts *tableSet) list() ([]table, error) {
+	if err := ts.usable(); err != nil {
+		return nil, err
+	}
+	levels, err := ts.db.SSTables()
+	if err != nil {
+		return nil, fmt.Errorf("engine: list tables: %w", err)
+	}
+	byName := make(map[string]int)
+	var all []table
+	for _, level := range levels {
+		for i := range level {
+			info := &level[i]
+			name := ts.fs.PathJoin(ts.dir, fmt.Sprintf("%06d.sst", uint64(info.BackingSSTNum)))
+			at, known := byName[name]
+			if !known {
+				at = len(all)
+				byName[name] = at
+				all = append(all, table{name: name})
+			}
+			span := object.Span{Lo: object.KeyStart(info.Smallest.UserKey), Hi: object.KeyEnd(info.Largest.UserKey)}
+			all[at].spans = append(all[at].spans, span)
+			all[at].size += int64(info.Size)
+		}
+	}
+	return all, nil
+}
+
+// cutOut takes a span out of all tables.
+func (ts *tableSet) cutOut(span object.Span) error {
+	if err := ts.cuttable(span); err != nil {
+		return err
+	}
+	if err := ts.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi}); err != nil {
+		return fmt.Errorf("engine: cut out rows: %w", err)
+	}
+	return nil
+}
+
+// cuttable reports an error where a table is damaged next to a span. Pebble looks for the rows there when it cuts, and takes a block that it cannot read
+// for the end of the table: all rows on that side would go.
+func (ts *tableSet) cuttable(span object.Span) error {
+	tables, err := ts.list()
+	if err != nil {
+		return err
+	}
+	for _, t := range tables {
+		for _, part := range t.spans {
+			if _, some := part.Clip(span); !some || span.Has(part.Lo) && bytes.Compare(part.Hi, span.Hi) <= 0 {
+				continue // it stays as it is, or goes as a whole
+			}
+			if err := ts.readableAround(t.name, part, span); err != nil {
+				return fmt.Errorf("engine: %s is damaged next to the rows that are cut out: %w", t.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// readableAround reports an error when the rows cannot be read that a part of a table keeps next to a span.
+func (ts *tableSet) readableAround(name string, part, span object.Span) (err error) {
+	f, err := verify.OpenTable(ts.fs, name, ts.options)
+	defer f.Close()
+	if isNotExist(err) {
+		return nil // a compaction has read all of it
+	}
+	if err != nil {
+		return err
+	}
+	if bytes.Compare(part.Lo, span.Lo) < 0 {
+		_, err = f.Nearest(span.Lo, true)
+	}
+	if err == nil && bytes.Compare(span.Hi, part.Hi) < 0 {
+		_, err = f.Nearest(span.Hi, false)
+	}
+	return err
+}
