@@ -19,8 +19,10 @@ func Rondo() Rules {
 			"bench/ycsb":    {"bench/zipf"},
 			"bench/zipf":    {},
 
-			"engine":            {"engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
+			"engine":            {"engine/logfs", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
 			"engine/pace":       {},
+			"engine/logfs":      {"engine/pace", "engine/sys"},
+			"engine/verify":     {"engine/object"},
 			"engine/sys":        {},
 			"engine/rowbuffer":  {"engine/offheap", "engine/prefetch"},
 			"engine/rowcache":   {"engine/offheap", "engine/prefetch"},
@@ -108,7 +110,7 @@ func Rondo() Rules {
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server"},
 			"github.com/tidwall/btree":            {"engine/memstore"},
-			"github.com/cockroachdb/pebble":       {"engine", "cmd/internal/blackbox/..."},
+			"github.com/cockroachdb/pebble":       {"engine", "engine/logfs", "engine/verify", "cmd/internal/blackbox/..."},
 			"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 			"github.com/spf13/viper":              {"conf"},
 			"github.com/spf13/pflag":              {"conf"},
@@ -123,7 +125,7 @@ func Rondo() Rules {
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
 			"github.com/klauspost/compress":       {"cluster/wire"},
 			"pgregory.net/rapid":                  {"engine/enginetest"},
-			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/offheap", "engine/sys", "server", "cmd/..."},
+			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "cmd/..."},
 		},
 		Pure: []string{
 			"engine/object", "resp", "server/command", "cluster/dynamo", "cluster/rows",
