@@ -21,13 +21,13 @@ import (
 func newAdmin(p process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "admin",
-		Short: "Look at a running node and its ring, change the ring, back it up",
+		Short: "Inspect, change, repair and back up a running cluster",
 		Args:  knownCommand,
 		RunE:  helpAndFail,
 	}
-	nodes := &cobra.Command{Use: "node", Short: "Nodes, as one of them sees the others; leave, remove, replace", Args: knownCommand, RunE: helpAndFail}
+	nodes := &cobra.Command{Use: "node", Short: "List, drain, remove and replace nodes", Args: knownCommand, RunE: helpAndFail}
 	nodes.AddCommand(newShow("list", "List all nodes: state, addresses, epoch, load", "/admin/nodes", printNodes), newNodeID(p))
-	ring := &cobra.Command{Use: "ring", Short: "The ring: who holds what; plans and what they do", Args: knownCommand, RunE: helpAndFail}
+	ring := &cobra.Command{Use: "ring", Short: "Show the placement of data, and plan changes to it", Args: knownCommand, RunE: helpAndFail}
 	ring.AddCommand(newRingStatus())
 	ring.AddCommand(ringChanges(p)...)
 	nodes.AddCommand(nodeChanges(p)...)
@@ -37,7 +37,7 @@ func newAdmin(p process) *cobra.Command {
 
 // newRingStatus makes the command that shows the ring, or follows it with --watch.
 func newRingStatus() *cobra.Command {
-	cmd := newShow("status", "Say how the ring is, how much each node holds and how far changes are", "/admin/ring", printRing)
+	cmd := newShow("status", "Show the health of the ring, each node's share and the progress of changes", "/admin/ring", printRing)
 	ask, watch := cmd.RunE, false
 	cmd.Flags().BoolVar(&watch, "watch", false, "follow a change of the ring until it is done")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -75,7 +75,7 @@ func newShow(use, short, path string, show func(w io.Writer, body []byte) error)
 		},
 	}
 	cmd.Flags().StringVar(&addr, "addr", addr, "host:port of the node's admin HTTP")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the JSON that the node answered")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the node's JSON reply")
 	return cmd
 }
 
@@ -130,7 +130,7 @@ func printRing(w io.Writer, body []byte) error {
 		return fmt.Errorf("read the answer: %w", err)
 	}
 	if len(p.Members) == 0 {
-		_, err := fmt.Fprintf(w, "no ring of several nodes: this node is %s\n", p.State)
+		_, err := fmt.Fprintf(w, "not a cluster: this node is %s\n", p.State)
 		return err
 	}
 	alive := 0
@@ -148,7 +148,7 @@ func printRing(w io.Writer, body []byte) error {
 		}
 	}
 	for _, r := range p.Relaxed {
-		if _, err := fmt.Fprintln(w, "not as asked:", r); err != nil {
+		if _, err := fmt.Fprintln(w, "placement rule not met:", r); err != nil {
 			return err
 		}
 	}

@@ -31,13 +31,13 @@ type adminFlags struct {
 func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 	o.addr = adminapi.DefaultAddr
 	cmd.Flags().StringVar(&o.addr, "addr", o.addr, "host:port of the admin HTTP of any member")
-	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the JSON that the node answered")
-	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node, for orders from another machine (or RONDO_REQUIREPASS)")
+	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
+	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node, needed from another machine (or RONDO_REQUIREPASS)")
 	if loss {
-		cmd.Flags().BoolVar(&o.loss, "accept-data-loss", false, "go on from whoever is left where a majority of a partition's nodes is dead")
+		cmd.Flags().BoolVar(&o.loss, "accept-data-loss", false, "continue with the remaining replicas when a majority of a partition's replicas is dead")
 	}
 	if watch {
-		cmd.Flags().BoolVar(&o.watch, "watch", false, "show how far it is until it is done")
+		cmd.Flags().BoolVar(&o.watch, "watch", false, "show progress until the work is done")
 	}
 	return cmd
 }
@@ -116,7 +116,7 @@ func newRingPlan(p process) *cobra.Command {
 	var replace, weights []string
 	replicas := ""
 	cmd := &cobra.Command{
-		Use: "plan", Short: "Show what changes would do, and stage them for commit", Args: cobra.NoArgs,
+		Use: "plan", Short: "Preview changes to the ring, and stage them for commit", Args: cobra.NoArgs,
 		Long: `Show what changes of the ring would move, and stage them at the node that was asked,
 for rondo admin ring commit. Without flags all nodes that wait to be admitted join.
 Nodes are named by id, or by one of their addresses.`,
@@ -147,11 +147,11 @@ Nodes are named by id, or by one of their addresses.`,
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&x.Join, "join", nil, "nodes that wait to be admitted, or all")
-	f.StringSliceVar(&x.Leave, "leave", nil, "members that hand over what they have and go")
+	f.StringSliceVar(&x.Leave, "leave", nil, "members that hand over their data and leave")
 	f.StringSliceVar(&x.Remove, "remove", nil, "dead members")
-	f.StringSliceVar(&replace, "replace", nil, "old=new: a node that waits takes the places of a member")
-	f.StringSliceVar(&weights, "weight", nil, "node=weight: another share of the data")
-	f.StringVar(&replicas, "replicas", "", "another number of copies, or by datacenter: eu=3,us=2")
+	f.StringSliceVar(&replace, "replace", nil, "old=new: a waiting node takes over the partitions of a member")
+	f.StringSliceVar(&weights, "weight", nil, "node=weight: change a member's share of the data")
+	f.StringVar(&replicas, "replicas", "", "new number of replicas, in total or by datacenter: eu=3,us=2")
 	return o.bind(cmd, true, false)
 }
 
@@ -168,7 +168,7 @@ func printPlan(w io.Writer, r adminapi.ChangeReply) error {
 		case n.Joins:
 			what = "joins"
 		case n.Goes:
-			what = "goes"
+			what = "leaves"
 		}
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
 	}
@@ -176,12 +176,12 @@ func printPlan(w io.Writer, r adminapi.ChangeReply) error {
 		return err
 	}
 	for _, text := range f.Warnings {
-		if _, err := fmt.Fprintln(w, "not as asked:", text); err != nil {
+		if _, err := fmt.Fprintln(w, "placement rule not met:", text); err != nil {
 			return err
 		}
 	}
-	_, err := fmt.Fprintf(w, "%d vnodes move (no plan could do with less than %d), %d partitions get another list, %d of them only another order\n"+
-		"Nothing has changed yet. At the same node (--addr) rondo admin ring commit carries it out, rondo admin ring abort drops it\n",
+	_, err := fmt.Fprintf(w, "%d vnodes move (the minimum is %d), %d partitions get a new replica list, %d of them only a new order\n"+
+		"Nothing has changed yet. On the same node (--addr), rondo admin ring commit applies the plan and rondo admin ring abort discards it\n",
 		f.Moves, f.Bound, f.Partitions, f.Reordered)
 	return err
 }
@@ -203,7 +203,7 @@ func ringChanges(p process) []*cobra.Command {
 	simple := func(action string) func([]string) adminapi.Change {
 		return func([]string) adminapi.Change { return adminapi.Change{Action: action} }
 	}
-	auto := newChange(p, "rebalance auto|manual", "Whether the asked node makes plans by itself, until it starts again", "",
+	auto := newChange(p, "rebalance auto|manual", "Turn automatic rebalancing on or off on one node, until it restarts", "",
 		cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs), false,
 		func(args []string) adminapi.Change {
 			return adminapi.Change{Action: "rebalance", Auto: args[0] == "auto"}
@@ -211,8 +211,8 @@ func ringChanges(p process) []*cobra.Command {
 	auto.ValidArgs = []string{"auto", "manual"}
 	return []*cobra.Command{
 		newRingPlan(p),
-		newChange(p, "commit", "Carry out what plan has staged", "", cobra.NoArgs, false, simple("commit")),
-		newChange(p, "abort", "Give up the plan that is copying, or what is staged", "", cobra.NoArgs, false, simple("abort")),
+		newChange(p, "commit", "Apply the staged plan", "", cobra.NoArgs, false, simple("commit")),
+		newChange(p, "abort", "Cancel the plan that is copying data, or discard the staged plan", "", cobra.NoArgs, false, simple("abort")),
 		auto,
 		newRecover(p),
 	}
@@ -220,16 +220,16 @@ func ringChanges(p process) []*cobra.Command {
 
 func nodeChanges(p process) []*cobra.Command {
 	return []*cobra.Command{
-		newChange(p, "leave [node]", "Have a node hand over all that it holds and go", "Have a node, the asked one if none is named, hand over all that it holds and go. With --watch\n"+
-			"it returns once the node is no member any more: as a preStop hook, it drains the node.", cobra.MaximumNArgs(1), true,
+		newChange(p, "leave [node]", "Hand over a node's data and take the node out of the ring", "Hand over a node's data and take the node out of the ring. The default is the node at --addr. With --watch\n"+
+			"the command returns when the node has left, so it can drain the node in a preStop hook.", cobra.MaximumNArgs(1), true,
 			func(args []string) adminapi.Change { return adminapi.Change{Action: "leave", Leave: args} }),
-		newChange(p, "remove <node>", "Remove a dead node: its data is copied from the others", "", cobra.ExactArgs(1), true,
+		newChange(p, "remove <node>", "Remove a dead node: its data is copied from the remaining replicas", "", cobra.ExactArgs(1), true,
 			func(args []string) adminapi.Change { return adminapi.Change{Action: "remove", Remove: args} }),
-		newChange(p, "replace <old> <new>", "Let a node that waits to be admitted take the places of another", "", cobra.ExactArgs(2), true,
+		newChange(p, "replace <old> <new>", "Replace a member with a node that waits to be admitted", "", cobra.ExactArgs(2), true,
 			func(args []string) adminapi.Change {
 				return adminapi.Change{Action: "replace", Replace: []adminapi.Replacement{{Old: args[0], New: args[1]}}}
 			}),
-		newChange(p, "forget <node>", "Drop a dead node that was leaving, without what it still held", "", cobra.ExactArgs(1), true,
+		newChange(p, "forget <node>", "Drop a node that died while leaving, and lose the data it had not handed over", "", cobra.ExactArgs(1), true,
 			func(args []string) adminapi.Change { return adminapi.Change{Action: "forget", Remove: args} }),
 	}
 }
@@ -240,22 +240,22 @@ func newRecover(p process) *cobra.Command {
 	var survivors []string
 	sure := false
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Go on with the survivors when a majority of the voters is gone for good", Args: cobra.NoArgs,
-		Long: `Go on with the survivors when a majority of the voters is gone for good. The ring
-gets a new cluster id, so that nodes that were taken for lost and come back are
-refused: empty their directories and let them join anew. What was acknowledged only
-by the lost is lost.`,
+		Use: "recover", Short: "Continue with the surviving nodes after a majority of the voters is permanently lost", Args: cobra.NoArgs,
+		Long: `Continue with the surviving nodes after a majority of the voters is permanently lost.
+The ring gets a new cluster id, so lost nodes that come back are refused. Empty their
+directories and let them join as new nodes. Writes that only the lost nodes
+acknowledged are lost.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !sure {
-				return errors.New("this cannot be undone, and nodes that were taken for lost must not come back with their data: what only they have is " +
+				return errors.New("this cannot be undone. The lost nodes must not come back with their data, and data that only they hold is " +
 					"lost. To go on: --yes")
 			}
 			x := adminapi.Change{Action: "recover", Survivors: survivors}
 			return o.change(cmd.Context(), cmd.OutOrStdout(), x, done(x))
 		},
 	}
-	cmd.Flags().StringSliceVar(&survivors, "survivors", nil, "members that go on (default all that the asked node sees alive)")
-	cmd.Flags().BoolVar(&sure, "yes", false, "be sure")
+	cmd.Flags().StringSliceVar(&survivors, "survivors", nil, "members that remain (default all that the node at --addr sees alive)")
+	cmd.Flags().BoolVar(&sure, "yes", false, "confirm the recovery")
 	return o.bind(cmd, false, true)
 }
 

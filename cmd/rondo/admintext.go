@@ -23,18 +23,18 @@ func refusalText(action string, r adminapi.ChangeReply) string {
 func nextStep(action, code string) string {
 	switch code {
 	case epoch.CodePlanned.String():
-		return "One plan at a time: wait for its end (rondo admin ring status --watch) or, while it is copying, give it up (rondo admin ring abort)"
+		return "One plan at a time: wait for it to finish (rondo admin ring status --watch) or, while it is copying, cancel it (rondo admin ring abort)"
 	case epoch.CodeMoved.String():
-		return "What was staged is not what would happen now: look at it again with rondo admin ring plan, then commit"
+		return "The staged plan is out of date: stage it again with rondo admin ring plan, then commit"
 	case epoch.CodeBusy.String():
-		return "Try again in some seconds; rondo admin ring status shows what the other one does"
+		return "Try again in a few seconds; rondo admin ring status shows the change in progress"
 	case epoch.CodeLoss.String():
-		return "If the dead may come back, start them first. To go on all the same, from whoever is left, and lose what only the dead have: --accept-data-loss"
+		return "If the dead nodes can come back, start them first. To continue anyway, and lose the data that only they hold: --accept-data-loss"
 	case epoch.CodeUnknown.String(), epoch.CodeNobody.String():
 		return "Look at rondo admin ring status before you repeat it. A majority of the voters must be alive (voters in ring status --json); if that is " +
 			"gone for good: rondo admin ring recover"
 	case epoch.CodeNothing.String():
-		return "Stage something with rondo admin ring plan first, at the same node (--addr): each node keeps what was staged there"
+		return "Stage a change with rondo admin ring plan first, on the same node (--addr): each node keeps its own staged plan"
 	case epoch.CodeRefused.String():
 		return afterRefusal(action)
 	}
@@ -45,16 +45,16 @@ func nextStep(action, code string) string {
 func afterRefusal(action string) string {
 	switch action {
 	case "remove", "forget":
-		return "rondo admin ring status shows who is alive. A node that is alive goes by rondo admin node leave <node>"
+		return "rondo admin ring status shows which nodes are alive. Take a live node out with rondo admin node leave <node>"
 	case "abort":
-		return "Nothing is copied now. Once reads use the new owners a plan is carried out: rondo admin ring status --watch follows it"
+		return "No data is being copied. A plan cannot be aborted once reads use the new owners: rondo admin ring status --watch follows it"
 	case "recover":
-		return "It is for when a majority of the voters is gone for good, and is given to a survivor (--addr), with all who are alive among --survivors. " +
-			"While a majority is there: rondo admin node replace, or remove"
+		return "Use recover only after a majority of the voters is permanently lost. Send it to a survivor (--addr), and list all live nodes in --survivors. " +
+			"While a majority is alive, use rondo admin node replace, or remove"
 	case "leave":
 		return "rondo admin ring status shows the members. The last node is not drained but stopped"
 	}
-	return "rondo admin ring status shows the ring as it is, rondo admin node list who waits to be admitted"
+	return "rondo admin ring status shows the ring, and rondo admin node list shows the waiting nodes"
 }
 
 // doneText says what is under way after an order, and how to follow it.
@@ -63,24 +63,24 @@ func doneText(x adminapi.Change, r adminapi.ChangeReply) string {
 	at := fmt.Sprintf("%s: epoch %d is decided: ", x.Action, r.Epoch)
 	switch x.Action {
 	case "abort":
-		return fmt.Sprintf("abort: given up; the ring is at epoch %d. What was copied already is handed back and deleted", r.Epoch) + follow
+		return fmt.Sprintf("abort: canceled; the ring is at epoch %d. Data that was already copied is handed back and deleted", r.Epoch) + follow
 	case "rebalance":
 		if x.Auto {
-			return "rebalance: the asked node makes plans by itself now, while it is the conductor, until it starts again"
+			return "rebalance: until it restarts, this node makes plans by itself while it is the conductor"
 		}
-		return "rebalance: the asked node makes no plans by itself now, until it starts again. To keep it so, set rebalance: manual on all nodes"
+		return "rebalance: until it restarts, this node makes no plans by itself. To make that permanent, set rebalance: manual on all nodes"
 	case "commit":
-		return at + "new owners copy what was planned" + follow
+		return at + "the new owners copy their partitions" + follow
 	case "leave":
-		return at + "the node hands over all that it holds, then its process ends by itself" + follow
+		return at + "the node hands over its data, then its process exits" + follow
 	case "remove":
-		return at + "the others copy what the dead node held from those that are left" + follow
+		return at + "the dead node's partitions are copied from the remaining replicas" + follow
 	case "replace":
-		return at + "what the other one held is copied to the new node or, if that is a member already, to all who need it" + follow
+		return at + "the old node's data is copied to the new node, or spread over the ring if the new node is already a member" + follow
 	case "forget":
-		return at + "the node is dropped, with what it had not handed over" + follow
+		return at + "the node is dropped, with the data it had not handed over" + follow
 	case "recover":
-		return at + "the ring goes on with the survivors, under a new cluster id. Nodes that were taken for lost are refused if they come back: " +
+		return at + "the ring continues with the survivors, under a new cluster id. Lost nodes are refused if they come back: " +
 			"empty their --dir and start them with --join" + follow
 	}
 	return at + "it is carried out" + follow

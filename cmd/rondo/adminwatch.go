@@ -37,7 +37,7 @@ func watchRing(ctx context.Context, w io.Writer, addr string, asJSON bool, from 
 		switch {
 		case err != nil && leaves:
 			if failures++; failures > 3 {
-				_, err := fmt.Fprintln(w, "the node has gone")
+				_, err := fmt.Fprintln(w, "the node has stopped")
 				return err
 			}
 		case err != nil:
@@ -147,7 +147,7 @@ func clearingText(p adminapi.Ring) string {
 		case l.PartitionsToClear(p.Epoch) > 0:
 			who = append(who, fmt.Sprintf("%s %s", l.ID, movesText(l)))
 		case l.Leaving:
-			who = append(who, l.ID+" leaves once it keeps nothing for others")
+			who = append(who, l.ID+" leaves once it has handed over all its data")
 		case l.MovesEpoch > p.Epoch:
 			who = append(who, fmt.Sprintf("%s is at epoch %d already", l.ID, l.MovesEpoch))
 		case l.Adopted > 0 && l.Adopted < p.Epoch:
@@ -164,7 +164,7 @@ func clearingText(p adminapi.Ring) string {
 	case len(who) > 0:
 		return "the ring is settled; not done yet: " + strings.Join(who, ", ")
 	}
-	return "the ring is settled; not known yet is what is left to be cleared from " + strings.Join(silent, ", ")
+	return "the ring is settled; waiting for a cleanup report from " + strings.Join(silent, ", ")
 }
 
 // waitingText says which nodes wait for admission, and for what.
@@ -173,9 +173,9 @@ func waitingText(p adminapi.Ring) string {
 	for _, x := range p.Waiting {
 		who = append(who, fmt.Sprintf("%s (%s) waits to be admitted", x.ID, x.Client))
 	}
-	next := "rondo admin ring plan and commit admit who waits"
+	next := "admit waiting nodes with rondo admin ring plan and commit"
 	if p.Auto {
-		next = "the ring admits who waits by itself, some seconds after the last one came"
+		next = "the ring admits waiting nodes automatically, a few seconds after the last one has started"
 	}
 	return strings.Join(who, ", ") + ": " + next
 }

@@ -65,19 +65,19 @@ func TestConclude(t *testing.T) {
 		text    string
 	}{
 		"at rest":                {nil, true, "nothing is left to be cleared"},
-		"one has yet to look":    {func(p *adminapi.Ring) { p.Members[1].MovesEpoch = 6 }, false, "not known yet is what is left to be cleared from n2"},
-		"two have":               {func(p *adminapi.Ring) { p.Members[0].MovesEpoch, p.Members[1].MovesEpoch = 6, 0 }, false, "cleared from n1, n2"},
+		"one has yet to look":    {func(p *adminapi.Ring) { p.Members[1].MovesEpoch = 6 }, false, "waiting for a cleanup report from n2"},
+		"two have":               {func(p *adminapi.Ring) { p.Members[0].MovesEpoch, p.Members[1].MovesEpoch = 6, 0 }, false, "cleanup report from n1, n2"},
 		"copying":                {func(p *adminapi.Ring) { p.Stage = "copying" }, false, ""},
 		"one clears":             {func(p *adminapi.Ring) { p.Members[1].PartitionsLeft, p.Members[1].PartitionsDone = 3, 1 }, false, "settled; 3 partitions are still to be cleared from nodes that held them before: n2 1/4"},
 		"a dead one would":       {func(p *adminapi.Ring) { p.Members[1].PartitionsLeft, p.Members[1].Alive = 3, false }, true, ""},
 		"one is behind":          {func(p *adminapi.Ring) { p.Members[0].Adopted, p.Members[0].MovesEpoch = 6, 6 }, false, "n1 is at epoch 6"},
-		"one says nothing":       {func(p *adminapi.Ring) { p.Members[0].Adopted, p.Members[0].MovesEpoch = 0, 0 }, false, "cleared from n1"},
+		"one says nothing":       {func(p *adminapi.Ring) { p.Members[0].Adopted, p.Members[0].MovesEpoch = 0, 0 }, false, "cleanup report from n1"},
 		"a dead one said little": {func(p *adminapi.Ring) { p.Members[0].Alive, p.Members[0].MovesEpoch = false, 6 }, true, ""},
 		"one leaves":             {func(p *adminapi.Ring) { p.Members[0].Leaving = true }, false, "n1 leaves once"},
 		"a dead one was to":      {func(p *adminapi.Ring) { p.Members[0].Leaving, p.Members[0].Alive = true, false }, true, ""},
 		"one is ahead of asked":  {func(p *adminapi.Ring) { m := &p.Members[0]; m.Adopted, m.MovesEpoch, m.PartitionsLeft = 8, 8, 9 }, false, "not done yet: n1 is at epoch 8 already"},
 		"and has copied nothing": {func(p *adminapi.Ring) { p.Members[0].MovesEpoch = 8 }, false, "n1 is at epoch 8 already"},
-		"what it said is of old": {func(p *adminapi.Ring) { m := &p.Members[0]; m.MovesEpoch, m.PartitionsLeft = 6, 9 }, false, "cleared from n1"},
+		"what it said is of old": {func(p *adminapi.Ring) { m := &p.Members[0]; m.MovesEpoch, m.PartitionsLeft = 6, 9 }, false, "cleanup report from n1"},
 	} {
 		p := adminapi.Ring{State: "formed", Epoch: 7, Stage: "stable", Members: []adminapi.Member{
 			{ID: "n1", Alive: true, MovesEpoch: 7, Adopted: 7}, {ID: "n2", Alive: true, MovesEpoch: 7, Adopted: 7},

@@ -28,9 +28,9 @@ func newAdvise() *cobra.Command {
 	addr, asJSON, l := adminapi.DefaultAddr, false, advise.DefaultLimits()
 	cmd := &cobra.Command{
 		Use:   "advise",
-		Short: "Say whether the ring needs nodes or can spare some, and why",
+		Short: "Advise whether to add or remove nodes, and explain why",
 		Long: `Say whether the ring needs nodes or can spare some: which weight, in which
-datacenter and rack; which ones are best to go; and why, in words and figures.
+datacenter and rack; which nodes to remove; and why, in words and figures.
 
 The asked node asks all members for their disks, processors and operations of the
 last five minutes. Nodes are missing when there are fewer than copies, or when
@@ -63,12 +63,12 @@ Exit status: 0 keep the nodes, 10 add some, 11 remove some, 1 after an error.`,
 	f.SortFlags = false
 	f.StringVar(&addr, "addr", addr, "host:port of the node's admin HTTP")
 	f.BoolVar(&asJSON, "json", false, "print advice, limits and facts as JSON")
-	f.Float64Var(&l.Disk, "disk-limit", l.Disk, "share of its room that a node may use after the loss of a node or rack")
+	f.Float64Var(&l.Disk, "disk-limit", l.Disk, "share of its disk space that a node may use after the loss of a node or rack")
 	f.Float64Var(&l.CPU, "cpu-limit", l.CPU, "share of its processors that a node may use after such a loss")
-	f.Float64Var(&l.DiskLow, "disk-low", l.DiskLow, "nodes may go if disks stay below this without them")
-	f.Float64Var(&l.CPULow, "cpu-low", l.CPULow, "nodes may go if processors stay below this without them, in their busiest ten seconds")
+	f.Float64Var(&l.DiskLow, "disk-low", l.DiskLow, "advise removing nodes if disks stay below this without them")
+	f.Float64Var(&l.CPULow, "cpu-low", l.CPULow, "advise removing nodes if processors stay below this without them, in their busiest ten seconds")
 	f.IntVar(&l.MinNodes, "min-nodes", 0, "never advise fewer nodes (default as many as copies)")
-	f.IntVar(&l.MaxNodes, "max-nodes", 0, "never advise more nodes (default no bound)")
+	f.IntVar(&l.MaxNodes, "max-nodes", 0, "never advise more nodes (default no limit)")
 	return cmd
 }
 

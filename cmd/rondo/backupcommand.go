@@ -21,12 +21,12 @@ func newBackup(p process) *cobra.Command {
 	o := &adminFlags{p: p}
 	cmd := &cobra.Command{
 		Use:   "backup [name]",
-		Short: "Back up a ring, or a node that is alone, while it serves",
+		Short: "Back up a running cluster or standalone node",
 		Long: `Back up all members of the ring while they serve. Each writes to backups/<name> in its own
-data directory, where the backup takes little room at first. Copy those directories to other
-machines, and remove them: data that is replaced later keeps its room until then.
+data directory, where the backup takes little disk space at first. Copy those directories to other
+machines, and remove them: overwritten data uses disk space until then.
 
-Everything that was acknowledged before the order is in the backup. The command returns once
+Every write that was acknowledged before this command is in the backup. The command returns once
 all files have their checksums. rondo restore makes a data directory of a backup.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -17,7 +17,7 @@ func newBench() *cobra.Command {
 	fill := false
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Put load on a server and report what it did",
+		Short: "Put load on a server and report throughput and latency",
 		Long: `Put load on a server that speaks the Redis protocol and report throughput and
 latency. "bench compare" starts servers itself and puts them side by side.`,
 		Args: cobra.NoArgs,
@@ -46,7 +46,7 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 	f.IntVar(&o.Protocol, "protocol", o.Protocol, "RESP version, 2 or 3")
 	f.IntVar(&o.Clients, "clients", o.Clients, "connections")
 	f.IntVar(&o.Pipeline, "pipeline", o.Pipeline, "commands sent before replies are awaited")
-	f.Int64Var(&o.Requests, "requests", o.Requests, "stop after so many commands; 0 is no such bound")
+	f.Int64Var(&o.Requests, "requests", o.Requests, "stop after so many commands; 0 is no limit")
 	f.DurationVar(&o.Duration, "duration", o.Duration, "stop after so long")
 	f.Float64Var(&o.Rate, "rate", o.Rate, "commands a second in all, whatever the replies do; 0 is as fast as replies come")
 	f.DurationVar(&o.Timeout, "timeout", o.Timeout, "longest wait for the replies of one pipeline")
@@ -78,7 +78,7 @@ CPU time of the server for each command, memory, and the ratio to Redis.
 
 With --against another rondo, such as one built from an earlier commit, takes its
 turns between the two with the same arguments, and this one's ratio to it is
-printed as well: what a change costs, with the machine's moods cancelled out.`,
+printed as well: what a change costs, with the machine's noise cancelled out.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			path, err := programPath(rondo)

@@ -24,7 +24,7 @@ func newConfig(p process) *cobra.Command {
 func newConfigCheck(p process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
-		Short: "Say whether a node would take these settings",
+		Short: "Check that a node would accept these settings",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := conf.LoadSources(cmd.Flags(), "", p.env)

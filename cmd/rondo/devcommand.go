@@ -24,7 +24,7 @@ free ports of 127.0.0.1, so that one can be killed like a real one. It prints
 where to connect and what to try; Ctrl-C stops all nodes.
 
 With --dir the cluster is kept there, and goes on from there when it is started
-again; without, its data is in a temporary directory and goes with it.`,
+again; without, its data is in a temporary directory that is deleted at the end.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Nodes < 1 || o.Nodes > maxDevNodes {

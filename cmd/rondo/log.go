@@ -40,14 +40,14 @@ func openLog(cfg conf.Config, stderr io.Writer) (*logging, error) {
 // hangup handles SIGHUP: logrotate has renamed the file, and expects a new one.
 func (l *logging) hangup() {
 	if l.file == nil {
-		l.Info("SIGHUP: there is no log.file to open anew")
+		l.Info("SIGHUP: there is no log.file to reopen")
 		return
 	}
 	if err := l.file.reopen(); err != nil {
-		l.Error("SIGHUP: the log goes on in the file that is open", "error", err)
+		l.Error("SIGHUP: log.file cannot be reopened; logging continues to the old file", "error", err)
 		return
 	}
-	l.Info("SIGHUP: log.file is opened anew")
+	l.Info("SIGHUP: log.file is reopened")
 }
 
 func (l *logging) Close() error {

@@ -26,9 +26,9 @@ func newRestore(p process) *cobra.Command {
 		Long: `Make the data directory --dir, which must be empty or new, from a backup that rondo admin
 backup has written. Give the settings that the node will run with.
 
-Of a ring all members are restored, each with the same --as: a word that no earlier restore
-of this backup had, such as today's date. Then start them. They are a ring with new node ids,
-which nodes that were not restored are no members of.`,
+Restore all members of a ring, each with the same --as: a word that no earlier restore
+of this backup had, such as today's date. Then start them. They form a ring with new node ids.
+Nodes that were not restored cannot rejoin it.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if check {
@@ -50,7 +50,7 @@ which nodes that were not restored are no members of.`,
 	}
 	bindSettings(cmd)
 	cmd.Flags().StringVar(&to.Word, "as", "", "a word for this restore, the same for all members of the ring")
-	cmd.Flags().BoolVar(&rename, "rename", false, "the restored ring gets the name of the setting cluster.name: to run beside the one that it was")
+	cmd.Flags().BoolVar(&rename, "rename", false, "give the restored ring the name in the setting cluster.name, so that it can run beside the original")
 	cmd.Flags().BoolVar(&check, "check", false, "only read the backup, and say whether it is whole")
 	return cmd
 }
@@ -102,7 +102,7 @@ func restoredText(dir string, r *backup.Restored) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s is as node %s was at %s, and is node %s now.\n", dir, member.HexID(r.Manifest.Node), r.Manifest.Began.Format(time.RFC3339), member.HexID(r.Node))
 	if r.Ring != nil && len(r.Ring.Members) > 1 {
-		fmt.Fprintf(&b, "It is one of the %d members of ring %08x, epoch %d: the others must say the same ring. Restore them all, then start them.\n",
+		fmt.Fprintf(&b, "It is one of the %d members of ring %08x, epoch %d: the other restores must print the same ring. Restore them all, then start them.\n",
 			len(r.Ring.Members), r.Ring.Short, r.Ring.Epoch)
 		if r.Renamed {
 			b.WriteString("The renamed ring does not use the old addresses. Start each node with --join and the gossip address of another restored node.\n")

@@ -83,7 +83,7 @@ func printScrub(w io.Writer, p *adminapi.ScrubStatus) error {
 		_, _ = fmt.Fprintf(t, "%s\t%s\n", s.Node, scrubText(&s)) // Flush tells of errors
 	}
 	if p.Silent > 0 {
-		_, _ = fmt.Fprintf(t, "%d nodes\tdo not answer, or are of a version that does not scrub\n", p.Silent)
+		_, _ = fmt.Fprintf(t, "%d of the nodes\tdid not answer\n", p.Silent)
 	}
 	return t.Flush()
 }

@@ -114,7 +114,7 @@ func welcome(info node.Info, cfg conf.Config) string {
 	fmt.Fprintf(&b, "Rondo %s is ready.\n", version())
 	line("clients", info.Clients)
 	if info.Advertise != info.Clients {
-		line("", "told to clients as "+info.Advertise)
+		line("", "advertised as "+info.Advertise)
 	}
 	line("forward", info.Forward)
 	if info.Admin != "" {
@@ -127,10 +127,10 @@ func welcome(info node.Info, cfg conf.Config) string {
 			cluster = " -c"
 			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %d copies of each key", d.Name, d.Epoch, len(d.Members), info.Replicas))
 		} else {
-			line("copies", "1: this node is alone; others join it with --join "+info.Gossip)
+			line("copies", "1: standalone; other nodes can join with --join "+info.Gossip)
 		}
 	} else {
-		line("copies", "1: this node is alone")
+		line("copies", "1: standalone")
 	}
 	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", cluster, cliAddress(info.Clients))
 	return b.String()

@@ -34,7 +34,7 @@ func TestHangupOpensTheLogAnew(t *testing.T) {
 		if err := errors.Join(os.Rename(log, log+".1"), c.running[0].Process.Signal(syscall.SIGHUP)); err != nil {
 			t.Fatal(err)
 		}
-		says("opened anew")
+		says("log.file is reopened")
 	}
 	c.start(t, 0, "--log.file", log)
 	says("waiting for")

@@ -96,12 +96,12 @@ func writeJSON(w http.ResponseWriter, v any) {
 func noRingText(state string) string {
 	switch state {
 	case adminapi.StateStandalone:
-		return "this node is alone and cannot be joined, so there is no ring to change. Start it with gossip and peer addresses that others reach " +
+		return "this node is standalone and cannot be joined, so there is no ring to change. Start it with gossip and peer addresses that other nodes can reach " +
 			"(off loopback with gossip-key and peer-tls, or --insecure): its log says what is missing"
 	case "removed":
-		return "this node is no member of the ring any more: give the order to a member (--addr)"
+		return "this node is no longer a member of the ring: send the command to a member (--addr)"
 	case "waiting to be admitted":
-		return "this node waits to be admitted to the ring: give the order to a member (--addr)"
+		return "this node waits to be admitted to the ring: send the command to a member (--addr)"
 	}
 	return "the ring is not formed yet: /readyz of this node says what it waits for"
 }
@@ -130,8 +130,8 @@ func (api *API) authorizedMember(w http.ResponseWriter, r *http.Request) *member
 }
 
 // forbiddenText is the reply to a POST that is not authorized.
-const forbiddenText = "orders are taken on the node's own machine, or with its requirepass: give --password, or RONDO_REQUIREPASS. " +
-	"A node without requirepass takes none from elsewhere"
+const forbiddenText = "admin commands from another machine need the node's requirepass: give --password or RONDO_REQUIREPASS. " +
+	"A node without requirepass accepts them only from its own machine"
 
 func (api *API) authorized(r *http.Request) bool {
 	return r.Header.Get(adminapi.Header) != "" && api.trusts(r)

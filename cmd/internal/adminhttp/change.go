@@ -27,7 +27,7 @@ func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
 	}
 	var o adminapi.Change
 	if err := decodeRequest(r, &o); err != nil {
-		http.Error(w, "bad order: "+err.Error(), http.StatusBadRequest)
+		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
 		return
 	}
 	c, about, err := keeperCommand(m, o)
@@ -85,7 +85,7 @@ func keeperCommand(m *member.Membership, o adminapi.Change) (c epoch.Command, ab
 	}
 	if len(c.Changes) == 0 {
 		return c, 0, errors.New("nothing to do: no node waits to be admitted. Start one with --join and the gossip address of a member, " +
-			"or say what is to change: rondo admin ring plan --help")
+			"or name a change: rondo admin ring plan --help")
 	}
 	if len(c.Changes) == 1 {
 		about = object.NodeID(c.Changes[0].ID)
@@ -137,7 +137,7 @@ func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change
 		}
 		joins, e := waitingNodes(m, v, r.New)
 		if e == nil && len(joins) != 1 {
-			e = fmt.Errorf("%q names %d nodes that wait to be admitted: name the one that takes the places of %q by its id, see rondo admin node list", r.New, len(joins), r.Old)
+			e = fmt.Errorf("%q names %d nodes that wait to be admitted: name the replacement of %q by its id, see rondo admin node list", r.New, len(joins), r.Old)
 		}
 		if e != nil {
 			return nil, e
@@ -164,7 +164,7 @@ func waitingNodes(m *member.Membership, v gossip.View, name string) (found []gos
 		}
 	}
 	if len(found) == 0 && name != "all" {
-		return nil, fmt.Errorf("no node %q waits to be admitted: start it with an empty --dir, and --join with the gossip address of a member; rondo admin node list shows who waits", name)
+		return nil, fmt.Errorf("no node %q waits to be admitted: start it with an empty --dir, and --join with the gossip address of a member; rondo admin node list shows the waiting nodes", name)
 	}
 	return found, nil
 }

@@ -265,11 +265,11 @@ func (c *Cluster) announce(w io.Writer, asJSON bool) error {
 	fmt.Fprintf(&b, "Try, in another terminal:\n")
 	fmt.Fprintf(&b, "  redis-cli -c -p %s set hello world                  # follows MOVED to the owner\n", port(first.Clients))
 	fmt.Fprintf(&b, "  redis-cli -p %s get hello                           # any node takes any key on its forwarding port\n", port(last.Forward))
-	fmt.Fprintf(&b, "  kill -9 %-8d                                      # node %d; the others go on\n", last.PID, last.Number)
+	fmt.Fprintf(&b, "  kill -9 %-8d                                      # node %d; the other nodes keep serving\n", last.PID, last.Number)
 	fmt.Fprintf(&b, "  redis-cli -p %s AT ALL SET hello again              # needs every copy: refused by name while one is dead\n", port(first.Forward))
-	fmt.Fprintf(&b, "  %s admin node list --addr %s        # who is there\n", os.Args[0], first.Admin)
-	fmt.Fprintf(&b, "  %s admin ring status --addr %s      # who holds what\n", os.Args[0], first.Admin)
-	fmt.Fprintf(&b, "Enter starts again what was killed, Ctrl-C stops all nodes.\n")
+	fmt.Fprintf(&b, "  %s admin node list --addr %s        # list the nodes\n", os.Args[0], first.Admin)
+	fmt.Fprintf(&b, "  %s admin ring status --addr %s      # show each node's share\n", os.Args[0], first.Admin)
+	fmt.Fprintf(&b, "Enter restarts killed nodes, Ctrl-C stops all nodes.\n")
 	_, err := io.WriteString(w, b.String())
 	return err
 }

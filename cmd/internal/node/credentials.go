@@ -58,7 +58,7 @@ func (c *credentials) renew() {
 		c.told = ""
 	case err.Error() != c.told:
 		c.told = err.Error()
-		c.log.Warn("certificates have changed and cannot be used: those from before stay in use", "reason", err)
+		c.log.Warn("the changed certificates cannot be used: the previous certificates stay in use", "reason", err)
 	}
 }
 
@@ -99,7 +99,7 @@ func (c *credentials) useLocked(files pemFiles) error {
 		return err
 	}
 	if c.current.Swap(next) != nil {
-		c.log.Info("certificates are read anew", "file", files.cert, "until", cert.Leaf.NotAfter)
+		c.log.Info("certificates reloaded", "file", files.cert, "until", cert.Leaf.NotAfter)
 	}
 	c.files, c.content = files, content
 	return nil

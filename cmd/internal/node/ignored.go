@@ -15,7 +15,7 @@ import (
 func logIgnoredSettings(log *slog.Logger, cfg conf.Config, d *founding.Document) {
 	unset, given := conf.Default(), newCharter(cfg)
 	tell := func(setting string, there any, change string) {
-		log.Info("a setting of the first start is not looked at any more: this node has its ring", "setting", setting, "ring", there, "change", change)
+		log.Info("a setting is ignored: it applies only to the first start, and this node already has a ring", "setting", setting, "ring", there, "change", change)
 	}
 	if cfg.Founders != "" && !slices.Equal(given.Founders, slices.Sorted(slices.Values(d.Founders))) {
 		tell("founders", strings.Join(d.Founders, ","), "new nodes start with --join")

@@ -172,7 +172,7 @@ func (n *Node) startRemoved(ctx context.Context, cfg conf.Config, ln listeners) 
 		return err
 	}
 	responder := openStartup(ln, "This node is no member of the ring any more", codeDown, n.api.Register)
-	n.progressReporter(cfg, responder)("it has left, or was removed: it tells the others what it knows, and stops", true)
+	n.progressReporter(cfg, responder)("it has left, or was removed: it sends its ring to the other nodes, and stops", true)
 	if err = n.connect(ctx, cfg, ln); err == nil {
 		err = n.members.TellOn(ctx, n.ended)
 	}
