@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -113,7 +112,7 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 		switch k := &m.Keys[e.Key]; {
 		case e.Count, e.Long:
 			k.Count = true
-		case e.Run != nil && rows.Counted(&op.req.exec.View.Keys[e.Key], e.Run):
+		case e.Run != nil && op.req.exec.View.Keys[e.Key].Scope == object.ScopeCount: // the digest of all elements covers it
 		case e.Run != nil:
 			k.Runs = append(k.Runs, wire.Run{From: e.Run.From, To: e.Run.To, Low: e.Run.Low, High: e.Run.High})
 		case len(e.Sub) == 0:

@@ -116,4 +116,6 @@ type Limits struct {
 	PackBytes int
 	// RankBlock is how many members of a sorted set the blocks have at least by which ranks are counted (default 256).
 	RankBlock int
+	// MinGap is about how many deleted elements must follow each other for scans to jump over them (default 32).
+	MinGap int
 }

@@ -105,7 +105,7 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 	opts.Limits = opts.Limits.withDefaults()
 	opts.rows = rows.Options{
 		Secret: opts.Secret, Elements: opts.Elements, Peek: opts.Peek,
-		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock,
+		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock, MinGap: opts.Limits.MinGap,
 	}
 	p := new(Partition)
 	p.connect(host, opts)

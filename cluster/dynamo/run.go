@@ -90,7 +90,7 @@ func (co *coordinator) readMore(now Time, op *operation) {
 // runsOf returns the runs of a key that a Read asks for.
 func runsOf(k *wire.KeyRead, key int) (refs []object.ElementRef) {
 	for i := range k.Runs {
-		refs = append(refs, object.ElementRef{Key: key, Run: &object.Run{From: k.Runs[i].From, To: k.Runs[i].To, Low: k.Runs[i].Low, High: k.Runs[i].High}})
+		refs = append(refs, object.ElementRef{Key: key, Run: &object.Run{From: k.Runs[i].From, To: k.Runs[i].To, Low: k.Runs[i].Low, High: k.Runs[i].High, Compared: true}})
 	}
 	return refs
 }

@@ -52,6 +52,7 @@ func (l Limits) withDefaults() Limits {
 	number(&l.PackBytes, object.PackMax)
 	number(&l.TellRecent, rows.LongElements)
 	number(&l.RankBlock, rows.DefaultRankBlock)
+	number(&l.MinGap, rows.DefaultMinGap)
 	span(&l.Speculate, defaultSpeculate)
 	span(&l.HintTimeout, defaultHintTimeout)
 	span(&l.HintWindow, defaultHintWindow)

@@ -156,6 +156,7 @@ func (r *run) each(in *Range, fn func(sub, row []byte) bool) (ended bool) {
 	from, _ := r.find(in.From)
 	to, _ := r.find(in.To)
 	switch far := len(r.rows) - to; {
+	case !in.Fill:
 	case in.Back && far > farRows && far > to:
 		r.cutFrom(to, bytes.Clone(in.To))
 	case !in.Back && from > farRows && from > len(r.rows)/2:

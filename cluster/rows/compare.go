@@ -3,6 +3,7 @@ package rows
 import (
 	"bytes"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -11,7 +12,8 @@ import (
 
 // Replicas must agree on what a run holds. So the coordinator finds in its own rows where the run ends, and asks the others for their digest of
 // that range. A run through index rows needs more: a member that was found here may have been removed or moved there, and no range would tell.
-// So these members are also asked for by name. A position or a rank depends on all elements, so replicas compare the digest of all.
+// So these members are also asked for by name, as are the live elements of a run that has jumped over a gap.
+// A position or a rank depends on all elements, so replicas compare the digest of all.
 
 // maxNamed is the largest number of elements that replicas are asked for by name. For more, the digest of all is cheaper.
 const maxNamed = 1000
@@ -21,7 +23,7 @@ const maxNamed = 1000
 func FixRuns(rs *object.ReadSet, keys []object.KeyState) {
 	rs.Elements = slices.Clone(rs.Elements)
 	for i := range keys {
-		fixIndexed(rs, i, &keys[i])
+		fixKey(rs, i, &keys[i])
 	}
 	next := make([]int, len(keys)) // by key: which of its Runs belongs to its next reference
 	for i := range rs.Elements {
@@ -36,30 +38,55 @@ func FixRuns(rs *object.ReadSet, keys []object.KeyState) {
 	}
 }
 
-// fixIndexed decides how replicas compare the runs of a key that were read through an index.
-func fixIndexed(rs *object.ReadSet, key int, k *object.KeyState) {
-	all, named := false, byte(0)
+// fixKey decides what replicas compare beside the ranges of a key's runs: some elements by name, or the digest of all.
+func fixKey(rs *object.ReadSet, key int, k *object.KeyState) {
+	all := false
 	for i := range rs.Elements {
-		e := &rs.Elements[i]
-		switch {
+		switch e := &rs.Elements[i]; {
 		case e.Key != key || e.Run == nil:
-		case !ofIndexRows(e.Run):
-			all = all || e.Run.OfAll()
-		case k.AllElements:
+		case k.AllElements && ofIndexRows(e.Run):
 			e.Run = nil
 		default:
-			all, named = all || e.Run.OfAll(), indexedKind(e.Run.From[0])
+			all = all || e.Run.OfAll()
 		}
 	}
-	switch {
-	case k.AllElements:
-	case all || named != 0 && (k.Scope == object.ScopeCount || len(k.Elements) > maxNamed):
+	if k.AllElements || k.Scope == object.ScopeCount {
+		return
+	}
+	n := len(rs.Elements)
+	if !all {
+		for e := range liveOnly(k) {
+			if all = len(rs.Elements)-n == maxNamed; all {
+				break
+			}
+			rs.Elements = append(rs.Elements, object.ElementRef{Key: key, Sub: e.Sub})
+		}
+	}
+	if all {
 		k.Scope = object.ScopeCount
-		rs.Elements = append(rs.Elements, object.ElementRef{Key: key, Count: true})
-	case named != 0:
-		for i := range k.Elements {
-			if sub := k.Elements[i].Sub; sub[0] == named {
-				rs.Elements = append(rs.Elements, object.ElementRef{Key: key, Sub: sub})
+		rs.Elements = append(rs.Elements[:n], object.ElementRef{Key: key, Count: true})
+	}
+}
+
+// liveOnly yields the elements of a state that lie where replicas report only live elements: in a run of index rows, or in a bare part of a run.
+func liveOnly(k *object.KeyState) iter.Seq[*object.ElementState] {
+	return func(yield func(*object.ElementState) bool) {
+		for i := range k.Runs {
+			r := &k.Runs[i]
+			indexed := byte(0)
+			if ofIndexRows(r) {
+				indexed = indexedKind(r.From[0])
+			} else if r.Low == nil && r.High == nil {
+				continue
+			}
+			for j := range k.Elements {
+				e := &k.Elements[j]
+				if (e.Sub[0] == indexed || r.Holds(e.Sub) && r.Bare(e.Sub) && k.Shows(&e.Row)) && !yield(e) {
+					return
+				}
+			}
+			if indexed != 0 && !slices.ContainsFunc(k.Runs[i:], func(r object.Run) bool { return !ofIndexRows(&r) }) {
+				return // further runs of the index would yield the same elements
 			}
 		}
 	}
@@ -67,38 +94,32 @@ func fixIndexed(rs *object.ReadSet, key int, k *object.KeyState) {
 
 func ofIndexRows(r *object.Run) bool { return len(r.From) > 0 && isIndexRow(r.From[0]) }
 
-// Counted reports whether the digest of all elements stands for a fixed run, so that replicas are not asked for its range.
-func Counted(k *object.KeyState, r *object.Run) bool {
-	return k.Scope == object.ScopeCount && indexOf(r) != nil
-}
-
 // Unconfirmed yields the live elements in the fixed runs of a key whose tombstones other replicas would not have reported.
 func Unconfirmed(rs *object.ReadSet, key int, k *object.KeyState, yield func(*object.ElementState) bool) {
-	for _, ref := range rs.Elements {
-		r := ref.Run
-		if ref.Key != key || r == nil || k.AllElements {
-			continue
+	if k.AllElements || k.Scope == object.ScopeCount {
+		return
+	}
+	var named [][]byte
+	for e := range liveOnly(k) {
+		if named == nil {
+			named = namedIn(rs, key)
 		}
-		indexed := ofIndexRows(r)
-		if indexed && k.Scope == object.ScopeCount || !indexed && r.Low == nil && r.High == nil {
-			continue
-		}
-		for i := range k.Elements {
-			e := &k.Elements[i]
-			silent := r.Holds(e.Sub) && r.Bare(e.Sub)
-			if indexed {
-				silent = e.Sub[0] == indexedKind(r.From[0]) && !names(rs, key, e.Sub)
-			}
-			if silent && k.Shows(&e.Row) && !yield(e) {
-				return
-			}
+		if _, asked := slices.BinarySearchFunc(named, e.Sub, bytes.Compare); !asked && k.Shows(&e.Row) && !yield(e) {
+			return
 		}
 	}
 }
 
-// names reports whether a read set asks for an element by its name.
-func names(rs *object.ReadSet, key int, sub []byte) bool {
-	return slices.ContainsFunc(rs.Elements, func(e object.ElementRef) bool { return e.Key == key && bytes.Equal(e.Sub, sub) })
+// namedIn returns the subs that a read set asks for by name, sorted.
+func namedIn(rs *object.ReadSet, key int) [][]byte {
+	named := make([][]byte, 0, len(rs.Elements))
+	for _, e := range rs.Elements {
+		if e.Key == key && len(e.Sub) > 0 {
+			named = append(named, e.Sub)
+		}
+	}
+	slices.SortFunc(named, bytes.Compare)
+	return named
 }
 
 // ErrMany says that a key differs in many elements from that of a coordinator which does not want them all.
@@ -120,7 +141,7 @@ func (key Key) LoadDifference(s *Scratch, ask *wire.KeyRead, onlyFew bool) (few 
 func (key Key) disagree() error {
 	k := key.state
 	switch {
-	case !k.Row.HasElements || k.AllElements || k.Scope == object.ScopeElements:
+	case !k.Row.HasElements || hasAllRows(k) || k.Scope == object.ScopeElements:
 		return nil
 	case k.Scope == object.ScopeType:
 		return key.loadSome(true)
@@ -141,7 +162,7 @@ func (key Key) LoadForMerge(s *Scratch, ask *wire.KeyRead, in *object.KeyState) 
 	case ask.Rest != 0: // the replicas sent only their differences, and may lack what ask names
 		err = key.loadNamed(s, ask)
 	}
-	if err != nil || k.AllElements {
+	if err != nil || hasAllRows(k) {
 		return err
 	}
 	for i := range in.Elements {

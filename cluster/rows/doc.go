@@ -9,7 +9,7 @@
 // This is the only package of the cluster that knows data types. A type whose elements are read by more than their names has an index
 // (index.go): lists by position, sorted sets by score and rank.
 //
-// A Store caches where the live elements of some keys are, how many lie in each block of an index, and which changed recently. All of
+// A Store caches where the live elements of some keys are (edge.go, gap.go), how many lie in each block of an index, and which changed recently. All of
 // that is in memory only, and Reset may drop it at any time.
 //
 // The package sends no messages and counts no quorums: see package dynamo.

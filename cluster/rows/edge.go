@@ -78,7 +78,7 @@ func (key Key) widenEdges(sub []byte) {
 // know that itself.
 func (key Key) withinEdges(r *object.Run) (covered, read object.Run) {
 	k := key.state
-	covered, read = object.Run{From: r.From, To: r.To, Low: r.Low, High: r.High}, *r
+	covered, read = object.Run{From: r.From, To: r.To, Low: r.Low, High: r.High, Compared: true}, *r
 	if len(r.From) == 0 || k.Row.Packed != nil {
 		return covered, read
 	}

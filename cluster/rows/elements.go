@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/elementcache"
@@ -43,7 +44,7 @@ func (key Key) loadElement(s *Scratch, sub []byte) error {
 // LoadAll reads all elements of the key.
 func (key Key) LoadAll() error {
 	k := key.state
-	k.AllElements = true
+	k.AllElements, k.LiveOnly = true, false
 	if !k.Row.HasElements {
 		return nil
 	}
@@ -53,6 +54,33 @@ func (key Key) LoadAll() error {
 	}
 	return key.loadSome(false)
 }
+
+// loadLive is LoadAll without the deleted elements. REQUIRES: the state has no elements, and they are counted.
+func (key Key) loadLive() error {
+	k := key.state
+	k.Elements, k.AllElements, k.LiveOnly = elementcache.TakeRoom(), true, true
+	for i := range k.Row.Summaries {
+		kind := k.Row.Summaries[i].Kind
+		if counted, _ := k.Counted(kind); counted.Count == 0 {
+			continue
+		}
+		in := elementcache.Range{Owner: key.rowKey(nil), From: []byte{kind}, To: []byte{kind + 1}, Keep: true, Fill: true}
+		_, err := key.scanLive(in, func(sub []byte, e *object.ElementRow) bool {
+			if !deleted(sub, e, k.Clear) {
+				addStored(k, sub, e)
+			}
+			return true
+		})
+		if err != nil {
+			return err
+		}
+	}
+	sortElements(k)
+	return nil
+}
+
+// hasAllRows reports whether a state has every element row, tombstones too.
+func hasAllRows(k *object.KeyState) bool { return k.AllElements && !k.LiveOnly }
 
 // evidence is how many element rows a replica sends of a key when it disagrees about its type, and a living one if there is any. With them
 // the asker sees what lives here, and of a small collection also what is dead.
@@ -131,10 +159,11 @@ func (s *shared) scan(in elementcache.Range, fn func(sub []byte, e *object.Eleme
 		}
 		return fn(sub, &e)
 	})
-	if err == nil {
-		err = bad
-	}
-	if err != nil {
+	return readError(err, bad)
+}
+
+func readError(scan, decode error) error {
+	if err := cmp.Or(scan, decode); err != nil {
 		return fmt.Errorf("read elements: %w", err)
 	}
 	return nil

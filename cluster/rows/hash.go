@@ -49,7 +49,7 @@ func (key Key) countExpired() error {
 	switch {
 	case key.recall():
 		return nil
-	case k.AllElements:
+	case hasAllRows(k):
 		k.Recount(func(func([]byte, *object.ElementRow) bool) {})
 		return nil
 	case k.Scope == object.ScopeElements && k.ExpireAt() == 0:

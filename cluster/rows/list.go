@@ -44,9 +44,10 @@ func (listIndex) load(key Key, r *object.Run) error {
 	}
 	row := key.rowKey(nil)
 	each := func(lo, hi []byte, fn func(sub []byte, e *object.ElementRow) bool) error {
-		return key.scan(elementcache.Range{Owner: row, From: lo, To: hi}, func(sub []byte, e *object.ElementRow) bool {
+		_, err := key.scanLive(elementcache.Range{Owner: row, From: lo, To: hi}, func(sub []byte, e *object.ElementRow) bool {
 			return !k.Shows(e) || fn(sub, e)
 		})
+		return err
 	}
 	walk := func(lo, hi []byte, fn func(sub []byte) bool) error {
 		return each(lo, hi, func(sub []byte, _ *object.ElementRow) bool { return fn(sub) })

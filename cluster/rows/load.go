@@ -68,7 +68,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 	for _, e := range rs.Elements {
 		k := &keys[e.Key]
 		widenScope(k, e)
-		if (e.Whole() || e.Long) && !k.AllElements {
+		if e.Whole() && !hasAllRows(k) || e.Long && !k.AllElements {
 			if err := st.Key(k, slot, rs.Keys[e.Key]).loadLong(s, e); err != nil {
 				return err
 			}
@@ -78,10 +78,9 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 		key := st.Key(&keys[e.Key], slot, rs.Keys[e.Key])
 		var err error
 		switch {
-		case key.state.AllElements:
-		case e.Run == nil && len(e.Sub) > 0:
+		case e.Run == nil && len(e.Sub) > 0 && !hasAllRows(key.state):
 			err = key.loadElement(s, e.Sub)
-		case e.Run == nil:
+		case e.Run == nil, key.state.AllElements:
 		case indexOf(e.Run) != nil:
 			err = indexOf(e.Run).load(key, e.Run)
 		default:
@@ -112,17 +111,21 @@ const LongElements = 512
 // it only finds out whether they are.
 func (key Key) loadLong(s *Scratch, e object.ElementRef) error {
 	k := key.state
-	if e.Long && s.MayLong && k.Row.HasElements && k.Elements == nil {
+	separate := e.Long && k.Row.HasElements && k.Elements == nil && k.Row.Packed == nil
+	if separate {
 		if err := key.Count(); err != nil {
 			return err
 		}
-		if !k.Mixed() && k.Alive() > LongElements {
+		if s.MayLong && !k.Mixed() && k.Alive() > LongElements {
 			k.Long, s.Long = true, true
 			return nil
 		}
 	}
-	if e.Count {
+	switch {
+	case e.Count:
 		return nil
+	case separate:
+		return key.loadLive()
 	}
 	return key.LoadAll()
 }

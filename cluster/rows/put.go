@@ -110,8 +110,10 @@ func (key Key) putElement(sub []byte, e *object.ElementRow, buf []byte) []byte {
 	end := len(buf)
 	if e.IsZero() {
 		key.put(buf[start:end:end], nil)
+		key.noteRemoved(sub)
 		return buf
 	}
+	key.noteStored(sub, e)
 	key.widenEdges(sub)
 	buf = e.AppendRow(buf)
 	key.put(buf[start:end:end], buf[end:len(buf):len(buf)])

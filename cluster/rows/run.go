@@ -45,7 +45,10 @@ func (key Key) loadRun(r *object.Run) error {
 		}
 		return false
 	}
-	err := key.eachOfRun(&read, take)
+	jumped, err := key.eachOfRun(&read, !r.Compared || allBare(r), take)
+	if jumped || allBare(r) {
+		covered.Low = covered.To // replicas compare only what lives: see FixRuns
+	}
 	if err == nil && k.Row.HasElements && k.Row.Packed == nil {
 		key.rememberEdges(&covered, near, far, r.Last)
 	}
@@ -61,19 +64,29 @@ func (key Key) loadRun(r *object.Run) error {
 }
 
 // eachOfRun calls fn with the stored elements between the bounds of a run, from its end on where Last is set, until it returns false. sub and
-// what the row points to stay valid as long as the key row.
-func (key Key) eachOfRun(r *object.Run, fn func(sub []byte, e *object.ElementRow) bool) error {
+// what the row points to stay valid as long as the key row. With mayJump it may leave out deleted elements, and reports whether it has.
+func (key Key) eachOfRun(r *object.Run, mayJump bool, fn func(sub []byte, e *object.ElementRow) bool) (jumped bool, err error) {
 	k := key.state
 	if !k.Row.HasElements {
-		return nil
+		return false, nil
 	}
 	if k.Row.Packed != nil {
 		eachPacked(k.Row.Packed, r, fn)
-		return nil
+		return false, nil
 	}
-	owner := key.rowKey(nil)
 	edge := r.Last && r.High != nil || !r.Last && r.Low != nil
-	return key.scan(elementcache.Range{Owner: owner, From: r.From, To: r.To, Back: r.Last, Keep: true, Fill: true, Edge: edge, Dense: key.host.Standalone()}, fn)
+	in := elementcache.Range{Owner: key.rowKey(nil), From: r.From, To: r.To, Back: r.Last, Keep: true, Fill: true, Edge: edge, Dense: key.host.Standalone()}
+	if mayJump && ofOneKind(r) {
+		return key.scanLive(in, fn)
+	}
+	return false, key.scan(in, fn)
+}
+
+// allBare reports whether replicas compare only the live elements of a run.
+func allBare(r *object.Run) bool { return r.Low != nil && bytes.Compare(r.Low, r.To) >= 0 }
+
+func ofOneKind(r *object.Run) bool {
+	return len(r.From) > 0 && len(r.To) > 0 && (r.To[0] == r.From[0] || len(r.To) == 1 && r.To[0] == r.From[0]+1)
 }
 
 func eachPacked(p object.Pack, r *object.Run, fn func(sub []byte, e *object.ElementRow) bool) {

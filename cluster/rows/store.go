@@ -59,6 +59,8 @@ type Options struct {
 	TellRecent int
 	// RankBlock is the least number of elements in a block of an index.
 	RankBlock int
+	// MinGap is about how many deleted elements must follow each other for scans to jump over them.
+	MinGap int
 }
 
 // Store gives access to the rows of one partition. It is not safe for concurrent use.
@@ -76,6 +78,7 @@ type caches struct {
 	edges    map[string]*edges
 	ranks    []*ranks  // the most recently used is last
 	recents  []*recent // likewise
+	gaps     []*gaps
 	lastScan *expiryScan
 }
 

@@ -58,11 +58,13 @@ func (x zsetIndex) update(key Key) {
 		if was != nil && moves && !unpacked {
 			gone = object.IndexSub(was, e.Sub)
 			key.put(append(slices.Clip(row), gone...), nil)
+			key.noteRemoved(gone)
 		}
 		if stays {
 			now = object.IndexSub(score, e.Sub)
 			r := object.IndexRow(&e.Row)
 			key.put(append(slices.Clip(row), now...), r.AppendRow(nil))
+			key.noteStored(now, &r)
 		}
 		if known == nil {
 			continue
@@ -121,7 +123,9 @@ func (zsetIndex) indexStored(key Key) (some bool, err error) {
 		score, stays := k.IndexedScore(e)
 		if i, known := k.FindElement(sub); stays && (!known || !k.Elements[i].Dirty()) {
 			r := object.IndexRow(e)
-			key.put(key.rowKey(object.IndexSub(score, sub)), r.AppendRow(nil))
+			at := object.IndexSub(score, sub)
+			key.put(key.rowKey(at), r.AppendRow(nil))
+			key.noteStored(at, &r)
 		}
 		return true
 	})

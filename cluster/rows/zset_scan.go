@@ -68,13 +68,11 @@ func newIndexScan(key Key) *indexScan {
 // each calls fn with the living members from lo on, before hi, until it returns false; backward where back is set. fill says that it is likely
 // read again.
 func (s *indexScan) each(lo, hi []byte, back, fill bool, fn func(sub []byte, e *object.ElementRow) bool) error {
-	if bytes.Compare(lo, hi) >= 0 {
-		return nil
-	}
 	in := elementcache.Range{Owner: s.row, From: lo, To: hi, Back: back, Fill: fill}
-	return s.key.scan(in, func(sub []byte, e *object.ElementRow) bool {
+	_, err := s.key.scanLive(in, func(sub []byte, e *object.ElementRow) bool {
 		return !s.clear.Before(e.Stamp) || fn(sub, e)
 	})
+	return err
 }
 
 func (s *indexScan) walk(lo, hi []byte, fn func(sub []byte) bool) error {

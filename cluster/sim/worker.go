@@ -43,7 +43,7 @@ func (p *plan) drawWorkers(r rng) {
 		p.keys = append(p.keys, keyPlan{class: class, name: []byte(class.String()), slot: p.keys[r.IntN(p.common)].slot})
 	}
 	p.workers = r.between(2, 8)
-	p.limits.RankBlock = 1
+	p.limits.RankBlock, p.limits.MinGap = 1, 1+p.workers%3
 }
 
 func (w *world) startWorkers() {

@@ -27,6 +27,8 @@ type Run struct {
 	// Before Low, and from High on, nothing lives as far as the node knows that coordinates the operation: a queue has its tombstones there.
 	// Of these parts only what lives is read and compared. nil is the bound of the run itself.
 	Low, High []byte
+	// Compared says that replicas compare exactly this range. So deleted elements may be left out only where it is Bare.
+	Compared bool
 }
 
 // Bare reports whether a sub lies where nothing is known to live.

@@ -88,6 +88,8 @@ type KeyState struct {
 	// Arena is where summaries and elements get their memory; it may be nil.
 	Arena       *Arena
 	AllElements bool
+	// LiveOnly qualifies AllElements: the view may lack deleted elements.
+	LiveOnly bool
 	// Long says that the elements are too many to be in the view: whoever runs the operation reads them from its store as it is now.
 	Long bool
 	// Runs are the ranges of which the view has every element that is stored.
