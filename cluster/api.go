@@ -3,6 +3,9 @@ package cluster
 import (
 	"errors"
 
+	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -32,6 +35,16 @@ type Store interface {
 	// (ms since the Unix epoch). next is the after of the next call (nil: at the end); with an error it is behind what could not
 	// be read. The caller checks each row again.
 	ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error)
+}
+
+// Keeper is the node's part in the agreement on the next ring (package keeper). Its methods must not block.
+type Keeper interface {
+	// Receive takes a message of another node's keeper.
+	Receive(from object.NodeID, m *wire.Ring)
+	// Newer reports that a node works by a later epoch.
+	Newer(from object.NodeID, e ring.Epoch)
+	// Progress reports how far partitions are copied and cleared. A report that is not taken must be repeated.
+	Progress(p epoch.Progress) (taken bool)
 }
 
 // Errors of a node.

@@ -64,7 +64,7 @@ type Options struct {
 
 	// Keeper takes the node from ring to ring; nil: the ring never changes. TransferRate bounds how fast the node receives and
 	// hands over partitions that move, in bytes a second; 0 for no bound.
-	Keeper       *Keeper
+	Keeper       Keeper
 	TransferRate int64
 
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
@@ -137,8 +137,8 @@ type Node struct {
 	mover         mover
 	mender        mender
 	scrubber      scrubber
-	rate          int64   // of the mover
-	keeper        *Keeper // nil: the ring never changes
+	rate          int64  // of the mover
+	keeper        Keeper // nil: the ring never changes
 	usage         func() Usage
 	server        func([]byte) ([]byte, error)
 	pubsub        *pubsub.Exchange

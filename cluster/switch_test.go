@@ -3,12 +3,14 @@ package cluster
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/keeper"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -27,7 +29,8 @@ type hamlet struct {
 type home struct {
 	hamlet *hamlet
 	id     object.NodeID
-	keeper *Keeper
+	keeper *keeper.Keeper
+	epoch  atomic.Uint64 // of the latest document
 	node   *Node
 	ready  chan *ring.Document // the document that a node without a ring adopts first
 	gone   chan struct{}
@@ -67,10 +70,11 @@ func member(id object.NodeID) ring.Member {
 // settler makes a node. With a document it serves at once; without one it waits for admission.
 func (v *hamlet) settler(id object.NodeID, d *ring.Document) *home {
 	h := &home{hamlet: v, id: id, ready: make(chan *ring.Document, 16), gone: make(chan struct{}, 16)}
-	k, err := NewKeeper(KeeperOptions{
+	k, err := keeper.New(keeper.Options{
 		Self: id, Inc: 1, Document: d, Auto: true, Seed: uint64(id), Limits: epoch.Limits{StableFor: epoch.Second},
 		Send: h.Send, Save: func(epoch.Save) error { return nil },
 		Adopt: func(d *ring.Document) bool {
+			h.epoch.Store(uint64(d.Epoch))
 			v.mu.Lock()
 			n := h.node
 			v.mu.Unlock()
@@ -100,6 +104,7 @@ func (v *hamlet) settler(id object.NodeID, d *ring.Document) *home {
 	v.homes[id] = h
 	v.mu.Unlock()
 	if d != nil {
+		h.epoch.Store(uint64(d.Epoch))
 		h.serve(d)
 	}
 	k.Start()
@@ -134,7 +139,7 @@ func (v *hamlet) look(waiting []ring.Member, leaving ...ring.NodeID) {
 		h.keeper.View(epoch.View{Waiting: waiting, Leaving: leaving})
 		for _, other := range v.homes {
 			if other != h {
-				h.keeper.Newer(other.id, ring.Epoch(other.keeper.newest.Load()))
+				h.keeper.Newer(other.id, ring.Epoch(other.epoch.Load()))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/keeper"
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -19,14 +20,14 @@ import (
 // keep makes the keeper, which takes the node from ring to ring.
 func (m *Membership) keep() (err error) {
 	_, inc, _ := m.store.Identity()
-	o := cluster.KeeperOptions{
+	o := keeper.Options{
 		Self: m.self, Inc: inc, Auto: m.o.Auto, Seed: rand.Uint64(),
 		Send: m.Send, Save: m.saveRing, Adopt: m.adopt, Event: m.event, Logger: m.log,
 	}
 	if m.doc != nil {
 		o.Document, o.Register = m.doc.Document, m.doc.Register
 	}
-	m.keeper, err = cluster.NewKeeper(o)
+	m.keeper, err = keeper.New(o)
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/keeper"
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -51,7 +52,7 @@ type Membership struct {
 	log    *slog.Logger
 	o      Options
 
-	keeper *cluster.Keeper
+	keeper *keeper.Keeper
 	guard  *Guard
 	entry  cluster.Applicant
 	early  early
@@ -124,7 +125,7 @@ func (m *Membership) Gossip() *gossip.Gossip { return m.gossip }
 func (m *Membership) View() *RingView { return m.view.Load() }
 
 // Keeper returns the node's part in changing the ring.
-func (m *Membership) Keeper() *cluster.Keeper { return m.keeper }
+func (m *Membership) Keeper() *keeper.Keeper { return m.keeper }
 
 // Guard returns the node's part in recognising old copies of data directories.
 func (m *Membership) Guard() *Guard { return m.guard }

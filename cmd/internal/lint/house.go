@@ -33,6 +33,7 @@ func Rondo() Rules {
 			"engine/enginetest": {"engine/object", "engine/memstore", "engine/testseed"},
 
 			"cluster/catalog":  {"cluster/codec", "cluster/ring"},
+			"cluster/keeper":   {"cluster/epoch", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/evict":    {},
 			"cluster/codec":    {},
 			"cluster/hlc":      {"engine/object"},
@@ -54,11 +55,11 @@ func Rondo() Rules {
 			"cluster/elementcache": {"engine/object"},
 			"cluster/receipt":      {"cluster/wire", "engine/object"},
 			"cluster/member": {
-				"cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
+				"cluster/keeper", "cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
 			},
 			"cluster/sim": {"cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 

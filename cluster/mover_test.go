@@ -8,18 +8,28 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
+type fakeKeeper struct {
+	Keeper
+	full  bool
+	taken int
+}
+
+func (k *fakeKeeper) Progress(epoch.Progress) bool {
+	k.taken += one(!k.full)
+	return !k.full
+}
+
 // A report that the keeper had no room for is repeated. Otherwise no node would ever learn that a copy is done.
 func TestProgressIsToldAgain(t *testing.T) {
-	k := &Keeper{inbox: make(chan func(epoch.Time), 1)}
-	k.drop(func(epoch.Time) {})
+	k := &fakeKeeper{full: true}
 	n := &Node{keeper: k}
 	n.catalog = newCatalogLink(n, &Options{})
 	h := &haul{node: n, epoch: 3, owner: true}
-	if !h.tell(time.Unix(1, 0)) || h.told.Epoch != 0 || k.lost.Load() != 1 {
-		t.Fatalf("lost, and not to be told again: %+v, %d lost", h.told, k.lost.Load())
+	if !h.tell(time.Unix(1, 0)) || h.told.Epoch != 0 {
+		t.Fatalf("lost, and not to be told again: %+v", h.told)
 	}
-	<-k.inbox
-	if h.tell(time.Unix(2, 0)) || h.told.Epoch != 3 || len(k.inbox) != 1 {
+	k.full = false
+	if h.tell(time.Unix(2, 0)) || h.told.Epoch != 3 || k.taken != 1 {
 		t.Fatalf("not told: %+v", h.told)
 	}
 }
@@ -30,7 +40,7 @@ func TestProgressWaitsForCatalog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{id: 1, keeper: &Keeper{inbox: make(chan func(epoch.Time), 2)}}
+	n := &Node{id: 1, keeper: &fakeKeeper{}}
 	n.ring.Store(r)
 	n.catalog = newCatalogLink(n, &Options{})
 	h := &haul{node: n, epoch: r.Epoch(), stage: ring.Copying}

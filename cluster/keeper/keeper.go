@@ -1,4 +1,4 @@
-package cluster
+package keeper
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// KeeperOptions describe the node, its stored ring document, and how the keeper acts on decisions. All but Document, Register,
+// Options describe the node, its stored ring document, and how the keeper acts on decisions. All but Document, Register,
 // Seed and the limits must be set.
-type KeeperOptions struct {
+type Options struct {
 	Self     object.NodeID
 	Inc      object.Incarnation
 	Document *ring.Document // nil: the node waits for admission
@@ -42,12 +42,11 @@ type KeeperOptions struct {
 
 // Keeper takes a node from ring to ring: it drives the epoch.Machine. One goroutine of its own calls the funcs of its options.
 type Keeper struct {
-	o       KeeperOptions
+	o       Options
 	machine *epoch.Machine
 	started time.Time
 	inbox   chan func(now epoch.Time)
 	newest  atomic.Uint64 // the newest epoch that was reported
-	lost    atomic.Uint64 // inputs dropped because the inbox was full
 	bad     atomic.Uint64 // invalid messages
 
 	waiting map[uint64]chan epoch.Outcome // by command; used by the goroutine only
@@ -60,11 +59,11 @@ type Keeper struct {
 // maxInbox bounds the inputs that wait for a keeper. More are lost, as on a network.
 const maxInbox = 512
 
-// ErrKeeperStopped is returned by a keeper that was closed, or that has failed.
-var ErrKeeperStopped = errors.New("cluster: the node takes no part in changes of the ring any more")
+// ErrStopped is returned by a keeper that was closed, or that has failed.
+var ErrStopped = errors.New("cluster: the node takes no part in changes of the ring any more")
 
-// NewKeeper makes a keeper, which does nothing before Start.
-func NewKeeper(o KeeperOptions) (*Keeper, error) {
+// New makes a keeper, which does nothing before Start.
+func New(o Options) (*Keeper, error) {
 	k := &Keeper{o: o, started: time.Now(), inbox: make(chan func(epoch.Time), maxInbox), waiting: map[uint64]chan epoch.Outcome{}}
 	if k.o.Logger == nil {
 		k.o.Logger = slog.New(slog.DiscardHandler)
@@ -155,13 +154,12 @@ func (k *Keeper) carryOut() bool {
 	}
 }
 
-// drop queues an input, or loses it and returns false.
-func (k *Keeper) drop(step func(now epoch.Time)) (taken bool) {
+// offer queues an input, or loses it and returns false.
+func (k *Keeper) offer(step func(now epoch.Time)) (taken bool) {
 	select {
 	case k.inbox <- step:
 		return true
 	default:
-		k.lost.Add(1)
 		return false
 	}
 }
@@ -172,7 +170,7 @@ func (k *Keeper) put(ctx context.Context, step func(now epoch.Time)) error {
 	case k.inbox <- step:
 		return nil
 	case <-k.ctx.Done():
-		return ErrKeeperStopped
+		return ErrStopped
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -180,7 +178,7 @@ func (k *Keeper) put(ctx context.Context, step func(now epoch.Time)) error {
 
 // Receive takes a message of another node's keeper. It does not wait.
 func (k *Keeper) Receive(from object.NodeID, m *wire.Ring) {
-	k.drop(func(now epoch.Time) {
+	k.offer(func(now epoch.Time) {
 		if err := k.machine.Receive(now, ring.NodeID(from), m.Body); err != nil {
 			if k.bad.Add(1) == 1 || !errors.Is(err, epoch.ErrForeign) {
 				k.o.Logger.Warn("a message about the ring is refused", "node", fmt.Sprintf("%016x", uint64(from)), "error", err)
@@ -200,7 +198,7 @@ func (k *Keeper) Newer(from object.NodeID, e ring.Epoch) {
 			break
 		}
 	}
-	k.drop(func(now epoch.Time) {
+	k.offer(func(now epoch.Time) {
 		k.machine.Newer(now, ring.NodeID(from), e)
 		if d := k.machine.Document(); d == nil || d.Epoch < e {
 			k.newest.Store(0) // the input was lost: accept the next report
@@ -212,12 +210,12 @@ func (k *Keeper) Newer(from object.NodeID, e ring.Epoch) {
 }
 
 // View reports what gossip shows. It does not wait.
-func (k *Keeper) View(v epoch.View) { k.drop(func(now epoch.Time) { k.machine.View(now, v) }) }
+func (k *Keeper) View(v epoch.View) { k.offer(func(now epoch.Time) { k.machine.View(now, v) }) }
 
 // Progress reports the node's progress in copying and clearing. It does not wait. If it returns false, the report was lost and
 // must be repeated.
 func (k *Keeper) Progress(p epoch.Progress) (taken bool) {
-	return k.drop(func(now epoch.Time) { k.machine.Progress(now, p) })
+	return k.offer(func(now epoch.Time) { k.machine.Progress(now, p) })
 }
 
 // Adopted reports that all partitions work by the document of an epoch for which Adopt returned false.
@@ -250,7 +248,7 @@ func await[T any](ctx context.Context, k *Keeper, ch <-chan T) (T, error) {
 	case v := <-ch:
 		return v, nil
 	case <-k.ctx.Done():
-		return none, ErrKeeperStopped
+		return none, ErrStopped
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
