@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -11,6 +12,8 @@ import (
 
 // Store is where a node keeps its rows. Rows are bytes that package object encodes, under keys that it makes.
 type Store interface {
+	ScrubStore
+
 	// Get returns the row under key, nil when there is none. The caller must not change it. dst is empty; the row may be in its
 	// spare room, and is then valid until that is used again. Get and Apply of one key never overlap.
 	Get(dst, key []byte) (row []byte, err error)
@@ -25,8 +28,12 @@ type Store interface {
 	Scan(lo, hi []byte, fn func(key, row []byte) bool) error
 	// ScanBack is Scan in descending order.
 	ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
-	// Snapshot returns the store as it is now. It must be cheap: a partition is locked meanwhile.
-	Snapshot() object.Snapshot
+	// SnapshotSlot returns a snapshot that shows at least one slot. It must be cheap: a partition is locked meanwhile.
+	SnapshotSlot(slot object.Slot) object.Snapshot
+	// Prefetch brings rows into the processor's caches. It must not read the disk.
+	Prefetch(keys [][]byte)
+	// Background returns a function that a long scan calls between its steps, so that clients come first.
+	Background() (yield func())
 	// Sync returns once all that was applied before is on the disk, whatever the policy says.
 	Sync() error
 	// DropRange deletes all rows of [lo, hi), then stores the writes, all in one batch: writes within the range stay.
@@ -36,6 +43,28 @@ type Store interface {
 	// be read. The caller checks each row again.
 	ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error)
 }
+
+// Links connect a node to the other nodes. No method may block.
+type Links interface {
+	// Send returns false if it did not send, which to the node is the same as a message that is lost later. A message is delivered
+	// at most once.
+	Send(to object.NodeID, m wire.Message) bool
+	// Linked reports whether the link to a node works.
+	Linked(to object.NodeID) bool
+	// Crowded reports whether the queue to a node is so full that no operation which needs the node should begin. It is called for
+	// every operation, with 0 to ask whether there is any such node.
+	Crowded(to object.NodeID) bool
+	// TakesLong reports whether a message of this size would be queued, and probably be written within this time.
+	TakesLong(to object.NodeID, size int, within time.Duration) bool
+}
+
+// nobody is the Links of a standalone node.
+type nobody struct{}
+
+func (nobody) Send(object.NodeID, wire.Message) bool            { return false }
+func (nobody) Linked(object.NodeID) bool                        { return false }
+func (nobody) Crowded(object.NodeID) bool                       { return false }
+func (nobody) TakesLong(object.NodeID, int, time.Duration) bool { return true }
 
 // Keeper is the node's part in the agreement on the next ring (package keeper). Its methods must not block.
 type Keeper interface {

@@ -97,9 +97,12 @@ func (c *Call) setDefaults(now, timeout dynamo.Time) {
 		c.WriteLevel.Level = quorum.Quorum
 	}
 	if c.Deadline == 0 {
-		c.Deadline = now + timeout
+		c.Deadline = now + c.budget(timeout)
 	}
 }
+
+// budget returns how long one try of a call may take: the timeout, and the time to carry its bytes to other nodes.
+func (c *Call) budget(timeout dynamo.Time) dynamo.Time { return timeout + dynamo.CarryTime(c.Bytes) }
 
 // Present returns the present time, for Call.Present.
 func (n *Node) Present() object.HLC { return n.clock.Physical() }
@@ -110,12 +113,10 @@ func (n *Node) Start(c *Call) {
 	alone, now := n.alone.Load(), n.now()
 	n.wake(now)
 	c.open = c.Deadline == 0
-	timeout := n.timeout
 	if !alone {
 		c.Bytes = sizeOf(c.Op)
-		timeout += dynamo.CarryTime(c.Bytes)
 	}
-	c.setDefaults(now, timeout)
+	c.setDefaults(now, n.timeout)
 	if !alone && (n.crowded(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.tooLong(c, now)) {
 		c.Err = ErrOverloaded
 		return

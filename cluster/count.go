@@ -119,7 +119,7 @@ const countAgain = time.Second
 
 // countAll counts the keys of every partition, and then completes the sizes that older store formats lack.
 func (n *Node) countAll(ctx context.Context) {
-	yield := n.background()
+	yield := n.store.Background()
 	var partial []*partition
 	for i := range n.partitions {
 		p, lacks := &n.partitions[i], false

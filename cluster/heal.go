@@ -79,7 +79,7 @@ func (n *Node) heal(span object.Span) (done bool, err error) {
 		}
 		keep = append(keep, p.databaseRowsLocked(span)...)
 	}
-	store := n.scrubber.store
+	store := n.store
 	err = store.Lose(span, keep)
 	if err != nil && !slices.ContainsFunc(store.Lost(), func(s object.Span) bool { return s.Has(span.Lo) }) {
 		return false, err
@@ -115,11 +115,11 @@ func (p *partition) canRegainLocked() bool { return p.core != nil && !p.alone &&
 // shown or written, but other owners have all of it: so it is quarantined as a whole until it can be fetched. It reports whether that is so.
 func (p *partition) darken(why error) bool {
 	n := p.node
-	if n.scrubber.store == nil || !errors.Is(why, object.ErrCorrupt) || len(n.ring.Load().Owners(ring.Partition(p.number))) < 2 {
+	if !errors.Is(why, object.ErrCorrupt) || len(n.ring.Load().Owners(ring.Partition(p.number))) < 2 {
 		return false
 	}
 	span := n.partitionSpan(p.number)
-	if err := n.scrubber.store.Quarantine(span); err != nil {
+	if err := n.store.Quarantine(span); err != nil {
 		n.log.Error("a partition cannot be quarantined", "partition", p.number, "error", err)
 		return false
 	}
@@ -139,7 +139,7 @@ func (n *Node) healHints(span object.Span) (done bool, err error) {
 	if n.alone.Load() {
 		return false, nil
 	}
-	store := n.scrubber.store
+	store := n.store
 	if err := store.Lose(span, nil); err != nil {
 		return false, err
 	}
@@ -157,10 +157,7 @@ func (n *Node) healHints(span object.Span) (done bool, err error) {
 
 // slotLost reports whether rows of a slot are being fetched: it may have keys that are not counted yet.
 func (n *Node) slotLost(slot object.Slot) bool {
-	if n.scrubber.store == nil {
-		return false
-	}
-	lost := n.scrubber.store.Lost()
+	lost := n.store.Lost()
 	if len(lost) == 0 { // as nearly always
 		return false
 	}
@@ -195,10 +192,7 @@ func (p *partition) loseLocked(span object.Span) {
 
 // loseAgain tells the cores, before the node runs, what the store has lost in an earlier life.
 func (n *Node) loseAgain() {
-	if n.scrubber.store == nil {
-		return
-	}
-	for _, span := range n.scrubber.store.Lost() {
+	for _, span := range n.store.Lost() {
 		first, last := n.partitionsIn(span)
 		for i := first; i <= last; i++ {
 			if p := &n.partitions[i]; p.core != nil && !p.dark {
@@ -225,7 +219,7 @@ func (p *partition) lostLocked(key []byte) bool {
 // regainLocked lets the store read again what the core has found to be complete.
 func (p *partition) regainLocked() {
 	for _, span := range p.core.Regained() {
-		if _, err := p.node.scrubber.store.Regain(span); err != nil {
+		if _, err := p.node.store.Regain(span); err != nil {
 			p.node.log.Error("rows that were replaced are not read yet", "error", err)
 			p.core.Lose(p.node.Time(), []object.Span{span})
 			p.core.Ready() // it asks for nothing yet

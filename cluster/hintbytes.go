@@ -66,7 +66,7 @@ func (n *Node) HintBytes() map[object.NodeID]int64 {
 
 // countHints counts the hints that were stored at the start.
 func (n *Node) countHints(ctx context.Context) {
-	yield := n.background()
+	yield := n.store.Background()
 	for i := range n.partitions {
 		for more := true; more; yield() {
 			if ctx.Err() != nil {

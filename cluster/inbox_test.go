@@ -196,3 +196,7 @@ func TestOthersPassALongStep(t *testing.T) {
 	eventually(t, "the commit waiter", inBackground(func() { p.settled(0, nil) }))
 	eventually(t, "the standstill", inBackground(func() { n.wake(n.Time() + 1000*dynamo.Millisecond) }))
 }
+
+func (outbox) Linked(object.NodeID) bool                        { return true }
+func (outbox) Crowded(object.NodeID) bool                       { return false }
+func (outbox) TakesLong(object.NodeID, int, time.Duration) bool { return true }

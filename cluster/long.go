@@ -14,20 +14,7 @@ import (
 
 func (c *Call) openSnapshot() {
 	c.closeSnapshot()
-	c.snapshot = c.part.node.snapshotOf(c.Slot)
-}
-
-// snapshotOf returns a snapshot that shows at least one slot as it is now.
-func (n *Node) snapshotOf(slot object.Slot) object.Snapshot {
-	if s, ok := n.store.(slotSnapshots); ok {
-		return s.SnapshotSlot(slot)
-	}
-	return n.store.Snapshot()
-}
-
-// slotSnapshots is a store whose snapshot costs less if it need show one slot only.
-type slotSnapshots interface {
-	SnapshotSlot(object.Slot) object.Snapshot
+	c.snapshot = c.part.node.store.SnapshotSlot(c.Slot)
 }
 
 func (c *Call) closeSnapshot() {

@@ -58,7 +58,7 @@ func (p *partition) measure(ctx context.Context, key []byte, yield func()) ([]st
 		p.mu.Unlock()
 		return nil, err
 	}
-	snapshot, now := p.node.snapshotOf(rk.Slot), p.node.clock.Read()
+	snapshot, now := p.node.store.SnapshotSlot(rk.Slot), p.node.clock.Read()
 	p.mu.Unlock()
 
 	summaries, seen := k.Row.Summaries, 0

@@ -79,7 +79,7 @@ type Options struct {
 	CacheGrace time.Duration
 
 	// ScrubInterval is how often the store's files are compared with their checksums; 0 for only when damage is met. ScrubRate bounds how many
-	// bytes a second are read for that; 0 for no bound. It takes a ScrubStore.
+	// bytes a second are read for that; 0 for no bound.
 	ScrubInterval time.Duration
 	ScrubRate     int64
 
@@ -219,10 +219,8 @@ func NewNode(o Options) (*Node, error) {
 	n.run(func() { n.ticks(ctx) })
 	n.run(func() { n.move(ctx) })
 	n.run(func() { n.mend(ctx) })
-	if n.scrubber.store != nil {
-		n.run(func() { n.scrub(ctx) })
-		n.run(func() { n.healer(ctx) })
-	}
+	n.run(func() { n.scrub(ctx) })
+	n.run(func() { n.healer(ctx) })
 	n.run(func() { n.exchange(ctx) })
 	n.run(func() { n.keepBound(ctx) })
 	if !counted {
@@ -338,14 +336,6 @@ func (n *Node) openPartitions(o Options) error {
 	}
 	n.loseAgain()
 	return nil
-}
-
-// background returns what a long pass over the store calls between its steps, if the store paces such work.
-func (n *Node) background() (yield func()) {
-	if store, ok := n.store.(interface{ Background() func() }); ok {
-		return store.Background()
-	}
-	return func() {}
 }
 
 // holdsNone reports whether the store holds no row in a space; false if that cannot be determined.

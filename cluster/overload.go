@@ -11,18 +11,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Crowder is implemented by Links that know when a queue is so full that no operation which needs its node should begin. Crowded
-// is called for every operation, with 0 to ask whether there is any such node. It must not block.
-type Crowder interface {
-	Crowded(to object.NodeID) bool
-}
-
-// LongCrowder is implemented by Links that can tell whether a long message will arrive in time. TakesLong reports whether a
-// message of this size would be queued, and probably be written within this time.
-type LongCrowder interface {
-	TakesLong(to object.NodeID, size int, within time.Duration) bool
-}
-
 // Sized is an operation that knows how many bytes its client sent.
 type Sized interface{ Bytes() int }
 
@@ -36,9 +24,6 @@ func sizeOf(op dynamo.Op) int {
 	}
 	return 0
 }
-
-// longer returns the additional time that an operation gets for the bytes that it carries.
-func longer(op dynamo.Op) dynamo.Time { return dynamo.CarryTime(sizeOf(op)) }
 
 // overload counts operations and requests that were refused or dropped before anything was done.
 type overload struct {
@@ -60,17 +45,15 @@ func (n *Node) Overload() Overload {
 // crowded reports whether an operation must be refused because the queues to nodes that it needs are full. Otherwise its messages
 // would be lost, and its client would get TIMEOUT.
 func (n *Node) crowded(slot object.Slot, write bool, read, writeLevel Level) bool {
-	links, ok := n.links.(Crowder)
-	if !ok || !links.Crowded(0) {
+	if !n.links.Crowded(0) {
 		return false
 	}
-	return n.shut(slot, write, read, writeLevel, links.Crowded)
+	return n.shut(slot, write, read, writeLevel, n.links.Crowded)
 }
 
 // tooLong reports whether an operation must be refused because its bytes will not reach the nodes that it needs by its deadline.
 func (n *Node) tooLong(c *Call, now dynamo.Time) bool {
-	links, ok := n.links.(LongCrowder)
-	if !ok || !c.Write {
+	if !c.Write {
 		return false
 	}
 	size := sizeOf(c.Op)
@@ -78,7 +61,7 @@ func (n *Node) tooLong(c *Call, now dynamo.Time) bool {
 		return false
 	}
 	within := time.Duration(c.Deadline - now)
-	return n.shut(c.Slot, true, c.ReadLevel, c.WriteLevel, func(to object.NodeID) bool { return !links.TakesLong(to, size, within) })
+	return n.shut(c.Slot, true, c.ReadLevel, c.WriteLevel, func(to object.NodeID) bool { return !n.links.TakesLong(to, size, within) })
 }
 
 // shut reports, and counts, whether too many of the nodes that an operation needs cannot take its messages.

@@ -13,22 +13,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Links send messages to other nodes. Send never waits. It returns false if it did not send, which to the node is the same as a
-// message that is lost later. A message is delivered at most once.
-type Links interface {
-	Send(to object.NodeID, m wire.Message) bool
-}
-
-// Linker is implemented by Links that know whether the link to a node works. Linked must not block.
-type Linker interface {
-	Linked(to object.NodeID) bool
-}
-
-// nobody is the Links of a node that is alone on its ring.
-type nobody struct{}
-
-func (nobody) Send(object.NodeID, wire.Message) bool { return false }
-
 const (
 	// tickEvery is how often the node checks which partitions need a tick.
 	tickEvery = 4 * time.Millisecond
@@ -140,13 +124,8 @@ func (p *partition) sendLocked(e dynamo.Envelope) {
 	if m, ok := e.Message.(*wire.Forward); ok && !sent {
 		p.core.Unsent(m)
 	}
-	if _, claims := dynamo.ClaimOf(e.Message); !claims {
-		return
-	}
-	if l, ok := p.node.links.(Linker); ok {
-		sent = l.Linked(e.To) // if the link works it is only connecting again, and the core will repeat the question
-	}
-	if !sent {
+	// A link that works may be connecting again. The core then repeats the question.
+	if _, claims := dynamo.ClaimOf(e.Message); claims && !p.node.links.Linked(e.To) {
 		p.core.Unasked(e.To)
 	}
 }

@@ -62,6 +62,12 @@ func (g gate) Send(to object.NodeID, m wire.Message) bool {
 	return true
 }
 
+func (g gate) Linked(to object.NodeID) bool {
+	return !g.town.down[g.from].Load() && !g.town.down[to-1].Load()
+}
+func (gate) Crowded(object.NodeID) bool                       { return false }
+func (gate) TakesLong(object.NodeID, int, time.Duration) bool { return true }
+
 func newTown(t *testing.T, nodes, replicas int) *town {
 	c := &town{t: t, down: make([]atomic.Bool, nodes)}
 	members := make([]ring.Node, nodes)

@@ -28,20 +28,15 @@ func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) {
 	}
 }
 
-// prefetcher is a store that can bring rows into the processor's caches.
-type prefetcher interface {
-	Prefetch(keys [][]byte)
-}
-
 // Prefetch brings the partitions and the rows of upcoming keys into the processor's caches, and empties u. Their operations would each
 // wait for memory five times, one after the other.
 func (n *Node) Prefetch(u *Upcoming) {
-	if store, ok := n.store.(prefetcher); ok && u.n > 1 {
+	if u.n > 1 {
 		for i, slot := range u.slots[:u.n] {
 			prefetch.At(n.partitionOf(slot), prefetch.Line)
 			u.rows[i] = object.AppendRowKey(u.rows[i][:0], n.secret, slot, u.refs[i], nil)
 		}
-		store.Prefetch(u.rows[:u.n])
+		n.store.Prefetch(u.rows[:u.n])
 		alone := n.alone.Load()
 		for _, slot := range u.slots[:u.n] {
 			n.partitionOf(slot).prefetchCore(alone)

@@ -14,7 +14,7 @@ func (n *Node) PubSub() *pubsub.Exchange { return n.pubsub }
 
 func (n *Node) newPubSub() *pubsub.Exchange {
 	return pubsub.New(pubsub.Options{
-		Links: noticeLinks{n}, Header: func() wire.Header { return n.header(0) }, Members: n.others, Wait: time.Duration(n.timeout),
+		Links: n.links, Header: func() wire.Header { return n.header(0) }, Members: n.others, Wait: time.Duration(n.timeout),
 	})
 }
 
@@ -31,16 +31,6 @@ func (n *Node) others() []object.NodeID {
 		}
 	}
 	return ids
-}
-
-// noticeLinks are the node's links, as package pubsub needs them.
-type noticeLinks struct{ n *Node }
-
-func (l noticeLinks) Send(to object.NodeID, m wire.Message) bool { return l.n.links.Send(to, m) }
-
-func (l noticeLinks) Crowded(to object.NodeID) bool {
-	c, ok := l.n.links.(Crowder)
-	return ok && c.Crowded(to)
 }
 
 // exchange keeps what the nodes know of each other's subscribers up to date.

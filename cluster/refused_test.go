@@ -12,7 +12,7 @@ import (
 )
 
 // void is Links that lose all messages, and report that no other node can be asked for the permission to write.
-type void struct{}
+type void struct{ nobody }
 
 func (void) Send(_ object.NodeID, m wire.Message) bool { return m.Kind() != wire.KindAsk }
 

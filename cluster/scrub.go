@@ -10,10 +10,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// ScrubStore is a Store that can compare its files with their checksums, and let go of damaged rows so that they are written anew. Lose, Regain and
+// ScrubStore is the part of a Store that compares its files with their checksums, and drops damaged rows so that they are written anew. Lose, Regain and
 // Left are called with the partitions of their rows locked.
 type ScrubStore interface {
-	Store
 	// Scrub reads all files, or only those in which a damaged row was met, and tells found the spans of keys that have such rows. rate bounds the
 	// bytes a second; 0 for no bound. tell is called now and then with how many bytes of all were looked at.
 	Scrub(ctx context.Context, rate int64, suspects bool, tell func(done, all int64), found func(object.Span)) error
@@ -47,7 +46,7 @@ type damage struct {
 
 // scrubber looks for damaged rows, and has them replaced.
 type scrubber struct {
-	store    ScrubStore // nil: the store cannot do it
+	store    ScrubStore
 	left     object.Rows
 	interval time.Duration // 0: never by itself
 	rate     int64
@@ -65,9 +64,7 @@ type scrubber struct {
 
 func (s *scrubber) init(o *Options) {
 	s.interval, s.rate, s.wake, s.heal = o.ScrubInterval, o.ScrubRate, make(chan struct{}, 1), make(chan struct{}, 1)
-	if store, ok := o.Store.(ScrubStore); ok {
-		s.store, s.left = store, store.Left()
-	}
+	s.store, s.left = o.Store, o.Store.Left()
 }
 
 // scrub is the goroutine that compares all files, when it is asked for and once each interval.

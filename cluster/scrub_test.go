@@ -145,9 +145,7 @@ func TestDamageIsReplaced(t *testing.T) {
 	}
 	c.must(at, "SETEX new v", quorum.Quorum, "OK") // this node lacks it, and does not count it, until all is replaced
 	look("damaged", keys-1)
-	if !n.ScrubNow() {
-		t.Fatal("the store takes no scrub")
-	}
+	n.ScrubNow()
 	for end := time.Now().Add(30 * time.Second); n.Scrub().Healed == 0 || len(b.Lost()) > 0; <-time.After(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%+v, lost: %x", n.Scrub(), b.Lost())

@@ -23,17 +23,13 @@ type Scrub struct {
 	Passes uint64 `json:"passes_total"`
 }
 
-// ScrubNow asks for a scrub of this node's store; false when its store knows none.
-func (n *Node) ScrubNow() bool {
+// ScrubNow asks for a scrub of this node's store.
+func (n *Node) ScrubNow() {
 	s := &n.scrubber
-	if s.store == nil {
-		return false
-	}
 	s.mu.Lock()
 	s.asked = true
 	s.mu.Unlock()
 	poke(s.wake)
-	return true
 }
 
 // Scrub returns how far this node's scrub is, and what it has found.
@@ -50,9 +46,6 @@ func (n *Node) Scrub() Scrub {
 
 // partitionsLost returns how many partitions have rows that are being fetched.
 func (n *Node) partitionsLost() (count uint64) {
-	if n.scrubber.store == nil {
-		return 0
-	}
 	for _, span := range n.scrubber.store.Lost() {
 		first, last := n.partitionsIn(span)
 		count += uint64(last - first + 1)

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // heldStore keeps rows in a map. Its commits are durable at once or, while held is set, when Release is called, in order.
 type heldStore struct {
+	memstore.Diskless
+
 	mu     sync.Mutex
 	rows   map[string][]byte
 	keys   []string // the keys of rows, sorted
@@ -118,7 +121,9 @@ func (s *heldStore) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
 	return err
 }
 
-func (s *heldStore) Snapshot() object.Snapshot {
+func (s *heldStore) Left() object.Rows { return s }
+
+func (s *heldStore) SnapshotSlot(object.Slot) object.Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return &heldSnapshot{&heldStore{rows: maps.Clone(s.rows), keys: slices.Clone(s.keys)}}

@@ -27,6 +27,7 @@ type hamlet struct {
 }
 
 type home struct {
+	nobody
 	hamlet *hamlet
 	id     object.NodeID
 	keeper *keeper.Keeper
@@ -61,6 +62,12 @@ func (h *home) Send(to object.NodeID, m wire.Message) bool {
 		}
 	})
 	return true
+}
+
+func (h *home) Linked(to object.NodeID) bool {
+	h.hamlet.mu.Lock()
+	defer h.hamlet.mu.Unlock()
+	return h.hamlet.homes[to] != nil
 }
 
 func member(id object.NodeID) ring.Member {

@@ -25,7 +25,7 @@ type countedStore struct {
 	bad         atomic.Bool // reading a snapshot fails after some rows
 }
 
-func (s *countedStore) Snapshot() object.Snapshot {
+func (s *countedStore) SnapshotSlot(object.Slot) object.Snapshot {
 	s.open.Add(1)
 	s.taken.Add(1)
 	return &countedSnapshot{s.Locked.Snapshot(), s, false}

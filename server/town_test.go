@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
@@ -95,7 +96,12 @@ func (s street) Send(to object.NodeID, m peerwire.Message) bool {
 	return true
 }
 
-// Crowded implements cluster.Crowder.
+func (s street) Linked(to object.NodeID) bool {
+	return s.town.mute[to-1].Load() || !s.town.down[s.from-1].Load() && !s.town.down[to-1].Load()
+}
+
+func (street) TakesLong(object.NodeID, int, time.Duration) bool { return true }
+
 func (s street) Crowded(to object.NodeID) bool { return to == 0 || s.town.full[to-1].Load() }
 
 // deliver hands messages to a node until the mailbox is closed.

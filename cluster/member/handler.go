@@ -14,16 +14,16 @@ func (m *Membership) Send(to object.NodeID, msg wire.Message) bool {
 	return links != nil && !m.guard.rolledBack.Load() && links.Send(to, msg)
 }
 
-// Crowded implements cluster.Crowder.
+// Crowded implements cluster.Links.
 func (m *Membership) Crowded(to object.NodeID) bool {
 	links := m.links.Load()
 	return links != nil && links.Crowded(to)
 }
 
-// Linked implements cluster.Linker.
+// Linked implements cluster.Links.
 func (m *Membership) Linked(id object.NodeID) bool { return m.isLinked(id) }
 
-// TakesLong implements cluster.LongCrowder.
+// TakesLong implements cluster.Links.
 func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration) bool {
 	links := m.links.Load()
 	return links == nil || links.TakesLong(to, size, within)

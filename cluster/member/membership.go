@@ -78,11 +78,8 @@ type Membership struct {
 }
 
 var (
-	_ peer.Handler        = (*Membership)(nil)
-	_ cluster.Links       = (*Membership)(nil)
-	_ cluster.Linker      = (*Membership)(nil)
-	_ cluster.Crowder     = (*Membership)(nil)
-	_ cluster.LongCrowder = (*Membership)(nil)
+	_ peer.Handler  = (*Membership)(nil)
+	_ cluster.Links = (*Membership)(nil)
 )
 
 // New makes the Membership of a node that has started gossip. If there is a ring, it tells clients.

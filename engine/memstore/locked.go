@@ -8,6 +8,8 @@ import (
 
 // Locked is a Store behind a mutex, for callers with goroutines.
 type Locked struct {
+	Diskless
+
 	mu sync.Mutex
 	s  *Store
 }
@@ -103,3 +105,9 @@ func (l *Locked) Close() error {
 	defer l.mu.Unlock()
 	return l.s.Close()
 }
+
+// SnapshotSlot returns a snapshot of all slots.
+func (l *Locked) SnapshotSlot(object.Slot) object.Snapshot { return l.Snapshot() }
+
+// Left returns all rows, since none is ever lost.
+func (l *Locked) Left() object.Rows { return l }
