@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -12,16 +14,19 @@ import (
 // Applicant is a node that was admitted to a ring but does not run a Node yet. It asks a member for the secret, which the ring
 // document does not hold.
 type Applicant struct {
-	Inc   object.Incarnation
-	Links Links
-	asks  asks
+	asks *ask.Exchange
+}
+
+// NewApplicant returns the Applicant of a node's incarnation.
+func NewApplicant(inc object.Incarnation, links Links) *Applicant {
+	return &Applicant{ask.New(context.Background(), ask.Options{Send: links.Send, Header: func() wire.Header { return wire.Header{Asker: inc} }})}
 }
 
 // Receive handles messages of members. All but answers are dropped, since this node serves nothing yet.
 func (a *Applicant) Receive(ms []wire.Message) {
 	for _, m := range ms {
 		if m, ok := m.(*wire.Answer); ok {
-			a.asks.answered(m)
+			a.asks.Answered(m)
 		}
 	}
 }
@@ -32,17 +37,17 @@ var errStranger = errors.New("cluster: the node is no member of the ring")
 // Secret asks a member for the cluster's hash secret. Members tell it only to members, over a link; with TLS the certificate
 // proves which node that is.
 func (a *Applicant) Secret(from object.NodeID) (object.Secret, error) {
-	body, err := a.asks.ask(a.Links, from, wire.Header{Asker: a.Inc}, askSecret, nil, askTimeout)
+	body, err := a.asks.Ask(from, ask.Secret, nil, ask.Timeout)
 	if err != nil {
 		return object.Secret{}, err
 	}
 	if len(body) != 16 {
-		return object.Secret{}, errAsk
+		return object.Secret{}, ask.ErrMalformed
 	}
 	return object.Secret{K0: binary.BigEndian.Uint64(body), K1: binary.BigEndian.Uint64(body[8:])}, nil
 }
 
-func (n *Node) answerSecret(from object.NodeID) ([]byte, error) {
+func (n *Node) answerSecret(from object.NodeID, _ []byte) ([]byte, error) {
 	for _, m := range n.ring.Load().Members() {
 		if m.ID == ring.NodeID(from) {
 			return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, n.secret.K0), n.secret.K1), nil

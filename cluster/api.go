@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -79,7 +80,7 @@ type Keeper interface {
 // Errors of a node.
 var (
 	// ErrClosed: the node is shutting down; nothing was stored.
-	ErrClosed = errors.New("cluster: node is closed")
+	ErrClosed = ask.ErrClosed
 	// ErrCounting: the exact number of keys is not known yet after an unclean stop.
 	ErrCounting = errors.New("cluster: keys are being counted")
 	// ErrNotDurable: a commit failed, so the writes that the operation saw may be lost.

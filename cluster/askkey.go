@@ -2,8 +2,8 @@ package cluster
 
 import (
 	"encoding/binary"
-	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -16,13 +16,13 @@ func appendKeyAsk(dst []byte, key object.KeyRef, slot object.Slot) []byte {
 	return append(dst, key.Name...)
 }
 
-func (n *Node) answerKey(body []byte) ([]byte, error) {
+func (n *Node) answerKey(_ object.NodeID, body []byte) ([]byte, error) {
 	if len(body) < askKeyFixed || body[0] >= object.DBCount {
-		return nil, errAsk
+		return nil, ask.ErrMalformed
 	}
 	slot := object.Slot(binary.BigEndian.Uint16(body[1:]))
 	if slot >= object.SlotCount {
-		return nil, errAsk
+		return nil, ask.ErrMalformed
 	}
 	var r KeyReport
 	if err := n.inspect(&r, object.KeyRef{DB: body[0], Name: body[askKeyFixed:]}, slot); err != nil {
@@ -31,16 +31,7 @@ func (n *Node) answerKey(body []byte) ([]byte, error) {
 	return r.append(nil), nil
 }
 
-// askForKey asks a node for its report.
-func (n *Node) askForKey(r *KeyReport, body []byte) error {
-	answer, err := n.askWithin(r.Node, askKey, body, time.Duration(n.timeout))
-	if err != nil {
-		return err
-	}
-	return r.parse(answer)
-}
-
-// append writes a report as the answer to askKey, which defines the bytes.
+// append writes a report as the answer to ask.Key, which defines the bytes.
 func (r *KeyReport) append(dst []byte) []byte {
 	dst = appendStamp(dst, r.Key.Database)
 	dst = append(dst, byte(one(r.Found)))
@@ -61,18 +52,18 @@ func (r *KeyReport) append(dst []byte) []byte {
 	return dst
 }
 
-// parse reads an answer to askKey.
+// parse reads an answer to ask.Key.
 func (r *KeyReport) parse(body []byte) error {
-	in := answerReader{codec.NewReader(body, errAsk)}
+	in := answerReader{codec.NewReader(body, ask.ErrMalformed)}
 	r.Key.Database = in.stamp()
 	if r.Found = in.Uint8() == 1; r.Found {
 		r.Bytes, r.Text = in.number(), in.number()
 		row := in.Take(in.number())
 		if in.Err() != nil {
-			return errAsk
+			return ask.ErrMalformed
 		}
 		if err := r.Key.Row.DecodeRow(row); err != nil {
-			return errAsk
+			return ask.ErrMalformed
 		}
 	}
 	r.Elements, r.Element = in.number(), in.stamp()

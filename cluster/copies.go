@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -72,7 +73,7 @@ func (n *Node) Copies() (c Copies) {
 	}
 	add(n.copiesHere())
 	c.Silent = len(n.others())
-	n.askOthers(askCopies, nil, copiesTimeout, func(answer []byte, err error) {
+	n.asks.AskAll(ask.Copies, nil, copiesTimeout, func(answer []byte, err error) {
 		if err == nil && add(answer) {
 			c.Silent--
 		}
@@ -106,7 +107,7 @@ func (n *Node) RepairAll(partitions []int) (count int) {
 		body = binary.BigEndian.AppendUint16(body, uint16(i))
 	}
 	count = n.Repair(partitions)
-	n.askOthers(askRepair, body, askTimeout, func(answer []byte, err error) {
+	n.asks.AskAll(ask.Repair, body, ask.Timeout, func(answer []byte, err error) {
 		if err == nil && len(answer) == 4 {
 			count += int(binary.BigEndian.Uint32(answer))
 		}
@@ -114,10 +115,10 @@ func (n *Node) RepairAll(partitions []int) (count int) {
 	return count
 }
 
-// answerRepair does what another node asks for with askRepair.
-func (n *Node) answerRepair(body []byte) ([]byte, error) {
+// answerRepair does what another node asks for with ask.Repair.
+func (n *Node) answerRepair(_ object.NodeID, body []byte) ([]byte, error) {
 	if len(body)%2 != 0 {
-		return nil, errAsk
+		return nil, ask.ErrMalformed
 	}
 	var partitions []int
 	for pair := range slices.Chunk(body, 2) {

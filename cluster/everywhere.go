@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -204,7 +205,7 @@ func (r RingNode) Flush(scope Scope, db int, level Level) error {
 		}
 		c := &Call{Request: dynamo.Request{
 			Op: &flushOp{dbs}, Slot: slot, Write: true, WriteLevel: level, ReadLevel: Level{Level: quorum.Quorum},
-			Deadline: r.Time() + dynamo.Time(askTimeout),
+			Deadline: r.Time() + dynamo.Time(ask.Timeout),
 		}}
 		r.Start(c)
 		if calls = append(calls, c); len(calls) == flushWindow {

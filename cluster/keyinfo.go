@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -66,7 +68,12 @@ func (n *Node) KeyInfo(key object.KeyRef, slot object.Slot) []KeyReport {
 		case !n.hears(r.Node):
 			r.Err = ErrDead
 		default:
-			answers.Go(func() { r.Err = n.askForKey(r, body) })
+			answers.Go(func() {
+				var answer []byte
+				if answer, r.Err = n.asks.Ask(r.Node, ask.Key, body, time.Duration(n.timeout)); r.Err == nil {
+					r.Err = r.parse(answer)
+				}
+			})
 		}
 	}
 	answers.Wait()

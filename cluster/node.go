@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/elementcache"
@@ -86,13 +87,13 @@ type Options struct {
 	// Usage returns the node's use of its machine, for nodes that ask; nil: there is no answer. It is called by any goroutine.
 	Usage func() Usage
 
-	// Server answers what the server of another node asks by AskServers; nil: nothing is answered. It is called by any goroutine.
-	Server func(message []byte) ([]byte, error)
+	// Handlers answer the questions of other nodes that this package does not answer itself. See Node.AskAll.
+	Handlers ask.Handlers
 
 	// Catalog is kept in sync with the catalogs of the other members; nil: one in memory. SyncOld does that for a member whose version
 	// has no catalog, by asking its server; nil: such a member counts as down.
 	Catalog *catalog.Catalog
-	SyncOld func(ask func(message []byte) ([]byte, error)) error
+	SyncOld func(func(ask.Question, []byte) ([]byte, error)) error
 
 	// Now is the wall clock with its monotonic reading; nil for time.Now.
 	Now func() time.Time
@@ -118,11 +119,9 @@ type Node struct {
 	doubts   doubts
 	timeout  dynamo.Time // of an operation
 	drifts   drifts
-	asks     asks
+	asks     *ask.Exchange
 	receipts receipts
 	overload overload
-	// answering bounds how many questions of peers are answered concurrently.
-	answering chan struct{}
 
 	started       time.Time     // by the monotonic clock: the origin of Time
 	alone         atomic.Bool   // the ring has one member. During a switch single partitions may differ
@@ -140,7 +139,6 @@ type Node struct {
 	rate          int64  // of the mover
 	keeper        Keeper // nil: the ring never changes
 	usage         func() Usage
-	server        func([]byte) ([]byte, error)
 	pubsub        *pubsub.Exchange
 	catalog       *catalogLink
 	expiryWatch   atomic.Pointer[expiryWatch]
@@ -173,14 +171,13 @@ func NewNode(o Options) (*Node, error) {
 	}
 	n := &Node{
 		store: o.Store, log: o.Logger, id: o.ID, inc: o.Inc, secret: o.Secret,
-		clock:     newClock(o),
-		answering: make(chan struct{}, 16),
-		crowd:     make(chan struct{}, 1),
-		keeper:    o.Keeper,
-		usage:     o.Usage,
-		rate:      o.TransferRate,
-		mender:    newMender(o.RepairInterval),
-		links:     o.Links, alive: o.Alive, parse: o.Parse,
+		clock:  newClock(o),
+		crowd:  make(chan struct{}, 1),
+		keeper: o.Keeper,
+		usage:  o.Usage,
+		rate:   o.TransferRate,
+		mender: newMender(o.RepairInterval),
+		links:  o.Links, alive: o.Alive, parse: o.Parse,
 		started:    time.Now(),
 		slotShift:  shift,
 		partitions: make([]partition, object.SlotCount>>shift),
@@ -201,15 +198,16 @@ func NewNode(o Options) (*Node, error) {
 	if n.alive == nil {
 		n.alive = func(object.NodeID) bool { return false }
 	}
+	ctx, stop := context.WithCancel(context.Background())
+	n.stop = stop
+	n.openQuestions(ctx, &o)
 	if err := n.openPartitions(o); err != nil {
+		stop()
 		return nil, err
 	}
 	n.pubsub = n.newPubSub()
 	counted := n.restoreCounts(o.Counts)
-	ctx, stop := context.WithCancel(context.Background())
-	n.stop, n.asks.closed = stop, ctx.Done()
 	n.catalog = newCatalogLink(n, &o)
-	n.server = n.catalog.answer
 	n.run(func() { n.catalog.replicator.Run(ctx) })
 	n.run(func() { n.keepCeiling(ctx) })
 	for i := range n.commitWaiters {
@@ -255,6 +253,7 @@ func (n *Node) run(f func()) {
 // Close stops the node's goroutines. No call may be under way.
 func (n *Node) Close() {
 	n.stop()
+	n.asks.Wait()
 	n.done.Wait()
 }
 

@@ -46,7 +46,7 @@ func (n *Node) route(from object.NodeID, m wire.Message, at instant) *partition 
 		return nil
 	}
 	if ask, ok := m.(*wire.Ask); ok && number < len(n.partitions) && n.partitions[number].unreadable != nil {
-		n.answer(from, ask) // it is answered as an unknown question, which counts as permission: this node runs no writes there
+		n.asks.Receive(from, ask) // it is answered as an unknown question, which counts as permission: this node runs no writes there
 		return nil
 	}
 	if number >= len(n.partitions) || n.partitions[number].unreadable != nil {
@@ -95,9 +95,9 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 func (n *Node) receiveOfNode(from object.NodeID, m wire.Message) bool {
 	switch m := m.(type) {
 	case *wire.Ask:
-		n.answer(from, m)
+		n.asks.Receive(from, m)
 	case *wire.Answer:
-		n.asks.answered(m)
+		n.asks.Answered(m)
 	case *wire.Notice:
 		switch m.What {
 		case dynamo.NoticeDelay:

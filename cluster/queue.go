@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -62,22 +63,26 @@ func parseWait(body []byte) (since object.HLC, queues []string, ok bool) {
 	return since, queues, true
 }
 
-// takeWait gives a waiter of another node a place in the queues, or refreshes its place. The answer comes when it is the waiter's turn. The place
+// answer registers the handlers of the waiters of other nodes.
+func (q *queues) answer(asks *ask.Exchange) {
+	asks.HandleInline(ask.Wait, func(from object.NodeID, h wire.Header, body []byte) {
+		q.takeWait(from, h, body, func(s wire.Status) bool { return asks.Reply(from, h, s, nil) })
+	})
+	asks.HandleInline(ask.WaitEnd, q.endWait)
+}
+
+// takeWait gives a waiter of another node a place in the queues, or refreshes its place. The reply is sent when it is the waiter's turn. The place
 // lasts for the budget of the question.
-func (n *Node) takeWait(from object.NodeID, m *wire.Ask) {
-	reply := &wire.Answer{Header: n.header(m.ID)}
-	reply.Asker = m.Asker
-	p := &turn.Place{ID: turn.ID{Node: from, Asker: m.Asker, N: m.ID}}
+func (q *queues) takeWait(from object.NodeID, h wire.Header, body []byte, reply func(wire.Status) bool) {
+	p := &turn.Place{ID: turn.ID{Node: from, Asker: h.Asker, N: h.ID}}
 	var ok bool
-	if p.Since, p.Queues, ok = parseWait(m.Body); !ok || len(p.Queues) == 0 {
-		reply.Status = wire.StatusError
-		n.links.Send(from, reply)
+	if p.Since, p.Queues, ok = parseWait(body); !ok || len(p.Queues) == 0 {
+		reply(wire.StatusError)
 		return
 	}
-	lasts := min(time.Duration(m.Budget)*time.Millisecond, waitBudget)
-	if !n.queues.keep(p, lasts, func() bool { return n.links.Send(from, reply) }) {
-		reply.Status = wire.StatusOverloaded
-		n.links.Send(from, reply)
+	lasts := min(time.Duration(h.Budget)*time.Millisecond, waitBudget)
+	if !q.keep(p, lasts, func() bool { return reply(wire.StatusOK) }) {
+		reply(wire.StatusOverloaded)
 	}
 }
 
@@ -111,8 +116,8 @@ func (q *queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok 
 }
 
 // endWait takes another node out of the queues, and wakes the next in those that it names.
-func (n *Node) endWait(from object.NodeID, m *wire.Ask) {
-	if _, next, ok := parseWait(m.Body); ok {
-		n.queues.change(func(t *turn.Queues) { t.LeaveAway(turn.ID{Node: from, Asker: m.Asker, N: m.ID}, next) })
+func (q *queues) endWait(from object.NodeID, h wire.Header, body []byte) {
+	if _, next, ok := parseWait(body); ok {
+		q.change(func(t *turn.Queues) { t.LeaveAway(turn.ID{Node: from, Asker: h.Asker, N: h.ID}, next) })
 	}
 }

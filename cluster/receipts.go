@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -60,7 +61,7 @@ func (r *receipts) ask(id object.NodeID, name receipt.Name, after object.HLC) (R
 		found, verdict := r.log.Find(name, after)
 		return found, verdict, nil
 	}
-	body, err := r.node.askWithin(id, askReceipt, binary.BigEndian.AppendUint64(name[:], uint64(after)), time.Duration(r.node.timeout/4))
+	body, err := r.node.asks.Ask(id, ask.Receipt, binary.BigEndian.AppendUint64(name[:], uint64(after)), time.Duration(r.node.timeout/4))
 	if err != nil {
 		return Receipt{}, receipt.Unknown, err
 	}
@@ -69,20 +70,18 @@ func (r *receipts) ask(id object.NodeID, name receipt.Name, after object.HLC) (R
 			return found, receipt.Verdict(body[0]), nil
 		}
 	}
-	return Receipt{}, receipt.Unknown, errAsk
+	return Receipt{}, receipt.Unknown, ask.ErrMalformed
 }
 
-// answer answers askReceipt. It takes the asker's clock first: once that has passed the limit of a write, the write cannot start here.
-func (r *receipts) answer(from object.NodeID, m *wire.Ask) {
+// answer answers ask.Receipt. It takes the asker's clock first: once that has passed the limit of a write, the write cannot start here.
+func (r *receipts) answer(from object.NodeID, h wire.Header, body []byte) {
 	n := r.node
-	reply := &wire.Answer{Status: wire.StatusError}
 	var name receipt.Name
-	if len(m.Body) == len(name)+8 && n.clock.Observe(m.HLC) == nil {
-		copy(name[:], m.Body)
-		found, verdict := r.log.Find(name, object.HLC(binary.BigEndian.Uint64(m.Body[len(name):])))
-		reply.Status, reply.Body = wire.StatusOK, found.Append([]byte{byte(verdict)})
+	if len(body) != len(name)+8 || n.clock.Observe(h.HLC) != nil {
+		n.asks.Reply(from, h, wire.StatusError, nil)
+		return
 	}
-	reply.Header = n.header(m.ID)
-	reply.Asker = m.Asker
-	n.links.Send(from, reply)
+	copy(name[:], body)
+	found, verdict := r.log.Find(name, object.HLC(binary.BigEndian.Uint64(body[len(name):])))
+	n.asks.Reply(from, h, wire.StatusOK, found.Append([]byte{byte(verdict)}))
 }

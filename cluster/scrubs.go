@@ -3,6 +3,7 @@ package cluster
 import (
 	"encoding/binary"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -58,10 +59,10 @@ func (s *Scrub) fields() []*uint64 {
 	return []*uint64{&s.Done, &s.All, &s.Damaged, &s.Lost, &s.Found, &s.Healed, &s.Passes}
 }
 
-// answerScrub does what another node asks for with askScrub.
-func (n *Node) answerScrub(body []byte) ([]byte, error) {
+// answerScrub does what another node asks for with ask.Scrub.
+func (n *Node) answerScrub(_ object.NodeID, body []byte) ([]byte, error) {
 	if len(body) != 1 {
-		return nil, errAsk
+		return nil, ask.ErrMalformed
 	}
 	if body[0] == 1 {
 		n.ScrubNow()
@@ -78,7 +79,7 @@ func (n *Node) answerScrub(body []byte) ([]byte, error) {
 // parse reads the answer of this build or another one.
 func (s *Scrub) parse(body []byte) error {
 	if len(body)%8 != 0 || len(body) < 16 {
-		return errAsk
+		return ask.ErrMalformed
 	}
 	s.Node, s.Running, body = object.NodeID(binary.BigEndian.Uint64(body)), binary.BigEndian.Uint64(body[8:]) != 0, body[16:]
 	for _, f := range s.fields() {
@@ -99,7 +100,7 @@ func (n *Node) Scrubs(begin bool) (all []Scrub, silent int) {
 	}
 	all = append(all, n.Scrub())
 	silent = len(n.others())
-	n.askOthers(askScrub, body, copiesTimeout, func(answer []byte, err error) {
+	n.asks.AskAll(ask.Scrub, body, copiesTimeout, func(answer []byte, err error) {
 		var s Scrub
 		if err == nil && s.parse(answer) == nil {
 			all = append(all, s)

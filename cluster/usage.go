@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -36,7 +37,7 @@ func (u *Usage) fields() []*uint64 {
 	}
 }
 
-// append writes the answer to askUsage.
+// append writes the answer to ask.Usage.
 func (u *Usage) append(dst []byte) []byte {
 	for _, f := range u.fields() {
 		dst = binary.BigEndian.AppendUint64(dst, *f)
@@ -47,7 +48,7 @@ func (u *Usage) append(dst []byte) []byte {
 // parse reads the answer of this build or another one. It skips figures that it does not know, and sets missing ones to 0.
 func (u *Usage) parse(body []byte) error {
 	if len(body)%8 != 0 || len(body) == 0 {
-		return errAsk
+		return ask.ErrMalformed
 	}
 	for _, f := range u.fields() {
 		if len(body) == 0 {
@@ -60,7 +61,7 @@ func (u *Usage) parse(body []byte) error {
 
 var errNoUsage = errors.New("cluster: the node does not measure what it uses")
 
-func (n *Node) answerUsage() ([]byte, error) {
+func (n *Node) answerUsage(object.NodeID, []byte) ([]byte, error) {
 	if n.usage == nil {
 		return nil, errNoUsage
 	}
@@ -72,9 +73,9 @@ func (n *Node) answerUsage() ([]byte, error) {
 func (n *Node) Usage(of object.NodeID, timeout time.Duration) (u Usage, err error) {
 	var body []byte
 	if of == n.id {
-		body, err = n.answerUsage()
+		body, err = n.answerUsage(of, nil)
 	} else {
-		body, err = n.askWithin(of, askUsage, nil, timeout)
+		body, err = n.asks.Ask(of, ask.Usage, nil, timeout)
 	}
 	if err != nil {
 		return Usage{}, err

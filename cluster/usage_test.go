@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
 )
 
 func TestUsageSurvivesItsBytes(t *testing.T) {
@@ -26,7 +28,7 @@ func TestUsageSurvivesItsBytes(t *testing.T) {
 		t.Errorf("with figures less: %+v, %v", got, err)
 	}
 	for _, bad := range [][]byte{nil, body[:3], body[:9]} {
-		if err := got.parse(bad); !errors.Is(err, errAsk) {
+		if err := got.parse(bad); !errors.Is(err, ask.ErrMalformed) {
 			t.Errorf("%d bytes: %v", len(bad), err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -145,16 +146,14 @@ func (s *seat) join() {
 func (s *seat) askForPlace() {
 	n := s.node
 	s.unplaced.Store(false)
-	s.ask = n.asks.expectAgain(s.ask, func(m *wire.Answer) {
+	s.ask = n.asks.Expect(s.ask, func(m *wire.Answer) {
 		if m.Status == wire.StatusOK {
 			s.wake()
 		} else {
 			s.unplaced.Store(true)
 		}
 	})
-	m := &wire.Ask{Header: n.header(s.ask), What: askWait, Body: appendWait(nil, s.since, s.queue)}
-	m.Budget = uint32(waitBudget.Milliseconds())
-	if !n.links.Send(s.primary, m) {
+	if !n.asks.Send(s.primary, s.ask, ask.Wait, appendWait(nil, s.since, s.queue), waitBudget) {
 		s.unplaced.Store(true)
 	}
 }
@@ -166,23 +165,12 @@ func (s *seat) leave(wakeNext bool) {
 	case s.here != nil:
 		n.queues.change(func(t *turn.Queues) { t.Leave(s.here, wakeNext || s.due.Load()) })
 	case s.primary != 0:
-		n.asks.end(s.ask)
+		n.asks.Forget(s.ask)
 		var next []string
 		if wakeNext || s.due.Load() {
 			next = s.queue
 		}
-		n.links.Send(s.primary, &wire.Ask{Header: n.header(s.ask), What: askWaitEnd, Body: appendWait(nil, s.since, next)})
+		n.asks.Send(s.primary, s.ask, ask.WaitEnd, appendWait(nil, s.since, next), 0)
 	}
 	s.primary, s.here, s.ask = 0, nil, 0
-}
-
-// expectAgain is expect for a question that is repeated under its ID; 0: it has none yet.
-func (a *asks) expectAgain(id uint64, fn func(*wire.Answer)) uint64 {
-	if id == 0 {
-		return a.expect(fn)
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.open[id] = fn
-	return id
 }

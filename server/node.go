@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -76,8 +77,8 @@ type keyWatcher interface {
 // peers reaches the other nodes of the cluster.
 type peers interface {
 	PubSub() *pubsub.Exchange
-	// AskServers sends a message to the servers of all live members, and returns the answers that arrive in time.
-	AskServers(message []byte) [][]byte
+	// AskAll sends a question to all live members, and returns the answers that arrive in time.
+	AskAll(q ask.Question, body []byte) [][]byte
 	// Heard reports whether the other nodes still send their writes to this node.
 	Heard() bool
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/script"
@@ -48,7 +49,7 @@ func scriptLoad(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if bad != "" {
 		return bad.Value()
 	}
-	s.srv.tellScripts(toldScript, args[2])
+	s.srv.tellScripts(ask.ScriptLoad, args[2])
 	return resp.BulkString(loaded.Hash)
 }
 
@@ -74,13 +75,13 @@ func scriptFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return resp.Errf("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
 	s.srv.opt.Scripts.Flush()
-	s.srv.tellScripts(toldFlush, nil)
+	s.srv.tellScripts(ask.ScriptFlush, nil)
 	return resp.OK()
 }
 
 func scriptKill(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	killed := s.srv.opt.Scripts.Kill()
-	if s.srv.tellScripts(toldKill, nil) || killed {
+	if s.srv.tellScripts(ask.ScriptKill, nil) || killed {
 		return resp.OK()
 	}
 	return errNotBusy.Value()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -39,11 +40,12 @@ func TestLibrariesOnRing(t *testing.T) {
 // The other node gets only the messages that a version without a catalog knows.
 func TestSyncOldLibraries(t *testing.T) {
 	ours, theirs := script.NewEngine(script.Options{}), script.NewEngine(script.Options{})
+	send := func(q ask.Question, body []byte) ([]byte, error) { return ScriptHandlers(theirs)[q](1, body) }
 	for i, e := range []*script.Engine{ours, theirs, ours} {
 		if _, err := e.Libraries().Load(constantLibrary(fmt.Sprint("f", i), i), false); err != nil {
 			t.Fatal(err)
 		}
-		if err := SyncOldLibraries(ours.Libraries(), AnswerScripts(theirs)); err != nil {
+		if err := SyncOldLibraries(ours.Libraries(), send); err != nil {
 			t.Fatal(err)
 		}
 		if a, b := len(ours.Libraries().All()), len(theirs.Libraries().All()); a != i+1 || b != i+1 {

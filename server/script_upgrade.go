@@ -1,11 +1,14 @@
 package server
 
-import "github.com/rondokv/rondo/server/script"
+import (
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/server/script"
+)
 
-// SyncOldLibraries gets the function libraries in sync with a node of a version without a catalog. ask sends a message to that node's
+// SyncOldLibraries gets the function libraries in sync with a node of a version without a catalog. send sends a question to that node's
 // server. After nil, both nodes have the later set of libraries.
-func SyncOldLibraries(libraries *script.Libraries, ask func(message []byte) ([]byte, error)) error {
-	theirs, err := ask([]byte{askedLibrarySet})
+func SyncOldLibraries(libraries *script.Libraries, send func(ask.Question, []byte) ([]byte, error)) error {
+	theirs, err := send(ask.LibrariesGet, nil)
 	if err != nil {
 		return err
 	}
@@ -13,6 +16,6 @@ func SyncOldLibraries(libraries *script.Libraries, ask func(message []byte) ([]b
 	if script.SetStamp(ours) <= script.SetStamp(theirs) {
 		return libraries.ImportSet(theirs)
 	}
-	_, err = ask(append([]byte{toldLibrarySet}, ours...))
+	_, err = send(ask.LibrariesPut, ours)
 	return err
 }

@@ -54,7 +54,7 @@ type Membership struct {
 
 	keeper *keeper.Keeper
 	guard  *Guard
-	entry  cluster.Applicant
+	entry  *cluster.Applicant
 	early  early
 	links  atomic.Pointer[peer.Links]                     // nil before Connect: nothing is sent
 	core   atomic.Pointer[cluster.Node]                   // nil before the node serves: no operations are taken
@@ -89,7 +89,7 @@ func New(c *State, o Options) (*Membership, error) {
 		self: id, gossip: c.gossip, store: c.store, meta: c.meta, log: c.Logger, o: o, doc: c.doc,
 		news: make(chan struct{}, 1), poke: make(chan struct{}, 1),
 	}
-	m.entry.Inc, m.entry.Links = inc, m
+	m.entry = cluster.NewApplicant(inc, m)
 	m.guard = &Guard{
 		self: id, store: c.store, dir: c.Dir, acceptLoss: o.AcceptDataLoss, log: c.Logger, stop: o.End, wake: make(chan struct{}, 1),
 		isMember: func(id object.NodeID) bool { return m.view.Load().Member(id) != nil },

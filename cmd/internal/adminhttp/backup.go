@@ -9,15 +9,14 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/backup"
+	"github.com/rondokv/rondo/engine/object"
 )
-
-// backupMessage is the first byte of the messages between nodes about backups. Those of package server have lesser ones.
-const backupMessage = 64
 
 // backups makes one backup at a time of this node.
 type backups struct {
@@ -96,48 +95,43 @@ func (api *API) makeBackup(name string) {
 	b.update(func(l *adminapi.NodeBackup) { l.Stage = adminapi.BackupDone })
 }
 
-// HandleMessages returns a handler for messages of other nodes. It answers the messages about backups, and passes the rest to others.
-func (api *API) HandleMessages(others func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
-	return func(message []byte) ([]byte, error) {
-		if len(message) == 0 || message[0] != backupMessage {
-			return others(message)
-		}
-		var ask adminapi.BackupRequest
-		if err := json.Unmarshal(message[1:], &ask); err != nil {
-			return nil, fmt.Errorf("message about a backup: %w", err)
-		}
-		return json.Marshal(api.ownBackup(ask))
+// AnswerBackup answers ask.Backup.
+func (api *API) AnswerBackup(_ object.NodeID, body []byte) ([]byte, error) {
+	var req adminapi.BackupRequest
+	if err := json.Unmarshal(body, &req); err != nil {
+		return nil, fmt.Errorf("message about a backup: %w", err)
 	}
+	return json.Marshal(api.ownBackup(req))
 }
 
 // ownBackup carries out what was asked, and says how far this node is.
-func (api *API) ownBackup(ask adminapi.BackupRequest) adminapi.NodeBackup {
-	if ask.Begin {
-		if err := api.beginBackup(ask.Name); err != nil {
+func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
+	if req.Begin {
+		if err := api.beginBackup(req.Name); err != nil {
 			id, _, _ := api.node.Store.Identity()
-			return adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: ask.Name, Stage: adminapi.BackupFailed, Error: err.Error()}
+			return adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Stage: adminapi.BackupFailed, Error: err.Error()}
 		}
 	}
-	line, ok := api.backups.line(ask.Name)
+	line, ok := api.backups.line(req.Name)
 	if !ok {
-		line.Name, line.Stage, line.Error = ask.Name, adminapi.BackupFailed, "the node has been restarted since, or was not asked: make another backup"
+		line.Name, line.Stage, line.Error = req.Name, adminapi.BackupFailed, "the node has been restarted since, or was not asked: make another backup"
 	}
 	return line
 }
 
 // askBackup asks all members, this node included, and waits for their answers.
-func (api *API) askBackup(ask adminapi.BackupRequest) (adminapi.BackupStatus, error) {
-	p := adminapi.BackupStatus{Name: ask.Name, Nodes: []adminapi.NodeBackup{api.ownBackup(ask)}}
+func (api *API) askBackup(req adminapi.BackupRequest) (adminapi.BackupStatus, error) {
+	p := adminapi.BackupStatus{Name: req.Name, Nodes: []adminapi.NodeBackup{api.ownBackup(req)}}
 	_, m := api.progress()
 	if m == nil {
 		return p, nil
 	}
-	body, err := json.Marshal(ask)
+	body, err := json.Marshal(req)
 	if err != nil {
 		return p, err
 	}
 	told := map[string]bool{p.Nodes[0].Node: true}
-	for _, answer := range m.Core().AskServers(append([]byte{backupMessage}, body...)) {
+	for _, answer := range m.Core().AskAll(ask.Backup, body) {
 		var line adminapi.NodeBackup
 		if json.Unmarshal(answer, &line) == nil && line.Node != "" { // else it is of a version without backups
 			p.Nodes, told[line.Node] = append(p.Nodes, line), true
@@ -159,8 +153,8 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, forbiddenText, http.StatusForbidden)
 		return
 	}
-	var ask adminapi.BackupRequest
-	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&ask); err != nil {
+	var req adminapi.BackupRequest
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&req); err != nil {
 		http.Error(w, "bad order: "+err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -173,9 +167,9 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the ring is being changed, and a backup of it could not be restored: wait until rondo admin ring status --watch returns", http.StatusConflict)
 		return
 	}
-	ask.Begin = true
+	req.Begin = true
 	api.backups.noteStarter(remoteHost(r))
-	p, err := api.askBackup(ask)
+	p, err := api.askBackup(req)
 	writeBackup(w, p, err)
 }
 

@@ -34,6 +34,7 @@ func Rondo() Rules {
 
 			"cluster/catalog":  {"cluster/codec", "cluster/ring"},
 			"cluster/keeper":   {"cluster/epoch", "cluster/ring", "cluster/wire", "engine/object"},
+			"cluster/ask":      {"cluster/dynamo", "cluster/wire", "engine/object"},
 			"cluster/evict":    {},
 			"cluster/codec":    {},
 			"cluster/hlc":      {"engine/object"},
@@ -59,14 +60,14 @@ func Rondo() Rules {
 			},
 			"cluster/sim": {"cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
 			"server/command": {"resp", "engine/object"},
 			"server/script":  {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "engine/object"},
 			"server/stats":   {"resp"},
-			"server":         {"server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
+			"server":         {"cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
@@ -252,7 +253,8 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 			Events: &n.events,
 			Full:   func() bool { c := core.Load(); return c != nil && c.Full() },
 		})
-		o.Server = n.api.HandleMessages(server.AnswerScripts(n.scripts))
+		o.Handlers = server.ScriptHandlers(n.scripts)
+		o.Handlers[ask.Backup] = n.api.AnswerBackup
 		o.Catalog, o.SyncOld = n.catalog, n.syncOld
 		o.DC = n.state.Document().Holds(id).DC
 		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), cfg.TransferRate

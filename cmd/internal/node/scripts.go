@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
@@ -51,6 +52,6 @@ func (n *Node) newScripts(cfg conf.Config) *script.Engine {
 }
 
 // syncOld implements cluster.Options.SyncOld.
-func (n *Node) syncOld(ask func(message []byte) ([]byte, error)) error {
-	return server.SyncOldLibraries(n.scripts.Libraries(), ask)
+func (n *Node) syncOld(send func(ask.Question, []byte) ([]byte, error)) error {
+	return server.SyncOldLibraries(n.scripts.Libraries(), send)
 }

@@ -1,0 +1,10 @@
+// Package ask carries questions that one node asks another, and their answers. A question concerns the whole node: a scan, the
+// state of a scrub, a script. Operations on keys do not use it.
+//
+// A new question is one constant in question.go and one Handler. The package that owns the subject encodes the bodies.
+//
+// A question is delivered at most once and is not repeated. A node answers a question that it does not know with an error, or
+// with an empty answer if the question is nested.
+//
+// This package knows no sockets and no ring.
+package ask

@@ -1,0 +1,197 @@
+package ask
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	// Timeout is the usual wait for an answer.
+	Timeout = 5 * time.Second
+	// maxAnswering bounds how many handlers run at once. Further questions are refused.
+	maxAnswering = 16
+)
+
+var (
+	// ErrMalformed reports a question or an answer that cannot be decoded.
+	ErrMalformed = errors.New("cluster: a node's answer makes no sense")
+	// ErrClosed reports that the asking node is shutting down.
+	ErrClosed = errors.New("cluster: node is closed")
+)
+
+// Handler answers a question. It runs on a goroutine of its own and may block. The asking node gets an error as a
+// dynamo.RemoteError.
+type Handler func(from object.NodeID, body []byte) (answer []byte, err error)
+
+// Handlers are the handlers of several questions.
+type Handlers map[Question]Handler
+
+// Options connect an Exchange to its node.
+type Options struct {
+	// Send sends a message without blocking. It returns false if it could not.
+	Send func(to object.NodeID, m wire.Message) bool
+	// Header returns the header of a message that is sent now, without an ID.
+	Header func() wire.Header
+	// Peers returns the other members that are reachable. Only AskAll needs it.
+	Peers func() []object.NodeID
+}
+
+// Exchange asks other nodes and answers them. Register all handlers before the first Receive. The other methods may be called
+// concurrently.
+type Exchange struct {
+	o        Options
+	closed   <-chan struct{}
+	handlers map[Question]func(from object.NodeID, h wire.Header, body []byte)
+	slots    chan struct{} // one element for each running Handler
+	running  sync.WaitGroup
+
+	mu     sync.Mutex
+	lastID uint64
+	open   map[uint64]func(*wire.Answer)
+}
+
+// New returns an Exchange without handlers. When ctx ends, Ask returns ErrClosed.
+func New(ctx context.Context, o Options) *Exchange {
+	return &Exchange{
+		o: o, closed: ctx.Done(), slots: make(chan struct{}, maxAnswering),
+		handlers: map[Question]func(object.NodeID, wire.Header, []byte){}, open: map[uint64]func(*wire.Answer){},
+	}
+}
+
+// Wait returns when no Handler runs.
+func (e *Exchange) Wait() { e.running.Wait() }
+
+// Handle registers the handler of a question.
+func (e *Exchange) Handle(q Question, fn Handler) {
+	e.HandleInline(q, func(from object.NodeID, h wire.Header, body []byte) {
+		select {
+		case e.slots <- struct{}{}:
+		default:
+			e.Reply(from, h, wire.StatusOverloaded, nil)
+			return
+		}
+		e.running.Go(func() {
+			defer func() { <-e.slots }()
+			if answer, err := fn(from, body); err != nil {
+				e.Reply(from, h, wire.StatusError, []byte(err.Error()))
+			} else {
+				e.Reply(from, h, wire.StatusOK, answer)
+			}
+		})
+	})
+}
+
+// HandleInline registers a handler that runs on the link's goroutine, so it must not block. It calls Reply at once, later or never.
+// It panics if the question has a handler already.
+func (e *Exchange) HandleInline(q Question, fn func(from object.NodeID, h wire.Header, body []byte)) {
+	if e.handlers[q] != nil {
+		panic(fmt.Sprintf("ask: question %#x has two handlers", uint16(q)))
+	}
+	e.handlers[q] = fn
+}
+
+// Receive handles a question of another node. It does not block.
+func (e *Exchange) Receive(from object.NodeID, m *wire.Ask) {
+	switch q, body := decode(m); {
+	case e.handlers[q] != nil:
+		e.handlers[q](from, m.Header, body)
+	case q.isNested():
+		e.Reply(from, m.Header, wire.StatusOK, nil)
+	default:
+		e.Reply(from, m.Header, wire.StatusError, fmt.Appendf(nil, "cluster: unknown question %d", q))
+	}
+}
+
+// Reply answers the question that had the header asked. It reports whether the answer was sent.
+func (e *Exchange) Reply(to object.NodeID, asked wire.Header, status wire.Status, body []byte) bool {
+	m := &wire.Answer{Header: e.o.Header(), Status: status, Body: body}
+	m.ID, m.Asker = asked.ID, asked.Asker
+	return e.o.Send(to, m)
+}
+
+// Ask sends a question and waits for its answer. It returns dynamo.ErrOverloaded if the other node refuses to answer now.
+func (e *Exchange) Ask(to object.NodeID, q Question, body []byte, timeout time.Duration) ([]byte, error) {
+	answered := make(chan *wire.Answer, 1)
+	id := e.Expect(0, func(m *wire.Answer) { answered <- m })
+	defer e.Forget(id)
+	if !e.Send(to, id, q, body, max(timeout, time.Millisecond)) {
+		return nil, fmt.Errorf("cluster: node %016x cannot be reached", uint64(to))
+	}
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	select {
+	case m := <-answered:
+		switch {
+		case m.Asker != e.o.Header().Asker:
+			return nil, ErrMalformed
+		case m.Status == wire.StatusOverloaded:
+			return nil, dynamo.ErrOverloaded
+		case m.Status != wire.StatusOK:
+			return nil, &dynamo.RemoteError{Text: string(m.Body)}
+		}
+		return m.Body, nil
+	case <-e.closed:
+		return nil, ErrClosed
+	case <-timer.C:
+		return nil, fmt.Errorf("cluster: node %016x did not answer in time", uint64(to))
+	}
+}
+
+// AskAll asks all reachable members at once, and returns when each has answered or timed out. take gets the results one at a time.
+func (e *Exchange) AskAll(q Question, body []byte, timeout time.Duration, take func(answer []byte, err error)) {
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, id := range e.o.Peers() {
+		asked.Go(func() {
+			answer, err := e.Ask(id, q, body, timeout)
+			mu.Lock()
+			defer mu.Unlock()
+			take(answer, err)
+		})
+	}
+	asked.Wait()
+}
+
+// Expect makes fn get the next answer to the question with an ID, and returns that ID. With 0 it picks a new ID. fn must not block.
+func (e *Exchange) Expect(id uint64, fn func(*wire.Answer)) uint64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if id == 0 {
+		e.lastID++
+		id = e.lastID
+	}
+	e.open[id] = fn
+	return id
+}
+
+// Forget undoes Expect.
+func (e *Exchange) Forget(id uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.open, id)
+}
+
+// Send sends a question under an ID from Expect, without waiting. budget tells the other node how long the question is valid.
+func (e *Exchange) Send(to object.NodeID, id uint64, q Question, body []byte, budget time.Duration) bool {
+	m := q.encode(e.o.Header(), body)
+	m.ID, m.Budget = id, uint32(budget.Milliseconds())
+	return e.o.Send(to, m)
+}
+
+// Answered handles an answer of another node. An answer that nobody expects is dropped.
+func (e *Exchange) Answered(m *wire.Answer) {
+	e.mu.Lock()
+	fn := e.open[m.ID]
+	delete(e.open, m.ID)
+	e.mu.Unlock()
+	if fn != nil {
+		fn(m)
+	}
+}

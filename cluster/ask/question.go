@@ -1,0 +1,87 @@
+package ask
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
+)
+
+// Question is the kind of a question. The values are on the wire, so they are permanent.
+type Question uint16
+
+// nestedWhat is the wire.Ask.What of nested questions. The first byte of their body is the low byte of the Question.
+const (
+	nestedWhat = 9
+	nested     = nestedWhat << 8
+)
+
+// All questions, with the bytes of question and answer. Integers are big-endian.
+const (
+	// Scan: db u8 | cursor u64 | end u32 | count u32 -> next u64 | (type u8 | uvarint len | name)*
+	Scan Question = 1
+	// Counts: db u8 -> (slot u16 | keys u32)*, for the slots that have keys
+	Counts Question = 2
+	// Key: db u8 | slot u16 | name -> database's tombstone | found u8 | found: uvarint bytes | uvarint bytes of the value |
+	// uvarint len | row without values | uvarint elements | the latest's stamp | (for u64 | uvarint rows | uvarint bytes | stamp)*.
+	// A stamp is hlc u64 | node u64 | incarnation u64.
+	Key Question = 3
+	// Secret: -> K0 u64 | K1 u64, the cluster's hash secret. Only members get it.
+	Secret Question = 4
+	// Usage: -> u64*, the fields of cluster.Usage
+	Usage Question = 5
+	// Claim (6) is asked and answered by the cores of a partition.
+	Claim Question = dynamo.AskClaim
+	// Wait: since u64 | (uvarint len | queue)* -> nothing, once one of the keys is written
+	Wait Question = 7
+	// WaitEnd has the ID of the Wait that ends, and names the queues whose next waiter is to be woken. It gets no answer.
+	WaitEnd Question = 8
+	// Round (10) is asked and answered by the cores of a partition.
+	Round Question = dynamo.AskRound
+	// Copies: -> repairs left u32 | (flags u8)*, one for each partition
+	Copies Question = 11
+	// Repair: (partition u16)* -> u32, how many of these partitions the node repairs
+	Repair Question = 12
+	// Reachable: -> u8, 1 if the asked node takes the asking node for alive
+	Reachable Question = 13
+	// Scrub: begin u8 -> node u64 | running u64 | u64*, the fields of maintain.Scrub
+	Scrub Question = 14
+	// Receipt: receipt.Name | after hlc u64 -> verdict u8 | receipt
+	Receipt Question = 15
+
+	// ScriptLoad: source -> nothing
+	ScriptLoad Question = nested | 1
+	// ScriptSource: hash -> source; nothing if the node lacks the script
+	ScriptSource Question = nested | 2
+	// ScriptFlush: -> nothing
+	ScriptFlush Question = nested | 3
+	// ScriptKill: -> one byte if a script was ended
+	ScriptKill Question = nested | 4
+	// LibrariesPut: all function libraries -> nothing. Only for nodes that have no catalog.
+	LibrariesPut Question = nested | 5
+	// LibrariesGet: -> all function libraries. Only for nodes that have no catalog.
+	LibrariesGet Question = nested | 6
+	// Backup: JSON that names a backup and may begin it -> JSON with its progress
+	Backup Question = nested | 64
+	// Catalog: a message of package catalog -> its answer, which is never empty
+	Catalog Question = nested | 128
+)
+
+func (q Question) isNested() bool { return q>>8 == nestedWhat }
+
+// encode returns the message that asks q.
+func (q Question) encode(h wire.Header, body []byte) *wire.Ask {
+	if q.isNested() {
+		return &wire.Ask{Header: h, What: nestedWhat, Body: append([]byte{byte(q)}, body...)}
+	}
+	return &wire.Ask{Header: h, What: uint8(q), Body: body}
+}
+
+// decode is the inverse of encode.
+func decode(m *wire.Ask) (Question, []byte) {
+	switch {
+	case m.What != nestedWhat:
+		return Question(m.What), m.Body
+	case len(m.Body) == 0:
+		return nested, nil
+	}
+	return nested | Question(m.Body[0]), m.Body[1:]
+}

@@ -1,0 +1,67 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// openQuestions makes the node's ask.Exchange, with the handlers of this package and those of Options.
+func (n *Node) openQuestions(ctx context.Context, o *Options) {
+	n.asks = ask.New(ctx, ask.Options{
+		Send: n.links.Send, Header: func() wire.Header { return n.header(0) },
+		Peers: func() []object.NodeID {
+			return slices.DeleteFunc(n.others(), func(id object.NodeID) bool { return !n.hears(id) })
+		},
+	})
+	n.asks.Handle(ask.Scan, func(_ object.NodeID, body []byte) ([]byte, error) { return n.answerScan(body) })
+	n.asks.Handle(ask.Counts, func(_ object.NodeID, body []byte) ([]byte, error) { return n.answerCounts(body) })
+	n.asks.Handle(ask.Key, n.answerKey)
+	n.asks.Handle(ask.Secret, n.answerSecret)
+	n.asks.Handle(ask.Usage, n.answerUsage)
+	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) { return []byte{byte(one(n.hears(from)))}, nil })
+	n.asks.Handle(ask.Copies, func(object.NodeID, []byte) ([]byte, error) { return n.copiesHere(), nil })
+	n.asks.Handle(ask.Repair, n.answerRepair)
+	n.asks.Handle(ask.Scrub, n.answerScrub)
+	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
+	n.queues.answer(n.asks)
+	for q, handler := range o.Handlers {
+		n.asks.Handle(q, handler)
+	}
+}
+
+func (n *Node) header(id uint64) wire.Header {
+	return wire.Header{Epoch: uint64(n.ring.Load().Epoch()), HLC: n.clock.Read(), ID: id, Asker: n.inc}
+}
+
+// AskAll asks all other members that are reachable, and returns the answers that come in time.
+func (n *Node) AskAll(q ask.Question, body []byte) (answers [][]byte) {
+	n.asks.AskAll(q, body, ask.Timeout, func(answer []byte, err error) {
+		if err == nil {
+			answers = append(answers, answer)
+		}
+	})
+	return answers
+}
+
+// heardWithin is how long Heard waits for answers.
+const heardWithin = time.Second
+
+// Heard reports whether all reachable members take this node for alive, too. If one does not, or does not answer, this node may get writes
+// only later, as hints.
+func (n *Node) Heard() bool {
+	heard := true
+	n.asks.AskAll(ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
+		var remote *RemoteError
+		if errors.As(err, &remote) {
+			return // it does not know the question
+		}
+		heard = heard && err == nil && len(answer) == 1 && answer[0] == 1
+	})
+	return heard
+}
