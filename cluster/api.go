@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -43,6 +44,22 @@ type Store interface {
 	// (ms since the Unix epoch). next is the after of the next call (nil: at the end); with an error it is behind what could not
 	// be read. The caller checks each row again.
 	ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error)
+}
+
+// ScrubStore is the part of a Store that compares its files with their checksums, and drops damaged rows so that they are written anew. Lose, Regain and
+// Left are called with the partitions of their rows locked.
+type ScrubStore interface {
+	maintain.Files
+
+	// Quarantine lets a span be an error to read, as Lose does, and removes nothing.
+	Quarantine(span object.Span) error
+	// Lose removes a span, but for the rows of databases in keep. What is lost is an error to read, also after a crash, until Regain.
+	Lose(span object.Span, keep []object.Write) error
+	// Lost returns the lost spans, in ascending order.
+	Lost() []object.Span
+	Regain(span object.Span) (object.Commit, error)
+	// Left returns the rows that there are, those of lost spans too.
+	Left() object.Rows
 }
 
 // Links connect a node to the other nodes. No method may block.

@@ -50,4 +50,4 @@ func (l *catalogLink) SyncOld(with ring.NodeID) error {
 	})
 }
 
-func (l *catalogLink) Settled() { l.node.mover.poke() }
+func (l *catalogLink) Settled() { l.node.mover.Wake() }

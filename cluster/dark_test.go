@@ -56,13 +56,13 @@ func TestUnreadableDatabase(t *testing.T) {
 	}
 	c.replace(2, n)
 	c.down[2].Store(false)
-	for end := time.Now().Add(30 * time.Second); len(store.Lost()) > 0 || n.Scrub().Healed == 0; <-time.After(time.Millisecond) {
+	for end := time.Now().Add(30 * time.Second); len(store.Lost()) > 0 || n.scrubber.Status().Healed == 0; <-time.After(time.Millisecond) {
 		if got, err := c.run(2, "GET key10", quorum.One); err != nil || got != "" {
 			t.Fatalf("a flushed key: %q, %v", got, err)
 		}
 		c.must(2, "GET key11", quorum.One, "v")
 		if time.Now().After(end) {
-			t.Fatalf("%+v", n.Scrub())
+			t.Fatalf("%+v", n.scrubber.Status())
 		}
 	}
 	if n.partitionOf(slotOf("key10")).core.DatabaseTombstone(0).IsZero() {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -31,28 +30,6 @@ func (n *Node) partitionsIn(span object.Span) (first, last int) {
 func (n *Node) partitionSpan(i int) object.Span {
 	lo, hi := n.partitionRange(i)
 	return object.Span{Lo: lo, Hi: hi}
-}
-
-// healAll lets the damaged rows be replaced that other owners have.
-func (n *Node) healAll() {
-	s := &n.scrubber
-	s.mu.Lock()
-	damaged := slices.Clone(s.damaged)
-	s.mu.Unlock()
-	for _, d := range damaged {
-		span := d.Span
-		done, err := n.heal(span)
-		if err != nil && s.said != err.Error() {
-			s.said = err.Error()
-			n.log.Error("damaged rows cannot be replaced", "error", err)
-		}
-		if !done {
-			continue
-		}
-		s.mu.Lock()
-		s.damaged = slices.DeleteFunc(s.damaged, func(d damage) bool { return within(d.Span, span) })
-		s.mu.Unlock()
-	}
 }
 
 // heal gives up the damaged rows of a span, to fetch them from the other owners; false when not all of these can be reached, and where there are none.
@@ -124,7 +101,7 @@ func (p *partition) darken(why error) bool {
 		return false
 	}
 	p.dark = true
-	n.found(span)
+	n.scrubber.Found(span)
 	return true
 }
 
@@ -187,7 +164,7 @@ func (p *partition) loseLocked(span object.Span) {
 	now := p.node.Time()
 	p.core.Lose(now, []object.Span{part})
 	p.node.commitWaiters.hand(p.readyLocked(now, nil))
-	p.node.mover.again() // what a new owner had copied may be gone
+	p.node.mover.Rescan() // what a new owner had copied may be gone
 }
 
 // loseAgain tells the cores, before the node runs, what the store has lost in an earlier life.
@@ -202,13 +179,6 @@ func (n *Node) loseAgain() {
 			}
 		}
 	}
-}
-
-// moveLocked lets the core go on with what it copies, clears or removes.
-func (p *partition) moveLocked(now dynamo.Time) {
-	p.left = p.core.Transfer().Left
-	p.core.Move(now)
-	p.left = false
 }
 
 // lostLocked reports whether a key is among those that are being fetched. Its presence is counted once all of them are there.
@@ -229,10 +199,7 @@ func (p *partition) regainLocked() {
 		if err := p.recountLocked(span); err != nil {
 			p.node.log.Error("keys that were replaced are not counted", "error", err)
 		}
-		s := &p.node.scrubber
-		s.mu.Lock()
-		s.now.Healed++
-		s.mu.Unlock()
+		p.node.scrubber.Healed()
 	}
 }
 
@@ -254,4 +221,13 @@ func (p *partition) recountLocked(span object.Span) error {
 		}
 	}
 	return nil
+}
+
+// partitionsLost returns how many partitions have rows that are being fetched.
+func (n *Node) partitionsLost() (count uint64) {
+	for _, span := range n.store.Lost() {
+		first, last := n.partitionsIn(span)
+		count += uint64(last - first + 1)
+	}
+	return count
 }

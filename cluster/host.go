@@ -41,7 +41,7 @@ func (p *partition) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
 // rows returns where the step under way reads.
 func (p *partition) rows() object.Rows {
 	if p.left {
-		return p.node.scrubber.left
+		return p.node.left
 	}
 	return p.node.store
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -133,11 +134,11 @@ type Node struct {
 	busyNodes     busyNodes
 	queues        queues
 	standstill    standstill
-	mover         mover
-	mender        mender
-	scrubber      scrubber
-	rate          int64  // of the mover
-	keeper        Keeper // nil: the ring never changes
+	mover         *maintain.Mover
+	repairer      *maintain.Repairer
+	scrubber      *maintain.Scrubber
+	left          object.Rows // Store.Left
+	keeper        Keeper      // nil: the ring never changes
 	usage         func() Usage
 	pubsub        *pubsub.Exchange
 	catalog       *catalogLink
@@ -151,7 +152,6 @@ type Node struct {
 	pace          pace
 	expired       atomic.Int64 // keys that the sweeper removed
 	evictor       evictor
-	cached        bool // there are keys that are a cache: see Options.Lifetime
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -175,8 +175,7 @@ func NewNode(o Options) (*Node, error) {
 		crowd:  make(chan struct{}, 1),
 		keeper: o.Keeper,
 		usage:  o.Usage,
-		rate:   o.TransferRate,
-		mender: newMender(o.RepairInterval),
+		left:   o.Store.Left(),
 		links:  o.Links, alive: o.Alive, parse: o.Parse,
 		started:    time.Now(),
 		slotShift:  shift,
@@ -187,7 +186,6 @@ func NewNode(o Options) (*Node, error) {
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.room.init()
 	n.inbox.node, n.busyNodes.node = n, n
-	n.scrubber.init(&o)
 	if n.timeout = dynamo.Time(o.Timeout); n.timeout <= 0 {
 		n.timeout = dynamo.Time(DefaultTimeout)
 	}
@@ -201,6 +199,7 @@ func NewNode(o Options) (*Node, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
 	n.openQuestions(ctx, &o)
+	n.openMaintenance(&o)
 	if err := n.openPartitions(o); err != nil {
 		stop()
 		return nil, err
@@ -215,10 +214,9 @@ func NewNode(o Options) (*Node, error) {
 	}
 	n.run(func() { n.sweep(ctx) })
 	n.run(func() { n.ticks(ctx) })
-	n.run(func() { n.move(ctx) })
-	n.run(func() { n.mend(ctx) })
-	n.run(func() { n.scrub(ctx) })
-	n.run(func() { n.healer(ctx) })
+	n.run(func() { n.mover.Run(ctx) })
+	n.run(func() { n.repairer.Run(ctx) })
+	n.run(func() { n.scrubber.Run(ctx) })
 	n.run(func() { n.exchange(ctx) })
 	n.run(func() { n.keepBound(ctx) })
 	if !counted {
@@ -314,7 +312,6 @@ func (n *Node) openPartitions(o Options) error {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
-	n.cached = o.Lifetime != nil
 	n.hints.bound = o.HintBytes
 	if opts.NoHints {
 		n.hints.counted.Store(int64(len(n.partitions)))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -29,9 +30,8 @@ type partition struct {
 
 	// guarded by mu:
 	alone   bool // the ring by which core works has one member
-	moving  bool // the mover copies or clears it
+	watch   maintain.Watch
 	counted bool // all its keys are in the counts
-	mends   bool // it is among those that the mender looks after
 	aside   bool // the step under way is no use of its keys
 	left    bool // the step under way looks at what is left of lost rows
 	dark    bool // rows of databases may be unreadable, and all others are quarantined
@@ -213,17 +213,17 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 		p.regainLocked()
 		p.scheduleRepairLocked()
 	}
-	if p.moving {
-		p.node.mover.poke()
+	if p.watch.Moving {
+		p.node.mover.Wake()
 	}
 	return batches
 }
 
-// scheduleRepairLocked hands the partition to the mender if its core has rows to copy or to purge.
+// scheduleRepairLocked hands the partition to the repair scheduler if its core has rows to copy or to purge.
 func (p *partition) scheduleRepairLocked() {
-	if !p.mends && p.core.Mends() {
-		p.mends = true
-		p.node.mender.add(p.number)
+	if !p.watch.Repairing && p.core.Mends() {
+		p.watch.Repairing = true
+		p.node.repairer.Add(p.number)
 	}
 }
 

@@ -141,7 +141,7 @@ func (n *Node) PeerDown(id object.NodeID) {
 			p.leaveLocked()
 		}
 	})
-	n.away(id)
+	n.eachLocked(func(p *partition) { p.core.Away(id) }) // its replicas may be behind from now on
 	n.pubsub.Down(id)
 }
 

@@ -25,9 +25,6 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks.Handle(ask.Secret, n.answerSecret)
 	n.asks.Handle(ask.Usage, n.answerUsage)
 	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) { return []byte{byte(one(n.hears(from)))}, nil })
-	n.asks.Handle(ask.Copies, func(object.NodeID, []byte) ([]byte, error) { return n.copiesHere(), nil })
-	n.asks.Handle(ask.Repair, n.answerRepair)
-	n.asks.Handle(ask.Scrub, n.answerScrub)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
 	n.queues.answer(n.asks)
 	for q, handler := range o.Handlers {

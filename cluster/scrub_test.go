@@ -145,17 +145,17 @@ func TestDamageIsReplaced(t *testing.T) {
 	}
 	c.must(at, "SETEX new v", quorum.Quorum, "OK") // this node lacks it, and does not count it, until all is replaced
 	look("damaged", keys-1)
-	n.ScrubNow()
-	for end := time.Now().Add(30 * time.Second); n.Scrub().Healed == 0 || len(b.Lost()) > 0; <-time.After(time.Millisecond) {
+	n.scrubber.Request()
+	for end := time.Now().Add(30 * time.Second); n.scrubber.Status().Healed == 0 || len(b.Lost()) > 0; <-time.After(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("%+v, lost: %x", n.Scrub(), b.Lost())
+			t.Fatalf("%+v, lost: %x", n.scrubber.Status(), b.Lost())
 		}
 		if len(b.Lost()) > 0 {
 			look("being replaced", keys-1)
 		}
 	}
 	look("replaced", keys)
-	if s := n.Scrub(); s.Damaged != 0 || s.Lost != 0 || s.Found != 1 {
+	if s := n.scrubber.Status(); s.Damaged != 0 || s.Lost != 0 || s.Found != 1 {
 		t.Errorf("%+v", s)
 	}
 	for slot := range object.Slot(object.SlotCount) { // each replica has counted its own rows
@@ -190,8 +190,8 @@ func TestDamageStays(t *testing.T) {
 	b.mu.Lock()
 	b.damaged = []object.Span{{Lo: object.AppendSlotKey(nil, 0), Hi: object.AppendSlotKey(nil, object.SlotCount)}}
 	b.mu.Unlock()
-	n.ScrubNow()
-	for n.Scrub().Damaged == 0 {
+	n.scrubber.Request()
+	for n.scrubber.Status().Damaged == 0 {
 		<-time.After(time.Millisecond)
 	}
 	if done, err := n.heal(b.damaged[0]); done || err != nil || len(b.Lost()) > 0 {

@@ -38,7 +38,7 @@ func (n *Node) SwitchRing(r *ring.Ring) {
 		poke(n.crowd)
 	}
 	n.unpark()
-	n.mover.again()
+	n.mover.Rescan()
 	n.catalog.replicator.Wake()
 }
 

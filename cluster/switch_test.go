@@ -305,23 +305,6 @@ func TestParked(t *testing.T) {
 	}
 }
 
-func TestBucket(t *testing.T) {
-	b, now := bucket{rate: 1000}, time.Now()
-	if w := b.wait(now); w != 0 {
-		t.Errorf("the first byte waits %v", w)
-	}
-	moved := 0
-	for at := now; at.Before(now.Add(10 * time.Second)); at = at.Add(time.Millisecond) {
-		if b.wait(at) == 0 {
-			b.take(250)
-			moved += 250
-		}
-	}
-	if moved < 9500 || moved > 10500 {
-		t.Errorf("%d bytes in 10 s at 1000 a second", moved)
-	}
-}
-
 // A switch stores hints for owners that have not acked, and handles the parked requests. Neither may wait for the disk, since
 // operations wait for the switch.
 func TestSwitchWaitsForNoDisk(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
@@ -99,7 +99,7 @@ func (o *adminFlags) watchRepair(ctx context.Context, w io.Writer, all int) erro
 }
 
 // copiesText says how the copies compare.
-func copiesText(c *cluster.Copies) string {
+func copiesText(c *maintain.Copies) string {
 	var parts []string
 	add := func(n int, text string) {
 		if n > 0 {

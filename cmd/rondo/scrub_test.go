@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
@@ -28,14 +28,14 @@ func TestScrubAlone(t *testing.T) {
 
 func TestScrubText(t *testing.T) {
 	for _, c := range []struct {
-		s    cluster.Scrub
+		s    maintain.Scrub
 		want string
 	}{
-		{cluster.Scrub{}, "nothing is damaged"},
-		{cluster.Scrub{Running: true, Done: 1 << 20, All: 2 << 20}, "[###############...............] 1.0 MiB of 2.0 MiB"},
-		{cluster.Scrub{Running: true}, "[..............................] 0.0 MiB of 0.0 MiB"},
-		{cluster.Scrub{Lost: 4, Damaged: 1}, "damaged rows of 4 partitions are being fetched, damaged rows in 1 places, which no other node can send now"},
-		{cluster.Scrub{Healed: 2}, "nothing is damaged, 2 replaced since the start"},
+		{maintain.Scrub{}, "nothing is damaged"},
+		{maintain.Scrub{Running: true, Done: 1 << 20, All: 2 << 20}, "[###############...............] 1.0 MiB of 2.0 MiB"},
+		{maintain.Scrub{Running: true}, "[..............................] 0.0 MiB of 0.0 MiB"},
+		{maintain.Scrub{Lost: 4, Damaged: 1}, "damaged rows of 4 partitions are being fetched, damaged rows in 1 places, which no other node can send now"},
+		{maintain.Scrub{Healed: 2}, "nothing is damaged, 2 replaced since the start"},
 	} {
 		if got := scrubText(&adminapi.NodeScrub{Scrub: c.s}); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.s, got, c.want)

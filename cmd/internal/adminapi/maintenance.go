@@ -1,7 +1,7 @@
 package adminapi
 
 import (
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cmd/internal/advise"
 )
 
@@ -25,7 +25,7 @@ type ScrubStatus struct {
 // NodeScrub is the state of the scrub on one node.
 type NodeScrub struct {
 	Node string `json:"node"`
-	cluster.Scrub
+	maintain.Scrub
 }
 
 // BackupRequest is the body of POST /admin/backup. Nodes also send it to each other, to begin a backup or to ask for its progress.

@@ -1,7 +1,7 @@
 package adminapi
 
 import (
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -67,7 +67,7 @@ type Ring struct {
 	Relaxed    []string `json:"relaxed,omitempty"`   // placement rules that cannot be met
 	Members    []Member `json:"members"`
 
-	Copies *cluster.Copies `json:"copies,omitempty"` // partitions by how their copies compare
+	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 
 	Stage     string   `json:"stage"`
 	Conductor string   `json:"conductor,omitempty"`
@@ -108,7 +108,7 @@ type Member struct {
 }
 
 // ETASeconds returns the remaining time; -1: not known.
-func ETASeconds(m cluster.Moves) float64 {
+func ETASeconds(m maintain.Moves) float64 {
 	if m.ETA < 0 {
 		return -1
 	}

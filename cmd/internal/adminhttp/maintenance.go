@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
@@ -30,7 +31,7 @@ func (api *API) postRepair(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	writeJSON(w, adminapi.RepairReply{Partitions: m.Core().RepairAll(o.Partitions), Standalone: len(m.View().Document.Members) == 1})
+	writeJSON(w, adminapi.RepairReply{Partitions: m.Core().Repairer().RepairAll(o.Partitions), Standalone: len(m.View().Document.Members) == 1})
 }
 
 func (api *API) postScrub(w http.ResponseWriter, r *http.Request) {
@@ -55,8 +56,8 @@ func (api *API) showScrub(w http.ResponseWriter, begin bool) {
 		return
 	}
 	var page adminapi.ScrubStatus
-	var all []cluster.Scrub
-	all, page.Silent = core.Scrubs(begin)
+	var all []maintain.Scrub
+	all, page.Silent = core.Scrubber().StatusOfAll(begin)
 	for _, s := range all {
 		page.Nodes = append(page.Nodes, adminapi.NodeScrub{Node: member.HexID(s.Node), Scrub: s})
 	}

@@ -148,7 +148,7 @@ func (api *API) ringStatus(ctx context.Context) adminapi.Ring {
 		})
 	}
 	addProgress(ctx, m, &p)
-	copies := m.Core().Copies()
+	copies := m.Core().Repairer().Copies()
 	p.Copies = &copies
 	return p
 }
@@ -193,7 +193,7 @@ func addProgress(ctx context.Context, m *member.Membership, p *adminapi.Ring) {
 			p.Waiting = append(p.Waiting, adminapi.Member{ID: member.HexID(g.ID), Client: g.Client, Alive: true, Weight: g.Weight, Rack: g.Rack, DC: g.DC})
 		}
 	}
-	moves := m.Core().Moves()
+	moves := m.Core().Mover().Status()
 	p.Rate, p.ETA = moves.Rate, adminapi.ETASeconds(moves)
 	p.SetCleared()
 }

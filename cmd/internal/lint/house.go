@@ -35,6 +35,7 @@ func Rondo() Rules {
 			"cluster/catalog":  {"cluster/codec", "cluster/ring"},
 			"cluster/keeper":   {"cluster/epoch", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/ask":      {"cluster/dynamo", "cluster/wire", "engine/object"},
+			"cluster/maintain": {"cluster/ask", "cluster/dynamo", "cluster/epoch", "cluster/hlc", "cluster/ring", "engine/object"},
 			"cluster/evict":    {},
 			"cluster/codec":    {},
 			"cluster/hlc":      {"engine/object"},
@@ -60,7 +61,7 @@ func Rondo() Rules {
 			},
 			"cluster/sim": {"cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
@@ -94,7 +95,7 @@ func Rondo() Rules {
 				"engine", "engine/object", "cluster", "cluster/...", "server", "server/...",
 				"cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/usage",
 			},
-			"cmd/internal/adminapi":     {"cluster", "cluster/ring", "engine/object", "cmd/internal/advise"},
+			"cmd/internal/adminapi":     {"cluster/maintain", "cluster", "cluster/ring", "engine/object", "cmd/internal/advise"},
 			"cmd/internal/dev":          {"bench/proc", "conf", "cmd/internal/adminapi", "cmd/internal/node"},
 			"cmd/internal/testcert":     {},
 			"cmd/internal/advise":       {"cluster", "engine/object"},

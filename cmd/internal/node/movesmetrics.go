@@ -17,7 +17,7 @@ type movesFigure struct {
 
 // movesFigures returns these figures, for /metrics and INFO.
 func (m *membership) movesFigures() []movesFigure {
-	c, moves := m.View(), m.Core().Moves()
+	c, moves := m.View(), m.Core().Mover().Status()
 	return []movesFigure{
 		{"ring_stage", "Stage of the ring: 0 stable, 1 copying, 2 reading.", float64(c.Document.Stage)},
 		{"ring_moving_partitions", "Partitions whose nodes change.", float64(len(c.Document.Moving))},

@@ -14,7 +14,7 @@ func (c scrubCollector) Describe(to chan<- *prometheus.Desc) { prometheus.Descri
 
 // Collect implements prometheus.Collector.
 func (c scrubCollector) Collect(to chan<- prometheus.Metric) {
-	s := c.core.Scrub()
+	s := c.core.Scrubber().Status()
 	for _, f := range []struct {
 		name, help string
 		kind       prometheus.ValueType

@@ -1,4 +1,4 @@
-package cluster
+package maintain
 
 import (
 	"encoding/binary"
@@ -24,34 +24,23 @@ type Scrub struct {
 	Passes uint64 `json:"passes_total"`
 }
 
-// ScrubNow asks for a scrub of this node's store.
-func (n *Node) ScrubNow() {
-	s := &n.scrubber
+// Request asks for a scrub of this node's store.
+func (s *Scrubber) Request() {
 	s.mu.Lock()
 	s.asked = true
 	s.mu.Unlock()
-	poke(s.wake)
+	s.wake.send()
 }
 
-// Scrub returns how far this node's scrub is, and what it has found.
-func (n *Node) Scrub() Scrub {
-	s := &n.scrubber
+// Status returns how far this node's scrub is, and what it has found.
+func (s *Scrubber) Status() Scrub {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.now
-	now.Node = n.id
+	now.Node = s.o.Self
 	now.Running, now.Damaged = now.Running || s.asked, uint64(len(s.damaged))
-	now.Lost = n.partitionsLost()
+	now.Lost = s.o.Lost()
 	return now
-}
-
-// partitionsLost returns how many partitions have rows that are being fetched.
-func (n *Node) partitionsLost() (count uint64) {
-	for _, span := range n.scrubber.store.Lost() {
-		first, last := n.partitionsIn(span)
-		count += uint64(last - first + 1)
-	}
-	return count
 }
 
 // fields are the figures in the order of their bytes. The order is permanent: append only.
@@ -59,18 +48,21 @@ func (s *Scrub) fields() []*uint64 {
 	return []*uint64{&s.Done, &s.All, &s.Damaged, &s.Lost, &s.Found, &s.Healed, &s.Passes}
 }
 
-// answerScrub does what another node asks for with ask.Scrub.
-func (n *Node) answerScrub(_ object.NodeID, body []byte) ([]byte, error) {
+// answer does what another node asks for with ask.Scrub.
+func (s *Scrubber) answer(_ object.NodeID, body []byte) ([]byte, error) {
 	if len(body) != 1 {
 		return nil, ask.ErrMalformed
 	}
 	if body[0] == 1 {
-		n.ScrubNow()
+		s.Request()
 	}
-	s := n.Scrub()
-	out := binary.BigEndian.AppendUint64(nil, uint64(s.Node))
-	out = binary.BigEndian.AppendUint64(out, uint64(one(s.Running)))
-	for _, f := range s.fields() {
+	status := s.Status()
+	out := make([]byte, 16)
+	binary.BigEndian.PutUint64(out, uint64(status.Node))
+	if status.Running {
+		out[15] = 1
+	}
+	for _, f := range status.fields() {
 		out = binary.BigEndian.AppendUint64(out, *f)
 	}
 	return out, nil
@@ -91,19 +83,20 @@ func (s *Scrub) parse(body []byte) error {
 	return nil
 }
 
-// Scrubs asks all nodes that can be reached how far their scrubs are, and with begin for a scrub now. silent is how many did not answer: they
+// StatusOfAll asks all nodes that can be reached how far their scrubs are, and with begin for a scrub now. silent is how many did not answer: they
 // cannot be reached, or are of a version that does not scrub.
-func (n *Node) Scrubs(begin bool) (all []Scrub, silent int) {
-	body := []byte{byte(one(begin))}
+func (s *Scrubber) StatusOfAll(begin bool) (all []Scrub, silent int) {
+	body := []byte{0}
 	if begin {
-		n.ScrubNow()
+		body[0] = 1
+		s.Request()
 	}
-	all = append(all, n.Scrub())
-	silent = len(n.others())
-	n.asks.AskAll(ask.Scrub, body, copiesTimeout, func(answer []byte, err error) {
-		var s Scrub
-		if err == nil && s.parse(answer) == nil {
-			all = append(all, s)
+	all = append(all, s.Status())
+	silent = otherMembers(s.o.Node, s.o.Self)
+	s.o.Asks.AskAll(ask.Scrub, body, statusTimeout, func(answer []byte, err error) {
+		var status Scrub
+		if err == nil && status.parse(answer) == nil {
+			all = append(all, status)
 			silent--
 		}
 	})

@@ -1,4 +1,4 @@
-package cluster
+package maintain
 
 import (
 	"encoding/binary"
@@ -11,10 +11,10 @@ import (
 
 // What a node says of the copies of each partition.
 const (
-	copiesHinted = 1 << iota // it keeps hints for an owner
-	copiesApart              // an owner lacks rows, of which there is no hint
-	copiesLevel              // it has compared all copies, and all owners have been there since
-	copiesLost               // its own copy has damaged rows, which it fetches from the others
+	copiesHinted    = 1 << iota // it keeps hints for an owner
+	copiesOutOfSync             // an owner lacks rows, of which there is no hint
+	copiesInSync                // it has compared all copies, and all owners have been there since
+	copiesLost                  // its own copy has damaged rows, which it fetches from the others
 )
 
 // Copies says how many partitions have copies that are behind, as all nodes that can be reached know it together.
@@ -28,39 +28,37 @@ type Copies struct {
 	Silent    int `json:"silent_nodes"` // that did not say what they know
 }
 
-// copiesTimeout bounds the wait for what the other nodes know.
-const copiesTimeout = time.Second
+// statusTimeout bounds the wait for the status of the other nodes.
+const statusTimeout = time.Second
 
-// copiesHere returns what this node knows: how many repairs that were asked for have not begun, then a byte for each partition.
-func (n *Node) copiesHere() []byte {
-	out := binary.BigEndian.AppendUint32(nil, uint32(n.RepairsLeft()))
-	for i := range n.partitions {
-		p := &n.partitions[i]
+// localCopies returns what this node knows: how many repairs that were requested have not ended, then a byte for each partition.
+func (r *Repairer) localCopies() []byte {
+	out := binary.BigEndian.AppendUint32(nil, uint32(r.requestsLeft()))
+	alone := standalone(r.o.Node)
+	for i := range r.o.Node.Ring().Partitions() {
 		flags := byte(0)
-		if p.unreadable == nil {
-			p.mu.Lock()
-			if len(p.core.Hinted()) > 0 {
+		r.o.Node.Lock(i, func(p Partition) {
+			if len(p.Core().Hinted()) > 0 {
 				flags |= copiesHinted
 			}
-			if len(p.core.Apart()) > 0 {
-				flags |= copiesApart
+			if len(p.Core().Apart()) > 0 {
+				flags |= copiesOutOfSync
 			}
-			if len(p.core.Lost()) > 0 {
+			if len(p.Core().Lost()) > 0 {
 				flags |= copiesLost
 			}
-			if p.alone || p.core.Level() {
-				flags |= copiesLevel
+			if alone || p.Core().Level() {
+				flags |= copiesInSync
 			}
-			p.mu.Unlock()
-		}
+		})
 		out = append(out, flags)
 	}
 	return out
 }
 
 // Copies asks all nodes what they know of the copies.
-func (n *Node) Copies() (c Copies) {
-	all := make([]byte, len(n.partitions))
+func (r *Repairer) Copies() (c Copies) {
+	all := make([]byte, r.o.Node.Ring().Partitions())
 	add := func(said []byte) bool {
 		if len(said) != 4+len(all) {
 			return false
@@ -71,9 +69,9 @@ func (n *Node) Copies() (c Copies) {
 		}
 		return true
 	}
-	add(n.copiesHere())
-	c.Silent = len(n.others())
-	n.asks.AskAll(ask.Copies, nil, copiesTimeout, func(answer []byte, err error) {
+	add(r.localCopies())
+	c.Silent = otherMembers(r.o.Node, r.o.Self)
+	r.o.Asks.AskAll(ask.Copies, nil, statusTimeout, func(answer []byte, err error) {
 		if err == nil && add(answer) {
 			c.Silent--
 		}
@@ -82,11 +80,11 @@ func (n *Node) Copies() (c Copies) {
 		switch {
 		case flags&copiesLost != 0:
 			c.Damaged++
-		case flags&copiesApart != 0:
+		case flags&copiesOutOfSync != 0:
 			c.Apart++
 		case flags&copiesHinted != 0:
 			c.Hinted++
-		case flags&copiesLevel != 0:
+		case flags&copiesInSync != 0:
 			c.Level++
 		default:
 			c.Unchecked++
@@ -96,9 +94,9 @@ func (n *Node) Copies() (c Copies) {
 }
 
 // RepairAll asks all nodes for a round of each of some partitions now, or of all with none named. It returns how many will be repaired.
-func (n *Node) RepairAll(partitions []int) (count int) {
+func (r *Repairer) RepairAll(partitions []int) (count int) {
 	if len(partitions) == 0 {
-		for i := range n.partitions {
+		for i := range r.o.Node.Ring().Partitions() {
 			partitions = append(partitions, i)
 		}
 	}
@@ -106,8 +104,8 @@ func (n *Node) RepairAll(partitions []int) (count int) {
 	for _, i := range partitions {
 		body = binary.BigEndian.AppendUint16(body, uint16(i))
 	}
-	count = n.Repair(partitions)
-	n.asks.AskAll(ask.Repair, body, ask.Timeout, func(answer []byte, err error) {
+	count = r.request(partitions)
+	r.o.Asks.AskAll(ask.Repair, body, ask.Timeout, func(answer []byte, err error) {
 		if err == nil && len(answer) == 4 {
 			count += int(binary.BigEndian.Uint32(answer))
 		}
@@ -116,7 +114,7 @@ func (n *Node) RepairAll(partitions []int) (count int) {
 }
 
 // answerRepair does what another node asks for with ask.Repair.
-func (n *Node) answerRepair(_ object.NodeID, body []byte) ([]byte, error) {
+func (r *Repairer) answerRepair(_ object.NodeID, body []byte) ([]byte, error) {
 	if len(body)%2 != 0 {
 		return nil, ask.ErrMalformed
 	}
@@ -124,10 +122,5 @@ func (n *Node) answerRepair(_ object.NodeID, body []byte) ([]byte, error) {
 	for pair := range slices.Chunk(body, 2) {
 		partitions = append(partitions, int(binary.BigEndian.Uint16(pair)))
 	}
-	return binary.BigEndian.AppendUint32(nil, uint32(n.Repair(partitions))), nil
-}
-
-// away tells the partitions that a node was away: its copies may be behind.
-func (n *Node) away(id object.NodeID) {
-	n.eachLocked(func(p *partition) { p.core.Away(id) })
+	return binary.BigEndian.AppendUint32(nil, uint32(r.request(partitions))), nil
 }

@@ -1,4 +1,4 @@
-package cluster
+package maintain
 
 import (
 	"context"
@@ -44,22 +44,24 @@ func (c *catchUp) due(now time.Time, behind []object.NodeID) bool {
 
 // replicasBehind returns the partitions in which a reachable owner lacks rows that no hint will bring, and these owners. Hints that were kept
 // go first, since they are cheaper than a repair.
-func replicasBehind(n *Node) (partitions []int, nodes []object.NodeID) {
-	n.eachLocked(func(p *partition) {
-		behind := slices.DeleteFunc(p.core.Apart(), func(id object.NodeID) bool {
-			return !n.hears(id) || slices.Contains(p.core.Hinted(), id)
+func (r *Repairer) replicasBehind() (partitions []int, nodes []object.NodeID) {
+	for i := range r.o.Node.Ring().Partitions() {
+		r.o.Node.Lock(i, func(p Partition) {
+			behind := slices.DeleteFunc(p.Core().Apart(), func(id object.NodeID) bool {
+				return !r.o.Node.Reachable(id) || slices.Contains(p.Core().Hinted(), id)
+			})
+			if len(behind) > 0 {
+				partitions, nodes = append(partitions, i), append(nodes, behind...)
+			}
 		})
-		if len(behind) > 0 {
-			partitions, nodes = append(partitions, p.number), append(nodes, behind...)
-		}
-	})
+	}
 	slices.Sort(nodes)
 	return partitions, slices.Compact(nodes)
 }
 
 // runCatchUp has the replicas repaired that are behind, until ctx ends.
-func runCatchUp(ctx context.Context, n *Node) {
-	c := catchUp{longest: n.mender.interval}
+func (r *Repairer) runCatchUp(ctx context.Context) {
+	c := catchUp{longest: r.o.Interval}
 	t := time.NewTicker(catchUpEvery)
 	defer t.Stop()
 	for {
@@ -68,11 +70,11 @@ func runCatchUp(ctx context.Context, n *Node) {
 			return
 		case <-t.C:
 		}
-		if n.alone.Load() {
+		if standalone(r.o.Node) {
 			continue
 		}
-		if partitions, nodes := replicasBehind(n); c.due(time.Now(), nodes) {
-			n.RepairAll(partitions)
+		if partitions, nodes := r.replicasBehind(); c.due(time.Now(), nodes) {
+			r.RepairAll(partitions)
 		}
 	}
 }

@@ -1,0 +1,308 @@
+package maintain
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	// moveAtOnce is how many partitions are copied or cleared at a time.
+	moveAtOnce = 4
+	// movePatience is how long a partition may make no progress before another one gets its turn.
+	movePatience = 2 * time.Second
+	// moveReport is how often the keeper gets a progress report.
+	moveReport = 500 * time.Millisecond
+	// moveRest bounds how long the mover sleeps while there is work, since a tick may have ended what a partition waited for.
+	moveRest = 20 * time.Millisecond
+	// moveLook is how often a node that owns nothing checks whether its hints are gone.
+	moveLook = time.Second
+)
+
+// Moves is the node's progress in copying and clearing partitions.
+type Moves struct {
+	Epoch     ring.Epoch // the ring that the work is for
+	Copying   bool       // otherwise clearing, if anything is left
+	Done      int        // partitions
+	Left      int
+	BytesDone uint64
+	BytesLeft uint64 // estimated from the partitions that are done
+	Rows      uint64
+	Rate      float64 // bytes a second, recently
+	// ETA is how long the rest takes at that rate; negative: not known.
+	ETA time.Duration
+}
+
+// MoverOptions are the parameters of a Mover.
+type MoverOptions struct {
+	Self object.NodeID
+	Node Node
+	// Rate limits the bytes that are copied or cleared in a second; 0 for no limit.
+	Rate int64
+	// Report gives the keeper the node's progress. A report that is not taken is repeated. nil: the ring never changes.
+	Report func(epoch.Progress) (taken bool)
+	// CatalogSettled reports whether the catalog has moved for an epoch too.
+	CatalogSettled func(ring.Epoch) bool
+}
+
+// Mover copies and clears the partitions that move: a few at a time, in the order of their numbers, and no faster than its rate.
+// It determines the partitions with work once for each ring.
+type Mover struct {
+	o    MoverOptions
+	wake signal
+
+	// Used by Run only:
+	work       work
+	limit      bucket
+	meter      meter
+	reported   epoch.Progress
+	reportedAt time.Time
+
+	mu     sync.Mutex // taken with a partition's mutex held
+	rescan bool
+	moves  Moves
+}
+
+// work is the Mover's work for one ring.
+type work struct {
+	epoch ring.Epoch
+	stage ring.Stage
+	owner bool // the node owns partitions
+
+	copies, clears []int // partitions that wait for their turn. Copies go first, since other nodes wait for them
+	active         []*transfer
+	done           int // partitions
+	bytes, rows    uint64
+	doneBytes      uint64 // of the partitions that are done
+}
+
+// transfer is one partition that is being copied or cleared.
+type transfer struct {
+	partition   int
+	copy        bool
+	bytes, rows uint64
+	since       time.Time // of its last progress
+}
+
+// NewMover returns a Mover.
+func NewMover(o MoverOptions) *Mover {
+	return &Mover{o: o, wake: newSignal(), limit: bucket{rate: float64(o.Rate)}, rescan: true}
+}
+
+// Wake tells the Mover that something it waits for may have happened.
+func (m *Mover) Wake() { m.wake.send() }
+
+// Rescan makes the Mover check all partitions again, as it must after a change of the ring.
+func (m *Mover) Rescan() {
+	m.mu.Lock()
+	m.rescan = true
+	m.mu.Unlock()
+	m.Wake()
+}
+
+// Status returns the node's progress.
+func (m *Mover) Status() Moves {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.moves
+}
+
+// Run moves partitions until ctx ends.
+func (m *Mover) Run(ctx context.Context) {
+	t := time.NewTimer(0)
+	defer t.Stop()
+	for ctx.Err() == nil {
+		m.mu.Lock()
+		rescan := m.rescan
+		m.rescan = false
+		m.mu.Unlock()
+		if rescan {
+			m.scan()
+		}
+		wait := m.pass(time.Now())
+		if m.report(time.Now()) {
+			wait = min(wait, moveReport)
+		}
+		if wait == 0 {
+			continue
+		}
+		t.Reset(wait)
+		select {
+		case <-ctx.Done():
+		case <-m.wake:
+		case <-t.C:
+		}
+	}
+}
+
+// idleMove is how long the Mover sleeps without work; a change wakes it.
+const idleMove = time.Hour
+
+// scan determines the work for the present ring.
+func (m *Mover) scan() {
+	w := &m.work
+	for _, l := range w.active {
+		m.leave(l)
+	}
+	r := m.o.Node.Ring()
+	*w = work{epoch: r.Epoch(), stage: r.Stage()}
+	if m.o.Report == nil {
+		return
+	}
+	for i := range r.Partitions() {
+		m.o.Node.Lock(i, func(p Partition) {
+			switch s := p.Core().Transfer(); {
+			case s.Role == dynamo.TransferCopy && !s.Done:
+				w.copies = append(w.copies, i)
+			case s.Role == dynamo.TransferCopy:
+				w.done++
+			case s.Role == dynamo.TransferClear:
+				w.clears = append(w.clears, i)
+			}
+			w.owner = w.owner || slices.Contains(r.Owners(ring.Partition(i)), ring.NodeID(m.o.Self))
+		})
+	}
+}
+
+// pass steps each partition under way once, and returns how long to wait for the next pass.
+func (m *Mover) pass(now time.Time) time.Duration {
+	w := &m.work
+	m.fill(now)
+	if len(w.active) == 0 {
+		if !w.owner && m.o.Report != nil {
+			return moveLook
+		}
+		return idleMove
+	}
+	if wait := m.limit.wait(now); wait > 0 {
+		return min(wait, moveRest)
+	}
+	blocked := true
+	for i := 0; i < len(w.active); i++ {
+		l := w.active[i]
+		s, moved := m.step(l)
+		if s.Bytes > l.bytes || s.Rows > l.rows {
+			m.limit.take(s.Bytes - min(l.bytes, s.Bytes))
+			w.bytes += s.Bytes - min(l.bytes, s.Bytes)
+			w.rows += s.Rows - min(l.rows, s.Rows)
+			l.bytes, l.rows, l.since = s.Bytes, s.Rows, now
+		}
+		blocked = blocked && !moved
+		switch {
+		case s.Role == dynamo.TransferNone || s.Done:
+			w.done++
+			w.doneBytes += l.bytes
+			m.leave(l)
+			w.active = append(w.active[:i], w.active[i+1:]...)
+			i--
+			blocked = false
+		case now.Sub(l.since) > movePatience && len(w.copies)+len(w.clears) > 0:
+			m.later(l)
+			w.active = append(w.active[:i], w.active[i+1:]...)
+			i--
+		}
+	}
+	if blocked {
+		return moveRest
+	}
+	return 0
+}
+
+// fill starts partitions until enough are under way.
+func (m *Mover) fill(now time.Time) {
+	w := &m.work
+	for len(w.active) < moveAtOnce && len(w.copies)+len(w.clears) > 0 {
+		from, copying := &w.copies, true
+		if len(w.copies) == 0 {
+			from, copying = &w.clears, false
+		}
+		l := &transfer{partition: (*from)[0], copy: copying, since: now}
+		*from = (*from)[1:]
+		m.o.Node.Lock(l.partition, func(p Partition) {
+			p.Watch().Moving = true
+			s := p.Core().Transfer()
+			l.bytes, l.rows = s.Bytes, s.Rows // those of earlier turns are counted already
+		})
+		w.active = append(w.active, l)
+	}
+}
+
+func (m *Mover) leave(l *transfer) {
+	m.o.Node.Lock(l.partition, func(p Partition) { p.Watch().Moving = false })
+}
+
+// later puts a partition at the end of the queue.
+func (m *Mover) later(l *transfer) {
+	w := &m.work
+	m.leave(l)
+	if l.copy {
+		w.copies = append(w.copies, l.partition)
+	} else {
+		w.clears = append(w.clears, l.partition)
+	}
+}
+
+// step copies or clears the next piece of a partition, unless the partition waits for something.
+func (m *Mover) step(l *transfer) (s dynamo.TransferStatus, moved bool) {
+	m.o.Node.Lock(l.partition, func(p Partition) {
+		if s = p.Core().Transfer(); s.Role != dynamo.TransferNone && !s.Done && !s.Busy {
+			p.Move()
+			s, moved = p.Core().Transfer(), true
+		}
+	})
+	return s, moved
+}
+
+// report reports progress at intervals, and when all is done. It returns whether another report is due later.
+func (m *Mover) report(now time.Time) (more bool) {
+	w := &m.work
+	left := len(w.copies) + len(w.clears) + len(w.active)
+	copying := len(w.copies) > 0
+	for _, l := range w.active {
+		copying = copying || l.copy
+	}
+	s := Moves{Epoch: w.epoch, Copying: copying, Done: w.done, Left: left, BytesDone: w.bytes, Rows: w.rows, ETA: -1}
+	if w.done > 0 {
+		s.BytesLeft = w.doneBytes / uint64(w.done) * uint64(left)
+	}
+	s.Rate = m.meter.read(now, w.bytes)
+	switch {
+	case left == 0: // this is the last report, so it must not leave a rate behind
+		s.ETA, s.Rate = 0, 0
+	case s.Rate > 0 && s.BytesLeft > 0:
+		s.ETA = time.Duration(float64(s.BytesLeft) / s.Rate * float64(time.Second))
+	}
+	m.mu.Lock()
+	m.moves = s
+	m.mu.Unlock()
+	if m.o.Report == nil {
+		return false
+	}
+	p := epoch.Progress{Epoch: w.epoch, PartitionsDone: uint32(s.Done), PartitionsLeft: uint32(s.Left), BytesDone: s.BytesDone, BytesLeft: s.BytesLeft, Copied: m.reported.Copied}
+	settled := m.o.CatalogSettled(w.epoch)
+	if w.stage == ring.Copying && !copying && settled {
+		p.Copied = w.epoch
+	}
+	if !w.owner && left == 0 && settled && (m.reported.Empty == w.epoch || m.keepsNoHints()) {
+		p.Empty = w.epoch
+	}
+	if p != m.reported && (p.News(m.reported) || now.Sub(m.reportedAt) >= moveReport) && m.o.Report(p) {
+		m.reportedAt, m.reported = now, p
+	}
+	return p != m.reported
+}
+
+// keepsNoHints reports whether no partition keeps hints.
+func (m *Mover) keepsNoHints() bool {
+	none := true
+	for i := 0; none && i < m.o.Node.Ring().Partitions(); i++ {
+		m.o.Node.Lock(i, func(p Partition) { none = len(p.Core().Hinted()) == 0 })
+	}
+	return none
+}

@@ -1,0 +1,74 @@
+package maintain
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/ring"
+)
+
+// A report that the keeper did not take is repeated. Otherwise no node would ever learn that a copy is done.
+func TestProgressIsReportedAgain(t *testing.T) {
+	full, taken := true, 0
+	m := NewMover(MoverOptions{CatalogSettled: func(ring.Epoch) bool { return false }, Report: func(epoch.Progress) bool {
+		if !full {
+			taken++
+		}
+		return !full
+	}})
+	m.work = work{epoch: 3, owner: true}
+	if !m.report(time.Unix(1, 0)) || m.reported.Epoch != 0 {
+		t.Fatalf("lost, and not to be repeated: %+v", m.reported)
+	}
+	full = false
+	if m.report(time.Unix(2, 0)) || m.reported.Epoch != 3 || taken != 1 {
+		t.Fatalf("not reported: %+v", m.reported)
+	}
+}
+
+// unserved is a node that serves none of its partitions.
+type unserved struct {
+	Node
+	ring *ring.Ring
+}
+
+func (n unserved) Ring() *ring.Ring        { return n.ring }
+func (unserved) Lock(int, func(Partition)) {}
+
+// A node that has moved all its partitions is neither copied nor empty before the catalog has moved too.
+func TestProgressWaitsForCatalog(t *testing.T) {
+	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}}, ring.Options{Replicas: 1, SlotsPerPartition: 1024})
+	if err != nil {
+		t.Fatal(err)
+	}
+	settled := false
+	m := NewMover(MoverOptions{
+		Node: unserved{ring: r}, CatalogSettled: func(ring.Epoch) bool { return settled }, Report: func(epoch.Progress) bool { return true },
+	})
+	m.work = work{epoch: 3, stage: ring.Copying}
+	if m.report(time.Unix(1, 0)); m.reported.Copied != 0 || m.reported.Empty != 0 {
+		t.Fatalf("too early: %+v", m.reported)
+	}
+	settled = true
+	if m.report(time.Unix(2, 0)); m.reported.Copied != 3 || m.reported.Empty != 3 {
+		t.Fatalf("not reported: %+v", m.reported)
+	}
+}
+
+func TestBucket(t *testing.T) {
+	b, now := bucket{rate: 1000}, time.Now()
+	if w := b.wait(now); w != 0 {
+		t.Errorf("the first byte waits %v", w)
+	}
+	moved := 0
+	for at := now; at.Before(now.Add(10 * time.Second)); at = at.Add(time.Millisecond) {
+		if b.wait(at) == 0 {
+			b.take(250)
+			moved += 250
+		}
+	}
+	if moved < 9500 || moved > 10500 {
+		t.Errorf("%d bytes in 10 s at 1000 a second", moved)
+	}
+}

@@ -1,0 +1,192 @@
+package maintain
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	// scrubAfter is when the first scrub of a node's life begins, at the latest: nobody knows when the one before was.
+	scrubAfter = time.Hour
+	// healAgain is how often damaged rows are tried again that could not be fetched.
+	healAgain = 2 * time.Second
+	// suspectPause is for how long suspects are collected: one damaged block is met again and again.
+	suspectPause = 200 * time.Millisecond
+)
+
+// damage is a damaged span of keys, and the comparison that has found it last.
+type damage struct {
+	object.Span
+	pass uint64
+}
+
+// Files are the files of a store.
+type Files interface {
+	// Scrub reads all files, or only those in which a damaged row was met, and calls found with the spans of keys that have such rows. rate
+	// limits the bytes a second; 0 for no limit. progress is called now and then with how many bytes of all were read.
+	Scrub(ctx context.Context, rate int64, suspects bool, progress func(done, all int64), found func(object.Span)) error
+	// Suspect receives when a damaged row was met.
+	Suspect() <-chan struct{}
+}
+
+// ScrubOptions are the parameters of a Scrubber.
+type ScrubOptions struct {
+	Self   object.NodeID
+	Node   Node
+	Files  Files
+	Asks   *ask.Exchange
+	Logger *slog.Logger
+	// Interval is how often all files are read; 0 for only on request. Rate limits the bytes read in a second; 0 for no limit.
+	Interval time.Duration
+	Rate     int64
+	// Heal drops the rows of a span, to fetch them from the other owners. It returns false if that is not possible now.
+	Heal func(object.Span) (done bool, err error)
+	// Lost returns how many partitions have rows that are being fetched.
+	Lost func() uint64
+}
+
+// Scrubber looks for damaged rows, and has them replaced.
+type Scrubber struct {
+	o    ScrubOptions
+	wake signal // a scrub was requested
+	heal signal // damage was found
+
+	lastError string // not logged again; used by runHealer only
+
+	mu      sync.Mutex // taken with a partition's mutex held
+	now     Scrub
+	asked   bool
+	pass    uint64   // how many comparisons of all files have begun
+	damaged []damage // that could not be replaced yet
+}
+
+// NewScrubber returns a Scrubber, which answers ask.Scrub.
+func NewScrubber(o ScrubOptions) *Scrubber {
+	s := &Scrubber{o: o, wake: newSignal(), heal: newSignal()}
+	o.Asks.Handle(ask.Scrub, s.answer)
+	return s
+}
+
+// Run compares all files on request and once each interval, and replaces damaged rows, until ctx ends.
+func (s *Scrubber) Run(ctx context.Context) {
+	var healing sync.WaitGroup
+	defer healing.Wait()
+	healing.Go(func() { s.runHealer(ctx) })
+	t := time.NewTimer(min(s.o.Interval, scrubAfter))
+	defer t.Stop()
+	if s.o.Interval <= 0 {
+		t.Stop()
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wake:
+		case <-t.C:
+		}
+		s.mu.Lock()
+		s.now.Running, s.asked = true, false
+		s.pass++
+		s.mu.Unlock()
+		err := s.o.Files.Scrub(ctx, s.o.Rate, false, func(done, all int64) {
+			s.mu.Lock()
+			s.now.Done, s.now.All = uint64(done), uint64(all)
+			s.mu.Unlock()
+		}, s.Found)
+		s.ended(err)
+		if err != nil && ctx.Err() == nil {
+			s.o.Logger.Error("the files were not scrubbed", "error", err)
+		}
+		if s.o.Interval > 0 {
+			t.Reset(s.o.Interval)
+		}
+	}
+}
+
+// ended takes note of the end of a comparison. What was damaged before and was not found again is gone.
+func (s *Scrubber) ended(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.now.Running = false
+	if err == nil {
+		s.now.Passes++
+		s.damaged = slices.DeleteFunc(s.damaged, func(d damage) bool { return d.pass < s.pass })
+	}
+}
+
+// Found takes note of a damaged span, and has it replaced.
+func (s *Scrubber) Found(span object.Span) {
+	s.mu.Lock()
+	s.now.Found++
+	s.damaged = slices.DeleteFunc(s.damaged, func(d damage) bool {
+		if _, some := d.Clip(span); some {
+			span = object.JoinSpans([]object.Span{span, d.Span})[0]
+			return true
+		}
+		return false
+	})
+	s.damaged = append(s.damaged, damage{span, s.pass})
+	s.mu.Unlock()
+	s.o.Logger.Error("damaged rows were found", "first", fmt.Sprintf("%.32x", span.Lo), "last", fmt.Sprintf("%.32x", span.Hi))
+	s.heal.send()
+}
+
+// runHealer has damaged rows replaced until ctx ends.
+func (s *Scrubber) runHealer(ctx context.Context) {
+	t := time.NewTicker(healAgain)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.heal:
+		case <-t.C:
+		case <-s.o.Files.Suspect():
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(suspectPause):
+			}
+			// It is about few files, and each read that meets the damage costs more: so there is no limit.
+			if err := s.o.Files.Scrub(ctx, 0, true, func(_, _ int64) {}, s.Found); err != nil && ctx.Err() == nil {
+				s.o.Logger.Error("the files in which damage was met were not scrubbed", "error", err)
+			}
+		}
+		s.healAll()
+	}
+}
+
+// healAll lets the damaged rows be replaced that other owners have.
+func (s *Scrubber) healAll() {
+	s.mu.Lock()
+	damaged := slices.Clone(s.damaged)
+	s.mu.Unlock()
+	for _, d := range damaged {
+		span := d.Span
+		done, err := s.o.Heal(span)
+		if err != nil && s.lastError != err.Error() {
+			s.lastError = err.Error()
+			s.o.Logger.Error("damaged rows cannot be replaced", "error", err)
+		}
+		if !done {
+			continue
+		}
+		s.mu.Lock()
+		s.damaged = slices.DeleteFunc(s.damaged, func(d damage) bool { return len(d.Without(span)) == 0 })
+		s.mu.Unlock()
+	}
+}
+
+// Healed counts a span whose rows were replaced.
+func (s *Scrubber) Healed() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.now.Healed++
+}

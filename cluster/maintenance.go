@@ -1,0 +1,85 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Mover returns the part of the node that copies and clears the partitions that move.
+func (n *Node) Mover() *maintain.Mover { return n.mover }
+
+// Repairer returns the node's repair scheduler.
+func (n *Node) Repairer() *maintain.Repairer { return n.repairer }
+
+// Scrubber returns the part of the node that looks for damaged rows.
+func (n *Node) Scrubber() *maintain.Scrubber { return n.scrubber }
+
+// openMaintenance makes the mover, the repair scheduler and the scrubber. Opening a partition may already call them.
+func (n *Node) openMaintenance(o *Options) {
+	node := maintainedNode{n}
+	mover := maintain.MoverOptions{
+		Self: n.id, Node: node, Rate: o.TransferRate, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.replicator.Settled(e) },
+	}
+	if o.Keeper != nil {
+		mover.Report = o.Keeper.Progress
+	}
+	n.mover = maintain.NewMover(mover)
+	n.repairer = maintain.NewRepairer(maintain.RepairOptions{
+		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync,
+		Interval: o.RepairInterval, Rate: o.TransferRate, Cache: o.Lifetime != nil,
+	})
+	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
+		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,
+		Interval: o.ScrubInterval, Rate: o.ScrubRate, Heal: n.heal, Lost: n.partitionsLost,
+	})
+}
+
+// maintainedNode implements maintain.Node, and keeps these methods out of Node's API.
+type maintainedNode struct{ n *Node }
+
+func (m maintainedNode) Ring() *ring.Ring                { return m.n.ring.Load() }
+func (m maintainedNode) IsPrimary(partition int) bool    { return m.n.isPrimary(m.n.firstSlot(partition)) }
+func (m maintainedNode) Reachable(id object.NodeID) bool { return m.n.hears(id) }
+
+func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
+	p := &m.n.partitions[partition]
+	if p.unreadable != nil {
+		return
+	}
+	locked := lockedPartition{p: p}
+	p.mu.Lock()
+	fn(&locked)
+	p.mu.Unlock()
+	if err := settleAll(locked.batches); err != nil {
+		m.n.log.Error("rows that were moved, repaired or purged are not durable", "partition", partition, "error", err)
+	}
+}
+
+// lockedPartition implements maintain.Partition.
+type lockedPartition struct {
+	p       *partition
+	batches []stored
+}
+
+func (l *lockedPartition) Core() *dynamo.Partition { return l.p.core }
+func (l *lockedPartition) Watch() *maintain.Watch  { return &l.p.watch }
+
+func (l *lockedPartition) Step(fn func(now dynamo.Time)) {
+	p := l.p
+	p.present = p.node.clock.Physical()
+	now := p.node.Time()
+	fn(now)
+	l.batches = p.readyLocked(now, l.batches)
+	p.scheduleRepairLocked() // readyLocked leaves that out on a standalone node
+}
+
+func (l *lockedPartition) Move() {
+	p := l.p
+	l.Step(func(now dynamo.Time) {
+		p.left = p.core.Transfer().Left
+		p.core.Move(now)
+		p.left = false
+	})
+}
