@@ -1,9 +1,8 @@
 package load
 
 import (
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // sleepUntil waits to within some 60 us of t. The runtime's timers may be a
@@ -14,7 +13,7 @@ func sleepUntil(t time.Time) {
 		if d <= 0 {
 			return
 		}
-		ts := unix.NsecToTimespec(int64(d))
-		_ = unix.Nanosleep(&ts, nil) // interrupted: the loop sleeps the rest
+		ts := syscall.NsecToTimespec(int64(d))
+		_ = syscall.Nanosleep(&ts, nil) // interrupted: the loop sleeps the rest
 	}
 }
