@@ -25,9 +25,9 @@ func repairText(r adminapi.RepairReply) string {
 func newRepair(p process) *cobra.Command {
 	o, request, all := &adminFlags{p: p}, adminapi.RepairRequest{}, false
 	cmd := &cobra.Command{
-		Use: "repair", Short: "Compare the copies of the keys now, and bring them level", Args: cobra.NoArgs,
-		Long: `Compare the copies of each key on all nodes, bring them level, and remove what was
-deleted or has expired. The nodes do so by themselves once each repair.interval.`,
+		Use: "repair", Short: "Compare the replicas now, and bring them in sync", Args: cobra.NoArgs,
+		Long: `Compare the replicas of each key, bring them in sync, and purge deleted and expired
+keys. The nodes also do this automatically once every repair.interval.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if all && len(request.Partitions) > 0 {
 				return errors.New("--all and --partition: give one of them")
@@ -106,11 +106,11 @@ func copiesText(c *maintain.Copies) string {
 			parts = append(parts, fmt.Sprintf("%d %s", n, text))
 		}
 	}
-	add(c.Level, "partitions with level copies")
+	add(c.Level, "partitions in sync")
 	add(c.Hinted, "with a copy that is behind: hints are on their way")
 	add(c.Apart, "with a copy that is behind until the next repair")
 	add(c.Damaged, "with a copy whose damaged rows are being fetched")
 	add(c.Unchecked, "partitions not compared yet")
-	add(c.Silent, "nodes do not say what they know")
+	add(c.Silent, "of the nodes did not answer")
 	return strings.Join(parts, ", ")
 }

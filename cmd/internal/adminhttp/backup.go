@@ -62,7 +62,7 @@ func (api *API) beginBackup(name string) error {
 		if b.last.Name == name {
 			return nil // another order, or one that came twice
 		}
-		return fmt.Errorf("backup %s is being made: wait for its end", b.last.Name)
+		return fmt.Errorf("backup %s is in progress: wait for it to finish", b.last.Name)
 	}
 	if b.stop.Err() != nil {
 		return errors.New("the node is stopping")
@@ -155,7 +155,7 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 	}
 	var req adminapi.BackupRequest
 	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&req); err != nil {
-		http.Error(w, "bad order: "+err.Error(), http.StatusBadRequest)
+		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
 		return
 	}
 	state, m := api.progress()

@@ -20,7 +20,7 @@ func (api *API) postRepair(w http.ResponseWriter, r *http.Request) {
 	}
 	var o adminapi.RepairRequest
 	if err := decodeRequest(r, &o); err != nil && !errors.Is(err, io.EOF) {
-		http.Error(w, "bad order: "+err.Error(), http.StatusBadRequest)
+		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
 		return
 	}
 	if all := m.View().Ring.Partitions(); len(o.Partitions) > 0 {

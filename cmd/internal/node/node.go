@@ -215,7 +215,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	if n.store.WasClean() {
 		var err error
 		if counts, err = n.store.LoadState(countsState); err != nil {
-			n.log.Warn("keys are counted anew", "reason", err)
+			n.log.Warn("keys will be recounted", "reason", err)
 		}
 	}
 	clock, err := n.store.LoadState(clockState)
@@ -306,7 +306,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	}
 	if n.state != nil {
 		if err := n.state.Gossip().Leave(ctx); err != nil && !errors.Is(err, gossip.ErrClosed) {
-			n.log.Warn("the others were not told that this node goes", "reason", err)
+			n.log.Warn("the other nodes were not notified of the shutdown", "reason", err)
 		}
 	}
 	if err := n.server.Shutdown(ctx); err != nil {
@@ -315,7 +315,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	if n.members != nil {
 		n.members.Linger()
 		if err := n.drain(ctx); err != nil {
-			n.log.Warn("the others were left without answers", "reason", err)
+			n.log.Warn("some requests of other nodes were not answered", "reason", err)
 		}
 		errs = append(errs, n.members.Close(), n.state.Gossip().Close())
 	}
@@ -336,12 +336,12 @@ func logRecovery(log *slog.Logger, r engine.Recovery) {
 		log.Error("writes are lost and accept-data-loss was given", "file", r.LogFile, "offset", r.LogOffset, "dropped_bytes", r.Dropped,
 			"recovered", r.Recovered, "expected", r.Expected)
 	case r.LostRows:
-		log.Error("damaged rows that no other node has sent yet are given up, for accept-data-loss was given")
+		log.Error("damaged rows that no other node has sent yet are dropped, because accept-data-loss is set")
 	case r.TornTail:
 		log.Warn("the end of the log was incomplete, as after a power cut", "file", r.LogFile, "offset", r.LogOffset, "dropped_bytes", r.Dropped)
 	}
 	if r.IdentityDamaged {
-		log.Warn("one of two copies of the identity was unreadable and is written anew")
+		log.Warn("one of two copies of the identity was unreadable and is rewritten")
 	}
 }
 
