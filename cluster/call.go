@@ -30,8 +30,6 @@ type Call struct {
 	several     bool         // begun on a ring of several nodes, where the Deadline is kept
 	storeWait   dynamo.Time  // how far the Deadline has moved while this node's store was busy
 	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it
-
-	snapshot object.Snapshot // of an operation that reads a long collection; nil: there is none
 }
 
 // coreRequest is the core's copy of a call in which other nodes may take part. The core may hold an answer back until a batch is
@@ -74,7 +72,6 @@ func (c *Call) Reset() {
 	if c.coreRequest != nil {
 		c.coreRequest.Reset()
 	}
-	c.closeSnapshot()
 	clear(c.stored)
 	c.Present, c.part, c.stored, c.pending, c.several, c.storeWait = 0, nil, c.stored[:0], false, false, 0
 }
@@ -210,6 +207,7 @@ func (n *Node) await(c *Call) {
 			c.Deadline = deadline
 		} else if !n.busyNodes.extendWait(c) {
 			// It is answered, but what it wrote or saw is not durable yet.
+			e.CloseSnapshot()
 			c.coreRequest = nil
 			c.Finished, c.Err = true, c.part.late()
 			return

@@ -6,26 +6,12 @@ import (
 	"fmt"
 	"runtime"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // A call with ReadsLong set may be evaluated without the elements of a long collection: object.KeyState.Long. The caller then reads them
 // by Elements, after Finish and before Reset. No partition is locked meanwhile.
-
-func (c *Call) openSnapshot() {
-	c.closeSnapshot()
-	c.snapshot = c.part.node.store.SnapshotSlot(c.Slot)
-}
-
-func (c *Call) closeSnapshot() {
-	if c.snapshot == nil {
-		return
-	}
-	if err := c.snapshot.Close(); err != nil {
-		c.part.node.log.Error("a snapshot was not closed", "error", err)
-	}
-	c.snapshot = nil
-}
 
 // yieldAfter is after how many elements a walk lets others run: about a fifth of a millisecond. Go's scheduler would let it run for 10 ms.
 const yieldAfter = 256
@@ -42,8 +28,23 @@ type Elements struct {
 // Elements returns the elements of a key that the call left out: those above clear that live at a time. It may be used until Reset. REQUIRES: the call was
 // evaluated on a key that is Long.
 func (c *Call) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
-	row := append(object.AppendRowKey(nil, c.part.node.secret, c.Slot, ref, nil), kind)
-	return &Elements{snapshot: c.snapshot, row: row, clear: clear, at: at, next: row}
+	r := &c.Request
+	if c.several {
+		r = &c.coreRequest.Request
+	}
+	return ElementSource{r, &c.part.node.secret}.Elements(ref, kind, clear, at)
+}
+
+// ElementSource has the elements that the view of an operation has left out.
+type ElementSource struct {
+	request *dynamo.Request
+	secret  *object.Secret
+}
+
+// Elements is as Call.Elements.
+func (s ElementSource) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
+	row := append(object.AppendRowKey(nil, *s.secret, s.request.Slot, ref, nil), kind)
+	return &Elements{snapshot: s.request.Snapshot, row: row, clear: clear, at: at, next: row}
 }
 
 // Next calls fn with the living elements, sorted by name, until it returns false or there are no more. The next call goes on behind the last

@@ -52,7 +52,7 @@ func TestElementsOfALongHash(t *testing.T) {
 				t.Fatalf("%d elements, able %v: long %v, %d counted, %d loaded", size, able, o.long, o.count, o.loads)
 			}
 			if !o.long {
-				if c.snapshot != nil {
+				if c.Snapshot != nil {
 					t.Errorf("%d elements, able %v: a snapshot for nothing", size, able)
 				}
 				continue
@@ -86,7 +86,7 @@ func TestElementsOfALongHash(t *testing.T) {
 				t.Errorf("%d of 2 elements, %v", got, err)
 			}
 			c.Reset()
-			if c.snapshot != nil {
+			if c.Snapshot != nil {
 				t.Error("the snapshot outlives its call")
 			}
 		}

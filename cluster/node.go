@@ -149,6 +149,7 @@ type Node struct {
 	counts        counts
 	hints         hintBytes
 	elements      *elementcache.Cache
+	long          *longReads
 	pace          pace
 	expired       atomic.Int64 // keys that the sweeper removed
 	evictor       evictor
@@ -253,6 +254,7 @@ func (n *Node) Close() {
 	n.stop()
 	n.asks.Wait()
 	n.done.Wait()
+	n.long.close()
 }
 
 func slotShift(slots int) (uint, error) {
@@ -307,6 +309,8 @@ func (n *Node) openPartitions(o Options) error {
 		BusyUntil: n.busyNodes.until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints,
 	}
+	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log}
+	opts.Snapshot = n.long.snapshot
 	opts.Frequency, opts.Peek = n.frequency, n.store.Get
 	if o.Lifetime != nil {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }

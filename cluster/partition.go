@@ -101,9 +101,6 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	p.present, p.aside = present, c.aside
 	p.core.Begin(now, r)
 	p.aside = false
-	if r.LeavesLong() {
-		c.openSnapshot()
-	}
 	c.pending = !r.Finished // before readyLocked, which can finish it
 	again = r.Err != nil && r.Finished && errors.Is(r.Err, dynamo.ErrClockCeiling)
 	if !p.core.Quiet() {
@@ -236,7 +233,11 @@ func (p *partition) tellLocked(r *dynamo.Ready) {
 		p.sendLocked(e) // a message that cannot be sent counts as lost
 	}
 	for _, done := range r.Done {
-		done.Owner.(*coreRequest).wake()
+		if e, ok := done.Owner.(*coreRequest); ok {
+			e.wake()
+		} else {
+			p.node.long.finish(p, done)
+		}
 	}
 	for i := range r.Events {
 		p.node.event(p, &r.Events[i])

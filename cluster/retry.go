@@ -112,7 +112,6 @@ func (r *retry) wait(end Time) bool {
 
 // run runs a call once, until end at the latest.
 func (r *retry) run(c *Call, end Time) {
-	c.closeSnapshot()
 	c.Present, c.Deadline = 0, min(end, r.node.Time()+c.budget(r.node.timeout))
 	r.node.Start(c)
 	r.node.Finish([]*Call{c})

@@ -49,16 +49,16 @@ func (s *session) sendLong(t *step, l *command.Long) {
 func (s *session) answerLong(all *cluster.Elements, l *command.Long) (resp.Value, error) {
 	began := s.srv.nanos()
 	defer func() { s.pipe.walked += s.srv.nanos() - began }()
-	return s.srv.answerLong(all, l)
+	return s.srv.remembered.answerLong(walks{all, s.srv.walks}, l)
 }
 
 // answerLong makes a reply, or draws names for SPOP.
-func (s *Server) answerLong(all *cluster.Elements, l *command.Long) (resp.Value, error) {
+func (r *remembered) answerLong(all walks, l *command.Long) (resp.Value, error) {
 	place := placeOfNames{db: l.Key.DB, kind: l.Kind, key: string(l.Key.Name)}
 	if l.Draws {
-		defer s.remembered.enter(place)()
+		defer r.enter(place)()
 	}
-	return l.Answer(walks{all, s.walks}, memory{&s.remembered, place})
+	return l.Answer(all, memory{r, place})
 }
 
 // maxWalks is how many walks that gather names run at the same time: each takes some 20 MB.

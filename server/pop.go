@@ -12,14 +12,9 @@ const popTries = 6
 // pop starts SPOP. Of a long set it needs names of members, which are drawn ahead. Only then does it wait for what the command finds, since
 // the next one must see the set without it. op is o, or notes something about it.
 func (s *session) pop(t *step, op command.Op, o *command.Pop, slot object.Slot) {
-	kept := s.drawn(o)
+	names := &s.srv.remembered
 	for try := range popTries {
-		offered := false
-		if try > 0 || s.srv.remembered.some.Load() {
-			leave := kept.all.enter(kept.place)
-			offered = o.Offer(kept, 1<<try)
-			leave()
-		}
+		offered := (try > 0 || names.some.Load()) && names.offer(o, try)
 		s.start(t, op, slot, true)
 		if offered && t.call.Pending() {
 			s.settle()
@@ -28,7 +23,7 @@ func (s *session) pop(t *step, op command.Op, o *command.Pop, slot object.Slot) 
 			return
 		}
 		if l := o.LongReply(); l != nil {
-			if _, err := s.srv.answerLong(t.call.Elements(l.Key, l.Kind, l.Clear, l.At), l); err != nil {
+			if _, err := names.answerLong(walks{t.call.Elements(l.Key, l.Kind, l.Clear, l.At), s.srv.walks}, l); err != nil {
 				t.call.Err = err
 				return
 			}
@@ -53,8 +48,10 @@ func (s *session) takeBack(t *step) {
 	t.reply = resp.Value{}
 }
 
-// drawn is where the drawn names of the set are that a command pops from.
-func (s *session) drawn(o *command.Pop) memory {
+// offer offers SPOP drawn names, more of them with each try. It reports whether there were any.
+func (r *remembered) offer(o *command.Pop, try int) bool {
 	k := o.Reads().Keys[0]
-	return memory{&s.srv.remembered, placeOfNames{db: k.DB, kind: object.SubSetMember, key: string(k.Name)}}
+	place := placeOfNames{db: k.DB, kind: object.SubSetMember, key: string(k.Name)}
+	defer r.enter(place)()
+	return o.Offer(memory{r, place}, 1<<try)
 }

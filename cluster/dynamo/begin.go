@@ -29,7 +29,6 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes = false, nil, 0, 0
 	p.coord.begin(now, r)
-	r.ReadsLong = false // a view of a later step is not that of the driver's snapshot
 }
 
 func (co *coordinator) begin(now Time, r *Request) {

@@ -218,7 +218,7 @@ func (co *coordinator) requireNow(op *operation, choice quorum.Choice, write boo
 // reload reads this node's rows of this instant, in place of those that were compared, and merges what was gathered.
 func (co *coordinator) reload(op *operation) error {
 	r := op.req
-	if err := co.loadView(&r.exec, &r.steps, r.Slot, &op.reads, op.from); err != nil {
+	if err := co.loadOrLeave(r, &op.reads, op.from); err != nil {
 		return err
 	}
 	for i := range op.gather.rows {
@@ -235,8 +235,11 @@ func (co *coordinator) reload(op *operation) error {
 		}
 		co.conflict(lost, op.reads.Keys[i])
 		if op.from == fromData {
-			if err := key.Count(); err != nil {
+			if err := key.Merged(); err != nil {
 				return err
+			}
+			if r.exec.View.Keys[i].Long {
+				r.Snapshot = key.Overlay(r.Snapshot)
 			}
 		}
 	}

@@ -76,6 +76,8 @@ type Options struct {
 	BusyUntil func(object.NodeID) Time
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, Work)
+	// Snapshot returns a snapshot of the slot of a request. It is called within a step, and only for requests with ReadsLong.
+	Snapshot func(*Request) object.Snapshot
 	// KeepReceipt is called with each Write that this node makes with a receipt; nil: none is kept. The driver keeps those that it receives.
 	KeepReceipt func(*wire.Write)
 

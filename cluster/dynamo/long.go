@@ -6,27 +6,85 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A collection can have more elements than a node should load for one reply, with the partition locked. An operation that only shows
-// them says so (object.ElementRef.Long). Then it is evaluated on the number of elements, replicas compare their number and digest, and
-// the driver reads the elements for the client from a snapshot. That is the store as it was at the end of the step that loaded the view:
+// A collection can have more elements than a node should load with the partition locked. An operation that can do without them says so
+// (object.ElementRef.Long). It is evaluated on their number, replicas compare the digest of all, and the driver reads the elements from a
+// snapshot, which is taken together with the view:
 //
-//	Begin ── loadView leaves the elements out ── LeavesLong ── the driver takes a snapshot ── unlock
-//	         the replicas agree, or none is asked ── Eval describes the reply ── the driver walks the snapshot
-//	         they differ ── all elements are loaded and merged as for any other operation ── Eval makes the reply
+//	the replicas agree, or differ in a few recent changes ── Eval describes the reply ── the driver reads Request.Snapshot
+//	they differ in many ── all elements are loaded and merged ── Eval makes the reply
 //
-// A node that runs an operation for another one's client loads the elements, too.
+// The driver completes a peer's operation too: see LongOp.
+
+// LongOp is a ForwardedOp that the driver completes from a snapshot. The core lists its request in Ready.Done, without an Owner, if it has a
+// Snapshot or is Unfinished. The driver completes the operation without the partition's mutex, and steps Resume.
+type LongOp interface {
+	ForwardedOp
+	// ReadsLong reports whether the operation can be evaluated without the elements of a long collection.
+	ReadsLong() bool
+	// Unfinished reports whether the last Eval has left work for the driver.
+	Unfinished() bool
+}
 
 // loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
 func (co *coordinator) loadOrLeave(r *Request, reads *object.ReadSet, from source) error {
-	r.steps.MayLong = r.ReadsLong && (!r.Write || co.single) && from == fromData
+	return co.loadLong(r, reads, from, r.ReadsLong && (!r.Write || co.single))
+}
+
+// loadLong is loadView for a request. With mayLeave a snapshot stands for the elements of long collections.
+func (co *coordinator) loadLong(r *Request, reads *object.ReadSet, from source, mayLeave bool) error {
+	r.steps.MayLong = mayLeave
 	err := co.loadView(&r.exec, &r.steps, r.Slot, reads, from)
 	r.steps.MayLong = false
+	if err == nil && r.steps.Long {
+		r.CloseSnapshot()
+		r.Snapshot = co.opts.Snapshot(r)
+	}
 	return err
 }
 
-// LeavesLong reports whether the view leaves elements out that the reply may show. The driver asks it before the next step, and takes a
-// snapshot of its store if so.
-func (r *Request) LeavesLong() bool { return r.steps.Long }
+// CloseSnapshot closes the request's snapshot, if it has one.
+func (r *Request) CloseSnapshot() {
+	if r.Snapshot != nil {
+		_ = r.Snapshot.Close() // Options.Snapshot reports errors itself
+		r.Snapshot = nil
+	}
+}
+
+// needsDriver reports whether the driver has to complete a peer's request before it is answered.
+func (r *Request) needsDriver() bool {
+	return r.ReadsLong && (r.Snapshot != nil || r.Err == nil && r.Op.(LongOp).Unfinished())
+}
+
+// handOver gives a peer's request to the driver. The peer is notified that the driver may have to walk over all elements.
+func (ot *operations) handOver(r *Request, batch uint64) {
+	var walk Work
+	for i := range r.exec.View.Keys {
+		if k := &r.exec.View.Keys[i]; k.Long {
+			walk.Rows += k.Alive()
+		}
+	}
+	if t := walk.Time(); t > 0 && r.Err == nil {
+		r.Deadline += t
+		ot.out.sendDelay(r.from.node, &r.from.header, t)
+	}
+	ot.out.release(batch, held{request: r})
+}
+
+// Resume is the step that follows the driver's work on a LongOp. It runs the operation again if again is set. Otherwise it sends the reply, or
+// r.Err.
+func (p *Partition) Resume(now Time, r *Request, again bool) {
+	p.beginStep()
+	r.CloseSnapshot()
+	if again && r.from.limit != 0 && p.host.Now() > r.from.limit {
+		r.Err, again = errPastLimit, false
+	}
+	if !again {
+		p.out.letOut(held{message: p.coord.ops.forwardReply(r)})
+		return
+	}
+	r.Finished = false
+	p.coord.begin(now, r)
+}
 
 // asksFirst runs an operation that writes, and that needs names of elements where these are too many to load: SPOP. It is evaluated on what
 // this node knows of their number, changes nothing and is answered. Then its driver begins it again with names.
@@ -38,10 +96,7 @@ func (co *coordinator) asksFirst(r *Request, reads *object.ReadSet) bool {
 	for i := range look.Elements {
 		look.Elements[i].Count = true
 	}
-	r.steps.MayLong = true
-	err := co.loadView(&r.exec, &r.steps, r.Slot, &look, fromData)
-	r.steps.MayLong = false
-	switch {
+	switch err := co.loadLong(r, &look, fromData, true); {
 	case err != nil:
 		co.ops.refuse(r, err)
 	case !r.steps.Long:

@@ -50,6 +50,8 @@ func (ot *operations) answer(r *Request, err error, batch uint64) {
 	switch {
 	case ot.out.current.req == r:
 		r.Finished, r.Seq = true, batch
+	case r.from.node != 0 && r.needsDriver():
+		ot.handOver(r, batch)
 	case r.from.node != 0:
 		ot.out.release(batch, held{message: ot.forwardReply(r)})
 	default:

@@ -22,7 +22,7 @@ type Request struct {
 	FixedDeadline bool
 	// Bytes is the size of the arguments; 0 if it is not known.
 	Bytes int
-	// ReadsLong says that the driver can read the elements of a long collection itself. See LeavesLong.
+	// ReadsLong says that the driver can read the elements of a long collection itself. See Snapshot.
 	ReadsLong bool
 	// Owner is the driver's: how it finds what a Request of Ready.Done belongs to.
 	Owner any
@@ -32,6 +32,8 @@ type Request struct {
 	Finished bool
 	Err      error
 	Seq      uint64
+	// Snapshot has the elements of the long collections that the view has left out; it may be nil if there are none. Reset closes it.
+	Snapshot object.Snapshot
 
 	*requestMemory             // its own, or that of a Workspace; nil before Begin
 	shown          []byte      // the rows that it has read in a Workspace
@@ -77,6 +79,7 @@ func (r *Request) Reset() {
 	if r.requestMemory != nil {
 		r.release(maxIdleScratch)
 	}
+	r.CloseSnapshot()
 	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err = nil, nil
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}

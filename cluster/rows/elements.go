@@ -44,7 +44,7 @@ func (key Key) loadElement(s *Scratch, sub []byte) error {
 // LoadAll reads all elements of the key.
 func (key Key) LoadAll() error {
 	k := key.state
-	k.AllElements, k.LiveOnly = true, false
+	k.AllElements, k.LiveOnly, k.Long = true, false, false
 	if !k.Row.HasElements {
 		return nil
 	}

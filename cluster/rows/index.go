@@ -43,6 +43,14 @@ func indexedKind(kind byte) byte {
 
 func isIndexRow(kind byte) bool { return kind != 0 && indexedKind(kind) != kind }
 
+// margin is how many more elements a run by position or rank has at either end: changes that replicas report may shift it.
+func (key Key) margin() int {
+	if key.host.OnlyReplica() {
+		return 0
+	}
+	return maxToldRecent
+}
+
 // Reindex rebuilds the indexes that are out of date after Recount.
 func (key Key) Reindex() error {
 	for _, x := range indexes() {

@@ -31,16 +31,19 @@ func (listIndex) load(key Key, r *object.Run) error {
 		}
 	}
 	all := k.Count(object.SubListElement)
-	covered, first, n := *r, r.Skip, max(all-r.Skip, 0)
+	covered, margin := *r, key.margin()
+	covered.Live = min(r.Skip, margin)
+	first := r.Skip - covered.Live
+	n := max(all-first, 0)
 	if r.Most > 0 {
-		n = min(n, r.Most)
+		n = min(n, covered.Live+r.Most+margin)
 	}
 	if covered.To = covered.From; n == 0 {
 		k.Runs = append(k.Runs, covered)
 		return nil
 	}
 	if r.Last {
-		first = all - r.Skip - n
+		first = all - first - n
 	}
 	row := key.rowKey(nil)
 	each := func(lo, hi []byte, fn func(sub []byte, e *object.ElementRow) bool) error {

@@ -116,7 +116,7 @@ func (key Key) loadLong(s *Scratch, e object.ElementRef) error {
 		if err := key.Count(); err != nil {
 			return err
 		}
-		if s.MayLong && !k.Mixed() && k.Alive() > LongElements {
+		if s.MayLong && key.isLong() {
 			k.Long, s.Long = true, true
 			return nil
 		}
@@ -151,6 +151,16 @@ func (key Key) Ready() error {
 	k.Track = !key.host.OnlyReplica() && k.Row.Packed == nil && many
 	return nil
 }
+
+// Merged makes a key ready again after rows of replicas were merged into it. It loads the elements of a collection that is no longer long.
+func (key Key) Merged() error {
+	if err := key.Count(); err != nil || !key.state.Long || key.isLong() {
+		return err
+	}
+	return key.LoadAll()
+}
+
+func (key Key) isLong() bool { return !key.state.Mixed() && key.state.Alive() > LongElements }
 
 // Count counts the elements of a key where its summaries do not know how many there are: a clear that came from another replica
 // may fall among them.

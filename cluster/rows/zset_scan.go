@@ -100,10 +100,10 @@ func (s *indexScan) members(r *object.Run, spare int, take func(object.ElementSt
 	switch {
 	case r.Skip > 0:
 		// By ranks: from the end they are the ones before those that are left out.
-		covered.Live = min(r.Skip, s.spare())
+		covered.Live = min(r.Skip, s.key.margin())
 		first, n := r.Skip-covered.Live, s.count-r.Skip+covered.Live
-		if r.Most > 0 && r.Most+covered.Live+s.spare() < n {
-			n, covered.Most = r.Most+covered.Live+s.spare(), r.Most
+		if r.Most > 0 && r.Most+covered.Live+s.key.margin() < n {
+			n, covered.Most = r.Most+covered.Live+s.key.margin(), r.Most
 		}
 		if covered.To = covered.From; n <= 0 { // the members that are taken will be between these
 			return covered, nil
@@ -152,14 +152,6 @@ func (s *indexScan) members(r *object.Run, spare int, take func(object.ElementSt
 		return false
 	})
 	return covered, err
-}
-
-// spare is how many members a run by rank has more at either end: other replicas may know of some that ranks have changed by.
-func (s *indexScan) spare() int {
-	if s.key.host.OnlyReplica() {
-		return 0
-	}
-	return maxToldRecent
 }
 
 // first notes where the first living member is, or the last, when a run from that end on has found it: what was removed there has left traces in

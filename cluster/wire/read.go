@@ -47,9 +47,6 @@ func (k *KeyRead) Bare() bool {
 	return slices.ContainsFunc(k.Runs, func(r Run) bool { return len(r.Low)+len(r.High) > 0 })
 }
 
-// ByScore reports whether the subs are those of a sorted set's index by score. The members with such scores are meant then.
-func (r Run) ByScore() bool { return len(r.From) > 0 && r.From[0] == object.SubZSetScore }
-
 // Flags in the body of a Read.
 const (
 	readCompare = 1 << 0

@@ -1,20 +1,25 @@
 package object
 
 import (
+	"bytes"
 	"iter"
 	"slices"
 )
 
 // Placed yields the subs and values of the elements that a run of a list has from one place on, counted from an end: a run with Skip. It returns false where the view does not
-// tell, since other replicas have another list.
+// tell, since changes of other replicas have shifted the run too far.
 func (k *KeyState) Placed(r *Run) (iter.Seq2[[]byte, []byte], bool) {
 	in, skip := *r, r.Skip
 	if !k.SeesAll() {
 		i := slices.IndexFunc(k.Runs, func(in Run) bool { return !in.ByScore() && in.Skip == r.Skip && in.Most == r.Most && in.Last == r.Last })
-		if i < 0 || slices.ContainsFunc(k.Elements, func(e ElementState) bool { return e.dirty }) {
+		if i < 0 {
 			return nil, false
 		}
-		in, skip = k.Runs[i], 0
+		var ok bool
+		in = k.Runs[i]
+		if skip, ok = k.shifted(&in); !ok {
+			return nil, false
+		}
 	}
 	return func(yield func(sub, value []byte) bool) {
 		left := r.Most
@@ -28,6 +33,37 @@ func (k *KeyState) Placed(r *Run) (iter.Seq2[[]byte, []byte], bool) {
 			}
 		}
 	}, true
+}
+
+// shifted returns how many live elements of a loaded run come before its place, after the changes in the view. It returns false if the range
+// lacks some elements of the run.
+func (k *KeyState) shifted(in *Run) (skip int, ok bool) {
+	skip, live, changed := in.Live, 0, false
+	for i := range k.Elements {
+		e := &k.Elements[i]
+		shows := k.Shows(&e.Row)
+		changed = changed || e.dirty
+		switch {
+		case e.Sub[0] != SubListElement:
+		case in.Holds(e.Sub):
+			if shows {
+				live++
+			}
+		case !e.dirty || shows == e.lived || (bytes.Compare(e.Sub, in.From) < 0) == in.Last:
+		case shows:
+			skip--
+		default:
+			skip++
+		}
+	}
+	want := k.Count(SubListElement) - in.Skip
+	if in.Most > 0 {
+		want = min(want, in.Most)
+	}
+	if want <= 0 {
+		return live, true
+	}
+	return skip, !changed || skip >= 0 && live-skip >= want
 }
 
 // Lived reports whether the stored version of a changed element of a list was alive.
