@@ -218,7 +218,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 
 // scheduleRepairLocked hands the partition to the repair scheduler if its core has rows to copy or to purge.
 func (p *partition) scheduleRepairLocked() {
-	if !p.watch.Repairing && p.core.Mends() {
+	if !p.watch.Repairing && p.core.Repairs() {
 		p.watch.Repairing = true
 		p.node.repairer.Add(p.number)
 	}

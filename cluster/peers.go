@@ -141,7 +141,7 @@ func (n *Node) PeerDown(id object.NodeID) {
 			p.leaveLocked()
 		}
 	})
-	n.eachLocked(func(p *partition) { p.core.Away(id) }) // its replicas may be behind from now on
+	n.eachLocked(func(p *partition) { p.core.NodeDown(id) }) // its replicas may be behind from now on
 	n.pubsub.Down(id)
 }
 

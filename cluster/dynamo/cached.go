@@ -2,8 +2,8 @@ package dynamo
 
 import "github.com/rondokv/rondo/engine/object"
 
-// Some keys are a cache (Options.Lifetime). All of them expire, and what is dead among them is forgotten after a while, whether or not all members have agreed:
-// a replica that was away for longer may show such a key again, until it expires.
+// Some keys are a cache (Options.Lifetime). All of them expire, and what is dead among them is purged after a while, whether or not all members have agreed:
+// a replica that was down for longer may show such a key again, until it expires.
 
 // purgedOf is purged for one key.
 func (en *env) purgedOf(name []byte) object.HLC {
@@ -19,7 +19,7 @@ func (en *env) windowAt(ms int64) object.HLC {
 	return object.WindowEnd(object.HLCOf(ms), en.opts.Limits.DeadWindow)
 }
 
-// around returns up to where other replicas may have forgotten a key that is forgotten here up to used: further, and less far.
+// around returns up to where other replicas may have purged a key that is purged here up to used: further, and less far.
 func (en *env) around(used object.HLC) (more, less object.HLC) {
 	if used <= en.mark.used {
 		return en.mark.agreed, en.mark.before

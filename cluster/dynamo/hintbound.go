@@ -30,9 +30,9 @@ func (p *Partition) Hinted() []object.NodeID {
 	return nodes
 }
 
-// Apart returns the nodes that lack rows of the partition of which this node keeps no hint, since it was started: it takes a
+// OutOfSync returns the nodes that lack rows of the partition of which this node keeps no hint, since it was started: it takes a
 // comparison of all rows to bring them in sync.
-func (p *Partition) Apart() []object.NodeID { return slices.Clone(p.outOfSync.nodes) }
+func (p *Partition) OutOfSync() []object.NodeID { return slices.Clone(p.outOfSync.nodes) }
 
 func (hs *hintStore) target(target object.NodeID) *hintTarget {
 	i := slices.IndexFunc(hs.targets, func(h hintTarget) bool { return h.node == target })

@@ -45,8 +45,8 @@ func TestHintWindow(t *testing.T) {
 		t.Fatalf("%d hints, want those of the window, 2", got)
 	}
 	s := a.p.Stats()
-	if s.HintsDropped != 1 || s.Apart != 1 || len(a.p.Apart()) != 1 || a.p.Apart()[0] != 3 {
-		t.Fatalf("dropped %d, partitions apart %d, nodes %v", s.HintsDropped, s.Apart, a.p.Apart())
+	if s.HintsDropped != 1 || s.Apart != 1 || len(a.p.OutOfSync()) != 1 || a.p.OutOfSync()[0] != 3 {
+		t.Fatalf("dropped %d, partitions apart %d, nodes %v", s.HintsDropped, s.Apart, a.p.OutOfSync())
 	}
 	c.third(false)
 	for range 300 {

@@ -105,9 +105,9 @@ type Limits struct {
 	// RoundTimeout is how long a deletion round may take (default 10 min), RoundPause how long messages from before one of its stages may be on
 	// their way (default 2 s), and RoundAsk how often the others are asked whether they have done what a stage needs (default 100 ms).
 	RoundTimeout, RoundPause, RoundAsk Time
-	// DeadWindow is the logarithm of how many ms apart tombstones may be stamped that are forgotten together (default 17, two minutes).
+	// DeadWindow is the logarithm of how many ms apart tombstones may be stamped that are purged together (default 17, two minutes).
 	DeadWindow uint8
-	// CacheGrace is after how long what is dead of a cache's keys is forgotten without a deletion round (default 10 min).
+	// CacheGrace is after how long what is dead of a cache's keys is purged without a deletion round (default 10 min).
 	CacheGrace Time
 	// Reissues is how often an operation is stamped again above what shadows it (default 4).
 	Reissues int

@@ -27,7 +27,7 @@ func appendMarkKey(dst []byte, first object.Slot) []byte {
 	return append(dst, object.SpaceState, 'r', byte(first>>8), byte(first))
 }
 
-// appendMark appends the mark as it is stored: a key row with a tombstone and an expiry, for the store checks all rows.
+// appendRow appends the mark as it is stored: a key row with a tombstone and an expiry, for the store checks all rows.
 func (m *mark) appendRow(dst []byte) []byte {
 	r := object.KeyRow{
 		Tombstone: object.Stamp{HLC: m.agreed, Node: object.NodeID(m.epoch), Inc: object.Incarnation(m.floor)},
@@ -68,8 +68,8 @@ func (en *env) purged() object.HLC {
 	return en.mark.used
 }
 
-// Forgotten returns up to where the node has forgotten what is dead in the partition.
-func (p *Partition) Forgotten() object.HLC { return p.purged() }
+// Purged returns up to where the node has purged dead rows of the partition.
+func (p *Partition) Purged() object.HLC { return p.purged() }
 
 // tellWindows sets what the digests of a key have to know of deletion rounds.
 func (en *env) tellWindows(k *object.KeyState, name []byte) {

@@ -30,6 +30,30 @@ type output struct {
 	stats   *Stats
 }
 
+// step is how far the present step is.
+type step struct {
+	open  bool // Ready was not called yet
+	kept  bool // Release was not called yet
+	batch bool // it makes a batch
+	some  bool // it asks for something, or holds something back
+	purge bool // see Ready.Purge
+}
+
+// current is the request that this step executes.
+type current struct {
+	req   *Request // that Begin was called with; nil in any other step
+	alone *Request // that runs without an operation, as all do on a ring of one; it may be a peer's
+}
+
+// undo is what else the present step has done, so that Refused can take it back.
+type undo struct {
+	messages int // how many there were before the batch
+	op       *operation
+	move     *moved // by a transfer
+	reply    *wire.WriteReply
+	replyTo  object.NodeID
+}
+
 // nextID returns a new id for an operation or another request to a peer. Ids ascend.
 func (o *output) nextID() uint64 {
 	o.lastID++
@@ -79,30 +103,6 @@ func (o *output) stored(op Op) {
 	if s, ok := op.(Storer); ok {
 		o.ready.Stored = append(o.ready.Stored, s)
 	}
-}
-
-// step is how far the present step is.
-type step struct {
-	open  bool // Ready was not called yet
-	kept  bool // Release was not called yet
-	batch bool // it makes a batch
-	some  bool // it asks for something, or holds something back
-	purge bool // see Ready.Purge
-}
-
-// current is the request that this step executes.
-type current struct {
-	req   *Request // that Begin was called with; nil in any other step
-	alone *Request // that runs without an operation, as all do on a ring of one; it may be a peer's
-}
-
-// undo is what else the present step has done, so that Refused can take it back.
-type undo struct {
-	messages int // how many there were before the batch
-	op       *operation
-	move     *moved // by a transfer
-	reply    *wire.WriteReply
-	replyTo  object.NodeID
 }
 
 // outdated reports whether a refusal says that this node is behind: it will be told of the newer ring, and what is under way goes

@@ -26,7 +26,7 @@ func (p *Partition) BeginPurge() {
 
 // beginPurge starts to remove dead rows, in place of any other transfer. only is nil for all databases.
 func (tr *transfers) beginPurge(only *flushes) {
-	tr.active = &transfer{role: TransferForget, flushes: only}
+	tr.active = &transfer{role: TransferPurge, flushes: only}
 }
 
 // flushes are the flushed databases to which a purge is limited, with their tombstones at its beginning.

@@ -77,7 +77,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 	rp.out.sendDurable(from, reply)
 }
 
-// digestsAs reports whether a key digests as the asker's, who may have forgotten less or more: a round reaches one replica after the other.
+// digestsAs reports whether a key digests as the asker's, who may have purged less or more: a round reaches one replica after the other.
 func (rp *replica) digestsAs(k *object.KeyState, digest uint64) bool {
 	if k.Digest(rp.opts.Secret) == digest {
 		return true

@@ -70,7 +70,7 @@ type conductor struct {
 	transfers   *transfers
 
 	round  *round // nil: none is running
-	inSync bool   // see Partition.Level
+	inSync bool   // see Partition.InSync
 }
 
 // round is a round that this node conducts.
@@ -325,11 +325,11 @@ func (cd *conductor) wake() {
 	}
 }
 
-// Level reports whether this node has brought all replicas in sync, and no owner was down since.
-func (p *Partition) Level() bool { return p.conductor.inSync && p.isPrimary() }
+// InSync reports whether this node has brought all replicas in sync, and no owner was down since.
+func (p *Partition) InSync() bool { return p.conductor.inSync && p.isPrimary() }
 
-// Away says that a node was away. It is no step.
-func (p *Partition) Away(node object.NodeID) {
+// NodeDown says that a node was down. It is no step.
+func (p *Partition) NodeDown(node object.NodeID) {
 	if p.place.owns(node) {
 		p.conductor.inSync = false
 	}

@@ -30,7 +30,7 @@ type Stats struct {
 	MovedBytesOut uint64
 	Corrupt       uint64 // rows that could not be merged or read
 	Outdated      uint64 // peers' rows refused, for they were sent before a deletion round ended
-	Rounds        uint64 // conducted here, after which the replicas that took part were level
+	Rounds        uint64 // conducted here, after which the replicas that took part were in sync
 	RoundsForgot  uint64 // those of them after which all that was dead could go
 	RoundsGivenUp uint64
 	Forgotten     uint64 // dead rows and elements removed after deletion rounds

@@ -61,7 +61,7 @@ func (s *stage) round(a *actor, f []string) error {
 // mends takes everybody a step further in what rounds ask of them; false when nobody has anything to do.
 func (s *stage) mends() (some bool) {
 	for _, a := range s.nodes {
-		if a.p == nil || !a.p.Mends() {
+		if a.p == nil || !a.p.Repairs() {
 			continue
 		}
 		some = true

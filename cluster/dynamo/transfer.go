@@ -18,13 +18,13 @@ const (
 	TransferCopy                // a new owner copies from the old ones
 	TransferClear               // who is no owner hands over what it has, then deletes it
 	TransferRepair              // an owner copies what it lacks from another one: a stage of a round
-	TransferForget              // an owner purges dead rows
+	TransferPurge               // an owner purges dead rows
 	TransferHeal                // an owner copies rows that it has lost from the others
 )
 
 // String names the role as operators read it.
 func (r TransferRole) String() string {
-	return [...]string{TransferNone: "none", TransferCopy: "copy", TransferClear: "clear", TransferRepair: "repair", TransferForget: "forget", TransferHeal: "heal"}[r]
+	return [...]string{TransferNone: "none", TransferCopy: "copy", TransferClear: "clear", TransferRepair: "repair", TransferPurge: "forget", TransferHeal: "heal"}[r]
 }
 
 // repairs reports whether the role is part of a round or of healing, and of no move.
@@ -83,8 +83,8 @@ type transfer struct {
 	deletes  bool     // when clearing: the owners have all of it
 	copies   copyOf   // TransferRepair: which copy it is
 	unsynced bool     // TransferRepair: see TransferStatus
-	next     []byte   // TransferForget: where to go on
-	flushes  *flushes // TransferForget: nil for all databases
+	next     []byte   // TransferPurge: where to go on
+	flushes  *flushes // TransferPurge: nil for all databases
 	after    uint64   // TransferHeal: it begins once the operations up to this id have ended; 0: they have
 	slow     int      // how often an answer did not come in time: each doubles the time that there is
 }
@@ -144,8 +144,8 @@ func (tr *transfers) status() TransferStatus {
 	return s
 }
 
-// Mends reports whether this node has something to copy or to remove because of a round: Move does it.
-func (p *Partition) Mends() bool {
+// Repairs reports whether this node has something to copy or to remove because of a round: Move does it.
+func (p *Partition) Repairs() bool {
 	return p.transfers.active != nil && p.transfers.active.role.repairs()
 }
 
@@ -172,7 +172,7 @@ func (tr *transfers) move(now Time) {
 		return
 	}
 	switch {
-	case t.role == TransferForget:
+	case t.role == TransferPurge:
 		tr.purgeSome(t)
 	case tr.mergeNext(now, t):
 	case t.deletes:

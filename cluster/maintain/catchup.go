@@ -47,7 +47,7 @@ func (c *catchUp) due(now time.Time, behind []object.NodeID) bool {
 func (r *Repairer) replicasBehind() (partitions []int, nodes []object.NodeID) {
 	for i := range r.o.Node.Ring().Partitions() {
 		r.o.Node.Lock(i, func(p Partition) {
-			behind := slices.DeleteFunc(p.Core().Apart(), func(id object.NodeID) bool {
+			behind := slices.DeleteFunc(p.Core().OutOfSync(), func(id object.NodeID) bool {
 				return !r.o.Node.Reachable(id) || slices.Contains(p.Core().Hinted(), id)
 			})
 			if len(behind) > 0 {

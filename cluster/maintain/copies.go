@@ -41,13 +41,13 @@ func (r *Repairer) localCopies() []byte {
 			if len(p.Core().Hinted()) > 0 {
 				flags |= copiesHinted
 			}
-			if len(p.Core().Apart()) > 0 {
+			if len(p.Core().OutOfSync()) > 0 {
 				flags |= copiesOutOfSync
 			}
 			if len(p.Core().Lost()) > 0 {
 				flags |= copiesLost
 			}
-			if alone || p.Core().Level() {
+			if alone || p.Core().InSync() {
 				flags |= copiesInSync
 			}
 		})

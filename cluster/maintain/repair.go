@@ -163,7 +163,7 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
 		}
 		r.o.Node.Lock(i, func(p Partition) {
 			switch s := p.Core().Transfer(); {
-			case !p.Core().Mends(), alone && s.Role != dynamo.TransferForget: // a standalone node has no replica to copy from
+			case !p.Core().Repairs(), alone && s.Role != dynamo.TransferPurge: // a standalone node has no replica to copy from
 				p.Watch().Repairing = false
 				r.mu.Lock()
 				r.active = slices.DeleteFunc(r.active, func(a int) bool { return a == i })

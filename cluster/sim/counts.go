@@ -100,7 +100,7 @@ func (n *node) checkCounts(part *dynamo.Partition, writes []object.Write) {
 
 // forgotten is up to where the node has forgotten what is dead of a key.
 func (n *node) forgotten(key int) object.HLC {
-	return n.parts[n.w.partitionOf(n.w.plan.keys[key].slot)].Forgotten()
+	return n.parts[n.w.partitionOf(n.w.plan.keys[key].slot)].Purged()
 }
 
 // sumOf returns what a summary says of the elements that are not forgotten.

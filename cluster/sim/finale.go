@@ -170,7 +170,7 @@ func (f *finale) allDelivered() {
 	}
 	for _, n := range w.nodes {
 		for _, part := range n.parts {
-			if len(part.Apart()) > 0 {
+			if len(part.OutOfSync()) > 0 {
 				return
 			}
 		}

@@ -63,7 +63,7 @@ func (n *node) watchTransfer(p int) {
 		w.trace.line(w.now, n.index, onMove, [3]uint64{uint64(p), uint64(s.Role), s.Rows}, nil)
 		w.totals.Moves++
 		w.checkHandedOver(n, s)
-		n.forgetting = s.Role == dynamo.TransferForget
+		n.forgetting = s.Role == dynamo.TransferPurge
 		leftover := n.parts[p].DatabaseRow(0).Leftover
 		n.step(p, func(part *dynamo.Partition) { part.Move(n.time()) })
 		if n.forgetting && leftover {
