@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/stats"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // adminState is what the administrative commands keep for the whole server. Its zero value is ready to use.
@@ -23,7 +24,7 @@ type adminState struct {
 	reset   atomic.Pointer[runTotals] // the counts at the last CONFIG RESETSTAT; nil before the first
 
 	topologyOnce sync.Once
-	ring         TopologySource
+	ring         topology.Source
 
 	configuring sync.Mutex // held during CONFIG SET
 }

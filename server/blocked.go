@@ -52,7 +52,7 @@ func (b *blockingPop) first() bool {
 	s := b.s
 	if op, _ := b.e.parse[s.mode](b.args, s.db); op != nil {
 		b.awaited = command.AwaitedBy(op)
-		if _, one := s.slotOf(op); !one && !s.ring.alone() && !b.awaited.Moves {
+		if _, one := s.slotOf(op); !one && !s.ring.Standalone() && !b.awaited.Moves {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
 			all := make([]int, len(b.awaited.Keys))
 			for i := range all {

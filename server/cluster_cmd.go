@@ -6,6 +6,8 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/stats"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // onRing wraps a subcommand of CLUSTER, so that it is answered on the cluster port only.
@@ -19,7 +21,7 @@ func onRing(run handler) handler {
 }
 
 func clusterInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Verbatim(s.srv.topology().infoText())
+	return resp.Verbatim(clusterInfoText(s.srv.topology()))
 }
 
 func clusterMyID(s *session, _ *resp.Command, _ [][]byte) resp.Value {
@@ -36,11 +38,11 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	s.nudge.fetched(t.Version, s.pipe.since)
 	switch c.Name {
 	case "cluster|slots":
-		return t.spelled().slots[s.proto-2]
+		return t.Replies().Slots[s.proto-2]
 	case "cluster|shards":
-		return t.spelled().shards[s.proto-2]
+		return t.Replies().Shards[s.proto-2]
 	}
-	return resp.Verbatim(t.spelled().nodes)
+	return resp.Verbatim(t.Replies().Nodes)
 }
 
 // clusterReplicas is CLUSTER REPLICAS and SLAVES. As clients see it, no member has replicas.
@@ -82,7 +84,7 @@ func clusterLinks(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 		}
 		rows = append(rows, resp.Map(
 			resp.BulkString("direction"), resp.BulkString(direction),
-			resp.BulkString("node"), resp.BulkString(ClientNodeID(l.Node)),
+			resp.BulkString("node"), resp.BulkString(topology.ClientNodeID(l.Node)),
 			resp.BulkString("create-time"), resp.Int(l.Since),
 			resp.BulkString("events"), resp.BulkString(events),
 			resp.BulkString("send-buffer-allocated"), resp.Int(l.Allocated),
@@ -93,8 +95,8 @@ func clusterLinks(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 // ofMember returns reply if id names a member of the ring, otherwise an error.
-func ofMember(t *Topology, id []byte, reply resp.Value) resp.Value {
-	if t.member(string(id)) == nil {
+func ofMember(t *topology.Topology, id []byte, reply resp.Value) resp.Value {
+	if t.Member(string(id)) == nil {
 		return resp.Errf("ERR Unknown node %s", id)
 	}
 	return reply
@@ -142,13 +144,13 @@ func clusterGetKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 }
 
 // topology returns the ring as it is now. Without Options.Topology the node is alone on its ring.
-func (s *Server) topology() *Topology {
+func (s *Server) topology() *topology.Topology {
 	s.admin.topologyOnce.Do(func() {
 		s.admin.ring = s.opt.Topology
 		if s.admin.ring == nil {
 			id, _ := s.node.Identity()
 			host, port := s.advertised()
-			s.admin.ring = NewRingOfOne(1, Member{Node: id, Host: host, Port: port, PeerPort: s.opt.PeerPort})
+			s.admin.ring = topology.NewRingOfOne(1, topology.Member{Node: id, Host: host, Port: port, PeerPort: s.opt.PeerPort})
 		}
 	})
 	return s.admin.ring.Topology()
@@ -166,4 +168,23 @@ func (s *Server) advertised() (host string, port int) {
 		host = s.opt.Advertise
 	}
 	return host, port
+}
+
+// clusterInfoText is CLUSTER INFO. The state is always ok, since some levels are served as long as a node answers, and clients take any
+// other state for a cluster that refuses everything. Slots without a living replica are counted.
+func clusterInfoText(t *topology.Topology) string {
+	var w stats.InfoWriter
+	w.Text("cluster_state", "ok")
+	w.Int("cluster_slots_assigned", object.SlotCount)
+	w.Int("cluster_slots_ok", int64(t.ServedSlots))
+	w.Int("cluster_slots_pfail", 0)
+	w.Int("cluster_slots_fail", int64(object.SlotCount-t.ServedSlots))
+	w.Int("cluster_known_nodes", int64(len(t.Members)))
+	w.Int("cluster_size", int64(len(t.Primaries())))
+	w.Uint("cluster_current_epoch", t.Epoch)
+	w.Uint("cluster_my_epoch", t.Epoch)
+	w.Int("cluster_stats_messages_sent", 0)
+	w.Int("cluster_stats_messages_received", 0)
+	w.Int("total_cluster_links_buffer_limit_exceeded", 0)
+	return w.String()
 }

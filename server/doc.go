@@ -30,8 +30,8 @@
 //
 // # A ring of several nodes
 //
-// A Topology says which keys this node serves and what clients are told of the ring. It is immutable; NewTopology makes a new one when
-// the epoch or the liveness of a node changes. A batch of commands uses one Topology.
+// A topology.Topology says which keys this node serves and what clients are told of the ring. It is immutable, and a batch of
+// commands uses only one.
 //
 //   - In cluster mode, a command on a key of which this node is no replica is answered with MOVED. Clients with an old map also get a
 //     MOVED now and then for keys that this node could serve (nudge).

@@ -51,7 +51,7 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if !s.tx.open {
 		return resp.ErrExecNoMulti.Value()
 	}
-	x := execution{s: s, queue: s.tx.queue, watched: s.tx.watched, slot: s.tx.slot, alone: s.ring.alone()}
+	x := execution{s: s, queue: s.tx.queue, watched: s.tx.watched, slot: s.tx.slot, alone: s.ring.Standalone()}
 	x.joined = !x.alone && (s.tx.alone || s.tx.wide)
 	failed, wide := s.tx.failed, s.tx.wide
 	s.tx.close()

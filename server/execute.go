@@ -249,7 +249,7 @@ func (s *session) runOperation(t *step) {
 		}
 		return
 	}
-	if bad := s.ring.refuses(op); bad != "" {
+	if bad := disputed(s.ring, op); bad != "" {
 		t.reply = bad.Value()
 		return
 	}
@@ -266,7 +266,7 @@ func (s *session) runOperation(t *step) {
 		s.pop(t, op, pop, slot)
 	case one:
 		s.start(t, op, slot, t.e.write)
-	case s.ring.alone() && s.startJoint(t, op):
+	case s.ring.Standalone() && s.startJoint(t, op):
 	case t.e.split != command.SplitNone:
 		s.scatter(t)
 	default:

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // bodyAppender is an operation made of several commands. AppendBody encodes it for another node.
@@ -89,7 +90,7 @@ func withoutOptions(body bodyAppender) bodyAppender {
 // AppendBody implements bodyAppender. It leaves the options out while a live member cannot read them: any member may get the operation.
 func (b *optionsBody) AppendBody(dst []byte) []byte {
 	if lacks := b.srv.opt.LacksOptions; lacks != nil {
-		if slices.ContainsFunc(b.srv.topology().Members, func(m Member) bool { return !m.Failed && lacks(m.Node) }) {
+		if slices.ContainsFunc(b.srv.topology().Members, func(m topology.Member) bool { return !m.Failed && lacks(m.Node) }) {
 			return b.bodyAppender.AppendBody(dst)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // hub knows what the clients of this node have subscribed to, and delivers messages to them.
@@ -256,15 +257,15 @@ func (h *hub) watchSlots() {
 	}
 }
 
-func (h *hub) dropMoved(t *Topology) {
-	if t.alone() {
+func (h *hub) dropMoved(t *topology.Topology) {
+	if t.Standalone() {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var changes []pubsub.Interest
 	for name, a := range h.names[pubsub.Shard] {
-		if t.place(command.Slot([]byte(name))).home {
+		if t.Place(command.Slot([]byte(name))).Local {
 			continue
 		}
 		for o, whole := range a.clients {

@@ -112,8 +112,8 @@ func (r *infoReport) ring() {
 	r.Uint("ring_epoch", t.Epoch)
 	r.Uint("ring_version", t.Version)
 	r.Int("ring_nodes", int64(len(t.Members)))
-	r.Int("ring_nodes_alive", int64(t.alive()))
-	r.Int("ring_slots_without_home", int64(object.SlotCount-t.served))
+	r.Int("ring_nodes_alive", int64(t.Alive()))
+	r.Int("ring_slots_without_home", int64(object.SlotCount-t.ServedSlots))
 	for i := range t.Members {
 		m := &t.Members[i]
 		state, slots := "ok", 0

@@ -2,12 +2,12 @@ package server
 
 import (
 	"errors"
-	"net"
 	"strconv"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // keyInfoCommand is KEYINFO key. For each replica it shows the fields of the key and how far they are behind those of the others,
@@ -22,13 +22,13 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	for i := range reports {
 		r := &reports[i]
 		if r.Home {
-			homes = append(homes, s.replicaReply(r, &newest))
+			homes = append(homes, replicaReply(s.ring, r, &newest, s.srv.node.NowMillis()))
 		}
 		if r.Err != nil {
-			silent = append(silent, resp.BulkString(ClientNodeID(r.Node)))
+			silent = append(silent, resp.BulkString(topology.ClientNodeID(r.Node)))
 		}
 		for j := range r.Hints {
-			hints = append(hints, s.hintReply(r.Node, &r.Hints[j]))
+			hints = append(hints, hintReply(s.ring, r.Node, &r.Hints[j]))
 		}
 	}
 	return resp.Map(
@@ -40,25 +40,15 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	)
 }
 
-// address returns the address of a member for clients; empty if the node is no member.
-func (s *session) address(id object.NodeID) string {
-	for i := range s.ring.Members {
-		if m := &s.ring.Members[i]; m.Node == id || m.ID == ClientNodeID(id) {
-			return net.JoinHostPort(m.Host, strconv.Itoa(m.Port))
-		}
-	}
-	return ""
-}
-
 // replicaReply describes one replica.
-func (s *session) replicaReply(r *cluster.KeyReport, newest *fieldStamps) resp.Value {
+func replicaReply(t *topology.Topology, r *cluster.KeyReport, newest *fieldStamps, nowMillis int64) resp.Value {
 	var f fields
-	f.text("node", ClientNodeID(r.Node))
-	f.text("address", s.address(r.Node))
+	f.text("node", topology.ClientNodeID(r.Node))
+	f.text("address", t.Address(r.Node))
 	switch {
 	case r.Err == nil:
 		f.text("state", "alive")
-		r.Key.Look(object.LastOf(s.srv.node.NowMillis()))
+		r.Key.Look(object.LastOf(nowMillis))
 		f.state(r)
 		f.add("lag", newest.lag(r))
 	case errors.Is(r.Err, cluster.ErrDead):
@@ -71,12 +61,12 @@ func (s *session) replicaReply(r *cluster.KeyReport, newest *fieldStamps) resp.V
 }
 
 // hintReply describes what one node keeps for another.
-func (s *session) hintReply(on object.NodeID, h *cluster.KeyHint) resp.Value {
+func hintReply(t *topology.Topology, on object.NodeID, h *cluster.KeyHint) resp.Value {
 	var f fields
-	f.text("for", ClientNodeID(h.For))
-	f.text("for_address", s.address(h.For))
-	f.text("on", ClientNodeID(on))
-	f.text("on_address", s.address(on))
+	f.text("for", topology.ClientNodeID(h.For))
+	f.text("for_address", t.Address(h.For))
+	f.text("on", topology.ClientNodeID(on))
+	f.text("on_address", t.Address(on))
 	f.int("rows", int64(h.Rows))
 	f.int("bytes", int64(h.Bytes))
 	f.stamp("latest", h.Latest)

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // entryOf returns the value of a name in a map; nil: it has none.
@@ -47,7 +48,7 @@ func TestKeyInfoOfARing(t *testing.T) {
 			t.Fatalf("%d replicas in %s", len(list), show(v))
 		}
 		for i, home := range homes {
-			if got := entryOf(list[i], "node").Str; got != ClientNodeID(object.NodeID(home+1)) {
+			if got := entryOf(list[i], "node").Str; got != topology.ClientNodeID(object.NodeID(home+1)) {
 				t.Errorf("place %d: %s", i, show(v))
 			}
 		}
@@ -77,7 +78,7 @@ func TestKeyInfoOfARing(t *testing.T) {
 	if r := entryOf(v, "home_replicas").Elems[2]; entryOf(r, "state").Str != "dead" || !entryOf(r, "type").IsNil() {
 		t.Errorf("the dead one: %s", show(r))
 	}
-	id := ClientNodeID(object.NodeID(dead + 1))
+	id := topology.ClientNodeID(object.NodeID(dead + 1))
 	if got := show(entryOf(v, "not_answering")); got != `["`+id+`"]` {
 		t.Errorf("not answering: %s", got)
 	}

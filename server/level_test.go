@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 func TestLevelsReachTheNode(t *testing.T) {
@@ -121,7 +122,7 @@ func TestLevelFigures(t *testing.T) {
 	for _, want := range []string{
 		"level_default:read=QUORUM,write=QUORUM\r\n", "level_read_ALL:operations=1,unavailable=0,timeouts=0,", "level_write_QUORUM:operations=2,unavailable=0,timeouts=1,",
 		"ring_nodes_alive:2\r\n", "ring_slots_without_home:0\r\n", "replicas_effective:3\r\n", "hints_stored:7\r\n",
-		"member1:id=" + ClientNodeID(2) + ",address=10.0.0.2:7002,state=fail,primary_of_slots=0\r\n",
+		"member1:id=" + topology.ClientNodeID(2) + ",address=10.0.0.2:7002,state=fail,primary_of_slots=0\r\n",
 	} {
 		if !strings.Contains(info, want) {
 			t.Errorf("INFO has no %q", want)

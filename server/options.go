@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // Options are the parameters of New. Node and at least one of Cluster and Forward must be set.
@@ -31,7 +32,7 @@ type Options struct {
 	Collectors []prometheus.Collector
 
 	// Topology returns the ring as cluster clients see it, never nil; nil: this node is alone.
-	Topology TopologySource
+	Topology topology.Source
 	// LacksOptions reports whether a member runs a version that cannot read command.Options; nil: none does.
 	LacksOptions func(object.NodeID) bool
 	// Links returns the connections to other nodes, for CLUSTER LINKS; nil: there are none.

@@ -79,7 +79,7 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 			return ""
 		}
 	}
-	if bad := x.s.ring.refuses(op); bad != "" {
+	if bad := disputed(x.s.ring, op); bad != "" {
 		return bad
 	}
 	slot, one := x.s.slotOf(op)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // Replies and errors are those of redis-server 7.0.15.
@@ -257,7 +258,7 @@ func TestShardChannelMoves(t *testing.T) {
 	c, whole := home.dial(home.cluster), home.dial(home.forward)
 	c.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
 	whole.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
-	v := View{Version: 2, Epoch: 2, Self: object.NodeID(homes[0] + 1), Members: home.srv.topology().Members}
+	v := topology.View{Version: 2, Epoch: 2, Self: object.NodeID(homes[0] + 1), Members: home.srv.topology().Members}
 	for range w.ring.Partitions() {
 		v.Lists = append(v.Lists, []object.NodeID{object.NodeID(other + 1)})
 	}

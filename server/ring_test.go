@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // ringNode is a member of a ring of several nodes. Tests set the errors of its calls by slot, and it records the calls.
@@ -87,10 +88,12 @@ func (n *ringNode) last() string {
 	return n.seen[len(n.seen)-1]
 }
 
-// changing is a TopologySource whose topology tests replace.
-type changing struct{ now atomic.Pointer[Topology] }
+// changing is a topology.Source whose topology tests replace.
+type changing struct {
+	now atomic.Pointer[topology.Topology]
+}
 
-func (c *changing) Topology() *Topology { return c.now.Load() }
+func (c *changing) Topology() *topology.Topology { return c.now.Load() }
 
 // ringRig is a server that is node 1 of a ring.
 type ringRig struct {
@@ -99,7 +102,7 @@ type ringRig struct {
 	ring *changing
 }
 
-func newRingRig(t testing.TB, v View, change ...func(*Options)) *ringRig {
+func newRingRig(t testing.TB, v topology.View, change ...func(*Options)) *ringRig {
 	t.Helper()
 	r := &ringRig{ring: new(changing)}
 	r.ring.now.Store(mustTopology(t, v))
@@ -114,8 +117,8 @@ func newRingRig(t testing.TB, v View, change ...func(*Options)) *ringRig {
 	return r
 }
 
-func view(n, replicas int, failed ...object.NodeID) View {
-	return View{Version: 1, Epoch: 1, Self: 1, Members: members(n, failed...), Lists: lists(n, replicas)}
+func view(n, replicas int, failed ...object.NodeID) topology.View {
+	return topology.View{Version: 1, Epoch: 1, Self: 1, Members: members(n, failed...), Lists: lists(n, replicas)}
 }
 
 // keyOf returns a key in one of eight partitions.
@@ -284,7 +287,7 @@ func TestClusterLinks(t *testing.T) {
 			return []Link{{Node: 2, Inbound: true, Readable: true, Since: 5, Allocated: 7, Queued: 6}}
 		}
 	})
-	want := `[["direction" "from" "node" "` + ClientNodeID(2) + `" "create-time" :5 "events" "r" "send-buffer-allocated" :7 "send-buffer-used" :6]]`
+	want := `[["direction" "from" "node" "` + topology.ClientNodeID(2) + `" "create-time" :5 "events" "r" "send-buffer-allocated" :7 "send-buffer-used" :6]]`
 	r.dial(r.cluster).want(want, "CLUSTER", "LINKS")
 }
 

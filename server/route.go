@@ -1,18 +1,17 @@
 package server
 
 import (
-	"strconv"
-
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // turn sets the connection's mode. Connections to the cluster port are in cluster mode, with two exceptions: on a node that is
 // alone, since it has all keys, and after the client has selected another database than 0, since no cluster client does that.
 func (s *session) turn() {
 	s.mode = s.port
-	if s.plain || s.ring.alone() {
+	if s.plain || s.ring.Standalone() {
 		s.mode = plainMode
 	}
 }
@@ -24,28 +23,22 @@ func (s *session) sendsElsewhere() bool { return s.mode == clusterMode }
 // get a MOVED although this node could serve the key.
 func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	t := s.ring
-	p := t.place(slot)
+	p := t.Place(slot)
 	switch {
-	case !p.home && p.serves != t.self:
-		return t.movedTo(slot, p.serves)
-	case !p.home || !mayNudge || s.readOnly || s.tx.open || len(s.tx.watched) > 0:
+	case !p.Local && p.Primary != t.SelfIndex:
+		return t.MovedTo(slot, p.Primary)
+	case !p.Local || !mayNudge || s.readOnly || s.tx.open || len(s.tx.watched) > 0:
 		return ""
 	}
-	to, primary := p.serves, p.serves == t.self
+	to, primary := p.Primary, p.Primary == t.SelfIndex
 	if primary {
-		to = p.other
+		to = p.Other
 	}
 	if to < 0 || !s.nudge.take(t.Version, s.pipe.since, primary, s.single) {
 		return ""
 	}
 	s.srv.totals.nudges.Add(1)
-	return t.movedTo(slot, to)
-}
-
-func (t *Topology) movedTo(slot object.Slot, member int32) resp.Error {
-	m := &t.Members[member]
-	// The form is Redis's: an IPv6 address has no brackets, and clients split off the port at the last colon.
-	return resp.Moved(uint16(slot), m.Host+":"+strconv.Itoa(m.Port))
+	return t.MovedTo(slot, to)
 }
 
 // moved answers a step with MOVED if another node is to run it.
@@ -79,4 +72,17 @@ func (s *session) placesFirst(t *step) {
 			}
 		}
 	}
+}
+
+// disputed returns the error for an operation on keys of a disputed database; empty: there is none.
+func disputed(t *topology.Topology, op command.Op) resp.Error {
+	if t.Disputed == 0 || op == nil {
+		return ""
+	}
+	for _, key := range op.Reads().Keys {
+		if t.Disputed.Has(key.DB) {
+			return resp.Disputed(key.DB)
+		}
+	}
+	return ""
 }

@@ -56,7 +56,7 @@ func (s *session) levelsFor(keys []object.KeyRef, slot object.Slot) (Levels, [2]
 
 // stricter returns the level that guarantees more replicas; a if both guarantee the same.
 func (s *session) stricter(a, b cluster.Level, slot object.Slot) cluster.Level {
-	if a != b && s.ring.least(b, slot) > s.ring.least(a, slot) {
+	if a != b && leastAcks(s.ring, b, slot) > leastAcks(s.ring, a, slot) {
 		return b
 	}
 	return a

@@ -10,7 +10,7 @@ import (
 
 // runScript starts the script of a step.
 func (s *session) runScript(t *step, script *command.Program) {
-	alone, declared := s.ring.alone(), len(script.Reads().Keys) > 0
+	alone, declared := s.ring.Standalone(), len(script.Reads().Keys) > 0
 	options := s.scriptOptions(command.AdmitEach)
 	options.Apply(script)
 	if reply, ended := s.probe(script, alone); ended {
@@ -20,7 +20,7 @@ func (s *session) runScript(t *step, script *command.Program) {
 	}
 	slot, one := s.slotOf(script)
 	one = one && !script.NeedsAll()
-	bad := s.ring.refuses(script) // it may have found its first key by now
+	bad := disputed(s.ring, script) // it may have found its first key by now
 	switch {
 	case bad != "":
 		t.reply = bad.Value()

@@ -39,7 +39,7 @@ func (s *Server) tellScripts(q ask.Question, body []byte) (answered bool) {
 
 // askScripts returns the answers that say something.
 func (s *Server) askScripts(q ask.Question, body []byte) (answers [][]byte) {
-	if s.topology().alone() {
+	if s.topology().Standalone() {
 		return nil
 	}
 	for _, a := range s.node.AskAll(q, body) {

@@ -104,7 +104,7 @@ func New(o Options) (*Server, error) {
 	s.apply(o.Settings)
 	o.Scripts.SetFull(s.node.Full)
 	o.Scripts.SetServices(scriptServices(s))
-	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().alone() }})
+	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().Standalone() }})
 	if o.Admin != nil {
 		if s.http, err = newAdminServer(s); err != nil {
 			return nil, fmt.Errorf("server: admin: %w", err)

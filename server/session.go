@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/sys"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // mode is how a connection is served: like one to a node of a Redis Cluster, or like one to a single Redis. Each listener has a
@@ -39,7 +40,7 @@ type session struct {
 	wire *wire
 
 	// The fields that commands change. Only the connection's goroutine uses them.
-	ring        *Topology // as it was when the batch began
+	ring        *topology.Topology // as it was when the batch began
 	userVersion uint64
 	proto       int          // 2 or 3
 	feed        *monitorFeed // of MONITOR

@@ -81,7 +81,7 @@ func (s *session) join(g *together, args [][]byte) bool {
 		return false
 	}
 	op, _ := e.parse[s.mode](args, s.db)
-	if op == nil || !command.Joins(op) || s.ring.refuses(op) != "" {
+	if op == nil || !command.Joins(op) || disputed(s.ring, op) != "" {
 		return false
 	}
 	g.entries, g.ops = append(g.entries, e), append(g.ops, op)

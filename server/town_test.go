@@ -20,6 +20,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // town is a ring of servers in one process: real nodes over stores in memory. Their messages are encoded and decoded.
@@ -175,7 +176,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 	for i, n := range w.nodes {
 		carriers.Go(func() { w.mail[i].deliver(n) })
 		w.maps = append(w.maps, new(changing))
-		w.maps[i].now.Store(NewRingOfOne(1, Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
+		w.maps[i].now.Store(topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
 		w.servers = append(w.servers, newRig(t, append([]func(*Options){func(o *Options) {
 			o.Node, o.Topology, o.StoreError, o.Scripts, o.Events, o.Layout = cluster.RingNode{Node: n}, w.maps[i], townStoreError, engines[i], &events[i], layout
 		}}, change...)...))
@@ -187,11 +188,11 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 // redraw gives every server the current map.
 func (w *town) redraw(version uint64) {
 	w.t.Helper()
-	v := View{Version: version, Epoch: 1}
+	v := topology.View{Version: version, Epoch: 1}
 	for i, r := range w.servers {
 		_, port, _ := strings.Cut(r.cluster, ":")
 		n, _ := strconv.Atoi(port)
-		v.Members = append(v.Members, Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: n, PeerPort: 1, Failed: w.down[i].Load()})
+		v.Members = append(v.Members, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: n, PeerPort: 1, Failed: w.down[i].Load()})
 	}
 	for p := range w.ring.Partitions() {
 		var list []object.NodeID

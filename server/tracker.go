@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // tracker knows which clients keep copies of which keys, and tells them when a copy may be out of date (CLIENT TRACKING).
@@ -277,11 +278,11 @@ func (t *tracker) run() {
 		t.forgetExpired(t.srv.node.NowMillis())
 		if at := t.srv.nanos(); at-doubted >= int64(doubtEvery) {
 			doubted = at
-			if now.alive() < len(now.Members) {
+			if now.Alive() < len(now.Members) {
 				t.forgetCasts()
 				t.forgetIf(func(key object.KeyRef) bool {
-					p := now.place(t.srv.opt.Layout.Slot(key))
-					return p.alive < p.homes
+					p := now.Place(t.srv.opt.Layout.Slot(key))
+					return p.Alive < p.Replicas
 				})
 			}
 		}
@@ -306,19 +307,14 @@ func (t *tracker) runDoubts() {
 }
 
 // endPartial disconnects clients with BCAST to which this node can no longer tell of all keys that they count on.
-func (t *tracker) endPartial(ring *Topology) {
+func (t *tracker) endPartial(ring *topology.Topology) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for c := range t.casters {
-		if f := c.follower; f.whole && !ring.holdsAll() {
+		if f := c.follower; f.whole && !ring.HoldsAll() {
 			f.session.kill()
 		}
 	}
-}
-
-// holdsAll reports whether this node has a replica of every partition.
-func (t *Topology) holdsAll() bool {
-	return !slices.ContainsFunc(t.places, func(p place) bool { return !p.home })
 }
 
 // follower is a client with CLIENT TRACKING. It is replaced, not changed, when the client chooses other options.

@@ -47,7 +47,7 @@ func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if bad := next.check(s.tracking); bad != "" {
 		return bad.Value()
 	}
-	if next.bcast && next.whole && !s.ring.holdsAll() {
+	if next.bcast && next.whole && !s.ring.HoldsAll() {
 		return errBcastPart.Value()
 	}
 	s.outbox()

@@ -59,7 +59,7 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		return
 	}
 	keyed := e.parse[s.mode] != nil
-	if keyed && !s.ring.alone() && (s.mode == clusterMode || e.split == command.SplitNone) && !s.oneSlot(e, args) {
+	if keyed && !s.ring.Standalone() && (s.mode == clusterMode || e.split == command.SplitNone) && !s.oneSlot(e, args) {
 		s.reject(e, args, resp.ErrCrossSlot)
 		return
 	}
@@ -135,7 +135,7 @@ func multiCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if s.tx.open {
 		return resp.ErrNestedMulti.Value()
 	}
-	s.tx.open, s.tx.alone, s.tx.db = true, s.ring.alone(), s.db
+	s.tx.open, s.tx.alone, s.tx.db = true, s.ring.Standalone(), s.db
 	s.showTransaction()
 	return resp.OK()
 }
@@ -166,12 +166,12 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		keys = append(keys, object.KeyRef{DB: s.db, Name: name})
 	}
 	op := command.NewWatch(keys)
-	if bad := s.ring.refuses(op); bad != "" {
+	if bad := disputed(s.ring, op); bad != "" {
 		return bad.Value()
 	}
 	slot, one := s.slotOf(op)
 	wide := !one || len(s.tx.watched) > 0 && slot != s.tx.slot
-	if wide && !s.ring.alone() {
+	if wide && !s.ring.Standalone() {
 		return resp.ErrCrossSlot.Value()
 	}
 	if s.sendsElsewhere() {

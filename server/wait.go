@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // written is one write of a connection, for WAIT.
@@ -41,14 +42,14 @@ const (
 
 // noteWrites records the calls that wrote. REQUIRES: they are finished.
 func (s *session) noteWrites(calls []*cluster.Call) {
-	if s.ring.alone() {
+	if s.ring.Standalone() {
 		return
 	}
 	for _, c := range calls {
 		if !c.Write {
 			continue
 		}
-		acks := s.ring.least(c.WriteLevel, c.Slot)
+		acks := leastAcks(s.ring, c.WriteLevel, c.Slot)
 		var timeout *cluster.TimeoutError
 		switch {
 		case errors.As(c.Err, &timeout) && acks > 0:
@@ -121,9 +122,9 @@ func (w *written) set(slot object.Slot, keys []object.KeyRef, acks int) {
 	}
 }
 
-// least returns how many replicas hold a write that was acknowledged at this level, at least.
-func (t *Topology) least(l cluster.Level, slot object.Slot) int {
-	n := int(t.place(slot).homes)
+// leastAcks returns how many replicas hold a write that was acknowledged at this level, at least.
+func leastAcks(t *topology.Topology, l cluster.Level, slot object.Slot) int {
+	n := int(t.Place(slot).Replicas)
 	switch {
 	case l.Sloppy || l.Level == cluster.LevelAny:
 		return 0 // hints may have counted
@@ -156,7 +157,7 @@ func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return resp.ErrTimeoutNeg.Value()
 	}
 	w := &s.writes
-	if s.ring.alone() || len(w.last) == 0 {
+	if s.ring.Standalone() || len(w.last) == 0 {
 		return resp.Int(0)
 	}
 	s.confirm(want, ms)
@@ -182,7 +183,7 @@ func (s *session) confirm(want, ms int64) {
 	var of []*written
 	for i := range s.writes.last {
 		w := &s.writes.last[i]
-		homes := int(s.ring.place(w.slot).homes)
+		homes := int(s.ring.Place(w.slot).Replicas)
 		level := max(int(min(want, int64(homes))), homes-w.acks+1)
 		if want <= int64(w.acks) || w.acks >= homes || level > homes || len(w.keys) == 0 {
 			continue

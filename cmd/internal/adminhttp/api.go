@@ -15,7 +15,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/backup"
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // Options are the parts of a node that the API uses.
@@ -31,7 +31,7 @@ type Options struct {
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.
 	Membership func() *member.Membership // returns nil until the node has links
-	Topology   func() *server.Topology   // called only after Membership has returned a member with a ring
+	Topology   func() *topology.Topology // called only after Membership has returned a member with a ring
 	Core       func() *cluster.Node      // called only if State is nil
 	Password   func() string             // the current requirepass
 }

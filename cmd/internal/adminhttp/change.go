@@ -16,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // postChange handles POST /admin/order.
@@ -213,7 +213,7 @@ func memberNamed(m *member.Membership, v gossip.View, name string, alive bool) (
 }
 
 func isNamed(name string, id object.NodeID, addresses ...string) bool {
-	return name == member.HexID(id) || name == server.ClientNodeID(id) || slices.Contains(addresses, name)
+	return name == member.HexID(id) || name == topology.ClientNodeID(id) || slices.Contains(addresses, name)
 }
 
 // survivorIDs returns the members that remain after a recovery: the named ones, else all that are alive.

@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 func (api *API) nodeList() adminapi.NodeList {
@@ -24,7 +24,7 @@ func (api *API) nodeList() adminapi.NodeList {
 	if api.node.State == nil {
 		p.Epoch = founding.FirstEpoch
 		p.Nodes = []adminapi.Node{{
-			ID: p.Self, ClientID: server.ClientNodeID(id), Self: true, Member: true, State: gossip.Alive.String(), Doubt: gossip.NoDoubt.String(),
+			ID: p.Self, ClientID: topology.ClientNodeID(id), Self: true, Member: true, State: gossip.Alive.String(), Doubt: gossip.NoDoubt.String(),
 			Incarnation: uint64(inc), Epoch: founding.FirstEpoch, Client: api.node.Advertise, Forward: api.node.Forward, Weight: 1, Slots: object.SlotCount,
 		}}
 		return p
@@ -69,7 +69,7 @@ func unseenMembers(m *member.Membership, links map[object.NodeID]peer.LinkStats)
 		}
 		vnodes, _ := c.Holds(a.ID)
 		lines = append(lines, adminapi.Node{
-			ID: member.HexID(a.ID), ClientID: server.ClientNodeID(a.ID), Member: true, State: "unknown", Doubt: gossip.NoDoubt.String(), HeardAgo: -1,
+			ID: member.HexID(a.ID), ClientID: topology.ClientNodeID(a.ID), Member: true, State: "unknown", Doubt: gossip.NoDoubt.String(), HeardAgo: -1,
 			Client: a.Client, Forward: a.Forward, Peer: a.Peer, Gossip: a.Gossip, Rack: d.Rack, DC: d.DC, Weight: d.Weight,
 			Vnodes: vnodes, Link: linkState(links, a.ID),
 		})
@@ -92,7 +92,7 @@ func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 
 
 func gossipLine(g gossip.Member, now time.Time) adminapi.Node {
 	line := adminapi.Node{
-		ID: member.HexID(g.ID), ClientID: server.ClientNodeID(g.ID), State: g.State.String(), Doubt: g.Doubt.String(), Incarnation: uint64(g.Incarnation),
+		ID: member.HexID(g.ID), ClientID: topology.ClientNodeID(g.ID), State: g.State.String(), Doubt: g.Doubt.String(), Incarnation: uint64(g.Incarnation),
 		HeardAgo: -1, RTT: milliseconds(g.RTT), Falls: g.Flaps, Epoch: g.Epoch, RingHash: fmt.Sprintf("%016x", g.RingHash),
 		Client: g.Client, Forward: g.Forward, Peer: g.Peer, Gossip: g.Gossip, Rack: g.Rack, DC: g.DC, Weight: g.Weight, Load: float64(g.Load) / 1000,
 	}
@@ -106,7 +106,7 @@ func gossipLine(g gossip.Member, now time.Time) adminapi.Node {
 }
 
 // primarySlots returns the number of slots whose primary a member is.
-func primarySlots(t *server.Topology, id object.NodeID) (n int) {
+func primarySlots(t *topology.Topology, id object.NodeID) (n int) {
 	for i := range t.Members {
 		if t.Members[i].Node == id {
 			for _, run := range t.Members[i].Slots {

@@ -14,15 +14,16 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // membership is the node's part in its ring, together with the topology for clients.
 type membership struct {
 	*member.Membership
-	clients atomic.Pointer[server.Topology]
+	clients atomic.Pointer[topology.Topology]
 }
 
-var _ server.TopologySource = (*membership)(nil)
+var _ topology.Source = (*membership)(nil)
 
 // newCharter returns the charter in the settings, for founding a ring.
 func newCharter(cfg conf.Config) founding.Charter {
@@ -60,13 +61,13 @@ func newMembership(cfg conf.Config, n *Node) (m *membership, err error) {
 			default: // the node is stopping already
 			}
 		},
-		Tell: m.tell, ClientID: server.ClientNodeID, Load: meter.Read, Auto: cfg.Rebalance == conf.RebalanceAuto, AcceptDataLoss: cfg.AcceptDataLoss,
+		Tell: m.tell, ClientID: topology.ClientNodeID, Load: meter.Read, Auto: cfg.Rebalance == conf.RebalanceAuto, AcceptDataLoss: cfg.AcceptDataLoss,
 	})
 	return m, err
 }
 
-// Topology implements server.TopologySource.
-func (m *membership) Topology() *server.Topology { return m.clients.Load() }
+// Topology implements topology.Source.
+func (m *membership) Topology() *topology.Topology { return m.clients.Load() }
 
 // tell converts a layout into the topology for clients.
 func (m *membership) tell(l member.Layout) error {
@@ -74,16 +75,16 @@ func (m *membership) tell(l member.Layout) error {
 	if old := m.clients.Load(); old != nil {
 		version = old.Version + 1
 	}
-	members := make([]server.Member, 0, len(l.Places))
+	members := make([]topology.Member, 0, len(l.Places))
 	for _, p := range l.Places {
 		host, port, err := splitHostPort(p.Client)
 		if err != nil {
 			return fmt.Errorf("client address of node %s: %w", member.HexID(p.Node), err)
 		}
 		_, peerPort, _ := splitHostPort(p.Peer) // 0 stands for an unknown port
-		members = append(members, server.Member{Node: p.Node, Host: host, Port: port, PeerPort: peerPort, Failed: p.Failed})
+		members = append(members, topology.Member{Node: p.Node, Host: host, Port: port, PeerPort: peerPort, Failed: p.Failed})
 	}
-	t, err := server.NewTopology(server.View{
+	t, err := topology.New(topology.View{
 		Version: version, Epoch: uint64(l.View.Document.Epoch), Self: l.Self, Members: members, Lists: l.View.Lists, Disputed: l.Disputed,
 		Owns: func(p int) bool { return l.View.Ring.Owns(ring.Partition(p), ring.NodeID(l.Self)) },
 	})

@@ -25,6 +25,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // countsState is the name under which the store keeps the numbers of keys.
@@ -146,7 +147,7 @@ func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas,
 		Backup:     backup.Taking{Program: n.version, Dir: cfg.Dir, Rate: cfg.TransferRate},
 		Membership: n.connected.Load,
-		Topology:   func() *server.Topology { return n.members.Topology() },
+		Topology:   func() *topology.Topology { return n.members.Topology() },
 		Core:       func() *cluster.Node { return n.core },
 		Password:   n.password,
 	})

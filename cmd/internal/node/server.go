@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // advertise returns the address that cluster clients are told.
@@ -78,7 +79,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		Node: n.core, Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Admin: ln.admin, AdminRoutes: n.api.Register,
 		Collectors:   []prometheus.Collector{newStoreCollector(n.store), newAdviceCollector(n.api), memoryCollector{n.store, cfg.MemoryLimit}, scrubCollector{n.core}},
-		Topology:     server.NewRingOfOne(founding.FirstEpoch, server.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
+		Topology:     topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:          secure,
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Levels:       levels, Users: users, Keyspaces: rules,

@@ -1,4 +1,4 @@
-package server
+package topology
 
 import (
 	"crypto/sha256"
@@ -7,11 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"net"
 	"slices"
+	"strconv"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/command"
 )
 
 // Topology is the ring as clients of the cluster port see it. It is immutable; each version (epoch and liveness) has its own. It
@@ -26,13 +27,13 @@ type Topology struct {
 	// Replicas is the length of the longest preference list.
 	Replicas int
 	// Disputed are databases for which another living node has another command.Layout. Their keys cannot be used.
-	Disputed object.DBSet
+	Disputed    object.DBSet
+	SelfIndex   int32 // of this node in Members
+	ServedSlots int   // number of slots with a living replica
 
-	self   int32
-	shift  uint // slot>>shift is the partition
-	places []place
-	served int // slots with a living replica
-	spell  spellings
+	shift   uint // slot>>shift is the partition
+	places  []Placement
+	replies Replies
 }
 
 // Member is a node of the ring as clients see it.
@@ -49,22 +50,22 @@ type Member struct {
 // SlotRun is the slots from First to Last, both included.
 type SlotRun struct{ First, Last object.Slot }
 
-// place is one partition as this node sees it. Members are given by index; -1: none.
-type place struct {
-	serves int32 // the primary or, if no replica is alive, the first living fallback
-	other  int32 // the first living replica on the list that is not this node
-	home   bool  // this node is a replica, is becoming one, or was one just now
-	alive  uint8 // number of living replicas
-	homes  uint8
+// Placement is one partition as this node sees it. Members are given by index; -1: none.
+type Placement struct {
+	Primary  int32 // the primary or, if no replica is alive, the first living fallback
+	Other    int32 // the first living replica on the list that is not this node
+	Local    bool  // this node is a replica, is becoming one, or was one just now
+	Alive    uint8 // number of living replicas
+	Replicas uint8
 }
 
-// TopologySource returns the current topology. Any goroutine calls it, for every batch of commands, so it must be cheap and never
+// Source returns the current topology. Any goroutine calls it, for every batch of commands, so it must be cheap and never
 // block.
-type TopologySource interface {
+type Source interface {
 	Topology() *Topology
 }
 
-// View is the input of NewTopology.
+// View is the input of New.
 type View struct {
 	Version uint64 // at least 1, and greater than that of every earlier view
 	Epoch   uint64
@@ -79,9 +80,9 @@ type View struct {
 	Owns func(partition int) bool
 }
 
-// NewTopology returns the topology of a view. It is a pure function.
-func NewTopology(v View) (*Topology, error) {
-	t := &Topology{Version: v.Version, Epoch: v.Epoch, Disputed: v.Disputed, Members: slices.Clone(v.Members), self: -1}
+// New returns the topology of a view. It is a pure function.
+func New(v View) (*Topology, error) {
+	t := &Topology{Version: v.Version, Epoch: v.Epoch, Disputed: v.Disputed, Members: slices.Clone(v.Members), SelfIndex: -1}
 	index := make(map[object.NodeID]int32, len(v.Members))
 	for i := range t.Members {
 		m := &t.Members[i]
@@ -97,30 +98,30 @@ func NewTopology(v View) (*Topology, error) {
 		m.Slots = nil
 		index[m.Node] = int32(i)
 		if m.Node == v.Self {
-			t.self, t.Self, m.Failed = int32(i), m.ID, false
+			t.SelfIndex, t.Self, m.Failed = int32(i), m.ID, false
 		}
 	}
 	n := len(v.Lists)
 	switch {
 	case v.Version == 0:
 		return nil, errors.New("topology: a version must be greater than 0")
-	case t.self < 0:
+	case t.SelfIndex < 0:
 		return nil, errors.New("topology: this node is no member")
 	case n == 0 || n&(n-1) != 0 || n > object.SlotCount:
 		return nil, fmt.Errorf("topology: %d partitions, want a power of two up to %d", n, object.SlotCount)
 	}
 	t.shift = uint(bits.TrailingZeros(object.SlotCount) - bits.TrailingZeros(uint(n)))
-	if err := t.lay(v.Lists, index); err != nil {
+	if err := t.assign(v.Lists, index); err != nil {
 		return nil, err
 	}
 	for p := range t.places {
-		t.places[p].home = t.places[p].home || v.Owns != nil && v.Owns(p)
+		t.places[p].Local = t.places[p].Local || v.Owns != nil && v.Owns(p)
 	}
 	return t, nil
 }
 
-// lay finds out which members serve which partitions.
-func (t *Topology) lay(lists [][]object.NodeID, index map[object.NodeID]int32) error {
+// assign finds out which members serve which partitions.
+func (t *Topology) assign(lists [][]object.NodeID, index map[object.NodeID]int32) error {
 	byPartition := make([][]int32, len(lists))
 	for p, list := range lists {
 		if len(list) == 0 || len(list) > 255 {
@@ -135,44 +136,44 @@ func (t *Topology) lay(lists [][]object.NodeID, index map[object.NodeID]int32) e
 		}
 		t.Replicas = max(t.Replicas, len(list))
 	}
-	t.places = make([]place, len(lists))
+	t.places = make([]Placement, len(lists))
 	for p := range t.places {
-		t.places[p] = t.placeOf(byPartition, p)
-		if t.places[p].alive > 0 {
-			t.served += 1 << t.shift
+		t.places[p] = t.placementOf(byPartition, p)
+		if t.places[p].Alive > 0 {
+			t.ServedSlots += 1 << t.shift
 		}
-		t.addRun(p, t.places[p].serves)
+		t.addRun(p, t.places[p].Primary)
 	}
 	return nil
 }
 
-func (t *Topology) placeOf(lists [][]int32, p int) place {
-	at := place{serves: -1, other: -1, homes: uint8(len(lists[p]))}
+func (t *Topology) placementOf(lists [][]int32, p int) Placement {
+	at := Placement{Primary: -1, Other: -1, Replicas: uint8(len(lists[p]))}
 	for _, i := range lists[p] {
-		at.home = at.home || i == t.self
+		at.Local = at.Local || i == t.SelfIndex
 		if t.Members[i].Failed {
 			continue
 		}
-		at.alive++
-		if at.serves < 0 {
-			at.serves = i
+		at.Alive++
+		if at.Primary < 0 {
+			at.Primary = i
 		}
-		if at.other < 0 && i != t.self {
-			at.other = i
+		if at.Other < 0 && i != t.SelfIndex {
+			at.Other = i
 		}
 	}
 	// No replica is alive. Writes that may be kept as hints go to the fallbacks, which are the owners of the following
 	// partitions. The search ends, since this node is alive; if it owns no partition, the node itself is taken.
-	for q := 1; q < len(lists) && at.serves < 0; q++ {
+	for q := 1; q < len(lists) && at.Primary < 0; q++ {
 		for _, i := range lists[(p+q)%len(lists)] {
 			if !t.Members[i].Failed {
-				at.serves = i
+				at.Primary = i
 				break
 			}
 		}
 	}
-	if at.serves < 0 {
-		at.serves = t.self
+	if at.Primary < 0 {
+		at.Primary = t.SelfIndex
 	}
 	return at
 }
@@ -189,26 +190,14 @@ func (t *Topology) addRun(p int, i int32) {
 	m.Slots = append(m.Slots, SlotRun{first, last})
 }
 
-// alone reports whether this node is the only member.
-func (t *Topology) alone() bool { return len(t.Members) == 1 }
+// Standalone reports whether this node is the only member.
+func (t *Topology) Standalone() bool { return len(t.Members) == 1 }
 
-// refuses returns the error for an operation on keys of a disputed database; empty: there is none.
-func (t *Topology) refuses(op command.Op) resp.Error {
-	if t.Disputed == 0 || op == nil {
-		return ""
-	}
-	for _, key := range op.Reads().Keys {
-		if t.Disputed.Has(key.DB) {
-			return resp.Disputed(key.DB)
-		}
-	}
-	return ""
-}
+// Place returns the placement of a slot's partition.
+func (t *Topology) Place(slot object.Slot) *Placement { return &t.places[slot>>t.shift] }
 
-// place returns the place of a slot's partition.
-func (t *Topology) place(slot object.Slot) *place { return &t.places[slot>>t.shift] }
-
-func (t *Topology) member(id string) *Member {
+// Member returns the member with a client id; nil if there is none.
+func (t *Topology) Member(id string) *Member {
 	for i := range t.Members {
 		if t.Members[i].ID == id {
 			return &t.Members[i]
@@ -217,8 +206,8 @@ func (t *Topology) member(id string) *Member {
 	return nil
 }
 
-// alive returns the number of reachable members.
-func (t *Topology) alive() (n int) {
+// Alive returns the number of reachable members.
+func (t *Topology) Alive() (n int) {
 	for i := range t.Members {
 		if !t.Members[i].Failed {
 			n++
@@ -238,11 +227,11 @@ func NewRingOfOne(epoch uint64, self Member) *RingOfOne {
 	}
 	return &RingOfOne{&Topology{
 		Version: 1, Epoch: epoch, Self: self.ID, Members: []Member{self}, Replicas: 1,
-		shift: 14, places: []place{{other: -1, home: true, alive: 1, homes: 1}}, served: object.SlotCount,
+		shift: 14, places: []Placement{{Other: -1, Local: true, Alive: 1, Replicas: 1}}, ServedSlots: object.SlotCount,
 	}}
 }
 
-// Topology implements TopologySource.
+// Topology implements Source.
 func (r *RingOfOne) Topology() *Topology { return r.topology }
 
 // ClientNodeID returns the node id that clients see: 40 hex digits as in Redis, of which the first 16 are Rondo's own id.
@@ -251,4 +240,26 @@ func ClientNodeID(id object.NodeID) string {
 	binary.BigEndian.PutUint64(b[:], uint64(id))
 	tail := sha256.Sum256(append([]byte("rondo node "), b[:]...))
 	return hex.EncodeToString(b[:]) + hex.EncodeToString(tail[:12])
+}
+
+// HoldsAll reports whether this node has a replica of every partition.
+func (t *Topology) HoldsAll() bool {
+	return !slices.ContainsFunc(t.places, func(p Placement) bool { return !p.Local })
+}
+
+// MovedTo returns the MOVED error that sends a client to a member, given by its index.
+func (t *Topology) MovedTo(slot object.Slot, member int32) resp.Error {
+	m := &t.Members[member]
+	// The form is Redis's: an IPv6 address has no brackets, and clients split off the port at the last colon.
+	return resp.Moved(uint16(slot), m.Host+":"+strconv.Itoa(m.Port))
+}
+
+// Address returns the address of a member for clients; empty if the node is no member.
+func (t *Topology) Address(id object.NodeID) string {
+	for i := range t.Members {
+		if m := &t.Members[i]; m.Node == id || m.ID == ClientNodeID(id) {
+			return net.JoinHostPort(m.Host, strconv.Itoa(m.Port))
+		}
+	}
+	return ""
 }

@@ -1,4 +1,4 @@
-package server
+package topology
 
 import (
 	"net/netip"
@@ -9,33 +9,33 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/stats"
 )
 
-// spellings are the encoded replies that show a topology. Many clients ask for them at once when something has changed, so each
+// Replies are the encoded replies that show a topology. Many clients ask for them at once when something has changed, so each
 // is encoded only once.
-type spellings struct {
-	once   sync.Once
-	slots  [2]resp.Value // by protocol version, 2 and 3
-	shards [2]resp.Value
-	nodes  string
+type Replies struct {
+	Slots  [2]resp.Value // CLUSTER SLOTS by protocol version, 2 and 3
+	Shards [2]resp.Value // CLUSTER SHARDS, likewise
+	Nodes  string        // CLUSTER NODES
+
+	once sync.Once
 }
 
-// spelled returns the encoded replies.
-func (t *Topology) spelled() *spellings {
-	t.spell.once.Do(func() {
-		t.spell.nodes = t.nodesText()
+// Replies returns the encoded replies.
+func (t *Topology) Replies() *Replies {
+	t.replies.once.Do(func() {
+		t.replies.Nodes = t.nodesText()
 		slots, shards := t.slotsReply(), t.shardsReply()
 		for i := range 2 {
-			t.spell.slots[i] = resp.Encoded(slots.AppendTo(nil, i+2))
-			t.spell.shards[i] = resp.Encoded(shards.AppendTo(nil, i+2))
+			t.replies.Slots[i] = resp.Encoded(slots.AppendTo(nil, i+2))
+			t.replies.Shards[i] = resp.Encoded(shards.AppendTo(nil, i+2))
 		}
 	})
-	return &t.spell
+	return &t.replies
 }
 
-// primaries returns the members that serve slots, ordered by their first slot.
-func (t *Topology) primaries() []*Member {
+// Primaries returns the members that serve slots, ordered by their first slot.
+func (t *Topology) Primaries() []*Member {
 	var ms []*Member
 	for i := range t.Members {
 		if m := &t.Members[i]; len(m.Slots) > 0 {
@@ -53,7 +53,7 @@ func (t *Topology) slotsReply() resp.Value {
 		value resp.Value
 	}
 	var rows []row
-	for _, m := range t.primaries() {
+	for _, m := range t.Primaries() {
 		node := resp.Array(resp.BulkString(m.Host), resp.Int(int64(m.Port)), resp.BulkString(m.ID), resp.Map())
 		for _, r := range m.Slots {
 			rows = append(rows, row{r.First, resp.Array(resp.Int(int64(r.First)), resp.Int(int64(r.Last)), node)})
@@ -71,7 +71,7 @@ func (t *Topology) slotsReply() resp.Value {
 // would keep only the last.
 func (t *Topology) shardsReply() resp.Value {
 	var shards []resp.Value
-	for _, m := range t.primaries() {
+	for _, m := range t.Primaries() {
 		var runs []resp.Value
 		for _, r := range m.Slots {
 			runs = append(runs, resp.Int(int64(r.First)), resp.Int(int64(r.Last)))
@@ -130,23 +130,4 @@ func (r SlotRun) String() string {
 		return strconv.Itoa(int(r.First))
 	}
 	return strconv.Itoa(int(r.First)) + "-" + strconv.Itoa(int(r.Last))
-}
-
-// infoText is CLUSTER INFO. The state is always ok, since some levels are served as long as a node answers, and clients take any
-// other state for a cluster that refuses everything. Slots without a living replica are counted.
-func (t *Topology) infoText() string {
-	var w stats.InfoWriter
-	w.Text("cluster_state", "ok")
-	w.Int("cluster_slots_assigned", object.SlotCount)
-	w.Int("cluster_slots_ok", int64(t.served))
-	w.Int("cluster_slots_pfail", 0)
-	w.Int("cluster_slots_fail", int64(object.SlotCount-t.served))
-	w.Int("cluster_known_nodes", int64(len(t.Members)))
-	w.Int("cluster_size", int64(len(t.primaries())))
-	w.Uint("cluster_current_epoch", t.Epoch)
-	w.Uint("cluster_my_epoch", t.Epoch)
-	w.Int("cluster_stats_messages_sent", 0)
-	w.Int("cluster_stats_messages_received", 0)
-	w.Int("total_cluster_links_buffer_limit_exceeded", 0)
-	return w.String()
 }

@@ -1,4 +1,4 @@
-package server
+package topology
 
 import (
 	"fmt"
@@ -158,7 +158,7 @@ func TestMapsOfClientsThatDoNotRunHere(t *testing.T) {
 		"all but one dead": view(5, 3, 2, 3, 4, 5), "addresses of all kinds": six,
 	} {
 		topo := mustTopology(t, v)
-		s := topo.spelled()
+		s := topo.Replies()
 		want := clientMap{}
 		for _, m := range topo.Members {
 			for _, r := range m.Slots {
@@ -168,10 +168,10 @@ func TestMapsOfClientsThatDoNotRunHere(t *testing.T) {
 			}
 		}
 		for client, read := range map[string]func() (clientMap, error){
-			"Jedis, RESP2":        func() (clientMap, error) { return jedisMap(decoded(s.slots[0])) },
-			"Jedis, RESP3":        func() (clientMap, error) { return jedisMap(decoded(s.slots[1])) },
-			"Lettuce":             func() (clientMap, error) { return lettuceMap(s.nodes) },
-			"StackExchange.Redis": func() (clientMap, error) { return stackExchangeMap(s.nodes) },
+			"Jedis, RESP2":        func() (clientMap, error) { return jedisMap(decoded(s.Slots[0])) },
+			"Jedis, RESP3":        func() (clientMap, error) { return jedisMap(decoded(s.Slots[1])) },
+			"Lettuce":             func() (clientMap, error) { return lettuceMap(s.Nodes) },
+			"StackExchange.Redis": func() (clientMap, error) { return stackExchangeMap(s.Nodes) },
 		} {
 			got, err := read()
 			if err != nil {
@@ -190,20 +190,20 @@ func TestMapsOfClientsThatDoNotRunHere(t *testing.T) {
 
 // The replies of one ring, byte for byte. Before they change, check that clients accept the new form.
 func TestGoldenMap(t *testing.T) {
-	s := mustTopology(t, View{Version: 1, Epoch: 4, Self: 2, Members: members(3, 3), Lists: lists(3, 2)[:2]}).spelled()
+	s := mustTopology(t, View{Version: 1, Epoch: 4, Self: 2, Members: members(3, 3), Lists: lists(3, 2)[:2]}).Replies()
 	a, b, c := ClientNodeID(1), ClientNodeID(2), ClientNodeID(3)
 	nodes := a + " 10.0.0.1:7001@17001 master - 0 0 4 connected 0-8191\n" +
 		b + " 10.0.0.2:7002@17002 myself,master - 0 0 4 connected 8192-16383\n" +
 		c + " 10.0.0.3:7003@17003 master,fail - 0 0 4 disconnected\n"
-	if s.nodes != nodes {
-		t.Errorf("NODES: %s", s.nodes)
+	if s.Nodes != nodes {
+		t.Errorf("NODES: %s", s.Nodes)
 	}
 	slots := "*2\r\n*3\r\n:0\r\n:8191\r\n*4\r\n$8\r\n10.0.0.1\r\n:7001\r\n$40\r\n" + a + "\r\n*0\r\n" +
 		"*3\r\n:8192\r\n:16383\r\n*4\r\n$8\r\n10.0.0.2\r\n:7002\r\n$40\r\n" + b + "\r\n*0\r\n"
-	if s.slots[0].Str != slots {
-		t.Errorf("SLOTS: %q", s.slots[0].Str)
+	if s.Slots[0].Str != slots {
+		t.Errorf("SLOTS: %q", s.Slots[0].Str)
 	}
-	if want := strings.ReplaceAll(slots, "*0\r\n", "%0\r\n"); s.slots[1].Str != want {
-		t.Errorf("SLOTS in RESP3: %q", s.slots[1].Str)
+	if want := strings.ReplaceAll(slots, "*0\r\n", "%0\r\n"); s.Slots[1].Str != want {
+		t.Errorf("SLOTS in RESP3: %q", s.Slots[1].Str)
 	}
 }
