@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/server/acl"
 )
 
 func TestUsers(t *testing.T) {
@@ -96,7 +98,7 @@ func TestModifiersRefused(t *testing.T) {
 // If the default user is off, clients must send AUTH, as with a password. When a user is deleted, its connections are closed.
 func TestUsersComeAndGo(t *testing.T) {
 	r := newRig(t, func(o *Options) {
-		o.Users = []User{{Name: "default", Off: true, Rights: AllRights()}, {Name: "app", NoPass: true, Rights: AllRights()}}
+		o.Users = []acl.User{{Name: "default", Off: true, Rights: acl.AllRights()}, {Name: "app", NoPass: true, Rights: acl.AllRights()}}
 	})
 	c := r.dial(r.cluster)
 	c.want("-NOAUTH Authentication required.", "GET", "k")

@@ -61,7 +61,7 @@ func (s *session) memory() clientMemory {
 func (s *session) describe() clientInfo {
 	now := s.srv.nanos()
 	c := clientInfo{
-		id: s.id, addr: s.addr, laddr: s.laddr, user: s.userName(),
+		id: s.id, addr: s.addr, laddr: s.laddr, user: s.login.Name(),
 		age:   max(now-s.created, 0) / int64(time.Second),
 		idle:  max(now-s.lastUsed.Load(), 0) / int64(time.Second),
 		db:    int(s.shownDB.Load()),

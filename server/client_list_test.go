@@ -3,6 +3,8 @@ package server
 import (
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/server/acl"
 )
 
 // The fields have the names and the order of redis-server 7.0.15.
@@ -60,7 +62,7 @@ func TestFilterArguments(t *testing.T) {
 	}
 }
 
-func isDefault(user string) bool { return user == defaultUser }
+func isDefault(user string) bool { return user == acl.DefaultUser }
 
 func TestFilterMatches(t *testing.T) {
 	c := clientInfo{id: 5, user: "default", addr: "a:1", laddr: "b:2", age: 100}

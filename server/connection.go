@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/acl"
+	"github.com/rondokv/rondo/server/consistency"
 )
 
 func pingCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
@@ -83,23 +85,28 @@ func clusterOnly(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 
 // authenticate checks a user's password, and makes the connection that user's if it is right.
 func (s *session) authenticate(user, password []byte) bool {
-	u := s.srv.users.get(string(user))
-	if !u.takes(password, s.srv.live.Load().RequirePass) {
+	if !s.login.Authenticate(s.srv.users, user, password, s.srv.live.Load().RequirePass) {
 		s.srv.totals.deniedAuth.Add(1)
 		return false
 	}
-	s.setAuthed(true)
-	s.become(u)
+	s.applyLogin()
 	return true
 }
 
-func (s *session) setAuthed(authed bool) {
-	s.authed = authed
-	s.wire.authed = authed
+// logOut returns the session to the state before AUTH.
+func (s *session) logOut() {
+	s.login.Reset(s.srv.users, s.srv.live.Load().RequirePass)
+	s.applyLogin()
+}
+
+// applyLogin updates the consistency levels and request limits, which depend on the user.
+func (s *session) applyLogin() {
+	s.levels.setUser(s.login.Levels())
+	s.wire.authed = s.login.Authenticated()
 }
 
 func authCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	user, password := []byte(defaultUser), args[1]
+	user, password := []byte(acl.DefaultUser), args[1]
 	switch len(args) {
 	case 2:
 		if s.srv.live.Load().RequirePass == "" {
@@ -154,13 +161,13 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if bad != "" {
 		return bad.Value()
 	}
-	if !s.authed {
+	if !s.login.Authenticated() {
 		return resp.ErrNoAuthHello.Value()
 	}
 	if proto != 0 {
 		s.setProto(proto)
 	}
-	s.setLevels(Levels{})
+	s.levels.set(consistency.Levels{})
 	return resp.Map(
 		resp.BulkString("server"), resp.BulkString("redis"),
 		resp.BulkString("version"), resp.BulkString(RedisVersion),
@@ -184,11 +191,11 @@ func resetCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	s.setName("")
 	s.reply, s.readOnly, s.plain, s.writes = replyOn, false, false, writes{}
 	s.turn()
-	s.setLevels(Levels{})
+	s.levels.set(consistency.Levels{})
 	s.mu.Lock()
 	s.noEvict, s.noTouch = false, false
 	s.mu.Unlock()
-	s.becomeDefault()
+	s.logOut()
 	return resp.Simple("RESET")
 }
 

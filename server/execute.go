@@ -21,7 +21,9 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 	s.pipe.since, s.pipe.argsKept = s.wire.readAt, s.tracking != nil
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
-	s.refreshUser()
+	if s.login.Refresh(s.srv.users) {
+		s.applyLogin()
+	}
 	s.readyBox()
 	for prefetched := 0; len(cmds) > 0 && !s.leaving; {
 		if s.pipe.full() {
@@ -151,14 +153,15 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 	switch {
 	case !e.cmd.ArityOK(len(args)):
 		return e, resp.WrongArity(e.cmd.Name)
-	case !s.authed && !e.cmd.Is(resp.NoAuth):
+	case !s.login.Authenticated() && !e.cmd.Is(resp.NoAuth):
 		return e, resp.ErrNoAuth
 	case e.refused != "":
 		return e, resp.NotSupported(e.cmd.Name, e.refused)
 	case s.tx.open && e.cmd.Is(resp.NoMulti) && !e.inMulti:
 		return e, resp.ErrNotAllowedMulti
-	case !s.rights.all() && !e.cmd.Is(resp.NoAuth):
-		if bad := s.mayNot(e); bad != "" {
+	case !s.login.Rights().All():
+		if bad := s.login.Rights().Check(e.cmd); bad != "" {
+			s.srv.totals.deniedRun.Add(1)
 			return e, bad
 		}
 	}
@@ -178,7 +181,7 @@ func (s *session) notFound(args [][]byte) resp.Error {
 	for _, e := range s.srv.table.refused {
 		switch {
 		case !resp.EqualFold(args[0], e.name):
-		case !s.authed:
+		case !s.login.Authenticated():
 			return resp.ErrNoAuth
 		default:
 			return resp.NotSupported(e.name, e.refused)

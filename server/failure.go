@@ -56,7 +56,7 @@ func errorWords(err error, storeError func(error) (resp.Error, bool)) (resp.Erro
 	var level *cluster.LevelError
 	switch {
 	case errors.As(err, &level):
-		return levelError(level), true
+		return resp.Error("ERR " + level.Error()), true
 	case errors.Is(err, cluster.ErrNotAlone):
 		return resp.ErrCrossSlot, true // from now on the ring has several nodes, which refuse such commands
 	case errors.Is(err, errWaiting):

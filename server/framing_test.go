@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/acl"
 )
 
 // scriptConn is a connection whose reads return given pieces.
@@ -41,11 +42,11 @@ func (c *scriptConn) LocalAddr() net.Addr              { return &net.TCPAddr{IP:
 
 // decodeStream sends a stream through a wire. It returns the commands, and the error reply at the end.
 func decodeStream(set Settings, authed bool, pieces ...[]byte) (cmds [][]string, reply string) {
-	srv := &Server{start: time.Now(), users: newUserSet(nil), closed: make(chan struct{})}
+	srv := &Server{start: time.Now(), users: acl.NewUsers(nil), closed: make(chan struct{})}
 	srv.live.Store(&set)
 	c := &scriptConn{pieces: pieces}
 	s := newSession(srv, clusterMode, c)
-	s.setAuthed(authed)
+	s.wire.authed = authed
 	room := make([]byte, 4096)
 	s.wire.serve = func(batch [][][]byte) bool {
 		clear(room) // arguments must not point into the read buffer

@@ -74,7 +74,7 @@ func (g *gate) keepSpare() { g.spare, _ = os.Open(os.DevNull) } // without a spa
 
 func (g *gate) admit(c net.Conn) *wire {
 	set := g.srv.live.Load()
-	if set.ProtectedMode && g.srv.letsIn() && !isLoopback(c.RemoteAddr()) {
+	if set.ProtectedMode && g.srv.users.Open(set.RequirePass) && !isLoopback(c.RemoteAddr()) {
 		g.turnAway(c, resp.ErrProtected)
 		return nil
 	}

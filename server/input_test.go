@@ -22,7 +22,6 @@ func serveAndOverwrite(s *session, batch string) (reused bool) {
 
 func scriptedSession(r *rig) *session {
 	s := newSession(r.srv, plainMode, new(scriptConn))
-	s.setAuthed(true)
 	return s
 }
 

@@ -5,34 +5,19 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/stats"
 )
-
-// Levels are the consistency levels for reads and writes. A zero level means that none was chosen here.
-type Levels struct {
-	Read  cluster.Level // of reads, and of the read that precedes a write
-	Write cluster.Level
-}
-
-// or returns l, with levels of d where l has none.
-func (l Levels) or(d Levels) Levels {
-	if l.Read.Level == 0 {
-		l.Read = d.Read
-	}
-	if l.Write.Level == 0 {
-		l.Write = d.Write
-	}
-	return l
-}
 
 // connectionLevels are the levels of a connection. For reads and for writes the first level that is set counts, in this order:
 // set by the client, the user's, from the rule of the key's prefix, the server's default. AT overrides them for one command.
 type connectionLevels struct {
-	own, user Levels
-	said      Levels   // the levels of own, and where it has none those of user
-	open      bool     // said has no level for reads or none for writes, so the rules of keys matter
-	force     Levels   // the levels for keys without a rule
-	index     [2]uint8 // the indexes of force in levelStats: read, write
+	own, user consistency.Levels
+	said      consistency.Levels // the levels of own, and where it has none those of user
+	open      bool               // said has no level for reads or none for writes, so the rules of keys matter
+	force     consistency.Levels // the levels for keys without a rule
+	index     [2]uint8           // the indexes of force in levelStats: read, write
+	defaults  consistency.Levels // of the server
 }
 
 const (
@@ -40,24 +25,26 @@ const (
 	indexWrite
 )
 
-// setLevels sets the levels that the client chose.
-func (s *session) setLevels(own Levels) {
-	l := &s.levels
+// set replaces the levels that the client chose.
+func (l *connectionLevels) set(own consistency.Levels) {
 	l.own = own
-	l.said = own.or(l.user)
+	l.said = own.Or(l.user)
 	l.open = l.said.Read.Level == 0 || l.said.Write.Level == 0
-	l.force = l.said.or(s.srv.opt.Levels)
+	l.force = l.said.Or(l.defaults)
 	l.index = [2]uint8{levelIndex(l.force.Read), levelIndex(l.force.Write)}
 }
 
-// defaultLevels returns the levels of a server without settings.
-func defaultLevels() Levels {
-	quorum := cluster.Level{Level: cluster.LevelQuorum}
-	return Levels{Read: quorum, Write: quorum}
+// setUser replaces the levels of the connection's user.
+func (l *connectionLevels) setUser(user consistency.Levels) {
+	l.user = user
+	l.set(l.own)
 }
 
-// levelError returns the reply to a text that is not a level, or not one that is offered.
-func levelError(err error) resp.Error { return resp.Error("ERR " + err.Error()) }
+// defaultLevels returns the levels of a server without settings.
+func defaultLevels() consistency.Levels {
+	quorum := cluster.Level{Level: cluster.LevelQuorum}
+	return consistency.Levels{Read: quorum, Write: quorum}
+}
 
 // consistencyCommand is CONSISTENCY. Without arguments it shows the levels and where they come from. Otherwise it sets one level
 // for both kinds, or those given with READ and WRITE.
@@ -69,15 +56,15 @@ func consistencyCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		f.text("write", l.force.Write.String())
 		f.text("read_from", levelOrigin(l.own.Read, l.user.Read))
 		f.text("write_from", levelOrigin(l.own.Write, l.user.Write))
-		f.text("user", s.userName())
+		f.text("user", s.login.Name())
 		f.add("keyspaces", s.srv.rules.reply())
 		return resp.Map(f...)
 	}
-	own, bad := s.levels.own.parse(args[1:])
+	own, bad := s.levels.own.Parse(args[1:])
 	if bad != "" {
 		return bad.Value()
 	}
-	s.setLevels(own)
+	s.levels.set(own)
 	return resp.OK()
 }
 
@@ -92,50 +79,12 @@ func levelOrigin(own, user cluster.Level) string {
 	return "default"
 }
 
-const errConsistencySyntax resp.Error = "ERR syntax error: CONSISTENCY [level | READ level | WRITE level | READ level WRITE level]"
-
-// parse reads the arguments of CONSISTENCY. Kinds that they do not name keep their level.
-func (l Levels) parse(args [][]byte) (Levels, resp.Error) {
-	if len(args) == 1 {
-		if resp.EqualFold(args[0], "read") || resp.EqualFold(args[0], "write") {
-			return l, errConsistencySyntax
-		}
-		level, err := cluster.ParseLevel(args[0])
-		if err != nil {
-			return l, levelError(err)
-		}
-		return Levels{Read: level, Write: level}, ""
-	}
-	var read, write bool
-	for ; len(args) > 0; args = args[2:] {
-		to, seen := &l.Read, &read
-		switch {
-		case len(args) < 2:
-			return l, errConsistencySyntax
-		case resp.EqualFold(args[0], "read"):
-		case resp.EqualFold(args[0], "write"):
-			to, seen = &l.Write, &write
-		default:
-			return l, errConsistencySyntax
-		}
-		if *seen {
-			return l, errConsistencySyntax
-		}
-		level, err := cluster.ParseLevel(args[1])
-		if err != nil {
-			return l, levelError(err)
-		}
-		*to, *seen = level, true
-	}
-	return l, ""
-}
-
 // runAt is AT. It runs the command in its arguments at the given level, as if the client had sent that command alone.
 func (s *session) runAt(at *entry, args [][]byte) {
 	inner := args[2:]
-	level, err := cluster.ParseLevel(args[1])
-	if err != nil {
-		s.reject(at, args, levelError(err))
+	level, bad := consistency.ParseLevel(args[1])
+	if bad != "" {
+		s.reject(at, args, bad)
 		return
 	}
 	e, bad := s.resolve(inner)
@@ -149,7 +98,7 @@ func (s *session) runAt(at *entry, args [][]byte) {
 	}
 	before := s.levels
 	i := levelIndex(level)
-	s.levels.force, s.levels.index, s.levels.open = Levels{Read: level, Write: level}, [2]uint8{i, i}, false
+	s.levels.force, s.levels.index, s.levels.open = consistency.Levels{Read: level, Write: level}, [2]uint8{i, i}, false
 	s.execute(e, inner)
 	s.levels = before
 }

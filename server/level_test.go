@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -49,7 +50,7 @@ func TestLevelsReachTheNode(t *testing.T) {
 
 func TestLevelMisuse(t *testing.T) {
 	c := newRig(t).dialAny()
-	const syntax = "-" + string(errConsistencySyntax)
+	const syntax = "-" + string(consistency.ErrSyntax)
 	for _, s := range []struct{ reply, words string }{
 		{syntax, "CONSISTENCY READ"},
 		{syntax, "CONSISTENCY ONE ALL"},
@@ -164,8 +165,8 @@ func TestLevelIndex(t *testing.T) {
 }
 
 func BenchmarkLevelLookup(b *testing.B) {
-	s := &session{srv: &Server{opt: Options{Levels: defaultLevels()}}, ring: threeNodes()}
-	s.setLevels(Levels{})
+	s := &session{srv: new(Server), levels: connectionLevels{defaults: defaultLevels()}, ring: threeNodes()}
+	s.levels.set(consistency.Levels{})
 	t := new(step)
 	b.ReportAllocs()
 	for b.Loop() {

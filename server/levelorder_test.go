@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/server/acl"
+	"github.com/rondokv/rondo/server/consistency"
 )
 
 func levelOf(t testing.TB, name string) cluster.Level {
@@ -20,9 +22,9 @@ func levelOf(t testing.TB, name string) cluster.Level {
 	return l
 }
 
-func levelsOf(t testing.TB, read, write string) Levels {
+func levelsOf(t testing.TB, read, write string) consistency.Levels {
 	t.Helper()
-	return Levels{Read: levelOf(t, read), Write: levelOf(t, write)}
+	return consistency.Levels{Read: levelOf(t, read), Write: levelOf(t, write)}
 }
 
 func rule(t testing.TB, prefix, read, write string) KeyspaceRule {
@@ -33,9 +35,9 @@ func rule(t testing.TB, prefix, read, write string) KeyspaceRule {
 func newOrderRig(t testing.TB) *ringRig {
 	return newRingRig(t, view(3, 3), func(o *Options) {
 		o.Levels = levelsOf(t, "QUORUM", "TWO")
-		o.Users = []User{
-			{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: AllRights(), Levels: levelsOf(t, "", "ALL")},
-			{Name: "plain", NoPass: true, Rights: AllRights()},
+		o.Users = []acl.User{
+			{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: acl.AllRights(), Levels: levelsOf(t, "", "ALL")},
+			{Name: "plain", NoPass: true, Rights: acl.AllRights()},
 		}
 		o.Keyspaces = []KeyspaceRule{
 			rule(t, "s:", "ONE", "ANY"), rule(t, "s:long:", "THREE", ""), rule(t, "{s}", "", "ONE/SLOPPY"), rule(t, "{s}all", "", "ALL"),

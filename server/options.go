@@ -11,7 +11,9 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
@@ -48,13 +50,13 @@ type Options struct {
 	TLS *TLSOptions
 
 	// Levels are the default consistency levels. A level that is not set is QUORUM.
-	Levels Levels
+	Levels consistency.Levels
 	// WaitingBytes bounds the bytes of commands that wait for other nodes. Further commands are answered with OVERLOADED. 0: 256
 	// MB.
 	WaitingBytes int64
 	// Users are the users besides the default one. They may include the default user, to change it; its password is
 	// Settings.RequirePass.
-	Users []User
+	Users []acl.User
 	// Keyspaces are the consistency levels of keys by prefix.
 	Keyspaces []KeyspaceRule
 

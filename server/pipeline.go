@@ -152,7 +152,7 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	}
 	force, index := &s.levels.force, &s.levels.index
 	if s.levels.open && len(s.srv.rules) > 0 {
-		levels, indexes := s.levelsFor(op.Reads().Keys, slot)
+		levels, indexes := s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot)
 		force, index = &levels, &indexes
 	}
 	t.level = index[indexRead]

@@ -29,11 +29,10 @@ func (x *execution) prepare() resp.Error {
 		slots.fix(x.slot)
 	}
 	for i, q := range x.queue {
-		if !x.s.rights.all() && !q.e.cmd.Is(resp.NoAuth) { // they may have changed since the command was queued
-			if bad := x.s.mayNot(q.e); bad != "" {
-				x.replies[i].reply = bad.Value()
-				continue
-			}
+		if bad := x.s.login.Rights().Check(q.e.cmd); bad != "" { // rights may have changed since the command was queued
+			x.s.srv.totals.deniedRun.Add(1)
+			x.replies[i].reply = bad.Value()
+			continue
 		}
 		if q.e.parse[x.s.mode] == nil {
 			if q.e.cmd.Name == "select" {

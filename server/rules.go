@@ -7,13 +7,15 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // KeyspaceRule sets the consistency levels of keys that begin with Prefix. It applies if neither the operation nor its connection
 // nor the user sets a level.
 type KeyspaceRule struct {
 	Prefix string
-	Levels Levels
+	Levels consistency.Levels
 }
 
 // keyspaceRules are rules, longest prefixes first.
@@ -26,27 +28,26 @@ func newKeyspaceRules(rules []KeyspaceRule) keyspaceRules {
 }
 
 // find returns the levels of the rule with the longest matching prefix; zero if no rule matches.
-func (r keyspaceRules) find(key []byte) Levels {
+func (r keyspaceRules) find(key []byte) consistency.Levels {
 	for i := range r {
 		if p := r[i].Prefix; len(key) >= len(p) && string(key[:len(p)]) == p {
 			return r[i].Levels
 		}
 	}
-	return Levels{}
+	return consistency.Levels{}
 }
 
-// levelsFor returns the levels of an operation on keys, and their indexes. If the keys have different rules, the strictest levels
+// forKeys returns the levels of an operation on keys, and their indexes. If the keys have different rules, the strictest levels
 // apply.
-func (s *session) levelsFor(keys []object.KeyRef, slot object.Slot) (Levels, [2]uint8) {
-	l := &s.levels
-	if !l.open || len(s.srv.rules) == 0 || len(keys) == 0 {
+func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, keys []object.KeyRef, slot object.Slot) (consistency.Levels, [2]uint8) {
+	if !l.open || len(rules) == 0 || len(keys) == 0 {
 		return l.force, l.index
 	}
-	of := func(key []byte) Levels { return l.said.or(s.srv.rules.find(key)).or(s.srv.opt.Levels) }
+	of := func(key []byte) consistency.Levels { return l.said.Or(rules.find(key)).Or(l.defaults) }
 	most := of(keys[0].Name)
 	for i := 1; i < len(keys); i++ {
 		next := of(keys[i].Name)
-		most.Read, most.Write = s.stricter(most.Read, next.Read, slot), s.stricter(most.Write, next.Write, slot)
+		most.Read, most.Write = stricter(t, most.Read, next.Read, slot), stricter(t, most.Write, next.Write, slot)
 	}
 	if most == l.force {
 		return l.force, l.index
@@ -55,8 +56,8 @@ func (s *session) levelsFor(keys []object.KeyRef, slot object.Slot) (Levels, [2]
 }
 
 // stricter returns the level that guarantees more replicas; a if both guarantee the same.
-func (s *session) stricter(a, b cluster.Level, slot object.Slot) cluster.Level {
-	if a != b && leastAcks(s.ring, b, slot) > leastAcks(s.ring, a, slot) {
+func stricter(t *topology.Topology, a, b cluster.Level, slot object.Slot) cluster.Level {
+	if a != b && leastAcks(t, b, slot) > leastAcks(t, a, slot) {
 		return b
 	}
 	return a

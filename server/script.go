@@ -61,7 +61,7 @@ func (s *session) probe(script *command.Program, alone bool) (reply resp.Value, 
 // scriptOptions returns the options of a script of this client, or of a transaction with scripts.
 func (s *session) scriptOptions(a command.Admission) command.Options {
 	return command.Options{
-		Admission: a, NoChannels: !s.rights.Channels, Report: true, Monitored: s.srv.monitors.active(),
+		Admission: a, NoChannels: !s.login.Rights().Channels, Report: true, Monitored: s.srv.monitors.active(),
 		ClusterPort: s.port == clusterMode, ClusterMode: s.mode == clusterMode,
 	}
 }

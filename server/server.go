@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
+	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
@@ -24,7 +25,7 @@ type Server struct {
 	keys  Keyspace
 	log   *slog.Logger
 	table *dispatchTable
-	users *userSet
+	users *acl.Users
 	rules keyspaceRules
 	start time.Time // the origin of nanos, with its monotonic reading
 
@@ -76,7 +77,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Levels = o.Levels.or(defaultLevels())
+	o.Levels = o.Levels.Or(defaultLevels())
 	if o.WaitingBytes <= 0 {
 		o.WaitingBytes = defaultWaitingBytes
 	}
@@ -97,7 +98,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{opt: o, node: o.Node, keys: keys, log: o.Logger, table: table, users: newUserSet(o.Users), rules: newKeyspaceRules(o.Keyspaces), start: time.Now(), walks: make(chan struct{}, maxWalks), closed: make(chan struct{}), drained: make(chan struct{})}
+	s := &Server{opt: o, node: o.Node, keys: keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), start: time.Now(), walks: make(chan struct{}, maxWalks), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/sys"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -40,22 +41,20 @@ type session struct {
 	wire *wire
 
 	// The fields that commands change. Only the connection's goroutine uses them.
-	ring        *topology.Topology // as it was when the batch began
-	userVersion uint64
-	proto       int          // 2 or 3
-	feed        *monitorFeed // of MONITOR
-	mode        mode
-	port        mode // of the listener
-	db          uint8
-	authed      bool
-	reply       replyMode
-	leaving     bool   // close the connection once the replies so far are written
-	broken      bool   // writing has failed or must stop: nothing more is sent
-	single      bool   // the batch has only one command
-	readOnly    bool   // the client has sent READONLY
-	plain       bool   // the client has selected another database than 0, which no cluster client does
-	rights      Rights // the user's rights, as of userVersion
-	levels      connectionLevels
+	ring     *topology.Topology // as it was when the batch began
+	proto    int                // 2 or 3
+	feed     *monitorFeed       // of MONITOR
+	mode     mode
+	port     mode // of the listener
+	db       uint8
+	reply    replyMode
+	leaving  bool // close the connection once the replies so far are written
+	broken   bool // writing has failed or must stop: nothing more is sent
+	single   bool // the batch has only one command
+	readOnly bool // the client has sent READONLY
+	plain    bool // the client has selected another database than 0, which no cluster client does
+	login    acl.Login
+	levels   connectionLevels
 
 	box      atomic.Pointer[outbox] // nil until the client subscribes to something
 	tracking *tracking              // nil: the client has not sent CLIENT TRACKING
@@ -70,8 +69,6 @@ type session struct {
 	addr    string // of the client's side
 	laddr   string // of the server's side
 	created int64  // srv.nanos
-
-	user atomic.Pointer[string] // the user's name; other goroutines read it
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
 	mu      sync.Mutex
@@ -100,7 +97,8 @@ func newSession(srv *Server, f mode, c net.Conn) *session {
 	s.lastUsed.Store(s.created)
 	s.setProto(2)
 	s.shownTx.Store(-1)
-	s.becomeDefault()
+	s.levels.defaults = srv.opt.Levels
+	s.logOut()
 	return s
 }
 

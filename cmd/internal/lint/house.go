@@ -65,11 +65,13 @@ func Rondo() Rules {
 				"engine/object", "engine/prefetch",
 			},
 
-			"server/command":  {"resp", "engine/object"},
-			"server/script":   {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "engine/object"},
-			"server/stats":    {"resp"},
-			"server/topology": {"resp", "engine/object"},
-			"server":          {"server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
+			"server/command":     {"resp", "engine/object"},
+			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "engine/object"},
+			"server/stats":       {"resp"},
+			"server/topology":    {"resp", "engine/object"},
+			"server/acl":         {"server/consistency", "resp"},
+			"server/consistency": {"cluster", "resp"},
+			"server":             {"server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},
@@ -89,7 +91,7 @@ func Rondo() Rules {
 				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/node", "cmd/internal/testcert",
 			},
 			"cmd/internal/node": {
-				"server/topology",
+				"server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"cmd/internal/adminapi", "cmd/internal/adminhttp", "cmd/internal/backup", "cmd/internal/testcert", "cmd/internal/usage",
 			},

@@ -11,13 +11,15 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/acl"
+	"github.com/rondokv/rondo/server/consistency"
 )
 
 // usersOf returns the users in the settings. Each may run every command.
-func usersOf(cfg conf.Config) ([]server.User, error) {
-	var all []server.User
+func usersOf(cfg conf.Config) ([]acl.User, error) {
+	var all []acl.User
 	for _, in := range cfg.UserList() {
-		u := server.User{Name: in.Name, NoPass: in.NoPass, Off: in.Off, Rights: server.AllRights()}
+		u := acl.User{Name: in.Name, NoPass: in.NoPass, Off: in.Off, Rights: acl.AllRights()}
 		if in.Hash != "" {
 			var sum [sha256.Size]byte
 			if _, err := hex.Decode(sum[:], []byte(in.Hash)); err != nil {
@@ -72,7 +74,7 @@ func lifetimesOf(rules []conf.KeyspaceRule) func(name []byte) time.Duration {
 }
 
 // levelsOf parses two levels; an empty text means none.
-func levelsOf(read, write string) (l server.Levels, err error) {
+func levelsOf(read, write string) (l consistency.Levels, err error) {
 	for _, of := range []struct {
 		text string
 		to   *cluster.Level

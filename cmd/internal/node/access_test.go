@@ -9,6 +9,8 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/acl"
+	"github.com/rondokv/rondo/server/consistency"
 )
 
 func TestUsersAndRulesOfTheSettings(t *testing.T) {
@@ -20,16 +22,16 @@ func TestUsersAndRulesOfTheSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	users, err := usersOf(cfg)
-	want := []server.User{
-		{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: server.AllRights(),
-			Levels: server.Levels{Read: cluster.Level{Level: 1}, Write: cluster.Level{Level: 2, Sloppy: true}}},
-		{Name: "default", Off: true, Rights: server.AllRights()},
+	want := []acl.User{
+		{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: acl.AllRights(),
+			Levels: consistency.Levels{Read: cluster.Level{Level: 1}, Write: cluster.Level{Level: 2, Sloppy: true}}},
+		{Name: "default", Off: true, Rights: acl.AllRights()},
 	}
 	if err != nil || !reflect.DeepEqual(users, want) {
 		t.Errorf("%v: %+v", err, users)
 	}
 	rules, err := keyspacesOf(cfg)
-	if err != nil || !reflect.DeepEqual(rules, []server.KeyspaceRule{{Prefix: "session:", Levels: server.Levels{Read: cluster.Level{Level: 1}}}}) {
+	if err != nil || !reflect.DeepEqual(rules, []server.KeyspaceRule{{Prefix: "session:", Levels: consistency.Levels{Read: cluster.Level{Level: 1}}}}) {
 		t.Errorf("%v: %+v", err, rules)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -103,7 +104,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	return server.New(o)
 }
 
-func defaultLevels(cfg conf.Config) (l server.Levels, err error) {
+func defaultLevels(cfg conf.Config) (l consistency.Levels, err error) {
 	if l.Read, err = cluster.ParseLevel([]byte(cfg.ReadLevel)); err != nil {
 		return l, fmt.Errorf("setting consistency.read: %w", err)
 	}

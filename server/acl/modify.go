@@ -1,4 +1,4 @@
-package server
+package acl
 
 import (
 	"crypto/sha256"
@@ -6,18 +6,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/consistency"
 )
 
 // modify applies the first modifier, and returns how many arguments it took.
-func (u *User) modify(args [][]byte) (taken int, err error) {
+func (u *User) modify(args [][]byte) (taken int, bad resp.Error) {
 	word := args[0]
 	if level, ok := cutFold(word, "level="); ok {
 		return u.modifyLevel(level, args)
 	}
-	refuse := func(why string) (int, error) { return 0, resp.ACLModifier(word, why) }
-	switch text := string(lowerASCII(word)); {
+	refuse := func(why string) (int, resp.Error) { return 0, resp.ACLModifier(word, why) }
+	switch text := strings.Map(lowerASCII, string(word)); {
 	case text == "on" || text == "off":
 		u.Off = text == "off"
 	case text == "allkeys" || text == "~*" || text == "resetkeys":
@@ -28,7 +28,7 @@ func (u *User) modify(args [][]byte) (taken int, err error) {
 		u.Rights.Channels = text != "resetchannels"
 	case text == "sanitize-payload" || text == "skip-sanitize-payload" || text == "clearselectors":
 		return refuse(resp.ACLSyntax) // Rondo has neither payloads nor selectors
-	case u.Name == defaultUser && (text == "nopass" || text == "resetpass" || text == "reset" || strings.ContainsRune("><#!", firstRune(text))):
+	case u.Name == DefaultUser && (text == "nopass" || text == "resetpass" || text == "reset" || strings.ContainsRune("><#!", firstRune(text))):
 		return refuse(resp.ACLRequirePass)
 	case text == "nopass":
 		u.NoPass, u.Passwords = true, nil
@@ -43,7 +43,15 @@ func (u *User) modify(args [][]byte) (taken int, err error) {
 	default:
 		return refuse(resp.ACLSyntax)
 	}
-	return 1, nil
+	return 1, ""
+}
+
+// lowerASCII leaves other letters alone, so that none of them becomes part of a keyword.
+func lowerASCII(r rune) rune {
+	if r >= 'A' && r <= 'Z' {
+		return r | 0x20
+	}
+	return r
 }
 
 func firstRune(text string) rune {
@@ -89,7 +97,7 @@ func parseHash(digits []byte) (sum [sha256.Size]byte, ok bool) {
 
 // modifyLevel applies the modifier level=. Its value is a level (ONE), levels by kind (READ ONE WRITE QUORUM, in one argument or
 // several), or empty to remove the user's levels.
-func (u *User) modifyLevel(first []byte, args [][]byte) (taken int, err error) {
+func (u *User) modifyLevel(first []byte, args [][]byte) (taken int, bad resp.Error) {
 	words := fieldsOf(first)
 	taken = 1
 	word := func(i int) []byte {
@@ -106,15 +114,15 @@ func (u *User) modifyLevel(first []byte, args [][]byte) (taken int, err error) {
 		taken++
 	}
 	if len(words) == 0 {
-		u.Levels = Levels{}
-		return taken, nil
+		u.Levels = consistency.Levels{}
+		return taken, ""
 	}
-	levels, bad := Levels{}.parse(words)
+	levels, bad := consistency.Levels{}.Parse(words)
 	if bad != "" {
 		return 0, resp.ACLModifier(args[0], strings.TrimPrefix(string(bad), "ERR "))
 	}
 	u.Levels = levels
-	return taken, nil
+	return taken, ""
 }
 
 func lastOf(words [][]byte) []byte {
@@ -141,24 +149,4 @@ func cutFold(word []byte, prefix string) (rest []byte, ok bool) {
 		return nil, false
 	}
 	return word[len(prefix):], true
-}
-
-// words returns the levels as the value of the modifier level=; empty if there are none.
-func (l Levels) words() string {
-	switch {
-	case l == Levels{}:
-		return ""
-	case l.Read == l.Write:
-		return l.Read.String()
-	}
-	var words []string
-	for _, part := range []struct {
-		kind  string
-		level cluster.Level
-	}{{"READ", l.Read}, {"WRITE", l.Write}} {
-		if part.level.Level != 0 {
-			words = append(words, part.kind, part.level.String())
-		}
-	}
-	return strings.Join(words, " ")
 }

@@ -1,0 +1,93 @@
+package consistency
+
+import (
+	"strings"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/resp"
+)
+
+// Levels are the consistency levels for reads and writes. A zero level means that none was chosen here.
+type Levels struct {
+	Read  cluster.Level // of reads, and of the read that precedes a write
+	Write cluster.Level
+}
+
+// Or returns l, with levels of d where l has none.
+func (l Levels) Or(d Levels) Levels {
+	if l.Read.Level == 0 {
+		l.Read = d.Read
+	}
+	if l.Write.Level == 0 {
+		l.Write = d.Write
+	}
+	return l
+}
+
+// ErrSyntax is the reply to wrong arguments of CONSISTENCY.
+const ErrSyntax resp.Error = "ERR syntax error: CONSISTENCY [level | READ level | WRITE level | READ level WRITE level]"
+
+// Parse reads the arguments of CONSISTENCY. Kinds that they do not name keep their level.
+func (l Levels) Parse(args [][]byte) (Levels, resp.Error) {
+	if len(args) == 1 {
+		if resp.EqualFold(args[0], "read") || resp.EqualFold(args[0], "write") {
+			return l, ErrSyntax
+		}
+		level, bad := ParseLevel(args[0])
+		if bad != "" {
+			return l, bad
+		}
+		return Levels{Read: level, Write: level}, ""
+	}
+	var read, write bool
+	for ; len(args) > 0; args = args[2:] {
+		to, seen := &l.Read, &read
+		switch {
+		case len(args) < 2:
+			return l, ErrSyntax
+		case resp.EqualFold(args[0], "read"):
+		case resp.EqualFold(args[0], "write"):
+			to, seen = &l.Write, &write
+		default:
+			return l, ErrSyntax
+		}
+		if *seen {
+			return l, ErrSyntax
+		}
+		level, bad := ParseLevel(args[1])
+		if bad != "" {
+			return l, bad
+		}
+		*to, *seen = level, true
+	}
+	return l, ""
+}
+
+// Words returns the levels as the value of the modifier level=; empty if there are none.
+func (l Levels) Words() string {
+	switch {
+	case l == Levels{}:
+		return ""
+	case l.Read == l.Write:
+		return l.Read.String()
+	}
+	var words []string
+	for _, part := range []struct {
+		kind  string
+		level cluster.Level
+	}{{"READ", l.Read}, {"WRITE", l.Write}} {
+		if part.level.Level != 0 {
+			words = append(words, part.kind, part.level.String())
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// ParseLevel reads one level. The error is the reply to a text that is no level, or to a level that is not offered.
+func ParseLevel(text []byte) (cluster.Level, resp.Error) {
+	level, err := cluster.ParseLevel(text)
+	if err != nil {
+		return level, resp.Error("ERR " + err.Error())
+	}
+	return level, ""
+}
