@@ -127,8 +127,8 @@ var whole = [...]partRule{
 
 // parts are what a stack belongs to by its innermost function that one of the rules names; the first such rule decides.
 var parts = [...]partRule{
-	{"write replies to clients", "server.(*wire).Write"},
-	{"read and parse commands", "server.(*wire).Read server.(*wire).receive redcon.(*Reader)."},
+	{"write replies to clients", "conn.(*Conn).Write"},
+	{"read and parse commands", "conn.(*Conn).Read conn.(*Conn).receive redcon.(*Reader)."},
 	{"write to peers", "peer.(*writer).put"},
 	{"read from peers", "peer.(*reader).run"},
 	{"frames: encode, decode, checksum", "cluster/wire."},

@@ -67,7 +67,7 @@ func (a *adminServer) health(w http.ResponseWriter, _ *http.Request) { say(w, ht
 // ready tells whether clients should be sent to this node.
 func (a *adminServer) ready(w http.ResponseWriter, _ *http.Request) {
 	switch {
-	case a.srv.closing.Load():
+	case a.srv.conns.Stopping():
 		say(w, http.StatusServiceUnavailable, "shutting down")
 		return
 	case a.srv.opt.Ready != nil:

@@ -85,7 +85,7 @@ func BenchmarkBatch(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			r := newRig(b)
-			s := newSession(r.srv, clusterMode, &scriptConn{})
+			s := r.session(clusterMode)
 			var cmds [][][]byte
 			for range 16 {
 				var args [][]byte
@@ -97,9 +97,7 @@ func BenchmarkBatch(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := 0; i < b.N; i += 16 {
-				s.wire.Conn.(*scriptConn).wrote.Reset()
-				s.wire.readAt = r.srv.nanos()
-				s.serve(cmds)
+				s.Serve(cmds, r.srv.nanos())
 			}
 		})
 	}

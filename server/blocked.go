@@ -96,9 +96,9 @@ func (b *blockingPop) wait() {
 			}
 			return
 		case <-s.srv.closed:
-		case <-s.wire.hung.gone:
+		case <-s.conn.Done():
 		}
-		if s.srv.closing.Load() {
+		if s.srv.conns.Stopping() {
 			s.leaving, s.broken = true, true
 		}
 		if s.leaving || s.dropIfGone() {

@@ -42,8 +42,9 @@ type clientMemory struct {
 
 // memory returns what the server holds for this client. Any goroutine may call it.
 func (s *session) memory() clientMemory {
-	w := s.wire
-	m := clientMemory{fd: w.descriptor(), query: w.unserved.Load(), multi: s.shownMem.Load(), output: w.unsent.Load()}
+	w := s.conn
+	query, room := w.QueryBuffer()
+	m := clientMemory{fd: w.Descriptor(), query: query, multi: s.shownMem.Load(), output: w.Unsent()}
 	m.writing = m.output > 0
 	if queued, ok := s.srv.monitors.queued(s.id); ok {
 		m.output += queued
@@ -51,7 +52,6 @@ func (s *session) memory() clientMemory {
 	if o := s.box.Load(); o != nil {
 		m.output += o.waits()
 	}
-	room := max(w.bufRoom.Load(), firstRoom)
 	m.room = room - m.query
 	m.total = int64(unsafe.Sizeof(*s)+unsafe.Sizeof(*w)) + room + m.multi + m.output
 	return m
@@ -63,7 +63,7 @@ func (s *session) describe() clientInfo {
 	c := clientInfo{
 		id: s.id, addr: s.addr, laddr: s.laddr, user: s.login.Name(),
 		age:   max(now-s.created, 0) / int64(time.Second),
-		idle:  max(now-s.lastUsed.Load(), 0) / int64(time.Second),
+		idle:  max(now-s.conn.LastRead(), 0) / int64(time.Second),
 		db:    int(s.shownDB.Load()),
 		multi: int(s.shownTx.Load()),
 		proto: int(s.shownRES.Load()),

@@ -148,6 +148,7 @@ func configResetStat(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 // resetStats is CONFIG RESETSTAT.
 func (s *Server) resetStats() {
 	s.totals.reset()
+	s.conns.Counters.Reset()
 	s.resetRunTotals()
 	for kind := range s.levels {
 		for i := range s.levels[kind] {

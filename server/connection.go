@@ -102,7 +102,7 @@ func (s *session) logOut() {
 // applyLogin updates the consistency levels and request limits, which depend on the user.
 func (s *session) applyLogin() {
 	s.levels.setUser(s.login.Levels())
-	s.wire.authed = s.login.Authenticated()
+	s.conn.SetAuthenticated(s.login.Authenticated())
 }
 
 func authCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {

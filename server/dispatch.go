@@ -177,3 +177,9 @@ func (t *dispatchTable) command(full []byte) *resp.Command {
 	}
 	return e.cmd
 }
+
+// isTransient reports whether all that a command keeps of its arguments is copied into rows.
+func (e *entry) isTransient() bool {
+	return e.cmd.Docs != nil && e.cmd.Docs.Group == "string" ||
+		slices.Contains([]string{"del", "unlink", "exists", "expire", "pexpire", "ttl", "pttl"}, e.cmd.Name)
+}

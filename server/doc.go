@@ -1,8 +1,8 @@
 // Package server serves clients. It accepts connections, reads commands, runs operations on keys through the cluster's node and all
 // other commands through handlers, and writes the replies in the order of the commands.
 //
-//	net.Listener -> gate (maxclients, protected mode) -> redcon (accepts, keeps the connections) -> wire (reading, framing, limits)
-//	   -> session.serve (one call for each batch: all commands that one read brought)
+//	conn.Group (accepts connections, reads commands, enforces limits) -> Server.admit (maxclients, protected mode)
+//	   -> session.Serve (one call for each batch: all commands that one read brought)
 //	      -> entry.parse -> node.Start ... node.Finish -> emit -> one write
 //
 // # Ports and modes
@@ -74,17 +74,8 @@
 //
 // # Limits
 //
-// Memory grows with the bytes that a client has sent, not with the lengths that it declares, and only up to these limits:
-//
-//   - an unfinished command: proto-max-bulk-len, client-query-buffer-limit, 64 KB for inline commands, and 10 arguments of 16 KB before
-//     AUTH;
-//   - the commands of one read;
-//   - replies: they are written as they are encoded, 256 KB at a time. While a client does not read, its next commands do not run. It is
-//     disconnected if it takes no byte for the write timeout.
-//
-// A command that is unfinished for longer than the command timeout (60 s) must arrive at 1 KB/s or more, otherwise the connection is
-// closed; Redis would wait for ever. Between commands only the setting timeout closes a connection. Deadlines are set rarely and checked
-// when they pass, so they cost a command nothing.
+// Package conn limits requests. Replies are written as they are encoded, 256 KB at a time. While a client does not read, its next
+// commands do not run. It is disconnected if it takes no byte for the write timeout.
 //
 // # Failures
 //

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // The memory that the server holds for a client is shown for that client.
@@ -11,7 +13,7 @@ func TestClientMemory(t *testing.T) {
 	r := newRig(t)
 	c, busy := r.dial(r.forward), r.dial(r.forward)
 	s := r.sessionOf(busy)
-	if m := s.memory(); m.query != 0 || m.room != firstRoom || m.multi != 0 || m.output != 0 || m.fd < 3 || m.total < firstRoom {
+	if m := s.memory(); m.query != 0 || m.room != conn.ReadBufferSize || m.multi != 0 || m.output != 0 || m.fd < 3 || m.total < conn.ReadBufferSize {
 		t.Errorf("at rest: %+v", m)
 	}
 	long := strings.Repeat("v", 100_000)
@@ -20,7 +22,7 @@ func TestClientMemory(t *testing.T) {
 	eventually(t, "the unfinished command is shown", func() bool { return infoOf(t, c, "client_recent_max_input_buffer") == strconv.Itoa(len(whole)-1) })
 	busy.send(whole[len(whole)-1:])
 	busy.next("OK")
-	if m := s.memory(); m.query != 0 || m.room != firstRoom {
+	if m := s.memory(); m.query != 0 || m.room != conn.ReadBufferSize {
 		t.Errorf("once it was served: %+v", m)
 	}
 	busy.want("OK", "MULTI")

@@ -8,17 +8,18 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 )
 
-// serve runs the commands of a batch and writes their replies; leave ends the connection. A panic ends this connection only.
-func (s *session) serve(cmds [][][]byte) (leave bool) {
+// Serve implements conn.Handler: it runs the commands of a batch and writes their replies. A panic ends this connection only.
+func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			s.contain(cause)
-			leave = true
+			outcome = conn.Disconnect
 		}
 	}()
-	s.pipe.since, s.pipe.argsKept = s.wire.readAt, s.tracking != nil
+	s.pipe.since, s.pipe.argsKept = readAt, s.tracking != nil
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
 	if s.login.Refresh(s.srv.users) {
@@ -51,14 +52,19 @@ func (s *session) serve(cmds [][][]byte) (leave bool) {
 	if s.feed != nil {
 		s.startMonitor()
 	}
-	s.wire.reusing = !s.pipe.argsKept && !s.leaving
-	return s.leaving
+	switch {
+	case s.leaving:
+		return conn.Disconnect
+	case s.pipe.argsKept:
+		return conn.Continue
+	}
+	return conn.Recycle
 }
 
 // dropIfGone ends the session if its client has closed the connection while commands waited, and reports whether it has. It is not for every
 // command: as in Redis, a client may send commands and close at once.
 func (s *session) dropIfGone() bool {
-	if !s.wire.hung.done.Load() && !s.wire.clientGone() {
+	if !s.conn.Ended() && !s.conn.PeerClosed() {
 		return false
 	}
 	s.leaving, s.broken = true, true

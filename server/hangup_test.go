@@ -22,15 +22,6 @@ func (r *rig) sessionOf(c *client) *session {
 	return r.srv.sessions.byID[id]
 }
 
-// writes reports whether a write to the client is under way.
-func (w *wire) writes() bool {
-	if w.writing.TryLock() {
-		w.writing.Unlock()
-		return false
-	}
-	return true
-}
-
 // Whatever the killed client waits for, CLIENT KILL is answered at once, the client sees the end of the connection at once, and
 // none of its later commands runs.
 func TestKillWaitsForNobody(t *testing.T) {
@@ -45,7 +36,7 @@ func TestKillWaitsForNobody(t *testing.T) {
 		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, func(s *session) bool { return s.blocked.Load() }},
 		{"in DEBUG SLEEP", [][]string{{"DEBUG", "SLEEP", "1000"}, {"SET", "k", "late"}},
 			func(s *session) bool { c := s.lastCmd.Load(); return c != nil && c.Name == "debug" }},
-		{"not reading its replies", slicesOf(60, "ECHO", long), func(s *session) bool { return s.wire.writes() && s.wire.bytesOut.Load() > 1<<20 }},
+		{"not reading its replies", slicesOf(60, "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
 		{"a monitor", [][]string{{"MONITOR"}}, func(s *session) bool { return s.srv.monitors.has(s.id) }},
 	} {
 		for _, filter := range [][]string{{"ID", ""}, {"ADDR", ""}, {"TYPE", "normal"}, {"USER", "default"}} {

@@ -244,3 +244,14 @@ func eventually(t testing.TB, what string, ok func() bool) {
 
 // keyOps lets a fake embed a Keyspace without hiding the method Keyspace of its Node.
 type keyOps = Keyspace
+
+// sink is a connection that discards what is written to it.
+type sink struct{ net.Conn }
+
+func (sink) Write(p []byte) (int, error)      { return len(p), nil }
+func (sink) SetWriteDeadline(time.Time) error { return nil }
+func (sink) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+func (sink) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+
+// session returns a session without a socket, for tests that hand it their batches themselves.
+func (r *rig) session(m mode) *session { return newSession(r.srv, m, r.srv.conns.Wrap(sink{})) }

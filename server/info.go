@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -192,12 +193,12 @@ func (r *infoReport) rondo() {
 	r.Int("acl_access_denied_auth", s.totals.deniedAuth.Load())
 	r.Int("acl_access_denied_cmd", s.totals.deniedRun.Load())
 	r.Int("command_panics", s.totals.panics.Load())
-	r.Int("closed_protocol_error", s.totals.cutProtocol.Load())
-	r.Int("closed_query_buffer_limit", s.totals.cutQuery.Load())
-	r.Int("closed_slow_request", s.totals.cutSlow.Load())
-	r.Int("closed_output_buffer_limit", s.totals.cutOutput.Load())
-	r.Int("closed_unread_reply", s.totals.cutUnread.Load())
-	r.Int("closed_idle", s.totals.cutIdle.Load())
+	r.Int("closed_protocol_error", s.conns.Counters.Closed[conn.ProtocolError].Load())
+	r.Int("closed_query_buffer_limit", s.conns.Counters.Closed[conn.QueryLimit].Load())
+	r.Int("closed_slow_request", s.conns.Counters.Closed[conn.SlowCommand].Load())
+	r.Int("closed_output_buffer_limit", s.conns.Counters.Closed[conn.OutputLimit].Load())
+	r.Int("closed_unread_reply", s.conns.Counters.Closed[conn.Unread].Load())
+	r.Int("closed_idle", s.conns.Counters.Closed[conn.Idle].Load())
 	for _, f := range s.engineFigures() {
 		r.Text(f.Name, f.Value)
 	}

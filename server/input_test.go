@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // serveAndOverwrite serves one batch. If its input may be used again, it overwrites the arguments as the next batch would.
@@ -13,15 +15,15 @@ func serveAndOverwrite(s *session, batch string) (reused bool) {
 	for line := range bytes.SplitSeq(text, []byte(";")) {
 		cmds = append(cmds, bytes.Fields(line))
 	}
-	s.serve(cmds)
-	if s.wire.reusing {
+	reused = s.Serve(cmds, s.srv.nanos()) == conn.Recycle
+	if reused {
 		clear(text)
 	}
-	return s.wire.reusing
+	return reused
 }
 
 func scriptedSession(r *rig) *session {
-	s := newSession(r.srv, plainMode, new(scriptConn))
+	s := r.session(plainMode)
 	return s
 }
 

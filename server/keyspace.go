@@ -88,14 +88,14 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 			size += int64(len(name)) + 32
 		}
-		return size <= limit && !s.srv.closing.Load() && !s.wire.hung.done.Load()
+		return size <= limit && !s.srv.conns.Stopping() && !s.conn.Ended()
 	})
 	switch {
 	case err != nil:
 		return s.nodeError(err)
 	case size > limit:
 		return errKeysTooMany.Value()
-	case s.srv.closing.Load():
+	case s.srv.conns.Stopping():
 		return errClosing.Value()
 	}
 	return resp.Array(names...)

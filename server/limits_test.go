@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // cutRig is a rig with low limits.
@@ -34,7 +35,7 @@ func TestClientThatNeverReads(t *testing.T) {
 	_ = c.conn.(*net.TCPConn).SetReadBuffer(4096)
 	b := bytes.Repeat(encode("GET", "big"), 500)
 	go func() { _, _ = c.conn.Write(b) }()
-	eventually(t, "the client that never reads is cut", func() bool { return r.srv.totals.cutUnread.Load() == 1 })
+	eventually(t, "the client that never reads is cut", func() bool { return r.srv.conns.Counters.Closed[conn.Unread].Load() == 1 })
 	eventually(t, "its connection is gone", func() bool { return r.srv.sessions.count() == 1 })
 	other.want("PONG", "PING")
 }
@@ -69,7 +70,7 @@ func TestUnfinishedCommandTooLong(t *testing.T) {
 		}
 	}
 	c.wantEnd()
-	if n := r.srv.totals.cutQuery.Load(); n != 1 {
+	if n := r.srv.conns.Counters.Closed[conn.QueryLimit].Load(); n != 1 {
 		t.Errorf("%d connections cut for their query buffer, want 1", n)
 	}
 }
@@ -88,7 +89,7 @@ func TestByteASecond(t *testing.T) {
 	}()
 	stuck.wantEnd()
 	slow.wantEnd()
-	if n := r.srv.totals.cutSlow.Load(); n != 2 {
+	if n := r.srv.conns.Counters.Closed[conn.SlowCommand].Load(); n != 2 {
 		t.Errorf("%d connections cut as slow, want 2", n)
 	}
 	// A connection may stay idle for ever between commands, also after an empty line.
@@ -105,7 +106,7 @@ func TestIdleTimeout(t *testing.T) {
 	set.IdleTimeout = 100 * time.Millisecond
 	r.srv.apply(set) // the connection waits without a deadline
 	c.wantEnd()
-	if n := r.srv.totals.cutIdle.Load(); n != 1 {
+	if n := r.srv.conns.Counters.Closed[conn.Idle].Load(); n != 1 {
 		t.Errorf("%d connections cut as idle, want 1", n)
 	}
 }
@@ -318,7 +319,7 @@ func TestReplyOverOutputLimit(t *testing.T) {
 	c.send(append(encode("PING"), encode("MGET", "k", "k", "k", "k")...))
 	c.next("PONG")
 	c.wantEnd()
-	if n := r.srv.totals.cutOutput.Load(); n != 1 {
+	if n := r.srv.conns.Counters.Closed[conn.OutputLimit].Load(); n != 1 {
 		t.Errorf("%d connections cut at the output limit, want 1", n)
 	}
 }

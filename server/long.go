@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // longReply returns what describes the reply of a step, nil when it is in reply.
@@ -86,7 +87,7 @@ func (s *session) stream(all *cluster.Elements, l *command.Long) {
 		n *= 2
 	}
 	s.pipe.out = appendAggregate(s.pipe.out, l.As, n, s.proto)
-	left, began, before := l.Count, s.srv.nanos(), s.wire.bytesOut.Load()
+	left, began, before := l.Count, s.srv.nanos(), s.conn.BytesOut()
 	show := func(name []byte, e *object.ElementRow) bool {
 		if left--; left < 0 {
 			return false
@@ -122,7 +123,7 @@ func (s *session) stream(all *cluster.Elements, l *command.Long) {
 
 // sendSorted sends the elements of a long collection in an order of the operation's. All are in memory by then. After an error nothing was sent.
 func (s *session) sendSorted(all *cluster.Elements, l *command.Long) error {
-	began, before := s.srv.nanos(), s.wire.bytesOut.Load()
+	began, before := s.srv.nanos(), s.conn.BytesOut()
 	values, err := l.Sorted(walks{all, s.srv.walks})
 	s.pipe.walked += s.srv.nanos() - began
 	if err != nil {
@@ -157,20 +158,17 @@ func (s *session) sendSorted(all *cluster.Elements, l *command.Long) error {
 // abandon disconnects a client in the middle of a reply, since there is no other way to say that the rest cannot be read.
 func (s *session) abandon(key object.KeyRef, err error) {
 	s.srv.log.Error("a reply was broken off", "key", string(key.Name), "db", key.DB, "client", s.addr, "error", err)
-	why := "its reply could not be read to the end"
-	s.wire.cutReason.Store(&why)
+	s.conn.RecordClose(conn.BrokenReply, "its reply could not be read to the end")
 	s.broken, s.leaving = true, true
 }
 
 // dawdles disconnects a client that takes a long reply at less than minRate: the room of what is removed stays in use until it has all.
 func (s *session) dawdles(began, before int64) bool {
 	took, timeout := s.srv.nanos()-began, int64(s.srv.live.Load().WriteTimeout)
-	if timeout <= 0 || took < timeout || s.wire.bytesOut.Load()-before >= took/int64(time.Second)*minRate {
+	if timeout <= 0 || took < timeout || s.conn.BytesOut()-before >= took/int64(time.Second)*conn.MinRate {
 		return false
 	}
-	s.srv.totals.cutUnread.Add(1)
-	why := "read a long reply too slowly"
-	s.wire.cutReason.Store(&why)
+	s.conn.RecordClose(conn.Unread, "read a long reply too slowly")
 	s.broken, s.leaving = true, true
 	return true
 }

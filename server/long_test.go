@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"sort"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // countedStore counts its open snapshots.
@@ -178,16 +178,13 @@ func TestLongReplyOfOneInstant(t *testing.T) {
 // A client that takes a long reply too slowly does not keep the snapshot for ever.
 func TestLongReplyTooSlow(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.WriteTimeout = time.Minute })
-	conn, other := net.Pipe()
-	defer func() { _, _ = conn.Close(), other.Close() }()
 	for _, c := range []struct {
 		ago  time.Duration
 		sent int64
 		cut  bool
-	}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*minRate - 1, true}, {2 * time.Minute, 121 * minRate, false}} {
-		s := newSession(r.srv, clusterMode, conn)
-		s.wire.bytesOut.Store(1000 + c.sent)
-		if s.dawdles(r.srv.nanos()-int64(c.ago), 1000) != c.cut || s.leaving != c.cut {
+	}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*conn.MinRate - 1, true}, {2 * time.Minute, 121 * conn.MinRate, false}} {
+		s := r.session(clusterMode)
+		if s.dawdles(r.srv.nanos()-int64(c.ago), s.conn.BytesOut()-c.sent) != c.cut || s.leaving != c.cut {
 			t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, s.leaving)
 		}
 	}

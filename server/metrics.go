@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -48,13 +49,13 @@ func newMetrics(s *Server) *frontMetrics {
 		plainMetric{desc("evicted_keys_total", "Keys that this node let go because of maxmemory."), prometheus.CounterValue, func() float64 { return float64(s.node.EvictedKeys()) }},
 		plainMetric{desc("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits."), prometheus.GaugeValue, func() float64 { return float64(s.node.DataBytes()) }})
 	t := &s.totals
-	counter("connections_received_total", "Client connections accepted.", &t.connections)
-	counter("connections_rejected_total", "Client connections turned away: over maxclients, or by protected mode.", &t.rejected)
+	counter("connections_received_total", "Client connections accepted.", &s.conns.Counters.Accepted)
+	counter("connections_rejected_total", "Client connections turned away: over maxclients, or by protected mode.", &s.conns.Counters.Rejected)
 	counter("keyspace_hits_total", "Keys that reads found.", &t.hits)
 	counter("keyspace_misses_total", "Keys that reads did not find.", &t.misses)
 	counter("error_replies_total", "Error replies sent.", &t.errors)
-	counter("tls_connections_total", "TLS handshakes of clients that were done.", &t.tls)
-	counter("tls_failures_total", "TLS handshakes of clients that failed.", &t.tlsFailed)
+	counter("tls_connections_total", "TLS handshakes of clients that were done.", &s.conns.Counters.TLS)
+	counter("tls_failures_total", "TLS handshakes of clients that failed.", &s.conns.Counters.TLSFailed)
 	counter("auth_failures_total", "AUTH and HELLO with a wrong user or password.", &t.deniedAuth)
 	counter("access_denied_total", "Commands refused because their user may not run them.", &t.deniedRun)
 	counter("panics_total", "Commands that panicked.", &t.panics)
@@ -85,8 +86,8 @@ func newMetrics(s *Server) *frontMetrics {
 	for _, c := range []struct {
 		why string
 		n   *atomic.Int64
-	}{{"protocol", &t.cutProtocol}, {"query-buffer", &t.cutQuery}, {"slow-command", &t.cutSlow},
-		{"output-buffer", &t.cutOutput}, {"unread", &t.cutUnread}, {"idle", &t.cutIdle}} {
+	}{{"protocol", &s.conns.Counters.Closed[conn.ProtocolError]}, {"query-buffer", &s.conns.Counters.Closed[conn.QueryLimit]}, {"slow-command", &s.conns.Counters.Closed[conn.SlowCommand]},
+		{"output-buffer", &s.conns.Counters.Closed[conn.OutputLimit]}, {"unread", &s.conns.Counters.Closed[conn.Unread]}, {"idle", &s.conns.Counters.Closed[conn.Idle]}} {
 		m.plain = append(m.plain, plainMetric{
 			prometheus.NewDesc("rondo_connections_cut_total", "Client connections closed at a limit, by which.", nil,
 				prometheus.Labels{"limit": c.why}),

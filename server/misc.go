@@ -154,7 +154,7 @@ func roleCommand(*session, *resp.Command, [][]byte) resp.Value {
 
 // lastsaveCommand returns the time of the start, like a Redis that has never taken a snapshot. Rondo takes none.
 func lastsaveCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Int(s.srv.start.Unix())
+	return resp.Int(s.srv.conns.Started().Unix())
 }
 
 // slowlogCount reads the count of SLOWLOG GET.

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
@@ -47,7 +48,7 @@ type Options struct {
 	Scripts *script.Engine
 
 	// TLS lets clients connect with TLS; nil: they cannot.
-	TLS *TLSOptions
+	TLS *conn.TLSOptions
 
 	// Levels are the default consistency levels. A level that is not set is QUORUM.
 	Levels consistency.Levels

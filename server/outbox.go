@@ -3,8 +3,9 @@ package server
 import (
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
+
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // outbox holds what a client gets without having asked at that moment: messages of channels, and invalidations. A connection has one from
@@ -15,8 +16,6 @@ import (
 type outbox struct {
 	s       *session
 	postman *postman
-	socket  syscall.RawConn // nil: the connection has no plain socket
-	try     attempt
 
 	turn sync.Mutex
 	held bool // the session has the turn; only its goroutine uses this
@@ -44,11 +43,10 @@ type PushLimits struct {
 func (s *session) outbox() *outbox {
 	o := s.box.Load()
 	if o == nil {
-		o = &outbox{s: s, postman: s.srv.hub.postmanOf(s.id), socket: rawSocket(s.wire.Conn)}
+		o = &outbox{s: s, postman: s.srv.hub.postmanOf(s.id)}
 		for t := range o.names {
 			o.names[t] = make(map[string]struct{})
 		}
-		o.try.init()
 		s.box.Store(o)
 	}
 	return o
@@ -93,9 +91,7 @@ func (o *outbox) overLocked(l *PushLimits) bool {
 // cut disconnects a client that reads too slowly.
 func (o *outbox) cut() {
 	o.close()
-	o.s.srv.totals.cutOutput.Add(1)
-	why := "messages over client-output-buffer-limit"
-	o.s.wire.cutReason.Store(&why)
+	o.s.conn.RecordClose(conn.OutputLimit, "messages over client-output-buffer-limit")
 	o.s.kill()
 }
 
@@ -142,7 +138,7 @@ func (o *outbox) next(room []byte) []byte {
 func (o *outbox) deliver(room []byte) {
 	for o.turn.TryLock() {
 		for b := o.next(room); b != nil; b = o.next(room) {
-			n, err := o.try.write(o, b)
+			n, err := o.s.conn.TryWrite(b)
 			if err != nil {
 				o.turn.Unlock()
 				o.close()
@@ -169,7 +165,7 @@ func (o *outbox) deliver(room []byte) {
 func (o *outbox) finish(rest []byte) {
 	room := make([]byte, 0, directBulk)
 	for ; rest != nil; rest = o.next(room) {
-		if _, err := o.s.wire.Write(rest); err != nil {
+		if _, err := o.s.conn.Write(rest); err != nil {
 			o.close()
 			o.s.kill()
 			break
@@ -193,9 +189,7 @@ func (s *session) hold() (taken bool) {
 // readyBox prepares the outbox for a batch. What a client with CLIENT TRACKING reads must be written before it is invalidated, so it holds its
 // turn for the whole batch.
 func (s *session) readyBox() {
-	if s.needsBox.Load() {
-		s.outbox()
-	}
+	s.Woken()
 	if s.tracking != nil {
 		s.hold()
 	}

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // directBulk is the length from which a string is written directly, without a copy in the session's buffer.
@@ -120,7 +121,7 @@ func (s *session) write(b []byte) {
 	if s.hold() {
 		defer s.letGo()
 	}
-	if _, err := s.wire.Write(b); err != nil {
+	if _, err := s.conn.Write(b); err != nil {
 		s.broken, s.leaving = true, true
 	}
 }
@@ -128,9 +129,7 @@ func (s *session) write(b []byte) {
 // overrun disconnects a client whose reply exceeds the output limit. Nothing of the reply is sent, since the client could not tell
 // a part of it from other replies.
 func (s *session) overrun() {
-	s.srv.totals.cutOutput.Add(1)
-	why := "reply over client-output-buffer-limit"
-	s.wire.cutReason.Store(&why)
+	s.conn.RecordClose(conn.OutputLimit, "reply over client-output-buffer-limit")
 	s.flush()
 	s.broken, s.leaving = true, true
 }

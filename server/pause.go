@@ -78,7 +78,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 			return false
 		}
 		s.pipe.since = s.srv.nanos()
-		if s.srv.closing.Load() {
+		if s.srv.conns.Stopping() {
 			return true
 		}
 	}
@@ -104,7 +104,7 @@ func (s *session) block(wait time.Duration, changed <-chan struct{}) bool {
 	case <-timer.C:
 	case <-changed:
 	case <-s.srv.closed:
-	case <-s.wire.hung.gone:
+	case <-s.conn.Done():
 	}
 	return !s.dropIfGone()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/prefetch"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // pipeline is the batch that a session works on: started operations, and replies that wait for them, in the order of the
@@ -71,7 +72,7 @@ type step struct {
 	panicked *evalPanic
 	events   *KeyEvents // of the server
 	writer   *follower  // who is not told of what the operation changes
-	client   *wire
+	client   *conn.Conn
 	db       uint8
 	level    uint8 // index of the level at which it is counted
 	// silent: the client asked for no reply.
@@ -146,7 +147,7 @@ func (s *session) start(t *step, op command.Op, slot object.Slot, write bool) {
 
 // ready sets what the node needs to know of a step.
 func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
-	t.op, t.db, t.events, t.client = op, s.db, s.srv.events, s.wire
+	t.op, t.db, t.events, t.client = op, s.db, s.srv.events, s.conn
 	if s.tracking != nil && s.tracking.noLoop {
 		t.writer = s.tracking.follower
 	}
@@ -384,3 +385,6 @@ func (p *pipeline) trim() {
 		p.pending = nil
 	}
 }
+
+// keepsArgs reports whether anything may refer to the arguments of a step after its reply was written.
+func (t *step) keepsArgs() bool { return t.e == nil || !t.e.transient || !t.call.Released() }

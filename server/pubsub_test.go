@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -170,7 +171,7 @@ func TestSlowSubscriber(t *testing.T) {
 			slow.want(`["subscribe" "a" :1]`, "SUBSCRIBE", "a")
 			good.want(`["subscribe" "a" :1]`, "SUBSCRIBE", "a")
 			text := strings.Repeat("m", 100_000)
-			for n := 0; r.srv.totals.cutOutput.Load() == 0; n++ {
+			for n := 0; r.srv.conns.Counters.Closed[conn.OutputLimit].Load() == 0; n++ {
 				if n == 10000 {
 					t.Fatal("the slow subscriber was not cut")
 				}
@@ -178,8 +179,8 @@ func TestSlowSubscriber(t *testing.T) {
 				good.next(`["message" "a" "` + text + `"]`)
 			}
 			eventually(t, "one subscriber is left", func() bool { return p.do("PUBSUB", "NUMSUB", "a").Elems[1].Int == 1 })
-			if r.srv.totals.cutOutput.Load() != 1 {
-				t.Errorf("%d clients were cut", r.srv.totals.cutOutput.Load())
+			if r.srv.conns.Counters.Closed[conn.OutputLimit].Load() != 1 {
+				t.Errorf("%d clients were cut", r.srv.conns.Counters.Closed[conn.OutputLimit].Load())
 			}
 		})
 	}

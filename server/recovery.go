@@ -35,7 +35,7 @@ func (t *step) WantsReceipt() bool {
 }
 
 // Abandoned implements cluster.ClientOp.
-func (t *step) Abandoned() bool { return t.client != nil && t.client.clientGone() }
+func (t *step) Abandoned() bool { return t.client != nil && t.client.PeerClosed() }
 
 // Renewal implements cluster.ClientOp.
 func (t *step) Renewal(after object.HLC) cluster.ForwardedOp {

@@ -8,12 +8,11 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"github.com/tidwall/redcon"
-
+	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
 )
@@ -27,7 +26,7 @@ type Server struct {
 	table *dispatchTable
 	users *acl.Users
 	rules keyspaceRules
-	start time.Time // the origin of nanos, with its monotonic reading
+	conns *conn.Group
 
 	// live holds the current settings. They are replaced as a whole, never changed.
 	live     atomic.Pointer[Settings]
@@ -36,9 +35,6 @@ type Server struct {
 	observeFrom atomic.Int64
 
 	sessions sessionSet
-	// readBuffers holds buffers (*[]byte) of readRoom bytes for reading commands.
-	readBuffers sync.Pool
-	inputs      sync.Pool // of *input
 	// replyBuffers holds empty buffers (*[]byte) that are too large for an idle session.
 	replyBuffers sync.Pool
 	upcoming     sync.Pool // of *cluster.Upcoming
@@ -55,7 +51,6 @@ type Server struct {
 	tracker      *tracker
 	admin        adminState
 
-	closing      atomic.Bool
 	closed       chan struct{} // closed when Shutdown begins
 	drained      chan struct{} // closed when all connections were answered
 	drainOnce    sync.Once
@@ -98,7 +93,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{opt: o, node: o.Node, keys: keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), start: time.Now(), walks: make(chan struct{}, maxWalks), closed: make(chan struct{}), drained: make(chan struct{})}
+	s := &Server{opt: o, node: o.Node, keys: keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), walks: make(chan struct{}, maxWalks), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)
@@ -115,7 +110,7 @@ func New(o Options) (*Server, error) {
 }
 
 // nanos returns the monotonic time since the server was made. It is cheaper than time.Now.
-func (s *Server) nanos() int64 { return int64(time.Since(s.start)) }
+func (s *Server) nanos() int64 { return s.conns.Now() }
 
 // Settings returns the current settings.
 func (s *Server) Settings() Settings { return *s.live.Load() }
@@ -125,6 +120,10 @@ func (s *Server) apply(n Settings) {
 	s.settings.Lock()
 	defer s.settings.Unlock()
 	s.live.Store(&n)
+	s.conns.SetLimits(conn.Limits{
+		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
+		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,
+	})
 	s.events.set(n.KeyEvents)
 	s.observeFrom.Store(observeFrom(&n))
 	if n.Scripts.Time > 0 {
@@ -133,7 +132,7 @@ func (s *Server) apply(n Settings) {
 	s.node.SetBound(n.Bound)
 	s.slowlog.Configure(n.SlowlogSlowerThan, n.SlowlogMaxLen)
 	// Readers that wait must compute their deadlines again.
-	s.sessions.each(func(c *session) { c.wire.poke() })
+	s.sessions.each(func(c *session) { c.conn.Wake() })
 }
 
 func observeFrom(set *Settings) int64 {
@@ -156,11 +155,9 @@ func (s *Server) Start() {
 		if f.ln == nil {
 			continue
 		}
-		g := &gate{Listener: f.ln, srv: s, mode: f.mode}
-		g.keepSpare()
+		admit := func(c *conn.Conn) (conn.Handler, resp.Error) { return s.admit(f.mode, c) }
 		s.loops.Go(func() {
-			defer func() { _ = g.spare.Close() }() // closing a nil file only returns an error
-			if err := redcon.Serve(g, unserved, acceptSession, closeSession); err != nil {
+			if err := s.conns.Serve(f.ln, admit, s.drained); err != nil {
 				s.log.Error("stopped accepting", "address", f.ln.Addr().String(), "err", err)
 			}
 		})
@@ -178,14 +175,14 @@ func (s *Server) Start() {
 // remaining connections are cut off, and Shutdown returns ctx's error. It may be called more than once.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stopOnce.Do(func() {
-		s.closing.Store(true)
+		s.conns.Stop()
 		close(s.closed)
 		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward} {
 			if ln != nil {
 				_ = ln.Close() // the accept loop reports errors that matter
 			}
 		}
-		s.sessions.each(func(c *session) { c.wire.poke() })
+		s.sessions.each(func(c *session) { c.conn.Wake() })
 	})
 	err := s.sessions.wait(ctx)
 	if err != nil {

@@ -2,14 +2,13 @@ package server
 
 import (
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 
-	"github.com/tidwall/redcon"
-
-	"github.com/rondokv/rondo/engine/sys"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
+	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -38,7 +37,7 @@ const (
 // another connection, so they are usually not in the processor's near cache.
 type session struct {
 	srv  *Server
-	wire *wire
+	conn *conn.Conn
 
 	// The fields that commands change. Only the connection's goroutine uses them.
 	ring     *topology.Topology // as it was when the batch began
@@ -59,8 +58,7 @@ type session struct {
 	box      atomic.Pointer[outbox] // nil until the client subscribes to something
 	tracking *tracking              // nil: the client has not sent CLIENT TRACKING
 	pipe     pipeline
-	lastCmd  atomic.Pointer[resp.Command] // other goroutines read it, and lastUsed
-	lastUsed atomic.Int64                 // srv.nanos when the last batch arrived
+	lastCmd  atomic.Pointer[resp.Command] // other goroutines read it
 	tx       transaction
 	writes   writes
 	nudge    nudge
@@ -90,11 +88,23 @@ type session struct {
 	hidden    bool                     // belongs to sessionSet, under its lock
 }
 
-// newSession makes the session and the wire of an accepted connection.
-func newSession(srv *Server, f mode, c net.Conn) *session {
-	s := &session{srv: srv, mode: f, port: f, addr: c.RemoteAddr().String(), laddr: c.LocalAddr().String(), created: srv.nanos()}
-	s.wire = &wire{Conn: c, out: sys.Socket(c), srv: srv, session: s, serve: s.serve, readAt: s.created, hung: hangup{gone: make(chan struct{})}}
-	s.lastUsed.Store(s.created)
+// admit returns the session of a new connection to a port, or the reason why it is rejected.
+func (s *Server) admit(port mode, c *conn.Conn) (conn.Handler, resp.Error) {
+	set := s.live.Load()
+	if set.ProtectedMode && s.users.Open(set.RequirePass) && !isLoopback(c.RemoteAddr()) {
+		return nil, resp.ErrProtected
+	}
+	client := newSession(s, port, c)
+	client.nudge.opened = s.topology().Version
+	if !s.sessions.add(client, set.MaxClients) {
+		return nil, resp.ErrMaxClients
+	}
+	return client, ""
+}
+
+// newSession makes the session of an accepted connection.
+func newSession(srv *Server, f mode, c *conn.Conn) *session {
+	s := &session{srv: srv, conn: c, mode: f, port: f, addr: c.RemoteAddr().String(), laddr: c.LocalAddr().String(), created: c.LastRead()}
 	s.setProto(2)
 	s.shownTx.Store(-1)
 	s.levels.defaults = srv.opt.Levels
@@ -102,27 +112,21 @@ func newSession(srv *Server, f mode, c net.Conn) *session {
 	return s
 }
 
-// acceptSession is redcon's accept callback.
-func acceptSession(conn redcon.Conn) bool {
-	w, ok := conn.NetConn().(*wire)
-	if !ok {
-		return false // never happens: gate wraps every connection
+// Woken implements conn.Handler.
+func (s *session) Woken() {
+	if s.needsBox.Load() {
+		s.outbox()
 	}
-	w.session.nudge.opened = w.srv.topology().Version
-	conn.SetContext(w.session)
-	return true
 }
 
-// unserved is redcon's command handler. It is never called with a command, since wire.Read serves them.
-func unserved(conn redcon.Conn, _ redcon.Command) { _ = conn.Close() }
+// Passive implements conn.Handler. A client that has sent MONITOR or subscribed to something only listens.
+func (s *session) Passive() bool { return s.feed != nil || s.listening() }
 
-// closeSession is called by redcon when a connection has closed. redcon holds the lock of all connections meanwhile, so it must
-// be quick.
-func closeSession(conn redcon.Conn, err error) {
-	s, ok := conn.Context().(*session)
-	if !ok {
-		return
-	}
+// Panicked implements conn.Handler.
+func (s *session) Panicked(cause any, stack []byte) { s.srv.panicked(cause, stack) }
+
+// Closed implements conn.Handler.
+func (s *session) Closed(err error) {
 	s.letGo()
 	s.stopMonitor()
 	s.stopTracking()
@@ -130,12 +134,11 @@ func closeSession(conn redcon.Conn, err error) {
 		o.close()
 		s.srv.hub.leave(o)
 	}
-	s.wire.release()
-	s.srv.totals.goneIn.Add(s.wire.bytesIn.Load())
-	s.srv.totals.goneOut.Add(s.wire.bytesOut.Load())
+	s.srv.totals.goneIn.Add(s.conn.BytesIn())
+	s.srv.totals.goneOut.Add(s.conn.BytesOut())
 	s.srv.sessions.remove(s)
-	if why := s.wire.cutReason.Load(); why != nil {
-		s.srv.log.Warn("connection cut", "client", s.addr, "id", s.id, "reason", *why)
+	if why := s.conn.CloseReason(); why != "" {
+		s.srv.log.Warn("connection cut", "client", s.addr, "id", s.id, "reason", why)
 	} else if err != nil {
 		s.srv.log.Debug("connection closed", "client", s.addr, "id", s.id, "err", err)
 	}
@@ -152,7 +155,7 @@ func (s *session) kill() {
 	if o := s.box.Load(); o != nil {
 		o.close()
 	}
-	s.wire.hangUp()
+	s.conn.Shutdown()
 }
 
 // setDB selects a database.
@@ -197,6 +200,15 @@ func (s *session) push(b []byte) error {
 		o.turn.Lock()
 		defer o.pass()
 	}
-	_, err := s.wire.Write(b)
+	_, err := s.conn.Write(b)
 	return err
+}
+
+// isLoopback reports whether only this machine can reach the address.
+func isLoopback(a net.Addr) bool {
+	if a == nil || a.Network() == "unix" {
+		return true
+	}
+	ap, err := netip.ParseAddrPort(a.String())
+	return err == nil && ap.Addr().Unmap().IsLoopback()
 }

@@ -11,36 +11,25 @@ import (
 
 // totals are the figures of INFO stats that belong to no single command.
 type totals struct {
-	connections atomic.Int64 // accepted since the start
-	rejected    atomic.Int64 // because of maxclients or protected mode
-	commands    atomic.Int64
-	hits        atomic.Int64 // reads that found their key
-	misses      atomic.Int64
-	errors      atomic.Int64 // error replies
-	panics      atomic.Int64
-	scattered   atomic.Int64 // commands split over several slots
-	splitMulti  atomic.Int64 // transactions over several slots
-	moved       atomic.Int64 // commands answered with MOVED, including nudges
-	nudges      atomic.Int64
-	tls         atomic.Int64 // TLS handshakes done
-	tlsFailed   atomic.Int64
-	deniedAuth  atomic.Int64 // AUTH with a wrong user or password
-	deniedRun   atomic.Int64 // commands refused because of the user's rights
-	// Connections closed at a limit, by reason.
-	cutProtocol atomic.Int64 // violation of the protocol
-	cutQuery    atomic.Int64 // unfinished command too long
-	cutSlow     atomic.Int64 // unfinished command too slow
-	cutOutput   atomic.Int64 // reply over the output limit
-	cutUnread   atomic.Int64 // the client did not read its replies
-	cutIdle     atomic.Int64
+	commands   atomic.Int64
+	hits       atomic.Int64 // reads that found their key
+	misses     atomic.Int64
+	errors     atomic.Int64 // error replies
+	panics     atomic.Int64
+	scattered  atomic.Int64 // commands split over several slots
+	splitMulti atomic.Int64 // transactions over several slots
+	moved      atomic.Int64 // commands answered with MOVED, including nudges
+	nudges     atomic.Int64
+	deniedAuth atomic.Int64 // AUTH with a wrong user or password
+	deniedRun  atomic.Int64 // commands refused because of the user's rights
 	// Bytes of connections that have ended. Open connections count their own.
 	goneIn, goneOut atomic.Int64
 }
 
 // reset is CONFIG RESETSTAT.
 func (t *totals) reset() {
-	for _, c := range []*atomic.Int64{&t.connections, &t.rejected, &t.commands, &t.hits, &t.misses, &t.errors, &t.scattered,
-		&t.splitMulti, &t.moved, &t.nudges, &t.tls, &t.tlsFailed, &t.deniedAuth, &t.deniedRun, &t.cutProtocol, &t.cutQuery, &t.cutSlow, &t.cutOutput, &t.cutUnread, &t.cutIdle} {
+	for _, c := range []*atomic.Int64{&t.commands, &t.hits, &t.misses, &t.errors, &t.scattered,
+		&t.splitMulti, &t.moved, &t.nudges, &t.deniedAuth, &t.deniedRun} {
 		c.Store(0)
 	}
 }
@@ -49,8 +38,8 @@ func (t *totals) reset() {
 func (s *Server) netBytes() (in, out int64) {
 	in, out = s.totals.goneIn.Load(), s.totals.goneOut.Load()
 	s.sessions.each(func(c *session) {
-		in += c.wire.bytesIn.Load()
-		out += c.wire.bytesOut.Load()
+		in += c.conn.BytesIn()
+		out += c.conn.BytesOut()
 	})
 	return in, out
 }

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // authority signs certificates.
@@ -59,9 +61,9 @@ func (a *authority) sign(name string, ca bool) (tls.Certificate, *ecdsa.PrivateK
 }
 
 // newTLSRig returns a server with a certificate.
-func newTLSRig(t testing.TB, a *authority, change ...func(*TLSOptions)) *rig {
+func newTLSRig(t testing.TB, a *authority, change ...func(*conn.TLSOptions)) *rig {
 	cert, _ := a.sign("node", false)
-	o := &TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}}
+	o := &conn.TLSOptions{Config: &tls.Config{Certificates: []tls.Certificate{cert}}}
 	for _, f := range change {
 		f(o)
 	}
@@ -104,7 +106,7 @@ func TestTLS(t *testing.T) {
 		c.want("OK", "QUIT")
 		c.wantEnd()
 	}
-	if n, failed := r.srv.totals.tls.Load(), r.srv.totals.tlsFailed.Load(); n != 2 || failed != 0 {
+	if n, failed := r.srv.conns.Counters.TLS.Load(), r.srv.conns.Counters.TLSFailed.Load(); n != 2 || failed != 0 {
 		t.Errorf("%d handshakes counted, %d failures", n, failed)
 	}
 	raw, err := net.Dial("tcp", r.forward)
@@ -115,12 +117,12 @@ func TestTLS(t *testing.T) {
 	if _, err := raw.Write([]byte("\x16\x03\x01\x00\x05hello, this is no handshake")); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the failure is counted", func() bool { return r.srv.totals.tlsFailed.Load() == 1 })
+	eventually(t, "the failure is counted", func() bool { return r.srv.conns.Counters.TLSFailed.Load() == 1 })
 }
 
 func TestTLSRequired(t *testing.T) {
 	a := newAuthority(t)
-	r := newTLSRig(t, a, func(o *TLSOptions) { o.Required = true })
+	r := newTLSRig(t, a, func(o *conn.TLSOptions) { o.Required = true })
 	c := r.dial(r.forward)
 	c.send(encode("PING"))
 	c.next("-DENIED this port takes TLS connections only")
@@ -130,7 +132,7 @@ func TestTLSRequired(t *testing.T) {
 
 func TestClientCertificates(t *testing.T) {
 	a, others := newAuthority(t), newAuthority(t)
-	r := newTLSRig(t, a, func(o *TLSOptions) {
+	r := newTLSRig(t, a, func(o *conn.TLSOptions) {
 		o.Config.ClientCAs, o.Config.ClientAuth = a.pool, tls.RequireAndVerifyClientCert
 	})
 	good, _ := a.sign("client", false)

@@ -343,7 +343,7 @@ func (f *follower) invalidate(key []byte) {
 	to := f.session
 	if f.to != nil {
 		to = f.to
-		if to.wire.hung.done.Load() || to.wire.hung.read.Load() {
+		if to.conn.Ended() {
 			f.breakOff()
 			return
 		}

@@ -155,10 +155,10 @@ func (s *session) stopTracking() {
 func (s *session) openBox() bool {
 	s.needsBox.Store(true)
 	for began := time.Now(); s.box.Load() == nil; {
-		if time.Since(began) > time.Second || s.wire.hung.done.Load() {
+		if time.Since(began) > time.Second || s.conn.Ended() {
 			return false
 		}
-		s.wire.poke()
+		s.conn.Wake()
 		<-time.After(time.Millisecond)
 	}
 	return true

@@ -5,6 +5,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // transaction is the state of MULTI and WATCH on one connection.
@@ -45,9 +46,7 @@ func (s *session) holdInTransaction(args [][]byte) {
 		s.tx.bytes += int64(len(a)) + 64
 	}
 	if s.tx.bytes > s.srv.live.Load().QueryBufferLimit {
-		s.srv.totals.cutQuery.Add(1)
-		why := "transaction over client-query-buffer-limit"
-		s.wire.cutReason.Store(&why)
+		s.conn.RecordClose(conn.QueryLimit, "transaction over client-query-buffer-limit")
 		s.leaving = true
 	}
 }

@@ -71,7 +71,8 @@ func Rondo() Rules {
 			"server/topology":    {"resp", "engine/object"},
 			"server/acl":         {"server/consistency", "resp"},
 			"server/consistency": {"cluster", "resp"},
-			"server":             {"server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch", "engine/sys"},
+			"server/conn":        {"resp", "engine/object", "engine/sys"},
+			"server":             {"server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},
@@ -91,7 +92,7 @@ func Rondo() Rules {
 				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/node", "cmd/internal/testcert",
 			},
 			"cmd/internal/node": {
-				"server/consistency", "server/acl", "server/topology",
+				"server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"cmd/internal/adminapi", "cmd/internal/adminhttp", "cmd/internal/backup", "cmd/internal/testcert", "cmd/internal/usage",
 			},
@@ -116,7 +117,7 @@ func Rondo() Rules {
 			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp"},
 		},
 		External: map[string][]string{
-			"github.com/tidwall/redcon":           {"server"},
+			"github.com/tidwall/redcon":           {"server/conn"},
 			"github.com/tidwall/btree":            {"engine/memstore"},
 			"github.com/cockroachdb/pebble":       {"engine", "engine/logfs", "engine/verify", "cmd/internal/blackbox/..."},
 			"github.com/hashicorp/memberlist":     {"cluster/gossip"},
@@ -133,7 +134,7 @@ func Rondo() Rules {
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
 			"github.com/klauspost/compress":       {"cluster/wire"},
 			"pgregory.net/rapid":                  {"engine/enginetest"},
-			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "cmd/..."},
+			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "server/conn", "cmd/..."},
 		},
 		Pure: []string{
 			"engine/object", "resp", "server/command", "cluster/dynamo", "cluster/rows",

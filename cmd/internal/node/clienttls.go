@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // clientTLS reads the certificates for client connections; nil if TLS is off.
-func clientTLS(cfg conf.Config, log *slog.Logger) (*server.TLSOptions, *credentials, error) {
+func clientTLS(cfg conf.Config, log *slog.Logger) (*conn.TLSOptions, *credentials, error) {
 	if cfg.TLSCert == "" {
 		return nil, nil, nil
 	}
@@ -21,7 +21,7 @@ func clientTLS(cfg conf.Config, log *slog.Logger) (*server.TLSOptions, *credenti
 		return nil, nil, err
 	}
 	now := func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.config(time.Now()), nil }
-	return &server.TLSOptions{Config: &tls.Config{GetConfigForClient: now, MinVersion: tls.VersionTLS12}, Required: cfg.TLSRequired}, c, nil
+	return &conn.TLSOptions{Config: &tls.Config{GetConfigForClient: now, MinVersion: tls.VersionTLS12}, Required: cfg.TLSRequired}, c, nil
 }
 
 func clientFiles(cfg conf.Config) pemFiles { return pemFiles{cfg.TLSCert, cfg.TLSKey, cfg.TLSClientCA} }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // startupResponder answers on a node's addresses while it has no ring, or is no member of its ring any more. So clients and
@@ -116,7 +116,7 @@ func (a *startupResponder) close() error {
 
 func (a *startupResponder) accept(l *lent, prefix string) {
 	for {
-		conn, err := l.Accept()
+		c, err := l.Accept()
 		if err != nil {
 			var timeout net.Error
 			if errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, net.ErrClosed) {
@@ -128,25 +128,25 @@ func (a *startupResponder) accept(l *lent, prefix string) {
 		a.mu.Lock()
 		if a.closed || len(a.conns) >= startupConns {
 			a.mu.Unlock()
-			_ = conn.Close()
+			_ = c.Close()
 			continue
 		}
-		a.conns[conn] = struct{}{}
+		a.conns[c] = struct{}{}
 		a.mu.Unlock()
-		a.done.Go(func() { a.answer(conn, prefix) })
+		a.done.Go(func() { a.answer(c, prefix) })
 	}
 }
 
 // answer gives every command of a connection the same error.
-func (a *startupResponder) answer(conn net.Conn, prefix string) {
+func (a *startupResponder) answer(c net.Conn, prefix string) {
 	defer func() {
-		_ = conn.Close()
+		_ = c.Close()
 		a.mu.Lock()
-		delete(a.conns, conn)
+		delete(a.conns, c)
 		a.mu.Unlock()
 	}()
-	here := fromHere(conn)
-	_ = server.Refuse(conn, func() string { // its error is that of a closed connection
+	here := fromHere(c)
+	_ = conn.Refuse(c, func() string { // its error is that of a closed connection
 		if !here { // clients on other machines are not told addresses
 			return prefix
 		}
@@ -154,7 +154,7 @@ func (a *startupResponder) answer(conn net.Conn, prefix string) {
 	})
 }
 
-func fromHere(conn net.Conn) bool {
-	a, ok := conn.RemoteAddr().(*net.TCPAddr)
+func fromHere(c net.Conn) bool {
+	a, ok := c.RemoteAddr().(*net.TCPAddr)
 	return ok && a.IP.IsLoopback()
 }

@@ -1,4 +1,4 @@
-package server
+package conn
 
 import (
 	"crypto/tls"
@@ -31,26 +31,26 @@ const (
 	errTLSRequired resp.Error = "DENIED this port takes TLS connections only"
 )
 
-// doorConn is a connection whose first read finds out whether it uses TLS.
+// sniffConn is a connection whose first read finds out whether it uses TLS.
 //
-// Two things differ under TLS. After a write has timed out, the connection cannot be used any more; so pace, below TLS, extends
+// Two things differ under TLS. After a write has timed out, the connection cannot be used any more; so tlsTransport, below TLS, extends
 // the deadline while the client takes bytes. And a handshake that is interrupted by a deadline is lost; so deadlines that are set
 // during the handshake take effect after it.
-type doorConn struct {
-	net.Conn // the connection below TLS
-	srv      *Server
-	secure   atomic.Pointer[tls.Conn] // set by the first read; nil: no TLS
-	decided  bool                     // the first byte was read; used by the reading goroutine only
-	shaken   bool
+type sniffConn struct {
+	net.Conn    // the connection below TLS
+	group       *Group
+	secure      atomic.Pointer[tls.Conn] // set by the first read; nil: no TLS
+	decided     bool                     // the first byte was read; used by the reading goroutine only
+	established bool
 
-	mu      sync.Mutex
-	shaking bool      // a handshake is under way
-	later   time.Time // the read deadline that was set during the handshake
-	asked   bool
+	mu          sync.Mutex
+	inHandshake bool      // a handshake is under way
+	later       time.Time // the read deadline that was set during the handshake
+	asked       bool
 }
 
 // Read implements net.Conn.
-func (d *doorConn) Read(p []byte) (int, error) {
+func (d *sniffConn) Read(p []byte) (int, error) {
 	if !d.decided {
 		n, err := d.Conn.Read(p[:1])
 		if n == 0 {
@@ -59,9 +59,9 @@ func (d *doorConn) Read(p []byte) (int, error) {
 		d.decided = true
 		switch {
 		case p[0] == handshakeByte:
-			d.secure.Store(tls.Server(&pace{Conn: d.Conn, srv: d.srv, first: true}, d.srv.opt.TLS.Config))
-		case d.srv.opt.TLS.Required:
-			d.srv.totals.rejected.Add(1)
+			d.secure.Store(tls.Server(&tlsTransport{Conn: d.Conn, group: d.group, first: true}, d.group.tls.Config))
+		case d.group.tls.Required:
+			d.group.Counters.Rejected.Add(1)
 			_ = d.Conn.SetWriteDeadline(time.Now().Add(time.Second))
 			_, _ = d.Conn.Write(errTLSRequired.Value().AppendTo(nil, 2)) // a client without TLS may read this
 			return 0, io.EOF
@@ -73,19 +73,19 @@ func (d *doorConn) Read(p []byte) (int, error) {
 	if secure == nil {
 		return d.Conn.Read(p)
 	}
-	if !d.shaken {
+	if !d.established {
 		if err := d.handshake(secure); err != nil {
 			return 0, err
 		}
-		d.shaken = true
+		d.established = true
 	}
 	return secure.Read(p)
 }
 
 // handshake does the handshake with a deadline of its own.
-func (d *doorConn) handshake(secure *tls.Conn) error {
+func (d *sniffConn) handshake(secure *tls.Conn) error {
 	d.mu.Lock()
-	d.shaking = true
+	d.inHandshake = true
 	err := d.Conn.SetReadDeadline(time.Now().Add(handshakeTimeout))
 	d.mu.Unlock()
 	if err == nil {
@@ -93,13 +93,13 @@ func (d *doorConn) handshake(secure *tls.Conn) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.shaking = false
+	d.inHandshake = false
 	if err != nil {
-		d.srv.totals.tlsFailed.Add(1)
-		d.srv.log.Debug("TLS handshake failed", "client", d.RemoteAddr().String(), "err", err)
+		d.group.Counters.TLSFailed.Add(1)
+		d.group.log.Debug("TLS handshake failed", "client", d.RemoteAddr().String(), "err", err)
 		return io.EOF // not the error itself, since a deadline error would only make the reader try again
 	}
-	d.srv.totals.tls.Add(1)
+	d.group.Counters.TLS.Add(1)
 	if !d.asked {
 		d.later = time.Unix(1, 0) // wakes the reader, which then sets the deadline that it wants
 	}
@@ -107,10 +107,10 @@ func (d *doorConn) handshake(secure *tls.Conn) error {
 }
 
 // SetReadDeadline implements net.Conn.
-func (d *doorConn) SetReadDeadline(t time.Time) error {
+func (d *sniffConn) SetReadDeadline(t time.Time) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.shaking {
+	if d.inHandshake {
 		d.later, d.asked = t, true
 		return nil
 	}
@@ -118,7 +118,7 @@ func (d *doorConn) SetReadDeadline(t time.Time) error {
 }
 
 // Write implements net.Conn.
-func (d *doorConn) Write(p []byte) (int, error) {
+func (d *sniffConn) Write(p []byte) (int, error) {
 	if secure := d.secure.Load(); secure != nil {
 		return secure.Write(p)
 	}
@@ -126,27 +126,27 @@ func (d *doorConn) Write(p []byte) (int, error) {
 }
 
 // Close implements net.Conn.
-func (d *doorConn) Close() error {
+func (d *sniffConn) Close() error {
 	secure := d.secure.Load()
 	if secure == nil {
 		return d.Conn.Close()
 	}
-	if p, ok := secure.NetConn().(*pace); ok {
+	if p, ok := secure.NetConn().(*tlsTransport); ok {
 		p.closing.Store(true)
 	}
 	return secure.Close()
 }
 
-// pace is the connection that TLS reads from and writes to.
-type pace struct {
+// tlsTransport is the connection that TLS reads from and writes to.
+type tlsTransport struct {
 	net.Conn
-	srv     *Server
+	group   *Group
 	first   bool // the first byte was read already, and must be read again
 	closing atomic.Bool
 }
 
 // Read implements net.Conn.
-func (c *pace) Read(p []byte) (int, error) {
+func (c *tlsTransport) Read(p []byte) (int, error) {
 	if c.first && len(p) > 0 {
 		p[0], c.first = handshakeByte, false
 		return 1, nil
@@ -155,14 +155,14 @@ func (c *pace) Read(p []byte) (int, error) {
 }
 
 // Write writes all of p. It fails if the client takes no byte for the write timeout.
-func (c *pace) Write(p []byte) (total int, err error) {
+func (c *tlsTransport) Write(p []byte) (total int, err error) {
 	for {
 		n, err := c.Conn.Write(p[total:])
 		total += n
 		if err == nil || n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return total, err
 		}
-		if err := c.Conn.SetWriteDeadline(time.Now().Add(c.srv.live.Load().WriteTimeout)); err != nil {
+		if err := c.Conn.SetWriteDeadline(time.Now().Add(c.group.limits.Load().WriteTimeout)); err != nil {
 			return total, err
 		}
 	}
@@ -170,7 +170,7 @@ func (c *pace) Write(p []byte) (total int, err error) {
 
 // SetWriteDeadline implements net.Conn. Closing sends a last message to the client. Its deadline is shortened, so that closing
 // does not wait for a client that does not read.
-func (c *pace) SetWriteDeadline(t time.Time) error {
+func (c *tlsTransport) SetWriteDeadline(t time.Time) error {
 	if soon := time.Now().Add(closeTimeout); c.closing.Load() && t.After(soon) {
 		t = soon
 	}

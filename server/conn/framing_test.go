@@ -1,4 +1,4 @@
-package server
+package conn
 
 import (
 	"bytes"
@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/acl"
 )
 
 // scriptConn is a connection whose reads return given pieces.
@@ -40,35 +39,54 @@ func (c *scriptConn) SetWriteDeadline(time.Time) error { return nil }
 func (c *scriptConn) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 func (c *scriptConn) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 
-// decodeStream sends a stream through a wire. It returns the commands, and the error reply at the end.
-func decodeStream(set Settings, authed bool, pieces ...[]byte) (cmds [][]string, reply string) {
-	srv := &Server{start: time.Now(), users: acl.NewUsers(nil), closed: make(chan struct{})}
-	srv.live.Store(&set)
-	c := &scriptConn{pieces: pieces}
-	s := newSession(srv, clusterMode, c)
-	s.wire.authed = authed
-	room := make([]byte, 4096)
-	s.wire.serve = func(batch [][][]byte) bool {
-		clear(room) // arguments must not point into the read buffer
-		for _, args := range batch {
-			var words []string
-			for _, a := range args {
-				words = append(words, string(a))
-			}
-			cmds = append(cmds, words)
-		}
-		return false
-	}
-	if n, err := s.wire.Read(room); n != 0 || err == nil {
-		panic("the wire gave bytes away")
-	}
-	return cmds, c.wrote.String()
+// recorder is a Handler that keeps the commands.
+type recorder struct {
+	room []byte // the read buffer
+	cmds [][]string
 }
 
-func smallLimits() Settings {
-	set := DefaultSettings()
-	set.MaxBulk, set.QueryBufferLimit = 20000, 60000
-	return set
+func (r *recorder) Serve(batch [][][]byte, _ int64) Outcome {
+	clear(r.room) // arguments must not point into the read buffer
+	for _, args := range batch {
+		var words []string
+		for _, a := range args {
+			words = append(words, string(a))
+		}
+		r.cmds = append(r.cmds, words)
+	}
+	return Continue
+}
+
+func (*recorder) Woken()                       {}
+func (*recorder) Passive() bool                { return false }
+func (*recorder) Panicked(cause any, _ []byte) { panic(cause) }
+func (*recorder) Closed(error)                 {}
+
+// decodeStream sends a stream through a Conn. It returns the commands, and the error reply at the end.
+func decodeStream(set Limits, authed bool, pieces ...[]byte) (cmds [][]string, reply string) {
+	g := NewGroup(nil, nil)
+	g.SetLimits(set)
+	script, r := &scriptConn{pieces: pieces}, &recorder{room: make([]byte, ReadBufferSize)}
+	c := g.Wrap(script)
+	c.handler = r
+	c.SetAuthenticated(authed)
+	if n, err := c.Read(r.room); n != 0 || err == nil {
+		panic("Read returned bytes")
+	}
+	return r.cmds, script.wrote.String()
+}
+
+func smallLimits() Limits {
+	return Limits{MaxBulk: 20000, QueryBuffer: 60000, CommandTimeout: time.Minute, WriteTimeout: time.Minute}
+}
+
+// encode returns a command as a RESP array.
+func encode(words ...string) []byte {
+	b := []byte("*" + strconv.Itoa(len(words)) + "\r\n")
+	for _, w := range words {
+		b = append(b, "$"+strconv.Itoa(len(w))+"\r\n"+w+"\r\n"...)
+	}
+	return b
 }
 
 func TestFraming(t *testing.T) {

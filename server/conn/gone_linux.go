@@ -1,10 +1,10 @@
-package server
+package conn
 
 import "golang.org/x/sys/unix"
 
-// clientGone reports whether the client has closed its side of the connection, although more of what it has sent may be unread.
-func (w *wire) clientGone() (gone bool) {
-	raw := rawSocket(w.plain())
+// PeerClosed reports whether the client has closed its side of the connection, although more of what it has sent may be unread.
+func (c *Conn) PeerClosed() (gone bool) {
+	raw := rawSocket(c.plain())
 	if raw == nil {
 		return false
 	}

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package server
+package conn
 
 import (
 	"net"
@@ -13,4 +13,4 @@ const endCheck = 100 * time.Millisecond
 // rawSocket returns nil, because drain relies on what only Linux's poller guarantees.
 func rawSocket(net.Conn) syscall.RawConn { return nil }
 
-func (w *wire) drain(syscall.RawConn) error { return nil }
+func (c *Conn) drain(syscall.RawConn) error { return nil }

@@ -1,4 +1,4 @@
-package server
+package conn
 
 import (
 	"errors"
@@ -27,43 +27,43 @@ func rawSocket(c net.Conn) syscall.RawConn { return sys.Raw(c) }
 //
 // There is one exception. If the end of the stream arrives together with the last bytes, as when a client sends its commands and
 // closes its side, no further edge reports it. So endCheck after such a read the socket is read again.
-func (w *wire) drain(socket syscall.RawConn) error {
+func (c *Conn) drain(socket syscall.RawConn) error {
 	return socket.Read(func(fd uintptr) (done bool) {
 		for {
-			room := w.room()
+			room := c.room()
 			n, err := sys.Read(fd, room)
 			switch {
 			case n > 0:
-				w.ended = w.took(n)
+				c.ended = c.took(n)
 			case n == 0:
-				w.ended = io.EOF
+				c.ended = io.EOF
 			case errors.Is(err, syscall.EINTR):
 				continue
 			case errors.Is(err, syscall.EAGAIN):
-				return w.stay()
+				return c.stay()
 			default:
-				w.ended = os.NewSyscallError("read", err)
+				c.ended = os.NewSyscallError("read", err)
 			}
-			if w.ended != nil {
+			if c.ended != nil {
 				return true
 			}
 			if n < len(room) {
-				if !w.unsure {
-					w.unsure = true
-					w.arm()
+				if !c.unsure {
+					c.unsure = true
+					c.arm()
 				}
-				return w.stay()
+				return c.stay()
 			}
-			if w.srv.closing.Load() {
+			if c.group.stopping.Load() {
 				return true
 			}
 		}
 	})
 }
 
-// stay prepares for waiting; leave means not to wait. It cannot miss a Shutdown. Shutdown first sets closing, then makes
-// deadlines pass, while stay first sets the deadline, then checks closing. So one of the two sees the other.
-func (w *wire) stay() (leave bool) {
-	w.armIdle()
-	return w.srv.closing.Load()
+// stay prepares for waiting; leave means not to wait. It cannot miss a Group.Stop. The server first sets stopping, then makes
+// deadlines pass, while stay first sets the deadline, then checks stopping. So one of the two sees the other.
+func (c *Conn) stay() (leave bool) {
+	c.armIdle()
+	return c.group.stopping.Load()
 }

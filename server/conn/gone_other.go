@@ -1,0 +1,6 @@
+//go:build !linux
+
+package conn
+
+// PeerClosed reports whether the client has closed its side of the connection. Here that shows only when the reply cannot be sent.
+func (c *Conn) PeerClosed() bool { return false }

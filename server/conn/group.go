@@ -1,0 +1,123 @@
+package conn
+
+import (
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/engine/sys"
+)
+
+// Handler serves one connection. Its methods are called on the connection's goroutine.
+type Handler interface {
+	// Serve runs and answers the commands of one read, which happened at readAt (Group.Now). It may block. The list of commands is
+	// valid until Serve returns. The arguments stay valid for ever, unless Serve returns Recycle.
+	Serve(cmds [][][]byte, readAt int64) Outcome
+	// Woken is called between batches, after Conn.Wake or a read deadline.
+	Woken()
+	// Passive reports whether the client only listens, so that the idle timeout does not apply.
+	Passive() bool
+	// Panicked reports a panic while the connection was read or served. The connection is closed afterwards.
+	Panicked(cause any, stack []byte)
+	// Closed is the last call. It runs under a lock that all connections of the listener share, so it must be quick.
+	Closed(err error)
+}
+
+// Outcome is how a connection continues after a batch.
+type Outcome uint8
+
+// The outcomes of a batch.
+const (
+	Continue   Outcome = iota // something may still refer to the arguments
+	Recycle                   // nothing refers to the arguments, so their memory may be reused
+	Disconnect                // close the connection
+)
+
+// Limits are the settings of connections that can change at run time. A duration of 0 turns its check off.
+type Limits struct {
+	MaxBulk     int64 // the longest argument, in bytes
+	QueryBuffer int64 // the longest unfinished command, in bytes
+
+	IdleTimeout    time.Duration
+	CommandTimeout time.Duration // how long a command may stay unfinished if it arrives at less than MinRate
+	WriteTimeout   time.Duration // how long a client may take no byte of a reply
+	KeepAlive      time.Duration
+}
+
+// Cause is why the server closed a connection.
+type Cause uint8
+
+// The causes.
+const (
+	ProtocolError Cause = iota
+	QueryLimit          // an unfinished command or a transaction was too long
+	SlowCommand         // an unfinished command arrived too slowly
+	OutputLimit         // a reply, or the messages that wait, were too long
+	Unread              // the client did not read its replies
+	Idle
+	BrokenReply // the rest of a reply could not be read from the store
+	causes
+)
+
+// Counters count connections since the start or the last Reset.
+type Counters struct {
+	Accepted, Rejected atomic.Int64
+	TLS, TLSFailed     atomic.Int64 // handshakes
+	Closed             [causes]atomic.Int64
+}
+
+// Reset clears all counters.
+func (c *Counters) Reset() {
+	for _, n := range []*atomic.Int64{&c.Accepted, &c.Rejected, &c.TLS, &c.TLSFailed} {
+		n.Store(0)
+	}
+	for i := range c.Closed {
+		c.Closed[i].Store(0)
+	}
+}
+
+// Group is the connections of one server. Any goroutine may call its methods.
+type Group struct {
+	start    time.Time // the origin of Now, with its monotonic reading
+	limits   atomic.Pointer[Limits]
+	stopping atomic.Bool
+	tls      *TLSOptions
+	log      *slog.Logger
+
+	readBuffers sync.Pool // of *[]byte with readRoom bytes
+	inputs      sync.Pool // of *input
+
+	Counters Counters
+}
+
+// NewGroup returns a group without limits; call SetLimits before it has connections. If tls is nil, clients cannot use TLS.
+func NewGroup(tls *TLSOptions, log *slog.Logger) *Group {
+	return &Group{start: time.Now(), tls: tls, log: log}
+}
+
+// Started returns when the group was made.
+func (g *Group) Started() time.Time { return g.start }
+
+// Now returns the monotonic time since the group was made, in ns. It is cheaper than time.Now.
+func (g *Group) Now() int64 { return int64(time.Since(g.start)) }
+
+// SetLimits replaces the limits. A connection that waits for a read applies them after Conn.Wake.
+func (g *Group) SetLimits(l Limits) { g.limits.Store(&l) }
+
+// Stop makes each connection end after its current batch. A connection that waits for a read ends after Conn.Wake.
+func (g *Group) Stop() { g.stopping.Store(true) }
+
+// Stopping reports whether Stop was called.
+func (g *Group) Stopping() bool { return g.stopping.Load() }
+
+// Wrap returns the Conn of an accepted connection. Serve calls it for the connections of its listener.
+func (g *Group) Wrap(nc net.Conn) *Conn {
+	if g.tls != nil {
+		nc = &sniffConn{Conn: nc, group: g}
+	}
+	c := &Conn{Conn: nc, out: sys.Socket(nc), group: g, shut: shutdown{done: make(chan struct{})}}
+	c.readAt.Store(g.Now())
+	return c
+}
