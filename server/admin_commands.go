@@ -41,7 +41,7 @@ func (s *session) observe(c *resp.Command, args [][]byte, took time.Duration) {
 		s.srv.admin.latency.Add(event, time.Now(), took)
 	}
 	if s.srv.slowlog.Slow(took) && !c.Is(resp.SkipSlowlog) {
-		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.clientName()}
+		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName()}
 		s.srv.slowlog.Add(e, redactArgs(c, args))
 	}
 }

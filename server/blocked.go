@@ -1,6 +1,8 @@
 package server
 
 import (
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -36,7 +38,7 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 	b := blockingPop{s: s, t: s.pipe.push(e, args), e: e, args: args}
 	b.t.silent = s.reply != replyOn
 	if !b.first() {
-		s.flush()
+		s.out.flush()
 		b.wait()
 	}
 	if b.t.e != nil { // else it was redirected
@@ -80,8 +82,11 @@ func (b *blockingPop) wait() {
 	b.waiter = s.srv.node.Wait(b.awaited.Keys, b.awaited.Type, s.srv.opt.Layout.Slot)
 	defer b.waiter.End()
 	due := b.waiter.Due()
-	unblock := b.block()
-	defer b.unblock()
+	unblock := s.blocked.begin()
+	defer func() {
+		s.blocked.end()
+		s.pipe.since = s.srv.nanos() // the time that it waited is not the command's
+	}()
 	for ; !b.popFirstOf(due); due = b.waiter.Due() {
 		b.t.give(resp.NilArray())
 		select {
@@ -99,9 +104,9 @@ func (b *blockingPop) wait() {
 		case <-s.conn.Done():
 		}
 		if s.srv.conns.Stopping() {
-			s.leaving, s.broken = true, true
+			s.out.abort()
 		}
-		if s.leaving || s.dropIfGone() {
+		if s.out.closing || s.dropIfGone() {
 			return
 		}
 	}
@@ -203,25 +208,6 @@ func (b *blockingPop) refusedByTarget() bool {
 	return there
 }
 
-// block shows the client as blocked. The channel receives CLIENT UNBLOCK: true for an error.
-func (b *blockingPop) block() <-chan bool {
-	s, c := b.s, make(chan bool, 1)
-	s.mu.Lock()
-	s.unblock = c
-	s.mu.Unlock()
-	s.blocked.Store(true)
-	return c
-}
-
-func (b *blockingPop) unblock() {
-	s := b.s
-	s.blocked.Store(false)
-	s.mu.Lock()
-	s.unblock = nil
-	s.mu.Unlock()
-	s.pipe.since = s.srv.nanos() // the time that it waited is not the command's
-}
-
 // failure returns the error of an operation that is finished.
 func (t *step) failure() error {
 	if t.joint != nil {
@@ -236,15 +222,40 @@ func (t *step) give(reply resp.Value) {
 	t.op, t.joint, t.reply = nil, nil, reply
 }
 
-// endWait ends the wait of the session's command, as if its time were up or with an error. It reports whether there was one. Any goroutine
-// may call it.
-func (s *session) endWait(fail bool) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.unblock == nil {
+// blockState shows other clients whether a connection is blocked, and lets CLIENT UNBLOCK end its wait.
+type blockState struct {
+	active atomic.Bool // blocked by CLIENT PAUSE, or by a command that waits
+
+	mu     sync.Mutex
+	cancel chan<- bool // nil unless a command waits for a write
+}
+
+// begin marks the start of a command's wait. The channel receives CLIENT UNBLOCK: true for an error.
+func (b *blockState) begin() <-chan bool {
+	c := make(chan bool, 1)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.cancel = c
+	b.active.Store(true)
+	return c
+}
+
+func (b *blockState) end() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.cancel = nil
+	b.active.Store(false)
+}
+
+// unblock ends the wait of a command, as if its time were up or with an error. It reports whether there was one. Any goroutine may
+// call it.
+func (b *blockState) unblock(fail bool) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.cancel == nil {
 		return false
 	}
-	s.unblock <- fail // there is room for one
-	s.unblock = nil
+	b.cancel <- fail // the channel has space for one
+	b.cancel = nil
 	return true
 }

@@ -10,7 +10,7 @@ import (
 func clientID(s *session, _ *resp.Command, _ [][]byte) resp.Value { return resp.Int(s.id) }
 
 func clientGetName(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	if name := s.clientName(); name != "" {
+	if name := s.attrs.clientName(); name != "" {
 		return resp.BulkString(name)
 	}
 	return resp.Nil()
@@ -20,7 +20,7 @@ func clientSetName(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if !validClientName(args[2]) {
 		return resp.ErrClientName.Value()
 	}
-	s.setName(string(args[2]))
+	s.attrs.setName(string(args[2]))
 	return resp.OK()
 }
 
@@ -51,18 +51,18 @@ func clientSetInfo(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	var field *string
 	switch {
 	case resp.EqualFold(args[2], "lib-name"):
-		attr, field = "lib-name", &s.libName
+		attr, field = "lib-name", &s.attrs.libName
 	case resp.EqualFold(args[2], "lib-ver"):
-		attr, field = "lib-ver", &s.libVer
+		attr, field = "lib-ver", &s.attrs.libVer
 	default:
 		return resp.LibInfoOption(args[2]).Value()
 	}
 	if !validClientName(args[3]) {
 		return resp.LibInfo(attr).Value()
 	}
-	s.mu.Lock()
+	s.attrs.mu.Lock()
 	*field = string(args[3])
-	s.mu.Unlock()
+	s.attrs.mu.Unlock()
 	return resp.OK()
 }
 
@@ -134,12 +134,12 @@ func clientSwitch(s *session, c *resp.Command, args [][]byte) resp.Value {
 	if !on && !resp.EqualFold(args[2], "off") {
 		return resp.ErrSyntax.Value()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.attrs.mu.Lock()
+	defer s.attrs.mu.Unlock()
 	if c.Name == "client|no-evict" {
-		s.noEvict = on
+		s.attrs.noEvict = on
 	} else {
-		s.noTouch = on
+		s.attrs.noTouch = on
 	}
 	return resp.OK()
 }
@@ -209,7 +209,7 @@ func clientUnblock(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if !ok {
 		return resp.ErrNotInteger.Value()
 	}
-	if o := s.srv.sessions.find(id); o != nil && o.endWait(fail) {
+	if o := s.srv.sessions.find(id); o != nil && o.blocked.unblock(fail) {
 		return resp.Int(1)
 	}
 	return resp.Int(0)

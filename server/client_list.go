@@ -44,12 +44,12 @@ type clientMemory struct {
 func (s *session) memory() clientMemory {
 	w := s.conn
 	query, room := w.QueryBuffer()
-	m := clientMemory{fd: w.Descriptor(), query: query, multi: s.shownMem.Load(), output: w.Unsent()}
+	m := clientMemory{fd: w.Descriptor(), query: query, multi: s.tx.shownBytes.Load(), output: w.Unsent()}
 	m.writing = m.output > 0
 	if queued, ok := s.srv.monitors.queued(s.id); ok {
 		m.output += queued
 	}
-	if o := s.box.Load(); o != nil {
+	if o := s.out.box.Load(); o != nil {
 		m.output += o.waits()
 	}
 	m.room = room - m.query
@@ -65,7 +65,7 @@ func (s *session) describe() clientInfo {
 		age:   max(now-s.created, 0) / int64(time.Second),
 		idle:  max(now-s.conn.LastRead(), 0) / int64(time.Second),
 		db:    int(s.shownDB.Load()),
-		multi: int(s.shownTx.Load()),
+		multi: int(s.tx.shownQueue.Load()),
 		proto: int(s.shownRES.Load()),
 		cmd:   "NULL",
 		redir: s.redirection(),
@@ -75,15 +75,15 @@ func (s *session) describe() clientInfo {
 	if last := s.lastCmd.Load(); last != nil {
 		c.cmd = last.Name
 	}
-	s.mu.Lock()
-	c.name, c.libName, c.libVer = s.name, s.libName, s.libVer
-	noEvict, noTouch := s.noEvict, s.noTouch
-	s.mu.Unlock()
+	s.attrs.mu.Lock()
+	c.name, c.libName, c.libVer = s.attrs.name, s.attrs.libName, s.attrs.libVer
+	noEvict, noTouch := s.attrs.noEvict, s.attrs.noTouch
+	s.attrs.mu.Unlock()
 	var flags []byte
 	if s.srv.monitors.has(s.id) {
 		flags = append(flags, 'O')
 	}
-	if o := s.box.Load(); o != nil {
+	if o := s.out.box.Load(); o != nil {
 		for t := range c.subs {
 			c.subs[t] = o.count[t].Load()
 		}
@@ -91,7 +91,7 @@ func (s *session) describe() clientInfo {
 	if c.listening() {
 		flags = append(flags, 'P')
 	}
-	if s.blocked.Load() {
+	if s.blocked.active.Load() {
 		flags = append(flags, 'b')
 	}
 	if c.multi >= 0 {

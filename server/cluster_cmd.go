@@ -38,9 +38,9 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	s.nudge.fetched(t.Version, s.pipe.since)
 	switch c.Name {
 	case "cluster|slots":
-		return t.Replies().Slots[s.proto-2]
+		return t.Replies().Slots[s.out.proto-2]
 	case "cluster|shards":
-		return t.Replies().Shards[s.proto-2]
+		return t.Replies().Shards[s.out.proto-2]
 	}
 	return resp.Verbatim(t.Replies().Nodes)
 }

@@ -147,7 +147,7 @@ func (s *session) helloOptions(args [][]byte) (proto int, bad resp.Error) {
 			if !validClientName(args[i+1]) {
 				return 0, resp.ErrClientName
 			}
-			s.setName(string(args[i+1]))
+			s.attrs.setName(string(args[i+1]))
 			i++
 		default:
 			return 0, resp.HelloOption(args[i])
@@ -171,7 +171,7 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.Map(
 		resp.BulkString("server"), resp.BulkString("redis"),
 		resp.BulkString("version"), resp.BulkString(RedisVersion),
-		resp.BulkString("proto"), resp.Int(int64(s.proto)),
+		resp.BulkString("proto"), resp.Int(int64(s.out.proto)),
 		resp.BulkString("id"), resp.Int(s.id),
 		resp.BulkString("mode"), resp.BulkString(s.mode.name()),
 		resp.BulkString("role"), resp.BulkString("master"),
@@ -182,19 +182,15 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 // resetCommand is RESET: it returns the connection to its initial state.
 func resetCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	s.tx.close()
-	s.showTransaction()
 	s.stopMonitor()
 	s.stopTracking()
 	s.stopListening()
 	s.setDB(0)
 	s.setProto(2)
-	s.setName("")
+	s.attrs.reset()
 	s.reply, s.readOnly, s.plain, s.writes = replyOn, false, false, writes{}
 	s.turn()
 	s.levels.set(consistency.Levels{})
-	s.mu.Lock()
-	s.noEvict, s.noTouch = false, false
-	s.mu.Unlock()
 	s.logOut()
 	return resp.Simple("RESET")
 }

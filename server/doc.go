@@ -70,7 +70,7 @@
 // # Pushes
 //
 // A client that has subscribed to something gets messages that it did not ask for at that moment. The hub puts them into the client's
-// outbox and never waits. A postman writes them; outbox says how pushes and replies stay apart.
+// outbox and never waits. A pusher writes them; outbox says how pushes and replies stay apart.
 //
 // # Limits
 //

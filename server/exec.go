@@ -55,7 +55,6 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	x.joined = !x.alone && (s.tx.alone || s.tx.wide)
 	failed, wide := s.tx.failed, s.tx.wide
 	s.tx.close()
-	s.showTransaction()
 	if s.srv.node.Full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
 		return command.ErrTransactionOOM.Value()
 	}
@@ -302,7 +301,7 @@ func (x *execution) finishSegment(from, to int) {
 		if x.plans[i].parts != nil {
 			x.replies[i].reply = x.plans[i].parts.gather()
 		}
-		eachOp(x.plans[i].op, x.plans[i].parts, x.s.tracked)
+		eachOp(x.plans[i].op, x.plans[i].parts, x.s.tracking.done)
 		command.Conclude(x.plans[i].done)
 		r := &x.replies[i].reply
 		if q.e.run == nil || r.IsError() { // the user may have lost the right to it

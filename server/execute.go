@@ -26,7 +26,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		s.applyLogin()
 	}
 	s.readyBox()
-	for prefetched := 0; len(cmds) > 0 && !s.leaving; {
+	for prefetched := 0; len(cmds) > 0 && !s.out.closing; {
 		if s.pipe.full() {
 			s.answer()
 		}
@@ -45,15 +45,15 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		cmds, prefetched = cmds[n:], prefetched-n
 	}
 	s.answer()
-	s.flush()
-	s.endBatch()
+	s.out.flush()
+	s.out.endBatch()
 	s.pipe.trim()
-	s.returnBuffer()
+	s.out.returnBuffer()
 	if s.feed != nil {
 		s.startMonitor()
 	}
 	switch {
-	case s.leaving:
+	case s.out.closing:
 		return conn.Disconnect
 	case s.pipe.argsKept:
 		return conn.Continue
@@ -67,14 +67,14 @@ func (s *session) dropIfGone() bool {
 	if !s.conn.Ended() && !s.conn.PeerClosed() {
 		return false
 	}
-	s.leaving, s.broken = true, true
+	s.out.abort()
 	return true
 }
 
 // contain handles a panic: the command that was running gets an error, and the connection is closed.
 func (s *session) contain(cause any) {
 	s.srv.panicked(cause, debug.Stack())
-	s.leaving = true
+	s.out.closing = true
 	defer func() {
 		if again := recover(); again != nil {
 			s.srv.panicked(again, debug.Stack()) // the replies themselves cause the panic, so nothing more is sent
@@ -85,7 +85,7 @@ func (s *session) contain(cause any) {
 		p.steps[p.used-1].parts = nil
 	}
 	s.answer()
-	s.flush()
+	s.out.flush()
 }
 
 const errInternal resp.Error = "ERR internal error"
@@ -138,7 +138,7 @@ func (s *session) execute(e *entry, args [][]byte) {
 			s.showScript(args, t.report())
 		}
 	}
-	s.choiceEnds(e)
+	s.tracking.endChoice(e, s.tx.open)
 	if s.srv.monitors.active() {
 		s.showMonitors(e, args) // shown after it ran, as in Redis, so SELECT shows the new database
 	}
@@ -171,7 +171,7 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 			return e, bad
 		}
 	}
-	if s.box.Load() != nil && s.confined() && !e.pushes && !e.confined {
+	if s.out.box.Load() != nil && s.confined() && !e.pushes && !e.confined {
 		return e, resp.Confined(e.cmd.Name)
 	}
 	return e, ""
@@ -182,7 +182,7 @@ func (s *session) notFound(args [][]byte) resp.Error {
 	if resp.EqualFold(args[0], "post") || resp.EqualFold(args[0], "host:") {
 		// A web page can make a browser send such a request. As in Redis nothing of it is answered.
 		s.srv.log.Warn("possible attack: HTTP on a client port; the connection is closed", "client", s.addr)
-		s.leaving, s.broken = true, true
+		s.out.abort()
 	}
 	for _, e := range s.srv.table.refused {
 		switch {
@@ -200,7 +200,6 @@ func (s *session) notFound(args [][]byte) resp.Error {
 func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 	if e != nil && e.cmd.Name == "exec" { // EXEC ends the transaction even if the command is wrong
 		s.tx.close()
-		s.showTransaction()
 		why = resp.ExecAborted(strings.TrimPrefix(string(why), "ERR "))
 	}
 	if s.tx.open {
@@ -211,7 +210,7 @@ func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 	}
 	t := s.pipe.push(nil, args)
 	t.reply = why.Value()
-	s.choiceEnds(e)
+	s.tracking.endChoice(e, s.tx.open)
 	t.silent = s.reply != replyOn
 	s.skipped()
 }
@@ -239,9 +238,9 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	if !e.free {
 		s.answer()
 	}
-	if o := s.box.Load(); o != nil && o.held && s.tracking == nil { // pushes wait for this reply
-		s.flush()
-		s.letGo()
+	if o := s.out.box.Load(); o != nil && o.held && s.tracking == nil { // pushes wait for this reply
+		s.out.flush()
+		s.out.unlockPushes()
 	}
 }
 
@@ -249,7 +248,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 func (s *session) runOperation(t *step) {
 	op, reply := t.e.parse[s.mode](t.args, s.db)
 	if s.tracking != nil {
-		op = s.track(t.e, op)
+		op = s.tracking.track(t.e, op)
 	}
 	if op == nil {
 		t.reply = reply

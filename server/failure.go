@@ -104,8 +104,8 @@ func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome)
 	case errors.As(err, &timeout):
 		l.timeouts.Add(1)
 		if s.srv.live.Load().CloseOnTimeout {
-			s.flush() // the replies before this one
-			s.leaving, s.broken = true, true
+			s.out.flush() // the replies before this one
+			s.out.abort()
 		}
 	case errors.Is(err, cluster.ErrOverloaded):
 		l.overloaded.Add(1)

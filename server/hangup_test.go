@@ -31,9 +31,9 @@ func TestKillWaitsForNobody(t *testing.T) {
 		send [][]string
 		in   func(*session) bool
 	}{
-		{"held back by CLIENT PAUSE", [][]string{{"SET", "k", "late"}}, func(s *session) bool { return s.blocked.Load() }},
-		{"held back in EXEC", [][]string{{"MULTI"}, {"SET", "k", "late"}, {"EXEC"}}, func(s *session) bool { return s.blocked.Load() }},
-		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, func(s *session) bool { return s.blocked.Load() }},
+		{"held back by CLIENT PAUSE", [][]string{{"SET", "k", "late"}}, func(s *session) bool { return s.blocked.active.Load() }},
+		{"held back in EXEC", [][]string{{"MULTI"}, {"SET", "k", "late"}, {"EXEC"}}, func(s *session) bool { return s.blocked.active.Load() }},
+		{"held back with more behind", [][]string{{"SET", "k", "late"}, {"SET", "k", "later"}}, func(s *session) bool { return s.blocked.active.Load() }},
 		{"in DEBUG SLEEP", [][]string{{"DEBUG", "SLEEP", "1000"}, {"SET", "k", "late"}},
 			func(s *session) bool { c := s.lastCmd.Load(); return c != nil && c.Name == "debug" }},
 		{"not reading its replies", slicesOf(60, "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
@@ -100,7 +100,7 @@ func TestClientsKillEachOther(t *testing.T) {
 		c.send(kills[i])
 	}
 	eventually(t, "all stand at the gate", func() bool {
-		return !slices.ContainsFunc(r.srv.sessions.all(), func(s *session) bool { return !s.blocked.Load() && s.addr != gate.conn.LocalAddr().String() })
+		return !slices.ContainsFunc(r.srv.sessions.all(), func(s *session) bool { return !s.blocked.active.Load() && s.addr != gate.conn.LocalAddr().String() })
 	})
 	gate.want("OK", "CLIENT", "UNPAUSE")
 	ended := 0

@@ -17,7 +17,7 @@ import (
 type hub struct {
 	srv      *Server
 	exchange *pubsub.Exchange // with the other nodes
-	postmen  []*postman
+	pushers  []*pusher
 
 	mu    sync.RWMutex
 	names [4]map[string]*audience // by topic
@@ -35,7 +35,7 @@ func newHub(s *Server) *hub {
 		h.names[t] = make(map[string]*audience)
 	}
 	for range min(runtime.GOMAXPROCS(0), 16) {
-		h.postmen = append(h.postmen, &postman{wake: make(chan struct{}, 1)})
+		h.pushers = append(h.pushers, &pusher{wake: make(chan struct{}, 1)})
 	}
 	h.exchange.Attend(pubsub.User{
 		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },
@@ -44,13 +44,13 @@ func newHub(s *Server) *hub {
 	return h
 }
 
-func (h *hub) postmanOf(session int64) *postman {
-	return h.postmen[uint64(session)%uint64(len(h.postmen))]
+func (h *hub) pusherOf(session int64) *pusher {
+	return h.pushers[uint64(session)%uint64(len(h.pushers))]
 }
 
 // start starts the hub's goroutines. They end when all connections have.
 func (h *hub) start() {
-	for _, p := range h.postmen {
+	for _, p := range h.pushers {
 		h.srv.loops.Go(func() { p.run(h.srv.drained) })
 	}
 	h.srv.loops.Go(h.watchSlots)

@@ -74,7 +74,7 @@ func (s *Server) clientFigures() (f clientFigures) {
 		m := c.memory()
 		f.query, f.output = max(f.query, m.query), max(f.output, m.output)
 		f.memory += m.total
-		if c.blocked.Load() {
+		if c.blocked.active.Load() {
 			f.blocked++
 		}
 	}

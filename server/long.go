@@ -43,7 +43,7 @@ func (s *session) sendLong(t *step, l *command.Long) {
 	if err != nil {
 		t.reply, _ = s.failed(err, t.kind(), t.level)
 	}
-	s.emit(&t.reply)
+	s.out.emit(&t.reply)
 }
 
 // answerLong makes a reply, and notes how long it takes.
@@ -86,19 +86,19 @@ func (s *session) stream(all *cluster.Elements, l *command.Long) {
 	if l.Names && l.Values {
 		n *= 2
 	}
-	s.pipe.out = appendAggregate(s.pipe.out, l.As, n, s.proto)
+	s.out.buf = appendAggregate(s.out.buf, l.As, n, s.out.proto)
 	left, began, before := l.Count, s.srv.nanos(), s.conn.BytesOut()
 	show := func(name []byte, e *object.ElementRow) bool {
 		if left--; left < 0 {
 			return false
 		}
 		if l.Names {
-			s.pipe.out = resp.Bulk(name).AppendTo(s.pipe.out, s.proto)
+			s.out.buf = resp.Bulk(name).AppendTo(s.out.buf, s.out.proto)
 		}
 		if l.Values {
-			s.pipe.out = resp.Bulk(e.Value).AppendTo(s.pipe.out, s.proto)
+			s.out.buf = resp.Bulk(e.Value).AppendTo(s.out.buf, s.out.proto)
 		}
-		return len(s.pipe.out) < writeAt
+		return len(s.out.buf) < writeAt
 	}
 	for more := true; more; {
 		var err error
@@ -112,10 +112,10 @@ func (s *session) stream(all *cluster.Elements, l *command.Long) {
 			s.abandon(l.Key, err)
 			return
 		}
-		if len(s.pipe.out) >= writeAt {
-			s.flush()
+		if len(s.out.buf) >= writeAt {
+			s.out.flush()
 		}
-		if s.broken || s.dawdles(began, before) {
+		if s.out.broken || s.dawdles(began, before) {
 			return
 		}
 	}
@@ -133,19 +133,19 @@ func (s *session) sendSorted(all *cluster.Elements, l *command.Long) error {
 	if pairs {
 		left *= 2
 	}
-	s.pipe.out = appendAggregate(s.pipe.out, l.As, left, s.proto)
+	s.out.buf = appendAggregate(s.out.buf, l.As, left, s.out.proto)
 	for v := range values {
 		if left--; left < 0 {
 			break
 		}
-		if pairs && left%2 == 1 && s.proto == 3 {
-			s.pipe.out = appendAggregate(s.pipe.out, resp.KindArray, 2, s.proto)
+		if pairs && left%2 == 1 && s.out.proto == 3 {
+			s.out.buf = appendAggregate(s.out.buf, resp.KindArray, 2, s.out.proto)
 		}
-		s.pipe.out = v.AppendTo(s.pipe.out, s.proto)
-		if len(s.pipe.out) < writeAt {
+		s.out.buf = v.AppendTo(s.out.buf, s.out.proto)
+		if len(s.out.buf) < writeAt {
 			continue
 		}
-		if s.flush(); s.broken || s.dawdles(began, before) {
+		if s.out.flush(); s.out.broken || s.dawdles(began, before) {
 			return nil
 		}
 	}
@@ -159,7 +159,7 @@ func (s *session) sendSorted(all *cluster.Elements, l *command.Long) error {
 func (s *session) abandon(key object.KeyRef, err error) {
 	s.srv.log.Error("a reply was broken off", "key", string(key.Name), "db", key.DB, "client", s.addr, "error", err)
 	s.conn.RecordClose(conn.BrokenReply, "its reply could not be read to the end")
-	s.broken, s.leaving = true, true
+	s.out.abort()
 }
 
 // dawdles disconnects a client that takes a long reply at less than minRate: the room of what is removed stays in use until it has all.
@@ -169,6 +169,6 @@ func (s *session) dawdles(began, before int64) bool {
 		return false
 	}
 	s.conn.RecordClose(conn.Unread, "read a long reply too slowly")
-	s.broken, s.leaving = true, true
+	s.out.abort()
 	return true
 }

@@ -20,7 +20,7 @@ func (s *session) startMonitor() {
 	feed.started = true
 	s.srv.loops.Go(func() {
 		// The end of the session stops the feed. A feed that was too slow ends the session.
-		if err := feed.run(s.push); err != nil || feed.slow.Load() {
+		if err := feed.run(s.out.push); err != nil || feed.slow.Load() {
 			s.kill()
 		}
 	})

@@ -11,14 +11,14 @@ import (
 // outbox holds what a client gets without having asked at that moment: messages of channels, and invalidations. A connection has one from
 // its first subscription on.
 //
-// Everything that is written to such a client needs the turn, so that pushes and replies do not mix. Those who put something into the box
-// never wait: a postman writes what the socket takes at once, and whoever has the turn at that moment does it before giving the turn up.
+// Everything that is written to such a client needs its write lock, so that pushes and replies do not mix. Those who put something into the box
+// never wait: a pusher writes what the socket takes at once, and whoever holds the write lock at that moment does it before releasing it.
 type outbox struct {
-	s       *session
-	postman *postman
+	s      *session
+	pusher *pusher
 
-	turn sync.Mutex
-	held bool // the session has the turn; only its goroutine uses this
+	writing sync.Mutex
+	held    bool // the session holds the write lock; only its goroutine uses this
 
 	// names are what the client has subscribed to, by topic. The hub's lock guards them, and count has their numbers for others.
 	names [4]map[string]struct{}
@@ -28,7 +28,7 @@ type outbox struct {
 	queue   [][]byte // shared with the boxes of other clients
 	bytes   int64
 	above   int64 // srv.nanos since when bytes is above the soft limit; 0: it is not
-	waiting bool  // the postman knows of the queue
+	waiting bool  // the pusher knows of the queue
 	closed  bool
 }
 
@@ -41,13 +41,13 @@ type PushLimits struct {
 
 // outbox returns the session's box, and makes it if there is none. Only the session's goroutine calls it.
 func (s *session) outbox() *outbox {
-	o := s.box.Load()
+	o := s.out.box.Load()
 	if o == nil {
-		o = &outbox{s: s, postman: s.srv.hub.postmanOf(s.id)}
+		o = &outbox{s: s, pusher: s.srv.hub.pusherOf(s.id)}
 		for t := range o.names {
 			o.names[t] = make(map[string]struct{})
 		}
-		s.box.Store(o)
+		s.out.box.Store(o)
 	}
 	return o
 }
@@ -69,7 +69,7 @@ func (o *outbox) put(b []byte) {
 	if over {
 		o.cut()
 	} else if !known {
-		o.postman.add(o)
+		o.pusher.add(o)
 	}
 }
 
@@ -134,13 +134,13 @@ func (o *outbox) next(room []byte) []byte {
 }
 
 // deliver writes what waits, as far as the socket takes it at once. If it does not take all, a goroutine of the box's own goes on. If somebody
-// else has the turn, that one delivers.
+// else holds the write lock, that one delivers.
 func (o *outbox) deliver(room []byte) {
-	for o.turn.TryLock() {
+	for o.writing.TryLock() {
 		for b := o.next(room); b != nil; b = o.next(room) {
 			n, err := o.s.conn.TryWrite(b)
 			if err != nil {
-				o.turn.Unlock()
+				o.writing.Unlock()
 				o.close()
 				o.s.kill()
 				return
@@ -154,14 +154,14 @@ func (o *outbox) deliver(room []byte) {
 				return
 			}
 		}
-		o.turn.Unlock()
+		o.writing.Unlock()
 		if o.waits() == 0 {
 			return
 		}
 	}
 }
 
-// finish writes what the socket did not take at once, and what has come meanwhile. It has the turn and gives it up.
+// finish writes what the socket did not take at once, and what has come meanwhile. It holds the write lock and releases it.
 func (o *outbox) finish(rest []byte) {
 	room := make([]byte, 0, directBulk)
 	for ; rest != nil; rest = o.next(room) {
@@ -171,71 +171,29 @@ func (o *outbox) finish(rest []byte) {
 			break
 		}
 	}
-	o.turn.Unlock()
+	o.writing.Unlock()
 	o.deliver(room)
 }
 
-// hold takes the turn for the session, if the client has an outbox. Pushes wait until letGo. taken is false if there was nothing to take.
-func (s *session) hold() (taken bool) {
-	o := s.box.Load()
-	if o == nil || o.held {
-		return false
-	}
-	o.turn.Lock()
-	o.held = true
-	return true
-}
-
-// readyBox prepares the outbox for a batch. What a client with CLIENT TRACKING reads must be written before it is invalidated, so it holds its
-// turn for the whole batch.
+// readyBox prepares the outbox for a batch. What a client with CLIENT TRACKING reads must be written before it is invalidated, so it holds the
+// write lock for the whole batch.
 func (s *session) readyBox() {
 	s.Woken()
 	if s.tracking != nil {
-		s.hold()
+		s.out.lockPushes()
 	}
 }
 
-// endBatch writes the pushes that have come during a batch, and gives the turn up. The postman alone might never get it while a client sends
-// one batch after the other.
-func (s *session) endBatch() {
-	if s.box.Load() != nil {
-		s.hold()
-		s.catchUp()
-		s.letGo()
-	}
-}
-
-// letGo gives the turn up.
-func (s *session) letGo() {
-	if o := s.box.Load(); o != nil && o.held {
-		o.held = false
-		o.pass()
-	}
-}
-
-// pass gives the turn up. What has come meanwhile is delivered.
-func (o *outbox) pass() {
-	o.turn.Unlock()
+// unlock releases the write lock. What has come meanwhile is delivered.
+func (o *outbox) unlock() {
+	o.writing.Unlock()
 	if o.waits() > 0 {
-		o.postman.add(o)
+		o.pusher.add(o)
 	}
 }
 
-// catchUp writes the pushes that wait. REQUIRES: the session has the turn.
-func (s *session) catchUp() {
-	o := s.box.Load()
-	if o == nil || o.waits() == 0 {
-		return
-	}
-	s.flush()
-	room := make([]byte, 0, min(directBulk, o.waits()))
-	for b := o.next(room); b != nil; b = o.next(room) {
-		s.write(b)
-	}
-}
-
-// postman delivers the pushes of many clients on one goroutine.
-type postman struct {
+// pusher delivers the pushes of many clients on one goroutine.
+type pusher struct {
 	wake chan struct{}
 
 	mu    sync.Mutex
@@ -243,7 +201,7 @@ type postman struct {
 	awake bool
 }
 
-func (p *postman) add(o *outbox) {
+func (p *pusher) add(o *outbox) {
 	p.mu.Lock()
 	p.list = append(p.list, o)
 	sleeps := !p.awake
@@ -255,7 +213,7 @@ func (p *postman) add(o *outbox) {
 }
 
 // run delivers until done is closed.
-func (p *postman) run(done <-chan struct{}) {
+func (p *pusher) run(done <-chan struct{}) {
 	room := make([]byte, 0, directBulk)
 	var spare []*outbox
 	for {

@@ -2,86 +2,104 @@ package server
 
 import (
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 )
 
-// directBulk is the length from which a string is written directly, without a copy in the session's buffer.
+// directBulk is the length from which a string is written directly, without a copy in the buffer.
 const directBulk = 64 << 10
 
-// emit encodes a reply into the session's buffer, and writes the buffer whenever it is long. So the replies of a large batch
+// replyWriter encodes and writes what one client receives, and keeps replies and pushes apart. Only the connection's goroutine uses
+// it, except for box and push.
+type replyWriter struct {
+	conn     *conn.Conn
+	buf      []byte                 // encoded replies that are not written yet
+	proto    int                    // 2 or 3
+	box      atomic.Pointer[outbox] // nil until the client subscribes to something
+	closing  bool                   // close the connection once the replies so far are written
+	broken   bool                   // writing has failed or must stop: nothing more is sent
+	own      []byte                 // the small buffer, while buf is one from the pool
+	pool     *sync.Pool             // of large empty buffers (*[]byte), shared by all sessions
+	settings *atomic.Pointer[Settings]
+}
+
+// abort ends the connection without sending anything more.
+func (w *replyWriter) abort() { w.closing, w.broken = true, true }
+
+// emit encodes a reply into the buffer, and writes the buffer whenever it is long. So the replies of a large batch
 // never pile up: while the client does not read, the write blocks and no further command runs.
-func (s *session) emit(v *resp.Value) {
+func (w *replyWriter) emit(v *resp.Value) {
 	if len(v.Str) >= directBulk || len(v.Elems) > 0 {
 		if size := weight(v); size >= directBulk {
-			if int64(size) > s.srv.live.Load().OutputBufferLimit {
-				s.overrun()
+			if int64(size) > w.settings.Load().OutputBufferLimit {
+				w.overrun()
 				return
 			}
-			s.emitWhole(v)
+			w.emitWhole(v)
 			return
 		}
 	}
-	if out := s.pipe.out; len(out)+len(v.Str) > keptBytes/2 && cap(out) <= keptBytes {
-		s.borrowBuffer()
+	if out := w.buf; len(out)+len(v.Str) > keptBytes/2 && cap(out) <= keptBytes {
+		w.borrowBuffer()
 	}
-	s.pipe.out = v.AppendTo(s.pipe.out, s.proto)
-	if len(s.pipe.out) >= writeAt {
-		s.flush()
+	w.buf = v.AppendTo(w.buf, w.proto)
+	if len(w.buf) >= writeAt {
+		w.flush()
 	}
 }
 
 // borrowBuffer goes on in a large buffer that another batch has left, if there is one. To grow a new one costs more than to fill it.
-func (s *session) borrowBuffer() {
-	if b, ok := s.srv.replyBuffers.Get().(*[]byte); ok {
-		s.pipe.out, s.pipe.ownOut = append(*b, s.pipe.out...), s.pipe.out[:0]
+func (w *replyWriter) borrowBuffer() {
+	if b, ok := w.pool.Get().(*[]byte); ok {
+		w.buf, w.own = append(*b, w.buf...), w.buf[:0]
 	}
 }
 
 // returnBuffer leaves a large buffer to other sessions. REQUIRES: it is written.
-func (s *session) returnBuffer() {
-	p := &s.pipe
-	if cap(p.out) <= keptBytes {
+func (w *replyWriter) returnBuffer() {
+	if cap(w.buf) <= keptBytes {
 		return
 	}
-	if cap(p.out) <= 2*writeAt {
-		s.srv.replyBuffers.Put(new(p.out[:0]))
+	if cap(w.buf) <= 2*writeAt {
+		w.pool.Put(new(w.buf[:0]))
 	}
-	p.out, p.ownOut = p.ownOut, nil
+	w.buf, w.own = w.own, nil
 }
 
 // emitWhole writes a reply that takes several writes. No push comes between them.
-func (s *session) emitWhole(v *resp.Value) {
-	if s.hold() {
-		defer s.letGo()
-		defer s.flush()
+func (w *replyWriter) emitWhole(v *resp.Value) {
+	if w.lockPushes() {
+		defer w.unlockPushes()
+		defer w.flush()
 	}
-	s.emitLarge(v)
+	w.emitLarge(v)
 }
 
-func (s *session) emitLarge(v *resp.Value) {
+func (w *replyWriter) emitLarge(v *resp.Value) {
 	switch {
 	case v.Kind == resp.KindBulk && len(v.Str) >= directBulk:
-		out := append(s.pipe.out, '$')
+		out := append(w.buf, '$')
 		out = strconv.AppendInt(out, int64(len(v.Str)), 10)
-		s.pipe.out = append(out, '\r', '\n')
-		s.flush()
-		s.write(unsafe.Slice(unsafe.StringData(v.Str), len(v.Str)))
-		s.pipe.out = append(s.pipe.out, '\r', '\n')
+		w.buf = append(out, '\r', '\n')
+		w.flush()
+		w.write(unsafe.Slice(unsafe.StringData(v.Str), len(v.Str)))
+		w.buf = append(w.buf, '\r', '\n')
 	case len(v.Elems) > 0:
-		s.pipe.out = appendAggregate(s.pipe.out, v.Kind, len(v.Elems), s.proto)
+		w.buf = appendAggregate(w.buf, v.Kind, len(v.Elems), w.proto)
 		for i := range v.Elems {
-			if v.Kind == resp.KindPairs && s.proto == 3 && i%2 == 0 {
-				s.pipe.out = append(s.pipe.out, "*2\r\n"...)
+			if v.Kind == resp.KindPairs && w.proto == 3 && i%2 == 0 {
+				w.buf = append(w.buf, "*2\r\n"...)
 			}
-			s.emitLarge(&v.Elems[i])
+			w.emitLarge(&v.Elems[i])
 		}
 	default:
-		s.pipe.out = v.AppendTo(s.pipe.out, s.proto)
-		if len(s.pipe.out) >= writeAt {
-			s.flush()
+		w.buf = v.AppendTo(w.buf, w.proto)
+		if len(w.buf) >= writeAt {
+			w.flush()
 		}
 	}
 }
@@ -106,30 +124,82 @@ func appendAggregate(dst []byte, kind resp.Kind, n, proto int) []byte {
 }
 
 // flush writes the buffer.
-func (s *session) flush() {
-	if len(s.pipe.out) > 0 {
-		s.write(s.pipe.out)
-		s.pipe.out = s.pipe.out[:0]
+func (w *replyWriter) flush() {
+	if len(w.buf) > 0 {
+		w.write(w.buf)
+		w.buf = w.buf[:0]
 	}
 }
 
 // write sends bytes to the client. After a failure the session ends and sends nothing more.
-func (s *session) write(b []byte) {
-	if s.broken {
+func (w *replyWriter) write(b []byte) {
+	if w.broken {
 		return
 	}
-	if s.hold() {
-		defer s.letGo()
+	if w.lockPushes() {
+		defer w.unlockPushes()
 	}
-	if _, err := s.conn.Write(b); err != nil {
-		s.broken, s.leaving = true, true
+	if _, err := w.conn.Write(b); err != nil {
+		w.abort()
 	}
 }
 
 // overrun disconnects a client whose reply exceeds the output limit. Nothing of the reply is sent, since the client could not tell
 // a part of it from other replies.
-func (s *session) overrun() {
-	s.conn.RecordClose(conn.OutputLimit, "reply over client-output-buffer-limit")
-	s.flush()
-	s.broken, s.leaving = true, true
+func (w *replyWriter) overrun() {
+	w.conn.RecordClose(conn.OutputLimit, "reply over client-output-buffer-limit")
+	w.flush()
+	w.abort()
+}
+
+// lockPushes takes the write lock for the session, if the client has an outbox. Pushes wait until unlockPushes. taken is false if there was nothing to take.
+func (w *replyWriter) lockPushes() (taken bool) {
+	o := w.box.Load()
+	if o == nil || o.held {
+		return false
+	}
+	o.writing.Lock()
+	o.held = true
+	return true
+}
+
+// unlockPushes releases the write lock.
+func (w *replyWriter) unlockPushes() {
+	if o := w.box.Load(); o != nil && o.held {
+		o.held = false
+		o.unlock()
+	}
+}
+
+// writePushes writes the pushes that wait. REQUIRES: the session holds the write lock.
+func (w *replyWriter) writePushes() {
+	o := w.box.Load()
+	if o == nil || o.waits() == 0 {
+		return
+	}
+	w.flush()
+	room := make([]byte, 0, min(directBulk, o.waits()))
+	for b := o.next(room); b != nil; b = o.next(room) {
+		w.write(b)
+	}
+}
+
+// endBatch writes the pushes that have come during a batch, and releases the write lock. The pusher alone might never get it while a client sends
+// one batch after the other.
+func (w *replyWriter) endBatch() {
+	if w.box.Load() != nil {
+		w.lockPushes()
+		w.writePushes()
+		w.unlockPushes()
+	}
+}
+
+// push writes bytes between replies, such as a monitor's feed. Any goroutine may call it. The bytes of one call stay together.
+func (w *replyWriter) push(b []byte) error {
+	if o := w.box.Load(); o != nil {
+		o.writing.Lock()
+		defer o.unlock()
+	}
+	_, err := w.conn.Write(b)
+	return err
 }

@@ -73,7 +73,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 			return true
 		}
 		s.answer()
-		s.flush()
+		s.out.flush()
 		if !s.block(time.Duration(wait), changed) {
 			return false
 		}
@@ -96,8 +96,8 @@ func mayWrite(e *entry, args [][]byte) bool {
 // block waits until the time has passed, changed is closed, or the server stops. Clients see the connection as blocked meanwhile.
 // It returns false if the client was killed or has gone; then none of its commands may run.
 func (s *session) block(wait time.Duration, changed <-chan struct{}) bool {
-	s.blocked.Store(true)
-	defer s.blocked.Store(false)
+	s.blocked.active.Store(true)
+	defer s.blocked.active.Store(false)
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {

@@ -37,8 +37,6 @@ type pipeline struct {
 	walked    int64 // ns for which long collections were read while the replies were sent
 	since     int64 // srv.nanos when the chunk began; for the first of a batch, when the batch was read
 	argsKept  bool  // something may refer to arguments of the batch
-	out       []byte
-	ownOut    []byte // the session's small buffer while out is a borrowed one
 }
 
 // Bounds of a chunk.
@@ -223,7 +221,7 @@ func (s *session) checkPanic(t *step) {
 	if t.panicked != nil {
 		s.srv.panicked(t.panicked.cause, t.panicked.stack)
 		t.panicked = nil
-		s.leaving = true
+		s.out.closing = true
 	}
 }
 
@@ -237,7 +235,7 @@ func weight(v *resp.Value) int {
 }
 
 // answer waits for the chunk's operations and writes their replies. If they are short and more commands follow, the replies stay
-// in out.
+// in the buffer.
 func (s *session) answer() {
 	p := &s.pipe
 	if p.used == 0 {
@@ -264,12 +262,12 @@ func (s *session) answer() {
 			t.reply, _ = s.failed(t.call.Err, t.kind(), t.level)
 		}
 		if s.tracking != nil && t.call.Err == nil {
-			eachOp(t.op, t.parts, s.tracked)
+			eachOp(t.op, t.parts, s.tracking.done)
 		}
 		if long := t.longReply(); long != nil && !t.silent {
 			s.sendLong(t, long)
 		} else if !t.silent {
-			s.emit(&t.reply)
+			s.out.emit(&t.reply)
 		}
 	}
 	if p.walked > 0 {

@@ -110,9 +110,9 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 func (x *execution) track(from, to int) {
 	for i := from; i < to; i++ {
 		if p := &x.plans[i]; p.parts != nil {
-			p.parts.track(x.s, x.queue[i].e)
+			p.parts.track(x.s.tracking, x.queue[i].e)
 		} else {
-			p.op = x.s.track(x.queue[i].e, p.op)
+			p.op = x.s.tracking.track(x.queue[i].e, p.op)
 		}
 	}
 }

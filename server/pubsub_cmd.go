@@ -56,10 +56,10 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		}
 	}
 	o := s.outbox()
-	s.hold()
+	s.out.lockPushes()
 	var out []byte
 	told := s.srv.hub.subscribe(o, t, args[1:], s.seesWhole(), func(name []byte) {
-		out = appendSubscription(out, s.proto, c.Name, name, o.subscribed(t))
+		out = appendSubscription(out, s.out.proto, c.Name, name, o.subscribed(t))
 	})
 	if told != nil {
 		told.Wait()
@@ -71,19 +71,19 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 func unsubscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	t := topicOf(c)
 	o := s.outbox()
-	s.hold()
+	s.out.lockPushes()
 	names := args[1:]
 	if len(names) == 0 {
 		names = s.srv.hub.namesOf(o, t)
 	}
 	var out []byte
 	s.srv.hub.unsubscribe(o, t, names, func(name []byte) {
-		out = appendSubscription(out, s.proto, c.Name, name, o.subscribed(t))
+		out = appendSubscription(out, s.out.proto, c.Name, name, o.subscribed(t))
 	})
 	if len(names) == 0 {
-		out = appendSubscription(out, s.proto, c.Name, nil, o.subscribed(t))
+		out = appendSubscription(out, s.out.proto, c.Name, nil, o.subscribed(t))
 	}
-	s.catchUp()
+	s.out.writePushes()
 	return resp.Encoded(out)
 }
 
@@ -97,22 +97,22 @@ func (o *outbox) subscribed(t pubsub.Topic) int64 {
 
 // listening reports whether the client has subscribed to anything. Any goroutine may call it.
 func (s *session) listening() bool {
-	o := s.box.Load()
+	o := s.out.box.Load()
 	return o != nil && o.count[pubsub.Channel].Load()+o.count[pubsub.Pattern].Load()+o.count[pubsub.Shard].Load() > 0
 }
 
 // confined reports whether the client may only subscribe and unsubscribe: it could not tell replies from messages.
-func (s *session) confined() bool { return s.proto == 2 && s.listening() }
+func (s *session) confined() bool { return s.out.proto == 2 && s.listening() }
 
 // seesWhole reports whether the connection is one to a single server that happens to be a ring.
 func (s *session) seesWhole() bool { return s.port == plainMode || s.plain }
 
 // stopListening ends all subscriptions without a reply to them. What was published before is written first.
 func (s *session) stopListening() {
-	if o := s.box.Load(); o != nil {
-		s.hold()
+	if o := s.out.box.Load(); o != nil {
+		s.out.lockPushes()
 		s.srv.hub.leave(o)
-		s.catchUp()
+		s.out.writePushes()
 	}
 }
 

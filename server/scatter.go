@@ -70,10 +70,10 @@ func eachOp(op command.Op, w *scattered, fn func(command.Op)) {
 }
 
 // track makes the operations of the parts note the keys of which the client will have copies.
-func (w *scattered) track(s *session, e *entry) {
-	if s.tracking != nil {
+func (w *scattered) track(t *tracking, e *entry) {
+	if t != nil {
 		for i := range w.parts {
-			w.parts[i].op = s.track(e, w.parts[i].op)
+			w.parts[i].op = t.track(e, w.parts[i].op)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (s *session) scatter(t *step) {
 		t.reply = bad
 		return
 	}
-	w.track(s, t.e)
+	w.track(s.tracking, t.e)
 	s.srv.totals.scattered.Add(1)
 	for i := range w.parts {
 		p := &w.parts[i]

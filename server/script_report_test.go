@@ -95,7 +95,7 @@ func TestScriptsWithoutWritesRunDuringAPause(t *testing.T) {
 		waiting := r.sessionOf(writer)
 		c.want("OK", "CLIENT", "PAUSE", "600000", "WRITE")
 		writer.send(encode("EVAL", "#!lua\nreturn 2", "0"))
-		eventually(t, "the script waits", func() bool { return waiting.blocked.Load() })
+		eventually(t, "the script waits", func() bool { return waiting.blocked.active.Load() })
 		c.want(":0", "EVAL", read, "1", "k")
 		c.want(":0", "EVALSHA", hash, "1", "k")
 		c.want(":1", "FCALL", "f", "0")

@@ -41,22 +41,19 @@ type session struct {
 
 	// The fields that commands change. Only the connection's goroutine uses them.
 	ring     *topology.Topology // as it was when the batch began
-	proto    int                // 2 or 3
 	feed     *monitorFeed       // of MONITOR
 	mode     mode
 	port     mode // of the listener
 	db       uint8
 	reply    replyMode
-	leaving  bool // close the connection once the replies so far are written
-	broken   bool // writing has failed or must stop: nothing more is sent
 	single   bool // the batch has only one command
 	readOnly bool // the client has sent READONLY
 	plain    bool // the client has selected another database than 0, which no cluster client does
 	login    acl.Login
 	levels   connectionLevels
 
-	box      atomic.Pointer[outbox] // nil until the client subscribes to something
-	tracking *tracking              // nil: the client has not sent CLIENT TRACKING
+	out      replyWriter
+	tracking *tracking // nil: the client has not sent CLIENT TRACKING
 	pipe     pipeline
 	lastCmd  atomic.Pointer[resp.Command] // other goroutines read it
 	tx       transaction
@@ -69,20 +66,10 @@ type session struct {
 	created int64  // srv.nanos
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
-	mu      sync.Mutex
-	name    string
-	libName string
-	libVer  string
-	unblock chan<- bool // while a command waits for a write: CLIENT UNBLOCK, true for an error
-	noEvict bool
-	noTouch bool
-
+	attrs     clientAttrs
 	shownDB   atomic.Int32
-	shownRES  atomic.Int32             // the protocol version
-	shownTx   atomic.Int32             // commands queued in MULTI; -1 outside of it
-	shownW    atomic.Int32             // keys watched
-	shownMem  atomic.Int64             // bytes of the commands queued in MULTI
-	blocked   atomic.Bool              // by CLIENT PAUSE, or by a command that waits
+	shownRES  atomic.Int32 // the protocol version
+	blocked   blockState
 	following atomic.Pointer[follower] // of tracking
 	needsBox  atomic.Bool              // another client's invalidations come here
 	hidden    bool                     // belongs to sessionSet, under its lock
@@ -105,8 +92,9 @@ func (s *Server) admit(port mode, c *conn.Conn) (conn.Handler, resp.Error) {
 // newSession makes the session of an accepted connection.
 func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	s := &session{srv: srv, conn: c, mode: f, port: f, addr: c.RemoteAddr().String(), laddr: c.LocalAddr().String(), created: c.LastRead()}
+	s.out.conn, s.out.pool, s.out.settings = c, &srv.replyBuffers, &srv.live
 	s.setProto(2)
-	s.shownTx.Store(-1)
+	s.tx.publish()
 	s.levels.defaults = srv.opt.Levels
 	s.logOut()
 	return s
@@ -127,10 +115,10 @@ func (s *session) Panicked(cause any, stack []byte) { s.srv.panicked(cause, stac
 
 // Closed implements conn.Handler.
 func (s *session) Closed(err error) {
-	s.letGo()
+	s.out.unlockPushes()
 	s.stopMonitor()
 	s.stopTracking()
-	if o := s.box.Load(); o != nil {
+	if o := s.out.box.Load(); o != nil {
 		o.close()
 		s.srv.hub.leave(o)
 	}
@@ -145,14 +133,14 @@ func (s *session) Closed(err error) {
 }
 
 // closeAfterReply closes the connection after the reply to the present command. Later commands of the batch do not run.
-func (s *session) closeAfterReply() { s.leaving = true }
+func (s *session) closeAfterReply() { s.out.closing = true }
 
 // kill ends the connection at once. Any goroutine may call it, and it never waits. The present command finishes as far as it
 // must; later ones do not run.
 func (s *session) kill() {
 	s.srv.sessions.hide(s)
 	s.srv.monitors.drop(s.id)
-	if o := s.box.Load(); o != nil {
+	if o := s.out.box.Load(); o != nil {
 		o.close()
 	}
 	s.conn.Shutdown()
@@ -166,22 +154,39 @@ func (s *session) setDB(db uint8) {
 
 // setProto sets the protocol version for replies, from that of the present command on.
 func (s *session) setProto(proto int) {
-	s.proto = proto
+	s.out.proto = proto
 	s.shownRES.Store(int32(proto))
 }
 
-// setName sets the name that CLIENT LIST shows. REQUIRES: validClientName(name).
-func (s *session) setName(name string) {
-	s.mu.Lock()
-	s.name = name
-	s.mu.Unlock()
+// clientAttrs is what a client has set with CLIENT SETNAME, SETINFO, NO-EVICT and NO-TOUCH. Any goroutine may use it.
+type clientAttrs struct {
+	mu      sync.Mutex
+	name    string
+	libName string
+	libVer  string
+	noEvict bool
+	noTouch bool
 }
 
-// clientName returns the name set by CLIENT SETNAME; empty: none. Any goroutine may call it.
-func (s *session) clientName() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.name
+// setName sets the name that CLIENT LIST shows. REQUIRES: validClientName(name).
+func (a *clientAttrs) setName(name string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.name = name
+}
+
+// clientName returns the name set by CLIENT SETNAME; empty: none.
+func (a *clientAttrs) clientName() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.name
+}
+
+// reset clears what RESET clears. The library stays.
+func (a *clientAttrs) reset() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.name, a.noEvict, a.noTouch = "", false, false
 }
 
 // validClientName reports whether Redis accepts the name of a client: printable ASCII without spaces.
@@ -192,16 +197,6 @@ func validClientName(name []byte) bool {
 		}
 	}
 	return true
-}
-
-// push writes bytes between replies, such as a monitor's feed. Any goroutine may call it. The bytes of one call stay together.
-func (s *session) push(b []byte) error {
-	if o := s.box.Load(); o != nil {
-		o.turn.Lock()
-		defer o.pass()
-	}
-	_, err := s.conn.Write(b)
-	return err
 }
 
 // isLoopback reports whether only this machine can reach the address.

@@ -68,7 +68,7 @@ func (s *session) runTogether(cmds [][][]byte) int {
 
 // mayJoin reports whether commands have to be looked at only for what they do with keys.
 func (s *session) mayJoin() bool {
-	return s.login.Authenticated() && s.login.Rights().All() && s.reply == replyOn && !s.tx.open && s.tracking == nil && s.box.Load() == nil &&
+	return s.login.Authenticated() && s.login.Rights().All() && s.reply == replyOn && !s.tx.open && s.tracking == nil && s.out.box.Load() == nil &&
 		!s.srv.pause.on.Load() && !s.srv.monitors.active()
 }
 

@@ -348,7 +348,7 @@ func (f *follower) invalidate(key []byte) {
 			return
 		}
 	}
-	o := to.box.Load()
+	o := to.out.box.Load()
 	proto := int(to.shownRES.Load())
 	if o == nil || proto == 2 && (f.to == nil || !to.listening()) {
 		return
@@ -367,7 +367,7 @@ func (f *follower) invalidate(key []byte) {
 // breakOff tells the client that the connection which was told for it has ended.
 func (f *follower) breakOff() {
 	f.broken.Store(true)
-	if o := f.session.box.Load(); o != nil && f.session.shownRES.Load() == 3 {
+	if o := f.session.out.box.Load(); o != nil && f.session.shownRES.Load() == 3 {
 		o.put(resp.Push(resp.BulkString("tracking-redir-broken"), resp.Int(f.id)).AppendTo(nil, 3))
 	}
 }

@@ -12,6 +12,7 @@ import (
 // tracking is what a client has chosen with CLIENT TRACKING. Only the connection's goroutine uses it.
 type tracking struct {
 	*follower
+	tracker               *tracker
 	optIn, optOut, noLoop bool
 	// chosen: CLIENT CACHING was about the next command or transaction.
 	chosen bool
@@ -33,7 +34,7 @@ const (
 )
 
 func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	next := tracking{follower: &follower{session: s, whole: s.seesWhole()}}
+	next := tracking{tracker: s.srv.tracker, follower: &follower{session: s, whole: s.seesWhole()}}
 	if bad := next.parse(s, args[3:]); bad != "" {
 		return bad.Value()
 	}
@@ -62,7 +63,7 @@ func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	s.tracking = &next
 	s.following.Store(next.follower)
 	s.srv.tracker.follow(next.follower)
-	s.hold() // what the rest of the batch reads must be written before it is invalidated
+	s.out.lockPushes() // what the rest of the batch reads must be written before it is invalidated
 	return resp.OK()
 }
 
@@ -154,7 +155,7 @@ func (s *session) stopTracking() {
 // false: it is busy for long.
 func (s *session) openBox() bool {
 	s.needsBox.Store(true)
-	for began := time.Now(); s.box.Load() == nil; {
+	for began := time.Now(); s.out.box.Load() == nil; {
 		if time.Since(began) > time.Second || s.conn.Ended() {
 			return false
 		}
@@ -218,13 +219,12 @@ func clientTrackingInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 		resp.BulkString("prefixes"), resp.Array(prefixes...))
 }
 
-// track notes the keys of which the client will have copies. It is called before the operation begins.
-func (s *session) track(e *entry, op command.Op) command.Op {
-	t := s.tracking
+// track notes the keys of which the client will have copies. It is called before the operation begins. t may be nil.
+func (t *tracking) track(e *entry, op command.Op) command.Op {
 	if t == nil || op == nil || t.bcast || t.optIn && !t.chosen || t.optOut && t.chosen {
 		return op
 	}
-	tracker := s.srv.tracker
+	tracker := t.tracker
 	if script, ok := command.Inner(op).(*command.Program); ok {
 		script.Track(tracker.noteFromNow(t.cache), tracker.expires)
 		return op
@@ -238,19 +238,20 @@ func (s *session) track(e *entry, op command.Op) command.Op {
 	return &command.Tracked{Op: op, Expires: tracker.expires}
 }
 
-// tracked is called with an operation that is done. If another node ran it, this one does not hear of changes of its keys, so the client must not
-// keep them.
-func (s *session) tracked(op command.Op) {
-	if s.tracking != nil && command.TrackedElsewhere(op) {
+// done is called with an operation that is done. If another node ran it, this one does not hear of changes of its keys, so the client must not
+// keep them. t may be nil.
+func (t *tracking) done(op command.Op) {
+	if t != nil && command.TrackedElsewhere(op) {
 		for _, key := range op.Reads().Keys {
-			s.tracking.invalidate(key.Name)
+			t.invalidate(key.Name)
 		}
 	}
 }
 
-// choiceEnds ends what CLIENT CACHING has chosen, after the command or transaction that it was about. e is nil for an unknown command.
-func (s *session) choiceEnds(e *entry) {
-	if t := s.tracking; t != nil && t.chosen && !s.tx.open && (e == nil || !strings.HasPrefix(e.cmd.Name, "client|")) {
+// endChoice ends what CLIENT CACHING has chosen, after the command or transaction that it was about. e is nil for an unknown command.
+// t may be nil.
+func (t *tracking) endChoice(e *entry, inMulti bool) {
+	if t != nil && t.chosen && !inMulti && (e == nil || !strings.HasPrefix(e.cmd.Name, "client|")) {
 		t.chosen = false
 	}
 }

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"sync/atomic"
+
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -10,6 +12,15 @@ import (
 
 // transaction is the state of MULTI and WATCH on one connection.
 type transaction struct {
+	multiState
+
+	// For CLIENT LIST, which reads them on other goroutines.
+	shownQueue atomic.Int32 // commands queued in MULTI; -1 outside of it
+	shownBytes atomic.Int64
+}
+
+// multiState is the part of a transaction that EXEC, DISCARD and RESET clear.
+type multiState struct {
 	open   bool
 	failed bool  // a command could not be queued, so EXEC will fail
 	alone  bool  // the node was alone at MULTI, so the queue may use any slots and must run as one operation
@@ -28,26 +39,35 @@ type queued struct {
 }
 
 // close removes the queue and the watches.
-func (t *transaction) close() { *t = transaction{} }
+func (t *transaction) close() {
+	t.multiState = multiState{}
+	t.publish()
+}
 
-func (s *session) showTransaction() {
+// publish updates the figures that other goroutines read.
+func (t *transaction) publish() {
 	n := int32(-1)
-	if s.tx.open {
-		n = int32(len(s.tx.queue))
+	if t.open {
+		n = int32(len(t.queue))
 	}
-	s.shownTx.Store(n)
-	s.shownMem.Store(s.tx.bytes)
-	s.shownW.Store(int32(len(s.tx.watched)))
+	t.shownQueue.Store(n)
+	t.shownBytes.Store(t.bytes)
+}
+
+// charge counts the bytes of a command that the transaction keeps, and reports whether all of them are within the limit.
+func (t *transaction) charge(args [][]byte, limit int64) bool {
+	for _, a := range args {
+		t.bytes += int64(len(a)) + 64
+	}
+	t.publish()
+	return t.bytes <= limit
 }
 
 // holdInTransaction counts the bytes that a transaction keeps, and disconnects a client whose transaction is too long.
 func (s *session) holdInTransaction(args [][]byte) {
-	for _, a := range args {
-		s.tx.bytes += int64(len(a)) + 64
-	}
-	if s.tx.bytes > s.srv.live.Load().QueryBufferLimit {
+	if !s.tx.charge(args, s.srv.live.Load().QueryBufferLimit) {
 		s.conn.RecordClose(conn.QueryLimit, "transaction over client-query-buffer-limit")
-		s.leaving = true
+		s.out.closing = true
 	}
 }
 
@@ -77,7 +97,6 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 	if !s.tx.failed { // a transaction that will fail needs no queue
 		s.tx.queue = append(s.tx.queue, queued{e, args})
 		s.holdInTransaction(args)
-		s.showTransaction()
 	}
 	t := s.pipe.push(nil, args)
 	t.reply = resp.Queued()
@@ -135,7 +154,7 @@ func multiCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 		return resp.ErrNestedMulti.Value()
 	}
 	s.tx.open, s.tx.alone, s.tx.db = true, s.ring.Standalone(), s.db
-	s.showTransaction()
+	s.tx.publish()
 	return resp.OK()
 }
 
@@ -144,13 +163,12 @@ func discardCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 		return resp.ErrDiscardNoMulti.Value()
 	}
 	s.tx.close()
-	s.showTransaction()
 	return resp.OK()
 }
 
 func unwatchCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	s.tx.watched, s.tx.wide = nil, false
-	s.showTransaction()
+	s.tx.publish()
 	return resp.OK()
 }
 
@@ -190,7 +208,6 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	s.tx.watched = append(s.tx.watched, watched...)
 	s.tx.slot, s.tx.wide = slot, s.tx.wide || wide
 	s.holdInTransaction(args)
-	s.showTransaction()
 	return resp.OK()
 }
 
