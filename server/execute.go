@@ -37,7 +37,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		if prefetched <= 0 {
 			prefetched = s.prefetch(cmds)
 		}
-		n := s.runTogether(cmds)
+		n := s.coalesce(cmds)
 		if n == 0 {
 			s.run(cmds[0])
 			n = 1

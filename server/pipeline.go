@@ -22,9 +22,9 @@ type pipeline struct {
 	steps  []*step // the first used steps belong to this chunk; the others are kept for later
 	used   int
 	calls  []*cluster.Call // of this chunk: started, not finished
-	groups []*together     // of this chunk
+	groups []*writeGroup   // of this chunk
 	shared int             // so many of them have shared their replies
-	spare  []*together     // kept for later
+	spare  []*writeGroup   // kept for later
 	// joints are the joint operations of this chunk, on a node that is alone.
 	joints []*cluster.Joint
 	// pending are the steps whose calls wait for other nodes. A node that is alone has none.

@@ -6,9 +6,9 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// together is several writes of one key that a client sent at once, such as members for a set one by one. They run as one transaction: the key is
+// writeGroup is several writes of one key that a client sent at once, such as members for a set one by one. They run as one transaction: the key is
 // loaded and stored once, and a ring of several nodes is asked once instead of each time before the next write may begin.
-type together struct {
+type writeGroup struct {
 	step    // of the transaction
 	each    []*step
 	entries []*entry
@@ -18,20 +18,20 @@ type together struct {
 
 // Bounds of a transaction that no client asked for, since others wait for it.
 const (
-	mostTogether      = 128
-	mostTogetherBytes = 64 << 10
+	maxCoalesced      = 128
+	maxCoalescedBytes = 64 << 10
 )
 
-// runTogether runs the first commands of a batch as one if it can, and returns how many.
-func (s *session) runTogether(cmds [][][]byte) int {
+// coalesce runs the first commands of a batch as one if it can, and returns how many.
+func (s *session) coalesce(cmds [][][]byte) int {
 	if len(cmds) < 2 || !sameKey(cmds[0], cmds[1]) || !s.mayJoin() {
 		return 0
 	}
 	g := s.pipe.group()
-	for size := 0; len(g.ops) < min(len(cmds), mostTogether); {
+	for size := 0; len(g.ops) < min(len(cmds), maxCoalesced); {
 		args := cmds[len(g.ops)]
 		size += command.SizeOf(args)
-		if size > mostTogetherBytes || !sameKey(cmds[0], args) || !s.join(g, args) {
+		if size > maxCoalescedBytes || !sameKey(cmds[0], args) || !s.join(g, args) {
 			break
 		}
 	}
@@ -75,7 +75,7 @@ func (s *session) mayJoin() bool {
 func sameKey(a, b [][]byte) bool { return len(a) > 1 && len(b) > 1 && bytes.Equal(a[1], b[1]) }
 
 // join adds a command to the group if it can run there.
-func (s *session) join(g *together, args [][]byte) bool {
+func (s *session) join(g *writeGroup, args [][]byte) bool {
 	e := s.srv.table.find(args[0])
 	if e == nil || !e.joins || !e.cmd.ArityOK(len(args)) {
 		return false
@@ -96,7 +96,7 @@ func (e *entry) mayJoinOthers() bool {
 }
 
 // share gives each command its reply, or the error of the transaction.
-func (g *together) share() {
+func (g *writeGroup) share() {
 	for i, t := range g.each {
 		switch {
 		case g.call.Err != nil:
@@ -112,7 +112,7 @@ func (g *together) share() {
 }
 
 // reset makes the group ready for other commands.
-func (g *together) reset() {
+func (g *writeGroup) reset() {
 	g.clear()
 	clear(g.each)
 	clear(g.entries)
@@ -122,10 +122,10 @@ func (g *together) reset() {
 }
 
 // group returns an empty group, which belongs to the chunk once it is in groups.
-func (p *pipeline) group() *together {
+func (p *pipeline) group() *writeGroup {
 	n := len(p.spare)
 	if n == 0 {
-		return new(together)
+		return new(writeGroup)
 	}
 	g := p.spare[n-1]
 	p.spare = p.spare[:n-1]
@@ -133,7 +133,7 @@ func (p *pipeline) group() *together {
 }
 
 // keep keeps a group for other commands.
-func (p *pipeline) keep(g *together) {
+func (p *pipeline) keep(g *writeGroup) {
 	g.reset()
 	if len(p.spare) < keptGroups {
 		p.spare = append(p.spare, g)

@@ -36,12 +36,12 @@ func writesOf(rnd *rand.Rand, tag string, n int) [][]string {
 	return all
 }
 
-// TestTogether: commands that come together have the replies and the effect of the same commands one by one.
-func TestTogether(t *testing.T) {
+// TestCoalescing: commands that come together have the replies and the effect of the same commands one by one.
+func TestCoalescing(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
 		one, many := newRig(t), newRig(t)
 		for seed := range testseed.Range(40) {
-			playTogether(t, one, many, seed, 400)
+			playCoalesced(t, one, many, seed, 400)
 		}
 		names := []string{"lpush", "hset", "incr"}
 		if calls(one, names...) != calls(many, names...) {
@@ -51,13 +51,13 @@ func TestTogether(t *testing.T) {
 	t.Run("ring", func(t *testing.T) {
 		one, ring := newRig(t), newTown(t, 3, 3)
 		for seed := range testseed.Range(20) {
-			playTogether(t, one, ring.servers[seed%3], seed, 300)
+			playCoalesced(t, one, ring.servers[seed%3], seed, 300)
 		}
 	})
 }
 
-// playTogether sends n random commands one by one to the one server, and in pipelines to the other.
-func playTogether(t *testing.T, one, many *rig, seed uint64, n int) {
+// playCoalesced sends n random commands one by one to the one server, and in pipelines to the other.
+func playCoalesced(t *testing.T, one, many *rig, seed uint64, n int) {
 	t.Helper()
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	a, b := one.dial(one.forward), many.dial(many.forward)
@@ -99,8 +99,8 @@ func calls(r *rig, names ...string) string {
 	return strings.Join(found, "; ")
 }
 
-// TestTogetherFails: when the writes that came together cannot be stored, each of them says so.
-func TestTogetherFails(t *testing.T) {
+// TestCoalescingFails: when the writes that came together cannot be stored, each of them says so.
+func TestCoalescingFails(t *testing.T) {
 	r := newRig(t)
 	c := r.dial(r.cluster)
 	c.want(":1", "RPUSH", "l", "a")
@@ -116,8 +116,8 @@ func TestTogetherFails(t *testing.T) {
 	c.want(`["a"]`, "LRANGE", "l", "0", "-1")
 }
 
-// TestTogetherKeepsReplies: a reply is not overwritten by what later commands of its pipeline read.
-func TestTogetherKeepsReplies(t *testing.T) {
+// TestCoalescingKeepsReplies: a reply is not overwritten by what later commands of its pipeline read.
+func TestCoalescingKeepsReplies(t *testing.T) {
 	w := newTown(t, 3, 3)
 	c := w.servers[0].dial(w.servers[0].forward)
 	first, second := strings.Repeat("first", 20), strings.Repeat("other", 20)
