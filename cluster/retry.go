@@ -20,8 +20,10 @@ type ClientOp interface {
 	dynamo.Recoverable
 	// Abandoned reports whether the client has gone.
 	Abandoned() bool
+	// Pops reports whether the operation takes elements from lists or sorted sets, so that it is recovered by Renewal.
+	Pops() bool
 	// Renewal returns the operation that keeps a pop from losing elements, if the pop was forwarded when the clock read after and may be stored
-	// on a dead node. It returns nil if the operation is no pop.
+	// on a dead node. REQUIRES: it WantsReceipt and Pops.
 	Renewal(after object.HLC) ForwardedOp
 	// Repeat returns the operation that completes such a write, of which first is the receipt or nil. REQUIRES: it WantsReceipt and is no pop.
 	Repeat(after object.HLC, first *Receipt) Repeat
@@ -77,7 +79,7 @@ func (n *Node) retryCall(c *Call) {
 			r.run(c, r.end)
 		case !errors.As(c.Err, &timeout) || timeout.Progress == dynamo.Unknown || !op.WantsReceipt():
 			return
-		case op.Renewal(0) == nil:
+		case !op.Pops():
 			r.recoverOverwrite(timeout)
 			return
 		case !r.recoverPop(timeout):

@@ -37,15 +37,12 @@ func (t *step) WantsReceipt() bool {
 // Abandoned implements cluster.ClientOp.
 func (t *step) Abandoned() bool { return t.client != nil && t.client.PeerClosed() }
 
+// Pops implements cluster.ClientOp.
+func (t *step) Pops() bool { return t.recovery() == command.ByRenewal }
+
 // Renewal implements cluster.ClientOp.
 func (t *step) Renewal(after object.HLC) cluster.ForwardedOp {
-	if t.recovery() != command.ByRenewal {
-		return nil
-	}
 	op := command.NewRenewal(t.op, after)
-	if op == nil {
-		return nil
-	}
 	return &step{op: op, body: op, events: t.events}
 }
 
