@@ -91,13 +91,11 @@ func Rondo() Rules {
 				"bench", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
 				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/node", "cmd/internal/testcert",
 			},
-			"cmd/internal/node": {
-				"server/conn", "server/consistency", "server/acl", "server/topology",
+			"cmd/internal/node": {"server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"cmd/internal/adminapi", "cmd/internal/adminhttp", "cmd/internal/backup", "cmd/internal/testcert", "cmd/internal/usage",
 			},
-			"cmd/internal/adminhttp": {
-				"server/topology",
+			"cmd/internal/adminhttp": {"server/topology",
 				"engine", "engine/object", "cluster", "cluster/...", "server", "server/...",
 				"cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/usage",
 			},
