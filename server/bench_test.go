@@ -8,12 +8,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/tidwall/redcon"
 )
 
-// BenchmarkLoopback measures a client and the server in one process, with one connection over loopback. Plain redcon's PING is
-// for comparison, since it makes the same system calls and does nothing else.
+// BenchmarkLoopback measures a client and the server in one process, with one connection over loopback.
+// BenchmarkRedconPing in package conn is the baseline.
 func BenchmarkLoopback(b *testing.B) {
 	value := strings.Repeat("x", 100)
 	for _, depth := range []int{1, 16} {
@@ -35,14 +33,6 @@ func BenchmarkLoopback(b *testing.B) {
 				roundTrips(b, r.cluster, depth, c.bytes, c.reply)
 			})
 		}
-		b.Run(fmt.Sprintf("redcon-PING/%d", depth), func(b *testing.B) {
-			ln := listen(b)
-			go func() {
-				_ = redcon.Serve(ln, func(c redcon.Conn, _ redcon.Command) { c.WriteString("PONG") }, nil, nil)
-			}()
-			defer func() { _ = ln.Close() }()
-			roundTrips(b, ln.Addr().String(), depth, func(int) []byte { return encode("PING") }, len("+PONG\r\n"))
-		})
 	}
 }
 
