@@ -46,6 +46,9 @@ type Mutation struct {
 	Applied bool
 	// Limit is the most bytes that Fits allows; 0: no limit. It is set for the commands of a script.
 	Limit int
+	// Buffer is the string that Append has made last of the operation's only key. Its spare capacity is Append's, so that many APPENDs of
+	// one transaction do not copy the string each time.
+	Buffer []byte
 
 	refused int  // see Refused
 	more    bool // ReadMore was called
@@ -100,6 +103,19 @@ func (m *Mutation) Write(key int, v []byte) {
 	c := Change{Key: key}
 	c.setText(v)
 	m.Changes = append(m.Changes, c)
+}
+
+// Append is Write of a key's string with tail behind it.
+func (m *Mutation) Append(key int, old Text, tail []byte) {
+	b, n := m.Buffer, old.Len()+len(tail)
+	switch {
+	case len(b) == 0 || len(b) != len(old.Bytes) || &b[0] != &old.Bytes[0]:
+		b = old.AppendTo(make([]byte, 0, n))
+	case n > cap(b):
+		b = append(make([]byte, 0, n+n/2), b...)
+	}
+	m.Buffer = append(b, tail...)
+	m.Write(key, m.Buffer[:n:n])
 }
 
 // Expire adds a write of the expiry alone: at in ms since the Unix epoch, 0 for none (PERSIST).

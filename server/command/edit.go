@@ -35,8 +35,7 @@ func (o *appendTo) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	if !m.Fits(n) {
 		return resp.Value{}
 	}
-	b := t.AppendTo(make([]byte, 0, n))
-	m.Write(0, append(b, o.tail...))
+	m.Append(0, t, o.tail)
 	return resp.Int(int64(n))
 }
 

@@ -44,12 +44,26 @@ func (m *memory) checkSize(n int) {
 // checkLoad ends the running script if it may not load n more bytes.
 func (m *memory) checkLoad(n int) { m.checkSize((m.loaded + n) / loadFactor) }
 
-// setLoaded records how many bytes of a key are in the view.
-func (m *memory) setLoaded(d *draft, n int) {
-	if m.limiter != nil {
-		m.loaded, d.loaded = m.loaded+n-d.loaded, n
-		m.checkLoad(0)
+// mayLoad reports whether checkLoad would pass.
+func (m *memory) mayLoad(n int) bool {
+	return m.limiter == nil || (m.loaded+n)/loadFactor <= m.limiter.MaxMemory()
+}
+
+// wholeSize returns the bytes of all elements of a key.
+func wholeSize(k *object.KeyState) int { return int(k.Row.Size(k.Database).Bytes) }
+
+// countLoaded counts what was loaded of a key that a script uses.
+func (m *memory) countLoaded(k *draftKey) {
+	if m.limiter == nil {
+		return
 	}
+	if k.rowBytes == 0 {
+		k.rowBytes = keyCost + len(k.State().Row.Value.Bytes)
+	}
+	elements, bytes := k.Loaded()
+	n := k.rowBytes + elements*changeCost + bytes
+	m.loaded, k.counted = m.loaded+n-k.counted, n
+	m.checkLoad(0)
 }
 
 // checkStopped ends the running script if it was killed or has run too long.
@@ -62,26 +76,30 @@ func (m *memory) checkStopped() {
 	}
 }
 
-// loadedSize returns what a key of the view counts.
-func loadedSize(k *object.KeyState) int {
-	n := keyCost + len(k.Row.Value.Bytes)
-	for i := range k.Elements {
-		n += elementSize(&k.Elements[i])
-	}
-	return n
+// values is what an evaluation knows of the memory of one key.
+type values struct {
+	rowBytes, counted int            // the key row, and all that was loaded; 0 until a script uses the key
+	text              int            // the change, from 1 on, that holds a large string
+	textHeld          bool           // a script has written that string, so it is counted
+	large             map[string]int // the changes that hold large elements, by sub; only for scripts
+	buffer            []byte         // see object.Mutation.Buffer
 }
-
-func elementSize(e *object.ElementState) int { return changeCost + len(e.Sub) + len(e.Row.Value) }
 
 // holdLast counts the last of changes, which belongs to the key of d, and frees the large values that it makes obsolete. Their changes stay
 // in the list with empty values, since they may also clear the key or set an expiry.
-func (m *memory) holdLast(d *draft, changes []object.Change) {
+func (m *memory) holdLast(d *values, changes []object.Change) {
 	last := len(changes) - 1
 	c := &changes[last]
-	free := func(sub string, i int) {
+	free := func(i int) {
 		m.held -= len(changes[i].Bytes)
 		changes[i].Bytes = []byte{}
-		delete(d.large, sub)
+	}
+	if d.text > 0 && (c.SetValue || c.Clear != object.ClearNone && changes[d.text-1].Tick < c.Tick) {
+		if !d.textHeld {
+			changes[d.text-1].Bytes = nil
+		}
+		free(d.text - 1)
+		d.text = 0
 	}
 	switch {
 	case len(d.large) == 0:
@@ -89,19 +107,27 @@ func (m *memory) holdLast(d *draft, changes []object.Change) {
 		//lint:sorted each value is freed by itself, so the order has no effect
 		for sub, i := range d.large {
 			if changes[i].Tick < c.Tick {
-				free(sub, i)
+				free(i)
+				delete(d.large, sub)
 			}
 		}
-	case c.SetValue || c.SetElement || c.DropElement:
+	case c.SetElement || c.DropElement:
 		if i, ok := d.large[string(c.Sub)]; ok {
-			free(string(c.Sub), i)
+			free(i)
+			delete(d.large, string(c.Sub))
 		}
 	}
-	if len(c.Bytes) >= largeValue && (c.SetValue || c.SetElement) {
+	switch {
+	case len(c.Bytes) < largeValue:
+	case c.SetValue:
+		d.text, d.textHeld = last+1, m.limiter != nil
+	case c.SetElement && m.limiter != nil: // the elements that a transaction writes are its arguments, which stay in memory anyway
 		if d.large == nil {
 			d.large = make(map[string]int)
 		}
 		d.large[string(c.Sub)] = last
 	}
-	m.hold(changeCost + len(c.Sub) + len(c.Bytes))
+	if m.limiter != nil {
+		m.hold(changeCost + len(c.Sub) + len(c.Bytes))
+	}
 }

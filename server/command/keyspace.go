@@ -97,8 +97,8 @@ func (k *Keyspace) scan(db uint8, cursor uint64, count int, fn func(name []byte,
 			if w.cursor < cursor || w.cursor >= end {
 				continue
 			}
-			var state object.KeyState
-			if s.drafts[w.index].show(&state, now); state.Row.Stored(state.Database) {
+			s.keys[w.index].Look(now)
+			if state := &s.keys[w.index].View()[0]; state.Row.Stored(state.Database) {
 				fn(s.p.union.keys[w.index].Name, state.Type())
 			}
 		}
@@ -223,7 +223,7 @@ func (s *Steps) Pending() *[object.DBCount]KeyCounts {
 		if !known {
 			before, p.keys = countsOf(&s.v.Keys[i]), append(p.keys, i)
 		}
-		after, delta := countsOf(&s.drafts[i].KeyState), &p.delta[s.p.union.keys[i].DB]
+		after, delta := countsOf(s.keys[i].State()), &p.delta[s.p.union.keys[i].DB]
 		delta.Keys += after.Keys - before.Keys
 		delta.Expires += after.Expires - before.Expires
 		p.counted[i] = after

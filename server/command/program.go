@@ -9,24 +9,19 @@ import (
 )
 
 // Program is an operation that runs others one after the other, and learns from the reply to one which the next is: a script, or a
-// transaction with a script in it. What it has to see is known only once it has run. Until its view holds all of that, nothing that it
-// changes counts, and it runs again from the start with the same time and the same random numbers.
+// transaction with a script in it. What it has to see is known only once it has run. Where it cannot load rows on the way, nothing that
+// it has changed counts, and it runs again from the start with the same time and the same random numbers.
 type Program struct {
+	footprint
 	main    func(s *Steps) resp.Value
 	reach   Reach
-	union   union
 	layout  Layout
 	options Options
 	pool    Pool    // may be nil
 	caller  *Caller // of a script
 	parts   []Op    // of a transaction
 
-	touched  []touched // by key
-	elements []object.ElementRef
-	ticks    int
-	// Most programs have one key, which needs no allocation.
-	oneKey     [1]object.KeyRef
-	oneTouched [1]touched
+	ticks int
 
 	passed Invocation // see PassAs
 	source string
@@ -53,14 +48,6 @@ const (
 	ReachAny               // all that Input.Load gives
 )
 
-// touched is what a program has read of a key.
-type touched struct {
-	subs           int                 // how many single elements
-	index          map[string]struct{} // see addSub
-	whole, counted bool
-	asWhole        bool // an operation looked at the key that names no element of it
-}
-
 // more ends an evaluation whose view has too little. It is the value of a panic, since a script in the middle of a function has to end too.
 type more struct{ again bool }
 
@@ -80,7 +67,7 @@ func NewProgram(keys []object.KeyRef, main func(s *Steps) resp.Value) *Program {
 
 func (p *Program) init(keys []object.KeyRef, main func(s *Steps) resp.Value) {
 	p.main, p.ticks = main, firstTicks
-	p.union.keys, p.touched = p.oneKey[:0], p.oneTouched[:0]
+	p.footprint.init()
 	for _, k := range keys {
 		p.touch(k)
 	}
@@ -118,17 +105,11 @@ func (p *Program) SetReach(r Reach) { p.reach, p.elsewhere = r, false }
 // Elsewhere reports whether the last evaluation ended at a key that it did not reach. Nothing was changed.
 func (p *Program) Elsewhere() bool { return p.elsewhere }
 
-func (p *Program) touch(k object.KeyRef) int32 {
-	i := p.union.add(k)
-	if int(i) == len(p.touched) {
-		p.touched = append(p.touched, touched{})
-	}
-	return i
-}
-
 // Reads implements Op: all that was touched so far.
 func (p *Program) Reads() object.ReadSet {
-	return object.ReadSet{Keys: p.union.keys, Elements: p.elements, Ticks: p.ticks, Open: true}
+	r := p.readSet()
+	r.Ticks, r.Open = p.ticks, true
+	return r
 }
 
 // Eval implements Op.
@@ -141,7 +122,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 		return p.refused.Value()
 	}
 	s := p.newSteps()
-	s.p, s.in, s.v, s.m, s.elements = p, in, v, m, len(p.elements)
+	s.p, s.reads, s.in, s.v, s.m = p, &p.footprint, in, v, m
 	p.after = nil
 	defer func() {
 		s.release()
@@ -163,6 +144,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	}()
 	s.follow()
 	reply = p.main(s)
+	s.commit()
 	p.after = s.after
 	return reply
 }

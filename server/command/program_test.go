@@ -31,7 +31,7 @@ func (s *store) program(lines [][]string) *command.Program {
 // runOpen runs a program until its view has all that it touches, and returns how often it was evaluated.
 func (s *store) runOpen(p command.Op) (reply resp.Value, times int) {
 	for times = 1; times < 100; times++ {
-		if reply = s.run(p); !s.last.WantsMore() {
+		if reply = s.runOnce(p); !s.last.WantsMore() {
 			return reply, times
 		}
 		if len(s.last.Changes) > 0 {

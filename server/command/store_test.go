@@ -101,8 +101,14 @@ func (s *store) decode(key string, into interface{ DecodeRow([]byte) error }) {
 	}
 }
 
-// run evaluates op at the next stamps and stores what it changes.
+// run evaluates op until its view has all that it reads.
 func (s *store) run(op command.Op) resp.Value {
+	reply, _ := s.runOpen(op)
+	return reply
+}
+
+// runOnce evaluates op at the next stamps and stores what it changes.
+func (s *store) runOnce(op command.Op) resp.Value {
 	s.now++
 	in := &object.Input{Stamp: object.Stamp{HLC: s.now, Node: testNode, Inc: 1}, Rand: uint64(s.now)}
 	s.read = op.Reads()

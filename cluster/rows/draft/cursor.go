@@ -1,0 +1,304 @@
+package draft
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Show adds the elements that a command reads to the draft's view. If the draft lacks some, it returns false and what to load. The caller
+// loads single elements and counts before it calls Show. checked says that the replicas were asked about all elements of the key: only then
+// may a draft that holds all of them answer for ranges that were not asked for.
+func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok bool) {
+	complete := d.cleared || d.all && checked
+	switch r := e.Run; {
+	case e.Count:
+		return nil, true
+	case len(e.Sub) > 0:
+		d.showNamed(e.Sub)
+		return nil, true
+	case r == nil:
+		if complete {
+			d.showLive()
+		}
+		return nil, complete
+	case bytes.Compare(r.From, r.To) >= 0:
+		return nil, true
+	case r.Skip > 0 && d.uncounted() && !complete:
+		return nil, false
+	}
+	d.grow(0)
+	c := cursor{Key: d, run: e.Run, order: d.orderOf(e.Run), complete: complete}
+	switch {
+	case e.Run.Tally:
+		load = c.tally()
+	case e.Run.Skip > 0:
+		load = c.seekRank()
+	default:
+		load = c.scan()
+	}
+	return load, load == nil
+}
+
+// View returns the key with all that Show has added since Look, as a view of one key. It is valid until the next Look or Apply.
+func (d *Key) View() []object.KeyState {
+	k := d.State()
+	if d.collection == nil {
+		return d.view[:]
+	}
+	if d.uncounted() || k.Mixed() { // the type that shows depends on all elements
+		d.shown, k.AllElements = d.shown[:0], d.all || d.cleared
+		for l := range d.byName.leaves {
+			for _, e := range d.byName.leaves[l].entries {
+				d.show(e.at)
+			}
+		}
+	}
+	if len(d.shown) > 1 {
+		object.SortElements(d.shown, object.BySub)
+		n := 1
+		for i := 1; i < len(d.shown); i++ {
+			if !bytes.Equal(d.shown[i].Sub, d.shown[n-1].Sub) {
+				d.shown[n] = d.shown[i]
+				n++
+			}
+		}
+		d.shown = d.shown[:n]
+	}
+	k.Elements, k.Runs = d.shown, d.runs
+	return d.view[:]
+}
+
+// show adds an element to the view, as if it were stored.
+func (d *Key) show(at int32) {
+	e := &d.elements[at]
+	d.shown = append(d.shown, object.ElementState{Sub: e.Sub, Row: e.Row})
+}
+
+func (d *Key) showNamed(sub []byte) {
+	if d.collection == nil {
+		return
+	}
+	if l, i, found := d.byName.seek(sub); found {
+		d.show(d.byName.leaves[l].entries[i].at)
+	}
+}
+
+func (d *Key) showLive() {
+	if d.State().AllElements = true; d.collection == nil {
+		return
+	}
+	from, to := []byte{0}, []byte{math.MaxUint8}
+	n := d.byName.before(to)
+	d.shown = slices.Grow(d.shown, n.live())
+	for e := range d.byName.walk(from, to, false, live) {
+		d.show(e.at)
+	}
+}
+
+// kinds has each type byte at its own index.
+const kinds = "\x00\x01\x02\x03\x04\x05\x06\x07"
+
+// spanOf returns the part of an order that the elements of one kind take.
+func spanOf(kind byte) object.Span {
+	b := []byte(kinds[kind : kind+2])
+	return object.Span{Lo: b[:1:1], Hi: b[1:]}
+}
+
+// countOf returns how many elements live in the order of a run.
+func (d *Key) countOf(r *object.Run) int {
+	if r.ByScore() {
+		return d.State().Count(object.SubZSetMember)
+	}
+	return d.State().Count(r.From[0])
+}
+
+// addRun notes a range that was loaded. REQUIRES: its elements were added.
+func (d *Key) addRun(r *object.Run) {
+	if r.Tally {
+		if d.tallies == nil {
+			d.tallies = make(map[[2]string]int)
+		}
+		d.tallies[[2]string{string(r.From), string(r.To)}] = r.Live
+		return
+	}
+	if bytes.Compare(r.From, r.To) >= 0 {
+		return
+	}
+	span := object.Span{Lo: r.From, Hi: r.To}
+	if r.Skip > 0 && !r.Last {
+		// A range that has the first or the last stored element also has the pending ones beyond it.
+		o, whole, rank := d.orderOf(r), spanOf(r.From[0]), r.Skip-r.Live
+		if rank == 0 {
+			span.Lo = whole.Lo
+		}
+		if rank+o.between(r.From, r.To).stored() == d.countOf(r)-o.between(whole.Lo, whole.Hi).gained() {
+			span.Hi = whole.Hi
+		}
+		i := sort.Search(len(d.anchors), func(i int) bool { return bytes.Compare(d.anchors[i].key, span.Lo) >= 0 })
+		d.anchors = slices.Insert(d.anchors, i, anchor{span.Lo, rank})
+	}
+	i := sort.Search(len(d.known), func(i int) bool { return bytes.Compare(d.known[i].Hi, span.Lo) >= 0 })
+	j := sort.Search(len(d.known), func(i int) bool { return bytes.Compare(d.known[i].Lo, span.Hi) > 0 })
+	if i < j {
+		span = object.Span{Lo: least(span.Lo, d.known[i].Lo), Hi: greatest(span.Hi, d.known[j-1].Hi)}
+	}
+	d.known = slices.Replace(d.known, i, j, span)
+}
+
+func least(a, b []byte) []byte {
+	if bytes.Compare(a, b) < 0 {
+		return a
+	}
+	return b
+}
+
+func greatest(a, b []byte) []byte {
+	if bytes.Compare(a, b) < 0 {
+		return b
+	}
+	return a
+}
+
+// cursor reads one run. Its methods add the result to the view, or return the run to load first.
+type cursor struct {
+	*Key
+	run      *object.Run
+	order    *order
+	complete bool // the draft has every element that lives
+}
+
+// knownAt returns the known range that continues from a key, or backward from it.
+func (c *cursor) knownAt(key []byte, back bool) (object.Span, bool) {
+	if c.complete {
+		return spanOf(c.run.From[0]), true
+	}
+	i := sort.Search(len(c.known), func(i int) bool { return bytes.Compare(c.known[i].Hi, key) >= 0 })
+	if i == len(c.known) {
+		return object.Span{}, false
+	}
+	if span := c.known[i]; back {
+		return span, bytes.Compare(span.Lo, key) < 0
+	}
+	return c.known[i], c.known[i].Has(key)
+}
+
+// scan reads from one bound of the run toward the other.
+func (c *cursor) scan() *object.Run {
+	r, start := c.run, c.run.From
+	if r.Last {
+		start = r.To
+	}
+	known, ok := c.knownAt(start, r.Last)
+	if !ok {
+		return new(*r)
+	}
+	in := object.Run{From: greatest(r.From, known.Lo), To: least(r.To, known.Hi)}
+	if c.take(&in, r.Most, r.Last) || bytes.Equal(in.From, r.From) && bytes.Equal(in.To, r.To) {
+		c.runs = append(c.runs, in)
+		return nil
+	}
+	switch {
+	case r.Most == 0 && r.Last:
+		return &object.Run{From: r.From, To: known.Lo, Last: true}
+	case r.Most == 0:
+		return &object.Run{From: known.Hi, To: r.To}
+	}
+	// The known range is loaded again, twice as far. So n pops take log n loads, and replicas compare one range.
+	whole := spanOf(r.From[0])
+	known, _ = known.Clip(whole)
+	more := &object.Run{From: known.Lo, To: whole.Hi, Last: r.Last, Most: 2*c.order.between(known.Lo, known.Hi).stored() + r.Most}
+	if r.Last {
+		more.From, more.To = whole.Lo, known.Hi
+	}
+	return more
+}
+
+// take shows the live elements of a range, or the first most of them. It reports whether there are so many, and then ends the range behind
+// the last.
+func (c *cursor) take(in *object.Run, most int, back bool) (enough bool) {
+	first := len(c.shown)
+	for e := range c.order.walk(in.From, in.To, back, live) {
+		if c.show(e.at); len(c.shown)-first != most {
+			continue
+		}
+		if enough = true; back {
+			in.From = e.key
+		} else {
+			in.To = append(slices.Clip(e.key), 0)
+		}
+		break
+	}
+	if back {
+		slices.Reverse(c.shown[first:])
+	}
+	return enough
+}
+
+// tally counts the live members in the run.
+func (c *cursor) tally() *object.Run {
+	r := c.run
+	in := c.order.between(r.From, r.To)
+	n := in.live()
+	if known, ok := c.knownAt(r.From, false); !ok || bytes.Compare(known.Hi, r.To) < 0 {
+		if n, ok = c.tallies[[2]string{string(r.From), string(r.To)}]; !ok {
+			return new(*r)
+		}
+		n += in.gained()
+	}
+	c.runs = append(c.runs, object.Run{From: r.From, To: r.To, Tally: true, Live: n})
+	return nil
+}
+
+// rankSlack is how many more elements are loaded on each side of a range of ranks. They serve the neighbouring ranks, and make up for
+// writes of other clients before the replicas have answered.
+const rankSlack = 32
+
+// seekRank reads the elements from a rank on, counted from either end.
+func (c *cursor) seekRank() *object.Run {
+	r, whole := c.run, spanOf(c.run.From[0])
+	all := c.order.between(whole.Lo, whole.Hi)
+	size := all.live()
+	if !c.complete {
+		size = c.countOf(r)
+	}
+	in, first, n := object.Run{From: r.From, To: r.From, Skip: r.Skip, Most: r.Most, Last: r.Last}, r.Skip, size-r.Skip
+	if r.Most > 0 && r.Most <= n {
+		n = r.Most
+	} else if r.ByScore() {
+		in.Most = 0 // up to the far end
+	}
+	if r.Last {
+		first = size - r.Skip - n
+	}
+	if n > 0 {
+		from, before := c.anchorBefore(first, whole.Lo)
+		known, ok := c.knownAt(from, false)
+		if !ok || before+c.order.between(from, least(known.Hi, whole.Hi)).live() < first+n {
+			// Pending writes can have moved these ranks by their number at most.
+			lo, hi := max(first-int(all[live])-rankSlack, 0), first+n+int(all[stored])+rankSlack
+			return &object.Run{From: whole.Lo, To: whole.Hi, Skip: lo, Most: hi - lo}
+		}
+		passed := c.order.before(from)
+		in.From, in.To = c.order.nth(passed.live()+first-before), whole.Hi
+		c.take(&in, n, false)
+	}
+	c.runs = append(c.runs, in)
+	return nil
+}
+
+// anchorBefore returns the last place of known rank that is not behind a rank, and how many elements live before it. start is the beginning
+// of the order.
+func (c *cursor) anchorBefore(rank int, start []byte) (key []byte, before int) {
+	if c.complete {
+		return start, 0
+	}
+	rankOf := func(i int) int { return c.anchors[i].rank + c.order.between(start, c.anchors[i].key).gained() }
+	if i := sort.Search(len(c.anchors), func(i int) bool { return rankOf(i) > rank }); i > 0 {
+		return c.anchors[i-1].key, rankOf(i - 1)
+	}
+	return start, 0
+}

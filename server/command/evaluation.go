@@ -1,0 +1,277 @@
+package command
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/rows/draft"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// evaluation runs the commands of a transaction or a script, one after the other. Each command gets the view that it would get alone,
+// from the drafts of its keys. What a draft lacks is loaded, and added to the footprint.
+type evaluation struct {
+	memory
+	reads *footprint
+	in    *object.Input
+	v     *object.View
+	m     *object.Mutation
+	keys  []draftKey // of the footprint, as far as the view has them
+	// declared says that the footprint has every element that the commands name.
+	declared bool
+
+	// Buffers, for one command at a time.
+	place  []int32 // the index of each of its keys
+	wanted object.ReadSet
+	within object.Input
+	view   object.View
+	own    object.Mutation
+}
+
+// draftKey is a key of an evaluation.
+type draftKey struct {
+	draft.Key
+	values
+}
+
+// errNotInView ends an evaluation that cannot load what it lacks. The operation runs again, on a view of its whole footprint.
+var errNotInView = errors.New("command: the view has too little")
+
+// follow opens drafts of the keys that the view has gained.
+func (x *evaluation) follow() {
+	known, all := len(x.keys), len(x.v.Keys)
+	if all > cap(x.keys) {
+		x.keys = slices.Grow(x.keys, max(all-known, known)) // drafts are large, and append would copy them more often
+	}
+	x.keys = x.keys[:all]
+	for i := known; i < all; i++ {
+		x.keys[i].Open(&x.v.Keys[i])
+	}
+}
+
+// run evaluates the command whose keys are at place, and adds its changes to the operation's. reads are those of op. The error is
+// errNotInView, or that of Input.Load.
+func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) (resp.Value, error) {
+	stamp := x.in.Stamp.Tick(tick)
+	x.within = inputWithin(x.in, stamp, random)
+	for {
+		if err := x.show(reads, stamp.HLC); err != nil {
+			return resp.Value{}, err
+		}
+		x.own.Reset()
+		if x.limiter != nil {
+			x.own.Limit = x.limiter.MaxMemory()
+		}
+		if len(x.place) == 1 {
+			x.own.Buffer = x.keys[x.place[0]].buffer
+		}
+		buffers := x.view.Keys
+		if len(x.place) == 1 { // a state is much to copy
+			x.view.Keys = x.keys[x.place[0]].View()
+		} else {
+			buffers = buffers[:0]
+			for _, i := range x.place {
+				buffers = append(buffers, x.keys[i].View()...)
+			}
+			x.view.Keys = buffers
+		}
+		reply := op.Eval(&x.within, &x.view, &x.own)
+		if x.view.Keys = buffers; !x.own.WantsMore() {
+			x.apply(tick)
+			return reply, nil
+		}
+		*reads = op.Reads()
+	}
+}
+
+// inputWithin returns what an operation within another may know: what that one does, with a stamp and random bits of its own.
+func inputWithin(outer *object.Input, stamp object.Stamp, random uint64) object.Input {
+	in := *outer
+	in.Stamp, in.Rand, in.Load = stamp, random, nil
+	return in
+}
+
+// apply makes the changes of a command on the drafts.
+func (x *evaluation) apply(tick int) {
+	x.checkSize(x.own.Refused())
+	stamp := x.in.Stamp.Tick(tick)
+	for i := range x.own.Changes {
+		c := &x.own.Changes[i]
+		c.Key, c.Tick = int(x.place[c.Key]), tick
+		k := &x.keys[c.Key]
+		k.Apply(c, stamp)
+		if len(x.m.Changes) == cap(x.m.Changes) { // changes are large too
+			x.m.Changes = slices.Grow(x.m.Changes, max(len(x.m.Changes), len(x.own.Changes)-i))
+		}
+		x.m.Changes = append(x.m.Changes, *c)
+		if x.holdLast(&k.values, x.m.Changes); c.SetValue {
+			k.buffer = x.own.Buffer
+		}
+	}
+}
+
+// commit applies all changes to the view.
+func (x *evaluation) commit() {
+	for i := range x.keys {
+		x.keys[i].Commit(&x.v.Keys[i])
+	}
+	x.m.Applied = true
+}
+
+// maxLoads is after how many loads for one command its key is read whole. Each load at least doubles a run, so none should come near.
+const maxLoads = 40
+
+// show makes the drafts at place show what a command reads.
+func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
+	for loads := 0; ; loads++ {
+		x.wanted.Elements = x.wanted.Elements[:0]
+		x.needKnown(reads)
+		if len(x.wanted.Elements) == 0 && len(x.reads.union.keys) == len(x.keys) {
+			for _, i := range x.place {
+				x.keys[i].Look(now)
+				x.countLoaded(&x.keys[i])
+			}
+			for i := range reads.Elements {
+				e := &reads.Elements[i]
+				key := int(x.place[e.Key])
+				if run, ok := x.keys[key].Show(e, x.checked(key)); !ok {
+					x.needRun(key, run, loads >= maxLoads)
+				}
+			}
+			if len(x.wanted.Elements) == 0 {
+				return nil
+			}
+		}
+		if err := x.load(); err != nil {
+			return err
+		}
+	}
+}
+
+// needKnown asks for the single elements and the counts that a command reads. They do not depend on pending writes.
+func (x *evaluation) needKnown(reads *object.ReadSet) {
+	for i := range reads.Elements {
+		switch e := &reads.Elements[i]; {
+		case len(e.Sub) > 0 && !x.declared:
+			x.need(object.ElementRef{Key: int(x.place[e.Key]), Sub: e.Sub})
+		case e.Count, e.Run != nil && e.Run.OfAll():
+			x.need(object.ElementRef{Key: int(x.place[e.Key]), Count: true})
+		}
+	}
+	for _, i := range x.place {
+		if x.reads.touched[i].lacksCount() {
+			x.need(object.ElementRef{Key: int(i), Count: true})
+		}
+	}
+}
+
+// maxMisses is how often replicas compare parts of a key that then turn out too few, because other clients keep changing it. After that
+// the key is read whole.
+const maxMisses = 8
+
+// needRun asks for a run that a draft lacks, or with nil for all elements.
+func (x *evaluation) needRun(key int, run *object.Run, stuck bool) {
+	t := &x.reads.touched[key]
+	if x.in.Load == nil {
+		t.misses++
+	}
+	if stuck || t.misses > maxMisses || x.v.Keys[key].AllElements { // a node loads no runs of a key that it has loaded whole
+		run = nil
+	}
+	x.need(object.ElementRef{Key: key, Run: run})
+}
+
+// manyReads is from which cost of its parts on a key may be read whole.
+const manyReads = 256 * elementCost
+
+// need adds elements to the footprint and to the next load. Once the parts of a key have cost as much as all of it, it asks for all.
+func (x *evaluation) need(e object.ElementRef) {
+	if x.checked(e.Key) || x.reads.has(&e) {
+		return
+	}
+	if cost := x.reads.touched[e.Key].cost; cost >= manyReads && e.Key < len(x.keys) {
+		if k := &x.v.Keys[e.Key]; k.Alive() <= cost && x.mayLoad(wholeSize(k)) {
+			e = object.ElementRef{Key: e.Key}
+		}
+	}
+	x.wanted.Elements = append(x.wanted.Elements, x.reads.add(e))
+}
+
+// checked reports whether the view has all elements of a key, and the replicas are asked about all of them.
+func (x *evaluation) checked(key int) bool {
+	if key >= len(x.keys) {
+		return false
+	}
+	k := &x.v.Keys[key]
+	return k.AllElements && (x.reads.touched[key].whole || k.Scope == object.ScopeCount)
+}
+
+// load adds the new keys of the footprint and the wanted elements to the drafts.
+func (x *evaluation) load() error {
+	if x.in.Load == nil {
+		return errNotInView
+	}
+	size := 0
+	for i := range x.wanted.Elements {
+		if e := &x.wanted.Elements[i]; e.Whole() && e.Key < len(x.keys) && !x.v.Keys[e.Key].AllElements {
+			size += wholeSize(&x.v.Keys[e.Key])
+		}
+	}
+	x.checkLoad(size)
+	known := len(x.keys)
+	if err := x.loadWanted(); err != nil {
+		return err
+	}
+	x.follow()
+	for _, i := range x.place {
+		switch k, from := &x.keys[i], &x.v.Keys[i]; {
+		case int(i) >= known:
+		case k.Recounted(from):
+			if err := x.reopen(int(i)); err != nil {
+				return err
+			}
+		default:
+			k.Add(from)
+		}
+	}
+	return nil
+}
+
+// loadWanted loads into the view. The drafts have the elements of earlier loads, so the view drops these first: a load then costs the same
+// however much was loaded before.
+func (x *evaluation) loadWanted() error {
+	for _, i := range x.place {
+		if int(i) < len(x.keys) && !x.v.Keys[i].AllElements {
+			k := &x.v.Keys[i]
+			clear(k.Elements)
+			k.Elements, k.Runs = k.Elements[:0], k.Runs[:0]
+		}
+	}
+	x.wanted.Keys = x.reads.union.keys
+	return x.in.Load(&x.wanted)
+}
+
+// reopen makes the draft of a key again, from its whole footprint and the changes so far.
+func (x *evaluation) reopen(key int) error {
+	all := object.ReadSet{Keys: x.reads.union.keys}
+	for _, e := range x.reads.readSet().Elements {
+		if e.Key == key {
+			all.Elements = append(all.Elements, e)
+		}
+	}
+	if err := x.in.Load(&all); err != nil {
+		return err
+	}
+	k := &x.keys[key]
+	k.Release()
+	k.Open(&x.v.Keys[key])
+	for i := range x.m.Changes {
+		if c := &x.m.Changes[i]; c.Key == key {
+			stamp := x.in.Stamp.Tick(c.Tick)
+			k.Look(stamp.HLC)
+			k.Apply(c, stamp)
+		}
+	}
+	return nil
+}

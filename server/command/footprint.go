@@ -1,0 +1,186 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// footprint is what a transaction or a script is known to read. It only grows, so an operation that runs again finds in its view all that
+// it has lacked before, and on a ring the replicas are asked about all of it.
+type footprint struct {
+	union    union
+	touched  []touched // by key
+	elements []object.ElementRef
+	named    map[namedElement]struct{} // only once there are many elements
+	sorted   int                       // how many elements there were when they were last sorted
+
+	// Most operations have one key, which needs no allocation.
+	oneKey     [1]object.KeyRef
+	oneTouched [1]touched
+}
+
+// touched is what is read of a key.
+type touched struct {
+	runs           []*object.Run // the latest; they are shared with footprint.elements
+	cost           int           // of the single elements and runs, in rows of a scan
+	misses         int           // how often the rows that replicas had compared were too few
+	whole, counted bool
+	asWhole        bool // a command looked at the key and named no element of it
+}
+
+type namedElement struct {
+	key int
+	sub string
+}
+
+const (
+	// fewElements is up to how many elements are searched without an index, and left unsorted.
+	fewElements = 8
+	// latestRuns is how many runs of a key are remembered, to be made longer.
+	latestRuns = 16
+	// What a single element and a run cost to read, in rows of a scan.
+	elementCost, runCost = 16, 64
+)
+
+// init is called once, when f is where it will stay.
+func (f *footprint) init() { f.union.keys, f.touched = f.oneKey[:0], f.oneTouched[:0] }
+
+// touch adds a key, and returns its index.
+func (f *footprint) touch(k object.KeyRef) int32 {
+	i := f.union.add(k)
+	if int(i) == len(f.touched) {
+		f.touched = append(f.touched, touched{})
+	}
+	return i
+}
+
+// readSet returns the keys and elements. Many elements are sorted, so that a load appends each to the view.
+func (f *footprint) readSet() object.ReadSet {
+	if len(f.elements) > max(f.sorted, 16*fewElements) {
+		slices.SortStableFunc(f.elements, func(a, b object.ElementRef) int { return cmp.Or(a.Key-b.Key, bytes.Compare(a.Sub, b.Sub)) })
+		f.sorted = len(f.elements)
+	}
+	return object.ReadSet{Keys: f.union.keys, Elements: f.elements}
+}
+
+// has reports whether a single element, a count or a whole key is read already. It never says so of a run, unless the key is read whole.
+func (f *footprint) has(e *object.ElementRef) bool {
+	switch t := &f.touched[e.Key]; {
+	case t.whole:
+		return true
+	case len(e.Sub) == 0:
+		return e.Count && t.counted
+	case len(f.elements) <= fewElements:
+		return slices.ContainsFunc(f.elements, func(o object.ElementRef) bool { return o.Key == e.Key && bytes.Equal(o.Sub, e.Sub) })
+	case f.named == nil:
+		f.named = make(map[namedElement]struct{})
+		for _, o := range f.elements {
+			f.named[namedElement{o.Key, string(o.Sub)}] = struct{}{}
+		}
+	}
+	_, ok := f.named[namedElement{e.Key, string(e.Sub)}]
+	return ok
+}
+
+// add adds what has reports as lacking, and returns what to load for it. It keeps e.Run.
+func (f *footprint) add(e object.ElementRef) object.ElementRef {
+	t := &f.touched[e.Key]
+	switch e.Long = false; { // the operation needs the reply itself, not a description
+	case e.Count:
+		t.counted = true
+	case len(e.Sub) > 0:
+		if t.cost += elementCost; f.named != nil {
+			f.named[namedElement{e.Key, string(e.Sub)}] = struct{}{}
+		}
+	case e.Run == nil:
+		t.whole = true
+	default:
+		if shorter := t.runLike(e.Run); shorter != nil { // its elements were taken, maybe by other clients
+			shorter.Most = min(max(e.Run.Most, 2*shorter.Most), math.MaxInt32)
+			return object.ElementRef{Key: e.Key, Run: shorter}
+		}
+		t.cost, t.runs = t.cost+runCost, append(t.runs[max(len(t.runs)-latestRuns, 0):], e.Run)
+	}
+	if f.elements == nil {
+		f.elements = make([]object.ElementRef, 0, 4)
+	}
+	f.elements = append(f.elements, e)
+	return e
+}
+
+// runLike returns a run that differs from r only in how many elements it takes; nil if there is none.
+func (t *touched) runLike(r *object.Run) *object.Run {
+	for _, o := range t.runs {
+		if o.Most > 0 && r.Most > 0 && o.Last == r.Last && o.Skip == r.Skip && bytes.Equal(o.From, r.From) && bytes.Equal(o.To, r.To) {
+			return o
+		}
+	}
+	return nil
+}
+
+// look notes the keys of a command of which it names no element. place has the index of each of its keys.
+func (f *footprint) look(reads *object.ReadSet, place []int32) {
+	if reads.Blind {
+		return
+	}
+	named := append(make([]bool, 0, 8), make([]bool, len(place))...)
+	for i := range reads.Elements {
+		named[reads.Elements[i].Key] = true
+	}
+	for i, key := range place {
+		if !named[i] {
+			f.touched[key].asWhole = true
+		}
+	}
+}
+
+// lacksCount reports whether the number of elements has to be read too. Replicas that are asked about some elements of a key agree on
+// these alone. That is not enough for a key that another command looks at as a whole, as EXISTS does.
+func (t *touched) lacksCount() bool { return t.asWhole && t.cost > 0 && !t.counted && !t.whole }
+
+// union is a list of keys without equals, in the order of their first mention.
+type union struct {
+	keys []object.KeyRef
+	seen map[unionKey]int32 // only once there are many
+}
+
+type unionKey struct {
+	db   uint8
+	name string
+}
+
+// add returns the index of k in keys, which it joins unless it is there.
+func (u *union) add(k object.KeyRef) int32 {
+	if i, ok := u.find(k); ok {
+		return i
+	}
+	i := int32(len(u.keys))
+	u.keys = append(u.keys, k)
+	switch {
+	case u.seen != nil:
+		u.seen[unionKey{k.DB, string(k.Name)}] = i
+	case len(u.keys) > fewKeys:
+		u.seen = make(map[unionKey]int32)
+		for j := range u.keys {
+			u.seen[unionKey{u.keys[j].DB, string(u.keys[j].Name)}] = int32(j)
+		}
+	}
+	return i
+}
+
+func (u *union) find(k object.KeyRef) (int32, bool) {
+	if u.seen != nil {
+		i, ok := u.seen[unionKey{k.DB, string(k.Name)}]
+		return i, ok
+	}
+	for i := range u.keys {
+		if u.keys[i].DB == k.DB && bytes.Equal(u.keys[i].Name, k.Name) {
+			return int32(i), true
+		}
+	}
+	return 0, false
+}
