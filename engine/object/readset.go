@@ -35,6 +35,8 @@ type ElementRef struct {
 	Count bool   // with an empty Sub: KeyState.Count is exact, and no element is in the view
 	Run   *Run   // with an empty Sub: only these elements
 	Long  bool   // with an empty Sub: as Count where KeyState.Long says so, else all elements
+	// Sample says of all elements that the operation only picks so many at random. A draft shows it just these.
+	Sample uint16
 }
 
 // Whole reports whether it names all elements.

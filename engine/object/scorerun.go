@@ -54,30 +54,44 @@ func (k *KeyState) Ranked(r *Run) (members []ElementState, enough bool) {
 			}
 		}
 	}
-	members = make([]ElementState, 0, len(k.Elements))
+	sorted := k.byScore(from, to)
+	if r.Last {
+		slices.Reverse(sorted)
+	}
+	sorted = sorted[min(skip, len(sorted)):]
+	enough = whole || r.Most > 0 && len(sorted) >= r.Most
+	if r.Most > 0 {
+		sorted = sorted[:min(r.Most, len(sorted))]
+	}
+	members = make([]ElementState, len(sorted))
+	for i, e := range sorted {
+		members[i] = *e
+	}
+	return members, enough
+}
+
+// byScore returns the living members of the view between two subs of the index, in the order of their ranks.
+func (k *KeyState) byScore(from, to []byte) []*ElementState {
+	members := make([]*ElementState, 0, len(k.Elements))
 	for i := range k.Elements {
-		if k.Elements[i].Sub[0] != SubZSetMember || !k.Shows(&k.Elements[i].Row) {
+		e := &k.Elements[i]
+		if e.Sub[0] != SubZSetMember || !k.Shows(&e.Row) {
 			continue
 		}
-		if e := k.withScore(&k.Elements[i]); compareIndex(&e, from) >= 0 && compareIndex(&e, to) < 0 {
+		if e.Row.Key != nil {
+			e = new(k.withScore(e))
+		}
+		if compareIndex(e, from) >= 0 && compareIndex(e, to) < 0 {
 			members = append(members, e)
 		}
 	}
-	SortElements(members, func(a, b *ElementState) int {
+	slices.SortFunc(members, func(a, b *ElementState) int {
 		if c := bytes.Compare(a.Row.Value, b.Row.Value); c != 0 {
 			return c
 		}
 		return BySub(a, b)
 	})
-	if r.Last {
-		slices.Reverse(members)
-	}
-	members = members[min(skip, len(members)):]
-	enough = whole || r.Most > 0 && len(members) >= r.Most
-	if r.Most > 0 {
-		members = members[:min(r.Most, len(members))]
-	}
-	return members, enough
+	return members
 }
 
 // before returns the part of r that comes before the range that the view has of it.
@@ -158,7 +172,5 @@ func (k *KeyState) Tally(r *Run) (n int, ok bool) {
 		}
 		return k.Runs[i].Live + k.moved(r), true
 	}
-	all := Run{From: r.From, To: r.To}
-	members, _ := k.Ranked(&all)
-	return len(members), true
+	return len(k.byScore(r.From, r.To)), true
 }

@@ -42,7 +42,7 @@ func parseRandomField(args [][]byte, db uint8) (Op, resp.Value) {
 func parseDrawing(t object.Type, args [][]byte, db uint8) (Op, resp.Value) {
 	if len(args) == 2 {
 		o := drawing{shows: t, count: 1, one: true}
-		return onLongKey(t, args[1], db, o.eval, o.evalLong), resp.Value{}
+		return o.on(args[1], db), resp.Value{}
 	}
 	word := "withvalues"
 	if t == object.TypeSortedSet {
@@ -63,7 +63,14 @@ func parseDrawing(t object.Type, args [][]byte, db uint8) (Op, resp.Value) {
 	if n < -drawMax || n > drawMax {
 		return onWholeKey(t, args[1], db, o.eval), resp.Value{}
 	}
-	return onLongKey(t, args[1], db, o.eval, o.evalLong), resp.Value{}
+	return o.on(args[1], db), resp.Value{}
+}
+
+// on returns the operation for a count of up to drawMax.
+func (o *drawing) on(key []byte, db uint8) Op {
+	op := onLongKey(o.shows, key, db, o.eval, o.evalLong)
+	op.elements[0].Sample = uint16(max(o.count, 0)) // draws that may repeat an element need all
+	return op
 }
 
 func (o *drawing) eval(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {

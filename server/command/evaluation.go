@@ -135,7 +135,7 @@ func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
 			for i := range reads.Elements {
 				e := &reads.Elements[i]
 				key := int(x.place[e.Key])
-				if run, ok := x.keys[key].Show(e, x.checked(key)); !ok {
+				if run, ok := x.keys[key].Show(e, x.checked(key), draw(x.within.Rand, -1)); !ok {
 					x.needRun(key, run, loads >= maxLoads)
 				}
 			}

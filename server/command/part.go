@@ -9,8 +9,8 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// part reads a selection of a sorted set and as little else as it can: a run of the index by score, or of the names. Of a small set, and within
-// a transaction, it sees all members.
+// part reads a selection of a sorted set and as little else as it can: a run of the index by score, or of the names. Names are compared
+// whatever their scores are: Redis promises an order by name only where all scores are equal.
 type part struct {
 	selection
 	run   object.Run // what it reads; with counts also how many members there are
@@ -122,9 +122,6 @@ func (b *nameBound) sub(upper bool) []byte {
 
 // members returns the selected members in the order of the reply. It is false when the view has too few: then more is to be read.
 func (p *part) members(k *object.KeyState) ([]ranked, bool) {
-	if k.SeesAll() {
-		return p.of(membersByRank(k)), true
-	}
 	if p.none {
 		return nil, true
 	}

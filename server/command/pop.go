@@ -38,6 +38,9 @@ func parsePop(args [][]byte, db uint8) (Op, resp.Value) {
 		o.count = count
 		o.elements[0].Long, o.elements[0].Count = count <= drawMax, count == 0
 	}
+	if o.count <= drawMax {
+		o.elements[0].Sample = uint16(o.count)
+	}
 	return o, resp.Value{}
 }
 

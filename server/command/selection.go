@@ -1,10 +1,6 @@
 package command
 
 import (
-	"bytes"
-	"slices"
-	"sort"
-
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
@@ -44,16 +40,6 @@ func parseScoreBound(arg []byte) (b scoreBound, ok bool) {
 	return b, ok
 }
 
-// above reports whether a score is in a range that begins at b.
-func (b *scoreBound) above(score float64) bool {
-	return score > b.score || score == b.score && !b.exclusive
-}
-
-// below reports whether a score is in a range that ends at b.
-func (b *scoreBound) below(score float64) bool {
-	return score < b.score || score == b.score && !b.exclusive
-}
-
 // nameBound is "[name", "(name", "-" before all names or "+" behind them.
 type nameBound struct {
 	end       int // -1 for "-", 1 for "+"
@@ -76,18 +62,6 @@ func parseNameBound(arg []byte) (b nameBound, ok bool) {
 		return b, isWord(arg[1:], "")
 	}
 	return b, false
-}
-
-// above reports whether a name is in a range that begins at b.
-func (b *nameBound) above(name []byte) bool {
-	c := bytes.Compare(name, b.name)
-	return b.end < 0 || b.end == 0 && (c > 0 || c == 0 && !b.exclusive)
-}
-
-// below reports whether a name is in a range that ends at b.
-func (b *nameBound) below(name []byte) bool {
-	c := bytes.Compare(name, b.name)
-	return b.end > 0 || b.end == 0 && (c < 0 || c == 0 && !b.exclusive)
 }
 
 // parseRange reads the two ends of the range, the lower one first.
@@ -119,19 +93,6 @@ func (s *selection) parseRange(low, high []byte) resp.Error {
 // everyName reports whether the selection is by name and takes every name. Then it is one by rank, as it comes out in Redis.
 func (s *selection) everyName() bool { return s.by == byLex && s.lowest.end < 0 && s.highest.end > 0 }
 
-// of returns what the selection takes of all members, in the order of the reply.
-func (s *selection) of(all []ranked) []ranked {
-	if s.none {
-		return nil
-	}
-	chosen := s.within(all)
-	if s.reverse {
-		chosen = slices.Clone(chosen)
-		slices.Reverse(chosen)
-	}
-	return s.limited(chosen)
-}
-
 // limited applies LIMIT to the members of a range.
 func (s *selection) limited(chosen []ranked) []ranked {
 	if s.by == byIndex {
@@ -144,35 +105,6 @@ func (s *selection) limited(chosen []ranked) []ranked {
 	if s.limit >= 0 && s.limit < int64(len(chosen)) {
 		chosen = chosen[:s.limit]
 	}
-	return chosen
-}
-
-// within returns the members in the range, the first ones first. REQUIRES: all are sorted by rank.
-func (s *selection) within(all []ranked) []ranked {
-	switch s.by {
-	case byScore:
-		lo := sort.Search(len(all), func(i int) bool { return s.low.above(all[i].score) })
-		hi := sort.Search(len(all), func(i int) bool { return !s.high.below(all[i].score) })
-		return all[lo:max(lo, hi)]
-	case byLex:
-		return s.withinNames(all)
-	}
-	lo, hi := s.ranks(int64(len(all)))
-	return all[lo:hi]
-}
-
-// withinNames returns members by name, whatever their scores are. Redis promises something only of members that have one score: then it is
-// the same.
-func (s *selection) withinNames(all []ranked) (chosen []ranked) {
-	if s.everyName() {
-		return all
-	}
-	for _, m := range all {
-		if s.lowest.above(m.name) && s.highest.below(m.name) {
-			chosen = append(chosen, m)
-		}
-	}
-	slices.SortFunc(chosen, func(a, b ranked) int { return bytes.Compare(a.name, b.name) })
 	return chosen
 }
 

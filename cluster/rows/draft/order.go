@@ -148,8 +148,8 @@ func (o *order) between(from, to []byte) *counts {
 	return &c
 }
 
-// nth returns the key of the live entry that has n live entries before it. REQUIRES: it exists.
-func (o *order) nth(n int) []byte {
+// nth returns the live entry that has n live entries before it. REQUIRES: it exists.
+func (o *order) nth(n int) *entry {
 	l := 0
 	for ; n >= o.leaves[l].counts.live(); l++ {
 		n -= o.leaves[l].counts.live()
@@ -157,7 +157,7 @@ func (o *order) nth(n int) []byte {
 	for i := 0; ; i++ {
 		if e := &o.leaves[l].entries[i]; e.state&live != 0 {
 			if n--; n < 0 {
-				return e.key
+				return e
 			}
 		}
 	}
