@@ -17,7 +17,7 @@ type evaluation struct {
 	in    *object.Input
 	v     *object.View
 	m     *object.Mutation
-	keys  []draftKey // of the footprint, as far as the view has them
+	keys  []*draftKey // of the footprint, as far as the view has them
 	// declared says that the footprint has every element that the commands name.
 	declared bool
 
@@ -25,7 +25,8 @@ type evaluation struct {
 	place  []int32 // the index of each of its keys
 	wanted object.ReadSet
 	within object.Input
-	view   object.View
+	view   object.View // of several keys
+	single object.View // of one key: it points into the draft
 	own    object.Mutation
 }
 
@@ -40,14 +41,31 @@ var errNotInView = errors.New("command: the view has too little")
 
 // follow opens drafts of the keys that the view has gained.
 func (x *evaluation) follow() {
-	known, all := len(x.keys), len(x.v.Keys)
-	if all > cap(x.keys) {
-		x.keys = slices.Grow(x.keys, max(all-known, known)) // drafts are large, and append would copy them more often
-	}
-	x.keys = x.keys[:all]
-	for i := known; i < all; i++ {
+	for i := len(x.keys); i < len(x.v.Keys); i++ {
+		if x.keys = slices.Grow(x.keys, 1)[:i+1]; x.keys[i] == nil { // else release has kept it
+			x.keys[i] = new(draftKey)
+		}
 		x.keys[i].Open(&x.v.Keys[i])
 	}
+}
+
+// keptItems limits each buffer of an idle evaluation.
+const keptItems = 16
+
+// release makes x idle, and reports whether it is small enough to be used again. It keeps no rows alive.
+func (x *evaluation) release() bool {
+	if max(cap(x.keys), cap(x.view.Keys), cap(x.place), cap(x.own.Changes), cap(x.wanted.Elements)) > keptItems {
+		return false
+	}
+	for _, k := range x.keys {
+		k.Release()
+		k.values = values{}
+	}
+	clear(x.view.Keys[:cap(x.view.Keys)])
+	clear(x.wanted.Elements[:cap(x.wanted.Elements)])
+	x.own.Reset()
+	*x = evaluation{keys: x.keys[:0], place: x.place, wanted: object.ReadSet{Elements: x.wanted.Elements}, view: x.view, own: x.own}
+	return true
 }
 
 // run evaluates the command whose keys are at place, and adds its changes to the operation's. reads are those of op. The error is
@@ -59,30 +77,29 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 		if err := x.show(reads, stamp.HLC); err != nil {
 			return resp.Value{}, err
 		}
-		x.own.Reset()
-		if x.limiter != nil {
-			x.own.Limit = x.limiter.MaxMemory()
-		}
-		if len(x.place) == 1 {
-			x.own.Buffer = x.keys[x.place[0]].buffer
-		}
-		buffers := x.view.Keys
-		if len(x.place) == 1 { // a state is much to copy
-			x.view.Keys = x.keys[x.place[0]].View()
-		} else {
-			buffers = buffers[:0]
-			for _, i := range x.place {
-				buffers = append(buffers, x.keys[i].View()...)
-			}
-			x.view.Keys = buffers
-		}
-		reply := op.Eval(&x.within, &x.view, &x.own)
-		if x.view.Keys = buffers; !x.own.WantsMore() {
+		if reply := x.eval(op); !x.own.WantsMore() {
 			x.apply(tick)
 			return reply, nil
 		}
 		*reads = op.Reads()
 	}
+}
+
+// eval evaluates a command on what the drafts at place show.
+func (x *evaluation) eval(op Op) resp.Value {
+	if x.own.Reset(); x.limiter != nil {
+		x.own.Limit = x.limiter.MaxMemory()
+	}
+	if len(x.place) == 1 { // a state is much to copy
+		k := x.keys[x.place[0]]
+		x.own.Buffer, x.single.Keys = k.buffer, k.View()
+		return op.Eval(&x.within, &x.single, &x.own)
+	}
+	x.view.Keys = x.view.Keys[:0]
+	for _, i := range x.place {
+		x.view.Keys = append(x.view.Keys, x.keys[i].View()...)
+	}
+	return op.Eval(&x.within, &x.view, &x.own)
 }
 
 // inputWithin returns what an operation within another may know: what that one does, with a stamp and random bits of its own.
@@ -99,7 +116,7 @@ func (x *evaluation) apply(tick int) {
 	for i := range x.own.Changes {
 		c := &x.own.Changes[i]
 		c.Key, c.Tick = int(x.place[c.Key]), tick
-		k := &x.keys[c.Key]
+		k := x.keys[c.Key]
 		k.Apply(c, stamp)
 		if len(x.m.Changes) == cap(x.m.Changes) { // changes are large too
 			x.m.Changes = slices.Grow(x.m.Changes, max(len(x.m.Changes), len(x.own.Changes)-i))
@@ -130,7 +147,7 @@ func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
 		if len(x.wanted.Elements) == 0 && len(x.reads.union.keys) == len(x.keys) {
 			for _, i := range x.place {
 				x.keys[i].Look(now)
-				x.countLoaded(&x.keys[i])
+				x.countLoaded(x.keys[i])
 			}
 			for i := range reads.Elements {
 				e := &reads.Elements[i]
@@ -225,7 +242,7 @@ func (x *evaluation) load() error {
 	}
 	x.follow()
 	for _, i := range x.place {
-		switch k, from := &x.keys[i], &x.v.Keys[i]; {
+		switch k, from := x.keys[i], &x.v.Keys[i]; {
 		case int(i) >= known:
 		case k.Recounted(from):
 			if err := x.reopen(int(i)); err != nil {
@@ -263,7 +280,7 @@ func (x *evaluation) reopen(key int) error {
 	if err := x.in.Load(&all); err != nil {
 		return err
 	}
-	k := &x.keys[key]
+	k := x.keys[key]
 	k.Release()
 	k.Open(&x.v.Keys[key])
 	for i := range x.m.Changes {

@@ -18,6 +18,7 @@ type Multi struct {
 	open    bool    // its commands read runs that depend on the commands before them
 	refused bool    // by maxmemory
 	place   []int32 // of the keys of the ops, one op after the other, in union.keys
+	pool    Pool    // may be nil
 	watched []Watched
 	guards  []int32 // of the watched keys, in union.keys
 }
@@ -110,12 +111,13 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 		t.evalBlind(in, m, replies)
 		return resp.Array(replies...)
 	}
-	x := &evaluation{reads: &t.footprint, in: in, v: v, m: m, declared: true}
+	x := t.newEvaluation()
+	x.reads, x.in, x.v, x.m, x.declared = &t.footprint, in, v, m, true
 	x.follow()
 	place := t.place
 	for i, op := range t.ops {
 		reads := op.Reads()
-		x.place, place = place[:len(reads.Keys)], place[len(reads.Keys):]
+		x.place, place = place[:len(reads.Keys):len(reads.Keys)], place[len(reads.Keys):]
 		var err error
 		if replies[i], err = x.run(op, &reads, i, draw(in.Rand, i)); err != nil {
 			t.open = true
@@ -124,8 +126,26 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 			return resp.Value{}
 		}
 	}
-	x.commit()
+	if x.commit(); t.pool != nil && x.release() {
+		x.place = nil
+		t.pool.Put(x)
+	}
 	return resp.Array(replies...)
+}
+
+// Using gives the transaction a pool for the buffers of its evaluation. Only transactions may share it.
+func (t *Multi) Using(pool Pool) *Multi {
+	t.pool = pool
+	return t
+}
+
+func (t *Multi) newEvaluation() *evaluation {
+	if t.pool != nil {
+		if x, ok := t.pool.Get().(*evaluation); ok {
+			return x
+		}
+	}
+	return new(evaluation)
 }
 
 // evalBlind evaluates operations that do not look at the view.

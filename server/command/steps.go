@@ -35,24 +35,12 @@ func (p *Program) newSteps() *Steps {
 	return new(Steps)
 }
 
-// keptItems limits each buffer of idle Steps.
-const keptItems = 16
-
-// release makes s idle. It keeps no rows alive.
+// release returns s to the pool.
 func (s *Steps) release() {
-	pool := s.p.pool
-	if pool == nil || max(cap(s.keys), cap(s.view.Keys), cap(s.place), cap(s.own.Changes), cap(s.wanted.Elements)) > keptItems {
-		return
+	if pool := s.p.pool; pool != nil && s.evaluation.release() {
+		*s = Steps{evaluation: s.evaluation}
+		pool.Put(s)
 	}
-	for i := range s.keys {
-		s.keys[i].Release()
-		s.keys[i].values = values{}
-	}
-	clear(s.view.Keys[:cap(s.view.Keys)])
-	clear(s.wanted.Elements[:cap(s.wanted.Elements)])
-	s.own.Reset()
-	*s = Steps{evaluation: evaluation{keys: s.keys[:0], place: s.place, wanted: object.ReadSet{Elements: s.wanted.Elements}, view: s.view, own: s.own}}
-	pool.Put(s)
 }
 
 // Now returns the program's time in ms since the Unix epoch, the same in all its evaluations.

@@ -245,7 +245,9 @@ func (c *cursor) take(in *object.Run, most int, back bool) (enough bool) {
 		if enough = true; back {
 			in.From = e.key
 		} else {
-			in.To = append(slices.Clip(e.key), 0)
+			from := len(c.bounds)
+			c.bounds = append(append(c.bounds, e.key...), 0)
+			in.To = slices.Clip(c.bounds[from:])
 		}
 		break
 	}

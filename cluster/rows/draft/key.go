@@ -31,6 +31,7 @@ type collection struct {
 	loaded, loadedBytes int
 	shown               []object.ElementState // buffer of the view
 	runs                []object.Run          // buffer of the view
+	bounds              []byte                // buffer of runs
 }
 
 // anchor is a place in an order whose rank among the stored elements is known.
@@ -39,8 +40,8 @@ type anchor struct {
 	rank int
 }
 
-// keptElements limits the buffers that a released Key keeps.
-const keptElements = 16
+// The first size of an order, and the limit of the buffers that a released Key keeps.
+const firstElements, keptElements = 16, 128
 
 // Open starts the draft from a loaded key, which it does not change. REQUIRES: Look was called with the operation's stamp.
 func (d *Key) Open(from *object.KeyState) {
@@ -51,14 +52,15 @@ func (d *Key) Open(from *object.KeyState) {
 // Release empties the draft for another Open. It keeps no rows alive.
 func (d *Key) Release() {
 	c := d.collection
-	if *d = (Key{}); c == nil || max(cap(c.elements), cap(c.shown)) > keptElements {
+	if *d = (Key{}); c == nil || max(cap(c.elements), cap(c.shown), cap(c.bounds)/8) > keptElements {
 		return
 	}
 	clear(c.elements)
 	clear(c.shown[:cap(c.shown)])
+	clear(c.runs[:cap(c.runs)])
 	c.byName.reset()
 	c.byScore.reset()
-	*c = collection{elements: c.elements[:0], byName: c.byName, byScore: c.byScore, shown: c.shown[:0]}
+	*c = collection{elements: c.elements[:0], byName: c.byName, byScore: c.byScore, shown: c.shown[:0], runs: c.runs[:0], bounds: c.bounds[:0]}
 	d.collection = c
 }
 
@@ -168,7 +170,7 @@ func (d *Key) Look(now object.HLC) {
 	d.followClear()
 	k.Elements, k.Runs, k.AllElements = nil, nil, false
 	if d.collection != nil {
-		d.shown, d.runs = d.shown[:0], d.runs[:0]
+		d.shown, d.runs, d.bounds = d.shown[:0], d.runs[:0], d.bounds[:0]
 	}
 }
 

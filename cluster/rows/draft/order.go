@@ -78,7 +78,7 @@ func (o *order) insert(l, i int, e entry) {
 	}
 	f := &o.leaves[l]
 	if f.entries == nil {
-		f.entries = make([]entry, 0, keptElements)
+		f.entries = make([]entry, 0, firstElements)
 	}
 	f.entries = slices.Insert(f.entries, i, e)
 	if f.counts[e.state]++; len(f.entries) < maxLeaf {
