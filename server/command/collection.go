@@ -10,18 +10,35 @@ import (
 
 // A command on a collection reads as little of it as it needs: the elements that its arguments name, their number, or all.
 
-// elementKind returns the type byte of the elements of a collection.
-func elementKind(t object.Type) byte {
+// collectionType is what the commands on keys of any type ask a type of collection.
+type collectionType interface {
+	// kind returns the type byte of its elements.
+	kind() byte
+	// encoding returns the reply of OBJECT ENCODING. all is nil for a collection that is too long to be loaded.
+	encoding(k *object.KeyState, all []element) string
+	// packs reports whether Redis would keep these elements in one piece. A scan then returns them in one call.
+	packs(all []element) bool
+	// arrange puts elements that are sorted by name into the order in which Redis keeps them.
+	arrange(all []element)
+	// scanned appends what a scan shows of an element behind its name. It keeps value.
+	scanned(dst []resp.Value, value []byte, packed bool) []resp.Value
+}
+
+// typeOf returns a type of collection. A string or a missing key counts as an empty hash.
+func typeOf(t object.Type) collectionType {
 	switch t {
 	case object.TypeSet:
-		return object.SubSetMember
+		return setType{}
 	case object.TypeSortedSet:
-		return object.SubZSetMember
+		return zsetType{}
 	case object.TypeList:
-		return object.SubListElement
+		return listType{}
 	}
-	return object.SubHashField
+	return hashType{}
 }
+
+// elementKind returns the type byte of the elements of a collection.
+func elementKind(t object.Type) byte { return typeOf(t).kind() }
 
 // mismatch returns WRONGTYPE for a key that shows another type. A missing key is an empty collection.
 func mismatch(k *object.KeyState, want object.Type) resp.Error {
@@ -291,12 +308,8 @@ const (
 	packedMaxLen    = 64  // of a name or a value, in bytes
 )
 
-// isPacked reports whether a collection is so small that Redis would keep it as a listpack.
-func isPacked(all []element, t object.Type) bool {
-	most := packedMax
-	if t == object.TypeSortedSet {
-		most = packedMaxRanked
-	}
+// isPacked reports whether Redis would keep a collection as a listpack of up to most elements.
+func isPacked(all []element, most int) bool {
 	return len(all) <= most && !slices.ContainsFunc(all, func(e element) bool {
 		return len(e.name) > packedMaxLen || len(e.value) > packedMaxLen
 	})

@@ -73,27 +73,19 @@ func (s *elementScan) eval(_ *object.Input, k *object.KeyState, _ *object.Mutati
 	if s.bad != "" && len(all) > 0 {
 		return s.bad.Value()
 	}
-	packed := isPacked(all, s.shows)
-	switch {
-	case s.cursor != 0 || !packed:
+	t := typeOf(s.shows)
+	packed := t.packs(all)
+	if s.cursor == 0 && packed {
+		t.arrange(all)
+	} else {
 		all, next = s.page(all)
-	case s.shows == object.TypeSet:
-		orderMembers(all)
-	case s.shows == object.TypeSortedSet:
-		slices.SortFunc(all, byStoredScore)
 	}
 	shown := make([]resp.Value, 0, 2*len(all))
 	for _, e := range all {
 		if s.match != nil && !resp.Match(s.match, e.name, false) {
 			continue
 		}
-		shown = append(shown, resp.Bulk(e.name))
-		switch s.shows {
-		case object.TypeHash:
-			shown = append(shown, resp.Bulk(e.value))
-		case object.TypeSortedSet:
-			shown = append(shown, resp.Bulk(scannedScore(object.Score(e.value), packed)))
-		}
+		shown = t.scanned(append(shown, resp.Bulk(e.name)), e.value, packed)
 	}
 	return resp.Array(resp.BulkString(strconv.FormatUint(next, 10)), resp.Array(shown...))
 }

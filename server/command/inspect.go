@@ -1,8 +1,6 @@
 package command
 
 import (
-	"slices"
-
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
@@ -26,29 +24,11 @@ func parseEncoding(args [][]byte, db uint8) (Op, resp.Value) {
 
 // evalEncoding: https://redis.io/commands/object-encoding, by the value alone.
 func evalEncoding(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-	switch k.Type() {
-	case object.TypeNone:
+	switch t := k.Type(); {
+	case t == object.TypeNone:
 		return resp.Nil()
-	case object.TypeHash:
-		switch packed := isPacked(liveElements(k, object.TypeHash), object.TypeHash); {
-		case packed && expiresPartly(k):
-			return resp.BulkString("listpackex")
-		case packed:
-			return resp.BulkString("listpack")
-		}
-		return resp.BulkString("hashtable")
-	case object.TypeSortedSet:
-		if isPacked(liveElements(k, object.TypeSortedSet), object.TypeSortedSet) {
-			return resp.BulkString("listpack")
-		}
-		return resp.BulkString("skiplist")
-	case object.TypeSet:
-		if isIntSet(liveElements(k, object.TypeSet)) {
-			return resp.BulkString("intset")
-		}
-		return resp.BulkString("hashtable")
-	case object.TypeList:
-		return resp.BulkString("quicklist")
+	case t != object.TypeString:
+		return resp.BulkString(typeOf(t).encoding(k, liveElements(k, t)))
 	}
 	t, _ := k.Text()
 	switch {
@@ -60,23 +40,9 @@ func evalEncoding(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.
 	return resp.BulkString("raw")
 }
 
-// expiresPartly reports whether a field of a hash expires.
-func expiresPartly(k *object.KeyState) bool {
-	return slices.ContainsFunc(k.Elements, func(e object.ElementState) bool {
-		_, at, _ := k.Shown(&e)
-		return at != 0
-	})
-}
-
 // evalLongEncoding is for a collection that has more than packedMax elements.
 func evalLongEncoding(_ *object.Input, k *object.KeyState, _ *Long) resp.Value {
-	switch k.Type() {
-	case object.TypeSortedSet:
-		return resp.BulkString("skiplist")
-	case object.TypeList:
-		return resp.BulkString("quicklist")
-	}
-	return resp.BulkString("hashtable")
+	return resp.BulkString(typeOf(k.Type()).encoding(k, nil))
 }
 
 func evalRefCount(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {

@@ -50,13 +50,7 @@ func (s *elementScan) answer(all Elements, m Memory, size int, random uint64) (r
 	slices.SortFunc(page, bytes.Compare)
 	shown := make([]resp.Value, 0, 2*len(page))
 	err := all.Get(page, func(i int, e *object.ElementRow) {
-		shown = append(shown, resp.Bulk(page[i]))
-		switch s.shows {
-		case object.TypeHash:
-			shown = append(shown, resp.BulkString(string(e.Value)))
-		case object.TypeSortedSet:
-			shown = append(shown, resp.Bulk(scannedScore(object.Score(e.Value), false)))
-		}
+		shown = typeOf(s.shows).scanned(append(shown, resp.Bulk(page[i])), bytes.Clone(e.Value), false)
 	})
 	return resp.Array(resp.BulkString(strconv.FormatUint(next, 10)), resp.Array(shown...)), err
 }

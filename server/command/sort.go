@@ -97,22 +97,16 @@ func (o *sortElements) sorted(k *object.KeyState) (all [][]byte, err resp.Error)
 	switch kind {
 	case object.TypeNone:
 		return nil, ""
-	case object.TypeList:
-		for _, value := range k.Live(object.SubListElement) {
-			all = append(all, value)
-		}
-	case object.TypeSet:
-		members := liveElements(k, kind)
-		orderMembers(members)
-		for _, e := range members {
-			all = append(all, e.name)
-		}
-	case object.TypeSortedSet:
-		for _, e := range membersByRank(k) {
-			all = append(all, e.name)
-		}
-	default:
+	case object.TypeString, object.TypeHash:
 		return nil, resp.ErrWrongType
+	}
+	elements := liveElements(k, kind)
+	typeOf(kind).arrange(elements)
+	for _, e := range elements {
+		if kind == object.TypeList { // its names are positions
+			e.name = e.value
+		}
+		all = append(all, e.name)
 	}
 	alpha := o.alpha
 	if o.unsorted {

@@ -1,6 +1,11 @@
 package command
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
 
 func sortedSetCommands() []Command {
 	const sorted = object.TypeSortedSet
@@ -63,4 +68,21 @@ func sortedSetCommands() []Command {
 func (f rankedForm) storing(name string) rankedForm {
 	f.name, f.store = name, true
 	return f
+}
+
+type zsetType struct{}
+
+func (zsetType) kind() byte               { return object.SubZSetMember }
+func (zsetType) packs(all []element) bool { return isPacked(all, packedMaxRanked) }
+func (zsetType) arrange(all []element)    { slices.SortFunc(all, byStoredScore) }
+
+func (t zsetType) encoding(_ *object.KeyState, all []element) string {
+	if all != nil && t.packs(all) {
+		return "listpack"
+	}
+	return "skiplist"
+}
+
+func (zsetType) scanned(dst []resp.Value, value []byte, packed bool) []resp.Value {
+	return append(dst, resp.Bulk(scannedScore(object.Score(value), packed)))
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -55,97 +54,6 @@ func stringCommands(l Limits) []Command {
 		{Name: "incrby", Parse: parseIncrBy},
 		{Name: "decrby", Parse: parseDecrBy},
 		{Name: "incrbyfloat", Parse: parseIncrByFloat},
-	}
-}
-
-func hashCommands() []Command {
-	const hash = object.TypeHash
-	return []Command{
-		{Name: "hget", Parse: readingOne(hash, elementValue), Hits: HitSeen},
-		{Name: "hmget", Parse: readingEach(hash, elementValue), Hits: HitSeen},
-		{Name: "hexists", Parse: readingOne(hash, elementExists), Hits: HitSeen},
-		{Name: "hstrlen", Parse: readingOne(hash, elementLen), Hits: HitSeen},
-		{Name: "hlen", Parse: counting(hash), Hits: HitSeen},
-		{Name: "hgetall", Parse: showing(hash, Show{As: resp.KindMap, Names: true, Values: true}), Hits: HitSeen},
-		{Name: "hkeys", Parse: showing(hash, Show{As: resp.KindArray, Names: true}), Hits: HitSeen},
-		{Name: "hvals", Parse: showing(hash, Show{As: resp.KindArray, Values: true}), Hits: HitSeen},
-		{Name: "hrandfield", Parse: parseRandomField, Hits: HitSeen},
-		{Name: "hscan", Parse: scanning(hash), Hits: HitSeen},
-
-		{Name: "hset", Parse: hashSetting("hset")},
-		{Name: "hmset", Parse: hashSetting("hmset")},
-		{Name: "hsetnx", Parse: parseHSetNX},
-		{Name: "hdel", Parse: removing(hash)},
-		{Name: "hincrby", Parse: parseHIncrBy},
-		{Name: "hincrbyfloat", Parse: parseHIncrByFloat},
-
-		{Name: "hexpire", Parse: expiringFields("hexpire", afterSeconds)},
-		{Name: "hpexpire", Parse: expiringFields("hpexpire", afterMillis)},
-		{Name: "hexpireat", Parse: expiringFields("hexpireat", atSeconds)},
-		{Name: "hpexpireat", Parse: expiringFields("hpexpireat", atMillis)},
-		{Name: "httl", Parse: ofFields(fieldTimeLeft(afterSeconds)), Hits: HitSeen},
-		{Name: "hpttl", Parse: ofFields(fieldTimeLeft(afterMillis)), Hits: HitSeen},
-		{Name: "hexpiretime", Parse: ofFields(fieldTimeLeft(atSeconds)), Hits: HitSeen},
-		{Name: "hpexpiretime", Parse: ofFields(fieldTimeLeft(atMillis)), Hits: HitSeen},
-		{Name: "hpersist", Parse: ofFields(persistField)},
-		{Name: "hgetdel", Parse: parseHGetDel},
-		{Name: "hgetex", Parse: parseHGetEx},
-		{Name: "hsetex", Parse: parseHSetEx},
-	}
-}
-
-func setCommands() []Command {
-	const set = object.TypeSet
-	return []Command{
-		{Name: "sismember", Parse: readingOne(set, elementExists), Hits: HitSeen},
-		{Name: "smismember", Parse: readingEach(set, elementExists), Hits: HitSeen},
-		{Name: "scard", Parse: counting(set), Hits: HitSeen},
-		{Name: "smembers", Parse: showing(set, Show{As: resp.KindSet, Names: true}), Hits: HitSeen},
-		{Name: "srandmember", Parse: parseRandomMember, Hits: HitSeen},
-		{Name: "sscan", Parse: scanning(set), Hits: HitSeen},
-
-		{Name: "sadd", Parse: parseAddMembers},
-		{Name: "srem", Parse: removing(set)},
-		{Name: "spop", Parse: parsePop},
-		{Name: "smove", Parse: parseMoveMember},
-
-		{Name: "sinter", Parse: combining(intersect), Hits: HitSeen},
-		{Name: "sinterstore", Parse: storing(intersect), Hits: HitSeen},
-		{Name: "sintercard", Parse: parseCountCommon, Hits: HitSeen},
-		{Name: "sunion", Parse: combining(unite), Hits: HitSeen},
-		{Name: "sunionstore", Parse: storing(unite), Hits: HitSeen},
-		{Name: "sdiff", Parse: combining(subtract), Hits: HitSeen},
-		{Name: "sdiffstore", Parse: storing(subtract), Hits: HitSeen},
-	}
-}
-
-func listCommands() []Command {
-	const list, head, tail = object.TypeList, object.Head, object.Tail
-	return []Command{
-		{Name: "llen", Parse: counting(list), Hits: HitSeen},
-		{Name: "lrange", Parse: parseRange, Hits: HitSeen},
-		{Name: "lindex", Parse: parseIndex, Hits: HitSeen},
-		{Name: "lpos", Parse: parseSearch, Hits: HitSeen},
-
-		{Name: "lpush", Parse: pushing(head, false)},
-		{Name: "rpush", Parse: pushing(tail, false)},
-		{Name: "lpushx", Parse: pushing(head, true)},
-		{Name: "rpushx", Parse: pushing(tail, true)},
-		{Name: "lpop", Parse: popping("lpop", head)},
-		{Name: "rpop", Parse: popping("rpop", tail)},
-		{Name: "lmpop", Parse: parseListMultiPop},
-		{Name: "lmove", Parse: parseMoveElement},
-		{Name: "rpoplpush", Parse: parseRPopLPush},
-		{Name: "lset", Parse: parseListSet},
-		{Name: "linsert", Parse: parseInsert},
-		{Name: "lrem", Parse: parseRemove},
-		{Name: "ltrim", Parse: parseTrim},
-
-		{Name: "blpop", Parse: parseBlockingPop(head), Timeout: timeoutAt(0)},
-		{Name: "brpop", Parse: parseBlockingPop(tail), Timeout: timeoutAt(0)},
-		{Name: "blmpop", Parse: waitingAlso(parseListMultiPop, 1), Timeout: timeoutAt(1)},
-		{Name: "blmove", Parse: waitingAlso(parseMoveElement, 5), Timeout: timeoutAt(5)},
-		{Name: "brpoplpush", Parse: waitingAlso(parseRPopLPush, 3), Timeout: timeoutAt(3)},
 	}
 }
 

@@ -1,0 +1,72 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+func hashCommands() []Command {
+	const hash = object.TypeHash
+	return []Command{
+		{Name: "hget", Parse: readingOne(hash, elementValue), Hits: HitSeen},
+		{Name: "hmget", Parse: readingEach(hash, elementValue), Hits: HitSeen},
+		{Name: "hexists", Parse: readingOne(hash, elementExists), Hits: HitSeen},
+		{Name: "hstrlen", Parse: readingOne(hash, elementLen), Hits: HitSeen},
+		{Name: "hlen", Parse: counting(hash), Hits: HitSeen},
+		{Name: "hgetall", Parse: showing(hash, Show{As: resp.KindMap, Names: true, Values: true}), Hits: HitSeen},
+		{Name: "hkeys", Parse: showing(hash, Show{As: resp.KindArray, Names: true}), Hits: HitSeen},
+		{Name: "hvals", Parse: showing(hash, Show{As: resp.KindArray, Values: true}), Hits: HitSeen},
+		{Name: "hrandfield", Parse: parseRandomField, Hits: HitSeen},
+		{Name: "hscan", Parse: scanning(hash), Hits: HitSeen},
+
+		{Name: "hset", Parse: hashSetting("hset")},
+		{Name: "hmset", Parse: hashSetting("hmset")},
+		{Name: "hsetnx", Parse: parseHSetNX},
+		{Name: "hdel", Parse: removing(hash)},
+		{Name: "hincrby", Parse: parseHIncrBy},
+		{Name: "hincrbyfloat", Parse: parseHIncrByFloat},
+
+		{Name: "hexpire", Parse: expiringFields("hexpire", afterSeconds)},
+		{Name: "hpexpire", Parse: expiringFields("hpexpire", afterMillis)},
+		{Name: "hexpireat", Parse: expiringFields("hexpireat", atSeconds)},
+		{Name: "hpexpireat", Parse: expiringFields("hpexpireat", atMillis)},
+		{Name: "httl", Parse: ofFields(fieldTimeLeft(afterSeconds)), Hits: HitSeen},
+		{Name: "hpttl", Parse: ofFields(fieldTimeLeft(afterMillis)), Hits: HitSeen},
+		{Name: "hexpiretime", Parse: ofFields(fieldTimeLeft(atSeconds)), Hits: HitSeen},
+		{Name: "hpexpiretime", Parse: ofFields(fieldTimeLeft(atMillis)), Hits: HitSeen},
+		{Name: "hpersist", Parse: ofFields(persistField)},
+		{Name: "hgetdel", Parse: parseHGetDel},
+		{Name: "hgetex", Parse: parseHGetEx},
+		{Name: "hsetex", Parse: parseHSetEx},
+	}
+}
+
+type hashType struct{}
+
+func (hashType) kind() byte               { return object.SubHashField }
+func (hashType) packs(all []element) bool { return isPacked(all, packedMax) }
+func (hashType) arrange([]element)        {}
+
+func (t hashType) encoding(k *object.KeyState, all []element) string {
+	switch {
+	case all == nil || !t.packs(all):
+		return "hashtable"
+	case expiresPartly(k):
+		return "listpackex"
+	}
+	return "listpack"
+}
+
+func (hashType) scanned(dst []resp.Value, value []byte, _ bool) []resp.Value {
+	return append(dst, resp.Bulk(value))
+}
+
+// expiresPartly reports whether a field of a hash expires.
+func expiresPartly(k *object.KeyState) bool {
+	return slices.ContainsFunc(k.Elements, func(e object.ElementState) bool {
+		_, at, _ := k.Shown(&e)
+		return at != 0
+	})
+}

@@ -1,0 +1,44 @@
+package command
+
+import (
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+func listCommands() []Command {
+	const list, head, tail = object.TypeList, object.Head, object.Tail
+	return []Command{
+		{Name: "llen", Parse: counting(list), Hits: HitSeen},
+		{Name: "lrange", Parse: parseRange, Hits: HitSeen},
+		{Name: "lindex", Parse: parseIndex, Hits: HitSeen},
+		{Name: "lpos", Parse: parseSearch, Hits: HitSeen},
+
+		{Name: "lpush", Parse: pushing(head, false)},
+		{Name: "rpush", Parse: pushing(tail, false)},
+		{Name: "lpushx", Parse: pushing(head, true)},
+		{Name: "rpushx", Parse: pushing(tail, true)},
+		{Name: "lpop", Parse: popping("lpop", head)},
+		{Name: "rpop", Parse: popping("rpop", tail)},
+		{Name: "lmpop", Parse: parseListMultiPop},
+		{Name: "lmove", Parse: parseMoveElement},
+		{Name: "rpoplpush", Parse: parseRPopLPush},
+		{Name: "lset", Parse: parseListSet},
+		{Name: "linsert", Parse: parseInsert},
+		{Name: "lrem", Parse: parseRemove},
+		{Name: "ltrim", Parse: parseTrim},
+
+		{Name: "blpop", Parse: parseBlockingPop(head), Timeout: timeoutAt(0)},
+		{Name: "brpop", Parse: parseBlockingPop(tail), Timeout: timeoutAt(0)},
+		{Name: "blmpop", Parse: waitingAlso(parseListMultiPop, 1), Timeout: timeoutAt(1)},
+		{Name: "blmove", Parse: waitingAlso(parseMoveElement, 5), Timeout: timeoutAt(5)},
+		{Name: "brpoplpush", Parse: waitingAlso(parseRPopLPush, 3), Timeout: timeoutAt(3)},
+	}
+}
+
+type listType struct{}
+
+func (listType) kind() byte                                              { return object.SubListElement }
+func (listType) encoding(*object.KeyState, []element) string             { return "quicklist" }
+func (listType) packs([]element) bool                                    { return false }
+func (listType) arrange([]element)                                       {}
+func (listType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }

@@ -1,0 +1,45 @@
+package command
+
+import (
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+func setCommands() []Command {
+	const set = object.TypeSet
+	return []Command{
+		{Name: "sismember", Parse: readingOne(set, elementExists), Hits: HitSeen},
+		{Name: "smismember", Parse: readingEach(set, elementExists), Hits: HitSeen},
+		{Name: "scard", Parse: counting(set), Hits: HitSeen},
+		{Name: "smembers", Parse: showing(set, Show{As: resp.KindSet, Names: true}), Hits: HitSeen},
+		{Name: "srandmember", Parse: parseRandomMember, Hits: HitSeen},
+		{Name: "sscan", Parse: scanning(set), Hits: HitSeen},
+
+		{Name: "sadd", Parse: parseAddMembers},
+		{Name: "srem", Parse: removing(set)},
+		{Name: "spop", Parse: parsePop},
+		{Name: "smove", Parse: parseMoveMember},
+
+		{Name: "sinter", Parse: combining(intersect), Hits: HitSeen},
+		{Name: "sinterstore", Parse: storing(intersect), Hits: HitSeen},
+		{Name: "sintercard", Parse: parseCountCommon, Hits: HitSeen},
+		{Name: "sunion", Parse: combining(unite), Hits: HitSeen},
+		{Name: "sunionstore", Parse: storing(unite), Hits: HitSeen},
+		{Name: "sdiff", Parse: combining(subtract), Hits: HitSeen},
+		{Name: "sdiffstore", Parse: storing(subtract), Hits: HitSeen},
+	}
+}
+
+type setType struct{}
+
+func (setType) kind() byte                                              { return object.SubSetMember }
+func (setType) packs(all []element) bool                                { return isPacked(all, packedMax) }
+func (setType) arrange(all []element)                                   { orderMembers(all) }
+func (setType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
+
+func (setType) encoding(_ *object.KeyState, all []element) string {
+	if all != nil && isIntSet(all) {
+		return "intset"
+	}
+	return "hashtable"
+}
