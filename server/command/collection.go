@@ -303,9 +303,9 @@ func liveElements(k *object.KeyState, t object.Type) []element {
 
 // What Redis 7.0 keeps packed: hash-max-listpack-entries, set-max-intset-entries and hash-max-listpack-value by default.
 const (
-	packedMax       = 512
-	packedMaxRanked = 128 // zset-max-listpack-entries
-	packedMaxLen    = 64  // of a name or a value, in bytes
+	packedMax     = 512
+	packedMaxZSet = 128 // zset-max-listpack-entries
+	packedMaxLen  = 64  // of a name or a value, in bytes
 )
 
 // isPacked reports whether Redis would keep a collection as a listpack of up to most elements.

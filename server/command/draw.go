@@ -24,7 +24,7 @@ type drawing struct {
 	one    bool // without a count: the reply is no list
 }
 
-func parseRandomRanked(args [][]byte, db uint8) (Op, resp.Value) {
+func parseRandomZSet(args [][]byte, db uint8) (Op, resp.Value) {
 	return parseDrawing(object.TypeSortedSet, args, db)
 }
 

@@ -131,13 +131,13 @@ func (o *sortElements) sorted(k *object.KeyState) (all [][]byte, err resp.Error)
 
 // byNumber sorts texts by the numbers that they are, equal ones by their bytes.
 func byNumber(all [][]byte) ([][]byte, resp.Error) {
-	numbers := make([]ranked, len(all))
+	numbers := make([]zsetMember, len(all))
 	for i, text := range all {
 		f, ok := numberOf(text)
 		if !ok {
 			return nil, resp.ErrSortNotDouble
 		}
-		numbers[i] = ranked{text, f}
+		numbers[i] = zsetMember{text, f}
 	}
 	slices.SortFunc(numbers, byRank)
 	for i := range numbers {

@@ -73,7 +73,7 @@ func AwaitedBy(op Op) Awaited {
 	switch o := Inner(op).(type) {
 	case *moveElement:
 		return Awaited{Keys: o.keys[:1], Type: object.TypeList, Moves: true}
-	case *popRanked:
+	case *popZSet:
 		return Awaited{Keys: o.keys, Type: object.TypeSortedSet}
 	default:
 		return Awaited{Keys: o.Reads().Keys, Type: object.TypeList}

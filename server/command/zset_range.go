@@ -121,7 +121,7 @@ func (b *nameBound) sub(upper bool) []byte {
 }
 
 // members returns the selected members in the order of the reply. It is false when the view has too few: then more is to be read.
-func (p *part) members(k *object.KeyState) ([]ranked, bool) {
+func (p *part) members(k *object.KeyState) ([]zsetMember, bool) {
 	if p.none {
 		return nil, true
 	}
@@ -129,12 +129,12 @@ func (p *part) members(k *object.KeyState) ([]ranked, bool) {
 	if bytes.Compare(run.From, run.To) >= 0 {
 		return nil, true
 	}
-	var chosen []ranked
+	var chosen []zsetMember
 	enough := false
 	if p.by == byLex {
 		if enough = k.Reaches(&run); enough {
 			for sub, value := range k.InRun(&run) {
-				if chosen = append(chosen, ranked{sub[1:], object.Score(value)}); len(chosen) == run.Most {
+				if chosen = append(chosen, zsetMember{sub[1:], object.Score(value)}); len(chosen) == run.Most {
 					break
 				}
 			}
@@ -143,7 +143,7 @@ func (p *part) members(k *object.KeyState) ([]ranked, bool) {
 		var found []object.ElementState
 		found, enough = k.Ranked(&run)
 		for _, e := range found[min(skip, len(found)):] {
-			chosen = append(chosen, ranked{e.Sub[1:], object.Score(e.Row.Value)})
+			chosen = append(chosen, zsetMember{e.Sub[1:], object.Score(e.Row.Value)})
 		}
 	}
 	if !enough {
@@ -162,10 +162,10 @@ type selected struct {
 	oneKey
 	tally
 	part
-	eval func(chosen []ranked, k *object.KeyState, m *object.Mutation) resp.Value
+	eval func(chosen []zsetMember, k *object.KeyState, m *object.Mutation) resp.Value
 }
 
-func onSelection(key []byte, db uint8, s selection, eval func([]ranked, *object.KeyState, *object.Mutation) resp.Value) *selected {
+func onSelection(key []byte, db uint8, s selection, eval func([]zsetMember, *object.KeyState, *object.Mutation) resp.Value) *selected {
 	return &selected{oneKey: onKey(key, db), part: newPart(s), eval: eval}
 }
 
@@ -228,7 +228,7 @@ func countNames(args [][]byte, db uint8) (Op, resp.Value) {
 	if s.everyName() {
 		return counting(object.TypeSortedSet)(args, db)
 	}
-	return onSelection(args[1], db, s, func(chosen []ranked, _ *object.KeyState, _ *object.Mutation) resp.Value {
+	return onSelection(args[1], db, s, func(chosen []zsetMember, _ *object.KeyState, _ *object.Mutation) resp.Value {
 		return resp.Int(int64(len(chosen)))
 	}), resp.Value{}
 }

@@ -37,7 +37,7 @@ func greaterScore(a, b float64) float64 {
 
 // weighted is a source of a combination: members sorted by name, and what their scores are multiplied by.
 type weighted struct {
-	members []ranked
+	members []zsetMember
 	weight  float64
 }
 
@@ -49,24 +49,24 @@ func (w *weighted) score(i int) float64 {
 	return 0
 }
 
-// rankedCombination combines sorted sets, and sets as if all their members had the score 1. Its result is sorted by name.
-type rankedCombination func(sets []weighted, a aggregate) []ranked
+// zsetCombination combines sorted sets, and sets as if all their members had the score 1. Its result is sorted by name.
+type zsetCombination func(sets []weighted, a aggregate) []zsetMember
 
 // bySize sorts the sources as Redis does before it adds their scores up: the order of sums shows in the last digits.
 func bySize(sets []weighted) {
 	slices.SortStableFunc(sets, func(a, b weighted) int { return len(a.members) - len(b.members) })
 }
 
-// uniteRanked is ZUNION: https://redis.io/commands/zunion
-func uniteRanked(sets []weighted, a aggregate) []ranked {
+// uniteZSet is ZUNION: https://redis.io/commands/zunion
+func uniteZSet(sets []weighted, a aggregate) []zsetMember {
 	bySize(sets)
-	var all []ranked
+	var all []zsetMember
 	for i := range sets {
 		for j, m := range sets[i].members {
-			all = append(all, ranked{m.name, sets[i].score(j)})
+			all = append(all, zsetMember{m.name, sets[i].score(j)})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b ranked) int { return bytes.Compare(a.name, b.name) })
+	slices.SortStableFunc(all, func(a, b zsetMember) int { return bytes.Compare(a.name, b.name) })
 	kept := all[:0]
 	for _, m := range all {
 		if last := len(kept) - 1; last >= 0 && bytes.Equal(kept[last].name, m.name) {
@@ -78,22 +78,22 @@ func uniteRanked(sets []weighted, a aggregate) []ranked {
 	return kept
 }
 
-// intersectRanked is ZINTER: https://redis.io/commands/zinter
-func intersectRanked(sets []weighted, a aggregate) []ranked {
+// intersectZSet is ZINTER: https://redis.io/commands/zinter
+func intersectZSet(sets []weighted, a aggregate) []zsetMember {
 	bySize(sets)
-	all := make([]ranked, len(sets[0].members))
+	all := make([]zsetMember, len(sets[0].members))
 	for i, m := range sets[0].members {
-		all[i] = ranked{m.name, sets[0].score(i)}
+		all[i] = zsetMember{m.name, sets[0].score(i)}
 	}
 	for i := range sets[1:] {
 		other := &sets[1+i]
-		all = matching(all, other.members, true, func(m *ranked, score float64) { m.score = a(m.score, score*other.weight) })
+		all = matching(all, other.members, true, func(m *zsetMember, score float64) { m.score = a(m.score, score*other.weight) })
 	}
 	return all
 }
 
-// subtractRanked is ZDIFF: https://redis.io/commands/zdiff
-func subtractRanked(sets []weighted, _ aggregate) []ranked {
+// subtractZSet is ZDIFF: https://redis.io/commands/zdiff
+func subtractZSet(sets []weighted, _ aggregate) []zsetMember {
 	all := sets[0].members
 	for _, other := range sets[1:] {
 		all = matching(all, other.members, false, nil)
@@ -102,8 +102,8 @@ func subtractRanked(sets []weighted, _ aggregate) []ranked {
 }
 
 // matching returns what of a is in b, or what is not. found is called for each member that is, with its score in b.
-func matching(a, b []ranked, inBoth bool, found func(m *ranked, score float64)) []ranked {
-	kept := make([]ranked, 0, len(a))
+func matching(a, b []zsetMember, inBoth bool, found func(m *zsetMember, score float64)) []zsetMember {
+	kept := make([]zsetMember, 0, len(a))
 	for _, m := range a {
 		for len(b) > 0 && bytes.Compare(b[0].name, m.name) < 0 {
 			b = b[1:]
@@ -120,10 +120,10 @@ func matching(a, b []ranked, inBoth bool, found func(m *ranked, score float64)) 
 	return kept
 }
 
-// combineRanked is ZUNION, ZINTER, ZDIFF and ZINTERCARD, and what stores the first three.
-type combineRanked struct {
+// combineZSet is ZUNION, ZINTER, ZDIFF and ZINTERCARD, and what stores the first three.
+type combineZSet struct {
 	sources
-	rankedForm
+	zsetForm
 	weights   []float64 // nil for 1 each
 	aggregate aggregate
 	scores    bool
@@ -131,16 +131,16 @@ type combineRanked struct {
 	bad       resp.Error // what is wrong with the options: Redis looks at the keys first
 }
 
-// rankedForm is what the name of such a command says.
-type rankedForm struct {
+// zsetForm is what the name of such a command says.
+type zsetForm struct {
 	name    string
-	combine rankedCombination
+	combine zsetCombination
 	store   bool // the first key is the target
 	count   bool // the reply is a number
 	plain   bool // no weights, no aggregate
 }
 
-func (f rankedForm) parse(args [][]byte, db uint8) (Op, resp.Value) {
+func (f zsetForm) parse(args [][]byte, db uint8) (Op, resp.Value) {
 	first := 1 // which key is the first source
 	if !f.store {
 		first = 0
@@ -155,7 +155,7 @@ func (f rankedForm) parse(args [][]byte, db uint8) (Op, resp.Value) {
 	case n > int64(len(args)-at-1):
 		return nil, resp.ErrSyntax.Value()
 	}
-	o := &combineRanked{rankedForm: f, aggregate: addScores, limit: math.MaxInt64}
+	o := &combineZSet{zsetForm: f, aggregate: addScores, limit: math.MaxInt64}
 	names := args[at+1 : at+1+int(n)]
 	o.bad = o.parseOptions(args[at+1+int(n):], int(n))
 	if f.store {
@@ -165,7 +165,7 @@ func (f rankedForm) parse(args [][]byte, db uint8) (Op, resp.Value) {
 	return o, resp.Value{}
 }
 
-func (o *combineRanked) parseOptions(options [][]byte, keys int) resp.Error {
+func (o *combineZSet) parseOptions(options [][]byte, keys int) resp.Error {
 	for len(options) > 0 {
 		switch {
 		case !o.plain && len(options) > keys && isWord(options[0], "weights"):
@@ -208,7 +208,7 @@ func (o *combineRanked) parseOptions(options [][]byte, keys int) resp.Error {
 }
 
 // Eval implements Op.
-func (o *combineRanked) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *combineZSet) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	o.beginLookups()
 	sets := make([]weighted, o.named()-o.first)
 	for i := range sets {
@@ -227,13 +227,13 @@ func (o *combineRanked) Eval(_ *object.Input, v *object.View, m *object.Mutation
 			sets[i].weight = o.weights[i]
 		}
 	}
-	all := o.rankedForm.combine(sets, o.aggregate)
+	all := o.zsetForm.combine(sets, o.aggregate)
 	if o.count {
 		return resp.Int(min(int64(len(all)), o.limit))
 	}
 	if o.store {
-		return storeRanked(m, 0, &v.Keys[0], all)
+		return storeZSet(m, 0, &v.Keys[0], all)
 	}
 	slices.SortFunc(all, byRank)
-	return rankedReply(all, o.scores)
+	return zsetReply(all, o.scores)
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// addRanked is ZADD and ZINCRBY: https://redis.io/commands/zadd. Like SADD it writes a member that is there too, also with the score that it
+// addZSet is ZADD and ZINCRBY: https://redis.io/commands/zadd. Like SADD it writes a member that is there too, also with the score that it
 // has: a removal elsewhere that this node has not seen, and that came before, then does not undo what the reply has promised. What NX, XX,
 // GT and LT hold back is not written.
-type addRanked struct {
+type addZSet struct {
 	namedElements
 	scores  []float64 // of the arguments, in their order
 	options zaddOptions
@@ -41,14 +41,14 @@ func (o *zaddOptions) parseWord(arg []byte) bool {
 }
 
 func parseZAdd(args [][]byte, db uint8) (Op, resp.Value) {
-	return newAddRanked(args, db, zaddOptions{})
+	return newAddZSet(args, db, zaddOptions{})
 }
 func parseZIncrBy(args [][]byte, db uint8) (Op, resp.Value) {
-	return newAddRanked(args, db, zaddOptions{increment: true})
+	return newAddZSet(args, db, zaddOptions{increment: true})
 }
 
-func newAddRanked(args [][]byte, db uint8, options zaddOptions) (Op, resp.Value) {
-	o := &addRanked{options: options}
+func newAddZSet(args [][]byte, db uint8, options zaddOptions) (Op, resp.Value) {
+	o := &addZSet{options: options}
 	pairs := args[2:]
 	for len(pairs) > 0 && o.options.parseWord(pairs[0]) {
 		pairs = pairs[1:]
@@ -82,7 +82,7 @@ type memberWrite struct {
 }
 
 // Eval implements Op.
-func (o *addRanked) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *addZSet) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
 	if err := mismatch(k, object.TypeSortedSet); err != "" {
 		return err.Value()
@@ -141,12 +141,12 @@ func (o *zaddOptions) allow(was memberWrite, score float64) bool {
 
 // counts reports whether the increment is written as one, so that those on two sides of a split add up. Where there is no other side,
 // or a number is no integer, the sum is written: of two such the later one stays.
-func (o *addRanked) counts(in *object.Input, sum float64) bool {
+func (o *addZSet) counts(in *object.Input, sum float64) bool {
 	return !in.Alone && object.ScoreCounts(sum-o.scores[0], o.scores[0])
 }
 
 // write adds the scores to the mutation.
-func (o *addRanked) write(k *object.KeyState, members []memberWrite, m *object.Mutation) {
+func (o *addZSet) write(k *object.KeyState, members []memberWrite, m *object.Mutation) {
 	first := true
 	values := make([]byte, 0, len(members)*object.ScoreLen)
 	for i := range members {

@@ -17,9 +17,9 @@ func eventByArgs(command string, args [][]byte) (name string, sides [2]string) {
 	case "blmpop":
 		return popAt(args, 2), sides
 	case "zmpop":
-		return popRankedAt(args, 1), sides
+		return popZSetAt(args, 1), sides
 	case "bzmpop":
-		return popRankedAt(args, 2), sides
+		return popZSetAt(args, 2), sides
 	case "bzpopmin", "bzpopmax":
 		return command[1:], sides
 	case "zadd":
@@ -47,7 +47,7 @@ func direction(args [][]byte, i int) []byte {
 
 func popAt(args [][]byte, i int) string { return sideOf(direction(args, i)) + "pop" }
 
-func popRankedAt(args [][]byte, i int) string {
+func popZSetAt(args [][]byte, i int) string {
 	if isWord(direction(args, i), "min") {
 		return "zpopmin"
 	}

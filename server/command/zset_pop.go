@@ -10,8 +10,8 @@ func fromEnd(count int64, upper bool) selection {
 	return selection{by: byIndex, reverse: upper, last: count - 1, none: count == 0}
 }
 
-// poppingRanked parses ZPOPMIN and ZPOPMAX: https://redis.io/commands/zpopmin
-func poppingRanked(upper bool) Parser {
+// poppingZSet parses ZPOPMIN and ZPOPMAX: https://redis.io/commands/zpopmin
+func poppingZSet(upper bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		count := int64(1)
 		switch {
@@ -23,8 +23,8 @@ func poppingRanked(upper bool) Parser {
 				return nil, resp.ErrNotPositive.Value()
 			}
 		}
-		return onSelection(args[1], db, fromEnd(count, upper), func(gone []ranked, k *object.KeyState, m *object.Mutation) resp.Value {
-			dropRanked(m, 0, k, gone)
+		return onSelection(args[1], db, fromEnd(count, upper), func(gone []zsetMember, k *object.KeyState, m *object.Mutation) resp.Value {
+			dropZSet(m, 0, k, gone)
 			if len(args) == 2 {
 				return resp.Array(scoredNames(gone)...)
 			}
@@ -33,15 +33,15 @@ func poppingRanked(upper bool) Parser {
 	}
 }
 
-// popRanked takes members from the first of several sorted sets that is there: https://redis.io/commands/zmpop, https://redis.io/commands/bzpopmin
-type popRanked struct {
+// popZSet takes members from the first of several sorted sets that is there: https://redis.io/commands/zmpop, https://redis.io/commands/bzpopmin
+type popZSet struct {
 	keyList
 	parts []part // of each key
 	flat  bool   // BZPOPMIN and BZPOPMAX: the reply is the key, the only member and its score
 }
 
-func newPopRanked(keys [][]byte, db uint8, s selection, flat bool) *popRanked {
-	o := &popRanked{flat: flat}
+func newPopZSet(keys [][]byte, db uint8, s selection, flat bool) *popZSet {
+	o := &popZSet{flat: flat}
 	o.fill(keys, 1, db)
 	for range o.keys {
 		o.parts = append(o.parts, newPart(s))
@@ -49,13 +49,13 @@ func newPopRanked(keys [][]byte, db uint8, s selection, flat bool) *popRanked {
 	return o
 }
 
-// parseBlockingPopRanked parses BZPOPMIN and BZPOPMAX.
-func parseBlockingPopRanked(upper bool) Parser {
+// parseBlockingPopZSet parses BZPOPMIN and BZPOPMAX.
+func parseBlockingPopZSet(upper bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		if _, bad := parseTimeout(args[len(args)-1]); bad != "" {
 			return nil, bad.Value()
 		}
-		return newPopRanked(args[1:len(args)-1], db, fromEnd(1, upper), true), resp.Value{}
+		return newPopZSet(args[1:len(args)-1], db, fromEnd(1, upper), true), resp.Value{}
 	}
 }
 
@@ -64,11 +64,11 @@ func parseZMPop(args [][]byte, db uint8) (Op, resp.Value) {
 	if bad != "" {
 		return nil, bad.Value()
 	}
-	return newPopRanked(keys, db, fromEnd(count, upper), false), resp.Value{}
+	return newPopZSet(keys, db, fromEnd(count, upper), false), resp.Value{}
 }
 
 // Reads implements Op.
-func (o *popRanked) Reads() object.ReadSet {
+func (o *popZSet) Reads() object.ReadSet {
 	r := o.keyList.Reads()
 	for i := range o.parts {
 		r.Elements = append(r.Elements, o.parts[i].elements(i)...)
@@ -77,7 +77,7 @@ func (o *popRanked) Reads() object.ReadSet {
 }
 
 // Eval implements Op.
-func (o *popRanked) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *popZSet) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	for i := range v.Keys { // in the order in which they were named first
 		k := &v.Keys[i]
 		if !k.Exists() {
@@ -94,7 +94,7 @@ func (o *popRanked) Eval(_ *object.Input, v *object.View, m *object.Mutation) re
 		if len(gone) == 0 {
 			continue
 		}
-		dropRanked(m, i, k, gone)
+		dropZSet(m, i, k, gone)
 		if o.flat {
 			return resp.Array(resp.Bulk(o.keys[i].Name), resp.Bulk(gone[0].name), resp.Double(gone[0].score))
 		}

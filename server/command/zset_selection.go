@@ -94,7 +94,7 @@ func (s *selection) parseRange(low, high []byte) resp.Error {
 func (s *selection) everyName() bool { return s.by == byLex && s.lowest.end < 0 && s.highest.end > 0 }
 
 // limited applies LIMIT to the members of a range.
-func (s *selection) limited(chosen []ranked) []ranked {
+func (s *selection) limited(chosen []zsetMember) []zsetMember {
 	if s.by == byIndex {
 		return chosen
 	}
@@ -175,8 +175,8 @@ func (f selecting) showing(args [][]byte, db uint8) (Op, resp.Value) {
 	if s.everyMember() {
 		return showWhole(args[1], db, s.reverse, scores), resp.Value{}
 	}
-	return onSelection(args[1], db, s, func(chosen []ranked, _ *object.KeyState, _ *object.Mutation) resp.Value {
-		return rankedReply(chosen, scores)
+	return onSelection(args[1], db, s, func(chosen []zsetMember, _ *object.KeyState, _ *object.Mutation) resp.Value {
+		return zsetReply(chosen, scores)
 	}), resp.Value{}
 }
 
@@ -186,8 +186,8 @@ func (f selecting) removing(args [][]byte, db uint8) (Op, resp.Value) {
 	if err := s.parseRange(args[2], args[3]); err != "" {
 		return nil, err.Value()
 	}
-	return onSelection(args[1], db, s, func(gone []ranked, k *object.KeyState, m *object.Mutation) resp.Value {
-		dropRanked(m, 0, k, gone)
+	return onSelection(args[1], db, s, func(gone []zsetMember, k *object.KeyState, m *object.Mutation) resp.Value {
+		dropZSet(m, 0, k, gone)
 		return resp.Int(int64(len(gone)))
 	}), resp.Value{}
 }
@@ -224,5 +224,5 @@ func (o *storeRange) Eval(_ *object.Input, v *object.View, m *object.Mutation) r
 		m.ReadMore()
 		return resp.Value{}
 	}
-	return storeRanked(m, 0, &v.Keys[0], chosen)
+	return storeZSet(m, 0, &v.Keys[0], chosen)
 }

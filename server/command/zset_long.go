@@ -21,7 +21,7 @@ func showWhole(key []byte, db uint8, reverse, scores bool) Op {
 		if reverse {
 			slices.Reverse(all)
 		}
-		return rankedReply(all, scores)
+		return zsetReply(all, scores)
 	}
 	many := func(_ *object.Input, _ *object.KeyState, long *Long) resp.Value {
 		long.Show = Show{As: resp.KindArray, Names: true, Values: scores}
@@ -30,11 +30,11 @@ func showWhole(key []byte, db uint8, reverse, scores bool) Op {
 		}
 		n := long.Count
 		long.Sorted = func(all Elements) (iter.Seq[resp.Value], error) {
-			members, err := gatherRanked(all, n)
+			members, err := gatherZSet(all, n)
 			if reverse {
 				slices.Reverse(members)
 			}
-			return rankedValues(members, scores), err
+			return zsetValues(members, scores), err
 		}
 		return resp.None()
 	}
@@ -44,23 +44,23 @@ func showWhole(key []byte, db uint8, reverse, scores bool) Op {
 // nameRoom is how many bytes of names lie in one piece of memory.
 const nameRoom = 64 << 10
 
-// gatherRanked reads about n members and sorts them by rank.
-func gatherRanked(all Elements, n int) ([]ranked, error) {
-	members, names := make([]ranked, 0, n), []byte(nil)
+// gatherZSet reads about n members and sorts them by rank.
+func gatherZSet(all Elements, n int) ([]zsetMember, error) {
+	members, names := make([]zsetMember, 0, n), []byte(nil)
 	err := all.Each(func(name []byte, e *object.ElementRow) bool {
 		if len(names)+len(name) > cap(names) {
 			names = make([]byte, 0, max(nameRoom, len(name)))
 		}
 		from := len(names)
 		names = append(names, name...)
-		members = append(members, ranked{names[from:len(names):len(names)], object.Score(e.Value)})
+		members = append(members, zsetMember{names[from:len(names):len(names)], object.Score(e.Value)})
 		return true
 	})
 	slices.SortFunc(members, byRank)
 	return members, err
 }
 
-func rankedValues(members []ranked, scores bool) iter.Seq[resp.Value] {
+func zsetValues(members []zsetMember, scores bool) iter.Seq[resp.Value] {
 	return func(yield func(resp.Value) bool) {
 		for _, m := range members {
 			if !yield(resp.Bulk(m.name)) || scores && !yield(resp.Double(m.score)) {

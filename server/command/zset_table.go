@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-func sortedSetCommands() []Command {
+func zsetCommands() []Command {
 	const sorted = object.TypeSortedSet
 	var (
 		any      = selecting{}
@@ -18,10 +18,10 @@ func sortedSetCommands() []Command {
 		downward = selecting{by: byScore, reverse: true}
 		lastName = selecting{by: byLex, reverse: true}
 
-		union     = rankedForm{name: "zunion", combine: uniteRanked}
-		inter     = rankedForm{name: "zinter", combine: intersectRanked}
-		diff      = rankedForm{name: "zdiff", combine: subtractRanked, plain: true}
-		interCard = rankedForm{name: "zintercard", combine: intersectRanked, plain: true, count: true}
+		union     = zsetForm{name: "zunion", combine: uniteZSet}
+		inter     = zsetForm{name: "zinter", combine: intersectZSet}
+		diff      = zsetForm{name: "zdiff", combine: subtractZSet, plain: true}
+		interCard = zsetForm{name: "zintercard", combine: intersectZSet, plain: true, count: true}
 	)
 	return []Command{
 		{Name: "zscore", Parse: readingOne(sorted, elementScore), Hits: HitSeen},
@@ -37,7 +37,7 @@ func sortedSetCommands() []Command {
 		{Name: "zrevrangebyscore", Parse: downward.showing, Hits: HitSeen},
 		{Name: "zrangebylex", Parse: names.showing, Hits: HitSeen},
 		{Name: "zrevrangebylex", Parse: lastName.showing, Hits: HitSeen},
-		{Name: "zrandmember", Parse: parseRandomRanked, Hits: HitSeen},
+		{Name: "zrandmember", Parse: parseRandomZSet, Hits: HitSeen},
 		{Name: "zscan", Parse: scanning(sorted), Hits: HitSeen},
 
 		{Name: "zadd", Parse: parseZAdd},
@@ -47,11 +47,11 @@ func sortedSetCommands() []Command {
 		{Name: "zremrangebyscore", Parse: scores.removing},
 		{Name: "zremrangebylex", Parse: names.removing},
 		{Name: "zrangestore", Parse: parseZRangeStore},
-		{Name: "zpopmin", Parse: poppingRanked(false)},
-		{Name: "zpopmax", Parse: poppingRanked(true)},
+		{Name: "zpopmin", Parse: poppingZSet(false)},
+		{Name: "zpopmax", Parse: poppingZSet(true)},
 		{Name: "zmpop", Parse: parseZMPop},
-		{Name: "bzpopmin", Parse: parseBlockingPopRanked(false), Timeout: timeoutAt(0)},
-		{Name: "bzpopmax", Parse: parseBlockingPopRanked(true), Timeout: timeoutAt(0)},
+		{Name: "bzpopmin", Parse: parseBlockingPopZSet(false), Timeout: timeoutAt(0)},
+		{Name: "bzpopmax", Parse: parseBlockingPopZSet(true), Timeout: timeoutAt(0)},
 		{Name: "bzmpop", Parse: waitingAlso(parseZMPop, 1), Timeout: timeoutAt(1)},
 
 		{Name: "zunion", Parse: union.parse, Hits: HitSeen},
@@ -65,7 +65,7 @@ func sortedSetCommands() []Command {
 }
 
 // storing is the command that stores what f shows.
-func (f rankedForm) storing(name string) rankedForm {
+func (f zsetForm) storing(name string) zsetForm {
 	f.name, f.store = name, true
 	return f
 }
@@ -73,7 +73,7 @@ func (f rankedForm) storing(name string) rankedForm {
 type zsetType struct{}
 
 func (zsetType) kind() byte               { return object.SubZSetMember }
-func (zsetType) packs(all []element) bool { return isPacked(all, packedMaxRanked) }
+func (zsetType) packs(all []element) bool { return isPacked(all, packedMaxZSet) }
 func (zsetType) arrange(all []element)    { slices.SortFunc(all, byStoredScore) }
 
 func (t zsetType) encoding(_ *object.KeyState, all []element) string {
