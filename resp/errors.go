@@ -20,7 +20,6 @@ const (
 	ErrSyntax         Error = "ERR syntax error"
 	ErrWrongType      Error = "WRONGTYPE Operation against a key holding the wrong kind of value"
 	ErrNoSuchKey      Error = "ERR no such key"
-	ErrBusyKey        Error = "BUSYKEY Target key name already exists."
 	ErrSameObject     Error = "ERR source and destination objects are the same"
 	ErrOOM            Error = "OOM command not allowed when used memory > 'maxmemory'."
 	ErrIndexRange     Error = "ERR index out of range"
@@ -70,42 +69,31 @@ const (
 // Databases and the cluster port.
 const (
 	ErrDBIndex         Error = "ERR DB index is out of range"
-	ErrSelectCluster   Error = "ERR SELECT is not allowed in cluster mode"
-	ErrSwapDBCluster   Error = "ERR SWAPDB is not allowed in cluster mode"
 	ErrMoveCluster     Error = "ERR MOVE is not allowed in cluster mode"
 	ErrCopyDBCluster   Error = "ERR Copying to another database is not allowed in cluster mode"
-	ErrFirstDBIndex    Error = "ERR invalid first DB index"  // SWAPDB
-	ErrSecondDBIndex   Error = "ERR invalid second DB index" // SWAPDB
 	ErrClusterDisabled Error = "ERR This instance has cluster support disabled"
 	ErrCrossSlot       Error = "CROSSSLOT Keys in request don't hash to the same slot"
-	ErrTryAgain        Error = "TRYAGAIN Multiple keys request during rehashing of slot"
-	ErrClusterDown     Error = "CLUSTERDOWN The cluster is down"
-	ErrSlotNotServed   Error = "CLUSTERDOWN Hash slot not served"
-	ErrInvalidSlot     Error = "ERR Invalid or out of range slot"
 	ErrSlotOnly        Error = "ERR Invalid slot"                   // CLUSTER COUNTKEYSINSLOT
 	ErrSlotOrKeyCount  Error = "ERR Invalid slot or number of keys" // CLUSTER GETKEYSINSLOT
-	ErrReadOnlyReplica Error = "READONLY You can't write against a read only replica."
-	ErrLoading         Error = "LOADING Redis is loading the dataset in memory"
 )
 
 // Connections, users and CLIENT.
 const (
-	ErrNoAuth          Error = "NOAUTH Authentication required."
-	ErrNoAuthHello     Error = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
-	ErrWrongPass       Error = "WRONGPASS invalid username-password pair or user is disabled."
-	ErrNoPassword      Error = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
-	ErrNoPermKey       Error = "NOPERM this user has no permissions to access one of the keys used as arguments"
-	ErrNoPermChannel   Error = "NOPERM this user has no permissions to access one of the channels used as arguments"
-	ErrMaxClients      Error = "ERR max number of clients reached"
-	ErrNoProto         Error = "NOPROTO unsupported protocol version"
-	ErrProtoNotInt     Error = "ERR Protocol version is not an integer or out of range"
-	ErrClientName      Error = "ERR Client names cannot contain spaces, newlines or special characters."
-	ErrNoSuchClient    Error = "ERR No such client"
-	ErrClientID        Error = "ERR Invalid client ID"                  // CLIENT LIST ID
-	ErrClientIDPos     Error = "ERR client-id should be greater than 0" // CLIENT KILL ID
-	ErrPauseMode       Error = "ERR CLIENT PAUSE mode must be WRITE or ALL"
-	ErrUnblockReason   Error = "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR"
-	ErrResetOnlyNormal Error = "ERR can only reset normal client connections"
+	ErrNoAuth        Error = "NOAUTH Authentication required."
+	ErrNoAuthHello   Error = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
+	ErrWrongPass     Error = "WRONGPASS invalid username-password pair or user is disabled."
+	ErrNoPassword    Error = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
+	ErrNoPermKey     Error = "NOPERM this user has no permissions to access one of the keys used as arguments"
+	ErrNoPermChannel Error = "NOPERM this user has no permissions to access one of the channels used as arguments"
+	ErrMaxClients    Error = "ERR max number of clients reached"
+	ErrNoProto       Error = "NOPROTO unsupported protocol version"
+	ErrProtoNotInt   Error = "ERR Protocol version is not an integer or out of range"
+	ErrClientName    Error = "ERR Client names cannot contain spaces, newlines or special characters."
+	ErrNoSuchClient  Error = "ERR No such client"
+	ErrClientID      Error = "ERR Invalid client ID"                  // CLIENT LIST ID
+	ErrClientIDPos   Error = "ERR client-id should be greater than 0" // CLIENT KILL ID
+	ErrPauseMode     Error = "ERR CLIENT PAUSE mode must be WRITE or ALL"
+	ErrUnblockReason Error = "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR"
 )
 
 // COMMAND and CONFIG.
@@ -183,10 +171,4 @@ func LibInfo(attr string) Error {
 // LibInfoOption refuses an attribute of CLIENT SETINFO (Redis 7.2).
 func LibInfoOption(attr []byte) Error {
 	return Error("ERR Unrecognized option '" + cString(attr) + "'")
-}
-
-// DebugNotAllowed refuses a command that a setting turns off, DEBUG and MODULE
-// in Redis; command in capitals.
-func DebugNotAllowed(command, setting string) Error {
-	return Error("ERR " + command + ` command not allowed. If the ` + setting + ` option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.`)
 }

@@ -5,10 +5,8 @@ package resp
 const (
 	ErrProtoInlineTooBig   Error = "ERR Protocol error: too big inline request"
 	ErrProtoQuotes         Error = "ERR Protocol error: unbalanced quotes in request"
-	ErrProtoMultibulkBig   Error = "ERR Protocol error: too big mbulk count string"
 	ErrProtoMultibulkLen   Error = "ERR Protocol error: invalid multibulk length"
 	ErrProtoMultibulkNoPwd Error = "ERR Protocol error: unauthenticated multibulk length"
-	ErrProtoBulkBig        Error = "ERR Protocol error: too big bulk count string"
 	ErrProtoBulkLen        Error = "ERR Protocol error: invalid bulk length"
 	ErrProtoBulkNoPwd      Error = "ERR Protocol error: unauthenticated bulk length"
 )

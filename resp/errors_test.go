@@ -74,8 +74,6 @@ func TestErrorsEqualRedis(t *testing.T) {
 		{ErrExecAbort, "EXEC", "MULTI;NOSUCH"},
 		{ErrNotAllowedMulti, "SYNC", "MULTI"},
 		{ErrDBIndex, "SELECT 99", ""},
-		{ErrFirstDBIndex, "SWAPDB x 1", ""},
-		{ErrSecondDBIndex, "SWAPDB 1 x", ""},
 		{ErrClusterDisabled, "CLUSTER INFO", ""},
 		{ErrNoPassword, "AUTH x", ""},
 		{ErrWrongPass, "AUTH nosuch x", ""},
@@ -111,9 +109,7 @@ func TestErrorsEqualRedis(t *testing.T) {
 		{NoPermCommand("client|list"), "CLIENT LIST", "ACL SETUSER u on nopass allkeys +@all -client|list;AUTH u x"},
 		{ErrNoPermKey, "GET k", "ACL SETUSER u on nopass resetkeys +@all;AUTH u x"},
 		{ErrNoPermChannel, "PUBLISH c x", "ACL SETUSER u on nopass resetchannels +@all;AUTH u x"},
-		{ErrBusyKey, "RESTORE k 0 x", "SET k v"},
 		{ErrOOM, "SET k v", "SET k v;CONFIG SET maxmemory 1"},
-		{DebugNotAllowed("MODULE", "enable-module-command"), "MODULE LOAD x", "CONFIG SET maxmemory 0"},
 	} {
 		c.run(t, r)
 	}
@@ -149,10 +145,6 @@ func TestClusterErrorsEqualRedis(t *testing.T) {
 	_ = l.Close()
 	r := startRedis(t, "--bind", "127.0.0.1", "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(port))
 	for _, c := range []errorCase{
-		{ErrSlotNotServed, "GET k", ""},
-		{ErrSelectCluster, "SELECT 1", ""},
-		{ErrSwapDBCluster, "SWAPDB 0 1", ""},
-		{ErrInvalidSlot, "CLUSTER ADDSLOTS x", ""},
 		{ErrSlotOnly, "CLUSTER COUNTKEYSINSLOT 16384", ""},
 		{ErrSlotOrKeyCount, "CLUSTER GETKEYSINSLOT 0 -1", ""},
 	} {
@@ -201,8 +193,6 @@ func TestProtocolErrorsEqualRedis(t *testing.T) {
 		"*1\r\nping\r\n":        ProtoExpectedBulk('p'),
 		"*1\r\n\rx\r\n":         ProtoExpectedBulk('\r'),
 		"set \"k v\r\n":         ErrProtoQuotes,
-		"*" + long:              ErrProtoMultibulkBig,
-		"*1\r\n$" + long:        ErrProtoBulkBig,
 		long:                    ErrProtoInlineTooBig,
 	} {
 		protocolError(t, r, raw, want)

@@ -137,13 +137,6 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 	}
 }
 
-// ParseForwarded is the function of ForwardedParser with Redis's limits.
-func ParseForwarded(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
-	return defaultForwarded(slot, body)
-}
-
-var defaultForwarded = ForwardedParser(ForwardedOptions{})
-
 // forwardedOp is an operation that a client of another node sent.
 type forwardedOp struct {
 	op         command.Op

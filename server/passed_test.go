@@ -89,10 +89,10 @@ func TestPanicOfAPassedOperation(t *testing.T) {
 func TestParsePassed(t *testing.T) {
 	c := command.Invocation{Name: "get", Args: [][]byte{[]byte("GET"), []byte("k")}}
 	body := c.AppendBody(nil)
-	if _, err := ParseForwarded(command.Slot([]byte("k")), body); err != nil {
+	if _, err := ForwardedParser(ForwardedOptions{})(command.Slot([]byte("k")), body); err != nil {
 		t.Error(err)
 	}
-	if op, err := ParseForwarded(0, body); err == nil || op != nil {
+	if op, err := ForwardedParser(ForwardedOptions{})(0, body); err == nil || op != nil {
 		t.Errorf("a key of another slot: %v %v", op, err)
 	}
 	s := new(step)

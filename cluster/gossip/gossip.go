@@ -26,7 +26,6 @@ type Gossip struct {
 	log         *slog.Logger
 	ml          *memberlist.Memberlist
 	logs        *logBridge
-	keyring     *memberlist.Keyring // nil: plain text
 	seeds       []string
 
 	alive   atomic.Pointer[map[object.NodeID]struct{}]
@@ -43,7 +42,6 @@ type Gossip struct {
 	rivals chan rival
 	failed chan struct{}
 	asks   chan struct{} // holds one item for each ping under way
-	rotate sync.Mutex    // one rotation at a time
 	depart sync.Mutex    // orders Leave and Close; held while memberlist says goodbye, for at most leaveWait
 
 	mu        sync.Mutex
@@ -51,8 +49,7 @@ type Gossip struct {
 	mine      announcement
 	said      saying
 	latest    View
-	changed   chan struct{} // closed and replaced with every new view
-	err       error         // why failed is closed
+	err       error // why failed is closed
 	joinErr   error
 	conflicts uint64
 	disputes  int  // rivals for this node's own id that were not checked yet
@@ -91,7 +88,7 @@ func start(o Options, listen listener) (*Gossip, error) {
 		id: o.ID, incarnation: o.Incarnation, onChange: o.OnChange, log: o.Logger, seeds: slices.Clone(o.Seeds),
 		poke: make(chan struct{}, 1), look: make(chan struct{}, 1), tell: make(chan struct{}, 1),
 		rivals: make(chan rival, maxRivals), failed: make(chan struct{}), asks: make(chan struct{}, maxAsks),
-		table: newTable(o.ID, o.HoldDown), changed: make(chan struct{}),
+		table: newTable(o.ID, o.HoldDown),
 	}
 	g.mine = announcement{Meta: o.Meta, incarnation: o.Incarnation, keys: fingerprints(o.Keys)}
 	g.said.last, g.table.lineage = g.mine, o.Meta.Lineage
@@ -123,8 +120,9 @@ func (g *Gossip) open(o *Options, listen listener) error {
 	if err != nil {
 		return err
 	}
+	var keyring *memberlist.Keyring // nil: plain text
 	if len(o.Keys) > 0 {
-		if g.keyring, err = memberlist.NewKeyring(o.Keys, o.Keys[0]); err != nil {
+		if keyring, err = memberlist.NewKeyring(o.Keys, o.Keys[0]); err != nil {
 			return fmt.Errorf("gossip: key ring: %w", err)
 		}
 	}
@@ -136,7 +134,7 @@ func (g *Gossip) open(o *Options, listen listener) error {
 		advertise = netip.AddrPortFrom(advertise.Addr(), port)
 	}
 	g.addr = advertise.String()
-	g.ml, err = memberlist.Create(settings(o, advertise, t, g.keyring, &delegate{g}, g.logs))
+	g.ml, err = memberlist.Create(settings(o, advertise, t, keyring, &delegate{g}, g.logs))
 	if err != nil {
 		return errors.Join(fmt.Errorf("gossip: %w", err), t.Shutdown())
 	}
@@ -205,11 +203,6 @@ func (g *Gossip) ReportLink(id object.NodeID, up bool) {
 	g.change(func(now time.Time) bool { return g.table.reported(now, id, up) })
 }
 
-// Forget drops a dead or departed member from the view. It comes back if it is heard of again.
-func (g *Gossip) Forget(id object.NodeID) {
-	g.change(func(time.Time) bool { return g.table.forget(id) })
-}
-
 // change is the only way to change the table and mine. When it returns, the change is judged and visible to Alive. f reports
 // whether it changed anything but times.
 func (g *Gossip) change(f func(now time.Time) bool) {
@@ -236,8 +229,6 @@ func (g *Gossip) publish(now time.Time) {
 		}
 	}
 	g.alive.Store(&alive)
-	close(g.changed)
-	g.changed = make(chan struct{})
 	signal(g.tell)
 	signal(g.look)
 }

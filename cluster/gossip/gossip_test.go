@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/rondokv/rondo/engine/object"
 )
 
 // inBubble runs a story in virtual time. Nodes are closed before the bubble ends, and the bubble ends only after all its
@@ -57,11 +55,6 @@ func TestLeaveIsNotDeath(t *testing.T) {
 		}
 		time.Sleep(10 * time.Minute)
 		nodes[0].await("3 still left", is(3, Left))
-		nodes[0].Forget(3)
-		nodes[0].Forget(2) // the node is alive, so nothing happens
-		if v := nodes[0].View(); v.Len() != 3 {
-			t.Errorf("forgot the wrong one\n%s", nodes[0].picture())
-		}
 		if err := nodes[2].Leave(context.Background()); !errors.Is(err, ErrClosed) {
 			t.Errorf("Leave after Close: %v", err)
 		}
@@ -249,54 +242,5 @@ func TestUpdateTravels(t *testing.T) {
 		if err := nodes[1].Update(m); !errors.Is(err, ErrMeta) {
 			t.Errorf("%v", err)
 		}
-	})
-}
-
-func TestRotateKey(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
-		first, second, third := make([]byte, 32), slices.Repeat([]byte{2}, 32), slices.Repeat([]byte{3}, 32)
-		var nodes []*node
-		for i := 1; i <= 3; i++ {
-			o := options(i)
-			if i > 1 {
-				o.Seeds = []string{nodes[0].Address()}
-			}
-			o.Keys = [][]byte{first}
-			nodes = append(nodes, run(t, n, o))
-		}
-		for _, x := range nodes {
-			x.await("all", all(3))
-		}
-		// A single node cannot finish the rotation, and the error names the members that are missing.
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		defer cancel()
-		var r *RotationError
-		if err := nodes[0].RotateKey(ctx, second); !errors.As(err, &r) || r.Step != "add" || !slices.Equal(r.Waiting, []object.NodeID{2, 3}) {
-			t.Fatalf("%v", err)
-		}
-		if err := nodes[0].RotateKey(context.Background(), third); err == nil {
-			t.Error("a second rotation began before the first ended")
-		}
-		done := make(chan error, 3)
-		for _, x := range nodes {
-			go func() { done <- x.RotateKey(context.Background(), second) }()
-		}
-		for range nodes {
-			if err := <-done; err != nil {
-				t.Error(err)
-			}
-		}
-		time.Sleep(5 * time.Minute)
-		for _, x := range nodes {
-			if k := x.Keys(); !slices.Equal(k, []uint32{fingerprint(second)}) {
-				t.Errorf("keys %x", k)
-			}
-			if len(kinds(x.history(1)))+len(kinds(x.history(2)))+len(kinds(x.history(3))) != 3 {
-				t.Errorf("somebody fell during the rotation: %v", x.history(1))
-			}
-		}
-		o := options(4, nodes[0].Address())
-		o.Keys = [][]byte{second}
-		run(t, n, o).await("all", all(4))
 	})
 }

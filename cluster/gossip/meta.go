@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -234,4 +235,18 @@ func (a *announcement) sameButLoad(b *announcement) bool {
 	m.Load, n.Load = 0, 0
 	return m == n && a.incarnation == b.incarnation && a.leaving == b.leaving && a.settled == b.settled &&
 		slices.Equal(a.keys, b.keys) && slices.Equal(a.unheard, b.unheard)
+}
+
+func fingerprints(keys [][]byte) []uint32 {
+	var out []uint32
+	for _, k := range keys {
+		out = append(out, fingerprint(k))
+	}
+	return out
+}
+
+// fingerprint names a key without revealing it.
+func fingerprint(key []byte) uint32 {
+	sum := sha256.Sum256(append([]byte("rondo gossip key\x00"), key...))
+	return binary.BigEndian.Uint32(sum[:])
 }

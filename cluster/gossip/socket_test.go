@@ -148,54 +148,6 @@ func TestSocketsDeaf(t *testing.T) {
 	}
 }
 
-func TestSocketsRotateUnderTraffic(t *testing.T) {
-	t.Parallel()
-	old, next := slices.Repeat([]byte{1}, keyBytes), slices.Repeat([]byte{2}, keyBytes)
-	var nodes []*node
-	for i := 1; i <= 3; i++ {
-		o := options(i)
-		o.Keys = [][]byte{old}
-		if i > 1 {
-			o.Seeds = []string{nodes[0].Address()}
-		}
-		nodes = append(nodes, run(t, nil, o))
-	}
-	for _, x := range nodes {
-		x.await("all", all(3))
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	var wg sync.WaitGroup
-	for i, x := range nodes {
-		wg.Go(func() {
-			m := options(i + 1).Meta
-			for ctx.Err() == nil {
-				m.Epoch++
-				_ = x.Update(m)
-				_ = x.ml.UpdateNode(time.Millisecond)
-			}
-		})
-	}
-	var turn sync.WaitGroup
-	for _, x := range nodes {
-		turn.Go(func() {
-			c, cancel := context.WithTimeout(ctx, 30*time.Second)
-			defer cancel()
-			if err := x.RotateKey(c, next); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	turn.Wait()
-	stop()
-	wg.Wait()
-	for _, x := range nodes {
-		x.await("nobody fell", all(3))
-		if got := kinds(x.history(1)); len(got) != 1 || !slices.Equal(x.Keys(), []uint32{fingerprint(next)}) {
-			t.Errorf("told %v, keys %x", got, x.Keys())
-		}
-	}
-}
-
 func TestStreamsAreBounded(t *testing.T) {
 	t.Parallel()
 	x := run(t, nil, options(1))

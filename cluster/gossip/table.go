@@ -320,14 +320,11 @@ func (t *table) tidy(now time.Time) {
 	}
 }
 
-func (t *table) forget(id object.NodeID) bool {
-	e := t.entries[id]
-	if e == nil || e.swim {
-		return false
+func (t *table) forget(id object.NodeID) {
+	if e := t.entries[id]; e != nil && !e.swim {
+		delete(t.entries, id)
+		t.changed = true
 	}
-	delete(t.entries, id)
-	t.changed = true
-	return true
 }
 
 // others is the number of members that memberlist has up and that stay.

@@ -326,7 +326,7 @@ func TestLogLevels(t *testing.T) {
 }
 
 func BenchmarkAlive(b *testing.B) {
-	g := &Gossip{id: 1, table: newTable(1, DefaultHoldDown()), changed: make(chan struct{}), tell: make(chan struct{}, 1), look: make(chan struct{}, 1)}
+	g := &Gossip{id: 1, table: newTable(1, DefaultHoldDown()), tell: make(chan struct{}, 1), look: make(chan struct{}, 1)}
 	now := time.Unix(1000, 0)
 	for i := range 300 {
 		id := object.NodeID(i + 2)

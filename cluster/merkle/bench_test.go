@@ -99,28 +99,3 @@ func BenchmarkWalkOneLeaf(b *testing.B) {
 		}
 	}
 }
-
-func BenchmarkSnapshot(b *testing.B) {
-	t := benchTree(b, 10_000)
-	bytes, err := t.AppendSnapshot(nil, Mark{})
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Run("append", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			if bytes, err = t.AppendSnapshot(bytes[:0], Mark{}); err != nil {
-				b.Fatal(err)
-			}
-		}
-		b.ReportMetric(float64(len(bytes)), "bytes")
-	})
-	b.Run("decode", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			if _, _, err := DecodeSnapshot(bytes); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-}

@@ -1,5 +1,4 @@
-// Package merkle finds where two replicas of a partition differ, with hash trees and a few small messages. It is pure and imports
-// nothing of the module.
+// Package merkle finds where two replicas of a partition differ, with hash trees and a few small messages. It is pure.
 //
 // # The tree
 //
@@ -23,10 +22,9 @@
 //
 // # Invariants
 //
-//   - A tree is a function of the set of its rows. Changes commute, also with Absorb, and a row that was added and removed leaves
-//     no trace.
+//   - A tree is a function of the set of its rows. Changes commute, and a row that was added and removed leaves no trace.
 //   - Each row is counted once. Counted twice it vanishes, since XOR cancels it. Removed in another version than it was added, it
-//     spoils its leaf for good. Check finds some of these mistakes; a new scan mends all of them.
+//     spoils its leaf for good. A new scan repairs both mistakes.
 //   - The canonical bytes depend on the stored row alone, so that its hash can be computed again later. A row that a clear
 //     elsewhere has killed (the database's, or for an element the key's) is in the tree until it leaves the store.
 //   - A leaf without rows is 0, and the hash of a row never is.
@@ -60,30 +58,6 @@
 //		use w.Take()                             // leaves that differ so far, ascending
 //	}
 //
-// A write that has not reached both replicas differs for a moment. So wait for a while, and walk Again over what was found.
-//
-// # Splitting a leaf
-//
-// A differing leaf of more than SplitRows rows is split before its rows are sent. Both sides scan its range, and a Splitter sums up
-// the rows by more bits of the key hash. Each part is a contiguous range again.
-//
-//	q, ok := difference.Split(shape)             // false: exchange all rows of shape.Range(difference.Leaf)
-//	there, if shape.Has(q.Range):  s, err := NewSplitter(q); for each row { s.Add(key hash, row.Tail(), hash) }; s.Reply()
-//	here:                          the same;  parts, err := s.Compare(&reply)
-//	for each part: part.Split() again, or exchange the rows of part.Range
-//
-// All rows of a collection have one key hash. A part of one key hash is split further by the rows' tails, a hash of each row's
-// name: each scan covers the whole key hash and skips rows that Range.Holds denies. So one row among a hundred thousand with the
-// same key hash is found in three scans.
-//
-// # Building a tree beside traffic
-//
-//  1. Under the lock: take a snapshot of the store, and an empty tree, live, that gets all changes from now on.
-//  2. Without it: scan the snapshot into a second tree by Change(leaf, 0, hash).
-//  3. Under the lock: live.Absorb(second). Now live is the tree; Check it.
-//
-// Until then live must not be compared with another tree. Its counts may be negative.
-//
 // # Bytes
 //
 // Messages, all numbers big-endian, rows as uvarints; the peer link frames and checks them:
@@ -91,37 +65,21 @@
 //	question     | version 1 | 'q' | seq u32 | log2 slots u8 | log2 leaves u8 | level 0 | root u64                 |
 //	             |           |     |         |               |                | level   | count u8 | node u16 ...  |
 //	reply        | version 1 | 'r' | seq u32 | log2 slots u8 | log2 leaves u8 | level   | count u16 | hash u64 ... | rows ... of leaves |
-//	split        | version 1 | 's' | seq u32 | slot u16 | bits u8, key hash's u64 | bits u8, tail's u64 | more bits u8 | by tail u8 |
-//	split reply  | version 1 | 't' | seq u32 | count u16 | hash u64, rows ...  |
 //
-// A reply without hashes says that the roots are the same. A snapshot, saved at a clean stop:
-//
-//	+--------+-----------+---------------+----------------+----------------+--------------+-----------+
-//	| "RMKL" | version 1 | log2 slots u8 | log2 leaves u8 | generation u64 | sequence u64 | under u64 |
-//	+--------+-----------+---------------+----------------+----------------+--------------+-----------+
-//	| for each FanOut leaves: which have rows, a bit each, u32; of those: hash u64, rows               |
-//	+---------------------------------------------------------------------------------+---------------+
-//	                                                                                  | crc32c u32    |
-//	                                                                                  +---------------+
-//
-// Its Mark says which rows the tree describes. A node that finds no snapshot, or one with another mark, builds the tree again. It
-// must delete the saved tree, durably, before it stores its first row, since a crash saves no new one. Each message and snapshot
-// has one encoding; every other is refused.
+// A reply without hashes says that the roots are the same. Each message has one encoding; every other is refused.
 //
 // # Costs
 //
 // Measured for 1024 leaves on a cloud machine's core: Change 3 ns in cache, 10 ns among a thousand trees; Row and Hash 70 ns for 64
 // bytes of content and 0.6 us for 1 KiB; Root 0.5 us after one change, 10 us after all. A tree takes 12.4 KiB, an empty one about
-// 100 bytes; a snapshot 9.2 KiB. To find one leaf takes 2 round trips and 600 bytes in all; to find that all differ 3 and 9.6 KB,
+// 100 bytes. To find one leaf takes 2 round trips and 600 bytes in all; to find that all differ 3 and 9.6 KB,
 // no message above 4.7 KB; to find nothing 1 and 28 bytes. None of Change, Hash, Root allocates.
 //
 // # Sources
 //
 // Merkle, A Digital Signature Based on a Conventional Encryption Function, CRYPTO 1987. DeCandia et al., Dynamo, SOSP 2007, section
 // 4.7: one tree for each key range, compared between its replicas. Cassandra builds its trees by reading all data at each repair,
-// with 2^15 leaves for a range, and sends some thirty rows of a million for one that differs: hence the counts and splits here.
-// Riak updates its trees as keys change, as here, and lets them expire, so that changes which the tree missed, or which the disk
-// lost, are found: hence Check, and a scan now and then.
+// with 2^15 leaves for a range, and sends some thirty rows of a million for one that differs: hence the counts here.
 //
 // # What this package is not
 //

@@ -37,6 +37,3 @@ func (r Row) Hash(canonical []byte) uint64 {
 	}
 	return max(siphash.Hash(r.k0, r.k1, canonical), 1)
 }
-
-// Tail returns what tells rows of one key hash apart: a keyed hash of the row's name, whatever its content.
-func (r Row) Tail() uint32 { return uint32(r.k0 >> (64 - TailBits)) }

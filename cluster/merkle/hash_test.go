@@ -43,10 +43,7 @@ func TestHashesAreGolden(t *testing.T) {
 	if got, want := r.Hash([]byte("content")), uint64(0x3fb44ecab441139b); got != want {
 		t.Errorf("hash %#x, want %#x: trees of nodes of two versions would differ everywhere", got, want)
 	}
-	if got, want := r.Tail(), uint32(0x3ab09fa3); got != want {
-		t.Errorf("tail %#x, want %#x", got, want)
-	}
-	tree, err := New(16, 1024)
+	tree, err := newTree(16, 1024)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +128,7 @@ func TestSecretsGiveUnrelatedLeaves(t *testing.T) {
 
 // leavesUnder puts the same two rows into each leaf.
 func leavesUnder(t *testing.T, s Secret) *Tree {
-	tree, err := New(16, 1024)
+	tree, err := newTree(16, 1024)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,18 +137,4 @@ func leavesUnder(t *testing.T, s Secret) *Tree {
 		tree.Change(Leaf(i%1024), 0, h.RowHash(key(i), []byte("v")))
 	}
 	return tree
-}
-
-// Tails part the rows of one key hash evenly.
-func TestTailsAreEven(t *testing.T) {
-	h := NewHasher(Secret{K0: 1, K1: 2})
-	var count [256]int
-	for i := range uint64(256 * 256) {
-		count[h.Row(key(i)).Tail()>>24]++
-	}
-	for i, n := range count {
-		if n < 256-100 || n > 256+100 {
-			t.Errorf("part %d has %d rows, 256 expected", i, n)
-		}
-	}
 }

@@ -4,15 +4,16 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
+
+	"github.com/rondokv/rondo/cluster/codec"
 )
 
 const (
 	messageVersion = 1
 
-	kindQuestion      = 'q'
-	kindReply         = 'r'
-	kindSplitQuestion = 's'
-	kindSplitReply    = 't'
+	kindQuestion = 'q'
+	kindReply    = 'r'
 
 	// MaxMessage bounds the encoded length of every message, in bytes.
 	MaxMessage = 2 + 2 + 4 + 1 + 1 + 2 + MaxNodes*FanOut*(8+binary.MaxVarintLen32)
@@ -42,18 +43,18 @@ func AppendQuestion(dst []byte, q *Question) []byte {
 
 // DecodeQuestion takes apart what AppendQuestion makes, and nothing else: ErrMessage, ErrVersion.
 func DecodeQuestion(b []byte) (Question, error) {
-	r := reader{b: b}
-	q := Question{Seq: r.head(kindQuestion), Shape: r.shape(), Level: r.byte()}
+	r := reader{codec.NewReader(b, ErrMessage)}
+	q := Question{Seq: r.head(kindQuestion), Shape: r.shape(), Level: r.Uint8()}
 	if q.Level == 0 {
-		q.Root = r.uint64()
+		q.Root = r.Uint64()
 	} else {
-		n := int(r.byte())
-		r.require(n <= MaxNodes && len(r.b) == 2*n)
-		for range len(r.b) / 2 {
-			q.Nodes = append(q.Nodes, r.uint16())
+		n := int(r.Uint8())
+		r.Require(n <= MaxNodes && r.Len() == 2*n)
+		for range r.Len() / 2 {
+			q.Nodes = append(q.Nodes, r.Uint16())
 		}
 	}
-	r.require(r.err != nil || q.valid())
+	r.Require(q.valid())
 	return q, r.end("question")
 }
 
@@ -72,20 +73,20 @@ func AppendReply(dst []byte, a *Reply) []byte {
 
 // DecodeReply takes apart what AppendReply makes, and nothing else: ErrMessage, ErrVersion.
 func DecodeReply(b []byte) (Reply, error) {
-	r := reader{b: b}
-	a := Reply{Seq: r.head(kindReply), Shape: r.shape(), Level: r.byte()}
-	n := int(r.uint16())
+	r := reader{codec.NewReader(b, ErrMessage)}
+	a := Reply{Seq: r.head(kindReply), Shape: r.shape(), Level: r.Uint8()}
+	n := int(r.Uint16())
 	a.Same = n == 0
-	r.require(r.err != nil || a.fits(n) && len(r.b) >= 8*n)
-	if r.err != nil {
+	r.Require(a.fits(n) && r.Len() >= 8*n)
+	if r.Err() != nil {
 		return Reply{}, r.end("answer")
 	}
 	for range n {
-		a.Hashes = append(a.Hashes, r.uint64())
+		a.Hashes = append(a.Hashes, r.Uint64())
 	}
 	if !a.Same && int(a.Level) == a.Shape.depth()-1 {
 		for range n {
-			a.Rows = append(a.Rows, r.uvarint32())
+			a.Rows = append(a.Rows, uint32(r.Uvarint(math.MaxUint32)))
 		}
 	}
 	return a, r.end("answer")
@@ -103,121 +104,25 @@ func (a *Reply) fits(n int) bool {
 	return n > 0 && n%fan == 0 && n/fan <= MaxNodes
 }
 
-// AppendSplitQuestion appends the bytes of a question that a Split made.
-func AppendSplitQuestion(dst []byte, q *SplitQuestion) []byte {
-	dst = binary.BigEndian.AppendUint16(appendHead(dst, kindSplitQuestion, q.Seq), q.Range.Slot)
-	dst = binary.BigEndian.AppendUint64(append(dst, q.Range.KeyHash.Bits), q.Range.KeyHash.Value)
-	dst = binary.BigEndian.AppendUint64(append(dst, q.Range.Tail.Bits), q.Range.Tail.Value)
-	byTail := byte(0)
-	if q.ByTail {
-		byTail = 1
-	}
-	return append(dst, q.Bits, byTail)
-}
+// reader reads the fields of a message.
+type reader struct{ codec.Reader }
 
-// DecodeSplitQuestion takes apart what AppendSplitQuestion makes, and nothing else: ErrMessage, ErrVersion.
-func DecodeSplitQuestion(b []byte) (SplitQuestion, error) {
-	r := reader{b: b}
-	q := SplitQuestion{Seq: r.head(kindSplitQuestion)}
-	q.Range.Slot = r.uint16()
-	q.Range.KeyHash = Prefix{Bits: r.byte(), Value: r.uint64()}
-	q.Range.Tail = Prefix{Bits: r.byte(), Value: r.uint64()}
-	q.Bits = r.byte()
-	byTail := r.byte()
-	q.ByTail = byTail == 1
-	r.require(byTail <= 1 && q.valid())
-	return q, r.end("split")
-}
-
-// AppendSplitReply appends the bytes of an answer that a Splitter made.
-func AppendSplitReply(dst []byte, a *SplitReply) []byte {
-	dst = appendHead(dst, kindSplitReply, a.Seq)
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(a.Sums)))
-	for _, s := range a.Sums {
-		dst = binary.AppendUvarint(binary.BigEndian.AppendUint64(dst, s.Hash), uint64(s.Rows))
-	}
-	return dst
-}
-
-// DecodeSplitReply takes apart what AppendSplitReply makes, and nothing else: ErrMessage, ErrVersion.
-func DecodeSplitReply(b []byte) (SplitReply, error) {
-	r := reader{b: b}
-	a := SplitReply{Seq: r.head(kindSplitReply)}
-	n := int(r.uint16())
-	r.require(n >= 2 && n <= 1<<MaxSplitBits && n&(n-1) == 0 && len(r.b) >= 9*n)
-	if r.err != nil {
-		return SplitReply{}, r.end("split answer")
-	}
-	for range n {
-		a.Sums = append(a.Sums, Sum{Hash: r.uint64(), Rows: r.uvarint32()})
-	}
-	return a, r.end("split answer")
-}
-
-// A reader takes fields off the front of b. After the first fault it gives zeros and b stays empty.
-type reader struct {
-	b   []byte
-	err error
-}
-
-func (r *reader) fail(err error) {
-	if r.err == nil {
-		r.err = err
-	}
-	r.b = nil
-}
-
-func (r *reader) require(ok bool) {
-	if !ok {
-		r.fail(ErrMessage)
-	}
-}
-
-func (r *reader) take(n int) []byte {
-	if len(r.b) < n {
-		r.fail(ErrMessage)
-		return make([]byte, n)
-	}
-	b := r.b[:n]
-	r.b = r.b[n:]
-	return b
-}
-
-func (r *reader) byte() byte     { return r.take(1)[0] }
-func (r *reader) uint16() uint16 { return binary.BigEndian.Uint16(r.take(2)) }
-func (r *reader) uint32() uint32 { return binary.BigEndian.Uint32(r.take(4)) }
-func (r *reader) uint64() uint64 { return binary.BigEndian.Uint64(r.take(8)) }
-
-// uvarint32 refuses what is longer than it needs to be.
-func (r *reader) uvarint32() uint32 {
-	v, w := binary.Uvarint(r.b)
-	if w <= 0 || v>>32 != 0 || w > 1 && r.b[w-1] == 0 {
-		r.fail(ErrMessage)
-		return 0
-	}
-	r.b = r.b[w:]
-	return uint32(v)
-}
-
-func (r *reader) shape() Shape { return Shape{slotBits: r.byte(), leafBits: r.byte()} }
+func (r *reader) shape() Shape { return Shape{slotBits: r.Uint8(), leafBits: r.Uint8()} }
 
 func (r *reader) head(kind byte) (seq uint32) {
-	if v := r.byte(); v > messageVersion {
-		r.fail(ErrVersion)
+	if v := r.Uint8(); v > messageVersion {
+		r.Fail(ErrVersion)
 	} else if v != messageVersion {
-		r.fail(ErrMessage)
+		r.Fail(ErrMessage)
 	}
-	r.require(r.err != nil || r.byte() == kind)
-	return r.uint32()
+	r.Require(r.Uint8() == kind)
+	return r.Uint32()
 }
 
 // end returns the first fault; bytes left over are one.
 func (r *reader) end(what string) error {
-	if r.err == nil && len(r.b) > 0 {
-		r.err = ErrMessage
-	}
-	if r.err != nil {
-		return fmt.Errorf("%w: %s", r.err, what)
+	if err := r.End(); err != nil {
+		return fmt.Errorf("%w: %s", err, what)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,7 +18,7 @@ var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
 
 // examples are bytes of each kind, by name, in order.
 func examples(t fataler) (names []string, all [][]byte) {
-	tree, err := New(16, 1024)
+	tree, err := newTree(16, 1024)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,31 +38,6 @@ func examples(t fataler) (names []string, all [][]byte) {
 		}
 		add(fmt.Sprintf("answer %d", q.Seq), AppendReply(nil, &a))
 	}
-	split := SplitQuestion{Seq: 5, Range: s.Range(70), Bits: 2}
-	add("split", AppendSplitQuestion(nil, &split))
-	byTail := SplitQuestion{Seq: 6, Range: split.part(3), Bits: 1, ByTail: true}
-	add("split by tail", AppendSplitQuestion(nil, &byTail))
-	sp, err := NewSplitter(split)
-	if err != nil {
-		t.Fatal(err)
-	}
-	first, last := split.Range.KeyHashes()
-	for i := range uint64(200) {
-		sp.Add(first, 0, i+1)
-	}
-	sp.Add(last, 0, 9)
-	a := sp.Reply()
-	add("split answer", AppendSplitReply(nil, &a))
-	b, err := tree.AppendSnapshot(nil, Mark{Generation: 1, Sequence: 2, Under: 3})
-	if err != nil {
-		t.Fatal(err)
-	}
-	add("snapshot", b)
-	b, err = s.New().AppendSnapshot(nil, Mark{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	add("snapshot of nothing", b)
 	return names, all
 }
 
@@ -96,19 +72,9 @@ func decoded(b []byte) (again []byte, err error) {
 		case kindReply:
 			a, err := DecodeReply(b)
 			return AppendReply(nil, &a), err
-		case kindSplitQuestion:
-			q, err := DecodeSplitQuestion(b)
-			return AppendSplitQuestion(nil, &q), err
-		case kindSplitReply:
-			a, err := DecodeSplitReply(b)
-			return AppendSplitReply(nil, &a), err
 		}
 	}
-	t, m, err := DecodeSnapshot(b)
-	if err != nil {
-		return nil, err
-	}
-	return t.AppendSnapshot(nil, m)
+	return nil, ErrMessage
 }
 
 func TestDecodersTakeBackWhatWasMade(t *testing.T) {
@@ -132,10 +98,8 @@ func TestDecodersTakeBackWhatWasMade(t *testing.T) {
 func TestNewerFormatsAreToldApart(t *testing.T) {
 	b := []byte{messageVersion + 1, kindQuestion, 0, 0, 0, 0, 4, 10, 0}
 	for name, err := range map[string]error{
-		"question":       second(DecodeQuestion(b)),
-		"answer":         second(DecodeReply(b)),
-		"split question": second(DecodeSplitQuestion(b)),
-		"split answer":   second(DecodeSplitReply(b)),
+		"question": second(DecodeQuestion(b)),
+		"answer":   second(DecodeReply(b)),
 	} {
 		if !errors.Is(err, ErrVersion) {
 			t.Errorf("%s: %v", name, err)
@@ -150,28 +114,23 @@ func TestBytesThatNobodyMakes(t *testing.T) {
 		byName[name] = all[i]
 	}
 	zeros := make([]byte, 1000)
+	leaves := append([]byte{1, 'r', 0, 0, 0, 1, 4, 10, 1, 0, 32}, zeros[:32*8]...) // an answer up to its counts
 	for name, b := range map[string][]byte{
 		"a root's answer of 5 children":       append([]byte{1, 'r', 0, 0, 0, 1, 4, 10, 0, 0, 5}, zeros[:5*8]...),
 		"a node's answer of 5 children":       append([]byte{1, 'r', 0, 0, 0, 1, 4, 10, 1, 0, 5}, zeros[:5*9]...),
 		"a node's answer of none":             {1, 'r', 0, 0, 0, 1, 4, 10, 1, 0, 0},
 		"an answer of a level that is not":    append([]byte{1, 'r', 0, 0, 0, 1, 4, 10, 2, 0, 32}, zeros[:32*9]...),
 		"an answer of no shape":               {1, 'r', 0, 0, 0, 1, 4, 4, 0, 0, 0},
-		"a split in 3":                        append([]byte{1, 't', 0, 0, 0, 1, 0, 3}, zeros[:3*9]...),
-		"a split in 1":                        append([]byte{1, 't', 0, 0, 0, 1, 0, 1}, zeros[:9]...),
-		"a split in 512":                      append([]byte{1, 't', 0, 0, 0, 1, 2, 0}, make([]byte, 512*9)...),
-		"a count longer than it needs to be":  append([]byte{1, 't', 0, 0, 0, 1, 0, 2}, append(append(zeros[:8:8], 0x81, 0), zeros[:9]...)...),
-		"a count above 32 bits":               append([]byte{1, 't', 0, 0, 0, 1, 0, 2}, append(append(zeros[:8:8], 0x80, 0x80, 0x80, 0x80, 0x10), zeros[:9]...)...),
-		"a split by neither":                  append(bytes.Clone(byName["split"][:len(byName["split"])-1]), 2),
+		"a count longer than it needs to be":  slices.Concat(leaves, []byte{0x81, 0}, zeros[:31]),
+		"a count above 32 bits":               slices.Concat(leaves, []byte{0x80, 0x80, 0x80, 0x80, 0x10}, zeros[:31]),
 		"a question of another kind":          append([]byte{1, 'x'}, byName["question of nodes"][2:]...),
 		"a question of version 0":             append([]byte{0, 'q'}, byName["question of nodes"][2:]...),
 		"a question of too many nodes":        append([]byte{1, 'q', 0, 0, 0, 1, 4, 10, 1, 17}, zeros[:34]...),
 		"a question that ends with its count": {1, 'q', 0, 0, 0, 1, 4, 10, 1, 1},
 	} {
 		for kind, err := range map[string]error{
-			"question":       second(DecodeQuestion(b)),
-			"answer":         second(DecodeReply(b)),
-			"split question": second(DecodeSplitQuestion(b)),
-			"split answer":   second(DecodeSplitReply(b)),
+			"question": second(DecodeQuestion(b)),
+			"answer":   second(DecodeReply(b)),
 		} {
 			if !errors.Is(err, ErrMessage) {
 				t.Errorf("%s as %s: %v", name, kind, err)
@@ -210,15 +169,6 @@ func FuzzMessages(f *testing.F) {
 			if len(b) > MaxMessage {
 				t.Fatalf("an answer of %d bytes", len(b))
 			}
-		}
-		if q, err := DecodeSplitQuestion(b); err == nil {
-			s, err := NewSplitter(q)
-			if err != nil {
-				t.Fatal(err)
-			}
-			first, last := q.Range.KeyHashes()
-			s.Add(first, 0, 1)
-			s.Add(last, 1<<TailBits-1, 1)
 		}
 	})
 }

@@ -9,9 +9,6 @@ import (
 // KeyHashBits is the width of a key's key hash within its slot: the keyed hash by which rows of a slot are sorted.
 const KeyHashBits = 38
 
-// TailBits is the width of a row's tail, which tells apart the rows of one key hash. See Row.
-const TailBits = 32
-
 // Bounds of a Shape.
 const (
 	MinLeaves     = 32
@@ -79,21 +76,10 @@ type Prefix struct {
 	Value uint64
 }
 
-// holds reports whether v, a number that is width bits wide, begins with p.
-func (p Prefix) holds(v uint64, width uint8) bool { return v>>(width-p.Bits) == p.Value }
-
-func (p Prefix) valid(width uint8) bool { return p.Bits <= width && p.Value>>p.Bits == 0 }
-
-func (p Prefix) child(n int, bits uint8) Prefix {
-	return Prefix{Bits: p.Bits + bits, Value: p.Value<<bits | uint64(n)}
-}
-
-// Range is a part of a partition: of one slot the rows whose key hash begins with KeyHash and, where a key hash alone holds many
-// rows, whose tail begins with Tail. Without a Tail it is one contiguous run of the engine's keys in each database.
+// Range is the rows of one slot whose key hash begins with KeyHash: one contiguous run of the engine's keys in each database.
 type Range struct {
 	Slot    uint16 // from the partition's first
 	KeyHash Prefix
-	Tail    Prefix
 }
 
 // KeyHashes returns the first and the last key hash of the range: what to scan.
@@ -103,24 +89,9 @@ func (r Range) KeyHashes() (first, last uint64) {
 	return first, first | (1<<free - 1)
 }
 
-// Holds reports whether a row of the range's slot is in the range. A scan of Places that meets one which is not skips it.
-func (r Range) Holds(keyHash uint64, tail uint32) bool {
-	return r.KeyHash.holds(keyHash, KeyHashBits) && r.Tail.holds(uint64(tail), TailBits)
-}
-
 // Databases reports whether database rows can be in the range, as rows at key hash 0. They sort before their database's key hashes:
 // begin the scan there.
 func (r Range) Databases() bool { return r.Slot == 0 && r.KeyHash.Value == 0 }
 
-func (r Range) valid() bool {
-	return r.Slot < MaxSlots && r.KeyHash.valid(KeyHashBits) && r.Tail.valid(TailBits)
-}
-
 // String gives slots and leaves: "16/1024".
 func (s Shape) String() string { return fmt.Sprintf("%d/%d", s.Slots(), s.Leaves()) }
-
-// Has reports whether the range is of a partition of this shape and no wider than a leaf: to be asked before scanning what
-// another node wants split.
-func (s Shape) Has(r Range) bool {
-	return r.valid() && int(r.Slot) < s.Slots() && r.KeyHash.Bits >= s.leafBits-s.slotBits
-}

@@ -12,7 +12,7 @@ func TestShapesThatCannotBe(t *testing.T) {
 		{0, 1024}, {-1, 1024}, {3, 1024}, {1 << 15, 1 << 16}, {16, 0}, {16, 16}, {16, 1000}, {16, 1 << 17}, {64, 32},
 		{16, -1024}, {-1 << 63, 1024}, {16, -1 << 63},
 	} {
-		if s, err := New(c.slots, c.leaves); !errors.Is(err, ErrShape) || s != nil {
+		if s, err := newTree(c.slots, c.leaves); !errors.Is(err, ErrShape) || s != nil {
 			t.Errorf("%d slots in %d leaves: %v, %v", c.slots, c.leaves, s, err)
 		}
 	}
@@ -36,16 +36,13 @@ func TestLeavesTileThePartition(t *testing.T) {
 		for l := range Leaf(s.Leaves()) {
 			r := s.Range(l)
 			first, last := r.KeyHashes()
-			if int(r.Slot) != slot || first != next || last < first || !r.valid() || !s.Has(r) {
+			if int(r.Slot) != slot || first != next || last < first {
 				t.Fatalf("%s leaf %d: slot %d places %d..%d, want slot %d from %d", s, l, r.Slot, first, last, slot, next)
 			}
 			for _, keyHash := range []uint64{first, last} {
-				if got := s.Leaf(r.Slot, keyHash); got != l || !r.Holds(keyHash, 7) {
+				if got := s.Leaf(r.Slot, keyHash); got != l {
 					t.Fatalf("%s slot %d place %d: leaf %d, want %d", s, r.Slot, keyHash, got, l)
 				}
-			}
-			if last > first && first > 0 && r.Holds(first-1, 0) || last+1 < 1<<KeyHashBits && r.Holds(last+1, 0) {
-				t.Fatalf("%s leaf %d holds its neighbours' places", s, l)
 			}
 			if next = last + 1; next == 1<<KeyHashBits {
 				slot, next = slot+1, 0
@@ -72,23 +69,5 @@ func TestSlotsCountFromTheRingOrThePartition(t *testing.T) {
 	}
 	if l := s.Leaf(65535, 1<<63|1<<40); int(l) >= s.Leaves() {
 		t.Errorf("leaf %d of %d", l, s.Leaves())
-	}
-}
-
-func TestRangesOfOthersAreLookedAt(t *testing.T) {
-	s, err := NewShape(16, 1024)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, r := range map[string]Range{
-		"a slot too many":      {Slot: 16, KeyHash: Prefix{Bits: 6}},
-		"wider than a leaf":    {Slot: 1, KeyHash: Prefix{Bits: 5}},
-		"a value too wide":     {Slot: 1, KeyHash: Prefix{Bits: 6, Value: 64}},
-		"more bits than there": {Slot: 1, KeyHash: Prefix{Bits: 39}},
-		"a tail too wide":      {Slot: 1, KeyHash: Prefix{Bits: 6}, Tail: Prefix{Bits: 33}},
-	} {
-		if s.Has(r) {
-			t.Errorf("has %s", name)
-		}
 	}
 }

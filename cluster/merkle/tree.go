@@ -2,8 +2,6 @@ package merkle
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"math/bits"
 
 	"github.com/dchest/siphash"
@@ -13,9 +11,6 @@ import (
 const FanOut = 1 << fanBits
 
 const fanBits = 5
-
-// ErrWrong reports a tree that cannot be that of any rows: build it again.
-var ErrWrong = errors.New("merkle: tree is of no rows")
 
 // Tree is the hash tree of one partition on one node. It is not safe for concurrent use, not even by those who only read:
 // inner nodes are computed when they are asked for. An empty tree takes no memory but its own few words.
@@ -30,15 +25,6 @@ type Tree struct {
 	nodes [][]uint64 // by level; nil until the first change
 	count []int32    // of rows, by leaf
 	dirty [][]uint64 // by inner level: a bit for each node to compute again
-}
-
-// New returns an empty tree; its arguments are NewShape's.
-func New(slots, leaves int) (*Tree, error) {
-	s, err := NewShape(slots, leaves)
-	if err != nil {
-		return nil, err
-	}
-	return s.New(), nil
 }
 
 // New returns an empty tree. REQUIRES: a shape of NewShape's.
@@ -165,44 +151,6 @@ func combine(children []uint64) uint64 {
 }
 
 const combineK0, combineK1 = 0x726f6e646f206d65, 0x726b6c65206e6f64
-
-// Absorb adds all rows of another tree, which must be of other rows, or of changes that t has not seen. ErrShape if it is
-// cut in another way; t is as before then.
-func (t *Tree) Absorb(o *Tree) error {
-	if o.shape != t.shape {
-		return fmt.Errorf("%w: %s into %s", ErrShape, o.shape, t.shape)
-	}
-	if o.nodes == nil {
-		return nil
-	}
-	if t.nodes == nil {
-		t.grow()
-	}
-	mine, its := t.nodes[len(t.nodes)-1], o.nodes[len(o.nodes)-1]
-	for i, h := range its {
-		if h != 0 || o.count[i] != 0 {
-			mine[i] ^= h
-			t.count[i] += o.count[i]
-			t.mark(Leaf(i))
-		}
-	}
-	t.rows += o.rows
-	return nil
-}
-
-// Check returns ErrWrong if a leaf has less than no rows, or a hash without rows, or one row without a hash: some change
-// told of a version that was never there. A tree that passes may still be wrong.
-func (t *Tree) Check() error {
-	if t.nodes == nil {
-		return nil
-	}
-	for i, h := range t.nodes[len(t.nodes)-1] {
-		if n := t.count[i]; n < 0 || n == 0 && h != 0 || n == 1 && h == 0 {
-			return fmt.Errorf("%w: leaf %d with hash %#x says it has %d rows", ErrWrong, i, h, n)
-		}
-	}
-	return nil
-}
 
 // Reset empties the tree and gives its memory back.
 func (t *Tree) Reset() { *t = Tree{shape: t.shape} }

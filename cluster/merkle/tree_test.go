@@ -2,6 +2,7 @@ package merkle
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -85,7 +86,7 @@ func TestAnyOrderGivesTheTreeBuiltAtOnce(t *testing.T) {
 			}
 		}
 		same(t, "changed", tree, rows)
-		if err := tree.Check(); err != nil {
+		if err := tree.check(); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -112,75 +113,16 @@ func TestWhatIsTakenOutIsGone(t *testing.T) {
 		for _, r := range stay {
 			tree.Change(r.leaf, r.hash, 0)
 		}
-		if tree.Root() != 0 || tree.Rows() != 0 || tree.Check() != nil {
-			t.Fatalf("empty: root %#x, %d rows, %v", tree.Root(), tree.Rows(), tree.Check())
+		if tree.Root() != 0 || tree.Rows() != 0 || tree.check() != nil {
+			t.Fatalf("empty: root %#x, %d rows, %v", tree.Root(), tree.Rows(), tree.check())
 		}
 	})
-}
-
-// A tree built from a scan of a moment joins one that saw all changes since that moment.
-func TestAbsorbBesideTraffic(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		s := drawShape(t)
-		stored := drawRows(t, s, "stored")
-		live, scan, now := s.New(), s.New(), slices.Clone(stored)
-		for i, r := range stored {
-			scan.Change(r.leaf, 0, r.hash)
-			switch rapid.IntRange(0, 2).Draw(t, "then") {
-			case 1:
-				now[i].hash = max(rapid.Uint64().Draw(t, "new"), 1)
-				live.Change(r.leaf, r.hash, now[i].hash)
-			case 2:
-				now[i].hash = 0
-				live.Change(r.leaf, r.hash, 0)
-			}
-		}
-		now = slices.DeleteFunc(now, func(r row) bool { return r.hash == 0 })
-		live.Root()
-		if err := live.Absorb(scan); err != nil {
-			t.Fatal(err)
-		}
-		same(t, "together", live, now)
-		if err := live.Check(); err != nil {
-			t.Fatal(err)
-		}
-	})
-}
-
-func TestAbsorbAsksForTheSameShape(t *testing.T) {
-	a, _ := New(16, 1024)
-	b, _ := New(4, 1024)
-	a.Change(1, 0, 5)
-	root := a.Root()
-	if err := a.Absorb(b); !errors.Is(err, ErrShape) || a.Root() != root {
-		t.Errorf("absorbed another shape: %v", err)
-	}
-}
-
-func TestCheckSeesTreesOfNoRows(t *testing.T) {
-	for name, change := range map[string]func(*Tree){
-		"taken out twice": func(t *Tree) { t.Change(3, 0, 7); t.Change(3, 7, 0); t.Change(3, 7, 0) },
-		"never there":     func(t *Tree) { t.Change(3, 7, 0) },
-		"another version": func(t *Tree) { t.Change(3, 0, 7); t.Change(3, 8, 0) },
-	} {
-		tree, err := New(16, 1024)
-		if err != nil {
-			t.Fatal(err)
-		}
-		change(tree)
-		if err := tree.Check(); !errors.Is(err, ErrWrong) {
-			t.Errorf("%s: %v", name, err)
-		}
-		if b, err := tree.AppendSnapshot(nil, Mark{}); !errors.Is(err, ErrWrong) || b != nil {
-			t.Errorf("%s: saved %d bytes, %v", name, len(b), err)
-		}
-	}
 }
 
 // Leaves that trade their hashes, and children that trade theirs, show in the root.
 func TestPlacesOfHashesMatter(t *testing.T) {
-	a, _ := New(16, 1024)
-	b, _ := New(16, 1024)
+	a, _ := newTree(16, 1024)
+	b, _ := newTree(16, 1024)
 	for _, d := range []Leaf{1, 32, 512} {
 		a.Change(0, 0, 5)
 		a.Change(d, 0, 6)
@@ -204,7 +146,7 @@ func TestAnEmptyTreeTakesNoMemory(t *testing.T) {
 		tree.Change(5, 0, 0)
 		tree.Root()
 		tree.Leaf(5)
-		if tree.Check() != nil {
+		if tree.check() != nil {
 			t.Fatal("empty and wrong")
 		}
 	})
@@ -220,3 +162,28 @@ func randomRows(rng *rand.Rand, s Shape, n int) []row {
 	}
 	return rows
 }
+
+// newTree returns an empty tree; its arguments are NewShape's.
+func newTree(slots, leaves int) (*Tree, error) {
+	s, err := NewShape(slots, leaves)
+	if err != nil {
+		return nil, err
+	}
+	return s.New(), nil
+}
+
+// check returns errWrong if a leaf has less than no rows, or a hash without rows, or one row without a hash: some change
+// told of a version that was never there. A tree that passes may still be wrong.
+func (t *Tree) check() error {
+	if t.nodes == nil {
+		return nil
+	}
+	for i, h := range t.nodes[len(t.nodes)-1] {
+		if n := t.count[i]; n < 0 || n == 0 && h != 0 || n == 1 && h == 0 {
+			return fmt.Errorf("%w: leaf %d with hash %#x says it has %d rows", errWrong, i, h, n)
+		}
+	}
+	return nil
+}
+
+var errWrong = errors.New("tree is of no rows")

@@ -3,7 +3,6 @@ package merkle
 import (
 	"errors"
 	"fmt"
-	"slices"
 )
 
 // MaxNodes is how many nodes one Question names at most.
@@ -13,7 +12,7 @@ const MaxNodes = 16
 var (
 	// ErrUnasked reports an answer to no question that is open: a late one or a duplicate. Nothing has changed.
 	ErrUnasked = errors.New("merkle: answer to no question")
-	// ErrMessage reports a question or an answer that no Walk, Answer or Splitter makes. Nothing has changed.
+	// ErrMessage reports a question or an answer that no Walk or Answer makes. Nothing has changed.
 	ErrMessage = errors.New("merkle: malformed message")
 )
 
@@ -134,35 +133,12 @@ type Walk struct {
 	pending []uint16 // nodes of level whose children are to be asked for, ascending
 	next    []uint16 // nodes of level+1 found to differ
 	open    int      // how many of pending the question that is out is about
-	only    []Leaf   // if any: report these leaves alone, ascending
 	found   []Difference
 }
 
 // Begin returns a walk of the whole tree. Seq numbers its first question: let it differ from walk to walk, so that no late
 // answer to an earlier walk fits.
 func Begin(s Shape, seq uint32) Walk { return Walk{shape: s, seq: seq, root: true} }
-
-// Again returns a walk that looks once more at leaves that were found to differ, and reports those of them that still do:
-// what differed only because a write was on its way does not.
-func Again(s Shape, seq uint32, found []Difference) Walk {
-	w := Walk{shape: s, seq: seq, level: s.depth() - 1}
-	for i := range found {
-		if l := found[i].Leaf; int(l) < s.Leaves() {
-			w.only = append(w.only, l)
-		}
-	}
-	slices.Sort(w.only)
-	w.only = slices.Compact(w.only)
-	for _, l := range w.only {
-		if n := uint16(l >> fanBits); len(w.pending) == 0 || w.pending[len(w.pending)-1] != n {
-			w.pending = append(w.pending, n)
-		}
-	}
-	if w.level == 0 {
-		w.root, w.pending = len(w.only) > 0, nil
-	}
-	return w
-}
 
 // Next returns the question to ask, the same until it is answered; false if the walk has ended. Its nodes are the walk's
 // until the next Step.
@@ -247,11 +223,6 @@ func (w *Walk) compare(t *Tree, r *Reply, asked []uint16) {
 }
 
 func (w *Walk) find(t *Tree, l Leaf, theirs Sum) {
-	if w.only != nil {
-		if _, ok := slices.BinarySearch(w.only, l); !ok {
-			return
-		}
-	}
 	hash, rows := t.Leaf(l)
 	w.found = append(w.found, Difference{Leaf: l, Mine: Sum{Hash: hash, Rows: uint32(max(rows, 0))}, Theirs: theirs})
 }

@@ -95,10 +95,6 @@ func TestWalkFindsExactlyWhatDiffers(t *testing.T) {
 		if groups := s.Leaves() / FanOut; c.trips > s.depth()+(groups+MaxNodes-1)/MaxNodes*2 {
 			t.Fatalf("%s: %d round trips", s, c.trips)
 		}
-		again, _ := run(t, Again(s, 9, found), a, b)
-		if !slices.Equal(again, want) {
-			t.Fatalf("again %v, want %v", again, want)
-		}
 	})
 }
 
@@ -248,36 +244,10 @@ func differed(a, b *Tree, l Leaf) bool {
 	return x != y
 }
 
-// A write on its way differs at first sight only.
-func TestAgainLetsGoWhatHasSettled(t *testing.T) {
-	a, _ := New(16, 1024)
-	b, _ := New(16, 1024)
-	for _, l := range []Leaf{3, 4, 700} {
-		a.Change(l, 0, 5)
-	}
-	found, _ := run(t, Begin(a.shape, 0), a, b)
-	b.Change(3, 0, 5)
-	b.Change(5, 0, 5) // new, a neighbour: not what was asked
-	again, c := run(t, Again(a.shape, 50, found), a, b)
-	if len(again) != 2 || again[0].Leaf != 4 || again[1].Leaf != 700 || c.trips != 1 {
-		t.Errorf("found %v in %d trips", again, c.trips)
-	}
-	found = []Difference{{Leaf: 700}, {Leaf: 4}, {Leaf: 4}, {Leaf: 3}}
-	if again, _ := run(t, Again(a.shape, 50, found), a, b); len(again) != 2 || again[0].Leaf != 4 {
-		t.Errorf("in no order: %v", again)
-	}
-	if none, c := run(t, Again(a.shape, 50, nil), a, b); len(none) != 0 || c.trips != 0 {
-		t.Errorf("nothing to look at: %v in %d trips", none, c.trips)
-	}
-	if none, _ := run(t, Again(a.shape, 50, []Difference{{Leaf: 1 << 30}}), a, b); len(none) != 0 {
-		t.Errorf("a leaf that is not there: %v", none)
-	}
-}
-
 func TestAnswersThatDoNotFit(t *testing.T) {
-	a, _ := New(16, 1024)
-	b, _ := New(16, 1024)
-	other, _ := New(4, 1024)
+	a, _ := newTree(16, 1024)
+	b, _ := newTree(16, 1024)
+	other, _ := newTree(4, 1024)
 	b.Change(40, 0, 1)
 	w := Begin(a.shape, 7)
 	q, _ := w.Next(a)
@@ -350,7 +320,7 @@ func TestAnswersBeforeTheQuestion(t *testing.T) {
 }
 
 func TestQuestionsThatAreNone(t *testing.T) {
-	tree, _ := New(16, 1024)
+	tree, _ := newTree(16, 1024)
 	s := tree.shape
 	for name, q := range map[string]Question{
 		"a level too deep":  {Shape: s, Level: 2, Nodes: []uint16{0}},

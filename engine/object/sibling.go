@@ -2,16 +2,12 @@ package object
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 )
 
 // MaxSiblings is how many live siblings a writer may leave; merges are exempt.
 const MaxSiblings = 64
-
-// ErrSiblings is what a command answers that makes no sense where concurrent values are kept: an increment.
-var ErrSiblings = errors.New("object: the keyspace keeps siblings")
 
 // Dot names one write among siblings: the seq-th of an actor. An actor is named by the stamp of its first write of the
 // row (its birth), which carries node and incarnation.
