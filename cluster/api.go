@@ -98,8 +98,6 @@ type Keeper interface {
 var (
 	// ErrClosed: the node is shutting down; nothing was stored.
 	ErrClosed = ask.ErrClosed
-	// ErrCounting: the exact number of keys is not known yet after an unclean stop.
-	ErrCounting = errors.New("cluster: keys are being counted")
 	// ErrNotDurable: a commit failed, so the writes that the operation saw may be lost.
 	ErrNotDurable = errors.New("cluster: a write that the operation saw could not be made durable")
 )

@@ -153,7 +153,7 @@ func (n *Node) keepBound(ctx context.Context) {
 // keepWithin is one pass of keepBound. It returns when the next is due, unless a write asks for it earlier.
 func (n *Node) keepWithin(ctx context.Context, l *limit) (pause time.Duration, err error) {
 	e := &n.evictor
-	if l.Bytes <= 0 || l.policy == evict.None || n.counts.missing.Load() > 0 { // keys are drawn by their counts
+	if l.Bytes <= 0 || l.policy == evict.None || !n.counts.Complete() { // keys are drawn by their counts
 		e.watch(0, 0, 0)
 		return boundIdle, nil
 	}
@@ -196,8 +196,8 @@ func (n *Node) keepWithin(ctx context.Context, l *limit) (pause time.Duration, e
 func (l *limit) above(part int64) int64 { return l.Bytes + min(l.Bytes/part, math.MaxInt64-l.Bytes) }
 
 func (n *Node) storedKeys() (keys int64) {
-	for db := range n.counts.keys {
-		keys += n.counts.keys[db].Load()
+	for db := range uint8(object.DBCount) {
+		keys += n.counts.Keys(db)
 	}
 	return keys
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -29,7 +30,7 @@ func (b *bench) hash(name string, fields int, ttl time.Duration) {
 }
 
 // hashSizes has hashes that are removed element by element and as a range, and some that scans read through and jump over.
-var hashSizes = []int{1, skipAfter - 1, skipAfter, 300, 1000}
+var hashSizes = []int{1, keyspace.SkipAfter - 1, keyspace.SkipAfter, 300, 1000}
 
 func (b *bench) hashes(ttl time.Duration) (names []string) {
 	for _, n := range hashSizes {
@@ -58,7 +59,7 @@ func TestKeysWithElementsAreOneKey(t *testing.T) {
 	b = start(t, store, nil, b.node.Latest()) // which counts the keys anew
 	defer b.node.Close()
 	b.counted()
-	if n, _ := b.node.Size(0); int(n) != len(names) {
+	if n, _ := b.node.Keyspace().Size(keyspace.All, 0); int(n) != len(names) {
 		t.Errorf("%d keys are counted of %d", n, len(names))
 	}
 }
@@ -72,7 +73,7 @@ func TestElementsGoWithTheirKey(t *testing.T) {
 		},
 		"expired": func(*bench) {},
 		"flushed": func(b *bench) {
-			if err := b.node.Flush(0); err != nil {
+			if err := b.node.Flush(keyspace.All, 0, Level{}); err != nil {
 				b.t.Fatal(err)
 			}
 		},
@@ -99,7 +100,7 @@ func TestElementsGoWithTheirKey(t *testing.T) {
 					}
 				}
 				b.store.mu.Unlock()
-				if size, err := b.node.Size(0); size != 0 || err != nil || rows != 1 {
+				if size, err := b.node.Keyspace().Size(keyspace.All, 0); size != 0 || err != nil || rows != 1 {
 					t.Errorf("%d keys, %d rows, %v", size, rows, err)
 				}
 			})

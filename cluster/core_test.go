@@ -12,6 +12,7 @@ import (
 	"weak"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -72,8 +73,8 @@ func TestRefusedByTheStore(t *testing.T) {
 	if v, _ := b.get(0, "a"); v != "old" {
 		t.Fatalf("a = %q", v)
 	}
-	if _, ok := b.get(0, "ab"); ok || b.node.Keyspace()[0].Keys != 1 {
-		t.Fatalf("ab is there: %v, %+v", ok, b.node.Keyspace()[0])
+	if _, ok := b.get(0, "ab"); ok || b.node.Keyspace().Databases()[0].Keys != 1 {
+		t.Fatalf("ab is there: %v, %+v", ok, b.node.Keyspace().Databases()[0])
 	}
 	b.set(0, "a", "new", 0)
 	if v, _ := b.get(0, "a"); v != "new" {
@@ -91,13 +92,13 @@ func TestOneSequenceOfBatches(t *testing.T) {
 		b.set(0, "a", "v", time.Second)
 		time.Sleep(2 * time.Second) // the sweeper removes the key: batch 2
 		synctest.Wait()
-		if err := b.node.Flush(0); err != nil { // batch 3
+		if err := b.node.Flush(keyspace.All, 0, Level{}); err != nil { // batch 3
 			t.Fatal(err)
 		}
 		store.held = true
 		var flushed, read atomic.Bool
 		go func() {
-			if err := b.node.Flush(-1); err != nil { // batch 4
+			if err := b.node.Flush(keyspace.All, -1, Level{}); err != nil { // batch 4
 				t.Error(err)
 			}
 			flushed.Store(true)
@@ -213,7 +214,7 @@ func TestFlushKeepsWhatItCannotRead(t *testing.T) {
 	defer b.node.Close()
 	b.counted()
 	for _, db := range []int{0, -1} {
-		if err := b.node.Flush(db); err != nil {
+		if err := b.node.Flush(keyspace.All, db, Level{}); err != nil {
 			t.Fatal(err)
 		}
 		if row, _ := store.Get(nil, key); bytes.Equal(row, []byte("garbage")) != (db == 0) {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -76,7 +77,7 @@ func (b *bench) writeAtRandom(r *rand.Rand) {
 	ttl := time.Duration(r.IntN(8)/7*(1+r.IntN(3))) * time.Second
 	switch verb := r.IntN(200); {
 	case verb == 0:
-		if err := b.node.Flush(r.IntN(3) - 1); err != nil {
+		if err := b.node.Flush(keyspace.All, r.IntN(3)-1, Level{}); err != nil {
 			b.t.Fatal(err)
 		}
 	case verb < 3:
@@ -129,7 +130,7 @@ func TestCountWholeChunks(t *testing.T) {
 		}
 		b.node.Close()
 		p := b.node.partitionOf(slotOf("00000x"))
-		b.node.counts.forget(0)
+		b.node.counts.Clear(0)
 		p.counted = false
 		for steps, more := 0, true; more; steps++ {
 			var err error
@@ -137,7 +138,7 @@ func TestCountWholeChunks(t *testing.T) {
 				t.Fatalf("%d keys: step %d: %v", keys, steps, err)
 			}
 		}
-		if got, _ := b.node.Size(0); got != int64(keys) {
+		if got, _ := b.node.Keyspace().Size(keyspace.All, 0); got != int64(keys) {
 			t.Errorf("%d keys are counted of %d", got, keys)
 		}
 	}

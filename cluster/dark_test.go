@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -34,7 +35,7 @@ func (b *blind) Lose(span object.Span, keep []object.Write) error {
 func TestUnreadableDatabase(t *testing.T) {
 	c := newTown(t, 3, 3)
 	c.must(0, "SET key10 flushed", quorum.All, "OK")
-	if err := c.nodes[0].Flush(ScopeAll, 0, Level{Level: quorum.All}); err != nil {
+	if err := c.nodes[0].Flush(keyspace.All, 0, Level{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	c.must(0, "SET key11 v", quorum.All, "OK")
@@ -51,8 +52,10 @@ func TestUnreadableDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n.someUnreadable() {
-		t.Fatal("a partition is not served")
+	for i := range n.partitions {
+		if err := n.partitions[i].unreadable; err != nil {
+			t.Fatal("a partition is not served:", err)
+		}
 	}
 	c.replace(2, n)
 	c.down[2].Store(false)

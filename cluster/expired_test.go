@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -86,7 +87,7 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 func (c *town) primaryOf(name string) *bench {
 	for i, n := range c.nodes {
 		if !c.down[i].Load() && n.isPrimary(slotOf(name)) {
-			return &bench{t: c.t, node: n.Node}
+			return &bench{t: c.t, node: n}
 		}
 	}
 	c.t.Fatalf("%s has no primary", name)
@@ -108,10 +109,10 @@ func (c *town) wantSwept(keys int64) {
 	synctest.Wait()
 	for i, n := range c.nodes {
 		left, _, err := n.store.ExpiredCandidates(n.NowMillis(), nil, 10)
-		if got := n.Keyspace()[0].Keys; got != keys || len(left) > 0 || err != nil {
+		if got := n.Keyspace().Databases()[0].Keys; got != keys || len(left) > 0 || err != nil {
 			c.t.Errorf("node %d has %d keys, want %d; expired rows: %q, %v", i, got, keys, left, err)
 		}
-		if got, want := n.DataBytes(), sizeOfRows(c.t, n.Node); got != want {
+		if got, want := n.DataBytes(), sizeOfRows(c.t, n); got != want {
 			c.t.Errorf("node %d counts %d bytes, its rows have %d", i, got, want)
 		}
 	}
@@ -161,7 +162,7 @@ func TestSweepComesToRest(t *testing.T) {
 				c.primaryOf("flushed").expiring("flushed", 3, 3)
 				c.primaryOf("flushed too").set(0, "flushed too", "v", time.Second)
 				c.primaryOf("flushed and written").set(0, "flushed and written", "v", time.Second)
-				if err := c.nodes[0].Flush(ScopeAll, 0, Level{Level: quorum.Quorum}); err != nil {
+				if err := c.nodes[0].Flush(keyspace.All, 0, Level{Level: quorum.Quorum}); err != nil {
 					t.Fatal(err)
 				}
 				write("flushed and written", count)
@@ -254,7 +255,7 @@ func TestSweepSparesUnseenWrite(t *testing.T) {
 		first.at(quorum.One, &fieldOp{key: "h", value: "new", until: until})
 		time.Sleep(time.Second)
 		for i, n := range c.nodes {
-			c.down[i].Store(n.Node == first.node)
+			c.down[i].Store(n == first.node)
 		}
 		time.Sleep(10 * time.Second)
 		c.cutOff(first, false)
@@ -276,7 +277,7 @@ func TestCountsAfterMissedFlush(t *testing.T) {
 		c.cutOff(first, true)
 		time.Sleep(5 * time.Second)
 		second := c.primaryOf("h")
-		if err := (RingNode{second.node}).Flush(ScopeAll, 0, Level{Level: quorum.Quorum}); err != nil {
+		if err := second.node.Flush(keyspace.All, 0, Level{Level: quorum.Quorum}); err != nil {
 			t.Fatal(err)
 		}
 		second.setField("h", "f", "newer", 0)

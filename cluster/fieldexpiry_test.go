@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -37,12 +38,12 @@ func TestExpiredFieldsGo(t *testing.T) {
 		b.expiring("some", 10, 3)
 		b.expiring("all", 10, 10)
 		b.expiring("long", 10_500, 20)
-		if size, _ := b.node.Size(0); size != 3 || b.store.len() != 10_520+3 {
+		if size, _ := b.node.Keyspace().Size(keyspace.All, 0); size != 3 || b.store.len() != 10_520+3 {
 			t.Fatalf("%d keys, %d rows", size, b.store.len())
 		}
 		time.Sleep(30 * time.Second)
 		synctest.Wait()
-		if size, _ := b.node.Size(0); size != 2 || b.store.len() != 7+10_480+2 {
+		if size, _ := b.node.Keyspace().Size(keyspace.All, 0); size != 2 || b.store.len() != 7+10_480+2 {
 			t.Errorf("%d keys, %d rows", size, b.store.len())
 		}
 		if n := b.node.ExpiredKeys(); n != 0 {

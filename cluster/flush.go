@@ -4,115 +4,139 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-var errSeveral = errors.New("cluster: the ring has several members now")
+// flushWindow is how many partitions of a cluster are flushed at once.
+const flushWindow = 64
 
-// Flush clears a database, or all of them with db -1, at one instant. It holds every partition's mutex while one batch writes the
-// new tombstone of each partition's database. All rows of the database are dead from then on. Rows that the batch does not drop
-// are removed in the background.
-func (n *Node) Flush(db int) error {
-	if err := n.clock.MakeRoom(hlc.Margin * 5); err != nil {
-		return err
+// Flush deletes all keys of a database, or of all databases with db -1. It raises the database's tombstone in every partition of the scope.
+//
+// A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition, at the given level.
+// After an error some of these partitions are flushed and others are not.
+func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
+	op := flushOp(1<<object.DBCount - 1)
+	if db >= 0 {
+		op = flushOp(object.DBSetOf(uint8(db)))
 	}
-	commit, seqs, err := n.flushLocked(db)
-	if err != nil {
-		return fmt.Errorf("flush: %w", err)
-	}
-	if err := commit.Wait(); err != nil {
-		for i := range n.partitions {
-			n.partitions[i].fail()
-		}
-		return fmt.Errorf("flush: %w", err)
-	}
-	var batches []stored
-	for i := range n.partitions {
-		batches = n.partitions[i].settled(seqs[i], batches)
-	}
-	return settleAll(batches)
-}
-
-// flushLocked takes every mutex, in the order of the partitions, so that it cannot deadlock with another holder. It returns the
-// number of the batch in each partition.
-func (n *Node) flushLocked(db int) (object.Commit, []uint64, error) {
-	for i := range n.partitions {
-		n.partitions[i].mu.Lock()
-		defer n.partitions[i].mu.Unlock()
-	}
-	for i := range n.partitions {
-		if !n.partitions[i].alone {
-			return nil, nil, errSeveral
+	if n.alone.Load() {
+		j := &Joint{All: true, flush: object.DBSet(op)}
+		j.Op, j.Write = op, true
+		n.StartJoint(j)
+		if n.FinishAll(nil, []*Joint{j}); !errors.Is(j.Err, ErrNotAlone) {
+			return flushError(j.Err)
 		}
 	}
-	first, ok := n.clock.Tick(n.clock.Physical(), 1)
-	if !ok {
-		return nil, nil, errors.New("the clock's ceiling is in the way: try again")
-	}
-	stamp := object.Stamp{HLC: first, Node: n.id, Inc: n.inc}
-	flushed := func(d int) bool { return db < 0 || d == db }
-	drop := true // the other databases hold no keys: the whole data space can be dropped at once
-	for d := range object.DBCount {
-		drop = drop && (flushed(d) || n.counts.keys[d].Load() == 0)
-	}
-	drop = drop && (db < 0 || n.counts.missing.Load() == 0 && !n.someUnreadable())
-	cleared := object.DatabaseRow{Tombstone: stamp, Leftover: !drop}
-	commit, err := n.applyFlush(n.tombstoneRows(cleared, flushed, drop), drop)
-	if err != nil {
-		return nil, nil, err
-	}
-	if watch := n.watchesRows(); watch != nil {
-		watch.Flushed()
-	}
-	n.elements.Clear()
-	seqs := make([]uint64, len(n.partitions))
+	var calls []*Call
 	for i := range n.partitions {
-		p := &n.partitions[i]
-		if p.core == nil {
+		if slot := n.firstSlot(i); scope == keyspace.All || n.isPrimary(slot) {
+			c := &Call{Request: dynamo.Request{
+				Op: op, Slot: slot, Write: true, WriteLevel: level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: n.Time() + dynamo.Time(ask.Timeout),
+			}}
+			n.Start(c)
+			calls = append(calls, c)
+		}
+		if len(calls) < flushWindow && i < len(n.partitions)-1 {
 			continue
 		}
-		seqs[i] = p.core.Batch(nil)
-		for d := range object.DBCount {
-			if flushed(d) {
-				p.core.SetDatabaseRow(uint8(d), cleared)
+		n.Finish(calls)
+		for _, c := range calls {
+			if c.Err != nil {
+				return flushError(c.Err)
 			}
 		}
+		calls = calls[:0]
 	}
-	for d := range object.DBCount {
-		if flushed(d) {
-			n.counts.forget(d)
-		}
-	}
-	return commit, seqs, nil
+	return nil
 }
 
-// tombstoneRows returns the database rows that a flush writes: those of the flushed databases and, if the whole data space is
-// dropped, those of the others unchanged.
-func (n *Node) tombstoneRows(cleared object.DatabaseRow, flushed func(db int) bool, drop bool) []object.Write {
-	encoded := cleared.AppendRow(nil)
-	ws := make([]object.Write, 0, len(n.partitions)*object.DBCount)
+func flushError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("flush: %w", err)
+}
+
+// flushesAllLocked reports whether a joint flush leaves no key in any database. Then one range deletion replaces the purge.
+func (j *Joint) flushesAllLocked() bool {
+	n := j.node
+	known := n.counts.Complete() && len(j.parts) == len(n.partitions)
+	for db := range uint8(object.DBCount) {
+		if !j.flush.Has(db) && (!known || n.counts.Keys(db) > 0) {
+			return false
+		}
+	}
+	return true
+}
+
+// applyFlushLocked stores the tombstones of a joint flush. A full disk accepts them.
+func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, err error) {
+	n := j.node
 	for i := range n.partitions {
-		for d := range object.DBCount {
-			row := encoded
-			if !flushed(d) {
-				kept := object.DatabaseRow{Tombstone: n.partitions[i].tombstoneLocked(uint8(d))}
-				if !drop || kept.Tombstone.IsZero() {
-					continue
-				}
-				row = kept.AppendRow(nil)
-			}
-			ws = append(ws, object.Write{Key: object.AppendDatabaseKey(nil, n.firstSlot(i), uint8(d)), Row: row})
+		if n.partitions[i].core != nil {
+			continue
+		}
+		for db := range j.flush.All() { // the partition may be served again after a restart
+			row := object.DatabaseRow{Tombstone: j.Partitions[0].DatabaseTombstone(db), Leftover: !j.DropsRows}
+			writes = append(writes, object.Write{Key: object.AppendDatabaseKey(nil, n.firstSlot(i), db), Row: row.AppendRow(nil)})
 		}
 	}
-	return ws
+	if j.DropsRows {
+		commit, err = n.store.DropRange(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount), writes)
+	} else {
+		commit, err = n.store.ApplyFreeing(writes)
+	}
+	if err != nil {
+		return nil, err
+	}
+	n.elements.Clear()
+	for db := range j.flush.All() {
+		n.counts.Clear(db) // the tombstone is later than all rows, so there is nothing to count again
+	}
+	return commit, nil
 }
 
-func (n *Node) applyFlush(writes []object.Write, drop bool) (object.Commit, error) {
-	if !drop {
-		return n.store.ApplyFreeing(writes)
+// flushOp flushes databases in the partition of its slot, or in all partitions of a joint operation.
+type flushOp object.DBSet
+
+// bodyFlush is the first byte of a forwarded flush, and the databases follow. No forwarded command begins with it.
+const bodyFlush = 0
+
+func (o flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: object.DBSet(o)} }
+
+func (flushOp) Eval(*object.Input, *object.View, *object.Mutation) {}
+
+func (o flushOp) AppendBody(dst []byte) []byte {
+	dst = append(dst, bodyFlush)
+	for db := range object.DBSet(o).All() {
+		dst = append(dst, db)
 	}
-	lo := object.AppendSlotKey(nil, 0)
-	hi := object.AppendSlotKey(nil, object.SlotCount)
-	return n.store.DropRange(lo, hi, writes)
+	return dst
+}
+
+func (flushOp) AppendReply(dst []byte) []byte { return dst }
+
+func (flushOp) TakeReply([]byte) {}
+
+var errFlushBody = errors.New("cluster: a flush of no database")
+
+// parseFlush reads the body of a forwarded flush; false if it is another operation.
+func parseFlush(body []byte) (dynamo.ForwardedOp, bool, error) {
+	if len(body) == 0 || body[0] != bodyFlush {
+		return nil, false, nil
+	}
+	dbs := body[1:]
+	if len(dbs) == 0 || len(dbs) > object.DBCount {
+		return nil, true, errFlushBody
+	}
+	for _, db := range dbs {
+		if db >= object.DBCount {
+			return nil, true, errFlushBody
+		}
+	}
+	return flushOp(object.DBSetOf(dbs...)), true, nil
 }

@@ -73,7 +73,7 @@ func within(span, of object.Span) bool {
 	return bytes.Compare(of.Lo, span.Lo) <= 0 && bytes.Compare(span.Hi, of.Hi) <= 0
 }
 
-// lockAll locks partitions in their order, like Flush, and returns what unlocks them.
+// lockAll locks partitions in their order, like a joint operation, and returns what unlocks them.
 func lockAll(parts []partition) (unlock func()) {
 	for i := range parts {
 		parts[i].mu.Lock()

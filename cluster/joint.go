@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -25,6 +26,8 @@ type Joint struct {
 	SlotOf func(key object.KeyRef) object.Slot
 	All    bool
 
+	node   *Node
+	flush  object.DBSet // the databases of a flushOp
 	parts  []*partition // ascending
 	seen   []uint64     // the latest batch of each of parts
 	commit object.Commit
@@ -33,7 +36,8 @@ type Joint struct {
 
 // StartJoint runs a joint operation. When it returns, its writes are visible.
 func (n *Node) StartJoint(j *Joint) {
-	if j.Err = n.place(j); j.Err != nil {
+	j.node = n
+	if j.Err = j.place(); j.Err != nil {
 		return
 	}
 	present := j.Present
@@ -46,7 +50,7 @@ func (n *Node) StartJoint(j *Joint) {
 				return
 			}
 		}
-		if n.beginJoint(j, present); !errors.Is(j.Err, dynamo.ErrClockCeiling) {
+		if j.begin(present); !errors.Is(j.Err, dynamo.ErrClockCeiling) {
 			return
 		}
 		present = n.clock.Physical()
@@ -54,14 +58,22 @@ func (n *Node) StartJoint(j *Joint) {
 }
 
 // place finds the partitions of the operation's keys.
-func (n *Node) place(j *Joint) error {
+func (j *Joint) place() error {
+	n := j.node
 	for _, s := range j.Slots {
 		j.parts = append(j.parts, n.partitionOf(s))
 	}
 	if j.All {
-		j.Keyspace = lockedKeyspace{n, j.SlotOf}
+		j.Keyspace = keyspace.Locked{Keys: n.keys, SlotOf: j.SlotOf, Tombstone: func(slot object.Slot, db uint8) object.Stamp {
+			return n.partitionOf(slot).tombstoneLocked(db)
+		}}
 		for i := range n.partitions {
-			j.parts = append(j.parts, &n.partitions[i])
+			if p := &n.partitions[i]; p.core != nil || j.flush == 0 { // a flush needs no rows
+				j.parts = append(j.parts, p)
+			}
+		}
+		if len(j.parts) == 0 {
+			return n.partitions[0].unreadable
 		}
 	}
 	byNumber := func(a, b *partition) int { return a.number - b.number }
@@ -90,8 +102,8 @@ func (n *Node) place(j *Joint) error {
 	return nil
 }
 
-// beginJoint takes the mutexes in the order of the partitions, like Flush, so that it cannot deadlock.
-func (n *Node) beginJoint(j *Joint, present object.HLC) {
+// begin takes the mutexes in the order of the partitions, so that it cannot deadlock.
+func (j *Joint) begin(present object.HLC) {
 	for _, p := range j.parts {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -103,8 +115,9 @@ func (n *Node) beginJoint(j *Joint, present object.HLC) {
 		}
 		p.present = present
 	}
+	j.DropsRows = j.flush != 0 && j.flushesAllLocked()
 	j.Begin()
-	n.storeLocked(j)
+	j.storeLocked()
 	j.seen = j.seen[:0]
 	for _, p := range j.parts {
 		j.seen = append(j.seen, p.core.Applied())
@@ -112,13 +125,14 @@ func (n *Node) beginJoint(j *Joint, present object.HLC) {
 }
 
 // storeLocked stores the writes of all partitions as one batch, and ends their steps.
-func (n *Node) storeLocked(j *Joint) {
+func (j *Joint) storeLocked() {
+	n := j.node
 	var writes []object.Write
 	for _, p := range j.parts {
 		writes = append(writes, p.core.Ready().Writes...)
 	}
 	if len(writes) > 0 {
-		commit, err := n.store.Apply(writes)
+		commit, err := j.applyLocked(writes)
 		if err != nil {
 			for _, p := range j.parts {
 				p.core.Refused(fmt.Errorf("store: %w", err))
@@ -138,6 +152,13 @@ func (n *Node) storeLocked(j *Joint) {
 			j.freed = p.freeLocked(0, j.freed)
 		}
 	}
+}
+
+func (j *Joint) applyLocked(writes []object.Write) (object.Commit, error) {
+	if j.flush != 0 {
+		return j.applyFlushLocked(writes)
+	}
+	return j.node.store.Apply(writes)
 }
 
 // FinishAll is Finish for the calls and joint operations of one client. It too waits for all commits before all reads.

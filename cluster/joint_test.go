@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -86,7 +87,7 @@ func TestJointIsOneBatch(t *testing.T) {
 		if !got["writer"] || !got["one key 6"] || !got["several keys [6 6 0]<nil>"] {
 			t.Errorf("answered %v", got)
 		}
-		if n, err := b.node.Size(0); n != 3 || err != nil {
+		if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 3 || err != nil {
 			t.Errorf("%d keys are counted, %v", n, err)
 		}
 	})
@@ -130,7 +131,7 @@ func TestJointRefused(t *testing.T) {
 	if saw, err := b.runJoint(true, "a", "dddd"); saw != "[1 0]" || err != nil {
 		t.Errorf("after that: %s %v", saw, err)
 	}
-	if n, err := b.node.Size(0); n != 4 || err != nil {
+	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 4 || err != nil {
 		t.Errorf("%d keys are counted, %v", n, err)
 	}
 

@@ -118,7 +118,7 @@ func (n *Node) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error
 	if err := n.hintsOf(to, key, slot); err != nil {
 		return err
 	}
-	return n.awaitPartition(p)
+	return p.AwaitDurable()
 }
 
 // slim drops the bytes of the values.

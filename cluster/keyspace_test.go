@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -36,7 +37,7 @@ func (b *bench) scanAll(db uint8, count int) []string {
 	var names []string
 	cursor := uint64(0)
 	for {
-		next, err := b.node.Scan(db, cursor, count, func(name []byte, _ object.Type) { names = append(names, string(name)) })
+		next, err := b.node.Keyspace().Scan(keyspace.All, db, cursor, count, func(name []byte, _ object.Type) { names = append(names, string(name)) })
 		if err != nil {
 			b.t.Fatal(err)
 		}
@@ -66,11 +67,11 @@ func TestScanSeesEveryKeyOnce(t *testing.T) {
 			t.Fatalf("count %d: %d keys", count, len(got))
 		}
 	}
-	name, ok, err := b.node.RandomKey(3)
+	name, ok, err := b.node.Keyspace().RandomKey(keyspace.All, 3)
 	if err != nil || !ok || string(name[:5]) != "other" {
 		t.Fatalf("random key %q %v %v", name, ok, err)
 	}
-	if _, ok, _ := b.node.RandomKey(9); ok {
+	if _, ok, _ := b.node.Keyspace().RandomKey(keyspace.All, 9); ok {
 		t.Fatal("a random key of an empty database")
 	}
 }
@@ -100,7 +101,7 @@ func testFlush(t *testing.T, db int, others, restart bool) {
 		}
 	}
 	synctest.Wait()
-	if err := b.node.Flush(db); err != nil {
+	if err := b.node.Flush(keyspace.All, db, Level{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, ok := b.get(0, "key7"); ok {
@@ -110,7 +111,7 @@ func testFlush(t *testing.T, db int, others, restart bool) {
 		t.Fatal("the other database: key7 is", ok)
 	}
 	b.set(0, "after", "v", 0)
-	if n, err := b.node.Size(0); n != 1 || err != nil {
+	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
 	if restart {
@@ -125,7 +126,7 @@ func testFlush(t *testing.T, db int, others, restart bool) {
 			t.Fatalf("partition %d is not clean", i)
 		}
 	}
-	if n, err := b.node.Size(0); n != 1 || err != nil {
+	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
 	rows := 0

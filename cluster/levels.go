@@ -48,17 +48,6 @@ var (
 // ParseLevel reads a level as clients write it: ONE, quorum, 3, ONE/SLOPPY.
 func ParseLevel(text []byte) (Level, error) { return quorum.Parse(text) }
 
-// Scope says which slots an operation on the whole keyspace covers.
-type Scope uint8
-
-// The scopes.
-const (
-	// ScopeOwn covers the slots of which this node is primary. Clients that know the ring add up the nodes.
-	ScopeOwn Scope = iota
-	// ScopeAll covers all slots of the ring.
-	ScopeAll
-)
-
 // Count says how many replicas have answered, or can answer, of how many.
 type Count = quorum.Count
 

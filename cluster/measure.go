@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -21,7 +22,7 @@ func (p *partition) measureAll(ctx context.Context, yield func()) error {
 		var partial [][]byte
 		from := lo
 		lo = nil
-		err := scanKeys(p.node.store, from, hi, func(_ object.RowKey, key, encoded []byte) (bool, error) {
+		err := keyspace.ScanKeyRows(p.node.store, from, hi, func(_ object.RowKey, key, encoded []byte) (bool, error) {
 			if len(partial) == countChunk {
 				lo = bytes.Clone(key)
 				return false, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -146,7 +147,8 @@ type Node struct {
 	rowWatch      atomic.Pointer[RowWatch]
 	slotShift     uint
 	partitions    []partition
-	counts        counts
+	counts        keyspace.Counts
+	keys          *keyspace.Keyspace
 	hints         hintBytes
 	elements      *elementcache.Cache
 	long          *longReads
@@ -201,6 +203,10 @@ func NewNode(o Options) (*Node, error) {
 	n.stop = stop
 	n.openQuestions(ctx, &o)
 	n.openMaintenance(&o)
+	n.keys = keyspace.New(keyspace.Options{
+		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.slotLost, Ring: n.Ring, Alive: n.hears, Asks: n.asks,
+		Partition: func(slot object.Slot) keyspace.Partition { return n.partitionOf(slot) },
+	})
 	if err := n.openPartitions(o); err != nil {
 		stop()
 		return nil, err
@@ -352,15 +358,6 @@ func (n *Node) holdsNone(space byte) bool {
 		}
 	}
 	return true
-}
-
-func (n *Node) someUnreadable() bool {
-	for i := range n.partitions {
-		if n.partitions[i].unreadable != nil {
-			return true
-		}
-	}
-	return false
 }
 
 // Time returns the present time, in the clock of the Deadlines of calls.

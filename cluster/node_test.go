@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -251,12 +252,12 @@ func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 			b.set(0, fmt.Sprint("k", i), "v", time.Duration(i%2)*5*time.Second)
 		}
 		synctest.Wait()
-		if info := b.node.Keyspace()[0]; info != (DatabaseInfo{Keys: 10, Expires: 5}) {
+		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 10, Expires: 5}) {
 			t.Fatalf("%+v", info)
 		}
 		time.Sleep(5*time.Second + 2*sweepInterval)
 		synctest.Wait()
-		if info := b.node.Keyspace()[0]; info != (DatabaseInfo{Keys: 5}) || b.store.len() != 5 || b.node.ExpiredKeys() != 5 {
+		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 5}) || b.store.len() != 5 || b.node.ExpiredKeys() != 5 {
 			t.Fatalf("%+v, %d rows, %d expired", info, b.store.len(), b.node.ExpiredKeys())
 		}
 	})
@@ -265,7 +266,7 @@ func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 func TestCountsSurviveCleanAndUncleanStops(t *testing.T) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
-	if n, err := b.node.Size(0); n != 0 || err != nil {
+	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 0 || err != nil {
 		t.Fatalf("an empty store: %d keys, %v", n, err)
 	}
 	for i := range 2000 {
@@ -273,7 +274,7 @@ func TestCountsSurviveCleanAndUncleanStops(t *testing.T) {
 	}
 	b.counted()
 	b.node.Close()
-	want := b.node.Keyspace()
+	want := b.node.Keyspace().Databases()
 	saved := b.node.SaveCounts()
 	if saved == nil {
 		t.Fatal("nothing saved")
@@ -281,7 +282,7 @@ func TestCountsSurviveCleanAndUncleanStops(t *testing.T) {
 	for name, counts := range map[string][]byte{"clean": saved, "unclean": nil, "garbage": {1, 2, 3}} {
 		b := start(t, store, counts, b.node.Latest())
 		if name == "clean" {
-			if _, err := b.node.Size(0); err != nil {
+			if _, err := b.node.Keyspace().Size(keyspace.All, 0); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -291,12 +292,12 @@ func TestCountsSurviveCleanAndUncleanStops(t *testing.T) {
 		}
 		b.counted()
 		b.node.Close()
-		if got := b.node.Keyspace(); got != want {
+		if got := b.node.Keyspace().Databases(); got != want {
 			t.Fatalf("%s: %+v, want %+v", name, got, want)
 		}
 		total := int64(0)
 		for s := range object.SlotCount {
-			n, _ := b.node.SlotSize(object.Slot(s))
+			n, _ := b.node.Keyspace().SlotSize(object.Slot(s))
 			total += n
 		}
 		if total != want[0].Keys {
@@ -308,7 +309,7 @@ func TestCountsSurviveCleanAndUncleanStops(t *testing.T) {
 // counted returns once all keys are counted.
 func (b *bench) counted() {
 	for {
-		if _, err := b.node.Size(0); !errors.Is(err, ErrCounting) {
+		if _, err := b.node.Keyspace().Size(keyspace.All, 0); !errors.Is(err, keyspace.ErrCounting) {
 			return
 		}
 		runtime.Gosched()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -20,7 +21,7 @@ import (
 type town struct {
 	t      *testing.T
 	mu     sync.Mutex // guards what replace changes
-	nodes  []RingNode
+	nodes  []*Node
 	stores []*brittle
 	roads  []*road
 	down   []atomic.Bool // by node: it is cut off in both directions
@@ -94,7 +95,7 @@ func newTown(t *testing.T, nodes, replicas int) *town {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.nodes = append(c.nodes, RingNode{n})
+		c.nodes = append(c.nodes, n)
 	}
 	for i, r := range c.roads {
 		carriers.Add(1)
@@ -138,7 +139,7 @@ func newTown(t *testing.T, nodes, replicas int) *town {
 func (c *town) replace(i int, n *Node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[i] = RingNode{n}
+	c.nodes[i] = n
 }
 
 type townOp struct {
@@ -201,21 +202,21 @@ func TestRingOfSeveral(t *testing.T) {
 			c.must((i+k)%5, fmt.Sprintf("GET key%d", k), quorum.Quorum, fmt.Sprintf("v%d.%d", k, i))
 		}
 	}
-	for _, scope := range []Scope{ScopeAll, ScopeOwn} {
+	for _, scope := range []keyspace.Scope{keyspace.All, keyspace.Own} {
 		total, seen := int64(0), map[string]int{}
 		for i, n := range c.nodes {
-			size, err := n.Size(scope, 0)
+			size, err := n.Keyspace().Size(scope, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if total += size; scope == ScopeAll && size != 20 {
+			if total += size; scope == keyspace.All && size != 20 {
 				t.Errorf("node %d says %d keys", i, size)
 			}
-			if err := n.Keys(scope, 0, func(name []byte) bool { seen[string(name)]++; return true }); err != nil {
+			if err := n.Keyspace().Keys(scope, 0, func(name []byte) bool { seen[string(name)]++; return true }); err != nil {
 				t.Fatal(err)
 			}
 		}
-		times := map[Scope]int{ScopeAll: 5, ScopeOwn: 1}[scope]
+		times := map[keyspace.Scope]int{keyspace.All: 5, keyspace.Own: 1}[scope]
 		if total != int64(20*times) || len(seen) != 20 {
 			t.Errorf("scope %d: %d keys in all, %d names", scope, total, len(seen))
 		}
@@ -225,21 +226,21 @@ func TestRingOfSeveral(t *testing.T) {
 			}
 		}
 	}
-	if err := c.nodes[3].Flush(ScopeAll, 0, Level{Level: quorum.All}); err != nil {
+	if err := c.nodes[3].Flush(keyspace.All, 0, Level{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	c.must(1, "GET key3", quorum.Quorum, "")
-	if size, err := c.nodes[2].Size(ScopeAll, 0); size != 0 || err != nil {
+	if size, err := c.nodes[2].Keyspace().Size(keyspace.All, 0); size != 0 || err != nil {
 		t.Errorf("after a flush: %d keys, %v", size, err)
 	}
 	c.must(4, "SET key3 again", quorum.All, "OK")
-	if size, err := c.nodes[2].Size(ScopeAll, 0); size != 1 || err != nil {
+	if size, err := c.nodes[2].Keyspace().Size(keyspace.All, 0); size != 1 || err != nil {
 		t.Errorf("after a flush and a SET: %d keys, %v", size, err)
 	}
-	if err := c.nodes[3].Flush(ScopeAll, -1, Level{Level: quorum.All}); err != nil {
+	if err := c.nodes[3].Flush(keyspace.All, -1, Level{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
-	if name, ok, err := c.nodes[0].RandomKey(ScopeAll, 0); ok || err != nil {
+	if name, ok, err := c.nodes[0].Keyspace().RandomKey(keyspace.All, 0); ok || err != nil {
 		t.Errorf("after a flush: %s %v", name, err)
 	}
 }

@@ -19,8 +19,6 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 			return slices.DeleteFunc(n.others(), func(id object.NodeID) bool { return !n.hears(id) })
 		},
 	})
-	n.asks.Handle(ask.Scan, func(_ object.NodeID, body []byte) ([]byte, error) { return n.answerScan(body) })
-	n.asks.Handle(ask.Counts, func(_ object.NodeID, body []byte) ([]byte, error) { return n.answerCounts(body) })
 	n.asks.Handle(ask.Key, n.answerKey)
 	n.asks.Handle(ask.Secret, n.answerSecret)
 	n.asks.Handle(ask.Usage, n.answerUsage)

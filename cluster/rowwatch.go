@@ -36,16 +36,19 @@ func (n *Node) tellRows(writes []object.Write, ops []dynamo.Storer) {
 	if len(ops) == 1 {
 		by = ops[0]
 	}
-	last := ""
+	last, flushed := "", false
 	for i := range writes {
 		key, err := object.ParseRowKey(writes[i].Key)
 		switch {
 		case err != nil: // a hint, or the node's own state
 		case key.Database:
-			watch.Flushed()
+			flushed = true
 		case string(key.Ref.Name) != last || i == 0: // the rows of a key follow each other
 			last = string(key.Ref.Name)
 			watch.Changed(key.Ref.Name, by)
 		}
+	}
+	if flushed {
+		watch.Flushed()
 	}
 }

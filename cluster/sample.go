@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -37,7 +38,7 @@ func (n *Node) candidatesIn(i int, lo, hi []byte, limit int) (found []candidate,
 		clears[db] = p.tombstoneLocked(uint8(db))
 	}
 	p.mu.Unlock()
-	err = scanKeys(n.store, lo, hi, func(rk object.RowKey, key, row []byte) (bool, error) {
+	err = keyspace.ScanKeyRows(n.store, lo, hi, func(rk object.RowKey, key, row []byte) (bool, error) {
 		k := object.KeyState{Database: clears[rk.Ref.DB]}
 		if err := k.Row.DecodeRow(row); err != nil || !k.Row.Stored(k.Database) {
 			return true, err
@@ -62,7 +63,7 @@ func (n *Node) fieldsExpired(key []byte, k *object.KeyState) (expired bool, err 
 	err = n.store.Scan(lo, hi, func(_, row []byte) bool {
 		var e object.ElementRow
 		seen++
-		expired = seen <= skipAfter && e.DecodeRow(row) == nil && !k.Shows(&e)
+		expired = seen <= keyspace.SkipAfter && e.DecodeRow(row) == nil && !k.Shows(&e)
 		return expired
 	})
 	return expired, err
@@ -86,22 +87,22 @@ func (s *spread) keys() int64 {
 // fill finds out where the keys are whose primary the node is.
 func (s *spread) fill(n *Node) {
 	s.slots, s.upto, s.bytes = s.slots[:0], s.upto[:0], 0
-	var dbs []int
-	for db := range n.counts.keys {
-		if n.counts.keys[db].Load() > 0 {
+	var dbs []uint8
+	for db := range uint8(object.DBCount) {
+		if n.counts.Keys(db) > 0 {
 			dbs = append(dbs, db)
 		}
 	}
 	keys, all, alone := int64(0), int64(0), n.alone.Load()
 	for slot := range object.Slot(object.SlotCount) {
-		var in tally
+		var in keyspace.Tally
 		for _, db := range dbs {
-			in = in.plus(n.counts.in(slot, uint8(db)))
+			in = in.Plus(n.counts.In(slot, db))
 		}
-		if all += in.bytes; in.keys <= 0 || !alone && !n.isPrimary(slot) {
+		if all += in.Bytes; in.Keys <= 0 || !alone && !n.isPrimary(slot) {
 			continue
 		}
-		keys, s.bytes = keys+in.keys, s.bytes+in.bytes
+		keys, s.bytes = keys+in.Keys, s.bytes+in.Bytes
 		s.slots, s.upto = append(s.slots, slot), append(s.upto, keys)
 	}
 	s.share = float64(s.bytes) / float64(max(1, all))

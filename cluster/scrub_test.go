@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
@@ -116,13 +117,13 @@ func TestDamageIsReplaced(t *testing.T) {
 	const keys = 200 // key1 to key199, and new
 	c := newTown(t, 3, 3)
 	c.must(0, "SET key0 flushed", quorum.All, "OK")
-	if err := c.nodes[0].Flush(ScopeAll, 0, Level{Level: quorum.All}); err != nil {
+	if err := c.nodes[0].Flush(keyspace.All, 0, Level{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	for k := 1; k < keys; k++ {
 		c.must(0, fmt.Sprintf("SETEX key%d v%d", k, k), quorum.All, "OK")
 	}
-	at := slices.IndexFunc(c.nodes, func(n RingNode) bool { return n.isPrimary(slotOf("key10")) }) // scans ask primaries
+	at := slices.IndexFunc(c.nodes, func(n *Node) bool { return n.isPrimary(slotOf("key10")) }) // scans ask primaries
 	n, b, other := c.nodes[at], c.stores[at], c.nodes[(at+1)%3]
 	span := object.Span{Lo: object.AppendSlotKey(nil, 100), Hi: object.AppendSlotKey(nil, 16000)}
 	b.mu.Lock()
@@ -136,10 +137,10 @@ func TestDamageIsReplaced(t *testing.T) {
 			}
 		}
 		names := map[string]bool{}
-		if err := n.Keys(ScopeAll, 0, func(name []byte) bool { names[string(name)] = true; return true }); err != nil || len(names) != keys {
+		if err := n.Keyspace().Keys(keyspace.All, 0, func(name []byte) bool { names[string(name)] = true; return true }); err != nil || len(names) != keys {
 			t.Errorf("%s: %d keys are listed, %v", when, len(names), err)
 		}
-		if size, err := n.Size(ScopeAll, 0); size < least || size > keys || err != nil {
+		if size, err := n.Keyspace().Size(keyspace.All, 0); size < least || size > keys || err != nil {
 			t.Errorf("%s: %d keys are counted, %v", when, size, err)
 		}
 	}
@@ -159,14 +160,14 @@ func TestDamageIsReplaced(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	for slot := range object.Slot(object.SlotCount) { // each replica has counted its own rows
-		here, err := n.SlotSize(slot)
-		there, err2 := other.SlotSize(slot)
+		here, err := n.Keyspace().SlotSize(slot)
+		there, err2 := other.Keyspace().SlotSize(slot)
 		if here != there || err != nil || err2 != nil {
 			t.Errorf("slot %d: %d keys here, %d there, %v, %v", slot, here, there, err, err2)
 		}
 	}
 	// The expiry of a key that came meanwhile is not counted.
-	if here, there := n.Keyspace()[0], other.Keyspace()[0]; here.Expires < there.Expires-1 || here.Expires > there.Expires {
+	if here, there := n.Keyspace().Databases()[0], other.Keyspace().Databases()[0]; here.Expires < there.Expires-1 || here.Expires > there.Expires {
 		t.Errorf("%+v here, %+v there", here, there)
 	}
 	for i := range c.nodes {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/keeper"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -236,13 +238,15 @@ func TestAloneAndNotAlone(t *testing.T) {
 		if first.node.alone.Load() || len(second.node.Ring().Members()) != 2 {
 			t.Fatal("there are not two members")
 		}
-		if err := first.node.Flush(0); err == nil {
-			t.Error("a node of two flushes by itself")
+		joint := &Joint{All: true, flush: object.DBSetOf(0)}
+		joint.Op, joint.Write = flushOp(joint.flush), true
+		if first.node.StartJoint(joint); !errors.Is(joint.Err, ErrNotAlone) {
+			t.Errorf("a node of two flushes by itself: %v", joint.Err)
 		}
 		first.readAll(t, "2")
 		second.readAll(t, "2")
 		second.writeAll(t, "3")
-		if err := (RingNode{first.node}).Flush(ScopeAll, 1, Level{Level: LevelAll}); err != nil {
+		if err := first.node.Flush(keyspace.All, 1, Level{Level: LevelAll}); err != nil {
 			t.Error(err)
 		}
 
@@ -259,10 +263,10 @@ func TestAloneAndNotAlone(t *testing.T) {
 			t.Fatalf("epoch %d, alone %v", second.node.Ring().Epoch(), second.node.alone.Load())
 		}
 		second.readAll(t, "3")
-		if size, err := (RingNode{second.node}).Size(ScopeAll, 0); err != nil || size != int64(len(hamletKeys())) {
+		if size, err := second.node.Keyspace().Size(keyspace.All, 0); err != nil || size != int64(len(hamletKeys())) {
 			t.Errorf("%d keys, %v", size, err)
 		}
-		if err := second.node.Flush(-1); err != nil {
+		if err := second.node.Flush(keyspace.All, -1, Level{}); err != nil {
 			t.Error(err)
 		}
 	})

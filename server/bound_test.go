@@ -109,7 +109,7 @@ func TestBoundOnARing(t *testing.T) {
 		t.Errorf("%d of %d keys are left, the bound is half of them", left, keys)
 	}
 	for i, n := range w.nodes {
-		if info := n.Keyspace()[0]; info.Keys != int64(left) {
+		if info := n.Keyspace().Databases()[0]; info.Keys != int64(left) {
 			t.Errorf("node %d has %d keys, a read of all replicas finds %d", i+1, info.Keys, left)
 		}
 	}

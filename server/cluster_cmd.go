@@ -110,7 +110,7 @@ func clusterCountKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if slot < 0 || slot >= object.SlotCount {
 		return resp.ErrSlotOnly.Value()
 	}
-	n, err := s.srv.node.SlotSize(object.Slot(slot))
+	n, err := s.srv.keys.SlotSize(object.Slot(slot))
 	if err != nil {
 		return s.nodeError(err)
 	}
@@ -132,7 +132,7 @@ func clusterGetKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if slot < 0 || slot >= object.SlotCount || count < 0 {
 		return resp.ErrSlotOrKeyCount.Value()
 	}
-	names, err := s.srv.node.SlotKeys(object.Slot(slot), int(min(count, maxKeysInSlot)))
+	names, err := s.srv.keys.SlotKeys(object.Slot(slot), int(min(count, maxKeysInSlot)))
 	if err != nil {
 		return s.nodeError(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
@@ -117,7 +118,7 @@ func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome)
 func (s *session) nodeError(err error) resp.Value { return s.srv.nodeError(err, s.port) }
 
 func (s *Server) nodeError(err error, port mode) resp.Value {
-	if errors.Is(err, cluster.ErrCounting) {
+	if errors.Is(err, keyspace.ErrCounting) {
 		return errCounting.Value()
 	}
 	reply, _ := s.callError(err, port)

@@ -10,7 +10,6 @@ import (
 // stoppedNode holds up the next command, as a stopped process does, and then says whether it has stood still.
 type stoppedNode struct {
 	Node
-	ownKeyspace
 	stop       atomic.Pointer[chan struct{}]
 	stoodStill bool
 }
@@ -37,7 +36,7 @@ func TestCommandOfAClientThatHasGone(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			n := &stoppedNode{stoodStill: c.stoodStill}
-			r := newRig(t, func(o *Options) { n.Node, n.ownKeyspace, o.Node = o.Node, o.Node.(ownKeyspace), n })
+			r := newRig(t, func(o *Options) { n.Node, o.Node = o.Node, n })
 			late, stop := r.dial(r.forward), make(chan struct{})
 			n.stop.Store(&stop)
 			late.send(encode("SET", "k", "v"))

@@ -124,7 +124,6 @@ func TestClientsKillEachOther(t *testing.T) {
 // stuckNode does not finish any call until it is released.
 type stuckNode struct {
 	Node
-	keyOps
 	stuck, free chan struct{}
 }
 
@@ -138,11 +137,7 @@ func (n *stuckNode) Finish(cs []*cluster.Call) {
 func TestShutdownLeavesStuckCommandsBehind(t *testing.T) {
 	node := &stuckNode{stuck: make(chan struct{}), free: make(chan struct{})}
 	r := newRig(t, func(o *Options) {
-		keys, err := keyspaceOf(o.Node)
-		if err != nil {
-			t.Fatal(err)
-		}
-		node.Node, node.keyOps = o.Node, keys
+		node.Node = o.Node
 		o.Node = node
 	})
 	c := r.dial(r.cluster)

@@ -68,7 +68,7 @@ func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...
 		t.Fatal(err)
 	}
 	r.node = node
-	o := Options{Node: node, Settings: DefaultSettings(), Version: "test"}
+	o := Options{Node: node, Keys: node.Keyspace(), Settings: DefaultSettings(), Version: "test"}
 	o.Cluster, o.Forward = listen(t), listen(t)
 	r.cluster, r.forward = o.Cluster.Addr().String(), o.Forward.Addr().String()
 	for _, f := range change {
@@ -241,9 +241,6 @@ func eventually(t testing.TB, what string, ok func() bool) {
 		time.Sleep(time.Millisecond) // polls; it orders nothing
 	}
 }
-
-// keyOps lets a fake embed a Keyspace without hiding the method Keyspace of its Node.
-type keyOps = Keyspace
 
 // sink is a connection that discards what is written to it.
 type sink struct{ net.Conn }

@@ -92,7 +92,7 @@ func chooseSections(names [][]byte) func(infoSection) bool {
 }
 
 func (r *infoReport) keyspace() {
-	for db, n := range r.srv.node.Keyspace() {
+	for db, n := range r.srv.keys.Databases() {
 		n.Keys, n.Expires = n.Keys+r.pending[db].Keys, n.Expires+r.pending[db].Expires
 		if n.Keys <= 0 || db != 0 && r.mode == clusterMode {
 			continue

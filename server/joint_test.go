@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
 )
 
 // StartJoint works as on the node, unless another node is about to join.
@@ -148,7 +149,7 @@ func TestPlainClientOfRing(t *testing.T) {
 	c.want("QUEUED", "MGET", mine, theirs)
 	c.want(`[OK ["1" "3"]]`, "EXEC")
 	c.want(":2", "DBSIZE")
-	if got := r.node.scopes; len(got) != 1 || got[0] != cluster.ScopeAll {
+	if got := r.node.scopes; len(got) != 1 || got[0] != keyspace.All {
 		t.Errorf("DBSIZE asked for %v", got)
 	}
 	c.want("RESET", "RESET")

@@ -133,7 +133,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	if !flushArgsOK(args) {
 		return resp.ErrSyntax.Value()
 	}
-	if err := s.srv.keys.Flush(s.mode.scope(), db, s.levels.force.Write); err != nil {
+	if err := s.srv.node.Flush(s.mode.scope(), db, s.levels.force.Write); err != nil {
 		return s.nodeError(err)
 	}
 	return resp.OK()

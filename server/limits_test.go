@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
@@ -252,17 +252,14 @@ func TestShutdownCommand(t *testing.T) {
 	<-asked
 }
 
-// panicNode panics on demand.
-type panicNode struct {
-	Node
-	keyOps
-}
+// panicKeyspace panics on demand.
+type panicKeyspace struct{ Keyspace }
 
-func (panicNode) Keys(cluster.Scope, uint8, func([]byte) bool) error    { panic("keys") }
-func (panicNode) SlotKeys(object.Slot, int) (names [][]byte, err error) { panic("slot") }
+func (panicKeyspace) Keys(keyspace.Scope, uint8, func([]byte) bool) error   { panic("keys") }
+func (panicKeyspace) SlotKeys(object.Slot, int) (names [][]byte, err error) { panic("slot") }
 
 func TestPanicCostsOneConnection(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Node = panicNode{Node: o.Node} })
+	r := newRig(t, func(o *Options) { o.Keys = panicKeyspace{} })
 	c, d := r.dial(r.cluster), r.dial(r.cluster)
 	d.want("PONG", "PING")
 	c.send(append(append(encode("SET", "k", "v"), encode("KEYS", "*")...), encode("GET", "k")...))

@@ -101,7 +101,7 @@ func memoryStats(c *session, _ *resp.Command, _ [][]byte) resp.Value {
 	m := s.memory()
 	cached := min(max(s.storeBytes().cached, 0), m.used)
 	var keys int64
-	for _, db := range s.node.Keyspace() {
+	for _, db := range s.keys.Databases() {
 		keys += db.Keys
 	}
 	var kvs []resp.Value

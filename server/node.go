@@ -1,16 +1,14 @@
 package server
 
 import (
-	"errors"
-
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Node is what the server needs of a cluster's node. Its methods may be called concurrently. A node must also have the methods of
-// Keyspace or, if it is alone on its ring, those of ownKeyspace.
+// Node is what the server needs of a cluster's node. Its methods may be called concurrently.
 type Node interface {
 	evictor
 	keyCounter
@@ -47,9 +45,8 @@ type Node interface {
 	// preference list. It waits as long as an operation may take.
 	KeyInfo(key object.KeyRef, slot object.Slot) []cluster.KeyReport
 
-	// SlotSize and SlotKeys cover the keys of database 0 that this node stores.
-	SlotSize(slot object.Slot) (int64, error)
-	SlotKeys(slot object.Slot, max int) ([][]byte, error)
+	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
+	Flush(scope keyspace.Scope, db int, level cluster.Level) error
 }
 
 // evictor keeps the node's data within maxmemory.
@@ -63,7 +60,6 @@ type evictor interface {
 
 // keyCounter has the node's figures for INFO, MEMORY and metrics.
 type keyCounter interface {
-	Keyspace() [object.DBCount]cluster.DatabaseInfo
 	DataBytes() int64
 	ExpiredKeys() int64
 }
@@ -83,60 +79,26 @@ type peers interface {
 	Heard() bool
 }
 
-// Keyspace has the operations on all keys.
+// Keyspace counts and lists keys. Package keyspace implements it.
 type Keyspace interface {
 	// Scan continues from cursor and calls fn for about count living keys; next is 0 at the end. name is valid during fn.
-	Scan(scope cluster.Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error)
+	Scan(scope keyspace.Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error)
 	// Keys calls fn for every living key until fn returns false. name is valid during fn.
-	Keys(scope cluster.Scope, db uint8, fn func(name []byte) bool) error
-	RandomKey(scope cluster.Scope, db uint8) (name []byte, ok bool, err error)
+	Keys(scope keyspace.Scope, db uint8, fn func(name []byte) bool) error
+	RandomKey(scope keyspace.Scope, db uint8) (name []byte, ok bool, err error)
 	// Size returns how many keys db has. Expired keys count until they are removed.
-	Size(scope cluster.Scope, db uint8) (int64, error)
-	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
-	Flush(scope cluster.Scope, db int, level cluster.Level) error
+	Size(scope keyspace.Scope, db uint8) (int64, error)
+
+	// SlotSize, SlotKeys and Databases cover the keys that this node stores, the first two in database 0.
+	SlotSize(slot object.Slot) (int64, error)
+	SlotKeys(slot object.Slot, max int) ([][]byte, error)
+	Databases() [object.DBCount]keyspace.Database
 }
-
-// ownKeyspace is Keyspace for a node that is alone and so has all slots.
-type ownKeyspace interface {
-	Scan(db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error)
-	Keys(db uint8, fn func(name []byte) bool) error
-	RandomKey(db uint8) (name []byte, ok bool, err error)
-	Size(db uint8) (int64, error)
-	Flush(db int) error
-}
-
-// keyspaceOf returns the keyspace of a node.
-func keyspaceOf(n Node) (Keyspace, error) {
-	switch k := n.(type) {
-	case Keyspace:
-		return k, nil
-	case ownKeyspace:
-		return alone{k}, nil
-	}
-	return nil, errors.New("server: the node has no operations on the whole keyspace")
-}
-
-// alone makes a Keyspace of an ownKeyspace. On a ring of one node both scopes are the same.
-type alone struct{ own ownKeyspace }
-
-func (a alone) Scan(_ cluster.Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (uint64, error) {
-	return a.own.Scan(db, cursor, count, fn)
-}
-
-func (a alone) Keys(_ cluster.Scope, db uint8, fn func(name []byte) bool) error {
-	return a.own.Keys(db, fn)
-}
-
-func (a alone) RandomKey(_ cluster.Scope, db uint8) ([]byte, bool, error) { return a.own.RandomKey(db) }
-
-func (a alone) Size(_ cluster.Scope, db uint8) (int64, error) { return a.own.Size(db) }
-
-func (a alone) Flush(_ cluster.Scope, db int, _ cluster.Level) error { return a.own.Flush(db) }
 
 // scope returns the keys that a connection sees: in cluster mode those that this node is the primary of, otherwise all.
-func (f mode) scope() cluster.Scope {
+func (f mode) scope() keyspace.Scope {
 	if f == clusterMode {
-		return cluster.ScopeOwn
+		return keyspace.Own
 	}
-	return cluster.ScopeAll
+	return keyspace.All
 }

@@ -19,9 +19,10 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// Options are the parameters of New. Node and at least one of Cluster and Forward must be set.
+// Options are the parameters of New. Node, Keys and at least one of Cluster and Forward must be set.
 type Options struct {
 	Node   Node
+	Keys   Keyspace     // of Node
 	Logger *slog.Logger // nil: nothing is logged
 
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.

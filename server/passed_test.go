@@ -14,7 +14,6 @@ import (
 // passingNode runs every operation as if another node had forwarded it: operation and reply are encoded and decoded.
 type passingNode struct {
 	Node
-	keyOps
 	t     testing.TB
 	parse func(object.Slot, []byte) (cluster.ForwardedOp, error)
 }
@@ -40,11 +39,7 @@ func (n *passingNode) Start(c *cluster.Call) {
 
 func newPassingRig(t testing.TB) *rig {
 	return newRig(t, func(o *Options) {
-		keys, err := keyspaceOf(o.Node)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o.Node = &passingNode{Node: o.Node, keyOps: keys, t: t, parse: ForwardedParser(ForwardedOptions{MaxString: 1 << 20})}
+		o.Node = &passingNode{Node: o.Node, t: t, parse: ForwardedParser(ForwardedOptions{MaxString: 1 << 20})}
 	})
 }
 

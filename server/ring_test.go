@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -17,12 +18,12 @@ import (
 // ringNode is a member of a ring of several nodes. Tests set the errors of its calls by slot, and it records the calls.
 type ringNode struct {
 	Node
-	keyOps
+	Keyspace
 
 	mu     sync.Mutex
 	errs   map[object.Slot]error
 	seen   []string // each is a kind and two levels
-	scopes []cluster.Scope
+	scopes []keyspace.Scope
 	flush  cluster.Level
 
 	joining atomic.Bool // another node is about to join
@@ -64,18 +65,18 @@ func (n *ringNode) Finish(cs []*cluster.Call) {
 	n.Node.Finish(well)
 }
 
-func (n *ringNode) Size(scope cluster.Scope, db uint8) (int64, error) {
+func (n *ringNode) Size(scope keyspace.Scope, db uint8) (int64, error) {
 	n.note(scope)
-	return n.keyOps.Size(scope, db)
+	return n.Keyspace.Size(scope, db)
 }
 
-func (n *ringNode) Flush(scope cluster.Scope, db int, level cluster.Level) error {
+func (n *ringNode) Flush(scope keyspace.Scope, db int, level cluster.Level) error {
 	n.note(scope)
 	n.flush = level
-	return n.keyOps.Flush(scope, db, level)
+	return n.Node.Flush(scope, db, level)
 }
 
-func (n *ringNode) note(scope cluster.Scope) {
+func (n *ringNode) note(scope keyspace.Scope) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.scopes = append(n.scopes, scope)
@@ -107,12 +108,8 @@ func newRingRig(t testing.TB, v topology.View, change ...func(*Options)) *ringRi
 	r := &ringRig{ring: new(changing)}
 	r.ring.now.Store(mustTopology(t, v))
 	r.rig = newRig(t, append([]func(*Options){func(o *Options) {
-		keys, err := keyspaceOf(o.Node)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.node = &ringNode{Node: o.Node, keyOps: keys, errs: map[object.Slot]error{}}
-		o.Node, o.Topology = r.node, r.ring
+		r.node = &ringNode{Node: o.Node, Keyspace: o.Keys, errs: map[object.Slot]error{}}
+		o.Node, o.Keys, o.Topology = r.node, r.node, r.ring
 	}}, change...)...)
 	return r
 }
@@ -234,7 +231,7 @@ func TestScopes(t *testing.T) {
 	r := newRingRig(t, view(3, 3))
 	r.dial(r.cluster).want(":0", "DBSIZE")
 	r.dial(r.forward).want(":0", "DBSIZE")
-	if got := r.node.scopes; len(got) != 2 || got[0] != cluster.ScopeOwn || got[1] != cluster.ScopeAll {
+	if got := r.node.scopes; len(got) != 2 || got[0] != keyspace.Own || got[1] != keyspace.All {
 		t.Errorf("scopes %v", got)
 	}
 }

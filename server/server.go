@@ -62,15 +62,11 @@ type Server struct {
 
 // New checks the options and returns a server that does not accept connections yet.
 func New(o Options) (*Server, error) {
-	if o.Node == nil {
-		return nil, errors.New("server: no node")
+	if o.Node == nil || o.Keys == nil {
+		return nil, errors.New("server: no node, or no keyspace")
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	keys, err := keyspaceOf(o.Node)
-	if err != nil {
-		return nil, err
 	}
 	o.Levels = o.Levels.Or(defaultLevels())
 	if o.WaitingBytes <= 0 {
@@ -93,7 +89,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{opt: o, node: o.Node, keys: keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), walks: make(chan struct{}, maxWalks), closed: make(chan struct{}), drained: make(chan struct{})}
+	s := &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), walks: make(chan struct{}, maxWalks), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
@@ -31,7 +32,7 @@ func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error 
 	}
 	for db := range (was ^ now).All() {
 		holds := false
-		err := core.Keys(db, func([]byte) bool {
+		err := core.Keyspace().Keys(keyspace.Own, db, func([]byte) bool {
 			holds = true
 			return false
 		})

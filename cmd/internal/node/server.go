@@ -77,7 +77,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	}
 	peer := peerPort(cfg, bound)
 	o := server.Options{
-		Node: n.core, Logger: n.log,
+		Node: n.core, Keys: n.core.Keyspace(), Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Admin: ln.admin, AdminRoutes: n.api.Register,
 		Collectors:   []prometheus.Collector{newStoreCollector(n.store), newAdviceCollector(n.api), memoryCollector{n.store, cfg.MemoryLimit}, scrubCollector{n.core}},
 		Topology:     topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
@@ -94,7 +94,6 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
-		o.Node = cluster.RingNode{Node: n.core}
 		_, o.PeerPort, _ = splitHostPort(n.state.Meta().Peer)
 		o.Topology, o.Links = n.members, n.members.clientLinks
 		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }

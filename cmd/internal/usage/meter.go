@@ -74,7 +74,7 @@ func (u *Meter) take(now time.Time, core *cluster.Node) {
 	busy, _ := processorTime() // where the system does not tell, it stays 0
 	s := core.Stats()
 	var keys int64
-	for _, db := range core.Keyspace() {
+	for _, db := range core.Keyspace().Databases() {
 		keys += db.Keys
 	}
 	u.add(sample{at: now, busy: busy, done: s.Operations - min(s.Operations, s.Passed), overloaded: s.Overloaded}, uint64(max(keys, 0)))

@@ -1,13 +1,19 @@
-package cluster
+package keyspace
 
 import "github.com/rondokv/rondo/engine/object"
 
-// skipAfter is how many element rows of one key a scan reads in turn before it jumps behind the rest of them.
-const skipAfter = 32
+// Scanner is a store of rows.
+type Scanner interface {
+	// Scan calls fn with the rows of [lo, hi) in ascending order until fn returns false. key and row are valid during fn only.
+	Scan(lo, hi []byte, fn func(key, row []byte) bool) error
+}
 
-// scanKeys calls fn with the key rows of [lo, hi) in ascending order until fn returns false. It leaves out element rows, so it costs
+// SkipAfter is how many element rows of one key a scan reads in turn before it jumps behind the rest of them.
+const SkipAfter = 32
+
+// ScanKeyRows calls fn with the key rows of [lo, hi) in ascending order until fn returns false. It leaves out element rows, so it costs
 // about the same for long collections and for short ones, and rows of databases. What fn is given is valid during the call only.
-func scanKeys(store Store, lo, hi []byte, fn func(rk object.RowKey, key, row []byte) (bool, error)) error {
+func ScanKeyRows(store Scanner, lo, hi []byte, fn func(rk object.RowKey, key, row []byte) (bool, error)) error {
 	for lo != nil {
 		var bad error
 		var from []byte
@@ -27,7 +33,7 @@ func scanKeys(store Store, lo, hi []byte, fn func(rk object.RowKey, key, row []b
 				more, bad = fn(rk, key, row)
 				return more && bad == nil
 			}
-			if elements++; elements < skipAfter {
+			if elements++; elements < SkipAfter {
 				return true
 			}
 			_, from = object.ElementRange(key[:len(key)-len(rk.Sub)])

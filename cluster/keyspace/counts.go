@@ -1,0 +1,155 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"errors"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// ErrCounting says that the exact number of keys is not known yet after an unclean stop.
+var ErrCounting = errors.New("cluster: keys are being counted")
+
+// Counts holds the number and the size of the keys that a node stores, by slot and database. An expired key counts until its row is removed, so no
+// clock is needed. Any goroutine may read the counts. Changes of one slot must not overlap. The zero Counts is that of an empty store.
+type Counts struct {
+	keys      [object.DBCount]atomic.Int64
+	expires   [object.DBCount]atomic.Int64
+	bytes     atomic.Int64 // of all databases
+	slots     [object.DBCount][object.SlotCount]slotCounts
+	uncounted atomic.Bool
+	unsized   atomic.Bool
+}
+
+type slotCounts struct {
+	keys, expires atomic.Int32
+	bytes         atomic.Int64
+}
+
+// Tally is a number of keys, how many of them have an expiry, and their size.
+type Tally struct{ Keys, Expires, Bytes int64 }
+
+// Plus returns the sum of t and u.
+func (t Tally) Plus(u Tally) Tally {
+	return Tally{t.Keys + u.Keys, t.Expires + u.Expires, t.Bytes + u.Bytes}
+}
+
+// Minus returns t less u.
+func (t Tally) Minus(u Tally) Tally {
+	return Tally{t.Keys - u.Keys, t.Expires - u.Expires, t.Bytes - u.Bytes}
+}
+
+// In returns the counts of a database in a slot.
+func (c *Counts) In(slot object.Slot, db uint8) Tally {
+	s := &c.slots[db][slot]
+	return Tally{int64(s.keys.Load()), int64(s.expires.Load()), s.bytes.Load()}
+}
+
+// Add adds to the counts of a database in a slot.
+func (c *Counts) Add(slot object.Slot, db uint8, t Tally) {
+	s := &c.slots[db][slot]
+	if t.Keys != 0 {
+		c.keys[db].Add(t.Keys)
+		s.keys.Add(int32(t.Keys))
+	}
+	if t.Expires != 0 {
+		c.expires[db].Add(t.Expires)
+		s.expires.Add(int32(t.Expires))
+	}
+	if t.Bytes != 0 {
+		c.bytes.Add(t.Bytes)
+		s.bytes.Add(t.Bytes)
+	}
+}
+
+// Set replaces the counts of a database in a slot.
+func (c *Counts) Set(slot object.Slot, db uint8, t Tally) { c.Add(slot, db, t.Minus(c.In(slot, db))) }
+
+// Clear sets the counts of a database to zero.
+func (c *Counts) Clear(db uint8) {
+	for slot := range object.Slot(object.SlotCount) {
+		c.Set(slot, db, Tally{})
+	}
+}
+
+// Keys returns the number of keys of a database.
+func (c *Counts) Keys(db uint8) int64 { return c.keys[db].Load() }
+
+// Bytes returns the size of all keys, before compression.
+func (c *Counts) Bytes() int64 { return c.bytes.Load() }
+
+// Complete reports whether all keys are counted. Until then the counts are too low.
+func (c *Counts) Complete() bool { return !c.uncounted.Load() }
+
+// BeginRecount records that the stored keys are not in the counts yet.
+func (c *Counts) BeginRecount() {
+	c.unsized.Store(true)
+	c.uncounted.Store(true)
+}
+
+// Counted records that all keys are counted. sized is false while collections of older store formats lack their size.
+func (c *Counts) Counted(sized bool) {
+	c.unsized.Store(!sized)
+	c.uncounted.Store(false)
+}
+
+// countsFormat is the first byte of saved counts. Format 1 had no sizes, so the keys are counted again.
+const countsFormat = 2
+
+// Save encodes the counts for Restore. It returns nil while numbers or sizes are incomplete. REQUIRES: the counts do not change meanwhile.
+func (c *Counts) Save() []byte {
+	if c.unsized.Load() {
+		return nil
+	}
+	b := []byte{countsFormat}
+	for db := range uint8(object.DBCount) {
+		keys := c.Keys(db)
+		if b = binary.AppendVarint(b, keys); keys == 0 {
+			continue
+		}
+		for slot := range object.Slot(object.SlotCount) {
+			t := c.In(slot, db)
+			if b = binary.AppendVarint(b, t.Keys); t.Keys != 0 {
+				b = binary.AppendVarint(binary.AppendVarint(b, t.Expires), t.Bytes)
+			}
+		}
+	}
+	return b
+}
+
+// Restore adds saved counts to empty counts. If b cannot be decoded, it leaves them empty and returns false.
+func (c *Counts) Restore(b []byte) bool {
+	if len(b) == 0 || b[0] != countsFormat {
+		return false
+	}
+	b, ok := b[1:], true
+	next := func() int64 {
+		v, w := binary.Varint(b)
+		if w <= 0 {
+			ok, b = false, nil
+			return 0
+		}
+		b = b[w:]
+		return v
+	}
+	for db := range uint8(object.DBCount) {
+		keys := next()
+		if keys == 0 {
+			continue
+		}
+		for slot := range object.Slot(object.SlotCount) {
+			if some := next(); some != 0 {
+				c.Add(slot, db, Tally{Keys: some, Expires: next(), Bytes: next()})
+			}
+		}
+		ok = ok && keys == c.Keys(db)
+	}
+	if ok && len(b) == 0 {
+		return true
+	}
+	for db := range uint8(object.DBCount) {
+		c.Clear(db)
+	}
+	return false
+}

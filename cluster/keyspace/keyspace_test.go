@@ -1,0 +1,180 @@
+package keyspace
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// node is a Keyspace over rows in memory.
+type node struct {
+	*Keyspace
+	counts Counts
+	keys   []string // of rows, sorted
+	rows   map[string][]byte
+	read   int // rows that scans have seen
+}
+
+func (n *node) Tombstone(uint8) (object.Stamp, error) { return object.Stamp{}, nil }
+func (n *node) AwaitDurable() error                   { return nil }
+
+type rowsOf struct{ *node }
+
+func (n rowsOf) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	i, _ := slices.BinarySearch(n.keys, string(lo))
+	for ; i < len(n.keys) && n.keys[i] < string(hi); i++ {
+		if n.read++; !fn([]byte(n.keys[i]), n.rows[n.keys[i]]) {
+			break
+		}
+	}
+	return nil
+}
+
+// nodes are the members of a ring, each of which stores every key.
+type nodes []*node
+
+func newNodes(t testing.TB, count int) nodes {
+	var members []ring.Node
+	for i := range count {
+		members = append(members, ring.Node{ID: ring.NodeID(i + 1), Weight: 1})
+	}
+	r, err := ring.Build(members, ring.Options{Replicas: count, SlotsPerPartition: 16})
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := make(nodes, count)
+	for i := range all {
+		id, n := object.NodeID(i+1), &node{rows: map[string][]byte{}}
+		asks := ask.New(t.Context(), ask.Options{
+			Header: func() wire.Header { return wire.Header{Asker: 1} },
+			Send: func(to object.NodeID, m wire.Message) bool {
+				switch m := m.(type) {
+				case *wire.Ask:
+					all[to-1].o.Asks.Receive(id, m)
+				case *wire.Answer:
+					all[to-1].o.Asks.Answered(m)
+				}
+				return true
+			},
+		})
+		n.Keyspace = New(Options{
+			ID: id, Rows: rowsOf{n}, Counts: &n.counts, Asks: asks, Ring: func() *ring.Ring { return r },
+			Now: func() object.HLC { return object.HLCOf(1000) }, Partition: func(object.Slot) Partition { return n },
+			Lost: func(object.Slot) bool { return false }, Alive: func(object.NodeID) bool { return true },
+		})
+		all[i] = n
+	}
+	return all
+}
+
+// store adds keys named prefix and a number. Dead keys have an expiry that has passed.
+func (all nodes) store(prefix string, count int, alive bool, slotOf func(i int) object.Slot) {
+	stamp := object.Stamp{HLC: object.HLCOf(1), Node: 1, Inc: 1}
+	for i := range count {
+		var k object.KeyState
+		var m object.Mutation
+		if m.Set(0, []byte("v"), 0); !alive {
+			m.Expire(0, 500)
+		}
+		k.Look(stamp.HLC)
+		for c := range m.Changes {
+			k.Apply(&m.Changes[c], stamp)
+		}
+		key := string(object.AppendRowKey(nil, object.Secret{}, slotOf(i), object.KeyRef{Name: fmt.Append(nil, prefix, i)}, nil))
+		for _, n := range all {
+			n.rows[key] = k.Row.AppendRow(nil)
+			n.counts.Add(slotOf(i), 0, Tally{Keys: 1})
+		}
+	}
+	for _, n := range all {
+		n.keys = slices.Sorted(maps.Keys(n.rows))
+	}
+}
+
+func spread(i int) object.Slot { return object.Slot(i * 131 % object.SlotCount) }
+
+func onEachRing(t *testing.T, test func(t *testing.T, all nodes)) {
+	for _, count := range []int{1, 3} {
+		t.Run(fmt.Sprint(count, " nodes"), func(t *testing.T) { test(t, newNodes(t, count)) })
+	}
+}
+
+func TestScopes(t *testing.T) {
+	onEachRing(t, func(t *testing.T, all nodes) {
+		const keys = 500
+		all.store("key", keys-1, true, spread)
+		all.store("last", 1, true, func(int) object.Slot { return object.SlotCount - 1 })
+		for scope, askers := range map[Scope]nodes{All: all[:1], Own: all} {
+			for _, count := range []int{1, 7, 1000} {
+				seen, returned, size := map[string]bool{}, 0, int64(0)
+				for _, n := range askers {
+					for cursor, first := uint64(0), true; first || cursor != 0; first = false {
+						next, err := n.Scan(scope, 0, cursor, count, func(name []byte, _ object.Type) { seen[string(name)], returned = true, returned+1 })
+						if err != nil || next != 0 && next <= cursor {
+							t.Fatalf("cursor %d after %d: %v", next, cursor, err)
+						}
+						cursor = next
+					}
+					own, err := n.Size(scope, 0)
+					if size += own; err != nil {
+						t.Fatal(err)
+					}
+				}
+				if len(seen) != keys || returned != keys || size != keys {
+					t.Errorf("scope %d, count %d: %d keys in %d names, size %d", scope, count, len(seen), returned, size)
+				}
+			}
+		}
+	})
+}
+
+// One page of a SCAN does not read all dead rows that lie before the next living key.
+func TestScanLimitsItsWork(t *testing.T) {
+	onEachRing(t, func(t *testing.T, all nodes) {
+		all.store("dead", 5000, false, spread)
+		next, err := all[0].Scan(All, 0, 0, 10, func(name []byte, _ object.Type) { t.Errorf("%s is dead", name) })
+		if err != nil || next == 0 || all[0].read > 10*scanEffort+1 {
+			t.Errorf("cursor %d after %d rows: %v", next, all[0].read, err)
+		}
+	})
+}
+
+// Keys with one hash tag, or in a one-slot database, are not behind one gap that hides all but the first.
+func TestRandomKeyWithinOneSlot(t *testing.T) {
+	onEachRing(t, func(t *testing.T, all nodes) {
+		all.store("key", 1000, true, func(int) object.Slot { return 77 })
+		for _, n := range all {
+			seen := map[string]bool{}
+			for range 50 {
+				name, ok, err := n.RandomKey(All, 0)
+				if seen[string(name)] = true; !ok || err != nil {
+					t.Fatal(ok, err)
+				}
+			}
+			if len(seen) < 10 {
+				t.Errorf("50 draws gave %d keys", len(seen))
+			}
+		}
+	})
+}
+
+// BenchmarkSize is what the known sum saves a standalone node: a member of a cluster adds up its slots.
+func BenchmarkSize(b *testing.B) {
+	for _, count := range []int{1, 2} {
+		b.Run(fmt.Sprint(count, " nodes"), func(b *testing.B) {
+			all := newNodes(b, count)
+			all.store("key", 50_000, true, spread)
+			for b.Loop() {
+				if _, err := all[0].Size(Own, 0); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,29 @@
+package keyspace
+
+import "github.com/rondokv/rondo/engine/object"
+
+// Locked is the object.Keyspace of an operation that holds the mutexes of all partitions of a standalone node. The operation itself waits until
+// the rows that it has seen are durable.
+type Locked struct {
+	Keys      *Keyspace
+	SlotOf    func(key object.KeyRef) object.Slot
+	Tombstone func(slot object.Slot, db uint8) object.Stamp // takes no mutex
+}
+
+// Scan implements object.Keyspace.
+func (l Locked) Scan(db uint8, cursor uint64, count int, now object.HLC, fn func(name []byte, t object.Type)) (uint64, error) {
+	s := l.Keys.newScan(db, count, fn)
+	s.expired = true
+	s.read = func(slot object.Slot, db uint8, keyHash uint64, visit visitor) error {
+		return l.Keys.readSlotAt(slot, db, keyHash, l.Tombstone(slot, db), now, visit)
+	}
+	return s.local(cursor, object.SlotCount)
+}
+
+// Cursor implements object.Keyspace.
+func (l Locked) Cursor(key object.KeyRef) uint64 {
+	return cursorAt(uint64(l.SlotOf(key))) | l.Keys.o.Secret.KeyHash(key.Name)
+}
+
+// Size implements object.Keyspace.
+func (l Locked) Size(db uint8) (int64, error) { return l.Keys.Size(Own, db) }
