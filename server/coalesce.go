@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"sync"
 
 	"github.com/rondokv/rondo/server/command"
 )
@@ -55,7 +56,7 @@ func (s *session) coalesce(cmds [][][]byte) int {
 		g.each = append(g.each, t)
 	}
 	g.body = &g.multi
-	s.start(&g.step, command.NewMulti(g.ops, nil), slot, true)
+	s.start(&g.step, command.NewMulti(g.ops, nil).Using(&evaluations), slot, true)
 	s.pipe.groups = append(s.pipe.groups, g) // not before: start may end those that are there
 	for _, t := range g.each {
 		t.level = g.level
@@ -156,3 +157,8 @@ func (p *pipeline) endGroups() {
 	clear(p.groups)
 	p.groups, p.shared = p.groups[:0], 0
 }
+
+// evaluations has the buffers in which joined commands are evaluated.
+//
+//lint:global spare memory, which nothing depends on
+var evaluations sync.Pool
