@@ -36,6 +36,8 @@ type town struct {
 	full    []atomic.Bool           // the queue to the node is full
 	broken  []atomic.Pointer[error] // the error with which the node's store refuses writes
 	held    atomic.Uint64           // id of a node that the others do not use, though all hear all; 0: none
+	// rowsRead counts the rows that all nodes have read from their stores.
+	rowsRead atomic.Int64
 	// lose reports whether a message is lost on its way, and refuse whether the link does not take it; nil: none is.
 	lose   atomic.Pointer[func(from, to object.NodeID, m peerwire.Message) bool]
 	refuse atomic.Pointer[func(to object.NodeID, m peerwire.Message) bool]
@@ -148,7 +150,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 		records := catalog.New(catalog.Options{})
 		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records})
 		n, err := cluster.NewNode(cluster.Options{
-			Store: brokenStore{memstore.WithLock(memstore.New()), &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
+			Store: brokenStore{meteredStore{memstore.WithLock(memstore.New()), &w.rowsRead}, &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{w, object.NodeID(i + 1)},
 			Alive: func(id object.NodeID) bool {
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))

@@ -1,0 +1,246 @@
+package server
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// meteredStore counts the rows that are read from a store and its snapshots.
+type meteredStore struct {
+	cluster.Store
+	rows *atomic.Int64
+}
+
+type rowFunc = func(key, row []byte) bool
+
+func metered(rows *atomic.Int64, fn rowFunc) rowFunc {
+	return func(key, row []byte) bool {
+		rows.Add(1)
+		return fn(key, row)
+	}
+}
+
+func (s meteredStore) Get(dst, key []byte) ([]byte, error) {
+	s.rows.Add(1)
+	return s.Store.Get(dst, key)
+}
+
+func (s meteredStore) Scan(lo, hi []byte, fn rowFunc) error {
+	return s.Store.Scan(lo, hi, metered(s.rows, fn))
+}
+
+func (s meteredStore) ScanBack(lo, hi []byte, fn rowFunc) error {
+	return s.Store.ScanBack(lo, hi, metered(s.rows, fn))
+}
+
+func (s meteredStore) SnapshotSlot(slot object.Slot) object.Snapshot {
+	return meteredSnapshot{s.Store.SnapshotSlot(slot), s.rows}
+}
+
+type meteredSnapshot struct {
+	object.Snapshot
+	rows *atomic.Int64
+}
+
+func (s meteredSnapshot) Scan(lo, hi []byte, fn rowFunc) error {
+	return s.Snapshot.Scan(lo, hi, metered(s.rows, fn))
+}
+
+// In the lines below H, S, Z and L are the collections, T is another key, and MID is half their size. Element i is named e<i> with six
+// digits; its value and its score are i.
+
+// partCommands read as many rows of a large collection as of a small one.
+var partCommands = []string{
+	"HGET H e000007", "HMGET H e000007 none", "HEXISTS H e000007", "HSTRLEN H e000007", "HLEN H", "HSET H e000007 7", "HMSET H e000007 7",
+	"HSETNX H new 1", "HDEL H e000008", "HINCRBY H e000009 1", "HINCRBYFLOAT H e000010 0.5", "HEXPIRE H 9000 FIELDS 1 e000011",
+	"HPEXPIRE H 9000000 FIELDS 1 e000011", "HEXPIREAT H 9000000000 FIELDS 1 e000011", "HPEXPIREAT H 9000000000000 FIELDS 1 e000011",
+	"HTTL H FIELDS 1 e000011", "HPTTL H FIELDS 1 e000011", "HEXPIRETIME H FIELDS 1 e000011", "HPEXPIRETIME H FIELDS 1 e000011",
+	"HPERSIST H FIELDS 1 e000011", "HGETDEL H FIELDS 1 e000012", "HGETEX H EX 9000 FIELDS 1 e000013", "HSETEX H EX 9000 FIELDS 1 e000013 13",
+
+	"SISMEMBER S e000007", "SMISMEMBER S e000007 none", "SCARD S", "SADD S new", "SREM S e000008", "SMOVE S T e000009",
+
+	"ZSCORE Z e000007", "ZMSCORE Z e000007 none", "ZCARD Z", "ZCOUNT Z 5 MID", "ZLEXCOUNT Z [e000100 [e000110", "ZLEXCOUNT Z - +",
+	"ZRANK Z e000400", "ZREVRANK Z e000400", "ZRANGE Z 0 9", "ZRANGE Z -10 -1", "ZRANGE Z MID MID", "ZREVRANGE Z 0 9", "ZREVRANGE Z MID MID",
+	"ZRANGEBYSCORE Z 300 310", "ZRANGEBYSCORE Z MID +inf LIMIT 2 5", "ZREVRANGEBYSCORE Z MID -inf LIMIT 0 5", "ZRANGEBYLEX Z [e000300 + LIMIT 0 5",
+	"ZREVRANGEBYLEX Z + - LIMIT 0 5", "ZADD Z 7 e000007", "ZINCRBY Z 1 e000200", "ZREM Z e000201", "ZREMRANGEBYRANK Z MID MID",
+	"ZREMRANGEBYSCORE Z 250 252", "ZREMRANGEBYLEX Z [e000260 [e000262", "ZRANGESTORE T Z 0 9", "ZPOPMIN Z", "ZPOPMAX Z 2", "ZMPOP 1 Z MIN",
+	"BZPOPMIN Z 1", "BZPOPMAX Z 1", "BZMPOP 1 1 Z MAX",
+
+	"LLEN L", "LRANGE L 0 9", "LRANGE L -10 -1", "LRANGE L MID MID", "LINDEX L 5", "LINDEX L MID", "LINDEX L -MID", "LPOS L 100", "LPUSH L x", "RPUSH L x",
+	"LPUSHX L x", "RPUSHX L x", "LSET L MID x", "LINSERT L BEFORE 100 y", "LREM L 1 y", "LTRIM L 1 -2", "LPOP L", "RPOP L 2", "LMPOP 1 L LEFT",
+	"LMOVE L T LEFT RIGHT", "RPOPLPUSH L T", "BLPOP L 1", "BRPOP L 1", "BLMPOP 1 1 L RIGHT", "BLMOVE L T LEFT LEFT 1", "BRPOPLPUSH L T 1",
+}
+
+// samplingCommands pick elements at random or by a hash of their names. No stored order serves that: a node walks the key once and keeps
+// names for many later commands. A transaction or a script loads the key, once for all its commands.
+var samplingCommands = []string{"HRANDFIELD H", "HSCAN H 0", "SRANDMEMBER S", "SPOP S", "SSCAN S 0", "ZRANDMEMBER Z", "ZSCAN Z 0"}
+
+// wholeCommands work on the whole key by definition.
+var wholeCommands = []string{
+	"HGETALL H", "HKEYS H", "HVALS H", "SMEMBERS S", "SINTER S S", "SUNION S", "SDIFF S T", "SINTERSTORE T S", "SUNIONSTORE T S", "SDIFFSTORE T S",
+	"SINTERCARD 1 S", "ZUNION 1 Z", "ZINTER 1 Z", "ZDIFF 1 Z", "ZINTERCARD 1 Z", "ZUNIONSTORE T 1 Z", "ZINTERSTORE T 1 Z", "ZDIFFSTORE T 1 Z",
+	"SORT L ALPHA LIMIT 0 1", "SORT_RO L ALPHA LIMIT 0 1",
+}
+
+func TestCostTableHasEveryCommand(t *testing.T) {
+	lines := slices.Concat(partCommands, samplingCommands, wholeCommands)
+	for name, c := range command.New(command.DefaultLimits()) {
+		listed := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, strings.ToUpper(name)+" ") })
+		if c.Facts.Categories&(resp.CatHash|resp.CatSet|resp.CatSortedSet|resp.CatList) != 0 && !listed {
+			t.Errorf("%s is not in the table", name)
+		}
+	}
+}
+
+// fillCollections makes a collection of each type, with n elements.
+func fillCollections(c *client, name string, n int) {
+	c.t.Helper()
+	for from := 0; from < n; from += 1000 {
+		h, s, z, l := keyed("HSET H", name), keyed("SADD S", name), keyed("ZADD Z", name), keyed("RPUSH L", name)
+		for i := from; i < min(from+1000, n); i++ {
+			e, v := fmt.Sprintf("e%06d", i), strconv.Itoa(i)
+			h, s, z, l = append(h, e, v), append(s, e), append(z, v, e), append(l, v)
+		}
+		for _, args := range [][]string{h, s, z, l} {
+			if v := c.do(args...); v.IsError() {
+				c.t.Fatal(v.Str)
+			}
+		}
+	}
+}
+
+// keyed returns the arguments of a line, for the collections of one name.
+func keyed(line, name string) []string {
+	args := strings.Fields(line)
+	for i, a := range args {
+		if len(a) == 1 && strings.Contains("HSZLT", a) {
+			args[i] = "{c}" + a + name
+		}
+	}
+	return args
+}
+
+// way is how commands are run. It returns their replies.
+type way func(c *client, commands ...[]string) []resp.Value
+
+func plainly(c *client, commands ...[]string) (replies []resp.Value) {
+	for _, args := range commands {
+		replies = append(replies, c.do(args...))
+	}
+	return replies
+}
+
+func inMulti(c *client, commands ...[]string) []resp.Value {
+	all := encode("MULTI")
+	for _, args := range commands {
+		all = append(all, encode(args...)...)
+	}
+	c.send(all)
+	c.next("OK")
+	for range commands {
+		c.next("QUEUED")
+	}
+	return repliesOf(c, c.do("EXEC"), len(commands))
+}
+
+func inScript(c *client, commands ...[]string) []resp.Value {
+	const source = `local replies, at = {}, 1
+		while at <= #ARGV do
+			local n = tonumber(ARGV[at])
+			replies[#replies+1], at = redis.pcall(unpack(ARGV, at+1, at+n)), at+n+1
+		end
+		return replies`
+	eval := []string{"EVAL", source, "1", "{c}"}
+	for _, args := range commands {
+		eval = append(append(eval, strconv.Itoa(len(args))), args...)
+	}
+	return repliesOf(c, c.do(eval...), len(commands))
+}
+
+func repliesOf(c *client, v resp.Value, n int) []resp.Value {
+	c.t.Helper()
+	if len(v.Elems) != n {
+		c.t.Fatalf("%d commands: %.200s", n, show(v))
+	}
+	return v.Elems
+}
+
+// dialPatient returns a client for a test that may take minutes on a busy machine.
+func (r *rig) dialPatient() *client {
+	c := r.dial(r.forward)
+	_ = c.conn.SetDeadline(time.Now().Add(5 * time.Minute))
+	return c
+}
+
+// dialFor returns clients of the primary of the collections, and of a node that is no replica; nil if all nodes are replicas.
+func (w *town) dialFor(key string) (primary, other *client) {
+	list := w.replicas(key)
+	for i, r := range w.servers {
+		switch slices.Index(list, ring.NodeID(i+1)) {
+		case 0:
+			primary = r.dialPatient()
+		case -1:
+			other = r.dialPatient()
+		}
+	}
+	return primary, other
+}
+
+// A command reads rows for its reply, not for the size of its key, wherever it runs.
+func TestRowsReadFollowTheReply(t *testing.T) {
+	const small = 1000
+	// A rank is found by a walk through one block of the counted index, wherever in the block it lies. Each replica may walk, and a
+	// transaction on a ring loads its rows three times.
+	const slack = 2000
+	for _, setup := range []struct{ replicas, large int }{{1, 100_000}, {2, 10_000}} { // filling two replicas takes most of the time
+		w, name, large := newTown(t, setup.replicas+1, setup.replicas), fmt.Sprint(setup.replicas, " replicas"), setup.large
+		primary, other := w.dialFor("{c}")
+		for _, n := range []int{small, large} {
+			fillCollections(primary, strconv.Itoa(n), n)
+		}
+		// rows returns the least of some runs: the first may count a key's blocks, and the node has work of its own.
+		rows := func(c *client, run way, line string, n, runs int) int64 {
+			least, args := int64(math.MaxInt64), keyed(strings.ReplaceAll(line, "MID", strconv.Itoa(n/2)), strconv.Itoa(n))
+			for range runs {
+				c.do(keyed("DEL T", strconv.Itoa(n))...)
+				before := w.rowsRead.Load()
+				if v := run(c, args)[0]; v.IsError() {
+					t.Errorf("%s: %s: %s", name, line, v.Str)
+				}
+				least = min(least, w.rowsRead.Load()-before)
+			}
+			return least
+		}
+		for _, place := range []struct {
+			name string
+			c    *client
+			run  way
+		}{{"plain", primary, plainly}, {"MULTI", primary, inMulti}, {"script", primary, inScript}, {"no replica", other, plainly}} {
+			for _, line := range partCommands {
+				if place.name == "script" && resp.Lookup(strings.ToLower(strings.Fields(line)[0])).Is(resp.NoScript) {
+					continue
+				}
+				if few, many := rows(place.c, place.run, line, small, 2), rows(place.c, place.run, line, large, 2); many > few+slack {
+					t.Errorf("%s, %s: %s reads %d rows of %d elements and %d of %d", name, place.name, line, few, small, many, large)
+				}
+			}
+			for _, line := range slices.Concat(samplingCommands, wholeCommands) {
+				if got := rows(place.c, place.run, line, small, 1); got > 20*small {
+					t.Errorf("%s, %s: %s reads %d rows of %d elements", name, place.name, line, got, small)
+				}
+			}
+		}
+	}
+}
