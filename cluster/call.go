@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -189,8 +190,8 @@ func (n *Node) Finish(calls []*Call) {
 			c.Err = ErrNotDurable
 		}
 	}
-	if n.evictor.ahead.Load() {
-		n.evictor.awaitEviction(calls)
+	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.aside }) {
+		n.evictor.Throttle()
 	}
 }
 

@@ -34,16 +34,12 @@ func (p *partition) countLocked(changes []rows.Count) {
 		if c.After.Stored && p.node.queues.some.Load() > 0 {
 			p.node.queues.written(c.Key)
 		}
-		if uses := p.node.evictor.uses.Load(); uses != nil && !uses.Frequent() && c.Before.Stored != c.After.Stored {
-			if c.After.Stored { // Get found no row yet
-				uses.Touch(useHash(c.Key), ticksOf(p.present))
-			} else {
-				uses.Forget(useHash(c.Key))
-			}
+		if e := p.node.evictor; c.Before.Stored != c.After.Stored && e.Tracking() {
+			e.Changed(c.Key, c.After.Stored, p.present)
 		}
 		if c.Before != c.After && p.countsLocked(c.Key) && !p.lostLocked(c.Key) {
 			p.node.counts.Add(c.Slot, c.DB, tallyOf(c.After, c.Key).Minus(tallyOf(c.Before, c.Key)))
-			p.node.evictor.notice(p.node.counts.Bytes())
+			p.node.evictor.Resized(p.node.counts.Bytes())
 		}
 	}
 }
@@ -78,7 +74,7 @@ func (n *Node) countAll(ctx context.Context) {
 	}
 	n.counts.Counted(len(partial) == 0)
 	n.log.Info("keys counted", "keys", n.counts.Keys(0))
-	poke(n.evictor.changed)
+	n.evictor.Wake()
 	for _, p := range partial {
 		if !p.persist(ctx, func() (bool, error) { return false, p.measureAll(ctx, yield) }) {
 			return

@@ -149,7 +149,7 @@ func withoutSizes(t *testing.T, s *heldStore) {
 	t.Helper()
 	for key, row := range s.rows {
 		var r object.KeyRow
-		if !isKeyRow([]byte(key)) {
+		if k := []byte(key); k[0] != object.SpaceData || len(k) <= 4 || object.KeyRowLen(k) != 0 { // not a key row
 			continue
 		}
 		if err := r.DecodeRow(row); err != nil {

@@ -22,8 +22,8 @@ func (p *partition) Get(dst, key []byte) ([]byte, error) {
 	if p.dark && err != nil && isDatabase(key) {
 		return nil, nil
 	}
-	if uses := p.node.evictor.uses.Load(); uses != nil && !p.aside && (row != nil || uses.Frequent()) && isKeyRow(key) {
-		uses.Touch(useHash(key), ticksOf(p.present))
+	if e := p.node.evictor; e.Tracking() && !p.aside {
+		e.Read(key, row != nil, p.present)
 	}
 	return row, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/maintain"
@@ -107,12 +108,13 @@ type Node struct {
 	rowBuffers sync.Pool // of *[]byte: large ones, for workspaces
 	workspaces sync.Pool // of *dynamo.Workspace
 
-	store  Store
-	log    *slog.Logger
-	id     object.NodeID
-	inc    object.Incarnation
-	secret object.Secret
-	clock  *hlc.Clock
+	store   Store
+	log     *slog.Logger
+	id      object.NodeID
+	inc     object.Incarnation
+	secret  object.Secret
+	clock   *hlc.Clock
+	evictor *evict.Evictor
 
 	ring     atomic.Pointer[ring.Ring] // the ring by which all partitions work; see SwitchRing
 	links    Links
@@ -154,7 +156,6 @@ type Node struct {
 	long          *longReads
 	pace          pace
 	expired       atomic.Int64 // keys that the sweeper removed
-	evictor       evictor
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -184,8 +185,9 @@ func NewNode(o Options) (*Node, error) {
 		slotShift:  shift,
 		partitions: make([]partition, object.SlotCount>>shift),
 	}
-	n.evictor.changed = make(chan struct{}, 1)
-	n.evictor.room.init()
+	n.evictor = evict.New(evict.Options{
+		Node: evictedNode{n}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
+	})
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.room.init()
 	n.inbox.node, n.busyNodes.node = n, n
@@ -225,7 +227,7 @@ func NewNode(o Options) (*Node, error) {
 	n.run(func() { n.repairer.Run(ctx) })
 	n.run(func() { n.scrubber.Run(ctx) })
 	n.run(func() { n.exchange(ctx) })
-	n.run(func() { n.keepBound(ctx) })
+	n.run(func() { n.evictor.Run(ctx) })
 	if !counted {
 		n.run(func() { n.countAll(ctx) })
 	}
@@ -277,6 +279,12 @@ func (n *Node) partitionOf(s object.Slot) *partition { return &n.partitions[s>>n
 // firstSlot returns the slot that partition i begins at.
 func (n *Node) firstSlot(i int) object.Slot { return object.Slot(i << n.slotShift) }
 
+// partitionRange returns the engine keys between which the rows of partition i are.
+func (n *Node) partitionRange(i int) (lo, hi []byte) {
+	first := uint16(n.firstSlot(i))
+	return object.AppendSlotKey(nil, first), object.AppendSlotKey(nil, first+1<<n.slotShift)
+}
+
 // Identity returns the id and incarnation that this node puts into its stamps.
 func (n *Node) Identity() (object.NodeID, object.Incarnation) { return n.id, n.inc }
 
@@ -317,7 +325,10 @@ func (n *Node) openPartitions(o Options) error {
 	}
 	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log}
 	opts.Snapshot = n.long.snapshot
-	opts.Frequency, opts.Peek = n.frequency, n.store.Get
+	opts.Peek = n.store.Get
+	opts.Frequency = func(key object.KeyRef) (int, bool) {
+		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
+	}
 	if o.Lifetime != nil {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)

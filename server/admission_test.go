@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -20,8 +20,8 @@ const (
 // exceedLimit puts a node that holds keys over maxmemory.
 func (r *rig) exceedLimit() {
 	r.t.Helper()
-	r.bind(cluster.Bound{Bytes: 1, Policy: "noeviction"})
-	eventually(r.t, "the node is full", r.srv.node.Full)
+	r.bind(evict.Limit{Bytes: 1, Policy: "noeviction"})
+	eventually(r.t, "the node is full", r.srv.node.Evictor().Full)
 }
 
 // tagAt returns a hash tag whose primary is the i-th server.
@@ -119,8 +119,8 @@ func TestTransactionsOverMaxmemory(t *testing.T) {
 			{[][]string{del, {"DBSIZE"}, script}, "[:1 :1 OK]", `"new"`},
 			{[][]string{del}, "[:1]", "nil"},
 		} {
-			primary.bind(cluster.Bound{})
-			eventually(c.t, "the node is not full", func() bool { return !primary.srv.node.Full() })
+			primary.bind(evict.Limit{})
+			eventually(c.t, "the node is not full", func() bool { return !primary.srv.node.Evictor().Full() })
 			c.want("OK", "MSET", tag, "old", tag+"other", "x")
 			c.queue(tc.queue...)
 			primary.exceedLimit()

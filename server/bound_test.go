@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/resp"
 )
 
 // bind bounds the data of a server.
-func (r *rig) bind(b cluster.Bound) {
+func (r *rig) bind(b evict.Limit) {
 	set := r.srv.Settings()
-	set.Bound = b
+	set.Memory = b
 	r.srv.apply(set)
 }
 
@@ -22,8 +23,8 @@ func TestOutOfRoom(t *testing.T) {
 	r := newRig(t)
 	c := r.dial(r.forward)
 	c.want("OK", "SET", "a", "b")
-	r.bind(cluster.Bound{Bytes: 1, Policy: "noeviction", Samples: 5})
-	eventually(t, "the node is full", r.srv.node.Full)
+	r.bind(evict.Limit{Bytes: 1, Policy: "noeviction", Samples: 5})
+	eventually(t, "the node is full", r.srv.node.Evictor().Full)
 	c.want(oom, "SET", "a", "c")
 	c.want(oom, "LPUSH", "l", "1")
 	c.want(`"b"`, "GET", "a")
@@ -37,14 +38,14 @@ func TestOutOfRoom(t *testing.T) {
 	c.want(":1", "EVAL", "return redis.call('exists', KEYS[1])", "1", "a")
 	c.want(":1", "EXPIRE", "a", "100")
 
-	r.bind(cluster.Bound{Bytes: 1, Policy: "volatile-lru", Samples: 5})
-	eventually(t, "the only key with an expiry is gone", func() bool { return r.srv.runTotals().evicted == 1 && !r.srv.node.Full() })
+	r.bind(evict.Limit{Bytes: 1, Policy: "volatile-lru", Samples: 5})
+	eventually(t, "the only key with an expiry is gone", func() bool { return r.srv.runTotals().evicted == 1 && !r.srv.node.Evictor().Full() })
 	c.want("nil", "GET", "a")
 	c.want("OK", "SET", "a", "d")
-	eventually(t, "nothing may go", r.srv.node.Full)
+	eventually(t, "nothing may go", r.srv.node.Evictor().Full)
 	c.want(oom, "SET", "a", "e")
 	c.want(":1", "DEL", "a")
-	eventually(t, "there is room", func() bool { return !r.srv.node.Full() })
+	eventually(t, "there is room", func() bool { return !r.srv.node.Evictor().Full() })
 	c.want("OK", "SET", "a", "f")
 }
 
@@ -63,8 +64,8 @@ func TestOutOfRoomElsewhere(t *testing.T) {
 	if n := refused(); n > 0 {
 		t.Fatalf("%d writes are refused", n)
 	}
-	w.servers[1].bind(cluster.Bound{Bytes: 1, Policy: "noeviction"})
-	eventually(t, "the other node is full", w.servers[1].srv.node.Full)
+	w.servers[1].bind(evict.Limit{Bytes: 1, Policy: "noeviction"})
+	eventually(t, "the other node is full", w.servers[1].srv.node.Evictor().Full)
 	if n := refused(); n == 0 || n == 40 {
 		t.Errorf("%d of 40 writes are refused, one of two nodes is full", n)
 	}
@@ -78,7 +79,7 @@ func TestBoundOnARing(t *testing.T) {
 	for i := range keys {
 		c.want("OK", "SET", fmt.Sprint("k", i), "value")
 	}
-	bound := cluster.Bound{Bytes: 1 << 30, Policy: "allkeys-lru", Samples: 5}
+	bound := evict.Limit{Bytes: 1 << 30, Policy: "allkeys-lru", Samples: 5}
 	all := func(what string, holds func(*cluster.Node) bool) {
 		t.Helper()
 		eventually(t, what, func() bool {
@@ -98,7 +99,7 @@ func TestBoundOnARing(t *testing.T) {
 	for _, s := range w.servers {
 		s.bind(bound)
 	}
-	all("the data is within the bound", func(n *cluster.Node) bool { return n.DataBytes() <= bound.Bytes && n.EvictedKeys() > 0 })
+	all("the data is within the bound", func(n *cluster.Node) bool { return n.DataBytes() <= bound.Bytes && n.Evictor().Count() > 0 })
 	left := 0
 	for i := range keys {
 		if got := c.do("AT", "ALL", "GET", fmt.Sprint("k", i)); string(got.Str) == "value" {
@@ -123,7 +124,7 @@ func TestObjectFreq(t *testing.T) {
 		c.want("OK", "SET", "before", "v")
 		c.want("-"+string(resp.ErrNoLFUPolicy), "OBJECT", "FREQ", "before")
 		for _, s := range w.servers {
-			s.bind(cluster.Bound{Policy: "allkeys-lfu"})
+			s.bind(evict.Limit{Policy: "allkeys-lfu"})
 		}
 		c.want("OK", "SET", "cold", "v")
 		c.want("OK", "SET", "hot", "v")

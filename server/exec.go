@@ -55,7 +55,7 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	x.joined = !x.alone && (s.tx.alone || s.tx.wide)
 	failed, wide := s.tx.failed, s.tx.wide
 	s.tx.close()
-	if s.srv.node.Full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
+	if s.srv.node.Evictor().Full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
 		return command.ErrTransactionOOM.Value()
 	}
 	if failed && s.mode == plainMode {

@@ -121,7 +121,7 @@ func (s *session) execute(e *entry, args [][]byte) {
 		return
 	}
 	switch {
-	case e.run != nil && e.cmd.Is(resp.DenyOOM) && s.srv.node.Full():
+	case e.run != nil && e.cmd.Is(resp.DenyOOM) && s.srv.node.Evictor().Full():
 		s.reject(e, args, resp.ErrOOM)
 		return
 	case e.run != nil:

@@ -112,7 +112,7 @@ func (r *infoReport) memory() {
 	r.Bytes("used_memory_vm_total", 0)
 	r.Int("used_memory_functions", int64(libraryBytes))
 	r.Bytes("used_memory_scripts", int64(scriptBytes+libraryBytes))
-	bound := r.srv.live.Load().Bound
+	bound := r.srv.live.Load().Memory
 	r.Bytes("maxmemory", bound.Bytes)
 	r.Text("maxmemory_policy", cmp.Or(bound.Policy, "noeviction"))
 	r.Int("maxmemory_data", r.srv.node.DataBytes()) // what maxmemory bounds

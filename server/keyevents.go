@@ -105,7 +105,7 @@ func (e *KeyEvents) evicted(key object.KeyRef) {
 func (s *Server) attachEvents() {
 	s.events.hub.Store(s.hub)
 	s.node.WatchExpiry(s.events)
-	s.node.TellEvicted(s.events.evicted)
+	s.node.Evictor().Notify(s.events.evicted)
 }
 
 // Stored implements dynamo.Storer.

@@ -46,7 +46,7 @@ func newMetrics(s *Server) *frontMetrics {
 		m.plain = append(m.plain, plainMetric{desc(name, help), prometheus.CounterValue, func() float64 { return float64(v.Load()) }})
 	}
 	m.plain = append(m.plain,
-		plainMetric{desc("evicted_keys_total", "Keys that this node let go because of maxmemory."), prometheus.CounterValue, func() float64 { return float64(s.node.EvictedKeys()) }},
+		plainMetric{desc("evicted_keys_total", "Keys that this node let go because of maxmemory."), prometheus.CounterValue, func() float64 { return float64(s.node.Evictor().Count()) }},
 		plainMetric{desc("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits."), prometheus.GaugeValue, func() float64 { return float64(s.node.DataBytes()) }})
 	t := &s.totals
 	counter("connections_received_total", "Client connections accepted.", &s.conns.Counters.Accepted)

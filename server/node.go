@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
@@ -10,7 +11,6 @@ import (
 
 // Node is what the server needs of a cluster's node. Its methods may be called concurrently.
 type Node interface {
-	evictor
 	keyCounter
 	ttlSampler
 	keyWatcher
@@ -26,6 +26,9 @@ type Node interface {
 	FinishAll(cs []*cluster.Call, js []*cluster.Joint)
 	// Prefetch is a hint of which keys the next calls have.
 	Prefetch(u *cluster.Upcoming)
+
+	// Evictor returns the part of the node that keeps its data within maxmemory.
+	Evictor() *evict.Evictor
 
 	// Wait returns a waiter for writes of some keys.
 	Wait(keys []object.KeyRef, of object.Type, slot func(key object.KeyRef) object.Slot) *cluster.Waiter
@@ -47,15 +50,6 @@ type Node interface {
 
 	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
 	Flush(scope keyspace.Scope, db int, level cluster.Level) error
-}
-
-// evictor keeps the node's data within maxmemory.
-type evictor interface {
-	SetBound(cluster.Bound)
-	// Full reports whether commands that need more space must be refused.
-	Full() bool
-	EvictedKeys() int64
-	TellEvicted(func(object.KeyRef))
 }
 
 // keyCounter has the node's figures for INFO, MEMORY and metrics.

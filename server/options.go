@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
@@ -151,7 +151,7 @@ type Settings struct {
 	LatencyThreshold  time.Duration // 0: off
 
 	Scripts script.Limits
-	Bound   cluster.Bound // of the node's data
+	Memory  evict.Limit // of the node's data
 }
 
 // DefaultSettings returns the settings of a server without configuration.

@@ -75,7 +75,7 @@ func New(o Options) (*Server, error) {
 	if o.Events == nil {
 		o.Events = new(KeyEvents)
 	}
-	limits := command.Limits{MaxString: o.Settings.MaxBulk, Events: o.Events.wanted, Full: o.Node.Full}
+	limits := command.Limits{MaxString: o.Settings.MaxBulk, Events: o.Events.wanted, Full: o.Node.Evictor().Full}
 	onKeys := [2]command.Table{plainMode: command.New(limits)}
 	limits.OneDatabase = true
 	onKeys[clusterMode] = command.New(limits)
@@ -94,7 +94,7 @@ func New(o Options) (*Server, error) {
 	s.attachEvents()
 	s.tracker = newTracker(s)
 	s.apply(o.Settings)
-	o.Scripts.SetFull(s.node.Full)
+	o.Scripts.SetFull(s.node.Evictor().Full)
 	o.Scripts.SetServices(scriptServices(s))
 	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().Standalone() }})
 	if o.Admin != nil {
@@ -125,7 +125,7 @@ func (s *Server) apply(n Settings) {
 	if n.Scripts.Time > 0 {
 		s.opt.Scripts.SetLimits(n.Scripts)
 	}
-	s.node.SetBound(n.Bound)
+	s.node.Evictor().SetLimit(n.Memory)
 	s.slowlog.Configure(n.SlowlogSlowerThan, n.SlowlogMaxLen)
 	// Readers that wait must compute their deadlines again.
 	s.sessions.each(func(c *session) { c.conn.Wake() })

@@ -155,7 +155,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 			Alive: func(id object.NodeID) bool {
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],
-				Full: func() bool { return w.nodes[i].Full() }}),
+				Full: func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records,
 		})
 		if err != nil {

@@ -73,7 +73,7 @@ func (s *session) holdInTransaction(args [][]byte) {
 
 // enqueue queues a command for EXEC.
 func (s *session) enqueue(e *entry, args [][]byte) {
-	if s.srv.node.Full() { // a queue takes room too
+	if s.srv.node.Evictor().Full() { // a queue takes room too
 		s.reject(e, args, resp.ErrOOM)
 		return
 	}

@@ -1,8 +1,10 @@
-// Package evict knows what a node needs to keep its data within a bound: which keys are used least. It is pure but
-// for Uses, whose methods may be called concurrently.
+// Package evict keeps a node's data within its memory limit, as Redis's maxmemory does.
 //
-//	Policy  which keys may go, and in which order: the names of Redis's maxmemory-policy
-//	Uses    when, or how often, keys were used: 22 bits a key, lossy
+//	Evictor  compares the size of the data with the limit, samples keys and has them deleted; slows writers that outpace it
+//	Policy   which keys may be evicted, and in which order: the names of Redis's maxmemory-policy
+//	Uses     when, or how often, keys were used: 22 bits a key, lossy
 //
-// This package deletes nothing and reads nothing: package cluster does.
+// A node evicts only keys whose primary it is, by an ordinary replicated delete. So replicas never differ because of eviction.
+//
+// This package takes no lock of a partition and writes no row: see Node.
 package evict

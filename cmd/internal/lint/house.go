@@ -36,7 +36,7 @@ func Rondo() Rules {
 			"cluster/keeper":     {"cluster/epoch", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/ask":        {"cluster/dynamo", "cluster/wire", "engine/object"},
 			"cluster/maintain":   {"cluster/ask", "cluster/dynamo", "cluster/epoch", "cluster/hlc", "cluster/ring", "engine/object"},
-			"cluster/evict":      {},
+			"cluster/evict":      {"cluster/keyspace", "engine/object"},
 			"cluster/codec":      {},
 			"cluster/hlc":        {"engine/object"},
 			"cluster/ring":       {},
@@ -73,7 +73,7 @@ func Rondo() Rules {
 			"server/acl":         {"server/consistency", "resp"},
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
-			"server":             {"server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},

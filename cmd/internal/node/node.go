@@ -252,7 +252,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 				n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
 			},
 			Events: &n.events,
-			Full:   func() bool { c := core.Load(); return c != nil && c.Full() },
+			Full:   func() bool { c := core.Load(); return c != nil && c.Evictor().Full() },
 		})
 		o.Handlers = server.ScriptHandlers(n.scripts)
 		o.Handlers[ask.Backup] = n.api.AnswerBackup

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/script"
@@ -139,7 +139,7 @@ func serverSettings(c conf.Config) server.Settings {
 		SlowlogSlowerThan: c.SlowlogSlowerThan,
 		SlowlogMaxLen:     c.SlowlogMaxLen,
 		LatencyThreshold:  c.LatencyMonitorThreshold,
-		Bound:             cluster.Bound{Bytes: c.MaxMemory, Policy: string(c.MaxMemoryPolicy), Samples: c.MaxMemorySamples},
+		Memory:            evict.Limit{Bytes: c.MaxMemory, Policy: string(c.MaxMemoryPolicy), Samples: c.MaxMemorySamples},
 		Scripts:           script.Limits{Time: c.ScriptTime, Memory: c.ScriptMemory, Wait: c.OperationTimeout},
 	}
 }

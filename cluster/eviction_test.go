@@ -13,8 +13,8 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 )
 
-// Each policy keeps the data within the bound, and lets those keys go that its name says.
-func TestBound(t *testing.T) {
+// Each policy keeps the data within the limit, and evicts the keys that its name says.
+func TestLimit(t *testing.T) {
 	const cold, hot = 1000, 50
 	for _, tc := range []struct {
 		policy    evict.Policy
@@ -30,7 +30,7 @@ func TestBound(t *testing.T) {
 				for i := range hot {
 					b.set(0, fmt.Sprint("hot", i), "v", 100*time.Hour)
 				}
-				b.node.SetBound(Bound{Bytes: 1 << 30, Policy: tc.policy.String(), Samples: 5})
+				b.node.evictor.SetLimit(evict.Limit{Bytes: 1 << 30, Policy: tc.policy.String(), Samples: 5})
 				for i := range cold {
 					ttl := time.Duration(i%2) * time.Hour
 					b.set(0, fmt.Sprint("cold", i), "v", ttl)
@@ -43,10 +43,10 @@ func TestBound(t *testing.T) {
 					b.get(0, fmt.Sprint("hot", i))
 				}
 				all := b.node.DataBytes()
-				b.node.SetBound(Bound{Bytes: all * 6 / 10, Policy: tc.policy.String(), Samples: 5})
+				b.node.evictor.SetLimit(evict.Limit{Bytes: all * 6 / 10, Policy: tc.policy.String(), Samples: 5})
 				time.Sleep(10 * time.Second)
 				if got := b.node.DataBytes(); got > all*61/100 || got < all*55/100 {
-					t.Errorf("%d bytes of %d are left, the bound is 60 %%", got, all)
+					t.Errorf("%d bytes of %d are left, the limit is 60 %%", got, all)
 				}
 				left, lone := 0, 0
 				for i := range hot {
@@ -61,24 +61,25 @@ func TestBound(t *testing.T) {
 				if left < tc.hot*9/10 || lone < tc.lone {
 					t.Errorf("%d hot keys are left, %d without an expiry; want %d and %d", left, lone, tc.hot*9/10, tc.lone)
 				}
-				if gone := b.node.EvictedKeys(); gone < cold/3 || b.node.Full() {
-					t.Errorf("%d evicted, full: %v", gone, b.node.Full())
+				if gone := b.node.evictor.Count(); gone < cold/3 || b.node.evictor.Full() {
+					t.Errorf("%d evicted, full: %v", gone, b.node.evictor.Full())
 				}
 			})
 		})
 	}
 }
 
-// Clients that write faster than keys can be let go wait for it.
-func TestBoundHoldsWritersUp(t *testing.T) {
+// Clients that write faster than keys can be evicted wait for it.
+func TestLimitHoldsWritersUp(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
 	const some, writers = 2000, 8
 	for i := range some {
 		b.set(0, fmt.Sprintf("old%08d", i), "v", 0)
 	}
-	b.node.SetBound(Bound{Bytes: b.node.DataBytes(), Policy: evict.AllKeysRandom.String(), Samples: 5})
-	for b.node.evictor.waitAt.Load() == 0 { // it has not seen the bound yet
+	b.node.evictor.SetLimit(evict.Limit{Bytes: b.node.DataBytes(), Policy: evict.AllKeysRandom.String(), Samples: 5})
+	b.set(0, "one too many", "v", 0)
+	for b.node.evictor.Count() == 0 { // it has not seen the limit yet
 		runtime.Gosched()
 	}
 	var most atomic.Int64
@@ -87,7 +88,7 @@ func TestBoundHoldsWritersUp(t *testing.T) {
 		done.Go(func() {
 			for i := range 5 * some {
 				b.set(0, fmt.Sprintf("%03d%08d", w, i), "v", 0)
-				if now := b.node.storedKeys(); now > most.Load() {
+				if now := b.node.counts.Keys(0); now > most.Load() {
 					most.Store(now)
 				}
 			}
@@ -95,61 +96,48 @@ func TestBoundHoldsWritersUp(t *testing.T) {
 	}
 	done.Wait()
 	if most.Load() > some*105/100 {
-		t.Errorf("there were %d keys, the bound is that of %d", most.Load(), some)
+		t.Errorf("there were %d keys, the limit is that of %d", most.Load(), some)
 	}
-	if b.node.EvictedKeys() < (5*writers-1)*some {
-		t.Errorf("%d evicted of %d", b.node.EvictedKeys(), 5*writers*some)
-	}
-}
-
-// Without a bound new keys do not wake the evictor.
-func TestNoBoundNoWake(t *testing.T) {
-	e := evictor{changed: make(chan struct{}, 1)}
-	e.room.init()
-	e.watch(0, 0, 0)
-	for i := range int64(1000) {
-		e.notice(i)
-	}
-	if len(e.changed) > 0 {
-		t.Error("the evictor is woken")
+	if b.node.evictor.Count() < (5*writers-1)*some {
+		t.Errorf("%d evicted of %d", b.node.evictor.Count(), 5*writers*some)
 	}
 }
 
 // One large element among many small ones counts as what it is.
-func TestBoundWithOneLargeElement(t *testing.T) {
+func TestLimitWithOneLargeElement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := start(t, newHeldStore(), nil, 0)
 		defer b.node.Close()
-		b.node.SetBound(Bound{Bytes: 1 << 20, Policy: evict.AllKeysLRU.String(), Samples: 5})
+		b.node.evictor.SetLimit(evict.Limit{Bytes: 1 << 20, Policy: evict.AllKeysLRU.String(), Samples: 5})
 		b.hash("log", 3000, 0)
 		b.setField("log", "", strings.Repeat("x", 200_000), 0)
 		time.Sleep(10 * time.Second)
-		if n := b.node.EvictedKeys(); n != 0 {
+		if n := b.node.evictor.Count(); n != 0 {
 			t.Errorf("%d keys were evicted with %d bytes of data", n, b.node.DataBytes())
 		}
 		b.setField("log", "more", strings.Repeat("x", 1<<20), 0) // no new key
 		synctest.Wait()
-		if n := b.node.EvictedKeys(); n != 1 || b.node.DataBytes() != 0 {
+		if n := b.node.evictor.Count(); n != 1 || b.node.DataBytes() != 0 {
 			t.Errorf("%d keys were evicted, %d bytes are left", n, b.node.DataBytes())
 		}
 	})
 }
 
-// Without eviction the write that exceeds the bound is the last, and a delete makes the next one possible at once.
+// Without eviction the write that exceeds the limit is the last, and a delete makes the next one possible at once.
 func TestFullAtOnce(t *testing.T) {
 	b := start(t, newHeldStore(), nil, 0)
 	defer b.node.Close()
-	b.node.SetBound(Bound{Bytes: 100_000})
+	b.node.evictor.SetLimit(evict.Limit{Bytes: 100_000})
 	for i := range 500 {
 		b.set(0, fmt.Sprint("small", i), "v", 0)
 	}
-	if b.node.Full() {
+	if b.node.evictor.Full() {
 		t.Fatalf("full with %d bytes", b.node.DataBytes())
 	}
-	if b.set(0, "small0", strings.Repeat("x", 100_000), 0); !b.node.Full() {
+	if b.set(0, "small0", strings.Repeat("x", 100_000), 0); !b.node.evictor.Full() {
 		t.Fatalf("not full with %d bytes", b.node.DataBytes())
 	}
-	if b.del("small0"); b.node.Full() {
+	if b.del("small0"); b.node.evictor.Full() {
 		t.Fatalf("still full with %d bytes", b.node.DataBytes())
 	}
 }
@@ -165,12 +153,12 @@ func TestDeadHashesAreEvictedFirst(t *testing.T) {
 			b.expiring(fmt.Sprint("dead", i), 2, 2)
 		}
 		time.Sleep(time.Minute)
-		bound := &limit{Bound{Bytes: b.node.DataBytes() * 2 / 3, Samples: 5}, evict.AllKeysRandom}
-		if _, err := b.node.keepWithin(t.Context(), bound); err != nil {
-			t.Fatal(err)
-		}
-		if live := b.scanAll(0, 100); len(live) != 20 || b.node.EvictedKeys() != 0 || b.node.DataBytes() > bound.Bytes {
-			t.Errorf("%d live keys are left, %d were evicted, %d of %d bytes", len(live), b.node.EvictedKeys(), b.node.DataBytes(), bound.Bytes)
+		limit := evict.Limit{Bytes: b.node.DataBytes() * 2 / 3, Policy: evict.AllKeysRandom.String(), Samples: 5}
+		b.node.evictor.SetLimit(limit)
+		go b.node.evictor.Run(t.Context())
+		synctest.Wait()
+		if live := b.scanAll(0, 100); len(live) != 20 || b.node.evictor.Count() != 0 || b.node.DataBytes() > limit.Bytes {
+			t.Errorf("%d live keys are left, %d were evicted, %d of %d bytes", len(live), b.node.evictor.Count(), b.node.DataBytes(), limit.Bytes)
 		}
 	})
 }

@@ -1,0 +1,15 @@
+package evict
+
+import "testing"
+
+// Without a limit new keys do not wake the evictor.
+func TestNoLimitNoWake(t *testing.T) {
+	e := New(Options{})
+	e.setThresholds(0, 0)
+	for i := range int64(1000) {
+		e.Resized(i)
+	}
+	if len(e.wake) > 0 {
+		t.Error("the evictor is woken")
+	}
+}
