@@ -233,7 +233,7 @@ func timeSettings() []Setting {
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.RepairInterval }).orOff(func(c *Config) *time.Duration { return &c.RepairInterval }),
 		}, {
 			Name: "cache.grace", Group: groupTime,
-			Doc:   "After how long deleted and expired keys of [a cache](cache.md#keys-that-may-be-forgotten) leave the disks although nodes are away. A node that was away for longer may show them again, until they expire.",
+			Doc:   "After how long deleted and expired keys of [a cache](cache.md#cache-prefixes) leave the disks although nodes are away. A node that was away for longer may show them again, until they expire.",
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.CacheGrace }),
 		}, {
 			Name: "clock.max-drift", Group: groupTime,

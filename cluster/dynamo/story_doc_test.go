@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// TestConsistencyPage checks that every story that the page names is there, and that the page names every schedule: a "does not"
+// TestSchedulesPage checks that every story that the page names is there, and that the page names every schedule: a "does not"
 // without a test, or a test that no reader learns of, is half of the matter.
-func TestConsistencyPage(t *testing.T) {
-	page, err := os.ReadFile(filepath.FromSlash("../../docs/consistency.md"))
+func TestSchedulesPage(t *testing.T) {
+	page, err := os.ReadFile(filepath.FromSlash("../../docs/design/schedules.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
