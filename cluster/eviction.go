@@ -61,9 +61,9 @@ func (o *evictOp) Stored() {
 	n, key := o.node, o.keys[0]
 	switch {
 	case o.expired:
-		n.keyExpired(key)
+		n.expirer.keyExpired(key)
 	case !o.existed:
-		n.fieldsRemoved(n.partitionOf(o.slot), key)
+		n.expirer.fieldsRemoved(n.partitionOf(o.slot), key)
 	default:
 		n.evictor.Evicted(key)
 	}

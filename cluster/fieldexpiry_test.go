@@ -46,7 +46,7 @@ func TestExpiredFieldsGo(t *testing.T) {
 		if size, _ := b.node.Keyspace().Size(keyspace.All, 0); size != 2 || b.store.len() != 7+10_480+2 {
 			t.Errorf("%d keys, %d rows", size, b.store.len())
 		}
-		if n := b.node.ExpiredKeys(); n != 0 {
+		if n := b.node.Expirer().Count(); n != 0 {
 			t.Errorf("%d keys count as expired, whose fields did", n)
 		}
 		for name, want := range map[string]uint64{"some": 7, "long": 10_480} {

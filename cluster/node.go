@@ -145,7 +145,6 @@ type Node struct {
 	usage         func() Usage
 	pubsub        *pubsub.Exchange
 	catalog       *catalogLink
-	expiryWatch   atomic.Pointer[expiryWatch]
 	rowWatch      atomic.Pointer[RowWatch]
 	slotShift     uint
 	partitions    []partition
@@ -155,7 +154,7 @@ type Node struct {
 	elements      *elementcache.Cache
 	long          *longReads
 	pace          pace
-	expired       atomic.Int64 // keys that the sweeper removed
+	expirer       Expirer
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -190,7 +189,7 @@ func NewNode(o Options) (*Node, error) {
 	})
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.room.init()
-	n.inbox.node, n.busyNodes.node = n, n
+	n.inbox.node, n.busyNodes.node, n.expirer.node = n, n, n
 	if n.timeout = dynamo.Time(o.Timeout); n.timeout <= 0 {
 		n.timeout = dynamo.Time(DefaultTimeout)
 	}
@@ -221,7 +220,7 @@ func NewNode(o Options) (*Node, error) {
 	for i := range n.commitWaiters {
 		n.run(func() { n.settles(ctx, &n.commitWaiters[i]) })
 	}
-	n.run(func() { n.sweep(ctx) })
+	n.run(func() { n.expirer.run(ctx, n.store, n.log) })
 	n.run(func() { n.ticks(ctx) })
 	n.run(func() { n.mover.Run(ctx) })
 	n.run(func() { n.repairer.Run(ctx) })
@@ -294,8 +293,8 @@ func (n *Node) NowMillis() int64 { return n.clock.Read().Millis() }
 // Latest returns the latest reading that the node has issued or observed. A clean stop stores it as the ceiling.
 func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 
-// ExpiredKeys returns how many expired keys were removed since the start.
-func (n *Node) ExpiredKeys() int64 { return n.expired.Load() }
+// Expirer returns the part of the node that removes expired keys and fields.
+func (n *Node) Expirer() *Expirer { return &n.expirer }
 
 // elementBytes bounds what a node keeps in memory of long collections, beside the store's caches.
 const elementBytes = 32 << 20

@@ -257,8 +257,8 @@ func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 		}
 		time.Sleep(5*time.Second + 2*sweepInterval)
 		synctest.Wait()
-		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 5}) || b.store.len() != 5 || b.node.ExpiredKeys() != 5 {
-			t.Fatalf("%+v, %d rows, %d expired", info, b.store.len(), b.node.ExpiredKeys())
+		if info := b.node.Keyspace().Databases()[0]; info != (keyspace.Database{Keys: 5}) || b.store.len() != 5 || b.node.Expirer().Count() != 5 {
+			t.Fatalf("%+v, %d rows, %d expired", info, b.store.len(), b.node.Expirer().Count())
 		}
 	})
 }

@@ -104,7 +104,7 @@ func (e *KeyEvents) evicted(key object.KeyRef) {
 // attachEvents connects the events of keys with the server.
 func (s *Server) attachEvents() {
 	s.events.hub.Store(s.hub)
-	s.node.WatchExpiry(s.events)
+	s.node.Expirer().Notify(s.events)
 	s.node.Evictor().Notify(s.events.evicted)
 }
 

@@ -11,9 +11,7 @@ import (
 
 // Node is what the server needs of a cluster's node. Its methods may be called concurrently.
 type Node interface {
-	keyCounter
 	ttlSampler
-	keyWatcher
 	peers
 
 	// Start runs a call as far as possible without waiting; Finish waits until the calls may be answered. In between a call
@@ -29,6 +27,12 @@ type Node interface {
 
 	// Evictor returns the part of the node that keeps its data within maxmemory.
 	Evictor() *evict.Evictor
+	// Expirer returns the part of the node that removes expired keys and fields.
+	Expirer() *cluster.Expirer
+	// DataBytes returns the size of the node's keys, which maxmemory limits.
+	DataBytes() int64
+	// WatchRows sets who is notified of changed keys, for CLIENT TRACKING.
+	WatchRows(cluster.RowWatch)
 
 	// Wait returns a waiter for writes of some keys.
 	Wait(keys []object.KeyRef, of object.Type, slot func(key object.KeyRef) object.Slot) *cluster.Waiter
@@ -50,18 +54,6 @@ type Node interface {
 
 	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
 	Flush(scope keyspace.Scope, db int, level cluster.Level) error
-}
-
-// keyCounter has the node's figures for INFO, MEMORY and metrics.
-type keyCounter interface {
-	DataBytes() int64
-	ExpiredKeys() int64
-}
-
-// keyWatcher reports changes of keys, for keyspace notifications and CLIENT TRACKING.
-type keyWatcher interface {
-	WatchExpiry(cluster.ExpiryWatch)
-	WatchRows(cluster.RowWatch)
 }
 
 // peers reaches the other nodes of the cluster.

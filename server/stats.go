@@ -48,7 +48,7 @@ func (s *Server) netBytes() (in, out int64) {
 type runTotals struct{ in, out, expired, evicted int64 }
 
 func (s *Server) runTotals() runTotals {
-	t := runTotals{expired: s.node.ExpiredKeys(), evicted: s.node.Evictor().Count()}
+	t := runTotals{expired: s.node.Expirer().Count(), evicted: s.node.Evictor().Count()}
 	t.in, t.out = s.netBytes()
 	return t
 }

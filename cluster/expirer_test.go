@@ -56,14 +56,14 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 		b.set(0, "k", "v", time.Hour)
 		b.set(0, "for ever", "v", 0)
 		var log expiryLog
-		b.node.WatchExpiry(&log)
+		b.node.Expirer().Notify(&log)
 		look := func() {
 			t.Helper()
 			var rows [][]byte
 			for _, name := range []string{"k", "for ever"} {
 				rows = append(rows, object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil))
 			}
-			if err := (&sweepPass{node: b.node}).run(t.Context(), rows); err != nil {
+			if err := (&Expirer{node: b.node}).sweep(t.Context(), rows); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -98,7 +98,7 @@ func (c *town) primaryOf(name string) *bench {
 func (c *town) watchExpiry() *expiryLog {
 	log := new(expiryLog)
 	for _, n := range c.nodes {
-		n.WatchExpiry(log)
+		n.Expirer().Notify(log)
 	}
 	return log
 }

@@ -1,0 +1,229 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	sweepInterval = 100 * time.Millisecond
+	sweepBackoff  = 10 * time.Second      // after an error
+	sweepHurry    = 10 * time.Millisecond // the shortest pause, while there is more to do
+	sweepBatch    = 2000                  // rows that one pass checks
+	sweepCalls    = 128                   // operations that a pass has under way at once
+)
+
+// Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,
+// corrects the counts and notifies clients.
+type Expirer struct {
+	node  expiryNode
+	watch atomic.Pointer[ExpiryWatch]
+	count atomic.Int64
+
+	// Used by run only:
+	calls   []*Call  // started, not finished
+	batches []stored // that have dropped covered expiries, and may not be durable
+	changed bool     // the current pass has removed something
+}
+
+// expiryNode is the part of a Node that an Expirer uses.
+type expiryNode interface {
+	Start(c *Call)
+	Finish(calls []*Call)
+	NowMillis() int64
+	isPrimary(slot object.Slot) bool
+	partitionOf(slot object.Slot) *partition
+}
+
+// ExpiryWatch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
+// reported once, whichever node is the primary by then. The methods are called with a partition's mutex held and must not wait.
+type ExpiryWatch interface {
+	// KeyExpired reports that a key has expired.
+	KeyExpired(key object.KeyRef)
+	// FieldsExpired reports that one or more fields of a hash have expired. last says that the hash is gone with them.
+	FieldsExpired(key object.KeyRef, last bool)
+}
+
+// Notify sets who is notified of expired keys and fields.
+func (e *Expirer) Notify(w ExpiryWatch) { e.watch.Store(&w) }
+
+// Count returns how many expired keys were removed since the start.
+func (e *Expirer) Count() int64 { return e.count.Load() }
+
+// run sweeps the store until ctx ends.
+func (e *Expirer) run(ctx context.Context, store Store, log *slog.Logger) {
+	timer := time.NewTimer(sweepInterval)
+	defer timer.Stop()
+	var after []byte
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		begun, pause := time.Now(), sweepInterval
+		keys, next, err := store.ExpiredCandidates(e.node.NowMillis(), after, sweepBatch)
+		if err != nil {
+			err = fmt.Errorf("find expired rows: %w", err)
+		}
+		switch err = errors.Join(err, e.sweep(ctx, keys)); {
+		case err != nil && ctx.Err() == nil:
+			log.Error("expired keys not removed", "error", err)
+			pause = sweepBackoff
+		case next != nil && e.changed:
+			pause = min(max(time.Since(begun), sweepHurry), sweepInterval)
+		}
+		after = next
+		timer.Reset(pause)
+	}
+}
+
+// sweep removes candidates, which are engine keys in ascending order. A row that cannot be read does not stop the others.
+func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (first error) {
+	e.batches, e.changed = nil, false
+	for len(candidates) > 0 && ctx.Err() == nil {
+		some := nextOfOneKey(candidates)
+		if err := e.remove(some); first == nil {
+			first = err
+		}
+		if candidates = candidates[len(some):]; len(e.calls) == sweepCalls {
+			e.finish()
+		}
+	}
+	e.finish()
+	return errors.Join(first, settleAll(e.batches))
+}
+
+// nextOfOneKey returns the first candidate if it is a key row, and else the first few fields of one key.
+func nextOfOneKey(candidates [][]byte) [][]byte {
+	owner, n := candidates[0][:object.KeyRowLen(candidates[0])], 1
+	for len(owner) > 0 && n < min(len(candidates), dynamo.MaxExpiryFields) && bytes.HasPrefix(candidates[n], owner) {
+		n++
+	}
+	return candidates[:n]
+}
+
+// remove starts the operation for a key row, or for fields of one key, if this node is the primary.
+func (e *Expirer) remove(rows [][]byte) error {
+	rk, err := object.ParseRowKey(rows[0])
+	if err != nil {
+		return fmt.Errorf("key of an expired row: %w", err)
+	}
+	p, owner := e.node.partitionOf(rk.Slot), rows[0][:len(rows[0])-len(rk.Sub)]
+	if rk.Database || p.unreadable != nil {
+		return nil
+	}
+	rows, batches, err := p.dropCovered(owner, rk.Ref.DB, rows)
+	e.batches, e.changed = append(e.batches, batches...), e.changed || len(batches) > 0
+	if err != nil || len(rows) == 0 || !e.node.isPrimary(rk.Slot) {
+		return err
+	}
+	op := &expiryOp{part: p}
+	if op.Key[0] = rk.Ref; len(rk.Sub) > 0 {
+		for _, row := range rows {
+			op.Fields = append(op.Fields, row[len(owner):])
+		}
+	}
+	c := &Call{Request: dynamo.Request{Op: op, Slot: rk.Slot, Write: true}, aside: true}
+	e.node.Start(c)
+	e.calls = append(e.calls, c)
+	return nil
+}
+
+// finish waits for the operations. The next pass finds again what has failed.
+func (e *Expirer) finish() {
+	e.node.Finish(e.calls)
+	for _, c := range e.calls {
+		e.changed = e.changed || c.Err == nil
+	}
+	clear(e.calls)
+	e.calls = e.calls[:0]
+}
+
+// expiryOp is a dynamo.ExpiryOp that notifies the ExpiryWatch.
+type expiryOp struct {
+	dynamo.ExpiryOp
+	part *partition
+}
+
+// Stored implements dynamo.Storer.
+func (o *expiryOp) Stored() {
+	if e := &o.part.node.expirer; len(o.Fields) > 0 {
+		e.fieldsRemoved(o.part, o.Key[0])
+	} else if o.Expired {
+		e.keyExpired(o.Key[0])
+	}
+}
+
+func (e *Expirer) keyExpired(key object.KeyRef) {
+	e.count.Add(1)
+	if w := e.watch.Load(); w != nil {
+		(*w).KeyExpired(key)
+	}
+}
+
+// fieldsRemoved notifies of the expired fields that the partition's current batch has removed from a key. A hash is gone as soon as a batch
+// finds none of its fields alive. Later batches only remove what is left of it, and notify of nothing.
+func (e *Expirer) fieldsRemoved(p *partition, key object.KeyRef) {
+	if w, counts := e.watch.Load(), p.core.Ready().Counts; w != nil && len(counts) > 0 && counts[0].Before.Stored {
+		(*w).FieldsExpired(key, !counts[0].After.Stored)
+	}
+}
+
+// An expiry that a tombstone covers is no expiry to any operation, but the store would offer its row again and again. Each replica drops it by
+// itself: what a tombstone covers is in no digest, and may leave the disk at once.
+
+// dropCovered drops the covered expiries of a key row, or of fields of the key owner, and returns the other rows.
+func (p *partition) dropCovered(owner []byte, db uint8, rows [][]byte) (left [][]byte, batches []stored, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if bytes.Equal(rows[0], owner) {
+		if !p.tombstoneLocked(db).IsZero() { // only a flush covers the expiry of a key
+			batches, err = p.rewriteLocked(owner, func(k *object.KeyState) bool { return k.Row.DropCoveredExpiry(k.Database) })
+		}
+		if len(batches) > 0 {
+			rows = nil
+		}
+		return rows, batches, err
+	}
+	k, _, err := p.keyLocked(owner, db)
+	clear := object.MaxOf(k.Database, k.Row.Tombstone)
+	if err != nil || clear.IsZero() {
+		return rows, nil, err
+	}
+	var writes []object.Write
+	for _, key := range rows {
+		var e object.ElementRow
+		row, err := p.node.store.Get(nil, key)
+		if err == nil && row != nil {
+			err = e.DecodeRow(row)
+		}
+		switch rest := e.Under(clear); {
+		case err != nil:
+			return nil, nil, err
+		case e.Key == nil: // it was removed or overwritten meanwhile
+		case clear.Before(e.Key.Expiry.Stamp):
+			left = append(left, key)
+		case rest.IsZero():
+			writes = append(writes, object.Write{Key: key})
+		default:
+			writes = append(writes, object.Write{Key: key, Row: rest.AppendRow(nil)})
+		}
+	}
+	if len(writes) == 0 {
+		return left, nil, nil
+	}
+	commit, err := p.node.store.ApplyFreeing(writes)
+	if err != nil {
+		return nil, nil, err
+	}
+	return left, []stored{{p, commit, p.core.Batch(writes)}}, nil
+}
