@@ -1,12 +1,16 @@
 package dynamo
 
 import (
+	"cmp"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // opNames answers with the names of all fields of a hash, which it reads as one run.
@@ -88,6 +92,39 @@ func TestRunOverAGap(t *testing.T) {
 		op = opNames(also...)
 		if rows := c.readNames(op); op.reply != "000 150" || rows > 100 { // with a count, each replica sends 32 recent changes
 			t.Errorf("count %t: after changes read %q with %d rows", also != nil, op.reply, rows)
+		}
+	}
+}
+
+// Quorum reads over gaps show every acknowledged write, though each write misses one replica.
+func TestGapsOfReplicasAgainstATwin(t *testing.T) {
+	for seed := range testseed.Range(30) {
+		rnd := rand.New(rand.NewPCG(seed, 33))
+		c := newTrial(t, 3, 3, Limits{PackBytes: 1, MinGap: 1 + int(seed%2)})
+		var twin []string
+		for step := range 150 {
+			field, length := fmt.Sprintf("%02d", rnd.IntN(20)), 10*(rnd.IntN(3)/2)
+			if at, there := slices.BinarySearch(twin, field); there && length == 0 {
+				twin = slices.Delete(twin, at, at+1)
+			} else if !there && length > 0 {
+				twin = slices.Insert(twin, at, field)
+			}
+			missed := object.NodeID(2 + rnd.IntN(2))
+			w := c.write(c.node(1), opField("h", field, length))
+			c.deliver(func(d parcel) bool {
+				_, write := d.m.(*wire.Write)
+				return !write || d.to != missed
+			})
+			c.lose(anything)
+			op := opNames()
+			if step%3 == 0 {
+				op = opNames(object.ElementRef{Count: true})
+			}
+			r := c.begin(c.node(object.NodeID(1+rnd.IntN(3))), op, false, strict, strict)
+			c.deliver(anything)
+			if want := strings.Join(twin, " "); !w.Finished || !r.Finished || cmp.Or(w.Err, r.Err) != nil || op.reply != want {
+				t.Fatalf("seed %d, step %d: read %q, want %q; errors %v, %v", seed, step, op.reply, want, w.Err, r.Err)
+			}
 		}
 	}
 }
