@@ -48,12 +48,6 @@ func (s *State) newObject() object {
 	return object{serial: s.serial}
 }
 
-// NewUserdata returns a value that holds data. The caller charges the memory of data.
-func (s *State) NewUserdata(data any) *Userdata {
-	s.Meter.Charge(userdataSize)
-	return &Userdata{object: s.newObject(), Data: data}
-}
-
 // Globals returns the table of global variables.
 func (s *State) Globals() *Table { return s.globals }
 
