@@ -59,8 +59,8 @@ type stepMeter struct {
 }
 
 // applyLocked stores a batch of the step, and counts it.
-func (p *partition) applyLocked(ws []object.Write, purge bool) (object.Commit, error) {
-	if purge {
+func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit, error) {
+	if freeing {
 		return p.node.store.ApplyFreeing(ws)
 	}
 	if !p.meter.on {

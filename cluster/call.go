@@ -27,7 +27,7 @@ type Call struct {
 	stored      []stored     // batches of Start that Finish waits for
 	pending     bool         // Start left it unfinished: it waits for other nodes
 	open        bool         // no Deadline was set by the caller
-	aside       bool         // it is no use of its keys: they are no less likely to be evicted
+	aside       bool         // it expires or evicts, which is no use of its keys. A standalone node runs it on a full disk too
 	several     bool         // begun on a ring of several nodes, where the Deadline is kept
 	storeWait   dynamo.Time  // how far the Deadline has moved while this node's store was busy
 	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it

@@ -59,6 +59,34 @@ func TestExpiredFieldsGo(t *testing.T) {
 	})
 }
 
+// A standalone node removes expired keys and fields on a full disk too, although removing some fields of a hash stores its key row.
+func TestExpiryOnFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := start(t, newHeldStore(), nil, 0)
+		defer b.node.Close()
+		var log expiryLog
+		b.node.Expirer().Notify(&log)
+		b.set(0, "string", "v", 5*time.Second)
+		b.expiring("some", 10, 3)
+		b.expiring("all", 300, 300)
+		b.store.full.Store(true)
+		time.Sleep(6 * time.Second)
+		synctest.Wait()
+		if size, _ := b.node.Keyspace().Size(keyspace.All, 0); size != 1 || b.store.len() != 7+1 {
+			t.Errorf("%d keys, %d rows", size, b.store.len())
+		}
+		slices.Sort(log.events)
+		if want := []string{"del all", "expired string", "hexpired all", "hexpired some"}; !slices.Equal(log.events, want) {
+			t.Errorf("events %q, want %q", log.events, want)
+		}
+		c, _ := b.call("some", true, func(m *object.Mutation, _ *object.Input) { m.Set(0, []byte("v"), 0) })
+		b.node.Start(c)
+		if b.node.Finish([]*Call{c}); c.Err == nil {
+			t.Error("the full disk accepted a client's write")
+		}
+	})
+}
+
 // rowLog is a RowWatch that notes the keys. It is used under the mutex of one partition.
 type rowLog struct{ changed []string }
 

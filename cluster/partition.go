@@ -32,7 +32,7 @@ type partition struct {
 	alone   bool // the ring by which core works has one member
 	watch   maintain.Watch
 	counted bool // all its keys are in the counts
-	aside   bool // the step under way is no use of its keys
+	aside   bool // the step under way expires or evicts: it is no use of its keys, and frees disk space
 	left    bool // the step under way looks at what is left of lost rows
 	dark    bool // rows of databases may be unreadable, and all others are quarantined
 
@@ -100,8 +100,8 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	}
 	p.present, p.aside = present, c.aside
 	p.core.Begin(now, r)
-	p.aside = false
-	c.pending = !r.Finished // before readyLocked, which can finish it
+	p.aside = p.aside && p.alone // in a cluster the step may go on with other operations
+	c.pending = !r.Finished      // before readyLocked, which can finish it
 	again = r.Err != nil && r.Finished && errors.Is(r.Err, dynamo.ErrClockCeiling)
 	if !p.core.Quiet() {
 		c.stored = p.readyLocked(now, c.stored)
@@ -109,6 +109,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 			c.pending = false // the store refused the batch, which ends the call here without waking it
 		}
 	}
+	p.aside = false
 	c.Finished, c.Err, c.Seq, c.Deadline = r.Finished, r.Err, r.Seq, r.Deadline
 	p.returnLocked(w, r)
 	return again
@@ -178,7 +179,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 	for {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
-			commit, err := p.applyLocked(r.Writes, r.Purge)
+			commit, err := p.applyLocked(r.Writes, r.Purge || p.aside)
 			if err != nil {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
@@ -20,8 +21,9 @@ type heldStore struct {
 	keys   []string // the keys of rows, sorted
 	held   bool
 	queue  []*heldCommit
-	fail   error // of the next commits
-	refuse error // of the next batches
+	fail   error       // of the next commits
+	refuse error       // of the next batches
+	full   atomic.Bool // Apply refuses batches that store a row, as the engine does on a full disk
 }
 
 type heldCommit struct {
@@ -43,6 +45,13 @@ func (s *heldStore) Get(_, key []byte) ([]byte, error) {
 }
 
 func (s *heldStore) Apply(ws []object.Write) (object.Commit, error) {
+	if s.full.Load() && slices.ContainsFunc(ws, func(w object.Write) bool { return w.Row != nil }) {
+		return nil, errors.New("disk full")
+	}
+	return s.ApplyFreeing(ws)
+}
+
+func (s *heldStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.refuse != nil {
@@ -76,8 +85,6 @@ func (s *heldStore) Apply(ws []object.Write) (object.Commit, error) {
 	}
 	return c, nil
 }
-
-func (s *heldStore) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
 
 func (s *heldStore) Release() {
 	s.mu.Lock()
