@@ -7,8 +7,8 @@
 //	Start   lock partition · core.Begin · Ready · Store.Apply (visible) · count · unlock
 //	Finish  wait for the commits of a whole pipeline, then for the writes that its reads saw
 //
-// All operations on keys take this way. Flush, Scan, counting and cleaning see many keys, so the node runs them itself.
-// They take the numbers of their batches and the databases' tombstones from the cores.
+// All operations on keys take this way, also expiry, eviction and flush. Scans and counting see many keys, so they read the store
+// directly. They take the databases' tombstones from the cores.
 //
 // Invariants:
 //
