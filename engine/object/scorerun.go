@@ -27,8 +27,8 @@ func ScoreBound(f float64, behind bool) []byte {
 }
 
 // Ranked returns the living members in a run by score, in its order, each with its score as its value, as far as the view has all of them. enough says that these are the first
-// Most of the run, or all.
-func (k *KeyState) Ranked(r *Run) (members []ElementState, enough bool) {
+// Most of the run, or all. The members point into the view.
+func (k *KeyState) Ranked(r *Run) (members []*ElementState, enough bool) {
 	from, to, whole, skip := r.From, r.To, true, r.Skip
 	if !k.SeesAll() {
 		i := slices.IndexFunc(k.Runs, func(in Run) bool { return in.ByScore() && !in.Tally && in.begins(r) })
@@ -63,16 +63,13 @@ func (k *KeyState) Ranked(r *Run) (members []ElementState, enough bool) {
 	if r.Most > 0 {
 		sorted = sorted[:min(r.Most, len(sorted))]
 	}
-	members = make([]ElementState, len(sorted))
-	for i, e := range sorted {
-		members[i] = *e
-	}
-	return members, enough
+	return sorted, enough
 }
 
 // byScore returns the living members of the view between two subs of the index, in the order of their ranks.
 func (k *KeyState) byScore(from, to []byte) []*ElementState {
 	members := make([]*ElementState, 0, len(k.Elements))
+	every := len(from) == 1 && len(to) == 1 && from[0] < to[0]
 	for i := range k.Elements {
 		e := &k.Elements[i]
 		if e.Sub[0] != SubZSetMember || !k.Shows(&e.Row) {
@@ -81,7 +78,7 @@ func (k *KeyState) byScore(from, to []byte) []*ElementState {
 		if e.Row.Key != nil {
 			e = new(k.withScore(e))
 		}
-		if compareIndex(e, from) >= 0 && compareIndex(e, to) < 0 {
+		if every || compareIndex(e, from) >= 0 && compareIndex(e, to) < 0 {
 			members = append(members, e)
 		}
 	}

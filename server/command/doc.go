@@ -34,7 +34,10 @@
 //
 // Each field of a hash and each member of a set is a row of its own. An operation names what it looks at (object.ElementRef): HGET and SADD
 // their elements, HLEN and SCARD the number, HGETALL and SINTER all. Those on keys of any type name none, since the key's row knows
-// its type, but for RENAME, COPY, MOVE and OBJECT ENCODING, which look at all.
+// its type, but for RENAME, COPY, MOVE and OBJECT ENCODING, which look at all. A transaction or a script shows each of its commands
+// the same elements, under the writes of the commands before it: see evaluation.
+//
+// The files of a type are named after it. Its _table.go has its commands and its collectionType.
 //
 // # Blind operations
 //

@@ -27,7 +27,11 @@ func (s *store) loadPart(k *object.KeyState, ref object.KeyRef, e *object.Elemen
 		k.Runs = append(k.Runs, object.Run{From: e.Run.From, To: e.Run.To, Tally: true, Live: n})
 	default:
 		covered := object.Run{From: e.Run.From, To: e.Run.To}
-		if found, _ = full.Ranked(e.Run); len(found) == e.Run.Most {
+		members, _ := full.Ranked(e.Run)
+		for _, m := range members {
+			found = append(found, *m)
+		}
+		if len(found) == e.Run.Most {
 			last := &found[len(found)-1]
 			covered.To = append(object.IndexSub(last.Row.Value, last.Sub), 0)
 		}

@@ -140,9 +140,11 @@ func (p *part) members(k *object.KeyState) ([]zsetMember, bool) {
 			}
 		}
 	} else {
-		var found []object.ElementState
+		var found []*object.ElementState
 		found, enough = k.Ranked(&run)
-		for _, e := range found[min(skip, len(found)):] {
+		found = found[min(skip, len(found)):]
+		chosen = make([]zsetMember, 0, len(found))
+		for _, e := range found {
 			chosen = append(chosen, zsetMember{e.Sub[1:], object.Score(e.Row.Value)})
 		}
 	}
