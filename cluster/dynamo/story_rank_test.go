@@ -26,7 +26,7 @@ func evalRanked(f []string, k *object.KeyState, key int, m *object.Mutation) str
 	members, _ := k.Ranked(&run)
 	var all []string
 	for i := range members {
-		e := &members[i]
+		e := members[i]
 		all = append(all, fmt.Sprintf("%s=%g", e.Sub[1:], object.Score(e.Row.Value)))
 		if f[0] == "ZPOPMIN" {
 			m.DropElement(key, e.Sub)
