@@ -264,7 +264,7 @@ func clusterSettings() []Setting {
 			codec: enum(func(c *Config) *Rebalance { return &c.Rebalance }, RebalanceAuto, RebalanceManual),
 		}, {
 			Name: "transfer.rate", Group: groupCluster, Unit: "bytes",
-			Doc:   "Most bytes a second that this node takes in, or hands over, while partitions move. `off`: no bound.",
+			Doc:   "Limit in bytes a second on the data that this node receives or hands over while partitions move. `off`: no limit.",
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.TransferRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.TransferRate }),
 		}, {
 			Name: "cluster.name", Group: groupCluster,
@@ -280,11 +280,11 @@ func clusterSettings() []Setting {
 			codec: copiesByDC(func(c *Config) *string { return &c.ReplicasByDC }),
 		}, {
 			Name: "consistency.read", Group: groupCluster,
-			Doc:   "Level of reads where nothing else names one: how many replicas answer. See [which level counts](consistency.md#which-level-counts).",
+			Doc:   "Default consistency level of reads: how many replicas must answer. See [which level counts](consistency.md#which-level-counts).",
 			codec: consistency(func(c *Config) *string { return &c.ReadLevel }),
 		}, {
 			Name: "consistency.write", Group: groupCluster,
-			Doc:   "Level of writes where nothing else names one: how many replicas have a write before it is acknowledged.",
+			Doc:   "Default consistency level of writes: how many replicas must have a write before it is acknowledged.",
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
 			Name: "keyspaces", Group: groupCluster,

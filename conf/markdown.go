@@ -17,7 +17,7 @@ func Markdown() string {
 	for _, s := range Settings() {
 		if s.Group != group {
 			group = s.Group
-			fmt.Fprintf(&b, "\n## %s\n\n| setting | default | | what it does | values |\n|---|---|---|---|---|\n", group)
+			fmt.Fprintf(&b, "\n## %s\n\n| setting | default | live | description | values |\n|---|---|---|---|---|\n", group)
 		}
 		b.WriteString(s.markdownRow())
 	}

@@ -11,7 +11,7 @@ func scriptSettings() []Setting {
 			codec: duration("whole milliseconds such as 5000 or 5s", span{time.Millisecond, time.Hour, time.Millisecond}, func(c *Config) *time.Duration { return &c.ScriptTime }),
 		}, {
 			Name: "script-max-memory", Group: groupClients, Unit: "bytes", Runtime: true,
-			Doc:   "Most memory that the values, pending writes and messages of one script may take. The rows that it reads may take eight times as much. A script that takes more is ended, and nothing of it is written.",
+			Doc:   "Memory limit for the values, pending writes and messages of one script. The rows that it reads may take eight times as much. A script that takes more is ended, and nothing of it is written.",
 			codec: size(1*mb, 16*gb, func(c *Config) *int64 { return &c.ScriptMemory }),
 		},
 	}

@@ -39,7 +39,7 @@ func placeSettings() []Setting {
 			codec: address(false, false, func(c *Config) *string { return &c.Listen }),
 		}, {
 			Name: "forward", Group: groupPlaces,
-			Doc:   "Address of the forwarding port, for clients that know nothing of clusters. Not set: the host of `listen`, its port + 1000. `off` closes it.",
+			Doc:   "Address of the forwarding port, for clients without cluster support. Not set: the host of `listen`, its port + 1000. `off` closes it.",
 			codec: address(true, true, func(c *Config) *string { return &c.Forward }),
 		}, {
 			Name: "admin", Group: groupPlaces,
@@ -47,7 +47,7 @@ func placeSettings() []Setting {
 			codec: address(true, true, func(c *Config) *string { return &c.Admin }),
 		}, {
 			Name: "peer", Group: groupPlaces,
-			Doc:   "Address of the peer port, where other nodes connect. A node that is alone listens there too, so that others can join it. Not set: the host of `listen`, its port + 10000.",
+			Doc:   "Address of the peer port, where other nodes connect. A standalone node listens there too, so that other nodes can join it. Not set: the host of `listen`, its port + 10000.",
 			codec: address(true, false, func(c *Config) *string { return &c.Peer }),
 		}, {
 			Name: "gossip", Group: groupPlaces,
@@ -55,7 +55,7 @@ func placeSettings() []Setting {
 			codec: address(true, false, func(c *Config) *string { return &c.Gossip }),
 		}, {
 			Name: "advertise", Group: groupPlaces,
-			Doc:   "Host, or host:port, that cluster clients are told to connect to. Not set: the address of `listen`; where that is every address of the machine, the first one that is not loopback. A node that finds none refuses to start.",
+			Doc:   "Host, or host:port, that cluster clients connect to. Not set: the address of `listen`; where that is every address of the machine, the first one that is not loopback. A node that finds none refuses to start.",
 			codec: advertised(func(c *Config) *string { return &c.Advertise }),
 		},
 	}
@@ -73,7 +73,7 @@ func dataSettings() []Setting {
 			codec: autoSize(1*mb, 1*tb, func(c *Config) *int64 { return &c.DiskReserve }),
 		}, {
 			Name: "hints.max-bytes", Group: groupData, Unit: "bytes",
-			Doc:   "Most bytes of hints, the rows that are kept for other nodes while they are away. Beyond it no more are kept, and writes that count on a hint (ANY, SLOPPY) are refused. `auto`: a tenth of the file system, at least 64mb.",
+			Doc:   "Size limit of hints, which are the rows kept for nodes that are down. Above the limit no hints are added, and writes that rely on a hint (ANY, SLOPPY) are refused. `auto`: a tenth of the file system, at least 64mb.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.HintsMaxBytes }),
 		}, {
 			Name: "accept-data-loss", Group: groupData,
@@ -81,11 +81,11 @@ func dataSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.AcceptDataLoss }),
 		}, {
 			Name: "scrub.interval", Group: groupData,
-			Doc:   "How often the node compares all its table files with their checksums, to find [damage](operations.md#damaged-files) before it is needed. A node that was started begins within an hour. `off`: only files in which damage was met.",
+			Doc:   "How often the node compares all its table files with their checksums, to find [damage](operations.md#damaged-files) before it is needed. The first scrub begins within an hour of the start. `off`: scrub only the files in which a read has found damage.",
 			codec: duration("a duration from 1s to 8760h, such as 168h", span{lo: time.Second, hi: 365 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.ScrubInterval }).orOff(func(c *Config) *time.Duration { return &c.ScrubInterval }),
 		}, {
 			Name: "scrub.rate", Group: groupData, Unit: "bytes",
-			Doc:   "Most bytes a second that this reads. `off`: no bound.",
+			Doc:   "Limit in bytes a second on the reads of a scrub. `off`: no limit.",
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.ScrubRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.ScrubRate }),
 		}, {
 			Name: "partition.slots", Group: groupData,
@@ -93,7 +93,7 @@ func dataSettings() []Setting {
 			codec: powerOfTwo(1, 1024, func(c *Config) *int { return &c.PartitionSlots }),
 		}, {
 			Name: "databases.one-slot", Group: groupData,
-			Doc:   "Databases that keep all their keys in one slot each, such as `1,2`: scripts, transactions and commands may then use any of their keys together, also on a ring of several nodes. One partition does the work of a whole database. Give all nodes the same. It changes for empty databases only. See [keys without hash tags](scripts.md#keys-without-hash-tags).",
+			Doc:   "Databases that keep all their keys in one slot each, such as `1,2`: scripts, transactions and commands may then use any of their keys together, also in a cluster. One partition does the work of a whole database. Give all nodes the same value. It can change only for empty databases. See [keys without hash tags](scripts.md#keys-without-hash-tags).",
 			codec: databaseList(func(c *Config) *string { return &c.OneSlot }),
 		},
 	}
@@ -124,16 +124,16 @@ func boundSettings() []Setting {
 	return []Setting{
 		{
 			Name: "maxmemory", Group: groupMemory, Redis: "maxmemory", Unit: "bytes", Runtime: true,
-			Doc:   "Most bytes of data that this node keeps, to [use it as a cache](cache.md). It counts the rows of living keys before compression, on the disk or in memory. 0: no bound.",
+			Doc:   "Size limit of this node's data, in order to [use it as a cache](cache.md). It counts the rows of live keys before compression, on the disk or in memory. 0: no limit.",
 			codec: size(0, 64*tb, func(c *Config) *int64 { return &c.MaxMemory }),
 		}, {
 			Name: "maxmemory-policy", Group: groupMemory, Redis: "maxmemory-policy", Runtime: true,
-			Doc: "What happens beyond `maxmemory`. `noeviction`: writes that need room are refused. The others let keys go: of all keys, or only of those with an expiry (`volatile`), the ones that were not used for longest (`lru`), are used least (`lfu`), expire next (`ttl`), or any.",
+			Doc: "What happens above `maxmemory`. `noeviction` refuses writes that add data. The other policies evict from all keys (`allkeys`) or from keys with an expiry (`volatile`). They choose the least recently used key (`lru`), the least frequently used key (`lfu`), the key that expires next (`ttl`), or a random key.",
 			codec: enum(func(c *Config) *EvictionPolicy { return &c.MaxMemoryPolicy }, "noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random",
 				"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"),
 		}, {
 			Name: "maxmemory-samples", Group: groupMemory, Redis: "maxmemory-samples", Runtime: true,
-			Doc:   "How many keys are looked at for each one that is let go. More make a better choice, and cost more.",
+			Doc:   "How many keys are sampled for each evicted key. A larger number evicts more accurately, and costs more CPU.",
 			codec: integer(1, 100, func(c *Config) *int { return &c.MaxMemorySamples }),
 		},
 	}
@@ -155,7 +155,7 @@ func clientSettings() []Setting {
 			codec: users(func(c *Config) *string { return &c.Users }),
 		}, {
 			Name: "tls.cert", Group: groupClients, Redis: "tls-cert-file", Runtime: true,
-			Doc:   "Certificate that clients are shown, in PEM, with those between it and its root. It turns TLS on, on the same ports, beside plain connections. Changed files are used by new connections, without a restart; while certificate and key do not fit each other the ones before are used.",
+			Doc:   "Server certificate in PEM, with its intermediate certificates. It turns TLS on, on the same ports, beside plain connections. Changed files are used by new connections, without a restart; while the certificate and the key do not match, the previous pair is used.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSCert }),
 		}, {
 			Name: "tls.key", Group: groupClients, Redis: "tls-key-file", Runtime: true,
@@ -163,7 +163,7 @@ func clientSettings() []Setting {
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSKey }),
 		}, {
 			Name: "tls.client-ca", Group: groupClients, Redis: "tls-ca-cert-file", Runtime: true,
-			Doc:   "Authorities that sign the certificates of clients, in PEM. TLS clients must then show one. Not set: they need none.",
+			Doc:   "Authorities that sign the certificates of clients, in PEM. TLS clients must then present a certificate. Not set: no client certificate is needed.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSClientCA }),
 		}, {
 			Name: "tls.required", Group: groupClients,
@@ -175,11 +175,11 @@ func clientSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.ProtectedMode }),
 		}, {
 			Name: "maxclients", Group: groupClients, Redis: "maxclients", Runtime: true,
-			Doc:   "Most connections at once. Further ones are answered with an error and closed.",
+			Doc:   "Limit on concurrent connections. A further connection gets an error and is closed.",
 			codec: integer(1, 1_000_000, func(c *Config) *int { return &c.MaxClients }),
 		}, {
 			Name: "tracking-table-max-keys", Group: groupClients, Redis: "tracking-table-max-keys", Runtime: true,
-			Doc:   "How many keys a node tracks for [client-side caches](messages.md#copies-in-clients). Above the limit it invalidates random keys. 0: no limit.",
+			Doc:   "How many keys a node tracks for [client-side caches](messages.md#client-side-caching). Above the limit it invalidates random keys. 0: no limit.",
 			codec: integer(0, 1_000_000_000, func(c *Config) *int { return &c.TrackingMaxKeys }),
 		}, {
 			Name: "timeout", Group: groupClients, Redis: "timeout", Unit: "seconds", Runtime: true,
@@ -199,7 +199,7 @@ func clientSettings() []Setting {
 			codec: size(1*mb, 64*gb, func(c *Config) *int64 { return &c.QueryBufferLimit }),
 		}, {
 			Name: "client-output-buffer-limit", Group: groupClients, Redis: "client-output-buffer-limit", Unit: "bytes", Runtime: true,
-			Doc:   "Most bytes that one client has not read yet: `normal` is about replies, `pubsub` about messages of channels. A client that lets more pile up is closed. Written as Redis writes it, or as one size, which is that of `normal`. A class that is not named stays as it is.",
+			Doc:   "Limit on the bytes that a client has not read yet: `normal` for replies, `pubsub` for messages. A client above the limit is closed. Written as Redis writes it, or as one size, which is that of `normal`. A class that is not named stays as it is.",
 			codec: outputLimit(1*mb, 64*gb, func(c *Config) *OutputLimits { return &c.OutputBuffer }),
 		}, {
 			Name: "write-timeout", Group: groupClients, Runtime: true,
@@ -225,19 +225,19 @@ func timeSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.CloseOnTimeout }),
 		}, {
 			Name: "hints.window", Group: groupTime,
-			Doc:   "How long hints are kept for a node that takes none. After that only hints that an acknowledgement counts (ANY, SLOPPY) are added.",
+			Doc:   "How long hints are collected for a node that is down. After that, only hints that a write relies on (ANY, SLOPPY) are added.",
 			codec: duration("a duration from 1s to 720h, such as 3h", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.HintsWindow }),
 		}, {
 			Name: "repair.interval", Group: groupTime,
-			Doc:   "How often the replicas of each partition are compared, brought level, and rid of what was deleted or has expired. `off` for never: then nothing dead leaves the disks of a ring.",
+			Doc:   "How often the replicas of each partition are compared and repaired, and their deleted and expired keys are purged. `off`: never, so a cluster purges nothing.",
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.RepairInterval }).orOff(func(c *Config) *time.Duration { return &c.RepairInterval }),
 		}, {
 			Name: "cache.grace", Group: groupTime,
-			Doc:   "After how long deleted and expired keys of [a cache](cache.md#cache-prefixes) leave the disks although nodes are away. A node that was away for longer may show them again, until they expire.",
+			Doc:   "How soon the deleted and expired keys of [a cache](cache.md#cache-prefixes) are purged, even while a node is down. A node that was down for longer may show them again, until they expire.",
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.CacheGrace }),
 		}, {
 			Name: "clock.max-drift", Group: groupTime,
-			Doc:   "How far ahead the clock of another node may be. What it sends with a later stamp is refused and counted.",
+			Doc:   "How far ahead the clock of another node may be. Its messages with a later stamp are refused and counted.",
 			codec: duration("a duration from 10ms to 1h, such as 5s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.ClockMaxDrift }),
 		}, {
 			Name: "shutdown-timeout", Group: groupTime, Redis: "shutdown-timeout", Unit: "seconds",
@@ -251,7 +251,7 @@ func observingSettings() []Setting {
 	return []Setting{
 		{
 			Name: "log.level", Group: groupObserving, Redis: "loglevel", Runtime: true,
-			Doc:   "Least important line that is logged.",
+			Doc:   "Lowest level that is logged.",
 			codec: level(func(c *Config) *slog.Level { return &c.LogLevel }),
 		}, {
 			Name: "log.format", Group: groupObserving,
@@ -259,11 +259,11 @@ func observingSettings() []Setting {
 			codec: enum(func(c *Config) *LogFormat { return &c.LogFormat }, LogText, LogJSON),
 		}, {
 			Name: "log.file", Group: groupObserving, Redis: "logfile",
-			Doc:   "File that log lines are appended to. SIGHUP opens it anew, for logrotate. Not set: standard error.",
+			Doc:   "File that log lines are appended to. SIGHUP reopens it, for logrotate. Not set: standard error.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.LogFile }),
 		}, {
 			Name: "notify-keyspace-events", Group: groupObserving, Redis: "notify-keyspace-events", Runtime: true,
-			Doc:   "Which [changes of keys](messages.md#events-of-keys) this node publishes. `K`, `E`: in channels of keys, of events. `g$lshzt`: of all types, strings, lists, sets, hashes, sorted sets, streams. `x` expired, `e` evicted, `n` new, `m` missed by a read. `A`: all but the last two. Not set: none.",
+			Doc:   "Which [changes of keys](messages.md#keyspace-events) this node publishes. `K`, `E`: in channels of keys, of events. `g$lshzt`: of all types, strings, lists, sets, hashes, sorted sets, streams. `x` expired, `e` evicted, `n` new, `m` missed by a read. `A`: all but the last two. Not set: none.",
 			codec: eventClasses(func(c *Config) *string { return &c.KeyEvents }),
 		}, {
 			Name: "slowlog-log-slower-than", Group: groupObserving, Redis: "slowlog-log-slower-than", Unit: "microseconds", Runtime: true,
