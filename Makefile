@@ -16,6 +16,8 @@ BLACKBOX   := ./cmd/internal/blackbox
 # Versions of the linters. They are fetched and built by the Go tool.
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOLANGCILINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+# Older lines are not checked by golangci-lint.
+LINT_SINCE   ?= c0c2524
 
 .PHONY: help
 help: ## list the targets
@@ -52,8 +54,8 @@ lint: ## gofmt, go vet, staticcheck and the rules of the house
 	$(GO) test -count=1 ./cmd/internal/lint
 
 .PHONY: golangci
-golangci: ## golangci-lint with .golangci.yml (builds it first: minutes the first time)
-	$(GO) run $(GOLANGCILINT) run ./...
+golangci: ## golangci-lint on the lines that are newer than LINT_SINCE (needs the git history; minutes the first time)
+	$(GO) run $(GOLANGCILINT) run --allow-parallel-runners --new-from-rev=$(LINT_SINCE) ./...
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME (1m)

@@ -33,6 +33,9 @@ func brokenRules() Rules {
 		Pure:     []string{"core"},
 		Words:    []Word{{`sesame`, "is a secret"}},
 		MaxLines: 60,
+
+		MaxMethods:     2,
+		MethodCeilings: map[string]int{"edge.shrunk": 4, "edge.atCeiling": 3, "edge.deleted": 5},
 	}
 }
 
@@ -60,7 +63,7 @@ func TestEveryRuleBites(t *testing.T) {
 	if b.String() != string(want) {
 		t.Errorf("found:\n%s\nwant:\n%s\n(go test ./cmd/internal/lint -rewrite writes it anew)", b.String(), want)
 	}
-	for _, rule := range []string{"top", "layers", "foreign", "pure", "sorted", "global", "init", "doc", "length", "words", "links", "excuse"} {
+	for _, rule := range []string{"top", "layers", "foreign", "pure", "sorted", "global", "init", "doc", "length", "words", "links", "excuse", "methods"} {
 		if !rules[rule] {
 			t.Errorf("rule %s found nothing in testdata/broken", rule)
 		}

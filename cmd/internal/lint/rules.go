@@ -32,6 +32,9 @@ type Rules struct {
 	Pure     []string
 	Words    []Word
 	MaxLines int // of a file that is neither generated nor a test
+
+	MaxMethods     int            // of a type
+	MethodCeilings map[string]int // "directory.Type" -> the methods of a type that has more
 }
 
 // Word is text that must not appear in any file.
@@ -59,6 +62,7 @@ func Check(root string, r Rules) ([]Finding, error) {
 	}
 	all = append(all, packageDocs(files)...)
 	all = append(all, links(files)...)
+	all = append(all, r.methods(files)...)
 	typed, err := r.typed(root)
 	if err != nil {
 		return nil, err
