@@ -2,7 +2,6 @@ package ring
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 )
@@ -160,47 +159,16 @@ func TestLoad(t *testing.T) {
 	for p := range lists {
 		lists[p] = slices.Clone(r.PreferenceList(Partition(p)))
 	}
-	same, err := fromLists(7, 16, r.Members(), lists)
+	same, err := Load(7, 16, r.Members(), lists)
 	if err != nil || same.Epoch() != 7 || !slices.Equal(same.table, r.table) {
 		t.Fatalf("loaded: %v", err)
 	}
 	lists[9][2] = lists[9][0]
-	if _, err := fromLists(7, 16, r.Members(), lists); !errors.Is(err, errLists) {
+	if _, err := Load(7, 16, r.Members(), lists); !errors.Is(err, ErrLists) {
 		t.Errorf("a node twice: %v", err)
 	}
 	lists[9] = lists[9][:2]
-	if _, err := fromLists(7, 16, r.Members(), lists); !errors.Is(err, errLists) {
+	if _, err := Load(7, 16, r.Members(), lists); !errors.Is(err, ErrLists) {
 		t.Errorf("a short list: %v", err)
 	}
-}
-
-var errLists = errors.New("bad preference lists")
-
-// fromLists makes a ring from a table that any version of the placement has made. It checks the form of the table (each partition has
-// one list of distinct members, all equally long), not its balance.
-func fromLists(epoch Epoch, slotsPerPartition int, members []Node, lists [][]NodeID) (*Ring, error) {
-	if slotsPerPartition == 0 || len(lists) == 0 {
-		return nil, fmt.Errorf("%w: empty", errLists)
-	}
-	l, err := newLayout(members, Options{Replicas: max(1, len(lists[0])), SlotsPerPartition: slotsPerPartition}, nil)
-	if err != nil {
-		return nil, err
-	}
-	if len(lists) != l.parts {
-		return nil, fmt.Errorf("%w: %d of %d partitions", errLists, len(lists), l.parts)
-	}
-	table := make([]uint16, 0, l.parts*l.n)
-	for p, list := range lists {
-		if len(list) != l.n {
-			return nil, fmt.Errorf("%w: partition %d has %d nodes, not %d", errLists, p, len(list), l.n)
-		}
-		for k, id := range list {
-			i, ok := find(l.members, id)
-			if !ok || slices.Contains(list[:k], id) {
-				return nil, fmt.Errorf("%w: partition %d, node %016x", errLists, p, id)
-			}
-			table = append(table, uint16(i))
-		}
-	}
-	return l.ring(epoch, table), nil
 }
