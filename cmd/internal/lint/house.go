@@ -36,6 +36,7 @@ func Rondo() Rules {
 			"cluster/keeper":     {"cluster/epoch", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/ask":        {"cluster/dynamo", "cluster/wire", "engine/object"},
 			"cluster/maintain":   {"cluster/ask", "cluster/dynamo", "cluster/epoch", "cluster/hlc", "cluster/ring", "engine/object"},
+			"cluster/keyspace":   {"cluster/ask", "cluster/quorum", "cluster/ring", "engine/object"},
 			"cluster/evict":      {"cluster/keyspace", "engine/object"},
 			"cluster/codec":      {},
 			"cluster/hlc":        {"engine/object"},
@@ -62,7 +63,7 @@ func Rondo() Rules {
 			},
 			"cluster/sim": {"cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
@@ -73,7 +74,7 @@ func Rondo() Rules {
 			"server/acl":         {"server/consistency", "resp"},
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
-			"server":             {"server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},
@@ -150,6 +151,21 @@ func Rondo() Rules {
 			{`\bSTYLE` + `\.md`, "is not in the repository: tell the fact"},
 			{`proxy\.` + `golang\.org|registry\.` + `npmjs|deb\.` + `debian\.org`, "names a registry"},
 		},
-		MaxLines: 450,
+		MaxLines:   450,
+		MaxMethods: 60,
+		// These may only fall. Add no type to the list.
+		MethodCeilings: map[string]int{
+			"cluster.Node":                                 107,
+			"cluster.partition":                            67,
+			"cluster/dynamo.coordinator":                   92,
+			"cluster/epoch.Machine":                        74,
+			"cluster/sim.node":                             100,
+			"cluster/sim.world":                            197,
+			"cmd/internal/blackbox/differential.generator": 63,
+			"engine.Store":                                 118,
+			"engine/object.KeyState":                       99,
+			"server.session":                               97,
+			"server/lua.State":                             102,
+		},
 	}
 }
