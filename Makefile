@@ -188,6 +188,10 @@ moves: ## nodes join, leave, are replaced and killed under load, a ring of 10000
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/moves $(ARGS)
 	$(GO) test -tags blackbox -count=1 -timeout 10m -v -run TestDatacenters $(BLACKBOX)/chaos
 
+.PHONY: upgrade
+upgrade: ## upgrade a cluster from commit c0c2524 node by node under load; open data directories of formats 1 to 3 (builds old commits)
+	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/upgrade $(ARGS)
+
 .PHONY: soak
 soak: ## all random tests with fresh seeds; the simulator, the differential and the crash tests for an hour each
 	@.ci/soak

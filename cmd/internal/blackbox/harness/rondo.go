@@ -123,6 +123,13 @@ func (n *Node) Start() {
 	}
 }
 
+// Upgrade is Start with the binary that Main built, for a node that was started with another Options.Binary.
+func (n *Node) Upgrade() {
+	n.t.Helper()
+	n.opts.Binary = binary(n.t)
+	n.Start()
+}
+
 // TryStart is Start for a test that expects the node to refuse; what it said
 // is at the end of the file n.Log.
 func (n *Node) TryStart() error {

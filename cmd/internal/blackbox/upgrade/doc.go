@@ -1,0 +1,13 @@
+// Package upgrade tests this build against real builds of earlier commits. The tests are skipped with -short.
+//
+// TestRollingUpgrade replaces the nodes of a cluster one by one while clients write and read at QUORUM through all nodes. No acknowledged write
+// may be lost. A command may fail only during a restart, and only with a broken connection, TIMEOUT, UNAVAILABLE or LOADING.
+//
+// TestOldDirectories lets the build of each store format write keys, stops or kills it, and reads the keys with this build.
+//
+// The old commits are built from the git history, so a shallow clone is not enough. These variables name binaries to use instead:
+//
+//	UPGRADE_FORMAT1  a build of 933ea77
+//	UPGRADE_FORMAT2  a build of 607398c
+//	UPGRADE_FORMAT3  a build of c0c2524, the oldest release that can share a cluster with this build
+package upgrade
