@@ -22,6 +22,8 @@ const (
 var (
 	// ErrMalformed reports a question or an answer that cannot be decoded.
 	ErrMalformed = errors.New("cluster: a node's answer makes no sense")
+	// ErrNoAnswer reports that the other node cannot be reached or did not answer in time.
+	ErrNoAnswer = errors.New("cluster: no answer")
 	// ErrClosed reports that the asking node is shutting down.
 	ErrClosed = errors.New("cluster: node is closed")
 )
@@ -122,7 +124,7 @@ func (e *Exchange) Ask(to object.NodeID, q Question, body []byte, timeout time.D
 	id := e.Expect(0, func(m *wire.Answer) { answered <- m })
 	defer e.Forget(id)
 	if !e.Send(to, id, q, body, max(timeout, time.Millisecond)) {
-		return nil, fmt.Errorf("cluster: node %016x cannot be reached", uint64(to))
+		return nil, fmt.Errorf("%w: node %016x cannot be reached", ErrNoAnswer, uint64(to))
 	}
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
@@ -140,7 +142,7 @@ func (e *Exchange) Ask(to object.NodeID, q Question, body []byte, timeout time.D
 	case <-e.closed:
 		return nil, ErrClosed
 	case <-timer.C:
-		return nil, fmt.Errorf("cluster: node %016x did not answer in time", uint64(to))
+		return nil, fmt.Errorf("%w: node %016x did not answer in time", ErrNoAnswer, uint64(to))
 	}
 }
 

@@ -1,12 +1,14 @@
 package keyspace
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -19,6 +21,8 @@ type node struct {
 	keys   []string // of rows, sorted
 	rows   map[string][]byte
 	read   int // rows that scans have seen
+
+	unreachable bool // although it counts as alive
 }
 
 func (n *node) Tombstone(uint8) (object.Stamp, error) { return object.Stamp{}, nil }
@@ -54,6 +58,9 @@ func newNodes(t testing.TB, count int) nodes {
 		asks := ask.New(t.Context(), ask.Options{
 			Header: func() wire.Header { return wire.Header{Asker: 1} },
 			Send: func(to object.NodeID, m wire.Message) bool {
+				if all[to-1].unreachable {
+					return false
+				}
 				switch m := m.(type) {
 				case *wire.Ask:
 					all[to-1].o.Asks.Receive(id, m)
@@ -176,5 +183,15 @@ func BenchmarkSize(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// The server reports an error of an unknown type as a failed store, so a node that does not answer must give an UnavailableError.
+func TestSizeWithoutAnAnswer(t *testing.T) {
+	all := newNodes(t, 3)
+	all[1].unreachable = true
+	var unavailable *quorum.UnavailableError
+	if _, err := all[0].Size(All, 0); !errors.As(err, &unavailable) {
+		t.Errorf("got %v, want an UnavailableError", err)
 	}
 }

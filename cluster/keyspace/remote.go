@@ -2,8 +2,10 @@ package keyspace
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -36,7 +38,7 @@ func (k *Keyspace) answerScan(_ object.NodeID, body []byte) ([]byte, error) {
 func (s *scan) remote(node object.NodeID, cursor, end uint64) (next uint64, err error) {
 	body := binary.BigEndian.AppendUint64([]byte{s.db}, cursor)
 	body = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(body, uint32(end)), uint32(s.left))
-	if body, err = s.o.Asks.Ask(node, ask.Scan, body, ask.Timeout); err != nil {
+	if body, err = s.ask(node, ask.Scan, body); err != nil {
 		return 0, err
 	}
 	if len(body) < 8 {
@@ -78,7 +80,7 @@ func (k *Keyspace) answerCounts(_ object.NodeID, body []byte) (out []byte, err e
 
 // askCounts returns the number of keys that another node stores in each slot.
 func (k *Keyspace) askCounts(node object.NodeID, db uint8) (*[object.SlotCount]slotCounts, error) {
-	body, err := k.o.Asks.Ask(node, ask.Counts, []byte{db}, ask.Timeout)
+	body, err := k.ask(node, ask.Counts, []byte{db})
 	if err != nil {
 		return nil, err
 	}
@@ -90,4 +92,13 @@ func (k *Keyspace) askCounts(node object.NodeID, db uint8) (*[object.SlotCount]s
 		counts[binary.BigEndian.Uint16(body)].keys.Store(int32(binary.BigEndian.Uint32(body[2:])))
 	}
 	return counts, nil
+}
+
+// ask sends a question to a node. The questions of this package change nothing, so a missing answer means that the keys are unavailable.
+func (k *Keyspace) ask(node object.NodeID, q ask.Question, body []byte) ([]byte, error) {
+	answer, err := k.o.Asks.Ask(node, q, body, ask.Timeout)
+	if errors.Is(err, ask.ErrNoAnswer) {
+		return nil, &quorum.UnavailableError{Count: quorum.Count{Need: 1, Of: 1}}
+	}
+	return answer, err
 }
