@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -57,23 +58,39 @@ func New(o Options) *Keyspace {
 	return k
 }
 
-// primary returns the primary of a slot in this node's view; 0 when no replica is reachable.
-func (k *Keyspace) primary(r *ring.Ring, slot uint64) object.NodeID {
-	id, _ := r.Primary(r.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return k.o.Alive(object.NodeID(id)) })
+// view is the ring and its reachable nodes at one moment. Within a view each slot has one primary, so a sum over primaries counts it once.
+type view struct {
+	*ring.Ring
+	alive []object.NodeID
+}
+
+func (k *Keyspace) view() view {
+	v := view{Ring: k.o.Ring()}
+	for _, m := range v.Members() {
+		if id := object.NodeID(m.ID); k.o.Alive(id) {
+			v.alive = append(v.alive, id)
+		}
+	}
+	return v
+}
+
+// primary returns the primary of a slot; 0 when no replica is reachable.
+func (v view) primary(slot uint64) object.NodeID {
+	id, _ := v.Primary(v.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return slices.Contains(v.alive, object.NodeID(id)) })
 	return object.NodeID(id)
 }
 
 // Scan calls fn for about count living keys from cursor on, and returns the next cursor, 0 at the end. A key that exists from the first Scan to the
 // last is returned at least once. name is valid during fn only.
 func (k *Keyspace) Scan(scope Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error) {
-	r, s := k.o.Ring(), k.newScan(db, count, fn)
+	r, s := k.view(), k.newScan(db, count, fn)
 	size := uint64(r.SlotsPerPartition())
 	for cursor>>object.HashBits < object.SlotCount { // a client may send any cursor
 		if s.done() {
 			return cursor, nil
 		}
 		slot := cursor >> object.HashBits
-		primary, end := k.primary(r, slot), slot-slot%size+size
+		primary, end := r.primary(slot), slot-slot%size+size
 		switch {
 		case scope == Own && primary != k.o.ID:
 			next = cursorAt(end)
@@ -81,13 +98,13 @@ func (k *Keyspace) Scan(scope Scope, db uint8, cursor uint64, count int, fn func
 			return 0, &quorum.UnavailableError{Count: quorum.Count{Need: 1, Of: r.Replicas()}}
 		default:
 			to := end // one question covers all partitions in a row that have this primary
-			for primary != k.o.ID && to < object.SlotCount && k.primary(r, to) == primary {
+			for primary != k.o.ID && to < object.SlotCount && r.primary(to) == primary {
 				to += size
 			}
 			next, err = s.at(primary, cursor, to)
 		}
 		if err != nil && scope == All {
-			next, err = s.atOtherOwner(r, primary, cursor, end, err)
+			next, err = s.atOtherOwner(r.Ring, primary, cursor, end, err)
 		}
 		if err != nil || next == 0 {
 			return 0, err
@@ -113,10 +130,10 @@ func (k *Keyspace) Keys(scope Scope, db uint8, fn func(name []byte) bool) error 
 }
 
 // nodes returns the reachable nodes of a scope, this node first.
-func (k *Keyspace) nodes(r *ring.Ring, scope Scope) []object.NodeID {
+func (k *Keyspace) nodes(r view, scope Scope) []object.NodeID {
 	ids := []object.NodeID{k.o.ID}
-	for _, m := range r.Members() {
-		if id := object.NodeID(m.ID); scope == All && id != k.o.ID && k.o.Alive(id) {
+	for _, id := range r.alive {
+		if scope == All && id != k.o.ID {
 			ids = append(ids, id)
 		}
 	}
@@ -124,7 +141,7 @@ func (k *Keyspace) nodes(r *ring.Ring, scope Scope) []object.NodeID {
 }
 
 // slotSizes returns the sum of the keys that a node stores in the slots of which it is the primary, and their number in each of these slots.
-func (k *Keyspace) slotSizes(r *ring.Ring, node object.NodeID, db uint8) (sum int64, slots iter.Seq2[uint64, int64], err error) {
+func (k *Keyspace) slotSizes(r view, node object.NodeID, db uint8) (sum int64, slots iter.Seq2[uint64, int64], err error) {
 	counts := &k.o.Counts.slots[db]
 	if node != k.o.ID {
 		if counts, err = k.askCounts(node, db); err != nil {
@@ -134,7 +151,7 @@ func (k *Keyspace) slotSizes(r *ring.Ring, node object.NodeID, db uint8) (sum in
 	slots = func(yield func(uint64, int64) bool) {
 		size := uint64(r.SlotsPerPartition())
 		for first := uint64(0); first < object.SlotCount; first += size {
-			if k.primary(r, first) != node {
+			if r.primary(first) != node {
 				continue
 			}
 			for slot := first; slot < first+size; slot++ {
@@ -159,7 +176,7 @@ func (k *Keyspace) Size(scope Scope, db uint8) (size int64, err error) {
 	if !k.o.Counts.Complete() {
 		return 0, ErrCounting
 	}
-	r := k.o.Ring()
+	r := k.view()
 	for _, node := range k.nodes(r, scope) {
 		sum, _, err := k.slotSizes(r, node, db)
 		if err != nil {
@@ -182,7 +199,7 @@ func (k *Keyspace) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err e
 		}
 		return false
 	}
-	r := k.o.Ring()
+	r := k.view()
 	nodes := k.nodes(r, scope)
 	for _, i := range rand.Perm(len(nodes)) {
 		sum, slots, err := k.slotSizes(r, nodes[i], db)

@@ -195,3 +195,21 @@ func TestSizeWithoutAnAnswer(t *testing.T) {
 		t.Errorf("got %v, want an UnavailableError", err)
 	}
 }
+
+// Every slot is counted at exactly one node, whenever another node comes back during the count.
+func TestSizeWhileANodeComesBack(t *testing.T) {
+	all := newNodes(t, 3)
+	all.store("key", 1000, true, spread)
+	for _, downFor := range []int{1, 10, 500} {
+		looks := 0
+		all[0].o.Alive = func(id object.NodeID) bool {
+			if id == 3 {
+				looks++
+			}
+			return id != 3 || looks > downFor
+		}
+		if size, err := all[0].Size(All, 0); size != 1000 || err != nil {
+			t.Errorf("node 3 is down for %d checks: size %d, %v", downFor, size, err)
+		}
+	}
+}
