@@ -119,7 +119,7 @@ func (s *session) nodeError(err error) resp.Value { return s.srv.nodeError(err, 
 
 func (s *Server) nodeError(err error, port mode) resp.Value {
 	if errors.Is(err, keyspace.ErrCounting) {
-		return errCounting.Value()
+		return resp.Error(keyspace.ErrCounting.Error()).Value()
 	}
 	reply, _ := s.callError(err, port)
 	return reply

@@ -16,10 +16,7 @@ const (
 	scanMaxCount = 1 << 20
 )
 
-const (
-	errCounting    resp.Error = "LOADING Rondo is counting its keys after an unclean stop"
-	errKeysTooMany resp.Error = "ERR the reply would exceed client-output-buffer-limit, use SCAN"
-)
+const errKeysTooMany resp.Error = "ERR the reply would exceed client-output-buffer-limit, use SCAN"
 
 // scanOptions are the arguments of SCAN.
 type scanOptions struct {

@@ -8,8 +8,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// ErrCounting says that the exact number of keys is not known yet after an unclean stop.
-var ErrCounting = errors.New("cluster: keys are being counted")
+// ErrCounting says that the exact number of keys is not known yet after an unclean stop or an upgrade. Its text is the reply to the client,
+// because a node that gets this error from a peer passes the text on.
+var ErrCounting = errors.New("LOADING Rondo is counting its keys after an unclean stop")
 
 // Counts holds the number and the size of the keys that a node stores, by slot and database. An expired key counts until its row is removed, so no
 // clock is needed. Any goroutine may read the counts. Changes of one slot must not overlap. The zero Counts is that of an empty store.
