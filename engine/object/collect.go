@@ -61,16 +61,6 @@ func (r *KeyRow) Collect(database Stamp, g HLC) bool {
 	return r.Expiry.Stamp.HLC <= g && (r.Expiry.At == 0 || LastOf(r.Expiry.At) < g)
 }
 
-// CollectElements reports whether the key's element rows may all be removed at the watermark g, because a clear covers them. It notes
-// that none are stored: the caller removes them in the same batch. REQUIRES: every replica of the partition has all writes up to g.
-func (r *KeyRow) CollectElements(database Stamp, g HLC) bool {
-	if !r.HasElements || len(r.Summaries) == 0 || r.CollectClear(database, g).Before(r.LatestElement()) {
-		return false
-	}
-	r.HasElements, r.Packed, r.Summaries, r.Dead = false, nil, nil, nil
-	return true
-}
-
 // dropContext removes the context of siblings that are all gone. The row's own actor goes with it, since its next write would
 // begin again at one. The name of an own total stays.
 func (r *KeyRow) dropContext(g HLC) {
