@@ -68,10 +68,10 @@ type tableCheck struct {
 // table returns what is damaged of a table.
 func (c *tableCheck) table(t table) ([]object.Span, error) {
 	f, err := verify.OpenTable(c.s.opts.FS, t.name, c.options)
-	defer f.Close()
-	f.DropCache()
 	var rows, others []block.Handle
 	if err == nil {
+		defer f.Close()
+		f.DropCache()
 		rows, others, err = f.Blocks()
 	}
 	switch {

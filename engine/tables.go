@@ -92,13 +92,13 @@ func (ts *tableSet) cuttable(span object.Span) error {
 // readableAround reports an error when the rows cannot be read that a part of a table keeps next to a span.
 func (ts *tableSet) readableAround(name string, part, span object.Span) (err error) {
 	f, err := verify.OpenTable(ts.fs, name, ts.options)
-	defer f.Close()
 	if isNotExist(err) {
 		return nil // a compaction has read all of it
 	}
 	if err != nil {
 		return err
 	}
+	defer f.Close()
 	if bytes.Compare(part.Lo, span.Lo) < 0 {
 		_, err = f.Nearest(span.Lo, true)
 	}

@@ -46,12 +46,13 @@ func RequestLimits(maxBulk int, authed bool) Limits {
 // Verdict says why Scan stopped.
 type Verdict uint8
 
+// The verdicts.
 const (
-	// NeedMore: what follows is an unfinished command, or nothing.
+	// NeedMore means that an unfinished command follows, or nothing.
 	NeedMore Verdict = iota
-	// InlineCommand: the next command is something that is not an array, or an array without elements.
+	// InlineCommand means that the next command is not an array, or is an array without elements.
 	InlineCommand
-	// Violation: the protocol is violated; Err says how.
+	// Violation means that the protocol is violated; Err says how.
 	Violation
 )
 

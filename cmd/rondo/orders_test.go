@@ -251,14 +251,14 @@ func TestOrdersAmongTheDead(t *testing.T) {
 	c.refused(t, 0, "nothing is staged", "ring", "commit")
 	c.obeyed(t, 0, append(lost, "--accept-data-loss")...)
 	c.obeyed(t, 0, "ring", "commit", "--watch")
-	p := c.await(t, 0, "three", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 3 })
+	c.await(t, 0, "three", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 3 })
 
 	c.kill(t, 0, 2)
 	c.refused(t, 0, "still holds data", "node", "forget", at(2))
 	c.obeyed(t, 0, "node", "leave", at(2))
 	c.await(t, 1, "leaving", func(p *adminapi.Ring) bool { m := c.of(p, 2); return p.Stage == "stable" && m != nil && m.Leaving })
 	c.obeyed(t, 1, "node", "forget", at(2), "--watch")
-	p = c.await(t, 0, "two", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 2 })
+	p := c.await(t, 0, "two", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 2 })
 
 	voter := slices.IndexFunc(c.Nodes[:2], func(n dev.Node) bool {
 		k := slices.IndexFunc(p.Members, func(m adminapi.Member) bool { return m.Client == n.Clients })

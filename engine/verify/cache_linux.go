@@ -4,7 +4,5 @@ import "golang.org/x/sys/unix"
 
 // DropCache evicts the table from the page cache, so that the disk is read.
 func (t *Table) DropCache() {
-	if t.f != nil {
-		_ = unix.Fadvise(int(t.f.Fd()), 0, 0, unix.FADV_DONTNEED) // a hint: some file systems take none
-	}
+	_ = unix.Fadvise(int(t.f.Fd()), 0, 0, unix.FADV_DONTNEED) // a hint: some file systems take none
 }

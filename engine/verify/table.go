@@ -26,33 +26,27 @@ type Table struct {
 	room []byte
 }
 
-// OpenTable opens a table. REQUIRES: Close is called, also after an error.
+// OpenTable opens a table.
 func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 	f, err := fs.Open(name)
 	if err != nil {
-		return &Table{}, err
+		return nil, err
 	}
 	t := &Table{f: f}
 	readable, err := sstable.NewSimpleReadable(f)
-	if err != nil {
-		return t, err
+	if err == nil {
+		t.r, err = sstable.NewReader(context.Background(), readable, o.MakeReaderOptions())
 	}
-	if t.r, err = sstable.NewReader(context.Background(), readable, o.MakeReaderOptions()); err != nil {
-		return t, err
+	if err != nil {
+		_ = f.Close() // it was only read
+		return nil, err
 	}
 	t.sum = t.r.BlockReader().ChecksumType()
 	return t, nil
 }
 
 // Close closes the file.
-func (t *Table) Close() {
-	switch { // it was read
-	case t.r != nil:
-		_ = t.r.Close()
-	case t.f != nil:
-		_ = t.f.Close()
-	}
-}
+func (t *Table) Close() { _ = t.r.Close() } // it was only read
 
 // Check reads a block and compares it with its checksum.
 func (t *Table) Check(h block.Handle) error {

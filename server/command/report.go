@@ -10,7 +10,7 @@ import (
 // Report says which commands a script ran, for the statistics and for MONITOR. A script may be evaluated several times; the report is that
 // of the last evaluation.
 type Report struct {
-	Commands     []CommandCount
+	Commands     []CallCount
 	Errors       []ErrorCount
 	Hits, Misses int64
 	// Shown are the commands in order, if Options.Monitored is set. Overflow says that they were too many to keep.
@@ -19,11 +19,11 @@ type Report struct {
 
 	shownBytes int
 	lastError  string
-	room       [4]CommandCount
+	room       [4]CallCount
 }
 
-// CommandCount counts the calls of one command. Failed calls are among Calls, rejected ones are not.
-type CommandCount struct {
+// CallCount counts the calls of one command. Failed calls are among Calls, rejected ones are not.
+type CallCount struct {
 	Name                    string
 	Calls, Failed, Rejected int64
 }
@@ -42,13 +42,13 @@ func (r *Report) reset() {
 	r.Commands = r.room[:0]
 }
 
-func (r *Report) command(name string) *CommandCount {
+func (r *Report) command(name string) *CallCount {
 	for i := range r.Commands {
 		if r.Commands[i].Name == name {
 			return &r.Commands[i]
 		}
 	}
-	r.Commands = append(r.Commands, CommandCount{Name: name})
+	r.Commands = append(r.Commands, CallCount{Name: name})
 	return &r.Commands[len(r.Commands)-1]
 }
 
@@ -186,7 +186,7 @@ func (r *Report) take(fields []resp.Value) {
 		return
 	}
 	for c := fields[0].Elems; len(c) >= 4; c = c[4:] {
-		r.Commands = append(r.Commands, CommandCount{Name: c[0].Str, Calls: c[1].Int, Failed: c[2].Int, Rejected: c[3].Int})
+		r.Commands = append(r.Commands, CallCount{Name: c[0].Str, Calls: c[1].Int, Failed: c[2].Int, Rejected: c[3].Int})
 	}
 	for e := fields[1].Elems; len(e) >= 2; e = e[2:] {
 		r.Errors = append(r.Errors, ErrorCount{Code: e[0].Str, Count: e[1].Int})

@@ -43,7 +43,7 @@ func Parse(source string, charge func(bytes int)) (program *Function, err *Error
 	return program, nil
 }
 
-// Catch, when deferred, turns a panic with an *Error into a result.
+// Catch turns a panic with an *Error into a result. It must be deferred.
 func Catch(err **Error) {
 	switch cause := recover().(type) {
 	case nil:
