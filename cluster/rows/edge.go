@@ -95,10 +95,10 @@ func (key Key) withinEdges(r *object.Run) (covered, read object.Run) {
 		}
 	}
 	if covered.Low != nil && known.first != nil {
-		read.From = latest(r.From, earliest(known.first, covered.Low))
+		read.From = object.MaxKey(r.From, object.MinKey(known.first, covered.Low))
 	}
 	if covered.High != nil && known.last != nil {
-		read.To = earliest(r.To, latest(known.last, covered.High))
+		read.To = object.MinKey(r.To, object.MaxKey(known.last, covered.High))
 	}
 	read.Low, read.High = covered.Low, covered.High
 	return covered, read

@@ -116,10 +116,10 @@ func (key Key) noteStored(sub []byte, e *object.ElementRow) {
 	sub = at[:len(sub)]
 	parts := make([]gap, 0, 2)
 	if bytes.Compare(was.first, sub) < 0 {
-		parts = append(parts, gap{was.from, sub, was.first, earliest(was.last, sub)})
+		parts = append(parts, gap{was.from, sub, was.first, object.MinKey(was.last, sub)})
 	}
 	if bytes.Compare(sub, was.last) < 0 {
-		parts = append(parts, gap{at, was.to, latest(was.first, at), was.last})
+		parts = append(parts, gap{at, was.to, object.MaxKey(was.first, at), was.last})
 	}
 	g.replace(i, i+1, parts...)
 }
@@ -166,11 +166,11 @@ func (g *gaps) add(found gap) {
 		i--
 	}
 	for _, old := range g.list[i:j] {
-		found = gap{earliest(found.from, old.from), latest(found.to, old.to), earliest(found.first, old.first), latest(found.last, old.last)}
+		found = gap{object.MinKey(found.from, old.from), object.MaxKey(found.to, old.to), object.MinKey(found.first, old.first), object.MaxKey(found.last, old.last)}
 	}
 	m, n := g.marked(found.from, found.to)
 	for _, mark := range g.marks[m:n] {
-		found.first, found.last = earliest(found.first, mark), latest(found.last, mark)
+		found.first, found.last = object.MinKey(found.first, mark), object.MaxKey(found.last, mark)
 		g.bytes -= sliceBytes + len(mark)
 	}
 	g.marks = slices.Delete(g.marks, m, n)
@@ -312,14 +312,14 @@ func (s *gapScan) endStretch(end []byte) {
 	var g gap
 	switch {
 	case s.dead >= s.key.opts.MinGap:
-		g.first, g.last, s.far = earliest(s.near, s.far), latest(s.near, s.far), nil
+		g.first, g.last, s.far = object.MinKey(s.near, s.far), object.MaxKey(s.near, s.far), nil
 	case marks > 1 || marks > 0 && s.jumps > 0:
 		g.first, g.last = mark, mark
 	case s.jumps > 1:
 		g.first, g.last = s.jump.first, s.jump.last
 	}
 	if s.dead, s.jumps = 0, 0; g.first != nil {
-		g.from, g.to = bytes.Clone(earliest(s.bound, end)), bytes.Clone(latest(s.bound, end))
+		g.from, g.to = bytes.Clone(object.MinKey(s.bound, end)), bytes.Clone(object.MaxKey(s.bound, end))
 		s.found = append(s.found, g)
 	}
 }

@@ -102,17 +102,3 @@ func eachPacked(p object.Pack, r *object.Run, fn func(sub []byte, e *object.Elem
 		}
 	}
 }
-
-func latest(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return b
-	}
-	return a
-}
-
-func earliest(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return a
-	}
-	return b
-}

@@ -123,7 +123,7 @@ func (s *indexScan) members(r *object.Run, spare int, take func(object.ElementSt
 		if most > 0 {
 			most += spare
 		}
-		lo, hi = latest(lo, s.known.low), earliest(hi, s.known.high)
+		lo, hi = object.MaxKey(lo, s.known.low), object.MinKey(hi, s.known.high)
 	}
 	n := 0
 	err := s.each(lo, hi, back, r.Skip == 0 && most > 0, func(sub []byte, e *object.ElementRow) bool {

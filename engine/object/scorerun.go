@@ -36,7 +36,7 @@ func (k *KeyState) Ranked(r *Run) (members []*ElementState, enough bool) {
 			return nil, false
 		}
 		in := &k.Runs[i]
-		from, to = later(in.From, from), earlier(in.To, to)
+		from, to = MaxKey(in.From, from), MinKey(in.To, to)
 		switch {
 		case r.Skip == 0:
 			whole = bytes.Compare(in.From, r.From) <= 0 && bytes.Compare(in.To, r.To) >= 0
@@ -133,20 +133,6 @@ func (r *Run) begins(other *Run) bool {
 		return bytes.Compare(r.From, other.To) < 0 && bytes.Compare(r.To, other.To) >= 0
 	}
 	return r.Holds(other.From)
-}
-
-func later(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return b
-	}
-	return a
-}
-
-func earlier(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return a
-	}
-	return b
 }
 
 // compareIndex compares the sub of a member's index row with another.

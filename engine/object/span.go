@@ -71,3 +71,19 @@ func KeyEnd(key []byte) []byte {
 	}
 	return append(bytes.Clone(key), 0)
 }
+
+// MinKey returns the key that sorts first.
+func MinKey(a, b []byte) []byte {
+	if bytes.Compare(a, b) < 0 {
+		return a
+	}
+	return b
+}
+
+// MaxKey returns the key that sorts last.
+func MaxKey(a, b []byte) []byte {
+	if bytes.Compare(a, b) < 0 {
+		return b
+	}
+	return a
+}

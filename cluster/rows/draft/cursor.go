@@ -161,23 +161,9 @@ func (d *Key) addRun(r *object.Run) {
 	i := sort.Search(len(d.known), func(i int) bool { return bytes.Compare(d.known[i].Hi, span.Lo) >= 0 })
 	j := sort.Search(len(d.known), func(i int) bool { return bytes.Compare(d.known[i].Lo, span.Hi) > 0 })
 	if i < j {
-		span = object.Span{Lo: least(span.Lo, d.known[i].Lo), Hi: greatest(span.Hi, d.known[j-1].Hi)}
+		span = object.Span{Lo: object.MinKey(span.Lo, d.known[i].Lo), Hi: object.MaxKey(span.Hi, d.known[j-1].Hi)}
 	}
 	d.known = slices.Replace(d.known, i, j, span)
-}
-
-func least(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return a
-	}
-	return b
-}
-
-func greatest(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return b
-	}
-	return a
 }
 
 // cursor reads one run. Its methods add the result to the view, or return the run to load first.
@@ -213,7 +199,7 @@ func (c *cursor) scan() *object.Run {
 	if !ok {
 		return new(*r)
 	}
-	in := object.Run{From: greatest(r.From, known.Lo), To: least(r.To, known.Hi)}
+	in := object.Run{From: object.MaxKey(r.From, known.Lo), To: object.MinKey(r.To, known.Hi)}
 	if c.take(&in, r.Most, r.Last) || bytes.Equal(in.From, r.From) && bytes.Equal(in.To, r.To) {
 		c.runs = append(c.runs, in)
 		return nil
@@ -296,7 +282,7 @@ func (c *cursor) seekRank() *object.Run {
 	if n > 0 {
 		from, before := c.anchorBefore(first, whole.Lo)
 		known, ok := c.knownAt(from, false)
-		if !ok || before+c.order.between(from, least(known.Hi, whole.Hi)).live() < first+n {
+		if !ok || before+c.order.between(from, object.MinKey(known.Hi, whole.Hi)).live() < first+n {
 			// Pending writes can have moved these ranks by their number at most.
 			lo, hi := max(first-int(all[live])-rankSlack, 0), first+n+int(all[stored])+rankSlack
 			return &object.Run{From: whole.Lo, To: whole.Hi, Skip: lo, Most: hi - lo}

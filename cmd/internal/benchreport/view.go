@@ -186,7 +186,7 @@ func (v view) Cores() string {
 	if o.ServerCore < 0 || o.ClientCore < 0 {
 		return "Servers and clients share its cores."
 	}
-	return fmt.Sprintf("The server has core %d, the client core %d; the ring of several nodes and its client share all cores.", o.ServerCore, o.ClientCore)
+	return fmt.Sprintf("The server has core %d, the client core %d; the cluster and its client share all cores.", o.ServerCore, o.ClientCore)
 }
 
 // OneCore says what the number of cores hides.
