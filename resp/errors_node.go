@@ -3,7 +3,6 @@ package resp
 import (
 	"fmt"
 	"strconv"
-	"strings"
 )
 
 // Errors that are Rondo's own. Clients retry a prefix or they do not, so the
@@ -11,15 +10,14 @@ import (
 // MISCONF nothing was stored; after TIMEOUT the operation may yet show; after
 // PARTIAL a part of it does.
 
-// ErrDiskFull refuses writes that would take room; reads and deletes go on.
-const ErrDiskFull Error = "MISCONF Free disk space is below the reserve: writes that need room are refused until space is freed. Reads and deletes still work. The node's log has the cause."
+// ErrDiskFull refuses writes that need disk space. Reads and deletes still work.
+const ErrDiskFull Error = "MISCONF Free disk space is below disk.reserve. Writes that need disk space are refused until you free some. Reads and deletes still work. See the node's log for details."
 
-// ErrNoFiles refuses all writes of a store that can make no files: for want of inodes, quota or file descriptors.
-const ErrNoFiles Error = "MISCONF The store cannot make files: writes are refused until it can. Reads still work. The node's log has the cause."
+// ErrNoFiles refuses all writes while the store cannot create files, because it has run out of inodes, quota or file descriptors.
+const ErrNoFiles Error = "MISCONF The store cannot create files, so writes are refused. Reads still work. See the node's log for the cause."
 
-// ErrStoreFailed refuses everything that a store that stopped after a failed
-// write cannot do.
-const ErrStoreFailed Error = "MISCONF The store failed to write and has stopped; nothing more is acknowledged until the node is restarted. The node's log has the cause."
+// ErrStoreFailed is the reply of a store that has stopped after a failed write.
+const ErrStoreFailed Error = "MISCONF The store has stopped after a failed write. The node acknowledges no writes until you restart it. See the node's log for the cause."
 
 // ErrUnreadable answers a read of a row that did not pass its checksum.
 const ErrUnreadable Error = "UNAVAILABLE the row is unreadable on this node and quarantined; it is not known to be absent"
@@ -51,18 +49,15 @@ func Disputed(db uint8) Error {
 // Unavailable refuses an operation before anything was sent: it is safe to
 // retry. On the cluster port the text begins with CLUSTERDOWN, which cluster
 // clients retry with a fresh map.
-func Unavailable(a Acks, clusterFace bool) Error {
-	var b strings.Builder
-	if clusterFace {
-		b.WriteString("CLUSTERDOWN ")
+func Unavailable(a Acks, clusterPort bool) Error {
+	code, where := "UNAVAILABLE", ""
+	if clusterPort {
+		code = "CLUSTERDOWN " + code
 	}
-	b.WriteString("UNAVAILABLE need " + strconv.Itoa(a.Need) + " of " + strconv.Itoa(a.Of) +
-		" replicas")
 	if a.DC != "" {
-		b.WriteString(" in datacenter " + a.DC)
+		where = " in datacenter " + a.DC
 	}
-	b.WriteString(", " + strconv.Itoa(a.Got) + " reachable")
-	return Error(b.String())
+	return Error(fmt.Sprintf("%s need %d of %d replicas%s, %d reachable", code, a.Need, a.Of, where, a.Got))
 }
 
 // Timeout answers an operation whose outcome is not known. The prefix is one

@@ -42,7 +42,7 @@ func TestNoInodes(t *testing.T) {
 			break
 		}
 	}
-	if !strings.HasPrefix(reply, "-MISCONF The store cannot make files") {
+	if !strings.HasPrefix(reply, "-MISCONF The store cannot create files") {
 		t.Fatalf("after %d writes: %q\n%s", n, reply, node.LogTail())
 	}
 	if got := c.Do("GET", "first"); got != "$1\r\n1\r\n" {
