@@ -43,52 +43,22 @@ var compactKinds = [...]Kind{
 	compactSet: KindSet, compactPush: KindPush, compactPairs: KindPairs,
 }
 
-// compactNumber is the number of v's kind, 0 for what cannot travel.
-func compactNumber(v *Value) byte {
-	switch v.Kind {
-	case KindNil:
-		return compactNil
-	case KindNilArray:
-		return compactNilArray
-	case KindNone:
-		return compactNone
-	case KindInt:
-		return compactInt
-	case KindBool:
-		return compactBool
-	case KindDouble:
-		return compactDouble
-	case KindSimple:
-		if v.Str == "OK" {
-			return compactOK
-		}
-		return compactSimple
-	case KindError:
-		return compactError
-	case KindBulk:
-		return compactBulk
-	case KindBigNumber:
-		return compactBigNumber
-	case KindVerbatim:
-		return compactVerbatim
-	case KindArray, KindBulks:
-		return compactArray
-	case KindMap:
-		return compactMap
-	case KindSet:
-		return compactSet
-	case KindPush:
-		return compactPush
-	case KindPairs:
-		return compactPairs
+// compactNumbers has the number of each Kind, 0 for a kind that cannot travel.
+var compactNumbers = func() (numbers [256]byte) {
+	for n, kind := range compactKinds {
+		numbers[kind] = byte(n)
 	}
-	return 0
-}
+	numbers[KindSimple], numbers[KindBulks] = compactSimple, compactArray
+	return numbers
+}()
 
 // AppendCompact appends v in the compact form. What was never a reply, and what
 // is encoded for one client already, becomes an error that says so.
 func AppendCompact(dst []byte, v *Value) []byte {
-	n := compactNumber(v)
+	n := compactNumbers[v.Kind]
+	if n == compactSimple && v.Str == "OK" {
+		n = compactOK
+	}
 	switch n {
 	case 0:
 		bad := Value{Kind: KindError, Str: unsetText}

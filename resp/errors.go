@@ -98,14 +98,11 @@ const (
 
 // COMMAND and CONFIG.
 const (
-	ErrGetKeysCommand  Error = "ERR Invalid command specified"
-	ErrGetKeysNone     Error = "ERR The command has no key arguments"
-	ErrGetKeysArity    Error = "ERR Invalid number of arguments specified for command"
-	ErrGetKeysArgs     Error = "ERR Invalid arguments specified for command"
-	ErrNoConfigFile    Error = "ERR The server is running without a config file"
-	configDuplicate          = "duplicate parameter"
-	configImmutable          = "can't set immutable config"
-	configSetFailedFmt       = "ERR CONFIG SET failed (possibly related to argument '%s') - %s"
+	ErrGetKeysCommand Error = "ERR Invalid command specified"
+	ErrGetKeysNone    Error = "ERR The command has no key arguments"
+	ErrGetKeysArity   Error = "ERR Invalid number of arguments specified for command"
+	ErrGetKeysArgs    Error = "ERR Invalid arguments specified for command"
+	ErrNoConfigFile   Error = "ERR The server is running without a config file"
 )
 
 // NoPermCommand refuses a command to a user; name as in Command.Name.
@@ -153,14 +150,14 @@ func ConfigUnknown(name []byte) Error {
 
 // ConfigFailed refuses a setting's new value.
 func ConfigFailed(name, why string) Error {
-	return Error(fmt.Sprintf(configSetFailedFmt, name, why))
+	return Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why)
 }
 
 // ConfigDuplicate refuses a setting given twice in one CONFIG SET.
-func ConfigDuplicate(name string) Error { return ConfigFailed(name, configDuplicate) }
+func ConfigDuplicate(name string) Error { return ConfigFailed(name, "duplicate parameter") }
 
 // ConfigImmutable refuses a setting that only a restart can change.
-func ConfigImmutable(name string) Error { return ConfigFailed(name, configImmutable) }
+func ConfigImmutable(name string) Error { return ConfigFailed(name, "can't set immutable config") }
 
 // LibInfo refuses a value of CLIENT SETINFO (Redis 7.2); attr is lib-name or
 // lib-ver.

@@ -13,7 +13,6 @@ const (
 	ACLSyntax     = "Syntax error"
 	ACLHash       = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	ACLNoPassword = "The password you are trying to remove from the user does not exist"
-	ACLUnknown    = "Unknown command or category name in ACL"
 	// ACLRequirePass is Rondo's own: one place holds the default user's password.
 	ACLRequirePass = "The default user's password is requirepass; use CONFIG SET requirepass"
 	// ACLPasswords is Rondo's own bound.

@@ -1,9 +1,6 @@
 package resp
 
-import (
-	"bytes"
-	"strings"
-)
+import "strings"
 
 // quotedMax is how much of a client's bytes Redis repeats in an error.
 const quotedMax = 128
@@ -54,20 +51,14 @@ func NotSupported(name, why string) Error {
 	return Error("ERR " + strings.ToUpper(strings.ReplaceAll(name, "|", " ")) + " is not supported by Rondo: " + why)
 }
 
-func upper(b []byte) string { return string(bytes.ToUpper([]byte(cString(b)))) }
+func upper(b []byte) string { return strings.ToUpper(cString(b)) }
 
 // cString is b as C's %s prints it, up to a NUL, with line breaks made spaces as
 // Redis does in every error.
 func cString(b []byte) string { return cStringMax(b, len(b)) }
 
 func cStringMax(b []byte, n int) string {
-	if len(b) > n {
-		b = b[:n]
-	}
-	if i := bytes.IndexByte(b, 0); i >= 0 {
-		b = b[:i]
-	}
-	return lineBreaks.Replace(string(b))
+	return lineBreaks.Replace(string(untilNUL(b[:min(len(b), n)])))
 }
 
 var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")

@@ -91,7 +91,6 @@ func TestErrorsEqualRedis(t *testing.T) {
 		{ACLModifier(b("bad"), ACLSyntax), "ACL SETUSER u bad", ""},
 		{ACLModifier(b("#12"), ACLHash), "ACL SETUSER u #12", ""},
 		{ACLModifier(b("<x"), ACLNoPassword), "ACL SETUSER u <x", ""},
-		{ACLModifier(b("+nosuch"), ACLUnknown), "ACL SETUSER u +nosuch", ""},
 		{UnknownCategory(b("nosuch")), "ACL CAT nosuch", ""},
 		{ErrUnblockReason, "CLIENT UNBLOCK 1 BAD", ""},
 		{ErrGetKeysCommand, "COMMAND GETKEYS nosuch k", ""},

@@ -1,5 +1,10 @@
 package resp
 
+import (
+	"bytes"
+	"strconv"
+)
+
 // Where the specs of a command do not find its keys, Redis reads their number once more, as C's atoi does: 1.5 is 1, and so is " 1x". The
 // command itself refuses such a number; COMMAND GETKEYS answers by it.
 
@@ -28,25 +33,10 @@ func (c *Command) countedKeyRefs(args [][]byte) (refs []KeyRef, ok bool) {
 	return refs, refs != nil
 }
 
-// leadingInt reads the whole number at the beginning of b; 0 for none, and for one that is too great to be a number of arguments.
-func leadingInt(b []byte) (n int) {
-	for len(b) > 0 && (b[0] == ' ' || b[0] >= '\t' && b[0] <= '\r') {
-		b = b[1:]
-	}
-	minus := len(b) > 0 && b[0] == '-'
-	if minus || len(b) > 0 && b[0] == '+' {
-		b = b[1:]
-	}
-	for _, d := range b {
-		if d < '0' || d > '9' {
-			break
-		}
-		if n = 10*n + int(d-'0'); n > 1<<30 {
-			return 0
-		}
-	}
-	if minus {
-		return -n
-	}
-	return n
+// leadingInt reads the integer at the beginning of b; 0 if there is none.
+func leadingInt(b []byte) int {
+	b = bytes.TrimLeft(b, whiteSpace)
+	rest := bytes.TrimLeft(bytes.TrimLeft(b, "+-"), "0123456789")
+	n, _ := strconv.ParseInt(string(b[:len(b)-len(rest)]), 10, 32) // out of range, it returns the nearest limit
+	return int(n)
 }

@@ -1,5 +1,7 @@
 package resp
 
+import "strings"
+
 // KeySpec says where some of a command's keys are and what becomes of them.
 type KeySpec struct {
 	Flags KeyFlags
@@ -10,8 +12,7 @@ type KeySpec struct {
 }
 
 // KeyBegin says where the search begins: at argument Index, or when Keyword is
-// set after that word, looked for from argument Index on (negative: backwards
-// from the end).
+// set after that word, looked for from argument Index on.
 type KeyBegin struct {
 	Keyword string
 	Index   int
@@ -62,28 +63,14 @@ type KeyRef struct {
 	Flags KeyFlags
 }
 
-// Keys are the positions of the keys in args, args[0] being the name of the
-// command; for a subcommand args[1] is its own name. It answers COMMAND
-// GETKEYS, with that command's errors.
-func (c *Command) Keys(args [][]byte) ([]int, error) {
-	refs, err := c.KeyRefs(args)
-	if err != nil {
-		return nil, err
-	}
-	pos := make([]int, len(refs))
-	for i, r := range refs {
-		pos[i] = r.Pos
-	}
-	return pos, nil
-}
-
 // HasKeys tells whether a request may name keys. The commands of shard channels
 // have key specs too, by which a cluster finds the slot of a channel.
 func (c *Command) HasKeys() bool {
 	return len(c.KeySpecs) > 0 && c.KeySpecs[0].Flags&KeyNotKey == 0
 }
 
-// KeyRefs is Keys with what becomes of each, as COMMAND GETKEYSANDFLAGS has it.
+// KeyRefs returns the keys in args, or the error of COMMAND GETKEYS. args[0] is the name of the command, and args[1] that of its
+// subcommand, if it has one.
 func (c *Command) KeyRefs(args [][]byte) ([]KeyRef, error) {
 	if !c.HasKeys() {
 		return nil, ErrGetKeysNone
@@ -140,11 +127,11 @@ func storedAt(name string, args [][]byte) (at int) {
 	}
 	for i := 2; i < len(args)-1; i++ {
 		switch {
-		case sameWord(args[i], "limit"):
+		case EqualFold(args[i], "limit"):
 			i += 2
-		case sameWord(args[i], "get"), sameWord(args[i], "by"):
+		case EqualFold(args[i], "get"), EqualFold(args[i], "by"):
 			i++
-		case sameWord(args[i], "store"):
+		case EqualFold(args[i], "store"):
 			i++
 			at = i
 		}
@@ -187,16 +174,9 @@ func (b *KeyBegin) at(args [][]byte) (int, bool) {
 	if b.Keyword == "" {
 		return b.Index, b.Index < len(args)
 	}
-	if b.Index >= 0 {
-		for i := b.Index; i < len(args)-1; i++ {
-			if sameWord(args[i], b.Keyword) {
-				return i + 1, true
-			}
-		}
-		return 0, false
-	}
-	for i := len(args) + b.Index; i > 1; i-- {
-		if sameWord(args[i], b.Keyword) {
+	word := strings.ToLower(b.Keyword)
+	for i := b.Index; i < len(args)-1; i++ {
+		if EqualFold(args[i], word) {
 			return i + 1, true
 		}
 	}
@@ -230,17 +210,4 @@ func hasOption(args [][]byte, from int, words ...string) bool {
 		}
 	}
 	return false
-}
-
-// sameWord compares ignoring ASCII case.
-func sameWord(b []byte, s string) bool {
-	if len(b) != len(s) {
-		return false
-	}
-	for i := range b {
-		if lower(b[i]) != lower(s[i]) {
-			return false
-		}
-	}
-	return true
 }

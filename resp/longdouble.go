@@ -3,6 +3,8 @@ package resp
 import (
 	"math"
 	"math/big"
+	"strconv"
+	"strings"
 )
 
 // LongDouble is the number type of INCRBYFLOAT and HINCRBYFLOAT. Redis computes
@@ -42,7 +44,7 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 		return x, false
 	}
 	t, ok := scanFloat(b)
-	if !ok || t.nan {
+	if !ok {
 		return x, false
 	}
 	x.f.SetPrec(longDoublePrec)
@@ -68,22 +70,14 @@ func (x *LongDouble) setDigits(t floatText) bool {
 		base, perDigit = 16, 4
 		low, high = -maxBinaryPower, maxBinaryPower
 	}
-	digits := make([]byte, 0, len(t.digits))
-	power := clampPower(t.power)
-	fraction := 0
-	for i, c := range t.digits {
-		if c == '.' {
-			fraction = len(t.digits) - i - 1
-			continue
-		}
-		digits = append(digits, c)
-	}
-	power -= fraction * perDigit
+	whole, fraction, _ := strings.Cut(string(t.digits), ".")
+	exponent, _ := strconv.ParseInt(string(t.power), 10, 24) // 0 if there is none; out of range, the nearest limit
+	power := int(exponent) - len(fraction)*perDigit
 	if power < low || power > high {
 		return false
 	}
 	var m big.Int
-	m.SetString(string(digits), base)
+	m.SetString(whole+fraction, base)
 	if t.hex {
 		x.f.SetInt(&m)
 		x.f.SetMantExp(&x.f, power)
@@ -116,25 +110,6 @@ func (x *LongDouble) inRange() bool {
 		return x.f.Cmp(tiny.SetMantExp(big.NewFloat(1), longDoubleTiny)) > 0
 	}
 	return true
-}
-
-// clampPower reads an exponent, kept within what cannot overflow an int.
-func clampPower(b []byte) int {
-	neg := false
-	if len(b) > 0 && (b[0] == '-' || b[0] == '+') {
-		neg = b[0] == '-'
-		b = b[1:]
-	}
-	n := 0
-	for _, c := range b {
-		if n < 1<<20 {
-			n = n*10 + int(c-'0')
-		}
-	}
-	if neg {
-		return -n
-	}
-	return n
 }
 
 // Add is x + y; false when the sum is not a number or infinite, which Redis

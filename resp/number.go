@@ -41,22 +41,10 @@ func AppendInt(dst []byte, n int64) []byte { return strconv.AppendInt(dst, n, 10
 // ParseCursor reads the cursor of SCAN, which Redis leaves to C's strtoul:
 // empty is 0, a sign is allowed and -1 wraps around, a NUL byte ends it.
 func ParseCursor(b []byte) (uint64, bool) {
-	for i, c := range b {
-		if c == 0 {
-			b = b[:i]
-			break
-		}
-	}
-	if len(b) == 0 {
+	if b = untilNUL(b); len(b) == 0 {
 		return 0, true
 	}
-	neg := b[0] == '-'
-	if neg || b[0] == '+' {
-		b = b[1:]
-	}
-	if !isDigits(b) {
-		return 0, false
-	}
+	neg, b := cutSign(b)
 	u, err := strconv.ParseUint(string(b), 10, 64)
 	if err != nil {
 		return 0, false
@@ -67,12 +55,26 @@ func ParseCursor(b []byte) (uint64, bool) {
 	return u, true
 }
 
+// cutSign removes a leading '+' or '-'.
+func cutSign(b []byte) (neg bool, rest []byte) {
+	if len(b) > 0 && (b[0] == '-' || b[0] == '+') {
+		return b[0] == '-', b[1:]
+	}
+	return false, b
+}
+
+// untilNUL returns b as C reads it: up to the first NUL byte.
+func untilNUL(b []byte) []byte {
+	b, _, _ = bytes.Cut(b, []byte{0})
+	return b
+}
+
 // ParseFloat reads a double as Redis does for scores and timeouts: C's strtod
 // over the whole argument without leading space, so hexadecimal, "inf" and
 // "infinity" in any case too; NaN and what overflows or underflows are refused.
 func ParseFloat(b []byte) (float64, bool) {
 	num, ok := scanFloat(b)
-	if !ok || num.nan {
+	if !ok {
 		return 0, false
 	}
 	f, err := num.parse(b)
@@ -84,35 +86,26 @@ func ParseFloat(b []byte) (float64, bool) {
 
 // floatText is the shape of a number that C's strtod takes whole.
 type floatText struct {
-	neg, hex, inf, nan bool
-	exp                bool   // an exponent was given
-	zero               bool   // all digits are 0
-	digits             []byte // of the mantissa, with its point
-	power              []byte // the exponent's sign and digits
+	neg, hex, inf bool
+	zero          bool   // all digits are 0
+	digits        []byte // of the mantissa, with its point
+	power         []byte // the exponent's sign and digits
 }
 
 // parse gives the number that b has been scanned to be.
 func (t *floatText) parse(b []byte) (float64, error) {
 	s := string(b)
-	if t.hex && !t.exp {
+	if t.hex && len(t.power) == 0 {
 		s += "p0" // optional in C, required in Go
 	}
 	return strconv.ParseFloat(s, 64)
 }
 
-// scanFloat tells whether strtod would read all of b, and its parts.
+// scanFloat tells whether strtod would read all of b as a number, and returns its parts. NaN is no number.
 func scanFloat(b []byte) (floatText, bool) {
 	var t floatText
-	if len(b) > 0 && (b[0] == '-' || b[0] == '+') {
-		t.neg = b[0] == '-'
-		b = b[1:]
-	}
-	switch {
-	case EqualFold(b, "inf"), EqualFold(b, "infinity"):
-		t.inf = true
-		return t, true
-	case isNaNText(b):
-		t.nan = true
+	t.neg, b = cutSign(b)
+	if t.inf = EqualFold(b, "inf") || EqualFold(b, "infinity"); t.inf {
 		return t, true
 	}
 	mark := byte('e')
@@ -143,11 +136,8 @@ func scanFloat(b []byte) (floatText, bool) {
 	if b[0]|0x20 != mark {
 		return t, false
 	}
-	t.exp, t.power = true, b[1:]
-	power := t.power
-	if len(power) > 0 && (power[0] == '-' || power[0] == '+') {
-		power = power[1:]
-	}
+	t.power = b[1:]
+	_, power := cutSign(t.power)
 	return t, isDigits(power)
 }
 
@@ -156,26 +146,6 @@ func isDigit(c byte, hex bool) bool {
 		return true
 	}
 	return hex && c|0x20 >= 'a' && c|0x20 <= 'f'
-}
-
-// isNaNText knows nan and nan(letters, digits and underscores).
-func isNaNText(b []byte) bool {
-	if len(b) < 3 || !EqualFold(b[:3], "nan") {
-		return false
-	}
-	b = b[3:]
-	if len(b) == 0 {
-		return true
-	}
-	if b[0] != '(' || b[len(b)-1] != ')' {
-		return false
-	}
-	for _, c := range b[1 : len(b)-1] {
-		if !isDigit(c, false) && c != '_' && (c|0x20 < 'a' || c|0x20 > 'z') {
-			return false
-		}
-	}
-	return true
 }
 
 // EqualFold compares b with a word in lower case, ignoring ASCII case.
@@ -191,6 +161,15 @@ func EqualFold(b []byte, word string) bool {
 	return true
 }
 
+// Lower returns b in lower case. It changes ASCII letters only, so that no other letter becomes part of a keyword.
+func Lower(b []byte) string {
+	out := make([]byte, len(b))
+	for i, c := range b {
+		out[i] = lower(c)
+	}
+	return string(out)
+}
+
 func lower(c byte) byte {
 	if c >= 'A' && c <= 'Z' {
 		c |= 0x20
@@ -202,15 +181,12 @@ func lower(c byte) byte {
 // takes spaces in front and nothing at all (0), and makes infinities of what is
 // too great. A NUL byte ends the text. NaN is refused.
 func ParseBound(b []byte) (float64, bool) {
-	if i := bytes.IndexByte(b, 0); i >= 0 {
-		b = b[:i]
-	}
-	if len(b) == 0 {
+	if b = untilNUL(b); len(b) == 0 {
 		return 0, true
 	}
-	b = bytes.TrimLeft(b, " \t\n\v\f\r")
+	b = bytes.TrimLeft(b, whiteSpace)
 	num, ok := scanFloat(b)
-	if !ok || num.nan {
+	if !ok {
 		return 0, false
 	}
 	f, err := num.parse(b)

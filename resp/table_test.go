@@ -145,7 +145,7 @@ func getKeys(args []string, flags bool) Value {
 	for _, k := range refs {
 		key := Bulk(raw[k.Pos])
 		if flags {
-			key = Array(key, words(k.Flags.Names()))
+			key = Array(key, SimpleSet(k.Flags.Names()))
 		}
 		out.Elems = append(out.Elems, key)
 	}
@@ -162,8 +162,6 @@ func TestKeySpecForms(t *testing.T) {
 	}}
 	xread := Command{Arity: -4, KeySpecs: []KeySpec{{Begin: KeyBegin{Keyword: "STREAMS", Index: 1},
 		Find: KeyFind{LastKey: -1, Limit: 2, Step: 1}}}}
-	migrate := Command{Arity: -6, KeySpecs: []KeySpec{{Begin: KeyBegin{Keyword: "KEYS", Index: -2},
-		Find: KeyFind{LastKey: -1, Step: 1}}}}
 	cases := []struct {
 		c    *Command
 		args string
@@ -179,15 +177,13 @@ func TestKeySpecForms(t *testing.T) {
 		{&xread, "xread count 2 streams a b 0 0", []int{4, 5}, nil},
 		{&xread, "xread count 2 stream a b 0 0", nil, ErrGetKeysArgs},
 		{&xread, "xread count 2 streams", nil, ErrGetKeysArgs},
-		{&migrate, "migrate h p  0 5 KEYS a b c", []int{7, 8, 9}, nil},
-		{&migrate, "migrate h p k 0 5 copy", nil, ErrGetKeysArgs},
 	}
 	for _, c := range cases {
 		var raw [][]byte
 		for _, w := range strings.Split(c.args, " ") {
 			raw = append(raw, []byte(w))
 		}
-		got, err := c.c.Keys(raw)
+		got, err := keyPositions(c.c, raw)
 		if !slices.Equal(got, c.want) || err != c.err {
 			t.Errorf("%s: %v, %v; want %v, %v", c.args, got, err, c.want, c.err)
 		}
@@ -251,4 +247,12 @@ func TestHelpAndSyntax(t *testing.T) {
 			t.Errorf("no %q in %s", want, help)
 		}
 	}
+}
+
+func keyPositions(c *Command, args [][]byte) (positions []int, err error) {
+	refs, err := c.KeyRefs(args)
+	for _, r := range refs {
+		positions = append(positions, r.Pos)
+	}
+	return positions, err
 }

@@ -150,3 +150,33 @@ func (v Value) IsNil() bool { return v.Kind == KindNil || v.Kind == KindNilArray
 
 // Float is the number of a KindDouble.
 func (v Value) Float() float64 { return math.Float64frombits(uint64(v.Int)) }
+
+// SimpleSet is a set of status replies, as Redis sends flags.
+func SimpleSet(names []string) Value {
+	elems := make([]Value, len(names))
+	for i, name := range names {
+		elems[i] = Simple(name)
+	}
+	return Set(elems...)
+}
+
+// BulkStrings returns a string reply with a copy of each text.
+func BulkStrings[S string | []byte](texts []S) []Value {
+	elems := make([]Value, len(texts))
+	for i, text := range texts {
+		elems[i] = BulkString(string(text))
+	}
+	return elems
+}
+
+// Fields collects the names and values of a Map.
+type Fields []Value
+
+// Add appends a field.
+func (f *Fields) Add(name string, v Value) { *f = append(*f, BulkString(name), v) }
+
+// Int appends a field with an integer.
+func (f *Fields) Int(name string, n int64) { f.Add(name, Int(n)) }
+
+// Text appends a field with a string.
+func (f *Fields) Text(name, text string) { f.Add(name, BulkString(text)) }

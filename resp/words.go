@@ -1,19 +1,21 @@
 package resp
 
-import "bytes"
+import (
+	"bytes"
+	"strconv"
+	"strings"
+)
+
+// whiteSpace has the bytes that C's isspace accepts.
+const whiteSpace = " \t\n\v\f\r"
 
 // SplitWords splits an inline command or a shebang line. White space separates words. Double quotes allow the escapes \n \r \t \b
 // \a \xhh, and a backslash before any other character; single quotes allow only \'. After a closing quote must come white space
 // or the end. A NUL ends the line.
 func SplitWords(line []byte) (words [][]byte, ok bool) {
-	if i := bytes.IndexByte(line, 0); i >= 0 {
-		line = line[:i]
-	}
+	line = untilNUL(line)
 	for {
-		for len(line) > 0 && isSpace(line[0]) {
-			line = line[1:]
-		}
-		if len(line) == 0 {
+		if line = bytes.TrimLeft(line, whiteSpace); len(line) == 0 {
 			return words, true
 		}
 		var word []byte
@@ -24,93 +26,38 @@ func SplitWords(line []byte) (words [][]byte, ok bool) {
 	}
 }
 
+// cutWord returns a copy of the first word of line. A quote may open in the middle of the word.
 func cutWord(line []byte) (word, rest []byte, ok bool) {
-	word = []byte{}
-	for i := 0; i < len(line); i++ {
-		switch c := line[i]; c {
-		case ' ', '\n', '\r', '\t':
-			return word, line[i:], true
-		case '"', '\'':
-			var n int
-			if c == '"' {
-				word, n = unquoteDouble(word, line[i+1:])
-			} else {
-				word, n = unquoteSingle(word, line[i+1:])
-			}
-			i += n + 1
-			if n < 0 || i < len(line) && !isSpace(line[i]) {
-				return nil, nil, false
-			}
-			return word, line[i:], true
-		default:
-			word = append(word, c)
-		}
+	end := bytes.IndexAny(line, " \n\r\t\"'")
+	if end < 0 {
+		return bytes.Clone(line), nil, true
 	}
-	return word, nil, true
-}
-
-// unquoteDouble appends the text before the closing quote of b, and returns how many bytes it read, the quote included. The
-// number is negative if there is no closing quote.
-func unquoteDouble(word, b []byte) ([]byte, int) {
-	for i := 0; i < len(b); i++ {
-		c := b[i]
+	word, quote := bytes.Clone(line[:end]), line[end]
+	if quote != '"' && quote != '\'' {
+		return word, line[end:], true
+	}
+	for rest = line[end+1:]; len(rest) > 0; {
+		c, size := rest[0], 1
 		switch {
-		case c == '"':
-			return word, i + 1
-		case c == '\\' && i+3 < len(b) && b[i+1] == 'x' && isHex(b[i+2]) && isHex(b[i+3]):
-			word = append(word, unhex(b[i+2])<<4|unhex(b[i+3]))
-			i += 3
-		case c == '\\' && i+1 < len(b):
-			i++
-			word = append(word, unescape(b[i]))
-		default:
-			word = append(word, c)
+		case c == quote:
+			return word, rest[1:], len(rest) == 1 || strings.IndexByte(whiteSpace, rest[1]) >= 0
+		case c == '\\' && len(rest) > 1 && (quote == '"' || rest[1] == '\''):
+			c, size = unescape(rest)
+		}
+		word, rest = append(word, c), rest[size:]
+	}
+	return nil, nil, false
+}
+
+// unescape returns the byte that the escape at the front of b stands for, and the length of the escape with its backslash.
+func unescape(b []byte) (c byte, size int) {
+	if b[1] == 'x' && len(b) >= 4 {
+		if n, err := strconv.ParseUint(string(b[2:4]), 16, 8); err == nil {
+			return byte(n), 4
 		}
 	}
-	return word, -2
-}
-
-func unquoteSingle(word, b []byte) ([]byte, int) {
-	for i := 0; i < len(b); i++ {
-		c := b[i]
-		switch {
-		case c == '\'':
-			return word, i + 1
-		case c == '\\' && i+1 < len(b) && b[i+1] == '\'':
-			i++
-			word = append(word, '\'')
-		default:
-			word = append(word, c)
-		}
+	if i := strings.IndexByte("nrtba", b[1]); i >= 0 {
+		return "\n\r\t\b\a"[i], 2
 	}
-	return word, -2
-}
-
-func unescape(c byte) byte {
-	switch c {
-	case 'n':
-		return '\n'
-	case 'r':
-		return '\r'
-	case 't':
-		return '\t'
-	case 'b':
-		return '\b'
-	case 'a':
-		return '\a'
-	}
-	return c
-}
-
-func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
-
-func isHex(c byte) bool {
-	return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'f'
-}
-
-func unhex(c byte) byte {
-	if c <= '9' {
-		return c - '0'
-	}
-	return c | 0x20 - 'a' + 10
+	return b[1], 2
 }

@@ -58,13 +58,9 @@ func (u *User) Reply(requirePass string) resp.Value {
 	if nopass {
 		flags = append(flags, resp.BulkString("nopass"))
 	}
-	passwords := make([]resp.Value, len(hashes))
-	for i, h := range hashes {
-		passwords[i] = resp.BulkString(h)
-	}
 	return resp.Map(
 		resp.BulkString("flags"), resp.Set(flags...),
-		resp.BulkString("passwords"), resp.Array(passwords...),
+		resp.BulkString("passwords"), resp.Array(resp.BulkStrings(hashes)...),
 		resp.BulkString("commands"), resp.BulkString(either(u.Rights.Commands, "+@all", "-@all")),
 		resp.BulkString("keys"), resp.BulkString(either(u.Rights.Keys, "~*", "")),
 		resp.BulkString("channels"), resp.BulkString(either(u.Rights.Channels, "&*", "")),

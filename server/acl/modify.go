@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
@@ -13,11 +14,13 @@ import (
 // modify applies the first modifier, and returns how many arguments it took.
 func (u *User) modify(args [][]byte) (taken int, bad resp.Error) {
 	word := args[0]
-	if level, ok := cutFold(word, "level="); ok {
-		return u.modifyLevel(level, args)
+	text := resp.Lower(word)
+	if strings.HasPrefix(text, "level=") {
+		return u.modifyLevel(word[len("level="):], args)
 	}
+	password := strings.IndexAny(text, "><#!") == 0
 	refuse := func(why string) (int, resp.Error) { return 0, resp.ACLModifier(word, why) }
-	switch text := strings.Map(lowerASCII, string(word)); {
+	switch {
 	case text == "on" || text == "off":
 		u.Off = text == "off"
 	case text == "allkeys" || text == "~*" || text == "resetkeys":
@@ -28,7 +31,7 @@ func (u *User) modify(args [][]byte) (taken int, bad resp.Error) {
 		u.Rights.Channels = text != "resetchannels"
 	case text == "sanitize-payload" || text == "skip-sanitize-payload" || text == "clearselectors":
 		return refuse(resp.ACLSyntax) // Rondo has neither payloads nor selectors
-	case u.Name == DefaultUser && (text == "nopass" || text == "resetpass" || text == "reset" || strings.ContainsRune("><#!", firstRune(text))):
+	case u.Name == DefaultUser && (text == "nopass" || text == "resetpass" || text == "reset" || password):
 		return refuse(resp.ACLRequirePass)
 	case text == "nopass":
 		u.NoPass, u.Passwords = true, nil
@@ -36,7 +39,7 @@ func (u *User) modify(args [][]byte) (taken int, bad resp.Error) {
 		u.NoPass, u.Passwords = false, nil
 	case text == "reset":
 		*u = User{Name: u.Name, Off: true}
-	case strings.ContainsRune("><#!", firstRune(text)):
+	case password:
 		if why := u.modifyPassword(word); why != "" {
 			return refuse(why)
 		}
@@ -44,21 +47,6 @@ func (u *User) modify(args [][]byte) (taken int, bad resp.Error) {
 		return refuse(resp.ACLSyntax)
 	}
 	return 1, ""
-}
-
-// lowerASCII leaves other letters alone, so that none of them becomes part of a keyword.
-func lowerASCII(r rune) rune {
-	if r >= 'A' && r <= 'Z' {
-		return r | 0x20
-	}
-	return r
-}
-
-func firstRune(text string) rune {
-	if text == "" {
-		return -1
-	}
-	return rune(text[0])
 }
 
 // modifyPassword applies the modifiers >password, <password, #hash and !hash. It returns why it did not; empty: it did.
@@ -98,24 +86,13 @@ func parseHash(digits []byte) (sum [sha256.Size]byte, ok bool) {
 // modifyLevel applies the modifier level=. Its value is a level (ONE), levels by kind (READ ONE WRITE QUORUM, in one argument or
 // several), or empty to remove the user's levels.
 func (u *User) modifyLevel(first []byte, args [][]byte) (taken int, bad resp.Error) {
-	words := fieldsOf(first)
-	taken = 1
-	word := func(i int) []byte {
-		if i < len(args) {
-			return args[i]
-		}
-		return nil
-	}
-	for isLevelKind(lastOf(words)) || len(words) == 2 && isLevelKind(word(taken)) {
-		if word(taken) == nil {
-			break
-		}
-		words = append(words, word(taken))
-		taken++
-	}
+	words := bytes.Fields(first)
 	if len(words) == 0 {
 		u.Levels = consistency.Levels{}
-		return taken, ""
+		return 1, ""
+	}
+	for taken = 1; taken < len(args) && (isLevelKind(words[len(words)-1]) || len(words) == 2 && isLevelKind(args[taken])); taken++ {
+		words = append(words, args[taken])
 	}
 	levels, bad := consistency.Levels{}.Parse(words)
 	if bad != "" {
@@ -125,28 +102,6 @@ func (u *User) modifyLevel(first []byte, args [][]byte) (taken int, bad resp.Err
 	return taken, ""
 }
 
-func lastOf(words [][]byte) []byte {
-	if len(words) == 0 {
-		return nil
-	}
-	return words[len(words)-1]
-}
-
 func isLevelKind(word []byte) bool {
 	return resp.EqualFold(word, "read") || resp.EqualFold(word, "write")
-}
-
-func fieldsOf(text []byte) (words [][]byte) {
-	for word := range strings.FieldsSeq(string(text)) {
-		words = append(words, []byte(word))
-	}
-	return words
-}
-
-// cutFold is bytes.CutPrefix, but ignores case.
-func cutFold(word []byte, prefix string) (rest []byte, ok bool) {
-	if len(word) < len(prefix) || !resp.EqualFold(word[:len(prefix)], prefix) {
-		return nil, false
-	}
-	return word[len(prefix):], true
 }

@@ -65,8 +65,7 @@ type Users struct {
 // NewUsers returns a set of the given users and the default user.
 func NewUsers(all []User) *Users {
 	t := &Users{byName: map[string]*User{DefaultUser: {Name: DefaultUser, NoPass: true, Rights: AllRights()}}}
-	for i := range all {
-		u := all[i]
+	for _, u := range all {
 		if u.Name == DefaultUser {
 			u.NoPass, u.Passwords = true, nil
 		}
@@ -77,9 +76,8 @@ func NewUsers(all []User) *Users {
 
 // Get returns a user; nil: there is none of that name.
 func (t *Users) Get(name string) *User {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return t.byName[name]
+	u, _ := t.lookup(name)
+	return u
 }
 
 // lookup is Get, and also returns the version that the user belongs to.

@@ -1,8 +1,6 @@
 package consistency
 
 import (
-	"strings"
-
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
 )
@@ -70,17 +68,12 @@ func (l Levels) Words() string {
 		return ""
 	case l.Read == l.Write:
 		return l.Read.String()
+	case l.Write.Level == 0:
+		return "READ " + l.Read.String()
+	case l.Read.Level == 0:
+		return "WRITE " + l.Write.String()
 	}
-	var words []string
-	for _, part := range []struct {
-		kind  string
-		level cluster.Level
-	}{{"READ", l.Read}, {"WRITE", l.Write}} {
-		if part.level.Level != 0 {
-			words = append(words, part.kind, part.level.String())
-		}
-	}
-	return strings.Join(words, " ")
+	return "READ " + l.Read.String() + " WRITE " + l.Write.String()
 }
 
 // ParseLevel reads one level. The error is the reply to a text that is no level, or to a level that is not offered.

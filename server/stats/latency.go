@@ -88,19 +88,14 @@ func (m *LatencyMonitor) History(event string) resp.Value {
 func (m *LatencyMonitor) Reset(events [][]byte) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	before := len(m.events)
 	if len(events) == 0 {
-		n := len(m.events)
 		clear(m.events)
-		return n
 	}
-	n := 0
 	for _, e := range events {
-		if _, ok := m.events[string(e)]; ok {
-			delete(m.events, string(e))
-			n++
-		}
+		delete(m.events, string(e))
 	}
-	return n
+	return before - len(m.events)
 }
 
 // Report is LATENCY DOCTOR. It has the same figures as in Redis.

@@ -2,6 +2,7 @@ package stats
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,11 +28,10 @@ type SlowEntry struct {
 // Slowlog keeps the last slow commands. A fast command costs one atomic load.
 type Slowlog struct {
 	threshold atomic.Int64 // nanoseconds; negative: off
-	limit     atomic.Int64
 
 	mu      sync.Mutex
-	entries []SlowEntry // a circular buffer
-	next    int         // the index for the next entry
+	limit   int
+	entries []SlowEntry // oldest first
 	lastID  int64
 }
 
@@ -44,68 +44,41 @@ func (l *Slowlog) Slow(d time.Duration) bool {
 // Configure sets new limits, and keeps the newest entries.
 func (l *Slowlog) Configure(slowerThan time.Duration, maxLen int) {
 	l.threshold.Store(int64(slowerThan))
-	l.limit.Store(int64(maxLen))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if maxLen < len(l.entries) {
-		l.setRingLocked(l.newestLocked(maxLen))
-	}
+	l.limit = max(maxLen, 0)
+	l.trimLocked()
+}
+
+// trimLocked removes the oldest entries above the limit.
+func (l *Slowlog) trimLocked() {
+	over := max(len(l.entries)-l.limit, 0)
+	clear(l.entries[:over])
+	l.entries = l.entries[over:]
 }
 
 // Add logs a command. It copies the parts of the arguments that it keeps, so that the log does not hold large values in memory.
 // REQUIRES: args are redacted.
 func (l *Slowlog) Add(e SlowEntry, args [][]byte) {
 	e.args = trimArgs(args)
-	limit := int(l.limit.Load())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e.id = l.lastID
 	l.lastID++
-	switch {
-	case limit <= 0:
-	case len(l.entries) < limit && l.next != 0:
-		// The buffer has wrapped around, and the limit was raised since: put the entries in order first.
-		l.setRingLocked(l.newestLocked(len(l.entries)))
-		l.entries = append(l.entries, e)
-	case len(l.entries) < limit:
-		l.entries = append(l.entries, e)
-	default:
-		l.entries[l.next] = e
-		l.next = (l.next + 1) % len(l.entries)
-	}
-}
-
-// newestLocked returns at most n entries, newest first.
-func (l *Slowlog) newestLocked(n int) []SlowEntry {
-	n = min(n, len(l.entries))
-	out := make([]SlowEntry, 0, n)
-	for i := range n {
-		at := l.next - 1 - i
-		if at < 0 {
-			at += len(l.entries)
-		}
-		out = append(out, l.entries[at])
-	}
-	return out
-}
-
-// setRingLocked replaces all entries. They are given newest first.
-func (l *Slowlog) setRingLocked(newest []SlowEntry) {
-	ring := make([]SlowEntry, 0, len(newest)+1)
-	for i := len(newest) - 1; i >= 0; i-- {
-		ring = append(ring, newest[i])
-	}
-	l.entries, l.next = ring, 0
+	l.entries = append(l.entries, e)
+	l.trimLocked()
 }
 
 // Newest returns at most n entries, newest first; all of them if n is negative.
 func (l *Slowlog) Newest(n int) []SlowEntry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n < 0 {
+	if n < 0 || n > len(l.entries) {
 		n = len(l.entries)
 	}
-	return l.newestLocked(n)
+	newest := slices.Clone(l.entries[len(l.entries)-n:])
+	slices.Reverse(newest)
+	return newest
 }
 
 // Len returns the number of entries.
@@ -119,7 +92,7 @@ func (l *Slowlog) Len() int {
 func (l *Slowlog) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries, l.next = nil, 0
+	l.entries = nil
 }
 
 // Reply is the entry as SLOWLOG GET shows it.

@@ -1,13 +1,13 @@
 package topology
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -48,23 +48,15 @@ func (t *Topology) Primaries() []*Member {
 
 // slotsReply is CLUSTER SLOTS: one row for each run of slots, in ascending order.
 func (t *Topology) slotsReply() resp.Value {
-	type row struct {
-		first object.Slot
-		value resp.Value
-	}
-	var rows []row
+	var rows []resp.Value
 	for _, m := range t.Primaries() {
 		node := resp.Array(resp.BulkString(m.Host), resp.Int(int64(m.Port)), resp.BulkString(m.ID), resp.Map())
 		for _, r := range m.Slots {
-			rows = append(rows, row{r.First, resp.Array(resp.Int(int64(r.First)), resp.Int(int64(r.Last)), node)})
+			rows = append(rows, resp.Array(resp.Int(int64(r.First)), resp.Int(int64(r.Last)), node))
 		}
 	}
-	slices.SortFunc(rows, func(a, b row) int { return int(a.first) - int(b.first) })
-	elems := make([]resp.Value, len(rows))
-	for i := range rows {
-		elems[i] = rows[i].value
-	}
-	return resp.Array(elems...)
+	slices.SortFunc(rows, func(a, b resp.Value) int { return cmp.Compare(a.Elems[0].Int, b.Elems[0].Int) })
+	return resp.Array(rows...)
 }
 
 // shardsReply is CLUSTER SHARDS: one shard for each primary, with all its runs. With several shards for one node, some clients
