@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -21,22 +20,11 @@ import (
 // Unlike Compare it neither pins nor freezes anybody: nodes that stand still would be taken for dead. What a system does in the
 // background between its turns is measured and printed apart.
 func MeasureCluster(ctx context.Context, o ClusterOptions, out io.Writer) (ClusterReport, error) {
-	if err := o.Validate(); err != nil {
-		return ClusterReport{}, err
-	}
-	o = o.withDefaults()
-	work, err := os.MkdirTemp(o.TempDir, "rondo-bench-")
+	r, err := inWorkDir(ctx, o.withDefaults(), o.TempDir, measureCluster)
 	if err != nil {
-		return ClusterReport{}, fmt.Errorf("bench: work directory: %w", err)
-	}
-	r, err := measureCluster(ctx, o, work)
-	if err != nil {
-		return r, fmt.Errorf("bench: %w (logs are kept in %s)", err, work)
-	}
-	if err := errors.Join(os.RemoveAll(work), r.Write(out)); err != nil {
 		return r, err
 	}
-	return r, writeJSON(o.JSONPath, r)
+	return r, o.publish(r, out)
 }
 
 // What systems are called in the table.
@@ -101,23 +89,16 @@ func measureCluster(ctx context.Context, o ClusterOptions, work string) (r Clust
 
 // rounds gives every system its turns. The order of cells and systems is turned about every other round.
 func rounds(ctx context.Context, o ClusterOptions, loads []*clusterLoad) error {
+	cells := o.cells()
 	for round := range o.Rounds {
-		cells := o.cells()
-		order := slices.Clone(loads)
-		if round%2 == 1 {
-			slices.Reverse(cells)
-			slices.Reverse(order)
-		}
-		for _, cell := range cells {
-			for _, l := range order {
-				if err := l.turns(ctx, cell); err != nil {
-					return fmt.Errorf("%s: %s: %w", l.system.name, cell, err)
+		for _, j := range turns(len(cells), round) {
+			for _, i := range turns(len(loads), round) {
+				if err := loads[i].turns(ctx, cells[j]); err != nil {
+					return fmt.Errorf("%s: %s: %w", loads[i].system.name, cells[j], err)
 				}
 			}
 		}
-		if o.Progress != nil {
-			fmt.Fprintf(o.Progress, "round %d of %d done\n", round+1, o.Rounds)
-		}
+		logf(o.Progress, "round %d of %d done", round+1, o.Rounds)
 	}
 	return nil
 }
@@ -139,7 +120,7 @@ type clusterLoad struct {
 }
 
 func newClusterLoad(o ClusterOptions, s *system) *clusterLoad {
-	l := &clusterLoad{o: o, system: s, pool: load.NewPool(load.Options{Seed: 1, ValueMax: o.ValueSize})}
+	l := &clusterLoad{o: o, system: s, pool: load.NewPool(load.Options{Seed: seed, ValueMax: o.ValueSize})}
 	for _, c := range o.cells() {
 		if s.levels || c.Level == o.lastLevel(c.Cell) {
 			l.cells = append(l.cells, ClusterCellReport{ClusterCell: c})
@@ -148,19 +129,9 @@ func newClusterLoad(o ClusterOptions, s *system) *clusterLoad {
 	return l
 }
 
-// cell is the report of a cell; nil when the system is not measured there. One without levels is measured once a round, beside
-// the last level.
-func (l *clusterLoad) cell(c ClusterCell) *ClusterCellReport {
-	at := slices.IndexFunc(l.cells, func(r ClusterCellReport) bool { return r.ClusterCell == c })
-	if at < 0 {
-		return nil
-	}
-	return &l.cells[at]
-}
-
 // route learns which key is whose.
 func (l *clusterLoad) route(ctx context.Context) error {
-	if !l.system.slotted {
+	if !l.system.levels {
 		return nil
 	}
 	m, err := askSlots(ctx, l.system.entry)
@@ -168,7 +139,7 @@ func (l *clusterLoad) route(ctx context.Context) error {
 		return err
 	}
 	if l.slots == nil || !l.slots.same(m) {
-		l.slots, l.keys = m, m.split(l.o.KeyPrefix, l.o.Keys)
+		l.slots, l.keys = m, m.split(keyPrefix, l.o.Keys)
 	}
 	return nil
 }
@@ -183,10 +154,9 @@ func (l *clusterLoad) addrs() []string {
 
 // requests makes what is sent to each of the addresses.
 func (l *clusterLoad) requests(c Command) []*requests {
-	o := CompareOptions{Keys: l.o.Keys, KeyPrefix: l.o.KeyPrefix, ValueSize: l.o.ValueSize}
 	all := make([]*requests, len(l.addrs()))
 	for i := range all {
-		all[i] = newRequests(c, o, l.pool)
+		all[i] = newRequests(c, l.o.Options, l.pool)
 		if l.slots != nil {
 			all[i].subset = l.keys[i]
 		}
@@ -213,10 +183,10 @@ func (l *clusterLoad) fill(ctx context.Context) error {
 			if try == turnTries || !errors.Is(err, errReplies) {
 				return err
 			}
-			l.progress("%s: the load of node %d is repeated: %v", l.system.name, i+1, err)
+			logf(l.o.Progress, "%s: the load of node %d is repeated: %v", l.system.name, i+1, err)
 		}
 	}
-	l.progress("%-8s loaded %d keys in %.1f s", l.system.name, l.o.Keys, time.Since(begin).Seconds())
+	logf(l.o.Progress, "%-8s loaded %d keys in %.1f s", l.system.name, l.o.Keys, time.Since(begin).Seconds())
 	return nil
 }
 
@@ -242,19 +212,14 @@ func (l *clusterLoad) fillNode(ctx context.Context, i int) error {
 // clusterFillDepth is the pipeline that fills the key space.
 const clusterFillDepth = 16
 
-func (l *clusterLoad) progress(format string, args ...any) {
-	if l.o.Progress != nil {
-		fmt.Fprintf(l.o.Progress, format+"\n", args...)
-	}
-}
-
 // turns measures a cell once. A turn in which a reply was an error is void and has to be had again: on a busy machine a
 // node may be taken for dead for a moment, its slots go to another, and connections are told so.
 func (l *clusterLoad) turns(ctx context.Context, cell ClusterCell) error {
-	report := l.cell(cell)
-	if report == nil {
-		return nil
+	at := slices.IndexFunc(l.cells, func(r ClusterCellReport) bool { return r.ClusterCell == cell })
+	if at < 0 {
+		return nil // a system without levels is measured once a round, beside the last level
 	}
+	report := &l.cells[at]
 	for try := 1; ; try++ {
 		sample, err := l.turn(ctx, cell)
 		if err == nil {
@@ -265,7 +230,7 @@ func (l *clusterLoad) turns(ctx context.Context, cell ClusterCell) error {
 			return err
 		}
 		l.voided++
-		l.progress("%s: %s: a turn is void: %v", l.system.name, cell, err)
+		logf(l.o.Progress, "%s: %s: a turn is void: %v", l.system.name, cell, err)
 	}
 }
 
@@ -274,7 +239,7 @@ const turnTries = 5
 
 // turn is one turn of a cell.
 func (l *clusterLoad) turn(ctx context.Context, cell ClusterCell) (Sample, error) {
-	before, err := l.system.cpu()
+	before, err := cpuOf(pids(l.system.nodes))
 	if err != nil {
 		return Sample{}, err
 	}
@@ -287,37 +252,16 @@ func (l *clusterLoad) turn(ctx context.Context, cell ClusterCell) (Sample, error
 	}
 	defer client.close()
 	if l.o.WarmUp > 0 {
-		if _, err := client.run(ctx, l.o.WarmUp); err != nil && !errors.Is(err, errReplies) {
+		if _, err := client.run(l.o.WarmUp); err != nil && !errors.Is(err, errReplies) {
 			return Sample{}, err
 		}
 	}
-	sample, err := l.sample(func() (Sample, error) { return client.run(ctx, l.o.Duration) })
+	sample, err := l.system.metered(func() (Sample, error) { return client.run(l.o.Duration) })
 	var after error
-	l.last, after = l.system.cpu()
+	l.last, after = cpuOf(pids(l.system.nodes))
 	l.seen = true
 	if cell.Command == Set {
 		l.writes += sample.Operations
 	}
 	return sample, errors.Join(err, after)
-}
-
-// sample runs a load and adds what it cost.
-func (l *clusterLoad) sample(run func() (Sample, error)) (Sample, error) {
-	before, err := l.system.cpu()
-	calls, cerr := l.system.calls()
-	if err = errors.Join(err, cerr); err != nil {
-		return Sample{}, err
-	}
-	begin, own := time.Now(), proc.OwnCPU()
-	s, err := run()
-	if err != nil {
-		return s, err
-	}
-	after, err := l.system.cpu()
-	span, used, client := time.Since(begin).Seconds(), after.Sub(before), proc.OwnCPU()-own
-	callsAfter, cerr := l.system.calls()
-	s.CPUPerOp, s.SystemPerOp = perOp(used.Total, s.Operations), perOp(used.System, s.Operations)
-	s.CallsPerOp = float64(callsAfter-calls) / float64(max(s.Operations, 1))
-	s.ServerBusy, s.ClientBusy = used.Total.Seconds()/span, client.Seconds()/span
-	return s, errors.Join(err, cerr)
 }

@@ -92,7 +92,7 @@ func TestSplitGivesEachKeyToItsNode(t *testing.T) {
 	if len(seen) != keys {
 		t.Errorf("%d of %d keys", len(seen), keys)
 	}
-	r := newRequests(Get, CompareOptions{Keys: keys, KeyPrefix: "k:", ValueSize: 1}, load.NewPool(load.Options{Seed: 1, ValueMax: 1}))
+	r := newRequests(Get, Options{Keys: keys, ValueSize: 1}, load.NewPool(load.Options{Seed: 1, ValueMax: 1}))
 	r.subset, r.ordered = []int64{7, 42}, true
 	if got := string(r.append(r.append(r.append(nil)))); strings.Count(got, "000007") != 2 || strings.Count(got, "000042") != 1 {
 		t.Errorf("requests of two keys in turn: %q", got)

@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,8 +33,10 @@ func (c ClusterCell) wanted(filter string) bool {
 	return true
 }
 
-// ClusterOptions describe a measurement of whole clusters. Zero fields take the defaults of DefaultClusterOptions.
+// ClusterOptions describe a measurement of whole clusters. Start from DefaultClusterOptions. Only takes parts of names, such as
+// "one/get". Driver is Raw or GoRedis.
 type ClusterOptions struct {
+	Options
 	Rondo     string   // path of the rondo to measure
 	Against   string   // path of another one, which it is put in ratio to; empty = none
 	RondoArgs []string // further arguments of every rondo server
@@ -44,56 +45,25 @@ type ClusterOptions struct {
 
 	Levels    []string
 	Pipelines []int
-	Only      []string // cells to keep, by name or a part of it: "quorum/set/16", "set", "one/get"; empty = all
-	Rounds    int
-
-	Clients   int
-	Keys      int64
-	KeyPrefix string
-	ValueSize int
-	Driver    Driver        // Raw or GoRedis
-	Duration  time.Duration // of a turn
-	WarmUp    time.Duration // before each turn, not counted
 
 	RedisBenchmark string // path of the tool that is run once as well; empty = not
-	Profile        string // directory for CPU profiles of every node in every cell of Rondo; empty = none
-
-	StartTimeout time.Duration
-	TempDir      string
-	JSONPath     string
-	Progress     io.Writer
 }
 
 // DefaultClusterOptions returns the standard measurement, without programs: 5 rounds of turns of 2 s, 3 nodes, 50
 // connections, 100-byte values, half a million keys, ONE and QUORUM, SET and GET at pipelines of 1 and 16.
 func DefaultClusterOptions() ClusterOptions {
 	return ClusterOptions{
-		Nodes:        3,
-		Levels:       []string{"ONE", "QUORUM"},
-		Pipelines:    []int{1, 16},
-		Rounds:       5,
-		Clients:      50,
-		Keys:         500_000,
-		KeyPrefix:    "key:",
-		ValueSize:    100,
-		Driver:       Raw,
-		Duration:     2 * time.Second,
-		WarmUp:       300 * time.Millisecond,
-		StartTimeout: 60 * time.Second,
+		Nodes:     3,
+		Levels:    []string{"ONE", "QUORUM"},
+		Pipelines: []int{1, 16},
+		Options:   Options{Rounds: 5, Clients: 50, Keys: 500_000, ValueSize: 100, Driver: Raw, Duration: 2 * time.Second, WarmUp: 300 * time.Millisecond},
 	}
 }
 
 func (o ClusterOptions) withDefaults() ClusterOptions {
 	d := DefaultClusterOptions()
 	o.Nodes = cmp.Or(o.Nodes, d.Nodes)
-	o.Rounds = cmp.Or(o.Rounds, d.Rounds)
-	o.Clients = cmp.Or(o.Clients, d.Clients)
-	o.Keys = cmp.Or(o.Keys, d.Keys)
-	o.KeyPrefix = cmp.Or(o.KeyPrefix, d.KeyPrefix)
-	o.ValueSize = cmp.Or(o.ValueSize, d.ValueSize)
-	o.Driver = cmp.Or(o.Driver, d.Driver)
-	o.Duration = cmp.Or(o.Duration, d.Duration)
-	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
+	o.Options = o.or(d.Options)
 	if len(o.Levels) == 0 {
 		o.Levels = d.Levels
 	}

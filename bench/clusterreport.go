@@ -48,18 +48,6 @@ type OneSlotReport struct {
 	Sample Sample `json:"sample"`
 }
 
-// aim is what an operation of a cluster of three should cost, in microseconds of CPU of all nodes, at P=1 and P=16.
-type aim struct {
-	level   string
-	command Command
-	us      map[int]float64
-}
-
-var aims = [...]aim{
-	{"QUORUM", Set, map[int]float64{1: 40, 16: 25}},
-	{"QUORUM", Get, map[int]float64{1: 40, 16: 24}},
-}
-
 // elsewhere are figures of other systems that were not taken in this run.
 const elsewhere = `Taken elsewhere, on a machine like this one (P=1, P=16; CPU us an operation of all processes):
   Dynomite, 3 racks over Redis with AOF, DC_QUORUM   SET 59, 38   GET 60, 36
@@ -93,8 +81,7 @@ func newClusterReport(o ClusterOptions, loads []*clusterLoad) ClusterReport {
 // finish sets the medians. REQUIRES: a sample a round.
 func (c *ClusterCellReport) finish() {
 	c.Median = medianSample(c.Samples)
-	v := figures(c.Samples, cpuPerOp)
-	c.CPU = Ratio{Low: quantile(v, 0.25), Median: quantile(v, 0.5), High: quantile(v, 0.75)}
+	c.CPU = quartiles(figures(c.Samples, cpuPerOp))
 }
 
 // compare puts every rondo in ratio to Redis, and the last one to the other, round by round, where they were measured.
@@ -102,22 +89,22 @@ func (r *ClusterReport) compare() {
 	for i := range r.Systems {
 		for j := range r.Systems[i].Cells {
 			c := &r.Systems[i].Cells[j]
-			if other := r.samples(redisName, c.ClusterCell); other != nil && r.Systems[i].Name != redisName {
-				c.ToRedis = ratio(c.Samples, other, cpuPerOp)
+			if other := r.cell(redisName, c.ClusterCell); other != nil && r.Systems[i].Name != redisName {
+				c.ToRedis = ratio(c.Samples, other.Samples, cpuPerOp)
 			}
-			if other := r.samples(againstName, c.ClusterCell); other != nil && r.Systems[i].Name == rondoName {
-				c.ToAgainst = ratio(c.Samples, other, cpuPerOp)
+			if other := r.cell(againstName, c.ClusterCell); other != nil && r.Systems[i].Name == rondoName {
+				c.ToAgainst = ratio(c.Samples, other.Samples, cpuPerOp)
 			}
 		}
 	}
 }
 
-// samples are those of a system in a cell, nil when there are none.
-func (r *ClusterReport) samples(name string, cell ClusterCell) []Sample {
+// cell is the report of a system in a cell, nil when the system was not measured there.
+func (r *ClusterReport) cell(name string, cell ClusterCell) *ClusterCellReport {
 	for _, s := range r.Systems {
 		for _, c := range s.Cells {
 			if s.Name == name && c.ClusterCell == cell {
-				return c.Samples
+				return &c
 			}
 		}
 	}
@@ -133,8 +120,12 @@ func (r ClusterReport) Write(w io.Writer) error {
 	}
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(tw, "level\tcell\tsystem\tCPU us\tquartiles\tsys\tr+w\taim\tops/s\tp50\tp99\tp99.9\tcores\tcli\tCPU to redis\tto against\t")
-	for _, row := range r.rows() {
-		row.write(tw)
+	for _, c := range r.Systems[len(r.Systems)-1].Cells { // it has all cells
+		for _, s := range r.Systems {
+			if own := r.cell(s.Name, c.ClusterCell); own != nil {
+				own.write(tw, s.Name)
+			}
+		}
 	}
 	_ = tw.Flush() // into a strings.Builder, which cannot fail
 	b.WriteString(clusterLegend)
@@ -165,37 +156,15 @@ func writeOneSlot(b *strings.Builder, all []OneSlotReport) {
 	}
 }
 
-// clusterRow is a line of the table.
-type clusterRow struct {
-	system, level string
-	cell          ClusterCellReport
-}
-
-// rows are the lines of the table: cell by cell, the systems below each other.
-func (r ClusterReport) rows() []clusterRow {
-	var rows []clusterRow
-	for _, c := range r.Systems[len(r.Systems)-1].Cells { // it has all cells
-		for _, s := range r.Systems {
-			for _, own := range s.Cells {
-				if own.ClusterCell != c.ClusterCell {
-					continue
-				}
-				level := own.Level
-				if s.Name == redisName {
-					level = "async"
-				}
-				rows = append(rows, clusterRow{s.Name, level, own})
-			}
-		}
+// write prints a line of the table.
+func (c *ClusterCellReport) write(w io.Writer, system string) {
+	level, m := c.Level, c.Median
+	if system == redisName {
+		level = "async"
 	}
-	return rows
-}
-
-func (row clusterRow) write(w io.Writer) {
-	c, m := row.cell, row.cell.Median
 	fmt.Fprintf(w, "%s\t%s P=%d\t%s\t%.2f\t%.2f-%.2f\t%.2f\t%.2f\t%s\t%.0f\t%s\t%s\t%s\t%.2f\t%.2f\t%s\t%s\t\n",
-		row.level, strings.ToUpper(string(c.Command)), c.Pipeline, row.system, c.CPU.Median, c.CPU.Low, c.CPU.High, m.SystemPerOp, m.CallsPerOp,
-		aimOf(row.system, c.ClusterCell), m.Throughput, load.Millis(m.Latency.P50), load.Millis(m.Latency.P99), load.Millis(m.Latency.P999),
+		level, strings.ToUpper(string(c.Command)), c.Pipeline, system, c.CPU.Median, c.CPU.Low, c.CPU.High, m.SystemPerOp, m.CallsPerOp,
+		aimOf(system, c.ClusterCell), m.Throughput, load.Millis(m.Latency.P50), load.Millis(m.Latency.P99), load.Millis(m.Latency.P999),
 		m.ServerBusy, m.ClientBusy, ratioOrNothing(c.ToRedis), ratioOrNothing(c.ToAgainst))
 }
 
@@ -206,15 +175,10 @@ func ratioOrNothing(r Ratio) string {
 	return r.String()
 }
 
-// aimOf is the aim of a cell, empty where there is none.
+// aimOf is what an operation of a cluster of three should cost, in microseconds of CPU of all nodes; empty where there is no aim.
 func aimOf(system string, c ClusterCell) string {
 	if system == redisName {
 		return ""
 	}
-	for _, a := range aims {
-		if us, ok := a.us[c.Pipeline]; ok && a.command == c.Command && strings.EqualFold(a.level, c.Level) {
-			return fmt.Sprintf("%.0f", us)
-		}
-	}
-	return ""
+	return map[string]string{"quorum/set/1": "40", "quorum/set/16": "25", "quorum/get/1": "40", "quorum/get/16": "24"}[c.String()]
 }

@@ -2,25 +2,14 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
 )
-
-// seed makes every server see the same requests.
-func (o CompareOptions) seed() uint64 { return 1 }
-
-func (o CompareOptions) logf(format string, args ...any) {
-	if o.Progress != nil {
-		fmt.Fprintf(o.Progress, format+"\n", args...)
-	}
-}
 
 // Compare starts all servers, fills their key spaces, and measures cell by
 // cell: in each round every server has one turn, in the opposite order every
@@ -36,41 +25,15 @@ func (o CompareOptions) logf(format string, args ...any) {
 // Cancelling ctx stops all servers and returns the context's error. On any
 // failure the servers' logs are kept and the error names them.
 func Compare(ctx context.Context, o CompareOptions, out io.Writer) (CompareReport, error) {
-	if err := o.Validate(); err != nil {
-		return CompareReport{}, err
-	}
-	o = o.withDefaults()
-	work, err := os.MkdirTemp(o.TempDir, "rondo-bench-")
+	r, err := inWorkDir(ctx, o.withDefaults(), o.TempDir, compare)
 	if err != nil {
-		return CompareReport{}, fmt.Errorf("bench: work directory: %w", err)
-	}
-	r, err := compare(ctx, &o, work)
-	if err != nil {
-		return r, fmt.Errorf("bench: %w (server logs are kept in %s)", err, work)
-	}
-	if err := errors.Join(os.RemoveAll(work), r.Write(out)); err != nil {
 		return r, err
 	}
-	return r, writeJSON(o.JSONPath, r)
+	return r, o.publish(r, out)
 }
 
-// writeJSON writes a report to path, if there is one.
-func writeJSON(path string, r any) error {
-	if path == "" {
-		return nil
-	}
-	b, err := json.MarshalIndent(r, "", "  ")
-	if err == nil {
-		err = os.WriteFile(path, append(b, '\n'), 0o644)
-	}
-	if err != nil {
-		return fmt.Errorf("bench: write %s: %w", path, err)
-	}
-	return nil
-}
-
-func compare(ctx context.Context, o *CompareOptions, work string) (r CompareReport, err error) {
-	r = newCompareReport(*o)
+func compare(ctx context.Context, o CompareOptions, work string) (r CompareReport, err error) {
+	r = newCompareReport(o)
 	if o.ClientCore >= 0 {
 		restore, err := proc.PinSelf(o.ClientCore, 1)
 		if err != nil {
@@ -78,10 +41,10 @@ func compare(ctx context.Context, o *CompareOptions, work string) (r CompareRepo
 		}
 		defer restore()
 	}
-	pool := load.NewPool(load.Options{Seed: o.seed(), ValueMax: max(o.ValueSize, largeSize), Compressible: o.Compressible})
+	pool := load.NewPool(load.Options{Seed: seed, ValueMax: max(o.ValueSize, largeSize)})
 	sides := make([]*side, len(o.Servers))
 	for i, s := range o.Servers {
-		sides[i] = &side{host: newHost(work, i, s), o: o, pool: pool, loaded: map[string]bool{}}
+		sides[i] = &side{host: newHost(work, i, s), o: &o, pool: pool, loaded: map[string]bool{}}
 	}
 	defer func() {
 		for _, s := range sides {
@@ -144,7 +107,7 @@ func compareCell(ctx context.Context, sides []*side, reports []ServerReport, j i
 		err := s.enter(ctx, cell)
 		if errors.Is(err, errUnknownCommand) {
 			c.Unknown = true
-			o.logf("%-12s %-12s is a command that it does not know", s.server.Name, cell)
+			logf(o.Progress, "%-12s %-12s is a command that it does not know", s.server.Name, cell)
 			return s.skip()
 		}
 		return err
@@ -167,7 +130,7 @@ func compareCell(ctx context.Context, sides []*side, reports []ServerReport, j i
 			return err
 		}
 		m := medianSample(c.Samples)
-		o.logf("%-12s %-12s %9.0f ops/s  %6.2f us CPU/op  p99 %s ms", s.server.Name, cell, m.Throughput, m.CPUPerOp, load.Millis(m.Latency.P99))
+		logf(o.Progress, "%-12s %-12s %9.0f ops/s  %6.2f us CPU/op  p99 %s ms", s.server.Name, cell, m.Throughput, m.CPUPerOp, load.Millis(m.Latency.P99))
 		return nil
 	})
 }

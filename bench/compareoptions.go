@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"runtime"
 	"slices"
 	"strings"
@@ -28,7 +27,7 @@ type Cell struct {
 	Pipeline int     `json:"pipeline"`
 }
 
-// String returns the cell's name, as CompareOptions.Only takes it: "set/16".
+// String returns the cell's name, as Options.Only takes it: "set/16".
 func (c Cell) String() string { return fmt.Sprintf("%s/%d", c.Command, c.Pipeline) }
 
 // DefaultCells are commands on strings, hashes and sets at pipeline 1 and 16, and
@@ -44,35 +43,16 @@ func cellsOf(commands ...Command) (cells []Cell) {
 	return cells
 }
 
-// CompareOptions describe a comparison. Zero fields take the defaults of
-// DefaultCompareOptions, but for the cores.
+// CompareOptions describe a comparison. Start from DefaultCompareOptions. Only takes names ("set/16") and commands ("set").
 type CompareOptions struct {
+	Options
 	Servers []Server // at least one; the first is what the others are put in ratio to
 	Against string   // name of a server that those after it are put in ratio to as well; empty = none
-	Rounds  int      // of each cell; servers take turns within a round
 	Cells   []Cell
-	Only    []string // cells to keep, by name ("set/16") or command ("set"); empty = all
 
-	Clients      int
-	Keys         int64
-	KeyPrefix    string
-	ValueSize    int
-	Compressible float64       // share of each value, 0..1
-	Requests     int64         // a turn at pipeline 1, four times as many at others; 0 = Duration decides, which it does not otherwise
-	Duration     time.Duration // of a turn
-	WarmUp       time.Duration // of each server before each cell, not counted
-
-	ServerCore int // -1 = not pinned
+	Requests   int64 // a turn at pipeline 1, four times as many at others; 0 = Duration decides, which it does not otherwise
+	ServerCore int   // -1 = not pinned
 	ClientCore int
-
-	Driver             Driver
-	RedisBenchmarkPath string
-
-	StartTimeout time.Duration // for a server to answer PING
-	TempDir      string        // parent of the servers' directories; empty = the system's
-	Profile      string        // directory for a CPU profile of each Rondo in each cell; empty = none
-	JSONPath     string        // write the report there, too; empty = do not
-	Progress     io.Writer     // a line a step; nil = none
 }
 
 // DefaultCompareOptions returns the standard comparison, without servers: 8
@@ -80,17 +60,8 @@ type CompareOptions struct {
 // on core 0 and client on core 1 where there are two.
 func DefaultCompareOptions() CompareOptions {
 	o := CompareOptions{
-		Rounds:             8,
-		Cells:              DefaultCells(),
-		Clients:            50,
-		Keys:               1_000_000,
-		KeyPrefix:          "key:",
-		ValueSize:          100,
-		Duration:           time.Second,
-		WarmUp:             500 * time.Millisecond,
-		Driver:             Raw,
-		RedisBenchmarkPath: "redis-benchmark",
-		StartTimeout:       30 * time.Second,
+		Options: Options{Rounds: 8, Clients: 50, Keys: 1_000_000, ValueSize: 100, Driver: Raw, Duration: time.Second, WarmUp: 500 * time.Millisecond},
+		Cells:   DefaultCells(),
 	}
 	o.ServerCore, o.ClientCore = twoCores()
 	return o
@@ -106,25 +77,12 @@ func twoCores() (server, client int) {
 
 func (o CompareOptions) withDefaults() CompareOptions {
 	d := DefaultCompareOptions()
-	o.Rounds = cmp.Or(o.Rounds, d.Rounds)
-	o.Clients = cmp.Or(o.Clients, d.Clients)
-	o.Keys = cmp.Or(o.Keys, d.Keys)
-	o.KeyPrefix = cmp.Or(o.KeyPrefix, d.KeyPrefix)
-	o.ValueSize = cmp.Or(o.ValueSize, d.ValueSize)
-	o.Driver = cmp.Or(o.Driver, d.Driver)
-	o.RedisBenchmarkPath = cmp.Or(o.RedisBenchmarkPath, d.RedisBenchmarkPath)
-	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
-	if len(o.Cells) == 0 {
-		o.Cells = d.Cells
-	}
+	o.Options = o.or(d.Options)
 	if len(o.Only) > 0 && slices.Equal(o.Cells, d.Cells) {
-		o.Cells = AllCells()
+		o.Cells = allCells()
 	}
 	if o.Driver == RedisBenchmark { // it has one hash and one set, and checks no replies
 		o.Cells = slices.DeleteFunc(slices.Clone(o.Cells), func(c Cell) bool { return !slices.Contains([]Command{Ping, Set, Get}, c.Command) })
-	}
-	if o.Requests == 0 {
-		o.Duration = cmp.Or(o.Duration, d.Duration)
 	}
 	if len(o.Only) > 0 {
 		o.Cells = slices.DeleteFunc(slices.Clone(o.Cells), func(c Cell) bool {
@@ -145,7 +103,7 @@ func (o CompareOptions) Validate() error {
 		names[s.Name] = true
 	}
 	for _, c := range o.Cells {
-		if c.Pipeline < 1 || c.Pipeline > load.MaxPipeline || !slices.Contains(AllCells(), Cell{c.Command, 1}) {
+		if c.Pipeline < 1 || c.Pipeline > load.MaxPipeline || !slices.Contains(allCells(), Cell{c.Command, 1}) {
 			return load.Expect(false, "cell", c, "a command that is measured, at a pipeline of 1 to 100000")
 		}
 	}
@@ -159,12 +117,10 @@ func (o CompareOptions) Validate() error {
 		load.Expect(o.Clients > 0 && o.Clients <= load.MaxClients, "clients", o.Clients, "1 to 20000"),
 		load.Expect(o.Keys > 0 && o.Keys <= load.MaxKeys, "keys", o.Keys, "1 to 1e12"),
 		load.Expect(o.ValueSize > 0 && o.ValueSize <= load.MaxValueSize, "value size", o.ValueSize, "1 byte to 512 MB"),
-		load.Expect(o.Compressible >= 0 && o.Compressible <= 1, "compressible", o.Compressible, "0 to 1"),
 		load.Expect(o.Requests >= 0, "requests", o.Requests, "0 or more"),
 		load.Expect(o.Duration >= 0 && o.WarmUp >= 0, "duration and warm-up", o.Duration, "0 or more"),
 		load.Expect(o.Driver == Raw || o.Driver == RedisBenchmark, "driver", o.Driver, "raw or redis-benchmark"),
 		load.Expect(o.Driver == Raw || o.Requests > 0, "requests", o.Requests, "more than 0 with redis-benchmark, which runs by number"),
 		load.Expect(o.Driver == Raw || o.Profile == "", "profile", o.Profile, "none with redis-benchmark"),
-		load.Expect(o.Driver == Raw || o.KeyPrefix == "key:", "key prefix", o.KeyPrefix, `"key:" with redis-benchmark`),
 	)
 }

@@ -21,7 +21,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 	c := redis.NewClient(&redis.Options{Addr: p.addr})
 	t.Cleanup(func() { _ = c.Close() })
 	for command, count := range map[Command]string{SPop: "SCARD", RPop: "LLEN", ZPopMin: "ZCARD"} {
-		cell, keys := Cell{command, 16}, o.collections()
+		cell, keys := Cell{command, 16}, o.row(command).space.keys
 		if err := s.enter(t.Context(), cell); err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +37,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 				t.Errorf("%s: %d operations on %d keys", command, sample.Operations, keys)
 			}
 			for i := range keys {
-				key := string(load.AppendKey(nil, command.collection()+o.KeyPrefix, i))
+				key := string(load.AppendKey(nil, o.row(command).space.prefix, i))
 				if n, err := c.Do(t.Context(), count, key).Int(); err != nil || n != elementsEach-1 {
 					t.Fatalf("%s: after turn %d %s has %d elements: %v", command, round, key, n, err)
 				}

@@ -35,13 +35,13 @@ func newHost(work string, i int, s Server) host {
 }
 
 // launch starts the server. Whether it fails or not, the caller calls end.
-func (h *host) launch(ctx context.Context, core int, timeout time.Duration) error {
+func (h *host) launch(ctx context.Context, core int) error {
 	data := filepath.Join(h.dir, "data")
 	err := os.MkdirAll(data, 0o755)
 	if err != nil {
 		return err
 	}
-	h.proc, err = startServer(ctx, h.server, startOptions{dir: data, logPath: filepath.Join(h.dir, "server.log"), core: core, timeout: timeout})
+	h.proc, err = startServer(ctx, h.server, startOptions{dir: data, logPath: filepath.Join(h.dir, "server.log"), core: core})
 	if err != nil {
 		return err
 	}

@@ -6,32 +6,34 @@ import (
 	"github.com/rondokv/rondo/bench/proc"
 )
 
-// meter takes the CPU time of server and client over a stretch.
-type meter struct {
-	pid    int
-	begin  time.Time
-	server proc.CPUTimes
-	client time.Duration
-}
-
-func startMeter(pid int) (*meter, error) {
-	cpu, err := proc.CPU(pid)
-	return &meter{pid: pid, begin: time.Now(), server: cpu, client: proc.OwnCPU()}, err
-}
-
-// read sets the CPU figures of s. REQUIRES: s.Operations is set.
-func (m *meter) read(s *Sample) error {
-	now, err := proc.CPU(m.pid)
-	if err != nil {
-		return err
+// cpuOf is the CPU time of some processes together.
+func cpuOf(pids []int) (sum proc.CPUTimes, err error) {
+	for _, pid := range pids {
+		c, err := proc.CPU(pid)
+		if err != nil {
+			return sum, err
+		}
+		sum.User, sum.System, sum.Total = sum.User+c.User, sum.System+c.System, sum.Total+c.Total
 	}
-	span := time.Since(m.begin).Seconds()
-	used := now.Sub(m.server)
-	s.CPUPerOp = perOp(used.Total, s.Operations)
-	s.SystemPerOp = perOp(used.System, s.Operations)
-	s.ServerBusy = used.Total.Seconds() / span
-	s.ClientBusy = (proc.OwnCPU() - m.client).Seconds() / span
-	return nil
+	return sum, nil
+}
+
+// metered runs a load, and adds to its sample the CPU time that the servers and this process spent meanwhile.
+func metered(run func() (Sample, error), servers ...int) (Sample, error) {
+	before, err := cpuOf(servers)
+	if err != nil {
+		return Sample{}, err
+	}
+	begin, own := time.Now(), proc.OwnCPU()
+	s, err := run()
+	if err != nil {
+		return s, err
+	}
+	after, err := cpuOf(servers)
+	span, used := time.Since(begin).Seconds(), after.Sub(before)
+	s.CPUPerOp, s.SystemPerOp = perOp(used.Total, s.Operations), perOp(used.System, s.Operations)
+	s.ServerBusy, s.ClientBusy = used.Total.Seconds()/span, (proc.OwnCPU()-own).Seconds()/span
+	return s, err
 }
 
 // perOp is in microseconds.

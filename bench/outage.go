@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -15,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/bench/proc"
 )
 
-// OutageOptions describe a run in which a node dies. Zero fields take the defaults of DefaultOutageOptions.
+// OutageOptions describe a run in which a node dies. Start from DefaultOutageOptions.
 type OutageOptions struct {
 	Rondo string `json:"-"` // path of the rondo to measure
 	Nodes int    `json:"nodes"`
@@ -28,36 +29,20 @@ type OutageOptions struct {
 	Killed    time.Duration `json:"killed_ns"`  // when in the run a node is killed
 	Started   time.Duration `json:"started_ns"` // when it is started again
 
-	StartTimeout time.Duration `json:"-"`
-	TempDir      string        `json:"-"`
-	Progress     io.Writer     `json:"-"`
+	TempDir  string    `json:"-"`
+	Progress io.Writer `json:"-"`
 }
 
 // DefaultOutageOptions returns those of a run of a minute on three nodes.
 func DefaultOutageOptions() OutageOptions {
 	return OutageOptions{
-		Nodes: 3, Clients: 50, Rate: 2000, Keys: 100_000, ValueSize: 100, StartTimeout: time.Minute,
+		Nodes: 3, Clients: 50, Rate: 2000, Keys: 100_000, ValueSize: 100,
 		Duration: time.Minute, Killed: 15 * time.Second, Started: 35 * time.Second,
 	}
 }
 
-func (o OutageOptions) withDefaults() OutageOptions {
-	d := DefaultOutageOptions()
-	o.Nodes = cmp.Or(o.Nodes, d.Nodes)
-	o.Clients = cmp.Or(o.Clients, d.Clients)
-	o.Rate = cmp.Or(o.Rate, d.Rate)
-	o.Keys = cmp.Or(o.Keys, d.Keys)
-	o.ValueSize = cmp.Or(o.ValueSize, d.ValueSize)
-	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
-	if o.Duration == 0 {
-		o.Duration, o.Killed, o.Started = d.Duration, d.Killed, d.Started
-	}
-	return o
-}
-
 // Validate reports the first option that makes no sense.
 func (o OutageOptions) Validate() error {
-	o = o.withDefaults()
 	switch {
 	case o.Rondo == "":
 		return load.Expect(false, "rondo", `""`, "the path of a rondo")
@@ -87,23 +72,11 @@ type OutageReport struct {
 // MeasureOutage starts a cluster, loads it in an open loop through a cluster client, and kills one of the nodes as kill -9 does. Later
 // the node comes back.
 func MeasureOutage(ctx context.Context, o OutageOptions) (OutageReport, error) {
-	if err := o.Validate(); err != nil {
-		return OutageReport{}, err
-	}
-	o = o.withDefaults()
-	work, err := os.MkdirTemp(o.TempDir, "rondo-bench-")
-	if err != nil {
-		return OutageReport{}, fmt.Errorf("bench: work directory: %w", err)
-	}
-	r, err := measureOutage(ctx, o, work)
-	if err != nil {
-		return r, fmt.Errorf("bench: %w (logs are kept in %s)", err, work)
-	}
-	return r, os.RemoveAll(work)
+	return inWorkDir(ctx, o, o.TempDir, measureOutage)
 }
 
 func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageReport, err error) {
-	s, err := startRondo(ctx, ClusterOptions{Nodes: o.Nodes, StartTimeout: o.StartTimeout}, rondoName, o.Rondo, work)
+	s, err := startRondo(ctx, ClusterOptions{Nodes: o.Nodes}, rondoName, o.Rondo, work)
 	if err != nil {
 		return r, err
 	}
@@ -113,7 +86,7 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 		addrs = append(addrs, n.addr)
 	}
 	clients := o.load(addrs...)
-	if _, err := load.Fill(ctx, clients, orDiscard(o.Progress)); err != nil {
+	if _, err := load.Fill(ctx, clients, cmp.Or(o.Progress, io.Discard)); err != nil {
 		return r, err
 	}
 	t, err := load.Dial(ctx, clients)
@@ -125,17 +98,16 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 	logging.Disable() // go-redis prints a line for each try to reach the dead node
 	defer logging.Enable()
 	ctx, cancel := context.WithCancelCause(ctx)
-	fate := make(chan struct{})
-	go func() {
-		defer close(fate)
+	var fate sync.WaitGroup
+	fate.Go(func() {
 		if err := s.killAndRevive(ctx, o); err != nil {
 			cancel(err)
 		}
-	}()
+	})
 	run, err := load.Drive(ctx, clients, t)
 	cause := context.Cause(ctx)
 	cancel(nil)
-	<-fate
+	fate.Wait()
 	if err = errors.Join(err, cause); err == nil {
 		err = s.returned(len(s.nodes) - 1)
 	}
@@ -166,11 +138,9 @@ func (s *system) killAndRevive(ctx context.Context, o OutageOptions) error {
 		{o.Killed, "kill", victim.kill},
 		{o.Started, "start again", s.revive},
 	} {
-		t := time.NewTimer(time.Until(begin.Add(step.at)))
 		select {
-		case <-t.C:
+		case <-time.After(time.Until(begin.Add(step.at))):
 		case <-ctx.Done():
-			t.Stop()
 			return nil
 		}
 		if err := step.do(); err != nil {
@@ -187,11 +157,4 @@ func (n systemNode) kill() error {
 		return err
 	}
 	return errors.Join(p.Kill(), p.Release())
-}
-
-func orDiscard(w io.Writer) io.Writer {
-	if w == nil {
-		return io.Discard
-	}
-	return w
 }

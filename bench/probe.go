@@ -3,7 +3,6 @@ package bench
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -14,15 +13,15 @@ import (
 // Probe puts the loads of Compare on a server that its caller runs: 50 raw connections, 100-byte values. Each key always gets the
 // same random value, so that it can be verified. One goroutine at a time uses Run.
 type Probe struct {
-	o    CompareOptions
+	o    Options
 	pool []byte
 	runs uint64 // so that no burst repeats the keys of an earlier one, which the server has cached
 }
 
 // NewProbe returns a Probe. All of them have the same keys and values.
 func NewProbe() *Probe {
-	o := DefaultCompareOptions()
-	return &Probe{o: o, pool: load.NewPool(load.Options{Seed: o.seed(), ValueMax: o.ValueSize})}
+	o := DefaultCompareOptions().Options
+	return &Probe{o: o, pool: load.NewPool(load.Options{Seed: seed, ValueMax: o.ValueSize})}
 }
 
 // Burst is one load of a Probe.
@@ -38,7 +37,7 @@ type Burst struct {
 
 // Entry returns key number n and its value.
 func (p *Probe) Entry(n int64) (key, value string) {
-	return string(load.AppendKey(nil, p.o.KeyPrefix, n)), string(load.NewValues(load.Options{ValueMin: p.o.ValueSize}, p.pool, nil).Of(n))
+	return string(load.AppendKey(nil, keyPrefix, n)), string(load.NewValues(load.Options{ValueMin: p.o.ValueSize}, p.pool, nil).Of(n))
 }
 
 // Run sends a burst. A reply that the cell does not expect is an error.
@@ -55,13 +54,11 @@ func (p *Probe) Run(ctx context.Context, b Burst) (Sample, error) {
 		return Sample{}, err
 	}
 	defer client.close()
-	m, err := startMeter(b.PID)
+	s, err := metered(func() (Sample, error) {
+		res, err := client.send(ctx, p.load(b))
+		return res.sample(), err
+	}, b.PID)
 	if err != nil {
-		return Sample{}, err
-	}
-	res, err := client.run(ctx, p.load(b))
-	s := res.sample()
-	if err := errors.Join(err, res.check(), m.read(&s)); err != nil {
 		return s, fmt.Errorf("%s: %w", b.Cell, err)
 	}
 	later, err := settle(ctx, b.PID, b.Settle)
@@ -74,7 +71,7 @@ func (p *Probe) load(b Burst) rawLoad {
 	o.Keys = b.Keys
 	p.runs++
 	r := newRequests(b.Command, o, p.pool)
-	r.keyed, r.rng = true, rand.New(rand.NewPCG(o.seed(), p.runs))
+	r.keyed, r.rng = true, rand.New(rand.NewPCG(seed, p.runs))
 	l := rawLoad{requests: []*requests{r}, pipeline: b.Pipeline, span: b.Span}
 	if b.Span <= 0 {
 		r.ordered, r.at, l.count = true, b.First, b.Keys-b.First

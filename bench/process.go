@@ -54,6 +54,8 @@ func (s Server) args(port int, dir string) []string {
 }
 
 const (
+	// startTimeout is how long a server may take to answer, or a cluster to form.
+	startTimeout = time.Minute
 	// stopGrace is how long a server may take to end after SIGTERM.
 	stopGrace = 20 * time.Second
 	// thawLimit is how long a server may take to answer after a pause: Redis stands still while its log waits for the disk.
@@ -78,7 +80,6 @@ type startOptions struct {
 	dir     string
 	logPath string
 	core    int
-	timeout time.Duration
 }
 
 // startServer starts s and waits until it answers PING.
@@ -89,7 +90,7 @@ func startServer(ctx context.Context, s Server, o startOptions) (*process, error
 		if err != nil {
 			return nil, err
 		}
-		err = p.awaitReady(ctx, o.timeout)
+		err = p.awaitReady(ctx)
 		if err == nil {
 			return p, nil
 		}
@@ -159,8 +160,8 @@ func (p *process) stop() error {
 }
 
 // awaitReady polls until the server answers PING.
-func (p *process) awaitReady(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func (p *process) awaitReady(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	return p.explain("no answer to PING from", p.Await(ctx, func() bool {
 		reply, err := p.ask("PING")

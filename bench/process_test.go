@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rondokv/rondo/bench/load"
 )
@@ -25,7 +24,7 @@ func startRedis(t *testing.T) *process {
 	t.Helper()
 	dir := t.TempDir()
 	p, err := startServer(t.Context(), RedisServer("redis", redisPath(t)),
-		startOptions{dir: dir, logPath: dir + "/server.log", core: -1, timeout: 20 * time.Second})
+		startOptions{dir: dir, logPath: dir + "/server.log", core: -1})
 	if errors.Is(err, errors.ErrUnsupported) {
 		t.Skip(err)
 	}

@@ -43,9 +43,6 @@ type Part struct {
 
 // profile loads every cell once more while it takes the CPU profiles of all nodes.
 func (l *clusterLoad) profile(ctx context.Context) ([]ProfileReport, error) {
-	if err := os.MkdirAll(l.o.Profile, 0o755); err != nil {
-		return nil, fmt.Errorf("profiles: %w", err)
-	}
 	var all []ProfileReport
 	for i := range l.cells {
 		p, err := l.profileCell(ctx, l.cells[i].ClusterCell)
@@ -68,34 +65,77 @@ func (l *clusterLoad) profileCell(ctx context.Context, cell ClusterCell) (Profil
 		return p, err
 	}
 	defer client.close()
-	errs := make([]error, len(l.system.nodes))
-	var fetching sync.WaitGroup
-	for i, n := range l.system.nodes {
-		file := filepath.Join(l.o.Profile, fmt.Sprintf("%s-node%d.pprof", name, i+1))
-		p.Files = append(p.Files, file)
-		fetching.Go(func() { errs[i] = fetchProfile(ctx, n.admin, file, profileSpan) })
+	for i := range l.system.nodes {
+		p.Files = append(p.Files, filepath.Join(l.o.Profile, fmt.Sprintf("%s-node%d.pprof", name, i+1)))
 	}
-	s, err := l.sample(func() (Sample, error) {
-		s, err := client.run(ctx, profileSpan+time.Second/2)
+	err = p.take(ctx, l.system.nodes, profileSpan, func() (Sample, error) {
+		s, err := client.run(profileSpan + time.Second/2)
 		if errors.Is(err, errReplies) {
 			err = nil // an error now and then does not spoil a profile
 		}
 		return s, err
 	})
-	fetching.Wait()
-	if err = errors.Join(append(errs, err)...); err != nil {
-		return p, err
-	}
-	p.CPUPerOp = s.CPUPerOp
-	p.read(ctx)
-	return p, nil
+	return p, err
 }
 
-// read sums up the files. Without the Go tools they are all there is.
-func (p *ProfileReport) read(ctx context.Context) {
+// profile goes through the cells again, from a new server on, and takes a CPU profile of each. It comes after all rounds because
+// its load would give this server other data than the others have.
+func (s *side) profile(ctx context.Context, cells []CellReport) (all []ProfileReport, err error) {
+	if err := s.renew(ctx); err != nil {
+		return nil, err
+	}
+	for _, c := range cells {
+		if c.Unknown {
+			continue
+		}
+		p, err := s.profileCell(ctx, c.Cell)
+		if err != nil {
+			return all, fmt.Errorf("profile of %s: %w", c.Cell, errors.Join(err, s.proc.failure()))
+		}
+		logf(s.o.Progress, "%-12s %-12s profiled", s.server.Name, c.Cell)
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+func (s *side) profileCell(ctx context.Context, cell Cell) (ProfileReport, error) {
+	file := filepath.Join(s.o.Profile, fmt.Sprintf("%s-%d-%s.pprof", cell.Command, cell.Pipeline, fileName(s.server.Name)))
+	p := ProfileReport{ClusterCell: ClusterCell{Cell: cell}, Server: s.server.Name, Files: []string{file}}
+	if err := s.enter(ctx, cell); err != nil {
+		return p, err
+	}
+	if err := s.resume(ctx, cell); err != nil {
+		return p, err
+	}
+	span := min(max((time.Duration(s.o.Rounds)*s.o.Duration).Round(time.Second), time.Second), profileSpan)
+	node := systemNode{pid: s.proc.PID(), admin: s.proc.admin}
+	if err := p.take(ctx, []systemNode{node}, span, func() (Sample, error) { return s.drive(ctx, s.load(cell, 0, span)) }); err != nil {
+		return p, err
+	}
+	return p, s.finish(ctx, &CellReport{})
+}
+
+// take runs a load while each node writes a profile into its file of p.Files, and sums up the files. Without the Go tools the files are all
+// there is.
+func (p *ProfileReport) take(ctx context.Context, nodes []systemNode, span time.Duration, run func() (Sample, error)) error {
+	if err := os.MkdirAll(filepath.Dir(p.Files[0]), 0o755); err != nil {
+		return err
+	}
+	errs := make([]error, len(nodes))
+	var fetching sync.WaitGroup
+	for i, n := range nodes {
+		fetching.Go(func() { errs[i] = fetchProfile(ctx, n.admin, p.Files[i], span) })
+	}
+	s, err := metered(run, pids(nodes)...)
+	fetching.Wait()
+	if err = errors.Join(append(errs, err)...); err != nil {
+		return err
+	}
+	p.CPUPerOp = s.CPUPerOp
 	if traces, err := exec.CommandContext(ctx, "go", append([]string{"tool", "pprof", "-traces"}, p.Files...)...).Output(); err == nil {
 		p.Parts, p.Top = readTraces(traces)
 	}
+	return nil
 }
 
 // fetchProfile takes a CPU profile of the node whose admin address is given.

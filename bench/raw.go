@@ -1,6 +1,10 @@
 package bench
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -32,5 +36,47 @@ type rawResult struct {
 
 // sample has the figures that the client knows.
 func (r rawResult) sample() Sample {
+	if r.done == 0 {
+		return Sample{}
+	}
 	return Sample{Operations: r.done, Elapsed: r.elapsed, Throughput: float64(r.done) / r.elapsed.Seconds(), Latency: load.Summarize(r.hist)}
+}
+
+// send is run with a check of the replies. A result that comes with errReplies was measured, but is void.
+func (c *rawClient) send(ctx context.Context, l rawLoad) (rawResult, error) {
+	res, err := c.run(ctx, l)
+	if err != nil {
+		return res, err
+	}
+	return res, res.check()
+}
+
+// errReplies is wrapped when the server answered what spoils a measurement.
+var errReplies = errors.New("replies spoil the measurement")
+
+// movedShare is one in how many replies may send the client to another node: a cluster tells each connection once when it takes a
+// node for dead, or for alive again.
+const movedShare = 500
+
+// errUnknownCommand is wrapped when the server is too old for a cell.
+var errUnknownCommand = errors.New("unknown command")
+
+// check makes an error, a missing key or a wrong reply a failure: such replies cost a
+// server less than the real ones.
+func (r rawResult) check() error {
+	switch {
+	case strings.HasPrefix(r.firstText, "-ERR unknown command"): // the protocol tells no other way
+		return fmt.Errorf("%w: %s", errUnknownCommand, r.firstText)
+	case r.errors > r.moved:
+		return fmt.Errorf("%w: %d of %d are errors, the first: %s", errReplies, r.errors, r.done, r.firstText)
+	case r.moved > r.done/movedShare:
+		return fmt.Errorf("%w: %d of %d send the client to another node", errReplies, r.moved, r.done)
+	}
+	if r.misses > 0 {
+		return fmt.Errorf("%w: %d of %d are nil: keys are missing, or not new", errReplies, r.misses, r.done)
+	}
+	if r.wrong > 0 {
+		return fmt.Errorf("%w: %d of %d are not what the cell expects, the first: %q", errReplies, r.wrong, r.done, r.wrongText)
+	}
+	return nil
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/rondokv/rondo/bench/proc"
 )
 
-// driveRedisBenchmark runs one cell with redis-benchmark, pinned like us.
-func (s *side) driveRedisBenchmark(ctx context.Context, cell Cell) (Sample, error) {
-	host, port, err := net.SplitHostPort(s.proc.addr)
+// redisBenchmark sends n requests of a cell to addr with the tool at path, which is pinned to a core.
+func (o Options) redisBenchmark(ctx context.Context, path, addr string, cell Cell, n int64, core int, extra ...string) (Sample, error) {
+	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return Sample{}, err
 	}
@@ -26,26 +26,53 @@ func (s *side) driveRedisBenchmark(ctx context.Context, cell Cell) (Sample, erro
 	if cell.Command == Ping {
 		test = "ping_mbulk"
 	}
-	n := s.count(cell)
-	cmd := exec.Command(s.o.RedisBenchmarkPath, "-h", host, "-p", port, "-c", strconv.Itoa(s.o.Clients),
-		"-d", strconv.Itoa(s.o.ValueSize), "-r", strconv.FormatInt(s.o.Keys, 10), "-P", strconv.Itoa(cell.Pipeline),
-		"-n", strconv.FormatInt(n, 10), "-t", test, "--threads", "1", "--csv")
-	m, err := startMeter(s.proc.PID())
+	out, err := runPinned(ctx, exec.Command(path, append(extra, "-h", host, "-p", port, "-c", strconv.Itoa(o.Clients),
+		"-d", strconv.Itoa(o.ValueSize), "-r", strconv.FormatInt(o.Keys, 10), "-P", strconv.Itoa(cell.Pipeline),
+		"-n", strconv.FormatInt(n, 10), "-t", test, "--csv")...), core)
 	if err != nil {
 		return Sample{}, err
 	}
-	out, err := runPinned(ctx, cmd, s.o.ClientCore)
-	if err != nil {
-		return Sample{}, err
-	}
-	sample, err := parseRedisBenchmark(out)
+	sample, err := parseRedisBenchmark(csvOf(out))
 	if err != nil {
 		return sample, err
 	}
-	sample.Operations = n
+	sample.Operations, sample.Latency.Count = n, n
 	sample.Elapsed = time.Duration(float64(n) / sample.Throughput * float64(time.Second))
-	sample.Latency.Count = n
-	return sample, m.read(&sample)
+	return sample, nil
+}
+
+// oneSlotSpan is about how long each run of redis-benchmark takes.
+const oneSlotSpan = 2 * time.Second
+
+// oneSlot runs redis-benchmark --cluster for each of its cells, at the level of a new connection. The tool makes up one key tag a
+// node, so the load is on as many slots as there are nodes: it shows how far a few partitions get, and not what a cluster costs.
+func (l *clusterLoad) oneSlot(ctx context.Context) ([]OneSlotReport, error) {
+	var all []OneSlotReport
+	for _, c := range l.cells {
+		if c.Level != l.o.lastLevel(c.Cell) {
+			continue
+		}
+		n := int64(oneSlotSpan.Seconds()*c.Median.Throughput) + 1
+		s, err := l.system.metered(func() (Sample, error) {
+			return l.o.redisBenchmark(ctx, l.o.RedisBenchmark, l.system.entry, c.Cell, n, -1, "--cluster")
+		})
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.Cell, err)
+		}
+		all = append(all, OneSlotReport{Cell: c.Cell, Sample: s})
+	}
+	return all, nil
+}
+
+// csvOf drops what redis-benchmark says of the cluster before and between its rows.
+func csvOf(out []byte) []byte {
+	var rows []byte
+	for line := range bytes.Lines(out) {
+		if bytes.HasPrefix(line, []byte(`"`)) {
+			rows = append(rows, line...)
+		}
+	}
+	return rows
 }
 
 // runPinned runs cmd to its end and returns what it printed.

@@ -78,7 +78,7 @@ func comparison(servers []string, against string) CompareReport {
 	o.Against = against
 	r := newCompareReport(o)
 	r.Machine = "Test CPU, 2 cores, Linux 6.1"
-	r.Setup = setup(CompareOptions{Rounds: 3, Duration: time.Second, Clients: 50, ValueSize: 100, Keys: 1_000_000, ServerCore: 0, ClientCore: 1, Driver: Raw})
+	r.Setup = setup(CompareOptions{Options: Options{Rounds: 3, Duration: time.Second, Clients: 50, ValueSize: 100, Keys: 1_000_000, Driver: Raw}, ServerCore: 0, ClientCore: 1})
 	r.Servers[0].Version = "7.0.15"
 	for i := range r.Servers {
 		for j := range r.Servers[i].Cells {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -37,14 +36,11 @@ type side struct {
 // start starts the server, fills the key space and freezes it. Whether it
 // fails or not, the caller calls end.
 func (s *side) start(ctx context.Context) error {
-	if err := s.launch(ctx, s.o.ServerCore, s.o.StartTimeout); err != nil {
+	if err := s.launch(ctx, s.o.ServerCore); err != nil {
 		return err
 	}
 	if err := s.fill(ctx); err != nil {
 		return fmt.Errorf("load: %w", err)
-	}
-	if _, err := s.settle(ctx); err != nil {
-		return err
 	}
 	return s.proc.freeze()
 }
@@ -57,50 +53,71 @@ func (s *side) end() error {
 }
 
 // fill sets every key once, so that no GET misses.
-func (s *side) fill(ctx context.Context) error {
-	client, err := dialRaw([]string{s.proc.addr}, s.o.Clients)
+func (s *side) fill(ctx context.Context) (err error) {
+	if s.client, err = dialRaw([]string{s.proc.addr}, s.o.Clients); err != nil {
+		return err
+	}
+	defer s.leave()
+	res, err := s.fillWith(ctx, newRequests(Set, s.o.Options, s.pool), s.o.Keys)
+	if err == nil {
+		logf(s.o.Progress, "%-12s loaded %d keys in %.1f s", s.server.Name, s.o.Keys, res.elapsed.Seconds())
+	}
+	return err
+}
+
+// fillWith sends r for so many keys in order, and lets the server do what it put off.
+func (s *side) fillWith(ctx context.Context, r *requests, count int64) (rawResult, error) {
+	r.ordered = true
+	res, err := s.client.send(ctx, rawLoad{requests: []*requests{r}, pipeline: fillDepth, count: count})
+	if err != nil {
+		return res, errors.Join(err, s.proc.failure())
+	}
+	_, err = s.settle(ctx)
+	return res, err
+}
+
+// prepare loads the collections or large values that the command of the cell needs, unless they are there.
+func (s *side) prepare(ctx context.Context) error {
+	space := s.reqs.space
+	if space.load == "" || s.loaded[space.prefix] {
+		return nil
+	}
+	r := newRequests(s.reqs.command, s.o.Options, s.pool).compile(space.load)
+	r.scatter = nil
+	_, err := s.fillWith(ctx, r, space.keys)
+	s.loaded[space.prefix] = err == nil
+	return err
+}
+
+// refill gives each key that a pop took an element from a new one. So each has elementsEach when its turn comes, and what adding them costs is in
+// no figure: the server is quiet before and after. Keys that DEL took are set again in the same way.
+func (s *side) refill(ctx context.Context) error {
+	if s.popped == 0 {
+		return nil
+	}
+	later, err := s.settle(ctx)
 	if err != nil {
 		return err
 	}
-	defer client.close()
-	reqs := newRequests(Set, *s.o, s.pool)
-	reqs.ordered = true
-	res, err := client.run(ctx, rawLoad{requests: []*requests{reqs}, pipeline: fillDepth, count: s.o.Keys})
-	if err != nil {
-		return errors.Join(err, s.proc.failure())
-	}
-	s.o.logf("%-12s loaded %d keys in %.1f s", s.server.Name, s.o.Keys, res.elapsed.Seconds())
-	return res.check()
+	s.putOff += later
+	r := newRequests(s.reqs.command, s.o.Options, s.pool).compile(s.reqs.refill)
+	r.spare = elementsEach + s.refills
+	r.at = (s.reqs.at + r.space.keys - s.popped) % r.space.keys
+	s.refills++
+	_, err = s.fillWith(ctx, r, s.popped)
+	return err
 }
 
-// errReplies is wrapped when the server answered what spoils a measurement.
-var errReplies = errors.New("replies spoil the measurement")
-
-// movedShare is one in how many replies may send the client to another node: a cluster tells each connection once when it takes a
-// node for dead, or for alive again.
-const movedShare = 500
-
-// errUnknownCommand is wrapped when the server is too old for a cell.
-var errUnknownCommand = errors.New("unknown command")
-
-// check makes an error, a missing key or a wrong reply a failure: such replies cost a
-// server less than the real ones.
-func (r rawResult) check() error {
-	switch {
-	case strings.HasPrefix(r.firstText, "-ERR unknown command"): // the protocol tells no other way
-		return fmt.Errorf("%w: %s", errUnknownCommand, r.firstText)
-	case r.errors > r.moved:
-		return fmt.Errorf("%w: %d of %d are errors, the first: %s", errReplies, r.errors, r.done, r.firstText)
-	case r.moved > r.done/movedShare:
-		return fmt.Errorf("%w: %d of %d send the client to another node", errReplies, r.moved, r.done)
+// renew replaces the server by one that holds the filled key space and nothing else. Deleting instead would leave tombstones
+// with one kind of server and none with the other.
+func (s *side) renew(ctx context.Context) error {
+	s.proc.Kill() // its data is not worth an orderly end
+	if err := s.end(); err != nil {
+		return err
 	}
-	if r.misses > 0 {
-		return fmt.Errorf("%w: %d of %d are nil: keys are missing, or not new", errReplies, r.misses, r.done)
-	}
-	if r.wrong > 0 {
-		return fmt.Errorf("%w: %d of %d are not what the cell expects, the first: %q", errReplies, r.wrong, r.done, r.wrongText)
-	}
-	return nil
+	s.reqs, s.popped, s.putOff = nil, 0, 0
+	clear(s.loaded)
+	return s.start(ctx)
 }
 
 // enter connects for a cell and warms it up. The depths of one command share a server; after a command that litters there is a new one.
@@ -122,19 +139,19 @@ func (s *side) enter(ctx context.Context, cell Cell) (err error) {
 	}
 	switch {
 	case s.reqs == nil || s.reqs.command != cell.Command: // otherwise they go on, so that new keys stay new
-		s.reqs, s.popped = newRequests(cell.Command, *s.o, s.pool), 0
+		s.reqs, s.popped = newRequests(cell.Command, s.o.Options, s.pool), 0
 	case cell.Command.pops():
 		if err := s.refill(ctx); err != nil {
-			return errors.Join(err, s.proc.failure())
+			return err
 		}
 		s.popped, s.putOff = 0, 0
 	}
-	if err := s.prepare(ctx, cell.Command); err != nil {
-		return errors.Join(err, s.proc.failure())
+	if err := s.prepare(ctx); err != nil {
+		return err
 	}
 	if s.o.WarmUp > 0 {
-		res, err := s.client.run(ctx, s.load(cell, 0, s.o.WarmUp))
-		if err = errors.Join(err, res.check()); err != nil {
+		res, err := s.client.send(ctx, s.load(cell, 0, s.o.WarmUp))
+		if err != nil {
 			return errors.Join(err, s.proc.failure())
 		}
 		s.popped = res.done
@@ -150,8 +167,8 @@ func (s *side) skip() error {
 
 // load is so many requests of a cell, or those of a while.
 func (s *side) load(cell Cell, count int64, span time.Duration) rawLoad {
-	if cell.Command.pops() && (count == 0 || count > s.reqs.keys) {
-		count = s.reqs.keys // then every key lacks an element
+	if cell.Command.pops() && (count == 0 || count > s.reqs.space.keys) {
+		count = s.reqs.space.keys // then every key lacks an element
 	}
 	if most := max(largeMost/int64(s.o.Rounds), 1); cell.Command == Set10K && (count == 0 || count > most) {
 		count = most
@@ -173,7 +190,7 @@ func (s *side) resume(ctx context.Context, cell Cell) error {
 		return err
 	}
 	if cell.Command.pops() {
-		return errors.Join(s.refill(ctx), s.proc.failure())
+		return s.refill(ctx)
 	}
 	return nil
 }
@@ -183,38 +200,30 @@ func (s *side) measure(ctx context.Context, cell Cell) (Sample, error) {
 	if err := s.resume(ctx, cell); err != nil {
 		return Sample{}, err
 	}
-	drive := s.drive
-	if s.o.Driver == RedisBenchmark {
-		drive = s.driveRedisBenchmark
-	}
-	sample, err := drive(ctx, cell)
+	sample, err := metered(func() (Sample, error) {
+		if s.o.Driver == RedisBenchmark {
+			return s.o.redisBenchmark(ctx, "redis-benchmark", s.proc.addr, cell, s.count(cell), s.o.ClientCore, "--threads", "1")
+		}
+		if count := s.count(cell); count > 0 {
+			return s.drive(ctx, s.load(cell, count, 0))
+		}
+		return s.drive(ctx, s.load(cell, 0, s.o.Duration))
+	}, s.proc.PID())
 	if err != nil {
 		return sample, errors.Join(err, s.proc.failure())
 	}
 	return sample, s.proc.freeze()
 }
 
-// drive runs one round of a cell with the raw client.
-func (s *side) drive(ctx context.Context, cell Cell) (Sample, error) {
-	m, err := startMeter(s.proc.PID())
-	if err != nil {
-		return Sample{}, err
-	}
-	count, span := s.count(cell), time.Duration(0)
-	if count == 0 {
-		span = s.o.Duration
-	}
-	res, err := s.client.run(ctx, s.load(cell, count, span))
+// drive sends a load with the raw client.
+func (s *side) drive(ctx context.Context, l rawLoad) (Sample, error) {
+	res, err := s.client.send(ctx, l)
 	if err != nil {
 		return Sample{}, err
 	}
 	s.popped = res.done
-	sample := res.sample()
-	if err := m.read(&sample); err != nil {
-		return sample, err
-	}
 	s.hist.Merge(res.hist)
-	return sample, res.check()
+	return res.sample(), nil
 }
 
 // count is the number of requests of a round, 0 when time bounds it.

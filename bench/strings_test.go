@@ -54,15 +54,15 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 	t.Cleanup(func() { _ = app.Close() })
 	pool := load.NewPool(load.Options{ValueMax: largeSize})
 	for c, spoil := range map[Command]string{GetMiss: "SET %s 1", IncrNew: "SET %s 10", SetNXEx: "SET %s 1", Get10K: "SET %s 1", Expire: "DEL %s", Del: "DEL %s"} {
-		_, key, _ := strings.Cut(string(newRequests(c, o, pool).appendKey(nil)), "\n")
+		key := string(load.AppendKey(nil, o.row(c).space.prefix, newRequests(c, o.Options, pool).nextKey()))
 		if _, err := p.ask(fmt.Sprintf(spoil, key)); err != nil {
 			t.Fatal(err)
 		}
-		res, err := client.run(t.Context(), rawLoad{requests: []*requests{newRequests(c, o, pool)}, pipeline: 1, count: 1})
+		res, err := client.run(t.Context(), rawLoad{requests: []*requests{newRequests(c, o.Options, pool)}, pipeline: 1, count: 1})
 		if err != nil || !errors.Is(res.check(), errReplies) {
 			t.Errorf("%s after %q: %v, %v", c, spoil, err, res.check())
 		}
-		w := stringWorker{client: app, command: c, space: o.keySpace(c), values: newRequests(c, o, pool).values}
+		w := stringWorker{client: app, command: c, space: o.row(c).space, values: newRequests(c, o.Options, pool).values}
 		if _, expected, _ := w.send(t.Context(), key); expected {
 			t.Errorf("%s after %q passes through go-redis", c, spoil)
 		}
@@ -70,7 +70,7 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 }
 
 func TestLargeWritesAreBounded(t *testing.T) {
-	s := side{o: &CompareOptions{Rounds: 8}}
+	s := side{o: &CompareOptions{Options: Options{Rounds: 8}}}
 	if l := s.load(Cell{Set10K, 16}, 0, 1); l.count*8 != largeMost {
 		t.Errorf("%d requests a turn", l.count)
 	}

@@ -24,8 +24,7 @@ type system struct {
 	version string
 	nodes   []systemNode
 	entry   string // address to ask, and all load where there are no slots
-	levels  bool   // connections take CONSISTENCY
-	slotted bool   // the load goes by CLUSTER SLOTS
+	levels  bool   // connections take CONSISTENCY, and the load goes by CLUSTER SLOTS
 	stop    func() error
 	revive  func() error // starts nodes that have ended again; nil where there is no such thing
 }
@@ -47,17 +46,24 @@ func (s *system) end() error {
 	return err
 }
 
-// cpu is the CPU time of all processes together.
-func (s *system) cpu() (proc.CPUTimes, error) {
-	var sum proc.CPUTimes
-	for _, n := range s.nodes {
-		c, err := proc.CPU(n.pid)
-		if err != nil {
-			return sum, err
-		}
-		sum.User, sum.System, sum.Total = sum.User+c.User, sum.System+c.System, sum.Total+c.Total
+// pids are the processes of some nodes.
+func pids(nodes []systemNode) (all []int) {
+	for _, n := range nodes {
+		all = append(all, n.pid)
 	}
-	return sum, nil
+	return all
+}
+
+// metered runs a load and adds what it cost all processes together.
+func (s *system) metered(run func() (Sample, error)) (Sample, error) {
+	before, err := s.calls()
+	if err != nil {
+		return Sample{}, err
+	}
+	sample, err := metered(run, pids(s.nodes)...)
+	after, cerr := s.calls()
+	sample.CallsPerOp = float64(after-before) / float64(max(sample.Operations, 1))
+	return sample, errors.Join(err, cerr)
 }
 
 // calls is how often all processes together have called the kernel to read or write.
@@ -129,7 +135,7 @@ func startRondo(ctx context.Context, o ClusterOptions, name, program, dir string
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", program, err)
 	}
-	s := &system{name: name, levels: true, slotted: true}
+	s := &system{name: name, levels: true}
 	s.stop = func() error {
 		if err := child.Stop(stopGrace); err != nil {
 			return fmt.Errorf("stop %s: %w", name, err)
@@ -150,8 +156,8 @@ func startRondo(ctx context.Context, o ClusterOptions, name, program, dir string
 		s.nodes, err = parseDev(line)
 	case <-ctx.Done():
 		err = ctx.Err()
-	case <-time.After(o.StartTimeout):
-		err = fmt.Errorf("the cluster is not formed after %s", o.StartTimeout)
+	case <-time.After(startTimeout):
+		err = fmt.Errorf("the cluster is not formed after %s", startTimeout)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w; it said: %s", err, proc.Tail(log, logLines)), s.end())
@@ -187,9 +193,7 @@ func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (_
 		if err := os.MkdirAll(data, 0o755); err != nil {
 			return nil, err
 		}
-		p, err := startServer(ctx, RedisServer(name, o.Redis, extra...), startOptions{
-			dir: data, logPath: data + ".log", core: -1, timeout: o.StartTimeout,
-		})
+		p, err := startServer(ctx, RedisServer(name, o.Redis, extra...), startOptions{dir: data, logPath: data + ".log", core: -1})
 		if err != nil {
 			return nil, err
 		}
@@ -197,12 +201,12 @@ func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (_
 		s.nodes = append(s.nodes, systemNode{addr: p.addr, pid: p.PID(), dir: data})
 	}
 	s.entry, s.version = all[0].addr, all[0].version()
-	return s, awaitReplicas(ctx, all[0], o.Nodes-1, o.StartTimeout)
+	return s, awaitReplicas(ctx, all[0], o.Nodes-1)
 }
 
 // awaitReplicas polls until so many replicas follow the primary.
-func awaitReplicas(ctx context.Context, primary *process, count int, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func awaitReplicas(ctx context.Context, primary *process, count int) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	err := primary.Await(ctx, func() bool {
 		info, err := primary.ask("INFO replication")

@@ -4,72 +4,112 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"github.com/rondokv/rondo/bench/load"
-)
-
-// Command is what a cell of a comparison sends.
-type Command string
-
-// Commands.
-const (
-	Ping Command = "ping"
-	Set  Command = "set"
-	Get  Command = "get"
 )
 
 // requests writes the requests of one cell. They allocate nothing, so that the
 // client stays cheaper than the servers it measures.
 type requests struct {
-	command Command
-	prefix  string
-	keys    int64
-	subset  []int64           // the numbers to choose from; nil = all below keys
+	commandRow
+	pieces  []piece
+	subset  []int64           // the numbers to choose from; nil = all of the key space
 	ordered bool              // in order instead of uniformly
 	at      int64             // the next ordered one
 	scatter *load.Permutation // where the ordered ones lie; nil = in a row
-	member  int64             // that refill adds
+	spare   int64             // the member that a refill adds
 	keyed   bool              // a value follows from its key
 	last    int64             // number of the latest key
-	fixed   []byte            // send this and nothing else
 	values  *load.Values
 	rng     *rand.Rand
-	key     []byte // header of the key's bulk string
-	want    []byte // see Command.reply
+	want    []byte // what each reply begins with; nil = any value
 }
 
-func newRequests(c Command, o CompareOptions, pool []byte) *requests {
-	rng := rand.New(rand.NewPCG(o.seed(), 0))
-	space := o.keySpace(c)
-	r := &requests{
-		command: c,
-		prefix:  space.prefix,
-		keys:    space.keys,
-		values:  load.NewValues(load.Options{ValueMin: space.valueSize, ValueMax: space.valueSize}, pool, rng),
-		rng:     rng,
-		key:     fmt.Appendf(nil, "$%d\r\n%s", len(space.prefix)+load.KeyDigits, space.prefix),
-		want:    c.reply(space.valueSize),
-	}
+// piece is a part of a request: bytes that never change, then bytes that do.
+type piece struct {
+	fixed []byte
+	vary  func(dst []byte) []byte // nil in the last piece
+}
+
+func newRequests(c Command, o Options, pool []byte) *requests {
+	r := &requests{commandRow: o.row(c), rng: rand.New(rand.NewPCG(seed, 0))}
+	r.values = load.NewValues(load.Options{ValueMin: r.space.valueSize, ValueMax: r.space.valueSize}, pool, r.rng)
 	if c.pops() || c.creates() { // no key twice
-		scatter := load.NewPermutation(r.keys, o.seed())
+		scatter := load.NewPermutation(r.space.keys, seed)
 		r.ordered, r.scatter = true, &scatter
 	}
+	return r.compile(r.request)
+}
+
+// compile makes r send the request that words describe, and returns r. Words in angle brackets vary: <key>, <value>, <score>, and the
+// name of an element, which is <old> (any that was loaded), <new>, <spare> (r.spare) or <next> (0, 1, 2... within the request).
+func (r *requests) compile(words string) *requests {
+	args := strings.Fields(words)
+	fixed, next := fmt.Appendf(nil, "*%d\r\n", len(args)), int64(0)
+	bulk := func(prefix string, size int, vary func([]byte) []byte) {
+		r.pieces = append(r.pieces, piece{fmt.Appendf(fixed, "$%d\r\n%s", len(prefix)+size, prefix), vary})
+		fixed = []byte("\r\n")
+	}
+	number := func(prefix string, n func() int64) {
+		bulk(prefix, load.KeyDigits, func(dst []byte) []byte { return load.AppendPadded(dst, n()) })
+	}
+	r.pieces, r.want = nil, r.reply(words)
+	for _, word := range args {
+		switch word {
+		case "<key>":
+			number(r.space.prefix, r.nextKey)
+		case "<value>":
+			bulk("", r.space.valueSize, r.appendValue)
+		case "<score>":
+			number("", func() int64 { return r.rng.Int64N(maxScore) })
+		case "<old>":
+			number("element:", func() int64 { return r.rng.Int64N(elementsEach) })
+		case "<new>":
+			number("element:", func() int64 { return elementsEach + r.rng.Int64N(newMembers) })
+		case "<spare>":
+			number("element:", func() int64 { return r.spare })
+		case "<next>":
+			n := next
+			number("element:", func() int64 { return n })
+			next++
+		default:
+			fixed = fmt.Appendf(fixed, "$%d\r\n%s\r\n", len(word), word)
+		}
+	}
+	r.pieces = append(r.pieces, piece{fixed: fixed})
 	return r
+}
+
+// reply is what each reply to a request begins with when the request did what its cell is named for; nil = any value.
+func (r *requests) reply(words string) []byte {
+	switch verb, _, _ := strings.Cut(words, " "); {
+	case r.command == GetMiss:
+		return []byte("$-1\r\n")
+	case verb == "SET":
+		return []byte("+OK\r\n")
+	case verb == "GET":
+		return fmt.Appendf(nil, "$%d\r\n", r.space.valueSize)
+	case verb == "INCR", verb == "EXPIRE", verb == "DEL":
+		return []byte(":1\r\n")
+	}
+	return nil
 }
 
 // append appends one request.
 func (r *requests) append(dst []byte) []byte {
-	if r.fixed != nil {
-		return append(dst, r.fixed...)
+	for _, p := range r.pieces {
+		dst = append(dst, p.fixed...)
+		if p.vary != nil {
+			dst = p.vary(dst)
+		}
 	}
-	if r.command == Ping {
-		return append(dst, "*1\r\n$4\r\nPING\r\n"...)
-	}
-	return append(r.appendOnStrings(dst), "\r\n"...)
+	return dst
 }
 
-func (r *requests) appendKey(dst []byte) []byte {
-	count := r.keys
+// nextKey chooses the number of a key.
+func (r *requests) nextKey() int64 {
+	count := r.space.keys
 	if r.subset != nil {
 		count = int64(len(r.subset))
 	}
@@ -86,7 +126,14 @@ func (r *requests) appendKey(dst []byte) []byte {
 		n = r.subset[n]
 	}
 	r.last = n
-	return load.AppendPadded(append(dst, r.key...), n)
+	return n
+}
+
+func (r *requests) appendValue(dst []byte) []byte {
+	if r.keyed {
+		return append(dst, r.values.Of(r.last)...)
+	}
+	return append(dst, r.values.Next()...)
 }
 
 // replyKind is what a scanned reply was.

@@ -13,7 +13,7 @@ import (
 )
 
 func TestRequests(t *testing.T) {
-	o := DefaultCompareOptions()
+	o := DefaultCompareOptions().Options
 	o.ValueSize = 3
 	o.Keys = 2
 	pool := []byte(strings.Repeat("v", load.PoolBytes+8))
@@ -37,29 +37,32 @@ func TestRequests(t *testing.T) {
 }
 
 func TestRequestsOnElements(t *testing.T) {
-	o := DefaultCompareOptions()
+	o := DefaultCompareOptions().Options
 	o.ValueSize, o.Keys = 15, 10 // so there is one hash and one set
 	pool := []byte(strings.Repeat("v", load.PoolBytes+8))
 	for c, want := range map[Command]string{
-		HSet:      `^HSET hash:key:0{12} element:0{11}\d vvv $`,
-		HGet:      `^HGET hash:key:0{12} element:0{11}\d $`,
-		HGetAll:   `^HGETALL hash:key:0{12} $`,
-		SAdd:      `^SADD set:key:0{12} element:0{5}\d{7} $`,
-		SIsMember: `^SISMEMBER set:key:0{12} element:0{11}\d $`,
-		SPop:      `^SPOP pop:key:0{12} $`,
-		LPush:     `^LPUSH list:key:0{12} vvv $`,
-		RPop:      `^RPOP queue:key:0{12} $`,
-		ZAdd:      `^ZADD zset:key:0{12} 0{6}\d{6} element:0{11}\d $`,
-		ZPopMin:   `^ZPOPMIN zpop:key:0{12} $`,
-		LRange100: `^LRANGE range:key:0{12} 0 99 $`,
-		LRange600: `^LRANGE range:key:0{12} 0 599 $`,
-		loadList:  `^RPUSH list:key:0{12} (vvv ){10}$`,
-		loadRange: `^RPUSH range:key:0{12} (vvv ){600}$`,
-		loadHash:  `^HSET hash:key:0{12} (element:0{11}\d vvv ){10}$`,
-		loadSet:   `^SADD set:key:0{12} (element:0{11}\d ){10}$`,
+		HSet:              `^HSET hash:key:0{12} element:0{11}\d vvv $`,
+		HGet:              `^HGET hash:key:0{12} element:0{11}\d $`,
+		HGetAll:           `^HGETALL hash:key:0{12} $`,
+		SAdd:              `^SADD set:key:0{12} element:0{5}\d{7} $`,
+		SIsMember:         `^SISMEMBER set:key:0{12} element:0{11}\d $`,
+		SPop:              `^SPOP pop:key:0{12} $`,
+		LPush:             `^LPUSH list:key:0{12} vvv $`,
+		RPop:              `^RPOP queue:key:0{12} $`,
+		ZAdd:              `^ZADD zset:key:0{12} 0{6}\d{6} element:0{11}\d $`,
+		ZPopMin:           `^ZPOPMIN zpop:key:0{12} $`,
+		LRange100:         `^LRANGE range:key:0{12} 0 99 $`,
+		LRange600:         `^LRANGE range:key:0{12} 0 599 $`,
+		"load lpush":      `^RPUSH list:key:0{12} (vvv ){10}$`,
+		"load lrange_100": `^RPUSH range:key:0{12} (vvv ){600}$`,
+		"load hset":       `^HSET hash:key:0{12} (element:0{11}\d vvv ){10}$`,
+		"load sadd":       `^SADD set:key:0{12} (element:0{11}\d ){10}$`,
 	} {
-		r := newRequests(c, o, pool)
-		r.member = 12
+		name, loads := strings.CutPrefix(string(c), "load ")
+		r := newRequests(Command(name), o, pool)
+		if loads {
+			r.compile(r.space.load)
+		}
 		raw := r.append(nil)
 		args, err := readCommand(bufio.NewReader(bytes.NewReader(raw)))
 		if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
@@ -29,19 +28,7 @@ const (
 // MeasureYCSB starts all servers, loads the records, and runs the core workloads of YCSB through go-redis in an open loop. As with
 // Compare the servers have short turns in the same rounds, and all but one are frozen.
 func MeasureYCSB(ctx context.Context, o YCSBOptions) (YCSBReport, error) {
-	if err := o.Validate(); err != nil {
-		return YCSBReport{}, err
-	}
-	o = o.withDefaults()
-	work, err := os.MkdirTemp(o.TempDir, "rondo-bench-")
-	if err != nil {
-		return YCSBReport{}, fmt.Errorf("bench: work directory: %w", err)
-	}
-	r, err := measureYCSB(ctx, o, work)
-	if err != nil {
-		return r, fmt.Errorf("bench: %w (server logs are kept in %s)", err, work)
-	}
-	return r, os.RemoveAll(work)
+	return inWorkDir(ctx, o, o.TempDir, measureYCSB)
 }
 
 func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport, err error) {
@@ -109,16 +96,10 @@ func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, cell YCSBCell,
 	for i := range sides {
 		res := &cell.Results[i]
 		res.finish(hists[i], cell.Results[0].Samples)
-		o.logf("%-9s %-8s %-6s %6.0f ops/s  %7.2f us CPU/op  p50 %s  p99 %s ms", cell.Workload, cell.Choice, sides[i].server.Name,
+		logf(o.Progress, "%-9s %-8s %-6s %6.0f ops/s  %7.2f us CPU/op  p50 %s  p99 %s ms", cell.Workload, cell.Choice, sides[i].server.Name,
 			res.Median.Throughput, res.Median.CPUPerOp, load.Millis(res.Median.Latency.P50), load.Millis(res.Median.Latency.P99))
 	}
 	return cell, nil
-}
-
-func (o YCSBOptions) logf(format string, args ...any) {
-	if o.Progress != nil {
-		fmt.Fprintf(o.Progress, format+"\n", args...)
-	}
 }
 
 // ycsbSide is one server with its records.
@@ -133,7 +114,7 @@ type ycsbSide struct {
 
 // start starts the server, loads the records and freezes it. Whether it fails or not, the caller calls end.
 func (s *ycsbSide) start(ctx context.Context) error {
-	if err := s.launch(ctx, s.o.ServerCore, s.o.StartTimeout); err != nil {
+	if err := s.launch(ctx, s.o.ServerCore); err != nil {
 		return err
 	}
 	o := s.o.load()
@@ -145,7 +126,7 @@ func (s *ycsbSide) start(ctx context.Context) error {
 	if res.ErrorCount() > 0 || ctx.Err() != nil {
 		return errors.Join(fmt.Errorf("load: %d of %d records are there, errors: %s", s.records.count(), s.o.Records, load.ErrorList(res.Errors)), ctx.Err(), s.proc.failure())
 	}
-	s.o.logf("%s: loaded %d records in %.1f s", s.server.Name, s.o.Records, res.Elapsed.Seconds())
+	logf(s.o.Progress, "%s: loaded %d records in %.1f s", s.server.Name, s.o.Records, res.Elapsed.Seconds())
 	if _, err := s.settle(ctx); err != nil {
 		return err
 	}
@@ -187,13 +168,13 @@ func (s *ycsbSide) turn(ctx context.Context, t openTurn, round int, r *YCSBResul
 		return load.Loop(ctx, o, t.newDoer)
 	}
 	run(time.Duration(ycsbWarmUp * float64(t.span)))
-	m, err := startMeter(s.proc.PID())
-	if err != nil {
-		return errors.Join(err, s.proc.failure())
-	}
-	res, all := run(t.span)
-	sample := Sample{Operations: res.All.Count, Elapsed: res.Elapsed, Throughput: res.Throughput, Latency: res.All}
-	if err := errors.Join(m.read(&sample), s.proc.failure(), ctx.Err()); err != nil {
+	var res load.Report
+	var all *hdrhistogram.Histogram
+	sample, err := metered(func() (Sample, error) {
+		res, all = run(t.span)
+		return sampleOf(res), ctx.Err()
+	}, s.proc.PID())
+	if err := errors.Join(err, s.proc.failure()); err != nil {
 		return err
 	}
 	hist.Merge(all)

@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
-// YCSBOptions describe a run of the core workloads. Zero fields take the defaults of DefaultYCSBOptions, but for the cores.
+// YCSBOptions describe a run of the core workloads. Start from DefaultYCSBOptions.
 type YCSBOptions struct {
 	Servers []Server `json:"-"` // at least one; the first is what the others are put in ratio to
 
@@ -28,43 +28,27 @@ type YCSBOptions struct {
 	ServerCore int `json:"server_core"` // -1 = not pinned
 	ClientCore int `json:"client_core"`
 
-	StartTimeout time.Duration `json:"-"`
-	TempDir      string        `json:"-"`
-	Progress     io.Writer     `json:"-"` // a line a workload and server; nil = none
+	TempDir  string    `json:"-"`
+	Progress io.Writer `json:"-"` // a line a workload and server; nil = none
 }
 
 // DefaultYCSBOptions returns those of a run of 8 minutes with two servers, without the servers.
 func DefaultYCSBOptions() YCSBOptions {
 	o := YCSBOptions{
-		Records:      100_000,
-		Keys:         1_000_000,
-		Rate:         4000,
-		ScanRate:     50,
-		Clients:      50,
-		Rounds:       4,
-		Duration:     5 * time.Second,
-		StartTimeout: 30 * time.Second,
+		Records:  100_000,
+		Keys:     1_000_000,
+		Rate:     4000,
+		ScanRate: 50,
+		Clients:  50,
+		Rounds:   4,
+		Duration: 5 * time.Second,
 	}
 	o.ServerCore, o.ClientCore = twoCores()
 	return o
 }
 
-func (o YCSBOptions) withDefaults() YCSBOptions {
-	d := DefaultYCSBOptions()
-	o.Records = cmp.Or(o.Records, d.Records)
-	o.Keys = cmp.Or(o.Keys, d.Keys)
-	o.Rate = cmp.Or(o.Rate, d.Rate)
-	o.ScanRate = cmp.Or(o.ScanRate, d.ScanRate)
-	o.Clients = cmp.Or(o.Clients, d.Clients)
-	o.Rounds = cmp.Or(o.Rounds, d.Rounds)
-	o.Duration = cmp.Or(o.Duration, d.Duration)
-	o.StartTimeout = cmp.Or(o.StartTimeout, d.StartTimeout)
-	return o
-}
-
 // Validate reports the first option that makes no sense.
 func (o YCSBOptions) Validate() error {
-	o = o.withDefaults()
 	return cmp.Or(
 		load.Expect(len(o.Servers) > 0, "servers", len(o.Servers), "one or more"),
 		load.Expect(o.Records >= 1000 && o.Records <= maxClusterKeys, "records", o.Records, "1000 to 1e8"),

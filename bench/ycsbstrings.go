@@ -32,7 +32,7 @@ func (o YCSBOptions) StringCells() (n int) {
 
 // stringOptions describe the keys and values of the commands on strings, which are those of Compare.
 func (o YCSBOptions) stringOptions() CompareOptions {
-	return CompareOptions{Keys: o.Keys, Clients: o.Clients, ServerCore: o.ServerCore, StartTimeout: o.StartTimeout, Progress: o.Progress}.withDefaults()
+	return CompareOptions{Options: Options{Keys: o.Keys, Clients: o.Clients, Progress: o.Progress}, ServerCore: o.ServerCore}.withDefaults()
 }
 
 // deletes bounds the keys that the turns of DEL take, with their warm-ups.
@@ -72,8 +72,7 @@ func (s *ycsbSide) startStrings(ctx context.Context) error {
 		return err
 	}
 	o := s.o.stringOptions()
-	o.WarmUp = 0
-	s.pool = load.NewPool(load.Options{Seed: o.seed(), ValueMax: largeSize})
+	s.pool = load.NewPool(load.Options{Seed: seed, ValueMax: largeSize})
 	filler := side{host: s.host, o: &o, pool: s.pool, loaded: map[string]bool{}}
 	defer filler.leave()
 	err := filler.start(ctx)
@@ -91,7 +90,7 @@ func (s *ycsbSide) startStrings(ctx context.Context) error {
 }
 
 func (s *ycsbSide) stringTurn(c Command, choice ycsb.Choice) openTurn {
-	space := s.o.stringOptions().keySpace(c)
+	space := s.o.stringOptions().row(c).space
 	o := load.Options{Keys: space.keys, Distribution: load.Distribution(choice), ValueMax: space.valueSize}.WithDefaults()
 	once := &eachOnce{keys: space.keys, order: load.NewPermutation(space.keys, o.Seed)}
 	return openTurn{rate: s.o.Rate, span: s.o.StringDuration, newDoer: func(_ int, rng *rand.Rand) load.Doer {

@@ -1,11 +1,12 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 )
@@ -48,86 +49,60 @@ func sizeRange(o Options) string {
 func fill(ctx context.Context, o Options, t *Target) (Report, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	workers := int(min(int64(o.Clients), (o.Keys+int64(o.Pipeline)-1)/int64(o.Pipeline)))
-	rec := newRecorder(workers)
-	pool := NewPool(o)
-	total := newTally()
+	pool, progress := NewPool(o), o.Progress
+	o.Clients = int(min(int64(o.Clients), (o.Keys+int64(o.Pipeline)-1)/int64(o.Pipeline)))
+	o.Requests, o.Duration, o.Progress = o.Keys, 0, nil
 	var next, stored atomic.Int64
-
-	begin := time.Now()
-	var wg sync.WaitGroup
-	for i := range workers {
-		l := &loader{
-			mixer:  newMixer(o, pool, t.Client(i), workerRNG(o, i)),
-			shard:  rec.shard(i),
-			next:   &next,
-			stored: &stored,
-		}
-		wg.Go(func() {
-			if err := l.run(ctx); err != nil {
-				fail(err)
-			}
-		})
-	}
+	var r Report
 	done := make(chan struct{})
-	go func() { wg.Wait(); close(done) }()
-	watchLoad(o, done, begin, &stored)
-
-	rec.drain(total)
-	r := newReport("load", o, total, time.Since(begin))
+	go func() {
+		defer close(done)
+		r, _ = Loop(ctx, o, func(worker int, rng *rand.Rand) Doer {
+			return &loader{mixer: newMixer(o, pool, t.Client(worker), rng), next: &next, stored: &stored, fail: fail}
+		})
+	}()
+	watchLoad(cmp.Or(progress, io.Discard), o.Keys, done, &stored)
+	r.Title = "load"
 	if err := context.Cause(ctx); err != nil {
 		return r, fmt.Errorf("bench: load stopped after %d of %d keys: %w", stored.Load(), o.Keys, err)
 	}
 	return r, nil
 }
 
-// loader takes runs of key numbers until none is left.
+// loader sets the keys that no loader has taken yet.
 type loader struct {
 	*mixer
-	shard        *shard
 	next, stored *atomic.Int64 // shared by all loaders
+	fail         func(error)   // ends the load
 }
 
-func (l *loader) run(ctx context.Context) error {
-	step := int64(l.o.Pipeline)
-	for ctx.Err() == nil {
-		first := l.next.Add(step) - step
-		if first >= l.o.Keys {
-			return nil
-		}
-		last := min(first+step, l.o.Keys)
-		from := time.Now()
-		pipe := l.client.Pipeline()
-		for n := first; n < last; n++ {
-			pipe.Set(ctx, string(AppendKey(make([]byte, 0, 64), l.o.KeyPrefix, n)), l.values.Next(), 0)
-		}
-		if _, err := pipe.Exec(ctx); err != nil {
-			return err
-		}
-		b := Batch{latency: time.Since(from)}
-		b.Done[Writes] = last - first
-		l.shard.record(&b)
-		l.stored.Add(last - first)
+func (l *loader) Do(ctx context.Context, n int, b *Batch) {
+	end := l.next.Add(int64(n))
+	pipe := l.client.Pipeline()
+	for key := end - int64(n); key < end; key++ {
+		pipe.Set(ctx, string(AppendKey(make([]byte, 0, 64), l.o.KeyPrefix, key)), l.values.Next(), 0)
 	}
-	return nil
+	if _, err := pipe.Exec(ctx); err != nil {
+		l.fail(err)
+		return
+	}
+	b.Done[Writes] = int64(n)
+	l.stored.Add(int64(n))
 }
 
 // watchLoad prints a line a second until done is closed.
-func watchLoad(o Options, done <-chan struct{}, begin time.Time, stored *atomic.Int64) {
-	tick := time.NewTicker(time.Second)
+func watchLoad(w io.Writer, keys int64, done <-chan struct{}, stored *atomic.Int64) {
+	begin, tick := time.Now(), time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		select {
 		case <-done:
 			return
 		case now := <-tick.C:
-			if o.Progress == nil {
-				continue
-			}
 			n, spent := stored.Load(), now.Sub(begin).Seconds()
-			left := spent * float64(o.Keys-n) / float64(max(n, 1))
-			fmt.Fprintf(o.Progress, "load %5.1f%%  %d of %d keys  %.0f/s  %.0f s left\n",
-				100*float64(n)/float64(o.Keys), n, o.Keys, float64(n)/spent, left)
+			left := spent * float64(keys-n) / float64(max(n, 1))
+			fmt.Fprintf(w, "load %5.1f%%  %d of %d keys  %.0f/s  %.0f s left\n",
+				100*float64(n)/float64(keys), n, keys, float64(n)/spent, left)
 		}
 	}
 }

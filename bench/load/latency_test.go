@@ -68,7 +68,7 @@ func TestRecorderDrain(t *testing.T) {
 	if got := Summarize(total.all()); got.Count != 9 || total.hist[Reads].TotalCount() != 6 {
 		t.Errorf("count %d, reads %d; want 9, 6", got.Count, total.hist[Reads].TotalCount())
 	}
-	if total.misses != 3 || total.errors["connection closed"] != 3 || total.errorCount() != 3 {
+	if total.misses != 3 || total.errors["connection closed"] != 3 || (Report{Errors: total.errors}).ErrorCount() != 3 {
 		t.Errorf("misses %d, errors %v", total.misses, total.errors)
 	}
 }

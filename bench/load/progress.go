@@ -28,7 +28,7 @@ func watch(w io.Writer, done <-chan struct{}, begin time.Time, rec *recorder, to
 			step := newTally()
 			rec.drain(step)
 			l := Summarize(step.all())
-			s := Second{Throughput: float64(l.Count) / now.Sub(last).Seconds(), P50: l.P50, P99: l.P99, Max: l.Max, Errors: step.errorCount()}
+			s := Second{Throughput: float64(l.Count) / now.Sub(last).Seconds(), P50: l.P50, P99: l.P99, Max: l.Max, Errors: Report{Errors: step.errors}.ErrorCount()}
 			seconds = append(seconds, s)
 			if w != nil {
 				fmt.Fprintf(w, "%4.0fs  %9.0f ops/s  p50 %s  p99 %s  max %s ms  errors %d\n",

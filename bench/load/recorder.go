@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"maps"
 	"net"
 	"os"
 	"strings"
@@ -65,14 +64,6 @@ func (t *tally) all() *hdrhistogram.Histogram {
 		h.Merge(part)
 	}
 	return h
-}
-
-func (t *tally) errorCount() int64 {
-	var n int64
-	for c := range maps.Values(t.errors) {
-		n += c
-	}
-	return n
 }
 
 // recorder collects what workers see. A shard holds what came since the last

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -93,7 +94,7 @@ func ErrorList(errs map[string]int64) string {
 		return "none"
 	}
 	names := slices.Sorted(maps.Keys(errs))
-	slices.SortStableFunc(names, func(a, b string) int { return int(min(max(errs[b]-errs[a], -1), 1)) })
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(errs[b], errs[a]) })
 	parts := make([]string, len(names))
 	for i, name := range names {
 		parts[i] = fmt.Sprintf("%s %d", name, errs[name])

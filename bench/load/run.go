@@ -128,10 +128,8 @@ func (w *worker) run(callCtx, runCtx context.Context, sched *schedule) {
 
 // backOff keeps a server that is gone from costing a core of dialling.
 func (w *worker) backOff(ctx context.Context) {
-	t := time.NewTimer(time.Duration(1+w.rng.IntN(10)) * time.Millisecond)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(time.Duration(1+w.rng.IntN(10)) * time.Millisecond):
 	case <-ctx.Done():
 	}
 }

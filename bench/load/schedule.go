@@ -68,11 +68,9 @@ func (s *schedule) dispatch(ctx context.Context, begin time.Time) {
 	for i := int64(0); s.total == 0 || i*s.pipeline < s.total; i++ {
 		at := begin.Add(time.Duration(i) * s.interval)
 		if d := time.Until(at); d > coarseSleep {
-			t := time.NewTimer(d - coarseSleep)
 			select {
-			case <-t.C:
+			case <-time.After(d - coarseSleep):
 			case <-ctx.Done():
-				t.Stop()
 				return
 			}
 		}

@@ -13,7 +13,6 @@ import (
 
 func newBench() *cobra.Command {
 	o := load.DefaultOptions()
-	topology, keys := string(o.Topology), string(o.Distribution)
 	fill := false
 	cmd := &cobra.Command{
 		Use:   "bench",
@@ -22,7 +21,6 @@ func newBench() *cobra.Command {
 latency. "bench compare" starts servers itself and puts them side by side.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			o.Topology, o.Distribution = load.Topology(topology), load.Distribution(keys)
 			o.Progress = cmd.ErrOrStderr()
 			if cmd.Flags().Changed("requests") && !cmd.Flags().Changed("duration") {
 				o.Duration = 0
@@ -38,7 +36,7 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringSliceVar(&o.Addrs, "addr", o.Addrs, "host:port to connect to; several for a cluster or for forward")
-	f.StringVar(&topology, "topology", topology, "how to find a key's node: single, cluster, forward")
+	f.StringVar((*string)(&o.Topology), "topology", string(o.Topology), "how to find a key's node: single, cluster, forward")
 	f.StringVar(&o.Username, "user", o.Username, "user to authenticate as")
 	f.StringVar(&o.Password, "password", o.Password, "password to authenticate with")
 	f.StringVar(&o.Level, "level", "", "consistency level of every connection (default the server's)")
@@ -53,7 +51,7 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 	f.Float64Var(&o.ReadRatio, "read-ratio", o.ReadRatio, "share of GETs, 0 to 1; the rest are SETs")
 	f.Int64Var(&o.Keys, "keys", o.Keys, "number of different keys")
 	f.StringVar(&o.KeyPrefix, "key-prefix", o.KeyPrefix, "text before a key's number")
-	f.StringVar(&keys, "distribution", keys, "how keys are chosen: uniform, zipfian")
+	f.StringVar((*string)(&o.Distribution), "distribution", string(o.Distribution), "how keys are chosen: uniform, zipfian")
 	f.Float64Var(&o.ZipfExponent, "zipf", o.ZipfExponent, "exponent of zipfian")
 	f.IntVar(&o.ValueMin, "value-min", o.ValueMin, "shortest value in bytes")
 	f.IntVar(&o.ValueMax, "value-max", o.ValueMax, "longest value in bytes")
@@ -67,7 +65,7 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 
 func newCompare() *cobra.Command {
 	o := bench.DefaultCompareOptions()
-	redis, rondo, against, driver := "redis-server", "", "", string(o.Driver)
+	redis, rondo, against := "redis-server", "", ""
 	var rondoArgs []string
 	cmd := &cobra.Command{
 		Use:   "compare",
@@ -85,7 +83,6 @@ printed as well: what a change costs, with the machine's noise cancelled out.`,
 			if err != nil {
 				return err
 			}
-			o.Driver = bench.Driver(driver)
 			o.Progress = cmd.ErrOrStderr()
 			if redis != "" {
 				o.Servers = append(o.Servers, bench.RedisServer("redis", redis))
@@ -114,7 +111,7 @@ printed as well: what a change costs, with the machine's noise cancelled out.`,
 	f.DurationVar(&o.Duration, "duration", o.Duration, "length of one measurement")
 	f.IntVar(&o.ServerCore, "server-core", o.ServerCore, "processor core of the server; -1 is any")
 	f.IntVar(&o.ClientCore, "client-core", o.ClientCore, "processor core of the client; -1 is any")
-	f.StringVar(&driver, "driver", driver, "client that makes the load: raw, redis-benchmark")
+	f.StringVar((*string)(&o.Driver), "driver", string(o.Driver), "client that makes the load: raw, redis-benchmark")
 	f.StringVar(&o.Profile, "profile", "", "directory to keep CPU profiles of each rondo and cell in; they are taken after the rounds")
 	f.StringVar(&o.TempDir, "temp-dir", o.TempDir, "directory for the servers' data")
 	f.StringVar(&o.JSONPath, "json", o.JSONPath, "file to write all samples to")
@@ -139,7 +136,6 @@ func programPath(path string) (string, error) {
 func newBenchCluster() *cobra.Command {
 	o := bench.DefaultClusterOptions()
 	o.Redis, o.RedisBenchmark = "redis-server", "redis-benchmark"
-	driver := string(o.Driver)
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Start a cluster, load it over all its slots, and print what an operation costs all nodes",
@@ -156,7 +152,6 @@ profiles of all nodes are kept, and what they say is printed.`,
 			if o.Rondo, err = programPath(o.Rondo); err != nil {
 				return err
 			}
-			o.Driver = bench.Driver(driver)
 			o.Progress = cmd.ErrOrStderr()
 			for name, path := range map[string]*string{"redis": &o.Redis, "redis-benchmark": &o.RedisBenchmark} {
 				if _, err := exec.LookPath(*path); *path != "" && err != nil && !cmd.Flags().Changed(name) {
@@ -185,7 +180,7 @@ profiles of all nodes are kept, and what they say is printed.`,
 	f.IntVar(&o.Clients, "clients", o.Clients, "connections")
 	f.Int64Var(&o.Keys, "keys", o.Keys, "number of different keys")
 	f.IntVar(&o.ValueSize, "value-size", o.ValueSize, "bytes of a value")
-	f.StringVar(&driver, "driver", driver, "client that makes the load: raw, go-redis (which splits pipelines by nodes)")
+	f.StringVar((*string)(&o.Driver), "driver", string(o.Driver), "client that makes the load: raw, go-redis (which splits pipelines by nodes)")
 	f.StringVar(&o.Profile, "profile", "", "directory to keep CPU profiles of all nodes in; they are taken after the rounds")
 	f.StringVar(&o.TempDir, "temp-dir", o.TempDir, "directory for the servers' data")
 	f.StringVar(&o.JSONPath, "json", o.JSONPath, "file to write all samples to")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/cmd/internal/benchreport"
 )
 
@@ -47,7 +48,7 @@ page is written again from such a file.`,
 			if f, err = benchreport.Measure(cmd.Context(), o); err != nil {
 				return err
 			}
-			return errors.Join(page.Write(f), writeFigures(figures, f))
+			return errors.Join(page.Write(f), bench.WriteJSON(figures, f))
 		},
 	}
 	f := cmd.Flags()
@@ -61,21 +62,6 @@ page is written again from such a file.`,
 	f.StringVar(&figures, "figures", figures, "file to keep the figures in")
 	f.StringVar(&from, "from", from, "file of figures to write the page from, without measuring")
 	return cmd
-}
-
-// writeFigures keeps the figures in a file, if one is named.
-func writeFigures(file string, f benchreport.Figures) error {
-	if file == "" {
-		return nil
-	}
-	b, err := json.MarshalIndent(f, "", " ")
-	if err == nil {
-		err = os.WriteFile(file, append(b, '\n'), 0o644)
-	}
-	if err != nil {
-		return fmt.Errorf("keep the figures: %w", err)
-	}
-	return nil
 }
 
 func readFigures(file string) (f benchreport.Figures, err error) {
