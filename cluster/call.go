@@ -156,11 +156,10 @@ func (n *Node) makeRoom(deadline dynamo.Time, alone bool) error {
 // On a ring of several nodes it waits until the Deadline at most, both for other nodes and for the disk, so commit waiters wait
 // for the commits. A ClientOp without a Deadline of its own may be tried again after that. On a ring of one no other node could answer, and the caller waits for its commits itself, which costs least.
 func (n *Node) Finish(calls []*Call) {
-	for i, c := range calls {
+	for _, c := range calls {
 		if len(c.stored) == 0 {
 			continue
 		}
-		prefetchCalls(calls[i+1:])
 		if c.several {
 			n.commitWaiters.hand(c.stored)
 		} else if err := settleAll(c.stored); err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -153,15 +152,15 @@ func (n *Node) restoreCounts(b []byte) bool {
 
 // countClearsLocked counts the keys again that are left of the databases that a batch has cleared. It reads all key rows of these databases in
 // the partition, with the mutex held.
-func (p *partition) countClearsLocked(clears []dynamo.Clear) {
-	for _, c := range clears {
-		for slot := c.First; slot < c.First+1<<p.node.slotShift; slot++ {
+func (p *partition) countClearsLocked(dbs object.DBSet) {
+	for db := range dbs.All() {
+		for slot := p.node.firstSlot(p.number); slot < p.node.firstSlot(p.number+1); slot++ {
 			// The batch's own keys are counted already, but perhaps under another tombstone than the rest of the slot.
-			if p.node.counts.In(slot, c.DB) == (keyspace.Tally{}) {
+			if p.node.counts.In(slot, db) == (keyspace.Tally{}) {
 				continue
 			}
-			if err := p.recountSlotLocked(slot, c.DB); err != nil {
-				p.node.log.Error("keys of a cleared database are still counted", "db", c.DB, "error", err)
+			if err := p.recountSlotLocked(slot, db); err != nil {
+				p.node.log.Error("keys of a cleared database are still counted", "db", db, "error", err)
 			}
 		}
 	}

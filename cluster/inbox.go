@@ -102,9 +102,7 @@ func (in *Inbox) deliver(d *delivery) bool {
 			return false
 		}
 		from, m := d.from, d.rest[0]
-		if d.rest = d.rest[1:]; len(d.rest) > 0 {
-			n.partitionFor(d.rest[0]).prefetchLists()
-		}
+		d.rest = d.rest[1:]
 		p := n.route(from, m, at)
 		if p == nil || p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
 			continue

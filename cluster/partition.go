@@ -90,7 +90,6 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	if c.several {
 		p.core.PrefetchFields()
 		r = c.send()
-		p.core.PrefetchLists()
 	}
 	w := p.node.workspace()
 	p.core.Borrow(w, r)
@@ -103,11 +102,9 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	p.aside = p.aside && p.alone // in a cluster the step may go on with other operations
 	c.pending = !r.Finished      // before readyLocked, which can finish it
 	again = r.Err != nil && r.Finished && errors.Is(r.Err, dynamo.ErrClockCeiling)
-	if !p.core.Quiet() {
-		c.stored = p.readyLocked(now, c.stored)
-		if c.pending && r.Finished && len(c.coreRequest.done) == 0 {
-			c.pending = false // the store refused the batch, which ends the call here without waking it
-		}
+	c.stored = p.readyLocked(now, c.stored)
+	if c.pending && r.Finished && len(c.coreRequest.done) == 0 {
+		c.pending = false // the store refused the batch, which ends the call here without waking it
 	}
 	p.aside = false
 	c.Finished, c.Err, c.Seq, c.Deadline = r.Finished, r.Err, r.Seq, r.Deadline
@@ -311,7 +308,6 @@ func settleAll(batches []stored) error {
 	var at instant // one for all, since they are settled one after the other
 	for i := 0; i < len(batches); i++ {
 		b := batches[i]
-		prefetchSettling(batches[i+1:])
 		if err := b.commit.Wait(); err != nil {
 			b.part.fail()
 			if first == nil {

@@ -37,24 +37,12 @@ func (n *Node) Prefetch(u *Upcoming) {
 			u.rows[i] = object.AppendRowKey(u.rows[i][:0], n.secret, slot, u.refs[i], nil)
 		}
 		n.store.Prefetch(u.rows[:u.n])
-		alone := n.alone.Load()
 		for _, slot := range u.slots[:u.n] {
-			n.partitionOf(slot).prefetchCore(alone)
+			n.partitionOf(slot).prefetchCore()
 		}
 	}
 	clear(u.refs[:u.n])
 	u.n = 0
-}
-
-// prefetchCalls prefetches what Finish needs of the next calls. All other connections have run while the first one waited for the log.
-func prefetchCalls(next []*Call) {
-	if len(next) > 3 {
-		prefetch.Of(next[3])
-	}
-	if len(next) > 1 && len(next[1].stored) > 0 {
-		prefetch.At(next[1].part, 1)
-		prefetch.At(&next[1].stored[0], 1)
-	}
 }
 
 // prefetchRows prefetches the partitions of some messages, and the first row of each.
@@ -79,7 +67,7 @@ func (n *Node) prefetchRows(ms []wire.Message) {
 	n.Prefetch(u)
 	n.upcoming.Put(u)
 	for _, m := range ms {
-		n.partitionFor(m).prefetchCore(false)
+		n.partitionFor(m).prefetchCore()
 	}
 }
 
@@ -88,33 +76,8 @@ func (n *Node) partitionFor(m wire.Message) *partition {
 	return &n.partitions[min(int(m.Head().Partition), len(n.partitions)-1)]
 }
 
-// prefetchSettling prefetches the cores that are told of the next batches, if they wait for them.
-func prefetchSettling(next []stored) {
-	if len(next) > 3 {
-		prefetch.At(next[3].part, 2*prefetch.Line)
-	}
-	if len(next) > 1 && next[1].part.holds.Load() {
-		next[1].part.prefetchCore(false)
-	}
-	if len(next) > 0 && next[0].part.holds.Load() {
-		next[0].part.prefetchLists()
-	}
-}
-
-func (p *partition) prefetchCore(alone bool) {
-	switch {
-	case p.core == nil:
-	case alone:
-		prefetch.At(p.core, 2*prefetch.Line)
-	default:
+func (p *partition) prefetchCore() {
+	if p.core != nil {
 		p.core.PrefetchFields()
-	}
-}
-
-// prefetchLists does nothing while somebody else has the partition.
-func (p *partition) prefetchLists() {
-	if p.core != nil && p.mu.TryLock() {
-		p.core.PrefetchLists()
-		p.mu.Unlock()
 	}
 }

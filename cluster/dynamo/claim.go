@@ -307,7 +307,7 @@ func (p *Partition) Unasked(id object.NodeID) {
 }
 
 func (c *claim) cannotAsk(id object.NodeID) {
-	if c.asking() && slices.ContainsFunc(c.missing, func(m missing) bool { return m.node == id }) {
+	if c.silent(id) {
 		c.bypass(id)
 		c.needNoMore(id)
 	}

@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -167,10 +168,7 @@ func (c *clearing) compare(tr *transfers, now Time, t *transfer, a *ask, m *wire
 		}
 		return true
 	})
-	if err == nil {
-		err = bad
-	}
-	if err != nil {
+	if err = errors.Join(err, bad); err != nil {
 		return fmt.Errorf("compare rows: %w", err)
 	}
 	if bytes.Compare(next.from, next.to) < 0 {
@@ -318,10 +316,7 @@ func (tr *transfers) deleteSome(now Time, t *transfer) {
 		tr.deleteRow(key, &k, row)
 		return true
 	})
-	if err == nil {
-		err = bad
-	}
-	if err != nil {
+	if err = errors.Join(err, bad); err != nil {
 		tr.rollBack()
 		tr.out.event(Event{Kind: EventCorrupt, Err: err})
 		tr.pause(now, t)

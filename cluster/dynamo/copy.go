@@ -74,7 +74,7 @@ func (tr *transfers) enough(t *transfer) bool {
 	if tr.place.ring.Enough(tr.place.number, had) {
 		return true
 	}
-	if tr.lost.any() && tr.copiedFromAll(t) {
+	if tr.lost.any() && tr.copiedFromAll(t, tr.place.ring.PreferenceList(tr.place.number)) {
 		return true
 	}
 	if !tr.place.ring.Lossy() {

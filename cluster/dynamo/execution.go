@@ -54,13 +54,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 		return len(x.mutation.Changes) > 0
 	}
 	object.PrepareChanges(x.mutation.Changes, func(key int) *object.KeyState { return &x.View.Keys[key] })
-	for i := range x.mutation.Changes {
-		c := &x.mutation.Changes[i]
-		k := &x.View.Keys[c.Key]
-		at := stamp.Tick(c.Tick)
-		k.Look(at.HLC)
-		k.Apply(c, at)
-	}
+	x.apply(stamp, func(int) bool { return true })
 	return len(x.mutation.Changes) > 0
 }
 
@@ -95,8 +89,8 @@ func (x *Execution) clear() {
 	clear(x.View.Keys)
 }
 
-// again applies the mutation of the last Step once more at stamp, to the keys that which names.
-func (x *Execution) again(stamp object.Stamp, which func(key int) bool) {
+// apply applies the mutation of the last Step at stamp, to the keys that which names.
+func (x *Execution) apply(stamp object.Stamp, which func(key int) bool) {
 	for i := range x.mutation.Changes {
 		c := &x.mutation.Changes[i]
 		if which(c.Key) {
@@ -125,14 +119,7 @@ func (x *Execution) wrote(key int) bool {
 // latest returns the latest reading in the view.
 func (x *Execution) latest() (h object.HLC) {
 	for i := range x.View.Keys {
-		k := &x.View.Keys[i]
-		r := &k.Row
-		if len(r.Totals)+len(r.Seen)+len(k.Elements) > 0 || r.Siblings != nil || r.HasElements {
-			h = max(h, k.Latest().HLC)
-			continue
-		}
-		// The row of a plain string: comparing readings costs a tenth of comparing stamps.
-		h = max(h, k.Database.HLC, r.Tombstone.HLC, r.Expiry.Stamp.HLC, r.Value.Stamp.HLC)
+		h = max(h, x.View.Keys[i].Latest().HLC)
 	}
 	return h
 }

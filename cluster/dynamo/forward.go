@@ -216,21 +216,25 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 func (fw *forwarder) forwardLost(now Time, op *operation) {
 	r := op.req
 	if r.Write {
-		fw.stats.Timeouts++
-		fw.stats.Lost++
-		timeout := op.timeoutError()
+		fw.ops.timeout(op)
 		fw.ops.detach(op)
-		fw.ops.answer(r, timeout, 0)
 		return
 	}
+	if !fw.forwardToNext(now, op) {
+		fw.ops.detach(op)
+		fw.runner.unavailable(r)
+	}
+}
+
+// forwardToNext forwards an operation to the first live owner that was not asked yet; false when there is none.
+func (fw *forwarder) forwardToNext(now Time, op *operation) bool {
 	for i, id := range fw.place.ids[:fw.place.lead] {
 		if i != fw.place.self && fw.host.Alive(id) && !op.wasAsked(id) {
 			fw.forwardTo(now, op, id)
-			return
+			return true
 		}
 	}
-	fw.ops.detach(op)
-	fw.runner.unavailable(r)
+	return false
 }
 
 // wasAsked reports whether an operation was forwarded to a node, or that is this one and could not run it.

@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -233,10 +234,7 @@ func (h *hashTree) scanJob(j *leafJob, b *budget) error {
 			j.mortal[i] = j.mortal[i] || left.mortal
 			return true
 		})
-		if err == nil {
-			err = bad
-		}
-		if err != nil {
+		if err = errors.Join(err, bad); err != nil {
 			return err
 		}
 		if next != nil {

@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -15,7 +16,6 @@ type hintStore struct {
 	targets    []hintTarget // the nodes that hints may be kept for, in the order of their ids
 	replays    []*replay    // batches of hints on their way to their nodes
 	nextReplay Time         // when hints may be sent next
-	cursors    []cursor     // where to go on after hints that a node did not take
 }
 
 // Hints are rows under 'h' | node u64 | the row's engine key, merged by key: a thousand writes of one key are one hint.
@@ -115,27 +115,18 @@ type replay struct {
 	rows   [][]byte // as they were sent
 }
 
-// cursor is up to where a node's hints were sent.
-type cursor struct {
-	target object.NodeID
-	key    []byte
-}
-
-// takeCursor returns the least key to go on from with a node's hints, nil for the first.
-func (hs *hintStore) takeCursor(target object.NodeID) []byte {
-	i := slices.IndexFunc(hs.cursors, func(c cursor) bool { return c.target == target })
-	if i < 0 {
-		return nil
-	}
-	key := append(hs.cursors[i].key, 0)
-	hs.cursors = slices.Delete(hs.cursors, i, i+1)
+// takeCursor returns the key from which the next batch of hints is read, nil for the first.
+func (h *hintTarget) takeCursor() (key []byte) {
+	key, h.cursor = h.cursor, nil
 	return key
 }
 
 // advanceCursor lets the hints come next that are behind a batch. What is left in the store of hints that have gone would have to be walked over each
 // time otherwise, and a node may not be able to take one of a batch for long.
 func (hs *hintStore) advanceCursor(b *replay) {
-	hs.cursors = append(slices.DeleteFunc(hs.cursors, func(c cursor) bool { return c.target == b.target }), cursor{b.target, b.keys[len(b.keys)-1]})
+	if h := hs.target(b.target); h != nil {
+		h.cursor = append(bytes.Clone(b.keys[len(b.keys)-1]), 0)
+	}
 }
 
 // deliverable reports whether some hints have a target that is alive, or that is no owner any more.
@@ -173,7 +164,7 @@ func (hs *hintStore) replay(now Time) {
 	for i := 0; i < len(hs.targets); {
 		target := hs.targets[i].node
 		sending := slices.ContainsFunc(hs.replays, func(r *replay) bool { return r.target == target })
-		if sending || !hs.host.Alive(target) || hs.send(now, target, hs.takeCursor(target)) {
+		if sending || !hs.host.Alive(target) || hs.send(now, target, hs.targets[i].takeCursor()) {
 			i++
 			continue
 		}
@@ -206,10 +197,7 @@ func (hs *hintStore) read(target object.NodeID, from []byte) (*replay, *wire.Wri
 		size += len(row)
 		return true
 	})
-	if err == nil {
-		err = bad
-	}
-	if err != nil {
+	if err = errors.Join(err, bad); err != nil {
 		return nil, nil, fmt.Errorf("read hints: %w", err)
 	}
 	if len(b.keys) == 0 && from != nil {
@@ -315,7 +303,7 @@ func (hs *hintStore) retarget() bool {
 	if i < 0 {
 		return false
 	}
-	b, m, err := hs.read(hs.targets[i].node, hs.takeCursor(hs.targets[i].node))
+	b, m, err := hs.read(hs.targets[i].node, hs.targets[i].takeCursor())
 	if err != nil {
 		hs.out.event(Event{Kind: EventCorrupt, Peer: hs.targets[i].node, Err: err})
 		return false

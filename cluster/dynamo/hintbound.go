@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -19,6 +20,8 @@ type hintTarget struct {
 	node object.NodeID
 	// since is about when it last took hints, or, if it has not, the stamp of the first.
 	since object.HLC
+	// cursor is the key behind the last batch that it has answered; nil: begin with the first hint.
+	cursor []byte
 }
 
 // Hinted returns whom hints may be kept for here.
@@ -48,11 +51,8 @@ func (hs *hintStore) lacksRows(node object.NodeID) bool {
 }
 
 func (hs *hintStore) addTarget(target object.NodeID, since object.HLC) {
-	at := len(hs.targets)
-	for at > 0 && hs.targets[at-1].node > target {
-		at--
-	}
-	hs.targets = slices.Insert(hs.targets, at, hintTarget{target, since})
+	at, _ := slices.BinarySearchFunc(hs.targets, target, func(h hintTarget, id object.NodeID) int { return cmp.Compare(h.node, id) })
+	hs.targets = slices.Insert(hs.targets, at, hintTarget{node: target, since: since})
 }
 
 // accepts reports whether a Write's rows are within the bounds of what is kept for a node.

@@ -3,7 +3,6 @@ package dynamo
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -63,9 +62,7 @@ func (p *Partition) Lost() []object.Span {
 
 // Regained returns the spans of which all rows are there again, and durable: the Host reads them from now on. They are returned once.
 func (p *Partition) Regained() (spans []object.Span) {
-	if spans = p.lost.regained; len(spans) > 0 {
-		p.lost.regained = nil
-	}
+	spans, p.lost.regained = p.lost.regained, nil
 	return spans
 }
 
@@ -102,15 +99,9 @@ func (tr *transfers) healFromNext(now Time, t *transfer) {
 		tr.agenda.wake(t.paused)
 		return
 	}
-	left := 0
 	source, ok := tr.choose(t, tr.place.ring.Owners(tr.place.number), func(id object.NodeID) bool { return !slices.Contains(t.sources, id) })
-	for _, id := range tr.place.ids {
-		if id != tr.opts.ID && !slices.Contains(t.sources, id) {
-			left++
-		}
-	}
 	switch {
-	case left == 0:
+	case tr.copiedFromAll(t, tr.place.ring.Owners(tr.place.number)):
 		t.unsynced = true
 	case !ok:
 		tr.pause(now, t)
@@ -127,8 +118,6 @@ func (tr *transfers) healFromNext(now Time, t *transfer) {
 type regaining struct{ copying }
 
 func (regaining) waits(x *exchange) bool { return len(x.pages) > 0 }
-
-func (regaining) wants(d *merkle.Difference) bool { return copying{}.wants(d) }
 
 func (regaining) took(_ *transfers, _ Time, t *transfer, a *ask, m *wire.Fetched) {
 	t.x.pages = append(t.x.pages, fetched{a, m})
@@ -151,9 +140,9 @@ func (tr *transfers) mergeNext(now Time, t *transfer) bool {
 	return true
 }
 
-// copiedFromAll reports whether all other old owners were copied from: then more cannot be had.
-func (tr *transfers) copiedFromAll(t *transfer) bool {
-	return !slices.ContainsFunc(tr.place.ring.PreferenceList(tr.place.number), func(id ring.NodeID) bool {
+// copiedFromAll reports whether all of some owners, except this node, were copied from: then more cannot be had.
+func (tr *transfers) copiedFromAll(t *transfer, owners []ring.NodeID) bool {
+	return !slices.ContainsFunc(owners, func(id ring.NodeID) bool {
 		return id != ring.NodeID(tr.opts.ID) && !slices.Contains(t.sources, object.NodeID(id))
 	})
 }

@@ -21,14 +21,6 @@ func (en *env) mergePage(rows []wire.KeyedRow) error {
 			run = append(run, rows[i].Row)
 			i++
 		}
-		if first.Database {
-			var d object.DatabaseRow
-			if err := d.DecodeRow(first.Bytes); err != nil {
-				return err
-			}
-			en.putDatabase(first.Ref.DB, d.Tombstone)
-			continue
-		}
 		reads := en.rowRefs(run)
 		if _, err := en.mergeKeys(x, first.Slot, &reads, &wire.Write{Rows: run}); err != nil {
 			return err

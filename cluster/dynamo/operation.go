@@ -58,16 +58,7 @@ type operation struct {
 	replicate replicate
 	reissue   reissue
 	forward   forward
-
-	// room is for nodes, ids and gather.digests of the usual operation, so that it is one piece of memory.
-	room struct {
-		nodes   [usualReplicas]quorum.Node
-		ids     [usualReplicas]object.NodeID
-		digests [usualReplicas]uint64
-	}
 }
-
-const usualReplicas = 3
 
 // nodeSet is a set of an operation's nodes: bit i is nodes[i].
 type nodeSet uint64
@@ -205,9 +196,6 @@ func (co *coordinator) requireOf(op *operation, choice quorum.Choice, write bool
 
 // addFallbacks lets the next live nodes off the list stand in for the dead replicas.
 func (co *coordinator) addFallbacks(op *operation) {
-	if op.from == fromData && co.allAlive(op) {
-		return // an iterator is large to make
-	}
 	it := co.place.ring.Fallbacks(co.place.number)
 	for replica := range op.replicas {
 		if replica == co.place.self || co.host.Alive(op.ids[replica]) && op.from == fromData {
@@ -223,16 +211,6 @@ func (co *coordinator) addFallbacks(op *operation) {
 		}
 		co.addFallback(op, id, replica)
 	}
-}
-
-// allAlive reports whether all replicas are thought to be reachable.
-func (co *coordinator) allAlive(op *operation) bool {
-	for i, id := range op.ids[:op.replicas] {
-		if i != op.self && !co.host.Alive(id) {
-			return false
-		}
-	}
-	return true
 }
 
 // addFallback lets a node off the list stand in for a replica.

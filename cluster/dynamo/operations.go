@@ -7,7 +7,6 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // operations holds the operations that are under way at this node, from their creation through their answer to their end. It also
@@ -88,7 +87,6 @@ func (ot *operations) create(r *Request) *operation {
 		ot.free = ot.free[:n-1]
 	} else {
 		op = new(operation)
-		op.nodes, op.ids, op.gather.digests = op.room.nodes[:0], op.room.ids[:0], op.room.digests[:0]
 	}
 	op.id, op.req, op.write, op.slot, op.deadline = ot.out.nextID(), r, r.Write, r.Slot, r.Deadline
 	op.replicas, op.self, op.busyWait = len(ot.place.replicas), ot.place.self, r.busyWait
@@ -106,13 +104,7 @@ func (ot *operations) list(op *operation) {
 	}
 }
 
-func (ot *operations) find(id uint64) *operation {
-	op := ot.table.find(id)
-	if op != nil {
-		prefetch.Of(op) // the step waits for its lines at once, and not for one after the other
-	}
-	return op
-}
+func (ot *operations) find(id uint64) *operation { return ot.table.find(id) }
 
 // end ends an operation.
 func (ot *operations) end(op *operation) {

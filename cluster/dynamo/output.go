@@ -35,8 +35,6 @@ type step struct {
 	open  bool // Ready was not called yet
 	kept  bool // Release was not called yet
 	batch bool // it makes a batch
-	some  bool // it asks for something, or holds something back
-	purge bool // see Ready.Purge
 }
 
 // current is the request that this step executes.
@@ -72,7 +70,6 @@ func (o *output) release(batch uint64, h held) {
 // hold keeps h back until batch is durable.
 func (o *output) hold(batch uint64, h held) {
 	h.batch = batch
-	o.step.some = true
 	o.held.push(h)
 }
 
@@ -85,7 +82,6 @@ func (o *output) letOut(h held) {
 	}
 	if h.request != nil {
 		h.request.Finished = true
-		o.step.some = true
 		o.ready.Done = append(o.ready.Done, h.request)
 	}
 }
@@ -136,7 +132,6 @@ func (o *output) reply(to *wire.Header) wire.Header {
 }
 
 func (o *output) send(to object.NodeID, m wire.Message) {
-	o.step.some = true
 	o.ready.Messages = append(o.ready.Messages, Envelope{To: to, Message: m})
 }
 
@@ -149,7 +144,6 @@ func (o *output) event(e Event) {
 	if e.Kind == EventCorrupt {
 		o.stats.Corrupt++
 	}
-	o.step.some = true
 	o.ready.Events = append(o.ready.Events, e)
 }
 
@@ -160,7 +154,6 @@ func (o *output) put(key, row []byte) {
 		o.applied++
 		o.ready.Batch = o.applied
 	}
-	o.step.some = true
 	o.tree.touch(key)
 	o.opts.Elements.Put(key, row)
 	o.ready.Writes = append(rows.RoomForOne(o.ready.Writes), object.Write{Key: key, Row: row})
@@ -175,6 +168,6 @@ func (o *output) dropBatch() bool {
 	o.held.dropFrom(o.applied)
 	o.applied--
 	r := o.ready
-	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch = r.Writes[:0], r.Counts[:0], r.Clears[:0], r.Hints[:0], 0
+	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0
 	return true
 }

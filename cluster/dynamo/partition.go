@@ -17,6 +17,7 @@ type Partition struct {
 	// fields before source.
 	env
 	coord     coordinator
+	rowHost   rowHost
 	claim     claim
 	replica   replica
 	hints     hintStore
@@ -45,7 +46,7 @@ type Partition struct {
 type Ready struct {
 	Writes   []object.Write
 	Counts   []rows.Count // what Writes mean for the number of keys and their size
-	Clears   []Clear      // the databases that Writes clear
+	Clears   object.DBSet // the databases that Writes clear
 	Hints    []HintChange
 	Batch    uint64 // the number of the batch that Writes make; 0 when there are none
 	Messages []Envelope
@@ -60,13 +61,6 @@ type Ready struct {
 type Envelope struct {
 	To      object.NodeID
 	Message wire.Message
-}
-
-// Clear is a database of the partition that a batch clears: up to Before it was cleared already.
-type Clear struct {
-	First         object.Slot // of the partition
-	DB            uint8
-	Before, After object.Stamp
 }
 
 // HintChange is a hint that a batch changes.
@@ -132,7 +126,8 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 func (p *Partition) connect(host Host, opts *Options) {
 	en, ops := &p.env, &p.coord.ops
 	p.env = env{host: host, opts: opts, stats: &p.stats, underWay: &ops.table}
-	p.store = rows.NewStore((*rowHost)(en), &opts.rows)
+	p.rowHost = rowHost{host, en}
+	p.store = rows.NewStore(&p.rowHost, &opts.rows)
 	p.out = output{host: host, opts: opts, stats: &p.stats, place: &p.place}
 	p.hints = hintStore{env: en}
 	p.claim = claim{env: en, ops: ops, hints: &p.hints}
@@ -184,46 +179,29 @@ func (p *Partition) Busy() bool {
 	return p.coord.ops.table.len() > 0 || len(p.hints.replays) > 0 || p.transfers.exchanging()
 }
 
-// Quiet ends a step that asks for nothing and holds nothing back, as that of a read in a ring of one does; false when there
-// is something to be done, and Ready says what. It looks at less memory than Ready, which for a thousand partitions counts.
-func (p *Partition) Quiet() bool {
-	if p.out.step.some || p.out.current.req == nil || p.out.current.req != p.out.current.alone {
-		return false
-	}
-	p.out.step, p.out.current = step{}, current{} // there is nothing to undo where a request ran alone and made no batch
-	return true
-}
-
 // Ready ends the step. See the type.
 func (p *Partition) Ready() *Ready {
 	p.needMemory()
-	p.out.step.open, p.out.ready.Purge = false, p.out.step.purge
+	p.out.step.open = false
 	return p.out.ready
 }
 
 // Release lets go of what the last step and its Ready hold on to. A driver of many partitions calls it once it has done what
-// Ready says: an idle partition would keep the last request and its rows alive. After a request of this node that ran alone
-// there is little to look at.
+// Ready says: an idle partition would keep the last request and its rows alive.
 func (p *Partition) Release() {
 	if !p.out.step.kept {
 		return
 	}
 	r := p.out.ready
-	if p.out.current.req == nil || p.out.current.req != p.out.current.alone {
-		empty(&r.Messages)
-		empty(&r.Done)
-		r.More = false
-		p.releaseRows()
-	}
-	if r.Batch != 0 || len(r.Events)+len(r.Stored) > 0 || p.out.current.alone == nil {
-		empty(&r.Writes)
-		empty(&r.Counts)
-		empty(&r.Clears)
-		empty(&r.Hints)
-		empty(&r.Events)
-		empty(&r.Stored)
-		r.Batch = 0
-	}
+	empty(&r.Writes)
+	empty(&r.Counts)
+	empty(&r.Hints)
+	empty(&r.Messages)
+	empty(&r.Done)
+	empty(&r.Events)
+	empty(&r.Stored)
+	r.Clears, r.Batch, r.Purge, r.More = 0, 0, false, false
+	p.releaseRows()
 	p.out.step, p.out.current, p.out.undo = step{}, current{}, undo{}
 }
 

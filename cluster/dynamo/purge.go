@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/rows"
@@ -55,7 +56,7 @@ func (tr *transfers) purgeSome(t *transfer) {
 		lo = t.next
 	}
 	rows, size := 0, 0
-	t.next, tr.out.step.purge = nil, true
+	t.next, tr.out.ready.Purge = nil, true
 	s := sweep{leftovers: leftovers{env: tr.env}}
 	var bad error
 	err := tr.host.Scan(lo, hi, func(key, row []byte) bool {
@@ -76,10 +77,7 @@ func (tr *transfers) purgeSome(t *transfer) {
 		bad = s.purge(key, &k, row)
 		return bad == nil
 	})
-	if err == nil {
-		err = bad
-	}
-	if err != nil {
+	if err = errors.Join(err, bad); err != nil {
 		tr.rollBack()
 		tr.out.event(Event{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
 		tr.active = nil // the next purge tries again

@@ -25,7 +25,7 @@ func (p *Partition) Refused(err error) {
 		p.coord.ops.answer(p.out.current.alone, err, 0)
 	case undo.move != nil:
 		p.transfers.refused()
-	case p.out.step.purge:
+	case p.out.ready.Purge:
 		p.transfers.active = nil // the next purge finds these rows again
 	default: // hints that this node was to keep, or that were delivered and could go
 		p.hints.refused(hints)

@@ -32,13 +32,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.out.reject(from, m, wire.StatusNotCopied)
 		return
 	}
-	// What it takes for the usual answer, that all is the same, comes in one piece.
-	room := new(struct {
-		wire.ReadReply
-		same [1]byte
-	})
-	reply := &room.ReadReply
-	reply.Header = rp.out.reply(&m.Header)
+	reply := &wire.ReadReply{Header: rp.out.reply(&m.Header)}
 	reads := readSetOf(m)
 	refs := reads.Keys
 	x := &rp.local
@@ -49,7 +43,7 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 	keys := x.View.Keys
 	for i := range keys {
 		if m.Compare && rp.digestsAs(&keys[i], m.Keys[i].Digest) {
-			setSame(reply, room.same[:], i, len(keys))
+			setSame(reply, i, len(keys))
 			continue
 		}
 		if src == fromData {

@@ -45,7 +45,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 			op.replicate.covered |= 1 << i
 			verdict = op.ack(i)
 		case op.tally.Failed(i):
-			if client && !op.replicate.covered.has(i) && !op.standsIn(i) {
+			if client && !op.replicate.covered.has(i) && !slices.Contains(op.standIn, i) {
 				co.keepHints(op, i)
 			}
 		default:
@@ -72,9 +72,6 @@ func (co *coordinator) holds(op *operation, i int, send []bool) bool {
 	}
 	return true
 }
-
-// standsIn reports whether a fallback stands in for replica i.
-func (op *operation) standsIn(i int) bool { return slices.Contains(op.standIn, i) }
 
 // counted goes on after an ack or a failure of an operation whose rows were sent.
 func (co *coordinator) counted(now Time, op *operation, verdict quorum.Verdict) {

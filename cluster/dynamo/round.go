@@ -157,9 +157,7 @@ func (cd *conductor) enter(now Time, s roundStage) {
 	r.waits = r.waits[:0]
 	r.question = cd.out.nextID() & (roundIDs - 1)
 	switch s {
-	case stageGather:
-		r.waits = append(r.waits, r.owners...)
-	case stageSpread:
+	case stageGather, stageSpread:
 		r.waits = append(r.waits, r.owners...)
 	case stageEnd:
 		cd.stats.Rounds++
@@ -216,7 +214,9 @@ func (cd *conductor) tick(now Time) {
 	}
 	r.again = now + cd.opts.Limits.RoundAsk
 	if r.stage == stageGather {
-		cd.gatherFrom(now, r.waits[0])
+		if id := r.waits[0]; cd.transfers.copiedFrom(now, id, r.question) {
+			cd.answered(now, id, roundDone)
+		}
 		return
 	}
 	q := question{stage: r.stage, round: r.id, mark: r.mark, floor: r.floor}
@@ -236,13 +236,6 @@ func (cd *conductor) tick(now Time) {
 		}
 		h := cd.out.header(claimIDs|uint64(cd.place.number)<<claimShift|roundIDs|r.question, uint32(cd.opts.Limits.RoundAsk/Millisecond))
 		cd.out.send(id, &wire.Ask{Header: h, What: AskRound, Body: body})
-	}
-}
-
-// gatherFrom copies what another owner has.
-func (cd *conductor) gatherFrom(now Time, id object.NodeID) {
-	if cd.transfers.copiedFrom(now, id, cd.round.question) {
-		cd.answered(now, id, roundDone)
 	}
 }
 

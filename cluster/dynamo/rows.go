@@ -11,19 +11,11 @@ import (
 const maxIdleScratch = 4 << 10
 
 // rowHost is the partition as its rows.Store sees it.
-type rowHost env
-
-func (h *rowHost) Get(dst, key []byte) ([]byte, error) { return h.host.Get(dst, key) }
-
-func (h *rowHost) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return h.host.Scan(lo, hi, fn)
+type rowHost struct {
+	Host
+	*env
 }
 
-func (h *rowHost) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return h.host.ScanBack(lo, hi, fn)
-}
-
-func (h *rowHost) Now() object.HLC                 { return h.host.Now() }
 func (h *rowHost) Database(db uint8) object.Stamp  { return h.tombstones[db] }
 func (h *rowHost) Contended(ref object.KeyRef) int { return h.underWay.spare(ref) }
 func (h *rowHost) Standalone() bool                { return h.alone }
@@ -35,7 +27,7 @@ func (h *rowHost) Purged(name []byte) (object.HLC, uint8) {
 	if h.alone {
 		return 0, 0
 	}
-	return (*env)(h).purgedOf(name), h.opts.Limits.DeadWindow
+	return h.purgedOf(name), h.opts.Limits.DeadWindow
 }
 
 func (h *rowHost) Put(w object.Write) {
@@ -96,7 +88,7 @@ func (en *env) putDatabase(db uint8, tombstone object.Stamp) {
 	if !en.tombstones[db].Before(tombstone) {
 		return
 	}
-	en.out.ready.Clears = append(en.out.ready.Clears, Clear{First: en.place.firstSlot, DB: db, Before: en.tombstones[db], After: tombstone})
+	en.out.ready.Clears |= object.DBSetOf(db)
 	row := object.DatabaseRow{Tombstone: tombstone, Leftover: true}
 	en.SetDatabaseRow(db, row)
 	en.out.put(en.appendDatabaseKey(nil, db), row.AppendRow(nil))

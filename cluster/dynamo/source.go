@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -193,10 +194,7 @@ func (ts *transferSource) page(m *wire.Fetch) (*wire.Fetched, int, error) {
 			break
 		}
 	}
-	if err == nil {
-		err = bad
-	}
-	if err != nil {
+	if err = errors.Join(err, bad); err != nil {
 		return nil, 0, fmt.Errorf("read a page of rows: %w", err)
 	}
 	return reply, size, nil
@@ -247,9 +245,6 @@ func sentRow(k *object.RowKey, row []byte) ([]byte, error) {
 
 // skipLost answers a Fetch that begins with rows that this node has lost as well, and shortens one that meets them later.
 func (ts *transferSource) skipLost(from object.NodeID, m *wire.Fetch) (*wire.Fetch, bool) {
-	if !ts.lost.any() {
-		return m, false
-	}
 	asked := object.Span{Lo: m.From, Hi: m.To}
 	for _, s := range ts.lost.spans {
 		gap, some := s.Clip(asked)

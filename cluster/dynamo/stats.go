@@ -1,5 +1,7 @@
 package dynamo
 
+import "reflect"
+
 // Stats is what a partition has counted since it was made.
 type Stats struct {
 	Operations    uint64 // begun here, those that peers forwarded among them
@@ -38,36 +40,8 @@ type Stats struct {
 
 // Add adds another partition's counts.
 func (s *Stats) Add(t Stats) {
-	s.Operations += t.Operations
-	s.Passed += t.Passed
-	s.Unavailable += t.Unavailable
-	s.Timeouts += t.Timeouts
-	s.Lost += t.Lost
-	s.Overloaded += t.Overloaded
-	s.Reissues += t.Reissues
-	s.Unclear += t.Unclear
-	s.Differing += t.Differing
-	s.WriteBacks += t.WriteBacks
-	s.Speculations += t.Speculations
-	s.OverBudget += t.OverBudget
-	s.Repairs += t.Repairs
-	s.Conflicts += t.Conflicts
-	s.HintsStored += t.HintsStored
-	s.HintsLost += t.HintsLost
-	s.HintsReplayed += t.HintsReplayed
-	s.HintsDropped += t.HintsDropped
-	s.HintsRefused += t.HintsRefused
-	s.Apart += t.Apart
-	s.Refused += t.Refused
-	s.Fenced += t.Fenced
-	s.MovedIn += t.MovedIn
-	s.MovedOut += t.MovedOut
-	s.MovedBytesIn += t.MovedBytesIn
-	s.MovedBytesOut += t.MovedBytesOut
-	s.Corrupt += t.Corrupt
-	s.Outdated += t.Outdated
-	s.Rounds += t.Rounds
-	s.RoundsForgot += t.RoundsForgot
-	s.RoundsGivenUp += t.RoundsGivenUp
-	s.Forgotten += t.Forgotten
+	sum, more := reflect.ValueOf(s).Elem(), reflect.ValueOf(t)
+	for i := range sum.NumField() {
+		sum.Field(i).SetUint(sum.Field(i).Uint() + more.Field(i).Uint())
+	}
 }

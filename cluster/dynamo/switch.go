@@ -65,8 +65,7 @@ func (co *coordinator) switchOperation(now Time, op *operation) {
 func (co *coordinator) beginAgain(now Time, op *operation) {
 	r := op.req
 	co.ops.resume(op)
-	op.req = nil
-	co.ops.end(op)
+	co.ops.detach(op)
 	co.begun-- // it was counted when it was begun
 	co.begin(now, r)
 }
@@ -213,7 +212,7 @@ func (co *coordinator) restart(op, old *operation) error {
 func (co *coordinator) settleLingering(op *operation) {
 	if op.replicate.sent != nil && op.replicate.sent.Reason == wire.ReasonClient {
 		for replica, id := range op.ids[:op.replicas] {
-			if !op.replicate.covered.has(replica) && id != co.opts.ID && slices.Contains(co.place.ids, id) {
+			if !op.replicate.covered.has(replica) && id != co.opts.ID && co.place.owns(id) {
 				co.keepHints(op, replica)
 			}
 		}

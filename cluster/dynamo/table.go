@@ -1,6 +1,9 @@
 package dynamo
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // table is the operations under way, ascending by id. Removing leaves a hole, so that thousands that linger for a silent replica
 // cost no more each than a few.
@@ -20,15 +23,7 @@ func (t *table) len() int { return len(t.entries) - t.holes }
 func (t *table) add(op *operation) { t.entries = append(t.entries, tableEntry{op.id, op}) }
 
 func (t *table) index(id uint64) (int, bool) {
-	return slices.BinarySearchFunc(t.entries, id, func(e tableEntry, id uint64) int {
-		switch {
-		case e.id < id:
-			return -1
-		case e.id > id:
-			return 1
-		}
-		return 0
-	})
+	return slices.BinarySearchFunc(t.entries, id, func(e tableEntry, id uint64) int { return cmp.Compare(e.id, id) })
 }
 
 func (t *table) find(id uint64) *operation {

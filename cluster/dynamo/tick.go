@@ -8,23 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// The defaults of Limits.
 const (
-	defaultInFlight      = 4096
-	defaultSpeculate     = 10 * Millisecond
-	defaultRepairOneIn   = 16
-	defaultHintTimeout   = 400 * Millisecond
-	defaultHintWindow    = 3 * 3600 * 1000 * Millisecond
-	defaultReplayTimeout = 1000 * Millisecond
-	defaultReplayRows    = 128
-	defaultReplayBytes   = 256 << 10
-	defaultReissues      = 4
-	defaultDeadWindow    = 17
-	defaultRoundTimeout  = 600 * 1000 * Millisecond
-	defaultRoundPause    = 2000 * Millisecond
-	defaultRoundAsk      = 100 * Millisecond
-	defaultCacheGrace    = 600 * 1000 * Millisecond
-
 	// replayPause is how often hints are looked at while there are any and nothing is on its way.
 	replayPause = 100 * Millisecond
 	// nextBatchPause is how long after a batch of hints arrived the next one goes.
@@ -34,37 +18,31 @@ const (
 )
 
 func (l Limits) withDefaults() Limits {
-	number := func(v *int, d int) {
-		if *v <= 0 {
-			*v = d
-		}
-	}
-	span := func(v *Time, d Time) {
-		if *v <= 0 {
-			*v = d
-		}
-	}
-	number(&l.InFlight, defaultInFlight)
-	number(&l.RepairOneIn, defaultRepairOneIn)
-	number(&l.ReplayRows, defaultReplayRows)
-	number(&l.ReplayBytes, defaultReplayBytes)
-	number(&l.Reissues, defaultReissues)
-	number(&l.PackBytes, object.PackMax)
-	number(&l.TellRecent, rows.LongElements)
-	number(&l.RankBlock, rows.DefaultRankBlock)
-	number(&l.MinGap, rows.DefaultMinGap)
-	span(&l.Speculate, defaultSpeculate)
-	span(&l.HintTimeout, defaultHintTimeout)
-	span(&l.HintWindow, defaultHintWindow)
-	span(&l.ReplayTimeout, defaultReplayTimeout)
-	if l.DeadWindow == 0 {
-		l.DeadWindow = defaultDeadWindow
-	}
-	span(&l.RoundTimeout, defaultRoundTimeout)
-	span(&l.RoundPause, defaultRoundPause)
-	span(&l.RoundAsk, defaultRoundAsk)
-	span(&l.CacheGrace, defaultCacheGrace)
+	setDefault(&l.InFlight, 4096)
+	setDefault(&l.Speculate, 10*Millisecond)
+	setDefault(&l.RepairOneIn, 16)
+	setDefault(&l.HintTimeout, 400*Millisecond)
+	setDefault(&l.HintWindow, 3*3600_000*Millisecond)
+	setDefault(&l.ReplayTimeout, 1000*Millisecond)
+	setDefault(&l.ReplayRows, 128)
+	setDefault(&l.ReplayBytes, 256<<10)
+	setDefault(&l.RoundTimeout, 600_000*Millisecond)
+	setDefault(&l.RoundPause, 2000*Millisecond)
+	setDefault(&l.RoundAsk, 100*Millisecond)
+	setDefault(&l.DeadWindow, 17)
+	setDefault(&l.CacheGrace, 600_000*Millisecond)
+	setDefault(&l.Reissues, 4)
+	setDefault(&l.TellRecent, rows.LongElements)
+	setDefault(&l.PackBytes, object.PackMax)
+	setDefault(&l.RankBlock, rows.DefaultRankBlock)
+	setDefault(&l.MinGap, rows.DefaultMinGap)
 	return l
+}
+
+func setDefault[T int | uint8 | Time](limit *T, value T) {
+	if *limit <= 0 {
+		*limit = value
+	}
 }
 
 // Durable says that all batches up to one are as durable as the policy says.

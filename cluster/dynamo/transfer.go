@@ -43,12 +43,8 @@ type TransferStatus struct {
 	Unsynced bool
 	// Left: this node has lost rows, and Move needs to see what is left of them. See Lose.
 	Left bool
-	// Sources of Needed old owners have been copied from; where majorities go by datacenter it may take more.
-	Sources, Needed int
 	// Rows and Bytes were taken in, or handed over and let go, since the role began: Move is paced by how Bytes grows.
 	Rows, Bytes uint64
-	// LeavesLeft is how many leaves of the hash tree, of those that differ, are still to be gone through in the exchange under way.
-	LeavesLeft int
 }
 
 // transfers runs the one transfer that a partition can have at a time: a copy, a hand-over, a repair, a purge or the recovery of lost rows.
@@ -132,11 +128,7 @@ func (tr *transfers) status() TransferStatus {
 		return TransferStatus{}
 	}
 	s := TransferStatus{Role: t.role, Done: t.done, Rows: t.rows, Bytes: t.bytes, Busy: t.settles || t.unsynced || t.paused != 0, Unsynced: t.unsynced, Left: tr.lost.any()}
-	if t.role == TransferCopy {
-		s.Sources, s.Needed = len(t.sources), tr.sourcesNeeded()
-	}
 	if x := t.x; x != nil {
-		s.LeavesLeft = len(x.leaves)
 		more := !x.scan.done || !x.walks || !x.walk.Ended() && len(x.asks) == 0 ||
 			x.walk.Ended() && len(x.asks) < maxAsks && len(x.leaves)+len(x.pieces) > 0 && !t.does.waits(x) || len(x.asks) == 0
 		s.Busy = s.Busy || !more && len(x.pages) == 0
@@ -147,16 +139,6 @@ func (tr *transfers) status() TransferStatus {
 // Repairs reports whether this node has something to copy or to remove because of a round: Move does it.
 func (p *Partition) Repairs() bool {
 	return p.transfers.active != nil && p.transfers.active.role.repairs()
-}
-
-// sourcesNeeded returns of how many others a copy is made at least.
-func (tr *transfers) sourcesNeeded() int {
-	list := tr.place.ring.PreferenceList(tr.place.number)
-	n := len(list)/2 + 1
-	if slices.Contains(list, ring.NodeID(tr.opts.ID)) {
-		n--
-	}
-	return n
 }
 
 // Move is the step that goes on with a copy or with clearing, by a bounded piece of work: a few hundred rows are scanned, or a

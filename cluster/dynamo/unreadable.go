@@ -50,13 +50,7 @@ func (fw *forwarder) tryNext(now Time, op *operation) bool {
 		fw.runner.runAsOwner(now, r)
 		return true
 	}
-	for i, id := range fw.place.ids[:fw.place.lead] {
-		if i != fw.place.self && fw.host.Alive(id) && !op.wasAsked(id) {
-			fw.forwardTo(now, op, id)
-			return true
-		}
-	}
-	return false
+	return fw.forwardToNext(now, op)
 }
 
 // runAsOwner implements runner.

@@ -123,12 +123,10 @@ func decodeInto(k *object.KeyState, r *wire.Row) error {
 	return nil
 }
 
-// setSame says in a reply that key i of n is as the asker has it. room is for up to 8 keys.
-func setSame(reply *wire.ReadReply, room []byte, i, n int) {
+// setSame says in a reply that key i of n is as the asker has it.
+func setSame(reply *wire.ReadReply, i, n int) {
 	if reply.Same == nil {
-		if reply.Same = room; n > 8 {
-			reply.Same = make([]byte, (n+7)/8)
-		}
+		reply.Same = make([]byte, (n+7)/8)
 	}
 	reply.Same[i/8] |= 1 << (i % 8)
 }

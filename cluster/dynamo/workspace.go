@@ -3,7 +3,6 @@ package dynamo
 import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // requestMemory is what a request needs while it is evaluated and stored.
@@ -76,7 +75,7 @@ func (p *Partition) releaseRows() {
 // Workspace is memory for steps, and for a request that is finished within Begin. Hundreds of requests and a thousand partitions take turns,
 // so their own memory has left the processor's caches by their next turn. One Workspace that serves them all stays there.
 //
-//	Borrow ── steps, each with Quiet or Ready ── Return
+//	Borrow ── steps, each with Ready ── Return
 //
 // The zero Workspace is ready for use. One partition at a time may have it.
 type Workspace struct {
@@ -107,15 +106,9 @@ func (p *Partition) Borrow(w *Workspace, r *Request) {
 	p.Release()
 	w.steps.shared = true
 	p.useMemory(&w.steps)
-	if r == nil || !p.alone || !p.single {
-		return
+	if r != nil && p.alone && p.single {
+		r.requestMemory = &w.memory
 	}
-	prefetch.At(&p.coord, prefetch.Line)
-	prefetch.Of(&p.tombstones[0])
-	if r.Write {
-		prefetch.At(&p.out.tree, 2*prefetch.Line) // the fields that only writes touch
-	}
-	r.requestMemory = &w.memory
 }
 
 // Return frees w for other partitions. The rows that r has read stay with it until its Reset, since the reply may point into them.

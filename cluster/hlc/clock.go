@@ -3,7 +3,6 @@ package hlc
 import (
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,12 +62,6 @@ type Clock struct {
 	startMonotonic time.Duration
 	startMillis    int64 // the present at the start
 
-	// Where both clocks are the process's own, one reading does: how far the wall clock is ahead of what the monotonic clock
-	// makes of the start, in ns, and when it was found to be, in ns since the start.
-	carries bool
-	ahead   atomic.Int64
-	aheadAt atomic.Int64
-
 	last    atomic.Uint64 // the latest reading issued or observed
 	ceiling atomic.Uint64 // nothing at or above it is issued; 0: nothing at all, until MakeRoom
 
@@ -84,7 +77,6 @@ type Clock struct {
 // New returns a clock that goes on where the ceilings say that the one before it may have got to. It has no room until the
 // first MakeRoom.
 func New(o Options) *Clock {
-	own := o.Now == nil && o.Monotonic == nil
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -96,8 +88,6 @@ func New(o Options) *Clock {
 	if o.Monotonic != nil {
 		c.startMonotonic = o.Monotonic()
 	}
-	c.carries = own
-	c.aheadAt.Store(math.MinInt64 / 2)
 	last, present := o.Ceiling, o.Ceiling.Millis()-Ahead.Milliseconds()
 	c.reach.Store(unbounded)
 	if o.Uptime != nil {
@@ -116,10 +106,7 @@ func New(o Options) *Clock {
 
 // elapsed is the time since the start, which no step of the wall clock changes.
 func (c *Clock) elapsed() time.Duration {
-	switch {
-	case c.carries:
-		return time.Since(c.start)
-	case c.monotonic != nil:
+	if c.monotonic != nil {
 		return c.monotonic() - c.startMonotonic
 	}
 	return c.now().Sub(c.start)
@@ -128,9 +115,6 @@ func (c *Clock) elapsed() time.Duration {
 // Physical returns the present as the first reading of its millisecond: the later of the wall clock and what the monotonic
 // clock makes of the present at the start. So a wall clock that steps back does not stop it, but it may step back as well.
 func (c *Clock) Physical() object.HLC {
-	if c.carries {
-		return c.carried()
-	}
 	t := c.now()
 	elapsed := t.Sub(c.start)
 	if c.monotonic != nil {
@@ -142,25 +126,6 @@ func (c *Clock) Physical() object.HLC {
 		c.ceiling.Store(0)
 	}
 	return object.HLCOf(present)
-}
-
-// wallEvery is how often carried looks at the wall clock: after so long a step of it shows.
-const wallEvery = 10 * time.Millisecond
-
-// carried is Physical with one system clock read, not two.
-func (c *Clock) carried() object.HLC {
-	elapsed := time.Since(c.start)
-	if int64(elapsed)-c.aheadAt.Load() >= int64(wallEvery) {
-		t := time.Now()
-		elapsed = t.Sub(c.start)
-		ahead := max(0, t.UnixNano()-c.startMillis*int64(time.Millisecond)-int64(elapsed))
-		if c.above(t.UnixMilli(), c.startMillis+elapsed.Milliseconds()) {
-			c.ceiling.Store(0)
-		}
-		c.ahead.Store(ahead)
-		c.aheadAt.Store(int64(elapsed))
-	}
-	return object.HLCOf(c.startMillis + (int64(elapsed)+c.ahead.Load())/int64(time.Millisecond))
 }
 
 // Latest returns the latest reading issued or observed. A clean stop leaves a ceiling above it.

@@ -1,16 +1,12 @@
 package hlc
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
 )
-
-// ErrDrift is what every DriftError is, for errors.Is.
-var ErrDrift = errors.New("a clock is too far ahead")
 
 // DriftError refuses a peer's reading: the peer's clock is ahead, or this node's is behind.
 type DriftError struct {
@@ -21,9 +17,6 @@ type DriftError struct {
 func (e *DriftError) Error() string {
 	return fmt.Sprintf("a peer's clock is %v ahead of this node's, more than the %v that are accepted", e.Ahead, e.Max)
 }
-
-// Is reports whether target is ErrDrift.
-func (*DriftError) Is(target error) bool { return target == ErrDrift }
 
 // Observe takes note of a reading that a peer has issued or observed: later readings here are above it. One that is further
 // ahead of the present than the drift that is accepted is refused with a *DriftError and the clock stays as it was, since

@@ -42,7 +42,7 @@ func TestObserve(t *testing.T) {
 				return
 			}
 			var drift *DriftError
-			if !errors.As(err, &drift) || !errors.Is(err, ErrDrift) {
+			if !errors.As(err, &drift) {
 				t.Fatalf("error %v", err)
 			}
 			if want := max(tc.maxDrift, 0); drift.Ahead != tc.ahead || want != 0 && drift.Max != want || drift.Max == 0 {
@@ -73,7 +73,7 @@ func TestObserveOwnPast(t *testing.T) {
 	if err := c.Observe(own); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Observe(own + 1); !errors.Is(err, ErrDrift) {
+	if err := c.Observe(own + 1); !errors.As(err, new(*DriftError)) {
 		t.Fatalf("another's reading an hour ahead: %v", err)
 	}
 }
@@ -160,7 +160,7 @@ func TestObserveIsNoRatchet(t *testing.T) {
 	if a.Latest() != m.at(DefaultMaxDrift) {
 		t.Fatalf("latest %v", a.Latest())
 	}
-	if err := b.Observe(m.at(DefaultMaxDrift + time.Second)); !errors.Is(err, ErrDrift) {
+	if err := b.Observe(m.at(DefaultMaxDrift + time.Second)); !errors.As(err, new(*DriftError)) {
 		t.Fatalf("further ahead: %v", err)
 	}
 }

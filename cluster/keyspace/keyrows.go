@@ -1,6 +1,10 @@
 package keyspace
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"errors"
+
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // Scanner is a store of rows.
 type Scanner interface {
@@ -39,10 +43,7 @@ func ScanKeyRows(store Scanner, lo, hi []byte, fn func(rk object.RowKey, key, ro
 			_, from = object.ElementRange(key[:len(key)-len(rk.Sub)])
 			return false
 		})
-		if err == nil {
-			err = bad
-		}
-		if err != nil {
+		if err = errors.Join(err, bad); err != nil {
 			return err
 		}
 		lo = from

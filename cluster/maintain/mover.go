@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -54,8 +55,9 @@ type MoverOptions struct {
 // Mover copies and clears the partitions that move: a few at a time, in the order of their numbers, and no faster than its rate.
 // It determines the partitions with work once for each ring.
 type Mover struct {
-	o    MoverOptions
-	wake signal
+	o       MoverOptions
+	wake    signal
+	scanned atomic.Bool // work is that of the present ring
 
 	// Used by Run only:
 	work       work
@@ -64,9 +66,8 @@ type Mover struct {
 	reported   epoch.Progress
 	reportedAt time.Time
 
-	mu     sync.Mutex // taken with a partition's mutex held
-	rescan bool
-	moves  Moves
+	mu    sync.Mutex
+	moves Moves
 }
 
 // work is the Mover's work for one ring.
@@ -92,7 +93,7 @@ type transfer struct {
 
 // NewMover returns a Mover.
 func NewMover(o MoverOptions) *Mover {
-	return &Mover{o: o, wake: newSignal(), limit: bucket{rate: float64(o.Rate)}, rescan: true}
+	return &Mover{o: o, wake: newSignal(), limit: bucket{rate: float64(o.Rate)}}
 }
 
 // Wake tells the Mover that something it waits for may have happened.
@@ -100,9 +101,7 @@ func (m *Mover) Wake() { m.wake.send() }
 
 // Rescan makes the Mover check all partitions again, as it must after a change of the ring.
 func (m *Mover) Rescan() {
-	m.mu.Lock()
-	m.rescan = true
-	m.mu.Unlock()
+	m.scanned.Store(false)
 	m.Wake()
 }
 
@@ -118,11 +117,7 @@ func (m *Mover) Run(ctx context.Context) {
 	t := time.NewTimer(0)
 	defer t.Stop()
 	for ctx.Err() == nil {
-		m.mu.Lock()
-		rescan := m.rescan
-		m.rescan = false
-		m.mu.Unlock()
-		if rescan {
+		if !m.scanned.Swap(true) {
 			m.scan()
 		}
 		wait := m.pass(time.Now())
@@ -165,7 +160,7 @@ func (m *Mover) scan() {
 			case s.Role == dynamo.TransferClear:
 				w.clears = append(w.clears, i)
 			}
-			w.owner = w.owner || slices.Contains(r.Owners(ring.Partition(i)), ring.NodeID(m.o.Self))
+			w.owner = w.owner || r.Owns(ring.Partition(i), ring.NodeID(m.o.Self))
 		})
 	}
 }
@@ -263,10 +258,7 @@ func (m *Mover) step(l *transfer) (s dynamo.TransferStatus, moved bool) {
 func (m *Mover) report(now time.Time) (more bool) {
 	w := &m.work
 	left := len(w.copies) + len(w.clears) + len(w.active)
-	copying := len(w.copies) > 0
-	for _, l := range w.active {
-		copying = copying || l.copy
-	}
+	copying := len(w.copies) > 0 || slices.ContainsFunc(w.active, func(l *transfer) bool { return l.copy })
 	s := Moves{Epoch: w.epoch, Copying: copying, Done: w.done, Left: left, BytesDone: w.bytes, Rows: w.rows, ETA: -1}
 	if w.done > 0 {
 		s.BytesLeft = w.doneBytes / uint64(w.done) * uint64(left)

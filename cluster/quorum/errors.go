@@ -23,8 +23,6 @@ type ParseError struct {
 	Text string // at most its first 64 bytes
 }
 
-func newParseError(text string) *ParseError { return &ParseError{Text: text} }
-
 func (e *ParseError) Error() string {
 	return fmt.Sprintf("%.*q is no consistency level: ANY, ONE, TWO, THREE, 1 to %d, QUORUM, ALL, LOCAL_ONE, LOCAL_QUORUM, EACH_QUORUM, each with or without %s",
 		maxEcho, e.Text, MaxReplicas, sloppySuffix)

@@ -26,32 +26,21 @@ const (
 // Majority is the least number of n whose sets all meet: 1 of 1, 2 of 2 and 3, 3 of 4 and 5.
 func Majority(n int) int { return n/2 + 1 }
 
+var levelNames = [...]string{ //lint:global constant
+	One: "ONE", Two: "TWO", Three: "THREE",
+	Any: "ANY", Quorum: "QUORUM", All: "ALL",
+	LocalOne: "LOCAL_ONE", LocalQuorum: "LOCAL_QUORUM", EachQuorum: "EACH_QUORUM",
+}
+
 // String is the level as Parse reads it.
 func (l Level) String() string {
-	switch l {
-	case Any:
-		return "ANY"
-	case One:
-		return "ONE"
-	case Two:
-		return "TWO"
-	case Three:
-		return "THREE"
-	case Quorum:
-		return "QUORUM"
-	case All:
-		return "ALL"
-	case LocalOne:
-		return "LOCAL_ONE"
-	case LocalQuorum:
-		return "LOCAL_QUORUM"
-	case EachQuorum:
-		return "EACH_QUORUM"
+	switch {
+	case !l.Valid():
+		return "no level"
+	case levelNames[l] != "":
+		return levelNames[l]
 	}
-	if l.isNumber() {
-		return strconv.Itoa(int(l))
-	}
-	return "no level"
+	return strconv.Itoa(int(l))
 }
 
 func (l Level) isNumber() bool { return l >= 1 && l <= MaxReplicas }
@@ -103,7 +92,7 @@ func Parse[T string | []byte](text T) (Choice, error) {
 	// As long as the longest.
 	var upper [len("LOCAL_QUORUM" + sloppySuffix)]byte
 	if len(text) > len(upper) {
-		return Choice{}, newParseError(string(text[:min(len(text), maxEcho)]))
+		return Choice{}, &ParseError{Text: string(text[:min(len(text), maxEcho)])}
 	}
 	for i := range len(text) {
 		c := text[i]
@@ -121,46 +110,17 @@ func Parse[T string | []byte](text T) (Choice, error) {
 	}
 	level := parseLevel(word)
 	if level == 0 {
-		return Choice{}, newParseError(string(text))
+		return Choice{}, &ParseError{Text: string(text)}
 	}
 	return Choice{Level: level, Sloppy: sloppy}, nil
 }
 
-// parseLevel returns 0 for what is no level.
+// parseLevel reads a name, or a number without a sign or leading zeros. It returns 0 for any other word.
 func parseLevel(word []byte) Level {
-	switch string(word) {
-	case "ANY":
-		return Any
-	case "ONE":
-		return One
-	case "TWO":
-		return Two
-	case "THREE":
-		return Three
-	case "QUORUM":
-		return Quorum
-	case "ALL":
-		return All
-	case "LOCAL_ONE":
-		return LocalOne
-	case "LOCAL_QUORUM":
-		return LocalQuorum
-	case "EACH_QUORUM":
-		return EachQuorum
-	}
-	// By hand, since strconv takes signs and leading zeros.
-	if len(word) == 0 || len(word) > 2 || word[0] == '0' {
-		return 0
-	}
-	n := 0
-	for _, c := range word {
-		if c < '0' || c > '9' {
-			return 0
+	for l := range EachQuorum + 1 {
+		if l.Valid() && string(word) == l.String() || l.isNumber() && string(word) == strconv.Itoa(int(l)) {
+			return l
 		}
-		n = n*10 + int(c-'0')
 	}
-	if n > MaxReplicas {
-		return 0
-	}
-	return Level(n)
+	return 0
 }

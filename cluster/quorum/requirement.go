@@ -42,34 +42,6 @@ func (r *Requirement) replica(of Lists, dc string) (n int) {
 	return n
 }
 
-// list is one preference list among the nodes.
-type list struct {
-	of       Lists
-	replicas int    // replica replicas on it
-	mask     uint64 // who counts for it, by index in Nodes
-}
-
-// lists looks at all nodes once.
-func (r *Requirement) lists() (before, after list) {
-	before.of, after.of = Before, After
-	for i := range r.Nodes {
-		node := &r.Nodes[i]
-		counts := !node.Fallback || r.Choice.Sloppy
-		for _, l := range [...]*list{&before, &after} {
-			if node.Of&l.of == 0 {
-				continue
-			}
-			if !node.Fallback {
-				l.replicas++
-			}
-			if counts {
-				l.mask |= 1 << i
-			}
-		}
-	}
-	return before, after
-}
-
 // group is one condition: need answers among the nodes of mask. A requirement is won when all its groups are.
 type group struct {
 	mask     uint64 // by index in Nodes
@@ -82,13 +54,13 @@ type group struct {
 func (t *Tally) Start(r Requirement) error {
 	t.nodes, t.acked, t.failed, t.count = r.Nodes, 0, 0, 0
 	if !r.Choice.Level.Valid() {
-		return newParseError(r.Choice.Level.String())
+		return &ParseError{Text: r.Choice.Level.String()}
 	}
 	if len(r.Nodes) > MaxNodes {
 		return ErrNodes
 	}
-	before, after := r.lists()
-	if before.replicas+after.replicas == 0 || before.replicas > MaxReplicas || after.replicas > MaxReplicas {
+	before, after := r.replica(Before, ""), r.replica(After, "")
+	if before+after == 0 || before > MaxReplicas || after > MaxReplicas {
 		return ErrNodes
 	}
 	if r.Choice.Level == Any {
@@ -98,20 +70,20 @@ func (t *Tally) Start(r Requirement) error {
 		}
 		r.Choice.Level = One
 	}
-	if before.replicas > 0 {
-		if err := t.addList(&r, before); err != nil {
+	if before > 0 {
+		if err := t.addList(&r, Before, before); err != nil {
 			return err
 		}
 	}
-	if after.replicas > 0 {
-		return t.addList(&r, after)
+	if after > 0 {
+		return t.addList(&r, After, after)
 	}
 	return nil
 }
 
 // addList adds what the level needs of one list.
-func (t *Tally) addList(r *Requirement, l list) error {
-	level, of := r.Choice.Level, l.of
+func (t *Tally) addList(r *Requirement, of Lists, replicas int) error {
+	level := r.Choice.Level
 	switch level {
 	case LocalOne, LocalQuorum:
 		return t.addDC(r, of, r.Local)
@@ -127,11 +99,11 @@ func (t *Tally) addList(r *Requirement, l list) error {
 		}
 		return nil
 	}
-	need := level.need(l.replicas)
-	if need > l.replicas {
-		return &LevelError{Level: level, Need: need, Have: l.replicas}
+	need := level.need(replicas)
+	if need > replicas {
+		return &LevelError{Level: level, Need: need, Have: replicas}
 	}
-	t.add(group{mask: l.mask, need: uint8(need), of: uint8(l.replicas)})
+	t.add(group{mask: r.who(of, ""), need: uint8(need), of: uint8(replicas)})
 	return nil
 }
 

@@ -12,18 +12,6 @@ const (
 	Lost                   // those that have not failed are not enough
 )
 
-func (v Verdict) String() string {
-	switch v {
-	case Pending:
-		return "pending"
-	case Won:
-		return "won"
-	case Lost:
-		return "lost"
-	}
-	return "no verdict"
-}
-
 // Tally counts the answers to one operation. The zero value counts nothing and is Pending for ever: see Start.
 //
 // Invariant: acked and failed share no bit.
@@ -105,12 +93,6 @@ func (t *Tally) Acks() Count { return t.worst(t.acked) }
 
 // Reachable counts those that have not failed, as Acks does.
 func (t *Tally) Reachable() Count { return t.worst(^t.failed) }
-
-// Need is how many answers the condition of Acks needs, Have how many it has.
-func (t *Tally) Need() int { return t.Acks().Need }
-
-// Have is described with Need.
-func (t *Tally) Have() int { return t.Acks().Have }
 
 // Check says before anything is sent whether the level can still be met: nil or an *UnavailableError.
 func (t *Tally) Check() error {

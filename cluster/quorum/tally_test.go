@@ -148,8 +148,8 @@ func TestStartRefuses(t *testing.T) {
 		{Any, nodes("b"), "", ErrNodes.Error()},
 		{Quorum, many, "", ErrNodes.Error()},
 		{Quorum, crowd, "", ErrNodes.Error()},
-		{0, nodes("B"), "", newParseError("no level").Error()},
-		{MaxReplicas + 1, nodes("B"), "", newParseError("no level").Error()},
+		{0, nodes("B"), "", (&ParseError{Text: "no level"}).Error()},
+		{MaxReplicas + 1, nodes("B"), "", (&ParseError{Text: "no level"}).Error()},
 	} {
 		for _, sloppy := range []bool{false, true} {
 			var tally Tally
@@ -197,8 +197,8 @@ func TestWordsOfFailures(t *testing.T) {
 				t.Errorf("Check: %v; want %q", err, tc.refused)
 			}
 			run(&tally, tc.script)
-			if got := tally.Acks(); got != tc.acks || tally.Have() != got.Have || tally.Need() != got.Need {
-				t.Errorf("Acks: %+v (%d of %d); want %+v", got, tally.Have(), tally.Need(), tc.acks)
+			if got := tally.Acks(); got != tc.acks {
+				t.Errorf("Acks: %+v; want %+v", got, tc.acks)
 			}
 		})
 	}

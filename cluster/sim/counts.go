@@ -66,7 +66,7 @@ func (n *node) checkSummaries(key int) {
 // the sum of these reports. The batch is about to be stored. After one that clears a database the node counts anew.
 func (n *node) checkCounts(part *dynamo.Partition, writes []object.Write) {
 	r := part.Ready()
-	if len(r.Clears) > 0 {
+	if r.Clears != 0 {
 		return
 	}
 	for i, wr := range writes {

@@ -1,6 +1,7 @@
 package turn
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -68,12 +69,7 @@ func (q *Queues) Add(p *Place) bool {
 	}
 	for _, name := range p.Queues {
 		all := q.byName[name]
-		at, _ := slices.BinarySearchFunc(all, p.Since+1, func(o *Place, since object.HLC) int {
-			if o.Since < since {
-				return -1
-			}
-			return 1
-		})
+		at, _ := slices.BinarySearchFunc(all, p.Since+1, func(o *Place, since object.HLC) int { return cmp.Compare(o.Since, since) })
 		q.byName[name] = slices.Insert(all, at, p)
 	}
 	return true

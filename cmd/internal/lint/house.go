@@ -157,7 +157,7 @@ func Rondo() Rules {
 		MethodCeilings: map[string]int{
 			"cluster.Node":                                 107,
 			"cluster.partition":                            67,
-			"cluster/dynamo.coordinator":                   92,
+			"cluster/dynamo.coordinator":                   91,
 			"cluster/epoch.Machine":                        74,
 			"cluster/sim.node":                             100,
 			"cluster/sim.world":                            197,
