@@ -141,10 +141,8 @@ func (b *busyNodes) tick(now dynamo.Time) {
 	}
 	notice := &wire.Notice{Header: n.header(0), What: dynamo.NoticeBusy}
 	notice.Budget = uint32(max(1, n.timeout/dynamo.Millisecond))
-	for _, m := range n.ring.Load().Members() {
-		if id := object.NodeID(m.ID); id != n.id {
-			n.links.Send(id, notice)
-		}
+	for _, id := range n.others() {
+		n.links.Send(id, notice)
 	}
 }
 

@@ -108,14 +108,12 @@ func (n *Node) Present() object.HLC { return n.clock.Physical() }
 // Start runs the operation up to the point where it must wait. When it returns, the order of the operation is fixed, and its
 // writes are visible. Send the reply only after Finish.
 func (n *Node) Start(c *Call) {
-	alone, now := n.alone.Load(), n.now()
+	alone, now := n.alone.Load(), n.Time()
 	n.wake(now)
 	c.open = c.Deadline == 0
-	if !alone {
-		c.Bytes = sizeOf(c.Op)
-	}
+	c.Bytes = sizeOf(c.Op)
 	c.setDefaults(now, n.timeout)
-	if !alone && (n.crowded(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.tooLong(c, now)) {
+	if n.crowded(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.tooLong(c, now) {
 		c.Err = ErrOverloaded
 		return
 	}
@@ -129,7 +127,7 @@ func (n *Node) Start(c *Call) {
 			if c.Err = n.makeRoom(c.Deadline, alone); c.Err != nil {
 				return
 			}
-			now = n.now() // makeRoom may have taken long
+			now = n.Time() // makeRoom may have taken long
 		}
 		if again := p.begin(c, now, present); !again {
 			return
@@ -185,8 +183,8 @@ func (n *Node) Finish(calls []*Call) {
 		case c.Err != nil || c.part == nil:
 		case c.several:
 			c.Err = n.awaitDurable(c)
-		case !c.part.await(c.Seq):
-			c.Err = ErrNotDurable
+		default:
+			c.Err = c.part.await(c.Seq, noDeadline)
 		}
 	}
 	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.aside }) {
@@ -219,7 +217,7 @@ func (n *Node) await(c *Call) {
 // awaitDurable waits until the batches that a finished call wrote or saw are durable, or its deadline has passed.
 func (n *Node) awaitDurable(c *Call) error {
 	for {
-		err := c.part.awaitUntil(c.Seq, c.Deadline)
+		err := c.part.await(c.Seq, c.Deadline)
 		if err == nil || errors.Is(err, ErrNotDurable) || !n.busyNodes.extendWait(c) {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +23,7 @@ const (
 // Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,
 // corrects the counts and notifies clients.
 type Expirer struct {
-	node  expiryNode
+	node  *Node
 	watch atomic.Pointer[ExpiryWatch]
 	count atomic.Int64
 
@@ -32,15 +31,6 @@ type Expirer struct {
 	calls   []*Call  // started, not finished
 	batches []stored // that have dropped covered expiries, and may not be durable
 	changed bool     // the current pass has removed something
-}
-
-// expiryNode is the part of a Node that an Expirer uses.
-type expiryNode interface {
-	Start(c *Call)
-	Finish(calls []*Call)
-	NowMillis() int64
-	isPrimary(slot object.Slot) bool
-	partitionOf(slot object.Slot) *partition
 }
 
 // ExpiryWatch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
@@ -59,7 +49,7 @@ func (e *Expirer) Notify(w ExpiryWatch) { e.watch.Store(&w) }
 func (e *Expirer) Count() int64 { return e.count.Load() }
 
 // run sweeps the store until ctx ends.
-func (e *Expirer) run(ctx context.Context, store Store, log *slog.Logger) {
+func (e *Expirer) run(ctx context.Context) {
 	timer := time.NewTimer(sweepInterval)
 	defer timer.Stop()
 	var after []byte
@@ -70,13 +60,13 @@ func (e *Expirer) run(ctx context.Context, store Store, log *slog.Logger) {
 		case <-timer.C:
 		}
 		begun, pause := time.Now(), sweepInterval
-		keys, next, err := store.ExpiredCandidates(e.node.NowMillis(), after, sweepBatch)
+		keys, next, err := e.node.store.ExpiredCandidates(e.node.NowMillis(), after, sweepBatch)
 		if err != nil {
 			err = fmt.Errorf("find expired rows: %w", err)
 		}
 		switch err = errors.Join(err, e.sweep(ctx, keys)); {
 		case err != nil && ctx.Err() == nil:
-			log.Error("expired keys not removed", "error", err)
+			e.node.log.Error("expired keys not removed", "error", err)
 			pause = sweepBackoff
 		case next != nil && e.changed:
 			pause = min(max(time.Since(begun), sweepHurry), sweepInterval)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"sort"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -12,12 +13,7 @@ import (
 // partitionsIn returns the first and the last partition that have keys in a span of the data space.
 func (n *Node) partitionsIn(span object.Span) (first, last int) {
 	at := func(key []byte) int {
-		for i := range n.partitions {
-			if _, hi := n.partitionRange(i); bytes.Compare(key, hi) < 0 {
-				return i
-			}
-		}
-		return len(n.partitions) - 1
+		return sort.Search(len(n.partitions)-1, func(i int) bool { return bytes.Compare(key, n.partitionSpan(i).Hi) < 0 })
 	}
 	first, last = at(span.Lo), at(span.Hi)
 	if lo, _ := n.partitionRange(last); last > first && bytes.Equal(lo, span.Hi) {
@@ -56,9 +52,8 @@ func (n *Node) heal(span object.Span) (done bool, err error) {
 		}
 		keep = append(keep, p.databaseRowsLocked(span)...)
 	}
-	store := n.store
-	err = store.Lose(span, keep)
-	if err != nil && !slices.ContainsFunc(store.Lost(), func(s object.Span) bool { return s.Has(span.Lo) }) {
+	err = n.store.Lose(span, keep)
+	if err != nil && !slices.ContainsFunc(n.store.Lost(), func(s object.Span) bool { return s.Has(span.Lo) }) {
 		return false, err
 	} // else the rows are gone, though the damaged block is not: they are fetched, and the next scrub tries again
 	for i := range parts {
@@ -116,11 +111,10 @@ func (n *Node) healHints(span object.Span) (done bool, err error) {
 	if n.alone.Load() {
 		return false, nil
 	}
-	store := n.store
-	if err := store.Lose(span, nil); err != nil {
+	if err := n.store.Lose(span, nil); err != nil {
 		return false, err
 	}
-	if _, err := store.Regain(span); err != nil {
+	if _, err := n.store.Regain(span); err != nil {
 		return false, err
 	}
 	for i := range n.partitions {

@@ -199,7 +199,7 @@ func (in *Inbox) detachLocked(d *delivery, now dynamo.Time) {
 	if d.detached == nil {
 		d.detached = make(chan struct{})
 	}
-	in.node.run(func() {
+	in.node.done.Go(func() {
 		if in.deliver(d) {
 			d.detach()
 			close(d.detached)

@@ -169,8 +169,8 @@ func (n *Node) FinishAll(calls []*Call, joints []*Joint) {
 	n.Finish(calls)
 	for _, j := range joints {
 		for i, p := range j.parts {
-			if j.Err == nil && !p.await(j.seen[i]) {
-				j.Err = ErrNotDurable
+			if j.Err == nil {
+				j.Err = p.await(j.seen[i], noDeadline)
 			}
 		}
 	}
@@ -185,7 +185,7 @@ func (j *Joint) settle() {
 			if err != nil {
 				p.fail()
 			} else {
-				j.freed = p.settled(j.seen[i], j.freed)
+				j.freed = p.settled(new(instant), j.seen[i], j.freed)
 			}
 		}
 		if err != nil {

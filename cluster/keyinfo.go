@@ -97,17 +97,12 @@ func (n *Node) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error
 	}
 	own := object.AppendRowKey(nil, n.secret, slot, key, nil)
 	p.mu.Lock()
-	to.Key.Database = p.core.DatabaseTombstone(key.DB)
-	row, err := n.store.Get(nil, own)
-	row = bytes.Clone(row)
+	k, found, err := p.keyLocked(own, key.DB)
 	p.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("read key: %w", err)
 	}
-	if row != nil {
-		if err := to.Key.Row.DecodeRow(row); err != nil {
-			return fmt.Errorf("read key: %w", err)
-		}
+	if to.Key = k; found {
 		to.Found, to.Bytes = true, int(to.Key.Row.Size(to.Key.Database).Total(len(own)))-len(own)
 		to.Key.Row = to.Key.Row.WithoutSizes() // the report may go to an older node
 		to.slim()
@@ -135,8 +130,8 @@ func (r *KeyReport) slim() {
 // elementsOf counts the element rows of a key. Their engine keys begin with that of the key row.
 func (n *Node) elementsOf(key []byte) (count int, latest object.Stamp, err error) {
 	var bad error
-	lo := append(bytes.Clone(key), 0)
-	err = rows.Scan(n.store, lo, after(key), func(_, row []byte) bool {
+	lo, hi := object.ElementRange(key)
+	err = rows.Scan(n.store, lo, hi, func(_, row []byte) bool {
 		var e object.ElementRow
 		if bad = e.DecodeRow(row); bad != nil {
 			return false
@@ -149,17 +144,6 @@ func (n *Node) elementsOf(key []byte) (count int, latest object.Stamp, err error
 		return 0, latest, fmt.Errorf("read elements: %w", err)
 	}
 	return count, latest, nil
-}
-
-// after returns the least key after all keys that begin with prefix.
-func after(prefix []byte) []byte {
-	end := bytes.Clone(prefix)
-	for i := len(end) - 1; i >= 0; i-- {
-		if end[i]++; end[i] != 0 {
-			return end[:i+1]
-		}
-	}
-	return nil // never: prefixes begin with a letter
 }
 
 // hintsOf lists the hints that this node keeps of a key for its replicas: rows of the key, and of its database.
@@ -175,7 +159,8 @@ func (n *Node) hintsOf(to *KeyReport, key object.KeyRef, slot object.Slot) error
 		err := n.store.Scan(database, append(bytes.Clone(database), 0), h.addDatabase)
 		if err == nil {
 			rows := object.AppendRowKey(bytes.Clone(prefix), n.secret, slot, key, nil)
-			err = n.store.Scan(rows, after(rows), h.add)
+			_, end := object.ElementRange(rows)
+			err = n.store.Scan(rows, end, h.add)
 		}
 		if err != nil {
 			return fmt.Errorf("read hints: %w", err)

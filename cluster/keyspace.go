@@ -9,17 +9,14 @@ import (
 // Keyspace returns the operations that count and list keys.
 func (n *Node) Keyspace() *keyspace.Keyspace { return n.keys }
 
-// primary returns the primary of a slot in this node's view; false when no replica is alive.
-func (n *Node) primary(slot object.Slot) (object.NodeID, bool) {
+// primary returns the primary of a slot in this node's view; 0 when no replica is alive.
+func (n *Node) primary(slot object.Slot) object.NodeID {
 	r := n.ring.Load()
-	id, ok := r.Primary(r.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return n.hears(object.NodeID(id)) })
-	return object.NodeID(id), ok
+	id, _ := r.Primary(r.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return n.hears(object.NodeID(id)) })
+	return object.NodeID(id)
 }
 
-func (n *Node) isPrimary(slot object.Slot) bool {
-	id, ok := n.primary(slot)
-	return ok && id == n.id
-}
+func (n *Node) isPrimary(slot object.Slot) bool { return n.primary(slot) == n.id }
 
 // Tombstone implements keyspace.Partition.
 func (p *partition) Tombstone(db uint8) (object.Stamp, error) {
@@ -36,8 +33,5 @@ func (p *partition) AwaitDurable() error {
 	p.mu.Lock()
 	seq := p.core.Applied()
 	p.mu.Unlock()
-	if !p.await(seq) {
-		return ErrNotDurable
-	}
-	return nil
+	return p.await(seq, noDeadline)
 }

@@ -215,23 +215,23 @@ func NewNode(o Options) (*Node, error) {
 	n.pubsub = n.newPubSub()
 	counted := n.restoreCounts(o.Counts)
 	n.catalog = newCatalogLink(n, &o)
-	n.run(func() { n.catalog.replicator.Run(ctx) })
-	n.run(func() { n.keepCeiling(ctx) })
+	n.done.Go(func() { n.catalog.replicator.Run(ctx) })
+	n.done.Go(func() { n.keepCeiling(ctx) })
 	for i := range n.commitWaiters {
-		n.run(func() { n.settles(ctx, &n.commitWaiters[i]) })
+		n.done.Go(func() { n.settles(ctx, &n.commitWaiters[i]) })
 	}
-	n.run(func() { n.expirer.run(ctx, n.store, n.log) })
-	n.run(func() { n.ticks(ctx) })
-	n.run(func() { n.mover.Run(ctx) })
-	n.run(func() { n.repairer.Run(ctx) })
-	n.run(func() { n.scrubber.Run(ctx) })
-	n.run(func() { n.exchange(ctx) })
-	n.run(func() { n.evictor.Run(ctx) })
+	n.done.Go(func() { n.expirer.run(ctx) })
+	n.done.Go(func() { n.ticks(ctx) })
+	n.done.Go(func() { n.mover.Run(ctx) })
+	n.done.Go(func() { n.repairer.Run(ctx) })
+	n.done.Go(func() { n.scrubber.Run(ctx) })
+	n.done.Go(func() { n.exchange(ctx) })
+	n.done.Go(func() { n.evictor.Run(ctx) })
 	if !counted {
-		n.run(func() { n.countAll(ctx) })
+		n.done.Go(func() { n.countAll(ctx) })
 	}
 	if !n.hints.known(len(n.partitions)) {
-		n.run(func() { n.countHints(ctx) })
+		n.done.Go(func() { n.countHints(ctx) })
 	}
 	return n, nil
 }
@@ -246,14 +246,6 @@ func newClock(o Options) *hlc.Clock {
 		c.KeepMoving = func(m hlc.MovingCeiling) error { return o.KeepClock(m.Append(nil)) }
 	}
 	return hlc.New(c)
-}
-
-func (n *Node) run(f func()) {
-	n.done.Add(1)
-	go func() {
-		defer n.done.Done()
-		f()
-	}()
 }
 
 // Close stops the node's goroutines. No call may be under way.
@@ -338,7 +330,7 @@ func (n *Node) openPartitions(o Options) error {
 	}
 	for i := range n.partitions {
 		p := &n.partitions[i]
-		p.node, p.number, p.alone = n, i, n.alone.Load()
+		p.node, p.number, p.alone, p.wake = n, i, n.alone.Load(), sync.NewCond(&p.mu)
 		core, err := dynamo.NewPartition(p, ring.Partition(i), r, &opts)
 		if err != nil && p.darken(err) {
 			core, err = dynamo.NewPartition(p, ring.Partition(i), r, &opts)
@@ -372,12 +364,3 @@ func (n *Node) holdsNone(space byte) bool {
 
 // Time returns the present time, in the clock of the Deadlines of calls.
 func (n *Node) Time() dynamo.Time { return dynamo.Time(time.Since(n.started)) }
-
-// now returns the Time of a step. On a ring of one no step needs it, since no operation waits for another node. That saves a
-// reading of the clock, a thirtieth of a GET.
-func (n *Node) now() dynamo.Time {
-	if n.alone.Load() {
-		return 0
-	}
-	return n.Time()
-}

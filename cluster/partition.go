@@ -48,7 +48,7 @@ type partition struct {
 	reads       uint32     // reads that asked other nodes
 	answers     uint32     // answers to them
 	countedTo   []byte     // while keys are being counted: keys below this are in the counts
-	wake        *sync.Cond // on mu; nil until a reader has had to wait
+	wake        *sync.Cond // on mu: durable has risen, or a commit has failed
 
 	number     int   // fixed
 	unreadable error // why the partition is not served. Set before the node runs, like core
@@ -72,18 +72,13 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	}
 	waited := p.lock()
 	defer p.mu.Unlock()
-	if waited && now != 0 && p.node.busyNodes.isBusy() { // the wait for a large step does not count
+	if waited && p.node.busyNodes.isBusy() { // the wait for a large step does not count
 		at := p.node.instant()
 		p.node.wake(at.now)
 		if !c.FixedDeadline {
 			c.Deadline += max(at.now-now, 0)
 		}
 		now, present = at.now, at.present
-	}
-	if now == 0 && !p.alone { // the ring has grown since Start checked it
-		if now = p.node.Time(); c.open {
-			c.Deadline += now
-		}
 	}
 	c.part, c.several = p, !p.alone
 	r := &c.Request
@@ -140,11 +135,11 @@ func (n *Node) workspace() *dynamo.Workspace {
 	return w
 }
 
-// tickLocked gives the core its tick.
-func (p *partition) tickLocked(now dynamo.Time, batches []stored) []stored {
+// stepLocked runs a step of the core in a workspace, carries it out, and appends the batches that it stored.
+func (p *partition) stepLocked(now dynamo.Time, batches []stored, step func(now dynamo.Time)) []stored {
 	p.present = p.node.clock.Physical()
 	defer p.returnLocked(p.borrowLocked(), nil)
-	p.core.Tick(now)
+	step(now)
 	return p.readyLocked(now, batches)
 }
 
@@ -152,7 +147,7 @@ func (p *partition) tickLocked(now dynamo.Time, batches []stored) []stored {
 // which the core may have moved. If it is neither finished nor moved, the core has its answer and only holds it back until a batch is durable.
 func (p *partition) hurry(e *coreRequest) (finished bool, deadline dynamo.Time) {
 	p.mu.Lock()
-	batches := p.tickLocked(p.node.Time(), nil)
+	batches := p.stepLocked(p.node.Time(), nil, p.core.Tick)
 	deadline = e.Deadline
 	p.mu.Unlock()
 	p.node.commitWaiters.hand(batches)
@@ -187,9 +182,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				}
 				p.countLocked(r.Counts)
 				p.countClearsLocked(r.Clears)
-				if len(r.Hints) > 0 { // number is in a line that the usual write does not touch
-					p.node.hints.countLocked(p.number, r.Hints)
-				}
+				p.node.hints.countLocked(p.number, r.Hints)
 			}
 		}
 		p.tellLocked(r)
@@ -315,7 +308,7 @@ func settleAll(batches []stored) error {
 			}
 			continue
 		}
-		batches = b.part.settledAt(&at, b.batch, batches)
+		batches = b.part.settled(&at, b.batch, batches)
 	}
 	return first
 }
@@ -323,14 +316,8 @@ func settleAll(batches []stored) error {
 // settled records that batch seq is as durable as the policy says, and so are all before it: a store makes the batches of a
 // partition durable in order. It appends the batches that the core stores as a result.
 //
-// It takes the mutex only if a read or the core waits for the batch.
-func (p *partition) settled(seq uint64, batches []stored) []stored {
-	var at instant
-	return p.settledAt(&at, seq, batches)
-}
-
-// settledAt is settled with a shared reading of the clocks, which it takes when it is first needed.
-func (p *partition) settledAt(at *instant, seq uint64, batches []stored) []stored {
+// It takes the mutex only if a read or the core waits for the batch. at is a shared reading of the clocks, taken when it is first needed.
+func (p *partition) settled(at *instant, seq uint64, batches []stored) []stored {
 	for {
 		d := p.durable.Load()
 		if d >= seq || p.durable.CompareAndSwap(d, seq) {
@@ -343,7 +330,7 @@ func (p *partition) settledAt(at *instant, seq uint64, batches []stored) []store
 	if p.node.alone.Load() {
 		p.mu.Lock()
 	} else if !p.mu.TryLock() {
-		p.settleLater()
+		p.whenFree(&p.settling, func() []stored { return p.settledLocked(new(instant), nil) })
 		return batches
 	}
 	defer p.mu.Unlock()
@@ -361,7 +348,7 @@ func (p *partition) settledLocked(at *instant, batches []stored) []stored {
 		batches = p.freeLocked(at.now, batches)
 		p.returnLocked(w, nil)
 	}
-	p.wakeReadersLocked()
+	p.wake.Broadcast()
 	return batches
 }
 
@@ -369,29 +356,34 @@ func (p *partition) settledLocked(at *instant, batches []stored) []stored {
 func (p *partition) fail() {
 	p.failed.Store(true)
 	p.mu.Lock()
-	p.wakeReadersLocked()
+	p.wake.Broadcast()
 	p.mu.Unlock()
 }
 
-// awaitUntil waits until batch seq is durable. It returns an error when a commit has failed or the deadline has passed.
-func (p *partition) awaitUntil(seq uint64, deadline dynamo.Time) error {
+// noDeadline makes await wait for as long as the disk takes.
+const noDeadline = 0
+
+// await waits until batch seq is durable. It returns an error when a commit has failed or the deadline has passed.
+func (p *partition) await(seq uint64, deadline dynamo.Time) error {
 	if p.durable.Load() >= seq {
 		return nil
 	}
 	late := false // guarded by mu
-	timer := time.AfterFunc(time.Duration(deadline-p.node.Time()), func() {
-		p.mu.Lock()
-		late = true
-		p.wakeReadersLocked()
-		p.mu.Unlock()
-	})
-	defer timer.Stop()
+	if deadline != noDeadline {
+		timer := time.AfterFunc(time.Duration(deadline-p.node.Time()), func() {
+			p.mu.Lock()
+			late = true
+			p.wake.Broadcast()
+			p.mu.Unlock()
+		})
+		defer timer.Stop()
+	}
 	p.waiting.Add(1)
 	defer p.waiting.Add(-1)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.durable.Load() < seq && !p.failed.Load() && !late {
-		p.sleepLocked()
+		p.wake.Wait()
 	}
 	switch {
 	case p.durable.Load() >= seq:
@@ -400,32 +392,4 @@ func (p *partition) awaitUntil(seq uint64, deadline dynamo.Time) error {
 		return ErrNotDurable
 	}
 	return p.late()
-}
-
-// await waits until batch seq is durable; false when a commit has failed.
-func (p *partition) await(seq uint64) bool {
-	if p.durable.Load() >= seq {
-		return true
-	}
-	p.waiting.Add(1)
-	p.mu.Lock()
-	for p.durable.Load() < seq && !p.failed.Load() {
-		p.sleepLocked()
-	}
-	p.mu.Unlock()
-	p.waiting.Add(-1)
-	return p.durable.Load() >= seq
-}
-
-func (p *partition) sleepLocked() {
-	if p.wake == nil {
-		p.wake = sync.NewCond(&p.mu)
-	}
-	p.wake.Wait()
-}
-
-func (p *partition) wakeReadersLocked() {
-	if p.wake != nil {
-		p.wake.Broadcast()
-	}
 }

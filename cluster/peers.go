@@ -32,7 +32,7 @@ type instant struct {
 	now     dynamo.Time
 }
 
-func (n *Node) instant() instant { return instant{n.clock.Physical(), n.now()} }
+func (n *Node) instant() instant { return instant{n.clock.Physical(), n.Time()} }
 
 // route returns the partition whose core gets a message. It returns nil if it has handled, parked or dropped the message itself.
 func (n *Node) route(from object.NodeID, m wire.Message, at instant) *partition {
@@ -77,9 +77,6 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 		n.wake(at.now)
 	}
 	defer p.mu.Unlock()
-	if at.now == 0 && !p.alone {
-		at.now = n.Time()
-	}
 	p.present = at.present
 	defer p.returnLocked(p.borrowLocked(), nil)
 	if f, ok := m.(*wire.Forward); ok {
@@ -134,11 +131,7 @@ func (p *partition) sendLocked(e dynamo.Envelope) {
 func (n *Node) PeerDown(id object.NodeID) {
 	n.eachLocked(func(p *partition) {
 		if p.core.Busy() {
-			p.present = n.clock.Physical()
-			p.enterLocked()
-			p.core.Unreachable(n.now(), id)
-			n.commitWaiters.hand(p.readyLocked(n.now(), nil))
-			p.leaveLocked()
+			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { p.core.Unreachable(now, id) }))
 		}
 	})
 	n.eachLocked(func(p *partition) { p.core.NodeDown(id) }) // its replicas may be behind from now on
@@ -173,7 +166,7 @@ func (n *Node) ticks(ctx context.Context) {
 				return
 			}
 		}
-		now := n.now()
+		now := n.Time()
 		n.wake(now)
 		n.standstill.ticked.Store(int64(now))
 		n.busyNodes.tick(now)
@@ -184,31 +177,16 @@ func (n *Node) ticks(ctx context.Context) {
 				continue
 			}
 			if !p.mu.TryLock() {
-				n.tickLater(p)
+				p.whenFree(&p.ticking, func() []stored { return p.stepLocked(n.Time(), nil, p.core.Tick) })
 				continue
 			}
-			batches = p.tickLocked(now, batches)
+			batches = p.stepLocked(now, batches, p.core.Tick)
 			p.mu.Unlock()
 		}
 		n.commitWaiters.hand(batches)
 		clear(batches)
 		batches = batches[:0]
 	}
-}
-
-// tickLater gives a partition its tick once its mutex is free. The holder may be reading from the disk, and the deadlines of the
-// other partitions must be kept meanwhile.
-func (n *Node) tickLater(p *partition) {
-	if !p.ticking.CompareAndSwap(false, true) {
-		return
-	}
-	n.run(func() {
-		p.mu.Lock()
-		p.ticking.Store(false)
-		batches := p.tickLocked(n.now(), nil)
-		p.mu.Unlock()
-		n.commitWaiters.hand(batches)
-	})
 }
 
 // doubts are the nodes whose clocks were found too far ahead, and until when they are not used.
@@ -251,7 +229,7 @@ func (n *Node) Doubted(id object.NodeID) bool {
 
 // hears reports whether a member is thought to be reachable, with a clock that is not doubted.
 func (n *Node) hears(id object.NodeID) bool {
-	return id == n.id || n.alive(id) && !n.doubts.doubted(id, n.now)
+	return id == n.id || n.alive(id) && !n.doubts.doubted(id, n.Time)
 }
 
 // event handles an event of a core.
@@ -262,8 +240,8 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		if !errors.As(e.Err, &drift) {
 			break // this node's ceiling has no room for the reading now; the peer will send it again
 		}
-		n.doubts.add(e.Peer, n.now()+dynamo.Time(mistrust))
-		if n.drifts.note(e.Peer, drift.Ahead, n.now()) {
+		n.doubts.add(e.Peer, n.Time()+dynamo.Time(mistrust))
+		if n.drifts.note(e.Peer, drift.Ahead, n.Time()) {
 			n.log.Warn("a peer's clock is refused", "peer", e.Peer, "error", e.Err)
 		}
 	case dynamo.EventCorrupt:

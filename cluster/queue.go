@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -48,19 +49,12 @@ func appendWait(dst []byte, since object.HLC, queues []string) []byte {
 }
 
 func parseWait(body []byte) (since object.HLC, queues []string, ok bool) {
-	if len(body) < 8 {
-		return 0, nil, false
+	in := codec.NewReader(body, ask.ErrMalformed)
+	since = object.HLC(in.Uint64())
+	for in.Len() > 0 {
+		queues = append(queues, string(in.Bytes()))
 	}
-	since, body = object.HLC(binary.BigEndian.Uint64(body)), body[8:]
-	for len(body) > 0 {
-		n, w := binary.Uvarint(body)
-		if w <= 0 || n > uint64(len(body)-w) {
-			return 0, nil, false
-		}
-		queues = append(queues, string(body[w:w+int(n)]))
-		body = body[w+int(n):]
-	}
-	return since, queues, true
+	return since, queues, in.Err() == nil
 }
 
 // answer registers the handlers of the waiters of other nodes.

@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -14,33 +14,25 @@ import (
 // disk themselves.
 type room struct {
 	want chan struct{} // an operation waits
-
-	mu    sync.Mutex
-	tried chan struct{} // closed after the next attempt
-	err   error         // of the last attempt
+	next atomic.Pointer[roomAttempt]
 }
 
-func (r *room) init() { r.want, r.tried = make(chan struct{}, 1), make(chan struct{}) }
-
-func (r *room) attempt() chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.tried
+// roomAttempt is one try to raise the ceiling.
+type roomAttempt struct {
+	done chan struct{}
+	err  error // set before done is closed
 }
 
-func (r *room) failure() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.err
+func (r *room) init() {
+	r.want = make(chan struct{}, 1)
+	r.next.Store(&roomAttempt{done: make(chan struct{})})
 }
 
 // attempted gives all waiting operations the result of an attempt.
 func (r *room) attempted(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.err = err
-	close(r.tried)
-	r.tried = make(chan struct{})
+	attempt := r.next.Swap(&roomAttempt{done: make(chan struct{})})
+	attempt.err = err
+	close(attempt.done)
 }
 
 // awaitRoom waits until the clock has room, or until the deadline. Then it returns ErrClockCeiling, which says that nothing was
@@ -49,15 +41,15 @@ func (n *Node) awaitRoom(until dynamo.Time) error {
 	timer := time.NewTimer(time.Duration(until - n.Time()))
 	defer timer.Stop()
 	for {
-		attempt := n.room.attempt() // before the check below, so that no attempt is missed
+		attempt := n.room.next.Load() // before the check below, so that no attempt is missed
 		if n.clock.HasRoom(n.clock.Physical()) {
 			return nil
 		}
 		poke(n.room.want)
 		select {
-		case <-attempt:
-			if err := n.room.failure(); err != nil {
-				return err
+		case <-attempt.done:
+			if attempt.err != nil {
+				return attempt.err
 			}
 		case <-timer.C:
 			return dynamo.ErrClockCeiling

@@ -18,20 +18,13 @@ type RowWatch interface {
 // WatchRows sets who hears of rows that change.
 func (n *Node) WatchRows(w RowWatch) { n.rowWatch.Store(&w) }
 
-// watchesRows returns who wants to hear of rows that change now; nil: nobody.
-func (n *Node) watchesRows() RowWatch {
-	if w := n.rowWatch.Load(); w != nil && (*w).Watches() {
-		return *w
-	}
-	return nil
-}
-
 // tellRows tells of rows that were stored in one batch, because of these operations.
 func (n *Node) tellRows(writes []object.Write, ops []dynamo.Storer) {
-	watch := n.watchesRows()
-	if watch == nil {
+	w := n.rowWatch.Load()
+	if w == nil || !(*w).Watches() {
 		return
 	}
+	watch := *w
 	var by any
 	if len(ops) == 1 {
 		by = ops[0]

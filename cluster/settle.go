@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 )
 
 // commitWaiters wait for the disk in place of goroutines that have deadlines to keep: those of connections, and the ticker. Each
@@ -75,15 +76,16 @@ func (n *Node) settles(ctx context.Context, s *commitWaiter) {
 	}
 }
 
-// settleLater calls settledLocked once the mutex is free. The holder may be in a long step, and the caller has the batches of other partitions too.
-func (p *partition) settleLater() {
-	if !p.settling.CompareAndSwap(false, true) {
+// whenFree calls fn on a goroutine of its own once the mutex is free, unless pending says that an earlier call still waits for it. The holder may be
+// in a long step or reading from the disk, and the caller has other partitions to serve meanwhile.
+func (p *partition) whenFree(pending *atomic.Bool, fn func() []stored) {
+	if !pending.CompareAndSwap(false, true) {
 		return
 	}
-	p.node.run(func() {
+	p.node.done.Go(func() {
 		p.mu.Lock()
-		p.settling.Store(false)
-		batches := p.settledLocked(new(instant), nil)
+		pending.Store(false)
+		batches := fn()
 		p.mu.Unlock()
 		p.node.commitWaiters.hand(batches)
 	})

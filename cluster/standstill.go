@@ -31,12 +31,12 @@ const backlogTime = 2000 * dynamo.Millisecond
 
 // StoodStill reports whether the node has just come out of a standstill. A standalone node does not notice one.
 func (n *Node) StoodStill() bool {
-	s, now := &n.standstill, n.now()
+	s, now := &n.standstill, n.Time()
 	if s.over(now) { // before ended is read: wake sets the two in the opposite order
 		return true
 	}
 	ended := dynamo.Time(s.ended.Load())
-	return now != 0 && ended != 0 && now-ended < backlogTime
+	return ended != 0 && now-ended < backlogTime
 }
 
 // wake must be called with the time before anything else is done at that time. After a standstill each partition

@@ -21,7 +21,7 @@ func (n *Node) SwitchRing(r *ring.Ring) {
 	}
 	alone := len(r.Members()) == 1
 	if !alone {
-		n.alone.Store(false) // before the first partition needs the time
+		n.alone.Store(false) // before the first partition waits for other nodes
 	}
 	var batches []stored
 	for i := range n.partitions {
@@ -43,22 +43,17 @@ func (n *Node) SwitchRing(r *ring.Ring) {
 }
 
 func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []stored {
-	present := p.node.clock.Physical()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.present, p.alone = present, alone
-	now := p.node.Time()
-	p.enterLocked()
-	defer p.leaveLocked()
-	p.core.SwitchRing(now, r)
-	batches = p.readyLocked(now, batches)
+	p.alone = alone
+	batches = p.stepLocked(p.node.Time(), batches, func(now dynamo.Time) { p.core.SwitchRing(now, r) })
 	if alone {
 		p.timer.Store(0)
 	}
 	return batches
 }
 
-func poke(c chan struct{}) {
+func poke(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:

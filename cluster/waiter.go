@@ -87,7 +87,7 @@ func (w *Waiter) Empty(key int) { w.seats[key].looking = false }
 func (w *Waiter) Refresh() {
 	for i := range w.seats {
 		s := &w.seats[i]
-		switch primary := s.currentPrimary(); {
+		switch primary := s.node.primary(s.slot); {
 		case primary == 0, primary != s.primary, s.unplaced.Load():
 			s.wake()
 		case s.here != nil:
@@ -108,27 +108,13 @@ func (w *Waiter) End() {
 
 func (s *seat) wake() bool {
 	s.due.Store(true)
-	select {
-	case s.woken <- struct{}{}:
-	default:
-	}
+	poke(s.woken)
 	return true
-}
-
-// currentPrimary returns 0 if no replica of the key is reachable.
-func (s *seat) currentPrimary() object.NodeID {
-	if s.node.alone.Load() {
-		return s.node.id
-	}
-	if primary, ok := s.node.primary(s.slot); ok {
-		return primary
-	}
-	return 0
 }
 
 // join makes sure that the seat is in the queue of the node that is the primary now.
 func (s *seat) join() {
-	if primary := s.currentPrimary(); primary != s.primary {
+	if primary := s.node.primary(s.slot); primary != s.primary {
 		s.leave(true)
 		s.primary = primary
 	}

@@ -155,8 +155,8 @@ func Rondo() Rules {
 		MaxMethods: 60,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
-			"cluster.Node":                                 107,
-			"cluster.partition":                            67,
+			"cluster.Node":                                 103,
+			"cluster.partition":                            62,
 			"cluster/dynamo.coordinator":                   91,
 			"cluster/epoch.Machine":                        74,
 			"cluster/sim.node":                             100,
