@@ -117,23 +117,17 @@ func needed(l LevelName, replicas int) int {
 // stopped for long. Rows that replicas are sent to store are never dropped, since they are useful even if they are late.
 func (n *Node) refuses(from object.NodeID, m wire.Message, present object.HLC) bool {
 	h := m.Head()
-	switch m := m.(type) {
-	case *wire.Read:
-		return n.isExpired(h, present)
-	case *wire.Forward:
-		if n.isExpired(h, present) {
-			return true
-		}
-		write := Level{Level: LevelName(m.WriteLevel)}
-		if !n.crowded(m.Slot, m.Write, Level{Level: LevelName(m.ReadLevel)}, write) {
-			return false
-		}
-		reply := &wire.ForwardReply{Header: n.header(h.ID), Status: wire.StatusOverloaded}
-		reply.Asker, reply.Partition = h.Asker, h.Partition
-		n.links.Send(from, reply)
+	if wire.Expires(m) && n.isExpired(h, present) {
 		return true
 	}
-	return false
+	f, ok := m.(*wire.Forward)
+	if !ok || !n.crowded(f.Slot, f.Write, Level{Level: LevelName(f.ReadLevel)}, Level{Level: LevelName(f.WriteLevel)}) {
+		return false
+	}
+	reply := n.header(h.ID)
+	reply.Asker, reply.Partition = h.Asker, h.Partition
+	n.links.Send(from, wire.Refusal(m, reply, wire.StatusOverloaded))
+	return true
 }
 
 func (n *Node) isExpired(h *wire.Header, present object.HLC) bool {

@@ -189,47 +189,42 @@ func (n *Node) ticks(ctx context.Context) {
 	}
 }
 
-// doubts are the nodes whose clocks were found too far ahead, and until when they are not used.
+
+// doubts holds, for each node whose clock was found too far ahead, when that last happened.
 type doubts struct {
 	nodes atomic.Pointer[map[object.NodeID]dynamo.Time]
 }
 
-func (d *doubts) add(id object.NodeID, until dynamo.Time) {
+func (d *doubts) add(id object.NodeID, now dynamo.Time) {
 	for {
 		old := d.nodes.Load()
-		next := map[object.NodeID]dynamo.Time{id: until}
+		next := map[object.NodeID]dynamo.Time{}
 		if old != nil {
 			next = maps.Clone(*old)
-			next[id] = until
 		}
+		next[id] = now
 		if d.nodes.CompareAndSwap(old, &next) {
 			return
 		}
 	}
 }
 
-func (d *doubts) doubted(id object.NodeID, now func() dynamo.Time) bool {
+// within reports whether a node's clock was refused within the last span. It reads the time only if that clock was ever refused.
+func (d *doubts) within(id object.NodeID, span time.Duration, now func() dynamo.Time) bool {
 	nodes := d.nodes.Load()
 	if nodes == nil {
 		return false
 	}
-	until, ok := (*nodes)[id]
-	return ok && now() < until
+	at, ok := (*nodes)[id]
+	return ok && now() < at+dynamo.Time(span)
 }
 
 // Doubted reports whether a node's clock was refused within the last holdDoubt.
-func (n *Node) Doubted(id object.NodeID) bool {
-	nodes := n.doubts.nodes.Load()
-	if nodes == nil {
-		return false
-	}
-	until, ok := (*nodes)[id]
-	return ok && n.Time() < until-dynamo.Time(mistrust)+dynamo.Time(holdDoubt)
-}
+func (n *Node) Doubted(id object.NodeID) bool { return n.doubts.within(id, holdDoubt, n.Time) }
 
 // hears reports whether a member is thought to be reachable, with a clock that is not doubted.
 func (n *Node) hears(id object.NodeID) bool {
-	return id == n.id || n.alive(id) && !n.doubts.doubted(id, n.Time)
+	return id == n.id || n.alive(id) && !n.doubts.within(id, mistrust, n.Time)
 }
 
 // event handles an event of a core.
@@ -240,7 +235,7 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		if !errors.As(e.Err, &drift) {
 			break // this node's ceiling has no room for the reading now; the peer will send it again
 		}
-		n.doubts.add(e.Peer, n.Time()+dynamo.Time(mistrust))
+		n.doubts.add(e.Peer, n.Time())
 		if n.drifts.note(e.Peer, drift.Ahead, n.Time()) {
 			n.log.Warn("a peer's clock is refused", "peer", e.Peer, "error", e.Err)
 		}

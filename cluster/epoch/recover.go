@@ -144,7 +144,7 @@ func (m *Machine) receiveLineage(now Time, from ring.NodeID, old string, encoded
 		return nil
 	case old != m.doc.Cluster:
 		return fmt.Errorf("%w: a lineage that follows %.40q", ErrForeign, old)
-	case d.Epoch <= m.doc.Epoch || !stays(d, m.self):
+	case d.Epoch <= m.doc.Epoch || !d.Stays(m.self):
 		return fmt.Errorf("%w: a lineage that begins with epoch %d", ErrRefused, d.Epoch)
 	}
 	m.recovery = nil
@@ -152,12 +152,4 @@ func (m *Machine) receiveLineage(now Time, from ring.NodeID, old string, encoded
 	m.send(from, m.heard())
 	m.event(Event{Kind: EventRecovered, Epoch: d.Epoch, Stage: d.Stage, Node: from, Text: d.Cluster})
 	return nil
-}
-
-// stays reports whether the node is a member once the document's plan is done.
-func stays(d *ring.Document, id ring.NodeID) bool {
-	if d.Plan == nil {
-		return d.Member(id) != nil
-	}
-	return slices.ContainsFunc(d.Plan.Target, func(t ring.Target) bool { return t.ID == id })
 }

@@ -50,7 +50,6 @@ func mustGo(mine, theirs rival) bool {
 // node stops.
 func (g *Gossip) conflicted(r rival) {
 	g.change(func(time.Time) bool {
-		g.conflicts++
 		select {
 		case g.rivals <- r:
 		default:

@@ -58,7 +58,7 @@ func TestSecondNodeOfAnIDIsRefused(t *testing.T) {
 							t.Errorf("node %v was told %v of node 3", x.ID(), got)
 						}
 					}
-					if nodes[seed].Stats().Conflicts == 0 {
+					if !nodes[seed].logged("two addresses for one node id") {
 						t.Error("the seed did not notice")
 					}
 				})

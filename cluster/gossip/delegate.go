@@ -51,7 +51,6 @@ func (d *delegate) MergeRemoteState([]byte, bool) {}
 func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	id, a, err := readNode(n)
 	if err != nil {
-		d.g.refused.Add(1)
 		return err
 	}
 	if id == d.g.id {
@@ -67,7 +66,6 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	if ok {
 		return nil
 	}
-	d.g.refused.Add(1)
 	if addr := n.Address(); known != "" && known != addr {
 		d.g.conflicted(rival{id: id, addr: addr, known: known, incarnation: a.incarnation, settled: a.settled})
 	}

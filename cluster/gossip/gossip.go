@@ -28,8 +28,7 @@ type Gossip struct {
 	logs        *logBridge
 	seeds       []string
 
-	alive   atomic.Pointer[map[object.NodeID]struct{}]
-	refused atomic.Uint64 // messages about members that NotifyAlive refused
+	alive atomic.Pointer[map[object.NodeID]struct{}]
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -44,16 +43,14 @@ type Gossip struct {
 	asks   chan struct{} // holds one item for each ping under way
 	depart sync.Mutex    // orders Leave and Close; held while memberlist says goodbye, for at most leaveWait
 
-	mu        sync.Mutex
-	table     *table
-	mine      announcement
-	said      saying
-	latest    View
-	err       error // why failed is closed
-	joinErr   error
-	conflicts uint64
-	disputes  int  // rivals for this node's own id that were not checked yet
-	gone      bool // memberlist is shut down, or about to be
+	mu       sync.Mutex
+	table    *table
+	mine     announcement
+	said     saying
+	latest   View
+	err      error // why failed is closed
+	disputes int   // rivals for this node's own id that were not checked yet
+	gone     bool  // memberlist is shut down, or about to be
 }
 
 // maxAsks bounds how many pings of this package are under way.
@@ -78,9 +75,6 @@ func start(o Options, listen listener) (*Gossip, error) {
 	if o.Meta.Weight == 0 {
 		o.Meta.Weight = 1
 	}
-	if o.HoldDown == (HoldDown{}) {
-		o.HoldDown = DefaultHoldDown()
-	}
 	if err := o.check(); err != nil {
 		return nil, err
 	}
@@ -88,9 +82,9 @@ func start(o Options, listen listener) (*Gossip, error) {
 		id: o.ID, incarnation: o.Incarnation, onChange: o.OnChange, log: o.Logger, seeds: slices.Clone(o.Seeds),
 		poke: make(chan struct{}, 1), look: make(chan struct{}, 1), tell: make(chan struct{}, 1),
 		rivals: make(chan rival, maxRivals), failed: make(chan struct{}), asks: make(chan struct{}, maxAsks),
-		table: newTable(o.ID, o.HoldDown),
+		table: newTable(o.ID, DefaultHoldDown()),
 	}
-	g.mine = announcement{Meta: o.Meta, incarnation: o.Incarnation, keys: fingerprints(o.Keys)}
+	g.mine = announcement{Meta: o.Meta, incarnation: o.Incarnation}
 	g.said.last, g.table.lineage = g.mine, o.Meta.Lineage
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.logs = newLogBridge(o.Logger)
@@ -157,8 +151,7 @@ func (g *Gossip) Alive(id object.NodeID) bool {
 func (g *Gossip) View() View {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now := time.Now()
-	return g.view(now)
+	return g.view(time.Now())
 }
 
 // view is what is known. g.mu is held.
@@ -281,24 +274,4 @@ func (g *Gossip) Err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.err
-}
-
-// Stats are for metrics.
-type Stats struct {
-	Members, Alive int    // this node included
-	Health         int    // memberlist's own: 0 is good, 7 the worst; probes slow down with it
-	Conflicts      uint64 // times that an id was met at two addresses
-	Refused        uint64 // messages about members that could not be read, or were of an earlier life
-	LogsDropped    uint64
-	JoinError      error // the last error of a seed or a dead member since one answered
-}
-
-// Stats returns what has been counted.
-func (g *Gossip) Stats() Stats {
-	s := Stats{Refused: g.refused.Load(), LogsDropped: g.logs.dropped.Load(), Health: g.ml.GetHealthScore()}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	s.Members, s.Alive = len(g.table.entries)+1, len(*g.alive.Load())
-	s.Conflicts, s.JoinError = g.conflicts, g.joinErr
-	return s
 }

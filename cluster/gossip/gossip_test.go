@@ -102,7 +102,7 @@ func TestSeeds(t *testing.T) {
 			nodes = append(nodes, run(t, n, o))
 			if i == 1 { // the first node is alone for a while, and must keep looking
 				time.Sleep(3 * time.Minute)
-				if nodes[0].Stats().JoinError == nil {
+				if !nodes[0].logged(" tries=") {
 					t.Error("nobody answers and there is no error")
 				}
 			}
@@ -201,10 +201,8 @@ func TestOtherClusterAndOtherKey(t *testing.T) {
 						t.Errorf("node %v\n%s", x.ID(), x.picture())
 					}
 				}
-				if err := c.Stats().JoinError; err == nil {
+				if !c.logged(" tries=") {
 					t.Error("no reason told")
-				} else {
-					t.Log(err)
 				}
 			})
 		})

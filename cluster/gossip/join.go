@@ -106,9 +106,6 @@ func (g *Gossip) tried(r result) {
 	if t.seed && !g.hasMembers() {
 		longest = tryAlone
 	}
-	g.mu.Lock()
-	g.joinErr = r.err
-	g.mu.Unlock()
 	if r.err == nil {
 		if t.misses > 0 || t.pause == tryFirst {
 			g.log.Info("gossip: joined", "address", t.addr)

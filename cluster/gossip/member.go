@@ -20,18 +20,18 @@ const (
 	Left // announced
 )
 
+var stateNames = [...]string{
+	Alive:   "alive",
+	Suspect: "suspect",
+	Dead:    "dead",
+	Left:    "left",
+}
+
 func (s State) String() string {
-	switch s {
-	case Alive:
-		return "alive"
-	case Suspect:
-		return "suspect"
-	case Dead:
-		return "dead"
-	case Left:
-		return "left"
+	if s == 0 || int(s) >= len(stateNames) {
+		return fmt.Sprintf("State(%d)", uint8(s))
 	}
-	return fmt.Sprintf("State(%d)", uint8(s))
+	return stateNames[s]
 }
 
 // Doubt is why a member that memberlist has up does not count as alive: the first reason that applies, in this order.
@@ -47,24 +47,21 @@ const (
 	Flapping       // it failed too often recently: see HoldDown
 )
 
+var doubtNames = [...]string{
+	NoDoubt:  "none",
+	Foreign:  "foreign",
+	LinkDown: "link-down",
+	Unproven: "unproven",
+	Silent:   "silent",
+	Unheard:  "unheard",
+	Flapping: "flapping",
+}
+
 func (d Doubt) String() string {
-	switch d {
-	case NoDoubt:
-		return "none"
-	case Foreign:
-		return "foreign"
-	case LinkDown:
-		return "link-down"
-	case Unproven:
-		return "unproven"
-	case Silent:
-		return "silent"
-	case Unheard:
-		return "unheard"
-	case Flapping:
-		return "flapping"
+	if int(d) >= len(doubtNames) {
+		return fmt.Sprintf("Doubt(%d)", uint8(d))
 	}
-	return fmt.Sprintf("Doubt(%d)", uint8(d))
+	return doubtNames[d]
 }
 
 // Meta is what a node announces about itself. Addresses are host:port with a numeric port; the host may be a name. An empty
@@ -138,18 +135,6 @@ const (
 	Updated                       // any other change but load and times; also a new member that is not alive
 )
 
-func (k ChangeKind) String() string {
-	switch k {
-	case Down:
-		return "down"
-	case Up:
-		return "up"
-	case Updated:
-		return "updated"
-	}
-	return fmt.Sprintf("ChangeKind(%d)", uint8(k))
-}
-
 // Change is one step of a member's history.
 type Change struct {
 	Kind   ChangeKind
@@ -160,23 +145,17 @@ type Change struct {
 // between, or is another incarnation, gives both, even if it is alive in both views.
 func (v View) Since(old View) []Change {
 	var out []Change
-	i, j := 0, 0
-	for i < len(old.members) || j < len(v.members) {
-		switch {
-		case j == len(v.members) || i < len(old.members) && old.members[i].ID < v.members[j].ID:
-			if was := old.members[i]; was.State == Alive {
-				was.State = Dead
-				out = append(out, Change{Down, was})
-			}
-			i++
-		case i == len(old.members) || v.members[j].ID < old.members[i].ID:
-			out = appendSteps(out, Member{}, v.members[j])
-			j++
-		default:
-			out = appendSteps(out, old.members[i], v.members[j])
-			i, j = i+1, j+1
+	for _, was := range old.members {
+		if _, known := v.Get(was.ID); !known && was.State == Alive {
+			was.State = Dead
+			out = append(out, Change{Down, was})
 		}
 	}
+	for _, is := range v.members {
+		was, _ := old.Get(is.ID)
+		out = appendSteps(out, was, is)
+	}
+	slices.SortStableFunc(out, func(a, b Change) int { return cmp.Compare(a.Member.ID, b.Member.ID) })
 	return out
 }
 

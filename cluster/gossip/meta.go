@@ -1,13 +1,13 @@
 package gossip
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -43,7 +43,7 @@ type announcement struct {
 	incarnation object.Incarnation
 	leaving     bool
 	settled     bool     // it has joined another node, or another node has joined it
-	keys        []uint32 // fingerprints; the first encrypts
+	keys        []uint32 // fingerprints of gossip keys. Only commit c0c2524 sends any, and no release uses them
 	unheard     []object.NodeID
 }
 
@@ -155,15 +155,7 @@ func isHost(s string) bool {
 }
 
 func isPlace(s string) bool {
-	if len(s) > maxPlace || !utf8.ValidString(s) {
-		return false
-	}
-	for _, r := range s {
-		if !unicode.IsPrint(r) {
-			return false
-		}
-	}
-	return true
+	return len(s) <= maxPlace && utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
 // parseAnnouncement reads meta bytes. It keeps no part of b.
@@ -177,12 +169,9 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	}
 	a.leaving, a.settled = b[1]&flagLeaving != 0, b[1]&flagSettled != 0
 	a.Waiting = b[1]&flagWaiting != 0
-	a.incarnation = object.Incarnation(binary.BigEndian.Uint64(b[2:]))
-	a.Epoch = binary.BigEndian.Uint64(b[10:])
-	a.RingHash = binary.BigEndian.Uint64(b[18:])
-	a.Load = binary.BigEndian.Uint32(b[26:])
-	a.Weight = binary.BigEndian.Uint32(b[30:])
-	r := metaReader{Reader: codec.NewReader(b[metaHead:], ErrMeta)}
+	r := metaReader{Reader: codec.NewReader(b[2:], ErrMeta)}
+	a.incarnation = object.Incarnation(r.Uint64())
+	a.Epoch, a.RingHash, a.Load, a.Weight = r.Uint64(), r.Uint64(), r.Uint32(), r.Uint32()
 	a.Client, a.Forward, a.Peer = r.address(), r.address(), r.address()
 	a.Rack, a.DC = r.text(r.Uint8()), r.text(r.Uint8())
 	for range r.Uvarint(maxKeys) {
@@ -234,19 +223,5 @@ func (a *announcement) sameButLoad(b *announcement) bool {
 	m, n := a.Meta, b.Meta
 	m.Load, n.Load = 0, 0
 	return m == n && a.incarnation == b.incarnation && a.leaving == b.leaving && a.settled == b.settled &&
-		slices.Equal(a.keys, b.keys) && slices.Equal(a.unheard, b.unheard)
-}
-
-func fingerprints(keys [][]byte) []uint32 {
-	var out []uint32
-	for _, k := range keys {
-		out = append(out, fingerprint(k))
-	}
-	return out
-}
-
-// fingerprint names a key without revealing it.
-func fingerprint(key []byte) uint32 {
-	sum := sha256.Sum256(append([]byte("rondo gossip key\x00"), key...))
-	return binary.BigEndian.Uint32(sum[:])
+		slices.Equal(a.unheard, b.unheard)
 }

@@ -33,8 +33,6 @@ type Options struct {
 
 	Meta Meta
 
-	HoldDown HoldDown // the zero value: DefaultHoldDown
-
 	// OnChange is called with the first view and after every change but of load and times; from one goroutine, so never
 	// twice at once, with no lock held. Views may be skipped while it runs: see View.Since. It must not call Close.
 	OnChange func(View)

@@ -36,9 +36,7 @@ func (g *Gossip) step(now time.Time) time.Duration {
 	if g.table.judge(now) {
 		g.publish(now)
 	}
-	if c := g.table.complaints(); !slices.Equal(c, g.mine.unheard) {
-		g.mine.unheard = c
-	}
+	g.mine.unheard = g.table.complaints()
 	asks, wake := g.table.asks(now, maxAsks-len(g.asks))
 	say, at := g.said.due(now, &g.mine, len(g.table.entries)+1)
 	wake = sooner(sooner(wake, at), g.table.nextRelease(now))
@@ -157,7 +155,7 @@ func (t *table) nextRelease(now time.Time) (next time.Time) {
 
 // How long after the last message the next may follow, by what is new. A message is forwarded by every node several times.
 const (
-	gapNews  = 200 * time.Millisecond // epoch, addresses, keys, leaving
+	gapNews  = 200 * time.Millisecond // epoch, addresses, leaving
 	gapVotes = time.Second
 	gapLoad  = 10 * time.Second // up to 30 members, then so that the whole cluster sends 3 a second
 )

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -127,10 +129,7 @@ func (t *transport) Shutdown() error {
 		return nil
 	}
 	t.closed = true
-	open := make([]*trackedConn, 0, len(t.open))
-	for c := range t.open {
-		open = append(open, c)
-	}
+	open := slices.Collect(maps.Keys(t.open))
 	t.mu.Unlock()
 	t.cancel()
 	for _, c := range open {

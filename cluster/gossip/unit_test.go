@@ -275,7 +275,6 @@ func TestSayingIsPaced(t *testing.T) {
 		{"votes", func(a *announcement) { a.unheard = nil }, 3, gapVotes},
 		{"epoch", func(a *announcement) { a.Epoch++ }, 300, gapNews},
 		{"epoch and load", func(a *announcement) { a.Epoch++; a.Load++ }, 300, gapNews},
-		{"keys", func(a *announcement) { a.keys = []uint32{9} }, 3, gapNews},
 	} {
 		b := a
 		c.change(&b)
@@ -361,4 +360,9 @@ func TestRest(t *testing.T) {
 			t.Errorf("rest until %v: %v, want %v", c.wake, got, c.want)
 		}
 	}
+}
+
+// String names the kind in the tables and failures of tests.
+func (k ChangeKind) String() string {
+	return [...]string{Down: "down", Up: "up", Updated: "updated"}[k]
 }

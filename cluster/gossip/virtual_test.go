@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -160,6 +162,22 @@ type node struct {
 	mu    sync.Mutex
 	views []View
 	news  chan struct{}
+	lines []string // of its log
+}
+
+// Write takes a line of the node's log.
+func (x *node) Write(p []byte) (int, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.lines = append(x.lines, string(p))
+	return len(p), nil
+}
+
+// logged reports whether a line of the node's log contains text.
+func (x *node) logged(text string) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.ContainsFunc(x.lines, func(line string) bool { return strings.Contains(line, text) })
 }
 
 func options(id int, seeds ...string) Options {
@@ -174,6 +192,7 @@ func options(id int, seeds ...string) Options {
 func run(t testing.TB, n *network, o Options) *node {
 	t.Helper()
 	x := &node{t: t, news: make(chan struct{}, 1)}
+	o.Logger = slog.New(slog.NewTextHandler(x, nil))
 	o.OnChange = func(v View) {
 		x.mu.Lock()
 		x.views = append(x.views, v)

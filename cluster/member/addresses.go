@@ -59,7 +59,7 @@ func (m *Membership) peers(v gossip.View) []peer.Peer {
 	}
 	for g := range v.All() {
 		// A node that is leaving still answers requests until its link ends.
-		up := g.State == gossip.Alive || g.State == gossip.Suspect || g.State == gossip.Left && m.isLinked(g.ID)
+		up := g.Up() || g.State == gossip.Left && m.Linked(g.ID)
 		if g.ID == m.self || !up || g.Peer == "" || c.Member(g.ID) != nil {
 			continue
 		}

@@ -78,7 +78,7 @@ func (m *Membership) waitsFor() string {
 		if g.State == gossip.Dead && !g.Waiting && g.Epoch > 0 {
 			dead = fmt.Sprintf(". To have it take the places of a dead node instead: rondo admin node replace %s %s, at a member", HexID(g.ID), HexID(m.self))
 		}
-		if g.ID == m.self || g.Waiting || g.State != gossip.Alive && g.State != gossip.Suspect {
+		if g.ID == m.self || g.Waiting || !g.Up() {
 			continue
 		}
 		heard++
@@ -101,7 +101,7 @@ var errNobody = errors.New("no member can be reached")
 func (m *Membership) secret() (secret object.Secret, from object.NodeID, err error) {
 	err = errNobody
 	for _, p := range m.peers(m.gossip.View()) {
-		if !m.isLinked(p.ID) {
+		if !m.Linked(p.ID) {
 			continue
 		}
 		if secret, err = m.entry.Secret(p.ID); err == nil {
@@ -156,6 +156,6 @@ func (m *Membership) Serve(core *cluster.Node, made ring.Epoch) error {
 		core.Receive(e.from, e.ms)
 	}
 	m.keeper.Adopted(made)
-	m.changed(gossip.View{}) // tell the new core which members are up
+	wake(m.poke) // tell the new core which members are up
 	return nil
 }

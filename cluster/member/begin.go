@@ -54,7 +54,7 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 	c.followRing(id)
 	c.gossip, err = gossip.Start(gossip.Options{
 		ID: id, Incarnation: inc, ClusterID: c.Charter.Name, Bind: c.Settings.Gossip, Advertise: advertise, Keys: c.Keys,
-		Seeds: c.seeds(id, advertise), Meta: c.meta, OnChange: c.feed.changed, Logger: c.Logger,
+		Seeds: c.seeds(id, advertise), Meta: c.meta, OnChange: func(gossip.View) { wake(c.poke) }, Logger: c.Logger,
 	})
 	return err
 }

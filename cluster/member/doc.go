@@ -15,7 +15,7 @@
 //	s.Begin(ctx, addresses)               start gossip
 //	s.Form(ctx, ...)                      founders only: wait until there is a ring
 //	m, err := New(s, options)             start to follow changes of the ring
-//	m.Connect(s, links)                   connect to the other nodes
+//	m.Connect(links)                      connect to the other nodes
 //	m.Verify(ctx)                         members only: check with another member that the directory is no old copy
 //	m.Await(ctx, s, ...)                  joining nodes only: wait for admission
 //	m.Serve(core, epoch)                  take part in operations

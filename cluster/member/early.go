@@ -1,6 +1,7 @@
 package member
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -42,7 +43,7 @@ func (e *early) keep(from object.NodeID, ms []wire.Message, now time.Time) bool 
 		e.waiting = e.waiting[1:]
 	}
 	if e.count+len(ms) <= maxEarly {
-		e.waiting = append(e.waiting, earlyMessages{from, append([]wire.Message(nil), ms...), now})
+		e.waiting = append(e.waiting, earlyMessages{from, slices.Clone(ms), now})
 		e.count += len(ms)
 	}
 	return true

@@ -31,7 +31,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		v := f.Look(lookup(ctx, c.Charter), sightings(c.gossip.View()))
 		switch {
 		case v.Refused != nil:
-			linger(ctx)
+			sleep(ctx, lingerFor)
 			return c.repairable(v.Refused)
 		case v.Agree != nil:
 			if err := c.agree(v.Agree); err != nil {
@@ -61,7 +61,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 			return c.gossip.Err()
 		case err := <-failed:
 			return err
-		case <-c.feed.poke:
+		case <-c.poke:
 		case <-look.C:
 		}
 	}
@@ -90,7 +90,7 @@ func sightings(v gossip.View) []founding.Sighting {
 	for m := range v.All() {
 		s := founding.Sighting{
 			Member: RingMember(m),
-			Alive:  m.State == gossip.Alive, Up: m.State == gossip.Alive || m.State == gossip.Suspect,
+			Alive:  m.State == gossip.Alive, Up: m.Up(),
 			Why: m.State.String(), Epoch: m.Epoch, Hash: founding.ConfigHash(m.RingHash),
 		}
 		if m.State == gossip.Suspect {
@@ -127,7 +127,7 @@ func (c *State) lostDirectory() string {
 	}
 	own := c.gossip.Address()
 	for m := range c.gossip.View().All() {
-		if m.ID != c.gossip.ID() && m.Epoch > 0 && (m.State == gossip.Alive || m.State == gossip.Suspect) {
+		if m.ID != c.gossip.ID() && m.Epoch > 0 && m.Up() {
 			return fmt.Sprintf(". If this node's data directory is lost and %[1]s serves: start this node with --join %[1]s in place of --founders, and have it take the places "+
 				"of the lost one, at any member: rondo admin node replace %[2]s %[2]s", m.Gossip, own)
 		}

@@ -131,10 +131,7 @@ func (g *Guard) Admit(from object.NodeID, s rollback.Status) bool {
 
 func (g *Guard) wakeLocked() {
 	if _, unsaved := g.detector.Unsaved(); unsaved {
-		select {
-		case g.wake <- struct{}{}:
-		default:
-		}
+		wake(g.wake)
 	}
 }
 

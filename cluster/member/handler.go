@@ -3,7 +3,6 @@ package member
 import (
 	"time"
 
-	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,9 +19,6 @@ func (m *Membership) Crowded(to object.NodeID) bool {
 	return links != nil && links.Crowded(to)
 }
 
-// Linked implements cluster.Links.
-func (m *Membership) Linked(id object.NodeID) bool { return m.isLinked(id) }
-
 // TakesLong implements cluster.Links.
 func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration) bool {
 	links := m.links.Load()
@@ -37,10 +33,9 @@ func (m *Membership) Receive(from object.NodeID, ms []wire.Message, detach func(
 	}
 	var requests []wire.Message
 	for _, msg := range ms {
-		switch r := msg.(type) {
-		case *wire.Ring:
+		if r, ok := msg.(*wire.Ring); ok {
 			m.keeper.Receive(from, r)
-		case *wire.Read, *wire.Write, *wire.Forward:
+		} else if _, aboutKeys := wire.SlotOf(msg); aboutKeys {
 			requests = append(requests, msg)
 		}
 	}
@@ -50,15 +45,15 @@ func (m *Membership) Receive(from object.NodeID, ms []wire.Message, detach func(
 	}
 }
 
-// isLinked reports whether the link to a node works.
-func (m *Membership) isLinked(id object.NodeID) bool {
+// Linked implements cluster.Links: it reports whether the link to a node works.
+func (m *Membership) Linked(id object.NodeID) bool {
 	up := (*m.linked.Load())[id]
 	return up != nil && up.Load()
 }
 
 // Alive reports whether operations may count on a member. Gossip can hear of a restarted node before there is a link to it, and
 // messages sent in between would be lost. So both must agree.
-func (m *Membership) Alive(id object.NodeID) bool { return m.isLinked(id) && m.gossip.Alive(id) }
+func (m *Membership) Alive(id object.NodeID) bool { return m.Linked(id) && m.gossip.Alive(id) }
 
 // Up implements peer.Handler.
 func (m *Membership) Up(id object.NodeID) {
@@ -69,7 +64,7 @@ func (m *Membership) Up(id object.NodeID) {
 	if core := m.core.Load(); core != nil && m.Alive(id) {
 		core.PeerUp(id)
 	}
-	m.changed(gossip.View{})
+	wake(m.poke)
 }
 
 // Down implements peer.Handler. Alive returns false before the core is told.
@@ -81,5 +76,5 @@ func (m *Membership) Down(id object.NodeID) {
 	if core := m.core.Load(); core != nil {
 		core.PeerDown(id)
 	}
-	m.changed(gossip.View{})
+	wake(m.poke)
 }

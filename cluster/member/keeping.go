@@ -36,17 +36,14 @@ func (m *Membership) saveRing(s epoch.Save) error {
 	m.mu.Lock()
 	d := m.doc
 	m.mu.Unlock()
-	next := &founding.Document{Phase: founding.Admitted, Register: s.Register}
-	switch {
-	case s.Document != nil:
-		next = founding.NewDocument(s.Document)
-		next.Phase, next.Register = founding.Admitted, s.Register
-	case d == nil:
-		return errors.New("a register without a ring")
-	default:
-		*next = *d
-		next.Register = s.Register
+	if s.Document == nil {
+		if d == nil {
+			return errors.New("a register without a ring")
+		}
+		s.Document = d.Document
 	}
+	next := founding.NewDocument(s.Document)
+	next.Phase, next.Register = founding.Admitted, s.Register
 	if d != nil {
 		next.Phase, next.Former, next.Restored = d.Phase, d.Former, d.Restored
 		if next.Cluster != d.Cluster {
@@ -68,20 +65,14 @@ func (m *Membership) saveRing(s epoch.Save) error {
 
 // adopt switches the node to the ring of a document. Before the node serves it only remembers the document, and returns false.
 func (m *Membership) adopt(d *ring.Document) bool {
+	m.mu.Lock()
 	core := m.core.Load()
 	if core == nil {
-		m.mu.Lock()
-		core = m.core.Load()
-		if core == nil {
-			m.pending = d
-		}
-		m.mu.Unlock()
+		m.pending = d
 	}
+	m.mu.Unlock()
 	if core == nil {
-		select {
-		case m.news <- struct{}{}:
-		default:
-		}
+		wake(m.news)
 		return false
 	}
 	if err := m.change(d, core); err != nil {
@@ -193,8 +184,7 @@ func (m *Membership) Linger() {
 // TellOn carries messages about the ring for GoesOnFor, on a node that was restarted although it is no member any more: it may
 // have stopped before the others heard of the decision. It returns nil after that time, or why it ended earlier.
 func (m *Membership) TellOn(ctx context.Context, failed <-chan error) error {
-	enough := time.NewTimer(GoesOnFor)
-	defer enough.Stop()
+	enough := time.After(GoesOnFor)
 	for {
 		select {
 		case <-ctx.Done():
@@ -203,7 +193,7 @@ func (m *Membership) TellOn(ctx context.Context, failed <-chan error) error {
 			if !errors.Is(err, ErrGone) {
 				return err
 			}
-		case <-enough.C:
+		case <-enough:
 			return nil
 		}
 	}

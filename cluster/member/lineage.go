@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
@@ -29,19 +28,13 @@ var ErrServes = errors.New("a ring that is restored from a backup cannot run bes
 
 // outlived reports whether g is of the ring that this one was restored from.
 func (m *Membership) outlived(g *gossip.Member) bool {
-	return m.doc != nil && m.doc.Restored && g.Lineage == lineageOf(m.doc.Former) && (g.State == gossip.Alive || g.State == gossip.Suspect)
+	return m.doc != nil && m.doc.Restored && g.Lineage == lineageOf(m.doc.Former) && g.Up()
 }
 
 // foreign reports whether a node is of another cluster, or of this one before it was recovered. A node that waits for admission
 // is of none.
 func (c *RingView) foreign(g *gossip.Member) bool {
 	return g.Lineage != 0 && g.Lineage != c.lineage
-}
-
-// survives reports whether a member stays one. After a recovery the lost nodes are members until the plan is done, but no node
-// talks to them.
-func survives(d *ring.Document, id ring.NodeID) bool {
-	return d.Plan == nil || slices.ContainsFunc(d.Plan.Target, func(t ring.Target) bool { return t.ID == id })
 }
 
 // refuse logs a node that gossips with this one but is not talked to, and what to do about it. REQUIRES: m.mu is held.
@@ -67,7 +60,7 @@ func (m *Membership) refuse(c *RingView, g *gossip.Member) {
 
 // leftBehind reports whether a member of the ring is still in the former lineage and was given up by the recovery.
 func (c *RingView) leftBehind(g *gossip.Member) bool {
-	return c.foreign(g) && c.Member(g.ID) != nil && !survives(c.Document, ring.NodeID(g.ID))
+	return c.foreign(g) && c.Member(g.ID) != nil && !c.Document.Stays(ring.NodeID(g.ID))
 }
 
 // removed reports whether a former member does not know yet that it was removed. It gets a link, so that it learns of it.
@@ -77,5 +70,5 @@ func (c *RingView) removed(g *gossip.Member) bool {
 
 // peerOf converts a member for the links.
 func (c *RingView) peerOf(a Addresses) peer.Peer {
-	return peer.Peer{ID: a.ID, Addr: a.Peer, Former: survives(c.Document, ring.NodeID(a.ID))}
+	return peer.Peer{ID: a.ID, Addr: a.Peer, Former: c.Document.Stays(ring.NodeID(a.ID))}
 }

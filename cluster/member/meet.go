@@ -23,30 +23,40 @@ func (c *State) Meet(ctx context.Context) error {
 	defer done()
 	decide, done := context.WithTimeout(ctx, SettleFor+disputeFor)
 	defer done()
-	t := time.NewTicker(5 * time.Millisecond)
-	defer t.Stop()
-	for {
-		select {
-		case <-c.gossip.Failed():
-			return c.gossip.Err()
-		default:
-		}
+	poll(decide, func() bool {
 		v := c.gossip.View()
-		if decide.Err() != nil || !v.Disputed() && (settle.Err() != nil || c.hears(v)) {
-			return nil
-		}
-		select {
-		case <-c.gossip.Failed():
-		case <-decide.Done():
-		case <-t.C:
-		}
+		return c.gossip.Err() != nil || !v.Disputed() && (settle.Err() != nil || c.hears(v))
+	})
+	return c.gossip.Err()
+}
+
+// poll waits until done returns true or ctx ends.
+func poll(ctx context.Context, done func() bool) {
+	for !done() && ctx.Err() == nil {
+		sleep(ctx, 5*time.Millisecond)
+	}
+}
+
+// sleep waits for d, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// wake wakes the reader of a channel with a buffer of one. It never blocks: the reader looks at the newest state anyway.
+func wake(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 
 // hears reports whether another node is up.
 func (c *State) hears(v gossip.View) bool {
 	for m := range v.All() {
-		if m.ID != c.gossip.ID() && (m.State == gossip.Alive || m.State == gossip.Suspect) {
+		if m.ID != c.gossip.ID() && m.Up() {
 			return true
 		}
 	}

@@ -2,7 +2,7 @@ package member
 
 import (
 	"context"
-	"encoding/hex"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -87,7 +87,7 @@ func New(c *State, o Options) (*Membership, error) {
 	id, inc, _ := c.store.Identity()
 	m := &Membership{
 		self: id, gossip: c.gossip, store: c.store, meta: c.meta, log: c.Logger, o: o, doc: c.doc,
-		news: make(chan struct{}, 1), poke: make(chan struct{}, 1),
+		news: make(chan struct{}, 1), poke: c.poke,
 	}
 	m.entry = cluster.NewApplicant(inc, m)
 	m.guard = &Guard{
@@ -159,7 +159,7 @@ func (m *Membership) link(v gossip.View) {
 }
 
 // Connect starts the links to the other nodes and follows changes.
-func (m *Membership) Connect(c *State, o peer.Options) error {
+func (m *Membership) Connect(o peer.Options) error {
 	o.Handler, o.Guard = m, m.guard
 	links, err := peer.New(o)
 	if err != nil {
@@ -171,8 +171,6 @@ func (m *Membership) Connect(c *State, o peer.Options) error {
 	m.refresh()
 	m.done.Go(func() { m.follow(ctx) })
 	m.done.Go(func() { m.guard.run(ctx) })
-	c.feed.to.Store(m)
-	m.changed(gossip.View{}) // catch up with changes since the last look
 	return nil
 }
 
@@ -214,25 +212,9 @@ func (m *Membership) follow(ctx context.Context) {
 	}
 }
 
-// changed is gossip's OnChange.
-func (m *Membership) changed(gossip.View) {
-	select {
-	case m.poke <- struct{}{}:
-	default: // refresh looks at the newest view anyway
-	}
-}
-
 // Settle waits until all members are alive and linked, or ctx ends, so that the first clients find a complete ring.
 func (m *Membership) Settle(ctx context.Context) {
-	t := time.NewTicker(5 * time.Millisecond)
-	defer t.Stop()
-	for !m.complete() && m.guard.Err() == nil {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
-	}
+	poll(ctx, func() bool { return m.complete() || m.guard.Err() != nil })
 }
 
 // verifyFor bounds how long a starting node waits for its first link to a member that gossip shows alive.
@@ -243,14 +225,7 @@ const verifyFor = 3 * time.Second
 func (m *Membership) Verify(ctx context.Context) error {
 	ctx, done := context.WithTimeout(ctx, verifyFor)
 	defer done()
-	t := time.NewTicker(5 * time.Millisecond)
-	defer t.Stop()
-	for ctx.Err() == nil && m.guard.Err() == nil && m.awaitsFirstLink() {
-		select {
-		case <-ctx.Done():
-		case <-t.C:
-		}
-	}
+	poll(ctx, func() bool { return m.guard.Err() != nil || !m.awaitsFirstLink() })
 	return m.guard.Err()
 }
 
@@ -261,7 +236,7 @@ func (m *Membership) awaitsFirstLink() (alive bool) {
 		if id == m.self {
 			continue
 		}
-		if m.isLinked(id) {
+		if m.Linked(id) {
 			return false
 		}
 		g, heard := m.gossip.View().Get(id)
@@ -293,10 +268,4 @@ func (m *Membership) Close() error {
 }
 
 // HexID returns a node's id as people see it.
-func HexID(id object.NodeID) string {
-	var b [8]byte
-	for i := range b {
-		b[i] = byte(id >> (56 - 8*i))
-	}
-	return hex.EncodeToString(b[:])
-}
+func HexID(id object.NodeID) string { return fmt.Sprintf("%016x", uint64(id)) }

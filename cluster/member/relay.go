@@ -37,7 +37,7 @@ func (m *Membership) relay(c *RingView, v gossip.View) {
 		case gossip.Down:
 			m.log.Warn("node down", "node", m.o.ClientID(g.ID), "client", g.Client, "state", g.State, "doubt", g.Doubt)
 			// A node that is leaving still answers earlier requests. Its link reports when that is over.
-			if g.State != gossip.Left || !m.isLinked(g.ID) {
+			if g.State != gossip.Left || !m.Linked(g.ID) {
 				core.PeerDown(g.ID)
 			}
 		case gossip.Up:
@@ -65,7 +65,7 @@ func (m *Membership) inform(v gossip.View) {
 				view.Waiting = append(view.Waiting, RingMember(g))
 			}
 		}
-		if !g.Waiting && m.isLinked(g.ID) {
+		if !g.Waiting && m.Linked(g.ID) {
 			m.keeper.Newer(g.ID, ring.Epoch(g.Epoch))
 		}
 	}

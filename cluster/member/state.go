@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
@@ -44,24 +43,7 @@ type State struct {
 	begins  bool                        // makes a ring of its own
 	meta    gossip.Meta
 	gossip  *gossip.Gossip
-	feed    feed
-}
-
-// feed passes changes of gossip to the Membership, or to State's own waits before there is one.
-type feed struct {
-	poke chan struct{}
-	to   atomic.Pointer[Membership]
-}
-
-func (f *feed) changed(v gossip.View) {
-	if m := f.to.Load(); m != nil {
-		m.changed(v)
-		return
-	}
-	select {
-	case f.poke <- struct{}{}:
-	default: // the receiver looks at the newest view anyway
-	}
+	poke    chan struct{} // gossip has a new view. Form reads it first, and the Membership after Connect
 }
 
 // Open determines how the node comes to its ring, and checks the settings against the data directory.
@@ -70,7 +52,7 @@ func Open(s Settings, store Store) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &State{Settings: s, store: store, doc: doc, ring: r, met: loadAddresses(store), feed: feed{poke: make(chan struct{}, 1)}}
+	c := &State{Settings: s, store: store, doc: doc, ring: r, met: loadAddresses(store), poke: make(chan struct{}, 1)}
 	if doc == nil {
 		return c, c.openWithoutRing()
 	}
@@ -171,12 +153,3 @@ func (c *State) Leave(ctx context.Context) error {
 
 // lingerFor is how long a refused node stays, so that the others hear of it and can name it.
 const lingerFor = 1500 * time.Millisecond
-
-func linger(ctx context.Context) {
-	t := time.NewTimer(lingerFor)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
-}

@@ -18,33 +18,7 @@ type Guard interface {
 	Admit(from object.NodeID, s rollback.Status) bool
 }
 
-// unguarded is the Guard that admits every node.
-type unguarded struct{}
-
-func (unguarded) Status(object.NodeID) rollback.Status      { return rollback.Status{} }
-func (unguarded) Admit(object.NodeID, rollback.Status) bool { return true }
-
 var errRolledBack = errors.New("peer: " + RefusedRollback.String())
-
-// appendStatus appends the status of a greeting behind its abilities.
-func appendStatus(body []byte, able abilities, s rollback.Status) []byte {
-	if able&ableStatus == 0 {
-		return body
-	}
-	return s.Append(body)
-}
-
-// statusOf reads the status behind the fixed fields and the abilities of a greeting.
-func statusOf(rest []byte) (rollback.Status, error) {
-	if ableOf(rest)&ableStatus == 0 {
-		return rollback.Status{}, nil
-	}
-	s, err := rollback.ParseStatus(rest[2:])
-	if err != nil {
-		return s, fmt.Errorf("%w: %w", errGreeting, err)
-	}
-	return s, nil
-}
 
 // sendStatusLocked queues this node's status, if it has one and the peer can read it. REQUIRES: there is a connection out.
 func (k *link) sendStatusLocked() {
@@ -52,10 +26,7 @@ func (k *link) sendStatusLocked() {
 		return
 	}
 	if s := k.links.guard.Status(k.id); s != (rollback.Status{}) {
-		k.queue.room(0, 0)
-		before := len(k.queue.open)
-		k.queue.open = wire.AppendControl(k.queue.open, kindStatus, s.Append(make([]byte, 0, rollback.StatusLen)))
-		k.queue.bytes += len(k.queue.open) - before
+		k.queue.control(kindStatus, s.Append(nil))
 	}
 }
 

@@ -74,7 +74,7 @@ func (k *link) pingLocked(now time.Duration) {
 	k.ping = ping{n: k.ping.n + 1, at: now, open: true}
 	k.traffic = false
 	k.sendStatusLocked()
-	k.queue.control(kindPing, k.ping.n)
+	k.queue.control(kindPing, beat(k.ping.n))
 }
 
 // pinged answers a ping that came in over h. The pong goes out over the connection that this node dialed. So the peer gets it
@@ -87,7 +87,7 @@ func (k *link) pinged(h *half, n uint64) {
 	case k.out == nil:
 		k.owed, k.owes = n, true
 	default:
-		k.queue.control(kindPong, n)
+		k.queue.control(kindPong, beat(n))
 		k.wakeLocked()
 	}
 }

@@ -185,7 +185,7 @@ func TestPeerThatHangsUp(t *testing.T) {
 
 func TestOnlyTheRightPongCounts(t *testing.T) {
 	k := newLink(&Links{limits: Limits{}.withDefaults(), news: make(chan struct{}, 1), start: time.Now()}, Peer{ID: 2})
-	in, before := &half{}, &half{since: 1}
+	in, before := &half{}, &half{}
 	k.out, k.in = &half{}, in
 	k.pingLocked(1)
 	k.pingLocked(2)

@@ -67,35 +67,27 @@ const (
 	refusalEnd      Refusal = 13 // one past the last
 )
 
+var refusalTexts = [refusalEnd]string{
+	RefusedGarbage:  "no hello",
+	RefusedCrowded:  "too many handshakes at once",
+	RefusedTLS:      "TLS handshake failed",
+	RefusedVersion:  "no common version",
+	RefusedCluster:  "another cluster",
+	RefusedSelf:     "this node's own id",
+	RefusedOther:    "meant for another node",
+	RefusedUnknown:  "not a member",
+	RefusedIdentity: "certificate of another node",
+	RefusedOlder:    "an older incarnation than one met before",
+	RefusedLeft:     "left behind when the ring was recovered: empty its data directory and start it with --join",
+	RefusedRollback: "one of the two nodes runs from an old copy of its data directory, and will stop",
+}
+
 // String returns the reason, for people.
 func (r Refusal) String() string {
-	switch r {
-	case RefusedGarbage:
-		return "no hello"
-	case RefusedCrowded:
-		return "too many handshakes at once"
-	case RefusedTLS:
-		return "TLS handshake failed"
-	case RefusedVersion:
-		return "no common version"
-	case RefusedCluster:
-		return "another cluster"
-	case RefusedSelf:
-		return "this node's own id"
-	case RefusedOther:
-		return "meant for another node"
-	case RefusedUnknown:
-		return "not a member"
-	case RefusedIdentity:
-		return "certificate of another node"
-	case RefusedOlder:
-		return "an older incarnation than one met before"
-	case RefusedLeft:
-		return "left behind when the ring was recovered: empty its data directory and start it with --join"
-	case RefusedRollback:
-		return "one of the two nodes runs from an old copy of its data directory, and will stop"
+	if r == 0 || r >= refusalEnd {
+		return fmt.Sprintf("refusal %d", uint8(r))
 	}
-	return fmt.Sprintf("refusal %d", uint8(r))
+	return refusalTexts[r]
 }
 
 // RefusedError is returned when a peer refuses a hello.
@@ -132,7 +124,7 @@ func appendHello(dst []byte, h *hello) []byte {
 	body = binary.BigEndian.AppendUint64(body, uint64(h.from))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.to))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.inc))
-	return wire.AppendControl(dst, kindHello, appendStatus(appendAble(body, h.able), h.able, h.status))
+	return wire.AppendControl(dst, kindHello, appendAbilities(body, h.able, h.status))
 }
 
 // decodeHello accepts longer bodies too: newer versions may send more fields.
@@ -144,9 +136,8 @@ func decodeHello(body []byte) (hello, error) {
 	h.from = object.NodeID(binary.BigEndian.Uint64(body[18:]))
 	h.to = object.NodeID(binary.BigEndian.Uint64(body[26:]))
 	h.inc = object.Incarnation(binary.BigEndian.Uint64(body[34:]))
-	h.able = ableOf(body[helloLen:])
 	var err error
-	h.status, err = statusOf(body[helloLen:])
+	h.able, h.status, err = parseAbilities(body[helloLen:])
 	return h, err
 }
 
@@ -163,19 +154,29 @@ func appendWelcome(dst []byte, w *welcome) []byte {
 	body := append(make([]byte, 0, welcomeLen), w.version)
 	body = binary.BigEndian.AppendUint64(body, uint64(w.node))
 	body = binary.BigEndian.AppendUint64(body, uint64(w.inc))
-	return wire.AppendControl(dst, kindWelcome, appendStatus(appendAble(body, w.able), w.able, w.status))
+	return wire.AppendControl(dst, kindWelcome, appendAbilities(body, w.able, w.status))
 }
 
-func appendAble(body []byte, able abilities) []byte {
-	return binary.LittleEndian.AppendUint16(body, uint16(able))
-}
-
-// ableOf reads the abilities after the fixed fields of a greeting. A greeting without them means none.
-func ableOf(rest []byte) abilities {
-	if len(rest) < 2 {
-		return 0
+// appendAbilities appends the end of a greeting: the abilities, and the status if they announce it.
+func appendAbilities(body []byte, able abilities, s rollback.Status) []byte {
+	body = binary.LittleEndian.AppendUint16(body, uint16(able))
+	if able&ableStatus == 0 {
+		return body
 	}
-	return abilities(binary.LittleEndian.Uint16(rest)) & ableAll
+	return s.Append(body)
+}
+
+// parseAbilities reads the end of a greeting. A greeting that ends after its fixed fields announces no abilities.
+func parseAbilities(rest []byte) (able abilities, s rollback.Status, err error) {
+	if len(rest) >= 2 {
+		able = abilities(binary.LittleEndian.Uint16(rest)) & ableAll
+	}
+	if able&ableStatus != 0 {
+		if s, err = rollback.ParseStatus(rest[2:]); err != nil {
+			err = fmt.Errorf("%w: %w", errGreeting, err)
+		}
+	}
+	return able, s, err
 }
 
 // decodeWelcome returns the answer to a hello, or a *RefusedError. With RefusedRollback the welcome has the peer's status.
@@ -189,10 +190,10 @@ func decodeWelcome(k wire.Kind, body []byte) (welcome, error) {
 	case k != kindWelcome || len(body) < welcomeLen:
 		return welcome{}, fmt.Errorf("%w: %s of %d bytes instead of a welcome", errGreeting, k, len(body))
 	}
-	status, err := statusOf(body[welcomeLen:])
+	able, status, err := parseAbilities(body[welcomeLen:])
 	return welcome{
 		version: body[0], node: object.NodeID(binary.BigEndian.Uint64(body[1:])), inc: object.Incarnation(binary.BigEndian.Uint64(body[9:])),
-		able: ableOf(body[welcomeLen:]), status: status,
+		able: able, status: status,
 	}, err
 }
 
@@ -204,12 +205,8 @@ func appendRefusal(dst []byte, r Refusal, s rollback.Status) []byte {
 	return wire.AppendControl(dst, kindRefusal, body)
 }
 
-// appendBeat appends a ping or a pong. A pong repeats the number of its ping.
-func appendBeat(dst []byte, k wire.Kind, n uint64) []byte {
-	var body [8]byte
-	binary.BigEndian.PutUint64(body[:], n)
-	return wire.AppendControl(dst, k, body[:])
-}
+// beat returns the body of a ping or a pong. A pong repeats the number of its ping.
+func beat(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 // readGreeting reads one frame of the handshake and nothing behind it.
 func readGreeting(conn net.Conn) (wire.Kind, []byte, error) {

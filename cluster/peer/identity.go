@@ -98,19 +98,15 @@ func (i *identity) client(ctx context.Context, raw net.Conn, id object.NodeID) (
 		}
 		return names(s.PeerCertificates[0], id)
 	}
-	conn := tls.Client(raw, c)
-	if err := conn.HandshakeContext(ctx); err != nil {
-		return nil, fmt.Errorf("TLS handshake: %w", err)
-	}
-	if conn.ConnectionState().NegotiatedProtocol != protocol {
-		return nil, fmt.Errorf("TLS handshake: %w", errProtocol)
-	}
-	return conn, nil
+	return handshake(ctx, tls.Client(raw, c))
 }
 
 // server does the TLS handshake of the accepting node. Which node it talks to is verified once the hello names an id.
 func (i *identity) server(ctx context.Context, raw net.Conn) (net.Conn, error) {
-	conn := tls.Server(raw, i.latest().accepting)
+	return handshake(ctx, tls.Server(raw, i.latest().accepting))
+}
+
+func handshake(ctx context.Context, conn *tls.Conn) (net.Conn, error) {
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}

@@ -88,7 +88,7 @@ func TestTLSNeedsTheNodesOwnCertificate(t *testing.T) {
 	l := listen(t)
 	defer func() { _ = l.Close() }()
 	for _, c := range []*tls.Config{ca.config(), ca.config(Identity(2)), {Certificates: ca.config(Identity(1)).Certificates}} {
-		if links, err := New(Options{Self: 1, Listener: l, Handler: &node{}, TLS: c}); err == nil {
+		if links, err := New(Options{Self: 1, Listener: l, Handler: &node{}, Guard: unguarded{}, TLS: c}); err == nil {
 			_ = links.Close()
 			t.Error("no error")
 		}

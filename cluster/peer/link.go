@@ -57,7 +57,6 @@ type link struct {
 	moved    atomic.Int64 // when a part of a long message was last written or read
 	heard    atomic.Bool  // the connection in has received something
 	received atomic.Uint64
-	bytesIn  atomic.Uint64
 	badRows  atomic.Uint64
 	able     atomic.Uint32 // the abilities of the peer when it was last connected; 0: it never was
 	held     atomic.Int64  // bytes of long messages that are arriving or with the handler
@@ -70,8 +69,7 @@ type half struct {
 	conn  net.Conn // for reads and writes
 	raw   net.Conn // to close: closing TLS would send a message and wait
 	inc   object.Incarnation
-	able  abilities // of both sides
-	since time.Duration
+	able  abilities     // of both sides
 	heard time.Duration // when it last received something, as the health goroutine saw it
 	proof bool          // the ping that proved the link went over it
 }
@@ -85,10 +83,10 @@ type ping struct {
 
 // counts are a link's figures that its mutex guards.
 type counts struct {
-	sent, bytesOut, writes             uint64
-	noLink, full, tooLarge             uint64
-	expired, lost                      uint64
-	dials, failures, silences, remakes uint64
+	sent, bytesOut, writes    uint64
+	noLink, full, tooLarge    uint64
+	expired, lost             uint64
+	dials, failures, silences uint64
 }
 
 func newLink(l *Links, p Peer) *link {
@@ -98,29 +96,28 @@ func newLink(l *Links, p Peer) *link {
 func (k *link) send(m wire.Message) bool {
 	size, err := wire.Size(m)
 	k.mu.Lock()
+	defer k.mu.Unlock()
 	if k.out != nil && k.out.able&ableReceipts == 0 {
-		if older := withoutReceipt(m); older != m {
-			m = older
-			size, err = wire.Size(m)
-		}
+		m = wire.ForOlderPeer(m)
+		size, err = wire.Size(m)
 	}
 	switch {
 	case err != nil:
 		k.counts.tooLarge++
+		return false
 	case k.out == nil:
 		k.counts.noLink++
+		return false
 	case size > longAbove:
 		if !k.longRoomLocked(size) {
 			k.counts.full++
-			break
+			return false
 		}
 		k.queue.addLong(m, size, k.links.now())
-		k.takenLocked()
-		k.mu.Unlock()
-		return true
 	case k.queue.bytes > 0 && k.queue.bytes+size > k.links.limits.QueueBytes:
 		k.counts.full++
 		k.crowd(true)
+		return false
 	default:
 		now := time.Duration(0)
 		if k.writing || size > packAbove {
@@ -130,19 +127,11 @@ func (k *link) send(m wire.Message) bool {
 		if k.queue.bytes > k.links.limits.QueueBytes/4*3 {
 			k.crowd(true)
 		}
-		k.takenLocked()
-		k.mu.Unlock()
-		return true
 	}
-	k.mu.Unlock()
-	return false
-}
-
-// takenLocked records that a message was queued.
-func (k *link) takenLocked() {
 	k.counts.sent++
 	k.traffic = true
 	k.wakeLocked()
+	return true
 }
 
 // longRoomLocked reports whether a long message of this size may be queued.
@@ -212,24 +201,23 @@ func (k *link) gone() bool {
 // holdOut makes h the connection out, unless the link was changed meanwhile.
 func (k *link) holdOut(h *half, addr string) error {
 	k.mu.Lock()
-	if k.removed || k.addr != addr || h.inc < k.newest {
-		older := h.inc < k.newest
+	if h.inc < k.newest {
 		k.mu.Unlock()
-		if older {
-			return errOlder
-		}
+		return errOlder
+	}
+	if k.removed || k.addr != addr {
+		k.mu.Unlock()
 		return errStale
 	}
 	stale := k.meetLocked(h.inc)
-	h.since = k.links.now()
 	k.out = h
 	k.able.Store(uint32(h.able))
 	k.counts.dials++
 	if k.owes {
-		k.queue.control(kindPong, k.owed)
+		k.queue.control(kindPong, beat(k.owed))
 		k.owes = false
 	}
-	k.pingLocked(h.since)
+	k.pingLocked(k.links.now())
 	k.mu.Unlock()
 	closeAll(stale)
 	return nil
@@ -245,16 +233,14 @@ func (k *link) holdIn(h *half) bool {
 	stale := k.meetLocked(h.inc)
 	if k.in != nil {
 		stale = append(stale, k.in)
-		k.counts.remakes++
 		k.breakLocked()
 	}
-	h.since = k.links.now()
-	h.heard = h.since
+	h.heard = k.links.now()
 	k.in = h
 	k.able.Store(uint32(h.able))
 	k.owes = false
 	if k.out != nil {
-		k.pingLocked(h.since)
+		k.pingLocked(h.heard)
 		k.wakeLocked()
 	} else {
 		poke(k.kick) // the peer is alive: dial now

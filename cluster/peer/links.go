@@ -52,8 +52,8 @@ type Links struct {
 
 // New begins to listen. SetPeers sets the peers.
 func New(o Options) (*Links, error) {
-	if o.Self == 0 || o.Listener == nil || o.Handler == nil {
-		return nil, errors.New("peer: Self, Listener and Handler are required")
+	if o.Self == 0 || o.Listener == nil || o.Handler == nil || o.Guard == nil {
+		return nil, errors.New("peer: Self, Listener, Handler and Guard are required")
 	}
 	l := &Links{
 		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler, guard: o.Guard,
@@ -62,9 +62,6 @@ func New(o Options) (*Links, error) {
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
-	}
-	if l.guard == nil {
-		l.guard = unguarded{}
 	}
 	if l.dialer == nil {
 		l.dialer = dialTCP

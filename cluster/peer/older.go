@@ -2,17 +2,22 @@ package peer
 
 import "github.com/rondokv/rondo/engine/object"
 
-// ableOptions says that a node reads the options in the body of a forwarded operation. They came in one version with receipts.
-const ableOptions = ableReceipts
-
-// LacksOptions reports whether a peer, when it was last connected, could not read the options of a forwarded operation.
-func (l *Links) LacksOptions(id object.NodeID) bool {
-	k := (*l.links.Load())[id]
-	if k == nil {
-		return false
+// abilitiesOf returns the abilities that a peer had when it was last connected; 0 if it never was.
+func (l *Links) abilitiesOf(id object.NodeID) abilities {
+	if k := (*l.links.Load())[id]; k != nil {
+		return abilities(k.able.Load())
 	}
-	able := k.able.Load()
-	return able != 0 && able&uint32(ableOptions) == 0
+	return 0
+}
+
+// KeepsReceipts reports whether a peer is known to honour the limits of forwarded writes and to keep their receipts.
+func (l *Links) KeepsReceipts(id object.NodeID) bool { return l.abilitiesOf(id)&ableReceipts != 0 }
+
+// LacksOptions reports whether a peer is known to be unable to read the options of a forwarded operation. Options came in one release
+// with receipts.
+func (l *Links) LacksOptions(id object.NodeID) bool {
+	able := l.abilitiesOf(id)
+	return able != 0 && able&ableReceipts == 0
 }
 
 // TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"log/slog"
@@ -59,7 +60,7 @@ type Options struct {
 	// before each handshake of either side, and returns renewed certificates.
 	TLS     *tls.Config
 	Handler Handler
-	Guard   Guard // nil: old copies of data directories are not recognised
+	Guard   Guard
 	Limits  Limits
 	Logger  *slog.Logger // nil: nothing is logged
 }
@@ -88,26 +89,14 @@ type Limits struct {
 }
 
 func (l Limits) withDefaults() Limits {
-	for _, d := range []struct {
-		field *time.Duration
-		value time.Duration
-	}{
-		{&l.DownAfter, 700 * time.Millisecond}, {&l.IdlePing, 2 * time.Second}, {&l.Handshake, 2 * time.Second},
-		{&l.BackoffMin, 20 * time.Millisecond}, {&l.BackoffMax, time.Second},
-	} {
-		if *d.field <= 0 {
-			*d.field = d.value
-		}
-	}
-	if l.QueueBytes <= 0 {
-		l.QueueBytes = 64 << 20
-	}
-	if l.LongBytes <= 0 {
-		l.LongBytes = 128 << 20
-	}
-	if l.Handshakes <= 0 {
-		l.Handshakes = 256
-	}
+	l.QueueBytes = cmp.Or(l.QueueBytes, 64<<20)
+	l.LongBytes = cmp.Or(l.LongBytes, 128<<20)
+	l.DownAfter = cmp.Or(l.DownAfter, 700*time.Millisecond)
+	l.IdlePing = cmp.Or(l.IdlePing, 2*time.Second)
+	l.Handshake = cmp.Or(l.Handshake, 2*time.Second)
+	l.BackoffMin = cmp.Or(l.BackoffMin, 20*time.Millisecond)
+	l.BackoffMax = cmp.Or(l.BackoffMax, time.Second)
+	l.Handshakes = cmp.Or(l.Handshakes, 256)
 	return l
 }
 

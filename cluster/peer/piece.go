@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/klauspost/compress/s2"
+
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -37,12 +39,12 @@ func (c *cutter) append(dst []byte) []byte {
 		c.rest = nil // releases the frame
 	}
 	if c.body == nil {
-		c.body = make([]byte, pieceHead+wire.MaxPacked(pieceData))
+		c.body = make([]byte, pieceHead+s2.MaxEncodedLen(pieceData))
 	}
 	body := c.body
 	binary.BigEndian.PutUint32(body, uint32(len(c.rest)))
 	if c.dull == 0 {
-		packed := wire.Pack(body[pieceHead:], data)
+		packed := s2.Encode(body[pieceHead:], data)
 		if len(packed) < len(data)-len(data)/8 {
 			body[4] = piecePacked
 			return wire.AppendControl(dst, kindPiece, body[:pieceHead+len(packed)])
@@ -113,7 +115,7 @@ func (j *joiner) keep(body []byte, n int) error {
 		copy(j.buf[have:], body[pieceHead:])
 		return nil
 	}
-	if err := wire.Unpack(j.buf[have:], body[pieceHead:]); err != nil {
+	if _, err := s2.Decode(j.buf[have:], body[pieceHead:]); err != nil {
 		return fmt.Errorf("%w: packed piece: %w", wire.ErrMalformed, err)
 	}
 	return nil
@@ -127,7 +129,7 @@ func pieceLen(body []byte) (int, error) {
 	}
 	if body[4] == piecePacked {
 		var err error
-		if n, err = wire.PackedLen(body[pieceHead:]); err != nil {
+		if n, err = s2.DecodedLen(body[pieceHead:]); err != nil {
 			return 0, fmt.Errorf("%w: packed piece: %w", wire.ErrMalformed, err)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/klauspost/compress/s2"
+
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
@@ -73,8 +75,8 @@ func TestBadPieces(t *testing.T) {
 		"short":              {[][]byte{{1, 2}}, wire.ErrMalformed},
 		"unknown flag":       {[][]byte{pieceBody(5, 2, data)}, wire.ErrMalformed},
 		"too much at once":   {[][]byte{pieceBody(5, 0, make([]byte, pieceData+1))}, wire.ErrMalformed},
-		"packs too much":     {[][]byte{pieceBody(5, piecePacked, wire.Pack(nil, make([]byte, pieceData+1)))}, wire.ErrMalformed},
-		"packs nothing":      {[][]byte{pieceBody(5, piecePacked, wire.Pack(nil, nil))}, wire.ErrMalformed},
+		"packs too much":     {[][]byte{pieceBody(5, piecePacked, s2.Encode(nil, make([]byte, pieceData+1)))}, wire.ErrMalformed},
+		"packs nothing":      {[][]byte{pieceBody(5, piecePacked, s2.Encode(nil, nil))}, wire.ErrMalformed},
 		"is not packed":      {[][]byte{pieceBody(5, piecePacked, []byte{50, 0xff, 0xff})}, wire.ErrMalformed},
 		"frame too long":     {[][]byte{pieceBody(wire.MaxFrame, 0, data)}, wire.ErrTooLarge},
 		"goes on with less":  {[][]byte{pieceBody(1000, 0, data), pieceBody(500, 0, data)}, wire.ErrMalformed},
@@ -113,7 +115,7 @@ func FuzzPieces(f *testing.F) {
 			twin = append(twin, data...)
 			flags := byte(0)
 			if pack {
-				data, flags = wire.Pack(nil, data), piecePacked
+				data, flags = s2.Encode(nil, data), piecePacked
 			}
 			frame, err := j.add(pieceBody(uint32(len(rest)), flags, data))
 			if err != nil {

@@ -36,7 +36,7 @@ func answer(asker string) error {
 		return err
 	}
 	server := &answerer{nodeStub: nodeStub{up: make(chan struct{})}, row: benchRow(), ready: make(chan struct{})}
-	links, err := New(Options{Self: 2, Incarnation: 1, Listener: l, Handler: server})
+	links, err := New(Options{Self: 2, Incarnation: 1, Listener: l, Handler: server, Guard: unguarded{}})
 	if err != nil {
 		return err
 	}

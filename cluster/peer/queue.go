@@ -59,11 +59,11 @@ func (q *queue) add(m wire.Message, size int, now time.Duration) {
 	q.frames++
 }
 
-// control appends a ping or a pong. It is not counted.
-func (q *queue) control(k wire.Kind, n uint64) {
+// control appends a ping, a pong or a status. It is not counted.
+func (q *queue) control(k wire.Kind, body []byte) {
 	q.room(0, 0)
 	before := len(q.open)
-	q.open = appendBeat(q.open, k, n)
+	q.open = wire.AppendControl(q.open, k, body)
 	q.bytes += len(q.open) - before
 }
 

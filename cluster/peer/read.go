@@ -77,7 +77,6 @@ func (r *reader) next() ([]wire.Message, bool) {
 		if !k.heard.Load() {
 			k.heard.Store(true)
 		}
-		k.bytesIn.Add(uint64(n))
 		full := r.have == len(r.buf)
 		if r.bad = r.split(); r.bad == nil {
 			r.bad = r.fit(n, full)

@@ -17,11 +17,11 @@ type LinkStats struct {
 	Up          bool
 	Latency     time.Duration // of pings, including what is queued before them, averaged (1/8 of each); 0: none was answered yet
 
-	Sent, Received    uint64 // messages queued; messages handed to the handler
-	BytesOut, BytesIn uint64 // as written and read, above TLS
-	Writes            uint64 // write calls: each carries Sent/Writes messages on average
-	Queued            int    // bytes queued or being written, long messages included
-	Held              int    // bytes of received long messages, arriving or with the handler
+	Sent, Received uint64 // messages queued; messages handed to the handler
+	BytesOut       uint64 // as written, above TLS
+	Writes         uint64 // write calls: each carries Sent/Writes messages on average
+	Queued         int    // bytes queued or being written, long messages included
+	Held           int    // bytes of received long messages, arriving or with the handler
 
 	// Dropped messages, by reason: there was no connection; the queue was full; the frame would be too long; the budget was used
 	// up; the connection broke while they were queued or being written (some of the latter may have arrived). BadRows are
@@ -33,7 +33,6 @@ type LinkStats struct {
 	Connects uint64 // connections out
 	Failures uint64 // attempts to connect that failed, and connections out that broke
 	Silences uint64 // pings that stayed unanswered
-	Replaced uint64 // connections replaced by a newer one
 }
 
 // Stats returns the figures of all links, by id.
@@ -53,10 +52,10 @@ func (k *link) stats() LinkStats {
 	c := &k.counts
 	return LinkStats{
 		ID: k.id, Addr: k.addr, Incarnation: k.newest, Out: k.out != nil, In: k.in != nil, Up: k.up, Latency: k.latency,
-		Sent: c.sent, Received: k.received.Load(), BytesOut: c.bytesOut, BytesIn: k.bytesIn.Load(), Writes: c.writes, Queued: k.queue.bytes + k.queue.longBytes, Held: int(k.held.Load()),
+		Sent: c.sent, Received: k.received.Load(), BytesOut: c.bytesOut, Writes: c.writes, Queued: k.queue.bytes + k.queue.longBytes, Held: int(k.held.Load()),
 		DroppedNoLink: c.noLink, DroppedFull: c.full, DroppedLong: c.tooLarge, Expired: c.expired, Lost: c.lost, BadRows: k.badRows.Load(),
 		Unheld:   k.unheld.Load(),
-		Connects: c.dials, Failures: c.failures, Silences: c.silences, Replaced: c.remakes,
+		Connects: c.dials, Failures: c.failures, Silences: c.silences,
 	}
 }
 

@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -210,17 +211,21 @@ func (d *Document) checkPlan() error {
 
 // Member returns the member of that id, nil if there is none. Never change it.
 func (d *Document) Member(id NodeID) *Member {
-	i, ok := slices.BinarySearchFunc(d.Members, id, func(m Member, id NodeID) int {
-		switch {
-		case m.ID < id:
-			return -1
-		case m.ID > id:
-			return 1
-		}
-		return 0
-	})
-	if !ok {
-		return nil
+	if i, ok := findMember(d.Members, id); ok {
+		return &d.Members[i]
 	}
-	return &d.Members[i]
+	return nil
+}
+
+func findMember(members []Member, id NodeID) (int, bool) {
+	return slices.BinarySearchFunc(members, id, func(m Member, id NodeID) int { return cmp.Compare(m.ID, id) })
+}
+
+// Stays reports whether a node is a member once the plan is done. After a recovery the lost nodes are members until then, but no node
+// talks to them.
+func (d *Document) Stays(id NodeID) bool {
+	if d.Plan == nil {
+		return d.Member(id) != nil
+	}
+	return slices.ContainsFunc(d.Plan.Target, func(t Target) bool { return t.ID == id })
 }

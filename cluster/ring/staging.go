@@ -195,7 +195,7 @@ func (s *staging) proposal(next *Document) *Proposal {
 	pr := &Proposal{Next: next, Moves: s.moves, Bound: s.bound, Partitions: len(next.Moving), Warnings: after.Relaxed()}
 	figures := make([]NodeFigure, len(s.union))
 	at := func(id NodeID) *NodeFigure {
-		i, _ := slices.BinarySearchFunc(s.union, id, func(m Member, id NodeID) int { return cmp.Compare(m.ID, id) })
+		i, _ := findMember(s.union, id)
 		return &figures[i]
 	}
 	for i, m := range s.union {

@@ -50,17 +50,13 @@ func (r *reader) status() Status {
 
 func (r *reader) slot() object.Slot {
 	s := object.Slot(r.Uint16())
-	if s >= object.SlotCount {
-		r.Fail(ErrMalformed)
-	}
+	r.Require(s < object.SlotCount)
 	return s
 }
 
 func (r *reader) database() uint8 {
 	db := r.Uint8()
-	if db >= object.DBCount {
-		r.Fail(ErrMalformed)
-	}
+	r.Require(db < object.DBCount)
 	return db
 }
 

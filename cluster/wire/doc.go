@@ -149,8 +149,9 @@
 // the bit. Version is for a change of the frame itself.
 //
 // To add a message, write its type with Kind, bodySize, appendBody and a decode function, and give it a number and a row in kind.go.
-// The row says whether it is a request, and how it is refused: epoch checks and parking follow from that. Then add its handler to
-// dynamo.Partition.Receive if it concerns a partition, or else to the node, and an example to the golden test.
+// The row says whether it is a request, how it is refused, and whether it expires: epoch checks, parking and the dropping of late
+// requests follow from that. Package peer knows no kind of message. Then add its handler to dynamo.Partition.Receive if it concerns
+// a partition, or else to the node, and an example to the golden test.
 //
 // Kinds from 0x40 on are reserved for the transport: handshakes and pings. They are no Messages: Decode refuses them, and Control
 // decodes their frames, whose header is zero. The byte after the flags is reserved and 0.

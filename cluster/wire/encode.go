@@ -49,12 +49,7 @@ func appendPlain(dst []byte, m Message) []byte {
 const reserved = 0
 
 func appendBytes(dst, b []byte) []byte {
-	if len(b) < 0x80 {
-		dst = append(dst, byte(len(b)))
-	} else {
-		dst = binary.AppendUvarint(dst, uint64(len(b)))
-	}
-	return append(dst, b...)
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
 func bit(set bool, flag byte) byte {

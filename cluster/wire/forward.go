@@ -67,6 +67,12 @@ func (m *Forward) appendBody(dst []byte) []byte {
 	return append(dst, m.Body...)
 }
 
+func olderForward(m Message) Message {
+	older := *m.(*Forward)
+	older.Limit, older.Origin = 0, Origin{}
+	return &older
+}
+
 func appendOrigin(dst []byte, o Origin) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Node))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Inc))
@@ -79,9 +85,8 @@ func decodeForward(r reader, h Header) (Message, error) {
 	m.Write = f&forwardWrite != 0
 	m.ReadLevel, m.WriteLevel, m.Sloppy = r.Uint8(), r.Uint8(), r.flags(sloppyBits)
 	if f&forwardLimit != 0 {
-		if m.Limit = object.HLC(r.Uint64()); m.Limit == 0 {
-			r.Fail(ErrMalformed)
-		}
+		m.Limit = object.HLC(r.Uint64())
+		r.Require(m.Limit != 0)
 	}
 	if f&forwardOrigin != 0 {
 		m.Origin = r.origin()
@@ -92,9 +97,7 @@ func decodeForward(r reader, h Header) (Message, error) {
 
 func (r *reader) origin() Origin {
 	o := Origin{Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64()), ID: r.Uint64()}
-	if o == (Origin{}) {
-		r.Fail(ErrMalformed)
-	}
+	r.Require(o != Origin{})
 	return o
 }
 

@@ -36,24 +36,28 @@ type kindInfo struct {
 	slot func(m Message) object.Slot
 	// refuse makes the reply to a request that is not handled; nil for kinds that are no requests.
 	refuse func(m Message, h Header, s Status) Message
+	// expires marks a request that is useless once its sender has stopped waiting. The rows of a Write are useful even if they are late.
+	expires bool
+	// older returns the message without the fields that commit c0c2524 cannot read; nil for kinds that have no such fields.
+	older func(m Message) Message
 }
 
 // kinds is the table of messages. The package comment says how to add a row.
 var kinds = [...]kindInfo{
 	KindRead: {
-		name: "Read", decode: decodeRead,
+		name: "Read", decode: decodeRead, expires: true,
 		slot:   func(m Message) object.Slot { return m.(*Read).Slot },
 		refuse: func(_ Message, h Header, s Status) Message { return &ReadReply{Header: h, Status: s} },
 	},
 	KindWrite: {
-		name: "Write", decode: decodeWrite,
+		name: "Write", decode: decodeWrite, older: olderWrite,
 		slot: func(m Message) object.Slot { return m.(*Write).Slot },
 		refuse: func(m Message, h Header, s Status) Message {
 			return &WriteReply{Header: h, Status: s, Attempt: m.(*Write).Attempt}
 		},
 	},
 	KindForward: {
-		name: "Forward", decode: decodeForward,
+		name: "Forward", decode: decodeForward, expires: true, older: olderForward,
 		slot:   func(m Message) object.Slot { return m.(*Forward).Slot },
 		refuse: func(_ Message, h Header, s Status) Message { return &ForwardReply{Header: h, Status: s} },
 	},
@@ -103,4 +107,15 @@ func SlotOf(m Message) (object.Slot, bool) {
 		return slot(m), true
 	}
 	return 0, false
+}
+
+// Expires reports whether m may be dropped once its budget is used up.
+func Expires(m Message) bool { return kinds[m.Kind()].expires }
+
+// ForOlderPeer returns m as a peer can read it that knows neither limits nor receipts. It does not change m.
+func ForOlderPeer(m Message) Message {
+	if older := kinds[m.Kind()].older; older != nil {
+		return older(m)
+	}
+	return m
 }

@@ -2,58 +2,45 @@ package wire
 
 import "strconv"
 
+var statusNames = [statusEnd]string{
+	StatusOK:          "OK",
+	StatusShadowed:    "Shadowed",
+	StatusUnable:      "Unable",
+	StatusEpoch:       "Epoch",
+	StatusNotReplica:  "NotReplica",
+	StatusOverloaded:  "Overloaded",
+	StatusExpired:     "Expired",
+	StatusDrift:       "Drift",
+	StatusFull:        "Full",
+	StatusNoHint:      "NoHint",
+	StatusUnavailable: "Unavailable",
+	StatusTimeout:     "Timeout",
+	StatusLevel:       "Level",
+	StatusError:       "Error",
+	StatusNotCopied:   "NotCopied",
+	StatusMany:        "Many",
+}
+
 // String returns the status's name, for people.
 func (s Status) String() string {
-	switch s {
-	case StatusOK:
-		return "OK"
-	case StatusShadowed:
-		return "Shadowed"
-	case StatusUnable:
-		return "Unable"
-	case StatusEpoch:
-		return "Epoch"
-	case StatusNotReplica:
-		return "NotReplica"
-	case StatusOverloaded:
-		return "Overloaded"
-	case StatusExpired:
-		return "Expired"
-	case StatusDrift:
-		return "Drift"
-	case StatusFull:
-		return "Full"
-	case StatusNoHint:
-		return "NoHint"
-	case StatusUnavailable:
-		return "Unavailable"
-	case StatusTimeout:
-		return "Timeout"
-	case StatusLevel:
-		return "Level"
-	case StatusError:
-		return "Error"
-	case StatusNotCopied:
-		return "NotCopied"
-	case StatusMany:
-		return "Many"
+	if s >= statusEnd {
+		return "status " + strconv.Itoa(int(s))
 	}
-	return "status " + strconv.Itoa(int(s))
+	return statusNames[s]
+}
+
+var reasonNames = [reasonEnd]string{
+	ReasonClient:    "client",
+	ReasonWriteBack: "write-back",
+	ReasonRepair:    "repair",
+	ReasonHint:      "hint",
+	ReasonTransfer:  "transfer",
 }
 
 // String returns the reason's name, for people.
 func (r Reason) String() string {
-	switch r {
-	case ReasonClient:
-		return "client"
-	case ReasonWriteBack:
-		return "write-back"
-	case ReasonRepair:
-		return "repair"
-	case ReasonHint:
-		return "hint"
-	case ReasonTransfer:
-		return "transfer"
+	if r == 0 || r >= reasonEnd {
+		return "reason " + strconv.Itoa(int(r))
 	}
-	return "reason " + strconv.Itoa(int(r))
+	return reasonNames[r]
 }

@@ -166,14 +166,12 @@ func (r *reader) key(k *KeyRead) {
 	k.Ref.DB = r.database()
 	k.Ref.Name = r.Bytes()
 	if f&keyDigest != 0 {
-		if k.Digest = r.Uint64(); k.Digest == 0 {
-			r.Fail(ErrMalformed)
-		}
+		k.Digest = r.Uint64()
+		r.Require(k.Digest != 0)
 	}
 	if f&keyRest != 0 {
-		if k.Rest = r.Uint64(); k.Rest == 0 {
-			r.Fail(ErrMalformed)
-		}
+		k.Rest = r.Uint64()
+		r.Require(k.Rest != 0)
 	}
 	if f&keyElements != 0 {
 		k.Elements = make([][]byte, r.some(1))
@@ -190,17 +188,13 @@ func (r *reader) key(k *KeyRead) {
 			}
 		}
 	}
-	if k.Bare() != (f&keyBare != 0) {
-		r.Fail(ErrMalformed)
-	}
+	r.Require(k.Bare() == (f&keyBare != 0))
 }
 
 // some reads how many elements or runs of them follow, at least one, each of so many bytes at least.
 func (r *reader) some(size int) int {
 	n := r.Count(size, MaxElements-r.elements)
-	if n == 0 {
-		r.Fail(ErrMalformed)
-	}
+	r.Require(n > 0)
 	r.elements += n
 	return n
 }

@@ -90,9 +90,8 @@ func (r *reader) row(row *Row) {
 		row.Ref.Name = r.Bytes()
 	}
 	if f&rowSub != 0 {
-		if row.Sub = r.Bytes(); len(row.Sub) == 0 || row.Database {
-			r.Fail(ErrMalformed)
-		}
+		row.Sub = r.Bytes()
+		r.Require(len(row.Sub) > 0 && !row.Database)
 	}
 	if row.Bytes = r.Bytes(); len(row.Bytes) == 0 {
 		return

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"math/bits"
 )
 
 // Size returns the length of m's frame in bytes as AppendFrame makes it, uncompressed. The error is ErrTooLarge: m is
@@ -30,11 +31,4 @@ func (s *sizer) bound(n, most int) {
 
 func bytesLen(b []byte) int { return uvarintLen(len(b)) + len(b) }
 
-func uvarintLen(n int) int {
-	size := 1
-	for n >= 0x80 {
-		n >>= 7
-		size++
-	}
-	return size
-}
+func uvarintLen(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }

@@ -79,6 +79,12 @@ func (m *Write) appendBody(dst []byte) []byte {
 	return appendRows(dst, m.Rows)
 }
 
+func olderWrite(m Message) Message {
+	older := *m.(*Write)
+	older.Receipt = nil
+	return &older
+}
+
 func appendStamp(dst []byte, s object.Stamp) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(s.HLC))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(s.Node))
@@ -102,9 +108,8 @@ func decodeWrite(r reader, h Header) (Message, error) {
 	m.Last = object.HLC(r.Uint64())
 	m.Stamp = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
 	if f&writeFor != 0 {
-		if m.For = object.NodeID(r.Uint64()); m.For == 0 {
-			r.Fail(ErrMalformed)
-		}
+		m.For = object.NodeID(r.Uint64())
+		r.Require(m.For != 0)
 	}
 	if f&writeReceipt != 0 {
 		m.Receipt = &Receipt{Origin: r.origin(), Reply: r.Bytes()}

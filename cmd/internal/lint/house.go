@@ -53,7 +53,7 @@ func Rondo() Rules {
 			"cluster/peer":       {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding":   {"cluster/ring", "engine/object"},
 			"cluster/rollback":   {"cluster/ring", "engine/object"},
-			"cluster/pubsub":     {"cluster/wire", "engine/object"},
+			"cluster/pubsub":     {"cluster/codec", "cluster/wire", "engine/object"},
 			"cluster/turn":       {"engine/object"},
 
 			"cluster/elementcache": {"engine/object"},
@@ -132,7 +132,7 @@ func Rondo() Rules {
 			"github.com/prometheus/client_golang": {"server", "cmd/internal/node"},
 			"github.com/prometheus/client_model":  {"server"},
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
-			"github.com/klauspost/compress":       {"cluster/wire"},
+			"github.com/klauspost/compress":       {"cluster/wire", "cluster/peer"},
 			"pgregory.net/rapid":                  {"engine/enginetest"},
 			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "server/conn", "cmd/..."},
 		},

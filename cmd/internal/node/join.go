@@ -147,7 +147,7 @@ func (n *Node) connect(ctx context.Context, cfg conf.Config, ln listeners) error
 	if err != nil {
 		return err
 	}
-	if err := n.members.Connect(n.state, o); err != nil {
+	if err := n.members.Connect(o); err != nil {
 		return err
 	}
 	n.connected.Store(n.members.Membership)
