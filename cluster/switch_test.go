@@ -251,8 +251,8 @@ func TestAloneAndNotAlone(t *testing.T) {
 		}
 
 		out, err := second.keeper.Do(t.Context(), epoch.Command{Kind: epoch.CommandChange, Changes: []ring.Change{{Kind: ring.Leave, ID: 1}}})
-		if err != nil || out.Err() != nil {
-			t.Fatal(err, out.Err())
+		if err != nil || out.Code != epoch.CodeOK {
+			t.Fatal(err, out.Code, out.Text)
 		}
 		<-first.gone
 		if s, err := first.keeper.Status(t.Context()); err != nil || !s.Removed {
@@ -336,13 +336,13 @@ func TestSwitchWaitsForNoDisk(t *testing.T) {
 				Rows: []wire.Row{{Ref: object.KeyRef{Name: []byte("x")}, Bytes: (&object.KeyRow{Tombstone: object.Stamp{HLC: 5, Node: 2, Inc: 1}}).AppendRow(nil)}},
 			}})
 		}
-		plan, err := ring.Rebuild(n.Ring(), n.Ring().Members()[:2], ring.Options{Replicas: 2})
+		next, err := ring.Rebuild(n.Ring(), n.Ring().Members()[:2], ring.Options{Replicas: 2})
 		if err != nil {
 			t.Fatal(err)
 		}
 		switched := false
 		go func() {
-			n.SwitchRing(plan.Ring)
+			n.SwitchRing(next)
 			switched = true
 		}()
 		synctest.Wait()

@@ -128,7 +128,7 @@ func bogusReply(r *rand.Rand, a *actor) []byte {
 		return []byte{1, 'r'}
 	}
 	other := a.p.place.shape().New()
-	other.Change(merkle.Leaf(r.IntN(1024)), 0, r.Uint64())
+	other.Set(merkle.Leaf(r.IntN(1024)), merkle.Sum{Hash: r.Uint64(), Rows: 1})
 	q, ok := t.x.walk.Next(a.p.hashes().tree)
 	if !ok {
 		return nil

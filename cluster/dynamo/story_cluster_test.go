@@ -129,7 +129,7 @@ func (s *stage) ringOf(epoch ring.Epoch, replicas int, dcs []string) (*ring.Ring
 			lists[p] = append(lists[p], ring.NodeID((p*replicas+i)%len(members)+1))
 		}
 	}
-	return ring.Load(epoch, ring.Slots/partitions, members, lists)
+	return listedRing(epoch, ring.Slots/partitions, members, lists)
 }
 
 // start begins a life of the node over what its store holds.

@@ -65,7 +65,7 @@ func newTrial(t *testing.T, nodes, replicas int, limits Limits) *trial {
 			lists[p] = append(lists[p], ring.NodeID((p*replicas+i)%nodes+1))
 		}
 	}
-	r, err := ring.Load(1, ring.Slots/partitions, members, lists)
+	r, err := listedRing(1, ring.Slots/partitions, members, lists)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -373,4 +373,23 @@ func survives(t *testing.T, f func()) {
 		}
 	}()
 	f()
+}
+
+// listedRing makes a stable ring with the given preference lists. REQUIRES: the ids of the members are 1, 2, 3 and so on.
+func listedRing(epoch ring.Epoch, slots int, members []ring.Node, lists [][]ring.NodeID) (*ring.Ring, error) {
+	d := &ring.Document{Version: ring.DocumentVersion, Cluster: "01", Epoch: epoch, Replicas: len(lists[0]), Slots: slots, Voters: []ring.NodeID{1}}
+	if epoch > 1 {
+		d.Parent = ring.Hash{1}
+	}
+	for _, n := range members {
+		d.Members = append(d.Members, ring.Member{Node: n})
+	}
+	for _, list := range lists {
+		var indexes []uint16
+		for _, id := range list {
+			indexes = append(indexes, uint16(id-1))
+		}
+		d.Lists, d.Since = append(d.Lists, indexes), append(d.Since, epoch)
+	}
+	return d.Ring()
 }

@@ -24,20 +24,11 @@ func (m *Machine) lookAround(now Time) {
 	}
 	for i := range m.doc.Members {
 		id := m.doc.Members[i].ID
-		alive := m.alive(id)
-		k := m.known[id]
-		if alive {
-			if k != nil {
-				k.dead = false
-			}
-			continue
+		k, dead := m.of(id), !m.alive(id)
+		if dead && !k.dead {
+			k.deadAt = now
 		}
-		if k == nil {
-			k = m.of(id)
-		}
-		if !k.dead {
-			k.dead, k.deadAt = true, now
-		}
+		k.dead = dead
 	}
 	key := ""
 	for _, c := range m.wanted(now) {
@@ -48,10 +39,10 @@ func (m *Machine) lookAround(now Time) {
 	}
 }
 
-// deadFor reports whether a member has been dead for at least this long.
-func (m *Machine) deadFor(now Time, id ring.NodeID, long Time) bool {
+// givenUp reports whether a member has been dead for at least Limits.GiveUp.
+func (m *Machine) givenUp(now Time, id ring.NodeID) bool {
 	k := m.known[id]
-	return k != nil && k.dead && now >= k.deadAt+long
+	return k != nil && k.dead && now >= k.deadAt+m.limits.GiveUp
 }
 
 // wanted returns the changes of an automatic plan: waiting nodes join, leaving ones leave, and nodes that were leaving and are
@@ -66,13 +57,11 @@ func (m *Machine) wanted(now Time) (changes []ring.Change) {
 	for i := range m.doc.Members {
 		x := &m.doc.Members[i]
 		switch {
-		case x.Leaving && m.deadFor(now, x.ID, m.limits.GiveUp):
+		case x.Leaving && m.givenUp(now, x.ID):
 			changes = append(changes, ring.Change{Kind: ring.Remove, ID: x.ID})
 		case x.Leaving:
 		case slices.Contains(m.view.Leaving, x.ID):
 			changes = append(changes, ring.Change{Kind: ring.Leave, ID: x.ID})
-		case m.limits.RemoveAfter > 0 && m.deadFor(now, x.ID, m.limits.RemoveAfter):
-			changes = append(changes, ring.Change{Kind: ring.Remove, ID: x.ID})
 		}
 	}
 	slices.SortFunc(changes, func(a, b ring.Change) int {
@@ -144,5 +133,5 @@ func (m *Machine) hopeless(now Time, w *ring.Wait) bool {
 	if !m.auto || m.doc.Stage != ring.Copying || w.For != ring.WaitCopy && w.For != ring.WaitNew {
 		return false
 	}
-	return slices.ContainsFunc(w.Nodes, func(id ring.NodeID) bool { return m.deadFor(now, id, m.limits.GiveUp) })
+	return slices.ContainsFunc(w.Nodes, func(id ring.NodeID) bool { return m.givenUp(now, id) })
 }

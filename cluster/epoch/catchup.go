@@ -89,15 +89,11 @@ func (m *Machine) receiveDocument(now Time, from ring.NodeID, encoded []byte) er
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if m.doc == nil {
-		if d.Member(m.self) == nil {
-			m.catch.seen = max(m.catch.seen, d.Epoch)
-			return nil
-		}
-		m.store(now, d, slices.Clone(encoded))
-		return nil
-	}
 	switch {
+	case m.doc == nil && d.Member(m.self) == nil:
+		m.catch.seen = max(m.catch.seen, d.Epoch)
+		return nil
+	case m.doc == nil: // this node is admitted
 	case d.Cluster != m.doc.Cluster:
 		return fmt.Errorf("%w: document of %.40q", ErrForeign, d.Cluster)
 	case d.Epoch < m.doc.Epoch:

@@ -79,19 +79,6 @@ func (c Code) String() string {
 	return names[c]
 }
 
-// Refusal is the error of an Outcome.
-type Refusal struct {
-	Code Code
-	Text string
-}
-
-func (e *Refusal) Error() string {
-	if e.Text == "" {
-		return "ring: " + e.Code.String()
-	}
-	return fmt.Sprintf("ring: %v: %s", e.Code, e.Text)
-}
-
 // Figures are the effects of a plan.
 type Figures struct {
 	Moves       int               `json:"moves"`      // vnodes
@@ -112,14 +99,6 @@ type Outcome struct {
 	Epoch   ring.Epoch  `json:"epoch,omitempty"` // of the document that resulted, or that a plan is for
 	Figures *Figures    `json:"figures,omitempty"`
 	Status  *Status     `json:"status,omitempty"`
-}
-
-// Err returns why the command was not carried out, a *Refusal; nil if it was.
-func (o Outcome) Err() error {
-	if o.Code == CodeOK {
-		return nil
-	}
-	return &Refusal{o.Code, o.Text}
 }
 
 // maxAsked bounds the commands of a node that wait for an answer.

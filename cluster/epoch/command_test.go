@@ -1,6 +1,7 @@
 package epoch
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -171,4 +172,12 @@ func TestACommandAtTwoConductors(t *testing.T) {
 			t.Fatalf("node %d: %v", id+1, got)
 		}
 	}
+}
+
+// Err returns why the command was not carried out; nil if it was.
+func (o Outcome) Err() error {
+	if o.Code == CodeOK {
+		return nil
+	}
+	return fmt.Errorf("%v: %s", o.Code, o.Text)
 }

@@ -83,7 +83,7 @@
 //   - No automatic plan needs a copy by a node that is dead when it begins. If no plan is possible for all changes, the removals
 //     are left out, then the leaves, and it is tried again later.
 //   - A plan that waits for a copy by a node that is dead for GiveUp is aborted.
-//   - A member that was leaving and is dead for GiveUp is removed. Other dead members are removed only if RemoveAfter says so.
+//   - A member that was leaving and is dead for GiveUp is removed. Other dead members are removed only by a command.
 //
 // # Commands
 //

@@ -1,6 +1,7 @@
 package epoch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -24,22 +25,16 @@ type Limits struct {
 	StableFor      Time // the nodes that wait to join or leave must be the same for so long before a plan begins: 10 s
 	FetchTimeout   Time // a node that does not send its document in this time is replaced by another: 2 s
 	ProposeTimeout Time // a proposal that is not decided in this time is withdrawn; after twice this time the outcome of a command is unknown: 10 s
-	GiveUp         Time // Auto aborts a plan that waits for a copy by a node that has been dead for so long: 10 min
-	RemoveAfter    Time // Auto removes members that have been dead for so long; zero or less: never. For members that were leaving GiveUp counts
+	GiveUp         Time // Auto aborts a plan that waits for a copy by a node that has been dead for so long, and removes it if it was leaving: 10 min
 	Retry          Time // see paxos.Config: 250 ms
 }
 
 func (l Limits) orDefault() Limits {
-	set := func(t *Time, d Time) {
-		if *t <= 0 {
-			*t = d
-		}
-	}
-	set(&l.ReportEvery, Second)
-	set(&l.StableFor, 10*Second)
-	set(&l.FetchTimeout, 2*Second)
-	set(&l.ProposeTimeout, 10*Second)
-	set(&l.GiveUp, 10*Minute)
+	l.ReportEvery = cmp.Or(l.ReportEvery, Second)
+	l.StableFor = cmp.Or(l.StableFor, 10*Second)
+	l.FetchTimeout = cmp.Or(l.FetchTimeout, 2*Second)
+	l.ProposeTimeout = cmp.Or(l.ProposeTimeout, 10*Second)
+	l.GiveUp = cmp.Or(l.GiveUp, 10*Minute)
 	return l
 }
 

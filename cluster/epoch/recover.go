@@ -17,7 +17,7 @@ type recovery struct {
 }
 
 // heard records that a survivor has reported its epoch. A newer document than ours is fetched, as always.
-func (r *recovery) heard(from ring.NodeID, _ ring.Epoch) {
+func (r *recovery) heard(from ring.NodeID) {
 	r.silent = slices.DeleteFunc(r.silent, func(id ring.NodeID) bool { return id == from })
 }
 

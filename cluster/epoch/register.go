@@ -122,11 +122,9 @@ func (m *Machine) receivePaxos(now Time, from ring.NodeID, body []byte) error {
 
 // answerPast sends a node that is behind the document, or the epoch that this node knows.
 func (m *Machine) answerPast(x paxos.Message) {
-	back, ok := paxos.Message{}, false
+	back, ok := paxos.Refuse(x, uint64(m.doc.Epoch))
 	if x.Epoch == uint64(m.doc.Epoch) {
 		back, ok = paxos.Tell(x, paxos.Hash(m.doc.Parent), m.encoded)
-	} else {
-		back, ok = paxos.Refuse(x, uint64(m.doc.Epoch))
 	}
 	if ok {
 		m.send(ring.NodeID(x.From), appendPaxos(nil, back))

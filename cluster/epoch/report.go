@@ -14,7 +14,6 @@ type known struct {
 	adopted  ring.Epoch
 	inc, seq uint64
 	progress Progress
-	at       Time // of its last report
 	dead     bool
 	deadAt   Time // since when it has been dead
 }
@@ -110,7 +109,7 @@ func (m *Machine) receiveReport(now Time, from ring.NodeID, r report) error {
 	}
 	k := m.of(from)
 	news := r.adopted > k.adopted || r.progress.Copied > k.progress.Copied || r.progress.Empty != k.progress.Empty
-	k.reported, k.at, k.epoch = true, now, max(k.epoch, r.epoch)
+	k.reported, k.epoch = true, max(k.epoch, r.epoch)
 	k.adopted = max(k.adopted, r.adopted)
 	copied := max(k.progress.Copied, r.progress.Copied)
 	if r.inc > k.inc || r.inc == k.inc && r.seq > k.seq {
@@ -139,7 +138,7 @@ func (m *Machine) receiveHeard(now Time, from ring.NodeID, h heard) error {
 		return fmt.Errorf("%w: epoch %d", ErrConflict, h.epoch)
 	}
 	if r := m.recovery; r != nil && h.epoch > 0 {
-		r.heard(from, h.epoch)
+		r.heard(from)
 	}
 	if l := m.lineage; l != nil && h.cluster == m.doc.Cluster {
 		l.to = slices.DeleteFunc(l.to, func(id ring.NodeID) bool { return id == from })
@@ -168,14 +167,11 @@ func (m *Machine) remind() {
 	if m.doc == nil || m.removed || m.Conductor() != m.self {
 		return
 	}
-	var body []byte
+	body := m.heard()
 	for i := range m.doc.Members {
 		id := m.doc.Members[i].ID
 		if id == m.self || !m.alive(id) || m.known[id] != nil && m.known[id].epoch >= m.doc.Epoch {
 			continue
-		}
-		if body == nil {
-			body = m.heard()
 		}
 		m.send(id, body)
 	}

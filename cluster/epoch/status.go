@@ -1,6 +1,10 @@
 package epoch
 
-import "github.com/rondokv/rondo/cluster/ring"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/ring"
+)
 
 // MemberStatus is what this node knows of a member. Members report to voters only.
 type MemberStatus struct {
@@ -63,18 +67,11 @@ func (m *Machine) Status() Status {
 	for i := range d.Members {
 		s.Members = append(s.Members, m.memberStatus(&d.Members[i]))
 	}
-	for _, v := range d.Voters {
-		for i := range s.Members {
-			if s.Members[i].ID == v {
-				s.Members[i].Voter = true
-			}
-		}
-	}
 	return s
 }
 
 func (m *Machine) memberStatus(x *ring.Member) MemberStatus {
-	s := MemberStatus{ID: x.ID, Alive: m.alive(x.ID), Leaving: x.Leaving}
+	s := MemberStatus{ID: x.ID, Alive: m.alive(x.ID), Leaving: x.Leaving, Voter: slices.Contains(m.doc.Voters, x.ID)}
 	if x.ID == m.self {
 		s.Reported, s.Adopted, s.Progress = true, m.adopted, m.progress
 	} else if k := m.known[x.ID]; k != nil {

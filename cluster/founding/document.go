@@ -54,7 +54,10 @@ func NewDocument(d *ring.Document) *Document {
 
 // Found makes the first ring's document: a pure function of the charter and the members.
 func Found(c Charter, members []ring.Member) (*Document, error) {
-	id := c.ClusterID()
+	return found(c, c.ClusterID(), members)
+}
+
+func found(c Charter, id ClusterID, members []ring.Member) (*Document, error) {
 	d, err := ring.Found(ring.Founding{
 		Cluster: hex.EncodeToString(id[:]), Name: c.Name, Founders: c.Founders, Replicas: c.Replicas, PerDC: c.ByDC, Slots: c.Slots, Members: members,
 	})
@@ -67,15 +70,13 @@ func Found(c Charter, members []ring.Member) (*Document, error) {
 // Alone makes the first document of a node that was given neither founders nor a ring to join: a ring of one, which others may
 // join. Its cluster id is random.
 func Alone(c Charter, id ClusterID, member ring.Member) (*Document, error) {
-	d, err := ring.Found(ring.Founding{
-		Cluster: hex.EncodeToString(id[:]), Name: c.Name, Replicas: c.Replicas, PerDC: c.ByDC, Slots: c.Slots, Members: []ring.Member{member},
-	})
+	c.Founders = nil
+	d, err := found(c, id, []ring.Member{member})
 	if err != nil {
 		return nil, err
 	}
-	doc := NewDocument(d)
-	doc.Phase = Formed
-	return doc, nil
+	d.Phase = Formed
+	return d, nil
 }
 
 // EncodeStored encodes the document for the store.

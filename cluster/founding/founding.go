@@ -1,6 +1,7 @@
 package founding
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -49,11 +50,6 @@ type Verdict struct {
 // Waiting lists the missing founders as text.
 func (v *Verdict) Waiting() string { return strings.Join(v.Missing, ", ") }
 
-// refusal is why a node must not become a founder.
-type refusal struct{ why string }
-
-func (e *refusal) Error() string { return e.why }
-
 // Look decides by what gossip shows. at are the founders' addresses, in the order of the charter.
 func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 	if f.agreed != nil {
@@ -88,10 +84,10 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 	v.Odd = append(v.Odd, f.strangers(at, seen)...)
 	switch {
 	case settled != "":
-		v.Refused = &refusal{"a cluster that was formed otherwise is there already: founder " + settled + ". To become a member of it, start this node " +
-			"with --join instead of --founders"}
+		v.Refused = errors.New("a cluster that was formed otherwise is there already: founder " + settled + ". To become a member of it, start this node " +
+			"with --join instead of --founders")
 	case differ > same || differ == same && len(v.Missing) == 0:
-		v.Refused = &refusal{"the founders do not agree: " + strings.Join(v.Odd, "; ") + ". Start all of them with the same --founders, --replicas and --partition.slots"}
+		v.Refused = errors.New("the founders do not agree: " + strings.Join(v.Odd, "; ") + ". Start all of them with the same --founders, --replicas and --partition.slots")
 	case differ == 0 && len(v.Missing) == 0:
 		f.propose(&v, members, seen)
 	}
@@ -142,7 +138,7 @@ func (f *Machine) propose(v *Verdict, members []ring.Member, seen []Sighting) {
 	for _, m := range members {
 		for i := range seen {
 			if s := &seen[i]; s.ID == m.ID && s.Epoch > 0 && s.Hash.Ring() != d.Short {
-				v.Refused = &refusal{otherRing(s)}
+				v.Refused = errors.New(otherRing(s))
 				return
 			}
 		}
@@ -179,7 +175,7 @@ func (f *Machine) count(at []netip.AddrPort, seen []Sighting) Verdict {
 				s.Epoch > uint64(f.agreed.Epoch): // the ring was formed, and has changed since
 				f.voted[object.NodeID(m.ID)] = true
 			default:
-				v.Refused = &refusal{otherRing(s)}
+				v.Refused = errors.New(otherRing(s))
 			}
 		}
 		if !f.voted[object.NodeID(m.ID)] {

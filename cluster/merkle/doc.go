@@ -7,24 +7,19 @@
 //
 //	level 0                          root                           a hash of its children; 0 where there are no rows
 //	level 1        node 0          node 1     ...     node 31       the same, FanOut children each
-//	level 2   leaf 0 ... leaf 31  32 ... 63        992 ... 1023     XOR of Row.Hash of the rows
+//	level 2   leaf 0 ... leaf 31  32 ... 63        992 ... 1023     XOR of RowHash of the rows
 //	          |<--- slot 0, key hashes by their 6 top bits -->|...
 //
 // The engine sorts rows by (slot, database, key hash, name), so a leaf is one contiguous run of keys in each of the databases. A
 // partition's database rows have no key hash; they are in leaf 0. Scan the slot's databases from where Range.Databases says.
 //
-// Change costs the same whatever the size of the tree: one XOR, one count, and one bit that marks the inner node as old. Inner
-// nodes are computed when they are read. So readers of the tree need the partition's lock too.
-//
-//	on each row stored, in the same step:   t.Change(shape.Leaf(slot, key hash), row.Hash(before), row.Hash(after))
-//
-// where row is hasher.Row(engine key), and before and after are the canonical bytes of the two versions, none for no row.
+// The caller scans the rows of a leaf, adds them up in a Sum, and passes it to Tree.Set. Set marks the inner node above the leaf as
+// old. Inner nodes are computed when they are read. So readers of the tree need the partition's lock too.
 //
 // # Invariants
 //
-//   - A tree is a function of the set of its rows. Changes commute, and a row that was added and removed leaves no trace.
-//   - Each row is counted once. Counted twice it vanishes, since XOR cancels it. Removed in another version than it was added, it
-//     spoils its leaf for good. A new scan repairs both mistakes.
+//   - A tree is a function of the set of its rows. The order in which leaves are set does not matter.
+//   - A scan must count each row once. A row that is counted twice vanishes, since XOR cancels it.
 //   - The canonical bytes depend on the stored row alone, so that its hash can be computed again later. A row that a clear
 //     elsewhere has killed (the database's, or for an element the key's) is in the tree until it leaves the store.
 //   - A leaf without rows is 0, and the hash of a row never is.
@@ -70,10 +65,10 @@
 //
 // # Costs
 //
-// Measured for 1024 leaves on a cloud machine's core: Change 3 ns in cache, 10 ns among a thousand trees; Row and Hash 70 ns for 64
-// bytes of content and 0.6 us for 1 KiB; Root 0.5 us after one change, 10 us after all. A tree takes 12.4 KiB, an empty one about
-// 100 bytes. To find one leaf takes 2 round trips and 600 bytes in all; to find that all differ 3 and 9.6 KB,
-// no message above 4.7 KB; to find nothing 1 and 28 bytes. None of Change, Hash, Root allocates.
+// Measured for 1024 leaves on a cloud machine's core: RowHash 70 ns for 64 bytes of content and 0.6 us for 1 KiB; Root 0.5 us after
+// one leaf has changed, 10 us after all. A tree takes 12.4 KiB, an empty one about 100 bytes. To find one leaf takes 2 round trips and
+// 600 bytes in all; to find that all differ 3 and 9.6 KB, no message above 4.7 KB; to find nothing 1 and 28 bytes. RowHash and Root do
+// not allocate.
 //
 // # Sources
 //

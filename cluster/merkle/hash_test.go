@@ -17,9 +17,6 @@ func TestNoRowHasHashZeroAndNothingElse(t *testing.T) {
 		if got := h.RowHash(key, content); (got == 0) != (len(content) == 0) {
 			t.Fatalf("hash of %d bytes is %d", len(content), got)
 		}
-		if r := h.Row(key); r.Hash(content) != h.RowHash(key, content) {
-			t.Fatal("in two steps it is another hash")
-		}
 	})
 }
 
@@ -39,15 +36,14 @@ func TestNamesDoNotRunIntoContents(t *testing.T) {
 
 func TestHashesAreGolden(t *testing.T) {
 	h := NewHasher(Secret{K0: 0x0706050403020100, K1: 0x0f0e0d0c0b0a0908})
-	r := h.Row([]byte("d\x00\x01\x00key"))
-	if got, want := r.Hash([]byte("content")), uint64(0x3fb44ecab441139b); got != want {
+	if got, want := h.RowHash([]byte("d\x00\x01\x00key"), []byte("content")), uint64(0x3fb44ecab441139b); got != want {
 		t.Errorf("hash %#x, want %#x: trees of nodes of two versions would differ everywhere", got, want)
 	}
 	tree, err := newTree(16, 1024)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tree.Change(5, 0, 1)
+	tree.change(5, 0, 1)
 	if got, want := tree.Root(), uint64(0xec27f037395853f9); got != want {
 		t.Errorf("root %#x, want %#x", got, want)
 	}
@@ -134,7 +130,7 @@ func leavesUnder(t *testing.T, s Secret) *Tree {
 	}
 	h := NewHasher(s)
 	for i := range uint64(2048) {
-		tree.Change(Leaf(i%1024), 0, h.RowHash(key(i), []byte("v")))
+		tree.change(Leaf(i%1024), 0, h.RowHash(key(i), []byte("v")))
 	}
 	return tree
 }

@@ -23,7 +23,7 @@ func examples(t fataler) (names []string, all [][]byte) {
 		t.Fatal(err)
 	}
 	for i := range Leaf(100) {
-		tree.Change(i*i%1024, 0, uint64(i)+1)
+		tree.change(i*i%1024, 0, uint64(i)+1)
 	}
 	s := tree.shape
 	add := func(name string, b []byte) { names, all = append(names, name), append(all, b) }

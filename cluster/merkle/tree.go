@@ -21,7 +21,6 @@ const fanBits = 5
 //	level Depth   leaves                      each the XOR of the hashes of its rows
 type Tree struct {
 	shape Shape
-	rows  int64
 	nodes [][]uint64 // by level; nil until the first change
 	count []int32    // of rows, by leaf
 	dirty [][]uint64 // by inner level: a bit for each node to compute again
@@ -40,39 +39,6 @@ func (s Shape) width(level int) int {
 
 // fan returns how many children a node of an inner level has.
 func (s Shape) fan(level int) int { return s.width(level+1) / s.width(level) }
-
-// Shape returns how the tree is cut.
-func (t *Tree) Shape() Shape { return t.shape }
-
-// Rows returns how many rows the tree is of.
-func (t *Tree) Rows() int64 { return t.rows }
-
-// Change puts one version of a row in the place of another: hashes by Row.Hash, 0 for none. Any order of the same changes
-// gives the same tree, and so it does not matter that a change is there before the row it takes back. REQUIRES: a leaf of
-// the tree's shape.
-func (t *Tree) Change(l Leaf, before, after uint64) {
-	if before == after {
-		return
-	}
-	if t.nodes == nil {
-		t.grow()
-	}
-	t.nodes[len(t.nodes)-1][l] ^= before ^ after
-	t.mark(l)
-	if before == 0 {
-		t.count[l]++
-		t.rows++
-	}
-	if after == 0 {
-		t.count[l]--
-		t.rows--
-	}
-}
-
-func (t *Tree) mark(l Leaf) {
-	n := l >> fanBits
-	t.dirty[len(t.dirty)-1][n>>6] |= 1 << (n & 63)
-}
 
 func (t *Tree) grow() {
 	depth := t.shape.depth()
@@ -96,10 +62,12 @@ func (t *Tree) Set(l Leaf, s Sum) {
 		t.grow()
 	}
 	t.nodes[len(t.nodes)-1][l] = s.Hash
-	t.rows += int64(s.Rows) - int64(t.count[l])
 	t.count[l] = int32(s.Rows)
-	t.mark(l)
+	t.mark(len(t.dirty)-1, int(l)/t.shape.fan(len(t.dirty)-1))
 }
+
+// mark records that node n of an inner level must be computed again.
+func (t *Tree) mark(level, n int) { t.dirty[level][n>>6] |= 1 << (n & 63) }
 
 // Leaf returns the XOR of a leaf's hashes and how many rows they are of. REQUIRES: a leaf of the tree's shape.
 func (t *Tree) Leaf(l Leaf) (hash uint64, rows int) {
@@ -110,13 +78,7 @@ func (t *Tree) Leaf(l Leaf) (hash uint64, rows int) {
 }
 
 // Root returns the hash of the whole tree: equal for trees of equal rows, 0 for none.
-func (t *Tree) Root() uint64 {
-	if t.nodes == nil {
-		return 0
-	}
-	t.settle()
-	return t.nodes[0][0]
-}
+func (t *Tree) Root() uint64 { return t.hash(0, 0) }
 
 // settle computes again the inner nodes above changed leaves.
 func (t *Tree) settle() {
@@ -127,8 +89,7 @@ func (t *Tree) settle() {
 				n := w<<6 | bits.TrailingZeros64(set)
 				t.nodes[level][n] = combine(t.nodes[level+1][n*fan : (n+1)*fan])
 				if level > 0 {
-					p := n / t.shape.fan(level-1)
-					t.dirty[level-1][p>>6] |= 1 << (p & 63)
+					t.mark(level-1, n/t.shape.fan(level-1))
 				}
 			}
 			t.dirty[level][w] = 0
@@ -151,6 +112,3 @@ func combine(children []uint64) uint64 {
 }
 
 const combineK0, combineK1 = 0x726f6e646f206d65, 0x726b6c65206e6f64
-
-// Reset empties the tree and gives its memory back.
-func (t *Tree) Reset() { *t = Tree{shape: t.shape} }

@@ -28,7 +28,7 @@ func drawRows(t *rapid.T, s Shape, name string) []row {
 func build(s Shape, rows []row) *Tree {
 	t := s.New()
 	for _, r := range rows {
-		t.Change(r.leaf, 0, r.hash)
+		t.change(r.leaf, 0, r.hash)
 	}
 	return t
 }
@@ -60,8 +60,8 @@ func same(t *rapid.T, what string, tree *Tree, rows []row) {
 			}
 		}
 	}
-	if tree.Root() != levels[0][0] || tree.Rows() != int64(len(rows)) {
-		t.Fatalf("%s: root %#x of %d rows, not %#x of %d", what, tree.Root(), tree.Rows(), levels[0][0], len(rows))
+	if tree.Root() != levels[0][0] || tree.rows() != int64(len(rows)) {
+		t.Fatalf("%s: root %#x of %d rows, not %#x of %d", what, tree.Root(), tree.rows(), levels[0][0], len(rows))
 	}
 }
 
@@ -77,10 +77,10 @@ func TestAnyOrderGivesTheTreeBuiltAtOnce(t *testing.T) {
 		old := make([]uint64, len(rows))
 		for i, r := range rows {
 			old[i] = max(rapid.Uint64().Draw(t, "old"), 1)
-			tree.Change(r.leaf, 0, old[i])
+			tree.change(r.leaf, 0, old[i])
 		}
 		for _, i := range rapid.Permutation(indexes(len(rows))).Draw(t, "changes") {
-			tree.Change(rows[i].leaf, old[i], rows[i].hash)
+			tree.change(rows[i].leaf, old[i], rows[i].hash)
 			if rapid.Bool().Draw(t, "look") {
 				tree.Root()
 			}
@@ -107,14 +107,14 @@ func TestWhatIsTakenOutIsGone(t *testing.T) {
 		tree := build(s, append(slices.Clone(stay), leave...))
 		tree.Root()
 		for _, r := range rapid.Permutation(leave).Draw(t, "order") {
-			tree.Change(r.leaf, r.hash, 0)
+			tree.change(r.leaf, r.hash, 0)
 		}
 		same(t, "without them", tree, stay)
 		for _, r := range stay {
-			tree.Change(r.leaf, r.hash, 0)
+			tree.change(r.leaf, r.hash, 0)
 		}
-		if tree.Root() != 0 || tree.Rows() != 0 || tree.check() != nil {
-			t.Fatalf("empty: root %#x, %d rows, %v", tree.Root(), tree.Rows(), tree.check())
+		if tree.Root() != 0 || tree.rows() != 0 || tree.check() != nil {
+			t.Fatalf("empty: root %#x, %d rows, %v", tree.Root(), tree.rows(), tree.check())
 		}
 	})
 }
@@ -124,15 +124,14 @@ func TestPlacesOfHashesMatter(t *testing.T) {
 	a, _ := newTree(16, 1024)
 	b, _ := newTree(16, 1024)
 	for _, d := range []Leaf{1, 32, 512} {
-		a.Change(0, 0, 5)
-		a.Change(d, 0, 6)
-		b.Change(0, 0, 6)
-		b.Change(d, 0, 5)
+		a.change(0, 0, 5)
+		a.change(d, 0, 6)
+		b.change(0, 0, 6)
+		b.change(d, 0, 5)
 		if a.Root() == b.Root() {
 			t.Errorf("leaves 0 and %d traded: the same root", d)
 		}
-		a.Reset()
-		b.Reset()
+		a, b = a.shape.New(), b.shape.New()
 	}
 }
 
@@ -143,7 +142,7 @@ func TestAnEmptyTreeTakesNoMemory(t *testing.T) {
 	}
 	tree := s.New()
 	n := testing.AllocsPerRun(100, func() {
-		tree.Change(5, 0, 0)
+		tree.change(5, 0, 0)
 		tree.Root()
 		tree.Leaf(5)
 		if tree.check() != nil {
@@ -187,3 +186,17 @@ func (t *Tree) check() error {
 }
 
 var errWrong = errors.New("tree is of no rows")
+
+// change replaces one version of a row in the sum of its leaf, as the next scan would. The hash 0 stands for no row.
+func (t *Tree) change(l Leaf, before, after uint64) {
+	hash, rows := t.Leaf(l)
+	t.Set(l, Sum{Hash: hash ^ before ^ after, Rows: uint32(rows + int(min(after, 1)) - int(min(before, 1)))})
+}
+
+// rows returns the sum of the counts of all leaves.
+func (t *Tree) rows() (sum int64) {
+	for _, n := range t.count {
+		sum += int64(n)
+	}
+	return sum
+}

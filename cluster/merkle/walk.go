@@ -45,24 +45,25 @@ func (t *Tree) Answer(q *Question) (Reply, error) {
 		return Reply{}, fmt.Errorf("%w: question", ErrMessage)
 	}
 	r := Reply{Seq: q.Seq, Shape: q.Shape, Level: q.Level}
-	level := int(q.Level)
+	level, nodes := int(q.Level), q.Nodes
 	if level == 0 {
+		nodes = []uint16{0}
 		if r.Same = t.Root() == q.Root; r.Same {
 			return r, nil
 		}
 	}
 	fan, leaves := t.shape.fan(level), level == t.shape.depth()-1
-	r.Hashes = make([]uint64, 0, q.count()*fan)
+	r.Hashes = make([]uint64, 0, len(nodes)*fan)
 	if leaves {
-		r.Rows = make([]uint32, 0, q.count()*fan)
+		r.Rows = make([]uint32, 0, len(nodes)*fan)
 	}
-	for i := range q.count() {
-		first := q.node(i) * fan
+	for _, n := range nodes {
+		first := int(n) * fan
 		for c := first; c < first+fan; c++ {
 			r.Hashes = append(r.Hashes, t.hash(level+1, c))
 			if leaves {
 				_, rows := t.Leaf(Leaf(c))
-				r.Rows = append(r.Rows, uint32(max(rows, 0)))
+				r.Rows = append(r.Rows, uint32(rows))
 			}
 		}
 	}
@@ -76,21 +77,6 @@ func (t *Tree) hash(level, n int) uint64 {
 	}
 	t.settle()
 	return t.nodes[level][n]
-}
-
-// count returns how many nodes are asked about, node which they are.
-func (q *Question) count() int {
-	if q.Level == 0 {
-		return 1
-	}
-	return len(q.Nodes)
-}
-
-func (q *Question) node(i int) int {
-	if q.Level == 0 {
-		return 0
-	}
-	return int(q.Nodes[i])
 }
 
 func (q *Question) valid() bool {
@@ -218,13 +204,9 @@ func (w *Walk) compare(t *Tree, r *Reply, asked []uint16) {
 			w.next = append(w.next, uint16(child))
 			continue
 		}
-		w.find(t, Leaf(child), Sum{Hash: theirs, Rows: r.Rows[i]})
+		_, rows := t.Leaf(Leaf(child))
+		w.found = append(w.found, Difference{Leaf: Leaf(child), Mine: Sum{mine, uint32(rows)}, Theirs: Sum{theirs, r.Rows[i]}})
 	}
-}
-
-func (w *Walk) find(t *Tree, l Leaf, theirs Sum) {
-	hash, rows := t.Leaf(l)
-	w.found = append(w.found, Difference{Leaf: l, Mine: Sum{Hash: hash, Rows: uint32(max(rows, 0))}, Theirs: theirs})
 }
 
 // Take returns what has been found since the last Take, ascending, and lets it go.

@@ -107,7 +107,7 @@ func TestOneLeafOfAThousandIsFoundCheaply(t *testing.T) {
 	rows := randomRows(rng, s, 100_000)
 	a, b := build(s, rows), build(s, rows)
 	for l := range Leaf(1024) {
-		a.Change(l, 0, 77)
+		a.change(l, 0, 77)
 		found, c := run(t, Begin(s, 0), a, b)
 		if len(found) != 1 || found[0].Leaf != l || found[0].Mine.Rows != found[0].Theirs.Rows+1 {
 			t.Fatalf("leaf %d: found %v", l, found)
@@ -118,7 +118,7 @@ func TestOneLeafOfAThousandIsFoundCheaply(t *testing.T) {
 		if l == 500 {
 			t.Logf("one leaf of 1024: %d round trips, %d bytes", c.trips, c.bytes)
 		}
-		a.Change(l, 77, 0)
+		a.change(l, 77, 0)
 	}
 	found, c := run(t, Begin(s, 0), a, s.New())
 	if len(found) != 1024 || c.trips > 3 {
@@ -137,8 +137,8 @@ func TestLargestTreeInBoundedMessages(t *testing.T) {
 	}
 	a, b := s.New(), s.New()
 	for l := range Leaf(MaxLeaves) {
-		a.Change(l, 0, uint64(l)+1)
-		b.Change(l, 0, uint64(l)+2)
+		a.change(l, 0, uint64(l)+1)
+		b.change(l, 0, uint64(l)+2)
 	}
 	found, c := run(t, Begin(s, 0), a, b)
 	if len(found) != MaxLeaves || !slices.Equal(found, differences(a, b)) {
@@ -211,7 +211,7 @@ func TestWalkBesideWrites(t *testing.T) {
 			}
 			write := func(tree *Tree) {
 				r := row{Leaf(rapid.IntRange(0, s.Leaves()-1).Draw(t, "leaf")), rapid.Uint64Min(1).Draw(t, "hash")}
-				tree.Change(r.leaf, 0, r.hash)
+				tree.change(r.leaf, 0, r.hash)
 				note()
 			}
 			write(b)
@@ -248,7 +248,7 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 	a, _ := newTree(16, 1024)
 	b, _ := newTree(16, 1024)
 	other, _ := newTree(4, 1024)
-	b.Change(40, 0, 1)
+	b.change(40, 0, 1)
 	w := Begin(a.shape, 7)
 	q, _ := w.Next(a)
 	good, err := b.Answer(&q)
@@ -298,7 +298,7 @@ func TestAnswersBeforeTheQuestion(t *testing.T) {
 	}
 	a, b := s.New(), s.New()
 	for l := range Leaf(2048) {
-		a.Change(l, 0, 1)
+		a.change(l, 0, 1)
 	}
 	for w := Begin(s, 0); ; {
 		q, ok := w.Next(a)

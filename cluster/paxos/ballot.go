@@ -29,10 +29,7 @@ type Ballot struct {
 
 // Compare orders ballots totally: by round, then by node.
 func (b Ballot) Compare(c Ballot) int {
-	if b.Round != c.Round {
-		return cmp.Compare(b.Round, c.Round)
-	}
-	return cmp.Compare(b.Node, c.Node)
+	return cmp.Or(cmp.Compare(b.Round, c.Round), cmp.Compare(b.Node, c.Node))
 }
 
 // Less reports whether b comes before c.

@@ -138,3 +138,22 @@ func asked(kind Kind, from, to NodeID, ballot Ballot, value string) Message {
 	}
 	return m
 }
+
+// Proposing reports whether a proposal is under way.
+func (r *Register) Proposing() bool { return r.proposal.phase != idle }
+
+// Epoch returns the number of the register.
+func (r *Register) Epoch() uint64 { return r.cfg.Epoch }
+
+// Decided returns the value, nil if no value is known to be decided. Do not act on it before the Ready that reports it.
+func (r *Register) Decided() []byte {
+	if !r.state.Decided {
+		return nil
+	}
+	return r.state.Value
+}
+
+// Empty reports whether there is nothing to do.
+func (rd Ready) Empty() bool {
+	return rd.State == nil && len(rd.Messages) == 0 && rd.Decided == nil && rd.Fetch == 0
+}

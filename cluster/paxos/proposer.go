@@ -53,9 +53,6 @@ func (r *Register) Propose(now Time, value []byte) error {
 // Withdraw ends a proposal. Its value may still be accepted and decided, also through other proposers.
 func (r *Register) Withdraw() { r.proposal = proposal{} }
 
-// Proposing reports whether a proposal is under way.
-func (r *Register) Proposing() bool { return r.proposal.phase != idle }
-
 // NextTimer returns when Tick has something to do; false if no timer is running.
 func (r *Register) NextTimer() (Time, bool) { return r.proposal.at, r.proposal.phase != idle }
 

@@ -72,11 +72,6 @@ type Ready struct {
 	FetchTo uint64
 }
 
-// Empty reports whether there is nothing to do.
-func (rd Ready) Empty() bool {
-	return rd.State == nil && len(rd.Messages) == 0 && rd.Decided == nil && rd.Fetch == 0
-}
-
 // Register is one node's part in deciding one epoch: acceptor (if it is a voter), proposer (after Propose) and learner. It is not
 // safe for concurrent use.
 type Register struct {
@@ -206,17 +201,6 @@ func (r *Register) send(m Message) {
 	}
 	m.Epoch, m.Parent, m.From = r.cfg.Epoch, r.cfg.Parent, r.cfg.Self
 	r.out = append(r.out, m)
-}
-
-// Epoch returns the number of the register.
-func (r *Register) Epoch() uint64 { return r.cfg.Epoch }
-
-// Decided returns the value, nil if no value is known to be decided. Do not act on it before the Ready that reports it.
-func (r *Register) Decided() []byte {
-	if !r.state.Decided {
-		return nil
-	}
-	return r.state.Value
 }
 
 // Unfinished returns a value that this node has accepted and whose fate it does not know; nil if there is none. Its proposer may

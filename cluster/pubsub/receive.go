@@ -2,8 +2,10 @@ package pubsub
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -153,30 +155,18 @@ func appendInterest(dst []byte, i *Interest) []byte {
 	return append(dst, i.Name...)
 }
 
+// errMalformed is the error of a notice that cannot be decoded.
+var errMalformed = errors.New("pubsub: malformed notice")
+
 func parseInterests(b []byte) (flags byte, list []Interest, ok bool) {
-	if len(b) == 0 {
-		return 0, nil, false
-	}
-	flags, b = b[0], b[1:]
-	for len(b) > 0 {
-		i := Interest{Topic: Topic(b[0])}
-		b = b[1:]
-		var numbers [3]int
-		for j := range numbers {
-			n, w := binary.Uvarint(b)
-			if w <= 0 || n > 1<<32 {
-				return 0, nil, false
-			}
-			numbers[j], b = int(n), b[w:]
-		}
-		if i.Topic == 0 || i.Topic >= topics || numbers[2] > len(b) {
-			return 0, nil, false
-		}
-		i.Clients, i.Whole, i.Name = numbers[0], numbers[1], string(b[:numbers[2]])
-		b = b[numbers[2]:]
+	r := codec.NewReader(b, errMalformed)
+	flags = r.Uint8()
+	for r.Len() > 0 {
+		i := Interest{Topic: Topic(r.Uint8()), Clients: int(r.Uvarint(1 << 32)), Whole: int(r.Uvarint(1 << 32)), Name: string(r.Bytes())}
+		r.Require(i.Topic != 0 && i.Topic < topics)
 		list = append(list, i)
 	}
-	return flags, list, true
+	return flags, list, r.Err() == nil
 }
 
 const messageEvent = 1
@@ -194,13 +184,7 @@ func appendMessage(dst []byte, m *Message) []byte {
 }
 
 func parseMessage(b []byte) (m Message, ok bool) {
-	if len(b) < 3 || b[1] != byte(Channel) && b[1] != byte(Shard) {
-		return m, false
-	}
-	n, w := binary.Uvarint(b[2:])
-	if w <= 0 || n > uint64(len(b)-2-w) {
-		return m, false
-	}
-	rest := b[2+w:]
-	return Message{Topic: Topic(b[1]), Event: b[0]&messageEvent != 0, Name: rest[:n:n], Payload: rest[n:]}, true
+	r := codec.NewReader(b, errMalformed)
+	m = Message{Event: r.Uint8()&messageEvent != 0, Topic: Topic(r.Uint8()), Name: r.Bytes(), Payload: r.Rest()}
+	return m, r.Err() == nil && (m.Topic == Channel || m.Topic == Shard)
 }

@@ -17,12 +17,19 @@ func Build(members []Node, o Options) (*Ring, error) {
 }
 
 func (l *layout) ring(epoch Epoch, table []uint16) *Ring {
+	r := newRing(epoch, l.slots, l.members, table)
+	r.relaxed = l.relaxed
+	return r
+}
+
+// newRing makes the ring of a table, which has equally many entries for each partition.
+func newRing(epoch Epoch, slots int, members []Node, table []uint16) *Ring {
 	r := &Ring{
-		epoch: epoch, slots: l.slots, shift: uint(bits.TrailingZeros(uint(l.slots))), n: l.n,
-		members: l.members, table: table, relaxed: l.relaxed, lists: make([]NodeID, len(table)),
+		epoch: epoch, slots: slots, shift: uint(bits.TrailingZeros(uint(slots))), n: len(table) / (Slots / slots),
+		members: members, table: table, lists: make([]NodeID, len(table)),
 	}
 	for at, i := range table {
-		r.lists[at] = l.members[i].ID
+		r.lists[at] = members[i].ID
 	}
 	return r
 }

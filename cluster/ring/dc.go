@@ -27,8 +27,7 @@ func (l *layout) perDC(o Options, held func(NodeID) int) error {
 		}
 		l.byDC = append(l.byDC, in)
 		l.n += in.n
-		for i, m := range in.members {
-			k, _ := find(l.members, m.ID)
+		for i, k := range indexesIn(l.members, in.members) {
 			l.quota[k] = in.quota[i]
 		}
 		for _, x := range in.relaxed {
@@ -43,21 +42,11 @@ func (l *layout) perDC(o Options, held func(NodeID) int) error {
 	return nil
 }
 
-// became converts member indexes of one datacenter's layout into those of the whole.
-func (l *layout) became(in *layout) []uint16 {
-	to := make([]uint16, len(in.members))
-	for i, m := range in.members {
-		k, _ := find(l.members, m.ID)
-		to[i] = uint16(k)
-	}
-	return to
-}
-
 // stack puts the datacenters' tables side by side.
 func (t *table) stack() *table {
 	place := 0
 	for _, in := range t.byDC {
-		to := t.became(in)
+		to := indexesIn(t.members, in.members)
 		for pos, i := range in.wrap().at {
 			t.at[pos/in.n*t.n+place+pos%in.n] = to[i]
 			t.count[to[i]]++
@@ -69,13 +58,11 @@ func (t *table) stack() *table {
 
 // gather rebuilds each datacenter by itself and joins the lists. Nodes that stay keep their positions if the list keeps its
 // length.
-func (m *mover) gather(old *Ring) (bound int) {
+func (m *mover) gather(old *Ring) {
 	lists := make([][]uint16, m.parts)
 	for _, in := range m.byDC {
-		part, least := move(in, old)
-		bound += least
-		to := m.became(in)
-		for pos, i := range part.at {
+		to := indexesIn(m.members, in.members)
+		for pos, i := range move(in, old).at {
 			lists[pos/in.n] = append(lists[pos/in.n], to[i])
 		}
 	}
@@ -104,5 +91,4 @@ func (m *mover) gather(old *Ring) (bound int) {
 	for _, i := range m.at {
 		m.count[i]++
 	}
-	return bound
 }

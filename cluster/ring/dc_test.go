@@ -74,14 +74,14 @@ func TestPerDC(t *testing.T) {
 		t.Error(err)
 	}
 	more := append(sites(1, 6, 3), Node{ID: 10, Weight: 1, Rack: "A", DC: "east"})
-	plan, err := Rebuild(r, more, o)
+	plan, err := rebuild(r, more, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(uneven(plan.Ring, perDC)...); err != nil {
 		t.Error(err)
 	}
-	alone, err := Rebuild(build(t, nodes(1, 6, 3), Options{Replicas: 3}), nodes(1, 7, 3), Options{Replicas: 3})
+	alone, err := rebuild(build(t, nodes(1, 6, 3), Options{Replicas: 3}), nodes(1, 7, 3), Options{Replicas: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestPerDCAnyChange(t *testing.T) {
 				}
 			}
 			o, perDC = options()
-			plan, err := Rebuild(ring, sites(1+r.IntN(4), 1+r.IntN(6), 1+r.IntN(6)), o)
+			plan, err := rebuild(ring, sites(1+r.IntN(4), 1+r.IntN(6), 1+r.IntN(6)), o)
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}

@@ -44,7 +44,7 @@
 // directly where possible, else along an augmenting path (a takes b's place here, b takes c's place there). It prefers vnodes that
 // move anyway. The table is an integral flow partition -> datacenter -> rack -> node -> quota, so an augmenting path exists as long
 // as one unit is missing (Ford and Fulkerson, 1956). A last bounded search takes back moves along cycles. No table with these
-// quotas moves less than Plan.LowerBound; with four racks or more and an uneven loss, no table may reach that bound.
+// quotas moves less than Proposal.Bound; with four racks or more and an uneven loss, no table may reach that bound.
 //
 // First positions are then balanced within the lists, by the same kind of paths. Lists are ordered so that neighbouring partitions
 // have the same primary where that costs nothing: three nodes with N = 3 lead one run of slots each, and the partitions of a dead

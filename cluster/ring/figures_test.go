@@ -62,7 +62,7 @@ func TestFigures(t *testing.T) {
 		old := build(t, f.old, o)
 		built := time.Since(begin)
 		begin = time.Now()
-		plan, err := Rebuild(old, f.new, o)
+		plan, err := rebuild(old, f.new, o)
 		if err != nil {
 			t.Fatalf("%s: %v", f.name, err)
 		}

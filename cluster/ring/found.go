@@ -3,7 +3,6 @@ package ring
 import (
 	"cmp"
 	"encoding/json"
-	"math/bits"
 	"slices"
 )
 
@@ -17,7 +16,7 @@ func Found(f Founding) (*Document, error) {
 	if len(f.PerDC) > 0 {
 		d.Replicas = total(f.PerDC)
 	}
-	slices.SortFunc(d.Members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	sortMembers(d.Members)
 	r, err := Build(d.nodes(), d.options())
 	if err != nil {
 		return nil, err
@@ -66,18 +65,7 @@ func (d *Document) Ring() (*Ring, error) {
 			read[p], other[k] = d.Pending[k], d.Lists[p]
 		}
 	}
-	r := &Ring{epoch: d.Epoch, slots: d.Slots, shift: uint(bits.TrailingZeros(uint(d.Slots))), n: len(read[0])}
-	for i := range d.Members {
-		r.members = append(r.members, d.Members[i].Node)
-	}
-	r.table = make([]uint16, 0, len(read)*r.n)
-	for _, list := range read {
-		r.table = append(r.table, list...)
-	}
-	r.lists = make([]NodeID, len(r.table))
-	for at, i := range r.table {
-		r.lists[at] = r.members[i].ID
-	}
+	r := newRing(d.Epoch, d.Slots, nodesOf(d.Members), slices.Concat(read...))
 	if l, err := newLayout(d.nodes(), d.options(), nil); err == nil {
 		r.relaxed = l.relaxed
 	}
@@ -88,7 +76,7 @@ func (d *Document) Ring() (*Ring, error) {
 // transition fills in what moves. The other lists are in the order of d.Moving.
 func (d *Document) transition(r *Ring, other [][]uint16) *transition {
 	t := &transition{stage: d.Stage, byDC: len(d.PerDC) > 0 || d.Plan != nil && len(d.Plan.PerDC) > 0, since: d.Since, index: other}
-	r.change = t
+	r.change = t // r.dcs reads it
 	if d.Stage == Stable {
 		return t
 	}

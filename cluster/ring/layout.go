@@ -136,10 +136,7 @@ func (l *layout) check(o Options) error {
 
 // order returns the members sorted by datacenter, rack and id. Nodes without a rack come last in their datacenter.
 func (l *layout) order() []int {
-	order := make([]int, len(l.members))
-	for i := range order {
-		order[i] = i
-	}
+	order := all(len(l.members))
 	slices.SortFunc(order, func(i, j int) int {
 		a, b := l.members[i], l.members[j]
 		return cmp.Or(cmp.Compare(a.DC, b.DC), cmp.Compare(b2i(a.Rack == ""), b2i(b.Rack == "")),

@@ -212,7 +212,7 @@ func (d *Document) withoutEmpty(known func(NodeID) Known) (*Document, *Wait) {
 	}
 	next := d.follow()
 	next.Members = stay
-	next.Lists = moveIndexes(d.Lists, d.Members, stay)
+	next.Lists = moveIndexes(d.Lists, nodesOf(d.Members), stay)
 	next.Voters = elect(d.Voters, stay)
 	return next, nil
 }

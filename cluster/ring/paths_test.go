@@ -38,7 +38,7 @@ func anyTable(t *testing.T, r *rand.Rand, ms []Node, n, slots, skew int) *Ring {
 			lists[p] = append(lists[p], ms[order[i]].ID)
 		}
 	}
-	old, err := Load(1, slots, ms, lists)
+	old, err := load(1, slots, ms, lists)
 	if err != nil {
 		t.Fatal(err)
 	}

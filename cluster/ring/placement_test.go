@@ -105,13 +105,13 @@ func TestInvariants(t *testing.T) {
 		if err != nil || !slices.Equal(again.table, r.table) {
 			t.Fatalf("the order of members matters: %v", err)
 		}
-		still, err := Rebuild(r, shuffled, o)
+		still, err := rebuild(r, shuffled, o)
 		if err != nil || still.Moves != 0 || still.LowerBound != 0 || !slices.Equal(still.Ring.table, r.table) {
 			t.Fatalf("nothing changed, yet %d vnodes move: %v", still.Moves, err)
 		}
 
 		o.Replicas = rapid.IntRange(1, 5).Draw(t, "n after")
-		plan, err := Rebuild(r, members(t), o)
+		plan, err := rebuild(r, members(t), o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,7 +136,7 @@ func BenchmarkRebuild6to7(b *testing.B) {
 	r, ms := build(b, nodes(1, 6, 3), o), nodes(1, 7, 3)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Rebuild(r, ms, o); err != nil {
+		if _, err := rebuild(r, ms, o); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -141,22 +141,20 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := Rebuild(before.rename(s.heirs), target, opts)
+	after, err := Rebuild(before.rename(s.heirs), target, opts)
 	if err != nil {
 		return nil, err
 	}
-	s.before, s.plan = before, plan
-	s.moves = countNew(before, plan.Ring)
-	if s.bound, err = lowerBound(before, target, opts); err != nil {
+	s.before, s.after, s.note = before, after, note
+	note.Moves = countNew(before, after)
+	if note.Bound, err = lowerBound(before, target, opts); err != nil {
 		return nil, err
 	}
-	note.Moves, note.Bound = s.moves, s.bound
 
-	next := *d
-	next.Epoch, next.Parent = d.Epoch+1, d.Hash()
+	next := d.follow()
 	next.Stage, next.Plan, next.Members = Copying, note, s.union
-	next.Lists = reindex(before, s.union)
-	lists := reindex(plan.Ring, s.union)
+	next.Lists = moveIndexes(d.Lists, before.members, s.union)
+	lists := moveIndexes(after.indexes(), after.members, s.union)
 	for p := range lists {
 		if !slices.Equal(lists[p], next.Lists[p]) {
 			next.Moving, next.Pending = append(next.Moving, Partition(p)), append(next.Pending, lists[p])
@@ -170,7 +168,7 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 		}
 		return done, nil
 	}
-	return &next, nil
+	return next, nil
 }
 
 // touched returns the epochs with that of the document for the partitions.
@@ -197,24 +195,14 @@ func (d *Document) finished() *Document {
 	for k, p := range d.Moving {
 		lists[p] = d.Pending[k]
 	}
-	next.Lists = moveIndexes(lists, d.Members, next.Members)
+	next.Lists = moveIndexes(lists, nodesOf(d.Members), next.Members)
 	next.Voters = elect(d.Voters, next.Members)
 	return &next
 }
 
 // moveIndexes converts lists of indexes into from to indexes into to. REQUIRES: every member on a list is in both.
-func moveIndexes(lists [][]uint16, from, to []Member) [][]uint16 {
-	became := make([]uint16, len(from))
-	k := 0
-	for i := range from {
-		for k < len(to) && to[k].ID < from[i].ID {
-			k++
-		}
-		became[i] = hole
-		if k < len(to) && to[k].ID == from[i].ID {
-			became[i] = uint16(k)
-		}
-	}
+func moveIndexes(lists [][]uint16, from []Node, to []Member) [][]uint16 {
+	became := indexesIn(nodesOf(to), from)
 	out := make([][]uint16, len(lists))
 	for p, list := range lists {
 		out[p] = make([]uint16, len(list))
@@ -225,11 +213,10 @@ func moveIndexes(lists [][]uint16, from, to []Member) [][]uint16 {
 	return out
 }
 
-// reindex writes the ring's lists as indexes into members.
-func reindex(r *Ring, members []Member) [][]uint16 {
-	from := make([]Member, len(r.members))
-	for i, n := range r.members {
-		from[i].Node = n
+func nodesOf(members []Member) []Node {
+	nodes := make([]Node, len(members))
+	for i := range members {
+		nodes[i] = members[i].Node
 	}
-	return moveIndexes(r.indexes(), from, members)
+	return nodes
 }

@@ -5,22 +5,9 @@ import (
 	"slices"
 )
 
-// Plan says what a Rebuild moves.
-type Plan struct {
-	Ring *Ring // of the next epoch
-	// Moves is how many vnodes are on a node that did not hold their partition.
-	Moves int
-	// LowerBound is the least number of vnodes that any table with these quotas and limits moves. It is the greater of two
-	// numbers: the vnodes that nodes lack to their quotas; and the entries that no old owner may fill, plus those that racks
-	// must take over from others.
-	LowerBound int
-	// Changed lists the partitions in which a vnode moves, ascending.
-	Changed []Partition
-}
-
 // Rebuild places the ring that follows old, for other members or another N, and moves few vnodes. The result depends only on old
 // and the set of members. The old ring is not changed.
-func Rebuild(old *Ring, members []Node, o Options) (*Plan, error) {
+func Rebuild(old *Ring, members []Node, o Options) (*Ring, error) {
 	if o.SlotsPerPartition != 0 && o.SlotsPerPartition != old.slots {
 		return nil, fmt.Errorf("%w: %d, not %d", ErrPartitions, old.slots, o.SlotsPerPartition)
 	}
@@ -29,17 +16,9 @@ func Rebuild(old *Ring, members []Node, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	m, bound := move(l, old)
+	m := move(l, old)
 	m.arrange(m.changed)
-
-	plan := &Plan{Ring: l.ring(old.epoch+1, m.at), Moves: m.moves(), LowerBound: bound}
-	for p := range l.parts {
-		if slices.ContainsFunc(m.at[p*l.n:(p+1)*l.n], func(i uint16) bool { return !m.wasOwner(p*l.n, i) }) {
-			plan.Changed = append(plan.Changed, Partition(p))
-		}
-	}
-	return plan, nil
+	return l.ring(old.epoch+1, m.at), nil
 }
 
 // changed reports whether p's list has new nodes. Only then may its order change too.
@@ -49,23 +28,21 @@ func (m *mover) changed(p int) bool {
 }
 
 // move fills a table for the layout. Nodes that stay keep their positions; otherwise the order within a list has no meaning.
-func move(l *layout, old *Ring) (m *mover, bound int) {
-	m = newMover(l, old)
+func move(l *layout, old *Ring) *mover {
+	m := newMover(l, old)
 	if len(l.byDC) > 0 {
-		return m, m.gather(old)
+		m.gather(old)
+		return m
 	}
-	bound = m.lowerBound()
 	m.keep()
-	bound = max(bound, m.holes()+m.displaced())
+	bound := m.bound()
 	m.direct()
 	m.paths()
-	if m.moves() > bound {
-		m.settle(bound)
-	}
-	return m, bound
+	m.settle(bound)
+	return m
 }
 
-// lowerBound returns Plan.LowerBound of a Rebuild without doing it.
+// lowerBound returns the least number of vnodes that any table for these members moves.
 func lowerBound(old *Ring, members []Node, o Options) (int, error) {
 	l, err := newLayout(members, o, old.held())
 	if err != nil {
@@ -78,9 +55,8 @@ func lowerBound(old *Ring, members []Node, o Options) (int, error) {
 	sum := 0
 	for _, l := range parts {
 		m := newMover(l, old)
-		bound := m.lowerBound()
 		m.keep()
-		sum += max(bound, m.holes()+m.displaced())
+		sum += m.bound()
 	}
 	return sum, nil
 }
@@ -119,13 +95,7 @@ func newMover(l *layout, old *Ring) *mover {
 		replica: make([]uint16, len(old.table)), oldN: old.n,
 		pos: make([][]int32, len(l.members)), via: make([]int, len(l.members)), order: all(l.parts),
 	}
-	became := make([]uint16, len(old.members))
-	for i, node := range old.members {
-		became[i] = hole
-		if k, ok := find(l.members, node.ID); ok {
-			became[i] = uint16(k)
-		}
-	}
+	became := indexesIn(l.members, old.members)
 	for at, i := range old.table {
 		m.replica[at] = became[i]
 	}
@@ -146,17 +116,26 @@ func (m *mover) wasOwner(pos int, node uint16) bool {
 	return slices.Contains(m.replica[p*m.oldN:(p+1)*m.oldN], node)
 }
 
-func (m *mover) lowerBound() (lack int) {
+// held returns how many vnodes each member has in the old table.
+func (m *mover) held() []int {
 	held := make([]int, len(m.members))
 	for _, i := range m.replica {
 		if i != hole {
 			held[i]++
 		}
 	}
-	for i, q := range m.quota {
-		lack += max(0, q-held[i])
+	return held
+}
+
+// bound returns the least number of vnodes that any table with these quotas and limits moves. It is the greater of two numbers: the
+// vnodes that nodes lack to their quotas; and the entries that no old owner may fill, plus those that racks must take over from others.
+// REQUIRES: the table is as keep has left it.
+func (m *mover) bound() int {
+	lack := 0
+	for i, held := range m.held() {
+		lack += max(0, m.quota[i]-held)
 	}
-	return lack
+	return max(lack, m.holes()+m.displaced())
 }
 
 // keep fills the table with the old owners that may stay. They keep their positions if the list does not grow. If a list has too
@@ -165,12 +144,7 @@ func (m *mover) keep() {
 	for pos := range m.at {
 		m.at[pos] = hole
 	}
-	held := make([]int, len(m.members))
-	for _, node := range m.replica {
-		if node != hole {
-			held[node]++
-		}
-	}
+	held := m.held()
 	var stay []uint16
 	for _, p := range m.order {
 		first := p * m.n

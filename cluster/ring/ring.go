@@ -3,7 +3,6 @@ package ring
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 )
 
@@ -25,7 +24,6 @@ var (
 	ErrNoMembers  = errors.New("ring: no members")
 	ErrMembers    = errors.New("ring: bad members")
 	ErrOptions    = errors.New("ring: bad options")
-	ErrLists      = errors.New("ring: bad preference lists")
 	ErrPartitions = errors.New("ring: slots per partition are fixed for the life of a ring")
 )
 
@@ -169,35 +167,18 @@ func (it *FallbackIter) Next() (NodeID, bool) {
 	return 0, false
 }
 
-// Load makes a ring from a table that any version of the placement has made. It checks the form of the table (each partition has
-// one list of distinct members, all equally long), not its balance.
-func Load(epoch Epoch, slotsPerPartition int, members []Node, lists [][]NodeID) (*Ring, error) {
-	if slotsPerPartition == 0 || len(lists) == 0 {
-		return nil, fmt.Errorf("%w: empty", ErrLists)
-	}
-	l, err := newLayout(members, Options{Replicas: max(1, len(lists[0])), SlotsPerPartition: slotsPerPartition}, nil)
-	if err != nil {
-		return nil, err
-	}
-	if len(lists) != l.parts {
-		return nil, fmt.Errorf("%w: %d of %d partitions", ErrLists, len(lists), l.parts)
-	}
-	table := make([]uint16, 0, l.parts*l.n)
-	for p, list := range lists {
-		if len(list) != l.n {
-			return nil, fmt.Errorf("%w: partition %d has %d nodes, not %d", ErrLists, p, len(list), l.n)
-		}
-		for k, id := range list {
-			i, ok := find(l.members, id)
-			if !ok || slices.Contains(list[:k], id) {
-				return nil, fmt.Errorf("%w: partition %d, node %016x", ErrLists, p, id)
-			}
-			table = append(table, uint16(i))
-		}
-	}
-	return l.ring(epoch, table), nil
-}
-
 func find(members []Node, id NodeID) (int, bool) {
 	return slices.BinarySearchFunc(members, id, func(m Node, id NodeID) int { return cmp.Compare(m.ID, id) })
+}
+
+// indexesIn returns the index in members of each of the nodes; hole for a node that is no member.
+func indexesIn(members, nodes []Node) []uint16 {
+	indexes := make([]uint16, len(nodes))
+	for i, n := range nodes {
+		indexes[i] = hole
+		if k, ok := find(members, n.ID); ok {
+			indexes[i] = uint16(k)
+		}
+	}
+	return indexes
 }

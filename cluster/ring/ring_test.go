@@ -2,6 +2,7 @@ package ring
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -111,7 +112,7 @@ func TestRelaxed(t *testing.T) {
 				t.Errorf("relaxed %q, want %q", got, c.want)
 			}
 			// A ring that grows or shrinks to these members must report the same.
-			plan, err := Rebuild(build(t, nodes(1, 5, 5), Options{Replicas: 3}), c.members, Options{Replicas: 3})
+			plan, err := rebuild(build(t, nodes(1, 5, 5), Options{Replicas: 3}), c.members, Options{Replicas: 3})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -148,27 +149,52 @@ func TestBadArguments(t *testing.T) {
 		}
 	}
 	r := build(t, ok, Options{Replicas: 3})
-	if _, err := Rebuild(r, ok, Options{Replicas: 3, SlotsPerPartition: 8}); !errors.Is(err, ErrPartitions) {
+	if _, err := rebuild(r, ok, Options{Replicas: 3, SlotsPerPartition: 8}); !errors.Is(err, ErrPartitions) {
 		t.Errorf("other partitions: %v", err)
 	}
 }
 
-func TestLoad(t *testing.T) {
-	r := build(t, nodes(1, 5, 0), Options{Replicas: 3})
-	lists := make([][]NodeID, r.Partitions())
-	for p := range lists {
-		lists[p] = slices.Clone(r.PreferenceList(Partition(p)))
+// load makes a ring of the given lists, whatever their balance.
+func load(epoch Epoch, slots int, members []Node, lists [][]NodeID) (*Ring, error) {
+	l, err := newLayout(members, Options{Replicas: len(lists[0]), SlotsPerPartition: slots}, nil)
+	if err != nil {
+		return nil, err
 	}
-	same, err := Load(7, 16, r.Members(), lists)
-	if err != nil || same.Epoch() != 7 || !slices.Equal(same.table, r.table) {
-		t.Fatalf("loaded: %v", err)
+	if len(lists) != l.parts {
+		return nil, fmt.Errorf("%d of %d partitions", len(lists), l.parts)
 	}
-	lists[9][2] = lists[9][0]
-	if _, err := Load(7, 16, r.Members(), lists); !errors.Is(err, ErrLists) {
-		t.Errorf("a node twice: %v", err)
+	var table []uint16
+	for p, list := range lists {
+		for k, id := range list {
+			i, ok := find(l.members, id)
+			if !ok || len(list) != l.n || slices.Contains(list[:k], id) {
+				return nil, fmt.Errorf("partition %d has the list %x", p, list)
+			}
+			table = append(table, uint16(i))
+		}
 	}
-	lists[9] = lists[9][:2]
-	if _, err := Load(7, 16, r.Members(), lists); !errors.Is(err, ErrLists) {
-		t.Errorf("a short list: %v", err)
+	return l.ring(epoch, table), nil
+}
+
+// rebuilt is the result of Rebuild, with the figures that a plan shows for it.
+type rebuilt struct {
+	Ring              *Ring
+	Moves, LowerBound int
+	Changed           []Partition // those with a new node, ascending
+}
+
+func rebuild(old *Ring, members []Node, o Options) (*rebuilt, error) {
+	r, err := Rebuild(old, members, o)
+	if err != nil {
+		return nil, err
 	}
+	plan := &rebuilt{Ring: r, Moves: countNew(old, r)}
+	for p := range Partition(r.Partitions()) {
+		if slices.ContainsFunc(r.PreferenceList(p), func(id NodeID) bool { return !old.Holds(p, id) }) {
+			plan.Changed = append(plan.Changed, p)
+		}
+	}
+	o.SlotsPerPartition = old.slots
+	plan.LowerBound, err = lowerBound(old, members, o)
+	return plan, err
 }

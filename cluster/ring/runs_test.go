@@ -25,11 +25,11 @@ func TestRuns(t *testing.T) {
 	} {
 		o := Options{Replicas: 3}
 		r := build(t, nodes(1, c.nodes, c.racks), o)
-		more, err := Rebuild(r, nodes(1, c.nodes+1, c.racks), o)
+		more, err := rebuild(r, nodes(1, c.nodes+1, c.racks), o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		fewer, err := Rebuild(more.Ring, nodes(2, c.nodes, c.racks), o)
+		fewer, err := rebuild(more.Ring, nodes(2, c.nodes, c.racks), o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func TestHeirs(t *testing.T) {
 func TestRunsMoveNothing(t *testing.T) {
 	o := Options{Replicas: 3}
 	r := build(t, nodes(1, 6, 3), o)
-	plan, err := Rebuild(r, nodes(1, 9, 3), o)
+	plan, err := rebuild(r, nodes(1, 9, 3), o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,9 +16,8 @@ type staging struct {
 	replicas int
 	perDC    map[string]int
 
-	before       *Ring
-	plan         *Plan
-	moves, bound int
+	before, after *Ring
+	note          *PlanNote
 }
 
 // staged applies the changes to the members.
@@ -191,8 +190,8 @@ func countNew(before, after *Ring) (n int) {
 
 // proposal adds the figures.
 func (s *staging) proposal(next *Document) *Proposal {
-	after := s.plan.Ring
-	pr := &Proposal{Next: next, Moves: s.moves, Bound: s.bound, Partitions: len(next.Moving), Warnings: after.Relaxed()}
+	after := s.after
+	pr := &Proposal{Next: next, Moves: s.note.Moves, Bound: s.note.Bound, Partitions: len(next.Moving), Warnings: after.Relaxed()}
 	figures := make([]NodeFigure, len(s.union))
 	at := func(id NodeID) *NodeFigure {
 		i, _ := findMember(s.union, id)

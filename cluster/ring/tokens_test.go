@@ -108,7 +108,7 @@ func TestAgainstRandomTokens(t *testing.T) {
 	} {
 		after := nodes(1, c.nodes, 0, c.weights...)
 		o := Options{Replicas: n, SlotsPerPartition: c.slots}
-		plan, err := Rebuild(build(t, after[:c.nodes-1], o), after, o)
+		plan, err := rebuild(build(t, after[:c.nodes-1], o), after, o)
 		if err != nil {
 			t.Fatal(err)
 		}

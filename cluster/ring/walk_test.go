@@ -148,7 +148,7 @@ func wellPlaced(d *Document) error {
 	for p := range lists {
 		lists[p] = d.ids(d.Lists[p])
 	}
-	r, err := Load(d.Epoch, d.Slots, d.nodes(), lists)
+	r, err := load(d.Epoch, d.Slots, d.nodes(), lists)
 	if err != nil {
 		return err
 	}
