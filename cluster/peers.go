@@ -189,7 +189,6 @@ func (n *Node) ticks(ctx context.Context) {
 	}
 }
 
-
 // doubts holds, for each node whose clock was found too far ahead, when that last happened.
 type doubts struct {
 	nodes atomic.Pointer[map[object.NodeID]dynamo.Time]
