@@ -182,7 +182,7 @@ func (c *clearing) compare(tr *transfers, now Time, t *transfer, a *ask, m *wire
 // the walk over the rows is: at a key row it takes note of the peer's clear.
 func (c *clearing) lacks(tr *transfers, at *piece, key []byte, k *object.RowKey, own, its []byte) (bool, error) {
 	if k.Database {
-		return lacksDatabase(own, its)
+		return laterTombstone(own, its)
 	}
 	// Every owner has had the tombstones up to the agreed mark, so they need not be sent.
 	theirs := object.KeyState{Forgotten: tr.mark.agreed}
@@ -213,8 +213,8 @@ func (c *clearing) lacks(tr *transfers, at *piece, key []byte, k *object.RowKey,
 	return theirs.Digest(tr.opts.Secret) != before, nil
 }
 
-// lacksDatabase reports whether a database's tombstone is later here than in the peer's version of the row, if there is one.
-func lacksDatabase(own, its []byte) (bool, error) {
+// laterTombstone reports whether one encoded row of a database has a later tombstone than another, which may be nil.
+func laterTombstone(own, its []byte) (bool, error) {
 	var mine, theirs object.DatabaseRow
 	if its != nil {
 		if err := theirs.DecodeRow(its); err != nil {

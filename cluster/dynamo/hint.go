@@ -63,26 +63,16 @@ func mergeRow(have []byte, in *wire.Row) ([]byte, error) {
 		var a, b object.ElementRow
 		return mergeEncoded(&a, &b, have, in.Bytes)
 	case in.Database:
-		return laterDatabaseRow(have, in.Bytes)
+		later, err := laterTombstone(in.Bytes, have)
+		if later {
+			return in.Bytes, nil
+		}
+		return have, err
 	}
 	var a, b object.KeyRow
 	return mergeEncoded(&a, &b, have, in.Bytes)
 }
 
-// laterDatabaseRow returns the one of two encoded rows of a database that has the later tombstone.
-func laterDatabaseRow(have, in []byte) ([]byte, error) {
-	var a, b object.DatabaseRow
-	if err := a.DecodeRow(have); err != nil {
-		return nil, err
-	}
-	if err := b.DecodeRow(in); err != nil {
-		return nil, err
-	}
-	if a.Tombstone.Before(b.Tombstone) {
-		return in, nil
-	}
-	return have, nil
-}
 
 // encodedRow is a row of one kind, T itself behind its pointer.
 type encodedRow[T any] interface {
