@@ -130,6 +130,9 @@ func (n *Node) Start(c *Call) {
 			now = n.Time() // makeRoom may have taken long
 		}
 		if again := p.begin(c, now, present); !again {
+			if c.Err != nil && dynamo.Unwalked(c.Err) != nil {
+				c.startAfterWalk(n)
+			}
 			return
 		}
 		present = n.clock.Physical()

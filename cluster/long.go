@@ -16,9 +16,42 @@ import (
 // yieldAfter is after how many elements a walk lets others run: about a fifth of a millisecond. Go's scheduler would let it run for 10 ms.
 const yieldAfter = 256
 
+// yielding returns fn for a long scan.
+func yielding(fn func(key, row []byte) bool) func(key, row []byte) bool {
+	seen := 0
+	return func(key, row []byte) bool {
+		if seen++; seen%yieldAfter == 0 {
+			runtime.Gosched()
+		}
+		return fn(key, row)
+	}
+}
+
+// request returns the request that the core has run for the call.
+func (c *Call) request() *dynamo.Request {
+	if c.several {
+		return &c.coreRequest.Request
+	}
+	return &c.Request
+}
+
+// startAfterWalk starts a call again that has failed only because a scan or a random pick needs a walk first.
+func (c *Call) startAfterWalk(n *Node) {
+	r := c.request()
+	again := n.long.walk(r)
+	if c.Err = r.Err; !again {
+		return
+	}
+	if c.ReadsLong, c.Present = false, 0; c.open { // if the names are evicted already, the core walks
+		c.Deadline = 0
+	}
+	n.Start(c)
+}
+
 // Elements are the elements of one type under a key, as they were when a call ran.
 type Elements struct {
 	snapshot object.Snapshot
+	walks    chan struct{}
 	row      []byte // engine key of the key row, and the type
 	clear    object.Stamp
 	at       object.HLC
@@ -28,23 +61,19 @@ type Elements struct {
 // Elements returns the elements of a key that the call left out: those above clear that live at a time. It may be used until Reset. REQUIRES: the call was
 // evaluated on a key that is Long.
 func (c *Call) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
-	r := &c.Request
-	if c.several {
-		r = &c.coreRequest.Request
-	}
-	return ElementSource{r, &c.part.node.secret}.Elements(ref, kind, clear, at)
+	return ElementSource{c.request(), c.part.node}.Elements(ref, kind, clear, at)
 }
 
 // ElementSource has the elements that the view of an operation has left out.
 type ElementSource struct {
 	request *dynamo.Request
-	secret  *object.Secret
+	node    *Node
 }
 
 // Elements is as Call.Elements.
 func (s ElementSource) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
-	row := append(object.AppendRowKey(nil, *s.secret, s.request.Slot, ref, nil), kind)
-	return &Elements{snapshot: s.request.Snapshot, row: row, clear: clear, at: at, next: row}
+	row := append(object.AppendRowKey(nil, s.node.secret, s.request.Slot, ref, nil), kind)
+	return &Elements{snapshot: s.request.Snapshot, row: row, clear: clear, at: at, next: row, walks: s.node.long.walks}
 }
 
 // Next calls fn with the living elements, sorted by name, until it returns false or there are no more. The next call goes on behind the last
@@ -52,13 +81,9 @@ func (s ElementSource) Elements(ref object.KeyRef, kind byte, clear object.Stamp
 func (all *Elements) Next(fn func(name []byte, e *object.ElementRow) bool) (more bool, err error) {
 	var bad error
 	var e object.ElementRow
-	seen := 0
 	hi := bytes.Clone(all.row)
 	hi[len(hi)-1]++
-	err = all.snapshot.Scan(all.next, hi, func(key, row []byte) bool {
-		if seen++; seen%yieldAfter == 0 {
-			runtime.Gosched()
-		}
+	err = all.snapshot.Scan(all.next, hi, yielding(func(key, row []byte) bool {
 		if bad = e.DecodeRow(row); bad != nil {
 			return false
 		}
@@ -67,8 +92,11 @@ func (all *Elements) Next(fn func(name []byte, e *object.ElementRow) bool) (more
 		}
 		all.next, more = append(bytes.Clone(key), 0), true
 		return false
-	})
-	return more, readError(err, bad)
+	}))
+	if err = errors.Join(err, bad); err != nil {
+		return more, fmt.Errorf("read elements: %w", err)
+	}
+	return more, nil
 }
 
 // shows reports whether an element lives, and gives one that counts its value.
@@ -81,35 +109,11 @@ func (all *Elements) shows(e *object.ElementRow) bool {
 	return ok
 }
 
-// Each calls fn with all living elements, sorted by name, until it returns false.
+// Each calls fn with all living elements, sorted by name, until it returns false. Only maxWalks calls run at the same time.
 func (all *Elements) Each(fn func(name []byte, e *object.ElementRow) bool) error {
+	all.walks <- struct{}{}
+	defer func() { <-all.walks }()
 	all.next = all.row
 	_, err := all.Next(fn)
 	return err
-}
-
-// Get calls fn with those of the named elements that live. The names are sorted; i is the index of a name. e is valid during the call of fn
-// only.
-func (all *Elements) Get(names [][]byte, fn func(i int, e *object.ElementRow)) error {
-	keys := make([][]byte, len(names))
-	for i, name := range names {
-		keys[i] = append(all.row[:len(all.row):len(all.row)], name...)
-	}
-	var bad error
-	var e object.ElementRow
-	err := all.snapshot.Get(keys, func(i int, row []byte) {
-		if err := e.DecodeRow(row); err != nil {
-			bad = err
-		} else if all.shows(&e) {
-			fn(i, &e)
-		}
-	})
-	return readError(err, bad)
-}
-
-func readError(errs ...error) error {
-	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("read elements: %w", err)
-	}
-	return nil
 }

@@ -76,15 +76,6 @@ func TestElementsOfALongHash(t *testing.T) {
 			if len(seen) != size {
 				t.Errorf("%d of %d elements", len(seen), size)
 			}
-			got := 0
-			if err := all.Get([][]byte{[]byte("0"), []byte("499"), []byte("no")}, func(i int, e *object.ElementRow) {
-				if i > 1 || string(e.Value) != "v" {
-					t.Errorf("element %d is %s", i, e.Value)
-				}
-				got++
-			}); err != nil || got != 2 {
-				t.Errorf("%d of 2 elements, %v", got, err)
-			}
 			c.Reset()
 			if c.Snapshot != nil {
 				t.Error("the snapshot outlives its call")

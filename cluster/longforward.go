@@ -11,9 +11,8 @@ import (
 // LongOp is a forwarded operation that can read a long collection from a snapshot, as a Call with ReadsLong does.
 type LongOp interface {
 	dynamo.LongOp
-	// Finish completes an operation that is Unfinished. It runs on a goroutine of its own, and no partition is locked. With again the
-	// operation is run once more.
-	Finish(ElementSource) (again bool, err error)
+	// Finish completes an operation that is Unfinished. It runs on a goroutine of its own, and no partition is locked.
+	Finish(ElementSource) error
 }
 
 // longReads takes the snapshots of operations on long collections, and completes the operations of peers. The peers' limits on operations
@@ -21,6 +20,7 @@ type LongOp interface {
 type longReads struct {
 	take    func(object.Slot) object.Snapshot
 	log     *slog.Logger
+	walks   chan struct{} // a place for each walk that gathers elements
 	running sync.WaitGroup
 
 	mu     sync.Mutex
@@ -61,6 +61,24 @@ func (l *longReads) snapshot(r *dynamo.Request) object.Snapshot {
 	return s
 }
 
+// maxWalks is how many walks that gather elements run at the same time: each takes some 20 MB.
+const maxWalks = 4
+
+// walk does the walk that the error of a request asks for, if any. It reports whether the request can begin again.
+func (l *longReads) walk(r *dynamo.Request) (again bool) {
+	u := dynamo.Unwalked(r.Err)
+	if u == nil {
+		return false
+	}
+	defer r.CloseSnapshot()
+	r.Err = u.Walk(func(lo, hi []byte, fn func(key, row []byte) bool) error {
+		l.walks <- struct{}{}
+		defer func() { <-l.walks }()
+		return r.Snapshot.Scan(lo, hi, yielding(fn))
+	})
+	return r.Err == nil
+}
+
 // finish completes a peer's request that the core has handed over, and gives it back. It does not wait.
 func (l *longReads) finish(p *partition, r *dynamo.Request) {
 	l.mu.Lock()
@@ -75,9 +93,9 @@ func (l *longReads) finish(p *partition, r *dynamo.Request) {
 }
 
 func (p *partition) finishLong(r *dynamo.Request) {
-	again := false
-	if op := r.Op.(LongOp); r.Err == nil && op.Unfinished() {
-		again, r.Err = op.Finish(ElementSource{r, &p.node.secret})
+	again := p.node.long.walk(r)
+	if op := r.Op.(LongOp); !again && r.Err == nil && op.Unfinished() {
+		r.Err = op.Finish(ElementSource{r, p.node})
 	}
 	p.mu.Lock()
 	now := p.node.Time()

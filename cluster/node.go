@@ -314,7 +314,7 @@ func (n *Node) openPartitions(o Options) error {
 		BusyUntil: n.busyNodes.until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints,
 	}
-	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log}
+	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log, walks: make(chan struct{}, maxWalks)}
 	opts.Snapshot = n.long.snapshot
 	opts.Peek = n.store.Get
 	opts.Frequency = func(key object.KeyRef) (int, bool) {

@@ -140,15 +140,6 @@ type heldSnapshot struct{ *heldStore }
 
 func (*heldSnapshot) Close() error { return nil }
 
-func (s *heldSnapshot) Get(keys [][]byte, fn func(i int, row []byte)) error {
-	for i, key := range keys {
-		if row := s.rows[string(key)]; row != nil {
-			fn(i, row)
-		}
-	}
-	return nil
-}
-
 func (s *heldStore) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, error) {
 	s.mu.Lock()
 	in := func(k string) bool { return k >= string(lo) && k < string(hi) }

@@ -61,10 +61,9 @@ func TestNoFiles(t *testing.T) {
 				t.Errorf("a scan sees %d rows of %d: %v", seen, n, err)
 			}
 			v, seen := s.Snapshot(), 0
-			err := errors.Join(v.Scan(enginetest.Key(0), enginetest.Key(n), func(_, _ []byte) bool { seen++; return true }),
-				v.Get([][]byte{enginetest.Key(1), enginetest.Key(n + 1)}, func(i int, _ []byte) { seen += 10 * (i + 1) }), v.Close())
-			if err != nil || seen != n+10 {
-				t.Errorf("a snapshot sees %d of %d: %v", seen, n+10, err)
+			err := errors.Join(v.Scan(enginetest.Key(0), enginetest.Key(n), func(_, _ []byte) bool { seen++; return true }), v.Close())
+			if err != nil || seen != n {
+				t.Errorf("a snapshot sees %d of %d: %v", seen, n, err)
 			}
 			cause.Store(nil)
 			if err := <-told; err != nil { // by itself

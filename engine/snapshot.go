@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"errors"
 	"sync"
 
@@ -75,53 +74,6 @@ func (v *snapshot) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 		return v.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
 	}
 	return v.s.scan(open, false, lo, hi, fn)
-}
-
-// Get implements object.Snapshot.
-func (v *snapshot) Get(keys [][]byte, fn func(i int, row []byte)) error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.live {
-		return v.s.getEach(keys, fn)
-	}
-	if v.db == nil {
-		return ErrClosed
-	}
-	it, err := v.db.NewIter(nil)
-	if err != nil {
-		return v.s.readError(nil, err)
-	}
-	for i, key := range keys {
-		if v.s.isLost(key) {
-			return errors.Join(v.s.quarantine(key, errLost), it.Close())
-		}
-		if !it.SeekGE(key) || !bytes.Equal(it.Key(), key) {
-			continue
-		}
-		row, err := rowAt(it)
-		if err != nil {
-			return errors.Join(v.s.quarantine(key, err), it.Close())
-		}
-		fn(i, row)
-	}
-	if err := it.Close(); err != nil {
-		return v.s.readError(nil, err)
-	}
-	return nil
-}
-
-// getEach is Get of a snapshot for the store as it is.
-func (s *Store) getEach(keys [][]byte, fn func(i int, row []byte)) error {
-	for i, key := range keys {
-		row, err := s.Get(nil, key)
-		if err != nil {
-			return err
-		}
-		if row != nil {
-			fn(i, row)
-		}
-	}
-	return nil
 }
 
 // Close implements object.Snapshot.

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,7 +59,7 @@ func (s meteredSnapshot) Scan(lo, hi []byte, fn rowFunc) error {
 	return s.Snapshot.Scan(lo, hi, metered(s.rows, fn))
 }
 
-// In the lines below H, S, Z and L are the collections, T is another key, and MID is half their size. Element i is named e<i> with six
+// In the lines below H, S, Z and L are the collections, T is another key, and MID is half their size, END is 50 less than their size. Element i is named e<i> with six
 // digits; its value and its score are i.
 
 // partCommands read as many rows of a large collection as of a small one.
@@ -81,11 +82,15 @@ var partCommands = []string{
 	"LLEN L", "LRANGE L 0 9", "LRANGE L -10 -1", "LRANGE L MID MID", "LINDEX L 5", "LINDEX L MID", "LINDEX L -MID", "LPOS L 100", "LPUSH L x", "RPUSH L x",
 	"LPUSHX L x", "RPUSHX L x", "LSET L MID x", "LINSERT L BEFORE 100 y", "LREM L 1 y", "LTRIM L 1 -2", "LPOP L", "RPOP L 2", "LMPOP 1 L LEFT",
 	"LMOVE L T LEFT RIGHT", "RPOPLPUSH L T", "BLPOP L 1", "BRPOP L 1", "BLMPOP 1 1 L RIGHT", "BLMOVE L T LEFT LEFT 1", "BRPOPLPUSH L T 1",
-}
 
-// samplingCommands pick elements at random or by a hash of their names. No stored order serves that: a node walks the key once and keeps
-// names for many later commands. A transaction or a script loads the key, once for all its commands.
-var samplingCommands = []string{"HRANDFIELD H", "HSCAN H 0", "SRANDMEMBER S", "SPOP S", "SSCAN S 0", "ZRANDMEMBER Z", "ZSCAN Z 0"}
+	// Indexes from both ends, with a short reply.
+	"LRANGE L END -1", "LRANGE L 3 -END", "LRANGE L -5 9999999", "LRANGE L MID -MID", "LRANGE L -MID MID", "LRANGE L END 9999999",
+	"LRANGE L -9999999 -END", "LTRIM L -9999999 9999999",
+	"ZRANGE Z END -1", "ZRANGE Z 3 -END", "ZRANGE Z -5 9999999", "ZRANGE Z -MID MID",
+
+	"HRANDFIELD H", "HRANDFIELD H -5 WITHVALUES", "HSCAN H 0", "HSCAN H 99999999999 COUNT 100", "SRANDMEMBER S", "SRANDMEMBER S 5", "SPOP S",
+	"SPOP S 5", "SSCAN S 0", "ZRANDMEMBER Z", "ZSCAN Z 0",
+}
 
 // wholeCommands work on the whole key by definition.
 var wholeCommands = []string{
@@ -95,7 +100,7 @@ var wholeCommands = []string{
 }
 
 func TestCostTableHasEveryCommand(t *testing.T) {
-	lines := slices.Concat(partCommands, samplingCommands, wholeCommands)
+	lines := slices.Concat(partCommands, wholeCommands)
 	for name, c := range command.New(command.DefaultLimits()) {
 		listed := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, strings.ToUpper(name)+" ") })
 		if c.Facts.Categories&(resp.CatHash|resp.CatSet|resp.CatSortedSet|resp.CatList) != 0 && !listed {
@@ -198,21 +203,26 @@ func (w *town) dialFor(key string) (primary, other *client) {
 	return primary, other
 }
 
-// A command reads rows for its reply, not for the size of its key, wherever it runs.
+// A command reads rows for its reply, not for the size of its key, wherever it runs. With RONDO_COST_FULL=1 two replicas get
+// 100,000 elements too.
 func TestRowsReadFollowTheReply(t *testing.T) {
 	const small = 1000
 	// A rank is found by a walk through one block of the counted index, wherever in the block it lies. Each replica may walk, and a
 	// transaction on a ring loads its rows three times.
 	const slack = 2000
-	for _, setup := range []struct{ replicas, large int }{{1, 100_000}, {2, 10_000}} { // filling two replicas takes most of the time
+	replicated := 10_000 // filling two replicas takes most of the time
+	if os.Getenv("RONDO_COST_FULL") != "" {
+		replicated = 100_000
+	}
+	for _, setup := range []struct{ replicas, large int }{{1, 100_000}, {2, replicated}} {
 		w, name, large := newTown(t, setup.replicas+1, setup.replicas), fmt.Sprint(setup.replicas, " replicas"), setup.large
 		primary, other := w.dialFor("{c}")
 		for _, n := range []int{small, large} {
 			fillCollections(primary, strconv.Itoa(n), n)
 		}
-		// rows returns the least of some runs: the first may count a key's blocks, and the node has work of its own.
+		// rows returns the least of some runs: the first may count a key's blocks or gather its names, and the node has work of its own.
 		rows := func(c *client, run way, line string, n, runs int) int64 {
-			least, args := int64(math.MaxInt64), keyed(strings.ReplaceAll(line, "MID", strconv.Itoa(n/2)), strconv.Itoa(n))
+			least, args := int64(math.MaxInt64), keyed(strings.NewReplacer("MID", strconv.Itoa(n/2), "END", strconv.Itoa(n-50)).Replace(line), strconv.Itoa(n))
 			for range runs {
 				c.do(keyed("DEL T", strconv.Itoa(n))...)
 				before := w.rowsRead.Load()
@@ -236,7 +246,7 @@ func TestRowsReadFollowTheReply(t *testing.T) {
 					t.Errorf("%s, %s: %s reads %d rows of %d elements and %d of %d", name, place.name, line, few, small, many, large)
 				}
 			}
-			for _, line := range slices.Concat(samplingCommands, wholeCommands) {
+			for _, line := range wholeCommands {
 				if got := rows(place.c, place.run, line, small, 1); got > 20*small {
 					t.Errorf("%s, %s: %s reads %d rows of %d elements", name, place.name, line, got, small)
 				}

@@ -261,17 +261,13 @@ func (s *session) runOperation(t *step) {
 		t.reply = bad.Value()
 		return
 	}
-	inner := command.Inner(op)
-	if script, ok := inner.(*command.Program); ok {
+	if script, ok := command.Inner(op).(*command.Program); ok {
 		s.runScript(t, script)
 		return
 	}
-	pop, pops := inner.(*command.Pop)
 	slot, one := s.slotOf(op)
 	switch {
 	case one && s.sendsElsewhere() && s.moved(t, slot):
-	case one && pops:
-		s.pop(t, op, pop, slot)
 	case one:
 		s.start(t, op, slot, t.e.write)
 	case s.ring.Standalone() && s.startJoint(t, op):

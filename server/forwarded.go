@@ -128,13 +128,12 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})
 	}
 	o.Scripts.ExtendPassed(table)
-	long := &longReads{walks: make(chan struct{}, maxWalks)}
 	return func(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
 		op, err := command.ParseBody(table, o.Layout, slot, body)
 		if err != nil {
 			return nil, err
 		}
-		return &forwardedOp{op: op, body: body, storeError: o.StoreError, onPanic: o.OnPanic, events: o.Events, long: long}, nil
+		return &forwardedOp{op: op, body: body, storeError: o.StoreError, onPanic: o.OnPanic, events: o.Events}, nil
 	}
 }
 
@@ -146,8 +145,6 @@ type forwardedOp struct {
 	storeError func(error) (resp.Error, bool)
 	onPanic    func(cause any, stack []byte)
 	events     *KeyEvents
-	long       *longReads
-	tries      int // of SPOP on a long set
 }
 
 var _ cluster.ErrorWriter = (*forwardedOp)(nil)

@@ -11,58 +11,27 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// longReads is what forwarded commands on long collections share. A session's commands have the same in the Server.
-type longReads struct {
-	names remembered
-	walks chan struct{}
-}
-
 var _ cluster.LongOp = (*forwardedOp)(nil)
-
-// ReadsLong implements cluster.LongOp.
-func (o *forwardedOp) ReadsLong() bool {
-	_, ok := command.Inner(o.op).(command.LongReader)
-	return ok
-}
 
 // Unfinished implements cluster.LongOp.
 func (o *forwardedOp) Unfinished() bool {
-	pop, ok := command.Inner(o.op).(*command.Pop)
-	return ok && pop.Short() || o.longReply() != nil
+	op, ok := command.Inner(o.op).(command.LongReader)
+	return ok && op.LongReply() != nil
 }
 
-func (o *forwardedOp) longReply() *command.Long {
-	return command.Inner(o.op).(command.LongReader).LongReply()
-}
-
-// Finish implements cluster.LongOp. It does what session.sendLong and session.pop do for a client of this node.
-func (o *forwardedOp) Finish(from cluster.ElementSource) (again bool, err error) {
+// Finish implements cluster.LongOp. It does what session.sendLong does for a client of this node.
+func (o *forwardedOp) Finish(from cluster.ElementSource) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			o.reply, again, err = errInternal.Value(), false, nil
+			o.reply, err = errInternal.Value(), nil
 			if o.onPanic != nil {
 				o.onPanic(cause, debug.Stack())
 			}
 		}
 	}()
-	if l := o.longReply(); l != nil {
-		all := walks{from.Elements(l.Key, l.Kind, l.Clear, l.At), o.long.walks}
-		if l.Answer != nil {
-			o.reply, err = o.long.names.answerLong(all, l)
-		} else {
-			o.reply, err = wholeReply(all, l)
-		}
-	}
-	pop, ok := command.Inner(o.op).(*command.Pop)
-	if !ok || err != nil {
-		return false, err
-	}
-	if o.tries++; o.tries == popTries {
-		pop.Load()
-	} else {
-		o.long.names.offer(pop, o.tries-1)
-	}
-	return true, nil
+	l := command.Inner(o.op).(command.LongReader).LongReply()
+	o.reply, err = wholeReply(from.Elements(l.Key, l.Kind, l.Clear, l.At), l)
+	return err
 }
 
 // wholeReply returns the reply that shows all elements of a long collection.

@@ -28,54 +28,12 @@ var errCount = errors.New("there are not as many elements as were counted")
 // sendLong sends the reply that l describes. It leaves in t.reply what counts as the reply.
 func (s *session) sendLong(t *step, l *command.Long) {
 	all := t.call.Elements(l.Key, l.Kind, l.Clear, l.At)
-	var err error
-	switch {
-	case l.Sorted != nil:
-		if err = s.sendSorted(all, l); err == nil {
-			return
-		}
-	case l.Answer == nil:
+	if l.Sorted == nil {
 		s.stream(all, l)
-		return
-	default:
-		t.reply, err = s.answerLong(all, l)
-	}
-	if err != nil {
+	} else if err := s.sendSorted(all, l); err != nil {
 		t.reply, _ = s.failed(err, t.kind(), t.level)
+		s.out.emit(&t.reply)
 	}
-	s.out.emit(&t.reply)
-}
-
-// answerLong makes a reply, and notes how long it takes.
-func (s *session) answerLong(all *cluster.Elements, l *command.Long) (resp.Value, error) {
-	began := s.srv.nanos()
-	defer func() { s.pipe.walked += s.srv.nanos() - began }()
-	return s.srv.remembered.answerLong(walks{all, s.srv.walks}, l)
-}
-
-// answerLong makes a reply, or draws names for SPOP.
-func (r *remembered) answerLong(all walks, l *command.Long) (resp.Value, error) {
-	place := placeOfNames{db: l.Key.DB, kind: l.Kind, key: string(l.Key.Name)}
-	if l.Draws {
-		defer r.enter(place)()
-	}
-	return l.Answer(all, memory{r, place})
-}
-
-// maxWalks is how many walks that gather names run at the same time: each takes some 20 MB.
-const maxWalks = 4
-
-// walks lets only so many walk over all elements at the same time.
-type walks struct {
-	*cluster.Elements
-	slots chan struct{}
-}
-
-// Each implements command.Elements.
-func (w walks) Each(fn func(name []byte, e *object.ElementRow) bool) error {
-	w.slots <- struct{}{}
-	defer func() { <-w.slots }()
-	return w.Elements.Each(fn)
 }
 
 // stream sends the elements of a long collection as they are read. So the memory for them does not grow with their number, and
@@ -124,7 +82,7 @@ func (s *session) stream(all *cluster.Elements, l *command.Long) {
 // sendSorted sends the elements of a long collection in an order of the operation's. All are in memory by then. After an error nothing was sent.
 func (s *session) sendSorted(all *cluster.Elements, l *command.Long) error {
 	began, before := s.srv.nanos(), s.conn.BytesOut()
-	values, err := l.Sorted(walks{all, s.srv.walks})
+	values, err := l.Sorted(all)
 	s.pipe.walked += s.srv.nanos() - began
 	if err != nil {
 		return err

@@ -286,36 +286,10 @@ func TestLongScans(t *testing.T) {
 	if store.open.Load() != 0 {
 		t.Errorf("%d snapshots are open", store.open.Load())
 	}
+	longHash(clients[0], 5000, 0, "v") // so that the node has to walk again
 	store.bad.Store(true)
 	if v := clients[0].do("HSCAN", "{l}h", "0"); !v.IsError() {
 		t.Errorf("HSCAN of a disk that fails: %.100s", show(v))
-	}
-}
-
-// What is remembered is bounded, and what was used last stays.
-func TestRememberedNames(t *testing.T) {
-	var r remembered
-	of := func(i int) placeOfNames { return placeOfNames{key: "k", at: uint64(i)} }
-	list := make([]byte, maxRemembered/10)
-	for i := range 100 {
-		r.keep(of(i), command.Names{List: list})
-		if n, ok := r.take(of(0)); !ok || len(n.List) != len(list) {
-			t.Fatalf("after %d the first is forgotten", i)
-		}
-		r.keep(of(0), command.Names{List: list})
-		if r.bytes > maxRemembered || len(r.of) != r.order.Len() {
-			t.Fatalf("%d bytes", r.bytes)
-		}
-	}
-	if _, ok := r.take(of(50)); ok {
-		t.Error("an old one is kept")
-	}
-	if _, ok := r.take(of(99)); !ok {
-		t.Error("the latest is forgotten")
-	}
-	r.keep(of(1), command.Names{List: make([]byte, maxRemembered)})
-	if len(r.of) != 0 || r.bytes != 0 {
-		t.Errorf("one that is too long leaves %d bytes", r.bytes)
 	}
 }
 

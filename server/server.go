@@ -40,9 +40,7 @@ type Server struct {
 	upcoming     sync.Pool // of *cluster.Upcoming
 	totals       totals
 	levels       levelCounters
-	remembered   remembered
-	walks        chan struct{} // a place for each walk that gathers names
-	waiting      atomic.Int64  // bytes of commands that wait for other nodes
+	waiting      atomic.Int64 // bytes of commands that wait for other nodes
 	pause        pauseGate
 	slowlog      stats.Slowlog
 	monitors     monitorHub
@@ -89,7 +87,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), walks: make(chan struct{}, maxWalks), closed: make(chan struct{}), drained: make(chan struct{})}
+	s := &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)

@@ -12,9 +12,6 @@ import (
 
 // runWrite coordinates an operation that may write, at the primary.
 func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
-	if from == fromData && co.asksFirst(r, reads) {
-		return
-	}
 	if reads.Open && from == fromData {
 		co.explore(r, reads)
 	}

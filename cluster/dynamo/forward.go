@@ -98,9 +98,9 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.out.send(from, &wire.ForwardReply{Header: fw.out.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
-	long, ok := op.(LongOp)
+	_, long := op.(LongOp)
 	fw.runner.begin(now, &Request{
-		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: ok && long.ReadsLong(),
+		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long,
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,

@@ -110,7 +110,7 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 	}
 	for _, e := range op.reads.Elements {
 		switch k := &m.Keys[e.Key]; {
-		case e.Count, e.Long:
+		case e.Count, e.Long, e.Sample != nil:
 			k.Count = true
 		case e.Run != nil && op.req.exec.View.Keys[e.Key].Scope == object.ScopeCount: // the digest of all elements covers it
 		case e.Run != nil:

@@ -1,8 +1,9 @@
 package dynamo
 
 import (
-	"slices"
+	"errors"
 
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -13,33 +14,34 @@ import (
 //	the replicas agree, or differ in a few recent changes ── Eval describes the reply ── the driver reads Request.Snapshot
 //	they differ in many ── all elements are loaded and merged ── Eval makes the reply
 //
-// The driver completes a peer's operation too: see LongOp.
+// The driver also does the walk that a scan or a random pick may need first: see rows.Unwalked. It completes a peer's operation too: see LongOp.
 
 // LongOp is a ForwardedOp that the driver completes from a snapshot. The core lists its request in Ready.Done, without an Owner, if it has a
 // Snapshot or is Unfinished. The driver completes the operation without the partition's mutex, and steps Resume.
 type LongOp interface {
 	ForwardedOp
-	// ReadsLong reports whether the operation can be evaluated without the elements of a long collection.
-	ReadsLong() bool
 	// Unfinished reports whether the last Eval has left work for the driver.
 	Unfinished() bool
 }
 
 // loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
 func (co *coordinator) loadOrLeave(r *Request, reads *object.ReadSet, from source) error {
-	return co.loadLong(r, reads, from, r.ReadsLong && (!r.Write || co.single))
-}
-
-// loadLong is loadView for a request. With mayLeave a snapshot stands for the elements of long collections.
-func (co *coordinator) loadLong(r *Request, reads *object.ReadSet, from source, mayLeave bool) error {
-	r.steps.MayLong = mayLeave
+	r.steps.MayLong = r.ReadsLong && (!r.Write || co.single)
+	// The driver of a local request can begin it again only while it waits for the first step.
+	r.steps.MayWalk = r.ReadsLong && (r.from.node != 0 || co.out.current.req == r)
 	err := co.loadView(&r.exec, &r.steps, r.Slot, reads, from)
-	r.steps.MayLong = false
-	if err == nil && r.steps.Long {
+	r.steps.MayLong, r.steps.MayWalk = false, false
+	if err == nil && r.steps.Long || Unwalked(err) != nil {
 		r.CloseSnapshot()
 		r.Snapshot = co.opts.Snapshot(r)
 	}
 	return err
+}
+
+// Unwalked returns the walk that an error of a request asks for, or nil.
+func Unwalked(err error) *rows.Unwalked {
+	u, _ := errors.AsType[*rows.Unwalked](err)
+	return u
 }
 
 // CloseSnapshot closes the request's snapshot, if it has one.
@@ -59,18 +61,21 @@ func (r *Request) needsDriver() bool {
 func (ot *operations) handOver(r *Request, batch uint64) {
 	var walk Work
 	for i := range r.exec.View.Keys {
-		if k := &r.exec.View.Keys[i]; k.Long {
+		if k := &r.exec.View.Keys[i]; k.Long && r.Err == nil {
 			walk.Rows += k.Alive()
 		}
 	}
-	if t := walk.Time(); t > 0 && r.Err == nil {
+	if u := Unwalked(r.Err); u != nil {
+		walk.Rows = u.Elements
+	}
+	if t := walk.Time(); t > 0 {
 		r.Deadline += t
 		ot.out.sendDelay(r.from.node, &r.from.header, t)
 	}
 	ot.out.release(batch, held{request: r})
 }
 
-// Resume is the step that follows the driver's work on a LongOp. It runs the operation again if again is set. Otherwise it sends the reply, or
+// Resume is the step that follows the driver's work on a LongOp. It runs the operation again if the driver has walked for it. Otherwise it sends the reply, or
 // r.Err.
 func (p *Partition) Resume(now Time, r *Request, again bool) {
 	p.beginStep()
@@ -82,28 +87,6 @@ func (p *Partition) Resume(now Time, r *Request, again bool) {
 		p.out.letOut(held{message: p.coord.ops.forwardReply(r)})
 		return
 	}
-	r.Finished = false
+	r.Finished, r.ReadsLong = false, false // if the names are evicted already, the core walks
 	p.coord.begin(now, r)
-}
-
-// asksFirst runs an operation that writes, and that needs names of elements where these are too many to load: SPOP. It is evaluated on what
-// this node knows of their number, changes nothing and is answered. Then its driver begins it again with names.
-func (co *coordinator) asksFirst(r *Request, reads *object.ReadSet) bool {
-	if !r.ReadsLong || !slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Long }) {
-		return false
-	}
-	look := object.ReadSet{Keys: reads.Keys, Elements: slices.Clone(reads.Elements)}
-	for i := range look.Elements {
-		look.Elements[i].Count = true
-	}
-	switch err := co.loadLong(r, &look, fromData, true); {
-	case err != nil:
-		co.ops.refuse(r, err)
-	case !r.steps.Long:
-		return false
-	default:
-		r.exec.Step(r.Op, object.Stamp{HLC: co.host.Now()}, co.host.Random())
-		co.ops.answer(r, nil, co.out.applied)
-	}
-	return true
 }

@@ -44,7 +44,7 @@ func (op *operation) takesFrom(ref object.KeyRef) bool {
 func (op *operation) fixRuns(keys []object.KeyState) {
 	some := false
 	for _, e := range op.reads.Elements {
-		if e.Run != nil {
+		if some = some || e.Sample != nil; e.Run != nil {
 			some, op.gather.takes = true, max(op.gather.takes, min(e.Run.Most, maxSpare), 1)
 		}
 	}

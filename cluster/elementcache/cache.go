@@ -18,7 +18,8 @@ const (
 
 // Cache has the runs of a node. The nil Cache is one that keeps nothing.
 type Cache struct {
-	shards [shards]shard
+	shards  [shards]shard
+	windows windows
 }
 
 // shard has the runs of the keys with some key hashes.
@@ -31,9 +32,9 @@ type shard struct {
 	bytes int
 }
 
-// New returns a cache that takes about so many bytes.
+// New returns a cache that takes about so many bytes for runs, and as many for windows.
 func New(bytes int) *Cache {
-	c := new(Cache)
+	c := &Cache{windows: windows{max: bytes, byKey: make(map[string][]*Window)}}
 	for i := range c.shards {
 		c.shards[i].max, c.shards[i].runs = bytes/shards, make(map[string]*run)
 	}
@@ -138,6 +139,11 @@ func (c *Cache) Put(key, row []byte) {
 		r.put(key[n:], row)
 		s.settle(key[:n], r, false)
 	}
+	for _, w := range c.windows.find(key[:n]) {
+		if row != nil && key[n] == w.kind && !w.put(key[n:]) {
+			c.windows.evict(w)
+		}
+	}
 }
 
 // Forget lets go of all that the cache has of the elements that writes speak of: the store has refused them, or they were made without Put.
@@ -150,6 +156,7 @@ func (c *Cache) Forget(ws []object.Write) {
 			if s := c.shardOf(ws[i].Key); s.some.Load() {
 				s.drop(ws[i].Key[:n])
 			}
+			c.windows.evict(c.windows.find(ws[i].Key[:n])...)
 		}
 	}
 }
@@ -159,6 +166,7 @@ func (c *Cache) Clear() {
 	if c == nil {
 		return
 	}
+	c.windows.evict(c.windows.list()...)
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()

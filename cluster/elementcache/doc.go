@@ -14,4 +14,6 @@
 //
 // The rows of a key are read and written under one mutex, that of its partition. So runs need none. The cache's own mutexes guard
 // only which runs there are: a run may be let go at any time, for room, by whoever reads another key.
+//
+// The cache also keeps the names of long collections in the order of a scan: see Window.
 package elementcache

@@ -18,10 +18,11 @@ import (
 // maxNamed is the largest number of elements that replicas are asked for by name. For more, the digest of all is cheaper.
 const maxNamed = 1000
 
-// FixRuns replaces the runs of rs with the ranges that they covered in keys, and adds what replicas must compare beside them. It does not
-// modify the array of rs.Elements.
+// FixRuns replaces the runs of rs with the ranges that they covered in keys, and adds what replicas must compare beside them. It replaces
+// random picks too. It does not modify the array of rs.Elements.
 func FixRuns(rs *object.ReadSet, keys []object.KeyState) {
 	rs.Elements = slices.Clone(rs.Elements)
+	fixPicks(rs, keys)
 	for i := range keys {
 		fixKey(rs, i, &keys[i])
 	}

@@ -15,30 +15,32 @@ func (key Key) loadElement(s *Scratch, sub []byte) error {
 	if !k.Row.HasElements || known {
 		return nil
 	}
-	if k.Row.Packed != nil {
-		if e, ok := k.Row.Packed.Find(sub); ok {
-			k.InsertElement(at, sub).Row = e
-		}
-		return nil
+	e, stored, err := key.readElement(s, sub)
+	if stored {
+		k.Elements = RoomForOne(k.Elements)
+		k.InsertElement(at, sub).Row = e
+	}
+	return err
+}
+
+// readElement returns the stored version of an element.
+func (key Key) readElement(s *Scratch, sub []byte) (e object.ElementRow, stored bool, err error) {
+	if packed := key.state.Row.Packed; packed != nil {
+		e, stored = packed.Find(sub)
+		return e, stored, nil
 	}
 	s.key = append(key.appendRowKey(s.key[:0]), sub...)
 	row, known := key.opts.Elements.Get(s.key)
-	var err error
 	if !known {
 		row, err = key.host.Get(nil, s.key)
 	}
-	var e object.ElementRow
 	if err == nil && row != nil {
 		err = e.DecodeRow(row)
 	}
 	if err != nil {
-		return fmt.Errorf("read element: %w", err)
+		return e, false, fmt.Errorf("read element: %w", err)
 	}
-	if row != nil {
-		k.Elements = RoomForOne(k.Elements)
-		k.InsertElement(at, sub).Row = e
-	}
-	return nil
+	return e, row != nil, nil
 }
 
 // LoadAll reads all elements of the key.

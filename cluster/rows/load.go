@@ -67,11 +67,22 @@ func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Slot, rs *object.ReadSet) error {
 	for _, e := range rs.Elements {
 		k := &keys[e.Key]
-		widenScope(k, e)
-		if e.Whole() && !hasAllRows(k) || e.Long && !k.AllElements {
-			if err := st.Key(k, slot, rs.Keys[e.Key]).loadLong(s, e); err != nil {
+		key := st.Key(k, slot, rs.Keys[e.Key])
+		if e.Sample != nil { // its result decides the scope
+			if err := key.loadSample(s, e.Sample); err != nil {
 				return err
 			}
+		}
+		widenScope(k, e)
+		var err error
+		switch {
+		case e.Long && s.MayLong && !k.AllElements:
+			err = key.loadLong(s)
+		case e.Long && !k.AllElements, e.Whole() && !e.Long && !hasAllRows(k):
+			err = key.loadWhole(e.Long)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	for _, e := range rs.Elements {
@@ -96,7 +107,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 // widenScope makes the digest of a key cover what e asks for.
 func widenScope(k *object.KeyState, e object.ElementRef) {
 	switch {
-	case e.Count, e.Long:
+	case e.Count, e.Long, e.Sample != nil && !e.Sample.Named():
 		k.Scope = object.ScopeCount
 	case k.Scope != object.ScopeCount:
 		k.Scope = object.ScopeElements
@@ -107,27 +118,33 @@ func widenScope(k *object.KeyState, e object.ElementRef) {
 // reads longer collections from a snapshot, without the partition's lock.
 const LongElements = 512
 
-// loadLong reads all elements of a key that e asks for, unless they are too many and the driver can do so. If e asks for their number, too,
-// it only finds out whether they are.
-func (key Key) loadLong(s *Scratch, e object.ElementRef) error {
+// loadLong reads the living elements of a key, unless they are so many that the driver has to.
+func (key Key) loadLong(s *Scratch) error {
 	k := key.state
-	separate := e.Long && k.Row.HasElements && k.Elements == nil && k.Row.Packed == nil
-	if separate {
-		if err := key.Count(); err != nil {
-			return err
-		}
-		if s.MayLong && key.isLong() {
-			k.Long, s.Long = true, true
-			return nil
-		}
+	if err := key.Count(); err != nil {
+		return err
 	}
-	switch {
-	case e.Count:
-		return nil
-	case separate:
-		return key.loadLive()
+	if !onlyInRows(k) || !key.isLong() {
+		return key.loadWhole(true)
 	}
-	return key.LoadAll()
+	k.Long, s.Long = true, true
+	return nil
+}
+
+// loadWhole reads all elements of a key. With live it may leave out the deleted ones.
+func (key Key) loadWhole(live bool) error {
+	if !live || !onlyInRows(key.state) {
+		return key.LoadAll()
+	}
+	if err := key.Count(); err != nil {
+		return err
+	}
+	return key.loadLive()
+}
+
+// onlyInRows reports whether the elements of a key have rows of their own, and none is loaded.
+func onlyInRows(k *object.KeyState) bool {
+	return k.Row.HasElements && k.Elements == nil && k.Row.Packed == nil
 }
 
 // Ready makes a loaded key ready for its elements to be changed. It counts them where the key row does not know how many there

@@ -51,16 +51,3 @@ func (o *overlay) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	}
 	return err
 }
-
-func (o *overlay) Get(keys [][]byte, fn func(i int, row []byte)) error {
-	for i, key := range keys {
-		if at, ok := o.find(key); ok {
-			fn(i, o.changed[at].Row)
-		}
-	}
-	return o.Snapshot.Get(keys, func(i int, row []byte) {
-		if _, ok := o.find(keys[i]); !ok {
-			fn(i, row)
-		}
-	})
-}

@@ -132,6 +132,7 @@ type Scratch struct {
 
 	ReadOnly bool // nothing will be stored
 	MayLong  bool // the driver reads the elements of long collections itself: see LongElements
+	MayWalk  bool // the driver walks over a long collection for a sample: see Unwalked
 	Long     bool // the elements of such a collection were left out
 	peek     bool // reading a key does not count as a use
 }

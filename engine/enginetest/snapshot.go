@@ -43,11 +43,6 @@ func testSnapshot(t *testing.T, h *Harness) {
 		}
 		seen += n
 	}
-	var got []string
-	err = v.Get([][]byte{Key(3), Key(55), Key(99), Key(100), Key(300)}, func(i int, row []byte) { got = append(got, fmt.Sprint(i, payload(row))) })
-	if err != nil || fmt.Sprint(got) != "[0old3 1old55 2old99]" {
-		t.Errorf("get: %q, %v", got, err)
-	}
 	if err := v.Close(); err != nil {
 		t.Errorf("close: %v", err)
 	}

@@ -185,19 +185,6 @@ func (v *snapshot) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return v.s.Scan(lo, hi, fn)
 }
 
-func (v *snapshot) Get(keys [][]byte, fn func(i int, row []byte)) error {
-	for i, key := range keys {
-		row, err := v.s.Get(nil, key)
-		if err != nil {
-			return err
-		}
-		if row != nil {
-			fn(i, row)
-		}
-	}
-	return nil
-}
-
 func (v *snapshot) Close() error {
 	v.s.gone = true
 	return nil

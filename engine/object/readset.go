@@ -35,12 +35,14 @@ type ElementRef struct {
 	Count bool   // with an empty Sub: KeyState.Count is exact, and no element is in the view
 	Run   *Run   // with an empty Sub: only these elements
 	Long  bool   // with an empty Sub: as Count where KeyState.Long says so, else all elements
-	// Sample says of all elements that the operation only picks so many at random. A draft shows it just these.
-	Sample uint16
+	// Sample, with an empty Sub: only its elements. A load sets its result.
+	Sample *Sample
 }
 
 // Whole reports whether it names all elements.
-func (e *ElementRef) Whole() bool { return len(e.Sub) == 0 && !e.Count && e.Run == nil }
+func (e *ElementRef) Whole() bool {
+	return len(e.Sub) == 0 && !e.Count && e.Run == nil && e.Sample == nil
+}
 
 // DBSet is a set of databases, a bit each.
 type DBSet uint16

@@ -44,9 +44,6 @@ type Snapshot interface {
 	// Scan calls fn with the rows of [lo, hi) in ascending order of keys until fn returns false. key and row are valid during the call of
 	// fn only.
 	Scan(lo, hi []byte, fn func(key, row []byte) bool) error
-	// Get calls fn with the rows under some of the keys, which are sorted: i is the key's index. Keys without a row are left out. row is
-	// valid during the call of fn only.
-	Get(keys [][]byte, fn func(i int, row []byte)) error
 	Close() error
 }
 

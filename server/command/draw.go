@@ -18,7 +18,8 @@ func firstOrNil(all []element) resp.Value {
 // drawing is SRANDMEMBER, HRANDFIELD and ZRANDMEMBER: https://redis.io/commands/hrandfield. A count gives different elements; a negative one
 // asks for that many draws, each from all elements.
 type drawing struct {
-	shows  object.Type
+	sampling
+	tally
 	count  int64 // above the least integer
 	values bool
 	one    bool // without a count: the reply is no list
@@ -41,8 +42,9 @@ func parseRandomField(args [][]byte, db uint8) (Op, resp.Value) {
 
 func parseDrawing(t object.Type, args [][]byte, db uint8) (Op, resp.Value) {
 	if len(args) == 2 {
-		o := drawing{shows: t, count: 1, one: true}
-		return o.on(args[1], db), resp.Value{}
+		o := &drawing{count: 1, one: true}
+		o.picking(t, args[1], db, 1)
+		return o, resp.Value{}
 	}
 	word := "withvalues"
 	if t == object.TypeSortedSet {
@@ -59,34 +61,38 @@ func parseDrawing(t object.Type, args [][]byte, db uint8) (Op, resp.Value) {
 	case len(args) == 4 && (n < -math.MaxInt64/2 || n > math.MaxInt64/2):
 		return nil, resp.ErrOutOfRange.Value()
 	}
-	o := drawing{shows: t, count: n, values: len(args) == 4}
-	if n < -drawMax || n > drawMax {
-		return onWholeKey(t, args[1], db, o.eval), resp.Value{}
+	o := &drawing{count: n, values: len(args) == 4}
+	o.picking(t, args[1], db, n)
+	return o, resp.Value{}
+}
+
+// Eval implements Op.
+func (o *drawing) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	k := &v.Keys[0]
+	o.lookUp(k)
+	if err := mismatch(k, o.shows); err != "" {
+		return err.Value()
 	}
-	return o.on(args[1], db), resp.Value{}
-}
-
-// on returns the operation for a count of up to drawMax.
-func (o *drawing) on(key []byte, db uint8) Op {
-	op := onLongKey(o.shows, key, db, o.eval, o.evalLong)
-	op.elements[0].Sample = uint16(max(o.count, 0)) // draws that may repeat an element need all
-	return op
-}
-
-func (o *drawing) eval(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
-	all := liveElements(k, o.shows)
-	if o.count >= 0 {
-		all = choose(in.Rand, all, o.count)
-	} else if len(all) > 0 {
-		if -o.count <= drawnMax/drawnCost && !m.Fits(int(-o.count)*drawnCost) {
-			return resp.Value{}
-		}
-		var ok bool
-		if all, ok = drawEach(in.Rand, all, -o.count); !ok {
+	if o.count < 0 && k.Exists() {
+		if -o.count > drawnMax/drawnCost {
 			return resp.ErrOutOfRange.Value()
 		}
+		if !m.Fits(int(-o.count) * drawnCost) {
+			return resp.Value{}
+		}
 	}
-	return o.reply(all)
+	picked, ok := o.pick(k, o.count, in.Rand, m)
+	if !ok {
+		return resp.Value{}
+	}
+	size := 0
+	for _, e := range picked {
+		size += drawnCost + len(e.name) + len(e.value)
+	}
+	if o.count < 0 && size > drawnMax {
+		return resp.ErrOutOfRange.Value()
+	}
+	return o.reply(picked)
 }
 
 func (o *drawing) reply(all []element) resp.Value {
@@ -115,10 +121,17 @@ func nameReplies(all []element) []resp.Value {
 	return elems
 }
 
-// choose returns count of the elements, or all when there are not so many. It puts them first in all (Fisher and Yates).
+// choose is pick for all elements of a key. It puts different elements first in all (Fisher and Yates).
 func choose(seed uint64, all []element, count int64) []element {
-	if count >= int64(len(all)) {
+	if count >= int64(len(all)) || len(all) == 0 {
 		return all
+	}
+	if count < 0 {
+		drawn := make([]element, -count)
+		for i := range drawn {
+			drawn[i] = all[below(len(all), draw(seed, i))]
+		}
+		return drawn
 	}
 	for i := range int(count) {
 		j := i + below(len(all)-i, draw(seed, i))
@@ -141,18 +154,55 @@ const drawnMax = 256 << 20
 // drawnCost is about what an element of a reply takes beside its bytes.
 const drawnCost = 64
 
-// drawEach returns count elements, each drawn from all; false when the reply would be too long.
-func drawEach(seed uint64, all []element, count int64) ([]element, bool) {
-	if count > drawnMax/drawnCost {
-		return nil, false
+// sampling is the read set of an operation on a sample of one key.
+type sampling struct {
+	oneKey
+	shows    object.Type
+	sample   object.Sample
+	elements [1]object.ElementRef
+}
+
+// fill is called once, when o is where it will stay.
+func (o *sampling) fill(t object.Type, key []byte, db uint8, s object.Sample) {
+	s.Kind = elementKind(t)
+	o.oneKey, o.shows, o.sample = onKey(key, db), t, s
+	o.elements[0].Sample = &o.sample
+}
+
+// Reads implements Op.
+func (o *sampling) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys[:], Elements: o.elements[:]}
+}
+
+// drawMax is the largest count for which only the picked elements are read.
+const drawMax = 1024
+
+// picking is fill for the count of a random pick.
+func (o *sampling) picking(t object.Type, key []byte, db uint8, count int64) {
+	o.fill(t, key, db, object.Sample{Pick: true, Most: int(max(-count, count+count/2))}) // some may be equal
+	if count == 0 || count < -drawMax || count > drawMax {
+		o.elements[0] = object.ElementRef{Count: count == 0}
 	}
-	drawn := make([]element, count)
-	size := 0
-	for i := range drawn {
-		drawn[i] = all[below(len(all), draw(seed, i))]
-		if size += drawnCost + len(drawn[i].name) + len(drawn[i].value); size > drawnMax {
-			return nil, false
+}
+
+// pick returns count different elements, or all if there are not so many. A negative count asks for independent picks. It returns false if
+// too few of the sample are alive or different: then the sample grows, and m says so.
+func (o *sampling) pick(k *object.KeyState, count int64, random uint64, m *object.Mutation) (picked []element, ok bool) {
+	if k.SeesAll() {
+		return choose(random, liveElements(k, o.shows), count), true
+	}
+	n, seen := max(count, -count), make(map[string]bool)
+	for _, sub := range o.sample.Subs {
+		if value, lives := k.Element(sub); lives && !seen[string(sub)] && int64(len(picked)) < n {
+			picked, seen[string(sub)] = append(picked, element{sub[1:], value}), count > 0
 		}
 	}
-	return drawn, true
+	if int64(len(picked)) == n {
+		return picked, true
+	}
+	if o.sample.Subs, o.sample.Most = nil, 2*o.sample.Most; o.sample.Most > 8*drawMax {
+		o.elements[0].Sample = nil
+	}
+	m.ReadMore()
+	return nil, false
 }

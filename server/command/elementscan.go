@@ -15,16 +15,18 @@ import (
 // the next call goes on. So an element that is there from the first call to the last is returned, whatever is added and removed beside
 // it, and on whichever node each call runs.
 type elementScan struct {
-	shows  object.Type
-	cursor uint64
-	count  int
-	match  []byte     // nil for every name
-	bad    resp.Error // what is wrong with the options: told only of a key that is there
+	sampling
+	tally
+	count int
+	match []byte     // nil for every name
+	bad   resp.Error // what is wrong with the options: told only of a key that is there
 }
 
 const (
 	scanCount    = 10      // without COUNT
 	scanMaxCount = 1 << 30 // COUNT is a wish
+	// scanMaxPage is the most elements that one call reads of a long collection, under the lock of its partition.
+	scanMaxPage = 10_000
 	// scanMaxCalls is about how many calls a scan takes at most where each reads all elements. With any number of calls it would cost the
 	// square of them.
 	scanMaxCalls = 64
@@ -32,13 +34,14 @@ const (
 
 func scanning(t object.Type) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		s := elementScan{shows: t, count: scanCount}
-		var ok bool
-		if s.cursor, ok = resp.ParseCursor(args[2]); !ok {
+		s := &elementScan{count: scanCount}
+		cursor, ok := resp.ParseCursor(args[2])
+		if !ok {
 			return nil, resp.ErrInvalidCursor.Value()
 		}
 		s.bad = s.parseOptions(args[3:])
-		return onLongKey(t, args[1], db, s.eval, s.evalLong), resp.Value{}
+		s.fill(t, args[1], db, object.Sample{Cursor: cursor, Most: min(s.count, scanMaxPage)})
+		return s, resp.Value{}
 	}
 }
 
@@ -66,19 +69,26 @@ func (s *elementScan) parseOptions(args [][]byte) resp.Error {
 	return ""
 }
 
-// eval answers with the next cursor and the elements, those of a hash with their values, those of a sorted set with their scores. As in Redis a small collection comes whole,
-// whatever COUNT says.
-func (s *elementScan) eval(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-	all, next := liveElements(k, s.shows), uint64(0)
-	if s.bad != "" && len(all) > 0 {
+// Eval implements Op. It answers with the next cursor and the elements, those of a hash with their values, those of a sorted set with their
+// scores. As in Redis a small collection comes whole, whatever COUNT says.
+func (s *elementScan) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+	k := &v.Keys[0]
+	s.lookUp(k)
+	if err := mismatch(k, s.shows); err != "" {
+		return err.Value()
+	}
+	if s.bad != "" && k.Exists() {
 		return s.bad.Value()
 	}
-	t := typeOf(s.shows)
-	packed := t.packs(all)
-	if s.cursor == 0 && packed {
+	all, next, t := liveElements(k, s.shows), uint64(0), typeOf(s.shows)
+	packed := k.SeesAll() && t.packs(all)
+	switch {
+	case packed && s.sample.Cursor == 0:
 		t.arrange(all)
-	} else {
-		all, next = s.page(all)
+	case k.SeesAll():
+		all, next = s.page(all, max(s.count, len(all)/scanMaxCalls), object.HashEnd)
+	default:
+		all, next = s.page(all, s.count, s.sample.End)
 	}
 	shown := make([]resp.Value, 0, 2*len(all))
 	for _, e := range all {
@@ -95,19 +105,14 @@ type scannedElement struct {
 	element
 }
 
-// hashEnd is above every hash.
-const hashEnd = 1 << object.HashBits
-
 // page returns the elements that one call answers with and the cursor of the next call, 0 at the end. It sorts about as many elements as
-// it returns.
-func (s *elementScan) page(all []element) (page []element, next uint64) {
-	end := uint64(hashEnd) // elements from this hash on are left to later calls
-	count := max(s.count, len(all)/scanMaxCalls)
+// it returns. Elements from the hash end on are left to later calls.
+func (s *elementScan) page(all []element, count int, end uint64) (page []element, next uint64) {
 	room := 2 * max(count, scanCount)
 	var first []scannedElement
 	for _, e := range all {
-		h := scanHash(e.name)
-		if h < s.cursor || h >= end {
+		h := object.NameHash(e.name)
+		if h < s.sample.Cursor || h >= end {
 			continue
 		}
 		if first = append(first, scannedElement{h, e}); len(first) == room {
@@ -120,10 +125,7 @@ func (s *elementScan) page(all []element) (page []element, next uint64) {
 	for i := range first {
 		page[i] = first[i].element
 	}
-	if end == hashEnd {
-		end = 0
-	}
-	return page, end
+	return page, end % object.HashEnd
 }
 
 // firstByHash returns the count elements with the least hashes, and the hash of the first that is left out; end when none is. Elements
@@ -136,14 +138,4 @@ func firstByHash(page []scannedElement, count int, end uint64) ([]scannedElement
 		}
 	}
 	return page, end
-}
-
-// scanHash is the same on every node and in every build, so that any of them can go on with a cursor: FNV-1a, mixed so that its upper
-// bits are as good as the lower ones. It is never 0, with which a scan begins.
-func scanHash(name []byte) uint64 {
-	h := uint64(0xcbf29ce484222325)
-	for _, c := range name {
-		h = (h ^ uint64(c)) * 0x100000001b3
-	}
-	return max(draw(h, 0)>>(64-object.HashBits), 1)
 }

@@ -150,10 +150,9 @@ func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
 				x.countLoaded(x.keys[i])
 			}
 			for i := range reads.Elements {
-				e := &reads.Elements[i]
-				key := int(x.place[e.Key])
-				if run, ok := x.keys[key].Show(e, x.checked(key), draw(x.within.Rand, -1)); !ok {
-					x.needRun(key, run, loads >= maxLoads)
+				e := reads.Elements[i]
+				if e.Key = int(x.place[e.Key]); !x.showPart(&e) {
+					x.needPart(e, loads >= maxLoads)
 				}
 			}
 			if len(x.wanted.Elements) == 0 {
@@ -164,6 +163,21 @@ func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
 			return err
 		}
 	}
+}
+
+// showPart makes a draft show the elements of e. If it lacks some, it changes e to what has to be loaded.
+func (x *evaluation) showPart(e *object.ElementRef) (ok bool) {
+	k, checked := x.keys[e.Key], x.checked(e.Key)
+	s := e.Sample
+	if s == nil {
+		e.Run, ok = k.Show(e, checked)
+		return ok
+	}
+	most := k.ShowSample(s, x.reads.touched[e.Key].samples[idOf(s)], checked, draw(x.within.Rand, -1))
+	if most > 0 {
+		e.Sample = &object.Sample{Kind: s.Kind, Pick: s.Pick, Cursor: s.Cursor, Most: most}
+	}
+	return most == 0
 }
 
 // needKnown asks for the single elements and the counts that a command reads. They do not depend on pending writes.
@@ -187,16 +201,16 @@ func (x *evaluation) needKnown(reads *object.ReadSet) {
 // the key is read whole.
 const maxMisses = 8
 
-// needRun asks for a run that a draft lacks, or with nil for all elements.
-func (x *evaluation) needRun(key int, run *object.Run, stuck bool) {
-	t := &x.reads.touched[key]
+// needPart asks for a run or a sample that a draft lacks, or for all elements.
+func (x *evaluation) needPart(e object.ElementRef, stuck bool) {
+	t := &x.reads.touched[e.Key]
 	if x.in.Load == nil {
 		t.misses++
 	}
-	if stuck || t.misses > maxMisses || x.v.Keys[key].AllElements { // a node loads no runs of a key that it has loaded whole
-		run = nil
+	if stuck || t.misses > maxMisses || x.v.Keys[e.Key].AllElements { // a node loads no parts of a key that it has loaded whole
+		e.Run, e.Sample = nil, nil
 	}
-	x.need(object.ElementRef{Key: key, Run: run})
+	x.need(e)
 }
 
 // manyReads is from which cost of its parts on a key may be read whole.

@@ -25,12 +25,22 @@ type footprint struct {
 
 // touched is what is read of a key.
 type touched struct {
-	runs           []*object.Run // the latest; they are shared with footprint.elements
-	cost           int           // of the single elements and runs, in rows of a scan
-	misses         int           // how often the rows that replicas had compared were too few
+	runs           []*object.Run               // the latest; they are shared with footprint.elements
+	samples        map[sampleID]*object.Sample // shared with footprint.elements too
+	cost           int                         // of the single elements and runs, in rows of a scan
+	misses         int                         // how often the rows that replicas had compared were too few
 	whole, counted bool
 	asWhole        bool // a command looked at the key and named no element of it
 }
+
+// sampleID names the random picks of one type, or one page of a scan.
+type sampleID struct {
+	kind   byte
+	pick   bool
+	cursor uint64
+}
+
+func idOf(s *object.Sample) sampleID { return sampleID{s.Kind, s.Pick, s.Cursor} }
 
 type namedElement struct {
 	key int
@@ -67,7 +77,7 @@ func (f *footprint) readSet() object.ReadSet {
 	return object.ReadSet{Keys: f.union.keys, Elements: f.elements}
 }
 
-// has reports whether a single element, a count or a whole key is read already. It never says so of a run, unless the key is read whole.
+// has reports whether a single element, a count or a whole key is read already. It never says so of a run or a sample, unless the key is read whole.
 func (f *footprint) has(e *object.ElementRef) bool {
 	switch t := &f.touched[e.Key]; {
 	case t.whole:
@@ -86,7 +96,7 @@ func (f *footprint) has(e *object.ElementRef) bool {
 	return ok
 }
 
-// add adds what has reports as lacking, and returns what to load for it. It keeps e.Run.
+// add adds what has reports as lacking, and returns what to load for it. It keeps e.Run and e.Sample.
 func (f *footprint) add(e object.ElementRef) object.ElementRef {
 	t := &f.touched[e.Key]
 	switch e.Long = false; { // the operation needs the reply itself, not a description
@@ -96,6 +106,17 @@ func (f *footprint) add(e object.ElementRef) object.ElementRef {
 		if t.cost += elementCost; f.named != nil {
 			f.named[namedElement{e.Key, string(e.Sub)}] = struct{}{}
 		}
+	case e.Sample != nil:
+		if shorter := t.samples[idOf(e.Sample)]; shorter != nil {
+			more := max(e.Sample.Most-shorter.Most, 0)
+			t.cost, shorter.Most = t.cost+more*elementCost, shorter.Most+more
+			return object.ElementRef{Key: e.Key, Sample: shorter}
+		}
+		if t.samples == nil {
+			t.samples = make(map[sampleID]*object.Sample)
+		}
+		e.Sample.Dead = true
+		t.cost, t.samples[idOf(e.Sample)] = t.cost+e.Sample.Most*elementCost, e.Sample
 	case e.Run == nil:
 		t.whole = true
 	default:

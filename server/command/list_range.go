@@ -35,7 +35,7 @@ func parseRange(args [][]byte, db uint8) (Op, resp.Value) {
 	if !ok {
 		return nil, resp.ErrNotInteger.Value()
 	}
-	r := reach{side: object.Head, n: all}
+	r := reach{side: object.Head, n: firstPrefix}
 	if s == (span{0, -1}) {
 		return onLongKey(object.TypeList, args[1], db, evalWholeList, longList), resp.Value{}
 	}
@@ -44,11 +44,13 @@ func parseRange(args [][]byte, db uint8) (Op, resp.Value) {
 		r.skip, r.n = s.from, count
 	case s.to < -nearEnd && s.from <= s.to && s.from > -all && count <= maxRun:
 		r = reach{side: object.Tail, n: count, skip: -s.to - 1}
-	case s.from >= 0 && s.to >= 0 && s.to < all:
+	case s.from >= 0 && s.from <= nearEnd && s.to >= 0 && s.to < all:
 		r.n = s.to + 1
 		return &headRange{*newOnList(args[1], db, r, nil), s}, resp.Value{}
-	case s.from < 0 && s.from > -all && s.to < 0:
+	case s.from < 0 && s.from > -all && s.to < 0 && s.to >= -nearEnd:
 		r = reach{side: object.Tail, n: -s.from}
+	default:
+		return &countedRange{oneKey: onKey(args[1], db), span: s, reach: r, elements: [2]object.ElementRef{r.ref(0), {Count: true}}}, resp.Value{}
 	}
 	return newOnList(args[1], db, r, func(_ *object.Input, k *object.KeyState, found []element, _ *object.Mutation) resp.Value {
 		if r.side == object.Tail {
@@ -57,14 +59,61 @@ func parseRange(args [][]byte, db uint8) (Op, resp.Value) {
 		if r.skip > 0 {
 			return resp.Array(valueReplies(found)...)
 		}
-		if r.side == object.Tail {
-			before := max(k.Count(object.SubListElement)-len(found), 0)
-			from, to := s.of(before + len(found))
-			return resp.Array(valueReplies(found[max(from-before, 0):max(to-before, 0)])...)
-		}
-		from, to := s.of(len(found))
-		return resp.Array(valueReplies(found[from:to])...)
+		before := max(k.Count(object.SubListElement)-len(found), 0)
+		from, to := s.of(before + len(found))
+		return resp.Array(valueReplies(found[max(from-before, 0):max(to-before, 0)])...)
 	}), resp.Value{}
+}
+
+// countedRange is LRANGE where only the length of the list tells what to read, as with one index from each end.
+type countedRange struct {
+	oneKey
+	tally
+	span     span
+	reach    reach
+	elements [2]object.ElementRef // the reach, and the length
+	tries    int
+}
+
+// Reads implements Op.
+func (o *countedRange) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys[:], Elements: o.elements[:]}
+}
+
+// Eval implements Op.
+func (o *countedRange) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	k, ref := &v.Keys[0], &o.elements[0]
+	o.lookUp(k)
+	if err := mismatch(k, object.TypeList); err != "" {
+		return err.Value()
+	}
+	n := k.Count(object.SubListElement)
+	from, to := o.span.of(n)
+	r := reach{side: object.Head, n: int64(to)}
+	switch {
+	case from == to:
+		return resp.Array()
+	case from <= nearEnd || to-from > maxRun:
+	case n-to <= nearEnd:
+		r = reach{side: object.Tail, n: int64(n - from)}
+	default:
+		r.skip, r.n = int64(from), int64(to-from)
+	}
+	if moved := r.side != o.reach.side || r.skip+o.reach.skip > 0 && r != o.reach; moved && !k.SeesAll() {
+		if o.reach, *ref, o.tries = r, r.ref(0), o.tries+1; o.tries > maxTries {
+			ref.Run = nil
+		}
+		m.ReadMore()
+		return resp.Value{}
+	}
+	found, ok := r.of(k, ref, m)
+	if !ok {
+		return resp.Value{}
+	}
+	if found = found[max(len(found)-(to-from), 0):]; r.side == object.Tail {
+		slices.Reverse(found)
+	}
+	return resp.Array(valueReplies(found)...)
 }
 
 // headRange is LRANGE of a span that is counted from the head: a page of a feed.

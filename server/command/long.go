@@ -15,13 +15,7 @@ type Long struct {
 	Clear object.Stamp
 	At    object.HLC // when they are so many: some may expire by themselves
 	Count int
-	// Version is another once anything of them has changed.
-	Version uint64
 
-	// Answer makes the reply, with what the elements and earlier walks over them tell. nil: the reply shows all elements, sorted by name.
-	Answer func(all Elements, m Memory) (resp.Value, error)
-	// Draws says that Answer takes names that any operation on the collection may have left: those answer one after the other.
-	Draws bool
 	// Sorted returns what the reply shows, one value after the other, where their order is not that of the names. nil: it is.
 	Sorted func(all Elements) (iter.Seq[resp.Value], error)
 	Show
@@ -37,15 +31,6 @@ type Show struct {
 type Elements interface {
 	// Each calls fn with all, sorted by name, until it returns false.
 	Each(fn func(name []byte, e *object.ElementRow) bool) error
-	// Get calls fn with those of the named that are there. i is the index in names, which are sorted.
-	Get(names [][]byte, fn func(i int, e *object.ElementRow)) error
-}
-
-// Memory keeps names that a walk over a collection has found for later operations on it. It may forget them at any time.
-type Memory interface {
-	// Take returns what is kept under a number, and forgets it.
-	Take(at uint64) (Names, bool)
-	Keep(at uint64, n Names)
 }
 
 // LongReader is an operation that may answer with a description. LongReply returns that of its last evaluation, nil when the reply was whole.
@@ -80,17 +65,13 @@ func (o *longKey) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 	if err := o.look(k); err != "" {
 		return err.Value()
 	}
-	long := describe(o.keys[0], k)
+	s, at := k.Counted(elementKind(k.Type()))
+	long := &Long{Key: o.keys[0], Kind: s.Kind, Clear: s.Floor, At: at, Count: int(s.Count)}
 	reply := o.evalLong(in, k, long)
 	if reply.Kind == resp.KindNone {
 		o.long = long
 	}
 	return reply
-}
-
-func describe(ref object.KeyRef, k *object.KeyState) *Long {
-	s, at := k.Counted(elementKind(k.Type()))
-	return &Long{Key: ref, Kind: s.Kind, Clear: s.Floor, At: at, Count: int(s.Count), Version: s.Digest}
 }
 
 // LongReply implements LongReader.

@@ -63,5 +63,5 @@ func TestLongReply(t *testing.T) {
 }
 
 func sameLong(a, b *command.Long) bool {
-	return a.Kind == b.Kind && a.Clear == b.Clear && a.Count == b.Count && a.Show == b.Show && a.Answer == nil
+	return a.Kind == b.Kind && a.Clear == b.Clear && a.Count == b.Count && a.Show == b.Show
 }

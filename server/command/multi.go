@@ -55,10 +55,16 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 	return t
 }
 
-// declare adds what is known before the transaction runs. Runs that begin at one end of a list are added up, since a command may take what
-// the next one would have seen. Other runs are loaded when their commands run.
+// declare adds what is known before the transaction runs. Random picks and runs that begin at one end of a list are added up, since a
+// command may take what the next one would have seen. Other runs are loaded when their commands run.
 func (t *Multi) declare(e object.ElementRef) {
 	switch r := e.Run; {
+	case e.Sample != nil:
+		more := *e.Sample
+		if had := t.touched[e.Key].samples[idOf(&more)]; had != nil && more.Pick {
+			more.Most += had.Most
+		}
+		t.add(object.ElementRef{Key: e.Key, Sample: &more})
 	case r == nil:
 		if len(e.Sub) > 0 || !t.has(&e) {
 			t.add(e)
@@ -80,12 +86,12 @@ func fromListEnd(r *object.Run) bool {
 // Joins reports whether an operation costs no more within a transaction than alone.
 func Joins(op Op) bool {
 	switch Inner(op).(type) {
-	case *Multi, *Program, *Pop:
+	case *Multi, *Program:
 		return false
 	}
 	r := op.Reads()
 	return len(r.Keys) == 1 && !r.Open && r.Flush == 0 && !slices.ContainsFunc(r.Elements, func(e object.ElementRef) bool {
-		return e.Whole() || e.Run != nil && !fromListEnd(e.Run)
+		return e.Whole() || e.Sample != nil || e.Run != nil && !fromListEnd(e.Run)
 	})
 }
 
@@ -163,11 +169,5 @@ func (t *Multi) evalBlind(in *object.Input, m *object.Mutation, replies []resp.V
 	}
 }
 
-// draw makes the i-th of many random numbers out of one (splitmix64: Steele, Lea, Flood, "Fast Splittable Pseudorandom
-// Number Generators", 2014).
-func draw(seed uint64, i int) uint64 {
-	z := seed + uint64(i+1)*0x9e3779b97f4a7c15
-	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
-	z = (z ^ z>>27) * 0x94d049bb133111eb
-	return z ^ z>>31
-}
+// draw is object.Draw.
+func draw(seed uint64, i int) uint64 { return object.Draw(seed, i) }

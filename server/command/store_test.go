@@ -46,6 +46,9 @@ func (s *store) load(reads *object.ReadSet, i int, now object.HLC) object.KeySta
 		if e.Key == i && len(e.Sub) == 0 && !e.Count {
 			state.AllElements = true
 		}
+		if e.Key == i && e.Sample != nil { // as for a key that is loaded in place of its sample
+			state.Scope = object.ScopeCount
+		}
 	}
 	for _, sub := range s.subs(k) {
 		wanted := func(e object.ElementRef) bool { return e.Key == i && bytes.Equal(e.Sub, sub) }

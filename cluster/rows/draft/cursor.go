@@ -3,7 +3,6 @@ package draft
 import (
 	"bytes"
 	"math"
-	"math/bits"
 	"slices"
 	"sort"
 
@@ -12,8 +11,8 @@ import (
 
 // Show adds the elements that a command reads to the draft's view. If the draft lacks some, it returns false and what to load. The caller
 // loads single elements and counts before it calls Show. checked says that the replicas were asked about all elements of the key: only then
-// may a draft that holds all of them answer for ranges that were not asked for. random decides on a sample.
-func (d *Key) Show(e *object.ElementRef, checked bool, random uint64) (load *object.Run, ok bool) {
+// may a draft that holds all of them answer for ranges that were not asked for.
+func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok bool) {
 	complete := d.cleared || d.all && checked
 	switch r := e.Run; {
 	case e.Count:
@@ -23,7 +22,7 @@ func (d *Key) Show(e *object.ElementRef, checked bool, random uint64) (load *obj
 		return nil, true
 	case r == nil:
 		if complete {
-			d.showLive(int(e.Sample), random)
+			d.showLive()
 		}
 		return nil, complete
 	case bytes.Compare(r.From, r.To) >= 0:
@@ -88,33 +87,17 @@ func (d *Key) showNamed(sub []byte) {
 	}
 }
 
-// showLive shows all living elements, or a sample of them; 0 is no sample.
-func (d *Key) showLive(sample int, random uint64) {
-	k := d.State()
-	if k.AllElements = true; d.collection == nil {
+// showLive shows all living elements.
+func (d *Key) showLive() {
+	if d.State().AllElements = true; d.collection == nil {
 		return
 	}
 	from, to := []byte{0}, []byte{math.MaxUint8}
-	n := d.byName.between(from, to).live()
-	if sample == 0 || n <= sampleAbove*sample || k.Stale() { // the orders do not notice when a field expires
-		d.shown = slices.Grow(d.shown, n)
-		for e := range d.byName.walk(from, to, false, live) {
-			d.show(e.at)
-		}
-		return
-	}
-	k.AllElements = false
-	for picked := make(map[uint64]bool, sample); len(picked) < sample; {
-		random = random*6364136223846793005 + 1442695040888963407 // Knuth's MMIX generator; only the upper bits are used
-		if i, _ := bits.Mul64(random, uint64(n)); !picked[i] {
-			picked[i] = true
-			d.show(d.byName.nth(int(i)).at)
-		}
+	d.shown = slices.Grow(d.shown, d.byName.between(from, to).live())
+	for e := range d.byName.walk(from, to, false, live) {
+		d.show(e.at)
 	}
 }
-
-// sampleAbove is how many times its sample a key must have. Smaller keys are shown whole.
-const sampleAbove = 16
 
 // kinds has each type byte at its own index.
 const kinds = "\x00\x01\x02\x03\x04\x05\x06\x07"
@@ -288,7 +271,7 @@ func (c *cursor) seekRank() *object.Run {
 			return &object.Run{From: whole.Lo, To: whole.Hi, Skip: lo, Most: hi - lo}
 		}
 		passed := c.order.before(from)
-		in.From, in.To = c.order.nth(passed.live()+first-before).key, whole.Hi
+		in.From, in.To = c.order.nth(passed.live()+first-before, alive).key, whole.Hi
 		c.take(&in, n, false)
 	}
 	c.runs = append(c.runs, in)

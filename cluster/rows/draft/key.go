@@ -28,6 +28,8 @@ type collection struct {
 	anchors []anchor          // sorted
 	tallies map[[2]string]int // how many stored members are in a range of scores
 
+	picksUsed [len(kinds)]int // by type byte: how many of the loaded picks commands have taken
+
 	loaded, loadedBytes int
 	shown               []object.ElementState // buffer of the view
 	runs                []object.Run          // buffer of the view

@@ -148,14 +148,24 @@ func (o *order) between(from, to []byte) *counts {
 	return &c
 }
 
-// nth returns the live entry that has n live entries before it. REQUIRES: it exists.
-func (o *order) nth(n int) *entry {
+// The entries that nth counts are those whose state is live under one of these masks.
+const alive, added = live, live | stored
+
+// nth returns the entry that has n others before it, among the entries of a mask. REQUIRES: it exists.
+func (o *order) nth(n int, mask state) *entry {
 	l := 0
-	for ; n >= o.leaves[l].counts.live(); l++ {
-		n -= o.leaves[l].counts.live()
+	for ; ; l++ {
+		size := int(o.leaves[l].counts[live])
+		if mask == alive {
+			size = o.leaves[l].counts.live()
+		}
+		if n < size {
+			break
+		}
+		n -= size
 	}
 	for i := 0; ; i++ {
-		if e := &o.leaves[l].entries[i]; e.state&live != 0 {
+		if e := &o.leaves[l].entries[i]; e.state&mask == live {
 			if n--; n < 0 {
 				return e
 			}

@@ -42,8 +42,8 @@ func TestOrderAgainstSortedSlice(t *testing.T) {
 		if got := o.between([]byte(from), []byte(to)); *got != want {
 			t.Fatalf("round %d: counts %v, want %v", round, got, want)
 		}
-		if i := rnd.IntN(len(living) + 1); i < len(living) && string(o.nth(passed+i).key) != living[i] {
-			t.Fatalf("round %d: entry %d is %s, want %s", round, passed+i, o.nth(passed+i).key, living[i])
+		if i := rnd.IntN(len(living) + 1); i < len(living) && string(o.nth(passed+i, alive).key) != living[i] {
+			t.Fatalf("round %d: entry %d is %s, want %s", round, passed+i, o.nth(passed+i, alive).key, living[i])
 		}
 		for _, back := range []bool{false, true} {
 			var got []string

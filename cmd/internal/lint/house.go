@@ -157,14 +157,14 @@ func Rondo() Rules {
 		MethodCeilings: map[string]int{
 			"cluster.Node":                                 103,
 			"cluster.partition":                            62,
-			"cluster/dynamo.coordinator":                   91,
+			"cluster/dynamo.coordinator":                   89,
 			"cluster/epoch.Machine":                        74,
 			"cluster/sim.node":                             100,
 			"cluster/sim.world":                            197,
 			"cmd/internal/blackbox/differential.generator": 63,
-			"engine.Store":                                 118,
+			"engine.Store":                                 117,
 			"engine/object.KeyState":                       99,
-			"server.session":                               97,
+			"server.session":                               94,
 			"server/lua.State":                             102,
 		},
 	}
