@@ -20,6 +20,13 @@ func isWord(arg []byte, word string) bool {
 	return true
 }
 
+// parseTwoInts reads two integers, such as the ends of a range or the arguments of LIMIT.
+func parseTwoInts(first, second []byte) (a, b int64, ok bool) {
+	a, okA := resp.ParseInt(first)
+	b, okB := resp.ParseInt(second)
+	return a, b, okA && okB
+}
+
 // deadlineForm says how an argument tells a time.
 type deadlineForm uint8
 
@@ -51,7 +58,7 @@ func deadlineWord(arg []byte) deadlineForm {
 	return noDeadline
 }
 
-// deadline is an expiry as SET and GETEX take it.
+// deadline is an expiry as an argument gives it.
 type deadline struct {
 	form deadlineForm
 	n    int64 // ms
@@ -81,4 +88,33 @@ func (d deadline) at(now int64) (int64, bool) {
 		return 0, false
 	}
 	return d.n + now, true
+}
+
+// expiryOption is the expiry option of SET and GETEX: EX, PX, EXAT or PXAT with a time, or another word in their place. The same option may
+// come again, and then the last time counts.
+type expiryOption struct {
+	form  deadlineForm
+	time  []byte
+	other bool
+}
+
+// take reads the option from the start of args, and returns how many arguments it has. It returns 0 for any other argument, and for an
+// option that conflicts with an earlier option. other is KEEPTTL or PERSIST.
+func (e *expiryOption) take(args [][]byte, other string) int {
+	switch f := deadlineWord(args[0]); {
+	case f != noDeadline && !e.other && (e.form == noDeadline || e.form == f) && len(args) > 1:
+		e.form, e.time = f, args[1]
+		return 2
+	case e.form == noDeadline && isWord(args[0], other):
+		e.other = true
+		return 1
+	}
+	return 0
+}
+
+func (e *expiryOption) deadline(command string) (deadline, resp.Error) {
+	if e.form == noDeadline {
+		return deadline{}, ""
+	}
+	return parseDeadline(e.form, e.time, command)
 }

@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -67,7 +69,7 @@ func AppendMultiBody(dst []byte, commands []Invocation, watched []Watched) []byt
 	dst = binary.AppendUvarint(dst, uint64(len(watched)))
 	for i := range watched {
 		w := &watched[i]
-		dst = appendBytes(append(dst, w.Key.DB), w.Key.Name)
+		dst = appendKey(dst, w.Key)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.HLC))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.Node))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.Inc))
@@ -98,10 +100,12 @@ func SizeOf(args [][]byte) (n int) {
 func appendKeys(dst []byte, keys []object.KeyRef) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(keys)))
 	for _, k := range keys {
-		dst = appendBytes(append(dst, k.DB), k.Name)
+		dst = appendKey(dst, k)
 	}
 	return dst
 }
+
+func appendKey(dst []byte, k object.KeyRef) []byte { return appendBytes(append(dst, k.DB), k.Name) }
 
 func appendBytes[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
@@ -114,13 +118,10 @@ var ErrBody = errors.New("command: a passed operation cannot be read")
 // keys are of slot, by this node's layout. The operation shares the body's bytes, which must never change after; what it takes in memory follows the
 // bytes that are there. Errors wrap ErrBody.
 func ParseBody(table Table, layout Layout, slot object.Slot, body []byte) (Op, error) {
-	r := bodyReader{table: table, buf: body}
-	op, err := r.operation()
-	switch {
-	case err != nil:
+	r := bodyReader{Reader: codec.NewReader(body, errMalformed), table: table}
+	op := r.operation()
+	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBody, err)
-	case len(r.buf) > 0:
-		return nil, fmt.Errorf("%w: %d bytes behind it", ErrBody, len(r.buf))
 	}
 	keys := op.Reads().Keys
 	if len(keys) == 0 {
@@ -134,45 +135,43 @@ func ParseBody(table Table, layout Layout, slot object.Slot, body []byte) (Op, e
 	return op, nil
 }
 
+// bodyReader reads a body. After an error, the operations that its methods return may be nil or incomplete.
 type bodyReader struct {
+	codec.Reader
 	table Table
-	buf   []byte
 }
 
 var (
-	errShort = errors.New("it ends early")
-	errArity = errors.New("wrong number of arguments")
+	errMalformed = errors.New("it is cut short or malformed")
+	errArity     = errors.New("wrong number of arguments")
 )
 
-func (r *bodyReader) operation() (Op, error) {
-	version, kind := r.byte(), r.byte()
-	if version != bodyVersion {
-		return nil, fmt.Errorf("version %d", version)
+func (r *bodyReader) operation() Op {
+	if version := r.Uint8(); version != bodyVersion {
+		r.Fail(fmt.Errorf("version %d", version))
 	}
+	kind := r.Uint8()
 	if kind == bodyRepeat {
 		return r.repeat()
 	}
 	return r.withOptions(kind)
 }
 
-func (r *bodyReader) withTouched(kind byte) (Op, error) {
-	if kind == bodyTouched {
-		keys, err := r.keys()
-		if err != nil {
-			return nil, err
-		}
-		op, err := r.kind(r.byte())
-		if p := programOf(op); p != nil {
-			for _, k := range keys {
-				p.touch(k)
-			}
-		}
-		return op, err
+func (r *bodyReader) withTouched(kind byte) Op {
+	if kind != bodyTouched {
+		return r.kind(kind)
 	}
-	return r.kind(kind)
+	keys := r.keys()
+	op := r.kind(r.Uint8())
+	if p := programOf(op); p != nil {
+		for _, k := range keys {
+			p.touch(k)
+		}
+	}
+	return op
 }
 
-func (r *bodyReader) kind(kind byte) (Op, error) {
+func (r *bodyReader) kind(kind byte) Op {
 	switch kind {
 	case bodyCommand:
 		return r.command()
@@ -181,162 +180,73 @@ func (r *bodyReader) kind(kind byte) (Op, error) {
 	case bodyRenewal:
 		return r.renewal()
 	case bodyWatch:
-		keys, err := r.keys()
-		if err != nil {
-			return nil, err
-		}
-		return NewWatch(keys), nil
+		return NewWatch(r.keys())
 	}
-	return nil, fmt.Errorf("kind %d", kind)
+	r.Fail(fmt.Errorf("kind %d", kind))
+	return nil
 }
 
-// byte reads one byte, 0 when there is none: no field's value is checked before what follows it was read.
-func (r *bodyReader) byte() byte {
-	if len(r.buf) == 0 {
-		return 0
-	}
-	b := r.buf[0]
-	r.buf = r.buf[1:]
-	return b
-}
-
-func (r *bodyReader) db() (uint8, error) {
-	if len(r.buf) == 0 {
-		return 0, errShort
-	}
-	db := r.byte()
+func (r *bodyReader) db() uint8 {
+	db := r.Uint8()
 	if db >= object.DBCount {
-		return 0, fmt.Errorf("database %d", db)
+		r.Fail(fmt.Errorf("database %d", db))
 	}
-	return db, nil
+	return db
 }
 
-// count reads how many things follow, which take at least size bytes each.
-func (r *bodyReader) count(size int) (int, error) {
-	n, used := binary.Uvarint(r.buf)
-	if used <= 0 || n > uint64((len(r.buf)-used)/size) {
-		return 0, errShort
+// argument reads bytes. As in a client's request, an empty argument is not nil.
+func (r *bodyReader) argument() []byte {
+	if b := r.Bytes(); b != nil {
+		return b
 	}
-	r.buf = r.buf[used:]
-	return int(n), nil
+	return []byte{}
 }
 
-func (r *bodyReader) bytes() ([]byte, error) {
-	n, err := r.count(1)
-	if err != nil {
-		return nil, err
-	}
-	b := r.buf[:n:n]
-	r.buf = r.buf[n:]
-	return b, nil
-}
-
-func (r *bodyReader) uint64() (uint64, error) {
-	if len(r.buf) < 8 {
-		return 0, errShort
-	}
-	n := binary.BigEndian.Uint64(r.buf)
-	r.buf = r.buf[8:]
-	return n, nil
-}
-
-func (r *bodyReader) command() (Op, error) {
-	db, err := r.db()
-	if err != nil {
-		return nil, err
-	}
-	name, err := r.bytes()
-	if err != nil {
-		return nil, err
-	}
-	n, err := r.count(1)
-	if err != nil {
-		return nil, err
-	}
-	args := make([][]byte, 1, n+1)
+func (r *bodyReader) command() Op {
+	db, name := r.db(), r.Bytes()
+	args := make([][]byte, 1+r.Count(1, math.MaxInt))
 	args[0] = name
-	for range n {
-		a, err := r.bytes()
-		if err != nil {
-			return nil, err
-		}
-		args = append(args, a)
+	for i := 1; i < len(args); i++ {
+		args[i] = r.argument()
 	}
-	c := r.table[string(name)]
-	switch {
+	switch c := r.table[string(name)]; {
+	case r.Err() != nil:
 	case c == nil:
-		return nil, fmt.Errorf("no command %.32q on keys", name)
+		r.Fail(fmt.Errorf("no command %.32q on keys", name))
 	case !c.Facts.ArityOK(len(args)):
-		return nil, errArity
+		r.Fail(errArity)
+	default:
+		op, bad := c.Parse(args, db)
+		if op == nil {
+			r.Fail(fmt.Errorf("%.64q", bad.Str))
+		}
+		return op
 	}
-	op, bad := c.Parse(args, db)
-	if op == nil {
-		return nil, fmt.Errorf("%.64q", bad.Str)
-	}
-	return op, nil
+	return nil
 }
 
-func (r *bodyReader) multi() (Op, error) {
-	n, err := r.count(3)
-	if err != nil {
-		return nil, err
+func (r *bodyReader) multi() Op {
+	ops := make([]Op, r.Count(3, math.MaxInt))
+	for i := range ops {
+		ops[i] = r.command()
 	}
-	ops := make([]Op, 0, n)
-	for range n {
-		op, err := r.command()
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, op)
+	watched := make([]Watched, r.Count(2+3*8, math.MaxInt))
+	for i := range watched {
+		watched[i].Key = r.key()
+		watched[i].Version = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
 	}
-	if n, err = r.count(2 + 3*8); err != nil {
-		return nil, err
+	if r.Err() != nil {
+		return nil
 	}
-	watched := make([]Watched, 0, n)
-	for range n {
-		w, err := r.watched()
-		if err != nil {
-			return nil, err
-		}
-		watched = append(watched, w)
-	}
-	return NewTransaction(ops, watched), nil
+	return NewTransaction(ops, watched)
 }
 
-func (r *bodyReader) watched() (w Watched, err error) {
-	if w.Key, err = r.key(); err != nil {
-		return w, err
-	}
-	var at [3]uint64
-	for i := range at {
-		if at[i], err = r.uint64(); err != nil {
-			return w, err
-		}
-	}
-	w.Version = object.Stamp{HLC: object.HLC(at[0]), Node: object.NodeID(at[1]), Inc: object.Incarnation(at[2])}
-	return w, nil
-}
+func (r *bodyReader) key() object.KeyRef { return object.KeyRef{DB: r.db(), Name: r.argument()} }
 
-func (r *bodyReader) key() (k object.KeyRef, err error) {
-	if k.DB, err = r.db(); err != nil {
-		return k, err
+func (r *bodyReader) keys() []object.KeyRef {
+	keys := make([]object.KeyRef, r.Count(2, math.MaxInt))
+	for i := range keys {
+		keys[i] = r.key()
 	}
-	k.Name, err = r.bytes()
-	return k, err
-}
-
-func (r *bodyReader) keys() ([]object.KeyRef, error) {
-	n, err := r.count(2)
-	if err != nil {
-		return nil, err
-	}
-	keys := make([]object.KeyRef, 0, n)
-	for range n {
-		k, err := r.key()
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, k)
-	}
-	return keys, nil
+	return keys
 }

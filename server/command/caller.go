@@ -68,11 +68,11 @@ func NewScript(o ScriptOptions, main func(c *Caller) resp.Value) *Program {
 	both.caller.opt, both.caller.main = o, main
 	p := &both.Program
 	p.init(o.Keys, both.caller.run)
-	p.caller = &both.caller
+	p.caller, p.layout = &both.caller, o.Layout
 	if o.Services != nil {
 		p.pool = o.Services.Pool
 	}
-	return p.In(o.Layout)
+	return p
 }
 
 // run evaluates the script once.

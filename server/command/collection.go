@@ -40,9 +40,9 @@ func typeOf(t object.Type) collectionType {
 // elementKind returns the type byte of the elements of a collection.
 func elementKind(t object.Type) byte { return typeOf(t).kind() }
 
-// mismatch returns WRONGTYPE for a key that shows another type. A missing key is an empty collection.
+// mismatch returns WRONGTYPE for a key that shows another type. A missing key is an empty collection. With TypeNone any type is right.
 func mismatch(k *object.KeyState, want object.Type) resp.Error {
-	if t := k.Type(); t != want && t != object.TypeNone {
+	if t := k.Type(); t != want && t != object.TypeNone && want != object.TypeNone {
 		return resp.ErrWrongType
 	}
 	return ""
@@ -79,22 +79,40 @@ func storeResult(m *object.Mutation, key int, k *object.KeyState, n int, element
 	return resp.Int(int64(n))
 }
 
-// namedElements is the read set of an operation on elements of one key that its arguments name. The key has index 0.
+// namedElements is an operation on elements of one key that its arguments name. The key has index 0.
 type namedElements struct {
 	oneKey
 	tally
-	shows object.Type
+	shows object.Type // eval is not called for a key of another type
+	eval  evalElements
 	// elements are sorted, since the rows of a key are, and no two are equal.
 	elements []object.ElementRef
-	place    []int32 // place[i] is the index in elements of the i-th argument that names one; nil for a single one
+	place    []int32  // place[i] is the index in elements of the i-th argument that names one; nil for a single one
+	values   [][]byte // of fields, in step with elements
 	one      [1]object.ElementRef
+}
+
+type evalElements func(o *namedElements, in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value
+
+// onElements returns an operation on the elements that have these names.
+func onElements(t object.Type, key []byte, db uint8, names [][]byte, eval evalElements) *namedElements {
+	o := &namedElements{eval: eval}
+	o.fill(t, key, db, names, 1)
+	return o
+}
+
+// naming parses a command whose arguments are a key and names of elements.
+func naming(t object.Type, eval evalElements) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		return onElements(t, args[1], db, args[2:], eval), resp.Value{}
+	}
 }
 
 // fill takes every step-th argument for the name of an element. It is called once, when o is where it will stay.
 func (o *namedElements) fill(t object.Type, key []byte, db uint8, args [][]byte, step int) {
 	o.oneKey, o.shows = onKey(key, db), t
 	kind, n := elementKind(t), (len(args)+step-1)/step
-	o.elements = o.one[:]
+	o.elements = o.one[:min(n, 1)]
 	if n > 1 {
 		o.elements, o.place = make([]object.ElementRef, n), make([]int32, n)
 	}
@@ -141,55 +159,43 @@ func (o *namedElements) at(i int) int {
 	return int(o.place[i])
 }
 
+// named returns how many arguments name an element.
+func (o *namedElements) named() int { return max(len(o.place), len(o.elements)) }
+
 // Reads implements Op.
 func (o *namedElements) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.keys[:], Elements: o.elements}
 }
 
-// elementReply answers with what is known of one element.
-type elementReply func(value []byte, found bool) resp.Value
-
-// readElements is a command that answers with the elements that it names: HGET and SISMEMBER with one, HMGET and SMISMEMBER with an
-// array.
-type readElements struct {
-	namedElements
-	reply elementReply
-	array bool
-}
-
-// readingOne parses a command that names one element.
-func readingOne(t object.Type, reply elementReply) Parser {
-	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		o := &readElements{reply: reply}
-		o.fill(t, args[1], db, args[2:], 1)
-		return o, resp.Value{}
-	}
-}
-
-// readingEach parses a command that names any number of elements.
-func readingEach(t object.Type, reply elementReply) Parser {
-	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		o := &readElements{reply: reply, array: true}
-		o.fill(t, args[1], db, args[2:], 1)
-		return o, resp.Value{}
-	}
-}
-
 // Eval implements Op.
-func (o *readElements) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+func (o *namedElements) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
 	o.lookUp(k)
 	if err := mismatch(k, o.shows); err != "" {
 		return err.Value()
 	}
-	if !o.array {
-		return o.reply(k.Element(o.elements[0].Sub))
-	}
-	elems := make([]resp.Value, max(len(o.place), 1))
-	for i := range elems {
-		elems[i] = o.reply(k.Element(o.elements[o.at(i)].Sub))
-	}
-	return resp.Array(elems...)
+	return o.eval(o, in, k, m)
+}
+
+// elementReply answers with what is known of one element.
+type elementReply func(value []byte, found bool) resp.Value
+
+// readingOne parses a command that answers with one element: HGET, SISMEMBER.
+func readingOne(t object.Type, reply elementReply) Parser {
+	return naming(t, func(o *namedElements, _ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+		return reply(k.Element(o.elements[0].Sub))
+	})
+}
+
+// readingEach parses a command that answers with an array of elements: HMGET, SMISMEMBER.
+func readingEach(t object.Type, reply elementReply) Parser {
+	return naming(t, func(o *namedElements, _ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+		elems := make([]resp.Value, o.named())
+		for i := range elems {
+			elems[i] = reply(k.Element(o.elements[o.at(i)].Sub))
+		}
+		return resp.Array(elems...)
+	})
 }
 
 // elementValue is the reply of HGET.
@@ -211,24 +217,28 @@ func elementExists(_ []byte, found bool) resp.Value {
 	return resp.Int(0)
 }
 
-// removeElements is HDEL and SREM: https://redis.io/commands/hdel. What is not there is left alone, as by DEL. A key goes with its
-// last element.
-type removeElements struct{ namedElements }
-
-func removing(t object.Type) Parser {
-	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		o := new(removeElements)
-		o.fill(t, args[1], db, args[2:], 1)
-		return o, resp.Value{}
+// writeElements is HSET and SADD: https://redis.io/commands/hset, https://redis.io/commands/sadd. It also writes the members that are there
+// already: a removal elsewhere that this node has not seen, and that came before, then does not undo what the reply has promised.
+func writeElements(o *namedElements, _ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+	dropOthers(m, 0, k)
+	created := int64(0)
+	for i := range o.elements {
+		sub := o.elements[i].Sub
+		if _, found := k.Element(sub); !found {
+			created++
+		}
+		var value []byte
+		if o.values != nil {
+			value = o.values[i]
+		}
+		m.SetElement(0, sub, value)
 	}
+	return resp.Int(created)
 }
 
-// Eval implements Op.
-func (o *removeElements) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	if err := mismatch(k, o.shows); err != "" {
-		return err.Value()
-	}
+// removeElements is HDEL, SREM and ZREM: https://redis.io/commands/hdel. What is not there is left alone, as by DEL. A key goes with its
+// last element.
+func removeElements(o *namedElements, _ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 	dropOthers(m, 0, k)
 	gone := int64(0)
 	for i := range o.elements {
@@ -242,38 +252,17 @@ func (o *removeElements) Eval(_ *object.Input, v *object.View, m *object.Mutatio
 
 // wholeKey is an operation on one key that sees all its elements, or knows their number.
 type wholeKey struct {
-	oneKey
-	tally
+	keyOp
 	elements [1]object.ElementRef
-	shows    object.Type // TypeNone for any
-	eval     evalKey
 }
 
 func onWholeKey(t object.Type, name []byte, db uint8, eval evalKey) *wholeKey {
-	return &wholeKey{oneKey: onKey(name, db), shows: t, eval: eval}
+	return &wholeKey{keyOp: *newKeyOp(t, name, db, eval)}
 }
 
 // Reads implements Op.
 func (o *wholeKey) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.keys[:], Elements: o.elements[:]}
-}
-
-// Eval implements Op.
-func (o *wholeKey) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	if err := o.look(k); err != "" {
-		return err.Value()
-	}
-	return o.eval(in, k, m)
-}
-
-// look notes the key, and returns WRONGTYPE if it shows another type than the operation is for.
-func (o *wholeKey) look(k *object.KeyState) resp.Error {
-	o.lookUp(k)
-	if o.shows == object.TypeNone {
-		return ""
-	}
-	return mismatch(k, o.shows)
 }
 
 // counting parses HLEN and SCARD.

@@ -17,13 +17,27 @@ const (
 	onlyEarlier                          // LT
 )
 
+// expireWord reads the name of an option; 0 for any other argument.
+func expireWord(arg []byte) expireOption {
+	switch {
+	case isWord(arg, "nx"):
+		return onlyWithout
+	case isWord(arg, "xx"):
+		return onlyWith
+	case isWord(arg, "gt"):
+		return onlyLater
+	case isWord(arg, "lt"):
+		return onlyEarlier
+	}
+	return 0
+}
+
 // expire is the EXPIRE family: https://redis.io/commands/expire. It writes the expiry alone; a time that is not in the
 // future deletes the key.
 type expire struct {
 	oneKey
 	command string
-	form    deadlineForm
-	n       int64 // ms, of either sign
+	until   deadline // of either sign
 	options expireOption
 }
 
@@ -43,25 +57,18 @@ func expiring(command string, form deadlineForm) Parser {
 			}
 			n *= 1000
 		}
-		return &expire{oneKey: onKey(args[1], db), command: command, form: form, n: n, options: options}, resp.Value{}
+		return &expire{oneKey: onKey(args[1], db), command: command, until: deadline{form, n}, options: options}, resp.Value{}
 	}
 }
 
 func parseExpireOptions(args [][]byte) (expireOption, resp.Error) {
 	var o expireOption
 	for _, arg := range args {
-		switch {
-		case isWord(arg, "nx"):
-			o |= onlyWithout
-		case isWord(arg, "xx"):
-			o |= onlyWith
-		case isWord(arg, "gt"):
-			o |= onlyLater
-		case isWord(arg, "lt"):
-			o |= onlyEarlier
-		default:
+		option := expireWord(arg)
+		if option == 0 {
 			return 0, resp.UnsupportedOption(arg)
 		}
+		o |= option
 	}
 	switch {
 	case o&onlyWithout != 0 && o != onlyWithout:
@@ -74,18 +81,15 @@ func parseExpireOptions(args [][]byte) (expireOption, resp.Error) {
 
 // Eval implements Op.
 func (o *expire) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	at, now := o.n, in.Now()
-	if o.form.relative() {
-		if at > math.MaxInt64-now {
-			return resp.InvalidExpire(o.command).Value()
-		}
-		at += now
+	at, ok := o.until.at(in.Now())
+	if !ok {
+		return resp.InvalidExpire(o.command).Value()
 	}
 	k := &v.Keys[0]
 	if !k.Exists() || !o.options.allow(k.ExpireAt(), at) {
 		return resp.Int(0)
 	}
-	if at <= now {
+	if at <= in.Now() {
 		m.Delete(0)
 	} else {
 		m.Expire(0, at)

@@ -5,77 +5,43 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// hSet is HSET and HMSET: https://redis.io/commands/hset. A field named twice gets its last value.
-type hSet struct {
-	namedElements
-	values [][]byte // in step with elements
-	plain  bool     // HMSET: the reply is OK
+// onPairs returns an operation on fields that are followed by their values. A field named twice gets its last value.
+func onPairs(key []byte, db uint8, pairs [][]byte, eval evalElements) *namedElements {
+	o := &namedElements{eval: eval}
+	o.fill(object.TypeHash, key, db, pairs, 2)
+	if len(pairs) == 2 {
+		o.values = pairs[1:]
+		return o
+	}
+	o.values = make([][]byte, len(o.elements))
+	for i := range o.named() {
+		o.values[o.at(i)] = pairs[2*i+1]
+	}
+	return o
 }
 
-func hashSetting(command string) Parser {
+// hashSetting parses HSET, HMSET and HSETNX.
+func hashSetting(command string, eval evalElements) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		if len(args)%2 != 0 {
 			return nil, resp.WrongArity(command).Value()
 		}
-		o := &hSet{plain: command == "hmset"}
-		o.fill(object.TypeHash, args[1], db, args[2:], 2)
-		if len(args) == 4 {
-			o.values = args[3:]
-			return o, resp.Value{}
-		}
-		o.values = make([][]byte, len(o.elements))
-		for i := range (len(args) - 2) / 2 {
-			o.values[o.at(i)] = args[3+2*i]
-		}
-		return o, resp.Value{}
+		return onPairs(args[1], db, args[2:], eval), resp.Value{}
 	}
 }
 
-// Eval implements Op.
-func (o *hSet) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	if err := mismatch(k, object.TypeHash); err != "" {
-		return err.Value()
-	}
-	dropOthers(m, 0, k)
-	created := int64(0)
-	for i := range o.elements {
-		sub := o.elements[i].Sub
-		if _, found := k.Element(sub); !found {
-			created++
-		}
-		m.SetElement(0, sub, o.values[i])
-	}
-	if o.plain {
-		return resp.OK()
-	}
-	return resp.Int(created)
+// evalHMSet: https://redis.io/commands/hmset
+func evalHMSet(o *namedElements, in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+	writeElements(o, in, k, m)
+	return resp.OK()
 }
 
-// hSetNX: https://redis.io/commands/hsetnx
-type hSetNX struct {
-	namedElements
-	value []byte
-}
-
-func parseHSetNX(args [][]byte, db uint8) (Op, resp.Value) {
-	o := &hSetNX{value: args[3]}
-	o.fill(object.TypeHash, args[1], db, args[2:3], 1)
-	return o, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *hSetNX) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k, sub := &v.Keys[0], o.elements[0].Sub
-	if err := mismatch(k, object.TypeHash); err != "" {
-		return err.Value()
-	}
-	if _, found := k.Element(sub); found {
+// evalHSetNX: https://redis.io/commands/hsetnx
+func evalHSetNX(o *namedElements, in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+	if _, found := k.Element(o.elements[0].Sub); found {
 		return resp.Int(0)
 	}
-	dropOthers(m, 0, k)
-	m.SetElement(0, sub, o.value)
-	return resp.Int(1)
+	return writeElements(o, in, k, m)
 }
 
 // fieldReplies returns the names of all fields, their values, or both in turn.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -10,46 +11,33 @@ import (
 // maxFieldExpiry is the latest time at which a field may expire, in ms since the Unix epoch, as in Redis: the year 4199.
 const maxFieldExpiry = 1<<46 - 1
 
-// fieldTime is a time at which fields expire, as an argument tells it.
-type fieldTime struct {
-	form deadlineForm
-	n    int64 // ms, not negative; above maxFieldExpiry when the argument was
-}
-
-func parseFieldTime(form deadlineForm, arg []byte) (fieldTime, resp.Error) {
+// parseFieldTime reads a time at which fields expire. It is not negative, and may be above maxFieldExpiry.
+func parseFieldTime(form deadlineForm, arg []byte) (deadline, resp.Error) {
 	n, ok := resp.ParseInt(arg)
 	switch {
 	case !ok:
-		return fieldTime{}, resp.ErrNotInteger
+		return deadline{}, resp.ErrNotInteger
 	case n < 0:
-		return fieldTime{}, resp.ErrFieldTime
+		return deadline{}, resp.ErrFieldTime
 	case form.seconds() && n > math.MaxInt64/1000:
 		n = math.MaxInt64
 	case form.seconds():
 		n *= 1000
 	}
-	return fieldTime{form, n}, ""
-}
-
-// at returns when that is, in ms since the Unix epoch; false when it is too late.
-func (t fieldTime) at(now int64) (int64, bool) {
-	at := t.n
-	if t.form.relative() && at <= maxFieldExpiry {
-		at += now
-	}
-	return at, at <= maxFieldExpiry
+	return deadline{form, n}, ""
 }
 
 // fieldOptions are the arguments of a command that names fields behind the word FIELDS, in any order.
 type fieldOptions struct {
 	names   [][]byte // fields, or fields and values in turn
-	when    fieldTime
-	timed   bool // when is given
-	persist bool // PERSIST, or KEEPTTL
+	when    deadline // the zero value if no time is given
+	persist bool     // PERSIST, or KEEPTTL
 	only    expireOption
 	// bad is what is wrong with the first argument that is. A time before it may be too late, which comes first.
 	bad resp.Error
 }
+
+func (o *fieldOptions) timed() bool { return o.when.form != noDeadline }
 
 // fieldSyntax is how a command takes its options.
 type fieldSyntax struct {
@@ -100,16 +88,14 @@ func (s fieldSyntax) next(o *fieldOptions, args [][]byte) [][]byte {
 	switch {
 	case s.options || form == noDeadline && !other:
 		o.bad = resp.UnknownArgument(arg)
-	case o.timed || o.persist:
+	case o.timed() || o.persist:
 		o.bad = s.twice
 	case other:
 		o.persist = true
 	case len(args) == 1:
 		o.bad = resp.ErrFieldTimeMissing
 	default:
-		if o.when, o.bad = parseFieldTime(form, args[1]); o.bad == "" {
-			o.timed = true
-		}
+		o.when, o.bad = parseFieldTime(form, args[1])
 		return args[2:]
 	}
 	return args[1:]
@@ -117,14 +103,12 @@ func (s fieldSyntax) next(o *fieldOptions, args [][]byte) [][]byte {
 
 func (s fieldSyntax) condition(arg []byte) expireOption {
 	switch {
-	case s.options && isWord(arg, "nx"), s.step == 2 && isWord(arg, "fnx"):
+	case s.options:
+		return expireWord(arg)
+	case s.step == 2 && isWord(arg, "fnx"):
 		return onlyWithout
-	case s.options && isWord(arg, "xx"), s.step == 2 && isWord(arg, "fxx"):
+	case s.step == 2 && isWord(arg, "fxx"):
 		return onlyWith
-	case s.options && isWord(arg, "gt"):
-		return onlyLater
-	case s.options && isWord(arg, "lt"):
-		return onlyEarlier
 	}
 	return 0
 }
@@ -168,24 +152,43 @@ func parseFields(args [][]byte) ([][]byte, resp.Error) {
 	return args[2:], ""
 }
 
-// badFields is a command that names fields with something wrong about its arguments. As in Redis, that is told of a hash or a missing key
-// only, but by HSETEX.
-type badFields struct {
-	oneKey
-	tally
-	command string
-	options fieldOptions
+// fieldCall is one evaluation of a command that names fields behind the word FIELDS.
+type fieldCall struct {
+	*namedElements
+	*fieldOptions
+	now, until int64 // ms since the Unix epoch; until is 0 if no time is given
 }
 
-// Eval implements Op.
-func (o *badFields) Eval(in *object.Input, v *object.View, _ *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	o.lookUp(k)
-	if err := mismatch(k, object.TypeHash); err != "" && o.command != "hsetex" {
-		return err.Value()
+type evalFields func(c fieldCall, k *object.KeyState, m *object.Mutation) resp.Value
+
+// on returns the operation of a command with these options. As in Redis, WRONGTYPE comes before the errors in the arguments, except for
+// HSETEX.
+func (o fieldOptions) on(command string, key []byte, db uint8, eval evalFields) (Op, resp.Value) {
+	checked := func(op *namedElements, in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+		at, ok := o.when.at(in.Now())
+		if !ok || at > maxFieldExpiry {
+			return resp.InvalidExpire(command).Value()
+		}
+		if err := cmp.Or(o.bad, mismatch(k, object.TypeHash)); err != "" {
+			return err.Value()
+		}
+		return eval(fieldCall{op, &o, in.Now(), at}, k, m)
 	}
-	if _, ok := o.options.when.at(in.Now()); o.options.timed && !ok {
-		return resp.InvalidExpire(o.command).Value()
+	if o.bad != "" {
+		o.names = nil
 	}
-	return o.options.bad.Value()
+	if command != "hsetex" {
+		return onElements(object.TypeHash, key, db, o.names, checked), resp.Value{}
+	}
+	op := onPairs(key, db, o.names, checked)
+	op.shows = object.TypeNone // checked looks at the type last
+	return op, resp.Value{}
+}
+
+// withFields parses a command that has no options beside FIELDS.
+func withFields(eval evalFields) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		names, bad := parseFields(args[2:])
+		return fieldOptions{names: names, bad: bad}.on("", args[1], db, eval)
+	}
 }

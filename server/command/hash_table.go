@@ -21,10 +21,10 @@ func hashCommands() []Command {
 		{Name: "hrandfield", Parse: parseRandomField, Hits: HitSeen},
 		{Name: "hscan", Parse: scanning(hash), Hits: HitSeen},
 
-		{Name: "hset", Parse: hashSetting("hset")},
-		{Name: "hmset", Parse: hashSetting("hmset")},
-		{Name: "hsetnx", Parse: parseHSetNX},
-		{Name: "hdel", Parse: removing(hash)},
+		{Name: "hset", Parse: hashSetting("hset", writeElements)},
+		{Name: "hmset", Parse: hashSetting("hmset", evalHMSet)},
+		{Name: "hsetnx", Parse: hashSetting("hsetnx", evalHSetNX)},
+		{Name: "hdel", Parse: naming(hash, removeElements)},
 		{Name: "hincrby", Parse: parseHIncrBy},
 		{Name: "hincrbyfloat", Parse: parseHIncrByFloat},
 
@@ -37,7 +37,7 @@ func hashCommands() []Command {
 		{Name: "hexpiretime", Parse: ofFields(fieldTimeLeft(atSeconds)), Hits: HitSeen},
 		{Name: "hpexpiretime", Parse: ofFields(fieldTimeLeft(atMillis)), Hits: HitSeen},
 		{Name: "hpersist", Parse: ofFields(persistField)},
-		{Name: "hgetdel", Parse: parseHGetDel},
+		{Name: "hgetdel", Parse: withFields(evalHGetDel)},
 		{Name: "hgetex", Parse: parseHGetEx},
 		{Name: "hsetex", Parse: parseHSetEx},
 	}

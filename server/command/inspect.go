@@ -8,13 +8,6 @@ import (
 // errNoAccessTimes is the reply to OBJECT IDLETIME, in the manner of what Redis says when its policy keeps none.
 const errNoAccessTimes resp.Error = "ERR Access times are not kept, idle time not tracked."
 
-// onlySubKey parses a subcommand whose one argument is a key.
-func onlySubKey(eval evalKey) Parser {
-	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		return &keyOp{oneKey: onKey(args[2], db), eval: eval}, resp.Value{}
-	}
-}
-
 // embstrMax is the greatest length in bytes of what Redis 7.0 keeps as embstr.
 const embstrMax = 44
 
@@ -45,46 +38,35 @@ func evalLongEncoding(_ *object.Input, k *object.KeyState, _ *Long) resp.Value {
 	return resp.BulkString(typeOf(k.Type()).encoding(k, nil))
 }
 
-func evalRefCount(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-	if !k.Exists() {
-		return resp.Nil()
-	}
-	return resp.Int(1)
-}
-
-// frequency is OBJECT FREQ: https://redis.io/commands/object-freq
-type frequency struct{ oneKey }
-
-func parseFrequency(args [][]byte, db uint8) (Op, resp.Value) {
-	return &frequency{onKey(args[2], db)}, resp.Value{}
-}
-
-// Reads implements Op.
-func (o *frequency) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Frequency: true} }
-
-// Eval implements Op.
-func (o *frequency) Eval(in *object.Input, v *object.View, _ *object.Mutation) resp.Value {
-	if !v.Keys[0].Exists() {
-		return resp.Nil()
-	}
-	if in.Frequency != nil {
-		if counter, counted := in.Frequency(o.keys[0]); counted {
-			return resp.Int(int64(counter))
-		}
-	}
-	return resp.ErrNoLFUPolicy.Value()
-}
-
-// refuseOf answers with an error for a key that exists and nil for one that does not, as Redis does for what its policy
-// does not keep.
-func refuseOf(e resp.Error) evalKey {
+// ifThere answers with reply for a key that exists, and with nil for a missing key.
+func ifThere(reply resp.Value) evalKey {
 	return func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
 		if !k.Exists() {
 			return resp.Nil()
 		}
-		return e.Value()
+		return reply
 	}
 }
+
+// frequency is OBJECT FREQ: https://redis.io/commands/object-freq
+type frequency struct{ *keyOp }
+
+func parseFrequency(args [][]byte, db uint8) (Op, resp.Value) {
+	return frequency{newKeyOp(object.TypeNone, args[2], db, func(in *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+		if !k.Exists() {
+			return resp.Nil()
+		}
+		if in.Frequency != nil {
+			if counter, counted := in.Frequency(object.KeyRef{DB: db, Name: args[2]}); counted {
+				return resp.Int(int64(counter))
+			}
+		}
+		return resp.ErrNoLFUPolicy.Value()
+	})}, resp.Value{}
+}
+
+// Reads implements Op.
+func (o frequency) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Frequency: true} }
 
 // parseMemoryUsage parses MEMORY USAGE: https://redis.io/commands/memory-usage. The reply is the size that maxmemory counts. That is in the key
 // row, so SAMPLES changes nothing.
@@ -103,10 +85,10 @@ func parseMemoryUsage(args [][]byte, db uint8) (Op, resp.Value) {
 		}
 	}
 	keyLen := len(object.AppendRowKey(nil, object.Secret{}, 0, object.KeyRef{DB: db, Name: args[2]}, nil))
-	return onlySubKey(func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+	return newKeyOp(object.TypeNone, args[2], db, func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
 		if !k.Exists() {
 			return resp.Nil()
 		}
 		return resp.Int(k.Row.Size(k.Database).Total(keyLen))
-	})(args, db)
+	}), resp.Value{}
 }

@@ -5,19 +5,8 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// deleteKeys is DEL and UNLINK: https://redis.io/commands/del. What does not exist is left alone.
-type deleteKeys struct {
-	keyList
-}
-
-func parseDelete(args [][]byte, db uint8) (Op, resp.Value) {
-	o := new(deleteKeys)
-	o.fill(args[1:], 1, db)
-	return o, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *deleteKeys) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+// evalDelete is DEL and UNLINK: https://redis.io/commands/del. What does not exist is left alone.
+func evalDelete(_ *keysOp, v *object.View, m *object.Mutation) resp.Value {
 	gone := int64(0)
 	for i := range v.Keys {
 		if v.Keys[i].Exists() {
@@ -28,62 +17,31 @@ func (o *deleteKeys) Eval(_ *object.Input, v *object.View, m *object.Mutation) r
 	return resp.Int(gone)
 }
 
-// delEx is DELEX of Redis 8.4: https://redis.io/commands/delex. Compare and delete; without a condition it is DEL of one
+// parseDelEx parses DELEX of Redis 8.4: https://redis.io/commands/delex. Compare and delete; without a condition it is DEL of one
 // key. A missing key is never deleted, whatever the condition.
-type delEx struct {
-	oneKey
-	when  condition
-	match []byte
-}
-
 func parseDelEx(args [][]byte, db uint8) (Op, resp.Value) {
-	o := &delEx{oneKey: onKey(args[1], db)}
-	switch len(args) {
-	case 2:
-		return o, resp.Value{}
-	case 4:
-		o.when, o.match = conditionWord(args[2]), args[3]
-		if o.when == always {
-			return nil, resp.ErrSyntax.Value()
-		}
-		return o, resp.Value{}
+	switch {
+	case len(args) == 2:
+		return onlyKeys(evalDelete)(args, db)
+	case len(args) != 4:
+		return nil, resp.WrongArity("delex").Value()
 	}
-	return nil, resp.WrongArity("delex").Value()
-}
-
-// Eval implements Op.
-func (o *delEx) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	if !k.Exists() {
-		return resp.Int(0)
+	when := conditionWord(args[2])
+	if when == always {
+		return nil, resp.ErrSyntax.Value()
 	}
-	if o.when != always {
-		t, found, err := textOf(k)
-		if err != "" {
-			return err.Value()
-		}
-		if !o.when.holds(t, found, o.match) {
+	return newKeyOp(object.TypeString, args[1], db, func(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+		if t, found := k.Text(); !found || !when.holds(t, found, args[3]) {
 			return resp.Int(0)
 		}
-	}
-	m.Delete(0)
-	return resp.Int(1)
+		m.Delete(0)
+		return resp.Int(1)
+	}), resp.Value{}
 }
 
-// countKeys is EXISTS and TOUCH: https://redis.io/commands/exists. A key named twice counts twice. There are no access
+// evalExists is EXISTS and TOUCH: https://redis.io/commands/exists. A key named twice counts twice. There are no access
 // times for TOUCH to change.
-type countKeys struct {
-	keyList
-}
-
-func parseCount(args [][]byte, db uint8) (Op, resp.Value) {
-	o := new(countKeys)
-	o.fill(args[1:], 1, db)
-	return o, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *countKeys) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+func evalExists(o *keysOp, v *object.View, _ *object.Mutation) resp.Value {
 	there := int64(0)
 	for i := range o.named() {
 		if v.Keys[o.at(i)].Exists() {

@@ -1,9 +1,8 @@
 package command
 
 import (
-	"bytes"
-
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
 )
 
 // oneKey is the read set of an operation on one key. The array saves an allocation.
@@ -17,6 +16,44 @@ func onKey(name []byte, db uint8) oneKey {
 
 // Reads implements Op.
 func (o *oneKey) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:]} }
+
+// evalKey evaluates an operation on one key, which has index 0.
+type evalKey func(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value
+
+// keyOp is an operation on one key that reads no element. Its arguments are bound in eval, which costs an allocation. So the most frequent
+// commands have types of their own.
+type keyOp struct {
+	oneKey
+	tally
+	shows object.Type // eval is not called for a key of another type; TypeNone for any
+	eval  evalKey
+}
+
+func newKeyOp(t object.Type, name []byte, db uint8, eval evalKey) *keyOp {
+	return &keyOp{oneKey: onKey(name, db), shows: t, eval: eval}
+}
+
+// Eval implements Op.
+func (o *keyOp) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	k := &v.Keys[0]
+	if err := o.look(k); err != "" {
+		return err.Value()
+	}
+	return o.eval(in, k, m)
+}
+
+// look notes the key, and returns WRONGTYPE if it shows another type than the operation is for.
+func (o *keyOp) look(k *object.KeyState) resp.Error {
+	o.lookUp(k)
+	return mismatch(k, o.shows)
+}
+
+// onlyKey parses a command or a subcommand whose only argument is a key.
+func onlyKey(t object.Type, eval evalKey) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		return newKeyOp(t, args[len(args)-1], db, eval), resp.Value{}
+	}
+}
 
 // keyList is the read set of an operation on several keys, no two equal however often an argument names one.
 type keyList struct {
@@ -53,22 +90,12 @@ func (l *keyList) fill(args [][]byte, step int, db uint8) {
 		l.keys = l.one[:]
 		return
 	}
-	l.keys = make([]object.KeyRef, 0, n)
-	var seen map[string]int32
+	u := union{keys: make([]object.KeyRef, 0, n)}
 	if n > fewKeys {
-		seen = make(map[string]int32, n)
+		u.seen = make(map[unionKey]int32, n)
 	}
 	for i := range n {
-		name := args[i*step]
-		p := int32(len(l.keys))
-		if old, ok := l.find(seen, name); ok {
-			p = old
-		} else {
-			l.keys = append(l.keys, object.KeyRef{DB: db, Name: name})
-			if seen != nil {
-				seen[string(name)] = p
-			}
-		}
+		p := u.add(object.KeyRef{DB: db, Name: args[i*step]})
 		if int(p) != i && l.place == nil {
 			l.place = make([]int32, i, n)
 			for j := range l.place {
@@ -79,20 +106,30 @@ func (l *keyList) fill(args [][]byte, step int, db uint8) {
 			l.place = append(l.place, p)
 		}
 	}
-}
-
-func (l *keyList) find(seen map[string]int32, name []byte) (int32, bool) {
-	if seen != nil {
-		p, ok := seen[string(name)]
-		return p, ok
-	}
-	for i := range l.keys {
-		if bytes.Equal(l.keys[i].Name, name) {
-			return int32(i), true
-		}
-	}
-	return 0, false
+	l.keys = u.keys
 }
 
 // Reads implements Op.
 func (l *keyList) Reads() object.ReadSet { return object.ReadSet{Keys: l.keys} }
+
+// keysOp is an operation whose arguments are all keys.
+type keysOp struct {
+	keyList
+	tally
+	eval evalKeys
+}
+
+type evalKeys func(o *keysOp, v *object.View, m *object.Mutation) resp.Value
+
+func onlyKeys(eval evalKeys) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		o := &keysOp{eval: eval}
+		o.fill(args[1:], 1, db)
+		return o, resp.Value{}
+	}
+}
+
+// Eval implements Op.
+func (o *keysOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	return o.eval(o, v, m)
+}

@@ -26,11 +26,15 @@ func (o *twoKeys) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.keys[:]}
 }
 
-// transfer is the read set of an operation that makes key 1 to what key 0 shows. It sees all elements of key 0. Those of key 1 it clears
-// unseen.
+// transfer is RENAME, RENAMENX, COPY and MOVE: https://redis.io/commands/rename. Key 1 becomes what key 0 shows, expiry and all, as a write of
+// now: a counter arrives as its sum. It sees all elements of key 0. Those of key 1 it clears unseen. Renaming a key to itself writes nothing.
 type transfer struct {
 	twoKeys
-	whole [1]object.ElementRef // of key 0
+	tally
+	whole   [1]object.ElementRef // of key 0
+	replace bool                 // a target that exists is overwritten
+	copies  bool                 // the source stays
+	renames bool                 // a missing source is an error
 }
 
 // Reads implements Op.
@@ -42,39 +46,33 @@ func (o *transfer) Reads() object.ReadSet {
 	return r
 }
 
-// rename is RENAME and RENAMENX: https://redis.io/commands/rename. The target becomes what the source shows, expiry and
-// all, as a write of now: a counter arrives as its sum. Renaming a key to itself writes nothing.
-type rename struct {
-	transfer
-	ifNoTarget bool
-}
-
-func parseRename(args [][]byte, db uint8) (Op, resp.Value)   { return newRename(args, db, false) }
-func parseRenameNX(args [][]byte, db uint8) (Op, resp.Value) { return newRename(args, db, true) }
-
-func newRename(args [][]byte, db uint8, ifNoTarget bool) (Op, resp.Value) {
-	o := &rename{ifNoTarget: ifNoTarget}
-	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: db, Name: args[2]})
-	return o, resp.Value{}
-}
-
 // Eval implements Op.
-func (o *rename) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *transfer) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	from := &v.Keys[0]
-	if !from.Exists() {
+	o.lookUp(from)
+	switch {
+	case !from.Exists() && o.renames:
 		return resp.ErrNoSuchKey.Value()
-	}
-	if o.ifNoTarget && (o.same || v.Keys[1].Exists()) {
+	case !from.Exists(), !o.replace && (o.same || v.Keys[1].Exists()):
 		return resp.Int(0)
-	}
-	if !o.same {
+	case !o.same:
 		copyValue(m, 1, from)
-		m.Delete(0)
+		if !o.copies {
+			m.Delete(0)
+		}
 	}
-	if o.ifNoTarget {
-		return resp.Int(1)
+	if o.renames && o.replace {
+		return resp.OK()
 	}
-	return resp.OK()
+	return resp.Int(1)
+}
+
+// renaming parses RENAME, which replaces the target, and RENAMENX.
+func renaming(replace bool) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		keys := fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: db, Name: args[2]})
+		return &transfer{twoKeys: keys, replace: replace, renames: true}, resp.Value{}
+	}
 }
 
 // copyValue makes key to what from shows. REQUIRES: from exists.
@@ -104,14 +102,9 @@ func copyValue(m *object.Mutation, to int, from *object.KeyState) {
 	}
 }
 
-// copyKey: https://redis.io/commands/copy
-type copyKey struct {
-	transfer
-	replace bool
-}
-
+// parseCopy parses COPY: https://redis.io/commands/copy
 func (l Limits) parseCopy(args [][]byte, db uint8) (Op, resp.Value) {
-	o := new(copyKey)
+	o := &transfer{copies: true}
 	into := int64(db)
 	for i := 3; i < len(args); i++ {
 		switch {
@@ -150,18 +143,7 @@ func parseDatabase(arg []byte) (int64, resp.Error) {
 	return n, ""
 }
 
-// Eval implements Op.
-func (o *copyKey) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	if !v.Keys[0].Exists() || (v.Keys[1].Exists() && !o.replace) {
-		return resp.Int(0)
-	}
-	copyValue(m, 1, &v.Keys[0])
-	return resp.Int(1)
-}
-
-// moveKey takes a key to another database: https://redis.io/commands/move
-type moveKey struct{ transfer }
-
+// parseMove parses MOVE, which takes a key to another database: https://redis.io/commands/move
 func (l Limits) parseMove(args [][]byte, db uint8) (Op, resp.Value) {
 	if l.OneDatabase {
 		return nil, resp.ErrMoveCluster.Value()
@@ -173,17 +155,7 @@ func (l Limits) parseMove(args [][]byte, db uint8) (Op, resp.Value) {
 	case into == int64(db):
 		return nil, resp.ErrSameObject.Value()
 	}
-	o := new(moveKey)
+	o := new(transfer)
 	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: uint8(into), Name: args[1]})
 	return o, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *moveKey) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	if !v.Keys[0].Exists() || v.Keys[1].Exists() {
-		return resp.Int(0)
-	}
-	copyValue(m, 1, &v.Keys[0])
-	m.Delete(0)
-	return resp.Int(1)
 }

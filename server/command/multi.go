@@ -23,7 +23,7 @@ type Multi struct {
 	guards  []int32 // of the watched keys, in union.keys
 }
 
-// NewMulti returns the transaction of ops, each made by a Parser or Constant, none of them a Multi. When a watched key's
+// NewMulti returns the transaction of ops, each made by a Parser, none of them a Multi. When a watched key's
 // version is another by then nothing is done and the reply is the nil array. All keys, the watched ones too, are of one
 // slot.
 func NewMulti(ops []Op, watched []Watched) *Multi {
@@ -117,7 +117,7 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 		t.evalBlind(in, m, replies)
 		return resp.Array(replies...)
 	}
-	x := t.newEvaluation()
+	x := fromPool[evaluation](t.pool)
 	x.reads, x.in, x.v, x.m, x.declared = &t.footprint, in, v, m, true
 	x.follow()
 	place := t.place
@@ -143,15 +143,6 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 func (t *Multi) Using(pool Pool) *Multi {
 	t.pool = pool
 	return t
-}
-
-func (t *Multi) newEvaluation() *evaluation {
-	if t.pool != nil {
-		if x, ok := t.pool.Get().(*evaluation); ok {
-			return x
-		}
-	}
-	return new(evaluation)
 }
 
 // evalBlind evaluates operations that do not look at the view.

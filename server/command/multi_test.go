@@ -12,13 +12,22 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
+// constant is an operation on no key that has a fixed reply.
+type constant resp.Value
+
+func (constant) Reads() object.ReadSet { return object.ReadSet{Blind: true} }
+
+func (c constant) Eval(*object.Input, *object.View, *object.Mutation) resp.Value {
+	return resp.Value(c)
+}
+
 // queue parses lines as MULTI does: what has wrong arguments replies so when its turn comes.
 func (s *store) queue(lines ...[]string) []command.Op {
 	ops := make([]command.Op, len(lines))
 	for i, line := range lines {
 		op, reply := s.parse(byteArgs(line))
 		if op == nil {
-			op = command.Constant(reply)
+			op = constant(reply)
 		}
 		ops[i] = op
 	}
@@ -38,7 +47,7 @@ func ref(name string) object.KeyRef { return object.KeyRef{Name: []byte(name)} }
 func TestMulti(t *testing.T) {
 	s := newStore(t)
 	ops := s.queueText("SET k 5; INCR k; SET k v FOO; APPEND k 1; INCRBY k x; RENAME k m; INCR m; GET k; DEL m; INCR m; EXPIRE m 10; TTL m")
-	ops = append(ops, command.Constant(resp.Pong()))
+	ops = append(ops, constant(resp.Pong()))
 	got := show(s.run(command.NewMulti(ops, nil)))
 	want := "*13 +OK :6 -ERR syntax error :2 -ERR value is not an integer or out of range +OK :62 $-1 :1 :1 :1 :10 +PONG"
 	if got != want {
@@ -57,7 +66,7 @@ func TestMultiOfNothing(t *testing.T) {
 	if got := show(s.run(command.NewMulti(nil, nil))); got != "*0" {
 		t.Error(got)
 	}
-	if got := show(s.run(command.NewMulti([]command.Op{command.Constant(resp.Pong())}, nil))); got != "*1 +PONG" || !s.read.Blind {
+	if got := show(s.run(command.NewMulti([]command.Op{constant(resp.Pong())}, nil))); got != "*1 +PONG" || !s.read.Blind {
 		t.Errorf("%s, %+v", got, s.read)
 	}
 }

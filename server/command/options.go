@@ -57,22 +57,20 @@ func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte 
 	return appendInner(append(dst, bodyVersion, bodyOptions, bits), op)
 }
 
-func (r *bodyReader) withOptions(kind byte) (Op, error) {
+func (r *bodyReader) withOptions(kind byte) Op {
 	if kind != bodyOptions {
 		return r.withTouched(kind)
 	}
-	bits := r.byte()
+	bits := r.Uint8()
 	o := Options{Admission: Admission(bits & optionAdmission)}
 	unknown := bits &^ optionAdmission
 	for _, f := range o.flags() {
 		*f.set, unknown = bits&f.bit != 0, unknown&^f.bit
 	}
 	if unknown != 0 || o.Admission > Admitted {
-		return nil, fmt.Errorf("options %#x", bits)
+		r.Fail(fmt.Errorf("options %#x", bits))
 	}
-	op, err := r.withTouched(r.byte())
-	if err == nil {
-		o.Apply(op)
-	}
-	return op, err
+	op := r.withTouched(r.Uint8())
+	o.Apply(op)
+	return op
 }

@@ -73,12 +73,6 @@ func (p *Program) init(keys []object.KeyRef, main func(s *Steps) resp.Value) {
 	}
 }
 
-// In says where keys lie, before the program runs; else they lie by their names.
-func (p *Program) In(l Layout) *Program {
-	p.layout = l
-	return p
-}
-
 // PassAs says as which command the program is forwarded: name, with source as the first argument and args behind it.
 func (p *Program) PassAs(name, source string, args [][]byte, db uint8) {
 	p.passed, p.source = Invocation{Name: name, Args: args, DB: db}, source
@@ -121,7 +115,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	if p.refused != "" {
 		return p.refused.Value()
 	}
-	s := p.newSteps()
+	s := fromPool[Steps](p.pool)
 	s.p, s.reads, s.in, s.v, s.m = p, &p.footprint, in, v, m
 	p.after = nil
 	defer func() {
@@ -183,8 +177,8 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 		}
 		return resp.Array(replies...)
 	})
-	p.parts, p.needsAll = ops, needsAll
-	return p.In(layout)
+	p.parts, p.needsAll, p.layout = ops, needsAll, layout
+	return p
 }
 
 // changed reports whether a watched key has another version by now.

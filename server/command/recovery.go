@@ -42,8 +42,7 @@ func (c *Invocation) recovery() Recovery {
 	case "setex", "psetex", "mset", "del", "unlink", "hset", "hmset", "hdel", "sadd", "srem", "zrem":
 		return ByRepeat
 	case "set":
-		expires := func(word string) bool { return isWord(c.Args[3], word) }
-		if len(c.Args) == 3 || len(c.Args) == 5 && slices.ContainsFunc([]string{"ex", "px", "exat", "pxat"}, expires) {
+		if len(c.Args) == 3 || len(c.Args) == 5 && deadlineWord(c.Args[3]) != noDeadline {
 			return ByRepeat
 		}
 	case "zadd":
@@ -147,23 +146,11 @@ func AppendRepeatBody(dst []byte, f *FirstRun, op interface{ AppendBody([]byte) 
 	return appendInner(appendBytes(dst, resp.AppendCompact(nil, &f.Reply)), op)
 }
 
-func (r *bodyReader) repeat() (op Op, err error) {
-	var n [4]uint64
-	for i := range n {
-		if n[i], err = r.uint64(); err != nil {
-			return nil, err
-		}
+func (r *bodyReader) repeat() Op {
+	f := FirstRun{After: object.HLC(r.Uint64()), Primary: object.NodeID(r.Uint64()), First: object.HLC(r.Uint64()), Last: object.HLC(r.Uint64())}
+	var err error
+	if f.Reply, err = resp.ParseCompact(r.Bytes()); err != nil {
+		r.Fail(err)
 	}
-	f := FirstRun{After: object.HLC(n[0]), Primary: object.NodeID(n[1]), First: object.HLC(n[2]), Last: object.HLC(n[3])}
-	reply, err := r.bytes()
-	if err != nil {
-		return nil, err
-	}
-	if f.Reply, err = resp.ParseCompact(reply); err != nil {
-		return nil, err
-	}
-	if op, err = r.withOptions(r.byte()); err != nil {
-		return nil, err
-	}
-	return NewRepeat(op, f), nil
+	return NewRepeat(r.withOptions(r.Uint8()), f)
 }

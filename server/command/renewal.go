@@ -3,6 +3,7 @@ package command
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -169,37 +170,20 @@ func (r *Renewal) AppendBody(dst []byte) []byte {
 		if e.last {
 			flags |= endLast
 		}
-		key := r.keys.keys[e.key]
-		dst = binary.BigEndian.AppendUint64(append(appendBytes(append(dst, key.DB), key.Name), flags), uint64(e.takes))
+		dst = binary.BigEndian.AppendUint64(append(appendKey(dst, r.keys.keys[e.key]), flags), uint64(e.takes))
 	}
 	return dst
 }
 
 var errTakes = errors.New("a pop of no elements, or of too many")
 
-func (r *bodyReader) renewal() (Op, error) {
-	after, err := r.uint64()
-	if err != nil {
-		return nil, err
-	}
-	n, err := r.count(2 + 1 + 8)
-	if err != nil {
-		return nil, err
-	}
-	op := &Renewal{after: object.HLC(after)}
-	for range n {
-		key, err := r.key()
-		if err != nil {
-			return nil, err
-		}
-		flags := r.byte()
-		takes, err := r.uint64()
-		if err != nil {
-			return nil, err
-		}
+func (r *bodyReader) renewal() Op {
+	op := &Renewal{after: object.HLC(r.Uint64())}
+	for range r.Count(2+1+8, math.MaxInt) {
+		key, flags, takes := r.key(), r.Uint8(), r.Uint64()
 		if takes == 0 || takes > maxRecovered || !op.add(key, popEnd{sorted: flags&endSorted != 0, last: flags&endLast != 0, takes: int64(takes)}) {
-			return nil, errTakes
+			r.Fail(errTakes)
 		}
 	}
-	return op, nil
+	return op
 }

@@ -154,7 +154,7 @@ func TakeReply(op Op, b []byte) (resp.Value, error) {
 	case err != nil:
 		return resp.Value{}, err
 	case len(all.Elems) != 1+len(reports):
-		return resp.Value{}, errShort
+		return resp.Value{}, errMalformed
 	}
 	for i, r := range reports {
 		r.take(all.Elems[1+i].Elems)

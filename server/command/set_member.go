@@ -9,34 +9,6 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// addMembers: https://redis.io/commands/sadd. It writes members that are there too: a removal elsewhere that this node has not seen,
-// and that came before, then does not undo what the reply has promised.
-type addMembers struct{ namedElements }
-
-func parseAddMembers(args [][]byte, db uint8) (Op, resp.Value) {
-	o := new(addMembers)
-	o.fill(object.TypeSet, args[1], db, args[2:], 1)
-	return o, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *addMembers) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	if err := mismatch(k, object.TypeSet); err != "" {
-		return err.Value()
-	}
-	dropOthers(m, 0, k)
-	added := int64(0)
-	for i := range o.elements {
-		sub := o.elements[i].Sub
-		if _, found := k.Element(sub); !found {
-			added++
-		}
-		m.SetElement(0, sub, nil)
-	}
-	return resp.Int(added)
-}
-
 // moveMember: https://redis.io/commands/smove
 type moveMember struct {
 	twoKeys

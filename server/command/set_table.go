@@ -15,8 +15,8 @@ func setCommands() []Command {
 		{Name: "srandmember", Parse: parseRandomMember, Hits: HitSeen},
 		{Name: "sscan", Parse: scanning(set), Hits: HitSeen},
 
-		{Name: "sadd", Parse: parseAddMembers},
-		{Name: "srem", Parse: removing(set)},
+		{Name: "sadd", Parse: naming(set, writeElements)},
+		{Name: "srem", Parse: naming(set, removeElements)},
 		{Name: "spop", Parse: parsePop},
 		{Name: "smove", Parse: parseMoveMember},
 

@@ -26,13 +26,14 @@ type Pool interface {
 	Put(any)
 }
 
-func (p *Program) newSteps() *Steps {
-	if p.pool != nil {
-		if s, ok := p.pool.Get().(*Steps); ok {
-			return s
+// fromPool returns an idle T of pool, which may be nil, or else a new T.
+func fromPool[T any](pool Pool) *T {
+	if pool != nil {
+		if idle, ok := pool.Get().(*T); ok {
+			return idle
 		}
 	}
-	return new(Steps)
+	return new(T)
 }
 
 // release returns s to the pool.

@@ -50,56 +50,48 @@ func (o *incrBy) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.
 		return resp.ErrNotInteger.Value()
 	}
 	n := t.Int // 0 for a missing key
-	if (o.by > 0 && n > math.MaxInt64-o.by) || (o.by < 0 && n < math.MinInt64-o.by) {
+	if overflows(n, o.by) {
 		return resp.ErrIncrOverflow.Value()
 	}
 	m.Add(0, o.by)
 	return resp.Int(n + o.by)
 }
 
-// incrByFloat: https://redis.io/commands/incrbyfloat. It reads the value and writes it: the expiry stays.
-type incrByFloat struct {
-	oneKey
-	by  resp.LongDouble
-	bad resp.Error // what is wrong with the increment: told only of a string or a missing key
+// overflows reports whether n+by is beyond int64.
+func overflows(n, by int64) bool {
+	return by > 0 && n > math.MaxInt64-by || by < 0 && n < math.MinInt64-by
 }
 
+// parseIncrByFloat parses INCRBYFLOAT: https://redis.io/commands/incrbyfloat. It reads the value and writes it: the expiry stays. As in
+// Redis, WRONGTYPE comes before the error for a wrong increment.
 func parseIncrByFloat(args [][]byte, db uint8) (Op, resp.Value) {
-	o := &incrByFloat{oneKey: onKey(args[1], db)}
-	var ok bool
-	o.by, ok = resp.ParseLongDouble(args[2])
-	if !ok {
-		o.bad = resp.ErrNotFloat
-	}
-	return o, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *incrByFloat) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	t, found, err := textOf(&v.Keys[0])
-	switch {
-	case err != "":
-		return err.Value()
-	case o.bad != "":
-		return o.bad.Value()
-	}
-	var n resp.LongDouble
-	if found {
-		var buf [20]byte
-		b := t.Bytes
-		if t.IsInt {
-			b = t.AppendTo(buf[:0])
-		}
-		var ok bool
-		if n, ok = resp.ParseLongDouble(b); !ok {
+	by, ok := resp.ParseLongDouble(args[2])
+	return newKeyOp(object.TypeString, args[1], db, func(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+		if !ok {
 			return resp.ErrNotFloat.Value()
 		}
+		t, found := k.Text()
+		sum, err := addFloat(t.Slice(), found, by, resp.ErrNotFloat)
+		if err != "" {
+			return err.Value()
+		}
+		m.Write(0, sum)
+		return resp.Bulk(sum)
+	}), resp.Value{}
+}
+
+// addFloat returns the text of old plus by. A value that was not found counts as 0. notFloat is the error for a value that is no number.
+func addFloat(old []byte, found bool, by resp.LongDouble, notFloat resp.Error) ([]byte, resp.Error) {
+	var n resp.LongDouble
+	if found {
+		var ok bool
+		if n, ok = resp.ParseLongDouble(old); !ok {
+			return nil, notFloat
+		}
 	}
-	sum, ok := n.Add(o.by)
+	sum, ok := n.Add(by)
 	if !ok {
-		return resp.ErrIncrNaN.Value()
+		return nil, resp.ErrIncrNaN
 	}
-	text := sum.AppendText(nil)
-	m.Write(0, text)
-	return resp.Bulk(text)
+	return sum.AppendText(nil), ""
 }

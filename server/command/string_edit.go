@@ -1,52 +1,30 @@
 package command
 
 import (
-	"math"
-
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
-// appendTo: https://redis.io/commands/append. The expiry stays.
-type appendTo struct {
-	oneKey
-	tail []byte
-	max  int64
-}
-
+// parseAppend parses APPEND: https://redis.io/commands/append. The expiry stays. Like Redis it does not hold a new key to the limit: its
+// value has passed as an argument.
 func (l Limits) parseAppend(args [][]byte, db uint8) (Op, resp.Value) {
-	return &appendTo{oneKey: onKey(args[1], db), tail: args[2], max: l.MaxString}, resp.Value{}
+	tail := args[2]
+	return newKeyOp(object.TypeString, args[1], db, func(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+		t, found := k.Text()
+		n := t.Len() + len(tail)
+		switch {
+		case !found:
+			m.Write(0, tail)
+		case int64(n) > l.MaxString:
+			return resp.ErrStringTooLong.Value()
+		case m.Fits(n):
+			m.Append(0, t, tail)
+		}
+		return resp.Int(int64(n))
+	}), resp.Value{}
 }
 
-// Eval implements Op. Like Redis it does not hold a new key to the limit: its value has passed as an argument.
-func (o *appendTo) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	t, found, err := textOf(&v.Keys[0])
-	if err != "" {
-		return err.Value()
-	}
-	if !found {
-		m.Write(0, o.tail)
-		return resp.Int(int64(len(o.tail)))
-	}
-	n := t.Len() + len(o.tail)
-	if int64(n) > o.max {
-		return resp.ErrStringTooLong.Value()
-	}
-	if !m.Fits(n) {
-		return resp.Value{}
-	}
-	m.Append(0, t, o.tail)
-	return resp.Int(int64(n))
-}
-
-// setRange: https://redis.io/commands/setrange. The expiry stays.
-type setRange struct {
-	oneKey
-	offset int64 // not negative
-	patch  []byte
-	max    int64
-}
-
+// parseSetRange parses SETRANGE: https://redis.io/commands/setrange. The expiry stays.
 func (l Limits) parseSetRange(args [][]byte, db uint8) (Op, resp.Value) {
 	offset, ok := resp.ParseInt(args[2])
 	if !ok {
@@ -55,34 +33,23 @@ func (l Limits) parseSetRange(args [][]byte, db uint8) (Op, resp.Value) {
 	if offset < 0 {
 		return nil, resp.ErrOffsetRange.Value()
 	}
-	return &setRange{oneKey: onKey(args[1], db), offset: offset, patch: args[3], max: l.MaxString}, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *setRange) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	t, found, err := textOf(&v.Keys[0])
-	if err != "" {
-		return err.Value()
-	}
-	var old int
-	if found {
-		old = t.Len()
-	}
-	if len(o.patch) == 0 {
-		return resp.Int(int64(old))
-	}
-	if o.offset > math.MaxInt64-int64(len(o.patch)) || o.offset+int64(len(o.patch)) > o.max {
-		return resp.ErrStringTooLong.Value()
-	}
-	n := max(old, int(o.offset)+len(o.patch))
-	if !m.Fits(n) {
-		return resp.Value{}
-	}
-	b := make([]byte, n)
-	if found {
+	patch := args[3]
+	return newKeyOp(object.TypeString, args[1], db, func(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+		t, _ := k.Text()
+		if len(patch) == 0 {
+			return resp.Int(int64(t.Len()))
+		}
+		if offset > l.MaxString-int64(len(patch)) {
+			return resp.ErrStringTooLong.Value()
+		}
+		n := max(t.Len(), int(offset)+len(patch))
+		if !m.Fits(n) {
+			return resp.Value{}
+		}
+		b := make([]byte, n)
 		t.AppendTo(b[:0])
-	}
-	copy(b[o.offset:], o.patch)
-	m.Write(0, b)
-	return resp.Int(int64(len(b)))
+		copy(b[offset:], patch)
+		m.Write(0, b)
+		return resp.Int(int64(n))
+	}), resp.Value{}
 }

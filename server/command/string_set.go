@@ -127,36 +127,27 @@ func parseSet(args [][]byte, db uint8) (Op, resp.Value) {
 }
 
 // parseOptions reads what follows the value. As in Redis an option may come again, and of an expiry only the last counts.
-func (o *set) parseOptions(args [][]byte) resp.Error {
-	var form deadlineForm
-	var until []byte
-	for i := 0; i < len(args); i++ {
-		arg, more := args[i], i+1 < len(args)
-		f, c := deadlineWord(arg), conditionWord(arg)
-		switch {
+func (o *set) parseOptions(args [][]byte) (err resp.Error) {
+	var expiry expiryOption
+	for len(args) > 0 {
+		used := expiry.take(args, "keepttl")
+		switch arg := args[0]; {
+		case used > 0:
 		case isWord(arg, "nx") && (o.when == always || o.when == ifAbsent):
 			o.when = ifAbsent
 		case isWord(arg, "xx") && (o.when == always || o.when == ifExists):
 			o.when = ifExists
 		case isWord(arg, "get"):
 			o.get = true
-		case isWord(arg, "keepttl") && form == noDeadline:
-			o.keepTTL = true
-		case f != noDeadline && !o.keepTTL && (form == noDeadline || form == f) && more:
-			i++
-			form, until = f, args[i]
-		case c != always && o.when == always && more:
-			i++
-			o.when, o.match = c, args[i]
+		case conditionWord(arg) != always && o.when == always && len(args) > 1:
+			o.when, o.match, used = conditionWord(arg), args[1], 2
 		default:
 			return resp.ErrSyntax
 		}
+		args = args[max(used, 1):]
 	}
-	if form == noDeadline {
-		return ""
-	}
-	var err resp.Error
-	o.deadline, err = parseDeadline(form, until, "set")
+	o.keepTTL = expiry.other
+	o.deadline, err = expiry.deadline("set")
 	return err
 }
 
@@ -190,26 +181,12 @@ func (o *set) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Va
 	return resp.OK()
 }
 
-// setNX: https://redis.io/commands/setnx
-type setNX struct {
-	oneKey
-	value []byte
+// parseGetSet parses GETSET: https://redis.io/commands/getset
+func parseGetSet(args [][]byte, db uint8) (Op, resp.Value) {
+	return &set{oneKey: onKey(args[1], db), value: args[2], get: true}, resp.Value{}
 }
 
-func parseSetNX(args [][]byte, db uint8) (Op, resp.Value) {
-	return &setNX{oneKey: onKey(args[1], db), value: args[2]}, resp.Value{}
-}
-
-// Eval implements Op.
-func (o *setNX) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	if v.Keys[0].Exists() {
-		return resp.Int(0)
-	}
-	m.Set(0, o.value, 0)
-	return resp.Int(1)
-}
-
-// mSet is MSET and MSETNX: https://redis.io/commands/mset. A key named twice gets its last value.
+// mSet is MSET, MSETNX and SETNX, which is MSETNX of one key: https://redis.io/commands/mset. A key named twice gets its last value.
 type mSet struct {
 	keyList
 	values  [][]byte // in step with keys

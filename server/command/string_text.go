@@ -8,7 +8,6 @@ import (
 )
 
 // textOf returns the string that a key shows and whether it shows one; the error is WRONGTYPE for a key of another type.
-// It is the one place that decides so.
 func textOf(k *object.KeyState) (object.Text, bool, resp.Error) {
 	if t, ok := k.Text(); ok && (!k.Row.HasElements || k.Type() == object.TypeString) {
 		return t, true, ""
@@ -19,20 +18,15 @@ func textOf(k *object.KeyState) (object.Text, bool, resp.Error) {
 	return object.Text{}, false, ""
 }
 
-// bulk is the reply with a string.
-func bulk(t object.Text) resp.Value {
-	if t.IsInt {
+// bulkOrNil is the reply with a string that may be missing.
+func bulkOrNil(t object.Text, found bool) resp.Value {
+	switch {
+	case !found:
+		return resp.Nil()
+	case t.IsInt:
 		return resp.BulkString(strconv.FormatInt(t.Int, 10))
 	}
 	return resp.Bulk(t.Bytes)
-}
-
-// bulkOrNil is the reply with a string that may be missing.
-func bulkOrNil(t object.Text, found bool) resp.Value {
-	if !found {
-		return resp.Nil()
-	}
-	return bulk(t)
 }
 
 // equalText compares a string with bytes.

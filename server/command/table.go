@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -31,17 +32,17 @@ func commands(l Limits) []Command {
 
 func stringCommands(l Limits) []Command {
 	return []Command{
-		{Name: "get", Parse: onlyKey(evalGet), Hits: HitUnlessNil},
-		{Name: "getdel", Parse: onlyKey(evalGetDel), Hits: HitUnlessNil},
+		{Name: "get", Parse: parseGet, Hits: HitUnlessNil},
+		{Name: "getdel", Parse: onlyKey(object.TypeString, evalGetDel), Hits: HitUnlessNil},
 		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil},
 		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil},
-		{Name: "mget", Parse: parseMGet, Split: SplitArray, Hits: HitEach},
-		{Name: "strlen", Parse: onlyKey(evalStrlen), Hits: HitSeen},
+		{Name: "mget", Parse: onlyKeys(evalMGet), Split: SplitArray, Hits: HitEach},
+		{Name: "strlen", Parse: onlyKey(object.TypeString, evalStrlen), Hits: HitSeen},
 		{Name: "getrange", Parse: parseGetRange, Hits: HitSeen},
 		{Name: "substr", Parse: parseGetRange, Hits: HitSeen},
 
 		{Name: "set", Parse: parseSet, Hits: HitWithGet},
-		{Name: "setnx", Parse: parseSetNX},
+		{Name: "setnx", Parse: parseMSetNX},
 		{Name: "setex", Parse: setExpiring("setex", afterSeconds)},
 		{Name: "psetex", Parse: setExpiring("psetex", afterMillis)},
 		{Name: "mset", Parse: parseMSet, Split: SplitPairs},
@@ -58,17 +59,18 @@ func stringCommands(l Limits) []Command {
 }
 
 func keyCommands(l Limits) []Command {
+	const anyType = object.TypeNone
 	return []Command{
-		{Name: "del", Parse: parseDelete, Split: SplitSum},
-		{Name: "unlink", Parse: parseDelete, Split: SplitSum},
+		{Name: "del", Parse: onlyKeys(evalDelete), Split: SplitSum},
+		{Name: "unlink", Parse: onlyKeys(evalDelete), Split: SplitSum},
 		{Name: "delex", Parse: parseDelEx},
-		{Name: "exists", Parse: parseCount, Split: SplitSum, Hits: HitCount},
-		{Name: "touch", Parse: parseCount, Split: SplitSum, Hits: HitCount},
-		{Name: "type", Parse: onlyKey(evalType), Hits: HitUnlessNone},
-		{Name: "rename", Parse: parseRename},
+		{Name: "exists", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount},
+		{Name: "touch", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount},
+		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone},
+		{Name: "rename", Parse: renaming(true)},
 		{Name: "sort", Parse: sorting(false), Hits: HitSeen},
 		{Name: "sort_ro", Parse: sorting(true), Hits: HitSeen},
-		{Name: "renamenx", Parse: parseRenameNX},
+		{Name: "renamenx", Parse: renaming(false)},
 		{Name: "copy", Parse: l.parseCopy, Hits: HitSeen},
 		{Name: "move", Parse: l.parseMove},
 
@@ -76,15 +78,15 @@ func keyCommands(l Limits) []Command {
 		{Name: "pexpire", Parse: expiring("pexpire", afterMillis)},
 		{Name: "expireat", Parse: expiring("expireat", atSeconds)},
 		{Name: "pexpireat", Parse: expiring("pexpireat", atMillis)},
-		{Name: "persist", Parse: onlyKey(evalPersist)},
-		{Name: "ttl", Parse: onlyKey(timeLeft(afterSeconds)), Hits: HitUnlessMinus2},
-		{Name: "pttl", Parse: onlyKey(timeLeft(afterMillis)), Hits: HitUnlessMinus2},
-		{Name: "expiretime", Parse: onlyKey(timeLeft(atSeconds)), Hits: HitUnlessMinus2},
-		{Name: "pexpiretime", Parse: onlyKey(timeLeft(atMillis)), Hits: HitUnlessMinus2},
+		{Name: "persist", Parse: onlyKey(anyType, evalPersist)},
+		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2},
+		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2},
+		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2},
+		{Name: "pexpiretime", Parse: onlyKey(anyType, timeLeft(atMillis)), Hits: HitUnlessMinus2},
 
 		{Name: "object|encoding", Parse: parseEncoding, Hits: HitUnlessNil},
-		{Name: "object|refcount", Parse: onlySubKey(evalRefCount), Hits: HitUnlessNil},
-		{Name: "object|idletime", Parse: onlySubKey(refuseOf(errNoAccessTimes)), Hits: HitSeen, Unlisted: true},
+		{Name: "object|refcount", Parse: onlyKey(anyType, ifThere(resp.Int(1))), Hits: HitUnlessNil},
+		{Name: "object|idletime", Parse: onlyKey(anyType, ifThere(errNoAccessTimes.Value())), Hits: HitSeen, Unlisted: true},
 		{Name: "object|freq", Parse: parseFrequency, Hits: HitSeen},
 		{Name: "memory|usage", Parse: parseMemoryUsage},
 	}

@@ -42,7 +42,7 @@ func zsetCommands() []Command {
 
 		{Name: "zadd", Parse: parseZAdd},
 		{Name: "zincrby", Parse: parseZIncrBy},
-		{Name: "zrem", Parse: removing(sorted)},
+		{Name: "zrem", Parse: naming(sorted, removeElements)},
 		{Name: "zremrangebyrank", Parse: ranks.removing},
 		{Name: "zremrangebyscore", Parse: scores.removing},
 		{Name: "zremrangebylex", Parse: names.removing},

@@ -5,6 +5,7 @@ import (
 	"hash/crc64"
 
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -51,13 +52,13 @@ func readPayload(payload []byte) (sources []string, _ resp.Error) {
 		return nil, errPayload
 	}
 	body := payload[:len(payload)-8]
-	in := dumpReader{rest: body[:len(body)-2]}
+	in := codec.NewReader(body[:len(body)-2], errPayload)
 	if binary.LittleEndian.Uint16(body[len(body)-2:]) > dumpVersion || binary.LittleEndian.Uint64(payload[len(body):]) != dumpSum(body) {
 		return nil, errPayload
 	}
-	for len(in.rest) > 0 {
-		kind, source := in.byte(), in.text()
-		if in.bad || kind != dumpFunction {
+	for in.Len() > 0 {
+		kind, source := in.Uint8(), readText(&in)
+		if in.Err() != nil || kind != dumpFunction {
 			return nil, "ERR given type is not a function"
 		}
 		sources = append(sources, string(source))
@@ -65,60 +66,34 @@ func readPayload(payload []byte) (sources []string, _ resp.Error) {
 	return sources, ""
 }
 
-// dumpReader reads a payload. bad is set where it ends early or makes no sense.
-type dumpReader struct {
-	rest []byte
-	bad  bool
-}
-
-func (r *dumpReader) take(n int) []byte {
-	if r.bad || n < 0 || n > len(r.rest) {
-		r.bad = true
-		return nil
-	}
-	b := r.rest[:n]
-	r.rest = r.rest[n:]
-	return b
-}
-
-func (r *dumpReader) byte() byte {
-	if b := r.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-// length reads a length; packed says that a packed string follows instead.
-func (r *dumpReader) length() (n int, packed bool) {
-	switch first := r.byte(); first >> 6 {
+// readLength reads a length; packed says that a packed string follows instead.
+func readLength(r *codec.Reader) (n int, packed bool) {
+	switch first := r.Uint8(); first >> 6 {
 	case 0:
 		return int(first), false
 	case 1:
-		return int(first&63)<<8 | int(r.byte()), false
+		return int(first&63)<<8 | int(r.Uint8()), false
 	case 2:
-		if b := r.take(4); b != nil && first == 0x80 {
-			return int(binary.BigEndian.Uint32(b)), false
-		}
+		n = int(r.Uint32())
+		r.Require(first == 0x80 && n >= 0)
+		return max(n, 0), false
 	default:
 		return 0, first == 0xc3
 	}
-	r.bad = true
-	return 0, false
 }
 
-func (r *dumpReader) text() []byte {
-	n, packed := r.length()
+func readText(r *codec.Reader) []byte {
+	n, packed := readLength(r)
 	if !packed {
-		return r.take(n)
+		return r.Take(n)
 	}
-	from, _ := r.length()
-	to, _ := r.length()
-	if to > maxSource {
-		r.bad = true
+	from, _ := readLength(r)
+	to, _ := readLength(r)
+	if r.Require(to <= maxSource); r.Err() != nil {
 		return nil
 	}
-	out := unpack(r.take(from), to)
-	r.bad = r.bad || len(out) != to
+	out := unpack(r.Take(from), to)
+	r.Require(len(out) == to)
 	return out
 }
 
@@ -126,18 +101,18 @@ func (r *dumpReader) text() []byte {
 // length less 2, where 7 says that the next byte adds to it, and 13 bits of its distance less 1.
 func unpack(in []byte, length int) []byte {
 	out := make([]byte, 0, length)
-	r := dumpReader{rest: in}
-	for len(r.rest) > 0 && !r.bad {
-		c := int(r.byte())
+	r := codec.NewReader(in, errPayload)
+	for r.Len() > 0 {
+		c := int(r.Uint8())
 		if c < 32 {
-			out = append(out, r.take(c+1)...)
+			out = append(out, r.Take(c+1)...)
 			continue
 		}
 		n := c >> 5
 		if n == 7 {
-			n += int(r.byte())
+			n += int(r.Uint8())
 		}
-		from := len(out) - (c&31<<8 | int(r.byte())) - 1
+		from := len(out) - (c&31<<8 | int(r.Uint8())) - 1
 		if from < 0 || len(out)+n+2 > length {
 			return nil
 		}

@@ -67,8 +67,8 @@ func Rondo() Rules {
 				"engine/object", "engine/prefetch",
 			},
 
-			"server/command":     {"cluster/rows/draft", "resp", "engine/object"},
-			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "engine/object"},
+			"server/command":     {"cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
+			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "cluster/codec", "resp", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},
 			"server/acl":         {"server/consistency", "resp"},
