@@ -57,7 +57,7 @@ const dispatchSlots = 1024 // a power of two, at least four times the commands
 func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, error) {
 	entries := make(map[string]*entry)
 	for name, c := range onKeys[plainMode] {
-		parse := [2]command.Parser{plainMode: c.Counted(), clusterMode: onKeys[clusterMode][name].Counted()}
+		parse := [2]command.Parser{plainMode: c.Parse, clusterMode: onKeys[clusterMode][name].Parse}
 		entries[name] = &entry{cmd: c.Facts, parse: parse, split: c.Split, hits: c.Hits, unlisted: c.Unlisted, timeout: c.Timeout}
 	}
 	for _, r := range others {

@@ -187,7 +187,7 @@ func (c *Caller) onKeys(row *Command, args [][]byte) resp.Value {
 	if op == nil {
 		return reply
 	}
-	if op = row.counted(op); row.Facts.Is(resp.ReadOnly) {
+	if row.Facts.Is(resp.ReadOnly) {
 		reply = c.Read(op)
 	} else {
 		reply = c.Steps.Call(op)

@@ -47,17 +47,23 @@ func eventsOf(op Op) []Event {
 // noting notes the events of one write.
 type noting struct {
 	Op
-	name   string
+	notify notifier
 	class  EventClass
 	wanted EventClass
-	sides  [2]string // of a move between lists: the events of the one that it takes from, and of the other
 	events []Event
 }
+
+// notifier adds the events of a write to o, in the order in which Redis has them. ts says what the write did to each of its keys.
+type notifier func(o *noting, ts []touch)
 
 // noteEvents makes the operations of a command note their events, while wanted returns any class.
 func (c *Command) noteEvents(wanted func() EventClass) Parser {
 	parse := c.Parse
 	class, write := classOf(c.Facts), c.Facts.Is(resp.Write)
+	notify := c.notify
+	if notify == nil {
+		notify = notifyAs(c.Name)
+	}
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		classes := wanted()
 		if classes == 0 {
@@ -68,9 +74,7 @@ func (c *Command) noteEvents(wanted func() EventClass) Parser {
 		case op == nil || programOf(op) != nil: // which tells what it runs
 			return op, reply
 		case write:
-			o := &noting{Op: op, class: class, wanted: classes}
-			o.name, o.sides = eventByArgs(c.Name, args)
-			return o, reply
+			return &noting{Op: op, notify: notify, class: class, wanted: classes}, reply
 		case classes&EventMiss != 0:
 			return &missing{Op: op}, reply
 		}
@@ -137,6 +141,7 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	}
 	for i := range touched {
 		t := &touched[i]
+		t.key = keys[i]
 		var after object.KeyState
 		if t.known {
 			after = v.Keys[i]
@@ -154,9 +159,9 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 				continue
 			}
 			t.note(&c)
-			if c.SetElement && !t.added {
+			if c.SetElement && !t.altered {
 				old, had := after.Element(c.Sub)
-				t.added, t.altered = !had, t.altered || !had || !bytes.Equal(old, c.Bytes)
+				t.altered = !had || !bytes.Equal(old, c.Bytes)
 			}
 			if t.known {
 				after.Apply(&c, in.Stamp)
@@ -167,7 +172,7 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 			t.after = after.Exists()
 		}
 	}
-	o.tell(keys, touched)
+	o.notify(o, touched)
 	return reply
 }
 
@@ -185,15 +190,14 @@ func endExpiry(m *object.Mutation, first, key int) {
 
 // touch is what an operation did to one key.
 type touch struct {
+	key           object.KeyRef
 	known         bool // before, after and expired are
 	before, after bool // the key exists
 	expired       bool // it had expired, and nobody has told yet
 	changed       bool
 	deleted       bool
-	added         bool // an element was written that was not there
-	altered       bool // the same, or one got another value
+	altered       bool // an element is new, or has another value
 	expires       bool // it got an expiry
-	persists      bool // it lost one
 }
 
 func (t *touch) note(c *object.Change) {
@@ -203,136 +207,49 @@ func (t *touch) note(c *object.Change) {
 	}
 	t.deleted = c.Clear == object.ClearAll
 	if c.SetExpiry {
-		t.expires, t.persists = c.ExpireAt != 0, c.ExpireAt == 0
+		t.expires = c.ExpireAt != 0
 	}
 }
 
-func (o *noting) add(class EventClass, name string, key object.KeyRef) {
+func (o *noting) add(class EventClass, name string, t *touch) {
 	if o.wanted&class != 0 {
-		o.events = append(o.events, Event{Class: class, Name: name, Key: key})
+		o.events = append(o.events, Event{Class: class, Name: name, Key: t.key})
 	}
 }
 
 // appear tells that a key has expired, or is new, before what the command did to it.
-func (o *noting) appear(t *touch, key object.KeyRef) {
+func (o *noting) appear(t *touch) {
 	if t.expired && t.changed {
-		o.add(EventExpired, "expired", key)
+		o.add(EventExpired, "expired", t)
 	}
 	if t.known && !t.before && t.after {
-		o.add(EventNew, "new", key)
+		o.add(EventNew, "new", t)
 	}
 }
 
-// tell adds the events in the order in which Redis has them.
-func (o *noting) tell(keys []object.KeyRef, ts []touch) {
-	switch o.name {
-	case "rename", "renamenx", "copy", "move", "smove":
-		if len(keys) == 2 {
-			o.tellTwo(keys, ts)
-		}
-		return
-	case "lmove":
-		o.tellMoved(keys, ts)
-		return
-	}
+// changed adds the usual events of each changed key. A write that deletes the key as a whole causes only del.
+func (o *noting) changed(name string, ts []touch) {
 	for i := range ts {
-		t, key := &ts[i], keys[i]
-		if !t.changed || o.name == "sadd" && !t.added || (o.name == "zadd" || o.name == "zincr" || o.name == "zincrby") && !t.altered {
+		t := &ts[i]
+		if !t.changed {
 			continue
 		}
-		o.appear(t, key)
-		name := eventName(o.name)
-		switch {
-		case o.name == "persist" || o.name == "getex" && !t.deleted && !t.expires:
-			o.add(EventGeneric, "persist", key)
-		case o.name == "getex" && t.expires, name == "expire" && !t.deleted:
-			o.add(EventGeneric, "expire", key)
-		case t.deleted, name == "del":
-			o.add(EventGeneric, "del", key)
-		case !t.after && storesResult(o.name):
-			o.add(EventGeneric, "del", key)
-		default:
-			o.add(o.class, name, key)
-			if t.expires && (o.name == "set" || o.name == "setex" || o.name == "psetex") {
-				o.add(EventGeneric, "expire", key)
-			}
-			if !t.after {
-				o.add(EventGeneric, "del", key)
-			}
+		o.appear(t)
+		if !t.deleted {
+			o.add(o.class, name, t)
+		}
+		if t.expires && !t.deleted {
+			o.add(EventGeneric, "expire", t)
+		}
+		if t.deleted || !t.after {
+			o.add(EventGeneric, "del", t)
 		}
 	}
 }
 
-// tellTwo is tell for commands that take something from one key to another.
-func (o *noting) tellTwo(keys []object.KeyRef, ts []touch) {
-	from, to := &ts[0], &ts[1]
-	if o.name == "smove" {
-		if from.changed {
-			o.appear(from, keys[0])
-			o.add(EventSet, "srem", keys[0])
-			if !from.after {
-				o.add(EventGeneric, "del", keys[0])
-			}
-		}
-		if to.added {
-			o.appear(to, keys[1])
-			o.add(EventSet, "sadd", keys[1])
-		}
-		return
-	}
-	if !to.changed {
-		return
-	}
-	to.before = to.before && o.name == "move" // the others remove what was there before they add
-	o.appear(to, keys[1])
-	switch o.name {
-	case "copy":
-		o.add(EventGeneric, "copy_to", keys[1])
-	case "move":
-		o.add(EventGeneric, "move_from", keys[0])
-		o.add(EventGeneric, "move_to", keys[1])
-	default:
-		o.add(EventGeneric, "rename_from", keys[0])
-		o.add(EventGeneric, "rename_to", keys[1])
-	}
-}
-
-// storesResult reports whether a command replaces a key by a result, which may be nothing.
-func storesResult(command string) bool {
-	switch command {
-	case "sinterstore", "sunionstore", "sdiffstore", "zinterstore", "zunionstore", "zdiffstore", "zrangestore":
-		return true
-	}
-	return false
-}
-
-// eventName returns the name of a command's event, where that is not the command's own.
-func eventName(command string) string {
-	switch command {
-	case "setnx", "setex", "psetex", "getset", "mset", "msetnx":
-		return "set"
-	case "incr", "decr", "decrby":
-		return "incrby"
-	case "del", "unlink", "getdel", "delex":
-		return "del"
-	case "expire", "pexpire", "expireat", "pexpireat":
-		return "expire"
-	case "hmset", "hsetnx", "hsetex":
-		return "hset"
-	case "hpexpire", "hexpireat", "hpexpireat", "hgetex":
-		return "hexpire"
-	case "hgetdel":
-		return "hdel"
-	case "zincrby":
-		return "zincr"
-	case "lpushx":
-		return "lpush"
-	case "rpushx":
-		return "rpush"
-	case "sort":
-		return "sortstore"
-	}
-	return command
+// notifyAs is the notifier of a command whose event always has the same name.
+func notifyAs(name string) notifier {
+	return func(o *noting, ts []touch) { o.changed(name, ts) }
 }
 
 // Events implements Eventful: those of all operations, in their order.

@@ -143,3 +143,17 @@ func evalPersist(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.V
 	m.Expire(0, 0)
 	return resp.Int(1)
 }
+
+// notifyExpiry is the notifier of the EXPIRE family, PERSIST and GETEX.
+func notifyExpiry(o *noting, ts []touch) {
+	t := &ts[0]
+	o.appear(t)
+	switch {
+	case t.deleted:
+		o.add(EventGeneric, "del", t)
+	case t.expires:
+		o.add(EventGeneric, "expire", t)
+	default:
+		o.add(EventGeneric, "persist", t)
+	}
+}

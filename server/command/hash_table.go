@@ -22,24 +22,24 @@ func hashCommands() []Command {
 		{Name: "hscan", Parse: scanning(hash), Hits: HitSeen},
 
 		{Name: "hset", Parse: hashSetting("hset", writeElements)},
-		{Name: "hmset", Parse: hashSetting("hmset", evalHMSet)},
-		{Name: "hsetnx", Parse: hashSetting("hsetnx", evalHSetNX)},
+		{Name: "hmset", Parse: hashSetting("hmset", evalHMSet), notify: notifyAs("hset")},
+		{Name: "hsetnx", Parse: hashSetting("hsetnx", evalHSetNX), notify: notifyAs("hset")},
 		{Name: "hdel", Parse: naming(hash, removeElements)},
 		{Name: "hincrby", Parse: parseHIncrBy},
 		{Name: "hincrbyfloat", Parse: parseHIncrByFloat},
 
 		{Name: "hexpire", Parse: expiringFields("hexpire", afterSeconds)},
-		{Name: "hpexpire", Parse: expiringFields("hpexpire", afterMillis)},
-		{Name: "hexpireat", Parse: expiringFields("hexpireat", atSeconds)},
-		{Name: "hpexpireat", Parse: expiringFields("hpexpireat", atMillis)},
+		{Name: "hpexpire", Parse: expiringFields("hpexpire", afterMillis), notify: notifyAs("hexpire")},
+		{Name: "hexpireat", Parse: expiringFields("hexpireat", atSeconds), notify: notifyAs("hexpire")},
+		{Name: "hpexpireat", Parse: expiringFields("hpexpireat", atMillis), notify: notifyAs("hexpire")},
 		{Name: "httl", Parse: ofFields(fieldTimeLeft(afterSeconds)), Hits: HitSeen},
 		{Name: "hpttl", Parse: ofFields(fieldTimeLeft(afterMillis)), Hits: HitSeen},
 		{Name: "hexpiretime", Parse: ofFields(fieldTimeLeft(atSeconds)), Hits: HitSeen},
 		{Name: "hpexpiretime", Parse: ofFields(fieldTimeLeft(atMillis)), Hits: HitSeen},
 		{Name: "hpersist", Parse: ofFields(persistField)},
-		{Name: "hgetdel", Parse: withFields(evalHGetDel)},
-		{Name: "hgetex", Parse: parseHGetEx},
-		{Name: "hsetex", Parse: parseHSetEx},
+		{Name: "hgetdel", Parse: withFields(evalHGetDel), notify: notifyAs("hdel")},
+		{Name: "hgetex", Parse: parseHGetEx, notify: notifyAs("hexpire")},
+		{Name: "hsetex", Parse: parseHSetEx, notify: notifyAs("hset")},
 	}
 }
 

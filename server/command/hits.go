@@ -17,7 +17,7 @@ const (
 	HitCount                    // EXISTS: how many there are
 	HitUnlessMinus2             // TTL: -2 for none
 	HitUnlessNone               // TYPE: none
-	HitSeen                     // STRLEN: the reply does not tell, see tally
+	HitSeen                     // STRLEN: the reply does not tell, so the operation must have a tally
 )
 
 // tally is how many keys an operation looked up, for Found. Its Eval fills it, since a reply does not tell everything: an empty string
@@ -49,50 +49,12 @@ func (t *tally) lookUp(k *object.KeyState) {
 	t.addLookup(k)
 }
 
-// witness notes for an operation whether its first key was there.
-type witness struct {
-	Op
-	tally
-}
-
-// Eval implements Op.
-func (w *witness) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	w.lookUp(&v.Keys[0])
-	return w.Op.Eval(in, v, m)
-}
-
-// Events implements Eventful.
-func (w *witness) Events() []Event { return eventsOf(w.Op) }
-
-// Counted is Parse for a server that counts hits: the operations note what the replies do not tell.
-func (c *Command) Counted() Parser {
-	if c.Hits != HitSeen {
-		return c.Parse
-	}
-	parse := c.Parse
-	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		op, reply := parse(args, db)
-		return c.counted(op), reply
-	}
-}
-
-// counted returns the command's operation in a form that notes its lookups, if the reply does not tell them.
-func (c *Command) counted(op Op) Op {
-	if c.Hits != HitSeen {
-		return op
-	}
-	if _, notes := op.(tallied); op == nil || notes || OverLimit(op) {
-		return op
-	}
-	return &witness{Op: op}
-}
-
-// Found tells how many keys a command found and missed. op was made by Counted; it is nil where the command ran in parts.
+// Found tells how many keys a command found and missed. op is nil where the command ran in parts.
 func (h Hits) Found(op Op, args [][]byte, v *resp.Value) (hits, misses int64) {
 	if h == HitNone || h == HitWithGet && !asksForOld(args) {
 		return 0, 0
 	}
-	if o, ok := op.(tallied); ok && o.lookups().noted {
+	if o, ok := Inner(op).(tallied); ok && o.lookups().noted {
 		return o.lookups().hits, o.lookups().misses
 	}
 	there := true

@@ -146,6 +146,7 @@ type onList struct {
 	oneKey
 	tally
 	elements [1]object.ElementRef
+	counts   bool // the reply also depends on the length of the list
 	reach    reach
 	eval     evalList
 }
@@ -159,7 +160,11 @@ func newOnList(name []byte, db uint8, r reach, eval evalList) *onList {
 
 // Reads implements Op.
 func (o *onList) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.keys[:], Elements: o.elements[:]}
+	r := object.ReadSet{Keys: o.keys[:], Elements: o.elements[:]}
+	if o.counts {
+		r.Elements = append(r.Elements, object.ElementRef{Count: true})
+	}
+	return r
 }
 
 // Eval implements Op.
@@ -169,6 +174,10 @@ func (o *onList) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	if err := mismatch(k, object.TypeList); err != "" {
 		return err.Value()
 	}
+	return o.evalReach(in, k, m)
+}
+
+func (o *onList) evalReach(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 	found, ok := o.reach.of(k, &o.elements[0], m)
 	if !ok {
 		return resp.Value{}

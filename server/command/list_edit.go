@@ -82,7 +82,7 @@ func parseRemove(args [][]byte, db uint8) (Op, resp.Value) {
 		r.side, most = object.Tail, -most
 	}
 	value := args[3]
-	o := newOnPrefix(args[1], db, r, func(_ *object.Input, k *object.KeyState, p prefix, m *object.Mutation) (resp.Value, bool) {
+	return newOnPrefix(args[1], db, r, most == 0, func(_ *object.Input, k *object.KeyState, p prefix, m *object.Mutation) (resp.Value, bool) {
 		var gone []element
 		for _, e := range p.found {
 			if bytes.Equal(e.value, value) {
@@ -96,11 +96,7 @@ func parseRemove(args [][]byte, db uint8) (Op, resp.Value) {
 		}
 		take(m, 0, k, gone)
 		return resp.Int(int64(len(gone))), true
-	})
-	if most == 0 {
-		o.readAll()
-	}
-	return o, resp.Value{}
+	}), resp.Value{}
 }
 
 // parseInsert parses LINSERT: https://redis.io/commands/linsert
@@ -110,7 +106,7 @@ func parseInsert(args [][]byte, db uint8) (Op, resp.Value) {
 		return nil, resp.ErrSyntax.Value()
 	}
 	pivot, value := args[3], args[4]
-	o := newOnPrefix(args[1], db, reach{n: all}, func(in *object.Input, k *object.KeyState, p prefix, m *object.Mutation) (resp.Value, bool) {
+	o := newOnPrefix(args[1], db, reach{n: all}, false, func(in *object.Input, k *object.KeyState, p prefix, m *object.Mutation) (resp.Value, bool) {
 		if !k.Exists() {
 			return resp.Int(0), true
 		}
@@ -214,13 +210,11 @@ func parseSearch(args [][]byte, db uint8) (Op, resp.Value) {
 			return nil, resp.ErrSyntax.Value()
 		}
 	}
-	op := newOnPrefix(args[1], db, r, func(_ *object.Input, k *object.KeyState, p prefix, _ *object.Mutation) (resp.Value, bool) {
+	op := newOnPrefix(args[1], db, r, o.count == 0, func(_ *object.Input, k *object.KeyState, p prefix, _ *object.Mutation) (resp.Value, bool) {
 		reply, enough := o.reply(p.found, r.side, k.Count(object.SubListElement))
 		return reply, enough || p.complete
 	})
-	if op.counts = r.side == object.Tail; o.count == 0 {
-		op.readAll()
-	}
+	op.counts = r.side == object.Tail
 	return op, resp.Value{}
 }
 

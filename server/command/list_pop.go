@@ -155,3 +155,22 @@ func (o *popFirst) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	}
 	return resp.NilArray()
 }
+
+// The events of a list, by side.
+var (
+	popEvents  = [...]string{object.Head: "lpop", object.Tail: "rpop"}
+	pushEvents = [...]string{object.Head: "lpush", object.Tail: "rpush"}
+)
+
+func notifyPopFirst(o *noting, ts []touch) { o.changed(popEvents[o.Op.(*popFirst).reach.side], ts) }
+
+// notifyMovedElement is the notifier of a move between two lists, or within one. The push comes before the pop.
+func notifyMovedElement(o *noting, ts []touch) {
+	move, from, to := o.Op.(*moveElement), &ts[0], &ts[len(ts)-1]
+	o.appear(to)
+	o.add(EventList, pushEvents[move.to], to)
+	o.add(EventList, popEvents[move.from], from)
+	if !from.after {
+		o.add(EventGeneric, "del", from)
+	}
+}

@@ -15,23 +15,23 @@ func listCommands() []Command {
 
 		{Name: "lpush", Parse: pushing(head, false)},
 		{Name: "rpush", Parse: pushing(tail, false)},
-		{Name: "lpushx", Parse: pushing(head, true)},
-		{Name: "rpushx", Parse: pushing(tail, true)},
+		{Name: "lpushx", Parse: pushing(head, true), notify: notifyAs("lpush")},
+		{Name: "rpushx", Parse: pushing(tail, true), notify: notifyAs("rpush")},
 		{Name: "lpop", Parse: popping("lpop", head)},
 		{Name: "rpop", Parse: popping("rpop", tail)},
-		{Name: "lmpop", Parse: parseListMultiPop},
-		{Name: "lmove", Parse: parseMoveElement},
-		{Name: "rpoplpush", Parse: parseRPopLPush},
+		{Name: "lmpop", Parse: parseListMultiPop, notify: notifyPopFirst},
+		{Name: "lmove", Parse: parseMoveElement, notify: notifyMovedElement},
+		{Name: "rpoplpush", Parse: parseRPopLPush, notify: notifyMovedElement},
 		{Name: "lset", Parse: parseListSet},
 		{Name: "linsert", Parse: parseInsert},
 		{Name: "lrem", Parse: parseRemove},
 		{Name: "ltrim", Parse: parseTrim},
 
-		{Name: "blpop", Parse: parseBlockingPop(head), Timeout: timeoutAt(0)},
-		{Name: "brpop", Parse: parseBlockingPop(tail), Timeout: timeoutAt(0)},
-		{Name: "blmpop", Parse: waitingAlso(parseListMultiPop, 1), Timeout: timeoutAt(1)},
-		{Name: "blmove", Parse: waitingAlso(parseMoveElement, 5), Timeout: timeoutAt(5)},
-		{Name: "brpoplpush", Parse: waitingAlso(parseRPopLPush, 3), Timeout: timeoutAt(3)},
+		{Name: "blpop", Parse: parseBlockingPop(head), Timeout: timeoutAt(0), notify: notifyPopFirst},
+		{Name: "brpop", Parse: parseBlockingPop(tail), Timeout: timeoutAt(0), notify: notifyPopFirst},
+		{Name: "blmpop", Parse: waitingAlso(parseListMultiPop, 1), Timeout: timeoutAt(1), notify: notifyPopFirst},
+		{Name: "blmove", Parse: waitingAlso(parseMoveElement, 5), Timeout: timeoutAt(5), notify: notifyMovedElement},
+		{Name: "brpoplpush", Parse: waitingAlso(parseRPopLPush, 3), Timeout: timeoutAt(3), notify: notifyMovedElement},
 	}
 }
 

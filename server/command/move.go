@@ -67,6 +67,19 @@ func (o *transfer) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	return resp.Int(1)
 }
 
+// notifyTransfer is the notifier of a transfer, whose events are verb_from and verb_to.
+func notifyTransfer(verb string) notifier {
+	from, to := verb+"_from", verb+"_to"
+	return func(o *noting, ts []touch) {
+		ts[1].before = false // Redis removes the old target before it adds the new one
+		o.appear(&ts[1])
+		if ts[0].changed {
+			o.add(EventGeneric, from, &ts[0])
+		}
+		o.add(EventGeneric, to, &ts[1])
+	}
+}
+
 // renaming parses RENAME, which replaces the target, and RENAMENX.
 func renaming(replace bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {

@@ -52,6 +52,18 @@ func (o *moveMember) Eval(_ *object.Input, v *object.View, m *object.Mutation) r
 	return resp.Int(1)
 }
 
+// notifyAdded is the notifier of SADD, which also writes members that are there.
+func notifyAdded(o *noting, ts []touch) {
+	if ts[0].altered {
+		o.changed("sadd", ts)
+	}
+}
+
+func notifyMovedMember(o *noting, ts []touch) {
+	o.changed("srem", ts[:1])
+	notifyAdded(o, ts[1:])
+}
+
 // evalMembers: https://redis.io/commands/smembers
 func evalMembers(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
 	return memberSet(liveElements(k, object.TypeSet))
@@ -83,5 +95,3 @@ func isIntSet(members []element) bool {
 }
 
 func byName(a, b element) int { return bytes.Compare(a.name, b.name) }
-
-func sameName(a, b element) bool { return bytes.Equal(a.name, b.name) }

@@ -15,18 +15,18 @@ func setCommands() []Command {
 		{Name: "srandmember", Parse: parseRandomMember, Hits: HitSeen},
 		{Name: "sscan", Parse: scanning(set), Hits: HitSeen},
 
-		{Name: "sadd", Parse: naming(set, writeElements)},
+		{Name: "sadd", Parse: naming(set, writeElements), notify: notifyAdded},
 		{Name: "srem", Parse: naming(set, removeElements)},
 		{Name: "spop", Parse: parsePop},
-		{Name: "smove", Parse: parseMoveMember},
+		{Name: "smove", Parse: parseMoveMember, notify: notifyMovedMember},
 
-		{Name: "sinter", Parse: combining(intersect), Hits: HitSeen},
-		{Name: "sinterstore", Parse: storing(intersect), Hits: HitSeen},
+		{Name: "sinter", Parse: combiningSets(intersect, false), Hits: HitSeen},
+		{Name: "sinterstore", Parse: combiningSets(intersect, true), Hits: HitSeen},
 		{Name: "sintercard", Parse: parseCountCommon, Hits: HitSeen},
-		{Name: "sunion", Parse: combining(unite), Hits: HitSeen},
-		{Name: "sunionstore", Parse: storing(unite), Hits: HitSeen},
-		{Name: "sdiff", Parse: combining(subtract), Hits: HitSeen},
-		{Name: "sdiffstore", Parse: storing(subtract), Hits: HitSeen},
+		{Name: "sunion", Parse: combiningSets(unite, false), Hits: HitSeen},
+		{Name: "sunionstore", Parse: combiningSets(unite, true), Hits: HitSeen},
+		{Name: "sdiff", Parse: combiningSets(subtract, false), Hits: HitSeen},
+		{Name: "sdiffstore", Parse: combiningSets(subtract, true), Hits: HitSeen},
 	}
 }
 

@@ -31,10 +31,8 @@ func sorting(readOnly bool) Parser {
 			case isWord(options[0], "alpha"):
 				o.alpha = true
 			case len(options) > 2 && isWord(options[0], "limit"):
-				var ok, ok2 bool
-				o.offset, ok = resp.ParseInt(options[1])
-				o.limit, ok2 = resp.ParseInt(options[2])
-				if !ok || !ok2 {
+				var ok bool
+				if o.offset, o.limit, ok = parseTwoInts(options[1], options[2]); !ok {
 					return nil, resp.ErrNotInteger.Value()
 				}
 				options = options[2:]

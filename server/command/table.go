@@ -20,6 +20,8 @@ type Command struct {
 	// Timeout is set for a command that waits when there is nothing yet. Parse gives what it does at once, which is all that it does in a
 	// transaction; its reply is then nil, and the server tries again after each write of one of the keys.
 	Timeout Timeout
+	// notify makes the keyspace events of a write; nil: its event has the name of the command.
+	notify notifier
 
 	// Facts are arity, flags, places of the keys and documentation.
 	Facts *resp.Command
@@ -34,26 +36,26 @@ func stringCommands(l Limits) []Command {
 	return []Command{
 		{Name: "get", Parse: parseGet, Hits: HitUnlessNil},
 		{Name: "getdel", Parse: onlyKey(object.TypeString, evalGetDel), Hits: HitUnlessNil},
-		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil},
-		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil},
+		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil, notify: notifyExpiry},
+		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil, notify: notifyAs("set")},
 		{Name: "mget", Parse: onlyKeys(evalMGet), Split: SplitArray, Hits: HitEach},
 		{Name: "strlen", Parse: onlyKey(object.TypeString, evalStrlen), Hits: HitSeen},
 		{Name: "getrange", Parse: parseGetRange, Hits: HitSeen},
 		{Name: "substr", Parse: parseGetRange, Hits: HitSeen},
 
 		{Name: "set", Parse: parseSet, Hits: HitWithGet},
-		{Name: "setnx", Parse: parseMSetNX},
-		{Name: "setex", Parse: setExpiring("setex", afterSeconds)},
-		{Name: "psetex", Parse: setExpiring("psetex", afterMillis)},
-		{Name: "mset", Parse: parseMSet, Split: SplitPairs},
-		{Name: "msetnx", Parse: parseMSetNX},
+		{Name: "setnx", Parse: parseMSetNX, notify: notifyAs("set")},
+		{Name: "setex", Parse: setExpiring("setex", afterSeconds), notify: notifyAs("set")},
+		{Name: "psetex", Parse: setExpiring("psetex", afterMillis), notify: notifyAs("set")},
+		{Name: "mset", Parse: parseMSet, Split: SplitPairs, notify: notifyAs("set")},
+		{Name: "msetnx", Parse: parseMSetNX, notify: notifyAs("set")},
 		{Name: "append", Parse: l.parseAppend},
 		{Name: "setrange", Parse: l.parseSetRange},
 
-		{Name: "incr", Parse: parseIncr},
-		{Name: "decr", Parse: parseDecr},
+		{Name: "incr", Parse: parseIncr, notify: notifyAs("incrby")},
+		{Name: "decr", Parse: parseDecr, notify: notifyAs("incrby")},
 		{Name: "incrby", Parse: parseIncrBy},
-		{Name: "decrby", Parse: parseDecrBy},
+		{Name: "decrby", Parse: parseDecrBy, notify: notifyAs("incrby")},
 		{Name: "incrbyfloat", Parse: parseIncrByFloat},
 	}
 }
@@ -67,18 +69,18 @@ func keyCommands(l Limits) []Command {
 		{Name: "exists", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount},
 		{Name: "touch", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount},
 		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone},
-		{Name: "rename", Parse: renaming(true)},
-		{Name: "sort", Parse: sorting(false), Hits: HitSeen},
+		{Name: "rename", Parse: renaming(true), notify: notifyTransfer("rename")},
+		{Name: "sort", Parse: sorting(false), Hits: HitSeen, notify: notifyAs("sortstore")},
 		{Name: "sort_ro", Parse: sorting(true), Hits: HitSeen},
-		{Name: "renamenx", Parse: renaming(false)},
-		{Name: "copy", Parse: l.parseCopy, Hits: HitSeen},
-		{Name: "move", Parse: l.parseMove},
+		{Name: "renamenx", Parse: renaming(false), notify: notifyTransfer("rename")},
+		{Name: "copy", Parse: l.parseCopy, Hits: HitSeen, notify: notifyTransfer("copy")},
+		{Name: "move", Parse: l.parseMove, notify: notifyTransfer("move")},
 
-		{Name: "expire", Parse: expiring("expire", afterSeconds)},
-		{Name: "pexpire", Parse: expiring("pexpire", afterMillis)},
-		{Name: "expireat", Parse: expiring("expireat", atSeconds)},
-		{Name: "pexpireat", Parse: expiring("pexpireat", atMillis)},
-		{Name: "persist", Parse: onlyKey(anyType, evalPersist)},
+		{Name: "expire", Parse: expiring("expire", afterSeconds), notify: notifyExpiry},
+		{Name: "pexpire", Parse: expiring("pexpire", afterMillis), notify: notifyExpiry},
+		{Name: "expireat", Parse: expiring("expireat", atSeconds), notify: notifyExpiry},
+		{Name: "pexpireat", Parse: expiring("pexpireat", atMillis), notify: notifyExpiry},
+		{Name: "persist", Parse: onlyKey(anyType, evalPersist), notify: notifyExpiry},
 		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2},
 		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2},
 		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2},

@@ -30,14 +30,6 @@ func (t *Tracked) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 // Events implements Eventful.
 func (t *Tracked) Events() []Event { return eventsOf(t.Op) }
 
-// lookups implements tallied.
-func (t *Tracked) lookups() *tally {
-	if o, ok := t.Op.(tallied); ok {
-		return o.lookups()
-	}
-	return new(tally)
-}
-
 // scriptReads tracks the keys that the read-only commands of a script read.
 type scriptReads struct {
 	note    func(key object.KeyRef)

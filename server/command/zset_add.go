@@ -163,6 +163,17 @@ func (o *addZSet) write(k *object.KeyState, members []memberWrite, m *object.Mut
 	}
 }
 
+// notifyScores is the notifier of ZADD and ZINCRBY, which also write scores that stay the same.
+func notifyScores(o *noting, ts []touch) {
+	switch {
+	case !ts[0].altered:
+	case o.Op.(*addZSet).options.increment:
+		o.changed("zincr", ts)
+	default:
+		o.changed("zadd", ts)
+	}
+}
+
 // elementScore is the reply of ZSCORE.
 func elementScore(value []byte, found bool) resp.Value {
 	if !found {

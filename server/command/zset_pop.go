@@ -106,3 +106,11 @@ func (o *popZSet) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp
 	}
 	return resp.NilArray()
 }
+
+func notifyPopZSet(o *noting, ts []touch) {
+	name := "zpopmin"
+	if o.Op.(*popZSet).parts[0].reverse {
+		name = "zpopmax"
+	}
+	o.changed(name, ts)
+}

@@ -81,9 +81,7 @@ func (s *selection) parseRange(low, high []byte) resp.Error {
 			return resp.ErrLexRange
 		}
 	default:
-		s.first, ok = resp.ParseInt(low)
-		s.last, ok2 = resp.ParseInt(high)
-		if !ok || !ok2 {
+		if s.first, s.last, ok = parseTwoInts(low, high); !ok {
 			return resp.ErrNotInteger
 		}
 	}
@@ -132,10 +130,8 @@ func (f selecting) parse(args [][]byte, withScores *bool) (selection, resp.Error
 		case withScores != nil && isWord(options[0], "withscores"):
 			*withScores = true
 		case len(options) > 2 && isWord(options[0], "limit"):
-			var ok, ok2 bool
-			s.offset, ok = resp.ParseInt(options[1])
-			s.limit, ok2 = resp.ParseInt(options[2])
-			if !ok || !ok2 {
+			var ok bool
+			if s.offset, s.limit, ok = parseTwoInts(options[1], options[2]); !ok {
 				return s, resp.ErrNotInteger
 			}
 			options = options[2:]

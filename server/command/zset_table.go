@@ -18,10 +18,10 @@ func zsetCommands() []Command {
 		downward = selecting{by: byScore, reverse: true}
 		lastName = selecting{by: byLex, reverse: true}
 
-		union     = zsetForm{name: "zunion", combine: uniteZSet}
-		inter     = zsetForm{name: "zinter", combine: intersectZSet}
-		diff      = zsetForm{name: "zdiff", combine: subtractZSet, plain: true}
-		interCard = zsetForm{name: "zintercard", combine: intersectZSet, plain: true, count: true}
+		union     = combining{name: "zunion", combine: unite}
+		inter     = combining{name: "zinter", combine: intersect}
+		diff      = combining{name: "zdiff", combine: subtract, plain: true}
+		interCard = combining{name: "zintercard", combine: intersect, plain: true, count: true}
 	)
 	return []Command{
 		{Name: "zscore", Parse: readingOne(sorted, elementScore), Hits: HitSeen},
@@ -40,8 +40,8 @@ func zsetCommands() []Command {
 		{Name: "zrandmember", Parse: parseRandomZSet, Hits: HitSeen},
 		{Name: "zscan", Parse: scanning(sorted), Hits: HitSeen},
 
-		{Name: "zadd", Parse: parseZAdd},
-		{Name: "zincrby", Parse: parseZIncrBy},
+		{Name: "zadd", Parse: parseZAdd, notify: notifyScores},
+		{Name: "zincrby", Parse: parseZIncrBy, notify: notifyScores},
 		{Name: "zrem", Parse: naming(sorted, removeElements)},
 		{Name: "zremrangebyrank", Parse: ranks.removing},
 		{Name: "zremrangebyscore", Parse: scores.removing},
@@ -49,10 +49,10 @@ func zsetCommands() []Command {
 		{Name: "zrangestore", Parse: parseZRangeStore},
 		{Name: "zpopmin", Parse: poppingZSet(false)},
 		{Name: "zpopmax", Parse: poppingZSet(true)},
-		{Name: "zmpop", Parse: parseZMPop},
-		{Name: "bzpopmin", Parse: parseBlockingPopZSet(false), Timeout: timeoutAt(0)},
-		{Name: "bzpopmax", Parse: parseBlockingPopZSet(true), Timeout: timeoutAt(0)},
-		{Name: "bzmpop", Parse: waitingAlso(parseZMPop, 1), Timeout: timeoutAt(1)},
+		{Name: "zmpop", Parse: parseZMPop, notify: notifyPopZSet},
+		{Name: "bzpopmin", Parse: parseBlockingPopZSet(false), Timeout: timeoutAt(0), notify: notifyPopZSet},
+		{Name: "bzpopmax", Parse: parseBlockingPopZSet(true), Timeout: timeoutAt(0), notify: notifyPopZSet},
+		{Name: "bzmpop", Parse: waitingAlso(parseZMPop, 1), Timeout: timeoutAt(1), notify: notifyPopZSet},
 
 		{Name: "zunion", Parse: union.parse, Hits: HitSeen},
 		{Name: "zinter", Parse: inter.parse, Hits: HitSeen},
@@ -65,7 +65,7 @@ func zsetCommands() []Command {
 }
 
 // storing is the command that stores what f shows.
-func (f zsetForm) storing(name string) zsetForm {
+func (f combining) storing(name string) combining {
 	f.name, f.store = name, true
 	return f
 }
