@@ -37,7 +37,7 @@
 // its type, but for RENAME, COPY, MOVE and OBJECT ENCODING, which look at all. A transaction or a script shows each of its commands
 // the same elements, under the writes of the commands before it: see evaluation.
 //
-// The files of a type are named after it. Its _table.go has its commands and its collectionType.
+// The files of a type are named after it. Its _table.go has its commands, their keyspace events and its collectionType.
 //
 // # Blind operations
 //

@@ -43,3 +43,20 @@ func TestEventsByArguments(t *testing.T) {
 		}
 	}
 }
+
+// Keyspace events do not change what keyspace_hits and keyspace_misses count.
+func TestHitsWithEvents(t *testing.T) {
+	s := newStore(t)
+	s.do("SADD", "s", "m")
+	limits := command.DefaultLimits()
+	limits.Events = func() command.EventClass { return command.EventSet | command.EventMiss }
+	s.table = command.New(limits)
+	for _, line := range []string{"SUNION s no s", "SUNIONSTORE to s no s", "MGET s no s"} {
+		args := byteArgs(words(line))
+		op, _ := s.parse(args)
+		reply := s.run(op)
+		if hits, misses := s.table[factsOf(args).Name].Hits.Found(op, args, &reply); hits != 2 || misses != 1 {
+			t.Errorf("%s: %d hits and %d misses, want 2 and 1", line, hits, misses)
+		}
+	}
+}

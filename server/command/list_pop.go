@@ -87,6 +87,13 @@ func newPopFirst(keys [][]byte, db uint8, r reach, pair bool) *popFirst {
 	return o
 }
 
+// parseBlockingPop parses BLPOP and BRPOP without their timeout.
+func parseBlockingPop(side object.Side) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		return newPopFirst(args[1:], db, reach{side: side, n: 1}, true), resp.Value{}
+	}
+}
+
 // parseListMultiPop parses LMPOP.
 func parseListMultiPop(args [][]byte, db uint8) (Op, resp.Value) {
 	keys, tail, count, bad := parseMultiPop(args, "left", "right")

@@ -27,11 +27,11 @@ func listCommands() []Command {
 		{Name: "lrem", Parse: parseRemove},
 		{Name: "ltrim", Parse: parseTrim},
 
-		{Name: "blpop", Parse: parseBlockingPop(head), Timeout: timeoutAt(0), notify: notifyPopFirst},
-		{Name: "brpop", Parse: parseBlockingPop(tail), Timeout: timeoutAt(0), notify: notifyPopFirst},
-		{Name: "blmpop", Parse: waitingAlso(parseListMultiPop, 1), Timeout: timeoutAt(1), notify: notifyPopFirst},
-		{Name: "blmove", Parse: waitingAlso(parseMoveElement, 5), Timeout: timeoutAt(5), notify: notifyMovedElement},
-		{Name: "brpoplpush", Parse: waitingAlso(parseRPopLPush, 3), Timeout: timeoutAt(3), notify: notifyMovedElement},
+		waiting("blpop", parseBlockingPop(head), lastArgument, notifyPopFirst),
+		waiting("brpop", parseBlockingPop(tail), lastArgument, notifyPopFirst),
+		waiting("blmpop", parseListMultiPop, 1, notifyPopFirst),
+		waiting("blmove", parseMoveElement, 5, notifyMovedElement),
+		waiting("brpoplpush", parseRPopLPush, 3, notifyMovedElement),
 	}
 }
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -10,14 +11,23 @@ import (
 // Timeout reads how long a waiting command may wait, in ms; 0 for ever.
 type Timeout func(args [][]byte) (ms int64, bad resp.Error)
 
-// timeoutAt reads the timeout from the argument at index i, or from the last one if i is 0.
-func timeoutAt(i int) Timeout {
-	return func(args [][]byte) (int64, resp.Error) {
-		if i == 0 {
-			return parseTimeout(args[len(args)-1])
+// lastArgument is the place of a timeout that follows any number of keys.
+const lastArgument = 0
+
+// waiting returns the row of a command that waits. Its timeout is the argument at that index, and parse gets the other arguments.
+func waiting(name string, parse Parser, timeout int, notify notifier) Command {
+	index := func(args [][]byte) int { return cmp.Or(timeout, len(args)-1) }
+	c := Command{Name: name, notify: notify}
+	c.Timeout = func(args [][]byte) (int64, resp.Error) { return parseTimeout(args[index(args)]) }
+	c.Parse = func(args [][]byte, db uint8) (Op, resp.Value) {
+		i := index(args)
+		op, reply := parse(append(args[:i:i], args[i+1:]...), db)
+		if _, bad := parseTimeout(args[i]); op != nil && bad != "" {
+			return nil, bad.Value()
 		}
-		return parseTimeout(args[i])
+		return op, reply
 	}
+	return c
 }
 
 // parseTimeout reads a time in seconds, with a fraction.
@@ -31,32 +41,6 @@ func parseTimeout(arg []byte) (ms int64, bad resp.Error) {
 		return 0, resp.ErrTimeoutNeg
 	default:
 		return int64(f), ""
-	}
-}
-
-// parseBlockingPop parses BLPOP and BRPOP.
-func parseBlockingPop(side object.Side) Parser {
-	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		if _, bad := parseTimeout(args[len(args)-1]); bad != "" {
-			return nil, bad.Value()
-		}
-		return newPopFirst(args[1:len(args)-1], db, reach{side: side, n: 1}, true), resp.Value{}
-	}
-}
-
-// waitingAlso makes the parser of a command that waits out of that of one which does not. The timeout is the argument at index i, which
-// the other command does not have.
-func waitingAlso(parse Parser, i int) Parser {
-	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		rest := append(append(make([][]byte, 0, len(args)-1), args[:i]...), args[i+1:]...)
-		op, reply := parse(rest, db)
-		if op == nil {
-			return nil, reply
-		}
-		if _, bad := parseTimeout(args[i]); bad != "" {
-			return nil, bad.Value()
-		}
-		return op, reply
 	}
 }
 

@@ -49,13 +49,10 @@ func newPopZSet(keys [][]byte, db uint8, s selection, flat bool) *popZSet {
 	return o
 }
 
-// parseBlockingPopZSet parses BZPOPMIN and BZPOPMAX.
+// parseBlockingPopZSet parses BZPOPMIN and BZPOPMAX without their timeout.
 func parseBlockingPopZSet(upper bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		if _, bad := parseTimeout(args[len(args)-1]); bad != "" {
-			return nil, bad.Value()
-		}
-		return newPopZSet(args[1:len(args)-1], db, fromEnd(1, upper), true), resp.Value{}
+		return newPopZSet(args[1:], db, fromEnd(1, upper), true), resp.Value{}
 	}
 }
 

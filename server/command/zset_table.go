@@ -50,9 +50,9 @@ func zsetCommands() []Command {
 		{Name: "zpopmin", Parse: poppingZSet(false)},
 		{Name: "zpopmax", Parse: poppingZSet(true)},
 		{Name: "zmpop", Parse: parseZMPop, notify: notifyPopZSet},
-		{Name: "bzpopmin", Parse: parseBlockingPopZSet(false), Timeout: timeoutAt(0), notify: notifyPopZSet},
-		{Name: "bzpopmax", Parse: parseBlockingPopZSet(true), Timeout: timeoutAt(0), notify: notifyPopZSet},
-		{Name: "bzmpop", Parse: waitingAlso(parseZMPop, 1), Timeout: timeoutAt(1), notify: notifyPopZSet},
+		waiting("bzpopmin", parseBlockingPopZSet(false), lastArgument, notifyPopZSet),
+		waiting("bzpopmax", parseBlockingPopZSet(true), lastArgument, notifyPopZSet),
+		waiting("bzmpop", parseZMPop, 1, notifyPopZSet),
 
 		{Name: "zunion", Parse: union.parse, Hits: HitSeen},
 		{Name: "zinter", Parse: inter.parse, Hits: HitSeen},

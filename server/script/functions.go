@@ -10,7 +10,8 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-func (e *Engine) parseCall(table command.Table, readOnly bool) command.Parser {
+func (e *Engine) parseCall(table command.Table, name string) command.Parser {
+	readOnly, passedAs := name == "fcall_ro", name+passed
 	return func(args [][]byte, db uint8) (command.Op, resp.Value) {
 		lib, f := e.libraries.findAnywhere(borrow(args[1]))
 		if f == nil {
@@ -24,17 +25,13 @@ func (e *Engine) parseCall(table command.Table, readOnly bool) command.Parser {
 			return nil, errNotReadOnly.Value()
 		}
 		p := e.callProgram(lib, f, table, keys, rest, db, args)
-		name := "fcall" + passed
-		if readOnly {
-			name = "fcall_ro" + passed
-		}
-		p.PassAs(name, lib.Source, args[1:], db)
+		p.PassAs(passedAs, lib.Source, args[1:], db)
 		return p, resp.Value{}
 	}
 }
 
 // parsePassedCall reads a call that another node passed: the source of the library stands before the function's name.
-func (e *Engine) parsePassedCall(table command.Table, readOnly bool) command.Parser {
+func (e *Engine) parsePassedCall(table command.Table) command.Parser {
 	return func(args [][]byte, db uint8) (command.Op, resp.Value) {
 		if len(args) < 4 {
 			return nil, resp.WrongArity("fcall").Value()

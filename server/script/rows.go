@@ -21,12 +21,12 @@ const (
 // Extend adds the commands that run scripts to a table, which is the one that scripts find their commands in.
 func (e *Engine) Extend(table command.Table) {
 	for _, c := range []command.Command{
-		{Name: "eval", Parse: e.parseEval(table, false, false)},
-		{Name: "eval_ro", Parse: e.parseEval(table, false, true)},
-		{Name: "evalsha", Parse: e.parseEval(table, true, false)},
-		{Name: "evalsha_ro", Parse: e.parseEval(table, true, true)},
-		{Name: "fcall", Parse: e.parseCall(table, false)},
-		{Name: "fcall_ro", Parse: e.parseCall(table, true)},
+		{Name: "eval", Parse: e.parseEval(table, "eval", false)},
+		{Name: "eval_ro", Parse: e.parseEval(table, "eval_ro", false)},
+		{Name: "evalsha", Parse: e.parseEval(table, "eval", true)},
+		{Name: "evalsha_ro", Parse: e.parseEval(table, "eval_ro", true)},
+		{Name: "fcall", Parse: e.parseCall(table, "fcall")},
+		{Name: "fcall_ro", Parse: e.parseCall(table, "fcall_ro")},
 	} {
 		c.Facts = resp.Lookup(c.Name)
 		table[c.Name] = &c
@@ -40,7 +40,7 @@ const passed = "|passed"
 func (e *Engine) ExtendPassed(table command.Table) {
 	e.Extend(table)
 	for _, name := range []string{"fcall", "fcall_ro"} {
-		c := command.Command{Name: name + passed, Facts: resp.Lookup(name), Parse: e.parsePassedCall(table, name == "fcall_ro")}
+		c := command.Command{Name: name + passed, Facts: resp.Lookup(name), Parse: e.parsePassedCall(table)}
 		table[c.Name] = &c
 	}
 }
@@ -67,7 +67,9 @@ func keysOf(args [][]byte, db uint8, notNumber resp.Error) (keys []object.KeyRef
 // borrow returns an argument as a string without a copy. Nothing may keep the string.
 func borrow(arg []byte) string { return unsafe.String(unsafe.SliceData(arg), len(arg)) }
 
-func (e *Engine) parseEval(table command.Table, byHash, readOnly bool) command.Parser {
+// parseEval parses the command of that name, or its variant that takes a hash. Both are passed under that name.
+func (e *Engine) parseEval(table command.Table, name string, byHash bool) command.Parser {
+	readOnly := name == "eval_ro"
 	return func(args [][]byte, db uint8) (command.Op, resp.Value) {
 		if byHash && len(args[1]) != hashLength {
 			return nil, errNoScript.Value()
@@ -88,10 +90,6 @@ func (e *Engine) parseEval(table command.Table, byHash, readOnly bool) command.P
 			return nil, errNotReadOnly.Value()
 		}
 		p := e.program(s, table, keys, rest, db, readOnly)
-		name := "eval"
-		if readOnly {
-			name = "eval_ro"
-		}
 		p.PassAs(name, s.Source, args[2:], db)
 		return p, resp.Value{}
 	}
