@@ -1,5 +1,7 @@
 package object
 
+import "slices"
+
 // Apply makes change c, stamped s, on the key as it is in k, and marks what it changed dirty: the key row, or one element.
 // REQUIRES: s is after every stamp in k but those of the same operation, and k.Look(s.HLC) was called since k last changed.
 func (k *KeyState) Apply(c *Change, s Stamp) {
@@ -172,7 +174,7 @@ func (r *KeyRow) increment(by int64, s, clear Stamp) {
 	copy(totals, r.Totals)
 	r.Totals = totals
 	if !r.Own.IsZero() && r.Own.Node == s.Node && r.Own.Inc == s.Inc {
-		_, seen := findSeen(r.Seen, r.Own)
+		_, seen := findTotal(r.Seen, r.Own)
 		if i, ok := findTotal(totals, r.Own); ok && !seen && clear.Before(totals[i].Stamp) {
 			if sum := totals[i].Sum + by; (sum > by) == (totals[i].Sum > 0) {
 				totals[i] = Total{Name: r.Own, N: totals[i].N + 1, Sum: sum, Stamp: s}
@@ -181,8 +183,5 @@ func (r *KeyRow) increment(by int64, s, clear Stamp) {
 		}
 	}
 	i, _ := findTotal(totals, s)
-	totals = append(totals, Total{})
-	copy(totals[i+1:], totals[i:])
-	totals[i] = Total{Name: s, N: 1, Sum: by, Stamp: s}
-	r.Totals, r.Own = totals, s
+	r.Totals, r.Own = slices.Insert(totals, i, Total{Name: s, N: 1, Sum: by, Stamp: s}), s
 }

@@ -46,12 +46,14 @@ const (
 	flagsKnown = 1<<iota - 1
 )
 
+// replacedShift turns an element's two flags for Replaced into flagReplaced and flagReplacedSameWriter.
+const replacedShift = 5
+
 const (
 	rowHeaderLen = 4
 	stampLen     = 24
 	rowCRCLen    = 4
 	totalLen     = stampLen + 8 + 8 + stampLen
-	seenLen      = stampLen + 8 + 8 + stampLen
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -105,13 +107,7 @@ func (r *KeyRow) flags() uint16 {
 		}
 	}
 	if hasValue {
-		f |= flagValue
-		if !v.Replaced.IsZero() {
-			f |= flagReplaced
-			if v.Replaced.Node == v.Stamp.Node && v.Replaced.Inc == v.Stamp.Inc {
-				f |= flagReplacedSameWriter
-			}
-		}
+		f |= flagValue | replacedFlags(v.Stamp, v.Replaced)<<replacedShift
 		switch v.Kind {
 		case ValueBase:
 			f |= flagBase
@@ -151,16 +147,11 @@ func (r *KeyRow) EncodedLen() int {
 	}
 	add(flagExpiryAt, 8)
 	add(flagValue, stampLen)
-	switch {
-	case f&flagReplacedSameWriter != 0:
-		n += 8
-	case f&flagReplaced != 0:
-		n += stampLen
-	}
+	n += replacedLen(f >> replacedShift)
 	add(flagExpiryStamp, stampLen)
 	add(flagTombstone, stampLen)
 	add(flagTotals, 4+totalLen*len(r.Totals))
-	add(flagSeen, 4+seenLen*len(r.Seen))
+	add(flagSeen, 4+totalLen*len(r.Seen))
 	add(flagOwn, stampLen)
 	if f&flagSiblings != 0 {
 		n += r.Siblings.encodedLen()
@@ -203,20 +194,21 @@ func (r *KeyRow) appendFields(dst []byte, f uint16) []byte {
 	if f&flagValue != 0 {
 		dst = appendStamp(dst, r.Value.Stamp)
 	}
-	switch {
-	case f&flagReplacedSameWriter != 0:
-		dst = binary.BigEndian.AppendUint64(dst, uint64(r.Value.Replaced.HLC))
-	case f&flagReplaced != 0:
-		dst = appendStamp(dst, r.Value.Replaced)
-	}
+	dst = appendReplaced(dst, r.Value.Replaced, f>>replacedShift)
 	if f&flagExpiryStamp != 0 {
 		dst = appendStamp(dst, r.Expiry.Stamp)
 	}
 	if f&flagTombstone != 0 {
 		dst = appendStamp(dst, r.Tombstone)
 	}
-	if f&(flagTotals|flagSeen|flagOwn) != 0 {
-		dst = r.appendCounters(dst, f)
+	if f&flagTotals != 0 {
+		dst = appendTotals(dst, r.Totals)
+	}
+	if f&flagSeen != 0 {
+		dst = appendTotals(dst, r.Seen)
+	}
+	if f&flagOwn != 0 {
+		dst = appendStamp(dst, r.Own)
 	}
 	if f&flagSiblings != 0 {
 		dst = r.Siblings.append(dst)
@@ -227,31 +219,17 @@ func (r *KeyRow) appendFields(dst []byte, f uint16) []byte {
 	return dst
 }
 
-func (r *KeyRow) appendCounters(dst []byte, f uint16) []byte {
-	if f&flagTotals != 0 {
-		dst = binary.BigEndian.AppendUint32(dst, uint32(len(r.Totals)))
-		for i := range r.Totals {
-			t := &r.Totals[i]
-			dst = appendStamp(dst, t.Name)
-			dst = binary.BigEndian.AppendUint64(dst, t.N)
-			dst = binary.BigEndian.AppendUint64(dst, uint64(t.Sum))
-			dst = appendStamp(dst, t.Stamp)
-		}
-	}
-	if f&flagSeen != 0 {
-		dst = binary.BigEndian.AppendUint32(dst, uint32(len(r.Seen)))
-		for i := range r.Seen {
-			s := &r.Seen[i]
-			dst = appendStamp(dst, s.Name)
-			dst = binary.BigEndian.AppendUint64(dst, s.N)
-			dst = binary.BigEndian.AppendUint64(dst, uint64(s.Sum))
-			dst = appendStamp(dst, s.Stamp)
-		}
-	}
-	if f&flagOwn != 0 {
-		dst = appendStamp(dst, r.Own)
+func appendTotals(dst []byte, ts []Total) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(ts)))
+	for i := range ts {
+		dst = appendTotal(dst, &ts[i])
 	}
 	return dst
+}
+
+func appendTotal(dst []byte, t *Total) []byte {
+	dst = binary.BigEndian.AppendUint64(appendStamp(dst, t.Name), t.N)
+	return appendStamp(binary.BigEndian.AppendUint64(dst, uint64(t.Sum)), t.Stamp)
 }
 
 func appendStamp(dst []byte, s Stamp) []byte {
@@ -290,8 +268,14 @@ func (r *KeyRow) DecodeRowIn(a *Arena, row []byte) error {
 		r.Expiry.At = int64(d.uint64())
 	}
 	r.decodeStamps(&d, f)
-	if f&(flagTotals|flagSeen|flagOwn) != 0 {
-		r.decodeCounters(&d, f)
+	if f&flagTotals != 0 {
+		r.Totals = d.totals()
+	}
+	if f&flagSeen != 0 {
+		r.Seen = d.totals()
+	}
+	if f&flagOwn != 0 {
+		r.Own = d.stamp()
 	}
 	if f&flagSiblings != 0 {
 		r.Siblings = d.siblings()
@@ -321,13 +305,7 @@ func (r *KeyRow) decodeStamps(d *reader, f uint16) {
 	if f&flagValue != 0 {
 		r.Value.Stamp = d.stamp()
 	}
-	switch {
-	case f&flagReplacedSameWriter != 0:
-		r.Value.Replaced = r.Value.Stamp
-		r.Value.Replaced.HLC = HLC(d.uint64())
-	case f&flagReplaced != 0:
-		r.Value.Replaced = d.stamp()
-	}
+	r.Value.Replaced = d.replaced(r.Value.Stamp, f>>replacedShift)
 	switch {
 	case f&flagExpiryStamp != 0:
 		r.Expiry.Stamp = d.stamp()
@@ -342,26 +320,12 @@ func (r *KeyRow) decodeStamps(d *reader, f uint16) {
 	}
 }
 
-func (r *KeyRow) decodeCounters(d *reader, f uint16) {
-	if f&flagTotals != 0 {
-		n := d.count(totalLen)
-		d.require(n > 0)
-		r.Totals = make([]Total, n)
-		for i := range r.Totals {
-			r.Totals[i] = Total{Name: d.stamp(), N: d.uint64(), Sum: int64(d.uint64()), Stamp: d.stamp()}
-			d.require(i == 0 || r.Totals[i-1].Name.Before(r.Totals[i].Name))
-		}
+func (d *reader) totals() []Total {
+	ts := make([]Total, d.count(totalLen))
+	d.require(len(ts) > 0)
+	for i := range ts {
+		ts[i] = Total{Name: d.stamp(), N: d.uint64(), Sum: int64(d.uint64()), Stamp: d.stamp()}
+		d.require(i == 0 || ts[i-1].Name.Before(ts[i].Name))
 	}
-	if f&flagSeen != 0 {
-		n := d.count(seenLen)
-		d.require(n > 0)
-		r.Seen = make([]Seen, n)
-		for i := range r.Seen {
-			r.Seen[i] = Seen{Name: d.stamp(), N: d.uint64(), Sum: int64(d.uint64()), Stamp: d.stamp()}
-			d.require(i == 0 || r.Seen[i-1].Name.Before(r.Seen[i].Name))
-		}
-	}
-	if f&flagOwn != 0 {
-		r.Own = d.stamp()
-	}
+	return ts
 }

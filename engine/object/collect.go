@@ -1,5 +1,7 @@
 package object
 
+import "slices"
+
 // dropCovered removes what a clear covers for good. REQUIRES: clear is the database's or the key's tombstone. A passed expiry
 // does not qualify, since this replica may have missed that it was lifted.
 func (r *KeyRow) dropCovered(clear Stamp) {
@@ -9,22 +11,9 @@ func (r *KeyRow) dropCovered(clear Stamp) {
 	if r.Siblings != nil {
 		r.Siblings = r.Siblings.above(clear)
 	}
-	live := 0
-	for i := range r.Totals {
-		if clear.Before(r.Totals[i].Stamp) {
-			live++
-		}
+	if covered := func(t Total) bool { return !clear.Before(t.Stamp) }; slices.ContainsFunc(r.Totals, covered) {
+		r.Totals = slices.DeleteFunc(slices.Clone(r.Totals), covered)
 	}
-	if live == len(r.Totals) {
-		return
-	}
-	var kept []Total
-	for _, t := range r.Totals {
-		if clear.Before(t.Stamp) {
-			kept = append(kept, t)
-		}
-	}
-	r.Totals = kept
 }
 
 // CollectClear returns the stamp up to which everything of the key may be removed at the watermark g: the latest tombstone, or an
@@ -82,7 +71,7 @@ func (r *KeyRow) dropSeen(g HLC) {
 	var totals []Total
 	var seen []Seen
 	for _, t := range r.Totals {
-		if i, ok := findSeen(r.Seen, t.Name); ok && r.Seen[i].N >= t.N && r.Seen[i].Stamp.HLC <= g {
+		if i, ok := findTotal(r.Seen, t.Name); ok && r.Seen[i].N >= t.N && r.Seen[i].Stamp.HLC <= g {
 			continue
 		}
 		totals = append(totals, t)

@@ -11,12 +11,13 @@ import (
 func (r *replica) collect(g HLC) {
 	k := &r.k
 	clear := k.Row.CollectClear(k.Database, g)
-	k.Elements = slices.DeleteFunc(k.Elements, func(e ElementState) bool { return e.Row.Collect(clear, g) })
+	k.Elements = slices.DeleteFunc(k.Elements, func(e ElementState) bool { return e.Row.Forgotten(clear, g) })
 	for i := range k.Elements {
 		if e := &k.Elements[i].Row; e.Key != nil {
 			*e = e.collect(clear, g)
 		}
 	}
+	k.Elements = slices.DeleteFunc(k.Elements, func(e ElementState) bool { return e.Row.IsZero() })
 	k.Row.HasElements = len(k.Elements) > 0
 	if k.Row.Collect(k.Database, g) {
 		k.Row = KeyRow{}
@@ -109,7 +110,7 @@ func TestCollectKeepsTheClearOfElements(t *testing.T) {
 	if k.Row.Collect(Stamp{}, g) {
 		t.Fatal("the clear went before the element")
 	}
-	if c := k.Row.CollectClear(Stamp{}, g); c != s || !k.Elements[0].Row.Collect(c, g) {
+	if c := k.Row.CollectClear(Stamp{}, g); c != s || !k.Elements[0].Row.Forgotten(c, g) {
 		t.Fatalf("the dead element stays: clear %v", c)
 	}
 	if k.Row.HasElements = false; !k.Row.Collect(Stamp{}, g) {
@@ -173,7 +174,7 @@ func TestCollectKeepsALaterPersist(t *testing.T) {
 func TestCollectWaitsForTheWatermark(t *testing.T) {
 	late := Stamp{HLC: HLCOf(30), Node: 1, Inc: 5}
 	gone := ElementRow{Stamp: late, Tombstone: true}
-	if gone.Collect(Stamp{}, HLCOf(20)) || !gone.Collect(Stamp{}, late.HLC) {
+	if gone.Forgotten(Stamp{}, HLCOf(20)) || !gone.Forgotten(Stamp{}, late.HLC) {
 		t.Error("a tombstone goes at its own stamp, not before")
 	}
 	seen := KeyRow{Seen: []Seen{{Name: Stamp{1, 1, 1}, N: 1, Sum: 1, Stamp: late}}}

@@ -154,10 +154,18 @@ func (k *KeyState) Recount(stored iter.Seq2[[]byte, *ElementRow]) {
 	}
 	k.reindex = k.reindex || k.Clear.Before(k.rankedFloor())
 	var all []Summary
-	add := func(sub []byte, e *ElementRow) {
+	k.eachElement(stored, func(sub []byte, e *ElementRow) {
 		k.reindex = k.reindex || sub[0] == SubZSetMember && e.Key != nil
 		all = k.putInto(all, sub, nil, e)
+	})
+	if all == nil {
+		all = []Summary{{Kind: SubHashField, Floor: k.Clear}} // none of any type
 	}
+	k.Row.Summaries = all
+}
+
+// eachElement calls add for the stored elements that the view lacks, and then for the elements of the view.
+func (k *KeyState) eachElement(stored iter.Seq2[[]byte, *ElementRow], add func(sub []byte, e *ElementRow)) {
 	for sub, e := range stored {
 		if _, ok := k.FindElement(sub); !ok {
 			add(sub, e)
@@ -168,10 +176,6 @@ func (k *KeyState) Recount(stored iter.Seq2[[]byte, *ElementRow]) {
 			add(e.Sub, &e.Row)
 		}
 	}
-	if all == nil {
-		all = []Summary{{Kind: SubHashField, Floor: k.Clear}} // none of any type
-	}
-	k.Row.Summaries = all
 }
 
 // Count returns how many elements of a kind the key shows.

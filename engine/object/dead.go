@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 )
@@ -32,15 +33,11 @@ func windowAfter(g HLC, bits uint8) uint32 { return uint32((g + 1).Millis() >> b
 // with returns d with a tombstone added, or taken out if it is there.
 func (d Dead) with(kind byte, window uint32, hash uint64) Dead {
 	at, ok := slices.BinarySearchFunc(d, DeadSum{Kind: kind, Window: window}, func(a, b DeadSum) int {
-		if a.Kind != b.Kind {
-			return int(a.Kind) - int(b.Kind)
-		}
-		return int(a.Window) - int(b.Window)
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Window, b.Window))
 	})
 	switch {
 	case !ok:
-		next := make(Dead, 0, len(d)+1)
-		return append(append(append(next, d[:at]...), DeadSum{kind, window, hash}), d[at:]...)
+		return slices.Concat(d[:at], Dead{{kind, window, hash}}, d[at:])
 	case d[at].Digest == hash:
 		return slices.Delete(slices.Clone(d), at, at+1)
 	}
@@ -61,9 +58,6 @@ func (d Dead) upTo(kind byte, g HLC, bits uint8) (sum uint64) {
 
 // without returns d without a kind.
 func (d Dead) without(kind byte) Dead {
-	if d == nil {
-		return nil
-	}
 	return slices.DeleteFunc(slices.Clone(d), func(s DeadSum) bool { return s.Kind == kind })
 }
 
@@ -129,17 +123,14 @@ func (d Dead) append(dst []byte) []byte {
 }
 
 func (d *reader) dead() Dead {
-	n := int(d.byte())<<8 | int(d.byte())
+	n := int(d.uint16())
 	d.require(len(d.b) >= n*deadSumLen)
 	if d.short {
 		return nil
 	}
 	all := make(Dead, n)
 	for i := range all {
-		all[i].Kind = d.byte()
-		all[i].Window = binary.BigEndian.Uint32(d.b)
-		d.b = d.b[4:]
-		all[i].Digest = d.uint64()
+		all[i] = DeadSum{Kind: d.byte(), Window: d.uint32(), Digest: d.uint64()}
 	}
 	return all
 }

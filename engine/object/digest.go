@@ -89,26 +89,18 @@ func (d *digester) fields(row *KeyRow) {
 	plain := *row
 	plain.Totals, plain.Seen, plain.Siblings = nil, nil, nil
 	d.b = plain.appendFields(d.b, plain.flags())
-	d.list('t', len(row.Totals))
-	for i := range row.Totals {
-		t := &row.Totals[i]
-		d.room(totalLen)
-		d.b = appendStamp(d.b, t.Name)
-		d.b = binary.BigEndian.AppendUint64(d.b, t.N)
-		d.b = binary.BigEndian.AppendUint64(d.b, uint64(t.Sum))
-		d.b = appendStamp(d.b, t.Stamp)
-	}
-	d.list('s', len(row.Seen))
-	for i := range row.Seen {
-		s := &row.Seen[i]
-		d.room(seenLen)
-		d.b = appendStamp(d.b, s.Name)
-		d.b = binary.BigEndian.AppendUint64(d.b, s.N)
-		d.b = binary.BigEndian.AppendUint64(d.b, uint64(s.Sum))
-		d.b = appendStamp(d.b, s.Stamp)
-	}
+	d.totals('t', row.Totals)
+	d.totals('s', row.Seen)
 	if row.Siblings != nil {
 		d.siblings(row.Siblings)
+	}
+}
+
+func (d *digester) totals(name byte, ts []Total) {
+	d.list(name, len(ts))
+	for i := range ts {
+		d.room(totalLen)
+		d.b = appendTotal(d.b, &ts[i])
 	}
 }
 

@@ -60,16 +60,6 @@ func (e *ElementRow) Merge(in *ElementRow) (lost bool, err error) {
 	return e.Replaced.Before(in.Stamp), nil
 }
 
-// Collect reports whether the row may go at the watermark g: a tombstone not after it, or what clear covers. REQUIRES:
-// clear is the key row's CollectClear at g.
-func (e *ElementRow) Collect(clear Stamp, g HLC) bool {
-	if e.Key != nil {
-		left := e.collect(clear, g)
-		return left.IsZero()
-	}
-	return (e.Tombstone && e.Stamp.HLC <= g) || !clear.Before(e.Stamp)
-}
-
 // Flags of an element row.
 const (
 	elementTombstone = 1 << iota
@@ -79,17 +69,22 @@ const (
 )
 
 func (e *ElementRow) flags() uint16 {
-	var f uint16
+	f := replacedFlags(e.Stamp, e.Replaced)
 	if e.Tombstone {
 		f |= elementTombstone
 	}
-	if !e.Replaced.IsZero() {
-		f |= elementReplaced
-		if e.Replaced.Node == e.Stamp.Node && e.Replaced.Inc == e.Stamp.Inc {
-			f |= elementReplacedSameWriter
-		}
-	}
 	return f
+}
+
+// replacedFlags returns the flags of an element that say in which form Replaced is encoded. A key row has them too: see replacedShift.
+func replacedFlags(stamp, replaced Stamp) uint16 {
+	switch {
+	case replaced.IsZero():
+		return 0
+	case replaced.Node == stamp.Node && replaced.Inc == stamp.Inc:
+		return elementReplaced | elementReplacedSameWriter
+	}
+	return elementReplaced
 }
 
 func replacedLen(f uint16) int {
@@ -102,26 +97,26 @@ func replacedLen(f uint16) int {
 	return 0
 }
 
-// appendReplaced appends what the element replaced, in the form that its flags tell.
-func (e *ElementRow) appendReplaced(dst []byte, f uint16) []byte {
+// appendReplaced appends the stamp that a write replaced, in the form that the flags f name.
+func appendReplaced(dst []byte, replaced Stamp, f uint16) []byte {
 	switch {
 	case f&elementReplacedSameWriter != 0:
-		return binary.BigEndian.AppendUint64(dst, uint64(e.Replaced.HLC))
+		return binary.BigEndian.AppendUint64(dst, uint64(replaced.HLC))
 	case f&elementReplaced != 0:
-		return appendStamp(dst, e.Replaced)
+		return appendStamp(dst, replaced)
 	}
 	return dst
 }
 
-// decodeReplaced reads what appendReplaced appends. REQUIRES: Stamp is set.
-func (e *ElementRow) decodeReplaced(d *reader, f uint16) {
+// replaced reads what appendReplaced appends for a write with the stamp s.
+func (d *reader) replaced(s Stamp, f uint16) Stamp {
 	switch {
 	case f&elementReplacedSameWriter != 0:
-		e.Replaced = e.Stamp
-		e.Replaced.HLC = HLC(d.uint64())
+		return Stamp{HLC: HLC(d.uint64()), Node: s.Node, Inc: s.Inc}
 	case f&elementReplaced != 0:
-		e.Replaced = d.stamp()
+		return d.stamp()
 	}
+	return Stamp{}
 }
 
 // EncodedLen returns the length of what AppendRow appends, in bytes.
@@ -139,7 +134,7 @@ func (e *ElementRow) AppendRow(dst []byte) []byte {
 	}
 	f, start := e.flags(), len(dst)
 	dst = append(dst, RowFormat, byte(rowKindElement), byte(f>>8), byte(f))
-	dst = e.appendReplaced(appendStamp(dst, e.Stamp), f)
+	dst = appendReplaced(appendStamp(dst, e.Stamp), e.Replaced, f)
 	dst = append(dst, e.Value...)
 	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
@@ -165,7 +160,7 @@ func (e *ElementRow) DecodeRow(row []byte) error {
 	}
 	d := reader{b: row[rowHeaderLen : len(row)-rowCRCLen]}
 	e.Stamp, e.Tombstone = d.stamp(), f&elementTombstone != 0
-	e.decodeReplaced(&d, f)
+	e.Replaced = d.replaced(e.Stamp, f)
 	e.Value = d.b
 	if d.short || e.IsZero() || (e.Tombstone && len(e.Value) > 0) || e.flags() != f {
 		return fmt.Errorf("%w: %d bytes do not fit element flags %04x", ErrCorrupt, len(row), f)

@@ -79,8 +79,7 @@ func FuzzParseRowKey(f *testing.F) {
 		}
 		again := AppendDatabaseKey(nil, k.Slot, k.Ref.DB)
 		if !k.Database {
-			again = AppendScanKey(nil, k.Slot, k.Ref.DB, k.KeyHash)
-			again = appendNamed(again, k.Ref.Name, k.Sub)
+			again = append(AppendHashedKey(nil, k.Slot, k.Ref, k.KeyHash), k.Sub...)
 		}
 		if !bytes.Equal(again, b) {
 			t.Fatalf("parsed and made again:\n%x\n%x", b, again)

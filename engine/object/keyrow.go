@@ -39,13 +39,9 @@ type Total struct {
 	Stamp Stamp // of the latest increment
 }
 
-// Seen is how much of a total a reset (SET, DEL, any write of the value) had seen.
-type Seen struct {
-	Name  Stamp
-	N     uint64
-	Sum   int64
-	Stamp Stamp // of the first reset that saw as much: the entry must not go before every replica has it
-}
+// Seen is how much of a total a reset (SET, DEL, any write of the value) had seen. Its Stamp is that of the first reset that saw as
+// much: the entry must not go before every replica has it.
+type Seen = Total
 
 // KeyRow is the row of a key with an empty sub: fields that merge one by one, the greater stamp winning each.
 //
@@ -114,16 +110,6 @@ func expiryClear(at int64) Stamp {
 	return Stamp{HLC: LastOf(at), Node: math.MaxUint64, Inc: math.MaxUint64}
 }
 
-// EffectiveClear returns the stamp up to which everything of the key is dead at now: the latest of the database's tombstone, the
-// key's tombstone, and an expiry that has passed and is younger than the database's tombstone.
-func (r *KeyRow) EffectiveClear(database Stamp, now HLC) Stamp {
-	c := MaxOf(database, r.Tombstone)
-	if expiryPassed(r.Expiry.At, now) && database.Before(r.Expiry.Stamp) {
-		c = MaxOf(c, expiryClear(r.Expiry.At))
-	}
-	return c
-}
-
 // aliveAt reports whether anything of the row shows above the clear.
 func (r *KeyRow) aliveAt(clear Stamp) bool {
 	if r.Value.Kind != ValueNone && clear.Before(r.Value.Stamp) {
@@ -147,7 +133,7 @@ func (r *KeyRow) counts(t *Total, clear Stamp) bool {
 	if !clear.Before(t.Stamp) {
 		return false
 	}
-	i, ok := findSeen(r.Seen, t.Name)
+	i, ok := findTotal(r.Seen, t.Name)
 	return !ok || r.Seen[i].N < t.N
 }
 
@@ -170,18 +156,6 @@ func findTotal(ts []Total, name Stamp) (int, bool) {
 	return len(ts), false
 }
 
-func findSeen(ss []Seen, name Stamp) (int, bool) {
-	for i := range ss {
-		switch c := ss[i].Name.Compare(name); {
-		case c == 0:
-			return i, true
-		case c > 0:
-			return i, false
-		}
-	}
-	return len(ss), false
-}
-
 // unseenSum adds up what live totals hold beyond what resets saw. The sum is exact in 128 bits and saturates once, at
 // the ends of int64, so the order of the totals does not matter.
 func (r *KeyRow) unseenSum(base int64, clear Stamp) int64 {
@@ -193,7 +167,7 @@ func (r *KeyRow) unseenSum(base int64, clear Stamp) int64 {
 			continue
 		}
 		sum.add(t.Sum)
-		if j, ok := findSeen(r.Seen, t.Name); ok {
+		if j, ok := findTotal(r.Seen, t.Name); ok {
 			sum.sub(r.Seen[j].Sum)
 		}
 	}

@@ -3,6 +3,7 @@ package object
 import (
 	"bytes"
 	"fmt"
+	"slices"
 )
 
 // Merge takes over what in has that r has not: field by field the greater stamp wins, totals and seen entries go by the
@@ -62,7 +63,7 @@ func (r *KeyRow) compatible(in *KeyRow) error {
 	}
 	for i := range in.Seen {
 		s := &in.Seen[i]
-		if j, ok := findSeen(r.Seen, s.Name); ok && r.Seen[j].N == s.N && r.Seen[j].Sum != s.Sum {
+		if j, ok := findTotal(r.Seen, s.Name); ok && r.Seen[j].N == s.N && r.Seen[j].Sum != s.Sum {
 			return fmt.Errorf("%w: two sums of %d increments seen of %v", ErrCorrupt, s.N, s.Name)
 		}
 	}
@@ -85,9 +86,7 @@ func (r *KeyRow) mergeTotals(in []Total) {
 		i, ok := findTotal(out, t.Name)
 		switch {
 		case !ok:
-			out = append(out, Total{})
-			copy(out[i+1:], out[i:])
-			out[i] = t
+			out = slices.Insert(out, i, t)
 		case out[i].N < t.N:
 			out[i] = t
 			if t.Name == r.Own {
@@ -112,12 +111,10 @@ func (r *KeyRow) mergeSeen(in []Seen) {
 
 // putSeen adds s to the sorted entries unless a greater N is there, or as great a one of an earlier reset.
 func putSeen(ss []Seen, s Seen) []Seen {
-	i, ok := findSeen(ss, s.Name)
+	i, ok := findTotal(ss, s.Name)
 	switch {
 	case !ok:
-		ss = append(ss, Seen{})
-		copy(ss[i+1:], ss[i:])
-		ss[i] = s
+		ss = slices.Insert(ss, i, s)
 	case ss[i].N < s.N || (ss[i].N == s.N && s.Stamp.Before(ss[i].Stamp)):
 		ss[i] = s
 	}

@@ -58,7 +58,7 @@ func (p *Pack) next(by *writer, e *ElementRow) (sub []byte) {
 		by.node, by.inc = NodeID(d.uint64()), Incarnation(d.uint64())
 	}
 	e.Stamp.Node, e.Stamp.Inc = by.node, by.inc
-	e.decodeReplaced(&d, f)
+	e.Replaced = d.replaced(e.Stamp, f)
 	if !e.Tombstone {
 		e.Value = d.sized()
 	}
@@ -158,7 +158,7 @@ func (p Pack) append(sub []byte, e *ElementRow, by *writer) Pack {
 		p = binary.BigEndian.AppendUint64(p, uint64(w.inc))
 		*by = w
 	}
-	p = e.appendReplaced(p, f)
+	p = appendReplaced(p, e.Replaced, f)
 	if !e.Tombstone {
 		p = append(binary.AppendUvarint(p, uint64(len(e.Value))), e.Value...)
 	}
@@ -261,25 +261,21 @@ func (k *KeyState) Unpacked() {
 	if k.Row.Packed == nil {
 		return
 	}
-	k.weighUnpacked()
 	if k.Window != 0 && len(k.Row.Summaries) > 0 {
 		k.Row.Dead = Dead{}
-		tell := func(sub []byte, e *ElementRow) {
-			for i := range k.Row.Summaries {
-				if s := &k.Row.Summaries[i]; s.Kind == sub[0] && e.Tombstone {
-					k.tellDead(sub, s.Floor, e, k.Secret.ElementHash(sub, e.Stamp))
-				}
-			}
-		}
-		for sub, e := range k.Row.Packed.All() {
-			if _, known := k.FindElement(sub); !known {
-				tell(sub, e)
-			}
-		}
-		for i := range k.Elements {
-			tell(k.Elements[i].Sub, &k.Elements[i].Row)
-		}
 	}
+	all := slices.Clone(k.Row.Summaries)
+	for i := range all {
+		s := &all[i]
+		s.Bytes, s.Partial = 0, false // until now the key row's length included the elements
+		k.eachElement(k.Row.Packed.All(), func(sub []byte, e *ElementRow) {
+			s.Bytes += s.Weight(sub, e, k.now)
+			if k.Window != 0 && s.Kind == sub[0] && e.Tombstone {
+				k.tellDead(sub, s.Floor, e, k.Secret.ElementHash(sub, e.Stamp))
+			}
+		})
+	}
+	k.Row.Summaries = all
 	k.Row.Packed, k.dirty = nil, true
 }
 

@@ -8,25 +8,21 @@ type reader struct {
 	short bool
 }
 
-func (d *reader) uint64() uint64 {
-	if len(d.b) < 8 {
-		d.short, d.b = true, nil
-		return 0
+// take reads a field of n bytes. REQUIRES: n is below 64 KiB, or there are so many bytes.
+func (d *reader) take(n int) []byte {
+	if len(d.b) < n {
+		d.short, d.b = true, make([]byte, n)
 	}
-	v := binary.BigEndian.Uint64(d.b)
-	d.b = d.b[8:]
-	return v
+	b := d.b[:n:n]
+	d.b = d.b[n:]
+	return b
 }
 
-func (d *reader) byte() byte {
-	if len(d.b) == 0 {
-		d.short = true
-		return 0
-	}
-	v := d.b[0]
-	d.b = d.b[1:]
-	return v
-}
+func (d *reader) byte() byte     { return d.take(1)[0] }
+func (d *reader) uint16() uint16 { return binary.BigEndian.Uint16(d.take(2)) }
+func (d *reader) uint32() uint32 { return binary.BigEndian.Uint32(d.take(4)) }
+func (d *reader) uint64() uint64 { return binary.BigEndian.Uint64(d.take(8)) }
+func (d *reader) stamp() Stamp   { return stampAt(d.take(stampLen)) }
 
 // sized reads a length and so many bytes, which are not copied.
 func (d *reader) sized() []byte {
@@ -35,19 +31,7 @@ func (d *reader) sized() []byte {
 		d.short, d.b = true, nil
 		return nil
 	}
-	b := d.b[w : w+int(n) : w+int(n)]
-	d.b = d.b[w+int(n):]
-	return b
-}
-
-func (d *reader) stamp() Stamp {
-	if len(d.b) < stampLen {
-		d.short, d.b = true, nil
-		return Stamp{}
-	}
-	s := stampAt(d.b)
-	d.b = d.b[stampLen:]
-	return s
+	return d.take(w + int(n))[w:]
 }
 
 func stampAt(b []byte) Stamp {
@@ -61,12 +45,7 @@ func stampAt(b []byte) Stamp {
 
 // count reads how many entries of size bytes follow, never more than there are bytes for.
 func (d *reader) count(size int) int {
-	if len(d.b) < 4 {
-		d.short, d.b = true, nil
-		return 0
-	}
-	n := int(binary.BigEndian.Uint32(d.b))
-	d.b = d.b[4:]
+	n := int(d.uint32())
 	if n > len(d.b)/size {
 		d.short, d.b = true, nil
 		return 0

@@ -83,18 +83,13 @@ const rowKeyFixed = 1 + 2 + 1 + 5 // space, slot, db, key hash
 
 // AppendRowKey appends the engine's key of (ref, sub): see the package comment for the bytes. An empty sub is the key row.
 func AppendRowKey(dst []byte, secret Secret, slot Slot, ref KeyRef, sub []byte) []byte {
-	return appendNamed(AppendScanKey(dst, slot, ref.DB, secret.KeyHash(ref.Name)), ref.Name, sub)
+	return append(AppendHashedKey(dst, slot, ref, secret.KeyHash(ref.Name)), sub...)
 }
 
 // AppendHashedKey is AppendRowKey for a key row whose key hash is known.
 func AppendHashedKey(dst []byte, slot Slot, ref KeyRef, keyHash uint64) []byte {
-	return appendNamed(AppendScanKey(dst, slot, ref.DB, keyHash), ref.Name, nil)
-}
-
-func appendNamed(dst, name, sub []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(name)))
-	dst = append(dst, name...)
-	return append(dst, sub...)
+	dst = binary.AppendUvarint(AppendScanKey(dst, slot, ref.DB, keyHash), uint64(len(ref.Name)))
+	return append(dst, ref.Name...)
 }
 
 // ElementRange returns the range of engine keys that the element rows of a key are in. row is the engine key of its key row.

@@ -2,6 +2,7 @@ package object
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -16,18 +17,7 @@ type Dot struct {
 	Seq   uint64 // from 1; 0 stands for a plain value, left from a time without siblings, that has the actor's stamp
 }
 
-func (d Dot) compare(e Dot) int {
-	if c := d.Actor.Compare(e.Actor); c != 0 {
-		return c
-	}
-	switch {
-	case d.Seq < e.Seq:
-		return -1
-	case d.Seq > e.Seq:
-		return 1
-	}
-	return 0
-}
+func (d Dot) compare(e Dot) int { return cmp.Or(d.Actor.Compare(e.Actor), cmp.Compare(d.Seq, e.Seq)) }
 
 // Sibling is one of several values that no later write has seen.
 type Sibling struct {

@@ -58,18 +58,10 @@ func (d *reader) siblings() *SiblingSet {
 	s.Values = make([]Sibling, n)
 	for i := range s.Values {
 		v := Sibling{Dot: d.dot(), Stamp: d.stamp()}
-		v.Bytes = d.bytes()
+		v.Bytes = d.take(d.count(1))
 		s.Values[i] = v
 		d.require(i == 0 || s.Values[i-1].Dot.compare(v.Dot) < 0)
 		d.require(covers(s.Context, v.Dot))
 	}
 	return s
-}
-
-// bytes reads a u32 length and as many bytes.
-func (d *reader) bytes() []byte {
-	n := d.count(1)
-	b := d.b[:n:n]
-	d.b = d.b[n:]
-	return b
 }

@@ -49,24 +49,6 @@ func (s *Summary) Weight(sub []byte, e *ElementRow, now HLC) int64 {
 	return int64(len(sub) + text.Len())
 }
 
-// weighUnpacked sets the Bytes of the summaries when the packed elements get rows of their own. Until then the key row's length includes them.
-func (k *KeyState) weighUnpacked() {
-	all := slices.Clone(k.Row.Summaries)
-	for i := range all {
-		s := &all[i]
-		s.Bytes, s.Partial = 0, false
-		for sub, e := range k.Row.Packed.All() {
-			if _, known := k.FindElement(sub); !known {
-				s.Bytes += s.Weight(sub, e, k.now)
-			}
-		}
-		for j := range k.Elements {
-			s.Bytes += s.Weight(k.Elements[j].Sub, &k.Elements[j].Row, k.now)
-		}
-	}
-	k.Row.Summaries = all
-}
-
 // Partial reports whether Size lacks elements that were written before store format 4.
 func (r *KeyRow) Partial() bool {
 	return slices.ContainsFunc(r.Summaries, func(s Summary) bool { return s.Partial })

@@ -15,12 +15,7 @@ func (s Span) Has(key []byte) bool {
 
 // Clip returns what two spans have in common; false for nothing.
 func (s Span) Clip(to Span) (Span, bool) {
-	if bytes.Compare(s.Lo, to.Lo) < 0 {
-		s.Lo = to.Lo
-	}
-	if bytes.Compare(s.Hi, to.Hi) > 0 {
-		s.Hi = to.Hi
-	}
+	s = Span{MaxKey(s.Lo, to.Lo), MinKey(s.Hi, to.Hi)}
 	return s, bytes.Compare(s.Lo, s.Hi) < 0
 }
 

@@ -23,15 +23,7 @@ func LastOf(ms int64) HLC { return HLC(clampMillis(ms))<<hlcCounterBits | (1<<hl
 // Millis returns the reading's physical part, ms since the Unix epoch.
 func (h HLC) Millis() int64 { return int64(h >> hlcCounterBits) }
 
-func clampMillis(ms int64) uint64 {
-	switch {
-	case ms < 0:
-		return 0
-	case ms > MaxMillis:
-		return MaxMillis
-	}
-	return uint64(ms)
-}
+func clampMillis(ms int64) uint64 { return uint64(min(max(ms, 0), MaxMillis)) }
 
 // NodeID names a node for its whole life: 64 random bits, drawn once when its directory is made, never 0.
 type NodeID uint64
@@ -48,13 +40,7 @@ type Stamp struct {
 
 // Compare orders stamps totally: by hlc, then node, then incarnation.
 func (s Stamp) Compare(t Stamp) int {
-	if s.HLC != t.HLC {
-		return cmp.Compare(s.HLC, t.HLC)
-	}
-	if s.Node != t.Node {
-		return cmp.Compare(s.Node, t.Node)
-	}
-	return cmp.Compare(s.Inc, t.Inc)
+	return cmp.Or(cmp.Compare(s.HLC, t.HLC), cmp.Compare(s.Node, t.Node), cmp.Compare(s.Inc, t.Inc))
 }
 
 // Before reports whether s comes before t.

@@ -104,7 +104,10 @@ const summariesSized = 0x08
 
 // elementsLen returns the length of what appendElements appends.
 func (r *KeyRow) elementsLen() int {
-	n := summariesLen(r.Summaries) + r.Dead.encodedLen()
+	n := 1 + summaryLen*len(r.Summaries) + r.Dead.encodedLen()
+	if expireEver(r.Summaries) {
+		n += 8 * len(r.Summaries)
+	}
 	if r.sized() {
 		n += 8 * len(r.Summaries)
 	}
@@ -121,14 +124,6 @@ func expireEver(ss []Summary) bool {
 		}
 	}
 	return false
-}
-
-func summariesLen(ss []Summary) int {
-	n := 1 + summaryLen*len(ss)
-	if expireEver(ss) {
-		n += 8 * len(ss)
-	}
-	return n
 }
 
 // appendElements appends the summaries, then the length and the bytes of the packed elements, if any.
@@ -193,15 +188,10 @@ func (r *KeyRow) decodeElements(a *Arena, d *reader) {
 	if dead && !d.short {
 		r.Dead = d.dead()
 	}
-	if !packed {
-		return
+	if packed {
+		r.Packed = d.take(int(d.uint16()))
+		d.require(len(r.Packed) > 0)
 	}
-	size := int(d.byte())<<8 | int(d.byte())
-	d.require(size > 0 && size <= len(d.b))
-	if d.short {
-		return
-	}
-	r.Packed, d.b = Pack(d.b[:size:size]), d.b[size:]
 }
 
 func (d *reader) summaries(a *Arena, first byte, packed bool) []Summary {

@@ -122,11 +122,15 @@ type ElementState struct {
 // Dirty reports whether Apply changed the element.
 func (e *ElementState) Dirty() bool { return e.dirty }
 
-// Look sets what depends on the time: the effective clear at now. Call it after Row or Database was set.
+// Look sets what depends on the time: the effective clear at now. That is the latest of the database's tombstone, the key's tombstone,
+// and an expiry that has passed and is younger than the database's tombstone. Call it after Row or Database was set.
 func (k *KeyState) Look(now HLC) {
 	k.now = now
-	k.Clear = k.Row.EffectiveClear(k.Database, now)
+	k.Clear = MaxOf(k.Database, k.Row.Tombstone)
 	k.passed = expiryPassed(k.Row.Expiry.At, now) && k.Database.Before(k.Row.Expiry.Stamp)
+	if k.passed {
+		k.Clear = MaxOf(k.Clear, expiryClear(k.Row.Expiry.At))
+	}
 }
 
 // KeyHash returns the key hash of the key's name, which it computes only once.
@@ -146,7 +150,8 @@ func (k *KeyState) Exists() bool {
 // Stored reports whether the key holds something that only an expiry may hide: like KeyRow.Stored, and as far as the
 // elements in the view tell.
 func (k *KeyState) Stored() bool {
-	return k.Row.Stored(k.Database) || !k.elementShown(MaxOf(k.Database, k.Row.Tombstone)).IsZero()
+	clear := MaxOf(k.Database, k.Row.Tombstone)
+	return k.Row.Stored(k.Database) || slices.ContainsFunc(k.Elements, func(e ElementState) bool { return e.Row.stored(clear) })
 }
 
 // HidesExpired reports whether the key holds something that only its own expiry hides: it has expired, and nothing has cleared it since.
@@ -194,16 +199,6 @@ func (k *KeyState) siblingShown() *Sibling {
 	return nil
 }
 
-// elementShown returns the greatest stamp of the elements above the clear, expired ones too; zero for none.
-func (k *KeyState) elementShown(clear Stamp) (latest Stamp) {
-	for i := range k.Elements {
-		if e := &k.Elements[i].Row; e.stored(clear) {
-			latest = MaxOf(latest, e.Stamp)
-		}
-	}
-	return latest
-}
-
 // FindElement returns where an element is among those in the view, or belongs, and whether it is there.
 func (k *KeyState) FindElement(sub []byte) (int, bool) { return FindElement(k.Elements, sub) }
 
@@ -229,12 +224,7 @@ func (k *KeyState) InsertElement(at int, sub []byte) *ElementState {
 	if k.Elements == nil {
 		k.Elements = k.Arena.newElements()
 	}
-	k.Elements = append(k.Elements, ElementState{})
-	if at < len(k.Elements)-1 {
-		copy(k.Elements[at+1:], k.Elements[at:])
-		k.Elements[at] = ElementState{}
-	}
-	k.Elements[at].Sub = sub
+	k.Elements = slices.Insert(k.Elements, at, ElementState{Sub: sub})
 	return &k.Elements[at]
 }
 
