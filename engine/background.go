@@ -9,7 +9,6 @@ import (
 // runSync is the background goroutine. Once in each interval it syncs the log and lets the high-water mark move (under No it only
 // syncs rotated logs), and checks the disk and whether files can be created. It ends when stop is closed.
 func (s *Store) runSync() {
-	defer s.wg.Done()
 	tick := time.NewTicker(s.opts.SyncInterval)
 	defer tick.Stop()
 	s.fs.Prepare()
@@ -31,12 +30,8 @@ func (s *Store) runSync() {
 			applies = s.noteQuiet(applies)
 			s.buffer.wakeDrain()
 			s.refusal.tell(s.Writable())
-			switch {
-			case !s.marker.dirty.Load():
-			case s.opts.Durability == No:
-				s.wakeMark()
-			default:
-				s.mark()
+			if s.unmarked.Load() {
+				s.requestMark()
 			}
 		}
 	}
@@ -52,16 +47,16 @@ func (s *Store) noteQuiet(before int64) (applies int64) {
 	return applies
 }
 
-// mark syncs the log and then wakes runMark. The two are separate because the commit of the marker row may have to wait for room
-// in the memtables, and the sync of acknowledged writes must not.
-func (s *Store) mark() {
-	if _, err := s.fs.Sync(); err != nil {
-		return
+// requestMark syncs the log, except under No, and then has moveMark called. The two are separate because the commit of the marker row may
+// have to wait for room in the memtables, and the sync of acknowledged writes must not.
+func (s *Store) requestMark() {
+	if s.opts.Durability != No {
+		if _, err := s.fs.Sync(); err != nil {
+			return
+		}
 	}
-	s.wakeMark()
+	poke(s.markWanted)
 }
-
-func (s *Store) wakeMark() { poke(s.markWanted) }
 
 // poke wakes the goroutine that waits on a channel of capacity 1, or lets its next wait end at once.
 func poke(c chan<- struct{}) {
@@ -71,21 +66,25 @@ func poke(c chan<- struct{}) {
 	}
 }
 
-// runMark moves the high-water mark when asked. Under No it only sees to it that nothing is pending for long, and notes the needed logs.
-func (s *Store) runMark() {
-	defer s.wg.Done()
-	for {
-		select {
-		case <-s.stop:
-			return
-		case <-s.markWanted:
-			if s.opts.Durability == No {
-				if s.logPending() == nil && s.quiet.Load() == 0 { // an error has latched
-					_ = s.saveNeeded(pebble.NoSync)
-				}
-				continue
+// onPoke starts a goroutine that calls work after each poke of c. It ends when stop is closed.
+func (s *Store) onPoke(c <-chan struct{}, work func()) {
+	s.wg.Go(func() {
+		for {
+			select {
+			case <-s.stop:
+				return
+			case <-c:
+				work()
 			}
-			_ = s.Sync() // an error has latched
 		}
+	})
+}
+
+// moveMark moves the high-water mark. Under No it only sees to it that nothing is pending for long, and notes the needed logs.
+func (s *Store) moveMark() {
+	if s.opts.Durability != No {
+		_ = s.Sync() // an error has latched
+	} else if s.logPending() == nil && s.quiet.Load() == 0 { // an error has latched
+		_ = s.saveNeeded(pebble.NoSync)
 	}
 }

@@ -116,7 +116,7 @@ func (w *writeBuffer) prefetch(keys [][]byte, which uint32) {
 	}
 }
 
-// bufferRows puts the data rows among the writes into the buffer, where all become visible at once. In the same step it adds their entries to
+// bufferRows puts writes of data rows into the buffer, where all become visible at once. In the same step it adds their entries to
 // the pending log, behind rest: the part of the write that is not data rows, nil for none. many reports that the pending log is to be written
 // soon. It waits for room, unless the caller holds moving.
 func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bool) (many bool, err error) {
@@ -133,13 +133,12 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bo
 	}
 	used := buf.pool.Used()
 	for i := 0; i < len(ws) && err == nil; i++ {
-		switch w := &ws[i]; {
-		case w.End != nil:
+		if w := &ws[i]; w.End != nil {
 			for n := range stripesOf(w.Key, w.End).all {
 				s.writableLocked(n).RemoveRange(w.Key, w.End)
 			}
 			buf.emptiedLocked(w.Key, w.End)
-		case isBuffered(w.Key):
+		} else {
 			many, err = buf.pending.addLocked(s.db, s.addLocked(w))
 		}
 	}

@@ -45,7 +45,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 	if !s.closed.CompareAndSwap(false, true) {
 		return ErrClosed
 	}
-	close(s.stop)
+	s.cancel()
 	s.pacer.Close()
 	if err == nil {
 		s.wg.Wait()

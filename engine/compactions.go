@@ -70,12 +70,7 @@ func (c *compactions) Done() {
 	c.wake()
 }
 
-func (c *compactions) wake() {
-	select {
-	case c.poke <- struct{}{}:
-	default:
-	}
-}
+func (c *compactions) wake() { poke(c.poke) }
 
 // run begins compactions that had to wait.
 func (c *compactions) run() {

@@ -9,6 +9,14 @@ import (
 	"github.com/rondokv/rondo/engine/enginetest"
 )
 
+const allStripes stripeSet = 1<<stripes - 1
+
+// Flush brings all rows into tables.
+func (s *Store) Flush() error {
+	defer s.fs.RemoveUnneeded()
+	return s.retire(allStripes)
+}
+
 // small are options that make a test cheap.
 func small(o Options) Options {
 	o.RowCacheBytes, o.BlockCacheBytes, o.MemTableBytes = 1<<20, 1<<20, 4<<20

@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -32,7 +31,7 @@ func (in *inspector) cut(logs []logFile, sc verify.Log) error {
 		}
 	}
 	prefix := fs.PathJoin(aside, "prefix")
-	if err := copyPrefix(fs, first.name, prefix, sc.At); err != nil {
+	if err := vfs.LimitedCopy(fs, first.name, prefix, sc.At); err != nil { // it syncs the copy
 		return fmt.Errorf("engine: cut %s: %w", first.name, err)
 	}
 	if err := syncDir(fs, aside); err != nil {
@@ -73,17 +72,4 @@ func copyAside(fs vfs.FS, from, to string) error {
 		return err
 	}
 	return vfs.LinkOrCopy(fs, from, to)
-}
-
-func copyPrefix(fs vfs.FS, from, to string, n int64) error {
-	src, err := fs.Open(from)
-	if err != nil {
-		return err
-	}
-	dst, err := fs.Create(to, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return errors.Join(err, src.Close())
-	}
-	_, err = io.Copy(dst, io.LimitReader(src, n))
-	return errors.Join(err, dst.Sync(), dst.Close(), src.Close())
 }

@@ -16,10 +16,9 @@ type diskGauge struct {
 	// buffered returns how many bytes the write buffer has: they go into the log once more, and into tables.
 	buffered func() int64
 
-	free    atomic.Int64 // as last read
-	spent   atomic.Int64 // written since
-	full    atomic.Bool
-	checked atomic.Int64 // how often the file system was asked
+	free  atomic.Int64 // as last read
+	spent atomic.Int64 // written since
+	full  atomic.Bool
 }
 
 // recheckBytes bounds the error of the count.
@@ -43,8 +42,6 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	floor := d.reserve
 	if freeing {
 		floor /= 4
-	} else if !d.full.Load() && d.free.Load()-d.spent.Load() >= floor {
-		return nil
 	}
 	free := d.free.Load() - d.spent.Load()
 	if free >= floor && (freeing || !d.full.Load()) {
@@ -73,7 +70,6 @@ func (d *diskGauge) check() {
 		return
 	}
 	d.spent.Store(0)
-	d.checked.Add(1)
 	u, err := d.fs.GetDiskUsage(d.dir)
 	if err != nil { // without figures no limit can be kept
 		d.free.Store(1 << 62)

@@ -36,9 +36,9 @@
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
 // record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.
 //
-// The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; runMark
-// moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order; runReclaim frees the disk
-// after a drop of all rows. docs/design/storage.md and damage.md give the reasons and figures.
+// The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; moveMark
+// moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order; reclaim frees the disk
+// after a drop of all rows; removeLogs removes old logs. docs/design/storage.md and damage.md give the reasons and figures.
 //
 // Package logfs is the file system below Pebble, and package verify checks its files.
 //

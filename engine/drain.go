@@ -122,7 +122,6 @@ func (s *Store) drainSlowly(first, last int, which drained) error {
 
 // runSort drains slots that have many rows.
 func (s *Store) runSort() {
-	defer s.wg.Done()
 	for {
 		select {
 		case <-s.stop:

@@ -3,7 +3,7 @@ package engine
 import (
 	"errors"
 	"strconv"
-	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -34,7 +34,8 @@ func (in *inspector) checkFormat() error {
 func (in *inspector) liveLogs(logs []logFile) ([]logFile, error) {
 	fs := &firstLogFS{FS: in.fs}
 	db, err := pebble.Open(in.rows, in.readOnly(fs))
-	first, found := fs.asked()
+	first := fs.first.Load()
+	found := first != 0
 	switch {
 	case err == nil:
 		err = db.Close()
@@ -67,9 +68,7 @@ var errFirstLog = errors.New("engine: the first log is known")
 // firstLogFS refuses to open logs, and remembers the first one that was requested.
 type firstLogFS struct {
 	vfs.FS
-	mu    sync.Mutex
-	first uint64 // under mu
-	found bool   // under mu
+	first atomic.Uint64 // 0: none; Pebble numbers its files from 1
 }
 
 func (f *firstLogFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
@@ -77,16 +76,6 @@ func (f *firstLogFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	if !ok {
 		return f.FS.Open(name, o...)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !f.found {
-		f.first, f.found = num, true
-	}
+	f.first.CompareAndSwap(0, num)
 	return nil, errFirstLog
-}
-
-func (f *firstLogFS) asked() (num uint64, ok bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.first, f.found
 }

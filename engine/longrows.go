@@ -57,19 +57,24 @@ func (s *Store) eachKey(lo, hi []byte, fn func(key, v []byte) error) error {
 	if err != nil {
 		return s.readError(lo, err)
 	}
+	if err := walk(it, fn); err != nil {
+		return s.readError(lo, err)
+	}
+	return nil
+}
+
+// walk calls fn for each stored value of an iterator, until one fails. It closes the iterator.
+func walk(it *pebble.Iterator, fn func(key, v []byte) error) (err error) {
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
 		var v []byte
 		if v, err = it.ValueAndErr(); err == nil {
 			err = fn(it.Key(), v)
 		}
 	}
-	if err = errors.Join(err, it.Close()); err != nil {
-		return s.readError(lo, err)
-	}
-	return nil
+	return errors.Join(err, it.Close())
 }
 
-// longWrites is what a batch does to long rows. Its zero value is ready.
+// longWrites is what a batch does to long rows.
 type longWrites struct {
 	now  map[string]piecesNumber // of the keys written so far that have or had a long row; zero: none now
 	gone [][]byte                // keys of long rows that the batch replaces
@@ -103,9 +108,6 @@ func (l *longWrites) set(s *Store, b *pebble.Batch, w object.Write) error {
 	if err != nil {
 		return err
 	}
-	if l.now == nil {
-		l.now = make(map[string]piecesNumber)
-	}
 	l.now[string(w.Key)] = p.number
 	s.long.add(w.Key, 1)
 	v := p.append(nil)
@@ -115,15 +117,11 @@ func (l *longWrites) set(s *Store, b *pebble.Batch, w object.Write) error {
 
 // put adds a row to the batch, or to those for the write buffer.
 func (l *longWrites) put(b *pebble.Batch, w object.Write) error {
-	if isBuffered(w.Key) {
+	switch {
+	case isBuffered(w.Key):
 		l.rows = append(l.rows, w)
 		return nil
-	}
-	return setRow(b, w)
-}
-
-func setRow(b *pebble.Batch, w object.Write) error {
-	if w.Row == nil {
+	case w.Row == nil:
 		return b.Delete(w.Key, nil)
 	}
 	return b.Set(w.Key, w.Row, nil)
@@ -156,9 +154,6 @@ func (l *longWrites) replace(s *Store, b *pebble.Batch, key []byte) error {
 }
 
 func (l *longWrites) drop(b *pebble.Batch, key []byte, n piecesNumber) error {
-	if l.now == nil {
-		l.now = make(map[string]piecesNumber)
-	}
 	l.now[string(key)] = piecesNumber{}
 	l.gone = append(l.gone, append([]byte(nil), key...))
 	return errors.Join(b.DeleteRange(pieceKey(n, 0), piecesEnd(n), nil), b.Delete(longKey(key), nil))
@@ -186,13 +181,6 @@ func (l *longWrites) dropRange(s *Store, b *pebble.Batch, lo, hi []byte) error {
 		}
 		return l.drop(b, key[1:], p.number)
 	})
-}
-
-// done is called once the batch is visible.
-func (l *longWrites) done(s *Store) {
-	for _, key := range l.gone {
-		s.long.add(key, -1)
-	}
 }
 
 // writePieces stores a row's pieces. The caller stores the stub that refers to them.

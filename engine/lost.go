@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -32,16 +33,8 @@ func (s *Store) Lost() []object.Span {
 
 // isLost reports whether a row is in a lost span. The rows of databases are kept when a span is lost.
 func (s *Store) isLost(key []byte) bool {
-	all := s.lost.Load()
-	if all == nil || len(key) == databaseKeyLen && key[0] == object.SpaceData {
-		return false
-	}
-	for _, span := range *all {
-		if span.Has(key) {
-			return true
-		}
-	}
-	return false
+	database := len(key) == databaseKeyLen && key[0] == object.SpaceData
+	return !database && slices.ContainsFunc(s.Lost(), func(span object.Span) bool { return span.Has(key) })
 }
 
 const databaseKeyLen = 4

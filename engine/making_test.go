@@ -60,7 +60,7 @@ func TestNoFiles(t *testing.T) {
 			if err := s.Scan(enginetest.Key(0), enginetest.Key(n), func(_, _ []byte) bool { seen++; return true }); err != nil || seen != n {
 				t.Errorf("a scan sees %d rows of %d: %v", seen, n, err)
 			}
-			v, seen := s.Snapshot(), 0
+			v, seen := s.SnapshotSlot(enginetest.KeySlot), 0
 			err := errors.Join(v.Scan(enginetest.Key(0), enginetest.Key(n), func(_, _ []byte) bool { seen++; return true }), v.Close())
 			if err != nil || seen != n {
 				t.Errorf("a snapshot sees %d of %d: %v", seen, n, err)

@@ -15,18 +15,17 @@ type Metrics struct {
 	Applies, BytesIn int64 // batches and their bytes
 	DiskReads        int64 // Gets that the row cache could not answer
 
-	WriteBufferBytes         int64 // memory of the write buffer
-	MemTableBytes, MemTables int64
-	L0Tables, L0Sublevels    int64
-	Tables, TableBytes       int64 // live tables
-	Compactions, Flushes     int64
-	CompactionDebtBytes      int64
-	WriteAmp                 float64
-	ReadAmp                  int64
-	WALFiles, WALBytes       int64 // live logs
-	WALBytesWritten          int64
-	DiskBytes                int64 // all files of the store
-	TableCacheTables         int64
+	WriteBufferBytes     int64 // memory of the write buffer
+	MemTableBytes        int64
+	L0Sublevels          int64
+	Tables, TableBytes   int64 // live tables
+	Compactions, Flushes int64
+	CompactionDebtBytes  int64
+	WriteAmp             float64
+	ReadAmp              int64
+	WALFiles, WALBytes   int64 // live logs
+	WALBytesWritten      int64
+	DiskBytes            int64 // all files of the store
 
 	Syncs             int64 // fsyncs of the log
 	SyncTime, MaxSync time.Duration
@@ -54,13 +53,12 @@ func (s *Store) Metrics() Metrics {
 		BlockCacheHits: p.BlockCache.Hits, BlockCacheMisses: p.BlockCache.Misses, BlockCacheBytes: p.BlockCache.Size,
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
 		WriteBufferBytes: s.buffer.bytes(),
-		MemTableBytes:    int64(p.MemTable.Size), MemTables: p.MemTable.Count,
-		L0Tables: p.Levels[0].TablesCount, L0Sublevels: int64(p.Levels[0].Sublevels),
+		MemTableBytes:    int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
 		Compactions: p.Compact.Count, Flushes: p.Flush.Count, CompactionDebtBytes: int64(p.Compact.EstimatedDebt),
 		ReadAmp:  int64(p.ReadAmp()),
 		WALFiles: p.WAL.Files, WALBytes: int64(p.WAL.Size), WALBytesWritten: s.fs.Age().Bytes,
-		DiskBytes: int64(p.DiskSpaceUsage()), TableCacheTables: p.FileCache.TableCount,
-		Syncs: syncs.Count, SyncTime: syncs.Total, MaxSync: syncs.Longest,
+		DiskBytes: int64(p.DiskSpaceUsage()),
+		Syncs:     syncs.Count, SyncTime: syncs.Total, MaxSync: syncs.Longest,
 		QuarantinedRows: s.stats.quarantined.Load(), DamagedBlocks: s.damaged.Load(),
 		DiskFull: s.disk.full.Load(), DiskFreeBytes: s.disk.free.Load(), DiskReserve: s.disk.reserve,
 		Refused: s.stats.refused.Load(),

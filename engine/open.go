@@ -1,12 +1,13 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"sort"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -50,17 +51,19 @@ type Recovery struct {
 // logs before Pebble may change anything, and takes a new incarnation, durable before it returns.
 func Open(dir string, o Options) (*Store, error) {
 	o = o.withDefaults()
+	ctx, cancel := context.WithCancel(context.Background())
 	s := &Store{
 		opts: o, dir: dir,
 		latch:      logfs.NewLatch(o.OnFatal),
-		complain:   newComplaints(o.Log, o.Now),
+		complain:   newComplaints(o.Log, time.Now),
 		refusal:    refusal{onWritable: o.OnWritable},
 		ending:     make(chan struct{}),
-		stop:       make(chan struct{}),
+		stop:       ctx.Done(),
+		cancel:     cancel,
 		emptied:    make(chan struct{}, 1),
 		retired:    make(chan struct{}, 1),
 		markWanted: make(chan struct{}, 1),
-		suspects:   suspects{found: make(chan struct{}, 1)},
+		suspects:   suspects{found: make(chan struct{}, 1), scrubbed: make(map[string]bool)},
 	}
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
 	s.slots = newSlotIndex(&s.buffer, o.RowCacheBytes)
@@ -68,13 +71,12 @@ func Open(dir string, o Options) (*Store, error) {
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
-	s.wg.Add(6)
-	go s.runRemove()
-	go s.runReclaim()
-	go s.runDrain()
-	go s.runSort()
-	go s.runSync()
-	go s.runMark()
+	s.onPoke(s.retired, s.removeLogs)
+	s.onPoke(s.emptied, func() { s.reclaim(ctx) })
+	s.onPoke(s.markWanted, s.moveMark)
+	s.wg.Go(s.runDrain)
+	s.wg.Go(s.runSort)
+	s.wg.Go(s.runSync)
 	return s, nil
 }
 
@@ -186,13 +188,13 @@ func (s *Store) identify(fresh bool) error {
 			return fmt.Errorf("%w: %s vanished", ErrForeign, identityName)
 		}
 		first := identity{
-			Node:       object.NodeID(nonZero(s.opts.Random64)),
+			Node:       object.NodeID(max(random64(), 1)),
 			Secret:     s.opts.Secret,
 			Boot:       bootHash(s.opts.BootID()),
 			Durability: s.opts.Durability,
 		}
 		if first.Secret == (object.Secret{}) {
-			first.Secret = object.Secret{K0: s.opts.Random64(), K1: s.opts.Random64()}
+			first.Secret = object.Secret{K0: random64(), K1: random64()}
 		}
 		if id, err = createIdentity(s.opts.FS, s.dir, first, s.latch); err != nil {
 			return err
@@ -203,14 +205,6 @@ func (s *Store) identify(fresh bool) error {
 	s.recovery.Fresh = s.start.Flags&flagStoreMade == 0
 	s.recovery.IdentityDamaged = id.damaged
 	return nil
-}
-
-func nonZero(random func() uint64) uint64 {
-	for {
-		if v := random(); v != 0 {
-			return v
-		}
-	}
 }
 
 // openRows opens Pebble. A new store is made in a step of its own and opened again: the first log of a new store has an
@@ -304,7 +298,7 @@ func (s *Store) begin() error {
 			return truncatedError(s.dir, &s.recovery)
 		}
 	}
-	inc := max(uint64(s.start.Incarnation)+1, uint64(s.opts.Now().UnixMilli())<<16|s.opts.Random64()&0xffff)
+	inc := max(uint64(s.start.Incarnation)+1, uint64(time.Now().UnixMilli())<<16|random64()&0xffff)
 	first := s.firstNeeded()
 	if s.recovery.DamagedLog { // the next start is not to miss the same logs
 		if err := s.latch.Guard("note the logs", func() error { return s.saveNeeded(pebble.Sync) }); err != nil {
@@ -331,7 +325,7 @@ func (s *Store) begin() error {
 func (s *Store) release() error {
 	var errs []error
 	s.end()
-	close(s.stop)
+	s.cancel()
 	s.pacer.Close()
 	s.buffer.free()
 	if s.db != nil {
@@ -350,5 +344,3 @@ func (s *Store) release() error {
 }
 
 func isNotExist(err error) bool { return errors.Is(err, os.ErrNotExist) }
-
-var _ io.Closer = (*Store)(nil)

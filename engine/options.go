@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"os"
@@ -56,8 +57,6 @@ type Options struct {
 	MemTableBytes int64
 	// MaxOpenFiles bounds the tables that Pebble keeps open.
 	MaxOpenFiles int
-	// Compactions is how many compactions may run at once when they fall behind. 0 means half of the processors, 1 to 4.
-	Compactions int
 	// DiskReserve is the room in bytes below which writes that grow the store are refused; writes that free room may use
 	// three quarters of it. Negative turns the check off.
 	DiskReserve int64
@@ -72,29 +71,24 @@ type Options struct {
 	// for calls into the store, which may never return.
 	OnFatal func(error)
 	// OnWritable is called with the reason when the store begins to refuse writes for a time, and with nil when it accepts them
-	// again. It must not call the store. Nil: the changes go to Log.
+	// again. It must not call the store.
 	OnWritable func(reason error)
 	// Log receives the few messages for operators. It must be safe for concurrent use.
 	Log func(msg string)
 
 	// FS is the file system; nil means the operating system's.
 	FS vfs.FS
-	// Now is the wall clock, Random64 a source of random bits, BootID a name of this run of the kernel ("" = unknown).
-	Now      func() time.Time
-	Random64 func() uint64
-	BootID   func() string
+	// BootID returns a name of this run of the kernel ("" = unknown).
+	BootID func() string
 }
 
 func (o Options) withDefaults() Options {
-	setDefault(&o.RowCacheBytes, DefaultRowCacheBytes)
-	setDefault(&o.BlockCacheBytes, DefaultBlockCacheBytes)
-	setDefault(&o.MemTableBytes, DefaultMemTableBytes)
-	setDefault(&o.DiskReserve, DefaultDiskReserve)
-	setDefault(&o.SyncInterval, DefaultSyncInterval)
-	setDefault(&o.MaxOpenFiles, 1000)
-	if o.Compactions <= 0 {
-		o.Compactions = defaultCompactions()
-	}
+	o.RowCacheBytes = cmp.Or(o.RowCacheBytes, DefaultRowCacheBytes)
+	o.BlockCacheBytes = cmp.Or(o.BlockCacheBytes, DefaultBlockCacheBytes)
+	o.MemTableBytes = cmp.Or(o.MemTableBytes, DefaultMemTableBytes)
+	o.DiskReserve = cmp.Or(o.DiskReserve, DefaultDiskReserve)
+	o.SyncInterval = cmp.Or(o.SyncInterval, DefaultSyncInterval)
+	o.MaxOpenFiles = cmp.Or(o.MaxOpenFiles, 1000)
 	if o.FS == nil {
 		o.FS = logfs.OS()
 	}
@@ -105,34 +99,12 @@ func (o Options) withDefaults() Options {
 		o.Log = func(string) {}
 	}
 	if o.OnWritable == nil {
-		o.OnWritable = logWritable(o.Log)
-	}
-	if o.Now == nil {
-		o.Now = time.Now
-	}
-	if o.Random64 == nil {
-		o.Random64 = random64
+		o.OnWritable = func(error) {}
 	}
 	if o.BootID == nil {
 		o.BootID = kernelBootID
 	}
 	return o
-}
-
-func logWritable(log func(string)) func(error) {
-	return func(reason error) {
-		if reason != nil {
-			log("writes are refused: " + reason.Error())
-		} else {
-			log("writes are taken again")
-		}
-	}
-}
-
-func setDefault[T int | int64 | time.Duration](p *T, v T) {
-	if *p == 0 {
-		*p = v
-	}
 }
 
 func random64() uint64 {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -97,13 +96,13 @@ func appendPieces(dst []byte, found *pebble.Iterator, p *stub) ([]byte, error) {
 	}
 	at := len(dst)
 	dst = object.Grow(dst, p.length)
-	for ok := it.First(); ok && err == nil; ok = it.Next() {
-		var v []byte
-		if v, err = it.ValueAndErr(); err == nil && len(dst)-at+len(v) <= p.length {
-			dst = append(dst, v...)
+	err = walk(it, func(_, piece []byte) error {
+		if len(dst)-at+len(piece) <= p.length {
+			dst = append(dst, piece...)
 		}
-	}
-	if err = errors.Join(err, it.Close()); err != nil {
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	if len(dst)-at != p.length {

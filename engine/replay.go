@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -73,17 +74,18 @@ func (s *Store) replayLog(l logFile, to *replayer) error {
 	}
 	defer func() { _ = f.Close() }() // it was read
 	r := readRecords(record.NewReader, f, l.num)
-	var buf []byte
+	var buf bytes.Buffer
 	for {
 		rec, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err == nil {
-			buf, err = appendAll(buf[:0], rec)
+			buf.Reset()
+			_, err = buf.ReadFrom(rec)
 		}
 		if err == nil {
-			err = to.batch(buf)
+			err = to.batch(buf.Bytes())
 		}
 		if err != nil {
 			return fmt.Errorf("read it again for the write buffer: %w", err)
@@ -94,22 +96,6 @@ func (s *Store) replayLog(l logFile, to *replayer) error {
 // readRecords names no type of the log's number, which is internal to Pebble.
 func readRecords[N ~uint64](open func(io.Reader, N) *record.Reader, f io.Reader, num uint64) *record.Reader {
 	return open(f, N(num))
-}
-
-func appendAll(b []byte, r io.Reader) ([]byte, error) {
-	for {
-		if len(b) == cap(b) {
-			b = append(b, 0)[:len(b)]
-		}
-		n, err := r.Read(b[len(b):cap(b)])
-		b = b[:len(b)+n]
-		if errors.Is(err, io.EOF) {
-			return b, nil
-		}
-		if err != nil {
-			return b, err
-		}
-	}
 }
 
 // batch does to the buffer what the batch did.

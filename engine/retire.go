@@ -10,7 +10,6 @@ import (
 
 // runDrain brings stripes of the write buffer into tables when they are due.
 func (s *Store) runDrain() {
-	defer s.wg.Done()
 	for {
 		select {
 		case <-s.stop:
@@ -38,12 +37,6 @@ func (s *Store) pause(d time.Duration) {
 	case <-s.latch.Failed():
 	case <-time.After(d):
 	}
-}
-
-// Flush brings all rows into tables.
-func (s *Store) Flush() error {
-	defer s.fs.RemoveUnneeded()
-	return s.retire(allStripes)
 }
 
 // retire brings what some stripes have now into tables, forgets it, and releases the logs that nobody needs then.
@@ -116,16 +109,8 @@ func (w *writeBuffer) forget(set stripeSet) {
 	w.room.Broadcast()
 }
 
-// runRemove removes the logs that are no longer needed.
-func (s *Store) runRemove() {
-	defer s.wg.Done()
-	for {
-		select {
-		case <-s.stop:
-			return
-		case <-s.retired:
-			s.fs.EvictUnneeded(s.pause)
-			s.fs.RemoveUnneeded()
-		}
-	}
+// removeLogs removes the logs that are no longer needed.
+func (s *Store) removeLogs() {
+	s.fs.EvictUnneeded(s.pause)
+	s.fs.RemoveUnneeded()
 }

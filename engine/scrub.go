@@ -1,10 +1,8 @@
 package engine
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -112,10 +110,9 @@ func (c *tableCheck) whole(t table, err error) []object.Span {
 
 // spans returns what the damaged blocks of rows cover of what the store reads of the table.
 func (c *tableCheck) spans(f *verify.Table, t table, bad []int) (damaged []object.Span) {
-	whole := object.Span{Lo: t.spans[0].Lo, Hi: t.spans[0].Hi}
+	whole := t.spans[0]
 	for _, s := range t.spans {
-		whole.Lo = slices.MinFunc([][]byte{whole.Lo, s.Lo}, bytes.Compare)
-		whole.Hi = slices.MaxFunc([][]byte{whole.Hi, s.Hi}, bytes.Compare)
+		whole = object.Span{Lo: object.MinKey(whole.Lo, s.Lo), Hi: object.MaxKey(whole.Hi, s.Hi)}
 	}
 	for len(bad) > 0 {
 		n := 1
@@ -164,9 +161,9 @@ const scrubNap = 200 * time.Millisecond
 type suspects struct {
 	found chan struct{} // capacity 1
 
-	mu    sync.Mutex
-	names map[string]bool // that were not looked at yet
-	known map[string]bool // that were: each read of a damaged row meets it again
+	mu sync.Mutex
+	// scrubbed says of each whether it was looked at. Such a table is not reported again, although each read of a damaged row meets it.
+	scrubbed map[string]bool
 }
 
 // Suspect returns a channel that receives when Pebble has met a damaged block, in a read or in the background.
@@ -174,18 +171,10 @@ func (s *Store) Suspect() <-chan struct{} { return s.suspects.found }
 
 func (u *suspects) add(name string) {
 	u.mu.Lock()
-	if u.known[name] {
-		u.mu.Unlock()
-		return
-	}
-	if u.names == nil {
-		u.names, u.known = make(map[string]bool), make(map[string]bool)
-	}
-	u.names[name] = true
-	u.mu.Unlock()
-	select {
-	case u.found <- struct{}{}:
-	default:
+	defer u.mu.Unlock()
+	if !u.scrubbed[name] {
+		u.scrubbed[name] = false
+		poke(u.found)
 	}
 }
 
@@ -193,11 +182,9 @@ func (u *suspects) add(name string) {
 func (u *suspects) take() map[string]bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	names := u.names
-	u.names = make(map[string]bool)
-	if u.known == nil {
-		u.known = make(map[string]bool)
+	names := make(map[string]bool)
+	for name, done := range u.scrubbed { //lint:sorted the order does not matter
+		names[name], u.scrubbed[name] = !done, true
 	}
-	maps.Copy(u.known, names)
 	return names
 }

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -17,7 +19,7 @@ type snapshots struct {
 	done bool // there are no more
 }
 
-// snapshot is the store as it was when Snapshot was called.
+// snapshot is the store as it was when SnapshotSlot was called.
 type snapshot struct {
 	s  *Store
 	mu sync.Mutex       // held during each Scan
@@ -26,19 +28,9 @@ type snapshot struct {
 	live bool // guarded by mu
 }
 
-// Snapshot returns the store as it is now. It costs little, but what is replaced or removed keeps its room on the disk until the snapshot
-// is closed. Once the store is closed its methods return ErrClosed.
-//
-// Rows that were written last are sorted first, which may take a tenth of a second. Who needs one slot only takes SnapshotSlot.
-func (s *Store) Snapshot() object.Snapshot { return s.snapshot(0, object.SlotCount-1) }
-
-// SnapshotSlot is Snapshot for the rows of a slot: of others it may show older versions.
+// SnapshotSlot returns the rows of a slot as they are now. Of other slots it may show older versions. It costs little, but what is replaced or
+// removed keeps its room on the disk until the snapshot is closed. Once the store is closed its methods return ErrClosed.
 func (s *Store) SnapshotSlot(slot object.Slot) object.Snapshot {
-	return s.snapshot(int(slot), int(slot))
-}
-
-// snapshot returns a snapshot that has the rows of slots first to last.
-func (s *Store) snapshot(first, last int) object.Snapshot {
 	v := &snapshot{s: s}
 	all := &s.snapshots
 	all.mu.Lock()
@@ -50,7 +42,7 @@ func (s *Store) snapshot(first, last int) object.Snapshot {
 		all.open = make(map[*snapshot]struct{})
 	}
 	all.open[v] = struct{}{}
-	err := s.ordered(first, last, func() error {
+	err := s.ordered(int(slot), int(slot), func() error {
 		v.db = s.db.NewSnapshot()
 		return nil
 	})
@@ -96,10 +88,7 @@ func (v *snapshot) Close() error {
 func (all *snapshots) end() (err error) {
 	all.mu.Lock()
 	all.done = true
-	var open []*snapshot
-	for v := range all.open { //lint:sorted their order does not matter
-		open = append(open, v)
-	}
+	open := slices.Collect(maps.Keys(all.open)) //lint:sorted their order does not matter
 	all.mu.Unlock()
 	for _, v := range open {
 		err = errors.Join(err, v.Close())

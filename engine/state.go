@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -53,11 +52,11 @@ func (s *Store) applyState(w object.Write) (object.Commit, error) {
 	if err := s.refuse(); err != nil {
 		return nil, err
 	}
-	size := batchOverhead + writeOverhead + len(w.Key) + len(w.Row)
+	size := writesSize(ws)
 	if err := s.disk.admit(int64(size), true); err != nil {
 		return nil, err
 	}
-	return s.commitWrites(s.db.NewBatchWithSize(size), ws, size, nil)
+	return s.commitWrites(ws, size, nil)
 }
 
 // allSaved reports whether the last SaveState of every name succeeded.
@@ -92,12 +91,9 @@ func cutCRC(b []byte) ([]byte, bool) {
 	return b[:n], true
 }
 
-// highWater detects a log that has lost its end. About once a second, while there are writes, a row with the next number is
+// The high-water mark detects a log that has lost its end. About once a second, while there are writes, a row with the next number is
 // written like any other. Once it is on the disk, the identity file records the number. If the row has a lower number than the
 // file, durable rows are gone.
-type highWater struct {
-	dirty atomic.Bool // something was written since the last mark
-}
 
 // readMark returns the number in the marker row, 0 when there is none.
 func readMark(db *pebble.DB) (uint64, error) {
@@ -118,7 +114,7 @@ func readMark(db *pebble.DB) (uint64, error) {
 
 // writeMark writes the next mark and returns it. It waits for the commit, but not for the disk.
 func (s *Store) writeMark() (uint64, error) {
-	s.marker.dirty.Store(false)
+	s.unmarked.Store(false)
 	n := s.id.get().Mark + 1
 	b := s.db.NewBatch()
 	if err := b.Set(markKey(), appendCRC(binary.BigEndian.AppendUint64(nil, n)), nil); err != nil {

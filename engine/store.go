@@ -52,8 +52,8 @@ type Store struct {
 	wasClean bool
 	recovery Recovery
 
-	marker     highWater
-	syncMu     sync.Mutex // one mark at a time
+	unmarked   atomic.Bool // something was written since the last high-water mark
+	syncMu     sync.Mutex  // one mark at a time
 	markWanted chan struct{}
 	retired    chan struct{} // capacity 1: there may be logs to remove
 	emptied    chan struct{} // capacity 1: all data rows were dropped
@@ -62,7 +62,8 @@ type Store struct {
 	closed     atomic.Bool
 	endOnce    sync.Once
 	ending     chan struct{} // closed when Close begins
-	stop       chan struct{}
+	stop       <-chan struct{}
+	cancel     func() // closes stop
 	wg         sync.WaitGroup
 }
 
@@ -74,7 +75,7 @@ type storeStats struct {
 // ErrQuarantined: there is something, but its bytes are bad.
 func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	row, err := s.get(dst, key)
-	if s.lost.Load() != nil && s.isLost(key) { // looked at after the row: it may just have gone
+	if s.isLost(key) { // looked at after the row: it may just have gone
 		return nil, s.quarantine(key, errLost)
 	}
 	return row, err

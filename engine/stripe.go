@@ -60,8 +60,6 @@ func (w *writeBuffer) beginLocked(stripe int, log uint64, now logfs.Age) *rowbuf
 // stripeSet has a bit for each stripe.
 type stripeSet uint32
 
-const allStripes stripeSet = 1<<stripes - 1
-
 // stripesOf returns the stripes in which rows of [lo, hi) may be.
 func stripesOf(lo, hi []byte) (set stripeSet) {
 	first, last, some := bufferSlots(lo, hi)

@@ -13,7 +13,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-func defaultCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
+// mostCompactions returns how many compactions may run at once when they fall behind.
+func mostCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
 
 // Tuning: every figure is argued in docs/design/storage.md.
 const (
@@ -55,7 +56,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		FlushSplitBytes:             tableL0,
 		FlushDelayDeleteRange:       dropDelay,
 		CacheSize:                   s.opts.BlockCacheBytes + memTables*s.opts.MemTableBytes, // includes Pebble's memtables
-		CompactionConcurrencyRange:  func() (int, int) { return 1, s.opts.Compactions },
+		CompactionConcurrencyRange:  func() (int, int) { return 1, mostCompactions() },
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { s.complain.say("pebble: " + err.Error()) },

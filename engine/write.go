@@ -25,10 +25,9 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 	if err := s.refuse(); err != nil {
 		return nil, err
 	}
-	size, grows, buffered, removes := batchOverhead, false, true, false
+	size, grows, buffered, removes := writesSize(ws), false, true, false
 	for i := range ws {
 		w := &ws[i]
-		size += writeOverhead + len(w.Key) + len(w.Row) + len(w.End)
 		grows = grows || w.Row != nil
 		removes = removes || w.End != nil && isBuffered(w.Key)
 		buffered = buffered && w.End == nil && isBuffered(w.Key) && !isLong(*w) && !s.long.may(w.Key)
@@ -44,9 +43,16 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 			return nil, fmt.Errorf("engine: buffer rows: %w", err)
 		}
 	}
-	b := s.db.NewBatchWithSize(batchSize(size, ws))
-	object.Touch(b.Repr())
-	return s.commitWrites(b, ws, size, steps)
+	return s.commitWrites(ws, size, steps)
+}
+
+// writesSize returns how many bytes one batch of all the writes would take.
+func writesSize(ws []object.Write) int {
+	size := batchOverhead
+	for i := range ws {
+		size += writeOverhead + len(ws[i].Key) + len(ws[i].Row) + len(ws[i].End)
+	}
+	return size
 }
 
 // batchSize is how many of the bytes of the writes go into their batch: long rows and data rows do not.
@@ -77,14 +83,19 @@ func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (obj
 	for i := range ws {
 		s.note(ws[i].Key, ws[i].Row)
 	}
-	s.marker.dirty.Store(true)
+	s.unmarked.Store(true)
 	return s.join(size), nil
 }
 
-// commitWrites adds the writes to the batch, or to the write buffer, and hands the batch to Pebble. It closes the batch.
-func (s *Store) commitWrites(b *pebble.Batch, ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
-	long := longWrites{steps: steps}
-	rows, err := s.build(b, &long, ws)
+// commitWrites adds the writes to a batch, or to the write buffer, and hands the batch to Pebble.
+func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
+	b := s.db.NewBatchWithSize(batchSize(size, ws))
+	object.Touch(b.Repr())
+	long := longWrites{steps: steps, now: make(map[string]piecesNumber)}
+	var err error
+	for i := 0; i < len(ws) && err == nil; i++ {
+		err = long.set(s, b, ws[i])
+	}
 	steps.reached(stepBuilt)
 	// A scan must not find a stub whose pieces are gone, and a drain must not give Pebble a row of a range after its removal.
 	exclusive := long.removes || slices.ContainsFunc(long.gone, isBuffered)
@@ -98,13 +109,15 @@ func (s *Store) commitWrites(b *pebble.Batch, ws []object.Write, size int, steps
 		s.buffer.moving.Lock()
 		defer s.buffer.moving.Unlock()
 	}
-	if err := errors.Join(s.publish(b, rows, exclusive, steps), b.Close()); err != nil {
+	if err := errors.Join(s.publish(b, long.rows, exclusive, steps), b.Close()); err != nil {
 		return nil, fmt.Errorf("engine: apply: %w", err)
 	}
-	s.marker.dirty.Store(true)
+	s.unmarked.Store(true)
 	c := s.join(size)
 	steps.reached(stepLogged)
-	long.done(s)
+	for _, key := range long.gone {
+		s.long.add(key, -1)
+	}
 	for i := range ws {
 		if w := &ws[i]; w.End == nil {
 			s.note(w.Key, w.Row)
@@ -118,9 +131,9 @@ func (s *Store) commitWrites(b *pebble.Batch, ws []object.Write, size int, steps
 	return c, nil
 }
 
-// publish makes a write visible: the batch in Pebble, and the data rows among rows in the write buffer.
+// publish makes a write visible: the batch in Pebble, and the data rows in the write buffer.
 func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsMoving bool, steps stepFunc) error {
-	if !slices.ContainsFunc(rows, func(w object.Write) bool { return w.End != nil || isBuffered(w.Key) }) {
+	if len(rows) == 0 {
 		return s.applyBatch(b)
 	}
 	if _, err := s.bufferRows(b, rows, holdsMoving); err != nil {
@@ -128,32 +141,6 @@ func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsMoving bool, 
 	}
 	steps.reached(stepBuffered)
 	return s.logPending()
-}
-
-// build adds the writes to the batch, but for those that go through the write buffer. It returns a list with these, in which there may be others.
-func (s *Store) build(b *pebble.Batch, long *longWrites, ws []object.Write) ([]object.Write, error) {
-	for i := range ws {
-		if ws[i].End != nil || isLong(ws[i]) || s.long.may(ws[i].Key) {
-			return s.buildLong(b, long, ws)
-		}
-	}
-	for i := range ws {
-		if !isBuffered(ws[i].Key) {
-			if err := setRow(b, ws[i]); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return ws, nil
-}
-
-func (s *Store) buildLong(b *pebble.Batch, long *longWrites, ws []object.Write) ([]object.Write, error) {
-	for i := range ws {
-		if err := long.set(s, b, ws[i]); err != nil {
-			return nil, err
-		}
-	}
-	return long.rows, nil
 }
 
 // forgetRange takes a range that was removed out of the row cache. REQUIRES: there is one.
@@ -194,17 +181,14 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 	if err := s.refuse(); err != nil {
 		return nil, err
 	}
-	size := batchOverhead + writeOverhead + len(lo) + len(hi)
-	for i := range ws {
-		size += writeOverhead + len(ws[i].Key) + len(ws[i].Row)
-	}
+	ws = append([]object.Write{{Key: lo, End: hi}}, ws...)
+	size := writesSize(ws)
 	if err := s.admit(size, true); err != nil {
 		return nil, err
 	}
-	all := append([]object.Write{{Key: lo, End: hi}}, ws...)
-	c, err := s.commitWrites(s.db.NewBatchWithSize(batchSize(size, ws)), all, size, nil)
-	if err == nil {
-		s.reclaimSoon(lo, hi)
+	c, err := s.commitWrites(ws, size, nil)
+	if err == nil && coversSlots(lo, hi, 0, object.SlotCount) {
+		poke(s.emptied)
 	}
 	return c, err
 }

@@ -18,7 +18,7 @@ type Store interface {
 	DropRange(lo, hi []byte, ws []object.Write) (object.Commit, error)
 	ApplyFreeing(ws []object.Write) (object.Commit, error)
 	ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error)
-	Snapshot() object.Snapshot
+	SnapshotSlot(object.Slot) object.Snapshot
 	Sync() error
 	Close() error
 }
@@ -65,6 +65,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Key returns a data key that sorts by n.
 func Key(n int) []byte { return fmt.Appendf([]byte{object.SpaceData}, "%08d", n) }
+
+// KeySlot is the slot of each Key below a million.
+const KeySlot = '0'<<8 | '0'
 
 // Row returns a row with a good checksum around payload.
 func Row(payload string) []byte {

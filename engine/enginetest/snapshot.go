@@ -13,7 +13,7 @@ func testSnapshot(t *testing.T, h *Harness) {
 	for i := range 100 {
 		wait(t, apply(t, s, set(i, fmt.Sprint("old", i))))
 	}
-	v, left := s.Snapshot(), s.Snapshot()
+	v, left := s.SnapshotSlot(KeySlot), s.SnapshotSlot(KeySlot)
 	read := func(v object.Snapshot, from int) (n int) {
 		err := v.Scan(Key(from), Key(1000), func(key, row []byte) bool {
 			if string(key) != string(Key(from+n)) || payload(row) != fmt.Sprint("old", from+n) {

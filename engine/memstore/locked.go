@@ -78,11 +78,11 @@ func (l *Locked) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return snapshot.ScanBack(lo, hi, fn)
 }
 
-// Snapshot is Store.Snapshot.
-func (l *Locked) Snapshot() object.Snapshot {
+// SnapshotSlot is Store.SnapshotSlot.
+func (l *Locked) SnapshotSlot(slot object.Slot) object.Snapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.s.Snapshot()
+	return l.s.SnapshotSlot(slot)
 }
 
 // Sync is Store.Sync.
@@ -105,9 +105,6 @@ func (l *Locked) Close() error {
 	defer l.mu.Unlock()
 	return l.s.Close()
 }
-
-// SnapshotSlot returns a snapshot of all slots.
-func (l *Locked) SnapshotSlot(object.Slot) object.Snapshot { return l.Snapshot() }
 
 // Left returns all rows, since none is ever lost.
 func (l *Locked) Left() object.Rows { return l }

@@ -174,8 +174,8 @@ func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return nil
 }
 
-// Snapshot returns the store as it is now.
-func (s *Store) Snapshot() object.Snapshot {
+// SnapshotSlot returns all slots as they are now.
+func (s *Store) SnapshotSlot(object.Slot) object.Snapshot {
 	return &snapshot{Store{tree: s.tree.Copy(), gone: s.gone}}
 }
 

@@ -10,11 +10,10 @@ import (
 
 // Sizes.
 const (
-	maxShards      = 64
-	shardsPerProc  = 4
-	minShardBytes  = 4 << 20
-	indexShare     = 16 // the index takes about one part of so many of the capacity
-	recordOverhead = headerLen + unit/2
+	maxShards     = 64
+	shardsPerProc = 4
+	minShardBytes = 4 << 20
+	indexShare    = 16 // the index takes about one part of so many of the capacity
 )
 
 // Cache is a cache of rows by key. Its methods may be called concurrently.
@@ -47,14 +46,19 @@ func New(capacity int64, parent ParentLen) *Cache {
 
 // Close empties the cache for good and gives its memory back.
 func (c *Cache) Close() {
+	c.each((*shard).close)
+	offheap.Release(c.mem)
+	c.mem = nil
+}
+
+// each calls fn for one shard after the other, under its lock.
+func (c *Cache) each(fn func(*shard)) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		s.close()
+		fn(s)
 		s.mu.Unlock()
 	}
-	offheap.Release(c.mem)
-	c.mem = nil
 }
 
 // at returns the shard of key, and the part of its hash that the shard uses.
@@ -94,45 +98,26 @@ func (c *Cache) Delete(key []byte) {
 }
 
 // DropRange forgets the rows under keys in [lo, hi). It looks at every entry.
-func (c *Cache) DropRange(lo, hi []byte) {
-	for i := range c.shards {
-		s := &c.shards[i]
-		s.mu.Lock()
-		s.dropRange(lo, hi)
-		s.mu.Unlock()
-	}
-}
+func (c *Cache) DropRange(lo, hi []byte) { c.each(func(s *shard) { s.dropRange(lo, hi) }) }
 
 // Clear forgets everything, in a time that does not depend on how much there is but for the index.
-func (c *Cache) Clear() {
-	for i := range c.shards {
-		s := &c.shards[i]
-		s.mu.Lock()
-		s.clear()
-		s.mu.Unlock()
-	}
-}
+func (c *Cache) Clear() { c.each((*shard).clear) }
 
 // Metrics are the cache's figures at one moment.
 type Metrics struct {
-	Hits, Misses, Evictions, Rejections int64
-	Entries, Bytes, Capacity            int64
+	Hits, Misses             int64
+	Entries, Bytes, Capacity int64
 }
 
 // Metrics adds up the shards.
 func (c *Cache) Metrics() Metrics {
 	var m Metrics
-	for i := range c.shards {
-		s := &c.shards[i]
-		s.mu.Lock()
+	c.each(func(s *shard) {
 		m.Hits += s.hits
 		m.Misses += s.misses
-		m.Evictions += s.evictions
-		m.Rejections += s.rejections
 		m.Entries += int64(s.count)
 		m.Bytes += int64(s.window.used()+s.main.used())*unit + int64(len(s.index)*8)
 		m.Capacity += int64(s.window.units+s.main.units)*unit + int64(len(s.index)*8)
-		s.mu.Unlock()
-	}
+	})
 	return m
 }

@@ -16,11 +16,16 @@ func (s *shard) indexAdd(tag, loc uint32) {
 	if s.count*4 > len(s.index)*3 {
 		s.growIndex()
 	}
-	i := tag & s.mask
+	s.enter(slotOf(tag, loc))
+}
+
+// enter stores a slot in the first empty place from its home on.
+func (s *shard) enter(slot uint64) {
+	i := uint32(slot>>32) & s.mask
 	for s.index[i] != 0 {
 		i = (i + 1) & s.mask
 	}
-	s.index[i] = slotOf(tag, loc)
+	s.index[i] = slot
 }
 
 // growIndex doubles the index. Tags are enough to place the slots anew: no record is touched.
@@ -30,14 +35,9 @@ func (s *shard) growIndex() {
 	s.index = offheap.Words(2 * len(old))
 	s.mask = uint32(len(s.index) - 1)
 	for _, slot := range old {
-		if slot == 0 {
-			continue
+		if slot != 0 {
+			s.enter(slot)
 		}
-		i := uint32(slot>>32) & s.mask
-		for s.index[i] != 0 {
-			i = (i + 1) & s.mask
-		}
-		s.index[i] = slot
 	}
 	if s.warm {
 		s.sketch.grow(len(s.index))
@@ -58,4 +58,5 @@ func (s *shard) indexDelete(i uint32) {
 		}
 	}
 	s.index[i] = 0
+	s.count--
 }

@@ -39,7 +39,7 @@ type shard struct {
 	sketch       sketch
 	scratch      []byte
 
-	hits, misses, evictions, rejections int64
+	hits, misses int64
 
 	_ [64]byte // keeps neighbours' mutexes off this line
 }
@@ -192,7 +192,7 @@ func (s *shard) leaveWindow() {
 		return
 	}
 	for s.main.used() > 0 {
-		if s.moved(r, from) {
+		if s.moved(&s.main, r, from, 0) {
 			return
 		}
 		v, ok := s.victim()
@@ -200,27 +200,25 @@ func (s *shard) leaveWindow() {
 			continue
 		}
 		if s.sketch.count(r.tag()) <= s.sketch.count(v.tag()) {
-			s.rejections++
 			s.forget(r, from)
 			return
 		}
 		s.evict()
 	}
-	if !s.moved(r, from) {
+	if !s.moved(&s.main, r, from, 0) {
 		s.forget(r, from)
 	}
 }
 
-// moved copies r, which has just left a ring, to the main ring's head if there is room.
-func (s *shard) moved(r record, from uint32) bool {
-	n := r.units()
-	to, place, ok := s.main.push(n)
+// moved copies r, which has just left a ring, to the head of q with that reference count. It reports false if q has no room.
+func (s *shard) moved(q *ring, r record, from uint32, ref uint8) bool {
+	to, place, ok := q.push(r.units())
 	if !ok {
 		return false
 	}
 	copy(to, r)
-	to.setRef(0)
-	s.index[s.slotAt(r.tag(), from)] = slotOf(r.tag(), s.main.location(place))
+	to.setRef(ref)
+	s.index[s.slotAt(r.tag(), from)] = slotOf(r.tag(), q.location(place))
 	return true
 }
 
@@ -255,15 +253,9 @@ func (s *shard) victim() (record, bool) {
 func (s *shard) again(q *ring, r record, place uint64, ref uint8) {
 	from := q.location(place)
 	s.scratch = append(s.scratch[:0], r...)
-	r = s.scratch
-	to, place, ok := q.push(r.units())
-	if !ok { // padding took the room
-		s.forget(r, from)
-		return
+	if !s.moved(q, s.scratch, from, ref) { // padding took the room
+		s.forget(s.scratch, from)
 	}
-	copy(to, r)
-	to.setRef(ref)
-	s.index[s.slotAt(r.tag(), from)] = slotOf(r.tag(), q.location(place))
 }
 
 // evict lets the oldest record of the main ring go.
@@ -279,18 +271,13 @@ func (s *shard) evict() {
 }
 
 // forget takes a record that has left its ring out of the index.
-func (s *shard) forget(r record, from uint32) {
-	s.evictions++
-	s.indexDelete(s.slotAt(r.tag(), from))
-	s.count--
-}
+func (s *shard) forget(r record, from uint32) { s.indexDelete(s.slotAt(r.tag(), from)) }
 
 // drop kills the record of an index slot where it stands.
 func (s *shard) drop(i uint32) {
 	q, place := s.ringAt(uint32(s.index[i]))
 	q.kill(q.at(place))
 	s.indexDelete(i)
-	s.count--
 }
 
 func (s *shard) dropRange(lo, hi []byte) {

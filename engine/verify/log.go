@@ -53,7 +53,6 @@ const (
 	typeFull      = 1
 	typeFirst     = 2
 	typeMiddle    = 3
-	typeLast      = 4
 	typeLastPlain = 4
 	typeLastLog   = 8
 	typeLastSync  = 12
