@@ -9,6 +9,11 @@ import (
 	"github.com/rondokv/rondo/engine/enginetest"
 )
 
+// String names subtests.
+func (d Durability) String() string {
+	return [...]string{EverySec: "everysec", Always: "always", No: "no"}[d]
+}
+
 const allStripes stripeSet = 1<<stripes - 1
 
 // Flush brings all rows into tables.

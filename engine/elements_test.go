@@ -101,7 +101,7 @@ func (m *members) known() bool {
 func (m *members) noteExpiry() {
 	m.t.Helper()
 	first, once := slices.Min(slices.Collect(maps.Keys(m.has))), sync.Once{}
-	m.s.slots.expiry.lower(membersSlot, 0)
+	lower(&m.s.slots.expiry[membersSlot], 0)
 	m.look(func() { once.Do(func() { m.apply(object.Write{Key: []byte(first), Row: expiring(77)}) }) })
 	if bound := m.s.slots.expiry[membersSlot].Load(); bound != 77 {
 		m.t.Errorf("the first row of the slot expires at 77, its bound is %d", bound)
@@ -201,7 +201,7 @@ func TestElementRowsMeanwhile(t *testing.T) {
 		k, mu := m.s.slots.elements.lock(membersSlot)
 		m.s.slots.elements.forget(k)
 		mu.Unlock()
-		m.s.slots.expiry.lower(membersSlot, 0)
+		lower(&m.s.slots.expiry[membersSlot], 0)
 		m.look(func() {})
 	}
 	done.Wait()

@@ -16,9 +16,7 @@ type expiryHints [object.SlotCount]atomic.Int64
 
 const noExpiry = math.MaxInt64
 
-// lower lowers the slot's bound to at, if it is greater.
-func (h *expiryHints) lower(slot int, at int64) { lower(&h[slot], at) }
-
+// lower lowers a bound to at, if it is greater.
 func lower(bound *atomic.Int64, at int64) {
 	for {
 		old := bound.Load()
@@ -71,11 +69,12 @@ func (s *Store) expiredIn(slot int, lo []byte, before int64, keys *[][]byte, lim
 	if s.closed.Load() {
 		return nil, ErrClosed
 	}
-	old := s.slots.expiry[slot].Swap(noExpiry) // noteExpiry lowers it again for concurrent writes
+	bound := &s.slots.expiry[slot]
+	old := bound.Swap(noExpiry) // noteExpiry lowers it again for concurrent writes
 	l := s.slots.beginScan(slot, lo)
 	it, err := s.iterate(lo, object.AppendSlotKey(nil, uint16(slot)+1))
 	if err != nil {
-		s.slots.expiry.lower(slot, old)
+		lower(bound, old)
 		return nil, s.readError(lo, err)
 	}
 	for ok := it.First(); ok && last == nil; ok = it.Next() {
@@ -86,7 +85,7 @@ func (s *Store) expiredIn(slot int, lo []byte, before int64, keys *[][]byte, lim
 		l.sees(s.slots, it.Key())
 		at, ok := object.PeekExpiry(rowBegins(row))
 		if ok {
-			l.lower(at)
+			lower(&l.least, at)
 		}
 		if ok && at < before {
 			*keys = append(*keys, append([]byte(nil), it.Key()...))
@@ -97,10 +96,9 @@ func (s *Store) expiredIn(slot int, lo []byte, before int64, keys *[][]byte, lim
 	}
 	err = it.Close()
 	if err != nil || last != nil || !s.slots.endScan(l) {
-		s.slots.expiry.lower(slot, min(old, l.least.Load())) // the rest was not seen
-	} else {
-		s.slots.expiry.lower(slot, l.least.Load())
+		lower(bound, old) // the rest was not seen
 	}
+	lower(bound, l.least.Load())
 	if err != nil {
 		return nil, s.readError(nil, err)
 	}

@@ -26,17 +26,6 @@ const (
 	No
 )
 
-// String returns the name used in configuration.
-func (d Durability) String() string {
-	switch d {
-	case Always:
-		return "always"
-	case No:
-		return "no"
-	}
-	return "everysec"
-}
-
 // Defaults of Options.
 const (
 	DefaultRowCacheBytes   = 128 << 20

@@ -25,7 +25,7 @@ func newSlotIndex(buffer *writeBuffer, rowCacheBytes int64) *slotIndex {
 	x := &slotIndex{buffer: buffer}
 	x.elements.places.most = int(max(0, rowCacheBytes) / elementShare / 4)
 	x.elements.hash = buffer.hash
-	x.elements.rescan = func(slot int) { x.expiry.lower(slot, 0) }
+	x.elements.rescan = func(slot int) { lower(&x.expiry[slot], 0) }
 	return x
 }
 
@@ -59,9 +59,6 @@ type slotScan struct {
 	elements []uint32 // hashes of the elements of this call
 	learns   bool     // elements are wanted
 }
-
-// lower lowers what the scan knows of expiries to at, if it is greater.
-func (l *slotScan) lower(at int64) { lower(&l.least, at) }
 
 // beginScan goes on with the scan that has come to lo, or begins another one. One that does not begin with the slot is good for nothing but
 // the rows that expired. The iterator is made after it.
@@ -133,9 +130,9 @@ func (x *slotIndex) noteExpiry(key, row []byte) {
 	}
 	at, ok := object.PeekExpiry(row)
 	if slot := int(binary.BigEndian.Uint16(key[1:])); ok && slot < len(x.expiry) {
-		x.expiry.lower(slot, at)
+		lower(&x.expiry[slot], at)
 		if l := x.scan.Load(); l != nil && l.slot == slot {
-			l.lower(at)
+			lower(&l.least, at)
 		}
 	}
 }

@@ -97,6 +97,15 @@ func (r *KeyRow) gone(database Stamp, g HLC) bool {
 // Left returns what of the row other replicas need: no local fields, nothing that a clear covers, and nothing at all where all replicas have
 // agreed, up to g, to forget it.
 func (r *KeyRow) Left(database Stamp, g HLC) KeyRow {
+	w := r.uncovered(database)
+	if !r.HasElements && w.gone(database, g) {
+		return KeyRow{}
+	}
+	return w
+}
+
+// uncovered returns the row without its local fields, and without what its own tombstone or that of the database covers.
+func (r *KeyRow) uncovered(database Stamp) KeyRow {
 	w := r.Wire()
 	if !database.Before(w.Tombstone) {
 		w.Tombstone = Stamp{}
@@ -104,9 +113,7 @@ func (r *KeyRow) Left(database Stamp, g HLC) KeyRow {
 	if !database.Before(w.Expiry.Stamp) {
 		w.Expiry = Expiry{}
 	}
-	if w.dropCovered(MaxOf(database, w.Tombstone)); !r.HasElements && w.gone(database, g) {
-		return KeyRow{}
-	}
+	w.dropCovered(MaxOf(database, w.Tombstone))
 	return w
 }
 

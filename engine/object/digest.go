@@ -13,15 +13,8 @@ import (
 // clear or an expiry that the database's tombstone covers counts as none. Of the elements it says what k's Scope names, of their number and types
 // as k shows them: Look comes first.
 func (k *KeyState) Digest(secret Secret) uint64 {
-	row := k.Row.Wire()
-	if !k.Database.Before(row.Tombstone) {
-		row.Tombstone = Stamp{}
-	}
-	if !k.Database.Before(row.Expiry.Stamp) {
-		row.Expiry = Expiry{}
-	}
+	row := k.Row.uncovered(k.Database)
 	clear := MaxOf(k.Database, row.Tombstone)
-	row.dropCovered(clear)
 	if row.gone(k.Database, k.Forgotten) {
 		row = KeyRow{}
 	}
@@ -144,18 +137,14 @@ func (d *digester) element(e *ElementState, clear Stamp) {
 // elements that matter.
 func (k *KeyState) covered(secret Secret, clear Stamp) (all []Summary) {
 	if len(k.Row.Summaries) == 0 {
-		from := KeyState{Elements: k.Elements, Clear: clear, Secret: &secret, now: k.now, Forgotten: k.Forgotten, Window: k.Window}
+		from := KeyState{Elements: k.Elements, Clear: clear, Secret: &secret, now: k.now, Forgotten: k.Forgotten, Window: k.Window, Scope: k.Scope}
 		from.Recount(func(func([]byte, *ElementRow) bool) {})
-		all = from.Row.Summaries
-		for i := range all {
-			all[i].Digest = from.digest(&all[i])
-		}
-	} else {
-		for i := range k.Row.Summaries {
-			s := k.Row.Summaries[i].shown(clear)
-			s.Digest = k.digest(&s)
-			all = append(all, s)
-		}
+		return from.covered(secret, clear)
+	}
+	for i := range k.Row.Summaries {
+		s := k.Row.Summaries[i].shown(clear)
+		s.Digest = k.digest(&s)
+		all = append(all, s)
 	}
 	return slices.DeleteFunc(all, func(s Summary) bool { return s.Count == 0 && (k.Scope == ScopeType || s.Digest == 0) })
 }
