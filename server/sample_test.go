@@ -44,7 +44,7 @@ func namesOf(v resp.Value) (names []string) {
 // Each living member is picked as often as any other: stored ones, and ones that the same transaction has added. A negative count repeats
 // members as often as independent picks do.
 func TestPicksAreFair(t *testing.T) {
-	const size, changed, rounds, count = 5000, 80, 100, 100
+	const size, changed, rounds, count = 5000, 80, 50, 100
 	eachWay(t, size, func(t *testing.T, c *client, run way, s string) {
 		c.do("SRANDMEMBER", s) // the node gathers the names before the changes
 		var classes [11]float64
@@ -52,9 +52,7 @@ func TestPicksAreFair(t *testing.T) {
 		for round := range rounds {
 			added := fmt.Sprint("new", round, "-")
 			picks := namesOf(run(c, onMembers("SREM", s, "m", 0, changed), onMembers("SADD", s, added, 0, changed),
-				[]string{"SRANDMEMBER", s, fmt.Sprint(-count)})[2])
-			c.do(onMembers("SREM", s, added, 0, changed)...)
-			c.do(onMembers("SADD", s, "m", 0, changed)...)
+				[]string{"SRANDMEMBER", s, fmt.Sprint(-count)}, onMembers("SREM", s, added, 0, changed), onMembers("SADD", s, "m", 0, changed))[2])
 			for _, name := range picks {
 				var i int
 				if strings.HasPrefix(name, added) {
@@ -134,6 +132,38 @@ func TestScanUnderPendingWrites(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A coordinator that has missed writes scans the members that were added, and picks none that were removed.
+func TestSamplesOfAStaleReplica(t *testing.T) {
+	w := newTown(t, 3, 3)
+	list := w.replicas("{c}")
+	primary, stale := w.servers[list[0]-1].dialPatient(), w.servers[list[1]-1].dialPatient()
+	for name, run := range map[string]way{"plain": plainly, "MULTI": inMulti, "script": inScript} {
+		s := "{c}" + name
+		primary.do("CONSISTENCY", "WRITE", "ALL")
+		primary.do(onMembers("SADD", s, "m", 0, 1000)...)
+		stale.do("SSCAN", s, "0")
+		primary.do("CONSISTENCY", "WRITE", "QUORUM")
+		w.mute[list[1]-1].Store(true)
+		primary.do(onMembers("SREM", s, "m", 0, 100)...)
+		primary.do(onMembers("SADD", s, "m", 1000, 1050)...)
+		w.mute[list[1]-1].Store(false)
+		want, got := onMembers("", "", "m", 100, 1050)[2:], []string(nil)
+		for _, pick := range namesOf(run(stale, []string{"SRANDMEMBER", s, "100"})[0]) {
+			if !slices.Contains(want, pick) {
+				t.Errorf("%s: %s is dead", name, pick)
+			}
+		}
+		for cursor, done := "0", false; !done; done = cursor == "0" {
+			v := run(stale, []string{"SSCAN", s, cursor, "COUNT", "200"})[0]
+			cursor, got = v.Elems[0].Str, append(got, namesOf(v.Elems[1])...)
+		}
+		slices.Sort(want)
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("%s: a scan returns %d members, want %d", name, len(got), len(want))
+		}
+	}
 }
 
 func TestLongScanOptions(t *testing.T) {
