@@ -25,10 +25,10 @@ type countedStore struct {
 	bad         atomic.Bool // reading a snapshot fails after some rows
 }
 
-func (s *countedStore) SnapshotSlot(object.Slot) object.Snapshot {
+func (s *countedStore) SnapshotSlot(slot object.Slot) object.Snapshot {
 	s.open.Add(1)
 	s.taken.Add(1)
-	return &countedSnapshot{s.Locked.Snapshot(), s, false}
+	return &countedSnapshot{s.Locked.SnapshotSlot(slot), s, false}
 }
 
 type countedSnapshot struct {
