@@ -71,7 +71,7 @@ func (c *Command) HasKeys() bool {
 
 // KeyRefs returns the keys in args, or the error of COMMAND GETKEYS. args[0] is the name of the command, and args[1] that of its
 // subcommand, if it has one.
-func (c *Command) KeyRefs(args [][]byte) ([]KeyRef, error) {
+func (c *Command) KeyRefs(args [][]byte) ([]KeyRef, Error) {
 	if !c.HasKeys() {
 		return nil, ErrGetKeysNone
 	}
@@ -83,12 +83,12 @@ func (c *Command) KeyRefs(args [][]byte) ([]KeyRef, error) {
 		refs, ok = c.countedKeyRefs(args)
 	}
 	if !ok && c.Is(NoMandatoryKeys) {
-		return nil, nil
+		return nil, ""
 	}
 	if !ok {
 		return nil, ErrGetKeysArgs
 	}
-	return refs, nil
+	return refs, ""
 }
 
 // AppendKeyRefs appends the keys of args to dst, or tells that the arguments do

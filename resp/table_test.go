@@ -138,8 +138,8 @@ func getKeys(args []string, flags bool) Value {
 		return ErrGetKeysCommand.Value()
 	}
 	refs, err := c.KeyRefs(raw)
-	if err != nil {
-		return err.(Error).Value()
+	if err != "" {
+		return err.Value()
 	}
 	out := Array()
 	for _, k := range refs {
@@ -250,9 +250,12 @@ func TestHelpAndSyntax(t *testing.T) {
 }
 
 func keyPositions(c *Command, args [][]byte) (positions []int, err error) {
-	refs, err := c.KeyRefs(args)
+	refs, bad := c.KeyRefs(args)
+	if bad != "" {
+		return nil, bad
+	}
 	for _, r := range refs {
 		positions = append(positions, r.Pos)
 	}
-	return positions, err
+	return positions, nil
 }

@@ -55,11 +55,11 @@ func (s *Server) endForbidden(name string) {
 	if u := s.users.Get(name); u == nil || u.Rights.Channels {
 		return
 	}
-	s.sessions.each(func(o *session) {
+	for _, o := range s.sessions.all() {
 		if o.login.Name() == name && o.listening() {
 			o.kill()
 		}
-	})
+	}
 }
 
 // aclDelUser removes users and closes their connections.
@@ -72,15 +72,11 @@ func aclDelUser(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		}
 	}
 	gone := s.srv.users.Remove(names)
-	s.srv.sessions.each(func(o *session) {
-		switch {
-		case !slices.Contains(gone, o.login.Name()):
-		case o == s:
-			s.closeAfterReply()
-		default:
-			o.kill()
+	for _, o := range s.srv.sessions.all() {
+		if slices.Contains(gone, o.login.Name()) {
+			s.disconnect(o)
 		}
-	})
+	}
 	return resp.Int(int64(len(gone)))
 }
 
@@ -93,7 +89,7 @@ func aclCat(s *session, _ *resp.Command, args [][]byte) resp.Value {
 			all = append(all, resp.BulkString(strings.TrimPrefix(name, "@")))
 		}
 	case 3:
-		want := "@" + string(lowerASCII(args[2]))
+		want := "@" + resp.Lower(args[2])
 		if !slices.Contains(resp.CategoryNames(), want) {
 			return resp.UnknownCategory(args[2]).Value()
 		}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"errors"
-	"net"
 	"net/http"
 	"net/http/pprof"
 	"time"
@@ -11,27 +10,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// adminServer serves HTTP to people and programs that watch the node: /metrics, /healthz and /readyz. On loopback it also serves
-// the profiles of net/http/pprof.
-type adminServer struct {
-	srv  *Server
-	ln   net.Listener
-	http http.Server
-}
-
-func newAdminServer(s *Server) (*adminServer, error) {
+// newAdminServer returns the HTTP server for people and programs that watch the node: /metrics, /healthz and /readyz. On loopback
+// it also serves the profiles of net/http/pprof.
+func newAdminServer(s *Server) (*http.Server, error) {
 	registry := prometheus.NewRegistry()
-	for _, c := range append([]prometheus.Collector{newMetrics(s)}, s.opt.Collectors...) {
+	for _, c := range append([]prometheus.Collector{serverMetrics{s}}, s.opt.Collectors...) {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
 	}
-	a := &adminServer{srv: s, ln: s.opt.Admin}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
-	mux.HandleFunc("GET /healthz", a.health)
-	mux.HandleFunc("GET /readyz", a.ready)
-	if isLoopback(a.ln.Addr()) {
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
+	mux.HandleFunc("GET /readyz", s.ready)
+	if isLoopback(s.opt.Admin.Addr()) {
 		// Profiles contain keys, and taking one can pause the process. So they are only for users of this machine.
 		mux.HandleFunc("/debug/pprof/", pprof.Index)
 		mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
@@ -43,35 +35,29 @@ func newAdminServer(s *Server) (*adminServer, error) {
 	if s.opt.AdminRoutes != nil {
 		s.opt.AdminRoutes(mux)
 	}
-	a.http = http.Server{
+	return &http.Server{
 		Handler:           mux,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    64 << 10,
-	}
-	return a, nil
+	}, nil
 }
 
-func (a *adminServer) serve() {
-	if err := a.http.Serve(a.ln); !errors.Is(err, http.ErrServerClosed) {
-		a.srv.log.Error("admin server stopped", "address", a.ln.Addr().String(), "err", err)
+func (s *Server) serveAdmin() {
+	if err := s.http.Serve(s.opt.Admin); !errors.Is(err, http.ErrServerClosed) {
+		s.log.Error("admin server stopped", "address", s.opt.Admin.Addr().String(), "err", err)
 	}
 }
-
-func (a *adminServer) close() { _ = a.http.Close() }
-
-// health answers as long as the process runs.
-func (a *adminServer) health(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") }
 
 // ready tells whether clients should be sent to this node.
-func (a *adminServer) ready(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 	switch {
-	case a.srv.conns.Stopping():
+	case s.conns.Stopping():
 		say(w, http.StatusServiceUnavailable, "shutting down")
 		return
-	case a.srv.opt.Ready != nil:
-		if err := a.srv.opt.Ready(); err != nil {
+	case s.opt.Writable != nil:
+		if err := s.opt.Writable(); err != nil {
 			say(w, http.StatusServiceUnavailable, err.Error())
 			return
 		}

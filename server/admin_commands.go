@@ -10,7 +10,6 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/stats"
-	"github.com/rondokv/rondo/server/topology"
 )
 
 // adminState is what the administrative commands keep for the whole server. Its zero value is ready to use.
@@ -23,14 +22,10 @@ type adminState struct {
 	startup atomic.Int64
 	reset   atomic.Pointer[runTotals] // the counts at the last CONFIG RESETSTAT; nil before the first
 
-	topologyOnce sync.Once
-	ring         topology.Source
-
 	configuring sync.Mutex // held during CONFIG SET
 }
 
-// observe records a command for SLOWLOG and LATENCY if it took long. It is cheap for all other commands, so callers need not
-// check the time first.
+// observe records a command for SLOWLOG and LATENCY if it took long.
 func (s *session) observe(c *resp.Command, args [][]byte, took time.Duration) {
 	threshold := s.srv.live.Load().LatencyThreshold
 	if threshold > 0 && took >= threshold {
@@ -57,23 +52,26 @@ func (s *Server) runID() string {
 	return hex.EncodeToString(sum[:20])
 }
 
-// observeQueue reports the commands of an EXEC to SLOWLOG and LATENCY, as observeSlow does for a chunk, since only their total
-// time is known. As in Redis EXEC itself is not logged.
-func (s *session) observeQueue(queue []queued, took int64) {
-	limit := s.srv.observeFrom.Load()
-	if limit < 0 || took < limit || len(queue) == 0 {
-		return
-	}
-	each := took / int64(len(queue))
-	longest := queue[0]
-	for _, q := range queue {
-		if each >= limit {
+// observeSlow reports commands that ran together to SLOWLOG and LATENCY. Only their total time is known. If the average command
+// exceeded the limit, it reports all of them, otherwise only the one with the most arguments, which was probably the slow one.
+func (s *session) observeSlow(cmds []queued, took int64) {
+	var longest queued
+	for _, q := range cmds {
+		switch each := took / int64(len(cmds)); {
+		case q.e == nil: // refused or queued
+		case s.srv.slow(each):
 			s.observe(q.e.cmd, q.args, time.Duration(each))
-		} else if len(q.args) > len(longest.args) {
+		case len(q.args) > len(longest.args):
 			longest = q
 		}
 	}
-	if each < limit {
+	if longest.e != nil {
 		s.observe(longest.e.cmd, longest.args, time.Duration(took))
 	}
+}
+
+// slow reports whether a duration in ns is long enough for SLOWLOG or LATENCY.
+func (s *Server) slow(took int64) bool {
+	limit := s.observeFrom.Load()
+	return limit >= 0 && took >= limit
 }

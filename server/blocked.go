@@ -36,7 +36,7 @@ const errUnblocked resp.Error = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 func (s *session) runWaiting(e *entry, args [][]byte) {
 	s.answer()
 	b := blockingPop{s: s, t: s.pipe.push(e, args), e: e, args: args}
-	b.t.silent = s.reply != replyOn
+	b.t.silent = s.nextSilent()
 	if !b.first() {
 		s.out.flush()
 		b.wait()
@@ -46,7 +46,6 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 	}
 	s.turn()
 	s.answer()
-	s.skipped()
 }
 
 // first is the first try. It reports whether the step has its reply.

@@ -24,16 +24,3 @@ func BuiltFrom() (s Source) {
 	}
 	return s
 }
-
-// gitFields returns the source as INFO of Redis shows it: the first 8 digits of the commit, and 1 if there were uncommitted
-// changes.
-func (s Source) gitFields() (sha1 string, dirty int64) {
-	sha1 = "00000000"
-	if len(s.Commit) >= len(sha1) {
-		sha1 = s.Commit[:len(sha1)]
-	}
-	if s.Modified {
-		dirty = 1
-	}
-	return sha1, dirty
-}

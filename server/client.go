@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 func clientID(s *session, _ *resp.Command, _ [][]byte) resp.Value { return resp.Int(s.id) }
@@ -27,7 +28,7 @@ func clientSetName(s *session, _ *resp.Command, args [][]byte) resp.Value {
 func clientInfoLine(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.lastCmd.Store(c) // the command shows itself, in EXEC too
 	info := s.describe()
-	info.memory.args = argSize(args)
+	info.memory.args = int64(command.SizeOf(args))
 	return resp.Verbatim(string(info.appendLine(nil)))
 }
 
@@ -35,14 +36,6 @@ func clientInfoLine(s *session, c *resp.Command, args [][]byte) resp.Value {
 func helpCommand(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	container, _, _ := strings.Cut(c.Name, "|")
 	return s.srv.table.find([]byte(container)).cmd.Help()
-}
-
-// failure is the reply for an error that a parser of this package returned.
-func failure(err error) resp.Value {
-	if e, ok := err.(resp.Error); ok { //nolint:errorlint // parsers do not wrap their errors
-		return e.Value()
-	}
-	return resp.Errf("ERR %v", err)
 }
 
 // clientSetInfo is CLIENT SETINFO, with the error texts of Redis 7.2.
@@ -68,28 +61,21 @@ func clientSetInfo(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.lastCmd.Store(c) // the command shows itself, in EXEC too
-	f, err := parseListFilter(args[2:])
-	if err != nil {
-		return failure(err)
+	f, bad := parseListFilter(args[2:])
+	if bad != "" {
+		return bad.Value()
 	}
 	var b []byte
 	for _, o := range s.srv.sessions.shown() {
 		info := o.describe()
 		if o == s {
-			info.memory.args = argSize(args)
+			info.memory.args = int64(command.SizeOf(args))
 		}
 		if f.matches(&info, s.id) {
 			b = info.appendLine(b)
 		}
 	}
 	return resp.Verbatim(string(b))
-}
-
-func argSize(args [][]byte) (n int64) {
-	for _, a := range args {
-		n += int64(len(a))
-	}
-	return n
 }
 
 // clientKill closes connections. In its old form, with an address as the only argument, it may close its own connection, and
@@ -100,9 +86,9 @@ func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if old {
 		f.addr = string(args[2])
 	} else {
-		var err error
-		if f, err = parseKillFilter(args[2:], func(user string) bool { return s.srv.users.Get(user) != nil }); err != nil {
-			return failure(err)
+		var bad resp.Error
+		if f, bad = parseKillFilter(args[2:], func(user string) bool { return s.srv.users.Get(user) != nil }); bad != "" {
+			return bad.Value()
 		}
 	}
 	killed := 0
@@ -112,11 +98,7 @@ func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 			continue
 		}
 		killed++
-		if o == s {
-			s.closeAfterReply()
-		} else {
-			o.kill()
-		}
+		s.disconnect(o)
 	}
 	switch {
 	case !old:
@@ -161,6 +143,18 @@ func clientReply(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.None()
 }
 
+// parseTimeout reads a timeout in ms.
+func parseTimeout(arg []byte) (int64, resp.Error) {
+	ms, ok := resp.ParseInt(arg)
+	switch {
+	case !ok:
+		return 0, resp.ErrTimeoutNotInt
+	case ms < 0:
+		return 0, resp.ErrTimeoutNeg
+	}
+	return ms, ""
+}
+
 // maxPause bounds CLIENT PAUSE to 100 years, so that sums of times cannot overflow.
 const maxPause = 100 * 365 * 24 * time.Hour
 
@@ -174,17 +168,11 @@ func clientPause(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case len(args) == 4 && !resp.EqualFold(args[3], "all"):
 		return resp.ErrPauseMode.Value()
 	}
-	ms, ok := resp.ParseInt(args[2])
-	switch {
-	case !ok:
-		return resp.ErrTimeoutNotInt.Value()
-	case ms < 0:
-		return resp.ErrTimeoutNeg.Value()
+	ms, bad := parseTimeout(args[2])
+	if bad != "" {
+		return bad.Value()
 	}
-	pause := maxPause
-	if ms < maxPause.Milliseconds() {
-		pause = time.Duration(ms) * time.Millisecond
-	}
+	pause := time.Duration(min(ms, maxPause.Milliseconds())) * time.Millisecond
 	s.srv.pause.set(s.srv.nanos()+int64(pause), writesOnly)
 	return resp.OK()
 }

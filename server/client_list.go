@@ -1,7 +1,7 @@
 package server
 
 import (
-	"strconv"
+	"fmt"
 	"strings"
 	"time"
 	"unsafe"
@@ -124,46 +124,18 @@ func (c *clientInfo) listening() bool { return c.subs != [4]int32{} }
 
 // appendLine appends the line that Redis 7.0 shows, and lib-name and lib-ver of Redis 7.2 if the client has set them.
 func (c *clientInfo) appendLine(b []byte) []byte {
-	num := func(name string, n int64) {
-		b = append(append(b, ' '), name...)
-		b = strconv.AppendInt(append(b, '='), n, 10)
-	}
-	word := func(name, v string) {
-		b = append(append(b, ' '), name...)
-		b = append(append(b, '='), v...)
-	}
-	b = append(b, "id="...)
-	b = strconv.AppendInt(b, c.id, 10)
-	word("addr", c.addr)
-	word("laddr", c.laddr)
-	num("fd", c.memory.fd)
-	word("name", c.name)
-	num("age", c.age)
-	num("idle", c.idle)
-	word("flags", c.flags)
-	num("db", int64(c.db))
-	num("sub", int64(c.subs[pubsub.Channel]))
-	num("psub", int64(c.subs[pubsub.Pattern]))
-	num("ssub", int64(c.subs[pubsub.Shard]))
-	num("multi", int64(c.multi))
 	m := &c.memory
-	num("qbuf", m.query)
-	num("qbuf-free", m.room)
-	num("argv-mem", m.args)
-	num("multi-mem", m.multi)
-	b = append(b, " rbs=0 rbp=0 obl=0 oll=0"...)
-	num("omem", m.output)
-	num("tot-mem", m.total+m.args)
-	word("events", m.events())
-	word("cmd", c.cmd)
-	word("user", c.user)
-	num("redir", c.redir)
-	num("resp", int64(c.proto))
+	b = fmt.Appendf(b, "id=%d addr=%s laddr=%s fd=%d name=%s", c.id, c.addr, c.laddr, m.fd, c.name)
+	b = fmt.Appendf(b, " age=%d idle=%d flags=%s db=%d", c.age, c.idle, c.flags, c.db)
+	b = fmt.Appendf(b, " sub=%d psub=%d ssub=%d multi=%d", c.subs[pubsub.Channel], c.subs[pubsub.Pattern], c.subs[pubsub.Shard], c.multi)
+	b = fmt.Appendf(b, " qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d", m.query, m.room, m.args, m.multi)
+	b = fmt.Appendf(b, " rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d", m.output, m.total+m.args)
+	b = fmt.Appendf(b, " events=%s cmd=%s user=%s redir=%d resp=%d", m.events(), c.cmd, c.user, c.redir, c.proto)
 	if c.libName != "" {
-		word("lib-name", c.libName)
+		b = fmt.Appendf(b, " lib-name=%s", c.libName)
 	}
 	if c.libVer != "" {
-		word("lib-ver", c.libVer)
+		b = fmt.Appendf(b, " lib-ver=%s", c.libVer)
 	}
 	return append(b, '\n')
 }
@@ -210,26 +182,26 @@ func (f *clientFilter) matches(c *clientInfo, self int64) bool {
 }
 
 // parseClientType reads the TYPE of a filter. Replica is a synonym of slave.
-func parseClientType(arg []byte) (string, error) {
+func parseClientType(arg []byte) (string, resp.Error) {
 	switch t := strings.ToLower(string(arg)); t {
 	case "normal", "master", "slave", "pubsub":
-		return t, nil
+		return t, ""
 	case "replica":
-		return "slave", nil
+		return "slave", ""
 	}
 	return "", resp.UnknownClientType(arg)
 }
 
 // parseListFilter reads the arguments of CLIENT LIST.
-func parseListFilter(args [][]byte) (clientFilter, error) {
+func parseListFilter(args [][]byte) (clientFilter, resp.Error) {
 	var f clientFilter
 	switch {
 	case len(args) == 0:
-		return f, nil
+		return f, ""
 	case len(args) == 2 && resp.EqualFold(args[0], "type"):
-		var err error
-		f.kind, err = parseClientType(args[1])
-		return f, err
+		var bad resp.Error
+		f.kind, bad = parseClientType(args[1])
+		return f, bad
 	case len(args) > 1 && resp.EqualFold(args[0], "id"):
 		f.ids = make(map[int64]bool)
 		for _, a := range args[1:] {
@@ -239,13 +211,13 @@ func parseListFilter(args [][]byte) (clientFilter, error) {
 			}
 			f.ids[id] = true
 		}
-		return f, nil
+		return f, ""
 	}
 	return f, resp.ErrSyntax
 }
 
 // parseKillFilter reads the arguments of CLIENT KILL in its newer form. known reports whether a user exists.
-func parseKillFilter(args [][]byte, known func(user string) bool) (clientFilter, error) {
+func parseKillFilter(args [][]byte, known func(user string) bool) (clientFilter, resp.Error) {
 	f := clientFilter{skipMe: true}
 	if len(args)%2 != 0 {
 		return f, resp.ErrSyntax
@@ -254,14 +226,14 @@ func parseKillFilter(args [][]byte, known func(user string) bool) (clientFilter,
 		if resp.EqualFold(args[0], "user") && !known(string(args[1])) {
 			return f, resp.NoSuchUser(args[1])
 		}
-		if err := f.option(args[0], args[1]); err != nil {
-			return f, err
+		if bad := f.option(args[0], args[1]); bad != "" {
+			return f, bad
 		}
 	}
-	return f, nil
+	return f, ""
 }
 
-func (f *clientFilter) option(name, value []byte) (err error) {
+func (f *clientFilter) option(name, value []byte) (bad resp.Error) {
 	switch strings.ToLower(string(name)) {
 	case "id":
 		id, ok := resp.ParseInt(value)
@@ -270,7 +242,7 @@ func (f *clientFilter) option(name, value []byte) (err error) {
 		}
 		f.ids = map[int64]bool{id: true}
 	case "type":
-		f.kind, err = parseClientType(value)
+		f.kind, bad = parseClientType(value)
 	case "addr":
 		f.addr = string(value)
 	case "laddr":
@@ -298,7 +270,7 @@ func (f *clientFilter) option(name, value []byte) (err error) {
 	default:
 		return resp.ErrSyntax
 	}
-	return err
+	return bad
 }
 
 const (

@@ -52,11 +52,7 @@ func TestFilterArguments(t *testing.T) {
 		if c.form == "kill" {
 			_, err = parseKillFilter(args, isDefault)
 		}
-		got := ""
-		if err != nil {
-			got = err.Error()
-		}
-		if got != c.err {
+		if got := string(err); got != c.err {
 			t.Errorf("%s %s: got %q, want %q", c.form, c.args, got, c.err)
 		}
 	}
@@ -88,7 +84,7 @@ func TestFilterMatches(t *testing.T) {
 		{"id 5 addr a:2", 1, false}, // all conditions must hold
 	} {
 		f, err := parseKillFilter(words(strings.Fields(k.args)...), isDefault)
-		if err != nil {
+		if err != "" {
 			t.Fatal(err)
 		}
 		if got := f.matches(&c, k.self); got != k.want {

@@ -1,16 +1,13 @@
 package server
 
 import (
-	"net"
-	"strconv"
-
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/stats"
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// onRing wraps a subcommand of CLUSTER, so that it is answered on the cluster port only.
+// onRing wraps a handler, so that it is answered on the cluster port only.
 func onRing(run handler) handler {
 	return func(s *session, c *resp.Command, args [][]byte) resp.Value {
 		if s.port != clusterMode {
@@ -136,39 +133,11 @@ func clusterGetKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if err != nil {
 		return s.nodeError(err)
 	}
-	keys := make([]resp.Value, len(names))
-	for i, name := range names {
-		keys[i] = resp.Bulk(name)
-	}
-	return resp.Array(keys...)
+	return resp.Array(resp.BulkStrings(names)...)
 }
 
-// topology returns the ring as it is now. Without Options.Topology the node is alone on its ring.
-func (s *Server) topology() *topology.Topology {
-	s.admin.topologyOnce.Do(func() {
-		s.admin.ring = s.opt.Topology
-		if s.admin.ring == nil {
-			id, _ := s.node.Identity()
-			host, port := s.advertised()
-			s.admin.ring = topology.NewRingOfOne(1, topology.Member{Node: id, Host: host, Port: port, PeerPort: s.opt.PeerPort})
-		}
-	})
-	return s.admin.ring.Topology()
-}
-
-// advertised returns the address of the cluster port that clients are told.
-func (s *Server) advertised() (host string, port int) {
-	host, port = s.listenAddr(clusterMode)
-	if h, p, err := net.SplitHostPort(s.opt.Advertise); err == nil {
-		host = h
-		if n, err := strconv.Atoi(p); err == nil && n > 0 {
-			port = n
-		}
-	} else if s.opt.Advertise != "" {
-		host = s.opt.Advertise
-	}
-	return host, port
-}
+// topology returns the ring as it is now.
+func (s *Server) topology() *topology.Topology { return s.opt.Topology.Topology() }
 
 // clusterInfoText is CLUSTER INFO. The state is always ok, since some levels are served as long as a node answers, and clients take any
 // other state for a cluster that refuses everything. Slots without a living replica are counted.

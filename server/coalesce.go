@@ -42,13 +42,11 @@ func (s *session) coalesce(cmds [][][]byte) int {
 		return 0
 	}
 	slot, _ := s.slotOf(g.ops[0])
-	if s.sendsElsewhere() {
-		if to := s.redirect(slot, true); to != "" {
-			first := g.entries[0]
-			s.pipe.keep(g)
-			s.redirected(s.pipe.push(first, cmds[0]), to)
-			return 1
-		}
+	if to := s.redirect(slot, true); to != "" {
+		first := g.entries[0]
+		s.pipe.keep(g)
+		s.redirected(s.pipe.push(first, cmds[0]), to)
+		return 1
 	}
 	for i, c := range g.multi.commands {
 		t := s.pipe.push(g.entries[i], c.Args)

@@ -10,19 +10,15 @@ import (
 // route by them.
 
 func commandRows(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return factsReply(s.srv.table.listed)
+	var rows []resp.Value
+	for _, c := range s.srv.table.listed {
+		rows = append(rows, c.Row())
+	}
+	return resp.Array(rows...)
 }
 
 func commandCount(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	return resp.Int(int64(len(s.srv.table.listed)))
-}
-
-func factsReply(cs []*resp.Command) resp.Value {
-	out := make([]resp.Value, len(cs))
-	for i, c := range cs {
-		out[i] = c.Row()
-	}
-	return resp.Array(out...)
 }
 
 func commandInfo(s *session, c *resp.Command, args [][]byte) resp.Value {
@@ -42,49 +38,42 @@ func commandInfo(s *session, c *resp.Command, args [][]byte) resp.Value {
 
 // commandDocs is COMMAND DOCS. Unknown names are left out, and a repeated name is answered repeatedly.
 func commandDocs(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	names := args[2:]
-	var kvs []resp.Value
-	add := func(c *resp.Command) { kvs = append(kvs, resp.BulkString(c.Name), c.Doc()) }
-	if len(names) == 0 {
+	var docs resp.Fields
+	if len(args) == 2 {
 		for _, c := range s.srv.table.listed {
-			add(c)
+			docs.Add(c.Name, c.Doc())
 		}
 	}
-	for _, name := range names {
+	for _, name := range args[2:] {
 		if c := s.srv.table.command(name); c != nil {
-			add(c)
+			docs.Add(c.Name, c.Doc())
 		}
 	}
-	return resp.Map(kvs...)
+	return resp.Map(docs...)
 }
 
-// commandFilter selects the names for COMMAND LIST.
-type commandFilter func(c *resp.Command) bool
-
-func parseCommandFilter(args [][]byte) (commandFilter, error) {
-	if len(args) != 3 || !resp.EqualFold(args[0], "filterby") {
-		return nil, resp.ErrSyntax
-	}
+// commandFilter reads the options of COMMAND LIST, and returns which commands they select; nil if the syntax is wrong.
+func commandFilter(args [][]byte) func(*resp.Command) bool {
 	switch {
+	case len(args) == 0:
+		return func(*resp.Command) bool { return true }
+	case len(args) != 3 || !resp.EqualFold(args[0], "filterby"):
 	case resp.EqualFold(args[1], "module"): // Rondo has no modules
-		return func(*resp.Command) bool { return false }, nil
+		return func(*resp.Command) bool { return false }
 	case resp.EqualFold(args[1], "aclcat"):
-		want := "@" + string(lowerASCII(args[2]))
-		return func(c *resp.Command) bool { return slices.Contains(c.Categories.Names(), want) }, nil
+		want := "@" + resp.Lower(args[2])
+		return func(c *resp.Command) bool { return slices.Contains(c.Categories.Names(), want) }
 	case resp.EqualFold(args[1], "pattern"):
-		return func(c *resp.Command) bool { return resp.Match(args[2], []byte(c.Name), true) }, nil
+		return func(c *resp.Command) bool { return resp.Match(args[2], []byte(c.Name), true) }
 	}
-	return nil, resp.ErrSyntax
+	return nil
 }
 
 // commandList is COMMAND LIST: the names of commands and subcommands.
 func commandList(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	keep := func(*resp.Command) bool { return true }
-	if len(args) > 2 {
-		var err error
-		if keep, err = parseCommandFilter(args[2:]); err != nil {
-			return failure(err)
-		}
+	keep := commandFilter(args[2:])
+	if keep == nil {
+		return resp.ErrSyntax.Value()
 	}
 	var names []resp.Value
 	for _, c := range s.srv.table.listed {
@@ -116,22 +105,16 @@ func commandGetKeys(s *session, asked *resp.Command, args [][]byte) resp.Value {
 	if c == nil {
 		return resp.ErrGetKeysCommand.Value()
 	}
-	refs, err := c.KeyRefs(args)
-	if err != nil {
-		return failure(err)
+	refs, bad := c.KeyRefs(args)
+	if bad != "" {
+		return bad.Value()
 	}
 	keys := make([]resp.Value, len(refs))
 	for i, r := range refs {
-		key := resp.Bulk(args[r.Pos])
-		if !withFlags {
-			keys[i] = key
-			continue
+		keys[i] = resp.Bulk(args[r.Pos])
+		if withFlags {
+			keys[i] = resp.Array(keys[i], resp.SimpleSet(r.Flags.Names()))
 		}
-		var flags []resp.Value
-		for _, f := range r.Flags.Names() {
-			flags = append(flags, resp.Simple(f))
-		}
-		keys[i] = resp.Array(key, resp.Set(flags...))
 	}
 	return resp.Array(keys...)
 }

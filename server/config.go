@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/rondokv/rondo/resp"
@@ -10,11 +11,11 @@ import (
 
 // configGet returns every setting that matches at least one of the patterns.
 func configGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	var kvs []resp.Value
+	var kvs resp.Fields
 	for _, it := range s.srv.configItems(s.port) {
 		for _, p := range args[2:] {
 			if resp.Match(p, []byte(it.Name), true) {
-				kvs = append(kvs, resp.BulkString(it.Name), resp.BulkString(it.Value))
+				kvs.Text(it.Name, it.Value)
 				break
 			}
 		}
@@ -25,20 +26,21 @@ func configGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 // configItems returns the settings of the table, then the settings of Redis that Rondo lacks, with the values that describe
 // Rondo.
 func (s *Server) configItems(f mode) []ConfigItem {
-	var items []ConfigItem
-	known := make(map[string]bool)
-	if s.opt.Config != nil {
-		items = append(items, s.opt.Config.Items()...)
-		for _, it := range items {
-			known[it.Name] = true
-		}
-	}
+	items := s.tableItems()
 	for _, it := range s.facts(f) {
-		if !known[it.Name] {
+		if !slices.ContainsFunc(items, func(known ConfigItem) bool { return known.Name == it.Name }) {
 			items = append(items, it.ConfigItem)
 		}
 	}
 	return items
+}
+
+// tableItems returns the settings of the table, in a slice that the caller may append to.
+func (s *Server) tableItems() []ConfigItem {
+	if s.opt.Config == nil {
+		return nil
+	}
+	return slices.Clip(s.opt.Config.Items())
 }
 
 // listenAddr returns the address on which a port listens.
@@ -58,41 +60,27 @@ func (s *Server) listenAddr(f mode) (host string, port int) {
 	return host, port
 }
 
-// parseConfigSet reads names and values. As in Redis an odd number of arguments is the first error to be reported.
-func parseConfigSet(args [][]byte) ([]ConfigItem, error) {
-	if len(args)%2 != 0 {
-		return nil, resp.ErrSyntax
-	}
-	var changes []ConfigItem
-	for ; len(args) > 0; args = args[2:] {
-		changes = append(changes, ConfigItem{string(lowerASCII(args[0])), string(args[1])})
-	}
-	return changes, nil
-}
-
 // configSet is CONFIG SET. It changes all of the settings or none.
 func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	args = args[2:]
-	changes, err := parseConfigSet(args)
-	if err != nil {
-		return failure(err)
+	if len(args)%2 != 0 { // as in Redis, this error comes before all others
+		return resp.ErrSyntax.Value()
 	}
 	holds := make(map[string]func(value string) bool) // nil: a setting of the table, which checks the value itself
 	for _, it := range s.srv.facts(s.port) {
 		holds[it.Name] = it.holds
 	}
-	if s.srv.opt.Config != nil {
-		for _, it := range s.srv.opt.Config.Items() {
-			holds[it.Name] = nil
-		}
+	for _, it := range s.srv.tableItems() {
+		holds[it.Name] = nil
 	}
 	seen := make(map[string]bool)
 	var inTable []ConfigItem
-	for i, ch := range changes {
+	for pair := range slices.Chunk(args, 2) {
+		ch := ConfigItem{resp.Lower(pair[0]), string(pair[1])}
 		fact, known := holds[ch.Name]
 		switch {
 		case !known:
-			return resp.ConfigUnknown(args[2*i]).Value()
+			return resp.ConfigUnknown(pair[0]).Value()
 		case seen[ch.Name]:
 			return resp.ConfigDuplicate(ch.Name).Value()
 		case fact == nil:
@@ -141,33 +129,18 @@ func configRewrite(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func configResetStat(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	s.srv.resetStats()
-	return resp.OK()
-}
-
-// resetStats is CONFIG RESETSTAT.
-func (s *Server) resetStats() {
-	s.totals.reset()
-	s.conns.Counters.Reset()
-	s.resetRunTotals()
-	for kind := range s.levels {
-		for i := range s.levels[kind] {
-			s.levels[kind][i].reset()
+	srv := s.srv
+	srv.totals.reset()
+	srv.conns.Counters.Reset()
+	srv.admin.reset.Store(new(srv.runTotals()))
+	for kind := range srv.levels {
+		for i := range srv.levels[kind] {
+			srv.levels[kind][i].reset()
 		}
 	}
-	for _, e := range s.table.all {
+	for _, e := range srv.table.all {
 		e.stats.Reset()
 	}
-	s.admin.errors.Reset()
-}
-
-// lowerASCII returns a copy of b in lower case.
-func lowerASCII(b []byte) []byte {
-	out := append([]byte(nil), b...)
-	for i, c := range out {
-		if c >= 'A' && c <= 'Z' {
-			out[i] = c | 0x20
-		}
-	}
-	return out
+	srv.admin.errors.Reset()
+	return resp.OK()
 }

@@ -51,14 +51,14 @@ func selectCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if bad != "" {
 		return bad.Value()
 	}
-	s.choose(db)
+	s.setDB(db)
+	s.selected(db)
 	return resp.OK()
 }
 
-// choose selects a database for a client. A client that selects any but 0 is no cluster client, since a Redis Cluster has only
+// selected notes a SELECT. A client that selects any database but 0 is no cluster client, since a Redis Cluster has only
 // database 0. From then on the connection is served like one to a single Redis, and never redirected to another node.
-func (s *session) choose(db uint8) {
-	s.setDB(db)
+func (s *session) selected(db uint8) {
 	if db != 0 {
 		s.plain = true
 		s.turn()
@@ -68,20 +68,12 @@ func (s *session) choose(db uint8) {
 // readOnlyCommand is READONLY and READWRITE. Replicas serve reads without READONLY too. A client that has sent it chose a replica
 // on purpose, so it is not redirected to the primary.
 func readOnlyCommand(s *session, c *resp.Command, _ [][]byte) resp.Value {
-	if s.port == plainMode {
-		return resp.ErrClusterDisabled.Value()
-	}
 	s.readOnly = c.Name == "readonly"
 	return resp.OK()
 }
 
-// clusterOnly is ASKING. It has no effect, since a slot is never divided between two nodes.
-func clusterOnly(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	if s.port == plainMode {
-		return resp.ErrClusterDisabled.Value()
-	}
-	return resp.OK()
-}
+// askingCommand is ASKING. It has no effect, since a slot is never divided between two nodes.
+func askingCommand(*session, *resp.Command, [][]byte) resp.Value { return resp.OK() }
 
 // authenticate checks a user's password, and makes the connection that user's if it is right.
 func (s *session) authenticate(user, password []byte) bool {

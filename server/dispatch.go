@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,11 +27,10 @@ type entry struct {
 
 	row // for all others; empty for a container without a row of its own
 
-	write     bool // the command changes keys
-	script    bool // it runs a script or a function
-	joins     bool // it may run together with others of its key
-	transient bool // see isTransient
-	family    int
+	write     bool     // the command changes keys
+	script    bool     // it runs a script or a function
+	joins     bool     // it may run together with others of its key
+	transient bool     // see isTransient
 	subs      []*entry // sorted by name
 	stats     stats.Command
 }
@@ -90,9 +88,8 @@ func (t *dispatchTable) fill(entries map[string]*entry) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		e := entries[name]
-		e.write, e.family = e.cmd.Is(resp.Write), familyOf(e.cmd)
 		e.script = e.parse[plainMode] != nil && e.cmd.Is(resp.NoScript)
-		e.write = e.write || e.script && !e.cmd.Is(resp.ReadOnly)
+		e.write = e.cmd.Is(resp.Write) || e.script && !e.cmd.Is(resp.ReadOnly)
 		e.joins, e.transient = e.mayJoinOthers(), e.isTransient()
 		isSub := strings.Contains(name, "|")
 		if e.refused != "" && !isSub {
@@ -167,11 +164,7 @@ func (e *entry) sub(name []byte) *entry {
 
 // command returns the facts of a listed command or subcommand, given its full name ("client|kill") in any case.
 func (t *dispatchTable) command(full []byte) *resp.Command {
-	name, sub, isSub := bytes.Cut(full, []byte("|"))
-	e := t.find(name)
-	if e != nil && isSub {
-		e = e.sub(sub)
-	}
+	e := t.named[resp.Lower(full)]
 	if e == nil || e.refused != "" || e.unlisted {
 		return nil
 	}
@@ -180,6 +173,6 @@ func (t *dispatchTable) command(full []byte) *resp.Command {
 
 // isTransient reports whether all that a command keeps of its arguments is copied into rows.
 func (e *entry) isTransient() bool {
-	return e.cmd.Docs != nil && e.cmd.Docs.Group == "string" ||
+	return e.cmd.Docs.Group == "string" ||
 		slices.Contains([]string{"del", "unlink", "exists", "expire", "pexpire", "ttl", "pttl"}, e.cmd.Name)
 }

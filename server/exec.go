@@ -78,7 +78,9 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if reply.Kind == resp.KindArray { // otherwise no command ran
 		x.showMonitors()
 		x.account()
-		s.observeQueue(x.queue, s.srv.nanos()-s.pipe.since)
+		if took := s.srv.nanos() - s.pipe.since; s.srv.slow(took) {
+			s.observeSlow(x.queue, took) // as in Redis, EXEC itself is not logged
+		}
 	}
 	return reply
 }
@@ -88,31 +90,20 @@ func (x *execution) run() resp.Value {
 	for i := 0; i < len(x.queue); {
 		end := x.segment(i)
 		x.track(i, end)
-		groups := x.groups(i, end)
-		if len(x.watched) > 0 && len(groups) == 0 {
-			groups = append(groups, &group{slot: x.slot})
-		}
-		touched, failed := x.runGroups(groups)
-		switch {
-		case touched:
-			return resp.NilArray()
+		switch abort, ok := x.runGroups(x.groups(i, end)); {
 		case x.stopped && i > 0: // earlier segments were done already
 			for j := i; j < len(x.queue); j++ {
-				x.replies[j].reply, x.replies[j].lost = failed, true
+				x.replies[j].reply, x.replies[j].lost = abort, true
 			}
 			return x.reply()
-		case failed.IsError():
-			return failed
+		case !ok:
+			return abort
 		}
 		x.finishSegment(i, end)
 		i, x.begun = end, true
 	}
-	if len(x.watched) > 0 { // an empty queue under WATCH
-		if touched, failed := x.runGroups([]*group{{slot: x.slot}}); touched {
-			return resp.NilArray()
-		} else if failed.IsError() {
-			return failed
-		}
+	if abort, ok := x.runGroups(nil); !ok { // an empty queue has not compared the watched keys yet
+		return abort
 	}
 	return x.reply()
 }
@@ -174,13 +165,16 @@ func (x *execution) groups(from, to int) []*group {
 }
 
 // runGroups runs the groups one after the other. On a ring of one node all of them share one wait. The first group to run also
-// compares the watched keys. touched means that a watched key has changed, and that nothing was done. failed is an error of the
-// whole transaction: the watched keys could not be compared, or the only group failed.
-func (x *execution) runGroups(groups []*group) (touched bool, failed resp.Value) {
-	if len(groups) == 0 {
-		return false, resp.Value{}
-	}
+// compares the watched keys. If ok is false, abort is the reply to the whole transaction: nil if a watched key has changed and
+// nothing was done, or an error if the watched keys could not be compared or the only group failed.
+func (x *execution) runGroups(groups []*group) (abort resp.Value, ok bool) {
 	guarded := len(x.watched) > 0
+	if len(groups) == 0 {
+		if !guarded {
+			return abort, true
+		}
+		groups = []*group{{slot: x.slot}}
+	}
 	whole := guarded || len(groups) == 1 && len(groups[0].ops) == len(x.queue)
 	calls := make([]*cluster.Call, 0, len(groups))
 	for i, g := range groups {
@@ -192,8 +186,8 @@ func (x *execution) runGroups(groups []*group) (touched bool, failed resp.Value)
 			x.s.wait(-x.s.pipe.waits)
 			x.s.noteWrites(calls)
 			calls = calls[:0]
-			if touched, failed = x.settle(g, whole && i == 0); touched || failed.IsError() {
-				return touched, failed
+			if abort, ok = x.settle(g, whole && i == 0); !ok {
+				return abort, false
 			}
 		}
 	}
@@ -203,11 +197,11 @@ func (x *execution) runGroups(groups []*group) (touched bool, failed resp.Value)
 		if g.settled {
 			continue
 		}
-		if touched, failed = x.settle(g, whole); touched || failed.IsError() {
-			return touched, failed
+		if abort, ok = x.settle(g, whole); !ok {
+			return abort, false
 		}
 	}
-	return false, resp.Value{}
+	return abort, true
 }
 
 // start begins the operation of one group.
@@ -256,7 +250,7 @@ func (x *execution) start(g *group) {
 
 // settle takes the result of a group. whole means that a failure of this group is one of the whole transaction, because nothing
 // else was done or will be.
-func (x *execution) settle(g *group, whole bool) (touched bool, failed resp.Value) {
+func (x *execution) settle(g *group, whole bool) (abort resp.Value, ok bool) {
 	g.settled = true
 	t := &g.step
 	x.s.checkPanic(t)
@@ -268,30 +262,30 @@ func (x *execution) settle(g *group, whole bool) (touched bool, failed resp.Valu
 	x.s.srv.levels[kind][t.level].latency.Add(1, x.s.srv.nanos()-x.s.pipe.since)
 	if errors.Is(t.call.Err, cluster.ErrNotAlone) {
 		x.stopped = true
-		return false, errJoined.Value()
+		return errJoined.Value(), false
 	}
 	if err := t.call.Err; err != nil {
 		bad, known := x.s.failed(err, kind, t.level)
 		if whole {
-			return false, bad
+			return bad, false
 		}
 		for _, dst := range g.dst {
 			dst.reply, dst.known, dst.lost = bad, known, true
 		}
-		return false, resp.Value{}
+		return abort, true
 	}
 	switch {
 	case t.reply.IsError():
-		return false, t.reply // maxmemory has refused the transaction, or the evaluation panicked
+		return t.reply, false // maxmemory has refused the transaction, or the evaluation panicked
 	case t.reply.IsNil():
-		return true, resp.Value{}
+		return resp.NilArray(), false
 	case len(t.reply.Elems) != len(g.dst):
-		return false, errBadReply.Value()
+		return errBadReply.Value(), false
 	}
 	for i, dst := range g.dst {
 		dst.reply = t.reply.Elems[i]
 	}
-	return false, resp.Value{}
+	return abort, true
 }
 
 // finishSegment joins the replies of split commands and runs the handlers.

@@ -130,9 +130,8 @@ func (s *session) execute(e *entry, args [][]byte) {
 		s.runWaiting(e, args)
 	default:
 		t := s.pipe.push(e, args)
-		t.silent = s.reply != replyOn
+		t.silent = s.nextSilent()
 		s.runOperation(t)
-		s.skipped()
 		if e.script && s.srv.monitors.active() {
 			s.settle()
 			s.showScript(args, t.report())
@@ -211,15 +210,16 @@ func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 	t := s.pipe.push(nil, args)
 	t.reply = why.Value()
 	s.tracking.endChoice(e, s.tx.open)
-	t.silent = s.reply != replyOn
-	s.skipped()
+	t.silent = s.nextSilent()
 }
 
-// skipped turns replies on again after the command that CLIENT REPLY SKIP applied to.
-func (s *session) skipped() {
+// nextSilent reports whether the client wants no reply to the present command. It uses up a CLIENT REPLY SKIP.
+func (s *session) nextSilent() bool {
+	silent := s.reply != replyOn
 	if s.reply == replySkipping {
 		s.reply = replyOn
 	}
+	return silent
 }
 
 // runHandler runs a command that is not an operation on keys. Unless the command is free, it runs after all earlier commands were
@@ -233,8 +233,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	s.lastCmd.Store(e.cmd)
 	t.reply = e.run(s, e.cmd, args)
 	s.pipe.held += weight(&t.reply)
-	t.silent = s.reply != replyOn && !e.pushes
-	s.skipped()
+	t.silent = s.nextSilent() && !e.pushes
 	if !e.free {
 		s.answer()
 	}
@@ -267,7 +266,7 @@ func (s *session) runOperation(t *step) {
 	}
 	slot, one := s.slotOf(op)
 	switch {
-	case one && s.sendsElsewhere() && s.moved(t, slot):
+	case one && s.moved(t, slot):
 	case one:
 		s.start(t, op, slot, t.e.write)
 	case s.ring.Standalone() && s.startJoint(t, op):
@@ -288,9 +287,5 @@ func (s *session) showMonitors(e *entry, args [][]byte) {
 	if e.script || e.cmd.Is(resp.SkipMonitor) || e.cmd.Is(resp.Admin) {
 		return
 	}
-	s.publish(e.cmd, args)
-}
-
-func (s *session) publish(c *resp.Command, args [][]byte) {
-	s.srv.monitors.publish(monitorLine(time.Now(), int(s.db), s.addr, redactArgs(c, args)))
+	s.srv.monitors.publish(monitorLine(time.Now(), int(s.db), s.addr, redactArgs(e.cmd, args)))
 }

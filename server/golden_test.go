@@ -340,7 +340,7 @@ var digits = regexp.MustCompile(`[0-9a-f]{40}|[0-9]+`)
 
 // Ids, addresses and counters differ, but the form of the replies is the same.
 func TestClusterMapsHaveTheShapeOfRedis(t *testing.T) {
-	b := newRig(t, func(o *Options) { o.PeerPort = 16379 })
+	b := newRig(t)
 	theirs, ours := realRedis(t, true), b.dial(b.cluster)
 	theirs.do("CONFIG", "SET", "cluster-announce-ip", "127.0.0.1")
 	addSlots(t, theirs)

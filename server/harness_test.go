@@ -16,6 +16,8 @@ import (
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // failingStore is the store in memory, but its reads fail on demand.
@@ -71,6 +73,7 @@ func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...
 	o := Options{Node: node, Keys: node.Keyspace(), Settings: DefaultSettings(), Version: "test"}
 	o.Cluster, o.Forward = listen(t), listen(t)
 	r.cluster, r.forward = o.Cluster.Addr().String(), o.Forward.Addr().String()
+	o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1, Host: "127.0.0.1", Port: o.Cluster.Addr().(*net.TCPAddr).Port, PeerPort: 16379})
 	for _, f := range change {
 		f(&o)
 	}
@@ -252,3 +255,25 @@ func (sink) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4
 
 // session returns a session without a socket, for tests that hand it their batches themselves.
 func (r *rig) session(m mode) *session { return newSession(r.srv, m, r.srv.conns.Wrap(sink{})) }
+
+// DefaultSettings returns the settings that tests start from.
+func DefaultSettings() Settings {
+	return Settings{
+		ProtectedMode:     true,
+		MaxClients:        10000,
+		TCPKeepAlive:      300 * time.Second,
+		MaxBulk:           64 << 20,
+		QueryBufferLimit:  1 << 30,
+		OutputBufferLimit: 256 << 20,
+		PubSubLimits:      PushLimits{Hard: 32 << 20, Soft: 8 << 20, SoftFor: 60 * time.Second},
+		WriteTimeout:      60 * time.Second,
+		CommandTimeout:    60 * time.Second,
+		SlowlogSlowerThan: 10 * time.Millisecond,
+		SlowlogMaxLen:     128,
+		TrackingMaxKeys:   1_000_000,
+		Scripts:           script.DefaultLimits(),
+	}
+}
+
+// Settings returns the current settings.
+func (s *Server) Settings() Settings { return *s.live.Load() }

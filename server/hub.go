@@ -149,17 +149,16 @@ func (h *hub) unsubscribe(o *outbox, t pubsub.Topic, names [][]byte, note func(n
 	defer h.mu.Unlock()
 	var changes []pubsub.Interest
 	for _, n := range names {
-		if c, changed := h.removeLocked(o, t, string(n)); changed {
-			changes = append(changes, c)
-		}
+		changes = h.removeLocked(changes, o, t, string(n))
 		note(n)
 	}
 	h.tellLocked(changes)
 }
 
-func (h *hub) removeLocked(o *outbox, t pubsub.Topic, name string) (change pubsub.Interest, changed bool) {
+// removeLocked removes one subscription, if the client has it, and appends the change for the other nodes.
+func (h *hub) removeLocked(changes []pubsub.Interest, o *outbox, t pubsub.Topic, name string) []pubsub.Interest {
 	if _, has := o.names[t][name]; !has {
-		return change, false
+		return changes
 	}
 	delete(o.names[t], name)
 	o.count[t].Add(-1)
@@ -171,7 +170,7 @@ func (h *hub) removeLocked(o *outbox, t pubsub.Topic, name string) (change pubsu
 	if len(a.clients) == 0 {
 		delete(h.names[t], name)
 	}
-	return pubsub.Interest{Topic: t, Name: name, Clients: len(a.clients), Whole: a.whole}, true
+	return append(changes, pubsub.Interest{Topic: t, Name: name, Clients: len(a.clients), Whole: a.whole})
 }
 
 func (h *hub) tellLocked(changes []pubsub.Interest) *pubsub.Told {
@@ -185,7 +184,7 @@ func (h *hub) tellLocked(changes []pubsub.Interest) *pubsub.Told {
 func (h *hub) namesOf(o *outbox, t pubsub.Topic) [][]byte {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	all := make([][]byte, 0, len(o.names[t]))
+	var all [][]byte
 	for _, name := range slices.Sorted(maps.Keys(o.names[t])) {
 		all = append(all, []byte(name))
 	}
@@ -202,8 +201,7 @@ func (h *hub) leave(o *outbox) {
 	var changes []pubsub.Interest
 	for t := range o.names {
 		for name := range o.names[t] {
-			c, _ := h.removeLocked(o, pubsub.Topic(t), name)
-			changes = append(changes, c)
+			changes = h.removeLocked(changes, o, pubsub.Topic(t), name)
 		}
 	}
 	h.tellLocked(changes)
@@ -241,20 +239,13 @@ func (h *hub) list(t pubsub.Topic, whole bool) []string {
 
 // watchSlots ends subscriptions to shard channels whose slot has moved to other nodes, as a Redis Cluster does.
 func (h *hub) watchSlots() {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	version := uint64(0)
-	for {
-		select {
-		case <-h.srv.closed:
-			return
-		case <-tick.C:
-		}
+	h.srv.every(time.Second, func() {
 		if now := h.srv.topology(); now.Version != version {
 			version = now.Version
 			h.dropMoved(now)
 		}
-	}
+	})
 }
 
 func (h *hub) dropMoved(t *topology.Topology) {
@@ -272,9 +263,7 @@ func (h *hub) dropMoved(t *topology.Topology) {
 			if whole {
 				continue
 			}
-			if c, changed := h.removeLocked(o, pubsub.Shard, name); changed {
-				changes = append(changes, c)
-			}
+			changes = h.removeLocked(changes, o, pubsub.Shard, name)
 			left := int64(o.count[pubsub.Shard].Load())
 			o.put(appendSubscription(nil, int(o.s.shownRES.Load()), "sunsubscribe", []byte(name), left))
 		}

@@ -77,7 +77,7 @@ func chooseSections(names [][]byte) func(infoSection) bool {
 	all, byDefault := false, len(names) == 0
 	var chosen []string
 	for _, n := range names {
-		switch name := string(lowerASCII(n)); name {
+		switch name := resp.Lower(n); name {
 		case "all", "everything":
 			all = true
 		case "default":
@@ -213,10 +213,7 @@ func (s *Server) engineFigures() []Figure {
 
 // setting returns the value of the first of these names that is a setting.
 func (s *Server) setting(names ...string) string {
-	if s.opt.Config == nil {
-		return ""
-	}
-	items := s.opt.Config.Items()
+	items := s.tableItems()
 	for _, name := range names {
 		for _, it := range items {
 			if it.Name == name {

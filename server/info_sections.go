@@ -16,14 +16,11 @@ func (r *infoReport) server() {
 	s := r.srv
 	up := int64(time.Duration(s.nanos()) / time.Second)
 	_, port := s.listenAddr(r.port)
-	exe, err := os.Executable()
-	if err != nil {
-		exe = ""
-	}
+	exe, _ := os.Executable() // empty if the system does not know it
+	source := BuiltFrom()
 	r.Text("redis_version", RedisVersion)
-	sha1, dirty := BuiltFrom().gitFields()
-	r.Text("redis_git_sha1", sha1)
-	r.Int("redis_git_dirty", dirty)
+	r.Text("redis_git_sha1", (source.Commit + "00000000")[:8])
+	r.Bool("redis_git_dirty", source.Modified)
 	r.Text("redis_build_id", "0000000000000000")
 	r.Text("redis_mode", r.mode.name())
 	r.Text("os", systemName())

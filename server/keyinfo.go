@@ -42,34 +42,34 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // replicaReply describes one replica.
 func replicaReply(t *topology.Topology, r *cluster.KeyReport, newest *fieldStamps, nowMillis int64) resp.Value {
-	var f fields
-	f.text("node", topology.ClientNodeID(r.Node))
-	f.text("address", t.Address(r.Node))
+	var f resp.Fields
+	f.Text("node", topology.ClientNodeID(r.Node))
+	f.Text("address", t.Address(r.Node))
 	switch {
 	case r.Err == nil:
-		f.text("state", "alive")
+		f.Text("state", "alive")
 		r.Key.Look(object.LastOf(nowMillis))
-		f.state(r)
-		f.add("lag", newest.lag(r))
+		addState(&f, r)
+		f.Add("lag", newest.lag(r))
 	case errors.Is(r.Err, cluster.ErrDead):
-		f.text("state", "dead")
+		f.Text("state", "dead")
 	default:
-		f.text("state", "unreachable")
-		f.text("error", r.Err.Error())
+		f.Text("state", "unreachable")
+		f.Text("error", r.Err.Error())
 	}
 	return resp.Map(f...)
 }
 
 // hintReply describes what one node keeps for another.
 func hintReply(t *topology.Topology, on object.NodeID, h *cluster.KeyHint) resp.Value {
-	var f fields
-	f.text("for", topology.ClientNodeID(h.For))
-	f.text("for_address", t.Address(h.For))
-	f.text("on", topology.ClientNodeID(on))
-	f.text("on_address", t.Address(on))
-	f.int("rows", int64(h.Rows))
-	f.int("bytes", int64(h.Bytes))
-	f.stamp("latest", h.Latest)
+	var f resp.Fields
+	f.Text("for", topology.ClientNodeID(h.For))
+	f.Text("for_address", t.Address(h.For))
+	f.Text("on", topology.ClientNodeID(on))
+	f.Text("on_address", t.Address(on))
+	f.Int("rows", int64(h.Rows))
+	f.Int("bytes", int64(h.Bytes))
+	addStamp(&f, "latest", h.Latest)
 	return resp.Map(f...)
 }
 
@@ -124,7 +124,7 @@ func latestOf(reports []cluster.KeyReport) (newest fieldStamps) {
 // lag returns the fields in which a replica is behind the newest stamp, with the difference in ms, or -1 if the replica has no
 // value of the field. A field that the replica has cleared since is not behind: its value would not show.
 func (newest *fieldStamps) lag(r *cluster.KeyReport) resp.Value {
-	var behind fields
+	var behind resp.Fields
 	own := stampsOf(r)
 	clear := object.MaxOf(own[fieldDatabase], own[fieldCleared])
 	for field := range keyFields {
@@ -133,74 +133,64 @@ func (newest *fieldStamps) lag(r *cluster.KeyReport) resp.Value {
 		switch {
 		case !have.Before(want) || covered:
 		case have.IsZero():
-			behind.int(field.String(), -1)
+			behind.Int(field.String(), -1)
 		default:
-			behind.int(field.String(), want.HLC.Millis()-have.HLC.Millis())
+			behind.Int(field.String(), want.HLC.Millis()-have.HLC.Millis())
 		}
 	}
 	return resp.Map(behind...)
 }
 
-// fields is a list of names and values in turn.
-type fields []resp.Value
-
-func (f *fields) add(name string, v resp.Value) { *f = append(*f, resp.BulkString(name), v) }
-
-func (f *fields) text(name, text string) { f.add(name, resp.BulkString(text)) }
-
-func (f *fields) int(name string, n int64) { f.add(name, resp.Int(n)) }
-
-func (f *fields) stamp(name string, s object.Stamp) {
+// addStamp adds a stamp unless it is zero.
+func addStamp(f *resp.Fields, name string, s object.Stamp) {
 	if !s.IsZero() {
-		f.text(name, s.String())
+		f.Text(name, s.String())
 	}
 }
 
-// state adds the fields of a key's row, dead ones included. Fields that were never written are left out.
-func (f *fields) state(report *cluster.KeyReport) {
+// addState adds the fields of a key's row, dead ones included. Fields that were never written are left out.
+func addState(f *resp.Fields, report *cluster.KeyReport) {
 	k := &report.Key
 	r := &k.Row
-	f.text("type", k.Type().String())
-	f.int("bytes", int64(report.Bytes))
-	f.stamp("database_cleared", k.Database)
-	f.stamp("cleared", r.Tombstone)
+	f.Text("type", k.Type().String())
+	f.Int("bytes", int64(report.Bytes))
+	addStamp(f, "database_cleared", k.Database)
+	addStamp(f, "cleared", r.Tombstone)
 	switch r.Value.Kind {
 	case object.ValueBytes:
-		f.text("value", "string of "+strconv.Itoa(report.Text)+" bytes")
+		f.Text("value", "string of "+strconv.Itoa(report.Text)+" bytes")
 	case object.ValueBase:
-		f.text("value", "integer "+strconv.FormatInt(r.Value.Int, 10))
+		f.Text("value", "integer "+strconv.FormatInt(r.Value.Int, 10))
 	}
-	f.stamp("value_stamp", r.Value.Stamp)
-	f.stamp("value_replaced", r.Value.Replaced)
+	addStamp(f, "value_stamp", r.Value.Stamp)
+	addStamp(f, "value_replaced", r.Value.Replaced)
 	if !r.Expiry.Stamp.IsZero() {
-		f.int("expire_at", r.Expiry.At)
-		f.stamp("expire_stamp", r.Expiry.Stamp)
+		f.Int("expire_at", r.Expiry.At)
+		addStamp(f, "expire_stamp", r.Expiry.Stamp)
 	}
-	if len(r.Totals) > 0 {
-		f.add("totals", counterEntries(len(r.Totals), func(i int) (object.Stamp, uint64, int64) {
-			return r.Totals[i].Name, r.Totals[i].N, r.Totals[i].Sum
-		}))
+	var totals, seen []resp.Value
+	for _, c := range r.Totals {
+		totals = append(totals, counterEntry(c.Name, c.N, c.Sum))
 	}
-	if len(r.Seen) > 0 {
-		f.add("seen", counterEntries(len(r.Seen), func(i int) (object.Stamp, uint64, int64) {
-			return r.Seen[i].Name, r.Seen[i].N, r.Seen[i].Sum
-		}))
+	for _, c := range r.Seen {
+		seen = append(seen, counterEntry(c.Name, c.N, c.Sum))
+	}
+	if len(totals) > 0 {
+		f.Add("totals", resp.Array(totals...))
+	}
+	if len(seen) > 0 {
+		f.Add("seen", resp.Array(seen...))
 	}
 	siblings := 0
 	if r.Siblings != nil {
 		siblings = len(r.Siblings.Values)
 	}
-	f.int("siblings", int64(siblings))
-	f.int("elements", int64(report.Elements))
+	f.Int("siblings", int64(siblings))
+	f.Int("elements", int64(report.Elements))
 }
 
-// counterEntries describes the entries of a counter.
-func counterEntries(n int, at func(i int) (name object.Stamp, increments uint64, sum int64)) resp.Value {
-	var all []resp.Value
-	for i := range n {
-		name, increments, sum := at(i)
-		all = append(all, resp.Map(resp.BulkString("birth"), resp.BulkString(name.String()),
-			resp.BulkString("increments"), resp.Int(int64(increments)), resp.BulkString("sum"), resp.Int(sum)))
-	}
-	return resp.Array(all...)
+// counterEntry describes one entry of a counter.
+func counterEntry(birth object.Stamp, increments uint64, sum int64) resp.Value {
+	return resp.Map(resp.BulkString("birth"), resp.BulkString(birth.String()),
+		resp.BulkString("increments"), resp.Int(int64(increments)), resp.BulkString("sum"), resp.Int(sum))
 }

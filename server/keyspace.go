@@ -127,7 +127,7 @@ func flushAllCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // flushKeys removes all keys. SYNC and ASYNC make no difference, since keys are not freed one by one.
 func (s *session) flushKeys(db int, args [][]byte) resp.Value {
-	if !flushArgsOK(args) {
+	if !flushOptionsOK(args[1:]) {
 		return resp.ErrSyntax.Value()
 	}
 	if err := s.srv.node.Flush(s.mode.scope(), db, s.levels.force.Write); err != nil {
@@ -136,14 +136,12 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	return resp.OK()
 }
 
-// flushArgsOK checks the arguments of FLUSHDB and FLUSHALL.
-func flushArgsOK(args [][]byte) bool {
-	return len(args) == 1 || len(args) == 2 && (resp.EqualFold(args[1], "sync") || resp.EqualFold(args[1], "async"))
+// flushOptionsOK checks the options of FLUSHDB, FLUSHALL, SCRIPT FLUSH and FUNCTION FLUSH.
+func flushOptionsOK(options [][]byte) bool {
+	return len(options) == 0 || len(options) == 1 && (resp.EqualFold(options[0], "sync") || resp.EqualFold(options[0], "async"))
 }
 
-// matchesAll reports whether the pattern is "*". It matches every name, while resp.Match does not let "*" match the empty name.
-func matchesAll(pattern []byte) bool { return len(pattern) == 1 && pattern[0] == '*' }
-
+// matches is resp.Match, except that "*" also matches the empty name.
 func matches(pattern, name []byte) bool {
-	return matchesAll(pattern) || resp.Match(pattern, name, false)
+	return string(pattern) == "*" || resp.Match(pattern, name, false)
 }

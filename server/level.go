@@ -16,7 +16,6 @@ type connectionLevels struct {
 	said      consistency.Levels // the levels of own, and where it has none those of user
 	open      bool               // said has no level for reads or none for writes, so the rules of keys matter
 	force     consistency.Levels // the levels for keys without a rule
-	index     [2]uint8           // the indexes of force in levelStats: read, write
 	defaults  consistency.Levels // of the server
 }
 
@@ -31,7 +30,6 @@ func (l *connectionLevels) set(own consistency.Levels) {
 	l.said = own.Or(l.user)
 	l.open = l.said.Read.Level == 0 || l.said.Write.Level == 0
 	l.force = l.said.Or(l.defaults)
-	l.index = [2]uint8{levelIndex(l.force.Read), levelIndex(l.force.Write)}
 }
 
 // setUser replaces the levels of the connection's user.
@@ -51,13 +49,13 @@ func defaultLevels() consistency.Levels {
 func consistencyCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if len(args) == 1 {
 		l := &s.levels
-		var f fields
-		f.text("read", l.force.Read.String())
-		f.text("write", l.force.Write.String())
-		f.text("read_from", levelOrigin(l.own.Read, l.user.Read))
-		f.text("write_from", levelOrigin(l.own.Write, l.user.Write))
-		f.text("user", s.login.Name())
-		f.add("keyspaces", s.srv.rules.reply())
+		var f resp.Fields
+		f.Text("read", l.force.Read.String())
+		f.Text("write", l.force.Write.String())
+		f.Text("read_from", levelOrigin(l.own.Read, l.user.Read))
+		f.Text("write_from", levelOrigin(l.own.Write, l.user.Write))
+		f.Text("user", s.login.Name())
+		f.Add("keyspaces", s.srv.rules.reply())
 		return resp.Map(f...)
 	}
 	own, bad := s.levels.own.Parse(args[1:])
@@ -97,8 +95,7 @@ func (s *session) runAt(at *entry, args [][]byte) {
 		return
 	}
 	before := s.levels
-	i := levelIndex(level)
-	s.levels.force, s.levels.index, s.levels.open = consistency.Levels{Read: level, Write: level}, [2]uint8{i, i}, false
+	s.levels.force, s.levels.open = consistency.Levels{Read: level, Write: level}, false
 	s.execute(e, inner)
 	s.levels = before
 }

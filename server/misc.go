@@ -12,9 +12,9 @@ func slowlogGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if len(args) > 3 {
 		return resp.SubcommandSyntax(args[0], args[1]).Value()
 	}
-	n, err := slowlogCount(args)
-	if err != nil {
-		return failure(err)
+	n, ok := slowlogCount(args)
+	if !ok {
+		return resp.ErrCountMinusOne.Value()
 	}
 	var rows []resp.Value
 	for _, e := range s.srv.slowlog.Newest(n) {
@@ -59,27 +59,26 @@ func latencyDoctor(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 // latencyHistogram is LATENCY HISTOGRAM. It shows the named commands that were called, or all if none is named. The name of a
 // container stands for all its subcommands.
 func latencyHistogram(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	names, all := args[2:], s.srv.table.all
-	var kvs []resp.Value
+	var f resp.Fields
 	add := func(e *entry) {
 		if h := e.stats.Latency.Snapshot(); h.Total > 0 {
-			kvs = append(kvs, resp.BulkString(e.cmd.Name), h.Reply())
+			f.Add(e.cmd.Name, h.Reply())
 		}
 	}
-	for _, e := range all {
-		if len(names) == 0 {
+	if len(args) == 2 {
+		for _, e := range s.srv.table.all {
 			add(e)
 		}
 	}
-	for _, name := range names {
-		full := string(lowerASCII(name))
-		for _, e := range all {
-			if e.cmd.Name == full || len(e.cmd.Name) > len(full) && e.cmd.Name[:len(full)+1] == full+"|" {
-				add(e)
+	for _, name := range args[2:] {
+		if e := s.srv.table.named[resp.Lower(name)]; e != nil {
+			add(e)
+			for _, sub := range e.subs {
+				add(sub)
 			}
 		}
 	}
-	return resp.Map(kvs...)
+	return resp.Map(f...)
 }
 
 func memoryDoctor(s *session, _ *resp.Command, _ [][]byte) resp.Value {
@@ -104,30 +103,28 @@ func memoryStats(c *session, _ *resp.Command, _ [][]byte) resp.Value {
 	for _, db := range s.keys.Databases() {
 		keys += db.Keys
 	}
-	var kvs []resp.Value
-	num := func(name string, n int64) { kvs = append(kvs, resp.BulkString(name), resp.Int(n)) }
-	float := func(name string, f float64) { kvs = append(kvs, resp.BulkString(name), resp.Double(f)) }
-	num("peak.allocated", m.peak)
-	num("total.allocated", m.used)
-	num("startup.allocated", m.startup)
-	num("replication.backlog", 0)
-	num("clients.slaves", 0)
-	num("clients.normal", s.clientFigures().memory)
-	num("cluster.links", 0)
-	num("aof.buffer", 0)
-	num("lua.caches", 0)
-	num("functions.caches", 0)
-	num("overhead.total", m.used-cached)
-	num("keys.count", keys)
-	num("dataset.bytes", cached)
-	float("dataset.percentage", 100*ratio(cached, max(m.used-m.startup, cached)))
-	float("peak.percentage", 100*ratio(m.used, m.peak))
-	num("allocator.allocated", m.heap)
-	num("allocator.active", m.used)
-	num("allocator.resident", m.used+m.heapFree)
-	float("fragmentation", ratio(m.resident, m.used))
-	num("fragmentation.bytes", m.resident-m.used)
-	return resp.Map(kvs...)
+	var f resp.Fields
+	f.Int("peak.allocated", m.peak)
+	f.Int("total.allocated", m.used)
+	f.Int("startup.allocated", m.startup)
+	f.Int("replication.backlog", 0)
+	f.Int("clients.slaves", 0)
+	f.Int("clients.normal", s.clientFigures().memory)
+	f.Int("cluster.links", 0)
+	f.Int("aof.buffer", 0)
+	f.Int("lua.caches", 0)
+	f.Int("functions.caches", 0)
+	f.Int("overhead.total", m.used-cached)
+	f.Int("keys.count", keys)
+	f.Int("dataset.bytes", cached)
+	f.Add("dataset.percentage", resp.Double(100*ratio(cached, max(m.used-m.startup, cached))))
+	f.Add("peak.percentage", resp.Double(100*ratio(m.used, m.peak)))
+	f.Int("allocator.allocated", m.heap)
+	f.Int("allocator.active", m.used)
+	f.Int("allocator.resident", m.used+m.heapFree)
+	f.Add("fragmentation", resp.Double(ratio(m.resident, m.used)))
+	f.Int("fragmentation.bytes", m.resident-m.used)
+	return resp.Map(f...)
 }
 
 func moduleList(*session, *resp.Command, [][]byte) resp.Value { return resp.Array() }
@@ -158,13 +155,13 @@ func lastsaveCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 // slowlogCount reads the count of SLOWLOG GET.
-func slowlogCount(args [][]byte) (int, error) {
+func slowlogCount(args [][]byte) (int, bool) {
 	if len(args) < 3 {
-		return 10, nil
+		return 10, true
 	}
 	n, ok := resp.ParseInt(args[2])
 	if !ok || n < -1 {
-		return 0, resp.ErrCountMinusOne
+		return 0, false
 	}
-	return int(min(n, math.MaxInt32)), nil // more than the log ever keeps
+	return int(min(n, math.MaxInt32)), true // more than the log ever keeps
 }

@@ -1,56 +1,46 @@
 package server
 
 import (
-	"strconv"
+	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // redactedText replaces an argument that must not be shown.
 const redactedText = "(redacted)"
 
-// redactArgs returns the arguments of a command for the slow log and MONITOR, with passwords replaced. It copies them only if it
-// replaces one.
+// redactArgs returns the arguments of a command for the slow log and MONITOR, with passwords replaced.
 func redactArgs(cmd *resp.Command, args [][]byte) [][]byte {
-	var out [][]byte
-	blot := func(i int) {
-		if i >= len(args) {
-			return
+	out := slices.Clone(args)
+	blot := func(from, to int) {
+		for i := from; i < min(to, len(out)); i++ {
+			out[i] = []byte(redactedText)
 		}
-		if out == nil {
-			out = append([][]byte(nil), args...)
-		}
-		out[i] = []byte(redactedText)
 	}
 	switch cmd.Name {
 	case "auth":
-		for i := 1; i < len(args); i++ {
-			blot(i)
-		}
+		blot(1, len(args))
 	case "hello":
 		for i := 2; i < len(args); i++ {
 			if resp.EqualFold(args[i], "auth") {
-				blot(i + 1)
-				blot(i + 2)
+				blot(i+1, i+3)
 				i += 2
 			}
 		}
 	case "config|set":
 		for i := 2; i+1 < len(args); i += 2 {
 			if resp.EqualFold(args[i], "requirepass") {
-				blot(i + 1)
+				blot(i+1, i+2)
 			}
 		}
 	case "acl|setuser":
-		for i := 2; i < len(args); i++ {
-			blot(i)
-		}
-	}
-	if out == nil {
-		return args
+		blot(2, len(args))
 	}
 	return out
 }
@@ -59,20 +49,8 @@ func redactArgs(cmd *resp.Command, args [][]byte) [][]byte {
 //
 // 1700000000.123456 [0 127.0.0.1:1234] "set" "a" "b"
 func monitorLine(now time.Time, db int, addr string, args [][]byte) []byte {
-	size := 64 + len(addr)
-	for _, a := range args {
-		size += len(a) + 3
-	}
-	b := make([]byte, 0, size)
-	b = strconv.AppendInt(b, now.Unix(), 10)
-	micros := strconv.Itoa(1_000_000 + now.Nanosecond()/1000)
-	b = append(b, '.')
-	b = append(b, micros[1:]...)
-	b = append(b, " ["...)
-	b = strconv.AppendInt(b, int64(db), 10)
-	b = append(b, ' ')
-	b = append(b, addr...)
-	b = append(b, ']')
+	b := make([]byte, 0, 64+len(addr)+command.SizeOf(args)+3*len(args))
+	b = fmt.Appendf(b, "%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, addr)
 	for _, a := range args {
 		b = append(b, ' ')
 		b = appendQuoted(b, a)
@@ -85,25 +63,13 @@ func appendQuoted(dst, s []byte) []byte {
 	const digits = "0123456789abcdef"
 	dst = append(dst, '"')
 	for _, c := range s {
-		switch c {
-		case '\\', '"':
-			dst = append(dst, '\\', c)
-		case '\n':
-			dst = append(dst, `\n`...)
-		case '\r':
-			dst = append(dst, `\r`...)
-		case '\t':
-			dst = append(dst, `\t`...)
-		case '\a':
-			dst = append(dst, `\a`...)
-		case '\b':
-			dst = append(dst, `\b`...)
+		switch escape := strings.IndexByte("\\\"\n\r\t\a\b", c); {
+		case escape >= 0:
+			dst = append(dst, '\\', `\"nrtab`[escape])
+		case c >= 0x20 && c < 0x7f:
+			dst = append(dst, c)
 		default:
-			if c >= 0x20 && c < 0x7f {
-				dst = append(dst, c)
-			} else {
-				dst = append(dst, '\\', 'x', digits[c>>4], digits[c&15])
-			}
+			dst = append(dst, '\\', 'x', digits[c>>4], digits[c&15])
 		}
 	}
 	return append(dst, '"')
@@ -115,7 +81,7 @@ type monitorHub struct {
 	count atomic.Int32
 
 	mu    sync.Mutex
-	feeds map[*monitorFeed]struct{}
+	feeds map[int64]*monitorFeed // by the id of the session
 }
 
 // Bounds of a monitor's feed.
@@ -128,7 +94,6 @@ const (
 // monitorFeed is the queue of one monitor. A monitor that is too slow is disconnected, since a log with gaps would be taken for a
 // complete one.
 type monitorFeed struct {
-	session int64
 	started bool        // run was called; only the session uses it
 	lines   chan []byte // never closed, since publishers may still hold the feed
 	done    chan struct{}
@@ -142,13 +107,13 @@ type monitorFeed struct {
 func (h *monitorHub) active() bool { return h.count.Load() > 0 }
 
 func (h *monitorHub) subscribe(session int64) *monitorFeed {
-	f := &monitorFeed{session: session, lines: make(chan []byte, monitorQueueLines), done: make(chan struct{})}
+	f := &monitorFeed{lines: make(chan []byte, monitorQueueLines), done: make(chan struct{})}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.feeds == nil {
-		h.feeds = make(map[*monitorFeed]struct{})
+		h.feeds = make(map[int64]*monitorFeed)
 	}
-	h.feeds[f] = struct{}{}
+	h.feeds[session] = f
 	h.count.Store(int32(len(h.feeds)))
 	return f
 }
@@ -166,44 +131,28 @@ func (h *monitorHub) queued(session int64) (bytes int64, ok bool) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for f := range h.feeds {
-		if f.session == session {
-			return f.bytes.Load(), true
-		}
+	if f := h.feeds[session]; f != nil {
+		return f.bytes.Load(), true
 	}
 	return 0, false
 }
 
-// drop stops the feed of a session that was killed. The session may still be busy, but nothing more is queued for it.
-func (h *monitorHub) drop(session int64) {
-	if !h.active() {
-		return
-	}
+// unsubscribe stops the feed of a session, if it has one. Any goroutine may call it.
+func (h *monitorHub) unsubscribe(session int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for f := range h.feeds {
-		if f.session == session {
-			delete(h.feeds, f)
-			h.count.Store(int32(len(h.feeds)))
-			f.stop()
-		}
+	if f := h.feeds[session]; f != nil {
+		delete(h.feeds, session)
+		h.count.Store(int32(len(h.feeds)))
+		f.stop()
 	}
-}
-
-// unsubscribe ends the feed. It may be called more than once.
-func (h *monitorHub) unsubscribe(f *monitorFeed) {
-	h.mu.Lock()
-	delete(h.feeds, f)
-	h.count.Store(int32(len(h.feeds)))
-	h.mu.Unlock()
-	f.stop()
 }
 
 // publish queues a line for every monitor and never blocks. All monitors get the lines in the same order.
 func (h *monitorHub) publish(line []byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for f := range h.feeds {
+	for _, f := range h.feeds {
 		if f.bytes.Load()+int64(len(line)) > monitorQueueBytes {
 			f.cut()
 			continue
@@ -278,7 +227,7 @@ func (f *monitorFeed) take(buf, line []byte) []byte {
 func (h *monitorHub) cutAll() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for f := range h.feeds {
+	for _, f := range h.feeds {
 		f.cut()
 	}
 }

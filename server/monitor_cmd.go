@@ -30,7 +30,7 @@ func (s *session) startMonitor() {
 // written, since the client would take it for the reply to its next command.
 func (s *session) stopMonitor() {
 	if s.feed != nil {
-		s.srv.monitors.unsubscribe(s.feed)
+		s.srv.monitors.unsubscribe(s.id)
 		s.feed.settle()
 		s.feed = nil
 	}

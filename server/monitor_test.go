@@ -80,8 +80,8 @@ func TestMonitorFeedKeepsOrder(t *testing.T) {
 	if !bytes.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
-	h.unsubscribe(f)
-	h.unsubscribe(f)
+	h.unsubscribe(7)
+	h.unsubscribe(7)
 	if h.active() || h.has(7) {
 		t.Error("still there")
 	}

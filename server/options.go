@@ -19,7 +19,7 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// Options are the parameters of New. Node, Keys and at least one of Cluster and Forward must be set.
+// Options are the parameters of New. Node, Keys, Topology and at least one of Cluster and Forward must be set.
 type Options struct {
 	Node   Node
 	Keys   Keyspace     // of Node
@@ -35,7 +35,7 @@ type Options struct {
 	// Collectors are registered with /metrics beside the server's own figures.
 	Collectors []prometheus.Collector
 
-	// Topology returns the ring as cluster clients see it, never nil; nil: this node is alone.
+	// Topology returns the ring as cluster clients see it, never nil.
 	Topology topology.Source
 	// LacksOptions reports whether a member runs a version that cannot read command.Options; nil: none does.
 	LacksOptions func(object.NodeID) bool
@@ -62,14 +62,10 @@ type Options struct {
 	// Keyspaces are the consistency levels of keys by prefix.
 	Keyspaces []KeyspaceRule
 
-	// Advertise is the address (host and port) that cluster clients are told; empty: the address of Cluster.
-	Advertise string
-	// PeerPort is the port that CLUSTER NODES shows after '@'.
-	PeerPort int
 	// Version is Rondo's version. Clients are told RedisVersion, which is fixed.
 	Version string
-	// ConfigFile is the path that INFO shows, Dir the data directory.
-	ConfigFile, Dir string
+	// ConfigFile is the path that INFO shows.
+	ConfigFile string
 
 	Settings Settings
 	// Events tells what becomes of keys. The node's Parse must share it; nil: the server makes one.
@@ -84,9 +80,7 @@ type Options struct {
 	ReplicationInfo func() []Figure
 	// StoreError returns the reply to an error of the store; false: it does not know the error. nil: no error is known.
 	StoreError func(error) (resp.Error, bool)
-	// Ready returns why the node takes no operations, for /readyz; nil: it is ready as soon as the server listens.
-	Ready func() error
-	// Writable returns why the store accepts no writes, for INFO; nil: it always does.
+	// Writable returns why the store accepts no writes, for INFO and /readyz; nil: it always does.
 	Writable func() error
 	// OnShutdown is called once, on its own goroutine, when a client sends SHUTDOWN. It should stop the process.
 	OnShutdown func()
@@ -152,23 +146,4 @@ type Settings struct {
 
 	Scripts script.Limits
 	Memory  evict.Limit // of the node's data
-}
-
-// DefaultSettings returns the settings of a server without configuration.
-func DefaultSettings() Settings {
-	return Settings{
-		ProtectedMode:     true,
-		MaxClients:        10000,
-		TCPKeepAlive:      300 * time.Second,
-		MaxBulk:           64 << 20,
-		QueryBufferLimit:  1 << 30,
-		OutputBufferLimit: 256 << 20,
-		PubSubLimits:      PushLimits{Hard: 32 << 20, Soft: 8 << 20, SoftFor: 60 * time.Second},
-		WriteTimeout:      60 * time.Second,
-		CommandTimeout:    60 * time.Second,
-		SlowlogSlowerThan: 10 * time.Millisecond,
-		SlowlogMaxLen:     128,
-		TrackingMaxKeys:   1_000_000,
-		Scripts:           script.DefaultLimits(),
-	}
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"runtime/debug"
-	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
@@ -149,14 +148,13 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	if s.tracking != nil && s.tracking.noLoop {
 		t.writer = s.tracking.follower
 	}
-	force, index := &s.levels.force, &s.levels.index
+	force := s.levels.force
 	if s.levels.open && len(s.srv.rules) > 0 {
-		levels, indexes := s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot)
-		force, index = &levels, &indexes
+		force = s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot)
 	}
-	t.level = index[indexRead]
+	t.level = levelIndex(force.Read)
 	if write {
-		t.level = index[indexWrite]
+		t.level = levelIndex(force.Write)
 	}
 	if p := &s.pipe; p.presentOf != p.since {
 		p.present, p.presentOf = s.srv.node.Present(), p.since
@@ -256,10 +254,8 @@ func (s *session) answer() {
 		case t.parts != nil:
 			t.parts.collect(s)
 			t.reply = t.parts.gather()
-		case t.joint != nil && t.joint.Err != nil:
-			t.reply, _ = s.failed(t.joint.Err, t.kind(), t.level)
-		case t.op != nil && t.call.Err != nil:
-			t.reply, _ = s.failed(t.call.Err, t.kind(), t.level)
+		case t.op != nil && t.failure() != nil:
+			t.reply, _ = s.failed(t.failure(), t.kind(), t.level)
 		}
 		if s.tracking != nil && t.call.Err == nil {
 			eachOp(t.op, t.parts, s.tracking.done)
@@ -274,8 +270,12 @@ func (s *session) answer() {
 		took, now, p.walked = took+p.walked, s.srv.nanos(), 0
 	}
 	s.account(took)
-	if limit := s.srv.observeFrom.Load(); limit >= 0 && took >= limit {
-		s.observeSlow(took, limit)
+	if s.srv.slow(took) {
+		cmds := make([]queued, p.used)
+		for i := range cmds {
+			cmds[i] = queued{p.steps[i].e, p.steps[i].args}
+		}
+		s.observeSlow(cmds, took)
 	}
 	for _, t := range p.steps[:p.used] {
 		p.argsKept = p.argsKept || t.keepsArgs()
@@ -334,33 +334,10 @@ func (s *session) account(took int64) {
 	}
 	tot := &s.srv.totals
 	tot.commands.Add(commands)
-	if hits > 0 {
-		tot.hits.Add(hits)
-	}
-	if misses > 0 {
-		tot.misses.Add(misses)
-	}
+	addAny(&tot.hits, hits)
+	addAny(&tot.misses, misses)
 	if last := p.steps[p.used-1].e; last != nil {
 		s.lastCmd.Store(last.cmd)
-	}
-}
-
-// observeSlow reports a chunk over the limit to SLOWLOG and LATENCY. If the average command exceeded the limit, it reports all of
-// them, otherwise only the one with the most arguments, which was probably the slow one.
-func (s *session) observeSlow(took, limit int64) {
-	var worst *step
-	each := took / int64(s.pipe.used)
-	for _, t := range s.pipe.steps[:s.pipe.used] {
-		if t.e != nil && each >= limit {
-			s.observe(t.e.cmd, t.args, time.Duration(each))
-			continue
-		}
-		if t.e != nil && (worst == nil || len(t.args) > len(worst.args)) {
-			worst = t
-		}
-	}
-	if worst != nil {
-		s.observe(worst.e.cmd, worst.args, time.Duration(took))
 	}
 }
 

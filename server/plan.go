@@ -52,11 +52,8 @@ func (x *execution) prepare() resp.Error {
 	case slots.several && !x.alone:
 		x.s.srv.totals.splitMulti.Add(1)
 	}
-	if slots.any && x.s.sendsElsewhere() {
-		if to := x.s.redirect(slots.first, false); to != "" {
-			x.s.srv.totals.moved.Add(1)
-			return to
-		}
+	if slots.any {
+		return x.s.redirect(slots.first, false)
 	}
 	return ""
 }
@@ -66,7 +63,7 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 	op, reply := q.e.parse[x.s.mode](q.args, db)
 	if op == nil {
 		x.replies[i].reply = reply
-		if slot, any := x.s.firstSlot(q.e, q.args); any && x.s.mode == clusterMode {
+		if slot, keyed, _ := x.s.argsSlot(q.e, q.args); keyed && x.s.mode == clusterMode {
 			return slots.add(slot)
 		}
 		return ""

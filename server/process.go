@@ -85,39 +85,21 @@ func raise(v *atomic.Int64, n int64) int64 {
 }
 
 // residentBytes returns the process's resident memory by /proc; 0: there is no /proc.
-func residentBytes() int64 {
-	b, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return 0
-	}
-	f := bytes.Fields(b)
-	if len(f) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(string(f[1]), 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * int64(os.Getpagesize())
-}
+func residentBytes() int64 { return secondNumber("/proc/self/statm") * int64(os.Getpagesize()) }
 
 // cpuTimes are processor times in seconds, of this process and of its children that have ended.
 type cpuTimes struct{ sys, user, childSys, childUser float64 }
 
 // systemMemory returns the machine's memory in bytes by /proc; 0: there is no /proc.
-func systemMemory() int64 {
-	b, err := os.ReadFile("/proc/meminfo")
-	if err != nil {
+func systemMemory() int64 { return secondNumber("/proc/meminfo") << 10 } // MemTotal: 123 kB
+
+// secondNumber returns the second word of a file as a number; 0 if there is none.
+func secondNumber(path string) int64 {
+	b, err := os.ReadFile(path)
+	words := bytes.Fields(b)
+	if err != nil || len(words) < 2 {
 		return 0
 	}
-	line, _, _ := bytes.Cut(b, []byte("\n"))
-	f := bytes.Fields(line) // MemTotal: 123 kB
-	if len(f) < 2 {
-		return 0
-	}
-	kb, err := strconv.ParseInt(string(f[1]), 10, 64)
-	if err != nil {
-		return 0
-	}
-	return kb << 10
+	n, _ := strconv.ParseInt(string(words[1]), 10, 64)
+	return n
 }

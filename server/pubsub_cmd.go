@@ -118,7 +118,7 @@ func (s *session) stopListening() {
 
 // channelPlace returns why shard channels cannot be served on this connection; empty: they can.
 func (s *session) channelPlace(names [][]byte) resp.Error {
-	if !s.sendsElsewhere() {
+	if s.mode != clusterMode {
 		return ""
 	}
 	slot := command.Slot(names[0])
@@ -127,11 +127,7 @@ func (s *session) channelPlace(names [][]byte) resp.Error {
 			return resp.ErrCrossSlot
 		}
 	}
-	to := s.redirect(slot, false)
-	if to != "" {
-		s.srv.totals.moved.Add(1)
-	}
-	return to
+	return s.redirect(slot, false)
 }
 
 // publishCommand is PUBLISH and SPUBLISH. On the cluster port the reply counts the subscribers of this node, so that a client which asks all

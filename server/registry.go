@@ -91,13 +91,6 @@ func (t *sessionSet) list(hidden bool) []*session {
 	return list
 }
 
-// each calls fn for all connections, without holding the lock.
-func (t *sessionSet) each(fn func(*session)) {
-	for _, s := range t.all() {
-		fn(s)
-	}
-}
-
 // wait returns when no connection is open, or with ctx's error.
 func (t *sessionSet) wait(ctx context.Context) error {
 	t.mu.Lock()

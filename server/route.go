@@ -16,16 +16,17 @@ func (s *session) turn() {
 	}
 }
 
-// sendsElsewhere reports whether the connection's commands may be answered with MOVED.
-func (s *session) sendsElsewhere() bool { return s.mode == clusterMode }
-
-// redirect returns the MOVED for a key of this slot; empty: this node serves it. If mayNudge is set, a client with an old map may
-// get a MOVED although this node could serve the key.
+// redirect counts and returns the MOVED for a key of this slot; empty: this node serves it. If mayNudge is set, a client with an old
+// map may get a MOVED although this node could serve the key.
 func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
+	if s.mode != clusterMode {
+		return ""
+	}
 	t := s.ring
 	p := t.Place(slot)
 	switch {
 	case !p.Local && p.Primary != t.SelfIndex:
+		s.srv.totals.moved.Add(1)
 		return t.MovedTo(slot, p.Primary)
 	case !p.Local || !mayNudge || s.readOnly || s.tx.open || len(s.tx.watched) > 0:
 		return ""
@@ -37,6 +38,7 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	if to < 0 || !s.nudge.take(t.Version, s.pipe.since, primary, s.single) {
 		return ""
 	}
+	s.srv.totals.moved.Add(1)
 	s.srv.totals.nudges.Add(1)
 	return t.MovedTo(slot, to)
 }
@@ -53,23 +55,18 @@ func (s *session) moved(t *step, slot object.Slot) bool {
 
 // redirected answers a step with MOVED. The command does not run.
 func (s *session) redirected(t *step, to resp.Error) {
-	s.srv.totals.moved.Add(1)
 	t.e.stats.Rejected.Add(1)
 	t.e, t.reply = nil, to.Value()
 }
 
 // placesFirst handles a command with wrong arguments. Like a Redis Cluster it checks the slots of the keys first.
 func (s *session) placesFirst(t *step) {
-	switch {
-	case !s.oneSlot(t.e, t.args):
-		if t.e.split == command.SplitNone {
-			t.reply = resp.ErrCrossSlot.Value()
-		}
-	default:
-		if slot, any := s.firstSlot(t.e, t.args); any {
-			if to := s.redirect(slot, false); to != "" {
-				s.redirected(t, to)
-			}
+	switch slot, keyed, one := s.argsSlot(t.e, t.args); {
+	case !one && t.e.split == command.SplitNone:
+		t.reply = resp.ErrCrossSlot.Value()
+	case one && keyed:
+		if to := s.redirect(slot, false); to != "" {
+			s.redirected(t, to)
 		}
 	}
 }

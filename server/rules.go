@@ -37,11 +37,10 @@ func (r keyspaceRules) find(key []byte) consistency.Levels {
 	return consistency.Levels{}
 }
 
-// forKeys returns the levels of an operation on keys, and their indexes. If the keys have different rules, the strictest levels
-// apply.
-func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, keys []object.KeyRef, slot object.Slot) (consistency.Levels, [2]uint8) {
-	if !l.open || len(rules) == 0 || len(keys) == 0 {
-		return l.force, l.index
+// forKeys returns the levels of an operation on keys. If the keys have different rules, the strictest levels apply.
+func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, keys []object.KeyRef, slot object.Slot) consistency.Levels {
+	if len(keys) == 0 {
+		return l.force
 	}
 	of := func(key []byte) consistency.Levels { return l.said.Or(rules.find(key)).Or(l.defaults) }
 	most := of(keys[0].Name)
@@ -49,10 +48,7 @@ func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, ke
 		next := of(keys[i].Name)
 		most.Read, most.Write = stricter(t, most.Read, next.Read, slot), stricter(t, most.Write, next.Write, slot)
 	}
-	if most == l.force {
-		return l.force, l.index
-	}
-	return most, [2]uint8{levelIndex(most.Read), levelIndex(most.Write)}
+	return most
 }
 
 // stricter returns the level that guarantees more replicas; a if both guarantee the same.
@@ -66,16 +62,14 @@ func stricter(t *topology.Topology, a, b cluster.Level, slot object.Slot) cluste
 // reply shows the rules, shortest prefixes first.
 func (r keyspaceRules) reply() resp.Value {
 	all := make([]resp.Value, 0, len(r))
-	for i := len(r) - 1; i >= 0; i-- {
-		var f fields
-		f.text("prefix", r[i].Prefix)
-		for _, part := range []struct {
-			name  string
-			level cluster.Level
-		}{{"read", r[i].Levels.Read}, {"write", r[i].Levels.Write}} {
-			if part.level.Level != 0 {
-				f.text(part.name, part.level.String())
-			}
+	for _, rule := range slices.Backward(r) {
+		var f resp.Fields
+		f.Text("prefix", rule.Prefix)
+		if read := rule.Levels.Read; read.Level != 0 {
+			f.Text("read", read.String())
+		}
+		if write := rule.Levels.Write; write.Level != 0 {
+			f.Text("write", write.String())
 		}
 		all = append(all, resp.Map(f...))
 	}

@@ -28,7 +28,7 @@ func (s *session) runScript(t *step, script *command.Program) {
 	case !one && !alone:
 		t.reply = resp.ErrCrossSlot.Value()
 		return
-	case one && declared && s.sendsElsewhere() && s.moved(t, slot):
+	case one && declared && s.moved(t, slot):
 		return
 	case one:
 		t.body = s.srv.withOptions(script, options)
@@ -71,7 +71,7 @@ func (t *step) report() *command.Report {
 	switch {
 	case t.ran != nil:
 		return command.ReportOf(t.ran)
-	case t.op == nil || t.call.Err != nil || t.joint != nil && t.joint.Err != nil:
+	case t.op == nil || t.failure() != nil:
 		return nil
 	}
 	return command.ReportOf(t.op)

@@ -49,7 +49,7 @@ func scriptLoad(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if bad != "" {
 		return bad.Value()
 	}
-	s.srv.tellScripts(ask.ScriptLoad, args[2])
+	s.srv.askScripts(ask.ScriptLoad, args[2])
 	return resp.BulkString(loaded.Hash)
 }
 
@@ -65,23 +65,18 @@ func scriptExists(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.Array(known...)
 }
 
-// flushMode checks the argument of SCRIPT FLUSH and FUNCTION FLUSH.
-func flushMode(args [][]byte) bool {
-	return len(args) == 2 || len(args) == 3 && (resp.EqualFold(args[2], "sync") || resp.EqualFold(args[2], "async"))
-}
-
 func scriptFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	if !flushMode(args) {
+	if !flushOptionsOK(args[2:]) {
 		return resp.Errf("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
 	s.srv.opt.Scripts.Flush()
-	s.srv.tellScripts(ask.ScriptFlush, nil)
+	s.srv.askScripts(ask.ScriptFlush, nil)
 	return resp.OK()
 }
 
 func scriptKill(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	killed := s.srv.opt.Scripts.Kill()
-	if s.srv.tellScripts(ask.ScriptKill, nil) || killed {
+	if len(s.srv.askScripts(ask.ScriptKill, nil)) > 0 || killed {
 		return resp.OK()
 	}
 	return errNotBusy.Value()
@@ -127,7 +122,7 @@ func functionFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	switch {
 	case len(args) > 3:
 		return resp.SubcommandSyntax(args[0], args[1]).Value()
-	case !flushMode(args):
+	case !flushOptionsOK(args[2:]):
 		return resp.Errf("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
 	return catalogReply(s, resp.OK(), s.srv.opt.Scripts.Libraries().Flush())
@@ -174,11 +169,7 @@ func functionStats(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	libs := freshLibraries(s).All()
 	running := resp.Nil()
 	if name, command, took, ok := s.srv.opt.Scripts.Running(); ok {
-		words := make([]resp.Value, len(command))
-		for i := range command {
-			words[i] = resp.Bulk(command[i])
-		}
-		running = resp.Map(resp.BulkString("name"), resp.BulkString(name), resp.BulkString("command"), resp.Array(words...),
+		running = resp.Map(resp.BulkString("name"), resp.BulkString(name), resp.BulkString("command"), resp.Array(resp.BulkStrings(command)...),
 			resp.BulkString("duration_ms"), resp.Int(took.Milliseconds()))
 	}
 	return resp.Map(resp.BulkString("running_script"), running, resp.BulkString("engines"), resp.Map(resp.BulkString("LUA"), resp.Map(
@@ -214,15 +205,12 @@ func describeLibrary(lib *script.Library, withCode bool) resp.Value {
 	functions := make([]resp.Value, len(lib.Functions))
 	for i := range functions {
 		f := &lib.Functions[i]
-		description, flags := resp.Nil(), make([]resp.Value, len(f.Flags))
+		description := resp.Nil()
 		if f.Described {
 			description = resp.BulkString(f.Description)
 		}
-		for j, flag := range f.Flags {
-			flags[j] = resp.Simple(flag)
-		}
 		functions[i] = resp.Map(resp.BulkString("name"), resp.BulkString(f.Name), resp.BulkString("description"), description,
-			resp.BulkString("flags"), resp.Set(flags...))
+			resp.BulkString("flags"), resp.SimpleSet(f.Flags))
 	}
 	fields := []resp.Value{resp.BulkString("library_name"), resp.BulkString(lib.Name), resp.BulkString("engine"), resp.BulkString("LUA"),
 		resp.BulkString("functions"), resp.Array(functions...)}

@@ -32,12 +32,7 @@ func ScriptHandlers(e *script.Engine) ask.Handlers {
 	}
 }
 
-// tellScripts sends a message about scripts to all other servers, and reports whether one of them answered something.
-func (s *Server) tellScripts(q ask.Question, body []byte) (answered bool) {
-	return len(s.askScripts(q, body)) > 0
-}
-
-// askScripts returns the answers that say something.
+// askScripts sends a message about scripts to all other nodes, and returns the answers that are not empty.
 func (s *Server) askScripts(q ask.Question, body []byte) (answers [][]byte) {
 	if s.topology().Standalone() {
 		return nil

@@ -63,7 +63,7 @@ func (c scriptCall) run() resp.Value {
 	case "randomkey":
 		return c.onKeyspace(c.randomKey)
 	case "flushdb", "flushall":
-		if !flushArgsOK(c.args) {
+		if !flushOptionsOK(c.args[1:]) {
 			return resp.ErrSyntax.Value()
 		}
 		return c.onKeyspace(c.flush)

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
@@ -29,8 +31,7 @@ type Server struct {
 	conns *conn.Group
 
 	// live holds the current settings. They are replaced as a whole, never changed.
-	live     atomic.Pointer[Settings]
-	settings sync.Mutex // held while live is replaced
+	live atomic.Pointer[Settings]
 	// observeFrom is the duration in ns from which a command is reported to SLOWLOG or LATENCY; negative: never.
 	observeFrom atomic.Int64
 
@@ -55,13 +56,13 @@ type Server struct {
 	stopOnce     sync.Once
 	shutdownOnce sync.Once      // for Options.OnShutdown
 	loops        sync.WaitGroup // accept loops and the admin server
-	http         *adminServer
+	http         *http.Server   // nil without Options.Admin
 }
 
 // New checks the options and returns a server that does not accept connections yet.
 func New(o Options) (*Server, error) {
-	if o.Node == nil || o.Keys == nil {
-		return nil, errors.New("server: no node, or no keyspace")
+	if o.Node == nil || o.Keys == nil || o.Topology == nil {
+		return nil, errors.New("server: no node, no keyspace or no topology")
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -106,13 +107,8 @@ func New(o Options) (*Server, error) {
 // nanos returns the monotonic time since the server was made. It is cheaper than time.Now.
 func (s *Server) nanos() int64 { return s.conns.Now() }
 
-// Settings returns the current settings.
-func (s *Server) Settings() Settings { return *s.live.Load() }
-
-// apply replaces the settings, also for existing connections.
+// apply replaces the settings, also for existing connections. REQUIRES: no other call runs.
 func (s *Server) apply(n Settings) {
-	s.settings.Lock()
-	defer s.settings.Unlock()
 	s.live.Store(&n)
 	s.conns.SetLimits(conn.Limits{
 		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
@@ -126,7 +122,27 @@ func (s *Server) apply(n Settings) {
 	s.node.Evictor().SetLimit(n.Memory)
 	s.slowlog.Configure(n.SlowlogSlowerThan, n.SlowlogMaxLen)
 	// Readers that wait must compute their deadlines again.
-	s.sessions.each(func(c *session) { c.conn.Wake() })
+	s.wakeReaders()
+}
+
+func (s *Server) wakeReaders() {
+	for _, c := range s.sessions.all() {
+		c.conn.Wake()
+	}
+}
+
+// every calls fn at an interval until the server closes.
+func (s *Server) every(interval time.Duration, fn func()) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-s.closed:
+			return
+		case <-tick.C:
+			fn()
+		}
+	}
 }
 
 func observeFrom(set *Settings) int64 {
@@ -157,7 +173,7 @@ func (s *Server) Start() {
 		})
 	}
 	if s.http != nil {
-		s.loops.Go(s.http.serve)
+		s.loops.Go(s.serveAdmin)
 	}
 	s.loops.Go(s.sampleRates)
 	s.hub.start()
@@ -176,16 +192,18 @@ func (s *Server) Shutdown(ctx context.Context) error {
 				_ = ln.Close() // the accept loop reports errors that matter
 			}
 		}
-		s.sessions.each(func(c *session) { c.conn.Wake() })
+		s.wakeReaders()
 	})
 	err := s.sessions.wait(ctx)
 	if err != nil {
-		s.sessions.each(func(c *session) { c.kill() })
+		for _, c := range s.sessions.all() {
+			c.kill()
+		}
 		err = fmt.Errorf("server: connections were cut off: %w", err)
 	}
 	s.drainOnce.Do(func() { close(s.drained) })
 	if s.http != nil {
-		s.http.close()
+		_ = s.http.Close() // it can only fail to close the listener
 	}
 	s.loops.Wait()
 	return err

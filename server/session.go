@@ -135,11 +135,20 @@ func (s *session) Closed(err error) {
 // closeAfterReply closes the connection after the reply to the present command. Later commands of the batch do not run.
 func (s *session) closeAfterReply() { s.out.closing = true }
 
+// disconnect ends a connection that a command of this client has selected. The client's own connection gets the reply first.
+func (s *session) disconnect(o *session) {
+	if o == s {
+		s.closeAfterReply()
+	} else {
+		o.kill()
+	}
+}
+
 // kill ends the connection at once. Any goroutine may call it, and it never waits. The present command finishes as far as it
 // must; later ones do not run.
 func (s *session) kill() {
 	s.srv.sessions.hide(s)
-	s.srv.monitors.drop(s.id)
+	s.srv.monitors.unsubscribe(s.id)
 	if o := s.out.box.Load(); o != nil {
 		o.close()
 	}

@@ -1,11 +1,9 @@
 package server
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -37,10 +35,10 @@ func (t *totals) reset() {
 // netBytes returns the bytes received from and sent to all clients since the start.
 func (s *Server) netBytes() (in, out int64) {
 	in, out = s.totals.goneIn.Load(), s.totals.goneOut.Load()
-	s.sessions.each(func(c *session) {
+	for _, c := range s.sessions.all() {
 		in += c.conn.BytesIn()
 		out += c.conn.BytesOut()
-	})
+	}
 	return in, out
 }
 
@@ -61,49 +59,18 @@ func (t runTotals) since(earlier *runTotals) runTotals {
 	return runTotals{t.in - earlier.in, t.out - earlier.out, t.expired - earlier.expired, t.evicted - earlier.evicted}
 }
 
-// resetRunTotals makes INFO show these counts as from now on.
-func (s *Server) resetRunTotals() {
-	now := s.runTotals()
-	s.admin.reset.Store(&now)
-}
-
-// families are the groups of commands whose latency is shown together. They are the groups of COMMAND DOCS.
-func families() []string {
-	return []string{"generic", "string", "hash", "list", "set", "sorted-set", "stream", "transactions", "connection", "server",
-		"cluster", "pubsub", "scripting", "bitmap", "hyperloglog", "geo", "other"}
-}
-
-func familyOf(c *resp.Command) int {
-	all := families()
-	group := "other"
-	if c.Docs != nil {
-		group = c.Docs.Group
-	}
-	if i := slices.Index(all, group); i >= 0 {
-		return i
-	}
-	return len(all) - 1
-}
-
 // rateInterval is how often the per-second figures of INFO are updated.
 const rateInterval = time.Second
 
 // sampleRates updates the figures until the server closes.
 func (s *Server) sampleRates() {
 	s.memory() // records the memory at the start
-	tick := time.NewTicker(rateInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-s.closed:
-			return
-		case <-tick.C:
-			in, out := s.netBytes()
-			s.admin.rates.Sample(s.nanos(), stats.Totals{Commands: s.totals.commands.Load(), BytesIn: in, BytesOut: out})
-			s.memory()                      // records the peak
-			_ = s.admin.ttls.sample(s.node) // the sweeper reports unreadable rows
-		}
-	}
+	s.every(rateInterval, func() {
+		in, out := s.netBytes()
+		s.admin.rates.Sample(s.nanos(), stats.Totals{Commands: s.totals.commands.Load(), BytesIn: in, BytesOut: out})
+		s.memory()                      // records the peak
+		_ = s.admin.ttls.sample(s.node) // the sweeper reports unreadable rows
+	})
 }
 
 // countError counts an error reply.

@@ -52,9 +52,9 @@ func connectionRows() []row {
 		{name: "at", at: true},
 		{name: "consistency", run: consistencyCommand, free: true},
 
-		{name: "readonly", run: readOnlyCommand, free: true},
-		{name: "readwrite", run: readOnlyCommand, free: true},
-		{name: "asking", run: clusterOnly, free: true},
+		{name: "readonly", run: onRing(readOnlyCommand), free: true},
+		{name: "readwrite", run: onRing(readOnlyCommand), free: true},
+		{name: "asking", run: onRing(askingCommand), free: true},
 
 		{name: "auth", run: authCommand},
 		{name: "hello", run: helloCommand},

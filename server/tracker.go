@@ -201,10 +201,14 @@ func (t *tracker) forgetAll() {
 	}
 }
 
-// forgetIf tells clients to forget the keys for which fn is true.
+// forgetIf tells clients to forget the keys for which fn is true. Clients with BCAST forget everything, since it is not known what they
+// have read.
 func (t *tracker) forgetIf(fn func(key object.KeyRef) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for c := range t.casters {
+		c.follower.invalidate(nil)
+	}
 	for name, k := range t.table.keys {
 		for db := range k.dbs.All() {
 			if fn(object.KeyRef{DB: db, Name: []byte(name)}) {
@@ -212,15 +216,6 @@ func (t *tracker) forgetIf(fn func(key object.KeyRef) bool) {
 				break
 			}
 		}
-	}
-}
-
-// forgetCasts tells clients with BCAST to forget everything: it is not known what they have read.
-func (t *tracker) forgetCasts() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for c := range t.casters {
-		c.follower.invalidate(nil)
 	}
 }
 
@@ -279,7 +274,6 @@ func (t *tracker) run() {
 		if at := t.srv.nanos(); at-doubted >= int64(doubtEvery) {
 			doubted = at
 			if now.Alive() < len(now.Members) {
-				t.forgetCasts()
 				t.forgetIf(func(key object.KeyRef) bool {
 					p := now.Place(t.srv.opt.Layout.Slot(key))
 					return p.Alive < p.Replicas
@@ -291,19 +285,11 @@ func (t *tracker) run() {
 
 // runDoubts asks other nodes once a second whether they use this one, until the server closes.
 func (t *tracker) runDoubts() {
-	tick := time.NewTicker(doubtEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-t.srv.closed:
-			return
-		case <-tick.C:
-		}
+	t.srv.every(doubtEvery, func() {
 		if t.Watches() && !t.srv.node.Heard() {
-			t.forgetCasts()
 			t.forgetIf(func(object.KeyRef) bool { return true })
 		}
-	}
+	})
 }
 
 // endPartial disconnects clients with BCAST to which this node can no longer tell of all keys that they count on.

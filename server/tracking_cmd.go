@@ -209,9 +209,7 @@ func clientTrackingInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 				flags = append(flags, resp.BulkString(f.name))
 			}
 		}
-		for _, p := range t.prefixes {
-			prefixes = append(prefixes, resp.BulkString(p))
-		}
+		prefixes = resp.BulkStrings(t.prefixes)
 	}
 	return resp.Map(
 		resp.BulkString("flags"), resp.Set(flags...),

@@ -54,18 +54,11 @@ func (t *transaction) publish() {
 	t.shownBytes.Store(t.bytes)
 }
 
-// charge counts the bytes of a command that the transaction keeps, and reports whether all of them are within the limit.
-func (t *transaction) charge(args [][]byte, limit int64) bool {
-	for _, a := range args {
-		t.bytes += int64(len(a)) + 64
-	}
-	t.publish()
-	return t.bytes <= limit
-}
-
 // holdInTransaction counts the bytes that a transaction keeps, and disconnects a client whose transaction is too long.
 func (s *session) holdInTransaction(args [][]byte) {
-	if !s.tx.charge(args, s.srv.live.Load().QueryBufferLimit) {
+	s.tx.bytes += int64(command.SizeOf(args) + 64*len(args))
+	s.tx.publish()
+	if s.tx.bytes > s.srv.live.Load().QueryBufferLimit {
 		s.conn.RecordClose(conn.QueryLimit, "transaction over client-query-buffer-limit")
 		s.out.closing = true
 	}
@@ -77,21 +70,14 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		s.reject(e, args, resp.ErrOOM)
 		return
 	}
-	keyed := e.parse[s.mode] != nil
-	if keyed && !s.ring.Standalone() && (s.mode == clusterMode || e.split == command.SplitNone) && !s.oneSlot(e, args) {
-		s.reject(e, args, resp.ErrCrossSlot)
+	if bad := s.queuedPlace(e, args); bad != "" {
+		s.reject(e, args, bad)
 		return
 	}
-	if !keyed && e.cmd.Name == "select" {
-		s.expect(args[1])
-	}
-	if keyed && s.sendsElsewhere() {
-		if slot, any := s.firstSlot(e, args); any {
-			if to := s.redirect(slot, false); to != "" {
-				s.srv.totals.moved.Add(1)
-				s.reject(e, args, to)
-				return
-			}
+	if e.cmd.Name == "select" { // the commands behind it are for that database
+		if db, bad := parseDB(args[1]); bad == "" {
+			s.tx.db = db
+			s.selected(db)
 		}
 	}
 	if !s.tx.failed { // a transaction that will fail needs no queue
@@ -100,53 +86,37 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 	}
 	t := s.pipe.push(nil, args)
 	t.reply = resp.Queued()
-	t.silent = s.reply != replyOn
-	s.skipped()
+	t.silent = s.nextSilent()
 }
 
-// expect prepares for a queued SELECT: the commands behind it are for that database.
-func (s *session) expect(arg []byte) {
-	db, bad := parseDB(arg)
-	if bad != "" {
-		return
+// queuedPlace returns the CROSSSLOT or MOVED that keeps a command out of the queue; empty: there is none.
+func (s *session) queuedPlace(e *entry, args [][]byte) resp.Error {
+	if e.parse[s.mode] == nil || s.ring.Standalone() || s.mode == plainMode && e.split != command.SplitNone {
+		return ""
 	}
-	s.tx.db = db
-	if db != 0 {
-		s.plain = true
-		s.turn()
+	switch slot, keyed, one := s.argsSlot(e, args); {
+	case !one:
+		return resp.ErrCrossSlot
+	case keyed:
+		return s.redirect(slot, false)
 	}
+	return ""
 }
 
-// oneSlot reports whether all keys of a command are in one slot. It finds the keys by their positions in the protocol's command
-// table, since the arguments are parsed only at EXEC.
-func (s *session) oneSlot(e *entry, args [][]byte) bool {
-	refs, ok := e.cmd.AppendKeyRefs(nil, args)
-	if !ok || len(refs) == 0 {
-		return true
+// argsSlot returns the slot of a command's first key, whether it has a key, and whether all keys are in one slot. It finds the keys
+// by their positions in the protocol's command table, for commands that are not parsed yet or cannot be.
+func (s *session) argsSlot(e *entry, args [][]byte) (slot object.Slot, keyed, one bool) {
+	db := s.db
+	if s.tx.open {
+		db = s.tx.db
 	}
+	refs, _ := e.cmd.AppendKeyRefs(nil, args) // none if the arguments are wrong
 	keys := make([]object.KeyRef, len(refs))
 	for i, r := range refs {
-		keys[i] = object.KeyRef{DB: s.nextDB(), Name: args[r.Pos]}
+		keys[i] = object.KeyRef{DB: db, Name: args[r.Pos]}
 	}
-	_, one := s.srv.opt.Layout.SlotOf(keys)
-	return one
-}
-
-// firstSlot returns the slot of a command's first key, by the protocol's command table; any is false if it has no key.
-func (s *session) firstSlot(e *entry, args [][]byte) (slot object.Slot, any bool) {
-	refs, ok := e.cmd.AppendKeyRefs(nil, args)
-	if !ok || len(refs) == 0 {
-		return 0, false
-	}
-	return s.srv.opt.Layout.Slot(object.KeyRef{DB: s.nextDB(), Name: args[refs[0].Pos]}), true
-}
-
-// nextDB returns the database of the next command, which may be one that a queued SELECT has chosen.
-func (s *session) nextDB() uint8 {
-	if s.tx.open {
-		return s.tx.db
-	}
-	return s.db
+	slot, one = s.srv.opt.Layout.SlotOf(keys)
+	return slot, len(keys) > 0, one
 }
 
 func multiCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
@@ -191,11 +161,8 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if wide && !s.ring.Standalone() {
 		return resp.ErrCrossSlot.Value()
 	}
-	if s.sendsElsewhere() {
-		if to := s.redirect(slot, false); to != "" {
-			s.srv.totals.moved.Add(1)
-			return to.Value()
-		}
+	if to := s.redirect(slot, false); to != "" {
+		return to.Value()
 	}
 	reply := s.runNow(op, op, slot)
 	if reply.IsError() {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -68,13 +69,7 @@ func (w *writes) note(slot object.Slot, keys []object.KeyRef, acks int) {
 	if w.waited {
 		w.last, w.next, w.waited = w.last[:0], 0, false
 	}
-	at := -1
-	for i := range w.last {
-		if old := &w.last[i]; old.slot == slot && old.of(keys) {
-			at = i
-			break
-		}
-	}
+	at := slices.IndexFunc(w.last, func(old written) bool { return old.slot == slot && old.of(keys) })
 	switch {
 	case at >= 0:
 	case len(w.last) < waitWrites:
@@ -92,15 +87,7 @@ func (w *writes) note(slot object.Slot, keys []object.KeyRef, acks int) {
 }
 
 func (w *written) of(keys []object.KeyRef) bool {
-	if len(keys) == 0 || len(keys) != len(w.keys) {
-		return false
-	}
-	for i := range keys {
-		if keys[i].DB != w.keys[i].DB || !bytes.Equal(keys[i].Name, w.keys[i].Name) {
-			return false
-		}
-	}
-	return true
+	return len(keys) > 0 && slices.EqualFunc(keys, w.keys, func(a, b object.KeyRef) bool { return a.DB == b.DB && bytes.Equal(a.Name, b.Name) })
 }
 
 func (w *written) set(slot object.Slot, keys []object.KeyRef, acks int) {
@@ -112,9 +99,7 @@ func (w *written) set(slot object.Slot, keys []object.KeyRef, acks int) {
 	if len(keys) > waitKeys || size > waitNames {
 		return
 	}
-	if cap(w.name) < size {
-		w.name = make([]byte, 0, size)
-	}
+	w.name = slices.Grow(w.name, size)
 	for i := range keys {
 		from := len(w.name)
 		w.name = append(w.name, keys[i].Name...)
@@ -149,12 +134,9 @@ func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if !ok {
 		return resp.ErrNotInteger.Value()
 	}
-	ms, ok := resp.ParseInt(args[2])
-	switch {
-	case !ok:
-		return resp.ErrTimeoutNotInt.Value()
-	case ms < 0:
-		return resp.ErrTimeoutNeg.Value()
+	ms, bad := parseTimeout(args[2])
+	if bad != "" {
+		return bad.Value()
 	}
 	w := &s.writes
 	if s.ring.Standalone() || len(w.last) == 0 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // defaultWaitingBytes is the default of Options.WaitingBytes.
@@ -29,10 +30,4 @@ func (s *session) wait(bytes int64) {
 // argFixed is roughly what a command takes in memory besides the bytes of its arguments.
 const argFixed = 512
 
-func argBytes(args [][]byte) int64 {
-	n := int64(argFixed)
-	for _, a := range args {
-		n += int64(len(a))
-	}
-	return n
-}
+func argBytes(args [][]byte) int64 { return argFixed + int64(command.SizeOf(args)) }

@@ -84,17 +84,15 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		TLS:          secure,
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Levels:       levels, Users: users, Keyspaces: rules,
-		Advertise: n.advertise, PeerPort: peer,
-		Version: n.version, ConfigFile: cfg.File, Dir: cfg.Dir,
+		Version: n.version, ConfigFile: cfg.File,
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure { return append(startFigures(n.store), storeFigures(n.store.Metrics())...) },
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
 		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
-		StoreError: storeError, Ready: n.store.Writable, Writable: n.store.Writable,
+		StoreError: storeError, Writable: n.store.Writable,
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
-		_, o.PeerPort, _ = splitHostPort(n.state.Meta().Peer)
 		o.Topology, o.Links = n.members, n.members.clientLinks
 		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }
 		o.ReplicationInfo = func() []server.Figure { return append(replicationInfo(n.core), n.members.movesInfo()...) }
