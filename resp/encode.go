@@ -26,8 +26,8 @@ func appendValue(dst []byte, v *Value, proto int) []byte {
 			return append(dst, "_\r\n"...)
 		}
 		return append(dst, "$-1\r\n"...)
-	case KindArray:
-		return appendElems(dst, '*', len(v.Elems), v.Elems, proto)
+	case KindArray, KindMap, KindSet, KindPush, KindPairs:
+		return appendElems(dst, v, proto)
 	case KindBulks:
 		return append(appendHeader(dst, '*', v.Int), v.Str...)
 	case KindError:
@@ -36,8 +36,6 @@ func appendValue(dst []byte, v *Value, proto int) []byte {
 		return dst
 	case KindEncoded:
 		return append(dst, v.Str...)
-	case KindUnset:
-		return appendLine(dst, '-', unsetText)
 	}
 	if proto == 3 {
 		return appendRESP3(dst, v)
@@ -50,8 +48,6 @@ func appendRESP2(dst []byte, v *Value) []byte {
 	switch v.Kind {
 	case KindNilArray:
 		return append(dst, "*-1\r\n"...)
-	case KindMap, KindSet, KindPush, KindPairs:
-		return appendElems(dst, '*', len(v.Elems), v.Elems, 2)
 	case KindDouble:
 		var buf [32]byte
 		return appendBulk(dst, AppendDouble(buf[:0], v.Float()))
@@ -67,18 +63,6 @@ func appendRESP3(dst []byte, v *Value) []byte {
 	switch v.Kind {
 	case KindNilArray:
 		return append(dst, "_\r\n"...)
-	case KindMap:
-		return appendElems(dst, '%', len(v.Elems)/2, v.Elems, 3)
-	case KindPairs:
-		dst = appendHeader(dst, '*', int64(len(v.Elems)/2))
-		for i := 0; i < len(v.Elems); i += 2 {
-			dst = appendElems(dst, '*', 2, v.Elems[i:i+2], 3)
-		}
-		return dst
-	case KindSet:
-		return appendElems(dst, '~', len(v.Elems), v.Elems, 3)
-	case KindPush:
-		return appendElems(dst, '>', len(v.Elems), v.Elems, 3)
 	case KindDouble:
 		dst = AppendDouble(append(dst, ','), v.Float())
 		return append(dst, '\r', '\n')
@@ -98,12 +82,34 @@ func appendRESP3(dst []byte, v *Value) []byte {
 	return appendLine(dst, '-', unsetText)
 }
 
-func appendElems(dst []byte, mark byte, n int, elems []Value, proto int) []byte {
-	dst = appendHeader(dst, mark, int64(n))
-	for i := range elems {
-		dst = appendValue(dst, &elems[i], proto)
+func appendElems(dst []byte, v *Value, proto int) []byte {
+	dst = AppendAggregate(dst, v.Kind, len(v.Elems), proto)
+	pairs := v.Kind == KindPairs && proto == 3
+	for i := range v.Elems {
+		if pairs && i%2 == 0 {
+			dst = append(dst, "*2\r\n"...)
+		}
+		dst = appendValue(dst, &v.Elems[i], proto)
 	}
 	return dst
+}
+
+// AppendAggregate appends the header of an array, map, set, push or list of pairs that has n values in Elems.
+func AppendAggregate(dst []byte, kind Kind, n, proto int) []byte {
+	mark := byte('*')
+	if proto == 3 {
+		switch kind {
+		case KindMap:
+			mark, n = '%', n/2
+		case KindPairs:
+			n /= 2
+		case KindSet:
+			mark = '~'
+		case KindPush:
+			mark = '>'
+		}
+	}
+	return appendHeader(dst, mark, int64(n))
 }
 
 func appendHeader(dst []byte, mark byte, n int64) []byte {

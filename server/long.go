@@ -44,7 +44,7 @@ func (s *session) stream(all *cluster.Elements, l *command.Long) {
 	if l.Names && l.Values {
 		n *= 2
 	}
-	s.out.buf = appendAggregate(s.out.buf, l.As, n, s.out.proto)
+	s.out.buf = resp.AppendAggregate(s.out.buf, l.As, n, s.out.proto)
 	left, began, before := l.Count, s.srv.nanos(), s.conn.BytesOut()
 	show := func(name []byte, e *object.ElementRow) bool {
 		if left--; left < 0 {
@@ -91,13 +91,13 @@ func (s *session) sendSorted(all *cluster.Elements, l *command.Long) error {
 	if pairs {
 		left *= 2
 	}
-	s.out.buf = appendAggregate(s.out.buf, l.As, left, s.out.proto)
+	s.out.buf = resp.AppendAggregate(s.out.buf, l.As, left, s.out.proto)
 	for v := range values {
 		if left--; left < 0 {
 			break
 		}
 		if pairs && left%2 == 1 && s.out.proto == 3 {
-			s.out.buf = appendAggregate(s.out.buf, resp.KindArray, 2, s.out.proto)
+			s.out.buf = resp.AppendAggregate(s.out.buf, resp.KindArray, 2, s.out.proto)
 		}
 		s.out.buf = v.AppendTo(s.out.buf, s.out.proto)
 		if len(s.out.buf) < writeAt {

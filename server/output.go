@@ -89,7 +89,7 @@ func (w *replyWriter) emitLarge(v *resp.Value) {
 		w.write(unsafe.Slice(unsafe.StringData(v.Str), len(v.Str)))
 		w.buf = append(w.buf, '\r', '\n')
 	case len(v.Elems) > 0:
-		w.buf = appendAggregate(w.buf, v.Kind, len(v.Elems), w.proto)
+		w.buf = resp.AppendAggregate(w.buf, v.Kind, len(v.Elems), w.proto)
 		for i := range v.Elems {
 			if v.Kind == resp.KindPairs && w.proto == 3 && i%2 == 0 {
 				w.buf = append(w.buf, "*2\r\n"...)
@@ -102,25 +102,6 @@ func (w *replyWriter) emitLarge(v *resp.Value) {
 			w.flush()
 		}
 	}
-}
-
-// appendAggregate appends the header of an aggregate of n values: its type and number of elements.
-func appendAggregate(dst []byte, kind resp.Kind, n, proto int) []byte {
-	mark := byte('*')
-	if proto == 3 {
-		switch kind {
-		case resp.KindMap:
-			mark, n = '%', n/2
-		case resp.KindPairs:
-			n /= 2
-		case resp.KindSet:
-			mark = '~'
-		case resp.KindPush:
-			mark = '>'
-		}
-	}
-	dst = strconv.AppendInt(append(dst, mark), int64(n), 10)
-	return append(dst, '\r', '\n')
 }
 
 // flush writes the buffer.

@@ -269,14 +269,17 @@ func (c *Conn) abort(cause Cause, why string) error {
 	return errLimit
 }
 
-// keep copies the bytes behind the last whole command to buf.
+// keep copies the bytes behind the last whole command to buf. If they fit, buf comes from the pool.
 func (c *Conn) keep(tail []byte) {
-	c.takePooled()
-	if cap(c.buf) < len(tail) {
-		c.release()
-		c.buf = make([]byte, 0, len(tail)+readRoom)
+	c.release()
+	if len(tail) > readRoom {
+		c.buf = append(make([]byte, 0, len(tail)+readRoom), tail...)
+		return
 	}
-	c.buf = append(c.buf[:0], tail...)
+	if c.pooled, _ = c.group.readBuffers.Get().(*[]byte); c.pooled == nil {
+		c.pooled = new(make([]byte, 0, readRoom))
+	}
+	c.buf = append((*c.pooled)[:0], tail...)
 }
 
 // drop removes the first n bytes of buf.
@@ -287,17 +290,6 @@ func (c *Conn) drop(n int) {
 		c.buf = c.buf[:copy(c.buf, c.buf[n:])]
 	}
 	c.began = 0
-}
-
-// takePooled makes buf an empty buffer of readRoom bytes from the pool.
-func (c *Conn) takePooled() {
-	c.release()
-	b, ok := c.group.readBuffers.Get().(*[]byte)
-	if !ok {
-		room := make([]byte, 0, readRoom)
-		b = &room
-	}
-	c.pooled, c.buf = b, (*b)[:0]
 }
 
 // release removes buf, and returns it to the pool if it came from there.
