@@ -164,7 +164,7 @@ func Rondo() Rules {
 			"cmd/internal/blackbox/differential.generator": 63,
 			"engine.Store":                                 111,
 			"engine/object.KeyState":                       98,
-			"server.session":                               94,
+			"server.session":                               90,
 			"server/lua.State":                             102,
 		},
 	}
