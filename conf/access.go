@@ -69,21 +69,13 @@ func keyspaces(field func(*Config) *string) codec {
 
 // list reads a YAML list and keeps it as JSON, which is YAML too, with every item in one form.
 func list[T any](expects string, parse func(text string) ([]T, error), field func(*Config) *string) codec {
-	return codec{
-		Kind: KindList, Expects: expects,
-		set: func(c *Config, text string) bool {
-			items, err := parse(text)
-			if err != nil {
-				return false
-			}
-			*field(c) = ""
-			if len(items) > 0 {
-				*field(c) = asJSON(items)
-			}
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindList, expects, field, func(text string) (string, bool) {
+		items, err := parse(text)
+		if err != nil || len(items) == 0 {
+			return "", err == nil
+		}
+		return asJSON(items), true
+	})
 }
 
 func asJSON(v any) string {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestUsersAndKeyspacesFromAFile(t *testing.T) {
-	c, err := Load(nil, fileWith(t, `
+	c, err := loadConfig(nil, fileWith(t, `
 users:
   - name: app
     password: "s e c: ret"
@@ -67,23 +67,23 @@ func TestUsersAndKeyspacesRefused(t *testing.T) {
 			}
 		}
 	}
-	if _, err := Load(nil, fileWith(t, "users:\n  - name: app\n"), nil); err == nil || !strings.Contains(err.Error(), "rondo.yaml:2") || !strings.Contains(err.Error(), "either password, hash") {
+	if _, err := loadConfig(nil, fileWith(t, "users:\n  - name: app\n"), nil); err == nil || !strings.Contains(err.Error(), "rondo.yaml:2") || !strings.Contains(err.Error(), "either password, hash") {
 		t.Errorf("a user without password: %v", err)
 	}
-	if _, err := Load(nil, fileWith(t, "dir: [a, b]\n"), nil); err == nil {
+	if _, err := loadConfig(nil, fileWith(t, "dir: [a, b]\n"), nil); err == nil {
 		t.Error("a list where none belongs is taken")
 	}
 }
 
 func TestTLSFromAFile(t *testing.T) {
-	c, err := Load(nil, fileWith(t, "tls:\n  cert: a.pem\n  key: b.pem\n  client-ca: c.pem\n  required: yes\n"), nil)
+	c, err := loadConfig(nil, fileWith(t, "tls:\n  cert: a.pem\n  key: b.pem\n  client-ca: c.pem\n  required: yes\n"), nil)
 	if err != nil || c.TLSCert != "a.pem" || c.TLSKey != "b.pem" || c.TLSClientCA != "c.pem" || !c.TLSRequired {
 		t.Errorf("%v: %+v", err, c)
 	}
 	for file, want := range map[string]string{
 		"tls.cert: a": "tls.key", "tls.key: a": "tls.cert", "tls.client-ca: a": "tls.client-ca", "tls.required: yes": "tls.required",
 	} {
-		if _, err := Load(nil, fileWith(t, file), nil); err == nil || !strings.Contains(err.Error(), "setting "+want) {
+		if _, err := loadConfig(nil, fileWith(t, file), nil); err == nil || !strings.Contains(err.Error(), "setting "+want) {
 			t.Errorf("%s: %v", file, err)
 		}
 	}

@@ -70,36 +70,27 @@ func isLoopback(addr string) bool {
 
 // founders reads host:port,host:port,... Each has a host and a port to dial.
 func founders(field func(*Config) *string) codec {
-	return codec{
-		Kind: KindText, Expects: fmt.Sprintf("host:gossipport of nodes, 1 to %d of them with commas between, each once", maxFounders),
-		set: func(c *Config, text string) bool {
-			if strings.TrimSpace(text) == "" {
-				*field(c) = ""
-				return true
+	return textCodec(KindText, fmt.Sprintf("host:gossipport of nodes, 1 to %d of them with commas between, each once", maxFounders), field, func(text string) (string, bool) {
+		if strings.TrimSpace(text) == "" {
+			return "", true
+		}
+		var list []string
+		seen := map[string]bool{}
+		for part := range strings.SplitSeq(text, ",") {
+			part = strings.ToLower(strings.TrimSpace(part))
+			host, port, err := splitAddress(part)
+			if err != nil || host == "" || port == 0 || strings.ContainsAny(host, " /?") || seen[part] {
+				return "", false
 			}
-			var list []string
-			seen := map[string]bool{}
-			for part := range strings.SplitSeq(text, ",") {
-				part = strings.ToLower(strings.TrimSpace(part))
-				host, port, err := splitAddress(part)
-				if err != nil || host == "" || port == 0 || strings.ContainsAny(host, " /?") || seen[part] {
-					return false
-				}
-				if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-					return false
-				}
-				part = net.JoinHostPort(host, strconv.Itoa(port))
-				seen[part] = true
-				list = append(list, part)
+			if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+				return "", false
 			}
-			if len(list) > maxFounders {
-				return false
-			}
-			*field(c) = strings.Join(list, ",")
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+			part = net.JoinHostPort(host, strconv.Itoa(port))
+			seen[part] = true
+			list = append(list, part)
+		}
+		return strings.Join(list, ","), len(list) <= maxFounders
+	})
 }
 
 // CopiesByDC is replicas-by-dc, nil where it is not set.
@@ -128,71 +119,43 @@ func ParseCopies(text string) (map[string]int, bool) {
 
 // copiesByDC reads such numbers. They print in the order of the names.
 func copiesByDC(field func(*Config) *string) codec {
-	return codec{
-		Kind: KindText, Expects: fmt.Sprintf("numbers by datacenter such as eu=3,us=2, not more than %d together", maxReplicas),
-		set: func(c *Config, text string) bool {
-			byDC, ok := ParseCopies(strings.TrimSpace(text))
-			if !ok {
-				return false
-			}
-			var parts []string
-			for _, dc := range slices.Sorted(maps.Keys(byDC)) {
-				parts = append(parts, fmt.Sprintf("%s=%d", dc, byDC[dc]))
-			}
-			*field(c) = strings.Join(parts, ",")
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindText, fmt.Sprintf("numbers by datacenter such as eu=3,us=2, not more than %d together", maxReplicas), field, func(text string) (string, bool) {
+		byDC, ok := ParseCopies(strings.TrimSpace(text))
+		if !ok {
+			return "", false
+		}
+		var parts []string
+		for _, dc := range slices.Sorted(maps.Keys(byDC)) {
+			parts = append(parts, fmt.Sprintf("%s=%d", dc, byDC[dc]))
+		}
+		return strings.Join(parts, ","), true
+	})
 }
 
 // place reads the name of a rack or a datacenter.
 func place(what string, field func(*Config) *string) codec {
-	return codec{
-		Kind: KindText, Expects: fmt.Sprintf("the name of a %s, at most %d bytes of printable text", what, maxPlaceBytes),
-		set: func(c *Config, text string) bool {
-			if len(text) > maxPlaceBytes || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }) {
-				return false
-			}
-			*field(c) = text
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindText, fmt.Sprintf("the name of a %s, at most %d bytes of printable text", what, maxPlaceBytes), field, func(text string) (string, bool) {
+		return text, len(text) <= maxPlaceBytes && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar })
+	})
 }
 
 // label reads a name of letters, digits, dots, dashes and underscores.
 func label(field func(*Config) *string) codec {
-	return codec{
-		Kind: KindText, Expects: "1 to 63 letters, digits, dots, dashes and underscores",
-		set: func(c *Config, text string) bool {
-			bad := strings.ContainsFunc(text, func(r rune) bool {
-				return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
-			})
-			if text == "" || len(text) > maxPlaceBytes || bad {
-				return false
-			}
-			*field(c) = text
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindText, "1 to 63 letters, digits, dots, dashes and underscores", field, func(text string) (string, bool) {
+		bad := strings.ContainsFunc(text, func(r rune) bool {
+			return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
+		})
+		return text, text != "" && len(text) <= maxPlaceBytes && !bad
+	})
 }
 
 // keyList reads the keys of gossip.
 func keyList(field func(*Config) *string) codec {
-	return codec{
-		Kind: KindText, Expects: "32 bytes as 64 hex digits or in base64; while keys are changed two of them with a comma between, the one that encrypts first",
-		set: func(c *Config, text string) bool {
-			text = strings.TrimSpace(text)
-			if _, ok := gossipKeys(text); !ok {
-				return false
-			}
-			*field(c) = text
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindText, "32 bytes as 64 hex digits or in base64; while keys are changed two of them with a comma between, the one that encrypts first", field, func(text string) (string, bool) {
+		text = strings.TrimSpace(text)
+		_, ok := gossipKeys(text)
+		return text, ok
+	})
 }
 
 func gossipKeys(text string) ([][]byte, bool) {
@@ -235,17 +198,7 @@ func knownLevel(text string) (string, bool) {
 
 // consistency reads a level as CONSISTENCY does. It prints in upper case.
 func consistency(field func(*Config) *string) codec {
-	return codec{
-		Kind: KindText, Expects: fmt.Sprintf("one of %s or a number from 1 to %d, with %s behind it or not", strings.Join(levelWords(), ", "), maxReplicas, sloppySuffix),
-		set: func(c *Config, text string) bool {
-			level, ok := knownLevel(text)
-			if ok {
-				*field(c) = level
-			}
-			return ok
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindText, fmt.Sprintf("one of %s or a number from 1 to %d, with %s behind it or not", strings.Join(levelWords(), ", "), maxReplicas, sloppySuffix), field, knownLevel)
 }
 
 func clusterSettings() []Setting {

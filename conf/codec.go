@@ -3,6 +3,7 @@ package conf
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,33 +22,37 @@ type codec struct {
 
 const expectAddress = "host:port such as 127.0.0.1:6379 (no host: every address; port 0: any free one)"
 
-// password is taken as it is, blanks and all.
-func password(maxBytes int, field func(*Config) *string) codec {
+// newCodec returns the codec of a field. parse reports whether a text is acceptable; format is its inverse.
+func newCodec[T any](kind Kind, expects string, field func(*Config) *T, format func(T) string, parse func(text string) (T, bool)) codec {
 	return codec{
-		Kind: KindText, Expects: fmt.Sprintf("a password of at most %d bytes", maxBytes),
+		Kind: kind, Expects: expects,
 		set: func(c *Config, text string) bool {
-			if len(text) > maxBytes {
-				return false
+			v, ok := parse(text)
+			if ok {
+				*field(c) = v
 			}
-			*field(c) = text
-			return true
+			return ok
 		},
-		get: func(c *Config) string { return *field(c) },
+		get: func(c *Config) string { return format(*field(c)) },
 	}
 }
 
+// textCodec is newCodec for a field that holds its own text, in the normal form that parse returns.
+func textCodec[T ~string](kind Kind, expects string, field func(*Config) *T, parse func(text string) (T, bool)) codec {
+	return newCodec(kind, expects, field, func(v T) string { return string(v) }, parse)
+}
+
+// password is taken as it is, blanks and all.
+func password(maxBytes int, field func(*Config) *string) codec {
+	return textCodec(KindText, fmt.Sprintf("a password of at most %d bytes", maxBytes), field, func(text string) (string, bool) {
+		return text, len(text) <= maxBytes
+	})
+}
+
 func filePath(expects string, optional bool, field func(*Config) *string) codec {
-	return codec{
-		Kind: KindPath, Expects: expects,
-		set: func(c *Config, text string) bool {
-			if (text == "" && !optional) || strings.ContainsRune(text, 0) {
-				return false
-			}
-			*field(c) = text
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindPath, expects, field, func(text string) (string, bool) {
+		return text, (text != "" || optional) && !strings.ContainsRune(text, 0)
+	})
 }
 
 // address reads host:port; a derived one may be empty, a closable one off.
@@ -56,164 +61,135 @@ func address(derived, closable bool, field func(*Config) *string) codec {
 	if closable {
 		expects += ", or off"
 	}
-	return codec{
-		Kind: KindAddress, Expects: expects,
-		set: func(c *Config, text string) bool {
-			if strings.EqualFold(text, Off) {
-				text = Off
-			}
-			if _, _, err := splitAddress(text); err == nil || (derived && text == "") || (closable && text == Off) {
-				*field(c) = text
-				return true
-			}
-			return false
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindAddress, expects, field, func(text string) (string, bool) {
+		if strings.EqualFold(text, Off) {
+			return Off, closable
+		}
+		_, _, err := splitAddress(text)
+		return text, err == nil || derived && text == ""
+	})
 }
 
 // advertised reads host or host:port. A wildcard host is refused: clients could
 // not dial it.
 func advertised(field func(*Config) *string) codec {
-	return codec{
-		Kind: KindAddress, Expects: "a host or host:port that clients can dial, not a wildcard",
-		set: func(c *Config, text string) bool {
-			host := trimBrackets(text)
-			if h, port, err := splitAddress(text); err == nil {
-				if port == 0 {
-					return false
-				}
-				host = h
+	return textCodec(KindAddress, "a host or host:port that clients can dial, not a wildcard", field, func(text string) (string, bool) {
+		host := trimBrackets(text)
+		if h, port, err := splitAddress(text); err == nil {
+			if port == 0 {
+				return "", false
 			}
-			if strings.ContainsAny(host, " []/?") || host == "0.0.0.0" || host == "::" || (host == "" && text != "") {
-				return false
-			}
-			*field(c) = text
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+			host = h
+		}
+		return text, !strings.ContainsAny(host, " []/?") && host != "0.0.0.0" && host != "::" && (host != "" || text == "")
+	})
 }
 
 func enum[T ~string](field func(*Config) *T, values ...T) codec {
-	k := codec{Kind: KindEnum, get: func(c *Config) string { return string(*field(c)) }}
+	var words []string
 	for _, v := range values {
-		k.Values = append(k.Values, string(v))
+		words = append(words, string(v))
 	}
-	k.Expects = "one of " + strings.Join(k.Values, ", ")
-	k.set = func(c *Config, text string) bool {
-		for _, v := range values {
-			if strings.EqualFold(text, string(v)) {
-				*field(c) = v
-				return true
-			}
-		}
-		return false
-	}
+	k := textCodec(KindEnum, "one of "+strings.Join(words, ", "), field, func(text string) (T, bool) {
+		word := T(strings.ToLower(text))
+		return word, slices.Contains(values, word)
+	})
+	k.Values = words
 	return k
 }
 
 // level reads a level of the log, by Redis's names too.
 func level(field func(*Config) *slog.Level) codec {
-	return codec{
-		Kind: KindEnum, Expects: "one of debug, info, warn, error", Values: []string{"debug", "info", "warn", "error"},
-		set: func(c *Config, text string) bool {
-			switch strings.ToLower(text) {
-			case "debug", "verbose":
-				*field(c) = slog.LevelDebug
-			case "info", "notice":
-				*field(c) = slog.LevelInfo
-			case "warn", "warning":
-				*field(c) = slog.LevelWarn
-			case "error":
-				*field(c) = slog.LevelError
-			default:
-				return false
-			}
-			return true
-		},
-		get: func(c *Config) string { return strings.ToLower(field(c).String()) },
-		redis: func(c *Config) string {
-			switch *field(c) {
-			case slog.LevelDebug:
-				return "debug"
-			case slog.LevelInfo:
-				return "notice"
-			}
-			return "warning"
-		},
-	}
-}
-
-func boolean(field func(*Config) *bool) codec {
-	return codec{
-		Kind: KindBool, Expects: "yes or no",
-		set: func(c *Config, text string) bool {
-			switch strings.ToLower(text) {
-			case "yes", "true", "on", "1":
-				*field(c) = true
-			case "no", "false", "off", "0":
-				*field(c) = false
-			default:
-				return false
-			}
-			return true
-		},
-		get: func(c *Config) string {
-			if *field(c) {
-				return "yes"
-			}
-			return "no"
-		},
-	}
-}
-
-func integer(lo, hi int, field func(*Config) *int) codec {
-	return codec{
-		Kind: KindInteger, Expects: fmt.Sprintf("a whole number from %d to %d", lo, hi),
-		set: func(c *Config, text string) bool {
-			n, err := strconv.Atoi(text)
-			if err != nil || n < lo || n > hi {
-				return false
-			}
-			*field(c) = n
-			return true
-		},
-		get: func(c *Config) string { return strconv.Itoa(*field(c)) },
-	}
-}
-
-func powerOfTwo(lo, hi int, field func(*Config) *int) codec {
-	k := integer(lo, hi, field)
-	k.Expects = fmt.Sprintf("a power of two from %d to %d", lo, hi)
-	inRange := k.set
-	k.set = func(c *Config, text string) bool {
-		n, err := strconv.Atoi(text)
-		return err == nil && n > 0 && n&(n-1) == 0 && inRange(c, text)
+	format := func(l slog.Level) string { return strings.ToLower(l.String()) }
+	k := newCodec(KindEnum, "one of debug, info, warn, error", field, format, func(text string) (slog.Level, bool) {
+		switch strings.ToLower(text) {
+		case "debug", "verbose":
+			return slog.LevelDebug, true
+		case "info", "notice":
+			return slog.LevelInfo, true
+		case "warn", "warning":
+			return slog.LevelWarn, true
+		case "error":
+			return slog.LevelError, true
+		}
+		return 0, false
+	})
+	k.Values = []string{"debug", "info", "warn", "error"}
+	k.redis = func(c *Config) string {
+		switch *field(c) {
+		case slog.LevelDebug:
+			return "debug"
+		case slog.LevelInfo:
+			return "notice"
+		}
+		return "warning"
 	}
 	return k
 }
 
-func size(lo, hi int64, field func(*Config) *int64) codec {
-	return codec{
-		Kind: KindSize, Expects: fmt.Sprintf("a size from %s to %s, such as %s", FormatSize(lo), FormatSize(hi), FormatSize(clamp(256*mb, lo, hi))),
-		set: func(c *Config, text string) bool {
-			n, err := ParseSize(text)
-			if err != nil || n < lo || n > hi {
-				return false
-			}
-			*field(c) = n
-			return true
-		},
-		get:   func(c *Config) string { return FormatSize(*field(c)) },
-		redis: func(c *Config) string { return strconv.FormatInt(*field(c), 10) },
+func boolean(field func(*Config) *bool) codec {
+	format := func(yes bool) string {
+		if yes {
+			return "yes"
+		}
+		return "no"
 	}
+	return newCodec(KindBool, "yes or no", field, format, func(text string) (yes, ok bool) {
+		switch strings.ToLower(text) {
+		case "yes", "true", "on", "1":
+			return true, true
+		case "no", "false", "off", "0":
+			return false, true
+		}
+		return false, false
+	})
+}
+
+func integer(lo, hi int, field func(*Config) *int) codec {
+	return newCodec(KindInteger, fmt.Sprintf("a whole number from %d to %d", lo, hi), field, strconv.Itoa, func(text string) (int, bool) {
+		n, err := strconv.Atoi(text)
+		return n, err == nil && n >= lo && n <= hi
+	})
+}
+
+func powerOfTwo(lo, hi int, field func(*Config) *int) codec {
+	return newCodec(KindInteger, fmt.Sprintf("a power of two from %d to %d", lo, hi), field, strconv.Itoa, func(text string) (int, bool) {
+		n, err := strconv.Atoi(text)
+		return n, err == nil && n >= lo && n <= hi && n&(n-1) == 0
+	})
+}
+
+func size(lo, hi int64, field func(*Config) *int64) codec {
+	expects := fmt.Sprintf("a size from %s to %s, such as %s", FormatSize(lo), FormatSize(hi), FormatSize(clamp(256*mb, lo, hi)))
+	k := newCodec(KindSize, expects, field, FormatSize, func(text string) (int64, bool) {
+		n, err := ParseSize(text)
+		return n, err == nil && n >= lo && n <= hi
+	})
+	k.redis = func(c *Config) string { return strconv.FormatInt(*field(c), 10) }
+	return k
 }
 
 // orWord lets a size be a word too, which stands for value.
 func (k codec) orWord(word string, value int64, field func(*Config) *int64) codec {
-	set, get, redis := k.set, k.get, k.redis
-	k.Expects = word + " or " + k.Expects
+	return withWord(k, word+" or "+k.Expects, word, value, field)
+}
+
+// orOff lets a duration be the word off too, which stands for 0.
+func (k codec) orOff(field func(*Config) *time.Duration) codec {
+	return withWord(k, k.Expects+", or "+Off, Off, 0, field)
+}
+
+// withWord returns a codec like k that reads and prints value as word.
+func withWord[T comparable](k codec, expects, word string, value T, field func(*Config) *T) codec {
+	orWord := func(get func(*Config) string) func(*Config) string {
+		return func(c *Config) string {
+			if *field(c) == value {
+				return word
+			}
+			return get(c)
+		}
+	}
+	set := k.set
 	k.set = func(c *Config, text string) bool {
 		if strings.EqualFold(text, word) {
 			*field(c) = value
@@ -221,37 +197,9 @@ func (k codec) orWord(word string, value int64, field func(*Config) *int64) code
 		}
 		return set(c, text)
 	}
-	k.get = func(c *Config) string {
-		if *field(c) == value {
-			return word
-		}
-		return get(c)
-	}
-	k.redis = func(c *Config) string {
-		if *field(c) == value {
-			return word
-		}
-		return redis(c)
-	}
-	return k
-}
-
-// orOff lets a duration be the word off too, which stands for 0.
-func (k codec) orOff(field func(*Config) *time.Duration) codec {
-	set, get := k.set, k.get
-	k.Expects += ", or " + Off
-	k.set = func(c *Config, text string) bool {
-		if strings.EqualFold(text, Off) {
-			*field(c) = 0
-			return true
-		}
-		return set(c, text)
-	}
-	k.get = func(c *Config) string {
-		if *field(c) == 0 {
-			return Off
-		}
-		return get(c)
+	k.Expects, k.get = expects, orWord(k.get)
+	if k.redis != nil {
+		k.redis = orWord(k.redis)
 	}
 	return k
 }
@@ -261,31 +209,22 @@ func (k codec) orOff(field func(*Config) *time.Duration) codec {
 type span struct{ lo, hi, unit time.Duration }
 
 func duration(expects string, r span, field func(*Config) *time.Duration) codec {
-	return codec{
-		Kind: KindDuration, Expects: expects,
-		set: func(c *Config, text string) bool {
-			d, err := time.ParseDuration(text)
-			if r.unit > 0 {
-				if n, bare := strconv.ParseInt(text, 10, 64); bare == nil {
-					if n > int64(r.hi/r.unit) || n < int64(r.lo/r.unit) {
-						return false
-					}
-					d, err = time.Duration(n)*r.unit, nil
-				}
-			}
-			if err != nil || d < r.lo || d > r.hi || (r.unit > 0 && d%r.unit != 0) {
-				return false
-			}
-			*field(c) = d
-			return true
-		},
-		get: func(c *Config) string {
-			if r.unit > 0 {
-				return strconv.FormatInt(int64(*field(c)/r.unit), 10)
-			}
-			return formatDuration(*field(c))
-		},
+	return newCodec(KindDuration, expects, field, r.format, r.parse)
+}
+
+func (r span) parse(text string) (time.Duration, bool) {
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && r.unit > 0 {
+		return time.Duration(n) * r.unit, n >= int64(r.lo/r.unit) && n <= int64(r.hi/r.unit)
 	}
+	d, err := time.ParseDuration(text)
+	return d, err == nil && d >= r.lo && d <= r.hi && (r.unit == 0 || d%r.unit == 0)
+}
+
+func (r span) format(d time.Duration) string {
+	if r.unit > 0 {
+		return strconv.FormatInt(int64(d/r.unit), 10)
+	}
+	return formatDuration(d)
 }
 
 // formatDuration drops the zero units that time.Duration.String appends.

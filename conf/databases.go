@@ -17,22 +17,17 @@ func (c Config) OneSlotDatabases() []uint8 {
 
 // databaseList reads numbers of databases but 0, of which cluster clients know where its keys are: 1,2 or [1, 2].
 func databaseList(field func(*Config) *string) codec {
-	return codec{
-		Kind: KindList, Expects: "numbers of databases from 1 to 15 such as 1,2",
-		set: func(c *Config, text string) bool {
-			dbs, ok := parseDatabases(text)
-			if !ok {
-				return false
-			}
-			words := make([]string, len(dbs))
-			for i, db := range dbs {
-				words[i] = strconv.Itoa(int(db))
-			}
-			*field(c) = strings.Join(words, ",")
-			return true
-		},
-		get: func(c *Config) string { return *field(c) },
-	}
+	return textCodec(KindList, "numbers of databases from 1 to 15 such as 1,2", field, func(text string) (string, bool) {
+		dbs, ok := parseDatabases(text)
+		if !ok {
+			return "", false
+		}
+		words := make([]string, len(dbs))
+		for i, db := range dbs {
+			words[i] = strconv.Itoa(int(db))
+		}
+		return strings.Join(words, ","), true
+	})
 }
 
 func parseDatabases(text string) (dbs []uint8, ok bool) {

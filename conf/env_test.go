@@ -13,7 +13,7 @@ func TestVariablesThatAreNoSettings(t *testing.T) {
 		"RONDO_PORT_6379_TCP=tcp://10.0.0.1:6379", "RONDO_PORT_6379_TCP_PROTO=tcp", "RONDO_PORT_6379_TCP_PORT=6379", "RONDO_PORT_6379_TCP_ADDR=10.0.0.1",
 		"RONDO_HEADLESS_SERVICE_HOST=10.0.0.1", "RONDO_HEADLESS_PORT=tcp://10.0.0.1:6379",
 	} {
-		if l, err := LoadSources(nil, "", []string{v}); err != nil || l.Ignored != nil {
+		if l, err := Load(nil, "", []string{v}); err != nil || l.Ignored != nil {
 			t.Errorf("%s: %v, %v; want nothing to be said", v, err, l.Ignored)
 		}
 	}
@@ -21,7 +21,7 @@ func TestVariablesThatAreNoSettings(t *testing.T) {
 		"RONDO_VERSION=0.1.0": "", "RONDO_HOME=/opt/rondo": "", "RONDO_USER=rondo": "RONDO_USERS", "RONDO_LISEN=:1": "RONDO_LISTEN", "RONDO_PORT=6379": "",
 		"RONDO_PASSWORD=": "", "RONDO_TLS_REQUIRE=no": "RONDO_TLS_REQUIRED", "RONDO_CONFIG_DIR=/etc/rondo": "RONDO_CONFIG",
 	} {
-		l, err := LoadSources(nil, "", []string{v})
+		l, err := Load(nil, "", []string{v})
 		name, _, _ := strings.Cut(v, "=")
 		if want := []Ignored{{name, meant}}; err != nil || !reflect.DeepEqual(l.Ignored, want) {
 			t.Errorf("%s: %v, ignored %q; want %q", v, err, l.Ignored, want)
@@ -42,14 +42,14 @@ func TestMistypedProtectionIsRefused(t *testing.T) {
 		{"RONDO_CONF=/etc/rondo.conf", "RONDO_CONFIG", "RONDO_CONFIG=" + file},
 		{"RONDO_SETTINGS=/etc/rondo.yml", "RONDO_CONFIG", "RONDO_CONFIG=" + file},
 	} {
-		_, err := LoadSources(nil, "", []string{tc.variable})
+		_, err := Load(nil, "", []string{tc.variable})
 		if err == nil || !strings.Contains(err.Error(), `did you mean "`+tc.meant+`"?`) || strings.Contains(err.Error(), "=") {
 			t.Errorf("%s: %v; want it refused for %s", tc.variable, err, tc.meant)
 		}
 		if tc.otherwise == "" {
 			continue
 		}
-		if _, err := LoadSources(nil, "", []string{tc.variable, tc.otherwise}); err != nil {
+		if _, err := Load(nil, "", []string{tc.variable, tc.otherwise}); err != nil {
 			t.Errorf("%s beside %s: %v", tc.variable, tc.otherwise, err)
 		}
 	}

@@ -55,13 +55,7 @@ func Bind(flags *pflag.FlagSet) {
 // os.Environ gives it), of the YAML file and the defaults, the first found
 // winning, and validates them. An empty file means the one that --config or
 // RONDO_CONFIG names, if any; flags may be nil.
-func Load(flags *pflag.FlagSet, file string, env []string) (Config, error) {
-	l, err := LoadSources(flags, file, env)
-	return l.Config, err
-}
-
-// LoadSources is Load and remembers the source of every value.
-func LoadSources(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
+func Load(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 	var errs []error
 	fromEnv, strays := readEnv(env)
 	file = chooseFile(flags, file, env)

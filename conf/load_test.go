@@ -31,6 +31,11 @@ func fileWith(t *testing.T, text string) string {
 	return file
 }
 
+func loadConfig(flags *pflag.FlagSet, file string, env []string) (Config, error) {
+	l, err := Load(flags, file, env)
+	return l.Config, err
+}
+
 func TestPrecedence(t *testing.T) {
 	for _, tc := range []struct {
 		name         string
@@ -48,7 +53,7 @@ func TestPrecedence(t *testing.T) {
 		{name: "others do not matter", env: []string{"PATH=/bin", "XRONDO_MAXCLIENTS=9", "RONDO=9"}, file: "timeout: 4", want: "10000", source: "default"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			l, err := LoadSources(flagsFor(t, tc.flag...), fileWith(t, tc.file), tc.env)
+			l, err := Load(flagsFor(t, tc.flag...), fileWith(t, tc.file), tc.env)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -106,13 +111,13 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		}
 		group, rest, nested := strings.Cut(s.Name, ".")
 		ways := map[string]func() (Config, error){
-			"flag":     func() (Config, error) { return Load(flagsFor(t, "--"+s.Name+"="+text), "", nil) },
-			"variable": func() (Config, error) { return Load(nil, "", []string{s.Env() + "=" + text}) },
-			"key":      func() (Config, error) { return Load(nil, fileWith(t, s.Name+": "+text), nil) },
+			"flag":     func() (Config, error) { return loadConfig(flagsFor(t, "--"+s.Name+"="+text), "", nil) },
+			"variable": func() (Config, error) { return loadConfig(nil, "", []string{s.Env() + "=" + text}) },
+			"key":      func() (Config, error) { return loadConfig(nil, fileWith(t, s.Name+": "+text), nil) },
 		}
 		if nested {
 			ways["nested key"] = func() (Config, error) {
-				return Load(nil, fileWith(t, group+":\n  "+rest+": "+text), nil)
+				return loadConfig(nil, fileWith(t, group+":\n  "+rest+": "+text), nil)
 			}
 		}
 		for way, load := range ways {
@@ -153,7 +158,7 @@ func TestLoadRefuses(t *testing.T) {
 		{"config in the file", nil, nil, "config: other.yaml", []string{`unknown setting "config"`}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			_, err := Load(flagsFor(t, tc.flag...), fileWith(t, tc.file), tc.env)
+			_, err := loadConfig(flagsFor(t, tc.flag...), fileWith(t, tc.file), tc.env)
 			if err == nil {
 				t.Fatal("was taken")
 			}
@@ -170,30 +175,30 @@ func TestFileChoice(t *testing.T) {
 	one, two, three := fileWith(t, "maxclients: 1"), fileWith(t, "maxclients: 2"), fileWith(t, "maxclients: 3")
 	env := []string{"RONDO_CONFIG=" + three}
 	for want, load := range map[int]func() (Config, error){
-		1: func() (Config, error) { return Load(flagsFor(t, "--config", two), one, env) },
-		2: func() (Config, error) { return Load(flagsFor(t, "--config", two), "", env) },
-		3: func() (Config, error) { return Load(flagsFor(t), "", env) },
+		1: func() (Config, error) { return loadConfig(flagsFor(t, "--config", two), one, env) },
+		2: func() (Config, error) { return loadConfig(flagsFor(t, "--config", two), "", env) },
+		3: func() (Config, error) { return loadConfig(flagsFor(t), "", env) },
 	} {
 		if c, err := load(); err != nil || c.MaxClients != want {
 			t.Errorf("maxclients = %d, %v; want %d", c.MaxClients, err, want)
 		}
 	}
-	if _, err := Load(nil, filepath.Join(t.TempDir(), "absent.yaml"), nil); !errors.Is(err, os.ErrNotExist) {
+	if _, err := loadConfig(nil, filepath.Join(t.TempDir(), "absent.yaml"), nil); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a file that does not exist: %v", err)
 	}
 	for _, text := range []string{"", "# nothing\n", "---\n", "null\n"} {
-		if c, err := Load(nil, fileWith(t, text), nil); err != nil || c.MaxClients != Default().MaxClients {
+		if c, err := loadConfig(nil, fileWith(t, text), nil); err != nil || c.MaxClients != Default().MaxClients {
 			t.Errorf("file %q: %v", text, err)
 		}
 	}
 	huge := "# " + strings.Repeat("x", maxFileBytes)
-	if _, err := Load(nil, fileWith(t, huge), nil); err == nil || !strings.Contains(err.Error(), "longer than 1mb") {
+	if _, err := loadConfig(nil, fileWith(t, huge), nil); err == nil || !strings.Contains(err.Error(), "longer than 1mb") {
 		t.Errorf("a file of over 1 MB: %v", err)
 	}
 }
 
 func TestFlagForms(t *testing.T) {
-	c, err := Load(flagsFor(t, "--accept-data-loss", "--protected-mode=no", "--timeout", "5m", "--slowlog-log-slower-than=-1"), "", nil)
+	c, err := loadConfig(flagsFor(t, "--accept-data-loss", "--protected-mode=no", "--timeout", "5m", "--slowlog-log-slower-than=-1"), "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +215,7 @@ func TestFlagForms(t *testing.T) {
 
 func TestPrintReadsBack(t *testing.T) {
 	file := fileWith(t, "cache: {rows: 1gb}\nrequirepass: 'yes: # it is'\nlog.file: \"a b\\tc\"\ndurability: no\n")
-	l, err := LoadSources(flagsFor(t, "--listen=:7001", "--timeout=5m"), file, []string{"RONDO_LOG_LEVEL=debug"})
+	l, err := Load(flagsFor(t, "--listen=:7001", "--timeout=5m"), file, []string{"RONDO_LOG_LEVEL=debug"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +228,7 @@ func TestPrintReadsBack(t *testing.T) {
 			t.Errorf("does not say %q:\n%s", part, out.String())
 		}
 	}
-	again, err := Load(nil, fileWith(t, out.String()), nil)
+	again, err := loadConfig(nil, fileWith(t, out.String()), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +247,7 @@ func TestPrintReadsBack(t *testing.T) {
 
 func TestRewrite(t *testing.T) {
 	file := fileWith(t, "# ours\nmaxclients: 5 # few\ncache:\n  rows: 1gb\nlisten: :7001\n")
-	c, err := Load(nil, file, nil)
+	c, err := loadConfig(nil, file, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -259,7 +264,7 @@ func TestRewrite(t *testing.T) {
 			t.Errorf("lost %q:\n%s", part, b)
 		}
 	}
-	again, err := Load(nil, file, nil)
+	again, err := loadConfig(nil, file, nil)
 	if err != nil || again != c {
 		t.Errorf("reads back as %+v, %v\n%s", again, err, b)
 	}

@@ -17,10 +17,10 @@ func TestLuaTimeLimitIsAnAlias(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := fileWith(t, "lua-time-limit: 80\n")
-	if c, err := Load(flags, file, nil); err != nil || c.ScriptTime != 70*time.Millisecond {
+	if c, err := loadConfig(flags, file, nil); err != nil || c.ScriptTime != 70*time.Millisecond {
 		t.Errorf("flag: %v, %v", c.ScriptTime, err)
 	}
-	c, err := Load(nil, file, nil)
+	c, err := loadConfig(nil, file, nil)
 	if err != nil || c.ScriptTime != 80*time.Millisecond {
 		t.Errorf("file: %v, %v", c.ScriptTime, err)
 	}
@@ -28,10 +28,10 @@ func TestLuaTimeLimitIsAnAlias(t *testing.T) {
 	if err := Rewrite(c, []string{"busy-reply-threshold"}); err != nil {
 		t.Fatal(err)
 	}
-	if c, err := Load(nil, file, nil); err != nil || c.ScriptTime != time.Second {
+	if c, err := loadConfig(nil, file, nil); err != nil || c.ScriptTime != time.Second {
 		t.Errorf("rewritten file: %v, %v", c.ScriptTime, err)
 	}
-	if _, err := Load(nil, fileWith(t, "lua-time-limit: 80\nbusy-reply-threshold: 90\n"), nil); err == nil {
+	if _, err := loadConfig(nil, fileWith(t, "lua-time-limit: 80\nbusy-reply-threshold: 90\n"), nil); err == nil {
 		t.Error("a file may set both names")
 	}
 }

@@ -204,14 +204,14 @@ func TestGetReadsBack(t *testing.T) {
 
 func TestSecretIsNotInErrors(t *testing.T) {
 	secret := strings.Repeat("hunter2", 100)
-	_, err := Load(nil, "", []string{"RONDO_REQUIREPASS=" + secret})
+	_, err := loadConfig(nil, "", []string{"RONDO_REQUIREPASS=" + secret})
 	if err == nil || !strings.Contains(err.Error(), "at most 512 bytes") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("a password that is too long: %v", err)
 	}
 }
 
 func TestPasswordKeepsItsBlanks(t *testing.T) {
-	c, err := Load(nil, "", []string{"RONDO_REQUIREPASS= two words "})
+	c, err := loadConfig(nil, "", []string{"RONDO_REQUIREPASS= two words "})
 	if err != nil || c.RequirePass != " two words " {
 		t.Errorf("%q, %v", c.RequirePass, err)
 	}

@@ -44,7 +44,7 @@ func TestMistakesInAFile(t *testing.T) {
 		{"maxclients: 50\nmaxclients: 60", "rondo.yaml:2", "maxclients", "once; it is set at rondo.yaml:1"},
 		{"dir: a\n---\ndir: b", "rondo.yaml:2", "", "one YAML document"},
 	} {
-		_, err := Load(nil, fileWith(t, tc.text), nil)
+		_, err := loadConfig(nil, fileWith(t, tc.text), nil)
 		e := (*Error)(nil)
 		if !errors.As(err, &e) || e.Source != tc.source || e.Setting != tc.setting || !strings.Contains(e.Expected, tc.expected) {
 			t.Errorf("%q: %v; want %s, %q, %s", tc.text, err, tc.source, tc.setting, tc.expected)
@@ -57,7 +57,7 @@ func TestMistakesInAFile(t *testing.T) {
 
 // A variable and a flag are YAML too where they hold a list.
 func TestTagInAListOfAVariable(t *testing.T) {
-	_, err := Load(nil, "", []string{"RONDO_USERS=[{name: app, password: !secret , level: ONE}]"})
+	_, err := loadConfig(nil, "", []string{"RONDO_USERS=[{name: app, password: !secret , level: ONE}]"})
 	if err == nil || !strings.Contains(err.Error(), "RONDO_USERS") || !strings.Contains(err.Error(), "begins with !") {
 		t.Errorf("a user whose password is a tag: %v", err)
 	}
@@ -65,7 +65,7 @@ func TestTagInAListOfAVariable(t *testing.T) {
 
 // What is written as YAML means it stays as it is.
 func TestTagsAndAnchorsThatAreMeant(t *testing.T) {
-	c, err := Load(nil, fileWith(t, "requirepass: !!str 123\nrack: \"!r\"\nusers: [{name: a, password: &p x}, {name: b, password: *p}]"), nil)
+	c, err := loadConfig(nil, fileWith(t, "requirepass: !!str 123\nrack: \"!r\"\nusers: [{name: a, password: &p x}, {name: b, password: *p}]"), nil)
 	if err != nil || c.RequirePass != "123" || c.Rack != "!r" {
 		t.Fatalf("%v: %q, %q", err, c.RequirePass, c.Rack)
 	}
@@ -89,7 +89,7 @@ func TestEncodingsOfAFile(t *testing.T) {
 		"UTF-16 LE": utf16With(binary.LittleEndian, "\ufeff"+text), "UTF-16 BE": utf16With(binary.BigEndian, "\ufeff"+text),
 		"UTF-16 LE without mark": utf16With(binary.LittleEndian, text), "UTF-16 BE without mark": utf16With(binary.BigEndian, text),
 	} {
-		l, err := LoadSources(nil, fileWith(t, content), nil)
+		l, err := Load(nil, fileWith(t, content), nil)
 		if err != nil || l.MaxClients != 50 || l.Rack != "Zürich" || l.CacheRows != gb || l.Source("cache.rows") != "rondo.yaml:5" {
 			t.Errorf("%s: %v: %d, %q, %d from %s", name, err, l.MaxClients, l.Rack, l.CacheRows, l.Source("cache.rows"))
 		}
@@ -100,7 +100,7 @@ func TestRewriteKeepsCommentsAndLineEnds(t *testing.T) {
 	const before = "# The shop's ring\n\n# why: the balancer keeps 40\nmaxclients: 50 # each\n\ndir: /d\n# the end\n"
 	for _, end := range []string{"\n", "\r\n"} {
 		file := fileWith(t, strings.ReplaceAll(before, "\n", end))
-		c, err := Load(nil, file, nil)
+		c, err := loadConfig(nil, file, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

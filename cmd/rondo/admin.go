@@ -1,12 +1,9 @@
 package main
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
-	"io"
-	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,9 +23,9 @@ func newAdmin(p process) *cobra.Command {
 		RunE:  helpAndFail,
 	}
 	nodes := &cobra.Command{Use: "node", Short: "List, drain, remove and replace nodes", Args: knownCommand, RunE: helpAndFail}
-	nodes.AddCommand(newShow("list", "List all nodes: state, addresses, epoch, load", "/admin/nodes", printNodes), newNodeID(p))
+	nodes.AddCommand(newShow(&adminFlags{p: p}, "list", "List all nodes: state, addresses, epoch, load", "/admin/nodes", nodesText), newNodeID(p))
 	ring := &cobra.Command{Use: "ring", Short: "Show the placement of data, and plan changes to it", Args: knownCommand, RunE: helpAndFail}
-	ring.AddCommand(newRingStatus())
+	ring.AddCommand(newRingStatus(p))
 	ring.AddCommand(ringChanges(p)...)
 	nodes.AddCommand(nodeChanges(p)...)
 	cmd.AddCommand(nodes, ring, newRepair(p), newScrub(p), newBackup(p), newAdvise())
@@ -36,65 +33,39 @@ func newAdmin(p process) *cobra.Command {
 }
 
 // newRingStatus makes the command that shows the ring, or follows it with --watch.
-func newRingStatus() *cobra.Command {
-	cmd := newShow("status", "Show the health of the ring, each node's share and the progress of changes", "/admin/ring", printRing)
-	ask, watch := cmd.RunE, false
-	cmd.Flags().BoolVar(&watch, "watch", false, "follow a change of the ring until it is done")
+func newRingStatus(p process) *cobra.Command {
+	o := &adminFlags{p: p}
+	cmd := newShow(o, "status", "Show the health of the ring, each node's share and the progress of changes", "/admin/ring", ringText)
+	show := cmd.RunE
+	cmd.Flags().BoolVar(&o.watch, "watch", false, "follow a change of the ring until it is done")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if !watch {
-			return ask(cmd, args)
+		if o.watch {
+			return o.watchRing(cmd.Context(), 0, "", false)
 		}
-		addr, err := cmd.Flags().GetString("addr")
-		if err != nil {
-			return err
-		}
-		asJSON, err := cmd.Flags().GetBool("json")
-		if err != nil {
-			return err
-		}
-		return watchRing(cmd.Context(), cmd.OutOrStdout(), addr, asJSON, 0, "", false)
+		return show(cmd, args)
 	}
 	return cmd
 }
 
 // newShow makes a command that shows a page of a node's admin HTTP.
-func newShow(use, short, path string, show func(w io.Writer, body []byte) error) *cobra.Command {
-	addr, asJSON := adminapi.DefaultAddr, false
+func newShow[T any](o *adminFlags, use, short, path string, text func(*T) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			body, err := adminapi.Client{Addr: addr}.Get(cmd.Context(), path)
+			page, body, err := decode[T](o.client().Get(cmd.Context(), path))
 			if err != nil {
 				return err
 			}
-			if asJSON {
-				_, err := cmd.OutOrStdout().Write(body)
-				return err
-			}
-			return show(cmd.OutOrStdout(), body)
+			return o.print(body, text(page))
 		},
 	}
-	cmd.Flags().StringVar(&addr, "addr", addr, "host:port of the node's admin HTTP")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the node's JSON reply")
+	cmd.Flags().StringVar(&o.addr, "addr", adminapi.DefaultAddr, "host:port of the node's admin HTTP")
+	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
 	return cmd
 }
 
-func printNodes(w io.Writer, body []byte) error {
-	var p adminapi.NodeList
-	if err := json.Unmarshal(body, &p); err != nil {
-		return fmt.Errorf("read the answer: %w", err)
-	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	line := func(cells ...any) {
-		for i, c := range cells {
-			if i > 0 {
-				_, _ = fmt.Fprint(t, "\t") // Flush tells of errors
-			}
-			_, _ = fmt.Fprint(t, c)
-		}
-		_, _ = fmt.Fprintln(t)
-	}
-	line("NODE", "STATE", "DOUBT", "INCARNATION", "HEARD", "EPOCH", "CLIENTS", "FORWARD", "PEER", "GOSSIP", "RACK", "DC", "WEIGHT", "VNODES", "SLOTS", "LOAD", "LINK")
+func nodesText(p *adminapi.NodeList) string {
+	table := "NODE\tSTATE\tDOUBT\tINCARNATION\tHEARD\tEPOCH\tCLIENTS\tFORWARD\tPEER\tGOSSIP\tRACK\tDC\tWEIGHT\tVNODES\tSLOTS\tLOAD\tLINK\n"
 	for _, n := range p.Nodes {
 		heard := "never"
 		switch {
@@ -107,68 +78,45 @@ func printNodes(w io.Writer, body []byte) error {
 		if !n.Member {
 			state += ", no member"
 		}
-		line(n.ID, state, n.Doubt, n.Incarnation, heard, n.Epoch, orDash(n.Client), orDash(n.Forward), orDash(n.Peer), orDash(n.Gossip),
-			orDash(n.Rack), orDash(n.DC), n.Weight, n.Vnodes, n.Slots, strconv.FormatFloat(100*n.Load, 'f', 1, 64)+"%", orDash(n.Link))
+		table += fmt.Sprintf("%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%v\t%.1f%%\t%v\n",
+			n.ID, state, n.Doubt, n.Incarnation, heard, n.Epoch, orDash(n.Client), orDash(n.Forward), orDash(n.Peer), orDash(n.Gossip),
+			orDash(n.Rack), orDash(n.DC), n.Weight, n.Vnodes, n.Slots, 100*n.Load, orDash(n.Link))
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "as seen by %s; cluster %s, epoch %d\n", p.Self, p.State, p.Epoch)
-	return err
+	return aligned(table) + fmt.Sprintf("as seen by %s; cluster %s, epoch %d\n", p.Self, p.State, p.Epoch)
 }
 
-func orDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func orDash(text string) string { return cmp.Or(text, "-") }
 
-func printRing(w io.Writer, body []byte) error {
-	var p adminapi.Ring
-	if err := json.Unmarshal(body, &p); err != nil {
-		return fmt.Errorf("read the answer: %w", err)
-	}
+func ringText(p *adminapi.Ring) string {
 	if len(p.Members) == 0 {
-		_, err := fmt.Fprintf(w, "not a cluster: this node is %s\n", p.State)
-		return err
+		return fmt.Sprintf("not a cluster: this node is %s\n", p.State)
 	}
 	alive := 0
 	for _, m := range p.Members {
 		alive += b2i(m.Alive)
 	}
-	if _, err := fmt.Fprintf(w, "cluster %s (%s), epoch %d, ring %s\n%d nodes, %d alive · %d copies of each key (%d configured)\n"+
+	text := fmt.Sprintf("cluster %s (%s), epoch %d, ring %s\n%d nodes, %d alive · %d copies of each key (%d configured)\n"+
 		"%d partitions of %d slots: %d with all copies, %d with a majority of them, %d with fewer, %d with none\n",
-		p.Name, p.Cluster, p.Epoch, p.Hash, len(p.Members), alive, p.Replicas, p.Configured, p.Partitions, p.Slots, p.Whole, p.Quorum-p.Whole, p.Minority, p.Dead); err != nil {
-		return err
-	}
+		p.Name, p.Cluster, p.Epoch, p.Hash, len(p.Members), alive, p.Replicas, p.Configured, p.Partitions, p.Slots, p.Whole, p.Quorum-p.Whole, p.Minority, p.Dead)
 	if p.Copies != nil {
-		if _, err := fmt.Fprintln(w, copiesText(p.Copies)); err != nil {
-			return err
-		}
+		text += copiesText(p.Copies) + "\n"
 	}
 	for _, r := range p.Relaxed {
-		if _, err := fmt.Fprintln(w, "placement rule not met:", r); err != nil {
-			return err
-		}
+		text += "placement rule not met: " + r + "\n"
 	}
-	if err := printPlanned(w, p); err != nil {
-		return err
-	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(t, "NODE\tCLIENTS\tALIVE\tRACK\tDC\tWEIGHT\tVNODES\tSHARE\tFIRST\tPRIMARY SLOTS\tMOVES") // Flush tells of errors
+	table := "NODE\tCLIENTS\tALIVE\tRACK\tDC\tWEIGHT\tVNODES\tSHARE\tFIRST\tPRIMARY SLOTS\tMOVES\n"
 	for _, m := range p.Members {
 		here := "yes"
 		if !m.Alive {
 			here = "NO"
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%.1f%%\t%d\t%d\t%s\n", m.ID, m.Client, here, orDash(m.Rack), orDash(m.DC), m.Weight, m.Vnodes, 100*m.Share, m.Firsts, m.Primary, movesText(&m))
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%d\t%d\t%.1f%%\t%d\t%d\t%s\n", m.ID, m.Client, here, orDash(m.Rack), orDash(m.DC), m.Weight, m.Vnodes, 100*m.Share, m.Firsts, m.Primary, movesText(&m))
 	}
-	return t.Flush()
+	return text + plannedText(*p) + aligned(table)
 }
 
-// printPlanned shows the changes under way, and the nodes that wait.
-func printPlanned(w io.Writer, p adminapi.Ring) error {
+// plannedText shows the changes under way, and the nodes that wait.
+func plannedText(p adminapi.Ring) string {
 	var b strings.Builder
 	if p.Stage != "stable" {
 		fmt.Fprintf(&b, "a plan by %s is %s: %s\n", orDash(p.PlanBy), p.Stage, totalMoves(p).line(p, movesTotal{}, time.Second))
@@ -180,8 +128,7 @@ func printPlanned(w io.Writer, p adminapi.Ring) error {
 	if len(p.Waiting) > 0 {
 		fmt.Fprintf(&b, "%s\n", waitingText(p))
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	return b.String()
 }
 
 // movesText shows a member's progress in copying and clearing.
@@ -207,7 +154,7 @@ rondo://node/<id>. A directory that does not exist is made, so give the settings
 that the node will run with. The node must not be running.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := conf.LoadSources(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.env)
 			if err != nil {
 				return err
 			}

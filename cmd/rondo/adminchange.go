@@ -2,15 +2,11 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os/user"
 	"strconv"
 	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,70 +14,25 @@ import (
 	"github.com/rondokv/rondo/conf"
 )
 
-// adminFlags holds the flags of the admin commands that change something.
-type adminFlags struct {
-	addr     string
-	password string
-	asJSON   bool
-	loss     bool
-	watch    bool
-	p        process
-}
-
-func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
-	o.addr = adminapi.DefaultAddr
-	cmd.Flags().StringVar(&o.addr, "addr", o.addr, "host:port of the admin HTTP of any member")
-	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
-	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node, needed from another machine (or RONDO_REQUIREPASS)")
-	if loss {
-		cmd.Flags().BoolVar(&o.loss, "accept-data-loss", false, "continue with the remaining replicas when a majority of a partition's replicas is dead")
-	}
-	if watch {
-		cmd.Flags().BoolVar(&o.watch, "watch", false, "show progress until the work is done")
-	}
-	return cmd
-}
-
-// client returns a client for the node that the flags name.
-func (o *adminFlags) client() adminapi.Client {
-	c := adminapi.Client{Addr: o.addr, Password: o.password}
-	for _, kv := range o.p.env {
-		if v, ok := strings.CutPrefix(kv, "RONDO_REQUIREPASS="); ok && c.Password == "" {
-			c.Password = v
-		}
-	}
-	return c
-}
-
 // change posts a change and shows the result.
-func (o *adminFlags) change(ctx context.Context, w io.Writer, x adminapi.Change, show func(io.Writer, adminapi.ChangeReply) error) error {
+func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 	x.AcceptLoss = o.loss
 	x.By = whoAmI()
-	reply, body, err := o.post(ctx, x)
+	reply, body, err := decode[adminapi.ChangeReply](o.client().Post(ctx, "/admin/order", x))
 	if err != nil {
 		return err
 	}
-	if o.asJSON {
-		if _, err := w.Write(body); err != nil {
-			return err
-		}
-	}
 	if !reply.OK {
-		return errors.New(adminapi.AddAddr(refusalText(x.Action, reply), o.addr))
+		return errors.Join(o.print(body, ""), errors.New(adminapi.AddAddr(refusalText(x.Action, *reply), o.addr)))
 	}
-	if !o.asJSON {
-		var text strings.Builder
-		if err := show(&text, reply); err != nil {
-			return err
-		}
-		if _, err := io.WriteString(w, adminapi.AddAddr(text.String(), o.addr)); err != nil {
-			return err
-		}
+	text := doneText(x, *reply) + "\n"
+	if x.Action == "plan" {
+		text = planText(reply)
 	}
-	if o.watch {
-		return watchRing(ctx, w, o.addr, o.asJSON, reply.Epoch, reply.Node, x.Action == "leave")
+	if err := o.print(body, adminapi.AddAddr(text, o.addr)); err != nil || !o.watch {
+		return err
 	}
-	return nil
+	return o.watchRing(ctx, reply.Epoch, reply.Node, x.Action == "leave")
 }
 
 func whoAmI() string {
@@ -90,24 +41,6 @@ func whoAmI() string {
 		return "operator"
 	}
 	return u.Username
-}
-
-func (o *adminFlags) post(ctx context.Context, x adminapi.Change) (reply adminapi.ChangeReply, body []byte, err error) {
-	if body, err = o.client().Post(ctx, "/admin/order", x); err != nil {
-		return reply, nil, err
-	}
-	if err := json.Unmarshal(body, &reply); err != nil {
-		return reply, nil, fmt.Errorf("read the answer: %w", err)
-	}
-	return reply, body, nil
-}
-
-// done shows what is under way after a change.
-func done(x adminapi.Change) func(io.Writer, adminapi.ChangeReply) error {
-	return func(w io.Writer, r adminapi.ChangeReply) error {
-		_, err := fmt.Fprintln(w, doneText(x, r))
-		return err
-	}
 }
 
 func newRingPlan(p process) *cobra.Command {
@@ -142,7 +75,7 @@ Nodes are named by id, or by one of their addresses.`,
 					return fmt.Errorf("--replicas %w", err)
 				}
 			}
-			return o.change(cmd.Context(), cmd.OutOrStdout(), x, printPlan)
+			return o.change(cmd.Context(), x)
 		},
 	}
 	f := cmd.Flags()
@@ -155,13 +88,12 @@ Nodes are named by id, or by one of their addresses.`,
 	return o.bind(cmd, true, false)
 }
 
-func printPlan(w io.Writer, r adminapi.ChangeReply) error {
+func planText(r *adminapi.ChangeReply) string {
 	f := r.Figures
 	if f == nil {
-		return nil
+		return ""
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(t, "NODE\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t") // Flush tells of errors
+	table := "NODE\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t\n"
 	for _, n := range f.Nodes {
 		what := ""
 		switch {
@@ -170,20 +102,15 @@ func printPlan(w io.Writer, r adminapi.ChangeReply) error {
 		case n.Goes:
 			what = "leaves"
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
+		table += fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
 	}
-	if err := t.Flush(); err != nil {
-		return err
+	text := aligned(table)
+	for _, rule := range f.Warnings {
+		text += "placement rule not met: " + rule + "\n"
 	}
-	for _, text := range f.Warnings {
-		if _, err := fmt.Fprintln(w, "placement rule not met:", text); err != nil {
-			return err
-		}
-	}
-	_, err := fmt.Fprintf(w, "%d vnodes move (the minimum is %d), %d partitions get a new replica list, %d of them only a new order\n"+
+	return text + fmt.Sprintf("%d vnodes move (the minimum is %d), %d partitions get a new replica list, %d of them only a new order\n"+
 		"Nothing has changed yet. On the same node (--addr), rondo admin ring commit applies the plan and rondo admin ring abort discards it\n",
 		f.Moves, f.Bound, f.Partitions, f.Reordered)
-	return err
 }
 
 // newChange makes a command that posts one change.
@@ -192,8 +119,7 @@ func newChange(p process, use, short, long string, args cobra.PositionalArgs, lo
 	cmd := &cobra.Command{
 		Use: use, Short: short, Long: long, Args: args,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			x := make(args)
-			return o.change(cmd.Context(), cmd.OutOrStdout(), x, done(x))
+			return o.change(cmd.Context(), make(args))
 		},
 	}
 	return o.bind(cmd, loss, true)
@@ -250,17 +176,13 @@ acknowledged are lost.`,
 				return errors.New("this cannot be undone. The lost nodes must not come back with their data, and data that only they hold is " +
 					"lost. To go on: --yes")
 			}
-			x := adminapi.Change{Action: "recover", Survivors: survivors}
-			return o.change(cmd.Context(), cmd.OutOrStdout(), x, done(x))
+			return o.change(cmd.Context(), adminapi.Change{Action: "recover", Survivors: survivors})
 		},
 	}
 	cmd.Flags().StringSliceVar(&survivors, "survivors", nil, "members that remain (default all that the node at --addr sees alive)")
 	cmd.Flags().BoolVar(&sure, "yes", false, "confirm the recovery")
 	return o.bind(cmd, false, true)
 }
-
-// watchEvery is how often a watched ring is queried.
-const watchEvery = 500 * time.Millisecond
 
 // parseReplicas parses a number, or numbers by datacenter: eu=3,us=2.
 func parseReplicas(text string) (n int, byDC map[string]int, err error) {

@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -20,24 +18,17 @@ const quietPolls = 6
 // watchRing shows progress until the ring is stable, at epoch from or later, and former owners have cleared their rows. If a node
 // leaves, it shows progress until the node is no member any more; if the queried node is the one that leaves, it may be gone by
 // then, which ends the watch too.
-func watchRing(ctx context.Context, w io.Writer, addr string, asJSON bool, from uint64, node string, leaves bool) error {
-	t := time.NewTicker(watchEvery)
-	defer t.Stop()
-	var last string
+func (o *adminFlags) watchRing(ctx context.Context, from uint64, node string, leaves bool) error {
 	var was movesTotal
 	at := time.Now()
 	failures, quiet := 0, 0
 	heard := from > 0 // an order reached the node
 	for {
-		body, err := adminapi.Client{Addr: addr}.Get(ctx, "/admin/ring")
-		var p adminapi.Ring
-		if err == nil {
-			err = json.Unmarshal(body, &p)
-		}
+		p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
 		switch {
 		case err != nil && leaves:
 			if failures++; failures > 3 {
-				_, err := fmt.Fprintln(w, "the node has stopped")
+				_, err := fmt.Fprintln(o.p.out, "the node has stopped")
 				return err
 			}
 		case err != nil:
@@ -46,29 +37,19 @@ func watchRing(ctx context.Context, w io.Writer, addr string, asJSON bool, from 
 			}
 		default:
 			failures, heard = 0, true
-			now := totalMoves(p)
-			line := now.line(p, was, time.Since(at))
-			was, at = now, time.Now()
-			if asJSON {
-				if _, err := w.Write(body); err != nil {
-					return err
-				}
-			} else if line != last {
-				if _, err := fmt.Fprintln(w, line); err != nil {
-					return err
-				}
-				last = line
+			now := totalMoves(*p)
+			if err := o.printProgress(body, now.line(*p, was, time.Since(at))); err != nil {
+				return err
 			}
-			if !watchDone(p, from, node, leaves) {
+			was, at = now, time.Now()
+			if !watchDone(*p, from, node, leaves) {
 				quiet = 0
 			} else if quiet++; from > 0 || quiet >= quietPolls {
 				return nil
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-t.C:
+		if err := pause(ctx); err != nil {
+			return err
 		}
 	}
 }
@@ -102,8 +83,6 @@ func totalMoves(p adminapi.Ring) (t movesTotal) {
 	return t
 }
 
-const barWidth = 30
-
 // line formats the progress with a bar.
 func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) string {
 	var b strings.Builder
@@ -114,8 +93,7 @@ func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) s
 			fmt.Fprintf(&b, "; %s", waitingText(p))
 		}
 	} else if all := t.done + t.left; all > 0 {
-		full := int(barWidth * t.done / all)
-		fmt.Fprintf(&b, " [%s%s] %d/%d partitions, %s copied", strings.Repeat("#", full), strings.Repeat(".", barWidth-full), t.done, all, megabytes(t.bytesDone))
+		fmt.Fprintf(&b, " %s %d/%d partitions, %s copied", bar(t.done, all), t.done, all, megabytes(t.bytesDone))
 		if t.bytesLeft > 0 {
 			fmt.Fprintf(&b, ", about %s left", megabytes(t.bytesLeft))
 		}

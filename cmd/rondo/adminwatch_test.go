@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -34,13 +33,8 @@ func TestReach(t *testing.T) {
 		}
 		p := adminapi.Ring{Partitions: 4, Slots: 4096, Stage: "stable", Members: []adminapi.Member{{ID: "1"}}}
 		p.CountPartitions([][]object.NodeID{list, list, list, list}, alive)
-		body, err := json.Marshal(p)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var out bytes.Buffer
-		if err := printRing(&out, body); err != nil || !strings.Contains(out.String(), "4 partitions of 4096 slots: "+tc.want+"\n") {
-			t.Errorf("%s: %v\n%s", name, err, &out)
+		if out := ringText(&p); !strings.Contains(out, "4 partitions of 4096 slots: "+tc.want+"\n") {
+			t.Errorf("%s:\n%s", name, out)
 		}
 	}
 }

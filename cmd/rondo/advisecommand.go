@@ -44,13 +44,9 @@ Exit status: 0 keep the nodes, 10 add some, 11 remove some, 1 after an error.`,
 			if err := l.Check(); err != nil {
 				return err
 			}
-			body, err := adminapi.Client{Addr: addr}.Get(cmd.Context(), "/admin/advise")
+			p, _, err := decode[adminapi.Advice](adminapi.Client{Addr: addr}.Get(cmd.Context(), "/admin/advise"))
 			if err != nil {
 				return err
-			}
-			var p adminapi.Advice
-			if err := json.Unmarshal(body, &p); err != nil {
-				return fmt.Errorf("read the answer: %w", err)
 			}
 			p.Limits, p.Advice = l, advise.Give(p.Facts, l)
 			if err := showAdvice(cmd.OutOrStdout(), p, asJSON); err != nil {
@@ -83,13 +79,11 @@ func adviceStatus(a *advise.Advice) error {
 	return nil
 }
 
-func showAdvice(w io.Writer, p adminapi.Advice, asJSON bool) error {
+func showAdvice(w io.Writer, p *adminapi.Advice, asJSON bool) error {
 	if asJSON {
-		b, err := json.MarshalIndent(p, "", "  ")
-		if err == nil {
-			_, err = fmt.Fprintf(w, "%s\n", b)
-		}
-		return err
+		enc := json.NewEncoder(w)
+		enc.SetIndent("", "  ")
+		return enc.Encode(p)
 	}
 	var b strings.Builder
 	p.Advice.Write(&b)

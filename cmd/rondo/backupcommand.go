@@ -2,13 +2,10 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,49 +31,29 @@ all files have their checksums. rondo restore makes a data directory of a backup
 			if len(args) > 0 {
 				name = args[0]
 			}
-			return o.backUp(cmd.Context(), cmd.OutOrStdout(), name)
+			return o.backUp(cmd.Context(), name)
 		},
 	}
 	return o.bind(cmd, false, false)
 }
 
-// backUp gives the order, and follows it to its end.
-func (o *adminFlags) backUp(ctx context.Context, w io.Writer, name string) error {
-	body, err := o.client().Post(ctx, "/admin/backup", adminapi.BackupRequest{Name: name})
-	if err != nil {
-		return err
-	}
-	for said := ""; ; {
-		var p adminapi.BackupStatus
-		if err := json.Unmarshal(body, &p); err != nil {
-			return fmt.Errorf("read the answer: %w", err)
+// backUp starts a backup, and follows it to its end.
+func (o *adminFlags) backUp(ctx context.Context, name string) error {
+	p, body, err := decode[adminapi.BackupStatus](o.client().Post(ctx, "/admin/backup", adminapi.BackupRequest{Name: name}))
+	for err == nil {
+		text, running := backupProgress(p)
+		if !running {
+			return errors.Join(o.print(body, backupTable(p)), backupError(p))
 		}
-		text, under := backupProgress(&p)
-		if !under {
-			if o.asJSON {
-				if _, err := w.Write(body); err != nil {
-					return err
-				}
-			} else if err := printBackup(w, &p); err != nil {
-				return err
-			}
-			return backupError(&p)
-		}
-		if text != said && !o.asJSON {
-			if _, err := fmt.Fprintln(w, text); err != nil {
-				return err
-			}
-			said = text
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the backup goes on: see GET /admin/backup of the node: %w", ctx.Err())
-		case <-time.After(watchEvery):
-		}
-		if body, err = o.client().Get(ctx, "/admin/backup?name="+url.QueryEscape(name)); err != nil {
+		if err := o.printProgress(nil, text); err != nil { // --json prints only the last reply
 			return err
 		}
+		if err := pause(ctx); err != nil {
+			return fmt.Errorf("the backup goes on: see GET /admin/backup of the node: %w", err)
+		}
+		p, body, err = decode[adminapi.BackupStatus](o.client().Get(ctx, "/admin/backup?name="+url.QueryEscape(name)))
 	}
+	return err
 }
 
 // backupProgress says how far the backup is, and whether any node is still at it.
@@ -93,16 +70,15 @@ func backupProgress(p *adminapi.BackupStatus) (text string, under bool) {
 	return fmt.Sprintf("checksums: %s of %s", megabytes(uint64(done)), megabytes(uint64(all))), under
 }
 
-func printBackup(w io.Writer, p *adminapi.BackupStatus) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(t, "NODE\tCLIENTS\tSTATE\tSIZE\tDIRECTORY ON ITS MACHINE") // Flush tells of errors
+func backupTable(p *adminapi.BackupStatus) string {
+	table := "NODE\tCLIENTS\tSTATE\tSIZE\tDIRECTORY ON ITS MACHINE\n"
 	for _, l := range p.Nodes {
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, megabytes(uint64(l.All)), orDash(l.Dir))
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, megabytes(uint64(l.All)), orDash(l.Dir))
 	}
 	for _, l := range p.Missing {
-		_, _ = fmt.Fprintf(t, "%s\t%s\tMISSING\t-\t-\n", l.Node, orDash(l.Client))
+		table += fmt.Sprintf("%s\t%s\tMISSING\t-\t-\n", l.Node, orDash(l.Client))
 	}
-	return t.Flush()
+	return aligned(table)
 }
 
 // backupError returns nil for a backup of the whole ring.

@@ -27,7 +27,7 @@ func newConfigCheck(p process) *cobra.Command {
 		Short: "Check that a node would accept these settings",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := conf.LoadSources(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.env)
 			if err != nil {
 				return err
 			}
@@ -59,7 +59,7 @@ func newConfigPrint(p process) *cobra.Command {
 		Short: "Print every setting as YAML, with where its value comes from",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := conf.LoadSources(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.env)
 			if err != nil {
 				return err
 			}

@@ -2,12 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -32,7 +29,7 @@ keys. The nodes also do this automatically once every repair.interval.`,
 			if all && len(request.Partitions) > 0 {
 				return errors.New("--all and --partition: give one of them")
 			}
-			return o.repair(cmd.Context(), cmd.OutOrStdout(), request)
+			return o.repair(cmd.Context(), request)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "all partitions, as without --partition")
@@ -40,60 +37,36 @@ keys. The nodes also do this automatically once every repair.interval.`,
 	return o.bind(cmd, false, true)
 }
 
-func (o *adminFlags) repair(ctx context.Context, w io.Writer, request adminapi.RepairRequest) error {
-	body, err := o.client().Post(ctx, "/admin/repair", request)
+func (o *adminFlags) repair(ctx context.Context, request adminapi.RepairRequest) error {
+	reply, body, err := decode[adminapi.RepairReply](o.client().Post(ctx, "/admin/repair", request))
 	if err != nil {
 		return err
 	}
-	var reply adminapi.RepairReply
-	if err := json.Unmarshal(body, &reply); err != nil {
-		return fmt.Errorf("read the answer: %w", err)
-	}
-	if o.asJSON {
-		if _, err := w.Write(body); err != nil {
-			return err
-		}
-	} else if _, err := fmt.Fprintln(w, repairText(reply)); err != nil {
+	if err := o.print(body, repairText(*reply)+"\n"); err != nil || !o.watch || reply.Standalone {
 		return err
 	}
-	if !o.watch || reply.Standalone {
-		return nil
-	}
-	return o.watchRepair(ctx, w, reply.Partitions)
+	return o.watchRepair(ctx, reply.Partitions)
 }
 
 // watchRepair shows how many repairs have ended, until all have.
-func (o *adminFlags) watchRepair(ctx context.Context, w io.Writer, all int) error {
-	t := time.NewTicker(watchEvery)
-	defer t.Stop()
-	for last := ""; ; {
-		body, err := o.client().Get(ctx, "/admin/ring")
+func (o *adminFlags) watchRepair(ctx context.Context, all int) error {
+	for {
+		p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
 		if err != nil {
 			return err
 		}
-		var p adminapi.Ring
-		if err := json.Unmarshal(body, &p); err != nil || p.Copies == nil {
+		if p.Copies == nil {
 			return fmt.Errorf("read the answer: no copies in %.100q", body)
 		}
 		done := max(0, all-p.Copies.Asked)
-		full := barWidth * done / max(all, 1)
-		text := fmt.Sprintf("[%s%s] %d/%d  %s", strings.Repeat("#", full), strings.Repeat(".", barWidth-full), done, all, copiesText(p.Copies))
-		if o.asJSON {
-			text = strings.TrimSpace(string(body))
-		}
-		if o.asJSON || text != last {
-			if _, err := fmt.Fprintln(w, text); err != nil {
-				return err
-			}
-			last = text
+		if err := o.printProgress(body, fmt.Sprintf("%s %d/%d  %s", bar(done, all), done, all, copiesText(p.Copies))); err != nil {
+			return err
 		}
 		if p.Copies.Asked == 0 {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-t.C:
+		if err := pause(ctx); err != nil {
+			return err
 		}
 	}
 }

@@ -38,7 +38,7 @@ Nodes that were not restored cannot rejoin it.`,
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is whole\n", args[0])
 				return err
 			}
-			l, err := conf.LoadSources(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.env)
 			if err != nil {
 				return err
 			}

@@ -2,13 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -22,77 +18,55 @@ func newScrub(p process) *cobra.Command {
 		Long: `Compare the files of all nodes with their checksums. Damaged rows are fetched from
 the other nodes that have copies. The nodes do so by themselves once each
 scrub.interval, and read no faster than scrub.rate.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return o.scrub(cmd.Context(), cmd.OutOrStdout()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.scrub(cmd.Context()) },
 	}
 	return o.bind(cmd, false, true)
 }
 
-func (o *adminFlags) scrub(ctx context.Context, w io.Writer) error {
-	body, err := o.client().Post(ctx, "/admin/scrub", struct{}{})
-	if err != nil {
-		return err
-	}
-	t := time.NewTicker(watchEvery)
-	defer t.Stop()
-	for damaged := 0; ; {
-		var p adminapi.ScrubStatus
-		if err := json.Unmarshal(body, &p); err != nil {
-			return fmt.Errorf("read the answer: %w", err)
-		}
-		show := func(w io.Writer) error { return printScrub(w, &p) }
-		if o.asJSON {
-			show = func(w io.Writer) error { _, err := w.Write(body); return err }
-		}
-		if err := show(w); err != nil || !o.watch {
+func (o *adminFlags) scrub(ctx context.Context) error {
+	p, body, err := decode[adminapi.ScrubStatus](o.client().Post(ctx, "/admin/scrub", struct{}{}))
+	for damaged := 0; err == nil; {
+		if err := o.print(body, scrubTable(p)); err != nil || !o.watch {
 			return err
 		}
-		if damaged++; !anyDamaged(&p) {
+		if damaged++; !anyDamaged(p) {
 			damaged = 0
 		}
-		if scrubDone(&p) && (damaged == 0 || damaged >= quietPolls) { // what was just found may be replaced in a moment
+		if scrubDone(p) && (damaged == 0 || damaged >= quietPolls) { // what was just found may be replaced in a moment
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-t.C:
-		}
-		if body, err = o.client().Get(ctx, "/admin/scrub"); err != nil {
+		if err := pause(ctx); err != nil {
 			return err
 		}
+		p, body, err = decode[adminapi.ScrubStatus](o.client().Get(ctx, "/admin/scrub"))
 	}
+	return err
 }
 
 // scrubDone reports whether no node has anything to do any more.
 func scrubDone(p *adminapi.ScrubStatus) bool {
-	for _, s := range p.Nodes {
-		if s.Running || s.Lost > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.Nodes, func(s adminapi.NodeScrub) bool { return s.Running || s.Lost > 0 })
 }
 
 func anyDamaged(p *adminapi.ScrubStatus) bool {
 	return slices.ContainsFunc(p.Nodes, func(s adminapi.NodeScrub) bool { return s.Damaged > 0 })
 }
 
-func printScrub(w io.Writer, p *adminapi.ScrubStatus) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+func scrubTable(p *adminapi.ScrubStatus) string {
+	table := ""
 	for _, s := range p.Nodes {
-		_, _ = fmt.Fprintf(t, "%s\t%s\n", s.Node, scrubText(&s)) // Flush tells of errors
+		table += fmt.Sprintf("%s\t%s\n", s.Node, scrubText(&s))
 	}
 	if p.Silent > 0 {
-		_, _ = fmt.Fprintf(t, "%d of the nodes\tdid not answer\n", p.Silent)
+		table += fmt.Sprintf("%d of the nodes\tdid not answer\n", p.Silent)
 	}
-	return t.Flush()
+	return aligned(table)
 }
 
 func scrubText(s *adminapi.NodeScrub) string {
 	var parts []string
 	if s.Running {
-		full := int(barWidth * min(s.Done, s.All) / max(s.All, 1))
-		parts = append(parts, fmt.Sprintf("[%s%s] %s of %s", strings.Repeat("#", full), strings.Repeat(".", barWidth-full), megabytes(s.Done), megabytes(s.All)))
+		parts = append(parts, fmt.Sprintf("%s %s of %s", bar(s.Done, s.All), megabytes(s.Done), megabytes(s.All)))
 	}
 	if s.Lost > 0 {
 		parts = append(parts, fmt.Sprintf("damaged rows of %d partitions are being fetched", s.Lost))

@@ -26,7 +26,7 @@ in the file that --config names; docs/configuration.md lists them.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			outliveReaders()
-			l, err := conf.LoadSources(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.env)
 			if err != nil {
 				return err
 			}

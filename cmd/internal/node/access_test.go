@@ -21,7 +21,7 @@ func TestUsersAndRulesOfTheSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	users, err := usersOf(cfg)
+	users, err := usersOf(cfg.Config)
 	want := []acl.User{
 		{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: acl.AllRights(),
 			Levels: consistency.Levels{Read: cluster.Level{Level: 1}, Write: cluster.Level{Level: 2, Sloppy: true}}},
@@ -30,7 +30,7 @@ func TestUsersAndRulesOfTheSettings(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(users, want) {
 		t.Errorf("%v: %+v", err, users)
 	}
-	rules, err := keyspacesOf(cfg)
+	rules, err := keyspacesOf(cfg.Config)
 	if err != nil || !reflect.DeepEqual(rules, []server.KeyspaceRule{{Prefix: "session:", Levels: consistency.Levels{Read: cluster.Level{Level: 1}}}}) {
 		t.Errorf("%v: %+v", err, rules)
 	}

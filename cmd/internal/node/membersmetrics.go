@@ -1,169 +1,139 @@
 package node
 
 import (
-	"strconv"
-
-	"github.com/prometheus/client_golang/prometheus"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server"
 )
 
-// membersCollector exports the figures of members and links to /metrics.
-type membersCollector struct {
-	m                                                           *membership
-	members, up, latency, queued, sent, received, dropped, lost *prometheus.Desc
-	connects, failures, refused, drifted, ahead                 *prometheus.Desc
-	hintBytes, apart                                            *prometheus.Desc
-}
-
-// coreFigure is one of the core's counters, for /metrics and for INFO.
-type coreFigure struct {
-	name  string
-	desc  *prometheus.Desc
-	value uint64
-}
-
 // coreFigures returns the core's counters.
-func coreFigures(n *cluster.Node) []coreFigure {
+func coreFigures(n *cluster.Node) []figure {
 	s, load := n.Stats(), n.Overload()
-	figure := func(name, help string, value uint64) coreFigure {
-		return coreFigure{name, prometheus.NewDesc("rondo_core_"+name+"_total", help, nil, nil), value}
-	}
-	return []coreFigure{
-		figure("operations", "Operations begun on this node, those that peers forwarded among them.", s.Operations),
-		figure("passed", "Operations handed to the node where they belong.", s.Passed),
-		figure("unavailable", "Operations refused because too few replicas were reachable: nothing was stored.", s.Unavailable),
-		figure("timeouts", "Operations whose outcome was not known by their deadline.", s.Timeouts),
-		figure("lost", "Operations of those timeouts that ended before their deadline: too many replicas had failed or refused.", s.Lost),
-		figure("overloaded", "Operations refused because too much was under way.", s.Overloaded),
-		figure("crowded", "Operations refused because too much waits for nodes that they need: nothing was stored.", load.Crowded),
-		figure("expired_requests", "Requests of other nodes that came when nobody waited for them any more.", load.Expired),
-		figure("reissues", "Writes stamped again above what hid them.", s.Reissues),
-		figure("differing", "Reads that found replicas apart.", s.Differing),
-		figure("write_backs", "Answers that waited until a quorum held what they show.", s.WriteBacks),
-		figure("speculations", "Reads that asked more replicas because one was late.", s.Speculations),
-		figure("speculations_over_budget", "Reads that did not, for the budget was spent.", s.OverBudget),
-		figure("read_repairs", "Stale replicas that were sent rows.", s.Repairs),
-		figure("conflicts", "Concurrent writes that a merge let go of.", s.Conflicts),
-		figure("hints_stored", "Rows taken to keep for other nodes.", s.HintsStored),
-		figure("hints_lost", "Rows that could not be kept for other nodes.", s.HintsLost),
-		figure("hints_replayed", "Hints that came home.", s.HintsReplayed),
-		figure("hints_dropped", "Rows not kept for other nodes: past hints.window or hints.max-bytes.", s.HintsDropped),
-		figure("hints_refused", "Writes refused at hints.max-bytes, for they count on a hint.", s.HintsRefused),
-		figure("refused", "Requests of peers that were refused: drift, epoch, not a replica, unreadable.", s.Refused),
-		figure("fenced", "Requests of peers of an epoch that the partition's stage does not allow.", s.Fenced),
-		figure("moved_in_rows", "Rows copied from the nodes that held a partition before.", s.MovedIn),
-		figure("moved_out_rows", "Rows that other nodes copied, or that were handed over to them.", s.MovedOut),
-		figure("moved_in_bytes", "Bytes of rows copied from the nodes that held a partition before.", s.MovedBytesIn),
-		figure("moved_out_bytes", "Bytes of rows that other nodes copied, or that were handed over to them.", s.MovedBytesOut),
-		figure("corrupt", "Rows that could not be merged or read.", s.Corrupt),
-		figure("repairs", "Partitions whose replicas this node has compared and brought level.", s.Rounds),
-		figure("repairs_complete", "Repairs in which all members took part, so that what is dead could go.", s.RoundsForgot),
-		figure("repairs_given_up", "Repairs that could not go on.", s.RoundsGivenUp),
-		figure("forgotten", "Dead rows removed after repairs.", s.Forgotten),
-		figure("outdated", "Rows of other nodes refused, for they were sent before a repair had ended.", s.Outdated),
+	return []figure{
+		figureOf("operations", "Operations begun on this node, those that peers forwarded among them.", s.Operations),
+		figureOf("passed", "Operations handed to the node where they belong.", s.Passed),
+		figureOf("unavailable", "Operations refused because too few replicas were reachable: nothing was stored.", s.Unavailable),
+		figureOf("timeouts", "Operations whose outcome was not known by their deadline.", s.Timeouts),
+		figureOf("lost", "Operations of those timeouts that ended before their deadline: too many replicas had failed or refused.", s.Lost),
+		figureOf("overloaded", "Operations refused because too much was under way.", s.Overloaded),
+		figureOf("crowded", "Operations refused because too much waits for nodes that they need: nothing was stored.", load.Crowded),
+		figureOf("expired_requests", "Requests of other nodes that came when nobody waited for them any more.", load.Expired),
+		figureOf("reissues", "Writes stamped again above what hid them.", s.Reissues),
+		figureOf("differing", "Reads that found replicas apart.", s.Differing),
+		figureOf("write_backs", "Answers that waited until a quorum held what they show.", s.WriteBacks),
+		figureOf("speculations", "Reads that asked more replicas because one was late.", s.Speculations),
+		figureOf("speculations_over_budget", "Reads that did not, for the budget was spent.", s.OverBudget),
+		figureOf("read_repairs", "Stale replicas that were sent rows.", s.Repairs),
+		figureOf("conflicts", "Concurrent writes that a merge let go of.", s.Conflicts),
+		figureOf("hints_stored", "Rows taken to keep for other nodes.", s.HintsStored),
+		figureOf("hints_lost", "Rows that could not be kept for other nodes.", s.HintsLost),
+		figureOf("hints_replayed", "Hints that came home.", s.HintsReplayed),
+		figureOf("hints_dropped", "Rows not kept for other nodes: past hints.window or hints.max-bytes.", s.HintsDropped),
+		figureOf("hints_refused", "Writes refused at hints.max-bytes, for they count on a hint.", s.HintsRefused),
+		figureOf("refused", "Requests of peers that were refused: drift, epoch, not a replica, unreadable.", s.Refused),
+		figureOf("fenced", "Requests of peers of an epoch that the partition's stage does not allow.", s.Fenced),
+		figureOf("moved_in_rows", "Rows copied from the nodes that held a partition before.", s.MovedIn),
+		figureOf("moved_out_rows", "Rows that other nodes copied, or that were handed over to them.", s.MovedOut),
+		figureOf("moved_in_bytes", "Bytes of rows copied from the nodes that held a partition before.", s.MovedBytesIn),
+		figureOf("moved_out_bytes", "Bytes of rows that other nodes copied, or that were handed over to them.", s.MovedBytesOut),
+		figureOf("corrupt", "Rows that could not be merged or read.", s.Corrupt),
+		figureOf("repairs", "Partitions whose replicas this node has compared and brought level.", s.Rounds),
+		figureOf("repairs_complete", "Repairs in which all members took part, so that what is dead could go.", s.RoundsForgot),
+		figureOf("repairs_given_up", "Repairs that could not go on.", s.RoundsGivenUp),
+		figureOf("forgotten", "Dead rows removed after repairs.", s.Forgotten),
+		figureOf("outdated", "Rows of other nodes refused, for they were sent before a repair had ended.", s.Outdated),
 	}
 }
 
-// replicationInfo returns the core's counters for INFO.
-func replicationInfo(n *cluster.Node) []server.Figure {
-	var lines []server.Figure
-	for _, f := range coreFigures(n) {
-		lines = append(lines, server.Figure{Name: f.name, Value: strconv.FormatUint(f.value, 10)})
-	}
-	hints := int64(0)
-	for _, bytes := range n.HintBytes() {
+// replicationInfo returns the core's counters and the progress of moves, for INFO.
+func (m *membership) replicationInfo() []server.Figure {
+	core, hints := m.Core(), int64(0)
+	for _, bytes := range core.HintBytes() {
 		hints += bytes
 	}
-	return append(lines,
-		server.Figure{Name: "hint_bytes", Value: strconv.FormatInt(hints, 10)},
-		server.Figure{Name: "partitions_apart", Value: strconv.FormatUint(n.Stats().Apart, 10)})
+	return slices.Concat(
+		infoLines("", append(coreFigures(core), figureOf("hint_bytes", "", hints), figureOf("partitions_apart", "", core.Stats().Apart))),
+		[]server.Figure{{Name: "ring_stage_name", Value: m.View().Document.Stage.String()}},
+		infoLines("", m.movesFigures()))
 }
 
-func newMembersCollector(m *membership) *membersCollector {
-	desc := func(name, help string, labels ...string) *prometheus.Desc {
-		return prometheus.NewDesc("rondo_"+name, help, labels, nil)
-	}
-	return &membersCollector{
-		m:         m,
-		members:   desc("gossip_members", "Members of the ring by what this node makes of them.", "state"),
-		up:        desc("link_up", "1 while the link to a node works in both directions.", "node"),
-		latency:   desc("link_latency_seconds", "Round trip of pings over the link, averaged.", "node"),
-		queued:    desc("link_queued_bytes", "Bytes that wait to be written to a node.", "node"),
-		sent:      desc("link_sent_messages_total", "Messages taken for writing to a node.", "node"),
-		received:  desc("link_received_messages_total", "Messages of a node.", "node"),
-		dropped:   desc("link_dropped_messages_total", "Messages to a node that were dropped before they were written.", "node", "reason"),
-		lost:      desc("link_lost_messages_total", "Messages that waited or were being written when a connection broke.", "node"),
-		connects:  desc("link_connects_total", "Connections made to a node.", "node"),
-		failures:  desc("link_failures_total", "Connections to a node that failed or broke.", "node"),
-		drifted:   desc("clock_refused_messages_total", "Messages of a node that were refused because its clock is too far ahead.", "node"),
-		ahead:     desc("clock_refused_ahead_seconds", "How far ahead the clock was in the last message of a node that was refused.", "node"),
-		hintBytes: desc("hint_bytes", "Bytes of hints kept for a node, keys and rows.", "node"),
-		apart:     desc("partitions_apart", "Partitions with a replica that lacks rows of which this node keeps no hint."),
-		refused:   desc("peer_refused_total", "Connections of peers that were refused.", "reason"),
+// movesFigures returns the figures of the ring, and of this node's progress with partitions that move.
+func (m *membership) movesFigures() []figure {
+	c, moves := m.View(), m.Core().Mover().Status()
+	return []figure{
+		figureOf("ring_stage", "Stage of the ring: 0 stable, 1 copying, 2 reading.", int(c.Document.Stage)),
+		figureOf("ring_moving_partitions", "Partitions whose nodes change.", len(c.Document.Moving)),
+		figureOf("moves_partitions_done", "Partitions that this node has copied or cleared in this epoch.", moves.Done),
+		figureOf("moves_partitions_left", "Partitions that this node has still to copy or to clear.", moves.Left),
+		figureOf("moves_bytes_done", "Bytes that this node has copied or cleared in this epoch.", moves.BytesDone),
+		figureOf("moves_bytes_left", "Bytes that this node has still to copy or to clear, estimated.", moves.BytesLeft),
+		figureOf("moves_bytes_per_second", "Bytes a second that this node copies or clears, lately.", moves.Rate),
+		figureOf("moves_eta_seconds", "How long the rest takes at that rate; -1: not known.", adminapi.ETASeconds(moves)),
 	}
 }
 
-// Describe implements prometheus.Collector.
-func (c *membersCollector) Describe(out chan<- *prometheus.Desc) {
-	prometheus.DescribeByCollect(c, out)
-}
-
-// Collect implements prometheus.Collector.
-func (c *membersCollector) Collect(out chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
-	}
-	count := func(d *prometheus.Desc, v uint64, labels ...string) {
-		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
-	}
+// memberFigures returns what this node knows of the members.
+func (m *membership) memberFigures() []figure {
+	v, core := m.Gossip().View(), m.Core()
+	drifts, hints := core.Drifts(), core.HintBytes()
+	all := []figure{figureOf("partitions_apart", "Partitions with a replica that lacks rows of which this node keeps no hint.", core.Stats().Apart)}
 	states := map[string]int{}
-	v := c.m.Gossip().View()
-	members := c.m.View().Document.Members
-	for _, d := range members {
-		state := "unknown"
-		if known, ok := v.Get(object.NodeID(d.ID)); ok {
+	for _, d := range m.View().Document.Members {
+		id, state := object.NodeID(d.ID), "unknown"
+		if known, ok := v.Get(id); ok {
 			state = known.State.String()
 		}
 		states[state]++
-	}
-	for _, state := range []string{gossip.Alive.String(), gossip.Suspect.String(), gossip.Dead.String(), gossip.Left.String(), "unknown"} {
-		gauge(c.members, float64(states[state]), state)
-	}
-	links := c.m.Links()
-	for _, s := range links.Stats() {
-		id := member.HexID(s.ID)
-		gauge(c.up, float64(b2i(s.Up)), id)
-		gauge(c.latency, s.Latency.Seconds(), id)
-		gauge(c.queued, float64(s.Queued), id)
-		count(c.sent, s.Sent, id)
-		count(c.received, s.Received, id)
-		count(c.dropped, s.DroppedNoLink, id, "no-link")
-		count(c.dropped, s.DroppedFull, id, "full")
-		count(c.dropped, s.DroppedLong, id, "too-long")
-		count(c.dropped, s.Expired, id, "expired")
-		count(c.lost, s.Lost, id)
-		count(c.connects, s.Connects, id)
-		count(c.failures, s.Failures, id)
-	}
-	for _, f := range coreFigures(c.m.Core()) {
-		count(f.desc, f.value)
-	}
-	core := c.m.Core()
-	drifts, hints := core.Drifts(), core.HintBytes()
-	gauge(c.apart, float64(core.Stats().Apart))
-	for _, d := range members {
-		if id := object.NodeID(d.ID); id != c.m.Self() {
-			count(c.drifted, drifts[id].Messages, member.HexID(id))
-			gauge(c.hintBytes, float64(hints[id]), member.HexID(id))
-			gauge(c.ahead, drifts[id].Ahead.Seconds(), member.HexID(id))
+		if id != m.Self() {
+			all = append(all, ofNode(id,
+				figureOf("clock_refused_messages_total", "Messages of a node that were refused because its clock is too far ahead.", drifts[id].Messages),
+				figureOf("clock_refused_ahead_seconds", "How far ahead the clock was in the last message of a node that was refused.", drifts[id].Ahead.Seconds()),
+				figureOf("hint_bytes", "Bytes of hints kept for a node, keys and rows.", hints[id]),
+			)...)
 		}
 	}
-	for why, n := range links.Refused() {
-		count(c.refused, n, why.String())
+	for _, state := range []string{gossip.Alive.String(), gossip.Suspect.String(), gossip.Dead.String(), gossip.Left.String(), "unknown"} {
+		all = append(all, figureOf("gossip_members", "Members of the ring by what this node makes of them.", states[state]).with("state", state))
 	}
+	return all
+}
+
+// linkFigures returns the figures of the links to other nodes.
+func (m *membership) linkFigures() (all []figure) {
+	dropped := func(reason string, n uint64) figure {
+		return figureOf("link_dropped_messages_total", "Messages to a node that were dropped before they were written.", n).with("reason", reason)
+	}
+	for _, s := range m.Links().Stats() {
+		all = append(all, ofNode(s.ID,
+			figureOf("link_up", "1 while the link to a node works in both directions.", b2i(s.Up)),
+			figureOf("link_latency_seconds", "Round trip of pings over the link, averaged.", s.Latency.Seconds()),
+			figureOf("link_queued_bytes", "Bytes that wait to be written to a node.", s.Queued),
+			figureOf("link_sent_messages_total", "Messages taken for writing to a node.", s.Sent),
+			figureOf("link_received_messages_total", "Messages of a node.", s.Received),
+			dropped("no-link", s.DroppedNoLink),
+			dropped("full", s.DroppedFull),
+			dropped("too-long", s.DroppedLong),
+			dropped("expired", s.Expired),
+			figureOf("link_lost_messages_total", "Messages that waited or were being written when a connection broke.", s.Lost),
+			figureOf("link_connects_total", "Connections made to a node.", s.Connects),
+			figureOf("link_failures_total", "Connections to a node that failed or broke.", s.Failures),
+		)...)
+	}
+	for why, n := range m.Links().Refused() {
+		all = append(all, figureOf("peer_refused_total", "Connections of peers that were refused.", n).with("reason", why.String()))
+	}
+	return all
+}
+
+// ofNode labels figures with the node that they are about.
+func ofNode(id object.NodeID, figures ...figure) []figure {
+	for i, f := range figures {
+		figures[i] = f.with("node", member.HexID(id))
+	}
+	return figures
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
@@ -125,32 +123,12 @@ func outsideBytes(m engine.Metrics) int64 {
 	return n
 }
 
-// memoryCollector exports the memory of the process, by its use, to Prometheus.
-type memoryCollector struct {
-	store *engine.Store
-	limit int64
-}
-
-func (c memoryCollector) gauges() []*prometheus.Desc {
-	return []*prometheus.Desc{
-		prometheus.NewDesc("rondo_memory_limit_bytes", "The setting memory.limit; 0 is none.", nil, nil),
-		prometheus.NewDesc("rondo_memory_resident_bytes", "Memory that the process takes, as the system counts it.", nil, nil),
-		prometheus.NewDesc("rondo_memory_runtime_bytes", "Of it what the Go runtime holds.", nil, nil),
-		prometheus.NewDesc("rondo_memory_store_bytes", "Of it what caches and memtables hold outside of the Go runtime.", nil, nil),
-	}
-}
-
-// Describe implements prometheus.Collector.
-func (c memoryCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range c.gauges() {
-		to <- d
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (c memoryCollector) Collect(to chan<- prometheus.Metric) {
-	values := []int64{c.limit, usage.Resident(), runtimeResident(), outsideBytes(c.store.Metrics())}
-	for i, d := range c.gauges() {
-		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(values[i]))
+// memoryFigures returns the memory of the process, by its use.
+func memoryFigures(m engine.Metrics, limit int64) []figure {
+	return []figure{
+		figureOf("limit_bytes", "The setting memory.limit; 0 is none.", limit),
+		figureOf("resident_bytes", "Memory that the process takes, as the system counts it.", usage.Resident()),
+		figureOf("runtime_bytes", "Of it what the Go runtime holds.", runtimeResident()),
+		figureOf("store_bytes", "Of it what caches and memtables hold outside of the Go runtime.", outsideBytes(m)),
 	}
 }

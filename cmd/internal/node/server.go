@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"strconv"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/conf"
@@ -79,14 +77,16 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o := server.Options{
 		Node: n.core, Keys: n.core.Keyspace(), Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Admin: ln.admin, AdminRoutes: n.api.Register,
-		Collectors:   []prometheus.Collector{newStoreCollector(n.store), newAdviceCollector(n.api), memoryCollector{n.store, cfg.MemoryLimit}, scrubCollector{n.core}},
+		Collectors:   n.collectors(cfg.MemoryLimit),
 		Topology:     topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:          secure,
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Levels:       levels, Users: users, Keyspaces: rules,
 		Version: n.version, ConfigFile: cfg.File,
 		Settings: serverSettings(cfg), Config: n.settings,
-		EngineInfo: func() []server.Figure { return append(startFigures(n.store), storeFigures(n.store.Metrics())...) },
+		EngineInfo: func() []server.Figure {
+			return append(startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics()))...)
+		},
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
 		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
 		StoreError: storeError, Writable: n.store.Writable,
@@ -95,8 +95,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	if n.members != nil {
 		o.Topology, o.Links = n.members, n.members.clientLinks
 		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }
-		o.ReplicationInfo = func() []server.Figure { return append(replicationInfo(n.core), n.members.movesInfo()...) }
-		o.Collectors = append(o.Collectors, newMembersCollector(n.members), movesCollector{n.members})
+		o.ReplicationInfo = n.members.replicationInfo
 	}
 	return server.New(o)
 }

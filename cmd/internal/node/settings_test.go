@@ -107,7 +107,7 @@ func TestConfigRewrite(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = newSettings(cfg, new(slog.LevelVar))
+	s = newSettings(cfg.Config, new(slog.LevelVar))
 	if _, err := s.Set([]server.ConfigItem{{Name: "timeout", Value: "60"}}); err != nil {
 		t.Fatal(err)
 	}

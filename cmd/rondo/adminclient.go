@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+)
+
+// adminFlags holds the flags of an admin command.
+type adminFlags struct {
+	addr     string
+	password string
+	asJSON   bool
+	loss     bool
+	watch    bool
+	p        process
+	lastLine string // see printProgress
+}
+
+func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
+	o.addr = adminapi.DefaultAddr
+	cmd.Flags().StringVar(&o.addr, "addr", o.addr, "host:port of the admin HTTP of any member")
+	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
+	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node, needed from another machine (or RONDO_REQUIREPASS)")
+	if loss {
+		cmd.Flags().BoolVar(&o.loss, "accept-data-loss", false, "continue with the remaining replicas when a majority of a partition's replicas is dead")
+	}
+	if watch {
+		cmd.Flags().BoolVar(&o.watch, "watch", false, "show progress until the work is done")
+	}
+	return cmd
+}
+
+// client returns a client for the node that the flags name.
+func (o *adminFlags) client() adminapi.Client {
+	c := adminapi.Client{Addr: o.addr, Password: o.password}
+	for _, kv := range o.p.env {
+		if v, ok := strings.CutPrefix(kv, "RONDO_REQUIREPASS="); ok && c.Password == "" {
+			c.Password = v
+		}
+	}
+	return c
+}
+
+// decode parses the result of Client.Get or Client.Post. It returns the body as well, for --json.
+func decode[T any](body []byte, err error) (*T, []byte, error) {
+	if err != nil {
+		return nil, nil, err
+	}
+	reply := new(T)
+	if err := json.Unmarshal(body, reply); err != nil {
+		return nil, nil, fmt.Errorf("read the answer: %w", err)
+	}
+	return reply, body, nil
+}
+
+// print prints a node's reply with --json, and otherwise a text about it.
+func (o *adminFlags) print(body []byte, text string) error {
+	if o.asJSON {
+		text = string(body)
+	}
+	_, err := io.WriteString(o.p.out, text)
+	return err
+}
+
+// printProgress is print for a watch: it does not print the same line twice in a row.
+func (o *adminFlags) printProgress(body []byte, line string) error {
+	if line == o.lastLine {
+		return o.print(body, "")
+	}
+	o.lastLine = line
+	return o.print(body, line+"\n")
+}
+
+// watchEvery is how often a watched node is queried.
+const watchEvery = 500 * time.Millisecond
+
+// pause waits until the next query of a watch is due.
+func pause(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(watchEvery):
+		return nil
+	}
+}
+
+// aligned aligns the columns of a table whose cells are separated by tabs.
+func aligned(table string) string {
+	var b strings.Builder
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	_, _ = io.WriteString(t, table) // into a strings.Builder, which cannot fail
+	_ = t.Flush()
+	return b.String()
+}
+
+// bar draws a progress bar.
+func bar[N int | uint64](done, all N) string {
+	const width = 30
+	full := int(width * min(done, all) / max(all, 1))
+	return "[" + strings.Repeat("#", full) + strings.Repeat(".", width-full) + "]"
+}
