@@ -37,7 +37,7 @@ func Workloads() []Workload {
 		{Name: "A", Does: "50 % reads, 50 % updates", Example: "session store", mix: [kinds]float64{Read: 0.5, Update: 0.5}},
 		{Name: "B", Does: "95 % reads, 5 % updates", Example: "photo tags", mix: [kinds]float64{Read: 0.95, Update: 0.05}},
 		{Name: "C", Does: "reads only", Example: "profile cache", mix: [kinds]float64{Read: 1}},
-		{Name: "D", Does: "95 % reads of late records, 5 % inserts", Example: "status updates", mix: [kinds]float64{Read: 0.95, Insert: 0.05}, latest: true},
+		{Name: "D", Does: "95 % reads of recent records, 5 % inserts", Example: "status updates", mix: [kinds]float64{Read: 0.95, Insert: 0.05}, latest: true},
 		{Name: "E", Does: "95 % scans of 1 to 100 records, 5 % inserts", Example: "threaded conversations", mix: [kinds]float64{Scan: 0.95, Insert: 0.05}},
 		{Name: "F", Does: "50 % reads, 50 % read, modify and write", Example: "user records", mix: [kinds]float64{Read: 0.5, ReadModifyWrite: 0.5}},
 	}

@@ -29,16 +29,17 @@ func newAdvise() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "advise",
 		Short: "Advise whether to add or remove nodes, and explain why",
-		Long: `Say whether the ring needs nodes or can spare some: which weight, in which
-datacenter and rack; which nodes to remove; and why, in words and figures.
+		Long: `Report whether the cluster needs more nodes or can spare some, and why. The
+output gives the weight, datacenter and rack of new nodes, or the nodes to remove.
 
-The asked node asks all members for their disks, processors and operations of the
-last five minutes. Nodes are missing when there are fewer than copies, or when
-the loss of one node, or of one rack, would take another one's disk or processors
-above its limit. Nodes can be spared when even without them, and after such a
-loss, all stay below the lower limits. While the ring changes there is no advice.
+The node at --addr collects the disk use, CPU use and operations of all members
+over the last five minutes. It advises adding nodes if there are fewer nodes than
+replicas, or if the loss of one node or rack would take another node above
+--disk-limit or --cpu-limit. It advises removing nodes if the remaining nodes
+would stay below --disk-low and --cpu-low after such a loss. There is no advice
+while the ring is changing.
 
-Exit status: 0 keep the nodes, 10 add some, 11 remove some, 1 after an error.`,
+Exit status: 0 keep the nodes, 10 add nodes, 11 remove nodes, 1 error.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := l.Check(); err != nil {
@@ -60,10 +61,10 @@ Exit status: 0 keep the nodes, 10 add some, 11 remove some, 1 after an error.`,
 	f.StringVar(&addr, "addr", addr, "host:port of the node's admin HTTP")
 	f.BoolVar(&asJSON, "json", false, "print advice, limits and facts as JSON")
 	f.Float64Var(&l.Disk, "disk-limit", l.Disk, "share of its disk space that a node may use after the loss of a node or rack")
-	f.Float64Var(&l.CPU, "cpu-limit", l.CPU, "share of its processors that a node may use after such a loss")
-	f.Float64Var(&l.DiskLow, "disk-low", l.DiskLow, "advise removing nodes if disks stay below this without them")
-	f.Float64Var(&l.CPULow, "cpu-low", l.CPULow, "advise removing nodes if processors stay below this without them, in their busiest ten seconds")
-	f.IntVar(&l.MinNodes, "min-nodes", 0, "never advise fewer nodes (default as many as copies)")
+	f.Float64Var(&l.CPU, "cpu-limit", l.CPU, "share of its CPU that a node may use after the loss of a node or rack")
+	f.Float64Var(&l.DiskLow, "disk-low", l.DiskLow, "advise removing nodes if disk use would stay below this share")
+	f.Float64Var(&l.CPULow, "cpu-low", l.CPULow, "advise removing nodes if CPU use in the busiest ten seconds would stay below this share")
+	f.IntVar(&l.MinNodes, "min-nodes", 0, "never advise fewer nodes (default the number of replicas)")
 	f.IntVar(&l.MaxNodes, "max-nodes", 0, "never advise more nodes (default no limit)")
 	return cmd
 }

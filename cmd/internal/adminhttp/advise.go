@@ -122,7 +122,7 @@ func planFacts(ctx context.Context, m *member.Membership, f *advise.Facts) {
 }
 
 // errNoTime is why a member was not asked.
-var errNoTime = errors.New("there was no time left to ask it")
+var errNoTime = errors.New("timed out before the node was asked")
 
 // askUsage asks the live members for their usage.
 func askUsage(ctx context.Context, core *cluster.Node, members []advise.Member) {
@@ -131,7 +131,7 @@ func askUsage(ctx context.Context, core *cluster.Node, members []advise.Member) 
 	for i := range members {
 		x := &members[i]
 		if !x.Alive {
-			x.Silent = "it is down"
+			x.Silent = "the node is down"
 			continue
 		}
 		select {

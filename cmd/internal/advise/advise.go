@@ -85,7 +85,7 @@ func (l Limits) Check() error {
 	case l.CPULow >= l.CPU:
 		return fmt.Errorf("--cpu-low %g: expected less than --cpu-limit, which is %g", l.CPULow, l.CPU)
 	case l.MinNodes < 0 || l.MaxNodes < 0 || l.MaxNodes > 0 && l.MaxNodes < l.MinNodes:
-		return fmt.Errorf("--min-nodes %d and --max-nodes %d: expected at least 0, and a bound that is no less than the minimum", l.MinNodes, l.MaxNodes)
+		return fmt.Errorf("--min-nodes %d and --max-nodes %d: expected 0 or more, and --max-nodes no less than --min-nodes", l.MinNodes, l.MaxNodes)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func Give(f Facts, l Limits) Advice {
 		}
 	}
 	if f.State != "formed" && f.State != "alone" || len(f.Members) == 0 {
-		a.say("forming", "there is no ring to judge: this node is %s", f.State)
+		a.say("forming", "no advice until the cluster is formed: this node is %s", f.State)
 		return a.out
 	}
 	a.groups = groupMembers(&f)
@@ -185,15 +185,15 @@ func (a *advisor) changing() bool {
 	}
 	switch {
 	case f.Error != "":
-		a.say("unknown", "no advice: whether the ring is changing is not known: %s", f.Error)
+		a.say("unknown", "no advice, because this node cannot tell whether the ring is changing: %s", f.Error)
 	case f.Stage != "stable" || f.Moving > 0:
-		a.say("moving", "no advice while a plan runs: the ring is %s, %d partitions move", f.Stage, f.Moving)
+		a.say("moving", "no advice while a plan is running: the ring is %s, and %d partitions are moving", f.Stage, f.Moving)
 	case leaving > 0:
-		a.say("moving", "no advice while %s", plural(leaving, "node leaves", "nodes leave"))
+		a.say("moving", "no advice while %s", plural(leaving, "node is leaving", "nodes are leaving"))
 	case f.Staged > 0:
-		a.say("staged", "no advice: a plan of %s is staged; commit or abort it", plural(f.Staged, "change", "changes"))
+		a.say("staged", "no advice while a plan with %s is staged. Commit or abort the plan", plural(f.Staged, "change", "changes"))
 	case len(f.Waiting) > 0:
-		a.say("waiting", "no advice: %s to be admitted: %s", plural(len(f.Waiting), "node waits", "nodes wait"), list(f.Waiting))
+		a.say("waiting", "no advice while %s to be admitted: %s", plural(len(f.Waiting), "node is waiting", "nodes are waiting"), list(f.Waiting))
 	default:
 		return false
 	}
@@ -230,13 +230,13 @@ func (a *advisor) grow() bool {
 		}
 		k, enough := a.size(g)
 		if a.l.MaxNodes > 0 && k > room {
-			a.say("bound", "--max-nodes %d: %s", a.l.MaxNodes, plural(k, "node more is needed", "nodes more are needed"))
+			a.say("bound", "%s, but --max-nodes is %d", plural(k, "more node is needed", "more nodes are needed"), a.l.MaxNodes)
 			k = max(0, room)
 		}
 		room -= k
 		a.out.Reasons = append(why, a.out.Reasons...)
 		if !enough {
-			a.say("bound", "%s%s more are not enough; look again after they have joined", g.in(), plural(k, "node", "nodes"))
+			a.say("bound", "%sadding %s is not enough. Ask again after the change", g.in(), plural(k, "node", "nodes"))
 		}
 		if k > 0 {
 			a.out.Action, a.out.Nodes = Add, a.out.Nodes+k
@@ -253,18 +253,18 @@ func (a *advisor) lacks(g *group) (why []Reason) {
 		why = append(why, Reason{code, g.in() + fmt.Sprintf(format, args...)})
 	}
 	if n := len(g.nodes); n < g.copies {
-		say("few-nodes", "%d copies of each key are asked for, and %s no more than %d", g.copies, plural(n, "node keeps", "nodes keep"), n)
+		say("few-nodes", "%d replicas of each key are configured, but %s", g.copies, plural(n, "node can hold only one", "nodes can hold only one each"))
 	} else if n < g.floor(a.l) {
-		say("min-nodes", "%s, and --min-nodes is %d", plural(n, "node is there", "nodes are there"), a.l.MinNodes)
+		say("min-nodes", "%s, but --min-nodes is %d", plural(n, "node is a member", "nodes are members"), a.l.MinNodes)
 	}
 	if p := g.now.disk; p.over(a.l.Disk) {
-		say("disk", "%s, node %s would use %s of its room (%s); the limit is %s", p.after(), p.node.name(), percent(p.share), bytesText(p.node.room), percent(a.l.Disk))
+		say("disk", "%s, node %s would use %s of its disk capacity (%s). The limit is %s", p.after(), p.node.name(), percent(p.share), bytesText(p.node.room), percent(a.l.Disk))
 	}
 	if p := g.now.cpu; p.over(a.l.CPU) && g.sure(growWindow) {
-		say("cpu", "%s, node %s would use %s of its processors; the limit is %s", p.after(), p.node.name(), percent(p.share), percent(a.l.CPU))
+		say("cpu", "%s, node %s would use %s of its CPU. The limit is %s", p.after(), p.node.name(), percent(p.share), percent(a.l.CPU))
 	}
 	if refused, share := g.refused(); share > overloadShare && g.sure(growWindow) && g.whole() {
-		say("overload", "%d operations (%s) were refused in the last minutes because too much was under way", refused, percent(share))
+		say("overload", "%d operations (%s) were refused with OVERLOADED in the last few minutes", refused, percent(share))
 	}
 	return why
 }
@@ -296,7 +296,7 @@ func (a *advisor) shrink() bool {
 		return false
 	}
 	if why := a.mustStay(); why != "" {
-		a.say("stay", "no node is named to go: %s", why)
+		a.say("stay", "no removal is advised, because %s", why)
 		return false
 	}
 	spare := a.out.Wanted - max(1, a.l.MinNodes)
@@ -317,13 +317,9 @@ func (a *advisor) shrink() bool {
 			continue
 		}
 		spare -= gone
-		them := "them"
-		if gone == 1 {
-			them = "it"
-		}
 		w := g.worst(left, peak)
-		a.say("spare", "%swithout %s and after the loss of one more node or rack, the fullest disk is at %s (nodes go below %s) and the busiest processors at %s (below %s)",
-			g.in(), them, w.disk.text(), percent(a.l.DiskLow), w.cpu.text(), percent(a.l.CPULow))
+		a.say("spare", "%swith %s removed and one more node or rack lost, the highest disk use would be %s (--disk-low is %s) and the highest peak CPU use %s (--cpu-low is %s)",
+			g.in(), plural(gone, "node", "nodes"), w.disk.text(), percent(a.l.DiskLow), w.cpu.text(), percent(a.l.CPULow))
 		a.first()
 	}
 	if n := len(a.out.Remove); n > 0 {
@@ -340,13 +336,13 @@ func (a *advisor) mustStay() string {
 		case !m.Alive:
 			return fmt.Sprintf("node %s is down", m.name())
 		case m.Silent != "":
-			return fmt.Sprintf("node %s did not tell what it uses", m.name())
+			return fmt.Sprintf("node %s did not report its usage", m.name())
 		case m.WindowMillis < ShrinkWindow:
-			return fmt.Sprintf("node %s has been measured for %s, which is less than %s", m.name(), millisText(m.WindowMillis), millisText(ShrinkWindow))
+			return fmt.Sprintf("node %s has been measured for only %s of the required %s", m.name(), millisText(m.WindowMillis), millisText(ShrinkWindow))
 		}
 	}
 	if a.f.NoQuorum > 0 || a.f.Partial > 0 {
-		return "not all copies are reachable"
+		return "some replicas are unreachable"
 	}
 	return ""
 }
@@ -387,7 +383,7 @@ func (a *advisor) conclude() {
 		return
 	}
 	for _, g := range a.groups {
-		a.say("fits", "%sthe loss that would hurt most leaves the fullest disk at %s (limit %s) and the busiest processors at %s (limit %s)",
+		a.say("fits", "%safter the worst loss of a node or rack, the highest disk use would be %s (limit %s) and the highest CPU use %s (limit %s)",
 			g.in(), g.now.disk.text(), percent(a.l.Disk), g.now.cpu.text(), percent(a.l.CPU))
 	}
 }

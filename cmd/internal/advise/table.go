@@ -20,7 +20,7 @@ func (a *Advice) Write(b *strings.Builder) {
 			fmt.Fprintf(b, "remove node %s (%s)\n", x.ID, orDash(x.Client))
 		}
 	default:
-		fmt.Fprintf(b, "keep the nodes as they are\n")
+		fmt.Fprintf(b, "keep the current nodes\n")
 	}
 	for _, r := range a.Reasons {
 		fmt.Fprintf(b, "  %s: %s\n", r.Code, r.Text)
@@ -34,7 +34,7 @@ func (x *Addition) where() string {
 	}
 	switch {
 	case x.NewRack:
-		text += ", in a rack of its own"
+		text += ", in a new rack"
 	case x.Rack != "":
 		text += ", in rack " + x.Rack
 	}
@@ -44,7 +44,7 @@ func (x *Addition) where() string {
 // Write writes the figures of all members as a table.
 func (f *Facts) Write(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(t, "NODE\tCLIENTS\tALIVE\tRACK\tDC\tWEIGHT\tSHARE\tDISK\tFREE\tKEYS\tCPU\tPEAK\tOPS/S\tOVER") // Flush tells of errors
+	_, _ = fmt.Fprintln(t, "NODE\tCLIENTS\tALIVE\tRACK\tDC\tWEIGHT\tSHARE\tDISK\tFREE\tKEYS\tCPU\tPEAK\tOPS/S\tMEASURED") // Flush tells of errors
 	for i := range f.Members {
 		m := &f.Members[i]
 		alive := "yes"

@@ -14,14 +14,14 @@ func (a *advisor) warn() {
 	a.warnOfMembers()
 	f := a.f
 	if f.NoQuorum > 0 {
-		a.say("unavailable", "%s no majority of copies that can be reached: QUORUM is refused there", plural(f.NoQuorum, "partition has", "partitions have"))
+		a.say("unavailable", "%s no majority of reachable replicas, so QUORUM reads and writes of those keys fail", plural(f.NoQuorum, "partition has", "partitions have"))
 	} else if f.Partial > 0 {
-		a.say("partial", "%s a copy: one more loss may leave no majority", plural(f.Partial, "partition lacks", "partitions lack"))
+		a.say("partial", "%s an unreachable replica. If one more node fails, QUORUM may fail", plural(f.Partial, "partition has", "partitions have"))
 	}
 	a.warnOfSharing()
 	for _, g := range a.groups {
 		if r := countDomains(g.nodes); racked(g.nodes) && r < min(g.copies, len(g.nodes)) {
-			a.say("few-racks", "%s%d copies of each key and %s: one of them holds several, and its loss may leave no majority; put new nodes in another rack",
+			a.say("few-racks", "%s%d replicas of each key share %s, so QUORUM may fail if a rack is lost. Put new nodes in another rack",
 				g.in(), g.copies, plural(r, "rack", "racks"))
 		}
 		a.warnOfWeights(g)
@@ -34,14 +34,14 @@ func (a *advisor) warnOfMembers() {
 		m := &a.f.Members[i]
 		switch {
 		case !m.Alive:
-			a.say("down", "node %s is down: bring it back, or have it replaced or removed", m.name())
+			a.say("down", "node %s is down. Restart, replace or remove it", m.name())
 		case m.Silent != "":
-			a.say("silent", "node %s did not tell what it uses (%s): it is taken for one like the others", m.name(), m.Silent)
+			a.say("silent", "node %s did not report its usage (%s). Its usage is assumed to be like that of the other nodes", m.name(), m.Silent)
 		case m.FreeBytes > 0 && m.FreeBytes < m.ReserveBytes:
-			a.say("disk-full", "node %s refuses writes: %s are free, %s are kept in reserve", m.name(), bytesText(float64(m.FreeBytes)), bytesText(float64(m.ReserveBytes)))
+			a.say("disk-full", "node %s refuses writes: its disk has %s free, and disk.reserve is %s", m.name(), bytesText(float64(m.FreeBytes)), bytesText(float64(m.ReserveBytes)))
 		}
 		if _, ok := a.f.PerDC[m.DC]; !ok && len(a.f.PerDC) > 0 && !m.Leaving {
-			a.say("no-copies", "node %s holds nothing: datacenter %q is to have no copies", m.name(), m.DC)
+			a.say("no-copies", "node %s holds no data, because datacenter %q has no replicas in replicas-by-dc", m.name(), m.DC)
 		}
 	}
 }
@@ -66,9 +66,9 @@ func (a *advisor) warnOfSharing() {
 	if n := on(machines); n > 1 {
 		disk := ""
 		if d := on(disks); d > 1 {
-			disk = fmt.Sprintf(", and %d one file system", d)
+			disk = fmt.Sprintf(", and %d share one file system", d)
 		}
-		a.say("shared-machine", "%d nodes share one machine%s: each is reckoned to have its part, and they may fail together", n, disk)
+		a.say("shared-machine", "%d nodes share one machine%s. These nodes may fail together. The advice divides the shared resources among them", n, disk)
 	}
 }
 
@@ -100,7 +100,7 @@ func (a *advisor) warnOfWeights(g *group) {
 			fit = append(fit, fmt.Sprintf("%s %.0f (now %d)", m.name(), math.Round(m.room/unit), m.Weight))
 		}
 	}
-	a.say("weights", "%sweights do not fit the disks: room for each unit of weight is %s to %s; these would: %s", g.in(), bytesText(least), bytesText(most), list(fit))
+	a.say("weights", "%sthe weights do not match the disk sizes: the capacity for each unit of weight ranges from %s to %s. Suggested weights: %s", g.in(), bytesText(least), bytesText(most), list(fit))
 }
 
 // warnOfHeat warns of a node that does much more than its share. More nodes do not help against a single popular key.
@@ -109,7 +109,7 @@ func (a *advisor) warnOfHeat(g *group) {
 	usual := g.middle(busy)
 	for _, m := range g.nodes {
 		if m.known() && busy(m) > 0.5 && busy(m) > 1.5*usual {
-			a.say("hot", "node %s uses %s of its processors, most others about %s: a key that many want, clients that know only one node, or too great a weight",
+			a.say("hot", "node %s uses %s of its CPU, and most other nodes about %s. Look for a hot key, clients that use only this node, or a weight that is too high",
 				m.name(), percent(busy(m)), percent(usual))
 		}
 	}
@@ -167,13 +167,13 @@ func (m *Member) name() string {
 	case m.ID != "":
 		return m.ID
 	}
-	return "that is new"
+	return "(new)"
 }
 
 // after names the loss that the pressure assumes.
 func (p pressure) after() string {
 	if len(p.lost) == 0 {
-		return "as it is"
+		return "with all current nodes"
 	}
 	first := p.lost[0]
 	if !first.Alive {
@@ -187,7 +187,7 @@ func (p pressure) after() string {
 
 func (p pressure) text() string {
 	if !p.known {
-		return "an unknown share"
+		return "unknown"
 	}
 	return percent(p.share)
 }

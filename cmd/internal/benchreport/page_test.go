@@ -78,8 +78,8 @@ func written(t *testing.T, f Figures) (page, latency, death string) {
 func TestPage(t *testing.T) {
 	page, latency, death := written(t, fixed())
 	for _, want := range []string{
-		"takes Rondo 1.5 to 2.1 times the processor time that it takes Redis, a single command 0.8 to 1.2 times",
-		"10 of 6000 requests failed, and the slowest one took 1.5 s",
+		"Rondo uses 1.5 to 2.1 times as much CPU time as Redis. For a single command under full load, it uses 0.8 to 1.2 times",
+		"10 of 6000 requests failed, and the slowest request took 1.5 s",
 		"2026-01-02: a machine; Rondo 1.2.3 (commit abc), Redis 7.0.15",
 		"Both servers kept up",
 		"| A | zipfian | 20.0, 42.5 | 2.12x (2.12-2.12) | 0.100, 0.200 | 1.00, 2.00 | 2.00, 4.00 |\n",

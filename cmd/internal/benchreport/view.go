@@ -184,9 +184,9 @@ func (v view) CommandRows() (rows []commandRow) {
 func (v view) Cores() string {
 	o := v.YCSB.Options
 	if o.ServerCore < 0 || o.ClientCore < 0 {
-		return "Servers and clients share its cores."
+		return "Servers and clients share all cores."
 	}
-	return fmt.Sprintf("The server has core %d, the client core %d; the cluster and its client share all cores.", o.ServerCore, o.ClientCore)
+	return fmt.Sprintf("The server runs on core %d and the client on core %d. The cluster and its client share all cores.", o.ServerCore, o.ClientCore)
 }
 
 // OneCore says what the number of cores hides.
@@ -194,7 +194,7 @@ func (v view) OneCore() string {
 	if v.YCSB.Options.ServerCore < 0 {
 		return "Server and client compete for the cores of this machine."
 	}
-	return "Each server has one core. Redis runs commands on one core however many there are; Rondo uses those that it gets."
+	return "Each server has one core here. Redis runs commands on a single core on any machine, while Rondo can use all cores."
 }
 
 func (v view) Failed() int64   { return v.Outage.Run.ErrorCount() }
