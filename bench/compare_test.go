@@ -181,7 +181,7 @@ func TestProcessFreeze(t *testing.T) {
 	}
 }
 
-// TestCompareByRequests names the server by a path relative to ours.
+// TestCompareByRequests names the server and the temporary directory by paths relative to ours.
 func TestCompareByRequests(t *testing.T) {
 	o := compareOptions(t)
 	cwd, err := os.Getwd()
@@ -190,6 +190,9 @@ func TestCompareByRequests(t *testing.T) {
 	}
 	rel, err := filepath.Rel(cwd, redisPath(t))
 	if err != nil {
+		t.Fatal(err)
+	}
+	if o.TempDir, err = filepath.Rel(cwd, o.TempDir); err != nil {
 		t.Fatal(err)
 	}
 	o.Servers = []Server{RedisServer("a", rel)}

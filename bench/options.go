@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 )
 
@@ -56,6 +57,9 @@ func inWorkDir[O interface{ Validate() error }, R any](ctx context.Context, o O,
 		return r, err
 	}
 	work, err := os.MkdirTemp(parent, "rondo-bench-")
+	if err == nil {
+		work, err = filepath.Abs(work) // each server has a working directory of its own
+	}
 	if err != nil {
 		return r, fmt.Errorf("bench: work directory: %w", err)
 	}
