@@ -58,6 +58,7 @@ func TestTracking(t *testing.T) {
 	c.next(forgetK)
 	c.want(`"1"`, "GET", "k")
 	c.next(forgetK)
+	w.want("OK", "SET", "k", "1") // otherwise the expired key is purged at some later time, and BCAST reports that
 	if info := w.do("INFO", "clients").Str; !strings.Contains(info, "tracking_clients:1\r\n") {
 		t.Errorf("INFO shows %s", info)
 	}
