@@ -73,7 +73,6 @@ func mergeRow(have []byte, in *wire.Row) ([]byte, error) {
 	return mergeEncoded(&a, &b, have, in.Bytes)
 }
 
-
 // encodedRow is a row of one kind, T itself behind its pointer.
 type encodedRow[T any] interface {
 	DecodeRow([]byte) error
