@@ -78,10 +78,11 @@ func (en *env) SetDatabaseRow(db uint8, row object.DatabaseRow) {
 	}
 }
 
-func (en *env) conflict(lost bool, ref object.KeyRef) {
-	if lost {
+func (en *env) conflict(lost *object.Loss, ref object.KeyRef) {
+	if lost != nil {
 		en.stats.Conflicts++
-		en.out.event(Event{Kind: EventConflict, Ref: ref})
+		ref.Name = slices.Clone(ref.Name) // the driver may answer the operation, whose bytes these are, before it reads the event
+		en.out.event(Event{Kind: EventConflict, Ref: ref, Loss: lost})
 	}
 }
 

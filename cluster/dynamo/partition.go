@@ -90,6 +90,7 @@ type Event struct {
 	Peer  object.NodeID
 	Epoch ring.Epoch // EventNewer
 	Ref   object.KeyRef
+	Loss  *object.Loss // EventConflict
 	Err   error
 }
 

@@ -25,6 +25,7 @@ func PresenceOf(k *object.KeyState) Presence {
 type Count struct {
 	Slot          object.Slot
 	DB            uint8
+	Siblings      bool   // the key is left with more than one sibling
 	Key           []byte // the engine key of the key row
 	Before, After Presence
 }
@@ -87,7 +88,7 @@ func (key Key) Put(w Write, buf []byte) []byte {
 			at, row = buf[start:end:end], buf[end:len(buf):len(buf)]
 		}
 		key.put(at, row)
-		key.host.Count(Count{Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k)})
+		key.host.Count(Count{Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k), Siblings: hasSiblings(k)})
 	}
 	for i := range k.Elements {
 		if e := &k.Elements[i]; e.Dirty() && !packed {
@@ -99,6 +100,9 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	}
 	return buf
 }
+
+// hasSiblings reports whether a key has more than one live value.
+func hasSiblings(k *object.KeyState) bool { return k.Row.Siblings != nil && len(k.LiveSiblings()) > 1 }
 
 func (s *shared) put(key, row []byte) { s.host.Put(object.Write{Key: key, Row: row}) }
 

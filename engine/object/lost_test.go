@@ -3,6 +3,7 @@ package object
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"testing"
 )
 
@@ -17,10 +18,10 @@ func lostAt(t *testing.T, name string, a, b *KeyState) bool {
 	}
 	in = sentState(t, a)
 	l2, err := y.Merge(&in)
-	if err != nil || l1 != l2 {
+	if err != nil || !reflect.DeepEqual(l1, l2) {
 		t.Fatalf("%s: lost %v one way, %v the other: %v", name, l1, l2, err)
 	}
-	return l1
+	return l1 != nil
 }
 
 func TestLostWrites(t *testing.T) {

@@ -38,14 +38,19 @@ func (r *KeyRow) Merge(in *KeyRow) (lost bool, err error) {
 //
 // An expiry passed at w, which then wrote the expiry anew over it, while r's side had lifted or moved that expiry in time.
 func (r *KeyRow) lostTo(w *KeyRow) bool {
-	v, c := r.Value.Stamp, w.Tombstone
-	if v.Before(w.Value.Stamp) && w.Value.Replaced.Before(v) &&
-		(c.Before(v) || c == w.Value.Stamp.Below() || isExpiryClear(c)) {
+	c := w.Tombstone
+	if r.Value.Stamp.Before(w.Value.Stamp) && w.overrules(r.Value.Stamp) {
 		return true
 	}
 	return isExpiryClear(c) && r.Tombstone.Before(c) && r.Expiry.Stamp != r.Value.Stamp && !c.Before(r.Expiry.Stamp) &&
 		!r.Expiry.Stamp.IsZero() && (r.Expiry.At == 0 || c.HLC < LastOf(r.Expiry.At)) &&
 		(r.HasElements || r.aliveAt(r.Tombstone))
+}
+
+// overrules reports whether the writer of r's value had not seen the older value stamped v, and no other clear covers v.
+func (r *KeyRow) overrules(v Stamp) bool {
+	c := r.Tombstone
+	return r.Value.Replaced.Before(v) && (c.Before(v) || c == r.Value.Stamp.Below() || isExpiryClear(c))
 }
 
 func (r *KeyRow) compatible(in *KeyRow) error {

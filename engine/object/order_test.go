@@ -186,7 +186,7 @@ func TestExpiredHereLiftedThere(t *testing.T) {
 	apply(&a, 201, 1, func(m *Mutation) { m.Expire(0, 900) })
 	in := sentState(t, &a)
 	lost, err := b.Merge(&in)
-	if err != nil || !lost {
+	if err != nil || lost == nil || lost.Kind != LostExpiry || lost.Loser.HLC.Millis() != 50 {
 		t.Errorf("lost %v, error %v: it must be counted", lost, err)
 	}
 	if got, want := visibleFields(&b, HLCOf(300)), `false "" ttl 900 "\x01b"="new"`; got != want {

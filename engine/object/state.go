@@ -17,13 +17,17 @@ func (k *KeyState) Settle() {
 }
 
 // Merge takes over everything that in has and k lacks: the database's tombstone, the key row and the elements. Changed rows are
-// dirty. lost and the error are those of KeyRow.Merge and ElementRow.Merge. After an error k may be merged in part. Call Look
-// again afterwards.
-func (k *KeyState) Merge(in *KeyState) (lost bool, err error) {
+// dirty. lost describes the losses that KeyRow.Merge and ElementRow.Merge report, and is nil if there are none. The error is theirs
+// too. After an error k may be merged in part. Call Look again afterwards.
+func (k *KeyState) Merge(in *KeyState) (lost *Loss, err error) {
 	k.Database = MaxOf(k.Database, in.Database)
 	was := k.Row
-	if lost, err = k.Row.Merge(&in.Row); err != nil {
-		return false, err
+	some, err := k.Row.Merge(&in.Row)
+	if err != nil {
+		return nil, err
+	}
+	if some {
+		lost = keyLoss(&was, &in.Row)
 	}
 	k.dirty = k.dirty || !sameRow(&was, &k.Row)
 	k.Look(k.now)
@@ -36,24 +40,24 @@ func (k *KeyState) Merge(in *KeyState) (lost bool, err error) {
 		e := &in.Elements[i]
 		gone, err := k.mergeElement(e.Sub, &e.Row, added)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
-		lost = lost || gone
+		lost = lost.plus(gone)
 	}
 	return lost, nil
 }
 
 // MergeElement takes over one element row; sub and the row's value are kept. It ignores an element that a clear covers, since
 // that is dead wherever the clear is known. REQUIRES: the key row and Database were merged before.
-func (k *KeyState) MergeElement(sub []byte, in *ElementRow) (lost bool, err error) {
+func (k *KeyState) MergeElement(sub []byte, in *ElementRow) (lost *Loss, err error) {
 	return k.mergeElement(sub, in, nil)
 }
 
 // mergeElement is MergeElement. If added is not nil, an element that the view lacks is appended to it instead of being inserted.
-func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementState) (lost bool, err error) {
+func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementState) (lost *Loss, err error) {
 	clear := MaxOf(k.Database, k.Row.Tombstone)
 	if in.IsZero() || !clear.Before(in.Stamp) {
-		return false, nil
+		return nil, nil
 	}
 	if in.Key != nil {
 		wire := in.Key.Wire()
@@ -69,21 +73,26 @@ func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementStat
 			k.Elements = slices.Insert(k.Elements, i, e)
 		}
 		k.summarize(sub, nil, in)
-		return false, nil
+		return nil, nil
 	}
 	e := &k.Elements[i]
 	was, next := e.Row, e.Row
 	if was.Key != nil || in.Key != nil {
 		next = was.Under(clear)
 	}
-	if lost, err = next.Merge(in); err != nil {
-		return false, err
+	mine := next
+	some, err := next.Merge(in)
+	if err != nil {
+		return nil, err
+	}
+	if some && clear.Before(was.Stamp) {
+		lost = elementLoss(sub, &mine, in)
 	}
 	if e.Row = next; !next.same(&was) {
 		k.changed(e, &was)
 		k.summarize(sub, &was, &e.Row)
 	}
-	return lost && clear.Before(was.Stamp), nil
+	return lost, nil
 }
 
 // sameRow reports whether a merge left a row as it was. Values need no look: equal stamps mean equal bytes.
