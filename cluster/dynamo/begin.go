@@ -219,7 +219,7 @@ func (co *coordinator) runHere(r *Request, reads *object.ReadSet) (object.Stamp,
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
 func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp, error) {
-	r.exec.in.Frequency = co.opts.Frequency
+	r.exec.in.Frequency, r.exec.in.Secret = co.opts.Frequency, &co.opts.Secret
 	if !r.Write {
 		r.exec.Step(r.Op, object.Stamp{HLC: co.host.Now()}, co.host.Random())
 		return object.Stamp{}, r.exec.wantsMore()

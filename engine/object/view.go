@@ -46,6 +46,8 @@ type Input struct {
 	Stamp Stamp
 	// Rand is 64 random bits.
 	Rand uint64
+	// Secret is the cluster's secret, which seals the contexts of siblings.
+	Secret *Secret
 	// Alone says that no other node holds rows: nobody writes at the same time.
 	Alone bool
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
