@@ -82,6 +82,10 @@ type Options struct {
 	Lifetime   func(name []byte) time.Duration
 	CacheGrace time.Duration
 
+	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
+	// mutexes held.
+	KeepsSiblings func(name []byte) bool
+
 	// ScrubInterval is how often the store's files are compared with their checksums; 0 for only when damage is met. ScrubRate bounds how many
 	// bytes a second are read for that; 0 for no bound.
 	ScrubInterval time.Duration
@@ -317,6 +321,7 @@ func (n *Node) openPartitions(o Options) error {
 	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log, walks: make(chan struct{}, maxWalks)}
 	opts.Snapshot = n.long.snapshot
 	opts.Peek = n.store.Get
+	opts.KeepsSiblings = o.KeepsSiblings
 	opts.Frequency = func(key object.KeyRef) (int, bool) {
 		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
 	}

@@ -20,6 +20,7 @@ type coordinator struct {
 	claim     *claim
 	hints     *hintStore
 	forwarder forwarder
+	actors    fallbackActors
 }
 
 // Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to r until it is

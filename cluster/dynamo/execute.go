@@ -34,9 +34,16 @@ func (co *coordinator) beginWrite(now Time, op *operation) error {
 	if op.from == fromHints && !co.host.HintRoom() {
 		return co.hintsFull(op)
 	}
+	if gathersSiblings(co.opts, r, &op.reads) {
+		op.blind, op.reads.Blind = false, false
+		return co.beginGather(now, op, siblingLevel(r.WriteLevel, co.place.least))
+	}
 	if op.blind {
 		if err := co.loadView(&r.exec, &r.steps, r.Slot, &op.reads, op.from); err != nil {
 			return err
+		}
+		if op.from == fromHints {
+			co.actors.resume(op.reads.Keys, r.exec.View.Keys)
 		}
 		co.execute(now, op)
 		return nil
@@ -313,6 +320,9 @@ func (co *coordinator) storeView(op *operation, keys []object.KeyState, send []b
 		}
 		if !send[i] {
 			continue
+		}
+		if op.from == fromHints {
+			co.actors.note(ref, &k.Row)
 		}
 		if op.sendsChangesOnly(i) {
 			out = appendChangedRows(out, ref, k, stored)

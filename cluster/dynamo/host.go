@@ -67,6 +67,9 @@ type Options struct {
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. Only a cache's keys have a lifetime. nil: there is
 	// no cache.
 	Lifetime func(name []byte) int64
+	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
+	// mutexes held.
+	KeepsSiblings func(name []byte) bool
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
 	Checkpoints Checkpoints
 	// Elements has what was read lately of long collections; nil keeps nothing. The driver tells it of rows that it removes itself: see Batch.

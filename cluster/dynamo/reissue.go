@@ -98,8 +98,8 @@ func (co *coordinator) reissue(now Time, op *operation) {
 	op.replicate.attempt++
 	op.reissue.times++
 	op.replicate.stamp = object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
-	r.exec.apply(op.replicate.stamp, func(key int) bool { return op.overtaker(key) == 0 })
 	keys := r.exec.View.Keys
+	r.exec.apply(op.replicate.stamp, func(key int) bool { return op.overtaker(key) == 0 && !keys[key].KeepsSiblings })
 	send := make([]bool, len(keys))
 	for i := range send {
 		send[i] = true

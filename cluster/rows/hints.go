@@ -51,7 +51,7 @@ func (st *Store) LoadHints(keys []object.KeyState, s *Scratch, slot object.Slot,
 
 func (h Hints) loadRow(key Key, s *Scratch) error {
 	k := key.state
-	k.Database = key.host.Database(key.ref.DB)
+	k.Database, k.KeepsSiblings = key.host.Database(key.ref.DB), key.keepsSiblings()
 	for _, id := range h.Replicas {
 		var in object.KeyState
 		var d object.DatabaseRow

@@ -43,7 +43,7 @@ func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	if err != nil {
 		return room, fmt.Errorf("read key: %w", err)
 	}
-	k.Database = key.host.Database(key.ref.DB)
+	k.Database, k.KeepsSiblings = key.host.Database(key.ref.DB), key.keepsSiblings()
 	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
 	if row != nil {
 		switch {

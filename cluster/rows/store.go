@@ -53,6 +53,8 @@ type Options struct {
 	Elements *elementcache.Cache
 	// Peek is Reader.Get for a read that must not count as a use of the key; nil if uses are not counted.
 	Peek func(dst, key []byte) (row []byte, err error)
+	// KeepsSiblings sets object.KeyState.KeepsSiblings of each key that is loaded; nil: no key keeps siblings.
+	KeepsSiblings func(name []byte) bool
 	// PackBytes is how many bytes the elements of a key may take inside its key row.
 	PackBytes int
 	// TellRecent is the number of elements from which replicas that differ send each other recent changes instead of all elements.
@@ -109,6 +111,10 @@ type Key struct {
 // Key returns the key that ref names. It reads nothing.
 func (st *Store) Key(state *object.KeyState, slot object.Slot, ref object.KeyRef) Key {
 	return Key{&st.shared, state, slot, ref}
+}
+
+func (key Key) keepsSiblings() bool {
+	return key.opts.KeepsSiblings != nil && key.opts.KeepsSiblings(key.ref.Name)
 }
 
 // appendRowKey appends the engine key of the key row.

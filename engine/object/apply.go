@@ -7,7 +7,7 @@ import "slices"
 func (k *KeyState) Apply(c *Change, s Stamp) {
 	if c.SetExpiry && expiryPassed(c.ExpireAt, s.HLC) {
 		// Stamped above its own expiry (again, or late): what is to be shadowed would be younger than what shadows it.
-		late := k.expired(c)
+		late := deletion(c)
 		c = &late
 	}
 	switch {
@@ -15,24 +15,24 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 		k.endElementExpiry(c.Sub)
 	case len(c.Sub) > 0:
 		k.applyElement(c, s)
-	case c.PutSibling || c.DropSiblings:
-		k.applySiblings(c, s)
+	case changesSiblings(k, c):
+		update := siblingUpdate(c)
+		applySiblings(k, &update, s)
 	default:
+		if set := k.Row.Siblings; set != nil && len(set.Values) > 0 && c.Clear == ClearNone && (c.SetValue || c.Add) {
+			endSiblings(k, c, s)
+		}
 		k.applyFields(c, s)
 	}
 	k.Look(s.HLC)
 }
 
-// expired returns what c becomes when its expiry lies in the past: a DEL or, beside live siblings, a removal of those that the
-// writer had seen.
-func (k *KeyState) expired(c *Change) Change {
+// deletion returns the change that c becomes when its expiry lies in the past.
+func deletion(c *Change) Change {
 	if len(c.Sub) > 0 {
 		return Change{DropElement: true, Sub: c.Sub}
 	}
-	if k.siblingShown() == nil || c.SetValue || c.Clear != ClearNone {
-		return Change{Clear: ClearAll}
-	}
-	return Change{DropSiblings: true, HasContext: true, Context: k.Context(), SetExpiry: true}
+	return Change{Clear: ClearAll}
 }
 
 func (k *KeyState) applyFields(c *Change, s Stamp) {
@@ -114,35 +114,6 @@ func (k *KeyState) applyElement(c *Change, s Stamp) {
 	}
 	k.changed(e, &was)
 	k.summarize(c.Sub, &was, &e.Row)
-}
-
-// applySiblings makes one update among siblings. A plain value or counter written before the key had siblings is removed if the
-// writer had seen it.
-func (k *KeyState) applySiblings(c *Change, s Stamp) {
-	r := &k.Row
-	k.dirty = true
-	if c.SetExpiry {
-		k.keepShadowed()
-		r.Expiry = Expiry{Stamp: s}
-	} else if k.forgetsTTL(s) {
-		r.Expiry = Expiry{Stamp: s}
-	}
-	plain := k.plainShown()
-	plainSeen := covers(c.Context, Dot{Actor: plain})
-	var top Dot
-	if !c.HasContext {
-		if v := k.siblingShown(); v != nil && plain.Before(v.Stamp) {
-			top = v.Dot
-		} else {
-			plainSeen = true
-		}
-	}
-	if plainSeen && !plain.IsZero() {
-		r.seeTotals(k.Clear, s, false)
-		r.Value = Value{Stamp: s, Replaced: k.replaced(r.Value.Stamp, r.Value.Replaced, s)}
-	}
-	r.updateSiblings(c, top, s)
-	r.dropCovered(MaxOf(k.Database, r.Tombstone))
 }
 
 // Dirty reports whether Apply changed the key row.

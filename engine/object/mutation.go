@@ -33,7 +33,7 @@ type Change struct {
 	ExpireAt int64     // SetExpiry: ms since the Unix epoch, 0 for none
 	Sub      []byte    // the element that is changed, from its type byte on, in place of the key; given away
 
-	// PutSibling, DropSiblings: what the writer had seen. Without a context it had seen what GET shows.
+	// PutSibling, DropSiblings: what the writer had seen. Without a context it replaces all siblings in the row.
 	Context    []Dot
 	HasContext bool
 }

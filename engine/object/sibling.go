@@ -166,8 +166,8 @@ func (r *KeyRow) mergeSiblings(in *SiblingSet) {
 }
 
 // updateSiblings makes one update stamped s. It removes the values that the writer had seen: those that its context covers, or
-// the value with the dot shown. A new value, if any, gets the next dot of this node's actor.
-func (r *KeyRow) updateSiblings(c *Change, shown Dot, s Stamp) {
+// all if it has none. A new value, if any, gets the next dot of this node's actor.
+func (r *KeyRow) updateSiblings(c *Change, s Stamp) {
 	was := r.Siblings
 	if was == nil {
 		was = &SiblingSet{}
@@ -175,7 +175,7 @@ func (r *KeyRow) updateSiblings(c *Change, shown Dot, s Stamp) {
 	next := &SiblingSet{Context: joined(was.Context, c.Context), Updated: MaxOf(was.Updated, s)}
 	next.Context = slices.DeleteFunc(next.Context, func(d Dot) bool { return d.Seq == 0 }) // plain values are no actors
 	for i := range was.Values {
-		if w := &was.Values[i]; w.Dot != shown && !covers(c.Context, w.Dot) {
+		if w := &was.Values[i]; c.HasContext && !covers(c.Context, w.Dot) {
 			next.Values = append(next.Values, *w)
 		}
 	}

@@ -55,17 +55,22 @@ func (s *siblingRun) write(r *replica) {
 		ctx = rapid.SampledFrom(s.handed).Draw(t, "context")
 	}
 	drop := rapid.IntRange(0, 4).Draw(t, "drop") == 4
-	if drop {
+	r.k.KeepsSiblings = true
+	switch value := []byte(fmt.Sprint(id)); {
+	case drop && has:
 		mu.DropSiblings(0, ctx.vector, has)
-	} else {
-		mu.PutSibling(0, ctx.vector, has, []byte(fmt.Sprint(id)))
+	case drop:
+		mu.Delete(0)
+	case has:
+		mu.PutSibling(0, ctx.vector, has, value)
+	case id%2 == 0:
+		mu.Set(0, value, 0)
+	default:
+		mu.Write(0, value)
 	}
 	gone := copySet(ctx.seen)
 	if !has {
-		gone = map[int]bool{}
-		if len(twin.values) > 0 { // the one that GET shows: of the greatest stamp
-			gone[s.latest(twin.values)] = true
-		}
+		gone = copySet(twin.values)
 	}
 	s.do(r, &mu)
 	for i := range gone {
@@ -154,6 +159,11 @@ func TestSiblingsLaw(t *testing.T) {
 	})
 }
 
+func (s *siblingRun) puts(op int) bool {
+	c := &s.ops[op].changes[0]
+	return c.PutSibling || c.SetValue
+}
+
 // checkDots: all that any replica still knows shows unless a write that is known too had seen it; no dot names two writes.
 func (s *siblingRun) checkDots() {
 	r := s.rs[0]
@@ -166,7 +176,7 @@ func (s *siblingRun) checkDots() {
 		}
 	}
 	for i := range s.ops {
-		if put := s.ops[i].changes[0].PutSibling; put && r.known[i] && !gone[i] && !s.twins[r].values[i] {
+		if s.puts(i) && r.known[i] && !gone[i] && !s.twins[r].values[i] {
 			s.t.Fatalf("write %d, which no other had seen, is gone", i)
 		}
 		if gone[i] && s.twins[r].values[i] {
@@ -175,7 +185,7 @@ func (s *siblingRun) checkDots() {
 	}
 	dots := map[Dot]int{}
 	for i := range s.ops {
-		if set := s.ops[i].after.Siblings; set != nil && s.ops[i].changes[0].PutSibling {
+		if set := s.ops[i].after.Siblings; set != nil && s.puts(i) {
 			for _, v := range set.Values {
 				if v.Stamp == s.ops[i].stamp {
 					if j, twice := dots[v.Dot]; twice {

@@ -102,6 +102,9 @@ type KeyState struct {
 	scored  uint64 // how the digest of the sorted set's summary has changed, or that of the list's
 	ranked  Stamp  // the floor of that summary as it is stored: under it the scores are in the index
 	reindex bool   // the index may have members at scores that they do not show: see Reindex
+	// KeepsSiblings says that the key has the rule "conflict: siblings" on this node. Apply then turns writes of a string, and its deletion, into
+	// updates that replace the siblings in Row and no others.
+	KeepsSiblings bool
 	// Track says that the view notes which elements change: see Changes.
 	Track   bool
 	changes []ElementChange
@@ -281,20 +284,11 @@ func (k *KeyState) Context() []Dot {
 // TooManySiblings reports whether a writer of a value with that context would leave more than MaxSiblings, and more than
 // it found.
 func (k *KeyState) TooManySiblings(context []Dot, hasContext bool) bool {
-	if k.Row.Siblings == nil || len(k.Row.Siblings.Values) < MaxSiblings {
+	if !hasContext || k.Row.Siblings == nil || len(k.Row.Siblings.Values) < MaxSiblings-1 { // a plain value may be one more
 		return false
 	}
 	live := k.LiveSiblings()
-	gone := 0
-	for i := range live {
-		if covers(context, live[i].Dot) {
-			gone++
-		}
-	}
-	if !hasContext && len(live) > 0 {
-		gone = 1
-	}
-	return gone == 0 && len(live) >= MaxSiblings
+	return len(live) >= MaxSiblings && !slices.ContainsFunc(live, func(v Sibling) bool { return covers(context, v.Dot) })
 }
 
 // Text is a string value: an integer where the string is a canonical int64, else bytes.
@@ -332,6 +326,9 @@ func (t Text) Len() int {
 // Text returns the string that the key shows; false when it shows none. Of siblings the one with the greatest stamp shows.
 func (k *KeyState) Text() (Text, bool) {
 	if v := k.siblingShown(); v != nil && k.plainShown().Before(v.Stamp) {
+		if n, ok := ParseCanonical(v.Bytes); ok {
+			return Text{IsInt: true, Int: n}, true
+		}
 		return Text{Bytes: v.Bytes}, true
 	}
 	return k.plainText()

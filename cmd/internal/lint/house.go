@@ -163,7 +163,7 @@ func Rondo() Rules {
 			"cluster/sim.world":                            197,
 			"cmd/internal/blackbox/differential.generator": 63,
 			"engine.Store":                                 111,
-			"engine/object.KeyState":                       98,
+			"engine/object.KeyState":                       96,
 			"server.session":                               90,
 			"server/lua.State":                             102,
 		},
