@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,7 +22,7 @@ type KeyReport struct {
 	Err  error // why nothing is known: ErrDead, or the error of the question
 
 	// Found reports that there is a key row. Key is the row as the node holds it, without its elements and the bytes of its
-	// values; the fields below give their numbers.
+	// values; the fields below and Siblings give their numbers.
 	Found    bool
 	Key      object.KeyState
 	Bytes    int          // of the key row, and of the rows of its elements with their keys
@@ -116,15 +117,39 @@ func (n *Node) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error
 	return p.AwaitDurable()
 }
 
-// slim drops the bytes of the values.
+// slim drops the bytes of the values. A sibling keeps its size in their place, where versions that do not know of it never look.
 func (r *KeyReport) slim() {
 	v := &r.Key.Row.Value
 	r.Text, v.Bytes = len(v.Bytes), nil
 	if s := r.Key.Row.Siblings; s != nil {
 		for i := range s.Values {
-			s.Values[i].Bytes = nil
+			s.Values[i].Bytes = binary.AppendUvarint(nil, uint64(len(s.Values[i].Bytes)))
 		}
 	}
+}
+
+// KeySibling describes one sibling in a KeyReport.
+type KeySibling struct {
+	Dot   object.Dot
+	Stamp object.Stamp
+	Bytes int // of the value; -1 if the node is of a version that does not report it
+}
+
+// Siblings returns the stored siblings of the key, the newest first.
+func (r *KeyReport) Siblings() []KeySibling {
+	if r.Key.Row.Siblings == nil {
+		return nil
+	}
+	var all []KeySibling
+	for _, v := range r.Key.Row.Siblings.Values {
+		s := KeySibling{Dot: v.Dot, Stamp: v.Stamp, Bytes: -1}
+		if size, n := binary.Uvarint(v.Bytes); n > 0 {
+			s.Bytes = int(size)
+		}
+		all = append(all, s)
+	}
+	slices.SortStableFunc(all, func(a, b KeySibling) int { return b.Stamp.Compare(a.Stamp) })
+	return all
 }
 
 // elementsOf counts the element rows of a key. Their engine keys begin with that of the key row.

@@ -51,6 +51,7 @@ func replicaReply(t *topology.Topology, r *cluster.KeyReport, newest *fieldStamp
 		r.Key.Look(object.LastOf(nowMillis))
 		addState(&f, r)
 		f.Add("lag", newest.lag(r))
+		addWriters(&f, t, r)
 	case errors.Is(r.Err, cluster.ErrDead):
 		f.Text("state", "dead")
 	default:
@@ -187,6 +188,43 @@ func addState(f *resp.Fields, report *cluster.KeyReport) {
 	}
 	f.Int("siblings", int64(siblings))
 	f.Int("elements", int64(report.Elements))
+}
+
+// addWriters adds who wrote the value and each sibling, and the vector clock of the siblings.
+func addWriters(f *resp.Fields, t *topology.Topology, r *cluster.KeyReport) {
+	row := &r.Key.Row
+	if !row.Value.Stamp.IsZero() {
+		addWriter(f, t, "value_writer", row.Value.Stamp.Node)
+	}
+	if row.Siblings == nil {
+		return
+	}
+	var siblings, clock []resp.Value
+	for _, s := range r.Siblings() {
+		var e resp.Fields
+		addWriter(&e, t, "writer", s.Stamp.Node)
+		e.Text("dot", s.Dot.Actor.String()+":"+strconv.FormatUint(s.Dot.Seq, 10))
+		addStamp(&e, "stamp", s.Stamp)
+		if s.Bytes >= 0 {
+			e.Int("bytes", int64(s.Bytes))
+		}
+		siblings = append(siblings, resp.Map(e...))
+	}
+	for _, dot := range row.Siblings.Context {
+		var e resp.Fields
+		addWriter(&e, t, "writer", dot.Actor.Node)
+		addStamp(&e, "actor", dot.Actor)
+		e.Int("writes", int64(dot.Seq))
+		clock = append(clock, resp.Map(e...))
+	}
+	f.Add("sibling_values", resp.Array(siblings...))
+	f.Add("vector_clock", resp.Array(clock...))
+}
+
+// addWriter adds the id and the address of a node. The address is empty if the node has left the ring.
+func addWriter(f *resp.Fields, t *topology.Topology, name string, id object.NodeID) {
+	f.Text(name, topology.ClientNodeID(id))
+	f.Text(name+"_address", t.Address(id))
 }
 
 // counterEntry describes one entry of a counter.

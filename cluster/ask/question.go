@@ -22,7 +22,8 @@ const (
 	Counts Question = 2
 	// Key: db u8 | slot u16 | name -> database's tombstone | found u8 | found: uvarint bytes | uvarint bytes of the value |
 	// uvarint len | row without values | uvarint elements | the latest's stamp | (for u64 | uvarint rows | uvarint bytes | stamp)*.
-	// A stamp is hlc u64 | node u64 | incarnation u64.
+	// A stamp is hlc u64 | node u64 | incarnation u64. In the row, each sibling has its size as a uvarint in the place of its value;
+	// older versions leave that place empty.
 	Key Question = 3
 	// Secret: -> K0 u64 | K1 u64, the cluster's hash secret. Only members get it.
 	Secret Question = 4

@@ -115,7 +115,7 @@ func calm(s *status) bool {
 // placementOf asks for a key in each partition who holds it, in the order of the lists. It waits for the answers of all.
 func placementOf(t *testing.T, n *harness.Node) (p Placement) {
 	t.Helper()
-	address := regexp.MustCompile(`address\r\n\$[0-9]+\r\n([^\r]+)\r\n`)
+	address := regexp.MustCompile(`\naddress\r\n\$[0-9]+\r\n([^\r]+)\r\n`)
 	c := harness.Dial(t, n.Forward)
 	for _, key := range clients.EvenKeys() {
 		reply := c.Do("KEYINFO", key)
