@@ -33,6 +33,11 @@ func (p *partition) countLocked(changes []rows.Count) {
 		if c.After.Stored && p.node.queues.some.Load() > 0 {
 			p.node.queues.written(c.Key)
 		}
+		if c.Siblings {
+			if key, err := object.ParseRowKey(c.Key); err == nil { // it is a key that this node has just made
+				p.node.conflicts.Siblings(key.Ref.Name)
+			}
+		}
 		if e := p.node.evictor; c.Before.Stored != c.After.Stored && e.Tracking() {
 			e.Changed(c.Key, c.After.Stored, p.present)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/conflict"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/evict"
@@ -91,6 +92,9 @@ type Options struct {
 	ScrubInterval time.Duration
 	ScrubRate     int64
 
+	// Conflicts counts and logs the node's conflicts; nil for a monitor without keyspaces. The node runs it.
+	Conflicts *conflict.Monitor
+
 	// Usage returns the node's use of its machine, for nodes that ask; nil: there is no answer. It is called by any goroutine.
 	Usage func() Usage
 
@@ -159,6 +163,7 @@ type Node struct {
 	long          *longReads
 	pace          pace
 	expirer       Expirer
+	conflicts     *conflict.Monitor
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -193,6 +198,9 @@ func NewNode(o Options) (*Node, error) {
 	})
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.room.init()
+	if n.conflicts = o.Conflicts; n.conflicts == nil {
+		n.conflicts = conflict.NewMonitor(nil, n.log)
+	}
 	n.inbox.node, n.busyNodes.node, n.expirer.node = n, n, n
 	if n.timeout = dynamo.Time(o.Timeout); n.timeout <= 0 {
 		n.timeout = dynamo.Time(DefaultTimeout)
@@ -231,6 +239,7 @@ func NewNode(o Options) (*Node, error) {
 	n.done.Go(func() { n.scrubber.Run(ctx) })
 	n.done.Go(func() { n.exchange(ctx) })
 	n.done.Go(func() { n.evictor.Run(ctx) })
+	n.done.Go(func() { n.conflicts.Run(ctx) })
 	if !counted {
 		n.done.Go(func() { n.countAll(ctx) })
 	}

@@ -241,7 +241,7 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 	case dynamo.EventCorrupt:
 		n.log.Error("a row cannot be merged or read", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer, "error", e.Err)
 	case dynamo.EventConflict:
-		n.log.Debug("concurrent writes met", "key", string(e.Ref.Name), "db", e.Ref.DB)
+		n.conflicts.Discarded(e.Ref, e.Loss)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/conflict"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -68,6 +69,7 @@ type Node struct {
 	scripts   *script.Engine // runs the scripts of all clients
 	catalog   *catalog.Catalog
 	meter     *usage.Meter
+	conflicts *conflict.Monitor
 	api       *adminhttp.API
 	events    server.KeyEvents
 	watch     sync.WaitGroup
@@ -223,8 +225,9 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	if err != nil {
 		n.log.Warn("the clock may be ahead for a while", "reason", err)
 	}
+	n.conflicts = conflictMonitor(cfg.KeyspaceRules(), n.log)
 	o := cluster.Options{
-		Store: n.store, Logger: n.log,
+		Store: n.store, Logger: n.log, Conflicts: n.conflicts,
 		ID: id, Inc: inc, Secret: secret,
 		Ceiling: n.store.Ceiling(), RaiseCeiling: n.store.RaiseCeiling,
 		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },

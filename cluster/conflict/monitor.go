@@ -1,0 +1,120 @@
+package conflict
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// NoKeyspace is the name under which keys without a rule are counted.
+const NoKeyspace = "(none)"
+
+// logEvery is the least time between two samples of one keyspace.
+const logEvery = 10 * time.Second
+
+// Monitor counts and logs the conflicts of one node. Its methods may be called concurrently.
+type Monitor struct {
+	log       *slog.Logger
+	keyspaces []*keyspace // longest prefix first; the last has the empty prefix
+	// Invariant: samples holds at most one sample of each keyspace, so a send never blocks.
+	samples chan sample
+}
+
+// Counts are the figures of one keyspace since the node started.
+type Counts struct {
+	Keyspace  string // the prefix as valid UTF-8, or NoKeyspace. No two keyspaces have the same name
+	Discarded uint64 // writes that last-write-wins discarded
+	Siblings  uint64 // writes and merges that left a key with more than one sibling
+}
+
+type keyspace struct {
+	prefix string
+
+	mu      sync.Mutex // never held across I/O
+	counts  Counts
+	sampled uint64    // counts.Discarded up to and including the last sample
+	due     time.Time // when the next sample may be taken
+	queued  bool      // the last sample is not logged yet
+}
+
+// NewMonitor returns a monitor for the keyspaces with these prefixes. A key belongs to the keyspace with the longest matching prefix.
+func NewMonitor(prefixes []string, log *slog.Logger) *Monitor {
+	prefixes = append(slices.Clone(prefixes), "")
+	slices.SortFunc(prefixes, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
+	m := &Monitor{log: log, samples: make(chan sample, len(prefixes))}
+	for _, prefix := range slices.Compact(prefixes) {
+		m.keyspaces = append(m.keyspaces, &keyspace{prefix: prefix, counts: Counts{Keyspace: nameOf(prefix)}})
+	}
+	return m
+}
+
+// nameOf returns the name of a keyspace. Two keyspaces with one name would make Prometheus refuse all metrics of the node.
+func nameOf(prefix string) string {
+	switch prefix {
+	case "":
+		return NoKeyspace
+	case NoKeyspace:
+		return `\x28` + NoKeyspace[1:]
+	}
+	return escape([]byte(prefix))
+}
+
+func (m *Monitor) keyspaceOf(name []byte) *keyspace {
+	return m.keyspaces[slices.IndexFunc(m.keyspaces, func(k *keyspace) bool {
+		return len(name) >= len(k.prefix) && string(name[:len(k.prefix)]) == k.prefix
+	})]
+}
+
+// Discarded counts the writes that a merge of a key discarded, and may queue the first of them for the log. It does no I/O, and
+// keeps no reference to its arguments.
+func (m *Monitor) Discarded(key object.KeyRef, loss *object.Loss) {
+	k, now := m.keyspaceOf(key.Name), time.Now()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	before := k.counts.Discarded
+	k.counts.Discarded += uint64(loss.Writes)
+	if k.queued || now.Before(k.due) {
+		return
+	}
+	m.samples <- sample{keyspace: k, attrs: describe(k.counts.Keyspace, key, loss), skipped: before - k.sampled}
+	k.sampled, k.due, k.queued = before+1, now.Add(logEvery), true
+}
+
+// Siblings counts a write or a merge that left the key with more than one sibling.
+func (m *Monitor) Siblings(name []byte) {
+	k := m.keyspaceOf(name)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.counts.Siblings++
+}
+
+// Counts returns the figures of every keyspace, including keyspaces that have had no conflict.
+func (m *Monitor) Counts() []Counts {
+	all := make([]Counts, len(m.keyspaces))
+	for i, k := range m.keyspaces {
+		k.mu.Lock()
+		all[i] = k.counts
+		k.mu.Unlock()
+	}
+	return all
+}
+
+// Run logs the samples until ctx ends. While the log is stalled, a keyspace whose sample is waiting only counts.
+func (m *Monitor) Run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case s := <-m.samples:
+			m.log.LogAttrs(ctx, slog.LevelInfo, "last-write-wins discarded a write", append(s.attrs, slog.Uint64("skipped", s.skipped))...)
+			s.keyspace.mu.Lock()
+			s.keyspace.queued = false
+			s.keyspace.mu.Unlock()
+		}
+	}
+}
