@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -29,7 +30,15 @@ type KeyspaceRule struct {
 	Read   string `json:"read,omitempty"`
 	Write  string `json:"write,omitempty"`
 	Cache  string `json:"cache,omitempty"` // a duration: the keys are a cache, and expire after it unless they are written with an expiry
+	// Conflict says what becomes of concurrent writes of a string. Empty means ConflictLWW.
+	Conflict string `json:"conflict,omitempty"`
 }
+
+// The values of KeyspaceRule.Conflict.
+const (
+	ConflictLWW      = "lww"      // the last write wins
+	ConflictSiblings = "siblings" // all concurrent values are kept
+)
 
 // Lifetime returns Cache as a duration, 0 for none.
 func (r *KeyspaceRule) Lifetime() time.Duration {
@@ -59,7 +68,7 @@ func (c Config) KeyspaceRules() []KeyspaceRule {
 
 const expectUsers = `a list such as [{name: app, password: secret, read: ONE, write: QUORUM}]: of each user the name, either password, hash (SHA-256 of the password, 64 hex digits) or nopass: yes, and if wanted level, read, write and off: yes; of the user default only levels and off`
 
-const expectKeyspaces = `a list such as [{prefix: "session:", read: ONE, write: QUORUM, sloppy: yes}]: of each rule the prefix, no two the same, and level, or read and write or one of them, with sloppy: yes or not; for a cache also cache, a duration such as 1h after which keys expire that are written without an expiry`
+const expectKeyspaces = `a list such as [{prefix: "session:", read: ONE, write: QUORUM, sloppy: yes}]: of each rule the prefix, no two the same, and level, or read and write or one of them, with sloppy: yes or not; for a cache also cache, a duration such as 1h after which keys expire that are written without an expiry; to keep concurrent writes of strings, conflict: siblings (the default is lww)`
 
 func users(field func(*Config) *string) codec { return list(expectUsers, parseUsers, field) }
 
@@ -69,13 +78,21 @@ func keyspaces(field func(*Config) *string) codec {
 
 // list reads a YAML list and keeps it as JSON, which is YAML too, with every item in one form.
 func list[T any](expects string, parse func(text string) ([]T, error), field func(*Config) *string) codec {
-	return textCodec(KindList, expects, field, func(text string) (string, bool) {
+	c := textCodec(KindList, expects, field, func(text string) (string, bool) {
 		items, err := parse(text)
 		if err != nil || len(items) == 0 {
 			return "", err == nil
 		}
 		return asJSON(items), true
 	})
+	c.mistake = func(text string) string {
+		var wrong expectedError
+		if _, err := parse(text); errors.As(err, &wrong) {
+			return string(wrong)
+		}
+		return listMistake(text, expects)
+	}
+	return c
 }
 
 func asJSON(v any) string {
@@ -98,6 +115,11 @@ func listMistake(text, expects string) string {
 	}
 	return expects
 }
+
+// expectedError is a mistake in one item of a list. Its text completes "expected ...".
+type expectedError string
+
+func (e expectedError) Error() string { return "expected " + string(e) }
 
 var errItem = errors.New("an item of the list is not as expected")
 
@@ -207,10 +229,11 @@ func isHash(text string) bool {
 
 func parseKeyspaces(text string) ([]KeyspaceRule, error) {
 	type item struct {
-		Prefix string `yaml:"prefix"`
-		Sloppy bool   `yaml:"sloppy"`
-		Cache  string `yaml:"cache"`
-		levels `yaml:",inline"`
+		Prefix   string `yaml:"prefix"`
+		Sloppy   bool   `yaml:"sloppy"`
+		Cache    string `yaml:"cache"`
+		Conflict string `yaml:"conflict"`
+		levels   `yaml:",inline"`
 	}
 	items, err := decodeList[item](text, maxKeyspaceRules)
 	if err != nil {
@@ -219,9 +242,15 @@ func parseKeyspaces(text string) ([]KeyspaceRule, error) {
 	var all []KeyspaceRule
 	seen := map[string]bool{}
 	for _, in := range items {
-		r := KeyspaceRule{Prefix: in.Prefix, Cache: in.Cache}
+		r := KeyspaceRule{Prefix: in.Prefix, Cache: in.Cache, Conflict: strings.ToLower(in.Conflict)}
+		switch {
+		case r.Conflict != "" && r.Conflict != ConflictLWW && r.Conflict != ConflictSiblings:
+			return nil, expectedError(fmt.Sprintf("conflict: lww or conflict: siblings for the prefix %q, not %q", in.Prefix, in.Conflict))
+		case r.Conflict == ConflictSiblings && r.Cache != "":
+			return nil, expectedError(fmt.Sprintf("either cache or conflict: siblings for the prefix %q, not both", in.Prefix))
+		}
 		var ok bool
-		if r.Read, r.Write, ok = in.settle(); !ok || r.Read+r.Write+r.Cache == "" || in.Cache != "" && !isLifetime(r.Lifetime()) || in.Prefix == "" || len(in.Prefix) > maxPrefixBytes || seen[in.Prefix] {
+		if r.Read, r.Write, ok = in.settle(); !ok || r.Read+r.Write+r.Cache+r.Conflict == "" || in.Cache != "" && !isLifetime(r.Lifetime()) || in.Prefix == "" || len(in.Prefix) > maxPrefixBytes || seen[in.Prefix] {
 			return nil, errItem
 		}
 		if in.Sloppy {

@@ -241,7 +241,7 @@ func clusterSettings() []Setting {
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
 			Name: "keyspaces", Group: groupCluster,
-			Doc:   "Consistency levels by prefix of the key. Give all nodes the same list: the node that the client asks looks the level up. See [which level counts](consistency.md#which-level-counts).",
+			Doc:   "Rules by key prefix: consistency levels, `cache`, and `conflict`, which is `lww` or `siblings`. Only the rule with the longest matching prefix applies. Give all nodes the same list: the node that the client asks looks up the level, and the node that runs a write looks up `conflict`. See [which level counts](consistency.md#which-level-counts).",
 			codec: keyspaces(func(c *Config) *string { return &c.Keyspaces }),
 		}, {
 			Name: "rack", Group: groupCluster,

@@ -18,6 +18,8 @@ type codec struct {
 	set   func(c *Config, text string) bool // false and no change when the text is not acceptable
 	get   func(c *Config) string
 	redis func(c *Config) string // nil: as get
+	// mistake completes "expected ..." for a text that set has refused; nil: Expects does.
+	mistake func(text string) string
 }
 
 const expectAddress = "host:port such as 127.0.0.1:6379 (no host: every address; port 0: any free one)"

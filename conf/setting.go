@@ -68,8 +68,8 @@ func (s Setting) Set(c *Config, text string) error {
 	if s.Secret {
 		e.Value = ""
 	}
-	if s.Kind == KindList {
-		e.Expected = listMistake(text, s.Expects)
+	if s.mistake != nil {
+		e.Expected = s.mistake(text)
 	}
 	if len(s.Values) > 0 {
 		e.Meant = closest(strings.ToLower(text), s.Values)

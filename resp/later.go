@@ -94,9 +94,9 @@ func firstKey(flags KeyFlags) []KeySpec {
 }
 
 // docSetConditions is SET's documentation with the conditions of Redis 8.4
-// beside NX and XX.
+// and Rondo's CTX beside NX and XX.
 func docSetConditions(set *Doc) *Doc {
 	d := *set
-	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0", 1))
+	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0|CTX=context", 1))
 	return &d
 }

@@ -25,6 +25,22 @@ var fromRondo = []Command{
 		Docs:       &Doc{Since: "0.1.0", Group: "connection", Args: "[levels(both|each([READ=read] [WRITE=write]))]"},
 	},
 	{
+		Name: "delctx", Arity: 3,
+		Flags:    Write | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatWrite | CatString | CatFast,
+		KeySpecs:   firstKey(KeyRW | KeyDelete),
+		Docs:       &Doc{Since: "0.1.0", Group: "string", Args: "key#0 context"},
+	},
+	{
+		Name: "getctx", Arity: 2,
+		Flags:    ReadOnly | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatRead | CatString | CatFast,
+		KeySpecs:   firstKey(KeyRO | KeyAccess),
+		Docs:       &Doc{Since: "0.1.0", Group: "string", Args: "key#0"},
+	},
+	{
 		Name: "keyinfo", Arity: 2,
 		Flags:    ReadOnly,
 		FirstKey: 1, LastKey: 1, Step: 1,

@@ -16,6 +16,8 @@ import (
 type KeyspaceRule struct {
 	Prefix string
 	Levels consistency.Levels
+	// Conflict is "lww", "siblings" or empty. CONSISTENCY only shows it: cluster.Options.KeepsSiblings decides.
+	Conflict string
 }
 
 // keyspaceRules are rules, longest prefixes first.
@@ -70,6 +72,9 @@ func (r keyspaceRules) reply() resp.Value {
 		}
 		if write := rule.Levels.Write; write.Level != 0 {
 			f.Text("write", write.String())
+		}
+		if rule.Conflict != "" {
+			f.Text("conflict", rule.Conflict)
 		}
 		all = append(all, resp.Map(f...))
 	}

@@ -17,6 +17,7 @@ const (
 	HitCount                    // EXISTS: how many there are
 	HitUnlessMinus2             // TTL: -2 for none
 	HitUnlessNone               // TYPE: none
+	HitIfValues                 // GETCTX: no values for none
 	HitSeen                     // STRLEN: the reply does not tell, so the operation must have a tally
 )
 
@@ -78,6 +79,8 @@ func (h Hits) Found(op Op, args [][]byte, v *resp.Value) (hits, misses int64) {
 		return v.Int, int64(len(args)) - 1 - v.Int
 	case h == HitUnlessMinus2:
 		there = v.Int != -2
+	case h == HitIfValues:
+		there = len(v.Elems) == 2 && len(v.Elems[1].Elems) > 0
 	case h == HitUnlessNone:
 		there = v.Str != "none"
 	}

@@ -46,6 +46,8 @@ func (o *incrBy) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.
 	switch {
 	case err != "":
 		return err.Value()
+	case v.Keys[0].KeepsSiblings:
+		return errIncrement.Value()
 	case found && !t.IsInt:
 		return resp.ErrNotInteger.Value()
 	}

@@ -104,10 +104,12 @@ type set struct {
 	oneKey
 	value    []byte
 	match    []byte // of IFEQ and IFNE
+	context  []byte // of CTX
 	deadline deadline
 	when     condition
 	get      bool
 	keepTTL  bool
+	withCtx  bool
 }
 
 func parseSet(args [][]byte, db uint8) (Op, resp.Value) {
@@ -118,6 +120,12 @@ func parseSet(args [][]byte, db uint8) (Op, resp.Value) {
 	o := set{oneKey: key, value: value}
 	if err := o.parseOptions(args[3:]); err != "" {
 		return nil, err.Value()
+	}
+	if o.withCtx {
+		if o.when != always || o.get {
+			return nil, resp.ErrSyntax.Value()
+		}
+		return &setCtx{oneKey: key, value: value, context: o.context, deadline: o.deadline, keepTTL: o.keepTTL}, resp.Value{}
 	}
 	if o.when == always && !o.get && !o.keepTTL {
 		return &expiringSet{oneKey: key, value: value, deadline: o.deadline, command: "set"}, resp.Value{}
@@ -139,6 +147,8 @@ func (o *set) parseOptions(args [][]byte) (err resp.Error) {
 			o.when = ifExists
 		case isWord(arg, "get"):
 			o.get = true
+		case isWord(arg, "ctx") && !o.withCtx && len(args) > 1:
+			o.withCtx, o.context, used = true, args[1], 2
 		case conditionWord(arg) != always && o.when == always && len(args) > 1:
 			o.when, o.match, used = conditionWord(arg), args[1], 2
 		default:

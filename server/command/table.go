@@ -52,6 +52,9 @@ func stringCommands(l Limits) []Command {
 		{Name: "append", Parse: l.parseAppend},
 		{Name: "setrange", Parse: l.parseSetRange},
 
+		{Name: "getctx", Parse: parseGetCtx, Hits: HitIfValues},
+		{Name: "delctx", Parse: parseDelCtx, notify: notifyDelCtx},
+
 		{Name: "incr", Parse: parseIncr, notify: notifyAs("incrby")},
 		{Name: "decr", Parse: parseDecr, notify: notifyAs("incrby")},
 		{Name: "incrby", Parse: parseIncrBy},

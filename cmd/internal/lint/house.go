@@ -68,7 +68,8 @@ func Rondo() Rules {
 				"engine/object", "engine/prefetch",
 			},
 
-			"server/command":     {"cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
+			"server/causal":      {"cluster/codec", "resp", "engine/object"},
+			"server/command":     {"server/causal", "cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
 			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "cluster/codec", "resp", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},
@@ -138,7 +139,7 @@ func Rondo() Rules {
 			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "server/conn", "cmd/..."},
 		},
 		Pure: []string{
-			"engine/object", "resp", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
+			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
 		},

@@ -44,32 +44,44 @@ func keyspacesOf(cfg conf.Config) ([]server.KeyspaceRule, error) {
 		if err != nil {
 			return nil, fmt.Errorf("setting keyspaces: %s: %w", in.Prefix, err)
 		}
-		all = append(all, server.KeyspaceRule{Prefix: in.Prefix, Levels: levels})
+		all = append(all, server.KeyspaceRule{Prefix: in.Prefix, Levels: levels, Conflict: in.Conflict})
 	}
 	return all, nil
 }
 
 // lifetimesOf returns how long keys live by the keyspace rules that are for a cache; nil when none is.
 func lifetimesOf(rules []conf.KeyspaceRule) func(name []byte) time.Duration {
-	if !slices.ContainsFunc(rules, func(r conf.KeyspaceRule) bool { return r.Cache != "" }) {
+	return byPrefix(rules, (*conf.KeyspaceRule).Lifetime)
+}
+
+// siblingsOf returns which keys keep siblings; nil when none do.
+func siblingsOf(rules []conf.KeyspaceRule) func(name []byte) bool {
+	return byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Conflict == conf.ConflictSiblings })
+}
+
+// byPrefix returns a function that finds the value of the rule with the longest prefix of a key, or zero. It returns nil if the values of
+// all rules are zero.
+func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) func(name []byte) T {
+	type entry struct {
+		prefix string
+		value  T
+	}
+	var all []entry
+	var zero T
+	for i := range rules {
+		all = append(all, entry{rules[i].Prefix, valueOf(&rules[i])})
+	}
+	if !slices.ContainsFunc(all, func(e entry) bool { return e.value != zero }) {
 		return nil
 	}
-	type lifetime struct {
-		prefix string
-		of     time.Duration
-	}
-	var all []lifetime
-	for i := range rules {
-		all = append(all, lifetime{rules[i].Prefix, rules[i].Lifetime()})
-	}
-	slices.SortFunc(all, func(a, b lifetime) int { return cmp.Compare(len(b.prefix), len(a.prefix)) }) // the longest prefix decides
-	return func(name []byte) time.Duration {
+	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(len(b.prefix), len(a.prefix)) })
+	return func(name []byte) T {
 		for i := range all {
 			if p := all[i].prefix; len(name) >= len(p) && string(name[:len(p)]) == p {
-				return all[i].of
+				return all[i].value
 			}
 		}
-		return 0
+		return zero
 	}
 }
 

@@ -239,6 +239,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		HintBytes:         cfg.HintsMaxBytes,
 		RepairInterval:    cfg.RepairInterval,
 		Lifetime:          lifetimesOf(cfg.KeyspaceRules()),
+		KeepsSiblings:     siblingsOf(cfg.KeyspaceRules()),
 		CacheGrace:        cfg.CacheGrace,
 		ScrubInterval:     cfg.ScrubInterval,
 		ScrubRate:         cfg.ScrubRate,
