@@ -70,6 +70,8 @@ func (s Setting) Set(c *Config, text string) error {
 	}
 	if s.mistake != nil {
 		e.Expected = s.mistake(text)
+	} else if s.Kind == KindList {
+		e.Expected = listMistake(text, s.Expects)
 	}
 	if len(s.Values) > 0 {
 		e.Meant = closest(strings.ToLower(text), s.Values)

@@ -191,6 +191,9 @@ func variableFlags(name string, args [][]byte) KeyFlags {
 		if hasOption(args, 3, "get", "ifeq", "ifne") {
 			return KeyRW | KeyAccess | KeyUpdate
 		}
+		if hasOption(args, 3, "ctx") { // the values that the context does not cover stay
+			return KeyRW | KeyUpdate
+		}
 		return KeyOW | KeyUpdate
 	case "delex":
 		if len(args) > 2 {

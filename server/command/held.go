@@ -59,6 +59,11 @@ func (m *memory) countLoaded(k *draftKey) {
 	}
 	if k.rowBytes == 0 {
 		k.rowBytes = keyCost + len(k.State().Row.Value.Bytes)
+		if siblings := k.State().Row.Siblings; siblings != nil {
+			for i := range siblings.Values {
+				k.rowBytes += len(siblings.Values[i].Bytes)
+			}
+		}
 	}
 	elements, bytes := k.Loaded()
 	n := k.rowBytes + elements*changeCost + bytes
