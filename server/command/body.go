@@ -111,7 +111,7 @@ func appendBytes[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
-// ErrBody says that the bytes are no operation; wrapped with what is wrong.
+// ErrBody says that the bytes are no operation; wrapped with what is wrong. Other nodes know it by its text, which must not change.
 var ErrBody = errors.New("command: a passed operation cannot be read")
 
 // ParseBody makes the operation of a body with the table that New makes for a server that is no cluster. All its

@@ -98,7 +98,7 @@ func (r *Repeat) Reads() object.ReadSet {
 func (r *Repeat) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	f, latest := &r.first, r.latest(v)
 	shows := f.Primary != 0 && latest.Node == f.Primary && f.First <= latest.HLC && latest.HLC <= f.Last
-	if r.ran = shows || latest.HLC <= f.After; !r.ran {
+	if r.ran = (shows || latest.HLC <= f.After) && !r.harmsSiblings(v, shows); !r.ran {
 		return ErrUndecided.Value()
 	}
 	reply := r.op.Eval(in, v, m)
@@ -106,6 +106,29 @@ func (r *Repeat) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 		return f.Reply
 	}
 	return reply
+}
+
+// harmsSiblings reports whether a second run could be told from one run, because a key keeps siblings. A later stamp covers no sibling:
+// a value that only the dead primary has stored would return with that node, even after a client has replaced the second value. And a
+// second deletion would remove the values that the first one has left, if that shows.
+func (r *Repeat) harmsSiblings(v *object.View, shows bool) bool {
+	for i := range v.Keys {
+		if k := &v.Keys[i]; k.KeepsSiblings && (setsStrings(r.op) || shows && len(k.LiveSiblings()) > 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// setsStrings reports whether an operation whose recovery is ByRepeat writes a string.
+func setsStrings(op Op) bool {
+	switch op := Inner(op).(type) {
+	case *plainSet, *expiringSet, *mSet:
+		return true
+	case *Multi:
+		return slices.ContainsFunc(op.ops, setsStrings)
+	}
+	return false
 }
 
 // latest returns the stamp of the latest write to the elements that the operation names, or to the whole of a key of which it names none.

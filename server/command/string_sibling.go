@@ -9,7 +9,7 @@ import (
 )
 
 // The commands for keys with the rule conflict: siblings. A context is opened in Eval, since only the node that runs a write knows its
-// own rule, and the view has the secret.
+// own rule, and only Eval is given the secret.
 
 const (
 	errNoSiblings resp.Error = "ERR this key does not keep siblings; give its prefix the rule 'conflict: siblings' in the setting keyspaces, on all nodes"
@@ -27,25 +27,25 @@ func newestFirst(k *object.KeyState) []object.Sibling {
 // parseGetCtx parses GETCTX. It needs no rule, so that siblings can be read after their rule was removed.
 func parseGetCtx(args [][]byte, db uint8) (Op, resp.Value) {
 	key := object.KeyRef{DB: db, Name: args[1]}
-	return newKeyOp(object.TypeString, key.Name, db, func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+	return newKeyOp(object.TypeString, key.Name, db, func(in *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
 		live := newestFirst(k)
 		values := make([]resp.Value, len(live))
 		for i := range live {
 			values[i] = resp.Bulk(live[i].Bytes)
 		}
-		return resp.Array(resp.Bulk(causal.Seal(*k.Secret, key, k.Context())), resp.Array(values...))
+		return resp.Array(resp.Bulk(causal.Seal(*in.Secret, key, k.Context())), resp.Array(values...))
 	}), resp.Value{}
 }
 
 // openContext returns what the writer of a key has seen, or why it may not write.
-func openContext(k *object.KeyState, key object.KeyRef, text []byte) ([]object.Dot, resp.Error) {
+func openContext(in *object.Input, k *object.KeyState, key object.KeyRef, text []byte) ([]object.Dot, resp.Error) {
 	if !k.KeepsSiblings {
 		return nil, errNoSiblings
 	}
 	if bad := mismatch(k, object.TypeString); bad != "" { // no context covers elements
 		return nil, bad
 	}
-	return causal.Open(*k.Secret, key, text)
+	return causal.Open(*in.Secret, key, text)
 }
 
 // setCtx is SET with CTX. It replaces the values that the context covers. The expiry belongs to the whole key, as with any SET.
@@ -64,7 +64,7 @@ func (o *setCtx) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	if !ok {
 		return resp.InvalidExpire("set").Value()
 	}
-	seen, bad := openContext(k, o.keys[0], o.context)
+	seen, bad := openContext(in, k, o.keys[0], o.context)
 	switch {
 	case bad != "":
 		return bad.Value()
@@ -93,9 +93,9 @@ func parseDelCtx(args [][]byte, db uint8) (Op, resp.Value) {
 }
 
 // Eval implements Op.
-func (o *delCtx) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *delCtx) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
-	seen, bad := openContext(k, o.keys[0], o.context)
+	seen, bad := openContext(in, k, o.keys[0], o.context)
 	if bad != "" {
 		return bad.Value()
 	}
