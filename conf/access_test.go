@@ -75,6 +75,22 @@ func TestUsersAndKeyspacesRefused(t *testing.T) {
 	}
 }
 
+func TestConflictRule(t *testing.T) {
+	c, err := loadConfig(nil, fileWith(t, `keyspaces: [{prefix: "cart:", conflict: Siblings}, {prefix: "cart:n:", conflict: LWW, cache: 1h}]`), nil)
+	want := []KeyspaceRule{{Prefix: "cart:", Conflict: ConflictSiblings}, {Prefix: "cart:n:", Conflict: ConflictLWW, Cache: "1h"}}
+	if err != nil || !reflect.DeepEqual(c.KeyspaceRules(), want) {
+		t.Errorf("%v: %s", err, c.Keyspaces)
+	}
+	for rule, want := range map[string]string{
+		"conflict: merge":               `expected conflict: lww or conflict: siblings for the prefix "a", not "merge"`,
+		"conflict: siblings, cache: 1h": `expected either cache or conflict: siblings for the prefix "a", not both`,
+	} {
+		if _, err := loadConfig(nil, fileWith(t, "keyspaces: [{prefix: a, "+rule+"}]"), nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", rule, err)
+		}
+	}
+}
+
 func TestTLSFromAFile(t *testing.T) {
 	c, err := loadConfig(nil, fileWith(t, "tls:\n  cert: a.pem\n  key: b.pem\n  client-ca: c.pem\n  required: yes\n"), nil)
 	if err != nil || c.TLSCert != "a.pem" || c.TLSKey != "b.pem" || c.TLSClientCA != "c.pem" || !c.TLSRequired {

@@ -47,3 +47,16 @@ func TestLifetimes(t *testing.T) {
 		}
 	}
 }
+
+func TestLongestPrefixDecidesOnSiblings(t *testing.T) {
+	rules := []conf.KeyspaceRule{{Prefix: "cart:", Conflict: conf.ConflictSiblings}, {Prefix: "cart:n:", Conflict: conf.ConflictLWW}, {Prefix: "cart:r:", Read: "ONE"}}
+	keeps := siblingsOf(rules)
+	for key, want := range map[string]bool{"cart:": true, "cart:1": true, "cart": false, "cart:n:1": false, "cart:r:1": false} {
+		if keeps([]byte(key)) != want {
+			t.Errorf("%s keeps siblings: %t", key, !want)
+		}
+	}
+	if siblingsOf(rules[1:]) != nil {
+		t.Error("keys are looked up although no rule keeps siblings")
+	}
+}
