@@ -156,7 +156,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],
 				Full: func() bool { return w.nodes[i].Evictor().Full() }}),
-			Handlers: ScriptHandlers(engines[i]), Catalog: records,
+			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart,
 		})
 		if err != nil {
 			t.Fatal(err)
