@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/conflict"
 	"github.com/rondokv/rondo/cluster/ring"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
@@ -36,6 +38,8 @@ type town struct {
 	full    []atomic.Bool           // the queue to the node is full
 	broken  []atomic.Pointer[error] // the error with which the node's store refuses writes
 	held    atomic.Uint64           // id of a node that the others do not use, though all hear all; 0: none
+	// conflicts are the monitors of the nodes, with the keyspace "cart:".
+	conflicts []*conflict.Monitor
 	// rowsRead counts the rows that all nodes have read from their stores.
 	rowsRead atomic.Int64
 	// lose reports whether a message is lost on its way, and refuse whether the link does not take it; nil: none is.
@@ -149,6 +153,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 	for i := range nodes {
 		records := catalog.New(catalog.Options{})
 		engines[i] = script.NewEngine(script.Options{Layout: layout, Catalog: records})
+		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
 		n, err := cluster.NewNode(cluster.Options{
 			Store: brokenStore{meteredStore{memstore.WithLock(memstore.New()), &w.rowsRead}, &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{w, object.NodeID(i + 1)},
@@ -156,7 +161,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],
 				Full: func() bool { return w.nodes[i].Evictor().Full() }}),
-			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart,
+			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, Conflicts: w.conflicts[i],
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -138,7 +138,10 @@ func TestServerLife(t *testing.T) {
 	c := startChild(t, dir)
 	ask(t, c.dial(t), "SET hello world", "+OK\r\n")
 	ask(t, c.dial(t), "DBSIZE", ":1\r\n")
-	for path, want := range map[string]string{"/healthz": "", "/readyz": "", "/metrics": "rondo_store_applies_total"} {
+	for _, page := range [][2]string{
+		{"/healthz", ""}, {"/readyz", ""}, {"/metrics", "rondo_store_applies_total"}, {"/metrics", `rondo_conflict_discarded_writes_total{keyspace="(none)"} 0`},
+	} {
+		path, want := page[0], page[1]
 		res, err := http.Get("http://" + c.admin + path)
 		if err != nil {
 			t.Fatal(err)
