@@ -1,0 +1,10 @@
+// Package manual runs the examples of docs/conflicts.md against a real node. The settings, the commands, the Go program and
+// their output all come from the page, so that the page cannot drift from the product.
+//
+// The language of a fenced block says what the block is:
+//
+//	yaml     the node's configuration file
+//	console  lines that start with "$ " run in one shell, and the other lines are their output; "..." stands for a context
+//	go       a whole program
+//	text     the output of that program
+package manual
