@@ -99,7 +99,7 @@ func TestCartWithGoRedis(t *testing.T) {
 	}
 	dir, address := t.TempDir(), startNode(t).Forward
 	program := filepath.Join(dir, "cart")
-	run(t, "go", "build", "-o", program,
+	run(t, "go", "build", "-ldflags=-s -w", "-o", program,
 		write(t, dir, "main.go", strings.ReplaceAll(listing, pageAddress, address)),
 		write(t, dir, "crowd.go", read(t, "testdata/crowd.go.txt")))
 
