@@ -97,6 +97,6 @@ func firstKey(flags KeyFlags) []KeySpec {
 // and Rondo's CTX beside NX and XX.
 func docSetConditions(set *Doc) *Doc {
 	d := *set
-	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0|CTX=context", 1))
+	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0|CTX=context@0.1.0", 1))
 	return &d
 }

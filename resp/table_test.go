@@ -32,10 +32,10 @@ func TestRowsAndDocsEqualRedis(t *testing.T) {
 }
 
 // facts empties the sentences in a reply of COMMAND INFO or COMMAND DOCS. It
-// also removes the arguments and history that SET got in Redis 8.4.
+// also removes the arguments and history that SET got in Redis 8.4, and Rondo's CTX.
 func facts(v Value) Value {
 	v.Elems = slices.DeleteFunc(v.Elems, func(e Value) bool {
-		return slices.ContainsFunc(e.Elems, func(field Value) bool { return field.Str == "8.4.0" })
+		return slices.ContainsFunc(e.Elems, func(field Value) bool { return field.Str == "8.4.0" || field.Str == "CTX" })
 	})
 	for i := range v.Elems {
 		v.Elems[i] = facts(v.Elems[i])

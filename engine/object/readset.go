@@ -15,6 +15,8 @@ type ReadSet struct {
 	// Blind says that the operation writes without looking: its coordinator need not gather the rows from other
 	// replicas first, and Eval does not look at the View.
 	Blind bool
+	// Local qualifies Blind: Eval does look at the View, but its write is right whatever the View lacks. That holds for an update among siblings.
+	Local bool
 	// Frequency says that the operation asks how often its keys are used. It is no use of them, and it runs at the primary, which takes part in
 	// more uses than the other replicas.
 	Frequency bool

@@ -42,5 +42,6 @@
 // # Blind operations
 //
 // Plain SET (with or without an expiry), SETEX, PSETEX and MSET, and transactions of nothing else, write without looking:
-// their read set is Blind and Eval leaves the view alone. All others see every key that they touch.
+// their read set is Blind and Eval leaves the view alone. All others see every key that they touch. SET with CTX and DELCTX
+// are Blind and Local: they see their key, but need no rows from other replicas.
 package command

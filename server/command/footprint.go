@@ -145,7 +145,7 @@ func (t *touched) runLike(r *object.Run) *object.Run {
 
 // look notes the keys of a command of which it names no element. place has the index of each of its keys.
 func (f *footprint) look(reads *object.ReadSet, place []int32) {
-	if reads.Blind {
+	if reads.Blind && !reads.Local {
 		return
 	}
 	named := append(make([]bool, 0, 8), make([]bool, len(place))...)

@@ -15,6 +15,7 @@ type Multi struct {
 	footprint
 	ops     []Op
 	blind   bool
+	local   bool    // see object.ReadSet.Local
 	open    bool    // its commands read runs that depend on the commands before them
 	refused bool    // by maxmemory
 	place   []int32 // of the keys of the ops, one op after the other, in union.keys
@@ -31,7 +32,7 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 	t.init()
 	for _, op := range ops {
 		r, first := op.Reads(), len(t.place)
-		t.blind = t.blind && r.Blind
+		t.blind, t.local = t.blind && r.Blind, t.local || r.Local
 		for _, k := range r.Keys {
 			t.place = append(t.place, t.touch(k))
 		}
@@ -98,7 +99,7 @@ func Joins(op Op) bool {
 // Reads implements Op: the union of what its operations and its watches touch. It is blind when all its operations are.
 func (t *Multi) Reads() object.ReadSet {
 	r := t.readSet()
-	r.Blind, r.Ticks, r.Open = t.blind, len(t.ops), t.open
+	r.Blind, r.Local, r.Ticks, r.Open = t.blind, t.local, len(t.ops), t.open
 	return r
 }
 
@@ -113,7 +114,7 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 		}
 	}
 	replies := make([]resp.Value, len(t.ops))
-	if t.blind {
+	if t.blind && !t.local {
 		t.evalBlind(in, m, replies)
 		return resp.Array(replies...)
 	}

@@ -123,7 +123,7 @@ func (s *store) runOnce(op command.Op) resp.Value {
 			s.t.Fatalf("key %q twice in the read set", k.Name)
 		}
 		seen[storeKey(k)] = true
-		if s.read.Blind {
+		if s.read.Blind && !s.read.Local {
 			view.Keys = append(view.Keys, object.KeyState{Row: poison(in.Stamp)})
 			continue
 		}

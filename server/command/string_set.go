@@ -125,7 +125,7 @@ func parseSet(args [][]byte, db uint8) (Op, resp.Value) {
 		if o.when != always || o.get {
 			return nil, resp.ErrSyntax.Value()
 		}
-		return &setCtx{oneKey: key, value: value, context: o.context, deadline: o.deadline, keepTTL: o.keepTTL}, resp.Value{}
+		return &setCtx{contextKey: contextKey{key}, value: value, context: o.context, deadline: o.deadline, keepTTL: o.keepTTL}, resp.Value{}
 	}
 	if o.when == always && !o.get && !o.keepTTL {
 		return &expiringSet{oneKey: key, value: value, deadline: o.deadline, command: "set"}, resp.Value{}

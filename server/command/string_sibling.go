@@ -39,18 +39,27 @@ func parseGetCtx(args [][]byte, db uint8) (Op, resp.Value) {
 
 // openContext returns what the writer of a key has seen, or why it may not write.
 func openContext(in *object.Input, k *object.KeyState, key object.KeyRef, text []byte) ([]object.Dot, resp.Error) {
-	if !k.KeepsSiblings {
-		return nil, errNoSiblings
-	}
 	if bad := mismatch(k, object.TypeString); bad != "" { // no context covers elements
 		return nil, bad
+	}
+	if !k.KeepsSiblings {
+		return nil, errNoSiblings
 	}
 	return causal.Open(*in.Secret, key, text)
 }
 
+// contextKey is the read set of a write with a context. The context says what the write replaces, so even a node without the key's rows
+// can run it.
+type contextKey struct{ oneKey }
+
+// Reads implements Op.
+func (o *contextKey) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys[:], Blind: true, Local: true}
+}
+
 // setCtx is SET with CTX. It replaces the values that the context covers. The expiry belongs to the whole key, as with any SET.
 type setCtx struct {
-	oneKey
+	contextKey
 	value    []byte
 	context  []byte
 	deadline deadline
@@ -83,13 +92,13 @@ func (o *setCtx) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 
 // delCtx is DELCTX. It stores the context even if it removes nothing here: the values may be on replicas that this node cannot reach.
 type delCtx struct {
-	oneKey
+	contextKey
 	context []byte
 	removed int // by the latest Eval
 }
 
 func parseDelCtx(args [][]byte, db uint8) (Op, resp.Value) {
-	return &delCtx{oneKey: onKey(args[1], db), context: args[2]}, resp.Value{}
+	return &delCtx{contextKey: contextKey{onKey(args[1], db)}, context: args[2]}, resp.Value{}
 }
 
 // Eval implements Op.
