@@ -153,6 +153,11 @@ split: ## two of five nodes lose the others for SPLIT (60) seconds; both sides w
 	@.ci/tools test
 	$(GO) test -tags blackbox -count=1 -timeout 10m -run TestSplit -v $(BLACKBOX)/chaos
 
+.PHONY: siblings
+siblings: ## carts edited on both sides of a split of SPLIT (60) seconds; WRITERS (1000) on one key; siblings through repair, moves, restore
+	$(GO) test -tags blackbox -count=1 -timeout 10m -run TestCarts -v $(BLACKBOX)/chaos
+	$(GO) test -tags blackbox -count=1 -timeout 20m -v $(BLACKBOX)/siblings $(ARGS)
+
 TIME ?= 10m
 
 .PHONY: tracking

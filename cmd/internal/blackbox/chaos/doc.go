@@ -42,6 +42,9 @@
 // TestSplit has two sides of a split write to the same hashes and sets at ONE. The History of each element says what it may show afterwards:
 // what its newest write made, or either of two that crossed.
 //
+// TestCarts has two sides of a split add items to the same carts at sloppy quorum. Keys that keep siblings must lose no item, and keys where the
+// last write wins must lose some.
+//
 // TestTracking reads through the caches of go-redis and rueidis at every node. A copy may be out of date for as long as a node takes to notice that
 // it has lost others. Clients whose own node does not answer cannot be told anything until it does.
 //
@@ -50,7 +53,7 @@
 //	CHAOS_ONLY    only these faults, "kill,cut"
 //	HINTS         keys of TestHints (100000; 4000 with -short)
 //	DCS_CALLS     calls of a kind in TestDatacenters (200; 15 with -short)
-//	SPLIT         seconds of TestSplit (60; 10 with -short)
+//	SPLIT         seconds of TestSplit (60; 10 with -short) and of TestCarts (60)
 //	TRACKING      how long TestTracking goes on, "10m" (each fault once)
 //	SEED          of the random choices; printed
 package chaos

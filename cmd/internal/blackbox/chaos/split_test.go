@@ -72,12 +72,7 @@ func (r *rivalry) key(number int) string {
 // TestSplit: two of five nodes lose the others for SPLIT seconds. Both sides write to the same hashes and sets at ONE. Once they hear each
 // other again every node shows at ALL what docs/consistency.md says that stays.
 func TestSplit(t *testing.T) {
-	if os.Getenv(apartVariable) == "" {
-		if os.Getenv("REQUIRE_TOOLS") == "1" {
-			t.Fatal("network namespaces are needed and REQUIRE_TOOLS=1")
-		}
-		t.Skip("SKIPPED: a split needs network namespaces: root, ip, nsenter")
-	}
+	needSplit(t)
 	length := time.Duration(harness.Number(t, "SPLIT", 60, 10)) * time.Second
 	s := &scene{cluster: startCluster(t, 5)}
 	sides := [2][]*node{s.nodes[:2], s.nodes[2:]}
@@ -114,6 +109,17 @@ func TestSplit(t *testing.T) {
 		}
 	}
 	t.Logf("\n%s", TableOfRivals(rows))
+}
+
+// needSplit ends a test on a machine where the network cannot be split.
+func needSplit(t *testing.T) {
+	t.Helper()
+	if os.Getenv(apartVariable) == "" {
+		if os.Getenv("REQUIRE_TOOLS") == "1" {
+			t.Fatal("network namespaces are needed and REQUIRE_TOOLS=1")
+		}
+		t.Skip("SKIPPED: a split needs network namespaces: root, ip, nsenter")
+	}
 }
 
 // prepare writes the elements that are there before the split, on all replicas.
