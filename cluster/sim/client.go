@@ -129,7 +129,10 @@ func verbWeights(k *keyPlan) (w [verbs]int) {
 	case classTally:
 		return tallyWeights(k)
 	case classSiblings:
-		w = [verbs]int{verbGet: 30, verbPut: 45, verbDrop: 8}
+		w = [verbs]int{verbGet: 30, verbPut: 30, verbPutBlind: 15, verbDrop: 8}
+		if k.expire {
+			w[verbExpire], w[verbPersist] = 3, 2
+		}
 	}
 	return w
 }
@@ -203,9 +206,12 @@ func (c *client) draw(key int, v verb) command {
 		cmd.n = int64(c.r.log(5*millisecond, most) / millisecond)
 	case verbHGet, verbHSet, verbHSetBlind, verbHDel, verbHPersist:
 		cmd.field = fieldName(c.r.IntN(fields))
-	case verbPut, verbDrop:
+	case verbPut, verbPutBlind, verbDrop:
 		if ctx := &c.contexts[key]; ctx.read && c.r.chance(0.7) {
 			cmd.hasContext, cmd.context, cmd.covers = true, ctx.dots, ctx.tokens
+		}
+		if k.expire && v.puts() && c.r.chance(0.15) {
+			cmd.n = int64(c.r.log(5*millisecond, 4*second) / millisecond)
 		}
 	}
 	return cmd

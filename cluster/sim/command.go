@@ -39,22 +39,26 @@ const (
 	verbBoost  // ZINCRBY
 	verbLeave  // ZREM
 	verbRank   // how many members are below a score, and from there on
-	verbFlush  // of the database in the partition: a command for each of its keys
-	verbNone   // a script did not get to it
-	verbs      = iota
+	verbPutBlind
+	verbFlush // of the database in the partition: a command for each of its keys
+	verbNone  // a script did not get to it
+	verbs     = iota
 )
 
 func (v verb) String() string {
 	return [...]string{
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
-		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK", "FLUSH", "none",
+		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
+		"PUT blind", "FLUSH", "none",
 	}[v]
 }
 
 // blind reports whether the command writes without reading.
 func (v verb) blind() bool {
-	return v == verbSet || v == verbSetEx || v == verbSetKeepTTL || v == verbHSetBlind
+	return v == verbSet || v == verbSetEx || v == verbSetKeepTTL || v == verbHSetBlind || v == verbPutBlind
 }
+
+func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }
 
 func (v verb) reads() bool { return v == verbGet || v == verbHGet || v == verbRank || v == verbNone }
 
@@ -72,7 +76,7 @@ type command struct {
 	key   int
 	field byte
 	token uint64 // of what it writes: unique in the run
-	n     int64  // INCR: by how much, also less than 0; SETEX, EXPIRE: ms until then
+	n     int64  // INCR: by how much, also less than 0; SETEX, EXPIRE, PUT: ms until then
 
 	context    []object.Dot
 	hasContext bool
@@ -155,7 +159,8 @@ type seen struct {
 	elements [fields]element
 	which    uint8 // bit by field: it was looked at
 
-	siblings []uint64 // tokens
+	siblings []uint64     // tokens
+	oldest   object.Stamp // of the siblings
 	context  []object.Dot
 }
 
@@ -228,6 +233,9 @@ func look(k *object.KeyState, c *command) (s seen) {
 		for _, v := range k.LiveSiblings() {
 			if token, ok := lastToken(v.Bytes); ok {
 				s.siblings = append(s.siblings, token)
+			}
+			if s.oldest.IsZero() || v.Stamp.Before(s.oldest) {
+				s.oldest = v.Stamp
 			}
 		}
 		s.context = k.Context()

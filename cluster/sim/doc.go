@@ -97,7 +97,7 @@
 //	I3  revived     nothing shows that an acknowledged DEL or SET had cleared
 //	I4  monotonic   a QUORUM read shows no less than an earlier one did
 //	I5  counter     a counter is the acknowledged increments, give or take unknown ones
-//	I6  siblings    every acknowledged value shows until a write that saw it replaces it, and then never again
+//	I6  siblings    every acknowledged value shows until it expires or a write that saw it replaces it, and then never again
 //	I7  unique      no stamp, counter name or dot stands for two things
 //	I8  refused     a write that was answered "nothing was stored" is in no row
 //	I9  fresh       a read that shares a replica with every write of some level sees those acknowledged before it began

@@ -30,7 +30,7 @@ func (w *world) checkExpired(rec *record, i int) {
 
 // until names what shows of stamps up to one, "" for nothing.
 func (s *seen) until(up object.Stamp) string {
-	if s.present && !s.isNumber && !up.Before(s.value) {
+	if s.present && !s.isNumber && !up.Before(object.MaxOf(s.value, s.oldest)) {
 		return "a value"
 	}
 	for f := range s.elements {
@@ -100,7 +100,7 @@ func (w *world) moved(x touch, at int64) bool {
 			early, knew := s.HLC.Millis() <= at, x.rec.finished < y.rec.invoked && y.rec.before[y.i].need >= w.majority(key)
 			if v := y.command().verb; v.clears() && !early {
 				continue
-			} else if !knew || early && (v.clears() || v == verbExpire || v == verbPersist || !y.sawSome()) {
+			} else if !knew || early && (v.clears() || v == verbExpire || v == verbPersist || y.command().endsExpiry() || !y.sawSome()) {
 				return true
 			}
 		}

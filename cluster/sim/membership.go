@@ -87,7 +87,7 @@ func (n *node) makeParts(d *ring.Document) {
 	n.works = make([]ring.Epoch, r.Partitions())
 	n.transfers = make([]transfer, r.Partitions())
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, DC: n.dc, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
-	opts.Checkpoints = &n.guard
+	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	n.guard.start(d.Epoch)
 	if w.plan.cacheKeys > 0 {
 		opts.Lifetime = cacheLifetime

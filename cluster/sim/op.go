@@ -192,21 +192,8 @@ func (o *op) runElements(i int, c *command, res *result, k *object.KeyState, m *
 		if _, ok := k.Element(subOf(c)); ok && k.Type() != object.TypeString {
 			m.DropElement(i, subOf(c))
 		}
-	case verbPut, verbDrop:
-		if c.verb == verbPut && k.TooManySiblings(c.context, c.hasContext) {
-			return
-		}
-		res.gone = c.covers
-		if t, ok := k.Text(); ok && !c.hasContext {
-			if token, ok := lastToken(t.Slice()); ok {
-				res.gone = []uint64{token}
-			}
-		}
-		if c.verb == verbPut {
-			m.PutSibling(i, c.context, c.hasContext, o.value(c))
-		} else if k.Exists() {
-			m.DropSiblings(i, c.context, c.hasContext)
-		}
+	case verbPut, verbPutBlind, verbDrop:
+		o.runSiblings(i, c, res, k, m)
 	}
 }
 

@@ -205,6 +205,13 @@ func (k *keyHistory) forget(was, is *object.KeyState) string {
 			return "a value"
 		}
 	}
+	if set := was.Row.Siblings; set != nil && is.Row.Siblings == nil {
+		for i := range set.Values {
+			if clear.Before(set.Values[i].Stamp) {
+				return "a sibling"
+			}
+		}
+	}
 	for i := range was.Elements {
 		e := &was.Elements[i]
 		if j, ok := is.FindElement(e.Sub); ok && !is.Elements[j].Row.IsZero() {
