@@ -48,7 +48,7 @@ func (co *coordinator) mergeShadow(op *operation, m *wire.WriteReply) (again boo
 		return false, err
 	}
 	for i := range above {
-		if !op.unseenBy(&above[i], &sent[i]) {
+		if !co.opts.keepsSiblings(op.reads.Keys[i]) && !op.unseenBy(&above[i], &sent[i]) {
 			co.stats.Unclear++
 			return false, co.mergeRows(op.slot, m.Rows)
 		}
@@ -126,6 +126,9 @@ func (co *coordinator) mergeAbove(op *operation) (later uint64, ok bool) {
 	}
 	keys := r.exec.View.Keys
 	for i := range keys {
+		if keys[i].KeepsSiblings {
+			continue // it is not stamped again
+		}
 		// Another primary may have run an operation on top of this one, whose rows came here since.
 		if op.overtaker(i) == 0 && !op.unseenBy(&keys[i], &sent[i]) {
 			co.stats.Unclear++

@@ -12,8 +12,11 @@ import (
 
 // gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings.
 func gathersSiblings(opts *Options, r *Request, reads *object.ReadSet) bool {
-	return reads.Blind && opts.KeepsSiblings != nil && !takesFallbacks(r) &&
-		slices.ContainsFunc(reads.Keys, func(key object.KeyRef) bool { return opts.KeepsSiblings(key.Name) })
+	return reads.Blind && !takesFallbacks(r) && slices.ContainsFunc(reads.Keys, opts.keepsSiblings)
+}
+
+func (o *Options) keepsSiblings(key object.KeyRef) bool {
+	return o.KeepsSiblings != nil && o.KeepsSiblings(key.Name)
 }
 
 // siblingLevel returns the level at which such an operation gathers. It ignores the read level, so that the write needs no more nodes than a

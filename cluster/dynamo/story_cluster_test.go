@@ -143,7 +143,8 @@ func (a *actor) start() error {
 		Raise:     func(to object.HLC) error { a.ceiling = to; return nil },
 	})
 	p, err := NewPartition(a, 0, a.s.epochs[a], &Options{
-		Lifetime: storyLifetime, Elements: elementcache.New(1 << 20),
+		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
+		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, DC: a.s.ring.DC(ring.NodeID(a.id)), Limits: a.s.limits, Founds: a.lives == 1,
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil

@@ -26,7 +26,7 @@ type storyOp struct {
 // storyVerbs say how many arguments a verb takes, whether it writes and whether it looks.
 func storyVerb(verb string) (args int, write, blind, ok bool) {
 	switch verb {
-	case "GET", "TTL", "VALUES", "HGETALL", "HLEN", "ZRANGE":
+	case "GET", "TTL", "VALUES", "ACTORS", "HGETALL", "HLEN", "ZRANGE":
 		return 1, false, false, true
 	case "HGET":
 		return 2, false, false, true
@@ -194,6 +194,8 @@ func (op *storyOp) evalMore(f []string, in *object.Input, k *object.KeyState, ke
 			context = op.s.seen[int(number(strings.TrimPrefix(f[3], "seen=#")))]
 		}
 		m.PutSibling(key, context, true, []byte(f[2]))
+	case "ACTORS":
+		return fmt.Sprint(len(k.Context()))
 	case "VALUES":
 		op.s.seen[op.number] = k.Context()
 		var values []string
