@@ -63,7 +63,7 @@ func (w *world) checkSiblings(rec *record, i int) {
 			w.fail("I6 siblings", c.key, "%x shows twice: %v", token, rec)
 		}
 		shows[token] = true
-		w.checkSuperseded(rec, i, t)
+		checkSuperseded(w, rec, i, t)
 		if t.rec.written[t.i].Before(b.floor.acked.cleared) {
 			w.fail("I3 revived", c.key, "%x shows, which was flushed at %v: %v", token, b.floor.acked.cleared, rec)
 		}
@@ -101,7 +101,7 @@ func (w *world) checkSiblings(rec *record, i int) {
 
 // checkSuperseded checks a value that command i saw, by real time alone. A plain write at QUORUM supersedes every value that was acknowledged at
 // QUORUM before the write began, even if the command is blind.
-func (w *world) checkSuperseded(rec *record, i int, value touch) {
+func checkSuperseded(w *world, rec *record, i int, value touch) {
 	key := rec.commands[i].key
 	strong := func(t touch) bool { return t.rec.outcome == succeeded && w.writeNeed(t.rec, key) >= w.majority(key) }
 	if !strong(value) {
