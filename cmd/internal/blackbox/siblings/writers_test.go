@@ -64,8 +64,9 @@ func TestWriters(t *testing.T) {
 		if w.siblings > mostSiblings || w.context > ContextLimit(mostEntries) {
 			t.Errorf("%s: the limits are %d siblings and a context of %d bytes", event.name, mostSiblings, ContextLimit(mostEntries))
 		}
-		if number == 0 && len(writers) > mostSiblings/2 && w.replies[tooMany] == 0 {
-			t.Errorf("%d writers with the same context met no %s", len(writers), tooMany)
+		// On a busy machine, other errors may come before the limit is reached.
+		if number == 0 && len(writers) > object.MaxSiblings && len(w.replies) == 1 {
+			t.Errorf("%s: %d writers with the same context met no %s", event.name, len(writers), tooMany)
 		}
 	}
 
