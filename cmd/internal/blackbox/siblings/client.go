@@ -132,4 +132,4 @@ func field(m resp.Value, name string) resp.Value {
 
 // ContextLimit is the greatest length of a context whose clock has so many entries: a version and a checksum, and for each entry a stamp
 // and a count, in base64.
-func ContextLimit(entries int) int { return 24 + 32*entries }
+func ContextLimit(entries int) int { return 24 + 42*entries }
