@@ -12,7 +12,7 @@ import (
 //	      = zigzag varint                Int Bool
 //	      = 8 bytes, big-endian          Double
 //	      = uvarint length | bytes       Simple Error Bulk BigNumber Verbatim
-//	      = uvarint count | values       Array Map Set Push Pairs
+//	      = uvarint count | values       Array Map Set Push Pairs Keyed
 //
 // The kinds' numbers here are of this form alone and never change.
 const (
@@ -33,6 +33,7 @@ const (
 	compactSet
 	compactPush
 	compactPairs
+	compactKeyed
 )
 
 // compactKinds has the Kind of each number.
@@ -40,7 +41,7 @@ var compactKinds = [...]Kind{
 	compactNil: KindNil, compactNilArray: KindNilArray, compactNone: KindNone, compactOK: KindSimple, compactInt: KindInt,
 	compactBool: KindBool, compactDouble: KindDouble, compactSimple: KindSimple, compactError: KindError, compactBulk: KindBulk,
 	compactBigNumber: KindBigNumber, compactVerbatim: KindVerbatim, compactArray: KindArray, compactMap: KindMap,
-	compactSet: KindSet, compactPush: KindPush, compactPairs: KindPairs,
+	compactSet: KindSet, compactPush: KindPush, compactPairs: KindPairs, compactKeyed: KindKeyed,
 }
 
 // compactNumbers has the number of each Kind, 0 for a kind that cannot travel.
@@ -69,7 +70,7 @@ func AppendCompact(dst []byte, v *Value) []byte {
 		return binary.AppendVarint(append(dst, n), v.Int)
 	case compactDouble:
 		return binary.BigEndian.AppendUint64(append(dst, n), uint64(v.Int))
-	case compactArray, compactMap, compactSet, compactPush, compactPairs:
+	case compactArray, compactMap, compactSet, compactPush, compactPairs, compactKeyed:
 		if v.Kind == KindBulks {
 			return appendCompactBulks(dst, v)
 		}
@@ -139,8 +140,8 @@ func (d *compactReader) value(depth int) (v Value, err error) {
 			return v, malformed("double")
 		}
 		v.Int, d.buf = int64(binary.BigEndian.Uint64(d.buf)), d.buf[8:]
-	case compactArray, compactMap, compactSet, compactPush, compactPairs:
-		v.Elems, err = d.elems(depth, n == compactMap || n == compactPairs)
+	case compactArray, compactMap, compactSet, compactPush, compactPairs, compactKeyed:
+		v.Elems, err = d.elems(depth, n == compactMap || n == compactPairs || n == compactKeyed)
 	default:
 		v.Str, err = d.text()
 	}

@@ -26,7 +26,7 @@ func appendValue(dst []byte, v *Value, proto int) []byte {
 			return append(dst, "_\r\n"...)
 		}
 		return append(dst, "$-1\r\n"...)
-	case KindArray, KindMap, KindSet, KindPush, KindPairs:
+	case KindArray, KindMap, KindSet, KindPush, KindPairs, KindKeyed:
 		return appendElems(dst, v, proto)
 	case KindBulks:
 		return append(appendHeader(dst, '*', v.Int), v.Str...)
@@ -84,7 +84,7 @@ func appendRESP3(dst []byte, v *Value) []byte {
 
 func appendElems(dst []byte, v *Value, proto int) []byte {
 	dst = AppendAggregate(dst, v.Kind, len(v.Elems), proto)
-	pairs := v.Kind == KindPairs && proto == 3
+	pairs := v.Kind.Nests(proto)
 	for i := range v.Elems {
 		if pairs && i%2 == 0 {
 			dst = append(dst, "*2\r\n"...)
@@ -97,12 +97,13 @@ func appendElems(dst []byte, v *Value, proto int) []byte {
 // AppendAggregate appends the header of an array, map, set, push or list of pairs that has n values in Elems.
 func AppendAggregate(dst []byte, kind Kind, n, proto int) []byte {
 	mark := byte('*')
+	if kind.Nests(proto) {
+		n /= 2
+	}
 	if proto == 3 {
 		switch kind {
-		case KindMap:
+		case KindMap, KindKeyed:
 			mark, n = '%', n/2
-		case KindPairs:
-			n /= 2
 		case KindSet:
 			mark = '~'
 		case KindPush:

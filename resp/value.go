@@ -30,6 +30,7 @@ const (
 	KindPairs                 // Elems = k, v, k, v: an array of pairs in RESP3
 	KindEncoded               // Str = a whole reply in the connection's protocol, written as it is
 	KindBulks                 // an array of Int strings; Str = these, encoded
+	KindKeyed                 // Elems = k, v, k, v: a map in RESP3, an array of pairs in RESP2
 )
 
 // Value is one reply. It is passed by value: the common kinds need no
@@ -112,6 +113,22 @@ func Pairs(kvs ...Value) Value {
 		panic("resp: Pairs with a name that has no value")
 	}
 	return Value{Kind: KindPairs, Elems: kvs}
+}
+
+// Keyed is the reply of XREAD: k, v, k, v, ... It is a map in RESP3. In RESP2
+// each key and its value are an array of their own. It owns kvs.
+//
+// REQUIRES: an even number of elements.
+func Keyed(kvs ...Value) Value {
+	if len(kvs)%2 != 0 {
+		panic("resp: Keyed with a key that has no value")
+	}
+	return Value{Kind: KindKeyed, Elems: kvs}
+}
+
+// Nests reports whether a protocol sends each two Elems of this kind as an array of their own.
+func (k Kind) Nests(proto int) bool {
+	return k == KindPairs && proto == 3 || k == KindKeyed && proto != 3
 }
 
 // Double is a floating-point reply; a string in RESP2.

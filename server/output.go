@@ -91,7 +91,7 @@ func (w *replyWriter) emitLarge(v *resp.Value) {
 	case len(v.Elems) > 0:
 		w.buf = resp.AppendAggregate(w.buf, v.Kind, len(v.Elems), w.proto)
 		for i := range v.Elems {
-			if v.Kind == resp.KindPairs && w.proto == 3 && i%2 == 0 {
+			if v.Kind.Nests(w.proto) && i%2 == 0 {
 				w.buf = append(w.buf, "*2\r\n"...)
 			}
 			w.emitLarge(&v.Elems[i])

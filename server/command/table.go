@@ -101,10 +101,11 @@ func keyCommands(l Limits) []Command {
 type Split uint8
 
 const (
-	SplitNone  Split = iota // not at all: the keys must be of one slot
-	SplitArray              // MGET: a reply an argument, gathered in order
-	SplitSum                // DEL: the sum of the replies
-	SplitPairs              // MSET: every second argument is a key, and the reply is OK
+	SplitNone    Split = iota // not at all: the keys must be of one slot
+	SplitArray                // MGET: a reply an argument, gathered in order
+	SplitSum                  // DEL: the sum of the replies
+	SplitPairs                // MSET: every second argument is a key, and the reply is OK
+	SplitStreams              // XREAD: see StreamRead; the reply has the streams that any part has returned
 )
 
 // Table is the commands on keys by name.

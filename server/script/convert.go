@@ -46,6 +46,8 @@ func (c *converter) toLua(v *resp.Value) lua.Value {
 	switch v.Kind {
 	case resp.KindMap, resp.KindSet, resp.KindPairs:
 		return c.list(v.Elems)
+	case resp.KindKeyed:
+		return c.pairs(v.Elems)
 	case resp.KindDouble:
 		var digits [32]byte
 		return s.StringFromBytes(resp.AppendDouble(digits[:0], v.Float()))
@@ -57,10 +59,19 @@ func (c *converter) toLua(v *resp.Value) lua.Value {
 	return lua.Bool(false)
 }
 
+// pairs returns a list that has a list for each two values.
+func (c *converter) pairs(kvs []resp.Value) lua.Value {
+	t := c.s.NewTable(len(kvs)/2, 0)
+	for i := 0; i < len(kvs); i += 2 {
+		c.s.SetAt(t, i/2+1, c.list(kvs[i:i+2]))
+	}
+	return t.Value()
+}
+
 func (c *converter) toLua3(v *resp.Value) lua.Value {
 	s := c.s
 	switch v.Kind {
-	case resp.KindMap:
+	case resp.KindMap, resp.KindKeyed:
 		t := s.NewTable(0, len(v.Elems)/2)
 		for i := 0; i < len(v.Elems); i += 2 {
 			s.RawSet(t, c.toLua(&v.Elems[i]), c.toLua(&v.Elems[i+1]))
@@ -73,11 +84,7 @@ func (c *converter) toLua3(v *resp.Value) lua.Value {
 		}
 		return wrap(s, "set", t.Value())
 	case resp.KindPairs:
-		t := s.NewTable(len(v.Elems)/2, 0)
-		for i := 0; i < len(v.Elems); i += 2 {
-			s.SetAt(t, i/2+1, c.list(v.Elems[i:i+2]))
-		}
-		return t.Value()
+		return c.pairs(v.Elems)
 	case resp.KindDouble:
 		return wrap(s, "double", lua.Number(v.Float()))
 	case resp.KindBool:
