@@ -195,6 +195,10 @@ func variableFlags(name string, args [][]byte) KeyFlags {
 			return KeyRW | KeyUpdate
 		}
 		return KeyOW | KeyUpdate
+	case "bitfield":
+		if onlyGetsFields(args[2:]) {
+			return KeyRO | KeyAccess
+		}
 	case "delex":
 		if len(args) > 2 {
 			return KeyRW | KeyAccess | KeyDelete
@@ -202,6 +206,21 @@ func variableFlags(name string, args [][]byte) KeyFlags {
 		return KeyRM | KeyDelete
 	}
 	return KeyRW | KeyAccess | KeyUpdate
+}
+
+// onlyGetsFields reports whether the subcommands of BITFIELD are complete, and all GET or OVERFLOW.
+func onlyGetsFields(args [][]byte) bool {
+	for len(args) > 0 {
+		switch {
+		case EqualFold(args[0], "get") && len(args) >= 3:
+			args = args[3:]
+		case EqualFold(args[0], "overflow") && len(args) >= 2:
+			args = args[2:]
+		default:
+			return false
+		}
+	}
+	return true
 }
 
 func hasOption(args [][]byte, from int, words ...string) bool {

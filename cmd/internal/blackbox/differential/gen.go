@@ -218,6 +218,8 @@ func risky(args []string) bool {
 			n, err := strconv.ParseInt(args[2], 10, 64)
 			return err == nil && n > 1<<20 && n < 1<<29
 		}
+	case "SETBIT", "BITFIELD":
+		return slices.ContainsFunc(args, farBit)
 	case "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "SETEX", "PSETEX":
 		return len(args) > 2 && soon(name, args[2])
 	case "SET", "GETEX":
