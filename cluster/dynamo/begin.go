@@ -230,7 +230,7 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 		return object.Stamp{}, ErrClockCeiling
 	}
 	stamp := object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
-	r.exec.in.Alone = co.alone
+	r.exec.in.Alone, r.exec.in.First = co.alone, co.place.first
 	changed := r.exec.Step(r.Op, stamp, co.host.Random())
 	if err := r.exec.wantsMore(); err != nil {
 		return object.Stamp{}, err

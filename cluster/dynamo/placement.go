@@ -22,6 +22,7 @@ type placement struct {
 	least     int             // how many owners the shorter list has
 	most      int             // how many the longer one has
 	self      int             // this node's index in ids; -1: it is no owner
+	first     bool            // object.Input.First
 }
 
 // set reads the owners from a ring. self is this node's id.
@@ -52,6 +53,8 @@ func (pl *placement) set(r *ring.Ring, self object.NodeID) {
 			pl.self = i
 		}
 	}
+	// A moving partition has no first node, since nodes hear of the end of the move at different times.
+	pl.first = pl.self == 0 && len(r.Moving(pl.number)) == 0
 	if slices.Equal(pl.looks, pl.replicas) {
 		pl.looks = pl.replicas // fewer lines of the processor's cache
 	}

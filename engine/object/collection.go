@@ -18,8 +18,8 @@ const (
 	ScopeCount                 // all elements, by their number and digest: HLEN
 )
 
-// typeOf returns the type of a key whose elements' subs begin with kind.
-func typeOf(kind byte) Type {
+// TypeOfKind returns the type of a key whose elements' subs begin with kind.
+func TypeOfKind(kind byte) Type {
 	switch kind {
 	case SubHashField:
 		return TypeHash
@@ -29,6 +29,8 @@ func typeOf(kind byte) Type {
 		return TypeSortedSet
 	case SubListElement:
 		return TypeList
+	case SubStreamEntry, SubStreamState:
+		return TypeStream
 	}
 	return TypeNone
 }
@@ -216,9 +218,9 @@ func (k *KeyState) elementType() (shown Type, latest Stamp) {
 	several := false
 	for i := range k.Row.Summaries {
 		if s := &k.Row.Summaries[i]; s.living(k.Clear) > 0 {
-			several = several || shown != TypeNone
+			several = several || shown != TypeNone && shown != TypeOfKind(s.Kind)
 			if shown == TypeNone || latest.Before(s.Latest) {
-				shown, latest = typeOf(s.Kind), s.Latest
+				shown, latest = TypeOfKind(s.Kind), s.Latest
 			}
 		}
 	}
@@ -229,7 +231,7 @@ func (k *KeyState) elementType() (shown Type, latest Stamp) {
 	for i := range k.Elements {
 		if e := &k.Elements[i]; latest.Before(e.Row.Stamp) {
 			if s := e.Row.shownStamp(k.Clear, k.now); latest.Before(s) {
-				shown, latest = typeOf(e.Sub[0]), s
+				shown, latest = TypeOfKind(e.Sub[0]), s
 			}
 		}
 	}
@@ -310,10 +312,10 @@ func (k *KeyState) collectElement(e *ElementState, g HLC) bool {
 
 // Mixed reports whether more than one type is alive. All elements must be in the view then for Type to tell which one shows.
 func (k *KeyState) Mixed() bool {
-	n := 0
-	for i := range k.Row.Summaries {
-		if k.Row.Summaries[i].living(k.Clear) > 0 {
-			n++
+	n, last := 0, TypeNone
+	for i := range k.Row.Summaries { // the kinds of one type are neighbours
+		if s := &k.Row.Summaries[i]; s.living(k.Clear) > 0 && (n == 0 || TypeOfKind(s.Kind) != last) {
+			n, last = n+1, TypeOfKind(s.Kind)
 		}
 	}
 	return n > 1 || n == 1 && k.Row.aliveAt(k.Clear)

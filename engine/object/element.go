@@ -15,6 +15,7 @@ const (
 	SubZSetScore   = 4
 	SubListElement = 5
 	SubStreamEntry = 6
+	SubStreamState = 7 // the writers, groups, consumers and pending entries of a stream
 )
 
 // FoundByName reports whether commands look up single elements of a kind. Elements of the other kinds are read by scans.

@@ -18,6 +18,7 @@ const (
 	TypeSet
 	TypeSortedSet
 	TypeList
+	TypeStream
 )
 
 // String returns the word that the TYPE command answers.
@@ -33,6 +34,8 @@ func (t Type) String() string {
 		return "zset"
 	case TypeList:
 		return "list"
+	case TypeStream:
+		return "stream"
 	}
 	return "none"
 }
@@ -50,6 +53,8 @@ type Input struct {
 	Secret *Secret
 	// Alone says that no other node holds rows: nobody writes at the same time.
 	Alone bool
+	// First says that this node is the first of the preference list, and that the list is not changing. It is set for writes.
+	First bool
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
 	Frequency func(key KeyRef) (counter int, counted bool)
 	// Load adds to the view of an operation that is Open. The keys of more are all that the operation has, those of the view first, and its

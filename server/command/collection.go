@@ -55,9 +55,9 @@ func dropOthers(m *object.Mutation, key int, k *object.KeyState) {
 		return
 	}
 	m.DropValue(key)
-	kind := elementKind(k.Type())
+	shown := k.Type()
 	for i := range k.Elements {
-		if e := &k.Elements[i]; e.Sub[0] != kind && k.Shows(&e.Row) {
+		if e := &k.Elements[i]; object.TypeOfKind(e.Sub[0]) != shown && k.Shows(&e.Row) {
 			m.DropElement(key, e.Sub)
 		}
 	}

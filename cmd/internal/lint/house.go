@@ -29,6 +29,7 @@ func Rondo() Rules {
 			"engine/offheap":    {},
 			"engine/prefetch":   {},
 			"engine/memstore":   {"engine/object"},
+			"engine/stream":     {"engine/object"},
 			"engine/testseed":   {},
 			"engine/enginetest": {"engine/object", "engine/memstore", "engine/testseed"},
 
@@ -62,14 +63,14 @@ func Rondo() Rules {
 			"cluster/member": {
 				"cluster/keeper", "cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
 			},
-			"cluster/sim": {"cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim": {"engine/stream", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
 			"server/causal":      {"cluster/codec", "resp", "engine/object"},
-			"server/command":     {"server/causal", "cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
+			"server/command":     {"engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
 			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "cluster/codec", "resp", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},

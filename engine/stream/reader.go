@@ -1,0 +1,185 @@
+package stream
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Reader is what one operation reads of one stream. It lives as long as the operation, and its zero value reads the writer rows.
+//
+// A method returns false if the view lacks something. The Reader then reads that too, and the operation calls Mutation.ReadMore. Each such
+// miss costs a round trip in a cluster, so an operation announces what it can with Expect and ExpectLength.
+type Reader struct {
+	runs  []*object.Run
+	count bool
+}
+
+// Range is the entries from one id to another, both inclusive.
+type Range struct {
+	From, To ID
+	Most     int  // 0 for all
+	Back     bool // from To downwards
+}
+
+func (g Range) run() *object.Run {
+	r := &object.Run{From: []byte{object.SubStreamEntry}, To: subAfter(g.To), Most: g.Most, Last: g.Back}
+	if (ID{Seq: 1}).Before(g.From) {
+		r.From = EntrySub(g.From)
+	}
+	return r
+}
+
+// Reads appends the elements that the operation has to see of its key.
+func (r *Reader) Reads(dst []object.ElementRef, key int) []object.ElementRef {
+	dst = append(dst, object.ElementRef{Key: key, Run: writerRows()})
+	for _, run := range r.runs {
+		dst = append(dst, object.ElementRef{Key: key, Run: run})
+	}
+	if r.count {
+		dst = append(dst, object.ElementRef{Key: key, Count: true})
+	}
+	return dst
+}
+
+// Expect announces a call of Range or Stored. The operation calls it once, when it is parsed.
+func (r *Reader) Expect(g Range) {
+	if !g.To.Before(g.From) {
+		r.runs = append(r.runs, g.run())
+	}
+}
+
+// ExpectLength announces a call of Length, and that the first rows are read, at least 1. With exact the replicas compare the number of
+// entries, as for XLEN. Without it the length is what the coordinator has counted.
+func (r *Reader) ExpectLength(first int, exact bool) {
+	r.Expect(Range{To: MaxID(), Most: max(first, 1)})
+	r.count = r.count || exact
+}
+
+// Range returns the entries of a range that are not trimmed.
+func (r *Reader) Range(s *Stream, g Range) ([]Entry, bool) {
+	first, ok := s.Floor.Next()
+	if !ok {
+		return nil, true
+	}
+	g.From = Later(g.From, first)
+	return r.Stored(s, g)
+}
+
+// Stored is Range with the trimmed entries whose rows are still stored.
+func (r *Reader) Stored(s *Stream, g Range) ([]Entry, bool) {
+	if g.To.Before(g.From) {
+		return nil, true
+	}
+	run := g.run()
+	loaded, whole := reach(s.k, run)
+	var found []Entry
+	for sub, value := range s.k.InRun(&loaded) {
+		if found = append(found, EntryOf(sub, value)); len(found) == g.Most {
+			return found, true
+		}
+	}
+	if !whole {
+		r.miss(run)
+		return nil, false
+	}
+	return found, true
+}
+
+// reach returns the part of a run, from its beginning on, of which the view has every entry, and whether that is all of it.
+func reach(k *object.KeyState, run *object.Run) (loaded object.Run, whole bool) {
+	loaded = *run
+	if k.SeesAll() {
+		return loaded, true
+	}
+	if run.Last {
+		loaded.From = run.To
+	} else {
+		loaded.To = run.From
+	}
+	for i := range k.Runs {
+		switch in := &k.Runs[i]; {
+		case in.OfAll():
+		case run.Last && bytes.Compare(in.To, run.To) >= 0:
+			loaded.From = object.MinKey(loaded.From, object.MaxKey(in.From, run.From))
+		case !run.Last && bytes.Compare(in.From, run.From) <= 0:
+			loaded.To = object.MaxKey(loaded.To, object.MinKey(in.To, run.To))
+		}
+	}
+	return loaded, bytes.Equal(loaded.From, run.From) && bytes.Equal(loaded.To, run.To)
+}
+
+// miss adds a run that the view lacks. If a run towards the same end was too short, other clients are taking entries: this one is longer.
+func (r *Reader) miss(run *object.Run) {
+	wanted := run.Most
+	for _, old := range r.runs {
+		sameEnd := run.Last && bytes.Equal(old.From, run.From) || !run.Last && bytes.Equal(old.To, run.To)
+		if sameEnd && old.Last == run.Last && !old.OfAll() && wanted > 0 && old.Most < 1<<30 {
+			run.Most = max(run.Most, 2*old.Most)
+		}
+	}
+	r.runs = append(r.runs, run)
+}
+
+// MayAdd reports whether the view is ready for an entry with a generated id. After XSETID has lowered the last id, a tombstone may have that
+// id, and the view must hold every row that an operation replaces.
+func (r *Reader) MayAdd(s *Stream, id ID) bool {
+	if s.highest.Before(id) {
+		return true
+	}
+	run := Range{From: s.Last, To: s.highest}.run()
+	run.Compared = true
+	if slices.ContainsFunc(r.runs, func(old *object.Run) bool {
+		return old.Compared && old.Holds(EntrySub(id))
+	}) {
+		return true
+	}
+	r.runs = append(r.runs, run)
+	return false
+}
+
+// Length returns how many entries the stream has, without those that the operation adds.
+func (r *Reader) Length(s *Stream) (int, bool) {
+	trimmed, ok := r.Rank(s, s.Floor)
+	return s.k.Count(object.SubStreamEntry) - trimmed, ok
+}
+
+// Rank returns how many stored entries have an id up to through, inclusive. Trimmed entries count while their rows are stored.
+func (r *Reader) Rank(s *Stream, through ID) (int, bool) {
+	if through.IsZero() {
+		return 0, true
+	}
+	run := Range{To: through}.run()
+	if _, whole := reach(s.k, run); whole {
+		n := 0
+		for range s.k.InRun(run) {
+			n++
+		}
+		return n, true
+	}
+	return r.tally(s, run)
+}
+
+// At returns the id of the stored entry that has rank entries before it. REQUIRES: more than rank entries are stored.
+func (r *Reader) At(s *Stream, rank int) (ID, bool) {
+	all := Range{To: MaxID()}.run()
+	loaded, _ := reach(s.k, all)
+	n := 0
+	for sub := range s.k.InRun(&loaded) {
+		if n++; n > rank {
+			return IDOf(sub[1:]), true
+		}
+	}
+	return r.place(s, rank)
+}
+
+func (r *Reader) tally(_ *Stream, run *object.Run) (int, bool) {
+	r.miss(run)
+	return 0, false
+}
+
+func (r *Reader) place(_ *Stream, rank int) (ID, bool) {
+	r.miss(Range{To: MaxID(), Most: rank + 1}.run())
+	return ID{}, false
+}
