@@ -1,0 +1,74 @@
+package stream
+
+// A group counts the entries that it has read, and its lag is the number of entries ever added minus that count. Deleted entries can make
+// both unknown: https://redis.io/commands/xinfo-groups
+
+// Deliver is Progress.Next that also counts the entries as read.
+func (g *Group) Deliver(r *Reader, s *Stream, most int) ([]Entry, bool) {
+	before := g.Last
+	found, ok := g.Next(r, s, most)
+	for i := 0; i < len(found) && ok; i++ {
+		switch id := found[i].ID; {
+		case !before.Before(id): // a late entry
+			if g.EntriesRead != Unknown {
+				g.EntriesRead = min(g.EntriesRead+1, int64(s.Added))
+			}
+		case g.EntriesRead != Unknown && s.Deleted.Before(id):
+			g.EntriesRead++
+		default:
+			g.EntriesRead, ok = r.addedThrough(s, id)
+		}
+	}
+	// A split can make the group deliver an entry twice, or two entries share an id. The count is right again once nothing is left to deliver.
+	if len(s.writers) > 1 && g.EntriesRead != Unknown && g.Last == s.Last && g.Gaps() == 0 {
+		g.EntriesRead = int64(s.Added)
+	}
+	return found, ok
+}
+
+// Lag returns how many entries the group has yet to deliver; false for known if that cannot be said. ok is as for the Reader's methods.
+func (g *Group) Lag(r *Reader, s *Stream) (lag int64, known, ok bool) {
+	if s.Added == 0 {
+		return 0, true, true
+	}
+	first, ok := r.first(s)
+	if !ok {
+		return 0, false, false
+	}
+	read := g.EntriesRead
+	if deletedAhead := !first.IsZero() && !s.Deleted.Before(Later(first, g.Last)); deletedAhead || read == Unknown {
+		read, ok = r.addedThrough(s, g.Last)
+	}
+	return int64(s.Added) - read, read != Unknown, ok
+}
+
+// first returns the id of the first entry; zero for an empty stream.
+func (r *Reader) first(s *Stream) (ID, bool) {
+	found, ok := r.Range(s, Range{To: MaxID(), Most: 1})
+	if len(found) == 0 {
+		return ID{}, ok
+	}
+	return found[0].ID, ok
+}
+
+// addedThrough returns how many entries were ever added up to an id, inclusive. That is Unknown except at the ends of the stream.
+func (r *Reader) addedThrough(s *Stream, id ID) (int64, bool) {
+	switch added := int64(s.Added); {
+	case added == 0 || id == s.Last:
+		return added, true
+	case s.Last.Before(id):
+		return Unknown, true
+	}
+	first, ok := r.first(s)
+	switch {
+	case first.IsZero():
+		return int64(s.Added), ok
+	case first.Before(id) || !s.Deleted.Before(first):
+		return Unknown, true
+	}
+	length, ok := r.Length(s)
+	if id == first {
+		length--
+	}
+	return int64(s.Added) - int64(length), ok
+}
