@@ -14,6 +14,24 @@ var fromLater = []Command{
 		KeySpecs:   firstKey(KeyRW | KeyDelete | KeyVariableFlags),
 		Docs:       &Doc{Since: "8.4.0", Group: "string", Args: "key#0 [condition(IFEQ=ifeq-value|IFNE=ifne-value)]"},
 	},
+	{ // of Valkey
+		Name: "delifeq", Arity: 3,
+		Flags:    Write | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatWrite | CatString | CatFast,
+		KeySpecs:   firstKey(KeyRW | KeyAccess | KeyDelete),
+		Docs:       &Doc{Since: "9.0.0", Group: "string", Args: "key#0 value"},
+	},
+	{
+		Name: "msetex", Arity: -4,
+		Flags:      Write | DenyOOM | MovableKeys,
+		Categories: CatWrite | CatString | CatSlow,
+		KeySpecs:   []KeySpec{{Flags: KeyOW | KeyUpdate, Begin: KeyBegin{Index: 1}, Find: KeyFind{NumKeys: true, FirstKey: 1, Step: 2}}},
+		Docs: &Doc{
+			Since: "8.4.0", Group: "string",
+			Args: "numkeys:integer data(key#0 value)+ [condition(NX|XX)] [expiration(" + expiryTimes + "|KEEPTTL)]",
+		},
+	},
 	{
 		Name: "client|setinfo", Arity: 4,
 		Flags:      NoScript | Loading | Stale,
@@ -99,4 +117,12 @@ func docSetConditions(set *Doc) *Doc {
 	d := *set
 	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0|CTX=context@0.1.0", 1))
 	return &d
+}
+
+// withOption returns a command with the optional last argument that a later version has added.
+func withOption(c *Command, option Args) *Command {
+	later, docs := *c, *c.Docs
+	docs.Args += " [" + option + "]"
+	later.Docs, later.Arity = &docs, min(c.Arity, -c.Arity)
+	return &later
 }

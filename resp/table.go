@@ -32,6 +32,10 @@ func Lookup(name string) *Command {
 		set := *c
 		set.Docs = docSetConditions(c.Docs)
 		return &set
+	case name == "zrank", name == "zrevrank":
+		return withOption(c, "WITHSCORE@7.2.0")
+	case name == "hscan":
+		return withOption(c, "NOVALUES@7.4.0")
 	}
 	return c
 }

@@ -21,6 +21,9 @@ func TestRowsAndDocsEqualRedis(t *testing.T) {
 	for i := range fromRedis {
 		c := Lookup(fromRedis[i].Name)
 		row := r.do("COMMAND", "INFO", c.Name).Elems[0]
+		if c.Name == "zrank" || c.Name == "zrevrank" {
+			row.Elems[1] = Int(-3) // WITHSCORE is optional
+		}
 		if got, want := wire(facts(c.Row())), wire(facts(sortedSubs(row))); got != want {
 			t.Errorf("COMMAND INFO %s:\n got %q\nwant %q", c.Name, got, want)
 		}
@@ -32,10 +35,13 @@ func TestRowsAndDocsEqualRedis(t *testing.T) {
 }
 
 // facts empties the sentences in a reply of COMMAND INFO or COMMAND DOCS. It
-// also removes the arguments and history that SET got in Redis 8.4, and Rondo's CTX.
+// also removes the arguments and history that SET got in Redis 8.4, Rondo's CTX,
+// and the later options of ZRANK and HSCAN.
 func facts(v Value) Value {
 	v.Elems = slices.DeleteFunc(v.Elems, func(e Value) bool {
-		return slices.ContainsFunc(e.Elems, func(field Value) bool { return field.Str == "8.4.0" || field.Str == "CTX" })
+		return slices.ContainsFunc(e.Elems, func(field Value) bool {
+			return slices.Contains([]string{"8.4.0", "CTX", "7.2.0", "7.4.0"}, field.Str)
+		})
 	})
 	for i := range v.Elems {
 		v.Elems[i] = facts(v.Elems[i])
@@ -100,6 +106,9 @@ func TestGetKeysEqualsRedis(t *testing.T) {
 				}
 				if len(args) < 2 {
 					continue // refused by the arity of COMMAND GETKEYS itself
+				}
+				if (c.Name == "zrank" || c.Name == "zrevrank") && len(args) > 3 {
+					continue // Redis 7.0 lacks WITHSCORE
 				}
 				reqs = append(reqs, append([]string{"COMMAND", "GETKEYS"}, args...),
 					append([]string{"COMMAND", "GETKEYSANDFLAGS"}, args...))

@@ -154,6 +154,7 @@ type combined struct {
 	combining
 	weights   []float64 // nil for 1 each
 	aggregate aggregate
+	counts    bool // AGGREGATE COUNT: every score is taken as 1
 	scores    bool
 	limit     int64
 	bad       resp.Error // what is wrong with the options: Redis looks at the keys first
@@ -237,8 +238,8 @@ func (o *combined) parseOptions(options [][]byte, keys int) resp.Error {
 			}
 			options = options[1+keys:]
 		case !o.plain && len(options) > 1 && isWord(options[0], "aggregate"):
-			switch {
-			case isWord(options[1], "sum"):
+			switch o.counts = isWord(options[1], "count"); {
+			case o.counts, isWord(options[1], "sum"):
 				o.aggregate = addScores
 			case isWord(options[1], "min"):
 				o.aggregate = lesserScore
@@ -310,6 +311,11 @@ func (o *combined) inputs(v *object.View) (sets []weighted) {
 		w := weighted{members: membersByName(&v.Keys[key]), weight: 1}
 		if o.weights != nil {
 			w.weight = o.weights[i]
+		}
+		if o.counts {
+			for j := range w.members {
+				w.members[j].score = 1
+			}
 		}
 		sets = append(sets, w)
 	}

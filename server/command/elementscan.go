@@ -19,6 +19,7 @@ type elementScan struct {
 	tally
 	count int
 	match []byte     // nil for every name
+	names bool       // NOVALUES or NOSCORES
 	bad   resp.Error // what is wrong with the options: told only of a key that is there
 }
 
@@ -39,15 +40,22 @@ func scanning(t object.Type) Parser {
 		if !ok {
 			return nil, resp.ErrInvalidCursor.Value()
 		}
-		s.bad = s.parseOptions(args[3:])
+		s.bad = s.parseOptions(t, args[3:])
 		s.fill(t, args[1], db, object.Sample{Cursor: cursor, Most: min(s.count, scanMaxPage)})
 		return s, resp.Value{}
 	}
 }
 
-func (s *elementScan) parseOptions(args [][]byte) resp.Error {
-	for ; len(args) > 0; args = args[2:] {
+const errNoValues resp.Error = "ERR NOVALUES option can only be used in HSCAN"
+
+func (s *elementScan) parseOptions(t object.Type, args [][]byte) resp.Error {
+	for len(args) > 0 {
+		used := 2
 		switch {
+		case t == object.TypeHash && isWord(args[0], "novalues"), t == object.TypeSortedSet && isWord(args[0], "noscores"):
+			s.names, used = true, 1
+		case isWord(args[0], "novalues"):
+			return errNoValues
 		case len(args) >= 2 && isWord(args[0], "count"):
 			n, ok := resp.ParseInt(args[1])
 			switch {
@@ -65,6 +73,7 @@ func (s *elementScan) parseOptions(args [][]byte) resp.Error {
 		default:
 			return resp.ErrSyntax
 		}
+		args = args[used:]
 	}
 	return ""
 }
@@ -95,7 +104,9 @@ func (s *elementScan) Eval(_ *object.Input, v *object.View, _ *object.Mutation) 
 		if s.match != nil && !resp.Match(s.match, e.name, false) {
 			continue
 		}
-		shown = t.scanned(append(shown, resp.Bulk(e.name)), e.value, packed)
+		if shown = append(shown, resp.Bulk(e.name)); !s.names {
+			shown = t.scanned(shown, e.value, packed)
+		}
 	}
 	return resp.Array(resp.BulkString(strconv.FormatUint(next, 10)), resp.Array(shown...))
 }

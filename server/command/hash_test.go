@@ -136,7 +136,7 @@ var hashStories = map[string]string{
 		HSCAN h 0 COUNT 0 -> -ERR syntax error
 		HSCAN h 0 COUNT x -> -ERR value is not an integer or out of range
 		HSCAN h 0 TYPE hash -> -ERR syntax error
-		HSCAN h 0 NOVALUES -> -ERR syntax error
+		HSCAN h 0 NOSCORES -> -ERR syntax error
 		HSCAN h x -> -ERR invalid cursor`,
 	"arguments before types": `
 		SET s v

@@ -191,7 +191,8 @@ func TestWatchOfEachType(t *testing.T) {
 var wanting = map[string]string{
 	"sintercard": "1 k", "sort": "k", "sort_ro": "k", "zunion": "1 k", "zinter": "1 k", "zdiff": "1 k", "zintercard": "1 k", "zmpop": "1 k min", "bzmpop": "1 1 k min",
 	"zunionstore": "to 1 k", "zinterstore": "to 1 k", "zdiffstore": "to 1 k", "zrangestore": "to k 0 -1",
-	"lmpop": "1 k LEFT", "blmpop": "1 1 k LEFT", "blmove": "k k LEFT RIGHT 1", "lmove": "k k LEFT RIGHT", "linsert": "k BEFORE 1 1",
+	"msetex": "1 k 1",
+	"lmpop":  "1 k LEFT", "blmpop": "1 1 k LEFT", "blmove": "k k LEFT RIGHT 1", "lmove": "k k LEFT RIGHT", "linsert": "k BEFORE 1 1",
 	"zlexcount": "k - +", "zrangebylex": "k - +", "zrevrangebylex": "k + -", "zremrangebylex": "k - +",
 }
 
@@ -226,6 +227,7 @@ func TestCommandsOverAnotherType(t *testing.T) {
 	replaces := map[string]string{
 		"set": "+OK", "setex": "+OK", "psetex": "+OK", "mset": "+OK", "delex": ":1",
 		"setnx": ":0", "msetnx": ":0", "mget": "*1 $-1",
+		"msetex": ":1", "lcs": "-ERR The specified keys must contain string values",
 		"sinterstore": ":0", "sunionstore": ":0", "sdiffstore": ":0",
 	}
 	for _, x := range everyType {

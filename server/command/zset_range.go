@@ -197,13 +197,22 @@ type position struct {
 	tally
 	member  []byte // its sub; nil for a range of scores
 	reverse bool
+	scored  bool // WITHSCORE
 	run     object.Run
 }
 
 // ranking parses ZRANK and ZREVRANK: https://redis.io/commands/zrank
 func ranking(reverse bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		o := &position{oneKey: onKey(args[1], db), member: object.Ranked(args[2]), reverse: reverse, run: object.ByRank()}
+		switch {
+		case len(args) > 4 && reverse:
+			return nil, resp.WrongArity("zrevrank").Value()
+		case len(args) > 4:
+			return nil, resp.WrongArity("zrank").Value()
+		case len(args) == 4 && !isWord(args[3], "withscore"):
+			return nil, resp.ErrSyntax.Value()
+		}
+		o := &position{oneKey: onKey(args[1], db), member: object.Ranked(args[2]), reverse: reverse, scored: len(args) == 4, run: object.ByRank()}
 		o.run.Most = 1 // of a small set all members are read at once; of others the score has to be known first
 		return o, resp.Value{}
 	}
@@ -252,9 +261,13 @@ func (o *position) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	if err := mismatch(k, object.TypeSortedSet); err != "" {
 		return err.Value()
 	}
+	var score []byte
 	if o.member != nil {
-		score, found := k.Element(o.member)
-		if !found {
+		var found bool
+		switch score, found = k.Element(o.member); {
+		case !found && o.scored:
+			return resp.NilArray()
+		case !found:
 			return resp.Nil()
 		}
 		run = object.ByRank()
@@ -271,6 +284,9 @@ func (o *position) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	}
 	if o.reverse {
 		n = k.Count(object.SubZSetMember) - 1 - n
+	}
+	if o.scored {
+		return resp.Array(resp.Int(int64(n)), resp.Double(object.Score(score)))
 	}
 	return resp.Int(int64(n))
 }

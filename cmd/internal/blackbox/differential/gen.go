@@ -213,6 +213,8 @@ func (g *generator) spoil(args []string) []string {
 // choose an expiry that passes during the run.
 func risky(args []string) bool {
 	switch name := strings.ToUpper(args[0]); name {
+	case "ZRANK", "ZREVRANK":
+		return len(args) > 3 // Redis 7.0 lacks WITHSCORE, so it refuses a fourth argument already in MULTI
 	case "SETRANGE":
 		if len(args) > 2 {
 			n, err := strconv.ParseInt(args[2], 10, 64)

@@ -134,6 +134,9 @@ func deliberate() []Reason {
 		{Name: "later", Text: "DELEX and the conditions IFEQ and IFNE of SET came with Redis 8.4", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.Redis.isError() && (e.is("DELEX") || e.is("SET") && len(e.Args) > 3 && !e.Rondo.isError())
 		}},
+		{Name: "lcs-limit", Text: "proto-max-bulk-len limits LCS, and its default is lower", Rare: true, Match: func(e Exchange) bool {
+			return e.is("LCS") && e.rondoRefuses("ERR Insufficient memory, transient memory for LCS")
+		}},
 		{Name: "client-later", Text: "CLIENT SETINFO and NO-TOUCH came with Redis 7.2", Match: func(e Exchange) bool {
 			return strings.HasPrefix(e.Redis.Text, "ERR unknown subcommand") && e.is("CLIENT SETINFO", "CLIENT NO-TOUCH")
 		}},

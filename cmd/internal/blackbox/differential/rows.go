@@ -34,6 +34,9 @@ func rowAgrees(a, b Reply) bool {
 		return false
 	}
 	a.Elems, b.Elems = slices.Clone(a.Elems[:subcommandsOf]), slices.Clone(b.Elems[:subcommandsOf])
+	if name := a.Elems[0].Text; name == "zrank" || name == "zrevrank" {
+		a.Elems[1] = b.Elems[1] // the arity: Redis 7.0 lacks WITHSCORE
+	}
 	return unordered(withoutNotes(a)) == unordered(withoutNotes(b))
 }
 

@@ -37,7 +37,7 @@ func apart(port Port, args []string) bool {
 			}
 		}
 		return !oneSlot(keys)
-	case "RENAME", "RENAMENX", "SMOVE", "ZRANGESTORE", "LMOVE", "RPOPLPUSH", "BLMOVE", "BRPOPLPUSH":
+	case "LCS", "RENAME", "RENAMENX", "SMOVE", "ZRANGESTORE", "LMOVE", "RPOPLPUSH", "BLMOVE", "BRPOPLPUSH":
 		return !oneSlot(args[1:min(3, len(args))])
 	case "BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX":
 		return len(args) > 2 && !oneSlot(args[1:len(args)-1])

@@ -1,0 +1,107 @@
+package command_test
+
+import (
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"testing"
+
+	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// laterStory has the replies of Redis 8.8.
+const laterStory = `
+	ZADD z 1.5 a 2 b
+	ZRANK z b WITHSCORE -> *2 :1 $1 2
+	ZREVRANK z a withscore -> *2 :1 $3 1.5
+	ZRANK z no WITHSCORE -> *-1
+	ZRANK no a WITHSCORE -> *-1
+	ZRANK z no -> $-1
+	ZRANK z a WITHSCORES -> -ERR syntax error
+	ZREVRANK z a WITHSCORE x -> -ERR wrong number of arguments for 'zrevrank' command
+	ZADD y 7 b
+	ZUNION 2 z y AGGREGATE COUNT WITHSCORES -> *4 $1 a $1 1 $1 b $1 2
+	ZINTER 2 z y WEIGHTS 2 3 AGGREGATE COUNT WITHSCORES -> *2 $1 b $1 5
+	ZINTER 2 z y AGGREGATE COUNT AGGREGATE SUM WITHSCORES -> *2 $1 b $1 9
+	HSET h f 1
+	HSCAN h 0 NOVALUES COUNT 5 novalues -> *2 $1 0 *1 $1 f
+	ZSCAN z 0 NOVALUES -> -ERR NOVALUES option can only be used in HSCAN
+	HSCAN h 0 NOSCORES -> -ERR syntax error
+	MSETEX 3 a 1 b 2 a 3 EX 100 -> :1
+	MGET a b -> *2 $1 3 $1 2
+	TTL b -> :100
+	MSETEX 2 a 4 c 4 NX -> :0
+	MSETEX 2 a 4 c 4 XX -> :0
+	MGET a c -> *2 $1 3 $-1
+	MSETEX 2 a 5 h 5 KEEPTTL XX -> :1
+	TTL a -> :100
+	GET h -> $1 5
+	MSETEX 1 a 6 -> :1
+	TTL a -> :-1
+	MSETEX 2 c 1 d 1 NX nx -> :1
+	MSETEX 2 c 1 d 1 PXAT 1 -> :1
+	EXISTS c d -> :0
+	MSETEX 0 a 1 -> -ERR invalid numkeys value
+	MSETEX 99999999999 a 1 -> -ERR invalid numkeys value
+	MSETEX 2 a 1 b -> -ERR wrong number of key-value pairs
+	MSETEX 1 a 1 NX XX -> -ERR syntax error
+	MSETEX 1 a 1 EX 1 KEEPTTL -> -ERR syntax error
+	MSETEX 1 a 1 EX 0 -> -ERR invalid expire time in 'msetex' command
+	MSETEX 1 a 1 EX 9223372036854775 -> -ERR invalid expire time in 'msetex' command`
+
+func TestLaterCommands(t *testing.T) {
+	compare(t, laterStory, newStore(t).do)
+	if path := os.Getenv("REDIS_8"); path != "" {
+		t.Run("redis", func(t *testing.T) { compare(t, laterStory, startRedisOf(t, path).do) })
+	}
+}
+
+func TestCommandsOfValkey(t *testing.T) {
+	tell(t, `
+		ZADD z 2 a 1 b
+		ZSCAN z 0 NOSCORES -> *2 $1 0 *2 $1 b $1 a
+		SET k 10
+		DELIFEQ k 010 -> :0
+		DELIFEQ k 10 -> :1
+		DELIFEQ k _ -> :0
+		EXISTS k -> :0`)
+}
+
+func TestLCSAgainstRedis(t *testing.T) {
+	r, s := startRedis(t), newStore(t)
+	r.do("HELLO", "3")
+	both := func(args ...string) {
+		t.Helper()
+		if want, got := r.do(args...).AppendTo(nil, 3), s.do(args...).AppendTo(nil, 3); string(want) != string(got) {
+			t.Fatalf("%q of %s: %q, want %q", args, show(s.do("MGET", "a", "b")), got, want)
+		}
+	}
+	both("RPUSH", "l", "x")
+	for _, line := range []string{"LCS a l FOO", "LCS a b FOO", "LCS a b LEN IDX", "LCS a b MINMATCHLEN", "LCS a b MINMATCHLEN x", "LCS a b", "LCS a a IDX"} {
+		both(words(line)...)
+	}
+	rnd := rand.New(rand.NewPCG(testseed.First(), 3))
+	for range 100 {
+		for _, key := range []string{"a", "b"} {
+			text := make([]byte, rnd.IntN(20))
+			for i := range text {
+				text[i] = '1' + byte(rnd.IntN(3))
+			}
+			both("SET", key, string(text))
+		}
+		both("LCS", "a", "b")
+		both("LCS", "a", "b", "LEN")
+		both("LCS", "a", "b", "IDX")
+		both("LCS", "a", "b", "IDX", "WITHMATCHLEN", "MINMATCHLEN", strconv.Itoa(rnd.IntN(5)-1))
+	}
+}
+
+func TestLCSLimit(t *testing.T) {
+	s := newStore(t)
+	s.table = command.New(command.Limits{MaxString: 64})
+	compare(t, `
+		MSET a xyz b wxyz
+		LCS a a -> $3 xyz
+		LCS a b LEN -> -ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len`, s.do)
+}

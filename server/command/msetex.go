@@ -1,0 +1,95 @@
+package command
+
+import (
+	"math"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+const (
+	errMSetExCount resp.Error = "ERR invalid numkeys value"
+	errMSetExPairs resp.Error = "ERR wrong number of key-value pairs"
+)
+
+// mSetEx is MSETEX of Redis 8.4: https://redis.io/commands/msetex. It writes all keys, or none if one fails the condition.
+type mSetEx struct {
+	keyList
+	values   [][]byte // in step with keys
+	deadline deadline
+	when     condition
+	keepTTL  bool
+}
+
+func parseMSetEx(args [][]byte, db uint8) (Op, resp.Value) {
+	n, ok := resp.ParseInt(args[1])
+	switch {
+	case !ok || n < 1 || n > math.MaxInt32:
+		return nil, errMSetExCount.Value()
+	case 2*n > int64(len(args)-2):
+		return nil, errMSetExPairs.Value()
+	}
+	o, pairs := new(mSetEx), args[2:2+2*n]
+	if err := o.parseOptions(args[2+2*n:]); err != "" {
+		return nil, err.Value()
+	}
+	o.fill(pairs, 2, db)
+	o.values = make([][]byte, len(o.keys))
+	for i := range o.named() {
+		o.values[o.at(i)] = pairs[2*i+1]
+	}
+	return o, resp.Value{}
+}
+
+func (o *mSetEx) parseOptions(args [][]byte) (err resp.Error) {
+	var expiry expiryOption
+	for len(args) > 0 {
+		used := expiry.take(args, "keepttl")
+		switch {
+		case used > 0:
+		case isWord(args[0], "nx") && o.when != ifExists:
+			o.when = ifAbsent
+		case isWord(args[0], "xx") && o.when != ifAbsent:
+			o.when = ifExists
+		default:
+			return resp.ErrSyntax
+		}
+		args = args[max(used, 1):]
+	}
+	o.keepTTL = expiry.other
+	o.deadline, err = expiry.deadline("msetex")
+	return err
+}
+
+// Reads implements Op.
+func (o *mSetEx) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys, Blind: o.when == always && !o.keepTTL}
+}
+
+// Eval implements Op.
+func (o *mSetEx) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	at, ok := o.deadline.at(in.Now())
+	if !ok {
+		return resp.InvalidExpire("msetex").Value()
+	}
+	if o.when != always {
+		for i := range v.Keys {
+			if v.Keys[i].Exists() != (o.when == ifExists) {
+				return resp.Int(0)
+			}
+		}
+	}
+	for i, value := range o.values {
+		if o.keepTTL {
+			m.SetKeepTTL(i, value)
+		} else {
+			setUntil(m, i, value, at, in.Now())
+		}
+	}
+	return resp.Int(1)
+}
+
+// parseDelIfEq parses DELIFEQ of Valkey 9.0, which is DELEX with IFEQ: https://valkey.io/commands/delifeq
+func parseDelIfEq(args [][]byte, db uint8) (Op, resp.Value) {
+	return parseDelEx([][]byte{args[0], args[1], []byte("ifeq"), args[2]}, db)
+}
