@@ -14,7 +14,17 @@ const (
 	maxBytes = 256 << 10
 	// rowBytes is what a row takes beside its bytes.
 	rowBytes = 64
+	// streamRuns is how many runs a stream has. One command reads its writer rows, a group, pending entries and both ends of its entries.
+	streamRuns = 8
 )
+
+// runsOf returns how many runs a key keeps whose latest run begins at a sub.
+func runsOf(from []byte) int {
+	if len(from) > 0 && object.TypeOfKind(from[0]) == object.TypeStream {
+		return streamRuns
+	}
+	return 1
+}
 
 // Cache has the runs of a node. The nil Cache is one that keeps nothing.
 type Cache struct {
@@ -44,7 +54,7 @@ func New(bytes int) *Cache {
 // shardOf returns where the run of a key is. REQUIRES: owner is the engine key of a key row.
 func (c *Cache) shardOf(owner []byte) *shard { return &c.shards[owner[object.ScanKeyLen-1]%shards] }
 
-// find returns the run of a key, nil for none.
+// find returns the latest run of a key, nil for none.
 func (s *shard) find(owner []byte) *run {
 	if !s.some.Load() {
 		return nil
@@ -58,23 +68,26 @@ func (s *shard) find(owner []byte) *run {
 	return r
 }
 
-// settle takes note of what a run takes now, and makes room for it. A run that was let go meanwhile comes back only where fresh is set.
-func (s *shard) settle(owner []byte, r *run, fresh bool) {
+// settle makes r the latest run of a key, notes the size of the key's runs, and makes room for them. latest is what find has returned. Runs that
+// were evicted since do not come back, unless r is fresh.
+func (s *shard) settle(owner []byte, latest, r *run, fresh bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	was := s.runs[string(owner)]
-	switch {
-	case was == r:
-	case !fresh:
+	if was != latest && !fresh {
 		return
-	default:
-		if was != nil {
-			s.bytes -= was.counted
-		}
-		s.runs[string(owner)], r.counted = r, 0
 	}
-	s.bytes += r.bytes - r.counted
-	r.counted, r.used = r.bytes, true
+	if was != nil {
+		s.bytes -= was.counted
+	}
+	if was != r {
+		s.runs[string(owner)] = r
+	}
+	if was != r || len(r.older) > 0 {
+		r.follow(was, runsOf(r.from))
+	}
+	r.counted, r.used = r.total(), true
+	s.bytes += r.counted
 	s.makeRoom()
 	s.some.Store(len(s.runs) > 0)
 }
@@ -115,8 +128,8 @@ func (c *Cache) Get(key []byte) (row []byte, known bool) {
 	if n == 0 {
 		return nil, false
 	}
-	r := c.shardOf(key).find(key[:n])
-	if r == nil || !r.holds(key[n:]) {
+	r := c.shardOf(key).find(key[:n]).pick(func(r *run) bool { return r.holds(key[n:]) })
+	if r == nil {
 		return nil, false
 	}
 	if i, stored := r.find(key[n:]); stored {
@@ -135,9 +148,10 @@ func (c *Cache) Put(key, row []byte) {
 		return
 	}
 	s := c.shardOf(key)
-	if r := s.find(key[:n]); r != nil && r.holds(key[n:]) {
+	latest := s.find(key[:n])
+	if r := latest.pick(func(r *run) bool { return r.holds(key[n:]) }); r != nil {
 		r.put(key[n:], row)
-		s.settle(key[:n], r, false)
+		s.settle(key[:n], latest, latest, false)
 	}
 	for _, w := range c.windows.find(key[:n]) {
 		if row != nil && key[n] == w.kind && !w.put(key[n:]) {

@@ -97,6 +97,10 @@ func TestCacheIsAsTheStore(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		f, c := &fake{rows: map[string]string{}}, New(4<<10)
 		sub := func() []byte { return fmt.Appendf(nil, "\x05%02d", r.IntN(90)) }
+		if seed%2 == 1 { // a stream has several runs
+			c = New(256 << 10)
+			sub = func() []byte { return fmt.Appendf(nil, "%c%02d", object.SubStreamEntry+r.IntN(2), r.IntN(45)) }
+		}
 		for step := range 400 {
 			at := owner(fmt.Sprint("key", r.IntN(3)))
 			switch r.IntN(6) {

@@ -12,8 +12,10 @@ type run struct {
 	bytes    int
 	ahead    int // how many rows it has read ahead last
 
-	counted int  // bytes, as the shard has counted them
-	used    bool // since the shard has looked for room
+	// Of the latest run of a key, which the shard has:
+	older   []*run // the key's other runs, the latest first
+	counted int    // bytes of all, as the shard has counted them
+	used    bool   // since the shard has looked for room
 }
 
 // stored is a row. Its bytes never change.
@@ -24,6 +26,44 @@ func (e *stored) size() int { return len(e.sub) + len(e.row) + rowBytes }
 // holds reports whether a sub is in the range.
 func (r *run) holds(sub []byte) bool {
 	return bytes.Compare(r.from, sub) <= 0 && bytes.Compare(sub, r.to) < 0
+}
+
+// pick returns the first run of a key for which is returns true; nil for none. r is the key's latest run, or nil.
+func (r *run) pick(is func(*run) bool) *run {
+	if r == nil || is(r) {
+		return r
+	}
+	for _, o := range r.older {
+		if is(o) {
+			return o
+		}
+	}
+	return nil
+}
+
+// follow makes r the latest run of its key, which keeps up to most runs. Runs that overlap r are evicted, so a sub is in one run at most.
+func (r *run) follow(latest *run, most int) {
+	if most == 1 || latest == nil {
+		r.older = nil
+		return
+	}
+	older := latest.older
+	if latest.older = nil; latest != r {
+		older = slices.Insert(older, 0, latest)
+	}
+	older = slices.DeleteFunc(older, func(o *run) bool {
+		return o == r || bytes.Compare(o.from, r.to) < 0 && bytes.Compare(r.from, o.to) < 0
+	})
+	r.older = slices.Delete(older, min(len(older), most-1), len(older))
+}
+
+// total returns the bytes of all runs of the key.
+func (r *run) total() int {
+	n := r.bytes
+	for _, o := range r.older {
+		n += o.bytes
+	}
+	return n
 }
 
 func (r *run) find(sub []byte) (int, bool) {

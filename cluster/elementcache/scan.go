@@ -33,8 +33,9 @@ func (c *Cache) Scan(s Store, in Range, fn func(sub, row []byte) bool) error {
 		return in.walk(s, fn)
 	}
 	at := c.shardOf(in.Owner)
-	r := at.find(in.Owner)
-	known := r != nil && r.begins(&in)
+	latest := at.find(in.Owner)
+	r := latest.pick(func(r *run) bool { return r.begins(&in) })
+	known := r != nil
 	if known {
 		if r.each(&in, fn) {
 			return nil
@@ -61,8 +62,8 @@ func (c *Cache) Scan(s Store, in Range, fn func(sub, row []byte) bool) error {
 		r.ahead = aheadRows
 	}
 	err := r.extend(s, in, r.ahead, fn)
-	if len(r.rows) > 0 {
-		at.settle(in.Owner, r, !known)
+	if len(r.rows) > 0 || known && len(latest.older) > 0 { // an empty run may have grown into another
+		at.settle(in.Owner, latest, r, !known)
 	}
 	return err
 }

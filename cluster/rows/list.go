@@ -18,19 +18,65 @@ func (listIndex) kinds() (elements, own byte) { return object.SubListElement, 0 
 
 func (listIndex) rebuild(Key) error { return nil }
 
-// load reads the elements of a list from one place on, counted from an end, and notes in k.Runs which range that is.
+func (listIndex) update(key Key) { updatePlaces(key, object.SubListElement) }
+
 func (listIndex) load(key Key, r *object.Run) error {
+	p, err := openPlaces(key, object.SubListElement)
+	if p == nil {
+		return err
+	}
+	return p.load(r, func(rank int) ([]byte, int, error) {
+		if err := p.known.count(p.all, p.walk); err != nil {
+			return nil, 0, err
+		}
+		return p.known.seek(rank, p.walk)
+	})
+}
+
+// places reads the elements of one kind by their ranks in the order of their subs.
+type places struct {
+	key   Key
+	kind  byte
+	row   []byte // the engine key of the key row
+	all   int    // how many elements live
+	known *ranks
+}
+
+// openPlaces returns nil for a key that is so small that it has loaded all elements instead.
+func openPlaces(key Key, kind byte) (*places, error) {
 	k := key.state
 	k.Look(key.host.Now())
 	if !k.Row.HasElements || k.Row.Packed != nil {
-		return key.LoadAll()
+		return nil, key.LoadAll()
 	}
 	if k.Uncounted() {
 		if err := key.Recount(); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	all := k.Count(object.SubListElement)
+	p := &places{key: key, kind: kind, row: key.rowKey(nil), all: k.Count(kind)}
+	if p.known = key.ranksOf(p.row, kind); p.known == nil {
+		p.known = key.newRanks(p.row, kind)
+	}
+	return p, nil
+}
+
+// each calls fn with the living elements from lo on, before hi, until it returns false.
+func (p *places) each(lo, hi []byte, back bool, fn func(sub []byte, e *object.ElementRow) bool) error {
+	_, err := p.key.scanLive(elementcache.Range{Owner: p.row, From: lo, To: hi, Back: back}, func(sub []byte, e *object.ElementRow) bool {
+		return !p.key.state.Shows(e) || fn(sub, e)
+	})
+	return err
+}
+
+func (p *places) walk(lo, hi []byte, fn func(sub []byte) bool) error {
+	return p.each(lo, hi, false, func(sub []byte, _ *object.ElementRow) bool { return fn(sub) })
+}
+
+// load reads the elements from one place on, counted from an end, and notes in k.Runs which range that is. seek returns a sub from which the
+// element of a rank is skip living elements away.
+func (p *places) load(r *object.Run, seek func(rank int) (from []byte, skip int, err error)) error {
+	key, k, all := p.key, p.key.state, p.all
 	covered, margin := *r, key.margin()
 	covered.Live = min(r.Skip, margin)
 	first := r.Skip - covered.Live
@@ -45,29 +91,12 @@ func (listIndex) load(key Key, r *object.Run) error {
 	if r.Last {
 		first = all - first - n
 	}
-	row := key.rowKey(nil)
-	each := func(lo, hi []byte, fn func(sub []byte, e *object.ElementRow) bool) error {
-		_, err := key.scanLive(elementcache.Range{Owner: row, From: lo, To: hi}, func(sub []byte, e *object.ElementRow) bool {
-			return !k.Shows(e) || fn(sub, e)
-		})
-		return err
-	}
-	walk := func(lo, hi []byte, fn func(sub []byte) bool) error {
-		return each(lo, hi, func(sub []byte, _ *object.ElementRow) bool { return fn(sub) })
-	}
-	known := key.ranksOf(row, object.SubListElement)
-	if known == nil {
-		known = key.newRanks(row, object.SubListElement)
-	}
-	if err := known.count(all, walk); err != nil {
-		return err
-	}
-	from, skip, err := known.seek(first, walk)
+	from, skip, err := seek(first)
 	if err != nil {
 		return err
 	}
 	have := k.Elements
-	err = each(from, []byte{object.SubListElement + 1}, func(sub []byte, e *object.ElementRow) bool {
+	err = p.each(from, []byte{p.kind + 1}, false, func(sub []byte, e *object.ElementRow) bool {
 		if skip > 0 {
 			skip--
 			return true
@@ -89,20 +118,20 @@ func (listIndex) load(key Key, r *object.Run) error {
 	return err
 }
 
-// update keeps what is remembered of a list's places in step with its elements.
-func (listIndex) update(key Key) {
+// updatePlaces keeps what is remembered of the places of a kind in step with the elements.
+func updatePlaces(key Key, kind byte) {
 	k := key.state
 	if key.caches == nil || len(key.caches.ranks) == 0 {
 		return
 	}
 	row := key.rowKey(nil)
-	known := key.ranksOf(row, object.SubListElement)
+	known := key.ranksOf(row, kind)
 	if known == nil {
 		return
 	}
 	for i := range k.Elements {
 		e := &k.Elements[i]
-		if !e.Dirty() || e.Sub[0] != object.SubListElement {
+		if !e.Dirty() || e.Sub[0] != kind {
 			continue
 		}
 		switch lives := k.Shows(&e.Row); {
@@ -112,5 +141,5 @@ func (listIndex) update(key Key) {
 			known.remove(e.Sub)
 		}
 	}
-	known.digest, _ = k.RankedDigest(object.SubListElement)
+	known.digest, _ = k.RankedDigest(kind)
 }

@@ -112,7 +112,11 @@ func (h *testHost) write(value []byte, subs ...[]byte) {
 	}
 	h.clock++
 	w := Write{Scratch: new(Scratch)}
-	k := h.load(w.Scratch, refs...)
+	h.commit(w, h.load(w.Scratch, refs...), &m)
+}
+
+// commit stores the changes of a key that was loaded with w.Scratch.
+func (h *testHost) commit(w Write, k *object.KeyState, m *object.Mutation) {
 	for i := range m.Changes {
 		k.Apply(&m.Changes[i], object.Stamp{HLC: h.clock, Node: 1})
 	}

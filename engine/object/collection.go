@@ -110,7 +110,7 @@ func (k *KeyState) putInto(all []Summary, sub []byte, was, now *ElementRow) []Su
 	if now != nil && now.gone(k.Forgotten) {
 		nowHash = 0
 	}
-	if sub[0] == SubZSetMember || sub[0] == SubListElement {
+	if sub[0] == SubZSetMember || foundByPlace(sub[0]) {
 		k.scored ^= wasHash ^ nowHash
 	}
 	if k.Track {

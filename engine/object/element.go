@@ -20,8 +20,11 @@ const (
 
 // FoundByName reports whether commands look up single elements of a kind. Elements of the other kinds are read by scans.
 func FoundByName(kind byte) bool {
-	return kind == SubHashField || kind == SubSetMember || kind == SubZSetMember
+	return kind == SubHashField || kind == SubSetMember || kind == SubZSetMember || kind == SubStreamState
 }
+
+// foundByPlace reports whether commands look up elements of a kind by how many come before them in the order of their subs.
+func foundByPlace(kind byte) bool { return kind == SubListElement || kind == SubStreamEntry }
 
 // ElementRow is the row of one element of a collection: its latest write, or a tombstone.
 type ElementRow struct {

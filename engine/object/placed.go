@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// Placed yields the subs and values of the elements that a run of a list has from one place on, counted from an end: a run with Skip. It returns false where the view does not
+// Placed yields the subs and values of the elements that a run of a list or a stream has from one place on, counted from an end: a run with Skip. It returns false where the view does not
 // tell, since changes of other replicas have shifted the run too far.
 func (k *KeyState) Placed(r *Run) (iter.Seq2[[]byte, []byte], bool) {
 	in, skip := *r, r.Skip
 	if !k.SeesAll() {
-		i := slices.IndexFunc(k.Runs, func(in Run) bool { return !in.ByScore() && in.Skip == r.Skip && in.Most == r.Most && in.Last == r.Last })
+		i := slices.IndexFunc(k.Runs, func(in Run) bool { return in.From[0] == r.From[0] && !in.Tally && in.Skip == r.Skip && in.Most == r.Most && in.Last == r.Last })
 		if i < 0 {
 			return nil, false
 		}
@@ -44,7 +44,7 @@ func (k *KeyState) shifted(in *Run) (skip int, ok bool) {
 		shows := k.Shows(&e.Row)
 		changed = changed || e.dirty
 		switch {
-		case e.Sub[0] != SubListElement:
+		case e.Sub[0] != in.From[0]:
 		case in.Holds(e.Sub):
 			if shows {
 				live++
@@ -56,7 +56,7 @@ func (k *KeyState) shifted(in *Run) (skip int, ok bool) {
 			skip++
 		}
 	}
-	want := k.Count(SubListElement) - in.Skip
+	want := k.Count(in.From[0]) - in.Skip
 	if in.Most > 0 {
 		want = min(want, in.Most)
 	}
@@ -66,5 +66,5 @@ func (k *KeyState) shifted(in *Run) (skip int, ok bool) {
 	return skip, !changed || skip >= 0 && live-skip >= want
 }
 
-// Lived reports whether the stored version of a changed element of a list was alive.
+// Lived reports whether the stored version of a changed element of a list or a stream was alive.
 func (e *ElementState) Lived() bool { return e.lived }

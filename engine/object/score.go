@@ -108,7 +108,7 @@ func (k *KeyState) Reindex() bool { return k.Row.Indexed && k.reindex }
 
 // changed notes that an element is not as it was. was is its version until now.
 func (k *KeyState) changed(e *ElementState, was *ElementRow) {
-	if !e.dirty && e.Sub[0] == SubListElement {
+	if !e.dirty && foundByPlace(e.Sub[0]) {
 		e.lived = was.Alive(k.Clear, k.now)
 	}
 	if !e.dirty && e.Sub[0] == SubZSetMember && !was.IsZero() && !was.Tombstone {

@@ -31,7 +31,7 @@ type gap struct {
 	writer       WriterID
 	after, until ID
 	scanned      ID         // how far a scan has come; zero before it begins
-	since        object.HLC // its entries were written before this; 0 once every replica has them, so that the next scan is the last
+	since        object.HLC // its entries were written by then; 0 once every replica has them, so that the next scan is the last
 }
 
 const (
@@ -111,10 +111,11 @@ func (p *Progress) markOf(s *Stream, w WriterID) ID {
 	return at
 }
 
-// advance moves a writer's mark to an id. The writer's entries from the old mark up to missing become a gap.
-func (p *Progress) advance(s *Stream, w WriterID, missing, to ID) {
+// advance moves a writer's mark to an id. The writer's entries from the old mark up to missing become a gap. They were written by
+// the reading since.
+func (p *Progress) advance(s *Stream, w WriterID, missing, to ID, since object.HLC) {
 	if after := p.markOf(s, w); after.Before(missing) {
-		p.gaps = append(p.gaps, gap{writer: w, after: after, until: missing, since: s.in.Stamp.HLC})
+		p.gaps = append(p.gaps, gap{writer: w, after: after, until: missing, since: since})
 	}
 	if i := slices.IndexFunc(p.marks, func(m mark) bool { return m.writer == w }); i >= 0 {
 		p.marks[i].id = to
@@ -130,7 +131,7 @@ func (p *Progress) noteWriters(s *Stream, idle bool) {
 		w := &s.writers[i]
 		until := Earlier(w.last, p.Last)
 		if p.markOf(s, w.id).Before(until) && (until == w.last || idle && s.complete(w.id, w.written)) {
-			p.advance(s, w.id, until, until)
+			p.advance(s, w.id, until, until, w.written)
 		}
 	}
 }
@@ -144,11 +145,11 @@ func (p *Progress) pass(s *Stream, fresh []Entry) {
 			p.start = e.ID
 			continue
 		}
-		missing := e.prev
-		if s.complete(e.writer, s.written(e)) { // then those that this read has not found are deleted
+		missing, written := e.prev, s.written(e)
+		if s.complete(e.writer, written) { // then the entries that this read has not found are deleted
 			missing = Earlier(missing, before)
 		}
-		p.advance(s, e.writer, missing, e.ID)
+		p.advance(s, e.writer, missing, e.ID, written)
 	}
 }
 

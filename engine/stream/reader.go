@@ -171,15 +171,73 @@ func (r *Reader) At(s *Stream, rank int) (ID, bool) {
 			return IDOf(sub[1:]), true
 		}
 	}
-	return r.place(s, rank)
+	// While trimmed rows are stored, the entries of a capped stream begin at its floor.
+	trimmed, ok := r.Rank(s, s.Floor)
+	if !ok {
+		return ID{}, false
+	}
+	near := Range{To: MaxID(), Most: rank - trimmed + 1}
+	if near.Most <= 0 || near.Most > nearRows {
+		return r.place(s, rank)
+	}
+	found, ok := r.Range(s, near)
+	if len(found) < near.Most {
+		if ok { // the count has entries that the other replicas have deleted
+			return r.place(s, rank)
+		}
+		return ID{}, false
+	}
+	return found[len(found)-1].ID, true
 }
 
-func (r *Reader) tally(_ *Stream, run *object.Run) (int, bool) {
-	r.miss(run)
-	return 0, false
+// nearRows is up to how far from the floor At reads all entries. A trim drops the rows of so many, and needs them anyway.
+const nearRows = 1024
+
+// tally returns how many entries the store has counted in a run, corrected by what other replicas have sent.
+func (r *Reader) tally(s *Stream, run *object.Run) (int, bool) {
+	run.Tally = true
+	i := slices.IndexFunc(s.k.Runs, func(in object.Run) bool { return in.Tally && bytes.Equal(in.To, run.To) })
+	if i < 0 {
+		r.runs = append(r.runs, run)
+		return 0, false
+	}
+	n := s.k.Runs[i].Live
+	for i := range s.k.Elements {
+		switch e := &s.k.Elements[i]; {
+		case !e.Dirty() || !run.Holds(e.Sub) || e.Lived() == s.k.Shows(&e.Row):
+		case e.Lived():
+			n--
+		default:
+			n++
+		}
+	}
+	return n, true
 }
 
-func (r *Reader) place(_ *Stream, rank int) (ID, bool) {
-	r.miss(Range{To: MaxID(), Most: rank + 1}.run())
+// placeSlack is how many more entries are read on each side of a rank. Other clients may shift the rank before the operation runs again.
+const placeSlack = 64
+
+func (r *Reader) place(s *Stream, rank int) (ID, bool) {
+	slack := placeSlack
+	for _, old := range r.runs {
+		if old.Skip == 0 {
+			continue
+		}
+		slack = max(slack, old.Most)
+		found, ok := s.k.Placed(old)
+		if !ok {
+			continue
+		}
+		at := old.Skip
+		for sub := range found {
+			if at == rank {
+				return IDOf(sub[1:]), true
+			}
+			at++
+		}
+	}
+	run := Range{To: MaxID(), Most: min(rank, slack) + slack}.run()
+	run.Skip = max(rank-slack, 0)
+	r.runs = append(r.runs, run)
 	return ID{}, false
 }
