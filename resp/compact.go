@@ -10,7 +10,7 @@ import (
 //	value = kind u8 | body
 //	body  = nothing                      Nil NilArray None OK
 //	      = zigzag varint                Int Bool
-//	      = 8 bytes, big-endian          Double
+//	      = 8 bytes, big-endian          Double Decimal
 //	      = uvarint length | bytes       Simple Error Bulk BigNumber Verbatim
 //	      = uvarint count | values       Array Map Set Push Pairs Keyed
 //
@@ -34,6 +34,7 @@ const (
 	compactPush
 	compactPairs
 	compactKeyed
+	compactDecimal
 )
 
 // compactKinds has the Kind of each number.
@@ -42,6 +43,7 @@ var compactKinds = [...]Kind{
 	compactBool: KindBool, compactDouble: KindDouble, compactSimple: KindSimple, compactError: KindError, compactBulk: KindBulk,
 	compactBigNumber: KindBigNumber, compactVerbatim: KindVerbatim, compactArray: KindArray, compactMap: KindMap,
 	compactSet: KindSet, compactPush: KindPush, compactPairs: KindPairs, compactKeyed: KindKeyed,
+	compactDecimal: KindDecimal,
 }
 
 // compactNumbers has the number of each Kind, 0 for a kind that cannot travel.
@@ -68,7 +70,7 @@ func AppendCompact(dst []byte, v *Value) []byte {
 		return append(dst, n)
 	case compactInt, compactBool:
 		return binary.AppendVarint(append(dst, n), v.Int)
-	case compactDouble:
+	case compactDouble, compactDecimal:
 		return binary.BigEndian.AppendUint64(append(dst, n), uint64(v.Int))
 	case compactArray, compactMap, compactSet, compactPush, compactPairs, compactKeyed:
 		if v.Kind == KindBulks {
@@ -135,7 +137,7 @@ func (d *compactReader) value(depth int) (v Value, err error) {
 			return v, malformed("integer")
 		}
 		v.Int, d.buf = i, d.buf[size:]
-	case compactDouble:
+	case compactDouble, compactDecimal:
 		if len(d.buf) < 8 {
 			return v, malformed("double")
 		}

@@ -48,9 +48,9 @@ func appendRESP2(dst []byte, v *Value) []byte {
 	switch v.Kind {
 	case KindNilArray:
 		return append(dst, "*-1\r\n"...)
-	case KindDouble:
+	case KindDouble, KindDecimal:
 		var buf [32]byte
-		return appendBulk(dst, AppendDouble(buf[:0], v.Float()))
+		return appendBulk(dst, v.AppendFloat(buf[:0]))
 	case KindBool:
 		return appendHeader(dst, ':', v.Int)
 	case KindBigNumber, KindVerbatim:
@@ -63,8 +63,8 @@ func appendRESP3(dst []byte, v *Value) []byte {
 	switch v.Kind {
 	case KindNilArray:
 		return append(dst, "_\r\n"...)
-	case KindDouble:
-		dst = AppendDouble(append(dst, ','), v.Float())
+	case KindDouble, KindDecimal:
+		dst = v.AppendFloat(append(dst, ','))
 		return append(dst, '\r', '\n')
 	case KindBool:
 		if v.Int != 0 {
@@ -142,6 +142,22 @@ func appendLine(dst []byte, mark byte, s string) []byte {
 		}
 	}
 	return append(dst, '\r', '\n')
+}
+
+// AppendFloat appends the digits of a KindDouble or a KindDecimal.
+func (v Value) AppendFloat(dst []byte) []byte {
+	f := v.Float()
+	if v.Kind == KindDouble || math.IsInf(f, 0) || math.IsNaN(f) {
+		return AppendDouble(dst, f)
+	}
+	dst = strconv.AppendFloat(dst, f, 'f', 17, 64)
+	for dst[len(dst)-1] == '0' {
+		dst = dst[:len(dst)-1]
+	}
+	if dst[len(dst)-1] == '.' {
+		dst = dst[:len(dst)-1]
+	}
+	return dst
 }
 
 // AppendDouble appends f as Redis 7.0 writes a double in a reply: C's %.17g,

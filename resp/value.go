@@ -31,6 +31,7 @@ const (
 	KindEncoded               // Str = a whole reply in the connection's protocol, written as it is
 	KindBulks                 // an array of Int strings; Str = these, encoded
 	KindKeyed                 // Elems = k, v, k, v: a map in RESP3, an array of pairs in RESP2
+	KindDecimal               // as KindDouble, but written without an exponent
 )
 
 // Value is one reply. It is passed by value: the common kinds need no
@@ -136,6 +137,11 @@ func Double(f float64) Value {
 	return Value{Kind: KindDouble, Int: int64(math.Float64bits(f))}
 }
 
+// Decimal is a Double that is written with up to 17 decimal places, as Redis 7.0 writes coordinates.
+func Decimal(f float64) Value {
+	return Value{Kind: KindDecimal, Int: int64(math.Float64bits(f))}
+}
+
 // Bool is a boolean reply; 1 or 0 in RESP2.
 func Bool(b bool) Value {
 	if b {
@@ -165,7 +171,7 @@ func (v Value) IsError() bool { return v.Kind == KindError }
 // IsNil tells whether v is either of the two nils.
 func (v Value) IsNil() bool { return v.Kind == KindNil || v.Kind == KindNilArray }
 
-// Float is the number of a KindDouble.
+// Float is the number of a KindDouble or a KindDecimal.
 func (v Value) Float() float64 { return math.Float64frombits(uint64(v.Int)) }
 
 // SimpleSet is a set of status replies, as Redis sends flags.

@@ -45,6 +45,9 @@ func TestEventsOfKeys(t *testing.T) {
 		{"ZPOPMIN z 9", "z zpopmin, z del"}, {"ZADD z 1 a 2 b 3 c", "z zadd"}, {"ZREMRANGEBYRANK z 0 -1", "z zremrangebyrank, z del"},
 		{"ZADD z 1 a 2 b 3 c 4 d", "z zadd"}, {"BZPOPMIN z 1", "z zpopmin"}, {"BZPOPMAX z 1", "z zpopmax"}, {"BZMPOP 1 1 z MAX", "z zpopmax"},
 		{"BZMPOP 1 1 z MIN", "z zpopmin, z del"},
+		{"PFADD pf a", "pf pfadd"}, {"PFADD pf a", ""}, {"PFCOUNT pf", ""}, {"PFMERGE pf2 pf", "pf2 pfadd"},
+		{"GEOADD geo 1 1 a", "geo zadd"}, {"GEOADD geo 1 1 a", ""}, {"GEORADIUS geo 1 1 1 km", ""}, {"GEORADIUS geo 1 1 1 km STORE near", "near georadiusstore"},
+		{"GEOSEARCHSTORE near geo FROMMEMBER a BYRADIUS 1 km", "near geosearchstore"}, {"GEORADIUS geo 9 9 1 km STOREDIST near", "near del"},
 	} {
 		if got := c.do(strings.Fields(step.words)...); got.IsError() {
 			t.Errorf("%s: %s", step.words, show(got))

@@ -36,6 +36,9 @@ func TestKeyspaceHits(t *testing.T) {
 		{"SADD s a", 0, 0}, {"SREM s a", 0, 0}, {"SPOP s", 0, 0}, {"SPOP no", 0, 0}, {"SMOVE s t m", 0, 0},
 		{"SINTER s no s", 2, 1}, {"SUNION s no s", 2, 1}, {"SINTERCARD 2 s no", 1, 1}, {"SDIFFSTORE s s no", 1, 1}, {"SINTER s no k s", 2, 1},
 
+		{"PFADD no a", 0, 0}, {"PFCOUNT no t no", 0, 3}, {"PFMERGE t no", 0, 2}, {"PFCOUNT k", 1, 0},
+		{"GEOADD no 1 1 a", 0, 0}, {"GEOPOS no a", 0, 1}, {"GEODIST k a b", 1, 0}, {"GEORADIUS no 1 1 1 km STORE k", 0, 1},
+
 		{"GET h", 1, 0}, {"MGET h k no", 2, 1}, {"STRLEN h", 1, 0}, {"SET h v GET", 1, 0}, {"GETDEL h", 1, 0}, {"HGET k a", 1, 0}, {"SMEMBERS k", 1, 0},
 		{"HSET k a 1", 0, 0}, {"INCR h", 0, 0}, {"OBJECT ENCODING h", 1, 0},
 	} {

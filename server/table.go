@@ -206,6 +206,9 @@ func refusedRows() []row {
 		{name: "bgsave", refused: whyDurable},
 		{name: "save", refused: whyDurable},
 
+		{name: "pfdebug", refused: "it is an internal command of Redis; GET returns the bytes of a HyperLogLog"},
+		{name: "pfselftest", refused: "it is an internal command of Redis; it tests no data"},
+
 		{name: "failover", refused: whyNoRoles},
 		{name: "psync", refused: whyNoRoles},
 		{name: "replicaof", refused: whyNoRoles},

@@ -2,7 +2,9 @@ package rows
 
 import (
 	"bytes"
+	"slices"
 
+	"github.com/rondokv/rondo/engine/hll"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -101,8 +103,17 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	return buf
 }
 
-// hasSiblings reports whether a key has more than one live value.
-func hasSiblings(k *object.KeyState) bool { return k.Row.Siblings != nil && len(k.LiveSiblings()) > 1 }
+// hasSiblings reports whether a key has several live values that a client has to merge. The PF commands merge HyperLogLogs themselves.
+func hasSiblings(k *object.KeyState) bool {
+	if k.Row.Siblings == nil {
+		return false
+	}
+	live := k.LiveSiblings()
+	return len(live) > 1 && slices.ContainsFunc(live, func(v object.Sibling) bool {
+		_, merges := hll.Parse(v.Bytes)
+		return !merges
+	})
+}
 
 func (s *shared) put(key, row []byte) { s.host.Put(object.Write{Key: key, Row: row}) }
 

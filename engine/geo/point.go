@@ -30,13 +30,13 @@ func (p Point) Score() float64 {
 
 // At returns the middle of the grid square that a score names. Any score gives a valid point, since ZADD can write any.
 func At(score float64) Point {
-	b := Bits(score)
+	b := bitsOf(score)
 	return Point{middle(evenBits(b>>1), maxLongitude), middle(evenBits(b), maxLatitude)}
 }
 
-// Bits returns a score as an integer. Go leaves the conversion of a score out of range to the processor, so this function fixes the
+// bitsOf returns a score as an integer. Go leaves the conversion of a score out of range to the processor, so this function fixes the
 // results that Redis gives on x86-64.
-func Bits(score float64) uint64 {
+func bitsOf(score float64) uint64 {
 	switch {
 	case score >= 1<<64:
 		return 0

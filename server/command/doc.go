@@ -28,6 +28,8 @@
 //   - SRANDMEMBER and HRANDFIELD refuse a negative count whose reply would be over 256 MB.
 //   - WATCH on a missing key does not notice a write that was undone by a delete before EXEC.
 //   - SADD writes members that are there too, and WATCH notices it.
+//   - PFCOUNT does not store its count in the value, and PFADD notices all damage in a sparse value.
+//   - A geo search without an order returns its members by score, and finds the members that Redis misses at the edges of the map.
 //   - IFDEQ and IFDNE (digests, Redis 8.4) are syntax errors.
 //
 // # Collections

@@ -110,6 +110,7 @@ func classOf(c *resp.Command) EventClass {
 	}{
 		{resp.CatString, EventString}, {resp.CatList, EventList}, {resp.CatHash, EventHash}, {resp.CatSet, EventSet},
 		{resp.CatSortedSet, EventZSet}, {resp.CatStream, EventStream},
+		{resp.CatHyperLogLog, EventString}, {resp.CatGeo, EventZSet},
 	} {
 		if c.Categories&t.category != 0 {
 			return t.class

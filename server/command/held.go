@@ -99,7 +99,8 @@ func (m *memory) holdLast(d *values, changes []object.Change) {
 		m.held -= len(changes[i].Bytes)
 		changes[i].Bytes = []byte{}
 	}
-	if d.text > 0 && (c.SetValue || c.Clear != object.ClearNone && changes[d.text-1].Tick < c.Tick) {
+	replacesText := c.SetValue || c.PutSibling && !c.HasContext
+	if d.text > 0 && (replacesText || c.Clear != object.ClearNone && changes[d.text-1].Tick < c.Tick) {
 		if !d.textHeld {
 			changes[d.text-1].Bytes = nil
 		}
@@ -124,7 +125,7 @@ func (m *memory) holdLast(d *values, changes []object.Change) {
 	}
 	switch {
 	case len(c.Bytes) < largeValue:
-	case c.SetValue:
+	case replacesText:
 		d.text, d.textHeld = last+1, m.limiter != nil
 	case c.SetElement && m.limiter != nil: // the elements that a transaction writes are its arguments, which stay in memory anyway
 		if d.large == nil {

@@ -56,7 +56,7 @@ func (o *transfer) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	case !from.Exists(), !o.replace && (o.same || v.Keys[1].Exists()):
 		return resp.Int(0)
 	case !o.same:
-		if v.Keys[1].KeepsSiblings && from.Type() == object.TypeString {
+		if v.Keys[1].KeepsSiblings && from.Type() == object.TypeString || hasSeveralSketches(from) {
 			copySiblings(m, 1, from)
 		} else {
 			copyValue(m, 1, from)

@@ -48,9 +48,9 @@ func (c *converter) toLua(v *resp.Value) lua.Value {
 		return c.list(v.Elems)
 	case resp.KindKeyed:
 		return c.pairs(v.Elems)
-	case resp.KindDouble:
+	case resp.KindDouble, resp.KindDecimal:
 		var digits [32]byte
-		return s.StringFromBytes(resp.AppendDouble(digits[:0], v.Float()))
+		return s.StringFromBytes(v.AppendFloat(digits[:0]))
 	case resp.KindBool:
 		return lua.Int(int(v.Int))
 	case resp.KindBigNumber, resp.KindVerbatim:
@@ -85,7 +85,7 @@ func (c *converter) toLua3(v *resp.Value) lua.Value {
 		return wrap(s, "set", t.Value())
 	case resp.KindPairs:
 		return c.pairs(v.Elems)
-	case resp.KindDouble:
+	case resp.KindDouble, resp.KindDecimal:
 		return wrap(s, "double", lua.Number(v.Float()))
 	case resp.KindBool:
 		return lua.Bool(v.Int != 0)

@@ -13,6 +13,8 @@ func Rondo() Rules {
 			"conf":          {},
 			"resp":          {},
 			"engine/object": {},
+			"engine/hll":    {},
+			"engine/geo":    {},
 			"bench":         {"bench/load", "bench/proc", "bench/ycsb", "bench/zipf"},
 			"bench/load":    {"bench/zipf"},
 			"bench/proc":    {},
@@ -47,7 +49,7 @@ func Rondo() Rules {
 			"cluster/paxos":      {"cluster/codec"},
 			"cluster/wire":       {"cluster/codec", "engine/object"},
 			"cluster/epoch":      {"cluster/codec", "cluster/ring", "cluster/paxos"},
-			"cluster/rows":       {"cluster/elementcache", "cluster/wire", "engine/object"},
+			"cluster/rows":       {"engine/hll", "cluster/elementcache", "cluster/wire", "engine/object"},
 			"cluster/rows/draft": {"engine/object"},
 			"cluster/dynamo":     {"cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":     {"cluster/codec", "engine/object"},
@@ -70,7 +72,7 @@ func Rondo() Rules {
 			},
 
 			"server/causal":      {"cluster/codec", "resp", "engine/object"},
-			"server/command":     {"engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
+			"server/command":     {"engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
 			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "cluster/codec", "resp", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},
@@ -143,6 +145,7 @@ func Rondo() Rules {
 			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
+			"engine/geo", "engine/hll",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

@@ -27,7 +27,7 @@ func TestScriptsHaveEveryCommand(t *testing.T) {
 			}
 		}
 	}
-	for _, category := range []string{"string", "bitmap", "hash", "set", "sortedset", "list", "keyspace"} {
+	for _, category := range []string{"string", "bitmap", "hash", "set", "sortedset", "geo", "hyperloglog", "list", "keyspace"} {
 		theirs := commandsOf(t, pair.Redis, category)
 		for _, name := range commandsOf(t, pair.Rondo, category) {
 			if slices.Contains(theirs, name) && (alone[name] == 0 || queued[name] == 0) {

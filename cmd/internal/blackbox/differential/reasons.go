@@ -156,6 +156,10 @@ func deliberate() []Reason {
 			}
 			return strings.HasPrefix(strings.TrimPrefix(e.Name, "B"), "Z") && withoutMinusZero(e.Redis) == withoutMinusZero(e.Rondo)
 		}},
+		{Name: "geo-order", Text: "a search without ASC, DESC or COUNT returns its members by score, in Redis cell by cell", Match: sameMatches},
+		{Name: "cached-count", Text: "PFCOUNT does not store its result in the header of a HyperLogLog", Rare: true, Match: func(e Exchange) bool {
+			return e.is("GET") && sameSketch(e.Redis, e.Rondo)
+		}},
 		{Name: "access", Text: "access times and references are not kept: OBJECT IDLETIME is refused, OBJECT REFCOUNT is 1", Match: func(e Exchange) bool {
 			return e.is("OBJECT IDLETIME") && e.rondoRefuses("ERR ") || e.is("OBJECT REFCOUNT") && e.sameKind() && e.Rondo.Text == "1"
 		}},

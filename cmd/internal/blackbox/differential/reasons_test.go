@@ -36,6 +36,7 @@ func TestReasons(t *testing.T) {
 		{Forward, "sort-patterns", [][]string{{"SADD", "a", "1"}, {"SORT", "a", "BY", "w*"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"ZRANGE", "a", "0", "-1", "WITHSCORES"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"BZPOPMIN", "a", "1"}}},
+		{Forward, "cached-count", [][]string{{"PFADD", "a", "1"}, {"PFCOUNT", "a"}, {"GET", "a"}}},
 		{Forward, "switch", [][]string{{"MULTI"}, {"GET", "a"}, {"HELLO", "3"}, {"EXEC"}}},
 		{Forward, "later", [][]string{{"SET", "a", "1"}, {"SET", "a", "2", "IFEQ", "1"}}},
 		{Cluster, "later", [][]string{{"SET", "a", "1"}, {"SET", "a", "2", "IFNE", "1"}}},
@@ -45,7 +46,7 @@ func TestReasons(t *testing.T) {
 		{Forward, "refused", [][]string{{"SWAPDB", "0", "1"}}},
 		{Forward, "refused", [][]string{{"BGREWRITEAOF"}}},
 		{Forward, "refused", [][]string{{"SAVE"}}},
-		{Forward, "unserved", [][]string{{"PFADD", "a", "1"}}},
+		{Forward, "unserved", [][]string{{"LOLWUT"}}},
 		{Cluster, "unserved", [][]string{{"XADD", "a", "*", "f", "v"}}},
 	}
 	pairs := map[Port]*Pair{Forward: startPair(t, Forward), Default: startPair(t, Default), Cluster: startPair(t, Cluster), Ring: startPair(t, Ring)}

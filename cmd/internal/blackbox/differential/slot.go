@@ -29,7 +29,7 @@ func apart(port Port, args []string) bool {
 		return port == Cluster
 	case "COPY":
 		return port == Cluster && slices.ContainsFunc(args, func(a string) bool { return strings.EqualFold(a, "DB") }) || !oneSlot(args[1:min(3, len(args))])
-	case "SORT":
+	case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER":
 		keys := args[1:min(2, len(args))]
 		for i := 2; i < len(args)-1; i++ {
 			if strings.EqualFold(args[i], "STORE") {
@@ -37,7 +37,7 @@ func apart(port Port, args []string) bool {
 			}
 		}
 		return !oneSlot(keys)
-	case "LCS", "RENAME", "RENAMENX", "SMOVE", "ZRANGESTORE", "LMOVE", "RPOPLPUSH", "BLMOVE", "BRPOPLPUSH":
+	case "LCS", "RENAME", "RENAMENX", "SMOVE", "ZRANGESTORE", "GEOSEARCHSTORE", "LMOVE", "RPOPLPUSH", "BLMOVE", "BRPOPLPUSH":
 		return !oneSlot(args[1:min(3, len(args))])
 	case "BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX":
 		return len(args) > 2 && !oneSlot(args[1:len(args)-1])
@@ -47,7 +47,7 @@ func apart(port Port, args []string) bool {
 		return !oneSlot(numbered(args, 2))
 	case "ZUNIONSTORE", "ZINTERSTORE", "ZDIFFSTORE":
 		return !oneSlot(append(numbered(args, 2), args[1:min(2, len(args))]...))
-	case "MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "WATCH", "SINTER", "SUNION", "SDIFF", "SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE":
+	case "MGET", "PFCOUNT", "PFMERGE", "DEL", "UNLINK", "EXISTS", "TOUCH", "WATCH", "SINTER", "SUNION", "SDIFF", "SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE":
 		return !oneSlot(args[1:])
 	case "MSET", "MSETNX":
 		var keys []string

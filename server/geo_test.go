@@ -1,0 +1,125 @@
+package server
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/engine/geo"
+	"github.com/rondokv/rondo/engine/testseed"
+)
+
+// fillMap spreads n members evenly over the map, and returns their positions. Member i is named m<i>.
+func fillMap(c *client, key string, n int) []geo.Point {
+	r, points := rand.New(rand.NewPCG(testseed.First(), 1)), make([]geo.Point, n)
+	args := []string{"GEOADD", key}
+	for i := range points {
+		p := geo.Point{Longitude: 360*r.Float64() - 180, Latitude: 170*r.Float64() - 85}
+		points[i], args = geo.At(p.Score()), append(args, fmt.Sprint(p.Longitude), fmt.Sprint(p.Latitude), fmt.Sprint("m", i))
+		if (i+1)%1000 == 0 {
+			c.want(":1000", args...)
+			args = args[:2]
+		}
+	}
+	return points
+}
+
+// A search finds every member of its area, and reads only rows near it. With RONDO_COST_FULL=1 two replicas get 100,000 members too.
+func TestGeoSearchReadsItsArea(t *testing.T) {
+	const key = "{c}map"
+	replicated := 10_000
+	if os.Getenv("RONDO_COST_FULL") != "" {
+		replicated = 100_000
+	}
+	for _, setup := range []struct{ replicas, members int }{{1, 100_000}, {2, replicated}} {
+		w := newTown(t, setup.replicas+1, setup.replicas)
+		primary, other := w.dialFor(key)
+		points := fillMap(primary, key, setup.members)
+		size := 150e3 * math.Sqrt(1e5/float64(setup.members)) // in meters; some 10 members at the equator
+		searches := []geo.Area{
+			{Center: geo.Point{}, Radius: size}, {Center: points[7], Radius: size},
+			{Center: geo.Point{Longitude: 180, Latitude: 40}, Radius: size},
+			{Center: geo.Point{Longitude: -179.9, Latitude: -85}, Radius: size / 3},
+			{Center: geo.Point{Longitude: 179.9, Latitude: 84.9}, Box: true, Width: size / 2, Height: size},
+			{Center: geo.Point{Longitude: 13, Latitude: 52}, Box: true, Width: 2 * size, Height: size},
+		}
+		for _, place := range []struct {
+			name string
+			c    *client
+			run  way
+		}{{"plain", primary, plainly}, {"MULTI", primary, inMulti}, {"script", primary, inScript}, {"no replica", other, plainly}, {"script, no replica", other, inScript}} {
+			search := func(options string) (names []string) {
+				before := w.rowsRead.Load()
+				reply := place.run(place.c, strings.Fields("GEOSEARCH "+key+" "+options))[0]
+				rows := w.rowsRead.Load() - before
+				if reply.IsError() || rows > 1500*int64(setup.replicas) {
+					t.Errorf("%d replicas, %s: %s reads %d rows: %.100s", setup.replicas, place.name, options, rows, show(reply))
+				}
+				for _, e := range reply.Elems {
+					names = append(names, e.Str)
+				}
+				slices.Sort(names)
+				return names
+			}
+			for _, area := range searches {
+				if got, want := search(optionsOf(area, points[7])), namesIn(area, points); !slices.Equal(got, want) {
+					t.Errorf("%d replicas, %s: %+v has %q, want %q", setup.replicas, place.name, area, got, want)
+				}
+			}
+			if got := search("FROMLONLAT 0 0 BYRADIUS 19000 km COUNT 3 ANY"); len(got) != 3 {
+				t.Errorf("%d replicas, %s: ANY finds %q", setup.replicas, place.name, got)
+			}
+		}
+	}
+}
+
+func optionsOf(a geo.Area, seventh geo.Point) string {
+	center := fmt.Sprint("FROMLONLAT ", a.Center.Longitude, a.Center.Latitude)
+	if a.Center == seventh {
+		center = "FROMMEMBER m7"
+	}
+	if a.Box {
+		return fmt.Sprint(center, " BYBOX ", a.Width, a.Height, " m")
+	}
+	return fmt.Sprint(center, " BYRADIUS ", a.Radius, " m")
+}
+
+// namesIn tests every point.
+func namesIn(a geo.Area, points []geo.Point) (names []string) {
+	for i, p := range points {
+		if math.Abs(p.Latitude-a.Center.Latitude) > 10 { // beyond any area of the test
+			continue
+		}
+		if _, ok := a.Contains(p); ok {
+			names = append(names, fmt.Sprint("m", i))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// A search sees the writes before it in its transaction or script, and its coordinates keep their digits between nodes.
+func TestGeoSearchAfterWrites(t *testing.T) {
+	t.Parallel()
+	primary, other := newTown(t, 3, 2).dialFor("{c}")
+	fillMap(primary, "{c}map", 1000)
+	for _, run := range []way{plainly, inMulti, inScript} {
+		var commands [][]string
+		for line := range strings.Lines(`GEOADD {c}map 13.361389 38.115556 m1 13.3614 38.1156 m2 13.3614 38.1157 new
+			ZREM {c}map m2
+			GEOSEARCHSTORE {c}near {c}map FROMMEMBER new BYRADIUS 100 m
+			GEORADIUSBYMEMBER {c}near new 1 km DESC COUNT 1 WITHCOORD`) {
+			commands = append(commands, strings.Fields(line))
+		}
+		replies := run(other, commands...)
+		if got := show(replies[2]) + show(replies[3]); got != `:2[["m1" ["13.36138933897018433" "38.11555639549629859"]]]` {
+			t.Error(got)
+		}
+		other.do("GEOADD", "{c}map", "0", "0", "m1", "0", "0", "m2", "0", "0", "new")
+	}
+	other.wantError("CROSSSLOT", "GEORADIUS", "{c}map", "0", "0", "1", "km", "STORE", "{c}near", "STORE", "elsewhere")
+}
