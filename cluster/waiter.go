@@ -52,13 +52,13 @@ type seat struct {
 const waitBudget = 10 * time.Second
 
 // Wait returns a waiter for elements of a type in some keys. All its keys are due at first.
-func (n *Node) Wait(keys []object.KeyRef, of object.Type, slot func(key object.KeyRef) object.Slot) *Waiter {
+func (n *Node) Wait(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot) *Waiter {
 	w := &Waiter{seats: make([]seat, len(keys)), woken: make(chan struct{}, 1)}
 	since := n.clock.Read()
 	for i, k := range keys {
 		s := &w.seats[i]
 		s.node, s.slot, s.since, s.woken = n, slot(k), since, w.woken
-		s.queue = []string{turn.NameOf(object.AppendRowKey(nil, n.secret, s.slot, k, nil), of)}
+		s.queue = []string{what.Queue(object.AppendRowKey(nil, n.secret, s.slot, k, nil))}
 		s.due.Store(true)
 	}
 	return w

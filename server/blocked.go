@@ -6,21 +6,28 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/turn"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
 
-// blockingPop is a command that waits, such as BLPOP. It runs as an ordinary pop. If that finds nothing it waits for its turn at one of the keys,
+// blocking is a command that may wait for a write of one of its keys. All its tries use the same step.
+type blocking struct {
+	s      *session
+	t      *step
+	e      *entry
+	args   [][]byte
+	waiter *cluster.Waiter // nil during the first try
+}
+
+// blockingPop is BLPOP or one of its variants. It runs as an ordinary pop. If that finds nothing it waits for its turn at one of the keys,
 // and pops from that key, until its time is up. Nothing else is kept anywhere, so a client that goes takes nothing with it.
 //
 // In a cluster, keys of several slots are popped one at a time from the start, in the order of the arguments.
 type blockingPop struct {
-	s       *session
-	t       *step
-	e       *entry
-	args    [][]byte
+	blocking
 	awaited command.Awaited
-	waiter  *cluster.Waiter // nil during the first try
 }
 
 const (
@@ -34,12 +41,23 @@ const errUnblocked resp.Error = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 
 // runWaiting runs a command that may wait. What came before it is answered first.
 func (s *session) runWaiting(e *entry, args [][]byte) {
+	var read command.StreamRead
+	if e.split == command.SplitStreams {
+		var bad resp.Error
+		if read, bad = command.ParseStreamRead(args); bad != "" || !read.Blocks { // it may share a chunk with other commands
+			t := s.pipe.push(e, args)
+			t.silent = s.nextSilent()
+			s.runOperation(t)
+			return
+		}
+	}
 	s.answer()
-	b := blockingPop{s: s, t: s.pipe.push(e, args), e: e, args: args}
+	b := blocking{s: s, t: s.pipe.push(e, args), e: e, args: args}
 	b.t.silent = s.nextSilent()
-	if !b.first() {
-		s.out.flush()
-		b.wait()
+	if read.Blocks {
+		(&blockingRead{blocking: b, read: read}).serve()
+	} else if pop := (blockingPop{blocking: b}); !pop.first() {
+		pop.wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, pop.popFirstOf)
 	}
 	if b.t.e != nil { // else it was redirected
 		b.t.e, b.t.args = e, args
@@ -55,21 +73,27 @@ func (b *blockingPop) first() bool {
 		b.awaited = command.AwaitedBy(op)
 		if _, one := s.slotOf(op); !one && !s.ring.Standalone() && !b.awaited.Moves {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
-			all := make([]int, len(b.awaited.Keys))
-			for i := range all {
-				all[i] = i
-			}
-			return b.popFirstOf(all)
+			return b.popFirstOf(indexes(len(b.awaited.Keys)))
 		}
 	}
 	s.runOperation(b.t)
 	s.settle()
-	return b.answered()
+	return b.ends(b.t)
 }
 
-// wait pops when it is the command's turn, until it has found something or its time is up.
-func (b *blockingPop) wait() {
+// indexes returns the numbers below n.
+func indexes(n int) []int {
+	all := make([]int, n)
+	for i := range all {
+		all[i] = i
+	}
+	return all
+}
+
+// wait calls try with the indexes of the keys at which it is the command's turn, until try reports that the step has its reply, or the time is up.
+func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int) bool) {
 	s := b.s
+	s.out.flush()
 	var expired <-chan time.Time                                             // never
 	if ms, _ := b.e.timeout(b.args); ms > 0 && ms < maxWait.Milliseconds() { // the parser has refused a wrong one
 		timer := time.NewTimer(time.Duration(ms) * time.Millisecond)
@@ -78,7 +102,7 @@ func (b *blockingPop) wait() {
 	}
 	refresh := time.NewTicker(refreshEvery)
 	defer refresh.Stop()
-	b.waiter = s.srv.node.Wait(b.awaited.Keys, b.awaited.Type, s.srv.opt.Layout.Slot)
+	b.waiter = s.srv.node.Wait(keys, what, s.srv.opt.Layout.Slot)
 	defer b.waiter.End()
 	due := b.waiter.Due()
 	unblock := s.blocked.begin()
@@ -86,7 +110,11 @@ func (b *blockingPop) wait() {
 		s.blocked.end()
 		s.pipe.since = s.srv.nanos() // the time that it waited is not the command's
 	}()
-	for ; !b.popFirstOf(due); due = b.waiter.Due() {
+	for ; ; due = b.waiter.Due() {
+		s.ring = s.srv.topology()
+		if paused, _ := s.srv.pause.state(s.srv.nanos(), b.e.write); paused <= 0 && try(due) {
+			return
+		}
 		b.t.give(resp.NilArray())
 		select {
 		case <-b.waiter.Woken():
@@ -113,10 +141,6 @@ func (b *blockingPop) wait() {
 
 // popFirstOf pops from the first of some keys that has an element, and reports whether the step has its reply.
 func (b *blockingPop) popFirstOf(keys []int) bool {
-	if paused, _ := b.s.srv.pause.state(b.s.srv.nanos(), b.e.write); paused > 0 && b.waiter != nil {
-		return false
-	}
-	b.s.ring = b.s.srv.topology()
 	for _, i := range b.existing(keys) {
 		args := b.args
 		if len(b.awaited.Keys) > 1 {
@@ -124,11 +148,11 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 		}
 		b.run(b.e, args)
 		// A key of another type is refused by the first try only: while the command waits, it may become the right type.
-		if b.waiter != nil && b.t.reply.Str == string(resp.ErrWrongType) && b.t.failure() == nil {
+		if b.waiter != nil && b.t.wrongType() {
 			if b.awaited.Moves && b.refusedByTarget() {
 				return true
 			}
-		} else if b.answered() {
+		} else if b.ends(b.t) {
 			return true
 		}
 		b.empty(i)
@@ -141,17 +165,8 @@ func (b *blockingPop) existing(keys []int) []int {
 	if len(keys) < 2 {
 		return keys
 	}
-	s, name := b.s, []byte("exists")
-	e := s.srv.table.find(name)
-	probes := make([]step, len(keys))
-	for i, key := range keys {
-		t := &probes[i]
-		t.e, t.args = e, [][]byte{name, b.awaited.Keys[key].Name}
-		op, _ := e.parse[s.mode](t.args, s.db)
-		slot, _ := s.slotOf(op)
-		s.start(t, op, slot, false)
-	}
-	s.settle()
+	name := []byte("exists")
+	probes := b.probe("exists", len(keys), func(i int) [][]byte { return [][]byte{name, b.awaited.Keys[keys[i]].Name} })
 	var found []int
 	for i, key := range keys {
 		if t := &probes[i]; t.call.Err != nil || t.reply.Int > 0 { // the pop meets the error again, or does not
@@ -164,6 +179,22 @@ func (b *blockingPop) existing(keys []int) []int {
 	return found
 }
 
+// probe runs n reads of one key each at once. The caller clears the steps.
+func (b *blocking) probe(name string, n int, args func(i int) [][]byte) []step {
+	s := b.s
+	e := s.srv.table.named[name]
+	probes := make([]step, n)
+	for i := range probes {
+		t := &probes[i]
+		t.e, t.args = e, args(i)
+		op, _ := e.parse[s.mode](t.args, s.db)
+		slot, _ := s.slotOf(op)
+		s.start(t, op, slot, false)
+	}
+	s.settle()
+	return probes
+}
+
 func (b *blockingPop) empty(key int) {
 	if b.waiter != nil {
 		b.waiter.Empty(key)
@@ -171,9 +202,10 @@ func (b *blockingPop) empty(key int) {
 }
 
 // run runs a command in place of what the step ran before.
-func (b *blockingPop) run(e *entry, args [][]byte) {
+func (b *blocking) run(e *entry, args [][]byte) {
 	s, t := b.s, b.t
 	silent := t.silent
+	t.dropParts()
 	t.clear()
 	t.e, t.args, t.silent = e, args, silent
 	s.pipe.since = s.srv.nanos()
@@ -181,10 +213,9 @@ func (b *blockingPop) run(e *entry, args [][]byte) {
 	s.settle()
 }
 
-// answered reports whether the pop that has just run ends the command. A failure that stored nothing does not, once the command waits: the other
+// ends reports whether a step that has just run ends the command. A failure that stored nothing does not, once the command waits: the other
 // nodes may be back soon. The first try goes on after such a failure only if the ring has enough replicas.
-func (b *blockingPop) answered() bool {
-	t := b.t
+func (b *blocking) ends(t *step) bool {
 	err := t.failure()
 	switch {
 	case t.op == nil:
@@ -215,8 +246,24 @@ func (t *step) failure() error {
 	return t.call.Err
 }
 
+// wrongType reports whether an operation that is finished has met a key of another type.
+func (t *step) wrongType() bool {
+	return t.failure() == nil && t.reply.Str == string(resp.ErrWrongType)
+}
+
+// dropParts forgets the finished parts of a step, whose replies are not used.
+func (t *step) dropParts() {
+	if t.parts != nil {
+		for i := range t.parts.parts {
+			t.parts.parts[i].step.call.Reset()
+		}
+		t.parts = nil
+	}
+}
+
 // give sets the reply of a step in place of what its operation gave.
 func (t *step) give(reply resp.Value) {
+	t.dropParts()
 	t.call.Reset()
 	t.op, t.joint, t.reply = nil, nil, reply
 }

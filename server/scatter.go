@@ -12,6 +12,7 @@ type scattered struct {
 	write bool
 	parts []part // in the order in which the slots first appear
 	keys  int
+	names [][]byte // of the keys, with SplitStreams
 }
 
 type part struct {
@@ -25,6 +26,9 @@ type part struct {
 
 // split divides a command into one part for each slot.
 func (s *session) split(e *entry, args [][]byte, db uint8) *scattered {
+	if e.split == command.SplitStreams {
+		return splitStreams(s.srv.opt.Layout, e, args, db)
+	}
 	width := 1
 	if e.split == command.SplitPairs {
 		width = 2
@@ -138,6 +142,9 @@ func (w *scattered) failure() (resp.Value, bool) {
 
 // gather joins the replies of the parts.
 func (w *scattered) gather() resp.Value {
+	if w.kind == command.SplitStreams {
+		return w.gatherStreams()
+	}
 	if bad, failed := w.failure(); failed {
 		return bad
 	}

@@ -9,6 +9,9 @@
 // A waiter keeps its place until it has an element or gives up. A waiter of another node is woken by the answer to its question, and asks again
 // before it looks.
 //
+// A stream has a queue for each group, since one consumer of each group gets a new entry. Its plain readers (XREAD) take nothing from each other,
+// so they share a queue in which all are woken.
+//
 // Invariant: whoever waits joins the queue before it looks, so that it is woken by every write that it has not seen.
 //
 // Package cluster adds the mutex, the timers and the messages, package sim all of these in virtual time.

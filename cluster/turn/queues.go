@@ -11,6 +11,8 @@ import (
 type Queues struct {
 	byName map[string][]*Place
 	away   map[ID]*Place
+	// ofStream has the names of the queues of each stream, by the key of its row.
+	ofStream map[string][]string
 }
 
 // Place is one who waits, in one or more queues.
@@ -40,7 +42,7 @@ type ID struct {
 // maxAway bounds the places of other nodes. A waiter without a place is not woken, and tries once a second.
 const maxAway = 1 << 17
 
-// types are those that somebody can wait for.
+// types are those that somebody can wait to pop from.
 var types = [...]object.Type{object.TypeList, object.TypeSortedSet}
 
 // NameOf names the queue of those who wait until the key with this row is of a type. Each type has its own: a list would otherwise wake who waits
@@ -58,7 +60,7 @@ func (q *Queues) Len() int { return len(q.byName) }
 // Add gives a place in its queues; false if there are too many, or it has one.
 func (q *Queues) Add(p *Place) bool {
 	if q.byName == nil {
-		q.byName, q.away = make(map[string][]*Place), make(map[ID]*Place)
+		q.byName, q.away, q.ofStream = make(map[string][]*Place), make(map[ID]*Place), make(map[string][]string)
 	}
 	if p.ID.Node != 0 {
 		if len(q.away) >= maxAway || q.away[p.ID] != nil {
@@ -69,6 +71,9 @@ func (q *Queues) Add(p *Place) bool {
 	}
 	for _, name := range p.Queues {
 		all := q.byName[name]
+		if key := streamOf(name); key != "" && len(all) == 0 {
+			q.ofStream[key] = append(q.ofStream[key], name)
+		}
 		at, _ := slices.BinarySearchFunc(all, p.Since+1, func(o *Place, since object.HLC) int { return cmp.Compare(o.Since, since) })
 		q.byName[name] = slices.Insert(all, at, p)
 	}
@@ -97,6 +102,10 @@ func (q *Queues) Refresh(p *Place) {
 		return
 	}
 	for _, name := range p.Queues {
+		if shared(name) {
+			q.tell(p)
+			return
+		}
 		if all := q.byName[name]; len(all) > 0 && all[0] == p {
 			q.wake(name)
 			return
@@ -122,7 +131,9 @@ func (q *Queues) LeaveAway(id ID, next []string) {
 
 func (q *Queues) wakeEach(names []string) {
 	for _, name := range names {
-		q.wake(name)
+		if !shared(name) { // nobody waits for another's turn there
+			q.wake(name)
+		}
 	}
 }
 
@@ -132,6 +143,7 @@ func (q *Queues) remove(p *Place) {
 			q.byName[name] = rest
 		} else {
 			delete(q.byName, name)
+			q.forgetStream(name)
 		}
 	}
 	if p.ID.Node != 0 {
@@ -147,19 +159,27 @@ func (q *Queues) Written(rowKey []byte) {
 	for _, t := range types {
 		q.wake(NameOf(rowKey, t))
 	}
+	q.WakeReaders(rowKey)
 }
 
 // wake tells the first waiter of a queue, and no other: the next one's turn comes when the first has left.
 func (q *Queues) wake(name string) {
 	for len(q.byName[name]) > 0 {
-		p := q.byName[name][0]
-		if p.woken {
+		if q.tell(q.byName[name][0]) {
 			return
 		}
-		if p.Wake() {
-			p.woken = p.ID.Node != 0
-			return
-		}
-		q.remove(p)
 	}
+}
+
+// tell wakes a waiter, unless it is awake. It removes a waiter that cannot be told, and returns false then.
+func (q *Queues) tell(p *Place) bool {
+	switch {
+	case p.woken:
+	case p.Wake():
+		p.woken = p.ID.Node != 0
+	default:
+		q.remove(p)
+		return false
+	}
+	return true
 }

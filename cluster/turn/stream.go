@@ -1,0 +1,78 @@
+package turn
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// For is what a waiter waits for at each of its keys.
+type For struct {
+	Type object.Type
+	// Grouped says that it reads a stream as a consumer of Group.
+	Grouped bool
+	Group   string
+}
+
+// The name of a stream's queue begins with a byte that begins no row key:
+//
+//	readerMark | length u32 | row key
+//	groupMark  | length u32 | row key | group
+const (
+	readerMark = "\xfe"
+	groupMark  = "\xff"
+	headLen    = 1 + 4
+)
+
+// Queue names the waiter's queue at the key with this row.
+func (f For) Queue(rowKey []byte) string {
+	if f.Type != object.TypeStream {
+		return NameOf(rowKey, f.Type)
+	}
+	mark := readerMark
+	if f.Grouped {
+		mark = groupMark
+	}
+	return string(binary.BigEndian.AppendUint32([]byte(mark), uint32(len(rowKey)))) + string(rowKey) + f.Group
+}
+
+// shared reports whether a write wakes all waiters of a queue.
+func shared(name string) bool { return strings.HasPrefix(name, readerMark) }
+
+// streamOf returns the row key in the name of a stream's queue; empty for any other name.
+func streamOf(name string) string {
+	if len(name) < headLen || !shared(name) && !strings.HasPrefix(name, groupMark) {
+		return ""
+	}
+	n := binary.BigEndian.Uint32([]byte(name[1:headLen]))
+	if uint64(n) > uint64(len(name)-headLen) {
+		return ""
+	}
+	return name[headLen:][:n]
+}
+
+// forgetStream is called when a queue has become empty.
+func (q *Queues) forgetStream(name string) {
+	key := streamOf(name)
+	if rest := slices.DeleteFunc(q.ofStream[key], func(o string) bool { return o == name }); len(rest) > 0 {
+		q.ofStream[key] = rest
+	} else {
+		delete(q.ofStream, key)
+	}
+}
+
+// WakeReaders wakes all plain readers of a stream, and the first waiter of each of its groups. Call it in place of Written for a key that was
+// deleted: the groups are gone with it.
+func (q *Queues) WakeReaders(rowKey []byte) {
+	for _, name := range slices.Clone(q.ofStream[string(rowKey)]) { // a waiter that cannot be told is removed
+		if !shared(name) {
+			q.wake(name)
+			continue
+		}
+		for _, p := range slices.Clone(q.byName[name]) {
+			q.tell(p)
+		}
+	}
+}
