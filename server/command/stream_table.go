@@ -1,0 +1,41 @@
+package command
+
+import (
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+func streamCommands() []Command {
+	return []Command{
+		{Name: "xlen", Parse: parseXLen, Hits: HitSeen},
+		{Name: "xrange", Parse: rangeOfEntries(false), Hits: HitSeen},
+		{Name: "xrevrange", Parse: rangeOfEntries(true), Hits: HitSeen},
+		{Name: "xread", Parse: parseXRead, Hits: HitSeen, Split: SplitStreams, Timeout: streamTimeout},
+		{Name: "xinfo|stream", Parse: parseXInfoStream, Hits: HitSeen},
+
+		{Name: "xadd", Parse: parseXAdd, notify: notifyStream("xadd")},
+		{Name: "xtrim", Parse: parseXTrim, notify: notifyStream("")},
+		{Name: "xdel", Parse: parseXDel},
+		{Name: "xsetid", Parse: parseXSetID},
+	}
+}
+
+// notifyStream is the notifier of a command that may trim. Its own event, if it has one, comes before xtrim.
+func notifyStream(name string) notifier {
+	return func(o *noting, ts []touch) {
+		if name != "" {
+			o.changed(name, ts)
+		}
+		if Inner(o.Op).(*onStream).trimmed {
+			o.add(EventStream, "xtrim", &ts[0])
+		}
+	}
+}
+
+type streamType struct{}
+
+func (streamType) kind() byte                                              { return object.SubStreamEntry }
+func (streamType) encoding(*object.KeyState, []element) string             { return "stream" }
+func (streamType) packs([]element) bool                                    { return false }
+func (streamType) arrange([]element)                                       {}
+func (streamType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
