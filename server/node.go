@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -35,7 +36,7 @@ type Node interface {
 	WatchRows(cluster.RowWatch)
 
 	// Wait returns a waiter for writes of some keys.
-	Wait(keys []object.KeyRef, of object.Type, slot func(key object.KeyRef) object.Slot) *cluster.Waiter
+	Wait(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot) *cluster.Waiter
 
 	// StoodStill reports whether the node has just been paused for so long that clients may have given up.
 	StoodStill() bool

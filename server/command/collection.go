@@ -33,6 +33,8 @@ func typeOf(t object.Type) collectionType {
 		return zsetType{}
 	case object.TypeList:
 		return listType{}
+	case object.TypeStream:
+		return streamType{}
 	}
 	return hashType{}
 }

@@ -1,0 +1,97 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/resp"
+)
+
+// oneEntry is how show writes a stream of XREAD's reply that has one entry with the field f.
+func oneEntry(key, id string) string { return fmt.Sprintf(`["%s" [["%s" ["f" "v"]]]]`, key, id) }
+
+// An entry reaches every reader, on every node, and $ stays the id that it was when the reader began.
+func TestEveryReaderGetsAnEntry(t *testing.T) {
+	for _, nodes := range []int{1, 5} {
+		w := newTown(t, nodes, min(nodes, 3))
+		c := w.servers[0].dial(w.servers[0].forward)
+		c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
+		var all []*client
+		for i := range 10 {
+			r := w.servers[i%nodes]
+			all = append(all, r.waits(r.dial(r.forward), fmt.Sprint(1+i/nodes), "XREAD", "BLOCK", "0", "STREAMS", "other", "s", "$", "$"))
+		}
+		c.want(`"2-0"`, "XADD", "s", "2", "f", "v")
+		for _, reader := range all {
+			reader.next("[" + oneEntry("s", "2-0") + "]")
+		}
+	}
+}
+
+func TestReadsOfSeveralSlots(t *testing.T) {
+	for _, nodes := range []int{1, 5} {
+		r := newTown(t, nodes, min(nodes, 3)).servers[0]
+		c := r.dial(r.forward)
+		for _, key := range []string{"{a}1", "b", "{a}2"} {
+			c.want(`"1-0"`, "XADD", key, "1", "f", "v")
+		}
+		c.want("OK", "SET", "text", "v")
+		all := "[" + oneEntry("{a}1", "1-0") + " " + oneEntry("b", "1-0") + " " + oneEntry("{a}2", "1-0") + "]"
+		for _, port := range []string{r.forward, r.cluster} {
+			reader := r.dial(port)
+			for _, head := range []string{"XREAD", "XREAD BLOCK 1"} {
+				reader.want(all, strings.Fields(head+" STREAMS {a}1 none b {a}2 0 0 0 0")...)
+				reader.want("nilarray", strings.Fields(head+" STREAMS {a}1 b 1 $")...)
+				reader.want("-"+string(resp.ErrWrongType), strings.Fields(head+" STREAMS b text 0 $")...)
+			}
+		}
+		for _, run := range []way{inMulti, inScript} {
+			c.want(":0", "DEL", "{c}")
+			if got := run(c, strings.Fields("XREAD BLOCK 0 STREAMS {c} $"))[0]; !got.IsNil() {
+				t.Errorf("a read that must not wait: %s", show(got))
+			}
+		}
+		if got := show(inMulti(c, strings.Fields("XREAD STREAMS {a}1 b {a}2 0 0 0"))[0]); got != all {
+			t.Errorf("in a transaction: %s", got)
+		}
+		c.want("["+oneEntry("b", "1-0")+"]", "EVAL", "return redis.call('XREAD', 'STREAMS', KEYS[1], 0)", "1", "b")
+		c.do("HELLO", "3")
+		c.want(`{"b" [["1-0" ["f" "v"]]]}`, "XREAD", "STREAMS", "b", "none", "0", "0")
+	}
+}
+
+// A reader waits on while its key is deleted or has another type.
+func TestReaderOutlastsItsKey(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
+	reader := r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "other", "$", "$")
+	c.want(":1", "DEL", "s")
+	c.want("OK", "SET", "s", "text")
+	c.want(`"1-0"`, "XADD", "other", "1", "f", "v")
+	reader.next("[" + oneEntry("other", "1-0") + "]")
+}
+
+func TestUnblockAReader(t *testing.T) {
+	r := newRig(t)
+	c, reader := r.dial(r.forward), r.dial(r.forward)
+	id := fmt.Sprint(reader.do("CLIENT", "ID").Int)
+	reader.send(encode("XREAD", "BLOCK", "0", "STREAMS", "s", "$"))
+	eventually(t, "the reader is unblocked", func() bool { return c.do("CLIENT", "UNBLOCK", id, "ERROR").Int == 1 })
+	reader.next("-" + string(errUnblocked))
+}
+
+func TestReadersOutliveThePrimary(t *testing.T) {
+	w := newTown(t, 5, 3)
+	homes, other := w.replicasOf("s")
+	r := w.servers[other]
+	c := r.dial(r.forward)
+	c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
+	readers := []*client{r.waits(c, "1", "XREAD", "BLOCK", "0", "STREAMS", "s", "$"), r.waits(c, "2", "XREAD", "BLOCK", "0", "STREAMS", "s", "$")}
+	w.kill(homes[0], 2)
+	c.want(`"2-0"`, "XADD", "s", "2", "f", "v")
+	for _, reader := range readers {
+		reader.next("[" + oneEntry("s", "2-0") + "]")
+	}
+}
