@@ -46,7 +46,7 @@ func TestFind(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{"", "gEt ", "g\x05t", "xadd", "client|kill", strings.Repeat("get", 1000)} {
+	for _, name := range []string{"", "gEt ", "g\x05t", "xnosuch", "client|kill", strings.Repeat("get", 1000)} {
 		if e := table.find([]byte(name)); e != nil {
 			t.Errorf("find(%q) = %s", name, e.cmd.Name)
 		}

@@ -20,6 +20,7 @@ var everyType = []struct{ name, set, show, shown, change string }{
 	{"set", "SADD k a b", "SMEMBERS k", "*2 $1 a $1 b", "SREM k b"},
 	{"sortedset", "ZADD k 2 a 1 b", "ZRANGE k 0 -1 WITHSCORES", "*4 $1 b $1 1 $1 a $1 2", "ZREM k b"},
 	{"list", "RPUSH k a b", "LRANGE k 0 -1", "*2 $1 a $1 b", "RPOP k"},
+	{"stream", "XADD k 1 a b", "XRANGE k - +", "*1 *2 $3 1-0 *2 $1 a $1 b", "XDEL k 1"},
 }
 
 // wholeKeys are the commands on keys of any type. MAKE makes k, SHOWN is the reply of SHOW k, TYPE that of TYPE k.
@@ -193,6 +194,7 @@ var wanting = map[string]string{
 	"zunionstore": "to 1 k", "zinterstore": "to 1 k", "zdiffstore": "to 1 k", "zrangestore": "to k 0 -1",
 	"msetex": "1 k 1",
 	"lmpop":  "1 k LEFT", "blmpop": "1 1 k LEFT", "blmove": "k k LEFT RIGHT 1", "lmove": "k k LEFT RIGHT", "linsert": "k BEFORE 1 1",
+	"xread": "STREAMS k 1", "xtrim": "k MAXLEN 1",
 	"zlexcount": "k - +", "zrangebylex": "k - +", "zrevrangebylex": "k + -", "zremrangebylex": "k - +",
 }
 
@@ -203,9 +205,9 @@ func ofType(t *testing.T, name string) [][]string {
 		if !slices.Contains(c.Facts.Categories.Names(), "@"+name) {
 			continue
 		}
-		line := []string{c.Name, "k"}
+		line := append(strings.Split(c.Name, "|"), "k")
 		if args := wanting[c.Name]; args != "" {
-			line = append(line[:1], words(args)...)
+			line = append(line[:len(line)-1], words(args)...)
 		}
 		if c.Name == "hsetex" { // it looks at its arguments first
 			line = append(line, "FIELDS", "1", "1")
