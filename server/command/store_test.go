@@ -113,7 +113,7 @@ func (s *store) run(op command.Op) resp.Value {
 // runOnce evaluates op at the next stamps and stores what it changes.
 func (s *store) runOnce(op command.Op) resp.Value {
 	s.now++
-	in := &object.Input{Stamp: object.Stamp{HLC: s.now, Node: testNode, Inc: 1}, Rand: uint64(s.now), Secret: &testSecret}
+	in := &object.Input{Stamp: object.Stamp{HLC: s.now, Node: testNode, Inc: 1}, Rand: uint64(s.now), Secret: &testSecret, First: true}
 	s.read = op.Reads()
 	s.now += object.HLC(max(s.read.Ticks, 1) - 1)
 	view := new(object.View)
