@@ -99,14 +99,14 @@ func copyValue(m *object.Mutation, to int, from *object.KeyState) {
 		m.Set(to, t.Slice(), from.ExpireAt())
 		return
 	}
-	kind := elementKind(from.Type())
-	if !m.Fits(from.Count(kind) * changeCost) {
+	shown := from.Type()
+	if !m.Fits(from.Alive() * changeCost) {
 		return
 	}
 	m.ClearOld(to, 0)
 	for i := range from.Elements {
 		e := &from.Elements[i]
-		if e.Sub[0] != kind {
+		if object.TypeOfKind(e.Sub[0]) != shown {
 			continue
 		}
 		if v, at, ok := from.Shown(e); ok {

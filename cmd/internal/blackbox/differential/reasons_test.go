@@ -47,7 +47,7 @@ func TestReasons(t *testing.T) {
 		{Forward, "refused", [][]string{{"BGREWRITEAOF"}}},
 		{Forward, "refused", [][]string{{"SAVE"}}},
 		{Forward, "unserved", [][]string{{"LOLWUT"}}},
-		{Cluster, "unserved", [][]string{{"XADD", "a", "*", "f", "v"}}},
+		{Cluster, "unserved", [][]string{{"LOLWUT"}}},
 	}
 	pairs := map[Port]*Pair{Forward: startPair(t, Forward), Default: startPair(t, Default), Cluster: startPair(t, Cluster), Ring: startPair(t, Ring)}
 	for _, c := range cases {
