@@ -10,8 +10,6 @@ const (
 	ErrLimitByRank    Error = "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"
 	ErrScoresByLex    Error = "ERR syntax error, WITHSCORES not supported in combination with BYLEX"
 	ErrWeightNotFloat Error = "ERR weight value is not a float"
-	ErrSortByCluster  Error = "ERR BY option of SORT denied in Cluster mode."
-	ErrSortGetCluster Error = "ERR GET option of SORT denied in Cluster mode."
 	ErrSortNotDouble  Error = "ERR One or more scores can't be converted into double"
 )
 

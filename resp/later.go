@@ -33,6 +33,12 @@ var fromLater = []Command{
 		},
 	},
 	{
+		Name: "waitaof", Arity: 4,
+		Flags:      NoScript,
+		Categories: CatSlow | CatConnection,
+		Docs:       &Doc{Since: "7.2.0", Group: "generic", Args: "numlocal:integer numreplicas:integer timeout:integer"},
+	},
+	{
 		Name: "client|setinfo", Arity: 4,
 		Flags:      NoScript | Loading | Stale,
 		Categories: CatSlow | CatConnection,

@@ -123,7 +123,7 @@ func errText(err error) string {
 func TestRefusals(t *testing.T) {
 	r := newRig(t)
 	c := r.dial(r.cluster)
-	for _, name := range strings.Fields("save bgsave bgrewriteaof replicaof slaveof sync psync failover swapdb " +
+	for _, name := range strings.Fields("save bgsave bgrewriteaof replicaof slaveof sync psync failover " +
 		"cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|delslots cluster|delslotsrange cluster|failover " +
 		"cluster|flushslots cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig " +
 		"cluster|set-config-epoch cluster|setslot module|load module|loadex module|unload acl|load acl|save acl|log acl|dryrun") {

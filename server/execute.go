@@ -260,7 +260,7 @@ func (s *session) runOperation(t *step) {
 		t.reply = bad.Value()
 		return
 	}
-	if script, ok := command.Inner(op).(*command.Program); ok {
+	if script, ok := command.Inner(op).(*command.Program); ok && !command.OverLimit(op) {
 		s.runScript(t, script)
 		return
 	}

@@ -122,7 +122,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 	if o.MaxString > 0 {
 		limits.MaxString = o.MaxString
 	}
-	limits.Events, limits.Full = o.Events.wanted, o.Full
+	limits.Events, limits.Full, limits.Layout = o.Events.wanted, o.Full, o.Layout
 	table := command.New(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})

@@ -82,6 +82,8 @@ type Options struct {
 	StoreError func(error) (resp.Error, bool)
 	// Writable returns why the store accepts no writes, for INFO and /readyz; nil: it always does.
 	Writable func() error
+	// Log syncs the node's log; nil refuses WAITAOF.
+	Log *LogSyncer
 	// OnShutdown is called once, on its own goroutine, when a client sends SHUTDOWN. It should stop the process.
 	OnShutdown func()
 }

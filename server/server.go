@@ -74,7 +74,7 @@ func New(o Options) (*Server, error) {
 	if o.Events == nil {
 		o.Events = new(KeyEvents)
 	}
-	limits := command.Limits{MaxString: o.Settings.MaxBulk, Events: o.Events.wanted, Full: o.Node.Evictor().Full}
+	limits := command.Limits{MaxString: o.Settings.MaxBulk, Layout: o.Layout, Events: o.Events.wanted, Full: o.Node.Evictor().Full}
 	onKeys := [2]command.Table{plainMode: command.New(limits)}
 	limits.OneDatabase = true
 	onKeys[clusterMode] = command.New(limits)

@@ -79,6 +79,7 @@ func keyspaceRows() []row {
 		{name: "flushdb", run: flushDBCommand, levels: true},
 		{name: "flushall", run: flushAllCommand, levels: true},
 		{name: "wait", run: waitCommand},
+		{name: "waitaof", run: waitAOFCommand},
 	}
 }
 
@@ -214,7 +215,5 @@ func refusedRows() []row {
 		{name: "replicaof", refused: whyNoRoles},
 		{name: "slaveof", refused: whyNoRoles},
 		{name: "sync", refused: whyNoRoles},
-
-		{name: "swapdb", refused: "exchanging two databases is not one step on a ring of partitions; FLUSHDB empties a database, COPY with the DB option copies a key"},
 	}
 }

@@ -32,6 +32,7 @@ type writes struct {
 	floor     int
 	// waited: WAIT has covered all writes in last, so the next write starts a new list.
 	waited bool
+	since  int64 // Server.nanos before the first of the writes
 }
 
 // Bounds of what is kept for WAIT, as long as the connection exists.
@@ -58,6 +59,9 @@ func (s *session) noteWrites(calls []*cluster.Call) {
 		case timeout != nil:
 		case c.Err != nil:
 			continue // nothing was stored
+		}
+		if len(s.writes.last) == 0 || s.writes.waited {
+			s.writes.since = s.pipe.since
 		}
 		s.writes.note(c.Slot, c.Op.Reads().Keys, acks)
 	}
@@ -138,10 +142,15 @@ func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if bad != "" {
 		return bad.Value()
 	}
-	w := &s.writes
-	if s.ring.Standalone() || len(w.last) == 0 {
+	if s.ring.Standalone() || len(s.writes.last) == 0 {
 		return resp.Int(0)
 	}
+	return resp.Int(int64(heldBy(s, want, ms)))
+}
+
+// heldBy returns how many replicas hold the last writes of a connection. REQUIRES: there are some.
+func heldBy(s *session, want, ms int64) int {
+	w := &s.writes
 	s.confirm(want, ms)
 	acks := math.MaxInt
 	for i := range w.last {
@@ -151,7 +160,7 @@ func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		acks = min(acks, w.floor)
 	}
 	w.forgotten, w.waited = false, true
-	return resp.Int(int64(acks))
+	return acks
 }
 
 // confirm finds out whether that many replicas hold the last writes. A timeout of 0 means that of any operation.

@@ -60,6 +60,8 @@ const (
 	LibrariesPut Question = nested | 5
 	// LibrariesGet: -> all function libraries. Only for nodes that have no catalog.
 	LibrariesGet Question = nested | 6
+	// SyncLog: -> node u64 | uptime in ns u64, once the node has synced its log
+	SyncLog Question = nested | 32
 	// Backup: JSON that names a backup and may begin it -> JSON with its progress
 	Backup Question = nested | 64
 	// Catalog: a message of package catalog -> its answer, which is never empty

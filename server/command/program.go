@@ -8,8 +8,10 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// Program is an operation that runs others one after the other, and learns from the reply to one which the next is: a script, or a
-// transaction with a script in it. What it has to see is known only once it has run. Where it cannot load rows on the way, nothing that
+// Program is an operation that runs others one after the other, and learns from the reply to one which the next is: a script, SORT with
+// patterns, SWAPDB, or a transaction with one of these in it.
+//
+// What it has to see is known only once it has run. Where it cannot load rows on the way, nothing that
 // it has changed counts, and it runs again from the start with the same time and the same random numbers.
 type Program struct {
 	footprint
@@ -169,7 +171,7 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 		}
 		replies := make([]resp.Value, len(ops))
 		for i, op := range ops {
-			if script := programOf(op); script != nil {
+			if script := programOf(op); script != nil && !OverLimit(op) {
 				replies[i] = script.main(s)
 			} else {
 				replies[i] = s.Call(op)

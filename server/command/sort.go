@@ -9,16 +9,17 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// sortElements is SORT and SORT_RO: https://redis.io/commands/sort. BY and GET of other keys are refused as by a cluster of Redis: which keys
-// these are is only known once the elements are. A pattern without '*' names none.
+// sortElements is SORT and SORT_RO: https://redis.io/commands/sort. If a pattern names other keys, patternSort runs it.
 type sortElements struct {
 	sources
 	store, unsorted, descending, alpha bool
 	offset, limit                      int64
-	gets                               int // how often GET # asks for the element; without GET it is shown once
+	by                                 sortPattern
+	gets                               []sortPattern // "#" without GET
 }
 
-func sorting(readOnly bool) Parser {
+func (l Limits) sorting(name string) Parser {
+	readOnly := name == "sort_ro"
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		o := &sortElements{limit: -1}
 		var to []byte
@@ -39,16 +40,10 @@ func sorting(readOnly bool) Parser {
 			case !readOnly && len(options) > 1 && isWord(options[0], "store"):
 				o.store, to, options = true, options[1], options[1:]
 			case len(options) > 1 && isWord(options[0], "by"):
-				pattern, _, _ := bytes.Cut(options[1], []byte{0})
-				if bytes.IndexByte(pattern, '*') >= 0 {
-					return nil, resp.ErrSortByCluster.Value()
-				}
-				o.unsorted, options = true, options[1:]
+				o.by, options = parseSortPattern(options[1]), options[1:]
+				o.unsorted = o.unsorted || !o.by.starred
 			case len(options) > 1 && isWord(options[0], "get"):
-				if string(options[1]) != "#" {
-					return nil, resp.ErrSortGetCluster.Value()
-				}
-				o.gets, options = o.gets+1, options[1:]
+				o.gets, options = append(o.gets, parseSortPattern(options[1])), options[1:]
 			default:
 				return nil, resp.ErrSyntax.Value()
 			}
@@ -57,6 +52,12 @@ func sorting(readOnly bool) Parser {
 			o.fill([][]byte{to, args[1]}, 1, db)
 		} else {
 			o.fill(args[1:2], 0, db)
+		}
+		if o.gets == nil {
+			o.gets = []sortPattern{{self: true}}
+		}
+		if o.by.starred || slices.ContainsFunc(o.gets, func(p sortPattern) bool { return p.starred }) {
+			return l.sortProgram(o, name, args), resp.Value{}
 		}
 		return o, resp.Value{}
 	}
@@ -70,27 +71,30 @@ func (o *sortElements) Eval(in *object.Input, v *object.View, m *object.Mutation
 	if err != "" {
 		return err.Value()
 	}
-	all = o.part(all)
-	var shown [][]byte
-	for _, e := range all {
-		for range max(o.gets, 1) {
-			shown = append(shown, e)
-		}
-	}
+	shown := plainValues(o.part(all), o.gets)
 	if !o.store {
-		replies := make([]resp.Value, len(shown))
-		for i := range shown {
-			replies[i] = resp.Bulk(shown[i])
-		}
-		return resp.Array(replies...)
+		return sortReply(shown)
 	}
+	return storeSorted(in, v, m, shown)
+}
+
+func sortReply(shown []sortValue) resp.Value {
+	replies := make([]resp.Value, len(shown))
+	for i := range shown {
+		replies[i] = elementValue(shown[i].text, shown[i].found)
+	}
+	return resp.Array(replies...)
+}
+
+// storeSorted makes key 0 a list. A missing value is stored as the empty string.
+func storeSorted(in *object.Input, v *object.View, m *object.Mutation, shown []sortValue) resp.Value {
 	return storeResult(m, 0, &v.Keys[0], len(shown), func(i int) (sub, value []byte) {
-		return object.ListElement(object.Tail, in.Stamp, i), shown[i]
+		return object.ListElement(object.Tail, in.Stamp, i), shown[i].text
 	})
 }
 
-// sorted returns all elements in the order that is asked for.
-func (o *sortElements) sorted(k *object.KeyState) (all [][]byte, err resp.Error) {
+// sortable returns all elements in the order in which their collection keeps them.
+func sortable(k *object.KeyState) (all [][]byte, err resp.Error) {
 	kind := k.Type()
 	switch kind {
 	case object.TypeNone:
@@ -106,7 +110,15 @@ func (o *sortElements) sorted(k *object.KeyState) (all [][]byte, err resp.Error)
 		}
 		all = append(all, e.name)
 	}
-	alpha := o.alpha
+	return all, ""
+}
+
+// sorted returns all elements in the order that is asked for, where that does not depend on other keys.
+func (o *sortElements) sorted(k *object.KeyState) (all [][]byte, err resp.Error) {
+	if all, err = sortable(k); err != "" {
+		return nil, err
+	}
+	kind, alpha := k.Type(), o.alpha
 	if o.unsorted {
 		if kind != object.TypeSet && o.descending {
 			slices.Reverse(all)

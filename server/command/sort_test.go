@@ -44,6 +44,24 @@ var sortStories = map[string]string{
 		SORT l STORE -> -ERR syntax error
 		SORT_RO l STORE to -> -ERR syntax error
 		SORT l BY -> -ERR syntax error`,
+	"patterns": `
+		SADD {t}s a b c d -> :4
+		MSET {t}w:a 3 {t}w:b -1 {t}w:c 3 {t}n:a x {t}n:c m {t}n:d o {t}e:a-> arrow -> +OK
+		HSET {t}h:a f 2 g A -> :2
+		HSET {t}h:b f 1 -> :1
+		SORT {t}s BY {t}w:* -> *4 $1 b $1 d $1 a $1 c
+		SORT_RO {t}s BY {t}w:* DESC LIMIT 0 3 -> *3 $1 c $1 a $1 d
+		SORT {t}s BY {t}n:* ALPHA -> *4 $1 b $1 c $1 d $1 a
+		SORT {t}s BY {t}n:* -> -ERR One or more scores can't be converted into double
+		SORT {t}s BY {t}h:*->f GET # GET {t}h:*->g LIMIT 2 2 -> *4 $1 b $-1 $1 a $1 A
+		SORT {t}s BY {t}h:* -> *4 $1 a $1 b $1 c $1 d
+		SORT {t}s ALPHA LIMIT 0 1 GET {t}e:*-> GET {t}w:*->f GET {t}h:* GET plain -> *4 $5 arrow $-1 $-1 $-1
+		SORT {t}s ALPHA LIMIT 0 1 GET plain -> *1 $-1
+		SORT {t}s BY {t}w:* BY nosort GET {t}n:* STORE {t}to -> :4
+		LRANGE {t}to 0 -1 -> *4 $1 x $0 _ $1 m $1 o
+		SORT {t}no BY {t}w:* STORE {t}to -> :0
+		EXISTS {t}to -> :0
+		SORT {t}w:a BY {t}w:* -> -WRONGTYPE Operation against a key holding the wrong kind of value`,
 	"stored": `
 		RPUSH l 3 1 2 -> :3
 		SORT l STORE to -> :3

@@ -76,11 +76,12 @@ func keyCommands(l Limits) []Command {
 		{Name: "touch", Parse: onlyKeys(evalExists), Split: SplitSum, Hits: HitCount},
 		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone},
 		{Name: "rename", Parse: renaming(true), notify: notifyTransfer("rename")},
-		{Name: "sort", Parse: sorting(false), Hits: HitSeen, notify: notifyAs("sortstore")},
-		{Name: "sort_ro", Parse: sorting(true), Hits: HitSeen},
+		{Name: "sort", Parse: l.sorting("sort"), Hits: HitSeen, notify: notifyAs("sortstore")},
+		{Name: "sort_ro", Parse: l.sorting("sort_ro"), Hits: HitSeen},
 		{Name: "renamenx", Parse: renaming(false), notify: notifyTransfer("rename")},
 		{Name: "copy", Parse: l.parseCopy, Hits: HitSeen, notify: notifyTransfer("copy")},
 		{Name: "move", Parse: l.parseMove, notify: notifyTransfer("move")},
+		{Name: "swapdb", Parse: l.parseSwapDB},
 
 		{Name: "expire", Parse: expiring("expire", afterSeconds), notify: notifyExpiry},
 		{Name: "pexpire", Parse: expiring("pexpire", afterMillis), notify: notifyExpiry},
@@ -146,6 +147,8 @@ type Limits struct {
 	MaxString int64
 	// OneDatabase says that clients of the table see a cluster, which has database 0 only: COPY refuses others.
 	OneDatabase bool
+	// Layout says where keys lie.
+	Layout Layout
 	// Events returns the classes of keyspace events that operations must note; nil: none. Any goroutine may call it.
 	Events func() EventClass
 	// Full reports that commands which need room are refused; nil: never. Any goroutine may call it.

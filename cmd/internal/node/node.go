@@ -260,6 +260,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		})
 		o.Handlers = server.ScriptHandlers(n.scripts)
 		o.Handlers[ask.Backup] = n.api.AnswerBackup
+		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
 		o.Catalog, o.SyncOld = n.catalog, n.syncOld
 		o.DC = n.state.Document().Holds(id).DC
 		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), cfg.TransferRate

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/consistency"
@@ -89,7 +90,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		},
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
 		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
-		StoreError: storeError, Writable: n.store.Writable,
+		StoreError: storeError, Writable: n.store.Writable, Log: logSyncer(n.store, cfg),
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
@@ -98,6 +99,14 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		o.ReplicationInfo = n.members.replicationInfo
 	}
 	return server.New(o)
+}
+
+func logSyncer(store *engine.Store, cfg conf.Config) *server.LogSyncer {
+	id, _, _ := store.Identity()
+	if cfg.Durability == conf.DurabilityAlways {
+		return server.NewLogSyncer(id, nil)
+	}
+	return server.NewLogSyncer(id, store.Sync)
 }
 
 func defaultLevels(cfg conf.Config) (l consistency.Levels, err error) {

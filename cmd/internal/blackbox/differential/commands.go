@@ -118,6 +118,7 @@ func keyCommands() []command {
 		{"MOVE", 6, func(g *generator) []string {
 			return []string{g.anyKey(), pick(g, []string{"0", "1", "1", "2", "15", "16", "-1", "abc"})}
 		}},
+		{"SWAPDB", 1, func(g *generator) []string { return []string{"0", pick(g, []string{"0", "1", "1", "16", "abc"})} }},
 		{"OBJECT", 8, func(g *generator) []string {
 			return []string{pick(g, []string{"ENCODING", "ENCODING", "ENCODING", "encoding", "FREQ", "REFCOUNT", "IDLETIME", "FOO"}), g.anyKey()}
 		}},

@@ -143,9 +143,9 @@ func deliberate() []Reason {
 		{Name: "encoding", Text: "OBJECT ENCODING goes by the value, in Redis also by how it came about", Match: func(e Exchange) bool {
 			return e.is("OBJECT ENCODING") && e.sameKind() && sameEncodings(e.Redis.Text, e.Rondo.Text)
 		}},
-		{Name: "sort-patterns", Text: "SORT BY and GET of other keys are refused, as in a cluster, which refuses GET # too", Parts: true, Match: func(e Exchange) bool {
-			const denied = " option of SORT denied in Cluster mode."
-			return e.is("SORT", "SORT_RO") && (strings.HasSuffix(e.Rondo.Text, denied) || e.Port == Cluster && strings.HasSuffix(e.Redis.Text, denied))
+		{Name: "sort-patterns", Text: "a ring refuses patterns of SORT that may leave the slot; a cluster of Redis 7.0 refuses all, and GET # too", Parts: true, Match: func(e Exchange) bool {
+			const denied = " option of SORT denied in Cluster mode"
+			return e.is("SORT", "SORT_RO") && (e.Port == Ring && strings.Contains(e.Rondo.Text, denied) || e.Port == Cluster && strings.Contains(e.Redis.Text, denied))
 		}},
 		{Name: "sort-errno", Text: "SORT of numbers after one out of range: Redis 7.0 takes the earlier error for one of its own", Match: func(e Exchange) bool {
 			return e.is("SORT", "SORT_RO") && e.Redis.Text == "ERR One or more scores can't be converted into double" && allNumbers(e.Rondo.Elems)

@@ -25,6 +25,8 @@ func apart(port Port, args []string) bool {
 		return false
 	}
 	switch strings.ToUpper(args[0]) {
+	case "SWAPDB":
+		return true
 	case "SELECT", "MOVE":
 		return port == Cluster
 	case "COPY":

@@ -9,6 +9,9 @@ func (g *generator) sortOptions() (args []string) {
 }
 
 func sortArguments(g *generator) []string {
+	if !g.port.inOneSlot() && g.chance(30) { // the patterns name keys that exist if an element is empty
+		return []string{g.anyKey(), "BY", g.key() + "*", "GET", "#", "GET", g.key() + "*", "GET", g.hashKey() + "*->f1"}
+	}
 	if g.chance(40) {
 		return append(anyOneKey(g), g.sortOptions()...)
 	}

@@ -1,0 +1,114 @@
+package server
+
+import (
+	"encoding/binary"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// LogSyncer syncs a node's log for WAITAOF. Calls that wait at the same time share one sync.
+type LogSyncer struct {
+	node    object.NodeID
+	started time.Time
+	flush   func() error
+
+	begun atomic.Uint64 // how many syncs have begun
+	mu    sync.Mutex    // makes callers take turns
+	done  uint64        // the number of the latest sync that succeeded
+}
+
+// NewLogSyncer returns the syncer of a node that has just started. flush puts all acknowledged writes on the disk; nil: they always are.
+func NewLogSyncer(node object.NodeID, flush func() error) *LogSyncer {
+	return &LogSyncer{node: node, started: time.Now(), flush: flush}
+}
+
+// sync returns once the writes that were acknowledged before the call are on the disk.
+func (l *LogSyncer) sync() error {
+	if l.flush == nil {
+		return nil
+	}
+	tooEarly := l.begun.Load()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.done > tooEarly {
+		return nil
+	}
+	n := l.begun.Add(1)
+	if err := l.flush(); err != nil {
+		return err
+	}
+	l.done = n
+	return nil
+}
+
+// Answer is the handler of ask.SyncLog.
+func (l *LogSyncer) Answer(object.NodeID, []byte) ([]byte, error) {
+	uptime := time.Since(l.started)
+	if err := l.sync(); err != nil {
+		return nil, err
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(l.node)), uint64(uptime)), nil
+}
+
+// waitAOFCommand is WAITAOF numlocal numreplicas timeout: https://redis.io/commands/waitaof. It syncs the logs at once, and does not wait for
+// the next periodic sync. The numbers in its reply are never too high.
+func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	local, ok := resp.ParseInt(args[1])
+	if !ok {
+		return resp.ErrNotInteger.Value()
+	} else if local < 0 || local > 1 {
+		return resp.NotInRange(0, 1).Value()
+	}
+	replicas, ok := resp.ParseInt(args[2])
+	if !ok || replicas < 0 {
+		return resp.ErrNotPositive.Value()
+	}
+	ms, bad := parseTimeout(args[3])
+	if bad != "" {
+		return bad.Value()
+	}
+	reply := func(local, replicas int) resp.Value {
+		return resp.Array(resp.Int(int64(local)), resp.Int(int64(replicas)))
+	}
+	log, alone := s.srv.opt.Log, s.ring.Standalone()
+	switch {
+	case log == nil:
+		return resp.NotSupported("waitaof", "this node has no log").Value()
+	case alone && (log.flush == nil || local == 1 && log.sync() == nil):
+		return reply(1, 0)
+	case alone:
+		return reply(0, 0)
+	case len(s.writes.last) == 0:
+		return reply(1, 0)
+	case local == 0 && replicas == 0:
+		return reply(0, 0)
+	}
+	holders := heldBy(s, max(replicas, 1), ms)
+	copies := max(holders-unsynced(s), 0)
+	return reply(min(copies, 1), copies)
+}
+
+// unsynced makes all members sync their logs, and returns how many may lack the connection's writes on their disks. A member counts if it has
+// not synced, or has restarted since the first of the writes, which a power cut may then have taken.
+func unsynced(s *session) int {
+	answers := s.srv.node.AskAll(ask.SyncLog, nil)
+	age := s.srv.nanos() - s.writes.since
+	synced := map[object.NodeID]bool{s.srv.opt.Log.node: s.srv.opt.Log.sync() == nil}
+	for _, a := range answers {
+		if len(a) == 16 { // older versions answer with nothing
+			synced[object.NodeID(binary.BigEndian.Uint64(a))] = int64(binary.BigEndian.Uint64(a[8:])) > age
+		}
+	}
+	n := 0
+	for i := range s.ring.Members {
+		if !synced[s.ring.Members[i].Node] {
+			n++
+		}
+	}
+	return n
+}
