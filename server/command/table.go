@@ -29,7 +29,7 @@ type Command struct {
 
 // commands are the rows. To serve another command, write one here: its facts come from package resp.
 func commands(l Limits) []Command {
-	return slices.Concat(stringCommands(l), bitmapCommands(l), hashCommands(), setCommands(), zsetCommands(), geoCommands(), hyperLogLogCommands(), listCommands(), streamCommands(), keyCommands(l))
+	return slices.Concat(stringCommands(l), bitmapCommands(l), hashCommands(), setCommands(), zsetCommands(), geoCommands(), hyperLogLogCommands(), listCommands(), streamCommands(), keyCommands(l), payloadCommands(l))
 }
 
 func stringCommands(l Limits) []Command {

@@ -72,8 +72,8 @@ func Rondo() Rules {
 			},
 
 			"server/causal":      {"cluster/codec", "resp", "engine/object"},
-			"server/command":     {"engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "engine/object"},
-			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "cluster/codec", "resp", "engine/object"},
+			"server/command":     {"engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "resp/rdb", "engine/object"},
+			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "resp/rdb", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},
 			"server/acl":         {"server/consistency", "resp"},
@@ -93,6 +93,7 @@ func Rondo() Rules {
 			"server/lua/cmsgpack":  {"server/lua"},
 			"server/lua/structlib": {"server/lua"},
 
+			"resp/rdb":               {"cluster/codec"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
 				"bench", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
@@ -119,7 +120,7 @@ func Rondo() Rules {
 			"cmd/internal/testcount":    {},
 			"cmd/internal/sim":          {"cluster/sim"},
 			"cmd/internal/mutants":      {},
-			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp"},
+			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
 		},
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server/conn"},
@@ -143,7 +144,7 @@ func Rondo() Rules {
 		},
 		Pure: []string{
 			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
-			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch",
+			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
 			"engine/geo", "engine/hll",
 		},

@@ -11,7 +11,7 @@ import (
 // ownKeyRule are the commands whose keys Redis finds with code for each, because
 // their key specs do not suffice. They are left out of the table: to serve one,
 // take its name from here, run go generate and write its rule in keyspec.go.
-var ownKeyRule = strings.Fields("migrate")
+var ownKeyRule = strings.Fields("")
 
 // load asks for the rows and docs of all commands but those of ownKeyRule.
 func load(c *client) ([]*resp.Command, error) {

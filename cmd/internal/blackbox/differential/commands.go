@@ -29,7 +29,7 @@ func (g *generator) command() command {
 }
 
 func commands() []command {
-	return slices.Concat(stringCommands(), lcsCommands(), bitmapCommands(), hashCommands(), setCommands(), sortedSetCommands(), geoCommands(), hyperLogLogCommands(), listCommands(), waitingCommands(), keyCommands(), nodeCommands())
+	return slices.Concat(stringCommands(), lcsCommands(), bitmapCommands(), hashCommands(), setCommands(), sortedSetCommands(), geoCommands(), hyperLogLogCommands(), listCommands(), waitingCommands(), keyCommands(), payloadCommands(), nodeCommands())
 }
 
 func oneKey(g *generator) []string { return []string{g.key()} }

@@ -1,0 +1,22 @@
+// Package rdb reads and writes values in the format of Redis's DUMP, which is also that of the values in an RDB file. It is pure.
+//
+// Decode reads every encoding that Redis 5 to 8.8 and Valkey 7 to 9 write for strings, lists, sets, sorted sets, hashes and streams.
+// Value.AppendPayload writes the oldest encoding that can hold the value, so that the most servers accept it.
+//
+// The package is not a third party's module because its input comes from clients, which the parsers of RDB files do not expect. It must never
+// panic, and never allocate by a length that the payload only claims. So Decode reads twice: the first pass checks and measures the value
+// and keeps none of it, and the second builds it.
+//
+// # Bytes
+//
+//	payload = type u8 | value | version u16 | CRC-64 of all before it      fixed numbers are little-endian unless marked be
+//	length  = 00 and 6 bits | 01 and 14 bits be | 0x80 u32 be | 0x81 u64 be
+//	string  = length | bytes
+//	        = 0xc0 i8 | 0xc1 i16 | 0xc2 i32                                the integer in decimal
+//	        = 0xc3 | length compressed | length | LZF
+//
+// The constants of the types say what follows each type byte. packed.go has the ziplist, the listpack and the intset, and stream.go the stream.
+//
+// The layouts were taken from payloads of running servers, which testdata keeps. The page "RDB dump data format" in the wiki of
+// github.com/leonchen83/redis-replicator describes the format up to version 10.
+package rdb

@@ -1,0 +1,328 @@
+package rdb
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strconv"
+)
+
+// Type is the data type of a value, whatever its encoding.
+type Type uint8
+
+// The data types.
+const (
+	TypeString Type = iota
+	TypeList
+	TypeSet
+	TypeSortedSet
+	TypeHash
+	TypeStream
+)
+
+// Value is the value of one key.
+type Value struct {
+	Type   Type
+	String []byte
+	// Elements are those of a list in its order. Decode sorts the elements of a set, a sorted set or a hash by name.
+	Elements []Element
+	Stream   *Stream
+}
+
+// Element is one element of a list, a set, a sorted set or a hash.
+type Element struct {
+	Name     []byte // of a member or a field
+	Value    []byte // of a field or a list's element
+	Score    float64
+	ExpireAt int64 // of a field, in ms since the Unix epoch; 0 for never
+}
+
+// The type bytes, and what follows them. n is a length, and says how often the rest repeats.
+const (
+	plainString      = 0  // string
+	plainList        = 1  // n | string
+	plainSet         = 2  // n | string
+	textSortedSet    = 3  // n | string | score as u8 length and text
+	plainHash        = 4  // n | string | string
+	plainSortedSet   = 5  // n | string | f64
+	firstModule      = 6  // length: the module's name and version
+	module           = 7  // the same
+	ziplistList      = 10 // ziplist
+	intset           = 11 // intset
+	ziplistSortedSet = 12 // ziplist of member, score
+	ziplistHash      = 13 // ziplist of field, value
+	quicklist1       = 14 // n | ziplist
+	stream1          = 15 // Redis 5
+	listpackHash     = 16 // listpack of field, value
+	listpackSorted   = 17 // listpack of member, score
+	quicklist2       = 18 // n | length 1 and string, or length 2 and listpack
+	stream2          = 19 // Redis 7.0
+	listpackSet      = 20 // listpack
+	stream3          = 21 // Redis 7.2
+	valkeyHash       = 22 // n | string | string | expiry i64, -1 for none. Only in Valkey's version
+	expiringHash     = 24 // first expiry i64 | n | length: 1 + ms after the first expiry, 0 for none | string | string
+	expiringListpack = 25 // first expiry i64 | listpack of field, value, expiry or 0
+	stream4          = 26 // Redis 8.6
+	stream5          = 27 // Redis 8.8
+	array            = 28 // Redis 8.8
+)
+
+// Decode returns the value of a payload, which may point into the payload. limit is the most bytes that the value may have, with
+// ElementCost for each element. The errors are ErrFooter, ErrMalformed, ErrTooLarge and UnsupportedError.
+func Decode(payload []byte, limit int) (*Value, error) {
+	r, err := Open(payload, limit)
+	if err != nil {
+		return nil, err
+	}
+	return r.Value(r.Byte())
+}
+
+// Value reads the value that follows a type byte.
+func (r *Reader) Value(kind byte) (*Value, error) {
+	trial := *r
+	trial.measuring = true
+	measured := valueReader{Reader: &trial}
+	if measured.read(kind); trial.Err() != nil {
+		r.in.Fail(trial.Err())
+		return nil, r.Err()
+	}
+	v := valueReader{Reader: r}
+	v.Elements = slices.Grow(v.Elements, measured.count)
+	if v.read(kind); v.Type != TypeList {
+		slices.SortFunc(v.Elements, func(a, b Element) int { return bytes.Compare(a.Name, b.Name) })
+		for i := 1; i < len(v.Elements); i++ {
+			r.in.Require(!bytes.Equal(v.Elements[i-1].Name, v.Elements[i].Name))
+		}
+	}
+	if r.Err() != nil {
+		return nil, r.Err()
+	}
+	return &v.Value, nil
+}
+
+// valueReader is one pass over a value.
+type valueReader struct {
+	*Reader
+	Value
+	count int // of the elements
+}
+
+func (v *valueReader) read(kind byte) {
+	switch kind {
+	case plainString:
+		v.String = v.Text()
+		return
+	case stream1, stream2, stream3, stream4, stream5:
+		v.Type, v.Stream = TypeStream, streamReader{v.Reader, kind}.stream()
+		return
+	case plainList, ziplistList, quicklist1, quicklist2:
+		v.Type = TypeList
+		v.list(kind)
+	case plainSet, intset, listpackSet:
+		v.Type = TypeSet
+		v.set(kind)
+	case textSortedSet, plainSortedSet, ziplistSortedSet, listpackSorted:
+		v.Type = TypeSortedSet
+		v.sortedSet(kind)
+	case ziplistHash, listpackHash, expiringListpack:
+		v.Type = TypeHash
+		v.packedHash(kind)
+	case plainHash, valkeyHash, expiringHash:
+		v.Type = TypeHash
+		v.hash(kind)
+	case firstModule, module:
+		v.in.Fail(UnsupportedError("the module type " + moduleName(v.length())))
+	case array:
+		v.in.Fail(UnsupportedError("an array"))
+	}
+	v.in.Require(v.count > 0)
+}
+
+// moduleName returns the nine characters in the upper 54 bits of a module type's id.
+func moduleName(id uint64) string {
+	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+	var name [9]byte
+	for i := range name {
+		name[i] = alphabet[id>>(58-6*i)&63]
+	}
+	return string(name[:])
+}
+
+func (v *valueReader) add(e Element) {
+	v.in.Require(!math.IsNaN(e.Score) && e.ExpireAt >= 0)
+	if v.count++; v.charge(ElementCost) && !v.measuring {
+		v.Elements = append(v.Elements, e)
+	}
+}
+
+func (v *valueReader) list(kind byte) {
+	const plainNode, packedNode = 1, 2
+	addAll := func(p packed) {
+		for p.more() {
+			v.add(Element{Value: p.text()})
+		}
+	}
+	if kind == ziplistList {
+		addAll(v.ziplist())
+		return
+	}
+	for range v.repeat() {
+		node := uint64(plainNode)
+		if kind == quicklist2 {
+			node = v.length()
+		}
+		switch {
+		case kind == quicklist1:
+			addAll(v.ziplist())
+		case node == packedNode:
+			addAll(v.listpack())
+		default:
+			v.in.Require(node == plainNode)
+			v.add(Element{Value: v.Text()})
+		}
+	}
+}
+
+func (v *valueReader) set(kind byte) {
+	if kind == plainSet {
+		for range v.repeat() {
+			v.add(Element{Name: v.Text()})
+		}
+		return
+	}
+	for p := v.packed(kind); p.more(); {
+		v.add(Element{Name: p.text()})
+	}
+}
+
+func (v *valueReader) sortedSet(kind byte) {
+	switch kind {
+	case plainSortedSet:
+		for range v.repeat() {
+			v.add(Element{Name: v.Text(), Score: math.Float64frombits(uint64(v.int64()))})
+		}
+	case textSortedSet:
+		for range v.repeat() {
+			v.add(Element{Name: v.Text(), Score: v.textScore()})
+		}
+	default:
+		for p := v.packed(kind); p.more(); {
+			v.add(Element{Name: p.text(), Score: p.score()})
+		}
+	}
+}
+
+func (v *valueReader) textScore() float64 {
+	switch n := v.Byte(); n {
+	case 253:
+		return math.NaN()
+	case 254:
+		return math.Inf(1)
+	case 255:
+		return math.Inf(-1)
+	default:
+		return parseScore(v.in.Take(int(n)))
+	}
+}
+
+// parseScore returns NaN for a text that is no score.
+func parseScore(text []byte) float64 {
+	if len(text) > math.MaxUint8 {
+		return math.NaN()
+	}
+	f, err := strconv.ParseFloat(string(text), 64)
+	if err != nil {
+		return math.NaN()
+	}
+	return f
+}
+
+func (v *valueReader) packedHash(kind byte) {
+	if kind == expiringListpack {
+		v.int64()
+	}
+	for p := v.packed(kind); p.more(); {
+		e := Element{Name: p.text(), Value: p.text()}
+		if kind == expiringListpack {
+			e.ExpireAt = p.integer()
+		}
+		v.add(e)
+	}
+}
+
+func (v *valueReader) hash(kind byte) {
+	v.in.Require(kind != valkeyHash || v.version == versionValkey9)
+	var first int64
+	if kind == expiringHash {
+		first = v.int64()
+	}
+	for range v.repeat() {
+		var e Element
+		if kind == expiringHash {
+			if after := v.length(); after != 0 {
+				v.in.Require(first >= 0 && after-1 <= uint64(math.MaxInt64-first))
+				e.ExpireAt = max(first+int64(after-1), 1)
+			}
+		}
+		e.Name, e.Value = v.Text(), v.Text()
+		if kind == valkeyHash {
+			if at := v.int64(); at != -1 {
+				v.in.Require(at >= 0)
+				e.ExpireAt = max(at, 1)
+			}
+		}
+		v.add(e)
+	}
+}
+
+// AppendPayload appends the value as DUMP returns it. Redis 5 accepts the payload, except that a stream needs Redis 7.0, and a hash with a
+// field that expires needs Redis 7.4. Nothing is compressed.
+func (v *Value) AppendPayload(dst []byte) []byte {
+	start, version := len(dst), versionRedis5
+	switch first := v.firstExpiry(); {
+	case v.Type == TypeString:
+		dst = AppendText(append(dst, plainString), v.String)
+	case v.Type == TypeStream:
+		dst, version = v.Stream.append(append(dst, stream2)), VersionRedis70
+	case first != 0:
+		dst = binary.LittleEndian.AppendUint64(append(dst, expiringHash), uint64(first))
+		dst, version = v.appendElements(dst, first), versionRedis74
+	default:
+		kinds := [...]byte{TypeList: plainList, TypeSet: plainSet, TypeSortedSet: plainSortedSet, TypeHash: plainHash}
+		dst = v.appendElements(append(dst, kinds[v.Type]), 0)
+	}
+	return AppendFooter(dst, start, version)
+}
+
+// firstExpiry returns the earliest expiry of a field, or 0 if no field expires.
+func (v *Value) firstExpiry() (first int64) {
+	for i := range v.Elements {
+		if at := v.Elements[i].ExpireAt; at != 0 && (first == 0 || at < first) {
+			first = at
+		}
+	}
+	return first
+}
+
+func (v *Value) appendElements(dst []byte, firstExpiry int64) []byte {
+	dst = appendLength(dst, uint64(len(v.Elements)))
+	for _, e := range v.Elements {
+		switch {
+		case e.ExpireAt != 0:
+			dst = appendLength(dst, uint64(e.ExpireAt-firstExpiry)+1)
+		case firstExpiry != 0:
+			dst = appendLength(dst, 0)
+		}
+		if v.Type != TypeList {
+			dst = AppendText(dst, e.Name)
+		}
+		switch v.Type {
+		case TypeList, TypeHash:
+			dst = AppendText(dst, e.Value)
+		case TypeSortedSet:
+			dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(e.Score))
+		}
+	}
+	return dst
+}

@@ -1,0 +1,200 @@
+package command
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
+)
+
+// parseDump parses DUMP: https://redis.io/commands/dump
+func parseDump(args [][]byte, db uint8) (Op, resp.Value) {
+	return onWholeKey(object.TypeNone, args[1], db, evalDump), resp.Value{}
+}
+
+func evalDump(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+	if !k.Exists() {
+		return resp.Nil()
+	}
+	v, size := exportValue(k)
+	if v == nil {
+		return resp.NotSupported("dump", "the type of the key has no payload").Value()
+	}
+	if !m.Fits(size) {
+		return resp.Nil()
+	}
+	return resp.Bulk(v.AppendPayload(object.Room(size)))
+}
+
+// exportValue returns what a key shows, and about how many bytes its payload has. REQUIRES: all elements are in the view.
+func exportValue(k *object.KeyState) (v *rdb.Value, size int) {
+	const framing = 20 // of a payload, and at most of an element without an expiry
+	t := k.Type()
+	switch t {
+	case object.TypeString:
+		text, _ := k.Text()
+		v = &rdb.Value{Type: rdb.TypeString, String: text.Slice()}
+		return v, framing + len(v.String)
+	case object.TypeList:
+		v = &rdb.Value{Type: rdb.TypeList}
+	case object.TypeSet:
+		v = &rdb.Value{Type: rdb.TypeSet}
+	case object.TypeSortedSet:
+		v = &rdb.Value{Type: rdb.TypeSortedSet}
+	case object.TypeHash:
+		v = &rdb.Value{Type: rdb.TypeHash}
+	default:
+		return nil, 0
+	}
+	kind := elementKind(t)
+	v.Elements, size = make([]rdb.Element, 0, k.Count(kind)), framing
+	for i := range k.Elements {
+		stored := &k.Elements[i]
+		value, at, shows := k.Shown(stored)
+		if !shows || stored.Sub[0] != kind {
+			continue
+		}
+		e := rdb.Element{Name: stored.Sub[1:], Value: value, ExpireAt: at}
+		switch t {
+		case object.TypeList:
+			e.Name = nil
+		case object.TypeSortedSet:
+			e.Value, e.Score = nil, object.Score(value)
+		}
+		v.Elements, size = append(v.Elements, e), size+framing+len(e.Name)+len(e.Value)
+	}
+	return v, size
+}
+
+// restore is RESTORE: https://redis.io/commands/restore. Redis looks at the key before it looks at the TTL and the payload.
+type restore struct {
+	oneKey
+	ttl, payload      []byte
+	replace, absolute bool
+	limit             int // of the value, in bytes
+}
+
+// parseRestore checks IDLETIME and FREQ, and then ignores them: a node keeps the uses of keys in its memory, apart from their rows.
+func (l Limits) parseRestore(args [][]byte, db uint8) (Op, resp.Value) {
+	o := &restore{oneKey: onKey(args[1], db), ttl: args[2], payload: args[3], limit: int(min(l.MaxString, math.MaxInt))}
+	var idle, freq bool
+	for i := 4; i < len(args); i++ {
+		var most int64
+		var outside resp.Error
+		switch more := i+1 < len(args); {
+		case isWord(args[i], "replace"):
+			o.replace = true
+			continue
+		case isWord(args[i], "absttl"):
+			o.absolute = true
+			continue
+		case isWord(args[i], "idletime") && more && !freq:
+			idle, most, outside = true, math.MaxInt64, resp.ErrRestoreIdle
+		case isWord(args[i], "freq") && more && !idle:
+			freq, most, outside = true, math.MaxUint8, resp.ErrRestoreFreq
+		default:
+			return nil, resp.ErrSyntax.Value()
+		}
+		i++
+		switch n, ok := resp.ParseInt(args[i]); {
+		case !ok:
+			return nil, resp.ErrNotInteger.Value()
+		case n < 0 || n > most:
+			return nil, outside.Value()
+		}
+	}
+	return o, resp.Value{}
+}
+
+// Eval implements Op.
+func (o *restore) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	k, now := &v.Keys[0], in.Now()
+	if k.Exists() && !o.replace {
+		return resp.ErrBusyKey.Value()
+	}
+	at, bad := o.expireAt(now)
+	if bad != "" {
+		return bad.Value()
+	}
+	value, bad := o.decode(m)
+	if bad != "" {
+		return bad.Value()
+	}
+	fields := len(value.Elements)
+	value.Elements = slices.DeleteFunc(value.Elements, func(e rdb.Element) bool { return e.ExpireAt != 0 && e.ExpireAt <= now })
+	switch {
+	case at != 0 && at <= now, fields > 0 && len(value.Elements) == 0:
+		if k.Exists() {
+			m.Delete(0)
+		}
+	case value.Type == rdb.TypeString:
+		m.Set(0, value.String, at)
+	case value.Type == rdb.TypeStream:
+		return resp.UnsupportedPayload("a stream").Value()
+	case m.Fits(len(value.Elements) * changeCost):
+		m.ClearOld(0, 0)
+		importElements(m, value, in.Stamp)
+		if at != 0 { // the expiry comes last, as in copyValue
+			m.Expire(0, at)
+		}
+	}
+	return resp.OK()
+}
+
+// expireAt returns when the key expires in ms since the Unix epoch, 0 for never.
+func (o *restore) expireAt(now int64) (int64, resp.Error) {
+	switch ttl, ok := resp.ParseInt(o.ttl); {
+	case !ok:
+		return 0, resp.ErrNotInteger
+	case ttl < 0:
+		return 0, resp.ErrRestoreTTL
+	case ttl == 0 || o.absolute:
+		return ttl, ""
+	case ttl > math.MaxInt64-now:
+		return 0, resp.InvalidExpire("restore")
+	default:
+		return now + ttl, ""
+	}
+}
+
+// decode returns the value of the payload. Within a script the value must fit the script's memory too.
+func (o *restore) decode(m *object.Mutation) (*rdb.Value, resp.Error) {
+	limit := o.limit
+	if m.Limit > 0 {
+		limit = min(limit, m.Limit)
+	}
+	value, err := rdb.Decode(o.payload, limit)
+	var unsupported rdb.UnsupportedError
+	switch {
+	case err == nil:
+		return value, ""
+	case errors.Is(err, rdb.ErrFooter):
+		return nil, resp.ErrPayloadFooter
+	case errors.Is(err, rdb.ErrTooLarge):
+		m.Fits(limit + 1)
+		return nil, resp.ErrPayloadSize
+	case errors.As(err, &unsupported):
+		return nil, resp.UnsupportedPayload(string(unsupported))
+	}
+	return nil, resp.ErrPayloadFormat
+}
+
+// importElements writes the elements of a value to key 0, which was cleared.
+func importElements(m *object.Mutation, v *rdb.Value, s object.Stamp) {
+	m.Changes = slices.Grow(m.Changes, len(v.Elements)+1)
+	for i, e := range v.Elements {
+		switch v.Type {
+		case rdb.TypeList:
+			m.SetElement(0, object.ListElement(object.Tail, s, i), e.Value)
+		case rdb.TypeSet:
+			m.SetElement(0, object.Member(e.Name), nil)
+		case rdb.TypeSortedSet:
+			m.SetElement(0, object.Ranked(e.Name), object.AppendScore(nil, e.Score))
+		case rdb.TypeHash:
+			m.SetElementUntil(0, object.Field(e.Name), e.Value, min(e.ExpireAt, object.MaxMillis))
+		}
+	}
+}
