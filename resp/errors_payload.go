@@ -16,7 +16,7 @@ const (
 // Errors of RESTORE and MIGRATE that Redis does not have.
 const (
 	ErrPayloadSize    Error = "ERR the value in the payload is larger than proto-max-bulk-len"
-	ErrMigrateChanged Error = "ERR a key changed during MIGRATE and was not deleted; the target has its earlier value"
+	ErrMigrateChanged Error = "ERR a key changed during MIGRATE and was not deleted; send it again with REPLACE"
 )
 
 // UnsupportedPayload refuses a valid payload. holds names its contents, such as "an array".

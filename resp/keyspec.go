@@ -96,6 +96,9 @@ func (c *Command) KeyRefs(args [][]byte) ([]KeyRef, Error) {
 //
 // REQUIRES: ArityOK(len(args)).
 func (c *Command) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, bool) {
+	if c.Name == "migrate" {
+		return appendMigratedKeys(dst, args)
+	}
 	keep := len(dst)
 	for i := range c.KeySpecs {
 		s := &c.KeySpecs[i]

@@ -125,7 +125,9 @@ func argRows(args []arg) Value {
 		if a.keySpec >= 0 {
 			m.Int("key_spec_index", int64(a.keySpec))
 		}
-		m.optionalText("token", a.token)
+		if a.token != "" || a.kind == "pure-token" { // MIGRATE has an empty token
+			m.Add("token", BulkString(a.token))
+		}
 		m.optionalText("since", a.since)
 		m.optionalText("deprecated_since", a.deprecatedSince)
 		m.optionalSet("flags", a.flags())

@@ -33,6 +33,17 @@ func redactArgs(cmd *resp.Command, args [][]byte) [][]byte {
 				i += 2
 			}
 		}
+	case "migrate":
+		for i := 6; i < len(args) && !resp.EqualFold(args[i], "keys"); i++ {
+			switch {
+			case resp.EqualFold(args[i], "auth"):
+				blot(i+1, i+2)
+				i++
+			case resp.EqualFold(args[i], "auth2"):
+				blot(i+1, i+3)
+				i += 2
+			}
+		}
 	case "config|set":
 		for i := 2; i+1 < len(args); i += 2 {
 			if resp.EqualFold(args[i], "requirepass") {

@@ -78,6 +78,7 @@ func keyspaceRows() []row {
 		{name: "dbsize", run: dbSizeCommand},
 		{name: "flushdb", run: flushDBCommand, levels: true},
 		{name: "flushall", run: flushAllCommand, levels: true},
+		{name: "migrate", run: migrateCommand, inMulti: true, levels: true},
 		{name: "wait", run: waitCommand},
 		{name: "waitaof", run: waitAOFCommand},
 	}

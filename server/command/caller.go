@@ -142,7 +142,7 @@ func (c *Caller) check(facts *resp.Command, n int) resp.Error {
 		return errUnknownCall
 	case !facts.ArityOK(n):
 		return errCallArity
-	case facts.Is(resp.NoScript):
+	case facts.Is(resp.NoScript), facts.Name == "migrate": // a script would hold its locks while it waits for the target
 		return errNotAllowed
 	case !c.mayRun(facts):
 		return errNoChannels

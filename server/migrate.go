@@ -1,0 +1,185 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// A batch of MIGRATE ends at either limit. Its keys share one round trip to the target.
+const (
+	migrateBatchKeys  = 128
+	migrateBatchBytes = 1 << 20
+)
+
+// migration is one MIGRATE: https://redis.io/commands/migrate. It holds no lock while it talks to the target. Instead it watches each key,
+// and deletes the key only if it is still the version that the target has stored.
+type migration struct {
+	resp.MigrateOptions
+	s      *session
+	target migrateTarget
+	batch  []migratedKey
+	bytes  int        // of the batch's payloads
+	failed resp.Error // the first failure of a single key; the other keys are still moved
+}
+
+type migratedKey struct {
+	name    []byte
+	payload string
+	ttl     int64 // ms; 0 for none
+	slot    object.Slot
+	watched []command.Watched // empty with COPY
+}
+
+func migrateCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	if s.tx.open { // a transaction holds its locks from its first command to its last
+		s.tx.failed = true
+		return resp.ErrNotAllowedMulti.Value()
+	}
+	options, bad := resp.ParseMigrate(args)
+	if bad != "" {
+		return bad.Value()
+	}
+	_, isDB := resp.ParseInt(args[4])
+	ms, isTimeout := resp.ParseInt(args[5])
+	if !isDB || !isTimeout {
+		return resp.ErrNotInteger.Value()
+	}
+	if ms <= 0 {
+		ms = 1000
+	}
+	if slot, keyed, one := s.argsSlot(s.srv.table.named["migrate"], args); keyed && s.mode == clusterMode && !s.ring.Standalone() {
+		if !one {
+			return resp.ErrCrossSlot.Value()
+		}
+		if to := s.redirect(slot, false); to != "" {
+			return to.Value()
+		}
+	}
+	m := migration{MigrateOptions: options, s: s, target: migrateTarget{
+		addr: net.JoinHostPort(string(args[1]), string(args[2])), auth: options.Auth, db: args[4],
+		timeout: time.Duration(min(ms, math.MaxInt32)) * time.Millisecond,
+	}}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-s.srv.closed:
+		case <-s.conn.Done():
+		}
+		cancel()
+	})
+	defer watcher.Wait()
+	defer cancel()
+	defer m.target.close()
+	return m.run(ctx, args[options.FirstKey:options.LastKey+1])
+}
+
+func (m *migration) run(ctx context.Context, names [][]byte) resp.Value {
+	seen, found := make(map[string]bool), false
+	for i, name := range names {
+		if !seen[string(name)] {
+			seen[string(name)] = true
+			m.failed = cmp.Or(m.failed, m.export(name))
+		}
+		if len(m.batch) == migrateBatchKeys || m.bytes >= migrateBatchBytes || i == len(names)-1 && len(m.batch) > 0 {
+			if bad := m.send(ctx); bad != "" {
+				return bad.Value()
+			}
+			m.batch, m.bytes, found = nil, 0, true
+		}
+	}
+	switch {
+	case m.failed != "":
+		return m.failed.Value()
+	case !found:
+		return resp.Simple("NOKEY")
+	}
+	return resp.OK()
+}
+
+// export adds a key to the batch, unless the key is missing.
+func (m *migration) export(name []byte) resp.Error {
+	k := migratedKey{name: name}
+	watch := command.NewWatch([]object.KeyRef{{DB: m.s.db, Name: name}})
+	k.slot, _ = m.s.slotOf(watch)
+	if !m.Copy {
+		reply := m.s.runNow(watch, watch, k.slot)
+		if reply.IsError() {
+			return resp.Error(reply.Str)
+		}
+		var ok bool
+		if k.watched, ok = watch.Versions(reply); !ok {
+			return errBadReply
+		}
+	}
+	replies, bad := m.transact(&k, "dump", "pttl")
+	if bad != "" || replies[0].IsNil() {
+		return bad
+	}
+	if k.payload = replies[0].Str; replies[1].Int >= 0 {
+		k.ttl = max(replies[1].Int, 1)
+	}
+	m.batch, m.bytes = append(m.batch, k), m.bytes+len(k.payload)
+	return ""
+}
+
+// transact runs commands on a key as one transaction, provided that the key has its watched version.
+func (m *migration) transact(k *migratedKey, commands ...string) ([]resp.Value, resp.Error) {
+	x := execution{s: m.s, watched: k.watched, slot: k.slot, alone: m.s.ring.Standalone(), replies: make([]result, len(commands))}
+	for _, name := range commands {
+		x.queue = append(x.queue, queued{m.s.srv.table.named[name], [][]byte{[]byte(name), k.name}})
+	}
+	if bad := x.prepare(); bad != "" {
+		return nil, bad
+	}
+	reply := x.run()
+	if reply.IsNil() {
+		return nil, resp.ErrMigrateChanged
+	}
+	for _, r := range append([]resp.Value{reply}, reply.Elems...) {
+		if r.IsError() {
+			return nil, resp.Error(r.Str)
+		}
+	}
+	return reply.Elems, ""
+}
+
+// send gives the batch to the target, and deletes each key that the target has stored. After an error the connection is of no more use.
+func (m *migration) send(ctx context.Context) resp.Error {
+	if bad := m.target.open(ctx); bad != "" {
+		return bad
+	}
+	restore := "RESTORE"
+	if m.s.mode == clusterMode && !m.s.ring.Standalone() {
+		restore = "RESTORE-ASKING"
+	}
+	for _, k := range m.batch {
+		args := []string{restore, string(k.name), strconv.FormatInt(k.ttl, 10), k.payload}
+		if m.Replace {
+			args = append(args, "REPLACE")
+		}
+		m.target.write(args...)
+	}
+	for i := range m.batch {
+		refused, bad := m.target.reply()
+		if bad != "" {
+			return bad
+		}
+		if refused == "" && !m.Copy {
+			_, refused = m.transact(&m.batch[i], "del")
+		}
+		m.failed = cmp.Or(m.failed, refused)
+	}
+	return ""
+}
