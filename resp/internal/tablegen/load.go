@@ -8,12 +8,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// ownKeyRule are the commands whose keys Redis finds with code for each, because
-// their key specs do not suffice. They are left out of the table: to serve one,
-// take its name from here, run go generate and write its rule in keyspec.go.
-var ownKeyRule = strings.Fields("")
-
-// load asks for the rows and docs of all commands but those of ownKeyRule.
+// load asks for the rows and docs of all commands. Where key specs do not suffice, the rule is in keyspec.go.
 func load(c *client) ([]*resp.Command, error) {
 	rows, err := c.do("COMMAND")
 	if err != nil {
@@ -27,9 +22,6 @@ func load(c *client) ([]*resp.Command, error) {
 	var cmds []*resp.Command
 	for _, row := range rows.Elems {
 		name := row.Elems[0].Str
-		if slices.Contains(ownKeyRule, name) {
-			continue
-		}
 		cmd, err := command(row, byName[name])
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
