@@ -15,14 +15,11 @@ func parseDump(args [][]byte, db uint8) (Op, resp.Value) {
 	return onWholeKey(object.TypeNone, args[1], db, evalDump), resp.Value{}
 }
 
-func evalDump(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+func evalDump(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 	if !k.Exists() {
 		return resp.Nil()
 	}
-	v, size := exportValue(k)
-	if v == nil {
-		return resp.NotSupported("dump", "the type of the key has no payload").Value()
-	}
+	v, size := exportValue(in, k)
 	if !m.Fits(size) {
 		return resp.Nil()
 	}
@@ -30,7 +27,7 @@ func evalDump(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Valu
 }
 
 // exportValue returns what a key shows, and about how many bytes its payload has. REQUIRES: all elements are in the view.
-func exportValue(k *object.KeyState) (v *rdb.Value, size int) {
+func exportValue(in *object.Input, k *object.KeyState) (v *rdb.Value, size int) {
 	const framing = 20 // of a payload, and at most of an element without an expiry
 	t := k.Type()
 	switch t {
@@ -46,8 +43,10 @@ func exportValue(k *object.KeyState) (v *rdb.Value, size int) {
 		v = &rdb.Value{Type: rdb.TypeSortedSet}
 	case object.TypeHash:
 		v = &rdb.Value{Type: rdb.TypeHash}
-	default:
-		return nil, 0
+	case object.TypeStream:
+		v = &rdb.Value{Type: rdb.TypeStream}
+		v.Stream, size = exportStream(in, k)
+		return v, framing + size
 	}
 	kind := elementKind(t)
 	v.Elements, size = make([]rdb.Element, 0, k.Count(kind)), framing
@@ -132,11 +131,13 @@ func (o *restore) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 		}
 	case value.Type == rdb.TypeString:
 		m.Set(0, value.String, at)
-	case value.Type == rdb.TypeStream:
-		return resp.UnsupportedPayload("a stream").Value()
-	case m.Fits(len(value.Elements) * changeCost):
+	case m.Fits((len(value.Elements) + streamRows(value.Stream)) * changeCost):
 		m.ClearOld(0, 0)
-		importElements(m, value, in.Stamp)
+		if value.Type == rdb.TypeStream {
+			importStream(in, m, value.Stream)
+		} else {
+			importElements(m, value, in.Stamp)
+		}
 		if at != 0 { // the expiry comes last, as in copyValue
 			m.Expire(0, at)
 		}
@@ -167,6 +168,9 @@ func (o *restore) decode(m *object.Mutation) (*rdb.Value, resp.Error) {
 		limit = min(limit, m.Limit)
 	}
 	value, err := rdb.Decode(o.payload, limit)
+	if err == nil && value.Stream != nil && streamBytes(value.Stream) > limit {
+		err = rdb.ErrTooLarge
+	}
 	var unsupported rdb.UnsupportedError
 	switch {
 	case err == nil:

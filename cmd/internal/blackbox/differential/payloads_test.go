@@ -78,6 +78,10 @@ func (s payloadServer) migrate(key string, to payloadServer, options ...string) 
 // show returns the reply of a read in a form that does not depend on the order of a hash or a set.
 func (s payloadServer) show(read []string) string {
 	reply := s.do(read...)
+	if read[0] == "XINFO" {
+		// Rondo's own reply has Redis 7.2's active-time. The sizes of the radix tree depend on how the entries were packed.
+		return withoutFields(reply, "radix-tree-keys", "radix-tree-nodes", "active-time").key()
+	}
 	size, unordered := map[string]int{"HGETALL": 2, "SMEMBERS": 1}[read[0]]
 	if !unordered {
 		return reply.key()
@@ -88,6 +92,20 @@ func (s payloadServer) show(read []string) string {
 	}
 	slices.Sort(parts)
 	return strings.Join(parts, " ")
+}
+
+// withoutFields removes fields and their values at every depth.
+func withoutFields(r Reply, names ...string) Reply {
+	var kept []Reply
+	for i := 0; i < len(r.Elems); i++ {
+		if slices.Contains(names, r.Elems[i].Text) {
+			i++
+			continue
+		}
+		kept = append(kept, withoutFields(r.Elems[i], names...))
+	}
+	r.Elems = kept
+	return r
 }
 
 // randomValue makes values on both sides of the limits at which Redis changes an encoding.
@@ -112,7 +130,7 @@ func (v randomValue) commands() (writes [][]string, read []string) {
 		return [][]string{args}
 	}
 	text := func() string { return v.text(v.IntN(style + 1)) }
-	switch v.IntN(5) {
+	switch v.IntN(6) {
 	case 0:
 		return [][]string{{"SET", v.key, v.text(style)}}, []string{"GET", v.key}
 	case 1:
@@ -121,9 +139,39 @@ func (v randomValue) commands() (writes [][]string, read []string) {
 		return repeat("SADD", text), []string{"SMEMBERS", v.key}
 	case 3:
 		return repeat("ZADD", v.score, text), []string{"ZRANGE", v.key, "0", "-1", "WITHSCORES"}
+	case 4:
+		return v.stream(n, text), []string{"XINFO", "STREAM", v.key, "FULL", "COUNT", "0"}
 	default:
 		return repeat("HSET", text, text), []string{"HGETALL", v.key}
 	}
+}
+
+// stream returns the commands that make a stream with deleted and trimmed entries, and with groups.
+func (v randomValue) stream(n int, text func() string) (writes [][]string) {
+	do := func(args ...string) { writes = append(writes, args) }
+	var ids []string
+	for ms := uint64(0); len(ids) < n; {
+		ms += 1 + v.Uint64()>>(12+v.IntN(52))
+		ids = append(ids, fmt.Sprint(ms, "-", v.Uint64()>>v.IntN(64)))
+		fields := [][]string{{"a", text()}, {"a", text(), "b", text()}, {text(), text()}}[v.IntN(3)]
+		do(append([]string{"XADD", v.key, ids[len(ids)-1]}, fields...)...)
+	}
+	for g := range v.IntN(3) {
+		group := fmt.Sprint(g, text())
+		do("XGROUP", "CREATE", v.key, group, []string{"0", "$", ids[v.IntN(n)]}[v.IntN(3)])
+		for range v.IntN(4) {
+			do("XREADGROUP", "GROUP", group, text(), "COUNT", fmt.Sprint(1+v.IntN(n)), "STREAMS", v.key, ">")
+			do("XACK", v.key, group, ids[v.IntN(n)])
+			do("XCLAIM", v.key, group, text(), "0", ids[v.IntN(n)])
+		}
+	}
+	for range v.IntN(3) {
+		do("XDEL", v.key, ids[v.IntN(n)])
+	}
+	if v.IntN(3) == 0 {
+		do("XTRIM", v.key, "MAXLEN", fmt.Sprint(v.IntN(n)))
+	}
+	return writes
 }
 
 // text returns an integer, a few bytes, a text that compresses, or a text with a length at which an encoding changes.
