@@ -21,11 +21,13 @@ const (
 )
 
 // Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,
-// corrects the counts and notifies clients.
+// corrects the counts and notifies clients. It also purges the trimmed entries of streams.
 type Expirer struct {
 	node  *Node
 	watch atomic.Pointer[ExpiryWatch]
 	count atomic.Int64
+
+	trimmed trimmedStreams
 
 	// Used by run only:
 	calls   []*Call  // started, not finished
@@ -64,11 +66,12 @@ func (e *Expirer) run(ctx context.Context) {
 		if err != nil {
 			err = fmt.Errorf("find expired rows: %w", err)
 		}
-		switch err = errors.Join(err, e.sweep(ctx, keys)); {
+		err = errors.Join(err, e.sweep(ctx, keys))
+		switch purging := e.trimmed.purge(ctx, e.node); {
 		case err != nil && ctx.Err() == nil:
 			e.node.log.Error("expired keys not removed", "error", err)
 			pause = sweepBackoff
-		case next != nil && e.changed:
+		case next != nil && e.changed, purging:
 			pause = min(max(time.Since(begun), sweepHurry), sweepInterval)
 		}
 		after = next

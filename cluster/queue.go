@@ -34,9 +34,15 @@ func (q *queues) change(fn func(*turn.Queues)) {
 	q.some.Store(int32(q.turns.Len()))
 }
 
-// written wakes the first who waits for a key.
-func (q *queues) written(rowKey []byte) {
-	q.change(func(t *turn.Queues) { t.Written(rowKey) })
+// written wakes the waiters of a key whose turn it is. A key that is no longer stored wakes only the readers of a stream.
+func (q *queues) written(rowKey []byte, stored bool) {
+	q.change(func(t *turn.Queues) {
+		if stored {
+			t.Written(rowKey)
+		} else {
+			t.WakeReaders(rowKey)
+		}
+	})
 }
 
 // appendWait appends what a node asks that waits: since u64 | (uvarint length | queue)*.

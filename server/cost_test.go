@@ -59,7 +59,7 @@ func (s meteredSnapshot) Scan(lo, hi []byte, fn rowFunc) error {
 	return s.Snapshot.Scan(lo, hi, metered(s.rows, fn))
 }
 
-// In the lines below H, S, Z and L are the collections, T is another key, and MID is half their size, END is 50 less than their size. Element i is named e<i> with six
+// In the lines below H, S, Z, L and X are the collections, T is another key, and MID is half their size, END is 50 less than their size. Element i is named e<i> with six
 // digits; its value and its score are i.
 
 // partCommands read as many rows of a large collection as of a small one.
@@ -82,6 +82,10 @@ var partCommands = []string{
 	"LLEN L", "LRANGE L 0 9", "LRANGE L -10 -1", "LRANGE L MID MID", "LINDEX L 5", "LINDEX L MID", "LINDEX L -MID", "LPOS L 100", "LPUSH L x", "RPUSH L x",
 	"LPUSHX L x", "RPUSHX L x", "LSET L MID x", "LINSERT L BEFORE 100 y", "LREM L 1 y", "LTRIM L 1 -2", "LPOP L", "RPOP L 2", "LMPOP 1 L LEFT",
 	"LMOVE L T LEFT RIGHT", "RPOPLPUSH L T", "BLPOP L 1", "BRPOP L 1", "BLMPOP 1 1 L RIGHT", "BLMOVE L T LEFT LEFT 1", "BRPOPLPUSH L T 1",
+
+	// Entry i has the id i+1.
+	"XLEN X", "XRANGE X 500 + COUNT 5", "XREVRANGE X MID - COUNT 5", "XREAD COUNT 5 STREAMS X 500", "XINFO STREAM X", "XDEL X 600", "XADD X * f v",
+	"XADD X MINID 3 * f v", "XADD X MAXLEN ~ 5 LIMIT 2 * f v", "XTRIM X MAXLEN ~ 5 LIMIT 2", "XTRIM X MINID 40", "XSETID X 99999999999999",
 
 	// Indexes from both ends, with a short reply.
 	"LRANGE L END -1", "LRANGE L 3 -END", "LRANGE L -5 9999999", "LRANGE L MID -MID", "LRANGE L -MID MID", "LRANGE L END 9999999",
@@ -130,7 +134,7 @@ func fillCollections(c *client, name string, n int) {
 func keyed(line, name string) []string {
 	args := strings.Fields(line)
 	for i, a := range args {
-		if len(a) == 1 && strings.Contains("HSZLT", a) {
+		if len(a) == 1 && strings.Contains("HSZLXT", a) {
 			args[i] = "{c}" + a + name
 		}
 	}
@@ -219,6 +223,7 @@ func TestRowsReadFollowTheReply(t *testing.T) {
 		primary, other := w.dialFor("{c}")
 		for _, n := range []int{small, large} {
 			fillCollections(primary, strconv.Itoa(n), n)
+			fillStream(primary, "{c}X"+strconv.Itoa(n), min(n, replicated)) // each entry is a command of its own
 		}
 		// rows returns the least of some runs: the first may count a key's blocks or gather its names, and the node has work of its own.
 		rows := func(c *client, run way, line string, n, runs int) int64 {

@@ -114,6 +114,8 @@ type trimPlan struct {
 	entries int         // how many it removes
 	floor   stream.ID   // the last id that it removes
 	drop    []stream.ID // the rows that go at once, with those of earlier trims
+	// resumes says that earlier trims have left rows. The stream is then written in any case, so that the node resumes their purge.
+	resumes bool
 }
 
 // plan decides what to trim once the entry added is there; zero if the command adds none. It returns false if the reader has lacked something.
@@ -126,6 +128,7 @@ func (t *trimming) plan(r *stream.Reader, k *object.KeyState, s *stream.Stream, 
 		return p, false
 	}
 	stored := k.Count(object.SubStreamEntry)
+	p.resumes = hidden > 0
 	if p.entries, ok = t.excess(r, s, trimCounts{stored: stored, hidden: hidden}, added); !ok {
 		return p, false
 	}
@@ -178,7 +181,9 @@ func (t *trimming) excess(r *stream.Reader, s *stream.Stream, rows trimCounts, a
 }
 
 func (p *trimPlan) apply(s *stream.Stream, m *object.Mutation) {
-	s.Trim(m, p.floor)
+	if s.Trim(m, p.floor); p.resumes {
+		s.Create(m)
+	}
 	for _, id := range p.drop {
 		s.Drop(m, id)
 	}

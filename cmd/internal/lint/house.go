@@ -49,7 +49,7 @@ func Rondo() Rules {
 			"cluster/paxos":      {"cluster/codec"},
 			"cluster/wire":       {"cluster/codec", "engine/object"},
 			"cluster/epoch":      {"cluster/codec", "cluster/ring", "cluster/paxos"},
-			"cluster/rows":       {"engine/hll", "cluster/elementcache", "cluster/wire", "engine/object"},
+			"cluster/rows":       {"engine/stream", "engine/hll", "cluster/elementcache", "cluster/wire", "engine/object"},
 			"cluster/rows/draft": {"engine/object"},
 			"cluster/dynamo":     {"cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":     {"cluster/codec", "engine/object"},
@@ -67,7 +67,7 @@ func Rondo() Rules {
 			},
 			"cluster/sim": {"engine/stream", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
-				"cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
+				"engine/stream", "cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
 
