@@ -11,6 +11,10 @@ func (w *world) checkAnswer(rec *record, i int) {
 		w.checkQueue(rec, i)
 		return
 	}
+	if k.class == classStream {
+		w.stream.answered(rec)
+		return
+	}
 	if k.class == classTally {
 		w.checkFloors(rec, i)
 		w.checkTally(rec, i)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/stream"
 )
 
 // verb is what a command does to its key.
@@ -42,14 +43,19 @@ const (
 	verbPutBlind
 	verbFlush // of the database in the partition: a command for each of its keys
 	verbNone  // a script did not get to it
-	verbs     = iota
+	verbXAdd
+	verbXRead // for the group, n entries
+	verbXTrim // to n entries
+	verbXDel
+	verbXLen
+	verbs = iota
 )
 
 func (v verb) String() string {
 	return [...]string{
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
 		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
-		"PUT blind", "FLUSH", "none",
+		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN",
 	}[v]
 }
 
@@ -60,7 +66,9 @@ func (v verb) blind() bool {
 
 func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }
 
-func (v verb) reads() bool { return v == verbGet || v == verbHGet || v == verbRank || v == verbNone }
+func (v verb) reads() bool {
+	return v == verbGet || v == verbHGet || v == verbRank || v == verbXLen || v == verbNone
+}
 
 // clears reports whether the command ends everything older of the key when it takes effect.
 func (v verb) clears() bool {
@@ -75,8 +83,9 @@ type command struct {
 	verb  verb
 	key   int
 	field byte
-	token uint64 // of what it writes: unique in the run
-	n     int64  // INCR: by how much, also less than 0; SETEX, EXPIRE, PUT: ms until then
+	token uint64    // of what it writes: unique in the run
+	n     int64     // INCR: by how much, also less than 0; SETEX, EXPIRE, PUT: ms until then
+	entry stream.ID // XDEL
 
 	context    []object.Dot
 	hasContext bool

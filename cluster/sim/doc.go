@@ -40,6 +40,11 @@
 // Some runs have a list and a sorted set on which no client acts but workers: they push and pop at both ends, wait where there is nothing, in
 // queues of package turn, and give points to members and ask for their ranks.
 //
+// # Streams
+//
+// Every sixth seed has a stream with a consumer group, unless it flushes. Four clients add, delete, trim and read for the group, at all levels.
+// Now and then they split two replicas and add on both sides.
+//
 // # Rings that change
 //
 // In most runs an operator, or the nodes by themselves, change the ring meanwhile. One to three nodes join; members leave, or are
@@ -124,6 +129,9 @@
 //	I29 forgets     what is removed after a deletion round was dead, nothing that it had covered shows again, and at the end nothing dead is left
 //	I30 level       after a round without faults all replicas hold the same, though nobody has read it
 //	I31 rollback    no member takes a message from a node whose disk is older than a purge, and no other node is taken for such a node
+//	I32 ids         no id of a stream names two entries
+//	I33 entries     an acknowledged entry is in the stream at the end, unless it was trimmed or deleted
+//	I34 group       at the end the group has delivered every entry of the stream at least once
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, and the effects of a real kernel on sockets.

@@ -202,14 +202,16 @@ func (f *finale) read() {
 	replicas := w.replicasOf(f.key)
 	n := replicas[f.r.IntN(len(replicas))]
 	all := quorum.Choice{Level: quorum.All}
-	rec := w.invoke(-1, n, []command{{verb: verbGet, key: f.key}}, [2]quorum.Choice{all, all}, false, second)
+	rec := w.invoke(-1, n, []command{{verb: w.stream.finalVerb(f), key: f.key}}, [2]quorum.Choice{all, all}, false, second)
 	w.begin(n, rec, nil)
 }
 
 func (f *finale) answered(rec *record) {
 	w := f.w
 	if rec.outcome == succeeded {
-		f.key, f.tries = f.key+1, 0
+		if f.tries = 0; rec.commands[0].verb == verbGet {
+			f.key++
+		}
 	} else if f.tries++; f.tries > maxTries {
 		w.fail("I12 answers", f.key, "no faults any more, and yet %v", rec)
 		return

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/stream"
 )
 
 // op is an operation as the core gets it: the one that its client sent, or what a peer made of its body.
@@ -12,6 +13,7 @@ type op struct {
 	rec     *record
 	results []result // of the last evaluation
 	script  scripted
+	stream  streamOp
 	more    int // how much more it reads than it seemed to need
 }
 
@@ -27,6 +29,8 @@ type result struct {
 	until   int64    // the expiry of a field that it wrote
 	gone    []uint64 // siblings that it superseded; the element that it popped
 	list    []uint64 // all elements, in order
+	added   stream.ID
+	entries []stream.ID // of the stream
 }
 
 // Reads implements dynamo.Op.
@@ -55,6 +59,8 @@ func (o *op) readsOf(rs *object.ReadSet, at, i int) {
 	switch {
 	case k.class == classQueue || k.class == classBoard:
 		rs.Elements = append(rs.Elements, o.lineReads(at, c)...)
+	case k.class == classStream:
+		rs.Elements = o.stream.reads(at, c)
 	case k.class != classHash && k.class != classTally || !c.verb.looksInside():
 	case c.field != 0:
 		rs.Elements = append(rs.Elements, object.ElementRef{Key: at, Sub: subOf(c)})
@@ -113,6 +119,9 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 	if class := o.w.plan.keys[c.key].class; class == classQueue || class == classBoard {
 		res.looked = true
 		o.runLine(at, c, res, k, m)
+	} else if class == classStream {
+		res.looked = true
+		o.stream.eval(o, in, v, m)
 	} else {
 		if !o.rec.blind() {
 			res.looked, res.saw = true, look(k, c)

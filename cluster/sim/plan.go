@@ -21,10 +21,11 @@ const (
 	classTally
 	classQueue // a list
 	classBoard // a sorted set
+	classStream
 )
 
 func (c class) String() string {
-	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board"}[c]
+	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream"}[c]
 }
 
 // fields is how many elements the keys of class hash use.
@@ -134,6 +135,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawRounds(newRNG(seed, drawRounds), c.Without)
 	p.drawPurges(newRNG(seed, drawPurges), c.Without)
 	p.drawWorkers(newRNG(seed, drawWorkers))
+	p.addStream(seed)
 	p.addCacheKeys()
 	return p
 }

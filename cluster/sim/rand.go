@@ -23,6 +23,7 @@ const (
 	drawWorkers
 	drawScripts // and of clients, whether the next operation is one
 	drawPurges
+	drawStreams
 	drawClient = 1 << 8
 	drawNode   = 1 << 16
 	drawFault  = 1 << 24

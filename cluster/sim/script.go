@@ -31,7 +31,7 @@ func (c *client) drawScript(commands []command) ([]command, bool) {
 		for i := range commands {
 			has = has || commands[i].key == k
 		}
-		if class := p.keys[k].class; class == classQueue || class == classBoard {
+		if class := p.keys[k].class; class == classQueue || class == classBoard || class == classStream {
 			continue // only workers act there
 		}
 		if !has && p.keys[k].slot == p.keys[commands[0].key].slot && len(commands) < 4 {

@@ -124,6 +124,12 @@ func (s *spy) lookAt(w *world, key int, sub, row []byte) error {
 		if err := e.DecodeRow(row); err != nil {
 			return err
 		}
+		if key == w.stream.key { // one operation writes many rows, and their values end with no token
+			s.is(w, thing{key: key, field: 'S', stamp: e.Stamp, n: hashOf(sub, object.Stamp{}, 0)}, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
+			s.stamp(w, e.Stamp)
+			w.stream.stored(sub, &e)
+			return nil
+		}
 		if e.Key != nil {
 			s.lookAtKey(w, key, sub[1], e.Key)
 			return nil

@@ -49,6 +49,7 @@ type world struct {
 
 	clients []*client
 	workers []*worker
+	stream  streamLog
 	guests  int // clients of recipes so far
 	opsLeft int
 	crashed bool // a node that had something; to stop when all was handed over is no crash
@@ -123,6 +124,7 @@ func (w *world) start() {
 		w.after(c.think(), nil, c.next)
 	}
 	w.startWorkers()
+	w.stream.start(w)
 	w.trace.line(w.now, -1, onPhase, [3]uint64{w.seed, uint64(p.profile), 0}, p.String)
 }
 
