@@ -6,7 +6,7 @@
 //	sub                          value
 //	6 | ms u64 | sequence u64    entry: writer u64 | the writer's previous id | uvarint n | n times (uvarint length | bytes)
 //	7 | 'w' | writer u64         writer: tally | last id | floor | deleted id
-//	7 | 'w'                      base: last id | floor | deleted id | uvarint added | uvarint n | n times (writer u64 | tally)
+//	7 | 'w'                      base: last id | floor | deleted id | uvarint added | uvarint n | n times (writer u64 | tally) | the highest id ever
 //
 // A tally is three uvarints: how often a writer has added, trimmed and deleted. Other subs under type byte 7 belong to consumer groups.
 //

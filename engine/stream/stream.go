@@ -37,6 +37,7 @@ func Open(in *object.Input, v *object.View, key int) *Stream {
 		d := decoder{b: value}
 		if len(sub) == len(baseSub()) { // it sorts first
 			s.State, seen = decodeBase(&d)
+			s.highest = d.id()
 			continue
 		}
 		name := decoder{b: sub[len(baseSub()):]}
@@ -161,7 +162,7 @@ func (s *Stream) Set(m *object.Mutation, to State) {
 	for i := range s.writers {
 		b = appendTally(appendWriter(b, s.writers[i].id), s.writers[i].tally)
 	}
-	m.SetElement(s.key, baseSub(), b)
+	m.SetElement(s.key, baseSub(), appendID(b, s.highest))
 	s.State = to
 }
 
