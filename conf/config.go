@@ -132,6 +132,12 @@ type Config struct {
 
 	ScriptTime   time.Duration
 	ScriptMemory int64
+
+	// Redis's limits for its compact encodings.
+	HashEntries, ZSetEntries, IntSetEntries        int
+	HashValue, ZSetValue                           int64
+	ListSize, ListCompressDepth, StreamNodeEntries int
+	StreamNodeBytes, HLLSparseBytes                int64
 }
 
 // Default returns the settings of a node without any configuration.
@@ -163,6 +169,15 @@ func Default() Config {
 		OutputBuffer:            OutputLimits{Replies: 256 * mb, Messages: PushLimits{Hard: 32 * mb, Soft: 8 * mb, SoftFor: 60 * time.Second}},
 		WriteTimeout:            60 * time.Second,
 		CommandTimeout:          60 * time.Second,
+		HashEntries:             512,
+		HashValue:               64,
+		ZSetEntries:             128,
+		ZSetValue:               64,
+		IntSetEntries:           512,
+		ListSize:                -2,
+		StreamNodeEntries:       100,
+		StreamNodeBytes:         4096,
+		HLLSparseBytes:          3000,
 		OperationTimeout:        800 * time.Millisecond,
 		ClockMaxDrift:           5 * time.Second,
 		HintsMaxBytes:           Auto,

@@ -13,6 +13,7 @@ const (
 	groupData      = "Data and durability"
 	groupMemory    = "Memory"
 	groupClients   = "Clients and limits"
+	groupEncodings = "Encodings of Redis"
 	groupTime      = "Time"
 	groupObserving = "Logs and slow commands"
 )
@@ -21,7 +22,7 @@ const (
 // documentation. The slice is the caller's.
 func Settings() []Setting {
 	var all []Setting
-	for _, part := range [][]Setting{placeSettings(), clusterSettings(), peerSettings(), dataSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), timeSettings(), observingSettings()} {
+	for _, part := range [][]Setting{placeSettings(), clusterSettings(), peerSettings(), dataSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
 		all = append(all, part...)
 	}
 	return all

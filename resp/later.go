@@ -38,6 +38,18 @@ var fromLater = []Command{
 		Categories: CatSlow | CatConnection,
 		Docs:       &Doc{Since: "7.2.0", Group: "generic", Args: "numlocal:integer numreplicas:integer timeout:integer"},
 	},
+	{ // of Valkey
+		Name: "client|capa", Arity: -3,
+		Flags:      NoScript | Loading | Stale,
+		Categories: CatSlow | CatConnection,
+		Docs:       &Doc{Since: "8.0.0", Group: "connection", Args: "capability+"},
+	},
+	{ // of Valkey
+		Name: "script|show", Arity: 3,
+		Flags:      NoScript | Stale,
+		Categories: CatSlow | CatScripting,
+		Docs:       &Doc{Since: "8.0.0", Group: "scripting", Args: "sha1"},
+	},
 	{
 		Name: "client|setinfo", Arity: 4,
 		Flags:      NoScript | Loading | Stale,

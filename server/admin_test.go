@@ -147,7 +147,7 @@ func TestCommandRows(t *testing.T) {
 			t.Errorf("no row for %s", name)
 		}
 	}
-	for _, name := range []string{"save", "replicaof", "xnosuch", "client|nosuch", "cluster|meet", "object|idletime", "module|load"} {
+	for _, name := range []string{"save", "replicaof", "xnosuch", "client|nosuch", "cluster|meet", "module|load"} {
 		if seen[name] {
 			t.Errorf("%s is listed and not served", name)
 		}

@@ -202,3 +202,6 @@ func clientUnblock(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	return resp.Int(0)
 }
+
+// clientCapa is CLIENT CAPA of Valkey, which ignores capabilities that it does not know. Rondo has no use for any: it never sends REDIRECT.
+func clientCapa(*session, *resp.Command, [][]byte) resp.Value { return resp.OK() }

@@ -19,11 +19,10 @@ type entry struct {
 	cmd *resp.Command // for a container with the subcommands that COMMAND lists
 
 	// For commands on keys.
-	parse    [2]command.Parser // by port
-	split    command.Split
-	hits     command.Hits
-	unlisted bool
-	timeout  command.Timeout // of a command that waits when there is nothing yet; nil for others
+	parse   [2]command.Parser // by port
+	split   command.Split
+	hits    command.Hits
+	timeout command.Timeout // of a command that waits when there is nothing yet; nil for others
 
 	row // for all others; empty for a container without a row of its own
 
@@ -56,7 +55,7 @@ func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, er
 	entries := make(map[string]*entry)
 	for name, c := range onKeys[plainMode] {
 		parse := [2]command.Parser{plainMode: c.Parse, clusterMode: onKeys[clusterMode][name].Parse}
-		entries[name] = &entry{cmd: c.Facts, parse: parse, split: c.Split, hits: c.Hits, unlisted: c.Unlisted, timeout: c.Timeout}
+		entries[name] = &entry{cmd: c.Facts, parse: parse, split: c.Split, hits: c.Hits, timeout: c.Timeout}
 	}
 	for _, r := range others {
 		e := &entry{cmd: resp.Lookup(r.name), row: r}
@@ -117,7 +116,7 @@ func (e *entry) listedPart() *resp.Command {
 	part := *e.cmd
 	part.Subcommands = nil
 	for _, sub := range e.subs {
-		if sub.refused == "" && !sub.unlisted {
+		if sub.refused == "" {
 			part.Subcommands = append(part.Subcommands, sub.cmd)
 		}
 	}
@@ -165,7 +164,7 @@ func (e *entry) sub(name []byte) *entry {
 // command returns the facts of a listed command or subcommand, given its full name ("client|kill") in any case.
 func (t *dispatchTable) command(full []byte) *resp.Command {
 	e := t.named[resp.Lower(full)]
-	if e == nil || e.refused != "" || e.unlisted {
+	if e == nil || e.refused != "" {
 		return nil
 	}
 	return e.cmd

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
@@ -271,6 +272,7 @@ func DefaultSettings() Settings {
 		SlowlogSlowerThan: 10 * time.Millisecond,
 		SlowlogMaxLen:     128,
 		TrackingMaxKeys:   1_000_000,
+		Encodings:         command.DefaultEncodings(),
 		Scripts:           script.DefaultLimits(),
 	}
 }

@@ -146,6 +146,8 @@ type Settings struct {
 	SlowlogMaxLen     int
 	LatencyThreshold  time.Duration // 0: off
 
+	Encodings command.Encodings
+
 	Scripts script.Limits
 	Memory  evict.Limit // of the node's data
 }

@@ -20,6 +20,7 @@ func scriptRows() []row {
 		{name: "script|help", run: helpCommand},
 		{name: "script|kill", run: scriptKill},
 		{name: "script|load", run: scriptLoad},
+		{name: "script|show", run: scriptShow},
 
 		{name: "function|delete", run: functionDelete},
 		{name: "function|dump", run: functionDump},
@@ -63,6 +64,19 @@ func scriptExists(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		known = append(known, resp.Int(n))
 	}
 	return resp.Array(known...)
+}
+
+// scriptShow is SCRIPT SHOW of Valkey: https://valkey.io/commands/script-show
+func scriptShow(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	hash := resp.Lower(args[2])
+	source, found := s.srv.opt.Scripts.Source(hash)
+	if !found {
+		source, found = s.srv.fetchScript(hash)
+	}
+	if !found {
+		return resp.Errf("NOSCRIPT No matching script.")
+	}
+	return resp.BulkString(source)
 }
 
 func scriptFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {

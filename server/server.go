@@ -75,6 +75,8 @@ func New(o Options) (*Server, error) {
 		o.Events = new(KeyEvents)
 	}
 	limits := command.Limits{MaxString: o.Settings.MaxBulk, Layout: o.Layout, Events: o.Events.wanted, Full: o.Node.Evictor().Full}
+	var s *Server
+	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }
 	onKeys := [2]command.Table{plainMode: command.New(limits)}
 	limits.OneDatabase = true
 	onKeys[clusterMode] = command.New(limits)
@@ -88,7 +90,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
+	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)

@@ -112,6 +112,7 @@ func containerRows() []row {
 		{name: "acl|whoami", run: aclWhoAmI},
 
 		{name: "client|caching", run: clientCaching},
+		{name: "client|capa", run: clientCapa},
 		{name: "client|getname", run: clientGetName},
 		{name: "client|getredir", run: clientGetRedir},
 		{name: "client|help", run: helpCommand},

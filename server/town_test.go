@@ -160,7 +160,8 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 			Alive: func(id object.NodeID) bool {
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],
-				Full: func() bool { return w.nodes[i].Evictor().Full() }}),
+				IdleTimes: func(key []byte, now object.HLC) (int64, bool) { return w.nodes[i].Evictor().IdleTime(key, now) },
+				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, Conflicts: w.conflicts[i],
 		})
 		if err != nil {

@@ -36,6 +36,17 @@ func (e *Evictor) Frequency(key []byte) (int, bool) {
 	return uses.Counter(useHash(key), ticksOf(e.o.Now())), true
 }
 
+// IdleTime returns for how many ms a key has not been used, as OBJECT IDLETIME does; false if that is not tracked, or the key is not in the
+// table. key is as for Frequency.
+func (e *Evictor) IdleTime(key []byte, now object.HLC) (int64, bool) {
+	uses := e.uses.Load()
+	if uses == nil || uses.Frequent() {
+		return 0, false
+	}
+	ticks, known := uses.SinceUse(useHash(key), ticksOf(now))
+	return ticks * Tick, known
+}
+
 // fitUses makes, grows or drops the table of uses as the policy needs it. An LFU policy counts without a limit too, for OBJECT FREQ.
 func (e *Evictor) fitUses(l *parsedLimit) {
 	uses, keys := e.uses.Load(), int64(0)

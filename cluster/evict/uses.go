@@ -150,3 +150,15 @@ func (u *Uses) Idle(hash uint64, now int64) int64 {
 
 // Counter returns how often a key is used, from 0 to 255 on a logarithmic scale; 0 for a key that the table does not know. REQUIRES: Frequent.
 func (u *Uses) Counter(hash uint64, now int64) int { return int(max(0, 255-u.Idle(hash, now))) }
+
+// SinceUse returns the ticks since the last use of a key; false for a key that the table does not know. REQUIRES: not Frequent.
+func (u *Uses) SinceUse(hash uint64, now int64) (int64, bool) {
+	switch idle := u.Idle(hash, now); {
+	case idle > stateMask:
+		return 0, false
+	case idle > stateMask-ticksPerMinute: // a concurrent use has noted a later time
+		return 0, true
+	default:
+		return idle, true
+	}
+}

@@ -14,10 +14,8 @@ import (
 type collectionType interface {
 	// kind returns the type byte of its elements.
 	kind() byte
-	// encoding returns the reply of OBJECT ENCODING. all is nil for a collection that is too long to be loaded.
+	// encoding returns the reply of OBJECT ENCODING. all is nil for a collection that is over the limits of Encodings.
 	encoding(k *object.KeyState, all []element) string
-	// packs reports whether Redis would keep these elements in one piece. A scan then returns them in one call.
-	packs(all []element) bool
 	// arrange puts elements that are sorted by name into the order in which Redis keeps them.
 	arrange(all []element)
 	// scanned appends what a scan shows of an element behind its name. It keeps value.
@@ -290,18 +288,4 @@ func liveElements(k *object.KeyState, t object.Type) []element {
 		all = append(all, element{name, value})
 	}
 	return all
-}
-
-// What Redis 7.0 keeps packed: hash-max-listpack-entries, set-max-intset-entries and hash-max-listpack-value by default.
-const (
-	packedMax     = 512
-	packedMaxZSet = 128 // zset-max-listpack-entries
-	packedMaxLen  = 64  // of a name or a value, in bytes
-)
-
-// isPacked reports whether Redis would keep a collection as a listpack of up to most elements.
-func isPacked(all []element, most int) bool {
-	return len(all) <= most && !slices.ContainsFunc(all, func(e element) bool {
-		return len(e.name) > packedMaxLen || len(e.value) > packedMaxLen
-	})
 }

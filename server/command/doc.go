@@ -23,7 +23,7 @@
 //   - The fields of a hash come sorted by name, and so do the members of a set unless they are a few integers. Redis has a small hash in
 //     the order in which it was written.
 //   - OBJECT REFCOUNT is 1, also for the small integers that Redis shares.
-//   - OBJECT IDLETIME is refused: access times are not kept.
+//   - OBJECT IDLETIME is refused where access times are not kept, which is without LRU eviction.
 //   - MEMORY USAGE is the size that maxmemory counts, whatever SAMPLES says.
 //   - SRANDMEMBER and HRANDFIELD refuse a negative count whose reply would be over 256 MB.
 //   - WATCH on a missing key does not notice a write that was undone by a delete before EXEC.

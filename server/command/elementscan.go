@@ -18,6 +18,7 @@ type elementScan struct {
 	sampling
 	tally
 	count int
+	limit PackLimit
 	match []byte     // nil for every name
 	names bool       // NOVALUES or NOSCORES
 	bad   resp.Error // what is wrong with the options: told only of a key that is there
@@ -33,9 +34,10 @@ const (
 	scanMaxCalls = 64
 )
 
-func scanning(t object.Type) Parser {
+func (l Limits) scanning(t object.Type) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		s := &elementScan{count: scanCount}
+		s.limit, _ = l.packLimit(t)
 		cursor, ok := resp.ParseCursor(args[2])
 		if !ok {
 			return nil, resp.ErrInvalidCursor.Value()
@@ -80,7 +82,7 @@ func (s *elementScan) parseOptions(t object.Type, args [][]byte) resp.Error {
 
 // Eval implements Op. It answers with the next cursor and the elements, those of a hash with their values, those of a sorted set with their
 // scores. As in Redis a small collection comes whole, whatever COUNT says.
-func (s *elementScan) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+func (s *elementScan) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
 	s.lookUp(k)
 	if err := mismatch(k, s.shows); err != "" {
@@ -89,8 +91,13 @@ func (s *elementScan) Eval(_ *object.Input, v *object.View, _ *object.Mutation) 
 	if s.bad != "" && k.Exists() {
 		return s.bad.Value()
 	}
+	if !k.SeesAll() && s.sample.Cursor == 0 && s.elements[0].Sample != nil && s.limit.mayPack(k) {
+		s.elements[0].Sample = nil
+		m.ReadMore()
+		return resp.Value{}
+	}
 	all, next, t := liveElements(k, s.shows), uint64(0), typeOf(s.shows)
-	packed := k.SeesAll() && t.packs(all)
+	packed := k.SeesAll() && s.limit.packs(all)
 	switch {
 	case packed && s.sample.Cursor == 0:
 		t.arrange(all)

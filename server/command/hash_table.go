@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-func hashCommands() []Command {
+func hashCommands(l Limits) []Command {
 	const hash = object.TypeHash
 	return []Command{
 		{Name: "hget", Parse: readingOne(hash, elementValue), Hits: HitSeen},
@@ -19,7 +19,7 @@ func hashCommands() []Command {
 		{Name: "hkeys", Parse: showing(hash, Show{As: resp.KindArray, Names: true}), Hits: HitSeen},
 		{Name: "hvals", Parse: showing(hash, Show{As: resp.KindArray, Values: true}), Hits: HitSeen},
 		{Name: "hrandfield", Parse: parseRandomField, Hits: HitSeen},
-		{Name: "hscan", Parse: scanning(hash), Hits: HitSeen},
+		{Name: "hscan", Parse: l.scanning(hash), Hits: HitSeen},
 
 		{Name: "hset", Parse: hashSetting("hset", writeElements)},
 		{Name: "hmset", Parse: hashSetting("hmset", evalHMSet), notify: notifyAs("hset")},
@@ -45,13 +45,12 @@ func hashCommands() []Command {
 
 type hashType struct{}
 
-func (hashType) kind() byte               { return object.SubHashField }
-func (hashType) packs(all []element) bool { return isPacked(all, packedMax) }
-func (hashType) arrange([]element)        {}
+func (hashType) kind() byte        { return object.SubHashField }
+func (hashType) arrange([]element) {}
 
-func (t hashType) encoding(k *object.KeyState, all []element) string {
+func (hashType) encoding(k *object.KeyState, all []element) string {
 	switch {
-	case all == nil || !t.packs(all):
+	case all == nil:
 		return "hashtable"
 	case expiresPartly(k):
 		return "listpackex"

@@ -39,6 +39,5 @@ type listType struct{}
 
 func (listType) kind() byte                                              { return object.SubListElement }
 func (listType) encoding(*object.KeyState, []element) string             { return "quicklist" }
-func (listType) packs([]element) bool                                    { return false }
 func (listType) arrange([]element)                                       {}
 func (listType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }

@@ -56,11 +56,7 @@ func (o *transfer) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	case !from.Exists(), !o.replace && (o.same || v.Keys[1].Exists()):
 		return resp.Int(0)
 	case !o.same:
-		if v.Keys[1].KeepsSiblings && from.Type() == object.TypeString || hasSeveralSketches(from) {
-			copySiblings(m, 1, from)
-		} else {
-			copyValue(m, 1, from)
-		}
+		replaceValue(m, 1, &v.Keys[1], from)
 		if !o.copies {
 			m.Delete(0)
 		}

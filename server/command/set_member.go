@@ -77,7 +77,7 @@ func memberSet(members []element) resp.Value {
 
 // orderMembers puts a few integers in the order of their values, as Redis keeps them.
 func orderMembers(members []element) {
-	if isIntSet(members) {
+	if len(members) <= packedMax && allIntegers(members) {
 		slices.SortFunc(members, func(a, b element) int {
 			x, _ := object.ParseCanonical(a.name)
 			y, _ := object.ParseCanonical(b.name)
@@ -86,9 +86,8 @@ func orderMembers(members []element) {
 	}
 }
 
-// isIntSet reports whether Redis would keep a set of these members as an intset.
-func isIntSet(members []element) bool {
-	return len(members) <= packedMax && !slices.ContainsFunc(members, func(e element) bool {
+func allIntegers(members []element) bool {
+	return !slices.ContainsFunc(members, func(e element) bool {
 		_, ok := object.ParseCanonical(e.name)
 		return !ok
 	})

@@ -5,7 +5,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-func setCommands() []Command {
+func setCommands(l Limits) []Command {
 	const set = object.TypeSet
 	return []Command{
 		{Name: "sismember", Parse: readingOne(set, elementExists), Hits: HitSeen},
@@ -13,7 +13,7 @@ func setCommands() []Command {
 		{Name: "scard", Parse: counting(set), Hits: HitSeen},
 		{Name: "smembers", Parse: showing(set, Show{As: resp.KindSet, Names: true}), Hits: HitSeen},
 		{Name: "srandmember", Parse: parseRandomMember, Hits: HitSeen},
-		{Name: "sscan", Parse: scanning(set), Hits: HitSeen},
+		{Name: "sscan", Parse: l.scanning(set), Hits: HitSeen},
 
 		{Name: "sadd", Parse: naming(set, writeElements), notify: notifyAdded},
 		{Name: "srem", Parse: naming(set, removeElements)},
@@ -33,12 +33,11 @@ func setCommands() []Command {
 type setType struct{}
 
 func (setType) kind() byte                                              { return object.SubSetMember }
-func (setType) packs(all []element) bool                                { return isPacked(all, packedMax) }
 func (setType) arrange(all []element)                                   { orderMembers(all) }
 func (setType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
 
 func (setType) encoding(_ *object.KeyState, all []element) string {
-	if all != nil && isIntSet(all) {
+	if all != nil && allIntegers(all) {
 		return "intset"
 	}
 	return "hashtable"

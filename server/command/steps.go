@@ -74,6 +74,7 @@ func (s *Steps) Call(op Op) resp.Value {
 	if reads.Open && programOf(op) != nil { // a command that is a program itself
 		return programOf(op).main(s)
 	}
+	noteWithin(op, &reads)
 	s.p.look(&reads, s.place)
 	reply, err := s.run(op, &reads, s.tick, draw(s.p.rand, s.calls))
 	s.end(err)

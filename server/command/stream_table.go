@@ -36,6 +36,5 @@ type streamType struct{}
 
 func (streamType) kind() byte                                              { return object.SubStreamEntry }
 func (streamType) encoding(*object.KeyState, []element) string             { return "stream" }
-func (streamType) packs([]element) bool                                    { return false }
 func (streamType) arrange([]element)                                       {}
 func (streamType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }

@@ -117,7 +117,7 @@ func swapPairs(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 
 // replaceValue makes key to, whose state is old, what from shows.
 func replaceValue(m *object.Mutation, to int, old, from *object.KeyState) {
-	if old.KeepsSiblings && from.Type() == object.TypeString {
+	if old.KeepsSiblings && from.Type() == object.TypeString || hasSeveralSketches(from) {
 		copySiblings(m, to, from)
 	} else {
 		copyValue(m, to, from)

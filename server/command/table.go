@@ -15,8 +15,6 @@ type Command struct {
 	Parse Parser
 	Split Split
 	Hits  Hits
-	// Unlisted: it is answered, and COMMAND does not list it.
-	Unlisted bool
 	// Timeout is set for a command that waits when there is nothing yet. Parse gives what it does at once, which is all that it does in a
 	// transaction; its reply is then nil, and the server tries again after each write of one of the keys.
 	Timeout Timeout
@@ -29,7 +27,7 @@ type Command struct {
 
 // commands are the rows. To serve another command, write one here: its facts come from package resp.
 func commands(l Limits) []Command {
-	return slices.Concat(stringCommands(l), bitmapCommands(l), hashCommands(), setCommands(), zsetCommands(), geoCommands(), hyperLogLogCommands(), listCommands(), streamCommands(), keyCommands(l), payloadCommands(l))
+	return slices.Concat(stringCommands(l), bitmapCommands(l), hashCommands(l), setCommands(l), zsetCommands(l), geoCommands(), hyperLogLogCommands(), listCommands(), streamCommands(), keyCommands(l), payloadCommands(l))
 }
 
 func stringCommands(l Limits) []Command {
@@ -93,9 +91,9 @@ func keyCommands(l Limits) []Command {
 		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2},
 		{Name: "pexpiretime", Parse: onlyKey(anyType, timeLeft(atMillis)), Hits: HitUnlessMinus2},
 
-		{Name: "object|encoding", Parse: parseEncoding, Hits: HitUnlessNil},
+		{Name: "object|encoding", Parse: l.parseEncoding, Hits: HitUnlessNil},
 		{Name: "object|refcount", Parse: onlyKey(anyType, ifThere(resp.Int(1))), Hits: HitUnlessNil},
-		{Name: "object|idletime", Parse: onlyKey(anyType, ifThere(errNoAccessTimes.Value())), Hits: HitSeen, Unlisted: true},
+		{Name: "object|idletime", Parse: l.parseIdleTime, Hits: HitSeen},
 		{Name: "object|freq", Parse: parseFrequency, Hits: HitSeen},
 		{Name: "memory|usage", Parse: parseMemoryUsage},
 	}
@@ -149,6 +147,10 @@ type Limits struct {
 	OneDatabase bool
 	// Layout says where keys lie.
 	Layout Layout
+	// Encodings returns the present limits; nil: the defaults. Any goroutine may call it.
+	Encodings func() Encodings
+	// IdleTimes is for OBJECT IDLETIME; nil: none is known. Any goroutine may call it.
+	IdleTimes IdleTimes
 	// Events returns the classes of keyspace events that operations must note; nil: none. Any goroutine may call it.
 	Events func() EventClass
 	// Full reports that commands which need room are refused; nil: never. Any goroutine may call it.

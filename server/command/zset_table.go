@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-func zsetCommands() []Command {
+func zsetCommands(l Limits) []Command {
 	const sorted = object.TypeSortedSet
 	var (
 		any      = selecting{}
@@ -38,7 +38,7 @@ func zsetCommands() []Command {
 		{Name: "zrangebylex", Parse: names.showing, Hits: HitSeen},
 		{Name: "zrevrangebylex", Parse: lastName.showing, Hits: HitSeen},
 		{Name: "zrandmember", Parse: parseRandomZSet, Hits: HitSeen},
-		{Name: "zscan", Parse: scanning(sorted), Hits: HitSeen},
+		{Name: "zscan", Parse: l.scanning(sorted), Hits: HitSeen},
 
 		{Name: "zadd", Parse: parseZAdd, notify: notifyScores},
 		{Name: "zincrby", Parse: parseZIncrBy, notify: notifyScores},
@@ -72,12 +72,11 @@ func (f combining) storing(name string) combining {
 
 type zsetType struct{}
 
-func (zsetType) kind() byte               { return object.SubZSetMember }
-func (zsetType) packs(all []element) bool { return isPacked(all, packedMaxZSet) }
-func (zsetType) arrange(all []element)    { slices.SortFunc(all, byStoredScore) }
+func (zsetType) kind() byte            { return object.SubZSetMember }
+func (zsetType) arrange(all []element) { slices.SortFunc(all, byStoredScore) }
 
-func (t zsetType) encoding(_ *object.KeyState, all []element) string {
-	if all != nil && t.packs(all) {
+func (zsetType) encoding(_ *object.KeyState, all []element) string {
+	if all != nil {
 		return "listpack"
 	}
 	return "skiplist"

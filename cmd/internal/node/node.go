@@ -25,6 +25,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
@@ -62,8 +63,9 @@ type Node struct {
 	core     *cluster.Node
 	server   *server.Server
 	settings *settings
-	state    *member.State // nil: the node is alone, and no node can join it
-	members  *membership   // nil: the same, or there is no ring yet
+	live     atomic.Pointer[settings] // settings, for goroutines that start before it is set
+	state    *member.State            // nil: the node is alone, and no node can join it
+	members  *membership              // nil: the same, or there is no ring yet
 	// connected is members once it has links. The admin pages use it, which are served before the node is complete.
 	connected atomic.Pointer[member.Membership]
 	scripts   *script.Engine // runs the scripts of all clients
@@ -255,8 +257,15 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 			OnPanic: func(cause any, stack []byte) {
 				n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
 			},
-			Events: &n.events,
-			Full:   func() bool { c := core.Load(); return c != nil && c.Evictor().Full() },
+			Events:    &n.events,
+			Full:      func() bool { c := core.Load(); return c != nil && c.Evictor().Full() },
+			Encodings: func() command.Encodings { return n.encodings(&cfg) },
+			IdleTimes: func(key []byte, now object.HLC) (int64, bool) {
+				if c := core.Load(); c != nil {
+					return c.Evictor().IdleTime(key, now)
+				}
+				return 0, false
+			},
 		})
 		o.Handlers = server.ScriptHandlers(n.scripts)
 		o.Handlers[ask.Backup] = n.api.AnswerBackup

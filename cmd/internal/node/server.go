@@ -69,6 +69,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	}
 	n.settings = newSettings(cfg, n.logLevel)
 	n.settings.clientCerts = clientCerts
+	n.live.Store(n.settings)
 	id, _ := n.core.Identity()
 	_, bound, err := splitHostPort(n.clients)
 	if err != nil {

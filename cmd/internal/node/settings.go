@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -139,6 +140,7 @@ func serverSettings(c conf.Config) server.Settings {
 		SlowlogSlowerThan: c.SlowlogSlowerThan,
 		SlowlogMaxLen:     c.SlowlogMaxLen,
 		LatencyThreshold:  c.LatencyMonitorThreshold,
+		Encodings:         encodingsOf(&c),
 		Memory:            evict.Limit{Bytes: c.MaxMemory, Policy: string(c.MaxMemoryPolicy), Samples: c.MaxMemorySamples},
 		Scripts:           script.Limits{Time: c.ScriptTime, Memory: c.ScriptMemory, Wait: c.OperationTimeout},
 	}
@@ -152,4 +154,23 @@ func (n *Node) password() string {
 	n.settings.mu.Lock()
 	defer n.settings.mu.Unlock()
 	return n.settings.cfg.RequirePass
+}
+
+func encodingsOf(e *conf.Config) command.Encodings {
+	return command.Encodings{
+		Hash:          command.PackLimit{Entries: e.HashEntries, Bytes: e.HashValue},
+		SortedSet:     command.PackLimit{Entries: e.ZSetEntries, Bytes: e.ZSetValue},
+		IntSetEntries: e.IntSetEntries,
+	}
+}
+
+// encodings returns the present limits, for the commands that other nodes forward.
+func (n *Node) encodings(atStart *conf.Config) command.Encodings {
+	s := n.live.Load()
+	if s == nil {
+		return encodingsOf(atStart)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return encodingsOf(&s.cfg)
 }

@@ -65,7 +65,7 @@ func TestConfigSetIsAllOrNothing(t *testing.T) {
 	}
 }
 
-// Every setting that the table marks as live must take effect in the server or in the log.
+// Every setting that the table marks as live must take effect in the server or in the log, unless it is documented to have none.
 func TestLiveSettingsTakeEffect(t *testing.T) {
 	values := map[conf.Kind]string{conf.KindText: "KEA", conf.KindSize: "128mb", conf.KindDuration: "7s", conf.KindInteger: "77", conf.KindLimit: "128mb", conf.KindBool: "no"}
 	for _, row := range conf.Settings() {
@@ -88,8 +88,8 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 			t.Errorf("%s: %v", row.Name, err)
 			continue
 		}
-		if got == serverSettings(conf.Default()) && level.Level() == slog.LevelInfo {
-			t.Errorf("%s = %s changes nothing", row.Name, value)
+		if same := got == serverSettings(conf.Default()) && level.Level() == slog.LevelInfo; same != row.Inert {
+			t.Errorf("%s = %s changes nothing: %v", row.Name, value, same)
 		}
 	}
 }

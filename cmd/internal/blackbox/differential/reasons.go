@@ -160,7 +160,7 @@ func deliberate() []Reason {
 		{Name: "cached-count", Text: "PFCOUNT does not store its result in the header of a HyperLogLog", Rare: true, Match: func(e Exchange) bool {
 			return e.is("GET") && sameSketch(e.Redis, e.Rondo)
 		}},
-		{Name: "access", Text: "access times and references are not kept: OBJECT IDLETIME is refused, OBJECT REFCOUNT is 1", Match: func(e Exchange) bool {
+		{Name: "access", Text: "without LRU eviction OBJECT IDLETIME is refused; references are not kept: OBJECT REFCOUNT is 1", Match: func(e Exchange) bool {
 			return e.is("OBJECT IDLETIME") && e.rondoRefuses("ERR ") || e.is("OBJECT REFCOUNT") && e.sameKind() && e.Rondo.Text == "1"
 		}},
 		{Name: "settings", Text: "CONFIG tells of settings that each has, and says what values it takes", Match: func(e Exchange) bool {

@@ -1,0 +1,88 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// Encodings are the limits up to which Redis keeps a collection in one piece. They decide the reply of OBJECT ENCODING, and whether a scan
+// returns a collection in one call. They do not change how it is stored.
+type Encodings struct {
+	Hash, SortedSet PackLimit
+	IntSetEntries   int
+}
+
+// PackLimit is the most elements of a packed collection, and the most bytes of a name or a value.
+type PackLimit struct {
+	Entries int
+	Bytes   int64
+}
+
+// The defaults of Redis 7.0.
+const (
+	packedMax     = 512 // hash-max-listpack-entries and set-max-intset-entries
+	packedMaxZSet = 128 // zset-max-listpack-entries
+	packedMaxLen  = 64  // hash-max-listpack-value and zset-max-listpack-value
+)
+
+// DefaultEncodings are those of Redis 7.0.
+func DefaultEncodings() Encodings {
+	return Encodings{Hash: PackLimit{packedMax, packedMaxLen}, SortedSet: PackLimit{packedMaxZSet, packedMaxLen}, IntSetEntries: packedMax}
+}
+
+// packLimit returns the present limit of a type; false if the type has none.
+func (l Limits) packLimit(t object.Type) (PackLimit, bool) {
+	e := DefaultEncodings()
+	if l.Encodings != nil {
+		e = l.Encodings()
+	}
+	switch t {
+	case object.TypeHash:
+		return e.Hash, true
+	case object.TypeSortedSet:
+		return e.SortedSet, true
+	case object.TypeSet:
+		return PackLimit{e.IntSetEntries, packedMaxLen}, true
+	}
+	return PackLimit{}, false
+}
+
+func (p PackLimit) packs(all []element) bool {
+	return len(all) <= p.Entries && !slices.ContainsFunc(all, func(e element) bool {
+		return int64(max(len(e.name), len(e.value))) > p.Bytes
+	})
+}
+
+// mayPack reports whether a collection that is too long to be loaded by default is within a raised limit.
+func (p PackLimit) mayPack(k *object.KeyState) bool {
+	return p.Entries > packedMax && k.Alive() <= p.Entries
+}
+
+// limitedEncoding is OBJECT ENCODING under the present limits.
+type limitedEncoding struct {
+	*longKey
+	limits Limits
+}
+
+func (l Limits) parseEncoding(args [][]byte, db uint8) (Op, resp.Value) {
+	op, reply := parseEncoding(args, db)
+	return &limitedEncoding{op.(*longKey), l}, reply
+}
+
+// Eval implements Op.
+func (o *limitedEncoding) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	k := &v.Keys[0]
+	switch limit, limited := o.limits.packLimit(k.Type()); {
+	case !limited:
+	case k.Long && o.elements[0].Long && limit.mayPack(k):
+		o.elements[0].Long = false
+		m.ReadMore()
+		return resp.Value{}
+	case !k.Long && !limit.packs(liveElements(k, k.Type())):
+		o.lookUp(k)
+		return evalLongEncoding(in, k, nil)
+	}
+	return o.longKey.Eval(in, v, m)
+}

@@ -1,0 +1,80 @@
+package server
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/server/command"
+)
+
+func TestEncodingLimits(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.forward)
+	limit := func(entries int, bytes int64) {
+		s, p := r.srv.Settings(), command.PackLimit{Entries: entries, Bytes: bytes}
+		s.Encodings = command.Encodings{Hash: p, SortedSet: p, IntSetEntries: entries}
+		r.srv.apply(s)
+	}
+	check := func(n int, packed bool, encodings ...string) {
+		t.Helper()
+		for i, kind := range []string{"H", "Z", "S"} {
+			key := kind + strconv.Itoa(n)
+			wantEveryWay(c, `"`+encodings[i]+`"`, "OBJECT ENCODING "+key)
+			scan := []string{kind + "SCAN", key, "0", "COUNT", "1"}
+			for _, way := range []way{plainly, inMulti} {
+				if page := way(c, scan)[0]; (page.Elems[0].Str == "0") != packed {
+					t.Errorf("%v returns the cursor %s", scan, page.Elems[0].Str)
+				}
+			}
+		}
+	}
+	for _, n := range []int{20, 600} {
+		name := strconv.Itoa(n)
+		h, z, s := []string{"HSET", "H" + name}, []string{"ZADD", "Z" + name}, []string{"SADD", "S" + name}
+		for i := range n {
+			e := strconv.Itoa(i)
+			h, z, s = append(h, e, e), append(z, e, e), append(s, e)
+		}
+		plainly(c, h, z, s)
+		limit(n, 64)
+		check(n, true, "listpack", "listpack", "intset")
+		limit(n-1, 64)
+		check(n, false, "hashtable", "skiplist", "hashtable")
+	}
+	limit(100, 1)
+	c.want(`"hashtable"`, "OBJECT", "ENCODING", "H20")
+	c.want(`"skiplist"`, "OBJECT", "ENCODING", "Z20")
+}
+
+func TestObjectIdleTime(t *testing.T) {
+	for _, nodes := range []int{1, 4} {
+		w := newTown(t, nodes, min(nodes, 3))
+		c := w.servers[0].dial(w.servers[0].forward)
+		refused := func(why string, args ...string) {
+			t.Helper()
+			if got := show(c.do(args...)); !strings.Contains(got, why) {
+				t.Errorf("%v: %s", args, got)
+			}
+		}
+		c.want("OK", "AT", "ALL", "SET", "before", "v")
+		refused("not tracked", "OBJECT", "IDLETIME", "before")
+		for _, s := range w.servers {
+			s.bind(evict.Limit{Policy: "allkeys-lru", Bytes: 1 << 30})
+		}
+		c.want("OK", "SET", "k", "v")
+		for _, s := range w.servers {
+			c = s.dial(s.forward)
+			c.want("nil", "OBJECT", "IDLETIME", "none")
+			refused("not tracked", "OBJECT", "IDLETIME", "before") // asking is no use
+			if got := c.do("OBJECT", "IDLETIME", "k"); got.IsError() || got.Int > 3600 {
+				t.Errorf("%d nodes: %s", nodes, show(got))
+			}
+		}
+		refused("in a transaction", "EVAL", "return redis.call('object', 'idletime', KEYS[1])", "1", "k")
+		c.want("OK", "MULTI")
+		c.want("QUEUED", "OBJECT", "IDLETIME", "k")
+		refused("in a transaction", "EXEC")
+	}
+}
