@@ -99,7 +99,7 @@ func sortable(k *object.KeyState) (all [][]byte, err resp.Error) {
 	switch kind {
 	case object.TypeNone:
 		return nil, ""
-	case object.TypeString, object.TypeHash:
+	case object.TypeString, object.TypeHash, object.TypeStream:
 		return nil, resp.ErrWrongType
 	}
 	elements := liveElements(k, kind)
