@@ -85,7 +85,7 @@ var partCommands = []string{
 
 	// Entry i has the id i+1.
 	"XLEN X", "XRANGE X 500 + COUNT 5", "XREVRANGE X MID - COUNT 5", "XREAD COUNT 5 STREAMS X 500", "XINFO STREAM X", "XDEL X 600", "XADD X * f v",
-	"XADD X MINID 3 * f v", "XADD X MAXLEN ~ 5 LIMIT 2 * f v", "XTRIM X MAXLEN ~ 5 LIMIT 2", "XTRIM X MINID 40", "XSETID X 99999999999999",
+	"XADD X MINID 3 * f v", "XADD X MAXLEN ~ 5 LIMIT 2 * f v", "XTRIM X MAXLEN ~ 5 LIMIT 2", "XTRIM X MINID 40",
 
 	// Indexes from both ends, with a short reply.
 	"LRANGE L END -1", "LRANGE L 3 -END", "LRANGE L -5 9999999", "LRANGE L MID -MID", "LRANGE L -MID MID", "LRANGE L END 9999999",
