@@ -31,9 +31,14 @@ func TestPayloadsThereAndBack(t *testing.T) {
 				for _, args := range writes {
 					redis.do(args...)
 				}
-				want := redis.show(read)
+				wanted := map[payloadServer]string{redis: redis.show(read)}
+				reads := map[payloadServer][]string{redis: read, rondo: read}
+				if read[0] == "XINFO" { // only Redis judges the groups, after the way back
+					reads[rondo] = []string{"XRANGE", v.key, "-", "+"}
+				}
+				wanted[rondo] = redis.show(reads[rondo])
 				check := func(where string, at payloadServer) {
-					if got := at.show(read); got != want {
+					if got, want := at.show(reads[at]), wanted[at]; got != want {
 						t.Errorf("DIFF_SEED=%d, %s %s:\n got %.600q\nwant %.600q", seed, v.key, where, got, want)
 					}
 				}
@@ -79,8 +84,8 @@ func (s payloadServer) migrate(key string, to payloadServer, options ...string) 
 func (s payloadServer) show(read []string) string {
 	reply := s.do(read...)
 	if read[0] == "XINFO" {
-		// Rondo's own reply has Redis 7.2's active-time. The sizes of the radix tree depend on how the entries were packed.
-		return withoutFields(reply, "radix-tree-keys", "radix-tree-nodes", "active-time").key()
+		// The sizes of the radix tree depend on how the entries were packed.
+		return withoutFields(reply, "radix-tree-keys", "radix-tree-nodes").key()
 	}
 	size, unordered := map[string]int{"HGETALL": 2, "SMEMBERS": 1}[read[0]]
 	if !unordered {
