@@ -144,6 +144,7 @@ func listpackOf(items ...any) string {
 func TestWrittenPayloads(t *testing.T) {
 	const malformed = "rdb: the value is malformed"
 	node := "\x0f\x01\x10" + string(appendRawID(nil, ID{1, 1}))
+	edge := strings.Repeat("v", 16378)
 	raw := string(appendRawID(nil, ID{1, 1}))
 	group, time := "\x0f\x00\x00\x01\x01\x01\x01g\x01\x01\x01"+raw+"\x05\x00\x00\x00\x00\x00\x00\x00\x01", strings.Repeat("\x00", 8)
 	for _, c := range []struct{ name, body, want string }{
@@ -151,6 +152,7 @@ func TestWrittenPayloads(t *testing.T) {
 		{"a list in one ziplist", "\x0a\x0e\x0e\x00\x00\x00\x0a\x00\x00\x00\x01\x00\x00\x01a\xff", "list =a"},
 		{"a plain node and an empty node", "\x12\x02\x02" + listpackOf() + "\x01\x01a", "list =a"},
 		{"an unknown count", "\x14\x0a\x0a\x00\x00\x00\xff\xff\x81a\x02\xff", "set a="},
+		{"an item of 16383 bytes from Redis 8.8", "\x14\x80\x00\x00\x40\x08\x08\x40\x00\x00\x01\x00\xf0\xfa\x3f\x00\x00" + edge + "\x7f\xff\xff", "set " + edge + "="},
 		{"a wrong count", "\x14\x0a\x0a\x00\x00\x00\x02\x00\x81a\x02\xff", malformed},
 		{"a wrong size of an item", "\x14\x0a\x0a\x00\x00\x00\x01\x00\x81a\x03\xff", malformed},
 		{"an empty set", "\x02\x00", malformed},
