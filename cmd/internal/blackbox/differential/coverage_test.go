@@ -14,7 +14,8 @@ import (
 func TestScriptsHaveEveryCommand(t *testing.T) {
 	pair := startPair(t, Default)
 	alone, queued := map[string]int{}, map[string]int{}
-	for n := range 10 {
+	epochs := 0
+	draw := func(n int) {
 		open := map[int]bool{}
 		for _, s := range NewEpoch(Default, defaultSeed, n).Steps {
 			switch name := s.name(); {
@@ -30,6 +31,10 @@ func TestScriptsHaveEveryCommand(t *testing.T) {
 	for _, category := range []string{"string", "bitmap", "hash", "set", "sortedset", "geo", "hyperloglog", "list", "keyspace"} {
 		theirs := commandsOf(t, pair.Redis, category)
 		for _, name := range commandsOf(t, pair.Rondo, category) {
+			// A rare command may need many epochs.
+			for ; slices.Contains(theirs, name) && (alone[name] == 0 || queued[name] == 0) && epochs < 40; epochs++ {
+				draw(epochs)
+			}
 			if slices.Contains(theirs, name) && (alone[name] == 0 || queued[name] == 0) {
 				t.Errorf("%s: %d times alone, %d times in a transaction", name, alone[name], queued[name])
 			}
