@@ -74,6 +74,8 @@ type Links interface {
 	Crowded(to object.NodeID) bool
 	// TakesLong reports whether a message of this size would be queued, and probably be written within this time.
 	TakesLong(to object.NodeID, size int, within time.Duration) bool
+	// AllReadPages reports whether every member of the ring is known to read strings that are stored as pages.
+	AllReadPages() bool
 }
 
 // nobody is the Links of a standalone node.
@@ -83,6 +85,7 @@ func (nobody) Send(object.NodeID, wire.Message) bool            { return false }
 func (nobody) Linked(object.NodeID) bool                        { return false }
 func (nobody) Crowded(object.NodeID) bool                       { return false }
 func (nobody) TakesLong(object.NodeID, int, time.Duration) bool { return true }
+func (nobody) AllReadPages() bool                               { return true }
 
 // Keeper is the node's part in the agreement on the next ring (package keeper). Its methods must not block.
 type Keeper interface {

@@ -197,6 +197,8 @@ func TestOthersPassALongStep(t *testing.T) {
 	eventually(t, "the standstill", inBackground(func() { n.wake(n.Time() + 1000*dynamo.Millisecond) }))
 }
 
+func (outbox) AllReadPages() bool { return true }
+
 func (outbox) Linked(object.NodeID) bool                        { return true }
 func (outbox) Crowded(object.NodeID) bool                       { return false }
 func (outbox) TakesLong(object.NodeID, int, time.Duration) bool { return true }

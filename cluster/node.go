@@ -331,6 +331,9 @@ func (n *Node) openPartitions(o Options) error {
 	opts.Snapshot = n.long.snapshot
 	opts.Peek = n.store.Get
 	opts.KeepsSiblings = o.KeepsSiblings
+	if o.Links != nil {
+		opts.MayPage = o.Links.AllReadPages
+	}
 	opts.Frequency = func(key object.KeyRef) (int, bool) {
 		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
 	}

@@ -63,6 +63,8 @@ func (g gate) Send(to object.NodeID, m wire.Message) bool {
 	return true
 }
 
+func (gate) AllReadPages() bool { return true }
+
 func (g gate) Linked(to object.NodeID) bool {
 	return !g.town.down[g.from].Load() && !g.town.down[to-1].Load()
 }

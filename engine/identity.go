@@ -22,7 +22,8 @@ import (
 //	2  key rows go through it
 //	3  all data rows do (replay.go)
 //	4  key rows have the size of their elements
-const IdentityFormat = 4
+//	5  a string may be stored as pages, which an older build would take for a missing key
+const IdentityFormat = 5
 
 const (
 	identityName = "RONDO"

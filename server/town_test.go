@@ -40,6 +40,8 @@ type town struct {
 	held    atomic.Uint64           // id of a node that the others do not use, though all hear all; 0: none
 	// conflicts are the monitors of the nodes, with the keyspace "cart:".
 	conflicts []*conflict.Monitor
+	// older says that some node cannot read pages.
+	older atomic.Bool
 	// rowsRead counts the rows that all nodes have read from their stores.
 	rowsRead atomic.Int64
 	// lose reports whether a message is lost on its way, and refuse whether the link does not take it; nil: none is.

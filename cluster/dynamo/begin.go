@@ -28,7 +28,7 @@ type coordinator struct {
 func (p *Partition) Begin(now Time, r *Request) {
 	p.beginStep()
 	p.out.current.req = r
-	r.Finished, r.Err, r.Seq, r.passes = false, nil, 0, 0
+	r.Finished, r.Err, r.Seq, r.passes, r.pages = false, nil, 0, 0, nil
 	p.coord.begin(now, r)
 }
 
@@ -40,7 +40,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 		co.ops.answer(r, ErrOverloaded, 0)
 		return
 	}
-	reads := r.Op.Reads()
+	reads := r.reads()
 	if co.single {
 		co.runAlone(r, &reads)
 		return
@@ -209,7 +209,7 @@ func (co *coordinator) runHere(r *Request, reads *object.ReadSet) (object.Stamp,
 		r.steps.ReadOnly, r.exec.in.Load = false, nil
 		again := errors.Is(err, errReadMore)
 		if again || reads.Open {
-			*reads = r.Op.Reads()
+			*reads = r.reads()
 		}
 		if !again {
 			return stamp, err
@@ -220,10 +220,10 @@ func (co *coordinator) runHere(r *Request, reads *object.ReadSet) (object.Stamp,
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
 func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp, error) {
-	r.exec.in.Frequency, r.exec.in.Secret = co.opts.Frequency, &co.opts.Secret
+	r.exec.in.Frequency, r.exec.in.Secret, r.exec.in.MayPage = co.opts.Frequency, &co.opts.Secret, co.opts.MayPage
 	if !r.Write {
 		r.exec.Step(r.Op, object.Stamp{HLC: co.host.Now()}, co.host.Random())
-		return object.Stamp{}, r.exec.wantsMore()
+		return object.Stamp{}, r.wantsMore()
 	}
 	hlc, ok := co.host.Tick(r.exec.latest(), max(reads.Ticks, 1))
 	if !ok {
@@ -232,7 +232,7 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 	stamp := object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
 	r.exec.in.Alone, r.exec.in.First = co.alone, co.place.first
 	changed := r.exec.Step(r.Op, stamp, co.host.Random())
-	if err := r.exec.wantsMore(); err != nil {
+	if err := r.wantsMore(); err != nil {
 		return object.Stamp{}, err
 	}
 	if changed && co.opts.Lifetime != nil {

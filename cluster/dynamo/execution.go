@@ -13,10 +13,11 @@ type Execution struct {
 	// After Step the keys that are Dirty hold the whole rows to store.
 	View     object.View
 	mutation object.Mutation
-	in       object.Input  // its Load is set for the next Step only
-	arena    *object.Arena // may be nil
-	byKey    bool          // the last Step made many changes, in the order of their keys
-	released bool          // all that View.Keys has room for is zero
+	in       object.Input        // its Load is set for the next Step only
+	arena    *object.Arena       // may be nil
+	lacking  []object.ElementRef // the pages of the strings that the last Step could not read
+	byKey    bool                // the last Step made many changes, in the order of their keys
+	released bool                // all that View.Keys has room for is zero
 }
 
 // Begin makes room for n keys, all without rows.
@@ -45,6 +46,9 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	x.in.Stamp, x.in.Rand = stamp, random
 	op.Eval(&x.in, &x.View, &x.mutation)
 	x.byKey = false
+	if x.lacking = object.LackingPages(nil, x.View.Keys); x.lacking != nil {
+		x.mutation.ReadMore()
+	}
 	if x.mutation.WantsMore() {
 		x.mutation.Changes = x.mutation.Changes[:0]
 		return false
@@ -56,14 +60,6 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	object.PrepareChanges(x.mutation.Changes, func(key int) *object.KeyState { return &x.View.Keys[key] })
 	x.apply(stamp, func(int) bool { return true })
 	return len(x.mutation.Changes) > 0
-}
-
-// wantsMore returns errReadMore if the last Step has to run again on more.
-func (x *Execution) wantsMore() error {
-	if x.mutation.WantsMore() {
-		return errReadMore
-	}
-	return nil
 }
 
 // Release lets go of the rows, so that an idle Execution keeps no values alive.

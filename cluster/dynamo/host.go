@@ -64,6 +64,8 @@ type Options struct {
 	// Frequency is object.Input's. Peek is Host.Get for a read that it must not count as a use. Both are nil where uses are never counted.
 	Frequency func(key object.KeyRef) (counter int, counted bool)
 	Peek      func(dst, key []byte) (row []byte, err error)
+	// MayPage is object.Input's.
+	MayPage func() bool
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. Only a cache's keys have a lifetime. nil: there is
 	// no cache.
 	Lifetime func(name []byte) int64

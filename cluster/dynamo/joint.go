@@ -31,7 +31,7 @@ type Joint struct {
 func (j *Joint) Begin() {
 	r := &j.Request
 	r.needMemory()
-	r.Finished, r.Err, r.Seq = true, nil, 0
+	r.Finished, r.Err, r.Seq, r.pages = true, nil, 0, nil
 	for _, p := range j.Partitions {
 		p.beginStep()
 		p.out.current = current{req: r, alone: r}
@@ -44,7 +44,7 @@ func (j *Joint) Begin() {
 	var reads object.ReadSet
 	var stamp object.Stamp
 	for again := true; again; again = errors.Is(r.Err, errReadMore) {
-		reads = r.Op.Reads()
+		reads = r.reads()
 		if reads.Open {
 			if r.Err = j.locate(&reads); r.Err != nil {
 				return

@@ -39,8 +39,9 @@ type Request struct {
 	shown          []byte      // the rows that it has read in a Workspace
 	from           forwardedBy // whom to answer, of an operation that a peer forwarded
 
-	passes   int  // how often it went to the next owner, because rows were unreadable
-	busyWait Time // as in operation, which is replaced when the request begins again
+	pages    []object.ElementRef // what it reads beside the read set of Op
+	passes   int                 // how often it went to the next owner, because rows were unreadable
+	busyWait Time                // as in operation, which is replaced when the request begins again
 }
 
 // Errors of requests. The first three say that nothing was stored.

@@ -75,7 +75,8 @@
 //	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
 //	  flags       1 data is an S2 block
-//	  able        little-endian bits: 1 to 512 are all required, 1024 limits, receipts and options of forwarded operations, 32768 status.
+//	  able        little-endian bits: 1 to 512 are all required, 1024 limits, receipts and options of forwarded operations,
+//	              2048 paged strings, 32768 status.
 //	              The welcome has the bits that both sides have
 //	  status      of package rollback. It is sent if able has its bit
 //

@@ -35,8 +35,9 @@ const (
 	// checks each of them.
 	ableRequired abilities = 1023
 	ableReceipts abilities = 1024  // wire.Forward.Limit and receipts
+	ablePages    abilities = 2048  // strings that are stored as pages
 	ableStatus   abilities = 32768 // rollback.Status in the greetings and in frames of its own
-	ableAll                = ableRequired | ableReceipts | ableStatus
+	ableAll                = ableRequired | ableReceipts | ablePages | ableStatus
 )
 
 // ErrTooOld is the reason for refusing a peer that lacks a required ability.

@@ -13,6 +13,9 @@ func (l *Links) abilitiesOf(id object.NodeID) abilities {
 // KeepsReceipts reports whether a peer is known to honour the limits of forwarded writes and to keep their receipts.
 func (l *Links) KeepsReceipts(id object.NodeID) bool { return l.abilitiesOf(id)&ableReceipts != 0 }
 
+// ReadsPages reports whether a peer is known to read strings that are stored as pages.
+func (l *Links) ReadsPages(id object.NodeID) bool { return l.abilitiesOf(id)&ablePages != 0 }
+
 // LacksOptions reports whether a peer is known to be unable to read the options of a forwarded operation. Options came in one release
 // with receipts.
 func (l *Links) LacksOptions(id object.NodeID) bool {

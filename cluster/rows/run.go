@@ -14,7 +14,7 @@ func (key Key) loadRun(r *object.Run) error {
 	k.Look(key.host.Now())
 	covered, read := key.withinEdges(r)
 	most := r.Most
-	if most > 0 {
+	if most > 0 && !bytes.HasPrefix(r.From, []byte{object.SubStringPage}) { // no other operation takes pages away
 		most += key.host.Contended(key.ref)
 	}
 	have := k.Elements

@@ -31,6 +31,8 @@ func TypeOfKind(kind byte) Type {
 		return TypeList
 	case SubStreamEntry, SubStreamState:
 		return TypeStream
+	case SubStringPage:
+		return TypeString
 	}
 	return TypeNone
 }

@@ -16,11 +16,12 @@ const (
 	SubListElement = 5
 	SubStreamEntry = 6
 	SubStreamState = 7 // the writers, groups, consumers and pending entries of a stream
+	SubStringPage  = 8 // see page.go
 )
 
 // FoundByName reports whether commands look up single elements of a kind. Elements of the other kinds are read by scans.
 func FoundByName(kind byte) bool {
-	return kind == SubHashField || kind == SubSetMember || kind == SubZSetMember || kind == SubStreamState
+	return kind == SubHashField || kind == SubSetMember || kind == SubZSetMember || kind == SubStreamState || kind == SubStringPage
 }
 
 // foundByPlace reports whether commands look up elements of a kind by how many come before them in the order of their subs.

@@ -57,6 +57,8 @@ type Input struct {
 	First bool
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
 	Frequency func(key KeyRef) (counter int, counted bool)
+	// MayPage reports whether every node can read a string that is stored as pages; nil: all can.
+	MayPage func() bool
 	// Load adds to the view of an operation that is Open. The keys of more are all that the operation has, those of the view first, and its
 	// elements only those that are to be added. After an error the operation calls Mutation.ReadMore. nil: nothing can be added.
 	Load func(more *ReadSet) error
@@ -114,9 +116,10 @@ type KeyState struct {
 	Track   bool
 	changes []ElementChange
 
-	passed bool // the expiry has passed at now
-	dirty  bool // the key row was changed by Apply
-	bare   bool // Apply has cleared every element that is stored
+	passed     bool // the expiry has passed at now
+	dirty      bool // the key row was changed by Apply
+	lacksPages bool // see LackingPages
+	bare       bool // Apply has cleared every element that is stored
 }
 
 // ElementState is one element as an operation sees it.
@@ -328,7 +331,8 @@ func (t Text) Len() int {
 	return len(strconv.AppendInt(b[:0], t.Int, 10))
 }
 
-// Text returns the string that the key shows; false when it shows none. Of siblings the one with the greatest stamp shows.
+// Text returns the string that the key shows; false when it shows none. Of siblings the one with the greatest stamp shows. For a string
+// that is stored as pages, see LackingPages.
 func (k *KeyState) Text() (Text, bool) {
 	if v := k.siblingShown(); v != nil && k.plainShown().Before(v.Stamp) {
 		if n, ok := ParseCanonical(v.Bytes); ok {
@@ -348,7 +352,7 @@ func (k *KeyState) plainText() (Text, bool) {
 		}
 		base = r.Value.Int
 	} else if r.totalsShown(k.Clear).IsZero() {
-		return Text{}, false
+		return pagedText(k)
 	}
 	return Text{IsInt: true, Int: r.unseenSum(base, k.Clear)}, true
 }

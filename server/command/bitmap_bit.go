@@ -135,13 +135,20 @@ func countBits(s *editor, r bitRange) int64 {
 	if r.first > r.last {
 		return 0
 	}
-	b := s.read(r.first/8, r.last/8+1)
-	n := -bits.OnesCount8(b[0]>>(8-r.first%8)) - bits.OnesCount8(b[len(b)-1]<<(r.last%8+1))
-	for ; len(b) >= 8; b = b[8:] {
-		n += bits.OnesCount64(binary.LittleEndian.Uint64(b))
-	}
-	for _, c := range b {
-		n += bits.OnesCount8(c)
+	n := 0
+	for at, b := range s.pieces(r.first/8, r.last/8+1) {
+		if at == r.first/8 {
+			n -= bits.OnesCount8(b[0] >> (8 - r.first%8))
+		}
+		if at+len(b) > r.last/8 {
+			n -= bits.OnesCount8(b[len(b)-1] << (r.last%8 + 1))
+		}
+		for ; len(b) >= 8; b = b[8:] {
+			n += bits.OnesCount64(binary.LittleEndian.Uint64(b))
+		}
+		for _, c := range b {
+			n += bits.OnesCount8(c)
+		}
 	}
 	return int64(n)
 }
@@ -203,13 +210,15 @@ func findBit(s *editor, r bitRange, one bool) int {
 		flip = 0
 	}
 	mask := byte(0xff) >> (r.first % 8)
-	for i, c := range s.read(r.first/8, r.last/8+1) {
-		if c = (c ^ flip) & mask; c != 0 {
-			if at := (r.first/8+i)*8 + bits.LeadingZeros8(c); at <= r.last {
-				return at
+	for from, b := range s.pieces(r.first/8, r.last/8+1) {
+		for i, c := range b {
+			if c = (c ^ flip) & mask; c != 0 {
+				if at := (from+i)*8 + bits.LeadingZeros8(c); at <= r.last {
+					return at
+				}
 			}
+			mask = 0xff
 		}
-		mask = 0xff
 	}
 	return -1
 }

@@ -13,10 +13,11 @@ func bitmapCommands(l Limits) []Command {
 	}
 }
 
-// notifyString is notifyAs for a command that writes a string and is not in the ACL category @string.
+// notifyString is notifyAs for a command that writes a string and sets no expiry. Its ACL category may be @bitmap, and it writes the old
+// expiry again when it cuts the string into pages.
 func notifyString(name string) notifier {
 	return func(o *noting, ts []touch) {
-		o.class = EventString
+		o.class, ts[0].expires = EventString, false
 		o.changed(name, ts)
 	}
 }

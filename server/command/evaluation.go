@@ -73,15 +73,24 @@ func (x *evaluation) release() bool {
 func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) (resp.Value, error) {
 	stamp := x.in.Stamp.Tick(tick)
 	x.within = inputWithin(x.in, stamp, random)
+	var pages []object.ElementRef // of the strings that the command has tried to read
 	for {
 		if err := x.show(reads, stamp.HLC); err != nil {
 			return resp.Value{}, err
 		}
-		if reply := x.eval(op); !x.own.WantsMore() {
+		for _, e := range pages { // a string may be far longer than its pages
+			_, n := object.PagedLen(&x.keys[x.place[e.Key]].View()[0])
+			x.checkLoad(n)
+		}
+		reply, had := x.eval(op), len(pages)
+		if pages = object.LackingPages(object.LackingPages(pages, x.single.Keys), x.view.Keys); len(pages) == had && !x.own.WantsMore() {
 			x.apply(tick)
 			return reply, nil
 		}
-		*reads = op.Reads()
+		*reads, x.declared = op.Reads(), false
+		if pages != nil {
+			reads.Elements = slices.Concat(pages, reads.Elements)
+		}
 	}
 }
 

@@ -20,6 +20,8 @@ func evalEncoding(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.
 	switch t := k.Type(); {
 	case t == object.TypeNone:
 		return resp.Nil()
+	case object.Paged(k):
+		return resp.BulkString("raw")
 	case t != object.TypeString:
 		return resp.BulkString(typeOf(t).encoding(k, liveElements(k, t)))
 	}
@@ -35,6 +37,9 @@ func evalEncoding(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.
 
 // evalLongEncoding is for a collection that has more than packedMax elements.
 func evalLongEncoding(_ *object.Input, k *object.KeyState, _ *Long) resp.Value {
+	if object.Paged(k) {
+		return resp.BulkString("raw")
+	}
 	return resp.BulkString(typeOf(k.Type()).encoding(k, nil))
 }
 

@@ -21,8 +21,9 @@ type store struct {
 	now   object.HLC        // of the latest operation
 	db    uint8
 	table command.Table
-	last  object.Mutation // of the latest operation
-	read  object.ReadSet  // of the latest operation
+	last  object.Mutation     // of the latest operation
+	read  object.ReadSet      // of the latest operation
+	pages []object.ElementRef // that the next evaluation reads too
 
 }
 
@@ -115,6 +116,7 @@ func (s *store) runOnce(op command.Op) resp.Value {
 	s.now++
 	in := &object.Input{Stamp: object.Stamp{HLC: s.now, Node: testNode, Inc: 1}, Rand: uint64(s.now), Secret: &testSecret, First: true}
 	s.read = op.Reads()
+	s.read.Elements = slices.Concat(s.pages, s.read.Elements)
 	s.now += object.HLC(max(s.read.Ticks, 1) - 1)
 	view := new(object.View)
 	seen := map[string]bool{}
@@ -131,6 +133,11 @@ func (s *store) runOnce(op command.Op) resp.Value {
 	}
 	s.last = object.Mutation{}
 	reply := op.Eval(in, view, &s.last)
+	if lacking := object.LackingPages(nil, view.Keys); lacking != nil {
+		s.pages = append(s.pages, lacking...)
+		return s.runOnce(op)
+	}
+	s.pages = nil
 	if reply.IsError() && len(s.last.Changes) > 0 {
 		s.t.Fatalf("an error, %q, with changes", reply.Str)
 	}

@@ -21,9 +21,8 @@ func (*get) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value
 	return bulkOrNil(t, found)
 }
 
-func evalStrlen(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-	t, _ := k.Text()
-	return resp.Int(int64(t.Len()))
+func parseStrlen(args [][]byte, db uint8) (Op, resp.Value) {
+	return onRanges(args[1], db, func(s *editor) resp.Value { return resp.Int(int64(s.length)) })
 }
 
 func evalGetDel(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
@@ -82,27 +81,11 @@ func parseGetRange(args [][]byte, db uint8) (Op, resp.Value) {
 	if !ok {
 		return nil, resp.ErrNotInteger.Value()
 	}
-	return newKeyOp(object.TypeString, args[1], db, func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-		t, _ := k.Text()
-		return resp.Bulk(substring(t.Slice(), start, end))
-	}), resp.Value{}
-}
-
-// substring returns the bytes from start to end, both included. A negative index counts from the end.
-func substring(b []byte, start, end int64) []byte {
-	if start < 0 && end < 0 && start > end {
-		return nil
-	}
-	n := int64(len(b))
-	if start < 0 {
-		start = max(start+n, 0)
-	}
-	if end < 0 {
-		end = max(end+n, 0)
-	}
-	end = min(end, n-1)
-	if start > end {
-		return nil
-	}
-	return b[start : end+1]
+	return onRanges(args[1], db, func(s *editor) resp.Value {
+		r := bitsBetween(start, end, 8, s.length)
+		if r.first > r.last || start < 0 && start > end {
+			return resp.Bulk(nil)
+		}
+		return resp.Bulk(s.read(r.first/8, r.last/8+1))
+	})
 }

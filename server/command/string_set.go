@@ -168,12 +168,13 @@ func (o *set) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Va
 	if !ok {
 		return resp.InvalidExpire("set").Value()
 	}
-	t, found, err := textOf(k)
-	if err != "" {
-		if o.get || o.when == ifEqual || o.when == ifOther {
+	var t object.Text
+	found := k.Exists()
+	if o.get || o.when == ifEqual || o.when == ifOther {
+		var err resp.Error
+		if t, found, err = textOf(k); err != "" {
 			return err.Value()
 		}
-		found = true
 	}
 	done := o.when.holds(t, found, o.match)
 	switch {

@@ -19,6 +19,10 @@ const (
 
 // newestFirst returns the values of a string, beginning with the value that GET shows.
 func newestFirst(k *object.KeyState) []object.Sibling {
+	if object.Paged(k) {
+		t, _ := k.Text()
+		return []object.Sibling{{Bytes: t.Bytes}}
+	}
 	live := k.LiveSiblings()
 	slices.SortStableFunc(live, func(a, b object.Sibling) int { return b.Stamp.Compare(a.Stamp) })
 	return live

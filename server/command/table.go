@@ -37,7 +37,7 @@ func stringCommands(l Limits) []Command {
 		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil, notify: notifyExpiry},
 		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil, notify: notifyAs("set")},
 		{Name: "mget", Parse: onlyKeys(evalMGet), Split: SplitArray, Hits: HitEach},
-		{Name: "strlen", Parse: onlyKey(object.TypeString, evalStrlen), Hits: HitSeen},
+		{Name: "strlen", Parse: parseStrlen, Hits: HitSeen},
 		{Name: "getrange", Parse: parseGetRange, Hits: HitSeen},
 		{Name: "substr", Parse: parseGetRange, Hits: HitSeen},
 
@@ -49,8 +49,8 @@ func stringCommands(l Limits) []Command {
 		{Name: "msetex", Parse: parseMSetEx, notify: notifyAs("set")},
 		{Name: "lcs", Parse: l.parseLCS, Hits: HitSeen},
 		{Name: "msetnx", Parse: parseMSetNX, notify: notifyAs("set")},
-		{Name: "append", Parse: l.parseAppend},
-		{Name: "setrange", Parse: l.parseSetRange},
+		{Name: "append", Parse: l.parseAppend, notify: notifyString("append")},
+		{Name: "setrange", Parse: l.parseSetRange, notify: notifyString("setrange")},
 
 		{Name: "getctx", Parse: parseGetCtx, Hits: HitIfValues},
 		{Name: "delctx", Parse: parseDelCtx, notify: notifyDelCtx},

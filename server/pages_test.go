@@ -1,0 +1,204 @@
+package server
+
+import (
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
+)
+
+func (s street) AllReadPages() bool { return !s.town.older.Load() }
+
+// A string of zeros takes little space only as pages.
+func TestPagesWaitForAllNodes(t *testing.T) {
+	w := newTown(t, 4, 3)
+	_, c := w.dialFor("{c}")
+	paged := func() bool { return c.do("MEMORY", "USAGE", "{c}").Int < 10_000 }
+	w.older.Store(true)
+	for _, run := range []way{plainly, inMulti, inScript} {
+		for _, line := range []string{"SETBIT {c} 400000 1", "APPEND {c} a", "SETRANGE {c} 1 a", "BITFIELD {c} INCRBY u8 0 1"} {
+			if run(c, strings.Fields(line)); paged() {
+				t.Fatalf("%s has made pages", line)
+			}
+		}
+	}
+	w.older.Store(false)
+	c.do("APPEND", "{c}", "b")
+	w.older.Store(true)
+	if c.do("APPEND", "{c}", "c"); !paged() {
+		t.Error("the string is not paged")
+	}
+	c.want(`"abc"`, "GETRANGE", "{c}", "-3", "-1")
+}
+
+// dialNewRedis starts a redis-server and returns its client.
+func dialNewRedis(t *testing.T) *client {
+	if _, err := exec.LookPath("redis-server"); err != nil {
+		t.Skip("no redis-server on this machine")
+	}
+	dir, err := os.MkdirTemp("", "rondo") // short: a socket's path may have 107 bytes
+	if err != nil {
+		t.Fatal(err)
+	}
+	socket := filepath.Join(dir, "s")
+	redis := exec.Command("redis-server", "--port", "0", "--unixsocket", socket, "--save", "", "--dir", dir)
+	if err := redis.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = redis.Process.Kill(); _ = redis.Wait(); _ = os.RemoveAll(dir) })
+	var conn net.Conn
+	eventually(t, "redis-server listens", func() bool { conn, err = net.Dial("unix", socket); return err == nil })
+	t.Cleanup(func() { _ = conn.Close() })
+	return &client{t: t, conn: conn}
+}
+
+// largeStringCommand returns a random command on strings of up to some 40 KB, in one slot.
+func largeStringCommand(r *rand.Rand) []string {
+	pick := func(of ...string) string { return of[r.IntN(len(of))] }
+	below := func(n int) int { // often near the end of a page
+		if i := r.IntN(n); r.IntN(2) == 0 {
+			return i
+		}
+		return max(r.IntN(n)&^(n/40-1)+r.IntN(20)-10, 0)
+	}
+	text := func(most int) string {
+		b := make([]byte, r.IntN(most))
+		for i := range b {
+			b[i] = byte('a' + r.IntN(26))
+		}
+		return string(b)
+	}
+	const size = 40 << 10
+	bit := func() string { return strconv.Itoa(below(8 * size)) }
+	index := func() string { return strconv.Itoa(below(size) * (1 - 2*r.IntN(2))) }
+	key, other := pick("{c}a", "{c}b"), pick("{c}a", "{c}b")
+	if r.IntN(8) == 0 {
+		return [][]string{
+			{"DEL", key}, {"GETDEL", key}, {"SET", key, text(size), pick("GET", "KEEPTTL", "NX", "XX")}, {"GETSET", key, text(9)}, {"RENAME", key, other},
+			{"COPY", key, other, "REPLACE"}, {"BITOP", pick("AND", "XOR"), key, other, "{c}a"}, {"EXPIREAT", key, "9000000000"}, {"GETEX", key, "PERSIST"},
+		}[r.IntN(9)]
+	}
+	return [][]string{
+		{"SETBIT", key, bit(), pick("0", "1")}, {"SETBIT", key, bit(), "1"}, {"APPEND", key, text(1500)}, {"SETRANGE", key, strconv.Itoa(below(size)), text(7000)},
+		{"BITFIELD", key, "INCRBY", "i64", bit(), "-77777777777", "GET", "u63", bit(), "SET", "u5", bit(), "21"}, {"GETBIT", key, bit()},
+		{"BITCOUNT", key}, {"BITCOUNT", key, index(), index(), pick("BIT", "BYTE")}, {"BITPOS", key, pick("0", "1"), index()},
+		{"GETRANGE", key, index(), index()}, {"GET", key}, {"MGET", key, other}, {"STRLEN", key}, {"INCR", key}, {"HGET", key, "f"},
+		{pick("TYPE", "EXISTS", "EXPIRETIME"), key}, {"LCS", key, "{c}none", "LEN"},
+	}[r.IntN(17)]
+}
+
+// RONDO_PAGES_ROUNDS sets a longer run.
+func TestLargeStringsAgainstRedis(t *testing.T) {
+	rounds, err := strconv.Atoi(os.Getenv("RONDO_PAGES_ROUNDS"))
+	if err != nil {
+		rounds = 120
+	}
+	redis, seed := dialNewRedis(t), testseed.First()
+	for _, nodes := range []struct{ all, replicas int }{{1, 1}, {4, 3}} {
+		w, r := newTown(t, nodes.all, nodes.replicas), rand.New(rand.NewPCG(seed, 3))
+		redis.do("FLUSHALL")
+		var clients []*client
+		for _, s := range w.servers {
+			clients = append(clients, s.dialPatient())
+		}
+		// One replica misses many writes, so that reads have to merge its pages with those of others.
+		late, lossy := object.NodeID(w.replicas("{c}")[nodes.replicas-1]), new(atomic.Bool)
+		w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
+			_, write := m.(*peerwire.Write)
+			return write && to == late && lossy.Load()
+		}))
+		for round := range rounds {
+			lossy.Store(r.IntN(3) == 0)
+			commands := make([][]string, 1+r.IntN(5))
+			for i := range commands {
+				commands[i] = largeStringCommand(r)
+			}
+			how := r.IntN(3)
+			run := []way{plainly, inMulti, inScript}[how]
+			want, got := run(redis, commands...), run(clients[r.IntN(len(clients))], commands...)
+			for i := range want {
+				if show(want[i]) != show(got[i]) {
+					t.Fatalf("seed %d, %d nodes, round %d, way %d: command %d of %.40q\nredis %.99s\nrondo %.99s", seed, nodes.all, round, how, i, commands, show(want[i]), show(got[i]))
+				}
+			}
+		}
+	}
+}
+
+func TestOwnCommandsOnAPagedString(t *testing.T) {
+	w := newTown(t, 3, 3)
+	c := w.servers[0].dialPatient()
+	for _, size := range []int{20 << 10, 600 << 10} { // few pages, and a long collection
+		value := strings.Repeat("x", size)
+		c.do("SET", "{c}k", value[1:])
+		c.do("APPEND", "{c}k", "x")
+		c.want(`"raw"`, "OBJECT", "ENCODING", "{c}k")
+		c.want(":1", "DBSIZE")
+		if got := c.do("GETCTX", "{c}k").Elems[1].Elems; len(got) != 1 || got[0].Str != value {
+			t.Errorf("GETCTX has %d values, or another value", len(got))
+		}
+		c.want(":1", "COPY", "{c}k", "cart:{c}")
+		c.do("SETBIT", "cart:{c}", "0", "1")
+		if got := c.do("GETCTX", "cart:{c}").Elems[1].Elems; len(got) != 1 || got[0].Str != "\xf8"+value[1:] {
+			t.Errorf("the key with siblings has %d values, or another value", len(got))
+		}
+		c.want(":0", "DELEX", "{c}k", "IFEQ", "")
+		c.want(":1", "DELEX", "{c}k", "IFEQ", value)
+		c.want(":1", "DEL", "cart:{c}")
+	}
+}
+
+func TestConcurrentChangesOfAPagedString(t *testing.T) {
+	w := newTown(t, 3, 3)
+	w.servers[0].dialPatient().do("SETRANGE", "k", "16000", "\x00")
+	var all sync.WaitGroup
+	for i := range 6 {
+		c := w.servers[i%3].dialPatient()
+		all.Go(func() {
+			for j := range 30 {
+				c.do("APPEND", "k", strings.Repeat("\x01", 300))
+				c.do("SETBIT", "k", strconv.Itoa(600*j+i), "1")
+			}
+		})
+	}
+	all.Wait()
+	c := w.servers[1].dialPatient()
+	c.want(":70001", "STRLEN", "k")
+	c.want(":54180", "BITCOUNT", "k")
+}
+
+// A small change reads few rows and sends few bytes, whatever the length of the string.
+func TestSmallChangeOfALargeStringSendsLittle(t *testing.T) {
+	w := newTown(t, 3, 3)
+	c, _ := w.dialFor("{c}")
+	c.want("OK", "CONSISTENCY", "WRITE", "ALL")
+	c.do("SET", "{c}", strings.Repeat("x", 2<<20))
+	c.do("APPEND", "{c}", "x")
+	var sent atomic.Int64
+	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+		sent.Add(int64(len(peerwire.AppendFrame(nil, m))))
+		return false
+	}))
+	for i, run := range []way{plainly, inMulti, inScript} {
+		for _, line := range []string{
+			"SETBIT {c} 8#000 1", "APPEND {c} #", "SETRANGE {c} 70000 #", "BITFIELD {c} INCRBY u8 900000 1", "GETBIT {c} 5", "STRLEN {c}",
+			"GETRANGE {c} -9000 -8990", "BITCOUNT {c} 5000 5100", "EXPIRE {c} 9000", "SET {c} v NX",
+		} {
+			rows, bytes := w.rowsRead.Load(), sent.Load()
+			run(c, strings.Fields(strings.ReplaceAll(line, "#", strconv.Itoa(i))))
+			if rows, bytes = w.rowsRead.Load()-rows, sent.Load()-bytes; rows > 100 || bytes > 16<<10 {
+				t.Errorf("way %d: %s reads %d rows and sends %d bytes", i, line, rows, bytes)
+			}
+		}
+	}
+}
