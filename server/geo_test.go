@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/geo"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 )
 
@@ -122,4 +124,28 @@ func TestGeoSearchAfterWrites(t *testing.T) {
 		other.do("GEOADD", "{c}map", "0", "0", "m1", "0", "0", "m2", "0", "0", "new")
 	}
 	other.wantError("CROSSSLOT", "GEORADIUS", "{c}map", "0", "0", "1", "km", "STORE", "{c}near", "STORE", "elsewhere")
+}
+
+// A search at QUORUM finds a member that its own node has missed, also in a set that is small enough to be one row.
+func TestGeoSearchAsksReplicas(t *testing.T) {
+	t.Parallel()
+	w := newTown(t, 2, 2)
+	homes, _ := w.replicasOf("{c}")
+	stale, fresh := w.servers[homes[0]].dialPatient(), w.servers[homes[1]].dialPatient()
+	fillMap(stale, "{c}large", 1000)
+	keys := []string{"{c}small", "{c}large"}
+	for _, key := range keys {
+		stale.want(":1", "GEOADD", key, "179.9999", "10", "center")
+	}
+	cut := func(_, _ object.NodeID, _ peerwire.Message) bool { return true }
+	w.lose.Store(&cut)
+	w.held.Store(uint64(homes[0] + 1))
+	for _, key := range keys {
+		fresh.want(":1", "AT", "ONE", "GEOADD", key, "-179.9999", "10", "missed")
+	}
+	w.held.Store(0)
+	w.lose.Store(nil)
+	for _, key := range keys {
+		stale.want(`["center" "missed"]`, "GEORADIUSBYMEMBER", key, "center", "100", "m", "ASC")
+	}
 }
