@@ -11,14 +11,6 @@ import (
 // countedKeyRefs returns the keys of a command that says how many it has, read so. Like Redis it gives no flags, and a key that is written
 // comes last.
 func (c *Command) countedKeyRefs(args [][]byte) (refs []KeyRef, ok bool) {
-	if c.Categories&CatGeo != 0 { // STORE and STOREDIST are optional
-		for i := range c.KeySpecs {
-			if at, _, found := c.KeySpecs[i].span(args); found {
-				refs = append(refs, KeyRef{at, c.KeySpecs[i].Flags})
-			}
-		}
-		return refs, true
-	}
 	for i := range c.KeySpecs {
 		s := &c.KeySpecs[i]
 		if !s.Find.NumKeys {

@@ -106,6 +106,9 @@ func (c *Command) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, bool) {
 			continue
 		}
 		first, last, ok := s.span(args)
+		if !ok && i > 0 && s.Begin.Keyword != "" { // an option that is absent, such as STORE of GEORADIUS
+			continue
+		}
 		if !ok {
 			return dst[:keep], false
 		}
