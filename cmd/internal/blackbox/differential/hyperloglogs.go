@@ -6,11 +6,11 @@ import (
 )
 
 // sketchKey is a key that other commands leave alone, since they would see the count that only Redis caches.
-func (g *generator) sketchKey() string { return "{t}pf" + strconv.Itoa(g.some(3)) }
+func sketchKey(g *generator) string { return "{t}pf" + strconv.Itoa(g.some(3)) }
 
 func hyperLogLogCommands() []command {
 	sources := func(g *generator) []string {
-		keys := severalOf(g.sketchKey, g.some(3))
+		keys := severalOf(func() string { return sketchKey(g) }, g.some(3))
 		if g.chance(15) {
 			keys = append(keys, g.keys(1)...)
 		}
@@ -19,7 +19,7 @@ func hyperLogLogCommands() []command {
 	return []command{
 		{"PFADD", 6, func(g *generator) []string {
 			element := func() string { return "v" + strconv.Itoa(g.rnd.IntN(5000)) }
-			return append([]string{g.sketchKey()}, severalOf(element, pick(g, []int{0, 1, 1, 1, 2, 5, 5, 600}))...)
+			return append([]string{sketchKey(g)}, severalOf(element, pick(g, []int{0, 1, 1, 1, 2, 5, 5, 600}))...)
 		}},
 		{"PFCOUNT", 4, sources},
 		{"PFMERGE", 2, sources},
