@@ -200,6 +200,9 @@ func containerRows() []row {
 		{name: "slowlog|help", run: helpCommand},
 		{name: "slowlog|len", run: slowlogLen},
 		{name: "slowlog|reset", run: slowlogReset},
+
+		{name: "xgroup|help", run: helpCommand},
+		{name: "xinfo|help", run: helpCommand},
 	}
 }
 

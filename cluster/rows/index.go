@@ -19,7 +19,7 @@ type index interface {
 }
 
 // indexes returns the indexes of all data types.
-func indexes() [3]index { return [...]index{zsetIndex{}, listIndex{}, streamIndex{}} }
+func indexes() [4]index { return [...]index{zsetIndex{}, listIndex{}, streamIndex{}, groupIndex{}} }
 
 // indexOf returns the index that serves a run; nil for a plain run of names.
 func indexOf(r *object.Run) index {

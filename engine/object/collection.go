@@ -115,6 +115,9 @@ func (k *KeyState) putInto(all []Summary, sub []byte, was, now *ElementRow) []Su
 	if sub[0] == SubZSetMember || foundByPlace(sub[0]) {
 		k.scored ^= wasHash ^ nowHash
 	}
+	if sub[0] == SubStreamState {
+		k.grouped ^= wasHash ^ nowHash
+	}
 	if k.Track {
 		k.changes = append(k.changes, ElementChange{sub, wasHash, nowHash})
 	}

@@ -36,6 +36,9 @@ func (r *Run) Bare(sub []byte) bool {
 	return r.Low != nil && bytes.Compare(sub, r.Low) < 0 || r.High != nil && bytes.Compare(sub, r.High) >= 0
 }
 
+// HasDeleted reports whether a view has the deleted elements of one of its Runs too.
+func (r *Run) HasDeleted() bool { return r.Compared && r.Low == nil && r.High == nil && !r.OfAll() }
+
 // Holds reports whether a sub lies between the run's bounds.
 func (r *Run) Holds(sub []byte) bool {
 	return bytes.Compare(r.From, sub) <= 0 && bytes.Compare(sub, r.To) < 0

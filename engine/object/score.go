@@ -108,7 +108,7 @@ func (k *KeyState) Reindex() bool { return k.Row.Indexed && k.reindex }
 
 // changed notes that an element is not as it was. was is its version until now.
 func (k *KeyState) changed(e *ElementState, was *ElementRow) {
-	if !e.dirty && foundByPlace(e.Sub[0]) {
+	if !e.dirty && (foundByPlace(e.Sub[0]) || e.Sub[0] == SubStreamState) {
 		e.lived = was.Alive(k.Clear, k.now)
 	}
 	if !e.dirty && e.Sub[0] == SubZSetMember && !was.IsZero() && !was.Tombstone {
@@ -163,6 +163,9 @@ func (e *ElementState) StoredScore() (score []byte, lived bool) { return e.score
 // RankedDigest returns the digest of the sorted set's members, or of a list's elements, and how the changes in the view have changed it (XOR).
 func (k *KeyState) RankedDigest(kind byte) (digest, change uint64) {
 	s, _ := k.Counted(kind)
+	if kind == SubStreamState {
+		return k.digest(&s), k.grouped
+	}
 	return k.digest(&s), k.scored
 }
 

@@ -107,6 +107,7 @@ type KeyState struct {
 	Scope Scope
 
 	scored  uint64 // how the digest of the sorted set's summary has changed, or that of the list's
+	grouped uint64 // the same for the state rows of a stream
 	ranked  Stamp  // the floor of that summary as it is stored: under it the scores are in the index
 	reindex bool   // the index may have members at scores that they do not show: see Reindex
 	// KeepsSiblings says that the key has the rule "conflict: siblings" on this node. Apply then turns writes of a string, and its deletion, into

@@ -33,9 +33,9 @@ type Group struct {
 	EntriesRead int64
 }
 
-// NewGroup returns a group that the operation with a stamp creates. It delivers the entries above last.
-func NewGroup(name []byte, created object.Stamp, last ID, entriesRead int64) Group {
-	generation := mix(uint64(created.HLC)) ^ uint64(created.Node)
+// NewGroup returns a group that delivers the entries above last. generation is random, and the same in all evaluations of the operation:
+// later commands of a transaction read rows that are named by it.
+func NewGroup(name []byte, generation uint64, last ID, entriesRead int64) Group {
 	return Group{Name: name, Generation: generation, Progress: NewProgress(last), EntriesRead: entriesRead}
 }
 

@@ -18,7 +18,7 @@ type evaluation struct {
 	v     *object.View
 	m     *object.Mutation
 	keys  []*draftKey // of the footprint, as far as the view has them
-	// declared says that the footprint has every element that the commands name.
+	// declared says that the footprint has every element that the commands name, except for commands that are Open.
 	declared bool
 
 	// Buffers, for one command at a time.
@@ -193,6 +193,8 @@ func (x *evaluation) showPart(e *object.ElementRef) (ok bool) {
 func (x *evaluation) needKnown(reads *object.ReadSet) {
 	for i := range reads.Elements {
 		switch e := &reads.Elements[i]; {
+		case len(e.Sub) > 0 && reads.Open:
+			x.needFound(object.ElementRef{Key: int(x.place[e.Key]), Sub: e.Sub})
 		case len(e.Sub) > 0 && !x.declared:
 			x.need(object.ElementRef{Key: int(x.place[e.Key]), Sub: e.Sub})
 		case e.Count, e.Run != nil && e.Run.OfAll():
@@ -204,6 +206,22 @@ func (x *evaluation) needKnown(reads *object.ReadSet) {
 			x.need(object.ElementRef{Key: int(i), Count: true})
 		}
 	}
+}
+
+// needFound asks for an element whose name a command has found in other rows. The name may differ in each evaluation, as the id of an
+// entry that the operation has added does. So the footprint cannot be relied on to have it the next time.
+func (x *evaluation) needFound(e object.ElementRef) {
+	if e.Key < len(x.keys) && x.keys[e.Key].Knows(e.Sub) || x.checked(e.Key) || x.reads.has(&e) {
+		return
+	}
+	t := &x.reads.touched[e.Key]
+	if x.in.Load == nil && len(x.wanted.Elements) == 0 {
+		t.misses++
+	}
+	if t.misses > maxMisses {
+		e.Sub = nil
+	}
+	x.need(e)
 }
 
 // maxMisses is how often replicas compare parts of a key that then turn out too few, because other clients keep changing it. After that

@@ -94,7 +94,7 @@ func importStream(in *object.Input, m *object.Mutation, from *rdb.Stream) {
 	}
 	s.Set(m, stream.State{Last: stream.ID(from.LastID), Deleted: stream.ID(from.MaxDeletedID), Added: from.EntriesAdded})
 	for _, group := range from.Groups {
-		g := stream.NewGroup(group.Name, in.Stamp, stream.ID(group.LastID), group.EntriesRead)
+		g := stream.NewGroup(group.Name, in.Rand, stream.ID(group.LastID), group.EntriesRead)
 		m.SetElement(0, stream.GroupSub(g.Name), g.Value())
 		for _, consumer := range group.Consumers {
 			c := stream.Consumer{Name: consumer.Name, Seen: consumer.SeenAt, Active: consumer.ActiveAt}

@@ -9,7 +9,7 @@ import (
 // parseXInfoStream parses XINFO STREAM: https://redis.io/commands/xinfo-stream
 func parseXInfoStream(args [][]byte, db uint8) (Op, resp.Value) {
 	if len(args) > 3 {
-		return nil, resp.NotSupported("xinfo|stream", "FULL is not built").Value()
+		return parseInfoStreamFull(args, db)
 	}
 	groups := &object.Run{From: []byte{object.SubStreamState, stream.SubGroup}, To: []byte{object.SubStreamState, stream.SubGroup + 1}}
 	o := newOnStream(args[2], db, func(o *onStream, k *object.KeyState, s *stream.Stream, _ *object.Mutation) (resp.Value, bool) {

@@ -27,7 +27,7 @@ type Command struct {
 
 // commands are the rows. To serve another command, write one here: its facts come from package resp.
 func commands(l Limits) []Command {
-	return slices.Concat(stringCommands(l), bitmapCommands(l), hashCommands(l), setCommands(l), zsetCommands(l), geoCommands(), hyperLogLogCommands(), listCommands(), streamCommands(), keyCommands(l), payloadCommands(l))
+	return slices.Concat(stringCommands(l), bitmapCommands(l), hashCommands(l), setCommands(l), zsetCommands(l), geoCommands(), hyperLogLogCommands(), listCommands(), streamCommands(), streamGroupCommands(), keyCommands(l), payloadCommands(l))
 }
 
 func stringCommands(l Limits) []Command {

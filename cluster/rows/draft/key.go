@@ -25,6 +25,7 @@ type collection struct {
 	scored   bool
 
 	known   []object.Span     // ranges of both orders in which every stored element was loaded; sorted and disjoint
+	exact   []object.Span     // the latest ranges in which the deleted elements were loaded too
 	anchors []anchor          // sorted
 	tallies map[[2]string]int // how many stored members are in a range of scores
 
@@ -97,6 +98,7 @@ func (d *Key) Add(from *object.KeyState) {
 	}
 	for i := 0; i < len(from.Runs) && !d.cleared; i++ {
 		d.addRun(&from.Runs[i])
+		d.noteExact(&from.Runs[i])
 	}
 }
 
