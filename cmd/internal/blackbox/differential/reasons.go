@@ -17,7 +17,7 @@ type Reason struct {
 // reasons is the written list, in three parts: what no two servers answer
 // alike, what is a server's own, and what Rondo does otherwise on purpose.
 func reasons() []Reason {
-	return slices.Concat(unrepeatable(), own(), deliberate(), payloadReasons())
+	return slices.Concat(unrepeatable(), own(), deliberate(), payloadReasons(), streamReasons())
 }
 
 // unrepeatable are differences that two redis-servers show as well.

@@ -1,0 +1,87 @@
+package differential
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// streamReasons are the differences in replies about streams.
+func streamReasons() []Reason {
+	return []Reason{
+		{Name: "stream-id", Text: "XADD with the id * reads the clock", Parts: true, Match: func(e Exchange) bool {
+			return e.is("XADD") && slices.Contains(e.Args, "*") && e.sameKind() && nearIDs(e.Redis.Text, e.Rondo.Text)
+		}},
+		{Name: "stream-idle", Text: "idle times and delivery times, a few seconds apart", Match: func(e Exchange) bool {
+			return e.is("XPENDING", "XINFO") && alikeButTimes(e.Redis, e.Rondo)
+		}},
+		{Name: "stream-fields", Text: "XINFO: Rondo has no radix tree, and has the fields inactive and active-time of Redis 7.2", Match: func(e Exchange) bool {
+			return e.is("XINFO") && alikeButTimes(commonFields(e.Redis), commonFields(e.Rondo))
+		}},
+		{Name: "stream-consumer", Text: "a read or a claim that returns no entry creates its consumer, as since Redis 7.2", Parts: true, Rare: true, Match: func(e Exchange) bool {
+			return e.is("XGROUP CREATECONSUMER") && e.Redis.Text == "1" && e.Rondo.Text == "0"
+		}},
+		{Name: "stream-block", Text: "a script may pass BLOCK to XREAD and XREADGROUP, which do not wait then, as since Redis 7.2", Parts: true, Rare: true, Match: func(e Exchange) bool {
+			return strings.Contains(e.Redis.Text, " command is not allowed with BLOCK option from scripts")
+		}},
+		{Name: "stream-trim", Text: "XTRIM with ~ trims exactly, and Redis removes only whole blocks of entries", Parts: true, Rare: true, Match: func(e Exchange) bool {
+			theirs, ok := e.Redis.integer()
+			ours, ok2 := e.Rondo.integer()
+			return e.is("XTRIM") && slices.Contains(e.Args, "~") && ok && ok2 && ours > theirs
+		}},
+	}
+}
+
+// clockSlackMs is how far the times of two servers may be apart.
+const clockSlackMs = 10_000
+
+// nearIDs says whether two ids were made by the clock at about the same time.
+func nearIDs(a, b string) bool {
+	ms := func(id string) int64 {
+		text, _, _ := strings.Cut(id, "-")
+		n, _ := strconv.ParseInt(text, 10, 64) // 0 is no time of the clock
+		return n
+	}
+	low, high := min(ms(a), ms(b)), max(ms(a), ms(b))
+	return low > 0 && high < futureMs && high-low <= clockSlackMs
+}
+
+// alikeButTimes says whether two replies are equal, except for times that are near each other.
+func alikeButTimes(a, b Reply) bool {
+	if a.Mark != b.Mark || a.Null != b.Null || a.Text != b.Text || len(a.Elems) != len(b.Elems) {
+		return false
+	}
+	for i := range a.Elems {
+		x, ok := a.Elems[i].integer()
+		y, ok2 := b.Elems[i].integer()
+		near := ok && ok2 && holdsTime(a.Elems, i) && min(x, y) >= 0 && max(x, y)-min(x, y) <= clockSlackMs
+		if !near && !alikeButTimes(a.Elems[i], b.Elems[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// holdsTime says whether the integer at i is a time: the value of such a field, or the last number but one of a pending entry.
+func holdsTime(elems []Reply, i int) bool {
+	if i > 0 && (elems[i-1].Text == "idle" || elems[i-1].Text == "seen-time") {
+		return true
+	}
+	return len(elems) <= 4 && i == len(elems)-2 && elems[i+1].Mark == ':' && strings.Contains(elems[0].Text, "-")
+}
+
+// commonFields is a reply without the fields that only one of the servers has or fills.
+func commonFields(r Reply) Reply {
+	if len(r.Elems) == 0 {
+		return r
+	}
+	var kept []Reply
+	for i := 0; i < len(r.Elems); i++ {
+		if slices.Contains([]string{"radix-tree-keys", "radix-tree-nodes", "inactive", "active-time"}, r.Elems[i].Text) {
+			i++
+			continue
+		}
+		kept = append(kept, commonFields(r.Elems[i]))
+	}
+	return Reply{Mark: r.Mark, Elems: kept}
+}

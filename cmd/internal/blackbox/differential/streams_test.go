@@ -1,0 +1,50 @@
+//go:build blackbox
+
+package differential
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
+)
+
+// TestStreams plays DIFF_STREAMS random stream commands of DIFF_SEED, as many on each port.
+func TestStreams(t *testing.T) {
+	commands := harness.Number(t, "DIFF_STREAMS", 100_000, 4000)
+	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
+	on := []Port{Default, Ring}
+	for _, port := range on {
+		t.Run(port.String(), func(t *testing.T) {
+			t.Parallel()
+			pair := startPair(t, port)
+			trimExactly(t, pair.Redis)
+			if againstItself() {
+				trimExactly(t, pair.Rondo)
+			}
+			played, kinds := 0, map[string]int{}
+			for n := 0; played < commands/len(on) && len(kinds) < maxDifferences; n++ {
+				e := NewStreamEpoch(port, seed, n)
+				d, steps, err := pair.Run(e.Steps, e.Conns)
+				if err != nil {
+					t.Fatalf("epoch %d: %v", n, err)
+				}
+				if played += steps; d == nil {
+					continue
+				}
+				if kinds[d.signature()]++; kinds[d.signature()] == 1 {
+					explain(t, pair, seed, e, d)
+				}
+			}
+			t.Logf("%s port: %d commands, seed %d; differences by command: %v", port, played, seed, kinds)
+			printReasons(t, pair)
+		})
+	}
+}
+
+// trimExactly makes a redis-server keep each entry in a block of its own, so that it trims exactly even with ~.
+func trimExactly(t *testing.T, addr string) {
+	t.Helper()
+	if reply := harness.Dial(t, addr).Do("CONFIG", "SET", "stream-node-max-entries", "1"); reply != "+OK\r\n" {
+		t.Fatalf("CONFIG SET: %q", reply)
+	}
+}
