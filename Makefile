@@ -170,13 +170,17 @@ queue: ## a queue of QUEUE_RATE (2000) jobs a second for QUEUE (300) seconds on 
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestQueue -v $(BLACKBOX)/queue
 
 .PHONY: workers
-workers: ## Celery and Sidekiq do WORKER_JOBS (20000) jobs each while other nodes are killed WORKER_KILLS (20) times
+workers: ## Celery and Sidekiq do WORKER_JOBS (20000) jobs each while other nodes are killed WORKER_KILLS (20) times; BullMQ and RQ too
 	@.ci/tools clients
 	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/workers
 
 .PHONY: collections
 collections: ## a hash, a set, a sorted set and a list of ELEMENTS (1000000): what writes, reads and DEL take
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestLongCollections -v $(BLACKBOX)/collections
+
+.PHONY: streams
+streams: ## a stream of ENTRIES (10000000) beside one of 1000: CPU of each command; the disk space of a capped stream
+	$(GO) test -tags blackbox -count=1 -timeout 90m -v $(BLACKBOX)/streams $(ARGS)
 
 .PHONY: redis-benchmark
 redis-benchmark: ## redis-benchmark's default tests on both ports of a node and of a ring; their CPU beside Redis (REQUESTS, ROUNDS)

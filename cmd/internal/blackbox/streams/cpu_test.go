@@ -1,0 +1,64 @@
+//go:build blackbox && linux
+
+package streams
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"strconv"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
+)
+
+// exactCPU reads the CPU clock of a process, which is exact enough for one pipeline. Node.CPU counts in steps of 10 ms.
+// The id of the clock is the one that clock_getcpuclockid(3) returns on Linux.
+func exactCPU(pid int) time.Duration {
+	var ts unix.Timespec
+	if err := unix.ClockGettime(int32(^pid<<3|2), &ts); err != nil {
+		return 0 // the process has ended, which the next command shows
+	}
+	return time.Duration(ts.Nano())
+}
+
+func TestCPUBesideKvrocks(t *testing.T) {
+	program := os.Getenv("KVROCKS")
+	if program == "" {
+		t.Skip("a measurement: KVROCKS=/path/to/kvrocks make streams")
+	}
+	theirs := startKvrocks(t, program)
+	_, ours := startNode(t)
+	steps := append(cycle()[:3], step{"XRANGE, any place", (*stream).middle})
+	compare(t, steps, side{theirs, newStream(theirs, "Kvrocks", shortEntries)}, side{ours, newStream(ours, "Rondo", shortEntries)})
+}
+
+func startKvrocks(t *testing.T, program string) client {
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	addr := free.Addr().String()
+	if err := free.Close(); err != nil {
+		t.Fatal(err)
+	}
+	host, port := harness.HostPort(t, addr)
+	cmd := exec.CommandContext(t.Context(), program, "--bind", host, "--port", strconv.Itoa(port), "--dir", t.TempDir())
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
+	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		conn, err := harness.Connect(addr)
+		if err == nil {
+			t.Cleanup(func() { _ = conn.Close() })
+			return client{t, conn, func() time.Duration { return exactCPU(cmd.Process.Pid) }}
+		}
+		if time.Now().After(end) {
+			t.Fatalf("kvrocks does not listen: %v", err)
+		}
+	}
+}
