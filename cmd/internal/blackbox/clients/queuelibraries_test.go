@@ -33,7 +33,7 @@ func TestQueueLibraries(t *testing.T) {
 		argv     []string
 		commands []string // some of those that it lives on
 	}{
-		{"rq without streams", []string{python, "-B", "testdata/jobs.py"}, []string{"rpush", "blpop", "watch", "zrangebyscore"}},
+		{"rq", []string{python, "-B", "testdata/jobs.py"}, []string{"rpush", "blpop", "watch", "zrangebyscore", "xadd", "xrevrange"}},
 		{"leaderboard", []string{node, dir + "/suite.js", "leaderboard"}, []string{"zadd", "zincrby", "zrevrank"}},
 		{"agoragames-leaderboard", []string{node, dir + "/suite.js", "agoragames-leaderboard"}, []string{"exec", "zunionstore", "zinterstore"}},
 		{"coffee-resque", []string{node, dir + "/resque.js"}, []string{"rpush", "lpop"}},

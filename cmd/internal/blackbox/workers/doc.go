@@ -1,9 +1,14 @@
-// Package workers runs unmodified Celery and Sidekiq workers against a default ring of three nodes, and kills the nodes that they are not connected to.
+// Package workers runs unmodified Celery, Sidekiq, BullMQ and RQ workers against a default ring of three nodes, and kills the nodes that they are not connected to.
 //
-// Each system has a producer and a worker with three queues, on the forwarding port of the first node. The producer prints the number of each job that
+// Each system has a producer and a worker with several queues, on the forwarding port of the first node. The producer prints the number of each job that
 // was accepted, and each job appends its number to a file. The other two nodes are killed with SIGKILL in turn, and started again. No worker may end,
 // and every accepted job must be done.
 //
-//	WORKER_JOBS   jobs of each system (20000; 600 with -short)
-//	WORKER_KILLS  kills (20; 2 with -short)
+// BullMQ and RQ use a one-slot database, and also run on a standalone node. For RQ, nodes are killed only while its worker waits.
+//
+//	WORKER_JOBS     jobs of Celery and of Sidekiq (20000; 600 with -short)
+//	WORKER_KILLS    kills meanwhile (20; 2 with -short)
+//	ONE_SLOT_JOBS   jobs of BullMQ and of RQ (2000; 20 with -short, for RQ on a standalone node only)
+//	ONE_SLOT_KILLS  kills meanwhile (6)
+//	RQ_KILL_BUSY    1: kill nodes while RQ's worker is busy, which can end the worker and fail the test
 package workers

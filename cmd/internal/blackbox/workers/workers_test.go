@@ -19,12 +19,13 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// stalled is how long the test waits without any job being done before it gives up.
-const stalled = time.Minute
+// stalled is how long the test waits without any job being done before it gives up. BullMQ takes up to 90 s to retry a job whose delivery got lost.
+const stalled = 2 * time.Minute
+
+const python = "/usr/bin/python3" // Debian's packages are for this one
 
 func TestWorkersOutliveOtherNodes(t *testing.T) {
 	jobs, kills := harness.Number(t, "WORKER_JOBS", 20000, 600), harness.Number(t, "WORKER_KILLS", 20, 2)
-	const python = "/usr/bin/python3" // Debian's packages are for this one
 	if exec.Command(python, "-c", "import celery").Run() != nil {
 		harness.Missing(t, "python3-celery")
 	}
@@ -37,6 +38,11 @@ func TestWorkersOutliveOtherNodes(t *testing.T) {
 		startSystem(t, "sidekiq", url, []string{ruby, "sidekiq_jobs.rb"},
 			[]string{sidekiq, "-r", "./sidekiq_jobs.rb", "-q", "q0", "-q", "q1", "-q", "q2"}),
 	}
+	doJobs(t, ring, systems, jobs, kills)
+}
+
+// doJobs has each system do so many jobs while nodes of the ring are killed, except its first node. Without kills the ring may be nil.
+func doJobs(t *testing.T, ring *harness.Ring, systems []*system, jobs, kills int) {
 	// The jobs come in portions: the first shows that the workers run, and each kill falls into the middle of another.
 	sent := 0
 	portion := func(upTo int, middle func()) {
@@ -60,10 +66,13 @@ func TestWorkersOutliveOtherNodes(t *testing.T) {
 			awaitLinks(t, n)
 		}
 		for _, s := range systems {
-			s.await(sent)
+			if !s.retriesLate {
+				s.await(sent)
+			}
 		}
 	}
 	for _, s := range systems {
+		s.await(jobs)
 		done, runs := s.done()
 		t.Logf("%s: %d jobs accepted, %d done, %d of the runs were repeats; %d kills; the producer met %d errors",
 			s.name, s.accepted.Load(), done, runs-done, kills, strings.Count(s.read("producer.log"), "TIMEOUT"))
@@ -95,6 +104,8 @@ type system struct {
 	accepts   *bufio.Scanner // of the producer
 	accepted  atomic.Int64
 	ended     chan struct{} // closed when the worker has ended
+
+	retriesLate bool // a job that a kill has hit is done a minute later, so the next kill does not wait for it
 }
 
 func startSystem(t *testing.T, name, url string, producer, worker []string) *system {

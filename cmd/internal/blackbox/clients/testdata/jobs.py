@@ -11,11 +11,6 @@ from rq.command import send_shutdown_command
 from rq.scheduler import RQScheduler
 
 
-class Job(rq.job.Job):
-    # RQ keeps results in streams if the server says it is Redis 5 or later. Rondo says 7.0 and has none: the worker would quit at XADD.
-    supports_redis_streams = False
-
-
 def square(n):
     rq.get_current_connection().rpush("done", n)
     return n * n
@@ -29,7 +24,7 @@ def third_time_lucky():
 
 
 def work(name, burst=False):
-    worker = rq.Worker([high, low], name=name, connection=client, job_class=Job)
+    worker = rq.Worker([high, low], name=name, connection=client)
     # Some jobs fail on purpose. What ends a worker is still shown.
     logging.getLogger("rq.worker").addFilter(lambda record: "exception raised while executing" not in record.getMessage())
     worker.work(burst=burst, logging_level="ERROR")
@@ -106,7 +101,7 @@ def main():
 
 if __name__ == "__main__":
     client = redis.Redis(host=sys.argv[1], port=int(sys.argv[2]), db=2)
-    high, low = (rq.Queue(name, connection=client, job_class=Job) for name in ("high", "low"))
+    high, low = (rq.Queue(name, connection=client) for name in ("high", "low"))
     give_up = time.monotonic() + 45  # before the test kills this program, which would leave the workers behind
     try:
         main()
