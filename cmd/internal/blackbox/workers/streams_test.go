@@ -37,7 +37,8 @@ func TestBullMQ(t *testing.T) {
 		doJobs(t, nil, start(t, standaloneURL(t), "listener"), jobs, 0)
 	})
 	t.Run("ring", func(t *testing.T) {
-		ring, url := startOneSlot(t)
+		// BullMQ marks a job as failed if the script that completes it gets TIMEOUT. After a closed connection it sends the script again.
+		ring, url := startOneSlot(t, "--close-on-timeout=yes")
 		doJobs(t, ring, start(t, url, "worker"), jobs, kills) // a listener can miss a late event
 	})
 }
@@ -93,8 +94,8 @@ func standaloneURL(t *testing.T) string {
 }
 
 // startOneSlot starts a cluster, and returns the address of a one-slot database at its first node.
-func startOneSlot(t *testing.T) (ring *harness.Ring, url string) {
-	ring = harness.StartRing(t, 3, harness.Options{Flags: []string{"--databases.one-slot", "1"}})
+func startOneSlot(t *testing.T, flags ...string) (ring *harness.Ring, url string) {
+	ring = harness.StartRing(t, 3, harness.Options{Flags: append(flags, "--databases.one-slot", "1")})
 	return ring, "redis://" + ring.Nodes[0].Forward + "/1"
 }
 
