@@ -74,13 +74,13 @@ func TestEachKeyspaceHasItsOwnRate(t *testing.T) {
 		}
 		discard(m, "noisy:1", 3)
 		expect("key=noisy:1 skipped=0")
-		time.Sleep(logEvery - 1)
+		time.Sleep(logEvery - time.Nanosecond)
 		for range 1000 {
 			discard(m, "noisy:2", 1)
 		}
 		discard(m, "quiet:1", 1)
 		expect("key=quiet:1 skipped=0")
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		discard(m, "noisy:3", 1)
 		expect("key=noisy:3 skipped=1002")
 

@@ -11,7 +11,9 @@ import (
 func (k *KeyState) Placed(r *Run) (iter.Seq2[[]byte, []byte], bool) {
 	in, skip := *r, r.Skip
 	if !k.SeesAll() {
-		i := slices.IndexFunc(k.Runs, func(in Run) bool { return in.From[0] == r.From[0] && !in.Tally && in.Skip == r.Skip && in.Most == r.Most && in.Last == r.Last })
+		i := slices.IndexFunc(k.Runs, func(in Run) bool {
+			return in.From[0] == r.From[0] && !in.Tally && in.Skip == r.Skip && in.Most == r.Most && in.Last == r.Last
+		})
 		if i < 0 {
 			return nil, false
 		}

@@ -185,8 +185,9 @@ func parseBitPosRange(args [][]byte, length int) (bitRange, resp.Error) {
 	if len(args) > 3 {
 		return bitRange{}, resp.ErrSyntax
 	}
-	start, end, ok := int64(0), int64(-1), true
+	start, end := int64(0), int64(-1)
 	if len(args) > 0 {
+		var ok bool
 		if start, ok = resp.ParseInt(args[0]); !ok {
 			return bitRange{}, resp.ErrNotInteger
 		}

@@ -164,8 +164,6 @@ type keyRows struct {
 
 func (r keyRows) state() *object.KeyState { return &r.v.Keys[r.key] }
 
-func (r keyRows) name() []byte { return r.keys[r.key].Name }
-
 func (r keyRows) notify(event string) { r.events = append(r.events, soughtEvent{r.key, event}) }
 
 func (r keyRows) open() *stream.Stream { return stream.Open(r.in, r.v, r.key) }

@@ -102,6 +102,7 @@ func keyCommands(l Limits) []Command {
 // Split is how a command over several slots is done in parts, one a slot, on a ring of several nodes.
 type Split uint8
 
+// The ways to split.
 const (
 	SplitNone    Split = iota // not at all: the keys must be of one slot
 	SplitArray                // MGET: a reply an argument, gathered in order
