@@ -256,7 +256,7 @@ func parseFullCount(args [][]byte) (int, resp.Error) {
 	case len(options) == 1 && isWord(options[0], "full"):
 		return defaultFullCount, ""
 	case len(options) != 3 || !isWord(options[0], "full") || !isWord(options[1], "count"):
-		return 0, resp.SubcommandSyntax(args[0], args[1])
+		return 0, resp.SubcommandSyntax([]byte("xinfo"), args[1])
 	}
 	switch count, ok := resp.ParseInt(args[5]); {
 	case !ok:

@@ -30,7 +30,7 @@ func parseGroupOptions(args [][]byte, create bool) (groupOptions, resp.Error) {
 				return o, resp.ErrEntriesRead
 			}
 		default:
-			return o, resp.SubcommandSyntax(args[0], args[1])
+			return o, resp.SubcommandSyntax([]byte("xgroup"), args[1])
 		}
 	}
 	return o, ""
@@ -52,7 +52,7 @@ func parseGroupCreate(args [][]byte, db uint8) (Op, resp.Value) {
 		case !o.makeStream && !r.state().Exists():
 			return resp.ErrGroupNeedsKey.Value()
 		case len(args) > 8:
-			return resp.SubcommandSyntax(args[0], args[1]).Value()
+			return resp.SubcommandSyntax([]byte("xgroup"), args[1]).Value()
 		case !valid && !atEnd:
 			return errStreamID.Value()
 		case r.group(name) != nil:
@@ -91,7 +91,7 @@ func parseGroupSetID(args [][]byte, db uint8) (Op, resp.Value) {
 		last, valid := parseIDOrEnd(args[4], 0)
 		switch {
 		case len(args) > 7:
-			return resp.SubcommandSyntax(args[0], args[1]).Value()
+			return resp.SubcommandSyntax([]byte("xgroup"), args[1]).Value()
 		case isSign(args[4], '$'):
 			last = g.open().Last
 		case !valid:
