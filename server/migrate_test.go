@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/resp"
 )
@@ -62,6 +63,7 @@ func TestMigrate(t *testing.T) {
 
 // acceptRestore plays a target up to the point at which it owes the reply to a RESTORE.
 func acceptRestore(t *testing.T, ln net.Listener) *client {
+	_ = ln.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute)) // a MIGRATE that does not connect must not hang the test
 	conn, err := ln.Accept()
 	if err != nil {
 		t.Fatal(err)
