@@ -3,9 +3,8 @@
 // Decode reads every encoding that Redis 5 to 8.8 and Valkey 7 to 9 write for strings, lists, sets, sorted sets, hashes and streams.
 // Value.AppendPayload writes the oldest encoding that can hold the value, so that the most servers accept it.
 //
-// The package is not a third party's module because its input comes from clients, which the parsers of RDB files do not expect. It must never
-// panic, and never allocate by a length that the payload only claims. So Decode reads twice: the first pass checks and measures the value
-// and keeps none of it, and the second builds it.
+// The input comes from clients, so the package must never panic, and never allocate by a length that the payload only claims.
+// So Decode reads twice: the first pass checks and measures the value and keeps none of it, and the second builds it.
 //
 // # Bytes
 //
