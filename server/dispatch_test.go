@@ -97,7 +97,7 @@ func TestNoSubcommandIsForgotten(t *testing.T) {
 			}
 		}
 	}
-	if containers != 13 {
+	if containers != 15 {
 		t.Errorf("%d containers looked at", containers)
 	}
 }

@@ -100,7 +100,7 @@ func TestScriptsLoadSeveralTimesTheirLimit(t *testing.T) {
 	}
 	for i := range 10 {
 		c.want(":1", "COPY", "set", "set"+string(rune('0'+i)))
-		c.want(":1000001", "SETRANGE", "text"+string(rune('0'+i)), "1000000", "x")
+		c.want("OK", "SET", "text"+string(rune('0'+i)), strings.Repeat("x", 1000001))
 	}
 	c.wantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('sintercard', 1, 'set'..i) end", "0")
 	c.wantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('strlen', 'text'..i) end", "0")

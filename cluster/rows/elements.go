@@ -105,7 +105,7 @@ func (key Key) loadSome(few bool) error {
 			}
 			lacks = lacks && !alive
 		}
-		if !holdsElement(have, sub) {
+		if !holdsElement(have, sub) && !clearedPage(k, sub, e) {
 			addStored(k, sub, e)
 		}
 		return true
@@ -113,6 +113,12 @@ func (key Key) loadSome(few bool) error {
 	k.Elements = append(k.Elements, have...)
 	sortElements(k)
 	return err
+}
+
+// clearedPage reports whether a row is a page of a string that a tombstone has deleted. Each generation has rows of its own, so in a cluster
+// such pages pile up until a round purges them. Nothing needs them in a view.
+func clearedPage(k *object.KeyState, sub []byte, e *object.ElementRow) bool {
+	return sub[0] == object.SubStringPage && k.Row.Packed == nil && !object.MaxOf(k.Database, k.Row.Tombstone).Before(e.Stamp)
 }
 
 // eachElement calls fn with the stored elements of a key until it returns false. sub and what the row points to are valid during the call;

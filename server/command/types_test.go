@@ -194,7 +194,7 @@ var wanting = map[string]string{
 	"zunionstore": "to 1 k", "zinterstore": "to 1 k", "zdiffstore": "to 1 k", "zrangestore": "to k 0 -1",
 	"msetex": "1 k 1",
 	"lmpop":  "1 k LEFT", "blmpop": "1 1 k LEFT", "blmove": "k k LEFT RIGHT 1", "lmove": "k k LEFT RIGHT", "linsert": "k BEFORE 1 1",
-	"xread": "STREAMS k 1", "xtrim": "k MAXLEN 1",
+	"xread": "STREAMS k 1", "xreadgroup": "GROUP g c STREAMS k >", "xtrim": "k MAXLEN 1",
 	"zlexcount": "k - +", "zrangebylex": "k - +", "zrevrangebylex": "k + -", "zremrangebylex": "k - +",
 }
 
