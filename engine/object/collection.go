@@ -18,25 +18,6 @@ const (
 	ScopeCount                 // all elements, by their number and digest: HLEN
 )
 
-// TypeOfKind returns the type of a key whose elements' subs begin with kind.
-func TypeOfKind(kind byte) Type {
-	switch kind {
-	case SubHashField:
-		return TypeHash
-	case SubSetMember:
-		return TypeSet
-	case SubZSetMember:
-		return TypeSortedSet
-	case SubListElement:
-		return TypeList
-	case SubStreamEntry, SubStreamState:
-		return TypeStream
-	case SubStringPage:
-		return TypeString
-	}
-	return TypeNone
-}
-
 // ElementHash returns the keyed hash of one version of an element, as summaries add it up.
 func (s *Secret) ElementHash(sub []byte, stamp Stamp) uint64 {
 	var room [96]byte

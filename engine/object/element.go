@@ -7,26 +7,6 @@ import (
 	"hash/crc32"
 )
 
-// Type bytes that an element's sub begins with.
-const (
-	SubHashField   = 1
-	SubSetMember   = 2
-	SubZSetMember  = 3
-	SubZSetScore   = 4
-	SubListElement = 5
-	SubStreamEntry = 6
-	SubStreamState = 7 // the writers, groups, consumers and pending entries of a stream
-	SubStringPage  = 8 // see page.go
-)
-
-// FoundByName reports whether commands look up single elements of a kind. Elements of the other kinds are read by scans.
-func FoundByName(kind byte) bool {
-	return kind == SubHashField || kind == SubSetMember || kind == SubZSetMember || kind == SubStreamState || kind == SubStringPage
-}
-
-// foundByPlace reports whether commands look up elements of a kind by how many come before them in the order of their subs.
-func foundByPlace(kind byte) bool { return kind == SubListElement || kind == SubStreamEntry }
-
 // ElementRow is the row of one element of a collection: its latest write, or a tombstone.
 type ElementRow struct {
 	Stamp     Stamp

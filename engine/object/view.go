@@ -7,39 +7,6 @@ import (
 	"strconv"
 )
 
-// Type is the type that a key shows, in Redis's words.
-type Type uint8
-
-// The types.
-const (
-	TypeNone Type = iota
-	TypeString
-	TypeHash
-	TypeSet
-	TypeSortedSet
-	TypeList
-	TypeStream
-)
-
-// String returns the word that the TYPE command answers.
-func (t Type) String() string {
-	switch t {
-	case TypeString:
-		return "string"
-	case TypeHash:
-		return "hash"
-	case TypeSet:
-		return "set"
-	case TypeSortedSet:
-		return "zset"
-	case TypeList:
-		return "list"
-	case TypeStream:
-		return "stream"
-	}
-	return "none"
-}
-
 // ErrElsewhere is returned by Input.Load for a key in a partition that the operation does not run on.
 var ErrElsewhere = errors.New("object: the key is in another partition")
 
