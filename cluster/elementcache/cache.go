@@ -14,16 +14,14 @@ const (
 	maxBytes = 256 << 10
 	// rowBytes is what a row takes beside its bytes.
 	rowBytes = 64
-	// streamRuns is how many runs a stream has. One command reads its writer rows, a group, pending entries and both ends of its entries.
-	streamRuns = 8
 )
 
 // runsOf returns how many runs a key keeps whose latest run begins at a sub.
 func runsOf(from []byte) int {
-	if len(from) > 0 && object.TypeOfKind(from[0]) == object.TypeStream {
-		return streamRuns
+	if len(from) == 0 {
+		return 1
 	}
-	return 1
+	return object.TypeOfKind(from[0]).RunsPerCommand()
 }
 
 // Cache has the runs of a node. The nil Cache is one that keeps nothing.

@@ -1,7 +1,7 @@
 // Package elementcache keeps in memory what the store has of some elements of some keys, so that a pop, the first hundred of a list or the
 // best ten of a sorted set need no walk through the store.
 //
-// Of each key it has one run at most, and of a stream up to 8 that do not overlap. A run is all rows that are stored between two subs, tombstones too.
+// Of each key it has up to object.Type.RunsPerCommand runs, which do not overlap. A run is all rows that are stored between two subs, tombstones too.
 //
 //	subs in the store   a  b  c  d  e  f  g  h  i  j
 //	run                       [c  d  e  f )

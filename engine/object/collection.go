@@ -93,11 +93,8 @@ func (k *KeyState) putInto(all []Summary, sub []byte, was, now *ElementRow) []Su
 	if now != nil && now.gone(k.Forgotten) {
 		nowHash = 0
 	}
-	if sub[0] == SubZSetMember || foundByPlace(sub[0]) {
-		k.scored ^= wasHash ^ nowHash
-	}
-	if sub[0] == SubStreamState {
-		k.grouped ^= wasHash ^ nowHash
+	if kind := &kinds[sub[0]]; kind.rank != unranked {
+		k.rankChange[kind.slot] ^= wasHash ^ nowHash
 	}
 	if k.Track {
 		k.changes = append(k.changes, ElementChange{sub, wasHash, nowHash})

@@ -26,7 +26,8 @@
 //
 // The key hash is the top 38 bits of SipHash-2-4 of the key under the cluster's secret. So slot<<38|key hash is a SCAN cursor that
 // any node can continue, exact in a double. An empty sub is the key row; any other begins with a type byte: 1 hash field, 2 set
-// member, 3 zset member, 4 zset score, 5 list element, 6 stream entry.
+// member, 3 zset member, 4 zset score, 5 list element, 6 stream entry, 7 stream state, 8 string page. type.go has the tables of the types
+// and of these bytes.
 //
 // # Rows
 //

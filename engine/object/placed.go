@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Placed yields the subs and values of the elements that a run of a list or a stream has from one place on, counted from an end: a run with Skip. It returns false where the view does not
+// Placed yields the subs and values of the elements that a run has from one place on, counted from an end: a run with Skip. It returns false where the view does not
 // tell, since changes of other replicas have shifted the run too far.
 func (k *KeyState) Placed(r *Run) (iter.Seq2[[]byte, []byte], bool) {
 	in, skip := *r, r.Skip
@@ -68,5 +68,5 @@ func (k *KeyState) shifted(in *Run) (skip int, ok bool) {
 	return skip, !changed || skip >= 0 && live-skip >= want
 }
 
-// Lived reports whether the stored version of a changed element of a list or a stream was alive.
+// Lived reports whether the stored version of a changed element was alive. REQUIRES: its kind is ranked by its subs.
 func (e *ElementState) Lived() bool { return e.lived }

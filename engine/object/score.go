@@ -108,7 +108,7 @@ func (k *KeyState) Reindex() bool { return k.Row.Indexed && k.reindex }
 
 // changed notes that an element is not as it was. was is its version until now.
 func (k *KeyState) changed(e *ElementState, was *ElementRow) {
-	if !e.dirty && (foundByPlace(e.Sub[0]) || e.Sub[0] == SubStreamState) {
+	if !e.dirty && kinds[e.Sub[0]].rank == rankedBySub {
 		e.lived = was.Alive(k.Clear, k.now)
 	}
 	if !e.dirty && e.Sub[0] == SubZSetMember && !was.IsZero() && !was.Tombstone {
@@ -160,13 +160,10 @@ func ScoreCounts(score, by float64) bool {
 // that version was alive.
 func (e *ElementState) StoredScore() (score []byte, lived bool) { return e.score, e.lived }
 
-// RankedDigest returns the digest of the sorted set's members, or of a list's elements, and how the changes in the view have changed it (XOR).
+// RankedDigest returns the digest of the elements of a kind that has ranks, and how the changes in the view have changed it (XOR).
 func (k *KeyState) RankedDigest(kind byte) (digest, change uint64) {
 	s, _ := k.Counted(kind)
-	if kind == SubStreamState {
-		return k.digest(&s), k.grouped
-	}
-	return k.digest(&s), k.scored
+	return k.digest(&s), k.rankChange[kinds[kind].slot]
 }
 
 // InIndex reports whether an engine key is that of an index row.

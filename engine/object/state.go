@@ -9,7 +9,7 @@ func (r *KeyRow) StripLocal() {
 
 // Settle marks k as stored: nothing in it is dirty.
 func (k *KeyState) Settle() {
-	k.dirty, k.bare, k.scored, k.grouped, k.changes = false, false, 0, 0, nil
+	k.dirty, k.bare, k.rankChange, k.changes = false, false, [rankSlots]uint64{}, nil
 	k.ranked = k.rankedFloor()
 	for i := range k.Elements {
 		k.Elements[i].dirty = false

@@ -14,26 +14,7 @@ const (
 	TypeStream
 )
 
-// String returns the word that the TYPE command answers.
-func (t Type) String() string {
-	switch t {
-	case TypeString:
-		return "string"
-	case TypeHash:
-		return "hash"
-	case TypeSet:
-		return "set"
-	case TypeSortedSet:
-		return "zset"
-	case TypeList:
-		return "list"
-	case TypeStream:
-		return "stream"
-	}
-	return "none"
-}
-
-// Type bytes that an element's sub begins with.
+// Type bytes that an element's sub begins with. The kinds of one type must be neighbours.
 const (
 	SubHashField   = 1
 	SubSetMember   = 2
@@ -45,29 +26,80 @@ const (
 	SubStringPage  = 8 // see page.go
 )
 
-// FoundByName reports whether commands look up single elements of a kind. Elements of the other kinds are read by scans.
-func FoundByName(kind byte) bool {
-	return kind == SubHashField || kind == SubSetMember || kind == SubZSetMember || kind == SubStreamState || kind == SubStringPage
+// typeFacts is what code that serves every type knows of one type.
+type typeFacts struct {
+	name   string
+	kind   byte // see Type.Kind
+	popped bool // see Type.Popped
+	runs   int  // see Type.RunsPerCommand
 }
 
-// foundByPlace reports whether commands look up elements of a kind by how many come before them in the order of their subs.
-func foundByPlace(kind byte) bool { return kind == SubListElement || kind == SubStreamEntry }
+var types = [...]typeFacts{
+	TypeNone:      {name: "none"},
+	TypeString:    {name: "string"},
+	TypeHash:      {name: "hash", kind: SubHashField},
+	TypeSet:       {name: "set", kind: SubSetMember},
+	TypeSortedSet: {name: "zset", kind: SubZSetMember, popped: true},
+	TypeList:      {name: "list", kind: SubListElement, popped: true},
+	// One command reads the writer rows, a group, pending entries and both ends of the entries.
+	TypeStream: {name: "stream", kind: SubStreamEntry, runs: 8},
+}
+
+// kindFacts is what such code knows of the elements with one type byte.
+type kindFacts struct {
+	of     Type
+	byName bool // see FoundByName
+	rank   ranking
+	// slot is the index in KeyState.rankChange of a kind that has ranks. Two kinds of one type need different slots.
+	slot uint8
+}
+
+// ranking is the order in which commands count the elements of a kind: to find the element at a place, or the number in a range.
+type ranking uint8
+
+const (
+	unranked ranking = iota
+	rankedByScore
+	rankedBySub
+)
+
+// rankSlots is the most kinds with ranks that a type can have.
+const rankSlots = 2
+
+var kinds = [256]kindFacts{
+	SubHashField:   {of: TypeHash, byName: true},
+	SubSetMember:   {of: TypeSet, byName: true},
+	SubZSetMember:  {of: TypeSortedSet, byName: true, rank: rankedByScore},
+	SubListElement: {of: TypeList, rank: rankedBySub},
+	SubStreamEntry: {of: TypeStream, rank: rankedBySub},
+	SubStreamState: {of: TypeStream, byName: true, rank: rankedBySub, slot: 1},
+	SubStringPage:  {of: TypeString, byName: true},
+}
+
+// NumTypes is the number of types, with TypeNone.
+const NumTypes = Type(len(types))
+
+func (t Type) facts() *typeFacts {
+	if t >= NumTypes {
+		t = TypeNone
+	}
+	return &types[t]
+}
+
+// String returns the word that the TYPE command answers.
+func (t Type) String() string { return t.facts().name }
+
+// Kind returns the type byte of the elements that clients see of a collection; 0 for a string or a missing key.
+func (t Type) Kind() byte { return t.facts().kind }
+
+// Popped reports whether clients that wait for a key of the type take its elements away from each other, as BLPOP does.
+func (t Type) Popped() bool { return t.facts().popped }
+
+// RunsPerCommand returns how many separate runs of a key a command usually reads. A node caches that many.
+func (t Type) RunsPerCommand() int { return max(t.facts().runs, 1) }
 
 // TypeOfKind returns the type of a key whose elements' subs begin with kind.
-func TypeOfKind(kind byte) Type {
-	switch kind {
-	case SubHashField:
-		return TypeHash
-	case SubSetMember:
-		return TypeSet
-	case SubZSetMember:
-		return TypeSortedSet
-	case SubListElement:
-		return TypeList
-	case SubStreamEntry, SubStreamState:
-		return TypeStream
-	case SubStringPage:
-		return TypeString
-	}
-	return TypeNone
-}
+func TypeOfKind(kind byte) Type { return kinds[kind].of }
+
+// FoundByName reports whether commands look up single elements of a kind. Elements of the other kinds are read by scans.
+func FoundByName(kind byte) bool { return kinds[kind].byName }

@@ -73,10 +73,9 @@ type KeyState struct {
 	// Scope is what the digest speaks of beside the key row.
 	Scope Scope
 
-	scored  uint64 // how the digest of the sorted set's summary has changed, or that of the list's
-	grouped uint64 // the same for the state rows of a stream
-	ranked  Stamp  // the floor of that summary as it is stored: under it the scores are in the index
-	reindex bool   // the index may have members at scores that they do not show: see Reindex
+	rankChange [rankSlots]uint64 // how the digests of the summaries of the kinds with ranks have changed
+	ranked     Stamp             // the floor of the sorted set's summary as it is stored: under it the scores are in the index
+	reindex    bool              // the index may have members at scores that they do not show: see Reindex
 	// KeepsSiblings says that the key has the rule "conflict: siblings" on this node. Apply then turns writes of a string, and its deletion, into
 	// updates that replace the siblings in Row and no others.
 	KeepsSiblings bool
@@ -95,7 +94,7 @@ type ElementState struct {
 	Sub   []byte
 	Row   ElementRow
 	dirty bool
-	// Of a dirty member of a sorted set: the stored score, nil for none, and whether that version was alive. Of a dirty element of a list the latter.
+	// Of a dirty member of a sorted set: the stored score, nil for none, and whether that version was alive. Of a dirty element that is ranked by its sub, only the latter.
 	score []byte
 	lived bool
 }
