@@ -30,11 +30,11 @@ func one(b bool) int {
 func (p *partition) countLocked(changes []rows.Count) {
 	for i := range changes {
 		c := &changes[i]
-		if !c.Stream.Quiet && p.node.queues.some.Load() > 0 {
+		if !c.News.Quiet && p.node.queues.some.Load() > 0 {
 			p.node.queues.written(c.Key, c.After.Stored)
 		}
-		if c.Stream.Trimmed {
-			p.node.expirer.trimmed.add(c.Key)
+		if c.News.Leftovers != object.TypeNone {
+			p.node.expirer.leftovers.add(leftover{string(c.Key), c.News.Leftovers})
 		}
 		if c.Siblings {
 			if key, err := object.ParseRowKey(c.Key); err == nil { // it is a key that this node has just made

@@ -21,13 +21,13 @@ const (
 )
 
 // Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,
-// corrects the counts and notifies clients. It also purges the trimmed entries of streams.
+// corrects the counts and notifies clients. It also purges the leftover rows that writes report.
 type Expirer struct {
 	node  *Node
 	watch atomic.Pointer[ExpiryWatch]
 	count atomic.Int64
 
-	trimmed trimmedStreams
+	leftovers leftovers
 
 	// Used by run only:
 	calls   []*Call  // started, not finished
@@ -67,7 +67,7 @@ func (e *Expirer) run(ctx context.Context) {
 			err = fmt.Errorf("find expired rows: %w", err)
 		}
 		err = errors.Join(err, e.sweep(ctx, keys))
-		switch purging := e.trimmed.purge(ctx, e.node); {
+		switch purging := e.leftovers.purge(ctx, e.node); {
 		case err != nil && ctx.Err() == nil:
 			e.node.log.Error("expired keys not removed", "error", err)
 			pause = sweepBackoff

@@ -21,6 +21,14 @@ type index interface {
 // indexes returns the indexes of all data types.
 func indexes() [4]index { return [...]index{zsetIndex{}, listIndex{}, streamIndex{}, groupIndex{}} }
 
+// upkeepOf returns the upkeep of a data type; nil for a type that needs none.
+func upkeepOf(t object.Type) upkeep {
+	if t == object.TypeStream {
+		return streamUpkeep{}
+	}
+	return nil
+}
+
 // indexOf returns the index that serves a run; nil for a plain run of names.
 func indexOf(r *object.Run) index {
 	for _, x := range indexes() {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondokv/rondo/engine/hll"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
 )
 
 // Presence is what the counts of keys need to know of a key row.
@@ -31,7 +30,7 @@ type Count struct {
 	Siblings      bool   // the key is left with more than one sibling
 	Key           []byte // the engine key of the key row
 	Before, After Presence
-	Stream        stream.News
+	News          News
 }
 
 // Write says how Put stores a key.
@@ -60,7 +59,7 @@ func Changed(k *object.KeyState) bool {
 // Put adds the changed rows of the key to the batch. It encodes them in the spare room of buf, which it returns.
 func (key Key) Put(w Write, buf []byte) []byte {
 	k := key.state
-	packed, news := false, stream.NewsOf(k) // before dead elements are dropped
+	packed, news := false, newsOf(k) // before dead elements are dropped
 	if k.Row.HasElements && Changed(k) {
 		key.sumElements(w.Purge)
 		room := new([]byte)
@@ -92,7 +91,7 @@ func (key Key) Put(w Write, buf []byte) []byte {
 			at, row = buf[start:end:end], buf[end:len(buf):len(buf)]
 		}
 		key.put(at, row)
-		key.host.Count(Count{Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k), Siblings: hasSiblings(k), Stream: news})
+		key.host.Count(Count{Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k), Siblings: hasSiblings(k), News: news})
 	}
 	for i := range k.Elements {
 		if e := &k.Elements[i]; e.Dirty() && !packed {

@@ -4,7 +4,18 @@ import (
 	"bytes"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/stream"
 )
+
+// streamUpkeep wakes readers only for new entries and destroyed groups, and purges the rows of trimmed entries.
+type streamUpkeep struct{}
+
+func (streamUpkeep) news(k *object.KeyState) (quiet, leftovers bool) {
+	n := stream.NewsOf(k)
+	return n.Quiet, n.Trimmed
+}
+
+func (streamUpkeep) purge(key object.KeyRef) Purge { return stream.NewPurge(key) }
 
 // streamIndex finds the entry of a rank, and the rank of an id, in a long stream. It has no rows.
 //

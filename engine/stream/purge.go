@@ -7,11 +7,9 @@ const PurgeRows = 500
 
 // Purge is the operation that removes the first rows of a stream's trimmed entries. It is an ordinary write at the key's primary.
 type Purge struct {
-	// More is set by Eval if trimmed rows may be left.
-	More bool
-
 	key    [1]object.KeyRef
 	reader Reader
+	more   bool
 }
 
 // NewPurge returns the next step of the purge of a key.
@@ -30,13 +28,16 @@ func (p *Purge) Reads() object.ReadSet {
 func (p *Purge) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	s := Open(in, v, 0)
 	rows, ok := p.reader.Stored(s, Range{To: s.Floor, Most: PurgeRows})
-	if p.More = len(rows) == PurgeRows; !ok {
+	if p.more = len(rows) == PurgeRows; !ok {
 		m.ReadMore()
 	}
 	for i := range rows {
 		s.Drop(m, rows[i].ID)
 	}
 }
+
+// More reports whether the last Eval may have left trimmed rows.
+func (p *Purge) More() bool { return p.more }
 
 // News is what the changes of a key mean to the node that stores them. It is zero for a key of another type.
 type News struct {

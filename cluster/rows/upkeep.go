@@ -1,0 +1,45 @@
+package rows
+
+import "github.com/rondokv/rondo/engine/object"
+
+// upkeep is the work that a data type asks of the node after a write. Implementations have no state.
+type upkeep interface {
+	// news looks at a changed key before it is stored. The view has only the elements that the operation has read or written.
+	news(k *object.KeyState) (quiet, leftovers bool)
+	// purge returns the next step of the purge of a key.
+	purge(key object.KeyRef) Purge
+}
+
+// News is what the changes of a key mean to the node that stores them.
+type News struct {
+	// Quiet says that the changes give a waiting client nothing to do.
+	Quiet bool
+	// Leftovers is the key's type if the key may have live rows that no longer show, and else TypeNone. NewPurge removes these rows.
+	Leftovers object.Type
+}
+
+// newsOf returns the news of a key that is about to be stored. Of two types in the view, the type with the greater type bytes decides.
+func newsOf(k *object.KeyState) (n News) {
+	if len(k.Elements) == 0 {
+		return n
+	}
+	t := object.TypeOfKind(k.Elements[len(k.Elements)-1].Sub[0])
+	if u := upkeepOf(t); u != nil {
+		var leftovers bool
+		if n.Quiet, leftovers = u.news(k); leftovers {
+			n.Leftovers = t
+		}
+	}
+	return n
+}
+
+// Purge is an operation that removes some leftover rows of a key. It runs as an ordinary write at the key's primary.
+type Purge interface {
+	Reads() object.ReadSet
+	Eval(in *object.Input, v *object.View, m *object.Mutation)
+	// More reports whether the last Eval may have left such rows.
+	More() bool
+}
+
+// NewPurge returns the next step of the purge of a key. REQUIRES: t is the Leftovers of a News, and not TypeNone.
+func NewPurge(t object.Type, key object.KeyRef) Purge { return upkeepOf(t).purge(key) }
