@@ -34,7 +34,7 @@ func (q *queues) change(fn func(*turn.Queues)) {
 	q.some.Store(int32(q.turns.Len()))
 }
 
-// written wakes the waiters of a key whose turn it is. A key that is no longer stored wakes only the readers of a stream.
+// written wakes the waiters of a key whose turn it is. A key that is no longer stored wakes only its readers.
 func (q *queues) written(rowKey []byte, stored bool) {
 	q.change(func(t *turn.Queues) {
 		if stored {

@@ -9,8 +9,8 @@
 // A waiter keeps its place until it has an element or gives up. A waiter of another node is woken by the answer to its question, and asks again
 // before it looks.
 //
-// A stream has a queue for each group, since one consumer of each group gets a new entry. Its plain readers (XREAD) take nothing from each other,
-// so they share a queue in which all are woken.
+// Readers leave the elements in the key. Plain readers (XREAD) take nothing from each other, so they share a queue in which all are woken. Each
+// group of readers (XREADGROUP) has a queue, since one reader of each group gets a new element.
 //
 // Invariant: whoever waits joins the queue before it looks, so that it is woken by every write that it has not seen.
 //

@@ -11,8 +11,8 @@ import (
 type Queues struct {
 	byName map[string][]*Place
 	away   map[ID]*Place
-	// ofStream has the names of the queues of each stream, by the key of its row.
-	ofStream map[string][]string
+	// readers has the names of the queues of readers, by the key of the row that they wait for.
+	readers map[string][]string
 }
 
 // Place is one who waits, in one or more queues.
@@ -42,10 +42,7 @@ type ID struct {
 // maxAway bounds the places of other nodes. A waiter without a place is not woken, and tries once a second.
 const maxAway = 1 << 17
 
-// types are those that somebody can wait to pop from.
-var types = [...]object.Type{object.TypeList, object.TypeSortedSet}
-
-// NameOf names the queue of those who wait until the key with this row is of a type. Each type has its own: a list would otherwise wake who waits
+// NameOf names the queue of those who wait to pop from the key with this row, once it is of a type. Each type has its own: a list would otherwise wake who waits
 // for a sorted set, and nobody else. That of lists is the row's key alone, as it was when there were no others.
 func NameOf(rowKey []byte, of object.Type) string {
 	if of == object.TypeList {
@@ -60,7 +57,7 @@ func (q *Queues) Len() int { return len(q.byName) }
 // Add gives a place in its queues; false if there are too many, or it has one.
 func (q *Queues) Add(p *Place) bool {
 	if q.byName == nil {
-		q.byName, q.away, q.ofStream = make(map[string][]*Place), make(map[ID]*Place), make(map[string][]string)
+		q.byName, q.away, q.readers = make(map[string][]*Place), make(map[ID]*Place), make(map[string][]string)
 	}
 	if p.ID.Node != 0 {
 		if len(q.away) >= maxAway || q.away[p.ID] != nil {
@@ -71,8 +68,8 @@ func (q *Queues) Add(p *Place) bool {
 	}
 	for _, name := range p.Queues {
 		all := q.byName[name]
-		if key := streamOf(name); key != "" && len(all) == 0 {
-			q.ofStream[key] = append(q.ofStream[key], name)
+		if key := keyOfReaders(name); key != "" && len(all) == 0 {
+			q.readers[key] = append(q.readers[key], name)
 		}
 		at, _ := slices.BinarySearchFunc(all, p.Since+1, func(o *Place, since object.HLC) int { return cmp.Compare(o.Since, since) })
 		q.byName[name] = slices.Insert(all, at, p)
@@ -143,7 +140,7 @@ func (q *Queues) remove(p *Place) {
 			q.byName[name] = rest
 		} else {
 			delete(q.byName, name)
-			q.forgetStream(name)
+			q.forgetReaders(name)
 		}
 	}
 	if p.ID.Node != 0 {
@@ -156,8 +153,10 @@ func (q *Queues) remove(p *Place) {
 
 // Written wakes the first who waits for a key, for each type that it may have now.
 func (q *Queues) Written(rowKey []byte) {
-	for _, t := range types {
-		q.wake(NameOf(rowKey, t))
+	for t := range object.NumTypes {
+		if t.Popped() {
+			q.wake(NameOf(rowKey, t))
+		}
 	}
 	q.WakeReaders(rowKey)
 }

@@ -32,8 +32,8 @@ func TestOrder(t *testing.T) {
 		do   func()
 		want string
 	}{
-		{write, "[dead dead left first ranked]"},
-		{write, "[first ranked]"},
+		{write, "[ranked dead dead left first]"},
+		{write, "[ranked first]"},
 		{func() { q.Written([]byte("none")) }, "[]"},
 		{func() { q.Refresh(late) }, "[]"},
 		{func() { q.Refresh(first) }, "[first]"},
@@ -41,9 +41,9 @@ func TestOrder(t *testing.T) {
 		{func() { q.Written([]byte("other")) }, "[]"},
 		{write, "[ranked]"}, // away knows already, and keeps its turn
 		{func() { q.Refresh(away) }, "[]"},
-		{write, "[away ranked]"},
+		{write, "[ranked away]"},
 		{func() { away = join("again", 20, true, 10, "k") }, "[away left]"}, // as an older node asks
-		{write, "[again ranked]"},
+		{write, "[ranked again]"},
 		{func() { q.LeaveAway(away.ID, nil) }, "[again left late]"},
 	} {
 		woken = nil

@@ -8,15 +8,15 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// For is what a waiter waits for at each of its keys.
+// For is what a waiter waits for at each of its keys. A waiter for a type that is not Popped is a reader: it leaves the elements in the key.
 type For struct {
 	Type object.Type
-	// Grouped says that it reads a stream as a consumer of Group.
+	// Grouped says that a reader shares the new elements with the others in Group.
 	Grouped bool
 	Group   string
 }
 
-// The name of a stream's queue begins with a byte that begins no row key:
+// The name of a queue of readers begins with a byte that begins no row key:
 //
 //	readerMark | length u32 | row key
 //	groupMark  | length u32 | row key | group
@@ -28,7 +28,7 @@ const (
 
 // Queue names the waiter's queue at the key with this row.
 func (f For) Queue(rowKey []byte) string {
-	if f.Type != object.TypeStream {
+	if f.Type.Popped() {
 		return NameOf(rowKey, f.Type)
 	}
 	mark := readerMark
@@ -41,8 +41,8 @@ func (f For) Queue(rowKey []byte) string {
 // shared reports whether a write wakes all waiters of a queue.
 func shared(name string) bool { return strings.HasPrefix(name, readerMark) }
 
-// streamOf returns the row key in the name of a stream's queue; empty for any other name.
-func streamOf(name string) string {
+// keyOfReaders returns the row key in the name of a queue of readers; empty for any other name.
+func keyOfReaders(name string) string {
 	if len(name) < headLen || !shared(name) && !strings.HasPrefix(name, groupMark) {
 		return ""
 	}
@@ -53,20 +53,20 @@ func streamOf(name string) string {
 	return name[headLen:][:n]
 }
 
-// forgetStream is called when a queue has become empty.
-func (q *Queues) forgetStream(name string) {
-	key := streamOf(name)
-	if rest := slices.DeleteFunc(q.ofStream[key], func(o string) bool { return o == name }); len(rest) > 0 {
-		q.ofStream[key] = rest
+// forgetReaders is called when a queue has become empty.
+func (q *Queues) forgetReaders(name string) {
+	key := keyOfReaders(name)
+	if rest := slices.DeleteFunc(q.readers[key], func(o string) bool { return o == name }); len(rest) > 0 {
+		q.readers[key] = rest
 	} else {
-		delete(q.ofStream, key)
+		delete(q.readers, key)
 	}
 }
 
-// WakeReaders wakes all plain readers of a stream, and the first waiter of each of its groups. Call it in place of Written for a key that was
+// WakeReaders wakes all plain readers of a key, and the first waiter of each of its groups. Call it in place of Written for a key that was
 // deleted: the groups are gone with it.
 func (q *Queues) WakeReaders(rowKey []byte) {
-	for _, name := range slices.Clone(q.ofStream[string(rowKey)]) { // a waiter that cannot be told is removed
+	for _, name := range slices.Clone(q.readers[string(rowKey)]) { // a waiter that cannot be told is removed
 		if !shared(name) {
 			q.wake(name)
 			continue

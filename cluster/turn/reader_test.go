@@ -42,7 +42,7 @@ func TestStreamWaiters(t *testing.T) {
 	for _, p := range places {
 		q.Leave(p, false)
 	}
-	if q.Len() != 0 || len(q.ofStream) != 0 {
-		t.Errorf("%d queues and %d streams are left", q.Len(), len(q.ofStream))
+	if q.Len() != 0 || len(q.readers) != 0 {
+		t.Errorf("%d queues and %d streams are left", q.Len(), len(q.readers))
 	}
 }
