@@ -10,36 +10,6 @@ import (
 
 // A command on a collection reads as little of it as it needs: the elements that its arguments name, their number, or all.
 
-// collectionType is what the commands on keys of any type ask a type of collection.
-type collectionType interface {
-	// kind returns the type byte of its elements.
-	kind() byte
-	// encoding returns the reply of OBJECT ENCODING. all is nil for a collection that is over the limits of Encodings.
-	encoding(k *object.KeyState, all []element) string
-	// arrange puts elements that are sorted by name into the order in which Redis keeps them.
-	arrange(all []element)
-	// scanned appends what a scan shows of an element behind its name. It keeps value.
-	scanned(dst []resp.Value, value []byte, packed bool) []resp.Value
-}
-
-// typeOf returns a type of collection. A string or a missing key counts as an empty hash.
-func typeOf(t object.Type) collectionType {
-	switch t {
-	case object.TypeSet:
-		return setType{}
-	case object.TypeSortedSet:
-		return zsetType{}
-	case object.TypeList:
-		return listType{}
-	case object.TypeStream:
-		return streamType{}
-	}
-	return hashType{}
-}
-
-// elementKind returns the type byte of the elements of a collection.
-func elementKind(t object.Type) byte { return typeOf(t).kind() }
-
 // mismatch returns WRONGTYPE for a key that shows another type. A missing key is an empty collection. With TypeNone any type is right.
 func mismatch(k *object.KeyState, want object.Type) resp.Error {
 	if t := k.Type(); t != want && t != object.TypeNone && want != object.TypeNone {
