@@ -5,9 +5,10 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
-func hashCommands(l Limits) []Command {
+func (hashType) commands(l Limits) []Command {
 	const hash = object.TypeHash
 	return []Command{
 		{Name: "hget", Parse: readingOne(hash, elementValue), Hits: HitSeen},
@@ -45,7 +46,6 @@ func hashCommands(l Limits) []Command {
 
 type hashType struct{}
 
-func (hashType) kind() byte        { return object.SubHashField }
 func (hashType) arrange([]element) {}
 
 func (hashType) encoding(k *object.KeyState, all []element) string {
@@ -67,5 +67,14 @@ func expiresPartly(k *object.KeyState) bool {
 	return slices.ContainsFunc(k.Elements, func(e object.ElementState) bool {
 		_, at, _ := k.Shown(&e)
 		return at != 0
+	})
+}
+
+func (hashType) payload() payloadCodec {
+	export := func(name, value []byte, at int64) rdb.Element {
+		return rdb.Element{Name: name, Value: value, ExpireAt: at}
+	}
+	return elementCodec(rdb.TypeHash, export, func(_ *object.Input, m *object.Mutation, _ int, e *rdb.Element) {
+		m.SetElementUntil(0, object.Field(e.Name), e.Value, min(e.ExpireAt, object.MaxMillis))
 	})
 }

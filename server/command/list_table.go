@@ -3,9 +3,10 @@ package command
 import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
-func listCommands() []Command {
+func (listType) commands(Limits) []Command {
 	const list, head, tail = object.TypeList, object.Head, object.Tail
 	return []Command{
 		{Name: "llen", Parse: counting(list), Hits: HitSeen},
@@ -37,7 +38,13 @@ func listCommands() []Command {
 
 type listType struct{}
 
-func (listType) kind() byte                                              { return object.SubListElement }
 func (listType) encoding(*object.KeyState, []element) string             { return "quicklist" }
 func (listType) arrange([]element)                                       {}
 func (listType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
+
+func (listType) payload() payloadCodec {
+	export := func(_, value []byte, _ int64) rdb.Element { return rdb.Element{Value: value} }
+	return elementCodec(rdb.TypeList, export, func(in *object.Input, m *object.Mutation, i int, e *rdb.Element) {
+		m.SetElement(0, object.ListElement(object.Tail, in.Stamp, i), e.Value)
+	})
+}

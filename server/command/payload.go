@@ -28,44 +28,14 @@ func evalDump(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Val
 
 // exportValue returns what a key shows, and about how many bytes its payload has. REQUIRES: all elements are in the view.
 func exportValue(in *object.Input, k *object.KeyState) (v *rdb.Value, size int) {
-	const framing = 20 // of a payload, and at most of an element without an expiry
-	t := k.Type()
-	switch t {
-	case object.TypeString:
+	if k.Type() == object.TypeString {
 		text, _ := k.Text()
 		v = &rdb.Value{Type: rdb.TypeString, String: text.Slice()}
-		return v, framing + len(v.String)
-	case object.TypeList:
-		v = &rdb.Value{Type: rdb.TypeList}
-	case object.TypeSet:
-		v = &rdb.Value{Type: rdb.TypeSet}
-	case object.TypeSortedSet:
-		v = &rdb.Value{Type: rdb.TypeSortedSet}
-	case object.TypeHash:
-		v = &rdb.Value{Type: rdb.TypeHash}
-	case object.TypeStream:
-		v = &rdb.Value{Type: rdb.TypeStream}
-		v.Stream, size = exportStream(in, k)
-		return v, framing + size
+		return v, payloadFraming + len(v.String)
 	}
-	kind := elementKind(t)
-	v.Elements, size = make([]rdb.Element, 0, k.Count(kind)), framing
-	for i := range k.Elements {
-		stored := &k.Elements[i]
-		value, at, shows := k.Shown(stored)
-		if !shows || stored.Sub[0] != kind {
-			continue
-		}
-		e := rdb.Element{Name: stored.Sub[1:], Value: value, ExpireAt: at}
-		switch t {
-		case object.TypeList:
-			e.Name = nil
-		case object.TypeSortedSet:
-			e.Value, e.Score = nil, object.Score(value)
-		}
-		v.Elements, size = append(v.Elements, e), size+framing+len(e.Name)+len(e.Value)
-	}
-	return v, size
+	c := typeOf(k.Type()).payload()
+	v = &rdb.Value{Type: c.as}
+	return v, payloadFraming + c.export(in, k, v)
 }
 
 // restore is RESTORE: https://redis.io/commands/restore. Redis looks at the key before it looks at the TTL and the payload.
@@ -131,18 +101,23 @@ func (o *restore) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 		}
 	case value.Type == rdb.TypeString:
 		m.Set(0, value.String, at)
-	case m.Fits((len(value.Elements) + streamRows(value.Stream)) * changeCost):
-		m.ClearOld(0, 0)
-		if value.Type == rdb.TypeStream {
-			importStream(in, m, value.Stream)
-		} else {
-			importElements(m, value, in.Stamp)
-		}
-		if at != 0 { // the expiry comes last, as in copyValue
-			m.Expire(0, at)
-		}
+	default:
+		restoreCollection(in, m, value, at)
 	}
 	return resp.OK()
+}
+
+// restoreCollection replaces key 0 with a value that expires at a time; 0 for never.
+func restoreCollection(in *object.Input, m *object.Mutation, v *rdb.Value, at int64) {
+	c := codecOf(v.Type)
+	if !m.Fits(c.rows(v) * changeCost) {
+		return
+	}
+	m.ClearOld(0, 0)
+	c.restore(in, m, v)
+	if at != 0 { // the expiry comes last, as in copyValue
+		m.Expire(0, at)
+	}
 }
 
 // expireAt returns when the key expires in ms since the Unix epoch, 0 for never.
@@ -168,8 +143,10 @@ func (o *restore) decode(m *object.Mutation) (*rdb.Value, resp.Error) {
 		limit = min(limit, m.Limit)
 	}
 	value, err := rdb.Decode(o.payload, limit)
-	if err == nil && value.Stream != nil && streamBytes(value.Stream) > limit {
-		err = rdb.ErrTooLarge
+	if err == nil {
+		if repeated := codecOf(value.Type).repeated; repeated != nil && repeated(value) > limit {
+			err = rdb.ErrTooLarge
+		}
 	}
 	var unsupported rdb.UnsupportedError
 	switch {
@@ -184,21 +161,4 @@ func (o *restore) decode(m *object.Mutation) (*rdb.Value, resp.Error) {
 		return nil, resp.UnsupportedPayload(string(unsupported))
 	}
 	return nil, resp.ErrPayloadFormat
-}
-
-// importElements writes the elements of a value to key 0, which was cleared.
-func importElements(m *object.Mutation, v *rdb.Value, s object.Stamp) {
-	m.Changes = slices.Grow(m.Changes, len(v.Elements)+1)
-	for i, e := range v.Elements {
-		switch v.Type {
-		case rdb.TypeList:
-			m.SetElement(0, object.ListElement(object.Tail, s, i), e.Value)
-		case rdb.TypeSet:
-			m.SetElement(0, object.Member(e.Name), nil)
-		case rdb.TypeSortedSet:
-			m.SetElement(0, object.Ranked(e.Name), object.AppendScore(nil, e.Score))
-		case rdb.TypeHash:
-			m.SetElementUntil(0, object.Field(e.Name), e.Value, min(e.ExpireAt, object.MaxMillis))
-		}
-	}
 }

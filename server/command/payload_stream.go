@@ -10,13 +10,16 @@ import (
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
+func (streamType) payload() payloadCodec {
+	return payloadCodec{as: rdb.TypeStream, export: exportStream, restore: importStream, rows: streamRows, repeated: streamBytes}
+}
+
 // rowsIn returns the run of the subs in a span.
 func rowsIn(s object.Span) *object.Run { return &object.Run{From: s.Lo, To: s.Hi} }
 
-// exportStream returns the stream that a key shows, and about how many bytes its payload has. REQUIRES: all elements are in the view.
-func exportStream(in *object.Input, k *object.KeyState) (out *rdb.Stream, size int) {
+func exportStream(in *object.Input, k *object.KeyState, v *rdb.Value) (size int) {
 	state := stream.Open(in, &object.View{Keys: []object.KeyState{*k}}, 0).State
-	out = &rdb.Stream{MaxDeletedID: rdb.ID(state.Deleted)}
+	out := &rdb.Stream{MaxDeletedID: rdb.ID(state.Deleted)}
 	for i := range k.Elements {
 		sub := k.Elements[i].Sub
 		value, _, shows := k.Shown(&k.Elements[i])
@@ -34,7 +37,8 @@ func exportStream(in *object.Input, k *object.KeyState) (out *rdb.Stream, size i
 		}
 	}
 	out.LastID, out.EntriesAdded = rdb.ID(state.Last), min(max(state.Added, uint64(len(out.Entries))), math.MaxInt64)
-	return out, size
+	v.Stream = out
+	return size
 }
 
 func exportGroup(k *object.KeyState, g stream.Group) rdb.Group {
@@ -62,11 +66,9 @@ func exportGroup(k *object.KeyState, g stream.Group) rdb.Group {
 	return out
 }
 
-// streamRows returns how many rows importStream writes; 0 for nil.
-func streamRows(s *rdb.Stream) int {
-	if s == nil {
-		return 0
-	}
+// streamRows returns how many rows importStream writes.
+func streamRows(v *rdb.Value) int {
+	s := v.Stream
 	n := 2 + len(s.Entries)
 	for i := range s.Groups {
 		n += 1 + len(s.Groups[i].Consumers) + 2*len(s.Groups[i].Pending)
@@ -75,8 +77,8 @@ func streamRows(s *rdb.Stream) int {
 }
 
 // streamBytes returns how many bytes the names of groups and consumers take in the rows of their members, which repeat them.
-func streamBytes(s *rdb.Stream) (n int) {
-	for _, g := range s.Groups {
+func streamBytes(v *rdb.Value) (n int) {
+	for _, g := range v.Stream.Groups {
 		n += len(g.Name) * len(g.Consumers)
 		for _, p := range g.Pending {
 			n += 2 * (len(g.Name) + len(g.Consumers[p.Consumer].Name))
@@ -86,8 +88,8 @@ func streamBytes(s *rdb.Stream) (n int) {
 }
 
 // importStream writes a stream to key 0, which was cleared.
-func importStream(in *object.Input, m *object.Mutation, from *rdb.Stream) {
-	s := stream.New(in, 0)
+func importStream(in *object.Input, m *object.Mutation, v *rdb.Value) {
+	s, from := stream.New(in, 0), v.Stream
 	s.Create(m)
 	for _, e := range from.Entries {
 		s.Add(m, stream.ID(e.ID), e.Fields)

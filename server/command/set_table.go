@@ -3,9 +3,10 @@ package command
 import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
-func setCommands(l Limits) []Command {
+func (setType) commands(l Limits) []Command {
 	const set = object.TypeSet
 	return []Command{
 		{Name: "sismember", Parse: readingOne(set, elementExists), Hits: HitSeen},
@@ -32,7 +33,6 @@ func setCommands(l Limits) []Command {
 
 type setType struct{}
 
-func (setType) kind() byte                                              { return object.SubSetMember }
 func (setType) arrange(all []element)                                   { orderMembers(all) }
 func (setType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
 
@@ -41,4 +41,11 @@ func (setType) encoding(_ *object.KeyState, all []element) string {
 		return "intset"
 	}
 	return "hashtable"
+}
+
+func (setType) payload() payloadCodec {
+	export := func(name, _ []byte, _ int64) rdb.Element { return rdb.Element{Name: name} }
+	return elementCodec(rdb.TypeSet, export, func(_ *object.Input, m *object.Mutation, _ int, e *rdb.Element) {
+		m.SetElement(0, object.Member(e.Name), nil)
+	})
 }

@@ -99,7 +99,8 @@ func sortable(k *object.KeyState) (all [][]byte, err resp.Error) {
 	switch kind {
 	case object.TypeNone:
 		return nil, ""
-	case object.TypeString, object.TypeHash, object.TypeStream:
+	case object.TypeList, object.TypeSet, object.TypeSortedSet:
+	default:
 		return nil, resp.ErrWrongType
 	}
 	elements := liveElements(k, kind)

@@ -8,7 +8,7 @@ func streamGroupCommands() []Command {
 		{Name: "xgroup|createconsumer", Parse: parseCreateConsumer, notify: notifySought},
 		{Name: "xgroup|delconsumer", Parse: parseDeleteConsumer, notify: notifySought},
 
-		{Name: "xreadgroup", Parse: parseReadGroup, Hits: HitSeen, Split: SplitStreams, Timeout: streamTimeout, notify: notifySought},
+		{Name: "xreadgroup", Parse: parseReadGroup, Hits: HitSeen, Split: SplitOwn, Timeout: streamTimeout, notify: notifySought},
 		{Name: "xack", Parse: parseAck, Hits: HitSeen, notify: notifySought},
 		{Name: "xclaim", Parse: parseClaim, Hits: HitSeen, notify: notifySought},
 		{Name: "xautoclaim", Parse: parseAutoClaim, Hits: HitSeen, notify: notifySought},

@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// StreamRead is the arguments of XREAD or XREADGROUP. The server waits and splits by them. So a row needs only Split: SplitStreams and
+// StreamRead is the arguments of XREAD or XREADGROUP. The server waits and splits by them. So a row needs only Split: SplitOwn and
 // Timeout: streamTimeout, and an operation that replies with streamsReply.
 type StreamRead struct {
 	// Keys and IDs are in step. The ids are not checked: Redis looks at each key before its id.

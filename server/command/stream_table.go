@@ -5,19 +5,19 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-func streamCommands() []Command {
-	return []Command{
+func (streamType) commands(Limits) []Command {
+	return append(streamGroupCommands(), []Command{
 		{Name: "xlen", Parse: parseXLen, Hits: HitSeen},
 		{Name: "xrange", Parse: rangeOfEntries(false), Hits: HitSeen},
 		{Name: "xrevrange", Parse: rangeOfEntries(true), Hits: HitSeen},
-		{Name: "xread", Parse: parseXRead, Hits: HitSeen, Split: SplitStreams, Timeout: streamTimeout},
+		{Name: "xread", Parse: parseXRead, Hits: HitSeen, Split: SplitOwn, Timeout: streamTimeout},
 		{Name: "xinfo|stream", Parse: parseXInfoStream, Hits: HitSeen},
 
 		{Name: "xadd", Parse: parseXAdd, notify: notifyStream("xadd")},
 		{Name: "xtrim", Parse: parseXTrim, notify: notifyStream("")},
 		{Name: "xdel", Parse: parseXDel},
 		{Name: "xsetid", Parse: parseXSetID},
-	}
+	}...)
 }
 
 // notifyStream is the notifier of a command that may trim. Its own event, if it has one, comes before xtrim.
@@ -34,7 +34,6 @@ func notifyStream(name string) notifier {
 
 type streamType struct{}
 
-func (streamType) kind() byte                                              { return object.SubStreamEntry }
 func (streamType) encoding(*object.KeyState, []element) string             { return "stream" }
 func (streamType) arrange([]element)                                       {}
 func (streamType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }

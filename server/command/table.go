@@ -27,7 +27,13 @@ type Command struct {
 
 // commands are the rows. To serve another command, write one here: its facts come from package resp.
 func commands(l Limits) []Command {
-	return slices.Concat(stringCommands(l), bitmapCommands(l), hashCommands(l), setCommands(l), zsetCommands(l), geoCommands(), hyperLogLogCommands(), listCommands(), streamCommands(), streamGroupCommands(), keyCommands(l), payloadCommands(l))
+	rows := slices.Concat(stringCommands(l), bitmapCommands(l), hyperLogLogCommands(), geoCommands(), keyCommands(l), payloadCommands(l))
+	for _, t := range collectionTypes {
+		if t != nil {
+			rows = append(rows, t.commands(l)...)
+		}
+	}
+	return rows
 }
 
 func stringCommands(l Limits) []Command {
@@ -104,11 +110,11 @@ type Split uint8
 
 // The ways to split.
 const (
-	SplitNone    Split = iota // not at all: the keys must be of one slot
-	SplitArray                // MGET: a reply an argument, gathered in order
-	SplitSum                  // DEL: the sum of the replies
-	SplitPairs                // MSET: every second argument is a key, and the reply is OK
-	SplitStreams              // XREAD: see StreamRead; the reply has the streams that any part has returned
+	SplitNone  Split = iota // not at all: the keys must be of one slot
+	SplitArray              // MGET: a reply an argument, gathered in order
+	SplitSum                // DEL: the sum of the replies
+	SplitPairs              // MSET: every second argument is a key, and the reply is OK
+	SplitOwn                // in a way of its own: the command has a driver in package server
 )
 
 // Table is the commands on keys by name.

@@ -1,14 +1,18 @@
 package command
 
 import (
+	"cmp"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
-// collectionType is what the commands on keys of any type ask a type of collection.
+// collectionType is what the table of commands, and the commands on keys of any type, ask a type of collection.
 type collectionType interface {
-	// kind returns the type byte of its elements.
-	kind() byte
+	// commands returns the rows of its commands.
+	commands(l Limits) []Command
+	// payload returns how DUMP and RESTORE convert it.
+	payload() payloadCodec
 	// encoding returns the reply of OBJECT ENCODING. all is nil for a collection that is over the limits of Encodings.
 	encoding(k *object.KeyState, all []element) string
 	// arrange puts elements that are sorted by name into the order in which Redis keeps them.
@@ -17,20 +21,22 @@ type collectionType interface {
 	scanned(dst []resp.Value, value []byte, packed bool) []resp.Value
 }
 
+// collectionTypes has every type of collection, and nil for the other types.
+var collectionTypes = [object.NumTypes]collectionType{
+	object.TypeHash:      hashType{},
+	object.TypeSet:       setType{},
+	object.TypeSortedSet: zsetType{},
+	object.TypeList:      listType{},
+	object.TypeStream:    streamType{},
+}
+
 // typeOf returns a type of collection. A string or a missing key counts as an empty hash.
 func typeOf(t object.Type) collectionType {
-	switch t {
-	case object.TypeSet:
-		return setType{}
-	case object.TypeSortedSet:
-		return zsetType{}
-	case object.TypeList:
-		return listType{}
-	case object.TypeStream:
-		return streamType{}
+	if c := collectionTypes[t]; c != nil {
+		return c
 	}
 	return hashType{}
 }
 
-// elementKind returns the type byte of the elements of a collection.
-func elementKind(t object.Type) byte { return typeOf(t).kind() }
+// elementKind returns the type byte of the elements of a collection. A string or a missing key counts as an empty hash.
+func elementKind(t object.Type) byte { return cmp.Or(t.Kind(), object.SubHashField) }

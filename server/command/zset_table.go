@@ -5,9 +5,10 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
-func zsetCommands(l Limits) []Command {
+func (zsetType) commands(l Limits) []Command {
 	const sorted = object.TypeSortedSet
 	var (
 		any      = selecting{}
@@ -72,7 +73,6 @@ func (f combining) storing(name string) combining {
 
 type zsetType struct{}
 
-func (zsetType) kind() byte            { return object.SubZSetMember }
 func (zsetType) arrange(all []element) { slices.SortFunc(all, byStoredScore) }
 
 func (zsetType) encoding(_ *object.KeyState, all []element) string {
@@ -84,4 +84,13 @@ func (zsetType) encoding(_ *object.KeyState, all []element) string {
 
 func (zsetType) scanned(dst []resp.Value, value []byte, packed bool) []resp.Value {
 	return append(dst, resp.Bulk(scannedScore(object.Score(value), packed)))
+}
+
+func (zsetType) payload() payloadCodec {
+	export := func(name, value []byte, _ int64) rdb.Element {
+		return rdb.Element{Name: name, Score: object.Score(value)}
+	}
+	return elementCodec(rdb.TypeSortedSet, export, func(_ *object.Input, m *object.Mutation, _ int, e *rdb.Element) {
+		m.SetElement(0, object.Ranked(e.Name), object.AppendScore(nil, e.Score))
+	})
 }

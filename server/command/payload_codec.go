@@ -1,0 +1,65 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp/rdb"
+)
+
+// payloadFraming is about how many bytes a payload has beside its value, and at most an element without an expiry.
+const payloadFraming = 20
+
+// payloadCodec converts between the rows of a type of collection and the value in a payload of DUMP.
+type payloadCodec struct {
+	as rdb.Type
+	// export fills v with the collection that a key shows, and returns about how many bytes that takes. All elements are in the view.
+	export func(in *object.Input, k *object.KeyState, v *rdb.Value) (size int)
+	// restore writes v to key 0, which was cleared.
+	restore func(in *object.Input, m *object.Mutation, v *rdb.Value)
+	// rows returns how many rows restore writes.
+	rows func(v *rdb.Value) int
+	// repeated returns how many bytes these rows repeat that the payload has only once; nil: none.
+	repeated func(v *rdb.Value) int
+}
+
+// codecOf returns the codec that restores values of a type; zero for a string.
+func codecOf(as rdb.Type) payloadCodec {
+	for _, t := range collectionTypes {
+		if t == nil {
+			continue
+		}
+		if c := t.payload(); c.as == as {
+			return c
+		}
+	}
+	return payloadCodec{}
+}
+
+// elementCodec returns the codec of a type that has one row for each element of the payload. restore gets the index of its element.
+func elementCodec(
+	as rdb.Type,
+	export func(name, value []byte, expireAt int64) rdb.Element,
+	restore func(in *object.Input, m *object.Mutation, i int, e *rdb.Element),
+) payloadCodec {
+	c := payloadCodec{as: as, rows: func(v *rdb.Value) int { return len(v.Elements) }}
+	c.export = func(_ *object.Input, k *object.KeyState, v *rdb.Value) (size int) {
+		kind := k.Type().Kind()
+		v.Elements = make([]rdb.Element, 0, k.Count(kind))
+		for i := range k.Elements {
+			stored := &k.Elements[i]
+			if value, at, shows := k.Shown(stored); shows && stored.Sub[0] == kind {
+				e := export(stored.Sub[1:], value, at)
+				v.Elements, size = append(v.Elements, e), size+payloadFraming+len(e.Name)+len(e.Value)
+			}
+		}
+		return size
+	}
+	c.restore = func(in *object.Input, m *object.Mutation, v *rdb.Value) {
+		m.Changes = slices.Grow(m.Changes, len(v.Elements)+1)
+		for i := range v.Elements {
+			restore(in, m, i, &v.Elements[i])
+		}
+	}
+	return c
+}
