@@ -41,10 +41,9 @@ const errUnblocked resp.Error = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 
 // runWaiting runs a command that may wait. What came before it is answered first.
 func (s *session) runWaiting(e *entry, args [][]byte) {
-	var read command.StreamRead
-	if e.split == command.SplitStreams {
-		var bad resp.Error
-		if read, bad = command.ParseStreamRead(args); bad != "" || !read.Blocks { // it may share a chunk with other commands
+	serve := servePop
+	if e.driver != nil {
+		if serve = e.driver.waits(args); serve == nil { // it may share a chunk with other commands
 			t := s.pipe.push(e, args)
 			t.silent = s.nextSilent()
 			s.runOperation(t)
@@ -54,16 +53,19 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 	s.answer()
 	b := blocking{s: s, t: s.pipe.push(e, args), e: e, args: args}
 	b.t.silent = s.nextSilent()
-	if read.Blocks {
-		(&blockingRead{blocking: b, read: read}).serve()
-	} else if pop := (blockingPop{blocking: b}); !pop.first() {
-		pop.wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, pop.popFirstOf)
-	}
+	serve(b)
 	if b.t.e != nil { // else it was redirected
 		b.t.e, b.t.args = e, args
 	}
 	s.turn()
 	s.answer()
+}
+
+// servePop gives the step of a pop its reply.
+func servePop(b blocking) {
+	if pop := (blockingPop{blocking: b}); !pop.first() {
+		pop.wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, pop.popFirstOf)
+	}
 }
 
 // first is the first try. It reports whether the step has its reply.

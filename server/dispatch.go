@@ -24,7 +24,7 @@ type entry struct {
 	hits    command.Hits
 	timeout command.Timeout // of a command that waits when there is nothing yet; nil for others
 
-	row // for all others; empty for a container without a row of its own
+	row // for all others, or only a driver; empty for a container without a row of its own
 
 	write     bool     // the command changes keys
 	script    bool     // it runs a script or a function
@@ -59,8 +59,13 @@ func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, er
 	}
 	for _, r := range others {
 		e := &entry{cmd: resp.Lookup(r.name), row: r}
-		switch {
-		case entries[r.name] != nil:
+		switch known := entries[r.name]; {
+		case r.driver != nil && (known == nil || known.split != command.SplitOwn || known.timeout == nil):
+			return nil, fmt.Errorf("server: command %q has a driver, but its row in package command asks for none", r.name)
+		case r.driver != nil && known.driver == nil:
+			known.driver = r.driver
+			continue
+		case known != nil:
 			return nil, fmt.Errorf("server: command %q has two rows", r.name)
 		case e.cmd == nil:
 			return nil, fmt.Errorf("server: package resp has no command %q", r.name)

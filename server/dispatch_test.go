@@ -29,6 +29,19 @@ func TestWrongRowsAreNamed(t *testing.T) {
 	if got := errText(err); !strings.Contains(got, `"ping"`) {
 		t.Errorf("a row that says nothing: %q", got)
 	}
+	table := command.New(command.DefaultLimits())
+	_, err = newDispatchTable([2]command.Table{table, table}, []row{{name: "blpop", driver: new(driver)}})
+	if got := errText(err); !strings.Contains(got, `"blpop" has a driver`) {
+		t.Errorf("a driver that is not asked for: %q", got)
+	}
+}
+
+func TestEveryOwnSplitHasADriver(t *testing.T) {
+	for _, e := range newRig(t).srv.table.all {
+		if e.split == command.SplitOwn && e.driver == nil {
+			t.Errorf("%s has SplitOwn and no driver", e.cmd.Name)
+		}
+	}
 }
 
 // A command is found by its name in any case and by no other name, without allocating.

@@ -12,7 +12,7 @@ type scattered struct {
 	write bool
 	parts []part // in the order in which the slots first appear
 	keys  int
-	names [][]byte // of the keys, with SplitStreams
+	join  func() resp.Value // set by a driver, in place of the rules of gather
 }
 
 type part struct {
@@ -26,8 +26,8 @@ type part struct {
 
 // split divides a command into one part for each slot.
 func (s *session) split(e *entry, args [][]byte, db uint8) *scattered {
-	if e.split == command.SplitStreams {
-		return splitStreams(s.srv.opt.Layout, e, args, db)
+	if e.driver != nil {
+		return e.driver.split(s.srv.opt.Layout, e, args, db)
 	}
 	width := 1
 	if e.split == command.SplitPairs {
@@ -142,8 +142,8 @@ func (w *scattered) failure() (resp.Value, bool) {
 
 // gather joins the replies of the parts.
 func (w *scattered) gather() resp.Value {
-	if w.kind == command.SplitStreams {
-		return w.gatherStreams()
+	if w.join != nil {
+		return w.join()
 	}
 	if bad, failed := w.failure(); failed {
 		return bad

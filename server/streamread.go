@@ -9,6 +9,26 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
+// streamRows are the rows that the commands on streams have in this package.
+func streamRows() []row {
+	reads := &driver{split: splitStreams, waits: readWaits}
+	return []row{
+		{name: "xread", driver: reads},
+		{name: "xreadgroup", driver: reads},
+		{name: "xgroup|help", run: helpCommand},
+		{name: "xinfo|help", run: helpCommand},
+	}
+}
+
+// readWaits returns nil for a read without BLOCK, and for wrong arguments, which the parser then refuses.
+func readWaits(args [][]byte) func(blocking) {
+	read, bad := command.ParseStreamRead(args)
+	if bad != "" || !read.Blocks {
+		return nil
+	}
+	return func(b blocking) { (&blockingRead{blocking: b, read: read}).serve() }
+}
+
 // blockingRead is XREAD or XREADGROUP with BLOCK. It runs as an ordinary read. If that finds nothing, it runs again whenever one of its streams
 // gets an entry, until its time is up.
 type blockingRead struct {
@@ -107,7 +127,8 @@ func (b *blockingRead) wrongType() bool {
 // splitStreams divides XREAD or XREADGROUP into one part for each slot.
 func splitStreams(layout command.Layout, e *entry, args [][]byte, db uint8) *scattered {
 	r, _ := command.ParseStreamRead(args) // the parser has refused wrong ones
-	w := &scattered{kind: e.split, write: e.write, keys: len(r.Keys), names: r.Keys}
+	w := &scattered{kind: e.split, write: e.write, keys: len(r.Keys)}
+	w.join = func() resp.Value { return gatherStreams(w, r.Keys) }
 	index := make(map[object.Slot]int)
 	for i, name := range r.Keys {
 		slot := layout.Slot(object.KeyRef{DB: db, Name: name})
@@ -127,12 +148,12 @@ func splitStreams(layout command.Layout, e *entry, args [][]byte, db uint8) *sca
 
 // gatherStreams joins the replies of the parts, in the order of the arguments. Entries that XREADGROUP has delivered are returned even if
 // another part has failed: the group would not deliver them again.
-func (w *scattered) gatherStreams() resp.Value {
+func gatherStreams(w *scattered, names [][]byte) resp.Value {
 	byKey, delivered := make([][]resp.Value, w.keys), false
 	for i := range w.parts {
 		left := w.parts[i].reply.Elems
 		for _, at := range w.parts[i].at {
-			if len(left) > 0 && left[0].Str == string(w.names[at]) {
+			if len(left) > 0 && left[0].Str == string(names[at]) {
 				delivered = delivered || w.write && len(left[1].Elems) > 0
 				byKey[at], left = left[:2], left[2:]
 			}

@@ -1,6 +1,10 @@
 package server
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/server/command"
+)
 
 // row is one command that is not an operation on keys. It says what runs the command, or why it is refused. Commands on keys have
 // their rows in package command.
@@ -24,12 +28,22 @@ type row struct {
 	confined bool
 	// refused: why Rondo refuses this command of Redis, and what to use instead.
 	refused string
+	// driver: the command is an operation on keys that waits and splits in its own way. Such a row has no other field but its name.
+	driver *driver
+}
+
+// driver runs a command on keys whose row in package command has SplitOwn and a Timeout.
+type driver struct {
+	// split divides the command into one part for each slot, and sets how their replies are joined. The parser has accepted the arguments.
+	split func(layout command.Layout, e *entry, args [][]byte, db uint8) *scattered
+	// waits returns the function that gives the command's step its reply; nil if the command does not wait with these arguments.
+	waits func(args [][]byte) func(blocking)
 }
 
 // rows returns all rows. To serve another command, add a row here; its facts come from package resp. A command or subcommand
 // without a row gets the error that Redis gives for unknown ones.
 func rows() []row {
-	return slices.Concat(connectionRows(), pubsubRows(), keyspaceRows(), adminRows(), containerRows(), scriptRows(), refusedRows())
+	return slices.Concat(connectionRows(), pubsubRows(), keyspaceRows(), adminRows(), containerRows(), scriptRows(), streamRows(), refusedRows())
 }
 
 // The reasons for refusing commands of Redis, and what to use instead.
@@ -200,9 +214,6 @@ func containerRows() []row {
 		{name: "slowlog|help", run: helpCommand},
 		{name: "slowlog|len", run: slowlogLen},
 		{name: "slowlog|reset", run: slowlogReset},
-
-		{name: "xgroup|help", run: helpCommand},
-		{name: "xinfo|help", run: helpCommand},
 	}
 }
 
