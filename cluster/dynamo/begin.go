@@ -35,13 +35,15 @@ func (p *Partition) Begin(now Time, r *Request) {
 func (co *coordinator) begin(now Time, r *Request) {
 	co.begun++
 	r.needMemory()
-	if !co.single && co.ops.overloaded() {
+	// The only replica may still need the permission of a former owner.
+	single := co.single && (co.alone || len(co.claim.missing) == 0 || !co.place.exclusive(r))
+	if !single && co.ops.overloaded() {
 		co.stats.Overloaded++
 		co.ops.answer(r, ErrOverloaded, 0)
 		return
 	}
 	reads := r.reads()
-	if co.single {
+	if single {
 		co.runAlone(r, &reads)
 		return
 	}

@@ -20,6 +20,12 @@ import (
 // This is the mutual exclusion of Ricart and Agrawala (1981). A permission lasts until the node that gave it asks for one in
 // turn (Carvalho and Roucairol, 1983). When two nodes ask each other, the one that is earlier on the preference list goes
 // first. There is no majority and no lease: two nodes that cannot reach each other both run writes.
+//
+// A former owner finishes the writes that it has stored, so its permission is needed as long as it is a member. Otherwise:
+//
+//	copying    a stores an INCR, and its rows are under way
+//	reading    d is the primary. It gets no write, so it asks nobody
+//	stable     d runs an INCR on the old value. Then it acks the rows of a: both clients get the same answer
 
 // AskClaim is the question for a permission, as wire.Ask.What: flags u8 -> verdict u8. Flag 1 says that the asker has bypassed
 // the other node: it could not reach it, and runs writes without its permission. Verdict 1 gives permission. Verdict 2 says
@@ -70,7 +76,7 @@ type claim struct {
 	*contest           // nil until a permission is asked for, here or by another owner: most partitions never need one
 }
 
-// missing is an owner whose permission this node lacks.
+// missing is an owner or a former owner whose permission this node lacks.
 type missing struct {
 	node     object.NodeID
 	question uint64 // the number of the open question; 0: it was not asked
@@ -127,10 +133,9 @@ func (c *claim) bypasses() uint64 {
 	return c.timesBypassed
 }
 
-// resetPermissions takes the permissions of some owners from this node, and gives it those of all others.
-func (c *claim) resetPermissions(without []object.NodeID) {
-	c.missing = nil
-	for _, id := range without {
+// losePermissions takes the permissions of some nodes from this node.
+func (c *claim) losePermissions(of []object.NodeID) {
+	for _, id := range of {
 		c.losePermission(id)
 	}
 }
@@ -143,11 +148,27 @@ func (c *claim) losePermission(of object.NodeID) {
 	}
 }
 
-// ownersChanged drops the permissions that are no longer needed, and the open questions: the operations that wait for them begin again.
-func (c *claim) ownersChanged() {
-	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return !c.place.owns(m.node) })
-	if c.asking() {
-		c.until = 0
+// ringChanged takes the claim into a later epoch. before is the placement that the partition had until now.
+func (c *claim) ringChanged(before *placement) {
+	if before.self < 0 {
+		c.missing = nil // or it would grow by the owners of every ring
+	}
+	if before.self < 0 || c.place.ring.Epoch() > before.ring.Epoch()+1 {
+		// Others have agreed without this node.
+		c.losePermissions(c.place.ids)
+		c.losePermissions(before.ids)
+	}
+	// A node leaves the ring only after its writes have ended: see clearWithNext.
+	c.missing = slices.DeleteFunc(c.missing, func(m missing) bool { return !c.place.isMember(m.node) })
+	if c.contest == nil {
+		return
+	}
+	c.primaryUntil = 0 // the primary may not know this ring yet
+	switch {
+	case c.place.since > before.ring.Epoch():
+		c.until = 0 // the operations that wait for the open questions begin again
+	case c.asking() && len(c.missing) == 0:
+		c.take()
 	}
 }
 
@@ -156,7 +177,7 @@ func (p *Partition) StoodStill() {
 	if p.single {
 		return
 	}
-	p.claim.resetPermissions(p.place.ids)
+	p.claim.losePermissions(p.place.ids)
 	if p.coord.ops.table.len() > 0 {
 		p.claim.contested().timesBypassed++ // what they have gathered is older than that
 	}

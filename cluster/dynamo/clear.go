@@ -37,6 +37,9 @@ func (tr *transfers) clearWithNext(now Time, t *transfer) {
 		tr.out.event(Event{Kind: EventCorrupt, Err: err})
 		tr.pause(now, t)
 		return
+	case !tr.ops.drained():
+		tr.pause(now, t) // an empty node may leave the ring, and then nobody asks for its permission
+		return
 	case !some:
 		tr.active = nil
 		return

@@ -109,9 +109,9 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 	p.setRing(r)
 	if opts.Founds && p.place.self >= 0 {
 		p.conductor.inSync = !p.alone
-		p.claim.resetPermissions(p.place.ids[:p.place.self])
+		p.claim.losePermissions(p.place.ids[:p.place.self])
 	} else {
-		p.claim.resetPermissions(p.place.ids)
+		p.claim.losePermissions(p.place.ids)
 	}
 	p.transfers.plan(false)
 	if err := p.load(); err != nil {

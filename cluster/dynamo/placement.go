@@ -97,5 +97,10 @@ func (pl *placement) hintRange(target object.NodeID) (lo, hi []byte) {
 // leads reports whether this node is on the preference list: it may coordinate.
 func (pl *placement) leads() bool { return pl.self >= 0 && pl.self < pl.lead }
 
+// isMember reports whether a node is on the ring.
+func (pl *placement) isMember(id object.NodeID) bool {
+	return slices.ContainsFunc(pl.ring.Members(), func(m ring.Node) bool { return m.ID == ring.NodeID(id) })
+}
+
 // owns reports whether a node is on either list.
 func (pl *placement) owns(id object.NodeID) bool { return slices.Contains(pl.ids, id) }

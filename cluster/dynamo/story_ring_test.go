@@ -17,6 +17,7 @@ import (
 //	plan reading abc>cde        reads are of the new owners
 //	plan stable cde             it has moved
 //	plan stable cde elsewhere   the next epoch changes nothing of this partition
+//	plan without a              the next epoch, in which a is no member any more
 //	adopt a b                   a and b switch to the latest epoch; adopt all: everybody who is not crashed
 //	move d [n]                  d takes n steps of what it has to move, or all that it can take before it has to wait
 //	expect role d copy          what d has to do; copied: it has copied; none: nothing
@@ -26,6 +27,9 @@ import (
 func (s *stage) plan(f []string) error {
 	if len(f) < 2 {
 		return errors.New("plan what?")
+	}
+	if f[0] == "without" {
+		return s.planWithout(f[1])
 	}
 	var st ring.Stage
 	if err := st.UnmarshalText([]byte(f[0])); err != nil {
@@ -62,6 +66,31 @@ func (s *stage) plan(f []string) error {
 	}
 	s.ring, s.moving = r, f[1]
 	return nil
+}
+
+// planWithout makes the ring of the next epoch, which a node has left. All partitions get the list of the story's.
+func (s *stage) planWithout(name string) error {
+	gone, err := s.node(name)
+	if err != nil {
+		return err
+	}
+	d := &ring.Document{
+		Version: ring.DocumentVersion, Cluster: "aa", Name: "story", Epoch: s.ring.Epoch() + 1, Parent: ring.Hash{1},
+		Replicas: s.ring.Replicas(), Slots: ring.Slots / storyPartitions, Voters: s.ring.PreferenceList(0)[:1],
+	}
+	for _, m := range s.ring.Members() {
+		if m.ID != ring.NodeID(gone.id) {
+			d.Members = append(d.Members, ring.Member{Node: m})
+		}
+	}
+	var list []uint16
+	for _, id := range s.ring.PreferenceList(0) {
+		list = append(list, uint16(slices.IndexFunc(d.Members, func(m ring.Member) bool { return m.ID == id })))
+	}
+	d.Lists, d.Since = slices.Repeat([][]uint16{list}, storyPartitions), slices.Repeat(ring.Epochs{d.Epoch}, storyPartitions)
+	d.Since[0] = s.ring.Since(0)
+	s.ring, err = d.Ring()
+	return err
 }
 
 func (s *stage) addPlan(d *ring.Document, from, to string, lossy bool) {

@@ -13,19 +13,14 @@ import (
 // on by the new ones: what has stored nothing is begun again, what waits for acks sends its rows to the owners of now.
 func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.beginStep()
-	before, owned := p.place.ring.Epoch(), p.place.self >= 0
+	old, before := p.place, p.place.ring.Epoch()
 	if r.Epoch() <= before {
 		return
 	}
 	p.setRing(r)
 	p.conductor.abort() // it was of the ring before
-	if p.claim.contest != nil {
-		p.claim.primaryUntil = 0 // the primary may not know this ring yet
-	}
 	p.participant.round, p.conductor.inSync = nil, p.conductor.inSync && p.place.since <= before
-	if !owned || r.Epoch() > before+1 {
-		p.claim.resetPermissions(p.place.ids) // others have agreed without this node
-	}
+	p.claim.ringChanged(&old)
 	if p.place.since <= before {
 		// What a peer of a later epoch refused waits for this one, whatever has changed in it.
 		p.coord.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.forward.fenced })
@@ -35,7 +30,6 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.out.tree.touchAll() // an owner leaves out the rows that it has purged
 	p.outOfSync.retain(p.place.owns)
 	p.hints.replays = nil // they name the epoch before: they go again
-	p.claim.ownersChanged()
 	p.source.compares = nil
 	p.transfers.plan(true)
 	p.coord.ops.forEach(work{kind: workSwitch}, nil)
@@ -75,6 +69,11 @@ func (co *coordinator) beginAgain(now Time, op *operation) {
 func (co *coordinator) carryOver(now Time, op *operation) {
 	if op.from == fromHints {
 		// A fallback coordinates for owners that could not be reached. The new ring may have others.
+		co.ops.timeout(op)
+		co.settleLingering(op)
+		return
+	}
+	if op.outlivesClaim(&co.place) {
 		co.ops.timeout(op)
 		co.settleLingering(op)
 		return
@@ -125,6 +124,16 @@ func (co *coordinator) carryOver(now Time, op *operation) {
 		return
 	}
 	co.counted(now, op, verdict)
+}
+
+// outlivesClaim reports whether a former owner's write is still under way when a later plan puts another node on the preference
+// list. That node does not know the former owner, and runs writes without its permission: this write must not succeed after them.
+func (op *operation) outlivesClaim(pl *placement) bool {
+	if op.self >= 0 || pl.self >= 0 || op.req == nil || !pl.exclusive(op.req) {
+		return false
+	}
+	known := listed(op.ids, op.nodes[:op.replicas], quorum.Before)
+	return slices.ContainsFunc(pl.ids[:pl.lead], func(id object.NodeID) bool { return !slices.Contains(known, id) })
 }
 
 // countsAnew reports whether the acks of a blind operation stop counting. An ack says that the rows are durable at a replica,
