@@ -55,7 +55,7 @@ func consistencyCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		f.Text("read_from", levelOrigin(l.own.Read, l.user.Read))
 		f.Text("write_from", levelOrigin(l.own.Write, l.user.Write))
 		f.Text("user", s.login.Name())
-		f.Add("keyspaces", s.srv.rules.reply())
+		f.Add("keyspaces", rulesReply(s.srv.rules))
 		return resp.Map(f...)
 	}
 	own, bad := s.levels.own.Parse(args[1:])

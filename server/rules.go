@@ -1,10 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/prefix"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
@@ -20,23 +20,11 @@ type KeyspaceRule struct {
 	Conflict string
 }
 
-// keyspaceRules are rules, longest prefixes first.
-type keyspaceRules []KeyspaceRule
+// keyspaceRules finds the rule of a key.
+type keyspaceRules = prefix.Table[KeyspaceRule]
 
 func newKeyspaceRules(rules []KeyspaceRule) keyspaceRules {
-	sorted := slices.Clone(rules)
-	slices.SortStableFunc(sorted, func(a, b KeyspaceRule) int { return cmp.Compare(len(b.Prefix), len(a.Prefix)) })
-	return sorted
-}
-
-// find returns the levels of the rule with the longest matching prefix; zero if no rule matches.
-func (r keyspaceRules) find(key []byte) consistency.Levels {
-	for i := range r {
-		if p := r[i].Prefix; len(key) >= len(p) && string(key[:len(p)]) == p {
-			return r[i].Levels
-		}
-	}
-	return consistency.Levels{}
+	return prefix.NewTable(rules, func(r KeyspaceRule) (string, KeyspaceRule) { return r.Prefix, r })
 }
 
 // forKeys returns the levels of an operation on keys. If the keys have different rules, the strictest levels apply.
@@ -44,7 +32,7 @@ func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, ke
 	if len(keys) == 0 {
 		return l.force
 	}
-	of := func(key []byte) consistency.Levels { return l.said.Or(rules.find(key)).Or(l.defaults) }
+	of := func(key []byte) consistency.Levels { return l.said.Or(rules.Find(key).Levels).Or(l.defaults) }
 	most := of(keys[0].Name)
 	for i := 1; i < len(keys); i++ {
 		next := of(keys[i].Name)
@@ -61,10 +49,11 @@ func stricter(t *topology.Topology, a, b cluster.Level, slot object.Slot) cluste
 	return a
 }
 
-// reply shows the rules, shortest prefixes first.
-func (r keyspaceRules) reply() resp.Value {
+// rulesReply shows the rules, shortest prefixes first.
+func rulesReply(r keyspaceRules) resp.Value {
 	all := make([]resp.Value, 0, len(r))
-	for _, rule := range slices.Backward(r) {
+	for _, found := range slices.Backward(r) {
+		rule := found.Value
 		var f resp.Fields
 		f.Text("prefix", rule.Prefix)
 		if read := rule.Levels.Read; read.Level != 0 {

@@ -1,13 +1,13 @@
 package conflict
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/prefix"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -20,7 +20,7 @@ const logEvery = 10 * time.Second
 // Monitor counts and logs the conflicts of one node. Its methods may be called concurrently.
 type Monitor struct {
 	log       *slog.Logger
-	keyspaces []*keyspace // longest prefix first; the last has the empty prefix
+	keyspaces prefix.Table[*keyspace] // the last has the empty prefix, so every key has a keyspace
 	// Invariant: samples holds at most one sample of each keyspace, so a send never blocks.
 	samples chan sample
 }
@@ -33,8 +33,6 @@ type Counts struct {
 }
 
 type keyspace struct {
-	prefix string
-
 	mu      sync.Mutex // never held across I/O
 	counts  Counts
 	sampled uint64    // counts.Discarded up to and including the last sample
@@ -45,12 +43,11 @@ type keyspace struct {
 // NewMonitor returns a monitor for the keyspaces with these prefixes. A key belongs to the keyspace with the longest matching prefix.
 func NewMonitor(prefixes []string, log *slog.Logger) *Monitor {
 	prefixes = append(slices.Clone(prefixes), "")
-	slices.SortFunc(prefixes, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
-	m := &Monitor{log: log, samples: make(chan sample, len(prefixes))}
-	for _, prefix := range slices.Compact(prefixes) {
-		m.keyspaces = append(m.keyspaces, &keyspace{prefix: prefix, counts: Counts{Keyspace: nameOf(prefix)}})
-	}
-	return m
+	slices.Sort(prefixes)
+	keyspaces := prefix.NewTable(slices.Compact(prefixes), func(p string) (string, *keyspace) {
+		return p, &keyspace{counts: Counts{Keyspace: nameOf(p)}}
+	})
+	return &Monitor{log: log, keyspaces: keyspaces, samples: make(chan sample, len(keyspaces))}
 }
 
 // nameOf returns the name of a keyspace. Two keyspaces with one name would make Prometheus refuse all metrics of the node.
@@ -64,16 +61,10 @@ func nameOf(prefix string) string {
 	return escape([]byte(prefix))
 }
 
-func (m *Monitor) keyspaceOf(name []byte) *keyspace {
-	return m.keyspaces[slices.IndexFunc(m.keyspaces, func(k *keyspace) bool {
-		return len(name) >= len(k.prefix) && string(name[:len(k.prefix)]) == k.prefix
-	})]
-}
-
 // Discarded counts the writes that a merge of a key discarded, and may queue the first of them for the log. It does no I/O, and
 // keeps no reference to its arguments.
 func (m *Monitor) Discarded(key object.KeyRef, loss *object.Loss) {
-	k, now := m.keyspaceOf(key.Name), time.Now()
+	k, now := m.keyspaces.Find(key.Name), time.Now()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	before := k.counts.Discarded
@@ -87,7 +78,7 @@ func (m *Monitor) Discarded(key object.KeyRef, loss *object.Loss) {
 
 // Siblings counts a write or a merge that left the key with more than one sibling.
 func (m *Monitor) Siblings(name []byte) {
-	k := m.keyspaceOf(name)
+	k := m.keyspaces.Find(name)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.counts.Siblings++
@@ -96,7 +87,8 @@ func (m *Monitor) Siblings(name []byte) {
 // Counts returns the figures of every keyspace, including keyspaces that have had no conflict.
 func (m *Monitor) Counts() []Counts {
 	all := make([]Counts, len(m.keyspaces))
-	for i, k := range m.keyspaces {
+	for i := range m.keyspaces {
+		k := m.keyspaces[i].Value
 		k.mu.Lock()
 		all[i] = k.counts
 		k.mu.Unlock()

@@ -60,7 +60,8 @@ func Rondo() Rules {
 			"cluster/turn":       {"engine/object"},
 
 			"cluster/elementcache": {"engine/object"},
-			"cluster/conflict":     {"engine/object"},
+			"cluster/conflict":     {"cluster/prefix", "engine/object"},
+			"cluster/prefix":       {},
 			"cluster/receipt":      {"cluster/wire", "engine/object"},
 			"cluster/member": {
 				"cluster/keeper", "cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
@@ -79,7 +80,7 @@ func Rondo() Rules {
 			"server/acl":         {"server/consistency", "resp"},
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
-			"server":             {"cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},
@@ -145,7 +146,7 @@ func Rondo() Rules {
 		Pure: []string{
 			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
-			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "bench/ycsb", "bench/zipf",
+			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "bench/ycsb", "bench/zipf",
 			"engine/geo", "engine/hll",
 		},
 		// Written in pieces, so that this file does not contain them.

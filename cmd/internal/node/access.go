@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/prefix"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
@@ -62,27 +62,12 @@ func siblingsOf(rules []conf.KeyspaceRule) func(name []byte) bool {
 // byPrefix returns a function that finds the value of the rule with the longest prefix of a key, or zero. It returns nil if the values of
 // all rules are zero.
 func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) func(name []byte) T {
-	type entry struct {
-		prefix string
-		value  T
-	}
-	var all []entry
+	table := prefix.NewTable(rules, func(r conf.KeyspaceRule) (string, T) { return r.Prefix, valueOf(&r) })
 	var zero T
-	for i := range rules {
-		all = append(all, entry{rules[i].Prefix, valueOf(&rules[i])})
-	}
-	if !slices.ContainsFunc(all, func(e entry) bool { return e.value != zero }) {
+	if !slices.ContainsFunc(table, func(r prefix.Rule[T]) bool { return r.Value != zero }) {
 		return nil
 	}
-	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(len(b.prefix), len(a.prefix)) })
-	return func(name []byte) T {
-		for i := range all {
-			if p := all[i].prefix; len(name) >= len(p) && string(name[:len(p)]) == p {
-				return all[i].value
-			}
-		}
-		return zero
-	}
+	return table.Find
 }
 
 // levelsOf parses two levels; an empty text means none.
