@@ -43,7 +43,7 @@ func (key Key) readElement(s *Scratch, sub []byte) (e object.ElementRow, stored 
 	return e, row != nil, nil
 }
 
-// LoadAll reads all elements of the key.
+// LoadAll reads all elements of the key, except those that are needless.
 func (key Key) LoadAll() error {
 	k := key.state
 	k.AllElements, k.LiveOnly, k.Long = true, false, false
@@ -81,7 +81,7 @@ func (key Key) loadLive() error {
 	return nil
 }
 
-// hasAllRows reports whether a state has every element row, tombstones too.
+// hasAllRows reports whether a state has every element row that matters, tombstones too.
 func hasAllRows(k *object.KeyState) bool { return k.AllElements && !k.LiveOnly }
 
 // evidence is how many element rows a replica sends of a key when it disagrees about its type, and a living one if there is any. With them
@@ -105,7 +105,7 @@ func (key Key) loadSome(few bool) error {
 			}
 			lacks = lacks && !alive
 		}
-		if !holdsElement(have, sub) && !clearedPage(k, sub, e) {
+		if !holdsElement(have, sub) && !needless(k, sub, e) {
 			addStored(k, sub, e)
 		}
 		return true
@@ -115,10 +115,11 @@ func (key Key) loadSome(few bool) error {
 	return err
 }
 
-// clearedPage reports whether a row is a page of a string that a tombstone has deleted. Each generation has rows of its own, so in a cluster
-// such pages pile up until a round purges them. Nothing needs them in a view.
-func clearedPage(k *object.KeyState, sub []byte, e *object.ElementRow) bool {
-	return sub[0] == object.SubStringPage && k.Row.Packed == nil && !object.MaxOf(k.Database, k.Row.Tombstone).Before(e.Stamp)
+// needless reports whether a view can do without a stored element, because a tombstone of its key or database covers it. In a cluster such rows
+// pile up until a round purges them. They are in no summary or digest, and a write treats them as missing. A write of an element with index rows
+// needs its stored version, though, to remove that version's index row.
+func needless(k *object.KeyState, sub []byte, e *object.ElementRow) bool {
+	return !object.MaxOf(k.Database, k.Row.Tombstone).Before(e.Stamp) && k.Row.Packed == nil && !hasIndexRows(sub[0])
 }
 
 // eachElement calls fn with the stored elements of a key until it returns false. sub and what the row points to are valid during the call;

@@ -51,6 +51,16 @@ func indexedKind(kind byte) byte {
 
 func isIndexRow(kind byte) bool { return kind != 0 && indexedKind(kind) != kind }
 
+// hasIndexRows reports whether an index stores rows for the elements of a kind.
+func hasIndexRows(kind byte) bool {
+	for _, x := range indexes() {
+		if elements, own := x.kinds(); elements == kind && own != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // margin is how many more elements a run by position or rank has at either end: changes that replicas report may shift it.
 func (key Key) margin() int {
 	if key.host.OnlyReplica() {
