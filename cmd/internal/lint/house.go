@@ -159,6 +159,19 @@ func Rondo() Rules {
 			{`\bSTYLE` + `\.md`, "is not in the repository: tell the fact"},
 			{`proxy\.` + `golang\.org|registry\.` + `npmjs|deb\.` + `debian\.org`, "names a registry"},
 		},
+		// Streams are the most demanding data type, so they show how far a type reaches into shared code.
+		Features: []Feature{{
+			Name: "streams",
+			Own: []string{
+				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream.go",
+				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go",
+			},
+			Names:    `[sS]tream`,
+			Texts:    `(?i)^(@?stream($|-)|x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)\b)`,
+			Homonyms: []string{"cluster/gossip/...", "server/long.go"},
+			Tools:    []string{"bench/...", "cluster/sim/...", "cmd/internal/blackbox/...", "cmd/internal/lint/..."},
+			MaxFiles: 10,
+		}},
 		MaxLines:   450,
 		MaxMethods: 60,
 		// These may only fall. Add no type to the list.

@@ -16,7 +16,11 @@ func TestRepository(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range found {
-		t.Error(f)
+		if f.Note {
+			t.Log(f)
+		} else {
+			t.Error(f)
+		}
 	}
 }
 
@@ -26,8 +30,9 @@ func brokenRules() Rules {
 		Module: "example.com/broken",
 		Top:    []string{"go.mod", "core", "edge", "docs", "README.md"},
 		Imports: map[string][]string{
-			"core": {},
-			"edge": {"core"},
+			"core":        {},
+			"edge":        {"core"},
+			"edge/spread": {},
 		},
 		External: map[string][]string{},
 		Pure:     []string{"core"},
@@ -36,6 +41,16 @@ func brokenRules() Rules {
 
 		MaxMethods:     2,
 		MethodCeilings: map[string]int{"edge.shrunk": 4, "edge.atCeiling": 3, "edge.deleted": 5},
+
+		Features: []Feature{feature("queues", 2), feature("queues within their limit", 3)},
+	}
+}
+
+// feature is known to three files of testdata/broken: by a use, by a name and by a string.
+func feature(name string, most int) Feature {
+	return Feature{
+		Name: name, Own: []string{"edge/spread/own*.go"}, Names: `[qQ]ueue`, Texts: `^qadd$`,
+		Homonyms: []string{"edge/spread/homonym.go"}, Tools: []string{"edge/spread/tool.go"}, MaxFiles: most,
 	}
 }
 
@@ -47,8 +62,12 @@ func TestEveryRuleBites(t *testing.T) {
 	var b strings.Builder
 	rules := map[string]bool{}
 	for _, f := range found {
+		if f.Note {
+			b.WriteString("note: ")
+		} else {
+			rules[f.Rule] = true
+		}
 		b.WriteString(f.String() + "\n")
-		rules[f.Rule] = true
 	}
 	golden := filepath.Join("testdata", "broken.txt")
 	if *rewrite {
@@ -63,7 +82,7 @@ func TestEveryRuleBites(t *testing.T) {
 	if b.String() != string(want) {
 		t.Errorf("found:\n%s\nwant:\n%s\n(go test ./cmd/internal/lint -rewrite writes it anew)", b.String(), want)
 	}
-	for _, rule := range []string{"top", "layers", "foreign", "pure", "sorted", "global", "init", "doc", "length", "words", "links", "excuse", "methods"} {
+	for _, rule := range []string{"top", "layers", "foreign", "pure", "sorted", "global", "init", "doc", "length", "words", "links", "excuse", "methods", "spread"} {
 		if !rules[rule] {
 			t.Errorf("rule %s found nothing in testdata/broken", rule)
 		}

@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// Finding is one broken rule.
+// Finding is one broken rule, or a note.
 type Finding struct {
 	File string // relative to the root, with slashes
 	Line int    // 0: the whole file
 	Rule string
 	Text string
+	Note bool // the rule holds, and only lists what it has counted
 }
 
 func (f Finding) String() string {
@@ -35,6 +36,8 @@ type Rules struct {
 
 	MaxMethods     int            // of a type
 	MethodCeilings map[string]int // "directory.Type" -> the methods of a type that has more
+
+	Features []Feature
 }
 
 // Word is text that must not appear in any file.

@@ -40,6 +40,9 @@ func (r Rules) typed(root string) ([]Finding, error) {
 			}
 		}
 	}
+	for _, f := range r.Features {
+		w.found = append(w.found, w.spread(r.Module, f, loaded)...)
+	}
 	return w.found, nil
 }
 

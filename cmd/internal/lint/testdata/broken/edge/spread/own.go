@@ -1,0 +1,3 @@
+package spread
+
+const depth = 1

@@ -1,0 +1,3 @@
+package spread
+
+const measured = depth + queued

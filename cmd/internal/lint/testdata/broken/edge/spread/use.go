@@ -1,0 +1,3 @@
+package spread
+
+const twice = 2 * depth
