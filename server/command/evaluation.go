@@ -193,7 +193,7 @@ func (x *evaluation) showPart(e *object.ElementRef) (ok bool) {
 func (x *evaluation) needKnown(reads *object.ReadSet) {
 	for i := range reads.Elements {
 		switch e := &reads.Elements[i]; {
-		case len(e.Sub) > 0 && reads.Open:
+		case len(e.Sub) > 0 && (reads.Open || e.Sub[0] == object.SubStreamEntry && !x.declared):
 			x.needFound(object.ElementRef{Key: int(x.place[e.Key]), Sub: e.Sub})
 		case len(e.Sub) > 0 && !x.declared:
 			x.need(object.ElementRef{Key: int(x.place[e.Key]), Sub: e.Sub})
