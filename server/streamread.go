@@ -146,15 +146,15 @@ func splitStreams(layout command.Layout, e *entry, args [][]byte, db uint8) *sca
 	return w
 }
 
-// gatherStreams joins the replies of the parts, in the order of the arguments. Entries that XREADGROUP has delivered are returned even if
+// gatherStreams joins the replies of the parts, in the order of the arguments. New entries that XREADGROUP has delivered are returned even if
 // another part has failed: the group would not deliver them again.
 func gatherStreams(w *scattered, names [][]byte) resp.Value {
 	byKey, delivered := make([][]resp.Value, w.keys), false
 	for i := range w.parts {
 		left := w.parts[i].reply.Elems
-		for _, at := range w.parts[i].at {
+		for j, at := range w.parts[i].at {
 			if len(left) > 0 && left[0].Str == string(names[at]) {
-				delivered = delivered || w.write && len(left[1].Elems) > 0
+				delivered = delivered || w.write && len(left[1].Elems) > 0 && delivers(w.parts[i].args, j)
 				byKey[at], left = left[:2], left[2:]
 			}
 		}
@@ -169,4 +169,10 @@ func gatherStreams(w *scattered, names [][]byte) resp.Value {
 		return resp.Keyed(found...)
 	}
 	return resp.NilArray()
+}
+
+// delivers reports whether the XREADGROUP of a part takes new entries from its i-th stream.
+func delivers(args [][]byte, i int) bool {
+	r, _ := command.ParseStreamRead(args)
+	return r.Delivers(i)
 }

@@ -1,11 +1,17 @@
 package server
 
 import (
+	"bytes"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // oneEntry is how show writes a stream of XREAD's reply that has one entry with the field f.
@@ -59,6 +65,44 @@ func TestReadsOfSeveralSlots(t *testing.T) {
 		c.do("HELLO", "3")
 		c.want(`{"b" [["1-0" ["f" "v"]]]}`, "XREAD", "STREAMS", "b", "none", "0", "0")
 	}
+}
+
+// The error of one slot gives way only to new entries of another, since the group would not deliver them again.
+func TestGroupReadWithAFailingSlot(t *testing.T) {
+	r := newTown(t, 3, 3).servers[0]
+	c := r.dial(r.forward)
+	c.want(`"1-0"`, "XADD", "a", "1", "f", "v")
+	c.want("OK", "XGROUP", "CREATE", "a", "g", "0")
+	noGroup := "-" + string(resp.NoGroupToRead([]byte("b"), []byte("g")))
+	c.want("["+oneEntry("a", "1-0")+"]", strings.Fields("XREADGROUP GROUP g x STREAMS a b > >")...)
+	c.want(noGroup, strings.Fields("XREADGROUP GROUP g x STREAMS a b > >")...)
+	c.want(noGroup, strings.Fields("XREADGROUP GROUP g x STREAMS a b 0 0")...)
+}
+
+// A generated id differs in each run of a script, so the script cannot wait for replicas to be asked about that entry.
+func TestScriptDeletesItsOwnEntry(t *testing.T) {
+	w := newTown(t, 3, 3)
+	key := object.KeyRef{Name: []byte("s")}
+	r := w.servers[w.ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1]
+	r.dial(r.forward).want(`"1-0"`, "XADD", "s", "1", "f", "v")
+	table, runs := command.New(command.DefaultLimits()), 0
+	p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
+		runs++
+		for began := r.srv.node.NowMillis(); r.srv.node.NowMillis() == began; {
+			runtime.Gosched() // the next run is in another millisecond
+		}
+		add, _ := table["xadd"].Parse(bytes.Fields([]byte("xadd s * f v")), 0)
+		del, _ := table["xdel"].Parse(bytes.Fields([]byte("xdel s "+s.Call(add).Str)), 0)
+		return s.Call(del)
+	})
+	var call cluster.Call
+	call.Op, call.Slot, call.Write = &step{op: p}, command.Slot(key.Name), true
+	r.srv.node.Start(&call)
+	r.srv.node.Finish([]*cluster.Call{&call})
+	if got := call.Op.(*step).reply.Int; call.Err != nil || got != 1 || runs > 4 {
+		t.Errorf("%d after %d runs, %v", got, runs, call.Err)
+	}
+	r.dial(r.forward).want(":1", "XLEN", "s")
 }
 
 // A reader waits on while its key is deleted or has another type.

@@ -23,18 +23,24 @@ func parseReadGroup(args [][]byte, db uint8) (Op, resp.Value) {
 }
 
 // after returns the id behind which the i-th stream's history is read. As in Redis, the greatest id stands for ">".
-func (o *readGroup) after(i int) (stream.ID, resp.Error) {
+func (r *StreamRead) after(i int) (stream.ID, resp.Error) {
 	switch {
-	case isSign(o.IDs[i], '>'):
+	case isSign(r.IDs[i], '>'):
 		return stream.MaxID(), ""
-	case isSign(o.IDs[i], '$'):
+	case isSign(r.IDs[i], '$'):
 		return stream.ID{}, resp.ErrLastIDOfGroup
 	}
-	id, ok := parseStreamID(o.IDs[i], 0)
+	id, ok := parseStreamID(r.IDs[i], 0)
 	if !ok {
 		return id, errStreamID
 	}
 	return id, ""
+}
+
+// Delivers reports whether a group takes new entries from the i-th stream. Any other read can be repeated.
+func (r *StreamRead) Delivers(i int) bool {
+	after, _ := r.after(i)
+	return r.Grouped && after == stream.MaxID()
 }
 
 func (o *readGroup) eval(s *seeking) resp.Value {
