@@ -193,7 +193,7 @@ func (x *evaluation) showPart(e *object.ElementRef) (ok bool) {
 func (x *evaluation) needKnown(reads *object.ReadSet) {
 	for i := range reads.Elements {
 		switch e := &reads.Elements[i]; {
-		case len(e.Sub) > 0 && (reads.Open || e.Sub[0] == object.SubStreamEntry && !x.declared):
+		case len(e.Sub) > 0 && (reads.Open || !x.declared && x.wrote(e)):
 			x.needFound(object.ElementRef{Key: int(x.place[e.Key]), Sub: e.Sub})
 		case len(e.Sub) > 0 && !x.declared:
 			x.need(object.ElementRef{Key: int(x.place[e.Key]), Sub: e.Sub})
@@ -206,6 +206,12 @@ func (x *evaluation) needKnown(reads *object.ReadSet) {
 			x.need(object.ElementRef{Key: int(i), Count: true})
 		}
 	}
+}
+
+// wrote reports whether an earlier command of this evaluation has written an element that a command names.
+func (x *evaluation) wrote(e *object.ElementRef) bool {
+	key := int(x.place[e.Key])
+	return key < len(x.keys) && x.keys[key].WroteSince(e.Sub, x.in.Stamp.HLC)
 }
 
 // needFound asks for an element whose name a command has found in other rows. The name may differ in each evaluation, as the id of an

@@ -26,3 +26,16 @@ func (d *Key) Knows(sub []byte) bool {
 	}
 	return slices.ContainsFunc(d.exact, func(s object.Span) bool { return s.Has(sub) })
 }
+
+// WroteSince reports whether the draft has a pending write of an element that is stamped at from or later.
+func (d *Key) WroteSince(sub []byte, from object.HLC) bool {
+	if !d.written || d.collection == nil {
+		return false
+	}
+	l, i, found := d.byName.seek(sub)
+	if !found {
+		return false
+	}
+	e := &d.elements[d.byName.leaves[l].entries[i].at]
+	return e.Dirty() && e.Row.Stamp.HLC >= from
+}
