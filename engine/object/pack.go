@@ -170,10 +170,10 @@ func (p Pack) append(sub []byte, e *ElementRow, by *writer) Pack {
 // encode the key row before that is used again.
 func (k *KeyState) Pack(most int, room *[]byte) bool {
 	r := &k.Row
-	if r.Packed == nil {
+	clear := MaxOf(k.Database, r.Tombstone)
+	if r.Packed == nil || r.hasPages(clear) {
 		return false
 	}
-	clear := MaxOf(k.Database, r.Tombstone)
 	size, all := k.changedBytes(), clear.Before(r.oldestElement()) // all: no element goes by a clear
 	switch {
 	case size == 0 && len(r.Packed) > 0 && all:

@@ -26,9 +26,17 @@ type Generation struct {
 func GenerationOf(s Stamp) Generation { return Generation{s.HLC, s.Node} }
 
 // Sub returns the sub of a page.
-func (g Generation) Sub(index int) []byte {
-	sub := append(make([]byte, 0, pageSubLen), SubStringPage)
-	sub = binary.BigEndian.AppendUint64(sub, uint64(g.hlc))
+func (g Generation) Sub(index int) []byte { return g.appendSub(make([]byte, 0, pageSubLen), index) }
+
+// Page returns the bytes of a live page in the view; nil for none.
+func (g Generation) Page(k *KeyState, index int) []byte {
+	var room [pageSubLen]byte
+	page, _ := k.Element(g.appendSub(room[:0], index))
+	return page
+}
+
+func (g Generation) appendSub(dst []byte, index int) []byte {
+	sub := binary.BigEndian.AppendUint64(append(dst, SubStringPage), uint64(g.hlc))
 	sub = binary.BigEndian.AppendUint64(sub, uint64(g.node))
 	return binary.BigEndian.AppendUint32(sub, uint32(index))
 }
@@ -54,6 +62,17 @@ func Paged(k *KeyState) bool {
 	}
 	shown, _ := k.elementType()
 	return shown == TypeString
+}
+
+// hasPages reports whether the summaries count a page above a clear. Pages are never packed: only the summary of element rows keeps the
+// length that Size needs.
+func (r *KeyRow) hasPages(clear Stamp) bool {
+	for i := range r.Summaries {
+		if s := &r.Summaries[i]; s.Kind == SubStringPage {
+			return s.living(clear) > 0
+		}
+	}
+	return false
 }
 
 // LastPage returns the run that PagedLen needs.

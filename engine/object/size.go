@@ -2,7 +2,7 @@ package object
 
 import "slices"
 
-// Size is how much a key takes in a store before compression. It is a function of the key row alone, so the sum over all keys can be kept
+// Size is how much a key takes in a store before compression, with the absent pages of a string. It is a function of the key row alone, so the sum over all keys can be kept
 // exact by looking at a key row before and after each write.
 type Size struct {
 	Rows  int64 // each row has a copy of the key's engine key
@@ -35,10 +35,13 @@ func (r *KeyRow) Size(database Stamp) Size {
 }
 
 // Weight returns what an element adds to the Bytes of the summary at now: the length of its sub and of its value, or 0 if it is not counted.
+// A page adds how far it lies beyond the other pages, so a paged string counts with its length, in whole pages. Only a clear removes pages.
 func (s *Summary) Weight(sub []byte, e *ElementRow, now HLC) int64 {
 	switch {
 	case e == nil || sub[0] != s.Kind || !e.Alive(s.Floor, s.at(now)):
 		return 0
+	case s.Kind == SubStringPage && len(sub) == pageSubLen:
+		return max(int64(pageIndex(sub)+1)*PageSize-s.Bytes, 0)
 	case e.Key == nil:
 		return int64(len(sub) + len(e.Value))
 	case s.Kind == SubZSetMember:
