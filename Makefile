@@ -187,6 +187,10 @@ redis-benchmark: ## redis-benchmark's default tests on both ports of a node and 
 	@.ci/tools test
 	$(GO) test -tags blackbox -count=1 -timeout 60m -run 'TestDefaultList|TestCPU' -v $(BLACKBOX)/collections
 
+.PHONY: bench-setbit
+bench-setbit: ## CPU for SETBIT in 16 MB and in 1 KB, without and with a pipeline (REQUESTS, ROUNDS)
+	$(GO) test -tags blackbox -count=1 -run TestSetBitByLength -v $(BLACKBOX)/collections
+
 .PHONY: churn
 churn: ## keys with a TTL and a queue for CHURN (600) seconds on three nodes: disks and memory level off; CHURN_CHART=file.svg draws it
 	CHURN_CHART=$(abspath $(CHURN_CHART)) $(GO) test -tags blackbox -count=1 -timeout 60m -run TestLevelsOff -v $(BLACKBOX)/churn

@@ -48,8 +48,8 @@ type namedElement struct {
 }
 
 const (
-	// fewElements is up to how many elements are searched without an index, and left unsorted.
-	fewElements = 8
+	// fewElements is up to how many elements are searched without an index, and unsortedElements up to how many are left unsorted.
+	fewElements, unsortedElements = 32, 128
 	// latestRuns is how many runs of a key are remembered, to be made longer.
 	latestRuns = 16
 	// What a single element and a run cost to read, in rows of a scan.
@@ -70,7 +70,7 @@ func (f *footprint) touch(k object.KeyRef) int32 {
 
 // readSet returns the keys and elements. Many elements are sorted, so that a load appends each to the view.
 func (f *footprint) readSet() object.ReadSet {
-	if len(f.elements) > max(f.sorted, 16*fewElements) {
+	if len(f.elements) > max(f.sorted, unsortedElements) {
 		slices.SortStableFunc(f.elements, func(a, b object.ElementRef) int { return cmp.Or(a.Key-b.Key, bytes.Compare(a.Sub, b.Sub)) })
 		f.sorted = len(f.elements)
 	}

@@ -131,14 +131,21 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 			t.open = true
 			m.Reset()
 			m.ReadMore()
+			t.recycle(x)
 			return resp.Value{}
 		}
 	}
-	if x.commit(); t.pool != nil && x.release() {
+	x.commit()
+	t.recycle(x)
+	return resp.Array(replies...)
+}
+
+// recycle keeps the buffers of an evaluation for the next one.
+func (t *Multi) recycle(x *evaluation) {
+	if t.pool != nil && x.release() {
 		x.place = nil
 		t.pool.Put(x)
 	}
-	return resp.Array(replies...)
 }
 
 // Using gives the transaction a pool for the buffers of its evaluation. Only transactions may share it.

@@ -122,8 +122,16 @@ func (p *pages) page(index int) []byte {
 		from, to := min(index*pageSize, len(p.plain)), min((index+1)*pageSize, len(p.plain))
 		return p.plain[from:to:to]
 	}
-	page, _ := p.k.Element(p.generation.Sub(index))
-	return page
+	return p.generation.Page(p.k, index)
+}
+
+// within returns the bytes [from, to) without a copy if one page holds them all, and else nil. REQUIRES: need has returned true for them.
+func (p *pages) within(from, to int) []byte {
+	start, end := from%pageSize, from%pageSize+to-from
+	if page := p.page(from / pageSize); end <= len(page) {
+		return page[start:end:end]
+	}
+	return nil
 }
 
 // pieces yields the bytes [from, to) in pieces, each with its offset. REQUIRES: need has returned true for them.

@@ -89,6 +89,9 @@ func (s *editor) read(from, to int) []byte {
 	if !s.pages.need(from, to) || !s.m.Fits(to-from) {
 		return nil
 	}
+	if b := s.pages.within(from, to); b != nil {
+		return b
+	}
 	b := make([]byte, 0, to-from)
 	for _, piece := range s.pages.pieces(from, to) {
 		b = append(b, piece...)

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"os/exec"
 	"runtime"
 	"slices"
@@ -97,6 +98,58 @@ func TestCPUBesideRedis(t *testing.T) {
 				quantile(costs[1], 0.5), quantile(ratios[1], 0.5), quantile(costs[2], 0.5), quantile(ratios[2], 0.5))
 		}
 	}
+}
+
+// TestSetBitByLength compares the CPU time of SETBIT in a large and in a small string, in pairs. Half of the commands change their bit.
+func TestSetBitByLength(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a measurement: make bench-setbit")
+	}
+	node := harness.StartRondo(t, harness.Options{})
+	conns := make([]*harness.Conn, 16)
+	for i := range conns {
+		conns[i] = harness.Dial(t, node.Clients)
+	}
+	lengths := [2]int{1 << 10, 16 << 20}
+	for _, n := range lengths {
+		value := make([]byte, n)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(value) // it never fails
+		conns[0].Do("SETRANGE", strconv.Itoa(n), "0", string(value))
+	}
+	t.Logf("%-15s %8s %8s %6s", "CPU us, medians", "1 KB", "16 MB", "ratio")
+	for _, depth := range []int{1, 16} {
+		var small, large, ratios []float64
+		for i := range harness.Number(t, "ROUNDS", 5, 1) {
+			small = append(small, setBitCost(t, node.CPU, conns, lengths[0], depth))
+			large = append(large, setBitCost(t, node.CPU, conns, lengths[1], depth))
+			ratios = append(ratios, large[i]/small[i])
+		}
+		t.Logf("P=%-13d %8.1f %8.1f %5.2fx", depth, quantile(small, 0.5), quantile(large, 0.5), quantile(ratios, 0.5))
+	}
+}
+
+// setBitCost returns the server's CPU time for a SETBIT at a random offset, in microseconds. The string's key is its length.
+func setBitCost(t *testing.T, cpu func() time.Duration, conns []*harness.Conn, length, depth int) float64 {
+	requests := harness.Number(t, "REQUESTS", 30000, 160) * min(depth, 4)
+	before, sent := cpu(), 0
+	var batch []byte
+	for ; sent < requests; sent += depth * len(conns) {
+		for _, c := range conns {
+			batch = batch[:0]
+			for range depth {
+				batch = harness.AppendCommand(batch, "SETBIT", strconv.Itoa(length), strconv.Itoa(rand.IntN(8*length)), strconv.Itoa(rand.IntN(2)))
+			}
+			if err := c.Send(batch); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i := range depth * len(conns) {
+			if reply, err := conns[i/depth].Receive(); err != nil || reply[0] != ':' {
+				t.Fatalf("SETBIT: %q, %v", reply, err)
+			}
+		}
+	}
+	return float64((cpu() - before).Microseconds()) / float64(sent)
 }
 
 // cost returns the server's CPU time for a request of a test, in microseconds.
