@@ -19,11 +19,25 @@ import (
 
 func (s street) AllReadPages() bool { return !s.town.older.Load() }
 
-// A string of zeros takes little space only as pages.
+// isPaged reports whether a change of the first byte of a long string sends little to the replicas. That change converts no string.
+func (w *town) isPaged(c *client, key string) bool {
+	var sent atomic.Int64
+	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+		sent.Add(int64(len(peerwire.AppendFrame(nil, m))))
+		return false
+	}))
+	defer w.lose.Store(nil)
+	older := w.older.Swap(true)
+	defer w.older.Store(older)
+	c.do("AT", "ALL", "BITFIELD", key, "INCRBY", "u8", "0", "1")
+	return sent.Load() < 16<<10
+}
+
 func TestPagesWaitForAllNodes(t *testing.T) {
 	w := newTown(t, 4, 3)
 	_, c := w.dialFor("{c}")
-	paged := func() bool { return c.do("MEMORY", "USAGE", "{c}").Int < 10_000 }
+	c.want("OK", "CONSISTENCY", "WRITE", "ALL")
+	paged := func() bool { return w.isPaged(c, "{c}") }
 	w.older.Store(true)
 	for _, run := range []way{plainly, inMulti, inScript} {
 		for _, line := range []string{"SETBIT {c} 400000 1", "APPEND {c} a", "SETRANGE {c} 1 a", "BITFIELD {c} INCRBY u8 0 1"} {
@@ -39,6 +53,57 @@ func TestPagesWaitForAllNodes(t *testing.T) {
 		t.Error("the string is not paged")
 	}
 	c.want(`"abc"`, "GETRANGE", "{c}", "-3", "-1")
+}
+
+// A replica that has only the last of two appends must neither show zeros for the first, nor store them.
+func TestPagedStringOnAStaleReplica(t *testing.T) {
+	w := newTown(t, 3, 3)
+	stale := object.NodeID(w.replicas("{c}")[2])
+	c, _ := w.dialFor("{c}")
+	at := w.servers[stale-1].dialPatient()
+	at.want("OK", "CONSISTENCY", "ONE")
+	x, y := strings.Repeat("x", 20<<10), strings.Repeat("y", 3000)
+	for i, run := range []way{plainly, inMulti, inScript} {
+		key := "{c}" + strconv.Itoa(i)
+		c.do("AT", "ALL", "SETRANGE", key, "0", x)
+		w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
+			write, ok := m.(*peerwire.Write)
+			return ok && to == stale && write.Reason == peerwire.ReasonClient && len(write.Rows) > 3
+		}))
+		c.do("APPEND", key, y)
+		c.do("APPEND", key, "z")
+		got := run(at, []string{"GETRANGE", key, "21000", "21002"}, []string{"GET", key})
+		if got[0].Str != "yyy" || got[1].Str != x+y+"z" {
+			t.Errorf("way %d: GETRANGE returns %q, and GET %d bytes with %d zeros", i, got[0].Str, len(got[1].Str), strings.Count(got[1].Str, "\x00"))
+		}
+		w.lose.Store(nil)
+	}
+}
+
+func TestWritesBelowQuorumMakeNoPages(t *testing.T) {
+	w := newTown(t, 3, 3)
+	c, _ := w.dialFor("{c}")
+	for _, level := range []string{"ONE", "ANY", "QUORUM/SLOPPY"} {
+		c.want("OK", "CONSISTENCY", "WRITE", level)
+		for i, run := range []way{plainly, inMulti, inScript} {
+			if run(c, []string{"SETRANGE", "{c}", "40000", "x"}); w.isPaged(c, "{c}") {
+				t.Fatalf("way %d at %s has made pages", i, level)
+			}
+		}
+	}
+}
+
+// As in Redis, zeros count towards maxmemory.
+func TestPagedStringCountsWithItsLength(t *testing.T) {
+	c := newTown(t, 1, 1).servers[0].dialPatient()
+	for _, line := range []string{
+		"SETRANGE k 199999 x", "SETBIT k 5 1", "SETRANGE k 3000000 x", "APPEND k y", "SET k v", "SETRANGE k 50000 x", "DEL k", "SETBIT k 800000 1",
+	} {
+		c.do(strings.Fields(line)...)
+		if length, used := c.do("STRLEN", "k").Int, c.do("MEMORY", "USAGE", "k").Int; used < length || used > length+2048 {
+			t.Errorf("after %s, %d bytes count as %d", line, length, used)
+		}
+	}
 }
 
 // dialNewRedis starts a redis-server and returns its client.

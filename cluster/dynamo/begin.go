@@ -222,7 +222,9 @@ func (co *coordinator) runHere(r *Request, reads *object.ReadSet) (object.Stamp,
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
 // anything changed.
 func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp, error) {
-	r.exec.in.Frequency, r.exec.in.Secret, r.exec.in.MayPage = co.opts.Frequency, &co.opts.Secret, co.opts.MayPage
+	r.exec.in.Frequency, r.exec.in.Secret, r.exec.in.MayPage = co.opts.Frequency, &co.opts.Secret, r.mayPage(co.env)
+	// The step runs even so, since it learns which pages the operation touches.
+	r.exec.void = !co.single && !reads.Blind && r.raiseForPages(co.place.most)
 	if !r.Write {
 		r.exec.Step(r.Op, object.Stamp{HLC: co.host.Now()}, co.host.Random())
 		return object.Stamp{}, r.wantsMore()

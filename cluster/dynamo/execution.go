@@ -16,6 +16,7 @@ type Execution struct {
 	in       object.Input        // its Load is set for the next Step only
 	arena    *object.Arena       // may be nil
 	lacking  []object.ElementRef // the pages of the strings that the last Step could not read
+	void     bool                // the next Step has to run again, whatever it finds
 	byKey    bool                // the last Step made many changes, in the order of their keys
 	released bool                // all that View.Keys has room for is zero
 }
@@ -46,7 +47,8 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	x.in.Stamp, x.in.Rand = stamp, random
 	op.Eval(&x.in, &x.View, &x.mutation)
 	x.byKey = false
-	if x.lacking = object.LackingPages(nil, x.View.Keys); x.lacking != nil {
+	if x.lacking = object.LackingPages(nil, x.View.Keys); x.lacking != nil || x.void {
+		x.void = false
 		x.mutation.ReadMore()
 	}
 	if x.mutation.WantsMore() {

@@ -21,7 +21,7 @@ const exploreTries = 8
 // explore runs an open operation on this node's own rows, to learn what it reads.
 func (co *coordinator) explore(r *Request, reads *object.ReadSet) {
 	x := &r.exec
-	x.in.Frequency, x.in.Secret, x.in.MayPage = co.opts.Frequency, &co.opts.Secret, co.opts.MayPage
+	x.in.Frequency, x.in.Secret, x.in.MayPage = co.opts.Frequency, &co.opts.Secret, r.mayPage(co.env)
 	for range exploreTries {
 		r.steps.ReadOnly = true
 		err := co.loadView(x, &r.steps, r.Slot, reads, fromData)
@@ -33,7 +33,7 @@ func (co *coordinator) explore(r *Request, reads *object.ReadSet) {
 			}
 		}
 		r.steps.ReadOnly = false
-		*reads = r.Op.Reads()
+		*reads = r.reads()
 		if err != nil || !x.mutation.WantsMore() {
 			return // an error comes again when the rows are gathered
 		}

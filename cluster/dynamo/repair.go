@@ -61,6 +61,9 @@ func (co *coordinator) mergeLate(op *operation, i int, its []uint64, states []ob
 			}
 			co.conflict(lost, ref)
 		}
+		if object.Paged(k) && !op.gather.read.Keys[j].Count {
+			continue // some pages must not spread without the others: see raiseForPages
+		}
 		co.putDatabase(ref.DB, k.Database)
 		co.store.Key(k, op.slot, ref).Put(rows.Write{Scratch: &co.bufs, Index: j}, nil)
 		if k.Digest(co.opts.Secret) == its[j] {

@@ -455,6 +455,8 @@ func newStageOf(line string) (*stage, error) {
 			limits.Reissues = n
 		case "repair-one-in":
 			limits.RepairOneIn = n
+		case "replay-rows":
+			limits.ReplayRows = n
 		case "pack":
 			limits.PackBytes = n
 		default:

@@ -50,6 +50,10 @@ func storyVerb(verb string) (args int, write, blind, ok bool) {
 		return 3, true, false, true
 	case "HTTL":
 		return 2, false, false, true
+	case "PAGES":
+		return 1, false, false, true
+	case "SETRANGE": // key, offset, text
+		return 3, true, false, true
 	}
 	return 0, false, false, false
 }
@@ -129,6 +133,9 @@ func (op *storyOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 
 // eval runs one verb.
 func (op *storyOp) eval(f []string, in *object.Input, k *object.KeyState, key int, m *object.Mutation) string {
+	if f[0] == "PAGES" || f[0] == "SETRANGE" {
+		return op.evalPages(f, in, k, key, m)
+	}
 	text, found := k.Text()
 	have := string(text.AppendTo(nil))
 	switch f[0] {

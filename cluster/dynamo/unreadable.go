@@ -55,7 +55,7 @@ func (fw *forwarder) tryNext(now Time, op *operation) bool {
 
 // runAsOwner implements runner.
 func (co *coordinator) runAsOwner(now Time, r *Request) {
-	reads := r.Op.Reads()
+	reads := r.reads()
 	if r.Write {
 		co.runPrimary(now, r, &reads)
 	} else {

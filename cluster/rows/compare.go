@@ -142,9 +142,11 @@ func (key Key) LoadDifference(s *Scratch, ask *wire.KeyRead, onlyFew bool) (few 
 func (key Key) disagree() error {
 	k := key.state
 	switch {
-	case !k.Row.HasElements || hasAllRows(k) || k.Scope == object.ScopeElements:
+	case !k.Row.HasElements || hasAllRows(k):
 		return nil
-	case k.Scope == object.ScopeType:
+	case k.Scope == object.ScopeElements && !object.Paged(k): // without a page, the key row of a paged string looks like a deletion
+		return nil
+	case k.Scope != object.ScopeCount:
 		return key.loadSome(true)
 	}
 	return key.LoadAll()
