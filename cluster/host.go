@@ -142,6 +142,9 @@ func (p *partition) Random() uint64 { return rand.Uint64() }
 
 // Parse implements dynamo.Host.
 func (p *partition) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
+	if string(body) == barrierBody {
+		return barrierOp{}, nil
+	}
 	if op, ok, err := parseFlush(body); ok {
 		return op, err
 	}

@@ -65,7 +65,7 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	for _, m := range ms {
 		// Before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
-		if w, ok := m.(*wire.Write); ok && w.Receipt != nil {
+		if w, ok := m.(*wire.Write); ok && (w.Receipt != nil || w.Commit != nil) {
 			in.node.receipts.log.Keep(w)
 		}
 	}

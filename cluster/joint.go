@@ -138,6 +138,9 @@ func (j *Joint) storeLocked() {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 			}
 		}
+		if err == nil && j.parts[0].core.Ready().Sync {
+			commit = n.store.Harden(commit)
+		}
 		if err == nil {
 			n.tellRows(writes, j.parts[0].core.Ready().Stored)
 		}

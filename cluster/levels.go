@@ -21,6 +21,8 @@ type (
 	RemoteError = dynamo.RemoteError
 	// ForwardedOp is an operation that can run on another node.
 	ForwardedOp = dynamo.ForwardedOp
+	// Op is an operation as the core sees it.
+	Op = dynamo.Op
 	// ErrorWriter is a ForwardedOp that writes errors in its own form.
 	ErrorWriter = dynamo.ErrorWriter
 )
@@ -33,14 +35,16 @@ const (
 	LevelLocalOne    = quorum.LocalOne
 	LevelLocalQuorum = quorum.LocalQuorum
 	LevelEachQuorum  = quorum.EachQuorum
+	LevelLinear      = quorum.Linear
 	// MaxReplicas is the greatest numeric level.
 	MaxReplicas = quorum.MaxReplicas
 )
 
 // Errors of operations that stored nothing.
 var (
-	ErrOverloaded = dynamo.ErrOverloaded
-	ErrTooLarge   = dynamo.ErrTooLarge
+	ErrOverloaded   = dynamo.ErrOverloaded
+	ErrTooLarge     = dynamo.ErrTooLarge
+	ErrOlderMembers = dynamo.ErrOlderMembers
 	// ErrClockCeiling: no stamp could be issued below the durable ceiling.
 	ErrClockCeiling = dynamo.ErrClockCeiling
 )

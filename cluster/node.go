@@ -58,6 +58,9 @@ type Options struct {
 	DC    string // of this node
 	// KeepsReceipts reports whether a node is of a version that keeps the receipts of forwarded writes; nil: all are.
 	KeepsReceipts func(object.NodeID) bool
+	// Registers and Batch are those of dynamo.Options. Without Registers, LINEAR is refused on a ring of several nodes.
+	Registers func() bool
+	Batch     func([]Op) (Op, int)
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
 	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0
@@ -226,6 +229,11 @@ func NewNode(o Options) (*Node, error) {
 	}
 	n.pubsub = n.newPubSub()
 	counted := n.restoreCounts(o.Counts)
+	n.eachLocked(func(p *partition) {
+		if _, due := p.core.NextTimer(); due && p.core.OldestEntry() != 0 {
+			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, p.core.Tick))
+		}
+	})
 	n.catalog = newCatalogLink(n, &o)
 	n.done.Go(func() { n.catalog.replicator.Run(ctx) })
 	n.done.Go(func() { n.keepCeiling(ctx) })
@@ -325,7 +333,7 @@ func (n *Node) openPartitions(o Options) error {
 		ID: n.id, Inc: n.inc, Secret: n.secret, DC: o.DC, NoHints: n.holdsNone(object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busyNodes.until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
-		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints,
+		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch,
 	}
 	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log, walks: make(chan struct{}, maxWalks)}
 	opts.Snapshot = n.long.snapshot

@@ -86,6 +86,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 		p.core.PrefetchFields()
 		r = c.send()
 	}
+	r.Aside = c.aside
 	w := p.node.workspace()
 	p.core.Borrow(w, r)
 	p.enterLocked()
@@ -176,6 +177,9 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()
 			} else {
+				if r.Sync {
+					commit = p.node.store.Harden(commit)
+				}
 				batches = append(batches, stored{p, commit, r.Batch})
 				if !r.Purge {
 					p.node.tellRows(r.Writes, r.Stored)

@@ -45,7 +45,8 @@ func Transient(err error) bool {
 }
 
 const (
-	// popPatience is how many operation timeouts the recovery of a pop may take. Other operations have one: to give up on a pop can lose an element.
+	// popPatience is how many operation timeouts the recovery of a pop or a transaction may take. Other operations have one: to give up on a pop
+	// can lose an element.
 	popPatience = 4
 	// The pause between two tries doubles from the first value to the second.
 	firstRetryPause, longestRetryPause = time.Millisecond, 50 * time.Millisecond
@@ -60,6 +61,8 @@ type retry struct {
 	op    ClientOp
 	end   Time // no try goes on beyond this
 	pause time.Duration
+
+	patientUntil Time // no recovery of a transaction goes on beyond this; 0: there was none
 }
 
 // retryCall tries a failed call again where that is safe. The call has the final result afterwards.
@@ -77,7 +80,13 @@ func (n *Node) retryCall(c *Call) {
 				return
 			}
 			r.run(c, r.end)
-		case !errors.As(c.Err, &timeout) || timeout.Progress == dynamo.Unknown || !op.WantsReceipt():
+		case !errors.As(c.Err, &timeout) || timeout.Progress == dynamo.Unknown:
+			return
+		case timeout.Attempt.Ring != nil:
+			if !r.recoverTransaction(timeout) {
+				return
+			}
+		case !op.WantsReceipt():
 			return
 		case !op.Pops():
 			r.recoverOverwrite(timeout)
@@ -95,10 +104,7 @@ func (r *retry) mayPass(err error) bool {
 	if Transient(err) || !errors.As(err, &unavailable) || unavailable.DC != "" || r.pause == longestRetryPause {
 		return Transient(err)
 	}
-	reachable := 0
-	for _, id := range r.node.ring.Load().Lookup(ring.Slot(r.call.Slot)) {
-		reachable += one(r.node.hears(object.NodeID(id)))
-	}
+	reachable, _ := r.reachable()
 	return reachable >= unavailable.Need
 }
 
@@ -170,16 +176,77 @@ func (r *retry) recoverPop(timeout *TimeoutError) bool {
 		r.passLimit(a)
 		first, verdict = r.find(a, end)
 	}
-	switch {
-	case verdict == receipt.Found:
+	if verdict == receipt.Absent {
+		if !r.renew(a, end) {
+			return false
+		}
+		// The primary may have run the pop as a transaction, which the renewal has just caused to be committed.
+		if again, v := r.find(a, end); v == receipt.Found {
+			first, verdict = again, v
+		}
+	}
+	switch verdict {
+	case receipt.Found:
 		r.op.TakeReply(first.Reply)
 		r.call.Err = nil
-	case verdict == receipt.Absent && r.renew(a, end):
+	case receipt.Absent:
 		r.call.Err = &TimeoutError{Acks: timeout.Acks, Progress: dynamo.NotStarted}
 	default:
 		return false
 	}
 	return true
+}
+
+// recoverTransaction finds out what has become of a transaction. If it is committed, the call gets its reply. If it is aborted, the call's
+// error becomes transient. It returns false if the outcome stays unknown.
+func (r *retry) recoverTransaction(timeout *TimeoutError) bool {
+	n, a := r.node, timeout.Attempt
+	if r.patientUntil == 0 {
+		r.patientUntil = n.Time() + popPatience*n.timeout
+	}
+	// A forwarded transaction can still start until its limit.
+	for final := timeout.Progress == dynamo.Proposed; ; {
+		barrier := newBarrier(r.call.Slot)
+		r.run(barrier, r.patientUntil)
+		switch first, verdict := n.receipts.findCommitted(r.call.Slot, a); {
+		case verdict == receipt.Found:
+			return r.committed(timeout, first)
+		case !final:
+			r.passLimit(a)
+			final = true
+		case verdict == receipt.Absent && barrier.Err == nil:
+			r.call.Err, r.end = &TimeoutError{Acks: timeout.Acks, Progress: dynamo.NotStarted}, max(r.end, min(r.patientUntil, n.Time()+n.timeout))
+			return true
+		case barrier.Err != nil && !r.reachesMajority(), !r.wait(r.patientUntil), r.op.Abandoned():
+			return false
+		}
+	}
+}
+
+// committed gives the call the reply of its committed transaction, unless its level asks for more than a majority.
+func (r *retry) committed(timeout *TimeoutError, first Receipt) bool {
+	if level := r.call.WriteLevel.Level; level == LevelAll || level == LevelEachQuorum || level <= MaxReplicas && level > 2 {
+		return false
+	}
+	if timeout.Progress == dynamo.Forwarded {
+		r.op.TakeReply(first.Reply)
+	}
+	r.call.Err = nil
+	return true
+}
+
+// reachable returns how many replicas of the call's slot seem to be alive, and how many there are.
+func (r *retry) reachable() (alive, all int) {
+	list := r.node.ring.Load().Lookup(ring.Slot(r.call.Slot))
+	for _, id := range list {
+		alive += one(r.node.hears(object.NodeID(id)))
+	}
+	return alive, len(list)
+}
+
+func (r *retry) reachesMajority() bool {
+	alive, all := r.reachable()
+	return 2*alive > all
 }
 
 // renew runs the renewal of a pop until it succeeds or the time is up. It may run any number of times.

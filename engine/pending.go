@@ -99,7 +99,7 @@ func (s *Store) applyAfterPending(rows *pebble.Batch) error {
 
 // syncPending writes the pending entries to the log with a sync, and makes all before them durable too.
 func (s *Store) syncPending() error {
-	w := &s.buffer
+	w, hard := &s.buffer, s.harden.Swap(false)
 	w.pending.order.Lock()
 	b := w.takePending()
 	var err error
@@ -113,6 +113,9 @@ func (s *Store) syncPending() error {
 	w.pending.order.Unlock()
 	if err == nil {
 		err = b.SyncWait()
+	}
+	if err == nil && hard {
+		_, err = s.fs.Sync()
 	}
 	if err != nil {
 		return s.latch.Fail("commit", err)

@@ -53,7 +53,7 @@ func (s *session) coalesce(cmds [][][]byte) int {
 		t.op, t.db = g.ops[i], s.db
 		g.each = append(g.each, t)
 	}
-	g.body = &g.multi
+	g.body, g.coalesced = &g.multi, true
 	s.start(&g.step, command.NewMulti(g.ops, nil).Using(&evaluations), slot, true)
 	s.pipe.groups = append(s.pipe.groups, g) // not before: start may end those that are there
 	for _, t := range g.each {

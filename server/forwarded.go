@@ -183,10 +183,10 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body...) }
 
 // AppendReply implements cluster.ForwardedOp.
-func (o *forwardedOp) AppendReply(dst []byte) []byte {
-	command.Conclude(o.op)
-	return command.AppendReply(dst, o.op, &o.reply)
-}
+func (o *forwardedOp) AppendReply(dst []byte) []byte { return command.AppendReply(dst, o.op, &o.reply) }
+
+// Conclude implements dynamo.Concluder.
+func (o *forwardedOp) Conclude() { command.Conclude(o.op) }
 
 // TakeReply implements cluster.ForwardedOp.
 func (o *forwardedOp) TakeReply(reply []byte) { o.reply = takenReply(o.op, reply) }

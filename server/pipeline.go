@@ -74,6 +74,8 @@ type step struct {
 	level    uint8 // index of the level at which it is counted
 	// silent: the client asked for no reply.
 	silent bool
+	// coalesced: it runs the pipelined writes of one key.
+	coalesced bool
 }
 
 // Reads implements dynamo.Op.
@@ -163,6 +165,7 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	c.Present = s.pipe.present
 	c.Op, c.Slot, c.Write = t, slot, write
 	c.ReadLevel, c.WriteLevel = force.Read, force.Write
+	c.Atomic = write && !s.ring.Standalone() && t.atomic()
 }
 
 // keepOrder waits for pending operations on the same slot, so that a connection's commands take effect in the order in which they

@@ -22,6 +22,15 @@ func (t *step) recovery() command.Recovery {
 	return command.NoRecovery
 }
 
+// atomic reports whether the step's write runs as a transaction on a ring: MULTI, a script, or a command on several keys. The pipelined
+// writes of one key that run as one operation do not.
+func (t *step) atomic() bool {
+	if t.body != nil {
+		return !t.coalesced
+	}
+	return len(t.op.Reads().Keys) > 1
+}
+
 // WantsReceipt implements cluster.ClientOp. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
 func (t *step) WantsReceipt() bool {
 	switch t.recovery() {

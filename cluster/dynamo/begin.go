@@ -29,6 +29,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.beginStep()
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages = false, nil, 0, 0, nil
+	r.register, r.age, r.slack = plainly, 0, 0
 	p.coord.begin(now, r)
 }
 
@@ -48,13 +49,22 @@ func (co *coordinator) begin(now Time, r *Request) {
 		return
 	}
 	r.Write = r.Write || reads.Frequency // a write that changes nothing is a read at the primary
-	if !r.Write && co.place.leads() {
+	if r.register == plainly {
+		switch needs, err := needsRegister(co.env, r, &reads); {
+		case err != nil:
+			co.ops.refuse(r, err)
+			return
+		case needs:
+			r.register = decidedHere
+		}
+	}
+	if !r.atPrimary() && co.place.leads() {
 		co.runRead(now, r, &reads, fromData)
 		return
 	}
 	first := co.choose(r)
-	switch forwarded := r.from.node != 0; {
-	case r.Write && co.place.leads() && (first == co.place.self || forwarded):
+	switch forwarded := r.from.node != 0 && r.register != decidedHere; {
+	case r.atPrimary() && co.place.leads() && (first == co.place.self || forwarded):
 		co.runPrimary(now, r, &reads)
 	case first >= 0 && !forwarded:
 		co.forwarder.forward(now, r, co.place.ids[first])
@@ -74,8 +84,8 @@ func (co *coordinator) begin(now Time, r *Request) {
 // levels the first in the client's datacenter, so that nobody waits for another one; of a read the first in this node's.
 func (co *coordinator) choose(r *Request) int {
 	dc := co.opts.DC
-	if r.Write {
-		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum {
+	if r.atPrimary() {
+		if l := r.WriteLevel.Level; l != quorum.LocalOne && l != quorum.LocalQuorum || r.register != plainly {
 			dc = ""
 		} else {
 			dc = co.localDC(r)
@@ -89,7 +99,7 @@ func (co *coordinator) choose(r *Request) int {
 		}
 	}
 	for i, id := range co.place.ids[:co.place.lead] {
-		if i == co.place.self || co.host.Alive(id) && !(r.Write && co.claim.keepsLead(id)) {
+		if i == co.place.self || co.host.Alive(id) && !(r.atPrimary() && co.claim.keepsLead(id)) {
 			return i
 		}
 	}
@@ -97,12 +107,17 @@ func (co *coordinator) choose(r *Request) int {
 }
 
 // takesFallbacks reports whether a write may be answered when only fallbacks have it.
-func takesFallbacks(r *Request) bool { return r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any }
+func takesFallbacks(r *Request) bool {
+	return (r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) && r.register == plainly
+}
+
+// atPrimary reports whether a request has to run at the primary.
+func (r *Request) atPrimary() bool { return r.Write || r.register != plainly }
 
 // beginWithoutReplicas is for when no replica is alive: the first live fallback takes blind writes at ANY or SLOPPY, and
 // answers SLOPPY reads from its hints. All else needs a replica.
 func (co *coordinator) beginWithoutReplicas(now Time, r *Request, reads *object.ReadSet) {
-	allowed := r.ReadLevel.Sloppy
+	allowed := r.ReadLevel.Sloppy && r.register == plainly
 	if r.Write {
 		allowed = reads.Blind && reads.Flush == 0 && takesFallbacks(r)
 	}
@@ -188,6 +203,7 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 			buf = co.store.Key(&r.exec.View.Keys[i], r.Slot, reads.Keys[i]).Put(rows.Write{Scratch: s, Index: i, Once: true, Purge: g}, buf)
 		}
 		s.Out = buf
+		co.out.ready.Sync = r.linear()
 		co.out.stored(r.Op)
 		for db := range reads.Flush.All() {
 			co.putDatabase(db, stamp)

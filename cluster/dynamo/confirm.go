@@ -58,6 +58,9 @@ func (co *coordinator) askAnew(op *operation, m *wire.Read, again nodeSet) {
 	co.ops.table.remove(op.id)
 	op.id = co.out.nextID()
 	co.ops.table.add(op)
+	if t := op.txn.ticket; t != nil {
+		t.op = op.id
+	}
 	m.ID = op.id
 	op.gather.read = m
 	op.gather.asked, op.gather.askedFirst = op.gather.answered, 0

@@ -62,7 +62,9 @@ func (tr *transfers) copyFromNext(now Time, t *transfer) {
 		tr.pause(now, t)
 		return
 	}
-	t.begin(source)
+	if tr.hasRegisterOf(now, t, source) {
+		t.begin(source)
+	}
 }
 
 // enough reports whether a majority of the old owners has been copied from. Where the loss of data was accepted, it is those

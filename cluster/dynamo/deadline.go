@@ -71,6 +71,10 @@ func WorkOf(m wire.Message) Work {
 		return workOfRows(m.Rows)
 	case *wire.WriteReply:
 		return workOfRows(m.Rows)
+	case *wire.Accept:
+		return workOfEntries(m.Entries)
+	case *wire.Promise:
+		return workOfEntries(m.Entries)
 	case *wire.Forward:
 		return Work{Bytes: len(m.Body)}
 	case *wire.ForwardReply:
@@ -83,6 +87,14 @@ func workOfRows(rows []wire.Row) Work {
 	w := Work{Rows: len(rows)}
 	for i := range rows {
 		w.Bytes += len(rows[i].Sub) + len(rows[i].Bytes)
+	}
+	return w
+}
+
+func workOfEntries(entries []*wire.Entry) (w Work) {
+	for _, e := range entries {
+		rows := workOfRows(e.Rows)
+		w.Rows, w.Bytes = w.Rows+rows.Rows, w.Bytes+rows.Bytes
 	}
 	return w
 }

@@ -43,6 +43,9 @@
 //	claim           the primary's right to run writes                       operations, hintStore
 //	coordinator     gathers, evaluates, stores, replicates, counts acks     operations, hintStore, claim, forwarder
 //	forwarder       lets another node run an operation                      operations, coordinator (as runner)
+//	voter           this owner's vote in the register, and its locked keys
+//	leader          takes ballots in the register, and counts the votes     voter, transactions (as follower)
+//	transactions    locks keys, proposes entries, applies them              coordinator, leader, voter
 //	transfers       copies, hands over, repairs, purges and recovers rows   operations, conductor (as aborter)
 //	transferSource  serves the transfers of other nodes
 //	replica         answers other coordinators' reads and writes            hintStore, claim, transfers

@@ -25,6 +25,7 @@ type env struct {
 	agenda    agenda
 	stats     *Stats
 	mark      mark
+	voter     voter
 	lost      lostRows
 	outOfSync outOfSync
 	underWay  *table // the operations of this node, for rowHost.Contended

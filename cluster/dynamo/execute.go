@@ -12,6 +12,10 @@ import (
 
 // runWrite coordinates an operation that may write, at the primary.
 func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
+	if r.register != plainly {
+		transactionsOf(co).enqueue(now, r, reads)
+		return
+	}
 	if reads.Open && from == fromData {
 		co.explore(r, reads)
 	}
@@ -68,6 +72,10 @@ func (co *coordinator) execute(now Time, op *operation) {
 	if op.write && op.gather.read != nil && op.from == fromData && co.gatheredBefore(now, op) {
 		return
 	}
+	if op.write && meetsTransaction(co, op) {
+		transactionsOf(co).divert(now, op)
+		return
+	}
 	co.out.undo.op = op
 	if op.gather.rows != nil {
 		co.stats.Differing++
@@ -102,6 +110,9 @@ func (co *coordinator) execute(now Time, op *operation) {
 	wrote := stamp.Node != 0
 	op.replicate.stamp, op.reissue.first, op.replicate.ticks = stamp, stamp, max(op.reads.Ticks, 1)
 	send := co.unconfirmed(op, r.exec.View.Keys)
+	if op.txn.ticket != nil && !wrote {
+		co.ops.txns.evaluated(op)
+	}
 	if !slices.Contains(send, true) && op.reads.Flush == 0 {
 		if op.gather.rows != nil {
 			co.storeView(op, r.exec.View.Keys, send) // other replicas know more than this node
@@ -111,6 +122,11 @@ func (co *coordinator) execute(now Time, op *operation) {
 	}
 	if err := co.requireAcks(op, wrote, send); err != nil {
 		co.drop(now, op, err)
+		return
+	}
+	if op.txn.ticket != nil && wrote {
+		co.out.undo.op = nil
+		co.ops.txns.propose(now, op, send)
 		return
 	}
 	reason := wire.ReasonWriteBack
@@ -134,8 +150,7 @@ func (co *coordinator) answerUnchanged(op *operation) {
 	if op.gather.read != nil {
 		batch = 0 // the rows that others replied with are durable there
 	}
-	co.ops.answer(op.req, nil, batch)
-	co.ops.linger(op)
+	co.ops.succeed(op, batch)
 }
 
 // requireAcks starts the tallies of the acks that the answer needs. What the operation wrote needs those of the write level.
@@ -152,6 +167,10 @@ func (co *coordinator) requireAcks(op *operation, wrote bool, send []bool) error
 		co.stats.WriteBacks++
 		op.blind = false
 		return co.requireNow(op, op.choice, false)
+	}
+	if op.txn.ticket != nil {
+		_, level := co.ops.txns.levels(r)
+		return co.requireNow(op, level, true)
 	}
 	if op.choice != r.WriteLevel && co.showsMore(op, send) {
 		if err := op.replicate.shown.Start(quorum.Requirement{Choice: op.choice, Local: co.localDC(r), Nodes: op.nodes}); err != nil {
@@ -192,6 +211,15 @@ func (op *operation) sendable(send []bool) error {
 // sendsChangesOnly reports whether the operation has written a key of which the replicas that were asked have the same rows as this node had.
 func (op *operation) sendsChangesOnly(key int) bool {
 	return op.gather.read != nil && op.gather.rows == nil && op.req.exec.wrote(key)
+}
+
+// appendSent appends the rows that are sent of a key in the view. stored is as encoded in appendKeyRows.
+func (op *operation) appendSent(dst []wire.Row, key int, ref object.KeyRef, stored []byte) []wire.Row {
+	k := &op.req.exec.View.Keys[key]
+	if op.sendsChangesOnly(key) {
+		return appendChangedRows(dst, ref, k, stored)
+	}
+	return appendKeyRows(dst, ref, k, stored)
 }
 
 // maxSendBytes leaves room in a frame for keys, and for the rows of databases.
@@ -324,11 +352,7 @@ func (co *coordinator) storeView(op *operation, keys []object.KeyState, send []b
 		if op.from == fromHints {
 			co.actors.note(ref, &k.Row)
 		}
-		if op.sendsChangesOnly(i) {
-			out = appendChangedRows(out, ref, k, stored)
-		} else {
-			out = appendKeyRows(out, ref, k, stored)
-		}
+		out = op.appendSent(out, i, ref, stored)
 		if op.gather.read != nil || op.reissue.above != nil {
 			out = appendDatabaseRow(out, ref.DB, k.Database)
 		}

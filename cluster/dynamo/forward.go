@@ -58,10 +58,11 @@ func (fw *forwarder) forward(now Time, r *Request, to object.NodeID) {
 func (fw *forwarder) forwardTo(now Time, op *operation, to object.NodeID) {
 	r := op.req
 	op.forward.tried, op.forward.epoch = append(op.forward.tried, to), fw.place.ring.Epoch()
+	op.forward.ring = fw.place.ring
 	m := &wire.Forward{
 		Header: fw.out.header(op.id, op.budget(now)), Slot: r.Slot, Write: r.Write,
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
-		Sloppy: sloppyBits(r), Body: r.Op.(ForwardedOp).AppendBody(nil),
+		Sloppy: sloppyBits(r), Register: r.register != plainly, Body: r.Op.(ForwardedOp).AppendBody(nil),
 	}
 	if r.Write {
 		op.setLimit(now, m, fw.opts.ID)
@@ -99,8 +100,12 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		return
 	}
 	_, long := op.(LongOp)
+	register := plainly
+	if m.Register {
+		register = decidedByPeer
+	}
 	fw.runner.begin(now, &Request{
-		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long,
+		Op: op, Slot: m.Slot, Write: m.Write, Bytes: len(m.Body), ReadsLong: long, register: register,
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
@@ -116,6 +121,9 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 	var level *quorum.LevelError
 	switch err := r.Err; {
 	case err == nil:
+		if op, ok := r.Op.(Concluder); ok {
+			op.Conclude()
+		}
 		m.Body = r.Op.(ForwardedOp).AppendReply(nil)
 	case r.from.limit != 0 && startsAgain(err):
 		m.Status = wire.StatusExpired
@@ -179,6 +187,7 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 		timeout.Acks, err = count(m.Count), timeout
 	case wire.StatusExpired:
 		if op.delayed && now < op.deadline || fw.ops.waitsForBusy(now, op) {
+			r.slack = 2 * (now - op.forward.sentAt)
 			fw.runner.beginAgain(now, op) // large work has used up its time to start
 			return
 		}
@@ -196,7 +205,7 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 		return
 	case wire.StatusEpoch, wire.StatusNotReplica, wire.StatusDrift:
 		// It was not run there.
-		if m.Status == wire.StatusEpoch && (op.forward.epoch < fw.place.ring.Epoch() || r.Write && fw.runner.choose(r) == fw.place.self && fw.place.leads()) {
+		if m.Status == wire.StatusEpoch && (op.forward.epoch < fw.place.ring.Epoch() || r.atPrimary() && fw.runner.choose(r) == fw.place.self && fw.place.leads()) {
 			fw.runner.beginAgain(now, op)
 			return
 		}

@@ -36,6 +36,10 @@ func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice
 		return err
 	}
 	r := op.req
+	if meetsTransaction(co, op) {
+		transactionsOf(co).divert(now, op)
+		return nil
+	}
 	if err := co.loadOrLeave(r, &op.reads, op.from); err != nil {
 		return err
 	}
@@ -105,6 +109,7 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 	refs := op.reads.Keys
 	m := newRead(len(refs))
 	m.Header, m.Slot, m.Compare = co.out.header(op.id, op.budget(now)), op.slot, true
+	m.Guard, m.Ballot = guardOf(co.env, op), op.txn.ballot
 	for i := range refs {
 		m.Keys[i] = wire.KeyRead{Ref: refs[i], Digest: own[i]}
 	}
@@ -253,6 +258,9 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 	case wire.StatusMany:
 		co.differsInMany(now, op, i)
 		return
+	case wire.StatusLocked:
+		transactionsOf(co).lockedOut(now, op)
+		return
 	default:
 		if !co.out.outdated(from, &m.Header, m.Status) {
 			co.readFailed(now, op, i)
@@ -356,6 +364,10 @@ func (co *coordinator) gathered(now Time, op *operation) {
 	op.gather.speculateAt = 0
 	r := op.req
 	co.ops.resume(op)
+	if !op.write && op.gather.rows != nil && len(op.reads.Keys) > 1 && guardOf(co.env, op) == wire.GuardEntries && co.opts.Registers() {
+		transactionsOf(co).divert(now, op) // a repair may have brought a replica a part of a transaction
+		return
+	}
 	straddles := slices.ContainsFunc(r.exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })
 	if op.write || op.gather.rows != nil || straddles {
 		co.execute(now, op)

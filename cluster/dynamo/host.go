@@ -83,7 +83,12 @@ type Options struct {
 	Working func(ring.Partition, Work)
 	// Snapshot returns a snapshot of the slot of a request. It is called within a step, and only for requests with ReadsLong.
 	Snapshot func(*Request) object.Snapshot
-	// KeepReceipt is called with each Write that this node makes with a receipt; nil: none is kept. The driver keeps those that it receives.
+	// Registers reports whether transactions may begin: no member is known to be of a version without registers. nil: the cluster has none.
+	Registers func() bool
+	// Batch returns an operation that runs the first n of ops one after the other, and leaves each reply in its own Op. All of them write, and
+	// have the same keys. With n below 2 there is no batch. nil: there never is.
+	Batch func(ops []Op) (all Op, n int)
+	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it receives.
 	KeepReceipt func(*wire.Write)
 
 	Limits Limits

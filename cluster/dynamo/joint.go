@@ -27,7 +27,7 @@ type Joint struct {
 }
 
 // Begin runs the operation. It is Finished then, but not stored: the driver asks every partition for its Ready, stores the Writes of all
-// of them as one batch, and tells each partition Refused when the store did not take it.
+// of them as one batch, synced if the first one says so, and tells each partition Refused when the store did not take it.
 func (j *Joint) Begin() {
 	r := &j.Request
 	r.needMemory()
@@ -65,6 +65,7 @@ func (j *Joint) Begin() {
 	if stamp.Node != 0 {
 		j.put(stamp, &reads)
 		first.out.stored(r.Op)
+		first.out.ready.Sync = r.linear()
 	}
 }
 

@@ -22,7 +22,7 @@ func (en *env) mergePage(rows []wire.KeyedRow) error {
 			i++
 		}
 		reads := en.rowRefs(run)
-		if _, err := en.mergeKeys(x, first.Slot, &reads, &wire.Write{Rows: run}); err != nil {
+		if _, err := en.mergeKeys(x, first.Slot, &reads, &wire.Write{Rows: run}, nil); err != nil {
 			return err
 		}
 		// What was written is the batch's.
@@ -47,7 +47,7 @@ func (en *env) mergeRows(slot object.Slot, rows []wire.Row) error {
 	reads := en.rowRefs(rows)
 	x := &en.local
 	defer x.Release()
-	_, err := en.mergeKeys(x, slot, &reads, &wire.Write{Rows: rows})
+	_, err := en.mergeKeys(x, slot, &reads, &wire.Write{Rows: rows}, nil)
 	if err != nil {
 		en.rollBack()
 	}
@@ -55,8 +55,8 @@ func (en *env) mergeRows(slot object.Slot, rows []wire.Row) error {
 }
 
 // mergeKeys loads the keys of rows, merges the rows into them and adds what changed to the batch. It returns the rows as
-// states, in the order of the keys.
-func (en *env) mergeKeys(x *Execution, slot object.Slot, reads *object.ReadSet, m *wire.Write) ([]object.KeyState, error) {
+// states, in the order of the keys. merged is called with each key before it is stored; it may be nil.
+func (en *env) mergeKeys(x *Execution, slot object.Slot, reads *object.ReadSet, m *wire.Write, merged func(object.KeyRef, *object.KeyState)) ([]object.KeyState, error) {
 	states, err := keyStates(en.states[:0], reads.Keys, m.Rows)
 	en.states = states
 	if err != nil {
@@ -89,6 +89,9 @@ func (en *env) mergeKeys(x *Execution, slot object.Slot, reads *object.ReadSet, 
 			return nil, fmt.Errorf("merge key: %w", err)
 		}
 		en.conflict(lost, reads.Keys[i])
+		if merged != nil {
+			merged(reads.Keys[i], k)
+		}
 		buf = key.Put(rows.Write{Scratch: &en.bufs, Index: i, Once: true}, buf)
 	}
 	en.bufs.Out = buf

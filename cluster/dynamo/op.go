@@ -17,6 +17,11 @@ type Storer interface {
 	Stored()
 }
 
+// Concluder is a ForwardedOp with effects outside the data. Conclude is called once the operation has succeeded, before its reply is sent.
+type Concluder interface {
+	Conclude()
+}
+
 // ErrorWriter is a ForwardedOp that says errors in words of its own to the node whose client waits: see RemoteError.
 type ErrorWriter interface {
 	AppendError(dst []byte, err error) []byte
@@ -27,7 +32,7 @@ type ForwardedOp interface {
 	Op
 	// AppendBody appends the operation as Host.Parse reads it.
 	AppendBody(dst []byte) []byte
-	// AppendReply appends the reply that Eval left, for the node whose client waits.
+	// AppendReply appends the reply that Eval left, for the node whose client waits. It has no side effects.
 	AppendReply(dst []byte) []byte
 	// TakeReply makes what AppendReply gave there the reply here. reply stays valid.
 	TakeReply(reply []byte)

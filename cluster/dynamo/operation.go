@@ -18,6 +18,9 @@ const (
 	claiming                    // the decision which node runs it (claim.go)
 	awaiting                    // the acks that its level needs
 	forwarding                  // the reply of the node that it was forwarded to
+	queued                      // a ballot, and the locks of its keys (transaction.go)
+	proposing                   // the commit of its entry
+	confirming                  // a round of the register
 	lingering                   // nothing: it was answered. Late replies still show which replicas need a repair or a hint
 )
 
@@ -58,6 +61,8 @@ type operation struct {
 	replicate replicate
 	reissue   reissue
 	forward   forward
+	txn       transaction
+	committed committed
 }
 
 // nodeSet is a set of an operation's nodes: bit i is nodes[i].
@@ -129,10 +134,12 @@ type forward struct {
 	epoch  ring.Epoch      // this node's, when it was sent to the last one
 	fenced bool            // that node refused it, since it is in a later epoch: the operation begins again with the next ring
 
-	sent    object.HLC  // this node's clock when it was sent to the last one
+	sent    object.HLC // this node's clock when it was sent to the last one
+	sentAt  Time
 	limit   object.HLC  // wire.Forward.Limit
 	limitAt Time        // when limit passes by this node's clock
 	origin  wire.Origin // wire.Forward.Origin
+	ring    *ring.Ring  // by which it was sent, or by which its entry was proposed
 	unsent  bool        // the link did not take it
 }
 

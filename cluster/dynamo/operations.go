@@ -14,7 +14,8 @@ import (
 type operations struct {
 	*env
 	table table
-	blind []*operation // the blind writes that may still be stamped again
+	blind []*operation  // the blind writes that may still be stamped again
+	txns  *transactions // nil until the partition has one
 }
 
 // overloaded reports whether too many clients wait, or too many operations linger for replicas that are silent.
@@ -47,6 +48,8 @@ func (ot *operations) refuse(r *Request, err error) {
 func (ot *operations) answer(r *Request, err error, batch uint64) {
 	r.Err = err
 	switch {
+	case r.members != nil:
+		ot.answerMembers(r, err, batch)
 	case ot.out.current.req == r:
 		r.Finished, r.Seq = true, batch
 	case r.from.node != 0 && r.needsDriver():
@@ -62,7 +65,7 @@ func (ot *operations) answer(r *Request, err error, batch uint64) {
 func (ot *operations) drained() bool {
 	return !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
 		op := e.op
-		return op != nil && op.req != nil && (op.phase == gathering || op.phase == awaiting) && ot.place.exclusive(op.req)
+		return op != nil && op.req != nil && op.phase != claiming && op.phase != forwarding && ot.place.exclusive(op.req)
 	})
 }
 
@@ -112,6 +115,9 @@ func (ot *operations) end(op *operation) {
 		ot.table.remove(op.id)
 		ot.endReissue(op)
 	}
+	if op.txn.ticket != nil || op.committed.entry != nil && !op.committed.spread {
+		ot.txns.ended(op)
+	}
 	ot.recycle(op)
 }
 
@@ -133,6 +139,9 @@ func (ot *operations) recycle(op *operation) {
 func (ot *operations) endReissue(op *operation) {
 	if i := slices.Index(ot.blind, op); i >= 0 {
 		ot.blind = slices.Delete(ot.blind, i, i+1)
+		if ot.txns != nil && len(ot.txns.queue.tickets) > 0 {
+			ot.txns.kick()
+		}
 	}
 }
 
@@ -144,14 +153,31 @@ func (ot *operations) timeout(op *operation) {
 	ot.answer(op.req, op.timeoutError(), 0)
 }
 
+// succeed answers an operation with its reply once batch is durable. A transaction may have to wait for a round first.
+func (ot *operations) succeed(op *operation, batch uint64) {
+	if op.txn.ticket != nil && !ot.txns.confirmed(op) {
+		op.phase = confirming
+		return
+	}
+	ot.answer(op.req, nil, batch)
+	ot.linger(op)
+}
+
 // linger keeps an answered operation for what comes late, as long as that is of use.
 func (ot *operations) linger(op *operation) {
 	op.req, op.reissue.waits = nil, false
 	op.reads = object.ReadSet{} // the request's
 	ot.endReissue(op)
+	if op.txn.ticket != nil {
+		op.txn = transaction{}
+		ot.txns.kick()
+	}
 	if !op.listed {
 		ot.recycle(op)
 		return
+	}
+	if c := &op.committed; c.entry != nil && !c.spread && op.phase == awaiting {
+		return // acks are still counted
 	}
 	op.phase = lingering
 	ot.finishLingering(op)

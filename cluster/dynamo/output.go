@@ -50,6 +50,8 @@ type undo struct {
 	move     *moved // by a transfer
 	reply    *wire.WriteReply
 	replyTo  object.NodeID
+	// The time of a step that begins a round of the register, applies an entry, or settles the register; 0 for any other step.
+	round, applies, settles Time
 }
 
 // nextID returns a new id for an operation or another request to a peer. Ids ascend.
@@ -159,6 +161,12 @@ func (o *output) put(key, row []byte) {
 	o.ready.Writes = append(rows.RoomForOne(o.ready.Writes), object.Write{Key: key, Row: row})
 }
 
+// dropMessages discards the messages that this step has made since its batch began.
+func (o *output) dropMessages() {
+	clear(o.ready.Messages[o.undo.messages:])
+	o.ready.Messages = o.ready.Messages[:o.undo.messages]
+}
+
 // dropBatch discards the batch of this step and all that waits for it. It reports whether there was a batch.
 func (o *output) dropBatch() bool {
 	if !o.step.batch {
@@ -168,6 +176,6 @@ func (o *output) dropBatch() bool {
 	o.held.dropFrom(o.applied)
 	o.applied--
 	r := o.ready
-	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0
+	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.Sync = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0, false
 	return true
 }

@@ -23,9 +23,10 @@ type joinedRound struct {
 	by        object.NodeID
 	round     uint64
 	question  uint64
-	before    uint64 // operations up to this id had begun when the question came
-	fromStart bool   // this node has participated since the first stage
-	batch     uint64 // the batch that stores the mark
+	before    uint64     // operations up to this id had begun when the question came
+	askedAt   object.HLC // when it came
+	fromStart bool       // this node has participated since the first stage
+	batch     uint64     // the batch that stores the mark
 }
 
 // storing reports whether the round's mark is not durable yet.
@@ -62,12 +63,12 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		pt.round, pt.outOfSync.sinceJoined = g, nil
 	}
 	if g.question != number {
-		g.question, g.before = number, pt.out.lastID
+		g.question, g.before, g.askedAt = number, pt.out.lastID, pt.host.Now()
 	}
 	done := false
 	switch q.stage {
 	case stageSettle, stageSettleAgain:
-		done = pt.ops.endedUpTo(g.before)
+		done = pt.ops.endedUpTo(g.before) && !pt.voter.holdsUpTo(g.askedAt)
 	case stageDeliver, stageDeliverAgain:
 		pt.mark.floor = max(pt.mark.floor, q.floor) // in memory: a later stage stores it
 		done = len(pt.hints.targets) == 0

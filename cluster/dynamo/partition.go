@@ -53,6 +53,7 @@ type Ready struct {
 	Done     []*Request
 	Events   []Event
 	Stored   []Storer // whose changes are among Writes for the first time; they are told once these are stored
+	Sync     bool     // the batch must be synced before it counts as durable, whatever the policy says
 	Purge    bool     // Writes only purge dead rows: no client sees a change, and a full disk should accept them
 	More     bool     // call More before anything else: the input has more to it than fits in one batch
 }
@@ -95,7 +96,8 @@ type Event struct {
 }
 
 // NewPartition returns the core of a partition. REQUIRES: the host's rows are those that were durable when the node last
-// stopped. opts may be shared by partitions and must not change; limits that it leaves open get their defaults.
+// stopped. opts may be shared by partitions and must not change; limits that it leaves open get their defaults. If NextTimer says that a
+// tick is due, the driver steps Tick before any operation.
 func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) (*Partition, error) {
 	opts.Limits = opts.Limits.withDefaults()
 	opts.rows = rows.Options{
@@ -127,6 +129,7 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 func (p *Partition) connect(host Host, opts *Options) {
 	en, ops := &p.env, &p.coord.ops
 	p.env = env{host: host, opts: opts, stats: &p.stats, underWay: &ops.table}
+	p.voter.en = en
 	p.rowHost = rowHost{host, en}
 	p.store = rows.NewStore(&p.rowHost, &opts.rows)
 	p.out = output{host: host, opts: opts, stats: &p.stats, place: &p.place}
@@ -201,7 +204,7 @@ func (p *Partition) Release() {
 	empty(&r.Done)
 	empty(&r.Events)
 	empty(&r.Stored)
-	r.Clears, r.Batch, r.Purge, r.More = 0, 0, false, false
+	r.Clears, r.Batch, r.Purge, r.Sync, r.More = 0, 0, false, false, false
 	p.releaseRows()
 	p.out.step, p.out.current, p.out.undo = step{}, current{}, undo{}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -22,6 +23,9 @@ const (
 	Stored
 	// Forwarded means that another node was to run the write. If it did, the replicas that got the rows have a receipt.
 	Forwarded
+	// Proposed means that this node has proposed the write as a transaction, and that the operation holds its reply. If it is committed, the
+	// replicas that get the rows have a receipt.
+	Proposed
 )
 
 // Attempt describes a write that timed out.
@@ -32,11 +36,13 @@ type Attempt struct {
 	Origin wire.Origin
 	// The first stamp of a forwarded write is above After, and not above Limit. A stored write has exactly the stamps above After and up to Limit.
 	After, Limit object.HLC
+	// Ring is set if the write ran as a transaction. It is the ring of that time.
+	Ring *ring.Ring
 }
 
 // Recoverable is a ForwardedOp whose driver can settle an unknown outcome with a receipt.
 type Recoverable interface {
-	// WantsReceipt reports whether a write is to leave a receipt. AppendReply must have no side effects then.
+	// WantsReceipt reports whether a write is to leave a receipt. A transaction always does.
 	WantsReceipt() bool
 }
 
@@ -48,8 +54,8 @@ var errPastLimit = errors.New("dynamo: the limit of a forwarded write has passed
 func (op *operation) setLimit(now Time, m *wire.Forward, self object.NodeID) {
 	r := op.req
 	ms := int64(m.Budget)
-	if o, ok := r.Op.(Recoverable); ok && r.from.node == 0 && o.WantsReceipt() {
-		m.Origin, ms = wire.Origin{Node: self, Inc: m.Asker, ID: m.ID}, ms/2
+	if o, ok := r.Op.(Recoverable); r.from.node == 0 && (r.register != plainly || ok && o.WantsReceipt()) {
+		m.Origin, ms = wire.Origin{Node: self, Inc: m.Asker, ID: m.ID}, ms/2+int64(r.slack/Millisecond)
 	}
 	m.Limit = object.LastOf(m.HLC.Millis() + ms)
 	if r.from.origin.Node != 0 { // this node passes on another node's write
@@ -57,6 +63,7 @@ func (op *operation) setLimit(now Time, m *wire.Forward, self object.NodeID) {
 	}
 	f := &op.forward
 	f.sent, f.limit, f.limitAt, f.origin, f.unsent = m.HLC, m.Limit, now+Time(ms)*Millisecond, m.Origin, false
+	f.sentAt = now
 }
 
 // Unsent says that a link did not take a forwarded operation. A driver calls it while it carries out Ready.
@@ -75,12 +82,22 @@ func (op *operation) timeoutError() *TimeoutError {
 			e.Progress = NotStarted
 		case f.origin.Node != 0:
 			e.Progress, e.Attempt = Forwarded, Attempt{Node: f.tried[len(f.tried)-1], Origin: f.origin, After: f.sent, Limit: f.limit}
+			if op.req.register != plainly {
+				e.Attempt.Ring = f.ring
+			}
 		}
 		return e
 	}
 	stamp := op.replicate.stamp
 	if stamp.Node == 0 {
 		return &TimeoutError{Acks: op.acks(), Progress: NotStarted}
+	}
+	if op.phase == proposing {
+		a := Attempt{Node: stamp.Node, Origin: op.req.origin, After: stamp.HLC - 1, Limit: op.last(), Ring: op.forward.ring}
+		return &TimeoutError{Acks: op.acks(), Progress: Proposed, Attempt: a}
+	}
+	if op.committed.entry != nil {
+		return &TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
 	}
 	return &TimeoutError{Acks: op.acks(), Progress: Stored, Attempt: Attempt{Node: stamp.Node, After: stamp.HLC - 1, Limit: op.last()}}
 }
@@ -100,7 +117,7 @@ func (r *Request) receipt() *wire.Receipt {
 }
 
 func (o *Options) keepReceipt(m *wire.Write) {
-	if m.Receipt != nil && o.KeepReceipt != nil {
+	if (m.Receipt != nil || m.Commit != nil) && o.KeepReceipt != nil {
 		o.KeepReceipt(m)
 	}
 }

@@ -8,6 +8,7 @@ type held struct {
 	op      uint64   // an operation whose own rows count from then on; 0: none
 	attempt uint8
 	phase   phase
+	vote    uint64    // a round of the register in which this node's vote counts from then on; 0: none
 	copied  *transfer // it has copied from a source
 }
 

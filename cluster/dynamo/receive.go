@@ -56,6 +56,8 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 			break
 		}
 		p.claim.receiveAnswer(now, from, m)
+	case *wire.Prepare, *wire.Promise, *wire.Accept, *wire.Accepted, *wire.Remind:
+		receiveOfRegister(p, now, from, m)
 	case *wire.Compare:
 		p.source.receiveCompare(now, from, m)
 	case *wire.Compared:
@@ -67,6 +69,30 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	}
 	if p.claim.defers() || len(p.agenda.works) > 0 {
 		p.doWork(now)
+	}
+}
+
+// receiveOfRegister passes a message about the register to its role.
+func receiveOfRegister(p *Partition, now Time, from object.NodeID, m wire.Message) {
+	tx := p.coord.ops.txns
+	switch m := m.(type) {
+	case *wire.Prepare:
+		p.voter.receivePrepare(from, m)
+	case *wire.Accept:
+		p.voter.receiveAccept(now, from, m)
+	case *wire.Promise:
+		if !p.transfers.receiveRegister(now, from, m) && tx != nil {
+			tx.leader.receivePromise(now, from, m)
+		}
+	case *wire.Accepted:
+		if tx != nil {
+			tx.leader.receiveAccepted(now, from, m)
+		}
+	case *wire.Remind:
+		transactionsOf(&p.coord).reminded()
+	}
+	if tx != nil {
+		tx.leader.outranked(now, p.voter.promised())
 	}
 }
 

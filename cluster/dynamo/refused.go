@@ -16,6 +16,14 @@ func (p *Partition) Refused(err error) {
 	p.rollBack()
 	undo := &p.out.undo
 	switch {
+	case undo.round != 0: // no owner may hold a version that the leader's own acceptor lacks
+		p.out.dropMessages()
+		p.coord.ops.txns.leader.end(undo.round, err)
+	case undo.applies != 0:
+		p.coord.ops.txns.leader.end(undo.applies, err)
+		p.hints.refused(hints)
+	case undo.settles != 0:
+		p.voter.settleAt = undo.settles + voteAgainAfter
 	case undo.reply != nil: // a peer's rows
 		undo.reply.Status, undo.reply.Rows = wire.StatusFull, nil
 		p.out.send(undo.replyTo, undo.reply)
@@ -24,6 +32,7 @@ func (p *Partition) Refused(err error) {
 	case p.out.current.alone != nil:
 		p.coord.ops.answer(p.out.current.alone, err, 0)
 	case undo.move != nil:
+		undo.move.t.peek = peek{}
 		p.transfers.refused()
 	case p.out.ready.Purge:
 		p.transfers.active = nil // the next purge finds these rows again
@@ -38,8 +47,7 @@ func (co *coordinator) operationRefused(op *operation, err error) {
 		co.counted(0, op, op.fail(op.self))
 		return
 	}
-	clear(co.out.ready.Messages[co.out.undo.messages:])
-	co.out.ready.Messages = co.out.ready.Messages[:co.out.undo.messages]
+	co.out.dropMessages()
 	if op.replicate.attempt > 0 {
 		co.ops.timeout(op) // it was stored under an earlier stamp
 	} else {

@@ -28,13 +28,17 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.out.reject(from, m, wire.StatusNotReplica)
 		return
 	}
+	reads := readSetOf(m)
+	refs := reads.Keys
+	if rp.voter.refuses(from, m, refs) {
+		rp.out.reject(from, m, wire.StatusLocked)
+		return
+	}
 	if src == fromData && rp.transfers.awaitsCopy() {
 		rp.out.reject(from, m, wire.StatusNotCopied)
 		return
 	}
 	reply := &wire.ReadReply{Header: rp.out.reply(&m.Header)}
-	reads := readSetOf(m)
-	refs := reads.Keys
 	x := &rp.local
 	if err := rp.loadView(x, &rp.bufs, m.Slot, &reads, src); err != nil {
 		rp.unable(from, m, refs[0], err)
@@ -149,7 +153,7 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 		rp.out.reject(from, m, wire.StatusNotReplica)
 		return
 	default:
-		err = rp.mergeWrite(m, reply)
+		err = rp.mergeWrite(from, m, reply)
 	}
 	if err != nil {
 		rp.rollBack()
@@ -162,13 +166,19 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 }
 
 // mergeWrite merges the rows of a Write, and tells what shadows them.
-func (rp *replica) mergeWrite(m *wire.Write, reply *wire.WriteReply) error {
+func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.WriteReply) error {
 	reads := rp.rowRefs(m.Rows)
 	x := &rp.local
 	defer x.Release()
-	states, err := rp.mergeKeys(x, m.Slot, &reads, m)
+	states, err := rp.mergeKeys(x, m.Slot, &reads, m, nil)
 	if err != nil {
 		return err
+	}
+	if m.Commit != nil {
+		rp.voter.applied(m.Stamp, m.Commit)
+	}
+	if m.Guarded && rp.voter.hides(from, &m.Header, reads.Keys) {
+		reply.Status = wire.StatusLocked
 	}
 	if !m.Tell {
 		return nil

@@ -21,8 +21,11 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 		// Some of the rows are of later operations: they must show as well.
 		m.Stamp = op.reissue.first
 	}
-	if reason == wire.ReasonClient && op.req != nil {
-		m.Receipt = op.req.receipt()
+	if e := op.committed.entry; e != nil {
+		m = writeOf(m.Header, e)
+		co.opts.keepReceipt(m)
+	} else if reason == wire.ReasonClient && op.req != nil {
+		m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(co.env, op) != wire.GuardNone
 		co.opts.keepReceipt(m)
 	}
 	op.replicate.sent, op.reissue.waits = m, false
@@ -75,11 +78,16 @@ func (co *coordinator) holds(op *operation, i int, send []bool) bool {
 
 // counted goes on after an ack or a failure of an operation whose rows were sent.
 func (co *coordinator) counted(now Time, op *operation, verdict quorum.Verdict) {
-	if op.req != nil {
+	if op.committed.entry != nil {
+		if co.ops.txns.counted(now, op); op.req == nil {
+			co.ops.linger(op)
+			return
+		}
+	}
+	if op.req != nil && op.phase != queued {
 		switch verdict {
 		case quorum.Won:
-			co.ops.answer(op.req, nil, 0)
-			co.ops.linger(op)
+			co.ops.succeed(op, 0)
 			return
 		case quorum.Lost:
 			co.ops.timeout(op)
@@ -108,6 +116,9 @@ func (co *coordinator) receiveWriteReply(now Time, from object.NodeID, m *wire.W
 	case wire.StatusShadowed:
 		op.replicate.covered |= 1 << replica
 		co.shadowed(now, op, i, m)
+	case wire.StatusLocked:
+		op.replicate.covered |= 1 << replica
+		co.counted(now, op, op.fail(i))
 	case wire.StatusEpoch:
 		// It says nothing of the rows: they are on their way to it again since this node switched, or will be when it does. One
 		// that is behind, and whose driver could not keep them until it is not, gets a hint at the deadline.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -14,6 +15,10 @@ type Request struct {
 	Op    Op
 	Slot  object.Slot
 	Write bool // may change rows: it gets a stamp
+	// Atomic asks that a write at QUORUM or above runs as a transaction: it never shows in part, and its outcome can be found out.
+	Atomic bool
+	// Aside marks a write that expires or evicts keys. It runs as a transaction in a partition that has had a LINEAR write.
+	Aside bool
 	// ReadLevel and WriteLevel are what the operation needs. Of an operation that writes, ReadLevel is for what it
 	// looks at first.
 	ReadLevel, WriteLevel quorum.Choice
@@ -42,6 +47,12 @@ type Request struct {
 	pages    []object.ElementRef // what it reads beside the read set of Op
 	passes   int                 // how often it went to the next owner, because rows were unreadable
 	busyWait Time                // as in operation, which is replaced when the request begins again
+
+	register viaRegister
+	age      uint64      // its place in the lock queue; 0: it has not been there
+	origin   wire.Origin // names the receipt of a transaction that this node's own client waits for
+	members  []*Request  // of a batch
+	slack    Time        // how much later the limit is, since large work has used up earlier limits
 }
 
 // Errors of requests. The first three say that nothing was stored.
@@ -52,6 +63,8 @@ var (
 	ErrClockCeiling = errors.New("dynamo: the clock's ceiling is in the way")
 	// ErrTooLarge: the rows fit into no message between nodes.
 	ErrTooLarge = errors.New("dynamo: the rows are too large to be replicated")
+	// ErrOlderMembers: the operation is at LINEAR, and a member cannot take part in that.
+	ErrOlderMembers = errors.New("LINEAR needs every node of the cluster to run a version that has it; finish the upgrade first")
 	// ErrNotForwardable: the operation must run on another node, and cannot.
 	ErrNotForwardable = errors.New("dynamo: the operation cannot be forwarded")
 )
@@ -60,7 +73,7 @@ var (
 type TimeoutError struct {
 	Acks     quorum.Count
 	Progress Progress
-	// Attempt is set where Progress is Stored or Forwarded.
+	// Attempt is set where Progress is Stored, Forwarded or Proposed.
 	Attempt Attempt
 }
 
@@ -82,7 +95,7 @@ func (r *Request) Reset() {
 	}
 	r.CloseSnapshot()
 	// from is set only in those that the core makes for peers, which nobody uses again.
-	r.Op, r.Err = nil, nil
+	r.Op, r.Err, r.Atomic, r.Aside = nil, nil, false, false
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.busyWait = false, 0, false, false, 0, 0
 }

@@ -43,7 +43,7 @@ func (h *rowHost) Corrupt(ref object.KeyRef, err error) {
 	h.out.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
 }
 
-// load reads the database rows and the mark.
+// load reads the database rows, the register and the mark.
 func (en *env) load() error {
 	var key []byte
 	for db := range object.DBCount {
@@ -58,6 +58,9 @@ func (en *env) load() error {
 			return fmt.Errorf("read the row of database %d: %w", db, err)
 		}
 		en.SetDatabaseRow(uint8(db), r)
+	}
+	if err := en.voter.load(); err != nil {
+		return err
 	}
 	return en.loadMark()
 }

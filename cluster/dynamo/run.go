@@ -84,6 +84,10 @@ func (co *coordinator) readMore(now Time, op *operation) {
 		co.expire(now, op)
 		return
 	}
+	if op.txn.ticket != nil {
+		co.ops.txns.again(now, op)
+		return
+	}
 	co.beginAgain(now, op)
 }
 

@@ -35,6 +35,11 @@ type Stats struct {
 	Rounds        uint64 // conducted here, after which the replicas that took part were in sync
 	RoundsForgot  uint64 // those of them after which all that was dead could go
 	RoundsGivenUp uint64
+	Ballots       uint64 // taken by this node, to lead the register
+	Commits       uint64 // entries that this node has applied as the leader
+	Batched       uint64 // operations that shared an entry with others
+	LockWaits     uint64 // transactions that found their keys taken
+	Diverted      uint64 // plain operations that had to run as transactions
 	Forgotten     uint64 // dead rows and elements removed after deletion rounds
 }
 

@@ -30,6 +30,12 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.out.tree.touchAll() // an owner leaves out the rows that it has purged
 	p.outOfSync.retain(p.place.owns)
 	p.hints.replays = nil // they name the epoch before: they go again
+	if tx := p.coord.ops.txns; tx != nil {
+		tx.leader.end(now, nil)
+	}
+	if p.voter.unsettled() {
+		p.agenda.works = slices.Insert(p.agenda.works, 0, work{kind: workSettle})
+	}
 	p.source.compares = nil
 	p.transfers.plan(true)
 	p.coord.ops.forEach(work{kind: workSwitch}, nil)
@@ -46,9 +52,13 @@ func (co *coordinator) switchOperation(now Time, op *operation) {
 		if op.forward.fenced {
 			co.beginAgain(now, op)
 		}
-	case gathering, claiming:
+	case gathering, claiming, queued, confirming:
 		co.beginAgain(now, op)
 	case awaiting:
+		if op.req == nil { // the rows of an entry, which the next ballot sends again
+			co.settleLingering(op)
+			return
+		}
 		co.carryOver(now, op)
 	case lingering:
 		co.settleLingering(op)
@@ -60,6 +70,10 @@ func (co *coordinator) beginAgain(now Time, op *operation) {
 	r := op.req
 	co.ops.resume(op)
 	co.ops.detach(op)
+	if r.members != nil {
+		co.ops.dissolve(r)
+		return
+	}
 	co.begun-- // it was counted when it was begun
 	co.begin(now, r)
 }

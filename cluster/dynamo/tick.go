@@ -57,6 +57,8 @@ func (p *Partition) Durable(now Time, batch uint64) {
 		switch {
 		case h.op != 0:
 			p.agenda.add(h.work())
+		case h.vote != 0:
+			p.coord.ops.txns.leader.ownVote(h.vote)
 		case h.copied != nil:
 			p.transfers.copiedDurably(h.copied)
 		default:
@@ -74,6 +76,9 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.conductor.peerDown(node)
 	if p.claim.asking() {
 		p.claim.askPermissions(now) // there may be a link to the node all the same
+	}
+	if tx := p.coord.ops.txns; tx != nil {
+		tx.peerDown(now)
 	}
 	p.coord.ops.forEach(work{kind: workDead, node: node}, nil)
 	p.doWork(now)
@@ -122,6 +127,10 @@ func (p *Partition) setTimer() {
 	p.source.wake()
 	p.conductor.wake()
 	p.claim.wake()
+	p.voter.wake()
+	if tx := p.coord.ops.txns; tx != nil {
+		tx.wake()
+	}
 }
 
 // Operations end in groups: thousands that linger for a silent replica must not take a tick each.
@@ -159,6 +168,12 @@ func (p *Partition) Tick(now Time) {
 	p.coord.ops.forEach(work{kind: workTick}, func(op *operation) bool { return op.due() <= now })
 	p.hints.tick(now)
 	p.claim.tick(now)
+	if p.voter.tick(now) {
+		transactionsOf(&p.coord).reminded()
+	}
+	if tx := p.coord.ops.txns; tx != nil {
+		tx.tick(now)
+	}
 	p.transfers.tick(now)
 	if len(p.source.compares) > 0 {
 		p.agenda.add(work{kind: workCompares})
@@ -209,6 +224,9 @@ func (co *coordinator) expire(now Time, op *operation) {
 		op.req, op.reissue.waits = nil, false
 		op.reads = object.ReadSet{}
 		co.ops.endReissue(op)
+	}
+	if op.committed.entry != nil && !op.committed.spread {
+		co.ops.txns.ended(op)
 	}
 	if op.replicate.sent == nil || op.replicate.sent.Reason != wire.ReasonClient {
 		co.ops.end(op)

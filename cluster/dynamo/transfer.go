@@ -71,6 +71,7 @@ type transfer struct {
 	does     mover
 	x        *exchange       // with whom rows are being compared, if with anybody
 	last     object.NodeID   // whom it was given up with: others are tried first
+	peek     peek            // TransferCopy: the latest question for a register
 	settles  bool            // what was taken over is not durable yet
 	sources  []object.NodeID // have been copied from
 	paused   Time            // nothing is begun before; 0: not
@@ -185,6 +186,10 @@ func (tr *transfers) exchanged(now Time, t *transfer) {
 		return
 	}
 	t.settles = true
+	if t.role == TransferCopy && tr.opts.Registers != nil && (tr.voter.acceptor != nil || tr.place.lead == 1) {
+		tr.out.undo.move = &moved{t: t, now: now}
+		tr.voter.sync() // the rows may be those of LINEAR writes
+	}
 	if tr.out.applied > tr.out.durable {
 		tr.out.hold(tr.out.applied, held{copied: t})
 		return
@@ -222,6 +227,7 @@ func (tr *transfers) peerDown(now Time, node object.NodeID) {
 func (tr *transfers) refused() {
 	m := tr.out.undo.move
 	t := m.t
+	t.settles = false
 	t.rows, t.bytes = t.rows-m.rows, t.bytes-m.bytes
 	tr.stats.MovedIn, tr.stats.MovedBytesIn = tr.stats.MovedIn-m.in, tr.stats.MovedBytesIn-m.inBytes
 	if t.x != nil {

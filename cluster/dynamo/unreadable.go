@@ -56,7 +56,7 @@ func (fw *forwarder) tryNext(now Time, op *operation) bool {
 // runAsOwner implements runner.
 func (co *coordinator) runAsOwner(now Time, r *Request) {
 	reads := r.reads()
-	if r.Write {
+	if r.atPrimary() {
 		co.runPrimary(now, r, &reads)
 	} else {
 		co.runRead(now, r, &reads, fromData)

@@ -19,14 +19,16 @@ func (ag *agenda) add(w work) { ag.works = append(ag.works, w) }
 type workKind uint8
 
 const (
-	workOwnRows  workKind = iota + 1 // own rows have become durable: they count
-	workDead                         // a node was found dead
-	workTick                         // the time has come for something
-	workReplay                       // hints may be delivered
-	workSwitch                       // there is another ring
-	workClaim                        // it is known who runs writes
-	workUnasked                      // a node could not be asked for the claim
-	workCompares                     // somebody compares rows with this node's
+	workOwnRows      workKind = iota + 1 // own rows have become durable: they count
+	workDead                             // a node was found dead
+	workTick                             // the time has come for something
+	workReplay                           // hints may be delivered
+	workSwitch                           // there is another ring
+	workClaim                            // it is known who runs writes
+	workUnasked                          // a node could not be asked for the claim
+	workCompares                         // somebody compares rows with this node's
+	workTransactions                     // transactions may go on
+	workSettle                           // the register has no leader any more
 )
 
 // maxIdleWork is for how much work an idle partition keeps room.
@@ -63,6 +65,7 @@ func (p *Partition) doWorks(now Time) {
 		w := p.agenda.works[p.agenda.workDone]
 		p.agenda.workDone++
 		p.out.undo.op, p.out.current.alone = nil, nil // of what was done before in this step, which made no batch
+		p.out.undo.round, p.out.undo.applies, p.out.undo.settles = 0, 0, 0
 		switch w.kind {
 		case workOwnRows:
 			p.coord.ownRowsDurable(now, w)
@@ -70,6 +73,10 @@ func (p *Partition) doWorks(now Time) {
 			p.hints.replay(now)
 		case workUnasked:
 			p.claim.cannotAsk(w.node)
+		case workTransactions:
+			p.coord.ops.txns.step(now)
+		case workSettle:
+			p.voter.settle(now)
 		case workCompares:
 			p.source.tick(now)
 		default:

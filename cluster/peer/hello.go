@@ -33,11 +33,14 @@ type abilities uint16
 const (
 	// ableRequired are the ten features of commit c0c2524. A peer that lacks one is refused. They are still announced, since c0c2524
 	// checks each of them.
-	ableRequired abilities = 1023
-	ableReceipts abilities = 1024  // wire.Forward.Limit and receipts
-	ablePages    abilities = 2048  // strings that are stored as pages
-	ableStatus   abilities = 32768 // rollback.Status in the greetings and in frames of its own
-	ableAll                = ableRequired | ableReceipts | ablePages | ableStatus
+	ableRequired  abilities = 1023
+	ableReceipts  abilities = 1024  // wire.Forward.Limit and receipts
+	ablePages     abilities = 2048  // strings that are stored as pages
+	ableRegisters abilities = 4096  // transactions: the messages of registers, and wire.Guard
+	ableStatus    abilities = 32768 // rollback.Status in the greetings and in frames of its own
+	ableAll                 = ableRequired | ableReceipts | ablePages | ableRegisters | ableStatus
+	// ableCurrent are the abilities that wire.ForOlderPeer does without.
+	ableCurrent = ableReceipts | ableRegisters
 )
 
 // ErrTooOld is the reason for refusing a peer that lacks a required ability.

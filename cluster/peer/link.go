@@ -97,8 +97,11 @@ func (k *link) send(m wire.Message) bool {
 	size, err := wire.Size(m)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.out != nil && k.out.able&ableReceipts == 0 {
-		m = wire.ForOlderPeer(m)
+	if k.out != nil && k.out.able&ableCurrent != ableCurrent {
+		if m = wire.ForOlderPeer(m); m == nil {
+			k.counts.noLink++
+			return false
+		}
 		size, err = wire.Size(m)
 	}
 	switch {

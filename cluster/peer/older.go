@@ -11,7 +11,9 @@ func (l *Links) abilitiesOf(id object.NodeID) abilities {
 }
 
 // KeepsReceipts reports whether a peer is known to honour the limits of forwarded writes and to keep their receipts.
-func (l *Links) KeepsReceipts(id object.NodeID) bool { return l.abilitiesOf(id)&ableReceipts != 0 }
+func (l *Links) KeepsReceipts(id object.NodeID) bool {
+	return l.abilitiesOf(id)&ableCurrent == ableCurrent
+}
 
 // ReadsPages reports whether a peer is known to read strings that are stored as pages.
 func (l *Links) ReadsPages(id object.NodeID) bool { return l.abilitiesOf(id)&ablePages != 0 }
@@ -21,6 +23,12 @@ func (l *Links) ReadsPages(id object.NodeID) bool { return l.abilitiesOf(id)&abl
 func (l *Links) LacksOptions(id object.NodeID) bool {
 	able := l.abilitiesOf(id)
 	return able != 0 && able&ableReceipts == 0
+}
+
+// LacksRegisters reports whether a peer is known to be unable to take part in transactions.
+func (l *Links) LacksRegisters(id object.NodeID) bool {
+	able := l.abilitiesOf(id)
+	return able != 0 && able&ableCurrent != ableCurrent
 }
 
 // TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.

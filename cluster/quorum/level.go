@@ -21,6 +21,8 @@ const (
 	LocalOne
 	LocalQuorum
 	EachQuorum
+	// Linear counts like Quorum. Package dynamo runs such an operation through the partition's register.
+	Linear
 )
 
 // Majority is the least number of n whose sets all meet: 1 of 1, 2 of 2 and 3, 3 of 4 and 5.
@@ -29,7 +31,7 @@ func Majority(n int) int { return n/2 + 1 }
 var levelNames = [...]string{ //lint:global constant
 	One: "ONE", Two: "TWO", Three: "THREE",
 	Any: "ANY", Quorum: "QUORUM", All: "ALL",
-	LocalOne: "LOCAL_ONE", LocalQuorum: "LOCAL_QUORUM", EachQuorum: "EACH_QUORUM",
+	LocalOne: "LOCAL_ONE", LocalQuorum: "LOCAL_QUORUM", EachQuorum: "EACH_QUORUM", Linear: "LINEAR",
 }
 
 // String is the level as Parse reads it.
@@ -46,12 +48,12 @@ func (l Level) String() string {
 func (l Level) isNumber() bool { return l >= 1 && l <= MaxReplicas }
 
 // Valid says whether l is a level at all.
-func (l Level) Valid() bool { return l.isNumber() || (l >= Any && l <= EachQuorum) }
+func (l Level) Valid() bool { return l.isNumber() || (l >= Any && l <= Linear) }
 
 // Majority says whether whatever satisfies l, strictly, is a majority of n replicas: QUORUM or above.
 func (l Level) Majority(n int) bool {
 	switch l {
-	case Quorum, All, EachQuorum: // majorities of all parts are one of the whole
+	case Quorum, All, EachQuorum, Linear: // majorities of all parts are one of the whole
 		return true
 	}
 	return l.isNumber() && int(l) >= Majority(n)
@@ -62,7 +64,7 @@ func (l Level) need(n int) int {
 	switch l {
 	case Any, LocalOne:
 		return 1
-	case Quorum, LocalQuorum, EachQuorum:
+	case Quorum, LocalQuorum, EachQuorum, Linear:
 		return Majority(n)
 	case All:
 		return n

@@ -90,10 +90,21 @@ func NewLog(now object.HLC, keep time.Duration) *Log {
 	return &Log{keepMs: keep.Milliseconds(), horizon: now}
 }
 
-// Keep copies the receipt of a write into the log. REQUIRES: m has a receipt.
+// Keep copies the receipts of a write into the log.
 func (l *Log) Keep(m *wire.Write) {
-	name := NameOf(m.Partition, m.Receipt.Origin)
-	r := Receipt{Primary: m.Stamp.Node, First: m.Stamp.HLC, Last: m.Last, Reply: m.Receipt.Reply}
+	if m.Receipt != nil {
+		l.keep(m, m.Receipt)
+	}
+	if m.Commit != nil {
+		for i := range m.Commit.Receipts {
+			l.keep(m, &m.Commit.Receipts[i])
+		}
+	}
+}
+
+func (l *Log) keep(m *wire.Write, of *wire.Receipt) {
+	name := NameOf(m.Partition, of.Origin)
+	r := Receipt{Primary: m.Stamp.Node, First: m.Stamp.HLC, Last: m.Last, Reply: of.Reply}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.newer

@@ -13,8 +13,10 @@
 //	Compare   a new owner that copies a partition, or an old  an old owner, a new one: their hash trees of the
 //	          one before it deletes its rows                  partition
 //	Fetch     a new owner that copies                         an old owner: the rows of ranges that differ
+//	Prepare   the leader of a register, or a new owner        the owners: see package register
+//	Accept    the leader of a register                        the owners
 //
-// ReadReply, WriteReply, ForwardReply, Answer, Compared and Fetched answer them. Ring carries messages about the ring itself, and
+// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise and Accepted answer them. Remind has no reply. Ring carries messages about the ring itself, and
 // Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
 // A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
 // missing reply says nothing, and a repeated Write does no harm, since rows merge.
@@ -53,6 +55,7 @@
 //	Full         Write      nothing was stored: no room, or no more hints are taken
 //	NoHint       Read       the fallback holds no hint of the keys, so its answer counts for nothing
 //	NotCopied    Read       a new owner that has not begun to copy the partition: it will hold what the old owners hold
+//	Locked       Read Write the rows do not count, because of a transaction or a higher ballot; those of a Write are stored
 //	Unavailable  Forward    nothing was stored anywhere; Count says how many replicas there were of how many needed
 //	Timeout      Forward    the outcome is unknown; Count says how many had acknowledged
 //	Level Error  Forward    refused, nothing was stored; Body is the text of the error
@@ -85,20 +88,21 @@
 //
 // Bodies, where n is a uvarint, "bytes" is n and as many bytes, and ? says that a flag tells whether it is there:
 //
-//	Read        slot u16 | flags u8 | n keys
-//	  flags     1 compare, 2 hints, 4 few
+//	Read        slot u16 | flags u8 | ballot ? | n keys
+//	  flags     1 compare, 2 hints, 4 few, 8 and 16 the guard
 //	  key       shape u8 | db u8 | name bytes | digest u64 ? | rest u64 ? | n subs, each bytes ? | n ranges ?
 //	  shape     1 whole, 2 subs follow, 4 digest follows, 8 count, 16 ranges follow, 32 they have low and high, 64 rest follows
 //	  range     from bytes | to bytes | low bytes ? | high bytes ?
 //	ReadReply   status u8 | same bytes | n rows
-//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | receipt ? | n rows
-//	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows
+//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | receipt ? | commit ? | n rows
+//	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded
+//	  commit    linear u8 | n receipts
 //	  receipt   origin | reply bytes
 //	  origin    node u64 | incarnation u64 | id u64
 //	  stamp     hlc u64 | node u64 | incarnation u64
 //	WriteReply  status u8 | attempt u8 | n rows
 //	Forward     slot u16 | flags u8 | read level u8 | write level u8 | sloppy u8 | limit hlc u64 ? | origin ? | body to the end
-//	  flags     1 write, 2 limit follows, 4 origin follows
+//	  flags     1 write, 2 limit follows, 4 origin follows, 8 run it as a transaction
 //	ForwardReply  status u8 | flags u8 | count ? | body to the end
 //	  flags     1 count follows
 //	  count     have u8 | need u8 | of u8 | length of dc u8 | dc
@@ -111,6 +115,14 @@
 //	Fetch       from bytes | to bytes | limit u32
 //	Fetched     status u8 | next bytes | n rows in all, by runs of one slot
 //	  run       slot u16 | n rows, not 0. The next run is of another slot
+//	Prepare     ballot
+//	  ballot    counter u64 | node u64 | incarnation u64
+//	Promise     status u8 | linear u8 | ballot | version | n entries
+//	  version   ballot | number u64
+//	  entry     stamp | last hlc u64 | slot u16 | commit | n keys, each db u8 and name bytes | n rows
+//	Accept      sync u8 | version | n stamps | n entries
+//	Accepted    status u8 | ballot | number u64
+//	Remind      reserved u8, 0
 //	row         shape u8 | db u8 | name bytes ? | sub bytes ? | row bytes
 //	  shape     1 a database row: no name and no sub, 2 sub follows
 //	  row       as package object encodes it, with its own checksum; empty for none

@@ -18,7 +18,9 @@ type Forward struct {
 	Limit object.HLC
 	// Origin asks for a Receipt with the rows; zero: none. The write must then get its stamp by Limit, and not only arrive by then.
 	Origin Origin
-	Body   []byte // the operation, as whoever runs it reads it
+	// Register says that the operation must run as a transaction.
+	Register bool
+	Body     []byte // the operation, as whoever runs it reads it
 }
 
 // Kind returns KindForward.
@@ -35,9 +37,10 @@ const originLen = 3 * 8
 
 // Flags in the body of a Forward and its reply.
 const (
-	forwardWrite  = 1 << 0
-	forwardLimit  = 1 << 1 // Limit follows; without it Limit is 0
-	forwardOrigin = 1 << 2 // Origin follows; without it Origin is zero
+	forwardWrite    = 1 << 0
+	forwardLimit    = 1 << 1 // Limit follows; without it Limit is 0
+	forwardOrigin   = 1 << 2 // Origin follows; without it Origin is zero
+	forwardRegister = 1 << 3
 	// sloppyBits are the bits that Forward.Sloppy may have.
 	sloppyBits = 3
 
@@ -57,7 +60,8 @@ func (m *Forward) bodySize() (s sizer) {
 
 func (m *Forward) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
-	dst = append(dst, bit(m.Write, forwardWrite)|bit(m.Limit != 0, forwardLimit)|bit(m.Origin != Origin{}, forwardOrigin), m.ReadLevel, m.WriteLevel, m.Sloppy)
+	flags := bit(m.Write, forwardWrite) | bit(m.Limit != 0, forwardLimit) | bit(m.Origin != Origin{}, forwardOrigin) | bit(m.Register, forwardRegister)
+	dst = append(dst, flags, m.ReadLevel, m.WriteLevel, m.Sloppy)
 	if m.Limit != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Limit))
 	}
@@ -69,6 +73,9 @@ func (m *Forward) appendBody(dst []byte) []byte {
 
 func olderForward(m Message) Message {
 	older := *m.(*Forward)
+	if older.Register {
+		return nil
+	}
 	older.Limit, older.Origin = 0, Origin{}
 	return &older
 }
@@ -81,8 +88,8 @@ func appendOrigin(dst []byte, o Origin) []byte {
 
 func decodeForward(r reader, h Header) (Message, error) {
 	m := &Forward{Header: h, Slot: r.slot()}
-	f := r.flags(forwardWrite | forwardLimit | forwardOrigin)
-	m.Write = f&forwardWrite != 0
+	f := r.flags(forwardWrite | forwardLimit | forwardOrigin | forwardRegister)
+	m.Write, m.Register = f&forwardWrite != 0, f&forwardRegister != 0
 	m.ReadLevel, m.WriteLevel, m.Sloppy = r.Uint8(), r.Uint8(), r.flags(sloppyBits)
 	if f&forwardLimit != 0 {
 		m.Limit = object.HLC(r.Uint64())

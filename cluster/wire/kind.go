@@ -25,6 +25,11 @@ const (
 	KindFetch        Kind = 12
 	KindFetched      Kind = 13
 	KindNotice       Kind = 14
+	KindPrepare      Kind = 15
+	KindPromise      Kind = 16
+	KindAccept       Kind = 17
+	KindAccepted     Kind = 18
+	KindRemind       Kind = 19
 )
 
 // kindInfo is a row of the table of messages.
@@ -38,14 +43,15 @@ type kindInfo struct {
 	refuse func(m Message, h Header, s Status) Message
 	// expires marks a request that is useless once its sender has stopped waiting. The rows of a Write are useful even if they are late.
 	expires bool
-	// older returns the message without the fields that commit c0c2524 cannot read; nil for kinds that have no such fields.
+	// older returns the message without the fields that commit c0c2524 cannot read, or nil if it needs them. It is nil for kinds that have
+	// no such fields.
 	older func(m Message) Message
 }
 
 // kinds is the table of messages. The package comment says how to add a row.
 var kinds = [...]kindInfo{
 	KindRead: {
-		name: "Read", decode: decodeRead, expires: true,
+		name: "Read", decode: decodeRead, expires: true, older: olderRead,
 		slot:   func(m Message) object.Slot { return m.(*Read).Slot },
 		refuse: func(_ Message, h Header, s Status) Message { return &ReadReply{Header: h, Status: s} },
 	},
@@ -73,6 +79,14 @@ var kinds = [...]kindInfo{
 		name: "Fetch", decode: decodeFetch,
 		refuse: func(_ Message, h Header, s Status) Message { return &Fetched{Header: h, Status: s} },
 	},
+	KindPrepare: {
+		name: "Prepare", decode: decodePrepare, older: notForOlder,
+		refuse: func(_ Message, h Header, s Status) Message { return &Promise{Header: h, Status: s} },
+	},
+	KindAccept: {
+		name: "Accept", decode: decodeAccept, older: notForOlder,
+		refuse: func(_ Message, h Header, s Status) Message { return &Accepted{Header: h, Status: s} },
+	},
 
 	KindReadReply:    {name: "ReadReply", decode: decodeReadReply},
 	KindWriteReply:   {name: "WriteReply", decode: decodeWriteReply},
@@ -82,7 +96,12 @@ var kinds = [...]kindInfo{
 	KindFetched:      {name: "Fetched", decode: decodeFetched},
 	KindRing:         {name: "Ring", decode: decodeRing},
 	KindNotice:       {name: "Notice", decode: decodeNotice},
+	KindPromise:      {name: "Promise", decode: decodePromise, older: notForOlder},
+	KindAccepted:     {name: "Accepted", decode: decodeAccepted, older: notForOlder},
+	KindRemind:       {name: "Remind", decode: decodeRemind, older: notForOlder},
 }
+
+func notForOlder(Message) Message { return nil }
 
 func (k Kind) known() bool { return int(k) < len(kinds) && kinds[k].decode != nil }
 
@@ -112,7 +131,8 @@ func SlotOf(m Message) (object.Slot, bool) {
 // Expires reports whether m may be dropped once its budget is used up.
 func Expires(m Message) bool { return kinds[m.Kind()].expires }
 
-// ForOlderPeer returns m as a peer can read it that knows neither limits nor receipts. It does not change m.
+// ForOlderPeer returns m as a peer can read it that knows no limits, receipts or registers; nil if there is no such form. It does not
+// change m.
 func ForOlderPeer(m Message) Message {
 	if older := kinds[m.Kind()].older; older != nil {
 		return older(m)

@@ -63,5 +63,7 @@ const (
 	StatusNotCopied
 	// StatusMany: a key differs in more elements than the node can name, and nothing is sent of it. See Read.Few.
 	StatusMany
+	// StatusLocked: the node's rows do not count, because of a transaction or a higher ballot. See Guard. The rows of a Write are stored.
+	StatusLocked
 	statusEnd // one past the last
 )

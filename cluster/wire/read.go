@@ -16,8 +16,31 @@ type Read struct {
 	// Hints: asks a fallback for what it holds for replicas.
 	Hints bool
 	// Few: of a key with Count, if it has many elements, only those are wanted that have changed lately, else StatusMany.
-	Few  bool
-	Keys []KeyRead
+	Few    bool
+	Guard  Guard
+	Ballot Ballot // with GuardBallot
+	Keys   []KeyRead
+}
+
+// Guard says when a replica answers StatusLocked.
+type Guard uint8
+
+// The guards.
+const (
+	// GuardNone: never.
+	GuardNone Guard = iota
+	// GuardEntries: its rows of a key may lack a committed transaction.
+	GuardEntries
+	// GuardLeases: as GuardEntries, and whenever the partition has had a LINEAR write. It is for expiry and eviction.
+	GuardLeases
+	// GuardBallot: it has promised a higher ballot.
+	GuardBallot
+)
+
+func olderRead(m Message) Message {
+	older := *m.(*Read)
+	older.Guard, older.Ballot = GuardNone, Ballot{}
+	return &older
 }
 
 // Kind returns KindRead.
@@ -52,6 +75,8 @@ const (
 	readCompare = 1 << 0
 	readHints   = 1 << 1
 	readFew     = 1 << 2
+	guardShift  = 3
+	readGuard   = 3 << guardShift
 
 	keyWhole    = 1 << 0
 	keyElements = 1 << 1 // single elements follow
@@ -65,6 +90,9 @@ const (
 func (m *Read) bodySize() (s sizer) {
 	s.bound(len(m.Keys), MaxKeys)
 	s.add(3 + uvarintLen(len(m.Keys)))
+	if m.Guard == GuardBallot {
+		s.add(ballotLen)
+	}
 	elements := 0
 	for i := range m.Keys {
 		k := &m.Keys[i]
@@ -101,7 +129,10 @@ func (m *Read) bodySize() (s sizer) {
 
 func (m *Read) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
-	dst = append(dst, bit(m.Compare, readCompare)|bit(m.Hints, readHints)|bit(m.Few, readFew))
+	dst = append(dst, bit(m.Compare, readCompare)|bit(m.Hints, readHints)|bit(m.Few, readFew)|byte(m.Guard)<<guardShift)
+	if m.Guard == GuardBallot {
+		dst = appendBallot(dst, m.Ballot)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(m.Keys)))
 	for i := range m.Keys {
 		k := &m.Keys[i]
@@ -144,8 +175,11 @@ func decodeRead(r reader, h Header) (Message, error) {
 	m := &one.Read
 	m.Header = h
 	m.Slot = r.slot()
-	f := r.flags(readCompare | readHints | readFew)
+	f := r.flags(readCompare | readHints | readFew | readGuard)
 	m.Compare, m.Hints, m.Few = f&readCompare != 0, f&readHints != 0, f&readFew != 0
+	if m.Guard = Guard(f & readGuard >> guardShift); m.Guard == GuardBallot {
+		m.Ballot = r.ballot()
+	}
 	const minKey = 3 // shape, database, length of the name
 	n := r.Count(minKey, MaxKeys)
 	switch {

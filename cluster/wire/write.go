@@ -18,6 +18,8 @@ type Write struct {
 	For     object.NodeID
 	Acks    bool     // with For: the hint counts toward the level, so it must be kept or refused
 	Receipt *Receipt // ReasonClient: of an operation that was forwarded with an Origin; else nil
+	Commit  *Commit  // ReasonClient: the rows are those of the committed entry that Stamp names; else nil
+	Guarded bool     // StatusLocked is wanted as by GuardEntries
 	Rows    []Row
 }
 
@@ -50,6 +52,8 @@ const (
 	writeFor     = 1 << 1 // For follows; without it For is 0
 	writeAcks    = 1 << 2
 	writeReceipt = 1 << 3 // Receipt follows
+	writeCommit  = 1 << 4 // Commit follows
+	writeGuarded = 1 << 5
 )
 
 func (m *Write) bodySize() (s sizer) {
@@ -60,6 +64,9 @@ func (m *Write) bodySize() (s sizer) {
 	if m.Receipt != nil {
 		s.add(originLen + bytesLen(m.Receipt.Reply))
 	}
+	if m.Commit != nil {
+		s.commit(m.Commit)
+	}
 	s.rows(m.Rows)
 	return s
 }
@@ -67,7 +74,7 @@ func (m *Write) bodySize() (s sizer) {
 func (m *Write) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
 	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
-		bit(m.Receipt != nil, writeReceipt))
+		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Last))
 	dst = appendStamp(dst, m.Stamp)
 	if m.For != 0 {
@@ -76,12 +83,15 @@ func (m *Write) appendBody(dst []byte) []byte {
 	if r := m.Receipt; r != nil {
 		dst = appendBytes(appendOrigin(dst, r.Origin), r.Reply)
 	}
+	if m.Commit != nil {
+		dst = appendCommit(dst, m.Commit)
+	}
 	return appendRows(dst, m.Rows)
 }
 
 func olderWrite(m Message) Message {
 	older := *m.(*Write)
-	older.Receipt = nil
+	older.Receipt, older.Commit, older.Guarded = nil, nil, false
 	return &older
 }
 
@@ -103,16 +113,19 @@ func decodeWrite(r reader, h Header) (Message, error) {
 		r.Fail(ErrUnknown)
 	}
 	m.Attempt = r.Uint8()
-	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt)
-	m.Tell, m.Acks = f&writeTell != 0, f&writeAcks != 0
+	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded)
+	m.Tell, m.Acks, m.Guarded = f&writeTell != 0, f&writeAcks != 0, f&writeGuarded != 0
 	m.Last = object.HLC(r.Uint64())
-	m.Stamp = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
+	m.Stamp = r.stamp()
 	if f&writeFor != 0 {
 		m.For = object.NodeID(r.Uint64())
 		r.Require(m.For != 0)
 	}
 	if f&writeReceipt != 0 {
 		m.Receipt = &Receipt{Origin: r.origin(), Reply: r.Bytes()}
+	}
+	if f&writeCommit != 0 {
+		m.Commit = new(r.commit())
 	}
 	m.Rows = r.rows(&one.rows)
 	return m, r.End()

@@ -35,6 +35,9 @@ func (l *Locked) Apply(ws []object.Write) (object.Commit, error) {
 // ApplyFreeing is Store.Apply.
 func (l *Locked) ApplyFreeing(ws []object.Write) (object.Commit, error) { return l.Apply(ws) }
 
+// Harden is Store.Harden.
+func (l *Locked) Harden(c object.Commit) object.Commit { return c }
+
 // ExpiredCandidates is Store.ExpiredCandidates.
 func (l *Locked) ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error) {
 	l.mu.Lock()

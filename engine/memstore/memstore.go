@@ -63,6 +63,9 @@ func (s *Store) Apply(ws []object.Write) (object.Commit, error) {
 // ApplyFreeing is Apply: there is always room.
 func (s *Store) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
 
+// Harden returns c: every commit syncs.
+func (s *Store) Harden(c object.Commit) object.Commit { return c }
+
 func cloned(ws []object.Write) []object.Write {
 	out := make([]object.Write, len(ws))
 	for i, w := range ws {

@@ -51,7 +51,8 @@ func Rondo() Rules {
 			"cluster/epoch":      {"cluster/codec", "cluster/ring", "cluster/paxos"},
 			"cluster/rows":       {"engine/stream", "engine/hll", "cluster/elementcache", "cluster/wire", "engine/object"},
 			"cluster/rows/draft": {"engine/object"},
-			"cluster/dynamo":     {"cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
+			"cluster/register":   {"cluster/codec", "cluster/quorum", "cluster/wire", "engine/object"},
+			"cluster/dynamo":     {"cluster/register", "cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":     {"cluster/codec", "engine/object"},
 			"cluster/peer":       {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding":   {"cluster/ring", "engine/object"},
@@ -146,7 +147,7 @@ func Rondo() Rules {
 		Pure: []string{
 			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
-			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "bench/ycsb", "bench/zipf",
+			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "bench/ycsb", "bench/zipf",
 			"engine/geo", "engine/hll",
 		},
 		// Written in pieces, so that this file does not contain them.

@@ -1,0 +1,146 @@
+package dynamo
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// spreadTimeout is how long the rows of a committed entry may take to reach a majority. After that the leader takes a new ballot, which
+// sends them again.
+const spreadTimeout = 800 * Millisecond
+
+// committed links an operation that sends the rows of an entry to that entry, until a majority has them.
+type committed struct {
+	entry  *wire.Entry // nil for any other operation
+	ballot wire.Ballot
+	spread bool
+}
+
+// propose stages the entry of a transaction that has changed rows. Nothing enters the data before the commit.
+func (tx *transactions) propose(now Time, op *operation, send []bool) {
+	co, r := tx.co, op.req
+	e := &wire.Entry{Stamp: op.replicate.stamp, Last: op.last(), Slot: op.slot}
+	for i, ref := range op.reads.Keys {
+		k := &r.exec.View.Keys[i]
+		ref.Name = bytes.Clone(ref.Name)
+		e.Keys, op.txn.owns = append(e.Keys, ref), append(op.txn.owns, k.Owns())
+		if send[i] {
+			e.Rows = op.appendSent(e.Rows, i, ref, nil)
+			e.Rows = appendDatabaseRow(e.Rows, ref.DB, k.Database)
+		}
+	}
+	for member := range r.each {
+		if member.from.limit != 0 && e.Stamp.HLC > member.from.limit && member.from.origin.Node != 0 {
+			co.drop(now, op, errPastLimit)
+			return
+		}
+		e.Linear = e.Linear || member.linear()
+		if receipt := member.receipt(); receipt != nil {
+			e.Receipts = append(e.Receipts, *receipt)
+		} else if member.from.node == 0 {
+			// The reply is in the member's Op.
+			member.origin = wire.Origin{Node: tx.opts.ID, Inc: tx.opts.Inc, ID: tx.out.nextID()}
+			e.Receipts = append(e.Receipts, wire.Receipt{Origin: member.origin})
+		}
+	}
+	if !tx.leader.proposer.Add(e, op.id, maxSendBytes) {
+		co.drop(now, op, ErrOverloaded)
+		return
+	}
+	op.phase, op.forward.ring = proposing, tx.place.ring
+	co.ops.extend(op, 2*workOfRows(e.Rows).Time())
+	tx.kick()
+}
+
+// answersAtCommit reports whether every read that must see a transaction asks a majority, and so meets its entry. Otherwise the answer waits
+// until the rows meet the level: with two replicas, a read at ONE sees a write at QUORUM.
+func (tx *transactions) answersAtCommit(r *Request) bool {
+	_, level := tx.levels(r)
+	return r.linear() || level.Level == quorum.Quorum && len(tx.place.ids)%2 == 1 && len(tx.place.ids) == tx.place.least
+}
+
+// apply stores the rows of a committed entry, sends them to the other owners, and answers the transaction if it still waits.
+func (tx *transactions) apply(now Time, e *register.Proposal) {
+	co := tx.co
+	e.State, tx.out.undo.applies = register.Applied, now
+	tx.stats.Commits++
+	var r *Request
+	var owns [][]object.Own
+	if waiting := co.ops.find(e.Op); waiting != nil && waiting.phase == proposing {
+		r, owns = waiting.req, waiting.txn.owns
+		co.ops.detach(waiting)
+	}
+	err := tx.mergeEntry(e.Entry, owns)
+	if err != nil {
+		tx.rollBack()
+		tx.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
+	} else {
+		tx.voter.applied(e.Stamp, &e.Commit)
+	}
+	op := co.ops.create(&Request{Write: true, Slot: e.Slot, Deadline: now + spreadTimeout})
+	op.req = nil
+	level := quorum.Choice{Level: quorum.Quorum}
+	if r != nil {
+		for member := range r.each {
+			tx.out.stored(member.Op)
+		}
+		if tx.answersAtCommit(r) {
+			co.ops.answer(r, nil, 0)
+		} else {
+			_, level = tx.levels(r)
+			op.req, op.deadline = r, max(r.Deadline, now+group)
+		}
+	}
+	op.phase, op.committed = awaiting, committed{entry: e.Entry, ballot: tx.leader.proposer.Ballot()}
+	op.replicate.stamp, op.replicate.ticks = e.Stamp, int(e.Last-e.Stamp.HLC)+1
+	co.joinFallbacks(op)
+	if err := co.require(op, level, true); err != nil {
+		panic("dynamo: a level that was possible under this ballot is not: " + err.Error())
+	}
+	if err != nil {
+		op.fail(op.self)
+	}
+	co.ops.list(op)
+	co.sendRows(now, op, wire.ReasonClient, e.Rows, nil)
+}
+
+// mergeEntry merges the rows of an entry into this node's own. owns is by key of the entry, or nil.
+func (tx *transactions) mergeEntry(e *wire.Entry, owns [][]object.Own) error {
+	reads := tx.rowRefs(e.Rows)
+	x := &tx.local
+	defer x.Release()
+	var index refIndex
+	_, err := tx.mergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows}, func(ref object.KeyRef, k *object.KeyState) {
+		if slices.ContainsFunc(owns, func(o []object.Own) bool { return o != nil }) {
+			k.Continue(owns[index.find(e.Keys, ref)])
+		}
+	})
+	return err
+}
+
+// counted drops an entry once a majority has acknowledged its rows.
+func (tx *transactions) counted(now Time, op *operation) {
+	c := &op.committed
+	if c.spread || !majority(op.nodes, op.tally.Acked) {
+		return
+	}
+	if c.spread = true; tx.leader.holds(c.ballot) {
+		tx.leader.drop(now, c.entry.Stamp)
+		if len(tx.queue.tickets) > 0 {
+			tx.kick() // a Barrier may wait
+		}
+	}
+}
+
+// ended is called for an operation that ends or is answered, if it has a ticket or an entry.
+func (tx *transactions) ended(op *operation) {
+	if c := &op.committed; c.entry != nil && !c.spread && tx.leader.holds(c.ballot) {
+		tx.stuck = c.ballot
+	}
+	tx.kick()
+}

@@ -1,0 +1,237 @@
+package dynamo
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	// voteAgainAfter is how long a vote is awaited before the question is repeated.
+	voteAgainAfter = 50 * Millisecond
+	// dropAfter is how long dropped entries wait for a version that is needed anyway.
+	dropAfter = 100 * Millisecond
+	// A leader whose ballot has ended waits for a random time before it takes the next one. The limit of that time doubles from the first
+	// value to the second, so that one of two rivals gets its work done.
+	firstBackoff, longestBackoff = 2 * Millisecond, 128 * Millisecond
+	// calmAfter is how long after the end of a ballot the limit is the first one again.
+	calmAfter = 1000 * Millisecond
+	// prepareTimeout is how long promises are awaited. Live owners may never give one, if they are of an older version.
+	prepareTimeout = 2000 * Millisecond
+)
+
+// leader drives this node's ballots in the partition's register: it sends the rounds of a register.Proposer, repeats them, and counts the
+// votes. It knows no operation.
+type leader struct {
+	*env
+	proposer *register.Proposer // nil: this node has no ballot
+	follower follower
+
+	highest wire.Ballot // the highest promise that other owners have shown
+	round   uint64      // names the latest round in messages
+	againAt Time        // when that round is repeated
+	dropAt  Time        // when a round is begun for dropped entries; 0: none waits
+
+	takenAt Time // of the ballot
+	retryAt Time // no ballot begins before
+	backoff Time
+}
+
+// follower is the role that works under a leader's ballots.
+type follower interface {
+	// kick asks for a step, since the ballot has got further.
+	kick()
+	// ballotEnded is called with the proposer of a ballot that has ended. If err is not nil, the store has refused a batch.
+	ballotEnded(p *register.Proposer, err error)
+}
+
+// leads reports whether operations may be evaluated under a ballot.
+func (l *leader) leads() bool { return l.proposer != nil && l.proposer.Leads() }
+
+// holds reports whether a ballot is the one that this node leads with.
+func (l *leader) holds(b wire.Ballot) bool { return l.proposer != nil && l.proposer.Ballot() == b }
+
+// majority reports whether some owners are a majority of both lists. nodes are the owners, and may be followed by fallbacks.
+func majority(nodes []quorum.Node, among func(i int) bool) bool {
+	var t quorum.Tally
+	if t.Start(quorum.Requirement{Choice: quorum.Choice{Level: quorum.Quorum}, Nodes: nodes}) != nil {
+		return false
+	}
+	for i := range nodes {
+		if among(i) {
+			t.Ack(i)
+		}
+	}
+	return t.Verdict() == quorum.Won
+}
+
+func (l *leader) reaches(owner int) bool {
+	return owner == l.place.self || l.host.Alive(l.place.ids[owner])
+}
+
+// mayWin reports whether this node is on the list and a majority seems to be alive.
+func (l *leader) mayWin() bool { return l.place.leads() && majority(l.place.replicas, l.reaches) }
+
+// prepare takes a new ballot, unless it is too early. REQUIRES: mayWin, and no ballot.
+func (l *leader) prepare(now Time) {
+	if now < l.retryAt {
+		l.agenda.wake(l.retryAt)
+		return
+	}
+	b := wire.Ballot{Counter: max(l.highest.Counter, l.voter.promised().Counter) + 1, Node: l.opts.ID, Inc: l.opts.Inc}
+	p, err := register.NewProposer(b, l.place.replicas)
+	if err != nil {
+		panic("dynamo: no majority of the owners is defined: " + err.Error())
+	}
+	l.stats.Ballots++
+	l.proposer, l.highest, l.dropAt, l.takenAt = p, b, 0, now
+	l.voter.store(l.voter.need().Prepare(b))
+	l.beginRound(now)
+}
+
+// propose begins the next Accept. REQUIRES: the proposer is Due.
+func (l *leader) propose(now Time) {
+	l.proposer.Begin()
+	l.dropAt = 0
+	m := l.proposer.Accept(l.place.self)
+	m.HLC = l.host.Now()
+	reply := l.voter.accept(now, m)
+	if reply.Status != wire.StatusOK || reply.Promised != m.Version.Ballot {
+		l.end(now, nil)
+		return
+	}
+	l.proposer.Holds(l.place.self, reply.Number)
+	l.beginRound(now)
+}
+
+// beginRound sends a round that this node's own acceptor has taken. Its own vote counts once that is durable.
+func (l *leader) beginRound(now Time) {
+	l.out.undo.round = now
+	l.round = l.out.nextID()
+	l.ask(now)
+	if l.out.applied > l.out.durable {
+		l.out.hold(l.out.applied, held{vote: l.round})
+		return
+	}
+	l.ownVote(l.round)
+}
+
+// ask sends the latest round to the live owners that have not voted.
+func (l *leader) ask(now Time) {
+	wait := voteAgainAfter
+	h := l.out.header(l.round, 0)
+	for i, id := range l.place.ids {
+		switch {
+		case i == l.place.self || l.proposer.Voted(i) || !l.host.Alive(id):
+		case l.proposer.Preparing():
+			l.out.send(id, &wire.Prepare{Header: h, Ballot: l.proposer.Ballot()})
+		default:
+			m := l.proposer.Accept(i)
+			m.Header, wait = h, max(wait, voteAgainAfter+WorkOf(m).Time())
+			l.out.send(id, m)
+		}
+	}
+	l.againAt = now + wait
+	l.agenda.wake(l.againAt)
+}
+
+func (l *leader) ownVote(round uint64) {
+	switch {
+	case l.proposer == nil || round != l.round:
+		return
+	case l.proposer.Preparing():
+		l.proposer.Promised(l.place.self, l.voter.need().Promise())
+	default:
+		l.proposer.Accepted(l.place.self)
+	}
+	l.follower.kick()
+}
+
+// voterOf returns the index of the owner that has sent a vote, or -1 if the vote does not count. A higher promise ends the ballot.
+func (l *leader) voterOf(now Time, from object.NodeID, h *wire.Header, s wire.Status, promised wire.Ballot) int {
+	if l.proposer == nil || h.Asker != l.opts.Inc || l.out.outdated(from, h, s) {
+		return -1
+	}
+	if l.outranked(now, promised); l.proposer == nil {
+		return -1
+	}
+	return slices.Index(l.place.ids, from)
+}
+
+func (l *leader) receivePromise(now Time, from object.NodeID, m *wire.Promise) {
+	i := l.voterOf(now, from, &m.Header, m.Status, m.Promised)
+	if i >= 0 && m.ID == l.round && m.Status == wire.StatusOK && l.holds(m.Promised) {
+		l.proposer.Promised(i, m)
+		l.follower.kick()
+	}
+}
+
+func (l *leader) receiveAccepted(now Time, from object.NodeID, m *wire.Accepted) {
+	switch i := l.voterOf(now, from, &m.Header, m.Status, m.Promised); {
+	case i < 0:
+	case m.Status == wire.StatusUnable:
+		l.proposer.Holds(i, 0)
+	case m.Status == wire.StatusOK && l.holds(m.Promised):
+		l.proposer.Holds(i, m.Number)
+		if m.ID == l.round && l.proposer.InFlight() {
+			l.proposer.Accepted(i)
+			l.follower.kick()
+		}
+	}
+}
+
+// outranked ends the ballot if an owner has promised a higher one.
+func (l *leader) outranked(now Time, promised wire.Ballot) {
+	if promised.Compare(l.highest) > 0 {
+		l.highest = promised
+		l.end(now, nil)
+	}
+}
+
+// end gives up the ballot. Its entries are left to the next ballot, of this node or another.
+func (l *leader) end(now Time, err error) {
+	p := l.proposer
+	if p == nil {
+		return
+	}
+	if now > l.retryAt+calmAfter {
+		l.backoff = 0
+	}
+	l.backoff = min(max(2*l.backoff, firstBackoff), longestBackoff)
+	l.proposer, l.retryAt = nil, now+Time(l.host.Random()%uint64(l.backoff))
+	l.follower.ballotEnded(p, err)
+}
+
+// drop removes an entry whose rows a majority has stored.
+func (l *leader) drop(now Time, name object.Stamp) {
+	l.proposer.Drop(name)
+	if l.dropAt == 0 {
+		l.dropAt = now + dropAfter
+		l.agenda.wake(l.dropAt)
+	}
+}
+
+func (l *leader) tick(now Time) {
+	switch p := l.proposer; {
+	case p == nil:
+	case p.InFlight() && !l.mayWin(), p.Preparing() && now > l.takenAt+prepareTimeout:
+		l.end(now, nil)
+	case p.InFlight() && l.againAt <= now:
+		l.ask(now)
+	case l.dropAt != 0 && l.dropAt <= now:
+		l.dropAt = 0
+		p.Confirm()
+	}
+}
+
+func (l *leader) wake() {
+	if l.proposer != nil && l.proposer.InFlight() {
+		l.agenda.wake(l.againAt)
+	}
+	if l.proposer != nil && l.dropAt != 0 {
+		l.agenda.wake(l.dropAt)
+	}
+}

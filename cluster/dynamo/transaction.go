@@ -1,0 +1,372 @@
+package dynamo
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// A transaction is an operation that runs through the partition's register (docs/design/transactions.md). It gathers and is evaluated like
+// any other operation, but its rows are stored only after a majority has accepted them as an entry:
+//
+//	queued ── ballot and keys ──> gathering ─┬─ it writes ──> proposing ── committed ──> answer; the rows are sent as a Write
+//	                                         └─ it does not ──> answer, after a round if the replicas differed (confirming)
+//
+// A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet.
+
+// viaRegister says whether a request runs as a transaction, and who has decided that.
+type viaRegister uint8
+
+const (
+	plainly     viaRegister = iota
+	decidedHere             // so it may be forwarded to the primary, even if a peer has forwarded it here
+	decidedByPeer
+)
+
+// transaction is the state of an operation that runs through the register. It is zero for any other operation.
+type transaction struct {
+	ticket *ticket
+	ballot wire.Ballot    // under which it was begun
+	round  uint64         // that must be confirmed before the answer; 0: none
+	owns   [][]object.Own // by key, from the evaluation
+}
+
+// transactions runs the transactions of which this node is the coordinator. A partition has none until its first transaction.
+type transactions struct {
+	*env
+	co     *coordinator
+	leader leader
+	queue  lockQueue
+
+	stuck wire.Ballot // a ballot under which the rows of an entry have not reached a majority
+
+	kicked  bool // a step is on the agenda
+	recover bool // an owner holds old entries, so a ballot is wanted even without an operation
+}
+
+// transactionsOf returns the transactions of a coordinator, and makes the role if there is none.
+func transactionsOf(co *coordinator) *transactions {
+	if co.ops.txns == nil {
+		tx := &transactions{env: co.env, co: co}
+		tx.leader, co.ops.txns = leader{env: co.env, follower: tx}, tx
+	}
+	return co.ops.txns
+}
+
+// linear reports whether a request is at the level LINEAR.
+func (r *Request) linear() bool {
+	if r.Write {
+		return r.WriteLevel.Level == quorum.Linear
+	}
+	return r.ReadLevel.Level == quorum.Linear
+}
+
+// needsRegister reports whether a request is a transaction by its own nature.
+func needsRegister(en *env, r *Request, reads *object.ReadSet) (bool, error) {
+	if !r.linear() && (!r.Atomic || !en.place.exclusive(r)) || reads.Flush != 0 {
+		return false, nil
+	}
+	if en.opts.Registers != nil && en.opts.Registers() {
+		return true, nil
+	}
+	if r.linear() {
+		return false, ErrOlderMembers
+	}
+	return false, nil
+}
+
+// guardOf returns what replicas check before their rows count for an operation.
+func guardOf(en *env, op *operation) wire.Guard {
+	switch {
+	case op.txn.ticket != nil:
+		return wire.GuardBallot
+	case en.opts.Registers == nil || op.choice.Sloppy || !op.choice.Level.Majority(en.place.least):
+		return wire.GuardNone
+	case op.req.Aside:
+		return wire.GuardLeases
+	}
+	return wire.GuardEntries
+}
+
+// meetsTransaction reports whether a plain operation has to run as a transaction, because of what this node knows of its keys.
+//
+// A write below QUORUM waits only for this node's own transactions. Both would take the next number of the same counter, sibling or stream.
+func meetsTransaction(co *coordinator, op *operation) bool {
+	if co.voter.acceptor == nil && co.ops.txns == nil || op.txn.ticket != nil || op.from == fromHints {
+		return false
+	}
+	keys := op.reads.Keys
+	if op.write && (co.voter.lockedByOwn(keys) || co.ops.txns != nil && co.ops.txns.queue.contested(co.opts.Secret, keys)) {
+		return true
+	}
+	guard := guardOf(co.env, op)
+	return guard != wire.GuardNone && (co.voter.locked(keys) || guard == wire.GuardLeases && co.voter.acceptor != nil && co.voter.acceptor.Linear())
+}
+
+// divert begins a plain operation again as a transaction.
+func (tx *transactions) divert(now Time, op *operation) {
+	tx.stats.Diverted++
+	op.req.register = decidedHere
+	tx.co.beginAgain(now, op)
+}
+
+// lockedOut handles a replica that has answered a Read with StatusLocked.
+func (tx *transactions) lockedOut(now Time, op *operation) {
+	switch {
+	case op.phase != gathering:
+	case op.txn.ticket == nil:
+		tx.divert(now, op)
+	case tx.leader.holds(op.txn.ballot):
+		tx.leader.end(now, nil)
+	}
+}
+
+// evaluated asks for a round if a transaction that has changed nothing needs one. Replicas that had the same rows as this node have confirmed
+// the ballot with their replies. Other rows may be a part of a transaction of a higher ballot.
+func (tx *transactions) evaluated(op *operation) {
+	g := &op.gather
+	if keys := len(g.final); g.read != nil && (g.rows != nil || !slices.Equal(g.final, g.digests[op.self*keys:][:keys])) {
+		op.txn.round = tx.leader.proposer.Confirm()
+		tx.kick()
+	}
+}
+
+// levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM.
+func (tx *transactions) levels(r *Request) (read, write quorum.Choice) {
+	atLeastQuorum := func(c quorum.Choice) quorum.Choice {
+		if c.Sloppy || c.Level == quorum.Linear || !c.Level.Majority(tx.place.most) {
+			return quorum.Choice{Level: quorum.Quorum}
+		}
+		return c
+	}
+	if !r.Write {
+		return atLeastQuorum(r.ReadLevel), atLeastQuorum(quorum.Choice{})
+	}
+	return atLeastQuorum(r.ReadLevel), atLeastQuorum(r.WriteLevel)
+}
+
+// enqueue lets a request wait for the ballot and for its keys.
+func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
+	co := tx.co
+	op := co.ops.create(r)
+	op.reads, op.phase = *reads, queued
+	_, level := tx.levels(r)
+	if err := co.requireNow(op, level, true); err != nil {
+		co.ops.recycle(op)
+		co.forwarder.refuseHere(now, r, err)
+		return
+	}
+	if r.age == 0 {
+		r.age = op.id
+	}
+	op.txn.ticket = &ticket{op: op.id, age: r.age}
+	if r.Write {
+		op.txn.ticket.keys = keyIDs(tx.opts.Secret, reads.Keys)
+		if tx.queue.contested(tx.opts.Secret, reads.Keys) {
+			tx.stats.LockWaits++
+		}
+	}
+	tx.queue.add(op.txn.ticket)
+	co.ops.list(op)
+	tx.kick()
+}
+
+// kick implements follower.
+func (tx *transactions) kick() {
+	if !tx.kicked {
+		tx.kicked = true
+		tx.agenda.add(work{kind: workTransactions})
+	}
+	tx.out.ready.More = true
+}
+
+// step does the next thing that there is to do. It makes at most one batch.
+func (tx *transactions) step(now Time) {
+	tx.kicked = false
+	l := &tx.leader
+	if l.holds(tx.stuck) {
+		l.end(now, nil)
+	}
+	tx.queue.beginPass(tx.live)
+	if l.proposer == nil {
+		tx.needBallot(now)
+		return
+	}
+	if i := slices.IndexFunc(l.proposer.Proposals(), func(e *register.Proposal) bool { return e.State == register.Committed }); i >= 0 {
+		tx.apply(now, l.proposer.Proposals()[i])
+		tx.kick()
+		return
+	}
+	if l.proposer.Due() {
+		l.propose(now)
+		tx.kick()
+		return
+	}
+	if l.leads() {
+		tx.pass(now)
+	}
+}
+
+// live reports whether a ticket's transaction is under way. Once its entry is staged, the entry keeps the keys, even after a timeout.
+func (tx *transactions) live(t *ticket) bool {
+	if op := tx.co.ops.find(t.op); op != nil && op.req != nil && op.txn.ticket == t {
+		return true
+	}
+	p := tx.leader.proposer
+	return p != nil && slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool { return e.Op == t.op && e.State != register.Applied })
+}
+
+// needBallot takes a ballot if there is work for one. Without a majority it refuses the operations that wait.
+func (tx *transactions) needBallot(now Time) {
+	switch {
+	case len(tx.queue.tickets) == 0 && !tx.recover:
+	case tx.leader.mayWin():
+		tx.leader.prepare(now)
+		tx.recover = tx.recover && tx.leader.proposer == nil
+	default:
+		tx.recover = false
+		tx.co.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == queued })
+	}
+}
+
+// pass begins the transactions whose keys are free, and answers those whose round is confirmed.
+func (tx *transactions) pass(now Time) {
+	q := &tx.queue
+	if len(q.tickets) == 0 {
+		return
+	}
+	for _, blind := range tx.co.ops.blind { // it may still be stamped again, above a transaction that has seen it
+		q.take(keyIDs(tx.opts.Secret, blind.reads.Keys))
+	}
+	tickets := slices.Clone(q.tickets)
+	for i, t := range tickets {
+		if tx.out.step.batch || !tx.leader.leads() {
+			tx.kick()
+			return
+		}
+		switch op := tx.co.ops.find(t.op); {
+		case op == nil || op.req == nil:
+		case op.phase == confirming:
+			tx.co.ops.succeed(op, 0)
+		case op.phase != queued:
+		case q.free(t.keys):
+			tx.grant(now, op, tickets[i+1:])
+		default:
+			q.take(t.keys)
+		}
+	}
+}
+
+// grant begins a transaction whose keys are free, together with the later ones that can join it.
+func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
+	co, t := tx.co, op.txn.ticket
+	if op.write {
+		tx.batch(now, op, later)
+	}
+	r := op.req
+	if op.reads.Open {
+		co.explore(r, &op.reads)
+	}
+	if op.write && len(op.reads.Keys) != len(t.keys) {
+		t.keys = keyIDs(tx.opts.Secret, op.reads.Keys)
+		tx.queue.want(t.keys)
+	}
+	free := tx.queue.free(t.keys)
+	if tx.queue.take(t.keys); !free {
+		return
+	}
+	t.granted, op.reads.Blind = true, false
+	op.txn.ballot, op.gather.bypasses = tx.leader.proposer.Ballot(), co.claim.bypasses()
+	if _, barrier := r.Op.(Barrier); barrier {
+		op.txn.round, op.phase = tx.leader.proposer.Confirm(), confirming
+		op.replicate.stamp.HLC = tx.host.Now()
+		tx.kick()
+		return
+	}
+	level, _ := tx.levels(r)
+	if err := co.beginGather(now, op, level); err != nil {
+		co.drop(now, op, err)
+	}
+}
+
+// again queues a transaction once more that has to read more. It keeps its age, and so its turn.
+func (tx *transactions) again(now Time, op *operation) {
+	r := op.req
+	tx.co.ops.resume(op)
+	tx.co.ops.detach(op)
+	reads := r.reads()
+	tx.enqueue(now, r, &reads)
+}
+
+// confirmed reports whether a transaction that has changed nothing may be answered. A Barrier also waits until a majority has the rows of
+// all earlier entries.
+func (tx *transactions) confirmed(op *operation) bool {
+	p := tx.leader.proposer
+	if !tx.leader.holds(op.txn.ballot) || !p.Confirmed(op.txn.round) {
+		return false
+	}
+	_, barrier := op.req.Op.(Barrier)
+	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool { return e.Stamp.HLC <= op.replicate.stamp.HLC })
+}
+
+// ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
+func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
+	ops := &tx.co.ops
+	for _, e := range p.Proposals() {
+		op := ops.find(e.Op)
+		switch {
+		case op == nil || op.phase != proposing:
+		case e.State == register.Staged, e.State == register.Proposed && err != nil && tx.out.undo.round != 0:
+			op.phase = gathering // no message with the entry has left this node
+			op.replicate.stamp = object.Stamp{}
+		default:
+			ops.timeout(op)
+			ops.detach(op)
+		}
+	}
+	for _, t := range tx.queue.tickets {
+		switch op := ops.find(t.op); {
+		case op == nil || op.req == nil || op.txn.ticket != t:
+		case err != nil:
+			ops.refuse(op.req, err)
+			ops.detach(op)
+		case op.phase != queued:
+			op.phase = queued // it has changed nothing, so it only waits to begin again
+			tx.agenda.add(work{kind: workSwitch, op: op.id})
+		}
+	}
+	tx.kick()
+}
+
+// reminded handles an owner that has held entries for long.
+func (tx *transactions) reminded() {
+	if p := tx.leader.proposer; p != nil {
+		p.Confirm()
+	} else {
+		tx.recover = true
+	}
+	tx.kick()
+}
+
+// peerDown gives up a round that cannot be won any more.
+func (tx *transactions) peerDown(now Time) {
+	if !tx.leader.mayWin() {
+		tx.leader.end(now, nil)
+		tx.kick()
+	}
+}
+
+func (tx *transactions) tick(now Time) {
+	tx.leader.tick(now)
+	tx.kick()
+}
+
+func (tx *transactions) wake() {
+	tx.leader.wake()
+	if tx.leader.proposer == nil && (len(tx.queue.tickets) > 0 || tx.recover) {
+		tx.agenda.wake(tx.leader.retryAt)
+	}
+}

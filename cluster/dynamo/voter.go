@@ -1,0 +1,226 @@
+package dynamo
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// remindAfter is how long an owner holds an unchanged version with entries before it reminds the primary.
+const remindAfter = 1000 * Millisecond
+
+// voter is this node's part in the partition's register as an owner: it stores what its acceptor takes, and says which keys are locked.
+type voter struct {
+	acceptor *register.Acceptor // nil until the partition has a transaction, as most never do
+	en       *env
+	remindAt Time
+	settleAt Time // settle does nothing before: the store has refused it
+}
+
+func (v *voter) load() (err error) {
+	en := v.en
+	if v.acceptor, err = register.Load(en.host, en.place.firstSlot, en.host.Now()); v.acceptor != nil {
+		en.agenda.wake(1)
+	}
+	return err
+}
+
+// need returns the acceptor, and makes it if there is none.
+func (v *voter) need() *register.Acceptor {
+	if v.acceptor == nil {
+		v.acceptor = register.NewAcceptor(v.en.place.firstSlot)
+	}
+	return v.acceptor
+}
+
+func (v *voter) promised() wire.Ballot {
+	if v.acceptor == nil {
+		return wire.Ballot{}
+	}
+	return v.acceptor.Promised()
+}
+
+func (v *voter) entries() []*wire.Entry {
+	if v.acceptor == nil {
+		return nil
+	}
+	return v.acceptor.Entries()
+}
+
+func (v *voter) store(c register.Change) {
+	for _, w := range c.Writes {
+		v.en.out.put(w.Key, w.Row)
+	}
+	v.en.out.ready.Sync = v.en.out.ready.Sync || c.Sync
+}
+
+// sync makes the step's batch a synced one, and makes a batch if there is none.
+func (v *voter) sync() {
+	if v.en.out.step.batch {
+		v.en.out.ready.Sync = true
+		return
+	}
+	v.store(v.need().Touch())
+}
+
+func (v *voter) receivePrepare(from object.NodeID, m *wire.Prepare) {
+	out := &v.en.out
+	if v.en.place.self < 0 {
+		out.reject(from, m, wire.StatusNotReplica)
+		return
+	}
+	reply := new(wire.Promise)
+	if v.acceptor != nil || m.Ballot != (wire.Ballot{}) {
+		v.store(v.need().Prepare(m.Ballot))
+		reply = v.acceptor.Promise()
+	}
+	reply.Header = out.reply(&m.Header)
+	out.sendDurable(from, reply)
+}
+
+func (v *voter) receiveAccept(now Time, from object.NodeID, m *wire.Accept) {
+	switch out := &v.en.out; {
+	case v.en.place.self < 0:
+		out.reject(from, m, wire.StatusNotReplica)
+	case v.en.outdatedRows(m.HLC):
+		out.reject(from, m, wire.StatusExpired)
+	default:
+		reply := v.accept(now, m)
+		reply.Header = out.reply(&m.Header)
+		out.sendDurable(from, reply)
+	}
+}
+
+func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
+	reply, change := v.need().Accept(m)
+	v.store(change)
+	if len(change.Writes) > 0 {
+		v.remindAt = now + remindAfter
+		v.wake()
+	}
+	return reply
+}
+
+// applied is called in the step that stores the rows of a committed entry.
+func (v *voter) applied(name object.Stamp, c *wire.Commit) {
+	if v.acceptor != nil {
+		v.acceptor.Applied(name)
+	}
+	if c.Linear {
+		v.sync()
+	}
+}
+
+// locked reports whether one of the keys is in an open entry.
+func (v *voter) locked(keys []object.KeyRef) bool {
+	return len(v.entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return len(v.acceptor.Locks(k)) > 0 })
+}
+
+// lockedByOwn reports whether one of the keys is in an open entry that this incarnation has made.
+func (v *voter) lockedByOwn(keys []object.KeyRef) bool {
+	own := func(e *wire.Entry) bool { return e.Stamp.Node == v.en.opts.ID && e.Stamp.Inc == v.en.opts.Inc }
+	return len(v.entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return slices.ContainsFunc(v.acceptor.Locks(k), own) })
+}
+
+// hides reports whether this node's rows may lack a committed transaction that the sender of a request does not know. The maker of the
+// version knows its entries.
+func (v *voter) hides(from object.NodeID, h *wire.Header, keys []object.KeyRef) bool {
+	if v.acceptor == nil {
+		return false
+	}
+	maker := v.acceptor.Version().Ballot
+	return v.acceptor.Missed(h.HLC) || (maker.Node != from || maker.Inc != h.Asker) && v.locked(keys)
+}
+
+// refuses reports whether a Read is answered with StatusLocked.
+func (v *voter) refuses(from object.NodeID, m *wire.Read, keys []object.KeyRef) bool {
+	switch {
+	case v.acceptor == nil, m.Guard == wire.GuardNone:
+		return false
+	case m.Guard == wire.GuardBallot:
+		return v.acceptor.Promised().Compare(m.Ballot) > 0
+	}
+	return m.Guard == wire.GuardLeases && v.acceptor.Linear() || v.hides(from, &m.Header, keys)
+}
+
+// holdsUpTo reports whether the register has an entry with a stamp up to a reading.
+func (v *voter) holdsUpTo(h object.HLC) bool {
+	return slices.ContainsFunc(v.entries(), func(e *wire.Entry) bool { return e.Stamp.HLC <= h })
+}
+
+func (v *voter) wake() {
+	if v.unsettled() {
+		v.en.agenda.wake(v.settleAt)
+	} else if len(v.entries()) > 0 {
+		v.en.agenda.wake(v.remindAt)
+	}
+}
+
+// tick reminds the primary of entries that have stayed for long. It reports whether this node is that primary.
+func (v *voter) tick(now Time) (own bool) {
+	en := v.en
+	if v.unsettled() {
+		en.agenda.add(work{kind: workSettle})
+		return false
+	}
+	if len(v.entries()) == 0 || now < v.remindAt {
+		return false
+	}
+	v.remindAt = now + remindAfter
+	for _, id := range en.place.ids[:en.place.lead] {
+		if id == en.opts.ID {
+			return true
+		}
+		if en.host.Alive(id) {
+			en.out.send(id, &wire.Remind{Header: en.out.header(0, 0)})
+			break
+		}
+	}
+	return false
+}
+
+// unsettled reports whether a ring change has left this node with a register that no leader will empty.
+func (v *voter) unsettled() bool {
+	return v.acceptor != nil && (v.en.place.self < 0 || v.en.single && len(v.entries()) > 0)
+}
+
+// settle deletes the register of a former owner. The only owner is a majority by itself, so it applies all entries, one in each step.
+func (v *voter) settle(now Time) {
+	if !v.unsettled() || now < v.settleAt {
+		return
+	}
+	en, a := v.en, v.acceptor
+	en.out.undo.settles = now
+	switch e := a.Open(); {
+	case en.place.self < 0:
+		v.store(a.Erase())
+		v.acceptor = nil
+	case e != nil:
+		if err := en.mergeRows(e.Slot, e.Rows); err != nil {
+			en.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err}) // no other node has these rows, so the entry is given up
+		}
+		en.opts.keepReceipt(writeOf(en.out.header(0, 0), e))
+		v.applied(e.Stamp, &e.Commit)
+		en.agenda.add(work{kind: workSettle})
+	default:
+		next := wire.Ballot{Counter: a.Promised().Counter + 1, Node: en.opts.ID, Inc: en.opts.Inc}
+		v.accept(now, &wire.Accept{Version: wire.RegisterVersion{Ballot: next, Number: 1}})
+	}
+}
+
+// writeOf returns the Write that brings the rows of a committed entry.
+func writeOf(h wire.Header, e *wire.Entry) *wire.Write {
+	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows}
+}
+
+// OldestEntry returns the stamp of the oldest transaction in the register; 0 if there is none.
+func (p *Partition) OldestEntry() (oldest object.HLC) {
+	for _, e := range p.voter.entries() {
+		if oldest == 0 || e.Stamp.HLC < oldest {
+			oldest = e.Stamp.HLC
+		}
+	}
+	return oldest
+}

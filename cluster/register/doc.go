@@ -1,0 +1,29 @@
+// Package register is the agreement of a partition's owners on the transactions that are under way. It is pure: no I/O, no clock.
+//
+// The register's value is a set of entries. An entry has the stamped rows of one transaction. The transaction is committed once a majority
+// has accepted a version with its entry. Only then do its rows enter the data, and the entry is dropped when a majority has stored them.
+//
+//	leader                                  owners
+//	  | Prepare, ballot ------------------->|   once for a leader
+//	  |<------ Promise, version, entries ---|   the leader adopts the highest version of a majority, and nothing of the others
+//	  | Accept, version 1 ----------------->|   commits the adopted entries
+//	  | Accept, version 2: entry e -------->|   e is committed when a majority has acked
+//	  | Write, the rows of e -------------->|   package dynamo
+//	  | Accept, version 3: without e ------>|
+//
+// An Acceptor is an owner's state, and a Proposer is the leader's state in one ballot. Package dynamo sends the messages and stores the rows.
+//
+// Invariant: every version above one that a majority has accepted has all its entries, except those whose rows a majority has stored.
+//
+// This is Paxos (Lamport, "Paxos Made Simple", 2001) on a register that is rewritten, as in CASPaxos (Rystsov, 2018), with a leader that keeps
+// its ballot. While a partition moves, each step needs a majority of both lists.
+//
+// # Stored rows
+//
+//	head    'm' 't' first slot u16           1 | linear u8 | promise | version | stamp of each entry | crc32c u32
+//	entry   'm' 't' first slot u16 | stamp   wire.Entry | crc32c u32
+//
+// A stamp and a ballot are three u64 each. A version is a ballot and a u64.
+//
+// The package does not lock keys, evaluate operations or choose a leader. docs/design/transactions.md has the whole design.
+package register

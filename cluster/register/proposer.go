@@ -1,0 +1,173 @@
+package register
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Proposer is a leader in one ballot. Owners are named by their index. The leader is one of them, and votes through its own Acceptor.
+//
+// It works in rounds, and one round is in flight at a time. Round 0 is the Prepare. Each later round is an Accept, and carries all changes
+// since the round before. The driver discards the Proposer when an owner shows a higher promise, or when the owners change.
+type Proposer struct {
+	ballot wire.Ballot
+	votes  quorum.Tally // of the round in flight
+	holds  []uint64     // by owner: the number of the latest version that it has acknowledged
+
+	adopted   wire.RegisterVersion // the highest version among the promises so far
+	proposals []*Proposal          // the entries of the next version
+	sent      []*Proposal          // the entries of the latest version
+	number    uint64               // of the latest version
+	sync      bool                 // the latest version must be synced
+
+	begun, ended uint64 // rounds, the Prepare among them
+	wanted       bool   // somebody waits for the next round
+	changed      bool   // proposals differs from sent
+}
+
+// State is how far an entry is.
+type State uint8
+
+// The states, in their order.
+const (
+	Staged    State = iota // only the leader's memory has the entry
+	Proposed               // owners may have it
+	Committed              // a majority has it
+	Applied                // the leader has stored its rows, and sends them to the owners
+)
+
+// Proposal is an entry at the leader.
+type Proposal struct {
+	*wire.Entry
+	State   State
+	Adopted bool   // an earlier ballot has proposed it
+	Op      uint64 // the driver's name of the operation that waits for it; 0: none
+
+	since uint64 // the number of the first version that has it
+	size  int
+}
+
+// NewProposer begins a ballot with its Prepare.
+func NewProposer(b wire.Ballot, owners []quorum.Node) (*Proposer, error) {
+	p := &Proposer{ballot: b, holds: make([]uint64, len(owners)), begun: 1}
+	return p, p.votes.Start(quorum.Requirement{Choice: quorum.Choice{Level: quorum.Quorum}, Nodes: owners})
+}
+
+// Ballot returns the proposer's ballot.
+func (p *Proposer) Ballot() wire.Ballot { return p.ballot }
+
+// Preparing reports whether promises are missing.
+func (p *Proposer) Preparing() bool { return p.ended == 0 }
+
+// InFlight reports whether a round waits for votes.
+func (p *Proposer) InFlight() bool { return p.begun > p.ended }
+
+// Voted reports whether an owner has voted in the latest round.
+func (p *Proposer) Voted(owner int) bool { return p.votes.Acked(owner) }
+
+// Leads reports whether the leader may evaluate operations. Then all transactions of earlier ballots are aborted, in its own rows, or in the
+// rows of a majority.
+func (p *Proposer) Leads() bool {
+	return p.ended > 1 && !slices.ContainsFunc(p.proposals, func(e *Proposal) bool { return e.Adopted && e.State != Applied })
+}
+
+// Promised counts an owner's promise of this ballot.
+func (p *Proposer) Promised(owner int, m *wire.Promise) {
+	if !p.Preparing() {
+		return
+	}
+	if m.Version.Compare(p.adopted) > 0 {
+		p.adopted, p.proposals = m.Version, nil
+		for _, e := range m.Entries {
+			p.proposals = append(p.proposals, &Proposal{Entry: e, State: Proposed, Adopted: true, size: e.Size()})
+		}
+	}
+	if p.votes.Ack(owner) == quorum.Won {
+		p.ended, p.changed, p.wanted = 1, true, true
+	}
+}
+
+// Add stages an entry for the next round. It returns false if the register would have more than limit bytes. REQUIRES: Leads.
+func (p *Proposer) Add(e *wire.Entry, op uint64, limit int) bool {
+	size := e.Size()
+	for _, other := range p.proposals {
+		limit -= other.size
+	}
+	if len(p.proposals) > 0 && size > limit || len(p.proposals) == wire.MaxEntries {
+		return false
+	}
+	p.proposals = append(p.proposals, &Proposal{Entry: e, Op: op, size: size})
+	p.changed, p.wanted = true, true
+	return true
+}
+
+// Drop leaves an entry out of the next version. REQUIRES: a majority has stored its rows.
+func (p *Proposer) Drop(name object.Stamp) {
+	p.proposals = slices.DeleteFunc(p.proposals, func(e *Proposal) bool { return e.Stamp == name })
+	p.changed = true
+}
+
+// Proposals returns the entries that are not dropped. The caller may advance a committed one to Applied.
+func (p *Proposer) Proposals() []*Proposal { return p.proposals }
+
+// Changed reports whether the next round makes a new version. A round that would only drop entries is not Due by itself.
+func (p *Proposer) Changed() bool { return p.changed }
+
+// Confirm asks for a round that begins after this call, and returns its number for Confirmed.
+func (p *Proposer) Confirm() (round uint64) {
+	p.wanted = true
+	return p.begun + 1
+}
+
+// Confirmed reports whether a majority has acknowledged a round. So no higher ballot had committed anything when that round began.
+func (p *Proposer) Confirmed(round uint64) bool { return p.ended >= round }
+
+// Due reports whether the driver should call Begin.
+func (p *Proposer) Due() bool { return p.wanted && !p.InFlight() }
+
+// Begin begins the next round. REQUIRES: Due.
+func (p *Proposer) Begin() {
+	p.begun++
+	p.wanted = false
+	p.votes.Restart()
+	if !p.changed {
+		return
+	}
+	p.number++
+	p.sent, p.changed, p.sync = slices.Clone(p.proposals), false, p.number == 1
+	for _, e := range p.sent {
+		if e.since == 0 {
+			e.since, e.State, p.sync = p.number, Proposed, p.sync || e.Linear
+		}
+	}
+}
+
+// Accept returns the body of the latest round's message to an owner.
+func (p *Proposer) Accept(owner int) *wire.Accept {
+	m := &wire.Accept{Version: wire.RegisterVersion{Ballot: p.ballot, Number: p.number}, Sync: p.sync}
+	for _, e := range p.sent {
+		if p.holds[owner] >= e.since {
+			m.Kept = append(m.Kept, e.Stamp)
+		} else {
+			m.Entries = append(m.Entries, e.Entry)
+		}
+	}
+	return m
+}
+
+// Holds records the number of a version that an owner has acknowledged, in any round. With 0 the owner gets all entries again.
+func (p *Proposer) Holds(owner int, number uint64) { p.holds[owner] = number }
+
+// Accepted counts an owner's ack of the latest round.
+func (p *Proposer) Accepted(owner int) {
+	if p.Preparing() || p.votes.Ack(owner) != quorum.Won || !p.InFlight() {
+		return
+	}
+	p.ended = p.begun
+	for _, e := range p.sent {
+		e.State = max(e.State, Committed)
+	}
+}

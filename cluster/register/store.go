@@ -1,0 +1,117 @@
+package register
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	keyKind    = 't' // within object.SpaceState
+	headFormat = 1
+	crcLen     = 4
+)
+
+// Span returns the engine keys of all registers.
+func Span() object.Span {
+	return object.Span{Lo: []byte{object.SpaceState, keyKind}, Hi: []byte{object.SpaceState, keyKind + 1}}
+}
+
+func headKey(first object.Slot) []byte {
+	return []byte{object.SpaceState, keyKind, byte(first >> 8), byte(first)}
+}
+
+func entryKey(first object.Slot, name object.Stamp) []byte { return appendStamp(headKey(first), name) }
+
+func appendWords(dst []byte, words ...uint64) []byte {
+	for _, w := range words {
+		dst = binary.BigEndian.AppendUint64(dst, w)
+	}
+	return dst
+}
+
+func appendStamp(dst []byte, s object.Stamp) []byte {
+	return appendWords(dst, uint64(s.HLC), uint64(s.Node), uint64(s.Inc))
+}
+
+func appendBallot(dst []byte, b wire.Ballot) []byte {
+	return appendWords(dst, b.Counter, uint64(b.Node), uint64(b.Inc))
+}
+
+func readBallot(r *codec.Reader) wire.Ballot {
+	return wire.Ballot{Counter: r.Uint64(), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
+}
+
+func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
+
+func seal(row []byte) []byte { return binary.BigEndian.AppendUint32(row, checksum(row)) }
+
+func (a *Acceptor) head() object.Write {
+	row := append(make([]byte, 0, 64+24*len(a.entries)), headFormat, 0)
+	if a.linear {
+		row[1] = 1
+	}
+	row = appendWords(appendBallot(appendBallot(row, a.promised), a.version.Ballot), a.version.Number)
+	for _, e := range a.entries {
+		row = appendStamp(row, e.Stamp)
+	}
+	return object.Write{Key: headKey(a.first), Row: seal(row)}
+}
+
+func entryRow(first object.Slot, e *wire.Entry) object.Write {
+	return object.Write{Key: entryKey(first, e.Stamp), Row: seal(e.Append(object.Room(e.Size() + crcLen)))}
+}
+
+// Getter reads stored rows. Get returns nil for a missing row. With a nil dst the row stays valid.
+type Getter interface {
+	Get(dst, key []byte) ([]byte, error)
+}
+
+// Load reads the register of the partition that begins at a slot. It returns nil if the node has none. now is the node's clock.
+func Load(rows Getter, first object.Slot, now object.HLC) (*Acceptor, error) {
+	head, err := read(rows, headKey(first))
+	if err != nil || head == nil {
+		return nil, err
+	}
+	a := NewAcceptor(first)
+	r := codec.NewReader(head, object.ErrCorrupt)
+	r.Require(r.Uint8() == headFormat)
+	a.linear, a.promised, a.floor = r.Uint8() != 0, readBallot(&r), now
+	a.version = wire.RegisterVersion{Ballot: readBallot(&r), Number: r.Uint64()}
+	for r.Len() > 0 {
+		name := object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
+		row, err := read(rows, entryKey(first, name))
+		if err != nil {
+			return nil, err
+		}
+		e, err := wire.DecodeEntry(row)
+		if err != nil {
+			return nil, fmt.Errorf("read an entry of the register: %w: %w", object.ErrCorrupt, err)
+		}
+		a.entries = append(a.entries, e)
+		a.lock(e)
+	}
+	if err := r.End(); err != nil {
+		return nil, fmt.Errorf("read the register: %w", err)
+	}
+	return a, nil
+}
+
+// read returns a row without its checksum; nil if there is none.
+func read(rows Getter, key []byte) ([]byte, error) {
+	row, err := rows.Get(nil, key)
+	switch end := len(row) - crcLen; {
+	case err != nil:
+		return nil, fmt.Errorf("read the register: %w", err)
+	case row == nil:
+		return nil, nil
+	case end <= 0 || checksum(row[:end]) != binary.BigEndian.Uint32(row[end:]):
+		return nil, fmt.Errorf("read the register: %w: wrong checksum", object.ErrCorrupt)
+	default:
+		return row[:end], nil
+	}
+}

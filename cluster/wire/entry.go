@@ -1,0 +1,120 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// MaxEntries limits the entries of a register, and the receipts of an entry.
+const MaxEntries = 1 << 16
+
+// Entry is one transaction in a partition's register. It never changes.
+type Entry struct {
+	Stamp object.Stamp // the transaction's first stamp, which names the entry
+	Last  object.HLC   // of its last stamp
+	Slot  object.Slot
+	Commit
+	Keys []object.KeyRef // all keys that it has read or written
+	Rows []Row
+}
+
+// Commit is the part of an entry that travels with its rows, once the entry is committed.
+type Commit struct {
+	Linear   bool      // the entry and its rows must be synced, whatever the policy says
+	Receipts []Receipt // of the operations that ran in the transaction
+}
+
+const minEntry = stampLen + 8 + 2 + 4
+
+// Size returns the length of the bytes that Append appends.
+func (e *Entry) Size() int {
+	var s sizer
+	s.entry(e)
+	return s.n
+}
+
+// Append appends the entry as it is sent and stored.
+func (e *Entry) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(appendStamp(dst, e.Stamp), uint64(e.Last))
+	dst = appendCommit(binary.BigEndian.AppendUint16(dst, uint16(e.Slot)), &e.Commit)
+	dst = binary.AppendUvarint(dst, uint64(len(e.Keys)))
+	for _, k := range e.Keys {
+		dst = appendBytes(append(dst, k.DB), k.Name)
+	}
+	return appendRows(dst, e.Rows)
+}
+
+// DecodeEntry reads the bytes of Append. The entry points into b.
+func DecodeEntry(b []byte) (*Entry, error) {
+	r := reader{Reader: codec.NewReader(b, ErrMalformed)}
+	e := r.entry()
+	return e, r.End()
+}
+
+func (s *sizer) entry(e *Entry) {
+	s.bound(len(e.Keys), MaxKeys)
+	s.add(stampLen + 8 + 2 + uvarintLen(len(e.Keys)))
+	s.commit(&e.Commit)
+	for _, k := range e.Keys {
+		s.add(1 + bytesLen(k.Name))
+	}
+	s.rows(e.Rows)
+}
+
+func (r *reader) entry() *Entry {
+	e := &Entry{Stamp: r.stamp(), Last: object.HLC(r.Uint64()), Slot: r.slot(), Commit: r.commit()}
+	for range r.Count(2, MaxKeys) {
+		e.Keys = append(e.Keys, object.KeyRef{DB: r.database(), Name: r.Bytes()})
+	}
+	e.Rows = r.rows(nil)
+	return e
+}
+
+func (s *sizer) entries(es []*Entry) {
+	s.bound(len(es), MaxEntries)
+	s.add(uvarintLen(len(es)))
+	for _, e := range es {
+		s.entry(e)
+	}
+}
+
+func appendEntries(dst []byte, es []*Entry) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(es)))
+	for _, e := range es {
+		dst = e.Append(dst)
+	}
+	return dst
+}
+
+func (r *reader) entries() (es []*Entry) {
+	for n := r.Count(minEntry, MaxEntries); n > 0 && r.Err() == nil; n-- {
+		es = append(es, r.entry())
+	}
+	return es
+}
+
+func (s *sizer) commit(c *Commit) {
+	s.bound(len(c.Receipts), MaxEntries)
+	s.add(1 + uvarintLen(len(c.Receipts)))
+	for i := range c.Receipts {
+		s.add(originLen + bytesLen(c.Receipts[i].Reply))
+	}
+}
+
+func appendCommit(dst []byte, c *Commit) []byte {
+	dst = binary.AppendUvarint(append(dst, bit(c.Linear, 1)), uint64(len(c.Receipts)))
+	for i := range c.Receipts {
+		dst = appendBytes(appendOrigin(dst, c.Receipts[i].Origin), c.Receipts[i].Reply)
+	}
+	return dst
+}
+
+func (r *reader) commit() Commit {
+	c := Commit{Linear: r.flags(1) != 0}
+	for range r.Count(originLen+1, MaxEntries) {
+		c.Receipts = append(c.Receipts, Receipt{Origin: r.origin(), Reply: r.Bytes()})
+	}
+	return c
+}

@@ -1,0 +1,45 @@
+package object
+
+// Own is the local field Own of a key row, or of an element that counts.
+type Own struct {
+	Sub  []byte // nil for the key row
+	Name Stamp
+}
+
+// Owns returns the totals and actors that this node continues in the changed rows of a key. A transaction's rows reach its own node by a
+// merge, which resets them. Without Continue each transaction would then add a total or an actor to the row.
+func (k *KeyState) Owns() (owns []Own) {
+	if k.dirty && !k.Row.Own.IsZero() {
+		owns = append(owns, Own{Name: k.Row.Own})
+	}
+	for i := range k.Elements {
+		if e := &k.Elements[i]; e.Dirty() && e.Row.Key != nil && !e.Row.Key.Own.IsZero() {
+			owns = append(owns, Own{Sub: append([]byte(nil), e.Sub...), Name: e.Row.Key.Own})
+		}
+	}
+	return owns
+}
+
+// Continue sets the result of Owns again, after the changed rows were merged into k. REQUIRES: this node has not written the key since.
+func (k *KeyState) Continue(owns []Own) {
+	for _, own := range owns {
+		if own.Sub == nil {
+			if k.Row.has(own.Name) {
+				k.Row.Own = own.Name
+			}
+		} else if i, ok := k.FindElement(own.Sub); ok && k.Elements[i].Row.Key != nil && k.Elements[i].Row.Key.has(own.Name) {
+			row := *k.Elements[i].Row.Key // it may be shared
+			row.Own = own.Name
+			k.Elements[i].Row.Key = &row
+		}
+	}
+}
+
+// has reports whether the row has a total or an actor of this name.
+func (r *KeyRow) has(name Stamp) bool {
+	_, ok := findTotal(r.Totals, name)
+	if !ok && r.Siblings != nil {
+		_, ok = findActor(r.Siblings.Context, name)
+	}
+	return ok
+}
