@@ -2,6 +2,7 @@ package rows
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/engine/object"
@@ -120,26 +121,33 @@ func (p *places) load(r *object.Run, seek func(rank int) (from []byte, skip int,
 
 // updatePlaces keeps what is remembered of the places of a kind in step with the elements.
 func updatePlaces(key Key, kind byte) {
-	k := key.state
-	if key.caches == nil || len(key.caches.ranks) == 0 {
-		return
+	if known := key.knownRanks(kind); known != nil {
+		known.follow(key.state, known.add)
 	}
-	row := key.rowKey(nil)
-	known := key.ranksOf(row, kind)
-	if known == nil {
-		return
+}
+
+// knownRanks is ranksOf for a write. It costs little in a partition that remembers nothing of that kind.
+func (key Key) knownRanks(kind byte) *ranks {
+	if key.caches == nil || !slices.ContainsFunc(key.caches.ranks, func(r *ranks) bool { return r.kind == kind }) {
+		return nil
 	}
+	var room [128]byte
+	return key.ranksOf(key.appendRowKey(room[:0]), kind)
+}
+
+// follow takes over the changed elements of a key. add notes an element that has begun to live.
+func (r *ranks) follow(k *object.KeyState, add func(sub []byte)) {
 	for i := range k.Elements {
 		e := &k.Elements[i]
-		if !e.Dirty() || e.Sub[0] != kind {
+		if !e.Dirty() || e.Sub[0] != r.kind {
 			continue
 		}
 		switch lives := k.Shows(&e.Row); {
 		case lives && !e.Lived():
-			known.add(e.Sub)
+			add(e.Sub)
 		case !lives && e.Lived():
-			known.remove(e.Sub)
+			r.remove(e.Sub)
 		}
 	}
-	known.digest, _ = k.RankedDigest(kind)
+	r.digest, _ = k.RankedDigest(r.kind)
 }

@@ -18,6 +18,7 @@ type ranks struct {
 	kind   byte   // the type byte of the rows: of an index or of a list's elements
 	digest uint64
 	clear  object.Stamp
+	purged object.HLC // digest leaves out the tombstones up to here
 
 	low, high []byte // nothing lives before low, nor from high on
 	blocks    []rankBlock
@@ -37,6 +38,8 @@ type rankBlock struct {
 const (
 	// maxRanks is of how many indexes a partition remembers something: some 200 KB each at most, with names of usual length.
 	maxRanks = 4
+	// maxStreamRanks is the same for the entries of streams. They are counted apart, since every long stream that is written has ranks.
+	maxStreamRanks = 16
 	// Blocks are so large that there are about blocksWanted of them. Above twice as many they are made anew.
 	blocksWanted = 2048
 )
@@ -50,6 +53,7 @@ func (key Key) ranksOf(row []byte, kind byte) *ranks {
 		return nil
 	}
 	r := key.cache().ranks[i]
+	r.followPurge(k)
 	key.cache().ranks = slices.Delete(key.cache().ranks, i, i+1)
 	digest, change := k.RankedDigest(indexedKind(kind))
 	if r.digest^change != digest || r.clear != k.Clear {
@@ -59,19 +63,46 @@ func (key Key) ranksOf(row []byte, kind byte) *ranks {
 	return r
 }
 
+// followPurge takes the tombstones out of the digest that a repair has purged since. No live member has changed by that.
+func (r *ranks) followPurge(k *object.KeyState) {
+	if r.purged == k.Forgotten {
+		return
+	}
+	before := *k
+	before.Forgotten = r.purged
+	was, _ := before.RankedDigest(indexedKind(r.kind))
+	now, _ := k.RankedDigest(indexedKind(r.kind))
+	r.digest, r.purged = r.digest^was^now, k.Forgotten
+}
+
 // newRanks begins to remember something of an index.
 func (key Key) newRanks(row []byte, kind byte) *ranks {
 	k := key.state
-	if len(key.cache().ranks) == maxRanks {
-		key.cache().ranks = slices.Delete(key.cache().ranks, 0, 1)
-	}
+	key.cache().makeRoomForRanks(kind == object.SubStreamEntry)
 	digest, _ := k.RankedDigest(indexedKind(kind)) // nothing has changed yet
 	r := &ranks{
-		key: string(row), kind: kind, clear: k.Clear, least: key.opts.RankBlock,
+		key: string(row), kind: kind, clear: k.Clear, purged: k.Forgotten, least: key.opts.RankBlock,
 		low: []byte{kind}, high: []byte{kind + 1}, digest: digest,
 	}
 	key.cache().ranks = append(key.cache().ranks, r)
 	return r
+}
+
+// makeRoomForRanks evicts the least recently used ranks of streams, or of other types, if they are at their limit.
+func (c *caches) makeRoomForRanks(streams bool) {
+	room := maxRanks
+	if streams {
+		room = maxStreamRanks
+	}
+	for i, r := range slices.Backward(c.ranks) {
+		if (r.kind == object.SubStreamEntry) != streams {
+			continue
+		}
+		if room--; room == 0 {
+			c.ranks = slices.Delete(c.ranks, i, i+1)
+			return
+		}
+	}
 }
 
 // place returns the block in which a sub is or belongs.

@@ -16,6 +16,7 @@ type testHost struct {
 	rows       []object.Write // sorted; a nil Row is a trace
 	batch      []object.Write
 	clock      object.HLC
+	purged     object.HLC
 	cost       int // rows and traces that scans have passed
 }
 
@@ -73,7 +74,7 @@ func (h *testHost) Purged([]byte) (object.HLC, uint8) {
 	if h.standalone {
 		return 0, 0
 	}
-	return 0, 17
+	return h.purged, 17
 }
 
 func (h *testHost) Count(Count)                        {}

@@ -33,36 +33,53 @@ func entryID(n int) stream.ID { return stream.ID{Ms: uint64(n)} }
 // newStream returns a host whose stream has the entries 1 to size.
 func newStream(t *testing.T, standalone bool, size int) *testHost {
 	h := newTestHost(t, standalone, Options{MinGap: DefaultMinGap, Elements: elementcache.New(32 << 20)})
-	for first := 1; first <= size; first += 100 {
+	addEntries(h, 1, size)
+	return h
+}
+
+// addEntries adds the entries from one to another, both inclusive.
+func addEntries(h *testHost, from, last int) {
+	for first := from; first <= last; first += 100 {
 		onStream(h, new(stream.Reader), func(s *stream.Stream, m *object.Mutation) bool {
-			for n := first; n < min(first+100, size+1); n++ {
+			for n := first; n < min(first+100, last+1); n++ {
 				s.Add(m, entryID(n), nil)
 			}
 			return true
 		})
 	}
-	return h
 }
 
 // Ranks and places agree with a slice, whatever was asked, added and deleted before.
 func TestStreamRanksAreThoseOfASlice(t *testing.T) {
 	for seed := range testseed.Range(4) {
-		const size = 3000
-		r, h, last := rand.New(rand.NewPCG(seed, 1)), newStream(t, seed%2 == 0, size), size
+		r, h, last := rand.New(rand.NewPCG(seed, 1)), newStream(t, seed%2 == 0, 0), 3000
+		if seed%4 >= 2 {
+			h.store.opts.RankBlock = 2
+		}
+		addEntries(h, 1, last)
 		var live []int
-		for n := range size {
+		for n := range last {
 			live = append(live, n+1)
 		}
-		for step := range 300 {
+		for step := range 400 {
 			reader, rank := new(stream.Reader), r.IntN(len(live))
-			switch r.IntN(4) {
-			case 0:
-				last++
-				onStream(h, reader, func(s *stream.Stream, m *object.Mutation) bool {
-					s.Add(m, entryID(last), nil)
-					return true
-				})
-				live = append(live, last)
+			if r.IntN(100) == 0 {
+				h.store.Reset()
+			}
+			switch r.IntN(5) {
+			case 0: // some ids are left out, for late entries
+				first := last + 1 + r.IntN(20)
+				last = first + r.IntN(20)
+				addEntries(h, first, last)
+				for n := first; n <= last; n++ {
+					live = append(live, n)
+				}
+			case 4:
+				late := last - r.IntN(100)
+				if at, known := slices.BinarySearch(live, late); !known {
+					h.write([]byte("late"), stream.EntrySub(entryID(late)))
+					live = slices.Insert(live, at, late)
+				}
 			case 1:
 				h.write(nil, stream.EntrySub(entryID(live[rank])))
 				live = slices.Delete(live, rank, rank+1)
@@ -111,6 +128,66 @@ func capAt(h *testHost, length int, drop bool) {
 		}
 		return true
 	})
+}
+
+// findsCheaply checks the entry of a rank and the rank of another entry, in a stream that has all entries from first on.
+func findsCheaply(h *testHost, when string, first, rank, most int) {
+	h.t.Helper()
+	const apart = 3000
+	h.cost = 0
+	r := new(stream.Reader)
+	onStream(h, r, func(s *stream.Stream, _ *object.Mutation) bool {
+		id, placed := r.At(s, rank)
+		n, counted := r.Rank(s, entryID(first+rank-apart))
+		if placed && counted && (id != entryID(first+rank) || n != rank-apart+1) {
+			h.t.Errorf("%s: rank %d has %v, and %d entries are up to rank %d", when, rank, id, n, rank-apart)
+		}
+		return placed && counted
+	})
+	if h.cost > most {
+		h.t.Errorf("%s: rank %d passes %d rows, want at most %d", when, rank, h.cost, most)
+	}
+}
+
+func TestLargeTrimWalksLittle(t *testing.T) {
+	const size, little = 30_000, 3000
+	for _, standalone := range []bool{true, false} {
+		h := newStream(t, standalone, size)
+		findsCheaply(h, "after the adds", 1, size/2, little)
+
+		h.write(nil, stream.EntrySub(entryID(1)))
+		h.clock = object.HLCOf(1 << 20)
+		h.purged = object.WindowEnd(h.clock, 17)
+		findsCheaply(h, "after a repair", 2, size*2/3, little)
+
+		h.store.Reset()
+		findsCheaply(h, "after a start", 2, size/2-100, size)
+		findsCheaply(h, "where a search has walked", 2, size/3, little)
+		addEntries(h, size+1, 2*size)
+		findsCheaply(h, "among later entries", 2, size*3/2, little)
+	}
+}
+
+func TestCheckpointsAreLimited(t *testing.T) {
+	const size = 30_000
+	h := newStream(t, true, 0)
+	h.store.opts.RankBlock = 1
+	addEntries(h, 1, size)
+	if n := len(h.store.caches.ranks[0].blocks); n < blocksWanted/2 || n > 2*blocksWanted {
+		t.Errorf("%d blocks, want about %d", n, blocksWanted)
+	}
+	findsCheaply(h, "after blocks were joined", 1, size/3, 600)
+}
+
+func TestStreamsDoNotEvictOtherRanks(t *testing.T) {
+	key := newStream(t, true, 0).store.Key(new(object.KeyState), 0, testKey)
+	list := key.newRanks([]byte("list"), object.SubListElement)
+	for i := range 2 * maxStreamRanks {
+		key.newRanks([]byte{byte(i)}, object.SubStreamEntry)
+	}
+	if all := key.caches.ranks; len(all) != 1+maxStreamRanks || all[0] != list || all[1].key != string(rune(maxStreamRanks)) {
+		t.Errorf("%d ranks, of which the oldest are %q and %q", len(all), all[0].key, all[1].key)
+	}
 }
 
 func TestStreamsCostWhatTheyTouch(t *testing.T) {
