@@ -202,6 +202,24 @@ func TestStackIsReadOnce(t *testing.T) {
 	}
 }
 
+func TestRunInUseOutlastsOtherReads(t *testing.T) {
+	f, c, at := &fake{rows: map[string]string{}}, New(1<<20), owner("stream")
+	entry := func(n int) []byte { return fmt.Appendf(nil, "%c%03d", object.SubStreamEntry, n) }
+	state := Range{Owner: at, From: []byte{object.SubStreamState}, To: []byte{object.SubStreamState + 1}, Fill: true}
+	both(f, c, append(slices.Clip(at), object.SubStreamState, 'w'), []byte("writer"))
+	for n := range 200 {
+		both(f, c, append(slices.Clip(at), entry(n)...), []byte("entry"))
+	}
+	const places = 40
+	for i := range places {
+		read(t, c, f, state, 2)
+		read(t, c, f, Range{Owner: at, From: entry(5 * i), To: state.From, Fill: true}, 2)
+	}
+	if f.scans != 1+places {
+		t.Errorf("%d scans, want one for the state and one for each of %d places", f.scans, places)
+	}
+}
+
 func TestBounds(t *testing.T) {
 	const room = 64 << 10
 	f, c := &fake{rows: map[string]string{}}, New(room)

@@ -13,7 +13,7 @@ type run struct {
 	ahead    int // how many rows it has read ahead last
 
 	// Of the latest run of a key, which the shard has:
-	older   []*run // the key's other runs, the latest first
+	older   []*run // the key's other runs, the most recently used first
 	counted int    // bytes of all, as the shard has counted them
 	used    bool   // since the shard has looked for room
 }
@@ -28,13 +28,16 @@ func (r *run) holds(sub []byte) bool {
 	return bytes.Compare(r.from, sub) <= 0 && bytes.Compare(sub, r.to) < 0
 }
 
-// pick returns the first run of a key for which is returns true; nil for none. r is the key's latest run, or nil.
+// pick returns the first run of a key for which is returns true; nil for none. r is the key's latest run, or nil. The run that it returns is
+// evicted last, so reads at ever new places do not evict the rows that every command reads.
 func (r *run) pick(is func(*run) bool) *run {
 	if r == nil || is(r) {
 		return r
 	}
-	for _, o := range r.older {
+	for i, o := range r.older {
 		if is(o) {
+			copy(r.older[1:], r.older[:i])
+			r.older[0] = o
 			return o
 		}
 	}

@@ -189,10 +189,13 @@ const aheadRows = 64
 // denseAheadRows is up to where that doubles with each extension of a run without tombstones.
 const denseAheadRows = 512
 
+// fewRows is how many rows a new run has room for.
+const fewRows = 12
+
 // extend calls fn with the rows that the store has of a range, and takes them over until the run is full, and some more behind them, also behind
 // the range: on each replica a queue is read to the element that one of them has popped. REQUIRES: the scan of the range begins where the run ends.
 func (r *run) extend(s Store, in Range, ahead int, fn func(sub, row []byte) bool) error {
-	read := make([]stored, 0, ahead)
+	read := make([]stored, 0, max(ahead, fewRows))
 	wants, whole := true, true // fn wants more; read has all rows of the range
 	wide := in
 	if ahead > 0 {
@@ -233,6 +236,8 @@ func (r *run) extend(s Store, in Range, ahead int, fn func(sub, row []byte) bool
 	}
 	if in.Back {
 		slices.Reverse(read)
+	}
+	if in.Back || len(r.rows) == 0 {
 		r.rows = append(read, r.rows...)
 	} else {
 		r.rows = append(r.rows, read...)
