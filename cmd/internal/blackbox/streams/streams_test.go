@@ -4,9 +4,7 @@ package streams
 
 import (
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -176,14 +174,14 @@ func (s side) costs(steps []step, requests int) map[string]float64 {
 	return costs
 }
 
-// compare gives both sides their turn in each round, and prints the medians.
-func compare(t *testing.T, steps []step, a, b side) {
+// compare gives both sides their turn in each round, and prints the medians. It returns the steps that cost b more than twice as much as a.
+func compare(t *testing.T, steps []step, a, b side) (dear []string) {
 	var rounds [][2]map[string]float64
 	requests := harness.Number(t, "REQUESTS", 20000, 200)
 	for range harness.Number(t, "ROUNDS", 5, 1) {
 		rounds = append(rounds, [2]map[string]float64{a.costs(steps, requests), b.costs(steps, requests)})
 	}
-	t.Logf("%-18s %9s %9s %7s", "CPU us, medians", a.key, b.key, "ratio")
+	t.Logf("%-20s %9s %9s %7s", "CPU us, medians", a.key, b.key, "ratio")
 	for i, st := range steps {
 		if slices.ContainsFunc(steps[:i], func(earlier step) bool { return earlier.name == st.name }) {
 			continue
@@ -192,8 +190,12 @@ func compare(t *testing.T, steps []step, a, b side) {
 		for _, r := range rounds {
 			first, second, ratios = append(first, r[0][st.name]), append(second, r[1][st.name]), append(ratios, r[1][st.name]/r[0][st.name])
 		}
-		t.Logf("%-18s %9.1f %9.1f %6.2fx of %.2f", st.name, median(first), median(second), median(ratios), ratios)
+		t.Logf("%-20s %9.1f %9.1f %6.2fx of %.2f", st.name, median(first), median(second), median(ratios), ratios)
+		if median(ratios) > 2 {
+			dear = append(dear, st.name)
+		}
 	}
+	return dear
 }
 
 func median(samples []float64) float64 { return slices.Sorted(slices.Values(samples))[len(samples)/2] }
@@ -207,44 +209,32 @@ func TestLongStream(t *testing.T) {
 	node, c := startNode(t)
 	entries := harness.Number(t, "ENTRIES", 10_000_000, 3000)
 	long := newStream(c, "long", entries)
-	t.Logf("%d entries of 100 bytes: %v of CPU, %d MB on disk", entries, node.CPU(), diskBytes(node.Dir)>>20)
-	compare(t, cycle(), side{c, newStream(c, "short", shortEntries)}, side{c, long})
-	c.do(integer(entries), "XLEN", long.key)
-	t.Logf("XTRIM of half the stream: %v of CPU", c.do(integer(entries-entries/2), "XTRIM", long.key, "MAXLEN", strconv.Itoa(entries/2)))
-	c.do(integer(entries/2), "XLEN", long.key)
-	c.do("*1\r\n*2\r\n"+bulk(id(long.last-entries/2+1)), "XRANGE", long.key, "-", "+", "COUNT", "1")
+	t.Logf("%d entries of 100 bytes: %v of CPU, %d MB on disk", entries, node.CPU(), diskOf(node).all)
+	a, b := side{c, newStream(c, "short", shortEntries)}, side{c, long}
+	dear := compare(t, cycle(), a, b)
+	b.readMiddle()
+	dear = append(dear, compare(t, []step{{"XRANGE, read before", (*stream).middle}}, a, b)...)
+	if len(dear) > 0 && !testing.Short() { // a short run has too few commands to tell
+		t.Errorf("more than twice the CPU time on the long stream: %q", dear)
+	}
+	t.Logf("XTRIM of half the stream: %v of CPU on the short stream, %v on the long stream", a.trimHalf(), b.trimHalf())
 	t.Logf("DEL: %v of CPU", c.do(integer(1), "DEL", long.key))
 }
 
-// TestCappedStream adds entries to a stream that keeps 1,000 of them, and watches the size of the data directory.
-func TestCappedStream(t *testing.T) {
-	node, c := startNode(t)
-	entries := harness.Number(t, "ENTRIES", 10_000_000, 3000)
-	s := newStream(c, "capped", shortEntries)
-	peaks := make([]int64, 10) // of each tenth of the run, in MB
-	for i := 0; i < entries; i += 500 {
-		c.pipeline(500, s.addCapped)
-		if tenth := i * len(peaks) / entries; i%5000 == 0 {
-			peaks[tenth] = max(peaks[tenth], diskBytes(node.Dir)>>20)
-		}
-	}
-	c.do(integer(shortEntries), "XLEN", s.key)
-	t.Logf("%d entries of 100 bytes added with %v of CPU; most MB on disk in each tenth: %d", entries, node.CPU(), peaks)
-	// A shorter run ends before the store's logs have their full size.
-	if early, late := slices.Max(peaks[:5]), slices.Max(peaks[5:]); entries >= 5_000_000 && late > early*5/4 {
-		t.Errorf("the data directory grew from %d MB to %d MB in the second half", early, late)
+// readMiddle reads the middle half of the stream, which brings it into the block cache as far as it fits.
+func (s side) readMiddle() {
+	for n := s.first + s.length()/4; n < s.first+s.length()*3/4; n += portion {
+		s.do("*"+strconv.Itoa(portion)+"\r\n", "XRANGE", s.key, id(n), "+", "COUNT", strconv.Itoa(portion))
 	}
 }
 
-func diskBytes(dir string) (sum int64) {
-	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error { // files come and go meanwhile
-		if err != nil {
-			return nil
-		}
-		if info, err := d.Info(); err == nil && info.Mode().IsRegular() {
-			sum += info.Size()
-		}
-		return nil
-	})
-	return sum
+// trimHalf returns the CPU time of one XTRIM that removes half of the entries.
+func (s side) trimHalf() time.Duration {
+	s.do(integer(s.length()), "XLEN", s.key)
+	removed := s.length() / 2
+	s.first += removed
+	spent := s.do(integer(removed), "XTRIM", s.key, "MAXLEN", strconv.Itoa(s.length()))
+	s.do(integer(s.length()), "XLEN", s.key)
+	s.do("*1\r\n*2\r\n"+bulk(id(s.first)), "XRANGE", s.key, "-", "+", "COUNT", "1")
+	return spent
 }
