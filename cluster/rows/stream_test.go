@@ -63,6 +63,9 @@ func TestStreamRanksAreThoseOfASlice(t *testing.T) {
 		}
 		for step := range 400 {
 			reader, rank := new(stream.Reader), r.IntN(len(live))
+			if step%2 == 0 { // among the late entries
+				rank = len(live) - 1 - r.IntN(80)
+			}
 			if r.IntN(100) == 0 {
 				h.store.Reset()
 			}
