@@ -88,7 +88,7 @@ func least(t *testing.T, nodes []*harness.Node, metric string) int {
 
 // judgeDisk fails if the peak of the second half is a quarter above that of the first.
 func (run *tenths) judgeDisk(t *testing.T) {
-	const filling = 50 // MB, more than the logs keep
+	const filling = 35 // MB, the most that the logs keep
 	first, second := run[:len(run)/2], run[len(run)/2:]
 	if logged := first[len(first)-1].logged; logged < filling {
 		t.Skipf("the size is not judged: the first half wrote %d MB of logs, and needs %d MB", logged, filling)
