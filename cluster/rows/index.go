@@ -29,6 +29,14 @@ func upkeepOf(t object.Type) upkeep {
 	return nil
 }
 
+// maxRanksOf returns for how many keys a partition remembers the ranks of a kind.
+func maxRanksOf(kind byte) int {
+	if kind == object.SubStreamEntry {
+		return maxStreamRanks
+	}
+	return maxRanks
+}
+
 // indexOf returns the index that serves a run; nil for a plain run of names.
 func indexOf(r *object.Run) index {
 	for _, x := range indexes() {

@@ -36,10 +36,8 @@ type rankBlock struct {
 }
 
 const (
-	// maxRanks is of how many indexes a partition remembers something: some 200 KB each at most, with names of usual length.
+	// maxRanks is of how many indexes of one kind a partition remembers something: some 200 KB each at most, with names of usual length.
 	maxRanks = 4
-	// maxStreamRanks is the same for the entries of streams. They are counted apart, since every long stream that is written has ranks.
-	maxStreamRanks = 16
 	// Blocks are so large that there are about blocksWanted of them. Above twice as many they are made anew.
 	blocksWanted = 2048
 )
@@ -78,7 +76,7 @@ func (r *ranks) followPurge(k *object.KeyState) {
 // newRanks begins to remember something of an index.
 func (key Key) newRanks(row []byte, kind byte) *ranks {
 	k := key.state
-	key.cache().makeRoomForRanks(kind == object.SubStreamEntry)
+	key.cache().makeRoomForRanks(kind)
 	digest, _ := k.RankedDigest(indexedKind(kind)) // nothing has changed yet
 	r := &ranks{
 		key: string(row), kind: kind, clear: k.Clear, purged: k.Forgotten, least: key.opts.RankBlock,
@@ -88,14 +86,11 @@ func (key Key) newRanks(row []byte, kind byte) *ranks {
 	return r
 }
 
-// makeRoomForRanks evicts the least recently used ranks of streams, or of other types, if they are at their limit.
-func (c *caches) makeRoomForRanks(streams bool) {
-	room := maxRanks
-	if streams {
-		room = maxStreamRanks
-	}
+// makeRoomForRanks evicts the least recently used ranks of a kind if that kind is at its limit.
+func (c *caches) makeRoomForRanks(kind byte) {
+	room := maxRanksOf(kind)
 	for i, r := range slices.Backward(c.ranks) {
-		if (r.kind == object.SubStreamEntry) != streams {
+		if r.kind != kind {
 			continue
 		}
 		if room--; room == 0 {

@@ -18,6 +18,9 @@ type checkpoints struct {
 	full int // how many entries make a block full
 }
 
+// maxStreamRanks is for how many streams a partition has checkpoints. It is above maxRanks, since every long stream that is written has some.
+const maxStreamRanks = 16
+
 // place is a sub, and how many entries live before it.
 type place struct {
 	sub  []byte
