@@ -25,9 +25,6 @@ type Store interface {
 	// ApplyFreeing is Apply for writes that free more room than they take in the end. A store that is short of room accepts them
 	// while it refuses others.
 	ApplyFreeing(ws []object.Write) (object.Commit, error)
-	// Harden returns the commit to wait for in place of c, whose batch must be synced whatever the policy says. It is called before the next
-	// batch of the same partition is applied.
-	Harden(c object.Commit) object.Commit
 	// Scan calls fn with the rows of [lo, hi) in ascending order of keys, over one snapshot, until fn returns false.
 	// key and row are valid during the call of fn only.
 	Scan(lo, hi []byte, fn func(key, row []byte) bool) error

@@ -139,7 +139,7 @@ func (j *Joint) storeLocked() {
 			}
 		}
 		if err == nil && j.parts[0].core.Ready().Sync {
-			commit = n.store.Harden(commit)
+			commit = commit.Harden()
 		}
 		if err == nil {
 			n.tellRows(writes, j.parts[0].core.Ready().Stored)

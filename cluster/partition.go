@@ -178,7 +178,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				r = p.core.Ready()
 			} else {
 				if r.Sync {
-					commit = p.node.store.Harden(commit)
+					commit = commit.Harden()
 				}
 				batches = append(batches, stored{p, commit, r.Batch})
 				if !r.Purge {

@@ -51,7 +51,7 @@ func (s *heldStore) Apply(ws []object.Write) (object.Commit, error) {
 	return s.ApplyFreeing(ws)
 }
 
-func (*heldStore) Harden(c object.Commit) object.Commit { return c }
+func (c *heldCommit) Harden() object.Commit { return c }
 
 func (s *heldStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
 	s.mu.Lock()

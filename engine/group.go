@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // commitGroup makes writes durable together. Their records wait in the log writer's memory, or are pending (pending.go). The first goroutine
@@ -15,6 +16,8 @@ import (
 // Invariant: a write joins a commit after its batch was applied, or its entries were pending. So a record written after a commit was replaced by
 // the next stands after the records of all its writes, or has them, in the same log or a later one. A log is written out completely when it is closed.
 type commitGroup struct {
+	harden atomic.Bool // the next commit syncs the log, whatever the policy says
+
 	sync  func() error // writes a record with a sync
 	poll  func()       // makes the goroutines of requests that have arrived runnable
 	latch *logfs.Latch
@@ -36,6 +39,12 @@ type commit struct {
 
 // Wait returns when the writes are as durable as the policy says, or with the error that stopped the store.
 func (c *commit) Wait() error { return c.group.wait(c.number) }
+
+// Harden implements object.Commit. The group of c may have begun its write, so the batch joins the open group.
+func (c *commit) Harden() object.Commit {
+	c.group.harden.Store(true)
+	return c.group.join()
+}
 
 func newCommitGroup(sync func() error, poll func(), l *logfs.Latch) *commitGroup {
 	g := &commitGroup{sync: sync, poll: poll, latch: l}

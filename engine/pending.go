@@ -99,7 +99,7 @@ func (s *Store) applyAfterPending(rows *pebble.Batch) error {
 
 // syncPending writes the pending entries to the log with a sync, and makes all before them durable too.
 func (s *Store) syncPending() error {
-	w, hard := &s.buffer, s.harden.Swap(false)
+	w, hard := &s.buffer, s.group.harden.Swap(false)
 	w.pending.order.Lock()
 	b := w.takePending()
 	var err error

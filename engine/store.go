@@ -53,7 +53,6 @@ type Store struct {
 	recovery Recovery
 
 	unmarked   atomic.Bool // something was written since the last high-water mark
-	harden     atomic.Bool // the next commit syncs the log, whatever the policy says
 	syncMu     sync.Mutex  // one mark at a time
 	markWanted chan struct{}
 	retired    chan struct{} // capacity 1: there may be logs to remove

@@ -21,13 +21,6 @@ func (s *Store) ApplyFreeing(ws []object.Write) (object.Commit, error) {
 	return s.apply(ws, true, nil)
 }
 
-// Harden returns the commit to wait for in place of one that Apply has returned, if its batch must be synced whatever the policy says. The
-// commits of later batches wait for that sync too.
-func (s *Store) Harden(object.Commit) object.Commit {
-	s.harden.Store(true)
-	return s.group.join()
-}
-
 func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.Commit, error) {
 	if err := s.refuse(); err != nil {
 		return nil, err

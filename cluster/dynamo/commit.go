@@ -28,7 +28,7 @@ func (tx *transactions) propose(now Time, op *operation, send []bool) {
 	for i, ref := range op.reads.Keys {
 		k := &r.exec.View.Keys[i]
 		ref.Name = bytes.Clone(ref.Name)
-		e.Keys, op.txn.owns = append(e.Keys, ref), append(op.txn.owns, k.Owns())
+		e.Keys, op.txn.owns = append(e.Keys, ref), append(op.txn.owns, object.Owns(k))
 		if send[i] {
 			e.Rows = op.appendSent(e.Rows, i, ref, nil)
 			e.Rows = appendDatabaseRow(e.Rows, ref.DB, k.Database)
@@ -117,7 +117,7 @@ func (tx *transactions) mergeEntry(e *wire.Entry, owns [][]object.Own) error {
 	var index refIndex
 	_, err := tx.mergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows}, func(ref object.KeyRef, k *object.KeyState) {
 		if slices.ContainsFunc(owns, func(o []object.Own) bool { return o != nil }) {
-			k.Continue(owns[index.find(e.Keys, ref)])
+			object.Continue(k, owns[index.find(e.Keys, ref)])
 		}
 	})
 	return err

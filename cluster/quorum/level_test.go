@@ -51,7 +51,7 @@ func TestParseRefuses(t *testing.T) {
 }
 
 func TestLevelString(t *testing.T) {
-	for l, want := range map[Level]string{0: "no level", 3: "THREE", 4: "4", 16: "16", 17: "no level", Any: "ANY", EachQuorum: "EACH_QUORUM", EachQuorum + 1: "no level", Any - 1: "no level"} {
+	for l, want := range map[Level]string{0: "no level", 3: "THREE", 4: "4", 16: "16", 17: "no level", Any: "ANY", EachQuorum: "EACH_QUORUM", Linear: "LINEAR", Linear + 1: "no level", Any - 1: "no level"} {
 		if got := l.String(); got != want {
 			t.Errorf("%d: %s; want %s", l, got, want)
 		}

@@ -45,6 +45,11 @@ func samples() []sample {
 	row := rowOf(sampleStamp(1), []byte("one"))
 	reply := sampleHead
 	reply.Budget = 0
+	version := RegisterVersion{Ballot: Ballot{Counter: 3, Node: 4, Inc: 5}, Number: 6}
+	entry := &Entry{
+		Stamp: sampleStamp(1), Last: sampleStamp(2).HLC, Slot: 5, Commit: Commit{Linear: true, Receipts: []Receipt{{Origin: Origin{Node: 7, Inc: 8, ID: 9}, Reply: []byte("job")}}},
+		Keys: []object.KeyRef{{Name: name}, {DB: 1, Name: []byte("read")}}, Rows: []Row{{Ref: object.KeyRef{Name: name}, Bytes: row}},
+	}
 	return []sample{
 		{"read, compared", &Read{Header: sampleHead, Slot: 5, Compare: true, Keys: []KeyRead{{Ref: object.KeyRef{DB: 15, Name: name}, Digest: 0xc1c2c3c4c5c6c7c8}}}},
 		{"read of elements and of a whole key", &Read{Header: sampleHead, Slot: 5, Hints: true, Keys: []KeyRead{
@@ -76,6 +81,15 @@ func samples() []sample {
 		}, Next: []byte("d\x3f\xf1\x03")}},
 		{"write of a transfer", &Write{Header: sampleHead, Slot: 5, Reason: ReasonTransfer, Rows: []Row{{Ref: object.KeyRef{Name: name}, Bytes: row}}}},
 		{"pass reply, unavailable", &ForwardReply{Header: reply, Status: StatusUnavailable, Count: Count{Have: 1, Need: 2, Of: 3, DC: "north"}}},
+		{"prepare", &Prepare{Header: sampleHead, Ballot: version.Ballot}},
+		{"promise", &Promise{Header: reply, Promised: Ballot{Counter: 4, Node: 1, Inc: 2}, Version: version, Linear: true, Entries: []*Entry{entry}}},
+		{"accept", &Accept{Header: sampleHead, Version: version, Sync: true, Kept: []object.Stamp{sampleStamp(0)}, Entries: []*Entry{entry}}},
+		{"accepted", &Accepted{Header: reply, Promised: version.Ballot, Number: 6}},
+		{"remind", &Remind{Header: sampleHead}},
+		{"write of a committed entry", &Write{Header: sampleHead, Slot: 5, Reason: ReasonClient, Stamp: entry.Stamp, Commit: &entry.Commit, Rows: entry.Rows}},
+		{"guarded write", &Write{Header: sampleHead, Slot: 5, Reason: ReasonClient, Guarded: true}},
+		{"read under a ballot", &Read{Header: sampleHead, Slot: 5, Guard: GuardBallot, Ballot: version.Ballot, Keys: []KeyRead{{Ref: object.KeyRef{Name: name}}}}},
+		{"forwarded transaction", &Forward{Header: sampleHead, Slot: 5, Write: true, Register: true, Body: []byte("exec")}},
 	}
 }
 

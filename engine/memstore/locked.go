@@ -35,9 +35,6 @@ func (l *Locked) Apply(ws []object.Write) (object.Commit, error) {
 // ApplyFreeing is Store.Apply.
 func (l *Locked) ApplyFreeing(ws []object.Write) (object.Commit, error) { return l.Apply(ws) }
 
-// Harden is Store.Harden.
-func (l *Locked) Harden(c object.Commit) object.Commit { return c }
-
 // ExpiredCandidates is Store.ExpiredCandidates.
 func (l *Locked) ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error) {
 	l.mu.Lock()
@@ -111,3 +108,5 @@ func (l *Locked) Close() error {
 
 // Left returns all rows, since none is ever lost.
 func (l *Locked) Left() object.Rows { return l }
+
+func (c lockedCommit) Harden() object.Commit { return c }

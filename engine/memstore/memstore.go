@@ -63,9 +63,6 @@ func (s *Store) Apply(ws []object.Write) (object.Commit, error) {
 // ApplyFreeing is Apply: there is always room.
 func (s *Store) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
 
-// Harden returns c: every commit syncs.
-func (s *Store) Harden(c object.Commit) object.Commit { return c }
-
 func cloned(ws []object.Write) []object.Write {
 	out := make([]object.Write, len(ws))
 	for i, w := range ws {
@@ -126,6 +123,9 @@ type commit struct {
 
 // Wait makes the batch, and all before it, durable.
 func (c *commit) Wait() error { return c.s.settle(c.n) }
+
+// Harden returns c, since Wait always syncs.
+func (c *commit) Harden() object.Commit { return c }
 
 // settle makes the first n batches durable.
 func (s *Store) settle(n uint64) error {

@@ -8,7 +8,7 @@ type Own struct {
 
 // Owns returns the totals and actors that this node continues in the changed rows of a key. A transaction's rows reach its own node by a
 // merge, which resets them. Without Continue each transaction would then add a total or an actor to the row.
-func (k *KeyState) Owns() (owns []Own) {
+func Owns(k *KeyState) (owns []Own) {
 	if k.dirty && !k.Row.Own.IsZero() {
 		owns = append(owns, Own{Name: k.Row.Own})
 	}
@@ -21,7 +21,7 @@ func (k *KeyState) Owns() (owns []Own) {
 }
 
 // Continue sets the result of Owns again, after the changed rows were merged into k. REQUIRES: this node has not written the key since.
-func (k *KeyState) Continue(owns []Own) {
+func Continue(k *KeyState, owns []Own) {
 	for _, own := range owns {
 		if own.Sub == nil {
 			if k.Row.has(own.Name) {

@@ -36,6 +36,9 @@ type Write struct {
 // says; it is called once at most: the Wait of a later batch of the same store stands for those before it.
 type Commit interface {
 	Wait() error
+	// Harden returns the commit to wait for in place of this one, if the batch must be synced whatever the policy says. The commits of
+	// batches that are applied after the call wait for that sync too.
+	Harden() Commit
 }
 
 // Snapshot is a store as it was at one instant. It may be used by any goroutine. Until Close it keeps the room of what was replaced or
