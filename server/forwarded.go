@@ -185,6 +185,9 @@ func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body.
 // AppendReply implements cluster.ForwardedOp.
 func (o *forwardedOp) AppendReply(dst []byte) []byte { return command.AppendReply(dst, o.op, &o.reply) }
 
+// Concludes implements dynamo.Concluder.
+func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }
+
 // Conclude implements dynamo.Concluder.
 func (o *forwardedOp) Conclude() { command.Conclude(o.op) }
 

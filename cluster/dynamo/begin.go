@@ -262,7 +262,7 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 		}
 		r.exec.limit(keys, co.opts.Lifetime, stamp)
 	}
-	if !changed && reads.Flush == 0 {
+	if !changed && reads.Flush == 0 && (co.single || !r.needsEntry()) {
 		return object.Stamp{}, nil
 	}
 	return stamp, nil

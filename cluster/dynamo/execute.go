@@ -113,7 +113,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 	if op.txn.ticket != nil && !wrote {
 		co.ops.txns.evaluated(op)
 	}
-	if !slices.Contains(send, true) && op.reads.Flush == 0 {
+	if !slices.Contains(send, true) && op.reads.Flush == 0 && (!wrote || !r.needsEntry()) {
 		if op.gather.rows != nil {
 			co.storeView(op, r.exec.View.Keys, send) // other replicas know more than this node
 		}

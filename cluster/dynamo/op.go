@@ -19,6 +19,8 @@ type Storer interface {
 
 // Concluder is a ForwardedOp with effects outside the data. Conclude is called once the operation has succeeded, before its reply is sent.
 type Concluder interface {
+	// Concludes reports whether the latest evaluation has left anything for Conclude to do.
+	Concludes() bool
 	Conclude()
 }
 

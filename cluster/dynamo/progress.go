@@ -116,6 +116,20 @@ func (r *Request) receipt() *wire.Receipt {
 	return &wire.Receipt{Origin: r.from.origin, Reply: r.Op.(ForwardedOp).AppendReply(nil)}
 }
 
+// needsEntry reports whether a transaction that was evaluated must be committed even if it has changed no row. Without a receipt, the node that
+// forwarded it could run it again, and repeat its effects outside the data.
+func (r *Request) needsEntry() bool {
+	if r.register == plainly {
+		return false
+	}
+	for member := range r.each {
+		if op, ok := member.Op.(Concluder); ok && member.from.origin.Node != 0 && op.Concludes() {
+			return true
+		}
+	}
+	return false
+}
+
 func (o *Options) keepReceipt(m *wire.Write) {
 	if (m.Receipt != nil || m.Commit != nil) && o.KeepReceipt != nil {
 		o.KeepReceipt(m)

@@ -14,6 +14,12 @@ func Conclude(op Op) {
 	}
 }
 
+// Concludes reports whether Conclude has anything to call.
+func Concludes(op Op) bool {
+	p := programOf(op)
+	return p != nil && len(p.after) > 0
+}
+
 // programOf returns the program that an operation is, also where another type notes something about it; nil: it is none.
 func programOf(op Op) *Program {
 	p, _ := Inner(op).(*Program)
