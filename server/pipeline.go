@@ -165,7 +165,7 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	c.Present = s.pipe.present
 	c.Op, c.Slot, c.Write = t, slot, write
 	c.ReadLevel, c.WriteLevel = force.Read, force.Write
-	c.Atomic = write && !s.ring.Standalone() && t.atomic()
+	c.Atomic = write && !s.ring.Standalone() && t.atomic(s.srv.opt.Layout)
 }
 
 // keepOrder waits for pending operations on the same slot, so that a connection's commands take effect in the order in which they

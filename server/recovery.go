@@ -24,7 +24,13 @@ func (t *step) recovery() command.Recovery {
 
 // atomic reports whether the step's write runs as a transaction on a ring: MULTI, a script, or a command on several keys. The pipelined
 // writes of one key that run as one operation do not.
-func (t *step) atomic() bool {
+//
+// In a one-slot database every write does, so that it runs exactly once. Such a database is for applications that expect a single Redis, and
+// stop at an error reply.
+func (t *step) atomic(l command.Layout) bool {
+	if object.DBSet(l).Has(t.db) {
+		return true
+	}
 	if t.body != nil {
 		return !t.coalesced
 	}

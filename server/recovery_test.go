@@ -29,6 +29,7 @@ var deaths = []death{
 type failover struct {
 	*town
 	primary int
+	homes   []int   // the primary first
 	c       *client // of the node that forwards
 	other   *client // of the next primary
 }
@@ -47,16 +48,19 @@ func eachDeath(t *testing.T, test func(t *testing.T, f *failover, d death)) {
 }
 
 func newFailover(t *testing.T, at int) *failover {
-	w := newTown(t, 4, 3)
-	homes, other := w.replicasOf("k")
+	return failoverOf(newTown(t, 4, 3), "k", at)
+}
+
+// failoverOf is newFailover for the slot of any key name.
+func failoverOf(w *town, key string, at int) *failover {
+	homes, other := w.replicasOf(key)
 	r, next := w.servers[append(homes[1:], other)[at]], w.servers[homes[1]]
-	return &failover{town: w, primary: homes[0], c: r.dial(r.forward), other: next.dial(next.forward)}
+	return &failover{town: w, primary: homes[0], homes: homes, c: r.dial(r.forward), other: next.dial(next.forward)}
 }
 
 // dies sends commands, and lets the primary die during the write among them. between runs before the other nodes notice.
 func (f *failover) dies(d death, between func(), commands ...string) {
-	homes, _ := f.replicasOf("k")
-	primary := object.NodeID(f.primary + 1)
+	homes, primary := f.homes, object.NodeID(f.primary+1)
 	reached := make(chan struct{}, 16)
 	lose := func(from, to object.NodeID, m peerwire.Message) bool {
 		switch m := m.(type) {
@@ -78,6 +82,11 @@ func (f *failover) dies(d death, between func(), commands ...string) {
 		return false
 	}
 	f.lose.Store(&lose)
+	f.diesWhen(reached, between, commands)
+}
+
+// diesWhen sends commands, and lets the primary die once it has got far enough.
+func (f *failover) diesWhen(reached <-chan struct{}, between func(), commands []string) {
 	for _, c := range commands {
 		f.c.send(encode(strings.Fields(c)...))
 	}
@@ -127,6 +136,7 @@ func TestPopOnADeadDiskTakesNothing(t *testing.T) {
 		t.Run(c.pop, func(t *testing.T) {
 			t.Parallel()
 			f := newFailover(t, 1)
+			f.older.Store(true) // or a pop with two keys would be a transaction
 			f.c.do(strings.Fields("AT ALL " + c.fill)...)
 			f.dies(deaths[1], func() { f.other.do(strings.Fields(c.cover)...) }, c.pop)
 			f.c.next(c.reply)
@@ -139,6 +149,7 @@ func TestPopOnADeadDiskTakesNothing(t *testing.T) {
 // Each reply is that of a single run, and the first run does not come back with the dead node.
 func TestOverwritesOutliveThePrimary(t *testing.T) {
 	eachDeath(t, func(_ *testing.T, f *failover, d death) {
+		f.older.Store(true) // or MULTI would use the register
 		f.c.want(":2", "AT", "ALL", "HSET", "k", "old", "1", "stays", "1")
 		f.dies(d, nil, "MULTI", "HSET k new 1", "HDEL k old none", "ZADD {k}z 1 a", "EXEC")
 		for _, reply := range []string{"OK", "QUEUED", "QUEUED", "QUEUED", "[:1 :1 :1]"} {
