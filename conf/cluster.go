@@ -240,6 +240,10 @@ func clusterSettings() []Setting {
 			Doc:   "Default consistency level of writes: how many replicas must have a write before it is acknowledged.",
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
+			Name: "plain-transactions", Group: groupCluster, Runtime: true,
+			Doc:   "Replicate `MULTI`, scripts, writes of several keys and the writes of one-slot databases like any other write, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, and its client can get `TIMEOUT`. The setting applies to the clients of this node, and has no effect at `LINEAR`.",
+			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
+		}, {
 			Name: "keyspaces", Group: groupCluster,
 			Doc:   "Rules by key prefix: consistency levels, `cache`, and `conflict`, which is `lww` or `siblings`. Only the rule with the longest matching prefix applies. Give all nodes the same list: the node that the client asks looks up the level, and the node that runs a write looks up `conflict`. See [which level counts](consistency.md#which-level-counts).",
 			codec: keyspaces(func(c *Config) *string { return &c.Keyspaces }),

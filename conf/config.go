@@ -112,6 +112,8 @@ type Config struct {
 	WriteTimeout     time.Duration // a client that takes no byte of a waiting reply for so long is closed
 	CommandTimeout   time.Duration // a client whose unfinished command comes in at less than 1 KB/s for so long is closed
 
+	PlainTransactions bool // MULTI and scripts below LINEAR run without the register
+
 	OperationTimeout time.Duration // an operation not finished by then is answered with an error
 	CloseOnTimeout   bool          // close the connection in place of a TIMEOUT reply
 	RepairInterval   time.Duration // how often replicas are compared; 0: never

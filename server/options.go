@@ -138,6 +138,8 @@ type Settings struct {
 	CommandTimeout time.Duration
 	// CloseOnTimeout closes a client's connection in place of a TIMEOUT reply.
 	CloseOnTimeout bool
+	// PlainTransactions runs MULTI, scripts and writes of several keys without the register, unless they are at LINEAR.
+	PlainTransactions bool
 
 	TrackingMaxKeys int // for CLIENT TRACKING; 0: no limit
 

@@ -125,6 +125,7 @@ func serverSettings(c conf.Config) server.Settings {
 	return server.Settings{
 		RequirePass:       c.RequirePass,
 		CloseOnTimeout:    c.CloseOnTimeout,
+		PlainTransactions: c.PlainTransactions,
 		ProtectedMode:     c.ProtectedMode,
 		MaxClients:        c.MaxClients,
 		TrackingMaxKeys:   c.TrackingMaxKeys,
