@@ -23,6 +23,8 @@ type (
 	ForwardedOp = dynamo.ForwardedOp
 	// Op is an operation as the core sees it.
 	Op = dynamo.Op
+	// Batch is an operation that runs the operations of several clients.
+	Batch = dynamo.Batch
 	// ErrorWriter is a ForwardedOp that writes errors in its own form.
 	ErrorWriter = dynamo.ErrorWriter
 )

@@ -149,6 +149,7 @@ type forwardedOp struct {
 	storeError func(error) (resp.Error, bool)
 	onPanic    func(cause any, stack []byte)
 	events     *KeyEvents
+	batched    command.MemberState
 }
 
 var _ cluster.ErrorWriter = (*forwardedOp)(nil)
@@ -176,6 +177,7 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 			}
 		}
 	}()
+	o.batched.Unchanged = false
 	o.reply = o.op.Eval(in, v, m)
 }
 

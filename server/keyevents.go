@@ -109,10 +109,18 @@ func (s *Server) attachEvents() {
 }
 
 // Stored implements dynamo.Storer.
-func (t *step) Stored() { t.events.tellOf(t.op) }
+func (t *step) Stored() {
+	if !t.batched.Unchanged {
+		t.events.tellOf(t.op)
+	}
+}
 
 // Stored implements dynamo.Storer.
-func (o *forwardedOp) Stored() { o.events.tellOf(o.op) }
+func (o *forwardedOp) Stored() {
+	if !o.batched.Unchanged {
+		o.events.tellOf(o.op)
+	}
+}
 
 // tellMisses tells of the keys that a read of this node did not find.
 func (s *session) tellMisses(t *step) {

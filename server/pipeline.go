@@ -76,6 +76,7 @@ type step struct {
 	silent bool
 	// coalesced: it runs the pipelined writes of one key.
 	coalesced bool
+	batched   command.MemberState
 }
 
 // Reads implements dynamo.Op.
@@ -91,6 +92,7 @@ func (t *step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 			t.reply = errInternal.Value()
 		}
 	}()
+	t.batched.Unchanged = false
 	t.reply = t.op.Eval(in, v, m)
 }
 
@@ -165,7 +167,7 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	c.Present = s.pipe.present
 	c.Op, c.Slot, c.Write = t, slot, write
 	c.ReadLevel, c.WriteLevel = force.Read, force.Write
-	c.Atomic = write && !s.ring.Standalone() && t.atomic(s.srv.opt.Layout)
+	c.Atomic = write && !s.ring.Standalone() && t.atomic(s.srv.opt.Layout) && !s.srv.live.Load().PlainTransactions
 }
 
 // keepOrder waits for pending operations on the same slot, so that a connection's commands take effect in the order in which they
@@ -302,7 +304,7 @@ func (t *step) clear() {
 		t.call.Reset()
 	}
 	t.op, t.reply, t.e, t.args, t.parts, t.joint, t.body, t.writer, t.silent = nil, resp.Value{}, nil, nil, nil, nil, nil, nil, false
-	t.level, t.ran = 0, nil
+	t.level, t.ran, t.batched = 0, nil, command.MemberState{}
 }
 
 // account adds the chunk to the commands' counters. Equal commands in a row are added together.

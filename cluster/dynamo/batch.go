@@ -3,6 +3,8 @@ package dynamo
 import (
 	"errors"
 	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // Transactions that wait for the same keys run as one, so a hot key takes one gather and one Accept for all of them. The batch is a request
@@ -19,6 +21,13 @@ type Barrier interface {
 	ForwardedOp
 	// IsBarrier only marks the type.
 	IsBarrier()
+}
+
+// Batch is an operation of Options.Batch that may shrink when it is evaluated.
+type Batch interface {
+	Op
+	// Len returns how many of the first members the last Eval has kept. The others begin again. With 0, that Eval has asked to read more.
+	Len() int
 }
 
 // each yields the members of a batch, or the request itself.
@@ -82,7 +91,26 @@ func (tx *transactions) batch(now Time, op *operation, later []*ticket) {
 func (tx *transactions) mayBatch(now Time, op *operation) bool {
 	r := op.req
 	late := r.from.limit != 0 && tx.host.Now().Millis()+int64(voteAgainAfter/Millisecond) > r.from.limit.Millis()
+	if life := tx.opts.Lifetime; life != nil && slices.ContainsFunc(op.reads.Keys, func(k object.KeyRef) bool { return life(k.Name) != 0 }) {
+		return false // a cache's key gets its expiry after the evaluation, too late for the next member
+	}
 	return op.write && !r.Aside && r.pages == nil && r.Bytes < maxBatchBytes && op.deadline > now+voteAgainAfter && !late && tx.answersAtCommit(r)
+}
+
+// shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
+func (tx *transactions) shrink(now Time, op *operation) (ended bool) {
+	r := op.req
+	b, ok := r.Op.(Batch)
+	switch {
+	case !ok || b.Len() == len(r.members):
+	case b.Len() == 0:
+		tx.co.beginAgain(now, op)
+		return true
+	default:
+		tx.co.ops.dissolve(&Request{members: r.members[b.Len():]})
+		r.members = r.members[:b.Len()]
+	}
+	return false
 }
 
 // answerMembers gives the outcome of a batch to each member.

@@ -95,6 +95,9 @@ func (co *coordinator) execute(now Time, op *operation) {
 		}
 	}
 	stamp, err := co.evaluate(r, &op.reads)
+	if r.members != nil && co.ops.txns.shrink(now, op) {
+		return
+	}
 	if errors.Is(err, errReadMore) {
 		co.readMore(now, op)
 		return

@@ -268,7 +268,9 @@ func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
 	}
 	r := op.req
 	if op.reads.Open {
-		co.explore(r, &op.reads)
+		if co.explore(r, &op.reads); tx.shrink(now, op) {
+			return
+		}
 	}
 	if op.write && len(op.reads.Keys) != len(t.keys) {
 		t.keys = keyIDs(tx.opts.Secret, op.reads.Keys)

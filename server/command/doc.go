@@ -9,7 +9,7 @@
 //
 // New makes the table, which has one row a command: table.go. The commands are those on keys; what speaks of a connection or
 // of the whole keyspace (SELECT, SCAN, FLUSHALL) belongs to package server. NewMulti joins operations of one slot into one, as
-// EXEC does, and NewWatch reads what EXEC will compare.
+// EXEC does, and NewWatch reads what EXEC will compare. NewBatch joins the operations of several clients that wait for the same keys.
 //
 // # Faithful to Redis
 //

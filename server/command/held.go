@@ -52,18 +52,24 @@ func (m *memory) mayLoad(n int) bool {
 // wholeSize returns the bytes of all elements of a key.
 func wholeSize(k *object.KeyState) int { return int(k.Row.Size(k.Database).Bytes) }
 
+// rowBytes returns the bytes of the values in a key row.
+func rowBytes(row *object.KeyRow) int {
+	n := len(row.Value.Bytes)
+	if row.Siblings != nil {
+		for i := range row.Siblings.Values {
+			n += len(row.Siblings.Values[i].Bytes)
+		}
+	}
+	return n
+}
+
 // countLoaded counts what was loaded of a key that a script uses.
 func (m *memory) countLoaded(k *draftKey) {
 	if m.limiter == nil {
 		return
 	}
 	if k.rowBytes == 0 {
-		k.rowBytes = keyCost + len(k.State().Row.Value.Bytes)
-		if siblings := k.State().Row.Siblings; siblings != nil {
-			for i := range siblings.Values {
-				k.rowBytes += len(siblings.Values[i].Bytes)
-			}
-		}
+		k.rowBytes = keyCost + rowBytes(&k.State().Row)
 	}
 	elements, bytes := k.Loaded()
 	n := k.rowBytes + elements*changeCost + bytes

@@ -108,20 +108,24 @@ func (p *Program) Reads() object.ReadSet {
 	return r
 }
 
+// begin forgets the previous evaluation. The first evaluation fixes the time and the random bits.
+func (p *Program) begin(now int64, random uint64) {
+	if !p.began {
+		p.began, p.now, p.rand = true, now, random
+	}
+	p.elsewhere, p.events, p.listed, p.after = false, p.events[:0], 0, nil
+}
+
 // Eval implements Op.
 func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (reply resp.Value) {
-	if !p.began {
-		p.began, p.now, p.rand = true, in.Now(), in.Rand
-	}
-	p.elsewhere, p.events, p.listed = false, p.events[:0], 0
+	p.begin(in.Now(), in.Rand)
 	if p.refused != "" {
 		return p.refused.Value()
 	}
 	s := fromPool[Steps](p.pool)
-	s.p, s.reads, s.in, s.v, s.m = p, &p.footprint, in, v, m
-	p.after = nil
+	s.p, s.reads, s.ticks, s.in, s.v, s.m = p, &p.footprint, &p.ticks, in, v, m
 	defer func() {
-		s.release()
+		s.release(p.pool)
 		switch cause := recover().(type) {
 		case nil:
 		case resp.Error: // the program goes beyond a limit
@@ -188,14 +192,6 @@ func (s *Steps) changed(watched []Watched) bool {
 	if len(watched) == 0 {
 		return false
 	}
-	keys := make([]object.KeyRef, len(watched))
-	for i := range watched {
-		keys[i] = watched[i].Key
-	}
-	w := NewWatch(keys)
-	now, ok := w.Versions(s.Call(w))
-	return ok && slices.ContainsFunc(watched, func(was Watched) bool {
-		i, _ := w.union.find(was.Key)
-		return now[i].Version != was.Version
-	})
+	w := watchOf(watched)
+	return w.changed(watched, s.Call(w))
 }

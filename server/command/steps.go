@@ -7,10 +7,11 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// Steps is one evaluation of a program.
+// Steps is one evaluation of a program, or of a batch.
 type Steps struct {
 	evaluation
-	p        *Program
+	p        *Program // in a batch, of the member that runs; nil for other members
+	ticks    *int     // how many stamps the operation takes
 	tick     int
 	calls    int
 	admitted bool // maxmemory refuses nothing from here on
@@ -36,9 +37,9 @@ func fromPool[T any](pool Pool) *T {
 	return new(T)
 }
 
-// release returns s to the pool.
-func (s *Steps) release() {
-	if pool := s.p.pool; pool != nil && s.evaluation.release() {
+// release returns s to a pool, which may be nil.
+func (s *Steps) release(pool Pool) {
+	if pool != nil && s.evaluation.release() {
 		*s = Steps{evaluation: s.evaluation}
 		pool.Put(s)
 	}
@@ -74,15 +75,21 @@ func (s *Steps) Call(op Op) resp.Value {
 	if reads.Open && programOf(op) != nil { // a command that is a program itself
 		return programOf(op).main(s)
 	}
-	noteWithin(op, &reads)
-	s.p.look(&reads, s.place)
-	reply, err := s.run(op, &reads, s.tick, draw(s.p.rand, s.calls))
+	reply := s.step(op, &reads, draw(s.p.rand, s.calls))
+	s.p.events = append(s.p.events, eventsOf(op)...)
+	return reply
+}
+
+// step runs the command whose keys are at place. A command that changes something takes a stamp.
+func (s *Steps) step(op Op, reads *object.ReadSet, random uint64) resp.Value {
+	noteWithin(op, reads)
+	s.reads.look(reads, s.place)
+	reply, err := s.run(op, reads, s.tick, random)
 	s.end(err)
 	if len(s.own.Changes) > 0 {
 		s.Admit()
 		s.nextTick()
 	}
-	s.p.events = append(s.p.events, eventsOf(op)...)
 	return reply
 }
 
@@ -95,37 +102,43 @@ func (s *Steps) end(err error) {
 
 // locate adds the keys of an operation to the footprint, and sets place.
 func (s *Steps) locate(reads *object.ReadSet) resp.Error {
-	p := s.p
+	p, f := s.p, s.reads
 	if p.reach != ReachAny {
 		for _, k := range reads.Keys {
-			if len(p.union.keys) == 0 {
-				p.touch(k)
+			if len(f.union.keys) == 0 {
+				f.touch(k)
 				continue
 			}
-			if p.layout.Slot(k) == p.layout.Slot(p.union.keys[0]) {
+			if p.layout.Slot(k) == p.layout.Slot(f.union.keys[0]) {
 				continue
 			}
 			if p.reach == ReachMore {
-				p.touch(k)
+				f.touch(k)
 				panic(more{})
 			}
 			return ErrSlots
 		}
 	}
-	s.place = s.place[:0]
-	for _, k := range reads.Keys {
-		s.place = append(s.place, p.touch(k))
-	}
+	s.setPlace(reads)
 	return ""
 }
 
+func (s *Steps) setPlace(reads *object.ReadSet) {
+	s.place = s.place[:0]
+	for _, k := range reads.Keys {
+		s.place = append(s.place, s.reads.touch(k))
+	}
+}
+
 func (s *Steps) nextTick() {
-	if s.tick++; s.tick < s.p.ticks {
+	if s.tick++; s.tick < *s.ticks {
 		return
 	}
-	if s.p.ticks >= maxTicks {
+	if *s.ticks >= maxTicks {
 		panic(ErrManyWrites)
 	}
-	s.p.ticks = max(16*s.p.ticks, min(2*s.p.listed, maxTicks/4)) // a script that lists keys tends to write each, and every rerun lists them again
+	if *s.ticks *= 16; s.p != nil {
+		*s.ticks = max(*s.ticks, min(2*s.p.listed, maxTicks/4)) // a script that lists keys tends to write each, and every rerun lists them again
+	}
 	panic(more{again: true})
 }

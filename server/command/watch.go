@@ -1,6 +1,8 @@
 package command
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
@@ -24,6 +26,24 @@ func NewWatch(keys []object.KeyRef) *Watch {
 		w.union.add(k)
 	}
 	return w
+}
+
+// watchOf returns the operation that reads the present versions of watched keys.
+func watchOf(watched []Watched) *Watch {
+	w := new(Watch)
+	for i := range watched {
+		w.union.add(watched[i].Key)
+	}
+	return w
+}
+
+// changed reports whether the reply of Eval shows another version of a watched key.
+func (w *Watch) changed(watched []Watched, reply resp.Value) bool {
+	now, ok := w.Versions(reply)
+	return ok && slices.ContainsFunc(watched, func(was Watched) bool {
+		i, _ := w.union.find(was.Key)
+		return now[i].Version != was.Version
+	})
 }
 
 // Reads implements Op. A version is that of all elements too.

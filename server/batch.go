@@ -1,0 +1,46 @@
+package server
+
+import (
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// Batch implements cluster.Options.Batch for the operations of this node's clients and those of ForwardedParser.
+func Batch(ops []cluster.Op) (all cluster.Op, n int) {
+	members := make([]command.Member, 0, len(ops))
+	for _, op := range ops {
+		m, ok := memberOf(op)
+		if !ok {
+			break
+		}
+		members = append(members, m)
+	}
+	began := time.Now()
+	b := command.NewBatch(members, &batchEvaluations, func() int64 { return int64(time.Since(began)) })
+	if b == nil {
+		return nil, 0
+	}
+	return b, b.Len()
+}
+
+var _ cluster.Batch = (*command.Batch)(nil)
+
+// memberOf returns an operation as a member of a batch; false if it has to run alone.
+func memberOf(op cluster.Op) (command.Member, bool) {
+	switch op := op.(type) {
+	case *step:
+		// NOLOOP needs to know whose write has changed a row.
+		return command.Member{Op: op.op, Reply: &op.reply, State: &op.batched}, op.writer == nil && op.panicked == nil
+	case *forwardedOp:
+		return command.Member{Op: op.op, Reply: &op.reply, State: &op.batched}, true
+	}
+	return command.Member{}, false
+}
+
+// batchEvaluations has the buffers in which batches are evaluated.
+//
+//lint:global spare memory, which nothing depends on
+var batchEvaluations sync.Pool

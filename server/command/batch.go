@@ -1,0 +1,231 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+// Batch runs the writes of several clients on one view, one after the other. Each member ends up as if it had run alone: with its own
+// reply, events, reports and messages.
+//
+// Drafts cannot undo a change. So a member that fails as a whole, or makes the batch large, dissolves the batch and then runs alone.
+type Batch struct {
+	all     *Multi // of the members' plain commands; it is never evaluated, but its footprint is the batch's
+	members []Member
+	ticks   int
+	pool    Pool // may be nil
+	nanos   func() int64
+}
+
+// Member is an operation in a batch.
+type Member struct {
+	Op    Op
+	Reply *resp.Value
+	State *MemberState
+}
+
+// MemberState is what batches have found out about an operation.
+type MemberState struct {
+	// Alone says that the operation has dissolved a batch, and joins no other.
+	Alone bool
+	// Unchanged says that the operation changed nothing when a batch last evaluated it. Its events do not count then.
+	Unchanged bool
+}
+
+// The limits of a batch. Its deadline does not move, as that of a large operation would.
+const (
+	maxBatchRows  = 4096
+	maxBatchBytes = 512 << 10
+	// maxBatchNanos is after how much time an evaluation begins no further member.
+	maxBatchNanos = 25e6
+)
+
+// NewBatch returns the batch of the first members that can run in one; nil if they are fewer than two. nanos reads a monotonic clock. Only
+// batches may share the pool.
+func NewBatch(members []Member, pool Pool, nanos func() int64) *Batch {
+	b := &Batch{pool: pool, nanos: nanos}
+	ops := make([]Op, 0, len(members))
+	var found []object.KeyRef
+	rows, open := 0, false
+	for i, m := range members {
+		reads := m.Op.Reads()
+		rows += max(len(reads.Elements), 1)
+		if m.State.Alone || !batches(m.Op, &reads) || rows > maxBatchRows/2 {
+			break
+		}
+		b.members, b.ticks = members[:i+1], b.ticks+max(reads.Ticks, 1)
+		switch op := m.Op.(type) {
+		case *Program:
+			found = append(found, reads.Keys...)
+		case *Multi:
+			if ops = append(ops, op.ops...); len(op.watched) > 0 {
+				ops = append(ops, watchOf(op.watched))
+			}
+		default:
+			ops = append(ops, op)
+		}
+		// An open operation is first evaluated on its node's own rows. So a key that is too large is noticed before replicas are asked.
+		open = open || reads.Open || slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Whole() })
+	}
+	if len(b.members) < 2 {
+		return nil
+	}
+	b.all = NewMulti(ops, nil)
+	b.all.open = b.all.open || open
+	for _, k := range found {
+		b.all.touch(k)
+	}
+	b.ticks++ // Steps wants a spare one
+	return b
+}
+
+// batches reports whether an operation can run in a batch.
+func batches(op Op, reads *object.ReadSet) bool {
+	if reads.Flush != 0 || reads.Frequency || reads.Ticks > maxBatchRows/4 {
+		return false
+	}
+	switch inner := Inner(op).(type) {
+	case *Program:
+		return op == inner && inner.reach == ReachSlot && inner.refused == "" && !slices.ContainsFunc(inner.parts, OverLimit)
+	case *Multi:
+		return op == inner && !inner.refused
+	case *Repeat, *Renewal: // they judge by the stamps of the stored rows
+		return false
+	}
+	return true
+}
+
+// Len returns how many of the first members are still in the batch. An evaluation that takes long leaves the later members out. 0 means that
+// the batch is dissolved: every evaluation then asks to read more.
+func (b *Batch) Len() int { return len(b.members) }
+
+// Reads is that of Op: all that the members are known to touch.
+func (b *Batch) Reads() object.ReadSet {
+	r := b.all.readSet()
+	r.Ticks, r.Open = b.ticks, b.all.open
+	return r
+}
+
+// Eval is that of Op, but leaves the replies in the members. It does not panic.
+func (b *Batch) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	s := fromPool[Steps](b.pool)
+	s.reads, s.ticks, s.in, s.v, s.m = &b.all.footprint, &b.ticks, in, v, m
+	if b.runAll(s) {
+		s.commit()
+	} else {
+		b.all.open = true
+		m.Reset()
+		m.ReadMore()
+	}
+	s.release(b.pool)
+}
+
+// runAll runs the members, and reports whether the evaluation counts.
+func (b *Batch) runAll(s *Steps) bool {
+	if len(b.members) == 0 {
+		return false
+	}
+	if s.follow(); large(s, 0) {
+		b.dissolve(b.members)
+		return false
+	}
+	began, written := b.nanos(), 0
+	for i, member := range b.members {
+		first := len(s.m.Changes)
+		ended, failed := runMember(s, member, draw(s.in.Rand, i))
+		for j := first; j < len(s.m.Changes); j++ {
+			if c := &s.m.Changes[j]; len(c.Sub) > 0 {
+				written += len(c.Sub) + len(c.Bytes)
+			}
+		}
+		if failed || large(s, written) {
+			b.dissolve(b.members[i : i+1])
+			return false
+		}
+		if !ended {
+			return false
+		}
+		member.State.Unchanged = len(s.m.Changes) == first
+		if b.nanos()-began > maxBatchNanos {
+			b.members = b.members[:i+1]
+			break
+		}
+	}
+	return true
+}
+
+func (b *Batch) dissolve(alone []Member) {
+	for _, m := range alone {
+		m.State.Alone = true
+	}
+	b.members = nil
+}
+
+// large reports whether an evaluation has more than a batch may. written is the bytes of the elements that it has changed.
+func large(s *Steps, written int) bool {
+	rows, bytes := len(s.m.Changes), written
+	for _, k := range s.keys {
+		n, size := k.Loaded()
+		rows, bytes = rows+n, bytes+size+rowBytes(&k.State().Row)
+	}
+	return rows > maxBatchRows || bytes > maxBatchBytes
+}
+
+// runMember runs one member. If it has neither ended nor failed, the view had too little.
+func runMember(s *Steps, member Member, random uint64) (ended, failed bool) {
+	defer func() {
+		switch cause := recover().(type) {
+		case nil, more:
+		case resp.Error:
+			if failed = true; s.p != nil {
+				s.p.refused = cause // a script that was killed, or is over a limit, does not run again
+			}
+		default:
+			failed = true // it panics again when it runs alone, and is reported there
+		}
+	}()
+	s.forMember()
+	switch op := member.Op.(type) {
+	case *Program:
+		op.begin(s.in.Now(), random)
+		s.p = op
+		*member.Reply = op.main(s)
+		op.after = s.after
+	case *Multi:
+		*member.Reply = op.runIn(s, random)
+	default:
+		*member.Reply = s.plain(op, random)
+	}
+	return true, false
+}
+
+// forMember forgets all of the previous member but its changes.
+func (s *Steps) forMember() {
+	s.p, s.calls, s.admitted, s.after, s.tracked, s.memory = nil, 0, false, nil, nil, memory{}
+	for _, k := range s.keys {
+		k.values = values{buffer: k.buffer}
+	}
+}
+
+// plain runs a command that belongs to no program.
+func (s *Steps) plain(op Op, random uint64) resp.Value {
+	reads := op.Reads()
+	s.setPlace(&reads)
+	return s.step(op, &reads, random)
+}
+
+// runIn is Eval within a batch.
+func (t *Multi) runIn(s *Steps, random uint64) resp.Value {
+	if len(t.watched) > 0 {
+		if w := watchOf(t.watched); w.changed(t.watched, s.plain(w, 0)) {
+			return resp.NilArray()
+		}
+	}
+	replies := make([]resp.Value, len(t.ops))
+	for i, op := range t.ops {
+		replies[i] = s.plain(op, draw(random, i))
+	}
+	return resp.Array(replies...)
+}
