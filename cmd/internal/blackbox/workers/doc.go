@@ -4,11 +4,11 @@
 // was accepted, and each job appends its number to a file. The other two nodes are killed with SIGKILL in turn, and started again. No worker may end,
 // and every accepted job must be done.
 //
-// BullMQ and RQ use a one-slot database, and also run on a standalone node. For RQ, nodes are killed only while its worker waits.
+// BullMQ and RQ use a one-slot database, and also run on a standalone node. They connect to the database's last replica, and each kill hits its
+// primary while the worker is busy. They must log no error, and no job may run twice.
 //
 //	WORKER_JOBS     jobs of Celery and of Sidekiq (20000; 600 with -short)
 //	WORKER_KILLS    kills meanwhile (20; 2 with -short)
 //	ONE_SLOT_JOBS   jobs of BullMQ and of RQ (2000; 20 with -short, for RQ on a standalone node only)
 //	ONE_SLOT_KILLS  kills meanwhile (6)
-//	RQ_KILL_BUSY    1: kill nodes while RQ's worker is busy, which can end the worker and fail the test
 package workers

@@ -6,9 +6,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"slices"
 	"testing"
-	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
@@ -27,19 +28,8 @@ func TestBullMQ(t *testing.T) {
 		t.Fatalf("npm ci: %v\n%s", err, out)
 	}
 	program := filepath.Join(dir, "jobs.js")
-	start := func(t *testing.T, url, worker string) []*system {
-		s := startSystem(t, "bullmq", url, []string{node, program, "producer"}, []string{node, program, worker})
-		s.retriesLate = true
-		return []*system{s}
-	}
-	jobs, kills := oneSlotSizes(t)
-	t.Run("node", func(t *testing.T) {
-		doJobs(t, nil, start(t, standaloneURL(t), "listener"), jobs, 0)
-	})
-	t.Run("ring", func(t *testing.T) {
-		// BullMQ marks a job as failed if the script that completes it gets TIMEOUT. After a closed connection it sends the script again.
-		ring, url := startOneSlot(t, "--close-on-timeout=yes")
-		doJobs(t, ring, start(t, url, "worker"), jobs, kills) // a listener can miss a late event
+	onNodeAndRing(t, func(t *testing.T, url string) *system {
+		return startSystem(t, "bullmq", url, []string{node, program, "producer"}, []string{node, program, "worker"})
 	})
 }
 
@@ -47,65 +37,83 @@ func TestRQ(t *testing.T) {
 	if exec.Command(python, "-c", "import rq").Run() != nil {
 		harness.Missing(t, "python3-rq")
 	}
-	start := func(t *testing.T, url string) *system {
+	onNodeAndRing(t, func(t *testing.T, url string) *system {
 		return startSystem(t, "rq", url, []string{python, "-B", "rq_jobs.py"},
 			[]string{python, "-B", "-m", "rq.cli", "worker", "--quiet", "--url", url, "q0", "q1", "q2"})
-	}
-	jobs, kills := oneSlotSizes(t)
-	t.Run("node", func(t *testing.T) {
-		doJobs(t, nil, []*system{start(t, standaloneURL(t))}, jobs, 0)
 	})
-	// An RQ worker quits at any error reply, and a transaction whose primary dies gets TIMEOUT. So a node is killed while the worker
-	// waits. Half of the next jobs are done without that node, and it returns during the other half.
+}
+
+// onNodeAndRing runs a system on a standalone node, and in a one-slot database whose primary is killed again and again.
+func onNodeAndRing(t *testing.T, start func(t *testing.T, url string) *system) {
+	jobs, kills := harness.Number(t, "ONE_SLOT_JOBS", 2000, 20), harness.Number(t, "ONE_SLOT_KILLS", 6, 2)
+	t.Run("node", func(t *testing.T) {
+		s := start(t, "redis://"+harness.StartRondo(t, harness.Options{}).Clients)
+		doJobs(t, nil, []*system{s}, jobs, 0, nil)
+		s.wantFlawless()
+	})
 	t.Run("ring", func(t *testing.T) {
 		if testing.Short() {
 			t.Skip("make workers runs it")
 		}
-		ring, url := startOneSlot(t)
-		s := start(t, url)
-		if os.Getenv("RQ_KILL_BUSY") == "1" {
-			doJobs(t, ring, []*system{s}, jobs, kills)
-			return
-		}
-		for i := range kills {
-			victim, from, to := ring.Nodes[1+i%2], jobs*i/kills, jobs*(i+1)/kills
-			awaitBlocked(t, ring.Nodes[0])
-			victim.Kill()
-			s.send(from, to)
-			s.await((from + to) / 2)
-			victim.Start()
-			for _, n := range ring.Nodes {
-				awaitLinks(t, n)
+		ring := harness.StartRing(t, 3, harness.Options{Flags: []string{"--databases.one-slot", oneSlotDB}})
+		// The last replica is never the primary here: a node that keeps failing is held down, but only one node at a time.
+		home := lastReplica(t, ring)
+		s := start(t, "redis://"+home.Forward+"/"+oneSlotDB)
+		doJobs(t, ring, []*system{s}, jobs, kills, func(int) *harness.Node {
+			victim := primary(t, ring, home)
+			if victim == home {
+				t.Fatal("the node of the clients is the primary")
 			}
-			s.await(to)
-		}
-		awaitBlocked(t, ring.Nodes[0])
-		done, runs := s.done()
-		t.Logf("rq: %d jobs accepted, %d done, %d of the runs were repeats; %d kills", s.accepted.Load(), done, runs-done, kills)
+			return victim
+		})
+		s.wantFlawless()
 	})
 }
 
-func oneSlotSizes(t *testing.T) (jobs, kills int) {
-	return harness.Number(t, "ONE_SLOT_JOBS", 2000, 20), harness.Number(t, "ONE_SLOT_KILLS", 6, 2)
+const oneSlotDB = "1"
+
+// lastReplica returns the last node on the preference list of the one-slot database.
+func lastReplica(t *testing.T, ring *harness.Ring) *harness.Node {
+	client := redis.NewClient(&redis.Options{Addr: ring.Nodes[0].Forward, Protocol: 2})
+	defer func() { _ = client.Close() }()
+	info, err := client.Do(t.Context(), "KEYINFO", oneSlotDB).Slice() // the database has the slot of its number
+	if err != nil {
+		t.Fatal(err)
+	}
+	replicas := field(info, "home_replicas").([]any)
+	return nodeAt(t, ring, field(replicas[len(replicas)-1].([]any), "address").(string))
 }
 
-func standaloneURL(t *testing.T) string {
-	return "redis://" + harness.StartRondo(t, harness.Options{}).Clients
+// field returns a value of a map in RESP2.
+func field(pairs []any, name string) any { return pairs[slices.Index(pairs, any(name))+1] }
+
+// primary returns the node to which home sends the writes of the one-slot database.
+func primary(t *testing.T, ring *harness.Ring, home *harness.Node) *harness.Node {
+	client := redis.NewClient(&redis.Options{Addr: home.Clients})
+	defer func() { _ = client.Close() }()
+	ranges, err := client.ClusterSlots(t.Context()).Result()
+	if err != nil {
+		t.Fatal(err)
+	}
+	slot := harness.SlotOf(oneSlotDB)
+	i := slices.IndexFunc(ranges, func(r redis.ClusterSlot) bool { return r.Start <= slot && slot <= r.End })
+	return nodeAt(t, ring, ranges[i].Nodes[0].Addr)
 }
 
-// startOneSlot starts a cluster, and returns the address of a one-slot database at its first node.
-func startOneSlot(t *testing.T, flags ...string) (ring *harness.Ring, url string) {
-	ring = harness.StartRing(t, 3, harness.Options{Flags: append(flags, "--databases.one-slot", "1")})
-	return ring, "redis://" + ring.Nodes[0].Forward + "/1"
+func nodeAt(t *testing.T, ring *harness.Ring, addr string) *harness.Node {
+	i := slices.IndexFunc(ring.Nodes, func(n *harness.Node) bool { return n.Clients == addr })
+	if i < 0 {
+		t.Fatalf("no node has the address %s", addr)
+	}
+	return ring.Nodes[i]
 }
 
-// awaitBlocked waits until one client of a node is blocked.
-func awaitBlocked(t *testing.T, n *harness.Node) {
-	t.Helper()
-	conn := harness.Dial(t, n.Forward)
-	for end := time.Now().Add(stalled); !strings.Contains(conn.Do("INFO", "clients"), "blocked_clients:1\r\n"); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the worker does not wait for a job")
-		}
+// wantFlawless checks that no job ran twice, and that neither program has logged an error.
+func (s *system) wantFlawless() {
+	if done, runs := s.done(); runs != done {
+		s.t.Errorf("%s: %d jobs took %d runs", s.name, done, runs)
+	}
+	if s.read("producer.log")+s.read("worker.log") != "" {
+		s.t.Errorf("%s has logged errors:\n%s", s.name, s.logs())
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// stalled is how long the test waits without any job being done before it gives up. BullMQ takes up to 90 s to retry a job whose delivery got lost.
+// stalled is how long the test waits without any job being done before it gives up.
 const stalled = 2 * time.Minute
 
 const python = "/usr/bin/python3" // Debian's packages are for this one
@@ -38,11 +38,12 @@ func TestWorkersOutliveOtherNodes(t *testing.T) {
 		startSystem(t, "sidekiq", url, []string{ruby, "sidekiq_jobs.rb"},
 			[]string{sidekiq, "-r", "./sidekiq_jobs.rb", "-q", "q0", "-q", "q1", "-q", "q2"}),
 	}
-	doJobs(t, ring, systems, jobs, kills)
+	doJobs(t, ring, systems, jobs, kills, func(i int) *harness.Node { return ring.Nodes[1+i%2] })
 }
 
-// doJobs has each system do so many jobs while nodes of the ring are killed, except its first node. Without kills the ring may be nil.
-func doJobs(t *testing.T, ring *harness.Ring, systems []*system, jobs, kills int) {
+// doJobs has each system do so many jobs while nodes of the ring are killed. choose returns the node for each kill, just before it. Without kills
+// ring and choose may be nil.
+func doJobs(t *testing.T, ring *harness.Ring, systems []*system, jobs, kills int, choose func(kill int) *harness.Node) {
 	// The jobs come in portions: the first shows that the workers run, and each kill falls into the middle of another.
 	sent := 0
 	portion := func(upTo int, middle func()) {
@@ -59,16 +60,17 @@ func doJobs(t *testing.T, ring *harness.Ring, systems []*system, jobs, kills int
 	}
 	portion(jobs/(kills+1), func() {})
 	for i := range kills {
-		victim := ring.Nodes[1+i%2]
-		portion(jobs*(i+2)/(kills+1), victim.Kill)
+		var victim *harness.Node
+		portion(jobs*(i+2)/(kills+1), func() {
+			victim = choose(i)
+			victim.Kill()
+		})
 		victim.Start()
 		for _, n := range ring.Nodes {
 			awaitLinks(t, n)
 		}
 		for _, s := range systems {
-			if !s.retriesLate {
-				s.await(sent)
-			}
+			s.await(sent)
 		}
 	}
 	for _, s := range systems {
@@ -104,8 +106,6 @@ type system struct {
 	accepts   *bufio.Scanner // of the producer
 	accepted  atomic.Int64
 	ended     chan struct{} // closed when the worker has ended
-
-	retriesLate bool // a job that a kill has hit is done a minute later, so the next kill does not wait for it
 }
 
 func startSystem(t *testing.T, name, url string, producer, worker []string) *system {

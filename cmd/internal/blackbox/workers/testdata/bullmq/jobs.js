@@ -1,6 +1,6 @@
-// A BullMQ application: jobs.js producer|worker|listener. For each line of input the producer sends one job, and prints the line once the job is accepted.
+// A BullMQ application: jobs.js producer|worker. For each line of input the producer sends one job, and prints the line once the job is accepted.
 // The jobs are plain, delayed, prioritized, and flows of a parent with two children, in turn.
-// The worker notes a job when it runs. The listener is a worker that notes a job when its event has come through the queue's stream.
+// The worker notes a job when its event has come through the queue's stream. It reports a job that runs twice as an error.
 const fs = require('fs');
 const readline = require('readline');
 const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
@@ -9,9 +9,18 @@ const connection = { url: process.env.REDIS_URL };
 const report = (error) => console.error(error.message);
 const note = (number) => fs.appendFileSync(process.env.DONE_FILE, `${number}\n`);
 
-function work(ran) {
-  new Worker('parts', async (job) => job.data.part, { connection }).on('error', report);
-  new Worker('notes', async (job) => {
+function work() {
+  const ran = new Set();
+  const start = (queue, run) => new Worker(queue, async (job) => {
+    if (ran.has(`${queue} ${job.id}`)) {
+      report(new Error(`job ${job.id} of ${queue} ran twice`));
+    }
+    ran.add(`${queue} ${job.id}`);
+    return run(job);
+  }, { connection }).on('error', report).on('failed', (job, error) => report(error));
+
+  start('parts', (job) => job.data.part);
+  start('notes', async (job) => {
     const { number } = job.data;
     if (job.name === 'delayed' && Date.now() < job.timestamp + job.opts.delay) {
       throw new Error(`job ${number} ran early`);
@@ -22,13 +31,8 @@ function work(ran) {
         throw new Error(`job ${number} ran with the parts ${parts}`);
       }
     }
-    ran(number);
     return number;
-  }, { connection }).on('error', report).on('failed', (job, error) => report(error));
-}
-
-function listen() {
-  work(() => {});
+  });
   new QueueEvents('notes', { connection, lastEventId: '0' }).on('error', report).on('completed', ({ returnvalue }) => note(returnvalue));
 }
 
@@ -56,4 +60,4 @@ async function produce() {
   }
 }
 
-({ producer: produce, worker: () => work(note), listener: listen })[process.argv[2]]();
+({ producer: produce, worker: work })[process.argv[2]]();
