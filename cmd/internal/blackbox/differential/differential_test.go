@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	allCommands    = 200_000
+	allCommands    = 500_000
 	shortCommands  = 20_000 // with -short
 	defaultSeed    = 1
 	maxDifferences = 12 // kinds of difference that a run shrinks and prints

@@ -258,6 +258,6 @@ func (s *streamEpoch) generic() []string {
 	key, other := s.stream(), s.stream()
 	return pick(s.generator, [][]string{
 		{"DEL", key}, {"DEL", key}, {"TYPE", key}, {"EXISTS", key}, {"OBJECT", "ENCODING", key}, {"EXPIRE", key, "100000"}, {"TTL", key}, {"PERSIST", key},
-		{"RENAME", key, other}, {"COPY", key, other, "REPLACE"}, {"COPY", key, other}, {"GET", key}, {"HLEN", key}, {"SET", s.keys()[1], "v"}, {"LPUSH", s.keys()[1], "v"},
+		{"RENAME", key, other}, {"COPY", key, other, "REPLACE"}, {"COPY", key, other}, {"DUMP", key}, {"GET", key}, {"HLEN", key}, {"SET", s.keys()[1], "v"}, {"LPUSH", s.keys()[1], "v"},
 	})
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// TestStreams plays DIFF_STREAMS random stream commands of DIFF_SEED, as many on each port.
+// TestStreams plays random stream commands of DIFF_SEED: one for every five of DIFF_COMMANDS, as many on each port.
 func TestStreams(t *testing.T) {
-	commands := harness.Number(t, "DIFF_STREAMS", 100_000, 4000)
+	commands := harness.Number(t, "DIFF_COMMANDS", allCommands, shortCommands) / 5
 	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
 	on := []Port{Default, Ring}
 	for _, port := range on {
