@@ -11,7 +11,7 @@ import (
 //	body  = nothing                      Nil NilArray None OK
 //	      = zigzag varint                Int Bool
 //	      = 8 bytes, big-endian          Double Decimal
-//	      = uvarint length | bytes       Simple Error Bulk BigNumber Verbatim
+//	      = uvarint length | bytes       Simple Error Bulk BigNumber Verbatim LongDouble
 //	      = uvarint count | values       Array Map Set Push Pairs Keyed
 //
 // The kinds' numbers here are of this form alone and never change.
@@ -35,6 +35,7 @@ const (
 	compactPairs
 	compactKeyed
 	compactDecimal
+	compactLongDouble
 )
 
 // compactKinds has the Kind of each number.
@@ -43,7 +44,7 @@ var compactKinds = [...]Kind{
 	compactBool: KindBool, compactDouble: KindDouble, compactSimple: KindSimple, compactError: KindError, compactBulk: KindBulk,
 	compactBigNumber: KindBigNumber, compactVerbatim: KindVerbatim, compactArray: KindArray, compactMap: KindMap,
 	compactSet: KindSet, compactPush: KindPush, compactPairs: KindPairs, compactKeyed: KindKeyed,
-	compactDecimal: KindDecimal,
+	compactDecimal: KindDecimal, compactLongDouble: KindLongDouble,
 }
 
 // compactNumbers has the number of each Kind, 0 for a kind that cannot travel.

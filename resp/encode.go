@@ -48,7 +48,7 @@ func appendRESP2(dst []byte, v *Value) []byte {
 	switch v.Kind {
 	case KindNilArray:
 		return append(dst, "*-1\r\n"...)
-	case KindDouble, KindDecimal:
+	case KindDouble, KindDecimal, KindLongDouble:
 		var buf [32]byte
 		return appendBulk(dst, v.AppendFloat(buf[:0]))
 	case KindBool:
@@ -63,7 +63,7 @@ func appendRESP3(dst []byte, v *Value) []byte {
 	switch v.Kind {
 	case KindNilArray:
 		return append(dst, "_\r\n"...)
-	case KindDouble, KindDecimal:
+	case KindDouble, KindDecimal, KindLongDouble:
 		dst = v.AppendFloat(append(dst, ','))
 		return append(dst, '\r', '\n')
 	case KindBool:
@@ -144,8 +144,11 @@ func appendLine(dst []byte, mark byte, s string) []byte {
 	return append(dst, '\r', '\n')
 }
 
-// AppendFloat appends the digits of a KindDouble or a KindDecimal.
+// AppendFloat appends the digits of a KindDouble, a KindDecimal or a KindLongDouble.
 func (v Value) AppendFloat(dst []byte) []byte {
+	if v.Kind == KindLongDouble {
+		return append(dst, v.Str...)
+	}
 	f := v.Float()
 	if v.Kind == KindDouble || math.IsInf(f, 0) || math.IsNaN(f) {
 		return AppendDouble(dst, f)

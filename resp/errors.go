@@ -130,6 +130,11 @@ func UnknownClientType(t []byte) Error {
 	return Error("ERR Unknown client type '" + cString(t) + "'")
 }
 
+// UnknownLetters refuses the value of FLAGS or CAPA in a filter of clients.
+func UnknownLetters(of, filter string, value []byte) Error {
+	return Error("ERR Unknown " + of + " found in the " + filter + " filter: " + cString(value))
+}
+
 // NoSuchUser refuses a USER of CLIENT KILL.
 func NoSuchUser(name []byte) Error { return Error("ERR No such user '" + cString(name) + "'") }
 

@@ -193,8 +193,8 @@ func (b *KeyBegin) at(args [][]byte) (int, bool) {
 func variableFlags(name string, args [][]byte) KeyFlags {
 	switch name {
 	case "set":
-		// GET shows the old value, IFEQ and IFNE something of it.
-		if hasOption(args, 3, "get", "ifeq", "ifne") {
+		// GET shows the old value, a comparison something of it.
+		if hasOption(args, 3, "get", "ifeq", "ifne", "ifdeq", "ifdne") {
 			return KeyRW | KeyAccess | KeyUpdate
 		}
 		if hasOption(args, 3, "ctx") { // the values that the context does not cover stay

@@ -3,8 +3,6 @@ package resp
 import "strings"
 
 // fromLater are the commands and subcommands that Redis added after 7.0.
-//
-// Redis also gives DELEX the conditions IFDEQ and IFDNE, which are not served.
 var fromLater = []Command{
 	{
 		Name: "delex", Arity: -2,
@@ -12,14 +10,34 @@ var fromLater = []Command{
 		FirstKey: 1, LastKey: 1, Step: 1,
 		Categories: CatWrite | CatString | CatFast,
 		KeySpecs:   firstKey(KeyRW | KeyDelete | KeyVariableFlags),
-		Docs:       &Doc{Since: "8.4.0", Group: "string", Args: "key#0 [condition(IFEQ=ifeq-value|IFNE=ifne-value)]"},
+		Docs:       &Doc{Since: "8.4.0", Group: "string", Args: "key#0 [condition(IFEQ=ifeq-value|IFNE=ifne-value|IFDEQ=ifdeq-digest|IFDNE=ifdne-digest)]"},
+	},
+	{
+		Name: "digest", Arity: 2,
+		Flags:    ReadOnly | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatRead | CatString | CatFast,
+		KeySpecs:   firstKey(KeyRO | KeyAccess),
+		Docs:       &Doc{Since: "8.4.0", Group: "string", Args: "key#0"},
+	},
+	{
+		Name: "increx", Arity: -2,
+		Flags:    Write | DenyOOM | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatWrite | CatString | CatFast,
+		KeySpecs:   firstKey(KeyRW | KeyAccess | KeyUpdate),
+		Docs: &Doc{
+			Since: "8.8.0", Group: "string",
+			Args: "key#0 [increment(BYFLOAT=float:double|BYINT=integer:integer)] [SATURATE] [LBOUND=lowerbound] [UBOUND=upperbound] " +
+				"[expiration(" + expiryTimes + "|PERSIST)] [ENX]",
+		},
 	},
 	{ // of Valkey
 		Name: "delifeq", Arity: 3,
 		Flags:    Write | Fast,
 		FirstKey: 1, LastKey: 1, Step: 1,
 		Categories: CatWrite | CatString | CatFast,
-		KeySpecs:   firstKey(KeyRW | KeyAccess | KeyDelete),
+		KeySpecs:   firstKey(KeyRM | KeyDelete),
 		Docs:       &Doc{Since: "9.0.0", Group: "string", Args: "key#0 value"},
 	},
 	{
@@ -89,7 +107,7 @@ var fromLater = []Command{
 		KeySpecs:   firstKey(KeyRW | KeyUpdate),
 		Docs: &Doc{
 			Since: "8.0.0", Group: "hash",
-			Args: "key#0 [condition(FNX|FXX)] [expiration(" + expiryTimes + "|KEEPTTL)] FIELDS=fields(numfields:integer data(field value)+)",
+			Args: "key#0 [key-condition(NX|XX)] [condition(FNX|FXX)] [expiration(" + expiryTimes + "|KEEPTTL)] FIELDS=fields(numfields:integer data(field value)+)",
 		},
 	},
 }
@@ -133,7 +151,7 @@ func firstKey(flags KeyFlags) []KeySpec {
 // and Rondo's CTX beside NX and XX.
 func docSetConditions(set *Doc) *Doc {
 	d := *set
-	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0|CTX=context@0.1.0", 1))
+	d.Args = Args(strings.Replace(string(d.Args), "NX|XX", "NX|XX|IFEQ=ifeq-value@8.4.0|IFNE=ifne-value@8.4.0|IFDEQ=ifdeq-digest@8.4.0|IFDNE=ifdne-digest@8.4.0|CTX=context@0.1.0", 1))
 	return &d
 }
 

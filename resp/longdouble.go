@@ -126,6 +126,30 @@ func (x LongDouble) Add(y LongDouble) (LongDouble, bool) {
 	return z, true
 }
 
+// MaxLongDouble returns the greatest finite LongDouble.
+func MaxLongDouble() LongDouble {
+	var x LongDouble
+	x.f.SetPrec(longDoublePrec).SetUint64(math.MaxUint64)
+	x.f.SetMantExp(&x.f, longDoubleMaxExp-longDoublePrec)
+	return x
+}
+
+// Neg is -x.
+func (x LongDouble) Neg() LongDouble {
+	var z LongDouble
+	z.f.Neg(&x.f)
+	return z
+}
+
+// Less reports whether x < y.
+func (x LongDouble) Less(y LongDouble) bool { return x.f.Cmp(&y.f) < 0 }
+
+// IsInf reports whether x is infinite.
+func (x LongDouble) IsInf() bool { return x.f.IsInf() }
+
+// Value is x as a floating-point reply, with the digits of AppendText.
+func (x LongDouble) Value() Value { return Value{Kind: KindLongDouble, Str: string(x.AppendText(nil))} }
+
 // AppendText appends x as INCRBYFLOAT replies it: 17 decimals (C's %.17Lf)
 // without the zeros at the end, and no negative zero.
 func (x LongDouble) AppendText(dst []byte) []byte {

@@ -3,6 +3,7 @@ package resp
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"unsafe"
 )
 
@@ -11,27 +12,28 @@ import (
 type Kind uint8
 
 const (
-	KindUnset     Kind = iota // the zero Value: somebody forgot to reply
-	KindNone                  // no reply at all (CLIENT REPLY OFF, a push already sent)
-	KindNil                   // $-1, the missing string
-	KindNilArray              // *-1, the missing array (EXEC after a touched WATCH)
-	KindSimple                // Str
-	KindError                 // Str, code first, without '-'
-	KindInt                   // Int
-	KindBulk                  // Str
-	KindArray                 // Elems
-	KindMap                   // Elems = k, v, k, v
-	KindSet                   // Elems
-	KindPush                  // Elems
-	KindDouble                // Int = math.Float64bits
-	KindBool                  // Int = 0 or 1
-	KindBigNumber             // Str = decimal digits
-	KindVerbatim              // Str = text, always of format txt
-	KindPairs                 // Elems = k, v, k, v: an array of pairs in RESP3
-	KindEncoded               // Str = a whole reply in the connection's protocol, written as it is
-	KindBulks                 // an array of Int strings; Str = these, encoded
-	KindKeyed                 // Elems = k, v, k, v: a map in RESP3, an array of pairs in RESP2
-	KindDecimal               // as KindDouble, but written without an exponent
+	KindUnset      Kind = iota // the zero Value: somebody forgot to reply
+	KindNone                   // no reply at all (CLIENT REPLY OFF, a push already sent)
+	KindNil                    // $-1, the missing string
+	KindNilArray               // *-1, the missing array (EXEC after a touched WATCH)
+	KindSimple                 // Str
+	KindError                  // Str, code first, without '-'
+	KindInt                    // Int
+	KindBulk                   // Str
+	KindArray                  // Elems
+	KindMap                    // Elems = k, v, k, v
+	KindSet                    // Elems
+	KindPush                   // Elems
+	KindDouble                 // Int = math.Float64bits
+	KindBool                   // Int = 0 or 1
+	KindBigNumber              // Str = decimal digits
+	KindVerbatim               // Str = text, always of format txt
+	KindPairs                  // Elems = k, v, k, v: an array of pairs in RESP3
+	KindEncoded                // Str = a whole reply in the connection's protocol, written as it is
+	KindBulks                  // an array of Int strings; Str = these, encoded
+	KindKeyed                  // Elems = k, v, k, v: a map in RESP3, an array of pairs in RESP2
+	KindDecimal                // as KindDouble, but written without an exponent
+	KindLongDouble             // as KindDouble, but Str = the digits
 )
 
 // Value is one reply. It is passed by value: the common kinds need no
@@ -171,8 +173,14 @@ func (v Value) IsError() bool { return v.Kind == KindError }
 // IsNil tells whether v is either of the two nils.
 func (v Value) IsNil() bool { return v.Kind == KindNil || v.Kind == KindNilArray }
 
-// Float is the number of a KindDouble or a KindDecimal.
-func (v Value) Float() float64 { return math.Float64frombits(uint64(v.Int)) }
+// Float is the number of a KindDouble, a KindDecimal or a KindLongDouble.
+func (v Value) Float() float64 {
+	if v.Kind == KindLongDouble {
+		f, _ := strconv.ParseFloat(v.Str, 64) // infinite if it is out of range
+		return f
+	}
+	return math.Float64frombits(uint64(v.Int))
+}
 
 // SimpleSet is a set of status replies, as Redis sends flags.
 func SimpleSet(names []string) Value {

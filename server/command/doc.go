@@ -15,7 +15,7 @@
 //
 // Replies and error texts are those of Redis 7.0.15, also in which of several errors is told. Redis checks arguments when
 // a command runs, and so most wrong arguments are told by the parser, before any key is looked at; where Redis looks at the
-// key first (GETEX with a bad expiry on a missing key is nil), Eval decides. SET's IFEQ and IFNE and DELEX are of Redis 8.4.
+// key first (GETEX with a bad expiry on a missing key is nil), Eval decides. SET's comparisons and DELEX are of Redis 8.4.
 //
 // A few replies differ on purpose:
 //

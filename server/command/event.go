@@ -199,6 +199,8 @@ type touch struct {
 	deleted       bool
 	altered       bool // an element is new, or has another value
 	expires       bool // it got an expiry
+	persists      bool // its expiry was removed
+	counted       bool // its counter was incremented
 }
 
 func (t *touch) note(c *object.Change) {
@@ -208,8 +210,9 @@ func (t *touch) note(c *object.Change) {
 	}
 	t.deleted = c.Clear == object.ClearAll
 	if c.SetExpiry {
-		t.expires = c.ExpireAt != 0
+		t.expires, t.persists = c.ExpireAt != 0, c.ExpireAt == 0
 	}
+	t.counted = t.counted || c.Add
 }
 
 func (o *noting) add(class EventClass, name string, t *touch) {

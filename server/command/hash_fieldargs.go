@@ -33,6 +33,7 @@ type fieldOptions struct {
 	when    deadline // the zero value if no time is given
 	persist bool     // PERSIST, or KEEPTTL
 	only    expireOption
+	key     condition // NX or XX of HSETEX, as in Valkey
 	// bad is what is wrong with the first argument that is. A time before it may be too late, which comes first.
 	bad resp.Error
 }
@@ -46,7 +47,7 @@ type fieldSyntax struct {
 	twice   resp.Error // that, or a time, beside another
 	few     resp.Error // FIELDS is the last argument
 	bad     resp.Error // a bad number of fields
-	options bool       // NX, XX, GT and LT; else, with two arguments a field, FNX and FXX
+	options bool       // NX, XX, GT and LT; else, with two arguments a field, FNX, FXX, NX and XX
 }
 
 var (
@@ -83,6 +84,13 @@ func (s fieldSyntax) next(o *fieldOptions, args [][]byte) [][]byte {
 		o.only |= only
 		return args[1:]
 	}
+	if when := s.keyCondition(arg); when != always {
+		if o.key != always && o.key != when {
+			o.bad = resp.ErrSyntax
+		}
+		o.key = when
+		return args[1:]
+	}
 	form := deadlineWord(arg)
 	other := s.other != "" && isWord(arg, s.other)
 	switch {
@@ -111,6 +119,16 @@ func (s fieldSyntax) condition(arg []byte) expireOption {
 		return onlyWith
 	}
 	return 0
+}
+
+func (s fieldSyntax) keyCondition(arg []byte) condition {
+	switch {
+	case s.step == 2 && isWord(arg, "nx"):
+		return ifAbsent
+	case s.step == 2 && isWord(arg, "xx"):
+		return ifExists
+	}
+	return always
 }
 
 // fields reads FIELDS numfields field ...

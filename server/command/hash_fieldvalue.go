@@ -57,6 +57,9 @@ func parseHSetEx(args [][]byte, db uint8) (Op, resp.Value) {
 
 // evalHSetEx: https://redis.io/commands/hsetex
 func evalHSetEx(o fieldCall, k *object.KeyState, m *object.Mutation) resp.Value {
+	if o.key != always && k.Exists() != (o.key == ifExists) {
+		return resp.Int(0)
+	}
 	for i := range o.elements {
 		_, found := k.Element(o.elements[i].Sub)
 		if o.only == onlyWithout && found || o.only == onlyWith && !found {

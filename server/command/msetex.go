@@ -88,8 +88,3 @@ func (o *mSetEx) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	}
 	return resp.Int(1)
 }
-
-// parseDelIfEq parses DELIFEQ of Valkey 9.0, which is DELEX with IFEQ: https://valkey.io/commands/delifeq
-func parseDelIfEq(args [][]byte, db uint8) (Op, resp.Value) {
-	return parseDelEx([][]byte{args[0], args[1], []byte("ifeq"), args[2]}, db)
-}

@@ -61,49 +61,12 @@ func setExpiring(command string, form deadlineForm) Parser {
 	}
 }
 
-// condition is what a conditional SET or DELEX asks of the key.
-type condition uint8
-
-const (
-	always   condition = iota
-	ifAbsent           // NX
-	ifExists           // XX
-	ifEqual            // IFEQ
-	ifOther            // IFNE
-)
-
-// conditionWord reads the name of a condition that compares.
-func conditionWord(arg []byte) condition {
-	switch {
-	case isWord(arg, "ifeq"):
-		return ifEqual
-	case isWord(arg, "ifne"):
-		return ifOther
-	}
-	return always
-}
-
-// holds decides the condition. A missing key is equal to nothing: IFEQ fails on it and IFNE holds.
-func (c condition) holds(t object.Text, found bool, match []byte) bool {
-	switch c {
-	case ifAbsent:
-		return !found
-	case ifExists:
-		return found
-	case ifEqual:
-		return found && equalText(t, match)
-	case ifOther:
-		return !found || !equalText(t, match)
-	}
-	return true
-}
-
-// set is SET with options that make it look: https://redis.io/commands/set. IFEQ and IFNE are of Redis 8.4: compare and
+// set is SET with options that make it look: https://redis.io/commands/set. IFEQ, IFNE, IFDEQ and IFDNE are of Redis 8.4: compare and
 // set, exclusive of each other and of NX and XX; GET replies the old value whether or not the condition holds.
 type set struct {
 	oneKey
 	value    []byte
-	match    []byte // of IFEQ and IFNE
+	match    []byte // of a condition that compares
 	context  []byte // of CTX
 	deadline deadline
 	when     condition
@@ -149,7 +112,7 @@ func (o *set) parseOptions(args [][]byte) (err resp.Error) {
 			o.get = true
 		case isWord(arg, "ctx") && !o.withCtx && len(args) > 1:
 			o.withCtx, o.context, used = true, args[1], 2
-		case conditionWord(arg) != always && o.when == always && len(args) > 1:
+		case conditionWord(arg) != always && (o.when == always || o.when == conditionWord(arg)) && len(args) > 1:
 			o.when, o.match, used = conditionWord(arg), args[1], 2
 		default:
 			return resp.ErrSyntax
@@ -170,14 +133,16 @@ func (o *set) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Va
 	}
 	var t object.Text
 	found := k.Exists()
-	if o.get || o.when == ifEqual || o.when == ifOther {
+	if o.get || o.when.compares() {
 		var err resp.Error
 		if t, found, err = textOf(k); err != "" {
 			return err.Value()
 		}
 	}
-	done := o.when.holds(t, found, o.match)
+	done, err := o.when.holds(t, found, o.match)
 	switch {
+	case err != "":
+		return err.Value()
 	case done && o.keepTTL:
 		m.SetKeepTTL(0, o.value)
 	case done:

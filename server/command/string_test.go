@@ -108,7 +108,7 @@ func TestSetCompare(t *testing.T) {
 		SET k v NX IFEQ 1 -> -ERR syntax error
 		SET k v IFEQ 1 XX -> -ERR syntax error
 		SET k v IFEQ 1 IFNE 2 -> -ERR syntax error
-		SET k v IFDEQ 0123456789abcdef -> -ERR syntax error
+		SET k v IFDEQ 0123456789abcdef -> $-1
 		DELEX k IFEQ 5 -> :0
 		DELEX k IFNE 6 -> :0
 		DELEX k ifeq 6 -> :1
@@ -120,7 +120,7 @@ func TestSetCompare(t *testing.T) {
 		DELEX k -> :0
 		DELEX k IFEQ -> -ERR wrong number of arguments for 'delex' command
 		DELEX k IFEQ a b -> -ERR wrong number of arguments for 'delex' command
-		DELEX k IFDEQ a -> -ERR syntax error
+		DELEX k IFDEQ a -> :0
 	`)
 }
 

@@ -43,6 +43,7 @@ func stringCommands(l Limits) []Command {
 		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil, notify: notifyExpiry},
 		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil, notify: notifyAs("set")},
 		{Name: "mget", Parse: onlyKeys(evalMGet), Split: SplitArray, Hits: HitEach},
+		{Name: "digest", Parse: onlyKey(object.TypeString, evalDigest), Hits: HitUnlessNil},
 		{Name: "strlen", Parse: parseStrlen, Hits: HitSeen},
 		{Name: "getrange", Parse: parseGetRange, Hits: HitSeen},
 		{Name: "substr", Parse: parseGetRange, Hits: HitSeen},
@@ -66,6 +67,7 @@ func stringCommands(l Limits) []Command {
 		{Name: "incrby", Parse: parseIncrBy},
 		{Name: "decrby", Parse: parseDecrBy, notify: notifyAs("incrby")},
 		{Name: "incrbyfloat", Parse: parseIncrByFloat},
+		{Name: "increx", Parse: parseIncrEx, notify: notifyIncrEx},
 	}
 }
 

@@ -48,7 +48,7 @@ func (c *converter) toLua(v *resp.Value) lua.Value {
 		return c.list(v.Elems)
 	case resp.KindKeyed:
 		return c.pairs(v.Elems)
-	case resp.KindDouble, resp.KindDecimal:
+	case resp.KindDouble, resp.KindDecimal, resp.KindLongDouble:
 		var digits [32]byte
 		return s.StringFromBytes(v.AppendFloat(digits[:0]))
 	case resp.KindBool:
@@ -85,7 +85,7 @@ func (c *converter) toLua3(v *resp.Value) lua.Value {
 		return wrap(s, "set", t.Value())
 	case resp.KindPairs:
 		return c.pairs(v.Elems)
-	case resp.KindDouble, resp.KindDecimal:
+	case resp.KindDouble, resp.KindDecimal, resp.KindLongDouble:
 		return wrap(s, "double", lua.Number(v.Float()))
 	case resp.KindBool:
 		return lua.Bool(v.Int != 0)

@@ -140,6 +140,7 @@ func Rondo() Rules {
 			"github.com/prometheus/client_golang": {"server", "cmd/internal/node"},
 			"github.com/prometheus/client_model":  {"server"},
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
+			"github.com/zeebo/xxh3":               {"server/command"},
 			"github.com/klauspost/compress":       {"cluster/wire", "cluster/peer"},
 			"pgregory.net/rapid":                  {"engine/enginetest"},
 			"golang.org/x/sys":                    {"bench", "bench/proc", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "server/conn", "cmd/..."},
