@@ -90,9 +90,13 @@ func TestExpiryOnFullDisk(t *testing.T) {
 // rowLog is a RowWatch that notes the keys. It is used under the mutex of one partition.
 type rowLog struct{ changed []string }
 
-func (*rowLog) Watches() bool               { return true }
-func (*rowLog) Flushed()                    {}
-func (l *rowLog) Changed(key []byte, _ any) { l.changed = append(l.changed, string(key)) }
+func (*rowLog) Watches() bool { return true }
+func (*rowLog) Flushed()      {}
+func (l *rowLog) Changed(keys [][]byte, _ any) {
+	for _, key := range keys {
+		l.changed = append(l.changed, string(key))
+	}
+}
 
 // Clients keep copies of hashes, so they must hear when fields go.
 func TestExpiredFieldsAreToldOf(t *testing.T) {

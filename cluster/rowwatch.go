@@ -9,8 +9,8 @@ import (
 type RowWatch interface {
 	// Watches reports whether anybody wants to hear. It is called for every batch.
 	Watches() bool
-	// Changed reports that rows of a key were stored. by is the operation that this node ran, if it was a single one; else nil.
-	Changed(key []byte, by any)
+	// Changed reports that rows of these keys were stored in one batch. by is the operation that this node ran, if it was a single one; else nil.
+	Changed(keys [][]byte, by any)
 	// Flushed reports that a database was cleared, as far as a partition holds it.
 	Flushed()
 }
@@ -29,17 +29,20 @@ func (n *Node) tellRows(writes []object.Write, ops []dynamo.Storer) {
 	if len(ops) == 1 {
 		by = ops[0]
 	}
-	last, flushed := "", false
+	var keys [][]byte
+	flushed := false
 	for i := range writes {
 		key, err := object.ParseRowKey(writes[i].Key)
 		switch {
 		case err != nil: // a hint, or the node's own state
 		case key.Database:
 			flushed = true
-		case string(key.Ref.Name) != last || i == 0: // the rows of a key follow each other
-			last = string(key.Ref.Name)
-			watch.Changed(key.Ref.Name, by)
+		case len(keys) == 0 || string(key.Ref.Name) != string(keys[len(keys)-1]): // the rows of a key follow each other
+			keys = append(keys, key.Ref.Name)
 		}
+	}
+	if len(keys) > 0 {
+		watch.Changed(keys, by)
 	}
 	if flushed {
 		watch.Flushed()

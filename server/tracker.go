@@ -4,7 +4,6 @@ import (
 	"hash/maphash"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,20 +45,22 @@ func newTracker(s *Server) *tracker {
 func (t *tracker) Watches() bool { return t.clients.Load() > 0 }
 
 // Changed implements cluster.RowWatch.
-func (t *tracker) Changed(key []byte, by any) {
+func (t *tracker) Changed(keys [][]byte, by any) {
 	var writer *clientCache
 	if s, ok := by.(*step); ok && s.writer != nil {
 		writer = s.writer.cache
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.changes.add(key)
-	if k := t.table.keys[string(key)]; k != nil {
-		t.forgetLocked(k, writer)
+	for _, key := range keys {
+		t.changes.add(key)
+		if k := t.table.keys[string(key)]; k != nil {
+			t.forgetLocked(k, writer)
+		}
 	}
 	for c := range t.casters {
-		if c != writer && c.follower.wants(string(key)) {
-			c.follower.invalidate(key)
+		if c != writer {
+			c.follower.broadcast(keys)
 		}
 	}
 }
@@ -316,9 +317,19 @@ type follower struct {
 	cache *clientCache // its fields are guarded by the tracker
 }
 
-// wants reports whether a client with BCAST hears of a key.
-func (f *follower) wants(key string) bool {
-	return slices.ContainsFunc(f.prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
+// broadcast tells a client with BCAST to forget the keys that have its prefixes: in one message for each prefix, as Redis does.
+func (f *follower) broadcast(keys [][]byte) {
+	for _, prefix := range f.prefixes {
+		var names []resp.Value
+		for _, key := range keys {
+			if len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix {
+				names = append(names, resp.Bulk(key))
+			}
+		}
+		if len(names) > 0 {
+			f.push(resp.Array(names...))
+		}
+	}
 }
 
 // invalidationChannel is what RESP2 clients subscribe to for the invalidations of other connections.
@@ -326,6 +337,15 @@ const invalidationChannel = "__redis__:invalidate"
 
 // invalidate tells the client to forget a key, or all with nil. It never waits.
 func (f *follower) invalidate(key []byte) {
+	if key == nil {
+		f.push(resp.Nil())
+	} else {
+		f.push(resp.Array(resp.Bulk(key)))
+	}
+}
+
+// push sends one invalidation message. It never waits.
+func (f *follower) push(keys resp.Value) {
 	to := f.session
 	if f.to != nil {
 		to = f.to
@@ -338,10 +358,6 @@ func (f *follower) invalidate(key []byte) {
 	proto := int(to.shownRES.Load())
 	if o == nil || proto == 2 && (f.to == nil || !to.listening()) {
 		return
-	}
-	keys := resp.Nil()
-	if key != nil {
-		keys = resp.Array(resp.Bulk(key))
 	}
 	push := resp.Push(resp.BulkString("invalidate"), keys)
 	if proto == 2 {

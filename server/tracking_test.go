@@ -71,6 +71,9 @@ func TestTracking(t *testing.T) {
 	c.want("OK", words("CLIENT TRACKING ON BCAST PREFIX a PREFIX k")...)
 	w.want("OK", "MSET", "b", "1", "k", "1")
 	c.next(forgetK)
+	w.want("OK", "MSET", "a1", "1", "k", "1", "a2", "1")
+	c.next(`["invalidate" ["a1" "a2"]]`)
+	c.next(forgetK)
 
 	c.want("OK", "CLIENT", "TRACKING", "OFF")
 	c.want("OK", "CLIENT", "TRACKING", "ON", "OPTIN")
