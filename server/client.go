@@ -61,7 +61,7 @@ func clientSetInfo(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.lastCmd.Store(c) // the command shows itself, in EXEC too
-	f, bad := parseListFilter(args[2:])
+	f, bad := filterParser{known: knownUser(s.srv)}.parse(args[2:])
 	if bad != "" {
 		return bad.Value()
 	}
@@ -78,23 +78,27 @@ func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 	return resp.Verbatim(string(b))
 }
 
+func knownUser(s *Server) func(string) bool {
+	return func(user string) bool { return s.users.Get(user) != nil }
+}
+
 // clientKill closes connections. In its old form, with an address as the only argument, it may close its own connection, and
 // replies OK or an error. In the newer form it replies with the number of closed connections.
 func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	old := len(args) == 3
 	f := clientFilter{}
 	if old {
-		f.addr = string(args[2])
+		f = addressFilter(string(args[2]))
 	} else {
 		var bad resp.Error
-		if f, bad = parseKillFilter(args[2:], func(user string) bool { return s.srv.users.Get(user) != nil }); bad != "" {
+		if f, bad = (filterParser{known: knownUser(s.srv), kill: true}).parse(args[2:]); bad != "" {
 			return bad.Value()
 		}
 	}
 	killed := 0
 	for _, o := range s.srv.sessions.shown() {
 		info := o.describe()
-		if f.addr == "" && old || !f.matches(&info, s.id) {
+		if !f.matches(&info, s.id) {
 			continue
 		}
 		killed++
@@ -203,5 +207,13 @@ func clientUnblock(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.Int(0)
 }
 
-// clientCapa is CLIENT CAPA of Valkey, which ignores capabilities that it does not know. Rondo has no use for any: it never sends REDIRECT.
-func clientCapa(*session, *resp.Command, [][]byte) resp.Value { return resp.OK() }
+// clientCapa is CLIENT CAPA of Valkey, which ignores capabilities that it does not know. Rondo never sends REDIRECT, so only the filter
+// CAPA of CLIENT LIST and CLIENT KILL uses that capability.
+func clientCapa(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	s.attrs.mu.Lock()
+	defer s.attrs.mu.Unlock()
+	for _, capability := range args[2:] {
+		s.attrs.redirects = s.attrs.redirects || resp.EqualFold(capability, "redirect")
+	}
+	return resp.OK()
+}

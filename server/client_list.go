@@ -2,12 +2,10 @@ package server
 
 import (
 	"fmt"
-	"strings"
 	"time"
 	"unsafe"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/resp"
 )
 
 // clientInfo is one connection as CLIENT LIST shows it.
@@ -26,6 +24,7 @@ type clientInfo struct {
 	memory      clientMemory
 	subs        [4]int32 // subscriptions, by topic
 	redir       int64
+	redirects   bool // CLIENT CAPA redirect
 }
 
 // clientMemory is the memory that the server holds for a client, in bytes. It leaves out what lasts no longer than one command,
@@ -78,6 +77,7 @@ func (s *session) describe() clientInfo {
 	s.attrs.mu.Lock()
 	c.name, c.libName, c.libVer = s.attrs.name, s.attrs.libName, s.attrs.libVer
 	noEvict, noTouch := s.attrs.noEvict, s.attrs.noTouch
+	c.redirects = s.attrs.redirects
 	s.attrs.mu.Unlock()
 	var flags []byte
 	if s.srv.monitors.has(s.id) {
@@ -148,16 +148,6 @@ func (m *clientMemory) events() string {
 	return "r"
 }
 
-// clientFilter chooses connections for CLIENT LIST and CLIENT KILL.
-type clientFilter struct {
-	ids         map[int64]bool // nil: any
-	kind        string         // normal, master, slave, pubsub; empty: any
-	addr, laddr string
-	user        string
-	maxAge      int64 // minimum age in seconds; 0: any
-	skipMe      bool
-}
-
 // kind returns the client's type: normal, or pubsub with subscriptions. There are no others.
 func (c *clientInfo) kind() string {
 	if c.listening() {
@@ -165,115 +155,3 @@ func (c *clientInfo) kind() string {
 	}
 	return "normal"
 }
-
-// matches reports whether the filter selects c. self is the id of the client that asks.
-func (f *clientFilter) matches(c *clientInfo, self int64) bool {
-	switch {
-	case f.ids != nil && !f.ids[c.id],
-		f.kind != "" && f.kind != c.kind(),
-		f.addr != "" && f.addr != c.addr,
-		f.laddr != "" && f.laddr != c.laddr,
-		f.user != "" && f.user != c.user,
-		f.maxAge > 0 && c.age < f.maxAge,
-		f.skipMe && c.id == self:
-		return false
-	}
-	return true
-}
-
-// parseClientType reads the TYPE of a filter. Replica is a synonym of slave.
-func parseClientType(arg []byte) (string, resp.Error) {
-	switch t := strings.ToLower(string(arg)); t {
-	case "normal", "master", "slave", "pubsub":
-		return t, ""
-	case "replica":
-		return "slave", ""
-	}
-	return "", resp.UnknownClientType(arg)
-}
-
-// parseListFilter reads the arguments of CLIENT LIST.
-func parseListFilter(args [][]byte) (clientFilter, resp.Error) {
-	var f clientFilter
-	switch {
-	case len(args) == 0:
-		return f, ""
-	case len(args) == 2 && resp.EqualFold(args[0], "type"):
-		var bad resp.Error
-		f.kind, bad = parseClientType(args[1])
-		return f, bad
-	case len(args) > 1 && resp.EqualFold(args[0], "id"):
-		f.ids = make(map[int64]bool)
-		for _, a := range args[1:] {
-			id, ok := resp.ParseInt(a)
-			if !ok {
-				return f, resp.ErrClientID
-			}
-			f.ids[id] = true
-		}
-		return f, ""
-	}
-	return f, resp.ErrSyntax
-}
-
-// parseKillFilter reads the arguments of CLIENT KILL in its newer form. known reports whether a user exists.
-func parseKillFilter(args [][]byte, known func(user string) bool) (clientFilter, resp.Error) {
-	f := clientFilter{skipMe: true}
-	if len(args)%2 != 0 {
-		return f, resp.ErrSyntax
-	}
-	for ; len(args) > 0; args = args[2:] {
-		if resp.EqualFold(args[0], "user") && !known(string(args[1])) {
-			return f, resp.NoSuchUser(args[1])
-		}
-		if bad := f.option(args[0], args[1]); bad != "" {
-			return f, bad
-		}
-	}
-	return f, ""
-}
-
-func (f *clientFilter) option(name, value []byte) (bad resp.Error) {
-	switch strings.ToLower(string(name)) {
-	case "id":
-		id, ok := resp.ParseInt(value)
-		if !ok || id < 1 {
-			return resp.ErrClientIDPos
-		}
-		f.ids = map[int64]bool{id: true}
-	case "type":
-		f.kind, bad = parseClientType(value)
-	case "addr":
-		f.addr = string(value)
-	case "laddr":
-		f.laddr = string(value)
-	case "user":
-		f.user = string(value)
-	case "maxage": // as in Redis 7.4
-		age, ok := resp.ParseInt(value)
-		if !ok {
-			return errMaxAge
-		}
-		if age <= 0 {
-			return errMaxAgePositive
-		}
-		f.maxAge = age
-	case "skipme":
-		switch {
-		case resp.EqualFold(value, "yes"):
-			f.skipMe = true
-		case resp.EqualFold(value, "no"):
-			f.skipMe = false
-		default:
-			return resp.ErrSyntax
-		}
-	default:
-		return resp.ErrSyntax
-	}
-	return bad
-}
-
-const (
-	errMaxAge         resp.Error = "ERR maxage is not an integer or out of range"
-	errMaxAgePositive resp.Error = "ERR maxage should be greater than 0"
-)

@@ -21,7 +21,7 @@ func TestClientLine(t *testing.T) {
 	}
 }
 
-// The error texts are those of redis-server 7.0.15 for the same arguments; those of MAXAGE are Redis 7.4's.
+// The error texts are those of redis-server 7.0.15 for the same arguments; those of later filters are Valkey 9.1's.
 func TestFilterArguments(t *testing.T) {
 	for _, c := range []struct{ form, args, err string }{
 		{"list", "", ""},
@@ -42,16 +42,22 @@ func TestFilterArguments(t *testing.T) {
 		{"kill", "user default addr 1.2.3.4:5", ""},
 		{"kill", "skipme foo", "ERR syntax error"},
 		{"kill", "SKIPME No LADDR 1.1.1.1:1", ""},
-		{"kill", "maxage x", string(errMaxAge)},
-		{"kill", "maxage 0", string(errMaxAgePositive)},
+		{"kill", "maxage x", "ERR maxage is not an integer or out of range"},
+		{"kill", "maxage 0", "ERR maxage should be greater than 0"},
 		{"kill", "maxage 9 id 3", ""},
 		{"kill", "foo bar", "ERR syntax error"},
+		{"list", "not-user nobody", "ERR No such user 'nobody'"},
+		{"list", "idle 0", "ERR idle should be greater than 0"},
+		{"list", "not-idle 1", "ERR syntax error"},
+		{"list", "not-skipme yes", "ERR syntax error"},
+		{"list", "db x", "ERR DB is not an integer or out of range"},
+		{"list", "not-db 16", "ERR NOT-DB number should be between 0 and 15"},
+		{"list", "flags NqN", "ERR Unknown flags found in the provided filter: NqN"},
+		{"list", "not-capa q", "ERR Unknown capa found in the NOT-CAPA filter: q"},
+		{"list", "id 1 2 type primary", ""},
 	} {
 		args := words(strings.Fields(c.args)...)
-		_, err := parseListFilter(args)
-		if c.form == "kill" {
-			_, err = parseKillFilter(args, isDefault)
-		}
+		_, err := filterParser{known: isDefault, kill: c.form == "kill"}.parse(args)
 		if got := string(err); got != c.err {
 			t.Errorf("%s %s: got %q, want %q", c.form, c.args, got, c.err)
 		}
@@ -61,7 +67,7 @@ func TestFilterArguments(t *testing.T) {
 func isDefault(user string) bool { return user == acl.DefaultUser }
 
 func TestFilterMatches(t *testing.T) {
-	c := clientInfo{id: 5, user: "default", addr: "a:1", laddr: "b:2", age: 100}
+	c := clientInfo{id: 5, user: "default", addr: "a:1", laddr: "b:2", age: 100, idle: 7, name: "n", libName: "lib", flags: "xe", db: 3}
 	for _, k := range []struct {
 		args string
 		self int64
@@ -82,8 +88,20 @@ func TestFilterMatches(t *testing.T) {
 		{"id 5", 5, false}, // the client that asks is spared
 		{"id 5 skipme no", 5, true},
 		{"id 5 addr a:2", 1, false}, // all conditions must hold
+		{"id 4 5 db 3", 1, true},
+		{"not-id 4 5", 1, false},
+		{"not-id 4 not-db 0 not-type pubsub", 1, true},
+		{"db 0 db 3", 1, true}, // the last of a name counts
+		{"idle 7 ip a name n lib-name lib flags ex", 1, true},
+		{"idle 8", 1, false},
+		{"ip b", 1, false},
+		{"not-name n", 1, false},
+		{"lib-ver lib", 1, false},
+		{"flags xP", 1, false},
+		{"not-flags xP", 1, true},
+		{"capa r", 1, false},
 	} {
-		f, err := parseKillFilter(words(strings.Fields(k.args)...), isDefault)
+		f, err := filterParser{known: isDefault, kill: true}.parse(words(strings.Fields(k.args)...))
 		if err != "" {
 			t.Fatal(err)
 		}

@@ -55,7 +55,7 @@ func TestConfig(t *testing.T) {
 	b := newRig(t, func(o *Options) { o.Config, o.ConfigFile, o.Settings.MaxClients = table, "rondo.yaml", 100 })
 	c := b.dial(b.forward)
 	c.want(`["maxclients" "100"]`, "CONFIG", "GET", "MaxC*", "maxclients")
-	c.want(`["maxclients" "100" "maxmemory" "0" "maxmemory-policy" "noeviction"]`, "CONFIG", "GET", "max*")
+	c.want(`["maxclients" "100" "maxmemory" "0" "maxmemory-clients" "0" "maxmemory-policy" "noeviction"]`, "CONFIG", "GET", "max*")
 	c.want(`["appendonly" "yes" "save" ""]`, "CONFIG", "GET", "save", "appendonly")
 	c.do("HELLO", "3")
 	c.want(`{"slowlog-max-len" "128"}`, "CONFIG", "GET", "slowlog-*")

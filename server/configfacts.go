@@ -34,9 +34,11 @@ func (s *Server) facts(f mode) []fact {
 		changeable("bind", host),
 		fixed("cluster-enabled", clusterEnabled),
 		fixed("databases", strconv.Itoa(databases)),
+		changeable("key-load-delay", "0"), // a start loads no keys
 		changeable("latency-tracking", "yes"),
 		changeable("latency-tracking-info-percentiles", "50 99 99.9"),
-		changeable("maxmemory", "0"), // the data is on disk, so memory does not limit it
+		changeable("maxmemory", "0"),         // the data is on disk, so memory does not limit it
+		changeable("maxmemory-clients", "0"), // no client is closed to save memory
 		changeable("maxmemory-policy", "noeviction"),
 		changeable("min-replicas-to-write", "0"), // the setting consistency.write takes its place
 		changeable("min-slaves-to-write", "0"),

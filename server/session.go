@@ -175,6 +175,8 @@ type clientAttrs struct {
 	libVer  string
 	noEvict bool
 	noTouch bool
+	// redirects is the capability redirect of CLIENT CAPA.
+	redirects bool
 }
 
 // setName sets the name that CLIENT LIST shows. REQUIRES: validClientName(name).
