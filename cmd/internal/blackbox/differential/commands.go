@@ -14,7 +14,10 @@ type command struct {
 }
 
 func (g *generator) command() command {
-	all := commands()
+	if g.commands == nil {
+		g.commands = commands()
+	}
+	all := g.commands
 	total := 0
 	for _, c := range all {
 		total += c.weight

@@ -41,15 +41,21 @@ func startPair(t *testing.T, port Port, flags ...string) *Pair {
 		p.Rondo = redis()
 		return p
 	}
+	p.Rondo = startSubject(t, port, flags...)
+	return p
+}
+
+// startSubject starts Rondo, and returns the address of a port.
+func startSubject(t *testing.T, port Port, flags ...string) string {
+	t.Helper()
 	if port == Ring {
-		p.Rondo = harness.StartRing(t, 3, harness.Options{Flags: flags}).Nodes[0].Forward
-		return p
+		return harness.StartRing(t, 3, harness.Options{Flags: flags}).Nodes[0].Forward
 	}
 	node := harness.StartRondo(t, harness.Options{Flags: flags})
-	if p.Rondo = node.Clients; port == Forward {
-		p.Rondo = node.Forward
+	if port == Forward {
+		return node.Forward
 	}
-	return p
+	return node.Clients
 }
 
 // TestRandomCommands plays DIFF_COMMANDS random commands of DIFF_SEED, as
@@ -65,7 +71,7 @@ func TestRandomCommands(t *testing.T) {
 	for _, port := range ports() {
 		t.Run(port.String(), func(t *testing.T) {
 			t.Parallel()
-			pair := startPair(t, port)
+			pair := startPair(t, port, "--proto-max-bulk-len", "512mb") // Redis's default, which also limits LCS
 			began, played := time.Now(), 0
 			kinds := map[string]int{}
 			for n := 0; played < commands/len(ports()) || time.Since(began) < soak; n++ {

@@ -16,6 +16,9 @@
 // of one epoch is all that a difference depends on. A seed and an epoch's
 // number make the same script every time.
 //
+// NewStreamEpoch makes epochs of stream commands. NewLaterEpoch makes epochs of
+// the commands that Redis 7.0 lacks, for Redis 8 and for Valkey.
+//
 // NewLargeRound makes scripts of another kind: Lua scripts and transactions of up
 // to 120 reads and writes on collections of up to 3,000 elements.
 //

@@ -16,12 +16,13 @@ type Epoch struct {
 
 // generator makes one epoch.
 type generator struct {
-	rnd     *rand.Rand
-	port    Port
-	lapsing bool // SET may be given an expiry in the past, at which servers forget when they like
-	ttls    map[string]bool
-	conns   []connState
-	last    string // the first key of the last command
+	rnd      *rand.Rand
+	port     Port
+	lapsing  bool // SET may be given an expiry in the past, at which servers forget when they like
+	ttls     map[string]bool
+	conns    []connState
+	last     string    // the first key of the last command
+	commands []command // made at the first use
 }
 
 const epochSteps = 2000
@@ -83,6 +84,8 @@ func (g *generator) before(s Step) (commands [][]string) {
 			key = s.Args[2]
 		}
 		commands = append(commands, []string{"ZUNIONSTORE", key, "1", key, "WEIGHTS", "0"})
+	case len(s.Args) > 1 && strings.HasPrefix(s.name(), "SORT"):
+		commands = append(commands, []string{"HSCAN", s.Args[1], "x"}) // Redis clears errno to parse a cursor: see the reason "sort-errno"
 	case s.name() == "SPOP" && leftToChance(s.Args):
 		commands = append(commands, []string{"DEL", s.Args[1]}, []string{"SADD", s.Args[1], g.element()})
 	}

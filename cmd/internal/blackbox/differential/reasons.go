@@ -17,7 +17,7 @@ type Reason struct {
 // reasons is the written list, in three parts: what no two servers answer
 // alike, what is a server's own, and what Rondo does otherwise on purpose.
 func reasons() []Reason {
-	return slices.Concat(unrepeatable(), own(), deliberate(), payloadReasons(), streamReasons())
+	return slices.Concat(unrepeatable(), own(), deliberate(), payloadReasons(), streamReasons(), laterReasons())
 }
 
 // unrepeatable are differences that two redis-servers show as well.
@@ -147,7 +147,7 @@ func deliberate() []Reason {
 			const denied = " option of SORT denied in Cluster mode"
 			return e.is("SORT", "SORT_RO") && (e.Port == Ring && strings.Contains(e.Rondo.Text, denied) || e.Port == Cluster && strings.Contains(e.Redis.Text, denied))
 		}},
-		{Name: "sort-errno", Text: "SORT of numbers after one out of range: Redis 7.0 takes the earlier error for one of its own", Match: func(e Exchange) bool {
+		{Name: "sort-errno", Text: "SORT of numbers after one out of range: Redis 7.0 takes the earlier error for one of its own", Rare: true, Match: func(e Exchange) bool {
 			return e.is("SORT", "SORT_RO") && e.Redis.Text == "ERR One or more scores can't be converted into double" && allNumbers(e.Rondo.Elems)
 		}},
 		{Name: "minus-zero", Text: "the score -0 is 0, in Redis in small sorted sets only", Match: func(e Exchange) bool {

@@ -36,6 +36,7 @@ func TestReasons(t *testing.T) {
 		{Ring, "sort-patterns", [][]string{{"SADD", "a", "1"}, {"SORT", "a", "BY", "w*"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"ZRANGE", "a", "0", "-1", "WITHSCORES"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"BZPOPMIN", "a", "1"}}},
+		{Forward, "sort-errno", [][]string{{"RPUSH", "a", "1.5"}, {"MULTI"}, {"SCAN", "18446744073709551616"}, {"SORT", "a"}, {"EXEC"}}},
 		{Forward, "cached-count", [][]string{{"PFADD", "a", "1"}, {"PFCOUNT", "a"}, {"GET", "a"}}},
 		{Forward, "switch", [][]string{{"MULTI"}, {"GET", "a"}, {"HELLO", "3"}, {"EXEC"}}},
 		{Forward, "later", [][]string{{"SET", "a", "1"}, {"SET", "a", "2", "IFEQ", "1"}}},

@@ -1,5 +1,7 @@
 package differential
 
+import "strings"
+
 // sortOptions are those that leave nothing to chance: no order is promised without sorting, nor among texts that the locale takes for equal.
 func (g *generator) sortOptions() (args []string) {
 	for range g.rnd.IntN(3) {
@@ -10,7 +12,9 @@ func (g *generator) sortOptions() (args []string) {
 
 func sortArguments(g *generator) []string {
 	if !g.port.inOneSlot() && g.chance(30) { // the patterns name keys that exist if an element is empty
-		return []string{g.anyKey(), "BY", g.key() + "*", "GET", "#", "GET", g.key() + "*", "GET", g.hashKey() + "*->f1"}
+		// Redis reads a pattern up to a zero byte. Without its '*' it would not sort, and return a set in any order.
+		by := strings.ReplaceAll(g.key(), "\x00", "") + "*"
+		return []string{g.anyKey(), "BY", by, "GET", "#", "GET", g.key() + "*", "GET", g.hashKey() + "*->f1"}
 	}
 	if g.chance(40) {
 		return append(anyOneKey(g), g.sortOptions()...)

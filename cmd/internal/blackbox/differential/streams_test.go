@@ -10,20 +10,28 @@ import (
 
 // TestStreams plays random stream commands of DIFF_SEED: one for every five of DIFF_COMMANDS, as many on each port.
 func TestStreams(t *testing.T) {
-	commands := harness.Number(t, "DIFF_COMMANDS", allCommands, shortCommands) / 5
+	start := func(t *testing.T, port Port) *Pair {
+		pair := startPair(t, port)
+		trimExactly(t, pair.Redis)
+		if againstItself() {
+			trimExactly(t, pair.Rondo)
+		}
+		return pair
+	}
+	playEpochs(t, harness.Number(t, "DIFF_COMMANDS", allCommands, shortCommands)/5, start, NewStreamEpoch)
+}
+
+// playEpochs plays whole epochs with at least so many commands: half of them on a standalone node, and half on a cluster.
+func playEpochs(t *testing.T, commands int, start func(*testing.T, Port) *Pair, epoch func(port Port, seed uint64, number int) Epoch) {
 	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
 	on := []Port{Default, Ring}
 	for _, port := range on {
 		t.Run(port.String(), func(t *testing.T) {
 			t.Parallel()
-			pair := startPair(t, port)
-			trimExactly(t, pair.Redis)
-			if againstItself() {
-				trimExactly(t, pair.Rondo)
-			}
+			pair := start(t, port)
 			played, kinds := 0, map[string]int{}
 			for n := 0; played < commands/len(on) && len(kinds) < maxDifferences; n++ {
-				e := NewStreamEpoch(port, seed, n)
+				e := epoch(port, seed, n)
 				d, steps, err := pair.Run(e.Steps, e.Conns)
 				if err != nil {
 					t.Fatalf("epoch %d: %v", n, err)

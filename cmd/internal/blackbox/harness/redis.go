@@ -21,7 +21,13 @@ type Redis struct {
 // and needs one to be installed; see Tool.
 func StartRedis(t testing.TB, args ...string) *Redis {
 	t.Helper()
-	return startRedis(t, func(int) []string { return args }, answersPing)
+	return startRedis(t, Tool(t, "redis-server"), func(int) []string { return args }, answersPing)
+}
+
+// StartRedisProgram is StartRedis for the program at a path: another version of Redis, or Valkey.
+func StartRedisProgram(t testing.TB, program string) *Redis {
+	t.Helper()
+	return startRedis(t, program, func(int) []string { return nil }, answersPing)
 }
 
 // StartRedisCluster starts a redis-server that is a cluster of one: it owns
@@ -29,7 +35,7 @@ func StartRedis(t testing.TB, args ...string) *Redis {
 func StartRedisCluster(t testing.TB, args ...string) *Redis {
 	t.Helper()
 	assigned := false
-	return startRedis(t, func(port int) []string {
+	return startRedis(t, Tool(t, "redis-server"), func(port int) []string {
 		return append([]string{"--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf",
 			"--cluster-announce-ip", "127.0.0.1", "--cluster-announce-port", strconv.Itoa(port)}, args...)
 	}, func(addr string) bool {
@@ -40,9 +46,8 @@ func StartRedisCluster(t testing.TB, args ...string) *Redis {
 	})
 }
 
-func startRedis(t testing.TB, argsFor func(port int) []string, ready func(addr string) bool) *Redis {
+func startRedis(t testing.TB, program string, argsFor func(port int) []string, ready func(addr string) bool) *Redis {
 	t.Helper()
-	program := Tool(t, "redis-server")
 	place := newPlace(t, "redis")
 	r := &Redis{t: t, Log: place.log}
 	t.Cleanup(func() {

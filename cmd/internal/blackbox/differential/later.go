@@ -1,0 +1,167 @@
+package differential
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Successor is a server that has commands which Redis 7.0 lacks. Its value is the variable that names its program.
+type Successor string
+
+// The successors.
+const (
+	Redis8 Successor = "REDIS_8"
+	Valkey Successor = "VALKEY"
+)
+
+// laterEpoch makes an epoch of the commands and options that came after Redis 7.0, on a few keys of one slot.
+type laterEpoch struct{ streamEpoch }
+
+// NewLaterEpoch makes the epoch of a number for a successor: the same for the same seed.
+func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
+	s := &laterEpoch{}
+	s.generator = &generator{rnd: rand.New(rand.NewPCG(seed, uint64(number)<<2|uint64(port))), port: port}
+	s.tag = "{t}x"
+	kinds := []func() []string{s.prepare, s.prepare, s.show, s.show, s.compare, s.increment, s.increment, s.fields, s.fields, s.others}
+	if of == Valkey {
+		kinds = []func() []string{s.prepare, s.show, s.ofValkey}
+	}
+	if s.chance(50) {
+		s.send(Step{Args: []string{"HELLO", "3"}})
+	}
+	for len(s.steps) < epochSteps/4 {
+		calls := make([][]string, s.some(8))
+		for i := range calls {
+			calls[i] = pick(s.generator, kinds)()
+		}
+		switch s.rnd.IntN(8) {
+		case 0:
+			s.send(plainSteps(slices.Concat([][]string{{"MULTI"}}, calls, [][]string{{"EXEC"}}))...)
+		case 1:
+			s.send(s.script("EVAL", calls))
+		default:
+			s.send(plainSteps(calls)...)
+		}
+	}
+	return Epoch{Number: number, Conns: 1, Steps: s.steps}
+}
+
+// The first key mostly holds a string, the second a hash, and the third a sorted set.
+func (s *laterEpoch) text() string   { return s.tag + s.of("1", "1", "1", "1", "1", "1", "1", "2") }
+func (s *laterEpoch) hash() string   { return s.tag + s.of("2", "2", "2", "2", "2", "2", "2", "1") }
+func (s *laterEpoch) ranked() string { return s.tag + "3" }
+
+func (s *laterEpoch) field() string { return s.of("f", "g", "h") }
+
+func (s *laterEpoch) number() string {
+	if s.chance(20) {
+		return s.of("9223372036854775807", "-9223372036854775808", "0.1", "-2.5", "inf", "-inf", "1e4932", "-1e4932", "007", "hello", "")
+	}
+	return s.of("0", "1", "2", "5", "-1", "-7", "10")
+}
+
+func (s *laterEpoch) prepare() []string {
+	return pick(s.generator, [][]string{
+		{"SET", s.text(), s.number()}, {"SET", s.tag + "1", s.number(), "KEEPTTL"}, {"SET", s.tag + "1", "hello"}, {"DEL", s.text()}, {"DEL", s.hash()},
+		{"HSET", s.hash(), s.field(), "1"}, {"HSET", s.hash(), "f", "1", "g", "2"}, {"HINCRBY", s.hash(), s.field(), "1"},
+		{"ZADD", s.ranked(), s.of("1", "2", "2.5"), s.field()},
+	})
+}
+
+func (s *laterEpoch) show() []string {
+	return pick(s.generator, [][]string{
+		{"GET", s.text()}, {"GET", s.text()}, {"PEXPIRETIME", s.text()}, {"PEXPIRETIME", s.text()}, {"TYPE", s.hash()}, {"HGETALL", s.hash()},
+		{"HPEXPIRETIME", s.hash(), "FIELDS", "3", "f", "g", "h"},
+	})
+}
+
+// expiry is an option with a time that is past or far away, or the other word.
+func (s *laterEpoch) expiry(other string) []string {
+	return pick(s.generator, [][]string{{"EX", "100000"}, {"px", "200000000"}, {"EXAT", "5000000000"}, {"PXAT", "6000000000000"}, {other}})
+}
+
+func (s *laterEpoch) compare() []string {
+	const ofHello = "9555e8555c62dcfd"
+	digest := s.of(ofHello, strings.ToUpper(ofHello), "0000000000000000")
+	condition := pick(s.generator, [][]string{{"IFEQ", s.number()}, {"ifne", s.number()}, {"IFDEQ", digest}, {"IFDNE", digest}})
+	return pick(s.generator, [][]string{
+		{"DIGEST", s.text()},
+		{"DELEX", s.text()},
+		append([]string{"DELEX", s.text()}, condition...),
+		{"DELEX", s.text(), s.of("IFDEQ", "IFDNE", "FOO"), "short"},
+		{"SET", s.text(), "v", s.of("IFDEQ", "IFDNE"), "short"}, // with GET, Redis 8.8 sends two replies
+		slices.Concat([]string{"SET", s.text(), s.number()}, condition, s.maybe(10, condition...), s.maybe(30, "GET"), s.maybe(30, s.expiry("KEEPTTL")...)),
+	})
+}
+
+func (s *laterEpoch) increment() []string {
+	options := [][]string{
+		s.maybe(70, s.of("BYINT", "byint", "BYFLOAT"), s.number()), s.maybe(40, "SATURATE"), s.maybe(30, "LBOUND", s.number()), s.maybe(30, "UBOUND", s.number()),
+		s.maybe(40, s.expiry("PERSIST")...), s.maybe(10, "ENX"), s.maybe(8, s.of("EX", "EXAT", "PXAT", "FOO", "LBOUND", "BYINT"), s.of("0", "x", "9223372036854775807")),
+		s.maybe(4, "PXAT", "1"),
+	}
+	s.rnd.Shuffle(len(options), func(i, j int) { options[i], options[j] = options[j], options[i] })
+	return append([]string{"INCREX", s.text()}, slices.Concat(options...)...)
+}
+
+// named is FIELDS, a number, and so many fields, each with the values.
+func (s *laterEpoch) named(values ...string) []string {
+	n := s.some(3)
+	args := []string{"FIELDS", strconv.Itoa(n)}
+	for range n {
+		args = append(append(args, s.field()), values...)
+	}
+	return args
+}
+
+func (s *laterEpoch) fields() []string {
+	key := s.hash()
+	expire := func(name string, times ...string) []string {
+		// GT and LT of two relative times would depend on the clock.
+		return slices.Concat([]string{name, key, s.of(times...)}, s.maybe(40, s.of("NX", "XX")), s.named())
+	}
+	return pick(s.generator, [][]string{
+		expire("HEXPIRE", "100000", "0", "-1"), expire("HPEXPIRE", "200000000", "0"), expire("HEXPIREAT", "5000000000", "1"), expire("HPEXPIREAT", "6000000000000", "1"),
+		slices.Concat([]string{"HEXPIREAT", key, s.of("4000000000", "7000000000"), s.of("GT", "LT")}, s.named()),
+		append([]string{s.of("HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME"), key}, s.named()...),
+		append([]string{s.of("HPERSIST", "HGETDEL"), key}, s.named()...),
+		slices.Concat([]string{"HGETEX", key}, s.maybe(70, s.expiry("PERSIST")...), s.named()),
+		slices.Concat([]string{"HSETEX", key}, s.maybe(40, s.of("FNX", "FXX")), s.maybe(70, s.expiry("KEEPTTL")...), s.named("3")),
+	})
+}
+
+func (s *laterEpoch) others() []string {
+	return pick(s.generator, [][]string{
+		slices.Concat([]string{"MSETEX", "2", s.text(), s.number(), s.tag + "4", "v"}, s.maybe(40, s.of("NX", "XX")), s.maybe(70, s.expiry("KEEPTTL")...)),
+		{s.of("ZRANK", "ZREVRANK"), s.ranked(), s.field(), "WITHSCORE"},
+		{s.of("ZUNION", "ZINTER"), "2", s.ranked(), s.of(s.ranked(), s.tag+"5"), "AGGREGATE", "COUNT", "WITHSCORES"},
+	})
+}
+
+func (s *laterEpoch) ofValkey() []string {
+	return pick(s.generator, [][]string{
+		{"DELIFEQ", s.text(), s.number()},
+		{"ZSCAN", s.ranked(), "0", "NOSCORES"},
+		slices.Concat([]string{"HSETEX", s.hash(), s.of("NX", "XX")}, s.maybe(40, s.of("FNX", "FXX")), s.maybe(70, s.expiry("KEEPTTL")...), s.named("3")),
+	})
+}
+
+// laterReasons are the differences from the successors.
+func laterReasons() []Reason {
+	return []Reason{
+		{Name: "version", Text: "HELLO of Redis 8 and Valkey names another version", Match: func(e Exchange) bool {
+			return e.is("HELLO") && e.sameKind() && !slices.ContainsFunc(e.Redis.Elems, func(r Reply) bool { return strings.HasPrefix(r.Text, "7.0.") })
+		}},
+		{Name: "field-clock", Text: "the times of hash fields, a few seconds apart", Match: func(e Exchange) bool {
+			slack := int64(clockSlackMs)
+			if e.is("HTTL", "HEXPIRETIME") {
+				slack /= 1000
+			}
+			return e.is("HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME") && e.sameKind() && slices.EqualFunc(e.Redis.Elems, e.Rondo.Elems, func(a, b Reply) bool {
+				return a.key() == b.key() || Exchange{Redis: a, Rondo: b}.integersWithin(slack)
+			})
+		}},
+	}
+}
