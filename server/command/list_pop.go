@@ -60,12 +60,17 @@ func (o *moveElement) Eval(in *object.Input, v *object.View, m *object.Mutation)
 	if len(found) == 0 || !ok {
 		return resp.Nil()
 	}
-	take(m, 0, &v.Keys[0], found)
-	to := len(v.Keys) - 1
-	if to > 0 {
-		dropOthers(m, to, &v.Keys[to])
+	pushed := object.ListElement(o.to, in.Stamp, 0)
+	if len(v.Keys) == 1 {
+		// The push comes first. Otherwise a list of one element would be empty in between, and lose its expiry.
+		dropOthers(m, 0, &v.Keys[0])
+		m.SetElement(0, pushed, found[0].value)
+		m.DropElement(0, found[0].name)
+	} else {
+		take(m, 0, &v.Keys[0], found)
+		dropOthers(m, 1, &v.Keys[1])
+		m.SetElement(1, pushed, found[0].value)
 	}
-	m.SetElement(to, object.ListElement(o.to, in.Stamp, 0), found[0].value)
 	return resp.Bulk(found[0].value)
 }
 

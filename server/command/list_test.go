@@ -113,6 +113,11 @@ const listStory = `
 	RPOPLPUSH m m -> $1 b
 	LMOVE m m LEFT LEFT -> $1 b
 	LRANGE m 0 -1 -> *3 $1 b $1 a $1 c
+	RPUSH one a -> :1
+	EXPIRE one 100 -> :1
+	RPOPLPUSH one one -> $1 a
+	TTL one -> :100
+	DEL one -> :1
 	LMOVE l m LEFT RIGHT -> $-1
 	SET s v
 	LMOVE l s LEFT RIGHT -> $-1
