@@ -1,10 +1,8 @@
 package resp
 
-// The errors of DELEX, the digest conditions and INCREX, as in Redis 8.8.
+// The errors of the digest conditions and INCREX, as in Redis 8.8.
 const (
 	ErrDigestLength   Error = "ERR must be exactly 16 hexadecimal characters"
-	ErrDelExType      Error = "ERR Key should be of string type if conditions are specified"
-	ErrDelExCondition Error = "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"
 	ErrIncrExENX      Error = "ERR ENX flag requires an expiration"
 	ErrIncrExInfinite Error = "ERR BYFLOAT increment cannot be Infinity"
 	ErrIncrExLimits   Error = "ERR LBOUND can't be greater than UBOUND"

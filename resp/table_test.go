@@ -242,7 +242,7 @@ func TestHelpAndSyntax(t *testing.T) {
 		"del":          "DEL <key> [<key> ...]",
 		"expire":       "EXPIRE <key> <seconds> [NX|XX|GT|LT]",
 		"client|reply": "CLIENT REPLY (ON|OFF|SKIP)",
-		"set":          "SET <key> <value> [NX|XX|IFEQ <ifeq-value>|IFNE <ifne-value>|CTX <context>] [GET] [EX <seconds>|PX <milliseconds>|EXAT <unix-time-seconds>|PXAT <unix-time-milliseconds>|KEEPTTL]",
+		"set":          "SET <key> <value> [NX|XX|IFEQ <ifeq-value>|IFNE <ifne-value>|IFDEQ <ifdeq-digest>|IFDNE <ifdne-digest>|CTX <context>] [GET] [EX <seconds>|PX <milliseconds>|EXAT <unix-time-seconds>|PXAT <unix-time-milliseconds>|KEEPTTL]",
 		"time":         "TIME",
 	}
 	for name, want := range cases {

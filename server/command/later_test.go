@@ -48,7 +48,29 @@ const laterStory = `
 	MSETEX 1 a 1 NX XX -> -ERR syntax error
 	MSETEX 1 a 1 EX 1 KEEPTTL -> -ERR syntax error
 	MSETEX 1 a 1 EX 0 -> -ERR invalid expire time in 'msetex' command
-	MSETEX 1 a 1 EX 9223372036854775 -> -ERR invalid expire time in 'msetex' command`
+	MSETEX 1 a 1 EX 9223372036854775 -> -ERR invalid expire time in 'msetex' command
+	SET k hello
+	DIGEST k -> $16 9555e8555c62dcfd
+	DIGEST no -> $-1
+	SET k v IFDNE 9555E8555C62DCFD -> $-1
+	SET k v IFDEQ abc -> -ERR must be exactly 16 hexadecimal characters
+	SET k hello IFDEQ 0000000000000000 IFDEQ 9555e8555c62dcfd -> +OK
+	DELEX k IFDEQ 9555e8555c62dcfd -> :1
+	INCREX n UBOUND 0 -> *2 :0 :0
+	EXISTS n -> :0
+	INCREX n UBOUND 3 EX 100 ENX -> *2 :1 :1
+	INCREX n BYINT 5 UBOUND 3 PERSIST -> *2 :1 :0
+	INCREX n BYINT 5 UBOUND 3 SATURATE EX 900 ENX -> *2 :3 :2
+	TTL n -> :100
+	INCREX n BYINT 9223372036854775807 SATURATE PERSIST -> *2 :9223372036854775807 :9223372036854775804
+	TTL n -> :-1
+	INCREX n UBOUND -10 SATURATE -> -ERR applied increment would overflow
+	INCREX n BYINT -1 PXAT 1 -> *2 :9223372036854775806 :-1
+	EXISTS n -> :0
+	INCREX n BYFLOAT 0.1 -> *2 $3 0.1 $3 0.1
+	INCREX n BYFLOAT -7 LBOUND -1 SATURATE -> *2 $2 -1 $4 -1.1
+	INCREX n LBOUND 2 UBOUND 1 -> -ERR LBOUND can't be greater than UBOUND
+	INCREX n ENX -> -ERR ENX flag requires an expiration`
 
 func TestLaterCommands(t *testing.T) {
 	compare(t, laterStory, newStore(t).do)
@@ -57,15 +79,26 @@ func TestLaterCommands(t *testing.T) {
 	}
 }
 
+// valkeyStory has the replies of Valkey 9.1.
+const valkeyStory = `
+	ZADD z 2 a 1 b
+	ZSCAN z 0 NOSCORES -> *2 $1 0 *2 $1 b $1 a
+	SET k 10
+	DELIFEQ k 010 -> :0
+	DELIFEQ k 10 -> :1
+	DELIFEQ k _ -> :0
+	EXISTS k -> :0
+	HSETEX h XX FIELDS 1 a 1 -> :0
+	HSETEX h NX FIELDS 1 a 1 -> :1
+	HSETEX h NX FIELDS 1 b 1 -> :0
+	HSETEX h XX FNX FIELDS 1 b 1 -> :1
+	HSETEX h NX XX FIELDS 1 b 1 -> -ERR syntax error`
+
 func TestCommandsOfValkey(t *testing.T) {
-	tell(t, `
-		ZADD z 2 a 1 b
-		ZSCAN z 0 NOSCORES -> *2 $1 0 *2 $1 b $1 a
-		SET k 10
-		DELIFEQ k 010 -> :0
-		DELIFEQ k 10 -> :1
-		DELIFEQ k _ -> :0
-		EXISTS k -> :0`)
+	tell(t, valkeyStory)
+	if path := os.Getenv("VALKEY"); path != "" {
+		t.Run("valkey", func(t *testing.T) { compare(t, valkeyStory, startRedisOf(t, path).do) })
+	}
 }
 
 func TestLCSAgainstRedis(t *testing.T) {

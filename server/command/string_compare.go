@@ -73,15 +73,19 @@ func evalDigest(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Va
 }
 
 // parseDelEx parses DELEX of Redis 8.4: https://redis.io/commands/delex. Compare and delete; without a condition it is DEL of one
-// key. For a missing key the reply is 0, whatever the condition.
+// key. A missing key is never deleted, whatever the condition.
 func parseDelEx(args [][]byte, db uint8) (Op, resp.Value) {
-	switch len(args) {
-	case 2:
+	switch {
+	case len(args) == 2:
 		return onlyKeys(evalDelete)(args, db)
-	case 4:
-		return newKeyOp(object.TypeNone, args[1], db, deleteIf(conditionWord(args[2]), args[3])), resp.Value{}
+	case len(args) != 4:
+		return nil, resp.WrongArity("delex").Value()
 	}
-	return nil, resp.WrongArity("delex").Value()
+	when := conditionWord(args[2])
+	if when == always {
+		return nil, resp.ErrSyntax.Value()
+	}
+	return newKeyOp(object.TypeString, args[1], db, deleteIf(when, args[3])), resp.Value{}
 }
 
 // parseDelIfEq parses DELIFEQ of Valkey 9.0, which is DELEX with IFEQ: https://valkey.io/commands/delifeq
@@ -91,20 +95,12 @@ func parseDelIfEq(args [][]byte, db uint8) (Op, resp.Value) {
 
 func deleteIf(when condition, match []byte) evalKey {
 	return func(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
-		t, found, wrongType := textOf(k)
-		switch {
-		case wrongType != "":
-			return resp.ErrDelExType.Value()
-		case !found:
-			return resp.Int(0)
-		case !when.compares():
-			return resp.ErrDelExCondition.Value()
-		}
+		t, found := k.Text()
 		holds, err := when.holds(t, found, match)
 		switch {
 		case err != "":
 			return err.Value()
-		case !holds:
+		case !found || !holds:
 			return resp.Int(0)
 		}
 		m.Delete(0)

@@ -121,6 +121,7 @@ func TestSetCompare(t *testing.T) {
 		DELEX k IFEQ -> -ERR wrong number of arguments for 'delex' command
 		DELEX k IFEQ a b -> -ERR wrong number of arguments for 'delex' command
 		DELEX k IFDEQ a -> :0
+		DELEX k FOO a -> -ERR syntax error
 	`)
 }
 

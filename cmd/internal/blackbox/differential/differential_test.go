@@ -49,6 +49,7 @@ func startPair(t *testing.T, port Port, flags ...string) *Pair {
 func startSubject(t *testing.T, port Port, flags ...string) string {
 	t.Helper()
 	if port == Ring {
+		flags = append([]string{"--operation-timeout", "8s"}, flags...) // a busy machine must not change replies
 		return harness.StartRing(t, 3, harness.Options{Flags: flags}).Nodes[0].Forward
 	}
 	node := harness.StartRondo(t, harness.Options{Flags: flags})

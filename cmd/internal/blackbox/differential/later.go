@@ -90,7 +90,7 @@ func (s *laterEpoch) compare() []string {
 		{"DIGEST", s.text()},
 		{"DELEX", s.text()},
 		append([]string{"DELEX", s.text()}, condition...),
-		{"DELEX", s.text(), s.of("IFDEQ", "IFDNE", "FOO"), "short"},
+		{"DELEX", s.text(), s.of("IFDEQ", "IFDNE"), "short"},
 		{"SET", s.text(), "v", s.of("IFDEQ", "IFDNE"), "short"}, // with GET, Redis 8.8 sends two replies
 		slices.Concat([]string{"SET", s.text(), s.number()}, condition, s.maybe(10, condition...), s.maybe(30, "GET"), s.maybe(30, s.expiry("KEEPTTL")...)),
 	})
@@ -153,6 +153,9 @@ func laterReasons() []Reason {
 	return []Reason{
 		{Name: "version", Text: "HELLO of Redis 8 and Valkey names another version", Match: func(e Exchange) bool {
 			return e.is("HELLO") && e.sameKind() && !slices.ContainsFunc(e.Redis.Elems, func(r Reply) bool { return strings.HasPrefix(r.Text, "7.0.") })
+		}},
+		{Name: "delex-type", Text: "DELEX with a condition returns WRONGTYPE for a key of another type, as other string commands do", Match: func(e Exchange) bool {
+			return e.is("DELEX") && strings.HasPrefix(e.Redis.Text, "ERR Key should be of string type") && strings.HasPrefix(e.Rondo.Text, "WRONGTYPE ")
 		}},
 		{Name: "field-clock", Text: "the times of hash fields, a few seconds apart", Match: func(e Exchange) bool {
 			slack := int64(clockSlackMs)

@@ -41,6 +41,8 @@ func apart(port Port, args []string) bool {
 		return !oneSlot(keys)
 	case "LCS", "RENAME", "RENAMENX", "SMOVE", "ZRANGESTORE", "GEOSEARCHSTORE", "LMOVE", "RPOPLPUSH", "BLMOVE", "BRPOPLPUSH":
 		return !oneSlot(args[1:min(3, len(args))])
+	case "BITOP":
+		return !oneSlot(args[min(2, len(args)):])
 	case "BLPOP", "BRPOP", "BZPOPMIN", "BZPOPMAX":
 		return len(args) > 2 && !oneSlot(args[1:len(args)-1])
 	case "SINTERCARD", "ZINTERCARD", "ZUNION", "ZINTER", "ZDIFF", "ZMPOP", "LMPOP":
