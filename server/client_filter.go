@@ -41,8 +41,9 @@ type filterParser struct {
 
 func (p filterParser) parse(args [][]byte) (clientFilter, resp.Error) {
 	f := clientFilter{tests: map[string]clientTest{}, skipMe: p.kill}
+	hasIDs := slices.ContainsFunc(args, func(a []byte) bool { return resp.EqualFold(a, "id") || resp.EqualFold(a, "not-id") })
 	for len(args) > 0 {
-		if len(args) == 1 {
+		if len(args) == 1 || len(args)%2 == 1 && !hasIDs { // Redis 7.0 reports this before a wrong value
 			return f, resp.ErrSyntax
 		}
 		word, used := strings.ToLower(string(args[0])), 2

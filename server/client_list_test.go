@@ -30,6 +30,7 @@ func TestFilterArguments(t *testing.T) {
 		{"list", "id", "ERR syntax error"},
 		{"list", "type foo", "ERR Unknown client type 'foo'"},
 		{"list", "type normal extra", "ERR syntax error"},
+		{"list", "type foo extra", "ERR syntax error"},
 		{"list", "TYPE Replica", ""},
 		{"list", "id foo", "ERR Invalid client ID"},
 		{"list", "id 1 2 x", "ERR Invalid client ID"},
