@@ -98,11 +98,8 @@ func (s *side) open(conns int) error {
 	}
 	defer func() { _ = control.Close() }() // nothing is left to lose
 	for _, cmd := range [][]string{{"FLUSHALL"}, {"SLOWLOG", "RESET"}} {
-		if err := control.Send(harness.AppendCommand(nil, cmd...)); err != nil {
-			return err
-		}
-		if reply, err := control.Receive(); err != nil || !bytes.Equal(reply, []byte("+OK\r\n")) {
-			return fmt.Errorf("%s on %s: %q, %w", cmd[0], s.addr, reply, err)
+		if err := prepare(control, cmd); err != nil {
+			return fmt.Errorf("%s on %s: %w", cmd[0], s.addr, err)
 		}
 	}
 	s.conns = make([]*harness.Conn, conns)
@@ -112,6 +109,22 @@ func (s *side) open(conns int) error {
 		}
 	}
 	return nil
+}
+
+// prepare sends a command that comes before the comparison. On a busy machine the nodes of a new cluster can take each other for down
+// for a moment, so it repeats the command after TIMEOUT.
+func prepare(c *harness.Conn, cmd []string) error {
+	for tries := 1; ; tries++ {
+		if err := c.Send(harness.AppendCommand(nil, cmd...)); err != nil {
+			return err
+		}
+		switch reply, err := c.Receive(); {
+		case err != nil || bytes.Equal(reply, []byte("+OK\r\n")):
+			return err
+		case tries == 5 || !bytes.HasPrefix(reply, []byte("-TIMEOUT ")):
+			return fmt.Errorf("reply %q", reply)
+		}
+	}
 }
 
 func (s *side) reopen(i int) error {
