@@ -37,6 +37,12 @@ func TestEventsByArguments(t *testing.T) {
 		{"SORT no STORE to", command.EventList | command.EventGeneric, "to del"},
 		{"ZMPOP 1 z MAX", command.EventZSet, "z zpopmax"},
 		{"ZMPOP 1 z min\x00.", command.EventZSet, "z zpopmin"},
+		{"INCREX n EX 100", command.EventString, "n incrby"},
+		{"INCREX n UBOUND 0 PERSIST", command.EventString | command.EventGeneric, ""},
+		{"INCREX n PERSIST", command.EventGeneric, "n persist"},
+		{"INCREX n EX 100", command.EventGeneric, "n expire"},
+		{"INCREX n BYFLOAT 1", command.EventString, "n incrbyfloat"},
+		{"INCREX n EXAT 1", command.EventString | command.EventGeneric, "n del"},
 	} {
 		if got := s.eventsOf(step.line, step.classes); got != step.want {
 			t.Errorf("%q tells %q, want %q", step.line, got, step.want)
