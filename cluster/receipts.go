@@ -56,9 +56,6 @@ func (r *receipts) find(slot object.Slot, a dynamo.Attempt) (Receipt, receipt.Ve
 	return Receipt{}, receipt.Absent, nil
 }
 
-// maxEpochsSince is for how many epochs the lists of two rings name all owners that there have been in between. A plan takes three.
-const maxEpochsSince = 3
-
 // findCommitted returns Found if a replica has the receipt of a transaction, which is committed then. It returns Absent if a majority of
 // each list lacks the receipt. The rows of a committed transaction reach a majority, so after a barrier Absent means that it is aborted.
 func (r *receipts) findCommitted(slot object.Slot, a dynamo.Attempt) (Receipt, receipt.Verdict) {
@@ -66,29 +63,16 @@ func (r *receipts) findCommitted(slot object.Slot, a dynamo.Attempt) (Receipt, r
 	current := n.ring.Load()
 	partition := current.PartitionOf(ring.Slot(slot))
 	name := receipt.NameOf(uint16(partition), a.Origin)
-	lists := [][]ring.NodeID{a.Ring.PreferenceList(partition), a.Ring.Moving(partition), current.PreferenceList(partition), current.Moving(partition)}
-	// The only replica of a partition uses no register, and keeps no receipts.
-	provable := len(a.Ring.Owners(partition)) > 1 && len(current.Owners(partition)) > 1 &&
-		(current.Since(partition) <= a.Ring.Epoch() || current.Epoch() <= a.Ring.Epoch()+maxEpochsSince)
-	verdicts := map[ring.NodeID]receipt.Verdict{}
-	aborted := func() bool {
-		return provable && !slices.ContainsFunc(lists, func(list []ring.NodeID) bool {
-			absent := 0
-			for _, id := range list {
-				absent += one(verdicts[id] == receipt.Absent)
-			}
-			return len(list) > 0 && 2*absent <= len(list)
-		})
-	}
-	for _, id := range slices.Backward(slices.Concat(lists...)) { // the primary is most likely not to answer
-		if _, asked := verdicts[id]; asked || !n.hears(object.NodeID(id)) {
+	lacks := map[ring.NodeID]bool{}
+	for _, id := range a.Witnesses(current, partition) {
+		if !n.hears(object.NodeID(id)) {
 			continue
 		}
 		found, verdict, _ := r.ask(object.NodeID(id), name, a.After) // after an error the verdict is Unknown
-		if verdicts[id] = verdict; verdict == receipt.Found {
+		if verdict == receipt.Found {
 			return found, verdict
 		}
-		if aborted() {
+		if lacks[id] = verdict == receipt.Absent; a.Unseen(current, partition, lacks) {
 			return Receipt{}, receipt.Absent
 		}
 	}

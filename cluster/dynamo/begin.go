@@ -21,6 +21,9 @@ type coordinator struct {
 	hints     *hintStore
 	forwarder forwarder
 	actors    fallbackActors
+	// No total or actor that was named up to this time is continued. An entry of an ended ballot may have its next number, and may be
+	// committed without this node.
+	disowned object.HLC
 }
 
 // Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to r until it is
@@ -29,7 +32,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.beginStep()
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages = false, nil, 0, 0, nil
-	r.register, r.age, r.slack = plainly, 0, 0
+	r.register, r.readLocks, r.age, r.slack = plainly, false, 0, 0
 	p.coord.begin(now, r)
 }
 
@@ -186,6 +189,10 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 		co.ops.refuse(r, err)
 		return
 	}
+	if co.owesRows() {
+		co.ops.refuse(r, ErrOverloaded)
+		return
+	}
 	co.out.current.alone = r
 	s := &r.steps
 	stamp, err := co.runHere(r, reads)
@@ -250,6 +257,11 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 		return object.Stamp{}, ErrClockCeiling
 	}
 	stamp := object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
+	if !co.alone && co.disowned != 0 {
+		for i := range r.exec.View.Keys {
+			object.Disown(&r.exec.View.Keys[i], co.disowned)
+		}
+	}
 	r.exec.in.Alone, r.exec.in.First = co.alone, co.place.first
 	changed := r.exec.Step(r.Op, stamp, co.host.Random())
 	if err := r.wantsMore(); err != nil {

@@ -18,6 +18,7 @@ type env struct {
 	store       rows.Store
 	single      bool         // this node is the only replica
 	alone       bool         // the ring has no other member: nobody else holds rows or hints of the partition
+	votes       bool         // the voter may have an acceptor
 	leftover    object.DBSet // the other field of the rows of the databases
 	out         output
 

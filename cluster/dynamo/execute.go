@@ -12,6 +12,10 @@ import (
 
 // runWrite coordinates an operation that may write, at the primary.
 func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
+	if r.register != plainly && co.single {
+		co.runAlone(r, reads) // it has waited for the permission of a former owner
+		return
+	}
 	if r.register != plainly {
 		transactionsOf(co).enqueue(now, r, reads)
 		return
@@ -88,6 +92,9 @@ func (co *coordinator) execute(now Time, op *operation) {
 		}
 		if op.cameLate() {
 			co.readMore(now, op)
+			return
+		}
+		if op.txn.ticket != nil && co.ops.txns.racesRenewal(now, op) {
 			return
 		}
 		if len(co.ops.blind) > 0 {

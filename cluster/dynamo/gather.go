@@ -43,6 +43,9 @@ func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice
 	if err := co.loadOrLeave(r, &op.reads, op.from); err != nil {
 		return err
 	}
+	if op.txn.ticket != nil && co.ops.txns.racesRenewal(now, op) {
+		return nil
+	}
 	if op.from == fromHints && !op.write && !holdsSome(&r.exec.View) {
 		// A fallback without a hint does not know that there is nothing.
 		op.tally.Fail(op.self)

@@ -3,6 +3,7 @@ package dynamo
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -39,6 +40,10 @@ func (j *Joint) Begin() {
 	first := j.Partitions[0]
 	first.coord.begun++
 	if r.Err = first.coord.meetsAlone(r); r.Err != nil {
+		return
+	}
+	if slices.ContainsFunc(j.Partitions, (*Partition).owesRows) {
+		r.Err = ErrOverloaded
 		return
 	}
 	var reads object.ReadSet

@@ -34,7 +34,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 		tx.leader.end(now, nil)
 	}
 	if p.voter.unsettled() {
-		p.agenda.works = slices.Insert(p.agenda.works, 0, work{kind: workSettle})
+		p.agenda.first(work{kind: workSettle})
 	}
 	p.source.compares = nil
 	p.transfers.plan(true)

@@ -15,7 +15,7 @@ import (
 //	queued ── ballot and keys ──> gathering ─┬─ it writes ──> proposing ── committed ──> answer; the rows are sent as a Write
 //	                                         └─ it does not ──> answer, after a round if the replicas differed (confirming)
 //
-// A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet.
+// A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet, but see racesRenewal.
 
 // viaRegister says whether a request runs as a transaction, and who has decided that.
 type viaRegister uint8
@@ -125,16 +125,48 @@ func (tx *transactions) lockedOut(now Time, op *operation) {
 }
 
 // evaluated asks for a round if a transaction that has changed nothing needs one. Replicas that had the same rows as this node have confirmed
-// the ballot with their replies. Other rows may be a part of a transaction of a higher ballot.
+// the ballot with their replies. Other rows may be a part of a transaction of a higher ballot, and such a transaction may also have renewed a
+// key that has expired since the replies.
 func (tx *transactions) evaluated(op *operation) {
 	g := &op.gather
-	if keys := len(g.final); g.read != nil && (g.rows != nil || !slices.Equal(g.final, g.digests[op.self*keys:][:keys])) {
+	if keys := len(g.final); g.read != nil && (g.rows != nil || g.expiredSince || !slices.Equal(g.final, g.digests[op.self*keys:][:keys])) {
 		op.txn.round = tx.leader.proposer.Confirm()
 		tx.kick()
 	}
 }
 
-// levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM.
+// racesRenewal reports whether a read without keys could see a key expire that an entry has changed in time. The read cannot come before
+// that entry then, so it has been queued again, for its keys:
+//
+//	99   EXPIRE finds the lease, which ends at 100, and is proposed
+//	101  GET finds that the lease has ended
+//	102  EXPIRE is committed, and the lease is back
+func (tx *transactions) racesRenewal(now Time, op *operation) bool {
+	r := op.req
+	if r.locksKeys() {
+		return false
+	}
+	for _, e := range tx.leader.proposer.Proposals() {
+		if e.State == register.Applied {
+			continue
+		}
+		latest := object.LastOf(tx.host.Now().Millis() + int64(op.budget(now))) // of the evaluation
+		var index refIndex
+		for i, ref := range op.reads.Keys {
+			if r.exec.View.Keys[i].ExpiredBetween(e.Stamp.HLC, latest) && index.find(e.Keys, ref) >= 0 {
+				r.readLocks = true
+				tx.again(now, op)
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (r *Request) locksKeys() bool { return r.Write || r.readLocks }
+
+// levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM. Its entry stays until a majority has the rows
+// in any case.
 func (tx *transactions) levels(r *Request) (read, write quorum.Choice) {
 	atLeastQuorum := func(c quorum.Choice) quorum.Choice {
 		if c.Sloppy || c.Level == quorum.Linear || !c.Level.Majority(tx.place.most) {
@@ -144,6 +176,9 @@ func (tx *transactions) levels(r *Request) (read, write quorum.Choice) {
 	}
 	if !r.Write {
 		return atLeastQuorum(r.ReadLevel), atLeastQuorum(quorum.Choice{})
+	}
+	if r.WriteLevel == (quorum.Choice{Level: quorum.LocalQuorum}) { // a majority of all need not be one of the client's datacenter
+		return atLeastQuorum(r.ReadLevel), r.WriteLevel
 	}
 	return atLeastQuorum(r.ReadLevel), atLeastQuorum(r.WriteLevel)
 }
@@ -163,7 +198,7 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 		r.age = op.id
 	}
 	op.txn.ticket = &ticket{op: op.id, age: r.age}
-	if r.Write {
+	if r.locksKeys() {
 		op.txn.ticket.keys = keyIDs(tx.opts.Secret, reads.Keys)
 		if tx.queue.contested(tx.opts.Secret, reads.Keys) {
 			tx.stats.LockWaits++
@@ -272,7 +307,7 @@ func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
 			return
 		}
 	}
-	if op.write && len(op.reads.Keys) != len(t.keys) {
+	if r.locksKeys() && len(op.reads.Keys) != len(t.keys) {
 		t.keys = keyIDs(tx.opts.Secret, op.reads.Keys)
 		tx.queue.want(t.keys)
 	}
@@ -317,6 +352,9 @@ func (tx *transactions) confirmed(op *operation) bool {
 // ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
 func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
 	ops := &tx.co.ops
+	if len(p.Proposals()) > 0 {
+		tx.co.disowned = tx.host.Now()
+	}
 	for _, e := range p.Proposals() {
 		op := ops.find(e.Op)
 		switch {

@@ -22,6 +22,7 @@ type voter struct {
 func (v *voter) load() (err error) {
 	en := v.en
 	if v.acceptor, err = register.Load(en.host, en.place.firstSlot, en.host.Now()); v.acceptor != nil {
+		en.votes = true
 		en.agenda.wake(1)
 	}
 	return err
@@ -30,7 +31,7 @@ func (v *voter) load() (err error) {
 // need returns the acceptor, and makes it if there is none.
 func (v *voter) need() *register.Acceptor {
 	if v.acceptor == nil {
-		v.acceptor = register.NewAcceptor(v.en.place.firstSlot)
+		v.acceptor, v.en.votes = register.NewAcceptor(v.en.place.firstSlot), true
 	}
 	return v.acceptor
 }
@@ -203,11 +204,17 @@ func (v *voter) settle(now Time) {
 		}
 		en.opts.keepReceipt(writeOf(en.out.header(0, 0), e))
 		v.applied(e.Stamp, &e.Commit)
-		en.agenda.add(work{kind: workSettle})
+		en.agenda.first(work{kind: workSettle})
 	default:
 		next := wire.Ballot{Counter: a.Promised().Counter + 1, Node: en.opts.ID, Inc: en.opts.Inc}
 		v.accept(now, &wire.Accept{Version: wire.RegisterVersion{Ballot: next, Number: 1}})
 	}
+}
+
+// owesRows reports whether the only owner has yet to store the rows of an entry. It runs no operation until then. That takes a full disk, since
+// settle comes before all other work.
+func (en *env) owesRows() bool {
+	return en.votes && en.voter.acceptor != nil && en.voter.acceptor.Open() != nil
 }
 
 // writeOf returns the Write that brings the rows of a committed entry.

@@ -1,6 +1,10 @@
 package dynamo
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // agenda is what a partition has to do later: in further steps for the same input, and at the next tick.
 type agenda struct {
@@ -107,6 +111,9 @@ func (co *coordinator) workOn(now Time, op *operation, w work) {
 		co.tickOperation(now, op)
 	}
 }
+
+// first adds work that comes before all other work.
+func (ag *agenda) first(w work) { ag.works = slices.Insert(ag.works, ag.workDone, w) }
 
 // wake lets the next tick be at t at the latest. Invariant: timer is not later than anything that is due.
 func (ag *agenda) wake(t Time) {

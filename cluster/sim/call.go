@@ -17,6 +17,8 @@ type call struct {
 	gone   bool    // the client does not wait any more
 	held   bool    // it waits for a sync, or for the clock's ceiling: the driver's doing, not the core's
 	again  bool    // it will begin again, for the ceiling's sake. What was answered within Begin is looked at twice
+
+	recovery *recovery // nil: the call has not needed one
 }
 
 // patience is how much longer than the deadline a client waits.
@@ -29,6 +31,7 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 	c.part = w.partitionOf(slot)
 	c.Op, c.Slot, c.Write = c.op, slot, rec.write
 	c.ReadLevel, c.WriteLevel = rec.levels[0], rec.levels[1]
+	c.Atomic, c.Aside = rec.atomic, rec.commands[0].verb.sweeps()
 	c.Deadline = n.time() + rec.timeout
 	n.calls = append(n.calls, c)
 	life := n.life
@@ -43,7 +46,7 @@ func (c *call) start() {
 	}
 	n.step(c.part, func(part *dynamo.Partition) { part.Begin(n.time(), &c.Request) })
 	switch {
-	case !c.Finished || !n.has(c):
+	case !c.Finished || !n.has(c) || c.recovery != nil:
 		// Ready.Done lists it, or has.
 	case c.Err == nil && c.Seq > n.durable[c.part]:
 		c.held = true
@@ -67,6 +70,10 @@ func (n *node) done(req *dynamo.Request) {
 	for _, c := range n.calls {
 		if &c.Request == req {
 			c.answered(true)
+			return
+		}
+		if r := c.recovery; r != nil && &r.Request == req {
+			r.barrierEnded()
 			return
 		}
 	}
@@ -98,7 +105,9 @@ func (c *call) answered(inTime bool) {
 	if inTime && !c.held && late > c.mayBeLate() && n.lastPause < c.rec.invoked && !c.slowed() {
 		w.fail("I12 answers", c.rec.commands[0].key, "answered %d ms late: %v", late/millisecond, c.rec)
 	}
-	c.finish(c.Err)
+	if !c.recovers() {
+		c.finish(c.Err)
+	}
 }
 
 // slowed reports that the core may hold the answer back for a slow disk, as it does for operations that begin again under another
@@ -123,6 +132,9 @@ func (c *call) finish(err error) {
 	c.gone = true
 	w := c.node.w
 	w.conclude(c.rec, err, c.op.results)
+	if c.rec.outcome == succeeded {
+		w.chaser.chase(c.rec)
+	}
 	if c.client != nil {
 		c.client.answered(c.rec)
 		return
@@ -138,7 +150,7 @@ func (c *call) broken() {
 }
 
 func (c *call) giveUp(life uint32) {
-	if c.gone {
+	if c.gone || c.recovery != nil {
 		return
 	}
 	n := c.node

@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"errors"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -11,6 +14,7 @@ type client struct {
 	index   int
 	r       rng
 	scripts rng // when to send one
+	groups  transactor
 	replica int
 	roams   bool
 	busy    bool
@@ -30,6 +34,7 @@ type context struct {
 
 func newClient(w *world, index int) *client {
 	c := &client{w: w, index: index, r: newRNG(w.seed, drawClient+uint64(index)), scripts: newRNG(w.seed, drawScripts+uint64(index+1)*drawNode/2)}
+	c.groups = transactor{w, newRNG(w.seed, drawRegister+drawClient+uint64(index))}
 	c.replica, c.roams = c.r.IntN(len(w.nodes)), c.r.chance(0.5)
 	c.contexts = make([]context, len(w.plan.keys))
 	return c
@@ -63,6 +68,9 @@ func (c *client) next() {
 		return
 	}
 	w.opsLeft--
+	if c.again == nil && c.groups.next(c, n) {
+		return
+	}
 	commands := c.again
 	c.again = nil
 	if commands == nil {
@@ -80,6 +88,7 @@ func (c *client) next() {
 	commands, script := c.drawScript(commands)
 	rec := w.invoke(c.index, n, commands, levels, multi || script, timeout)
 	rec.script = script
+	rec.atomic = w.plan.register.used && rec.write && len(commands) > 1 && commands[0].verb != verbFlush && rec.id%5 != 0
 	c.busy = true
 	w.begin(n, rec, c)
 }
@@ -241,10 +250,10 @@ func (c *client) answered(rec *record) {
 	if rec.outcome == refused {
 		// A run is about what happened: refusals hardly count, but clients back off.
 		pause = Time(c.r.IntN(20)) * millisecond
-		if c.r.chance(0.8) {
+		if _, timedOut := errors.AsType[*dynamo.TimeoutError](rec.err); c.r.chance(0.8) && !timedOut {
 			c.w.opsLeft++
 		}
-		if c.r.chance(c.w.plan.retry) {
+		if c.r.chance(c.w.plan.retry) && c.w.plan.groupOf(rec.commands[0].key) == nil {
 			for _, cmd := range rec.commands {
 				cmd.token = 0
 				c.again = append(c.again, cmd)

@@ -48,14 +48,15 @@ const (
 	verbXTrim // to n entries
 	verbXDel
 	verbXLen
-	verbs = iota
+	verbSweep // the removal of an expired key
+	verbs     = iota
 )
 
 func (v verb) String() string {
 	return [...]string{
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
 		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
-		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN",
+		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN", "SWEEP",
 	}[v]
 }
 
@@ -65,6 +66,8 @@ func (v verb) blind() bool {
 }
 
 func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }
+
+func (v verb) sweeps() bool { return v == verbSweep || v == verbHSweep }
 
 func (v verb) reads() bool {
 	return v == verbGet || v == verbHGet || v == verbRank || v == verbXLen || v == verbNone
@@ -84,7 +87,7 @@ type command struct {
 	key   int
 	field byte
 	token uint64    // of what it writes: unique in the run
-	n     int64     // INCR: by how much, also less than 0; SETEX, EXPIRE, PUT: ms until then
+	n     int64     // INCR: by how much, also less than 0; SETEX, SETNX, EXPIRE, PUT: ms until then
 	entry stream.ID // XDEL
 
 	context    []object.Dot
@@ -203,7 +206,7 @@ func fieldName(f int) byte { return byte('a' + f) }
 
 // looksInside reports whether a command sees elements. The others see which type a key has.
 func (v verb) looksInside() bool {
-	return v != verbSet && v != verbExpire && v != verbPersist && v != verbDel
+	return v != verbSet && v != verbExpire && v != verbPersist && v != verbDel && v != verbSweep
 }
 
 // look records what a command is shown of k. The core may have read more elements than it names, to tell which type shows.

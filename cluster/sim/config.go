@@ -38,7 +38,9 @@ type Config struct {
 	Ops     int      // at most so many operations; 0: as drawn
 	Clients int      // at most so many clients
 	Without FaultSet // faults that do not happen
-	Trace   io.Writer
+	// Register makes the run use the register, also if its seed would not.
+	Register bool
+	Trace    io.Writer
 }
 
 // String is the config as the command's flags.
@@ -52,6 +54,9 @@ func (c Config) String() string {
 	}
 	if c.Clients > 0 {
 		text += fmt.Sprintf(" -clients %d", c.Clients)
+	}
+	if c.Register {
+		text += " -register"
 	}
 	if c.Without != 0 {
 		text += fmt.Sprintf(" -without %v", c.Without)

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -11,6 +13,7 @@ type disk struct {
 	syncing   int     // how many of them the sync under way covers; 0: none is
 	syncTimes [2]Time // how long the last two syncs took, or the one under way takes
 	durable   []uint64
+	flushedAt Time // when a lazy disk was last synced
 	waiting   []waiting
 	slowUntil Time
 	fullUntil Time
@@ -21,6 +24,7 @@ type batch struct {
 	part   int
 	number uint64
 	commit object.Commit
+	sync   bool // Ready.Sync
 }
 
 // waiting is an answer that waits for a batch of its partition to be durable.
@@ -39,8 +43,8 @@ func (n *node) full() bool {
 	return n.fullUntil > n.w.now && n.w.phase == chaos && n.w.disk.chance(n.fullShare)
 }
 
-func (n *node) apply(p int, number uint64, writes []object.Write) {
-	w := n.w
+func (n *node) apply(b batch, writes []object.Write) {
+	w, p, number := n.w, b.part, b.number
 	w.totals.Batches++
 	var crcs uint64
 	for i := range writes {
@@ -53,10 +57,9 @@ func (n *node) apply(p int, number uint64, writes []object.Write) {
 	w.spy.look(w, n, writes)
 	w.delivered(n, writes)
 	n.checkCounts(n.parts[p], writes)
-	var commit object.Commit
 	apply := func() {
 		var err error
-		if commit, err = n.store.Apply(writes); err != nil {
+		if b.commit, err = n.store.Apply(writes); err != nil {
 			panic(err)
 		}
 	}
@@ -66,7 +69,7 @@ func (n *node) apply(p int, number uint64, writes []object.Write) {
 		apply()
 	}
 	n.checkIndexes(writes)
-	n.batches = append(n.batches, batch{p, number, commit})
+	n.batches = append(n.batches, b)
 	n.sync()
 }
 
@@ -90,8 +93,15 @@ func (n *node) synced() {
 	done := n.batches[:n.syncing]
 	n.batches = n.batches[n.syncing:]
 	n.syncing = 0
-	if err := done[len(done)-1].commit.Wait(); err != nil {
-		panic(err)
+	for _, b := range slices.Backward(done) {
+		if w.plan.register.lazy && !b.sync && w.now < n.flushedAt+second {
+			continue // the kernel has it, and a power cut may lose it
+		}
+		if err := b.commit.Wait(); err != nil {
+			panic(err)
+		}
+		n.flushedAt = w.now
+		break
 	}
 	w.trace.line(w.now, n.index, onSync, [3]uint64{uint64(len(done)), 0, 0}, nil)
 	for p := range n.parts {
@@ -108,6 +118,16 @@ func (n *node) synced() {
 		}
 	}
 	n.sync()
+}
+
+// flushDisk syncs a lazy disk, as a real node does for a ring, a checkpoint and a repair.
+func flushDisk(n *node) {
+	if !n.w.plan.register.lazy {
+		return
+	}
+	if err := n.store.Sync(); err != nil {
+		panic(err)
+	}
 }
 
 func (n *node) answerWaiting(p int) {

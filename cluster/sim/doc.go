@@ -45,6 +45,16 @@
 // Every sixth seed has a stream with a consumer group, unless it flushes. Four clients add, delete, trim and read for the group, at all levels.
 // Now and then they split two replicas and add on both sides.
 //
+// # The register
+//
+// A third of the seeds use the register; Config.Register makes every seed do so. Most MULTIs, scripts and writes of several keys are then
+// transactions, which may run in batches, and a client's node recovers most of those that time out. These runs also have groups of up to four
+// strings, counters, hashes and lists in one slot. All writes of a group use the register: those of the first group at LINEAR, with short
+// leases that nodes sweep, and those of the second at QUORUM.
+//
+// Some of these runs have lazy disks, as under "durability everysec": a batch counts as durable before it is synced, unless the core asks for
+// a sync. A crash may then lose acknowledged writes, so only the answers on the LINEAR group are checked.
+//
 // # Rings that change
 //
 // In most runs an operator, or the nodes by themselves, change the ring meanwhile. One to three nodes join; members leave, or are
@@ -88,6 +98,7 @@
 //	bury        a recipe: a key is deleted and forgotten while an older write, a hint or the deletion itself is late
 //	handback    a recipe: a node hands over a tombstone that the owners have purged, by the clock (a cache key) or before the node joined
 //	rollback    a recipe: a node starts from a copy of its disk from before a purge, or loses power during the purge
+//	duel        a recipe: two nodes lead a register, its leader dies in a transaction, rows are withheld, or the owners lose power
 //	usurp       a recipe: the second node of the list writes without having heard from the first, whose clock is far ahead
 //
 // Skew goes up to and beyond the drift that clocks accept.
@@ -132,7 +143,12 @@
 //	I32 ids         no id of a stream names two entries
 //	I33 entries     an acknowledged entry is in the stream at the end, unless it was trimmed or deleted
 //	I34 group       at the end the group has delivered every entry of the stream at least once
+//	I35 serial      under all faults, one order of the operations on a group explains all answers, also those of reads at QUORUM
+//	I36 whole       outside groups, whoever sees one write of a transaction at QUORUM sees the others too, and so do later reads
+//	I37 recovery    a transaction that is called aborted never shows, and one with a receipt does: the other checks take that for its answer
+//	I38 empty       at the end each group takes a transaction, no register has an entry, and only owners have a register
+//	I39 totals      a counter does not get a total for each transaction
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
-// disks, and the effects of a real kernel on sockets.
+// disks, backups, members without registers, and the effects of a real kernel on sockets.
 package sim

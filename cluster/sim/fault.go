@@ -45,6 +45,7 @@ const (
 	faultSkew
 	faultDetector
 	faultChanges // of the ring: no fault, but what can be taken away as well
+	faultDuel    // a recipe of the runs that use the register
 	faultEnd
 
 	faultKinds = int(faultScheduled)
@@ -54,7 +55,7 @@ func (f fault) String() string {
 	return [...]string{
 		"burst", "cut", "rift", "split", "isolate", "crash", "blackout", "pause", "slowdisk", "full", "clockstep", "suspect",
 		"usurp", "snatch", "stray", "brink", "aim", "laggard", "deaf", "rival", "outdate", "halfway", "shrink", "strand",
-		"linger", "bury", "handback", "rollback", "loss", "repeat", "tail", "skew", "detector", "changes",
+		"linger", "bury", "handback", "rollback", "loss", "repeat", "tail", "skew", "detector", "changes", "duel",
 	}[f]
 }
 

@@ -17,6 +17,7 @@ type finale struct {
 	r     rng
 	since Time
 	key   int
+	group int // the next to take a transaction
 	tries int
 	epoch ring.Epoch // when it began to read
 	last  lastRounds
@@ -44,6 +45,9 @@ func (w *world) heal() {
 	for _, n := range w.nodes {
 		clear(n.until)
 		n.slowUntil, n.departs = 0, false // who has not begun to leave stays
+		if !n.gone && w.doc.Member(ring.NodeID(n.id)) != nil {
+			n.stopped = false // it was admitted again while it was leaving
+		}
 		switch {
 		case n.mayStart() || !n.up && n.stopped && !n.gone:
 			n.start()
@@ -72,6 +76,9 @@ func (w *world) quiet() string {
 		}
 		if len(n.batches) > 0 {
 			return fmt.Sprintf("node %d has %d batches to sync", n.index, len(n.batches))
+		}
+		if why := openEntries(n); why != "" {
+			return why
 		}
 		for p, part := range n.parts {
 			if part.Busy() {
@@ -110,6 +117,9 @@ func (f *finale) wait() {
 	f.since = w.now
 	switch w.phase {
 	case healing:
+		if f.transact() {
+			return
+		}
 		f.allDelivered()
 		f.epoch, f.last = w.doc.Epoch, lastRounds{}
 		if w.plan.unread && !w.alone {
@@ -124,6 +134,7 @@ func (f *finale) wait() {
 	case reading:
 		f.compare()
 		w.checkCleared()
+		checkGroups(w)
 		for key := range w.plan.keys {
 			if w.violation == nil && w.plan.profile != ProfileChaos && (w.plan.handovers || !w.keys[key].moved) {
 				w.checkLinear(key)
@@ -145,7 +156,20 @@ func (f *finale) wait() {
 			return
 		}
 		f.compare()
+		checkGroups(w)
 		f.checkAllGone()
+	}
+}
+
+func checkGroups(w *world) {
+	for _, n := range w.nodes {
+		if w.plan.register.used && n.up && !n.stopped {
+			checkRegisters(n)
+		}
+	}
+	for i := range w.plan.register.groups {
+		checkGroupOrder(w, &w.plan.register.groups[i])
+		checkCounterTotals(w, &w.plan.register.groups[i])
 	}
 }
 

@@ -109,9 +109,10 @@ func (w *world) learn(rec *record) {
 }
 
 // left is the floor that command i leaves: the fields that it wrote.
-func (r *record) left(i int) (f floor) {
-	s := r.at(i)
-	c := &r.commands[i]
+func (r *record) left(i int) floor { return r.commands[i].left(r.at(i), r.results[i].swept) }
+
+// left is the floor that the command leaves at a stamp. swept is result.swept.
+func (c *command) left(s, swept object.Stamp) (f floor) {
 	switch c.verb {
 	case verbSet, verbSetEx, verbGetSet, verbSetNX:
 		f.value, f.expiry, f.cleared = s, s, s.Below()
@@ -128,7 +129,7 @@ func (r *record) left(i int) (f floor) {
 	case verbHSet, verbHSetBlind, verbHDel, verbHIncr, verbHExpire, verbHPersist:
 		f.elements[c.field-'a'] = s
 	case verbHSweep:
-		f.elements[c.field-'a'] = r.results[i].swept
+		f.elements[c.field-'a'] = swept
 	}
 	return f
 }

@@ -66,6 +66,9 @@ func (n *node) Random() uint64 { return n.random.Uint64() }
 
 // Parse makes an operation of the body that AppendBody made: the number of its record, and of what the client asked for.
 func (n *node) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
+	if string(body) == barrierBody {
+		return barrierOp{}, nil
+	}
 	id, size := binary.Uvarint(body)
 	if size != len(body) || id >= uint64(len(n.w.records)) {
 		return nil, fmt.Errorf("sim: a body of %d bytes", len(body))

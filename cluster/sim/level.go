@@ -23,7 +23,7 @@ func (w *world) replicasNeeded(c quorum.Choice, write bool, key int) int {
 // lists are. Lower levels promise nothing until the end.
 func (w *world) majorityAsked(c quorum.Choice, key int) int {
 	switch c.Level {
-	case quorum.Quorum, quorum.All, quorum.EachQuorum:
+	case quorum.Quorum, quorum.All, quorum.EachQuorum, quorum.Linear:
 		if !c.Sloppy {
 			return w.majority(key)
 		}
@@ -42,7 +42,7 @@ func (w *world) replicasAsked(c quorum.Choice, write bool, key int) int {
 			return 0
 		}
 		return 1
-	case quorum.Quorum:
+	case quorum.Quorum, quorum.Linear:
 		return quorum.Majority(n)
 	case quorum.All:
 		return n
@@ -120,7 +120,7 @@ func (w *world) possible(rec *record) bool {
 			if everyDC := countDCs(ring); ring[0].DC == "" || len(dcs) < everyDC {
 				return false
 			}
-		case quorum.Any, quorum.Quorum, quorum.All:
+		case quorum.Any, quorum.Quorum, quorum.All, quorum.Linear:
 		default:
 			if int(c.Level) > w.keys[key].replicas {
 				return false
@@ -136,7 +136,7 @@ func (w *world) alwaysPossible(rec *record) bool {
 		switch c.Level {
 		case quorum.LocalOne, quorum.LocalQuorum, quorum.EachQuorum:
 			return false // it depends on who is there
-		case quorum.Any, quorum.Quorum, quorum.All:
+		case quorum.Any, quorum.Quorum, quorum.All, quorum.Linear:
 		default:
 			if int(c.Level) > w.least {
 				return false

@@ -17,6 +17,9 @@ func (w *world) checkLinear(key int) {
 	if c := w.plan.keys[key].class; c == classSiblings || c == classTally || c == classBoard || c == classStream {
 		return // concurrent values have no single order, a tally is only added to, and boards and streams have checks of their own
 	}
+	if w.plan.groupOf(key) != nil {
+		return
+	}
 	l := linear{class: w.plan.keys[key].class, padded: w.plan.padded, seen: map[string]bool{}}
 	for _, t := range w.keys[key].touched {
 		if t.rec.outcome == refused || t.rec.outcome != succeeded && (!t.rec.write || len(t.rec.evaluations) == 0) {
@@ -127,18 +130,23 @@ func (m *model) String() string {
 
 // apply runs an operation on m as Redis would; false when it has seen something else.
 func (l *linear) apply(m model, e *entry) (model, bool) {
-	c := e.command()
-	if l.class == classQueue {
-		return l.applyQueue(m, e)
+	if !e.known {
+		return l.run(m, e.command(), nil)
 	}
-	if e.known {
-		if res := &e.rec.results[e.i]; res.looked && !l.fits(&m, &res.saw) {
-			return m, false
-		}
+	return l.run(m, e.command(), &e.rec.results[e.i])
+}
+
+// run is apply for a command and its result, which is nil if it is not known.
+func (l *linear) run(m model, c *command, res *result) (model, bool) {
+	if l.class == classQueue {
+		return runQueue(m, c, res)
+	}
+	if res != nil && res.looked && !l.fits(&m, &res.saw) {
+		return m, false
 	}
 	text := string(c.value(l.padded))
 	switch c.verb {
-	case verbSet, verbSetKeepTTL, verbGetSet:
+	case verbSet, verbSetEx, verbSetKeepTTL, verbGetSet:
 		m = model{text: text, exists: true}
 		if l.class == classCounter {
 			m = model{number: int64(c.token * tokenBase), exists: true}

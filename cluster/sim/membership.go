@@ -88,6 +88,7 @@ func (n *node) makeParts(d *ring.Document) {
 	n.transfers = make([]transfer, r.Partitions())
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, DC: n.dc, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
+	useRegister(n, &opts)
 	n.guard.start(d.Epoch)
 	if w.plan.cacheKeys > 0 {
 		opts.Lifetime = cacheLifetime
@@ -102,6 +103,9 @@ func (n *node) makeParts(d *ring.Document) {
 	}
 	w.adopted(n, d)
 	for p := range n.parts {
+		if n.parts[p].OldestEntry() != 0 {
+			n.step(p, func(part *dynamo.Partition) { part.Tick(n.time()) })
+		}
 		n.arm(p)
 		n.watchTransfer(p)
 	}
@@ -152,6 +156,7 @@ func (n *node) work() {
 
 func (n *node) isSaved() {
 	n.saving = false
+	flushDisk(n)
 	n.keep(n.effects[0].Save)
 	n.effects[0].Save = nil
 	n.work()

@@ -139,6 +139,9 @@ func (w *world) deliver(p parcel) {
 			return
 		}
 	}
+	if rows, ok := m.(*wire.Write); ok && p.to.receipts != nil {
+		p.to.receipts.Keep(rows)
+	}
 	number := int(head.Partition)
 	if p.to.receiveRing(p.from, m) {
 		return
@@ -190,12 +193,27 @@ func describe(m wire.Message, to *node) string {
 		text += fmt.Sprintf(" op %x", m.Body)
 	case *wire.ForwardReply:
 		text += fmt.Sprintf(" %v", m.Status)
+	case *wire.Prepare:
+		text += fmt.Sprintf(" %x", m.Ballot)
+	case *wire.Promise:
+		text += fmt.Sprintf(" %v promised %x version %x", m.Status, m.Promised, m.Version) + describeEntries(m.Entries)
+	case *wire.Accept:
+		text += fmt.Sprintf(" %x sync %t kept %v", m.Version, m.Sync, m.Kept) + describeEntries(m.Entries)
+	case *wire.Accepted:
+		text += fmt.Sprintf(" %v promised %x number %x", m.Status, m.Promised, m.Number)
 	case *wire.Ring:
 		text += describeRing(m.Body)
 	case *wire.Compared:
 		text += fmt.Sprintf(" %v", m.Status)
 	case *wire.Fetched:
 		text += fmt.Sprintf(" %v %d rows", m.Status, len(m.Rows))
+	}
+	return text
+}
+
+func describeEntries(entries []*wire.Entry) (text string) {
+	for _, e := range entries {
+		text += fmt.Sprintf(" entry %v", e.Stamp) + describeRows(e.Rows)
 	}
 	return text
 }

@@ -2,10 +2,12 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/memstore"
@@ -40,6 +42,7 @@ type node struct {
 	up          bool
 	life        uint32
 	clock       *hlc.Clock
+	receipts    *receipt.Log // nil in a run without the register
 	parts       []*dynamo.Partition
 	workspaces  []*dynamo.Workspace // idle
 	timers      []Time              // by partition: when Tick is due; 0: not
@@ -119,6 +122,7 @@ func (n *node) start() {
 	w.begins(n)
 	n.makeRoom()
 	n.countHints()
+	startReceipts(n)
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)
@@ -243,7 +247,10 @@ func (n *node) step(p int, do func(*dynamo.Partition)) {
 		}()
 	}
 	do(part)
-	for n.ready(p) {
+	for steps := 0; n.ready(p); steps++ {
+		if steps > maxSteps {
+			panic(fmt.Sprintf("node %d: an input to partition %d takes steps without end", n.index, p))
+		}
 		part.More(n.time())
 	}
 	n.arm(p)
@@ -277,7 +284,7 @@ func (n *node) ready(p int) (more bool) {
 		}
 	}
 	if len(r.Writes) > 0 {
-		n.apply(p, r.Batch, r.Writes)
+		n.apply(batch{part: p, number: r.Batch, sync: r.Sync}, r.Writes)
 		for i := range r.Hints {
 			n.hints += r.Hints[i].Bytes
 		}

@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/binary"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 )
@@ -14,7 +15,8 @@ type op struct {
 	results []result // of the last evaluation
 	script  scripted
 	stream  streamOp
-	more    int // how much more it reads than it seemed to need
+	more    int  // how much more it reads than it seemed to need
+	batched bool // it is being evaluated on the changes of others, for which counts are not up to date
 }
 
 // result is what one command of an operation came to.
@@ -131,7 +133,9 @@ func (o *op) runOne(in *object.Input, v *object.View, m *object.Mutation, at, i 
 	if m.WantsMore() {
 		return
 	}
-	o.w.counted(c.key, k)
+	if !o.batched {
+		o.w.counted(c.key, k)
+	}
 	res.applied = len(m.Changes) > from
 	if o.rec.multi {
 		for j := from; j < len(m.Changes); j++ {
@@ -155,7 +159,10 @@ func (o *op) run(i int, c *command, res *result, k *object.KeyState, m *object.M
 		m.Set(i, o.value(c), 0)
 	case verbSetNX:
 		if !k.Exists() {
-			m.Set(i, o.value(c), 0)
+			if c.n > 0 {
+				res.at = now + c.n
+			}
+			m.Set(i, o.value(c), res.at)
 		}
 	case verbAppend:
 		value := o.value(c)
@@ -176,6 +183,8 @@ func (o *op) run(i int, c *command, res *result, k *object.KeyState, m *object.M
 		if k.Exists() && k.ExpireAt() != 0 {
 			m.Expire(i, 0)
 		}
+	case verbSweep:
+		new(dynamo.ExpiryOp).Eval(nil, &object.View{Keys: []object.KeyState{*k}}, m)
 	case verbIncr:
 		if !res.saw.present || res.saw.isNumber {
 			m.Add(i, c.n)

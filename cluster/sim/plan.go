@@ -40,6 +40,7 @@ type keyPlan struct {
 	expire bool // operations with expiries are among those on the key
 	brief  bool // many of them, and short ones
 	down   bool // a counter from which is also taken away
+	group  int  // its number in registerPlan.groups, from 1 on; 0: none
 }
 
 func (k *keyPlan) ref() object.KeyRef { return object.KeyRef{Name: k.name} }
@@ -92,6 +93,7 @@ type plan struct {
 	detect   Time // the fastest failure detector's interval
 
 	rings     ringPlan
+	register  registerPlan
 	handovers bool // primaries change, though no node and no message is ever lost
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
@@ -136,6 +138,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawPurges(newRNG(seed, drawPurges), c.Without)
 	p.drawWorkers(newRNG(seed, drawWorkers))
 	p.addStream(seed)
+	p.drawRegister(newRNG(seed, drawRegister), c)
 	p.addCacheKeys()
 	return p
 }
@@ -354,7 +357,7 @@ func (p *plan) String() string {
 	text += fmt.Sprintf("; net %d+%d us, loss %g, repeat %g, tail %g of %d ms, sync %d us, skew %d ms of %d, codec %t",
 		p.netMin/microsecond, p.netMean/microsecond, p.loss, p.repeat, p.tail, p.tailMean/millisecond, p.syncMean/microsecond,
 		p.skew/millisecond, p.maxDrift/millisecond, p.codec)
-	text += p.rings.String() + ", faults"
+	text += p.rings.String() + p.register.String() + ", faults"
 	for f := range p.faults {
 		if p.faults[f].every > 0 {
 			text += fmt.Sprintf(" %v/%dms", fault(f), p.faults[f].every/millisecond)

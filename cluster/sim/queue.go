@@ -118,10 +118,17 @@ func (o *op) rank(c *command, k *object.KeyState, m *object.Mutation) {
 
 // popped returns the element that a pop gave its client; 0 for none.
 func (r *record) popped(i int) uint64 {
-	if r.outcome != succeeded || len(r.results[i].gone) == 0 {
+	if r.outcome != succeeded {
 		return 0
 	}
-	return r.results[i].gone[0]
+	return r.results[i].popped()
+}
+
+func (r *result) popped() uint64 {
+	if len(r.gone) == 0 {
+		return 0
+	}
+	return r.gone[0]
 }
 
 // checkQueue is I26: a pop gives what somebody has pushed. At the end each element that was acknowledged is in the list, or a client has got it,
@@ -175,9 +182,9 @@ func (w *world) checkQueueEnd(rec *record, i int) {
 	}
 }
 
-// applyQueue is apply for a queue: the model's text is its elements, 8 bytes each.
-func (l *linear) applyQueue(m model, e *entry) (model, bool) {
-	c, n := e.command(), len(m.text)
+// runQueue is linear.run for a queue: the model's text is its elements, 8 bytes each.
+func runQueue(m model, c *command, res *result) (model, bool) {
+	n := len(m.text)
 	switch c.verb {
 	case verbFlush:
 		m.text = ""
@@ -197,10 +204,10 @@ func (l *linear) applyQueue(m model, e *entry) (model, bool) {
 		default:
 			first, m.text = binary.BigEndian.Uint64([]byte(m.text[:8])), m.text[8:]
 		}
-		return m, !e.known || e.rec.popped(e.i) == first
+		return m, res == nil || res.popped() == first
 	case verbGet:
 		var all []byte
-		for _, token := range e.rec.results[e.i].list {
+		for _, token := range res.list {
 			all = binary.BigEndian.AppendUint64(all, token)
 		}
 		return m, string(all) == m.text

@@ -50,6 +50,7 @@ func (w *world) patience() Time {
 
 var (
 	atQuorum = quorum.Choice{Level: quorum.Quorum}
+	atLinear = quorum.Choice{Level: quorum.Linear}
 	atOne    = quorum.Choice{Level: quorum.One}
 	atAny    = quorum.Choice{Level: quorum.Any}
 	sloppily = quorum.Choice{Level: quorum.Quorum, Sloppy: true}

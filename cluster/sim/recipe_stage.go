@@ -109,7 +109,8 @@ func (w *world) strand(r rng) {
 
 // blind reports whether a key may be SET by who does not look first.
 func (w *world) blind(key int) bool {
-	return w.plan.keys[key].class == classText || w.plan.keys[key].class == classHash
+	k := &w.plan.keys[key]
+	return k.group == 0 && (k.class == classText || k.class == classHash)
 }
 
 // linger begins a plan while an operation that was answered still waits for one of its replicas, and aborts it.

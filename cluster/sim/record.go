@@ -31,6 +31,7 @@ type record struct {
 	commands []command
 	multi    bool // as a MULTI: a tick a command
 	script   bool
+	atomic   bool // dynamo.Request.Atomic
 	write    bool
 	levels   [2]quorum.Choice // read, write
 	invoked  Time
@@ -43,6 +44,7 @@ type record struct {
 
 	// What the whole world knows of it beside.
 	evaluations []object.Stamp // that changed something
+	tries       [][]result     // their results, of an operation on a group
 	written     []object.Stamp // by command: the greatest stamp that a stored row had for its token
 	ends        [][]int64      // by command: expiries that its evaluations wrote
 	texts       [][]string     // by command: strings that its evaluations wrote
@@ -81,6 +83,12 @@ func (r *record) String() string {
 		if r.outcome == succeeded {
 			if res := &r.results[i]; res.looked {
 				text += " saw " + res.saw.String()
+				if len(res.list)+len(res.gone) > 0 {
+					text += fmt.Sprintf(" list %x took %x", res.list, res.gone)
+				}
+				if res.saw.expireAt != 0 {
+					text += fmt.Sprintf(" at %d", res.stamp.HLC.Millis())
+				}
 			}
 			if r.results[i].applied {
 				text += fmt.Sprintf(" wrote @%v", r.at(i))
@@ -102,6 +110,7 @@ type history struct {
 	replies [][]result
 	keys    []keyHistory
 	owner   map[object.Stamp]uint32 // of every stamp that an evaluation took
+	wholes  map[object.Stamp]whole  // by the stamps of the writes of transactions
 }
 
 // keyHistory is what the checks keep of one key.
@@ -129,7 +138,7 @@ type touch struct {
 func (t touch) command() *command { return &t.rec.commands[t.i] }
 
 func (h *history) start(w *world) {
-	h.owner = map[object.Stamp]uint32{}
+	h.owner, h.wholes = map[object.Stamp]uint32{}, map[object.Stamp]whole{}
 	h.keys = make([]keyHistory, len(w.plan.keys))
 	for i := range h.keys {
 		n := w.ring.Replicas()
@@ -206,6 +215,15 @@ func (w *world) evaluated(o *op, stamp object.Stamp) {
 		return
 	}
 	rec.evaluations = append(rec.evaluations, stamp)
+	if key := rec.commands[0].key; w.plan.groupOf(key) != nil {
+		rec.tries = append(rec.tries, o.results)
+	} else if rec.atomic && w.writeNeed(rec, key) >= w.majority(key) && rec.levels[1].Level.Majority(w.keys[key].replicas) {
+		for i := range o.results {
+			if o.results[i].applied {
+				w.wholes[o.results[i].stamp] = whole{rec, o.results}
+			}
+		}
+	}
 	w.checkPlace(rec, stamp)
 	ticks := 1
 	if rec.multi {
@@ -266,8 +284,14 @@ func (w *world) conclude(rec *record, err error, results []result) {
 	case refused:
 		w.checkRefused(rec)
 	case succeeded:
+		if w.plan.groupOf(rec.commands[0].key) != nil || w.plan.register.lazy {
+			return // see checkGroupOrder
+		}
 		for i := range rec.commands {
 			w.checkAnswer(rec, i)
+			if len(w.wholes) > 0 && results[i].looked {
+				checkTransaction(w, rec, i)
+			}
 		}
 		w.learn(rec)
 	}
@@ -285,6 +309,8 @@ func (w *world) outcomeOf(rec *record, err error) outcome {
 	switch {
 	case err == nil:
 		return succeeded
+	case w.plan.register.used && errors.As(err, &timeout) && timeout.Progress == dynamo.NotStarted:
+		return refused
 	case errors.Is(err, errBroken), errors.As(err, &timeout), errors.As(err, &remote):
 		return unknown
 	case errors.As(err, &unavailable), errors.Is(err, dynamo.ErrOverloaded), errors.Is(err, errFull), errors.Is(err, dynamo.ErrClockCeiling):

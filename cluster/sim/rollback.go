@@ -53,6 +53,7 @@ func (g *guard) react() {
 		return
 	}
 	save := func() {
+		flushDisk(n)
 		g.record, g.saving = r, false
 		g.detector.Saved(r)
 		g.react()

@@ -31,8 +31,8 @@ func (c *client) drawScript(commands []command) ([]command, bool) {
 		for i := range commands {
 			has = has || commands[i].key == k
 		}
-		if class := p.keys[k].class; class == classQueue || class == classBoard || class == classStream {
-			continue // only workers act there
+		if class := p.keys[k].class; class == classQueue || class == classBoard || class == classStream || p.keys[k].group != 0 {
+			continue // other clients act there
 		}
 		if !has && p.keys[k].slot == p.keys[commands[0].key].slot && len(commands) < 4 {
 			commands = append(commands, c.drawCommand(k))
@@ -78,6 +78,9 @@ func (o *op) evalScript(in *object.Input, v *object.View, m *object.Mutation) {
 			return
 		}
 		o.runOne(in, v, m, at, i)
+		if m.WantsMore() {
+			return
+		}
 		goesOn = o.results[i].saw.odd()
 	}
 	o.w.evaluated(o, in.Stamp)

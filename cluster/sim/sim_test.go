@@ -63,6 +63,7 @@ func TestSeeds(t *testing.T) {
 		"hints stored": c.HintsStored, "hints replayed": c.HintsReplayed, "hints dropped": c.HintsDropped,
 		"hints refused": c.HintsRefused, "speculations": c.Speculations, "budgets spent": c.OverBudget, "overloaded": c.Overloaded, "timeouts": c.Timeouts,
 		"plans finished": all.Finished, "plans aborted": all.Aborted, "copies": all.Copies, "clears": all.Clears, "parked": all.Parked, "fenced": c.Fenced,
+		"ballots": c.Ballots, "commits": c.Commits, "batches": c.Batched, "diverted": c.Diverted, "duels": all.Faults[faultDuel],
 		"nodes lost": all.NodesLost, "nodes that left": all.Left, "withdrawn": all.Withdrawn, "rows moved in": c.MovedIn, "rows moved out": c.MovedOut,
 	} {
 		if count == 0 {
@@ -86,11 +87,12 @@ func TestKnownSeeds(t *testing.T) {
 		if strings.HasPrefix(word, "#") {
 			continue
 		}
+		word, register := strings.CutSuffix(word, " -register")
 		seed, err := strconv.ParseUint(word, 10, 64)
 		if err != nil || found == "" {
 			t.Fatalf("a bad line: %q", lines.Text())
 		}
-		mustHold(t, seed, Config{})
+		mustHold(t, seed, Config{Register: register})
 	}
 }
 
@@ -100,7 +102,7 @@ func TestTraceIsTheSame(t *testing.T) {
 	if os.Getenv("SIM_TRACE") != "" {
 		t.Skip("the other process")
 	}
-	for _, seed := range []uint64{1, 5, 11} {
+	for _, seed := range []uint64{1, 6, 11} {
 		here := traceOf(t, seed)
 		there := childTrace(t, seed)
 		if len(here) < 10_000 || !bytes.Equal(here, there) {

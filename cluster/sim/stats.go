@@ -49,13 +49,19 @@ const (
 	checkIDs
 	checkEntries
 	checkGroup
+	checkSerial
+	checkWhole
+	checkAborted
+	checkCommitted
+	checkEmpty
+	checkTotals
 	checks = iota
 )
 
 var checkNames = [checks]string{
 	"I1 acked", "I2 equal", "I3 revived", "I4 monotonic", "I5 counter", "I6 siblings", "I7 unique", "I8 refused", "I9 fresh", "I10 linear",
 	"I10 undecided", "I11 weak", "I12 answers", "I12 in time", "I13 frozen", "I14 expiry", "real values", "I15 place", "digests", "I16 primary", "I17 home", "I18 epochs", "I19 stages", "I20 cleared", "I22 life", "I23 counts", "I24 fields", "I25 index", "I26 queue", "I27 ranks", "I28 turns", "I29 forgets", "I30 level", "I31 rollback",
-	"I32 ids", "I33 entries", "I34 group",
+	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals",
 }
 
 // Totals are quantities of one run or of many.
@@ -66,7 +72,7 @@ type Totals struct {
 		Outcomes [4]uint64 // by outcome
 		Applied  uint64    // evaluations that changed something
 	}
-	Messages [14]uint64 // by kind
+	Messages [wire.KindRemind + 1]uint64 // by kind
 	Lost     uint64
 	Faults   [faultEnd]uint64
 	Crashes  uint64
@@ -156,8 +162,8 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	}
 	p.line("; lost messages %d, changes of view %d, drift refused %d, clock ceiling %d", t.Lost, t.Views, t.Drifts, t.Ceilings)
 	p.text("messages     ")
-	for k := wire.KindRead; k <= wire.KindFetched; k++ {
-		if k == wire.KindAsk || k == wire.KindAnswer {
+	for k := wire.KindRead; k <= wire.KindRemind; k++ {
+		if k == wire.KindAsk || k == wire.KindAnswer || k == wire.KindNotice {
 			continue
 		}
 		p.text(" %v %d", k, t.Messages[k])
@@ -169,6 +175,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		c.Passed, c.Differing, c.WriteBacks, c.Repairs, c.Conflicts, c.Reissues, c.HintsStored, c.HintsReplayed, c.HintsDropped, c.HintsRefused, c.Unclear, c.Speculations, c.OverBudget)
 	p.line("              rounds %d, of them forgot %d, given up %d; rows removed %d, outdated rows refused %d", c.Rounds, c.RoundsForgot, c.RoundsGivenUp, c.Forgotten, c.Outdated)
 	p.line("              unavailable %d, timeouts %d, overloaded %d, peers refused %d", c.Unavailable, c.Timeouts, c.Overloaded, c.Refused)
+	p.line("              ballots %d, commits %d, batched %d, waits for locks %d, diverted %d", c.Ballots, c.Commits, c.Batched, c.LockWaits, c.Diverted)
 	t.writeRing(&p)
 	p.text("checks       ")
 	for i, n := range t.Checks {

@@ -50,6 +50,7 @@ type world struct {
 	clients []*client
 	workers []*worker
 	stream  streamLog
+	chaser  transactor
 	guests  int // clients of recipes so far
 	opsLeft int
 	crashed bool // a node that had something; to stop when all was handed over is no crash
@@ -67,6 +68,7 @@ type world struct {
 
 const (
 	maxEvents = 3_000_000 // a run has some tens of thousands
+	maxSteps  = 10_000    // of one input
 	wallStart = 1_700_000_000_000
 )
 
@@ -91,7 +93,7 @@ func Run(seed uint64, c Config) (res Result) {
 func newWorld(seed uint64, c Config) *world {
 	w := &world{seed: seed, plan: drawPlanOf(seed, c), network: newRNG(seed, drawNetwork), disk: newRNG(seed, drawDisk)}
 	w.trace = newTrace(c.Trace)
-	w.opsLeft = w.plan.ops
+	w.opsLeft, w.chaser = w.plan.ops, transactor{w, newRNG(seed, drawRegister+3)}
 	w.totals.Runs = 1
 	w.totals.Profiles[w.plan.profile]++
 	return w
@@ -125,6 +127,7 @@ func (w *world) start() {
 	}
 	w.startWorkers()
 	w.stream.start(w)
+	scheduleGroups(w)
 	w.trace.line(w.now, -1, onPhase, [3]uint64{w.seed, uint64(p.profile), 0}, p.String)
 }
 
@@ -184,6 +187,11 @@ func (w *world) replicasOf(key int) (replicas []*node) {
 		replicas = append(replicas, w.nodeOf(object.NodeID(id)))
 	}
 	return replicas
+}
+
+// owns reports whether a node is a replica of a slot.
+func owns(w *world, n *node, s object.Slot) bool {
+	return w.ring.Owns(w.ring.PartitionOf(ring.Slot(s)), ring.NodeID(n.id))
 }
 
 func (w *world) nodeOf(id object.NodeID) *node {

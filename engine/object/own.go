@@ -35,6 +35,20 @@ func Continue(k *KeyState, owns []Own) {
 	}
 }
 
+// Disown stops this node from continuing the totals and actors that it has named up to a time.
+func Disown(k *KeyState, upTo HLC) {
+	if k.Row.Own.HLC <= upTo {
+		k.Row.Own = Stamp{}
+	}
+	for i := range k.Elements {
+		if e := &k.Elements[i].Row; e.Key != nil && !e.Key.Own.IsZero() && e.Key.Own.HLC <= upTo {
+			row := *e.Key // it may be shared
+			row.Own = Stamp{}
+			e.Key = &row
+		}
+	}
+}
+
 // has reports whether the row has a total or an actor of this name.
 func (r *KeyRow) has(name Stamp) bool {
 	_, ok := findTotal(r.Totals, name)

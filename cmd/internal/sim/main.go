@@ -45,6 +45,7 @@ func parse(args []string) (o options, err error) {
 	f.BoolVar(&o.trace, "trace", false, "print the trace of each run")
 	f.IntVar(&o.config.Ops, "ops", 0, "at most so many operations a run")
 	f.IntVar(&o.config.Clients, "clients", 0, "at most so many clients")
+	f.BoolVar(&o.config.Register, "register", false, "every seed uses the register")
 	profile := f.String("profile", "drawn", "drawn, chaos, stable or calm")
 	without := f.String("without", "", "faults that do not happen, with commas")
 	if err := f.Parse(args); err != nil {
