@@ -127,6 +127,7 @@ func (l *leader) ask(now Time) {
 		switch {
 		case i == l.place.self || l.proposer.Voted(i) || !l.host.Alive(id):
 		case l.proposer.Preparing():
+			wait = voteAgainAfter + l.promiseTime()
 			l.out.send(id, &wire.Prepare{Header: h, Ballot: l.proposer.Ballot()})
 		default:
 			m := l.proposer.Accept(i)
@@ -136,6 +137,17 @@ func (l *leader) ask(now Time) {
 	}
 	l.againAt = now + wait
 	l.agenda.wake(l.againAt)
+}
+
+// promiseTime estimates how much longer promises take because of the entries that they carry. Each repeated Prepare gets them all again.
+func (l *leader) promiseTime() Time { return workOfEntries(l.voter.entries()).Time() }
+
+// peerDown repeats a large round early, since a link that goes down loses its messages.
+func (l *leader) peerDown(now Time) {
+	if l.proposer != nil && l.proposer.InFlight() && l.againAt > now+voteAgainAfter {
+		l.againAt = now + voteAgainAfter
+		l.agenda.wake(l.againAt)
+	}
 }
 
 func (l *leader) ownVote(round uint64) {
@@ -217,7 +229,7 @@ func (l *leader) drop(now Time, name object.Stamp) {
 func (l *leader) tick(now Time) {
 	switch p := l.proposer; {
 	case p == nil:
-	case p.InFlight() && !l.mayWin(), p.Preparing() && now > l.takenAt+prepareTimeout:
+	case p.InFlight() && !l.mayWin(), p.Preparing() && now > l.takenAt+prepareTimeout+l.promiseTime():
 		l.end(now, nil)
 	case p.InFlight() && l.againAt <= now:
 		l.ask(now)

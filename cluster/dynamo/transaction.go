@@ -393,7 +393,7 @@ func (tx *transactions) reminded() {
 
 // peerDown gives up a round that cannot be won any more.
 func (tx *transactions) peerDown(now Time) {
-	if !tx.leader.mayWin() {
+	if tx.leader.peerDown(now); !tx.leader.mayWin() {
 		tx.leader.end(now, nil)
 		tx.kick()
 	}
