@@ -72,6 +72,9 @@ func (n *Node) retryCall(c *Call) {
 		return
 	}
 	r := retry{node: n, call: c, op: op, end: max(c.Deadline, n.Time()) + n.timeout}
+	if c.Atomic {
+		r.end += (popPatience - 1) * n.timeout // a new primary that has just returned may need several tries to read all rows of a script
+	}
 	for c.Err != nil {
 		var timeout *TimeoutError
 		switch {
@@ -215,9 +218,10 @@ func (r *retry) recoverTransaction(timeout *TimeoutError) bool {
 			r.passLimit(a)
 			final = true
 		case verdict == receipt.Absent && barrier.Err == nil:
-			r.call.Err, r.end = &TimeoutError{Acks: timeout.Acks, Progress: dynamo.NotStarted}, max(r.end, min(r.patientUntil, n.Time()+n.timeout))
+			r.call.Err, r.end = &TimeoutError{Acks: timeout.Acks, Progress: dynamo.NotStarted}, max(r.end, r.patientUntil)
 			return true
 		case barrier.Err != nil && !r.reachesMajority(), !r.wait(r.patientUntil), r.op.Abandoned():
+			n.log.Debug("the outcome of a transaction stays unknown", "slot", r.call.Slot, "verdict", verdict, "barrier", barrier.Err)
 			return false
 		}
 	}

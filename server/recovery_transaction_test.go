@@ -121,6 +121,18 @@ func TestTransactionsOutliveThePrimary(t *testing.T) {
 	}
 }
 
+// Each of the first two tries uses up a whole timeout without starting. Any other write would give up then.
+func TestUnstartedTransactionGetsMoreTries(t *testing.T) {
+	t.Parallel()
+	f := newFailover(t, 1)
+	var forwards atomic.Int32
+	refuse := func(_ object.NodeID, m peerwire.Message) bool {
+		return isMessage[*peerwire.Forward](m) && forwards.Add(1) <= 2
+	}
+	f.refuse.Store(&refuse)
+	f.c.want(":1", "MSETNX", "k", "1", "{k}2", "2")
+}
+
 // listen subscribes to the channel "news" at the next primary. The function that it returns counts the messages so far.
 func (f *failover) listen() (heard func() int) {
 	r := f.servers[f.homes[1]]
