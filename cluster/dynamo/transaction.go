@@ -330,8 +330,16 @@ func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
 }
 
 // again queues a transaction once more that has to read more. It keeps its age, and so its turn.
+//
+// It stores the rows that it has gathered. A script finds its keys in this node's own rows, so a primary that is behind would otherwise
+// start from nothing with each try.
 func (tx *transactions) again(now Time, op *operation) {
 	r := op.req
+	keys := r.exec.View.Keys
+	if op.gather.rows != nil && !r.exec.mutation.Applied && !slices.ContainsFunc(keys, func(k object.KeyState) bool { return object.Paged(&k) }) {
+		tx.co.storeView(op, keys, make([]bool, len(keys)))
+		tx.out.undo.op = nil // if the store refuses them, they are gathered again
+	}
 	tx.co.ops.resume(op)
 	tx.co.ops.detach(op)
 	reads := r.reads()
