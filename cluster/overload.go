@@ -103,7 +103,7 @@ func needed(l LevelName, replicas int) int {
 		return 1
 	case LevelAll:
 		return replicas
-	case LevelQuorum, LevelEachQuorum, LevelLocalQuorum, 0:
+	case LevelQuorum, LevelEachQuorum, LevelLocalQuorum, LevelLinear, 0:
 		return quorum.Majority(replicas)
 	}
 	return int(l)

@@ -55,7 +55,7 @@ func TestUsersAndKeyspacesRefused(t *testing.T) {
 			"[{name: app, password: x}, {name: app, password: y}]", "[{name: app, password: x}]\n---\n[]",
 		},
 		"keyspaces": {
-			"session:", "[{prefix: a}]", "[{level: ONE}]", "[{prefix: a, level: LINEAR}]", "[{prefix: a, read: 0}]", "[{prefix: a, level: ONE}, {prefix: a, level: TWO}]",
+			"session:", "[{prefix: a}]", "[{level: ONE}]", "[{prefix: a, level: LINEAR/SLOPPY}]", "[{prefix: a, read: 0}]", "[{prefix: a, level: ONE}, {prefix: a, level: TWO}]",
 			"[{prefix: a, level: ONE, ttl: 3}]", "[{prefix: a, sloppy: yes}]", "[{prefix: a, cache: yes}]", "[{prefix: a, cache: 10}]", "[{prefix: a, cache: 1ms}]",
 		},
 	} {

@@ -193,12 +193,12 @@ func knownLevel(text string) (string, bool) {
 	if err == nil && n >= 1 && n <= maxReplicas && strconv.Itoa(n) == level {
 		return text, true
 	}
-	return text, slices.Contains(levelWords(), level)
+	return text, text == "LINEAR" || slices.Contains(levelWords(), level)
 }
 
 // consistency reads a level as CONSISTENCY does. It prints in upper case.
 func consistency(field func(*Config) *string) codec {
-	return textCodec(KindText, fmt.Sprintf("one of %s or a number from 1 to %d, with %s behind it or not", strings.Join(levelWords(), ", "), maxReplicas, sloppySuffix), field, knownLevel)
+	return textCodec(KindText, fmt.Sprintf("one of %s or a number from 1 to %d, with %s behind it or not; or LINEAR", strings.Join(levelWords(), ", "), maxReplicas, sloppySuffix), field, knownLevel)
 }
 
 func clusterSettings() []Setting {

@@ -65,7 +65,7 @@ func TestGossipKeys(t *testing.T) {
 
 func TestConsistencyWords(t *testing.T) {
 	s := mustLookup(t, "consistency.read")
-	for text, want := range map[string]string{"quorum": "QUORUM", "3": "3", "one/sloppy": "ONE/SLOPPY", "LOCAL_quorum": "LOCAL_QUORUM", "0": "", "16": "", "LINEAR": "", "+3": "", "": "", "ONE/": ""} {
+	for text, want := range map[string]string{"quorum": "QUORUM", "3": "3", "one/sloppy": "ONE/SLOPPY", "LOCAL_quorum": "LOCAL_QUORUM", "0": "", "16": "", "linear": "LINEAR", "LINEAR/SLOPPY": "", "+3": "", "": "", "ONE/": ""} {
 		c := Default()
 		c.ReadLevel = ""
 		_ = s.Set(&c, text) // what is refused changes nothing

@@ -73,7 +73,7 @@ func TestModifiersRefused(t *testing.T) {
 	c.want("OK", "ACL", "SETUSER", "u", "on", ">secret")
 	before := show(c.do("ACL", "LIST"))
 	for _, words := range []string{"+get", "+@read", "-@dangerous", "-get", "~foo:*", "%R~a", "&chan", "(+@all)", "foo", "+@nosuch", "sanitize-payload", "", "level=ONE TWO", "level=most",
-		"level=READ", "level=LINEAR", "#12", "!12", "<nosuch", "#" + strings.Repeat("A", 64)} {
+		"level=READ", "level=LINEAR/SLOPPY", "#12", "!12", "<nosuch", "#" + strings.Repeat("A", 64)} {
 		got := show(c.do("ACL", "SETUSER", "u", "off", "nopass", words))
 		if !strings.HasPrefix(got, "-ERR Error in ACL SETUSER modifier '"+words+"': ") {
 			t.Errorf("%s: %s", words, got)

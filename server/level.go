@@ -108,7 +108,7 @@ func (e *entry) takesLevel() bool {
 // levelIndexes is the number of levels that are counted separately: numbers and names, each also in its sloppy form.
 const (
 	firstNamed   = cluster.MaxReplicas + 1
-	plainLevels  = firstNamed + int(cluster.LevelEachQuorum-cluster.LevelAny) + 1
+	plainLevels  = firstNamed + int(cluster.LevelLinear-cluster.LevelAny) + 1
 	levelIndexes = 2 * plainLevels
 )
 

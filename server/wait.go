@@ -117,7 +117,7 @@ func leastAcks(t *topology.Topology, l cluster.Level, slot object.Slot) int {
 	switch {
 	case l.Sloppy || l.Level == cluster.LevelAny:
 		return 0 // hints may have counted
-	case l.Level == cluster.LevelQuorum || l.Level == cluster.LevelEachQuorum:
+	case l.Level == cluster.LevelQuorum || l.Level == cluster.LevelEachQuorum || l.Level == cluster.LevelLinear:
 		return n/2 + 1
 	case l.Level == cluster.LevelAll:
 		return n

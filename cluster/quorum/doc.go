@@ -10,7 +10,7 @@
 //	ALL                       all replicas
 //	LOCAL_ONE LOCAL_QUORUM    one, a majority, of the replicas in the coordinator's datacenter
 //	EACH_QUORUM               a majority of the replicas in every datacenter
-//	LINEAR                    refused by name: it needs consensus
+//	LINEAR                    a majority of the replicas, never sloppy; package dynamo adds the consensus
 //
 // N is the length of the preference list that is handed in, not a setting. So a ring smaller than the configured N has majorities
 // of what it has. A level that asks for more replicas than there are is refused, never lowered.

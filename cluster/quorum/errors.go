@@ -8,8 +8,8 @@ import (
 
 // The texts here have no RESP prefix: whoever replies puts it before them.
 
-// ErrLinear refuses the level LINEAR, which is known but not offered.
-var ErrLinear = errors.New("LINEAR needs consensus, which this version does not offer; the strongest level is ALL")
+// ErrSloppyLinear refuses LINEAR/SLOPPY.
+var ErrSloppyLinear = errors.New("LINEAR cannot be SLOPPY: it needs a majority of the key's own replicas")
 
 // ErrNodes refuses a Requirement that no ring makes: no replica, or more than MaxReplicas on a list or MaxNodes in all.
 var ErrNodes = errors.New("quorum: a list needs 1 to " + strconv.Itoa(MaxReplicas) + " replicas, and at most " +
@@ -24,7 +24,7 @@ type ParseError struct {
 }
 
 func (e *ParseError) Error() string {
-	return fmt.Sprintf("%.*q is no consistency level: ANY, ONE, TWO, THREE, 1 to %d, QUORUM, ALL, LOCAL_ONE, LOCAL_QUORUM, EACH_QUORUM, each with or without %s",
+	return fmt.Sprintf("%.*q is no consistency level: ANY, ONE, TWO, THREE, 1 to %d, QUORUM, ALL, LOCAL_ONE, LOCAL_QUORUM, EACH_QUORUM, each with or without %s, or LINEAR",
 		maxEcho, e.Text, MaxReplicas, sloppySuffix)
 }
 

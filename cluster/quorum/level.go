@@ -88,7 +88,7 @@ func (c Choice) String() string {
 	return c.Level.String()
 }
 
-// Parse reads a level as clients write it, in any case: "ONE", "quorum", "3", "ONE/SLOPPY". The error is ErrLinear or a
+// Parse reads a level as clients write it, in any case: "ONE", "quorum", "3", "ONE/SLOPPY". The error is ErrSloppyLinear or a
 // *ParseError.
 func Parse[T string | []byte](text T) (Choice, error) {
 	// As long as the longest.
@@ -107,19 +107,19 @@ func Parse[T string | []byte](text T) (Choice, error) {
 	if n := len(word) - len(sloppySuffix); n >= 0 && string(word[n:]) == sloppySuffix {
 		word, sloppy = word[:n], true
 	}
-	if string(word) == "LINEAR" {
-		return Choice{}, ErrLinear
-	}
 	level := parseLevel(word)
-	if level == 0 {
+	switch {
+	case level == 0:
 		return Choice{}, &ParseError{Text: string(text)}
+	case level == Linear && sloppy:
+		return Choice{}, ErrSloppyLinear
 	}
 	return Choice{Level: level, Sloppy: sloppy}, nil
 }
 
 // parseLevel reads a name, or a number without a sign or leading zeros. It returns 0 for any other word.
 func parseLevel(word []byte) Level {
-	for l := range EachQuorum + 1 {
+	for l := range Linear + 1 {
 		if l.Valid() && string(word) == l.String() || l.isNumber() && string(word) == strconv.Itoa(int(l)) {
 			return l
 		}

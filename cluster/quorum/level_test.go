@@ -10,7 +10,7 @@ func TestParse(t *testing.T) {
 	for text, want := range map[string]Choice{
 		"ANY": {Level: Any}, "ONE": {Level: One}, "two": {Level: Two}, "Three": {Level: Three},
 		"1": {Level: One}, "3": {Level: Three}, "4": {Level: 4}, "16": {Level: MaxReplicas},
-		"QUORUM": {Level: Quorum}, "quorum": {Level: Quorum}, "All": {Level: All},
+		"QUORUM": {Level: Quorum}, "linear": {Level: Linear}, "quorum": {Level: Quorum}, "All": {Level: All},
 		"LOCAL_ONE": {Level: LocalOne}, "local_quorum": {Level: LocalQuorum}, "EACH_QUORUM": {Level: EachQuorum},
 		"ONE/SLOPPY": {Level: One, Sloppy: true}, "quorum/sloppy": {Level: Quorum, Sloppy: true}, "5/Sloppy": {Level: 5, Sloppy: true},
 		"EACH_QUORUM/SLOPPY": {Level: EachQuorum, Sloppy: true}, "LOCAL_QUORUM/SLOPPY": {Level: LocalQuorum, Sloppy: true}, "any/sloppy": {Level: Any, Sloppy: true},
@@ -43,10 +43,8 @@ func TestParseRefuses(t *testing.T) {
 			t.Errorf("%.20q: an error of %d bytes", text, n)
 		}
 	}
-	for _, text := range []string{"LINEAR", "linear", "Linear/SLOPPY"} {
-		if _, err := Parse(text); !errors.Is(err, ErrLinear) || !strings.HasPrefix(err.Error(), "LINEAR ") {
-			t.Errorf("%s: %v", text, err)
-		}
+	if c, err := Parse("Linear/SLOPPY"); !errors.Is(err, ErrSloppyLinear) || c != (Choice{}) {
+		t.Errorf("LINEAR/SLOPPY: %v, %v", c, err)
 	}
 }
 
