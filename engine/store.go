@@ -191,9 +191,10 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 	return row, nil
 }
 
-// hasRowCodec reports whether the rows of the key's space are encoded by package object.
+// hasRowCodec reports whether the rows of the key's space pass object.CheckRow. Only such rows can be kept in pieces.
 func hasRowCodec(key []byte) bool {
-	return len(key) > 0 && (key[0] == object.SpaceData || key[0] == object.SpaceHint)
+	return len(key) > 0 && (key[0] == object.SpaceData || key[0] == object.SpaceHint) ||
+		len(key) > 1 && key[0] == object.SpaceState && key[1] == object.StateRegister
 }
 
 func (s *Store) readError(key []byte, err error) error {

@@ -20,10 +20,11 @@
 //
 // # Stored rows
 //
-//	head    'm' 't' first slot u16           1 | linear u8 | promise | version | stamp of each entry | crc32c u32
-//	entry   'm' 't' first slot u16 | stamp   wire.Entry | crc32c u32
+//	head    'm' 't' first slot u16           format u8 | linear u8 | promise | version | stamp of each entry | crc32c u32
+//	entry   'm' 't' first slot u16 | stamp   format u8 | wire.Entry | crc32c u32
 //
-// A stamp and a ballot are three u64 each. A version is a ballot and a u64.
+// The format and the checksum are those of package object's rows, so the store keeps a large entry in pieces. A stamp and a ballot
+// are three u64 each. A version is a ballot and a u64.
 //
 // The package does not lock keys, evaluate operations or choose a leader. docs/design/transactions.md has the whole design.
 package register

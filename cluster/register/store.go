@@ -10,19 +10,15 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-const (
-	keyKind    = 't' // within object.SpaceState
-	headFormat = 1
-	crcLen     = 4
-)
+const crcLen = 4
 
 // Span returns the engine keys of all registers.
 func Span() object.Span {
-	return object.Span{Lo: []byte{object.SpaceState, keyKind}, Hi: []byte{object.SpaceState, keyKind + 1}}
+	return object.Span{Lo: []byte{object.SpaceState, object.StateRegister}, Hi: []byte{object.SpaceState, object.StateRegister + 1}}
 }
 
 func headKey(first object.Slot) []byte {
-	return []byte{object.SpaceState, keyKind, byte(first >> 8), byte(first)}
+	return []byte{object.SpaceState, object.StateRegister, byte(first >> 8), byte(first)}
 }
 
 func entryKey(first object.Slot, name object.Stamp) []byte { return appendStamp(headKey(first), name) }
@@ -46,12 +42,12 @@ func readBallot(r *codec.Reader) wire.Ballot {
 	return wire.Ballot{Counter: r.Uint64(), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
 }
 
-func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
-
-func seal(row []byte) []byte { return binary.BigEndian.AppendUint32(row, checksum(row)) }
+func seal(row []byte) []byte {
+	return binary.BigEndian.AppendUint32(row, crc32.Checksum(row, crc32.MakeTable(crc32.Castagnoli)))
+}
 
 func (a *Acceptor) head() object.Write {
-	row := append(make([]byte, 0, 64+24*len(a.entries)), headFormat, 0)
+	row := append(make([]byte, 0, 64+24*len(a.entries)), object.RowFormat, 0)
 	if a.linear {
 		row[1] = 1
 	}
@@ -63,7 +59,7 @@ func (a *Acceptor) head() object.Write {
 }
 
 func entryRow(first object.Slot, e *wire.Entry) object.Write {
-	return object.Write{Key: entryKey(first, e.Stamp), Row: seal(e.Append(object.Room(e.Size() + crcLen)))}
+	return object.Write{Key: entryKey(first, e.Stamp), Row: seal(e.Append(append(object.Room(1+e.Size()+crcLen), object.RowFormat)))}
 }
 
 // Getter reads stored rows. Get returns nil for a missing row. With a nil dst the row stays valid.
@@ -79,7 +75,6 @@ func Load(rows Getter, first object.Slot, now object.HLC) (*Acceptor, error) {
 	}
 	a := NewAcceptor(first)
 	r := codec.NewReader(head, object.ErrCorrupt)
-	r.Require(r.Uint8() == headFormat)
 	a.linear, a.promised, a.floor = r.Uint8() != 0, readBallot(&r), now
 	a.version = wire.RegisterVersion{Ballot: readBallot(&r), Number: r.Uint64()}
 	for r.Len() > 0 {
@@ -101,17 +96,17 @@ func Load(rows Getter, first object.Slot, now object.HLC) (*Acceptor, error) {
 	return a, nil
 }
 
-// read returns a row without its checksum; nil if there is none.
+// read returns a row without its format and its checksum; nil if there is none.
 func read(rows Getter, key []byte) ([]byte, error) {
 	row, err := rows.Get(nil, key)
-	switch end := len(row) - crcLen; {
-	case err != nil:
-		return nil, fmt.Errorf("read the register: %w", err)
-	case row == nil:
+	if err == nil && row == nil {
 		return nil, nil
-	case end <= 0 || checksum(row[:end]) != binary.BigEndian.Uint32(row[end:]):
-		return nil, fmt.Errorf("read the register: %w: wrong checksum", object.ErrCorrupt)
-	default:
-		return row[:end], nil
 	}
+	if err == nil {
+		err = object.CheckRow(row)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the register: %w", err)
+	}
+	return row[1 : len(row)-crcLen], nil
 }

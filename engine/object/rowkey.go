@@ -68,6 +68,9 @@ const (
 	SpaceState = 'm'
 )
 
+// StateRegister follows SpaceState in the keys of package register. Their rows begin with RowFormat and end with a checksum, as CheckRow wants.
+const StateRegister = 't'
+
 // HashBits is the width of a key's key hash within its slot: a SCAN cursor is slot<<HashBits | key hash, below 2^53.
 const HashBits = 38
 
