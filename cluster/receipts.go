@@ -38,7 +38,7 @@ func (r *receipts) find(slot object.Slot, a dynamo.Attempt) (Receipt, receipt.Ve
 	absent := 0
 	var silent error
 	for _, id := range slices.Backward(owners) { // the primary is most likely not to answer
-		if !n.hears(object.NodeID(id)) {
+		if !r.mayAnswer(object.NodeID(id)) {
 			continue
 		}
 		switch found, verdict, err := r.ask(object.NodeID(id), name, a.After); {
@@ -65,7 +65,7 @@ func (r *receipts) findCommitted(slot object.Slot, a dynamo.Attempt) (Receipt, r
 	name := receipt.NameOf(uint16(partition), a.Origin)
 	lacks := map[ring.NodeID]bool{}
 	for _, id := range a.Witnesses(current, partition) {
-		if !n.hears(object.NodeID(id)) {
+		if !r.mayAnswer(object.NodeID(id)) {
 			continue
 		}
 		found, verdict, _ := r.ask(object.NodeID(id), name, a.After) // after an error the verdict is Unknown
@@ -77,6 +77,11 @@ func (r *receipts) findCommitted(slot object.Slot, a dynamo.Attempt) (Receipt, r
 		}
 	}
 	return Receipt{}, receipt.Unknown
+}
+
+// mayAnswer reports whether a node is worth asking. A node that is held down still answers, and may be the only one that has not restarted.
+func (r *receipts) mayAnswer(id object.NodeID) bool {
+	return r.node.hears(id) || r.node.links.Linked(id)
 }
 
 func (r *receipts) ask(id object.NodeID, name receipt.Name, after object.HLC) (Receipt, receipt.Verdict, error) {
