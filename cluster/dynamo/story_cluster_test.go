@@ -25,13 +25,14 @@ var errStoreFull = errors.New("the disk is full")
 // virtual time. All keys are of one partition, whose preference list is a, b, c ... in order; the nodes behind them are its
 // fallbacks, in order.
 type stage struct {
-	unasked bool // see linked
-	now     Time
-	nodes   []*actor
-	ring    *ring.Ring
-	moving  string // of the latest plan, "abc>cde", or the lists as they are
-	epochs  map[*actor]*ring.Ring
-	limits  Limits
+	unasked  bool // see linked
+	register bool // transactions use the register
+	now      Time
+	nodes    []*actor
+	ring     *ring.Ring
+	moving   string // of the latest plan, "abc>cde", or the lists as they are
+	epochs   map[*actor]*ring.Ring
+	limits   Limits
 
 	queue    []letter // to deliver now, in order
 	held     []letter
@@ -60,6 +61,7 @@ type actor struct {
 	suspects map[object.NodeID]bool
 	full     bool          // the store refuses batches
 	slow     bool          // batches wait for a sync
+	lazy     bool          // a batch counts as durable before it is synced, unless the core asks for a sync
 	unread   bool          // rows cannot be read
 	lost     []object.Span // likewise, unless left is set
 	left     bool
@@ -73,6 +75,7 @@ type actor struct {
 type storedBatch struct {
 	number uint64
 	commit object.Commit
+	sync   bool
 }
 
 // letter is a message on its way.
@@ -94,7 +97,12 @@ type play struct {
 }
 
 func newStage(nodes, replicas int, dcs []string, limits Limits) (*stage, error) {
-	s := &stage{seen: map[int][]object.Dot{}, epochs: map[*actor]*ring.Ring{}, limits: limits}
+	return (&stage{limits: limits}).open(nodes, replicas, dcs)
+}
+
+// open starts the nodes of a stage.
+func (s *stage) open(nodes, replicas int, dcs []string) (*stage, error) {
+	s.seen, s.epochs = map[int][]object.Dot{}, map[*actor]*ring.Ring{}
 	for i := range nodes {
 		a := &actor{s: s, name: string(rune('a' + i)), id: object.NodeID(i + 1), store: memstore.New(), suspects: map[object.NodeID]bool{}}
 		s.nodes = append(s.nodes, a)
@@ -142,7 +150,12 @@ func (a *actor) start() error {
 		Ceiling:   a.ceiling,
 		Raise:     func(to object.HLC) error { a.ceiling = to; return nil },
 	})
+	var registers func() bool
+	if a.s.register {
+		registers = func() bool { return true }
+	}
 	p, err := NewPartition(a, 0, a.s.epochs[a], &Options{
+		Registers:     registers,
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, DC: a.s.ring.DC(ring.NodeID(a.id)), Limits: a.s.limits, Founds: a.lives == 1,
@@ -203,7 +216,11 @@ func (a *actor) HintRoom() bool { return true }
 func (a *actor) Random() uint64 { a.random++; return a.random }
 
 func (a *actor) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
-	return parseStoryOp(a.s, string(body))
+	op, err := parseStoryOp(a.s, string(body))
+	if err != nil {
+		return nil, err
+	}
+	return op.marked(), nil
 }
 
 // visit is one step of a node and what came of it, for the printed line.
@@ -257,7 +274,7 @@ func (s *stage) drain(v *visit) {
 				panic(err)
 			}
 			s.noteWrites(v, r.Writes)
-			a.waiting = append(a.waiting, storedBatch{r.Batch, commit})
+			a.waiting = append(a.waiting, storedBatch{r.Batch, commit, r.Sync})
 		}
 	}
 	for _, e := range r.Events {
@@ -278,8 +295,13 @@ func (s *stage) sync(v *visit) {
 	a := v.at
 	for len(a.waiting) > 0 {
 		last := a.waiting[len(a.waiting)-1]
-		if err := last.commit.Wait(); err != nil {
-			panic(err)
+		for _, b := range a.waiting {
+			if a.lazy && !b.sync {
+				continue
+			}
+			if err := b.commit.Wait(); err != nil {
+				panic(err)
+			}
 		}
 		a.waiting = a.waiting[:0]
 		a.durable = last.number
@@ -351,7 +373,7 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 		}
 	}
 	s.forward(Millisecond)
-	p.r = &Request{Op: p.op, Write: p.op.write, ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
+	p.r = &Request{Op: p.op.marked(), Write: p.op.write, Atomic: p.op.write && len(p.op.verbs) > 1, ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
 	v := &visit{at: a, what: fmt.Sprintf("#%d %s", p.number, text)}
 	s.stepInto(v, func(core *Partition) { core.Begin(s.now, p.r) })
 	if p.r.Finished && !p.done {

@@ -15,7 +15,7 @@ import (
 
 // The commands of a story, one a line. Nodes are a, b, c ... in the order of the preference list, fallbacks behind.
 //
-//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [reissues=n] [repair-one-in=n] [pack=bytes]
+//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [reissues=n] [repair-one-in=n] [pack=bytes] [register]
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
 //	down c / up c               c cannot be reached and all know / can again
 //	crash c [keep=n] [quietly]  c's process ends; of what was not synced n batches survive; all know, or nobody
@@ -26,13 +26,14 @@ import (
 //	heal                        no cuts, all live nodes trust each other
 //	a suspects c, a trusts c    what a thinks
 //	hold [word] [a->b]          such messages wait; words: read read-hints same rows write write-back repair
-//	                            hint hint-for ack shadowed pass answer no
+//	                            hint hint-for ack shadowed pass answer no prepare promise accept accepted remind
 //	deliver [word] [a->b]       the held ones come now; drop: they never do; repeat: they come now and stay held
 //	unhold                      nothing more is held; what is held stays
 //	release                     nothing more is held, and all come
 //	advance 400ms               time passes
 //	clock b +3s                 b's wall clock is that much ahead (or -3s behind)
 //	slow b, sync b              b's batches wait until sync; sync b ends that once, fast b for good
+//	lazy b                      b syncs only the batches that must be, and those before them: a crash loses the others
 //	full b, room b              b's store refuses batches, or not any more
 //	bad b, good b               b cannot read its rows, or can again
 //	round a [spread]            a conducts a round to its end, or until a stage begins: see story_round_test.go
@@ -42,6 +43,7 @@ import (
 //	rows k, hints, stats b      what is stored; what b counted
 //	expect #1 TEXT              the answer begins so; "pending" for none
 //	expect k=v at a b           what these nodes show of k by themselves; nil for nothing
+//	expect stage a settle       the round that a conducts is in this stage
 //	expect hints none           nobody keeps any
 //	end drifted                 leave out the check at the end of a story that, healed, all is equal and nothing is under way
 
@@ -141,6 +143,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 			return err
 		}
 		a.wall = d
+	case "lazy":
+		a.lazy = true
 	case "slow":
 		a.slow = true
 	case "fast", "sync":
@@ -370,6 +374,9 @@ func (s *stage) expect(text string) error {
 		return s.nothingAt(strings.Fields(names))
 	}
 	what, want, _ := strings.Cut(text, " ")
+	if what == "stage" {
+		return s.expectStage(strings.Fields(want))
+	}
 	if what == "role" {
 		return s.expectRole(strings.Fields(want))
 	}
@@ -433,9 +440,14 @@ func parseTime(text string) (Time, error) {
 func newStageOf(line string) (*stage, error) {
 	nodes, replicas := 3, 3
 	var dcs []string
+	register := false
 	limits := Limits{RepairOneIn: 1 << 30}
 	for _, arg := range strings.Fields(line)[1:] {
 		key, value, _ := strings.Cut(arg, "=")
+		if key == "register" {
+			register = true
+			continue
+		}
 		if key == "dcs" {
 			dcs = strings.Split(value, ",")
 			continue
@@ -463,5 +475,5 @@ func newStageOf(line string) (*stage, error) {
 			return nil, fmt.Errorf("unknown setting %q", key)
 		}
 	}
-	return newStage(nodes, replicas, dcs, limits)
+	return (&stage{limits: limits, register: register}).open(nodes, replicas, dcs)
 }

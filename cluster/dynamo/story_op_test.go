@@ -67,6 +67,9 @@ func parseStoryOp(s *stage, text string) (*storyOp, error) {
 	}
 	op := &storyOp{s: s, number: n, text: rest}
 	rest = strings.TrimPrefix(rest, "MULTI ")
+	if rest == "BARRIER" {
+		return op, nil
+	}
 	op.reads.Blind = true
 	for _, part := range strings.Split(rest, ";") {
 		if err := op.add(strings.Fields(part)); err != nil {
@@ -76,6 +79,19 @@ func parseStoryOp(s *stage, text string) (*storyOp, error) {
 	op.reads.Blind = op.reads.Blind && op.write
 	op.reads.Ticks = len(op.verbs)
 	return op, nil
+}
+
+type storyBarrier struct{ *storyOp }
+
+func (storyBarrier) IsBarrier() {}
+
+// marked returns the operation as the core is to see it.
+func (op *storyOp) marked() ForwardedOp {
+	if op.text != "BARRIER" {
+		return op
+	}
+	op.reply = "OK"
+	return storyBarrier{op}
 }
 
 func (op *storyOp) add(f []string) error {
@@ -307,6 +323,8 @@ func takeLevels(f []string) (storyLevels, []string, error) {
 		last := f[len(f)-1]
 		key, value, pair := strings.Cut(last, "=")
 		switch {
+		case last == quorum.Linear.String():
+			l.read, l.write = quorum.Choice{Level: quorum.Linear}, quorum.Choice{Level: quorum.Linear}
 		case pair && key == "within":
 			d, err := parseTime(value)
 			if err != nil {

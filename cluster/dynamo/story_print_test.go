@@ -1,10 +1,12 @@
 package dynamo
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -60,6 +62,16 @@ func describe(s *stage, m wire.Message) string {
 		return "pass"
 	case *wire.ForwardReply:
 		return "answer"
+	case *wire.Prepare:
+		return "prepare"
+	case *wire.Promise:
+		return ifOK("promise", m.Status)
+	case *wire.Accept:
+		return "accept"
+	case *wire.Accepted:
+		return ifOK("accepted", m.Status)
+	case *wire.Remind:
+		return "remind"
 	case *wire.Compare:
 		return "compare"
 	case *wire.Compared:
@@ -92,6 +104,12 @@ func ifOK(name string, s wire.Status) string {
 // noteWrites tells what a batch stores.
 func (s *stage) noteWrites(v *visit, writes []object.Write) {
 	for _, w := range writes {
+		if bytes.HasPrefix(w.Key, register.Span().Lo) {
+			if !slices.Contains(v.notes, "stores its register") {
+				v.note("stores its register")
+			}
+			continue
+		}
 		if w.Key[0] == object.SpaceState {
 			v.note("stores its mark")
 			continue

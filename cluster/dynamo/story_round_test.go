@@ -58,6 +58,17 @@ func (s *stage) round(a *actor, f []string) error {
 	return errors.New("the round goes on for ever")
 }
 
+func (s *stage) expectStage(f []string) error {
+	a, err := s.node(f[0])
+	if err != nil {
+		return err
+	}
+	if !a.p.Round() || stageNames[a.p.conductor.round.stage] != f[1] {
+		return fmt.Errorf("%s conducts no round in the stage %s", a.name, f[1])
+	}
+	return nil
+}
+
 // mends takes everybody a step further in what rounds ask of them; false when nobody has anything to do.
 func (s *stage) mends() (some bool) {
 	for _, a := range s.nodes {
