@@ -248,6 +248,9 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 	r.exec.in.Frequency, r.exec.in.Secret, r.exec.in.MayPage = co.opts.Frequency, &co.opts.Secret, r.mayPage(co.env)
 	// The step runs even so, since it learns which pages the operation touches.
 	r.exec.void = !co.single && !reads.Blind && r.raiseForPages(co.place.most)
+	if !co.alone && co.disowned != 0 && r.Write && !disown(co, r) {
+		return object.Stamp{}, ErrClockCeiling
+	}
 	if !r.Write {
 		r.exec.Step(r.Op, object.Stamp{HLC: co.host.Now()}, co.host.Random())
 		return object.Stamp{}, r.wantsMore()
@@ -257,11 +260,6 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 		return object.Stamp{}, ErrClockCeiling
 	}
 	stamp := object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
-	if !co.alone && co.disowned != 0 {
-		for i := range r.exec.View.Keys {
-			object.Disown(&r.exec.View.Keys[i], co.disowned)
-		}
-	}
 	r.exec.in.Alone, r.exec.in.First = co.alone, co.place.first
 	changed := r.exec.Step(r.Op, stamp, co.host.Random())
 	if err := r.wantsMore(); err != nil {

@@ -123,6 +123,20 @@ func (tx *transactions) mergeEntry(e *wire.Entry, owns [][]object.Own) error {
 	return err
 }
 
+// disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write
+// that meets no entries also gets a later millisecond, for the ids of streams. It returns false if the clock's ceiling is in the way.
+func disown(co *coordinator, r *Request) bool {
+	for i := range r.exec.View.Keys {
+		object.Disown(&r.exec.View.Keys[i], co.disowned)
+	}
+	last := object.LastOf(co.disowned.Millis())
+	if co.place.exclusive(r) || co.host.Now() > last {
+		return true
+	}
+	_, ok := co.host.Tick(last, 1)
+	return ok
+}
+
 // counted drops an entry once a majority has acknowledged its rows.
 func (tx *transactions) counted(now Time, op *operation) {
 	c := &op.committed

@@ -19,6 +19,7 @@ var statusNames = [statusEnd]string{
 	StatusError:       "Error",
 	StatusNotCopied:   "NotCopied",
 	StatusMany:        "Many",
+	StatusLocked:      "Locked",
 }
 
 // String returns the status's name, for people.
