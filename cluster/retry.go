@@ -229,7 +229,7 @@ func (r *retry) recoverTransaction(timeout *TimeoutError) bool {
 
 // committed gives the call the reply of its committed transaction, unless a majority may not meet its level.
 func (r *retry) committed(timeout *TimeoutError, first Receipt) bool {
-	if level := r.call.WriteLevel.Level; level == LevelAll || level == LevelEachQuorum || level == LevelLocalQuorum || level == LevelLocalQuorum || level <= MaxReplicas && level > 2 {
+	if level := r.call.WriteLevel.Level; level == LevelAll || level == LevelEachQuorum || level == LevelLocalQuorum || level <= MaxReplicas && level > 2 {
 		return false
 	}
 	if timeout.Progress == dynamo.Forwarded {
