@@ -109,6 +109,8 @@ func TestClusterCells(t *testing.T) {
 		"one/get":       "one/get/1 one/get/16",
 		"get/16":        "one/get/16 quorum/get/16",
 		"ping":          "",
+		"one/1":         "one/set/1 one/get/1",
+		"incr_hot/1":    "one/incr_hot/1 quorum/incr_hot/1",
 		"set/1/quorum":  "quorum/set/1",
 	} {
 		o.Only = []string{only}
@@ -131,6 +133,7 @@ func TestClusterOptionsRefuse(t *testing.T) {
 		"no rondo":     func(o *ClusterOptions) { o.Rondo = "" },
 		"no cells":     func(o *ClusterOptions) { o.Only = []string{"ping"} },
 		"a level":      func(o *ClusterOptions) { o.Levels = []string{"ONE\r\n"} },
+		"a hot key":    func(o *ClusterOptions) { o.Only, o.Driver = []string{"incr_hot"}, GoRedis },
 		"a pipeline":   func(o *ClusterOptions) { o.Pipelines = []int{0} },
 		"few clients":  func(o *ClusterOptions) { o.Clients = 2 },
 		"few keys":     func(o *ClusterOptions) { o.Keys = 10 },
@@ -257,6 +260,23 @@ func TestClusterReport(t *testing.T) {
 	}
 	if got := aimOf(rondoName, ClusterCell{"ONE", Cell{Set, 16}}); got != "" {
 		t.Errorf("aim at ONE %q", got)
+	}
+}
+
+func TestLevelsInRatioToQuorum(t *testing.T) {
+	o := DefaultClusterOptions()
+	o.Levels, o.Only = []string{"quorum", "LINEAR"}, []string{"get/1"}
+	rondo := testLoad(o, rondoName, 30, 10, 20)
+	for i := range rondo.cells[1].Samples {
+		rondo.cells[1].Samples[i].CPUPerOp *= 1.5
+	}
+	r := newClusterReport(o, []*clusterLoad{rondo})
+	var out bytes.Buffer
+	if err := r.Write(&out); err != nil {
+		t.Fatal(err)
+	}
+	if got := r.Systems[0].Cells[0].ToQuorum; got != (Ratio{}) || !strings.Contains(out.String(), "1.50x (1.50-1.50)") {
+		t.Errorf("QUORUM to itself %v, and the table:\n%s", got, out.String())
 	}
 }
 

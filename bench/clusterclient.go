@@ -28,12 +28,16 @@ func (l *clusterLoad) connect(ctx context.Context, cell ClusterCell) (clusterCli
 
 // connectRaw uses the raw client: each connection is to one node and asks for keys of that node alone, so a pipeline is never split.
 func (l *clusterLoad) connectRaw(ctx context.Context, cell ClusterCell) (clusterClient, error) {
-	client, err := dialRaw(l.addrs(), l.o.Clients)
+	addrs := l.addrs()
+	if cell.Command == IncrHot && l.slots != nil {
+		addrs = []string{addrs[l.slots.of[keySlot([]byte(hotKey))]]}
+	}
+	client, err := dialRaw(addrs, l.o.Clients)
 	if err != nil {
 		return clusterClient{}, err
 	}
 	if l.system.levels {
-		setLevel := slices.Repeat([]*requests{new(requests).compile("CONSISTENCY " + cell.Level)}, len(l.addrs()))
+		setLevel := slices.Repeat([]*requests{new(requests).compile("CONSISTENCY " + cell.Level)}, len(addrs))
 		// Each connection fires once at first, and then there is nothing left to send.
 		if _, err := client.send(ctx, rawLoad{requests: setLevel, pipeline: 1, count: int64(l.o.Clients)}); err != nil {
 			client.close()

@@ -40,6 +40,8 @@ type ClusterCellReport struct {
 	// CPUPerOp against other systems in the same round; zero where they were not measured.
 	ToRedis   Ratio `json:"cpu_to_redis,omitzero"`
 	ToAgainst Ratio `json:"cpu_to_against,omitzero"`
+	// CPUPerOp against the same system at QUORUM in the same round; zero at QUORUM, and where that was not measured.
+	ToQuorum Ratio `json:"cpu_to_quorum,omitzero"`
 }
 
 // OneSlotReport is a run of redis-benchmark --cluster, which takes one key tag a node: all its load is on one slot of each.
@@ -47,6 +49,9 @@ type OneSlotReport struct {
 	Cell
 	Sample Sample `json:"sample"`
 }
+
+// quorumLevel is the level that the other levels are put in ratio to.
+const quorumLevel = "QUORUM"
 
 // elsewhere are figures of other systems that were not taken in this run.
 const elsewhere = `Taken elsewhere, on a machine like this one (P=1, P=16; CPU us an operation of all processes):
@@ -84,7 +89,7 @@ func (c *ClusterCellReport) finish() {
 	c.CPU = quartiles(figures(c.Samples, cpuPerOp))
 }
 
-// compare puts every rondo in ratio to Redis, and the last one to the other, round by round, where they were measured.
+// compare puts every rondo in ratio to Redis, the last one to the other, and each level to QUORUM, round by round, where they were measured.
 func (r *ClusterReport) compare() {
 	for i := range r.Systems {
 		for j := range r.Systems[i].Cells {
@@ -95,6 +100,9 @@ func (r *ClusterReport) compare() {
 			if other := r.cell(againstName, c.ClusterCell); other != nil && r.Systems[i].Name == rondoName {
 				c.ToAgainst = ratio(c.Samples, other.Samples, cpuPerOp)
 			}
+			if other := r.cell(r.Systems[i].Name, ClusterCell{quorumLevel, c.Cell}); other != nil && !strings.EqualFold(c.Level, quorumLevel) {
+				c.ToQuorum = ratio(c.Samples, other.Samples, cpuPerOp)
+			}
 		}
 	}
 }
@@ -103,7 +111,7 @@ func (r *ClusterReport) compare() {
 func (r *ClusterReport) cell(name string, cell ClusterCell) *ClusterCellReport {
 	for _, s := range r.Systems {
 		for _, c := range s.Cells {
-			if s.Name == name && c.ClusterCell == cell {
+			if s.Name == name && c.Cell == cell.Cell && strings.EqualFold(c.Level, cell.Level) {
 				return &c
 			}
 		}
@@ -119,7 +127,7 @@ func (r ClusterReport) Write(w io.Writer) error {
 		fmt.Fprintf(&b, "%s: version %s\n", s.Name, cmp.Or(s.Version, "unknown"))
 	}
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(tw, "level\tcell\tsystem\tCPU us\tquartiles\tsys\tr+w\taim\tops/s\tp50\tp99\tp99.9\tcores\tcli\tCPU to redis\tto against\t")
+	fmt.Fprintln(tw, "level\tcell\tsystem\tCPU us\tquartiles\tsys\tr+w\taim\tops/s\tp50\tp99\tp99.9\tcores\tcli\tCPU to redis\tto against\tto QUORUM\t")
 	for _, c := range r.Systems[len(r.Systems)-1].Cells { // it has all cells
 		for _, s := range r.Systems {
 			if own := r.cell(s.Name, c.ClusterCell); own != nil {
@@ -162,10 +170,10 @@ func (c *ClusterCellReport) write(w io.Writer, system string) {
 	if system == redisName {
 		level = "async"
 	}
-	fmt.Fprintf(w, "%s\t%s P=%d\t%s\t%.2f\t%.2f-%.2f\t%.2f\t%.2f\t%s\t%.0f\t%s\t%s\t%s\t%.2f\t%.2f\t%s\t%s\t\n",
+	fmt.Fprintf(w, "%s\t%s P=%d\t%s\t%.2f\t%.2f-%.2f\t%.2f\t%.2f\t%s\t%.0f\t%s\t%s\t%s\t%.2f\t%.2f\t%s\t%s\t%s\t\n",
 		level, strings.ToUpper(string(c.Command)), c.Pipeline, system, c.CPU.Median, c.CPU.Low, c.CPU.High, m.SystemPerOp, m.CallsPerOp,
 		aimOf(system, c.ClusterCell), m.Throughput, load.Millis(m.Latency.P50), load.Millis(m.Latency.P99), load.Millis(m.Latency.P999),
-		m.ServerBusy, m.ClientBusy, ratioOrNothing(c.ToRedis), ratioOrNothing(c.ToAgainst))
+		m.ServerBusy, m.ClientBusy, ratioOrNothing(c.ToRedis), ratioOrNothing(c.ToAgainst), ratioOrNothing(c.ToQuorum))
 }
 
 func ratioOrNothing(r Ratio) string {

@@ -16,6 +16,7 @@ const (
 	GetMiss Command = "get_miss"  // a key that never was there
 	SetEx   Command = "set_ex"    // a key that is there gets another value and a TTL
 	IncrNew Command = "incr_new"  // a new key each time
+	IncrHot Command = "incr_hot"  // the same key for all clients; measured only where it is asked for
 	Expire  Command = "expire"    // a key that is there gets a TTL
 	SetNXEx Command = "set_nx_ex" // a new key each time, with a TTL
 	Del     Command = "del"       // a key that is there; see side.refill
@@ -48,6 +49,7 @@ const (
 
 const (
 	keyPrefix    = "key:" // the one that redis-benchmark uses
+	hotKey       = "hot"
 	elementsEach = 10
 	newMembers   = 1_000_000 // of each set, for SADD to choose from
 	maxScore     = 1_000_000
@@ -103,6 +105,7 @@ func (o Options) commandTable() []commandRow {
 		{GetMiss, get, unused("nil:"), ""},
 		{SetEx, set + " EX " + longTTL, small, ""},
 		{IncrNew, "INCR <key>", unused("incr:"), ""},
+		{IncrHot, "INCR " + hotKey, small, ""},
 		{Expire, "EXPIRE <key> " + longTTL, small, ""},
 		{SetNXEx, set + " NX EX " + longTTL, unused("nx:"), ""},
 		{Del, "DEL <key>", small, set},

@@ -86,6 +86,8 @@ func (r *requests) reply(words string) []byte {
 	switch verb, _, _ := strings.Cut(words, " "); {
 	case r.command == GetMiss:
 		return []byte("$-1\r\n")
+	case r.command == IncrHot:
+		return []byte(":")
 	case verb == "SET":
 		return []byte("+OK\r\n")
 	case verb == "GET":
