@@ -245,9 +245,20 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 	}
 }
 
-// Stats returns the sum of the figures of all partitions.
-func (n *Node) Stats() dynamo.Stats {
-	var sum dynamo.Stats
-	n.eachLocked(func(p *partition) { sum.Add(p.core.Stats()) })
-	return sum
+// Stats are the figures of all partitions of a node.
+type Stats struct {
+	dynamo.Stats               // their sum
+	OldestEntry  time.Duration // the age of the oldest transaction in any register; 0 if there is none
+}
+
+// Stats returns the figures of all partitions.
+func (n *Node) Stats() (s Stats) {
+	now := n.NowMillis()
+	n.eachLocked(func(p *partition) {
+		s.Add(p.core.Stats())
+		if at := p.core.OldestEntry(); at != 0 {
+			s.OldestEntry = max(s.OldestEntry, time.Duration(now-at.Millis())*time.Millisecond)
+		}
+	})
+	return s
 }

@@ -47,6 +47,20 @@ func coreFigures(n *cluster.Node) []figure {
 		figureOf("repairs_given_up", "Repairs that could not go on.", s.RoundsGivenUp),
 		figureOf("forgotten", "Dead rows removed after repairs.", s.Forgotten),
 		figureOf("outdated", "Rows of other nodes refused, for they were sent before a repair had ended.", s.Outdated),
+		figureOf("ballots", "Ballots that this node has taken to lead the transactions of a partition.", s.Ballots),
+		figureOf("commits", "Transactions that this node has committed as the leader. A batch counts once.", s.Commits),
+		figureOf("batched", "Operations that ran in a batch with other operations.", s.Batched),
+		figureOf("lock_waits", "Transactions that had to wait for the keys of another transaction.", s.LockWaits),
+		figureOf("diverted", "Plain operations that had to run as transactions.", s.Diverted),
+	}
+}
+
+// partitionFigures returns the gauges of the partitions.
+func partitionFigures(n *cluster.Node) []figure {
+	s := n.Stats()
+	return []figure{
+		figureOf("partitions_apart", "Partitions with a replica that lacks rows of which this node keeps no hint.", s.Apart),
+		figureOf("oldest_transaction_seconds", "Age of the oldest unfinished transaction in this node's registers; 0 if there is none.", s.OldestEntry.Seconds()),
 	}
 }
 
@@ -57,7 +71,8 @@ func (m *membership) replicationInfo() []server.Figure {
 		hints += bytes
 	}
 	return slices.Concat(
-		infoLines("", append(coreFigures(core), figureOf("hint_bytes", "", hints), figureOf("partitions_apart", "", core.Stats().Apart))),
+		infoLines("", append(coreFigures(core), figureOf("hint_bytes", "", hints))),
+		infoLines("", partitionFigures(core)),
 		[]server.Figure{{Name: "ring_stage_name", Value: m.View().Document.Stage.String()}},
 		infoLines("", m.movesFigures()))
 }
@@ -81,7 +96,7 @@ func (m *membership) movesFigures() []figure {
 func (m *membership) memberFigures() []figure {
 	v, core := m.Gossip().View(), m.Core()
 	drifts, hints := core.Drifts(), core.HintBytes()
-	all := []figure{figureOf("partitions_apart", "Partitions with a replica that lacks rows of which this node keeps no hint.", core.Stats().Apart)}
+	all := partitionFigures(core)
 	states := map[string]int{}
 	for _, d := range m.View().Document.Members {
 		id, state := object.NodeID(d.ID), "unknown"

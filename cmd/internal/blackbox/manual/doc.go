@@ -1,5 +1,5 @@
-// Package manual runs the examples of docs/conflicts.md against a real node. The settings, the commands, the Go program and
-// their output all come from the page, so that the page cannot drift from the product.
+// Package manual runs the examples of docs/conflicts.md and docs/locks.md against real nodes. The settings, the commands, the Go program and
+// their output all come from the page, so that the page cannot drift from the product. So do the metrics of transactions in docs/monitoring.md.
 //
 // The language of a fenced block says what the block is:
 //
