@@ -23,7 +23,8 @@ import (
 //	3  all data rows do (replay.go)
 //	4  key rows have the size of their elements
 //	5  a string may be stored as pages, which an older build would take for a missing key
-const IdentityFormat = 5
+//	6  partitions have registers, whose promises and committed entries an older build would ignore
+const IdentityFormat = 6
 
 const (
 	identityName = "RONDO"
