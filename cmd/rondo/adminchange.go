@@ -160,6 +160,9 @@ func nodeChanges(p process) []*cobra.Command {
 	}
 }
 
+// recoveryRisks says which guarantees end with a recovery.
+const recoveryRisks = "A ring that is recovered without a majority may show a part of a transaction, and may have lost LINEAR writes."
+
 // newRecover makes the command that begins a new lineage after a majority of the voters is lost for good.
 func newRecover(p process) *cobra.Command {
 	o := &adminFlags{p: p}
@@ -170,11 +173,12 @@ func newRecover(p process) *cobra.Command {
 		Long: `Continue with the surviving nodes after a majority of the voters is permanently lost.
 The ring gets a new cluster id, so lost nodes that come back are refused. Empty their
 directories and let them join as new nodes. Writes that only the lost nodes
-acknowledged are lost.`,
+acknowledged are lost, even at LINEAR. A ring that is recovered without a majority
+may show a part of a transaction.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !sure {
 				return errors.New("this cannot be undone. The lost nodes must not come back with their data, and data that only they hold is " +
-					"lost. To go on: --yes")
+					"lost. " + recoveryRisks + " To go on: --yes")
 			}
 			return o.change(cmd.Context(), adminapi.Change{Action: "recover", Survivors: survivors})
 		},

@@ -80,7 +80,7 @@ func doneText(x adminapi.Change, r adminapi.ChangeReply) string {
 	case "forget":
 		return at + "the node is dropped, with the data it had not handed over" + follow
 	case "recover":
-		return at + "the ring continues with the survivors, under a new cluster id. Lost nodes are refused if they come back: " +
+		return at + "the ring continues with the survivors, under a new cluster id. " + recoveryRisks + " Lost nodes are refused if they come back: " +
 			"empty their --dir and start them with --join" + follow
 	}
 	return at + "it is carried out" + follow
