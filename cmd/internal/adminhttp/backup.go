@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
@@ -75,7 +76,7 @@ func (api *API) beginBackup(name string) error {
 func (api *API) makeBackup(name string) {
 	b := api.backups
 	t := api.node.Backup
-	t.Name = name
+	t.Name, t.Settle = name, api.settleTransactions
 	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
 	api.node.Log.Info("backup", "name", name, "state", "begun")
 	m, err := t.Take(b.stop, api.node.Store, func(d *founding.Document) {
@@ -93,6 +94,20 @@ func (api *API) makeBackup(name string) {
 	}
 	api.node.Log.Info("backup", "name", name, "state", "done", "bytes", m.Bytes())
 	b.update(func(l *adminapi.NodeBackup) { l.Stage = adminapi.BackupDone })
+}
+
+// settleTransactions implements backup.Taking.Settle. The survivors of an outage can still be backed up: the command then fails for the nodes
+// that are down.
+func (api *API) settleTransactions(ctx context.Context) error {
+	_, m := api.progress()
+	if m == nil {
+		return nil
+	}
+	unreachable, err := cluster.SettleTransactions(ctx, m.Core())
+	if unreachable > 0 {
+		api.node.Log.Warn("the backup may lack the latest transactions of partitions without a majority", "partitions", unreachable)
+	}
+	return err
 }
 
 // AnswerBackup answers ask.Backup.

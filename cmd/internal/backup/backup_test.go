@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
@@ -85,6 +86,9 @@ func TestRestoredNode(t *testing.T) {
 	}
 	asked := false
 	take := Taking{Name: "one", Dir: dir, Progress: none}
+	registers := register.Span()
+	put(t, s, object.Write{Key: append(registers.Lo, 0, 0), Row: []byte("a promise")})
+	take.Settle = func(context.Context) error { return s.SaveState("settled", []byte("settled")) }
 	if _, err := take.Take(t.Context(), s, func(d *founding.Document) { asked = d.Hash() == was.Hash() }); err != nil || !asked {
 		t.Fatal(err)
 	}
@@ -105,6 +109,15 @@ func TestRestoredNode(t *testing.T) {
 			t.Error(err)
 		}
 	}()
+	if settled, err := r.LoadState("settled"); err != nil || len(settled) == 0 {
+		t.Errorf("the copy lacks what Settle has stored: %v", err)
+	}
+	if err := r.Scan(registers.Lo, registers.Hi, func(key, _ []byte) bool {
+		t.Errorf("a row of a register is left: %q", key)
+		return true
+	}); err != nil {
+		t.Error(err)
+	}
 	id, again, same := r.Identity()
 	if id == self || id != out.Node || again <= inc || same != secret || r.Ceiling() < object.HLCOf(9000) || r.WasClean() {
 		t.Errorf("node %d, incarnation %d, ceiling %d, clean %v", id, again, r.Ceiling(), r.WasClean())

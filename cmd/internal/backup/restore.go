@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -80,6 +81,9 @@ func (r *Restoring) change(s *engine.Store, out *Restored, ids map[object.NodeID
 			return err
 		}
 	}
+	if err := dropRegisters(s); err != nil {
+		return err
+	}
 	for old, id := range ids {
 		if err := moveHints(s, old, id); err != nil {
 			return err
@@ -89,6 +93,16 @@ func (r *Restoring) change(s *engine.Store, out *Restored, ids map[object.NodeID
 		return nil
 	}
 	return member.Restore(s, out.Ring, out.Node, out.Renamed)
+}
+
+// dropRegisters deletes the promises and entries of all partitions. The nodes were copied at different times, so their votes do not fit together.
+func dropRegisters(s *engine.Store) error {
+	span := register.Span()
+	c, err := s.DropRange(span.Lo, span.Hi, nil)
+	if err != nil {
+		return fmt.Errorf("drop the registers: %w", err)
+	}
+	return c.Wait()
 }
 
 // hintBatch is how many bytes of hints are moved at once.

@@ -34,6 +34,8 @@ type Taking struct {
 	Dir           string // the data directory; the backup goes to Where(Dir, Name)
 	// Rate bounds the bytes a second that are read for checksums; 0: as fast as it goes.
 	Rate int64
+	// Settle turns the committed transactions into rows before the copy is made, since a restore drops the registers; it may be nil.
+	Settle func(context.Context) error
 	// Progress is told how many bytes of all have checksums.
 	Progress func(done, all int64)
 }
@@ -71,6 +73,11 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 	ring, err := member.RingOf(store)
 	if err != nil {
 		return nil, err
+	}
+	if t.Settle != nil {
+		if err := t.Settle(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if m.Ceiling, err = store.Copy(filepath.Join(dir, rowsName)); err != nil {
 		return nil, err

@@ -113,7 +113,7 @@ func Rondo() Rules {
 			"cmd/internal/dev":          {"bench/proc", "conf", "cmd/internal/adminapi", "cmd/internal/node"},
 			"cmd/internal/testcert":     {},
 			"cmd/internal/advise":       {"cluster", "engine/object"},
-			"cmd/internal/backup":       {"cluster/founding", "cluster/member", "engine", "engine/object"},
+			"cmd/internal/backup":       {"cluster/founding", "cluster/member", "cluster/register", "engine", "engine/object"},
 			"cmd/internal/benchreport":  {"bench", "bench/load", "bench/ycsb", "cmd/internal/chart"},
 			"cmd/internal/chart":        {},
 			"cmd/internal/usage":        {"cluster", "engine"},
