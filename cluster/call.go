@@ -60,6 +60,11 @@ func (c *Call) send() *dynamo.Request {
 // same slot must not start before Finish has returned.
 func (c *Call) Pending() bool { return c.pending }
 
+// Linear reports whether the call is at LINEAR.
+func (c *Call) Linear() bool {
+	return c.Write && c.WriteLevel.Level == LevelLinear || !c.Write && c.ReadLevel.Level == LevelLinear
+}
+
 // Released reports whether the node refers to nothing of a finished call's operation. On a ring of several nodes it may, for replicas that
 // have not answered yet.
 func (c *Call) Released() bool { return c.part != nil && !c.several && c.Err == nil }

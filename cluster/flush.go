@@ -17,7 +17,7 @@ const flushWindow = 64
 // Flush deletes all keys of a database, or of all databases with db -1. It raises the database's tombstone in every partition of the scope.
 //
 // A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition, at the given level.
-// After an error some of these partitions are flushed and others are not.
+// LINEAR is QUORUM there, since a flush is no transaction. After an error some of these partitions are flushed and others are not.
 func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 	op := flushOp(1<<object.DBCount - 1)
 	if db >= 0 {
@@ -26,10 +26,16 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 	if n.alone.Load() {
 		j := &Joint{All: true, flush: object.DBSet(op)}
 		j.Op, j.Write = op, true
+		if level.Level == LevelLinear {
+			j.WriteLevel = level // so it is synced
+		}
 		n.StartJoint(j)
 		if n.FinishAll(nil, []*Joint{j}); !errors.Is(j.Err, ErrNotAlone) {
 			return flushError(j.Err)
 		}
+	}
+	if level.Level == LevelLinear {
+		level.Level = LevelQuorum
 	}
 	var calls []*Call
 	for i := range n.partitions {

@@ -15,6 +15,8 @@ type (
 	LevelError = quorum.LevelError
 	// UnavailableError reports a level that the reachable nodes cannot satisfy. Nothing was stored.
 	UnavailableError = quorum.UnavailableError
+	// KeyLevelError reports a key that does not allow the level of an operation. Nothing was stored.
+	KeyLevelError = dynamo.KeyLevelError
 	// TimeoutError reports an operation with an unknown outcome.
 	TimeoutError = dynamo.TimeoutError
 	// RemoteError is the error of the node that ran a forwarded operation.

@@ -89,6 +89,8 @@ type Options struct {
 	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
 	// mutexes held.
 	KeepsSiblings func(name []byte) bool
+	// LinearOnly is that of dynamo.Options.
+	LinearOnly func(name []byte) bool
 
 	// ScrubInterval is how often the store's files are compared with their checksums; 0 for only when damage is met. ScrubRate bounds how many
 	// bytes a second are read for that; 0 for no bound.
@@ -338,7 +340,7 @@ func (n *Node) openPartitions(o Options) error {
 	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log, walks: make(chan struct{}, maxWalks)}
 	opts.Snapshot = n.long.snapshot
 	opts.Peek = n.store.Get
-	opts.KeepsSiblings = o.KeepsSiblings
+	opts.KeepsSiblings, opts.LinearOnly = o.KeepsSiblings, o.LinearOnly
 	if o.Links != nil {
 		opts.MayPage = o.Links.AllReadPages
 	}

@@ -253,6 +253,9 @@ func parseKeyspaces(text string) ([]KeyspaceRule, error) {
 		if r.Read, r.Write, ok = in.settle(); !ok || r.Read+r.Write+r.Cache+r.Conflict == "" || in.Cache != "" && !isLifetime(r.Lifetime()) || in.Prefix == "" || len(in.Prefix) > maxPrefixBytes || seen[in.Prefix] {
 			return nil, errItem
 		}
+		if (r.Read == LevelLinear || r.Write == LevelLinear) && (in.Sloppy || r.Cache != "") {
+			return nil, expectedError(fmt.Sprintf("neither sloppy nor cache together with LINEAR for the prefix %q", in.Prefix))
+		}
 		if in.Sloppy {
 			r.Read, r.Write = sloppy(r.Read), sloppy(r.Write)
 		}

@@ -56,6 +56,7 @@ func TestUsersAndKeyspacesRefused(t *testing.T) {
 		},
 		"keyspaces": {
 			"session:", "[{prefix: a}]", "[{level: ONE}]", "[{prefix: a, level: LINEAR/SLOPPY}]", "[{prefix: a, read: 0}]", "[{prefix: a, level: ONE}, {prefix: a, level: TWO}]",
+			"[{prefix: a, write: LINEAR, sloppy: yes}]", "[{prefix: a, read: linear, cache: 1h}]",
 			"[{prefix: a, level: ONE, ttl: 3}]", "[{prefix: a, sloppy: yes}]", "[{prefix: a, cache: yes}]", "[{prefix: a, cache: 10}]", "[{prefix: a, cache: 1ms}]",
 		},
 	} {

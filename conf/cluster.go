@@ -181,6 +181,9 @@ func gossipKeys(text string) ([][]byte, bool) {
 
 const sloppySuffix = "/SLOPPY"
 
+// LevelLinear is the only level that has no sloppy form.
+const LevelLinear = "LINEAR"
+
 func levelWords() []string {
 	return []string{"ANY", "ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM"}
 }
@@ -193,7 +196,7 @@ func knownLevel(text string) (string, bool) {
 	if err == nil && n >= 1 && n <= maxReplicas && strconv.Itoa(n) == level {
 		return text, true
 	}
-	return text, text == "LINEAR" || slices.Contains(levelWords(), level)
+	return text, text == LevelLinear || slices.Contains(levelWords(), level)
 }
 
 // consistency reads a level as CONSISTENCY does. It prints in upper case.

@@ -60,6 +60,16 @@ func Unavailable(a Acks, clusterPort bool) Error {
 	return Error(fmt.Sprintf("%s need %d of %d replicas%s, %d reachable", code, a.Need, a.Of, where, a.Got))
 }
 
+// NoMajority answers an operation at LINEAR that has run out of time before it
+// stored anything. Its prefix is that of Unavailable.
+func NoMajority(clusterPort bool) Error {
+	const text = "UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored"
+	if clusterPort {
+		return "CLUSTERDOWN " + text
+	}
+	return text
+}
+
 // Timeout answers an operation whose outcome is not known. The prefix is one
 // that no client retries by itself.
 func Timeout(a Acks) Error {

@@ -28,6 +28,8 @@ type blocking struct {
 type blockingPop struct {
 	blocking
 	awaited command.Awaited
+	linear  bool // it is at LINEAR
+	apart   bool // no operation can have all its keys
 }
 
 const (
@@ -64,7 +66,7 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 // servePop gives the step of a pop its reply.
 func servePop(b blocking) {
 	if pop := (blockingPop{blocking: b}); !pop.first() {
-		pop.wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, pop.popFirstOf)
+		pop.wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, pop.retry)
 	}
 }
 
@@ -73,7 +75,9 @@ func (b *blockingPop) first() bool {
 	s := b.s
 	if op, _ := b.e.parse[s.mode](b.args, s.db); op != nil {
 		b.awaited = command.AwaitedBy(op)
-		if _, one := s.slotOf(op); !one && !s.ring.Standalone() && !b.awaited.Moves {
+		slot, one := s.slotOf(op)
+		b.linear = s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot).Linear(true)
+		if b.apart = !one && !s.ring.Standalone() && !b.awaited.Moves; b.apart {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
 			return b.popFirstOf(indexes(len(b.awaited.Keys)))
 		}
@@ -141,6 +145,21 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 	}
 }
 
+// retry is a try of a pop that waits. At LINEAR it runs the whole command, since an earlier key than the due one may have an element by now.
+func (b *blockingPop) retry(due []int) bool {
+	if b.linear && !b.apart && len(due) > 0 && len(b.awaited.Keys) > 1 {
+		b.run(b.e, b.args)
+		if bad := b.t.reply.Str; !b.t.wrongType() && bad != string(resp.ErrCrossSlot) { // the node may have ceased to be standalone
+			ends := b.ends(b.t)
+			for i := 0; i < len(due) && !ends; i++ {
+				b.empty(due[i])
+			}
+			return ends
+		}
+	}
+	return b.popFirstOf(due)
+}
+
 // popFirstOf pops from the first of some keys that has an element, and reports whether the step has its reply.
 func (b *blockingPop) popFirstOf(keys []int) bool {
 	for _, i := range b.existing(keys) {
@@ -164,7 +183,7 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 
 // existing returns those of several keys that may have an element. It reads them all at once, where pops would have to run one by one.
 func (b *blockingPop) existing(keys []int) []int {
-	if len(keys) < 2 {
+	if len(keys) < 2 || b.linear { // the read level may be lower, and miss an element
 		return keys
 	}
 	name := []byte("exists")
@@ -216,7 +235,8 @@ func (b *blocking) run(e *entry, args [][]byte) {
 }
 
 // ends reports whether a step that has just run ends the command. A failure that stored nothing does not, once the command waits: the other
-// nodes may be back soon. The first try goes on after such a failure only if the ring has enough replicas.
+// nodes may be back soon. The first try goes on after such a failure only if the ring has enough replicas, and never at LINEAR:
+// the command could then reply nil without having seen its keys.
 func (b *blocking) ends(t *step) bool {
 	err := t.failure()
 	switch {
@@ -225,7 +245,7 @@ func (b *blocking) ends(t *step) bool {
 	case err == nil:
 		return !t.reply.IsNil()
 	case cluster.Transient(err):
-		return false
+		return b.waiter == nil && t.call.Linear()
 	}
 	_, known := b.s.srv.callError(err, b.s.port)
 	return b.waiter == nil || known != nothing

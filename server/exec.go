@@ -25,6 +25,7 @@ type execution struct {
 	alone   bool        // the node is alone on its ring
 	joined  bool        // the node was alone when the transaction began, but is not now
 	stopped bool        // the node ceased to be alone while the transaction ran
+	linear  bool        // it is at LINEAR, so all its operations are in the first segment
 	begun   bool        // a segment or a write has run, so maxmemory refuses no later part
 }
 
@@ -74,6 +75,9 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if failed { // a Redis Cluster checks the slots first
 		return resp.ErrExecAbort.Value()
 	}
+	if bad := x.checkLinear(); bad != "" {
+		return bad.Value()
+	}
 	reply := x.run()
 	if reply.Kind == resp.KindArray { // otherwise no command ran
 		x.showMonitors()
@@ -120,11 +124,44 @@ func (x *execution) reply() resp.Value {
 // segment returns the end of the segment that begins at i.
 func (x *execution) segment(i int) int {
 	for j := i; j < len(x.queue); j++ {
-		if e := x.queue[j].e; e.run != nil && !e.free {
+		if x.divides(x.queue[j].e) {
 			return max(j, i+1)
 		}
 	}
 	return len(x.queue)
+}
+
+// divides reports whether a command is a segment of its own. At LINEAR a message is published after the operations of its segment.
+func (x *execution) divides(e *entry) bool {
+	return e.run != nil && !e.free && !(x.linear && e.cmd.Publishes())
+}
+
+// checkLinear finds out whether the transaction is at LINEAR. It refuses such a transaction if an operation is not in the first segment: other
+// clients could come between that operation and the earlier ones, or the comparison of the watched keys.
+func (x *execution) checkLinear() resp.Error {
+	s := x.s
+	if len(s.srv.rules) == 0 && !s.levels.force.Linear(true) && !s.levels.force.Linear(false) {
+		return ""
+	}
+	var keys []object.KeyRef
+	write, last := false, 0
+	for i := range x.plans {
+		eachOp(x.plans[i].op, x.plans[i].parts, func(op command.Op) {
+			if op != nil {
+				keys, write, last = append(keys, op.Reads().Keys...), write || x.queue[i].e.write, i
+			}
+		})
+	}
+	for _, w := range x.watched {
+		keys = append(keys, w.Key)
+	}
+	x.linear = s.levels.forKeys(s.srv.rules, s.ring, keys, 0).Linear(write)
+	for _, q := range x.queue[:last] {
+		if x.linear && x.divides(q.e) {
+			return resp.ExecAborted("at LINEAR, '" + q.e.cmd.Name + "' must come after all commands on keys")
+		}
+	}
+	return ""
 }
 
 // groups joins the operations of a segment by slot, in the order in which the slots first appear. On a node that is alone they
@@ -175,7 +212,7 @@ func (x *execution) runGroups(groups []*group) (abort resp.Value, ok bool) {
 		}
 		groups = []*group{{slot: x.slot}}
 	}
-	whole := guarded || len(groups) == 1 && len(groups[0].ops) == len(x.queue)
+	whole := guarded || len(groups) == 1 && (len(groups[0].ops) == len(x.queue) || x.linear)
 	calls := make([]*cluster.Call, 0, len(groups))
 	for i, g := range groups {
 		x.start(g)

@@ -56,7 +56,12 @@ func (s *Server) callError(err error, f mode) (resp.Value, outcome) {
 func errorWords(err error, storeError func(error) (resp.Error, bool)) (resp.Error, bool) {
 	var coded resp.Error
 	var level *cluster.LevelError
+	var keyLevel *cluster.KeyLevelError
 	switch {
+	case errors.As(err, &keyLevel):
+		return resp.Error("ERR " + keyLevel.Error()), true
+	case errors.Is(err, cluster.ErrOlderMembers):
+		return resp.Error("ERR " + cluster.ErrOlderMembers.Error()), true
 	case errors.As(err, &level):
 		return resp.Error("ERR " + level.Error()), true
 	case errors.Is(err, cluster.ErrNotAlone):
@@ -101,11 +106,15 @@ func acksOf(c *cluster.Count) resp.Acks {
 }
 
 // failed is callError for a call of this connection, and counts the error by the call's level. A timeout may end the connection.
+// At LINEAR only a write that may still take effect is answered as a timeout.
 func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome) {
 	l := &s.srv.levels[kind][level]
 	var unavailable *cluster.UnavailableError
 	var timeout *cluster.TimeoutError
 	switch {
+	case levelAt(int(level)).Level == cluster.LevelLinear && (cluster.Transient(err) || kind == indexRead && errors.As(err, &timeout)):
+		l.unavailable.Add(1)
+		return resp.NoMajority(s.port == clusterMode).Value(), nothing
 	case errors.As(err, &unavailable):
 		l.unavailable.Add(1)
 	case errors.As(err, &timeout):

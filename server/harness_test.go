@@ -65,7 +65,7 @@ func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...
 	r := &rig{t: t, store: &failingStore{Locked: memstore.WithLock(memstore.New())}}
 	node, err := cluster.NewNode(cluster.Options{
 		Store: over(r.store), ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 16,
-		RaiseCeiling: func(object.HLC) error { return nil }, KeepsSiblings: isCart,
+		RaiseCeiling: func(object.HLC) error { return nil }, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Lifetime: lifetimeOfCached,
 	})
 	if err != nil {
 		t.Fatal(err)

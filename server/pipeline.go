@@ -156,6 +156,7 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	if s.levels.open && len(s.srv.rules) > 0 {
 		force = s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot)
 	}
+	force = force.For(write)
 	t.level = levelIndex(force.Read)
 	if write {
 		t.level = levelIndex(force.Write)
@@ -171,14 +172,14 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 }
 
 // keepOrder waits for pending operations on the same slot, so that a connection's commands take effect in the order in which they
-// were sent. Reads need not wait for reads. A call that is not pending has its place in the order already.
+// were sent. A read waits for an earlier read only if that is at LINEAR. A call that is not pending has its place in the order already.
 func (s *session) keepOrder(slot object.Slot, write bool) {
 	if len(s.pipe.pending) >= maxPending {
 		s.settle()
 		return
 	}
 	for _, t := range s.pipe.pending {
-		if t.call.Slot == slot && (write || t.call.Write) {
+		if t.call.Slot == slot && (write || t.call.Write || t.call.Linear()) {
 			s.settle()
 			return
 		}

@@ -29,7 +29,7 @@ func newKeyspaceRules(rules []KeyspaceRule) keyspaceRules {
 
 // forKeys returns the levels of an operation on keys. If the keys have different rules, the strictest levels apply.
 func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, keys []object.KeyRef, slot object.Slot) consistency.Levels {
-	if len(keys) == 0 {
+	if len(keys) == 0 || !l.open || len(rules) == 0 {
 		return l.force
 	}
 	of := func(key []byte) consistency.Levels { return l.said.Or(rules.Find(key).Levels).Or(l.defaults) }
@@ -41,9 +41,9 @@ func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, ke
 	return most
 }
 
-// stricter returns the level that guarantees more replicas; a if both guarantee the same.
+// stricter returns LINEAR if that is one of the levels. Otherwise it returns the level that guarantees more replicas; a if both guarantee the same.
 func stricter(t *topology.Topology, a, b cluster.Level, slot object.Slot) cluster.Level {
-	if a != b && leastAcks(t, b, slot) > leastAcks(t, a, slot) {
+	if a != b && a.Level != cluster.LevelLinear && (b.Level == cluster.LevelLinear || leastAcks(t, b, slot) > leastAcks(t, a, slot)) {
 		return b
 	}
 	return a

@@ -164,7 +164,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],
 				IdleTimes: func(key []byte, now object.HLC) (int64, bool) { return w.nodes[i].Evictor().IdleTime(key, now) },
 				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
-			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, Conflicts: w.conflicts[i],
+			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
 			Registers: func() bool { return !w.older.Load() }, Batch: Batch,
 		})
 		if err != nil {

@@ -54,6 +54,8 @@ func (s *session) noteWrites(calls []*cluster.Call) {
 		acks := leastAcks(s.ring, c.WriteLevel, c.Slot)
 		var timeout *cluster.TimeoutError
 		switch {
+		case c.Linear() && cluster.Transient(c.Err):
+			continue // its client has got UNAVAILABLE
 		case errors.As(c.Err, &timeout) && acks > 0:
 			acks = timeout.Acks.Have
 		case timeout != nil:

@@ -94,7 +94,7 @@ func (tx *transactions) mayBatch(now Time, op *operation) bool {
 	if life := tx.opts.Lifetime; life != nil && slices.ContainsFunc(op.reads.Keys, func(k object.KeyRef) bool { return life(k.Name) != 0 }) {
 		return false // a cache's key gets its expiry after the evaluation, too late for the next member
 	}
-	return op.write && !r.Aside && r.pages == nil && r.Bytes < maxBatchBytes && op.deadline > now+voteAgainAfter && !late && tx.answersAtCommit(r)
+	return op.write && !r.Aside && !r.unbatched && r.pages == nil && r.Bytes < maxBatchBytes && op.deadline > now+voteAgainAfter && !late && tx.answersAtCommit(r)
 }
 
 // shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
@@ -115,6 +115,13 @@ func (tx *transactions) shrink(now Time, op *operation) (ended bool) {
 
 // answerMembers gives the outcome of a batch to each member.
 func (ot *operations) answerMembers(r *Request, err error, batch uint64) {
+	if _, ofOne := errors.AsType[*KeyLevelError](err); ofOne { // only the member that has caused it is to get it
+		for _, member := range r.members {
+			member.unbatched = true
+		}
+		ot.dissolve(r)
+		return
+	}
 	if errors.Is(err, errPastLimit) {
 		err = &TimeoutError{Progress: NotStarted}
 	}

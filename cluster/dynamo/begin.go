@@ -32,7 +32,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.beginStep()
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages = false, nil, 0, 0, nil
-	r.register, r.readLocks, r.age, r.slack = plainly, false, 0, 0
+	r.register, r.readLocks, r.unbatched, r.age, r.slack = plainly, false, false, 0, 0
 	p.coord.begin(now, r)
 }
 
@@ -253,7 +253,10 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 	}
 	if !r.Write {
 		r.exec.Step(r.Op, object.Stamp{HLC: co.host.Now()}, co.host.Random())
-		return object.Stamp{}, r.wantsMore()
+		if err := r.wantsMore(); err != nil {
+			return object.Stamp{}, err
+		}
+		return object.Stamp{}, checkKeyLevels(co.opts, r, reads, false)
 	}
 	hlc, ok := co.host.Tick(r.exec.latest(), max(reads.Ticks, 1))
 	if !ok {
@@ -263,6 +266,9 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 	r.exec.in.Alone, r.exec.in.First = co.alone, co.place.first
 	changed := r.exec.Step(r.Op, stamp, co.host.Random())
 	if err := r.wantsMore(); err != nil {
+		return object.Stamp{}, err
+	}
+	if err := checkKeyLevels(co.opts, r, reads, changed); err != nil {
 		return object.Stamp{}, err
 	}
 	if changed && co.opts.Lifetime != nil {

@@ -72,6 +72,8 @@ type Options struct {
 	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
 	// mutexes held.
 	KeepsSiblings func(name []byte) bool
+	// LinearOnly reports whether only writes at LINEAR may change a key, except for expiry, eviction and flushes; nil: no key is like that.
+	LinearOnly func(name []byte) bool
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
 	Checkpoints Checkpoints
 	// Elements has what was read lately of long collections; nil keeps nothing. The driver tells it of rows that it removes itself: see Batch.

@@ -50,6 +50,7 @@ type Request struct {
 
 	register  viaRegister
 	readLocks bool        // it is a read that waits for its keys
+	unbatched bool        // it may not join a batch
 	age       uint64      // its place in the lock queue; 0: it has not been there
 	origin    wire.Origin // names the receipt of a transaction that this node's own client waits for
 	members   []*Request  // of a batch

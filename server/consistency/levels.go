@@ -22,6 +22,26 @@ func (l Levels) Or(d Levels) Levels {
 	return l
 }
 
+// Linear reports whether an operation is at LINEAR. The write level decides for an operation that may write, and the read level for any other.
+func (l Levels) Linear(write bool) bool {
+	if write {
+		return l.Write.Level == cluster.LevelLinear
+	}
+	return l.Read.Level == cluster.LevelLinear
+}
+
+// For returns the levels that a node gets for an operation. If the operation is not at LINEAR, QUORUM takes the place of LINEAR in the other
+// half of the pair: the operation may run on a node that does not know LINEAR.
+func (l Levels) For(write bool) Levels {
+	switch {
+	case write && l.Read.Level == cluster.LevelLinear && !l.Linear(write):
+		l.Read.Level = cluster.LevelQuorum
+	case !write && l.Write.Level == cluster.LevelLinear && !l.Linear(write):
+		l.Write.Level = cluster.LevelQuorum
+	}
+	return l
+}
+
 // ErrSyntax is the reply to wrong arguments of CONSISTENCY.
 const ErrSyntax resp.Error = "ERR syntax error: CONSISTENCY [level | READ level | WRITE level | READ level WRITE level]"
 
@@ -76,7 +96,7 @@ func (l Levels) Words() string {
 	return "READ " + l.Read.String() + " WRITE " + l.Write.String()
 }
 
-// ParseLevel reads one level. The error is the reply to a text that is no level, or to a level that is not offered.
+// ParseLevel reads one level. The error is the reply to a text that is no level.
 func ParseLevel(text []byte) (cluster.Level, resp.Error) {
 	level, err := cluster.ParseLevel(text)
 	if err != nil {

@@ -59,6 +59,11 @@ func siblingsOf(rules []conf.KeyspaceRule) func(name []byte) bool {
 	return byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Conflict == conf.ConflictSiblings })
 }
 
+// linearOnlyOf returns which keys may be written only at LINEAR; nil if there are none.
+func linearOnlyOf(rules []conf.KeyspaceRule) func(name []byte) bool {
+	return byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Write == conf.LevelLinear })
+}
+
 // byPrefix returns a function that finds the value of the rule with the longest prefix of a key, or zero. It returns nil if the values of
 // all rules are zero.
 func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) func(name []byte) T {

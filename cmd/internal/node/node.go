@@ -242,6 +242,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		RepairInterval:    cfg.RepairInterval,
 		Lifetime:          lifetimesOf(cfg.KeyspaceRules()),
 		KeepsSiblings:     siblingsOf(cfg.KeyspaceRules()),
+		LinearOnly:        linearOnlyOf(cfg.KeyspaceRules()),
 		CacheGrace:        cfg.CacheGrace,
 		ScrubInterval:     cfg.ScrubInterval,
 		ScrubRate:         cfg.ScrubRate,

@@ -44,8 +44,12 @@ func TestRollingUpgrade(t *testing.T) {
 				l.awaitRecovery(ring)
 				l.restarts.Add(1)
 				l.runPhase()
+				if i < size-1 {
+					l.checkLinearIsRefused(l.clients[i])
+				}
 				t.Logf("node %d is upgraded: %d steps so far, %d failed during restarts", i+1, l.succeeded.Load(), l.excused.Load())
 			}
+			l.checkLinearWorks()
 			l.stop()
 			for _, c := range l.clients {
 				for _, ledger := range l.ledgers {
@@ -184,6 +188,26 @@ func (l *load) awaitRecovery(ring *harness.Ring) {
 			}
 			return errors.Join(notReady, err, l.clients[i].Ping(ctx).Err(), l.fixed[i].DBSize(ctx).Err())
 		})
+	}
+}
+
+// checkLinearIsRefused checks that an upgraded node names the older nodes as the reason.
+func (l *load) checkLinearIsRefused(upgraded *redis.Client) {
+	for _, words := range [][]any{{"AT", "LINEAR", "INCR", "linear"}, {"AT", "LINEAR", "GET", "linear"}} {
+		if err := upgraded.Do(l.t.Context(), words...).Err(); err == nil || !strings.Contains(err.Error(), "finish the upgrade first") {
+			l.t.Errorf("%v beside older nodes: %v", words, err)
+		}
+	}
+}
+
+// checkLinearWorks counts at LINEAR through every node. The counter starts at 0, since the refused writes have stored nothing.
+func (l *load) checkLinearWorks() {
+	ctx := l.t.Context()
+	for i, c := range l.clients {
+		eventually(l.t, "the node learns that all are upgraded", func() error { return c.Do(ctx, "AT", "LINEAR", "EXISTS", "linear").Err() })
+		if n, err := c.Do(ctx, "AT", "LINEAR", "INCR", "linear").Int(); err != nil || n != i+1 {
+			l.t.Errorf("INCR at LINEAR through node %d: %d, %v", i+1, n, err)
+		}
 	}
 }
 

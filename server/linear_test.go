@@ -1,0 +1,359 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/consistency"
+)
+
+func isLinearOnly(name []byte) bool { return bytes.HasPrefix(name, []byte("linear:")) }
+
+func lifetimeOfCached(name []byte) time.Duration {
+	if bytes.HasPrefix(name, []byte("cached:")) {
+		return time.Hour
+	}
+	return 0
+}
+
+// linearRules are the server's half of isLinearOnly, and a prefix whose level needs more replicas than LINEAR.
+func linearRules(o *Options) {
+	both := func(l cluster.LevelName) consistency.Levels {
+		return consistency.Levels{Read: cluster.Level{Level: l}, Write: cluster.Level{Level: l}}
+	}
+	o.Keyspaces = []KeyspaceRule{{Prefix: "linear:", Levels: both(cluster.LevelLinear)}, {Prefix: "all:", Levels: both(cluster.LevelAll)}}
+}
+
+// onEachShape runs a test on a standalone node, and in a cluster at the primary of the slot of k, at another replica and at a node without it.
+func onEachShape(t *testing.T, test func(t *testing.T, c *client)) {
+	t.Parallel()
+	t.Run("standalone", func(t *testing.T) { test(t, newRig(t, linearRules).dialAny()) })
+	for at, name := range []string{"primary", "replica", "no replica"} {
+		t.Run(name, func(t *testing.T) {
+			w := newTown(t, 4, 3, linearRules)
+			homes, other := w.replicasOf("k")
+			r := w.servers[[]int{homes[0], homes[1], other}[at]]
+			test(t, r.dial(r.forward))
+		})
+	}
+}
+
+const errOlder = "-ERR LINEAR needs every node of the cluster to run a version that has it; finish the upgrade first"
+
+// A ring with older nodes refuses exactly the operations that would use the register at LINEAR. So it shows which paths do.
+func TestPathsThatRunAtLinear(t *testing.T) {
+	t.Parallel()
+	w := newTown(t, 3, 3, linearRules)
+	w.older.Store(true)
+	homes, _ := w.replicasOf("k")
+	r := w.servers[homes[1]]
+	r.dial(r.forward).want("OK", "ACL", "SETUSER", "careful", "on", ">secret", "+@all", "~*", "level=LINEAR")
+	multi := func(commands ...string) (all []exchange) {
+		for _, words := range commands {
+			all = append(all, exchange{words, "QUEUED"})
+		}
+		return append(append([]exchange{{"MULTI", "OK"}}, all...), exchange{"EXEC", errOlder})
+	}
+	level := func(words string, then ...exchange) []exchange {
+		return append([]exchange{{"CONSISTENCY " + words, "OK"}}, then...)
+	}
+	for _, story := range [][]exchange{
+		{{"AT LINEAR GET k", errOlder}, {"AT LINEAR SET k v", errOlder}, {"GET k", "nil"}},
+		{{"AUTH careful secret", "OK"}, {"GET k", errOlder}, {"AT QUORUM GET k", "nil"}},
+		{{"GET linear:{k}", errOlder}, {"SET linear:{k} v", errOlder}, {"AT ONE GET linear:{k}", "nil"}},
+		{{"MGET all:{k} linear:{k}", errOlder}, {"MGET linear:{k} all:{k}", errOlder}, {"MSET all:{k} 1 linear:{k} 2", errOlder}},
+		level("LINEAR", exchange{"WATCH k", errOlder}, exchange{"MGET a b", errOlder}, exchange{"DEL a b", errOlder}, exchange{"DUMP k", errOlder}),
+		level("LINEAR", exchange{"BLPOP k 0", errOlder}, exchange{"XREAD BLOCK 0 STREAMS k $", errOlder}, exchange{"XREAD BLOCK 0 STREAMS k 0", errOlder}),
+		level("LINEAR", exchange{"EVAL return(redis.call('get','k')) 0", errOlder}, exchange{"FLUSHALL", "OK"}, exchange{"DBSIZE", ":0"}),
+		level("READ LINEAR", multi("GET k")...),
+		level("READ LINEAR", exchange{"EVAL_RO return(1) 1 k", errOlder}, exchange{"GETDEL k", "nil"}, exchange{"EVAL return(1) 1 k", ":1"}),
+		level("READ ONE WRITE LINEAR", multi("GET k", "SET k v")...),
+		level("READ ONE WRITE LINEAR", exchange{"GET k", "nil"}, exchange{"GETDEL k", errOlder}, exchange{"BLPOP a b 0", errOlder}),
+		level("LINEAR", multi("PING", "SET k v", "PUBLISH news k")...),
+	} {
+		r.dial(r.forward).wantEach(story)
+	}
+	c := r.dial(r.forward)
+	c.want("OK", "CONSISTENCY", "LINEAR")
+	c.send(append(encode("INCR", "k"), encode("INCR", "k")...)) // coalesced
+	c.next(errOlder)
+	c.next(errOlder)
+	r.dial(r.cluster).wantEach([]exchange{{"READONLY", "OK"}, {"AT LINEAR GET k", errOlder}})
+}
+
+// An older node could not read the other half of the pair.
+func TestOperationsBelowLinearDoNotNameIt(t *testing.T) {
+	r := newRingRig(t, view(3, 3))
+	c := r.dial(r.forward)
+	for _, s := range []struct{ levels, words, saw string }{
+		{"READ LINEAR WRITE ONE", "INCR k", "write QUORUM ONE"},
+		{"READ ONE WRITE LINEAR", "GET k", "read ONE QUORUM"},
+	} {
+		c.want("OK", strings.Fields("CONSISTENCY "+s.levels)...)
+		if c.do(strings.Fields(s.words)...); r.node.last() != s.saw {
+			t.Errorf("%s at %s: the node saw %q, want %q", s.words, s.levels, r.node.last(), s.saw)
+		}
+	}
+}
+
+func TestEveryTypeAtLinear(t *testing.T) {
+	onEachShape(t, func(t *testing.T, c *client) {
+		c.wantEach([]exchange{
+			{"CONSISTENCY LINEAR", "OK"},
+			{"SET k v NX PX 100000", "OK"}, {"SET k w NX", "nil"}, {"GET k", `"v"`},
+			{"HINCRBY {k}h f 2", ":2"}, {"HGETALL {k}h", `["f" "2"]`},
+			{"RPUSH {k}l a b", ":2"}, {"BLPOP {k}none {k}l 0", `["{k}l" "a"]`},
+			{"ZADD {k}z 1 a", ":1"}, {"ZRANGE {k}z 0 -1", `["a"]`},
+			{"XADD {k}x 1-1 f v", `"1-1"`}, {"XREAD BLOCK 0 STREAMS {k}x 0", `[["{k}x" [["1-1" ["f" "v"]]]]]`},
+			{"PFADD {k}p a b", ":1"}, {"PFCOUNT {k}p", ":2"},
+			{"SETBIT {k}b 1000000 1", ":0"}, {"BITCOUNT {k}b", ":1"},
+			{"SET cart:{k} 1", "OK"}, {"SET cart:{k} 2", "OK"}, {"GET cart:{k}", `"2"`},
+			{"MSET a 1 b 2", "OK"}, {"MGET a b", `["1" "2"]`},
+			{"WATCH k", "OK"}, {"SET k x", "OK"}, {"MULTI", "OK"}, {"DEL k", "QUEUED"}, {"EXEC", "nilarray"},
+		})
+		c.want("OK", "RESTORE", "{k}copy", "0", c.do("DUMP", "{k}h").Str)
+		c.want(`"2"`, "HGET", "{k}copy", "f")
+		long := []string{"SADD", "{k}s"}
+		for i := range 3000 {
+			long = append(long, strconv.Itoa(i))
+		}
+		c.want(":3000", long...)
+		if got := c.do("SMEMBERS", "{k}s"); len(got.Elems) != 3000 {
+			t.Errorf("SMEMBERS: %.80s", show(got))
+		}
+		if info := c.do("INFO", "everything").Str; !strings.Contains(strings.ToUpper(info), "LINEAR") {
+			t.Error("INFO does not count the level")
+		}
+	})
+}
+
+const errLinearOnly = `-ERR the key "linear:{k}" has a prefix rule that allows writes only at LINEAR; nothing was stored`
+
+func TestPrefixRefusesLowerWrites(t *testing.T) {
+	onEachShape(t, func(t *testing.T, c *client) {
+		const undeclared = "EVAL redis.call('set','k','2');redis.call('del','linear:{k}') 1 k"
+		c.wantEach([]exchange{
+			{"MSET k 1 linear:{k} 1", "OK"},
+			{"AT ALL SET linear:{k} 2", errLinearOnly}, {"AT ANY SET linear:{k} 2", errLinearOnly},
+			{undeclared, errLinearOnly},
+			{"CONSISTENCY QUORUM", "OK"},
+			{"INCR linear:{k}", errLinearOnly}, {"EXPIRE linear:{k} 5", errLinearOnly},
+			{"MSET k 2 linear:{k} 2", errLinearOnly}, {"RENAME linear:{k} k", errLinearOnly},
+			{"MULTI", "OK"}, {"SET k 2", "QUEUED"}, {"DEL linear:{k}", "QUEUED"}, {"EXEC", errLinearOnly},
+			{"MGET k linear:{k}", `["1" "1"]`},
+			{"COPY linear:{k} {k}copy", ":1"}, // it only reads the key
+			{"AT LINEAR " + undeclared, "nil"},
+			{"MGET k linear:{k}", `["2" nil]`},
+			{"AT LINEAR SET linear:{k} 1 PX 1", "OK"},
+		})
+		eventually(t, "the key expires", func() bool { return c.do("EXISTS", "linear:{k}").Int == 0 })
+	})
+}
+
+// Scripts that wait for one key run as a batch. Only the script that breaks the rule may fail.
+func TestRefusedScriptLeavesItsBatch(t *testing.T) {
+	t.Parallel()
+	w := newTown(t, 3, 3)
+	homes, _ := w.replicasOf("k")
+	r := w.servers[homes[0]]
+	const script, rounds = "redis.call('incr', KEYS[1]) redis.call('set', ARGV[1], 1) return 1", 30
+	var clients sync.WaitGroup
+	for i := range 6 {
+		c, key, reply := r.dial(r.forward), "{k}other", ":1"
+		if i == 0 {
+			key, reply = "linear:{k}", errLinearOnly
+		}
+		clients.Go(func() {
+			for range rounds {
+				c.want(reply, "EVAL", script, "1", "k", key)
+			}
+		})
+	}
+	clients.Wait()
+	r.dial(r.forward).want(fmt.Sprintf(`["%d" nil]`, 5*rounds), "MGET", "k", "linear:{k}")
+}
+
+func TestCacheRefusesLinear(t *testing.T) {
+	const refused = `-ERR the key "cached:k" has a prefix rule with cache, so it cannot be used at LINEAR; nothing was stored`
+	newRig(t).dialAny().wantEach([]exchange{
+		{"AT LINEAR SET cached:k v", refused}, {"AT LINEAR MSET a 1 cached:k v", refused}, {"AT LINEAR GET cached:k", refused}, {"EXISTS a cached:k", ":0"},
+	})
+}
+
+func TestLinearTransactionIsOneOperation(t *testing.T) {
+	onEachShape(t, func(t *testing.T, c *client) {
+		c.wantEach([]exchange{
+			{"CONSISTENCY LINEAR", "OK"},
+			{"MULTI", "OK"}, {"INCR k", "QUEUED"}, {"DBSIZE", "QUEUED"}, {"INCR k", "QUEUED"},
+			{"EXEC", "-EXECABORT Transaction discarded because of: at LINEAR, 'dbsize' must come after all commands on keys"},
+			{"MULTI", "OK"}, {"INCR k", "QUEUED"}, {"PUBLISH news k", "QUEUED"}, {"INCR k", "QUEUED"}, {"KEYS none", "QUEUED"}, {"EXEC", "[:1 :0 :2 []]"},
+		})
+	})
+}
+
+// Each operation of a standalone node is one synced batch.
+func TestPublishDoesNotDivideALinearTransaction(t *testing.T) {
+	var count atomic.Int64
+	newRigOver(t, func(s *failingStore) cluster.Store { return hardenedStore{s, &count} }).dialAny().wantEach([]exchange{
+		{"CONSISTENCY LINEAR", "OK"}, {"MULTI", "OK"}, {"INCR a", "QUEUED"}, {"PUBLISH news a", "QUEUED"}, {"INCR b", "QUEUED"}, {"EXEC", "[:1 :0 :1]"},
+	})
+	if got := count.Load(); got != 1 {
+		t.Errorf("%d batches", got)
+	}
+}
+
+const errNoMajority = "UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored"
+
+// The other replicas are silent, but count as alive.
+func TestLinearWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	w := newTown(t, 3, 3)
+	homes, _ := w.replicasOf("k")
+	r := w.servers[homes[0]]
+	c := r.dial(r.forward)
+	c.wantEach([]exchange{{"CONSISTENCY LINEAR", "OK"}, {"RPUSH k a", ":1"}, {"WAIT 2 0", ":2"}, {"WAIT 3 5000", ":3"}})
+	w.mute[homes[1]].Store(true)
+	w.mute[homes[2]].Store(true)
+	var clients sync.WaitGroup
+	for _, words := range []string{"LLEN k", "RPUSH k b", "BLPOP k 0.01", "XREAD BLOCK 1 STREAMS {k}x 0"} {
+		c, redirected := r.dial(r.forward), r.dial(r.cluster)
+		clients.Go(func() { c.wantEach([]exchange{{"AT LINEAR " + words, "-" + errNoMajority}, {"WAIT 0 1", ":0"}}) })
+		clients.Go(func() { redirected.wantEach([]exchange{{"AT LINEAR " + words, "-CLUSTERDOWN " + errNoMajority}}) })
+	}
+	clients.Wait()
+	w.kill(homes[1], 2)
+	w.kill(homes[2], 3)
+	w.mute[homes[1]].Store(false)
+	w.mute[homes[2]].Store(false)
+	c.wantEach([]exchange{{"RPUSH k b", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"}, {"AT ONE LRANGE k 0 -1", `["a"]`}})
+}
+
+func TestLinearWritesOutliveThePrimary(t *testing.T) {
+	t.Parallel()
+	for i, d := range transactionDeaths {
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			once{nil, exchange{"AT LINEAR INCR k", ":1"}, []exchange{{"GET k", `"1"`}}}.run(newFailover(t, i%3), d)
+		})
+	}
+}
+
+// The pop is woken for its second key, but its first key has an element by the time that it runs.
+func TestLinearPopKeepsTheOrderOfItsKeys(t *testing.T) {
+	r := newRig(t)
+	c, other := r.dialAny(), r.dialAny()
+	c.send(encode("AT", "LINEAR", "BLPOP", "{k}a", "{k}b", "0"))
+	eventually(t, "the pop waits", func() bool { return strings.Contains(other.do("INFO", "clients").Str, "blocked_clients:1") })
+	other.wantEach([]exchange{{"MULTI", "OK"}, {"RPUSH {k}b 2", "QUEUED"}, {"RPUSH {k}a 1", "QUEUED"}, {"EXEC", "[:1 :1]"}})
+	c.next(`["{k}a" "1"]`)
+}
+
+// The first read is held up until its node tries again. The second read must not start before that.
+func TestPipelinedLinearReadsKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	f := newFailover(t, 2)
+	f.c.want("OK", "CONSISTENCY", "LINEAR")
+	var mu sync.Mutex
+	var order []bool // of the forwarded reads: is it the second?
+	refuse := func(_ object.NodeID, m peerwire.Message) bool {
+		forward, ok := m.(*peerwire.Forward)
+		if !ok {
+			return false
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		order = append(order, bytes.Contains(forward.Body, []byte("second")))
+		return len(order) == 1
+	}
+	f.refuse.Store(&refuse)
+	f.c.send(append(encode("GET", "{k}first"), encode("GET", "{k}second")...))
+	f.c.next("nil")
+	f.c.next("nil")
+	mu.Lock()
+	defer mu.Unlock()
+	if len(order) < 3 || order[1] {
+		t.Errorf("the second read has overtaken the first: %v", order)
+	}
+}
+
+// hardenedStore counts the commits that are synced whatever the durability policy says.
+type hardenedStore struct {
+	cluster.Store
+	count *atomic.Int64
+}
+
+type countedCommit struct {
+	object.Commit
+	count *atomic.Int64
+}
+
+func (c countedCommit) Harden() object.Commit {
+	c.count.Add(1)
+	return c.Commit.Harden()
+}
+
+func (s hardenedStore) Apply(ws []object.Write) (object.Commit, error) {
+	c, err := s.Store.Apply(ws)
+	return countedCommit{c, s.count}, err
+}
+
+func (s hardenedStore) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
+
+func (s hardenedStore) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, error) {
+	c, err := s.Store.DropRange(lo, hi, ws)
+	return countedCommit{c, s.count}, err
+}
+
+func TestStandaloneSyncsLinearWrites(t *testing.T) {
+	var count atomic.Int64
+	c := newRigOver(t, func(s *failingStore) cluster.Store { return hardenedStore{s, &count} }).dialAny()
+	for _, story := range [][]string{
+		{"SET k v"}, {"DEL k"}, {"MSET a 1 b 2"}, {"MULTI", "INCR a", "INCR b", "EXEC"},
+		{"EVAL redis.call('incr','a');redis.call('incr','b') 0"}, {"FLUSHALL"},
+	} {
+		for level, want := range map[string]int64{"QUORUM": 0, "LINEAR": 1} {
+			c.wantEach([]exchange{{"AT ONE SET k old", "OK"}, {"CONSISTENCY " + level, "OK"}})
+			count.Store(0)
+			for _, words := range story {
+				if reply := c.do(strings.Fields(words)...); reply.Kind == resp.KindError {
+					t.Fatalf("%s: %s", words, reply.Str)
+				}
+			}
+			if got := count.Load(); got != want {
+				t.Errorf("%q at %s: %d syncs, want %d", story, level, got, want)
+			}
+		}
+	}
+}
+
+// The write is acknowledged, but its primary dies before any other node has its rows.
+func TestSettleTurnsEntriesIntoRows(t *testing.T) {
+	t.Parallel()
+	w := newTown(t, 3, 3)
+	homes, _ := w.replicasOf("k")
+	primary, survivor := w.servers[homes[0]], w.servers[homes[2]]
+	lose := func(from, _ object.NodeID, m peerwire.Message) bool {
+		return from == object.NodeID(homes[0]+1) && isMessage[*peerwire.Write](m)
+	}
+	w.lose.Store(&lose)
+	primary.dial(primary.forward).want("OK", "AT", "LINEAR", "SET", "k", "v")
+	w.kill(homes[0], 2)
+	if unreachable, err := cluster.SettleTransactions(t.Context(), w.nodes[homes[2]]); unreachable != 0 || err != nil {
+		t.Fatalf("%d partitions without a majority, %v", unreachable, err)
+	}
+	w.kill(homes[1], 3)
+	survivor.dial(survivor.forward).want(`"v"`, "AT", "ONE", "GET", "k")
+	if unreachable, err := cluster.SettleTransactions(t.Context(), w.nodes[homes[2]]); unreachable != w.ring.Partitions() || err != nil {
+		t.Errorf("alone: %d partitions without a majority, %v", unreachable, err)
+	}
+}
