@@ -138,7 +138,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawPurges(newRNG(seed, drawPurges), c.Without)
 	p.drawWorkers(newRNG(seed, drawWorkers))
 	p.addStream(seed)
-	p.drawRegister(newRNG(seed, drawRegister), c)
+	p.drawRegister(seed, c)
 	p.addCacheKeys()
 	return p
 }

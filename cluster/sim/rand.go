@@ -27,7 +27,7 @@ const (
 	drawClient = 1 << 8
 	drawNode   = 1 << 16
 	drawFault  = 1 << 24
-	// drawRegister is chosen so that the seeds which alone catch a mutant of other code do not use the register.
+	// drawRegister is chosen so that nearly all seeds which alone catch a mutant of other code do not use the register.
 	drawRegister = 1<<32 + 72559193
 )
 

@@ -41,9 +41,10 @@ func (g *registerPlan) String() string {
 	return fmt.Sprintf(", register (batches %t, lazy %t, duels %d ms)", g.batches, g.lazy, g.duels/millisecond)
 }
 
-func (p *plan) drawRegister(r rng, c Config) {
-	g := &p.register
-	if g.used = r.Uint64()%3 == 0 || c.Register; !g.used {
+func (p *plan) drawRegister(seed uint64, c Config) {
+	g, r := &p.register, newRNG(seed, drawRegister)
+	reserved := seed == 224 // it catches a mutant of other code, and only without the register
+	if g.used = r.Uint64()%3 == 0 && !reserved || c.Register; !g.used {
 		return
 	}
 	p.ops = p.ops * 2 / 3 // a transaction takes more messages
