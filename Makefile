@@ -143,6 +143,22 @@ chaos-long: ## all faults in turn on 3 and 5 nodes for CHAOS (30m), and make hin
 	@.ci/tools test
 	CHAOS=$${CHAOS:-30m} $(GO) test -tags blackbox -count=1 -timeout 90m -v $(BLACKBOX)/chaos
 
+LINEAR ?= 30m
+
+# Each run is a process, because it needs a network namespace of its own.
+.PHONY: linear
+linear: ## check histories at LINEAR on 3 and 5 nodes under faults for LINEAR (30m); QUORUM must fail the check; the gap in writes after a failure
+	@mkdir -p $(BIN)/linear
+	$(GO) build -o $(BIN)/linear/rondo ./cmd/rondo
+	$(GO) build -tags clockoffset -o $(BIN)/linear/rondo-offset ./cmd/rondo
+	$(GO) test -tags blackbox -c -o $(BIN)/linear/test $(BLACKBOX)/chaos
+	@cd $(BIN)/linear; export LINEAR=$(LINEAR) REQUIRE_TOOLS=1 RONDO_BIN=$$PWD/rondo CHAOS_OFFSET_BIN=$$PWD/rondo-offset; \
+	  run() { ./test -test.v -test.timeout 0 -test.run "$$2" 2>&1 | tee $$1.log | sed -u "s/^/$$1: /"; }; \
+	  run 3 TestLinear/3_nodes & three=$$!; run 5 TestLinear/5_nodes & five=$$!; status=0; \
+	  run quorum 'TestQuorumIsNotLinear|TestFailoverGap' || status=1; \
+	  wait $$three || status=1; wait $$five || status=1; \
+	  grep -E '^ *--- ' 3.log 5.log quorum.log; exit $$status
+
 .PHONY: hints
 hints: ## a node is away while HINTS (100000) keys are written, and is brought level by hints
 	@.ci/tools test

@@ -135,6 +135,7 @@ func Rondo() Rules {
 			"github.com/spf13/cobra":              {"cmd/rondo"},
 			"github.com/redis/go-redis":           {"bench", "bench/load", "cmd/internal/blackbox/..."},
 			"github.com/redis/rueidis":            {"cmd/internal/blackbox/..."},
+			"github.com/anishathalye/porcupine":   {"cmd/internal/blackbox/linear"},
 			"github.com/gomodule/redigo":          {"cmd/internal/blackbox/..."},
 			"github.com/HdrHistogram":             {"bench", "bench/load", "cmd/internal/blackbox/..."},
 			"github.com/prometheus/client_golang": {"server", "cmd/internal/node"},

@@ -29,8 +29,8 @@ const (
 type node struct {
 	number int // as the report names it, from 1
 
-	listen, forward, peer, admin string // addresses
-	id                           string // as metrics name it
+	listen, forward, peer, gossip, admin string // addresses
+	id                                   string // as metrics name it
 
 	dir, log string
 	argv     []string // after the program
@@ -49,6 +49,7 @@ type node struct {
 type cluster struct {
 	t     *testing.T
 	net   *network
+	dir   string // of the logs and disks; kept if the test fails
 	nodes []*node
 }
 
@@ -62,7 +63,7 @@ func startClusterOf(t *testing.T, size int, flags func(i int) []string) *cluster
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster{t: t, net: newNetwork(t, size)}
+	c := &cluster{t: t, dir: dir, net: newNetwork(t, size)}
 	t.Cleanup(func() { c.end(dir) })
 	var ports []int
 	var founders []string
@@ -75,25 +76,30 @@ func startClusterOf(t *testing.T, size int, flags func(i int) []string) *cluster
 		founders = append(founders, c.addr(i, port+11000))
 	}
 	for i, port := range ports {
-		n := &node{
-			number: i + 1, listen: c.addr(i, port), forward: c.addr(i, port+1000), peer: c.addr(i, port+10000), admin: c.addr(i, port+12000),
-			dir: filepath.Join(dir, fmt.Sprintf("node%d", i+1)), log: filepath.Join(dir, fmt.Sprintf("node%d.log", i+1)), wrapper: c.net.wrapper(i),
-		}
-		n.argv = []string{
-			"server", "--dir", n.dir, "--listen", n.listen, "--forward", n.forward, "--peer", n.peer, "--gossip", founders[i], "--admin", n.admin,
-			"--cluster.name", "chaos", "--founders", strings.Join(founders, ","), "--memory.limit", "256mb", "--cache.rows", "16mb", "--cache.blocks", "16mb",
-			"--disk.reserve", reserve, "--protected-mode=no", "--insecure",
-		}
-		n.argv = append(n.argv, flags(i)...)
-		c.net.disk(n.dir)
-		c.nodes = append(c.nodes, n)
-		c.start(n)
+		c.add(i, port, append([]string{"--founders", strings.Join(founders, ",")}, flags(i)...))
 	}
 	for _, n := range c.nodes {
 		c.await(n, "SET chaos:ready 1", readyWithin)
 		n.id = c.identity(n)
 	}
 	return c
+}
+
+// add starts a new node on host i.
+func (c *cluster) add(i, port int, flags []string) *node {
+	n := &node{
+		number: i + 1, listen: c.addr(i, port), forward: c.addr(i, port+1000), peer: c.addr(i, port+10000), gossip: c.addr(i, port+11000), admin: c.addr(i, port+12000),
+		dir: filepath.Join(c.dir, fmt.Sprintf("node%d", i+1)), log: filepath.Join(c.dir, fmt.Sprintf("node%d.log", i+1)), wrapper: c.net.wrapper(i),
+	}
+	n.argv = append([]string{
+		"server", "--dir", n.dir, "--listen", n.listen, "--forward", n.forward, "--peer", n.peer, "--gossip", n.gossip, "--admin", n.admin,
+		"--cluster.name", "chaos", "--memory.limit", "256mb", "--cache.rows", "16mb", "--cache.blocks", "16mb",
+		"--disk.reserve", reserve, "--protected-mode=no", "--insecure",
+	}, flags...)
+	c.net.disk(n.dir)
+	c.nodes = append(c.nodes, n)
+	c.start(n)
+	return n
 }
 
 func (c *cluster) addr(i, port int) string {

@@ -48,11 +48,16 @@
 // TestTracking reads through the caches of go-redis and rueidis at every node. A copy may be out of date for as long as a node takes to notice that
 // it has lost others. Clients whose own node does not answer cannot be told anything until it does.
 //
+// TestLinear records histories at LINEAR during faults and ring changes, and package linear checks them. TestQuorumIsNotLinear does the same at QUORUM,
+// and must find a violation. TestFailoverGap measures how long LINEAR writes stop when their primary fails.
+//
 //	CHAOS         all faults in turn for so long instead of once, "30m"
 //	CHAOS_NODES   sizes of the clusters (3,5; 3 with -short)
 //	CHAOS_ONLY    only these faults, "kill,cut"
 //	HINTS         keys of TestHints (100000; 4000 with -short)
 //	DCS_CALLS     calls of a kind in TestDatacenters (200; 15 with -short)
+//	LINEAR        how long TestLinear runs, "30m"; without it the three tests above are skipped
+//	GAP_TRIALS    trials of each fault in TestFailoverGap (5)
 //	SPLIT         seconds of TestSplit (60; 10 with -short) and of TestCarts (60)
 //	TRACKING      how long TestTracking goes on, "10m" (each fault once)
 //	SEED          of the random choices; printed

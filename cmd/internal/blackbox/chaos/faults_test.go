@@ -38,6 +38,8 @@ type scene struct {
 	crew    *crew
 	rng     *rand.Rand
 	figures []*Figures // by fault, in the order in which they came
+
+	ticksFrom time.Time // when the ticks of TestLinear began
 }
 
 func faults() []fault {
