@@ -65,10 +65,18 @@ func (r *Request) wantsMore() error {
 }
 
 // reads returns the read set of the operation, with what it needs of paged strings: see object.LackingPages and raiseForPages.
+// A LINEAR write also has the replicas compare the count of each key.
 func (r *Request) reads() object.ReadSet {
 	reads := r.Op.Reads()
 	if r.pages != nil {
 		reads.Elements = slices.Concat(r.pages, reads.Elements)
+	}
+	if r.Write && r.linear() && !reads.Blind {
+		// RPUSH and LTRIM use a count without asking for it. This node's own count may lack the writes of another primary.
+		reads.Elements = slices.Grow(slices.Clip(reads.Elements), len(reads.Keys)) // a copy: the elements belong to the operation
+		for key := range reads.Keys {
+			reads.Elements = append(reads.Elements, object.ElementRef{Key: key, Count: true})
+		}
 	}
 	return reads
 }

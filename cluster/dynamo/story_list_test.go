@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -31,6 +32,9 @@ func (op *storyOp) evalList(f []string, in *object.Input, k *object.KeyState, ke
 		}
 		m.SetElement(key, object.ListElement(side, in.Stamp, 0), []byte(f[2]))
 		return "OK"
+	case "PUSH": // RPUSH that returns the length
+		m.SetElement(key, object.ListElement(object.Tail, in.Stamp, 0), []byte(f[2]))
+		return fmt.Sprint(k.Count(object.SubListElement) + 1)
 	case "LRANGE":
 		var all []string
 		for _, value := range k.Live(object.SubListElement) {

@@ -44,7 +44,7 @@ func storyVerb(verb string) (args int, write, blind, ok bool) {
 		return 1, false, false, true
 	case "LPOP", "POP":
 		return 1, true, false, true
-	case "LPUSH", "RPUSH", "LSET":
+	case "LPUSH", "RPUSH", "PUSH", "LSET":
 		return 2, true, false, true
 	case "CAS", "HSET", "HINCRBY", "HEXPIRE", "ZADD", "ZINCRBY": // key, old, new; key, field, value; key, field, ms; key, member, score
 		return 3, true, false, true
@@ -155,7 +155,7 @@ func (op *storyOp) eval(f []string, in *object.Input, k *object.KeyState, key in
 	text, found := k.Text()
 	have := string(text.AppendTo(nil))
 	switch f[0] {
-	case "LPUSH", "RPUSH", "LPOP", "POP", "LSET", "LRANGE":
+	case "LPUSH", "RPUSH", "PUSH", "LPOP", "POP", "LSET", "LRANGE":
 		return op.evalList(f, in, k, key, m)
 	case "GET":
 		return orNil(have, found)
