@@ -91,8 +91,12 @@ func (c *cluster) add(i, port int, flags []string) *node {
 		number: i + 1, listen: c.addr(i, port), forward: c.addr(i, port+1000), peer: c.addr(i, port+10000), gossip: c.addr(i, port+11000), admin: c.addr(i, port+12000),
 		dir: filepath.Join(c.dir, fmt.Sprintf("node%d", i+1)), log: filepath.Join(c.dir, fmt.Sprintf("node%d.log", i+1)), wrapper: c.net.wrapper(i),
 	}
+	admin := n.admin
+	if c.net.apart { // on the loopback of its own host too, where admin commands need no password
+		admin = net.JoinHostPort("0.0.0.0", strconv.Itoa(port+12000))
+	}
 	n.argv = append([]string{
-		"server", "--dir", n.dir, "--listen", n.listen, "--forward", n.forward, "--peer", n.peer, "--gossip", n.gossip, "--admin", n.admin,
+		"server", "--dir", n.dir, "--listen", n.listen, "--forward", n.forward, "--peer", n.peer, "--gossip", n.gossip, "--admin", admin,
 		"--cluster.name", "chaos", "--memory.limit", "256mb", "--cache.rows", "16mb", "--cache.blocks", "16mb",
 		"--disk.reserve", reserve, "--protected-mode=no", "--insecure",
 	}, flags...)

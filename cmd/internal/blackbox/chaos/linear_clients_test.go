@@ -18,7 +18,7 @@ import (
 
 const (
 	// All clients wake at the same ticks, so that their operations overlap although the load is light.
-	linearTick = 150 * time.Millisecond
+	linearTick = 250 * time.Millisecond
 	// linearPatience covers the recovery of a transaction, which can take five times the 800 ms of an operation.
 	linearPatience = 5 * time.Second
 	// mostUnknown limits the writes of a key that are unknown or under way, since the check is exponential in their number. A client whose last

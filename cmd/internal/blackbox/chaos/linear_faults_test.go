@@ -123,7 +123,8 @@ func join(s *scene, victim *node) {
 }
 
 func leave(s *scene, n *node) {
-	argv := append(slices.Clone(n.wrapper), os.Getenv("RONDO_BIN"), "admin", "node", "leave", "--addr", n.admin)
+	_, port := harness.HostPort(s.t, n.admin)
+	argv := append(slices.Clone(n.wrapper), os.Getenv("RONDO_BIN"), "admin", "node", "leave", "--addr", fmt.Sprintf("127.0.0.1:%d", port))
 	s.eventually(fmt.Sprintf("node %d is asked to leave", n.number), func() error {
 		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
 			pass(time.Second)
