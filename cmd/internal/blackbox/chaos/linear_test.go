@@ -76,6 +76,9 @@ type linearRun struct {
 func newLinearRun(t *testing.T, size int, level string) *linearRun {
 	seed := uint64(harness.Number(t, "SEED", int(time.Now().UnixNano()%1e6), 1))
 	t.Logf("SEED=%d", seed)
+	if os.Getenv("GOMAXPROCS") == "" {
+		t.Setenv("GOMAXPROCS", "1") // under so light a load, a node spends much of its CPU time waking threads
+	}
 	c := startCluster(t, size)
 	rec := &recorder{level: level, began: time.Now(), byFault: map[string]outcomeCounts{}, byVerb: map[string]outcomeCounts{}}
 	return &linearRun{
