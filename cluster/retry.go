@@ -211,8 +211,10 @@ func (r *retry) recoverTransaction(timeout *TimeoutError) bool {
 	for final := timeout.Progress == dynamo.Proposed; ; {
 		barrier := newBarrier(r.call.Slot)
 		r.run(barrier, r.patientUntil)
+		_, replicas := r.reachable()
 		switch first, verdict := n.receipts.findCommitted(r.call.Slot, a); {
-		case verdict == receipt.Found:
+		// With an even number of replicas a read of half of them has to see the rows, which the barrier brings to a majority.
+		case verdict == receipt.Found && (barrier.Err == nil || replicas%2 == 1):
 			return r.committed(timeout, first)
 		case !final:
 			r.passLimit(a)
