@@ -248,14 +248,40 @@ func TestLinearWritesOutliveThePrimary(t *testing.T) {
 	}
 }
 
-// The pop is woken for its second key, but its first key has an element by the time that it runs.
+// The pop is woken for its second key only, since another client is ahead of it at the first key. The first key has an element for both.
 func TestLinearPopKeepsTheOrderOfItsKeys(t *testing.T) {
 	r := newRig(t)
-	c, other := r.dialAny(), r.dialAny()
-	c.send(encode("AT", "LINEAR", "BLPOP", "{k}a", "{k}b", "0"))
-	eventually(t, "the pop waits", func() bool { return strings.Contains(other.do("INFO", "clients").Str, "blocked_clients:1") })
-	other.wantEach([]exchange{{"MULTI", "OK"}, {"RPUSH {k}b 2", "QUEUED"}, {"RPUSH {k}a 1", "QUEUED"}, {"EXEC", "[:1 :1]"}})
-	c.next(`["{k}a" "1"]`)
+	ahead, c, other := r.dialAny(), r.dialAny(), r.dialAny()
+	blocked := func(n string) func() bool {
+		return func() bool { return strings.Contains(other.do("INFO", "clients").Str, "blocked_clients:"+n) }
+	}
+	for range 20 { // the other client may pass its turn on before the pop looks
+		ahead.send(encode("BLPOP", "{k}a", "0"))
+		eventually(t, "the other client waits", blocked("1"))
+		c.send(encode("AT", "LINEAR", "BLPOP", "{k}a", "{k}b", "0"))
+		eventually(t, "the pop waits", blocked("2"))
+		other.wantEach([]exchange{{"MULTI", "OK"}, {"RPUSH {k}a 1 1", "QUEUED"}, {"RPUSH {k}b 2", "QUEUED"}, {"EXEC", "[:2 :1]"}})
+		ahead.next(`["{k}a" "1"]`)
+		c.next(`["{k}a" "1"]`)
+		other.want(":1", "DEL", "{k}a", "{k}b")
+	}
+}
+
+// The only replica runs the write without a register, and its reply is lost.
+func TestLinearWriteOfOneReplicaRunsOnce(t *testing.T) {
+	t.Parallel()
+	w := newTown(t, 2, 1)
+	_, other := w.replicasOf("k")
+	var replies atomic.Int32
+	lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+		return isMessage[*peerwire.ForwardReply](m) && replies.Add(1) == 1
+	}
+	w.lose.Store(&lose)
+	c := w.servers[other].dial(w.servers[other].forward)
+	if got := show(c.do("AT", "LINEAR", "INCR", "k")); got != ":1" && !strings.HasPrefix(got, "-TIMEOUT") {
+		t.Errorf("INCR: %s", got)
+	}
+	c.want(`"1"`, "AT", "LINEAR", "GET", "k")
 }
 
 // The first read is held up until its node tries again. The second read must not start before that.
