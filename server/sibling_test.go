@@ -306,7 +306,7 @@ func TestSiblingsOverMaxmemory(t *testing.T) {
 // A repeated write would leave its first run on the dead node as a sibling, which returns after the client has deleted the key.
 func TestSiblingWritesAreNotRepeated(t *testing.T) {
 	t.Parallel()
-	for _, write := range []string{"SET " + cart + " v", "MSET k 1 " + cart + " v", "SETEX " + cart + " 100 v"} {
+	for _, write := range []string{"SET " + cart + " v", "SETEX " + cart + " 100 v"} {
 		t.Run(write, func(t *testing.T) {
 			t.Parallel()
 			f := newFailover(t, 1)
@@ -317,6 +317,15 @@ func TestSiblingWritesAreNotRepeated(t *testing.T) {
 			f.c.siblings(cart, `["v"]`)
 		})
 	}
+	t.Run("MSET is a transaction, and runs exactly once", func(t *testing.T) {
+		t.Parallel()
+		f := newFailover(t, 1)
+		f.dies(deaths[1], nil, "MSET k 1 "+cart+" v")
+		f.c.next("OK")
+		f.returns()
+		f.c.do("CONSISTENCY", "ALL")
+		f.c.siblings(cart, `["v"]`)
+	})
 	t.Run("DEL", func(t *testing.T) {
 		t.Parallel()
 		f := newFailover(t, 1)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -21,6 +22,12 @@ type committed struct {
 	spread bool
 }
 
+// keyNote is what the evaluation of a transaction has found out about a key, and its entry's rows do not say.
+type keyNote struct {
+	owns      []object.Own
+	leftovers object.Type // as in rows.News
+}
+
 // propose stages the entry of a transaction that has changed rows. Nothing enters the data before the commit.
 func (tx *transactions) propose(now Time, op *operation, send []bool) {
 	co, r := tx.co, op.req
@@ -28,7 +35,7 @@ func (tx *transactions) propose(now Time, op *operation, send []bool) {
 	for i, ref := range op.reads.Keys {
 		k := &r.exec.View.Keys[i]
 		ref.Name = bytes.Clone(ref.Name)
-		e.Keys, op.txn.owns = append(e.Keys, ref), append(op.txn.owns, object.Owns(k))
+		e.Keys, op.txn.notes = append(e.Keys, ref), append(op.txn.notes, keyNote{object.Owns(k), rows.NewsOf(k).Leftovers})
 		if send[i] {
 			e.Rows = op.appendSent(e.Rows, i, ref, nil)
 			e.Rows = appendDatabaseRow(e.Rows, ref.DB, k.Database)
@@ -70,12 +77,12 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	e.State, tx.out.undo.applies = register.Applied, now
 	tx.stats.Commits++
 	var r *Request
-	var owns [][]object.Own
+	var notes []keyNote
 	if waiting := co.ops.find(e.Op); waiting != nil && waiting.phase == proposing {
-		r, owns = waiting.req, waiting.txn.owns
+		r, notes = waiting.req, waiting.txn.notes
 		co.ops.detach(waiting)
 	}
-	err := tx.mergeEntry(e.Entry, owns)
+	err := tx.mergeEntry(e.Entry, notes)
 	if err != nil {
 		tx.rollBack()
 		tx.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
@@ -109,18 +116,27 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	co.sendRows(now, op, wire.ReasonClient, e.Rows, nil)
 }
 
-// mergeEntry merges the rows of an entry into this node's own. owns is by key of the entry, or nil.
-func (tx *transactions) mergeEntry(e *wire.Entry, owns [][]object.Own) error {
+// mergeEntry merges the rows of an entry into this node's own. notes is by key of the entry, or nil.
+func (tx *transactions) mergeEntry(e *wire.Entry, notes []keyNote) error {
 	reads := tx.rowRefs(e.Rows)
 	x := &tx.local
 	defer x.Release()
 	var index refIndex
 	_, err := tx.mergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows}, func(ref object.KeyRef, k *object.KeyState) {
-		if slices.ContainsFunc(owns, func(o []object.Own) bool { return o != nil }) {
-			object.Continue(k, owns[index.find(e.Keys, ref)])
+		if notes != nil {
+			object.Continue(k, notes[index.find(e.Keys, ref)].owns)
 		}
 	})
-	return err
+	if err != nil || !slices.ContainsFunc(notes, func(n keyNote) bool { return n.leftovers != object.TypeNone }) {
+		return err
+	}
+	for i := range tx.ready.Counts {
+		c := &tx.ready.Counts[i]
+		if key, err := object.ParseRowKey(c.Key); err == nil && c.News.Leftovers == object.TypeNone {
+			c.News.Leftovers = notes[index.find(e.Keys, key.Ref)].leftovers
+		}
+	}
+	return nil
 }
 
 // disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write

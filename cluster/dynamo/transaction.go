@@ -29,9 +29,9 @@ const (
 // transaction is the state of an operation that runs through the register. It is zero for any other operation.
 type transaction struct {
 	ticket *ticket
-	ballot wire.Ballot    // under which it was begun
-	round  uint64         // that must be confirmed before the answer; 0: none
-	owns   [][]object.Own // by key, from the evaluation
+	ballot wire.Ballot // under which it was begun
+	round  uint64      // that must be confirmed before the answer; 0: none
+	notes  []keyNote   // by key
 }
 
 // transactions runs the transactions of which this node is the coordinator. A partition has none until its first transaction.

@@ -59,7 +59,7 @@ func Changed(k *object.KeyState) bool {
 // Put adds the changed rows of the key to the batch. It encodes them in the spare room of buf, which it returns.
 func (key Key) Put(w Write, buf []byte) []byte {
 	k := key.state
-	packed, news := false, newsOf(k) // before dead elements are dropped
+	packed, news := false, NewsOf(k) // before dead elements are dropped
 	if k.Row.HasElements && Changed(k) {
 		key.sumElements(w.Purge)
 		room := new([]byte)

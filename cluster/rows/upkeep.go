@@ -18,8 +18,8 @@ type News struct {
 	Leftovers object.Type
 }
 
-// newsOf returns the news of a key that is about to be stored. Of two types in the view, the type with the greater type bytes decides.
-func newsOf(k *object.KeyState) (n News) {
+// NewsOf returns the news of a key that is about to be stored. Of two types in the view, the type with the greater type bytes decides.
+func NewsOf(k *object.KeyState) (n News) {
 	if len(k.Elements) == 0 {
 		return n
 	}
