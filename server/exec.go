@@ -131,9 +131,9 @@ func (x *execution) segment(i int) int {
 	return len(x.queue)
 }
 
-// divides reports whether a command is a segment of its own. At LINEAR a message is published after the operations of its segment.
+// divides reports whether a command is a segment of its own. In a cluster and at LINEAR, a message is published after the operations of its segment.
 func (x *execution) divides(e *entry) bool {
-	return e.run != nil && !e.free && !(x.linear && e.cmd.Publishes())
+	return e.run != nil && !e.free && (!e.cmd.Publishes() || x.alone && !x.linear)
 }
 
 // checkLinear finds out whether the transaction is at LINEAR. It refuses such a transaction if an operation is not in the first segment: other

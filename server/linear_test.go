@@ -212,6 +212,17 @@ func TestPublishDoesNotDivideALinearTransaction(t *testing.T) {
 	}
 }
 
+func TestPublishDoesNotDivideATransactionAtQuorum(t *testing.T) {
+	w := newTown(t, 3, 3)
+	homes, _ := w.replicasOf("{k}a")
+	w.servers[homes[0]].dialPatient().wantEach([]exchange{
+		{"MULTI", "OK"}, {"INCR {k}a", "QUEUED"}, {"PUBLISH news a", "QUEUED"}, {"INCR {k}b", "QUEUED"}, {"EXEC", "[:1 :0 :1]"},
+	})
+	if got := w.nodes[homes[0]].Stats().Commits; got != 1 {
+		t.Errorf("%d commits", got)
+	}
+}
+
 const errNoMajority = "UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored"
 
 // The other replicas are silent, but count as alive.
