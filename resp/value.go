@@ -11,6 +11,7 @@ import (
 // stored or sent.
 type Kind uint8
 
+// The kinds of Value.
 const (
 	KindUnset      Kind = iota // the zero Value: somebody forgot to reply
 	KindNone                   // no reply at all (CLIENT REPLY OFF, a push already sent)

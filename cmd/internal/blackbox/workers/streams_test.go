@@ -91,7 +91,7 @@ func field(pairs []any, name string) any { return pairs[slices.Index(pairs, any(
 func primary(t *testing.T, ring *harness.Ring, home *harness.Node) *harness.Node {
 	client := redis.NewClient(&redis.Options{Addr: home.Clients})
 	defer func() { _ = client.Close() }()
-	ranges, err := client.ClusterSlots(t.Context()).Result()
+	ranges, err := client.ClusterSlots(t.Context()).Result() //nolint:staticcheck // it names the primary first
 	if err != nil {
 		t.Fatal(err)
 	}
