@@ -76,6 +76,9 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	co := tx.co
 	e.State, tx.out.undo.applies = register.Applied, now
 	tx.stats.Commits++
+	if e.Adopted {
+		tx.recovered++
+	}
 	var r *Request
 	var notes []keyNote
 	if waiting := co.ops.find(e.Op); waiting != nil && waiting.phase == proposing {

@@ -73,6 +73,10 @@ func (co *coordinator) gatherLevel(r *Request) quorum.Choice {
 // changed and sends whole rows to all replicas. All of it is one step: nothing comes in between.
 func (co *coordinator) execute(now Time, op *operation) {
 	r := op.req
+	if op.write && op.txn.ticket != nil && co.voter.paused() {
+		co.beginAgain(now, op) // it had its keys before the pause
+		return
+	}
 	if op.write && op.gather.read != nil && op.from == fromData && co.gatheredBefore(now, op) {
 		return
 	}

@@ -221,7 +221,9 @@ func (l *leader) end(now Time, err error) {
 func (l *leader) drop(now Time, name object.Stamp) {
 	l.proposer.Drop(name)
 	if l.dropAt == 0 {
-		l.dropAt = now + dropAfter
+		if l.dropAt = now + dropAfter; l.voter.paused() {
+			l.dropAt = now
+		}
 		l.agenda.wake(l.dropAt)
 	}
 }

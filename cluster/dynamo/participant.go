@@ -78,6 +78,9 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		if !g.fromStart {
 			return roundRefused
 		}
+		if pt.voter.paused() {
+			return 0 // the backup may lack a tombstone here, which other owners must not purge before their copies
+		}
 		if m := (mark{agreed: q.mark, used: pt.mark.used, before: pt.mark.before, floor: q.floor, epoch: pt.place.ring.Epoch()}); m != pt.mark {
 			pt.putMark(m)
 			pt.place.since = max(pt.place.since, m.epoch)

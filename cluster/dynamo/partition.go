@@ -11,7 +11,7 @@ import (
 // "The parts" in the package comment. It is not safe for concurrent use: its driver guards it, its Host's rows of the partition and the
 // storing of Ready.Writes with one mutex.
 //
-// Every call of Begin, Receive, Durable, Unreachable, Tick, SwitchRing, Move and More is one step, and each is followed by Ready.
+// Every call of Begin, Receive, Durable, Unreachable, Tick, Pause, Unpause, SwitchRing, Move and More is one step, and each is followed by Ready.
 type Partition struct {
 	// The order matters: there are a thousand partitions, and each is cold when its turn comes. Reads and writes of clients touch the
 	// fields before source.

@@ -43,6 +43,8 @@ type transactions struct {
 
 	stuck wire.Ballot // a ballot under which the rows of an entry have not reached a majority
 
+	recovered uint64 // see Partition.Recovered
+
 	kicked  bool // a step is on the agenda
 	recover bool // an owner holds old entries, so a ballot is wanted even without an operation
 }
@@ -286,7 +288,7 @@ func (tx *transactions) pass(now Time) {
 		case op == nil || op.req == nil:
 		case op.phase == confirming:
 			tx.co.ops.succeed(op, 0)
-		case op.phase != queued:
+		case op.phase != queued, op.write && tx.voter.paused():
 		case q.free(t.keys):
 			tx.grant(now, op, tickets[i+1:])
 		default:

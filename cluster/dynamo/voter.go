@@ -17,6 +17,8 @@ type voter struct {
 	en       *env
 	remindAt Time
 	settleAt Time // settle does nothing before: the store has refused it
+
+	pausedUntil Time // see Partition.Pause; 0: not paused
 }
 
 func (v *voter) load() (err error) {
@@ -98,7 +100,7 @@ func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
 	reply, change := v.need().Accept(m)
 	v.store(change)
 	if len(change.Writes) > 0 {
-		v.remindAt = now + remindAfter
+		v.remindAt = now + v.patience()
 		v.wake()
 	}
 	return reply
@@ -152,6 +154,9 @@ func (v *voter) holdsUpTo(h object.HLC) bool {
 }
 
 func (v *voter) wake() {
+	if v.paused() {
+		v.en.agenda.wake(v.pausedUntil)
+	}
 	if v.unsettled() {
 		v.en.agenda.wake(v.settleAt)
 	} else if len(v.entries()) > 0 {
@@ -162,6 +167,9 @@ func (v *voter) wake() {
 // tick reminds the primary of entries that have stayed for long. It reports whether this node is that primary.
 func (v *voter) tick(now Time) (own bool) {
 	en := v.en
+	if now >= v.pausedUntil {
+		v.pausedUntil = 0
+	}
 	if v.unsettled() {
 		en.agenda.add(work{kind: workSettle})
 		return false
@@ -169,7 +177,7 @@ func (v *voter) tick(now Time) (own bool) {
 	if len(v.entries()) == 0 || now < v.remindAt {
 		return false
 	}
-	v.remindAt = now + remindAfter
+	v.remindAt = now + v.patience()
 	for _, id := range en.place.ids[:en.place.lead] {
 		if id == en.opts.ID {
 			return true

@@ -148,7 +148,8 @@
 //	I37 recovery    a transaction that is called aborted never shows, and one with a receipt does: the other checks take that for its answer
 //	I38 empty       at the end each group takes a transaction, no register has an entry, and only owners have a register
 //	I39 totals      a counter does not get a total for each transaction
+//	I40 backup      a backup has a state that each group had while the backup was taken
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
-// disks, backups, members without registers, and the effects of a real kernel on sockets.
+// disks, restores, members without registers, and the effects of a real kernel on sockets.
 package sim

@@ -107,6 +107,7 @@ func (r *record) String() string {
 // history is all that clients did.
 type history struct {
 	records []*record
+	backups []*record // each as a read of one group
 	replies [][]result
 	keys    []keyHistory
 	owner   map[object.Stamp]uint32 // of every stamp that an evaluation took

@@ -239,6 +239,9 @@ func scheduleGroups(w *world) {
 	if g.duels > 0 {
 		repeat(w, duels.r, g.duels, duels.duel)
 	}
+	if takesBackups(w.seed) {
+		scheduleBackup(w, newRNG(w.seed, drawRegister+4))
+	}
 }
 
 // repeat calls do again and again while clients work.

@@ -30,6 +30,7 @@ func checkGroupOrder(w *world, g *group) {
 	switch {
 	case s.search(cells{}, 0, 0):
 		w.totals.Checks[checkSerial]++
+		checkBackups(w, &s)
 	case s.steps >= maxLinear:
 		w.totals.Checks[checkUndecided]++
 	default:

@@ -55,13 +55,14 @@ const (
 	checkCommitted
 	checkEmpty
 	checkTotals
+	checkBackup
 	checks = iota
 )
 
 var checkNames = [checks]string{
 	"I1 acked", "I2 equal", "I3 revived", "I4 monotonic", "I5 counter", "I6 siblings", "I7 unique", "I8 refused", "I9 fresh", "I10 linear",
 	"I10 undecided", "I11 weak", "I12 answers", "I12 in time", "I13 frozen", "I14 expiry", "real values", "I15 place", "digests", "I16 primary", "I17 home", "I18 epochs", "I19 stages", "I20 cleared", "I22 life", "I23 counts", "I24 fields", "I25 index", "I26 queue", "I27 ranks", "I28 turns", "I29 forgets", "I30 level", "I31 rollback",
-	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals",
+	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals", "I40 backup",
 }
 
 // Totals are quantities of one run or of many.
@@ -81,6 +82,8 @@ type Totals struct {
 	Ceilings uint64 // operations begun again after the clock's ceiling was in the way
 
 	Batches, BatchesLost, Refused, HintRows uint64
+
+	Backups, BackupsFailed uint64
 
 	RingTotals
 
@@ -112,6 +115,8 @@ func (t *Totals) Add(o *Totals) {
 	t.BatchesLost += o.BatchesLost
 	t.Refused += o.Refused
 	t.HintRows += o.HintRows
+	t.Backups += o.Backups
+	t.BackupsFailed += o.BackupsFailed
 	t.RingTotals.add(&o.RingTotals)
 	t.Core.Add(o.Core)
 	t.Events += o.Events
@@ -176,6 +181,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	p.line("              rounds %d, of them forgot %d, given up %d; rows removed %d, outdated rows refused %d", c.Rounds, c.RoundsForgot, c.RoundsGivenUp, c.Forgotten, c.Outdated)
 	p.line("              unavailable %d, timeouts %d, overloaded %d, peers refused %d", c.Unavailable, c.Timeouts, c.Overloaded, c.Refused)
 	p.line("              ballots %d, commits %d, batched %d, waits for locks %d, diverted %d", c.Ballots, c.Commits, c.Batched, c.LockWaits, c.Diverted)
+	p.line("backups       taken %d, failed %d", t.Backups, t.BackupsFailed)
 	t.writeRing(&p)
 	p.text("checks       ")
 	for i, n := range t.Checks {

@@ -1,0 +1,199 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// takesBackups reports whether a run with groups takes backups. The listed seeds catch mutants or old bugs, with schedules that a backup
+// would change.
+func takesBackups(seed uint64) bool {
+	return !slices.Contains([]uint64{6, 19, 39, 49, 55, 77, 101, 102, 131, 136, 139, 259, 400, 468, 1017}, seed)
+}
+
+// backup takes a backup of the cluster as the admin command does. Each step reaches each node after a delay of its own, and begins when all
+// nodes have done the step before.
+type backup struct {
+	w            *world
+	r            rng
+	doc          *ring.Document
+	began        Time
+	delay, lease Time
+	members      []*backupMember
+	keys         map[int]*object.KeyState // the keys of the groups, merged from the copies of their owners
+	over         bool
+}
+
+type backupMember struct {
+	*node
+	pausedIn  uint32 // the life
+	until     Time   // the end of the lease, by the node's clock
+	recovered uint64 // at its copy
+}
+
+// scheduleBackup takes one backup after the other while clients work.
+func scheduleBackup(w *world, r rng) {
+	w.after(r.around(150*millisecond), nil, func() {
+		if w.phase != chaos {
+			return
+		}
+		b := &backup{w: w, r: r, doc: w.doc, began: w.now, keys: map[int]*object.KeyState{}}
+		b.delay, b.lease = oneOf(r, millisecond, 5*millisecond, 20*millisecond), oneOf(r, 60*millisecond, 400*millisecond, 400*millisecond)
+		for _, n := range w.nodes {
+			if b.doc.Member(ring.NodeID(n.id)) != nil {
+				b.members = append(b.members, &backupMember{node: n})
+			}
+		}
+		if b.doc.Stage != ring.Stable || slices.ContainsFunc(b.members, func(m *backupMember) bool { return !b.serves(m) }) {
+			scheduleBackup(w, r)
+			return
+		}
+		w.after(2*b.lease, nil, func() { b.end(false) })
+		b.run(b.pause, b.quiet, b.copy, b.resume)
+	})
+}
+
+// serves reports whether a member works by the ring of the backup.
+func (b *backup) serves(m *backupMember) bool {
+	return m.up && len(m.parts) > 0 && !slices.ContainsFunc(m.works, func(e ring.Epoch) bool { return e != b.doc.Epoch })
+}
+
+// run takes the steps in order. A member repeats a step until it returns true. A member that crashes never answers.
+func (b *backup) run(steps ...func(*backupMember) bool) {
+	if len(steps) == 0 {
+		b.end(true)
+		return
+	}
+	left := len(b.members)
+	for _, m := range b.members {
+		var try func()
+		try = func() {
+			switch {
+			case b.over:
+			case b.w.phase != chaos || b.w.doc != b.doc || !b.serves(m) || m.pausedIn != 0 && (m.pausedIn != m.life || m.time() >= m.until):
+				b.end(false)
+			case !steps[0](m):
+				b.w.after(2*millisecond, m.node, try)
+			default:
+				if left--; left == 0 {
+					b.run(steps[1:]...)
+				}
+			}
+		}
+		b.w.after(b.r.around(b.delay)*Time(b.r.IntN(3)), m.node, try)
+	}
+}
+
+func (b *backup) pause(m *backupMember) bool {
+	m.pausedIn, m.until = m.life, m.time()+b.lease
+	for p := range m.parts {
+		m.step(p, func(part *dynamo.Partition) { part.Pause(m.time(), m.until) })
+	}
+	return true
+}
+
+func (b *backup) quiet(m *backupMember) bool {
+	return !slices.ContainsFunc(m.parts, func(part *dynamo.Partition) bool { return !part.Quiet() })
+}
+
+func (b *backup) copy(m *backupMember) bool {
+	m.recovered = recoveredBy(m.node)
+	for key := range b.w.plan.keys {
+		if plan := &b.w.plan.keys[key]; plan.group == 0 || !owns(b.w, m.node, plan.slot) {
+			continue
+		}
+		k := m.keyState(key)
+		if b.keys[key] == nil {
+			b.keys[key] = &object.KeyState{AllElements: true}
+		}
+		if _, err := b.keys[key].Merge(&k); err != nil {
+			b.w.fail("I40 backup", key, "the copy of node %d does not merge: %v", m.index, err)
+		}
+	}
+	return true
+}
+
+func (b *backup) resume(m *backupMember) bool {
+	if recoveredBy(m.node) != m.recovered {
+		b.end(false)
+		return false
+	}
+	for p := range m.parts {
+		m.step(p, func(part *dynamo.Partition) { part.Unpause(m.time()) })
+	}
+	return true
+}
+
+func recoveredBy(n *node) (sum uint64) {
+	for _, part := range n.parts {
+		sum += part.Recovered()
+	}
+	return sum
+}
+
+// end counts the backup. After a failure the pauses end with their leases.
+func (b *backup) end(taken bool) {
+	if b.over {
+		return
+	}
+	b.over = true
+	scheduleBackup(b.w, b.r)
+	if !taken {
+		b.w.totals.BackupsFailed++
+		return
+	}
+	b.w.totals.Backups++
+	for i := range b.w.plan.register.groups {
+		if rec := b.asRead(&b.w.plan.register.groups[i]); len(rec.commands) > 0 {
+			b.w.backups = append(b.w.backups, rec)
+		}
+	}
+}
+
+// asRead returns the backup as one read of a group. It leaves out the keys that may expire, since a backup has no time to judge them by.
+func (b *backup) asRead(g *group) *record {
+	rec := &record{client: -1, node: -1, invoked: b.began, finished: b.w.now, outcome: succeeded}
+	for _, key := range g.keys {
+		if b.w.plan.keys[key].expire {
+			continue
+		}
+		c, k := command{verb: verbGet, key: key}, b.keys[key]
+		k.Look(0)
+		res := result{looked: true}
+		if b.w.plan.keys[key].class == classQueue {
+			new(op).runLine(0, &c, &res, k, nil)
+		} else {
+			res.saw = look(k, &c)
+		}
+		rec.commands, rec.results = append(rec.commands, c), append(rec.results, res)
+	}
+	return rec
+}
+
+// checkBackups is I40: a backup that has succeeded is like one read of all keys of a group, at some time while it was taken. So it has every
+// write that was acknowledged before it began, and no part of a transaction. REQUIRES: s has found an order without the backups.
+func checkBackups(w *world, s *serial) {
+	with := serial{plan: s.plan, group: s.group, known: slices.Clone(s.known), unknown: s.unknown, tried: map[[2]uint64]bool{}}
+	for i, rec := range w.backups {
+		if rec.id = uint32(len(w.records) + i); w.plan.groupOf(rec.commands[0].key) == s.group {
+			with.known = append(with.known, rec)
+		}
+	}
+	if len(with.known) == len(s.known) {
+		return
+	}
+	slices.SortStableFunc(with.known, func(a, b *record) int { return cmp.Compare(a.invoked, b.invoked) })
+	with.placed = make([]bool, len(w.records)+len(w.backups))
+	switch {
+	case with.search(cells{}, 0, 0):
+		w.totals.Checks[checkBackup] += uint64(len(with.known) - len(s.known))
+	case with.steps >= maxLinear:
+		w.totals.Checks[checkUndecided]++
+	default:
+		w.fail("I40 backup", s.group.keys[0], "its group never had the state of a backup (client -1): no order goes on with one of %v", with.stuck)
+	}
+}
