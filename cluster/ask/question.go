@@ -62,7 +62,7 @@ const (
 	LibrariesGet Question = nested | 6
 	// SyncLog: -> node u64 | uptime in ns u64, once the node has synced its log
 	SyncLog Question = nested | 32
-	// Backup: JSON that names a backup and may begin it -> JSON with its progress
+	// Backup: JSON that names a backup and may begin it or take a step of it -> JSON with its progress
 	Backup Question = nested | 64
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128

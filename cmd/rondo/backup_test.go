@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -322,4 +323,38 @@ func oneOf(dir, pattern string) string {
 		return pattern
 	}
 	return found[0]
+}
+
+// A backup pauses transactions if all nodes take part. If one of them fails, no node keeps that backup.
+func TestBackupPausesTransactions(t *testing.T) {
+	c := newTheatre(t, 3, 3)
+	paused := func(out string) (n int) {
+		var p adminapi.BackupStatus
+		if err := json.Unmarshal([]byte(out), &p); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return len(slices.DeleteFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return !l.Paused || l.Stage != adminapi.BackupDone }))
+	}
+	c.replies(t, 0, "AT LINEAR INCR n", ":1")
+	if out := c.obeyed(t, 1, "backup", "monday", "--json"); paused(out) != 3 {
+		t.Errorf("three nodes:\n%s", out)
+	}
+	c.replies(t, 0, "AT LINEAR INCR n", ":2")
+
+	dir := func(i int) string { return filepath.Join(c.Nodes[i].Dir, "backups", "monday") }
+	if err := errors.Join(os.RemoveAll(dir(0)), os.RemoveAll(dir(1))); err != nil {
+		t.Fatal(err)
+	}
+	c.refused(t, 1, "there is a backup named monday already", "backup", "monday")
+	for i := range 3 {
+		if _, err := os.Stat(dir(i)); (err == nil) != (i == 2) {
+			t.Errorf("node %d after the failed backup: %v", i, err)
+		}
+	}
+	c.replies(t, 0, "AT LINEAR INCR n", ":3")
+
+	c.kill(t, 0, 2)
+	if code, out, _ := c.order(t, 1, "backup", "tuesday", "--json"); code == 0 || paused(out) != 0 || strings.Count(out, `"done"`) != 2 {
+		t.Errorf("two of three nodes, exit status %d:\n%s", code, out)
+	}
 }

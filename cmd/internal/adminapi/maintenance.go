@@ -32,6 +32,9 @@ type NodeScrub struct {
 type BackupRequest struct {
 	Name  string `json:"name"`
 	Begin bool   `json:"begin,omitempty"`
+	// Only between nodes: the step of a backup that pauses transactions, and why that backup is given up.
+	Step  string `json:"step,omitempty"`
+	Error string `json:"error,omitempty"`
 }
 
 // The stages of a backup on one node.
@@ -54,6 +57,8 @@ type NodeBackup struct {
 	Ring   string `json:"ring,omitempty"` // hash of the ring that it is of
 	Epoch  uint64 `json:"epoch,omitempty"`
 	Error  string `json:"error,omitempty"`
+	Paused bool   `json:"paused,omitempty"` // transactions are paused on all nodes for the copy
+	Step   string `json:"step,omitempty"`   // the step of the request, if the node has done it
 }
 
 // BackupStatus is /admin/backup.

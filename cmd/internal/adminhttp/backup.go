@@ -27,7 +27,8 @@ type backups struct {
 
 	mu      sync.Mutex
 	last    adminapi.NodeBackup
-	starter string // the host whose request to this node started the last backup
+	paused  *pausedBackup // of the last backup; nil if that does not pause transactions
+	starter string        // the host whose request to this node started the last backup
 }
 
 func newBackups() *backups {
@@ -50,8 +51,12 @@ func (b *backups) line(name string) (adminapi.NodeBackup, bool) {
 	return b.last, b.last.Name != "" && (name == "" || name == b.last.Name)
 }
 
-// beginBackup begins a backup of this node, unless one is being made.
-func (api *API) beginBackup(name string) error {
+func inProgress(l *adminapi.NodeBackup) bool {
+	return l.Stage == adminapi.BackupCopying || l.Stage == adminapi.BackupChecking
+}
+
+// beginBackup begins a backup of this node, unless one is being made. paused is nil for a backup that only runs barriers.
+func (api *API) beginBackup(name string, paused *pausedBackup) error {
 	if err := backup.CheckName(name); err != nil {
 		return err
 	}
@@ -59,8 +64,8 @@ func (api *API) beginBackup(name string) error {
 	b := api.backups
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s := b.last.Stage; s == adminapi.BackupCopying || s == adminapi.BackupChecking {
-		if b.last.Name == name {
+	if inProgress(&b.last) {
+		if b.last.Name == name && paused == nil {
 			return nil // another order, or one that came twice
 		}
 		return fmt.Errorf("backup %s is in progress: wait for it to finish", b.last.Name)
@@ -69,14 +74,18 @@ func (api *API) beginBackup(name string) error {
 		return errors.New("the node is stopping")
 	}
 	b.last = adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: name, Stage: adminapi.BackupCopying, Dir: backup.Where(api.node.Backup.Dir, name)}
-	b.done.Go(func() { api.makeBackup(name) })
+	b.paused, b.last.Paused = paused, paused != nil
+	b.done.Go(func() { api.makeBackup(name, paused) })
 	return nil
 }
 
-func (api *API) makeBackup(name string) {
+func (api *API) makeBackup(name string, paused *pausedBackup) {
 	b := api.backups
 	t := api.node.Backup
 	t.Name, t.Settle = name, api.settleTransactions
+	if paused != nil {
+		t.Settle, t.Confirm = paused.beforeCopy, paused.afterCopy
+	}
 	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
 	api.node.Log.Info("backup", "name", name, "state", "begun")
 	m, err := t.Take(b.stop, api.node.Store, func(d *founding.Document) {
@@ -90,6 +99,9 @@ func (api *API) makeBackup(name string) {
 	if err != nil {
 		api.node.Log.Error("backup", "name", name, "error", err)
 		b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Error = adminapi.BackupFailed, err.Error() })
+		if paused != nil {
+			paused.end(err)
+		}
 		return
 	}
 	api.node.Log.Info("backup", "name", name, "state", "done", "bytes", m.Bytes())
@@ -119,34 +131,54 @@ func (api *API) AnswerBackup(_ object.NodeID, body []byte) ([]byte, error) {
 	return json.Marshal(api.ownBackup(req))
 }
 
+const unknownBackupText = "the node has been restarted since, or was not asked: make another backup"
+
 // ownBackup carries out what was asked, and says how far this node is.
 func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
-	if req.Begin {
-		if err := api.beginBackup(req.Name); err != nil {
-			id, _, _ := api.node.Store.Identity()
-			return adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Stage: adminapi.BackupFailed, Error: err.Error()}
+	var err error
+	switch {
+	case req.Step != "":
+		err = api.takeStep(req)
+	case req.Begin:
+		err = api.beginBackup(req.Name, nil)
+	}
+	if req.Error != "" {
+		err = errors.New(req.Error) // also on a node that never began this backup
+	}
+	if err != nil || req.Step == stepProbe {
+		id, _, _ := api.node.Store.Identity()
+		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step}
+		if err != nil {
+			line.Stage, line.Error, line.Step = adminapi.BackupFailed, err.Error(), ""
 		}
+		return line
 	}
 	line, ok := api.backups.line(req.Name)
 	if !ok {
-		line.Name, line.Stage, line.Error = req.Name, adminapi.BackupFailed, "the node has been restarted since, or was not asked: make another backup"
+		line.Name, line.Stage, line.Error = req.Name, adminapi.BackupFailed, unknownBackupText
 	}
+	line.Step = req.Step
 	return line
 }
 
 // askBackup asks all members, this node included, and waits for their answers.
 func (api *API) askBackup(req adminapi.BackupRequest) (adminapi.BackupStatus, error) {
-	p := adminapi.BackupStatus{Name: req.Name, Nodes: []adminapi.NodeBackup{api.ownBackup(req)}}
+	p := adminapi.BackupStatus{Name: req.Name}
 	_, m := api.progress()
 	if m == nil {
+		p.Nodes = append(p.Nodes, api.ownBackup(req))
 		return p, nil
 	}
 	body, err := json.Marshal(req)
 	if err != nil {
 		return p, err
 	}
+	var own sync.WaitGroup // a step takes time, and all members take it at once
+	own.Go(func() { p.Nodes = append(p.Nodes, api.ownBackup(req)) })
+	answers := m.Core().AskAll(ask.Backup, body)
+	own.Wait()
 	told := map[string]bool{p.Nodes[0].Node: true}
-	for _, answer := range m.Core().AskAll(ask.Backup, body) {
+	for _, answer := range answers {
 		var line adminapi.NodeBackup
 		if json.Unmarshal(answer, &line) == nil && line.Node != "" { // else it is of a version without backups
 			p.Nodes, told[line.Node] = append(p.Nodes, line), true
@@ -182,9 +214,8 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the ring is being changed, and a backup of it could not be restored: wait until rondo admin ring status --watch returns", http.StatusConflict)
 		return
 	}
-	req.Begin = true
 	api.backups.noteStarter(remoteHost(r))
-	p, err := api.askBackup(req)
+	p, err := api.leadBackup(req.Name)
 	writeBackup(w, p, err)
 }
 

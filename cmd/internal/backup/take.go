@@ -36,6 +36,8 @@ type Taking struct {
 	Rate int64
 	// Settle turns the committed transactions into rows before the copy is made, since a restore drops the registers; it may be nil.
 	Settle func(context.Context) error
+	// Confirm is called between the copy and the checksums, and its error discards the backup; it may be nil.
+	Confirm func(context.Context) error
 	// Progress is told how many bytes of all have checksums.
 	Progress func(done, all int64)
 }
@@ -84,6 +86,11 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 	}
 	if err := m.settle(store, ring); err != nil {
 		return nil, err
+	}
+	if t.Confirm != nil {
+		if err := t.Confirm(ctx); err != nil {
+			return nil, err
+		}
 	}
 	copied(ring)
 	if m.Files, err = sums(ctx, filepath.Join(dir, rowsName), t.Rate, t.Progress); err != nil {
