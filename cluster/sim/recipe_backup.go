@@ -25,6 +25,9 @@ type backup struct {
 	delay, lease Time
 	members      []*backupMember
 	keys         map[int]*object.KeyState // the keys of the groups, merged from the copies of their owners
+	late         *node                    // its copy waits: see straggle
+	beforeLast   func()                   // is called when only that copy is missing
+	copies       int
 	over         bool
 }
 
@@ -52,9 +55,43 @@ func scheduleBackup(w *world, r rng) {
 			scheduleBackup(w, r)
 			return
 		}
+		b.straggle()
 		w.after(2*b.lease, nil, func() { b.end(false) })
 		b.run(b.pause, b.quiet, b.copy, b.resume)
 	})
+}
+
+// straggle may let an owner of a group make the last copy. Just before that, clients write two keys of the group one after the other, and that
+// owner gets only the rows of the second write.
+func (b *backup) straggle() {
+	w, r, t := b.w, b.r, transactor{b.w, b.r}
+	keys := slices.DeleteFunc(slices.Clone(oneOf(r, w.plan.register.groups...).keys), func(key int) bool { return w.plan.keys[key].expire })
+	if len(keys) < 2 || w.plan.profile != ProfileChaos || r.chance(0.5) {
+		return
+	}
+	owners := w.replicasOf(keys[0])
+	if len(owners) < 3 {
+		return
+	}
+	r.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	write := func(key int, then func()) {
+		c := t.draw(key, false)
+		for c.verb.reads() {
+			c = t.draw(key, false)
+		}
+		t.guest(owners[0], []command{c}, then)
+	}
+	b.late = oneOf(r, owners[1:]...)
+	b.beforeLast = func() {
+		l := w.link(owners[0], b.late)
+		l.sheds = 1
+		write(keys[0], func() {
+			l.sheds = 0
+			w.after(microsecond, nil, func() { write(keys[1], nil) }) // at the same instant the two would count as concurrent
+		})
+		trip := 2*(w.plan.netMin+w.plan.netMean) + w.plan.syncMean
+		w.after(r.around(10*trip), nil, func() { l.sheds, b.late = 0, nil })
+	}
 }
 
 // serves reports whether a member works by the ring of the backup.
@@ -101,6 +138,12 @@ func (b *backup) quiet(m *backupMember) bool {
 }
 
 func (b *backup) copy(m *backupMember) bool {
+	if m.node == b.late {
+		return false
+	}
+	if b.copies++; b.late != nil && b.copies == len(b.members)-1 {
+		b.beforeLast()
+	}
 	m.recovered = recoveredBy(m.node)
 	for key := range b.w.plan.keys {
 		if plan := &b.w.plan.keys[key]; plan.group == 0 || !owns(b.w, m.node, plan.slot) {
