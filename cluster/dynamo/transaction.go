@@ -191,7 +191,11 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 	op := co.ops.create(r)
 	op.reads, op.phase = *reads, queued
 	_, level := tx.levels(r)
-	if err := co.requireNow(op, level, true); err != nil {
+	err := co.requireNow(op, level, true)
+	if err == nil && !tx.leader.mayWin() { // LOCAL_QUORUM can be met without a majority, but a ballot cannot
+		err = co.requireNow(op, quorum.Choice{Level: quorum.Quorum}, true)
+	}
+	if err != nil {
 		co.ops.recycle(op)
 		co.forwarder.refuseHere(now, r, err)
 		return
