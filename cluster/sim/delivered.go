@@ -23,7 +23,8 @@ func (w *world) delivered(n *node, writes []object.Write) {
 // hintTaken is the other half of I17: a hint goes only once its replica holds all that it says.
 func (w *world) hintTaken(n, target *node, at []byte) {
 	rk, row := n.stored(at, at[object.HintPrefixLen:])
-	if row == nil {
+	// A lazy disk acknowledges a hint before its sync, so a crash of the replica may lose the rows, as under "durability everysec".
+	if row == nil || w.plan.register.lazy && (!target.up || target.life > 1) {
 		return
 	}
 	key := w.keyNamed(rk.Ref.Name)
