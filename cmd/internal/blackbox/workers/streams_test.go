@@ -91,7 +91,8 @@ func field(pairs []any, name string) any { return pairs[slices.Index(pairs, any(
 func primary(t *testing.T, ring *harness.Ring, home *harness.Node) *harness.Node {
 	client := redis.NewClient(&redis.Options{Addr: home.Clients})
 	defer func() { _ = client.Close() }()
-	ranges, err := client.ClusterSlots(t.Context()).Result() //nolint:staticcheck // it names the primary first
+	//lint:ignore SA1019 CLUSTER SLOTS names the primary first
+	ranges, err := client.ClusterSlots(t.Context()).Result() //nolint:staticcheck // the same
 	if err != nil {
 		t.Fatal(err)
 	}
