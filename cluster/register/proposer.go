@@ -113,9 +113,6 @@ func (p *Proposer) Drop(name object.Stamp) {
 // Proposals returns the entries that are not dropped. The caller may advance a committed one to Applied.
 func (p *Proposer) Proposals() []*Proposal { return p.proposals }
 
-// Changed reports whether the next round makes a new version. A round that would only drop entries is not Due by itself.
-func (p *Proposer) Changed() bool { return p.changed }
-
 // Confirm asks for a round that begins after this call, and returns its number for Confirmed.
 func (p *Proposer) Confirm() (round uint64) {
 	p.wanted = true
@@ -125,7 +122,7 @@ func (p *Proposer) Confirm() (round uint64) {
 // Confirmed reports whether a majority has acknowledged a round. So no higher ballot had committed anything when that round began.
 func (p *Proposer) Confirmed(round uint64) bool { return p.ended >= round }
 
-// Due reports whether the driver should call Begin.
+// Due reports whether the driver should call Begin. A round that would only drop entries is not due by itself.
 func (p *Proposer) Due() bool { return p.wanted && !p.InFlight() }
 
 // Begin begins the next round. REQUIRES: Due.
