@@ -186,9 +186,14 @@ queue: ## a queue of QUEUE_RATE (2000) jobs a second for QUEUE (300) seconds on 
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestQueue -v $(BLACKBOX)/queue
 
 .PHONY: workers
-workers: ## Celery and Sidekiq do WORKER_JOBS (20000) jobs each while other nodes are killed WORKER_KILLS (20) times; BullMQ and RQ too
+workers: ## seven job queues on rings of 3 and 5 while nodes are killed and join; no job is lost (WORKER_JOBS, WORKER_KILLS, ARGS="-run Applications/RQ/ring5")
+	@.ci/tools workers
+	$(GO) test -tags blackbox -count=1 -timeout 90m -run TestApplications -v $(BLACKBOX)/workers $(ARGS)
+
+.PHONY: bench-bullmq
+bench-bullmq: ## one BullMQ queue on three nodes, without a hash tag and with one: jobs a second, CPU for a job (BULLMQ_JOBS, BULLMQ_CONCURRENCY, ROUNDS)
 	@.ci/tools clients
-	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/workers
+	$(GO) test -tags blackbox -count=1 -timeout 60m -run TestBullMQRate -v $(BLACKBOX)/workers
 
 .PHONY: collections
 collections: ## a hash, a set, a sorted set and a list of ELEMENTS (1000000): what writes, reads and DEL take

@@ -14,9 +14,9 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// TestLocksAndQueues runs locks, a limiter and a queue whose scripts use keys without hash tags: on a node that is alone, on a ring in databases
+// TestLocks runs locks and a limiter whose scripts use keys without hash tags: on a node that is alone, on a ring in databases
 // of one slot, and there while a node dies.
-func TestLocksAndQueues(t *testing.T) {
+func TestLocks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make clients runs it")
 	}
@@ -36,7 +36,6 @@ func TestLocksAndQueues(t *testing.T) {
 	}{
 		{"redis-py Lock", []string{python(t), lock, "HOST", "PORT", "1"}},
 		{"rate-limiter-flexible", []string{node, "run.js", "limiter", "HOST", "PORT", "2"}},
-		{"bull", []string{node, "run.js", "bull", "HOST", "PORT", "1"}},
 		// The suite of its makers. What else is in it uses database 0.
 		{"redlock", []string{node, "--require", "./port.js", "node_modules/.bin/_mocha", "--exit", "-R", "dot", "-g", "multi-server", "node_modules/redlock/test.js"}},
 	}

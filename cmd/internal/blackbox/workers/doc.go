@@ -1,14 +1,24 @@
-// Package workers runs unmodified Celery, Sidekiq, BullMQ and RQ workers against a default ring of three nodes, and kills the nodes that they are not connected to.
+// Package workers runs unmodified job queues with their default settings: Sidekiq, Celery, RQ, BullMQ, Bull, bee-queue and Laravel's queue.
 //
-// Each system has a producer and a worker with several queues, on the forwarding port of the first node. The producer prints the number of each job that
-// was accepted, and each job appends its number to a file. The other two nodes are killed with SIGKILL in turn, and started again. No worker may end,
-// and every accepted job must be done.
+// Each application is a row of a table, with a producer and the library's real worker in testdata. The producer reads job numbers, and prints each number
+// once its job is accepted. Each job appends its number to a file. Both programs find the server in REDIS_URL, and the file in DONE_FILE.
 //
-// BullMQ and RQ use a one-slot database, and also run on a standalone node. They connect to the database's last replica, and each kill hits its
-// primary while the worker is busy. They must log no error, and no job may run twice.
+// TestApplications runs each application on redis-server, on a standalone node, in database 0 of default clusters of 3 and 5 nodes, and in a one-slot
+// database. In a cluster the programs use the forwarding port of one node, and the producer keeps the worker busy through these phases:
 //
-//	WORKER_JOBS     jobs of Celery and of Sidekiq (20000; 600 with -short)
-//	WORKER_KILLS    kills meanwhile (20; 2 with -short)
-//	ONE_SLOT_JOBS   jobs of BullMQ and of RQ (2000; 20 with -short, for RQ on a standalone node only)
-//	ONE_SLOT_KILLS  kills meanwhile (6)
+//	calm      nothing happens; no error may be logged, and no job may run twice
+//	kill      the primary of one of the queue's keys is killed with SIGKILL, and started again after more jobs are done
+//	join      a node joins
+//	own node  the programs' own node is killed and started again; only for libraries that reconnect and recover their jobs
+//
+// After each phase the worker must still run, every accepted job must be done, and the queue must be empty. With -short only one case runs.
+//
+//	WORKER_JOBS   the least number of jobs in each phase (2000; 30 with -short)
+//	WORKER_KILLS  kills in the phase "kill" (6; 1 with -short)
+//
+// TestBullMQRate measures one BullMQ queue on three nodes, without a hash tag and with one.
+//
+//	BULLMQ_JOBS         jobs in each measurement (5000)
+//	BULLMQ_CONCURRENCY  jobs that are added at once, and that the worker does at once (50)
+//	ROUNDS              pairs of measurements (5)
 package workers

@@ -1,6 +1,8 @@
 # A Sidekiq application. Run as a program it is the producer: for each line of input it sends one job, and prints the line once the job is accepted.
 require "sidekiq"
 
+Redis.silence_deprecations = true # of the way in which Sidekiq calls its client library
+
 class Note
   include Sidekiq::Worker
 

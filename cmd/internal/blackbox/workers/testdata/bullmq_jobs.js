@@ -1,22 +1,18 @@
-// A BullMQ application: jobs.js producer|worker. For each line of input the producer sends one job, and prints the line once the job is accepted.
-// The jobs are plain, delayed, prioritized, and flows of a parent with two children, in turn.
+// A BullMQ application. The jobs are plain, delayed, prioritized, and flows of a parent with two children, in turn.
 // The worker notes a job when its event has come through the queue's stream. It reports a job that runs twice as an error.
-const fs = require('fs');
-const readline = require('readline');
 const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
+const { note, produce, report, run } = require('./jobs');
 
 const connection = { url: process.env.REDIS_URL };
-const report = (error) => console.error(error.message);
-const note = (number) => fs.appendFileSync(process.env.DONE_FILE, `${number}\n`);
 
-function work() {
+function worker() {
   const ran = new Set();
-  const start = (queue, run) => new Worker(queue, async (job) => {
+  const start = (queue, handle) => new Worker(queue, async (job) => {
     if (ran.has(`${queue} ${job.id}`)) {
       report(new Error(`job ${job.id} of ${queue} ran twice`));
     }
     ran.add(`${queue} ${job.id}`);
-    return run(job);
+    return handle(job);
   }, { connection }).on('error', report).on('failed', (job, error) => report(error));
 
   start('parts', (job) => job.data.part);
@@ -36,28 +32,16 @@ function work() {
   new QueueEvents('notes', { connection, lastEventId: '0' }).on('error', report).on('completed', ({ returnvalue }) => note(returnvalue));
 }
 
-async function produce() {
+function producer() {
   const queue = new Queue('notes', { connection }).on('error', report);
   const flows = new FlowProducer({ connection }).on('error', report);
   const children = ['a', 'b'].map((part) => ({ name: 'part', queueName: 'parts', data: { part } }));
-  const kinds = [
+  produce(
     (data) => queue.add('plain', data),
     (data) => queue.add('delayed', data, { delay: 200 }),
     (data) => queue.add('prioritized', data, { priority: 1 + data.number % 5 }),
     (data) => flows.add({ name: 'flow', queueName: 'notes', data, children }),
-  ];
-  for await (const line of readline.createInterface({ input: process.stdin })) {
-    const number = Number(line);
-    for (;;) {
-      try {
-        await kinds[number % kinds.length]({ number });
-        break;
-      } catch (error) { // the job was not accepted
-        report(error);
-      }
-    }
-    console.log(number);
-  }
+  );
 }
 
-({ producer: produce, worker: work })[process.argv[2]]();
+run({ producer, worker });

@@ -1,0 +1,67 @@
+//go:build blackbox
+
+package workers
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
+)
+
+// TestBullMQRate measures in pairs, so that both queues meet the same machine. It asserts no figure.
+func TestBullMQRate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make bench-bullmq runs it")
+	}
+	jobs, concurrency := harness.Number(t, "BULLMQ_JOBS", 5000, 0), harness.Number(t, "BULLMQ_CONCURRENCY", 50, 0)
+	dir, ring := install(t, ""), harness.StartRing(t, 3, harness.Options{})
+	cpu := func() (sum time.Duration) {
+		for _, n := range ring.Nodes {
+			sum += n.CPU()
+		}
+		return sum
+	}
+	// measure returns jobs a second, and microseconds of all nodes' CPU for a job.
+	measure := func(queue string) (rate, cost float64) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		cmd := exec.CommandContext(ctx, "node", "bullmq_rate.js", "redis://"+ring.Nodes[0].Forward, queue, strconv.Itoa(jobs), strconv.Itoa(concurrency))
+		cmd.Dir = dir
+		before := cpu()
+		out, err := cmd.CombinedOutput()
+		seconds, notNumber := strconv.ParseFloat(strings.TrimSpace(string(out)), 64)
+		if err != nil || notNumber != nil {
+			t.Fatalf("queue %s: %v\n%s", queue, err, out)
+		}
+		return float64(jobs) / seconds, float64((cpu() - before).Microseconds()) / float64(jobs)
+	}
+
+	const row = "%-6v  %11.0f %11.0f %6.2f  %11.0f %11.0f %6.2f"
+	t.Logf("%-6s  %11s %11s %6s  %11s %11s %6s", "round", "jobs/s", "with a tag", "ratio", "CPU µs/job", "with a tag", "ratio")
+	var columns [6][]float64
+	for round := range harness.Number(t, "ROUNDS", 5, 0) {
+		names := [2]string{fmt.Sprintf("plain%d", round), fmt.Sprintf("{tagged%d}", round)}
+		var rate, cost [2]float64
+		for _, i := range []int{round % 2, 1 - round%2} {
+			rate[i], cost[i] = measure(names[i])
+		}
+		cells := []any{round + 1}
+		for i, figure := range []float64{rate[0], rate[1], rate[0] / rate[1], cost[0], cost[1], cost[0] / cost[1]} {
+			columns[i], cells = append(columns[i], figure), append(cells, figure)
+		}
+		t.Logf(row, cells...)
+	}
+	cells := []any{"median"}
+	for _, column := range columns {
+		slices.Sort(column)
+		cells = append(cells, column[len(column)/2])
+	}
+	t.Logf(row, cells...)
+}
