@@ -11,12 +11,20 @@ import (
 // reply, events, reports and messages.
 //
 // Drafts cannot undo a change. So a member that fails as a whole, or makes the batch large, dissolves the batch and then runs alone.
+//
+// The members are all of one slot, or all span slots.
 type Batch struct {
 	all     *Multi // of the members' plain commands; it is never evaluated, but its footprint is the batch's
 	members []Member
 	ticks   int
 	pool    Pool // may be nil
-	nanos   func() int64
+	clock   waitClock
+}
+
+// waitClock measures how long an evaluation has waited for other nodes.
+type waitClock struct {
+	nanos  func() int64
+	waited int64
 }
 
 // Member is an operation in a batch.
@@ -32,6 +40,8 @@ type MemberState struct {
 	Alone bool
 	// Unchanged says that the operation changed nothing when a batch last evaluated it. Its events do not count then.
 	Unchanged bool
+	// Spans says that the operation runs as a transaction over several slots. Its owner sets it.
+	Spans bool
 }
 
 // The limits of a batch. Its deadline does not move, as that of a large operation would.
@@ -40,19 +50,21 @@ const (
 	maxBatchBytes = 512 << 10
 	// maxBatchNanos is after how much time an evaluation begins no further member.
 	maxBatchNanos = 25e6
+	// maxBatchWaitNanos is the same for its waits for other nodes, which do not count in maxBatchNanos. They block only the batch's keys.
+	maxBatchWaitNanos = 250e6
 )
 
 // NewBatch returns the batch of the first members that can run in one; nil if they are fewer than two. nanos reads a monotonic clock. Only
 // batches may share the pool.
 func NewBatch(members []Member, pool Pool, nanos func() int64) *Batch {
-	b := &Batch{pool: pool, nanos: nanos}
+	b := &Batch{pool: pool, clock: waitClock{nanos: nanos}}
 	ops := make([]Op, 0, len(members))
 	var found []object.KeyRef
 	rows, open := 0, false
 	for i, m := range members {
 		reads := m.Op.Reads()
 		rows += max(len(reads.Elements), 1)
-		if m.State.Alone || !batches(m.Op, &reads) || rows > maxBatchRows/2 {
+		if m.State.Alone || m.State.Spans != members[0].State.Spans || !batches(m.Op, &reads) || rows > maxBatchRows/2 {
 			break
 		}
 		b.members, b.ticks = members[:i+1], b.ticks+max(reads.Ticks, 1)
@@ -88,7 +100,7 @@ func batches(op Op, reads *object.ReadSet) bool {
 	}
 	switch inner := Inner(op).(type) {
 	case *Program:
-		return op == inner && inner.reach == ReachSlot && inner.refused == "" && !slices.ContainsFunc(inner.parts, OverLimit)
+		return op == inner && inner.reach != ReachMore && inner.reach != ReachAny && inner.refused == "" && !slices.ContainsFunc(inner.parts, OverLimit)
 	case *Multi:
 		return op == inner && !inner.refused
 	case *Repeat, *Renewal: // they judge by the stamps of the stored rows
@@ -106,6 +118,17 @@ func (b *Batch) Reads() object.ReadSet {
 	r := b.all.readSet()
 	r.Ticks, r.Open = b.ticks, b.all.open
 	return r
+}
+
+// Likely returns the keys that the members will probably touch.
+func (b *Batch) Likely() []object.KeyRef {
+	var all union
+	for _, m := range b.members {
+		for _, k := range LikelyOf(m.Op) {
+			all.add(k)
+		}
+	}
+	return all.keys
 }
 
 // Eval is that of Op, but leaves the replies in the members. It does not panic.
@@ -131,7 +154,8 @@ func (b *Batch) runAll(s *Steps) bool {
 		b.dissolve(b.members)
 		return false
 	}
-	began, written := b.nanos(), 0
+	s.remote, s.waits, b.clock.waited = b.members[0].State.Spans, &b.clock, 0
+	began, written, counts := b.clock.nanos(), 0, true
 	for i, member := range b.members {
 		first := len(s.m.Changes)
 		ended, failed := runMember(s, member, draw(s.in.Rand, i))
@@ -148,12 +172,15 @@ func (b *Batch) runAll(s *Steps) bool {
 			return false
 		}
 		member.State.Unchanged = len(s.m.Changes) == first
-		if b.nanos()-began > maxBatchNanos {
+		if s.p != nil && s.p.left() && !member.State.Unchanged {
+			counts = false // the next evaluation skips this member; this one goes on, to find all members that leave
+		}
+		if waited := b.clock.waited; b.clock.nanos()-began-waited > maxBatchNanos || waited > maxBatchWaitNanos {
 			b.members = b.members[:i+1]
 			break
 		}
 	}
-	return true
+	return counts
 }
 
 func (b *Batch) dissolve(alone []Member) {
@@ -177,7 +204,11 @@ func large(s *Steps, written int) bool {
 func runMember(s *Steps, member Member, random uint64) (ended, failed bool) {
 	defer func() {
 		switch cause := recover().(type) {
-		case nil, more:
+		case nil:
+		case more:
+			if ended = !cause.again && s.p != nil && s.p.reach == ReachTry; ended {
+				s.p.Leave()
+			}
 		case resp.Error:
 			if failed = true; s.p != nil {
 				s.p.refused = cause // a script that was killed, or is over a limit, does not run again
@@ -190,9 +221,10 @@ func runMember(s *Steps, member Member, random uint64) (ended, failed bool) {
 	switch op := member.Op.(type) {
 	case *Program:
 		op.begin(s.in.Now(), random)
-		s.p = op
-		*member.Reply = op.main(s)
-		op.after = s.after
+		if s.p = op; !op.left() {
+			*member.Reply = op.main(s)
+			op.after = s.after
+		}
 	case *Multi:
 		*member.Reply = op.runIn(s, random)
 	default:
@@ -203,7 +235,7 @@ func runMember(s *Steps, member Member, random uint64) (ended, failed bool) {
 
 // forMember forgets all of the previous member but its changes.
 func (s *Steps) forMember() {
-	s.p, s.calls, s.admitted, s.after, s.tracked, s.memory = nil, 0, false, nil, nil, memory{}
+	s.p, s.part, s.calls, s.admitted, s.after, s.tracked, s.memory = nil, nil, 0, false, nil, nil, memory{}
 	for _, k := range s.keys {
 		k.values = values{buffer: k.buffer}
 	}

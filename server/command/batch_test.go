@@ -56,6 +56,7 @@ type smallLimit struct{}
 
 func (smallLimit) MaxMemory() int       { return 1000 }
 func (smallLimit) TooLarge() resp.Error { return "ERR too large" }
+func (smallLimit) Wait(wait func())     { wait() }
 func (smallLimit) Stopped() resp.Error  { return "" }
 
 // script returns a script that calls lines. Its messages are appended to sent.

@@ -20,7 +20,7 @@ import (
 //	        = first | reply bytes | kind u8 | rest     kind 5: a Repeat of another kind
 //	        = after hlc u64 | count | end ...          kind 6: a Renewal
 //	        = options u8 | kind u8 | rest              kind 7: one of the kinds 1 to 4, with Options
-//	options = the Admission, plus 4 for NoChannels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode
+//	options = the Admission, plus 4 for NoChannels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
 //	first   = after hlc u64 | primary u64 | first hlc u64 | last hlc u64
 //	end     = key | flags u8: 1 sorted set, 2 last | elements u64
 //	command = db u8 | name | count | argument ...      arguments without the name; of object|encoding all but OBJECT
@@ -122,6 +122,9 @@ func ParseBody(table Table, layout Layout, slot object.Slot, body []byte) (Op, e
 	op := r.operation()
 	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBody, err)
+	}
+	if p := programOf(op); p != nil && p.options.Spans {
+		p.keepSlot(slot)
 	}
 	keys := op.Reads().Keys
 	if len(keys) == 0 {

@@ -19,12 +19,20 @@ const (
 
 // ScriptOptions are the parameters of NewScript.
 type ScriptOptions struct {
+	Name     string          // see Program.Name
+	Code     Code            // may be nil
 	Keys     []object.KeyRef // the declared keys
 	DB       uint8
 	ReadOnly bool
 	Table    Table
 	Layout   Layout
 	Services *Services // nil: the commands that need a server are refused
+}
+
+// Code is the source of a script.
+type Code interface {
+	// Confined reports whether the script can touch only the keys that it declares. It may say false when in doubt.
+	Confined() bool
 }
 
 // Services is what scripts need of a server. Any goroutine may call the functions.
@@ -47,6 +55,8 @@ type Limiter interface {
 	TooLarge() resp.Error
 	// Stopped returns the error that ends a script which was killed or has run too long, else nothing. Long commands call it now and then.
 	Stopped() resp.Error
+	// Wait calls wait, whose time does not count as the script's.
+	Wait(wait func())
 }
 
 // Caller runs the commands of one script. A method may end the evaluation with a panic, which must pass through the script engine.

@@ -20,6 +20,9 @@ type evaluation struct {
 	keys  []*draftKey // of the footprint, as far as the view has them
 	// declared says that the footprint has every element that the commands name, except for commands that are Open.
 	declared bool
+	// remote says that Input.Load waits for other nodes.
+	remote bool
+	waits  *waitClock // of a batch; else nil
 
 	// Buffers, for one command at a time.
 	place  []int32 // the index of each of its keys
@@ -313,7 +316,25 @@ func (x *evaluation) loadWanted() error {
 		}
 	}
 	x.wanted.Keys = x.reads.union.keys
-	return x.in.Load(&x.wanted)
+	return x.fetch(&x.wanted)
+}
+
+// fetch is Input.Load. A wait for other nodes does not count as the time of a script or a batch.
+func (x *evaluation) fetch(reads *object.ReadSet) error {
+	if !x.remote {
+		return x.in.Load(reads)
+	}
+	if w := x.waits; w != nil {
+		began := w.nanos()
+		defer func() { w.waited += w.nanos() - began }()
+	}
+	if x.limiter == nil {
+		return x.in.Load(reads)
+	}
+	var err error
+	x.limiter.Wait(func() { err = x.in.Load(reads) })
+	x.checkStopped() // also after an error: the next evaluation would not know of a SCRIPT KILL
+	return err
 }
 
 // reopen makes the draft of a key again, from its whole footprint and the changes so far.
@@ -324,7 +345,7 @@ func (x *evaluation) reopen(key int) error {
 			all.Elements = append(all.Elements, e)
 		}
 	}
-	if err := x.in.Load(&all); err != nil {
+	if err := x.fetch(&all); err != nil {
 		return err
 	}
 	k := x.keys[key]

@@ -34,7 +34,7 @@ const scanChunk = 1000
 // all partitions, and the script runs again.
 func (s *Steps) Keyspace() *Keyspace {
 	switch {
-	case s.p.reach == ReachSlot:
+	case s.p.reach != ReachMore && s.p.reach != ReachAny:
 		return nil
 	case s.in.Keyspace == nil:
 		s.p.needsAll = true

@@ -13,13 +13,17 @@ type Options struct {
 	Monitored bool
 	// ClusterPort and ClusterMode say how the client is connected. INFO and PUBSUB depend on it.
 	ClusterPort, ClusterMode bool
+	// Spans says that the client's node can run the program over several slots. So the program has ReachTry.
+	Spans bool
 }
 
 // Apply sets the options of a script or a transaction, before it runs. Other operations have none.
 func (o Options) Apply(op Op) {
 	switch op := Inner(op).(type) {
 	case *Program:
-		op.options = o
+		if op.options = o; o.Spans {
+			op.reach = ReachTry
+		}
 	case *Multi:
 		op.setAdmission(o.Admission)
 	}
@@ -33,6 +37,7 @@ const (
 	optionMonitored
 	optionClusterPort
 	optionClusterMode
+	optionSpans
 )
 
 // flag is an option that takes one bit.
@@ -41,9 +46,9 @@ type flag struct {
 	set *bool
 }
 
-func (o *Options) flags() [5]flag {
+func (o *Options) flags() [6]flag {
 	return [...]flag{{optionNoChannels, &o.NoChannels}, {optionReport, &o.Report}, {optionMonitored, &o.Monitored},
-		{optionClusterPort, &o.ClusterPort}, {optionClusterMode, &o.ClusterMode}}
+		{optionClusterPort, &o.ClusterPort}, {optionClusterMode, &o.ClusterMode}, {optionSpans, &o.Spans}}
 }
 
 // AppendBody appends an operation with these options. Versions that know no options cannot read that.
@@ -63,14 +68,13 @@ func (r *bodyReader) withOptions(kind byte) Op {
 	}
 	bits := r.Uint8()
 	o := Options{Admission: Admission(bits & optionAdmission)}
-	unknown := bits &^ optionAdmission
 	for _, f := range o.flags() {
-		*f.set, unknown = bits&f.bit != 0, unknown&^f.bit
-	}
-	if unknown != 0 || o.Admission > Admitted {
-		r.Fail(fmt.Errorf("options %#x", bits))
+		*f.set = bits&f.bit != 0
 	}
 	op := r.withTouched(r.Uint8())
+	if o.Admission > Admitted || o.Spans && programOf(op) == nil {
+		r.Fail(fmt.Errorf("options %#x", bits))
+	}
 	o.Apply(op)
 	return op
 }

@@ -13,15 +13,20 @@ import (
 //
 // What it has to see is known only once it has run. Where it cannot load rows on the way, nothing that
 // it has changed counts, and it runs again from the start with the same time and the same random numbers.
+// With ReachRing each evaluation has its own time, since other clients may have changed the keys in between.
 type Program struct {
 	footprint
 	main    func(s *Steps) resp.Value
 	reach   Reach
 	layout  Layout
 	options Options
-	pool    Pool    // may be nil
-	caller  *Caller // of a script
-	parts   []Op    // of a transaction
+	pool    Pool      // may be nil
+	caller  *Caller   // of a script
+	parts   []Op      // of a transaction
+	watched []Watched // of a transaction
+
+	likely   []object.KeyRef // see Likely
+	disputed object.DBSet    // see Span
 
 	ticks int
 
@@ -41,15 +46,6 @@ type Program struct {
 	after     []func()   // of the last evaluation, if it came to its end
 }
 
-// Reach is which keys a program may touch.
-type Reach uint8
-
-const (
-	ReachSlot Reach = iota // those of one slot
-	ReachMore              // the same, but it may be run again with ReachAny: the node is alone on its ring
-	ReachAny               // all that Input.Load gives
-)
-
 // more ends an evaluation whose view has too little. It is the value of a panic, since a script in the middle of a function has to end too.
 type more struct{ again bool }
 
@@ -68,7 +64,7 @@ func NewProgram(keys []object.KeyRef, main func(s *Steps) resp.Value) *Program {
 }
 
 func (p *Program) init(keys []object.KeyRef, main func(s *Steps) resp.Value) {
-	p.main, p.ticks = main, firstTicks
+	p.main, p.ticks, p.likely = main, firstTicks, keys
 	p.footprint.init()
 	for _, k := range keys {
 		p.touch(k)
@@ -95,12 +91,6 @@ func (p *Program) AppendBody(dst []byte) []byte {
 // Events implements Eventful: those of all that it ran, in their order.
 func (p *Program) Events() []Event { return p.events }
 
-// SetReach says which keys the program may touch.
-func (p *Program) SetReach(r Reach) { p.reach, p.elsewhere = r, false }
-
-// Elsewhere reports whether the last evaluation ended at a key that it did not reach. Nothing was changed.
-func (p *Program) Elsewhere() bool { return p.elsewhere }
-
 // Reads implements Op: all that was touched so far.
 func (p *Program) Reads() object.ReadSet {
 	r := p.readSet()
@@ -113,17 +103,24 @@ func (p *Program) begin(now int64, random uint64) {
 	if !p.began {
 		p.began, p.now, p.rand = true, now, random
 	}
-	p.elsewhere, p.events, p.listed, p.after = false, p.events[:0], 0, nil
+	if p.reach == ReachRing {
+		p.now = now
+	}
+	p.elsewhere, p.events, p.listed, p.after = p.left(), p.events[:0], 0, nil
 }
 
 // Eval implements Op.
 func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (reply resp.Value) {
 	p.begin(in.Now(), in.Rand)
-	if p.refused != "" {
+	switch {
+	case p.left():
+		return resp.Value{}
+	case p.refused != "":
 		return p.refused.Value()
 	}
 	s := fromPool[Steps](p.pool)
 	s.p, s.reads, s.ticks, s.in, s.v, s.m = p, &p.footprint, &p.ticks, in, v, m
+	s.remote = p.reach == ReachRing
 	defer func() {
 		s.release(p.pool)
 		switch cause := recover().(type) {
@@ -154,13 +151,14 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 	if !slices.ContainsFunc(ops, func(op Op) bool { return programOf(op) != nil }) {
 		return NewMulti(ops, watched)
 	}
-	var keys []object.KeyRef
+	var keys, likely []object.KeyRef
 	var layout Layout
 	needsAll := false
 	for _, op := range ops {
 		keys = append(keys, op.Reads().Keys...)
 		if script := programOf(op); script != nil {
 			layout, needsAll = script.layout, needsAll || script.needsAll
+			likely = append(likely, script.likely...)
 		}
 	}
 	for i := range watched {
@@ -176,14 +174,16 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 		replies := make([]resp.Value, len(ops))
 		for i, op := range ops {
 			if script := programOf(op); script != nil && !OverLimit(op) {
+				s.part = script
 				replies[i] = script.main(s)
+				s.part = nil
 			} else {
 				replies[i] = s.Call(op)
 			}
 		}
 		return resp.Array(replies...)
 	})
-	p.parts, p.needsAll, p.layout = ops, needsAll, layout
+	p.parts, p.watched, p.likely, p.needsAll, p.layout = ops, watched, likely, needsAll, layout
 	return p
 }
 

@@ -120,13 +120,17 @@ func (p *Program) reports() (all []*Report) {
 //	reply   = 0 u8 | compact form of [ the reply, report ... ]
 //	report  = [ [ name, calls, failed, rejected ... ], [ code, count ... ], hits, misses, overflow, [ [ db, argument ... ] ... ] ]
 //
-// No compact form begins with 0, so a plain reply can be told from it.
+// No compact form begins with 0, so a plain reply can be told from it. A 0 with nothing behind it says that a program with
+// Options.Spans has touched another slot, and has changed nothing. No script can make that reply.
 const replyWithReports = 0
 
 // AppendReply appends the reply to a forwarded operation.
 func AppendReply(dst []byte, op Op, reply *resp.Value) []byte {
 	p := programOf(op)
-	if p == nil || !p.options.Report {
+	switch {
+	case p != nil && p.left():
+		return append(dst, replyWithReports)
+	case p == nil || !p.options.Report:
 		return resp.AppendCompact(dst, reply)
 	}
 	all := []resp.Value{*reply}
@@ -144,6 +148,9 @@ func TakeReply(op Op, b []byte) (resp.Value, error) {
 		p.after, reports = nil, p.reports()
 		for _, r := range reports {
 			r.reset()
+		}
+		if p.elsewhere = p.options.Spans && len(b) == 1 && b[0] == replyWithReports; p.elsewhere {
+			return resp.Value{}, nil
 		}
 	}
 	if len(b) == 0 || b[0] != replyWithReports {

@@ -11,6 +11,7 @@ import (
 type Steps struct {
 	evaluation
 	p        *Program // in a batch, of the member that runs; nil for other members
+	part     *Program // the script of a transaction that runs
 	ticks    *int     // how many stamps the operation takes
 	tick     int
 	calls    int
@@ -45,14 +46,11 @@ func (s *Steps) release(pool Pool) {
 	}
 }
 
-// Now returns the program's time in ms since the Unix epoch, the same in all its evaluations.
+// Now returns the program's time in ms since the Unix epoch. It does not change during an evaluation.
 func (s *Steps) Now() int64 { return s.p.now }
 
 // Rand returns random bits, the same in all evaluations.
 func (s *Steps) Rand() uint64 { return s.p.rand }
-
-// ErrSlots refuses a key to a script.
-const ErrSlots resp.Error = "ERR Script attempted to access keys that do not hash to the same slot"
 
 // ErrManyWrites ends a script that writes more often than a node can stamp.
 const ErrManyWrites resp.Error = "ERR Script makes more changes than one operation may have"
@@ -98,29 +96,6 @@ func (s *Steps) end(err error) {
 	if err != nil {
 		panic(more{again: !errors.Is(err, object.ErrElsewhere)})
 	}
-}
-
-// locate adds the keys of an operation to the footprint, and sets place.
-func (s *Steps) locate(reads *object.ReadSet) resp.Error {
-	p, f := s.p, s.reads
-	if p.reach != ReachAny {
-		for _, k := range reads.Keys {
-			if len(f.union.keys) == 0 {
-				f.touch(k)
-				continue
-			}
-			if p.layout.Slot(k) == p.layout.Slot(f.union.keys[0]) {
-				continue
-			}
-			if p.reach == ReachMore {
-				f.touch(k)
-				panic(more{})
-			}
-			return ErrSlots
-		}
-	}
-	s.setPlace(reads)
-	return ""
 }
 
 func (s *Steps) setPlace(reads *object.ReadSet) {

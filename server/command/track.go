@@ -34,7 +34,7 @@ func (t *Tracked) Events() []Event { return eventsOf(t.Op) }
 type scriptReads struct {
 	note    func(key object.KeyRef)
 	expires func(key object.KeyRef, at int64)
-	seen    bool // the script came to its end at this node
+	seen    bool // the script came to its end at this node, on rows that this node stores
 }
 
 // Track says that the client keeps copies of what the script reads. note is called during Eval with the keys of each Steps.Read, which
@@ -45,7 +45,7 @@ func (p *Program) Track(note func(key object.KeyRef), expires func(key object.Ke
 	p.main = func(s *Steps) resp.Value {
 		s.tracked = p.tracked // in a transaction, s belongs to another program
 		reply := main(s)
-		s.tracked, p.tracked.seen = nil, true
+		s.tracked, p.tracked.seen = nil, s.p.reach != ReachRing
 		return reply
 	}
 }

@@ -13,6 +13,8 @@
 //	budget     the limits of one run
 //	bridge     redis.call, and the conversion of arguments and replies
 //	loader     runs the code of a library, and implements redis.register_function
+//	confined   finds out from its source that a script touches declared keys only
+//	Habits     remembers which scripts have left the slot of their declared keys
 //
 // A forwarded operation carries its source. docs/scripts.md lists the limits and the differences from Redis.
 package script

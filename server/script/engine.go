@@ -34,6 +34,7 @@ type Engine struct {
 	scripts   *cache
 	libraries *Libraries
 	machines  sync.Pool // of *machine
+	habits    Habits
 
 	limits   atomic.Pointer[Limits]
 	ring     atomic.Pointer[Ring]
@@ -51,6 +52,9 @@ type Script struct {
 
 	code *lua.Chunk
 	mode mode
+
+	examined sync.Once
+	confined bool
 }
 
 // maxSource limits the length of a script or library, and so the time and memory that its compilation takes.
@@ -189,7 +193,9 @@ func (e *Engine) finish(vm *machine) {
 
 // program returns the operation that runs a script.
 func (e *Engine) program(s *Script, table command.Table, keys []object.KeyRef, args [][]byte, db uint8, readOnly bool) *command.Program {
-	return command.NewScript(e.scriptOptions(table, keys, db, readOnly || s.mode.readOnly), func(c *command.Caller) resp.Value {
+	o := e.scriptOptions(s.Hash, table, keys, db, readOnly || s.mode.readOnly)
+	o.Code = s
+	return command.NewScript(o, func(c *command.Caller) resp.Value {
 		if bad := e.admit(c, s.mode); bad != "" {
 			return bad.Value()
 		}

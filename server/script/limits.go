@@ -58,6 +58,13 @@ func (b *budget) Stopped() resp.Error {
 	return ""
 }
 
+// Wait implements command.Limiter.
+func (b *budget) Wait(wait func()) {
+	from := b.engine.opt.Now()
+	wait()
+	b.began += b.engine.opt.Now() - from
+}
+
 // poll is Stopped for the interpreter.
 func (b *budget) poll() error {
 	if bad := b.Stopped(); bad != "" {

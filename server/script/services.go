@@ -9,6 +9,6 @@ import (
 func (e *Engine) SetServices(s command.Services) { e.services.Store(&s) }
 
 // scriptOptions returns the options of a script or function that is called with keys.
-func (e *Engine) scriptOptions(table command.Table, keys []object.KeyRef, db uint8, readOnly bool) command.ScriptOptions {
-	return command.ScriptOptions{Keys: keys, DB: db, ReadOnly: readOnly, Table: table, Layout: e.opt.Layout, Services: e.services.Load()}
+func (e *Engine) scriptOptions(name string, table command.Table, keys []object.KeyRef, db uint8, readOnly bool) command.ScriptOptions {
+	return command.ScriptOptions{Name: name, Keys: keys, DB: db, ReadOnly: readOnly, Table: table, Layout: e.opt.Layout, Services: e.services.Load()}
 }

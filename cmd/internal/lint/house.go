@@ -75,7 +75,7 @@ func Rondo() Rules {
 
 			"server/causal":      {"cluster/codec", "resp", "engine/object"},
 			"server/command":     {"engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "resp/rdb", "engine/object"},
-			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/command", "cluster/catalog", "resp", "resp/rdb", "engine/object"},
+			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/lua/syntax", "server/command", "cluster/catalog", "resp", "resp/rdb", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},
 			"server/acl":         {"server/consistency", "resp"},
