@@ -111,6 +111,7 @@ func TestClusterCells(t *testing.T) {
 		"ping":          "",
 		"one/1":         "one/set/1 one/get/1",
 		"incr_hot/1":    "one/incr_hot/1 quorum/incr_hot/1",
+		"transfer/1":    "one/transfer/1 quorum/transfer/1",
 		"set/1/quorum":  "quorum/set/1",
 	} {
 		o.Only = []string{only}

@@ -22,9 +22,9 @@ func (c ClusterCell) String() string {
 	return strings.ToLower(c.Level) + "/" + c.Cell.String()
 }
 
-// wanted reports whether a filter such as "set", "set/16" or "quorum/set" names the cell. IncrHot has to be named itself.
+// wanted reports whether a filter such as "set", "set/16" or "quorum/set" names the cell. IncrHot and Transfer have to be named themselves.
 func (c ClusterCell) wanted(filter string) bool {
-	if c.Command == IncrHot && !strings.Contains(strings.ToLower(filter), string(IncrHot)) {
+	if c.Command.onRequest() && !strings.Contains(strings.ToLower(filter), string(c.Command)) {
 		return false
 	}
 	has := []string{strings.ToLower(c.Level), string(c.Command), strconv.Itoa(c.Pipeline)}
@@ -80,10 +80,10 @@ func (o ClusterOptions) withDefaults() ClusterOptions {
 func (o ClusterOptions) cells() []ClusterCell {
 	var cells []ClusterCell
 	for _, level := range o.Levels {
-		for _, command := range []Command{Set, Get, IncrHot} {
+		for _, command := range []Command{Set, Get, IncrHot, Transfer} {
 			for _, p := range o.Pipelines {
 				c := ClusterCell{Level: level, Cell: Cell{command, p}}
-				if len(o.Only) == 0 && command != IncrHot || slices.ContainsFunc(o.Only, c.wanted) {
+				if len(o.Only) == 0 && !command.onRequest() || slices.ContainsFunc(o.Only, c.wanted) {
 					cells = append(cells, c)
 				}
 			}
@@ -116,7 +116,7 @@ func (o ClusterOptions) Validate() error {
 			return load.Expect(false, "level", fmt.Sprintf("%q", l), "a level such as ONE or QUORUM")
 		}
 	}
-	hot := slices.ContainsFunc(o.cells(), func(c ClusterCell) bool { return c.Command == IncrHot })
+	rawOnly := slices.ContainsFunc(o.cells(), func(c ClusterCell) bool { return c.Command.onRequest() })
 	return cmp.Or(
 		load.Expect(o.Rondo != "", "rondo", `""`, "the path of a rondo"),
 		load.Expect(len(o.cells()) > 0, "only", strings.Join(o.Only, ","), "cells such as quorum/set/16, or parts of their names"),
@@ -126,7 +126,7 @@ func (o ClusterOptions) Validate() error {
 		load.Expect(o.Keys >= 1000 && o.Keys <= maxClusterKeys, "keys", o.Keys, "1000 to 1e8"),
 		load.Expect(o.ValueSize > 0 && o.ValueSize <= load.MaxValueSize, "value size", o.ValueSize, "1 byte to 512 MB"),
 		load.Expect(o.Driver == Raw || o.Driver == GoRedis, "driver", o.Driver, "raw or go-redis"),
-		load.Expect(o.Driver == Raw || !hot, "driver", o.Driver, "raw for "+string(IncrHot)),
+		load.Expect(o.Driver == Raw || !rawOnly, "driver", o.Driver, "raw for "+string(IncrHot)+" and "+string(Transfer)),
 		load.Expect(o.Duration > 0 && o.WarmUp >= 0, "duration and warm-up", o.Duration, "more than 0"),
 	)
 }

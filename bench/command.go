@@ -24,6 +24,12 @@ const (
 	Set10K  Command = "set_10k"
 )
 
+// Transfer is a script that moves an amount between two random accounts. It is measured only where it is asked for.
+const Transfer Command = "transfer"
+
+// transferScript has no blanks, because a request is split into words.
+const transferScript = "redis.call('DECRBY',KEYS[1],1);return(redis.call('INCRBY',KEYS[2],1))"
+
 // Commands on collections. Each family has a tenth as many keys as the strings, with elementsEach elements each. The keys are loaded when
 // the first cell needs them. Lists and sorted sets are measured only where they are asked for.
 const (
@@ -106,6 +112,7 @@ func (o Options) commandTable() []commandRow {
 		{SetEx, set + " EX " + longTTL, small, ""},
 		{IncrNew, "INCR <key>", unused("incr:"), ""},
 		{IncrHot, "INCR " + hotKey, small, ""},
+		{Transfer, "EVAL " + transferScript + " 2 <near> <far>", small, ""},
 		{Expire, "EXPIRE <key> " + longTTL, small, ""},
 		{SetNXEx, set + " NX EX " + longTTL, unused("nx:"), ""},
 		{Del, "DEL <key>", small, set},
@@ -149,6 +156,9 @@ func allCells() (cells []Cell) {
 	return cells
 }
 
+// onRequest reports whether a cluster is measured with the command only if a filter names it. Only the raw client can send these commands.
+func (c Command) onRequest() bool { return c == IncrHot || c == Transfer }
+
 func (c Command) creates() bool { return c == IncrNew || c == SetNXEx }
 
 // pops reports whether a command takes an element or a key away, so that it has to be refilled.
@@ -156,5 +166,5 @@ func (c Command) pops() bool { return Options{}.row(c).refill != "" }
 
 // litters reports whether a command leaves keys, TTLs, tombstones or gigabytes of log that other commands would pay for.
 func (c Command) litters() bool {
-	return slices.Contains([]Command{SetEx, IncrNew, Expire, SetNXEx, Del, Set10K}, c)
+	return slices.Contains([]Command{SetEx, IncrNew, Transfer, Expire, SetNXEx, Del, Set10K}, c)
 }

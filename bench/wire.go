@@ -44,6 +44,7 @@ func newRequests(c Command, o Options, pool []byte) *requests {
 
 // compile makes r send the request that words describe, and returns r. Words in angle brackets vary: <key>, <value>, <score>, and the
 // name of an element, which is <old> (any that was loaded), <new>, <spare> (r.spare) or <next> (0, 1, 2... within the request).
+// <near> is an account in the slot of a <key>, so the connection's node serves it. <far> is an account in any slot.
 func (r *requests) compile(words string) *requests {
 	args := strings.Fields(words)
 	fixed, next := fmt.Appendf(nil, "*%d\r\n", len(args)), int64(0)
@@ -59,6 +60,10 @@ func (r *requests) compile(words string) *requests {
 		switch word {
 		case "<key>":
 			number(r.space.prefix, r.nextKey)
+		case "<near>":
+			bulk("account:{"+r.space.prefix, load.KeyDigits+1, func(dst []byte) []byte { return append(load.AppendPadded(dst, r.nextKey()), '}') })
+		case "<far>":
+			number("account:", func() int64 { return r.rng.Int64N(r.space.keys) })
 		case "<value>":
 			bulk("", r.space.valueSize, r.appendValue)
 		case "<score>":
@@ -86,7 +91,7 @@ func (r *requests) reply(words string) []byte {
 	switch verb, _, _ := strings.Cut(words, " "); {
 	case r.command == GetMiss:
 		return []byte("$-1\r\n")
-	case r.command == IncrHot:
+	case r.command == IncrHot, r.command == Transfer:
 		return []byte(":")
 	case verb == "SET":
 		return []byte("+OK\r\n")

@@ -173,7 +173,7 @@ profiles of all nodes are kept, and what they say is printed.`,
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, "nodes of a cluster")
 	f.StringSliceVar(&o.Levels, "levels", o.Levels, "consistency levels")
 	f.IntSliceVar(&o.Pipelines, "pipelines", o.Pipelines, "commands sent before replies are awaited")
-	f.StringSliceVar(&o.Only, "only", nil, "measure only these, such as quorum/set/16 or get; incr_hot (one key for all clients) runs only if named")
+	f.StringSliceVar(&o.Only, "only", nil, "measure only these, such as quorum/set/16 or get; incr_hot (one key for all clients) and transfer (a script on two keys) run only if named")
 	f.IntVar(&o.Rounds, "rounds", o.Rounds, "how often each cell has its turn; medians are printed")
 	f.DurationVar(&o.Duration, "duration", o.Duration, "length of a turn")
 	f.DurationVar(&o.WarmUp, "warm-up", o.WarmUp, "load before each turn that is not counted")
