@@ -109,6 +109,15 @@ type outcomeCounts struct {
 	disturbed int // failed or slow
 }
 
+// with returns the counts after one more operation.
+func (c outcomeCounts) with(end Outcome, took time.Duration) outcomeCounts {
+	c.by[end]++
+	if end != OK || took > disturbedAfter {
+		c.disturbed++
+	}
+	return c
+}
+
 func (c outcomeCounts) String() string {
 	var parts []string
 	for o, n := range c.by {
@@ -168,22 +177,17 @@ func (r *recorder) finish(s *subject, index int, reply []byte, end Outcome) line
 		}
 	case end == Refused || end == Full || end == Unreached:
 		op.Fate = linear.Refused
+		if overran(reply) {
+			label += ", overran"
+		}
 	case end != Timeout && end != Silent:
 		r.unexpected = append(r.unexpected, fmt.Sprintf("%s: %s", s.key, op))
 	}
 	if op.Verb != linear.Read && op.Verb != linear.Release && op.Fate != linear.Unknown {
 		s.open--
 	}
-	count := func(in map[string]outcomeCounts, name string) {
-		c := in[name]
-		c.by[end]++
-		if end != OK || op.Return-op.Call > disturbedAfter {
-			c.disturbed++
-		}
-		in[name] = c
-	}
-	count(r.byFault, r.fault)
-	count(r.byVerb, label)
+	r.byFault[r.fault] = r.byFault[r.fault].with(end, op.Return-op.Call)
+	r.byVerb[label] = r.byVerb[label].with(end, op.Return-op.Call)
 	return *op
 }
 

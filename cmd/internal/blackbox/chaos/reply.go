@@ -23,7 +23,15 @@ func OutcomeOf(reply []byte) Outcome {
 	case "TIMEOUT":
 		return Timeout
 	}
+	if overran(reply) {
+		return Refused
+	}
 	return Other
+}
+
+// overran reports whether a script was ended for its running time. That happens to any script whose node is paused.
+func overran(reply []byte) bool {
+	return bytes.HasPrefix(reply, []byte("-ERR the script ran longer than ")) && bytes.Contains(reply, []byte("nothing was written"))
 }
 
 // Number reads a reply that is a number or a value that is one; 0 for null.
