@@ -145,19 +145,30 @@ chaos-long: ## all faults in turn on 3 and 5 nodes for CHAOS (30m), and make hin
 
 LINEAR ?= 30m
 
+# Runs the test $(2) on 3 and on 5 nodes and the tests $(3) at the same time, with the variable $(1). The logs go to bin/<target>.
 # Each run is a process, because it needs a network namespace of its own.
+define under-faults
+	@mkdir -p $(BIN)/$@
+	$(GO) build -o $(BIN)/$@/rondo ./cmd/rondo
+	$(GO) build -tags clockoffset -o $(BIN)/$@/rondo-offset ./cmd/rondo
+	$(GO) test -tags blackbox -c -o $(BIN)/$@/test $(BLACKBOX)/chaos
+	@cd $(BIN)/$@; export $(1)=$($(1)) REQUIRE_TOOLS=1 RONDO_BIN=$$PWD/rondo CHAOS_OFFSET_BIN=$$PWD/rondo-offset; \
+	  run() { ./test -test.v -test.timeout 0 -test.run "$$2" 2>&1 | tee $$1.log | sed -u "s/^/$$1: /"; }; \
+	  run 3 $(2)/3_nodes & three=$$!; run 5 $(2)/5_nodes & five=$$!; status=0; \
+	  run control '$(3)' || status=1; \
+	  wait $$three || status=1; wait $$five || status=1; \
+	  grep -E '^ *--- ' 3.log 5.log control.log; exit $$status
+endef
+
 .PHONY: linear
 linear: ## check histories at LINEAR on 3 and 5 nodes under faults for LINEAR (30m); QUORUM must fail the check; the gap in writes after a failure
-	@mkdir -p $(BIN)/linear
-	$(GO) build -o $(BIN)/linear/rondo ./cmd/rondo
-	$(GO) build -tags clockoffset -o $(BIN)/linear/rondo-offset ./cmd/rondo
-	$(GO) test -tags blackbox -c -o $(BIN)/linear/test $(BLACKBOX)/chaos
-	@cd $(BIN)/linear; export LINEAR=$(LINEAR) REQUIRE_TOOLS=1 RONDO_BIN=$$PWD/rondo CHAOS_OFFSET_BIN=$$PWD/rondo-offset; \
-	  run() { ./test -test.v -test.timeout 0 -test.run "$$2" 2>&1 | tee $$1.log | sed -u "s/^/$$1: /"; }; \
-	  run 3 TestLinear/3_nodes & three=$$!; run 5 TestLinear/5_nodes & five=$$!; status=0; \
-	  run quorum 'TestQuorumIsNotLinear|TestFailoverGap' || status=1; \
-	  wait $$three || status=1; wait $$five || status=1; \
-	  grep -E '^ *--- ' 3.log 5.log quorum.log; exit $$status
+	$(call under-faults,LINEAR,TestLinear,TestQuorumIsNotLinear|TestFailoverGap)
+
+TRANSACTIONS ?= 30m
+
+.PHONY: transactions
+transactions: ## check transfers and list appends over slots on 3 and 5 nodes under faults for TRANSACTIONS (30m); how long keys stay locked after a kill
+	$(call under-faults,TRANSACTIONS,TestTransactions,TestMultiBySlotIsNotAtomic|TestLockedAfterKill)
 
 .PHONY: hints
 hints: ## a node is away while HINTS (100000) keys are written, and is brought level by hints

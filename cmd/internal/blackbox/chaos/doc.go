@@ -51,13 +51,18 @@
 // TestLinear records histories at LINEAR during faults and ring changes, and package linear checks them. TestQuorumIsNotLinear does the same at QUORUM,
 // and must find a violation. TestFailoverGap measures how long LINEAR writes stop when their primary fails.
 //
+// TestTransactions runs transfers and list appends over several slots during faults, and package serial checks them. TestMultiBySlotIsNotAtomic must find
+// violations with the same checks. TestLockedAfterKill measures how long keys stay locked. TestHotKeys has 50 clients on ten keys.
+//
 //	CHAOS         all faults in turn for so long instead of once, "30m"
 //	CHAOS_NODES   sizes of the clusters (3,5; 3 with -short)
 //	CHAOS_ONLY    only these faults, "kill,cut"
 //	HINTS         keys of TestHints (100000; 4000 with -short)
 //	DCS_CALLS     calls of a kind in TestDatacenters (200; 15 with -short)
-//	LINEAR        how long TestLinear runs, "30m"; without it the three tests above are skipped
-//	GAP_TRIALS    trials of each fault in TestFailoverGap (5)
+//	LINEAR        how long TestLinear runs, "30m"; without it the three tests of LINEAR are skipped
+//	TRANSACTIONS  how long TestTransactions runs, "30m"; without it TestMultiBySlotIsNotAtomic and TestLockedAfterKill are skipped too
+//	HOT_TRANSFERS transfers of each client in TestHotKeys (100; 10 with -short)
+//	GAP_TRIALS    trials of each fault in TestFailoverGap and TestLockedAfterKill (5)
 //	SPLIT         seconds of TestSplit (60; 10 with -short) and of TestCarts (60)
 //	TRACKING      how long TestTracking goes on, "10m" (each fault once)
 //	SEED          of the random choices; printed

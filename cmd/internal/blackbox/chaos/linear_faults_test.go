@@ -183,13 +183,19 @@ func (s *scene) awaitChange(victim *node) {
 
 func (c *cluster) eventually(what string, try func() error) {
 	c.t.Helper()
-	for end := time.Now().Add(changeWithin); ; pass(250 * time.Millisecond) {
+	c.within(changeWithin, what, try)
+}
+
+// within repeats try until it succeeds, and ends the test if that takes too long.
+func (c *cluster) within(limit time.Duration, what string, try func() error) {
+	c.t.Helper()
+	for end := time.Now().Add(limit); ; pass(250 * time.Millisecond) {
 		err := try()
 		if err == nil {
 			return
 		}
 		if time.Now().After(end) {
-			c.t.Fatalf("not within %v: %s: %v", changeWithin, what, err)
+			c.t.Fatalf("not within %v: %s: %v", limit, what, err)
 		}
 	}
 }

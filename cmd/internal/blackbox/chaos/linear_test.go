@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -24,17 +25,20 @@ import (
 const checkWithin = time.Minute
 
 // linearLength skips the test unless LINEAR gives a duration.
-func linearLength(t *testing.T) time.Duration {
-	text := os.Getenv("LINEAR")
+func linearLength(t *testing.T) time.Duration { return longLength(t, "LINEAR") }
+
+// longLength skips the test unless a variable gives a duration. The variable has the name of the test's make target.
+func longLength(t *testing.T, variable string) time.Duration {
+	text := os.Getenv(variable)
 	if text == "" || testing.Short() {
-		t.Skip("a long test: make linear")
+		t.Skip("a long test: make " + strings.ToLower(variable))
 	}
 	if os.Getenv(apartVariable) == "" {
 		harness.Missing(t, "network namespaces (root, ip, nsenter)")
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 {
-		t.Fatalf("LINEAR=%s: expected a duration such as 30m", text)
+		t.Fatalf("%s=%s: expected a duration such as 30m", variable, text)
 	}
 	return d
 }
@@ -73,18 +77,21 @@ type linearRun struct {
 	slowest    time.Duration // check
 }
 
-func newLinearRun(t *testing.T, size int, level string) *linearRun {
+// newLightScene starts a cluster for a light load, with further flags for each node.
+func newLightScene(t *testing.T, size int, flags ...string) *scene {
 	seed := uint64(harness.Number(t, "SEED", int(time.Now().UnixNano()%1e6), 1))
 	t.Logf("SEED=%d", seed)
 	if os.Getenv("GOMAXPROCS") == "" {
 		t.Setenv("GOMAXPROCS", "1") // under so light a load, a node spends much of its CPU time waking threads
 	}
-	c := startCluster(t, size)
-	rec := &recorder{level: level, began: time.Now(), byFault: map[string]outcomeCounts{}, byVerb: map[string]outcomeCounts{}}
-	return &linearRun{
-		scene: &scene{cluster: c, rng: rand.New(rand.NewPCG(seed, 1<<32)), ticksFrom: rec.began},
-		rec:   rec, auditor: &recordedClient{recorder: rec}, faults: map[string]int{},
-	}
+	c := startClusterOf(t, size, func(int) []string { return flags })
+	return &scene{cluster: c, rng: rand.New(rand.NewPCG(seed, 1<<32)), ticksFrom: time.Now()}
+}
+
+func newLinearRun(t *testing.T, size int, level string) *linearRun {
+	s := newLightScene(t, size)
+	rec := &recorder{level: level, began: s.ticksFrom, byFault: map[string]outcomeCounts{}, byVerb: map[string]outcomeCounts{}}
+	return &linearRun{scene: s, rec: rec, auditor: &recordedClient{recorder: rec}, faults: map[string]int{}}
 }
 
 func (r *linearRun) run(length time.Duration) {

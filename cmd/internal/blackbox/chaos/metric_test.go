@@ -14,11 +14,17 @@ import (
 const metricWithin = 15 * time.Second
 
 // metric reads one of a node's metrics: the sum of those whose labels contain a text. NaN-free: 0 when there is none.
-func (c *cluster) metric(n *node, name, label string) (sum float64) {
+func (c *cluster) metric(n *node, name, label string) float64 {
+	sum, _ := c.lookUpMetric(n, name, label)
+	return sum
+}
+
+// lookUpMetric is metric for a caller that must tell 0 from a node that does not answer.
+func (c *cluster) lookUpMetric(n *node, name, label string) (sum float64, found bool) {
 	client := http.Client{Timeout: 2 * time.Second}
 	reply, err := client.Get("http://" + n.admin + "/metrics")
 	if err != nil {
-		return 0
+		return 0, false
 	}
 	defer func() { _ = reply.Body.Close() }() // it was read
 	lines := bufio.NewScanner(reply.Body)
@@ -29,10 +35,10 @@ func (c *cluster) metric(n *node, name, label string) (sum float64) {
 			continue
 		}
 		if v, err := strconv.ParseFloat(value, 64); err == nil {
-			sum += v
+			sum, found = sum+v, true
 		}
 	}
-	return sum
+	return sum, found
 }
 
 // awaitMetric waits until a metric has a value.
