@@ -24,7 +24,8 @@ import (
 //	4  key rows have the size of their elements
 //	5  a string may be stored as pages, which an older build would take for a missing key
 //	6  partitions have registers, whose promises and committed entries an older build would ignore
-const IdentityFormat = 6
+//	7  registers have entries of transactions over several slots, which an older build cannot read
+const IdentityFormat = 7
 
 const (
 	identityName = "RONDO"

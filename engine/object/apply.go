@@ -14,6 +14,9 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 	case c.EndExpiry:
 		k.endElementExpiry(c.Sub)
 	case len(c.Sub) > 0:
+		if c.Add && k.Lender != nil {
+			c = plainIncrement(k, c, s)
+		}
 		k.applyElement(c, s)
 	case changesSiblings(k, c):
 		update := siblingUpdate(c)
@@ -21,6 +24,9 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 	default:
 		if set := k.Row.Siblings; set != nil && len(set.Values) > 0 && c.Clear == ClearNone && (c.SetValue || c.Add) {
 			endSiblings(k, c, s)
+		}
+		if c.Add && k.Lender != nil {
+			c = plainIncrement(k, c, s)
 		}
 		k.applyFields(c, s)
 	}

@@ -167,7 +167,7 @@ func (r *KeyRow) mergeSiblings(in *SiblingSet) {
 
 // updateSiblings makes one update stamped s. It removes the values that the writer had seen: those that its context covers, or
 // all if it has none. A new value, if any, gets the next dot of this node's actor.
-func (r *KeyRow) updateSiblings(c *Change, s Stamp) {
+func (r *KeyRow) updateSiblings(c *Change, s, actor Stamp) {
 	was := r.Siblings
 	if was == nil {
 		was = &SiblingSet{}
@@ -180,7 +180,7 @@ func (r *KeyRow) updateSiblings(c *Change, s Stamp) {
 		}
 	}
 	if c.PutSibling {
-		dot := r.nextDot(was.Context, next.Context, s)
+		dot := r.nextDot(was.Context, next.Context, actor)
 		if i, ok := findActor(next.Context, dot.Actor); ok {
 			next.Context[i] = dot
 		} else {

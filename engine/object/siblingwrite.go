@@ -43,7 +43,11 @@ func applySiblings(k *KeyState, c *Change, s Stamp) {
 		r.seeTotals(k.Clear, s, false)
 		r.Value = Value{Stamp: s, Replaced: k.replaced(r.Value.Stamp, r.Value.Replaced, s)}
 	}
-	r.updateSiblings(c, s)
+	actor := s
+	if k.Lender != nil {
+		actor = *k.Lender
+	}
+	r.updateSiblings(c, s, actor)
 	if endsElements {
 		clearElements(k, s)
 	}
@@ -83,5 +87,5 @@ func endSiblings(k *KeyState, c *Change, s Stamp) {
 		r.seeTotals(k.Clear, s, false)
 		r.Value = Value{Stamp: s, Replaced: k.replaced(r.Value.Stamp, r.Value.Replaced, s), Kind: base.Kind, Int: base.Int, Bytes: base.Bytes}
 	}
-	r.updateSiblings(&Change{DropSiblings: true}, s)
+	r.updateSiblings(&Change{DropSiblings: true}, s, s)
 }

@@ -79,6 +79,9 @@ type KeyState struct {
 	// KeepsSiblings says that the key has the rule "conflict: siblings" on this node. Apply then turns writes of a string, and its deletion, into
 	// updates that replace the siblings in Row and no others.
 	KeepsSiblings bool
+	// Lender is set for a key that its primary has lent to another node (lend.go). It is a stamp that the primary has issued for the loan, and
+	// names the next actor among siblings, so that the primary can continue that actor.
+	Lender *Stamp
 	// Track says that the view notes which elements change: see Changes.
 	Track   bool
 	changes []ElementChange
