@@ -61,6 +61,8 @@ type Options struct {
 	// Registers and Batch are those of dynamo.Options. Without Registers, LINEAR is refused on a ring of several nodes.
 	Registers func() bool
 	Batch     func([]Op) (Op, int)
+	// Spans reports whether no member is known to be of a version without transactions over several slots; nil: the cluster has none.
+	Spans func() bool
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
 	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0
@@ -138,6 +140,7 @@ type Node struct {
 	drifts   drifts
 	asks     *ask.Exchange
 	receipts receipts
+	spans    spanHost
 	overload overload
 
 	started       time.Time     // by the monotonic clock: the origin of Time
@@ -219,6 +222,7 @@ func NewNode(o Options) (*Node, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
+	n.spans.node, n.spans.ctx, n.spans.allowed = n, ctx, o.Spans
 	n.openQuestions(ctx, &o)
 	n.openMaintenance(&o)
 	n.keys = keyspace.New(keyspace.Options{
@@ -351,6 +355,8 @@ func (n *Node) openPartitions(o Options) error {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
+	n.spans.opts = &opts
+	n.spans.gate = spanGate{secret: n.secret, batch: o.Batch, cached: opts.Lifetime, run: n.spans.run, wait: time.Duration(n.timeout)}
 	n.hints.bound = o.HintBytes
 	if opts.NoHints {
 		n.hints.counted.Store(int64(len(n.partitions)))

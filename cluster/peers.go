@@ -240,6 +240,8 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		}
 	case dynamo.EventCorrupt:
 		n.log.Error("a row cannot be merged or read", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer, "error", e.Err)
+	case dynamo.EventDoubt:
+		n.spans.resolve(e.Entry)
 	case dynamo.EventConflict:
 		n.conflicts.Discarded(e.Ref, e.Loss)
 	}
@@ -249,11 +251,14 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 type Stats struct {
 	dynamo.Stats               // their sum
 	OldestEntry  time.Duration // the age of the oldest transaction in any register; 0 if there is none
+	Spans        uint64        // transactions over several slots that this node has coordinated; a batch counts once
+	SpanRetries  uint64        // how often they began again
 }
 
 // Stats returns the figures of all partitions.
 func (n *Node) Stats() (s Stats) {
 	now := n.NowMillis()
+	s.Spans, s.SpanRetries = n.spans.stats.runs.Load(), n.spans.stats.retries.Load()
 	n.eachLocked(func(p *partition) {
 		s.Add(p.core.Stats())
 		if at := p.core.OldestEntry(); at != 0 {

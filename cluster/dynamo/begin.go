@@ -32,7 +32,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.beginStep()
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages = false, nil, 0, 0, nil
-	r.register, r.readLocks, r.unbatched, r.age, r.slack = plainly, false, false, 0, 0
+	r.register, r.readLocks, r.unbatched, r.age, r.slack = plainly, false, false, object.Stamp{}, 0
 	p.coord.begin(now, r)
 }
 
@@ -40,7 +40,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 	co.begun++
 	r.needMemory()
 	// The only replica may still need the permission of a former owner.
-	single := co.single && (co.alone || len(co.claim.missing) == 0 || !co.place.exclusive(r))
+	single := co.single && (co.alone || len(co.claim.missing) == 0 || !co.place.exclusive(r)) && !needsLeader(co, r)
 	if !single && co.ops.overloaded() {
 		co.stats.Overloaded++
 		co.ops.answer(r, ErrOverloaded, 0)
@@ -185,11 +185,16 @@ func (co *coordinator) unavailable(r *Request) {
 
 // runAlone runs an operation of a partition that has one replica, this node.
 func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
+	if s := r.spanStep(); s != nil {
+		stepAlone(co, r, s)
+		return
+	}
 	if err := co.meetsAlone(r); err != nil {
 		co.ops.refuse(r, err)
 		return
 	}
 	if co.owesRows() {
+		co.voter.doubtAlone()
 		co.ops.refuse(r, ErrOverloaded)
 		return
 	}

@@ -92,6 +92,7 @@ type contest struct {
 
 	bypassed      []object.NodeID // the owners that could not be asked and have not been told yet
 	timesBypassed uint64          // how often another owner may have run writes without this node's permission
+	losses        uint64          // how often this node has lost a permission
 	deferred      []deferred      // the owners that get permission once this node's writes have ended
 
 	primary      object.NodeID // the owner that refused permission, since it is the primary
@@ -133,6 +134,14 @@ func (c *claim) bypasses() uint64 {
 	return c.timesBypassed
 }
 
+// lossCount returns contest.losses.
+func (c *claim) lossCount() uint64 {
+	if c.contest == nil {
+		return 0
+	}
+	return c.losses
+}
+
 // losePermissions takes the permissions of some nodes from this node.
 func (c *claim) losePermissions(of []object.NodeID) {
 	for _, id := range of {
@@ -141,6 +150,9 @@ func (c *claim) losePermissions(of []object.NodeID) {
 }
 
 func (c *claim) losePermission(of object.NodeID) {
+	if c.contest != nil {
+		c.losses++
+	}
 	if i := slices.IndexFunc(c.missing, func(m missing) bool { return m.node == of }); i >= 0 {
 		c.missing[i].question = 0
 	} else if of != c.opts.ID {

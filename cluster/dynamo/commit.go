@@ -17,7 +17,7 @@ const spreadTimeout = 800 * Millisecond
 
 // committed links an operation that sends the rows of an entry to that entry, until a majority has them.
 type committed struct {
-	entry  *wire.Entry // nil for any other operation
+	entry  *register.Proposal // nil for any other operation
 	ballot wire.Ballot
 	spread bool
 }
@@ -64,9 +64,15 @@ func (tx *transactions) propose(now Time, op *operation, send []bool) {
 	tx.kick()
 }
 
-// answersAtCommit reports whether every read that must see a transaction asks a majority, and so meets its entry. Otherwise the answer waits
-// until the rows meet the level: with two replicas, a read at ONE sees a write at QUORUM.
+// answersAtCommit reports whether a request is answered before a majority has its rows.
 func (tx *transactions) answersAtCommit(r *Request) bool {
+	s := r.spanStep()
+	return tx.commitMeets(r) && (s == nil || s.Kind != wire.StepFinish)
+}
+
+// commitMeets reports whether every read that must see a transaction asks a majority, and so meets its entry. Otherwise the answer waits
+// until the rows meet the level: with two replicas, a read at ONE sees a write at QUORUM.
+func (tx *transactions) commitMeets(r *Request) bool {
 	_, level := tx.levels(r)
 	return r.linear() || level.Level == quorum.Quorum && len(tx.place.ids)%2 == 1 && len(tx.place.ids) == tx.place.least
 }
@@ -78,6 +84,9 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	tx.stats.Commits++
 	if e.Adopted {
 		tx.recovered++
+	}
+	if e.Span != nil {
+		tx.lender.end(tx.lender.find(e.Span.ID, e.Slot))
 	}
 	var r *Request
 	var notes []keyNote
@@ -106,7 +115,7 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 			op.req, op.deadline = r, max(r.Deadline, now+group)
 		}
 	}
-	op.phase, op.committed = awaiting, committed{entry: e.Entry, ballot: tx.leader.proposer.Ballot()}
+	op.phase, op.committed = awaiting, committed{entry: e, ballot: tx.leader.proposer.Ballot()}
 	op.replicate.stamp, op.replicate.ticks = e.Stamp, int(e.Last-e.Stamp.HLC)+1
 	co.joinFallbacks(op)
 	if err := co.require(op, level, true); err != nil {
@@ -163,9 +172,11 @@ func (tx *transactions) counted(now Time, op *operation) {
 		return
 	}
 	if c.spread = true; tx.leader.holds(c.ballot) {
-		tx.leader.drop(now, c.entry.Stamp)
+		if c.entry.Spread = true; c.entry.Done() {
+			tx.leader.drop(now, c.entry.Stamp)
+		}
 		if len(tx.queue.tickets) > 0 {
-			tx.kick() // a Barrier may wait
+			tx.kick() // a Barrier or a SpanStep may wait
 		}
 	}
 }

@@ -88,6 +88,12 @@ func (en *env) conflict(lost *object.Loss, ref object.KeyRef) {
 	}
 }
 
+// doubt asks the driver to resolve an entry.
+func (en *env) doubt(e *wire.Entry) {
+	en.stats.Doubts++
+	en.out.event(Event{Kind: EventDoubt, Entry: e})
+}
+
 func (en *env) unable(from object.NodeID, m wire.Message, ref object.KeyRef, err error) {
 	en.stats.Refused++
 	if !en.lost.any() { // else it is known

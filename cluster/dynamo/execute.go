@@ -12,7 +12,7 @@ import (
 
 // runWrite coordinates an operation that may write, at the primary.
 func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
-	if r.register != plainly && co.single {
+	if r.register != plainly && co.single && !needsLeader(co, r) {
 		co.runAlone(r, reads) // it has waited for the permission of a former owner
 		return
 	}

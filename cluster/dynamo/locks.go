@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -20,14 +19,15 @@ func keyIDs(secret object.Secret, keys []object.KeyRef) []keyID {
 
 // ticket is a transaction's place in the lock queue.
 type ticket struct {
-	op      uint64 // the operation
-	age     uint64 // lower is older
+	op      uint64       // the operation
+	age     object.Stamp // lower is older
 	keys    []keyID
 	granted bool
+	held    bool // it is that of a hold which has not ended
 }
 
 // lockQueue gives transactions their keys, the oldest first. A transaction gets all its keys at once, so there is no deadlock. One that
-// finds more keys gives back what it has, and keeps its age.
+// finds more keys gives back what it has, and keeps its age. Transactions over several slots keep their keys meanwhile: see holds.
 type lockQueue struct {
 	tickets []*ticket      // by age
 	wanted  map[keyID]bool // the keys of all tickets, and perhaps of tickets that have left since the last pass
@@ -35,7 +35,7 @@ type lockQueue struct {
 }
 
 func (q *lockQueue) add(t *ticket) {
-	at, _ := slices.BinarySearchFunc(q.tickets, t.age, func(o *ticket, age uint64) int { return cmp.Compare(o.age, age) })
+	at, _ := slices.BinarySearchFunc(q.tickets, t.age, func(o *ticket, age object.Stamp) int { return o.age.Compare(age) })
 	q.tickets = slices.Insert(q.tickets, at, t)
 	q.want(t.keys)
 }

@@ -77,7 +77,7 @@ func (ot *operations) detach(op *operation) {
 
 // endedUpTo reports whether all operations up to an id have ended. Those that another node runs hold no rows here.
 func (ot *operations) endedUpTo(id uint64) bool {
-	return !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
+	return (ot.txns == nil || ot.txns.lender.endedUpTo(id)) && !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
 		return e.op != nil && e.id <= id && e.op.phase != forwarding && e.op.phase != claiming
 	})
 }

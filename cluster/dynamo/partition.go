@@ -83,6 +83,8 @@ const (
 	EventDrift
 	// EventNewer: a peer has refused a message for it lives in a later epoch: fetch the ring from it.
 	EventNewer
+	// EventDoubt: an entry of a transaction over several slots has waited long for its coordinator. The driver runs span.Resolve.
+	EventDoubt
 )
 
 // Event is something that an operator may want to know.
@@ -92,6 +94,7 @@ type Event struct {
 	Epoch ring.Epoch // EventNewer
 	Ref   object.KeyRef
 	Loss  *object.Loss // EventConflict
+	Entry *wire.Entry  // EventDoubt
 	Err   error
 }
 
@@ -180,6 +183,9 @@ func (p *Partition) Stats() Stats {
 // Busy reports whether operations, hints being delivered, or questions of a transfer are under way: whether it matters that a
 // node was found dead.
 func (p *Partition) Busy() bool {
+	if tx := p.coord.ops.txns; tx != nil && len(tx.lender.all) > 0 {
+		return true
+	}
 	return p.coord.ops.table.len() > 0 || len(p.hints.replays) > 0 || p.transfers.exchanging()
 }
 

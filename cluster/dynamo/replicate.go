@@ -22,7 +22,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 		m.Stamp = op.reissue.first
 	}
 	if e := op.committed.entry; e != nil {
-		m = writeOf(m.Header, e)
+		m = writeOf(m.Header, e.Entry)
 		co.opts.keepReceipt(m)
 	} else if reason == wire.ReasonClient && op.req != nil {
 		m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(co.env, op) != wire.GuardNone
@@ -87,6 +87,9 @@ func (co *coordinator) counted(now Time, op *operation, verdict quorum.Verdict) 
 	if op.req != nil && op.phase != queued {
 		switch verdict {
 		case quorum.Won:
+			if op.committed.entry != nil && !op.committed.spread && op.req.spanStep() != nil {
+				return // LOCAL_QUORUM is met, but the coordinator counts on a majority
+			}
 			co.ops.succeed(op, 0)
 			return
 		case quorum.Lost:

@@ -49,12 +49,12 @@ type Request struct {
 	busyWait Time                // as in operation, which is replaced when the request begins again
 
 	register  viaRegister
-	readLocks bool        // it is a read that waits for its keys
-	unbatched bool        // it may not join a batch
-	age       uint64      // its place in the lock queue; 0: it has not been there
-	origin    wire.Origin // names the receipt of a transaction that this node's own client waits for
-	members   []*Request  // of a batch
-	slack     Time        // how much later the limit is, since large work has used up earlier limits
+	readLocks bool         // it is a read that waits for its keys
+	unbatched bool         // it may not join a batch
+	age       object.Stamp // its place in the lock queue; zero: it has not been there
+	origin    wire.Origin  // names the receipt of a transaction that this node's own client waits for
+	members   []*Request   // of a batch
+	slack     Time         // how much later the limit is, since large work has used up earlier limits
 }
 
 // Errors of requests. The first three say that nothing was stored.

@@ -33,7 +33,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	if tx := p.coord.ops.txns; tx != nil {
 		tx.leader.end(now, nil)
 	}
-	if p.voter.unsettled() {
+	if p.voter.doubtAlone(); p.voter.unsettled() {
 		p.agenda.first(work{kind: workSettle})
 	}
 	p.source.compares = nil

@@ -78,7 +78,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 		p.claim.askPermissions(now) // there may be a link to the node all the same
 	}
 	if tx := p.coord.ops.txns; tx != nil {
-		tx.peerDown(now)
+		tx.peerDown(now, node)
 	}
 	p.coord.ops.forEach(work{kind: workDead, node: node}, nil)
 	p.doWork(now)

@@ -29,9 +29,10 @@ const (
 // transaction is the state of an operation that runs through the register. It is zero for any other operation.
 type transaction struct {
 	ticket *ticket
-	ballot wire.Ballot // under which it was begun
-	round  uint64      // that must be confirmed before the answer; 0: none
-	notes  []keyNote   // by key
+	ballot wire.Ballot        // under which it was begun
+	round  uint64             // that must be confirmed before the answer; 0: none
+	notes  []keyNote          // by key
+	awaits *register.Proposal // whose rows a majority must have before the answer; nil: none
 }
 
 // transactions runs the transactions of which this node is the coordinator. A partition has none until its first transaction.
@@ -40,6 +41,9 @@ type transactions struct {
 	co     *coordinator
 	leader leader
 	queue  lockQueue
+	lender lender
+
+	youngest object.HLC // the latest age that was given out
 
 	stuck wire.Ballot // a ballot under which the rows of an entry have not reached a majority
 
@@ -53,6 +57,7 @@ type transactions struct {
 func transactionsOf(co *coordinator) *transactions {
 	if co.ops.txns == nil {
 		tx := &transactions{env: co.env, co: co}
+		tx.lender = lender{tx: tx, holds: holds{env: co.env, queue: &tx.queue}}
 		tx.leader, co.ops.txns = leader{env: co.env, follower: tx}, tx
 	}
 	return co.ops.txns
@@ -68,6 +73,9 @@ func (r *Request) linear() bool {
 
 // needsRegister reports whether a request is a transaction by its own nature.
 func needsRegister(en *env, r *Request, reads *object.ReadSet) (bool, error) {
+	if r.spanStep() != nil {
+		return true, nil
+	}
 	if !r.linear() && (!r.Atomic || !en.place.exclusive(r)) || reads.Flush != 0 {
 		return false, nil
 	}
@@ -143,10 +151,17 @@ func (tx *transactions) evaluated(op *operation) {
 //	99   EXPIRE finds the lease, which ends at 100, and is proposed
 //	101  GET finds that the lease has ended
 //	102  EXPIRE is committed, and the lease is back
+//
+// A read also waits for the keys of a transaction over several slots, which another slot may have committed.
 func (tx *transactions) racesRenewal(now Time, op *operation) bool {
 	r := op.req
 	if r.locksKeys() {
 		return false
+	}
+	if tx.lender.haveAny(op.reads.Keys) {
+		r.readLocks = true
+		tx.again(now, op)
+		return true
 	}
 	for _, e := range tx.leader.proposer.Proposals() {
 		if e.State == register.Applied {
@@ -165,7 +180,13 @@ func (tx *transactions) racesRenewal(now Time, op *operation) bool {
 	return false
 }
 
-func (r *Request) locksKeys() bool { return r.Write || r.readLocks }
+func (r *Request) locksKeys() bool { return r.Write || r.readLocks || r.spanStep() != nil }
+
+// beginsWrite reports whether a request is a write, or the first step of a write over several slots.
+func (r *Request) beginsWrite() bool {
+	s := r.spanStep()
+	return r.Write || s != nil && s.Writes && s.Token == 0
+}
 
 // levels returns the levels at which a transaction gathers and stores: its own, but at least QUORUM. Its entry stays until a majority has the rows
 // in any case.
@@ -176,7 +197,7 @@ func (tx *transactions) levels(r *Request) (read, write quorum.Choice) {
 		}
 		return c
 	}
-	if !r.Write {
+	if !r.Write && r.spanStep() == nil {
 		return atLeastQuorum(r.ReadLevel), atLeastQuorum(quorum.Choice{})
 	}
 	if r.WriteLevel == (quorum.Choice{Level: quorum.LocalQuorum}) { // a majority of all need not be one of the client's datacenter
@@ -200,11 +221,17 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 		co.forwarder.refuseHere(now, r, err)
 		return
 	}
-	if r.age == 0 {
-		r.age = op.id
+	s := r.spanStep()
+	if s != nil {
+		r.age = s.Age
+	} else if r.age == (object.Stamp{}) {
+		tx.youngest = max(tx.youngest, tx.host.Now())
+		r.age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.id)}
 	}
 	op.txn.ticket = &ticket{op: op.id, age: r.age}
-	if r.locksKeys() {
+	if s != nil {
+		op.txn.ticket.keys = tx.lender.lacking(tx.lender.find(s.ID, op.slot), reads.Keys)
+	} else if r.locksKeys() {
 		op.txn.ticket.keys = keyIDs(tx.opts.Secret, reads.Keys)
 		if tx.queue.contested(tx.opts.Secret, reads.Keys) {
 			tx.stats.LockWaits++
@@ -236,7 +263,7 @@ func (tx *transactions) step(now Time) {
 		tx.needBallot(now)
 		return
 	}
-	if i := slices.IndexFunc(l.proposer.Proposals(), func(e *register.Proposal) bool { return e.State == register.Committed }); i >= 0 {
+	if i := slices.IndexFunc(l.proposer.Proposals(), func(e *register.Proposal) bool { return e.State == register.Committed && !e.Undecided() }); i >= 0 {
 		tx.apply(now, l.proposer.Proposals()[i])
 		tx.kick()
 		return
@@ -246,14 +273,18 @@ func (tx *transactions) step(now Time) {
 		tx.kick()
 		return
 	}
-	if l.leads() {
+	switch {
+	case !l.leads():
+	case tx.lender.adopts(now):
+		tx.kick()
+	default:
 		tx.pass(now)
 	}
 }
 
 // live reports whether a ticket's transaction is under way. Once its entry is staged, the entry keeps the keys, even after a timeout.
 func (tx *transactions) live(t *ticket) bool {
-	if op := tx.co.ops.find(t.op); op != nil && op.req != nil && op.txn.ticket == t {
+	if op := tx.co.ops.find(t.op); t.held || op != nil && op.req != nil && op.txn.ticket == t {
 		return true
 	}
 	p := tx.leader.proposer
@@ -292,11 +323,15 @@ func (tx *transactions) pass(now Time) {
 		case op == nil || op.req == nil:
 		case op.phase == confirming:
 			tx.co.ops.succeed(op, 0)
-		case op.phase != queued, op.write && tx.voter.paused():
-		case q.free(t.keys):
-			tx.grant(now, op, tickets[i+1:])
+		case op.phase != queued, tx.voter.paused() && op.req.beginsWrite():
+		case !q.free(t.keys):
+			if q.take(t.keys); tx.lender.wound(t) {
+				tx.kick()
+			}
+		case op.req.spanStep() != nil:
+			tx.lender.run(now, op, op.req.spanStep())
 		default:
-			q.take(t.keys)
+			tx.grant(now, op, tickets[i+1:])
 		}
 	}
 }
@@ -356,16 +391,19 @@ func (tx *transactions) again(now Time, op *operation) {
 // all earlier entries.
 func (tx *transactions) confirmed(op *operation) bool {
 	p := tx.leader.proposer
-	if !tx.leader.holds(op.txn.ballot) || !p.Confirmed(op.txn.round) {
+	if !tx.leader.holds(op.txn.ballot) || !p.Confirmed(op.txn.round) || op.txn.awaits != nil && !op.txn.awaits.Spread {
 		return false
 	}
 	_, barrier := op.req.Op.(Barrier)
-	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool { return e.Stamp.HLC <= op.replicate.stamp.HLC })
+	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool {
+		return e.Stamp.HLC <= op.replicate.stamp.HLC && !e.Spread && !e.Undecided()
+	})
 }
 
 // ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
 func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
 	ops := &tx.co.ops
+	tx.lender.ballotEnded()
 	if len(p.Proposals()) > 0 {
 		tx.co.disowned = tx.host.Now()
 	}
@@ -405,8 +443,12 @@ func (tx *transactions) reminded() {
 	tx.kick()
 }
 
-// peerDown gives up a round that cannot be won any more.
-func (tx *transactions) peerDown(now Time) {
+// peerDown gives up a round that cannot be won any more, and frees the keys that the node has locked.
+func (tx *transactions) peerDown(now Time, node object.NodeID) {
+	if len(tx.lender.all) > 0 {
+		tx.lender.peerDown(now, node)
+		tx.kick()
+	}
 	if tx.leader.peerDown(now); !tx.leader.mayWin() {
 		tx.leader.end(now, nil)
 		tx.kick()
@@ -415,11 +457,13 @@ func (tx *transactions) peerDown(now Time) {
 
 func (tx *transactions) tick(now Time) {
 	tx.leader.tick(now)
+	tx.lender.tick(now, tx.leader.proposer)
 	tx.kick()
 }
 
 func (tx *transactions) wake() {
 	tx.leader.wake()
+	tx.lender.wake()
 	if tx.leader.proposer == nil && (len(tx.queue.tickets) > 0 || tx.recover) {
 		tx.agenda.wake(tx.leader.retryAt)
 	}

@@ -18,6 +18,7 @@ type voter struct {
 	remindAt Time
 	settleAt Time // settle does nothing before: the store has refused it
 
+	led         bool // this node has a ballot
 	pausedUntil Time // see Partition.Pause; 0: not paused
 }
 
@@ -123,7 +124,12 @@ func (v *voter) locked(keys []object.KeyRef) bool {
 
 // lockedByOwn reports whether one of the keys is in an open entry that this incarnation has made.
 func (v *voter) lockedByOwn(keys []object.KeyRef) bool {
-	own := func(e *wire.Entry) bool { return e.Stamp.Node == v.en.opts.ID && e.Stamp.Inc == v.en.opts.Inc }
+	own := func(e *wire.Entry) bool {
+		if maker := v.acceptor.Version().Ballot; e.Span != nil { // its stamp is the coordinator's
+			return maker.Node == v.en.opts.ID && maker.Inc == v.en.opts.Inc
+		}
+		return e.Stamp.Node == v.en.opts.ID && e.Stamp.Inc == v.en.opts.Inc
+	}
 	return len(v.entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return slices.ContainsFunc(v.acceptor.Locks(k), own) })
 }
 
@@ -170,14 +176,16 @@ func (v *voter) tick(now Time) (own bool) {
 	if now >= v.pausedUntil {
 		v.pausedUntil = 0
 	}
-	if v.unsettled() {
+	if v.doubtAlone(); v.unsettled() {
 		en.agenda.add(work{kind: workSettle})
 		return false
 	}
 	if len(v.entries()) == 0 || now < v.remindAt {
 		return false
 	}
-	v.remindAt = now + v.patience()
+	if v.remindAt = now + v.patience(); en.alone {
+		return false
+	}
 	for _, id := range en.place.ids[:en.place.lead] {
 		if id == en.opts.ID {
 			return true
@@ -192,7 +200,27 @@ func (v *voter) tick(now Time) (own bool) {
 
 // unsettled reports whether a ring change has left this node with a register that no leader will empty.
 func (v *voter) unsettled() bool {
-	return v.acceptor != nil && (v.en.place.self < 0 || v.en.single && len(v.entries()) > 0)
+	switch {
+	case v.acceptor == nil || v.en.place.self < 0:
+		return v.acceptor != nil
+	case v.en.alone:
+		return v.acceptor.Open() != nil || slices.ContainsFunc(v.entries(), func(e *wire.Entry) bool { return e.Span == nil })
+	}
+	return v.en.single && len(v.entries()) > 0 && !v.led && !v.spans()
+}
+
+// spans reports whether the register has an entry of a transaction over several slots.
+func (v *voter) spans() bool {
+	return slices.ContainsFunc(v.entries(), func(e *wire.Entry) bool { return e.Span != nil })
+}
+
+// doubtAlone reports such entries on a standalone node, which has no leader to do so.
+func (v *voter) doubtAlone() {
+	for _, e := range v.entries() {
+		if e.Span != nil && v.en.alone {
+			v.en.doubt(e)
+		}
+	}
 }
 
 // settle deletes the register of a former owner. The only owner is a majority by itself, so it applies all entries, one in each step.
@@ -207,22 +235,40 @@ func (v *voter) settle(now Time) {
 		v.store(a.Erase())
 		v.acceptor = nil
 	case e != nil:
-		if err := en.mergeRows(e.Slot, e.Rows); err != nil {
-			en.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err}) // no other node has these rows, so the entry is given up
-		}
-		en.opts.keepReceipt(writeOf(en.out.header(0, 0), e))
-		v.applied(e.Stamp, &e.Commit)
+		v.applyAlone(e)
 		en.agenda.first(work{kind: workSettle})
 	default:
-		next := wire.Ballot{Counter: a.Promised().Counter + 1, Node: en.opts.ID, Inc: en.opts.Inc}
-		v.accept(now, &wire.Accept{Version: wire.RegisterVersion{Ballot: next, Number: 1}})
+		v.keepAlone(func(e *wire.Entry) bool { return e.Span != nil })
 	}
 }
 
+// applyAlone stores the rows of an entry at the only owner.
+func (v *voter) applyAlone(e *wire.Entry) {
+	en := v.en
+	if err := en.mergeRows(e.Slot, e.Rows); err != nil {
+		en.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err}) // no other node has these rows, so the entry is given up
+	}
+	en.opts.keepReceipt(writeOf(en.out.header(0, 0), e))
+	v.applied(e.Stamp, &e.Commit)
+}
+
+// keepAlone drops all but some entries at the only owner.
+func (v *voter) keepAlone(keeps func(*wire.Entry) bool) {
+	m := new(wire.Accept)
+	m.Version = wire.RegisterVersion{Ballot: wire.Ballot{Counter: v.promised().Counter + 1, Node: v.en.opts.ID, Inc: v.en.opts.Inc}, Number: 1}
+	for _, e := range v.entries() {
+		if keeps(e) {
+			m.Kept = append(m.Kept, e.Stamp)
+		}
+	}
+	_, change := v.acceptor.Accept(m)
+	v.store(change)
+}
+
 // owesRows reports whether the only owner has yet to store the rows of an entry. It runs no operation until then. That takes a full disk, since
-// settle comes before all other work.
+// settle comes before all other work, or an entry that waits for another slot.
 func (en *env) owesRows() bool {
-	return en.votes && en.voter.acceptor != nil && en.voter.acceptor.Open() != nil
+	return en.votes && en.voter.acceptor != nil && (en.voter.acceptor.Open() != nil || en.voter.spans())
 }
 
 // writeOf returns the Write that brings the rows of a committed entry.

@@ -1,6 +1,9 @@
 package member
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // AllReadPages reports whether every member of the ring is known to read strings that are stored as pages.
 func (m *Membership) AllReadPages() bool {
@@ -18,13 +21,18 @@ func (m *Membership) AllReadPages() bool {
 
 // KnowRegisters reports whether no member of the ring is known to be of a version without registers. A member that has been down since this
 // node started counts as new, or LINEAR would stop with each restart. An older member cannot vote, so that is safe.
-func (m *Membership) KnowRegisters() bool {
+func (m *Membership) KnowRegisters() bool { return noneLacks(m, (*peer.Links).LacksRegisters) }
+
+// KnowSpans is KnowRegisters for transactions over several slots. An older member cannot read their steps or their entries.
+func (m *Membership) KnowSpans() bool { return noneLacks(m, (*peer.Links).LacksSpans) }
+
+func noneLacks(m *Membership, lacks func(*peer.Links, object.NodeID) bool) bool {
 	view, links := m.View(), m.Links()
 	if view == nil || links == nil {
 		return true
 	}
 	for i := range view.Document.Members {
-		if links.LacksRegisters(object.NodeID(view.Document.Members[i].ID)) {
+		if lacks(links, object.NodeID(view.Document.Members[i].ID)) {
 			return false
 		}
 	}

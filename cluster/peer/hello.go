@@ -37,8 +37,9 @@ const (
 	ableReceipts  abilities = 1024  // wire.Forward.Limit and receipts
 	ablePages     abilities = 2048  // strings that are stored as pages
 	ableRegisters abilities = 4096  // transactions: the messages of registers, and wire.Guard
+	ableSpans     abilities = 8192  // transactions over several slots: wire.Step and wire.Span
 	ableStatus    abilities = 32768 // rollback.Status in the greetings and in frames of its own
-	ableAll                 = ableRequired | ableReceipts | ablePages | ableRegisters | ableStatus
+	ableAll                 = ableRequired | ableReceipts | ablePages | ableRegisters | ableSpans | ableStatus
 	// ableCurrent are the abilities that wire.ForOlderPeer does without.
 	ableCurrent = ableReceipts | ableRegisters
 )

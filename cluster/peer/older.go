@@ -31,6 +31,12 @@ func (l *Links) LacksRegisters(id object.NodeID) bool {
 	return able != 0 && able&ableCurrent != ableCurrent
 }
 
+// LacksSpans reports whether a peer is known to be unable to take part in transactions over several slots.
+func (l *Links) LacksSpans(id object.NodeID) bool {
+	able := l.abilitiesOf(id)
+	return able != 0 && able&(ableCurrent|ableSpans) != ableCurrent|ableSpans
+}
+
 // TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.
 func (l *Links) TooOld(id object.NodeID) bool {
 	k := (*l.links.Load())[id]

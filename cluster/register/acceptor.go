@@ -170,9 +170,9 @@ func (a *Acceptor) Applied(name object.Stamp) {
 	}
 }
 
-// Open returns an entry whose rows this node has not stored; nil if there is none.
+// Open returns an entry whose rows this node has not stored, and that is not prepared; nil if there is none.
 func (a *Acceptor) Open() *wire.Entry {
-	if i := slices.IndexFunc(a.entries, func(e *wire.Entry) bool { return !a.applied[e.Stamp] }); i >= 0 {
+	if i := slices.IndexFunc(a.entries, func(e *wire.Entry) bool { return !a.applied[e.Stamp] && !e.Prepared() }); i >= 0 {
 		return a.entries[i]
 	}
 	return nil

@@ -45,10 +45,19 @@ type Proposal struct {
 	State   State
 	Adopted bool   // an earlier ballot has proposed it
 	Op      uint64 // the driver's name of the operation that waits for it; 0: none
+	Spread  bool   // a majority has stored its rows
+	// Decided, of a prepared entry, says that its transaction is committed. Forgotten, of a decision, says that nobody will ask for it.
+	Decided, Forgotten bool
 
 	since uint64 // the number of the first version that has it
 	size  int
 }
+
+// Undecided reports whether the entry is prepared, and must not be applied yet.
+func (e *Proposal) Undecided() bool { return e.Prepared() && !e.Decided }
+
+// Done reports whether the entry may be dropped.
+func (e *Proposal) Done() bool { return e.Spread && (e.Span == nil || e.Prepared() || e.Forgotten) }
 
 // NewProposer begins a ballot with its Prepare.
 func NewProposer(b wire.Ballot, owners []quorum.Node) (*Proposer, error) {
@@ -69,9 +78,9 @@ func (p *Proposer) InFlight() bool { return p.begun > p.ended }
 func (p *Proposer) Voted(owner int) bool { return p.votes.Acked(owner) }
 
 // Leads reports whether the leader may evaluate operations. Then all transactions of earlier ballots are aborted, in its own rows, or in the
-// rows of a majority.
+// rows of a majority. The exception is prepared entries, whose keys the leader has to keep locked.
 func (p *Proposer) Leads() bool {
-	return p.ended > 1 && !slices.ContainsFunc(p.proposals, func(e *Proposal) bool { return e.Adopted && e.State != Applied })
+	return p.ended > 1 && !slices.ContainsFunc(p.proposals, func(e *Proposal) bool { return e.Adopted && e.State != Applied && !e.Prepared() })
 }
 
 // Promised counts an owner's promise of this ballot.
@@ -104,7 +113,7 @@ func (p *Proposer) Add(e *wire.Entry, op uint64, limit int) bool {
 	return true
 }
 
-// Drop leaves an entry out of the next version. REQUIRES: a majority has stored its rows.
+// Drop leaves an entry out of the next version. REQUIRES: it is Done, or its transaction is aborted.
 func (p *Proposer) Drop(name object.Stamp) {
 	p.proposals = slices.DeleteFunc(p.proposals, func(e *Proposal) bool { return e.Stamp == name })
 	p.changed = true
@@ -112,6 +121,14 @@ func (p *Proposer) Drop(name object.Stamp) {
 
 // Proposals returns the entries that are not dropped. The caller may advance a committed one to Applied.
 func (p *Proposer) Proposals() []*Proposal { return p.proposals }
+
+// FindSpan returns the entry of a slot in a transaction over several slots; nil if there is none.
+func (p *Proposer) FindSpan(id object.Stamp, slot object.Slot) *Proposal {
+	if i := slices.IndexFunc(p.proposals, func(e *Proposal) bool { return e.Span != nil && e.Span.ID == id && e.Slot == slot }); i >= 0 {
+		return p.proposals[i]
+	}
+	return nil
+}
 
 // Confirm asks for a round that begins after this call, and returns its number for Confirmed.
 func (p *Proposer) Confirm() (round uint64) {

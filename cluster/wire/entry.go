@@ -15,6 +15,7 @@ type Entry struct {
 	Stamp object.Stamp // the transaction's first stamp, which names the entry
 	Last  object.HLC   // of its last stamp
 	Slot  object.Slot
+	Span  *Span // nil unless the transaction has other slots too
 	Commit
 	Keys []object.KeyRef // all keys that it has read or written
 	Rows []Row
@@ -38,7 +39,12 @@ func (e *Entry) Size() int {
 // Append appends the entry as it is sent and stored.
 func (e *Entry) Append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(appendStamp(dst, e.Stamp), uint64(e.Last))
-	dst = appendCommit(binary.BigEndian.AppendUint16(dst, uint16(e.Slot)), &e.Commit)
+	if e.Span == nil {
+		dst = binary.BigEndian.AppendUint16(dst, uint16(e.Slot))
+	} else {
+		dst = appendSpan(binary.BigEndian.AppendUint16(dst, uint16(e.Slot)|entrySpans), e.Span)
+	}
+	dst = appendCommit(dst, &e.Commit)
 	dst = binary.AppendUvarint(dst, uint64(len(e.Keys)))
 	for _, k := range e.Keys {
 		dst = appendBytes(append(dst, k.DB), k.Name)
@@ -56,6 +62,9 @@ func DecodeEntry(b []byte) (*Entry, error) {
 func (s *sizer) entry(e *Entry) {
 	s.bound(len(e.Keys), MaxKeys)
 	s.add(stampLen + 8 + 2 + uvarintLen(len(e.Keys)))
+	if e.Span != nil {
+		s.span(e.Span)
+	}
 	s.commit(&e.Commit)
 	for _, k := range e.Keys {
 		s.add(1 + bytesLen(k.Name))
@@ -64,7 +73,13 @@ func (s *sizer) entry(e *Entry) {
 }
 
 func (r *reader) entry() *Entry {
-	e := &Entry{Stamp: r.stamp(), Last: object.HLC(r.Uint64()), Slot: r.slot(), Commit: r.commit()}
+	e := &Entry{Stamp: r.stamp(), Last: object.HLC(r.Uint64())}
+	slot := r.Uint16()
+	e.Slot = object.Slot(slot &^ entrySpans)
+	if r.Require(e.Slot < object.SlotCount); slot&entrySpans != 0 {
+		e.Span = r.span()
+	}
+	e.Commit = r.commit()
 	for range r.Count(2, MaxKeys) {
 		e.Keys = append(e.Keys, object.KeyRef{DB: r.database(), Name: r.Bytes()})
 	}

@@ -1,0 +1,86 @@
+package dynamo
+
+import (
+	"bytes"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Assembly evaluates an operation on keys that the primaries of several slots have lent, by the rules of an evaluation in a partition.
+type Assembly struct {
+	opts *Options
+	r    Request
+}
+
+// NewAssembly returns the assembly of an operation. level is its write level if it may write, and else its read level.
+func NewAssembly(opts *Options, op Op, write bool, level quorum.Choice) *Assembly {
+	a := &Assembly{opts: opts, r: Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}}
+	a.r.needMemory()
+	return a
+}
+
+// Reads returns what the next evaluation has to see.
+func (a *Assembly) Reads() object.ReadSet { return a.r.reads() }
+
+// Begin returns the view of the next evaluation, with room for some keys. The caller fills them.
+func (a *Assembly) Begin(keys int) *object.View {
+	a.r.exec.Begin(keys)
+	return &a.r.exec.View
+}
+
+// Evaluate runs the operation once. Of in, the caller sets Stamp, Rand, First and Load. It reports whether the operation has to read more.
+func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
+	r, o := &a.r, a.opts
+	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
+	r.exec.in = in
+	changed := r.exec.Step(r.Op, in.Stamp, in.Rand)
+	if r.wantsMore() != nil {
+		return true, nil
+	}
+	reads := r.Op.Reads()
+	if err := checkKeyLevels(o, r, &reads, changed); err != nil {
+		return false, err
+	}
+	if changed && o.Lifetime != nil {
+		r.exec.limit(reads.Keys, o.Lifetime, in.Stamp)
+	}
+	return false, nil
+}
+
+// Written returns, by key, whether the last evaluation has changed it.
+func (a *Assembly) Written() []bool {
+	x := &a.r.exec
+	written := make([]bool, len(x.View.Keys))
+	for i := range x.mutation.Changes {
+		written[x.mutation.Changes[i].Key] = a.r.Write
+	}
+	return written
+}
+
+// AddKey adds a key of the view to the entry of a step, with its changed rows if it was written. A majority has its other rows, since a
+// lock answers like a read. It returns ErrTooLarge if the entry gets more rows than a message may have.
+func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool) error {
+	k, e := &a.r.exec.View.Keys[key], s.Entry
+	ref.Name = bytes.Clone(ref.Name)
+	e.Keys, s.Notes = append(e.Keys, ref), append(s.Notes, wire.KeyNote{})
+	if !written {
+		return nil
+	}
+	s.Notes[len(s.Notes)-1] = wire.KeyNote{Own: k.Row.Own, Leftovers: rows.NewsOf(k).Leftovers}
+	e.Rows = appendKeyRow(e.Rows, ref, k, nil)
+	for i := range k.Elements {
+		if k.Elements[i].Dirty() {
+			e.Rows = appendElementRow(rows.RoomForOne(e.Rows), ref, &k.Elements[i])
+		}
+	}
+	if e.Rows = appendDatabaseRow(e.Rows, ref.DB, k.Database); len(e.Rows) > wire.MaxRows {
+		return ErrTooLarge
+	}
+	return nil
+}
+
+// MaxEntryBytes is the most bytes that the entry of one slot may have.
+const MaxEntryBytes = maxSendBytes

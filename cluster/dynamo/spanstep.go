@@ -1,0 +1,116 @@
+package dynamo
+
+import (
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// SpanStep is the operation that carries one step of a transaction over several slots to the primary of a slot (package span). Its Request
+// does not set Write: a step may be repeated, so it needs no limit and no receipt.
+type SpanStep struct {
+	wire.Step
+	// Reply is valid once the request has succeeded. Its Verdict is 0 if the reply could not be read.
+	Reply wire.StepReply
+
+	reads    object.ReadSet // of a lock
+	from     []int          // by key, and one more: where its references begin in reads.Elements
+	disowned object.HLC     // coordinator.disowned
+}
+
+var _ ForwardedOp = (*SpanStep)(nil)
+
+// spanStep returns the step of a request; nil if it is another operation.
+func (r *Request) spanStep() *SpanStep {
+	s, _ := r.Op.(*SpanStep)
+	return s
+}
+
+// parseForwarded makes the operation that a peer has forwarded.
+func parseForwarded(host Host, m *wire.Forward) (ForwardedOp, error) {
+	if !wire.IsStep(m.Body) {
+		return host.Parse(m.Slot, m.Body)
+	}
+	step, err := wire.DecodeStep(m.Body)
+	if err != nil {
+		return nil, err
+	}
+	s := &SpanStep{Step: step}
+	return s, s.decodeReads()
+}
+
+// decodeReads makes the read set of a lock. Replicas always compare the count of each key, so the digest covers all its elements.
+func (s *SpanStep) decodeReads() (err error) {
+	for i, k := range s.Keys {
+		s.reads.Keys, s.from = append(s.reads.Keys, k.Ref), append(s.from, len(s.reads.Elements))
+		s.reads.Elements = append(s.reads.Elements, object.ElementRef{Key: i, Count: true})
+		if s.reads.Elements, err = object.DecodeRefs(s.reads.Elements, i, k.Refs); err != nil {
+			return err
+		}
+	}
+	s.from = append(s.from, len(s.reads.Elements))
+	return nil
+}
+
+// Reads implements Op.
+func (s *SpanStep) Reads() object.ReadSet {
+	if s.Kind == wire.StepLock && s.from == nil {
+		if err := s.decodeReads(); err != nil {
+			panic("dynamo: this node's own step cannot be read: " + err.Error())
+		}
+	}
+	return s.reads
+}
+
+// Eval implements Op. Only a lock is evaluated: it lends its keys.
+func (s *SpanStep) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
+	s.Reply.Verdict, s.Reply.Keys = wire.VerdictDone, make([][]byte, len(v.Keys))
+	left := min(int(s.MaxBytes), maxSendBytes)
+	for i := range v.Keys {
+		k := &v.Keys[i]
+		object.Disown(k, s.disowned)
+		s.Reply.Keys[i] = object.AppendLent(object.Room(lentBytes+k.Row.EncodedLen()), k, s.reads.Elements[s.from[i]:s.from[i+1]])
+		if left -= len(s.Reply.Keys[i]); left < 0 {
+			s.Reply.Verdict, s.Reply.Keys = wire.VerdictLarge, nil
+			return
+		}
+	}
+}
+
+// lentBytes is about what a lent key takes beside its rows.
+const lentBytes = 128
+
+// Bytes returns about how many bytes the step carries.
+func (s *SpanStep) Bytes() (n int) {
+	if s.Entry != nil {
+		return s.Entry.Size()
+	}
+	for _, k := range s.Keys {
+		n += len(k.Ref.Name) + len(k.Refs)
+	}
+	return n
+}
+
+// AppendBody implements ForwardedOp.
+func (s *SpanStep) AppendBody(dst []byte) []byte { return s.Append(dst) }
+
+// AppendReply implements ForwardedOp.
+func (s *SpanStep) AppendReply(dst []byte) []byte { return s.Reply.Append(dst) }
+
+// TakeReply implements ForwardedOp.
+func (s *SpanStep) TakeReply(reply []byte) {
+	var err error
+	if s.Reply, err = wire.DecodeStepReply(reply); err != nil {
+		s.Reply = wire.StepReply{}
+	}
+}
+
+// notes returns the notes of the step's entry.
+func (s *SpanStep) notes() []keyNote {
+	notes := make([]keyNote, len(s.Notes))
+	for i, n := range s.Notes {
+		if notes[i].leftovers = n.Leftovers; !n.Own.IsZero() {
+			notes[i].owns = []object.Own{{Name: n.Own}}
+		}
+	}
+	return notes
+}

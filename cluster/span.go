@@ -1,0 +1,96 @@
+package cluster
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Span is one operation on keys of several slots of a cluster. It runs as one transaction, exactly once or not at all. Its Op is evaluated
+// on this node, perhaps several times. If the Op is Open, its Input.Load waits for other nodes, with no mutex held. The Op may be a
+// span.Guesser.
+type Span struct {
+	Op                    Op
+	Write                 bool
+	ReadLevel, WriteLevel Level // raised to QUORUM
+	SlotOf                func(object.KeyRef) object.Slot
+	Limits                SpanLimits
+
+	// Results. In a batch, Partitions and Written are those of the whole batch.
+	Err        error         // only a TimeoutError whose Progress is Unknown leaves open whether anything was stored
+	Partitions int           // how many it has touched
+	Written    []object.Slot // the slots that it has changed
+}
+
+// The limits of a Span.
+type (
+	// SpanLimits is span.Limits.
+	SpanLimits = span.Limits
+	// SpanLimitError is span.LimitError.
+	SpanLimitError = span.LimitError
+)
+
+// The values of SpanLimitError.Limit.
+const (
+	SpanKeys  = span.LimitKeys
+	SpanBytes = span.LimitBytes
+	SpanTime  = span.LimitTime
+)
+
+// ErrAlone says that the node has become standalone, so a Span has stored nothing. It can run as a Joint.
+var ErrAlone = span.ErrAlone
+
+// Spans reports whether all members take part in a Span.
+func Spans(n *Node) bool { return n.spans.allowed != nil && n.spans.allowed() }
+
+// RunSpan runs an operation, and returns when it may be answered.
+func RunSpan(n *Node, s *Span) {
+	for _, level := range []*Level{&s.ReadLevel, &s.WriteLevel} {
+		if level.Level == 0 {
+			level.Level = quorum.Quorum
+		}
+	}
+	n.spans.gate.pass(s)
+	if s.Write && n.evictor.Behind() {
+		n.evictor.Throttle()
+	}
+}
+
+// run runs an operation, which is that of the members or their batch. It returns how many of the first members have their results.
+func (h *spanHost) run(op Op, members []*Span) (done int) {
+	n, first := h.node, members[0]
+	t := span.Transaction{
+		Op: op, Write: first.Write, ReadLevel: first.ReadLevel, WriteLevel: first.WriteLevel, SlotOf: first.SlotOf, Limits: first.Limits,
+		Options: h.opts, Timeout: n.timeout,
+	}
+	err := t.Run(h)
+	h.stats.add(&t)
+	if len(members) > 1 {
+		timeout, _ := errors.AsType[*TimeoutError](err)
+		if err != nil && (timeout == nil || timeout.Progress != dynamo.Unknown) {
+			return 0 // the cause may be one member's
+		}
+		members = members[:op.(Batch).Len()]
+	}
+	partitions := make([]int, len(t.Touched))
+	for i, slot := range t.Touched {
+		partitions[i] = n.partitionOf(slot).number
+	}
+	slices.Sort(partitions)
+	partitions = slices.Compact(partitions)
+	for _, s := range members {
+		s.Err, s.Partitions = err, len(partitions)
+		if err != nil {
+			continue
+		}
+		s.Written = t.Written
+		if op, ok := s.Op.(dynamo.Storer); ok && len(t.Written) > 0 {
+			op.Stored()
+		}
+	}
+	return len(members)
+}

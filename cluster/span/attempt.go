@@ -1,0 +1,147 @@
+package span
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// attempt is one try to run a transaction. It has locks of its own, and is committed or aborted as a whole.
+type attempt struct {
+	*Transaction
+	loans
+	assembly *dynamo.Assembly
+	view     *object.View
+	stamp    object.Stamp // of the latest evaluation
+	ticks    int          // how many readings of the clock that evaluation has
+
+	// Of the running evaluation:
+	failed error // of a load
+	void   bool  // it has locked keys after its stamp, and so does not count
+}
+
+func newAttempt(t *Transaction, h Host, began dynamo.Time) *attempt {
+	return &attempt{Transaction: t, loans: loans{t: t, host: h, began: began}, assembly: dynamo.NewAssembly(t.Options, t.Op, t.Write, t.level())}
+}
+
+// begin names the attempt. age is that of the earlier attempts, or zero.
+func (a *attempt) begin(age object.Stamp) (err error) {
+	a.id, err = a.issue(0, 1)
+	if a.age = age; age.IsZero() {
+		a.age = a.id
+	}
+	return err
+}
+
+func (a *attempt) issue(above object.HLC, n int) (object.Stamp, error) {
+	hlc, ok := a.host.Tick(above, n)
+	if !ok {
+		return object.Stamp{}, dynamo.ErrClockCeiling
+	}
+	return object.Stamp{HLC: hlc, Node: a.Options.ID, Inc: a.Options.Inc}, nil
+}
+
+func (a *attempt) run() error {
+	a.Touched, a.Written = nil, nil
+	var likely []object.KeyRef
+	if g, ok := a.Op.(Guesser); ok && a.Attempts == 1 { // a later attempt knows what the operation has touched
+		likely = g.Likely()
+	}
+	for {
+		counts, err := a.evaluate(likely)
+		if b, ok := a.Op.(dynamo.Batch); ok && b.Len() == 0 && err == nil {
+			err = ErrDissolved
+		}
+		if err == nil {
+			err = a.checkTime()
+		}
+		if err != nil {
+			a.release(a.parts)
+			return err
+		}
+		if likely = nil; counts {
+			return commit(a)
+		}
+	}
+}
+
+// evaluate locks all that the operation is known to read, and runs it once. It reports whether that evaluation counts.
+func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
+	reads := a.assembly.Reads()
+	wants := wantsOf(&reads, 0)
+	if err := a.borrow(wants, likely); err != nil {
+		return false, err
+	}
+	a.view = a.assembly.Begin(len(reads.Keys))
+	latest := object.HLC(0)
+	for i := range wants {
+		k := &a.view.Keys[i]
+		if err := a.open(k, &wants[i]); err != nil {
+			return false, err
+		}
+		latest = max(latest, k.Latest().HLC)
+	}
+	if a.stamp, a.ticks = (object.Stamp{HLC: a.host.Now()}), max(reads.Ticks, len(a.parts), 1); a.Write {
+		if a.stamp, err = a.issue(latest, a.ticks); err != nil {
+			return false, err
+		}
+	}
+	in := object.Input{Stamp: a.stamp, Rand: a.host.Random(), First: !slices.ContainsFunc(a.parts, func(p *part) bool { return !p.first })}
+	if reads.Open {
+		in.Load = a.load
+	}
+	a.failed, a.void = nil, false
+	more, err := a.assembly.Evaluate(in)
+	if a.failed != nil && !errors.Is(a.failed, errLate) {
+		return false, a.failed
+	}
+	return !more && !a.void && a.failed == nil, err
+}
+
+// errLate says that a load does not fit the running evaluation. The next evaluation has all of it from its start.
+var errLate = errors.New("span: a loaded key is later than the evaluation")
+
+// load is object.Input.Load.
+func (a *attempt) load(more *object.ReadSet) error {
+	if a.failed == nil {
+		a.failed = a.grow(more)
+	}
+	return a.failed
+}
+
+func (a *attempt) grow(more *object.ReadSet) error {
+	known := len(a.view.Keys)
+	wants := slices.DeleteFunc(wantsOf(more, known), func(w want) bool { return w.key < known && a.view.Keys[w.key].AllElements })
+	if err := a.checkTime(); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(wants, func(w want) bool { return w.key < known && a.keys[nameOf(w.ref)].merged }) {
+		return errLate
+	}
+	locked := len(a.keys)
+	if err := a.borrow(wants, nil); err != nil {
+		return err
+	}
+	// The stamp may be below a write that the primary of a new key knows of, or before an expiry that a reader has seen there.
+	a.void = a.void || len(a.keys) > locked
+	a.view.Keys = append(a.view.Keys, make([]object.KeyState, len(more.Keys)-known)...)
+	for i := range wants {
+		var loan object.KeyState
+		if err := a.open(&loan, &wants[i]); err != nil {
+			return err
+		}
+		k := &a.view.Keys[wants[i].key]
+		switch {
+		case a.Write && loan.Latest().HLC >= a.stamp.HLC:
+			return errLate
+		case wants[i].key >= known:
+			*k = loan
+			k.Look(a.stamp.HLC)
+		case !object.Extend(k, &loan):
+			return errLate
+		}
+	}
+	return nil
+}

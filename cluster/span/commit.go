@@ -1,0 +1,180 @@
+package span
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// committer takes an attempt that was evaluated through two-phase commit.
+type committer struct {
+	*attempt
+	readers []*part // the slots that were only read
+	writers []*part // the first is the home slot
+	steps   []*Call // by writer: the Commit, and the Prepares
+}
+
+func commit(a *attempt) error {
+	c := committer{attempt: a}
+	keys, written := a.Op.Reads().Keys, a.assembly.Written()
+	a.release(c.sortParts(keys, written))
+	err := c.makeEntries(keys, written)
+	if err == nil {
+		err = c.prepare()
+	}
+	if err != nil {
+		a.release(slices.Concat(c.readers, c.writers))
+		return err
+	}
+	if len(c.writers) == 0 {
+		return nil
+	}
+	committed, met, err := c.decide()
+	if !committed {
+		if mayTakeEffect(err) {
+			c.writers = nil
+		}
+		a.release(slices.Concat(c.readers, c.writers))
+		return err
+	}
+	a.release(c.readers)
+	if !c.finish() || !met {
+		return timeout(dynamo.Unknown)
+	}
+	return nil
+}
+
+func mayTakeEffect(err error) bool {
+	t, ok := errors.AsType[*dynamo.TimeoutError](err)
+	return ok && t.Progress == dynamo.Unknown
+}
+
+// sortParts finds the readers and the writers, and returns the slots that were not touched.
+func (c *committer) sortParts(keys []object.KeyRef, written []bool) (untouched []*part) {
+	writes := make(map[*part]bool, len(c.parts))
+	for i := range written {
+		p := c.keys[nameOf(keys[i])].part
+		writes[p] = writes[p] || written[i]
+	}
+	for _, p := range c.parts {
+		switch changed, touched := writes[p]; {
+		case !touched:
+			untouched = append(untouched, p)
+			continue
+		case changed:
+			c.writers, c.Written = append(c.writers, p), append(c.Written, p.slot)
+		default:
+			c.readers = append(c.readers, p)
+		}
+		c.Touched = append(c.Touched, p.slot)
+	}
+	return untouched
+}
+
+// makeEntries makes the step of each writer. Two slots may share a register, so each entry is named by a stamp of its own.
+func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
+	if len(c.writers) == 0 {
+		return nil
+	}
+	steps := make(map[*part]*wire.Step, len(c.writers))
+	for i, p := range c.writers {
+		e := &wire.Entry{Stamp: c.stamp.Tick(i), Last: c.stamp.Tick(c.ticks - 1).HLC, Slot: p.slot}
+		e.Linear, e.Span = c.WriteLevel.Level == quorum.Linear, &wire.Span{ID: c.id, Prepared: true, Home: c.writers[0].slot}
+		call := newCall(p.slot, c.WriteLevel, wire.Step{Kind: wire.StepPrepare, ID: c.id, Token: p.token, Entry: e})
+		c.steps, steps[p] = append(c.steps, call), &call.Step.Step
+	}
+	home := &c.steps[0].Step
+	home.Kind, home.Entry.Span.Prepared, home.Entry.Span.Others = wire.StepCommit, false, slices.Clone(c.Written[1:])
+	for i := range written {
+		if s := steps[c.keys[nameOf(keys[i])].part]; s != nil {
+			if err := c.assembly.AddKey(s, i, keys[i], written[i]); err != nil {
+				return err
+			}
+		}
+	}
+	largest := 0
+	for _, call := range c.steps {
+		size := call.Step.Entry.Size()
+		c.bytes, largest = c.bytes+size, max(largest, size)
+	}
+	if err := c.checkBytes(); err != nil || largest <= dynamo.MaxEntryBytes {
+		return err
+	}
+	return dynamo.ErrTooLarge
+}
+
+// prepare makes sure of all slots but the home slot. Readers keep their keys until the commit, so that a plain read, which takes no lock,
+// cannot come after a later write of these keys and yet before this transaction.
+func (c *committer) prepare() error {
+	calls := slices.Clone(c.steps[min(len(c.steps), 1):])
+	for _, p := range c.readers {
+		calls = append(calls, newCall(p.slot, atQuorum(), wire.Step{Kind: wire.StepCheck, ID: c.id, Token: p.token, Last: len(c.writers) == 0}))
+	}
+	return run(c.host, calls, func(call *Call) error {
+		if err := call.failure(); err != nil {
+			return err
+		}
+		return c.checkTime()
+	})
+}
+
+// decide commits at the home slot, and asks for the outcome if that fails. met says that the home slot's rows meet the level.
+func (c *committer) decide() (committed, met bool, err error) {
+	call := c.steps[0]
+	wait := patience*c.Timeout + 2*dynamo.CarryTime(call.Step.Bytes())
+	end, until := c.host.Time()+wait, object.LastOf(c.host.Now().Millis()+int64((wait+c.Timeout)/dynamo.Millisecond))
+	call.Step.Entry.Span.Until = until
+	var failures pauses
+	for cause := error(errLost); ; {
+		c.host.Run([]*Call{call})
+		switch err := call.failure(); {
+		case err == nil:
+			return true, call.Step.Reply.Verdict == wire.VerdictDone || c.majorityMeets(), nil
+		case errors.Is(err, errLost) && c.host.Now() <= until: // later the decision may have been dropped, and the reply has brought that clock
+			return false, false, cause
+		case call.Err == nil, c.host.Time() > end, !failures.sleep(c.host):
+			return false, false, timeout(dynamo.Unknown)
+		case call.Step.Kind == wire.StepCommit:
+			if _, late := errors.AsType[*dynamo.TimeoutError](err); !late {
+				cause = err
+			}
+		}
+		call = newCall(call.Slot, atQuorum(), wire.Step{Kind: wire.StepOutcome, ID: c.id, Last: true})
+	}
+}
+
+// finishTries is how often the coordinator sends a Finish. After that the slot's primary asks the home slot by itself.
+const finishTries = 3
+
+// finish has the prepared entries applied, and the decision dropped. It reports whether their rows meet the level.
+func (c *committer) finish() (met bool) {
+	met = true
+	var failures pauses
+	left := slices.Clone(c.steps[1:])
+	for len(left) > 0 && failures.tries < finishTries {
+		calls := make([]*Call, len(left))
+		for i, prepared := range left {
+			calls[i] = newCall(prepared.Slot, c.WriteLevel, wire.Step{Kind: wire.StepFinish, ID: c.id})
+		}
+		_ = run(c.host, calls, nil) // it returns only the errors of its last argument
+		failed := left[:0]
+		for i, call := range calls {
+			if call.failure() != nil {
+				failed = append(failed, left[i])
+			} else if call.Step.Reply.Verdict != wire.VerdictDone && !c.majorityMeets() {
+				met = false
+			}
+		}
+		if left = failed; len(left) > 0 && !failures.sleep(c.host) {
+			break
+		}
+	}
+	if len(left) == 0 {
+		c.host.Post([]*Call{newCall(c.writers[0].slot, atQuorum(), wire.Step{Kind: wire.StepForget, ID: c.id})})
+	}
+	return met && !slices.ContainsFunc(left, func(prepared *Call) bool { return !prepared.Step.Reply.Enough })
+}

@@ -1,0 +1,255 @@
+package span
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// loans are the keys that an attempt has locked, as their primaries have lent them.
+type loans struct {
+	t       *Transaction
+	host    Host
+	began   dynamo.Time // the first attempt
+	id, age object.Stamp
+
+	parts  []*part // in the order of their first lock
+	bySlot map[object.Slot]*part
+	keys   map[keyName]*loan
+	bytes  int // of the latest loan of each key, and of the rows to commit
+}
+
+// part is a slot in which the attempt has asked for locks.
+type part struct {
+	slot  object.Slot
+	token uint64 // 0: no lock has succeeded
+	first bool   // object.Input.First
+
+	call    *Call   // that is being put together
+	waiting []*want // by key of call
+}
+
+type keyName struct {
+	db   uint8
+	name string
+}
+
+func nameOf(ref object.KeyRef) keyName { return keyName{ref.DB, string(ref.Name)} }
+
+// loan is the latest loan of a key.
+type loan struct {
+	part   *part
+	lender object.Stamp
+	asked  []byte // see object.AppendRef
+	bytes  []byte
+	whole  bool // it is known to have every element, and no result of a sample
+	// merged says that replicas have sent the primary elements of the key. Ranks in a later loan count these as stored, and in this one not.
+	merged bool
+}
+
+// want is a key that an evaluation needs, with some of its elements.
+type want struct {
+	key      int // in the read set
+	ref      object.KeyRef
+	elements []object.ElementRef
+	asked    []byte
+	sampled  bool
+	optional bool
+}
+
+// wantsOf returns the keys of a read set from an index on, and the earlier keys of which it names elements.
+func wantsOf(reads *object.ReadSet, from int) []want {
+	wants := make([]want, 0, len(reads.Keys)-from)
+	for i, ref := range reads.Keys[from:] {
+		wants = append(wants, want{key: from + i, ref: ref})
+	}
+	fresh := len(wants)
+	for _, e := range reads.Elements {
+		at := e.Key - from
+		if at < 0 {
+			if at = fresh + slices.IndexFunc(wants[fresh:], func(w want) bool { return w.key == e.Key }); at < fresh {
+				at, wants = len(wants), append(wants, want{key: e.Key, ref: reads.Keys[e.Key]})
+			}
+		}
+		w := &wants[at]
+		w.elements, w.asked, w.sampled = append(w.elements, e), object.AppendRef(w.asked, &e), w.sampled || e.Sample != nil
+	}
+	return wants
+}
+
+// serves reports whether a loan, which may be nil, has all that is wanted.
+func (l *loan) serves(w *want) bool {
+	if l == nil {
+		return false
+	}
+	if !w.sampled && bytes.Equal(l.asked, w.asked) {
+		return true
+	}
+	if len(l.asked) == 0 && !l.whole { // a small key is lent whole without being asked
+		var k object.KeyState
+		l.whole = object.DecodeLent(&k, nil, l.bytes) == nil && k.AllElements && !k.LiveOnly
+	}
+	return l.whole
+}
+
+// borrow locks and fetches what is wanted and not there yet, and tries the same for the likely keys.
+func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
+	var calls []*Call
+	count := len(ls.keys)
+	for i := range wants {
+		l := ls.keys[nameOf(wants[i].ref)]
+		if l == nil {
+			count++
+		}
+		if !l.serves(&wants[i]) {
+			calls = ls.ask(calls, &wants[i])
+		}
+	}
+	most := ls.t.Limits.Keys
+	if most > 0 && count > most {
+		return &LimitError{LimitKeys, int64(most)}
+	}
+	if len(likely) > 0 && (most == 0 || count+len(likely) <= most/2) {
+		calls = ls.askLikely(calls, wants, likely)
+	}
+	for _, c := range calls {
+		ls.completeLock(&c.Step.Step)
+	}
+	return run(ls.host, calls, ls.take)
+}
+
+func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef) []*Call {
+	asked := make(map[keyName]bool, len(wants)+len(likely))
+	for i := range wants {
+		asked[nameOf(wants[i].ref)] = true
+	}
+	for _, ref := range likely {
+		if name := nameOf(ref); !asked[name] {
+			asked[name] = true
+			calls = ls.ask(calls, &want{ref: ref, optional: true})
+		}
+	}
+	return calls
+}
+
+// ask adds a key to the lock of its slot, and that lock to calls if it is new.
+func (ls *loans) ask(calls []*Call, w *want) []*Call {
+	slot := ls.t.SlotOf(w.ref)
+	p := ls.bySlot[slot]
+	if p == nil {
+		if ls.bySlot == nil {
+			ls.bySlot, ls.keys = make(map[object.Slot]*part), make(map[keyName]*loan)
+		}
+		p = &part{slot: slot, first: true}
+		ls.bySlot[slot], ls.parts = p, append(ls.parts, p)
+	}
+	if p.call == nil {
+		p.call = newCall(slot, ls.t.lockLevel(), wire.Step{Kind: wire.StepLock, ID: ls.id, Token: p.token})
+		calls = append(calls, p.call)
+	}
+	// The partition may keep the step after the client's arguments are used again.
+	ref := object.KeyRef{DB: w.ref.DB, Name: bytes.Clone(w.ref.Name)}
+	p.call.Step.Keys, p.waiting = append(p.call.Step.Keys, wire.AskedKey{Ref: ref, Refs: w.asked}), append(p.waiting, w)
+	return calls
+}
+
+const (
+	// timePerSlot is how much longer a transaction may keep its keys from others for each of its slots.
+	timePerSlot = 2 * dynamo.Millisecond
+	// longestHold is how long keys stay locked without a limit on time.
+	longestHold = 600_000 * dynamo.Millisecond
+)
+
+// completeLock sets the limits of a lock. Others may take its keys after a time that grows with each attempt: so a lost Release delays
+// them for one timeout only, and yet a long transaction comes to its end.
+func (ls *loans) completeLock(s *wire.Step) {
+	t, spent := ls.t, ls.host.Time()-ls.began
+	millis := func(d dynamo.Time) uint32 { return uint32(min(max(d/dynamo.Millisecond, 1), math.MaxUint32)) }
+	lasts := longestHold
+	if t.Limits.Time > 0 {
+		lasts = t.Limits.Time - spent + t.Timeout
+	}
+	s.Age, s.Writes, s.MaxBytes = ls.age, t.Write, math.MaxInt32
+	s.Patience, s.Lasts = millis(t.Timeout+2*spent+dynamo.Time(len(ls.parts))*timePerSlot), millis(lasts)
+	if t.Limits.Bytes > 0 {
+		s.MaxBytes = uint32(min(t.Limits.Bytes, math.MaxInt32))
+	}
+}
+
+// take keeps the keys that a lock has returned.
+func (ls *loans) take(c *Call) error {
+	p, reply := ls.bySlot[c.Slot], &c.Step.Reply
+	waiting, err := p.waiting, c.failure()
+	p.call, p.waiting = nil, nil
+	if err == nil && len(reply.Keys) != len(waiting) {
+		err = errReply
+	}
+	switch most := ls.t.Limits.Bytes; {
+	case err == nil:
+	case !slices.ContainsFunc(waiting, func(w *want) bool { return !w.optional }):
+		return nil
+	case c.Err == nil && reply.Verdict == wire.VerdictLarge && most > 0 && most <= dynamo.MaxEntryBytes:
+		return &LimitError{LimitBytes, int64(most)}
+	default:
+		return err
+	}
+	p.token, p.first = reply.Token, reply.First
+	for i, w := range waiting {
+		name := nameOf(w.ref)
+		if old := ls.keys[name]; old != nil {
+			ls.bytes -= len(old.bytes)
+		}
+		ls.keys[name] = &loan{part: p, lender: reply.Lender, asked: w.asked, bytes: reply.Keys[i]}
+		ls.bytes += len(reply.Keys[i])
+	}
+	return ls.checkBytes()
+}
+
+// open fills a state from the loan of a key. REQUIRES: borrow has succeeded for w.
+func (ls *loans) open(k *object.KeyState, w *want) error {
+	l, refs := ls.keys[nameOf(w.ref)], w.elements
+	if l.whole {
+		refs = nil
+		for _, e := range w.elements {
+			if e.Sample != nil {
+				e.Sample.Subs = nil // as after a load of all elements in its place
+			}
+		}
+	}
+	if err := object.DecodeLent(k, refs, l.bytes); err != nil {
+		return err
+	}
+	l.whole = l.whole || !w.sampled && k.AllElements && !k.LiveOnly
+	l.merged = slices.ContainsFunc(k.Elements, func(e object.ElementState) bool { return e.Dirty() })
+	k.Secret, k.Lender = &ls.t.Options.Secret, &l.lender
+	return nil
+}
+
+func (ls *loans) checkBytes() error {
+	if most := ls.t.Limits.Bytes; most > 0 && ls.bytes > most {
+		return &LimitError{LimitBytes, int64(most)}
+	}
+	return nil
+}
+
+func (ls *loans) checkTime() error {
+	if most := ls.t.Limits.Time; most > 0 && ls.host.Time()-ls.began > most {
+		return &LimitError{LimitTime, int64(most)}
+	}
+	return nil
+}
+
+// release frees the keys of some slots, and aborts their prepared entries. If that is lost, the primaries find out by themselves.
+func (ls *loans) release(parts []*part) {
+	calls := make([]*Call, len(parts))
+	for i, p := range parts {
+		calls[i] = newCall(p.slot, atQuorum(), wire.Step{Kind: wire.StepRelease, ID: ls.id})
+	}
+	if len(calls) > 0 {
+		ls.host.Post(calls)
+	}
+}

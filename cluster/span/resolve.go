@@ -1,0 +1,38 @@
+package span
+
+import (
+	"errors"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Resolve does for the entry of a dynamo.EventDoubt what its coordinator has left undone. It tries once: the partition reports the entry
+// again while it stays. Any number of nodes may resolve an entry, also while the coordinator is alive.
+func Resolve(h Host, e *wire.Entry) error {
+	step := func(slot object.Slot, kind wire.StepKind) *Call {
+		return newCall(slot, atQuorum(), wire.Step{Kind: kind, ID: e.Span.ID})
+	}
+	do := func(calls ...*Call) error { return run(h, calls, (*Call).failure) }
+	if !e.Prepared() {
+		calls := make([]*Call, len(e.Span.Others))
+		for i, slot := range e.Span.Others {
+			calls[i] = step(slot, wire.StepFinish)
+		}
+		if err := do(calls...); err != nil {
+			return err
+		}
+		return do(step(e.Slot, wire.StepForget))
+	}
+	outcome := step(e.Span.Home, wire.StepOutcome)
+	switch err := do(outcome); {
+	case err == nil:
+		return do(step(e.Slot, wire.StepFinish))
+	case errors.Is(err, errLost):
+		return do(step(e.Slot, wire.StepRelease))
+	case outcome.Err == nil && outcome.Step.Reply.Verdict == wire.VerdictRunning:
+		return nil
+	default:
+		return err
+	}
+}

@@ -1,0 +1,147 @@
+package span
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Transaction is one operation on keys of several slots.
+type Transaction struct {
+	Op                    dynamo.Op
+	Write                 bool
+	ReadLevel, WriteLevel quorum.Choice
+	SlotOf                func(object.KeyRef) object.Slot
+	Limits                Limits
+	Options               *dynamo.Options // of the node's partitions
+	Timeout               dynamo.Time     // of a call
+
+	// Results of Run:
+	Touched, Written []object.Slot // the slots that the last attempt has read or changed, and those that it has changed
+	Attempts         int
+}
+
+// Guesser is an operation that knows keys which it will probably touch. They are locked in the first round trip. If one cannot be
+// locked, that does no harm unless the operation touches it.
+type Guesser interface {
+	Likely() []object.KeyRef
+}
+
+// Limits bound a transaction. A zero field has no limit.
+type Limits struct {
+	Keys  int
+	Bytes int // of the rows that it reads and writes
+	Time  dynamo.Time
+}
+
+// Limit names a field of Limits.
+type Limit uint8
+
+// The limits.
+const (
+	LimitKeys Limit = iota + 1
+	LimitBytes
+	LimitTime
+)
+
+// LimitError says that a transaction has gone past a limit. Nothing was stored.
+type LimitError struct {
+	Limit Limit
+	Most  int64 // the value in Limits
+}
+
+func (e *LimitError) Error() string {
+	return fmt.Sprintf("span: the transaction needs more than %d %s", e.Most, [...]string{LimitKeys: "keys", LimitBytes: "bytes", LimitTime: "ns"}[e.Limit])
+}
+
+// Errors that say that nothing was stored.
+var (
+	// ErrAlone says that the node has become standalone.
+	ErrAlone = errors.New("span: the node is standalone")
+	// ErrDissolved says that the operation is a dynamo.Batch without members.
+	ErrDissolved = errors.New("span: the batch is dissolved")
+)
+
+const (
+	// patience is for how many timeouts a transaction is tried again, and how long an unknown outcome is asked for.
+	patience = 4
+	// leastAttempts is how often it is tried in any case. An attempt of a large transaction may take longer than all patience.
+	leastAttempts = 4
+	// unavailableAttempts is how often it is tried while replicas are missing. Nodes notice that one is back at different times.
+	unavailableAttempts = 6
+)
+
+// Run runs the transaction, in as many attempts as it takes. After a dynamo.TimeoutError whose Progress is Unknown it may still take
+// effect. After any other error nothing was stored.
+func (t *Transaction) Run(h Host) error {
+	began := h.Time()
+	var age object.Stamp
+	var failures pauses
+	for {
+		t.Attempts++
+		a := newAttempt(t, h, began)
+		err := a.begin(age)
+		if err == nil {
+			age, err = a.age, a.run()
+		}
+		if !mayPass(err, failures.tries) {
+			return err
+		}
+		if t.Attempts >= leastAttempts && h.Time() > began+patience*t.Timeout {
+			return givenUp(err)
+		}
+		if late := a.checkTime(); late != nil {
+			return late
+		}
+		if (!errors.Is(err, errLost) || t.Attempts >= leastAttempts) && !failures.sleep(h) {
+			return givenUp(err)
+		}
+	}
+}
+
+// mayPass reports whether an attempt has stored nothing, and the next one may succeed.
+func mayPass(err error, failures int) bool {
+	if timeout, ok := errors.AsType[*dynamo.TimeoutError](err); ok {
+		return timeout.Progress == dynamo.NotStarted
+	}
+	if unavailable, ok := errors.AsType[*quorum.UnavailableError](err); ok {
+		return unavailable.Have >= unavailable.Need || failures < unavailableAttempts
+	}
+	return errors.Is(err, errLost) || errors.Is(err, dynamo.ErrOverloaded) || errors.Is(err, dynamo.ErrClockCeiling)
+}
+
+func givenUp(err error) error {
+	if errors.Is(err, errLost) {
+		return timeout(dynamo.NotStarted)
+	}
+	return err
+}
+
+func timeout(p dynamo.Progress) error {
+	return &dynamo.TimeoutError{Acks: quorum.Count{Need: 1, Of: 1}, Progress: p}
+}
+
+// level returns the level by which the transaction is judged.
+func (t *Transaction) level() quorum.Choice {
+	if t.Write {
+		return t.WriteLevel
+	}
+	return t.ReadLevel
+}
+
+// lockLevel returns the level at which keys are read. Primaries raise it to a majority, and the locks make that linearizable.
+func (t *Transaction) lockLevel() quorum.Choice {
+	if t.ReadLevel.Level == quorum.Linear {
+		return atQuorum()
+	}
+	return t.ReadLevel
+}
+
+// majorityMeets reports whether rows at a majority meet the write level.
+func (t *Transaction) majorityMeets() bool {
+	l := t.WriteLevel.Level
+	return l != quorum.All && l != quorum.EachQuorum && l != quorum.LocalQuorum && (l <= 2 || l > quorum.MaxReplicas)
+}

@@ -1,0 +1,194 @@
+package cluster
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// spanGate lets this node's transactions over several slots take turns if they are known to share a key. They would otherwise take keys from
+// each other at the primaries. Writes that wait for the same turn run as one batch.
+//
+// Nothing depends on the gate but speed, so a transaction that has waited for long goes past it.
+type spanGate struct {
+	secret object.Secret
+	batch  func([]Op) (Op, int)                    // Options.Batch
+	cached func(name []byte) int64                 // dynamo.Options.Lifetime
+	run    func(op Op, members []*Span) (done int) // spanHost.run
+	wait   time.Duration
+
+	mu      sync.Mutex
+	waiting []*passenger    // in the order of their arrival
+	busy    map[uint64]bool // the keys of the transactions that run
+	wanted  map[uint64]bool // the keys of waiting
+}
+
+// passenger is a transaction at the gate.
+type passenger struct {
+	*Span
+	keys    []uint64
+	batches bool
+	turn    chan *group // the group that it is to run, or nil if it has run in another's batch or has to run by itself
+	done    bool        // it has its results. Set before turn gets nil
+}
+
+// group is the transactions that have one turn.
+type group struct {
+	op      Op
+	members []*passenger
+}
+
+const (
+	// maxGroup limits a batch. Each member may need round trips of its own, during which the keys of all members are locked.
+	maxGroup = 32
+	// maxMemberKeys and maxMemberBytes limit a member of a batch.
+	maxMemberKeys, maxMemberBytes = 64, 32 << 10
+)
+
+func (g *spanGate) newPassenger(s *Span) *passenger {
+	p := &passenger{Span: s, turn: make(chan *group, 1)}
+	keys := s.Op.Reads().Keys
+	if op, ok := s.Op.(span.Guesser); ok {
+		keys = slices.Concat(keys, op.Likely())
+	}
+	p.batches = g.batch != nil && s.Write && len(keys) <= maxMemberKeys && sizeOf(s.Op) <= maxMemberBytes
+	for _, k := range keys {
+		p.keys = append(p.keys, g.secret.KeyHash(k.Name)<<8|uint64(k.DB))
+		p.batches = p.batches && (g.cached == nil || g.cached(k.Name) == 0) // a cache's key gets its expiry too late for the next member
+	}
+	return p
+}
+
+// pass runs a transaction when it is its turn.
+func (g *spanGate) pass(s *Span) {
+	p := g.newPassenger(s)
+	if turn := g.await(p); turn != nil {
+		g.lead(turn)
+	}
+	if !p.done {
+		g.run(s.Op, []*Span{s})
+	}
+}
+
+func (g *spanGate) await(p *passenger) *group {
+	g.mu.Lock()
+	if g.busy == nil {
+		g.busy, g.wanted = make(map[uint64]bool), make(map[uint64]bool)
+	}
+	if !p.meets(g.busy) && !p.meets(g.wanted) {
+		p.mark(g.busy)
+		g.mu.Unlock()
+		return &group{p.Op, []*passenger{p}}
+	}
+	g.waiting = append(g.waiting, p)
+	p.mark(g.wanted)
+	g.mu.Unlock()
+	timer := time.NewTimer(g.wait)
+	defer timer.Stop()
+	for {
+		select {
+		case turn := <-p.turn:
+			return turn
+		case <-timer.C:
+			if g.leave(p) {
+				return nil
+			}
+			timer.Reset(g.wait) // it is in a batch, which may leave it out
+		}
+	}
+}
+
+// leave takes a transaction out of the queue, and reports whether it was there.
+func (g *spanGate) leave(p *passenger) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	i := slices.Index(g.waiting, p)
+	if i >= 0 {
+		g.waiting = slices.Delete(g.waiting, i, i+1)
+		g.nextTurnsLocked()
+	}
+	return i >= 0
+}
+
+// lead runs a group, and ends its turn. Members that the batch has left out wait again. After a failure each member runs by itself.
+func (g *spanGate) lead(turn *group) {
+	spans := make([]*Span, len(turn.members))
+	for i, p := range turn.members {
+		spans[i] = p.Span
+	}
+	done := 0
+	defer func() { // also after a panic, or the members would wait for ever
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		for i, p := range turn.members {
+			for _, k := range p.keys {
+				delete(g.busy, k)
+			}
+			if p.done = i < done; i > 0 && (p.done || done == 0) {
+				p.turn <- nil
+			}
+		}
+		if done > 0 {
+			g.waiting = slices.Insert(g.waiting, 0, turn.members[done:]...)
+		}
+		g.nextTurnsLocked()
+	}()
+	done = g.run(turn.op, spans)
+}
+
+// nextTurnsLocked gives a turn to each waiting transaction whose keys are neither busy nor wanted by an earlier one.
+func (g *spanGate) nextTurnsLocked() {
+	clear(g.wanted)
+	for i := 0; i < len(g.waiting); {
+		p := g.waiting[i]
+		if p.meets(g.busy) || p.meets(g.wanted) {
+			p.mark(g.wanted)
+			i++
+			continue
+		}
+		turn := g.groupLocked(p, g.waiting[i+1:])
+		for _, member := range turn.members {
+			member.mark(g.busy)
+		}
+		g.waiting = slices.DeleteFunc(g.waiting, func(o *passenger) bool { return slices.Contains(turn.members, o) })
+		p.turn <- turn
+	}
+	if len(g.waiting)+len(g.busy) == 0 {
+		g.busy, g.wanted = nil, nil // a large transaction leaves no large maps
+	}
+}
+
+// groupLocked returns the group of a transaction, with the later ones that share a key with it and can join it.
+func (g *spanGate) groupLocked(first *passenger, later []*passenger) *group {
+	members, ops := []*passenger{first}, []Op{first.Op}
+	if first.batches && len(later) > 0 {
+		keys := make(map[uint64]bool)
+		first.mark(keys)
+		for _, p := range later {
+			same := p.ReadLevel == first.ReadLevel && p.WriteLevel == first.WriteLevel && p.Limits == first.Limits
+			if p.batches && same && len(members) < maxGroup && p.meets(keys) && !p.meets(g.busy) && !p.meets(g.wanted) {
+				members, ops = append(members, p), append(ops, p.Op)
+				p.mark(keys)
+			}
+		}
+	}
+	if len(ops) > 1 {
+		if all, n := g.batch(ops); n > 1 {
+			return &group{all, members[:n]}
+		}
+	}
+	return &group{first.Op, members[:1]}
+}
+
+func (p *passenger) meets(keys map[uint64]bool) bool {
+	return len(keys) > 0 && slices.ContainsFunc(p.keys, func(k uint64) bool { return keys[k] })
+}
+
+func (p *passenger) mark(keys map[uint64]bool) {
+	for _, k := range p.keys {
+		keys[k] = true
+	}
+}

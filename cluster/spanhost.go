@@ -1,0 +1,142 @@
+package cluster
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// spanHost is the node as the coordinator of transactions over several slots.
+type spanHost struct {
+	node    *Node
+	ctx     context.Context // ends when the node stops
+	opts    *dynamo.Options
+	allowed func() bool // Options.Spans
+	gate    spanGate
+	stats   spanStats
+	calls   sync.Pool // of *Call
+
+	mu        sync.Mutex
+	resolving map[object.Stamp]bool // the entries that a goroutine resolves
+}
+
+var _ span.Host = (*spanHost)(nil)
+
+// spanStats are the counters of Stats.Spans and Stats.SpanRetries.
+type spanStats struct{ runs, retries atomic.Uint64 }
+
+func (s *spanStats) add(t *span.Transaction) {
+	s.runs.Add(1)
+	s.retries.Add(uint64(t.Attempts - 1))
+}
+
+// Run implements span.Host.
+func (h *spanHost) Run(steps []*span.Call) { h.finish(steps, h.start(steps)) }
+
+// postWindow is how many calls that nobody waits for are under way at once, for one transaction.
+const postWindow = 256
+
+// Post implements span.Host.
+func (h *spanHost) Post(steps []*span.Call) {
+	first := min(len(steps), postWindow)
+	calls := h.start(steps[:first])
+	h.node.done.Go(func() {
+		h.finish(steps[:first], calls)
+		for some := range slices.Chunk(steps[first:], postWindow) {
+			if h.ctx.Err() == nil {
+				h.Run(some)
+			}
+		}
+	})
+}
+
+func (h *spanHost) start(steps []*span.Call) []*Call {
+	calls := make([]*Call, len(steps))
+	for i, s := range steps {
+		c, ok := h.calls.Get().(*Call)
+		if !ok {
+			c = new(Call)
+		}
+		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
+		h.node.Start(c)
+		calls[i] = c
+	}
+	return calls
+}
+
+func (h *spanHost) finish(steps []*span.Call, calls []*Call) {
+	h.node.Finish(calls)
+	for i, c := range calls {
+		if steps[i].Err = c.Err; c.Err == nil {
+			c.Reset()
+			h.calls.Put(c)
+		}
+	}
+}
+
+// Sleep implements span.Host.
+func (h *spanHost) Sleep(d Time) bool {
+	select {
+	case <-h.ctx.Done():
+		return false
+	case <-time.After(time.Duration(d)):
+		return true
+	}
+}
+
+// Time implements span.Host.
+func (h *spanHost) Time() Time { return h.node.Time() }
+
+// Now implements span.Host.
+func (h *spanHost) Now() object.HLC { return h.node.clock.Read() }
+
+// Tick implements span.Host.
+func (h *spanHost) Tick(above object.HLC, n int) (object.HLC, bool) {
+	clock := h.node.clock
+	if above > clock.Latest() && clock.Observe(above) != nil {
+		return 0, false
+	}
+	if !clock.HasRoom(clock.Physical()) && h.node.awaitRoom(h.Time()+h.node.timeout) != nil {
+		return 0, false
+	}
+	return clock.Tick(clock.Physical(), n)
+}
+
+// Random implements span.Host.
+func (h *spanHost) Random() uint64 { return rand.Uint64() }
+
+// maxResolving is how many entries are resolved at once. The partitions report the other entries again.
+const maxResolving = 256
+
+// resolve handles a dynamo.EventDoubt. It does not wait.
+func (h *spanHost) resolve(e *wire.Entry) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.ctx.Err() != nil || h.resolving[e.Stamp] || len(h.resolving) >= maxResolving && !h.node.alone.Load() {
+		return
+	}
+	if h.resolving == nil {
+		h.resolving = make(map[object.Stamp]bool)
+	}
+	h.resolving[e.Stamp] = true
+	h.node.done.Go(func() {
+		// A standalone node has no ticks, so nothing reports the entry again.
+		for err := span.Resolve(h, e); err != nil && h.Sleep(resolvePause) && h.node.alone.Load(); {
+			err = span.Resolve(h, e)
+		}
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.resolving, e.Stamp)
+	})
+}
+
+// resolvePause is the least time between two tries to resolve an entry.
+const resolvePause = 50 * dynamo.Millisecond
