@@ -71,58 +71,6 @@ func (r *Request) linear() bool {
 	return r.ReadLevel.Level == quorum.Linear
 }
 
-// needsRegister reports whether a request is a transaction by its own nature.
-func needsRegister(en *env, r *Request, reads *object.ReadSet) (bool, error) {
-	if r.spanStep() != nil {
-		return true, nil
-	}
-	if !r.linear() && (!r.Atomic || !en.place.exclusive(r)) || reads.Flush != 0 {
-		return false, nil
-	}
-	if en.opts.Registers != nil && en.opts.Registers() {
-		return true, nil
-	}
-	if r.linear() {
-		return false, ErrOlderMembers
-	}
-	return false, nil
-}
-
-// guardOf returns what replicas check before their rows count for an operation.
-func guardOf(en *env, op *operation) wire.Guard {
-	switch {
-	case op.txn.ticket != nil:
-		return wire.GuardBallot
-	case en.opts.Registers == nil || op.choice.Sloppy || !op.choice.Level.Majority(en.place.least):
-		return wire.GuardNone
-	case op.req.Aside:
-		return wire.GuardLeases
-	}
-	return wire.GuardEntries
-}
-
-// meetsTransaction reports whether a plain operation has to run as a transaction, because of what this node knows of its keys.
-//
-// A write below QUORUM waits only for this node's own transactions. Both would take the next number of the same counter, sibling or stream.
-func meetsTransaction(co *coordinator, op *operation) bool {
-	if co.voter.acceptor == nil && co.ops.txns == nil || op.txn.ticket != nil || op.from == fromHints {
-		return false
-	}
-	keys := op.reads.Keys
-	if op.write && (co.voter.lockedByOwn(keys) || co.ops.txns != nil && co.ops.txns.queue.contested(co.opts.Secret, keys)) {
-		return true
-	}
-	guard := guardOf(co.env, op)
-	return guard != wire.GuardNone && (co.voter.locked(keys) || guard == wire.GuardLeases && co.voter.acceptor != nil && co.voter.acceptor.Linear())
-}
-
-// divert begins a plain operation again as a transaction.
-func (tx *transactions) divert(now Time, op *operation) {
-	tx.stats.Diverted++
-	op.req.register = decidedHere
-	tx.co.beginAgain(now, op)
-}
-
 // lockedOut handles a replica that has answered a Read with StatusLocked.
 func (tx *transactions) lockedOut(now Time, op *operation) {
 	switch {
