@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -244,8 +245,24 @@ func clusterSettings() []Setting {
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
 			Name: "plain-transactions", Group: groupCluster, Runtime: true,
-			Doc:   "Replicate `MULTI`, scripts, writes of several keys and the writes of one-slot databases like any other write, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, and its client can get `TIMEOUT`. The setting applies to the clients of this node, and has no effect at `LINEAR`.",
+			Doc:   "Replicate `MULTI`, scripts, writes of several keys and the writes of one-slot databases like any other write, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, and its client can get `TIMEOUT`. It also implies `multi-by-slot`. An operation over several slots that cannot be split still uses Paxos. The setting applies to the clients of this node, and has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
+		}, {
+			Name: "multi-by-slot", Group: groupCluster, Runtime: true,
+			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. That is faster, and a slot that is down does not stop the other slots. But only the part in each slot is atomic. The setting applies to the clients of this node, and has no effect at `LINEAR`.",
+			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
+		}, {
+			Name: "transaction-max-keys", Group: groupCluster, Runtime: true,
+			Doc:   "How many keys a [transaction over several slots](transactions.md#limits) may touch. A transaction that touches more returns an error, and writes nothing.",
+			codec: integer(1, 10_000_000, func(c *Config) *int { return &c.TransactionKeys }),
+		}, {
+			Name: "transaction-max-bytes", Group: groupCluster, Unit: "bytes", Runtime: true,
+			Doc:   "How many bytes a transaction over several slots may read and write. A transaction that needs more returns an error, and writes nothing.",
+			codec: size(1024, 1*gb, func(c *Config) *int64 { return &c.TransactionBytes }),
+		}, {
+			Name: "transaction-max-time", Group: groupCluster, Runtime: true,
+			Doc:   "How long a transaction over several slots may take, with its retries and its waits for locked keys. Then it returns an error, and writes nothing.",
+			codec: duration("a duration from 10ms to 1h, such as 30s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.TransactionTime }),
 		}, {
 			Name: "keyspaces", Group: groupCluster,
 			Doc:   "Rules by key prefix: consistency levels, `cache`, and `conflict`, which is `lww` or `siblings`. Only the rule with the longest matching prefix applies. Give all nodes the same list: the node that the client asks looks up the level, and the node that runs a write looks up `conflict`. See [which level counts](consistency.md#which-level-counts).",

@@ -113,6 +113,12 @@ type Config struct {
 	CommandTimeout   time.Duration // a client whose unfinished command comes in at less than 1 KB/s for so long is closed
 
 	PlainTransactions bool // MULTI and scripts below LINEAR run without the register
+	MultiBySlot       bool // MULTI below LINEAR runs slot by slot
+
+	// The limits of a transaction over several slots.
+	TransactionKeys  int
+	TransactionBytes int64
+	TransactionTime  time.Duration
 
 	OperationTimeout time.Duration // an operation not finished by then is answered with an error
 	CloseOnTimeout   bool          // close the connection in place of a TIMEOUT reply
@@ -180,6 +186,9 @@ func Default() Config {
 		StreamNodeEntries:       100,
 		StreamNodeBytes:         4096,
 		HLLSparseBytes:          3000,
+		TransactionKeys:         100_000,
+		TransactionBytes:        256 * mb,
+		TransactionTime:         30 * time.Second,
 		OperationTimeout:        800 * time.Millisecond,
 		ClockMaxDrift:           5 * time.Second,
 		HintsMaxBytes:           Auto,

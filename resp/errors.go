@@ -69,8 +69,6 @@ const (
 // Databases and the cluster port.
 const (
 	ErrDBIndex         Error = "ERR DB index is out of range"
-	ErrMoveCluster     Error = "ERR MOVE is not allowed in cluster mode"
-	ErrCopyDBCluster   Error = "ERR Copying to another database is not allowed in cluster mode"
 	ErrClusterDisabled Error = "ERR This instance has cluster support disabled"
 	ErrCrossSlot       Error = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrSlotOnly        Error = "ERR Invalid slot"                   // CLUSTER COUNTKEYSINSLOT

@@ -157,8 +157,6 @@ func TestClusterErrorsEqualRedis(t *testing.T) {
 		r.do("DEBUG", "SLEEP", "0.1")
 	}
 	errorCase{ErrCrossSlot, "MGET a b", ""}.run(t, r)
-	errorCase{ErrMoveCluster, "MOVE k 0", ""}.run(t, r)
-	errorCase{ErrCopyDBCluster, "COPY {k}1 {k}2 DB 1", ""}.run(t, r)
 }
 
 // protocolError sends bytes over a connection of their own and wants one error

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -26,8 +27,8 @@ type adminState struct {
 }
 
 // observe records a command for SLOWLOG and LATENCY if it took long.
-func (s *session) observe(c *resp.Command, args [][]byte, took time.Duration) {
-	threshold := s.srv.live.Load().LatencyThreshold
+func (s *session) observe(q slowCommand, took time.Duration) {
+	c, threshold := q.e.cmd, s.srv.live.Load().LatencyThreshold
 	if threshold > 0 && took >= threshold {
 		event := stats.EventCommand
 		if c.Is(resp.Fast) {
@@ -36,8 +37,8 @@ func (s *session) observe(c *resp.Command, args [][]byte, took time.Duration) {
 		s.srv.admin.latency.Add(event, time.Now(), took)
 	}
 	if s.srv.slowlog.Slow(took) && !c.Is(resp.SkipSlowlog) {
-		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName()}
-		s.srv.slowlog.Add(e, redactArgs(c, args))
+		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName(), Partitions: q.partitions}
+		s.srv.slowlog.Add(e, redactArgs(c, q.args))
 	}
 }
 
@@ -52,21 +53,28 @@ func (s *Server) runID() string {
 	return hex.EncodeToString(sum[:20])
 }
 
+// slowCommand is a command that may have been slow.
+type slowCommand struct {
+	queued
+	partitions int // of its spanning transaction; 0 if it had none
+}
+
 // observeSlow reports commands that ran together to SLOWLOG and LATENCY. Only their total time is known. If the average command
-// exceeded the limit, it reports all of them, otherwise only the one with the most arguments, which was probably the slow one.
-func (s *session) observeSlow(cmds []queued, took int64) {
-	var longest queued
+// exceeded the limit, it reports all of them. Otherwise it reports the one that was probably slow: the one with the most partitions, and
+// among those with the most arguments.
+func (s *session) observeSlow(cmds []slowCommand, took int64) {
+	var longest slowCommand
 	for _, q := range cmds {
 		switch each := took / int64(len(cmds)); {
 		case q.e == nil: // refused or queued
 		case s.srv.slow(each):
-			s.observe(q.e.cmd, q.args, time.Duration(each))
-		case len(q.args) > len(longest.args):
+			s.observe(q, time.Duration(each))
+		case cmp.Or(q.partitions-longest.partitions, len(q.args)-len(longest.args)) > 0:
 			longest = q
 		}
 	}
 	if longest.e != nil {
-		s.observe(longest.e.cmd, longest.args, time.Duration(took))
+		s.observe(longest, time.Duration(took))
 	}
 }
 

@@ -24,12 +24,13 @@ type blocking struct {
 // blockingPop is BLPOP or one of its variants. It runs as an ordinary pop. If that finds nothing it waits for its turn at one of the keys,
 // and pops from that key, until its time is up. Nothing else is kept anywhere, so a client that goes takes nothing with it.
 //
-// In a cluster, keys of several slots are popped one at a time from the start, in the order of the arguments.
+// In a cluster and below LINEAR, keys of several slots are popped one at a time from the start, in the order of the arguments. A move between two
+// slots is a spanning transaction, which begins only if the source exists.
 type blockingPop struct {
 	blocking
 	awaited command.Awaited
 	linear  bool // it is at LINEAR
-	apart   bool // no operation can have all its keys
+	apart   bool // its keys are in several slots of a cluster, and it looks at them one by one
 }
 
 const (
@@ -77,8 +78,15 @@ func (b *blockingPop) first() bool {
 		b.awaited = command.AwaitedBy(op)
 		slot, one := s.slotOf(op)
 		b.linear = s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot).Linear(true)
-		if b.apart = !one && !s.ring.Standalone() && !b.awaited.Moves; b.apart {
+		if !one && !s.ring.Standalone() {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
+			if spans(s) {
+				b.apart = !b.linear && !command.OverLimit(op)
+			} else {
+				b.apart = !b.awaited.Moves
+			}
+		}
+		if b.apart {
 			return b.popFirstOf(indexes(len(b.awaited.Keys)))
 		}
 	}
@@ -149,7 +157,7 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 func (b *blockingPop) retry(due []int) bool {
 	if b.linear && !b.apart && len(due) > 0 && len(b.awaited.Keys) > 1 {
 		b.run(b.e, b.args)
-		if bad := b.t.reply.Str; !b.t.wrongType() && bad != string(resp.ErrCrossSlot) { // the node may have ceased to be standalone
+		if bad := b.t.reply.Str; !b.t.wrongType() && bad != string(resp.ErrCrossSlot) { // a member of an older version may have joined
 			ends := b.ends(b.t)
 			for i := 0; i < len(due) && !ends; i++ {
 				b.empty(due[i])
@@ -181,9 +189,10 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 	return false
 }
 
-// existing returns those of several keys that may have an element. It reads them all at once, where pops would have to run one by one.
+// existing returns the keys that may have an element. It reads them all at once, where pops would have to run one by one,
+// or a move would lock its keys.
 func (b *blockingPop) existing(keys []int) []int {
-	if len(keys) < 2 || b.linear { // the read level may be lower, and miss an element
+	if len(keys) < 2 && !(b.apart && b.awaited.Moves) || b.linear { // the read level may be lower, and miss an element
 		return keys
 	}
 	name := []byte("exists")
@@ -287,7 +296,7 @@ func (t *step) dropParts() {
 func (t *step) give(reply resp.Value) {
 	t.dropParts()
 	t.call.Reset()
-	t.op, t.joint, t.reply = nil, nil, reply
+	t.op, t.joint, t.reply, t.partitions = nil, nil, reply, 0
 }
 
 // blockState shows other clients whether a connection is blocked, and lets CLIENT UNBLOCK end its wait.

@@ -86,7 +86,7 @@ func TestWaitersOverSeveralSlots(t *testing.T) {
 		pop.want(`["low" "l"]`, "BLPOP", "high", "low", "z", "0")
 		pop.want(`["z" "m" "1"]`, "BZPOPMIN", "none", "z", "0")
 		pop.want("nilarray", "BZMPOP", "0.01", "2", "none", "z", "MIN")
-		pop.want("-"+string(resp.ErrCrossSlot), "BLMOVE", "high", "low", "LEFT", "LEFT", "0")
+		pop.want("nilarray", "BLMOVE", "high", "low", "LEFT", "LEFT", "0.01")
 	}
 	queues := make([]string, 300)
 	for i := range queues {

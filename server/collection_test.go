@@ -93,11 +93,11 @@ func TestCollectionsOverNodes(t *testing.T) {
 			SUNIONSTORE {%}z {%}x {%}y -> :4
 			SUNIONSTORE {%}z {%}x -> :3
 			SMEMBERS {%}z -> ["1" "2" "3"]
-			SINTER {%}x %z -> `+crossSlotReply+`
-			SUNION {%}x %z -> `+crossSlotReply+`
-			SDIFFSTORE {%}x %z -> `+crossSlotReply+`
-			SINTERCARD 2 {%}x %z -> `+crossSlotReply+`
-			SMOVE {%}x %z 1 -> `+crossSlotReply+`
+			SINTER {%}x %z -> ["3"]
+			SUNION {%}x %z -> ["1" "2" "3"]
+			SDIFFSTORE %d {%}x %z -> :2
+			SINTERCARD 2 {%}x %z -> :1
+			SMOVE %d {%}y 1 -> :1
 			RENAME {%}x {%}r -> OK
 			SMEMBERS {%}r -> ["1" "2" "3"]
 			SCARD {%}r -> :3
@@ -111,8 +111,8 @@ func TestCollectionsOverNodes(t *testing.T) {
 			SMEMBERS %z -> QUEUED
 			EXEC -> [:1 :1 :2 :2 :1 :1 ["5"]]
 			MULTI -> OK
-			SINTER {%}r %z -> `+crossSlotReply+`
-			EXEC -> -EXECABORT Transaction discarded because of previous errors.
+			SINTER {%}r %z -> QUEUED
+			EXEC -> [[]]
 			WATCH %h -> OK
 			HSET %h f 2 -> :0
 			MULTI -> OK

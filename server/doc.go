@@ -12,15 +12,18 @@
 // several nodes and the client has not selected a database other than 0, otherwise in plain mode (session.turn). CLUSTER is always
 // answered on the cluster port.
 //
-// On a node that is alone on its ring, an operation or a transaction on keys in several slots is atomic (startJoint). On a ring of
-// several nodes it is split or refused:
+// # Keys in several slots
 //
-//	                                plain mode      cluster mode
-//	MGET MSET DEL UNLINK            split           split            one atomic part for each slot, run in the order in which the
-//	EXISTS TOUCH                                                     slots first appear; the replies follow the arguments
-//	MULTI                           split           CROSSSLOT
-//	WATCH and its transaction,      CROSSSLOT       CROSSSLOT
-//	MSETNX RENAME COPY
+// On a standalone node, an operation on keys in several slots is a joint operation (startJoint). In a cluster it is a spanning
+// transaction, which the client's node coordinates (runSpan). Both are atomic. Some commands are split instead, into one atomic part for
+// each slot. The parts run in the order in which the slots first appear, and the replies follow the arguments.
+//
+//	MGET MSET DEL UNLINK EXISTS TOUCH    split below LINEAR (runsBySlot)
+//	BLPOP and its variants               key by key below LINEAR (blockingPop)
+//	MULTI XREAD XREADGROUP               split below QUORUM, or by a setting (maySplit); MULTI only if it is divisible
+//
+// While a member is too old for spanning transactions, a cluster splits these commands at every level, and answers all others with
+// CROSSSLOT.
 //
 // # Levels
 //
@@ -33,7 +36,7 @@
 // A topology.Topology says which keys this node serves and what clients are told of the ring. It is immutable, and a batch of
 // commands uses only one.
 //
-//   - In cluster mode, a command on a key of which this node is no replica is answered with MOVED. Clients with an old map also get a
+//   - In cluster mode, a command on one slot of which this node is no replica is answered with MOVED. Clients with an old map also get a
 //     MOVED now and then for keys that this node could serve (nudge).
 //   - The node forwards all other operations that another node must run: in plain mode those on keys of which this node is no replica,
 //     and in both modes writes of keys whose primary is another node. The step encodes the operation (cluster.ForwardedOp), and

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
@@ -13,20 +12,20 @@ import (
 // execution is one EXEC. The queue is cut into segments. A segment is a run of operations on keys, together with commands between
 // them that neither see nor change keys (PING, SELECT ...), or a single other command (INFO, DBSIZE, FLUSHALL ...).
 //
-// On a node that is alone on its ring a segment is one atomic operation. On a ring of several nodes only the part of a segment
-// that concerns one slot is atomic. On the cluster port a transaction has one slot only.
+// A segment is one atomic operation. The exception is a transaction that runs slot by slot (see maySplit): there only the part of a
+// segment that concerns one slot is atomic.
 type execution struct {
 	s       *session
 	queue   []queued
 	plans   []plan
 	replies []result
 	watched []command.Watched
-	slot    object.Slot // the slot of watched
-	alone   bool        // the node is alone on its ring
-	joined  bool        // the node was alone when the transaction began, but is not now
-	stopped bool        // the node ceased to be alone while the transaction ran
-	linear  bool        // it is at LINEAR, so all its operations are in the first segment
-	begun   bool        // a segment or a write has run, so maxmemory refuses no later part
+	slots   slotSet // of the operations and the watched keys
+	alone   bool    // the node is alone on its ring
+	joined  bool    // the node was standalone when the transaction began, but is not now
+	bySlot  bool    // it runs slot by slot
+	linear  bool    // it is at LINEAR, so all its operations are in the first segment
+	begun   bool    // a segment or a write has run, so maxmemory refuses no later part
 }
 
 // result is the reply to one command. If that is an error of the node, known says what is known of the outcome.
@@ -34,11 +33,12 @@ type result struct {
 	reply resp.Value
 	known outcome
 	lost  bool // the reply is an error of the node
+	// partitions is how many the command's spanning transaction has touched; 0 if it had none.
+	partitions int
 }
 
-// group holds the operations of a segment on one slot.
+// group holds the operations of a segment that run as one.
 type group struct {
-	slot  object.Slot
 	ops   []command.Op
 	from  []command.Invocation // the commands that ops were made from
 	dst   []*result            // where the replies to ops go
@@ -52,9 +52,9 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if !s.tx.open {
 		return resp.ErrExecNoMulti.Value()
 	}
-	x := execution{s: s, queue: s.tx.queue, watched: s.tx.watched, slot: s.tx.slot, alone: s.ring.Standalone()}
-	x.joined = !x.alone && (s.tx.alone || s.tx.wide)
-	failed, wide := s.tx.failed, s.tx.wide
+	x := execution{s: s, queue: s.tx.queue, watched: s.tx.watched, alone: s.ring.Standalone()}
+	x.joined = s.tx.alone && !x.alone
+	failed := s.tx.failed
 	s.tx.close()
 	if s.srv.node.Evictor().Full() && slices.ContainsFunc(x.queue, func(q queued) bool { return q.e.cmd.Is(resp.DenyOOM) }) {
 		return command.ErrTransactionOOM.Value()
@@ -65,12 +65,14 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if failed {
 		x.watched = nil // the transaction will not run, so there is nothing to compare
 	}
-	if wide && !x.alone {
-		return errJoined.Value()
-	}
 	x.replies = make([]result, len(x.queue))
 	if bad := x.prepare(); bad != "" {
 		return bad.Value()
+	}
+	if x.slots.any && !x.slots.several {
+		if to := s.redirect(x.slots.first, false); to != "" {
+			return to.Value()
+		}
 	}
 	if failed { // a Redis Cluster checks the slots first
 		return resp.ErrExecAbort.Value()
@@ -83,7 +85,11 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 		x.showMonitors()
 		x.account()
 		if took := s.srv.nanos() - s.pipe.since; s.srv.slow(took) {
-			s.observeSlow(x.queue, took) // as in Redis, EXEC itself is not logged
+			cmds := make([]slowCommand, len(x.queue))
+			for i, q := range x.queue {
+				cmds[i] = slowCommand{q, x.replies[i].partitions}
+			}
+			s.observeSlow(cmds, took) // as in Redis, EXEC itself is not logged
 		}
 	}
 	return reply
@@ -94,13 +100,7 @@ func (x *execution) run() resp.Value {
 	for i := 0; i < len(x.queue); {
 		end := x.segment(i)
 		x.track(i, end)
-		switch abort, ok := x.runGroups(x.groups(i, end)); {
-		case x.stopped && i > 0: // earlier segments were done already
-			for j := i; j < len(x.queue); j++ {
-				x.replies[j].reply, x.replies[j].lost = abort, true
-			}
-			return x.reply()
-		case !ok:
+		if abort, ok := x.runGroups(x.groups(i, end)); !ok {
 			return abort
 		}
 		x.finishSegment(i, end)
@@ -143,19 +143,13 @@ func (x *execution) checkLinear() resp.Error {
 	if len(s.srv.rules) == 0 && !s.levels.force.Linear(true) && !s.levels.force.Linear(false) {
 		return ""
 	}
-	var keys []object.KeyRef
-	write, last := false, 0
+	last := 0
 	for i := range x.plans {
-		eachOp(x.plans[i].op, x.plans[i].parts, func(op command.Op) {
-			if op != nil {
-				keys, write, last = append(keys, op.Reads().Keys...), write || x.queue[i].e.write, i
-			}
-		})
+		if x.plans[i].onKeys() {
+			last = i
+		}
 	}
-	for _, w := range x.watched {
-		keys = append(keys, w.Key)
-	}
-	x.linear = s.levels.forKeys(s.srv.rules, s.ring, keys, 0).Linear(write)
+	x.linear = s.levels.forKeys(s.srv.rules, s.ring, x.keys(), 0).Linear(x.writes())
 	for _, q := range x.queue[:last] {
 		if x.linear && x.divides(q.e) {
 			return resp.ExecAborted("at LINEAR, '" + q.e.cmd.Name + "' must come after all commands on keys")
@@ -164,18 +158,18 @@ func (x *execution) checkLinear() resp.Error {
 	return ""
 }
 
-// groups joins the operations of a segment by slot, in the order in which the slots first appear. On a node that is alone they
-// are one group.
+// groups returns the operations of a segment as one group. If the transaction runs slot by slot, it returns one group for each slot, in
+// the order in which the slots first appear.
 func (x *execution) groups(from, to int) []*group {
 	var all []*group
 	index := make(map[object.Slot]*group)
 	add := func(slot object.Slot, op command.Op, from command.Invocation, write bool, dst *result) {
-		if x.alone {
+		if !x.bySlot {
 			slot = 0
 		}
 		g := index[slot]
 		if g == nil {
-			g = &group{slot: slot}
+			g = new(group)
 			index[slot] = g
 			all = append(all, g)
 		}
@@ -210,13 +204,17 @@ func (x *execution) runGroups(groups []*group) (abort resp.Value, ok bool) {
 		if !guarded {
 			return abort, true
 		}
-		groups = []*group{{slot: x.slot}}
+		groups = []*group{{}}
 	}
 	whole := guarded || len(groups) == 1 && (len(groups[0].ops) == len(x.queue) || x.linear)
+	first := !x.begun && len(groups) == 1
 	calls := make([]*cluster.Call, 0, len(groups))
 	for i, g := range groups {
-		x.start(g)
-		calls = append(calls, &g.step.call)
+		if x.start(g) {
+			calls = append(calls, &g.step.call)
+		}
+		// The error of a transaction over several slots may say that nothing was written. Then nothing may be published either.
+		whole = whole || first && (x.slots.several && !x.bySlot || g.step.spanned())
 		if g.step.call.Pending() || g.step.reply.IsError() || guarded && i == 0 {
 			// The next slot begins only after this one is done, and not at all if a watched key has changed or maxmemory has refused it.
 			x.s.srv.node.Finish(calls)
@@ -241,10 +239,10 @@ func (x *execution) runGroups(groups []*group) (abort resp.Value, ok bool) {
 	return abort, true
 }
 
-// start begins the operation of one group.
-func (x *execution) start(g *group) {
+// start begins the operation of one group. It reports whether the group's call has to be finished.
+func (x *execution) start(g *group) (started bool) {
 	t := &g.step
-	op, one := command.NewTransaction(g.ops, x.watched), true
+	op := command.NewTransaction(g.ops, x.watched)
 	t.body = &multiBody{commands: g.from, watched: x.watched}
 	script, scripted := command.Inner(op).(*command.Program)
 	options := command.Options{Admission: command.AdmitWhole}
@@ -256,33 +254,33 @@ func (x *execution) start(g *group) {
 	}
 	options.Apply(op)
 	t.body, x.begun = x.s.srv.withOptions(t.body, options), x.begun || g.write
-	if x.alone {
-		g.slot, one = x.s.slotOf(op)
-		if scripted {
-			script.SetReach(command.ReachMore)
-			one = one && !script.NeedsAll()
-		}
+	slot, one := x.s.slotOf(op)
+	if x.alone && scripted {
+		script.SetReach(command.ReachMore)
+		one = one && !script.NeedsAll()
 	}
-	x.s.ready(t, op, g.slot, g.write)
+	x.s.ready(t, op, slot, g.write)
 	x.watched = nil
 	if !one {
-		x.s.runJoint(t)
-		return
+		runAcross(x.s, t, x.alone)
+		return false
 	}
 	if x.s.srv.crowded() {
 		t.call.Err = errWaiting
-		return
+		return false
 	}
 	x.s.srv.node.Start(&t.call)
 	if scripted && !t.call.Pending() && script.Elsewhere() {
-		x.s.runJoint(t)
-		return
+		x.s.srv.node.Finish([]*cluster.Call{&t.call})
+		runAcross(x.s, t, x.alone)
+		return false
 	}
 	if t.call.Pending() {
 		for _, c := range g.from {
 			x.s.wait(argBytes(c.Args))
 		}
 	}
+	return true
 }
 
 // settle takes the result of a group. whole means that a failure of this group is one of the whole transaction, because nothing
@@ -297,10 +295,6 @@ func (x *execution) settle(g *group, whole bool) (abort resp.Value, ok bool) {
 		kind = indexWrite
 	}
 	x.s.srv.levels[kind][t.level].latency.Add(1, x.s.srv.nanos()-x.s.pipe.since)
-	if errors.Is(t.call.Err, cluster.ErrNotAlone) {
-		x.stopped = true
-		return errJoined.Value(), false
-	}
 	if err := t.call.Err; err != nil {
 		bad, known := x.s.failed(err, kind, t.level)
 		if whole {
@@ -320,7 +314,7 @@ func (x *execution) settle(g *group, whole bool) (abort resp.Value, ok bool) {
 		return errBadReply.Value(), false
 	}
 	for i, dst := range g.dst {
-		dst.reply = t.reply.Elems[i]
+		dst.reply, dst.partitions = t.reply.Elems[i], t.partitions
 	}
 	return abort, true
 }
@@ -332,7 +326,7 @@ func (x *execution) finishSegment(from, to int) {
 		if x.plans[i].parts != nil {
 			x.replies[i].reply = x.plans[i].parts.gather()
 		}
-		eachOp(x.plans[i].op, x.plans[i].parts, x.s.tracking.done)
+		x.s.tracking.done(x.plans[i].op, x.plans[i].parts, x.replies[i].partitions > 0)
 		command.Conclude(x.plans[i].done)
 		r := &x.replies[i].reply
 		if q.e.run == nil || r.IsError() { // the user may have lost the right to it

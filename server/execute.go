@@ -270,8 +270,10 @@ func (s *session) runOperation(t *step) {
 	case one:
 		s.start(t, op, slot, t.e.write)
 	case s.ring.Standalone() && s.startJoint(t, op):
-	case t.e.split != command.SplitNone:
+	case runsBySlot(s, t.e, op.Reads().Keys):
 		s.scatter(t)
+	case spans(s):
+		runSpan(s, t, op, t.e.write)
 	default:
 		t.reply = resp.ErrCrossSlot.Value()
 	}

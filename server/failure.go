@@ -57,7 +57,10 @@ func errorWords(err error, storeError func(error) (resp.Error, bool)) (resp.Erro
 	var coded resp.Error
 	var level *cluster.LevelError
 	var keyLevel *cluster.KeyLevelError
+	var limit *cluster.SpanLimitError
 	switch {
+	case errors.As(err, &limit):
+		return limitError(limit), true
 	case errors.As(err, &keyLevel):
 		return resp.Error("ERR " + keyLevel.Error()), true
 	case errors.Is(err, cluster.ErrOlderMembers):
@@ -65,7 +68,7 @@ func errorWords(err error, storeError func(error) (resp.Error, bool)) (resp.Erro
 	case errors.As(err, &level):
 		return resp.Error("ERR " + level.Error()), true
 	case errors.Is(err, cluster.ErrNotAlone):
-		return resp.ErrCrossSlot, true // from now on the ring has several nodes, which refuse such commands
+		return resp.ErrCrossSlot, true // the node is in a cluster now, and a member is too old for spanning transactions
 	case errors.Is(err, errWaiting):
 		return resp.Overloaded("the room for commands that wait for other nodes"), true
 	case errors.Is(err, cluster.ErrOverloaded):

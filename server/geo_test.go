@@ -123,7 +123,8 @@ func TestGeoSearchAfterWrites(t *testing.T) {
 		}
 		other.do("GEOADD", "{c}map", "0", "0", "m1", "0", "0", "m2", "0", "0", "new")
 	}
-	other.wantError("CROSSSLOT", "GEORADIUS", "{c}map", "0", "0", "1", "km", "STORE", "{c}near", "STORE", "elsewhere")
+	other.want(":3", "GEORADIUS", "{c}map", "0", "0", "1", "km", "STORE", "{c}near", "STORE", "elsewhere")
+	other.want(":3", "ZCARD", "elsewhere")
 }
 
 // A search at QUORUM finds a member that its own node has missed, also in a set that is small enough to be one row.

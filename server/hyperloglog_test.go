@@ -73,5 +73,5 @@ func TestHyperLogLogAfterSplit(t *testing.T) {
 	left.want(all, "PFCOUNT", cart) // the newer value wins against a string that is no HyperLogLog
 	left.addSiblings(cart, "text")
 	left.wantError("WRONGTYPE", "PFCOUNT", cart)
-	left.wantError("CROSSSLOT", "PFCOUNT", "{k}read", "elsewhere")
+	left.want(all, "PFCOUNT", "{k}whole", "elsewhere")
 }

@@ -189,6 +189,9 @@ func (r *infoReport) rondo() {
 	}
 	r.Int("scattered_commands", s.totals.scattered.Load())
 	r.Int("transactions_over_slots", s.totals.splitMulti.Load())
+	spanning, partitions, _ := s.totals.spanned.Read()
+	r.Int("spanning_transactions", spanning)
+	r.Int("spanning_transaction_partitions", partitions)
 	r.Int("messages_lost", s.hub.exchange.Lost())
 	r.Int("acl_access_denied_auth", s.totals.deniedAuth.Load())
 	r.Int("acl_access_denied_cmd", s.totals.deniedRun.Load())

@@ -9,8 +9,8 @@ import (
 )
 
 // A node that is alone on its ring has all keys in one process. So it can run an operation or transaction on keys in several
-// slots as one joint operation, as atomic and isolated as in Redis. On a ring of several nodes such a command is split (scatter)
-// or refused.
+// slots as one joint operation, as atomic and isolated as in Redis. In a cluster such a command is a spanning transaction (runSpan),
+// or is split (scatter).
 
 // newJoint returns the joint operation of a step that is ready.
 func (t *step) newJoint(l command.Layout) *cluster.Joint {
@@ -24,8 +24,8 @@ func (t *step) newJoint(l command.Layout) *cluster.Joint {
 	return j
 }
 
-// startJoint starts the operation of a step on keys in several slots as a joint operation. It returns false if another node has
-// just joined the ring; then nothing was done.
+// startJoint starts the operation of a step on keys in several slots as a joint operation. If another node has just joined the
+// ring, it runs a spanning transaction instead. It returns false if that is not possible either; then nothing was done.
 func (s *session) startJoint(t *step, op command.Op) bool {
 	if len(s.pipe.pending) > 0 {
 		s.settle()
@@ -37,7 +37,11 @@ func (s *session) startJoint(t *step, op command.Op) bool {
 	if errors.Is(j.Err, cluster.ErrNotAlone) {
 		t.op = nil
 		t.call.Reset()
-		return false
+		if !spans(s) {
+			return false
+		}
+		runSpan(s, t, op, t.e.write)
+		return true
 	}
 	t.joint = j
 	s.taken(t)

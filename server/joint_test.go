@@ -63,10 +63,10 @@ func TestSeveralSlotsAtOnce(t *testing.T) {
 	}
 }
 
-// A transaction that began while the node was alone must run as one operation. After another node has joined, it either does so
-// or changes nothing.
+// A transaction that began while the node was alone must run as one operation. After a node without spanning transactions has joined, it
+// either does so or changes nothing.
 func TestJoinDuringTransaction(t *testing.T) {
-	const refused = "-" + string(errJoined)
+	const refused = crossSlotReply
 	for _, port := range []mode{clusterMode, plainMode} {
 		for _, c := range []struct {
 			name, before, queued, reply string

@@ -39,8 +39,9 @@ func (m serverMetrics) totals(w metricWriter) {
 	w.counter("auth_failures_total", "AUTH and HELLO with a wrong user or password.", t.deniedAuth.Load())
 	w.counter("access_denied_total", "Commands refused because their user may not run them.", t.deniedRun.Load())
 	w.counter("panics_total", "Commands that panicked.", t.panics.Load())
-	w.counter("scattered_commands_total", "Commands split over several slots on the forwarding port.", t.scattered.Load())
-	w.counter("split_transactions_total", "Transactions over several slots on the forwarding port.", t.splitMulti.Load())
+	w.counter("scattered_commands_total", "Commands that ran slot by slot.", t.scattered.Load())
+	w.counter("split_transactions_total", "MULTI transactions that ran slot by slot.", t.splitMulti.Load())
+	w.sizes("transaction_partitions", "Partitions that each transaction over several slots touched.", &t.spanned)
 	w.counter("moved_replies_total", "Commands of the cluster port answered with MOVED.", t.moved.Load())
 	w.counter("moved_nudges_total", "MOVED replies that only told a client of a change in the ring.", t.nudges.Load())
 
@@ -122,6 +123,11 @@ func (w metricWriter) counter(name, help string, n int64) {
 
 func (w metricWriter) gauge(name, help string, n int64) {
 	w.value(name, help, prometheus.GaugeValue, float64(n))
+}
+
+func (w metricWriter) sizes(name, help string, h *stats.Sizes) {
+	count, sum, upTo := h.Read()
+	w.ch <- prometheus.MustNewConstHistogram(w.desc(name, help), uint64(count), float64(sum), upTo)
 }
 
 // latency writes a histogram. Buckets below a microsecond and above half a minute are left out.

@@ -57,11 +57,12 @@ func migrateCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		ms = 1000
 	}
 	if slot, keyed, one := s.argsSlot(s.srv.table.named["migrate"], args); keyed && s.mode == clusterMode && !s.ring.Standalone() {
-		if !one {
+		if one {
+			if to := s.redirect(slot, false); to != "" {
+				return to.Value()
+			}
+		} else if !spans(s) {
 			return resp.ErrCrossSlot.Value()
-		}
-		if to := s.redirect(slot, false); to != "" {
-			return to.Value()
 		}
 	}
 	m := migration{MigrateOptions: options, s: s, target: migrateTarget{
@@ -136,7 +137,7 @@ func (m *migration) export(name []byte) resp.Error {
 
 // transact runs commands on a key as one transaction, provided that the key has its watched version.
 func (m *migration) transact(k *migratedKey, commands ...string) ([]resp.Value, resp.Error) {
-	x := execution{s: m.s, watched: k.watched, slot: k.slot, alone: m.s.ring.Standalone(), replies: make([]result, len(commands))}
+	x := execution{s: m.s, watched: k.watched, alone: m.s.ring.Standalone(), replies: make([]result, len(commands))}
 	for _, name := range commands {
 		x.queue = append(x.queue, queued{m.s.srv.table.named[name], [][]byte{[]byte(name), k.name}})
 	}

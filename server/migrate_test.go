@@ -17,6 +17,15 @@ func migrateTo(addr, key string, options ...string) []string {
 	return append([]string{"MIGRATE", host, port, key, "0", "60000"}, options...)
 }
 
+func TestMigrateSlotsAtTheClusterPort(t *testing.T) {
+	from, to := newTown(t, 5, 2).servers[0], newRig(t)
+	source := from.dial(from.cluster)
+	source.want("OK", "MSET", "a", "1", "b", "2", "c", "3", "d", "4")
+	source.want("OK", migrateTo(to.forward, "", "KEYS", "a", "b", "c", "d")...)
+	source.want(":0", "EXISTS", "a", "b", "c", "d")
+	to.dialAny().want(":4", "DBSIZE")
+}
+
 func TestMigrate(t *testing.T) {
 	for name, from := range map[string]*rig{"standalone": newRig(t), "ring": newTown(t, 4, 2).servers[0]} {
 		t.Run(name, func(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 // A database of one slot is a Redis of its own on a ring: whatever keys a command, a transaction or a script uses, it runs as one.
 func TestDatabaseOfOneSlot(t *testing.T) {
 	w := newTownBy(t, LayoutOf([]uint8{1, 12}), 5, 3)
-	const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot"
 	for i, r := range w.servers {
 		c, other := r.dial(r.forward), w.servers[(i+1)%5].dial(w.servers[(i+1)%5].forward)
 		other.want("OK", "SELECT", "1")
@@ -37,7 +36,7 @@ func TestDatabaseOfOneSlot(t *testing.T) {
 			{":2", "LPUSH l2 a b"},
 			{`["l2" "b"]`, "BLPOP l1 l2 1"},
 			{":8", "DBSIZE"}, // y z w v s1 s2 s3 l2
-			{crossSlot, "MOVE y 0"},
+			{":1", "COPY y y DB 0 REPLACE"},
 			{"OK", "SELECT 0"},
 			{"OK", "MULTI"},
 			{"QUEUED", "SELECT 12"},
@@ -45,9 +44,10 @@ func TestDatabaseOfOneSlot(t *testing.T) {
 			{"QUEUED", "SELECT 0"},
 			{"QUEUED", "SET y 5"},
 			{"[OK :1 OK OK]", "EXEC"},
-			{crossSlot, "MSETNX a 1 b 2"},
-			{crossSlot, "MOVE y 1"},
-			{crossSlot, "COPY y y DB 1"},
+			{":1", "MSETNX a 1 b 2"},
+			{":2", "DEL a b"},
+			{":0", "MOVE y 1"},
+			{":1", "MOVE y 12"},
 			{"OK", "SELECT 12"},
 			{`"1"`, "GET a"},
 			{"OK", "FLUSHDB"},

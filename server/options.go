@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -24,6 +25,8 @@ type Options struct {
 	Node   Node
 	Keys   Keyspace     // of Node
 	Logger *slog.Logger // nil: nothing is logged
+	// Spanner runs Node's transactions over several slots.
+	Spanner Spanner
 
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.
 	Cluster net.Listener
@@ -121,6 +124,9 @@ type ConfigError struct {
 
 func (e *ConfigError) Error() string { return e.Name + ": " + e.Reason }
 
+// TransactionLimits are the limits of a transaction over several slots. A zero field has no limit.
+type TransactionLimits = cluster.SpanLimits
+
 // Settings are the settings that CONFIG SET can change at run time.
 type Settings struct {
 	RequirePass   string
@@ -140,6 +146,10 @@ type Settings struct {
 	CloseOnTimeout bool
 	// PlainTransactions runs MULTI, scripts and writes of several keys without the register, unless they are at LINEAR.
 	PlainTransactions bool
+	// MultiBySlot runs MULTI and reads of streams slot by slot where that is possible, unless they are at LINEAR.
+	MultiBySlot bool
+	// Transactions are the limits of a transaction over several slots.
+	Transactions TransactionLimits
 
 	TrackingMaxKeys int // for CLIENT TRACKING; 0: no limit
 

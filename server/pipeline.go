@@ -70,8 +70,10 @@ type step struct {
 	events   *KeyEvents // of the server
 	writer   *follower  // who is not told of what the operation changes
 	client   *conn.Conn
-	db       uint8
-	level    uint8 // index of the level at which it is counted
+	// partitions is how many a spanning transaction has touched; 0 for other operations.
+	partitions int
+	db         uint8
+	level      uint8 // index of the level at which it is counted
 	// silent: the client asked for no reply.
 	silent bool
 	// coalesced: it runs the pipelined writes of one key.
@@ -264,7 +266,7 @@ func (s *session) answer() {
 			t.reply, _ = s.failed(t.failure(), t.kind(), t.level)
 		}
 		if s.tracking != nil && t.call.Err == nil {
-			eachOp(t.op, t.parts, s.tracking.done)
+			s.tracking.done(t.op, t.parts, t.spanned())
 		}
 		if long := t.longReply(); long != nil && !t.silent {
 			s.sendLong(t, long)
@@ -277,9 +279,9 @@ func (s *session) answer() {
 	}
 	s.account(took)
 	if s.srv.slow(took) {
-		cmds := make([]queued, p.used)
-		for i := range cmds {
-			cmds[i] = queued{p.steps[i].e, p.steps[i].args}
+		cmds := make([]slowCommand, p.used)
+		for i, t := range p.steps[:p.used] {
+			cmds[i] = slowCommand{queued{t.e, t.args}, t.partitions}
 		}
 		s.observeSlow(cmds, took)
 	}
@@ -305,7 +307,7 @@ func (t *step) clear() {
 		t.call.Reset()
 	}
 	t.op, t.reply, t.e, t.args, t.parts, t.joint, t.body, t.writer, t.silent = nil, resp.Value{}, nil, nil, nil, nil, nil, nil, false
-	t.level, t.ran, t.batched = 0, nil, command.MemberState{}
+	t.level, t.ran, t.batched, t.partitions = 0, nil, command.MemberState{}, 0
 }
 
 // account adds the chunk to the commands' counters. Equal commands in a row are added together.

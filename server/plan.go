@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -12,21 +14,20 @@ type plan struct {
 	op    command.Op
 	slot  object.Slot
 	db    uint8
+	wide  bool // the keys of op are in several slots
 	parts *scattered
 	done  command.Op // a script that touches no key: it has run, but its messages wait for its turn
 }
 
-// errJoined ends a transaction over several slots that is not possible any more, because the node is not alone now.
-const errJoined resp.Error = "EXECABORT Transaction discarded because another node has joined the ring: " +
-	"keys of several slots are not changed as one there. Nothing was done"
+// errJoined ends a script over several slots that is not possible any more, because the node is not alone now.
+const errJoined = resp.ErrCrossSlot
 
-// prepare makes the operations of the queue, and finds their slots.
+// prepare makes the operations of the queue, and decides whether they run slot by slot.
 func (x *execution) prepare() resp.Error {
 	x.plans = make([]plan, len(x.queue))
 	db := x.s.db
-	slots := slotSet{cluster: x.s.mode == clusterMode, free: x.alone || x.joined}
-	if len(x.watched) > 0 {
-		slots.fix(x.slot)
+	for i := range x.watched {
+		x.slots.add(x.s.srv.opt.Layout.Slot(x.watched[i].Key))
 	}
 	for i, q := range x.queue {
 		if bad := x.s.login.Rights().Check(q.e.cmd); bad != "" { // rights may have changed since the command was queued
@@ -42,29 +43,29 @@ func (x *execution) prepare() resp.Error {
 			}
 			continue
 		}
-		if bad := x.planOperation(i, db, &slots); bad != "" {
+		if bad := x.planOperation(i, db); bad != "" {
 			return bad
 		}
 	}
-	switch {
-	case slots.several && x.joined:
-		return errJoined
-	case slots.several && !x.alone:
-		x.s.srv.totals.splitMulti.Add(1)
+	if !x.slots.several || x.alone {
+		return ""
 	}
-	if slots.any {
-		return x.s.redirect(slots.first, false)
+	switch divisible, together := x.divisible(), spans(x.s); {
+	case !divisible && !together:
+		return resp.ErrCrossSlot
+	case !together, divisible && !x.scripted() && maySplit(x.s, x.keys(), x.writes()):
+		x.split()
 	}
 	return ""
 }
 
-func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
+func (x *execution) planOperation(i int, db uint8) resp.Error {
 	q, p := x.queue[i], &x.plans[i]
 	op, reply := q.e.parse[x.s.mode](q.args, db)
 	if op == nil {
 		x.replies[i].reply = reply
 		if slot, keyed, _ := x.s.argsSlot(q.e, q.args); keyed && x.s.mode == clusterMode {
-			return slots.add(slot)
+			x.slots.add(slot)
 		}
 		return ""
 	}
@@ -79,28 +80,73 @@ func (x *execution) planOperation(i int, db uint8, slots *slotSet) resp.Error {
 		return bad
 	}
 	slot, one := x.s.slotOf(op)
-	switch {
-	case one || x.alone:
-		p.op, p.slot, p.db = op, slot, db
-		return slots.add(slot)
-	case x.joined:
-		slots.several = true
-		return ""
-	case x.s.mode == clusterMode || q.e.split == command.SplitNone:
-		return resp.ErrCrossSlot
-	}
-	w := x.s.split(q.e, q.args, db)
-	if bad, ok := w.parse(q.e, x.s.mode, db); !ok {
-		x.replies[i].reply = bad
-		return ""
-	}
-	p.parts, p.db = w, db
-	for j := range w.parts {
-		if bad := slots.add(w.parts[j].slot); bad != "" {
-			return bad
+	p.op, p.slot, p.db, p.wide = op, slot, db, !one
+	x.slots.add(slot)
+	x.slots.several = x.slots.several || p.wide
+	return ""
+}
+
+// divisible reports whether a transaction over several slots can run slot by slot. A client that uses WATCH, the cluster port or a
+// standalone node relies on all or nothing.
+func (x *execution) divisible() bool {
+	for i := range x.plans {
+		if x.plans[i].wide && x.queue[i].e.split == command.SplitNone {
+			return false
 		}
 	}
-	return ""
+	return len(x.watched) == 0 && x.s.mode == plainMode && !x.joined
+}
+
+// scripted reports whether the transaction has a script. It may touch any slot, so it must keep its place among all other commands.
+func (x *execution) scripted() bool {
+	return slices.ContainsFunc(x.plans, func(p plan) bool {
+		_, ok := command.Inner(p.op).(*command.Program)
+		return ok
+	})
+}
+
+// keys returns the keys that the transaction is known to touch or watch.
+func (x *execution) keys() (keys []object.KeyRef) {
+	for i := range x.plans {
+		eachOp(x.plans[i].op, x.plans[i].parts, func(op command.Op) {
+			if op != nil {
+				keys = append(keys, op.Reads().Keys...)
+			}
+		})
+	}
+	for i := range x.watched {
+		keys = append(keys, x.watched[i].Key)
+	}
+	return keys
+}
+
+// writes reports whether an operation of the transaction is a write.
+func (x *execution) writes() bool {
+	for i := range x.plans {
+		if x.plans[i].onKeys() && x.queue[i].e.write {
+			return true
+		}
+	}
+	return false
+}
+
+// split makes the transaction run slot by slot. REQUIRES: it is divisible.
+func (x *execution) split() {
+	x.bySlot = true
+	x.s.srv.totals.splitMulti.Add(1)
+	for i, q := range x.queue {
+		p := &x.plans[i]
+		if !p.wide {
+			continue
+		}
+		w := x.s.split(q.e, q.args, p.db)
+		p.op = nil
+		if bad, ok := w.parse(q.e, x.s.mode, p.db); ok {
+			p.parts = w
+		} else {
+			x.replies[i].reply = bad
+		}
+	}
 }
 
 // track notes the keys that a segment reads. It cannot be done in prepare, since earlier segments may have changed CLIENT TRACKING.
@@ -114,28 +160,21 @@ func (x *execution) track(from, to int) {
 	}
 }
 
-// slotSet holds the slots of a transaction. On the cluster port and under WATCH only one slot is allowed, unless the set is free.
+// slotSet says whether a transaction has no slot, one, or several.
 type slotSet struct {
-	cluster, fixed bool
-	free           bool
-	any, several   bool
-	first          object.Slot
+	any, several bool
+	first        object.Slot
 }
 
-func (t *slotSet) fix(slot object.Slot) { t.fixed, t.any, t.first = true, true, slot }
-
-func (t *slotSet) add(slot object.Slot) resp.Error {
-	switch {
-	case !t.any:
+func (t *slotSet) add(slot object.Slot) {
+	if !t.any {
 		t.any, t.first = true, slot
-	case slot == t.first:
-	case !t.free && (t.cluster || t.fixed):
-		return resp.ErrCrossSlot
-	default:
-		t.several = true
 	}
-	return ""
+	t.several = t.several || slot != t.first
 }
+
+// onKeys reports whether the plan has an operation, whole or in parts.
+func (p *plan) onKeys() bool { return p.op != nil || p.parts != nil }
 
 // report returns which commands the plan's script ran; nil if it has none. REQUIRES: the transaction is done.
 func (p *plan) report() *command.Report {

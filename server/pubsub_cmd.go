@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -50,15 +52,19 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 			return errLongName.Value()
 		}
 	}
+	whole := s.seesWhole()
 	if t == pubsub.Shard {
-		if bad := s.channelPlace(args[1:]); bad != "" {
-			return bad.Value()
+		slot := command.Slot(args[1])
+		if slices.ContainsFunc(args[2:], func(name []byte) bool { return command.Slot(name) != slot }) {
+			whole = true // no node need have all these slots, so the subscriptions do not move with them
+		} else if to := s.redirect(slot, false); to != "" {
+			return to.Value()
 		}
 	}
 	o := s.outbox()
 	s.out.lockPushes()
 	var out []byte
-	told := s.srv.hub.subscribe(o, t, args[1:], s.seesWhole(), func(name []byte) {
+	told := s.srv.hub.subscribe(o, t, args[1:], whole, func(name []byte) {
 		out = appendSubscription(out, s.out.proto, c.Name, name, o.subscribed(t))
 	})
 	if told != nil {
@@ -116,27 +122,13 @@ func (s *session) stopListening() {
 	}
 }
 
-// channelPlace returns why shard channels cannot be served on this connection; empty: they can.
-func (s *session) channelPlace(names [][]byte) resp.Error {
-	if s.mode != clusterMode {
-		return ""
-	}
-	slot := command.Slot(names[0])
-	for _, name := range names[1:] {
-		if command.Slot(name) != slot {
-			return resp.ErrCrossSlot
-		}
-	}
-	return s.redirect(slot, false)
-}
-
 // publishCommand is PUBLISH and SPUBLISH. On the cluster port the reply counts the subscribers of this node, so that a client which asks all
 // nodes can add them up, on the forwarding port those of the ring.
 func publishCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	m := pubsub.Message{Topic: topicOf(c), Name: args[1], Payload: args[2]}
 	if m.Topic == pubsub.Shard {
-		if bad := s.channelPlace(args[1:2]); bad != "" {
-			return bad.Value()
+		if to := s.redirect(command.Slot(args[1]), false); to != "" {
+			return to.Value()
 		}
 	}
 	own, others := s.srv.hub.publish(&m)

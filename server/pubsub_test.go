@@ -225,11 +225,14 @@ func TestMessagesOverNodes(t *testing.T) {
 	if got := show(moved.do("SPUBLISH", "s", "1")); !strings.HasPrefix(got, "-MOVED ") {
 		t.Errorf("SPUBLISH at a node that is no replica: %s", got)
 	}
-	moved.want("-CROSSSLOT Keys in request don't hash to the same slot", "SSUBSCRIBE", "s", "t")
+	moved.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s", "t") // channels of several slots are served anywhere, and stay
+	moved.next(`["ssubscribe" "t" :2]`)
+	w.servers[other].srv.hub.dropMoved(w.maps[other].Topology())
 	home := w.servers[homes[0]].dial(w.servers[homes[0]].cluster)
 	home.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
 	w.servers[homes[1]].dial(w.servers[homes[1]].cluster).want(":0", "SPUBLISH", "s", "1")
 	home.next(`["smessage" "s" "1"]`)
+	moved.next(`["smessage" "s" "1"]`)
 
 	w.kill(0, 2)
 	third.want(":2", "PUBLISH", "x", "4")

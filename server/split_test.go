@@ -6,10 +6,12 @@ import (
 	"testing"
 )
 
-// On the forwarding port of a ring with more nodes than replicas, most keys are on other nodes. Commands over several slots are
-// split, a MULTI runs slot by slot, and the replies are those of a single Redis.
+func multiBySlot(o *Options) { o.Settings.MultiBySlot = true }
+
+// On the forwarding port of a ring with more nodes than replicas, most keys are on other nodes. MGET and its variants are
+// split, a MULTI runs slot by slot if a setting says so, and the replies are those of a single Redis.
 func TestSeveralSlotsOverNodes(t *testing.T) {
-	w := newTown(t, 5, 3)
+	w := newTown(t, 5, 3, multiBySlot)
 	for i, r := range w.servers {
 		c := r.dial(r.forward)
 		p := string(rune('a' + i)) // keys of its own for each iteration
@@ -22,9 +24,9 @@ func TestSeveralSlotsOverNodes(t *testing.T) {
 			{":1", "UNLINK %x %y %z %z"},
 			{`[nil nil nil]`, "MGET %x %y %z"},
 			{"-ERR wrong number of arguments for 'mset' command", "MSET %x 1 %y"},
-			{"-CROSSSLOT Keys in request don't hash to the same slot", "MSETNX %x 1 %y 2"},
-			{"-CROSSSLOT Keys in request don't hash to the same slot", "RENAME %x %y"},
-			{"-CROSSSLOT Keys in request don't hash to the same slot", "COPY %x %y"},
+			{":1", "MSETNX %x 1 %y 2"},
+			{"OK", "RENAME %x %y"},
+			{":1", "COPY %y %x"},
 			{":1", "MSETNX {%}1 1 {%}2 2"},
 			{"OK", "RENAME {%}1 {%}3"},
 			{"OK", "SELECT 5"},
@@ -47,9 +49,8 @@ func TestSeveralSlotsOverNodes(t *testing.T) {
 			{"OK", "MULTI"},
 			{"QUEUED", "SET {%}3 1"},
 			{"QUEUED", "SET %x 1"},
-			{"-CROSSSLOT Keys in request don't hash to the same slot", "EXEC"},
-			{"-CROSSSLOT Keys in request don't hash to the same slot", "WATCH %x %y"},
-			{":0", "EXISTS %x"},
+			{"[OK OK]", "EXEC"},
+			{":1", "EXISTS %x"},
 		} {
 			c.want(s.reply, strings.Fields(strings.ReplaceAll(s.words, "%", p+"-"))...)
 		}
@@ -72,7 +73,7 @@ func TestScanFromNowhere(t *testing.T) {
 
 // A slot that cannot be served fails alone. The commands on other slots run, and each reply is true for its own command.
 func TestMultiOverSlotsOfTheDead(t *testing.T) {
-	w := newTown(t, 5, 3)
+	w := newTown(t, 5, 3, multiBySlot)
 	dead := []int{3, 4}
 	var good, bad string
 	for i := 0; good == "" || bad == ""; i++ {

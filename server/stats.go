@@ -15,7 +15,8 @@ type totals struct {
 	errors     atomic.Int64 // error replies
 	panics     atomic.Int64
 	scattered  atomic.Int64 // commands split over several slots
-	splitMulti atomic.Int64 // transactions over several slots
+	splitMulti atomic.Int64 // transactions that ran slot by slot
+	spanned    stats.Sizes  // the partitions of each spanning transaction
 	moved      atomic.Int64 // commands answered with MOVED, including nudges
 	nudges     atomic.Int64
 	deniedAuth atomic.Int64 // AUTH with a wrong user or password
@@ -30,6 +31,7 @@ func (t *totals) reset() {
 		&t.splitMulti, &t.moved, &t.nudges, &t.deniedAuth, &t.deniedRun} {
 		c.Store(0)
 	}
+	t.spanned.Reset()
 }
 
 // netBytes returns the bytes received from and sent to all clients since the start.

@@ -165,7 +165,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 				IdleTimes: func(key []byte, now object.HLC) (int64, bool) { return w.nodes[i].Evictor().IdleTime(key, now) },
 				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
-			Registers: func() bool { return !w.older.Load() }, Batch: Batch,
+			Registers: func() bool { return !w.older.Load() }, Spans: func() bool { return !w.older.Load() }, Batch: Batch,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -189,7 +189,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 		w.maps = append(w.maps, new(changing))
 		w.maps[i].now.Store(topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
 		w.servers = append(w.servers, newRig(t, append([]func(*Options){func(o *Options) {
-			o.Keys = n.Keyspace()
+			o.Keys, o.Spanner = n.Keyspace(), SpannerOf(n)
 			o.Node, o.Topology, o.StoreError, o.Scripts, o.Events, o.Layout = n, w.maps[i], townStoreError, engines[i], &events[i], layout
 		}}, change...)...))
 	}

@@ -236,14 +236,24 @@ func (t *tracking) track(e *entry, op command.Op) command.Op {
 	return &command.Tracked{Op: op, Expires: tracker.expires}
 }
 
-// done is called with an operation that is done. If another node ran it, this one does not hear of changes of its keys, so the client must not
-// keep them. t may be nil.
-func (t *tracking) done(op command.Op) {
-	if t != nil && command.TrackedElsewhere(op) {
-		for _, key := range op.Reads().Keys {
-			t.invalidate(key.Name)
-		}
+// done is called with the operation of a command that is done, or with its parts. If other nodes have read the keys, this node may not hear
+// of their changes, so the client must not keep them. That is so after a forwarded operation and after a spanning transaction. t may be nil.
+func (t *tracking) done(op command.Op, parts *scattered, spanned bool) {
+	if t == nil {
+		return
 	}
+	eachOp(op, parts, func(op command.Op) {
+		if command.TrackedElsewhere(op) || spanned && isTracked(op) {
+			for _, key := range op.Reads().Keys {
+				t.invalidate(key.Name)
+			}
+		}
+	})
+}
+
+func isTracked(op command.Op) bool {
+	_, ok := op.(*command.Tracked)
+	return ok
 }
 
 // endChoice ends what CLIENT CACHING has chosen, after the command or transaction that it was about. e is nil for an unknown command.

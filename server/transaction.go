@@ -23,14 +23,14 @@ type transaction struct {
 type multiState struct {
 	open   bool
 	failed bool  // a command could not be queued, so EXEC will fail
-	alone  bool  // the node was alone at MULTI, so the queue may use any slots and must run as one operation
+	alone  bool  // the node was standalone at MULTI, so the queue must not run slot by slot
 	db     uint8 // of the next command, once those of the queue have run
 	queue  []queued
 	bytes  int64 // of the queued commands and watched keys
 
 	watched []command.Watched
-	slot    object.Slot // the slot of watched
-	wide    bool        // the watched keys are in several slots, since the node was alone at WATCH
+	slot    object.Slot // the slot of watched, unless wide is set
+	wide    bool        // the watched keys are in several slots
 }
 
 type queued struct {
@@ -89,9 +89,10 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 	t.silent = s.nextSilent()
 }
 
-// queuedPlace returns the CROSSSLOT or MOVED that keeps a command out of the queue; empty: there is none.
+// queuedPlace returns the CROSSSLOT or MOVED that keeps a command out of the queue; empty: there is none. With spanning
+// transactions only EXEC can tell whether this node serves the queue.
 func (s *session) queuedPlace(e *entry, args [][]byte) resp.Error {
-	if e.parse[s.mode] == nil || s.ring.Standalone() || s.mode == plainMode && e.split != command.SplitNone {
+	if e.parse[s.mode] == nil || s.ring.Standalone() || s.mode == plainMode && e.split != command.SplitNone || spans(s) {
 		return ""
 	}
 	switch slot, keyed, one := s.argsSlot(e, args); {
@@ -143,7 +144,7 @@ func unwatchCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 // watchCommand is WATCH. It remembers the versions of keys, and EXEC compares them in the same step in which it runs the
-// transaction. So on a ring of several nodes all watched keys of a connection must be in one slot.
+// transaction.
 func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if s.tx.open {
 		return resp.ErrWatchInMulti.Value()
@@ -157,12 +158,13 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return bad.Value()
 	}
 	slot, one := s.slotOf(op)
-	wide := !one || len(s.tx.watched) > 0 && slot != s.tx.slot
-	if wide && !s.ring.Standalone() {
+	wide := !one || s.tx.wide || len(s.tx.watched) > 0 && slot != s.tx.slot
+	if !wide {
+		if to := s.redirect(slot, false); to != "" {
+			return to.Value()
+		}
+	} else if !s.ring.Standalone() && !spans(s) {
 		return resp.ErrCrossSlot.Value()
-	}
-	if to := s.redirect(slot, false); to != "" {
-		return to.Value()
 	}
 	reply := s.runNow(op, op, slot)
 	if reply.IsError() {
@@ -173,7 +175,7 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return errBadReply.Value()
 	}
 	s.tx.watched = append(s.tx.watched, watched...)
-	s.tx.slot, s.tx.wide = slot, s.tx.wide || wide
+	s.tx.slot, s.tx.wide = slot, wide
 	s.holdInTransaction(args)
 	return resp.OK()
 }
@@ -186,7 +188,7 @@ func (s *session) runNow(op command.Op, body bodyAppender, slot object.Slot) res
 		s.srv.node.Start(&t.call)
 		s.srv.node.Finish([]*cluster.Call{&t.call})
 	} else {
-		s.runJoint(t)
+		runAcross(s, t, s.ring.Standalone())
 	}
 	s.checkPanic(t)
 	s.srv.levels[indexRead][t.level].latency.Add(1, s.srv.nanos()-s.pipe.since)

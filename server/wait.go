@@ -51,21 +51,59 @@ func (s *session) noteWrites(calls []*cluster.Call) {
 		if !c.Write {
 			continue
 		}
-		acks := leastAcks(s.ring, c.WriteLevel, c.Slot)
-		var timeout *cluster.TimeoutError
-		switch {
-		case c.Linear() && cluster.Transient(c.Err):
-			continue // its client has got UNAVAILABLE
-		case errors.As(c.Err, &timeout) && acks > 0:
-			acks = timeout.Acks.Have
-		case timeout != nil:
-		case c.Err != nil:
-			continue // nothing was stored
+		if acks, stored := acksAfter(c, leastAcks(s.ring, c.WriteLevel, c.Slot)); stored {
+			s.writes.begin(s.pipe.since)
+			s.writes.note(c.Slot, c.Op.Reads().Keys, acks)
 		}
-		if len(s.writes.last) == 0 || s.writes.waited {
-			s.writes.since = s.pipe.since
+	}
+}
+
+// acksAfter returns how many replicas hold a finished write whose level guarantees least of them; stored is false if it wrote nothing.
+func acksAfter(c *cluster.Call, least int) (acks int, stored bool) {
+	var timeout *cluster.TimeoutError
+	switch {
+	case c.Linear() && cluster.Transient(c.Err):
+		return 0, false // its client has got UNAVAILABLE
+	case errors.As(c.Err, &timeout) && least > 0:
+		return timeout.Acks.Have, true
+	}
+	return least, c.Err == nil || timeout != nil
+}
+
+// noteSpan records a finished spanning transaction as one write for each slot that it changed. If no slot is known to have changed, all
+// its slots count.
+func noteSpan(s *session, t *step, changed []object.Slot) {
+	c := &t.call
+	if _, stored := acksAfter(c, 0); !c.Write || !stored {
+		return
+	}
+	bySlot := make(map[object.Slot][]object.KeyRef, len(changed))
+	for _, slot := range changed {
+		bySlot[slot] = nil
+	}
+	for _, key := range t.op.Reads().Keys {
+		slot := s.srv.opt.Layout.Slot(key)
+		if keys, ok := bySlot[slot]; ok || len(changed) == 0 {
+			bySlot[slot] = append(keys, key)
 		}
-		s.writes.note(c.Slot, c.Op.Reads().Keys, acks)
+	}
+	s.writes.begin(s.pipe.since)
+	for slot, keys := range bySlot {
+		if len(keys) == 0 {
+			continue // another client of the same batch has changed the slot
+		}
+		least := max(leastAcks(s.ring, c.WriteLevel, slot), leastAcks(s.ring, cluster.Level{Level: cluster.LevelQuorum}, slot))
+		if c.Err != nil {
+			least = 0 // the acks of a timeout are those of one partition
+		}
+		s.writes.note(slot, keys, least)
+	}
+}
+
+// begin is called before note, with Server.nanos before the write.
+func (w *writes) begin(now int64) {
+	if len(w.last) == 0 || w.waited {
+		w.since = now
 	}
 }
 

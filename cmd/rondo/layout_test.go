@@ -20,9 +20,9 @@ func TestOneSlotSetting(t *testing.T) {
 		c.stop(t, i)
 		c.start(t, i, "--databases.one-slot", setting)
 	}
-	const refused, differ = "-CROSSSLOT", "-UNAVAILABLE the nodes have different settings databases.one-slot"
+	const differ = "-UNAVAILABLE the nodes have different settings databases.one-slot"
 	in(0, "MSET a 1 b 2", "+OK")
-	in(0, "MSETNX c 1 d 2", refused)
+	in(0, "MSETNX c 1 d 2", ":1")
 
 	// A node with keys keeps its layout, and the ring goes on without it.
 	restart(2, "1")

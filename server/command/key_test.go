@@ -123,11 +123,6 @@ func TestRenameAndCopy(t *testing.T) {
 		RENAME m m -> +OK
 	`)
 	s.unchanged(t)
-
-	s.table = command.New(command.Limits{OneDatabase: true})
-	if got := show(s.do("COPY", "m", "m", "DB", "1")); got != "-ERR Copying to another database is not allowed in cluster mode" {
-		t.Error(got)
-	}
 }
 
 // A counter that was renamed or copied is a base of its own, so that no increment counts twice.

@@ -116,7 +116,7 @@ func copyValue(m *object.Mutation, to int, from *object.KeyState) {
 }
 
 // parseCopy parses COPY: https://redis.io/commands/copy
-func (l Limits) parseCopy(args [][]byte, db uint8) (Op, resp.Value) {
+func parseCopy(args [][]byte, db uint8) (Op, resp.Value) {
 	o := &transfer{copies: true}
 	into := int64(db)
 	for i := 3; i < len(args); i++ {
@@ -132,9 +132,6 @@ func (l Limits) parseCopy(args [][]byte, db uint8) (Op, resp.Value) {
 		default:
 			return nil, resp.ErrSyntax.Value()
 		}
-	}
-	if l.OneDatabase && (db != 0 || into != 0) {
-		return nil, resp.ErrCopyDBCluster.Value()
 	}
 	if into == int64(db) && bytes.Equal(args[1], args[2]) {
 		return nil, resp.ErrSameObject.Value()
@@ -157,10 +154,7 @@ func parseDatabase(arg []byte) (int64, resp.Error) {
 }
 
 // parseMove parses MOVE, which takes a key to another database: https://redis.io/commands/move
-func (l Limits) parseMove(args [][]byte, db uint8) (Op, resp.Value) {
-	if l.OneDatabase {
-		return nil, resp.ErrMoveCluster.Value()
-	}
+func parseMove(args [][]byte, db uint8) (Op, resp.Value) {
 	into, err := parseDatabase(args[2])
 	switch {
 	case err != "":

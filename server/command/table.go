@@ -85,8 +85,8 @@ func keyCommands(l Limits) []Command {
 		{Name: "sort", Parse: l.sorting("sort"), Hits: HitSeen, notify: notifyAs("sortstore")},
 		{Name: "sort_ro", Parse: l.sorting("sort_ro"), Hits: HitSeen},
 		{Name: "renamenx", Parse: renaming(false), notify: notifyTransfer("rename")},
-		{Name: "copy", Parse: l.parseCopy, Hits: HitSeen, notify: notifyTransfer("copy")},
-		{Name: "move", Parse: l.parseMove, notify: notifyTransfer("move")},
+		{Name: "copy", Parse: parseCopy, Hits: HitSeen, notify: notifyTransfer("copy")},
+		{Name: "move", Parse: parseMove, notify: notifyTransfer("move")},
 		{Name: "swapdb", Parse: l.parseSwapDB},
 
 		{Name: "expire", Parse: expiring("expire", afterSeconds), notify: notifyExpiry},
@@ -152,7 +152,7 @@ func New(l Limits) Table {
 type Limits struct {
 	// MaxString is the greatest length in bytes that APPEND and SETRANGE may make: proto-max-bulk-len.
 	MaxString int64
-	// OneDatabase says that clients of the table see a cluster, which has database 0 only: COPY refuses others.
+	// OneDatabase says that clients of the table see a cluster, whose SWAPDB has an error of its own.
 	OneDatabase bool
 	// Layout says where keys lie.
 	Layout Layout

@@ -23,6 +23,9 @@ type SlowEntry struct {
 	When       time.Time
 	Duration   time.Duration
 	Addr, Name string // of the client
+	// Partitions is how many a transaction over several slots has touched; 0 for other commands. It is shown as a last argument, since
+	// clients expect an entry to have six fields.
+	Partitions int
 }
 
 // Slowlog keeps the last slow commands. A fast command costs one atomic load.
@@ -61,6 +64,9 @@ func (l *Slowlog) trimLocked() {
 // REQUIRES: args are redacted.
 func (l *Slowlog) Add(e SlowEntry, args [][]byte) {
 	e.args = trimArgs(args)
+	if e.Partitions > 0 {
+		e.args = append(e.args, resp.BulkString(fmt.Sprintf("... (partitions: %d)", e.Partitions)))
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e.id = l.lastID

@@ -189,7 +189,7 @@ func Rondo() Rules {
 			"cmd/internal/blackbox/differential.generator": 63,
 			"engine.Store":                                 111,
 			"engine/object.KeyState":                       96,
-			"server.session":                               90,
+			"server.session":                               89,
 			"server/lua.State":                             102,
 		},
 	}

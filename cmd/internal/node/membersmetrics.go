@@ -52,6 +52,8 @@ func coreFigures(n *cluster.Node) []figure {
 		figureOf("batched", "Operations that ran in a batch with other operations.", s.Batched),
 		figureOf("lock_waits", "Transactions that had to wait for the keys of another transaction.", s.LockWaits),
 		figureOf("diverted", "Plain operations that had to run as transactions.", s.Diverted),
+		figureOf("spans", "Transactions over several slots that this node has coordinated. A batch counts once.", s.Spans),
+		figureOf("span_retries", "Further attempts of transactions over several slots, after a conflict or a failure.", s.SpanRetries),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
@@ -126,6 +127,8 @@ func serverSettings(c conf.Config) server.Settings {
 		RequirePass:       c.RequirePass,
 		CloseOnTimeout:    c.CloseOnTimeout,
 		PlainTransactions: c.PlainTransactions,
+		MultiBySlot:       c.MultiBySlot,
+		Transactions:      server.TransactionLimits{Keys: c.TransactionKeys, Bytes: int(c.TransactionBytes), Time: cluster.Time(c.TransactionTime)},
 		ProtectedMode:     c.ProtectedMode,
 		MaxClients:        c.MaxClients,
 		TrackingMaxKeys:   c.TrackingMaxKeys,

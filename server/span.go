@@ -1,0 +1,147 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// In a cluster, an operation on keys in several slots is a spanning transaction. The client's own node coordinates it, on the goroutine of
+// the connection, so the operation is never forwarded.
+
+// Spanner runs the spanning transactions of a node. The zero Spanner refuses them, as a cluster with older members does.
+type Spanner struct {
+	Ready func() bool         // see cluster.Spans
+	Run   func(*cluster.Span) // see cluster.RunSpan
+}
+
+// SpannerOf returns the Spanner of a node.
+func SpannerOf(n *cluster.Node) Spanner {
+	return Spanner{
+		Ready: func() bool { return cluster.Spans(n) },
+		Run:   func(span *cluster.Span) { cluster.RunSpan(n, span) },
+	}
+}
+
+// spans reports whether spanning transactions are possible. If not, a cluster splits an operation on several slots, or returns CROSSSLOT.
+func spans(s *session) bool {
+	ready := s.srv.opt.Spanner.Ready
+	return ready != nil && ready()
+}
+
+// runSpan runs the operation of a step as a spanning transaction, after the connection's earlier commands. When it returns, the step is
+// settled. The step may have run before, without effect. REQUIRES: spans(s).
+func runSpan(s *session, t *step, op command.Op, write bool) {
+	s.settle()
+	t.call.Reset()
+	t.joint = nil
+	s.ready(t, op, 0, write)
+	runAcross(s, t, s.ring.Standalone())
+	s.taken(t)
+}
+
+// acrossTries is how often an operation changes between a joint operation and a spanning transaction, because nodes join and leave.
+const acrossTries = 4
+
+// runAcross runs a step that is ready on keys of any slots, and waits until it may be answered. The step's call gets the result. alone says
+// whether the node was standalone when the caller last looked.
+func runAcross(s *session, t *step, alone bool) {
+	for range acrossTries {
+		switch {
+		case alone:
+			s.runJoint(t)
+		case spans(s):
+			coordinate(s, t)
+		default:
+			t.call.Err = cluster.ErrNotAlone
+			return
+		}
+		if !errors.Is(t.call.Err, cluster.ErrNotAlone) && !errors.Is(t.call.Err, cluster.ErrAlone) {
+			return
+		}
+		alone = !alone
+	}
+	t.call.Err = errRingChanging
+}
+
+const errRingChanging resp.Error = "UNAVAILABLE nodes are joining and leaving the cluster; nothing was written, try again"
+
+// coordinate runs a step that is ready as a spanning transaction.
+func coordinate(s *session, t *step) {
+	srv, c := s.srv, &t.call
+	if srv.crowded() {
+		c.Err = errWaiting
+		return
+	}
+	if script, ok := command.Inner(t.op).(*command.Program); ok {
+		script.Span(s.ring.Disputed)
+	}
+	t.batched = command.MemberState{Spans: true}
+	span := cluster.Span{
+		Op: t, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel,
+		SlotOf: srv.opt.Layout.Slot, Limits: srv.live.Load().Transactions,
+	}
+	before := s.pipe.waits
+	s.wait(argFixed + int64(t.Bytes()))
+	defer func() { s.wait(before - s.pipe.waits) }()
+	srv.opt.Spanner.Run(&span)
+	s.pipe.presentOf = 0 // the wait may have been long
+	if c.Err = span.Err; errors.Is(c.Err, cluster.ErrAlone) {
+		return
+	}
+	t.partitions = max(span.Partitions, 1)
+	srv.totals.spanned.Add(t.partitions)
+	noteSpan(s, t, span.Written)
+}
+
+// Likely returns the keys that a spanning transaction fetches in its first round trip.
+func (t *step) Likely() []object.KeyRef { return command.LikelyOf(t.op) }
+
+// spanned reports whether the step ran as a spanning transaction.
+func (t *step) spanned() bool { return t.partitions > 0 }
+
+// maySplit reports whether MULTI or a read of streams may run slot by slot, instead of as one spanning transaction.
+func maySplit(s *session, keys []object.KeyRef, write bool) bool {
+	slot, _ := s.srv.opt.Layout.SlotOf(keys)
+	levels, set := s.levels.forKeys(s.srv.rules, s.ring, keys, slot), s.srv.live.Load()
+	level := levels.Read
+	if write {
+		level = levels.Write
+	}
+	return !levels.Linear(write) && (set.MultiBySlot || set.PlainTransactions || !isMajority(level, int(s.ring.Place(slot).Replicas)))
+}
+
+// isMajority reports whether a level is QUORUM or above.
+func isMajority(l cluster.Level, replicas int) bool { return !l.Sloppy && l.Level.Majority(replicas) }
+
+// runsBySlot reports whether a command outside MULTI runs slot by slot. Caches send MGET and its variants with hundreds of keys, so
+// these are transactions at LINEAR only.
+func runsBySlot(s *session, e *entry, keys []object.KeyRef) bool {
+	switch {
+	case e.split == command.SplitNone:
+		return false
+	case !spans(s):
+		return true
+	case e.split == command.SplitOwn:
+		return maySplit(s, keys, e.write)
+	}
+	return !s.levels.forKeys(s.srv.rules, s.ring, keys, 0).Linear(e.write)
+}
+
+// limitError returns the reply to a spanning transaction that went over a limit.
+func limitError(e *cluster.SpanLimitError) resp.Error {
+	var what, setting string
+	switch e.Limit {
+	case cluster.SpanKeys:
+		what, setting = fmt.Sprintf("touches more than %d keys", e.Most), "transaction-max-keys"
+	case cluster.SpanBytes:
+		what, setting = fmt.Sprintf("reads and writes more than %d bytes", e.Most), "transaction-max-bytes"
+	default:
+		what, setting = fmt.Sprintf("took more than %d ms", e.Most/1e6), "transaction-max-time"
+	}
+	return resp.Error("ERR the transaction " + what + ", the limit of " + setting + "; nothing was written")
+}
