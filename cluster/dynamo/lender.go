@@ -133,7 +133,7 @@ func (l *lender) stage(now Time, op *operation, h *hold) bool {
 		l.tx.co.drop(now, op, ErrOverloaded)
 		return false
 	}
-	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.slot), s.notes(), now+doubtAfter
+	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.slot), s.notes(), now+doubtAfter+Time(s.Delay)*Millisecond
 	l.tx.co.ops.extend(op, 2*workOfRows(s.Entry.Rows).Time())
 	l.wakeFor(h)
 	return true

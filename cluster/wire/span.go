@@ -85,6 +85,7 @@ type Step struct {
 	Keys     []AskedKey
 
 	// Of StepPrepare and StepCommit:
+	Delay uint32 // ms by which the decision may be late, because the transaction has many slots
 	Entry *Entry
 	Notes []KeyNote // by key of Entry
 }
@@ -124,6 +125,7 @@ func (s *Step) Append(dst []byte) []byte {
 			dst = appendBytes(appendBytes(append(dst, k.Ref.DB), k.Ref.Name), k.Refs)
 		}
 	case StepPrepare, StepCommit:
+		dst = binary.BigEndian.AppendUint32(dst, s.Delay)
 		dst = s.Entry.Append(object.Grow(dst, s.Entry.Size()+len(s.Notes)*(stampLen+1)))
 		for _, n := range s.Notes {
 			dst = append(appendStamp(dst, n.Own), byte(n.Leftovers))
@@ -147,7 +149,7 @@ func DecodeStep(body []byte) (s Step, err error) {
 		}
 		r.Require(len(s.Keys) > 0)
 	case StepPrepare, StepCommit:
-		s.Entry = r.entry()
+		s.Delay, s.Entry = r.Uint32(), r.entry()
 		r.Require(len(s.Entry.Keys) > 0 && s.Entry.Span != nil && s.Entry.Span.ID == s.ID && s.Entry.Prepared() == (s.Kind == StepPrepare))
 		for range s.Entry.Keys {
 			s.Notes = append(s.Notes, KeyNote{Own: r.stamp(), Leftovers: object.Type(r.Uint8())})
