@@ -22,6 +22,8 @@ type Input struct {
 	Alone bool
 	// First says that this node is the first of the preference list, and that the list is not changing. It is set for writes.
 	First bool
+	// IDTime is the time in ms from which XADD makes ids, if that is not Now. It lets a script get the same ids when it runs again.
+	IDTime int64
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
 	Frequency func(key KeyRef) (counter int, counted bool)
 	// MayPage reports whether every node can read a string that is stored as pages; nil: all can.

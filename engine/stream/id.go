@@ -108,7 +108,7 @@ func (s *Stream) firstSequence() uint64 {
 
 // NextID returns the id for XADD's "*"; false if the stream has the greatest id.
 func (s *Stream) NextID() (ID, bool) {
-	ms := max(uint64(s.in.Now()), s.Last.Ms)
+	ms := max(uint64(cmp.Or(s.in.IDTime, s.in.Now())), s.Last.Ms)
 	if id, ok := s.ownID(ms); ok {
 		return id, true
 	}
