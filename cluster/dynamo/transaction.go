@@ -292,7 +292,7 @@ func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
 	}
 	r := op.req
 	if op.reads.Open {
-		if co.explore(r, &op.reads); tx.shrink(now, op) {
+		if co.explore(r, &op.reads); tx.shrink(now, op) || answerIfLeft(co, op) {
 			return
 		}
 	}
