@@ -254,13 +254,17 @@ func (x *execution) start(g *group) (started bool) {
 	}
 	options.Apply(op)
 	t.body, x.begun = x.s.srv.withOptions(t.body, options), x.begun || g.write
+	x.watched = nil
+	if scripted && options.Spans && !x.alone {
+		tryThenSpan(x.s, t, script, g.write)
+		return false
+	}
 	slot, one := x.s.slotOf(op)
 	if x.alone && scripted {
 		script.SetReach(command.ReachMore)
 		one = one && !script.NeedsAll()
 	}
 	x.s.ready(t, op, slot, g.write)
-	x.watched = nil
 	if !one {
 		runAcross(x.s, t, x.alone)
 		return false
@@ -270,9 +274,10 @@ func (x *execution) start(g *group) (started bool) {
 		return false
 	}
 	x.s.srv.node.Start(&t.call)
-	if scripted && !t.call.Pending() && script.Elsewhere() {
-		x.s.srv.node.Finish([]*cluster.Call{&t.call})
-		runAcross(x.s, t, x.alone)
+	if scripted && x.alone && (t.call.Pending() || script.Elsewhere()) { // it is pending if another node has just joined
+		if x.s.srv.node.Finish([]*cluster.Call{&t.call}); t.call.Err == nil && script.Elsewhere() {
+			runAcross(x.s, t, x.alone)
+		}
 		return false
 	}
 	if t.call.Pending() {

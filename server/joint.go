@@ -69,7 +69,7 @@ func (s *session) startJoints(t *step) (all []*cluster.Joint) {
 	for {
 		j := t.newJoint(s.srv.opt.Layout)
 		if scripted {
-			j.SlotOf, j.All = s.srv.opt.Layout.Slot, script.NeedsAll() || len(all) == jointTries
+			j.SlotOf, j.All = s.srv.opt.Layout.Slot, script.NeedsAll() || len(all) == jointTries || len(j.Slots) == 0
 		}
 		s.srv.node.StartJoint(j)
 		if all = append(all, j); !scripted || !script.Elsewhere() || j.Err != nil {

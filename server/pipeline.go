@@ -156,7 +156,7 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	}
 	force := s.levels.force
 	if s.levels.open && len(s.srv.rules) > 0 {
-		force = s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot)
+		force = s.levels.forKeys(s.srv.rules, s.ring, knownKeys(op), slot)
 	}
 	force = force.For(write)
 	t.level = levelIndex(force.Read)

@@ -75,6 +75,9 @@ func (x *execution) planOperation(i int, db uint8) resp.Error {
 			x.replies[i].reply, p.done = reply, script
 			return ""
 		}
+		for _, k := range script.Declared() { // or EXEC could send the client away from the node that has queued the script
+			x.slots.add(x.s.srv.opt.Layout.Slot(k))
+		}
 	}
 	if bad := disputed(x.s.ring, op); bad != "" {
 		return bad

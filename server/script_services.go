@@ -44,7 +44,7 @@ type scriptCall struct {
 
 const (
 	whyNotInScripts = "send it as a command of its own, not from a script"
-	whyNoKeyspace   = "in a cluster a script reaches the keys of one slot only; send the command outside the script, and pass the keys to the script"
+	whyNoKeyspace   = "in a cluster a script cannot lock all keys; send the command outside the script, and pass the keys to the script"
 	whyNoRingInfo   = "the section Ring is not available in scripts; send INFO ring as a command of its own"
 )
 

@@ -163,8 +163,7 @@ func TestScriptsOnRing(t *testing.T) {
 	first.want(`"250"`, "GET", "{h}n")
 	first.want(`["50" "50" "50" "50" "50"]`, "HMGET", "h", "0", "1", "2", "3", "4")
 	first.want(`"500"`, "GET", "sum")
-	first.want(`-ERR Script attempted to access keys that do not hash to the same slot script: f97fa6edc2a636ea18855e353443f968f387298c, on @user_script:1.`,
-		"EVAL", "return redis.call('get', 'a') or redis.call('get', 'b')", "0")
+	first.want("nil", "EVAL", "return redis.call('get', 'a') or redis.call('get', 'b')", "0")
 	w.kill(4, 2)
 	for _, r := range w.servers[:4] {
 		c := r.dial(r.forward)

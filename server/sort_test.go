@@ -48,7 +48,6 @@ func TestSortPatternsAlone(t *testing.T) {
 }
 
 func TestSortPatternsOverNodes(t *testing.T) {
-	const denied = " option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots."
 	w := newTownBy(t, LayoutOf([]uint8{1}), 4, 3)
 	for i, s := range w.servers {
 		c, tag := s.dial(s.forward), "{t}"+strconv.Itoa(i)
@@ -56,8 +55,12 @@ func TestSortPatternsOverNodes(t *testing.T) {
 		wantEveryWay(c, `[nil "C" "A"]`, strings.ReplaceAll("SORT_RO @l BY @w:* GET @h:*->f", "@", tag))
 		wantEveryWay(c, ":3", strings.ReplaceAll("SORT @l BY @w:* STORE @to", "@", tag))
 		c.want(`["b" "c" "a"]`, "LRANGE", tag+"to", "0", "-1")
-		c.want("-ERR BY"+denied, "SORT", tag+"l", "BY", "*{t}")
-		c.want("-ERR GET"+denied, "SORT", tag+"l", "GET", "{u}*")
+
+		tag = "untagged" + strconv.Itoa(i)
+		fillForSort(c, tag)
+		wantEveryWay(c, `[nil "C" "A"]`, strings.ReplaceAll("SORT_RO @l BY @w:* GET @h:*->f", "@", tag))
+		wantEveryWay(c, ":3", strings.ReplaceAll("SORT @l BY @w:* STORE @to", "@", tag))
+		c.want(`["b" "c" "a"]`, "LRANGE", tag+"to", "0", "-1")
 
 		c.want("OK", "SELECT", "1")
 		tag = strconv.Itoa(i)

@@ -223,7 +223,7 @@ func runMember(s *Steps, member Member, random uint64) (ended, failed bool) {
 		op.begin(s.in.Now(), random)
 		if s.p = op; !op.left() {
 			*member.Reply = op.main(s)
-			op.after = s.after
+			op.end(s)
 		}
 	case *Multi:
 		*member.Reply = op.runIn(s, random)

@@ -23,6 +23,7 @@ type evaluation struct {
 	// remote says that Input.Load waits for other nodes.
 	remote bool
 	waits  *waitClock // of a batch; else nil
+	idTime int64      // see object.Input.IDTime
 
 	// Buffers, for one command at a time.
 	place  []int32 // the index of each of its keys
@@ -76,6 +77,7 @@ func (x *evaluation) release() bool {
 func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) (resp.Value, error) {
 	stamp := x.in.Stamp.Tick(tick)
 	x.within = inputWithin(x.in, stamp, random)
+	x.within.IDTime = x.idTime
 	var pages []object.ElementRef // of the strings that the command has tried to read
 	for {
 		if err := x.show(reads, stamp.HLC); err != nil {

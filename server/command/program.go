@@ -40,6 +40,7 @@ type Program struct {
 	now       int64 // of the first evaluation, in ms
 	rand      uint64
 	elsewhere bool
+	reruns    reruns
 	needsAll  bool       // see NeedsAll
 	listed    int        // how many keys the last evaluation has scanned
 	refused   resp.Error // the program was ended: it would be again
@@ -104,7 +105,7 @@ func (p *Program) begin(now int64, random uint64) {
 		p.began, p.now, p.rand = true, now, random
 	}
 	if p.reach == ReachRing {
-		p.now = now
+		p.now = p.reruns.time(p.now, now, len(p.union.keys))
 	}
 	p.elsewhere, p.events, p.listed, p.after = p.left(), p.events[:0], 0, nil
 }
@@ -142,8 +143,16 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	s.follow()
 	reply = p.main(s)
 	s.commit()
-	p.after = s.after
+	p.end(s)
 	return reply
+}
+
+// end is called when an evaluation has come to its end.
+func (p *Program) end(s *Steps) {
+	p.after = s.after
+	if p.reach == ReachRing && len(p.union.keys) > p.reruns.keys {
+		p.reruns.grown++
+	}
 }
 
 // NewTransaction is NewMulti for operations of which some may be Programs.

@@ -46,12 +46,26 @@ func (p *Program) Leave() { p.elsewhere = true }
 // left reports whether a program with ReachTry has ended. It is not evaluated again: ReachRing is right on any data.
 func (p *Program) left() bool { return p.reach == ReachTry && p.elsewhere }
 
+// Left reports whether an operation is a program with ReachTry that has ended at a key of another slot.
+func Left(op Op) bool {
+	p := programOf(op)
+	return p != nil && p.left()
+}
+
 // Name returns the hash of a script or the name of a function. Other programs have none.
 func (p *Program) Name() string {
 	if p.caller == nil {
 		return ""
 	}
 	return p.caller.opt.Name
+}
+
+// Declared returns the keys that a script has declared. Other programs have none.
+func (p *Program) Declared() []object.KeyRef {
+	if p.caller == nil {
+		return nil
+	}
+	return p.caller.opt.Keys
 }
 
 // Confined reports whether the program is a script that can touch only the keys that it declares.
@@ -116,6 +130,29 @@ func (p *Program) Span(disputed object.DBSet) {
 	for i := range p.watched {
 		p.touch(p.watched[i].Key)
 	}
+}
+
+// reruns chooses the time of each evaluation with ReachRing. An evaluation that has found new keys runs once more. So a script that makes
+// the name of a key from the time, or from the id of a new stream entry, would never end if the time always moved.
+type reruns struct {
+	keys  int   // of the footprint, when the last evaluation began
+	grown int   // how many evaluations have come to their end with new keys
+	keep  int64 // for how many ms the time stands still
+}
+
+// firstKeep is the first value of reruns.keep. It doubles each time that it was too short.
+const firstKeep = 100
+
+// time returns the time of an evaluation that begins at now, after one that had the time last.
+func (r *reruns) time(last, now int64, keys int) int64 {
+	switch r.keys = keys; {
+	case r.grown < 2:
+	case now-last <= max(r.keep, firstKeep):
+		return last
+	default:
+		r.keep = 2 * max(r.keep, firstKeep)
+	}
+	return now
 }
 
 // locate adds the keys of an operation to the footprint, and sets place. It does not return where a key ends the program.

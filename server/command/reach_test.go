@@ -140,6 +140,24 @@ func TestSpanningScriptWaits(t *testing.T) {
 	}
 }
 
+// An evaluation that finds a new key does not count, so the time has to stand still for a script that makes a name from it.
+func TestSpanningScriptNamesKeysByTime(t *testing.T) {
+	r := &farRing{s: newStore(t)}
+	p := command.NewProgram(nil, func(s *command.Steps) resp.Value {
+		s.Call(r.s.queueText(fmt.Sprint("INCR at:", s.Now()))[0])
+		return resp.Int(s.Now())
+	})
+	p.Span(0)
+	var times []int64
+	for _, ms := range []int64{1000, 1010, 1020, 1500, 1650, 9000} {
+		reply, _ := r.eval(p, ms)
+		times = append(times, reply.Int)
+	}
+	if !slices.Equal(times, []int64{1000, 1010, 1010, 1500, 1500, 9000}) {
+		t.Errorf("its times: %v", times)
+	}
+}
+
 func TestSpanningBatch(t *testing.T) {
 	for wait, want := range map[int64]int{30e6: 4, 150e6: 2} {
 		r := &farRing{s: newStore(t), wait: wait}

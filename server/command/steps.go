@@ -80,6 +80,9 @@ func (s *Steps) Call(op Op) resp.Value {
 
 // step runs the command whose keys are at place. A command that changes something takes a stamp.
 func (s *Steps) step(op Op, reads *object.ReadSet, random uint64) resp.Value {
+	if s.idTime = 0; s.p != nil && s.p.reach == ReachRing && s.p.now < s.in.Now() {
+		s.idTime = s.p.now // the program's time stands still: see reruns
+	}
 	noteWithin(op, reads)
 	s.reads.look(reads, s.place)
 	reply, err := s.run(op, reads, s.tick, random)

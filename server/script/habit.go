@@ -45,6 +45,9 @@ func (t *Habits) Set(name string, h Habit) {
 	}
 }
 
+// Forget gives a script or function the habit Stays.
+func (t *Habits) Forget(name string) { t.Set(name, Stays) }
+
 func (t *Habits) entry(name string) (*atomic.Uint64, uint64) {
 	h := fnv.New64a()
 	_, _ = h.Write(bytesOf(name)) // it never fails
