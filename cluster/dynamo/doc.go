@@ -46,6 +46,7 @@
 //	voter           this owner's vote in the register, and its locked keys
 //	leader          takes ballots in the register, and counts the votes     voter, transactions (as follower)
 //	transactions    locks keys, proposes entries, applies them              coordinator, leader, voter
+//	lender          holds keys for transactions over several slots          transactions
 //	transfers       copies, hands over, repairs, purges and recovers rows   operations, conductor (as aborter)
 //	transferSource  serves the transfers of other nodes
 //	replica         answers other coordinators' reads and writes            hintStore, claim, transfers

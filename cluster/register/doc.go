@@ -14,6 +14,8 @@
 // An Acceptor is an owner's state, and a Proposer is the leader's state in one ballot. Package dynamo sends the messages and stores the rows.
 //
 // Invariant: every version above one that a majority has accepted has all its entries, except those whose rows a majority has stored.
+// An entry of a transaction over several slots differs in two ways. A prepared entry is applied only once another slot has the decision, and
+// is dropped without its rows if that slot has aborted the transaction. A decision stays until nobody will ask for it.
 //
 // This is Paxos (Lamport, "Paxos Made Simple", 2001) on a register that is rewritten, as in CASPaxos (Rystsov, 2018), with a leader that keeps
 // its ballot. While a partition moves, each step needs a majority of both lists.
