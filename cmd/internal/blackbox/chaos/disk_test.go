@@ -12,8 +12,10 @@ import (
 )
 
 // filled leaves a node no room on its disk for a while.
-func filled(s *scene) string {
-	n, d := s.victim(), s.between(3*time.Second, 10*time.Second)
+func filled(s *scene) string { return s.fillDisk(s.victim()) }
+
+func (s *scene) fillDisk(n *node) string {
+	d := s.between(3*time.Second, 10*time.Second)
 	began := time.Now()
 	filler := filepath.Join(n.dir, "filler")
 	size, err := fill(filler, n.dir)

@@ -12,8 +12,9 @@ import (
 )
 
 // slowed puts a relay into every connection between a node and the others, in both directions.
-func slowed(s *scene) string {
-	n := s.victim()
+func slowed(s *scene) string { return s.slowLinks(s.victim()) }
+
+func (s *scene) slowLinks(n *node) string {
 	slow := Slowness{Delay: s.between(30*time.Millisecond, 120*time.Millisecond), Rate: 256 << 10}
 	d := s.between(3*time.Second, 12*time.Second)
 	var others []*node

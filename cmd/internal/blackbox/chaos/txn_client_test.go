@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
@@ -30,7 +31,8 @@ const (
 
 // journal has the state that the clients of transactions share. Its mutex also guards the histories of the workloads.
 type journal struct {
-	began time.Time
+	began     time.Time
+	rushUntil atomic.Int64 // a duration since began
 
 	mu         sync.Mutex
 	members    []*node

@@ -59,10 +59,11 @@ func TestMultiBySlotIsNotAtomic(t *testing.T) {
 
 // txnFaults returns the faults of TestLinear and three more, or those groups of them that CHAOS_ONLY names.
 func txnFaults() [][]aimedFault {
-	anywhere := func(name string, run func(*scene) string) []aimedFault {
-		return []aimedFault{{name: name, run: func(s *scene, _ *node) { s.t.Log(run(s)) }}}
-	}
-	all := append(aimedFaults(), anywhere("slow", slowed), anywhere("full", filled), anywhere("rolling", rolling))
+	all := append(aimedFaults(),
+		[]aimedFault{{name: "slow", run: func(s *scene, n *node) { s.t.Log(s.slowLinks(n)) }}},
+		[]aimedFault{{name: "full", run: func(s *scene, n *node) { s.t.Log(s.fillDisk(n)) }}},
+		[]aimedFault{{name: "rolling", run: func(s *scene, _ *node) { rolling(s) }}},
+	)
 	only := os.Getenv("CHAOS_ONLY")
 	return slices.DeleteFunc(all, func(group []aimedFault) bool {
 		return only != "" && !slices.Contains(strings.Split(only, ","), group[0].name)
@@ -155,11 +156,16 @@ func transferForms() []string { return []string{byWatch, byMulti, byDeclared, by
 func readForms() []string     { return []string{byMulti, byCommand, byDeclared, byUndeclared} }
 
 // atTicks runs a step at every so many ticks, at the node that home chooses. All clients share the ticks, so their transactions overlap.
+// A client that runs at every tick does not wait for ticks during a rush.
 func (c *txnClient) atTicks(ctx context.Context, every int, home func(tick int) int, step func(*txnClient)) {
 	defer c.hangUp()
 	for ctx.Err() == nil {
 		tick := (int(time.Since(c.began)/linearTick)/every + 1) * every
-		pass(time.Until(c.began.Add(time.Duration(tick) * linearTick)))
+		if every == 1 && time.Since(c.began) < time.Duration(c.rushUntil.Load()) {
+			pass(time.Millisecond) // so that a client of a dead node does not spin
+		} else {
+			pass(time.Until(c.began.Add(time.Duration(tick) * linearTick)))
+		}
 		c.mu.Lock()
 		n := c.members[home(tick)%len(c.members)]
 		c.mu.Unlock()
@@ -179,6 +185,10 @@ func (r *txnRun) announce(fault string) {
 func (r *txnRun) inject(f aimedFault) {
 	r.announce(f.name)
 	pass(time.Second)
+	// The fault begins during a rush, so it finds transactions in all their phases. A kill or a pause comes one tick after the rush has begun.
+	next := (time.Since(r.began)/linearTick + 1) * linearTick
+	r.rushUntil.Store(int64(next + linearTick + linearTick/2))
+	pass(time.Until(r.began.Add(next + linearTick/5)))
 	began, victim := time.Since(r.began), r.victim()
 	f.run(r.scene, victim)
 	r.injected[f.name]++
