@@ -58,9 +58,10 @@ type Options struct {
 	DC    string // of this node
 	// KeepsReceipts reports whether a node is of a version that keeps the receipts of forwarded writes; nil: all are.
 	KeepsReceipts func(object.NodeID) bool
-	// Registers and Batch are those of dynamo.Options. Without Registers, LINEAR is refused on a ring of several nodes.
+	// Registers, Batch and Errors are those of dynamo.Options. Without Registers, LINEAR is refused on a ring of several nodes.
 	Registers func() bool
 	Batch     func([]Op) (Op, int)
+	Errors    ErrorWriter
 	// Spans reports whether no member is known to be of a version without transactions over several slots; nil: the cluster has none.
 	Spans func() bool
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
@@ -339,7 +340,7 @@ func (n *Node) openPartitions(o Options) error {
 		ID: n.id, Inc: n.inc, Secret: n.secret, DC: o.DC, NoHints: n.holdsNone(object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busyNodes.until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
-		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch,
+		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,
 	}
 	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log, walks: make(chan struct{}, maxWalks)}
 	opts.Snapshot = n.long.snapshot

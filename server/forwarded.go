@@ -154,9 +154,17 @@ type forwardedOp struct {
 
 var _ cluster.ErrorWriter = (*forwardedOp)(nil)
 
-// AppendError implements cluster.ErrorWriter. The client gets the same error text as a client of this node.
+// AppendError implements cluster.ErrorWriter.
 func (o *forwardedOp) AppendError(dst []byte, err error) []byte {
-	if words, ok := errorWords(err, o.storeError); ok {
+	return StoreErrors(o.storeError).AppendError(dst, err)
+}
+
+// StoreErrors makes cluster.Options.Errors from an Options.StoreError.
+type StoreErrors func(error) (resp.Error, bool)
+
+// AppendError implements cluster.ErrorWriter. The client of another node gets the same error text as a client of this node.
+func (f StoreErrors) AppendError(dst []byte, err error) []byte {
+	if words, ok := errorWords(err, f); ok {
 		return append(dst, words...)
 	}
 	return append(dst, err.Error()...)

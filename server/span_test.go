@@ -332,6 +332,9 @@ func TestFailuresOfTransactions(t *testing.T) {
 	for i := range w.broken {
 		w.broken[i].Store(nil)
 	}
+	for _, r := range w.servers {
+		r.dial(r.forward).wantError(`ERR the key "linear:b" has a prefix rule`, "MSETNX", "a", "1", "linear:b", "2")
+	}
 	w.kill(2, 2)
 	c.want(":1", "MSETNX", "a", "1", "b", "2")
 	w.kill(1, 3)

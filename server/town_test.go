@@ -166,6 +166,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
 			Registers: func() bool { return !w.older.Load() }, Spans: func() bool { return !w.older.Load() }, Batch: Batch,
+			Errors: StoreErrors(townStoreError),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -139,18 +139,21 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 		// Nothing was stored: it may be sent again.
 		m.Status = wire.StatusOverloaded
 	case errors.As(err, &level):
-		m.Status, m.Body = wire.StatusLevel, errorWords(r.Op, err)
+		m.Status, m.Body = wire.StatusLevel, ot.errorWords(r.Op, err)
 		m.Count = wire.Count{Need: uint8(level.Need), Have: uint8(level.Have), DC: level.DC}
 	default:
-		m.Status, m.Body = wire.StatusError, errorWords(r.Op, err)
+		m.Status, m.Body = wire.StatusError, ot.errorWords(r.Op, err)
 	}
 	return Envelope{To: r.from.node, Message: m}
 }
 
-// errorWords puts an error into the operation's own words, where it has any.
-func errorWords(op Op, err error) []byte {
+// errorWords puts an error into the operation's own words, or else into those of Options.Errors.
+func (ot *operations) errorWords(op Op, err error) []byte {
 	if own, ok := op.(ErrorWriter); ok {
 		return own.AppendError(nil, err)
+	}
+	if ot.opts.Errors != nil {
+		return ot.opts.Errors.AppendError(nil, err)
 	}
 	return []byte(err.Error())
 }

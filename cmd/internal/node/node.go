@@ -254,6 +254,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
 		o.KeepsReceipts = func(id object.NodeID) bool { return n.members.Links().KeepsReceipts(id) }
 		o.Registers, o.Spans, o.Batch = n.members.KnowRegisters, n.members.KnowSpans, server.Batch
+		o.Errors = server.StoreErrors(storeError)
 		o.Parse = server.ForwardedParser(server.ForwardedOptions{
 			MaxString: serverSettings(cfg).MaxBulk, Layout: server.LayoutOf(cfg.OneSlotDatabases()), StoreError: storeError, Scripts: n.scripts,
 			OnPanic: func(cause any, stack []byte) {
