@@ -141,9 +141,23 @@ func TestPipelineOverMaxmemory(t *testing.T) {
 	})
 }
 
-// A transaction over several slots runs slot by slot. The node of its first write decides for all.
-func TestSlotsOverMaxmemory(t *testing.T) {
+// The client's node decides for a spanning transaction.
+func TestSpanOverMaxmemory(t *testing.T) {
 	w := newTown(t, 2, 1)
+	c := w.servers[0].dial(w.servers[0].forward)
+	here, there := w.tagAt(0), w.tagAt(1)
+	c.want("OK", "MSET", here, "old", there, "old")
+	c.queue([]string{"DEL", here}, []string{"SET", there, "new"})
+	w.servers[0].exceedLimit()
+	c.want(oomExecReply, "EXEC")
+	c.want(oomReply, "COPY", here, there, "REPLACE")
+	c.want(`["old" "old"]`, "MGET", here, there)
+	c.want("OK", "RENAME", here, there) // it needs no memory
+}
+
+// If a transaction runs slot by slot, the node of its first write decides for all.
+func TestSlotsOverMaxmemory(t *testing.T) {
+	w := newTown(t, 2, 1, multiBySlot)
 	c := w.servers[0].dial(w.servers[0].forward)
 	free, full := w.tagAt(0), w.tagAt(1)
 	c.want("OK", "MSET", free, "old", full, "old")

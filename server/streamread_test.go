@@ -67,9 +67,9 @@ func TestReadsOfSeveralSlots(t *testing.T) {
 	}
 }
 
-// The error of one slot gives way only to new entries of another, since the group would not deliver them again.
+// Slot by slot, the error of one slot gives way only to new entries of another, since the group would not deliver them again.
 func TestGroupReadWithAFailingSlot(t *testing.T) {
-	r := newTown(t, 3, 3).servers[0]
+	r := newTown(t, 3, 3, multiBySlot).servers[0]
 	c := r.dial(r.forward)
 	c.want(`"1-0"`, "XADD", "a", "1", "f", "v")
 	c.want("OK", "XGROUP", "CREATE", "a", "g", "0")
