@@ -17,6 +17,7 @@ import (
 
 const (
 	allCommands    = 500_000
+	allScripts     = 50_000
 	shortCommands  = 20_000 // with -short
 	defaultSeed    = 1
 	maxDifferences = 12 // kinds of difference that a run shrinks and prints
@@ -49,8 +50,7 @@ func startPair(t *testing.T, port Port, flags ...string) *Pair {
 func startSubject(t *testing.T, port Port, flags ...string) string {
 	t.Helper()
 	if port == Ring {
-		flags = append([]string{"--operation-timeout", "8s"}, flags...) // a busy machine must not change replies
-		return harness.StartRing(t, 3, harness.Options{Flags: flags}).Nodes[0].Forward
+		return startRing(t, flags...).Nodes[0].Forward
 	}
 	node := harness.StartRondo(t, harness.Options{Flags: flags})
 	if port == Forward {
@@ -59,53 +59,68 @@ func startSubject(t *testing.T, port Port, flags ...string) string {
 	return node.Clients
 }
 
-// TestRandomCommands plays DIFF_COMMANDS random commands of DIFF_SEED, as
-// many on each port; DIFF_EPOCH plays that epoch only, SOAK=1h plays on for an hour.
+// TestRandomCommands plays DIFF_COMMANDS random commands on a standalone node, as many on each port.
 func TestRandomCommands(t *testing.T) {
-	commands := harness.Number(t, "DIFF_COMMANDS", allCommands, shortCommands)
+	ports := []Port{Forward, Default, Cluster}
+	commands := harness.Number(t, "DIFF_COMMANDS", allCommands, 15_000)
+	for _, port := range ports {
+		t.Run(port.String(), func(t *testing.T) {
+			t.Parallel()
+			playCommands(t, []*Pair{startPair(t, port, redisLimits()...)}, commands/len(ports), commands)
+		})
+	}
+}
+
+// redisLimits returns the flags for Redis's default limit on strings, which also limits LCS.
+func redisLimits() []string { return []string{"--proto-max-bulk-len", "512mb"} }
+
+// playCommands plays epochs of DIFF_SEED with at most longest steps, on each pair in turn, until it has played so many steps. On a ring it
+// counts only the epochs with untagged keys. DIFF_EPOCH plays that epoch only, SOAK=1h plays on for an hour.
+func playCommands(t *testing.T, pairs []*Pair, commands, longest int) {
 	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
 	only := harness.Number(t, "DIFF_EPOCH", -1, -1)
 	soak, err := time.ParseDuration(cmp.Or(os.Getenv("SOAK"), "0s"))
 	if err != nil {
 		t.Fatalf("SOAK: %v", err)
 	}
-	for _, port := range ports() {
-		t.Run(port.String(), func(t *testing.T) {
-			t.Parallel()
-			pair := startPair(t, port, "--proto-max-bulk-len", "512mb") // Redis's default, which also limits LCS
-			began, played := time.Now(), 0
-			kinds := map[string]int{}
-			for n := 0; played < commands/len(ports()) || time.Since(began) < soak; n++ {
-				if only >= 0 && n != only {
-					if n > only {
-						break
-					}
-					continue
-				}
-				e := NewEpoch(port, seed, n)
-				if left := commands/len(ports()) - played; left < len(e.Steps) && only < 0 && soak == 0 {
-					e.Steps = e.Steps[:left]
-				}
-				d, steps, err := pair.Run(e.Steps, e.Conns)
-				played += steps
-				if err != nil {
-					t.Fatalf("epoch %d: %v", n, err)
-				}
-				if d == nil {
-					continue
-				}
-				if kinds[d.signature()]++; kinds[d.signature()] == 1 {
-					explain(t, pair, seed, e, d)
-				}
-				if len(kinds) == maxDifferences {
-					t.Error("there may be more kinds of difference")
-					break
-				}
+	began, played, tagged := time.Now(), 0, 0
+	kinds := map[string]int{}
+	for n := max(only, 0); played < commands || time.Since(began) < soak; n++ {
+		pair := pairs[n%len(pairs)]
+		e := NewEpoch(pair.Port, seed, n)
+		if only < 0 && soak == 0 {
+			e.Steps = e.Steps[:min(len(e.Steps), longest, commands-played)]
+		}
+		d, steps, err := pair.Run(e.Steps, e.Conns)
+		if err != nil {
+			t.Fatalf("epoch %d: %v", n, err)
+		}
+		if pair.Port.onRing() && !e.Untagged {
+			tagged += steps
+		} else {
+			played += steps
+		}
+		if d != nil {
+			if kinds[d.signature()]++; kinds[d.signature()] == 1 {
+				explain(t, pair, seed, e, d)
 			}
-			t.Logf("%s port: %d commands in %v, seed %d; differences by command: %v", port, played, time.Since(began).Round(time.Second), seed, kinds)
-			printReasons(t, pair)
-		})
+		}
+		if len(kinds) == maxDifferences {
+			t.Error("there may be more kinds of difference")
+			break
+		}
+		if only >= 0 {
+			break
+		}
+		if n%50 == 49 {
+			t.Logf("%d commands so far", played)
+		}
 	}
+	t.Logf("%d commands in %v, seed %d; differences by command: %v", played, time.Since(began).Round(time.Second), seed, kinds)
+	if tagged > 0 {
+		t.Logf("and %d commands with hash tags", tagged)
+	}
+	printReasons(t, pairs[0])
 }
 
 // TestLongSortedSets compares ranges, ranks and pops of sorted sets that no node reads whole, and TestLongLists does the same of lists.
@@ -119,6 +134,9 @@ func testLong(t *testing.T, newScript func(port Port, seed uint64, steps int) []
 			t.Parallel()
 			pair := startPair(t, port)
 			script := newScript(port, uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed)), steps)
+			if port.onRing() {
+				script = untagSteps(script)
+			}
 			d, played, err := pair.Run(script, 1)
 			if err != nil {
 				t.Fatal(err)
@@ -140,7 +158,7 @@ func explain(t *testing.T, pair *Pair, seed uint64, e Epoch, d *Difference) {
 	}
 	whole := e.Steps[:end]
 	last := d
-	scratch := &Pair{Port: pair.Port, Redis: pair.Redis, Rondo: pair.Rondo, Timeout: 2 * time.Second, Excused: map[string]int{}}
+	scratch := &Pair{Port: pair.Port, Redis: pair.Redis, Rondo: pair.Rondo, Whole: pair.Whole, Timeout: 2 * time.Second, Excused: map[string]int{}}
 	failing := func(steps []Step) bool {
 		got, _, err := scratch.Run(steps, e.Conns)
 		if err != nil || got == nil || got.signature() != d.signature() {

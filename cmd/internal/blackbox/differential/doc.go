@@ -1,10 +1,11 @@
 // Package differential sends the same commands to a redis-server and to Rondo
 // and looks for replies that differ.
 //
-// Four pairs are compared: each port of a node that is alone with a plain
+// Five pairs are compared: each port of a standalone node with a plain
 // redis-server; the default port, sent what cluster clients send, with a
-// redis-server that is a cluster of one; and a ring of three nodes, sent commands
-// on keys of one slot, with a plain redis-server.
+// redis-server that is a cluster of one; and each port of a ring of three nodes
+// with a plain redis-server. In most epochs the keys for a ring have no hash tags.
+// No reason excuses a CROSSSLOT from Rondo.
 //
 //	Script --Generator--> epochs of steps --Pair.Run--> both servers
 //	                                          |
@@ -21,6 +22,9 @@
 //
 // NewLargeRound makes scripts of another kind: Lua scripts and transactions of up
 // to 120 reads and writes on collections of up to 3,000 elements.
+//
+// NewCallsEpoch makes epochs of scripts and functions that run random commands on
+// keys of all types and databases.
 //
 // LuaGenerator makes short Lua scripts that call commands and libraries. Package
 // luagen makes whole programs that exercise the language itself.

@@ -9,9 +9,10 @@ import (
 
 // Epoch is a script that begins with nothing.
 type Epoch struct {
-	Number int
-	Conns  int
-	Steps  []Step
+	Number   int
+	Conns    int
+	Steps    []Step
+	Untagged bool // see forPort
 }
 
 // generator makes one epoch.
@@ -27,13 +28,13 @@ type generator struct {
 
 const epochSteps = 2000
 
+func newGenerator(port Port, seed uint64, number int) *generator {
+	return &generator{rnd: rand.New(rand.NewPCG(seed, uint64(number)<<2+uint64(port))), port: port, ttls: map[string]bool{}}
+}
+
 // NewEpoch makes the epoch of a number: the same for the same seed.
 func NewEpoch(port Port, seed uint64, number int) Epoch {
-	g := &generator{
-		rnd:  rand.New(rand.NewPCG(seed, uint64(number)<<2|uint64(port))),
-		port: port,
-		ttls: map[string]bool{},
-	}
+	g := newGenerator(port, seed, number)
 	e := Epoch{Number: number, Conns: 1}
 	pipeline := 50
 	if number%3 == 2 {
@@ -63,7 +64,7 @@ func NewEpoch(port Port, seed uint64, number int) Epoch {
 			}
 		}
 	}
-	return e
+	return e.forPort(port)
 }
 
 // before is what has to come before a step. Keys that it watches are made to exist, see the reason "undone"; a set that it takes a member from
@@ -115,6 +116,9 @@ func (g *generator) step(conn int) Step {
 	}
 	if g.port.inOneSlot() && c.multi && !oneSlot(append([]string{watchTag}, keysOf(s.command())...)) {
 		s = Step{Args: []string{"PING"}} // a cluster client keeps a transaction in one slot
+	}
+	if g.port == RingDefault && forClusterClients(s.command()) {
+		s = Step{Args: []string{"PING"}}
 	}
 	c.follow(s)
 	return s
@@ -304,7 +308,7 @@ func keysOf(args []string) (keys []string) {
 	if len(args) == 0 {
 		return nil
 	}
-	all := pool()
+	all := append(pool(), untagAll(pool())...)
 	for _, a := range args[1:] {
 		if slices.Contains(all, a) {
 			keys = append(keys, a)

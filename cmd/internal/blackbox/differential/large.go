@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // runCalls is a script that runs the commands in ARGV, each preceded by its length, and returns their replies.
@@ -14,6 +15,12 @@ while i <= #ARGV do
   i = i + n + 1
 end
 return replies`
+
+// callsLibrary has runCalls as the function callsFunction.
+const (
+	callsFunction = "run_calls"
+	callsLibrary  = "#!lua name=calls\nredis.register_function('" + callsFunction + "', function(KEYS, ARGV) " + runCalls + " end)"
+)
 
 // largeSizes lie on both sides of the limits at which a node changes how it stores or reads a collection: the packed row (about 20
 // elements), long replies (512) and ranks found by counts (1,000).
@@ -44,7 +51,7 @@ func collectionTypes() []collectionType {
 
 // NewLargeRound makes a script that fills collections of one type, runs many reads and writes on them within Lua scripts and
 // transactions, and then reads what these have left.
-func NewLargeRound(seed uint64, round int) []Step {
+func NewLargeRound(port Port, seed uint64, round int) []Step {
 	g := &generator{rnd: rand.New(rand.NewPCG(seed, uint64(round)))}
 	types := collectionTypes()
 	r := largeRound{generator: g, collectionType: types[round%len(types)]}
@@ -59,7 +66,7 @@ func NewLargeRound(seed uint64, round int) []Step {
 			r.send(Step{Args: r.call(0)})
 		}
 	}
-	return r.steps
+	return Epoch{Number: round, Steps: r.steps}.forPort(port).Steps
 }
 
 type largeRound struct {
@@ -107,20 +114,28 @@ func plainSteps(calls [][]string) (steps []Step) {
 
 // script makes the step that runs calls in Lua. It declares both keys, one or none.
 func (r *largeRound) script(name string, calls [][]string) Step {
-	declared := r.keys()[:r.rnd.IntN(3)]
-	args := slices.Concat([]string{name, runCalls, strconv.Itoa(len(declared))}, declared)
+	return callsStep(name, r.keys()[:r.rnd.IntN(3)], calls)
+}
+
+// callsStep makes an EVAL or FCALL, or one of their variants, that runs calls.
+func callsStep(name string, declared []string, calls [][]string) Step {
+	program := runCalls
+	if strings.HasPrefix(name, "FCALL") {
+		program = callsFunction
+	}
+	args := slices.Concat([]string{name, program, strconv.Itoa(len(declared))}, declared)
 	for _, call := range calls {
 		args = append(append(args, strconv.Itoa(len(call))), call...)
 	}
 	return Step{Args: args}
 }
 
-// scriptCalls returns the commands of a script that largeRound.script has made; nil for any other command.
+// scriptCalls returns the commands of a script that callsStep has made; nil for any other command.
 func scriptCalls(args []string) (calls [][]string) {
-	if len(args) < 3 || args[1] != runCalls {
+	if len(args) < 3 || args[1] != runCalls && args[1] != callsFunction {
 		return nil
 	}
-	declared, _ := strconv.Atoi(args[2]) // script has written the numbers
+	declared, _ := strconv.Atoi(args[2]) // callsStep has written the numbers
 	for rest := args[3+declared:]; len(rest) > 0; {
 		n, _ := strconv.Atoi(rest[0])
 		calls, rest = append(calls, rest[1:1+n]), rest[1+n:]

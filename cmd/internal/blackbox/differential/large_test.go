@@ -24,7 +24,7 @@ func TestLargeCollections(t *testing.T) {
 				first, end = only, only+1
 			}
 			for round, failed := first, 0; round < end && failed < maxDifferences; round++ {
-				d, _, err := pair.Run(NewLargeRound(seed, round), 1)
+				d, _, err := pair.Run(NewLargeRound(port, seed, round), 1)
 				if err != nil {
 					t.Fatalf("round %d: %v", round, err)
 				}

@@ -1,7 +1,6 @@
 package differential
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,13 +15,13 @@ const (
 	Valkey Successor = "VALKEY"
 )
 
-// laterEpoch makes an epoch of the commands and options that came after Redis 7.0, on a few keys of one slot.
+// laterEpoch makes an epoch of the commands and options that came after Redis 7.0, on a few keys.
 type laterEpoch struct{ streamEpoch }
 
 // NewLaterEpoch makes the epoch of a number for a successor: the same for the same seed.
 func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
 	s := &laterEpoch{}
-	s.generator = &generator{rnd: rand.New(rand.NewPCG(seed, uint64(number)<<2|uint64(port))), port: port}
+	s.generator = newGenerator(port, seed, number)
 	s.tag = "{t}x"
 	kinds := []func() []string{s.prepare, s.prepare, s.show, s.show, s.compare, s.increment, s.increment, s.fields, s.fields, s.others}
 	if of == Valkey {
@@ -45,7 +44,7 @@ func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
 			s.send(plainSteps(calls)...)
 		}
 	}
-	return Epoch{Number: number, Conns: 1, Steps: s.steps}
+	return Epoch{Number: number, Conns: 1, Steps: s.steps}.forPort(port)
 }
 
 // The first key mostly holds a string, the second a hash, and the third a sorted set.

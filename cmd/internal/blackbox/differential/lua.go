@@ -95,9 +95,6 @@ func (g *LuaGenerator) damage(s string) string {
 		return s
 	}
 	at := g.rnd.IntN(len(s))
-	if strings.Contains(s[max(0, at-2):min(len(s), at+2)], "{t}") {
-		return s // another hash tag is another slot
-	}
 	return s[:at] + choose(g, "", " ) ", " end ", " = ", "'", "[[", " local ", "~", " 1x ", ",") + s[at:]
 }
 

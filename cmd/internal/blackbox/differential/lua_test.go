@@ -11,35 +11,40 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// TestRandomScripts runs DIFF_SCRIPTS random scripts of DIFF_SEED on redis-server, on a standalone node and on a cluster. Each must have the same reply.
+// TestRandomScripts runs DIFF_SCRIPTS random scripts on redis-server and on a standalone node.
 func TestRandomScripts(t *testing.T) {
-	count := harness.Number(t, "DIFF_SCRIPTS", 50_000, 1_000)
+	pair := startPair(t, Forward, "--operation-timeout", "10s") // a busy machine must not end a script
+	playLua(t, []*Pair{pair}, harness.Number(t, "DIFF_SCRIPTS", allScripts, 1_000))
+}
+
+// playLua runs random scripts of DIFF_SEED, a batch on each pair in turn. Each must have the same reply from both servers. On a ring it
+// counts only the scripts with untagged keys.
+func playLua(t *testing.T, pairs []*Pair, count int) {
 	seed := uint64(harness.Number(t, "DIFF_SEED", defaultSeed, defaultSeed))
-	for _, port := range []Port{Forward, Ring} {
-		t.Run(port.String(), func(t *testing.T) {
-			t.Parallel()
-			servers := dialBoth(t, startPair(t, port, "--operation-timeout", "10s")) // a busy machine must not end a script
-			g := NewLuaGenerator(seed)
-			failed, sent := 0, 0
-			for sent < count && failed < maxDifferences {
-				steps := []Step{{Args: []string{"FLUSHALL"}}, {Args: []string{"SCRIPT", "FLUSH"}}, {Args: []string{"SET", "{t}text", "not a number"}}}
-				for range min(programsPerBatch, count-sent) {
-					steps = append(steps, Step{Args: []string{"EVAL", g.Script(), "0"}})
-					sent++
-				}
-				redis, rondo := servers.play(steps)
-				for i, step := range steps {
-					script := strings.TrimPrefix(step.Args[min(1, len(step.Args)-1)], luaPrelude)
-					if a, b := redis[i].String(), rondo[i].String(); a != b && !sameScripts(a, b) {
-						failed++
-						t.Errorf("%s\nredis %q\nrondo %q", script, shorten(a, 2000), shorten(b, 2000))
-						break // the data may differ from here on
-					}
-				}
+	g := NewLuaGenerator(seed)
+	failed, sent := 0, 0
+	for n := 0; sent < count && failed < maxDifferences; n++ {
+		pair, size := pairs[n%len(pairs)], min(programsPerBatch, count-sent)
+		e := Epoch{Number: n, Steps: []Step{{Args: []string{"SCRIPT", "FLUSH"}}, {Args: []string{"SET", "{t}text", "not a number"}}}}
+		for range size {
+			e.Steps = append(e.Steps, Step{Args: []string{"EVAL", g.Script(), "0"}})
+		}
+		if e = e.forPort(pair.Port); e.Untagged || !pair.Port.onRing() {
+			sent += size
+		}
+		servers := openBoth(t, pair)
+		redis, rondo := servers.play(e.Steps)
+		servers.redis.close()
+		servers.rondo.close()
+		for i, step := range e.Steps {
+			if a, b := redis[i].String(), rondo[i].String(); a != b && !sameScripts(a, b) {
+				failed++
+				t.Errorf("%s port:\n%s\nredis %q\nrondo %q", pair.Port, strings.TrimPrefix(step.Args[1], luaPrelude), shorten(a, 2000), shorten(b, 2000))
+				break // the data may differ from here on
 			}
-			t.Logf("%s port: %d scripts of seed %d", port, sent, seed)
-		})
+		}
 	}
+	t.Logf("%d scripts of seed %d", sent, seed)
 }
 
 // sameScripts reports whether two replies differ only by addresses, or by the last digits of a power.

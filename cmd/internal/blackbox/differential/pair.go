@@ -2,6 +2,7 @@ package differential
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,6 +16,7 @@ import (
 type Pair struct {
 	Port         Port
 	Redis, Rondo string // addresses
+	Whole        string // of RingDefault: a forwarding port, where FLUSHALL covers all slots
 	Timeout      time.Duration
 	Excused      map[string]int // replies by reason
 	Scripted     bool           // rare reasons count too
@@ -46,6 +48,7 @@ type answer struct {
 // side is one server's connections during a run.
 type side struct {
 	addr    string
+	whole   string // see Pair.Whole
 	timeout time.Duration
 	conns   []*harness.Conn
 }
@@ -67,7 +70,7 @@ func (p *Pair) Run(steps []Step, conns int) (d *Difference, played int, err erro
 	r := &run{
 		pair:   p,
 		redis:  side{addr: p.Redis, timeout: p.Timeout},
-		rondo:  side{addr: p.Rondo, timeout: p.Timeout},
+		rondo:  side{addr: p.Rondo, whole: p.Whole, timeout: p.Timeout},
 		queued: make([][][]string, conns), watching: make([]bool, conns),
 	}
 	defer r.redis.close()
@@ -92,7 +95,7 @@ func (p *Pair) Run(steps []Step, conns int) (d *Difference, played int, err erro
 }
 
 func (s *side) open(conns int) error {
-	control, err := harness.Connect(s.addr)
+	control, err := harness.Connect(cmp.Or(s.whole, s.addr))
 	if err != nil {
 		return err
 	}
@@ -137,6 +140,9 @@ func (s *side) reopen(i int) error {
 	}
 	c.Timeout = s.timeout
 	s.conns[i] = c
+	if s.whole != "" {
+		return prepare(c, []string{"READONLY"}) // else MOVED may send the client to a key's primary
+	}
 	return nil
 }
 
@@ -318,6 +324,9 @@ func (r *run) follow(step Step, redis []byte) {
 func (r *run) alike(e Exchange) bool {
 	if e.Redis.key() == e.Rondo.key() {
 		return true
+	}
+	if strings.Contains(e.Rondo.key(), "CROSSSLOT") {
+		return false // no reason excuses it
 	}
 	for _, reason := range reasons() {
 		if (!reason.Rare || r.pair.Scripted) && reason.Match(e) {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cmd/internal/blackbox/differential/luagen"
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
@@ -54,7 +55,7 @@ func comparePrograms(t *testing.T, generate func(seed uint64) *luagen.Program, c
 	if only := harness.Number(t, "DIFF_PROGRAM", -1, -1); only >= 0 {
 		first, count = uint64(only), 1
 	}
-	servers := dialBoth(t, startPair(t, Forward))
+	servers := openBoth(t, startPair(t, Forward))
 	sent, failed := 0, 0
 	for sent < count && failed < maxDifferences {
 		var batch []Step
@@ -81,13 +82,17 @@ type bothServers struct {
 	redis, rondo side
 }
 
-func dialBoth(t *testing.T, p *Pair) *bothServers {
+// openBoth empties the servers of a pair and connects to them.
+func openBoth(t *testing.T, p *Pair) *bothServers {
 	t.Helper()
-	return &bothServers{
-		t:     t,
-		redis: side{conns: []*harness.Conn{harness.Dial(t, p.Redis)}},
-		rondo: side{conns: []*harness.Conn{harness.Dial(t, p.Rondo)}},
+	b := &bothServers{t: t, redis: side{addr: p.Redis, timeout: time.Minute}, rondo: side{addr: p.Rondo, whole: p.Whole, timeout: time.Minute}}
+	for _, s := range []*side{&b.redis, &b.rondo} {
+		t.Cleanup(s.close)
+		if err := s.open(1); err != nil {
+			t.Fatal(err)
+		}
 	}
+	return b
 }
 
 // play sends one pipeline to both servers at once. A missing reply ends the test.

@@ -105,16 +105,19 @@ func masked(r Reply, field string) Reply {
 func deliberate() []Reason {
 	return []Reason{
 		{Name: "both", Text: "the default port answers plain clients and cluster clients: CLUSTER, READONLY, READWRITE and ASKING are served", Match: func(e Exchange) bool {
-			return e.Port == Default && e.is("CLUSTER", "READONLY", "READWRITE", "ASKING") && e.Redis.Text == "ERR This instance has cluster support disabled"
+			return (e.Port == Default || e.Port == RingDefault) && e.is("CLUSTER", "READONLY", "READWRITE", "ASKING") && e.Redis.Text == "ERR This instance has cluster support disabled"
 		}},
 		{Name: "alone", Text: "a node that is alone does what a cluster refuses: keys of several slots, databases", Parts: true, Match: func(e Exchange) bool {
 			return e.Port == Cluster && !e.Rondo.isError() && (strings.HasPrefix(e.Redis.Text, "CROSSSLOT ") || strings.HasSuffix(e.Redis.Text, " is not allowed in cluster mode"))
 		}},
-		{Name: "slots", Text: "a ring of several refuses keys of several slots", Parts: true, Match: func(e Exchange) bool {
-			return e.Port == Ring && strings.HasPrefix(e.Rondo.Text, "CROSSSLOT ")
+		{Name: "own-slots", Text: "on the default port of a ring, commands on all keys cover the node's own slots, because cluster clients ask every node", Parts: true, Rare: true, Match: func(e Exchange) bool {
+			return e.Port == RingDefault && onAllKeys(e.Name) && e.sameKind()
+		}},
+		{Name: "ring-mode", Text: "HELLO on the default port of a ring has the mode cluster", Match: func(e Exchange) bool {
+			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() && masked(masked(e.Redis, "id"), "mode").key() == masked(masked(e.Rondo, "id"), "mode").key()
 		}},
 		{Name: "copies", Text: "WAIT on a ring of several counts the primary too", Match: func(e Exchange) bool {
-			return e.Port == Ring && e.is("WAIT") && e.sameKind()
+			return e.Port.onRing() && e.is("WAIT") && e.sameKind()
 		}},
 		{Name: "aborted", Text: "an EXEC that is lost anyway: a cluster tells of its slots first", Match: func(e Exchange) bool {
 			return e.Port == Cluster && e.is("EXEC") && strings.HasPrefix(e.Redis.Text, "CROSSSLOT ") && strings.HasPrefix(e.Rondo.Text, "EXECABORT ")
@@ -143,9 +146,8 @@ func deliberate() []Reason {
 		{Name: "encoding", Text: "OBJECT ENCODING goes by the value, in Redis also by how it came about", Match: func(e Exchange) bool {
 			return e.is("OBJECT ENCODING") && e.sameKind() && sameEncodings(e.Redis.Text, e.Rondo.Text)
 		}},
-		{Name: "sort-patterns", Text: "a ring refuses patterns of SORT that may leave the slot; a cluster of Redis 7.0 refuses all, and GET # too", Parts: true, Match: func(e Exchange) bool {
-			const denied = " option of SORT denied in Cluster mode"
-			return e.is("SORT", "SORT_RO") && (e.Port == Ring && strings.Contains(e.Rondo.Text, denied) || e.Port == Cluster && strings.Contains(e.Redis.Text, denied))
+		{Name: "sort-patterns", Text: "a cluster of Redis 7.0 refuses all patterns of SORT, and GET # too", Parts: true, Match: func(e Exchange) bool {
+			return e.is("SORT", "SORT_RO") && e.Port == Cluster && strings.Contains(e.Redis.Text, " option of SORT denied in Cluster mode")
 		}},
 		{Name: "sort-errno", Text: "SORT of numbers after one out of range: Redis 7.0 takes the earlier error for one of its own", Rare: true, Match: func(e Exchange) bool {
 			return e.is("SORT", "SORT_RO") && e.Redis.Text == "ERR One or more scores can't be converted into double" && allNumbers(e.Rondo.Elems)

@@ -29,11 +29,12 @@ func TestReasons(t *testing.T) {
 		{Cluster, "alone", [][]string{{"MULTI"}, {"SET", "a", "1"}, {"SET", "b", "1"}, {"EXEC"}}},
 		{Cluster, "aborted", [][]string{{"MULTI"}, {"SET", "a", "1"}, {"SET", "b", "1"}, {"NOTHING"}, {"EXEC"}}},
 		{Cluster, "mode", [][]string{{"HELLO", "3"}}},
-		{Ring, "slots", [][]string{{"SET", "a", "1"}, {"RENAME", "a", "b"}}},
+		{RingDefault, "own-slots", [][]string{strings.Fields("MSET a 1 b 1 c 1 d 1 e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1 m 1 n 1 o 1 p 1"), {"DBSIZE"}}},
+		{RingDefault, "ring-mode", [][]string{{"HELLO", "3"}}},
 		{Ring, "copies", [][]string{{"SET", "a", "1"}, {"WAIT", "0", "0"}}},
 		{Forward, "undone", [][]string{{"WATCH", "a"}, {"SET", "a", "1"}, {"DEL", "a"}, {"MULTI"}, {"EXEC"}}},
 		{Forward, "added-again", [][]string{{"SADD", "a", "m"}, {"WATCH", "a"}, {"SADD", "a", "m"}, {"MULTI"}, {"EXEC"}}},
-		{Ring, "sort-patterns", [][]string{{"SADD", "a", "1"}, {"SORT", "a", "BY", "w*"}}},
+		{Cluster, "sort-patterns", [][]string{{"SADD", "a", "1"}, {"SORT", "a", "BY", "w*"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"ZRANGE", "a", "0", "-1", "WITHSCORES"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"BZPOPMIN", "a", "1"}}},
 		{Forward, "sort-errno", [][]string{{"RPUSH", "a", "1.5"}, {"MULTI"}, {"SCAN", "18446744073709551616"}, {"SORT", "a"}, {"EXEC"}}},
@@ -55,7 +56,9 @@ func TestReasons(t *testing.T) {
 		{Forward, "unserved", [][]string{{"LOLWUT"}}},
 		{Cluster, "unserved", [][]string{{"LOLWUT"}}},
 	}
-	pairs := map[Port]*Pair{Forward: startPair(t, Forward), Default: startPair(t, Default), Cluster: startPair(t, Cluster), Ring: startPair(t, Ring)}
+	pairs := map[Port]*Pair{Forward: startPair(t, Forward), Default: startPair(t, Default), Cluster: startPair(t, Cluster)}
+	ring := startRingPairs(t)
+	pairs[Ring], pairs[RingDefault] = ring[0], ring[1]
 	for _, c := range cases {
 		pair := pairs[c.port]
 		pair.Scripted = true

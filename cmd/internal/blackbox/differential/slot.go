@@ -19,18 +19,16 @@ func oneSlot(keys []string) bool {
 }
 
 // apart says whether one server refuses what the other does, so that the databases differ after it. A cluster of Redis refuses keys of
-// several slots and other databases, a ring of several the former. TestReasons sends such commands.
+// several slots and other databases, and a ring refuses SWAPDB. TestReasons sends such commands.
 func apart(port Port, args []string) bool {
 	if !port.inOneSlot() {
-		return false
+		return port.onRing() && strings.EqualFold(args[0], "SWAPDB")
 	}
 	switch strings.ToUpper(args[0]) {
-	case "SWAPDB":
+	case "SWAPDB", "SELECT", "MOVE":
 		return true
-	case "SELECT", "MOVE":
-		return port == Cluster
 	case "COPY":
-		return port == Cluster && slices.ContainsFunc(args, func(a string) bool { return strings.EqualFold(a, "DB") }) || !oneSlot(args[1:min(3, len(args))])
+		return slices.ContainsFunc(args, func(a string) bool { return strings.EqualFold(a, "DB") }) || !oneSlot(args[1:min(3, len(args))])
 	case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER":
 		keys := args[1:min(2, len(args))]
 		for i := 2; i < len(args)-1; i++ {

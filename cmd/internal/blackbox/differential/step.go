@@ -14,18 +14,21 @@ type Port int
 
 // A node that is alone is one Redis at both of its ports, and at the first for cluster clients a cluster of one as well.
 const (
-	Forward Port = iota // the forwarding port, as one Redis
-	Default             // the default port, as one Redis
-	Cluster             // the default port, as a cluster client uses it
-	Ring                // the forwarding port of a ring of several, for keys in one slot
+	Forward     Port = iota // the forwarding port, as one Redis
+	Default                 // the default port, as one Redis
+	Cluster                 // the default port, as a cluster client uses it
+	Ring                    // the forwarding port of a ring of three nodes, as one Redis
+	RingDefault             // the default port of that ring, as one Redis
 )
 
-func (f Port) String() string { return [...]string{"forward", "default", "cluster", "ring"}[f] }
+func (f Port) String() string {
+	return [...]string{"forward", "default", "cluster", "ring", "ring-default"}[f]
+}
 
 // inOneSlot says whether all keys of a command or transaction must lie together.
-func (f Port) inOneSlot() bool { return f == Cluster || f == Ring }
+func (f Port) inOneSlot() bool { return f == Cluster }
 
-func ports() []Port { return []Port{Forward, Default, Cluster, Ring} }
+func (f Port) onRing() bool { return f == Ring || f == RingDefault }
 
 // Step is one command. Neighbours of one connection and one batch are sent
 // together, as a pipeline.
@@ -89,6 +92,9 @@ func (s Step) name() string {
 func (s Step) String() string {
 	if s.Inline != "" {
 		return fmt.Sprintf("%d> raw %q", s.Conn, shorten(s.Inline, 200))
+	}
+	if calls := scriptCalls(s.Args); calls != nil {
+		return fmt.Sprintf("%d> %s with %s keys, calling %s", s.Conn, s.Args[0], s.Args[2], shorten(fmt.Sprintf("%.40q", calls), 1500))
 	}
 	words := make([]string, 0, len(s.Args)+1)
 	for i, a := range s.command() {

@@ -1,7 +1,6 @@
 package differential
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +9,7 @@ import (
 // futureMs is a time that no clock reaches. After an id of this time, the id * depends only on the last id of the stream.
 const futureMs = 9_000_000_000_000
 
-// streamEpoch makes an epoch of commands on a few streams of one slot.
+// streamEpoch makes an epoch of commands on a few streams.
 type streamEpoch struct {
 	largeRound
 	baseMs uint64 // ids start here
@@ -21,7 +20,7 @@ type streamEpoch struct {
 // stream-node-max-entries 1, which trims exactly even with ~.
 func NewStreamEpoch(port Port, seed uint64, number int) Epoch {
 	s := &streamEpoch{}
-	s.generator = &generator{rnd: rand.New(rand.NewPCG(seed, uint64(number)<<2|uint64(port))), port: port}
+	s.generator = newGenerator(port, seed, number)
 	s.tag = "{t}x"
 	if number%2 == 1 {
 		s.baseMs = futureMs
@@ -43,7 +42,7 @@ func NewStreamEpoch(port Port, seed uint64, number int) Epoch {
 	for _, key := range s.keys() {
 		s.send(plainSteps([][]string{{"XRANGE", key, "-", "+"}, {"XINFO", "STREAM", key, "FULL", "COUNT", "0"}})...)
 	}
-	return Epoch{Number: number, Conns: 1, Steps: s.steps}
+	return Epoch{Number: number, Conns: 1, Steps: s.steps}.forPort(port)
 }
 
 // commands makes at least n commands, of which a few are wrong.
@@ -82,7 +81,7 @@ func withoutBlock(calls [][]string) [][]string {
 	return slices.DeleteFunc(calls, func(args []string) bool { return slices.Contains(args, "BLOCK") })
 }
 
-// followable says whether a spoilt command still has its keys in one slot, waits only for a moment, and does not depend on the clock.
+// followable says whether a spoilt command still has its keys, waits only for a moment, and does not depend on the clock.
 func (s *streamEpoch) followable(args, spoilt []string) bool {
 	for i, a := range args {
 		moved := i >= len(spoilt) || spoilt[i] != a
