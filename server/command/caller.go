@@ -1,6 +1,7 @@
 package command
 
 import (
+	"math"
 	"strconv"
 	"strings"
 
@@ -242,6 +243,8 @@ func (c *Caller) selectDB(arg []byte) resp.Value {
 	switch {
 	case !ok:
 		return resp.ErrNotInteger.Value()
+	case n < math.MinInt32 || n > math.MaxInt32:
+		return resp.NotInRange(math.MinInt32, math.MaxInt32).Value()
 	case n < 0 || n >= object.DBCount:
 		return resp.ErrDBIndex.Value()
 	}
