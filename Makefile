@@ -95,9 +95,9 @@ clients: ## each client library against a node and rings of 3 and 5, a node kill
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/clients $(ARGS)
 
 .PHONY: differential
-differential: ## compare with redis-server: 500000 random commands, 50000 scripts, 50000 Lua programs, 10000 dumped values (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_VALUES, DIFF_SEED)
+differential: ## compare a node and a cluster with redis-server: 500000 random commands and 50000 scripts each, 50000 Lua programs, 10000 dumped values (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_VALUES, DIFF_SEED)
 	@.ci/tools test
-	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/differential
+	$(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/differential $(ARGS)
 
 .PHONY: crash
 crash: ## kill -9 under load, 20 rounds at each durability

@@ -162,6 +162,9 @@ func deliberate() []Reason {
 		{Name: "cached-count", Text: "PFCOUNT does not store its result in the header of a HyperLogLog", Rare: true, Match: func(e Exchange) bool {
 			return e.is("GET") && sameSketch(e.Redis, e.Rondo)
 		}},
+		{Name: "count-reads", Text: "PFCOUNT writes nothing, so a read-only script may call it", Match: func(e Exchange) bool {
+			return e.is("PFCOUNT") && e.Redis.Text == "ERR Write commands are not allowed from read-only scripts." && (e.Rondo.Mark == ':' || strings.HasPrefix(e.Rondo.Text, "WRONGTYPE "))
+		}},
 		{Name: "access", Text: "without LRU eviction OBJECT IDLETIME is refused; references are not kept: OBJECT REFCOUNT is 1", Match: func(e Exchange) bool {
 			return e.is("OBJECT IDLETIME") && e.rondoRefuses("ERR ") || e.is("OBJECT REFCOUNT") && e.sameKind() && e.Rondo.Text == "1"
 		}},
