@@ -47,15 +47,18 @@ var ErrAlone = span.ErrAlone
 // Spans reports whether all members take part in a Span.
 func Spans(n *Node) bool { return n.spans.allowed != nil && n.spans.allowed() }
 
-// RunSpan runs an operation, and returns when it may be answered.
-func RunSpan(n *Node, s *Span) {
-	for _, level := range []*Level{&s.ReadLevel, &s.WriteLevel} {
-		if level.Level == 0 {
-			level.Level = quorum.Quorum
+// RunSpans runs the operations of one client in their order, and returns when they may be answered. Writes that follow each other run as
+// a batch. All operations after one that gets ErrAlone get that error too.
+func RunSpans(n *Node, spans []*Span) {
+	for _, s := range spans {
+		for _, level := range []*Level{&s.ReadLevel, &s.WriteLevel} {
+			if level.Level == 0 {
+				level.Level = quorum.Quorum
+			}
 		}
 	}
-	n.spans.gate.pass(s)
-	if s.Write && n.evictor.Behind() {
+	n.spans.gate.pass(spans)
+	if n.evictor.Behind() && slices.ContainsFunc(spans, func(s *Span) bool { return s.Write }) {
 		n.evictor.Throttle()
 	}
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -10,7 +11,7 @@ import (
 )
 
 // spanGate lets this node's transactions over several slots take turns if they are known to share a key. They would otherwise take keys from
-// each other at the primaries. Writes that wait for the same turn run as one batch.
+// each other at the primaries. Writes that wait for the same turn run as one batch, and so do the pipelined writes of one client.
 //
 // Nothing depends on the gate but speed, so a transaction that has waited for long goes past it.
 type spanGate struct {
@@ -26,13 +27,15 @@ type spanGate struct {
 	wanted  map[uint64]bool // the keys of waiting
 }
 
-// passenger is a transaction at the gate.
+// passenger is a transaction at the gate, or a batch of one client's transactions.
 type passenger struct {
-	*Span
-	keys    []uint64
-	batches bool
-	turn    chan *group // the group that it is to run, or nil if it has run in another's batch or has to run by itself
-	done    bool        // it has its results. Set before turn gets nil
+	op    Op
+	spans []*Span
+	keys  []uint64
+	joins bool        // it may be a member of a batch
+	turn  chan *group // the group that it is to run, or nil if it was in another's batch
+	ran   bool        // it has had its run, unless that was in another's batch which failed. Set before turn gets nil, like done
+	done  int         // how many of the first spans have their results
 }
 
 // group is the transactions that have one turn.
@@ -48,29 +51,71 @@ const (
 	maxMemberKeys, maxMemberBytes = 64, 32 << 10
 )
 
-func (g *spanGate) newPassenger(s *Span) *passenger {
-	p := &passenger{Span: s, turn: make(chan *group, 1)}
+// pass runs the transactions of one client in their order, each when it is its turn.
+func (g *spanGate) pass(spans []*Span) {
+	for singly := 0; len(spans) > 0; {
+		p := g.single(spans[0])
+		if singly <= 0 {
+			g.extend(p, spans[1:])
+		}
+		if turn := g.await(p); turn != nil {
+			g.lead(turn)
+		}
+		if !p.ran {
+			p.done = g.run(p.op, p.spans)
+		}
+		if singly -= p.done; p.done == 0 {
+			singly = len(p.spans)
+		} else if errors.Is(spans[p.done-1].Err, ErrAlone) {
+			for _, s := range spans[p.done:] {
+				s.Err = ErrAlone
+			}
+			return
+		}
+		spans = spans[p.done:]
+	}
+}
+
+func (g *spanGate) single(s *Span) *passenger {
+	p := &passenger{op: s.Op, spans: []*Span{s}, turn: make(chan *group, 1)}
+	p.keys, p.joins = g.keysOf(s)
+	return p
+}
+
+// keysOf returns the keys that a transaction is known to want, and whether it may be a member of a batch.
+func (g *spanGate) keysOf(s *Span) (ids []uint64, joins bool) {
 	keys := s.Op.Reads().Keys
 	if op, ok := s.Op.(span.Guesser); ok {
 		keys = slices.Concat(keys, op.Likely())
 	}
-	p.batches = g.batch != nil && s.Write && len(keys) <= maxMemberKeys && sizeOf(s.Op) <= maxMemberBytes
+	joins = g.batch != nil && s.Write && len(keys) <= maxMemberKeys && sizeOf(s.Op) <= maxMemberBytes
 	for _, k := range keys {
-		p.keys = append(p.keys, g.secret.KeyHash(k.Name)<<8|uint64(k.DB))
-		p.batches = p.batches && (g.cached == nil || g.cached(k.Name) == 0) // a cache's key gets its expiry too late for the next member
+		ids = append(ids, g.secret.KeyHash(k.Name)<<8|uint64(k.DB))
+		joins = joins && (g.cached == nil || g.cached(k.Name) == 0) // a cache's key gets its expiry too late for the next member
 	}
-	return p
+	return ids, joins
 }
 
-// pass runs a transaction when it is its turn.
-func (g *spanGate) pass(s *Span) {
-	p := g.newPassenger(s)
-	if turn := g.await(p); turn != nil {
-		g.lead(turn)
+// extend makes a passenger the batch of its transaction and the client's next ones, as far as they can join it.
+func (g *spanGate) extend(p *passenger, next []*Span) {
+	ops, keys := []Op{p.op}, [][]uint64{p.keys}
+	for _, s := range next[:min(len(next), maxGroup-1)] {
+		ids, joins := g.keysOf(s)
+		if !p.joins || !joins || !alike(s, p.spans[0]) {
+			break
+		}
+		ops, keys = append(ops, s.Op), append(keys, ids)
 	}
-	if !p.done {
-		g.run(s.Op, []*Span{s})
+	if len(ops) < 2 {
+		return
 	}
+	if all, n := g.batch(ops); n > 1 {
+		p.op, p.spans, p.keys, p.joins = all, append(p.spans, next[:n-1]...), slices.Concat(keys[:n]...), false
+	}
+}
+
+func alike(a, b *Span) bool {
+	return a.ReadLevel == b.ReadLevel && a.WriteLevel == b.WriteLevel && a.Limits == b.Limits
 }
 
 func (g *spanGate) await(p *passenger) *group {
@@ -81,7 +126,7 @@ func (g *spanGate) await(p *passenger) *group {
 	if !p.meets(g.busy) && !p.meets(g.wanted) {
 		p.mark(g.busy)
 		g.mu.Unlock()
-		return &group{p.Op, []*passenger{p}}
+		return &group{p.op, []*passenger{p}}
 	}
 	g.waiting = append(g.waiting, p)
 	p.mark(g.wanted)
@@ -115,9 +160,9 @@ func (g *spanGate) leave(p *passenger) bool {
 
 // lead runs a group, and ends its turn. Members that the batch has left out wait again. After a failure each member runs by itself.
 func (g *spanGate) lead(turn *group) {
-	spans := make([]*Span, len(turn.members))
-	for i, p := range turn.members {
-		spans[i] = p.Span
+	var spans []*Span
+	for _, p := range turn.members {
+		spans = append(spans, p.spans...)
 	}
 	done := 0
 	defer func() { // also after a panic, or the members would wait for ever
@@ -127,11 +172,11 @@ func (g *spanGate) lead(turn *group) {
 			for _, k := range p.keys {
 				delete(g.busy, k)
 			}
-			if p.done = i < done; i > 0 && (p.done || done == 0) {
+			if p.ran, p.done = i < done || len(turn.members) == 1, min(max(done-i, 0), len(p.spans)); i > 0 && (p.ran || done == 0) {
 				p.turn <- nil
 			}
 		}
-		if done > 0 {
+		if done > 0 && done < len(turn.members) {
 			g.waiting = slices.Insert(g.waiting, 0, turn.members[done:]...)
 		}
 		g.nextTurnsLocked()
@@ -163,14 +208,13 @@ func (g *spanGate) nextTurnsLocked() {
 
 // groupLocked returns the group of a transaction, with the later ones that share a key with it and can join it.
 func (g *spanGate) groupLocked(first *passenger, later []*passenger) *group {
-	members, ops := []*passenger{first}, []Op{first.Op}
-	if first.batches && len(later) > 0 {
+	members, ops := []*passenger{first}, []Op{first.op}
+	if first.joins && len(later) > 0 {
 		keys := make(map[uint64]bool)
 		first.mark(keys)
 		for _, p := range later {
-			same := p.ReadLevel == first.ReadLevel && p.WriteLevel == first.WriteLevel && p.Limits == first.Limits
-			if p.batches && same && len(members) < maxGroup && p.meets(keys) && !p.meets(g.busy) && !p.meets(g.wanted) {
-				members, ops = append(members, p), append(ops, p.Op)
+			if p.joins && alike(p.spans[0], first.spans[0]) && len(members) < maxGroup && p.meets(keys) && !p.meets(g.busy) && !p.meets(g.wanted) {
+				members, ops = append(members, p), append(ops, p.op)
 				p.mark(keys)
 			}
 		}
@@ -180,7 +224,7 @@ func (g *spanGate) groupLocked(first *passenger, later []*passenger) *group {
 			return &group{all, members[:n]}
 		}
 	}
-	return &group{first.Op, members[:1]}
+	return &group{first.op, members[:1]}
 }
 
 func (p *passenger) meets(keys map[uint64]bool) bool {

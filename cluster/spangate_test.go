@@ -54,7 +54,7 @@ func (g *gateTrial) run(_ Op, members []*Span) int {
 // arrive sends transactions to the gate, one after the other.
 func (g *gateTrial) arrive(write bool, ops ...keysOp) {
 	for _, op := range ops {
-		g.passed.Go(func() { g.gate.pass(&Span{Op: op, Write: write}) })
+		g.passed.Go(func() { g.gate.pass([]*Span{{Op: op, Write: write}}) })
 		synctest.Wait()
 	}
 }
@@ -108,6 +108,21 @@ func TestSpanGate(t *testing.T) {
 			g.expect("ac", "ad")
 			g.end("ac", 1)
 			g.end("ad", 1)
+		},
+		"a pipeline runs as batches, in its order": func(g *gateTrial) {
+			var spans []*Span
+			for _, op := range []keysOp{"ab", "cd", "ef", "gh", "ij"} {
+				spans = append(spans, &Span{Op: op, Write: op != "gh"})
+			}
+			g.passed.Go(func() { g.gate.pass(spans) })
+			synctest.Wait()
+			for _, run := range []struct {
+				name string
+				done int
+			}{{"ab+cd+ef", 1}, {"cd+ef", 0}, {"cd", 1}, {"ef", 1}, {"gh", 1}, {"ij", 1}} {
+				g.expect(run.name)
+				g.end(run.name, run.done)
+			}
 		},
 		"a transaction that has waited for long goes past the gate": func(g *gateTrial) {
 			g.arrive(true, "ab", "ac")

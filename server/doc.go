@@ -15,7 +15,7 @@
 // # Keys in several slots
 //
 // On a standalone node, an operation on keys in several slots is a joint operation (startJoint). In a cluster it is a spanning
-// transaction, which the client's node coordinates (runSpan). Both are atomic. Some commands are split instead, into one atomic part for
+// transaction, which the client's node coordinates (startSpan). Both are atomic. Some commands are split instead, into one atomic part for
 // each slot. The parts run in the order in which the slots first appear, and the replies follow the arguments.
 //
 //	MGET MSET DEL UNLINK EXISTS TOUCH    split below LINEAR (runsBySlot)

@@ -257,6 +257,7 @@ func (x *execution) start(g *group) (started bool) {
 	x.watched = nil
 	if scripted && options.Spans && !x.alone {
 		tryThenSpan(x.s, t, script, g.write)
+		x.s.settle()
 		return false
 	}
 	slot, one := x.s.slotOf(op)

@@ -273,7 +273,7 @@ func (s *session) runOperation(t *step) {
 	case runsBySlot(s, t.e, op.Reads().Keys):
 		s.scatter(t)
 	case spans(s):
-		runSpan(s, t, op, t.e.write)
+		startSpan(s, t, op, t.e.write)
 	default:
 		t.reply = resp.ErrCrossSlot.Value()
 	}

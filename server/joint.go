@@ -9,7 +9,7 @@ import (
 )
 
 // A node that is alone on its ring has all keys in one process. So it can run an operation or transaction on keys in several
-// slots as one joint operation, as atomic and isolated as in Redis. In a cluster such a command is a spanning transaction (runSpan),
+// slots as one joint operation, as atomic and isolated as in Redis. In a cluster such a command is a spanning transaction (startSpan),
 // or is split (scatter).
 
 // newJoint returns the joint operation of a step that is ready.
@@ -27,7 +27,7 @@ func (t *step) newJoint(l command.Layout) *cluster.Joint {
 // startJoint starts the operation of a step on keys in several slots as a joint operation. If another node has just joined the
 // ring, it runs a spanning transaction instead. It returns false if that is not possible either; then nothing was done.
 func (s *session) startJoint(t *step, op command.Op) bool {
-	if len(s.pipe.pending) > 0 {
+	if len(s.pipe.pending)+len(s.pipe.spanning) > 0 {
 		s.settle()
 	}
 	s.ready(t, op, 0, t.e.write)
@@ -40,7 +40,7 @@ func (s *session) startJoint(t *step, op command.Op) bool {
 		if !spans(s) {
 			return false
 		}
-		runSpan(s, t, op, t.e.write)
+		startSpan(s, t, op, t.e.write)
 		return true
 	}
 	t.joint = j

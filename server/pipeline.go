@@ -28,8 +28,10 @@ type pipeline struct {
 	joints []*cluster.Joint
 	// pending are the steps whose calls wait for other nodes. A node that is alone has none.
 	pending []*step
-	held    int   // approximate bytes of the replies that wait
-	waits   int64 // bytes of the commands in pending, which count in Server.waiting
+	// spanning are the steps whose spanning transactions wait for settle. No other step is under way beside them.
+	spanning []*step
+	held     int   // approximate bytes of the replies that wait
+	waits    int64 // bytes of the commands in pending, which count in Server.waiting
 	// present is the wall clock, read once for all operations of the chunk that began at presentOf.
 	present   object.HLC
 	presentOf int64
@@ -129,7 +131,7 @@ func (p *pipeline) full() bool { return p.used >= chunkSteps || p.held >= chunkB
 
 // start runs a step's operation on the keys of a slot as far as possible without waiting. REQUIRES: e and args are set.
 func (s *session) start(t *step, op command.Op, slot object.Slot, write bool) {
-	if len(s.pipe.pending) > 0 {
+	if len(s.pipe.pending)+len(s.pipe.spanning) > 0 {
 		s.keepOrder(slot, write)
 	}
 	s.ready(t, op, slot, write)
@@ -176,7 +178,7 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 // keepOrder waits for pending operations on the same slot, so that a connection's commands take effect in the order in which they
 // were sent. A read waits for an earlier read only if that is at LINEAR. A call that is not pending has its place in the order already.
 func (s *session) keepOrder(slot object.Slot, write bool) {
-	if len(s.pipe.pending) >= maxPending {
+	if len(s.pipe.pending) >= maxPending || len(s.pipe.spanning) > 0 {
 		s.settle()
 		return
 	}
@@ -192,6 +194,9 @@ func (s *session) keepOrder(slot object.Slot, write bool) {
 func (s *session) settle() {
 	p := &s.pipe
 	switch {
+	case len(p.spanning) > 0:
+		settleSpans(s)
+		return
 	case len(p.joints) > 0:
 		s.srv.node.FinishAll(p.calls, p.joints)
 		clear(p.joints)

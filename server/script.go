@@ -55,7 +55,7 @@ func (s *session) runScript(t *step, script *command.Program) {
 }
 
 // tryThenSpan runs a program of a cluster at the primary of its slot. If it has keys in several slots, or touches another slot there, it
-// runs as a spanning transaction. The step is settled on return: a later command on any slot may depend on the program.
+// is started as a spanning transaction. The try is settled at once: a later command on any slot may depend on the program.
 //
 // REQUIRES: the program has ReachTry, its scripts were probed, and the step has its body.
 func tryThenSpan(s *session, t *step, p *command.Program, write bool) {
@@ -65,12 +65,16 @@ func tryThenSpan(s *session, t *step, p *command.Program, write bool) {
 			return
 		}
 	}
-	if runSpan(s, t, p, write); t.call.Err != nil {
-		return
-	}
-	noteHabit(s, p)
-	for _, part := range p.Parts() {
-		noteHabit(s, part)
+	startSpan(s, t, p, write)
+}
+
+// noteHabits calls noteHabit for the scripts of a spanning transaction that has succeeded.
+func noteHabits(s *session, t *step) {
+	if p, ok := command.Inner(t.op).(*command.Program); ok && t.call.Err == nil {
+		noteHabit(s, p)
+		for _, part := range p.Parts() {
+			noteHabit(s, part)
+		}
 	}
 }
 

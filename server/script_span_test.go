@@ -21,7 +21,7 @@ import (
 func countSpans(n *atomic.Int64) func(*Options) {
 	return func(o *Options) {
 		run := o.Spanner.Run
-		o.Spanner.Run = func(s *cluster.Span) { n.Add(1); run(s) }
+		o.Spanner.Run = func(s []*cluster.Span) { n.Add(int64(len(s))); run(s) }
 	}
 }
 
@@ -351,7 +351,7 @@ func TestScriptLeavesWithoutGathering(t *testing.T) {
 	var reads, before atomic.Int64
 	w := newTown(t, 3, 3, func(o *Options) {
 		run := o.Spanner.Run
-		o.Spanner.Run = func(s *cluster.Span) { before.Store(reads.Load()); run(s) }
+		o.Spanner.Run = func(s []*cluster.Span) { before.Store(reads.Load()); run(s) }
 	})
 	count := func(_, _ object.NodeID, m peerwire.Message) bool {
 		if _, ok := m.(*peerwire.Read); ok {

@@ -15,15 +15,15 @@ import (
 
 // Spanner runs the spanning transactions of a node. The zero Spanner refuses them, as a cluster with older members does.
 type Spanner struct {
-	Ready func() bool         // see cluster.Spans
-	Run   func(*cluster.Span) // see cluster.RunSpan
+	Ready func() bool           // see cluster.Spans
+	Run   func([]*cluster.Span) // see cluster.RunSpans
 }
 
 // SpannerOf returns the Spanner of a node.
 func SpannerOf(n *cluster.Node) Spanner {
 	return Spanner{
 		Ready: func() bool { return cluster.Spans(n) },
-		Run:   func(span *cluster.Span) { cluster.RunSpan(n, span) },
+		Run:   func(spans []*cluster.Span) { cluster.RunSpans(n, spans) },
 	}
 }
 
@@ -33,15 +33,32 @@ func spans(s *session) bool {
 	return ready != nil && ready()
 }
 
-// runSpan runs the operation of a step as a spanning transaction, after the connection's earlier commands. When it returns, the step is
-// settled. The step may have run before, without effect. REQUIRES: spans(s).
-func runSpan(s *session, t *step, op command.Op, write bool) {
-	s.settle()
+// startSpan starts the operation of a step as a spanning transaction. It runs when the session settles, after the connection's earlier
+// commands and before its later ones. So the transactions of a pipeline can share a batch. The step may have run before, without effect.
+//
+// REQUIRES: spans(s).
+func startSpan(s *session, t *step, op command.Op, write bool) {
+	if len(s.pipe.spanning) == 0 || len(s.pipe.spanning) >= maxPending {
+		s.settle()
+	}
 	t.call.Reset()
 	t.joint = nil
 	s.ready(t, op, 0, write)
-	runAcross(s, t, s.ring.Standalone())
-	s.taken(t)
+	s.pipe.spanning = append(s.pipe.spanning, t)
+}
+
+// settleSpans runs the spanning transactions that were started.
+func settleSpans(s *session) {
+	steps := s.pipe.spanning
+	s.pipe.spanning = nil
+	coordinate(s, steps...)
+	for _, t := range steps {
+		if errors.Is(t.call.Err, cluster.ErrAlone) {
+			runAcross(s, t, true)
+		}
+		s.taken(t)
+		noteHabits(s, t)
+	}
 }
 
 // acrossTries is how often an operation changes between a joint operation and a spanning transaction, because nodes join and leave.
@@ -70,32 +87,38 @@ func runAcross(s *session, t *step, alone bool) {
 
 const errRingChanging resp.Error = "UNAVAILABLE nodes are joining and leaving the cluster; nothing was written, try again"
 
-// coordinate runs a step that is ready as a spanning transaction.
-func coordinate(s *session, t *step) {
-	srv, c := s.srv, &t.call
+// coordinate runs steps that are ready as spanning transactions, in their order.
+func coordinate(s *session, steps ...*step) {
+	srv := s.srv
 	if srv.crowded() {
-		c.Err = errWaiting
+		for _, t := range steps {
+			t.call.Err = errWaiting
+		}
 		return
-	}
-	if script, ok := command.Inner(t.op).(*command.Program); ok {
-		script.Span(s.ring.Disputed)
-	}
-	t.batched = command.MemberState{Spans: true}
-	span := cluster.Span{
-		Op: t, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel,
-		SlotOf: srv.opt.Layout.Slot, Limits: srv.live.Load().Transactions,
 	}
 	before := s.pipe.waits
-	s.wait(argFixed + int64(t.Bytes()))
 	defer func() { s.wait(before - s.pipe.waits) }()
-	srv.opt.Spanner.Run(&span)
-	s.pipe.presentOf = 0 // the wait may have been long
-	if c.Err = span.Err; errors.Is(c.Err, cluster.ErrAlone) {
-		return
+	all := make([]*cluster.Span, len(steps))
+	for i, t := range steps {
+		if script, ok := command.Inner(t.op).(*command.Program); ok {
+			script.Span(s.ring.Disputed)
+		}
+		t.batched = command.MemberState{Spans: true}
+		all[i] = &cluster.Span{
+			Op: t, Write: t.call.Write, ReadLevel: t.call.ReadLevel, WriteLevel: t.call.WriteLevel,
+			SlotOf: srv.opt.Layout.Slot, Limits: srv.live.Load().Transactions,
+		}
+		s.wait(argFixed + int64(t.Bytes()))
 	}
-	t.partitions = max(span.Partitions, 1)
-	srv.totals.spanned.Add(t.partitions)
-	noteSpan(s, t, span.Written)
+	srv.opt.Spanner.Run(all)
+	s.pipe.presentOf = 0 // the wait may have been long
+	for i, t := range steps {
+		if t.call.Err = all[i].Err; !errors.Is(t.call.Err, cluster.ErrAlone) {
+			t.partitions = max(all[i].Partitions, 1)
+			srv.totals.spanned.Add(t.partitions)
+			noteSpan(s, t, all[i].Written)
+		}
+	}
 }
 
 // Likely returns the keys that a spanning transaction fetches in its first round trip.

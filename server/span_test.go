@@ -388,7 +388,7 @@ func TestSpansWhileNodesJoinAndLeave(t *testing.T) {
 	})
 	t.Run("the others have left", func(t *testing.T) {
 		r := newRingRig(t, view(3, 3), func(o *Options) {
-			o.Spanner = Spanner{Ready: func() bool { return true }, Run: func(s *cluster.Span) { s.Err = cluster.ErrAlone }}
+			o.Spanner = Spanner{Ready: func() bool { return true }, Run: func(s []*cluster.Span) { s[0].Err = cluster.ErrAlone }}
 		})
 		c := r.dial(r.forward)
 		tellLines(t, c, "", story)
