@@ -19,9 +19,6 @@ type plan struct {
 	done  command.Op // a script that touches no key: it has run, but its messages wait for its turn
 }
 
-// errJoined ends a script over several slots that is not possible any more, because the node is not alone now.
-const errJoined = resp.ErrCrossSlot
-
 // prepare makes the operations of the queue, and decides whether they run slot by slot.
 func (x *execution) prepare() resp.Error {
 	x.plans = make([]plan, len(x.queue))

@@ -50,7 +50,7 @@ func (s *session) runScript(t *step, script *command.Program) {
 		return
 	}
 	if !s.startJoint(t, script) {
-		t.reply = errJoined.Value()
+		t.reply = resp.ErrCrossSlot.Value()
 	}
 }
 

@@ -17,10 +17,15 @@ import (
 // oneEntry is how show writes a stream of XREAD's reply that has one entry with the field f.
 func oneEntry(key, id string) string { return fmt.Sprintf(`["%s" [["%s" ["f" "v"]]]]`, key, id) }
 
+// streamTowns returns a town for each way to read streams of several slots: as a joint operation, as a spanning transaction, and slot by slot.
+func streamTowns(t *testing.T) []*town {
+	return []*town{newTown(t, 1, 1), newTown(t, 5, 3), newTown(t, 5, 3, multiBySlot)}
+}
+
 // An entry reaches every reader, on every node, and $ stays the id that it was when the reader began.
 func TestEveryReaderGetsAnEntry(t *testing.T) {
-	for _, nodes := range []int{1, 5} {
-		w := newTown(t, nodes, min(nodes, 3))
+	for _, w := range streamTowns(t) {
+		nodes := len(w.servers)
 		c := w.servers[0].dial(w.servers[0].forward)
 		c.want(`"1-0"`, "XADD", "s", "1", "f", "v")
 		var all []*client
@@ -36,8 +41,8 @@ func TestEveryReaderGetsAnEntry(t *testing.T) {
 }
 
 func TestReadsOfSeveralSlots(t *testing.T) {
-	for _, nodes := range []int{1, 5} {
-		r := newTown(t, nodes, min(nodes, 3)).servers[0]
+	for _, w := range streamTowns(t) {
+		r := w.servers[0]
 		c := r.dial(r.forward)
 		for _, key := range []string{"{a}1", "b", "{a}2"} {
 			c.want(`"1-0"`, "XADD", key, "1", "f", "v")
