@@ -189,10 +189,10 @@ func (p *Partition) StoodStill() {
 	if p.single {
 		return
 	}
-	p.claim.losePermissions(p.place.ids)
-	if p.coord.ops.table.len() > 0 {
-		p.claim.contested().timesBypassed++ // what they have gathered is older than that
+	if ops := &p.coord.ops; ops.table.len() > 0 || ops.txns != nil && len(ops.txns.lender.all) > 0 {
+		p.claim.contested().timesBypassed++ // what operations have gathered or lent is older than that
 	}
+	p.claim.losePermissions(p.place.ids)
 }
 
 // askPermissions asks every owner whose permission is missing.

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/register"
@@ -164,7 +165,7 @@ func (l *lender) decide(now Time, op *operation, h *hold, e *register.Proposal) 
 		s.Reply.Verdict, op.txn.awaits = wire.VerdictSettled, e
 	case s.Kind == wire.StepCommit && !l.voter.paused() && intact(s, h):
 		if l.stage(now, op, h) {
-			l.sweepAt = now + doubtAfter
+			l.sweepAt = cmp.Or(l.sweepAt, now+doubtAfter) // a stream of commits must not put it off
 			l.agenda.wake(l.sweepAt)
 			l.answerOnApply(op, h)
 		}

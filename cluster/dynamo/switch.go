@@ -13,7 +13,7 @@ import (
 // on by the new ones: what has stored nothing is begun again, what waits for acks sends its rows to the owners of now.
 func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.beginStep()
-	old, before := p.place, p.place.ring.Epoch()
+	old, before, wasAlone := p.place, p.place.ring.Epoch(), p.alone
 	if r.Epoch() <= before {
 		return
 	}
@@ -21,7 +21,8 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.conductor.abort() // it was of the ring before
 	p.participant.round, p.conductor.inSync = nil, p.conductor.inSync && p.place.since <= before
 	p.claim.ringChanged(&old)
-	if p.place.since <= before {
+	// A standalone node has no leader, so its ballot ends even if the lists stay.
+	if p.place.since <= before && (wasAlone || !p.alone || !p.votes) {
 		// What a peer of a later epoch refused waits for this one, whatever has changed in it.
 		p.coord.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.forward.fenced })
 		p.doWork(now)
