@@ -41,6 +41,7 @@ type stage struct {
 	requests []*play
 	seen     map[int][]object.Dot // what a VALUES had seen, by its number
 	keys     []string             // every key that an operation named
+	spans    map[string]*storySpan
 	quiet    bool
 	out      strings.Builder
 }
@@ -91,6 +92,8 @@ type play struct {
 	life   int // of the node: answers of an earlier one never come
 	text   string
 	op     *storyOp
+	step   *SpanStep // nil unless the operation is a step of span
+	span   *storySpan
 	r      *Request
 	done   bool
 	result string
@@ -102,7 +105,7 @@ func newStage(nodes, replicas int, dcs []string, limits Limits) (*stage, error) 
 
 // open starts the nodes of a stage.
 func (s *stage) open(nodes, replicas int, dcs []string) (*stage, error) {
-	s.seen, s.epochs = map[int][]object.Dot{}, map[*actor]*ring.Ring{}
+	s.seen, s.epochs, s.spans = map[int][]object.Dot{}, map[*actor]*ring.Ring{}, map[string]*storySpan{}
 	for i := range nodes {
 		a := &actor{s: s, name: string(rune('a' + i)), id: object.NodeID(i + 1), store: memstore.New(), suspects: map[object.NodeID]bool{}}
 		s.nodes = append(s.nodes, a)
@@ -363,7 +366,12 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 		return nil, err
 	}
 	p := &play{number: len(s.requests) + 1, at: a, life: a.lives, text: strings.Join(rest, " ")}
-	if p.op, err = parseStoryOp(s, fmt.Sprintf("%d %s", p.number, p.text)); err != nil {
+	if isStoryStep(rest) {
+		err = s.makeStep(p, rest)
+	} else {
+		p.op, err = parseStoryOp(s, fmt.Sprintf("%d %s", p.number, p.text))
+	}
+	if err != nil {
 		return nil, err
 	}
 	s.requests = append(s.requests, p)
@@ -374,6 +382,9 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 	}
 	s.forward(Millisecond)
 	p.r = &Request{Op: p.op.marked(), Write: p.op.write, Atomic: p.op.write && len(p.op.verbs) > 1, ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
+	if p.step != nil {
+		p.r.Op = p.step
+	}
 	v := &visit{at: a, what: fmt.Sprintf("#%d %s", p.number, text)}
 	s.stepInto(v, func(core *Partition) { core.Begin(s.now, p.r) })
 	if p.r.Finished && !p.done {
@@ -402,6 +413,9 @@ func (s *stage) finished(v *visit, r *Request) {
 func (s *stage) reply(v *visit, p *play) {
 	if p.done {
 		panic(fmt.Sprintf("#%d is answered twice", p.number))
+	}
+	if p.step != nil && p.r.Err == nil {
+		p.op.reply = p.span.takeReply(p.step)
 	}
 	p.done, p.result = true, outcome(p.op, p.r.Err)
 	v.note("#%d answers %s", p.number, p.result)

@@ -17,6 +17,7 @@ import (
 //
 //	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [reissues=n] [repair-one-in=n] [pack=bytes] [register]
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
+//	a: t1 lock k                a step of a transaction over several slots: see story_span_test.go
 //	down c / up c               c cannot be reached and all know / can again
 //	crash c [keep=n] [quietly]  c's process ends; of what was not synced n batches survive; all know, or nobody
 //	wipe c                      crash c, and its disk is empty
@@ -167,6 +168,14 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		return s.round(a, f)
 	case "forget":
 		return s.forget(a)
+	case "pause":
+		d, err := parseTime(f[0])
+		if err != nil {
+			return err
+		}
+		s.step(a, "pauses", func(p *Partition) { p.Pause(s.now, s.now+d) })
+	case "stall":
+		a.p.StoodStill()
 	case "stats":
 		s.say("%s", statsText(a.p.Stats()))
 	default:
@@ -374,11 +383,15 @@ func (s *stage) expect(text string) error {
 		return s.nothingAt(strings.Fields(names))
 	}
 	what, want, _ := strings.Cut(text, " ")
-	if what == "stage" {
-		return s.expectStage(strings.Fields(want))
-	}
-	if what == "role" {
-		return s.expectRole(strings.Fields(want))
+	switch f := strings.Fields(want); what {
+	case "stage":
+		return s.expectStage(f)
+	case "role":
+		return s.expectRole(f)
+	case "entries":
+		return s.expectEntries(f)
+	case "doubts":
+		return s.expectDoubts(f)
 	}
 	if n, ok := strings.CutPrefix(what, "#"); ok {
 		return s.expectAnswer(int(number(n)), want)

@@ -1,0 +1,39 @@
+package span
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+func TestResolve(t *testing.T) {
+	id := object.Stamp{HLC: 7, Node: 3, Inc: 1}
+	entry := &wire.Entry{Slot: 2, Span: &wire.Span{ID: id, Prepared: true, Home: 1}}
+	decision := &wire.Entry{Slot: 1, Span: &wire.Span{ID: id, Home: 1, Others: []object.Slot{2, 3}}}
+	for name, c := range map[string]struct {
+		entry  *wire.Entry
+		script string
+		want   string
+	}{
+		"committed":                 {entry, "outcome 1 = settled\n finish 2", ""},
+		"aborted":                   {entry, "outcome 1 = lost\n release 2", ""},
+		"running":                   {entry, "outcome 1 = running", ""},
+		"the home slot is down":     {entry, "outcome 1 = unavailable", "unavailable"},
+		"the outcome is unreadable": {entry, "outcome 1 = unreadable", errReply.Error()},
+		"all entries are finished":  {decision, "finish 2, finish 3 = settled\n forget 1", ""},
+		"an entry is not finished":  {decision, "finish 2 = unavailable, finish 3", "unavailable"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newScriptedHost(t, c.script)
+			if got := resultOf(Resolve(h, c.entry)); got != c.want {
+				t.Errorf("the result is %q, want %q", got, c.want)
+			}
+			for _, s := range h.steps {
+				if s.ID != id {
+					t.Errorf("a step has the ID %v", s.ID)
+				}
+			}
+		})
+	}
+}
