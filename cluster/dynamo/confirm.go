@@ -56,7 +56,9 @@ func (co *coordinator) confirm(now Time, op *operation) {
 // askAnew sends some nodes a question in place of the first one: under another id, so that no answer to the first passes for one to the second.
 func (co *coordinator) askAnew(op *operation, m *wire.Read, again nodeSet) {
 	co.ops.table.remove(op.id)
-	op.id = co.out.nextID()
+	id := co.out.nextID()
+	co.out.held.rename(op.id, id) // this node's own rows may still wait for the disk
+	op.id = id
 	co.ops.table.add(op)
 	if t := op.txn.ticket; t != nil {
 		t.op = op.id

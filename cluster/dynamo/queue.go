@@ -43,6 +43,15 @@ func (q *queue) pop(durable uint64) (held, bool) {
 	return h, true
 }
 
+// rename follows an operation that gets another id.
+func (q *queue) rename(from, to uint64) {
+	for i := q.first; i < len(q.items); i++ {
+		if q.items[i].op == from {
+			q.items[i].op = to
+		}
+	}
+}
+
 // dropFrom lets go what waits for batch or later ones.
 func (q *queue) dropFrom(batch uint64) {
 	n := len(q.items)
