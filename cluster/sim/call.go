@@ -19,6 +19,8 @@ type call struct {
 	again  bool    // it will begin again, for the ceiling's sake. What was answered within Begin is looked at twice
 
 	recovery *recovery // nil: the call has not needed one
+
+	stepped func(error) // of a step of a task, which has no op and no client: it gets the result
 }
 
 // patience is how much longer than the deadline a client waits.
@@ -26,13 +28,20 @@ const patience = 300 * millisecond
 
 // begin hands an operation to a node.
 func (w *world) begin(n *node, rec *record, cl *client) {
+	if rec.commands[0].verb != verbFlush && w.plan.spans(rec.commands) {
+		beginSpan(n, rec, cl)
+		return
+	}
 	c := &call{rec: rec, node: n, client: cl, op: &op{w: w, rec: rec}}
-	slot := w.plan.keys[rec.commands[0].key].slot
-	c.part = w.partitionOf(slot)
-	c.Op, c.Slot, c.Write = c.op, slot, rec.write
+	c.Op, c.Slot, c.Write = c.op, w.plan.keys[rec.commands[0].key].slot, rec.write
 	c.ReadLevel, c.WriteLevel = rec.levels[0], rec.levels[1]
 	c.Atomic, c.Aside = rec.atomic, rec.commands[0].verb.sweeps()
-	c.Deadline = n.time() + rec.timeout
+	c.submit()
+}
+
+func (c *call) submit() {
+	n, w, rec := c.node, c.node.w, c.rec
+	c.part, c.Deadline = w.partitionOf(c.Slot), n.time()+rec.timeout
 	n.calls = append(n.calls, c)
 	life := n.life
 	w.after(0, n, c.start)
@@ -41,7 +50,7 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 
 func (c *call) start() {
 	n := c.node
-	if c.Write {
+	if c.Write || c.stepped != nil {
 		n.makeRoom()
 	}
 	n.step(c.part, func(part *dynamo.Partition) { part.Begin(n.time(), &c.Request) })
@@ -105,15 +114,24 @@ func (c *call) answered(inTime bool) {
 	if inTime && !c.held && late > c.mayBeLate() && n.lastPause < c.rec.invoked && !c.slowed() {
 		w.fail("I12 answers", c.rec.commands[0].key, "answered %d ms late: %v", late/millisecond, c.rec)
 	}
-	if !c.recovers() {
+	if c.stepped != nil {
+		c.gone = true
+		c.stepped(c.Err)
+	} else if !c.recovers() {
 		c.finish(c.Err)
 	}
 }
 
 // slowed reports that the core may hold the answer back for a slow disk, as it does for operations that begin again under another
 // ring.
-func (c *call) slowed() bool {
-	return c.node.slowUntil > c.rec.invoked && c.node.w.keys[c.rec.commands[0].key].moved
+func (c *call) slowed() bool { return c.node.slowUntil > c.rec.invoked && c.waitsForDisk() }
+
+// waitsForDisk reports that the answer may wait for a sync, whatever its deadline. The only replica of a key always waits so. Usually its
+// driver does that (see held), but the core does while the partition has transactions over several slots.
+func (c *call) waitsForDisk() bool {
+	w := c.node.w
+	k := &w.keys[c.rec.commands[0].key]
+	return k.moved || k.replicas == 1 && w.plan.register.spans
 }
 
 // slack is how late an answer may be.
@@ -122,7 +140,7 @@ const slack = 50 * millisecond
 // mayBeLate is slack, and more for an operation that may have begun again under another ring: the core holds its answer back until its batch
 // is on the disk, which takes the sync that was under way and the next one.
 func (c *call) mayBeLate() Time {
-	if !c.node.w.keys[c.rec.commands[0].key].moved {
+	if !c.waitsForDisk() {
 		return slack
 	}
 	return slack + c.node.syncTimes[0] + c.node.syncTimes[1]
@@ -144,9 +162,10 @@ func (c *call) finish(err error) {
 
 // broken is what the client sees when the node dies.
 func (c *call) broken() {
-	if !c.gone {
+	if !c.gone && c.stepped == nil {
 		c.finish(errBroken)
 	}
+	c.gone = true
 }
 
 func (c *call) giveUp(life uint32) {
@@ -157,7 +176,9 @@ func (c *call) giveUp(life uint32) {
 	if n.life == life && n.pausedUntil == 0 && n.lastPause < c.rec.invoked && !c.held && !c.slowed() {
 		n.w.fail("I12 answers", c.rec.commands[0].key, "never answered: %v", c.rec)
 	}
-	c.finish(errBroken)
+	if c.stepped == nil { // a task waits as long as its node lives
+		c.finish(errBroken)
+	}
 }
 
 func (n *node) drop(c *call) {

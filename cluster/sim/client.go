@@ -21,6 +21,7 @@ type client struct {
 	guest   bool   // of a recipe: one operation
 	then    func() // when it has succeeded
 	told    func(*record)
+	ambush  *ambush   // for its operation
 	again   []command // to be tried again, after a refusal
 
 	contexts []context // by key: of the last read of its siblings

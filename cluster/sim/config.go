@@ -40,7 +40,9 @@ type Config struct {
 	Without FaultSet // faults that do not happen
 	// Register makes the run use the register, also if its seed would not.
 	Register bool
-	Trace    io.Writer
+	// Spans makes the run use the register, with groups whose keys lie in several slots.
+	Spans bool
+	Trace io.Writer
 }
 
 // String is the config as the command's flags.
@@ -57,6 +59,9 @@ func (c Config) String() string {
 	}
 	if c.Register {
 		text += " -register"
+	}
+	if c.Spans {
+		text += " -spans"
 	}
 	if c.Without != 0 {
 		text += fmt.Sprintf(" -without %v", c.Without)

@@ -5,7 +5,7 @@
 //	              │ Begin                        ▲ Done
 //	┌─────────────▼──────────────┐   ┌───────────┴────────────────┐
 //	│ node: dynamo.Partition ... │   │ node: dynamo.Partition ... │     the product's own code: cluster/dynamo, ring,
-//	│  epoch.Machine             │   │  epoch.Machine             │     epoch, quorum, wire, hlc, engine/object
+//	│  epoch.Machine             │   │  epoch.Machine             │     epoch, quorum, span, wire, hlc, engine/object
 //	│  hlc.Clock  memstore.Store │   │  hlc.Clock  memstore.Store │
 //	└──────┬──────────────▲──────┘   └──────▲──────────────┬──────┘
 //	       └── network: delays, loss, cuts, repeats; messages as values or as frames of bytes
@@ -55,6 +55,18 @@
 // Some of these runs have lazy disks, as under "durability everysec": a batch counts as durable before it is synced, unless the core asks for
 // a sync. A crash may then lose acknowledged writes, so only the answers on the LINEAR group are checked.
 //
+// # Several slots
+//
+// In half of the runs with groups, the keys of each group lie in several slots, some of them in one partition; Config.Spans makes every seed
+// do so. An operation on keys of several slots runs through package span, between the operations of one slot on the same keys. Scripts
+// declare some keys, and load other keys and elements as they run. A few transactions have limits that they exceed.
+//
+// A coordinator, and the resolver of an entry in doubt, is a coroutine. It stands still while its node is paused, and ends when its node
+// crashes. Transactions of one node do not queue up before they lock, so they take keys from each other more often than in a real node.
+//
+// I35 has one exception in these groups. A plain read at QUORUM takes no lock. If a transaction is about to write the read's slot and has only
+// read another slot, the read may come before that transaction, although a write that follows the transaction has been answered.
+//
 // # Rings that change
 //
 // In most runs an operator, or the nodes by themselves, change the ring meanwhile. One to three nodes join; members leave, or are
@@ -98,7 +110,8 @@
 //	bury        a recipe: a key is deleted and forgotten while an older write, a hint or the deletion itself is late
 //	handback    a recipe: a node hands over a tombstone that the owners have purged, by the clock (a cache key) or before the node joined
 //	rollback    a recipe: a node starts from a copy of its disk from before a purge, or loses power during the purge
-//	duel        a recipe: two nodes lead a register, its leader dies in a transaction, rows are withheld, or the owners lose power
+//	duel        a recipe: two nodes lead a register, its leader dies in a transaction, rows are withheld, the owners lose power,
+//	            or the coordinator or a primary is killed, paused or cut off at one step of a transaction over several slots
 //	usurp       a recipe: the second node of the list writes without having heard from the first, whose clock is far ahead
 //
 // Skew goes up to and beyond the drift that clocks accept.
@@ -119,10 +132,10 @@
 //	I9  fresh       a read that shares a replica with every write of some level sees those acknowledged before it began
 //	I10 linear      while no node and no message is lost, one order of the operations on a key explains all answers
 //	I11 weak        writes acknowledged below QUORUM are in the final rows too, or something with a greater stamp is
-//	I12 answers     every operation is answered in time, with an error that may be
+//	I12 answers     every operation is answered in time, with an error that may be; without faults none fails on a group of several slots
 //	I13 frozen      a message does not change after it was sent
 //	I14 expiry      nothing shows after it expired
-//	I15 place       an operation that reads before it writes runs on a replica
+//	I15 place       an operation that reads before it writes runs on a replica, unless it has keys of several slots
 //	I16 primary     operations of one node keep the order in which it evaluated them
 //	I17 home        without crashes and changes of owners every write reaches every replica, perhaps by hints; a hint goes only once
 //	                its replica has what it says
@@ -146,10 +159,10 @@
 //	I35 serial      under all faults, one order of the operations on a group explains all answers, also those of reads at QUORUM
 //	I36 whole       outside groups, whoever sees one write of a transaction at QUORUM sees the others too, and so do later reads
 //	I37 recovery    a transaction that is called aborted never shows, and one with a receipt does: the other checks take that for its answer
-//	I38 empty       at the end each group takes a transaction, no register has an entry, and only owners have a register
+//	I38 empty       at the end each group takes a transaction, no register has an entry, no key is locked, and only owners have a register
 //	I39 totals      a counter does not get a total for each transaction
 //	I40 backup      a backup has a state that each group had while the backup was taken
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
-// disks, restores, members without registers, and the effects of a real kernel on sockets.
+// disks, restores, members without registers, batches over several slots, and the effects of a real kernel on sockets.
 package sim

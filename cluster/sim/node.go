@@ -39,6 +39,7 @@ type node struct {
 	hints       int // bytes of those in the store
 	turns       turn.Queues
 	guard       guard
+	spans       spanning
 	up          bool
 	life        uint32
 	clock       *hlc.Clock
@@ -90,6 +91,7 @@ func newNode(w *world, index int, m ring.Node) *node {
 	}
 	n.detector.init(n)
 	n.guard.n = n
+	n.spans.random = newRNG(w.seed, drawSpans+drawNode+uint64(index))
 	return n
 }
 
@@ -202,6 +204,9 @@ func (n *node) die(keep int, down Time) {
 	for _, c := range calls {
 		c.broken()
 	}
+	for _, t := range n.spans.kill() {
+		t.ended(errBroken)
+	}
 	w.after(max(down, millisecond), nil, func() {
 		if n.mayStart() {
 			n.start()
@@ -310,6 +315,8 @@ func (n *node) ready(p int) (more bool) {
 			w.totals.Drifts++
 		case dynamo.EventNewer:
 			newer = e
+		case dynamo.EventDoubt:
+			resolve(n, e.Entry)
 		}
 	}
 	more = r.More

@@ -29,6 +29,7 @@ const (
 	drawFault  = 1 << 24
 	// drawRegister is chosen so that nearly all seeds which alone catch a mutant of other code do not use the register.
 	drawRegister = 1<<32 + 72559193
+	drawSpans    = 1 << 33
 )
 
 func newRNG(seed, concern uint64) rng {

@@ -220,7 +220,7 @@ func (b *backup) asRead(g *group) *record {
 // checkBackups is I40: a backup that has succeeded is like one read of all keys of a group, at some time while it was taken. So it has every
 // write that was acknowledged before it began, and no part of a transaction. REQUIRES: s has found an order without the backups.
 func checkBackups(w *world, s *serial) {
-	with := serial{plan: s.plan, group: s.group, known: slices.Clone(s.known), unknown: s.unknown, tried: map[[2]uint64]bool{}}
+	with := serial{plan: s.plan, group: s.group, known: slices.Clone(s.known), unknown: s.unknown, follows: s.follows, tried: map[[2]uint64]bool{}}
 	for i, rec := range w.backups {
 		if rec.id = uint32(len(w.records) + i); w.plan.groupOf(rec.commands[0].key) == s.group {
 			with.known = append(with.known, rec)

@@ -32,6 +32,7 @@ type record struct {
 	multi    bool // as a MULTI: a tick a command
 	script   bool
 	atomic   bool // dynamo.Request.Atomic
+	spans    bool // its keys lie in several slots
 	write    bool
 	levels   [2]quorum.Choice // read, write
 	invoked  Time
@@ -247,7 +248,7 @@ func (w *world) evaluated(o *op, stamp object.Stamp) {
 // checkPlace is I15: an operation that reads before it writes runs on a replica. A fallback only knows its hints, so an APPEND
 // there would begin with nothing and win over everything that it has not seen.
 func (w *world) checkPlace(rec *record, stamp object.Stamp) {
-	if rec.blind() {
+	if rec.blind() || rec.spans { // a coordinator has the keys on loan from their primaries
 		return
 	}
 	w.totals.Checks[checkPlace]++
@@ -260,7 +261,12 @@ func (w *world) checkPlace(rec *record, stamp object.Stamp) {
 // conclude notes how an operation ended, and checks its answer.
 func (w *world) conclude(rec *record, err error, results []result) {
 	rec.finished, rec.lead, rec.err, rec.results = w.now, w.leadSince(rec.invoked), err, results
-	rec.outcome = w.outcomeOf(rec, err)
+	if rec.spans {
+		rec.outcome = spanOutcome(w, rec, err)
+	} else {
+		rec.outcome = w.outcomeOf(rec, err)
+	}
+	checkCalm(w, rec)
 	for key := range w.plan.keys { // while replicas differ in every way
 		if c := &rec.commands[0]; c.verb == verbFlush || rec.id%8 == 0 && c.key == key {
 			w.compareDigests(key)

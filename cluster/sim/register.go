@@ -21,6 +21,7 @@ type registerPlan struct {
 	batches bool
 	// lazy is the policy "everysec": a batch counts as durable once the kernel has it. Only the answers on LINEAR keys are checked then.
 	lazy   bool
+	spans  bool // the keys of each group lie in several slots
 	groups []group
 	share  float64 // of the clients' operations that are on a group
 	duels  Time    // how often the leader of a group is disturbed; 0: never
@@ -38,13 +39,13 @@ func (g *registerPlan) String() string {
 	if !g.used {
 		return ""
 	}
-	return fmt.Sprintf(", register (batches %t, lazy %t, duels %d ms)", g.batches, g.lazy, g.duels/millisecond)
+	return fmt.Sprintf(", register (batches %t, lazy %t, spans %t, duels %d ms)", g.batches, g.lazy, g.spans, g.duels/millisecond)
 }
 
 func (p *plan) drawRegister(seed uint64, c Config) {
 	g, r := &p.register, newRNG(seed, drawRegister)
 	reserved := seed == 224 // it catches a mutant of other code, and only without the register
-	if g.used = r.Uint64()%3 == 0 && !reserved || c.Register; !g.used {
+	if g.used = r.Uint64()%3 == 0 && !reserved || c.Register || c.Spans; !g.used {
 		return
 	}
 	p.ops = p.ops * 2 / 3 // a transaction takes more messages
@@ -52,10 +53,12 @@ func (p *plan) drawRegister(seed uint64, c Config) {
 		p.multi = 0.3
 	}
 	g.batches = r.chance(0.7)
-	if flushes := r.chance(0.2); flushes && p.flush > 0 {
+	if flushes := r.chance(0.2); flushes && p.flush > 0 && !c.Spans {
 		return // a flush is no transaction, and would clear the groups
 	}
 	p.flush, g.share = 0, oneOf(r, 0.3, 0.6)
+	spans := newRNG(seed, drawSpans)
+	g.spans = drawsSpans(seed, spans) || c.Spans
 	p.addGroup(r, atLinear)
 	if p.profile == ProfileChaos && p.faults[faultBury].every == 0 && p.cacheKeys == 0 {
 		g.lazy = r.chance(0.35) && !slices.ContainsFunc(p.keys, func(k keyPlan) bool { return k.class == classStream })
@@ -65,14 +68,21 @@ func (p *plan) drawRegister(seed uint64, c Config) {
 	}
 	if g.lazy {
 		g.share = 0.9
-	} else if r.chance(0.6) {
+	} else if r.chance(0.6) || g.spans {
 		p.addGroup(r, atQuorum)
+	}
+	if g.spans {
+		p.scatter(spans)
 	}
 }
 
 func (p *plan) addGroup(r rng, level quorum.Choice) {
 	g, slot := group{level: level}, p.keys[r.IntN(p.common)].slot
-	for range r.between(1, maxGroup) {
+	least := 1
+	if p.register.spans {
+		least = maxGroup - 1
+	}
+	for range r.between(least, maxGroup) {
 		k := keyPlan{class: oneOf(r, classText, classText, classCounter, classHash, classQueue), slot: slot, group: len(p.register.groups) + 1}
 		k.name = []byte(level.String() + k.class.String() + strconv.Itoa(len(p.keys)))
 		// A sweep uses the register only for the sake of LINEAR keys.
@@ -95,6 +105,7 @@ func useRegister(n *node, opts *dynamo.Options) {
 	if !n.w.plan.register.used {
 		return
 	}
+	n.spans.opts = opts
 	opts.Registers, opts.KeepReceipt = func() bool { return true }, n.receipts.Keep
 	if n.w.plan.register.batches {
 		opts.Batch = batchOf
@@ -168,11 +179,28 @@ func (t transactor) commands(first int, reads bool) []command {
 	commands := []command{t.draw(first, reads)}
 	several := t.r.chance(0.4)
 	for _, key := range t.w.plan.groupOf(first).keys {
-		if several && key != first && t.r.chance(0.7) {
+		if several && t.joins(first, key) && t.r.chance(0.7) {
 			commands = append(commands, t.draw(key, reads))
 		}
 	}
 	return commands
+}
+
+// onAll draws an operation on all keys that can join the first.
+func (t transactor) onAll(first int) []command {
+	commands := []command{t.draw(first, false)}
+	for _, key := range t.w.plan.groupOf(first).keys {
+		if t.joins(first, key) {
+			commands = append(commands, t.draw(key, false))
+		}
+	}
+	return commands
+}
+
+// joins reports whether an operation may have a second key. A standalone node does not use package span.
+func (t transactor) joins(first, key int) bool {
+	keys := t.w.plan.keys
+	return key != first && (keys[key].slot == keys[first].slot || len(t.w.doc.Members) > 1)
 }
 
 // next sends a client's next operation, if that is to be on a group. Others may join it at once, so that they wait for the same keys.
@@ -196,13 +224,21 @@ func (t transactor) anyNode() *node { return t.w.serving(oneOf(t.r, t.w.nodes...
 
 // guest sends one operation beside those of the clients. If that succeeds, then is called; it may be nil.
 func (t transactor) guest(n *node, commands []command, then func()) {
+	if c := t.admit(n); c != nil {
+		c.then = then
+		t.send(n, c, commands)
+	}
+}
+
+// admit returns a client for one operation at a node; nil if none can be sent.
+func (t transactor) admit(n *node) *client {
 	w := t.w
 	if w.phase != chaos || w.opsLeft == 0 || !n.up || len(n.parts) == 0 {
-		return
+		return nil
 	}
 	w.opsLeft--
 	w.guests++
-	t.send(n, &client{w: w, index: w.plan.clients + w.guests, guest: true, then: then}, commands)
+	return &client{w: w, index: w.plan.clients + w.guests, guest: true}
 }
 
 func (t transactor) send(n *node, c *client, commands []command) {
@@ -314,7 +350,11 @@ func (f *finale) transact() bool {
 	}
 	key := oneOf(f.r, w.plan.register.groups[f.group].keys...)
 	n, g := oneOf(f.r, w.replicasOf(key)...), w.plan.groupOf(key)
-	rec := w.invoke(w.plan.clients, n, t.commands(key, false), [2]quorum.Choice{atLinear, g.level}, true, 5*second)
+	commands := t.commands(key, false)
+	if w.plan.register.spans {
+		commands = t.onAll(key)
+	}
+	rec := w.invoke(w.plan.clients, n, commands, [2]quorum.Choice{atLinear, g.level}, true, 5*second)
 	rec.atomic = rec.write
 	w.begin(n, rec, &client{w: w, guest: true, told: told})
 	return true

@@ -13,6 +13,8 @@ import (
 type scripted struct {
 	found []int // commands whose keys it has touched, in that order, which is that of its keys in the view
 	ticks int   // how many stamps it takes: that of command i is i ticks above the first
+	// shallow are the commands for whose elements it has not asked yet. It loads their keys first, and their elements by a second Load.
+	shallow []int
 }
 
 // drawScripts lets clients send scripts in some runs.
@@ -48,7 +50,10 @@ func (o *op) reads() (rs object.ReadSet) {
 	}
 	rs.Open, rs.Ticks = true, o.script.ticks
 	for at, i := range o.script.found {
-		o.readsOf(&rs, at, i)
+		known := len(rs.Elements)
+		if o.readsOf(&rs, at, i); slices.Contains(o.script.shallow, i) {
+			rs.Elements = rs.Elements[:known]
+		}
 	}
 	return rs
 }
@@ -77,6 +82,12 @@ func (o *op) evalScript(in *object.Input, v *object.View, m *object.Mutation) {
 			m.ReadMore()
 			return
 		}
+		if j := slices.Index(s.shallow, i); j >= 0 {
+			if s.shallow = slices.Delete(s.shallow, j, j+1); !o.load(in, at) {
+				m.ReadMore()
+				return
+			}
+		}
 		o.runOne(in, v, m, at, i)
 		if m.WantsMore() {
 			return
@@ -92,10 +103,7 @@ func (o *op) load(in *object.Input, at int) bool {
 		return false
 	}
 	more := o.reads()
-	more.Elements = nil
-	one := object.ReadSet{}
-	o.readsOf(&one, at, o.script.found[at])
-	more.Elements = one.Elements
+	more.Elements = slices.DeleteFunc(more.Elements, func(e object.ElementRef) bool { return e.Key != at })
 	return in.Load(&more) == nil
 }
 

@@ -15,6 +15,8 @@ import (
 //
 // An operation of unknown outcome may take effect at any later time, as one of its evaluations, or never. An operation judges expiries by
 // its own stamp, and a key that one has seen expire stays expired. The search is that of checkLinear.
+//
+// There is one exception, in groups of several slots: see overtaken.
 func checkGroupOrder(w *world, g *group) {
 	s := serial{plan: w.plan, group: g, tried: map[[2]uint64]bool{}}
 	for _, rec := range w.records {
@@ -27,6 +29,7 @@ func checkGroupOrder(w *world, g *group) {
 		}
 	}
 	s.placed = make([]bool, len(w.records))
+	s.allowOvertaking(w.records)
 	switch {
 	case s.search(cells{}, 0, 0):
 		w.totals.Checks[checkSerial]++
@@ -66,9 +69,33 @@ type serial struct {
 	placed         []bool    // by id
 	tried          map[[2]uint64]bool
 	steps          int
+	follows        map[uint32][]*record // by id of a read whose beginning was moved back: the operations that still come before it
 
 	furthest Time      // the latest answer that the search has had to explain next
 	stuck    []*record // the operations that could have come next there
+}
+
+// allowOvertaking moves the beginning of plain reads back as far as overtaken permits. Such a read still comes after all operations on its own
+// slot that were answered before it began.
+func (s *serial) allowOvertaking(all []*record) {
+	if !s.plan.register.spans {
+		return
+	}
+	s.follows = map[uint32][]*record{}
+	for i, read := range s.known {
+		early := *read
+		if early.invoked = overtaken(s.plan, read, all); early.invoked == read.invoked {
+			continue
+		}
+		inSlot := func(c command) bool { return s.plan.keys[c.key].slot == s.plan.keys[read.commands[0].key].slot }
+		for _, rec := range s.known[:i] {
+			if early.invoked <= rec.finished && rec.finished < read.invoked && slices.ContainsFunc(rec.commands, inSlot) {
+				s.follows[read.id] = append(s.follows[read.id], rec)
+			}
+		}
+		s.known[i] = &early
+	}
+	slices.SortStableFunc(s.known, func(a, b *record) int { return cmp.Compare(a.invoked, b.invoked) })
 }
 
 // search extends the order. All of known before first are placed, and set is a hash of all that are.
@@ -114,7 +141,7 @@ func (s *serial) search(state cells, first int, set uint64) bool {
 
 // try places one evaluation of an operation next.
 func (s *serial) try(state cells, rec *record, results []result, first int, set uint64) bool {
-	if s.steps >= maxLinear {
+	if s.steps >= maxLinear || slices.ContainsFunc(s.follows[rec.id], func(o *record) bool { return !s.placed[o.id] }) {
 		return false
 	}
 	for i := range results {

@@ -64,6 +64,7 @@ func TestSeeds(t *testing.T) {
 		"hints refused": c.HintsRefused, "speculations": c.Speculations, "budgets spent": c.OverBudget, "overloaded": c.Overloaded, "timeouts": c.Timeouts,
 		"plans finished": all.Finished, "plans aborted": all.Aborted, "copies": all.Copies, "clears": all.Clears, "parked": all.Parked, "fenced": c.Fenced,
 		"ballots": c.Ballots, "commits": c.Commits, "batches": c.Batched, "diverted": c.Diverted, "duels": all.Faults[faultDuel],
+		"spans": all.Spans[succeeded], "refused spans": all.Spans[refused], "wounds": c.Wounded, "doubts": all.Doubts, "ambushes": all.Ambushes,
 		"nodes lost": all.NodesLost, "nodes that left": all.Left, "withdrawn": all.Withdrawn, "rows moved in": c.MovedIn, "rows moved out": c.MovedOut,
 	} {
 		if count == 0 {
@@ -88,11 +89,12 @@ func TestKnownSeeds(t *testing.T) {
 			continue
 		}
 		word, register := strings.CutSuffix(word, " -register")
+		word, spans := strings.CutSuffix(word, " -spans")
 		seed, err := strconv.ParseUint(word, 10, 64)
 		if err != nil || found == "" {
 			t.Fatalf("a bad line: %q", lines.Text())
 		}
-		mustHold(t, seed, Config{Register: register})
+		mustHold(t, seed, Config{Register: register, Spans: spans})
 	}
 }
 

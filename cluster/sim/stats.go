@@ -85,6 +85,9 @@ type Totals struct {
 
 	Backups, BackupsFailed uint64
 
+	Spans                          [4]uint64 // transactions over several slots, by outcome
+	SpanAttempts, Doubts, Ambushes uint64
+
 	RingTotals
 
 	Core   dynamo.Stats
@@ -117,6 +120,10 @@ func (t *Totals) Add(o *Totals) {
 	t.HintRows += o.HintRows
 	t.Backups += o.Backups
 	t.BackupsFailed += o.BackupsFailed
+	addAll(t.Spans[:], o.Spans[:])
+	t.SpanAttempts += o.SpanAttempts
+	t.Doubts += o.Doubts
+	t.Ambushes += o.Ambushes
 	t.RingTotals.add(&o.RingTotals)
 	t.Core.Add(o.Core)
 	t.Events += o.Events
@@ -181,6 +188,8 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	p.line("              rounds %d, of them forgot %d, given up %d; rows removed %d, outdated rows refused %d", c.Rounds, c.RoundsForgot, c.RoundsGivenUp, c.Forgotten, c.Outdated)
 	p.line("              unavailable %d, timeouts %d, overloaded %d, peers refused %d", c.Unavailable, c.Timeouts, c.Overloaded, c.Refused)
 	p.line("              ballots %d, commits %d, batched %d, waits for locks %d, diverted %d", c.Ballots, c.Commits, c.Batched, c.LockWaits, c.Diverted)
+	p.line("several slots ok %d, refused %d, unknown %d; attempts %d, holds ended by others %d, entries in doubt %d, ambushes %d",
+		t.Spans[succeeded], t.Spans[refused], t.Spans[unknown], t.SpanAttempts, c.Wounded, t.Doubts, t.Ambushes)
 	p.line("backups       taken %d, failed %d", t.Backups, t.BackupsFailed)
 	t.writeRing(&p)
 	p.text("checks       ")

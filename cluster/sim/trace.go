@@ -64,10 +64,12 @@ const (
 	onRole
 	onOrder
 	onOutcome
+	onStep
+	onStepped
 )
 
 func (h happening) String() string {
-	return [...]string{"", "send", "lost", "deliver", "tick", "apply", "refuse", "sync", "crash", "start", "fault", "view", "invoke", "answer", "phase", "decide", "save", "adopt", "move", "role", "order", "outcome"}[h]
+	return [...]string{"", "send", "lost", "deliver", "tick", "apply", "refuse", "sync", "crash", "start", "fault", "view", "invoke", "answer", "phase", "decide", "save", "adopt", "move", "role", "order", "outcome", "step", "stepped"}[h]
 }
 
 // line adds a line. words are hashed; text, if not nil, says the same to people, and is called only when somebody reads.

@@ -82,6 +82,9 @@ func Run(seed uint64, c Config) (res Result) {
 		if err := w.trace.close(); err != nil && w.violation == nil {
 			w.violation = &Violation{Invariant: "trace", Detail: err.Error()}
 		}
+		for _, n := range w.nodes {
+			n.spans.kill()
+		}
 		w.collect()
 		res = Result{Seed: seed, Violation: w.violation, Totals: w.totals, Trace: w.trace.hash, Plan: w.plan.String()}
 	}()

@@ -46,6 +46,7 @@ func parse(args []string) (o options, err error) {
 	f.IntVar(&o.config.Ops, "ops", 0, "at most so many operations a run")
 	f.IntVar(&o.config.Clients, "clients", 0, "at most so many clients")
 	f.BoolVar(&o.config.Register, "register", false, "every seed uses the register")
+	f.BoolVar(&o.config.Spans, "spans", false, "every seed has transactions over several slots")
 	profile := f.String("profile", "drawn", "drawn, chaos, stable or calm")
 	without := f.String("without", "", "faults that do not happen, with commas")
 	if err := f.Parse(args); err != nil {

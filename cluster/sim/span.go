@@ -1,0 +1,190 @@
+package sim
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// In half of the runs with groups, the keys of each group lie in several slots. An operation on keys of several slots then runs through
+// package span, and the other operations on the same keys run as before.
+
+// drawsSpans reports whether the groups of a seed lie in several slots. The listed seeds catch mutants or old bugs with groups of one slot.
+func drawsSpans(seed uint64, r rng) bool {
+	return r.chance(0.5) && !slices.Contains([]uint64{39, 55, 77, 101, 102, 131, 136, 1017}, seed)
+}
+
+// scatter moves the keys of the groups to several slots. Some keys still share a slot, and some slots share a partition.
+func (p *plan) scatter(r rng) {
+	if p.limits.InFlight > 0 {
+		p.limits.InFlight = maxGroup + 1 // as in a real node, a partition can take all steps that one transaction sends at once
+	}
+	for _, g := range p.register.groups {
+		for i, key := range g.keys[1:] {
+			switch earlier := p.keys[oneOf(r, g.keys[:i+1]...)].slot; r.IntN(5) {
+			case 0:
+				p.keys[key].slot = earlier ^ object.Slot(b2u(i == 0))
+			case 1:
+				p.keys[key].slot = earlier ^ object.Slot(r.between(1, 15))
+			default:
+				p.keys[key].slot = (earlier + object.Slot(r.between(1, object.SlotCount-1))) % object.SlotCount
+			}
+		}
+	}
+}
+
+// spans reports whether commands have keys of several slots.
+func (p *plan) spans(commands []command) bool {
+	return slices.ContainsFunc(commands, func(c command) bool { return p.keys[c.key].slot != p.keys[commands[0].key].slot })
+}
+
+// spanning is a node's part in transactions over several slots.
+type spanning struct {
+	opts   *dynamo.Options
+	random rng
+	tasks  []*task
+}
+
+// guessingOp is a script that declares keys. It may touch other keys, and need not touch these.
+type guessingOp struct {
+	*op
+	likely []object.KeyRef
+}
+
+// Likely implements span.Guesser.
+func (o guessingOp) Likely() []object.KeyRef { return o.likely }
+
+// beginSpan lets a node coordinate an operation on keys of several slots.
+func beginSpan(n *node, rec *record, c *client) {
+	w, r, o := n.w, n.spans.random, &op{w: n.w, rec: rec}
+	rec.spans = true
+	tx := &span.Transaction{
+		Op: o, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1], Limits: drawSpanLimits(w, r),
+		SlotOf:  func(ref object.KeyRef) object.Slot { return w.plan.keys[w.keyNamed(ref.Name)].slot },
+		Options: n.spans.opts, Timeout: rec.timeout,
+	}
+	if rec.script {
+		tx.Op = drawSpanScript(o, r)
+	}
+	t := &task{node: n, rec: rec, timeout: rec.timeout, ambush: c.ambush}
+	t.start(func() error { return tx.Run(t) }, func(err error) {
+		w.totals.SpanAttempts += uint64(tx.Attempts)
+		w.conclude(rec, err, o.results)
+		if w.totals.Spans[rec.outcome]++; rec.outcome == succeeded {
+			w.chaser.chase(rec)
+		}
+		c.answered(rec)
+	})
+}
+
+// drawSpanLimits draws limits, which a few transactions exceed while there are faults.
+func drawSpanLimits(w *world, r rng) span.Limits {
+	switch {
+	case w.plan.profile == ProfileCalm:
+		return span.Limits{Time: 30 * second}
+	case w.phase == chaos && r.chance(0.03):
+		return span.Limits{Keys: oneOf(r, 0, 2), Bytes: oneOf(r, 0, 700), Time: r.log(5*millisecond, second)}
+	}
+	return span.Limits{Time: 6 * second} // so long the keys stay locked after a lost Release
+}
+
+// drawSpanScript draws how a script finds its keys and their elements.
+func drawSpanScript(o *op, r rng) dynamo.Op {
+	commands := o.rec.commands
+	o.script = scripted{found: []int{0}, ticks: oneOf(r, 1, len(commands), len(commands))}
+	for i := range commands {
+		if r.chance(0.3) {
+			o.script.shallow = append(o.script.shallow, i)
+		}
+	}
+	if r.chance(0.5) {
+		return o
+	}
+	g := guessingOp{op: o}
+	for _, key := range o.w.plan.groupOf(commands[0].key).keys {
+		if r.chance(0.7) {
+			g.likely = append(g.likely, o.w.plan.keys[key].ref())
+		}
+	}
+	return g
+}
+
+// resolvePause is the least time between two tries to resolve an entry.
+const resolvePause = 50 * millisecond
+
+// resolve handles a dynamo.EventDoubt.
+func resolve(n *node, e *wire.Entry) {
+	if slices.ContainsFunc(n.spans.tasks, func(t *task) bool { return t.resolves == e.Stamp }) {
+		return
+	}
+	n.w.totals.Doubts++
+	t := &task{node: n, timeout: n.w.plan.deadline, resolves: e.Stamp}
+	t.start(func() error {
+		err := span.Resolve(t, e)
+		if err != nil {
+			t.Sleep(resolvePause)
+		}
+		return err
+	}, func(error) {})
+}
+
+// spanOutcome sorts the errors of a transaction over several slots. Only one of them leaves open whether anything was stored.
+func spanOutcome(w *world, rec *record, err error) outcome {
+	timeout, late := errors.AsType[*dynamo.TimeoutError](err)
+	_, limited := errors.AsType[*span.LimitError](err)
+	_, remote := errors.AsType[*dynamo.RemoteError](err)
+	switch {
+	case late && timeout.Progress == dynamo.Unknown:
+		return unknown
+	case late, limited, remote, errors.Is(err, span.ErrAlone) && w.alone:
+		return refused
+	}
+	return w.outcomeOf(rec, err)
+}
+
+// checkCalm is a part of I12: without faults, no operation fails on a group of several slots. So transactions do not wait for each other in
+// a circle, and none starves.
+func checkCalm(w *world, rec *record) {
+	if key := rec.commands[0].key; w.plan.profile == ProfileCalm && w.plan.register.spans && w.plan.groupOf(key) != nil &&
+		rec.err != nil && !errors.Is(rec.err, span.ErrAlone) && !errors.Is(rec.err, errBroken) {
+		w.fail("I12 answers", key, "nothing is wrong, yet %v", rec)
+	}
+}
+
+// overtaken returns when the earliest transaction began that a plain read may come before although a later write has ended. It returns the
+// read's own beginning if there is none.
+//
+//	T has read A and is about to write B; the primary of A fails, and T's lock with it
+//	W writes A, and is answered: it comes after T
+//	R reads B without a lock, before T is committed: it comes before T, and so before W
+func overtaken(p *plan, read *record, all []*record) Time {
+	if read.write || read.spans || read.levels[0] == atLinear {
+		return read.invoked
+	}
+	for _, t := range all {
+		if t.invoked >= read.invoked {
+			break
+		}
+		if !t.spans || t.outcome == refused || t.outcome == succeeded && t.finished < read.invoked {
+			continue
+		}
+		for _, results := range t.tries {
+			writes := func(slot object.Slot) bool {
+				for i, c := range t.commands {
+					if results[i].applied && p.keys[c.key].slot == slot {
+						return true
+					}
+				}
+				return false
+			}
+			if writes(p.keys[read.commands[0].key].slot) && slices.ContainsFunc(t.commands, func(c command) bool { return !writes(p.keys[c.key].slot) }) {
+				return t.invoked
+			}
+		}
+	}
+	return read.invoked
+}

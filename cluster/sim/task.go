@@ -1,0 +1,143 @@
+package sim
+
+import (
+	"fmt"
+	"iter"
+	"runtime/debug"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// task is a goroutine of a real node that runs package span. Here it is a coroutine, which only events of its node resume. So it stands still
+// while the node is paused, and never runs inside a step of the core.
+type task struct {
+	node     *node
+	rec      *record      // of a coordinator
+	resolves object.Stamp // the entry, of a task that resolves one
+	timeout  Time         // of a step
+	ambush   *ambush      // nil: none
+
+	next  func() (struct{}, bool)
+	stop  func()
+	yield func(struct{}) bool
+	err   error
+	ended func(error)
+}
+
+var _ span.Host = (*task)(nil)
+
+// killed is the panic that unwinds a task whose node has crashed.
+type killed struct{}
+
+// start runs a function as the task. ended gets its result, or errBroken after a crash.
+func (t *task) start(run func() error, ended func(error)) {
+	t.err, t.ended = errBroken, ended
+	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
+		defer func() {
+			if p := recover(); p != nil && p != (killed{}) {
+				panic(fmt.Sprintf("%v\n%s", p, debug.Stack())) // iter.Pull would lose this stack
+			}
+		}()
+		t.yield = yield
+		t.err = run()
+	})
+	t.node.spans.tasks = append(t.node.spans.tasks, t)
+	t.wake(0)
+}
+
+func (t *task) wake(in Time) {
+	n := t.node
+	n.w.after(in, n, func() {
+		if _, waits := t.next(); !waits {
+			n.spans.tasks = slices.DeleteFunc(n.spans.tasks, func(o *task) bool { return o == t })
+			t.ended(t.err)
+		}
+	})
+}
+
+func (t *task) wait() {
+	if !t.yield(struct{}{}) {
+		panic(killed{})
+	}
+}
+
+// kill unwinds all tasks, and returns them.
+func (s *spanning) kill() []*task {
+	tasks := s.tasks
+	s.tasks = nil
+	for _, t := range tasks {
+		t.stop()
+	}
+	return tasks
+}
+
+// Run implements span.Host.
+func (t *task) Run(steps []*span.Call) {
+	left := len(steps)
+	t.send(steps, func() {
+		if left--; left == 0 {
+			t.wake(0)
+		}
+	})
+	if len(steps) > 0 {
+		t.wait()
+	}
+}
+
+// Post implements span.Host.
+func (t *task) Post(steps []*span.Call) { t.send(steps, func() {}) }
+
+func (t *task) send(steps []*span.Call, ended func()) {
+	n, w := t.node, t.node.w
+	for _, s := range steps {
+		// I12 holds for each step. Its record is not in the history.
+		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return k.group != 0 && k.slot == s.Slot })
+		rec := &record{client: -1, node: n.index, commands: []command{{verb: verbNone, key: key}}, invoked: w.now, timeout: t.timeout}
+		if t.rec != nil {
+			rec.id, rec.client = t.rec.id, t.rec.client
+		}
+		describe := func() string { return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID) }
+		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, describe)
+		c := &call{rec: rec, node: n, stepped: func(err error) {
+			s.Err = err
+			w.trace.line(w.now, n.index, onStepped, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Reply.Verdict)}, func() string {
+				return fmt.Sprintf("%s: %s %v", describe(), verdictNames[s.Step.Reply.Verdict], err)
+			})
+			ended()
+		}}
+		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
+		c.submit()
+		if t.ambush != nil {
+			t.ambush.watch(t, s, key)
+		}
+	}
+}
+
+var (
+	stepNames    = [...]string{"", "Lock", "Check", "Prepare", "Commit", "Outcome", "Finish", "Release", "Forget"}
+	verdictNames = [...]string{"", "done", "settled", "lost", "running", "large", "alone"}
+)
+
+// Sleep implements span.Host.
+func (t *task) Sleep(d Time) bool {
+	t.wake(d)
+	t.wait()
+	return true
+}
+
+// Time implements span.Host.
+func (t *task) Time() Time { return t.node.time() }
+
+// Now implements span.Host.
+func (t *task) Now() object.HLC { return t.node.Now() }
+
+// Tick implements span.Host.
+func (t *task) Tick(above object.HLC, n int) (object.HLC, bool) {
+	t.node.makeRoom()
+	return t.node.Tick(above, n)
+}
+
+// Random implements span.Host.
+func (t *task) Random() uint64 { return t.node.spans.random.Uint64() }
