@@ -22,6 +22,9 @@ func (s *session) runScript(t *step, script *command.Program) {
 		return
 	}
 	if reply, ended := s.probe(script, alone); ended {
+		if command.Concludes(script) {
+			s.settle() // its messages come after the earlier commands of the pipeline
+		}
 		command.Conclude(script)
 		t.reply, t.ran = reply, script
 		return

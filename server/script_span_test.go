@@ -140,6 +140,12 @@ func TestPipelineWaitsForScripts(t *testing.T) {
 		c.next(":2")
 		c.next(":3")
 	}
+
+	listener := w.servers[0].dial(w.servers[0].forward)
+	listener.want(`["subscribe" "news" :1]`, "SUBSCRIBE", "news")
+	c.send(append(encode("EVAL", "redis.call('del', 'a', 'b') redis.call('publish', 'news', 1)", "0"), encode("EVAL", "redis.call('publish', 'news', 2)", "0")...))
+	listener.next(`["message" "news" "1"]`)
+	listener.next(`["message" "news" "2"]`)
 }
 
 // Scripts on the same keys run in batches. Some of them stay in one slot, and the others leave it.
