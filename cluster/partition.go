@@ -173,6 +173,9 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
 			commit, err := p.applyLocked(r.Writes, r.Purge || p.aside)
+			if err != nil && p.core.MayUseReserve() {
+				commit, err = p.applyLocked(r.Writes, true)
+			}
 			if err != nil {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()

@@ -62,7 +62,13 @@ func (b brokenStore) Apply(ws []object.Write) (object.Commit, error) {
 	return b.Store.Apply(ws)
 }
 
-func (b brokenStore) ApplyFreeing(ws []object.Write) (object.Commit, error) { return b.Apply(ws) }
+// ApplyFreeing succeeds on a full disk, which has a reserve.
+func (b brokenStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
+	if b.why.Load() == &errTownFull {
+		return b.Store.Apply(ws)
+	}
+	return b.Apply(ws)
+}
 
 // mailbox holds the messages that are on their way to one node.
 type mailbox struct {

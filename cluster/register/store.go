@@ -1,6 +1,7 @@
 package register
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -22,6 +23,12 @@ func headKey(first object.Slot) []byte {
 }
 
 func entryKey(first object.Slot, name object.Stamp) []byte { return appendStamp(headKey(first), name) }
+
+// Grows reports whether a write can make a store larger, as every write can except those of a promise, a version or a dropped entry.
+func Grows(first object.Slot, w object.Write) bool {
+	head := headKey(first)
+	return !bytes.HasPrefix(w.Key, head) || len(w.Key) > len(head) && w.Row != nil
+}
 
 func appendWords(dst []byte, words ...uint64) []byte {
 	for _, w := range words {
