@@ -122,8 +122,8 @@ func watch(c *txnClient, kind string, keys []string) result {
 	return c.run(kind+", preparing", append([]string{"MGET"}, keys...))
 }
 
-// read reads all balances, and checks their total.
-func (b *bank) read(c *txnClient, form string) {
+// read reads all balances, and checks their total. It reports whether the read succeeded.
+func (b *bank) read(c *txnClient, form string) bool {
 	keys := b.keys()
 	var commands [][]string
 	switch form {
@@ -141,11 +141,16 @@ func (b *bank) read(c *txnClient, form string) {
 		}
 		commands = [][]string{eval(form, script, keys, keys)}
 	}
-	if r := c.run(b.name+" read by "+form, commands...); r.fate == linear.Done {
-		if err := b.CheckTotal(integers(r.values)); err != nil {
-			c.note(bankWorkload, fmt.Errorf("%s, read by %s at node %d from %v: %w; it begins with %v", b.name, form, c.node.number, r.call, err, integers(r.values[:min(10, len(r.values))])))
-		}
+	r := c.run(b.name+" read by "+form, commands...)
+	if r.fate != linear.Done {
+		return false
 	}
+	balances := integers(r.values)
+	if err := b.CheckTotal(balances); err != nil {
+		const text = "%s, read by %s at node %d from %v: %w; it begins with %v"
+		c.note(bankWorkload, fmt.Errorf(text, b.name, form, c.node.number, r.call, err, balances[:min(10, len(balances))]))
+	}
+	return true
 }
 
 // gets is a MULTI that reads keys.

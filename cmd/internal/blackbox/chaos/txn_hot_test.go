@@ -115,7 +115,9 @@ func lockedAfterKill(c *cluster, trial int, coordinator bool) time.Duration {
 	pass(gapWatchFor)
 	end.Store(true)
 	clients.Wait()
-	b.read(opener, byMulti)
+	if !b.read(opener, byMulti) {
+		c.t.Error("the accounts cannot be read")
+	}
 	if len(j.violations)+len(j.unexpected) > 0 {
 		c.t.Error(j.violations, j.unexpected)
 	}
