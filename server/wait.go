@@ -87,17 +87,9 @@ func noteSpan(s *session, t *step, changed []object.Slot) {
 			bySlot[slot] = append(keys, key)
 		}
 	}
-	// A batch keeps the keys that its scripts find, so each changed slot may be this script's.
-	_, script := command.Inner(t.op).(*command.Program)
-	unknown := script && t.batched.Joined
-	if unknown && c.Err != nil {
-		bySlot[0] = nil
-	}
 	s.writes.begin(s.pipe.since)
 	for slot, keys := range bySlot {
-		if unknown {
-			keys = nil
-		} else if len(keys) == 0 {
+		if len(keys) == 0 {
 			continue // another client of the same batch has changed the slot
 		}
 		least := max(leastAcks(s.ring, c.WriteLevel, slot), leastAcks(s.ring, cluster.Level{Level: cluster.LevelQuorum}, slot))

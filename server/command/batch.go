@@ -40,8 +40,6 @@ type MemberState struct {
 	Alone bool
 	// Unchanged says that the operation changed nothing when a batch last evaluated it. Its events do not count then.
 	Unchanged bool
-	// Joined says that a batch has evaluated the operation.
-	Joined bool
 	// Spans says that the operation runs as a transaction over several slots. Its owner sets it.
 	Spans bool
 }
@@ -173,7 +171,7 @@ func (b *Batch) runAll(s *Steps) bool {
 		if !ended {
 			return false
 		}
-		member.State.Joined, member.State.Unchanged = true, len(s.m.Changes) == first
+		member.State.Unchanged = len(s.m.Changes) == first
 		if s.p != nil && s.p.left() && !member.State.Unchanged {
 			counts = false // the next evaluation skips this member; this one goes on, to find all members that leave
 		}
