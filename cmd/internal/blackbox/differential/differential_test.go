@@ -152,6 +152,7 @@ func testLong(t *testing.T, newScript func(port Port, seed uint64, steps int) []
 // explain shrinks a script and fails the test with what is left of it.
 func explain(t *testing.T, pair *Pair, seed uint64, e Epoch, d *Difference) {
 	t.Helper()
+	t.Logf("shrinking epoch %d, step %d: %s %.40q\nredis %.600q\nrondo %.600q", e.Number, d.Index, d.Step, d.Queued, d.Redis, d.Rondo)
 	end := d.Index + 1
 	for end < len(e.Steps) && e.Steps[end].Batch == d.Step.Batch {
 		end++ // the whole pipeline is part of it

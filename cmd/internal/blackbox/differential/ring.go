@@ -65,6 +65,9 @@ func NewCallsEpoch(port Port, seed uint64, number, scripts int) Epoch {
 	for range scripts {
 		calls := randomCalls(r.generator, r.some(8))
 		name := pick(r.generator, []string{"EVAL", "EVAL", "EVAL", "EVAL", "EVAL", "EVAL", "FCALL", "FCALL", "FCALL", "EVAL_RO"})
+		if name == "EVAL_RO" && slices.ContainsFunc(calls, func(args []string) bool { return r.before(Step{Args: args}) != nil }) {
+			name = "EVAL" // what comes before a command must have its effect
+		}
 		script := callsStep(name, pick(r.generator, [][]string{nil, nil, keysOf(calls[0]), keysOf(slices.Concat(calls...)), r.anyKeys(2)}), calls)
 		switch r.rnd.IntN(10) {
 		case 0:
