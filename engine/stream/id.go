@@ -81,11 +81,14 @@ type WriterID uint64
 // standalone is the writer of every standalone node. No other node writes at the same time, so a restart needs no new row.
 const standalone WriterID = 1
 
-func writerOf(in *object.Input) WriterID {
+// writerOf returns the writer of an operation on a key. For a lent key that is the primary: its lock protects its writer row, and the view
+// has its entries.
+func writerOf(in *object.Input, k *object.KeyState) WriterID {
 	if in.Alone {
 		return standalone
 	}
-	return max(WriterID(mix(mix(uint64(in.Stamp.Node))^uint64(in.Stamp.Inc))), standalone+1)
+	node := cmp.Or(k.Lender, &in.Stamp)
+	return max(WriterID(mix(mix(uint64(node.Node))^uint64(node.Inc))), standalone+1)
 }
 
 // mix is the finalizer of SplitMix64 (Steele, Lea and Flood, 2014).

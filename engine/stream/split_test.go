@@ -293,3 +293,15 @@ func TestGroupDeliversEachEntryOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestLentStreamIsWrittenAsItsPrimary(t *testing.T) {
+	primary, coordinator := newSide(t, 1), newSide(t, 2)
+	primary.add()
+	coordinator.take(primary, nil)
+	coordinator.key().Lender = &primary.in.Stamp
+	coordinator.add()
+	primary.take(coordinator, nil)
+	if s := primary.open(); len(s.writers) != 1 || s.Added != 2 {
+		t.Errorf("%d writers have added %d entries, want 1 and 2", len(s.writers), s.Added)
+	}
+}

@@ -31,7 +31,7 @@ type Stream struct {
 // REQUIRES: the operation reads what Reader.Reads returns.
 func Open(in *object.Input, v *object.View, key int) *Stream {
 	k := &v.Keys[key]
-	s := &Stream{in: in, k: k, key: key, self: writerOf(in)}
+	s := &Stream{in: in, k: k, key: key, self: writerOf(in, k)}
 	var seen []writer
 	for sub, value := range k.InRun(writerRows()) {
 		d := decoder{b: value}
@@ -168,5 +168,6 @@ func (s *Stream) Set(m *object.Mutation, to State) {
 
 // New returns an empty stream for a key that the operation has cleared, as RESTORE does.
 func New(in *object.Input, key int) *Stream {
-	return &Stream{in: in, k: &object.KeyState{AllElements: true}, key: key, self: writerOf(in)}
+	k := &object.KeyState{AllElements: true}
+	return &Stream{in: in, k: k, key: key, self: writerOf(in, k)}
 }
