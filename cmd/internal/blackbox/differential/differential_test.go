@@ -112,7 +112,7 @@ func playCommands(t *testing.T, pairs []*Pair, commands, longest int) {
 		if only >= 0 {
 			break
 		}
-		if n%50 == 49 {
+		if n%20 == 19 {
 			t.Logf("%d commands so far", played)
 		}
 	}

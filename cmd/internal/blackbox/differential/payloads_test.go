@@ -99,20 +99,6 @@ func (s payloadServer) show(read []string) string {
 	return strings.Join(parts, " ")
 }
 
-// withoutFields removes fields and their values at every depth.
-func withoutFields(r Reply, names ...string) Reply {
-	var kept []Reply
-	for i := 0; i < len(r.Elems); i++ {
-		if slices.Contains(names, r.Elems[i].Text) {
-			i++
-			continue
-		}
-		kept = append(kept, withoutFields(r.Elems[i], names...))
-	}
-	r.Elems = kept
-	return r
-}
-
 // randomValue makes values on both sides of the limits at which Redis changes an encoding.
 type randomValue struct {
 	*rand.Rand

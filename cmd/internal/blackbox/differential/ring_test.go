@@ -47,7 +47,7 @@ func playCalls(t *testing.T, pairs []*Pair, scripts int) {
 				explain(t, pair, seed, e, d)
 			}
 		}
-		if n%50 == 49 {
+		if n%20 == 19 {
 			t.Logf("%d scripts so far", played)
 		}
 	}

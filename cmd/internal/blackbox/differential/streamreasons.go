@@ -21,7 +21,7 @@ func streamReasons() []Reason {
 		{Name: "stream-caught-up", Text: "a stream that has moved to another primary has several writers: a group that has delivered all then has read all entries", Parts: true, Match: func(e Exchange) bool {
 			counts := []string{"entries-read", "lag"}
 			return e.Port.onRing() && e.is("XINFO") && len(e.Args) > 2 && !strings.Contains(e.Args[2], "{") &&
-				alikeButTimes(exceptFields(commonFields(e.Redis), counts...), exceptFields(commonFields(e.Rondo), counts...))
+				alikeButTimes(withoutFields(commonFields(e.Redis), counts...), withoutFields(commonFields(e.Rondo), counts...))
 		}},
 		{Name: "stream-consumer", Text: "a read or a claim that returns no entry creates its consumer, as since Redis 7.2", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.is("XGROUP CREATECONSUMER") && e.Redis.Text == "1" && e.Rondo.Text == "0"
@@ -77,10 +77,11 @@ func holdsTime(elems []Reply, i int) bool {
 
 // commonFields is a reply without the fields that only one of the servers has or fills.
 func commonFields(r Reply) Reply {
-	return exceptFields(r, "radix-tree-keys", "radix-tree-nodes", "inactive", "active-time")
+	return withoutFields(r, "radix-tree-keys", "radix-tree-nodes", "inactive", "active-time")
 }
 
-func exceptFields(r Reply, fields ...string) Reply {
+// withoutFields removes fields and their values at every depth.
+func withoutFields(r Reply, fields ...string) Reply {
 	if len(r.Elems) == 0 {
 		return r
 	}
@@ -90,7 +91,7 @@ func exceptFields(r Reply, fields ...string) Reply {
 			i++
 			continue
 		}
-		kept = append(kept, exceptFields(r.Elems[i], fields...))
+		kept = append(kept, withoutFields(r.Elems[i], fields...))
 	}
 	return Reply{Mark: r.Mark, Elems: kept}
 }
