@@ -119,13 +119,27 @@
 //	  ballot    counter u64 | node u64 | incarnation u64
 //	Promise     status u8 | linear u8 | ballot | version | n entries
 //	  version   ballot | number u64
-//	  entry     stamp | last hlc u64 | slot u16 | commit | n keys, each db u8 and name bytes | n rows
+//	  entry     stamp | last hlc u64 | slot u16 | span ? | commit | n keys, each db u8 and name bytes | n rows
+//	  span      id stamp | prepared u8 | home slot u16 | until hlc u64 | n slots, each u16. Bit 15 of the entry's slot announces it
 //	Accept      sync u8 | version | n stamps | n entries
 //	Accepted    status u8 | ballot | number u64
 //	Remind      reserved u8, 0
 //	row         shape u8 | db u8 | name bytes ? | sub bytes ? | row bytes
 //	  shape     1 a database row: no name and no sub, 2 sub follows
 //	  row       as package object encodes it, with its own checksum; empty for none
+//
+// A Step of a transaction over several slots (package span) is the body of a Forward, and its StepReply is the body of the ForwardReply:
+//
+//	Step        0x00 0xfe | kind u8 | flags u8 | id stamp | token u64 | lock, for kind 1 | change, for kinds 3 and 4
+//	  kind      1 lock, 2 check, 3 prepare, 4 commit, 5 outcome, 6 finish, 7 release, 8 forget
+//	  flags     1 last, 2 the transaction may write
+//	  lock      age stamp | patience ms u32 | lasts ms u32 | max bytes u32 | n keys, each db u8, name bytes and refs bytes
+//	  change    delay ms u32 | entry, with a span | for each key of the entry: own stamp | leftovers u8
+//	StepReply   verdict u8 | flags u8 | n | if n is not 0: token u64 | lender stamp | n lent keys, each bytes
+//	  verdict   1 done, 2 settled, 3 lost, 4 running, 5 large, 6 alone
+//	  flags     1 enough, 2 first
+//
+// Package object encodes refs and lent keys: see object.AppendRef and object.AppendLent.
 //
 // A body longer than 4 KiB is packed, as an S2 block, when that saves at least an eighth of it. The checksum is of the packed
 // bytes. A packed body of n bytes may hold 256 KiB + 256 n bytes, and never more than MaxFrame; this is checked before memory is
@@ -172,5 +186,5 @@
 //
 // # What this package is not
 //
-// It is not the transport (package peer). It does not know the operation in Forward.Body, nor the bytes of rows (package object).
+// It is not the transport (package peer). It does not know the commands in Forward.Body, nor the bytes of rows (package object).
 package wire
