@@ -24,8 +24,9 @@ if ARGV[1] ~= '' then redis.call('INCR', ARGV[1]) end
 
 // bank is a workload of transfers at the default level. Its keys have no hash tags.
 type bank struct {
-	name string
-	most int // accounts in a transfer
+	name  string
+	named []string // the keys of the accounts, for a test that chooses them
+	most  int      // accounts in a transfer
 	// With counted, each transfer increments a key of its own, which shows how often the transfer took effect.
 	counted bool
 
@@ -33,7 +34,12 @@ type bank struct {
 	counts      []int // of the transfers, as of the last audit
 }
 
-func (b *bank) account(i int) string { return fmt.Sprintf("%s:account:%d", b.name, i) }
+func (b *bank) account(i int) string {
+	if b.named != nil {
+		return b.named[i]
+	}
+	return fmt.Sprintf("%s:account:%d", b.name, i)
+}
 
 func (b *bank) counter(id int) string { return fmt.Sprintf("%s:transfer:%d", b.name, id) }
 

@@ -66,9 +66,9 @@ func TestLockedAfterKill(t *testing.T) {
 	longLength(t, "TRANSACTIONS")
 	for _, role := range []string{"coordinator", "participant"} {
 		var gaps []time.Duration
-		for trial := range harness.Number(t, "GAP_TRIALS", 5, 1) {
+		for range harness.Number(t, "GAP_TRIALS", 5, 1) {
 			t.Run(role, func(t *testing.T) {
-				gaps = append(gaps, lockedAfterKill(startCluster(t, 3), trial, role == "coordinator"))
+				gaps = append(gaps, lockedAfterKill(startCluster(t, 3), role == "coordinator"))
 			})
 		}
 		slices.Sort(gaps)
@@ -77,16 +77,20 @@ func TestLockedAfterKill(t *testing.T) {
 }
 
 // lockedAfterKill kills the first node, and returns the longest time in which no transfer succeeded.
-func lockedAfterKill(c *cluster, trial int, coordinator bool) time.Duration {
+func lockedAfterKill(c *cluster, coordinator bool) time.Duration {
 	(&scene{cluster: c}).whole()
 	victim, primary := c.nodes[0], c.primaries()
-	b, j := &bank{most: 2, Bank: serial.Bank{Accounts: 2}}, newJournal(time.Now())
+	b, j := &bank{name: "gap", most: 2, Bank: serial.Bank{Accounts: 2}}, newJournal(time.Now())
 	homes, primaries := []*node{c.nodes[1], c.nodes[2]}, []*node{victim, c.nodes[2]}
 	if coordinator {
 		homes, primaries = []*node{c.nodes[1], victim, victim, victim}, c.nodes[1:]
 	}
-	for i := 0; b.name == "" || primary(b.account(0)) != primaries[0] || primary(b.account(1)) != primaries[1]; i++ {
-		b.name = fmt.Sprintf("gap-%d-%d", trial, i)
+	for i := 0; len(b.named) < len(primaries); i++ {
+		if key := fmt.Sprintf("gap:%d", i); primary(key) == primaries[len(b.named)] {
+			b.named = append(b.named, key)
+		} else if i > harness.Slots {
+			c.t.Fatal("a node is the primary of no key")
+		}
 	}
 	opener := &txnClient{journal: j, node: c.nodes[1]}
 	defer opener.hangUp()
