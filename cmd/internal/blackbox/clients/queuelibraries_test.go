@@ -14,7 +14,6 @@ import (
 )
 
 // TestQueueLibraries runs two queues and two leaderboards that live on lists and sorted sets and need no script, on the servers of TestSuites.
-// RQ and agoragames-leaderboard use keys without hash tags together, so on the ring each has a database of one slot.
 func TestQueueLibraries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make clients runs it")
@@ -39,7 +38,7 @@ func TestQueueLibraries(t *testing.T) {
 		{"coffee-resque", []string{node, dir + "/resque.js"}, []string{"rpush", "lpop"}},
 	}
 	script := regexp.MustCompile(`cmdstat_(eval|fcall|script|function)\S*`)
-	for _, at := range suiteSubjects("--databases.one-slot", "1,2") {
+	for _, at := range suiteSubjects() {
 		t.Run(at.name, func(t *testing.T) {
 			t.Parallel()
 			addr := at.start(t)

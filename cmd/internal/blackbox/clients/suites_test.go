@@ -28,7 +28,7 @@ func TestSuites(t *testing.T) {
 			host, port := harness.HostPort(t, at.start(t))
 			for _, library := range []string{"acl", "express-redis-cache", "launchdarkly"} {
 				t.Run(library, func(t *testing.T) {
-					runSuite(t, node, dir+"/suite.js", library, host, strconv.Itoa(port), at.prefix+library)
+					runSuite(t, node, dir+"/suite.js", library, host, strconv.Itoa(port), library)
 				})
 			}
 		})
@@ -49,21 +49,18 @@ func runSuite(t *testing.T, argv ...string) {
 	t.Logf("%s", out)
 }
 
-// suiteSubject is a server, and what keys have to begin with there.
+// suiteSubject is a server.
 type suiteSubject struct {
-	name   string
-	prefix string
-	start  func(*testing.T) (addr string)
+	name  string
+	start func(*testing.T) (addr string)
 }
 
-func suiteSubjects(ringFlags ...string) []suiteSubject {
+func suiteSubjects() []suiteSubject {
 	if os.Getenv("BLACKBOX_SUBJECT") == "redis" {
 		return []suiteSubject{{name: "redis", start: func(t *testing.T) string { return harness.StartRedis(t).Addr }}}
 	}
-	ring := harness.Options{Flags: ringFlags}
 	return []suiteSubject{
 		{name: "node", start: func(t *testing.T) string { return harness.StartRondo(t, harness.Options{}).Clients }},
-		// A ring answers SUNION over the keys of one slot only.
-		{name: "ring", prefix: "{of}", start: func(t *testing.T) string { return harness.StartRing(t, 3, ring).Nodes[0].Forward }},
+		{name: "ring", start: func(t *testing.T) string { return harness.StartRing(t, 3, harness.Options{}).Nodes[0].Forward }},
 	}
 }

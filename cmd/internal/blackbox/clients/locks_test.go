@@ -14,15 +14,15 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// TestLocks runs locks and a limiter whose scripts use keys without hash tags: on a node that is alone, on a ring in databases
-// of one slot, and there while a node dies.
+// TestLocks runs locks and a limiter whose scripts use keys without hash tags: on a standalone node, on a default ring,
+// and there while a node dies.
 func TestLocks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make clients runs it")
 	}
 	node := harness.Tool(t, "node")
 	harness.Tool(t, "npm")
-	dir, err := modulesOf("testdata/queues", t.TempDir())()
+	dir, err := modulesOf("testdata/locks", t.TempDir())()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,6 @@ func TestLocks(t *testing.T) {
 		// The suite of its makers. What else is in it uses database 0.
 		{"redlock", []string{node, "--require", "./port.js", "node_modules/.bin/_mocha", "--exit", "-R", "dot", "-g", "multi-server", "node_modules/redlock/test.js"}},
 	}
-	oneSlot := harness.Options{Flags: []string{"--databases.one-slot", "1,2,3"}}
 	for _, at := range []string{"node", "ring", "ring, a node dies"} {
 		t.Run(at, func(t *testing.T) {
 			var addr string
@@ -47,7 +46,7 @@ func TestLocks(t *testing.T) {
 			if at == "node" {
 				addr = harness.StartRondo(t, harness.Options{}).Clients
 			} else {
-				ring = harness.StartRing(t, 3, oneSlot)
+				ring = harness.StartRing(t, 3, harness.Options{})
 				addr = ring.Nodes[0].Forward
 			}
 			host, port := harness.HostPort(t, addr)
