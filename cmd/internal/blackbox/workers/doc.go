@@ -16,9 +16,8 @@
 //	WORKER_JOBS   the least number of jobs in each phase (2000; 30 with -short)
 //	WORKER_KILLS  kills in the phase "kill" (6; 1 with -short)
 //
-// TestBullMQRate measures one BullMQ queue on three nodes, without a hash tag and with one.
+// TestBullMQRate measures one BullMQ queue on three nodes, without a hash tag and with one: with a worker that does 32 jobs at once, and with 32 workers.
 //
-//	BULLMQ_JOBS         jobs in each measurement (5000)
-//	BULLMQ_CONCURRENCY  jobs that are added at once, and that the worker does at once (50)
-//	ROUNDS              pairs of measurements (5)
+//	BULLMQ_JOBS  jobs in each measurement (2000)
+//	ROUNDS       pairs of measurements (5)
 package workers

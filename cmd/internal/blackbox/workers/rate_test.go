@@ -20,8 +20,14 @@ func TestBullMQRate(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make bench-bullmq runs it")
 	}
-	jobs, concurrency := harness.Number(t, "BULLMQ_JOBS", 5000, 0), harness.Number(t, "BULLMQ_CONCURRENCY", 50, 0)
-	dir, ring := install(t, ""), harness.StartRing(t, 3, harness.Options{})
+	dir := install(t, "")
+	// Each client is a producer and a worker, with connections of their own. A client pipelines the scripts of its concurrent jobs.
+	t.Run("pipelined", func(t *testing.T) { compareRates(t, dir, 1, 32) })
+	t.Run("connections", func(t *testing.T) { compareRates(t, dir, 32, 1) })
+}
+
+func compareRates(t *testing.T, dir string, clients, concurrency int) {
+	jobs, ring := harness.Number(t, "BULLMQ_JOBS", 2000, 0), harness.StartRing(t, 3, harness.Options{})
 	cpu := func() (sum time.Duration) {
 		for _, n := range ring.Nodes {
 			sum += n.CPU()
@@ -32,7 +38,8 @@ func TestBullMQRate(t *testing.T) {
 	measure := func(queue string) (rate, cost float64) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		cmd := exec.CommandContext(ctx, "node", "bullmq_rate.js", "redis://"+ring.Nodes[0].Forward, queue, strconv.Itoa(jobs), strconv.Itoa(concurrency))
+		cmd := exec.CommandContext(ctx, "node", "bullmq_rate.js", "redis://"+ring.Nodes[0].Forward, queue,
+			strconv.Itoa(jobs), strconv.Itoa(clients), strconv.Itoa(concurrency))
 		cmd.Dir = dir
 		before := cpu()
 		out, err := cmd.CombinedOutput()

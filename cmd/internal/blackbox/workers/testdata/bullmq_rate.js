@@ -1,8 +1,8 @@
-// Adds jobs to one BullMQ queue while a worker does them: bullmq_rate.js url queue jobs concurrency. It prints the seconds until all are completed.
+// Adds jobs to one BullMQ queue while workers do them: bullmq_rate.js url queue jobs clients concurrency. It prints the seconds until all are completed.
 const { Queue, Worker } = require('bullmq');
 
 const [url, name] = process.argv.slice(2);
-const [jobs, concurrency] = process.argv.slice(4).map(Number);
+const [jobs, clients, concurrency] = process.argv.slice(4).map(Number);
 
 function fail(error) {
   console.error(error);
@@ -10,23 +10,26 @@ function fail(error) {
 }
 
 async function main() {
-  const queue = new Queue(name, { connection: { url } }).on('error', fail);
-  const worker = new Worker(name, async () => {}, { connection: { url }, concurrency }).on('error', fail).on('failed', (job, error) => fail(error));
-  await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
+  const many = (n, make) => Array.from({ length: n }, make);
+  const queues = many(clients, () => new Queue(name, { connection: { url } }).on('error', fail));
+  const workers = many(clients, () => new Worker(name, async () => {}, { connection: { url }, concurrency }).on('error', fail));
+  await Promise.all([...queues, ...workers].map((client) => client.waitUntilReady()));
 
   const began = performance.now();
   let added = 0, completed = 0;
-  worker.on('completed', () => {
-    if (++completed === jobs) {
-      console.log((performance.now() - began) / 1000);
-      process.exit(0);
-    }
-  });
-  await Promise.all(Array.from({ length: concurrency }, async () => {
+  for (const worker of workers) {
+    worker.on('failed', (job, error) => fail(error)).on('completed', () => {
+      if (++completed === jobs) {
+        console.log((performance.now() - began) / 1000);
+        process.exit(0);
+      }
+    });
+  }
+  await Promise.all(queues.flatMap((queue) => many(concurrency, async () => {
     while (added < jobs) {
       await queue.add('plain', { number: added++ });
     }
-  }));
+  })));
 }
 
 main().catch(fail);
