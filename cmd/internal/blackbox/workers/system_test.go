@@ -19,13 +19,13 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 const (
 	// stalled is how long the test waits without progress. Bull and BullMQ take up to 90 seconds to recover a job.
 	stalled = 2 * time.Minute
-	// backlog is how many jobs the producer may be ahead of the worker.
-	backlog = 100
 	tick    = 5 * time.Millisecond
 )
 
@@ -35,6 +35,7 @@ type system struct {
 	t        *testing.T
 	dir, url string
 	donePath string
+	backlog  int // how many jobs the producer may be ahead of the worker
 
 	numbers  io.Writer      // of jobs for the producer
 	accepts  *bufio.Scanner // of the producer
@@ -50,7 +51,7 @@ type system struct {
 
 func startSystem(t *testing.T, a application, dir, url string) *system {
 	s := &system{application: a, t: t, dir: dir, url: url, ended: make(chan string, 2), done: map[string]bool{}}
-	s.runs = newTail(t, "done")
+	s.runs, s.backlog = newTail(t, "done"), min(jobsInPhase(t), 100)
 	s.donePath = s.runs.file.Name()
 	w := s.command("worker", a.worker)
 	w.Stdout = w.Stderr
@@ -80,22 +81,23 @@ func (s *system) command(role, line string) *exec.Cmd {
 	argv := strings.Fields(strings.ReplaceAll(line, "$REDIS_URL", s.url))
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), "REDIS_URL="+s.url, "DONE_FILE="+s.donePath)
-	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = s.dir, log.file, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Dir, cmd.Stderr = s.dir, log.file
 	return cmd
 }
 
 // start starts a program, which ends with the test together with its children.
 func (s *system) start(role string, cmd *exec.Cmd) {
-	if err := cmd.Start(); err != nil {
+	p, err := proc.Start(cmd, proc.Options{OwnGroup: true})
+	if err != nil {
 		s.t.Fatal(err)
 	}
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
-		_ = cmd.Wait() // any end before the test's is a failure
+		<-p.Done()
 		s.ended <- role
 	})
 	s.t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // it may have ended
+		_ = syscall.Kill(-p.PID(), syscall.SIGKILL) // it may have ended
 		waiting.Wait()
 	})
 }
@@ -133,7 +135,7 @@ func (s *system) phase(name string, flawless bool, events func()) {
 func (s *system) feed(ctx context.Context) {
 	for ctx.Err() == nil {
 		next := int(s.accepted.Load())
-		if done, _ := s.count(); next-done >= backlog {
+		if done, _ := s.count(); next-done >= s.backlog {
 			time.Sleep(tick)
 			continue
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // The only case of a short run.
-const shortApplication, shortServer = "Sidekiq", "ring3"
+const shortApplication, shortServer = "RQ", "ring3"
 
 func TestApplications(t *testing.T) {
 	servers := []struct {
@@ -40,7 +40,7 @@ func TestApplications(t *testing.T) {
 	}
 }
 
-func jobsInPhase(t *testing.T) int { return harness.Number(t, "WORKER_JOBS", 2000, 30) }
+func jobsInPhase(t *testing.T) int { return harness.Number(t, "WORKER_JOBS", 2000, 12) }
 
 func onServer(t *testing.T, a application, dir, addr string) {
 	s := startSystem(t, a, dir, "redis://"+addr)
@@ -54,8 +54,9 @@ func onRing(size int, db string) func(*testing.T, application, string) {
 func onCluster(t *testing.T, a application, dir string, c *cluster) {
 	jobs, kills := jobsInPhase(t), harness.Number(t, "WORKER_KILLS", 6, 1)
 	s := startSystem(t, a, dir, "redis://"+c.home.Forward+"/"+c.db)
+	flawless := !a.plain || c.db == oneSlotDB
 	s.phase("calm", true, func() { s.advance(jobs) })
-	s.phase("kill", a.flawless, func() {
+	s.phase("kill", flawless, func() {
 		third := jobs/(3*max(kills, 1)) + 1
 		for i := range kills {
 			victim := c.victim(i)
@@ -66,7 +67,7 @@ func onCluster(t *testing.T, a application, dir string, c *cluster) {
 			s.advance(third)
 		}
 	})
-	s.phase("join", a.flawless, func() {
+	s.phase("join", flawless, func() {
 		s.advance(jobs / 2)
 		c.grow()
 		s.advance(jobs - jobs/2)

@@ -5,7 +5,7 @@ const [url, name] = process.argv.slice(2);
 const [jobs, clients, concurrency] = process.argv.slice(4).map(Number);
 
 function fail(error) {
-  console.error(error);
+  console.error(error.message);
   process.exit(1);
 }
 
