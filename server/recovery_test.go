@@ -161,6 +161,24 @@ func TestOverwritesOutliveThePrimary(t *testing.T) {
 	})
 }
 
+// RQ's worker sends these for each job, and exits at an error reply.
+func TestExpiriesOutliveThePrimary(t *testing.T) {
+	for _, c := range []struct{ write, left string }{{"EXPIREAT k 5000000000", ":5000000000"}, {"PERSIST k", ":-1"}} {
+		t.Run(c.write, func(t *testing.T) {
+			eachDeath(t, func(_ *testing.T, f *failover, d death) {
+				f.c.want(":1", "AT", "ALL", "HSET", "k", "f", "v")
+				f.c.want(":1", "AT", "ALL", "EXPIRE", "k", "1000")
+				f.dies(d, nil, c.write)
+				f.c.next(":1")
+				f.c.want(c.left, "EXPIRETIME", "k")
+				f.c.want(":1", "EXPIREAT", "k", "6000000000")
+				f.returns()
+				f.c.want(":6000000000", "AT", "ALL", "EXPIRETIME", "k")
+			})
+		})
+	}
+}
+
 func TestWritesThatKeepTheirTimeout(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ write, between, left string }{
@@ -169,6 +187,7 @@ func TestWritesThatKeepTheirTimeout(t *testing.T) {
 		{"RPUSH k a", "", ""},
 		{"SET k 1", "SET k 2", `"2"`}, // a repeat would undo the other write
 		{"DEL k", "SET k 2", `"2"`},
+		{"EXPIRE k 0", "SET k 2", `"2"`},
 	} {
 		t.Run(c.write, func(t *testing.T) {
 			t.Parallel()

@@ -136,6 +136,13 @@ func timeLeft(form deadlineForm) evalKey {
 	}
 }
 
+// persist is PERSIST. It has a type of its own so that Repeat can recognize it.
+type persist struct{ *keyOp }
+
+func parsePersist(args [][]byte, db uint8) (Op, resp.Value) {
+	return persist{newKeyOp(object.TypeNone, args[1], db, evalPersist)}, resp.Value{}
+}
+
 func evalPersist(_ *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 	if !k.Exists() || k.ExpireAt() == 0 {
 		return resp.Int(0)

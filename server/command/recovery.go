@@ -28,7 +28,7 @@ const maxRecovered = 10_000
 func RecoveryOf(commands ...Invocation) Recovery {
 	all, args := NoRecovery, 0
 	for i := range commands {
-		r := commands[i].recovery()
+		r := commands[i].recovery(len(commands) == 1)
 		if args += len(commands[i].Args); i > 0 && r != all || args > maxRecovered {
 			return NoRecovery
 		}
@@ -37,12 +37,16 @@ func RecoveryOf(commands ...Invocation) Recovery {
 	return all
 }
 
-func (c *Invocation) recovery() Recovery {
+func (c *Invocation) recovery(alone bool) Recovery {
 	switch c.Name {
 	case "setex", "psetex", "mset", "del", "unlink", "hset", "hmset", "hdel", "sadd", "srem", "zrem":
 		return ByRepeat
 	case "set":
 		if len(c.Args) == 3 || len(c.Args) == 5 && deadlineWord(c.Args[3]) != noDeadline {
+			return ByRepeat
+		}
+	case "expire", "pexpire", "expireat", "pexpireat", "persist":
+		if alone && len(c.Args) <= 3 { // without NX and the other conditions
 			return ByRepeat
 		}
 	case "zadd":
@@ -98,7 +102,7 @@ func (r *Repeat) Reads() object.ReadSet {
 func (r *Repeat) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	f, latest := &r.first, r.latest(v)
 	shows := f.Primary != 0 && latest.Node == f.Primary && f.First <= latest.HLC && latest.HLC <= f.Last
-	if r.ran = (shows || latest.HLC <= f.After) && !r.harmsSiblings(v, shows); !r.ran {
+	if r.ran = (shows || latest.HLC <= f.After) && !r.harmsSiblings(v, shows) && (shows || !r.missesExpiry(v)); !r.ran {
 		return ErrUndecided.Value()
 	}
 	reply := r.op.Eval(in, v, m)
@@ -116,6 +120,17 @@ func (r *Repeat) harmsSiblings(v *object.View, shows bool) bool {
 		if k := &v.Keys[i]; k.KeepsSiblings && (setsStrings(r.op) || shows && len(k.LiveSiblings()) > 0) {
 			return true
 		}
+	}
+	return false
+}
+
+// missesExpiry reports whether the operation changes the expiry of a key that has expired since the first run could begin. The second run
+// would write nothing and reply 0, while the first run may have saved the key on the dead primary's disk.
+func (r *Repeat) missesExpiry(v *object.View) bool {
+	switch Inner(r.op).(type) {
+	case *expire, persist:
+		k := &v.Keys[0]
+		return !k.Exists() && k.Row.Expiry.At >= r.first.After.Millis()
 	}
 	return false
 }

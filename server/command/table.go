@@ -93,7 +93,7 @@ func keyCommands(l Limits) []Command {
 		{Name: "pexpire", Parse: expiring("pexpire", afterMillis), notify: notifyExpiry},
 		{Name: "expireat", Parse: expiring("expireat", atSeconds), notify: notifyExpiry},
 		{Name: "pexpireat", Parse: expiring("pexpireat", atMillis), notify: notifyExpiry},
-		{Name: "persist", Parse: onlyKey(anyType, evalPersist), notify: notifyExpiry},
+		{Name: "persist", Parse: parsePersist, notify: notifyExpiry},
 		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2},
 		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2},
 		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2},
