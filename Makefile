@@ -202,7 +202,7 @@ workers: ## seven job queues on rings of 3 and 5 while nodes are killed and join
 	$(GO) test -tags blackbox -count=1 -timeout 90m -run TestApplications -v $(BLACKBOX)/workers $(ARGS)
 
 .PHONY: bench-bullmq
-bench-bullmq: ## one BullMQ queue on three nodes, without a hash tag and with one: jobs a second, CPU for a job (BULLMQ_JOBS, BULLMQ_CONCURRENCY, ROUNDS)
+bench-bullmq: ## one BullMQ queue on three nodes, without a hash tag and with one: jobs a second, CPU for a job (BULLMQ_JOBS, ROUNDS)
 	@.ci/tools clients
 	$(GO) test -tags blackbox -count=1 -timeout 60m -run TestBullMQRate -v $(BLACKBOX)/workers
 
