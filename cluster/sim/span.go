@@ -23,6 +23,9 @@ func (p *plan) scatter(r rng) {
 	if p.limits.InFlight > 0 {
 		p.limits.InFlight = maxGroup + 1 // as in a real node, a partition can take all steps that one transaction sends at once
 	}
+	if p.profile == ProfileCalm {
+		p.deadline = 8 * second // on a slow network, the operations of all clients on one key take seconds
+	}
 	for _, g := range p.register.groups {
 		for i, key := range g.keys[1:] {
 			switch earlier := p.keys[oneOf(r, g.keys[:i+1]...)].slot; r.IntN(5) {
@@ -146,11 +149,11 @@ func spanOutcome(w *world, rec *record, err error) outcome {
 	return w.outcomeOf(rec, err)
 }
 
-// checkCalm is a part of I12: without faults, no operation fails on a group of several slots. So transactions do not wait for each other in
-// a circle, and none starves.
+// checkCalm is a part of I12: without faults, no operation fails on a group of several slots, and no step does. So none starves, and there is
+// no deadlock. A coordinator would get out of a deadlock after the timeout of a step, and its client would never know.
 func checkCalm(w *world, rec *record) {
 	if key := rec.commands[0].key; w.plan.profile == ProfileCalm && w.plan.register.spans && w.plan.groupOf(key) != nil &&
-		rec.err != nil && !errors.Is(rec.err, span.ErrAlone) && !errors.Is(rec.err, errBroken) {
+		rec.err != nil && !errors.Is(rec.err, span.ErrAlone) {
 		w.fail("I12 answers", key, "nothing is wrong, yet %v", rec)
 	}
 }
