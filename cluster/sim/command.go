@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -193,7 +194,7 @@ func (s *seen) String() string {
 	text += ")"
 	for f, e := range s.elements {
 		if s.which>>f&1 != 0 && !e.stamp.IsZero() {
-			text += fmt.Sprintf(" %c=%x alive %t @%v", fieldName(f), e.token, e.alive, e.stamp)
+			text += fmt.Sprintf(" %c=%x alive %t @%v", fieldName(f), cmp.Or(e.token, uint64(e.number)), e.alive, e.stamp)
 		}
 	}
 	if len(s.siblings) > 0 {

@@ -59,7 +59,8 @@
 //
 // In half of the runs with groups, the keys of each group lie in several slots, some of them in one partition; Config.Spans makes every seed
 // do so. An operation on keys of several slots runs through package span, between the operations of one slot on the same keys. Scripts
-// declare some keys, and load other keys and elements as they run. A few transactions have limits that they exceed.
+// declare some keys, and load other keys and elements as they run. A few transactions have limits that they exceed. The fields of some
+// hashes are counters.
 //
 // A coordinator, and the resolver of an entry in doubt, is a coroutine. It stands still while its node is paused, and ends when its node
 // crashes. Transactions of one node do not queue up before they lock, so they take keys from each other more often than in a real node.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -168,6 +169,8 @@ func (l *linear) run(m model, c *command, res *result) (model, bool) {
 		if m.text == "" {
 			m.fields[c.field-'a'], m.exists = c.token, true
 		}
+	case verbHIncr: // on a key whose fields are numbers, and not tokens
+		m.fields[c.field-'a'], m.exists = m.fields[c.field-'a']+uint64(c.n), true
 	case verbHDel:
 		if m.text == "" {
 			m.fields[c.field-'a'] = 0
@@ -192,7 +195,8 @@ func (l *linear) fits(m *model, s *seen) bool {
 		if s.which>>f&1 == 0 {
 			continue
 		}
-		if alive := s.elements[f].alive; alive != (m.fields[f] != 0) || alive && s.elements[f].token != m.fields[f] {
+		e := &s.elements[f]
+		if e.alive != (m.fields[f] != 0) || e.alive && cmp.Or(e.token, uint64(e.number)) != m.fields[f] {
 			return false
 		}
 	}

@@ -40,6 +40,7 @@ type keyPlan struct {
 	expire bool // operations with expiries are among those on the key
 	brief  bool // many of them, and short ones
 	down   bool // a counter from which is also taken away
+	counts bool // a hash of a group, whose fields are counters
 	group  int  // its number in registerPlan.groups, from 1 on; 0: none
 }
 

@@ -40,7 +40,11 @@ type backupMember struct {
 
 // scheduleBackup takes one backup after the other while clients work.
 func scheduleBackup(w *world, r rng) {
-	w.after(r.around(150*millisecond), nil, func() {
+	every := 150 * millisecond
+	if w.plan.register.spans && w.plan.profile == ProfileCalm {
+		every = 2 * second // each pause makes the transactions over several slots begin again, and one must fit between two pauses
+	}
+	w.after(r.around(every), nil, func() {
 		if w.phase != chaos {
 			return
 		}

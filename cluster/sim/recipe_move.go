@@ -191,7 +191,7 @@ func (w *world) copiedPart(n *node, p int) {
 		return
 	}
 	for key := range w.plan.keys {
-		if w.partitionOf(w.plan.keys[key].slot) == p {
+		if k := &w.plan.keys[key]; w.partitionOf(k.slot) == p && k.group == 0 {
 			h.until = 0
 			w.writeHalfway(n, key, h.r)
 			return

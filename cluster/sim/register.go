@@ -133,6 +133,12 @@ func groupWeights(k *keyPlan) (w [verbs]int) {
 		}
 	case classHash:
 		w = [verbs]int{verbGet: 20, verbHGet: 10, verbHSet: 30, verbHSetBlind: 10, verbHDel: 10, verbDel: 5}
+		if k.counts {
+			w = [verbs]int{verbGet: 20, verbHGet: 10, verbHIncr: 50}
+		}
+		if k.counts && k.resets {
+			w[verbHDel], w[verbDel] = 5, 5
+		}
 	case classQueue:
 		w = [verbs]int{verbGet: 20, verbPush: 30, verbPop: 35}
 	}
@@ -166,6 +172,8 @@ func (t transactor) draw(key int, reads bool) command {
 		cmd.n = lease
 	case verbIncr:
 		cmd.n = int64(t.r.between(1, 99))
+	case verbHIncr:
+		cmd.field, cmd.n = fieldName(t.r.IntN(2)), int64(t.r.between(1, 99)) // the other fields may be members of a set
 	case verbPush, verbPop:
 		cmd.n = oneOf(t.r, int64(-1), 1)
 	case verbHGet, verbHSet, verbHSetBlind, verbHDel:

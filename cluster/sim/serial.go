@@ -252,12 +252,19 @@ func checkCounterTotals(w *world, g *group) {
 		}
 	}
 	for _, key := range g.keys {
-		if k := &w.plan.keys[key]; k.class != classCounter || k.resets || k.expire {
+		if k := &w.plan.keys[key]; k.class != classCounter && !k.counts || k.resets || k.expire {
 			continue
 		}
 		w.totals.Checks[checkTotals]++
-		if k := w.replicasOf(key)[0].keyState(key); uint64(len(k.Row.Totals)) > most+w.totals.Refused {
-			w.fail("I39 totals", key, "%d totals, after %d ballots, timeouts and starts", len(k.Row.Totals), most)
+		k := w.replicasOf(key)[0].keyState(key)
+		totals := len(k.Row.Totals)
+		for _, e := range k.Elements {
+			if e.Row.Key != nil {
+				totals = max(totals, len(e.Row.Key.Totals))
+			}
+		}
+		if uint64(totals) > most+w.totals.Refused {
+			w.fail("I39 totals", key, "%d totals, after %d ballots, timeouts and starts", totals, most)
 		}
 	}
 }

@@ -18,7 +18,8 @@ func drawsSpans(seed uint64, r rng) bool {
 	return r.chance(0.5) && !slices.Contains([]uint64{39, 55, 77, 101, 102, 131, 136, 1017}, seed)
 }
 
-// scatter moves the keys of the groups to several slots. Some keys still share a slot, and some slots share a partition.
+// scatter moves the keys of the groups to several slots. Some keys still share a slot, and some slots share a partition. The
+// fields of some hashes become counters.
 func (p *plan) scatter(r rng) {
 	if p.limits.InFlight > 0 {
 		p.limits.InFlight = maxGroup + 1 // as in a real node, a partition can take all steps that one transaction sends at once
@@ -27,6 +28,9 @@ func (p *plan) scatter(r rng) {
 		p.deadline = 8 * second // on a slow network, the operations of all clients on one key take seconds
 	}
 	for _, g := range p.register.groups {
+		for _, key := range g.keys {
+			p.keys[key].counts = p.keys[key].class == classHash && r.chance(0.5)
+		}
 		for i, key := range g.keys[1:] {
 			switch earlier := p.keys[oneOf(r, g.keys[:i+1]...)].slot; r.IntN(5) {
 			case 0:
