@@ -69,7 +69,7 @@ func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool
 	if !written {
 		return nil
 	}
-	s.Notes[len(s.Notes)-1] = wire.KeyNote{Own: k.Row.Own, Leftovers: rows.NewsOf(k).Leftovers}
+	s.Notes[len(s.Notes)-1] = wire.KeyNote{Owns: object.Owns(k), Leftovers: rows.NewsOf(k).Leftovers}
 	e.Rows = appendKeyRow(e.Rows, ref, k, nil)
 	for i := range k.Elements {
 		if k.Elements[i].Dirty() {

@@ -106,7 +106,7 @@ func (l *lender) lock(now Time, op *operation, h *hold) (waits bool) {
 	t.keys, t.granted = nil, true
 	h.yieldAt, h.endAt, h.yields = now+Time(s.Patience)*Millisecond, now+Time(s.Lasts)*Millisecond, false
 	l.wakeFor(h)
-	s.Reply.Token, s.Reply.First, s.disowned = h.ticket.op, l.place.first, co.disowned
+	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.op, l.place.first, co.disowned
 	s.Reply.Lender = object.Stamp{HLC: issued, Node: l.opts.ID, Inc: l.opts.Inc}
 	level, _ := l.tx.levels(op.req)
 	if err := co.beginGather(now, op, level); err != nil {

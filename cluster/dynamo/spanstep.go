@@ -12,9 +12,8 @@ type SpanStep struct {
 	// Reply is valid once the request has succeeded. Its Verdict is 0 if the reply could not be read.
 	Reply wire.StepReply
 
-	reads    object.ReadSet // of a lock
-	from     []int          // by key, and one more: where its references begin in reads.Elements
-	disowned object.HLC     // coordinator.disowned
+	reads object.ReadSet // of a lock
+	from  []int          // by key, and one more: where its references begin in reads.Elements
 }
 
 var _ ForwardedOp = (*SpanStep)(nil)
@@ -67,7 +66,6 @@ func (s *SpanStep) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	left := min(int(s.MaxBytes), maxSendBytes)
 	for i := range v.Keys {
 		k := &v.Keys[i]
-		object.Disown(k, s.disowned)
 		s.Reply.Keys[i] = object.AppendLent(object.Room(lentBytes+k.Row.EncodedLen()), k, s.reads.Elements[s.from[i]:s.from[i+1]])
 		if left -= len(s.Reply.Keys[i]); left < 0 {
 			s.Reply.Verdict, s.Reply.Keys = wire.VerdictLarge, nil
@@ -108,9 +106,7 @@ func (s *SpanStep) TakeReply(reply []byte) {
 func (s *SpanStep) notes() []keyNote {
 	notes := make([]keyNote, len(s.Notes))
 	for i, n := range s.Notes {
-		if notes[i].leftovers = n.Leftovers; !n.Own.IsZero() {
-			notes[i].owns = []object.Own{{Name: n.Own}}
-		}
+		notes[i] = keyNote{n.Owns, n.Leftovers}
 	}
 	return notes
 }

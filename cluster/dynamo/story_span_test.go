@@ -28,11 +28,12 @@ import (
 
 // storySpan is what the coordinator knows of a transaction.
 type storySpan struct {
-	id      object.Stamp
-	token   uint64
-	lender  object.Stamp
-	loans   map[string][]byte
-	doubted bool
+	id       object.Stamp
+	token    uint64
+	lender   object.Stamp
+	disowned object.HLC
+	loans    map[string][]byte
+	doubted  bool
 }
 
 func stepKindOf(word string) wire.StepKind {
@@ -82,6 +83,7 @@ func (t *storySpan) evaluate(a *actor, step *wire.Step, commands string) error {
 			return fmt.Errorf("the loan of %s: %w", ref.Name, err)
 		}
 		k.Secret, k.Lender, latest = &a.p.opts.Secret, &t.lender, max(latest, k.Latest().HLC)
+		object.Disown(k, t.disowned)
 	}
 	hlc, _ := a.Tick(latest, op.reads.Ticks)
 	stamp := object.Stamp{HLC: hlc, Node: a.id, Inc: object.Incarnation(a.lives)}
@@ -106,7 +108,7 @@ func (t *storySpan) takeReply(step *SpanStep) string {
 	text := []string{"unreadable", "done", "settled", "lost", "running", "large", "alone"}[reply.Verdict]
 	for i, lent := range reply.Keys {
 		name := string(step.Keys[i].Ref.Name)
-		t.token, t.lender, t.loans[name] = reply.Token, reply.Lender, lent
+		t.token, t.lender, t.disowned, t.loans[name] = reply.Token, reply.Lender, reply.Disowned, lent
 		var k object.KeyState
 		if err := object.DecodeLent(&k, nil, lent); err != nil {
 			panic(err)

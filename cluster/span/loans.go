@@ -42,11 +42,12 @@ func nameOf(ref object.KeyRef) keyName { return keyName{ref.DB, string(ref.Name)
 
 // loan is the latest loan of a key.
 type loan struct {
-	part   *part
-	lender object.Stamp
-	asked  []byte // see object.AppendRef
-	bytes  []byte
-	whole  bool // it is known to have every element, and no result of a sample
+	part     *part
+	lender   object.Stamp
+	disowned object.HLC
+	asked    []byte // see object.AppendRef
+	bytes    []byte
+	whole    bool // it is known to have every element, and no result of a sample
 	// merged says that replicas have sent the primary elements of the key. Ranks in a later loan count these as stored, and in this one not.
 	merged bool
 }
@@ -203,7 +204,7 @@ func (ls *loans) take(c *Call) error {
 		if old := ls.keys[name]; old != nil {
 			ls.bytes -= len(old.bytes)
 		}
-		ls.keys[name] = &loan{part: p, lender: reply.Lender, asked: w.asked, bytes: reply.Keys[i]}
+		ls.keys[name] = &loan{part: p, lender: reply.Lender, disowned: reply.Disowned, asked: w.asked, bytes: reply.Keys[i]}
 		ls.bytes += len(reply.Keys[i])
 	}
 	return ls.checkBytes()
@@ -226,6 +227,7 @@ func (ls *loans) open(k *object.KeyState, w *want) error {
 	l.whole = l.whole || !w.sampled && k.AllElements && !k.LiveOnly
 	l.merged = slices.ContainsFunc(k.Elements, func(e object.ElementState) bool { return e.Dirty() })
 	k.Secret, k.Lender = &ls.t.Options.Secret, &l.lender
+	object.Disown(k, l.disowned) // only now does the view have the elements of a pack
 	return nil
 }
 

@@ -98,7 +98,7 @@ type AskedKey struct {
 
 // KeyNote is what an evaluation has found out about a key, and its rows do not say.
 type KeyNote struct {
-	Own       object.Stamp // object.KeyRow.Own
+	Owns      []object.Own // see object.Owns
 	Leftovers object.Type  // as in rows.News
 }
 
@@ -126,9 +126,12 @@ func (s *Step) Append(dst []byte) []byte {
 		}
 	case StepPrepare, StepCommit:
 		dst = binary.BigEndian.AppendUint32(dst, s.Delay)
-		dst = s.Entry.Append(object.Grow(dst, s.Entry.Size()+len(s.Notes)*(stampLen+1)))
+		dst = s.Entry.Append(object.Grow(dst, s.Entry.Size()+len(s.Notes)*(stampLen+3)))
 		for _, n := range s.Notes {
-			dst = append(appendStamp(dst, n.Own), byte(n.Leftovers))
+			dst = binary.AppendUvarint(append(dst, byte(n.Leftovers)), uint64(len(n.Owns)))
+			for _, own := range n.Owns {
+				dst = appendStamp(appendBytes(dst, own.Sub), own.Name)
+			}
 		}
 	}
 	return dst
@@ -152,10 +155,22 @@ func DecodeStep(body []byte) (s Step, err error) {
 		s.Delay, s.Entry = r.Uint32(), r.entry()
 		r.Require(len(s.Entry.Keys) > 0 && s.Entry.Span != nil && s.Entry.Span.ID == s.ID && s.Entry.Prepared() == (s.Kind == StepPrepare))
 		for range s.Entry.Keys {
-			s.Notes = append(s.Notes, KeyNote{Own: r.stamp(), Leftovers: object.Type(r.Uint8())})
+			s.Notes = append(s.Notes, r.keyNote())
 		}
 	}
 	return s, r.End()
+}
+
+func (r *reader) keyNote() KeyNote {
+	n := KeyNote{Leftovers: object.Type(r.Uint8())}
+	for range r.Count(1+stampLen, MaxRows) {
+		own := object.Own{Sub: r.Bytes(), Name: r.stamp()}
+		if len(own.Sub) == 0 {
+			own.Sub = nil
+		}
+		n.Owns = append(n.Owns, own)
+	}
+	return n
 }
 
 // Verdict is the result of a Step. Values are for ever: append only.
@@ -184,10 +199,11 @@ type StepReply struct {
 	Enough bool
 
 	// Of StepLock:
-	Token  uint64
-	First  bool         // object.Input.First
-	Lender object.Stamp // object.KeyState.Lender
-	Keys   [][]byte     // see object.AppendLent
+	Token    uint64
+	First    bool         // object.Input.First
+	Lender   object.Stamp // object.KeyState.Lender
+	Disowned object.HLC   // see object.Disown
+	Keys     [][]byte     // see object.AppendLent
 }
 
 // Append appends the reply.
@@ -195,6 +211,7 @@ func (m *StepReply) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, byte(m.Verdict), bit(m.Enough, 1)|bit(m.First, 2)), uint64(len(m.Keys)))
 	if len(m.Keys) > 0 {
 		dst = appendStamp(binary.BigEndian.AppendUint64(dst, m.Token), m.Lender)
+		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Disowned))
 	}
 	for _, k := range m.Keys {
 		dst = appendBytes(dst, k)
@@ -210,7 +227,7 @@ func DecodeStepReply(body []byte) (m StepReply, err error) {
 	f := r.flags(3)
 	m.Enough, m.First = f&1 != 0, f&2 != 0
 	if n := r.Count(1, MaxKeys); n > 0 {
-		m.Token, m.Lender, m.Keys = r.Uint64(), r.stamp(), make([][]byte, n)
+		m.Token, m.Lender, m.Disowned, m.Keys = r.Uint64(), r.stamp(), object.HLC(r.Uint64()), make([][]byte, n)
 	}
 	for i := range m.Keys {
 		m.Keys[i] = r.Bytes()

@@ -50,7 +50,7 @@ func (k *KeyState) applyFields(c *Change, s Stamp) {
 		k.keepShadowed()
 	}
 	if c.SetValue || c.Clear != ClearNone {
-		r.seeTotals(k.Clear, s, c.Clear != ClearNone)
+		r.seeTotals(k.Clear, s, writerOf(k, s), c.Clear != ClearNone)
 	}
 	switch c.Clear {
 	case ClearAll:
@@ -63,7 +63,7 @@ func (k *KeyState) applyFields(c *Change, s Stamp) {
 		r.Value = Value{Stamp: s, Replaced: replaced, Kind: c.Kind, Int: c.Int, Bytes: c.Bytes}
 	}
 	if c.Add {
-		r.increment(c.Int, s, k.Clear)
+		r.increment(c.Int, s, writerOf(k, s), k.Clear)
 	}
 	if c.SetExpiry || forgetTTL {
 		r.Expiry = Expiry{Stamp: s, At: c.ExpireAt}
@@ -127,7 +127,7 @@ func (k *KeyState) Dirty() bool { return k.dirty }
 
 // seeTotals records that a reset stamped s saw the live totals. Where it also clears them nothing need be said of the writer's own: it will not go
 // on with one. So a counter that one node resets again and again does not grow.
-func (r *KeyRow) seeTotals(clear, s Stamp, clears bool) {
+func (r *KeyRow) seeTotals(clear, s, writer Stamp, clears bool) {
 	if len(r.Totals) == 0 {
 		return
 	}
@@ -135,7 +135,7 @@ func (r *KeyRow) seeTotals(clear, s Stamp, clears bool) {
 	copy(seen, r.Seen)
 	for i := range r.Totals {
 		t := &r.Totals[i]
-		if !clear.Before(t.Stamp) || clears && t.Name.Node == s.Node && t.Name.Inc == s.Inc {
+		if !clear.Before(t.Stamp) || clears && t.Name.Node == writer.Node && t.Name.Inc == writer.Inc {
 			continue
 		}
 		seen = putSeen(seen, Seen{Name: t.Name, N: t.N, Sum: t.Sum, Stamp: s})
@@ -144,13 +144,13 @@ func (r *KeyRow) seeTotals(clear, s Stamp, clears bool) {
 	r.Own = Stamp{}
 }
 
-// increment adds to this node's own total. It begins a new total unless the present one is alive, unseen by resets, of this
+// increment adds to the writer's own total. It begins a new total unless the present one is alive, unseen by resets, of this
 // incarnation, and has room for the sum.
-func (r *KeyRow) increment(by int64, s, clear Stamp) {
+func (r *KeyRow) increment(by int64, s, writer, clear Stamp) {
 	totals := make([]Total, len(r.Totals), len(r.Totals)+1)
 	copy(totals, r.Totals)
 	r.Totals = totals
-	if !r.Own.IsZero() && r.Own.Node == s.Node && r.Own.Inc == s.Inc {
+	if !r.Own.IsZero() && r.Own.Node == writer.Node && r.Own.Inc == writer.Inc {
 		_, seen := findTotal(r.Seen, r.Own)
 		if i, ok := findTotal(totals, r.Own); ok && !seen && clear.Before(totals[i].Stamp) {
 			if sum := totals[i].Sum + by; (sum > by) == (totals[i].Sum > 0) {

@@ -205,7 +205,7 @@ func (e *ElementRow) same(was *ElementRow) bool {
 // changeElement makes a change on an element that counts or expires, or begins to.
 func (k *KeyState) changeElement(e *ElementRow, c *Change, s Stamp) ElementRow {
 	durable := MaxOf(k.Database, k.Row.Tombstone)
-	f := KeyState{Row: e.keyed().above(durable), Database: durable}
+	f := KeyState{Row: e.keyed().above(durable), Database: durable, Lender: k.Lender}
 	f.Look(s.HLC)
 	f.Clear = MaxOf(f.Clear, k.Clear)
 	own := *c

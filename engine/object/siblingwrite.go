@@ -40,14 +40,10 @@ func applySiblings(k *KeyState, c *Change, s Stamp) {
 		r.Expiry = Expiry{Stamp: s}
 	}
 	if plain := k.plainShown(); !plain.IsZero() && (!c.HasContext || covers(c.Context, Dot{Actor: plain})) {
-		r.seeTotals(k.Clear, s, false)
+		r.seeTotals(k.Clear, s, s, false)
 		r.Value = Value{Stamp: s, Replaced: k.replaced(r.Value.Stamp, r.Value.Replaced, s)}
 	}
-	actor := s
-	if k.Lender != nil {
-		actor = *k.Lender
-	}
-	r.updateSiblings(c, s, actor)
+	r.updateSiblings(c, s, writerOf(k, s))
 	if endsElements {
 		clearElements(k, s)
 	}
@@ -84,7 +80,7 @@ func endSiblings(k *KeyState, c *Change, s Stamp) {
 	if v := k.siblingShown(); c.Add && v != nil && k.plainShown().Before(v.Stamp) {
 		var base Change
 		base.setText(v.Bytes)
-		r.seeTotals(k.Clear, s, false)
+		r.seeTotals(k.Clear, s, s, false)
 		r.Value = Value{Stamp: s, Replaced: k.replaced(r.Value.Stamp, r.Value.Replaced, s), Kind: base.Kind, Int: base.Int, Bytes: base.Bytes}
 	}
 	r.updateSiblings(&Change{DropSiblings: true}, s, s)

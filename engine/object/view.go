@@ -82,7 +82,7 @@ type KeyState struct {
 	// updates that replace the siblings in Row and no others.
 	KeepsSiblings bool
 	// Lender is set for a key that its primary has lent to another node (lend.go). It is a stamp that the primary has issued for the loan, and
-	// names the next actor among siblings, so that the primary can continue that actor.
+	// names the next actor among siblings, so that the primary can continue that actor. Increments continue the primary's totals.
 	Lender *Stamp
 	// Track says that the view notes which elements change: see Changes.
 	Track   bool
