@@ -134,8 +134,8 @@
 //	  kind      1 lock, 2 check, 3 prepare, 4 commit, 5 outcome, 6 finish, 7 release, 8 forget
 //	  flags     1 last, 2 the transaction may write
 //	  lock      age stamp | patience ms u32 | lasts ms u32 | max bytes u32 | n keys, each db u8, name bytes and refs bytes
-//	  change    delay ms u32 | entry, with a span | for each key of the entry: own stamp | leftovers u8
-//	StepReply   verdict u8 | flags u8 | n | if n is not 0: token u64 | lender stamp | n lent keys, each bytes
+//	  change    delay ms u32 | entry, with a span | for each key of the entry: leftovers u8 | n owns, each sub bytes and a stamp
+//	StepReply   verdict u8 | flags u8 | n | if n is not 0: token u64 | lender stamp | disowned hlc u64 | n lent keys, each bytes
 //	  verdict   1 done, 2 settled, 3 lost, 4 running, 5 large, 6 alone
 //	  flags     1 enough, 2 first
 //

@@ -29,10 +29,14 @@ var anyStep = rapid.Custom(func(t *rapid.T) Step {
 		for _, k := range keys {
 			s.Entry.Keys = append(s.Entry.Keys, k.Ref)
 			s.Entry.Rows = append(s.Entry.Rows, Row{Ref: k.Ref, Bytes: rowOf(sampleStamp(1), []byte("v"))})
-			s.Notes = append(s.Notes, KeyNote{Own: anyStamp.Draw(t, "own"), Leftovers: object.Type(rapid.Uint8().Draw(t, "leftovers"))})
+			s.Notes = append(s.Notes, KeyNote{Owns: list(t, anyOwn, 3), Leftovers: object.Type(rapid.Uint8().Draw(t, "leftovers"))})
 		}
 	}
 	return s
+})
+
+var anyOwn = rapid.Custom(func(t *rapid.T) object.Own {
+	return object.Own{Sub: rapid.SampledFrom([][]byte{nil, object.Field([]byte("f"))}).Draw(t, "sub"), Name: anyStamp.Draw(t, "own")}
 })
 
 var anyStepReply = rapid.Custom(func(t *rapid.T) StepReply {
@@ -42,6 +46,7 @@ var anyStepReply = rapid.Custom(func(t *rapid.T) StepReply {
 	}
 	if m.Keys != nil {
 		m.Token, m.Lender = rapid.Uint64().Draw(t, "token"), anyStamp.Draw(t, "lender")
+		m.Disowned = anyStamp.Draw(t, "disowned").HLC
 	}
 	return m
 })
@@ -68,7 +73,7 @@ func TestStepRoundTrip(t *testing.T) {
 
 func sampleStep(kind StepKind, span *Span) *Step {
 	ref := object.KeyRef{DB: 1, Name: []byte("key")}
-	return &Step{Kind: kind, ID: sampleStamp(0), Token: 9, Delay: 8, Notes: []KeyNote{{Own: sampleStamp(3), Leftovers: 2}}, Entry: &Entry{
+	return &Step{Kind: kind, ID: sampleStamp(0), Token: 9, Delay: 8, Notes: []KeyNote{{Owns: []object.Own{{Name: sampleStamp(3)}}, Leftovers: 2}}, Entry: &Entry{
 		Stamp: sampleStamp(1), Last: sampleStamp(2).HLC, Slot: 5, Span: span, Keys: []object.KeyRef{ref}, Rows: []Row{{Ref: ref, Bytes: rowOf(sampleStamp(1), []byte("v"))}},
 	}}
 }

@@ -122,7 +122,7 @@ func TestLentPackComesWhole(t *testing.T) {
 	}
 }
 
-// Only the primary could continue a total, so increments of a lent key add none.
+// Nobody could continue a total of the coordinator, so increments of a lent key begin none.
 func TestLentIncrements(t *testing.T) {
 	lender, field := lentStamp(1), Field([]byte("n"))
 	text, hash := KeyState{Lender: &lender, AllElements: true}, KeyState{Lender: &lender, AllElements: true}
@@ -138,6 +138,35 @@ func TestLentIncrements(t *testing.T) {
 	}
 	if v, _ := hash.Element(field); string(v) != "15" || hash.Elements[0].Row.Key != nil {
 		t.Errorf("the field is %s, with the row %+v", v, hash.Elements[0].Row.Key)
+	}
+}
+
+// A key does not grow when its primary and a coordinator write it in turn.
+func TestLentKeyContinuesItsPrimary(t *testing.T) {
+	field := Field([]byte("n"))
+	var m Mutation
+	m.Add(0, 5)
+	m.AddToElement(1, field, 5)
+	m.Set(0, []byte("0"), 0)
+	text, hash := KeyState{AllElements: true}, KeyState{AllElements: true}
+	var last Stamp
+	for i := range int64(6) {
+		last, text.Lender, hash.Lender = lentStamp(10+i), nil, nil
+		if i%2 == 1 {
+			lender := lentStamp(9 + i)
+			last.Node, text.Lender, hash.Lender = last.Node+1, &lender, &lender
+		}
+		text.Apply(&m.Changes[0], last)
+		hash.Apply(&m.Changes[1], last)
+	}
+	if v, _ := text.Text(); v.Int != 30 || len(text.Row.Totals) != 1 {
+		t.Errorf("the string is %d, with the totals %v", v.Int, text.Row.Totals)
+	}
+	if v, _ := hash.Element(field); string(v) != "30" || hash.Elements[0].Row.Key == nil || len(hash.Elements[0].Row.Key.Totals) != 1 {
+		t.Errorf("the field is %s, with the row %+v", v, hash.Elements[0].Row.Key)
+	}
+	if text.Apply(&m.Changes[2], last.Tick(1)); len(text.Row.Totals)+len(text.Row.Seen) > 0 {
+		t.Errorf("SET has left %v and %v", text.Row.Totals, text.Row.Seen)
 	}
 }
 
