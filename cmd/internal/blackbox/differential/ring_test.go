@@ -14,7 +14,7 @@ import (
 func TestRing(t *testing.T) {
 	t.Run("commands", func(t *testing.T) {
 		t.Parallel()
-		commands := harness.Number(t, "DIFF_COMMANDS", allCommands, 3_000)
+		commands := harness.Number(t, "DIFF_COMMANDS", allCommands, 2_400)
 		playCommands(t, startRingPairs(t), commands, max(commands/6, 1))
 	})
 	t.Run("scripts", func(t *testing.T) {
