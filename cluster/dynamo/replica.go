@@ -137,6 +137,10 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 		rp.stats.Outdated++
 		rp.out.reject(from, m, wire.StatusExpired)
 		return
+	case rp.alone: // the sender was removed, and may have rows whose tombstones this node has purged since
+		rp.stats.Fenced++
+		rp.out.reject(from, m, wire.StatusEpoch)
+		return
 	case m.For != 0 && m.For != rp.opts.ID:
 		if !rp.hints.accepts(m.For, m) {
 			if m.Acks {
