@@ -18,7 +18,7 @@ func (t transactor) layAmbush(key int) {
 	w, r, n := t.w, t.r, t.anyNode()
 	a := &ambush{transactor: t, trip: 2*(w.plan.netMin+w.plan.netMean) + w.plan.syncMean}
 	a.at = oneOf(r, wire.StepLock, wire.StepCheck, wire.StepPrepare, wire.StepPrepare, wire.StepCommit, wire.StepCommit, wire.StepFinish, wire.StepForget)
-	a.lasts = r.around(oneOf(r, 12*a.trip, 600*millisecond))
+	a.lasts = r.around(oneOf(r, 12*a.trip, 400*millisecond))
 	if c := t.admit(n); c != nil {
 		c.ambush = a
 		t.send(n, c, t.onAll(key))
@@ -50,6 +50,7 @@ func (a *ambush) strike(victim *node, key int) {
 	w, r := a.w, a.r
 	w.totals.Faults[faultDuel]++
 	w.totals.Ambushes++
+	w.truce = w.now + 2*a.lasts + 300*millisecond // or hardly a transaction would find all its slots in working order
 	w.trace.line(w.now, victim.index, onFault, [3]uint64{uint64(faultDuel), uint64(key), uint64(a.lasts)}, faultDuel.String)
 	switch r.IntN(6) {
 	case 0, 1:

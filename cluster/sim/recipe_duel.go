@@ -4,7 +4,10 @@ package sim
 func (t transactor) duel() {
 	w, r := t.w, t.r
 	key := oneOf(r, oneOf(r, w.plan.register.groups...).keys...)
-	if w.plan.register.spans && r.chance(0.7) {
+	if w.now < w.truce {
+		return
+	}
+	if w.plan.register.spans && r.chance(0.8) {
 		t.layAmbush(key)
 		return
 	}

@@ -51,7 +51,8 @@ type world struct {
 	workers []*worker
 	stream  streamLog
 	chaser  transactor
-	guests  int // clients of recipes so far
+	truce   Time // no duel begins before: see ambush.strike
+	guests  int  // clients of recipes so far
 	opsLeft int
 	crashed bool // a node that had something; to stop when all was handed over is no crash
 	final   *finale
