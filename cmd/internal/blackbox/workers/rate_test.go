@@ -4,11 +4,11 @@ package workers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -40,12 +40,21 @@ func compareRates(t *testing.T, dir string, clients, concurrency int) {
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "node", "bullmq_rate.js", "redis://"+ring.Nodes[0].Forward, queue,
 			strconv.Itoa(jobs), strconv.Itoa(clients), strconv.Itoa(concurrency))
-		cmd.Dir = dir
-		before := cpu()
-		out, err := cmd.CombinedOutput()
-		seconds, notNumber := strconv.ParseFloat(strings.TrimSpace(string(out)), 64)
-		if err != nil || notNumber != nil {
-			t.Fatalf("queue %s: %v\n%s", queue, err, out)
+		cmd.Dir, cmd.Stderr = dir, t.Output()
+		out, err := cmd.StdoutPipe()
+		if err == nil {
+			err = cmd.Start()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		var ready string
+		var seconds float64
+		_, notReady := fmt.Fscanln(out, &ready)
+		before := cpu() // connecting is no part of a job
+		_, notDone := fmt.Fscanln(out, &seconds)
+		if err := errors.Join(notReady, notDone, cmd.Wait()); err != nil {
+			t.Fatalf("queue %s: %v", queue, err)
 		}
 		return float64(jobs) / seconds, float64((cpu() - before).Microseconds()) / float64(jobs)
 	}

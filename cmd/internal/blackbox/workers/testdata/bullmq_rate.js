@@ -1,4 +1,5 @@
-// Adds jobs to one BullMQ queue while workers do them: bullmq_rate.js url queue jobs clients concurrency. It prints the seconds until all are completed.
+// Adds jobs to one BullMQ queue while workers do them: bullmq_rate.js url queue jobs clients concurrency.
+// It prints a line when it is connected, and then the seconds until all jobs are completed.
 const { Queue, Worker } = require('bullmq');
 
 const [url, name] = process.argv.slice(2);
@@ -15,6 +16,7 @@ async function main() {
   const workers = many(clients, () => new Worker(name, async () => {}, { connection: { url }, concurrency }).on('error', fail));
   await Promise.all([...queues, ...workers].map((client) => client.waitUntilReady()));
 
+  console.log('ready');
   const began = performance.now();
   let added = 0, completed = 0;
   for (const worker of workers) {
