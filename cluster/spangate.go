@@ -13,7 +13,8 @@ import (
 // spanGate lets this node's transactions over several slots take turns if they are known to share a key. They would otherwise take keys from
 // each other at the primaries. Writes that wait for the same turn run as one batch, and so do the pipelined writes of one client.
 //
-// Nothing depends on the gate but speed, so a transaction that has waited for long goes past it.
+// Nothing depends on the gate but speed, so a transaction goes past it if no turn has ended for a while. While turns end it waits
+// longer, or an overloaded node would send all its transactions to the same keys at once.
 type spanGate struct {
 	secret object.Secret
 	batch  func([]Op) (Op, int)                    // Options.Batch
@@ -22,6 +23,7 @@ type spanGate struct {
 	wait   time.Duration
 
 	mu      sync.Mutex
+	turns   uint64          // how many have ended
 	waiting []*passenger    // in the order of their arrival
 	busy    map[uint64]bool // the keys of the transactions that run
 	wanted  map[uint64]bool // the keys of waiting
@@ -36,6 +38,9 @@ type passenger struct {
 	turn  chan *group // the group that it is to run, or nil if it was in another's batch
 	ran   bool        // it has had its run, unless that was in another's batch which failed. Set before turn gets nil, like done
 	done  int         // how many of the first spans have their results
+
+	waits     int    // how often spanGate.wait has passed
+	turnsSeen uint64 // spanGate.turns at that time
 }
 
 // group is the transactions that have one turn.
@@ -130,6 +135,7 @@ func (g *spanGate) await(p *passenger) *group {
 	}
 	g.waiting = append(g.waiting, p)
 	p.mark(g.wanted)
+	p.turnsSeen = g.turns
 	g.mu.Unlock()
 	timer := time.NewTimer(g.wait)
 	defer timer.Stop()
@@ -141,15 +147,22 @@ func (g *spanGate) await(p *passenger) *group {
 			if g.leave(p) {
 				return nil
 			}
-			timer.Reset(g.wait) // it is in a batch, which may leave it out
+			timer.Reset(g.wait) // even in a batch, which may leave it out
 		}
 	}
 }
 
-// leave takes a transaction out of the queue, and reports whether it was there.
+// maxWaits is after how many of spanGate.wait a transaction goes past the gate in any case. The turns that end may be those of other keys.
+const maxWaits = 8
+
+// leave takes a transaction out of the queue if it is there and has waited for long enough, and reports whether it has.
 func (g *spanGate) leave(p *passenger) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if p.waits++; p.turnsSeen != g.turns && p.waits < maxWaits {
+		p.turnsSeen = g.turns
+		return false
+	}
 	i := slices.Index(g.waiting, p)
 	if i >= 0 {
 		g.waiting = slices.Delete(g.waiting, i, i+1)
@@ -168,6 +181,7 @@ func (g *spanGate) lead(turn *group) {
 	defer func() { // also after a panic, or the members would wait for ever
 		g.mu.Lock()
 		defer g.mu.Unlock()
+		g.turns++
 		for i, p := range turn.members {
 			for _, k := range p.keys {
 				delete(g.busy, k)

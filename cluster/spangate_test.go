@@ -124,9 +124,12 @@ func TestSpanGate(t *testing.T) {
 				g.end(run.name, run.done)
 			}
 		},
-		"a transaction that has waited for long goes past the gate": func(g *gateTrial) {
-			g.arrive(true, "ab", "ac")
-			time.Sleep(2 * g.gate.wait)
+		"a transaction goes past the gate once no turn ends any more": func(g *gateTrial) {
+			g.arrive(true, "ab", "ac", "xy")
+			g.end("xy", 1)
+			time.Sleep(3 * g.gate.wait / 2)
+			g.expect("ab")
+			time.Sleep(g.gate.wait)
 			g.expect("ab", "ac")
 			g.end("ac", 1)
 			g.end("ab", 1)
