@@ -178,6 +178,14 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
+// TestNoDeadlock runs a calm seed with transactions over several slots, since TestSeeds has none. I12 fails if a step waits until its timeout.
+func TestNoDeadlock(t *testing.T) {
+	r := mustHold(t, 3, Config{Profile: ProfileCalm, Spans: true})
+	if r.Totals.Core.Wounded == 0 {
+		t.Error("no transaction has taken the keys of another")
+	}
+}
+
 func TestParseFaults(t *testing.T) {
 	for _, s := range []FaultSet{0, 1, 1<<faultEnd - 1, 1<<faultCrash | 1<<faultSkew} {
 		if got, err := ParseFaults(s.String()); err != nil || got != s {
