@@ -118,6 +118,9 @@ func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome)
 	case levelAt(int(level)).Level == cluster.LevelLinear && (cluster.Transient(err) || kind == indexRead && errors.As(err, &timeout)):
 		l.unavailable.Add(1)
 		return resp.NoMajority(s.port == clusterMode).Value(), nothing
+	case errors.Is(err, errGivenUp):
+		l.unavailable.Add(1)
+		return errGivenUp.Value(), nothing
 	case errors.As(err, &unavailable):
 		l.unavailable.Add(1)
 	case errors.As(err, &timeout):

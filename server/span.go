@@ -87,6 +87,9 @@ func runAcross(s *session, t *step, alone bool) {
 
 const errRingChanging resp.Error = "UNAVAILABLE nodes are joining and leaving the cluster; nothing was written, try again"
 
+// errGivenUp marks the error of a spanning transaction that has waited in vain for keys or replicas.
+const errGivenUp resp.Error = "UNAVAILABLE the transaction's keys were locked or unreachable for too long; nothing was written, try again"
+
 // coordinate runs steps that are ready as spanning transactions, in their order.
 func coordinate(s *session, steps ...*step) {
 	srv := s.srv
@@ -113,7 +116,10 @@ func coordinate(s *session, steps ...*step) {
 	srv.opt.Spanner.Run(all)
 	s.pipe.presentOf = 0 // the wait may have been long
 	for i, t := range steps {
-		if t.call.Err = all[i].Err; !errors.Is(t.call.Err, cluster.ErrAlone) {
+		if t.call.Err = all[i].Err; cluster.Transient(t.call.Err) {
+			t.call.Err = fmt.Errorf("%w: %w", errGivenUp, t.call.Err)
+		}
+		if !errors.Is(t.call.Err, cluster.ErrAlone) {
 			t.partitions = max(all[i].Partitions, 1)
 			srv.totals.spanned.Add(t.partitions)
 			noteSpan(s, t, all[i].Written)

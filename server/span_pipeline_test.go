@@ -3,6 +3,8 @@ package server
 import (
 	"strconv"
 	"testing"
+
+	"github.com/rondokv/rondo/cluster"
 )
 
 // The spanning transactions of a pipeline share batches, keep their order among themselves and with other commands, and count for WAIT.
@@ -33,4 +35,12 @@ func TestPipelineOfSpans(t *testing.T) {
 	for _, reply := range []string{`"20"`, "OK", `"20"`, "-ERR no such key", "OK", ":19"} {
 		c.next(reply)
 	}
+}
+
+// A spanning transaction that gives up knows that it has stored nothing, and says so.
+func TestSpanGivesUp(t *testing.T) {
+	w := newTown(t, 3, 3, func(o *Options) {
+		o.Spanner.Run = func(s []*cluster.Span) { s[0].Err = &cluster.UnavailableError{Count: cluster.Count{Have: 2, Need: 2}} }
+	})
+	w.servers[0].dial(w.servers[0].forward).wantPrefix("-UNAVAILABLE the transaction's keys", "RENAME", "a", "b")
 }
