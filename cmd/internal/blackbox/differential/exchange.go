@@ -9,6 +9,7 @@ type Exchange struct {
 	Name, Sub    string // of the command, in upper case; Sub is its first argument
 	Redis, Rondo Reply
 	Watching     bool // the connection has said WATCH since its last EXEC
+	Overflowed   bool // a BITFIELD has failed with OVERFLOW FAIL since then
 	Switching    bool // the transaction has a HELLO in it
 }
 

@@ -59,6 +59,7 @@ type run struct {
 	redis, rondo side
 	queued       [][][]string // by connection: the commands of an open transaction
 	watching     []bool       // by connection
+	overflowed   []bool       // by connection: see Exchange
 	parted       bool         // the databases differ now, for a reason
 }
 
@@ -71,7 +72,7 @@ func (p *Pair) Run(steps []Step, conns int) (d *Difference, played int, err erro
 		pair:   p,
 		redis:  side{addr: p.Redis, timeout: p.Timeout},
 		rondo:  side{addr: p.Rondo, whole: p.Whole, timeout: p.Timeout},
-		queued: make([][][]string, conns), watching: make([]bool, conns),
+		queued: make([][][]string, conns), watching: make([]bool, conns), overflowed: make([]bool, conns),
 	}
 	defer r.redis.close()
 	defer r.rondo.close()
@@ -272,7 +273,7 @@ func (r *run) compare(step Step, redis, rondo []byte) *Difference {
 		return nil
 	}
 	e := newExchange(r.pair.Port, args, a, b)
-	e.Watching = r.watching[step.Conn]
+	e.Watching, e.Overflowed = r.watching[step.Conn], r.overflowed[step.Conn]
 	switch odd := r.unlike(e); {
 	case odd == nil:
 		return nil
@@ -313,7 +314,9 @@ func (r *run) follow(step Step, redis []byte) {
 	case bytes.Equal(redis, []byte("+QUEUED\r\n")):
 		r.queued[conn] = append(r.queued[conn], step.command())
 	case name == "WATCH" && redis[0] == '+':
-		r.watching[conn] = true
+		r.watching[conn], r.overflowed[conn] = true, r.overflowed[conn] && r.watching[conn]
+	case name == "BITFIELD" && (bytes.Contains(redis, []byte("\n$-1\r\n")) || bytes.Contains(redis, []byte("\n_\r\n"))):
+		copy(r.overflowed, r.watching)
 	case name == "EXEC" && !bytes.HasPrefix(redis, []byte("-ERR EXEC without MULTI")), redis[0] == '+' && (name == "MULTI" || name == "DISCARD" || name == "RESET"):
 		r.queued[conn] = nil
 		r.watching[conn] = r.watching[conn] && name == "MULTI"
