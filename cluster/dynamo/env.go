@@ -19,6 +19,7 @@ type env struct {
 	single      bool         // this node is the only replica
 	alone       bool         // the ring has no other member: nobody else holds rows or hints of the partition
 	votes       bool         // the voter may have an acceptor
+	led         bool         // this node has a ballot
 	leftover    object.DBSet // the other field of the rows of the databases
 	out         output
 
@@ -90,7 +91,6 @@ func (en *env) conflict(lost *object.Loss, ref object.KeyRef) {
 
 // doubt asks the driver to resolve an entry.
 func (en *env) doubt(e *wire.Entry) {
-	en.stats.Doubts++
 	en.out.event(Event{Kind: EventDoubt, Entry: e})
 }
 

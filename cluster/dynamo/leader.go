@@ -87,7 +87,7 @@ func (l *leader) prepare(now Time) {
 		panic("dynamo: no majority of the owners is defined: " + err.Error())
 	}
 	l.stats.Ballots++
-	l.voter.led = true
+	l.led = true
 	l.proposer, l.highest, l.dropAt, l.takenAt = p, b, 0, now
 	l.voter.store(l.voter.need().Prepare(b))
 	l.beginRound(now)
@@ -214,7 +214,7 @@ func (l *leader) end(now Time, err error) {
 		l.backoff = 0
 	}
 	l.backoff = min(max(2*l.backoff, firstBackoff), longestBackoff)
-	l.voter.led = false
+	l.led = false
 	l.proposer, l.retryAt = nil, now+Time(l.host.Random()%uint64(l.backoff))
 	l.follower.ballotEnded(p, err)
 }

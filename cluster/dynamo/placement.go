@@ -13,6 +13,7 @@ import (
 type placement struct {
 	number    ring.Partition
 	firstSlot object.Slot
+	first     bool // object.Input.First
 	ring      *ring.Ring
 	since     ring.Epoch      // requests of earlier epochs are refused
 	ids       []object.NodeID // the owners: the preference list, then, while the partition moves, those that are on the other list only
@@ -22,7 +23,6 @@ type placement struct {
 	least     int             // how many owners the shorter list has
 	most      int             // how many the longer one has
 	self      int             // this node's index in ids; -1: it is no owner
-	first     bool            // object.Input.First
 }
 
 // set reads the owners from a ring. self is this node's id.

@@ -41,7 +41,6 @@ type Stats struct {
 	LockWaits     uint64 // transactions that found their keys taken
 	Diverted      uint64 // plain operations that had to run as transactions
 	Wounded       uint64 // holds of transactions over several slots that had to give their keys to others
-	Doubts        uint64 // times that an entry of such a transaction was found waiting for its coordinator
 	Forgotten     uint64 // dead rows and elements removed after deletion rounds
 }
 

@@ -18,7 +18,6 @@ type voter struct {
 	remindAt Time
 	settleAt Time // settle does nothing before: the store has refused it
 
-	led         bool // this node has a ballot
 	pausedUntil Time // see Partition.Pause; 0: not paused
 }
 
@@ -206,7 +205,7 @@ func (v *voter) unsettled() bool {
 	case v.en.alone:
 		return v.acceptor.Open() != nil || slices.ContainsFunc(v.entries(), func(e *wire.Entry) bool { return e.Span == nil })
 	}
-	return v.en.single && len(v.entries()) > 0 && !v.led && !v.spans()
+	return v.en.single && len(v.entries()) > 0 && !v.en.led && !v.spans()
 }
 
 // spans reports whether the register has an entry of a transaction over several slots.

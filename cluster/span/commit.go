@@ -130,7 +130,7 @@ func (c *committer) decide() (committed, met bool, err error) {
 	end, until := c.host.Time()+wait, object.LastOf(c.host.Now().Millis()+int64((wait+c.Timeout)/dynamo.Millisecond))
 	call.Step.Entry.Span.Until = until
 	var failures pauses
-	for cause := error(errLost); ; {
+	for cause := errLost; ; {
 		c.host.Run([]*Call{call})
 		switch err := call.failure(); {
 		case err == nil:
