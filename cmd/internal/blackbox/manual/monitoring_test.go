@@ -15,7 +15,7 @@ import (
 // TestTransactionMetrics checks that each metric of the page's table rises from 0 under contested writes, in /metrics and in INFO.
 func TestTransactionMetrics(t *testing.T) {
 	rows := regexp.MustCompile("(?m)^\\| `(rondo_\\w+)` \\| `(\\w+)` \\|").FindAllStringSubmatch(read(t, docs+"monitoring.md"), -1)
-	if len(rows) != 6 {
+	if len(rows) != 10 {
 		t.Fatalf("the page lists %d metrics of transactions", len(rows))
 	}
 	ring := harness.StartRing(t, 3, harness.Options{})
@@ -43,17 +43,28 @@ func TestTransactionMetrics(t *testing.T) {
 	}, &age)
 }
 
-// contest increments one key from all connections at once, at LINEAR and at QUORUM.
+// contest writes the same keys from all connections at once: one key at LINEAR and at QUORUM, several slots in one transaction, and several
+// slots one by one.
 func contest(t *testing.T, writers []*harness.Conn) {
 	t.Helper()
+	const commands = 8
 	for i, c := range writers {
-		if err := c.Send(harness.AppendCommand(nil, "AT", []string{"LINEAR", "LINEAR", "QUORUM"}[i%3], "INCR", "n")); err != nil {
+		out := harness.AppendCommand(nil, "AT", []string{"LINEAR", "LINEAR", "QUORUM"}[i%3], "INCR", "n")
+		out = harness.AppendCommand(out, "AT", "LINEAR", "DEL", "a", "b", "c", "d", "e", "f", "g", "h")
+		for _, words := range [commands - 2][]string{
+			{"CONFIG", "SET", "multi-by-slot", "yes"}, {"MULTI"}, {"SET", "p", "1"}, {"SET", "q", "1"}, {"EXEC"}, {"MGET", "p", "q"},
+		} {
+			out = harness.AppendCommand(out, words...)
+		}
+		if err := c.Send(out); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, c := range writers {
-		if _, err := c.Receive(); err != nil {
-			t.Fatal(err)
+		for range commands {
+			if _, err := c.Receive(); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 }
