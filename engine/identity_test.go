@@ -50,13 +50,13 @@ func TestNewerFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b[11], b[slotStride+11] = 7, 7
+	b[11], b[slotStride+11] = IdentityFormat+1, IdentityFormat+1
 	if err := os.WriteFile(name, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	_, err = Open(dir, small(Options{}))
 	var newer *NewerFormatError
-	if !errors.As(err, &newer) || newer.Found != 7 || newer.Known != IdentityFormat || !errors.Is(err, ErrNewerFormat) {
+	if !errors.As(err, &newer) || newer.Found != IdentityFormat+1 || newer.Known != IdentityFormat || !errors.Is(err, ErrNewerFormat) {
 		t.Fatalf("open of a newer format: %v", err)
 	}
 }
