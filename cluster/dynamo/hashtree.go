@@ -28,6 +28,11 @@ type hashTree struct {
 	stale  leafSet
 	mortal leafSet      // leaves with something dead that a round will purge
 	dbs    object.DBSet // databases that may have rows
+
+	// job has leaves that are no longer marked as stale, and whose sums are not in the tree yet. So each scan completes it first, whichever
+	// scan has begun it.
+	job    leafJob
+	failed int // jobs so far. After a failure, every scan under way begins again
 }
 
 // leafSet is a set of leaves, a bit each.
@@ -101,10 +106,10 @@ func (h *hashTree) touch(key []byte) {
 // treeScan brings the partition's tree up to the rows as they are when it begins, a bounded piece at a time. Rows that change meanwhile are in
 // it as they were or as they are.
 type treeScan struct {
-	begun bool
-	todo  leafSet
-	job   leafJob
-	done  bool
+	begun  bool
+	todo   leafSet
+	failed int // hashTree.failed when todo was made
+	done   bool
 }
 
 // leafJob is a scan of the rows of some neighbouring leaves.
@@ -120,31 +125,42 @@ func (h *hashTree) scanSome(s *treeScan) error {
 	if !s.begun && h.opts.Lifetime != nil {
 		h.touchMortal() // time alone may have purged some of it
 	}
-	if !s.begun {
-		s.begun, s.todo = true, slices.Clone(h.stale)
+	if !s.begun || s.failed != h.failed {
+		s.begun, s.todo, s.failed = true, slices.Clone(h.stale), h.failed
 	}
-	budget := budget{rows: stepRows, bytes: stepBytes}
+	budget, j := budget{rows: stepRows, bytes: stepBytes}, &h.job
 	for budget.left() {
-		if len(s.job.ranges) == 0 && !h.nextJob(s) {
+		if len(j.ranges) == 0 && !h.nextJob(s) {
 			s.done = true
 			return nil
 		}
-		if err := h.scanJob(&s.job, &budget); err != nil {
+		if err := h.scanJob(j, &budget); err != nil {
+			h.dropJob()
 			return fmt.Errorf("scan rows: %w", err)
 		}
-		if len(s.job.ranges) > 0 {
+		if len(j.ranges) > 0 {
 			continue // the rest comes in the next step
 		}
-		for i, sum := range s.job.sums {
-			l := s.job.first + merkle.Leaf(i)
-			if h.tree.Set(l, sum); s.job.mortal[i] {
+		for i, sum := range j.sums {
+			l := j.first + merkle.Leaf(i)
+			if h.tree.Set(l, sum); j.mortal[i] {
 				h.mortal.add(l)
 			} else {
 				h.mortal.remove(l)
 			}
 		}
+		*j = leafJob{}
 	}
 	return nil
+}
+
+// dropJob marks the leaves of a job that has failed as stale again. Its sums may have some rows of the failed step.
+func (h *hashTree) dropJob() {
+	for i := range h.job.sums {
+		h.stale.add(h.job.first + merkle.Leaf(i))
+	}
+	h.job = leafJob{}
+	h.failed++
 }
 
 // budget is how much a step may still read.
@@ -156,7 +172,7 @@ func (b *budget) left() bool { return b.rows > 0 && b.bytes > 0 }
 // the next scan.
 func (h *hashTree) nextJob(s *treeScan) bool {
 	shape := h.place.shape()
-	l, ok := s.todo.next(s.job.first)
+	l, ok := s.todo.next(0)
 	for ; ok && !h.stale.has(l); l, ok = s.todo.next(l) { // another comparison has scanned it meanwhile
 		s.todo.remove(l)
 	}
@@ -175,8 +191,8 @@ func (h *hashTree) nextJob(s *treeScan) bool {
 		return count*4 >= int(perSlot)
 	}
 	slot := h.place.firstSlot + object.Slot(r.Slot)
-	j := &s.job
-	j.first, j.ranges = l, j.ranges[:0]
+	j := &h.job
+	j.first = l
 	if many(merkle.Leaf(r.Slot)) || r.Databases() {
 		end := merkle.Leaf(r.Slot) + 1
 		for int(end) < shape.Slots() && many(end) {
