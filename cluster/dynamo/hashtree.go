@@ -26,7 +26,7 @@ type hashTree struct {
 	*env
 	tree   *merkle.Tree
 	stale  leafSet
-	mortal leafSet      // leaves with something dead that a round will purge
+	mortal leafSet      // leaves in which a purge may find work
 	dbs    object.DBSet // databases that may have rows
 
 	// job has leaves that are no longer marked as stale, and whose sums are not in the tree yet. So each scan completes it first, whichever
@@ -241,13 +241,12 @@ func (h *hashTree) scanJob(j *leafJob, b *budget) error {
 				return false
 			}
 			h.dbs |= object.DBSetOf(k.Ref.DB)
-			if len(room) == 0 {
-				return true
-			}
 			i := shape.Leaf(uint16(k.Slot-h.place.firstSlot), k.KeyHash) - j.first
-			j.sums[i].Hash ^= hasher.RowHash(key, room)
-			j.sums[i].Rows++
 			j.mortal[i] = j.mortal[i] || left.mortal
+			if len(room) > 0 {
+				j.sums[i].Hash ^= hasher.RowHash(key, room)
+				j.sums[i].Rows++
+			}
 			return true
 		})
 		if err = errors.Join(err, bad); err != nil {
@@ -269,7 +268,7 @@ type leftovers struct {
 	key   []byte       // the last key row that was passed
 	clear object.Stamp // of its elements
 
-	mortal bool // the row that was passed last is dead, and will be purged
+	mortal bool // a purge may remove or change the row that was passed last
 }
 
 // appendCanonical appends what is hashed of a row; nothing when nothing of it is left.
@@ -281,6 +280,7 @@ func (l *leftovers) appendCanonical(dst, key []byte, k *object.RowKey, row []byt
 		if err := d.DecodeRow(row); err != nil {
 			return dst, err
 		}
+		l.mortal = false
 		return d.AppendCanonical(dst), nil
 	case len(k.Sub) > 0:
 		if err := l.pass(key[:len(key)-len(k.Sub)], database); err != nil {
@@ -291,7 +291,7 @@ func (l *leftovers) appendCanonical(dst, key []byte, k *object.RowKey, row []byt
 			return dst, err
 		}
 		left := e.Left(l.clear, forgotten)
-		l.mortal = left.Tombstone
+		l.mortal = e.Tombstone || !l.clear.Before(e.Stamp)
 		return left.AppendCanonical(dst), nil
 	}
 	var r object.KeyRow
@@ -300,7 +300,7 @@ func (l *leftovers) appendCanonical(dst, key []byte, k *object.RowKey, row []byt
 	}
 	l.key, l.clear = append(l.key[:0], key...), object.MaxOf(database, r.Tombstone)
 	left := r.Left(database, forgotten)
-	l.mortal = left.Value.Kind == object.ValueNone && left.Expiry.At == 0
+	l.mortal = mayPurge(&r, database, left.Expiry.At != 0)
 	return left.AppendCanonical(dst), nil
 }
 
