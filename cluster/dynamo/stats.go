@@ -1,6 +1,6 @@
 package dynamo
 
-import "reflect"
+import "unsafe"
 
 // Stats is what a partition has counted since it was made.
 type Stats struct {
@@ -44,10 +44,13 @@ type Stats struct {
 	Forgotten     uint64 // dead rows and elements removed after deletion rounds
 }
 
-// Add adds another partition's counts.
+// statsWords is Stats as an array. Invariant: all fields of Stats are uint64.
+type statsWords [unsafe.Sizeof(Stats{}) / 8]uint64
+
+// Add adds another partition's counts. Each INFO calls it for every partition, which rules out reflection.
 func (s *Stats) Add(t Stats) {
-	sum, more := reflect.ValueOf(s).Elem(), reflect.ValueOf(t)
-	for i := range sum.NumField() {
-		sum.Field(i).SetUint(sum.Field(i).Uint() + more.Field(i).Uint())
+	sum := (*statsWords)(unsafe.Pointer(s))
+	for i, n := range (*statsWords)(unsafe.Pointer(&t)) {
+		sum[i] += n
 	}
 }

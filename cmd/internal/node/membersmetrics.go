@@ -12,8 +12,8 @@ import (
 )
 
 // coreFigures returns the core's counters.
-func coreFigures(n *cluster.Node) []figure {
-	s, load := n.Stats(), n.Overload()
+func coreFigures(n *cluster.Node, s cluster.Stats) []figure {
+	load := n.Overload()
 	return []figure{
 		figureOf("operations", "Operations begun on this node, those that peers forwarded among them.", s.Operations),
 		figureOf("passed", "Operations handed to the node where they belong.", s.Passed),
@@ -58,8 +58,7 @@ func coreFigures(n *cluster.Node) []figure {
 }
 
 // partitionFigures returns the gauges of the partitions.
-func partitionFigures(n *cluster.Node) []figure {
-	s := n.Stats()
+func partitionFigures(s cluster.Stats) []figure {
 	return []figure{
 		figureOf("partitions_apart", "Partitions with a replica that lacks rows of which this node keeps no hint.", s.Apart),
 		figureOf("oldest_transaction_seconds", "Age of the oldest unfinished transaction in this node's registers; 0 if there is none.", s.OldestEntry.Seconds()),
@@ -72,9 +71,10 @@ func (m *membership) replicationInfo() []server.Figure {
 	for _, bytes := range core.HintBytes() {
 		hints += bytes
 	}
+	stats := core.Stats()
 	return slices.Concat(
-		infoLines("", append(coreFigures(core), figureOf("hint_bytes", "", hints))),
-		infoLines("", partitionFigures(core)),
+		infoLines("", append(coreFigures(core, stats), figureOf("hint_bytes", "", hints))),
+		infoLines("", partitionFigures(stats)),
 		[]server.Figure{{Name: "ring_stage_name", Value: m.View().Document.Stage.String()}},
 		infoLines("", m.movesFigures()))
 }
@@ -98,7 +98,7 @@ func (m *membership) movesFigures() []figure {
 func (m *membership) memberFigures() []figure {
 	v, core := m.Gossip().View(), m.Core()
 	drifts, hints := core.Drifts(), core.HintBytes()
-	all := partitionFigures(core)
+	all := partitionFigures(core.Stats())
 	states := map[string]int{}
 	for _, d := range m.View().Document.Members {
 		id, state := object.NodeID(d.ID), "unknown"

@@ -63,7 +63,7 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 		collector{"rondo_conflict_", "", func() []figure { return conflictFigures(n.conflicts) }},
 	}
 	if m := n.members; m != nil {
-		all = append(all, collector{"rondo_core_", "_total", func() []figure { return coreFigures(m.Core()) }},
+		all = append(all, collector{"rondo_core_", "_total", func() []figure { return coreFigures(m.Core(), m.Core().Stats()) }},
 			collector{"rondo_", "", m.memberFigures}, collector{"rondo_", "", m.linkFigures}, collector{"rondo_", "", m.movesFigures})
 	}
 	return all

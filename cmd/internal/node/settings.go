@@ -23,7 +23,8 @@ type settings struct {
 
 	mu      sync.Mutex
 	cfg     conf.Config
-	changed []string // settings that CONFIG SET has changed
+	changed []string            // settings that CONFIG SET has changed
+	items   []server.ConfigItem // of cfg, kept because each INFO asks for them; nil: not made yet
 }
 
 func newSettings(cfg conf.Config, level *slog.LevelVar) *settings {
@@ -36,12 +37,18 @@ var _ server.ConfigTable = (*settings)(nil)
 func (s *settings) Items() []server.ConfigItem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var items []server.ConfigItem
+	if s.items == nil {
+		s.items = configItems(s.cfg)
+	}
+	return slices.Clone(s.items)
+}
+
+func configItems(cfg conf.Config) (items []server.ConfigItem) {
 	for _, row := range conf.Settings() {
-		value := row.RedisText(s.cfg)
+		value := row.RedisText(cfg)
 		own := value
 		if row.Kind == conf.KindEnum { // its values differ from those of Redis
-			own = row.Get(s.cfg)
+			own = row.Get(cfg)
 		}
 		items = append(items, server.ConfigItem{Name: row.Name, Value: own})
 		if row.Redis != "" && row.Redis != row.Name {
@@ -86,7 +93,7 @@ func (s *settings) Set(changes []server.ConfigItem) (server.Settings, error) {
 			return server.Settings{}, &server.ConfigError{Name: changes[0].Name, Reason: err.Error()}
 		}
 	}
-	s.cfg, s.changed = next, names
+	s.cfg, s.changed, s.items = next, names, nil
 	s.level.Set(next.LogLevel)
 	return serverSettings(next), nil
 }
