@@ -114,6 +114,7 @@ func (b *busyNodes) grow(s *largeStep, p *partition, t dynamo.Time) *largeStep {
 		s = &largeStep{part: p, began: now, due: now + dueBase}
 		b.steps = append(b.steps, s)
 		b.watching.Store(true)
+		b.node.ticker.need(now)
 	}
 	s.due = max(s.due, now) + dueFactor*t
 	return s
@@ -136,7 +137,11 @@ func (s *largeStep) counts(now dynamo.Time) bool { return now-s.began >= busyAft
 // tick marks this node as busy while it has a large step, and notifies the other members. Only the ticker calls it.
 func (b *busyNodes) tick(now dynamo.Time) {
 	n := b.node
-	if !b.refresh(now) {
+	notify := b.refresh(now)
+	if b.watching.Load() || b.self.Load() {
+		n.ticker.need(now)
+	}
+	if !notify {
 		return
 	}
 	notice := &wire.Notice{Header: n.header(0), What: dynamo.NoticeBusy}

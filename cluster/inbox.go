@@ -78,6 +78,7 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 		in.mu.Lock()
 		in.watched = append(in.watched, d)
 		in.mu.Unlock()
+		in.node.ticker.need(0)
 	}
 	if !in.deliver(d) {
 		<-d.detached
@@ -179,6 +180,9 @@ func (in *Inbox) unwatch(d *delivery) {
 func (in *Inbox) tick(now dynamo.Time) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if len(in.watched) > 0 {
+		in.node.ticker.need(now)
+	}
 	for _, d := range in.watched {
 		switch step := d.step.Load(); {
 		case step != d.seen:

@@ -154,6 +154,7 @@ type Node struct {
 	busyNodes     busyNodes
 	queues        queues
 	standstill    standstill
+	ticker        ticker
 	mover         *maintain.Mover
 	repairer      *maintain.Repairer
 	scrubber      *maintain.Scrubber
@@ -207,6 +208,7 @@ func NewNode(o Options) (*Node, error) {
 	})
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.room.init()
+	n.ticker.init(n)
 	if n.conflicts = o.Conflicts; n.conflicts == nil {
 		n.conflicts = conflict.NewMonitor(nil, n.log)
 	}
@@ -248,7 +250,7 @@ func NewNode(o Options) (*Node, error) {
 		n.done.Go(func() { n.settles(ctx, &n.commitWaiters[i]) })
 	}
 	n.done.Go(func() { n.expirer.run(ctx) })
-	n.done.Go(func() { n.ticks(ctx) })
+	n.done.Go(func() { n.ticker.run(ctx) })
 	n.done.Go(func() { n.mover.Run(ctx) })
 	n.done.Go(func() { n.repairer.Run(ctx) })
 	n.done.Go(func() { n.scrubber.Run(ctx) })

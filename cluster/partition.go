@@ -263,6 +263,7 @@ func (p *partition) setTimerLocked() {
 	}
 	if p.timer.Load() != int64(at) {
 		p.timer.Store(int64(at))
+		p.node.ticker.arm(p.number, at)
 	}
 }
 

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"sync/atomic"
@@ -14,8 +13,6 @@ import (
 )
 
 const (
-	// tickEvery is how often the node checks which partitions need a tick.
-	tickEvery = 4 * time.Millisecond
 	// mistrust is how long a node is not used after its clock was found too far ahead.
 	mistrust = time.Second
 	// holdDoubt is how long clients are sent to other nodes after that. It is longer, because a node that is not used seldom
@@ -147,46 +144,6 @@ func (n *Node) PeerUp(id object.NodeID) {
 			p.setTimerLocked()
 		}
 	})
-}
-
-// ticks gives every partition its ticks. It never waits, because all deadlines of the node depend on it.
-func (n *Node) ticks(ctx context.Context) {
-	t := time.NewTicker(tickEvery)
-	defer t.Stop()
-	var batches []stored
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
-		if n.alone.Load() {
-			n.standstill.ticked.Store(0)
-			if !n.rest(ctx) {
-				return
-			}
-		}
-		now := n.Time()
-		n.wake(now)
-		n.standstill.ticked.Store(int64(now))
-		n.busyNodes.tick(now)
-		n.inbox.tick(now)
-		for i := range n.partitions {
-			p := &n.partitions[i]
-			if at := p.timer.Load(); at == 0 || dynamo.Time(at) > now {
-				continue
-			}
-			if !p.mu.TryLock() {
-				p.whenFree(&p.ticking, func() []stored { return p.stepLocked(n.Time(), nil, p.core.Tick) })
-				continue
-			}
-			batches = p.stepLocked(now, batches, p.core.Tick)
-			p.mu.Unlock()
-		}
-		n.commitWaiters.hand(batches)
-		clear(batches)
-		batches = batches[:0]
-	}
 }
 
 // doubts holds, for each node whose clock was found too far ahead, when that last happened.

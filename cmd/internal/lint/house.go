@@ -180,7 +180,7 @@ func Rondo() Rules {
 		MaxMethods: 60,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
-			"cluster.Node":                                 103,
+			"cluster.Node":                                 102,
 			"cluster.partition":                            62,
 			"cluster/dynamo.coordinator":                   89,
 			"cluster/epoch.Machine":                        74,
