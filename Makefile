@@ -119,6 +119,14 @@ growth: ## a node grows to KEYS (20000000): cost, memory, disk, write amplificat
 contention: ## SET and GET with GOMAXPROCS 1 and 2 in ROUNDS (8) on KEYS (1000000); the worst waits of the mutex and block profiles
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestContention -v $(BLACKBOX)/scale
 
+.PHONY: ring
+ring: ## a ring of NODES (40) processes: the time to form, to notice a death and to add a node; what an idle node uses (SLOTS, IDLE)
+	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestRing -v $(BLACKBOX)/scale
+
+.PHONY: rates
+rates: ## CPU for each row of scrub, repair, the count after a crash and a move, with KEYS (200000) values of VALUE (1000) bytes
+	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestRates -v $(BLACKBOX)/scale
+
 # Seeds of the simulator: SEEDS of them from SEED on.
 SEEDS ?= 2000
 SEED  ?= 1
