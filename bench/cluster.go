@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/bench/raw"
 )
 
 // MeasureCluster starts a Rondo cluster and what it is compared with, loads each over all its slots, and prints what an
@@ -20,7 +21,7 @@ import (
 // Unlike Compare it neither pins nor freezes anybody: nodes that stand still would be taken for dead. What a system does in the
 // background between its turns is measured and printed apart.
 func MeasureCluster(ctx context.Context, o ClusterOptions, out io.Writer) (ClusterReport, error) {
-	r, err := inWorkDir(ctx, o.withDefaults(), o.TempDir, measureCluster)
+	r, err := InWorkDir(ctx, o.withDefaults(), o.TempDir, measureCluster)
 	if err != nil {
 		return r, err
 	}
@@ -91,8 +92,8 @@ func measureCluster(ctx context.Context, o ClusterOptions, work string) (r Clust
 func rounds(ctx context.Context, o ClusterOptions, loads []*clusterLoad) error {
 	cells := o.cells()
 	for round := range o.Rounds {
-		for _, j := range turns(len(cells), round) {
-			for _, i := range turns(len(loads), round) {
+		for _, j := range Turns(len(cells), round) {
+			for _, i := range Turns(len(loads), round) {
 				if err := loads[i].turns(ctx, cells[j]); err != nil {
 					return fmt.Errorf("%s: %s: %w", loads[i].system.name, cells[j], err)
 				}
@@ -153,15 +154,21 @@ func (l *clusterLoad) addrs() []string {
 }
 
 // requests makes what is sent to each of the addresses.
-func (l *clusterLoad) requests(c Command) []*requests {
-	all := make([]*requests, len(l.addrs()))
+func (l *clusterLoad) requests(c Command) []raw.Requests {
+	all := make([]raw.Requests, len(l.addrs()))
 	for i := range all {
-		all[i] = newRequests(c, l.o.Options, l.pool)
-		if l.slots != nil {
-			all[i].subset = l.keys[i]
-		}
+		all[i] = l.nodeRequests(c, i)
 	}
 	return all
+}
+
+// nodeRequests ask for the keys of node i.
+func (l *clusterLoad) nodeRequests(c Command, i int) *requests {
+	r := newRequests(c, l.o.Options, l.pool)
+	if l.slots != nil {
+		r.subset = l.keys[i]
+	}
+	return r
 }
 
 // fill sets every key once: node by node, for each connection takes its keys from its node's list. A node whose replies were
@@ -180,7 +187,7 @@ func (l *clusterLoad) fill(ctx context.Context) error {
 			if err == nil {
 				break
 			}
-			if try == turnTries || !errors.Is(err, errReplies) {
+			if try == turnTries || !errors.Is(err, raw.ErrReplies) {
 				return err
 			}
 			logf(l.o.Progress, "%s: the load of node %d is repeated: %v", l.system.name, i+1, err)
@@ -192,21 +199,21 @@ func (l *clusterLoad) fill(ctx context.Context) error {
 
 // fillNode sets the keys of one of the addresses.
 func (l *clusterLoad) fillNode(ctx context.Context, i int) error {
-	r, count := l.requests(Set)[i], l.o.Keys
+	r, count := l.nodeRequests(Set, i), l.o.Keys
 	if l.slots != nil {
 		count = int64(len(l.keys[i]))
 	}
 	r.ordered = true
-	client, err := dialRaw(l.addrs()[i:i+1], l.o.Clients)
+	client, err := raw.Dial(l.addrs()[i:i+1], l.o.Clients)
 	if err != nil {
 		return err
 	}
-	defer client.close()
-	res, err := client.run(ctx, rawLoad{requests: []*requests{r}, pipeline: clusterFillDepth, count: count})
-	if err == nil && res.moved > 0 {
-		err = fmt.Errorf("%w: %d keys were not set, but sent elsewhere", errReplies, res.moved)
+	defer client.Close()
+	res, err := client.Run(ctx, raw.Load{Requests: []raw.Requests{r}, Pipeline: clusterFillDepth, Count: count})
+	if err == nil && res.Moved > 0 {
+		err = fmt.Errorf("%w: %d keys were not set, but sent elsewhere", raw.ErrReplies, res.Moved)
 	}
-	return errors.Join(err, res.check())
+	return errors.Join(err, res.Check())
 }
 
 // clusterFillDepth is the pipeline that fills the key space.
@@ -226,7 +233,7 @@ func (l *clusterLoad) turns(ctx context.Context, cell ClusterCell) error {
 			report.Samples = append(report.Samples, sample)
 			return nil
 		}
-		if try == turnTries || !errors.Is(err, errReplies) {
+		if try == turnTries || !errors.Is(err, raw.ErrReplies) {
 			return err
 		}
 		l.voided++
@@ -252,7 +259,7 @@ func (l *clusterLoad) turn(ctx context.Context, cell ClusterCell) (Sample, error
 	}
 	defer client.close()
 	if l.o.WarmUp > 0 {
-		if _, err := client.run(l.o.WarmUp); err != nil && !errors.Is(err, errReplies) {
+		if _, err := client.run(l.o.WarmUp); err != nil && !errors.Is(err, raw.ErrReplies) {
 			return Sample{}, err
 		}
 	}

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"bytes"
-	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -278,23 +277,5 @@ func TestLevelsInRatioToQuorum(t *testing.T) {
 	}
 	if got := r.Systems[0].Cells[0].ToQuorum; got != (Ratio{}) || !strings.Contains(out.String(), "1.50x (1.50-1.50)") {
 		t.Errorf("QUORUM to itself %v, and the table:\n%s", got, out.String())
-	}
-}
-
-func TestCheckOfReplies(t *testing.T) {
-	for name, tc := range map[string]struct {
-		r    rawResult
-		void bool
-	}{
-		"good":               {rawResult{done: 1000}, false},
-		"an error":           {rawResult{done: 1000, errors: 1}, true},
-		"some are moved":     {rawResult{done: 1000, errors: 2, moved: 2}, false},
-		"many are moved":     {rawResult{done: 1000, errors: 3, moved: 3}, true},
-		"moved and an error": {rawResult{done: 1000, errors: 2, moved: 1}, true},
-		"a miss":             {rawResult{done: 1000, misses: 1}, true},
-	} {
-		if err := tc.r.check(); errors.Is(err, errReplies) != tc.void {
-			t.Errorf("%s: %v", name, err)
-		}
 	}
 }

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/bench/raw"
 )
 
-// clusterClient loads a system with the requests of one cell. What run returns with errReplies was measured, but is void.
+// clusterClient loads a system with the requests of one cell. What run returns with raw.ErrReplies was measured, but is void.
 type clusterClient struct {
 	run   func(span time.Duration) (Sample, error)
 	close func()
@@ -32,24 +33,24 @@ func (l *clusterLoad) connectRaw(ctx context.Context, cell ClusterCell) (cluster
 	if cell.Command == IncrHot && l.slots != nil {
 		addrs = []string{addrs[l.slots.of[keySlot([]byte(hotKey))]]}
 	}
-	client, err := dialRaw(addrs, l.o.Clients)
+	client, err := raw.Dial(addrs, l.o.Clients)
 	if err != nil {
 		return clusterClient{}, err
 	}
 	if l.system.levels {
-		setLevel := slices.Repeat([]*requests{new(requests).compile("CONSISTENCY " + cell.Level)}, len(addrs))
+		setLevel := slices.Repeat([]raw.Requests{new(requests).compile("CONSISTENCY " + cell.Level)}, len(addrs))
 		// Each connection fires once at first, and then there is nothing left to send.
-		if _, err := client.send(ctx, rawLoad{requests: setLevel, pipeline: 1, count: int64(l.o.Clients)}); err != nil {
-			client.close()
+		if _, err := client.Send(ctx, raw.Load{Requests: setLevel, Pipeline: 1, Count: int64(l.o.Clients)}); err != nil {
+			client.Close()
 			return clusterClient{}, fmt.Errorf("set the level: %w", err)
 		}
 	}
 	reqs := l.requests(cell.Command)
 	run := func(span time.Duration) (Sample, error) {
-		res, err := client.send(ctx, rawLoad{requests: reqs, pipeline: cell.Pipeline, span: span})
-		return res.sample(), err
+		res, err := client.Send(ctx, raw.Load{Requests: reqs, Pipeline: cell.Pipeline, Span: span})
+		return rawSample(res), err
 	}
-	return clusterClient{run, client.close}, nil
+	return clusterClient{run, client.Close}, nil
 }
 
 // connectGoRedis uses go-redis, as an application would: it splits a pipeline by nodes and waits for all parts.
@@ -69,7 +70,7 @@ func (l *clusterLoad) connectGoRedis(ctx context.Context, cell ClusterCell) (clu
 		o.Duration = span
 		r, err := load.Drive(ctx, o, t)
 		if err == nil && r.ErrorCount()+r.Misses > 0 {
-			err = fmt.Errorf("%w: errors %s, missing keys %d", errReplies, load.ErrorList(r.Errors), r.Misses)
+			err = fmt.Errorf("%w: errors %s, missing keys %d", raw.ErrReplies, load.ErrorList(r.Errors), r.Misses)
 		}
 		return sampleOf(r), err
 	}

@@ -86,7 +86,7 @@ func newClusterReport(o ClusterOptions, loads []*clusterLoad) ClusterReport {
 // finish sets the medians. REQUIRES: a sample a round.
 func (c *ClusterCellReport) finish() {
 	c.Median = medianSample(c.Samples)
-	c.CPU = quartiles(figures(c.Samples, cpuPerOp))
+	c.CPU = Quartiles(figures(c.Samples, cpuPerOp))
 }
 
 // compare puts every rondo in ratio to Redis, the last one to the other, and each level to QUORUM, round by round, where they were measured.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/bench/raw"
 )
 
 // Compare starts all servers, fills their key spaces, and measures cell by
@@ -25,7 +26,7 @@ import (
 // Cancelling ctx stops all servers and returns the context's error. On any
 // failure the servers' logs are kept and the error names them.
 func Compare(ctx context.Context, o CompareOptions, out io.Writer) (CompareReport, error) {
-	r, err := inWorkDir(ctx, o.withDefaults(), o.TempDir, compare)
+	r, err := InWorkDir(ctx, o.withDefaults(), o.TempDir, compare)
 	if err != nil {
 		return r, err
 	}
@@ -44,7 +45,7 @@ func compare(ctx context.Context, o CompareOptions, work string) (r CompareRepor
 	pool := load.NewPool(load.Options{Seed: seed, ValueMax: max(o.ValueSize, largeSize)})
 	sides := make([]*side, len(o.Servers))
 	for i, s := range o.Servers {
-		sides[i] = &side{host: newHost(work, i, s), o: &o, pool: pool, loaded: map[string]bool{}}
+		sides[i] = &side{Host: NewHost(work, i, s), o: &o, pool: pool, loaded: map[string]bool{}}
 	}
 	defer func() {
 		for _, s := range sides {
@@ -76,8 +77,8 @@ func compare(ctx context.Context, o CompareOptions, work string) (r CompareRepor
 	return r, nil
 }
 
-// turns is the order in which so many servers have their turns in a round: the opposite one every other round.
-func turns(servers, round int) []int {
+// Turns is the order in which so many servers have their turns in a round: the opposite one every other round.
+func Turns(servers, round int) []int {
 	order := make([]int, servers)
 	for i := range order {
 		order[i] = i
@@ -92,7 +93,7 @@ func turns(servers, round int) []int {
 func compareCell(ctx context.Context, sides []*side, reports []ServerReport, j int) error {
 	o, cell := sides[0].o, sides[0].o.Cells[j]
 	each := func(round int, what func(s *side, c *CellReport) error) error {
-		for _, i := range turns(len(sides), round) {
+		for _, i := range Turns(len(sides), round) {
 			c := &reports[i].Cells[j]
 			if c.Unknown {
 				continue
@@ -105,7 +106,7 @@ func compareCell(ctx context.Context, sides []*side, reports []ServerReport, j i
 	}
 	err := each(0, func(s *side, c *CellReport) error {
 		err := s.enter(ctx, cell)
-		if errors.Is(err, errUnknownCommand) {
+		if errors.Is(err, raw.ErrUnknownCommand) {
 			c.Unknown = true
 			logf(o.Progress, "%-12s %-12s is a command that it does not know", s.server.Name, cell)
 			return s.skip()

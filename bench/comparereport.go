@@ -153,10 +153,11 @@ func ratio(of, to []Sample, get func(Sample) float64) Ratio {
 	for i, ref := range figures(to, get) {
 		v[i] /= ref
 	}
-	return quartiles(v)
+	return Quartiles(v)
 }
 
-func quartiles(v []float64) Ratio {
+// Quartiles returns the quartiles of v; all are 0 if v is empty.
+func Quartiles(v []float64) Ratio {
 	return Ratio{Low: quantile(v, 0.25), Median: quantile(v, 0.5), High: quantile(v, 0.75)}
 }
 

@@ -4,7 +4,7 @@
 //
 //   - Compare starts several servers, gives them short turns, pins servers and
 //     client to a core each, and prints what every server costs. It drives them
-//     through a raw epoll client, because go-redis spends more CPU on a lone
+//     through the epoll client of package raw, because go-redis spends more CPU on a lone
 //     request than the servers need to answer it: on a core it would measure
 //     itself.
 //   - MeasureCluster starts a cluster and says what an operation costs all its

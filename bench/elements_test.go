@@ -16,7 +16,7 @@ func TestPopsFindFullKeys(t *testing.T) {
 	o := compareOptions(t)
 	o.Requests = 10 * o.Keys // so that the keys end a turn
 	p := startRedis(t)
-	s := &side{host: host{server: Server{Name: "redis"}, proc: p}, o: &o, pool: load.NewPool(load.Options{Seed: 1, ValueMax: o.ValueSize}), loaded: map[string]bool{}}
+	s := &side{Host: Host{server: Server{Name: "redis"}, proc: p}, o: &o, pool: load.NewPool(load.Options{Seed: 1, ValueMax: o.ValueSize}), loaded: map[string]bool{}}
 	t.Cleanup(s.leave)
 	c := redis.NewClient(&redis.Options{Addr: p.addr})
 	t.Cleanup(func() { _ = c.Close() })

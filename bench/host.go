@@ -20,22 +20,22 @@ const (
 	quietLimit = 20 * time.Second
 )
 
-// host is a server that has its turns beside others. It is frozen (stopped by signal) but while it is its turn, so that what it
+// Host is a server that has its turns beside others. It is frozen (stopped by signal) but while it is its turn, so that what it
 // does in the background is paid for in its own time and not in another's.
-type host struct {
+type Host struct {
 	server  Server
 	dir     string
-	proc    *process // nil until launch
+	proc    *process // nil until Launch
 	version string
 }
 
-// newHost gives server number i of a measurement a directory of its own in work.
-func newHost(work string, i int, s Server) host {
-	return host{server: s, dir: filepath.Join(work, fmt.Sprintf("%d-%s", i, fileName(s.Name)))}
+// NewHost gives server number i of a measurement a directory of its own in work.
+func NewHost(work string, i int, s Server) Host {
+	return Host{server: s, dir: filepath.Join(work, fmt.Sprintf("%d-%s", i, fileName(s.Name)))}
 }
 
-// launch starts the server. Whether it fails or not, the caller calls end.
-func (h *host) launch(ctx context.Context, core int) error {
+// Launch starts the server. Whether it fails or not, the caller calls End.
+func (h *Host) Launch(ctx context.Context, core int) error {
 	data := filepath.Join(h.dir, "data")
 	err := os.MkdirAll(data, 0o755)
 	if err != nil {
@@ -49,9 +49,9 @@ func (h *host) launch(ctx context.Context, core int) error {
 	return nil
 }
 
-// end stops the server. The data goes; the log stays, for the caller to keep or
+// End stops the server. The data goes; the log stays, for the caller to keep or
 // remove.
-func (h *host) end() error {
+func (h *Host) End() error {
 	if h.proc == nil {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (h *host) end() error {
 
 // settle waits until the server is quiet and returns the CPU time of the work
 // that it had put off.
-func (h *host) settle(ctx context.Context) (time.Duration, error) {
+func (h *Host) settle(ctx context.Context) (time.Duration, error) {
 	later, err := settle(ctx, h.proc.PID(), quietLimit)
 	return later, errors.Join(err, h.proc.failure())
 }

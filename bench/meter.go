@@ -3,7 +3,9 @@ package bench
 import (
 	"time"
 
+	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/bench/raw"
 )
 
 // cpuOf is the CPU time of some processes together.
@@ -39,4 +41,12 @@ func metered(run func() (Sample, error), servers ...int) (Sample, error) {
 // perOp is in microseconds.
 func perOp(d time.Duration, ops int64) float64 {
 	return float64(d) / float64(time.Microsecond) / float64(max(ops, 1))
+}
+
+// rawSample has the figures that the raw client knows.
+func rawSample(r raw.Result) Sample {
+	if r.Done == 0 {
+		return Sample{}
+	}
+	return Sample{Operations: r.Done, Elapsed: r.Elapsed, Throughput: float64(r.Done) / r.Elapsed.Seconds(), Latency: load.Summarize(r.Hist)}
 }

@@ -51,8 +51,8 @@ func logf(progress io.Writer, format string, args ...any) {
 	}
 }
 
-// inWorkDir validates o and runs a measurement in a new directory below parent. After a failure the directory is kept for its logs.
-func inWorkDir[O interface{ Validate() error }, R any](ctx context.Context, o O, parent string, measure func(context.Context, O, string) (R, error)) (r R, err error) {
+// InWorkDir validates o and runs a measurement in a new directory below parent. After a failure the directory is kept for its logs.
+func InWorkDir[O interface{ Validate() error }, R any](ctx context.Context, o O, parent string, measure func(context.Context, O, string) (R, error)) (r R, err error) {
 	if err := o.Validate(); err != nil {
 		return r, err
 	}

@@ -72,7 +72,7 @@ type OutageReport struct {
 // MeasureOutage starts a cluster, loads it in an open loop through a cluster client, and kills one of the nodes as kill -9 does. Later
 // the node comes back.
 func MeasureOutage(ctx context.Context, o OutageOptions) (OutageReport, error) {
-	return inWorkDir(ctx, o, o.TempDir, measureOutage)
+	return InWorkDir(ctx, o, o.TempDir, measureOutage)
 }
 
 func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageReport, err error) {

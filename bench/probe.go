@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/bench/raw"
 )
 
 // Probe puts the loads of Compare on a server that its caller runs: 50 raw connections, 100-byte values. Each key always gets the
@@ -49,14 +50,14 @@ func (p *Probe) Run(ctx context.Context, b Burst) (Sample, error) {
 	); err != nil {
 		return Sample{}, err
 	}
-	client, err := dialRaw([]string{b.Addr}, p.o.Clients)
+	client, err := raw.Dial([]string{b.Addr}, p.o.Clients)
 	if err != nil {
 		return Sample{}, err
 	}
-	defer client.close()
+	defer client.Close()
 	s, err := metered(func() (Sample, error) {
-		res, err := client.send(ctx, p.load(b))
-		return res.sample(), err
+		res, err := client.Send(ctx, p.load(b))
+		return rawSample(res), err
 	}, b.PID)
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", b.Cell, err)
@@ -66,15 +67,15 @@ func (p *Probe) Run(ctx context.Context, b Burst) (Sample, error) {
 	return s, err
 }
 
-func (p *Probe) load(b Burst) rawLoad {
+func (p *Probe) load(b Burst) raw.Load {
 	o := p.o
 	o.Keys = b.Keys
 	p.runs++
 	r := newRequests(b.Command, o, p.pool)
 	r.keyed, r.rng = true, rand.New(rand.NewPCG(seed, p.runs))
-	l := rawLoad{requests: []*requests{r}, pipeline: b.Pipeline, span: b.Span}
+	l := raw.Load{Requests: []raw.Requests{r}, Pipeline: b.Pipeline, Span: b.Span}
 	if b.Span <= 0 {
-		r.ordered, r.at, l.count = true, b.First, b.Keys-b.First
+		r.ordered, r.at, l.Count = true, b.First, b.Keys-b.First
 	}
 	return l
 }

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/rondokv/rondo/bench/raw"
 )
 
 const (
@@ -70,7 +72,7 @@ func (l *clusterLoad) profileCell(ctx context.Context, cell ClusterCell) (Profil
 	}
 	err = p.take(ctx, l.system.nodes, profileSpan, func() (Sample, error) {
 		s, err := client.run(profileSpan + time.Second/2)
-		if errors.Is(err, errReplies) {
+		if errors.Is(err, raw.ErrReplies) {
 			err = nil // an error now and then does not spoil a profile
 		}
 		return s, err

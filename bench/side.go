@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/bench/raw"
 )
 
 const (
@@ -21,10 +22,10 @@ const (
 
 // side is one server of a comparison.
 type side struct {
-	host
+	Host
 	o       *CompareOptions
 	pool    []byte
-	client  *rawClient // of the cell under way; nil with redis-benchmark
+	client  *raw.Client // of the cell under way; nil with redis-benchmark
 	reqs    *requests
 	loaded  map[string]bool // collections
 	popped  int64           // by SPOP since the last refill
@@ -36,7 +37,7 @@ type side struct {
 // start starts the server, fills the key space and freezes it. Whether it
 // fails or not, the caller calls end.
 func (s *side) start(ctx context.Context) error {
-	if err := s.launch(ctx, s.o.ServerCore); err != nil {
+	if err := s.Launch(ctx, s.o.ServerCore); err != nil {
 		return err
 	}
 	if err := s.fill(ctx); err != nil {
@@ -49,26 +50,26 @@ func (s *side) start(ctx context.Context) error {
 // remove.
 func (s *side) end() error {
 	s.leave()
-	return s.host.end()
+	return s.Host.End()
 }
 
 // fill sets every key once, so that no GET misses.
 func (s *side) fill(ctx context.Context) (err error) {
-	if s.client, err = dialRaw([]string{s.proc.addr}, s.o.Clients); err != nil {
+	if s.client, err = raw.Dial([]string{s.proc.addr}, s.o.Clients); err != nil {
 		return err
 	}
 	defer s.leave()
 	res, err := s.fillWith(ctx, newRequests(Set, s.o.Options, s.pool), s.o.Keys)
 	if err == nil {
-		logf(s.o.Progress, "%-12s loaded %d keys in %.1f s", s.server.Name, s.o.Keys, res.elapsed.Seconds())
+		logf(s.o.Progress, "%-12s loaded %d keys in %.1f s", s.server.Name, s.o.Keys, res.Elapsed.Seconds())
 	}
 	return err
 }
 
 // fillWith sends r for so many keys in order, and lets the server do what it put off.
-func (s *side) fillWith(ctx context.Context, r *requests, count int64) (rawResult, error) {
+func (s *side) fillWith(ctx context.Context, r *requests, count int64) (raw.Result, error) {
 	r.ordered = true
-	res, err := s.client.send(ctx, rawLoad{requests: []*requests{r}, pipeline: fillDepth, count: count})
+	res, err := s.client.Send(ctx, raw.Load{Requests: []raw.Requests{r}, Pipeline: fillDepth, Count: count})
 	if err != nil {
 		return res, errors.Join(err, s.proc.failure())
 	}
@@ -134,7 +135,7 @@ func (s *side) enter(ctx context.Context, cell Cell) (err error) {
 	if err := s.proc.thaw(); err != nil {
 		return err
 	}
-	if s.client, err = dialRaw([]string{s.proc.addr}, s.o.Clients); err != nil {
+	if s.client, err = raw.Dial([]string{s.proc.addr}, s.o.Clients); err != nil {
 		return err
 	}
 	switch {
@@ -150,11 +151,11 @@ func (s *side) enter(ctx context.Context, cell Cell) (err error) {
 		return err
 	}
 	if s.o.WarmUp > 0 {
-		res, err := s.client.send(ctx, s.load(cell, 0, s.o.WarmUp))
+		res, err := s.client.Send(ctx, s.load(cell, 0, s.o.WarmUp))
 		if err != nil {
 			return errors.Join(err, s.proc.failure())
 		}
-		s.popped = res.done
+		s.popped = res.Done
 	}
 	return s.proc.freeze()
 }
@@ -166,20 +167,20 @@ func (s *side) skip() error {
 }
 
 // load is so many requests of a cell, or those of a while.
-func (s *side) load(cell Cell, count int64, span time.Duration) rawLoad {
+func (s *side) load(cell Cell, count int64, span time.Duration) raw.Load {
 	if cell.Command.pops() && (count == 0 || count > s.reqs.space.keys) {
 		count = s.reqs.space.keys // then every key lacks an element
 	}
 	if most := max(largeMost/int64(s.o.Rounds), 1); cell.Command == Set10K && (count == 0 || count > most) {
 		count = most
 	}
-	return rawLoad{requests: []*requests{s.reqs}, pipeline: cell.Pipeline, count: count, span: span}
+	return raw.Load{Requests: []raw.Requests{s.reqs}, Pipeline: cell.Pipeline, Count: count, Span: span}
 }
 
 // leave drops the connections of a cell.
 func (s *side) leave() {
 	if s.client != nil {
-		s.client.close()
+		s.client.Close()
 		s.client = nil
 	}
 }
@@ -216,14 +217,14 @@ func (s *side) measure(ctx context.Context, cell Cell) (Sample, error) {
 }
 
 // drive sends a load with the raw client.
-func (s *side) drive(ctx context.Context, l rawLoad) (Sample, error) {
-	res, err := s.client.send(ctx, l)
+func (s *side) drive(ctx context.Context, l raw.Load) (Sample, error) {
+	res, err := s.client.Send(ctx, l)
 	if err != nil {
 		return Sample{}, err
 	}
-	s.popped = res.done
-	s.hist.Merge(res.hist)
-	return res.sample(), nil
+	s.popped = res.Done
+	s.hist.Merge(res.Hist)
+	return rawSample(res), nil
 }
 
 // count is the number of requests of a round, 0 when time bounds it.

@@ -9,13 +9,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/bench/raw"
 )
 
 // TestStringCells runs commands at both depths and counts what the server holds then: what each did, and nothing of the one before.
 func TestStringCells(t *testing.T) {
 	o := compareOptions(t)
 	o.Keys, o.Requests, o.WarmUp = 20, 500, 0 // 2500 requests of each command reach every key
-	s := &side{host: newHost(o.TempDir, 0, o.Servers[0]), o: &o, pool: load.NewPool(load.Options{ValueMax: largeSize}), loaded: map[string]bool{}}
+	s := &side{Host: NewHost(o.TempDir, 0, o.Servers[0]), o: &o, pool: load.NewPool(load.Options{ValueMax: largeSize}), loaded: map[string]bool{}}
 	t.Cleanup(func() { _ = s.end() })
 	if err := s.start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -45,11 +46,11 @@ func TestStringCells(t *testing.T) {
 
 func TestCellsRefuseOtherReplies(t *testing.T) {
 	o, p := compareOptions(t), startRedis(t)
-	client, err := dialRaw([]string{p.addr}, 1)
+	client, err := raw.Dial([]string{p.addr}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer client.close()
+	defer client.Close()
 	app := redis.NewClient(&redis.Options{Addr: p.addr})
 	t.Cleanup(func() { _ = app.Close() })
 	pool := load.NewPool(load.Options{ValueMax: largeSize})
@@ -58,9 +59,9 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 		if _, err := p.ask(fmt.Sprintf(spoil, key)); err != nil {
 			t.Fatal(err)
 		}
-		res, err := client.run(t.Context(), rawLoad{requests: []*requests{newRequests(c, o.Options, pool)}, pipeline: 1, count: 1})
-		if err != nil || !errors.Is(res.check(), errReplies) {
-			t.Errorf("%s after %q: %v, %v", c, spoil, err, res.check())
+		res, err := client.Run(t.Context(), raw.Load{Requests: []raw.Requests{newRequests(c, o.Options, pool)}, Pipeline: 1, Count: 1})
+		if err != nil || !errors.Is(res.Check(), raw.ErrReplies) {
+			t.Errorf("%s after %q: %v, %v", c, spoil, err, res.Check())
 		}
 		w := stringWorker{client: app, command: c, space: o.row(c).space, values: newRequests(c, o.Options, pool).values}
 		if _, expected, _ := w.send(t.Context(), key); expected {
@@ -71,8 +72,8 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 
 func TestLargeWritesAreBounded(t *testing.T) {
 	s := side{o: &CompareOptions{Options: Options{Rounds: 8}}}
-	if l := s.load(Cell{Set10K, 16}, 0, 1); l.count*8 != largeMost {
-		t.Errorf("%d requests a turn", l.count)
+	if l := s.load(Cell{Set10K, 16}, 0, 1); l.Count*8 != largeMost {
+		t.Errorf("%d requests a turn", l.Count)
 	}
 }
 

@@ -28,7 +28,7 @@ const (
 // MeasureYCSB starts all servers, loads the records, and runs the core workloads of YCSB through go-redis in an open loop. As with
 // Compare the servers have short turns in the same rounds, and all but one are frozen.
 func MeasureYCSB(ctx context.Context, o YCSBOptions) (YCSBReport, error) {
-	return inWorkDir(ctx, o, o.TempDir, measureYCSB)
+	return InWorkDir(ctx, o, o.TempDir, measureYCSB)
 }
 
 func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport, err error) {
@@ -42,7 +42,7 @@ func measureYCSB(ctx context.Context, o YCSBOptions, work string) (r YCSBReport,
 	}
 	sides := make([]*ycsbSide, len(o.Servers))
 	for i, s := range o.Servers {
-		sides[i] = &ycsbSide{host: newHost(work, i, s), o: o, pool: load.NewPool(o.load())}
+		sides[i] = &ycsbSide{Host: NewHost(work, i, s), o: o, pool: load.NewPool(o.load())}
 	}
 	defer func() {
 		for _, s := range sides {
@@ -87,7 +87,7 @@ func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, cell YCSBCell,
 		loads[i], hists[i] = turnOf(sides[i]), load.NewHistogram()
 	}
 	for round := range o.Rounds {
-		for _, i := range turns(len(sides), round) {
+		for _, i := range Turns(len(sides), round) {
 			if err := sides[i].turn(ctx, loads[i], round, &cell.Results[i], hists[i]); err != nil {
 				return cell, fmt.Errorf("%s: workload %s, %s: %w", sides[i].server.Name, cell.Workload, cell.Choice, err)
 			}
@@ -104,7 +104,7 @@ func (o YCSBOptions) cell(ctx context.Context, sides []*ycsbSide, cell YCSBCell,
 
 // ycsbSide is one server with its records.
 type ycsbSide struct {
-	host
+	Host
 	o       YCSBOptions
 	pool    []byte
 	target  *load.Target
@@ -114,7 +114,7 @@ type ycsbSide struct {
 
 // start starts the server, loads the records and freezes it. Whether it fails or not, the caller calls end.
 func (s *ycsbSide) start(ctx context.Context) error {
-	if err := s.launch(ctx, s.o.ServerCore); err != nil {
+	if err := s.Launch(ctx, s.o.ServerCore); err != nil {
 		return err
 	}
 	o := s.o.load()
@@ -145,7 +145,7 @@ func (s *ycsbSide) end() error {
 		_ = s.target.Close() // the measurement is over
 		s.target = nil
 	}
-	return s.host.end()
+	return s.Host.End()
 }
 
 func (s *ycsbSide) workloadTurn(w ycsb.Workload, c ycsb.Choice) openTurn {

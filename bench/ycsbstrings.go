@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/bench/raw"
 	"github.com/rondokv/rondo/bench/ycsb"
 )
 
@@ -57,7 +58,7 @@ func (o YCSBOptions) measureStrings(ctx context.Context, sides []*ycsbSide) (cel
 			}
 			for i, r := range cell.Results {
 				if r.Misses > 0 {
-					return nil, fmt.Errorf("%s: %s: %w: %d of %d are not what the cell expects", sides[i].server.Name, c, errReplies, r.Misses, r.Count)
+					return nil, fmt.Errorf("%s: %s: %w: %d of %d are not what the cell expects", sides[i].server.Name, c, raw.ErrReplies, r.Misses, r.Count)
 				}
 			}
 			cells = append(cells, cell)
@@ -73,10 +74,10 @@ func (s *ycsbSide) startStrings(ctx context.Context) error {
 	}
 	o := s.o.stringOptions()
 	s.pool = load.NewPool(load.Options{Seed: seed, ValueMax: largeSize})
-	filler := side{host: s.host, o: &o, pool: s.pool, loaded: map[string]bool{}}
+	filler := side{Host: s.Host, o: &o, pool: s.pool, loaded: map[string]bool{}}
 	defer filler.leave()
 	err := filler.start(ctx)
-	s.host = filler.host
+	s.Host = filler.Host
 	if err != nil {
 		return err
 	}

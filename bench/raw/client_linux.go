@@ -1,4 +1,4 @@
-package bench
+package raw
 
 import (
 	"bytes"
@@ -16,37 +16,38 @@ import (
 // stallLimit ends a load when nothing at all has been answered for so long.
 const stallLimit = 30 * time.Second
 
-// rawClient is many connections on one epoll, driven by one goroutine: a
+// Client is many connections on one epoll, driven by one goroutine: a
 // pipeline costs a read, a write and a histogram update, no allocation and no
 // hand-off. On one core it sends several times what redis-server answers at
 // pipeline 16, and somewhat more at pipeline 1.
-type rawClient struct {
+type Client struct {
 	epoll  int
-	conns  []rawConn
+	conns  []conn
 	events []unix.EpollEvent
 
-	load      rawLoad
+	load      Load
 	left      int64 // requests not yet sent, when counted
 	deadline  time.Time
 	open      int // connections that await replies
-	res       rawResult
+	res       Result
 	lastReply time.Time
 }
 
-type rawConn struct {
+type conn struct {
 	fd     int
 	target int    // index of its address
 	out    []byte // the pipeline
 	sent   int    // bytes of out that are written
 	in     []byte
-	have   int // bytes of in that are read
-	await  int // replies to come
+	have   int     // bytes of in that are read
+	tags   []int64 // of the requests of the pipeline
+	await  int     // replies to come
 	from   time.Time
 	watchW bool // epoll watches for room to write
 }
 
-// dialRaw opens connections to the addresses in turn.
-func dialRaw(addrs []string, conns int) (*rawClient, error) {
+// Dial opens connections to the addresses in turn.
+func Dial(addrs []string, conns int) (*Client, error) {
 	targets := make([]netip.AddrPort, len(addrs))
 	for i, addr := range addrs {
 		ap, err := netip.ParseAddrPort(addr)
@@ -59,16 +60,16 @@ func dialRaw(addrs []string, conns int) (*rawClient, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bench: epoll: %w", err)
 	}
-	c := &rawClient{epoll: ep, events: make([]unix.EpollEvent, conns)}
+	c := &Client{epoll: ep, events: make([]unix.EpollEvent, conns)}
 	for i := range conns {
 		target := i % len(addrs)
 		fd, err := dialFD(targets[target])
 		if err == nil {
-			c.conns = append(c.conns, rawConn{fd: fd, target: target})
+			c.conns = append(c.conns, conn{fd: fd, target: target})
 			err = unix.EpollCtl(ep, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(i)})
 		}
 		if err != nil {
-			c.close()
+			c.Close()
 			return nil, fmt.Errorf("bench: connection %d to %s: %w", i, addrs[target], err)
 		}
 	}
@@ -95,23 +96,24 @@ func dialFD(ap netip.AddrPort) (fd int, err error) {
 	return fd, nil
 }
 
-func (c *rawClient) close() {
+// Close closes all connections.
+func (c *Client) Close() {
 	for i := range c.conns {
 		_ = unix.Close(c.conns[i].fd)
 	}
 	_ = unix.Close(c.epoll)
 }
 
-// run sends l over all connections and returns when every reply is there. After
+// Run sends l over all connections and returns when every reply is there. After
 // an error the client is of no more use.
-func (c *rawClient) run(ctx context.Context, l rawLoad) (rawResult, error) {
+func (c *Client) Run(ctx context.Context, l Load) (Result, error) {
 	begin := time.Now()
-	c.load, c.left, c.open = l, l.count, 0
-	c.res = rawResult{hist: load.NewHistogram()}
+	c.load, c.left, c.open = l, l.Count, 0
+	c.res = Result{Hist: load.NewHistogram()}
 	c.lastReply = begin
 	c.deadline = time.Time{}
-	if l.span > 0 {
-		c.deadline = begin.Add(l.span)
+	if l.Span > 0 {
+		c.deadline = begin.Add(l.Span)
 	}
 	for i := range c.conns {
 		if err := c.fire(i, time.Now()); err != nil {
@@ -123,12 +125,12 @@ func (c *rawClient) run(ctx context.Context, l rawLoad) (rawResult, error) {
 			return c.res, err
 		}
 	}
-	c.res.elapsed = c.lastReply.Sub(begin)
+	c.res.Elapsed = c.lastReply.Sub(begin)
 	return c.res, nil
 }
 
 // step waits for events once and serves them.
-func (c *rawClient) step(ctx context.Context) error {
+func (c *Client) step(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -159,9 +161,9 @@ func (c *rawClient) step(ctx context.Context) error {
 }
 
 // fire sends the next pipeline on connection i, if the load has one.
-func (c *rawClient) fire(i int, now time.Time) error {
-	n := c.load.pipeline
-	if c.load.count > 0 {
+func (c *Client) fire(i int, now time.Time) error {
+	n := c.load.Pipeline
+	if c.load.Count > 0 {
 		n = int(min(int64(n), c.left))
 	}
 	if n == 0 || (!c.deadline.IsZero() && !now.Before(c.deadline)) {
@@ -169,9 +171,11 @@ func (c *rawClient) fire(i int, now time.Time) error {
 	}
 	c.left -= int64(n)
 	k := &c.conns[i]
-	k.out = k.out[:0]
+	k.out, k.tags = k.out[:0], k.tags[:0]
 	for range n {
-		k.out = c.load.requests[k.target].append(k.out)
+		var tag int64
+		k.out, tag = c.load.Requests[k.target].Append(k.out)
+		k.tags = append(k.tags, tag)
 	}
 	k.sent, k.await, k.from = 0, n, now
 	c.open++
@@ -179,7 +183,7 @@ func (c *rawClient) fire(i int, now time.Time) error {
 }
 
 // flush writes what it can and lets epoll say when it can go on.
-func (c *rawClient) flush(i int) error {
+func (c *Client) flush(i int) error {
 	k := &c.conns[i]
 	for k.sent < len(k.out) {
 		n, err := unix.Write(k.fd, k.out[k.sent:])
@@ -196,7 +200,7 @@ func (c *rawClient) flush(i int) error {
 	return c.watchWrite(i, false)
 }
 
-func (c *rawClient) watchWrite(i int, on bool) error {
+func (c *Client) watchWrite(i int, on bool) error {
 	k := &c.conns[i]
 	if k.watchW == on {
 		return nil
@@ -213,7 +217,7 @@ func (c *rawClient) watchWrite(i int, on bool) error {
 }
 
 // receive reads once and counts the replies that are whole.
-func (c *rawClient) receive(i int) error {
+func (c *Client) receive(i int) error {
 	k := &c.conns[i]
 	if len(k.in)-k.have < 16<<10 {
 		k.in = append(k.in[:k.have], make([]byte, max(len(k.in), 64<<10))...)
@@ -229,7 +233,7 @@ func (c *rawClient) receive(i int) error {
 	}
 	k.have += n
 	now := time.Now()
-	replies, used, err := c.count(k.in[:k.have], c.load.requests[k.target].want)
+	replies, used, err := c.count(k)
 	if err != nil {
 		return err
 	}
@@ -237,11 +241,8 @@ func (c *rawClient) receive(i int) error {
 	if replies == 0 {
 		return nil
 	}
-	if k.await -= replies; k.await < 0 {
-		return errors.New("bench: more replies than requests")
-	}
-	load.Record(c.res.hist, now.Sub(k.from), int64(replies))
-	c.res.done += int64(replies)
+	load.Record(c.res.Hist, now.Sub(k.from), int64(replies))
+	c.res.Done += int64(replies)
 	c.lastReply = now
 	if k.await == 0 {
 		c.open--
@@ -251,38 +252,38 @@ func (c *rawClient) receive(i int) error {
 }
 
 // failed counts an error reply.
-func (c *rawClient) failed(reply []byte) {
+func (c *Client) failed(reply []byte) {
 	c.res.errors++
 	if bytes.HasPrefix(reply, []byte("-MOVED ")) {
-		c.res.moved++
+		c.res.Moved++
 	} else if c.res.firstText == "" {
 		c.res.firstText = string(bytes.TrimSpace(reply))
 	}
 }
 
-// count scans the whole replies at the start of b.
-func (c *rawClient) count(b, want []byte) (replies, used int, err error) {
-	for {
+// count checks the whole replies that k has read.
+func (c *Client) count(k *conn) (replies, used int, err error) {
+	for b := k.in[:k.have]; ; replies++ {
 		n, kind := scanReply(b[used:])
-		switch kind {
-		case replyPartial:
+		reply := b[used : used+n]
+		switch {
+		case kind == replyPartial:
 			return replies, used, nil
-		case replyBroken:
+		case kind == replyBroken:
 			return 0, 0, fmt.Errorf("bench: not a reply: %.40q", b[used:])
-		case replyNil:
-			if want == nil || !bytes.HasPrefix(b[used:], want) {
-				c.res.misses++
+		case k.await == 0:
+			return 0, 0, errors.New("bench: more replies than requests")
+		case kind == replyError:
+			c.failed(reply)
+		case c.load.Requests[k.target].Expects(k.tags[len(k.tags)-k.await], reply):
+		case kind == replyNil:
+			c.res.misses++
+		default:
+			if c.res.wrong++; c.res.wrong == 1 {
+				c.res.wrongText = string(reply[:min(n, 20)])
 			}
-		case replyValue:
-			if !bytes.HasPrefix(b[used:], want) {
-				if c.res.wrong++; c.res.wrong == 1 {
-					c.res.wrongText = string(b[used : used+min(n, 20)])
-				}
-			}
-		case replyError:
-			c.failed(b[used : used+n])
 		}
 		used += n
-		replies++
+		k.await--
 	}
 }

@@ -1,0 +1,80 @@
+package raw
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+)
+
+// Requests writes the requests of a load, and recognizes their replies. Only the goroutine of Run calls it. It should not allocate.
+type Requests interface {
+	// Append appends one request. The tag comes back with the reply.
+	Append(dst []byte) (out []byte, tag int64)
+	// Expects reports whether a whole reply is right for the request with that tag. It is not called for error replies.
+	Expects(tag int64, reply []byte) bool
+}
+
+// Load is one load for the raw client: requests until count are sent or the
+// span is over, whichever bound is set.
+type Load struct {
+	Requests []Requests // by the index of the address that a connection goes to
+	Pipeline int
+	Count    int64
+	Span     time.Duration
+}
+
+// Result is what the raw client saw.
+type Result struct {
+	Elapsed   time.Duration
+	Done      int64  // replies of every kind
+	misses    int64  // but for those that were wanted
+	wrong     int64  // values other than the one wanted
+	wrongText string // how the first of them begins
+	errors    int64
+	Moved     int64  // of errors, those that send the client to another node
+	firstText string // of the first error that is not such
+	Hist      *hdrhistogram.Histogram
+}
+
+// Send is Run with a check of the replies. A result that comes with ErrReplies was measured, but is void.
+func (c *Client) Send(ctx context.Context, l Load) (Result, error) {
+	res, err := c.Run(ctx, l)
+	if err != nil {
+		return res, err
+	}
+	return res, res.Check()
+}
+
+// ErrReplies is wrapped when the server answered what spoils a measurement.
+var ErrReplies = errors.New("replies spoil the measurement")
+
+// movedShare is one in how many replies may send the client to another node: a cluster tells each connection once when it takes a
+// node for dead, or for alive again.
+const movedShare = 500
+
+// ErrUnknownCommand is wrapped when the server is too old for a cell.
+var ErrUnknownCommand = errors.New("unknown command")
+
+// Check makes an error, a missing key or a wrong reply a failure: such replies cost a
+// server less than the real ones.
+func (r Result) Check() error {
+	switch {
+	case strings.HasPrefix(r.firstText, "-ERR unknown command"): // the protocol tells no other way
+		return fmt.Errorf("%w: %s", ErrUnknownCommand, r.firstText)
+	case r.errors > r.Moved:
+		return fmt.Errorf("%w: %d of %d are errors, the first: %s", ErrReplies, r.errors, r.Done, r.firstText)
+	case r.Moved > r.Done/movedShare:
+		return fmt.Errorf("%w: %d of %d send the client to another node", ErrReplies, r.Moved, r.Done)
+	}
+	if r.misses > 0 {
+		return fmt.Errorf("%w: %d of %d are nil: keys are missing, or not new", ErrReplies, r.misses, r.Done)
+	}
+	if r.wrong > 0 {
+		return fmt.Errorf("%w: %d of %d are not what the cell expects, the first: %q", ErrReplies, r.wrong, r.Done, r.wrongText)
+	}
+	return nil
+}
