@@ -71,6 +71,11 @@ bench-cluster: build ## three nodes under load over all slots: CPU of all of the
 	@.ci/tools test
 	$(RONDO) bench cluster $(ARGS)
 
+.PHONY: bench-disk
+bench-disk: build ## a node beside Kvrocks with data larger than memory (ARGS="--run base,matrix,cold,latency --memory 128mb")
+	@.ci/tools kvrocks
+	PATH="$$PATH:$(abspath $(BIN))/kvrocks/bin" $(RONDO) bench disk $(ARGS)
+
 REPORT ?= 12m
 
 .PHONY: bench-report

@@ -23,7 +23,7 @@ import (
 // part of a request then doubles or halves. A ratio is therefore taken within
 // each round, and the median over the rounds is reported.
 //
-// Cancelling ctx stops all servers and returns the context's error. On any
+// Cancelling ctx stops all servers and returns the context's error. On any other
 // failure the servers' logs are kept and the error names them.
 func Compare(ctx context.Context, o CompareOptions, out io.Writer) (CompareReport, error) {
 	r, err := InWorkDir(ctx, o.withDefaults(), o.TempDir, compare)

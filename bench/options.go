@@ -51,7 +51,8 @@ func logf(progress io.Writer, format string, args ...any) {
 	}
 }
 
-// InWorkDir validates o and runs a measurement in a new directory below parent. After a failure the directory is kept for its logs.
+// InWorkDir validates o and runs a measurement in a new directory below parent. After a failure the directory is kept for its logs,
+// unless ctx was cancelled.
 func InWorkDir[O interface{ Validate() error }, R any](ctx context.Context, o O, parent string, measure func(context.Context, O, string) (R, error)) (r R, err error) {
 	if err := o.Validate(); err != nil {
 		return r, err
@@ -63,7 +64,9 @@ func InWorkDir[O interface{ Validate() error }, R any](ctx context.Context, o O,
 	if err != nil {
 		return r, fmt.Errorf("bench: work directory: %w", err)
 	}
-	if r, err = measure(ctx, o, work); err != nil {
+	if r, err = measure(ctx, o, work); err != nil && ctx.Err() != nil {
+		return r, errors.Join(fmt.Errorf("bench: %w", err), os.RemoveAll(work))
+	} else if err != nil {
 		return r, fmt.Errorf("bench: %w (server logs are kept in %s)", err, work)
 	}
 	return r, os.RemoveAll(work)

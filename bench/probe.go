@@ -62,7 +62,7 @@ func (p *Probe) Run(ctx context.Context, b Burst) (Sample, error) {
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", b.Cell, err)
 	}
-	later, err := settle(ctx, b.PID, b.Settle)
+	later, _, err := Settle(ctx, b.PID, Quiet{For: quietFor, Limit: b.Settle})
 	s.CPUPerOp += perOp(later, s.Operations)
 	return s, err
 }

@@ -44,6 +44,13 @@ func RondoServer(name, path string, extra ...string) Server {
 	}, extra...)}
 }
 
+// KvrocksServer is an Apache Kvrocks binary. It logs to its output, so that its directory holds only data.
+func KvrocksServer(name, path string, extra ...string) Server {
+	return Server{Name: name, Path: path, Args: append([]string{
+		"--bind", "127.0.0.1", "--port", "{port}", "--dir", "{dir}", "--log-dir", "stdout",
+	}, extra...)}
+}
+
 func (s Server) args(port int, dir string) []string {
 	r := strings.NewReplacer("{port}", strconv.Itoa(port), "{dir}", dir)
 	args := make([]string, len(s.Args))
@@ -190,10 +197,11 @@ func (p *process) ask(command string) (string, error) {
 	return "", err
 }
 
-// version is what INFO says of the server: rondo_version of the section that
-// only Rondo has, or else redis_version.
+// version is what INFO says of the server: its own version if it is Rondo or Kvrocks, or else redis_version.
 func (p *process) version() string {
-	for _, field := range []struct{ section, name string }{{"rondo", "rondo_version:"}, {"server", "redis_version:"}} {
+	for _, field := range []struct{ section, name string }{
+		{"rondo", "rondo_version:"}, {"server", "kvrocks_version:"}, {"server", "redis_version:"},
+	} {
 		reply, err := p.ask("INFO " + field.section)
 		if err != nil {
 			return ""

@@ -1,12 +1,14 @@
 package bench
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -142,8 +144,7 @@ func (p *ProfileReport) take(ctx context.Context, nodes []systemNode, span time.
 
 // fetchProfile takes a CPU profile of the node whose admin address is given.
 func fetchProfile(ctx context.Context, admin, file string, span time.Duration) error {
-	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", admin, span.Seconds())
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, profileURL(admin, span), nil)
 	if err != nil {
 		return err
 	}
@@ -151,12 +152,48 @@ func fetchProfile(ctx context.Context, admin, file string, span time.Duration) e
 	if err != nil {
 		return err
 	}
+	return saveProfile(resp, file)
+}
+
+// profileDuring takes a CPU profile of a node for as long as work runs. It asks for a profile of a day, and closes its sending side
+// when work is done. net/http/pprof then ends the profile and sends it.
+func profileDuring(admin, file string, work func() error) error {
+	req, err := http.NewRequest(http.MethodGet, profileURL(admin, 24*time.Hour), nil)
+	if err != nil {
+		return err
+	}
+	conn, err := net.DialTimeout("tcp", admin, time.Second)
+	if err != nil {
+		return fmt.Errorf("profile: %w", err)
+	}
+	defer func() { _ = conn.Close() }() // the profile has been read, or is not needed
+	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), req.Write(conn)); err != nil {
+		return fmt.Errorf("profile: %w", err)
+	}
+	if err := work(); err != nil {
+		return err
+	}
+	if err := errors.Join(conn.(*net.TCPConn).CloseWrite(), conn.SetDeadline(time.Now().Add(time.Minute))); err != nil {
+		return fmt.Errorf("profile: %w", err)
+	}
+	resp, err := http.ReadResponse(bufio.NewReader(conn), req)
+	if err != nil {
+		return fmt.Errorf("profile: %w", err)
+	}
+	return saveProfile(resp, file)
+}
+
+func profileURL(admin string, span time.Duration) string {
+	return fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", admin, span.Seconds())
+}
+
+func saveProfile(resp *http.Response, file string) error {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, 64<<20))
 	if err = errors.Join(err, resp.Body.Close()); err != nil {
 		return err
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", url, resp.Status)
+		return fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
 	}
 	return os.WriteFile(file, body, 0o644)
 }

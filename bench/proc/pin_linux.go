@@ -130,6 +130,16 @@ func RSS(pid int) (int64, error) {
 	return parseRSS(status)
 }
 
+// UsageOf returns the memory and the disk traffic of process pid.
+func UsageOf(pid int) (Usage, error) {
+	status, serr := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
+	io, ierr := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/io")
+	if err := cmp.Or(serr, ierr); err != nil {
+		return Usage{}, fmt.Errorf("bench: usage of process %d: %w", pid, err)
+	}
+	return parseUsage(append(status, io...))
+}
+
 // OwnCPU is the CPU time of this process and its ended children.
 func OwnCPU() time.Duration {
 	var sum time.Duration

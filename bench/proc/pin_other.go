@@ -28,6 +28,9 @@ func IOCalls(int) (int64, error) { return 0, errNeedsLinux }
 // RSS needs Linux.
 func RSS(int) (int64, error) { return 0, errNeedsLinux }
 
+// UsageOf needs Linux.
+func UsageOf(int) (Usage, error) { return Usage{}, errNeedsLinux }
+
 // OwnCPU needs Linux.
 func OwnCPU() time.Duration { return 0 }
 

@@ -2,7 +2,7 @@ package proc
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 	"strconv"
 	"time"
@@ -50,40 +50,50 @@ func parseStat(stat []byte) (CPUTimes, error) {
 	return c, nil
 }
 
+// Usage is the memory of a process and its traffic with the disk, in bytes.
+type Usage struct {
+	RSS, PeakRSS  int64
+	Read, Written int64 // since the start; reads that the page cache served do not count
+}
+
 // parseRSS reads VmRSS, in bytes, of /proc/PID/status.
 func parseRSS(status []byte) (int64, error) {
-	for line := range bytes.Lines(status) {
-		rest, ok := bytes.CutPrefix(line, []byte("VmRSS:"))
-		if !ok {
-			continue
-		}
-		kb, err := strconv.ParseInt(string(bytes.TrimSuffix(bytes.TrimSpace(rest), []byte(" kB"))), 10, 53)
-		if err != nil {
-			return 0, fmt.Errorf("bench: VmRSS: %w", err)
-		}
-		return kb << 10, nil
-	}
-	return 0, errors.New("bench: no VmRSS in status: the process has ended")
+	kb, err := parseField(status, "VmRSS")
+	return kb << 10, err
 }
 
 // parseIO reads syscr and syscw of /proc/PID/io: how many calls of the kinds of read and write, on files and sockets, the
 // process has made.
 func parseIO(io []byte) (calls int64, err error) {
-	found := 0
-	for line := range bytes.Lines(io) {
-		name, v, _ := bytes.Cut(line, []byte(":"))
-		if string(name) != "syscr" && string(name) != "syscw" {
+	reads, rerr := parseField(io, "syscr")
+	writes, werr := parseField(io, "syscw")
+	return reads + writes, cmp.Or(rerr, werr)
+}
+
+// parseUsage reads /proc/PID/status and /proc/PID/io, one after the other in text.
+func parseUsage(text []byte) (Usage, error) {
+	var v [4]int64
+	for i, name := range [...]string{"VmRSS", "VmHWM", "read_bytes", "write_bytes"} {
+		var err error
+		if v[i], err = parseField(text, name); err != nil {
+			return Usage{}, err
+		}
+	}
+	return Usage{RSS: v[0] << 10, PeakRSS: v[1] << 10, Read: v[2], Written: v[3]}, nil
+}
+
+// parseField reads the number of a line such as "name: 12" or "name: 12 kB".
+func parseField(text []byte, name string) (int64, error) {
+	for line := range bytes.Lines(text) {
+		rest, ok := bytes.CutPrefix(line, []byte(name+":"))
+		if !ok {
 			continue
 		}
-		n, err := strconv.ParseInt(string(bytes.TrimSpace(v)), 10, 64)
+		n, err := strconv.ParseInt(string(bytes.TrimSuffix(bytes.TrimSpace(rest), []byte(" kB"))), 10, 53)
 		if err != nil {
 			return 0, fmt.Errorf("bench: %s: %w", name, err)
 		}
-		calls += n
-		found++
+		return n, nil
 	}
-	if found != 2 {
-		return 0, errors.New("bench: neither syscr nor syscw in io")
-	}
-	return calls, nil
+	return 0, fmt.Errorf("bench: no %s in /proc: the process may have ended", name)
 }

@@ -31,6 +31,7 @@ type Client struct {
 	open      int // connections that await replies
 	res       Result
 	lastReply time.Time
+	pace      *pacer // nil in a closed loop
 }
 
 type conn struct {
@@ -60,7 +61,7 @@ func Dial(addrs []string, conns int) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bench: epoll: %w", err)
 	}
-	c := &Client{epoll: ep, events: make([]unix.EpollEvent, conns)}
+	c := &Client{epoll: ep, events: make([]unix.EpollEvent, conns+1)}
 	for i := range conns {
 		target := i % len(addrs)
 		fd, err := dialFD(targets[target])
@@ -115,18 +116,56 @@ func (c *Client) Run(ctx context.Context, l Load) (Result, error) {
 	if l.Span > 0 {
 		c.deadline = begin.Add(l.Span)
 	}
+	loop := c.closedLoop
+	if l.Interval > 0 {
+		loop = c.openLoop
+	}
+	err := loop(ctx)
+	c.res.Elapsed = c.lastReply.Sub(begin)
+	return c.res, err
+}
+
+// closedLoop sends a pipeline on every connection. receive sends each further one.
+func (c *Client) closedLoop(ctx context.Context) error {
 	for i := range c.conns {
 		if err := c.fire(i, time.Now()); err != nil {
-			return c.res, err
+			return err
 		}
 	}
 	for c.open > 0 {
 		if err := c.step(ctx); err != nil {
-			return c.res, err
+			return err
 		}
 	}
-	c.res.Elapsed = c.lastReply.Sub(begin)
-	return c.res, nil
+	return nil
+}
+
+// openLoop sends each pipeline when it is due, or as soon after that as a connection is free.
+func (c *Client) openLoop(ctx context.Context) (err error) {
+	if c.pace, err = newPacer(c.epoll, len(c.conns), c.load.Interval); err != nil {
+		return err
+	}
+	defer func() {
+		c.pace.close()
+		c.pace = nil
+	}()
+	for {
+		for c.left > 0 {
+			i, due, ok := c.pace.next(time.Now())
+			if !ok {
+				break
+			}
+			if err := c.fire(i, due); err != nil {
+				return err
+			}
+		}
+		if c.left == 0 && c.open == 0 {
+			return nil
+		}
+		if err := c.step(ctx); err != nil {
+			return err
+		}
+	}
 }
 
 // step waits for events once and serves them.
@@ -141,10 +180,14 @@ func (c *Client) step(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("bench: epoll wait: %w", err)
 	}
-	if n == 0 && time.Since(c.lastReply) > stallLimit {
+	if idle := n == 0 || n == 1 && c.events[0].Fd == timerEvent; idle && c.open > 0 && time.Since(c.lastReply) > stallLimit {
 		return fmt.Errorf("bench: no reply for %s", stallLimit)
 	}
 	for _, e := range c.events[:n] {
+		if e.Fd == timerEvent {
+			c.pace.rearm()
+			continue
+		}
 		i := int(e.Fd)
 		if e.Events&unix.EPOLLOUT != 0 {
 			if err := c.flush(i); err != nil {
@@ -244,11 +287,15 @@ func (c *Client) receive(i int) error {
 	load.Record(c.res.Hist, now.Sub(k.from), int64(replies))
 	c.res.Done += int64(replies)
 	c.lastReply = now
-	if k.await == 0 {
-		c.open--
-		return c.fire(i, now)
+	if k.await > 0 {
+		return nil
 	}
-	return nil
+	c.open--
+	if c.pace != nil {
+		c.pace.release(i)
+		return nil
+	}
+	return c.fire(i, now)
 }
 
 // failed counts an error reply.

@@ -25,6 +25,9 @@ type Load struct {
 	Pipeline int
 	Count    int64
 	Span     time.Duration
+	// Interval, if set, makes an open loop: pipeline n is due n intervals after the start, whatever the replies do. It goes to the
+	// connection that has been free the longest, and its latency counts from the time at which it was due. REQUIRES: Count, and no Span.
+	Interval time.Duration
 }
 
 // Result is what the raw client saw.

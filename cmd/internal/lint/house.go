@@ -16,6 +16,7 @@ func Rondo() Rules {
 			"engine/hll":    {},
 			"engine/geo":    {},
 			"bench":         {"bench/load", "bench/proc", "bench/raw", "bench/ycsb", "bench/zipf"},
+			"bench/disk":    {"bench", "bench/load", "bench/proc", "bench/raw"},
 			"bench/load":    {"bench/zipf"},
 			"bench/proc":    {},
 			"bench/raw":     {"bench/load"},
@@ -100,7 +101,7 @@ func Rondo() Rules {
 			"resp/rdb":               {"cluster/codec"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
-				"bench", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
+				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
 				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/node", "cmd/internal/testcert",
 			},
 			"cmd/internal/node": {"server/conn", "server/consistency", "server/acl", "server/topology",
@@ -146,7 +147,7 @@ func Rondo() Rules {
 			"github.com/zeebo/xxh3":               {"server/command"},
 			"github.com/klauspost/compress":       {"cluster/wire", "cluster/peer"},
 			"pgregory.net/rapid":                  {"engine/enginetest"},
-			"golang.org/x/sys":                    {"bench", "bench/proc", "bench/raw", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "server/conn", "cmd/..."},
+			"golang.org/x/sys":                    {"bench", "bench/disk", "bench/proc", "bench/raw", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "server/conn", "cmd/..."},
 		},
 		Pure: []string{
 			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
