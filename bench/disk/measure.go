@@ -164,7 +164,7 @@ func (t turn) measure(ctx context.Context) (Sample, error) {
 		return Sample{}, err
 	}
 	own := proc.OwnCPU() - before.own
-	deferred, busy, err := bench.Settle(ctx, pid, t.o.Idle)
+	deferred, busy, err := t.settle(ctx)
 	if err != nil {
 		return Sample{}, err
 	}
@@ -175,6 +175,20 @@ func (t turn) measure(ctx context.Context) (Sample, error) {
 		Throughput: float64(res.Done) / res.Elapsed.Seconds(), Latency: load.Summarize(res.Hist),
 		RSS: after.RSS, PeakRSS: after.PeakRSS, Read: after.Read - before.Read, Written: after.Written - before.Written,
 	}, err
+}
+
+// settle is bench.Settle with a line of progress when the wait is long.
+func (t turn) settle(ctx context.Context) (used time.Duration, busy bool, err error) {
+	first, rest := t.o.Idle, t.o.Idle
+	first.Limit = min(first.Limit, first.For+progressEvery)
+	rest.Limit -= first.Limit
+	used, busy, err = bench.Settle(ctx, t.host.PID(), first)
+	if err != nil || !busy || rest.Limit == 0 {
+		return used, busy, err
+	}
+	t.logf("waiting up to %s more for the server to be idle", rest.Limit)
+	more, busy, err := bench.Settle(ctx, t.host.PID(), rest)
+	return used + more, busy, err
 }
 
 func (t turn) load() raw.Load {

@@ -75,3 +75,13 @@ func TestParseIO(t *testing.T) {
 		}
 	}
 }
+
+func TestParseUsage(t *testing.T) {
+	const text = "VmHWM:\t 9 kB\nVmRSS:\t 2 kB\nrchar: 1\nread_bytes: 30\ncancelled_write_bytes: 5\nwrite_bytes: 40\n"
+	if got, err := parseUsage([]byte(text)); err != nil || got != (Usage{RSS: 2048, PeakRSS: 9216, Read: 30, Written: 40}) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if _, err := parseUsage([]byte("read_bytes: 30\nwrite_bytes: 40\n")); err == nil {
+		t.Error("a process that has ended has a usage")
+	}
+}
