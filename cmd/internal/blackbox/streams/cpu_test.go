@@ -3,15 +3,13 @@
 package streams
 
 import (
-	"net"
 	"os"
-	"os/exec"
-	"strconv"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
@@ -37,28 +35,15 @@ func TestCPUBesideKvrocks(t *testing.T) {
 }
 
 func startKvrocks(t *testing.T, program string) client {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	host := bench.NewHost(t.TempDir(), 0, bench.KvrocksServer("kvrocks", program))
+	t.Cleanup(func() { _ = host.Kill() }) // TempDir reports files that cannot be removed
+	if err := host.Launch(t.Context(), -1); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := harness.Connect(host.Addr())
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := free.Addr().String()
-	if err := free.Close(); err != nil {
-		t.Fatal(err)
-	}
-	host, port := harness.HostPort(t, addr)
-	cmd := exec.CommandContext(t.Context(), program, "--bind", host, "--port", strconv.Itoa(port), "--dir", t.TempDir())
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		conn, err := harness.Connect(addr)
-		if err == nil {
-			t.Cleanup(func() { _ = conn.Close() })
-			return client{t, conn, func() time.Duration { return exactCPU(cmd.Process.Pid) }}
-		}
-		if time.Now().After(end) {
-			t.Fatalf("kvrocks does not listen: %v", err)
-		}
-	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return client{t, conn, func() time.Duration { return exactCPU(host.PID()) }}
 }
