@@ -66,22 +66,26 @@ bench: build ## put Redis and Rondo under the same load in turn and print both (
 	@.ci/tools test
 	$(RONDO) bench compare $(ARGS)
 
+COMMIT = --commit "$$(git describe --always --dirty 2>/dev/null || true)"
+# bench-cluster and bench-disk replace their tables in this page. With PAGE= they only print.
+PAGE ?= docs/benchmarks.md
+
 .PHONY: bench-cluster
-bench-cluster: build ## three nodes under load over all slots: CPU of all of them for an operation (ARGS="--profile bin/profiles")
+bench-cluster: build ## three nodes under load over all slots: CPU of all of them for an operation; writes its table in docs/benchmarks.md (ARGS="--profile bin/profiles")
 	@.ci/tools test
-	$(RONDO) bench cluster $(ARGS)
+	$(RONDO) bench cluster --page "$(PAGE)" $(COMMIT) $(ARGS)
 
 .PHONY: bench-disk
-bench-disk: build ## a node beside Kvrocks with data larger than memory (ARGS="--run base,matrix,cold,latency --memory 128mb")
+bench-disk: build ## a node beside Kvrocks with data larger than memory; writes its tables in docs/benchmarks.md (ARGS="--run base,matrix,cold,latency --memory 128mb")
 	@.ci/tools kvrocks
-	PATH="$$PATH:$(abspath $(BIN))/kvrocks/bin" $(RONDO) bench disk $(ARGS)
+	PATH="$$PATH:$(abspath $(BIN))/kvrocks/bin" $(RONDO) bench disk --page "$(PAGE)" $(COMMIT) $(ARGS)
 
 REPORT ?= 12m
 
 .PHONY: bench-report
 bench-report: build ## write docs/benchmarks.md: YCSB and commands beside Redis, a node's death, pictures; 18 minutes (REPORT=30s: a short form)
 	@.ci/tools test
-	$(RONDO) bench report --time $(REPORT) --commit "$$(git describe --always --dirty 2>/dev/null || true)" $(ARGS)
+	$(RONDO) bench report --time $(REPORT) $(COMMIT) $(ARGS)
 
 .PHONY: cover
 cover: ## run the tests and print the coverage of each package

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/proc"
@@ -13,6 +14,7 @@ import (
 
 // ClusterReport is the outcome of MeasureCluster.
 type ClusterReport struct {
+	Date     string          `json:"date"`
 	Machine  string          `json:"machine"`
 	Setup    string          `json:"setup"`
 	Systems  []SystemReport  `json:"systems"`
@@ -67,6 +69,7 @@ what was taken elsewhere, and the aims, compare by their ratio to Redis there be
 
 func newClusterReport(o ClusterOptions, loads []*clusterLoad) ClusterReport {
 	r := ClusterReport{
+		Date:    time.Now().Format(time.DateOnly),
 		Machine: proc.Machine(),
 		Setup: fmt.Sprintf("%d nodes, %d copies; %d connections over all slots, %d-byte values, %d keys; %d rounds of %s a cell; %s client",
 			o.Nodes, min(o.Nodes, 3), o.Clients, o.ValueSize, o.Keys, o.Rounds, o.Duration, o.Driver),

@@ -1,6 +1,6 @@
 // Package bench starts servers, loads them and compares what they cost. It knows a server only through the Redis protocol and the
 // operating system's accounting, so it measures Rondo and redis-server alike. Package load generates the go-redis load, and package
-// proc runs the processes.
+// proc runs the processes. Package disk uses Host to measure data larger than memory.
 //
 //   - Compare starts several servers, gives them short turns, pins servers and
 //     client to a core each, and prints what every server costs. It drives them

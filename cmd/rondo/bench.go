@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/cmd/internal/benchreport"
 )
 
 func newBench() *cobra.Command {
@@ -136,6 +137,7 @@ func programPath(path string) (string, error) {
 func newBenchCluster() *cobra.Command {
 	o := bench.DefaultClusterOptions()
 	o.Redis, o.RedisBenchmark = "redis-server", "redis-benchmark"
+	var page benchPage
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Start a cluster, load it over all its slots, and print what an operation costs all nodes",
@@ -159,8 +161,7 @@ profiles of all nodes are kept, and what they say is printed.`,
 					*path = ""
 				}
 			}
-			_, err = bench.MeasureCluster(cmd.Context(), o, cmd.OutOrStdout())
-			return err
+			return measureCluster(cmd, o, page)
 		},
 	}
 	f := cmd.Flags()
@@ -184,5 +185,21 @@ profiles of all nodes are kept, and what they say is printed.`,
 	f.StringVar(&o.Profile, "profile", "", "directory to keep CPU profiles of all nodes in; they are taken after the rounds")
 	f.StringVar(&o.TempDir, "temp-dir", o.TempDir, "directory for the servers' data")
 	f.StringVar(&o.JSONPath, "json", o.JSONPath, "file to write all samples to")
+	page.addFlags(cmd)
 	return cmd
+}
+
+func measureCluster(cmd *cobra.Command, o bench.ClusterOptions, page benchPage) error {
+	standard := o.Redis != "" && o.Against == "" && len(o.Only) == 0 && len(o.RondoArgs) == 0 && o.Nodes == bench.DefaultClusterOptions().Nodes
+	page, err := page.forTable(cmd, benchreport.ClusterTable, standard)
+	if err != nil {
+		return err
+	}
+	r, err := bench.MeasureCluster(cmd.Context(), o, cmd.OutOrStdout())
+	if err != nil || !standard {
+		return err
+	}
+	rondo := &r.Systems[len(r.Systems)-1]
+	rondo.Version = page.version(rondo.Version)
+	return page.write(benchreport.ClusterTable, r.Markdown())
 }

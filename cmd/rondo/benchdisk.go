@@ -2,14 +2,17 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/disk"
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/cmd/internal/benchreport"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -20,6 +23,7 @@ type diskBench struct {
 	distributions []string
 	servers       string
 	json          string
+	page          benchPage
 }
 
 func newBenchDisk() *cobra.Command {
@@ -69,6 +73,7 @@ shrink with --memory.`,
 	f.StringVar(&o.Profile, "profile", "", "directory for Rondo's CPU profile of each cell in the last round")
 	f.StringVar(&o.TempDir, "temp-dir", "", "directory for the servers' data")
 	f.StringVar(&b.json, "json", "", "file to write all samples to")
+	b.page.addFlags(cmd)
 	return cmd
 }
 
@@ -94,7 +99,9 @@ func (b *diskBench) options(cmd *cobra.Command) (all []disk.Options, err error) 
 	}
 	for _, run := range b.runs {
 		o.Run = disk.Run(run)
-		if err := o.Check(); err != nil {
+		if err := o.Check(); errors.Is(err, exec.ErrNotFound) {
+			return nil, fmt.Errorf("%w; name the programs with --rondo and --kvrocks, or leave one out with --servers", err)
+		} else if err != nil {
 			return nil, err
 		}
 		all = append(all, o)
@@ -108,17 +115,31 @@ func (b *diskBench) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	pages := make([]benchPage, len(all))
+	for i, o := range all {
+		complete := len(o.Only) == 0 && o.Rondo != "" && (o.Kvrocks != "" || o.Run == disk.Latency)
+		if pages[i], err = b.page.forTable(cmd, benchreport.DiskTable(o.Run), complete); err != nil {
+			return err
+		}
+	}
 	var reports []disk.Report
-	for _, o := range all {
+	for i, o := range all {
 		r, err := disk.Measure(cmd.Context(), o)
 		if err != nil {
 			return err
+		}
+		if o.Rondo != "" {
+			r.Servers[0].Version = pages[i].version(r.Servers[0].Version)
 		}
 		reports = append(reports, r)
 		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "\n## %s\n\n%s%s", r.Run, r.Markdown(), r.RoundsMarkdown()); err != nil {
 			return err
 		}
-		if err := bench.WriteJSON(b.json, reports); err != nil {
+		text := r.Markdown()
+		if r.Run == disk.Base {
+			text += r.RoundsMarkdown()
+		}
+		if err := errors.Join(bench.WriteJSON(b.json, reports), pages[i].write(benchreport.DiskTable(r.Run), text)); err != nil {
 			return err
 		}
 	}

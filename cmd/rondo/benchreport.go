@@ -21,7 +21,8 @@ func newBenchReport() *cobra.Command {
 		Short: "Measure this rondo beside Redis and write a page about it, with pictures",
 		Long: `Measure this rondo beside redis-server with the workloads of YCSB and with single
 commands, and a ring of three nodes while one of them is killed. Write the page
-that says so, and its pictures into a directory of the same name beside it.
+that says so, and its pictures into a directory of the same name beside it. The
+tables of "bench cluster" and "bench disk" in that page are kept.
 
 With --figures the figures are kept as JSON. With --from nothing is measured: the
 page is written again from such a file.`,

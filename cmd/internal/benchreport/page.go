@@ -53,10 +53,14 @@ func NewPage(path string) (Page, error) {
 // errIncomplete refuses figures that were not all measured.
 var errIncomplete = errors.New("figures are missing")
 
-// Write writes the page and its pictures.
+// Write writes the page and its pictures. It keeps each Table that the page already has.
 func (p Page) Write(f Figures) error {
 	if len(f.YCSB.Servers) != 2 || len(f.YCSB.Cells) == 0 || len(f.Commands.Servers) != 2 || len(f.Outage.Run.Seconds) == 0 {
 		return fmt.Errorf("write %s: %w", p.path, errIncomplete)
+	}
+	old, err := os.ReadFile(p.path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("keep the tables of other commands: %w", err)
 	}
 	v := view{Figures: f, Pictures: filepath.Base(p.pictures)}
 	for _, part := range []struct {
@@ -65,7 +69,7 @@ func (p Page) Write(f Figures) error {
 	}{
 		{filepath.Join(p.pictures, "latency.svg"), v.drawLatency},
 		{filepath.Join(p.pictures, "node-death.svg"), v.drawDeath},
-		{p.path, v.writePage},
+		{p.path, func(w io.Writer) error { return v.writePage(w, string(old)) }},
 	} {
 		var b bytes.Buffer
 		err := part.write(&b)
@@ -79,12 +83,17 @@ func (p Page) Write(f Figures) error {
 	return nil
 }
 
-func (v view) writePage(w io.Writer) error {
+func (v view) writePage(w io.Writer, old string) error {
 	t, err := template.New("page").Parse(pageText)
 	if err != nil {
 		return err
 	}
-	return t.Execute(w, v)
+	var page strings.Builder
+	if err := t.Execute(&page, v); err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, keepTables(page.String(), old))
+	return err
 }
 
 // drawn reports whether a workload is in the picture of latencies: updates, reads, and scans stand for the others.

@@ -194,7 +194,7 @@ func (v view) OneCore() string {
 	if v.YCSB.Options.ServerCore < 0 {
 		return "Server and client compete for the cores of this machine."
 	}
-	return "Each server has one core here. Redis runs commands on a single core on any machine, while Rondo can use all cores."
+	return "A standalone server has one core when it is compared with Redis. Redis runs commands on a single core on any machine, while Rondo can use all cores."
 }
 
 func (v view) Failed() int64   { return v.Outage.Run.ErrorCount() }

@@ -117,7 +117,7 @@ func Rondo() Rules {
 			"cmd/internal/testcert":     {},
 			"cmd/internal/advise":       {"cluster", "engine/object"},
 			"cmd/internal/backup":       {"cluster/founding", "cluster/member", "cluster/register", "engine", "engine/object"},
-			"cmd/internal/benchreport":  {"bench", "bench/load", "bench/ycsb", "cmd/internal/chart"},
+			"cmd/internal/benchreport":  {"bench", "bench/disk", "bench/load", "bench/ycsb", "cmd/internal/chart"},
 			"cmd/internal/chart":        {},
 			"cmd/internal/usage":        {"cluster", "engine"},
 			"cmd/internal/hotpath":      {"cluster", "engine", "engine/object", "server/command"},
