@@ -31,6 +31,14 @@ func (fs osFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...vfs.O
 	return newOSFile(fs.FS.OpenReadWrite(name, c, opts...))
 }
 
+func (fs osFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.Open(name, opts...)
+	if err != nil || !isTable(name) {
+		return f, err
+	}
+	return &osTable{File: f, fd: f.Fd()}, nil
+}
+
 func (fs osFS) OpenDir(name string) (vfs.File, error) { return newOSFile(fs.FS.OpenDir(name)) }
 
 func (fs osFS) Remove(name string) error {

@@ -23,8 +23,9 @@ func Rondo() Rules {
 			"bench/ycsb":    {"bench/zipf"},
 			"bench/zipf":    {},
 
-			"engine":            {"engine/logfs", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
+			"engine":            {"engine/logfs", "engine/lookup", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
 			"engine/pace":       {},
+			"engine/lookup":     {"engine/offheap"},
 			"engine/logfs":      {"engine/pace", "engine/sys"},
 			"engine/verify":     {"engine/object"},
 			"engine/sys":        {},
@@ -130,7 +131,7 @@ func Rondo() Rules {
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server/conn"},
 			"github.com/tidwall/btree":            {"engine/memstore"},
-			"github.com/cockroachdb/pebble":       {"engine", "engine/logfs", "engine/verify", "cmd/internal/blackbox/..."},
+			"github.com/cockroachdb/pebble":       {"engine", "engine/logfs", "engine/lookup", "engine/verify", "cmd/internal/blackbox/..."},
 			"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 			"github.com/spf13/viper":              {"conf"},
 			"github.com/spf13/pflag":              {"conf"},

@@ -1,0 +1,116 @@
+package lookup
+
+import (
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+)
+
+// Answer says what the tables have under a key.
+type Answer uint8
+
+const (
+	// Unknown means that Pebble must be asked: a table is not loaded, or a block is damaged or large.
+	Unknown Answer = iota
+	// Found means that there is a row.
+	Found
+	// Absent means that there is no row.
+	Absent
+)
+
+// coldReads is how many reads in a row must find their block in the page cache until ReadAhead stops.
+const coldReads = 256
+
+// Find returns the row under key as of the last Refresh. The row is appended to dst.
+func (t *Tables) Find(dst, key []byte) (row []byte, answer Answer) {
+	v := t.enter()
+	if v == nil {
+		return nil, Unknown
+	}
+	defer v.readers.RUnlock()
+	r := t.readers.Get().(*blockReader)
+	defer t.readers.Put(r)
+
+	k, answer := newSearchKey(key), Absent
+	v.files(k, func(f *file) (older bool) {
+		if f == nil {
+			answer = Unknown
+			return false
+		}
+		newest, has := t.newest(r, f, k)
+		seq, deleted := f.deletedAt(key)
+		if has && (newest.answer == Unknown || !deleted || newest.seq >= seq) {
+			if answer = newest.answer; answer == Found {
+				row = append(dst, newest.row...)
+			}
+		}
+		return !has && !deleted
+	})
+	return row, answer
+}
+
+// enter returns the view with its lock shared, or nil if there is none.
+func (t *Tables) enter() *view {
+	for {
+		if v := t.view.Load(); v == nil || v.readers.TryRLock() {
+			return v
+		}
+	}
+}
+
+// newest returns the newest version of a key in a file.
+func (t *Tables) newest(r *blockReader, f *file, k searchKey) (v version, has bool) {
+	h, may := f.locate(k)
+	if !may {
+		return v, false
+	}
+	if h.Length > largestBlock {
+		return version{answer: Unknown}, true
+	}
+	if !t.readCached(r, f, h) {
+		if _, err := f.disk.ReadAt(r.room(h), int64(h.Offset)); err != nil {
+			return version{answer: Unknown}, true
+		}
+	}
+	return r.search(f, h, k.whole)
+}
+
+// readCached reads a block if that needs no wait, and keeps track of whether the disk is in use.
+func (t *Tables) readCached(r *blockReader, f *file, h block.Handle) bool {
+	if f.cached == nil {
+		return false
+	}
+	if !f.cached.ReadCached(r.room(h), int64(h.Offset)) {
+		t.cold.Store(coldReads)
+		return false
+	}
+	if t.cold.Load() > 0 {
+		t.cold.Add(-1)
+	}
+	return true
+}
+
+// Cold reports whether reads have lately had to wait for the disk. Only then is ReadAhead worth its cost.
+func (t *Tables) Cold() bool { return t.cold.Load() > 0 }
+
+// ReadAhead has the kernel begin to read the block of a key, and does not wait for it. So the reads of several keys overlap.
+func (t *Tables) ReadAhead(key []byte) {
+	v := t.enter()
+	if v == nil {
+		return
+	}
+	defer v.readers.RUnlock()
+	k := newSearchKey(key)
+	v.files(k, func(f *file) (older bool) {
+		if f == nil {
+			return false
+		}
+		h, may := f.locate(k)
+		if may && h.Length <= largestBlock {
+			r := t.readers.Get().(*blockReader)
+			if !t.readCached(r, f, h) {
+				_ = f.disk.Prefetch(int64(h.Offset), int64(h.Length+block.TrailerLen)) // Find will meet an error again
+			}
+			t.readers.Put(r)
+		}
+		return !may
+	})
+}

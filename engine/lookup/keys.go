@@ -1,0 +1,75 @@
+package lookup
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
+
+// headLen is how many bytes of a key its head holds.
+const headLen = 7
+
+// searchKey is a key in a form that mostly compares as one number.
+type searchKey struct {
+	whole []byte
+	head  uint64 // the first bytes, then the length up to headLen+1. Heads ascend with their keys
+}
+
+func newSearchKey(key []byte) searchKey {
+	var b [8]byte
+	copy(b[:headLen], key)
+	b[headLen] = byte(min(len(key), headLen+1))
+	return searchKey{key, binary.BigEndian.Uint64(b[:])}
+}
+
+// tail returns the bytes that the head lacks.
+func (k searchKey) tail() []byte { return k.whole[min(len(k.whole), headLen):] }
+
+func (k searchKey) before(other searchKey) bool {
+	return k.head < other.head || k.head == other.head && bytes.Compare(k.tail(), other.tail()) < 0
+}
+
+// keyList is a list of ascending keys. Rows differ in their first bytes, so a search touches little more than the heads.
+type keyList struct {
+	heads []uint64
+	ends  []uint32 // of each key's tail in tails
+	tails []byte
+}
+
+// add appends a key that is not below the last one.
+func (l *keyList) add(key []byte) {
+	k := newSearchKey(key)
+	l.tails = append(l.tails, k.tail()...)
+	l.heads, l.ends = append(l.heads, k.head), append(l.ends, uint32(len(l.tails)))
+}
+
+// seek returns the place of the first key that is not below k, or the length of the list.
+func (l *keyList) seek(k searchKey) int {
+	lo, _ := slices.BinarySearch(l.heads, k.head)
+	if lo == len(l.heads) || l.heads[lo] != k.head {
+		return lo
+	}
+	for hi := len(l.heads); lo < hi; {
+		if mid := (lo + hi) / 2; l.heads[mid] == k.head && bytes.Compare(l.tail(mid), k.tail()) < 0 {
+			lo = mid + 1
+		} else {
+			hi = mid
+		}
+	}
+	return lo
+}
+
+func (l *keyList) tail(i int) []byte {
+	if i == 0 {
+		return l.tails[:l.ends[0]]
+	}
+	return l.tails[l.ends[i-1]:l.ends[i]]
+}
+
+// trim gives up the room for more keys.
+func (l *keyList) trim() {
+	l.heads, l.ends, l.tails = slices.Clone(l.heads), slices.Clone(l.ends), slices.Clone(l.tails)
+}
+
+// size returns the bytes of memory that the list takes.
+func (l *keyList) size() int { return 8*cap(l.heads) + 4*cap(l.ends) + cap(l.tails) }

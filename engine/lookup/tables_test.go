@@ -1,0 +1,321 @@
+package lookup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/testseed"
+)
+
+// tree is a Pebble store with small tables and blocks, and the Tables that read it.
+type tree struct {
+	*Tables
+	t        *testing.T
+	db       *pebble.DB
+	fs       *watchedFS
+	reserved atomic.Int64
+}
+
+// watchedFS counts what Tables does with files. While cold is set, the page cache has nothing.
+type watchedFS struct {
+	vfs.FS
+	open, reads, prefetches atomic.Int64
+	cold                    atomic.Bool
+}
+
+type watchedFile struct {
+	vfs.File
+	fs *watchedFS
+}
+
+func (fs *watchedFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.Open(name, o...)
+	if err != nil {
+		return nil, err
+	}
+	fs.open.Add(1)
+	return watchedFile{f, fs}, nil
+}
+
+func (f watchedFile) ReadCached(p []byte, offset int64) bool {
+	f.fs.reads.Add(1)
+	if f.fs.cold.Load() {
+		return false
+	}
+	_, err := f.ReadAt(p, offset)
+	return err == nil
+}
+
+func (f watchedFile) Prefetch(int64, int64) error {
+	f.fs.prefetches.Add(1)
+	return nil
+}
+
+func (f watchedFile) Close() error {
+	f.fs.open.Add(-1)
+	return f.File.Close()
+}
+
+type quietLog struct{ pebble.Logger }
+
+func (quietLog) Infof(string, ...any) {}
+
+func newTree(t *testing.T, maxBytes int64, maxFiles int) *tree {
+	t.Helper()
+	tr := &tree{t: t, fs: &watchedFS{FS: vfs.NewMem()}}
+	o := &pebble.Options{
+		FS: tr.fs.FS, FormatMajorVersion: pebble.FormatValueSeparation, Logger: quietLog{pebble.DefaultLogger},
+		DisableAutomaticCompactions: true, L0StopWritesThreshold: 1000, LBaseMaxBytes: 1 << 10,
+	}
+	for i := range o.Levels {
+		l := &o.Levels[i]
+		l.BlockSize, l.IndexBlockSize, l.FilterPolicy, o.TargetFileSizes[i] = 256, 256, bloom.FilterPolicy(10), 8<<10
+		l.Compression = func() *sstable.CompressionProfile {
+			return []*sstable.CompressionProfile{sstable.NoCompression, sstable.ZstdCompression, sstable.FastestCompression}[i%3]
+		}
+	}
+	o.EnsureDefaults()
+	db, err := pebble.Open("rows", o)
+	tr.must(err)
+	tr.db = db
+	tr.Tables = New(Options{
+		FS: tr.fs, Dir: "rows", Reader: o.MakeReaderOptions(), MaxBytes: maxBytes, MaxFiles: maxFiles,
+		List: func() ([][]pebble.SSTableInfo, error) { return db.SSTables() },
+		Reserve: func(n int) func() {
+			tr.reserved.Add(int64(n))
+			return func() { tr.reserved.Add(-int64(n)) }
+		},
+	})
+	t.Cleanup(func() {
+		tr.Close()
+		if tr.fs.open.Load() != 0 || tr.reserved.Load() != 0 || tr.Bytes() != 0 {
+			t.Errorf("after Close %d files are open, and %d bytes reserved", tr.fs.open.Load(), tr.reserved.Load())
+		}
+		tr.must(db.Close())
+	})
+	return tr
+}
+
+func (tr *tree) must(err error) {
+	tr.t.Helper()
+	if err != nil {
+		tr.t.Fatal(err)
+	}
+}
+
+// sync flushes, and loads the new tables.
+func (tr *tree) sync() {
+	tr.must(tr.db.Flush())
+	tr.Refresh()
+	tr.Load(func() bool { return true })
+}
+
+func (tr *tree) compactAll() { tr.must(tr.db.Compact(tr.t.Context(), []byte{0}, []byte{0xff}, false)) }
+
+func numbered(i int) []byte { return fmt.Appendf(nil, "%05d", i) }
+
+// fill writes numbered keys, each with its own name as the row.
+func (tr *tree) fill(n int) {
+	for i := range n {
+		tr.must(tr.db.Set(numbered(i), numbered(i), pebble.NoSync))
+	}
+	tr.sync()
+}
+
+// found counts the numbered keys that are found. All others must be Unknown.
+func (tr *tree) found(n int) (count int) {
+	for i := range n {
+		if row, answer := tr.Find(nil, numbered(i)); answer == Found && bytes.Equal(row, numbered(i)) {
+			count++
+		} else if answer != Unknown {
+			tr.t.Errorf("key %d: answer %d, row %q", i, answer, row)
+		}
+	}
+	return count
+}
+
+// oddKeys returns keys that share their heads, end around the end of the head, and end in zeros.
+func oddKeys(r *rand.Rand, n int) (keys [][]byte) {
+	for range n {
+		key := []byte([]string{"a", "bbbb", "cccccc", "dddddddd"}[r.IntN(4)])
+		for range r.IntN(6) {
+			key = append(key, byte(r.IntN(3)))
+		}
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// change makes one random change. Snapshots keep several versions of a key in a table, and cuts make tables that share a file.
+func (tr *tree) change(r *rand.Rand, keys [][]byte) {
+	lo, hi := keys[r.IntN(len(keys))], keys[r.IntN(len(keys))]
+	switch n := r.IntN(400); {
+	case n < 330:
+		tr.must(tr.db.Set(lo, fmt.Append(nil, r.Uint32(), strings.Repeat("x", r.IntN(100))), pebble.NoSync))
+	case n < 380 || bytes.Compare(lo, hi) >= 0:
+		tr.must(tr.db.Delete(lo, pebble.NoSync))
+	case n < 388:
+		s := tr.db.NewSnapshot()
+		tr.t.Cleanup(func() { tr.must(s.Close()) })
+	case n < 394:
+		tr.must(tr.db.DeleteRange(lo, hi, pebble.NoSync))
+	case n < 397:
+		tr.must(tr.db.Excise(tr.t.Context(), pebble.KeyRange{Start: lo, End: hi}))
+	default:
+		tr.must(tr.db.Compact(tr.t.Context(), lo, hi, false))
+	}
+}
+
+func TestFindAnswersAsPebble(t *testing.T) {
+	for seed := range testseed.Range(8) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 1))
+			tr, keys := newTree(t, 1<<30, 1<<20), oddKeys(r, 600)
+			for range 30 {
+				for range r.IntN(1 << r.IntN(10)) {
+					tr.change(r, keys)
+				}
+				tr.sync()
+				for _, key := range keys {
+					tr.compare(key)
+				}
+			}
+		})
+	}
+}
+
+func (tr *tree) compare(key []byte) {
+	row, answer := tr.Find([]byte("front"), key)
+	want, closer, err := tr.db.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		if answer != Absent {
+			tr.t.Fatalf("%q: answer %d and %q, but Pebble has no row", key, answer, row)
+		}
+		return
+	}
+	tr.must(err)
+	if answer != Found || string(row) != "front"+string(want) {
+		tr.t.Errorf("%q: answer %d and %q, but Pebble has %q", key, answer, row, want)
+	}
+	tr.must(closer.Close())
+}
+
+func TestOneReadForARow(t *testing.T) {
+	const keys, layers = 4000, 8
+	tr := newTree(t, 1<<30, 1<<20)
+	for layer := range layers {
+		for i := layer; i < keys; i += layers {
+			tr.must(tr.db.Set(numbered(i), numbered(i), pebble.NoSync))
+		}
+		tr.sync()
+	}
+	if n, reads := tr.found(keys), tr.fs.reads.Load(); n != keys || reads > keys*11/10 {
+		t.Errorf("%d of %d keys were found with %d reads", n, keys, reads)
+	}
+}
+
+func TestLimitsLeaveTablesToPebble(t *testing.T) {
+	const keys = 10_000
+	for _, limit := range []struct{ bytes, files int64 }{{8 << 10, 1000}, {1 << 30, 3}} {
+		tr := newTree(t, limit.bytes, int(limit.files))
+		tr.fill(keys)
+		if n := tr.found(keys); n == 0 || n == keys || tr.reserved.Load() > limit.bytes || tr.fs.open.Load() > limit.files {
+			t.Errorf("%+v: %d keys were found with %d bytes and %d files", limit, n, tr.reserved.Load(), tr.fs.open.Load())
+		}
+	}
+}
+
+func TestBottomDoesWithoutFilters(t *testing.T) {
+	const keys = 10_000
+	ample := newTree(t, 1<<30, 1000)
+	ample.fill(keys)
+	scarce := newTree(t, ample.Bytes()*9/10, 1000)
+	scarce.fill(keys)
+	if n := scarce.found(keys); n != keys {
+		t.Errorf("%d of %d keys were found", n, keys)
+	}
+}
+
+func TestLargeAndDamagedBlocksAreLeftToPebble(t *testing.T) {
+	const keys = 100
+	tr := newTree(t, 1<<30, 1000)
+	tr.fill(keys)
+	levels, err := tr.db.SSTables()
+	tr.must(err)
+	f, err := tr.fs.OpenReadWrite(fmt.Sprintf("rows/%s.sst", levels[0][0].BackingSSTNum), vfs.WriteCategoryUnspecified)
+	tr.must(err)
+	_, err = io.WriteString(io.NewOffsetWriter(f, 150), "damage")
+	tr.must(errors.Join(err, f.Close()))
+	if n := tr.found(keys); n == keys || n < keys/2 {
+		t.Errorf("%d of %d keys were found, with one damaged block", n, keys)
+	}
+	tr.must(tr.db.Set([]byte("large"), make([]byte, largestBlock), pebble.NoSync))
+	tr.sync()
+	if _, answer := tr.Find(nil, []byte("large")); answer != Unknown {
+		t.Errorf("a large row: answer %d", answer)
+	}
+}
+
+func TestFindWhileTablesAreReplaced(t *testing.T) {
+	const keys = 2000
+	tr := newTree(t, 1<<30, 1000)
+	tr.fill(keys)
+	tr.fill(keys)
+	tr.compactAll()
+	if n := tr.found(keys); n != keys {
+		t.Errorf("after a compaction the former view has %d of %d keys", n, keys)
+	}
+	var stop atomic.Bool
+	var readers sync.WaitGroup
+	for range 2 {
+		readers.Go(func() {
+			for !stop.Load() {
+				tr.found(keys)
+			}
+		})
+	}
+	for range 5 {
+		tr.fill(keys)
+		tr.compactAll()
+		tr.sync()
+	}
+	stop.Store(true)
+	readers.Wait()
+	if open, live := tr.fs.open.Load(), tr.db.Metrics().Total().TablesCount; open != live {
+		t.Errorf("%d files are open for %d tables", open, live)
+	}
+}
+
+func TestReadAheadFollowsTheDisk(t *testing.T) {
+	tr := newTree(t, 1<<30, 1000)
+	tr.fill(coldReads)
+	tr.ReadAhead(numbered(1))
+	if tr.Cold() || tr.fs.prefetches.Load() != 0 {
+		t.Error("a cached block was read ahead")
+	}
+	tr.fs.cold.Store(true)
+	if tr.found(1) != 1 || !tr.Cold() {
+		t.Error("a read from the disk failed, or went unnoticed")
+	}
+	tr.ReadAhead(numbered(1))
+	tr.ReadAhead([]byte("absent"))
+	if n := tr.fs.prefetches.Load(); n != 1 {
+		t.Errorf("%d blocks were read ahead, want 1", n)
+	}
+	tr.fs.cold.Store(false)
+	if tr.found(coldReads); tr.Cold() {
+		t.Error("still cold after many cached reads")
+	}
+}

@@ -1,0 +1,92 @@
+package lookup
+
+import (
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// view is one version of Pebble's tree. It never changes.
+type view struct {
+	// Readers share the lock. Refresh takes it for good when it replaces the view, and may then close the files.
+	readers sync.RWMutex
+	runs    []run // the newest first
+}
+
+// run is a level, or a sublevel of level 0.
+type run []table // ascending, without overlap
+
+// table is the part of a file that belongs to the tree. After a cut, several tables share a file.
+type table struct {
+	lo, hi searchKey // hi is excluded
+	*entry
+}
+
+// entry stands for a file as long as the tree uses it.
+type entry struct {
+	number uint64
+	loaded atomic.Pointer[file] // nil while the file is not in memory
+
+	needs int64 // under Tables.mu: the memory that the file was found to need; negative if it cannot be loaded
+}
+
+// newView arranges the tables of a tree. entryOf returns the entry of a table's file.
+func newView(levels [][]pebble.SSTableInfo, entryOf func(*pebble.SSTableInfo) *entry) *view {
+	tablesOf := func(level []pebble.SSTableInfo) run {
+		tables := make(run, len(level))
+		for i := range level {
+			info := &level[i]
+			hi := slices.Clone(info.Largest.UserKey)
+			if !info.Largest.IsExclusiveSentinel() {
+				hi = append(hi, 0)
+			}
+			tables[i] = table{newSearchKey(info.Smallest.UserKey), newSearchKey(hi), entryOf(info)}
+		}
+		return tables
+	}
+	v := &view{runs: sublevels(tablesOf(levels[0]))}
+	for _, level := range levels[1:] {
+		if len(level) > 0 {
+			v.runs = append(v.runs, tablesOf(level))
+		}
+	}
+	return v
+}
+
+// sublevels takes the tables of level 0, the oldest first, and puts each just above the older tables that it overlaps.
+func sublevels(tables []table) (runs []run) {
+	for _, t := range tables {
+		height := len(runs)
+		for height > 0 && !runs[height-1].overlaps(t) {
+			height--
+		}
+		if height == len(runs) {
+			runs = append(runs, nil)
+		}
+		runs[height] = slices.Insert(runs[height], runs[height].seek(t.lo), t)
+	}
+	slices.Reverse(runs)
+	return runs
+}
+
+// seek returns the place of the first table that ends after k.
+func (r run) seek(k searchKey) int {
+	return sort.Search(len(r), func(i int) bool { return k.before(r[i].hi) })
+}
+
+func (r run) overlaps(t table) bool {
+	at := r.seek(t.lo)
+	return at < len(r) && r[at].lo.before(t.hi)
+}
+
+// files yields the files of the tables whose range has k, the newest first. A file that is not loaded is nil.
+func (v *view) files(k searchKey, yield func(*file) bool) {
+	for _, r := range v.runs {
+		if at := r.seek(k); at < len(r) && !k.before(r[at].lo) && !yield(r[at].loaded.Load()) {
+			return
+		}
+	}
+}

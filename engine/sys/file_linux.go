@@ -1,0 +1,18 @@
+//go:build amd64 || arm64
+
+package sys
+
+import (
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// ReadCached fills b from a file if the page cache has all the bytes, and reports whether it did. It never waits for the disk. On a file system
+// that cannot promise this it always reports false.
+func ReadCached(fd uintptr, b []byte, offset int64) bool {
+	into := unix.Iovec{Base: unsafe.SliceData(b), Len: uint64(len(b))}
+	n, _, errno := syscall.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&into)), 1, uintptr(offset), 0, unix.RWF_NOWAIT)
+	return errno == 0 && int(n) == len(b)
+}
