@@ -84,6 +84,17 @@ func (c *Cache) Put(key, row []byte) {
 	s.mu.Unlock()
 }
 
+// Update is Put for a row that was written. A full cache takes no new key by it: the row enters when it is read. Otherwise each write of a
+// key that nobody reads would have to evict a row.
+func (c *Cache) Update(key, row []byte) {
+	s, tag := c.at(key)
+	s.mu.Lock()
+	if !s.full || s.has(tag, key) {
+		s.put(tag, key, row)
+	}
+	s.mu.Unlock()
+}
+
 // Delete says that there is no row under key any more. If there was one in the cache, it remembers that: a store may have to go through all former
 // versions of a row to find that it was removed.
 func (c *Cache) Delete(key []byte) {

@@ -240,3 +240,24 @@ func TestFirstOverwriteStaysInPlace(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdateAddsKeysUntilTheCacheIsFull(t *testing.T) {
+	c := New(64<<10, nil)
+	defer c.Close()
+	c.Update(key(0), []byte("first"))
+	if _, ok := c.Get(nil, key(0)); !ok {
+		t.Error("an empty cache did not take a row")
+	}
+	const keys = 5000
+	for i := range keys {
+		c.Update(key(i), []byte("old"))
+	}
+	if _, ok := c.Get(nil, key(keys-1)); ok {
+		t.Error("a full cache took a row that nobody has read")
+	}
+	c.Put(key(keys), []byte("old"))
+	c.Update(key(keys), []byte("new"))
+	if row, _ := c.Get(nil, key(keys)); string(row) != "new" {
+		t.Errorf("a cached row is %q after its update", row)
+	}
+}

@@ -18,7 +18,7 @@ func (c *Cache) Prefetch(keys [][]byte) (missing uint32) {
 		s, tag := c.at(key)
 		shards[i], tags[i] = s, tag
 		s.mu.Lock()
-		prefetch.At(&s.index[tag&s.mask], 1)
+		s.prefetchTag(tag)
 		s.mu.Unlock()
 	}
 	for _, whole := range [2]bool{false, true} {
@@ -31,6 +31,22 @@ func (c *Cache) Prefetch(keys [][]byte) (missing uint32) {
 		}
 	}
 	return missing
+}
+
+// prefetchTag prefetches the place of a tag in the index and in the sketch.
+func (s *shard) prefetchTag(tag uint32) {
+	prefetch.At(&s.index[tag&s.mask], 1)
+	if s.warm {
+		counters, _ := s.sketch.place(tag)
+		prefetch.At(counters, 1)
+	}
+}
+
+// prefetchOldest prefetches what the next new row needs in order to push the oldest record out of the window.
+func (s *shard) prefetchOldest() {
+	r, _ := s.window.oldest()
+	s.prefetchTag(r.tag())
+	prefetch.At(&r[0], min(2*len(r), prefetchBytes)) // the next header, too
 }
 
 // prefetchRecord prefetches the first record with a tag: its header, or by the length in that the whole.

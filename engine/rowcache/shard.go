@@ -36,6 +36,7 @@ type shard struct {
 	window, main ring
 	largest      uint32 // units of a record
 	warm         bool   // half full once: the sketch is kept
+	full         bool   // a row had to make room once
 	sketch       sketch
 	scratch      []byte
 
@@ -60,7 +61,7 @@ func (s *shard) clear() {
 	s.count = 0
 	s.window.clear()
 	s.main.clear()
-	s.warm = false
+	s.warm, s.full = false, false
 	s.sketch = sketch{}
 	s.sketch.grow(startSlots)
 }
@@ -98,6 +99,11 @@ func (s *shard) find(tag uint32, key []byte) (i uint32, ok bool) {
 			return i, true
 		}
 	}
+}
+
+func (s *shard) has(tag uint32, key []byte) bool {
+	_, ok := s.find(tag, key)
+	return ok
 }
 
 func (s *shard) get(dst []byte, tag uint32, key []byte) ([]byte, bool) {
@@ -173,6 +179,9 @@ func (s *shard) put(tag uint32, key, row []byte) {
 		s.warm = true
 		s.sketch.grow(len(s.index))
 	}
+	if !ok && s.full {
+		s.prefetchOldest()
+	}
 	if ok && !s.warm {
 		s.compact(q, n)
 	}
@@ -199,6 +208,7 @@ func (s *shard) leaveWindow() {
 		if !ok {
 			continue
 		}
+		s.full = true
 		if s.sketch.count(r.tag()) <= s.sketch.count(v.tag()) {
 			s.forget(r, from)
 			return
