@@ -18,8 +18,8 @@ import (
 const (
 	largestMemtable  = engine.DefaultMemTableBytes
 	smallestMemtable = 4 << 20
-	memtableShare    = 16 // each takes this part of the limit
-	storeShare       = 2  // caches and memtables together take at most this part
+	memtableShare    = 16       // each takes this part of the limit
+	programBytes     = 48 << 20 // the code, stacks of C, and what its allocator holds
 	smallestCache    = 1 << 20
 )
 
@@ -31,9 +31,13 @@ func memtableBytes(limit int64) int64 {
 	return min(max(limit/memtableShare, smallestMemtable), largestMemtable)
 }
 
+// storeBytes returns how much of a limit the caches and memtables may take together: what the program and the runtime's least part leave, but
+// at least half.
+func storeBytes(limit int64) int64 { return max(limit-limit/leastRuntime-programBytes, limit/2) }
+
 // fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit.
 func fitCaches(cfg conf.Config) (fitted conf.Config, changed bool) {
-	room := cfg.MemoryLimit/storeShare - engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
+	room := storeBytes(cfg.MemoryLimit) - engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
 	want := cfg.CacheRows + cfg.CacheBlocks
 	if cfg.MemoryLimit <= 0 || want <= room {
 		return cfg, false
