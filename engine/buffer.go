@@ -38,8 +38,9 @@ type writeBuffer struct {
 	stripes [stripes]stripe   // under mu
 	spare   []*rowbuffer.Rows // under mu: empty ones, whose indexes have grown
 
-	known [object.SlotCount]slotKeys // under mu
-	scans uint64                     // under mu: scans of slots that were begun
+	known     [object.SlotCount]slotKeys // under mu
+	knownRoom int                        // under mu: how many more keys may be known
+	scans     uint64                     // under mu: scans of slots that were begun
 
 	pending pendingLog
 
@@ -85,14 +86,33 @@ func (w *writeBuffer) get(dst, key []byte) ([]byte, rowbuffer.Found) {
 	hash := w.hash(key)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	row, found := w.findLocked(hash, key)
-	if found == rowbuffer.Unknown && isKeyRow(key) && w.known[bufferSlot(key)].lacks(hash) {
-		found = rowbuffer.Removed
-	}
+	row, found := w.answerLocked(hash, key)
 	if found != rowbuffer.Set {
 		return nil, found
 	}
 	return append(dst, row...), found
+}
+
+// answerLocked is findLocked with what is known of Pebble's keys.
+func (w *writeBuffer) answerLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
+	row, found := w.findLocked(hash, key)
+	if found == rowbuffer.Unknown && isKeyRow(key) && w.known[bufferSlot(key)].lacks(hash) {
+		found = rowbuffer.Removed
+	}
+	return row, found
+}
+
+// unknown clears the bits in which of the keys that get would answer.
+func (w *writeBuffer) unknown(keys [][]byte, which uint32) uint32 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for left := which; left != 0; left &= left - 1 {
+		i := bits.TrailingZeros32(left)
+		if _, found := w.answerLocked(w.hash(keys[i]), keys[i]); found != rowbuffer.Unknown {
+			which &^= 1 << i
+		}
+	}
+	return which
 }
 
 // prefetch says that get will soon be called for the keys that have a bit in which.

@@ -49,6 +49,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 	s.pacer.Close()
 	if err == nil {
 		s.wg.Wait()
+		s.points.Close()
 		s.fs.RemoveSpare()
 		err = errors.Join(s.snapshots.end(), s.latch.Guard("close", s.db.Close))
 		s.fs.RemoveUnneeded()

@@ -149,11 +149,13 @@ func (d *drainer) note() {
 		if !isKeyRow(r.key) {
 			return false
 		}
-		k, hash := &w.known[bufferSlot(r.key)], w.hash(r.key)
+		slot := bufferSlot(r.key)
+		k, hash := w.known[slot], w.hash(r.key)
 		if r.row == nil {
 			return k.lacks(hash)
 		}
 		k.add(hash)
+		w.setKnownLocked(slot, k)
 		return false
 	})
 }

@@ -313,6 +313,7 @@ func TestBadRow(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.cache.Clear()
+	s.points.Refresh() // the row has bypassed the write buffer
 	_, err := s.Get(nil, enginetest.Key(1))
 	var q *QuarantinedError
 	if !errors.As(err, &q) || string(q.Key) != string(enginetest.Key(1)) || !errors.Is(err, object.ErrCorrupt) {

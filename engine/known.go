@@ -15,8 +15,24 @@ type slotKeys struct {
 	next []uint16 // keys that were added since it began
 }
 
-// mostKnown is the number of keys above which a slot is not known, which bounds the memory.
+// mostKnown is the number of keys above which a slot is not known: its hashes would say little.
 const mostKnown = 2048
+
+// knownRoom returns how many keys may be known in all slots together. They take up to a quarter as much memory as the caches.
+func knownRoom(cacheBytes int64) int {
+	const bytesAKey = 3 // with the room to grow
+	return int(max(cacheBytes, 0) / 4 / bytesAKey)
+}
+
+// setKnownLocked replaces what is known of a slot. If there is no room for it, nothing is known.
+func (w *writeBuffer) setKnownLocked(slot int, k slotKeys) {
+	w.knownRoom += len(w.known[slot].keys)
+	if len(k.keys) > w.knownRoom {
+		k = slotKeys{}
+	}
+	w.knownRoom -= len(k.keys)
+	w.known[slot] = k
+}
 
 // guess returns about where a hash is among keys, which are spread evenly.
 func guess(keys []uint16, hash uint64) int { return len(keys) * int(uint16(hash)) >> 16 }
@@ -73,14 +89,18 @@ func (w *writeBuffer) learned(slot int, scan uint64, hashes []uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k := &w.known[slot]
-	if k.scan != scan || len(hashes) > mostKnown {
+	if k.scan != scan {
+		return
+	}
+	if len(hashes) > mostKnown {
+		w.setKnownLocked(slot, slotKeys{})
 		return
 	}
 	keys := k.next
 	for _, h := range hashes {
 		keys = with(keys, h)
 	}
-	*k = slotKeys{keys: keys, known: true}
+	w.setKnownLocked(slot, slotKeys{keys: keys, known: true})
 }
 
 // emptiedLocked notes that Pebble has no rows in [lo, hi), once it has removed them.
@@ -88,7 +108,7 @@ func (w *writeBuffer) emptiedLocked(lo, hi []byte) {
 	first, last, _ := keyRowSlots(lo, hi)
 	for slot := first; slot <= last; slot++ {
 		if coversSlots(lo, hi, slot, slot+1) {
-			w.known[slot] = slotKeys{known: true}
+			w.setKnownLocked(slot, slotKeys{known: true})
 		}
 	}
 }

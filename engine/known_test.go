@@ -23,3 +23,17 @@ func TestSlotKeysAgainstMap(t *testing.T) {
 		}
 	}
 }
+
+func TestKnownKeysShareTheirRoom(t *testing.T) {
+	w := &writeBuffer{knownRoom: 5}
+	learns := func(slot int, hashes ...uint64) bool {
+		w.learned(slot, w.learn(slot), hashes)
+		return w.known[slot].lacks(100)
+	}
+	if !learns(0, 1, 2, 3) || learns(1, 1, 2, 3) || !learns(2, 1, 2) {
+		t.Error("slots are known that do not fit, or unknown although they fit")
+	}
+	if !learns(0) || !learns(1, 1, 2, 3) {
+		t.Error("a slot that became empty did not give its room back")
+	}
+}

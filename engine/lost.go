@@ -119,6 +119,7 @@ func (s *Store) Lose(span object.Span, keep []object.Write) error {
 		s.setLost(before) // it was refused, or the store has stopped
 		return err
 	}
+	defer poke(s.points.changed)
 	for _, cut := range cuts {
 		if err := s.tables.cutOut(cut); err != nil {
 			return err

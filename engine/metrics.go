@@ -11,6 +11,7 @@ type Metrics struct {
 	RowCache rowcache.Metrics
 
 	BlockCacheHits, BlockCacheMisses, BlockCacheBytes int64
+	TableIndexBytes                                   int64 // filters and indexes that are held for reads by key
 
 	Applies, BytesIn int64 // batches and their bytes
 	DiskReads        int64 // Gets that the row cache could not answer
@@ -52,8 +53,8 @@ func (s *Store) Metrics() Metrics {
 	m := Metrics{
 		BlockCacheHits: p.BlockCache.Hits, BlockCacheMisses: p.BlockCache.Misses, BlockCacheBytes: p.BlockCache.Size,
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
-		WriteBufferBytes: s.buffer.bytes(),
-		MemTableBytes:    int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
+		WriteBufferBytes: s.buffer.bytes(), TableIndexBytes: s.points.Bytes(),
+		MemTableBytes: int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
 		Compactions: p.Compact.Count, Flushes: p.Flush.Count, CompactionDebtBytes: int64(p.Compact.EstimatedDebt),
 		ReadAmp:  int64(p.ReadAmp()),
 		WALFiles: p.WAL.Files, WALBytes: int64(p.WAL.Size), WALBytesWritten: s.fs.Age().Bytes,

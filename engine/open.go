@@ -62,10 +62,12 @@ func Open(dir string, o Options) (*Store, error) {
 		cancel:     cancel,
 		emptied:    make(chan struct{}, 1),
 		retired:    make(chan struct{}, 1),
+		points:     pointReads{changed: make(chan struct{}, 1)},
 		markWanted: make(chan struct{}, 1),
 		suspects:   suspects{found: make(chan struct{}, 1), scrubbed: make(map[string]bool)},
 	}
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
+	s.buffer.knownRoom = knownRoom(o.RowCacheBytes + o.BlockCacheBytes)
 	s.slots = newSlotIndex(&s.buffer, o.RowCacheBytes)
 	s.pacer = pace.New(s.backgroundShare)
 	if err := s.open(); err != nil {
@@ -74,6 +76,8 @@ func Open(dir string, o Options) (*Store, error) {
 	s.onPoke(s.retired, s.removeLogs)
 	s.onPoke(s.emptied, func() { s.reclaim(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
+	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
+	poke(s.points.changed)
 	s.wg.Go(s.runDrain)
 	s.wg.Go(s.runSort)
 	s.wg.Go(s.runSync)
@@ -244,13 +248,15 @@ func (s *Store) openRows() error {
 		logs = nil
 	}
 	o := s.pebbleOptions()
-	o.ErrorIfNotExists = true
+	o.ErrorIfNotExists, o.Cache = true, pebble.NewCache(o.CacheSize)
+	defer o.Cache.Unref() // Pebble has a reference of its own
 	db, err := s.openPebble(dir, o)
 	if err != nil {
 		return openError(s.rowsPath(), err)
 	}
 	s.db = db
 	s.tables = tableSet{db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse}
+	s.points.Tables = newLookup(&s.tables, o.Cache, s.opts)
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
 	since, err := s.elementsSince()
 	if err != nil {
@@ -329,6 +335,7 @@ func (s *Store) release() error {
 	s.pacer.Close()
 	s.buffer.free()
 	if s.db != nil {
+		s.points.Close()
 		errs = append(errs, s.latch.Guard("close", s.db.Close))
 	}
 	if s.fs != nil {

@@ -53,6 +53,8 @@ func (s *Store) retire(set stripeSet) error {
 	if err := s.flushMemTable(); err != nil {
 		return err
 	}
+	s.points.Refresh()
+	poke(s.points.changed)
 	w.forget(set)
 	first := s.firstNeeded()
 	if err := s.id.update(func(id *identity) { id.First = first }); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowbuffer"
@@ -32,6 +33,7 @@ type Store struct {
 	stats    storeStats
 	slots    *slotIndex
 	tables   tableSet
+	points   pointReads
 	group    *commitGroup
 	buffer   writeBuffer
 	complain *complaints
@@ -81,13 +83,16 @@ func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	return row, err
 }
 
-// Prefetch says that the rows under a few keys will be read soon. It does not wait, and reads no disk.
+// Prefetch says that the rows under a few keys will be read soon. It does not wait for the disk.
 func (s *Store) Prefetch(keys [][]byte) {
 	if s.cache == nil {
 		return
 	}
 	if missing := s.cache.Prefetch(keys); missing != 0 {
 		s.buffer.prefetch(keys, missing)
+		if s.points.Cold() {
+			s.points.readAhead(keys, s.buffer.unknown(keys, missing))
+		}
 	}
 }
 
@@ -105,10 +110,7 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 }
 
 // caches reports whether a row belongs in the row cache. Elements that only scans read would push other rows out.
-func (s *Store) caches(key []byte) bool {
-	n := object.KeyRowLen(key)
-	return s.cache != nil && (n == 0 || object.FoundByName(key[n]))
-}
+func (s *Store) caches(key []byte) bool { return s.cache != nil && foundByKey(key) }
 
 // load reads a row from Pebble into the cache.
 func (s *Store) load(dst, key []byte) ([]byte, error) {
@@ -121,12 +123,15 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 		}
 	}
 	s.stats.diskReads.Add(1)
-	row, err := s.find(dst, key, true)
-	if err != nil && pebble.IsCorruptionError(err) {
-		row, err = s.find(dst, key, false) // it may have been a bloom filter
-	}
-	if err != nil {
-		return nil, s.readError(key, err)
+	row, answer := s.points.find(dst, key)
+	if answer == lookup.Unknown {
+		var err error
+		if row, err = s.find(dst, key, true); pebble.IsCorruptionError(err) {
+			row, err = s.find(dst, key, false) // it may have been a bloom filter
+		}
+		if err != nil {
+			return nil, s.readError(key, err)
+		}
 	}
 	if row == nil {
 		return nil, nil

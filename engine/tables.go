@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -29,14 +30,29 @@ type table struct {
 	spans []object.Span
 }
 
-// list returns the live tables.
-func (ts *tableSet) list() ([]table, error) {
+// levels returns Pebble's tables by level.
+func (ts *tableSet) levels() ([][]pebble.SSTableInfo, error) {
 	if err := ts.usable(); err != nil {
 		return nil, err
 	}
 	levels, err := ts.db.SSTables()
 	if err != nil {
 		return nil, fmt.Errorf("engine: list tables: %w", err)
+	}
+	return levels, nil
+}
+
+func (ts *tableSet) readerOptions() sstable.ReaderOptions {
+	o := ts.options.Clone()
+	o.EnsureDefaults()
+	return o.MakeReaderOptions()
+}
+
+// list returns the live tables.
+func (ts *tableSet) list() ([]table, error) {
+	levels, err := ts.levels()
+	if err != nil {
+		return nil, err
 	}
 	byName := make(map[string]int)
 	var all []table

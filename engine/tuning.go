@@ -19,12 +19,12 @@ func mostCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
 // Tuning: every figure is argued in docs/design/storage.md.
 const (
 	bloomBitsAKey  = 10
-	blockSize      = 8 << 10
+	blockSize      = 4 << 10
 	indexBlockSize = 64 << 10
 	memTables      = 3 // one filling, one flushing, one ready; beyond that writes wait
 	l0Compaction   = 8 // sublevels
 	l0Stop         = 36
-	levelBase      = 256 << 20
+	levelBase      = 24 // write buffers
 	tableL0        = 4 << 20
 	tableMax       = 64 << 20
 	// dropDelay is how long the drop of a range may stay in a memtable. It frees disk space only once it is in a table, and the
@@ -50,8 +50,8 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		MemTableStopWritesThreshold: memTables,
 		L0CompactionThreshold:       2 * l0Compaction, // Pebble compares it with twice the sublevels
 		L0StopWritesThreshold:       l0Stop,
-		LBaseMaxBytes:               levelBase,
-		MaxOpenFiles:                s.opts.MaxOpenFiles,
+		LBaseMaxBytes:               levelBase * bufferBytes(s.opts.MemTableBytes),
+		MaxOpenFiles:                s.opts.MaxOpenFiles - lookupFiles(s.opts.MaxOpenFiles),
 		BytesPerSync:                1 << 20,
 		FlushSplitBytes:             tableL0,
 		FlushDelayDeleteRange:       dropDelay,
@@ -60,6 +60,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { s.complain.say("pebble: " + err.Error()) },
+			TableDeleted:    func(pebble.TableDeleteInfo) { poke(s.points.changed) },
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				s.damagedBlock(i.Path, i.Details)
 				s.suspects.add(s.opts.FS.PathBase(i.Path))

@@ -171,7 +171,7 @@ func (s *Store) note(key, row []byte) {
 	case row == nil:
 		s.cache.Delete(key)
 	default:
-		s.cache.Put(key, row)
+		s.cache.Update(key, row)
 	}
 }
 

@@ -86,6 +86,7 @@ func storeFigures(m engine.Metrics) []figure {
 		figureOf("block_cache_hits_total", "Blocks found in the block cache.", m.BlockCacheHits),
 		figureOf("block_cache_misses_total", "Blocks read from files.", m.BlockCacheMisses),
 		figureOf("block_cache_bytes", "Bytes in the block cache.", m.BlockCacheBytes),
+		figureOf("table_index_bytes", "Memory for the filters and indexes of tables, up to three quarters of cache.blocks.", m.TableIndexBytes),
 		figureOf("applies_total", "Batches of rows stored.", m.Applies),
 		figureOf("applied_bytes_total", "Bytes of the batches stored.", m.BytesIn),
 		figureOf("write_buffer_bytes", "Memory for the latest writes, before they are sorted.", m.WriteBufferBytes),
