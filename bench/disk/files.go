@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -58,6 +59,22 @@ func dropFiles(dir string, sync bool) error {
 	})
 	if err != nil {
 		return fmt.Errorf("drop files from the page cache: %w", err)
+	}
+	return nil
+}
+
+// cacheFiles reads the files below dir into the page cache. Some virtual machines take back the pages of a server that waits for its turn.
+func cacheFiles(dir string) error {
+	err := eachFile(dir, func(path string) error {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, f)
+		return errors.Join(err, f.Close())
+	})
+	if err != nil {
+		return fmt.Errorf("read files into the page cache: %w", err)
 	}
 	return nil
 }

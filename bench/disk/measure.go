@@ -123,6 +123,11 @@ func (t turn) logf(format string, args ...any) {
 
 // take lets the server run, measures it, and pauses it again.
 func (t turn) take(ctx context.Context) (s Sample, err error) {
+	if !t.cell.Cold {
+		if err := cacheFiles(t.host.DataDir()); err != nil {
+			return s, err
+		}
+	}
 	if err := t.host.Thaw(); err != nil {
 		return s, err
 	}
