@@ -18,7 +18,8 @@ import (
 const (
 	largestMemtable  = engine.DefaultMemTableBytes
 	smallestMemtable = 4 << 20
-	memtableShare    = 16       // each takes this part of the limit
+	memtableShare    = 9 // each takes this part of the store's memory, and all writes together about half
+	smallestStore    = 32 << 20
 	programBytes     = 48 << 20 // the code, stacks of C, and what its allocator holds
 	smallestCache    = 1 << 20
 )
@@ -28,12 +29,19 @@ func memtableBytes(limit int64) int64 {
 	if limit <= 0 {
 		return largestMemtable
 	}
-	return min(max(limit/memtableShare, smallestMemtable), largestMemtable)
+	return min(max(storeBytes(limit)/memtableShare>>20<<20, smallestMemtable), largestMemtable)
 }
 
-// storeBytes returns how much of a limit the caches and memtables may take together: what the program and the runtime's least part leave, but
-// at least half.
-func storeBytes(limit int64) int64 { return max(limit-limit/leastRuntime-programBytes, limit/2) }
+// storeBytes returns how much of a limit the caches and memtables may take together: what the program and the runtime leave.
+func storeBytes(limit int64) int64 {
+	return max(usable(limit)-leastRuntime(limit)-programBytes, smallestStore)
+}
+
+// usable leaves a margin, since the runtime passes its own limit for a moment, and that limit follows the rest of the process with a delay.
+func usable(limit int64) int64 { return limit - limit/16 }
+
+// leastRuntime returns what the runtime gets in any case. With less it would do nothing but collect garbage.
+func leastRuntime(limit int64) int64 { return max(limit/4, 48<<20) }
 
 // fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit.
 func fitCaches(cfg conf.Config) (fitted conf.Config, changed bool) {
@@ -63,15 +71,13 @@ func newRuntimeLimit(cfg conf.Config) *runtimeLimit {
 	return l
 }
 
-const (
-	leastRuntime = 4  // the runtime always gets this part of memory.limit: with less it would do nothing but collect
-	limitSteps   = 64 // each change halts the process for some microseconds
-)
+// limitSteps makes changes of the runtime's limit rare. Each halts the process for some microseconds.
+const limitSteps = 64
 
 // left returns the runtime's limit while the rest of the process uses outside bytes.
 func (l *runtimeLimit) left(outside int64) int64 {
 	step := l.whole / limitSteps
-	return max(l.whole-max(outside, l.reserved), l.whole/leastRuntime) / step * step
+	return max(usable(l.whole)-max(outside, l.reserved), leastRuntime(l.whole)) / step * step
 }
 
 // adjust adapts the limit to what the rest of the process uses. Beside the caches that is the program itself, stacks of C, and

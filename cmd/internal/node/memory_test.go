@@ -12,10 +12,10 @@ func TestFitCaches(t *testing.T) {
 	for _, c := range []struct{ limit, rows, blocks, fitRows, fitBlocks int64 }{
 		{0, 3000, 3000, 3000, 3000}, // no limit
 		{16 << 10, 3000, 3000, 3000, 3000},
-		{4 << 10, 3000, 3000, 1436, 1436},
-		{256, 3000, 3000, 34, 34},
-		{256, 40, 40, 34, 34},
-		{256, 300, 100, 51, 17},
+		{4 << 10, 3000, 3000, 1308, 1308},
+		{256, 3000, 3000, 30, 30},
+		{256, 40, 40, 30, 30},
+		{256, 300, 100, 46, 15},
 		{64, 64, 64, 6, 6},
 		{64, 1, 4096, 1, 12},
 	} {
@@ -30,7 +30,7 @@ func TestFitCaches(t *testing.T) {
 // The runtime gets what the rest of the process leaves, but always a certain part of the limit.
 func TestRuntimeLimit(t *testing.T) {
 	l := &runtimeLimit{whole: 256 * mib, reserved: 100 * mib}
-	for outside, want := range map[int64]int64{0: 156, 100: 156, 120: 136, 122: 132, 250: 64, 900: 64} {
+	for outside, want := range map[int64]int64{0: 140, 100: 140, 120: 120, 122: 116, 250: 64, 900: 64} {
 		if got := l.left(outside * mib); got != want*mib {
 			t.Errorf("%d MiB outside: %d MiB, want %d", outside, got/mib, want)
 		}
