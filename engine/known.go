@@ -50,6 +50,9 @@ func search(keys []uint16, hash uint64) (at int, found bool) {
 
 func with(keys []uint16, hash uint64) []uint16 {
 	if at, found := search(keys, hash); !found {
+		if len(keys) == cap(keys) { // append would double the memory
+			keys = append(make([]uint16, 0, len(keys)+len(keys)/8+16), keys...)
+		}
 		return slices.Insert(keys, at, uint16(hash))
 	}
 	return keys

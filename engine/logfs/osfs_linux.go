@@ -36,6 +36,7 @@ func (fs osFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if err != nil || !isTable(name) {
 		return f, err
 	}
+	_, _ = unix.FcntlInt(f.Fd(), unix.F_SETFL, unix.O_NOATIME) // each read would look at the time of the last one
 	return &osTable{File: f, fd: f.Fd()}, nil
 }
 

@@ -45,7 +45,7 @@ func (l *keyList) add(key []byte) {
 
 // seek returns the place of the first key that is not below k, or the length of the list.
 func (l *keyList) seek(k searchKey) int {
-	lo, _ := slices.BinarySearch(l.heads, k.head)
+	lo := l.seekHead(k.head)
 	if lo == len(l.heads) || l.heads[lo] != k.head {
 		return lo
 	}
@@ -58,6 +58,31 @@ func (l *keyList) seek(k searchKey) int {
 	}
 	return lo
 }
+
+// seekHead returns the place of the first head that is not below head. Heads are spread almost evenly, as slots and hashes are. So it
+// begins at a guess, and takes growing steps from there: that touches few lines of the processor's cache.
+func (l *keyList) seekHead(head uint64) int {
+	n := len(l.heads)
+	if n == 0 || head <= l.heads[0] {
+		return 0
+	}
+	if head > l.heads[n-1] {
+		return n
+	}
+	hi := int(min(float64(head-l.heads[0])/float64(l.last()-l.heads[0]), 1) * float64(n-1))
+	lo := hi
+	for step := 8; l.heads[lo] >= head; step *= 2 {
+		lo, hi = max(lo-step, 0), lo
+	}
+	for step := 8; l.heads[hi] < head; step *= 2 {
+		lo, hi = hi, min(hi+step, n-1)
+	}
+	at, _ := slices.BinarySearch(l.heads[lo:hi], head)
+	return lo + at
+}
+
+// last returns the greatest head that is like the others. Pebble shortens the last separator of a table to the next first byte.
+func (l *keyList) last() uint64 { return max(l.heads[max(len(l.heads)-2, 0)], l.heads[0]+1) }
 
 func (l *keyList) tail(i int) []byte {
 	if i == 0 {
