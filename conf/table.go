@@ -104,7 +104,7 @@ func memorySettings() []Setting {
 	return []Setting{
 		{
 			Name: "memory.limit", Group: groupMemory, Unit: "bytes",
-			Doc:   "Soft limit on the memory of the process: it never refuses a command. Caches and memtables take at most half of it and are made smaller where they would take more. The Go runtime gets the rest, and collects garbage harder the nearer it comes to that. `auto`: eight tenths of the machine's memory or of the container's limit, whichever is smaller, unless GOMEMLIMIT is set. `off`: none.",
+			Doc:   "Soft limit on the memory of the process: it never refuses a command. Caches that do not [fit](operations.md#memory) are made smaller. The Go runtime gets the rest, and collects garbage more often as it nears its part. `auto`: eight tenths of the machine's memory or of the container's limit, whichever is smaller, unless GOMEMLIMIT is set. `off`: none.",
 			codec: autoSize(64*mb, 64*tb, func(c *Config) *int64 { return &c.MemoryLimit }).orWord(Off, 0, func(c *Config) *int64 { return &c.MemoryLimit }),
 		}, {
 			Name: "cache.rows", Group: groupMemory, Unit: "bytes",
@@ -112,7 +112,7 @@ func memorySettings() []Setting {
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheRows }),
 		}, {
 			Name: "cache.blocks", Group: groupMemory, Unit: "bytes",
-			Doc:   "Cache of uncompressed blocks of the store. `auto`: as for `cache.rows`.",
+			Doc:   "Memory for the filters and indexes of tables, and for the blocks that scans read. `auto`: as for `cache.rows`.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheBlocks }),
 		},
 	}

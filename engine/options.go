@@ -40,11 +40,11 @@ type Options struct {
 	Durability Durability
 	// RowCacheBytes bounds the row cache; negative turns it off.
 	RowCacheBytes int64
-	// BlockCacheBytes bounds Pebble's cache of uncompressed blocks.
+	// BlockCacheBytes bounds Pebble's cache of uncompressed blocks, together with the filters and indexes of package lookup.
 	BlockCacheBytes int64
 	// MemTableBytes is the size of one memtable; up to three exist at once.
 	MemTableBytes int64
-	// MaxOpenFiles bounds the tables that Pebble keeps open.
+	// MaxOpenFiles bounds the tables that are kept open.
 	MaxOpenFiles int
 	// DiskReserve is the room in bytes below which writes that grow the store are refused; writes that free room may use
 	// three quarters of it. Negative turns the check off.
