@@ -21,6 +21,10 @@ type conduct struct {
 	answered   []answered // the last commands, to recognize repeated ones
 	wait       *ring.Wait
 	unfinished Time // since when this node holds an accepted value whose fate it does not know; 0: none
+
+	// The conductor evaluates after each report and each change in gossip, so it keeps the ring of the document.
+	ring   *ring.Ring
+	ringOf *ring.Document
 }
 
 // order is a command and the node that sent it.
@@ -77,7 +81,14 @@ func (m *Machine) evaluate(now Time) {
 		m.obey(now)
 		return
 	}
-	next, wait := ring.Next(m.doc, m.fact)
+	if c.ringOf != m.doc {
+		r, err := m.doc.Ring()
+		if err != nil {
+			return // a document that was decoded or made here has a ring
+		}
+		c.ring, c.ringOf = r, m.doc
+	}
+	next, wait := c.ring.Next(m.doc, m.fact)
 	c.wait = wait
 	switch {
 	case next != nil:

@@ -73,6 +73,11 @@ func Next(d *Document, known func(NodeID) Known) (next *Document, wait *Wait) {
 	if err != nil {
 		return nil, nil // a document that was decoded or made here has a ring
 	}
+	return r.Next(d, known)
+}
+
+// Next is the function Next for a caller that keeps the ring of d, which takes milliseconds to make in a large cluster.
+func (r *Ring) Next(d *Document, known func(NodeID) Known) (next *Document, wait *Wait) {
 	if wait := r.barrier(known); wait != nil {
 		return nil, wait
 	}
