@@ -43,6 +43,15 @@ func (m maintainedNode) Ring() *ring.Ring                { return m.n.ring.Load(
 func (m maintainedNode) IsPrimary(partition int) bool    { return m.n.isPrimary(m.n.firstSlot(partition)) }
 func (m maintainedNode) Reachable(id object.NodeID) bool { return m.n.hears(id) }
 
+func (m maintainedNode) OutOfSync() (partitions []int) {
+	m.n.eachLocked(func(p *partition) {
+		if len(p.core.OutOfSync()) > 0 {
+			partitions = append(partitions, p.number)
+		}
+	})
+	return partitions
+}
+
 func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
 	p := &m.n.partitions[partition]
 	if p.unreadable != nil {

@@ -45,7 +45,7 @@ func (c *catchUp) due(now time.Time, behind []object.NodeID) bool {
 // replicasBehind returns the partitions in which a reachable owner lacks rows that no hint will bring, and these owners. Hints that were kept
 // go first, since they are cheaper than a repair.
 func (r *Repairer) replicasBehind() (partitions []int, nodes []object.NodeID) {
-	for i := range r.o.Node.Ring().Partitions() {
+	for _, i := range r.o.Node.OutOfSync() {
 		r.o.Node.Lock(i, func(p Partition) {
 			behind := slices.DeleteFunc(p.Core().OutOfSync(), func(id object.NodeID) bool {
 				return !r.o.Node.Reachable(id) || slices.Contains(p.Core().Hinted(), id)

@@ -14,6 +14,8 @@ type Node interface {
 	IsPrimary(partition int) bool
 	// Reachable reports whether operations may count on a member.
 	Reachable(id object.NodeID) bool
+	// OutOfSync returns the partitions in which an owner lacks rows of which the node keeps no hints.
+	OutOfSync() []int
 	// Lock calls fn with a partition locked, unless the partition is not served. It returns when the batches that fn has stored are durable.
 	Lock(partition int, fn func(Partition))
 }
