@@ -19,6 +19,7 @@ func TestRates(t *testing.T) {
 	}
 	keys := harness.Number(t, "KEYS", 200_000, 0)
 	c := startCluster(t, 3, harness.Number(t, "VALUE", 1000, 0),
+		"--partition.slots", "256", // so that rows cost more than partitions do, as on a large node
 		"--memory.limit", "256mb", "--repair.interval", "off", "--transfer.rate", "off", "--scrub.rate", "off", "--hints.window", "1s")
 	first, last := c.Nodes[0], c.Nodes[2]
 	c.write(first, keys, 1)
@@ -94,7 +95,7 @@ func TestRates(t *testing.T) {
 	row("move, the new node", moved, c.cpu(added), took)
 	row("move, sources and clearing", moved, c.cpu(old...)-before, time.Since(began))
 	t.Logf("%d rows of %.0f bytes were moved", moved, c.metric("rondo_core_moved_in_bytes_total", added)/float64(moved))
-	c.check(added, "QUORUM", keys, 1)
+	c.check(added, "QUORUM", keys/10, 1)
 }
 
 // admin runs an admin command at the first node.

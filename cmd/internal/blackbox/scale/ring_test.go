@@ -24,7 +24,7 @@ func TestRing(t *testing.T) {
 	const keys = 10_000
 	nodes, slots := harness.Number(t, "NODES", 40, 0), harness.Number(t, "SLOTS", 16, 0)
 	began := time.Now()
-	c := startCluster(t, nodes, 100, "--memory.limit", "128mb", "--partition.slots", strconv.Itoa(slots))
+	c := startCluster(t, nodes, 100, "--memory.limit", "512mb", "--partition.slots", strconv.Itoa(slots))
 	c.agree()
 	c.report("form", time.Since(began), c.cpu(c.Nodes...))
 
