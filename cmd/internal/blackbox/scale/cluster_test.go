@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	lookEvery = 50 * time.Millisecond
+	// lookEvery is long, because /admin/ring asks all other nodes.
+	lookEvery = 250 * time.Millisecond
 	// patience is how long a test waits for any one thing before it fails.
 	patience = 3 * time.Minute
 )
@@ -31,7 +32,9 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, nodes, valueBytes int, flags ...string) *cluster {
-	c := &cluster{t: t, options: harness.Options{Flags: flags}, valueBytes: valueBytes}
+	// The nodes share one machine. With several threads each, they spend much of it looking for work.
+	options := harness.Options{Flags: flags, Env: []string{"GOMAXPROCS=1"}}
+	c := &cluster{t: t, options: options, valueBytes: valueBytes}
 	c.Ring = harness.StartRing(t, nodes, c.options)
 	return c
 }
@@ -74,8 +77,7 @@ func (c *cluster) each(n *harness.Node, first []string, keys int, command func(k
 		}
 	}
 	for from := 0; from < keys; from += pipeline {
-		var failure string
-		c.await("replies", func() string {
+		c.await("replies", func() (failure string) {
 			var out []byte
 			var wanted []string
 			for key := from; key < min(from+pipeline, keys); key++ {
@@ -83,7 +85,6 @@ func (c *cluster) each(n *harness.Node, first []string, keys int, command func(k
 				out, wanted = harness.AppendCommand(out, args...), append(wanted, want)
 			}
 			c.must(conn.Send(out))
-			failure = ""
 			for i, want := range wanted {
 				reply, err := conn.Receive()
 				c.must(err)
@@ -126,10 +127,12 @@ type view struct {
 	Hash    string
 	Stage   string
 	Cleared bool
-	Members []struct {
-		Client string
-		Alive  bool
-	}
+	Members []member
+}
+
+type member struct {
+	Client string
+	Alive  bool
 }
 
 // awaitView waits until the view of each node in turn is as wanted, and returns the last node's view.
@@ -151,20 +154,12 @@ func (c *cluster) awaitView(what string, nodes []*harness.Node, wanted func(*vie
 	return v
 }
 
-// dead returns the client addresses of the members that are not alive.
-func (v *view) dead() (addrs []string) {
-	for _, m := range v.Members {
-		if !m.Alive {
-			addrs = append(addrs, m.Client)
-		}
-	}
-	return addrs
-}
-
 // agree waits until all nodes have the same stable ring, whose members are exactly these nodes, all of them alive.
 func (c *cluster) agree() {
 	c.t.Helper()
-	whole := func(v *view) bool { return v.Stage == "stable" && len(v.Members) == len(c.Nodes) && len(v.dead()) == 0 }
+	whole := func(v *view) bool {
+		return v.Stage == "stable" && len(v.Members) == len(c.Nodes) && !slices.ContainsFunc(v.Members, func(m member) bool { return !m.Alive })
+	}
 	first := c.awaitView("a whole ring", c.Nodes[:1], whole)
 	for _, m := range first.Members {
 		if !slices.ContainsFunc(c.Nodes, func(n *harness.Node) bool { return n.Clients == m.Client }) {

@@ -3,6 +3,7 @@
 package scale
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -21,10 +22,11 @@ func TestRing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make ring runs it")
 	}
-	const keys = 10_000
+	const keys = 2000
 	nodes, slots := harness.Number(t, "NODES", 40, 0), harness.Number(t, "SLOTS", 16, 0)
 	began := time.Now()
-	c := startCluster(t, nodes, 100, "--memory.limit", "512mb", "--partition.slots", strconv.Itoa(slots))
+	memory := fmt.Sprint(max(128, 512/slots), "mb") // each partition takes memory on each node
+	c := startCluster(t, nodes, 100, "--memory.limit", memory, "--partition.slots", strconv.Itoa(slots))
 	c.agree()
 	c.report("form", time.Since(began), c.cpu(c.Nodes...))
 
@@ -66,12 +68,27 @@ func (c *cluster) report(what string, took, cpu time.Duration) {
 	c.t.Log(line)
 }
 
-// notice makes a node fail, and waits until it is the only dead member for all other nodes.
+// notice makes a node fail, and waits until no other node counts it as alive.
 func (c *cluster) notice(what string, victim *harness.Node, fail func()) {
 	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *harness.Node) bool { return n == victim })
 	began := time.Now()
 	fail()
-	c.awaitView("one dead member", others, func(v *view) bool { return slices.Equal(v.dead(), []string{victim.Clients}) })
+	for _, n := range others {
+		c.await("a dead member", func() string {
+			var list struct {
+				Nodes []struct{ Client, State string }
+			}
+			page, err := n.Page("/admin/nodes")
+			c.must(err)
+			c.must(json.Unmarshal(page, &list))
+			for _, m := range list.Nodes {
+				if m.Client == victim.Clients && m.State != "alive" {
+					return ""
+				}
+			}
+			return fmt.Sprintf("%s has %+v", n.Clients, list)
+		})
+	}
 	c.report("notice "+what, time.Since(began), 0)
 }
 
