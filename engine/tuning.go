@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -18,10 +19,14 @@ func mostCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
 
 // Tuning: every figure is argued in docs/design/storage.md.
 const (
-	bloomBitsAKey  = 10
+	// leastSaving is the percentage by which a block must shrink to be stored compressed. Unpacking it is a sixth of a read.
+	leastSaving    = 25
 	blockSize      = 4 << 10
 	indexBlockSize = 64 << 10
 	memTables      = 3 // one filling, one flushing, one ready; beyond that writes wait
+	// usualMemTables is for how many memtables the block cache gets more room: Pebble takes their size from it. More room would fill
+	// with blocks, and C's allocator keeps the memory of blocks that are evicted for a memtable.
+	usualMemTables = 2
 	l0Compaction   = 8 // sublevels
 	l0Stop         = 36
 	levelBase      = 24 // write buffers
@@ -31,6 +36,9 @@ const (
 	// memtable of an idle node would never fill.
 	dropDelay = time.Second
 )
+
+// olderFilter reads the filters of tables that older builds have written.
+const olderFilter = bloom.FilterPolicy(10)
 
 // bufferBytes returns the size of the write buffer. About two fifths of it go into tables at once at most, which fit in a memtable.
 func bufferBytes(memTable int64) int64 { return memTable * 7 / 4 }
@@ -55,7 +63,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		BytesPerSync:                1 << 20,
 		FlushSplitBytes:             tableL0,
 		FlushDelayDeleteRange:       dropDelay,
-		CacheSize:                   s.opts.BlockCacheBytes + memTables*s.opts.MemTableBytes, // includes Pebble's memtables
+		CacheSize:                   s.opts.BlockCacheBytes + usualMemTables*s.opts.MemTableBytes,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, mostCompactions() },
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
@@ -67,6 +75,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 			},
 		},
 	}
+	o.Filters = map[string]pebble.FilterPolicy{lookup.Filter{}.Name(): lookup.Filter{}, olderFilter.Name(): olderFilter}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
 	o.Experimental.SpanPolicyFunc = endTableWithData
 	size := int64(tableL0)
@@ -74,7 +83,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		l := &o.Levels[i]
 		l.BlockSize = blockSize
 		l.IndexBlockSize = indexBlockSize
-		l.FilterPolicy = bloom.FilterPolicy(bloomBitsAKey)
+		l.FilterPolicy = lookup.Filter{}
 		o.TargetFileSizes[i] = size
 		size = min(2*size, tableMax)
 		l.Compression = levelCompression(i, len(o.Levels))
@@ -93,13 +102,15 @@ func endTableWithData(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
 // levelCompression returns the compression of a level. Level 0 is small and lasts for seconds under load, so it has none. Rows in the
 // levels below it are rewritten soon, so these use the fastest one. Nine tenths of the data are at the bottom, where zstd pays off.
 func levelCompression(level, levels int) func() *sstable.CompressionProfile {
-	if level == 0 {
-		return func() *sstable.CompressionProfile { return sstable.NoCompression }
+	profile := *sstable.FastestCompression
+	switch level {
+	case 0:
+		profile = *sstable.NoCompression
+	case levels - 1:
+		profile = *sstable.BalancedCompression
 	}
-	if level < levels-1 {
-		return func() *sstable.CompressionProfile { return sstable.FastestCompression }
-	}
-	return func() *sstable.CompressionProfile { return sstable.BalancedCompression }
+	profile.MinReductionPercent = leastSaving
+	return func() *sstable.CompressionProfile { return &profile }
 }
 
 // pebbleLog forwards Pebble's log lines. Pebble calls Fatalf, which ends the process, when it cannot trust its state any more,

@@ -10,7 +10,6 @@ import (
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
@@ -18,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/offheap"
+	"github.com/rondokv/rondo/engine/prefetch"
 )
 
 // file is an open table file, with all that is needed to find the block of a key.
@@ -30,9 +30,10 @@ type file struct {
 
 	filter       []byte // in filterMemory; nil: none is loaded
 	filterMemory []uint64
-	separators   keyList    // for each block, a key that is not below its rows, and is below the next block's keys unless the two share one
-	offsets      []uint32   // of each block, and of the end of the last one
-	deletions    []deletion // ascending, without overlap
+	otherPolicy  pebble.FilterPolicy // reads the filter; nil if that is a Filter
+	separators   keyList             // for each block, a key that is not below its rows, and is below the next block's keys unless the two share one
+	offsets      []uint32            // of each block, and of the end of the last one
+	deletions    []deletion          // ascending, without overlap
 }
 
 // deletion hides the rows of [lo, hi) in older tables, and in this table if they have a lower sequence number.
@@ -79,7 +80,7 @@ func (t *file) load(o sstable.ReaderOptions, filtered bool) error {
 		return errLayout
 	}
 	if filtered {
-		err = t.loadFilter(layout)
+		err = t.loadFilter(layout, o.Filters)
 	}
 	return errors.Join(err, t.loadIndex(layout), t.loadDeletions())
 }
@@ -109,20 +110,23 @@ func (t *file) loadIndex(layout *sstable.Layout) error {
 	return nil
 }
 
-// filterPolicy reads filters with any number of bits for a key.
-const filterPolicy = bloom.FilterPolicy(0)
-
-func (t *file) loadFilter(layout *sstable.Layout) error {
-	h, ok := layout.FilterByName("fullfilter." + filterPolicy.Name())
-	if !ok {
-		return nil
+func (t *file) loadFilter(layout *sstable.Layout, policies map[string]pebble.FilterPolicy) error {
+	for name, policy := range policies {
+		h, ok := layout.FilterByName("fullfilter." + name)
+		if !ok {
+			continue
+		}
+		return t.withBlock(h, func(data []byte) error {
+			if policy != (Filter{}) || len(data) < lineBytes {
+				t.otherPolicy = policy
+			}
+			t.filterMemory = offheap.Words(len(data)/8 + 1)
+			t.filter = unsafe.Slice((*byte)(unsafe.Pointer(&t.filterMemory[0])), len(data))
+			copy(t.filter, data)
+			return nil
+		})
 	}
-	return t.withBlock(h, func(data []byte) error {
-		t.filterMemory = offheap.Words(len(data)/8 + 1)
-		t.filter = unsafe.Slice((*byte)(unsafe.Pointer(&t.filterMemory[0])), len(data))
-		copy(t.filter, data)
-		return nil
-	})
+	return nil
 }
 
 func (t *file) loadDeletions() error {
@@ -162,12 +166,35 @@ func (t *file) size() int64 {
 	return int64(n)
 }
 
+// prefetchFilter prefetches the part of the filter that a key needs.
+func (t *file) prefetchFilter(k wanted) {
+	if t.filter != nil && t.otherPolicy == nil {
+		prefetch.At(lineOf(t.filter, k.hash), lineBytes)
+	}
+}
+
+func (t *file) mayHave(k wanted) bool {
+	if t.otherPolicy != nil {
+		return t.otherPolicy.MayContain(pebble.TableFilter, t.filter, k.whole)
+	}
+	return t.filter == nil || lineHas(t.filter, k.hash)
+}
+
+// prefetchIndex prefetches the part of the index in which a key is most likely.
+func (t *file) prefetchIndex(k wanted) {
+	if len(t.separators.heads) > 0 {
+		at := max(t.separators.guess(k.head)-nearGuess, 0)
+		prefetch.At(&t.separators.heads[at], 2*nearGuess*8)
+		prefetch.At(&t.offsets[at], 2*nearGuess*4)
+	}
+}
+
 // locate returns the block that has the newest version of a key, if the table may have the key.
-func (t *file) locate(k searchKey) (h block.Handle, may bool) {
-	if t.filter != nil && !filterPolicy.MayContain(pebble.TableFilter, t.filter, k.whole) {
+func (t *file) locate(k wanted) (h block.Handle, may bool) {
+	if !t.mayHave(k) {
 		return h, false
 	}
-	at := t.separators.seek(k)
+	at := t.separators.seek(k.searchKey)
 	if at+1 >= len(t.offsets) {
 		return h, false
 	}

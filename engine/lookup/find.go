@@ -29,22 +29,23 @@ func (t *Tables) Find(dst, key []byte) (row []byte, answer Answer) {
 	r := t.readers.Get().(*blockReader)
 	defer t.readers.Put(r)
 
-	k, answer := newSearchKey(key), Absent
-	v.files(k, func(f *file) (older bool) {
+	k := newWanted(key)
+	for _, f := range v.appendFiles(make([]*file, 0, usualRuns), k) {
 		if f == nil {
-			answer = Unknown
-			return false
+			return nil, Unknown
 		}
 		newest, has := t.newest(r, f, k)
 		seq, deleted := f.deletedAt(key)
-		if has && (newest.answer == Unknown || !deleted || newest.seq >= seq) {
-			if answer = newest.answer; answer == Found {
-				row = append(dst, newest.row...)
-			}
+		switch {
+		case has && newest.answer == Unknown:
+			return nil, Unknown
+		case has && newest.answer == Found && (!deleted || newest.seq >= seq):
+			return append(dst, newest.row...), Found
+		case has || deleted:
+			return nil, Absent
 		}
-		return !has && !deleted
-	})
-	return row, answer
+	}
+	return nil, Absent
 }
 
 // enter returns the view with its lock shared, or nil if there is none.
@@ -57,7 +58,7 @@ func (t *Tables) enter() *view {
 }
 
 // newest returns the newest version of a key in a file.
-func (t *Tables) newest(r *blockReader, f *file, k searchKey) (v version, has bool) {
+func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool) {
 	h, may := f.locate(k)
 	if !may {
 		return v, false
@@ -98,19 +99,22 @@ func (t *Tables) ReadAhead(key []byte) {
 		return
 	}
 	defer v.readers.RUnlock()
-	k := newSearchKey(key)
-	v.files(k, func(f *file) (older bool) {
+	k := newWanted(key)
+	for _, f := range v.appendFiles(make([]*file, 0, usualRuns), k) {
 		if f == nil {
-			return false
+			return
 		}
-		h, may := f.locate(k)
-		if may && h.Length <= largestBlock {
-			r := t.readers.Get().(*blockReader)
-			if !t.readCached(r, f, h) {
-				_ = f.disk.Prefetch(int64(h.Offset), int64(h.Length+block.TrailerLen)) // Find will meet an error again
-			}
-			t.readers.Put(r)
+		if h, may := f.locate(k); may {
+			t.readAhead(f, h)
+			return
 		}
-		return !may
-	})
+	}
+}
+
+func (t *Tables) readAhead(f *file, h block.Handle) {
+	r := t.readers.Get().(*blockReader)
+	defer t.readers.Put(r)
+	if h.Length <= largestBlock && !t.readCached(r, f, h) {
+		_ = f.disk.Prefetch(int64(h.Offset), int64(h.Length+block.TrailerLen)) // Find will meet an error again
+	}
 }

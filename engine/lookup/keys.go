@@ -69,7 +69,7 @@ func (l *keyList) seekHead(head uint64) int {
 	if head > l.heads[n-1] {
 		return n
 	}
-	hi := int(min(float64(head-l.heads[0])/float64(l.last()-l.heads[0]), 1) * float64(n-1))
+	hi := l.guess(head)
 	lo := hi
 	for step := 8; l.heads[lo] >= head; step *= 2 {
 		lo, hi = max(lo-step, 0), lo
@@ -81,8 +81,15 @@ func (l *keyList) seekHead(head uint64) int {
 	return lo + at
 }
 
-// last returns the greatest head that is like the others. Pebble shortens the last separator of a table to the next first byte.
-func (l *keyList) last() uint64 { return max(l.heads[max(len(l.heads)-2, 0)], l.heads[0]+1) }
+// nearGuess is how many places a guess is usually off at most.
+const nearGuess = 16
+
+// guess returns about where a head belongs. It ignores the last key, which Pebble shortens to a single byte. REQUIRES: the list is not empty.
+func (l *keyList) guess(head uint64) int {
+	first, last := l.heads[0], max(len(l.heads)-2, 0)
+	part := float64(max(head, first)-first) / (float64(l.heads[last]-first) + 1)
+	return int(min(part, 1) * float64(last))
+}
 
 func (l *keyList) tail(i int) []byte {
 	if i == 0 {

@@ -81,7 +81,7 @@ func newTree(t *testing.T, maxBytes int64, maxFiles int) *tree {
 	}
 	for i := range o.Levels {
 		l := &o.Levels[i]
-		l.BlockSize, l.IndexBlockSize, l.FilterPolicy, o.TargetFileSizes[i] = 256, 256, bloom.FilterPolicy(10), 8<<10
+		l.BlockSize, l.IndexBlockSize, l.FilterPolicy, o.TargetFileSizes[i] = 256, 256, []pebble.FilterPolicy{Filter{}, bloom.FilterPolicy(10)}[i%2], 8<<10
 		l.Compression = func() *sstable.CompressionProfile {
 			return []*sstable.CompressionProfile{sstable.NoCompression, sstable.ZstdCompression, sstable.FastestCompression}[i%3]
 		}

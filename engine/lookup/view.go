@@ -82,11 +82,33 @@ func (r run) overlaps(t table) bool {
 	return at < len(r) && r[at].lo.before(t.hi)
 }
 
-// files yields the files of the tables whose range has k, the newest first. A file that is not loaded is nil.
-func (v *view) files(k searchKey, yield func(*file) bool) {
+// wanted is a key that is looked for.
+type wanted struct {
+	searchKey
+	hash uint64 // for a Filter
+}
+
+func newWanted(key []byte) wanted { return wanted{newSearchKey(key), filterHash(key)} }
+
+// usualRuns is how many runs a tree has at most while compactions keep up.
+const usualRuns = 16
+
+// appendFiles appends the files of the tables whose range has k, the newest first. It ends with nil at a file that is not loaded. It prefetches
+// all filters, and the index of the oldest file, which most likely has the key.
+func (v *view) appendFiles(files []*file, k wanted) []*file {
 	for _, r := range v.runs {
-		if at := r.seek(k); at < len(r) && !k.before(r[at].lo) && !yield(r[at].loaded.Load()) {
-			return
+		at := r.seek(k.searchKey)
+		if at == len(r) || k.before(r[at].lo) {
+			continue
 		}
+		f := r[at].loaded.Load()
+		if files = append(files, f); f == nil {
+			return files
+		}
+		f.prefetchFilter(k)
 	}
+	if len(files) > 0 {
+		files[len(files)-1].prefetchIndex(k)
+	}
+	return files
 }

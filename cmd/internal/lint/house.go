@@ -25,7 +25,7 @@ func Rondo() Rules {
 
 			"engine":            {"engine/logfs", "engine/lookup", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
 			"engine/pace":       {},
-			"engine/lookup":     {"engine/offheap"},
+			"engine/lookup":     {"engine/offheap", "engine/prefetch"},
 			"engine/logfs":      {"engine/pace", "engine/sys"},
 			"engine/verify":     {"engine/object"},
 			"engine/sys":        {},
@@ -144,6 +144,7 @@ func Rondo() Rules {
 			"github.com/HdrHistogram":             {"bench", "bench/load", "bench/raw", "cmd/internal/blackbox/..."},
 			"github.com/prometheus/client_golang": {"server", "cmd/internal/node"},
 			"github.com/prometheus/client_model":  {"server"},
+			"github.com/cespare/xxhash":           {"engine/lookup"},
 			"github.com/dchest/siphash":           {"engine/object", "cluster/merkle"},
 			"github.com/zeebo/xxh3":               {"server/command"},
 			"github.com/klauspost/compress":       {"cluster/wire", "cluster/peer"},
