@@ -28,10 +28,10 @@ func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) {
 	}
 }
 
-// Prefetch brings the partitions and the rows of upcoming keys into the processor's caches, and empties u. Their operations would each
+// Prefetch brings the partitions and the rows of upcoming keys into the processor's caches, and empties u. An operation would
 // wait for memory five times, one after the other.
 func (n *Node) Prefetch(u *Upcoming) {
-	if u.n > 1 {
+	if u.n > 0 {
 		for i, slot := range u.slots[:u.n] {
 			prefetch.At(n.partitionOf(slot), prefetch.Line)
 			u.rows[i] = object.AppendRowKey(u.rows[i][:0], n.secret, slot, u.refs[i], nil)

@@ -5,12 +5,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// leastPrefetched is from how many commands on it pays to prefetch their keys.
-const leastPrefetched = 4
-
 // prefetch tells the node the keys of the first commands of a batch, and returns how many commands it has looked at.
 func (s *session) prefetch(cmds [][][]byte) int {
-	if len(cmds) < leastPrefetched || !s.login.Authenticated() || s.mode != clusterMode && !s.ring.Standalone() { // then other nodes may have the keys
+	if !s.login.Authenticated() || s.mode != clusterMode && !s.ring.Standalone() { // then other nodes may have the keys
 		return len(cmds)
 	}
 	u, ok := s.srv.upcoming.Get().(*cluster.Upcoming)
