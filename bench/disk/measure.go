@@ -7,18 +7,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
-	"time"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
-	"github.com/rondokv/rondo/bench/raw"
 )
-
-// progressEvery is how often a long turn reports how far it is.
-const progressEvery = 20 * time.Second
 
 // Check returns an error if the run cannot start: an option is wrong, a program is missing, or the disk has too little space.
 func (o Options) Check() error {
@@ -96,138 +87,40 @@ func (r round) run(ctx context.Context, results []Result, servers []Server) (err
 		servers[i].Version = hosts[i].Version()
 	}
 	for j, result := range results {
-		for _, i := range bench.Turns(len(hosts), r.number) {
-			t := turn{round: r, host: &hosts[i], cell: result.Cell, seed: uint64(r.number)<<32 | uint64(j)}
-			s, err := t.take(ctx)
-			if err != nil {
-				return fmt.Errorf("%s: %s: %w", t.host.Name(), t.cell.name(), errors.Join(err, t.host.Failure()))
-			}
-			t.logf("%s", s)
-			result.Samples[i] = append(result.Samples[i], s)
+		meters := make([]*cellMeter, len(hosts))
+		for i := range hosts {
+			meters[i] = newCellMeter(r, &hosts[i], result.Cell, uint64(r.number)<<32|uint64(j))
+		}
+		if err := r.takeTurns(ctx, result.Cell, meters); err != nil {
+			return err
+		}
+		for i, m := range meters {
+			m.logf("%s", m.sample)
+			result.Samples[i] = append(result.Samples[i], m.sample)
 		}
 	}
 	return nil
 }
 
-// turn is one server in one cell of a round.
-type turn struct {
-	round
-	host *bench.Host
-	cell Cell
-	seed uint64
-}
+// turnsOfACell is into how many turns each server's requests are cut. The speed of a shared machine changes within a minute, and short turns
+// let that affect both servers alike.
+const turnsOfACell = 20
 
-func (t turn) logf(format string, args ...any) {
-	t.o.logf("%s %d/%d  %-7s  %-14s  %s", t.o.Run, t.number+1, t.o.rounds(), t.host.Name(), t.cell.name(), fmt.Sprintf(format, args...))
-}
-
-// take lets the server run, measures it, and pauses it again.
-func (t turn) take(ctx context.Context) (s Sample, err error) {
-	if !t.cell.Cold {
-		if err := cacheFiles(t.host.DataDir()); err != nil {
-			return s, err
+// takeTurns lets the servers run a cell in turns.
+func (r round) takeTurns(ctx context.Context, c Cell, meters []*cellMeter) error {
+	turns := min(turnsOfACell, max(c.Operations/int64(c.Pipeline*r.o.Clients), 1))
+	if len(meters) == 1 || c.Rate > 0 || r.profiles() {
+		turns = 1
+	}
+	for turn := range turns {
+		for _, i := range bench.Turns(len(meters), r.number+int(turn)) {
+			m := meters[i]
+			if err := m.takeTurn(ctx, c.Operations*(turn+1)/turns); err != nil {
+				return fmt.Errorf("%s: %s: %w", m.host.Name(), c.name(), errors.Join(err, m.host.Failure()))
+			}
 		}
 	}
-	if err := t.host.Thaw(); err != nil {
-		return s, err
-	}
-	work := func() error {
-		s, err = t.measure(ctx)
-		return err
-	}
-	if t.cell.Cold {
-		warm := work
-		work = func() error { return whileCold(t.host.DataDir(), warm) }
-	}
-	if t.o.Profile != "" && t.number == t.o.rounds()-1 {
-		file := fmt.Sprintf("%s-%s.pprof", t.o.Run, strings.ReplaceAll(t.cell.name(), "/", "-"))
-		err = t.host.Profile(filepath.Join(t.o.Profile, file), work)
-	} else {
-		err = work()
-	}
-	if err = cmp.Or(err, t.host.Freeze()); err != nil {
-		return s, err
-	}
-	s.Disk, err = dataSize(t.host.DataDir())
-	return s, err
+	return nil
 }
 
-// measure sends the requests and waits until the server is idle. Reads wait too, because they may start compactions.
-func (t turn) measure(ctx context.Context) (Sample, error) {
-	pid := t.host.PID()
-	client, err := raw.Dial([]string{t.host.Addr()}, t.o.Clients)
-	if err != nil {
-		return Sample{}, err
-	}
-	defer client.Close()
-	before, err := readMeter(pid)
-	if err != nil {
-		return Sample{}, err
-	}
-	res, err := client.Send(ctx, t.load())
-	if err != nil {
-		return Sample{}, err
-	}
-	own := proc.OwnCPU() - before.own
-	deferred, busy, err := t.settle(ctx)
-	if err != nil {
-		return Sample{}, err
-	}
-	after, err := readMeter(pid)
-	perOp := func(d time.Duration) float64 { return d.Seconds() * 1e6 / float64(res.Done) }
-	return Sample{
-		CPU: perOp(after.cpu - before.cpu), Deferred: perOp(deferred), ClientCPU: perOp(own), Busy: busy,
-		Throughput: float64(res.Done) / res.Elapsed.Seconds(), Latency: load.Summarize(res.Hist),
-		RSS: after.RSS, PeakRSS: after.PeakRSS, Read: after.Read - before.Read, Written: after.Written - before.Written,
-	}, err
-}
-
-// settle is bench.Settle with a line of progress when the wait is long.
-func (t turn) settle(ctx context.Context) (used time.Duration, busy bool, err error) {
-	first, rest := t.o.Idle, t.o.Idle
-	first.Limit = min(first.Limit, first.For+progressEvery)
-	rest.Limit -= first.Limit
-	used, busy, err = bench.Settle(ctx, t.host.PID(), first)
-	if err != nil || !busy || rest.Limit == 0 {
-		return used, busy, err
-	}
-	t.logf("waiting up to %s more for the server to be idle", rest.Limit)
-	more, busy, err := bench.Settle(ctx, t.host.PID(), rest)
-	return used + more, busy, err
-}
-
-func (t turn) load() raw.Load {
-	requests := &reporting{requests: newRequests(t.cell, t.seed), turn: t, last: time.Now()}
-	l := raw.Load{Requests: []raw.Requests{requests}, Pipeline: t.cell.Pipeline, Count: t.cell.Operations}
-	if t.cell.Rate > 0 {
-		l.Interval = time.Second / time.Duration(t.cell.Rate)
-	}
-	return l
-}
-
-// reporting are requests that log their progress.
-type reporting struct {
-	*requests
-	turn turn
-	last time.Time
-}
-
-func (r *reporting) Append(dst []byte) ([]byte, int64) {
-	if r.sent%1024 == 0 && time.Since(r.last) > progressEvery {
-		r.last = time.Now()
-		r.turn.logf("%d of %d requests", r.sent, r.cell.Operations)
-	}
-	return r.requests.Append(dst)
-}
-
-// meter is what a server, and this process, have used so far.
-type meter struct {
-	proc.Usage
-	cpu, own time.Duration
-}
-
-func readMeter(pid int) (meter, error) {
-	cpu, cerr := proc.CPU(pid)
-	usage, uerr := proc.UsageOf(pid)
-	return meter{Usage: usage, cpu: cpu.Total, own: proc.OwnCPU()}, cmp.Or(cerr, uerr)
-}
+func (r round) profiles() bool { return r.o.Profile != "" && r.number == r.o.rounds()-1 }

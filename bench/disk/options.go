@@ -40,7 +40,7 @@ const (
 	baseMemory      = 400 * mb
 	baseKeys        = 6_000_000
 	baseGets        = 250_000
-	baseSets        = 500_000
+	baseSets        = 1_000_000 // the two cells together fill level 0 of both servers at least once
 	baseCache       = 240 * mb
 	baseWriteBuffer = 64 * mb // the default of Kvrocks
 )
@@ -52,7 +52,7 @@ type Options struct {
 	Kvrocks string   // program; empty = not measured
 	Set     []string // further settings of Rondo, as name=value
 
-	Memory             int64 // memory.limit of Rondo
+	Memory             int64 // for which both servers are sized; see limit
 	KvrocksCache       int64 // block cache; scaled
 	KvrocksWriteBuffer int64 // one of its write buffers; scaled
 
@@ -131,10 +131,19 @@ func (o Options) Validate() error {
 	return load.Expect(len(o.plan()) > 0, "only", o.Only, fmt.Sprintf("words of a cell of the run %s, such as %s", o.Run, o.dataSets()[0].Cells[1].name()))
 }
 
+// limit returns Rondo's memory.limit. Base and Cold compare at the same resident memory. There the limit is higher than Memory, because it has
+// room for scans and large commands, which these runs lack.
+func (o Options) limit() int64 {
+	if o.Run == Base || o.Run == Cold {
+		return o.Memory * 8 / 5
+	}
+	return o.Memory
+}
+
 // servers returns Rondo before Kvrocks. REQUIRES: o is scaled.
 func (o Options) servers() (all []bench.Server) {
 	if o.Rondo != "" {
-		args := []string{"--memory.limit=" + strconv.FormatInt(o.Memory, 10)}
+		args := []string{"--memory.limit=" + strconv.FormatInt(o.limit(), 10)}
 		for _, setting := range o.Set {
 			args = append(args, "--"+setting)
 		}

@@ -108,8 +108,7 @@ func (r Report) Markdown() string {
 		fmt.Fprintf(&b, "%s %s: %s.\n", s.Name, s.Version, s.Settings)
 	}
 	if d := r.Results[0].Data; r.Run != Matrix {
-		fmt.Fprintf(&b, "The data is %d keys with values of %d bytes: %d MB, or %.1f times the memory limit.\n",
-			d.Keys, d.ValueSize, d.bytes()/mb, float64(d.bytes())/float64(r.Memory))
+		fmt.Fprintf(&b, "The data is %d keys with values of %d bytes. Keys and values take %d MB.\n", d.Keys, d.ValueSize, d.bytes()/mb)
 	}
 	if len(r.Servers) > 1 {
 		b.WriteString("Each cell with two figures shows Rondo first, then Kvrocks.\n")

@@ -27,7 +27,7 @@ func TestMarkdown(t *testing.T) {
 	r.Results = []Result{{o.plan()[0].Cells[1], [][]Sample{ours, theirs}}}
 	text := r.Markdown() + r.RoundsMarkdown()
 	for _, want := range []string{
-		"663 MB, or 1.7 times the memory limit",
+		"Keys and values take 663 MB",
 		// The median of the ratios, not the ratio of the medians.
 		"| GET P=1 | 250000 | 20.0, 20.0 | 0.50x (0.45-1.25) | 50.0, 50.0 | 5.00, 5.00 | 100, 110 | 200, 220 | 300, 330 | 400, 440 |\n",
 		"| GET P=1 | 10.0, 20.0 | 40.0, 20.0 | 20.0, 50.0 |\n",
