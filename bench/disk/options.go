@@ -40,7 +40,7 @@ const (
 	baseMemory      = 400 * mb
 	baseKeys        = 6_000_000
 	baseGets        = 250_000
-	baseSets        = 1_000_000 // the two cells together fill level 0 of both servers at least once
+	baseSets        = 4_000_000 // fills level 0 of both servers at least once, so that each cell has its share of compactions
 	baseCache       = 240 * mb
 	baseWriteBuffer = 64 * mb // the default of Kvrocks
 )
@@ -83,7 +83,7 @@ func DefaultOptions() Options {
 		Run: Base, Memory: baseMemory, Rounds: 5, Clients: 50,
 		Multiples: []int{3, 10}, ValueSizes: []int{smallValue, 1 << 10, 10 << 10}, Distributions: []load.Distribution{load.Uniform, load.Zipfian},
 		Rate: 10_000, LatencyTime: time.Minute, LatencyMultiple: 10,
-		Idle: bench.Quiet{For: 2 * time.Second, Limit: 5 * time.Minute},
+		Idle: bench.Quiet{For: 5 * time.Second, Limit: 5 * time.Minute}, // Rondo flushes after 3 to 4 idle seconds
 	}
 }
 

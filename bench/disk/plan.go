@@ -121,14 +121,13 @@ func (o Options) fullLoad(d Data, distributions ...load.Distribution) dataSet {
 	return dataSet{cells}
 }
 
-// cellOperations is Gets or Sets, and twice as many with a pipeline. Larger values get fewer operations, by the square root of their
+// cellOperations is Sets, or Gets and twice as many with a pipeline. Larger values get fewer operations, by the square root of their
 // size: the same count would write gigabytes, and the same bytes would take too short a time to measure.
 func (o Options) cellOperations(c Cell) int64 {
 	count := o.Gets
 	if c.Command == Set {
 		count = o.Sets
-	}
-	if c.Pipeline > 1 {
+	} else if c.Pipeline > 1 {
 		count *= 2
 	}
 	return max(int64(float64(count)/math.Sqrt(float64(max(c.ValueSize, smallValue))/smallValue)), 1)

@@ -15,10 +15,10 @@ func TestPlan(t *testing.T) {
 		only   string
 		want   string // name=operations of each cell
 	}{
-		{Base, 400, "", "load=6000000 uniform/get/1=250000 uniform/set/1=1000000 uniform/get/16=500000 uniform/set/16=2000000"},
-		{Base, 100, "set/1 16/GET", "load=1500000 uniform/set/1=250000 uniform/get/16=125000"},
+		{Base, 400, "", "load=6000000 uniform/get/1=250000 uniform/set/1=4000000 uniform/get/16=500000 uniform/set/16=4000000"},
+		{Base, 100, "set/1 16/GET", "load=1500000 uniform/set/1=1000000 uniform/get/16=125000"},
 		{Cold, 400, "load", "load=6000000"},
-		{Matrix, 400, "10kb/zipfian/set/16", "3x/10kb/load=122688 3x/10kb/zipfian/set/16=197642 10x/10kb/load=408960 10x/10kb/zipfian/set/16=197642"},
+		{Matrix, 400, "10kb/zipfian/set/16", "3x/10kb/load=122688 3x/10kb/zipfian/set/16=395284 10x/10kb/load=408960 10x/10kb/zipfian/set/16=395284"},
 		{Latency, 116, "", "10x/100b/load=10485760 10x/100b/uniform/mix/1=600000"},
 	} {
 		o := DefaultOptions()

@@ -61,7 +61,7 @@ shrink with --memory.`,
 	f.IntVar(&o.Clients, "clients", o.Clients, "connections")
 	f.Int64Var(&o.Keys, "keys", 0, "keys of base and cold (default 6000000, scaled)")
 	f.Int64Var(&o.Gets, "gets", 0, "operations of a GET cell; twice as many with a pipeline, fewer with larger values (default 250000, scaled)")
-	f.Int64Var(&o.Sets, "sets", 0, "operations of a SET cell; twice as many with a pipeline, fewer with larger values (default 1000000, scaled)")
+	f.Int64Var(&o.Sets, "sets", 0, "operations of a SET cell; fewer with larger values (default 4000000, scaled)")
 	f.IntSliceVar(&o.Multiples, "multiples", o.Multiples, "matrix: sizes of the data, as multiples of --memory")
 	f.IntSliceVar(&o.ValueSizes, "value-sizes", o.ValueSizes, "matrix: bytes of a value")
 	f.StringSliceVar(&b.distributions, "distributions", []string{string(load.Uniform), string(load.Zipfian)}, "matrix: how keys are chosen")
