@@ -90,8 +90,8 @@ func (t *Tables) replaceLocked(v *view, entries map[uint64]*entry) {
 // Load brings the tables of the view into memory as far as the limits allow, the newest first. It calls yield before each table, and stops
 // when that returns false. REQUIRES: one call at a time.
 //
-// Filters take twice the memory of indexes, and at the bottom of the tree they help only with absent keys. So they are left out there once half
-// of the memory is used.
+// Filters take twice the memory of indexes, and at the bottom of the tree they help only with absent keys. So they are left out there once a
+// quarter of the memory is used.
 func (t *Tables) Load(yield func() bool) {
 	v := t.view.Load()
 	if v == nil {
@@ -99,40 +99,45 @@ func (t *Tables) Load(yield func() bool) {
 	}
 	for level, r := range v.runs {
 		for i := range r {
-			if e := r[i].entry; e.loaded.Load() == nil && t.wants(e) {
+			if e, bottom := r[i].entry, level == len(v.runs)-1; e.loaded.Load() == nil && t.wants(e, bottom) {
 				if !yield() {
 					return
 				}
-				t.load(e, level < len(v.runs)-1 || t.Bytes() < t.opts.MaxBytes/2)
+				t.load(e, bottom)
 			}
 		}
 	}
 }
 
 // wants reports whether a file is still in the view, and may fit.
-func (t *Tables) wants(e *entry) bool {
+func (t *Tables) wants(e *entry, bottom bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.fitsLocked(e)
+	return t.fitsLocked(e, bottom)
 }
 
-func (t *Tables) fitsLocked(e *entry) bool {
-	return t.entries[e.number] == e && e.needs >= 0 && len(t.releases) < t.opts.MaxFiles && t.bytes.Load()+e.needs <= t.opts.MaxBytes
+// fitsLocked keeps an eighth of the limits from the bottom level. A new table of level 0 that found no room would leave far more keys to Pebble.
+func (t *Tables) fitsLocked(e *entry, bottom bool) bool {
+	files, bytes := t.opts.MaxFiles, t.opts.MaxBytes
+	if bottom {
+		files, bytes = files-files/8, bytes-bytes/8
+	}
+	return t.entries[e.number] == e && e.needs >= 0 && len(t.releases) < files && t.Bytes()+e.needs <= bytes
 }
 
-func (t *Tables) load(e *entry, filtered bool) {
+func (t *Tables) load(e *entry, bottom bool) {
 	disk, err := t.opts.FS.Open(t.opts.FS.PathJoin(t.opts.Dir, fmt.Sprintf("%06d.sst", e.number)), vfs.RandomReadsOption)
 	if err != nil {
 		return // it was compacted, or there is no file descriptor at the moment
 	}
-	f, err := loadFile(disk, t.opts.Reader, filtered)
+	f, err := loadFile(disk, t.opts.Reader, !bottom || t.Bytes() < t.opts.MaxBytes/4)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
 		e.needs = -1
 		return
 	}
-	if e.needs = f.size(); !t.fitsLocked(e) {
+	if e.needs = f.size(); !t.fitsLocked(e, bottom) {
 		f.close()
 		return
 	}

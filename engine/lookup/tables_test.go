@@ -237,11 +237,27 @@ func TestLimitsLeaveTablesToPebble(t *testing.T) {
 	}
 }
 
+func TestBottomLeavesRoomForNewTables(t *testing.T) {
+	tr := newTree(t, 1<<30, 8)
+	tr.fill(20_000)
+	tr.compactAll()
+	tr.sync()
+	last := numbered(19_999)
+	if _, answer := tr.Find(nil, last); answer != Unknown {
+		t.Fatalf("all tables of the bottom level fit: answer %d", answer)
+	}
+	tr.must(tr.db.Set(last, last, pebble.NoSync))
+	tr.sync()
+	if _, answer := tr.Find(nil, last); answer != Found {
+		t.Errorf("the row in a new table: answer %d", answer)
+	}
+}
+
 func TestBottomDoesWithoutFilters(t *testing.T) {
 	const keys = 10_000
 	ample := newTree(t, 1<<30, 1000)
 	ample.fill(keys)
-	scarce := newTree(t, ample.Bytes()*9/10, 1000)
+	scarce := newTree(t, ample.Bytes(), 1000)
 	scarce.fill(keys)
 	if n := scarce.found(keys); n != keys {
 		t.Errorf("%d of %d keys were found", n, keys)

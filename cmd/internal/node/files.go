@@ -10,9 +10,10 @@ import (
 // Clients and the store share the limit of open files. The store cannot write without files, so it gets a quarter of the limit,
 // within these bounds.
 const (
-	leastStoreFiles = 104  // tables, logs, listeners, links to a few nodes
-	mostStoreFiles  = 1100 // 64 GB of data in open tables
-	otherFiles      = 100  // of these, all but the tables
+	leastStoreFiles = 104 // tables, logs, listeners, links to a few nodes
+	mostStoreFiles  = 1100
+	otherFiles      = 100 // of these, all but the tables
+	mostSpareFiles  = 15_000
 )
 
 // keptFiles returns how many files of a limit are kept from clients.
@@ -20,8 +21,12 @@ func keptFiles(limit int) int {
 	return min(mostStoreFiles, max(limit/4, min(leastStoreFiles, limit*3/4)))
 }
 
-// tableFiles is how many tables the store may keep open.
-func tableFiles() int { return max(1, keptFiles(fileLimit())-otherFiles) }
+// tableFiles returns how many tables the store may keep open. Beside the files that are kept from clients, it takes a quarter of the files
+// that maxclients leaves unused.
+func tableFiles(limit, maxClients int) int {
+	kept := keptFiles(limit)
+	return max(1, kept-otherFiles) + min(max(limit-kept-maxClients, 0)/4, mostSpareFiles)
+}
 
 // mostClients is how many clients the limit of open files allows.
 func mostClients() int { return fileLimit() - keptFiles(fileLimit()) }

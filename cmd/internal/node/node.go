@@ -199,7 +199,7 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 		BlockCacheBytes: cfg.CacheBlocks,
 		MemTableBytes:   memtableBytes(cfg.MemoryLimit),
 		DiskReserve:     cfg.DiskReserve,
-		MaxOpenFiles:    tableFiles(),
+		MaxOpenFiles:    tableFiles(fileLimit(), cfg.MaxClients),
 		AcceptDataLoss:  cfg.AcceptDataLoss,
 		Secret:          InitialSecret(cfg),
 		OnFatal:         func(err error) { ended <- err },
