@@ -58,7 +58,7 @@ const quorumLevel = "QUORUM"
 // elsewhere are figures of other systems that were not taken in this run.
 const elsewhere = `Taken elsewhere, on a machine like this one (P=1, P=16; CPU us an operation of all processes):
   Dynomite, 3 racks over Redis with AOF, DC_QUORUM   SET 59, 38   GET 60, 36
-  Redis primary with two async replicas and AOF      SET 13, 8    (so Dynomite's SET is 4.5x, 4.8x of it, and the aim 3.1x)
+  Redis primary with two async replicas and AOF      SET 13, 8    (so Dynomite's SET is 4.5x, 4.8x of it, and the aim 2.5x)
 `
 
 const clusterLegend = `Medians over the rounds, of CPU the quartiles as well. CPU = microseconds of user and system time of all processes
