@@ -22,33 +22,54 @@ func TestFieldsExpireInCopies(t *testing.T) {
 			key := fmt.Sprintf("{%d}h%d", i, fields)
 			words := strings.Fields(strings.ReplaceAll(read, "#", key))
 			t.Run(fmt.Sprintf("%s of %d at node %d", words[0], fields, i%len(ring.Nodes)+1), func(t *testing.T) {
-				set := []string{"HSET", key, "a", "1", "b", "2"}
-				for f := range fields {
-					set = append(set, fmt.Sprintf("lasts%d", f), "1")
-				}
-				writer.Do(set...)
-				for _, f := range []string{"a", "b"} { // b is told of too, though a was the first
-					writer.Do("HPEXPIRE", key, map[string]string{"a": "150", "b": "300"}[f], "FIELDS", "1", f)
-				}
-				c := harness.Dial(t, node.Forward)
-				c.Do("HELLO", "3")
-				c.Do("CLIENT", "TRACKING", "ON")
-				const push = ">2\r\n$10\r\ninvalidate\r\n"
-				await := func() {
-					t.Helper()
-					if told, err := c.Receive(); err != nil || !strings.HasPrefix(string(told), push) || !strings.Contains(string(told), key) {
-						t.Fatalf("told %q, %v", told, err)
+				whole := strings.HasSuffix(read, "#") || strings.HasSuffix(read, " 0")
+				// A node voids all copies when its view of the ring changes, as it may just after the start. Such a try shows nothing.
+				for range 3 {
+					writeExpiringFields(writer, key, fields)
+					if toldOfExpiry(t, harness.Dial(t, node.Forward), words, whole) {
+						return
 					}
 				}
-				before := c.Do(words...)
-				// What the node is told late of the writes above may void the copy once more, before the field expires.
-				for after := before; after == before; after = c.Do(words...) {
-					await()
-				}
-				if strings.HasSuffix(read, "#") || strings.HasSuffix(read, " 0") { // the whole hash
-					await()
-				}
+				t.Fatal("the node voided all copies in every try")
 			})
 		}
 	}
+}
+
+// writeExpiringFields writes a hash whose fields a and b expire one after the other, and which has so many other fields.
+func writeExpiringFields(writer *harness.Conn, key string, fields int) {
+	set := []string{"HSET", key, "a", "1", "b", "2"}
+	for f := range fields {
+		set = append(set, fmt.Sprintf("lasts%d", f), "1")
+	}
+	writer.Do(set...)
+	writer.Do("HPEXPIRE", key, "150", "FIELDS", "1", "a")
+	writer.Do("HPEXPIRE", key, "300", "FIELDS", "1", "b")
+}
+
+// toldOfExpiry runs a read with tracking, and waits for the invalidation of its key at the expiry of a; for a read of the whole hash also
+// of b. It returns false if the node voided all copies first.
+func toldOfExpiry(t *testing.T, c *harness.Conn, read []string, whole bool) bool {
+	t.Helper()
+	c.Do("HELLO", "3")
+	c.Do("CLIENT", "TRACKING", "ON")
+	const push = ">2\r\n$10\r\ninvalidate\r\n"
+	const voidAll = push + "_\r\n"
+	await := func() bool {
+		t.Helper()
+		told, err := c.Receive()
+		if string(told) != voidAll && (err != nil || !strings.HasPrefix(string(told), push) || !strings.Contains(string(told), read[1])) {
+			t.Fatalf("told %q, %v", told, err)
+		}
+		return string(told) != voidAll
+	}
+	before := c.Do(read...)
+	after := before
+	// What the node is told late of the writes may void the copy once more, before the field expires.
+	for ; after == before && after != voidAll; after = c.Do(read...) {
+		if !await() {
+			return false
+		}
+	}
+	return after != voidAll && (!whole || await())
 }
