@@ -100,6 +100,7 @@ func Rondo() Rules {
 			"server/lua/structlib": {"server/lua"},
 
 			"resp/rdb":               {"cluster/codec"},
+			"resp/aof":               {"resp"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
@@ -155,7 +156,7 @@ func Rondo() Rules {
 			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
-			"engine/geo", "engine/hll",
+			"engine/geo", "engine/hll", "resp/aof",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{
