@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -41,13 +42,7 @@ func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 
 // client returns a client for the node that the flags name.
 func (o *adminFlags) client() adminapi.Client {
-	c := adminapi.Client{Addr: o.addr, Password: o.password}
-	for _, kv := range o.p.env {
-		if v, ok := strings.CutPrefix(kv, "RONDO_REQUIREPASS="); ok && c.Password == "" {
-			c.Password = v
-		}
-	}
-	return c
+	return adminapi.Client{Addr: o.addr, Password: cmp.Or(o.password, o.p.variable("RONDO_REQUIREPASS"))}
 }
 
 // decode parses the result of Client.Get or Client.Post. It returns the body as well, for --json.

@@ -37,6 +37,16 @@ type process struct {
 	err io.Writer // logs and errors
 }
 
+// variable returns the value of an environment variable; empty if it is not set.
+func (p process) variable(name string) string {
+	for _, pair := range p.env {
+		if value, ok := strings.CutPrefix(pair, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
 // run executes one command line and returns the exit status.
 func run(ctx context.Context, args []string, p process) int {
 	root := newRoot(p)

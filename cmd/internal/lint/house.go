@@ -104,7 +104,7 @@ func Rondo() Rules {
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
-				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/node", "cmd/internal/testcert",
+				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/migrate/...", "cmd/internal/node", "cmd/internal/testcert",
 			},
 			"cmd/internal/node": {"server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
@@ -127,6 +127,7 @@ func Rondo() Rules {
 			"cmd/internal/testcount":    {},
 			"cmd/internal/sim":          {"cluster/sim"},
 			"cmd/internal/mutants":      {},
+			"cmd/internal/migrate/...":  {"cmd/internal/migrate/...", "cmd/internal/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
 			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
 		},
 		External: map[string][]string{
@@ -138,7 +139,7 @@ func Rondo() Rules {
 			"github.com/spf13/pflag":              {"conf"},
 			"go.yaml.in/yaml":                     {"conf"},
 			"github.com/spf13/cobra":              {"cmd/rondo"},
-			"github.com/redis/go-redis":           {"bench", "bench/load", "cmd/internal/blackbox/..."},
+			"github.com/redis/go-redis":           {"bench", "bench/load", "cmd/internal/migrate/...", "cmd/internal/blackbox/..."},
 			"github.com/redis/rueidis":            {"cmd/internal/blackbox/..."},
 			"github.com/anishathalye/porcupine":   {"cmd/internal/blackbox/linear"},
 			"github.com/gomodule/redigo":          {"cmd/internal/blackbox/..."},

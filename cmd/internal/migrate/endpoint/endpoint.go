@@ -1,0 +1,146 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+	"github.com/redis/go-redis/v9/maintnotifications"
+)
+
+const (
+	dialTimeout = 5 * time.Second
+	// replyTimeout is long because DUMP of a large key and a pipeline of large values are slow.
+	replyTimeout = 2 * time.Minute
+)
+
+// Options add to a URL what it cannot or should not hold.
+type Options struct {
+	Password  string // used if the URL has none
+	CA        string // PEM file of the authorities to trust; empty: those of the system
+	Cert, Key string // PEM files of a client certificate
+	Insecure  bool   // accept any certificate
+}
+
+// Endpoint is the address of a server, and the way to log in there.
+type Endpoint struct {
+	Addr           string // host:port
+	User, Password string
+	tls            *tls.Config // nil: plain TCP
+}
+
+// IsURL reports whether an argument names a server rather than a file.
+func IsURL(text string) bool { return strings.Contains(text, "://") }
+
+// Parse reads redis://user:password@host:port, rediss:// for TLS, the same with valkey, or host:port. Its errors never quote the text,
+// which may hold a password.
+func Parse(text string, o Options) (Endpoint, error) {
+	if text = strings.TrimSpace(text); !IsURL(text) {
+		text = "redis://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || u.Fragment != "" || strings.Contains(u.Path+u.RawQuery, "@") {
+		return Endpoint{}, errors.New("expected a URL such as redis://user:password@host:6379; in a password, write / ? # % as %2F %3F %23 %25")
+	}
+	if db := strings.Trim(u.Path, "/"); db != "" && db != "0" {
+		return Endpoint{}, errors.New("this command works on all databases: remove the path from the URL")
+	}
+	if u.RawQuery != "" {
+		return Endpoint{}, errors.New("options in the URL are not supported: remove the ? and what follows it, and see --help for TLS")
+	}
+	e := Endpoint{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), User: u.User.Username()}
+	password, hasColon := u.User.Password()
+	if !hasColon && o.Password == "" { // redis://password@host, as redis-cli reads it
+		e.User, password = "", e.User
+	}
+	e.Password = cmp.Or(password, o.Password)
+	switch u.Scheme {
+	case "redis", "valkey":
+		if o.CA != "" || o.Cert != "" || o.Key != "" || o.Insecure {
+			return Endpoint{}, errors.New("the TLS flags need a URL that begins with rediss://")
+		}
+	case "rediss", "valkeys":
+		e.tls, err = o.tlsConfig()
+	default:
+		err = errors.New("the URL must begin with redis://, or with rediss:// for TLS")
+	}
+	return e, err
+}
+
+func (o Options) tlsConfig() (*tls.Config, error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: o.Insecure}
+	if o.CA != "" {
+		pem, err := os.ReadFile(o.CA)
+		if err != nil {
+			return nil, fmt.Errorf("read the certificate authority: %w", err)
+		}
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s holds no certificate in PEM", o.CA)
+		}
+	}
+	if o.Cert != "" || o.Key != "" {
+		pair, err := tls.LoadX509KeyPair(o.Cert, cmp.Or(o.Key, o.Cert))
+		if err != nil {
+			return nil, fmt.Errorf("read the client certificate: %w", err)
+		}
+		c.Certificates = []tls.Certificate{pair}
+	}
+	return c, nil
+}
+
+// String returns the URL without the credentials.
+func (e Endpoint) String() string {
+	if e.tls != nil {
+		return "rediss://" + e.Addr
+	}
+	return "redis://" + e.Addr
+}
+
+// At returns the endpoint of another node with the same credentials.
+func (e Endpoint) At(addr string) Endpoint {
+	e.Addr = addr
+	return e
+}
+
+func (e Endpoint) host() string {
+	host, _, _ := net.SplitHostPort(e.Addr) // Addr was made by JoinHostPort
+	return host
+}
+
+// Dial opens a connection, with TLS if the URL asks for it. It does not log in.
+func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
+	plain := &net.Dialer{Timeout: dialTimeout}
+	if e.tls == nil {
+		return plain.DialContext(ctx, "tcp", e.Addr)
+	}
+	return (&tls.Dialer{NetDialer: plain, Config: e.tls}).DialContext(ctx, "tcp", e.Addr)
+}
+
+// Client returns a new client for one database. The caller closes it.
+func (e Endpoint) Client(db int) *redis.Client { return redis.NewClient(e.options(db)) }
+
+// silenceLibrary stops go-redis from logging errors that it also returns.
+var silenceLibrary = sync.OnceFunc(logging.Disable)
+
+func (e Endpoint) options(db int) *redis.Options {
+	silenceLibrary()
+	return &redis.Options{
+		Addr: e.Addr, Username: e.User, Password: e.Password, DB: db,
+		Dialer:   func(ctx context.Context, _, _ string) (net.Conn, error) { return e.Dial(ctx) },
+		Protocol: 2, MaxRetries: -1, DialerRetries: 1, DialTimeout: 4 * dialTimeout,
+		ReadTimeout: replyTimeout, WriteTimeout: replyTimeout, PoolTimeout: replyTimeout, PoolSize: 16,
+		DisableIdentity:          true,
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+	}
+}

@@ -1,0 +1,59 @@
+package endpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// patience is how long Retry waits for a server to come back.
+const patience = 2 * time.Minute
+
+// Code returns the first word of an error reply, such as NOPERM. It is empty if err is not a server's reply.
+func Code(err error) string {
+	var reply redis.Error
+	if !errors.As(err, &reply) || errors.Is(err, redis.Nil) {
+		return ""
+	}
+	code, _, _ := strings.Cut(reply.Error(), " ")
+	return code
+}
+
+// Transient reports whether a later try may succeed. The failed command may or may not have taken effect.
+func Transient(err error) bool {
+	switch Code(err) {
+	case "TIMEOUT", "PARTIAL", "UNAVAILABLE", "CLUSTERDOWN", "OVERLOADED", "TRYAGAIN", "LOADING", "BUSY", "MASTERDOWN", "NOMASTERLINK":
+		return true
+	case "":
+		var network *net.OpError
+		return errors.As(err, &network) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, redis.ErrPoolTimeout)
+	}
+	return false
+}
+
+// Retry calls idempotent work until it succeeds, fails with an error that is not Transient, or has failed for two minutes.
+func Retry(ctx context.Context, work func() error) error {
+	var since time.Time
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		err := work()
+		if !Transient(err) {
+			return err
+		}
+		if since.IsZero() {
+			since = time.Now()
+		} else if time.Since(since) > patience {
+			return fmt.Errorf("still failing after %v: %w", patience, err)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pause):
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package endpoint
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// RondoDatabases is how many databases Rondo has.
+const RondoDatabases = 16
+
+// maxSpareNodes limits the other nodes of a Rondo cluster that are kept for when the first one dies.
+const maxSpareNodes = 4
+
+// rondoShard returns a shard that serves every key at either port of a node, and moves to another node when that one is down.
+func rondoShard(ctx context.Context, e Endpoint, c *redis.Client, info Info) Shard {
+	nodes := append([]Endpoint{e}, spareNodes(ctx, e, c, info)...)
+	var current atomic.Int32
+	dial := func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
+		for i, first := 0, int(current.Load()); i < len(nodes); i++ {
+			next := (first + i) % len(nodes)
+			if conn, err = nodes[next].Dial(ctx); err == nil {
+				current.Store(int32(next))
+				break
+			}
+		}
+		return conn, err
+	}
+	s := newShard(e, nil, func(db int) *redis.Options {
+		o := e.options(db)
+		o.Dialer = dial
+		if db == 0 { // the cluster port forwards for a connection that has once selected another database
+			o.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
+				if err := conn.Select(ctx, 1).Err(); err != nil {
+					return err
+				}
+				return conn.Select(ctx, 0).Err()
+			}
+		}
+		return o
+	})
+	s.rondo = true
+	return s
+}
+
+// rondoDatabases counts the keys of the whole cluster. INFO would count those of one node.
+func (s Shard) rondoDatabases(ctx context.Context) (map[int]int64, error) {
+	keys := map[int]int64{}
+	for db := range RondoDatabases {
+		count, err := s.Client(db).DBSize(ctx).Result()
+		if err != nil {
+			return nil, err
+		}
+		if count > 0 {
+			keys[db] = count
+		}
+	}
+	return keys, nil
+}
+
+// spareNodes returns other nodes of the cluster; none if the user may not ask for them. Behind a NAT, the address that a node reports
+// can belong to another server. So each node has to prove its id.
+func spareNodes(ctx context.Context, e Endpoint, c *redis.Client, info Info) []Endpoint {
+	if info["cluster_enabled"] != "1" { // the forwarding port
+		_, port, err := net.SplitHostPort(c.ConfigGet(ctx, "listen").Val()["listen"])
+		if err != nil {
+			return nil
+		}
+		c = e.At(net.JoinHostPort(e.host(), port)).Client(0)
+		defer c.Close() //nolint:errcheck // nothing was written
+		if there, err := ReadInfo(ctx, c.WithTimeout(dialTimeout), "server"); err != nil || there["run_id"] != info["run_id"] {
+			return nil
+		}
+	}
+	self := c.ClusterMyID(ctx).Val()
+	var others []redis.ClusterNode
+	for _, r := range c.ClusterSlots(ctx).Val() {
+		for _, node := range r.Nodes {
+			if node.ID != self && len(others) < maxSpareNodes && !slices.ContainsFunc(others, func(n redis.ClusterNode) bool { return n.ID == node.ID }) {
+				others = append(others, node)
+			}
+		}
+	}
+	proven := make([]Endpoint, len(others))
+	var asking sync.WaitGroup
+	for i, node := range others {
+		asking.Go(func() {
+			c := e.atNode(node).Client(0)
+			defer c.Close() //nolint:errcheck // nothing was written
+			if c.WithTimeout(dialTimeout).ClusterMyID(ctx).Val() == node.ID {
+				proven[i] = e.atNode(node)
+			}
+		})
+	}
+	asking.Wait()
+	return slices.DeleteFunc(proven, func(e Endpoint) bool { return e.Addr == "" })
+}

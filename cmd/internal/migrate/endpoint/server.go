@@ -1,0 +1,169 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/server/command"
+)
+
+// Server is a Redis, a Valkey, a Redis Cluster or a Rondo, as it was at Open. It is safe for concurrent use.
+type Server struct {
+	Endpoint Endpoint
+	Product  string // "Redis", "Valkey" or "Rondo"
+	Version  string // of the product
+	Cluster  bool   // a Redis Cluster; false for Rondo
+	Info     Info   // the default sections of INFO, of the node at Endpoint
+
+	shards []Shard
+	owners []uint16 // index into shards by slot; only with Cluster
+}
+
+// Open connects to a server and finds its shards. The caller closes the Server.
+func Open(ctx context.Context, e Endpoint) (*Server, error) {
+	c := e.Client(0)
+	defer c.Close() //nolint:errcheck // nothing was written
+	info, err := ReadInfo(ctx, c)
+	if err != nil {
+		return nil, explain(e, err)
+	}
+	s := &Server{Endpoint: e, Product: "Redis", Version: info["redis_version"], Info: info}
+	if version := info["valkey_version"]; version != "" {
+		s.Product, s.Version = "Valkey", version
+	}
+	if own, err := ReadInfo(ctx, c, "rondo"); err == nil && own["rondo_version"] != "" {
+		s.Product, s.Version = "Rondo", own["rondo_version"]
+		s.shards = []Shard{rondoShard(ctx, e, c, info)}
+		return s, nil
+	}
+	if cmp.Or(info["redis_mode"], info["server_mode"]) == "sentinel" {
+		return nil, fmt.Errorf("%s is a Sentinel: give the address of the master, which SENTINEL GET-MASTER-ADDR-BY-NAME returns", e)
+	}
+	if s.Cluster = info["cluster_enabled"] == "1"; !s.Cluster {
+		s.shards = []Shard{newShard(e, nil, e.options)}
+		return s, nil
+	}
+	if err := s.findMasters(ctx, c); err != nil {
+		return nil, fmt.Errorf("find the masters of %s: %w", e, err)
+	}
+	return s, nil
+}
+
+// explain adds the next step to the error of a first contact.
+func explain(e Endpoint, err error) error {
+	switch code := Code(err); {
+	case code == "NOAUTH" || code == "WRONGPASS":
+		return fmt.Errorf("%s: %w\ngive the password in the URL, as in redis://user:password@host:6379, or see --help", e, err)
+	case e.tls == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+		return fmt.Errorf("%s closed the connection: %w\nif it uses TLS, begin the URL with rediss://", e, err)
+	}
+	return fmt.Errorf("%s: %w", e, err)
+}
+
+// String names the product and its address.
+func (s *Server) String() string {
+	if s.Cluster {
+		return fmt.Sprintf("%s %s, a cluster of %d masters, at %s", s.Product, s.Version, len(s.shards), s.Endpoint.Addr)
+	}
+	return fmt.Sprintf("%s %s at %s", s.Product, s.Version, s.Endpoint.Addr)
+}
+
+// Shards returns the masters of a Redis Cluster, ordered by their first slots. Any other server is one shard.
+func (s *Server) Shards() []Shard { return s.shards }
+
+// ShardOf returns the shard that holds a key.
+func (s *Server) ShardOf(key []byte) Shard {
+	if !s.Cluster {
+		return s.shards[0]
+	}
+	return s.shards[s.owners[command.Slot(key)]]
+}
+
+// Close closes the clients of all shards.
+func (s *Server) Close() {
+	for _, shard := range s.shards {
+		shard.mu.Lock()
+		for _, c := range shard.clients {
+			_ = c.Close() // every command has had its reply
+		}
+		clear(shard.clients)
+		shard.mu.Unlock()
+	}
+}
+
+// Shard is a part of a Server that takes plain commands for its keys. Shards are comparable.
+type Shard struct{ *shard }
+
+type shard struct {
+	Endpoint Endpoint
+	Slots    SlotRanges // nil: all keys
+	options  func(db int) *redis.Options
+	rondo    bool
+
+	mu      sync.Mutex
+	clients map[int]*redis.Client
+}
+
+func newShard(e Endpoint, slots SlotRanges, options func(db int) *redis.Options) Shard {
+	return Shard{&shard{Endpoint: e, Slots: slots, options: options, clients: map[int]*redis.Client{}}}
+}
+
+// Client returns the shared client of a database. Server.Close closes it.
+func (s Shard) Client(db int) *redis.Client {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.clients[db] == nil {
+		s.clients[db] = redis.NewClient(s.options(db))
+	}
+	return s.clients[db]
+}
+
+// Databases returns the number of keys in each database that has any.
+func (s Shard) Databases(ctx context.Context) (map[int]int64, error) {
+	if s.rondo {
+		return s.rondoDatabases(ctx)
+	}
+	info, err := ReadInfo(ctx, s.Client(0), "keyspace")
+	if err != nil {
+		return nil, err
+	}
+	keys := map[int]int64{}
+	for name, value := range info {
+		var db int
+		var count int64
+		if _, err := fmt.Sscanf(name+" "+value, "db%d keys=%d", &db, &count); err == nil && count > 0 {
+			keys[db] = count
+		}
+	}
+	return keys, nil
+}
+
+// Info is the fields of a reply to INFO.
+type Info map[string]string
+
+// ReadInfo runs INFO.
+func ReadInfo(ctx context.Context, c *redis.Client, section ...string) (Info, error) {
+	text, err := c.Info(ctx, section...).Result()
+	info := Info{}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			info[name] = value
+		}
+	}
+	return info, err
+}
+
+// Int returns a field as a number; 0 if it is missing.
+func (i Info) Int(name string) int64 {
+	n, _ := strconv.ParseInt(i[name], 10, 64)
+	return n
+}
