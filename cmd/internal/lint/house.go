@@ -157,7 +157,7 @@ func Rondo() Rules {
 			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
-			"engine/geo", "engine/hll", "resp/aof",
+			"engine/geo", "engine/hll", "resp/aof", "cmd/internal/migrate/translate",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

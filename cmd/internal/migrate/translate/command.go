@@ -1,0 +1,93 @@
+package translate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/resp"
+)
+
+// ErrUnknown says that Rondo has no such command.
+var ErrUnknown = errors.New("no such command in Rondo; it belongs to a module, or to a data type that Rondo lacks")
+
+// ErrNotAWrite says that Redis never propagates the command. It could block the connection, or change the server instead of its data.
+var ErrNotAWrite = errors.New("not a command that Redis writes to an AOF")
+
+// Command returns the command that has the effect of args on Rondo; nil if there is nothing to send. It does not change args.
+// If a part of the effect is lost, lost is a sentence that says so. There are only a few such sentences.
+//
+// SELECT, MULTI and EXEC are returned as they are.
+func Command(args [][]byte) (out [][]byte, lost string, err error) {
+	name := resp.Lower(args[0])
+	if rewrite := streamRewrite(name); rewrite != nil {
+		return rewrite(args)
+	}
+	c := resp.Lookup(name)
+	switch {
+	case c == nil:
+		return nil, "", ErrUnknown
+	case !propagated(c):
+		return nil, "", ErrNotAWrite
+	case !c.ArityOK(len(args)):
+		return nil, "", errArguments
+	case name == "function" && len(args) == 3 && resp.EqualFold(args[1], "load"):
+		return slices.Insert(slices.Clone(args), 2, []byte("REPLACE")), "", nil // FLUSHALL keeps libraries, so the target may have this one
+	}
+	return args, "", nil
+}
+
+var errArguments = errors.New("the arguments of the command are not valid")
+
+func propagated(c *resp.Command) bool {
+	switch c.Name {
+	case "select", "multi", "exec", "ping", "publish", "spublish", "pfcount", "eval", "evalsha", "fcall", "script", "function":
+		return true
+	case "migrate":
+		return false
+	}
+	return c.Is(resp.Write) && !c.Is(resp.Blocking)
+}
+
+// Describe names a command and its first key, for a message.
+func Describe(args [][]byte) string {
+	name, key := fmt.Sprintf("%.40q", args[0]), 1
+	name = name[1 : len(name)-1]
+	c := resp.Lookup(resp.Lower(args[0]))
+	if c != nil && len(args) > 1 && len(c.Subcommands) > 0 {
+		if c = resp.Lookup(c.Name + "|" + resp.Lower(args[1])); c != nil {
+			name += " " + string(args[1])
+		}
+	}
+	if c != nil {
+		key = len(args)
+		if c.ArityOK(len(args)) {
+			if refs, _ := c.KeyRefs(args); len(refs) > 0 {
+				key = refs[0].Pos
+			}
+		}
+	}
+	if key >= len(args) {
+		return name
+	}
+	return fmt.Sprintf("%s of key %.200q", name, args[key])
+}
+
+// words makes arguments of texts.
+func words(texts ...string) [][]byte {
+	args := make([][]byte, len(texts))
+	for i, text := range texts {
+		args[i] = []byte(text)
+	}
+	return args
+}
+
+// isAny reports whether arg is one of the lower-case words, in any case.
+func isAny(arg []byte, words ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return resp.EqualFold(arg, word) })
+}
+
+// eval returns the command that runs a script on one key.
+func eval(script string, key []byte, args ...[][]byte) [][]byte {
+	return append(append(words("EVAL", script, "1"), key), slices.Concat(args...)...)
+}
