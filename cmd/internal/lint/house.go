@@ -127,8 +127,8 @@ func Rondo() Rules {
 			"cmd/internal/testcount":    {},
 			"cmd/internal/sim":          {"cluster/sim"},
 			"cmd/internal/mutants":      {},
-			"cmd/internal/migrate/...":  {"cmd/internal/migrate/...", "cmd/internal/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
-			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
+			"cmd/internal/migrate/...":  {"cmd/internal/migrate/...", "engine/hll", "cmd/internal/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
+			"cmd/internal/blackbox/...": {"cmd/internal/blackbox/...", "cmd/internal/chart", "cmd/internal/migrate/...", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
 		},
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server/conn"},

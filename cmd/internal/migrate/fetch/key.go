@@ -1,0 +1,172 @@
+package fetch
+
+import (
+	"context"
+	"iter"
+)
+
+// Moment is a time that may be known only roughly, because the server told it as a duration from now.
+type Moment struct {
+	At    int64 // ms since the Unix epoch; 0 for never
+	Slack int64 // ms by which At may be wrong
+}
+
+// Near reports whether two moments can be the same.
+func (m Moment) Near(o Moment) bool {
+	return (m.At == 0) == (o.At == 0) && max(m.At-o.At, o.At-m.At) <= m.Slack+o.Slack
+}
+
+// Key is the state of a key. The zero value is a key that does not exist.
+type Key struct {
+	Exists  bool
+	Expiry  Moment
+	Payload []byte // of DUMP
+}
+
+// LengthCommand returns the command that counts the elements or bytes of a key whose TYPE is kind; "" if the type is unknown.
+func LengthCommand(kind string) string {
+	switch kind {
+	case "string":
+		return "STRLEN"
+	case "list":
+		return "LLEN"
+	case "set":
+		return "SCARD"
+	case "zset":
+		return "ZCARD"
+	case "hash":
+		return "HLEN"
+	case "stream":
+		return "XLEN"
+	}
+	return ""
+}
+
+func forEach(keys []string, command func(key string) Command) []Command {
+	commands := make([]Command, len(keys))
+	for i, key := range keys {
+		commands[i] = command(key)
+	}
+	return commands
+}
+
+// Types returns the TYPE of each key.
+func (s *Server) Types(ctx context.Context, db int, keys []string) ([]string, error) {
+	replies, err := s.Do(ctx, db, forEach(keys, func(key string) Command { return On("TYPE", key) })...)
+	kinds := make([]string, len(replies))
+	for i, reply := range replies {
+		kinds[i] = Text(reply)
+	}
+	return kinds, err
+}
+
+// Sizes estimates the bytes of each key, without reading it. The size is 0 if and only if the key does not exist.
+func (s *Server) Sizes(ctx context.Context, db int, keys []string) ([]int64, error) {
+	if !s.hasMemoryUsage {
+		return s.sizesByLength(ctx, db, keys)
+	}
+	replies, err := s.Do(ctx, db, forEach(keys, func(key string) Command { return Sub("MEMORY", "USAGE", key) })...)
+	sizes := make([]int64, len(replies))
+	for i, reply := range replies {
+		if reply != nil {
+			sizes[i] = max(Int(reply), 1)
+		}
+	}
+	return sizes, err
+}
+
+func (s *Server) sizesByLength(ctx context.Context, db int, keys []string) ([]int64, error) {
+	const elementBytes = 100
+	kinds, err := s.Types(ctx, db, keys)
+	if err != nil {
+		return nil, err
+	}
+	sizes := make([]int64, len(keys))
+	var commands []Command
+	var asked []int
+	for i, kind := range kinds {
+		if kind != "none" {
+			sizes[i] = 1
+		}
+		if name := LengthCommand(kind); name != "" {
+			commands, asked = append(commands, On(name, keys[i])), append(asked, i)
+		}
+	}
+	lengths, err := s.Pipeline(ctx, db, commands) // a key whose type has just changed counts as small
+	for j, length := range lengths {
+		if i := asked[j]; kinds[i] == "string" {
+			sizes[i] += Int(length)
+		} else {
+			sizes[i] += Int(length) * elementBytes
+		}
+	}
+	return sizes, err
+}
+
+// Batches splits keys of the given sizes into ranges [from, to) of up to 4 MB. A larger key is a range of its own.
+func Batches(sizes []int64) iter.Seq2[int, int] {
+	const limit = 4 << 20
+	return func(yield func(from, to int) bool) {
+		for from := 0; from < len(sizes); {
+			to, sum := from+1, sizes[from]
+			for ; to < len(sizes) && sum+sizes[to] <= limit; to++ {
+				sum += sizes[to]
+			}
+			if !yield(from, to) {
+				return
+			}
+			from = to
+		}
+	}
+}
+
+// Dump returns the keys with their payloads.
+func (s *Server) Dump(ctx context.Context, db int, keys []string) ([]Key, error) {
+	return s.read(ctx, db, keys, true)
+}
+
+// Expiries returns the keys without their payloads.
+func (s *Server) Expiries(ctx context.Context, db int, keys []string) ([]Key, error) {
+	return s.read(ctx, db, keys, false)
+}
+
+func (s *Server) read(ctx context.Context, db int, keys []string, dump bool) ([]Key, error) {
+	// A server without PEXPIRETIME also sends TTLs to its replicas as durations, so theirs end later by the lag.
+	const lagMs = 2000
+	const missing, never = -2, -1
+	expiry := "PTTL"
+	if s.hasExpireTime {
+		expiry = "PEXPIRETIME"
+	}
+	commands := make([]Command, 0, 2*len(keys))
+	for _, key := range keys {
+		if dump {
+			commands = append(commands, On("DUMP", key))
+		}
+		commands = append(commands, On(expiry, key))
+	}
+	before := s.Now()
+	replies, err := s.Do(ctx, db, commands...)
+	if err != nil {
+		return nil, err
+	}
+	after, found := s.Now(), make([]Key, len(keys))
+	for i := range found {
+		k := Key{Exists: true}
+		if dump {
+			k.Exists, k.Payload, replies = replies[0] != nil, []byte(Text(replies[0])), replies[1:]
+		}
+		ms := Int(replies[0])
+		switch replies = replies[1:]; {
+		case !k.Exists || ms == missing:
+			continue
+		case ms == never:
+		case s.hasExpireTime:
+			k.Expiry = Moment{At: ms}
+		default:
+			k.Expiry = Moment{At: after + ms, Slack: after - before + lagMs}
+		}
+		found[i] = k
+	}
+	return found, nil
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/migrate/compare"
+)
+
+func newCompareServers(p process) *cobra.Command {
+	var sourceFlags, targetFlags endpointFlags
+	var strict bool
+	cmd := &cobra.Command{
+		Use:   "compare SOURCE-URL TARGET-URL",
+		Short: "Compare the keys and functions of two servers",
+		Long: `Compare the keys of all databases, and the function libraries, of two servers. Each may be Redis, Valkey, a Redis Cluster or Rondo.
+Nothing is written, and large keys are read by pages. Stop the writes first: a key that is written meanwhile may be reported.
+
+The exit status is 0 if nothing differs, and 1 if something differs or after an error.`,
+		Example: "  rondo compare redis://old:6379 redis://rondo:6379",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 2 {
+				return errors.New("give two URLs, as in: rondo compare redis://old:6379 redis://rondo:6379")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			source, err := sourceFlags.open(ctx, p, args[0])
+			if err != nil {
+				return err
+			}
+			defer source.Close()
+			target, err := targetFlags.open(ctx, p, args[1])
+			if err != nil {
+				return err
+			}
+			defer target.Close()
+			_, _ = fmt.Fprintf(p.err, "Source: %s\nTarget: %s\n", source, target) // the report does not depend on stderr
+			shown := time.Now()
+			report, err := compare.Run(ctx, source, target, compare.Options{Strict: strict, Progress: func(done, total int64) {
+				if time.Since(shown) >= 5*time.Second {
+					shown = time.Now()
+					_, _ = fmt.Fprintf(p.err, "comparing: %d%%\n", 100*done/total)
+				}
+			}})
+			if err != nil {
+				return fmt.Errorf("the comparison stopped after %d keys: %w", report.Keys, err)
+			}
+			if err := report.Write(p.out); err != nil || !report.Differs() {
+				return err
+			}
+			return exitStatus(1)
+		},
+	}
+	sourceFlags.bind(cmd, "", "source")
+	targetFlags.bind(cmd, "to", "target")
+	cmd.Flags().BoolVar(&strict, "strict", false, "also compare the state of consumer groups that a snapshot holds and replication does not carry")
+	return cmd
+}
