@@ -179,7 +179,7 @@ func Rondo() Rules {
 			Names:    `[sS]tream`,
 			Texts:    `(?i)^(@?stream($|-)|x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)\b)`,
 			Homonyms: []string{"cluster/gossip/...", "server/long.go"},
-			Tools:    []string{"bench/...", "cluster/sim/...", "cmd/internal/blackbox/...", "cmd/internal/lint/..."},
+			Tools:    []string{"bench/...", "cluster/sim/...", "cmd/internal/blackbox/...", "cmd/internal/lint/...", "cmd/internal/migrate/..."},
 			MaxFiles: 10,
 		}},
 		MaxLines:   450,

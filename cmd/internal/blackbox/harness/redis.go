@@ -25,9 +25,9 @@ func StartRedis(t testing.TB, args ...string) *Redis {
 }
 
 // StartRedisProgram is StartRedis for the program at a path: another version of Redis, or Valkey.
-func StartRedisProgram(t testing.TB, program string) *Redis {
+func StartRedisProgram(t testing.TB, program string, args ...string) *Redis {
 	t.Helper()
-	return startRedis(t, program, func(int) []string { return nil }, answersPing)
+	return startRedis(t, program, func(int) []string { return args }, answersPing)
 }
 
 // StartRedisCluster starts a redis-server that is a cluster of one: it owns
