@@ -96,6 +96,12 @@ func TestBitWritesThatChangeNothing(t *testing.T) {
 	tell(t, "BITOP AND k none -> :0").unchanged(t)
 }
 
+func TestBitOperationsOfRedis8(t *testing.T) {
+	for operation, want := range map[string]string{"DIFF": "$2 \x04\x00", "DIFF1": "$2 \x08\x61", "ANDOR": "$2 \x63\x00", "ONE": "$2 \x0c\x61"} {
+		tell(t, "SET x g\nSET y ca\nSET z i\nBITOP "+operation+" k x y z -> :2\nGET k -> "+want)
+	}
+}
+
 func TestBitFieldSaturatesAtTheLowestInteger(t *testing.T) {
 	tell(t, "BITFIELD k OVERFLOW SAT SET i8 0 -9223372036854775808 GET i8 0 -> *2 :0 :-128")
 }

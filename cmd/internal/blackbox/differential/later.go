@@ -134,6 +134,7 @@ func (s *laterEpoch) fields() []string {
 func (s *laterEpoch) others() []string {
 	return pick(s.generator, [][]string{
 		slices.Concat([]string{"MSETEX", "2", s.text(), s.number(), s.tag + "4", "v"}, s.maybe(40, s.of("NX", "XX")), s.maybe(70, s.expiry("KEEPTTL")...)),
+		slices.Concat([]string{"BITOP", s.of("DIFF", "diff1", "ANDOR", "ONE"), s.text(), s.text()}, s.maybe(90, s.tag+"4"), s.maybe(50, s.text())),
 		{s.of("ZRANK", "ZREVRANK"), s.ranked(), s.field(), "WITHSCORE"},
 		{s.of("ZUNION", "ZINTER"), "2", s.ranked(), s.of(s.ranked(), s.tag+"5"), "AGGREGATE", "COUNT", "WITHSCORES"},
 	})
