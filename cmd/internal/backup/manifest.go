@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cmd/internal/statefile"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -79,19 +80,7 @@ func (m *Manifest) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	name := filepath.Join(dir, manifestName)
-	f, err := os.OpenFile(name+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) // with the secret in it
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(name+".new", name); err != nil {
-		return err
-	}
-	return syncDir(dir)
+	return statefile.Replace(filepath.Join(dir, manifestName), b)
 }
 
 // ErrBackup is what errors.Is finds where a directory is no usable backup. The text says why, and what to do.
@@ -180,12 +169,4 @@ func missing(dir string) error {
 		return unusable("%s holds backups: name one of them (%s)", dir, strings.Join(inside, ", "))
 	}
 	return unusable("%s holds no backup of rondo: %s is missing", dir, manifestName)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cmd/internal/statefile"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -164,7 +165,7 @@ func (r *Restoring) fetch(ctx context.Context, m *Manifest) error {
 	}
 	p := pace{ctx: ctx, began: time.Now(), all: m.Bytes(), tell: r.Progress}
 	err := m.check(r.From, func(name string) (string, error) { return p.place(name, filepath.Join(to, filepath.Base(name))) })
-	return errors.Join(err, syncDir(to), syncDir(r.Dir))
+	return errors.Join(err, statefile.SyncDir(to), statefile.SyncDir(r.Dir))
 }
 
 // place links or copies a file, and returns its checksum.
