@@ -1,10 +1,13 @@
-// Package rdb reads and writes values in the format of Redis's DUMP, which is also that of the values in an RDB file. It is pure.
+// Package rdb reads and writes RDB files, and values in the format of Redis's DUMP. It is pure.
 //
 // Decode reads every encoding that Redis 5 to 8.8 and Valkey 7 to 9 write for strings, lists, sets, sorted sets, hashes and streams.
 // Value.AppendPayload writes the oldest encoding that can hold the value, so that the most servers accept it.
 //
 // The input comes from clients, so the package must never panic, and never allocate by a length that the payload only claims.
 // So Decode reads twice: the first pass checks and measures the value and keeps none of it, and the second builds it.
+//
+// File and Parts run the same decoder in one pass, and return a large value in parts. Their memory is that of one part, one element and the
+// packed structure around it. They cannot see that an element is in two parts. file.go has the bytes of a file.
 //
 // # Bytes
 //

@@ -13,11 +13,13 @@ import (
 //	intset   = width u32 | count u32 | integers of that width, ascending
 //	ziplist  = size u32 | offset of the last item u32 | count u16 | (size of the previous item | item)* | 0xff
 //	listpack = size u32 | count u16 | (item | its size, to be read backward)* | 0xff
+//	zipmap   = pairs u8 | (length | field | length | unused u8 | value | unused bytes)* | 0xff      length = u8, or 254 and u32
 //
-// A count of 65535 means that many or more.
+// A count of 65535 means that many or more, and so do 254 pairs.
 const (
 	packedEnd    = 0xff
 	countUnknown = math.MaxUint16
+	zipmapLong   = 254
 )
 
 type layout uint8
@@ -26,6 +28,7 @@ const (
 	layoutListpack layout = iota
 	layoutZiplist
 	layoutIntset
+	layoutZipmap
 )
 
 // packed reads the items of a packed structure. Its errors are those of the Reader.
@@ -50,6 +53,8 @@ func (r *Reader) packed(kind byte) packed {
 	switch kind {
 	case intset:
 		return r.intset()
+	case zipmapHash:
+		return r.zipmap()
 	case ziplistSortedSet, ziplistHash:
 		return r.ziplist()
 	}
@@ -60,6 +65,19 @@ func (r *Reader) intset() packed {
 	p := packed{r: r, in: codec.NewReader(r.structure(), ErrMalformed), layout: layoutIntset}
 	p.width, p.count = int(signed(&p.in, 4)), int(signed(&p.in, 4))
 	r.in.Require(p.count > 0 && (p.width == 2 || p.width == 4 || p.width == 8))
+	return p
+}
+
+// zipmap opens a hash of Redis 2.4 or earlier. These servers had no DUMP, so Decode refuses it.
+func (r *Reader) zipmap() packed {
+	r.in.Require(r.inParts())
+	p, b := packed{r: r, layout: layoutZipmap, count: -1}, r.structure()
+	if r.in.Require(len(b) >= 2 && b[len(b)-1] == packedEnd); r.Err() != nil {
+		return p
+	}
+	if p.in = codec.NewReader(b[1:len(b)-1], ErrMalformed); b[0] < zipmapLong {
+		p.count = 2 * int(b[0])
+	}
 	return p
 }
 
@@ -96,6 +114,8 @@ func (p *packed) next() (it item) {
 		it = ziplistItem(&p.in)
 	case layoutIntset:
 		it = integer(signed(&p.in, p.width))
+	case layoutZipmap:
+		it = zipmapItem(&p.in, p.taken%2 == 1)
 	}
 	p.taken++
 	p.r.in.Require(p.in.Err() == nil)
@@ -128,6 +148,20 @@ func (p *packed) score() float64 {
 }
 
 func integer(n int64) item { return item{n: n, isInteger: true} }
+
+func zipmapItem(in *codec.Reader, isValue bool) item {
+	n := uint32(in.Uint8())
+	if in.Require(n != packedEnd); n == zipmapLong {
+		n = bits.ReverseBytes32(in.Uint32())
+	}
+	unused := 0
+	if isValue {
+		unused = int(in.Uint8())
+	}
+	text := take(in, uint64(n))
+	in.Take(unused)
+	return item{text: text}
+}
 
 func ziplistItem(in *codec.Reader) item {
 	if previous := in.Uint8(); previous >= 0xfe {

@@ -6,7 +6,6 @@ import (
 	"hash/crc64"
 	"iter"
 	"math"
-	"math/bits"
 	"strconv"
 
 	"github.com/rondokv/rondo/cluster/codec"
@@ -72,13 +71,15 @@ func appendLength(dst []byte, n uint64) []byte {
 
 // Reader reads the contents of a payload. After the first error its methods return zero values.
 type Reader struct {
-	in      codec.Reader
+	in      input
 	version Version
 	limit   int
 	left    int // of the limit
 	// measuring: the pass keeps nothing, so Text need not return the bytes.
 	measuring bool
 	scratch   []byte // the packed structure that is being measured
+	// parts, if set, makes the Reader read once, and copy all that it returns. left then measures the current part.
+	parts partSizes
 }
 
 // Open checks the footer of a payload, and returns a Reader of the rest or ErrFooter. limit is the most bytes that the Reader returns in all.
@@ -91,7 +92,7 @@ func Open(payload []byte, limit int) (*Reader, error) {
 	if v > versionRedis88 && v != versionValkey9 || binary.LittleEndian.Uint64(payload[end+2:]) != checksum(payload[:end+2]) {
 		return nil, ErrFooter
 	}
-	return &Reader{in: codec.NewReader(payload[:end], ErrMalformed), version: v, limit: limit, left: limit}, nil
+	return &Reader{in: input{Reader: codec.NewReader(payload[:end], ErrMalformed)}, version: v, limit: limit, left: limit}, nil
 }
 
 // Len returns the number of unread bytes, which is 0 after an error.
@@ -101,7 +102,7 @@ func (r *Reader) Len() int { return r.in.Len() }
 func (r *Reader) Err() error { return r.in.Err() }
 
 // Byte reads one byte.
-func (r *Reader) Byte() byte { return r.in.Uint8() }
+func (r *Reader) Byte() byte { return r.in.byte() }
 
 // charge counts n bytes towards the limit, and reports whether the reading goes on.
 func (r *Reader) charge(n int) bool {
@@ -113,7 +114,7 @@ func (r *Reader) charge(n int) bool {
 	return r.Err() == nil
 }
 
-func (r *Reader) int64() int64 { return int64(bits.ReverseBytes64(r.in.Uint64())) }
+func (r *Reader) int64() int64 { return r.in.signed(8) }
 
 func (r *Reader) length() uint64 { return r.lengthFrom(r.Byte()) }
 
@@ -124,17 +125,17 @@ func (r *Reader) lengthFrom(first byte) uint64 {
 	case first < 0x80:
 		return uint64(first&63)<<8 | uint64(r.Byte())
 	case first == 0x80:
-		return uint64(r.in.Uint32())
+		return r.in.bigEndian(4)
 	}
 	r.in.Require(first == 0x81)
-	return r.in.Uint64()
+	return r.in.bigEndian(8)
 }
 
 // repeat reads a length and yields that often, or until an error. REQUIRES: each round reads at least one byte.
 func (r *Reader) repeat() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		n := r.length()
-		r.in.Require(n <= uint64(r.Len()))
+		r.in.Require(r.in.file != nil || n <= uint64(r.Len()))
 		for i := 0; uint64(i) < n && r.Err() == nil && yield(i); i++ {
 		}
 	}
@@ -148,11 +149,7 @@ func take(in *codec.Reader, n uint64) []byte {
 }
 
 // signed reads a little-endian integer of 1 to 8 bytes.
-func signed(in *codec.Reader, size int) int64 {
-	var b [8]byte
-	copy(b[8-size:], in.Take(size))
-	return int64(binary.LittleEndian.Uint64(b[:])) >> (64 - 8*size)
-}
+func signed(in *codec.Reader, size int) int64 { return littleEndian(in.Take(size), size) }
 
 const (
 	firstInteger = 0xc0
@@ -161,6 +158,11 @@ const (
 
 // Text reads a string, which may point into the payload.
 func (r *Reader) Text() []byte {
+	if r.inParts() {
+		text := r.pieces(MaxElement, nil)
+		r.charge(len(text))
+		return text
+	}
 	switch first := r.Byte(); {
 	case first == compressed:
 		from, n := r.compressed(r.left)
@@ -169,9 +171,9 @@ func (r *Reader) Text() []byte {
 		}
 		return expand(make([]byte, 0, n), from)
 	case first >= firstInteger && first < compressed:
-		return r.decimal(signed(&r.in, 1<<(first-firstInteger)))
+		return r.decimal(r.in.signed(1 << (first - firstInteger)))
 	default:
-		text := take(&r.in, r.lengthFrom(first))
+		text := r.in.borrow(r.lengthFrom(first))
 		r.charge(len(text))
 		return text
 	}
@@ -189,9 +191,12 @@ func (r *Reader) decimal(n int64) []byte {
 
 // structure reads a string that holds a packed structure. A measuring pass may use the result until the next call.
 func (r *Reader) structure() []byte {
+	if r.inParts() {
+		return r.Text() // charged, since its elements keep all of it in memory
+	}
 	first := r.Byte()
 	if first != compressed {
-		return take(&r.in, r.lengthFrom(first))
+		return r.in.borrow(r.lengthFrom(first))
 	}
 	from, n := r.compressed(r.limit)
 	// The elements are charged as they are read. Expanded bytes have a limit of their own, since deleted entries of a stream are no elements.
@@ -207,7 +212,7 @@ func (r *Reader) structure() []byte {
 // compressed reads LZF and its expanded length, which it has checked.
 func (r *Reader) compressed(limit int) (from []byte, n int) {
 	size, claimed := r.length(), r.length()
-	from = take(&r.in, size)
+	from = r.in.borrow(size)
 	n, ok := expandedLen(from)
 	if r.in.Require(ok && n > 0 && uint64(n) == claimed); n > limit {
 		r.in.Fail(ErrTooLarge)

@@ -24,6 +24,10 @@ const (
 )
 
 // Stream is a stream with its consumer groups.
+//
+// The parts of a large stream follow the file's order: all entries, and then for each group its pending entries and its consumers. A group or
+// a consumer that continues in the next part is repeated there by name. The Consumer of each pending entry is Nobody, because the owners come
+// later, in Consumer.Owned. LastID, MaxDeletedID and EntriesAdded are set in the last part and in every part with a group.
 type Stream struct {
 	Entries      []Entry // ascending
 	LastID       ID
@@ -35,7 +39,8 @@ type Stream struct {
 // ID is the id of an entry.
 type ID struct{ Ms, Seq uint64 }
 
-func (a ID) compare(b ID) int { return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq)) }
+// Compare orders ids as a stream does.
+func (a ID) Compare(b ID) int { return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq)) }
 
 // Entry is one entry of a stream.
 type Entry struct {
@@ -58,6 +63,8 @@ type Consumer struct {
 	SeenAt int64
 	// ActiveAt is -1 for never. The payloads of Redis 7.0 lack it, and so do those of AppendPayload: Decode then returns SeenAt.
 	ActiveAt int64
+	// Owned has the ids of the consumer's pending entries. It is set only in the parts of a large stream.
+	Owned []ID
 }
 
 // Pending is an entry that was delivered and not acknowledged.
@@ -68,103 +75,169 @@ type Pending struct {
 	Deliveries  uint64
 }
 
+// Nobody is the Consumer of a pending entry in a part of a stream.
+const Nobody = -1
+
 // streamReader is one pass over a stream. A later version of streams has a higher kind.
 type streamReader struct {
 	*Reader
+	out  *partReader // nil if the stream is read whole
 	kind byte
+
+	s     *Stream // the stream, or its current part
+	count uint64  // of the entries
+	last  ID      // of the entries
 }
 
-func (r streamReader) id() ID    { return ID{r.length(), r.length()} }
-func (r streamReader) rawID() ID { return ID{r.in.Uint64(), r.in.Uint64()} }
+func (r *streamReader) id() ID    { return ID{r.length(), r.length()} }
+func (r *streamReader) rawID() ID { return ID{r.in.bigEndian(8), r.in.bigEndian(8)} }
 
-func (r streamReader) stream() *Stream {
-	s, entries := new(Stream), entryReader{Reader: r.Reader}
-	for range r.repeat() {
-		entries.node()
+// keep charges an item, and reports whether to add it to r.s. If the part is full, keep begins the next part, with the names of the open
+// group and consumer.
+func (r *streamReader) keep(cost int, g *Group, c *Consumer) bool {
+	if !r.charge(cost) || r.measuring {
+		return false
 	}
-	r.in.Require(r.length() == entries.count)
-	s.Entries, s.LastID, s.EntriesAdded = entries.all, r.id(), entries.count
+	if r.out != nil && r.out.full() {
+		next := &Stream{LastID: r.s.LastID, MaxDeletedID: r.s.MaxDeletedID, EntriesAdded: r.s.EntriesAdded}
+		if g != nil {
+			next.Groups = []Group{*g}
+		}
+		if c != nil {
+			next.Groups[0].Consumers = []Consumer{*c}
+		}
+		r.out.part(Value{Type: TypeStream, Stream: r.s})
+		r.s = next
+	}
+	return true
+}
+
+func lastOf[T any](s []T) *T { return &s[len(s)-1] }
+
+func (r *streamReader) stream() *Stream {
+	r.s = new(Stream)
+	for range r.repeat() {
+		r.node()
+	}
+	r.in.Require(r.length() == r.count)
+	s := r.s
+	s.LastID, s.EntriesAdded = r.id(), r.count
 	if r.kind >= stream2 {
 		r.id()
 		s.MaxDeletedID, s.EntriesAdded = r.id(), r.length()
 	}
-	r.in.Require(entries.last.compare(s.LastID) <= 0 && s.EntriesAdded >= entries.count && s.EntriesAdded <= math.MaxInt64)
-	for range r.repeat() {
-		if g := r.group(); !r.measuring {
-			r.in.Require(len(s.Groups) == 0 || bytes.Compare(s.Groups[len(s.Groups)-1].Name, g.Name) < 0)
-			s.Groups = append(s.Groups, g)
-		}
+	r.in.Require(r.last.Compare(s.LastID) <= 0 && s.EntriesAdded >= r.count && s.EntriesAdded <= math.MaxInt64)
+	var previous []byte
+	for i := range r.repeat() {
+		name := r.group()
+		r.in.Require(r.measuring || i == 0 || bytes.Compare(previous, name) < 0)
+		previous = name
 	}
 	if r.kind >= stream4 {
 		r.skipProducers()
 	}
-	return s
+	return r.s
 }
 
 // skipProducers reads the state of XADD IDMP: two settings, the recent ids of each producer, and two counters.
-func (r streamReader) skipProducers() {
-	r.length()
-	r.length()
+func (r *streamReader) skipProducers() {
+	const defaultSeconds, defaultIDs = 100, 100
+	seconds, ids := r.length(), r.length()
+	lost := seconds != defaultSeconds || ids != defaultIDs
 	for range r.repeat() {
+		lost = true
 		r.Text()
 		for range r.repeat() {
 			r.Text()
 			r.id()
 		}
 	}
-	r.length()
-	r.length()
+	if r.skipLengths(2); lost && r.out != nil {
+		r.out.notice("The settings and producer ids of XADD IDMP were left out.")
+	}
 }
 
-func (r streamReader) group() Group {
-	const nobody = -1
+// group reads a group, and returns its name.
+func (r *streamReader) group() []byte {
 	g := Group{Name: r.Text(), LastID: r.id(), EntriesRead: -1}
-	if r.charge(ElementCost); r.kind >= stream2 {
+	if r.kind >= stream2 {
 		g.EntriesRead = max(int64(r.length()), -1)
 	}
-	for range r.repeat() {
-		p := Pending{ID: r.rawID(), Consumer: nobody, DeliveredAt: r.int64(), Deliveries: r.length()}
-		if r.charge(ElementCost) && !r.measuring {
-			r.in.Require(len(g.Pending) == 0 || g.Pending[len(g.Pending)-1].ID.compare(p.ID) < 0)
-			g.Pending = append(g.Pending, p)
-		}
+	if r.keep(ElementCost, nil, nil) {
+		r.s.Groups = append(r.s.Groups, g)
 	}
+	unowned := r.pending(&g)
+	var previous []byte
 	for i := range r.repeat() {
-		if c := r.consumer(); r.charge(ElementCost) && !r.measuring {
-			r.in.Require(i == 0 || bytes.Compare(g.Consumers[i-1].Name, c.Name) < 0)
-			g.Consumers = append(g.Consumers, c)
-		}
-		for range r.repeat() {
-			at, found := slices.BinarySearchFunc(g.Pending, r.rawID(), func(p Pending, id ID) int { return p.ID.compare(id) })
-			if r.in.Require(r.measuring || found && g.Pending[at].Consumer == nobody); found {
-				g.Pending[at].Consumer = i
-			}
-		}
+		c := r.consumer(&g, &unowned)
+		r.in.Require(r.measuring || i == 0 || bytes.Compare(previous, c) < 0)
+		previous = c
 	}
 	if r.kind >= stream5 && r.length() > 0 {
 		r.in.Fail(UnsupportedError("a stream with entries that XNACK has released"))
 	}
-	r.in.Require(!slices.ContainsFunc(g.Pending, func(p Pending) bool { return p.Consumer == nobody }))
-	return g
+	r.in.Require(r.measuring || unowned == 0)
+	return g.Name
 }
 
-func (r streamReader) consumer() Consumer {
+// pending reads the pending entries of a group, and returns their number.
+func (r *streamReader) pending(g *Group) (n int64) {
+	var previous ID
+	for i := range r.repeat() {
+		p := Pending{ID: r.rawID(), Consumer: Nobody, DeliveredAt: r.int64(), Deliveries: r.length()}
+		if r.keep(ElementCost, g, nil) {
+			r.in.Require(i == 0 || previous.Compare(p.ID) < 0)
+			open := lastOf(r.s.Groups)
+			open.Pending = append(open.Pending, p)
+		}
+		n, previous = n+1, p.ID
+	}
+	return n
+}
+
+// consumer reads a consumer, counts its entries off unowned, and returns its name.
+func (r *streamReader) consumer(g *Group, unowned *int64) []byte {
 	c := Consumer{Name: r.Text(), SeenAt: r.int64()}
 	if c.ActiveAt = c.SeenAt; r.kind >= stream3 {
 		c.ActiveAt = r.int64()
 	}
-	return c
+	if r.keep(ElementCost, g, nil) {
+		open := lastOf(r.s.Groups)
+		open.Consumers = append(open.Consumers, c)
+	}
+	cost := 0 // in a whole stream the id was charged with its pending entry
+	if r.out != nil {
+		cost = ElementCost
+	}
+	for range r.repeat() {
+		if id := r.rawID(); r.keep(cost, g, &c) {
+			*unowned--
+			r.in.Require(*unowned >= 0)
+			open := lastOf(lastOf(r.s.Groups).Consumers)
+			open.Owned = append(open.Owned, id)
+		}
+	}
+	return c.Name
 }
 
-// entryReader reads the nodes of a stream.
-type entryReader struct {
-	*Reader
-	all   []Entry
-	count uint64
-	last  ID
+// assignPending moves what the consumers own into the pending entries. It reports whether each id was pending and had no other owner.
+func (s *Stream) assignPending() bool {
+	for _, g := range s.Groups {
+		for i := range g.Consumers {
+			for _, id := range g.Consumers[i].Owned {
+				at, found := slices.BinarySearchFunc(g.Pending, id, func(p Pending, id ID) int { return p.ID.Compare(id) })
+				if !found || g.Pending[at].Consumer != Nobody {
+					return false
+				}
+				g.Pending[at].Consumer = i
+			}
+			g.Consumers[i].Owned = nil
+		}
+	}
+	return true
 }
 
-func (r *entryReader) node() {
+func (r *streamReader) node() {
 	raw := r.structure()
 	if r.in.Require(len(raw) == rawIDLen); r.Err() != nil {
 		return
@@ -204,21 +277,21 @@ func (r *entryReader) node() {
 }
 
 // entry reads the n fields of a live entry.
-func (r *entryReader) entry(id ID, n int64, names, values *packed) {
+func (r *streamReader) entry(id ID, n int64, names, values *packed) {
 	const fieldCost = 2 * 24 // two slices
-	r.in.Require(r.last.compare(id) < 0)
+	r.in.Require(r.last.Compare(id) < 0)
 	r.count, r.last = r.count+1, id
 	e := Entry{ID: id}
 	if !r.measuring {
-		e.Fields = make([][]byte, 0, 2*n) // the first pass has found that many
+		e.Fields = make([][]byte, 0, 2*max(0, min(n, int64(values.in.Len()/2)))) // a value takes two bytes or more
 	}
 	for ; n > 0 && r.charge(fieldCost); n-- {
 		if name, value := names.text(), values.text(); !r.measuring {
 			e.Fields = append(e.Fields, name, value)
 		}
 	}
-	if r.charge(ElementCost) && !r.measuring {
-		r.all = append(r.all, e)
+	if r.keep(ElementCost, nil, nil) {
+		r.s.Entries = append(r.s.Entries, e)
 	}
 }
 

@@ -48,6 +48,7 @@ const (
 	plainSortedSet   = 5  // n | string | f64
 	firstModule      = 6  // length: the module's name and version
 	module           = 7  // the same
+	zipmapHash       = 9  // zipmap of field, value. Only in files
 	ziplistList      = 10 // ziplist
 	intset           = 11 // intset
 	ziplistSortedSet = 12 // ziplist of member, score
@@ -83,19 +84,14 @@ func (r *Reader) Value(kind byte) (*Value, error) {
 	trial := *r
 	trial.measuring = true
 	measured := valueReader{Reader: &trial}
-	if measured.read(kind); trial.Err() != nil {
+	if trial.in.Require(measured.read(kind)); trial.Err() != nil {
 		r.in.Fail(trial.Err())
 		return nil, r.Err()
 	}
 	v := valueReader{Reader: r}
 	v.Elements = slices.Grow(v.Elements, measured.count)
-	if v.read(kind); v.Type != TypeList {
-		slices.SortFunc(v.Elements, func(a, b Element) int { return bytes.Compare(a.Name, b.Name) })
-		for i := 1; i < len(v.Elements); i++ {
-			r.in.Require(!bytes.Equal(v.Elements[i-1].Name, v.Elements[i].Name))
-		}
-	}
-	if r.Err() != nil {
+	v.read(kind)
+	if v.finish(); r.Err() != nil {
 		return nil, r.Err()
 	}
 	return &v.Value, nil
@@ -105,17 +101,33 @@ func (r *Reader) Value(kind byte) (*Value, error) {
 type valueReader struct {
 	*Reader
 	Value
-	count int // of the elements
+	count int         // of the elements
+	out   *partReader // gets the parts; nil if the value is read whole
 }
 
-func (v *valueReader) read(kind byte) {
+// finish orders a whole value, and makes the checks that need all of it.
+func (v *valueReader) finish() {
+	switch v.Type {
+	case TypeStream:
+		v.in.Require(v.Stream.assignPending())
+	case TypeSet, TypeSortedSet, TypeHash:
+		slices.SortFunc(v.Elements, func(a, b Element) int { return bytes.Compare(a.Name, b.Name) })
+		for i := 1; i < len(v.Elements); i++ {
+			v.in.Require(!bytes.Equal(v.Elements[i-1].Name, v.Elements[i].Name))
+		}
+	}
+}
+
+// read returns false for a collection without elements.
+func (v *valueReader) read(kind byte) bool {
 	switch kind {
 	case plainString:
-		v.String = v.Text()
-		return
+		v.text()
+		return true
 	case stream1, stream2, stream3, stream4, stream5:
-		v.Type, v.Stream = TypeStream, streamReader{v.Reader, kind}.stream()
-		return
+		r := streamReader{Reader: v.Reader, out: v.out, kind: kind}
+		v.Type, v.Stream = TypeStream, r.stream()
+		return true
 	case plainList, ziplistList, quicklist1, quicklist2:
 		v.Type = TypeList
 		v.list(kind)
@@ -125,7 +137,7 @@ func (v *valueReader) read(kind byte) {
 	case textSortedSet, plainSortedSet, ziplistSortedSet, listpackSorted:
 		v.Type = TypeSortedSet
 		v.sortedSet(kind)
-	case ziplistHash, listpackHash, expiringListpack:
+	case zipmapHash, ziplistHash, listpackHash, expiringListpack:
 		v.Type = TypeHash
 		v.packedHash(kind)
 	case plainHash, valkeyHash, expiringHash:
@@ -135,8 +147,18 @@ func (v *valueReader) read(kind byte) {
 		v.in.Fail(UnsupportedError("the module type " + moduleName(v.length())))
 	case array:
 		v.in.Fail(UnsupportedError("an array"))
+	default:
+		v.in.Fail(ErrMalformed)
 	}
-	v.in.Require(v.count > 0)
+	return v.count > 0
+}
+
+func (v *valueReader) text() {
+	if v.out == nil {
+		v.String = v.Text()
+		return
+	}
+	v.String = v.pieces(v.parts.text, func(piece []byte) { v.out.part(Value{String: piece}) })
 }
 
 // moduleName returns the nine characters in the upper 54 bits of a module type's id.
@@ -152,6 +174,10 @@ func moduleName(id uint64) string {
 func (v *valueReader) add(e Element) {
 	v.in.Require(!math.IsNaN(e.Score) && e.ExpireAt >= 0)
 	if v.count++; v.charge(ElementCost) && !v.measuring {
+		if v.out != nil && v.out.full() {
+			v.out.part(v.Value)
+			v.Elements = make([]Element, 0, len(v.Elements))
+		}
 		v.Elements = append(v.Elements, e)
 	}
 }
@@ -222,7 +248,7 @@ func (v *valueReader) textScore() float64 {
 	case 255:
 		return math.Inf(-1)
 	default:
-		return parseScore(v.in.Take(int(n)))
+		return parseScore(v.in.borrow(uint64(n)))
 	}
 }
 
