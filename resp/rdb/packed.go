@@ -220,6 +220,7 @@ func listpackItem(in *codec.Reader) (it item) {
 type listpackWriter struct {
 	items []byte
 	count int
+	exact bool // sizes take no more bytes than they need, as in Redis 8.8 and Valkey 9.1: see appendBackward
 }
 
 func (w *listpackWriter) integer(n int64) {
@@ -254,7 +255,9 @@ func (w *listpackWriter) text(b []byte) {
 // appendBackward ends an item with its size. Redis 7.0 gives the sizes 2^14-1, 2^21-1 and 2^28-1 one byte more than they need, and expects that.
 func (w *listpackWriter) appendBackward(size int) {
 	shift := 0
-	if size >= 1<<7 {
+	if w.exact {
+		shift = (bits.Len(uint(size)) - 1) / 7 * 7
+	} else if size >= 1<<7 {
 		shift = (bits.Len(uint(size+1)) - 1) / 7 * 7
 	}
 	w.items = append(w.items, byte(size>>shift))

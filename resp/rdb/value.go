@@ -315,8 +315,7 @@ func (v *Value) AppendPayload(dst []byte) []byte {
 		dst = binary.LittleEndian.AppendUint64(append(dst, expiringHash), uint64(first))
 		dst, version = v.appendElements(dst, first), versionRedis74
 	default:
-		kinds := [...]byte{TypeList: plainList, TypeSet: plainSet, TypeSortedSet: plainSortedSet, TypeHash: plainHash}
-		dst = v.appendElements(append(dst, kinds[v.Type]), 0)
+		dst = v.appendElements(append(dst, plainKind(v.Type)), 0)
 	}
 	return AppendFooter(dst, start, version)
 }
@@ -333,22 +332,34 @@ func (v *Value) firstExpiry() (first int64) {
 
 func (v *Value) appendElements(dst []byte, firstExpiry int64) []byte {
 	dst = appendLength(dst, uint64(len(v.Elements)))
-	for _, e := range v.Elements {
-		switch {
-		case e.ExpireAt != 0:
-			dst = appendLength(dst, uint64(e.ExpireAt-firstExpiry)+1)
-		case firstExpiry != 0:
-			dst = appendLength(dst, 0)
-		}
-		if v.Type != TypeList {
-			dst = AppendText(dst, e.Name)
-		}
-		switch v.Type {
-		case TypeList, TypeHash:
-			dst = AppendText(dst, e.Value)
-		case TypeSortedSet:
-			dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(e.Score))
-		}
+	for i := range v.Elements {
+		dst = v.Elements[i].append(dst, v.Type, firstExpiry)
 	}
 	return dst
+}
+
+// append appends an element of a collection. Its expiry is left out if firstExpiry is 0.
+func (e *Element) append(dst []byte, t Type, firstExpiry int64) []byte {
+	switch {
+	case firstExpiry == 0:
+	case e.ExpireAt != 0:
+		dst = appendLength(dst, uint64(e.ExpireAt-firstExpiry)+1)
+	default:
+		dst = appendLength(dst, 0)
+	}
+	if t != TypeList {
+		dst = AppendText(dst, e.Name)
+	}
+	switch t {
+	case TypeList, TypeHash:
+		dst = AppendText(dst, e.Value)
+	case TypeSortedSet:
+		dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(e.Score))
+	}
+	return dst
+}
+
+// plainKind returns the type byte of the oldest encoding of a list, a set, a sorted set or a hash.
+func plainKind(t Type) byte {
+	return [...]byte{TypeList: plainList, TypeSet: plainSet, TypeSortedSet: plainSortedSet, TypeHash: plainHash}[t]
 }

@@ -176,7 +176,7 @@ func Rondo() Rules {
 		Features: []Feature{{
 			Name: "streams",
 			Own: []string{
-				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream.go",
+				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream.go", "resp/rdb/filewriter_stream.go",
 				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go",
 			},
 			Names:    `[sS]tream`,
