@@ -1,0 +1,13 @@
+// Package load writes the records of package rdb into a Rondo.
+//
+// A small key is one SET or RESTORE. These commands go in pipelines over a few connections, and one key always uses the same lane, so
+// its writes keep their order. A large key is deleted, written part by part with ordinary commands, and counted. It gets its expiry last,
+// so it cannot expire half-way and come back in part. Other clients can see it while it grows.
+//
+// After a lost connection or a TIMEOUT a command may or may not have run, so every step is safe to repeat:
+//
+//	SET, RESTORE, DEL, SADD, ZADD, HSET, XCLAIM ...   are sent again, with the commands after them
+//	APPEND, RPUSH, XADD                               run in a MULTI that watches the key, and only if the key has the expected length
+//
+// A large stream passes through temporary files: see stream.go.
+package load
