@@ -250,6 +250,13 @@ moves: ## nodes join, leave, are replaced and killed under load, a ring of 10000
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/moves $(ARGS)
 	$(GO) test -tags blackbox -count=1 -timeout 10m -v -run TestDatacenters $(BLACKBOX)/chaos
 
+.PHONY: migrate
+migrate: ## MIGRATE_KEYS (1000000) move under load from Redis, a Redis Cluster, Redis 8 and Valkey to a ring and back, with kills (MIGRATE_SOURCES, MIGRATE_KILLS)
+	@.ci/tools test
+	@.ci/tools servers
+	REDIS_8="$${REDIS_8:-$$(command -v $(abspath $(BIN))/redis8/bin/redis-server)}" VALKEY="$${VALKEY:-$$(command -v $(abspath $(BIN))/valkey/bin/valkey-server)}" \
+	  $(GO) test -tags blackbox -count=1 -timeout 120m -run TestMove -v $(BLACKBOX)/migrate $(ARGS)
+
 .PHONY: upgrade
 upgrade: ## upgrade a cluster from commit c0c2524 node by node under load; open data directories of formats 1 to 3 (builds old commits)
 	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/upgrade $(ARGS)

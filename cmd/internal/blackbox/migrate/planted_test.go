@@ -104,7 +104,7 @@ func plantAll(source, target *site, sizes ...bool) map[string]plant {
 func build(b *batch, key, kind string, large bool) {
 	n, padding := 5, ""
 	if large {
-		n, padding = 150, strings.Repeat("x", 8000)
+		n, padding = 45, strings.Repeat("x", 8000)
 	}
 	for i := 1; i <= n; i++ {
 		name := fmt.Sprint("e", i)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	pageBytes    = 1 << 20
+	pageBytes    = smallBytes
 	pageElements = 1000
 )
 
