@@ -111,4 +111,6 @@ func (d data) fillLarge(b *batch) {
 	b.script(0, f.key("events"), "XGROUP CREATE K g 0; XGROUP CREATECONSUMER K g b; XREADGROUP GROUP g a COUNT 2500 STREAMS K >")
 }
 
-func largeElement(i int) string { return fmt.Sprintf("element %d of a large key, long enough for pages", i) }
+func largeElement(i int) string {
+	return fmt.Sprintf("element %d of a large key, long enough for pages", i)
+}
