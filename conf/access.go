@@ -17,12 +17,23 @@ import (
 // User is one of users. Its levels are as CONSISTENCY writes them, empty where it has none of its own.
 type User struct {
 	Name   string `json:"name"`
-	Hash   string `json:"hash,omitempty"` // SHA-256 of the password, 64 hex digits; empty: any password does
+	Hash   string `json:"hash,omitempty"` // SHA-256 of the password, 64 hex digits; may be empty
 	NoPass bool   `json:"nopass,omitempty"`
 	Off    bool   `json:"off,omitempty"`
 	Read   string `json:"read,omitempty"`
 	Write  string `json:"write,omitempty"`
+	// Rules are modifiers of ACL SETUSER, separated by spaces. They are applied to a user without rights. Empty: the user has all rights.
+	Rules string `json:"rules,omitempty"`
 }
+
+// ChannelDefault is the setting acl-pubsub-default.
+type ChannelDefault string
+
+// The values of ChannelDefault.
+const (
+	ResetChannels ChannelDefault = "resetchannels"
+	AllChannels   ChannelDefault = "allchannels"
+)
 
 // KeyspaceRule is one of keyspaces: what holds for keys that begin with Prefix.
 type KeyspaceRule struct {
@@ -66,7 +77,7 @@ func (c Config) KeyspaceRules() []KeyspaceRule {
 	return rules
 }
 
-const expectUsers = `a list such as [{name: app, password: secret, read: ONE, write: QUORUM}]: of each user the name, either password, hash (SHA-256 of the password, 64 hex digits) or nopass: yes, and if wanted level, read, write and off: yes; of the user default only levels and off`
+const expectUsers = `a list such as [{name: app, password: secret, read: ONE, write: QUORUM}]: of each user the name, either password, hash (SHA-256 of the password, 64 hex digits) or nopass: yes, and if wanted rules (modifiers of ACL SETUSER, such as "~app:* +@read"), level, read, write and off: yes; of the user default only rules, levels and off`
 
 const expectKeyspaces = `a list such as [{prefix: "session:", read: ONE, write: QUORUM, sloppy: yes}]: of each rule the prefix, no two the same, and level, or read and write or one of them, with sloppy: yes or not; for a cache also cache, a duration such as 1h after which keys expire that are written without an expiry; to keep concurrent writes of strings, conflict: siblings (the default is lww)`
 
@@ -178,11 +189,12 @@ func (l levels) settle() (read, write string, ok bool) {
 
 func parseUsers(text string) ([]User, error) {
 	type item struct {
-		Name     string  `yaml:"name"`
-		Password *string `yaml:"password"`
-		Hash     string  `yaml:"hash"`
-		NoPass   bool    `yaml:"nopass"`
-		Off      bool    `yaml:"off"`
+		Name     string    `yaml:"name"`
+		Password *string   `yaml:"password"`
+		Hash     string    `yaml:"hash"`
+		NoPass   bool      `yaml:"nopass"`
+		Off      bool      `yaml:"off"`
+		Rules    yaml.Node `yaml:"rules"` // a pointer would take "rules:" without a value for no entry, and grant everything
 		levels   `yaml:",inline"`
 	}
 	items, err := decodeList[item](text, maxUsers)
@@ -202,6 +214,12 @@ func parseUsers(text string) ([]User, error) {
 		if in.Name == "default" {
 			want = 0 // its password is requirepass
 		}
+		if !in.Rules.IsZero() {
+			if u.Rules, err = parseRules(&in.Rules, in.Name); err != nil {
+				return nil, err
+			}
+			want = min(want, given) // the rules may have the passwords
+		}
 		var ok bool
 		if u.Read, u.Write, ok = in.settle(); !ok || given != want || u.Hash != "" && !isHash(u.Hash) || !isUserName(in.Name) || seen[in.Name] {
 			return nil, errItem
@@ -210,6 +228,24 @@ func parseUsers(text string) ([]User, error) {
 		all = append(all, u)
 	}
 	return all, nil
+}
+
+// parseRules returns a user's rules with single spaces. The node checks their meaning when it starts.
+func parseRules(rules *yaml.Node, user string) (string, error) {
+	var text string
+	if rules.Decode(&text) != nil {
+		return "", errItem
+	}
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\n\v\f\r", r) })
+	if len(words) == 0 {
+		return "-@all", nil
+	}
+	for _, w := range words {
+		if strings.IndexAny(strings.TrimLeft(w, "("), "<>") == 0 {
+			return "", expectedError(fmt.Sprintf("no password in the rules of the user %q: use password, hash or the rule #hash", user))
+		}
+	}
+	return strings.Join(words, " "), nil
 }
 
 func one(b bool) int {

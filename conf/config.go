@@ -93,7 +93,10 @@ type Config struct {
 	MaxMemoryPolicy  EvictionPolicy
 	MaxMemorySamples int // keys that are looked at for each that is let go
 
-	RequirePass   string // password of the default user; empty for none
+	RequirePass string // password of the default user; empty for none
+
+	ACLPubSubDefault ChannelDefault
+
 	TLSCert       string // PEM file; empty: no TLS for clients
 	TLSKey        string
 	TLSClientCA   string // empty: clients need no certificate
@@ -136,6 +139,7 @@ type Config struct {
 
 	SlowlogSlowerThan       time.Duration // 0 logs every command, negative none
 	SlowlogMaxLen           int
+	ACLLogMaxLen            int
 	LatencyMonitorThreshold time.Duration // 0 off
 
 	ScriptTime   time.Duration
@@ -202,6 +206,8 @@ func Default() Config {
 		LogFormat:               LogText,
 		SlowlogSlowerThan:       10 * time.Millisecond,
 		SlowlogMaxLen:           128,
+		ACLLogMaxLen:            128,
+		ACLPubSubDefault:        ResetChannels,
 		LatencyMonitorThreshold: 0,
 		ScriptTime:              5 * time.Second,
 		ScriptMemory:            64 * mb,

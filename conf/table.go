@@ -152,8 +152,16 @@ func clientSettings() []Setting {
 			codec: password(512, func(c *Config) *string { return &c.RequirePass }),
 		}, {
 			Name: "users", Group: groupClients, Secret: true,
-			Doc:   "Users beside the default one, each with consistency levels of its own if wanted. Only hashes of passwords are kept. See [users](security.md#users).",
+			Doc:   "Users beside the default one, each with ACL rules and consistency levels of its own if wanted. Only hashes of passwords are kept. See [users](security.md#users).",
 			codec: users(func(c *Config) *string { return &c.Users }),
+		}, {
+			Name: "acl-pubsub-default", Group: groupClients, Redis: "acl-pubsub-default", Runtime: true,
+			Doc:   "The channels of a new user, of a new selector and after the rule `reset`: none or all.",
+			codec: enum(func(c *Config) *ChannelDefault { return &c.ACLPubSubDefault }, ResetChannels, AllChannels),
+		}, {
+			Name: "acllog-max-len", Group: groupClients, Redis: "acllog-max-len", Runtime: true,
+			Doc:   "How many entries ACL LOG keeps.",
+			codec: integer(0, 1_000_000, func(c *Config) *int { return &c.ACLLogMaxLen }),
 		}, {
 			Name: "tls.cert", Group: groupClients, Redis: "tls-cert-file", Runtime: true,
 			Doc:   "Server certificate in PEM, with its intermediate certificates. It turns TLS on, on the same ports, beside plain connections. Changed files are used by new connections, without a restart; while the certificate and the key do not match, the previous pair is used.",

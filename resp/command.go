@@ -116,6 +116,16 @@ var categoryNames = [...]string{
 // CategoryNames are the names of all categories, with their '@'.
 func CategoryNames() []string { return categoryNames[:] }
 
+// CategoryNamed returns the category of a name in lower case with its '@'; 0 if there is none.
+func CategoryNamed(name string) Categories {
+	for i := range categoryNames {
+		if categoryNames[i] == name {
+			return 1 << i
+		}
+	}
+	return 0
+}
+
 // Names are the categories' names as COMMAND prints them, with their '@'.
 func (c Categories) Names() []string { return bitNames(uint32(c), categoryNames[:]) }
 

@@ -133,11 +133,11 @@ func storedAt(name string, args [][]byte) (at int) {
 	}
 	for i := 2; i < len(args)-1; i++ {
 		switch {
-		case EqualFold(args[i], "limit"):
+		case IsKeyword(args[i], "limit"):
 			i += 2
-		case EqualFold(args[i], "get"), EqualFold(args[i], "by"):
+		case IsKeyword(args[i], "get"), IsKeyword(args[i], "by"):
 			i++
-		case EqualFold(args[i], "store"):
+		case IsKeyword(args[i], "store"):
 			i++
 			at = i
 		}
@@ -182,7 +182,7 @@ func (b *KeyBegin) at(args [][]byte) (int, bool) {
 	}
 	word := strings.ToLower(b.Keyword)
 	for i := b.Index; i < len(args)-1; i++ {
-		if EqualFold(args[i], word) {
+		if IsKeyword(args[i], word) {
 			return i + 1, true
 		}
 	}
@@ -218,9 +218,9 @@ func variableFlags(name string, args [][]byte) KeyFlags {
 func onlyGetsFields(args [][]byte) bool {
 	for len(args) > 0 {
 		switch {
-		case EqualFold(args[0], "get") && len(args) >= 3:
+		case IsKeyword(args[0], "get") && len(args) >= 3:
 			args = args[3:]
-		case EqualFold(args[0], "overflow") && len(args) >= 2:
+		case IsKeyword(args[0], "overflow") && len(args) >= 2:
 			args = args[2:]
 		default:
 			return false
@@ -229,10 +229,19 @@ func onlyGetsFields(args [][]byte) bool {
 	return true
 }
 
+// IsKeyword compares an argument with an option's word in lower case. Like Redis, and like the parsers of commands, it ignores all that
+// follows a NUL. Otherwise a client could hide a key from the check of its rights.
+func IsKeyword(arg []byte, word string) bool {
+	if len(arg) > len(word) && arg[len(word)] == 0 {
+		arg = arg[:len(word)]
+	}
+	return EqualFold(arg, word)
+}
+
 func hasOption(args [][]byte, from int, words ...string) bool {
 	for i := from; i < len(args); i++ {
 		for _, w := range words {
-			if EqualFold(args[i], w) {
+			if IsKeyword(args[i], w) {
 				return true
 			}
 		}

@@ -10,7 +10,7 @@ var fromRondo = []Command{
 		Name: "at", Arity: -3,
 		Flags:    Write | NoScript | NoMulti,
 		FirstKey: 3, LastKey: 3, Step: 1,
-		Categories: CatSlow,
+		Categories: CatSlow | CatConnection,
 		KeySpecs: []KeySpec{{
 			Flags: KeyRW | KeyAccess | KeyUpdate | KeyIncomplete,
 			Begin: KeyBegin{Index: 3},
@@ -45,7 +45,7 @@ var fromRondo = []Command{
 		Flags:    ReadOnly,
 		FirstKey: 1, LastKey: 1, Step: 1,
 		Categories: CatKeyspace | CatRead | CatSlow,
-		KeySpecs:   firstKey(KeyRO),
+		KeySpecs:   firstKey(KeyRO | KeyAccess),
 		Docs:       &Doc{Since: "0.1.0", Group: "generic", Args: "key#0"},
 	},
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server/acl"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 func TestUsers(t *testing.T) {
@@ -66,26 +67,21 @@ func TestUsers(t *testing.T) {
 	}
 }
 
-// An unsupported modifier is refused, and the whole command changes nothing.
+// A wrong modifier is refused, and the whole command changes nothing.
 func TestModifiersRefused(t *testing.T) {
 	r := newRig(t)
 	c := r.dial(r.forward)
 	c.want("OK", "ACL", "SETUSER", "u", "on", ">secret")
 	before := show(c.do("ACL", "LIST"))
-	for _, words := range []string{"+get", "+@read", "-@dangerous", "-get", "~foo:*", "%R~a", "&chan", "(+@all)", "foo", "+@nosuch", "sanitize-payload", "", "level=ONE TWO", "level=most",
+	for _, words := range []string{"+nosuch", "-select|0", "~a b", "%X~a", "&a b", "(on)", "foo", "+@nosuch", "on\x01", "level=ONE TWO", "level=most",
 		"level=READ", "level=LINEAR/SLOPPY", "#12", "!12", "<nosuch", "#" + strings.Repeat("A", 64)} {
 		got := show(c.do("ACL", "SETUSER", "u", "off", "nopass", words))
 		if !strings.HasPrefix(got, "-ERR Error in ACL SETUSER modifier '"+words+"': ") {
 			t.Errorf("%s: %s", words, got)
 		}
 	}
-	for _, words := range []string{">x", "#" + strings.Repeat("0", 64), "nopass", "resetpass", "reset"} {
-		if got := show(c.do("ACL", "SETUSER", "default", words)); !strings.HasSuffix(got, "': The default user's password is requirepass; use CONFIG SET requirepass") {
-			t.Errorf("%s: %s", words, got)
-		}
-	}
 	c.want("-ERR Usernames can't contain spaces or null characters", "ACL", "SETUSER", "a b", "on")
-	for _, words := range []string{"LOAD", "SAVE", "LOG", "DRYRUN default get k"} {
+	for _, words := range []string{"LOAD", "SAVE"} {
 		if got := show(c.do(append([]string{"ACL"}, strings.Fields(words)...)...)); !strings.HasPrefix(got, "-ERR ACL "+strings.Fields(words)[0]+" is not supported by Rondo: ") {
 			t.Errorf("%s: %s", words, got)
 		}
@@ -98,7 +94,7 @@ func TestModifiersRefused(t *testing.T) {
 // If the default user is off, clients must send AUTH, as with a password. When a user is deleted, its connections are closed.
 func TestUsersComeAndGo(t *testing.T) {
 	r := newRig(t, func(o *Options) {
-		o.Users = []acl.User{{Name: "default", Off: true, Rights: acl.AllRights()}, {Name: "app", NoPass: true, Rights: acl.AllRights()}}
+		o.Users = []acl.User{{Name: "default", Off: true, NoPass: true, Rights: rights.All()}, {Name: "app", NoPass: true, Rights: rights.All()}}
 	})
 	c := r.dial(r.cluster)
 	c.want("-NOAUTH Authentication required.", "GET", "k")

@@ -62,6 +62,7 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 	}
 	s.turn()
 	s.answer()
+	refreshLogin(s)
 }
 
 // servePop gives the step of a pop its reply.
@@ -126,6 +127,10 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 	}()
 	for ; ; due = b.waiter.Due() {
 		s.ring = s.srv.topology()
+		if bad := recheckRights(s, b.e, b.args); bad != "" {
+			b.t.give(bad.Value())
+			return
+		}
 		if paused, _ := s.srv.pause.state(s.srv.nanos(), b.e.write); paused <= 0 && try(due) {
 			return
 		}

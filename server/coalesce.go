@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 // writeGroup is several writes of one key that a client sent at once, such as members for a set one by one. They run as one transaction: the key is
@@ -67,7 +68,7 @@ func (s *session) coalesce(cmds [][][]byte) int {
 
 // mayJoin reports whether commands have to be looked at only for what they do with keys.
 func (s *session) mayJoin() bool {
-	return s.login.Authenticated() && s.login.Rights().All() && s.reply == replyOn && !s.tx.open && s.tracking == nil && s.out.box.Load() == nil &&
+	return s.login.Authenticated() && s.reply == replyOn && !s.tx.open && s.tracking == nil && s.out.box.Load() == nil &&
 		!s.srv.pause.on.Load() && !s.srv.monitors.active()
 }
 
@@ -76,7 +77,7 @@ func sameKey(a, b [][]byte) bool { return len(a) > 1 && len(b) > 1 && bytes.Equa
 // join adds a command to the group if it can run there.
 func (s *session) join(g *writeGroup, args [][]byte) bool {
 	e := s.srv.table.find(args[0])
-	if e == nil || !e.joins || !e.cmd.ArityOK(len(args)) {
+	if e == nil || !e.joins || !e.cmd.ArityOK(len(args)) || !s.login.Unrestricted() && s.login.Rights().Check(e.cmd, args).Reason != rights.Allowed {
 		return false
 	}
 	op, _ := e.parse[s.mode](args, s.db)

@@ -75,10 +75,11 @@ func readOnlyCommand(s *session, c *resp.Command, _ [][]byte) resp.Value {
 // askingCommand is ASKING. It has no effect, since a slot is never divided between two nodes.
 func askingCommand(*session, *resp.Command, [][]byte) resp.Value { return resp.OK() }
 
-// authenticate checks a user's password, and makes the connection that user's if it is right.
-func (s *session) authenticate(user, password []byte) bool {
-	if !s.login.Authenticate(s.srv.users, user, password, s.srv.live.Load().RequirePass) {
+// authenticate checks a user's password, and makes the connection that user's if it is right. by is AUTH or HELLO, as it was sent.
+func (s *session) authenticate(by, user, password []byte) bool {
+	if !s.login.Authenticate(s.srv.users, user, password) {
 		s.srv.totals.deniedAuth.Add(1)
+		logDenial(s, acl.Denial{Reason: "auth", Context: denialContext(s), Object: string(by), User: string(user)}, 1)
 		return false
 	}
 	s.applyLogin()
@@ -87,7 +88,7 @@ func (s *session) authenticate(user, password []byte) bool {
 
 // logOut returns the session to the state before AUTH.
 func (s *session) logOut() {
-	s.login.Reset(s.srv.users, s.srv.live.Load().RequirePass)
+	s.login.Reset(s.srv.users)
 	s.applyLogin()
 }
 
@@ -101,7 +102,7 @@ func authCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	user, password := []byte(acl.DefaultUser), args[1]
 	switch len(args) {
 	case 2:
-		if s.srv.live.Load().RequirePass == "" {
+		if s.srv.users.Get(acl.DefaultUser).NoPass {
 			return resp.ErrNoPassword.Value()
 		}
 	case 3:
@@ -109,7 +110,7 @@ func authCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	default:
 		return resp.ErrSyntax.Value()
 	}
-	if !s.authenticate(user, password) {
+	if !s.authenticate(args[0], user, password) {
 		return resp.ErrWrongPass.Value()
 	}
 	return resp.OK()
@@ -131,7 +132,7 @@ func (s *session) helloOptions(args [][]byte) (proto int, bad resp.Error) {
 		more := len(args) - 1 - i
 		switch {
 		case resp.EqualFold(args[i], "auth") && more >= 2:
-			if !s.authenticate(args[i+1], args[i+2]) {
+			if !s.authenticate(args[0], args[i+1], args[i+2]) {
 				return 0, resp.ErrWrongPass
 			}
 			i += 2

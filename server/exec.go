@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 // execution is one EXEC. The queue is cut into segments. A segment is a run of operations on keys, together with commands between
@@ -20,19 +21,21 @@ type execution struct {
 	plans   []plan
 	replies []result
 	watched []command.Watched
-	slots   slotSet // of the operations and the watched keys
-	alone   bool    // the node is alone on its ring
-	joined  bool    // the node was standalone when the transaction began, but is not now
-	bySlot  bool    // it runs slot by slot
-	linear  bool    // it is at LINEAR, so all its operations are in the first segment
-	begun   bool    // a segment or a write has run, so maxmemory refuses no later part
+	rights  *rights.Rights // that the queue was checked against
+	slots   slotSet        // of the operations and the watched keys
+	alone   bool           // the node is alone on its ring
+	joined  bool           // the node was standalone when the transaction began, but is not now
+	bySlot  bool           // it runs slot by slot
+	linear  bool           // it is at LINEAR, so all its operations are in the first segment
+	begun   bool           // a segment or a write has run, so maxmemory refuses no later part
 }
 
 // result is the reply to one command. If that is an error of the node, known says what is known of the outcome.
 type result struct {
-	reply resp.Value
-	known outcome
-	lost  bool // the reply is an error of the node
+	reply  resp.Value
+	known  outcome
+	lost   bool // the reply is an error of the node
+	denied bool // the user may not run the command
 	// partitions is how many the command's spanning transaction has touched; 0 if it had none.
 	partitions int
 }
@@ -104,6 +107,9 @@ func (x *execution) run() resp.Value {
 			return abort
 		}
 		x.finishSegment(i, end)
+		if x.divides(x.queue[i].e) {
+			x.followRights(end)
+		}
 		i, x.begun = end, true
 	}
 	if abort, ok := x.runGroups(nil); !ok { // an empty queue has not compared the watched keys yet
@@ -355,7 +361,7 @@ func (x *execution) account() {
 			x.s.srv.countError(r.Str)
 		}
 		if q.e.script {
-			x.s.srv.countCalls(x.report(i))
+			countCalls(x.s, x.report(i))
 		}
 		h, m := q.e.hits.Found(x.plans[i].op, q.args, &x.replies[i].reply)
 		hits, misses = hits+h, misses+m
@@ -371,9 +377,11 @@ func (x *execution) showMonitors() {
 		return
 	}
 	for i, q := range x.queue {
-		if q.e.script {
+		switch {
+		case x.replies[i].denied:
+		case q.e.script:
 			x.s.showScript(q.args, x.report(i))
-		} else {
+		default:
 			x.s.showMonitors(q.e, q.args)
 		}
 	}

@@ -22,13 +22,12 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.pipe.since, s.pipe.argsKept = readAt, s.tracking != nil
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
-	if s.login.Refresh(s.srv.users) {
-		s.applyLogin()
-	}
+	refreshLogin(s)
 	s.readyBox()
 	for prefetched := 0; len(cmds) > 0 && !s.out.closing; {
 		if s.pipe.full() {
 			s.answer()
+			refreshLogin(s)
 		}
 		// A client that met a standstill may have given up, and repeated its command at another node.
 		if s.srv.node.StoodStill() && s.dropIfGone() {
@@ -164,9 +163,8 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 		return e, resp.NotSupported(e.cmd.Name, e.refused)
 	case s.tx.open && e.cmd.Is(resp.NoMulti) && !e.inMulti:
 		return e, resp.ErrNotAllowedMulti
-	case !s.login.Rights().All():
-		if bad := s.login.Rights().Check(e.cmd); bad != "" {
-			s.srv.totals.deniedRun.Add(1)
+	case !s.login.Unrestricted():
+		if bad := checkRights(s, e, args); bad != "" {
 			return e, bad
 		}
 	}
@@ -236,6 +234,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	t.silent = s.nextSilent() && !e.pushes
 	if !e.free {
 		s.answer()
+		refreshLogin(s) // the command may have changed the user, or waited while another client did
 	}
 	if o := s.out.box.Load(); o != nil && o.held && s.tracking == nil { // pushes wait for this reply
 		s.out.flush()

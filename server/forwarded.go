@@ -88,8 +88,9 @@ func withoutOptions(body bodyAppender) bodyAppender {
 }
 
 // AppendBody implements bodyAppender. It leaves the options out while a live member cannot read them: any member may get the operation.
+// It never leaves out the rights of a restricted user, so such a member refuses that user's scripts.
 func (b *optionsBody) AppendBody(dst []byte) []byte {
-	if lacks := b.srv.opt.LacksOptions; lacks != nil {
+	if lacks := b.srv.opt.LacksOptions; lacks != nil && b.options.Rights == nil {
 		if slices.ContainsFunc(b.srv.topology().Members, func(m topology.Member) bool { return !m.Failed && lacks(m.Node) }) {
 			return b.bodyAppender.AppendBody(dst)
 		}

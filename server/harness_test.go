@@ -271,6 +271,7 @@ func DefaultSettings() Settings {
 		CommandTimeout:    60 * time.Second,
 		SlowlogSlowerThan: 10 * time.Millisecond,
 		SlowlogMaxLen:     128,
+		ACLLogMaxLen:      128,
 		TrackingMaxKeys:   1_000_000,
 		Encodings:         command.DefaultEncodings(),
 		Scripts:           script.DefaultLimits(),

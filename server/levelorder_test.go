@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 func levelOf(t testing.TB, name string) cluster.Level {
@@ -36,8 +37,8 @@ func newOrderRig(t testing.TB) *ringRig {
 	return newRingRig(t, view(3, 3), func(o *Options) {
 		o.Levels = levelsOf(t, "QUORUM", "TWO")
 		o.Users = []acl.User{
-			{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: acl.AllRights(), Levels: levelsOf(t, "", "ALL")},
-			{Name: "plain", NoPass: true, Rights: acl.AllRights()},
+			{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: rights.All(), Levels: levelsOf(t, "", "ALL")},
+			{Name: "plain", NoPass: true, Rights: rights.All()},
 		}
 		o.Keyspaces = []KeyspaceRule{
 			rule(t, "s:", "ONE", "ANY"), rule(t, "s:long:", "THREE", ""), rule(t, "{s}", "", "ONE/SLOPPY"), rule(t, "{s}all", "", "ALL"),

@@ -37,7 +37,7 @@ func (m serverMetrics) totals(w metricWriter) {
 	w.counter("tls_connections_total", "TLS handshakes of clients that were done.", conns.TLS.Load())
 	w.counter("tls_failures_total", "TLS handshakes of clients that failed.", conns.TLSFailed.Load())
 	w.counter("auth_failures_total", "AUTH and HELLO with a wrong user or password.", t.deniedAuth.Load())
-	w.counter("access_denied_total", "Commands refused because their user may not run them.", t.deniedRun.Load())
+	w.counter("access_denied_total", "Commands refused because their user may not run them.", t.deniedCommand.Load()+t.deniedKey.Load()+t.deniedChannel.Load())
 	w.counter("panics_total", "Commands that panicked.", t.panics.Load())
 	w.counter("scattered_commands_total", "Commands that ran slot by slot.", t.scattered.Load())
 	w.counter("split_transactions_total", "MULTI transactions that ran slot by slot.", t.splitMulti.Load())
@@ -63,6 +63,12 @@ func (m serverMetrics) totals(w metricWriter) {
 	} {
 		w.labels = prometheus.Labels{"limit": limit}
 		w.counter("connections_cut_total", "Client connections closed at a limit, by which.", conns.Closed[cause].Load())
+	}
+	for reason, n := range map[string]int64{
+		"auth": t.deniedAuth.Load(), "command": t.deniedCommand.Load(), "key": t.deniedKey.Load(), "channel": t.deniedChannel.Load(),
+	} {
+		w.labels = prometheus.Labels{"reason": reason}
+		w.counter("acl_denials_total", "Failed logins and denied commands, by the reason in ACL LOG.", n)
 	}
 }
 

@@ -46,12 +46,14 @@ func redactArgs(cmd *resp.Command, args [][]byte) [][]byte {
 		}
 	case "config|set":
 		for i := 2; i+1 < len(args); i += 2 {
-			if resp.EqualFold(args[i], "requirepass") {
+			if resp.EqualFold(args[i], "requirepass") || resp.EqualFold(args[i], "users") {
 				blot(i+1, i+2)
 			}
 		}
 	case "acl|setuser":
 		blot(2, len(args))
+	case "acl|dryrun": // the arguments of its command may be passwords
+		blot(4, len(args))
 	}
 	return out
 }

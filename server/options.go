@@ -158,6 +158,9 @@ type Settings struct {
 	SlowlogMaxLen     int
 	LatencyThreshold  time.Duration // 0: off
 
+	ACLLogMaxLen int
+	UserDefaults acl.Defaults
+
 	Encodings command.Encodings
 
 	Scripts script.Limits

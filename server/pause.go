@@ -61,7 +61,7 @@ func (g *pauseGate) state(now int64, write bool) (wait int64, changed <-chan str
 }
 
 // heldBack waits while CLIENT PAUSE holds the command back. Earlier commands are answered first. It returns false if the command
-// must not run, because its client has gone meanwhile.
+// must not run, because its client has gone or its user has lost the right meanwhile.
 func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 	write := mayWrite(e, args) || e.cmd.Name == "exec" && slices.ContainsFunc(s.tx.queue, func(q queued) bool { return mayWrite(q.e, q.args) })
 	if e.cmd.Name == "client|unpause" {
@@ -78,6 +78,10 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 			return false
 		}
 		s.pipe.since = s.srv.nanos()
+		if bad := recheckRights(s, e, args); bad != "" {
+			s.reject(e, args, bad)
+			return false
+		}
 		if s.srv.conns.Stopping() {
 			return true
 		}

@@ -330,7 +330,7 @@ func (s *session) account(took int64) {
 				s.srv.countError(t.reply.Str)
 			}
 			if e != nil && e.script {
-				s.srv.countCalls(t.report())
+				countCalls(s, t.report())
 			}
 			if e != nil && e.hits != command.HitNone {
 				h, m := e.hits.Found(t.op, t.args, &t.reply)

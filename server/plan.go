@@ -23,13 +23,12 @@ type plan struct {
 func (x *execution) prepare() resp.Error {
 	x.plans = make([]plan, len(x.queue))
 	db := x.s.db
+	x.rights = x.s.login.Rights()
 	for i := range x.watched {
 		x.slots.add(x.s.srv.opt.Layout.Slot(x.watched[i].Key))
 	}
 	for i, q := range x.queue {
-		if bad := x.s.login.Rights().Check(q.e.cmd); bad != "" { // rights may have changed since the command was queued
-			x.s.srv.totals.deniedRun.Add(1)
-			x.replies[i].reply = bad.Value()
+		if !x.s.login.Unrestricted() && x.denies(i) {
 			continue
 		}
 		if q.e.parse[x.s.mode] == nil {
@@ -56,6 +55,33 @@ func (x *execution) prepare() resp.Error {
 	return ""
 }
 
+// denies checks the rights to a queued command again, since they may have changed. If it returns true, the command has its error reply.
+func (x *execution) denies(i int) bool {
+	bad := checkQueued(x.s, x.queue[i])
+	if bad != "" {
+		x.plans[i], x.replies[i] = plan{}, result{reply: bad.Value(), denied: true}
+	}
+	return bad != ""
+}
+
+// followRights checks the commands from an index on again if the transaction itself has changed the rights, by AUTH or ACL SETUSER.
+func (x *execution) followRights(from int) {
+	if refreshLogin(x.s); x.rights == x.s.login.Rights() {
+		return
+	}
+	x.rights = x.s.login.Rights()
+	for i := from; i < len(x.queue); i++ {
+		if x.replies[i].denied || x.denies(i) || x.plans[i].done == nil {
+			continue
+		}
+		db := x.plans[i].db // of a script that has run early, with the former rights
+		x.plans[i], x.replies[i] = plan{}, result{}
+		if bad := x.planOperation(i, db); bad != "" {
+			x.replies[i].reply = bad.Value()
+		}
+	}
+}
+
 func (x *execution) planOperation(i int, db uint8) resp.Error {
 	q, p := x.queue[i], &x.plans[i]
 	op, reply := q.e.parse[x.s.mode](q.args, db)
@@ -69,7 +95,7 @@ func (x *execution) planOperation(i int, db uint8) resp.Error {
 	if script, ok := command.Inner(op).(*command.Program); ok {
 		x.s.scriptOptions(command.Admitted).Apply(script) // a probe writes nothing
 		if reply, ended := x.s.probe(script, x.alone); ended {
-			x.replies[i].reply, p.done = reply, script
+			x.replies[i].reply, p.done, p.db = reply, script, db
 			return ""
 		}
 		for _, k := range script.Declared() { // or EXEC could send the client away from the node that has queued the script

@@ -11,9 +11,13 @@ import (
 // The client's node counts and shows the commands of a script once the script is done, wherever and however often it was evaluated.
 
 // countCalls adds the commands of a script to the statistics. They have no time of their own, since the script counts it. r may be nil.
-func (s *Server) countCalls(r *command.Report) {
+func countCalls(client *session, r *command.Report) {
 	if r == nil {
 		return
+	}
+	s := client.srv
+	for _, d := range r.Denied {
+		noteDenial(client, "lua", d)
 	}
 	var calls int64
 	for _, c := range r.Commands {

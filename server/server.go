@@ -21,14 +21,15 @@ import (
 
 // Server serves the clients of one node. Make one with New, then call Start; Shutdown ends it.
 type Server struct {
-	opt   Options
-	node  Node
-	keys  Keyspace
-	log   *slog.Logger
-	table *dispatchTable
-	users *acl.Users
-	rules keyspaceRules
-	conns *conn.Group
+	opt     Options
+	node    Node
+	keys    Keyspace
+	log     *slog.Logger
+	table   *dispatchTable
+	users   *acl.Users
+	denials acl.Log
+	rules   keyspaceRules
+	conns   *conn.Group
 
 	// live holds the current settings. They are replaced as a whole, never changed.
 	live atomic.Pointer[Settings]
@@ -90,7 +91,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
+	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users, o.Settings.RequirePass), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)
@@ -111,7 +112,9 @@ func (s *Server) nanos() int64 { return s.conns.Now() }
 
 // apply replaces the settings, also for existing connections. REQUIRES: no other call runs.
 func (s *Server) apply(n Settings) {
-	s.live.Store(&n)
+	if old := s.live.Swap(&n); old != nil && old.RequirePass != n.RequirePass {
+		s.users.SetRequirePass(n.RequirePass)
+	}
 	s.conns.SetLimits(conn.Limits{
 		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
 		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,

@@ -78,7 +78,7 @@ type session struct {
 // admit returns the session of a new connection to a port, or the reason why it is rejected.
 func (s *Server) admit(port mode, c *conn.Conn) (conn.Handler, resp.Error) {
 	set := s.live.Load()
-	if set.ProtectedMode && s.users.Open(set.RequirePass) && !isLoopback(c.RemoteAddr()) {
+	if set.ProtectedMode && s.users.Open() && !isLoopback(c.RemoteAddr()) {
 		return nil, resp.ErrProtected
 	}
 	client := newSession(s, port, c)

@@ -20,7 +20,8 @@ type totals struct {
 	moved      atomic.Int64 // commands answered with MOVED, including nudges
 	nudges     atomic.Int64
 	deniedAuth atomic.Int64 // AUTH with a wrong user or password
-	deniedRun  atomic.Int64 // commands refused because of the user's rights
+	// Commands refused because of the user's rights, by what the user lacked.
+	deniedCommand, deniedKey, deniedChannel atomic.Int64
 	// Bytes of connections that have ended. Open connections count their own.
 	goneIn, goneOut atomic.Int64
 }
@@ -28,7 +29,7 @@ type totals struct {
 // reset is CONFIG RESETSTAT.
 func (t *totals) reset() {
 	for _, c := range []*atomic.Int64{&t.commands, &t.hits, &t.misses, &t.errors, &t.scattered,
-		&t.splitMulti, &t.moved, &t.nudges, &t.deniedAuth, &t.deniedRun} {
+		&t.splitMulti, &t.moved, &t.nudges, &t.deniedAuth, &t.deniedCommand, &t.deniedKey, &t.deniedChannel} {
 		c.Store(0)
 	}
 	t.spanned.Reset()

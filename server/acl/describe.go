@@ -1,70 +1,69 @@
 package acl
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
 	"strings"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/rights"
 )
 
-// hashes returns the user's password hashes in hex. With nopass any password is accepted.
-func (u *User) hashes(requirePass string) (hashes []string, nopass bool) {
-	sums := u.Passwords
-	nopass = u.NoPass
-	if u.Name == DefaultUser {
-		sums, nopass = nil, true
-		if requirePass != "" {
-			sums, nopass = [][sha256.Size]byte{sha256.Sum256([]byte(requirePass))}, false
-		}
+func (u *User) flags() []string {
+	flags := []string{"on"}
+	if u.Off {
+		flags[0] = "off"
 	}
-	for i := range sums {
-		hashes = append(hashes, hex.EncodeToString(sums[i][:]))
+	if u.NoPass {
+		flags = append(flags, "nopass")
 	}
-	return hashes, nopass
+	switch u.Payloads {
+	case PayloadsSanitize:
+		flags = append(flags, "sanitize-payload")
+	case PayloadsSkip:
+		flags = append(flags, "skip-sanitize-payload")
+	}
+	return flags
+}
+
+func (u *User) hashes() (hashes []string) {
+	for i := range u.Passwords {
+		hashes = append(hashes, hex.EncodeToString(u.Passwords[i][:]))
+	}
+	return hashes
 }
 
 // Describe returns the user as the modifiers of ACL SETUSER that would make it.
-func (u *User) Describe(requirePass string) string {
-	hashes, nopass := u.hashes(requirePass)
-	words := []string{either(u.Off, "off", "on")}
-	if nopass {
-		words = append(words, "nopass")
-	}
-	for _, h := range hashes {
+func (u *User) Describe() string {
+	words := u.flags()
+	for _, h := range u.hashes() {
 		words = append(words, "#"+h)
 	}
-	if u.Rights.Keys {
-		words = append(words, "~*")
-	}
-	words = append(words, either(u.Rights.Channels, "&*", "resetchannels"), either(u.Rights.Commands, "+@all", "-@all"))
+	words = append(words, u.Rights.String())
 	if level := u.Levels.Words(); level != "" {
 		words = append(words, "level="+level)
 	}
 	return strings.Join(words, " ")
 }
 
-func either(yes bool, a, b string) string {
-	if yes {
-		return a
+// Reply is ACL GETUSER.
+func (u *User) Reply() resp.Value {
+	var f resp.Fields
+	f.Add("flags", resp.Set(resp.BulkStrings(u.flags())...))
+	f.Add("passwords", resp.Array(resp.BulkStrings(u.hashes())...))
+	all := u.Rights.Describe()
+	f = append(f, selectorFields(all[0])...)
+	var selectors []resp.Value
+	for _, d := range all[1:] {
+		selectors = append(selectors, resp.Map(selectorFields(d)...))
 	}
-	return b
+	f.Add("selectors", resp.Array(selectors...))
+	f.Text("level", u.Levels.Words())
+	return resp.Map(f...)
 }
 
-// Reply is ACL GETUSER.
-func (u *User) Reply(requirePass string) resp.Value {
-	hashes, nopass := u.hashes(requirePass)
-	flags := []resp.Value{resp.BulkString(either(u.Off, "off", "on"))}
-	if nopass {
-		flags = append(flags, resp.BulkString("nopass"))
-	}
-	return resp.Map(
-		resp.BulkString("flags"), resp.Set(flags...),
-		resp.BulkString("passwords"), resp.Array(resp.BulkStrings(hashes)...),
-		resp.BulkString("commands"), resp.BulkString(either(u.Rights.Commands, "+@all", "-@all")),
-		resp.BulkString("keys"), resp.BulkString(either(u.Rights.Keys, "~*", "")),
-		resp.BulkString("channels"), resp.BulkString(either(u.Rights.Channels, "&*", "")),
-		resp.BulkString("selectors"), resp.Array(),
-		resp.BulkString("level"), resp.BulkString(u.Levels.Words()),
-	)
+func selectorFields(d rights.Description) (f resp.Fields) {
+	f.Text("commands", d.Commands)
+	f.Text("keys", d.Keys)
+	f.Text("channels", d.Channels)
+	return f
 }

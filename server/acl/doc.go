@@ -1,5 +1,5 @@
-// Package acl holds the users of a node, checks their passwords and rights, and applies the modifiers of ACL SETUSER.
+// Package acl holds the users of a node, checks their passwords, applies the modifiers of ACL SETUSER, and keeps ACL LOG.
 //
-// [Users] is shared by all connections, and each connection has a [Login]. The password of the default user is the setting
-// requirepass, which callers pass in. The handlers of the ACL commands are in package server.
+// [Users] is shared by all connections, and each connection has a [Login]. A [User] never changes: [User.Modified] returns a copy.
+// Package rights decides what a user may do. The handlers of the ACL commands are in package server.
 package acl

@@ -4,26 +4,27 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 // Login is the user of one connection. Only the connection's goroutine may use it, except for Name. Call Reset first.
 type Login struct {
-	version       uint64 // of the Users that rights and user were taken from
-	rights        Rights
+	version       uint64 // of the Users that user was taken from
+	unrestricted  bool   // user has all rights
 	authenticated bool
 	user          atomic.Pointer[User]
 }
 
 // Reset returns to the state before AUTH: the default user, authenticated only if that needs no password.
-func (l *Login) Reset(users *Users, requirePass string) {
+func (l *Login) Reset(users *Users) {
 	l.become(users.lookup(DefaultUser))
-	l.authenticated = users.Open(requirePass)
+	l.authenticated = l.user.Load().open()
 }
 
 // Authenticate changes to the named user if the password is right, and reports whether it is.
-func (l *Login) Authenticate(users *Users, name, password []byte, requirePass string) bool {
+func (l *Login) Authenticate(users *Users, name, password []byte) bool {
 	u, version := users.lookup(string(name))
-	if !u.accepts(password, requirePass) {
+	if !u.accepts(password) {
 		return false
 	}
 	l.become(u, version)
@@ -45,7 +46,7 @@ func (l *Login) Refresh(users *Users) bool {
 }
 
 func (l *Login) become(u *User, version uint64) {
-	l.version, l.rights = version, u.Rights
+	l.version, l.unrestricted = version, u.Rights.IsAll()
 	l.user.Store(u)
 }
 
@@ -58,5 +59,8 @@ func (l *Login) Levels() consistency.Levels { return l.user.Load().Levels }
 // Authenticated reports whether the client has logged in, or does not need to.
 func (l *Login) Authenticated() bool { return l.authenticated }
 
-// Rights returns the user's rights as of the last Refresh.
-func (l *Login) Rights() Rights { return l.rights }
+// Unrestricted reports whether the user had all rights at the last Refresh. Then no command needs a check.
+func (l *Login) Unrestricted() bool { return l.unrestricted }
+
+// Rights returns the user's rights as of the last Refresh. The pointer changes whenever the user does.
+func (l *Login) Rights() *rights.Rights { return &l.user.Load().Rights }

@@ -7,40 +7,40 @@ import (
 
 func set(t *testing.T, users *Users, name, modifiers string) {
 	t.Helper()
-	if bad := users.Set(name, bytes.Fields([]byte(modifiers))); bad != "" {
+	if bad := users.Set(name, bytes.Fields([]byte(modifiers)), Defaults{}); bad != "" {
 		t.Fatal(bad)
 	}
 }
 
 func TestLoginFollowsItsUser(t *testing.T) {
-	users := NewUsers(nil)
+	users := NewUsers(nil, "pass")
 	set(t, users, "app", "on >secret +@all ~* &*")
 	var l Login
-	l.Reset(users, "pass")
-	if l.Authenticated() || l.Authenticate(users, []byte("app"), []byte("pass"), "pass") || l.Name() != DefaultUser {
+	l.Reset(users)
+	if l.Authenticated() || l.Authenticate(users, []byte("app"), []byte("pass")) || l.Name() != DefaultUser {
 		t.Fatal("logged in without the user's password")
 	}
-	if !l.Authenticate(users, []byte("app"), []byte("secret"), "pass") || !l.Rights().All() || l.Refresh(users) {
+	if !l.Authenticate(users, []byte("app"), []byte("secret")) || !l.Unrestricted() || l.Refresh(users) {
 		t.Fatalf("after AUTH: user %s with %+v", l.Name(), l.Rights())
 	}
 	set(t, users, "app", "resetkeys")
-	if !l.Refresh(users) || l.Rights() != (Rights{Commands: true, Channels: true}) {
+	if !l.Refresh(users) || l.Unrestricted() || l.Rights().String() != "&* +@all" {
 		t.Errorf("after resetkeys: %+v", l.Rights())
 	}
 	users.Remove([]string{"app"})
-	if !l.Refresh(users) || l.Rights() != (Rights{}) || l.Name() != "app" {
+	if !l.Refresh(users) || l.Rights().String() != "resetchannels -@all" || l.Name() != "app" {
 		t.Errorf("after DELUSER: user %s with %+v", l.Name(), l.Rights())
 	}
 }
 
 func TestSetAppliesAllModifiersOrNone(t *testing.T) {
-	users := NewUsers(nil)
+	users := NewUsers(nil, "pass")
 	set(t, users, "app", "on nopass")
-	before := users.Get("app").Describe("")
-	if bad := users.Set("app", bytes.Fields([]byte("off >secret nosuch"))); bad == "" {
+	before := users.Get("app").Describe()
+	if bad := users.Set("app", bytes.Fields([]byte("off >secret nosuch")), Defaults{}); bad == "" {
 		t.Error("an unknown modifier was accepted")
 	}
-	if got := users.Get("app").Describe(""); got != before {
+	if got := users.Get("app").Describe(); got != before {
 		t.Errorf("got %q, want %q", got, before)
 	}
 }

@@ -9,42 +9,73 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/rights"
 )
 
-// modify applies the first modifier, and returns how many arguments it took.
-func (u *User) modify(args [][]byte) (taken int, bad resp.Error) {
-	word := args[0]
-	text := resp.Lower(word)
-	if strings.HasPrefix(text, "level=") {
-		return u.modifyLevel(word[len("level="):], args)
+// maxPasswords limits the passwords of a user, since AUTH compares all of them.
+const maxPasswords = 64
+
+// Modified returns a copy of the user with the modifiers of ACL SETUSER applied, or the reply to the first wrong modifier.
+func (u *User) Modified(modifiers [][]byte, d Defaults) (*User, resp.Error) {
+	if strings.ContainsAny(u.Name, " \x00\t\r\n\v\f") {
+		return nil, resp.ErrUserName
 	}
-	password := strings.IndexAny(text, "><#!") == 0
-	refuse := func(why string) (int, resp.Error) { return 0, resp.ACLModifier(word, why) }
-	switch {
+	modifiers, bad := joinSelectors(modifiers)
+	if bad != "" {
+		return nil, bad
+	}
+	next, editor := *u, u.Rights.Edit(d.AllChannels)
+	next.Passwords = slices.Clone(u.Passwords)
+	for len(modifiers) > 0 {
+		n, bad := next.modify(editor, modifiers)
+		if bad != "" {
+			return nil, bad
+		}
+		modifiers = modifiers[n:]
+	}
+	next.Rights = editor.Rights()
+	return &next, ""
+}
+
+// joinSelectors makes one modifier of each selector that was sent as several arguments.
+func joinSelectors(args [][]byte) (joined [][]byte, bad resp.Error) {
+	for len(args) > 0 {
+		n := 1
+		if bytes.HasPrefix(args[0], []byte("(")) {
+			if n += slices.IndexFunc(args, func(a []byte) bool { return bytes.HasSuffix(a, []byte(")")) }); n == 0 {
+				return nil, resp.UnmatchedSelector(args[0])
+			}
+		}
+		joined, args = append(joined, bytes.Join(args[:n], []byte(" "))), args[n:]
+	}
+	return joined, ""
+}
+
+// modify applies the first modifier, and returns how many arguments it took.
+func (u *User) modify(editor *rights.Editor, args [][]byte) (taken int, bad resp.Error) {
+	word, why := args[0], ""
+	switch text := resp.Lower(word); {
+	case text == "":
+	case strings.HasPrefix(text, "level="):
+		return u.modifyLevel(word[len("level="):], args)
 	case text == "on" || text == "off":
 		u.Off = text == "off"
-	case text == "allkeys" || text == "~*" || text == "resetkeys":
-		u.Rights.Keys = text != "resetkeys"
-	case text == "allcommands" || text == "+@all" || text == "nocommands" || text == "-@all":
-		u.Rights.Commands = text == "allcommands" || text == "+@all"
-	case text == "allchannels" || text == "&*" || text == "resetchannels":
-		u.Rights.Channels = text != "resetchannels"
-	case text == "sanitize-payload" || text == "skip-sanitize-payload" || text == "clearselectors":
-		return refuse(resp.ACLSyntax) // Rondo has neither payloads nor selectors
-	case u.Name == DefaultUser && (text == "nopass" || text == "resetpass" || text == "reset" || password):
-		return refuse(resp.ACLRequirePass)
-	case text == "nopass":
-		u.NoPass, u.Passwords = true, nil
-	case text == "resetpass":
-		u.NoPass, u.Passwords = false, nil
+	case text == "sanitize-payload":
+		u.Payloads = PayloadsSanitize
+	case text == "skip-sanitize-payload":
+		u.Payloads = PayloadsSkip
+	case text == "nopass" || text == "resetpass":
+		u.NoPass, u.Passwords = text == "nopass", nil
 	case text == "reset":
-		*u = User{Name: u.Name, Off: true}
-	case password:
-		if why := u.modifyPassword(word); why != "" {
-			return refuse(why)
-		}
+		*u = User{Name: u.Name, Off: true, Payloads: PayloadsSanitize}
+		editor.Reset()
+	case strings.IndexAny(text, "><#!") == 0:
+		why = u.modifyPassword(word)
 	default:
-		return refuse(resp.ACLSyntax)
+		why = editor.Apply(word)
+	}
+	if why != "" {
+		return 0, resp.ACLModifier(word, why)
 	}
 	return 1, ""
 }

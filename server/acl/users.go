@@ -2,7 +2,6 @@ package acl
 
 import (
 	"crypto/sha256"
-	"crypto/subtle"
 	"maps"
 	"slices"
 	"strings"
@@ -10,50 +9,11 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/rights"
 )
 
-// DefaultUser is the user of connections that have not sent AUTH. Its password is the setting requirepass.
-const DefaultUser = "default"
-
-// User is a user that clients can log in as with AUTH or HELLO.
-type User struct {
-	Name      string
-	Passwords [][sha256.Size]byte // SHA-256 of each; none for the default user
-	NoPass    bool                // any password is accepted
-	Off       bool                // nobody can log in as this user
-	Levels    consistency.Levels  // zero: the user has no levels of its own
-	Rights    Rights
-}
-
-// Rights are what a user may do. Each of them is all or nothing.
-type Rights struct{ Commands, Keys, Channels bool }
-
-// AllRights returns the rights of the default user.
-func AllRights() Rights { return Rights{Commands: true, Keys: true, Channels: true} }
-
-// All reports whether the user may run all commands on all keys and channels.
-func (r Rights) All() bool { return r.Commands && r.Keys && r.Channels }
-
-// Check returns the error for a command that the user may not run; empty: it may. Everybody may run the commands that work before AUTH.
-func (r Rights) Check(c *resp.Command) resp.Error {
-	switch {
-	case c.Is(resp.NoAuth):
-	case !r.Commands:
-		return resp.NoPermCommand(c.Name)
-	case !r.Keys && c.HasKeys():
-		return resp.ErrNoPermKey
-	case !r.Channels && c.NeedsChannels():
-		return resp.ErrNoPermChannel
-	}
-	return ""
-}
-
-// Limits of users.
-const (
-	maxUsers     = 10_000
-	maxPasswords = 64
-)
+// maxUsers limits the users. ACL SETUSER refuses to add more.
+const maxUsers = 10_000
 
 // Users holds the users. A User in it is never changed, only replaced.
 type Users struct {
@@ -62,16 +22,27 @@ type Users struct {
 	byName  map[string]*User
 }
 
-// NewUsers returns a set of the given users and the default user.
-func NewUsers(all []User) *Users {
-	t := &Users{byName: map[string]*User{DefaultUser: {Name: DefaultUser, NoPass: true, Rights: AllRights()}}}
+// NewDefaultUser returns the default user as it is without settings: it needs no password, and may do everything.
+func NewDefaultUser() *User { return &User{Name: DefaultUser, NoPass: true, Rights: rights.All()} }
+
+// NewUsers returns a set of the given users and the default user. requirePass, unless it is empty, is added to the default user's passwords.
+func NewUsers(all []User, requirePass string) *Users {
+	t := &Users{byName: map[string]*User{DefaultUser: NewDefaultUser()}}
 	for _, u := range all {
-		if u.Name == DefaultUser {
-			u.NoPass, u.Passwords = true, nil
-		}
 		t.byName[u.Name] = &u
 	}
+	if u, sum := t.byName[DefaultUser], sha256.Sum256([]byte(requirePass)); requirePass != "" && !slices.Contains(u.Passwords, sum) {
+		u.NoPass, u.Passwords = false, append(slices.Clip(u.Passwords), sum)
+	}
 	return t
+}
+
+// SetRequirePass replaces all passwords of the default user, as CONFIG SET requirepass does.
+func (t *Users) SetRequirePass(password string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.byName[DefaultUser] = t.byName[DefaultUser].WithOnlyPassword(password)
+	t.version.Add(1)
 }
 
 // Get returns a user; nil: there is none of that name.
@@ -95,27 +66,21 @@ func (t *Users) All() []*User {
 }
 
 // Set changes or adds a user, with the modifiers of ACL SETUSER. It applies all of them or, if it returns an error, none.
-func (t *Users) Set(name string, modifiers [][]byte) resp.Error {
-	if strings.ContainsAny(name, " \x00\t\r\n\v\f") {
-		return resp.ErrUserName
-	}
+func (t *Users) Set(name string, modifiers [][]byte, d Defaults) resp.Error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	next := User{Name: name, Off: true}
-	if old := t.byName[name]; old != nil {
-		next = *old
-		next.Passwords = slices.Clone(old.Passwords)
-	} else if len(t.byName) >= maxUsers {
-		return resp.ErrTooManyUsers
-	}
-	for len(modifiers) > 0 {
-		n, bad := next.modify(modifiers)
-		if bad != "" {
-			return bad
+	old := t.byName[name]
+	if old == nil {
+		if len(t.byName) >= maxUsers {
+			return resp.ErrTooManyUsers
 		}
-		modifiers = modifiers[n:]
+		old = NewUser(name, d)
 	}
-	t.byName[name] = &next
+	next, bad := old.Modified(modifiers, d)
+	if bad != "" {
+		return bad
+	}
+	t.byName[name] = next
 	t.version.Add(1)
 	return ""
 }
@@ -136,25 +101,5 @@ func (t *Users) Remove(names []string) (gone []string) {
 	return gone
 }
 
-// accepts reports whether the password is right. For a user that does not exist it takes as long as for others.
-func (u *User) accepts(password []byte, requirePass string) bool {
-	given := sha256.Sum256(password)
-	if u == nil {
-		u = &User{Off: true, Passwords: make([][sha256.Size]byte, 1)}
-	}
-	same := 0
-	for i := range u.Passwords {
-		same |= subtle.ConstantTimeCompare(given[:], u.Passwords[i][:])
-	}
-	free := u.NoPass
-	if u.Name == DefaultUser {
-		// The digests are compared, so that the time does not reveal the length of the password.
-		right := sha256.Sum256([]byte(requirePass))
-		same = subtle.ConstantTimeCompare(given[:], right[:])
-		free = requirePass == ""
-	}
-	return !u.Off && (free || same == 1)
-}
-
 // Open reports whether clients may work as the default user without AUTH.
-func (t *Users) Open(requirePass string) bool { return requirePass == "" && !t.Get(DefaultUser).Off }
+func (t *Users) Open() bool { return t.Get(DefaultUser).open() }

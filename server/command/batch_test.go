@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 // batchOp lets a store run a batch.
@@ -107,7 +108,11 @@ func (s *store) randomMember(rnd *rand.Rand, full *bool, sent *[]string) command
 		if rnd.IntN(8) == 0 {
 			lines = append(lines, "SET {t}1 "+strings.Repeat("x", 1000))
 		}
-		return s.script(lines, command.Options{NoChannels: rnd.IntN(3) == 0}, sent)
+		var o command.Options
+		if rnd.IntN(3) == 0 {
+			o.Rights = new(rights.AllButChannels())
+		}
+		return s.script(lines, o, sent)
 	}
 	ops := s.queue(words(batchLine(rnd)), words(batchLine(rnd)))
 	switch rnd.IntN(7) {

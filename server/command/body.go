@@ -20,7 +20,8 @@ import (
 //	        = first | reply bytes | kind u8 | rest     kind 5: a Repeat of another kind
 //	        = after hlc u64 | count | end ...          kind 6: a Renewal
 //	        = options u8 | kind u8 | rest              kind 7: one of the kinds 1 to 4, with Options
-//	options = the Admission, plus 4 for NoChannels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
+//	        = options u8 | rights | kind u8 | rest     kind 8: as kind 7, with the user's rights in the encoding of package rights
+//	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
 //	first   = after hlc u64 | primary u64 | first hlc u64 | last hlc u64
 //	end     = key | flags u8: 1 sorted set, 2 last | elements u64
 //	command = db u8 | name | count | argument ...      arguments without the name; of object|encoding all but OBJECT
@@ -37,6 +38,7 @@ const (
 	bodyRepeat  = 5
 	bodyRenewal = 6
 	bodyOptions = 7
+	bodyRights  = 8
 )
 
 // Invocation is a command as its parser gets it.

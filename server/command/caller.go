@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 // Errors of redis.call, as Redis 7.0 words them.
@@ -15,6 +16,8 @@ const (
 	errCallArity   resp.Error = "ERR Wrong number of args calling Redis command from script"
 	errNotAllowed  resp.Error = "ERR This Redis command is not allowed from script"
 	errReadOnly    resp.Error = "ERR Write commands are not allowed from read-only scripts."
+	errNoCommand   resp.Error = "ERR The user executing the script can't run this command or subcommand"
+	errNoKeys      resp.Error = "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments"
 	errNoChannels  resp.Error = "ERR The user executing the script can't publish to the channel mentioned in the command"
 )
 
@@ -114,18 +117,24 @@ func (c *Caller) Options() Options { return c.p.options }
 // Allowed reports whether the script's user may run a command, and whether the command exists.
 func (c *Caller) Allowed(args [][]byte) (allowed, known bool) {
 	facts, _ := c.find(args)
-	return facts != nil && c.mayRun(facts), facts != nil
+	if facts == nil {
+		return false, false
+	}
+	return c.verdict(facts, args).Reason == rights.Allowed, true
 }
 
-// mayRun reports whether the script's user may run a command. A user who may run scripts has the rights to all commands and keys.
-func (c *Caller) mayRun(facts *resp.Command) bool {
-	return !c.p.options.NoChannels || !facts.NeedsChannels()
+func (c *Caller) verdict(facts *resp.Command, args [][]byte) rights.Verdict {
+	if c.p.options.Rights == nil {
+		return rights.Verdict{}
+	}
+	c.checkStopped() // many patterns take far longer than the engine reckons for a command
+	return c.p.options.Rights.Check(facts, args)
 }
 
 // Call checks and runs one command, and returns its reply. It keeps args. REQUIRES: args is not empty.
 func (c *Caller) Call(args [][]byte) resp.Value {
 	facts, row := c.find(args)
-	if bad := c.check(facts, len(args)); bad != "" {
+	if bad := c.check(facts, args); bad != "" {
 		c.report.reject(facts, string(bad))
 		return bad.Value()
 	}
@@ -146,19 +155,27 @@ func (c *Caller) Call(args [][]byte) resp.Value {
 	return reply
 }
 
-// check returns why a command with n arguments may not run, or nothing.
-func (c *Caller) check(facts *resp.Command, n int) resp.Error {
+// check returns why a command may not run, or nothing.
+func (c *Caller) check(facts *resp.Command, args [][]byte) resp.Error {
 	switch {
 	case facts == nil:
 		return errUnknownCall
-	case !facts.ArityOK(n):
+	case !facts.ArityOK(len(args)):
 		return errCallArity
-	case facts.Is(resp.NoScript), facts.Name == "migrate": // a script would hold its locks while it waits for the target
+	case facts.Is(resp.NoScript):
 		return errNotAllowed
-	case !c.mayRun(facts):
-		return errNoChannels
+	}
+	if v := c.verdict(facts, args); v.Reason != rights.Allowed {
+		c.report.deny(v.Reason, v.Object(facts, args))
+		return [...]resp.Error{rights.NoCommand: errNoCommand, rights.NoKey: errNoKeys, rights.NoChannel: errNoChannels}[v.Reason]
+	}
+	switch {
+	case facts.Name == "migrate": // a script would hold its locks while it waits for the target
+		return errNotAllowed
 	case c.opt.ReadOnly && (facts.Is(resp.Write) || facts.Publishes()):
 		return errReadOnly
+	case c.p.options.Rights != nil:
+		return c.p.options.Rights.CheckPatterns(facts, args)
 	}
 	return ""
 }

@@ -1,12 +1,16 @@
 package command
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/rondokv/rondo/server/rights"
+)
 
 // Options are what the client's node knows about a script or a transaction, and its arguments do not say. They are forwarded with it.
 type Options struct {
 	Admission Admission
-	// NoChannels says that the user may not use channels, so scripts may not publish.
-	NoChannels bool
+	// Rights are those of the client's user, which limit the commands of scripts; nil: the user may do everything.
+	Rights *rights.Rights
 	// Report asks another node to send the Report of each script with the reply.
 	Report bool
 	// Monitored says that the client's node has a monitor, so reports list each command.
@@ -46,12 +50,13 @@ type flag struct {
 	set *bool
 }
 
-func (o *Options) flags() [6]flag {
-	return [...]flag{{optionNoChannels, &o.NoChannels}, {optionReport, &o.Report}, {optionMonitored, &o.Monitored},
+func (o *Options) flags() [5]flag {
+	return [...]flag{{optionReport, &o.Report}, {optionMonitored, &o.Monitored},
 		{optionClusterPort, &o.ClusterPort}, {optionClusterMode, &o.ClusterMode}, {optionSpans, &o.Spans}}
 }
 
-// AppendBody appends an operation with these options. Versions that know no options cannot read that.
+// AppendBody appends an operation with these options. A version that knows no options, or cannot enforce the rights, cannot read the
+// body, and so refuses the operation.
 func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte }) []byte {
 	bits := byte(o.Admission)
 	for _, f := range o.flags() {
@@ -59,17 +64,31 @@ func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte 
 			bits |= f.bit
 		}
 	}
-	return appendInner(append(dst, bodyVersion, bodyOptions, bits), op)
+	switch {
+	case o.Rights == nil:
+		dst = append(dst, bodyVersion, bodyOptions, bits)
+	case o.Rights.IsAllButChannels():
+		dst = append(dst, bodyVersion, bodyOptions, bits|optionNoChannels)
+	default:
+		dst = o.Rights.Append(append(dst, bodyVersion, bodyRights, bits))
+	}
+	return appendInner(dst, op)
 }
 
 func (r *bodyReader) withOptions(kind byte) Op {
-	if kind != bodyOptions {
+	if kind != bodyOptions && kind != bodyRights {
 		return r.withTouched(kind)
 	}
 	bits := r.Uint8()
 	o := Options{Admission: Admission(bits & optionAdmission)}
 	for _, f := range o.flags() {
 		*f.set = bits&f.bit != 0
+	}
+	switch {
+	case kind == bodyRights:
+		o.Rights = new(rights.Read(&r.Reader))
+	case bits&optionNoChannels != 0:
+		o.Rights = new(rights.AllButChannels())
 	}
 	op := r.withTouched(r.Uint8())
 	if o.Admission > Admitted || o.Spans && programOf(op) == nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 // Report says which commands a script ran, for the statistics and for MONITOR. A script may be evaluated several times; the report is that
@@ -13,6 +14,8 @@ type Report struct {
 	Commands     []CallCount
 	Errors       []ErrorCount
 	Hits, Misses int64
+	// Denied are the calls that the user's rights forbade, for ACL LOG.
+	Denied []DenialCount
 	// Shown are the commands in order, if Options.Monitored is set. Overflow says that they were too many to keep.
 	Shown    []Invocation
 	Overflow bool
@@ -33,6 +36,19 @@ type ErrorCount struct {
 	Code  string
 	Count int64
 }
+
+// DenialCount counts the calls that were denied because of one command, key or channel.
+type DenialCount struct {
+	Reason rights.Reason
+	Object string
+	Count  int64
+}
+
+// Report.Denied keeps the first maxDenied objects, and maxDeniedBytes of each. Further denials count only as errors.
+const (
+	maxDenied      = 128
+	maxDeniedBytes = 4 << 10
+)
 
 // maxShown limits the bytes of Report.Shown. The queue of a monitor takes no more.
 const maxShown = 8 << 20
@@ -67,6 +83,16 @@ func (r *Report) reject(facts *resp.Command, why string) {
 		r.command(facts.Name).Rejected++
 	}
 	r.addError(why, 1)
+}
+
+func (r *Report) deny(reason rights.Reason, object string) {
+	object = object[:min(len(object), maxDeniedBytes)]
+	switch i := slices.IndexFunc(r.Denied, func(d DenialCount) bool { return d.Reason == reason && d.Object == object }); {
+	case i >= 0:
+		r.Denied[i].Count++
+	case len(r.Denied) < maxDenied:
+		r.Denied = append(r.Denied, DenialCount{reason, strings.Clone(object), 1})
+	}
 }
 
 func (r *Report) addError(text string, n int64) {
@@ -118,7 +144,8 @@ func (p *Program) reports() (all []*Report) {
 // The reply to an operation that was forwarded with Options.Report has the reports of its scripts too:
 //
 //	reply   = 0 u8 | compact form of [ the reply, report ... ]
-//	report  = [ [ name, calls, failed, rejected ... ], [ code, count ... ], hits, misses, overflow, [ [ db, argument ... ] ... ] ]
+//	report  = [ [ name, calls, failed, rejected ... ], [ code, count ... ], hits, misses, overflow, [ [ db, argument ... ] ... ], denial ... ]
+//	denial  = [ reason, object, count ]
 //
 // No compact form begins with 0, so a plain reply can be told from it. A 0 with nothing behind it says that a program with
 // Options.Spans has touched another slot, and has changed nothing. No script can make that reply.
@@ -184,7 +211,11 @@ func (r *Report) value() resp.Value {
 		}
 		shown = append(shown, resp.Array(words...))
 	}
-	return resp.Array(resp.Array(commands...), resp.Array(errs...), resp.Int(r.Hits), resp.Int(r.Misses), resp.Bool(r.Overflow), resp.Array(shown...))
+	fields := []resp.Value{resp.Array(commands...), resp.Array(errs...), resp.Int(r.Hits), resp.Int(r.Misses), resp.Bool(r.Overflow), resp.Array(shown...)}
+	for _, d := range r.Denied {
+		fields = append(fields, resp.Array(resp.Int(int64(d.Reason)), resp.BulkString(d.Object), resp.Int(d.Count)))
+	}
+	return resp.Array(fields...)
 }
 
 // take reads the fields that value wrote. It ignores further ones, and a report that has too few.
@@ -208,5 +239,10 @@ func (r *Report) take(fields []resp.Value) {
 			c.Args = append(c.Args, []byte(w.Str))
 		}
 		r.Shown = append(r.Shown, c)
+	}
+	for _, field := range fields[6:] {
+		if d := field.Elems; len(d) == 3 && d[0].Int > int64(rights.Allowed) && d[0].Int <= int64(rights.NoChannel) {
+			r.Denied = append(r.Denied, DenialCount{rights.Reason(d[0].Int), d[1].Str, d[2].Int})
+		}
 	}
 }

@@ -78,14 +78,15 @@ func Rondo() Rules {
 			},
 
 			"server/causal":      {"cluster/codec", "resp", "engine/object"},
-			"server/command":     {"engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "resp/rdb", "engine/object"},
+			"server/command":     {"server/rights", "engine/geo", "engine/hll", "engine/stream", "server/causal", "cluster/codec", "cluster/rows/draft", "resp", "resp/rdb", "engine/object"},
 			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/lua/syntax", "server/command", "cluster/catalog", "resp", "resp/rdb", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},
-			"server/acl":         {"server/consistency", "resp"},
+			"server/acl":         {"server/consistency", "server/rights", "cluster/codec", "resp"},
+			"server/rights":      {"cluster/codec", "resp"},
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
-			"server":             {"cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},
@@ -157,7 +158,7 @@ func Rondo() Rules {
 			"golang.org/x/sys":                    {"bench", "bench/disk", "bench/proc", "bench/raw", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server", "server/conn", "cmd/..."},
 		},
 		Pure: []string{
-			"engine/object", "resp", "server/causal", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
+			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"engine/geo", "engine/hll", "resp/aof", "cmd/internal/migrate/translate",

@@ -1,10 +1,11 @@
 package node
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
+	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -15,25 +16,47 @@ import (
 	"github.com/rondokv/rondo/server/consistency"
 )
 
-// usersOf returns the users in the settings. Each may run every command.
+// usersOf returns the users in the settings.
 func usersOf(cfg conf.Config) ([]acl.User, error) {
 	var all []acl.User
 	for _, in := range cfg.UserList() {
-		u := acl.User{Name: in.Name, NoPass: in.NoPass, Off: in.Off, Rights: acl.AllRights()}
-		if in.Hash != "" {
-			var sum [sha256.Size]byte
-			if _, err := hex.Decode(sum[:], []byte(in.Hash)); err != nil {
-				return nil, fmt.Errorf("setting users: hash of %s: %w", in.Name, err)
-			}
-			u.Passwords = append(u.Passwords, sum)
-		}
-		var err error
-		if u.Levels, err = levelsOf(in.Read, in.Write); err != nil {
+		u, err := userOf(in, userDefaults(cfg))
+		if err != nil {
 			return nil, fmt.Errorf("setting users: %s: %w", in.Name, err)
 		}
-		all = append(all, u)
+		all = append(all, *u)
 	}
 	return all, nil
+}
+
+func userDefaults(cfg conf.Config) acl.Defaults {
+	return acl.Defaults{AllChannels: cfg.ACLPubSubDefault == conf.AllChannels}
+}
+
+// userOf applies the rules of an entry to a user who is on, and then the entry's other fields. So the rule reset does not undo those.
+func userOf(in conf.User, d acl.Defaults) (*acl.User, error) {
+	levels, err := levelsOf(in.Read, in.Write)
+	if err != nil {
+		return nil, err
+	}
+	words := []string{"on", cmp.Or(in.Rules, "~* &* +@all")}
+	if in.Hash != "" {
+		words = append(words, "#"+in.Hash)
+	}
+	if in.NoPass {
+		words = append(words, "nopass")
+	}
+	if in.Off {
+		words = append(words, "off")
+	}
+	u := acl.NewUser(in.Name, d)
+	u.NoPass = in.Name == acl.DefaultUser
+	u, bad := u.Modified(bytes.Split([]byte(strings.Join(words, " ")), []byte(" ")), d)
+	if bad != "" {
+		return nil, fmt.Errorf("rules: %s", strings.TrimPrefix(string(bad), "ERR "))
+	}
+	u.Levels = levels.Or(u.Levels)
+	return u, nil
 }
 
 // keyspacesOf returns the keyspace rules in the settings.

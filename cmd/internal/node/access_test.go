@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 func TestUsersAndRulesOfTheSettings(t *testing.T) {
@@ -23,9 +24,9 @@ func TestUsersAndRulesOfTheSettings(t *testing.T) {
 	}
 	users, err := usersOf(cfg.Config)
 	want := []acl.User{
-		{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: acl.AllRights(),
+		{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: rights.All(),
 			Levels: consistency.Levels{Read: cluster.Level{Level: 1}, Write: cluster.Level{Level: 2, Sloppy: true}}},
-		{Name: "default", Off: true, Rights: acl.AllRights()},
+		{Name: "default", Off: true, NoPass: true, Rights: rights.All()},
 	}
 	if err != nil || !reflect.DeepEqual(users, want) {
 		t.Errorf("%v: %+v", err, users)

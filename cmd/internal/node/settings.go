@@ -150,6 +150,8 @@ func serverSettings(c conf.Config) server.Settings {
 		KeyEvents:         c.KeyEvents,
 		SlowlogSlowerThan: c.SlowlogSlowerThan,
 		SlowlogMaxLen:     c.SlowlogMaxLen,
+		ACLLogMaxLen:      c.ACLLogMaxLen,
+		UserDefaults:      userDefaults(c),
 		LatencyThreshold:  c.LatencyMonitorThreshold,
 		Encodings:         encodingsOf(&c),
 		Memory:            evict.Limit{Bytes: c.MaxMemory, Policy: string(c.MaxMemoryPolicy), Samples: c.MaxMemorySamples},

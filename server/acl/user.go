@@ -1,0 +1,69 @@
+package acl
+
+import (
+	"crypto/sha256"
+	"crypto/subtle"
+
+	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/rights"
+)
+
+// DefaultUser is the user of connections that have not sent AUTH.
+const DefaultUser = "default"
+
+// User is a user that clients can log in as with AUTH or HELLO.
+type User struct {
+	Name      string
+	Passwords [][sha256.Size]byte // SHA-256 of each
+	NoPass    bool                // any password is accepted
+	Off       bool                // nobody can log in as this user
+	Payloads  Payloads
+	Levels    consistency.Levels // zero: the user has no levels of its own
+	Rights    rights.Rights
+}
+
+// Payloads is which of the flags sanitize-payload and skip-sanitize-payload a user has. The flags are only shown, because RESTORE checks
+// every payload. Values are stored: append only.
+type Payloads uint8
+
+// The values of Payloads.
+const (
+	PayloadsUnset Payloads = iota
+	PayloadsSanitize
+	PayloadsSkip
+)
+
+// Defaults are the settings that modifiers depend on.
+type Defaults struct {
+	AllChannels bool // acl-pubsub-default is allchannels
+}
+
+// NewUser returns a user as ACL SETUSER creates it: off, and without passwords and rights.
+func NewUser(name string, d Defaults) *User {
+	return &User{Name: name, Off: true, Rights: rights.None(d.AllChannels)}
+}
+
+// WithOnlyPassword returns a copy of the user with one password, as requirepass sets it. If that is empty, any password is accepted.
+func (u *User) WithOnlyPassword(password string) *User {
+	next := *u
+	next.NoPass, next.Passwords = password == "", nil
+	if password != "" {
+		next.Passwords = append(next.Passwords, sha256.Sum256([]byte(password)))
+	}
+	return &next
+}
+
+// accepts reports whether the password is right. For a user that does not exist it takes as long as for others.
+func (u *User) accepts(password []byte) bool {
+	given := sha256.Sum256(password)
+	if u == nil {
+		u = &User{Off: true, Passwords: make([][sha256.Size]byte, 1)}
+	}
+	same := 0
+	for i := range u.Passwords {
+		same |= subtle.ConstantTimeCompare(given[:], u.Passwords[i][:])
+	}
+	return !u.Off && (u.NoPass || same == 1)
+}
+
+func (u *User) open() bool { return u.NoPass && !u.Off }

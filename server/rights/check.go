@@ -1,0 +1,179 @@
+package rights
+
+import (
+	"bytes"
+	"slices"
+	"unsafe"
+
+	"github.com/rondokv/rondo/resp"
+)
+
+// Reason says what a user lacks. Of the denials of several selectors, the one with the greatest reason is reported. Values are sent to
+// other nodes: append only.
+type Reason uint8
+
+// The reasons for a denial.
+const (
+	Allowed Reason = iota
+	NoCommand
+	NoKey
+	NoChannel
+)
+
+// Verdict is the result of a check. The zero value allows the command.
+type Verdict struct {
+	Reason Reason
+	At     int // the index of the denied key or channel among the arguments
+}
+
+// Object returns the name of the denied command, key or channel.
+func (v Verdict) Object(c *resp.Command, args [][]byte) string {
+	if v.Reason == NoCommand {
+		return c.Name
+	}
+	return string(args[v.At])
+}
+
+// Check decides whether the user may run a command. args begin with its name, and may be too few or too many. It allocates only for
+// a command with many keys.
+func (r *Rights) Check(c *resp.Command, args [][]byte) (worst Verdict) {
+	if c.Is(resp.NoAuth) {
+		return Verdict{}
+	}
+	var room [8]resp.KeyRef
+	keys := appendKeys(room[:0], c, args)
+	for s := range r.selectors {
+		v := s.check(c, args, keys)
+		if v.Reason == Allowed {
+			return v
+		}
+		if v.Reason > worst.Reason || v.Reason == worst.Reason && v.At > worst.At {
+			worst = v
+		}
+	}
+	return worst
+}
+
+func (s *selector) check(c *resp.Command, args [][]byte, keys []resp.KeyRef) Verdict {
+	if !s.allowsCommand(c, args) {
+		return Verdict{Reason: NoCommand}
+	}
+	for _, k := range keys {
+		if !s.allowsKey(args[k.Pos], needs(k.Flags)) {
+			return Verdict{NoKey, k.Pos}
+		}
+	}
+	for i := range channelCount(c, args) {
+		if !s.allowsChannel(args[1+i], c.Name == "psubscribe") {
+			return Verdict{NoChannel, 1 + i}
+		}
+	}
+	return Verdict{}
+}
+
+func (s *selector) allowsCommand(c *resp.Command, args [][]byte) bool {
+	for i := len(s.rules) - 1; i >= 0; i-- {
+		r := &s.rules[i]
+		if r.category&c.Categories != 0 || covers(r.name, c.Name) && (r.argument == "" || len(args) > 1 && resp.EqualFold(args[1], r.argument)) {
+			return r.allows
+		}
+	}
+	return s.allCommands
+}
+
+// allowsKey reports whether a single pattern matches the key and grants all that is needed.
+func (s *selector) allowsKey(key []byte, needed access) bool {
+	return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool { return k.access&needed == needed && matches(k.pattern, key) })
+}
+
+// allowsChannel reports whether a channel matches a pattern of the selector. A pattern of PSUBSCRIBE must equal one.
+func (s *selector) allowsChannel(name []byte, isPattern bool) bool {
+	return s.allChannels || slices.ContainsFunc(s.channels, func(p string) bool {
+		if isPattern {
+			return p == string(name)
+		}
+		return matches(p, name)
+	})
+}
+
+func matches(pattern string, name []byte) bool {
+	return resp.Match(unsafe.Slice(unsafe.StringData(pattern), len(pattern)), name, false) // Match only reads
+}
+
+func needs(f resp.KeyFlags) (needed access) {
+	if f&resp.KeyAccess != 0 {
+		needed |= read
+	}
+	if f&(resp.KeyInsert|resp.KeyUpdate|resp.KeyDelete) != 0 {
+		needed |= write
+	}
+	return needed
+}
+
+// channelCount returns how many arguments after the name are channels that need a right. Everybody may unsubscribe.
+func channelCount(c *resp.Command, args [][]byte) int {
+	switch c.Name {
+	case "publish", "spublish":
+		return min(len(args)-1, 1)
+	case "subscribe", "psubscribe", "ssubscribe":
+		return len(args) - 1
+	}
+	return 0
+}
+
+// MayListen reports whether a client may stay subscribed to a channel or a pattern. As in Redis, the rules for commands do not matter.
+func (r *Rights) MayListen(name []byte, isPattern bool) bool {
+	for s := range r.selectors {
+		if s.allowsChannel(name, isPattern) {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckPatterns returns the error of a SORT with BY or GET whose user may not read all keys; empty for every other command. Redis reports
+// this error when the command runs, so ACL DRYRUN, ACL LOG and the queueing of MULTI do not see it.
+func (r *Rights) CheckPatterns(c *resp.Command, args [][]byte) resp.Error {
+	if c.Name != "sort" && c.Name != "sort_ro" {
+		return ""
+	}
+	option := sortPatternOption(c, args)
+	if option == "" {
+		return ""
+	}
+	keys := appendKeys(nil, c, args)
+	for s := range r.selectors {
+		if s.readsAllKeys() && s.check(c, args, keys).Reason == Allowed {
+			return ""
+		}
+	}
+	return resp.SortDenied(option)
+}
+
+func (s *selector) readsAllKeys() bool {
+	return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool { return k.pattern == "*" && k.access&read != 0 })
+}
+
+// sortPatternOption returns the first option of SORT that may read other keys. It returns nothing if a syntax error comes before.
+func sortPatternOption(c *resp.Command, args [][]byte) string {
+	for i := 2; i < len(args)-1; i++ {
+		switch word := args[i]; {
+		case resp.IsKeyword(word, "get"):
+			return "GET"
+		case resp.IsKeyword(word, "by") && bytes.IndexByte(args[i+1], '*') >= 0:
+			return "BY"
+		case resp.IsKeyword(word, "by"), resp.IsKeyword(word, "store") && c.Name == "sort":
+			i++
+		case resp.IsKeyword(word, "limit") && i+2 < len(args) && isInt(args[i+1]) && isInt(args[i+2]):
+			i += 2
+		case !resp.IsKeyword(word, "asc") && !resp.IsKeyword(word, "desc") && !resp.IsKeyword(word, "alpha"):
+			return ""
+		}
+	}
+	return ""
+}
+
+func isInt(arg []byte) bool {
+	_, ok := resp.ParseInt(arg)
+	return ok
+}
