@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/rondokv/rondo/resp"
 )
@@ -23,7 +24,7 @@ func Command(args [][]byte) (out [][]byte, lost string, err error) {
 	if rewrite := streamRewrite(name); rewrite != nil {
 		return rewrite(args)
 	}
-	c := resp.Lookup(name)
+	c := lookup(args)
 	switch {
 	case c == nil:
 		return nil, "", ErrUnknown
@@ -31,7 +32,7 @@ func Command(args [][]byte) (out [][]byte, lost string, err error) {
 		return nil, "", ErrNotAWrite
 	case !c.ArityOK(len(args)):
 		return nil, "", errArguments
-	case name == "function" && len(args) == 3 && resp.EqualFold(args[1], "load"):
+	case c.Name == "function|load" && len(args) == 3:
 		return slices.Insert(slices.Clone(args), 2, []byte("REPLACE")), "", nil // FLUSHALL keeps libraries, so the target may have this one
 	}
 	return args, "", nil
@@ -39,9 +40,18 @@ func Command(args [][]byte) (out [][]byte, lost string, err error) {
 
 var errArguments = errors.New("the arguments of the command are not valid")
 
+// lookup returns the subcommand if there is one, and nil for an unknown command.
+func lookup(args [][]byte) *resp.Command {
+	c := resp.Lookup(resp.Lower(args[0]))
+	if c != nil && len(args) > 1 && len(c.Subcommands) > 0 {
+		return resp.Lookup(c.Name + "|" + resp.Lower(args[1]))
+	}
+	return c
+}
+
 func propagated(c *resp.Command) bool {
 	switch c.Name {
-	case "select", "multi", "exec", "ping", "publish", "spublish", "pfcount", "eval", "evalsha", "fcall", "script", "function":
+	case "select", "multi", "exec", "ping", "publish", "spublish", "pfcount", "eval", "evalsha", "fcall", "script|load", "script|flush":
 		return true
 	case "migrate":
 		return false
@@ -53,13 +63,10 @@ func propagated(c *resp.Command) bool {
 func Describe(args [][]byte) string {
 	name, key := fmt.Sprintf("%.40q", args[0]), 1
 	name = name[1 : len(name)-1]
-	c := resp.Lookup(resp.Lower(args[0]))
-	if c != nil && len(args) > 1 && len(c.Subcommands) > 0 {
-		if c = resp.Lookup(c.Name + "|" + resp.Lower(args[1])); c != nil {
+	if c := lookup(args); c != nil {
+		if strings.Contains(c.Name, "|") && len(args) > 1 {
 			name += " " + string(args[1])
 		}
-	}
-	if c != nil {
 		key = len(args)
 		if c.ArityOK(len(args)) {
 			if refs, _ := c.KeyRefs(args); len(refs) > 0 {

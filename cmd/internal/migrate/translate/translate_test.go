@@ -20,6 +20,8 @@ func show(args [][]byte) string {
 func TestCommand(t *testing.T) {
 	for _, c := range []struct{ in, out, lost string }{
 		{"SET k v", "SET k v", ""},
+		{"XGROUP SETID k g 0", "XGROUP SETID k g 0", ""},
+		{"FUNCTION FLUSH", "FUNCTION FLUSH", ""},
 		{"XADD k MINID = 5 LIMIT 10 6-0 limit 1", "XADD k MINID = 5 6-0 limit 1", ""},
 		{"xtrim k maxlen ~ 5 limit 10", "xtrim k maxlen ~ 5 limit 10", ""},
 		{"XADD k NOMKSTREAM KEEPREF IDMP p i MAXLEN 2 1-1 a b", "XADD k NOMKSTREAM MAXLEN 2 1-1 a b", lostProducers},
@@ -37,7 +39,7 @@ func TestCommand(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]error{
-		"JSON.SET k $ 1": ErrUnknown, "SHUTDOWN": ErrNotAWrite, "BLPOP k 0": ErrNotAWrite, "CONFIG SET a b": ErrNotAWrite, "MIGRATE h 1 k 0 0": ErrNotAWrite,
+		"JSON.SET k $ 1": ErrUnknown, "SHUTDOWN": ErrNotAWrite, "SCRIPT KILL": ErrNotAWrite, "BLPOP k 0": ErrNotAWrite, "CONFIG SET a b": ErrNotAWrite, "MIGRATE h 1 k 0 0": ErrNotAWrite,
 		"SET k": errArguments, "XDELEX k IDS 2 1-1": errArguments, "XNACK": errArguments, "XACKDEL": errArguments,
 	} {
 		if _, _, err := Command(split(in)); !errors.Is(err, want) {
