@@ -41,7 +41,7 @@ const (
 var (
 	ErrHeader    = errors.New("rdb: this is not an RDB file")
 	ErrVersion   = errors.New("rdb: the file is from a later server than Redis 8.8 or Valkey 9.1")
-	ErrTruncated = errors.New("rdb: the file is truncated")
+	ErrTruncated = errors.New("rdb: the file is truncated, or a length in it is damaged")
 	ErrChecksum  = errors.New("rdb: the checksum is wrong, so the file is damaged")
 )
 
@@ -125,7 +125,8 @@ func (f *File) read(yield func(Record) bool) {
 	}
 	if p.Err() == nil && p.version >= firstWithChecksum {
 		p.in.consume()
-		if want, got := p.in.file.crc, uint64(p.int64()); got != 0 && got != want {
+		want := p.in.file.crc
+		if got := uint64(p.int64()); got != 0 && got != want {
 			p.in.Fail(ErrChecksum)
 		}
 	}
