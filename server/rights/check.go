@@ -137,17 +137,21 @@ func (r *Rights) CheckPatterns(c *resp.Command, args [][]byte) resp.Error {
 	if c.Name != "sort" && c.Name != "sort_ro" {
 		return ""
 	}
-	option := sortPatternOption(c, args)
-	if option == "" {
-		return ""
+	if option := sortPatternOption(c, args); option != "" && !r.ReadsAllKeys(c, args) {
+		return resp.SortDenied(option)
 	}
+	return ""
+}
+
+// ReadsAllKeys reports whether one selector both allows a command and has ~* or %R~*. It is for commands that read keys which they do not name.
+func (r *Rights) ReadsAllKeys(c *resp.Command, args [][]byte) bool {
 	keys := appendKeys(nil, c, args)
 	for s := range r.selectors {
 		if s.readsAllKeys() && s.check(c, args, keys).Reason == Allowed {
-			return ""
+			return true
 		}
 	}
-	return resp.SortDenied(option)
+	return false
 }
 
 func (s *selector) readsAllKeys() bool {

@@ -1,6 +1,10 @@
 package rights
 
-import "github.com/rondokv/rondo/resp"
+import (
+	"strings"
+
+	"github.com/rondokv/rondo/resp"
+)
 
 // appendKeys appends the keys that need a right. These are the keys that Redis checks, and then those that its key specs miss.
 func appendKeys(dst []resp.KeyRef, c *resp.Command, args [][]byte) []resp.KeyRef {
@@ -20,8 +24,9 @@ func appendKeys(dst []resp.KeyRef, c *resp.Command, args [][]byte) []resp.KeyRef
 		return appendStored(keys, args, 6)
 	case "georadiusbymember":
 		return appendStored(keys, args, 5)
-	case "xreadgroup":
-		return appendStreams(keys, args)
+	}
+	if s := &c.KeySpecs[0]; s.Begin.Keyword != "" && s.Find.Limit > 0 {
+		return appendAfterRepeats(keys, s, args)
 	}
 	return keys
 }
@@ -41,20 +46,21 @@ func appendStored(dst []resp.KeyRef, args [][]byte, firstOption int) []resp.KeyR
 	return append(dst, resp.KeyRef{Pos: at, Flags: resp.KeyOW | resp.KeyUpdate})
 }
 
-// appendStreams appends the streams of an XREADGROUP whose group or consumer is named "streams". The key spec may take that name for the keyword.
-func appendStreams(dst []resp.KeyRef, args [][]byte) []resp.KeyRef {
-	misled := false
-	for i := 1; i < len(args)-2; i++ {
-		switch {
-		case resp.IsKeyword(args[i], "group"):
-			misled = misled || resp.IsKeyword(args[i+1], "streams") || resp.IsKeyword(args[i+2], "streams")
-			i += 2
-		case resp.IsKeyword(args[i], "streams"):
-			for n := 0; misled && n < (len(args)-i-1)/2; n++ {
-				dst = append(dst, resp.KeyRef{Pos: i + 1 + n, Flags: resp.KeyRO | resp.KeyAccess})
-			}
-			return dst
+// appendAfterRepeats is for a command that ends with a keyword, keys, and as many other arguments. The key spec looks only behind the first
+// such word, which may be the value of an option. This appends the keys behind each later one that can begin such a list.
+func appendAfterRepeats(dst []resp.KeyRef, s *resp.KeySpec, args [][]byte) []resp.KeyRef {
+	keyword, seen := strings.ToLower(s.Begin.Keyword), false
+	next := 0 // the arguments before it are appended already, so the work is linear
+	for i := s.Begin.Index; i < len(args); i++ {
+		if !resp.IsKeyword(args[i], keyword) {
+			continue
 		}
+		if rest := len(args) - i - 1; seen && rest%s.Find.Limit == 0 {
+			for next = max(next, i+1); next <= i+rest/s.Find.Limit; next++ {
+				dst = append(dst, resp.KeyRef{Pos: next, Flags: s.Flags})
+			}
+		}
+		seen = true
 	}
 	return dst
 }
