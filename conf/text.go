@@ -24,6 +24,26 @@ type text struct {
 
 // readText reads a file that is UTF-8 or UTF-16, with a byte-order mark or without.
 func readText(file string) (text, error) {
+	t, err := decodeFile(file)
+	if err != nil {
+		return text{}, err
+	}
+	for i, line := range t.lines {
+		if !utf8.ValidString(line) {
+			return text{}, t.errorAt(i, "text in UTF-8: the line has letters of another encoding. Save the file as UTF-8")
+		}
+	}
+	return t, nil
+}
+
+// ReadLines returns the lines of a configuration file of another program, without their ends and without a byte-order mark. UTF-16
+// becomes UTF-8. The bytes of any other encoding stay as they are.
+func ReadLines(file string) ([]string, error) {
+	t, err := decodeFile(file)
+	return t.lines, err
+}
+
+func decodeFile(file string) (text, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return text{}, fmt.Errorf("configuration file: %w", err)
@@ -40,11 +60,6 @@ func readText(file string) (text, error) {
 	t := text{file: filepath.Base(file), crlf: strings.Contains(whole, "\r\n")}
 	whole = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(whole, "\ufeff"))
 	t.lines = strings.Split(whole, "\n")
-	for i, line := range t.lines {
-		if !utf8.ValidString(line) {
-			return text{}, t.errorAt(i, "text in UTF-8: the line has letters of another encoding. Save the file as UTF-8")
-		}
-	}
 	return t, nil
 }
 
