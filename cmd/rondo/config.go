@@ -12,12 +12,12 @@ import (
 func newConfig(p process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
-		Short: "Check, print and document settings",
+		Short: "Check, print, import and document settings",
 		Args:  knownCommand,
 		RunE:  helpAndFail,
 	}
 	cmd.SuggestionsMinimumDistance = 2
-	cmd.AddCommand(newConfigCheck(p), newConfigPrint(p), newConfigDocs())
+	cmd.AddCommand(newConfigCheck(p), newConfigPrint(p), newConfigImport(), newConfigDocs())
 	return cmd
 }
 

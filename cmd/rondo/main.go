@@ -3,7 +3,8 @@
 //	rondo server        a node
 //	rondo dev           a cluster on this machine, to try things
 //	rondo admin ...     look at a running node and its ring
-//	rondo config ...    check, print and document settings
+//	rondo check URL     report what would change if a running Redis moved to Rondo
+//	rondo config ...    check, print, import and document settings
 //	rondo bench ...     put load on a server
 //	rondo version
 //

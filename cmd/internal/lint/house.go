@@ -130,6 +130,8 @@ func Rondo() Rules {
 			"cmd/internal/mutants":           {},
 			"cmd/internal/migrate/...":       {"cmd/internal/migrate/...", "engine/hll", "cmd/internal/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
 			"cmd/internal/migrate/translate": {"resp", "resp/rdb"},
+			"cmd/internal/migrate/check":     {"cmd/internal/migrate/endpoint", "cmd/internal/migrate/redisconf", "conf", "server", "server/script"},
+			"cmd/internal/migrate/redisconf": {"conf", "engine/object", "resp", "server/acl"},
 			"cmd/internal/blackbox/...":      {"cmd/internal/blackbox/...", "cmd/internal/chart", "cmd/internal/migrate/...", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
 		},
 		External: map[string][]string{

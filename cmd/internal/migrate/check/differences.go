@@ -1,0 +1,120 @@
+package check
+
+import (
+	"slices"
+	"strings"
+)
+
+// difference is a way in which Rondo serves commands differently from Redis. It repeats a page of the manual in short.
+type difference struct {
+	subject  string
+	commands string // with spaces between; a container stands for all its subcommands
+	// applies, if set, makes the difference depend on a master's facts instead of its commands.
+	applies func(*master) bool
+	text    string
+	page    string
+}
+
+const (
+	scripts       = "eval evalsha eval_ro evalsha_ro fcall fcall_ro"
+	replyPage     = "docs/commands.md#differences-from-redis-70"
+	nodeDeathPage = "docs/consistency.md#when-a-node-dies"
+)
+
+// everywhere has the differences of a standalone node and of a cluster, the most serious first. Neither table names a command that
+// the check itself sends, so a second run finds no more than the first.
+var everywhere = []difference{
+	{subject: "Limits of scripts", commands: scripts, page: "docs/scripts.md#limits",
+		text: "A script is ended after 5 s or at 64 MB, and then writes nothing. Redis lets it run."},
+	{subject: "Lua", commands: scripts, page: "docs/scripts.md#differences-from-redis-70",
+		text: "pairs and cjson.encode order keys differently. TIME stands still in a script. A library's local variables start anew in each call."},
+	{subject: "SWAPDB", commands: "swapdb", page: "docs/commands.md#swapdb",
+		text: "It works only on a standalone node, and only for up to 50,000 keys."},
+	{subject: "DEBUG", commands: "debug", page: replyPage, text: "Only DEBUG SLEEP works."},
+	{subject: "SCRIPT DEBUG", commands: "script|debug", page: "docs/scripts.md#differences-from-redis-70", text: "There is no debugger."},
+	{subject: "Eviction", applies: evicts, page: "docs/cache.md",
+		text: "maxmemory limits the data on disk, not the memory. Keys are evicted in the background, so the data can briefly exceed the limit."},
+	{subject: "Order of hash fields", commands: "hgetall hkeys hvals", page: "docs/commands.md#hashes-and-sets",
+		text: "Fields are sorted by name. Redis returns those of a small hash in the order of their first write."},
+	{subject: "Trimming of streams", commands: "xadd xtrim", page: "docs/streams.md#trimming",
+		text: "MAXLEN and MINID trim exactly, even with ~. Redis may keep more entries."},
+	{subject: "Blocking pops", commands: "blpop brpop blmpop blmove brpoplpush", page: "docs/commands.md#lists",
+		text: "A pushed element is visible for a moment before the waiting client pops it, so another pop may take it."},
+	{subject: "WATCH", commands: "watch", page: replyPage,
+		text: "EXEC runs if a missing key was written and deleted again. It fails if SADD or ZADD has added an existing member."},
+	{subject: "Bit offsets", commands: "setbit bitfield", page: "docs/commands.md#large-strings-and-bitmaps",
+		text: "The highest offset is 2^29 - 1, unless you set proto-max-bulk-len to 512mb."},
+	{subject: "LCS", commands: "lcs", page: replyPage, text: "By default it accepts two strings of 4 KB, where Redis accepts 11 KB."},
+	{subject: "SORT", commands: "sort sort_ro", page: "docs/commands.md#sort", text: "One command looks up at most 100,000 values for BY and GET."},
+	{subject: "Geo searches", commands: "geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro", page: replyPage,
+		text: "Without ASC, DESC or COUNT, the members come in another order."},
+	{subject: "OBJECT IDLETIME", commands: "object|idletime", page: "docs/cache.md#idle-times",
+		text: "It works only with an LRU policy and a maxmemory above 0."},
+	{subject: "Encodings", commands: "object|encoding object|refcount", page: replyPage,
+		text: "The encoding depends only on the value, not on its history. The reference count is always 1."},
+	{subject: "MIGRATE", commands: "migrate", page: "docs/dump.md#migrate",
+		text: "It is refused in MULTI and scripts, uses no TLS, and fails if a key changes meanwhile."},
+	{subject: "Modules", applies: hasModules, page: "docs/commands.md#refused",
+		text: "The source has loaded modules, and Rondo has none. That matters only if your application uses them."},
+}
+
+// inCluster has the further differences of a cluster, the most serious first.
+var inCluster = []difference{
+	{subject: "New errors", applies: func(*master) bool { return true }, page: "docs/consistency.md#errors",
+		text: "While nodes fail, a command can return UNAVAILABLE or TIMEOUT. After TIMEOUT it is unknown whether a write has happened."},
+	{subject: "Locks", commands: "set setnx msetnx hsetnx delex delifeq", page: "docs/consistency.md#linear",
+		text: "In a network split, two clients can both succeed with NX or another condition. Give the keys of locks the level LINEAR."},
+	{subject: "Scripts", commands: scripts, page: "docs/scripts.md#limits",
+		text: "One evaluation may take only 400 ms. Raise operation-timeout for slower scripts."},
+	{subject: "Commands on all keys in scripts", commands: scripts, page: "docs/scripts.md#keys-scan-and-other-commands-on-all-keys",
+		text: "A script may not call KEYS, SCAN, DBSIZE, RANDOMKEY, FLUSHDB or FLUSHALL."},
+	{subject: "SWAPDB", commands: "swapdb", page: "docs/commands.md#swapdb", text: "A cluster refuses it."},
+	{subject: "Several keys in one command", commands: "mget mset", page: "docs/transactions.md#what-is-atomic",
+		text: "MGET and MSET run slot by slot, as DEL does, so another client can see a part of the keys changed. Inside MULTI they are atomic."},
+	{subject: "Writes that cannot be repeated", page: nodeDeathPage,
+		commands: "incr incrby incrbyfloat increx decr decrby append hincrby hincrbyfloat zincrby lpush rpush spop getdel getset xadd",
+		text:     "If a node dies during the write, you get TIMEOUT, and a retry can apply the write twice. Inside MULTI it runs exactly once."},
+	{subject: "Pops", commands: "lpop rpop lmpop blpop brpop blmpop lmove blmove rpoplpush brpoplpush zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop",
+		page: nodeDeathPage, text: "If a node dies during a pop, an element can be delivered twice. Make jobs safe to repeat."},
+	{subject: "Late entries of streams", commands: "xread xrange", page: "docs/streams.md#late-entries",
+		text: "After a failure, an entry can appear below an id that you have read. Use a consumer group if you need every entry."},
+	{subject: "Consumer groups", commands: "xreadgroup", page: "docs/streams.md#in-a-cluster",
+		text: "After a network split, a group can deliver an entry twice, or out of order."},
+	{subject: "Transactions over several slots", page: "docs/transactions.md#when-a-hash-tag-pays",
+		commands: "exec " + scripts + " rename renamenx copy smove lmove blmove rpoplpush brpoplpush sinter sunion sdiff sinterstore sunionstore sdiffstore " +
+			"zunionstore zinterstore bitop pfmerge",
+		text: "They are atomic, but take more round trips, and may touch at most 100,000 keys. Give busy keys that belong together one hash tag."},
+	{subject: "Keyspace events", applies: publishesEvents, page: "docs/messages.md#keyspace-events",
+		text: "A subscriber on the cluster port gets only the events of that node. Subscribe on the forwarding port."},
+	{subject: "Eviction", applies: evicts, page: "docs/cache.md#in-a-cluster",
+		text: "maxmemory counts all replicas that a node stores. Without a quorum, no key is evicted."},
+	{subject: "Client-side caching", commands: "client|tracking", page: "docs/messages.md#client-side-caching",
+		text: "While a node is unreachable, a cached value can be stale for one or two seconds."},
+	{subject: "Commands on all keys", commands: "keys dbsize randomkey flushdb flushall", page: "docs/commands.md#keys-in-several-slots",
+		text: "On the cluster port, these commands and SCAN cover only the slots of one node. Use the forwarding port."},
+	{subject: "Pub/sub", commands: "publish pubsub", page: "docs/messages.md#pubsub",
+		text: "On the cluster port, the replies count only the subscribers of one node. Messages reach all nodes that are up."},
+	{subject: "WAIT", commands: "wait", page: "docs/commands.md#wait", text: "The reply counts the primary too. A standalone node returns 0."},
+}
+
+func evicts(m *master) bool {
+	return m.info.Int("maxmemory") > 0 && !slices.Contains([]string{"", "noeviction"}, m.info["maxmemory_policy"])
+}
+
+func publishesEvents(m *master) bool { return m.config["notify-keyspace-events"] != "" }
+
+// hasModules ignores the modules that are part of every Redis 8 and Valkey 9.
+func hasModules(m *master) bool {
+	return slices.ContainsFunc(m.modules, func(name string) bool { return name != "vectorset" && name != "lua" })
+}
+
+func (r *Report) judgeDifferences(calls map[string]int64, masters []*master) {
+	for list, table := range map[*[]Finding][]difference{&r.Differs: everywhere, &r.DiffersInCluster: inCluster} {
+		for _, d := range table {
+			used := uses(calls, strings.Fields(d.commands)...)
+			if len(used) > 0 || d.applies != nil && slices.ContainsFunc(masters, d.applies) {
+				add(list, Finding{Subject: d.subject, Text: d.text, Commands: used, Page: d.page})
+			}
+		}
+	}
+}
