@@ -9,5 +9,7 @@
 //	MIGRATE_SOURCES   some of redis,cluster,redis8,valkey. The default is all, and the first two with -short
 //	REDIS_8, VALKEY   the paths of those servers. A source whose variable is not set is skipped
 //
+// The TestFiles tests import RDB files and AOFs. MIGRATE_SEED chooses other stream commands of Redis 8 for them.
+//
 // The other tests plant differences for rondo compare and for the checker, and copy by SCAN and DUMP.
 package migrate

@@ -184,6 +184,8 @@ func TestFilesThatAreUnusual(t *testing.T) {
 		"cut RDB":              {data: emptyRDB[:12], truncated: true, says: "offset", fails: true},
 		"offset after an RDB":  {data: emptyRDB + set + "\x00\x00", truncated: true, says: "offset 45: not a valid command", fails: true},
 		"mark of redis-cli":    {data: emptyRDB + strings.Repeat("0a", 20), pipe: true},
+		"unmarked RDB in pipe": {data: emptyRDB + set, pipe: true, says: "Save the input to a file", fails: true},
+		"unmarked RDB in file": {data: emptyRDB + set, reply: "1"},
 		"module":               {data: set + string(aofOf("JSON.SET doc $ 1")), says: `offset 27, JSON.SET of key "doc" in database 0: no such command`, fails: true},
 		"not a write":          {data: set + string(aofOf("BLPOP l 0")), says: "not a command that Redis writes", fails: true},
 		"refused":              {data: string(aofOf("SET a 1 GET PXAT 5; LPUSH a x")), says: `LPUSH of key "a" in database 0: the target refused it: WRONGTYPE`, fails: true},

@@ -87,5 +87,5 @@ func (d *decompressor) explain(err error) error {
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded), errors.Is(err, xz.ErrMemlimit):
 		return fmt.Errorf("the %s data needs a window of more than %d MiB. Decompress the file first", d.format, maxWindowBytes>>20)
 	}
-	return fmt.Errorf("cannot decompress the %s data: %s", d.format, err.Error())
+	return errors.New("cannot decompress the " + d.format + " data: " + err.Error())
 }

@@ -10,7 +10,7 @@
 //
 //   - Open opens all files at once, and notes their sizes. Every reading of a file sees the same bytes, even if a running server
 //     appends to the file, or replaces it.
-//   - The content of a compressed file ends with io.EOF only if the file is whole.
+//   - The content of a compressed file ends with io.EOF only if the file is whole, as far as its format can tell.
 //   - A decompressor's window has at most 128 MiB.
 //
 // This package does not parse the content. Packages rdb and aof do that.

@@ -64,8 +64,11 @@ func newPipe(name string, r io.Reader) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return &File{Name: name, Size: -1, kind: c.kind, piped: c}, nil
+	return &File{Name: name, Size: -1, kind: c.kind, preamble: c.preamble, piped: c}, nil
 }
+
+// IsSnapshot reports whether the file begins with an RDB that is not marked as the start of an AOF. No server writes commands after such an RDB.
+func (f *File) IsSnapshot() bool { return f.kind == kindRDB && !f.preamble }
 
 // Content starts to read the file from its beginning. A pipe can be read only once. The caller closes the Content.
 func (f *File) Content() (*Content, error) {

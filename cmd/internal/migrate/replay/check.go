@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/rondokv/rondo/cmd/internal/migrate/dumpfile"
 	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/cmd/internal/migrate/translate"
 	"github.com/rondokv/rondo/resp"
@@ -35,7 +36,11 @@ func newShift(started time.Time, era int64) *translate.Shift {
 	return &translate.Shift{Near: started.Add(near).UnixMilli(), Far: era * translate.ShiftWidth}
 }
 
-func planForPipe(started time.Time) plan {
+// planForPipe cannot know whether commands follow an RDB, and so trusts the RDB's mark.
+func planForPipe(f *dumpfile.File, started time.Time) plan {
+	if f.IsSnapshot() {
+		return plan{started: started}
+	}
 	return plan{started: started, shift: newShift(started, lastEra)}
 }
 

@@ -125,7 +125,7 @@ func (r *run) report(stage Stage, bytes int64) {
 
 func (r *run) prepare(ctx context.Context) (plan, error) {
 	if r.input.Size() < 0 {
-		return planForPipe(r.started), nil
+		return planForPipe(r.input.Files[0], r.started), nil
 	}
 	c := newChecker(r.started)
 	if err := r.walk(ctx, c, func(bytes int64) { r.report(Checking, bytes) }); err != nil {

@@ -72,9 +72,9 @@ func (r *run) walk(ctx context.Context, v visitor, progress func(bytes int64)) e
 		case ctx.Err() != nil: // the signal has also ended the writer of the pipe
 			return context.Cause(ctx)
 		case i < len(r.input.Files)-1:
-			return fmt.Errorf("%s: the file is truncated %s, and other files follow it. Copy it again", w.file, cut)
+			return fmt.Errorf("%s: the file is truncated %w, and other files follow it. Copy it again", w.file, cut)
 		case !r.AllowTruncated:
-			return fmt.Errorf("%s: %w %s. Copy it again. If the server crashed while it wrote the file, use --allow-truncated to import everything before that offset",
+			return fmt.Errorf("%s: %w %w. Copy it again. If the server crashed while it wrote the file, use --allow-truncated to import everything before that offset",
 				w.file, ErrTruncated, cut)
 		}
 		r.summary.Truncated = true

@@ -69,6 +69,9 @@ func (w *writer) record(file string, r rdb.Record) error {
 }
 
 func (w *writer) command(c command) error {
+	if w.shift == nil {
+		return fmt.Errorf("%s: it follows an RDB that is not marked as the start of an AOF. Save the input to a file, and import that file", c)
+	}
 	if w.loading {
 		if err := w.loader.Flush(); err != nil {
 			return err

@@ -69,6 +69,7 @@ return 0`
 
 // trimLua takes the policy, maxlen or minid, the threshold, and the arguments of an XADD that comes first, if any.
 // It deletes with XTRIM where it can, because XDEL also raises the stream's max-deleted-entry-id.
+// So that id is higher than in Redis after a trim that passes over a pending entry.
 const trimLua = `
 if #ARGV > 3 then redis.call('XADD', KEYS[1], unpack(ARGV, 4)) end` + groupsLua + `
 local length, from, kept = redis.call('XLEN', key), '-', false
