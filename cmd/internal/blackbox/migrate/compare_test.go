@@ -59,8 +59,8 @@ func TestCompareFindsWhatWasPlanted(t *testing.T) {
 
 func TestCompareDumpsNoLargeKeyAndWritesNothing(t *testing.T) {
 	t.Parallel()
-	source, target := newSite(t, harness.StartRedis(t).Addr), newSite(t, harness.StartRedis(t).Addr)
-	for _, s := range []*site{source, target} {
+	redis, node := startPair(t)
+	for _, s := range []*site{redis, node} {
 		b := s.batch()
 		for _, kind := range []string{"string", "list", "set", "zset", "hash", "stream"} {
 			build(b, kind, kind, true)
@@ -68,13 +68,16 @@ func TestCompareDumpsNoLargeKeyAndWritesNothing(t *testing.T) {
 		b.script(0, "", "CONFIG RESETSTAT")
 		b.mustSend()
 	}
-	report, err := compare.Run(t.Context(), open(t, source.url()), open(t, target.restrictedURL("@write", "smismember")), compare.Options{})
-	if err != nil || report.Differs() || report.Keys != 6 {
-		t.Fatalf("%+v, %v", report, err)
-	}
-	// One DUMP finds out whether the command is allowed.
-	if stats := source.client(0, 0).Info(t.Context(), "commandstats").Val(); !strings.Contains(stats, "cmdstat_dump:calls=1,") {
-		t.Error(stats)
+	for s, url := range map[*site]string{redis: redis.restrictedURL("@write", "smismember"), node: node.url()} {
+		server := open(t, url) // on both sides, so that only its own estimates of sizes count
+		report, err := compare.Run(t.Context(), server, server, compare.Options{})
+		if err != nil || report.Differs() || report.Keys != 6 {
+			t.Fatalf("%+v, %v", report, err)
+		}
+		// Each side sends one DUMP to find out whether the command is allowed.
+		if stats := s.client(0, 0).Info(t.Context(), "commandstats").Val(); !strings.Contains(stats, "cmdstat_dump:calls=2,") {
+			t.Error(stats)
+		}
 	}
 }
 

@@ -95,7 +95,7 @@ func newMove(t *testing.T, name string) *move {
 
 func programOf(t *testing.T, variable string) string {
 	if os.Getenv(variable) == "" {
-		harness.Missing(t, "the server in "+variable)
+		t.Skipf("SKIPPED: %s names no server", variable)
 	}
 	return os.Getenv(variable)
 }

@@ -76,3 +76,13 @@ func TestScanCopySaysWhatIsForbidden(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestScanCopySaysWhatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	source := newSite(t, harness.StartRedisProgram(t, programOf(t, "REDIS_8")).Addr)
+	target := newSite(t, harness.StartRondo(t, harness.Options{}).Forward)
+	source.do(0, "orders", "XADD K IDMP producer 1 * a b")
+	if notes := copyByScan(t, source.url(), target, false).Notes; len(notes) != 1 || !strings.Contains(notes[0], "orders") {
+		t.Errorf("%q", notes)
+	}
+}

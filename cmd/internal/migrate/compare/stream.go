@@ -16,8 +16,6 @@ func hasCounters(payload []byte) bool {
 	return payload[0] != redis5Stream
 }
 
-func compareIDs(a, b rdb.ID) int { return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq)) }
-
 func showID(id rdb.ID) string { return fmt.Sprintf("%d-%d", id.Ms, id.Seq) }
 
 func (r rules) streams(a, b *rdb.Stream, counters bool) string {
@@ -37,7 +35,7 @@ func inGroup(name []byte, found string) string {
 }
 
 func diffEntries(a, b []rdb.Entry) string {
-	for x, y := range zip(a, b, func(x, y rdb.Entry) int { return compareIDs(x.ID, y.ID) }) {
+	for x, y := range zip(a, b, func(x, y rdb.Entry) int { return x.ID.Compare(y.ID) }) {
 		if x == nil || y == nil {
 			return only("entry "+showID(either(x, y).ID), x != nil)
 		}
@@ -102,7 +100,7 @@ func deliveries(g *rdb.Group) []delivery {
 }
 
 func (r rules) pending(a, b []delivery) string {
-	for x, y := range zip(a, b, func(x, y delivery) int { return compareIDs(x.id, y.id) }) {
+	for x, y := range zip(a, b, func(x, y delivery) int { return x.id.Compare(y.id) }) {
 		subject := func() string { return "pending entry " + showID(either(x, y).id) }
 		switch {
 		case x == nil || y == nil:

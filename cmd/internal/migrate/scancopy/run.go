@@ -28,7 +28,7 @@ type Options struct {
 	// Progress, if set, is called on the caller's goroutine after every few hundred keys. total is an estimate. With Update, each key
 	// counts twice.
 	Progress func(done, total int64)
-	// Load is passed to the loader.
+	// Load is passed to the loader. If its Notice is not set, the first notices go to Summary.Notes.
 	Load load.Options
 }
 
@@ -53,7 +53,11 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (Summa
 	if from.NoDump != nil {
 		return Summary{}, fmt.Errorf("%w (%w)", ErrNoDump, from.NoDump)
 	}
-	c := copier{Options: o, from: from, loader: load.New(ctx, target.Shards()[0], o.Load)}
+	c := copier{Options: o, from: from}
+	if o.Load.Notice == nil {
+		o.Load.Notice = c.note
+	}
+	c.loader = load.New(ctx, target.Shards()[0], o.Load)
 	if err = c.libraries(ctx, target); err == nil && o.Update {
 		err = c.update(ctx, source, target)
 	} else if err == nil {
@@ -75,6 +79,16 @@ type copier struct {
 	mu      sync.Mutex // for the loader and the counts of keys, while there are workers
 	loader  *load.Loader
 	summary Summary
+}
+
+// note is called by the loader's Add, so never concurrently.
+func (c *copier) note(text string) {
+	const limit = 20
+	if n := len(c.summary.Notes); n < limit {
+		c.summary.Notes = append(c.summary.Notes, text)
+	} else if n == limit {
+		c.summary.Notes = append(c.summary.Notes, "Further notes are not shown.")
+	}
 }
 
 func (c *copier) all(ctx context.Context) error {
