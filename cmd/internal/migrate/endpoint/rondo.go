@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -17,8 +18,8 @@ const RondoDatabases = 16
 const maxSpareNodes = 4
 
 // rondoShard returns a shard that serves every key at either port of a node, and moves to another node when that one is down.
-func rondoShard(ctx context.Context, e Endpoint, c *redis.Client, info Info) Shard {
-	nodes := append([]Endpoint{e}, spareNodes(ctx, e, c, info)...)
+func rondoShard(ctx context.Context, e Endpoint, others []redis.ClusterNode) Shard {
+	nodes := append([]Endpoint{e}, spareNodes(ctx, e, others)...)
 	var current atomic.Int32
 	dial := func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
 		for i, first := 0, int(current.Load()); i < len(nodes); i++ {
@@ -62,29 +63,50 @@ func (s Shard) rondoDatabases(ctx context.Context) (map[int]int64, error) {
 	return keys, nil
 }
 
-// spareNodes returns other nodes of the cluster; none if the user may not ask for them. Behind a NAT, the address that a node reports
-// can belong to another server. So each node has to prove its id.
-func spareNodes(ctx context.Context, e Endpoint, c *redis.Client, info Info) []Endpoint {
+// rondoNodes returns the id of the node at e, and the other nodes of its cluster. It returns nothing if the user may not ask for them.
+func rondoNodes(ctx context.Context, e Endpoint, c *redis.Client, info Info) (self string, others []redis.ClusterNode) {
 	if info["cluster_enabled"] != "1" { // the forwarding port
 		_, port, err := net.SplitHostPort(c.ConfigGet(ctx, "listen").Val()["listen"])
 		if err != nil {
-			return nil
+			return "", nil
 		}
 		c = e.At(net.JoinHostPort(e.host(), port)).Client(0)
 		defer c.Close() //nolint:errcheck // nothing was written
 		if there, err := ReadInfo(ctx, c.WithTimeout(dialTimeout), "server"); err != nil || there["run_id"] != info["run_id"] {
-			return nil
+			return "", nil
 		}
 	}
-	self := c.ClusterMyID(ctx).Val()
-	var others []redis.ClusterNode
+	self = c.ClusterMyID(ctx).Val()
 	for _, r := range c.ClusterSlots(ctx).Val() {
 		for _, node := range r.Nodes {
-			if node.ID != self && len(others) < maxSpareNodes && !slices.ContainsFunc(others, func(n redis.ClusterNode) bool { return n.ID == node.ID }) {
+			if node.ID != self && !slices.ContainsFunc(others, func(n redis.ClusterNode) bool { return n.ID == node.ID }) {
 				others = append(others, node)
 			}
 		}
 	}
+	return self, others
+}
+
+// Identity tells one Rondo from another: the ids of its nodes, or else its address.
+type Identity []string
+
+func identity(e Endpoint, self string, others []redis.ClusterNode) Identity {
+	ids := Identity{cmp.Or(self, e.Addr)}
+	for _, node := range others {
+		ids = append(ids, node.ID)
+	}
+	return ids
+}
+
+// Same reports whether the two have a node in common.
+func (a Identity) Same(b Identity) bool {
+	return slices.ContainsFunc(a, func(id string) bool { return slices.Contains(b, id) })
+}
+
+// spareNodes returns a few of the nodes. Behind a NAT, the address that a node reports can belong to another server. So each node has to
+// prove its id.
+func spareNodes(ctx context.Context, e Endpoint, others []redis.ClusterNode) []Endpoint {
+	others = others[:min(len(others), maxSpareNodes)]
 	proven := make([]Endpoint, len(others))
 	var asking sync.WaitGroup
 	for i, node := range others {

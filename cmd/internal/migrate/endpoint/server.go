@@ -19,10 +19,11 @@ import (
 // Server is a Redis, a Valkey, a Redis Cluster or a Rondo, as it was at Open. It is safe for concurrent use.
 type Server struct {
 	Endpoint Endpoint
-	Product  string // "Redis", "Valkey" or "Rondo"
-	Version  string // of the product
-	Cluster  bool   // a Redis Cluster; false for Rondo
-	Info     Info   // the default sections of INFO, of the node at Endpoint
+	Product  string   // "Redis", "Valkey" or "Rondo"
+	Version  string   // of the product
+	Cluster  bool     // a Redis Cluster; false for Rondo
+	Info     Info     // the default sections of INFO, of the node at Endpoint
+	Identity Identity // only for Rondo
 
 	shards []Shard
 	owners []uint16 // index into shards by slot; only with Cluster
@@ -42,7 +43,8 @@ func Open(ctx context.Context, e Endpoint) (*Server, error) {
 	}
 	if own, err := ReadInfo(ctx, c, "rondo"); err == nil && own["rondo_version"] != "" {
 		s.Product, s.Version = "Rondo", own["rondo_version"]
-		s.shards = []Shard{rondoShard(ctx, e, c, info)}
+		self, others := rondoNodes(ctx, e, c, info)
+		s.Identity, s.shards = identity(e, self, others), []Shard{rondoShard(ctx, e, others)}
 		return s, nil
 	}
 	if cmp.Or(info["redis_mode"], info["server_mode"]) == "sentinel" {

@@ -1,0 +1,72 @@
+package follow
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+)
+
+func classified(t *testing.T, line string) *change {
+	t.Helper()
+	c := &change{db: 1, args: bytes.Fields([]byte(line))}
+	if err := c.classify(); err != nil {
+		t.Fatalf("%s: %v", line, err)
+	}
+	return c
+}
+
+func TestChangeKnowsItsKeys(t *testing.T) {
+	for line, want := range map[string]string{ // the written keys, and the probe
+		"INCR k":                      "[{1 k}] []",
+		"xgroup SETID k g 1-1":        "[{1 k}] []",
+		"MSET a 1 b 2":                "[{1 a} {1 b}] []",
+		"PEXPIREAT k 5":               "[{1 k}] [PTTL k]",
+		"LMOVE a b LEFT RIGHT":        "[{1 a} {1 b}] [EXISTS a]",
+		"RENAME a b":                  "[{1 a} {1 b}] [EXISTS a]",
+		"SUNIONSTORE d a b":           "[{1 d}] [EXISTS a b]",
+		"SORT a LIMIT 0 1 STORE d":    "[{1 d}] [EXISTS a]",
+		"MOVE k 4":                    "[{1 k} {4 k}] [EXISTS k]",
+		"COPY db d REPLACE DB 2":      "[{1 d} {2 d}] [EXISTS db]",
+		"XTRIM k MAXLEN = 5 LIMIT 10": "[{1 k}] []",
+	} {
+		c := classified(t, line)
+		if got := fmt.Sprint(c.written, c.probe()); got != want || c.kind != keyed {
+			t.Errorf("%s: kind %d, %s; want %s", line, c.kind, got, want)
+		}
+	}
+	if c := classified(t, "JSON.SET k $ 1"); c.kind != foreign {
+		t.Errorf("a module's command has kind %d", c.kind)
+	}
+	if err := (&change{args: bytes.Fields([]byte("SWAPDB 0 1"))}).classify(); !errors.Is(err, ErrNeedsSnapshot) {
+		t.Errorf("SWAPDB: %v", err)
+	}
+}
+
+func TestRepliesShowAKeyThatExpiredEarly(t *testing.T) {
+	for _, c := range []struct {
+		line    string
+		probed  int64
+		reply   any
+		certain bool
+	}{
+		{"PEXPIREAT k 5", 100, int64(1), true},
+		{"PEXPIREAT k 5", 0, int64(0), false},
+		{"PEXPIREAT k 5", -1, int64(1), false},
+		{"PERSIST k", 0, int64(1), true},
+		{"PERSIST k", 0, int64(0), false},
+		{"HPEXPIREAT k 5 FIELDS 2 a b", 0, []any{int64(1), int64(1)}, true},
+		{"HPEXPIREAT k 5 FIELDS 2 a b", 0, []any{int64(1), int64(-2)}, false},
+		{"SUNIONSTORE d a b", 2, int64(7), true},
+		{"SUNIONSTORE d a b", 1, int64(7), false},
+		{"SET k ex PXAT 5", 0, "OK", true},
+		{"SET k v XX", 0, nil, false},
+		{"SET k v EX 5", 0, "OK", false},
+		{"RESTORE k 5 x ABSTTL", 0, "OK", true},
+		{"RESTORE k 5 x", 0, "OK", false},
+	} {
+		if got := classified(t, c.line).certain(c.probed, c.reply); got != c.certain {
+			t.Errorf("%s with probe %d and reply %v: certain is %v", c.line, c.probed, c.reply, got)
+		}
+	}
+}

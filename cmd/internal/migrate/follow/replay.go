@@ -1,0 +1,147 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/cmd/internal/migrate/translate"
+)
+
+// sent holds the replies to a change and to its probe. Both are nil if the change was not sent.
+type sent struct{ probe, change *redis.Cmd }
+
+// replay applies a run of changes, which is either one change that runs alone, or has none of those.
+func (f *Follower) replay(ctx context.Context, run []change) error {
+	switch first := &run[0]; first.kind {
+	case flush:
+		f.Status.Commands.Add(1)
+		return Clear(ctx, f.Target, f.Source.Slots, func(db int) bool { return first.name == "flushall" || db == first.db })
+	case function:
+		f.Status.Commands.Add(1)
+		return f.changeFunctions(ctx, first)
+	}
+	replies, reachable := f.send(ctx, run)
+	for i := range run {
+		if err := f.judge(ctx, &run[i], replies[i]); err != nil {
+			return err
+		}
+	}
+	if reachable {
+		return nil
+	}
+	// Without this wait, all keys of the stream would become stale while the target is down.
+	return endpoint.Retry(ctx, func() error { return f.Target.Client(0).Ping(ctx).Err() })
+}
+
+// send runs the changes in one pipeline for each database. It reports whether no connection failed.
+func (f *Follower) send(ctx context.Context, run []change) (replies []sent, reachable bool) {
+	replies = make([]sent, len(run))
+	pipelines := map[int]redis.Pipeliner{}
+	for i := range run {
+		c := &run[i]
+		if c.kind != keyed && c.kind != message || c.start < f.doubtUntil {
+			continue
+		}
+		if pipelines[c.db] == nil {
+			pipelines[c.db] = f.Target.Client(c.db).Pipeline()
+		}
+		if probe := c.probe(); probe != nil {
+			replies[i].probe = pipelines[c.db].Do(ctx, probe...)
+		}
+		replies[i].change = pipelines[c.db].Do(ctx, arguments(c.send)...)
+	}
+	reachable = true
+	for _, pipeline := range pipelines {
+		commands, _ := pipeline.Exec(ctx) // each command has its own error
+		err := commands[len(commands)-1].Err()
+		reachable = reachable && (endpoint.Code(err) != "" || !endpoint.Transient(err))
+	}
+	return replies, reachable
+}
+
+// judge marks the keys that a change has left stale.
+func (f *Follower) judge(ctx context.Context, c *change, s sent) error {
+	if c.kind != keyed && c.kind != foreign {
+		return nil
+	}
+	f.Status.Commands.Add(1)
+	if !c.deletes() && c.name != "hdel" {
+		f.Status.Updates.Add(1)
+	}
+	if c.lost != "" {
+		f.Notice(c.lost)
+	}
+	if c.kind == foreign {
+		if err := f.askForKeys(ctx, c); err != nil {
+			return err
+		}
+	}
+	switch certain := s.certain(c); {
+	case certain && c.deletes():
+		for _, k := range c.written {
+			f.stale.remove(k)
+		}
+	case !certain || slices.ContainsFunc(c.keys, f.stale.has):
+		for _, k := range c.written {
+			f.stale.add(k, c.start)
+		}
+	}
+	return nil
+}
+
+func (s sent) certain(c *change) bool {
+	if s.change == nil {
+		return false
+	}
+	reply, err := s.change.Result()
+	if err != nil && !errors.Is(err, redis.Nil) {
+		return false
+	}
+	var probed int64
+	if s.probe != nil {
+		if probed, err = s.probe.Int64(); err != nil {
+			return false
+		}
+	}
+	return c.certain(probed, reply)
+}
+
+// askForKeys gets the keys of a command that Rondo lacks from the source. Copying these keys has the command's effect.
+func (f *Follower) askForKeys(ctx context.Context, c *change) error {
+	var names []string
+	err := endpoint.Retry(ctx, func() (err error) {
+		names, err = f.Source.Client(0).CommandGetKeys(ctx, arguments(c.args)...).Result()
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("the source ran %s, which Rondo cannot run, and whose keys are not known: %w", translate.Describe(c.args), err)
+	}
+	c.written = nil
+	for _, name := range names {
+		c.written = append(c.written, Key{c.db, name})
+	}
+	return nil
+}
+
+// changeFunctions runs FUNCTION or SCRIPT. Each master of a Redis Cluster sends the same changes, and so does a resumed import.
+func (f *Follower) changeFunctions(ctx context.Context, c *change) error {
+	err := endpoint.Retry(ctx, func() error { return f.Target.Client(0).Do(ctx, arguments(c.send)...).Err() })
+	if err == nil || endpoint.Code(err) == "ERR" && strings.Contains(err.Error(), "Library not found") {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", translate.Describe(c.args), err)
+}
+
+func arguments(args [][]byte) []any {
+	all := make([]any, len(args))
+	for i, arg := range args {
+		all[i] = arg
+	}
+	return all
+}

@@ -1,0 +1,185 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/migrate"
+	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/cmd/internal/migrate/replay"
+)
+
+const importHelp = `Copy the data of Redis, Valkey or a Redis Cluster into Rondo: all types, TTLs, databases and functions.
+
+SOURCE is a URL, or a file.
+
+With a URL, the import copies a snapshot and then follows the source as a replica does. When the applications have stopped
+writing, press Ctrl-C. The import then catches up and compares both sides. After a crash, the same command resumes.
+If the source forbids replication, the import copies with SCAN and DUMP and does not follow.
+
+A file may be an RDB file, an AOF, an appendonlydir or Redis's data directory, also compressed. - is standard input.
+
+The exit status is 0 if the copy is complete and no key differs.`
+
+// importCommand holds the flags of rondo import.
+type importCommand struct {
+	p              process
+	source, target endpointFlags
+	to             string
+	live           migrate.Options
+	merge          bool
+	truncated      bool
+	progress       *progressLine
+}
+
+func newImport(p process) *cobra.Command {
+	c := &importCommand{p: p}
+	cmd := &cobra.Command{
+		Use:   "import SOURCE",
+		Short: "Copy a running Redis, or its RDB or AOF files, into Rondo",
+		Long:  importHelp,
+		Example: "  rondo import redis://old:6379 --to redis://rondo:6379\n" +
+			"  rondo import /var/lib/redis/dump.rdb --to redis://rondo:6379",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return errors.New("give one source, as in: rondo import redis://old:6379 --to redis://rondo:6379")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd, args[0]) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&c.to, "to", "redis://127.0.0.1:6379", "URL of any Rondo node")
+	flags.BoolVar(&c.live.Flush, "flush", false, "delete all keys of the target first, unless an import can resume")
+	flags.StringVar(&c.live.StateDir, "state", "", "directory for the snapshot and the position (default ./rondo-import-HOST-PORT)")
+	flags.BoolVar(&c.live.Once, "once", false, "end as soon as the target has caught up")
+	flags.DurationVar(&c.live.UntilIdle, "until-idle", 0, "end when the source has had no writes for so long, such as 30s; deletions do not count")
+	flags.BoolVar(&c.live.Scan, "scan", false, "copy with SCAN and DUMP, even if the source allows replication")
+	flags.BoolVar(&c.live.NoCompare, "no-compare", false, "end without comparing both sides")
+	flags.BoolVar(&c.merge, "merge", false, "load a file into a target that has keys, such as the next shard of a Redis Cluster")
+	flags.BoolVar(&c.truncated, "allow-truncated", false, "accept an AOF whose last command is cut off")
+	cmd.MarkFlagsMutuallyExclusive("flush", "merge")
+	c.source.bind(cmd, "", "source")
+	c.target.bind(cmd, "to", "target")
+	return cmd
+}
+
+func (c *importCommand) run(cmd *cobra.Command, source string) error {
+	live := endpoint.IsURL(source)
+	wrong, kind := []string{"state", "once", "until-idle", "scan", "no-compare"}, "a URL"
+	if live {
+		wrong, kind = []string{"merge", "allow-truncated"}, "a file"
+	}
+	for _, name := range wrong {
+		if cmd.Flags().Changed(name) {
+			return fmt.Errorf("--%s needs %s as the source", name, kind)
+		}
+	}
+	outliveReaders()
+	target, err := c.target.open(cmd.Context(), c.p, c.to)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	if err := migrate.RequireRondo(target); err != nil {
+		return err
+	}
+	c.progress = newProgressLine(c.p.err)
+	defer c.progress.end()
+	if live {
+		return c.fromServer(cmd.Context(), source, target)
+	}
+	return c.fromFiles(cmd.Context(), source, target)
+}
+
+func (c *importCommand) fromServer(ctx context.Context, url string, target *endpoint.Server) error {
+	source, err := c.source.open(ctx, c.p, url)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	c.progress.say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
+	o := c.live
+	if o.StateDir == "" {
+		host, port, _ := net.SplitHostPort(source.Endpoint.Addr)
+		o.StateDir = "rondo-import-" + strings.ReplaceAll(host, ":", "_") + "-" + port
+	}
+	o.Finish, o.Notice = ctx.Done(), c.progress.say // the first signal ends the import in order
+	o.Progress = func(p migrate.Progress) { c.progress.show(p.Phase.String(), importFigures(p)) }
+	report, err := migrate.Run(context.WithoutCancel(ctx), source, target, o)
+	c.progress.end()
+	if err != nil {
+		return err
+	}
+	if report != nil {
+		if err := report.Write(c.p.out); err != nil {
+			return err
+		}
+		if report.Differs() || report.Changing > 0 {
+			return errors.New("the two sides are not equal; stop the writes and run the same command again, which copies the differing keys")
+		}
+	}
+	_, err = fmt.Fprintf(c.p.out, "The import is complete. Delete %s when the applications use Rondo.\n", o.StateDir)
+	return err
+}
+
+func importFigures(p migrate.Progress) string {
+	var text string
+	switch p.Phase {
+	case migrate.Receiving:
+		text = megabytes(uint64(p.Done))
+	case migrate.Loading:
+		text = fmt.Sprintf("%s, %d keys", percent(p.Done, p.Total), p.Keys)
+	case migrate.Following:
+		text = fmt.Sprintf("%d changes applied, lag %v", p.Changes, p.Lag.Truncate(time.Second))
+		if p.Lag >= time.Second {
+			text += ", " + megabytes(uint64(max(p.Behind, 0))) + " behind"
+		}
+		if p.Stale > 0 {
+			text += fmt.Sprintf(", %d keys to copy again", p.Stale)
+		}
+	default:
+		text = percent(p.Done, p.Total)
+	}
+	if p.Trouble != nil {
+		return fmt.Sprintf("SOURCE UNREACHABLE (%v); %s", p.Trouble, text)
+	}
+	return text
+}
+
+func (c *importCommand) fromFiles(ctx context.Context, path string, target *endpoint.Server) error {
+	if _, err := os.Stat(path); path != "-" && errors.Is(err, fs.ErrNotExist) {
+		return errors.New("the source is neither a file that exists, nor a URL such as redis://host:6379")
+	}
+	c.progress.say("Target: " + target.String())
+	o := replay.Options{Stdin: c.p.in, AllowTruncated: c.truncated, Note: c.progress.say}
+	if c.live.Flush {
+		o.BeforeWriting = func(ctx context.Context) error { return migrate.Empty(ctx, target) }
+	} else if !c.merge {
+		if err := migrate.RequireEmpty(ctx, target); err != nil {
+			return err
+		}
+	}
+	o.Progress = func(p replay.Progress) {
+		read := megabytes(uint64(p.Bytes))
+		if p.Total >= 0 {
+			read = percent(p.Bytes, p.Total)
+		}
+		c.progress.show(string(p.Stage), fmt.Sprintf("%s, %d keys, %d commands", read, p.Keys, p.Commands))
+	}
+	done, err := replay.Files(ctx, path, target.Shards()[0], o)
+	if c.progress.end(); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(c.p.out, "The import is complete. Keys: %d, function libraries: %d, commands: %d. Keys that had expired: %d.\n",
+		done.Loaded.Keys, done.Loaded.Libraries, done.Commands, done.Loaded.Expired+done.ExpiredKeys)
+	return err
+}
