@@ -131,7 +131,7 @@ func checkAllocation(t *testing.T, inputBytes int, f func()) {
 
 func FuzzReader(f *testing.F) {
 	f.Add([]byte(encode("SET", "k", "v") + "#TS:1\r\n\n" + encode("DEL", "")))
-	f.Add([]byte("*1\r\n$1000000000\r\nx"))
+	f.Add([]byte("*1\r\n$100000000\r\n" + strings.Repeat("x", 1000)))
 	f.Add([]byte("*10000000\r\n$1\r\nx\r\n"))
 	f.Fuzz(func(t *testing.T, input []byte) {
 		checkAllocation(t, len(input), func() {
