@@ -1,8 +1,13 @@
 package endpoint
 
 import (
+	"context"
+	"io"
+	"net"
 	"strings"
 	"testing"
+
+	"github.com/redis/go-redis/v9"
 )
 
 func TestURLsAreReadAsRedisCliReadsThem(t *testing.T) {
@@ -41,5 +46,28 @@ func TestBadURLIsRefusedWithoutItsPassword(t *testing.T) {
 	}
 	if _, err := Parse("redis://h", Options{CA: "ca.pem"}); err == nil {
 		t.Error("a plain URL with a TLS flag would send the password in the clear")
+	}
+}
+
+func TestCommandsOfARefusedConnectionHaveAnError(t *testing.T) {
+	o := Endpoint{}.options(3)
+	o.Dialer = func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		go func() { // ends when the client closes the connection
+			for request := make([]byte, 1024); ; {
+				if _, err := server.Read(request); err != nil {
+					return
+				}
+				_, _ = io.WriteString(server, "-ERR DB index is out of range\r\n")
+			}
+		}()
+		return client, nil
+	}
+	c := redis.NewClient(o)
+	defer c.Close() //nolint:errcheck // nothing was written
+	pipeline := c.Pipeline()
+	incr := pipeline.Do(t.Context(), "INCR", "k")
+	if Exec(t.Context(), pipeline); incr.Err() == nil {
+		t.Fatal("a command that was never sent looks as if it had run")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,6 +36,18 @@ func Transient(err error) bool {
 		return errors.As(err, &network) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, redis.ErrPoolTimeout)
 	}
 	return false
+}
+
+// Exec runs a pipeline, and returns its commands. Each has its reply or an error. Pipeliner.Exec leaves them without either if the
+// server refuses the login or the SELECT of a new connection, so they would look like commands that have succeeded.
+func Exec(ctx context.Context, pipeline redis.Pipeliner) []redis.Cmder {
+	commands, err := pipeline.Exec(ctx)
+	if err != nil && !slices.ContainsFunc(commands, func(c redis.Cmder) bool { return c.Err() != nil }) {
+		for _, c := range commands {
+			c.SetErr(err)
+		}
+	}
+	return commands
 }
 
 // Retry calls idempotent work until it succeeds, fails with an error that is not Transient, or has failed for two minutes.

@@ -58,7 +58,7 @@ func (f *Follower) send(ctx context.Context, run []change) (replies []sent, reac
 	}
 	reachable = true
 	for _, pipeline := range pipelines {
-		commands, _ := pipeline.Exec(ctx) // each command has its own error
+		commands := endpoint.Exec(ctx, pipeline)
 		err := commands[len(commands)-1].Err()
 		reachable = reachable && (endpoint.Code(err) != "" || !endpoint.Transient(err))
 	}

@@ -72,9 +72,9 @@ func (s *sender) flush() error {
 		return nil
 	}
 	s.use(0)
-	replies, failure := s.pipe.Exec(s.ctx)
-	for _, reply := range replies { // Exec returns the first error, which may be a null reply
-		if errors.Is(failure, redis.Nil) && reply.Err() != nil {
+	var failure error
+	for _, reply := range endpoint.Exec(s.ctx, s.pipe) {
+		if failure == nil && !errors.Is(reply.Err(), redis.Nil) {
 			failure = reply.Err()
 		}
 	}
@@ -90,7 +90,7 @@ func (s *sender) flush() error {
 			first = fmt.Errorf("%s: %w. It is unknown whether this command and the next ones have run, and a second run could change the data", q.source, err)
 		}
 	}
-	if first == nil && failure != nil && !errors.Is(failure, redis.Nil) { // of a SELECT
+	if first == nil && failure != nil { // of a SELECT
 		first = fmt.Errorf("%s, or a command after it: %w", s.queued[0].source, failure)
 	}
 	clear(s.queued)
