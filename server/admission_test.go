@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/rights"
 )
 
 const (
@@ -182,6 +183,11 @@ func TestOptionsForOlderMembers(t *testing.T) {
 	body := w.servers[0].srv.withOptions(plain, command.Options{Admission: command.AdmitWhole})
 	if string(body.AppendBody(nil)) != string(plain.AppendBody(nil)) {
 		t.Error("the body has options")
+	}
+	// The older member must fail to read the script of a restricted user, since it would run it with all rights.
+	restricted := command.Options{Rights: new(rights.AllButChannels())}
+	if string(w.servers[0].srv.withOptions(plain, restricted).AppendBody(nil)) != string(restricted.AppendBody(nil, plain)) {
+		t.Error("the body has no rights")
 	}
 	w.kill(1, 2)
 	if string(body.AppendBody(nil)) == string(plain.AppendBody(nil)) {

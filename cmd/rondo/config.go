@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -29,6 +30,9 @@ func newConfigCheck(p process) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := conf.Load(cmd.Flags(), "", p.env)
 			if err != nil {
+				return err
+			}
+			if err := node.CheckUsers(l.Config); err != nil {
 				return err
 			}
 			for _, v := range l.Ignored {

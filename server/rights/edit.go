@@ -54,10 +54,10 @@ func (e *Editor) Apply(modifier []byte) (why string) {
 }
 
 func (e *Editor) addSelector(text []byte) (why string) {
-	modifiers, ok := resp.SplitWords(text)
-	if !ok || slices.Contains(text, 0) {
+	if slices.Contains(text, 0) { // it would hide the rules behind it
 		return resp.ACLSyntax
 	}
+	modifiers, _ := resp.SplitWords(text) // as in Redis, quotes that do not match make a selector that allows no command
 	s := selector{allChannels: e.allChannels}
 	for _, m := range modifiers {
 		if why := s.apply(string(m)); why != "" {

@@ -20,6 +20,10 @@ func appendKeys(dst []resp.KeyRef, c *resp.Command, args [][]byte) []resp.KeyRef
 		keys = append(keys, counted...)
 	}
 	switch c.Name {
+	case "pfmerge":
+		if len(args) == 2 { // without sources the key specs find nothing, but the command creates its key
+			return append(keys, resp.KeyRef{Pos: 1, Flags: c.KeySpecs[0].Flags})
+		}
 	case "georadius":
 		return appendStored(keys, args, 6)
 	case "georadiusbymember":

@@ -16,6 +16,12 @@ import (
 	"github.com/rondokv/rondo/server/consistency"
 )
 
+// CheckUsers returns the error for which a node would refuse the rules in the setting users. Package conf does not know their meaning.
+func CheckUsers(cfg conf.Config) error {
+	_, err := usersOf(cfg)
+	return err
+}
+
 // usersOf returns the users in the settings.
 func usersOf(cfg conf.Config) ([]acl.User, error) {
 	var all []acl.User

@@ -2,7 +2,9 @@ package node
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +36,37 @@ func TestUsersAndRulesOfTheSettings(t *testing.T) {
 	rules, err := keyspacesOf(cfg.Config)
 	if err != nil || !reflect.DeepEqual(rules, []server.KeyspaceRule{{Prefix: "session:", Levels: consistency.Levels{Read: cluster.Level{Level: 1}}}}) {
 		t.Errorf("%v: %+v", err, rules)
+	}
+}
+
+func TestRulesOfUsers(t *testing.T) {
+	const hash = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"
+	for entry, want := range map[string]string{
+		`{name: a, password: secret, rules: "~app:*  +@read (%W~log +set)"}`: "on #" + hash + " ~app:* resetchannels -@all +@read (%W~log resetchannels -@all +set)",
+		`{name: a, rules: "reset on #` + hash + ` &* level=ALL", read: ONE}`: "on sanitize-payload #" + hash + " &* -@all level=READ ONE WRITE ALL",
+		`{name: a, nopass: yes, off: yes, rules: "on"}`:                      "off nopass resetchannels -@all",
+		`{name: a, nopass: yes, rules: ""}`:                                  "on nopass resetchannels -@all",
+		`{name: a, nopass: yes, rules: }`:                                    "on nopass resetchannels -@all",
+		`{name: default, rules: "+ping"}`:                                    "on nopass resetchannels -@all +ping",
+		`{name: default, rules: "#` + hash + `"}`:                            "on #" + hash + " resetchannels -@all",
+		`{name: a, nopass: yes, rules: "+nosuch"}`:                           "setting users: a: rules: Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL",
+	} {
+		cfg, err := conf.Load(nil, "", []string{"RONDO_USERS=[" + entry + "]"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		users, err := usersOf(cfg.Config)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = users[0].Describe()
+		}
+		if got != want {
+			t.Errorf("%s:\n got %s\nwant %s", entry, got, want)
+		}
+	}
+	_, err := conf.Load(nil, "", []string{`RONDO_USERS=[{name: a, rules: "on >secret"}]`})
+	if err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("a password among the rules: %v", err)
 	}
 }
 

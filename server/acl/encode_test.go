@@ -1,0 +1,46 @@
+package acl
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"reflect"
+	"testing"
+)
+
+func modified(t *testing.T, name, modifiers string) *User {
+	t.Helper()
+	u, bad := NewUser(name, Defaults{}).Modified(bytes.Fields([]byte(modifiers)), Defaults{})
+	if bad != "" {
+		t.Fatal(bad)
+	}
+	return u
+}
+
+func TestEncodingLosesNothing(t *testing.T) {
+	for _, modifiers := range []string{
+		"", "on nopass ~* &* +@all", "reset >secret >other level=READ ONE WRITE 2/SLOPPY", "skip-sanitize-payload %RW~* ~\xff) & level=LINEAR",
+		"+@read -get +get|\x01 +config|get (%W~a +@all -@admin) () level=WRITE ALL",
+	} {
+		u := modified(t, "\xfe\"", modifiers)
+		b := u.Encode()
+		if got, err := DecodeUser(b); err != nil || !reflect.DeepEqual(got, u) || bytes.Contains(b, []byte("secret")) {
+			t.Errorf("%q: got %+v, %v", modifiers, got, err)
+		}
+		for n := range b {
+			if _, err := DecodeUser(b[:n]); !errors.Is(err, ErrEncoding) {
+				t.Errorf("%q cut to %d bytes: %v", modifiers, n, err)
+			}
+		}
+	}
+}
+
+// Users are stored, so these bytes must keep their meaning.
+func TestStoredBytes(t *testing.T) {
+	const stored = "01" + "0175" + "02" + "01" + "00" + "034f4e45" + "02" +
+		"00" + "02" + "01054072656164" + "00" + "010673656c656374" + "0130" + "01" + "010161" + "01" + "0163" + "07000000"
+	u := modified(t, "u", "reset on nopass level=ONE +@read +select|0 %R~a &c (+@all ~* &*)")
+	if got := hex.EncodeToString(u.Encode()); got != stored {
+		t.Errorf("got  %s\nwant %s", got, stored)
+	}
+}
