@@ -173,6 +173,8 @@ func TestUsers(t *testing.T) {
 		{text: "requirepass hunter2\nuser default on " + hash("p") + all, users: []string{"default on " + hash("p") + all}},
 		{text: `requirepass "\xe9"`, users: []string{"default on " + hash("\xe9") + all}},
 		{text: "user default off", users: []string{"default off resetchannels -@all"}},
+		{text: `user a on "~a\xc2\x85+@all"`, users: []string{"a off resetchannels -@all"}, manual: 1},
+		{text: `user "a\xc2\x85" on`, manual: 1},
 		{text: "user a on nopass db=1" + all, users: []string{"a off nopass" + all}, manual: 1},
 		{text: "user a on >my hunter2" + all, users: []string{"a off " + hash("my") + all}, manual: 1},
 		{text: "user a on nopass" + all + " #abc -flushall", users: []string{"a off nopass" + all + " -flushall"}, manual: 1},

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server/acl"
@@ -101,8 +100,8 @@ func (t *translator) defaultUser(tr userTranslator, e *entry) {
 func (t *translator) addUser(e *entry, u *acl.User) {
 	user := User{Name: u.Name, Rules: "reset " + u.Describe()}
 	setting, _ := conf.Lookup("users")
-	if scratch := conf.Default(); !utf8.ValidString(u.Name) || setting.Set(&scratch, "["+user.yaml()+"]") != nil {
-		e.note(Manual, "The user is left out, because the setting users does not accept its name. Give it a short name in UTF-8.")
+	if scratch := conf.Default(); Printable(u.Name) != u.Name || setting.Set(&scratch, "["+user.yaml()+"]") != nil {
+		e.note(Manual, "The user is left out, because the setting users does not accept its name. Give it a short name of printable characters.")
 		return
 	}
 	t.users = append(t.users, user)
@@ -136,7 +135,7 @@ func (tr userTranslator) translate(e *entry, name string, rules []string) *acl.U
 			continue
 		}
 		next, ok := tr.apply(u, rule)
-		if ok && (utf8.ValidString(rule) || strings.IndexAny(rule, "<>") == 0) {
+		if ok && (Printable(rule) == rule || strings.IndexAny(rule, "<>") == 0) { // YAML takes some control characters for spaces
 			u = next
 		} else {
 			refused = append(refused, shownRule(rule))
@@ -149,7 +148,7 @@ func (tr userTranslator) translate(e *entry, name string, rules []string) *acl.U
 	if len(refused) > 0 {
 		u.Off = true
 		e.note(Manual, "The user is turned off, because Rondo does not accept these rules: %s. Check the user's other rules, and then replace off with on.",
-			Printable(strings.Join(refused, ", ")))
+			Printable(strings.Join(slices.Compact(refused), ", ")))
 	}
 	return u
 }
