@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -39,14 +38,13 @@ The exit status is 0 if nothing differs, and 1 if something differs or after an 
 				return err
 			}
 			defer target.Close()
-			_, _ = fmt.Fprintf(p.err, "Source: %s\nTarget: %s\n", source, target) // the report does not depend on stderr
-			shown := time.Now()
-			report, err := compare.Run(ctx, source, target, compare.Options{Strict: strict, Progress: func(done, total int64) {
-				if time.Since(shown) >= 5*time.Second {
-					shown = time.Now()
-					_, _ = fmt.Fprintf(p.err, "comparing: %d%%\n", 100*done/total)
-				}
-			}})
+			line := newProgressLine(p.err)
+			line.say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
+			report, err := compare.Run(ctx, source, target, compare.Options{
+				Strict:   strict,
+				Progress: func(done, total int64) { line.show("comparing", percent(done, total)) },
+			})
+			line.end()
 			if err != nil {
 				return fmt.Errorf("the comparison stopped after %d keys: %w", report.Keys, err)
 			}

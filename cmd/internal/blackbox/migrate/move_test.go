@@ -52,6 +52,8 @@ type move struct {
 	importer *proc.Process
 	runs     int // of the importer
 	want     *picture
+
+	killedCPU time.Duration // of the nodes that were killed
 }
 
 func newMove(t *testing.T, name string) *move {
@@ -102,9 +104,17 @@ func programOf(t *testing.T, variable string) string {
 
 func (m *move) phase(name string, work func()) {
 	m.t.Helper()
-	began := time.Now()
+	began, before := time.Now(), m.ringCPU()
 	work()
-	m.t.Logf("%s: %.1f s", name, time.Since(began).Seconds())
+	m.t.Logf("%s: %.1f s; CPU of the ring: %.1f s", name, time.Since(began).Seconds(), (m.ringCPU() - before).Seconds())
+}
+
+func (m *move) ringCPU() time.Duration {
+	sum := m.killedCPU
+	for _, node := range m.ring.Nodes {
+		sum += node.CPU()
+	}
+	return sum
 }
 
 func (m *move) moveIn() {
@@ -134,7 +144,6 @@ func (m *move) moveIn() {
 			t.Errorf("the importer ended with %s", m.importer.Status())
 		}
 	})
-	t.Logf("the importer's last lines:\n%s", proc.Tail(m.log(), 30))
 	await(t, "the short TTLs to lapse", func() bool { return time.Since(stopped) > shortTTL })
 	m.phase("reading the source", func() { m.want = photograph(m.source, nil) })
 	if n := len(m.want.keys); n < m.data.families*(familySize-1) {
@@ -149,9 +158,13 @@ func (m *move) log() string { return filepath.Join(m.dir, fmt.Sprintf("import%d.
 func (m *move) startImporter() {
 	m.runs++
 	cmd := rondo("import", m.source.url(), "--to", "redis://"+m.ring.Nodes[0].Forward, "--state", filepath.Join(m.dir, "state"))
-	importer, err := proc.Start(cmd, proc.Options{Log: m.log()})
+	log := m.log()
+	importer, err := proc.Start(cmd, proc.Options{Log: log})
 	must(m.t, err)
-	m.t.Cleanup(importer.Kill)
+	m.t.Cleanup(func() {
+		importer.Kill()
+		m.t.Logf("%s ends with:\n%s", filepath.Base(log), proc.Tail(log, 30))
+	})
 	m.importer = importer
 }
 
@@ -160,10 +173,12 @@ func (m *move) restartImporter() {
 	m.startImporter()
 }
 
-func (m *move) following() bool {
+func (m *move) following() bool { return m.says("following") }
+
+func (m *move) says(text string) bool {
 	out, err := os.ReadFile(m.log())
 	must(m.t, err)
-	return strings.Contains(string(out), "following")
+	return strings.Contains(string(out), text)
 }
 
 // await waits while the importer must be running.
@@ -171,7 +186,7 @@ func (m *move) await(what string, done func() bool) {
 	m.t.Helper()
 	await(m.t, what, func() bool {
 		if m.importer.Exited() || m.t.Failed() {
-			m.t.Fatalf("while waiting for %s; the importer has exited: %t\n%s", what, m.importer.Exited(), proc.Tail(m.log(), 30))
+			m.t.Fatalf("while waiting for %s; the importer has exited: %t", what, m.importer.Exited())
 		}
 		return done()
 	})
@@ -189,6 +204,7 @@ func (m *move) awaitWrites() {
 // bounceNode kills a node, and starts it again after some writes.
 func (m *move) bounceNode() {
 	node := m.ring.Nodes[0]
+	m.killedCPU += node.CPU()
 	node.Kill()
 	m.awaitWrites()
 	node.Start()
@@ -201,7 +217,7 @@ func (m *move) killDuringSnapshot() {
 		var loaded int64
 		m.await("a part of the snapshot", func() bool {
 			loaded = m.target.client(0, 0).DBSize(m.t.Context()).Val()
-			return loaded >= all*int64(1+2*i)/10 || m.following()
+			return loaded >= all*int64(1+2*i)/10 && m.says("loading") || m.following()
 		})
 		// A small snapshot can be loaded between two polls.
 		if m.following() && all >= 100_000 {
