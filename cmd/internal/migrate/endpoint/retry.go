@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -33,9 +34,14 @@ func Transient(err error) bool {
 		return true
 	case "":
 		var network *net.OpError
-		return errors.As(err, &network) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, redis.ErrPoolTimeout)
+		return errors.As(err, &network) || slices.ContainsFunc(brokenConnection(), func(cause error) bool { return errors.Is(err, cause) })
 	}
 	return false
+}
+
+// brokenConnection returns the causes that go-redis reports without a net.OpError.
+func brokenConnection() []error {
+	return []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, redis.ErrPoolTimeout}
 }
 
 // Exec runs a pipeline, and returns its commands. Each has its reply or an error. Pipeliner.Exec leaves them without either if the

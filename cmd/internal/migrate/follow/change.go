@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/cmd/internal/migrate/translate"
 	"github.com/rondokv/rondo/resp"
 )
@@ -66,6 +67,9 @@ func (c *change) classify() (err error) {
 	case "function", "script":
 		c.kind, c.send = function, repeatable(c.args)
 		return nil
+	}
+	if c.db >= endpoint.RondoDatabases {
+		return fmt.Errorf("the source writes to database %d, and Rondo has only the databases 0 to %d", c.db, endpoint.RondoDatabases-1)
 	}
 	if c.send, c.lost, err = translate.Command(c.args); err == nil && c.send == nil {
 		return nil
@@ -146,17 +150,21 @@ func (c *change) otherDatabase() (db int, ok bool) {
 	return int(n), ok
 }
 
-// alone reports whether the change must not run beside changes of other databases.
-func (c *change) alone() bool {
-	_, crosses := c.otherDatabase()
-	return crosses || c.kind == flush || c.kind == function
-}
+// alone reports whether the change must not run beside other changes.
+func (c *change) alone() bool { return c.kind == flush || c.kind == function }
 
-// probe returns a command to run just before the change; nil for none. Its reply shows whether a key has expired on the target although it
-// was alive on the source at this offset. A key that the source lets expire too needs no care, since the source then sends DEL.
-func (c *change) probe() []any {
-	if c.name == "pexpireat" || c.name == "expireat" {
-		return []any{"PTTL", c.keys[0].Name}
+// smallHash is the most fields of a hash that is copied whenever a field gets its first TTL. For a larger hash, that would keep the source busy.
+const smallHash = 1000
+
+// probes returns commands to run just before the change. Their replies show whether a key has expired on the target although it was alive
+// on the source at this offset. A key that the source lets expire too needs no care, since the source then sends DEL.
+func (c *change) probes() [][]any {
+	switch c.name {
+	case "pexpireat", "expireat":
+		return [][]any{{"PTTL", c.keys[0].Name}}
+	case "hpexpireat", "hpersist":
+		at := 2 + max(slices.IndexFunc(c.args[2:], func(arg []byte) bool { return resp.EqualFold(arg, "fields") }), 0)
+		return [][]any{append([]any{"HPTTL", c.keys[0].Name}, arguments(c.args[at:])...), {"HLEN", c.keys[0].Name}}
 	}
 	if len(c.inputs) == 0 {
 		return nil
@@ -165,20 +173,28 @@ func (c *change) probe() []any {
 	for _, k := range c.inputs {
 		exists = append(exists, k.Name)
 	}
-	return exists
+	return [][]any{exists}
 }
 
-// certain reports whether the change has had the same effect as on the source, given its reply and that of its probe, if its keys were right before.
-// The source sends only commands that changed something.
-func (c *change) certain(probed int64, reply any) bool {
+// The replies of PTTL and its variants that are no times.
+const (
+	noTTL   = int64(-1)
+	missing = int64(-2)
+)
+
+// certain reports whether the change has had the same effect as on the source, if its keys were right before. It takes the replies to the
+// probes and to the change. The source sends only commands that changed something.
+func (c *change) certain(probed []any, reply any) bool {
 	switch c.name {
 	case "pexpireat", "expireat": // a key without a TTL may have expired, and may have been written anew
-		return probed >= 0 && reply == int64(1)
+		return probed[0] != noTTL && reply == int64(1)
 	case "persist":
 		return reply == int64(1)
 	case "hpexpireat", "hpersist":
-		fields, _ := reply.([]any)
-		return !slices.Contains(fields, any(int64(-2)))
+		before, _ := probed[0].([]any)
+		fields, _ := probed[1].(int64)
+		results, _ := reply.([]any)
+		return !slices.Contains(results, any(missing)) && (fields > smallHash || !slices.Contains(before, any(noTTL)))
 	case "expire", "pexpire", "setex", "psetex": // Redis 6 sends times that count from when the command runs
 		return false
 	case "set":
@@ -187,7 +203,7 @@ func (c *change) certain(probed int64, reply any) bool {
 	case "restore", "restore-asking":
 		return string(c.args[2]) == "0" || slices.ContainsFunc(c.args[4:], func(option []byte) bool { return resp.EqualFold(option, "absttl") })
 	}
-	return probed == int64(len(c.inputs))
+	return len(probed) == 0 || probed[0] == int64(len(c.inputs))
 }
 
 // deletes reports whether the keys are right after the change, whatever they held before.

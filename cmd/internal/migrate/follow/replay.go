@@ -8,13 +8,17 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/cmd/internal/migrate/translate"
 )
 
-// sent holds the replies to a change and to its probe. Both are nil if the change was not sent.
-type sent struct{ probe, change *redis.Cmd }
+// sent holds the replies to a change and to its probes. It is empty if the change was not sent.
+type sent struct {
+	probes []*redis.Cmd
+	change *redis.Cmd
+}
 
 // replay applies a run of changes, which is either one change that runs alone, or has none of those.
 func (f *Follower) replay(ctx context.Context, run []change) error {
@@ -26,43 +30,52 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 		f.Status.Commands.Add(1)
 		return f.changeFunctions(ctx, first)
 	}
-	replies, reachable := f.send(ctx, run)
+	replies, broken := f.send(ctx, run)
 	for i := range run {
 		if err := f.judge(ctx, &run[i], replies[i]); err != nil {
 			return err
 		}
 	}
-	if reachable {
+	if broken == nil {
 		return nil
 	}
 	// Without this wait, all keys of the stream would become stale while the target is down.
 	return endpoint.Retry(ctx, func() error { return f.Target.Client(0).Ping(ctx).Err() })
 }
 
-// send runs the changes in one pipeline for each database. It reports whether no connection failed.
-func (f *Follower) send(ctx context.Context, run []change) (replies []sent, reachable bool) {
-	replies = make([]sent, len(run))
-	pipelines := map[int]redis.Pipeliner{}
-	for i := range run {
+// send runs the changes on several connections at once. It returns an error if a connection has failed.
+func (f *Follower) send(ctx context.Context, run []change) ([]sent, error) {
+	replies := make([]sent, len(run))
+	var lanes errgroup.Group
+	for _, lane := range divide(run) {
+		lanes.Go(func() error { return f.sendLane(ctx, run, lane, replies) })
+	}
+	return replies, lanes.Wait()
+}
+
+// sendLane sends some changes as one pipeline. Its connection is in database 0 before and after.
+func (f *Follower) sendLane(ctx context.Context, run []change, lane []int, replies []sent) error {
+	pipeline, db := f.Target.Client(0).Pipeline(), 0
+	for _, i := range lane {
 		c := &run[i]
 		if c.kind != keyed && c.kind != message || c.start < f.doubtUntil {
 			continue
 		}
-		if pipelines[c.db] == nil {
-			pipelines[c.db] = f.Target.Client(c.db).Pipeline()
+		if c.kind == keyed && c.db != db {
+			db = c.db
+			pipeline.Select(ctx, db)
 		}
-		if probe := c.probe(); probe != nil {
-			replies[i].probe = pipelines[c.db].Do(ctx, probe...)
+		for _, probe := range c.probes() {
+			replies[i].probes = append(replies[i].probes, pipeline.Do(ctx, probe...))
 		}
-		replies[i].change = pipelines[c.db].Do(ctx, arguments(c.send)...)
+		replies[i].change = pipeline.Do(ctx, arguments(c.send)...)
 	}
-	reachable = true
-	for _, pipeline := range pipelines {
-		commands := endpoint.Exec(ctx, pipeline)
-		err := commands[len(commands)-1].Err()
-		reachable = reachable && (endpoint.Code(err) != "" || !endpoint.Transient(err))
+	if pipeline.Len() == 0 {
+		return nil
 	}
-	return replies, reachable
+	last := pipeline.Select(ctx, 0)
+	endpoint.Exec(ctx, pipeline)
+	return last.Err()
 }
 
 // judge marks the keys that a change has left stale.
@@ -103,9 +116,9 @@ func (s sent) certain(c *change) bool {
 	if err != nil && !errors.Is(err, redis.Nil) {
 		return false
 	}
-	var probed int64
-	if s.probe != nil {
-		if probed, err = s.probe.Int64(); err != nil {
+	probed := make([]any, len(s.probes))
+	for i, probe := range s.probes {
+		if probed[i], err = probe.Result(); err != nil {
 			return false
 		}
 	}

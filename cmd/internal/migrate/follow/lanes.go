@@ -1,0 +1,37 @@
+package follow
+
+// laneCount is how many connections replay a run. A cluster runs a connection's commands over several slots one after the other, with
+// several round trips each, so one connection would mostly wait.
+const laneCount = 8
+
+// divide returns the indexes of a run's changes for each lane, in ascending order. Changes that share a key get the same lane, also when
+// they are connected only through other changes. All messages get one lane.
+func divide(run []change) (lanes [laneCount][]int) {
+	group := make([]int, len(run)) // a forest: each change points to an earlier change of its group, or to itself
+	root := func(i int) int {
+		for ; group[i] != i; i = group[i] {
+			group[i] = group[group[i]]
+		}
+		return i
+	}
+	users := map[Key]int{}
+	for i := range run {
+		group[i] = i
+		keys := run[i].keys
+		if run[i].kind == message {
+			keys = []Key{{DB: -1}}
+		}
+		for _, k := range keys {
+			if user, used := users[k]; used {
+				a, b := root(user), root(i)
+				group[max(a, b)] = min(a, b)
+			}
+			users[k] = i
+		}
+	}
+	for i := range run {
+		lane := root(i) % laneCount
+		lanes[lane] = append(lanes[lane], i)
+	}
+	return lanes
+}
