@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
+	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/cmd/internal/migrate/load"
 	"github.com/rondokv/rondo/resp/rdb"
 )
@@ -214,4 +216,38 @@ func TestLoader(t *testing.T) {
 		target.do(0, "", "CONFIG SET maxmemory-policy noeviction maxmemory 1000")
 		refused(target.url(), 0, large["list"], "OOM", "raise maxmemory")
 	})
+}
+
+func TestLoaderWhileNodesDie(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts a node for each of eight keys")
+	}
+	ring := harness.StartRing(t, 3, harness.Options{})
+	shard := open(t, ring.Nodes[0].Forward).Shards()[0]
+	values := loaderValues(5000)
+	for i, key := range slices.Sorted(maps.Keys(values)) {
+		// The proxy sees when the key is under way. Each node is killed in turn, so some are the primary of their key.
+		victim, killed := ring.Nodes[i%3], make(chan struct{})
+		var writes int
+		proxy := startCommandProxy(t, ring.Nodes[(i+1)%3].Forward, func(name string, _ int, _ [][]byte) commandFault {
+			if slices.Contains([]string{"EXEC", "SADD", "ZADD", "HSET"}, name) {
+				if writes++; writes == 3 {
+					go func() {
+						defer close(killed)
+						victim.Kill()
+					}()
+				}
+			}
+			return faultNone
+		})
+		l := load.New(t.Context(), open(t, proxy.addr).Shards()[0], load.Options{})
+		must(t, errors.Join(l.AddPayload(0, []byte(key), values[key].AppendPayload(nil), loaderExpiry), l.Close()))
+		<-killed
+		victim.Start()
+		ring.AwaitWhole(t, victim)
+	}
+	for key, v := range values {
+		must(t, endpoint.Retry(t.Context(), func() error { return shard.Client(0).Dump(t.Context(), key).Err() }))
+		checkLoaded(t, shard.Client(0), key, v, loaderExpiry)
+	}
 }
