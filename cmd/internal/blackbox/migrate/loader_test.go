@@ -213,6 +213,13 @@ func TestLoader(t *testing.T) {
 		})
 		refused(evicting.addr, 0, large["set"], "SCARD returned", "evicted")
 		refused(evicting.addr, 0, large["string"], "STRLEN returned 0", "evicted")
+		long := rdb.Element{Value: make([]byte, 4<<20+1)}
+		target.do(0, "", "CONFIG SET proto-max-bulk-len 4mb")
+		for _, v := range []*rdb.Value{
+			large["string"], {Type: rdb.TypeList, Elements: []rdb.Element{long}}, {Type: rdb.TypeList, Elements: []rdb.Element{{}, long}},
+		} {
+			refused(target.url(), 0, v, "CONFIG SET proto-max-bulk-len 512mb")
+		}
 		target.do(0, "", "CONFIG SET maxmemory-policy noeviction maxmemory 1000")
 		refused(target.url(), 0, large["list"], "OOM", "raise maxmemory")
 	})

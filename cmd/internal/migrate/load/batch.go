@@ -131,7 +131,7 @@ func advice(err error) string {
 	case code == "NOAUTH" || code == "WRONGPASS":
 		return "\nthe target's password has changed: import again with the new password"
 	case endpoint.Transient(err):
-		return "\ncheck that the target's nodes are up, and that its proto-max-bulk-len fits the key's largest element, and import again"
+		return "\ncheck that the target's nodes are up, and import again"
 	}
 	return ""
 }

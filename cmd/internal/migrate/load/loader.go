@@ -55,6 +55,9 @@ type Loader struct {
 	skip    bool           // the next parts are those of a key that has expired
 	closed  bool
 
+	stringLen int // of the parts of the large string so far
+	bulkLimit int // the target's proto-max-bulk-len when it was last read
+
 	keys, expired, deleted, libraries, scripts, notices atomic.Int64
 }
 
@@ -242,6 +245,9 @@ func (l *Loader) enqueue(in *lane, job func()) {
 }
 
 func (l *Loader) write(db int, w write) {
+	if !l.fits(name{db, w.key}, max(len(w.key), len(w.value))) {
+		return
+	}
 	in := l.laneOf(w.key)
 	if in.open.db != db {
 		l.submit(in)
@@ -270,9 +276,12 @@ func (l *Loader) addPart(r rdb.Record) {
 	in := l.laneOf(r.Key)
 	if r.First {
 		l.submit(in)
-		l.large = newLargeKey(l, r)
+		l.large, l.stringLen = newLargeKey(l, r), 0
 	}
 	k := l.large
+	if l.stringLen += len(r.Value.String); !l.fits(k.name, max(len(r.Key), l.stringLen, longestElement(r.Value))) {
+		return
+	}
 	if r.Last {
 		l.large = nil
 		if text := lostInParts(r.Value); text != "" {
