@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/export"
 )
 
 func pingCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
@@ -181,6 +182,7 @@ func resetCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	s.setDB(0)
 	s.setProto(2)
 	s.attrs.reset()
+	s.sync = export.Request{}
 	s.reply, s.readOnly, s.plain, s.writes = replyOn, false, false, writes{}
 	s.turn()
 	s.levels.set(consistency.Levels{})

@@ -72,6 +72,8 @@ type Keyspace interface {
 	Scan(scope keyspace.Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error)
 	// Keys calls fn for every living key until fn returns false. name is valid during fn.
 	Keys(scope keyspace.Scope, db uint8, fn func(name []byte) bool) error
+	// List begins a listing of all keys of the ring, for an export.
+	List(db uint8, level cluster.Level, slotOf func(object.KeyRef) object.Slot) *keyspace.Listing
 	RandomKey(scope keyspace.Scope, db uint8) (name []byte, ok bool, err error)
 	// Size returns how many keys db has. Expired keys count until they are removed.
 	Size(scope keyspace.Scope, db uint8) (int64, error)

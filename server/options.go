@@ -69,6 +69,8 @@ type Options struct {
 	Version string
 	// ConfigFile is the path that INFO shows.
 	ConfigFile string
+	// SpoolDir is where an export keeps a large key while it reads it; empty: the system's directory for temporary files.
+	SpoolDir string
 
 	Settings Settings
 	// Events tells what becomes of keys. The node's Parse must share it; nil: the server makes one.

@@ -43,6 +43,7 @@ type Server struct {
 	totals       totals
 	levels       levelCounters
 	waiting      atomic.Int64 // bytes of commands that wait for other nodes
+	exports      atomic.Int32 // that are under way
 	pause        pauseGate
 	slowlog      stats.Slowlog
 	monitors     monitorHub

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/export"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -59,6 +60,7 @@ type session struct {
 	tx       transaction
 	writes   writes
 	nudge    nudge
+	sync     export.Request // of REPLCONF
 
 	id      int64
 	addr    string // of the client's side

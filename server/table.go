@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/export"
 )
 
 // row is one command that is not an operation on keys. It says what runs the command, or why it is refused. Commands on keys have
@@ -93,6 +94,8 @@ func keyspaceRows() []row {
 		{name: "flushdb", run: flushDBCommand, levels: true},
 		{name: "flushall", run: flushAllCommand, levels: true},
 		{name: "migrate", run: migrateCommand, inMulti: true, levels: true},
+		{name: "replconf", run: replConfCommand},
+		{name: "sync", run: syncCommand, levels: true},
 		{name: "wait", run: waitCommand},
 		{name: "waitaof", run: waitAOFCommand},
 	}
@@ -227,9 +230,8 @@ func refusedRows() []row {
 		{name: "pfselftest", refused: "it is an internal command of Redis; it tests no data"},
 
 		{name: "failover", refused: whyNoRoles},
-		{name: "psync", refused: whyNoRoles},
+		{name: "psync", refused: export.WhyNoReplica},
 		{name: "replicaof", refused: whyNoRoles},
 		{name: "slaveof", refused: whyNoRoles},
-		{name: "sync", refused: whyNoRoles},
 	}
 }

@@ -77,6 +77,9 @@ func (g *Group) membersLen() int { return 2 + 4 + len(g.Name) + 8 }
 // Members returns the subs of the group's rows of one kind: SubConsumer, SubPending or SubOwned.
 func (g *Group) Members(kind byte) object.Span { return prefixed(g.members(kind, 0)) }
 
+// MembersOf returns the beginning of the Group.Members that the sub of a consumer, a pending entry or an owned row belongs to.
+func MembersOf(sub []byte) []byte { return sub[:2+4+binary.BigEndian.Uint32(sub[2:])+8] }
+
 // MembersEver is Group.Members for all generations of a name.
 func MembersEver(name []byte, kind byte) object.Span {
 	return prefixed(appendName([]byte{object.SubStreamState, kind}, name))

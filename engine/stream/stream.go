@@ -2,6 +2,7 @@ package stream
 
 import (
 	"encoding/binary"
+	"iter"
 
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -40,14 +41,34 @@ func Open(in *object.Input, v *object.View, key int) *Stream {
 			s.highest = d.id()
 			continue
 		}
-		name := decoder{b: sub[len(baseSub()):]}
-		w := writer{id: name.writer(), tally: d.tally(), last: d.id(), floor: d.id(), deleted: d.id()}
+		w := decodeWriter(sub, &d)
 		i, _ := k.FindElement(sub)
 		w.written = k.Elements[i].Row.Stamp.HLC
 		s.writers = append(s.writers, w)
 		s.include(&w, seen)
 	}
 	return s
+}
+
+// StateOf returns what the rows under SubWriterRows add up to. They come in the order of their subs.
+func StateOf(rows iter.Seq2[[]byte, []byte]) State {
+	var s Stream
+	var seen []writer
+	for sub, value := range rows {
+		d := decoder{b: value}
+		if len(sub) == len(baseSub()) {
+			s.State, seen = decodeBase(&d)
+			continue
+		}
+		w := decodeWriter(sub, &d)
+		s.include(&w, seen)
+	}
+	return s.State
+}
+
+func decodeWriter(sub []byte, d *decoder) writer {
+	name := decoder{b: sub[len(baseSub()):]}
+	return writer{id: name.writer(), tally: d.tally(), last: d.id(), floor: d.id(), deleted: d.id()}
 }
 
 func writerRows() *object.Run {

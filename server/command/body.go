@@ -21,6 +21,8 @@ import (
 //	        = after hlc u64 | count | end ...          kind 6: a Renewal
 //	        = options u8 | kind u8 | rest              kind 7: one of the kinds 1 to 4, with Options
 //	        = options u8 | rights | kind u8 | rest     kind 8: as kind 7, with the user's rights in the encoding of package rights
+//	        = key | count | run ...                    kind 9: an Export
+//	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
 //	first   = after hlc u64 | primary u64 | first hlc u64 | last hlc u64
 //	end     = key | flags u8: 1 sorted set, 2 last | elements u64
@@ -39,6 +41,7 @@ const (
 	bodyRenewal = 6
 	bodyOptions = 7
 	bodyRights  = 8
+	bodyExport  = 9
 )
 
 // Invocation is a command as its parser gets it.
@@ -184,6 +187,8 @@ func (r *bodyReader) kind(kind byte) Op {
 		return r.multi()
 	case bodyRenewal:
 		return r.renewal()
+	case bodyExport:
+		return r.export()
 	case bodyWatch:
 		return NewWatch(r.keys())
 	}

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -105,6 +106,21 @@ func (l *Libraries) Restore(payload []byte, policy RestorePolicy) error {
 		}
 		return catalog.Edit{Clear: policy == RestoreFlush, Put: added.sources()}, now.admit(added, policy == RestoreReplace)
 	})
+}
+
+// errOnlyRead ends a change that is made only to read the latest records.
+var errOnlyRead = errors.New("script: nothing is to change")
+
+// Sources fetches the latest libraries of the cluster, and returns their sources. With a *catalog.QuorumError it returns those of this node.
+func (l *Libraries) Sources() (sources []string, err error) {
+	err = l.catalog.Change(catalog.Libraries, func(*catalog.Snapshot) (catalog.Edit, error) { return catalog.Edit{}, errOnlyRead })
+	for _, source := range l.catalog.Snapshot().All(catalog.Libraries) {
+		sources = append(sources, source)
+	}
+	if errors.Is(err, errOnlyRead) {
+		err = nil
+	}
+	return sources, err
 }
 
 // Dump returns the payload of FUNCTION DUMP.

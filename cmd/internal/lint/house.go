@@ -86,7 +86,8 @@ func Rondo() Rules {
 			"server/rights":      {"cluster/codec", "resp"},
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
-			"server":             {"cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server/export":      {"server/command", "cluster/keyspace", "resp", "resp/rdb", "engine/object", "engine/stream"},
+			"server":             {"server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/lua/pattern":   {},
 			"server/lua":           {"server/lua/bytecode", "server/lua/syntax"},
@@ -105,7 +106,7 @@ func Rondo() Rules {
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
-				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/migrate/...", "cmd/internal/node", "cmd/internal/testcert",
+				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/migrate/...", "resp/rdb", "cmd/internal/node", "cmd/internal/testcert",
 			},
 			"cmd/internal/node": {"server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
@@ -130,10 +131,11 @@ func Rondo() Rules {
 			"cmd/internal/sim":               {"cluster/sim"},
 			"cmd/internal/mutants":           {},
 			"cmd/internal/migrate/...":       {"cmd/internal/migrate/...", "cmd/internal/statefile", "engine/hll", "cmd/internal/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
+			"cmd/internal/migrate/export":    {"cmd/internal/migrate/endpoint", "resp", "resp/rdb", "server/export"},
 			"cmd/internal/migrate/translate": {"resp", "resp/rdb"},
 			"cmd/internal/migrate/check":     {"cmd/internal/migrate/endpoint", "cmd/internal/migrate/redisconf", "conf", "server", "server/script"},
 			"cmd/internal/migrate/redisconf": {"conf", "engine/object", "resp", "server/acl"},
-			"cmd/internal/blackbox/...":      {"cmd/internal/blackbox/...", "cmd/internal/chart", "cmd/internal/migrate/...", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
+			"cmd/internal/blackbox/...":      {"cmd/internal/blackbox/...", "cmd/internal/chart", "cmd/internal/testcert", "cmd/internal/migrate/...", "bench", "bench/...", "conf", "engine/...", "cluster", "server", "resp", "resp/rdb"},
 		},
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server/conn"},
@@ -184,7 +186,7 @@ func Rondo() Rules {
 			Name: "streams",
 			Own: []string{
 				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream.go", "resp/rdb/filewriter_stream.go",
-				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go",
+				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go", "server/export/stream.go",
 			},
 			Names:    `[sS]tream`,
 			Texts:    `(?i)^(@?stream($|-)|x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)\b)`,

@@ -84,7 +84,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		TLS:          secure,
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Levels:       levels, Users: users, Keyspaces: rules,
-		Version: n.version, ConfigFile: cfg.File,
+		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {
 			return append(startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics()))...)

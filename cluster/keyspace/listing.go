@@ -1,0 +1,153 @@
+package keyspace
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Listed is a key that a replica stores. Another replica may know that it is deleted, or has another type.
+type Listed struct {
+	Name []byte
+	Type object.Type
+	at   uint64 // its cursor
+}
+
+// Listing lists the keys of a database in the whole ring, each at most once. Unlike Scan it asks all reachable replicas of a partition, and
+// fails unless they meet a consistency level. So it lists every lasting key that a read at this level finds. One goroutine uses it.
+type Listing struct {
+	keys   *Keyspace
+	db     uint8
+	level  quorum.Choice
+	slotOf func(object.KeyRef) object.Slot
+
+	cursor uint64
+	ring   *ring.Ring // under which the pages were read
+	pages  map[ring.NodeID]*page
+	failed map[ring.NodeID]error // replicas that are not asked again while the others suffice: each question could take its timeout
+}
+
+// page is the keys that one node stores from the cursor on.
+type page struct {
+	keys []Listed
+	last uint64 // the last cursor that it covers
+}
+
+// List begins a listing. slotOf returns the slot of a key.
+func (k *Keyspace) List(db uint8, level quorum.Choice, slotOf func(object.KeyRef) object.Slot) *Listing {
+	return &Listing{keys: k, db: db, level: level, slotOf: slotOf, pages: map[ring.NodeID]*page{}, failed: map[ring.NodeID]error{}}
+}
+
+// Next appends the next keys of one partition, perhaps none. more is false after the last. After an error it may be called again.
+func (l *Listing) Next(dst []Listed) (keys []Listed, more bool, err error) {
+	r := l.keys.o.Ring()
+	if r != l.ring {
+		l.ring = r
+		clear(l.pages)
+	}
+	slot, size := l.cursor>>object.HashBits, uint64(r.SlotsPerPartition())
+	end := slot - slot%size + size
+	pages, err := l.pagesOf(r.Lookup(ring.Slot(slot)), end)
+	switch {
+	case err != nil:
+		clear(l.failed)
+		return dst, true, fmt.Errorf("list the keys of slot %d: %w", slot, err)
+	case l.keys.o.Ring() != r: // a node may have answered for a partition that it has given away
+		return dst, true, nil
+	}
+	last, from := cursorAt(end)-1, len(dst)
+	for _, p := range pages {
+		last = min(last, p.last)
+	}
+	for _, p := range pages {
+		for ; len(p.keys) > 0 && p.keys[0].at <= last; p.keys = p.keys[1:] {
+			if p.keys[0].at >= l.cursor {
+				dst = append(dst, p.keys[0])
+			}
+		}
+	}
+	slices.SortFunc(dst[from:], func(a, b Listed) int { return cmp.Or(cmp.Compare(a.at, b.at), bytes.Compare(a.Name, b.Name)) })
+	distinct := slices.CompactFunc(dst[from:], func(a, b Listed) bool { return bytes.Equal(a.Name, b.Name) })
+	l.cursor = last + 1
+	return dst[:from+len(distinct)], l.cursor != 0, nil
+}
+
+// pagesOf returns the pages of a partition's replicas at the cursor. The partition ends before the slot end.
+func (l *Listing) pagesOf(replicas []ring.NodeID, end uint64) (pages []*page, err error) {
+	need := quorum.Requirement{Choice: l.level, Local: l.ring.DC(ring.NodeID(l.keys.o.ID))}
+	for _, id := range replicas {
+		need.Nodes = append(need.Nodes, quorum.Node{DC: l.ring.DC(id), Of: quorum.Before})
+	}
+	var tally quorum.Tally
+	if err := tally.Start(need); err != nil {
+		return nil, err
+	}
+	var damage error
+	for i, id := range replicas {
+		if p := l.pageOf(id, end); p != nil {
+			pages = append(pages, p)
+			continue
+		}
+		if tally.Fail(i); !unreachable(l.failed[id]) {
+			damage = cmp.Or(damage, l.failed[id])
+		}
+	}
+	if err := tally.Check(); err != nil {
+		return nil, cmp.Or(damage, err)
+	}
+	return pages, nil
+}
+
+func unreachable(err error) bool {
+	var u *quorum.UnavailableError
+	return errors.As(err, &u)
+}
+
+// pageOf returns a node's page at the cursor; nil if the node cannot be read.
+func (l *Listing) pageOf(id ring.NodeID, end uint64) *page {
+	if p := l.pages[id]; p != nil && p.last >= l.cursor {
+		return p
+	}
+	if l.failed[id] != nil || !l.keys.o.Alive(object.NodeID(id)) {
+		return nil
+	}
+	far := end // one question covers all partitions in a row that the node holds
+	for far < object.SlotCount && l.ring.Holds(l.ring.PartitionOf(ring.Slot(far)), id) {
+		far += uint64(l.ring.SlotsPerPartition())
+	}
+	p, err := l.read(id, far)
+	if err != nil && far > end && !unreachable(err) { // the damage may be in a later partition
+		p, err = l.read(id, end)
+	}
+	l.pages[id], l.failed[id] = p, err
+	return p
+}
+
+var errMisplaced = errors.New("a node stores a key in another slot than this node expects")
+
+func (l *Listing) read(id ring.NodeID, end uint64) (*page, error) {
+	p := new(page)
+	s := l.keys.newScan(l.db, keysChunk, func(name []byte, t object.Type) {
+		at := cursorAt(uint64(l.slotOf(object.KeyRef{DB: l.db, Name: name}))) | l.keys.o.Secret.KeyHash(name)
+		p.keys = append(p.keys, Listed{Name: bytes.Clone(name), Type: t, at: at})
+	})
+	next, err := s.at(object.NodeID(id), l.cursor, end)
+	if err != nil {
+		return nil, err
+	}
+	p.last = next - 1
+	before := l.cursor
+	for _, k := range p.keys {
+		if k.at < before || k.at > p.last {
+			return nil, errMisplaced
+		}
+		before = k.at
+	}
+	return p, nil
+}

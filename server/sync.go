@@ -1,0 +1,143 @@
+package server
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/export"
+)
+
+// maxExports is how many exports a node runs at the same time. Each takes a processor, and disk space for its largest key.
+const maxExports = 4
+
+const (
+	errExportPushes resp.Error = "ERR SYNC needs a connection without subscriptions, tracking or MONITOR"
+	errExportKeys   resp.Error = "NOPERM SYNC needs the right to read all keys"
+	errExports      resp.Error = "OVERLOADED this node runs too many exports, try again later"
+)
+
+func replConfCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	return s.sync.Configure(args[1:])
+}
+
+// syncCommand is SYNC for a client that wants only the RDB file. As in Redis, the connection is closed after the file.
+func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
+	switch bad := s.sync.Check(); {
+	case bad != "":
+		return bad.Value()
+	case !s.login.Rights().ReadsAllKeys(c, args):
+		return errExportKeys.Value()
+	case s.out.box.Load() != nil || s.feed != nil: // their messages would end up in the file
+		return errExportPushes.Value()
+	}
+	defer s.srv.exports.Add(-1)
+	if s.srv.exports.Add(1) > maxExports {
+		return errExports.Value()
+	}
+	if s.out.flush(); s.out.broken {
+		return resp.None()
+	}
+	log, began := s.srv.log.With("client", s.addr, "user", s.login.Name()), time.Now()
+	log.Info("export started", "level", s.levels.force.Read.String())
+	result, err := export.Run(s.sync, export.Options{Source: &exportSource{s: s}, Client: s.conn, SpoolDir: s.srv.opt.SpoolDir, Version: s.srv.opt.Version})
+	if err != nil {
+		log.Warn("export failed", "keys", result.Keys, "error", err)
+		if !result.Begun {
+			return export.Reply(err)
+		}
+		s.conn.RecordClose(conn.BrokenReply, "its export failed")
+	} else {
+		log.Info("export complete", "keys", result.Keys, "target", result.Target.String(), "took", time.Since(began))
+	}
+	s.out.abort()
+	return resp.None()
+}
+
+// exportSource implements export.Source with the consistency levels of a session.
+type exportSource struct {
+	s     *session
+	steps []*step
+	calls []*cluster.Call
+}
+
+var (
+	errExportStopped = errors.New("the node is shutting down")
+	errExportKilled  = errors.New("the connection was closed")
+)
+
+func (x *exportSource) Stopped() error {
+	select {
+	case <-x.s.srv.closed:
+		return errExportStopped
+	case <-x.s.conn.Done():
+		return errExportKilled
+	default:
+		return nil
+	}
+}
+
+// Libraries needs a majority of the nodes only at a level that needs a majority of replicas. So the last node of a ring can be read at ONE.
+func (x *exportSource) Libraries() ([]string, error) {
+	sources, err := x.s.srv.opt.Scripts.Libraries().Sources()
+	if _, short := errors.AsType[*catalog.QuorumError](err); short && !x.s.levels.force.Read.Level.Majority(x.s.ring.Replicas) {
+		return sources, nil
+	}
+	return sources, err
+}
+
+func (x *exportSource) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed, bool, error) {
+	listing := x.s.srv.keys.List(db, x.s.levels.force.Read, x.s.srv.opt.Layout.Slot)
+	return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) {
+		keys, more, err := listing.Next(dst)
+		if _, never := errors.AsType[*cluster.LevelError](err); never {
+			err = export.FinalError{Err: err}
+		}
+		return keys, more, err
+	}
+}
+
+func (x *exportSource) Read(reads []export.Read) {
+	s := x.s
+	s.ring, s.pipe.presentOf, x.calls = s.srv.topology(), 0, x.calls[:0]
+	for i := range reads {
+		if i == len(x.steps) {
+			x.steps = append(x.steps, new(step))
+		}
+		t, op := x.steps[i], reads[i].Op
+		if bad := disputed(s.ring, op); bad != "" {
+			t.reply = bad.Value()
+			continue
+		}
+		slot, _ := s.slotOf(op)
+		t.body = op
+		s.ready(t, op, slot, false)
+		s.srv.node.Start(&t.call)
+		x.calls = append(x.calls, &t.call)
+	}
+	s.srv.node.Finish(x.calls)
+	for i, t := range x.steps[:len(reads)] {
+		if s.checkPanic(t); t.call.Err != nil {
+			t.reply, _ = s.srv.callError(t.call.Err, plainMode)
+		}
+		switch text := t.reply.Str; {
+		case !t.reply.IsError():
+			reads[i].Reply = []byte(text)
+		case strings.HasPrefix(text, "ERR "):
+			reads[i].Err = export.FinalError{Err: resp.Error(text)}
+		default:
+			reads[i].Err = resp.Error(text)
+		}
+		if len(t.reply.Str) > keptBytes {
+			t.call.Reset()
+			x.steps[i] = new(step) // a call keeps room for its largest row
+		} else {
+			t.clear()
+		}
+	}
+}
