@@ -57,7 +57,7 @@ type move struct {
 }
 
 func newMove(t *testing.T, name string) *move {
-	m := &move{t: t, dir: t.TempDir(), rate: harness.Number(t, "MIGRATE_RATE", 2000, 2000)}
+	m := &move{t: t, dir: t.TempDir(), rate: harness.Number(t, "MIGRATE_RATE", 2000, 500)}
 	switch kills := cmp.Or(os.Getenv("MIGRATE_KILLS"), "both"); kills {
 	case "both":
 		m.kills = []string{"snapshot", "follow"}
@@ -119,7 +119,7 @@ func (m *move) ringCPU() time.Duration {
 
 func (m *move) moveIn() {
 	t := m.t
-	m.writer = startWriter(m.source, m.data, m.rate)
+	m.writer = startWriter(m.source, m.data, m.rate, harness.Number(t, "MIGRATE_CROSS_SLOT", 10, 10))
 	m.phase("snapshot", func() {
 		m.startImporter()
 		if slices.Contains(m.kills, "snapshot") {

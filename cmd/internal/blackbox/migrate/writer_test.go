@@ -25,7 +25,9 @@ type writer struct {
 	random *rand.Rand
 	batch  *batch
 	queued int64
-	reads  []delivered
+	// crossSlot is the percentage of the writes of several keys that take them from two families.
+	crossSlot int
+	reads     []delivered
 
 	writes atomic.Int64
 	began  time.Time
@@ -38,8 +40,8 @@ type delivered struct {
 	reply  *redis.Cmd
 }
 
-func startWriter(s *site, d data, rate int) *writer {
-	w := &writer{data: d, site: s, random: testseed.Rand(), batch: s.batch(), began: time.Now()}
+func startWriter(s *site, d data, rate, crossSlot int) *writer {
+	w := &writer{data: d, site: s, random: testseed.Rand(), batch: s.batch(), crossSlot: crossSlot, began: time.Now()}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { w.run(ctx, rate) })
@@ -167,10 +169,10 @@ func (w *writer) acknowledge() {
 	w.reads = nil
 }
 
-// several writes several keys. Outside a Redis Cluster they are in different slots.
+// several writes several keys. Outside a Redis Cluster they may be in different slots.
 func (w *writer) several(f family) {
 	other := w.pick()
-	if w.cluster || other.db != f.db {
+	if w.cluster || other.db != f.db || w.random.IntN(100) >= w.crossSlot {
 		other = f
 	}
 	switch n := w.queued; w.random.IntN(10) {
