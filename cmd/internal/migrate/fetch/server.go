@@ -90,9 +90,7 @@ func (s *Server) Pipeline(ctx context.Context, db int, commands []Command) ([]an
 			for j, i := range open {
 				sent[j] = pipe.Do(ctx, commands[i].Args...)
 			}
-			if _, err := pipe.Exec(ctx); err != nil && !slices.ContainsFunc(sent, func(c *redis.Cmd) bool { return c.Err() != nil }) {
-				return err // of the login, so that nothing was sent
-			}
+			endpoint.Exec(ctx, pipe)
 			var failed []int
 			for j, i := range open {
 				switch reply, err := sent[j].Result(); {
