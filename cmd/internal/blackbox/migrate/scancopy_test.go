@@ -36,8 +36,11 @@ func TestScanCopyAndUpdate(t *testing.T) {
 			first := copyByScan(t, source.url(), target, false)
 			want := photograph(source, nil)
 			check(want, target, "the first copy")
-			if keys := int64(len(want.keys)); first.Scanned != keys || first.Copied != keys || first.Libraries != 2 || first.Notes != nil {
+			if keys := int64(len(want.keys)); first.Scanned != keys || first.Copied != keys || first.Libraries != 2 {
 				t.Errorf("%d keys: %+v", keys, first)
+			}
+			if len(first.Notes) != 1 || !strings.Contains(first.Notes[0], large().key("events")) {
+				t.Errorf("want only the note on the consumers of the large stream: %q", first.Notes)
 			}
 
 			var differing int64
