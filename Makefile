@@ -259,7 +259,7 @@ migrate: ## MIGRATE_KEYS (1000000) move under load from Redis, a Redis Cluster, 
 	@.ci/tools test
 	@.ci/tools servers
 	REDIS_8="$${REDIS_8:-$$(command -v $(abspath $(BIN))/redis8/bin/redis-server)}" VALKEY="$${VALKEY:-$$(command -v $(abspath $(BIN))/valkey/bin/valkey-server)}" \
-	  $(GO) test -tags blackbox -count=1 -timeout 120m -run TestMove -v $(BLACKBOX)/migrate $(ARGS)
+	  $(GO) test -tags blackbox -count=1 -timeout 120m -v $(BLACKBOX)/migrate $(ARGS)
 
 .PHONY: upgrade
 upgrade: ## upgrade a cluster from commit c0c2524 node by node under load; open data directories of formats 1 to 3 (builds old commits)
