@@ -88,6 +88,8 @@ type Options struct {
 	// them goes after CacheGrace (0 for 10 minutes) although members are away. nil: there is no cache.
 	Lifetime   func(name []byte) time.Duration
 	CacheGrace time.Duration
+	// NoCache is that of dynamo.Options.
+	NoCache func() bool
 
 	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
 	// mutexes held.
@@ -347,7 +349,7 @@ func (n *Node) openPartitions(o Options) error {
 	n.long = &longReads{take: n.store.SnapshotSlot, log: n.log, walks: make(chan struct{}, maxWalks)}
 	opts.Snapshot = n.long.snapshot
 	opts.Peek = n.store.Get
-	opts.KeepsSiblings, opts.LinearOnly = o.KeepsSiblings, o.LinearOnly
+	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
 	if o.Links != nil {
 		opts.MayPage = o.Links.AllReadPages
 	}

@@ -220,8 +220,8 @@ func clusterSettings() []Setting {
 			Doc:   "Who admits nodes that wait to join. `auto`: the ring, once the waiting nodes have been the same for 10 seconds. `manual`: an operator, with `rondo admin ring plan` and `commit`. Give all nodes the same value: the voter with the least id decides.",
 			codec: enum(func(c *Config) *Rebalance { return &c.Rebalance }, RebalanceAuto, RebalanceManual),
 		}, {
-			Name: "transfer.rate", Group: groupCluster, Unit: "bytes",
-			Doc:   "Limit in bytes a second on the data that this node receives or hands over while partitions move. `off`: no limit.",
+			Name: "transfer.rate", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
+			Doc:   "Limit in bytes a second on the data that each node receives or hands over while partitions move or are repaired. A change applies to transfers that are running. `off`: no limit.",
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.TransferRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.TransferRate }),
 		}, {
 			Name: "cluster.name", Group: groupCluster,
@@ -236,37 +236,41 @@ func clusterSettings() []Setting {
 			Doc:   "N by datacenter, such as `eu=3,us=2`, in place of `replicas`. Datacenters that are not named hold no data. Once there is a ring, `rondo admin ring plan --replicas` changes it.",
 			codec: copiesByDC(func(c *Config) *string { return &c.ReplicasByDC }),
 		}, {
-			Name: "consistency.read", Group: groupCluster,
+			Name: "consistency.read", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "Default consistency level of reads: how many replicas must answer. See [which level counts](consistency.md#which-level-counts).",
 			codec: consistency(func(c *Config) *string { return &c.ReadLevel }),
 		}, {
-			Name: "consistency.write", Group: groupCluster,
+			Name: "consistency.write", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "Default consistency level of writes: how many replicas must have a write before it is acknowledged.",
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
-			Name: "plain-transactions", Group: groupCluster, Runtime: true,
-			Doc:   "Replicate `MULTI`, scripts, writes of several keys and the writes of one-slot databases like any other write, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, and its client can get `TIMEOUT`. It also implies `multi-by-slot`. An operation over several slots that cannot be split still uses Paxos. The setting applies to the clients of this node, and has no effect at `LINEAR`.",
+			Name: "plain-transactions", Group: groupCluster, Runtime: true, Ring: true,
+			Doc:   "Replicate `MULTI`, scripts, writes of several keys and the writes of one-slot databases like any other write, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, and its client can get `TIMEOUT`. It also implies `multi-by-slot`. An operation over several slots that cannot be split still uses Paxos. The setting has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
 		}, {
-			Name: "multi-by-slot", Group: groupCluster, Runtime: true,
-			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. That is faster, and a slot that is down does not stop the other slots. But only the part in each slot is atomic. The setting applies to the clients of this node, and has no effect at `LINEAR`.",
+			Name: "multi-by-slot", Group: groupCluster, Runtime: true, Ring: true,
+			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. That is faster, and a slot that is down does not stop the other slots. But only the part in each slot is atomic. The setting has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
 		}, {
-			Name: "transaction-max-keys", Group: groupCluster, Runtime: true,
+			Name: "transaction-max-keys", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "How many keys a [transaction over several slots](transactions.md#limits) may touch. A transaction that touches more returns an error, and writes nothing.",
 			codec: integer(1, 10_000_000, func(c *Config) *int { return &c.TransactionKeys }),
 		}, {
-			Name: "transaction-max-bytes", Group: groupCluster, Unit: "bytes", Runtime: true,
+			Name: "transaction-max-bytes", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
 			Doc:   "How many bytes a transaction over several slots may read and write. A transaction that needs more returns an error, and writes nothing.",
 			codec: size(1024, 1*gb, func(c *Config) *int64 { return &c.TransactionBytes }),
 		}, {
-			Name: "transaction-max-time", Group: groupCluster, Runtime: true,
+			Name: "transaction-max-time", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "How long a transaction over several slots may take, with its retries and its waits for locked keys. Then it returns an error, and writes nothing.",
 			codec: duration("a duration from 10ms to 1h, such as 30s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.TransactionTime }),
 		}, {
-			Name: "keyspaces", Group: groupCluster,
-			Doc:   "Rules by key prefix: consistency levels, `cache`, and `conflict`, which is `lww` or `siblings`. Only the rule with the longest matching prefix applies. Give all nodes the same list: the node that the client asks looks up the level, and the node that runs a write looks up `conflict`. See [which level counts](consistency.md#which-level-counts).",
+			Name: "keyspaces", Group: groupCluster, Runtime: true, Ring: true,
+			Doc:   "Rules by key prefix: consistency levels, `cache`, and `conflict`, which is `lww` or `siblings`. Only the rule with the longest matching prefix applies. See [which level counts](consistency.md#which-level-counts), and [how to change the rules](#keyspace-rules).",
 			codec: keyspaces(func(c *Config) *string { return &c.Keyspaces }),
+		}, {
+			Name: "local-settings", Group: groupCluster,
+			Doc:   "Ring-wide settings for which this node [keeps its own value](#keep-a-value-on-one-node), such as `maxmemory` on a smaller disk.",
+			codec: settingNames(func(c *Config) *string { return &c.LocalSettings }),
 		}, {
 			Name: "rack", Group: groupCluster,
 			Doc:   "Rack or availability zone of this node. The replicas of a key are put into different racks where there are enough. Not set: a rack of its own. Fixed once the node is a member.",

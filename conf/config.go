@@ -71,6 +71,7 @@ type Config struct {
 	ReadLevel     string // as CONSISTENCY writes it
 	WriteLevel    string
 	Keyspaces     string // as JSON; see KeyspaceRules
+	LocalSettings string // see KeepsLocal
 	Rack, DC      string
 	Weight        int
 	PeerAdvertise string // host that other nodes dial, for peer and gossip; empty: derived

@@ -15,6 +15,8 @@
 //	                                           |
 //	                    Resolve(Machine) ------+---> Config (no "auto" left, every address whole)
 //
+// A running node puts the ring's values over this Config, for the settings that are marked Ring.
+//
 // Invariants:
 //   - A value that Load accepts passes Validate, and the text that Setting.Get
 //     gives for it reads back as the same value.

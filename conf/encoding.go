@@ -55,7 +55,7 @@ func encodingSettings() []Setting {
 	}
 	for i := range all {
 		s := &all[i]
-		s.Group, s.Runtime, s.Alias = groupEncodings, true, s.Redis != ""
+		s.Group, s.Runtime, s.Ring, s.Alias = groupEncodings, true, true, s.Redis != ""
 		if !s.Alias {
 			s.Redis = s.Name
 		}

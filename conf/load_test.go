@@ -91,6 +91,8 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = "[{name: app, password: secret, level: one}]"
 		case s.Name == "databases.one-slot":
 			text = "1,12"
+		case s.Name == "local-settings":
+			text = "maxmemory"
 		case s.Name == "keyspaces":
 			text = `[{prefix: "a:", read: one}]`
 		case strings.HasPrefix(s.Name, "consistency."):

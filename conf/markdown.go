@@ -17,7 +17,7 @@ func Markdown() string {
 	for _, s := range Settings() {
 		if s.Group != group {
 			group = s.Group
-			fmt.Fprintf(&b, "\n## %s\n\n| setting | default | live | description | values |\n|---|---|---|---|---|\n", group)
+			fmt.Fprintf(&b, "\n## %s\n\n| setting | default | scope | live | description | values |\n|---|---|---|---|---|---|\n", group)
 		}
 		b.WriteString(s.markdownRow())
 	}
@@ -34,11 +34,15 @@ func (s Setting) markdownRow() string {
 	if s.Runtime {
 		live = "live"
 	}
+	scope := "node"
+	if s.Ring {
+		scope = "ring"
+	}
 	values := s.Expects
 	if s.Unit != "" {
 		values += "; a bare number counts " + s.Unit
 	}
-	cells := []string{name, orDash(s.Default()), live, s.Doc, values}
+	cells := []string{name, orDash(s.Default()), scope, live, s.Doc, values}
 	for i, cell := range cells {
 		cells[i] = escape.Replace(cell)
 	}

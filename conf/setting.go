@@ -29,6 +29,7 @@ type Setting struct {
 	Alias   bool   // the flag and the YAML key may have the name Redis too
 	Doc     string // for people, in sentences
 	Runtime bool   // CONFIG SET may change it
+	Ring    bool   // a command changes it on all nodes, and the ring keeps that value
 	Inert   bool   // it has no effect, and Doc says so
 	Secret  bool   // its value is not shown
 

@@ -124,16 +124,16 @@ type EvictionPolicy string
 func boundSettings() []Setting {
 	return []Setting{
 		{
-			Name: "maxmemory", Group: groupMemory, Redis: "maxmemory", Unit: "bytes", Runtime: true,
-			Doc:   "Size limit of this node's data, in order to [use it as a cache](cache.md). It counts the rows of live keys before compression, on the disk or in memory. 0: no limit.",
+			Name: "maxmemory", Group: groupMemory, Redis: "maxmemory", Unit: "bytes", Runtime: true, Ring: true,
+			Doc:   "Size limit of each node's data, in order to [use it as a cache](cache.md). It counts the rows of live keys before compression, on the disk or in memory. 0: no limit.",
 			codec: size(0, 64*tb, func(c *Config) *int64 { return &c.MaxMemory }),
 		}, {
-			Name: "maxmemory-policy", Group: groupMemory, Redis: "maxmemory-policy", Runtime: true,
+			Name: "maxmemory-policy", Group: groupMemory, Redis: "maxmemory-policy", Runtime: true, Ring: true,
 			Doc: "What happens above `maxmemory`. `noeviction` refuses writes that add data. The other policies evict from all keys (`allkeys`) or from keys with an expiry (`volatile`). They choose the least recently used key (`lru`), the least frequently used key (`lfu`), the key that expires next (`ttl`), or a random key.",
 			codec: enum(func(c *Config) *EvictionPolicy { return &c.MaxMemoryPolicy }, "noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random",
 				"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"),
 		}, {
-			Name: "maxmemory-samples", Group: groupMemory, Redis: "maxmemory-samples", Runtime: true,
+			Name: "maxmemory-samples", Group: groupMemory, Redis: "maxmemory-samples", Runtime: true, Ring: true,
 			Doc:   "How many keys are sampled for each evicted key. A larger number evicts more accurately, and costs more CPU.",
 			codec: integer(1, 100, func(c *Config) *int { return &c.MaxMemorySamples }),
 		},
@@ -229,7 +229,7 @@ func timeSettings() []Setting {
 			Doc:   "Deadline of an operation that waits for other nodes. A write whose outcome is not known is answered with `TIMEOUT` by then. An operation that is safe to retry may take twice as long, and a pop five times. A large operation gets more time, and other operations wait for it: see \"Large operations\" in consistency.md. The default is below the shortest default of the common client libraries.",
 			codec: duration("a duration from 1ms to 10m, such as 800ms", span{lo: time.Millisecond, hi: 10 * time.Minute}, func(c *Config) *time.Duration { return &c.OperationTimeout }),
 		}, {
-			Name: "close-on-timeout", Group: groupTime, Runtime: true,
+			Name: "close-on-timeout", Group: groupTime, Runtime: true, Ring: true,
 			Doc:   "Close a client's connection in place of a `TIMEOUT` reply, as a dying Redis does. Use it for applications that reconnect after a lost connection, but stop at an error reply.",
 			codec: boolean(func(c *Config) *bool { return &c.CloseOnTimeout }),
 		}, {
@@ -237,7 +237,7 @@ func timeSettings() []Setting {
 			Doc:   "How long hints are collected for a node that is down. After that, only hints that a write relies on (ANY, SLOPPY) are added.",
 			codec: duration("a duration from 1s to 720h, such as 3h", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.HintsWindow }),
 		}, {
-			Name: "repair.interval", Group: groupTime,
+			Name: "repair.interval", Group: groupTime, Runtime: true, Ring: true,
 			Doc:   "How often the replicas of each partition are compared and repaired, and their deleted and expired keys are purged. `off`: never, so a cluster purges nothing.",
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.RepairInterval }).orOff(func(c *Config) *time.Duration { return &c.RepairInterval }),
 		}, {
@@ -271,8 +271,8 @@ func observingSettings() []Setting {
 			Doc:   "File that log lines are appended to. SIGHUP reopens it, for logrotate. Not set: standard error.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.LogFile }),
 		}, {
-			Name: "notify-keyspace-events", Group: groupObserving, Redis: "notify-keyspace-events", Runtime: true,
-			Doc:   "Which [changes of keys](messages.md#keyspace-events) this node publishes. `K`, `E`: in channels of keys, of events. `g$lshzt`: of all types, strings, lists, sets, hashes, sorted sets, streams. `x` expired, `e` evicted, `n` new, `m` missed by a read. `A`: all but the last two. Not set: none.",
+			Name: "notify-keyspace-events", Group: groupObserving, Redis: "notify-keyspace-events", Runtime: true, Ring: true,
+			Doc:   "Which [changes of keys](messages.md#keyspace-events) are published. `K`, `E`: in channels of keys, of events. `g$lshzt`: of all types, strings, lists, sets, hashes, sorted sets, streams. `x` expired, `e` evicted, `n` new, `m` missed by a read. `A`: all but the last two. Not set: none.",
 			codec: eventClasses(func(c *Config) *string { return &c.KeyEvents }),
 		}, {
 			Name: "slowlog-log-slower-than", Group: groupObserving, Redis: "slowlog-log-slower-than", Unit: "microseconds", Runtime: true,

@@ -25,7 +25,8 @@ import (
 //	5  a string may be stored as pages, which an older build would take for a missing key
 //	6  partitions have registers, whose promises and committed entries an older build would ignore
 //	7  registers have entries of transactions over several slots, which an older build cannot read
-const IdentityFormat = 7
+//	8  the catalog has users and passwords, without which an older build would let deleted users in
+const IdentityFormat = 8
 
 const (
 	identityName = "RONDO"

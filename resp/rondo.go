@@ -19,6 +19,18 @@ var fromRondo = []Command{
 		Docs: &Doc{Since: "0.1.0", Group: "generic", Args: "level command [arg+]"},
 	},
 	{
+		Name: "config|source", Arity: -3,
+		Flags:      Admin | NoScript | Loading | Stale,
+		Categories: CatAdmin | CatSlow | CatDangerous,
+		Docs:       &Doc{Since: "0.1.0", Group: "server", Args: "parameter+"},
+	},
+	{
+		Name: "config|unset", Arity: -3,
+		Flags:      Admin | NoScript | Loading | Stale,
+		Categories: CatAdmin | CatSlow | CatDangerous,
+		Docs:       &Doc{Since: "0.1.0", Group: "server", Args: "parameter+"},
+	},
+	{
 		Name: "consistency", Arity: -1,
 		Flags:      NoScript | Loading | Stale | Fast | NoMulti,
 		Categories: CatFast | CatConnection,

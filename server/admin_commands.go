@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,8 +21,6 @@ type adminState struct {
 	peak    atomic.Int64 // highest memory use so far, in bytes
 	startup atomic.Int64
 	reset   atomic.Pointer[runTotals] // the counts at the last CONFIG RESETSTAT; nil before the first
-
-	configuring sync.Mutex // held during CONFIG SET
 }
 
 // observe records a command for SLOWLOG and LATENCY if it took long.

@@ -78,7 +78,7 @@ func (b *blockingPop) first() bool {
 	if op, _ := b.e.parse[s.mode](b.args, s.db); op != nil {
 		b.awaited = command.AwaitedBy(op)
 		slot, one := s.slotOf(op)
-		b.linear = s.levels.forKeys(s.srv.rules, s.ring, op.Reads().Keys, slot).Linear(true)
+		b.linear = s.levels.forKeys(s.ring, op.Reads().Keys, slot).Linear(true)
 		if !one && !s.ring.Standalone() {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
 			if spans(s) {

@@ -6,14 +6,27 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
 )
 
 // configGet returns every setting that matches at least one of the patterns.
 func configGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	return matchingItems(s.srv.configItems(s.port), args[2:])
+}
+
+// configSource is CONFIG SOURCE. It is like CONFIG GET, but returns where each value comes from.
+func configSource(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	if s.srv.opt.Config == nil {
+		return resp.Map()
+	}
+	return matchingItems(s.srv.opt.Config.Sources(), args[2:])
+}
+
+func matchingItems(items []ConfigItem, patterns [][]byte) resp.Value {
 	var kvs resp.Fields
-	for _, it := range s.srv.configItems(s.port) {
-		for _, p := range args[2:] {
+	for _, it := range items {
+		for _, p := range patterns {
 			if resp.Match(p, []byte(it.Name), true) {
 				kvs.Text(it.Name, it.Value)
 				break
@@ -93,28 +106,44 @@ func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if len(inTable) == 0 {
 		return resp.OK()
 	}
-	return s.srv.changeSettings(inTable)
-}
-
-// changeSettings changes settings of the table and applies the result to the server, one CONFIG SET at a time.
-func (s *Server) changeSettings(changes []ConfigItem) resp.Value {
-	s.admin.configuring.Lock()
-	defer s.admin.configuring.Unlock()
-	next, err := s.opt.Config.Set(changes)
-	if err == nil {
-		s.apply(next)
-		return resp.OK()
-	}
+	err := s.srv.opt.Config.Set(inTable)
+	s.levels.follow(s.srv)
 	var bad *ConfigError
 	switch {
 	case !errors.As(err, &bad):
-		return resp.Errf("ERR CONFIG SET failed - %v", err)
+		return ringReply(s, resp.OK(), err)
 	case bad.Unknown:
 		return resp.ConfigUnknown([]byte(bad.Name)).Value()
 	case bad.Immutable:
 		return resp.ConfigImmutable(bad.Name).Value()
 	}
 	return resp.ConfigFailed(bad.Name, bad.Reason).Value()
+}
+
+// configUnset is CONFIG UNSET. Each node returns to the values of its own configuration.
+func configUnset(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	if s.srv.opt.Config == nil {
+		return resp.OK()
+	}
+	var names []string
+	for _, name := range args[2:] {
+		names = append(names, string(name))
+	}
+	err := s.srv.opt.Config.Unset(names)
+	s.levels.follow(s.srv)
+	var bad *ConfigError
+	if errors.As(err, &bad) {
+		return resp.Errf("ERR CONFIG UNSET failed for %.128q - %s", bad.Name, bad.Reason)
+	}
+	return ringReply(s, resp.OK(), err)
+}
+
+// ringReply returns the reply to a change of ring-wide settings or users: done, or the error.
+func ringReply(s *session, done resp.Value, err error) resp.Value {
+	if errors.Is(err, catalog.ErrFull) {
+		return resp.Errf("ERR users, settings and function libraries would take more than 64 MB")
+	}
+	return catalogReply(s, done, err)
 }
 
 func configRewrite(s *session, _ *resp.Command, _ [][]byte) resp.Value {

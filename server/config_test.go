@@ -15,6 +15,16 @@ type settingsTable struct {
 	slowlogLen int
 	rewritten  int
 	disk       error
+	apply      func(Settings)
+}
+
+func (t *settingsTable) Watch(apply func(Settings)) { t.apply = apply }
+func (t *settingsTable) Sources() []ConfigItem {
+	return []ConfigItem{{"maxclients", "default"}, {"dir", "--dir"}}
+}
+
+func (t *settingsTable) Unset(names []string) error {
+	return &ConfigError{Name: names[0], Reason: "expected a live ring-wide setting"}
 }
 
 func (t *settingsTable) Items() []ConfigItem {
@@ -23,7 +33,7 @@ func (t *settingsTable) Items() []ConfigItem {
 	return []ConfigItem{{"maxclients", strconv.Itoa(t.maxClients)}, {"slowlog-max-len", strconv.Itoa(t.slowlogLen)}, {"dir", "/d"}}
 }
 
-func (t *settingsTable) Set(changes []ConfigItem) (Settings, error) {
+func (t *settingsTable) Set(changes []ConfigItem) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	next := DefaultSettings()
@@ -32,9 +42,9 @@ func (t *settingsTable) Set(changes []ConfigItem) (Settings, error) {
 		n, err := strconv.Atoi(c.Value)
 		switch {
 		case c.Name == "dir":
-			return Settings{}, &ConfigError{Name: "dir", Immutable: true}
+			return &ConfigError{Name: "dir", Immutable: true}
 		case err != nil:
-			return Settings{}, fmt.Errorf("set: %w", &ConfigError{Name: c.Name, Reason: "expected a number"})
+			return fmt.Errorf("set: %w", &ConfigError{Name: c.Name, Reason: "expected a number"})
 		case c.Name == "maxclients":
 			next.MaxClients = n
 		default:
@@ -42,7 +52,8 @@ func (t *settingsTable) Set(changes []ConfigItem) (Settings, error) {
 		}
 	}
 	t.maxClients, t.slowlogLen = next.MaxClients, next.SlowlogMaxLen
-	return next, nil
+	t.apply(next)
+	return nil
 }
 
 func (t *settingsTable) Rewrite() error {
@@ -76,6 +87,9 @@ func TestConfig(t *testing.T) {
 	if s := b.srv.Settings(); s.MaxClients != 50 {
 		t.Errorf("a refused CONFIG SET changed maxclients to %d", s.MaxClients)
 	}
+
+	c.want(`{"dir" "--dir"}`, "CONFIG", "SOURCE", "D*")
+	c.want(`-ERR CONFIG UNSET failed for "dir" - expected a live ring-wide setting`, "CONFIG", "UNSET", "dir")
 
 	c.want("OK", "CONFIG", "REWRITE")
 	table.disk = errors.New("no room")

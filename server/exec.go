@@ -146,7 +146,7 @@ func (x *execution) divides(e *entry) bool {
 // clients could come between that operation and the earlier ones, or the comparison of the watched keys.
 func (x *execution) checkLinear() resp.Error {
 	s := x.s
-	if len(s.srv.rules) == 0 && !s.levels.force.Linear(true) && !s.levels.force.Linear(false) {
+	if len(s.levels.rules) == 0 && !s.levels.force.Linear(true) && !s.levels.force.Linear(false) {
 		return ""
 	}
 	last := 0
@@ -155,7 +155,7 @@ func (x *execution) checkLinear() resp.Error {
 			last = i
 		}
 	}
-	x.linear = s.levels.forKeys(s.srv.rules, s.ring, x.keys(), 0).Linear(x.writes())
+	x.linear = s.levels.forKeys(s.ring, x.keys(), 0).Linear(x.writes())
 	for _, q := range x.queue[:last] {
 		if x.linear && x.divides(q.e) {
 			return resp.ExecAborted("at LINEAR, '" + q.e.cmd.Name + "' must come after all commands on keys")

@@ -22,6 +22,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.pipe.since, s.pipe.argsKept = readAt, s.tracking != nil
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
+	s.levels.follow(s.srv)
 	refreshLogin(s)
 	s.readyBox()
 	for prefetched := 0; len(cmds) > 0 && !s.out.closing; {

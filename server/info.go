@@ -138,7 +138,8 @@ func (r *infoReport) ring() {
 
 // consistency shows the operations by level, for levels that were used.
 func (r *infoReport) consistency() {
-	r.Text("level_default", "read="+r.srv.opt.Levels.Read.String()+",write="+r.srv.opt.Levels.Write.String())
+	levels := r.srv.shared.Load().defaults
+	r.Text("level_default", "read="+levels.Read.String()+",write="+levels.Write.String())
 	r.srv.levels.each(func(kind string, level cluster.Level, l *levelStats) {
 		h := l.latency.Snapshot()
 		r.Text("level_"+kind+"_"+level.String(), fmt.Sprintf(

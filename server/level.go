@@ -12,11 +12,11 @@ import (
 // connectionLevels are the levels of a connection. For reads and for writes the first level that is set counts, in this order:
 // set by the client, the user's, from the rule of the key's prefix, the server's default. AT overrides them for one command.
 type connectionLevels struct {
-	own, user consistency.Levels
-	said      consistency.Levels // the levels of own, and where it has none those of user
-	open      bool               // said has no level for reads or none for writes, so the rules of keys matter
-	force     consistency.Levels // the levels for keys without a rule
-	defaults  consistency.Levels // of the server
+	own, user     consistency.Levels
+	said          consistency.Levels // the levels of own, and where it has none those of user
+	open          bool               // said has no level for reads or none for writes, so the rules of keys matter
+	force         consistency.Levels // the levels for keys without a rule
+	*sharedLevels                    // of the server
 }
 
 const (
@@ -38,6 +38,14 @@ func (l *connectionLevels) setUser(user consistency.Levels) {
 	l.set(l.own)
 }
 
+// follow takes over the server's levels if they have changed.
+func (l *connectionLevels) follow(srv *Server) {
+	if now := srv.shared.Load(); now != l.sharedLevels {
+		l.sharedLevels = now
+		l.set(l.own)
+	}
+}
+
 // defaultLevels returns the levels of a server without settings.
 func defaultLevels() consistency.Levels {
 	quorum := cluster.Level{Level: cluster.LevelQuorum}
@@ -55,7 +63,7 @@ func consistencyCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		f.Text("read_from", levelOrigin(l.own.Read, l.user.Read))
 		f.Text("write_from", levelOrigin(l.own.Write, l.user.Write))
 		f.Text("user", s.login.Name())
-		f.Add("keyspaces", rulesReply(s.srv.rules))
+		f.Add("keyspaces", rulesReply(s.levels.rules))
 		return resp.Map(f...)
 	}
 	own, bad := s.levels.own.Parse(args[1:])

@@ -165,7 +165,7 @@ func TestLevelIndex(t *testing.T) {
 }
 
 func BenchmarkLevelLookup(b *testing.B) {
-	s := &session{srv: new(Server), levels: connectionLevels{defaults: defaultLevels()}, ring: threeNodes()}
+	s := &session{srv: new(Server), levels: connectionLevels{sharedLevels: &sharedLevels{defaults: defaultLevels()}}, ring: threeNodes()}
 	s.levels.set(consistency.Levels{})
 	t := new(step)
 	b.ReportAllocs()

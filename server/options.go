@@ -75,7 +75,7 @@ type Options struct {
 	Settings Settings
 	// Events tells what becomes of keys. The node's Parse must share it; nil: the server makes one.
 	Events *KeyEvents
-	// Config serves CONFIG GET, SET and REWRITE; nil refuses them.
+	// Config serves the settings of CONFIG; nil refuses them.
 	Config ConfigTable
 	// EngineInfo returns lines about the store for INFO and MEMORY; nil: none.
 	EngineInfo func() []Figure
@@ -109,10 +109,16 @@ type ConfigItem struct{ Name, Value string }
 type ConfigTable interface {
 	// Items returns all settings in the order of CONFIG GET *.
 	Items() []ConfigItem
-	// Set changes all of the settings or none, and returns the server's settings after the change. The error is a *ConfigError
-	// if it is about one setting.
-	Set(changes []ConfigItem) (Settings, error)
-	// Rewrite writes the current settings to the configuration file.
+	// Sources returns the same names, each with where its value comes from.
+	Sources() []ConfigItem
+	// Set changes all of the settings or none. It may wait for other nodes. The error is a *ConfigError if it is about one setting,
+	// or one of catalog.Catalog.Change.
+	Set(changes []ConfigItem) error
+	// Unset drops the ring's values of all the settings, or of none. Its errors are those of Set.
+	Unset(names []string) error
+	// Watch makes the table call apply after each change, wherever it was made. Calls do not overlap.
+	Watch(apply func(Settings))
+	// Rewrite writes the node's own changed settings to the configuration file.
 	Rewrite() error
 }
 

@@ -157,8 +157,8 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 		t.writer = s.tracking.follower
 	}
 	force := s.levels.force
-	if s.levels.open && len(s.srv.rules) > 0 {
-		force = s.levels.forKeys(s.srv.rules, s.ring, knownKeys(op), slot)
+	if s.levels.open && len(s.levels.rules) > 0 {
+		force = s.levels.forKeys(s.ring, knownKeys(op), slot)
 	}
 	force = force.For(write)
 	t.level = levelIndex(force.Read)

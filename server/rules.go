@@ -27,12 +27,23 @@ func newKeyspaceRules(rules []KeyspaceRule) keyspaceRules {
 	return prefix.NewTable(rules, func(r KeyspaceRule) (string, KeyspaceRule) { return r.Prefix, r })
 }
 
+// sharedLevels are the levels for connections and users that choose none. They are replaced as a whole, never changed.
+type sharedLevels struct {
+	defaults consistency.Levels
+	rules    keyspaceRules
+}
+
+// SetLevels replaces Options.Levels and Options.Keyspaces. Each connection uses them from its next batch of commands on.
+func (s *Server) SetLevels(defaults consistency.Levels, rules []KeyspaceRule) {
+	s.shared.Store(&sharedLevels{defaults.Or(defaultLevels()), newKeyspaceRules(rules)})
+}
+
 // forKeys returns the levels of an operation on keys. If the keys have different rules, the strictest levels apply.
-func (l *connectionLevels) forKeys(rules keyspaceRules, t *topology.Topology, keys []object.KeyRef, slot object.Slot) consistency.Levels {
-	if len(keys) == 0 || !l.open || len(rules) == 0 {
+func (l *connectionLevels) forKeys(t *topology.Topology, keys []object.KeyRef, slot object.Slot) consistency.Levels {
+	if len(keys) == 0 || !l.open || len(l.rules) == 0 {
 		return l.force
 	}
-	of := func(key []byte) consistency.Levels { return l.said.Or(rules.Find(key).Levels).Or(l.defaults) }
+	of := func(key []byte) consistency.Levels { return l.said.Or(l.rules.Find(key).Levels).Or(l.defaults) }
 	most := of(keys[0].Name)
 	for i := 1; i < len(keys); i++ {
 		next := of(keys[i].Name)

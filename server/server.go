@@ -28,11 +28,11 @@ type Server struct {
 	table   *dispatchTable
 	users   *acl.Users
 	denials acl.Log
-	rules   keyspaceRules
 	conns   *conn.Group
 
 	// live holds the current settings. They are replaced as a whole, never changed.
-	live atomic.Pointer[Settings]
+	live   atomic.Pointer[Settings]
+	shared atomic.Pointer[sharedLevels]
 	// observeFrom is the duration in ns from which a command is reported to SLOWLOG or LATENCY; negative: never.
 	observeFrom atomic.Int64
 
@@ -69,7 +69,6 @@ func New(o Options) (*Server, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	o.Levels = o.Levels.Or(defaultLevels())
 	if o.WaitingBytes <= 0 {
 		o.WaitingBytes = defaultWaitingBytes
 	}
@@ -92,11 +91,15 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users, o.Settings.RequirePass), rules: newKeyspaceRules(o.Keyspaces), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
+	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users, o.Settings.RequirePass), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)
 	s.apply(o.Settings)
+	if o.Config != nil {
+		o.Config.Watch(s.apply)
+	}
+	s.SetLevels(o.Levels, o.Keyspaces)
 	o.Scripts.SetFull(s.node.Evictor().Full)
 	o.Scripts.SetServices(scriptServices(s))
 	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().Standalone() }})

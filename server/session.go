@@ -97,7 +97,7 @@ func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	s.out.conn, s.out.pool, s.out.settings = c, &srv.replyBuffers, &srv.live
 	s.setProto(2)
 	s.tx.publish()
-	s.levels.defaults = srv.opt.Levels
+	s.levels.follow(srv)
 	s.logOut()
 	return s
 }

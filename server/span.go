@@ -136,7 +136,7 @@ func (t *step) spanned() bool { return t.partitions > 0 }
 // maySplit reports whether MULTI or a read of streams may run slot by slot, instead of as one spanning transaction.
 func maySplit(s *session, keys []object.KeyRef, write bool) bool {
 	slot, _ := s.srv.opt.Layout.SlotOf(keys)
-	levels, set := s.levels.forKeys(s.srv.rules, s.ring, keys, slot), s.srv.live.Load()
+	levels, set := s.levels.forKeys(s.ring, keys, slot), s.srv.live.Load()
 	level := levels.Read
 	if write {
 		level = levels.Write
@@ -158,7 +158,7 @@ func runsBySlot(s *session, e *entry, keys []object.KeyRef) bool {
 	case e.split == command.SplitOwn:
 		return maySplit(s, keys, e.write)
 	}
-	return !s.levels.forKeys(s.srv.rules, s.ring, keys, 0).Linear(e.write)
+	return !s.levels.forKeys(s.ring, keys, 0).Linear(e.write)
 }
 
 // limitError returns the reply to a spanning transaction that went over a limit.

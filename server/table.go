@@ -190,6 +190,8 @@ func containerRows() []row {
 		{name: "config|resetstat", run: configResetStat},
 		{name: "config|rewrite", run: configRewrite},
 		{name: "config|set", run: configSet},
+		{name: "config|source", run: configSource},
+		{name: "config|unset", run: configUnset},
 
 		{name: "latency|doctor", run: latencyDoctor},
 		{name: "latency|graph", run: latencyGraph},

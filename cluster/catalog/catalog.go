@@ -42,7 +42,9 @@ type Catalog struct {
 	replicator atomic.Pointer[Replicator]
 
 	changing sync.Mutex // held from planning a change until it is stored, so that each change at this node sees the one before it
-	storing  sync.Mutex // held from reading current until its successor is saved
+
+	storing  sync.Mutex // held from reading current until its successor is saved and applied
+	watchers []func(*Snapshot)
 }
 
 // New returns an empty catalog.
@@ -75,42 +77,90 @@ func (c *Catalog) Load(stored []byte) error {
 // Snapshot returns this node's records. It never waits.
 func (c *Catalog) Snapshot() *Snapshot { return c.current.Load() }
 
+// Watch calls apply with the present records, and later with each new snapshot before any other node can learn that this node has it.
+// Calls do not overlap. apply must not change the catalog or wait for other nodes.
+func (c *Catalog) Watch(apply func(*Snapshot)) {
+	c.storing.Lock()
+	defer c.storing.Unlock()
+	c.watchers = append(c.watchers, apply)
+	apply(c.Snapshot())
+}
+
+// Informed reports whether this node has had all acknowledged changes at some time since its start.
+func (c *Catalog) Informed() bool {
+	r := c.replicator.Load()
+	return r == nil || r.informed.Load()
+}
+
 // Refresh gets in sync with all reachable members. If they are a majority, the next Snapshot has every change that was acknowledged before.
 func (c *Catalog) Refresh() { _ = c.sync() } // a reader uses this node's records if there is no majority
 
-// sync is Refresh, and reports a missing majority.
-func (c *Catalog) sync() *QuorumError {
+// sync is Refresh, and returns the outcome.
+func (c *Catalog) sync() outcome {
 	if r := c.replicator.Load(); r != nil {
 		return r.round()
 	}
-	return nil
+	return outcome{}
 }
 
 // Change reads the latest records of the cluster, applies the edit that plan returns, and sends it to all reachable members. An error of
 // plan is returned unchanged. The other errors are *QuorumError, ErrFull and those of Options.Save.
 func (c *Catalog) Change(kind Kind, plan func(*Snapshot) (Edit, error)) error {
-	if short := c.sync(); short != nil {
-		return short
-	}
-	if err := c.apply(kind, plan); err != nil {
-		return err
-	}
-	if short := c.sync(); short != nil {
-		short.Stored = true
-		return short
-	}
-	return nil
+	_, err := c.change(func(seen *Snapshot) (Edits, error) {
+		edit, err := plan(seen)
+		return Edits{kind: edit}, err
+	})
+	return err
 }
 
-func (c *Catalog) apply(kind Kind, plan func(*Snapshot) (Edit, error)) error {
+// ChangeEverywhere is Change for records of several kinds. It also returns a *QuorumError if a member has answered that it cannot store
+// the records. If plan returns no records, nothing is written.
+func (c *Catalog) ChangeEverywhere(plan func(*Snapshot) (Edits, error)) error {
+	last, err := c.change(plan)
+	if err == nil && last.failed > 0 {
+		return &QuorumError{Have: last.stored, Need: last.stored + last.failed, Of: last.stored + last.failed, Stored: true}
+	}
+	return err
+}
+
+// change returns the outcome of its last round.
+func (c *Catalog) change(plan func(*Snapshot) (Edits, error)) (outcome, error) {
+	before := c.Snapshot()
+	last := c.sync()
+	if last.short != nil {
+		short := *last.short
+		return last, &short
+	}
+	if err := c.apply(plan); err != nil {
+		return last, err
+	}
+	if c.Snapshot() == before {
+		return last, nil // the first round has sent all that this node has
+	}
+	if last = c.sync(); last.short != nil {
+		short := *last.short
+		short.Stored = true
+		return last, &short
+	}
+	return last, nil
+}
+
+func (c *Catalog) apply(plan func(*Snapshot) (Edits, error)) error {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	seen := c.Snapshot()
-	edit, err := plan(seen)
+	edits, err := plan(seen)
 	if err != nil {
 		return err
 	}
-	records := edit.records(kind, max(seen.Latest(kind)+1, Stamp(c.opt.Now().UnixNano())))
+	at := Stamp(c.opt.Now().UnixNano())
+	for kind := range edits {
+		at = max(at, seen.Latest(kind)+1)
+	}
+	var records []record
+	for kind, edit := range edits {
+		records = append(records, edit.records(kind, at)...)
+	}
 	if size := seen.merge(records).size(); size > MaxBytes && size > seen.size() {
 		return ErrFull
 	}
@@ -135,11 +185,17 @@ func (c *Catalog) store(records []record) error {
 	defer c.storing.Unlock()
 	before := c.Snapshot()
 	next := before.merge(records)
-	if next != before && c.opt.Save != nil {
+	if next == before {
+		return nil
+	}
+	if c.opt.Save != nil {
 		stored := append(make([]byte, 0, next.size()+8*len(next.records)+16), storedFormat)
 		if err := c.opt.Save(appendRecords(stored, next.records)); err != nil {
 			return fmt.Errorf("catalog: save: %w", err)
 		}
+	}
+	for _, apply := range c.watchers {
+		apply(next)
 	}
 	c.current.Store(next)
 	return nil

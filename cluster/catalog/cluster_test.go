@@ -160,3 +160,50 @@ func (l link) deliver(from, to ring.NodeID, message []byte) bool {
 	n.nodes[to].received += len(message)
 	return n.lose == nil || !n.lose(from, to, message)
 }
+
+func putEverywhere(m *member, value string) error {
+	return m.ChangeEverywhere(func(seen *Snapshot) (Edits, error) {
+		edits := Edits{}
+		edits.Put(seen, Settings, "s", value)
+		edits.Put(seen, Users, "u", value)
+		return edits, nil
+	})
+}
+
+func TestChangeEverywhere(t *testing.T) {
+	n := newNetwork(t, 3)
+	var applied []string
+	n.nodes[3].Watch(func(s *Snapshot) {
+		setting, _ := s.Get(Settings, "s")
+		user, _ := s.Get(Users, "u")
+		applied = append(applied, setting+user)
+	})
+	if err := putEverywhere(n.nodes[1], "a"); err != nil || fmt.Sprint(applied) != "[ aa]" {
+		t.Fatalf("%v; node 3 has applied %q", err, applied)
+	}
+
+	rounds, before := n.nodes[2].begun.Load(), n.nodes[2].Snapshot()
+	if err := putEverywhere(n.nodes[2], "a"); err != nil || n.nodes[2].Snapshot() != before || n.nodes[2].begun.Load() != rounds+1 {
+		t.Errorf("the present value took a write or a second round: %v", err)
+	}
+
+	n.nodes[3].diskErr = errLost
+	for range 2 { // the second time nothing is left to write at node 1
+		var short *QuorumError
+		if err := putEverywhere(n.nodes[1], "b"); !errors.As(err, &short) || !short.Stored || len(applied) != 2 {
+			t.Errorf("with a member that cannot store: %v; it has applied %q", err, applied)
+		}
+	}
+}
+
+func TestInformedNeedsAMajority(t *testing.T) {
+	n := newNetwork(t, 5)
+	n.split(1, 2)
+	if n.nodes[1].Refresh(); n.nodes[1].Informed() {
+		t.Error("informed by two of five")
+	}
+	n.split(1, 2, 3)
+	if n.nodes[1].Refresh(); !n.nodes[1].Informed() {
+		t.Error("not informed by three of five")
+	}
+}

@@ -1,12 +1,12 @@
 // Package catalog replicates a small set of named records to every member of a cluster: state that belongs to the whole cluster and is no
-// key, such as function libraries.
+// key, such as function libraries, users and ring-wide settings.
 //
 // The records form a last-writer-wins map with tombstones (Shapiro et al., "A comprehensive study of Convergent and Commutative
 // Replicated Data Types", 2011). Two members get in sync by an exchange, after which each has the later record of every name.
 //
 // Invariants:
 //
-//   - A node shows a record, to its users or to other nodes, only after the record is on its disk.
+//   - A node shows a record, to its users or to other nodes, only after the record is on its disk and its watchers have applied it.
 //   - Change returns nil only after a majority of the partition owners has stored the change.
 //   - The records of one change are stored and sent together.
 //   - A tombstone is dropped only for a later record or a later Clear, so an old copy never brings a record back.

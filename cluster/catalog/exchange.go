@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -22,6 +23,8 @@ const (
 	// transferTimeout includes the other node's write to its disk.
 	transferTimeout = 10 * time.Second
 )
+
+var errOtherFailed = errors.New("catalog: the other node failed")
 
 // asker sends a message to one node and returns the result of that node's Answer.
 type asker func(message []byte, timeout time.Duration) ([]byte, error)
@@ -56,7 +59,7 @@ func decodeAnswer(answer []byte, want byte, body func(*decoder) []record) ([]rec
 		all := body(&d)
 		return all, d.End()
 	case answerFailed:
-		return nil, fmt.Errorf("catalog: the other node failed: %s", d.Rest())
+		return nil, fmt.Errorf("%w: %s", errOtherFailed, d.Rest())
 	}
 	return nil, ErrMalformed
 }

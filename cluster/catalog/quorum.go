@@ -59,3 +59,8 @@ func (o *owners) allowChange(r *ring.Ring, answered nodeSet, complete bool) bool
 	have := o.reading.count(answered)
 	return have >= o.reading.majority() || complete && (r.Lossy() || r.Stage() == ring.Stable && have > 0)
 }
+
+// inform reports whether a round has brought all acknowledged changes, or all that are left if the operator has accepted the loss of data.
+func (o *owners) inform(r *ring.Ring, answered nodeSet, complete bool) bool {
+	return o.reading.count(answered) >= o.reading.majority() || complete && r.Lossy() && len(answered) > 1
+}

@@ -12,8 +12,14 @@ import (
 // Kind separates the records of the catalog's users. Values are permanent: append only. A node stores and passes on unknown kinds too.
 type Kind uint8
 
-// Libraries are function libraries. A record has the library's name, and its source code as the value.
-const Libraries Kind = 1
+const (
+	// Libraries are function libraries. A record has the library's name, and its source code as the value.
+	Libraries Kind = 1
+	// Settings are the ring-wide settings that commands have set. A record has the setting's name and its value.
+	Settings Kind = 2
+	// Users are the users that commands have changed or deleted. A record has the user's name.
+	Users Kind = 3
+)
 
 // Stamp orders the changes of one kind. It is the wall clock in ns since the Unix epoch, raised above all stamps that the writer has seen.
 type Stamp uint64
@@ -50,6 +56,31 @@ type Edit struct {
 	Clear  bool // delete all records, also those that this node has not seen yet
 	Delete []string
 	Put    map[string]string // values by name
+}
+
+// Edits are one atomic change of the records of several kinds.
+type Edits map[Kind]Edit
+
+// Put adds a record to the change, unless seen has it already.
+func (e Edits) Put(seen *Snapshot, kind Kind, name, value string) {
+	if old, found := seen.Get(kind, name); found && old == value {
+		return
+	}
+	edit := e[kind]
+	if edit.Put == nil {
+		edit.Put = map[string]string{}
+	}
+	edit.Put[name] = value
+	e[kind] = edit
+}
+
+// Delete adds a tombstone to the change, if seen has the record.
+func (e Edits) Delete(seen *Snapshot, kind Kind, name string) {
+	if _, found := seen.Get(kind, name); found {
+		edit := e[kind]
+		edit.Delete = append(edit.Delete, name)
+		e[kind] = edit
+	}
 }
 
 func (e Edit) records(kind Kind, at Stamp) []record {
@@ -116,6 +147,15 @@ func (s *Snapshot) All(kind Kind) iter.Seq2[string, string] {
 			}
 		}
 	}
+}
+
+// Get returns the value of a record, and whether there is one.
+func (s *Snapshot) Get(kind Kind, name string) (value string, found bool) {
+	i, found := slices.BinarySearchFunc(s.records, record{header: header{kind: kind, name: name}}, compareNames)
+	if !found || s.records[i].sum == 0 {
+		return "", false
+	}
+	return s.records[i].value, true
 }
 
 // Latest returns the stamp of the latest change of a kind; 0 if there was none.

@@ -39,10 +39,19 @@ type Replicator struct {
 	wake    chan struct{}
 	settled atomic.Uint64 // the latest epoch for which Settled is true
 	begun   atomic.Uint64 // counts rounds
+	// informed is what Catalog.Informed reports.
+	informed atomic.Bool
 
 	mu     sync.Mutex // held during a round: callers wait for its result anyway
 	owners *owners
-	result *QuorumError // of the last round
+	result outcome // of the last round
+}
+
+// outcome is the result of a round.
+type outcome struct {
+	short  *QuorumError // nil if a majority has answered. Callers share it
+	stored int          // members that are in sync, this one included
+	failed int          // members that have answered with an error
 }
 
 // Replicate makes the catalog that of member self. The caller must Run the replicator. REQUIRES: one call, before the first Change.
@@ -110,7 +119,7 @@ func (r *Replicator) exchange(with ring.NodeID) error {
 
 // round exchanges records with all reachable members, and reports a missing majority. Callers that arrive during one round share the next
 // one, so any number of clients causes one message to each member at a time.
-func (r *Replicator) round() *QuorumError {
+func (r *Replicator) round() outcome {
 	before := r.begun.Load()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,39 +127,40 @@ func (r *Replicator) round() *QuorumError {
 		r.begun.Add(1)
 		r.result = r.roundLocked()
 	}
-	if r.result == nil {
-		return nil
-	}
-	own := *r.result
-	return &own
+	return r.result
 }
 
-func (r *Replicator) roundLocked() *QuorumError {
+func (r *Replicator) roundLocked() outcome {
 	now := r.cluster.Ring()
 	if r.owners == nil || r.owners.epoch != now.Epoch() {
 		r.owners = ownersOf(now)
 	}
-	type outcome struct {
+	type answer struct {
 		peer ring.NodeID
 		err  error
 	}
 	peers := r.reachable(now)
-	outcomes := make(chan outcome, len(peers))
+	answers := make(chan answer, len(peers))
 	for _, id := range peers {
-		go func() { outcomes <- outcome{id, r.exchange(id)} }()
+		go func() { answers <- answer{id, r.exchange(id)} }()
 	}
-	answered := nodeSet{r.self: true}
+	answered, failed := nodeSet{r.self: true}, 0
 	for left := len(peers); ; left-- {
 		// This is checked after each answer, so that a silent member does not delay a ring change.
 		if !r.Settled(now.Epoch()) && r.owners.allowChange(now, answered, len(answered) > len(peers)) {
 			r.settled.Store(uint64(now.Epoch()))
 			r.cluster.Settled()
 		}
-		if left == 0 {
-			return r.owners.shortfall(answered)
+		if r.owners.inform(now, answered, left == 0 && len(answered) > len(peers)) {
+			r.informed.Store(true)
 		}
-		if o := <-outcomes; o.err == nil {
-			answered[o.peer] = true
+		if left == 0 {
+			return outcome{r.owners.shortfall(answered), len(answered), failed}
+		}
+		if a := <-answers; a.err == nil {
+			answered[a.peer] = true
+		} else if errors.Is(a.err, errOtherFailed) {
+			failed++
 		}
 	}
 }

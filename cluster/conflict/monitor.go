@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/prefix"
@@ -17,11 +18,14 @@ const NoKeyspace = "(none)"
 // logEvery is the least time between two samples of one keyspace.
 const logEvery = 10 * time.Second
 
+// maxSamples is how many samples may wait for the log: more than a node has keyspaces.
+const maxSamples = 512
+
 // Monitor counts and logs the conflicts of one node. Its methods may be called concurrently.
 type Monitor struct {
 	log       *slog.Logger
-	keyspaces prefix.Table[*keyspace] // the last has the empty prefix, so every key has a keyspace
-	// Invariant: samples holds at most one sample of each keyspace, so a send never blocks.
+	keyspaces atomic.Pointer[prefix.Table[*keyspace]] // the last has the empty prefix, so every key has a keyspace
+	// samples holds at most one sample of each keyspace. While it is full, conflicts are only counted.
 	samples chan sample
 }
 
@@ -42,12 +46,27 @@ type keyspace struct {
 
 // NewMonitor returns a monitor for the keyspaces with these prefixes. A key belongs to the keyspace with the longest matching prefix.
 func NewMonitor(prefixes []string, log *slog.Logger) *Monitor {
+	m := &Monitor{log: log, samples: make(chan sample, maxSamples)}
+	m.keyspaces.Store(new(prefix.Table[*keyspace]))
+	m.SetPrefixes(prefixes)
+	return m
+}
+
+// SetPrefixes replaces the keyspaces. A keyspace that stays keeps its counts. REQUIRES: no other call of SetPrefixes runs.
+func (m *Monitor) SetPrefixes(prefixes []string) {
+	known := map[string]*keyspace{}
+	for _, old := range *m.keyspaces.Load() {
+		known[old.Prefix] = old.Value
+	}
 	prefixes = append(slices.Clone(prefixes), "")
 	slices.Sort(prefixes)
 	keyspaces := prefix.NewTable(slices.Compact(prefixes), func(p string) (string, *keyspace) {
+		if k := known[p]; k != nil {
+			return p, k
+		}
 		return p, &keyspace{counts: Counts{Keyspace: nameOf(p)}}
 	})
-	return &Monitor{log: log, keyspaces: keyspaces, samples: make(chan sample, len(keyspaces))}
+	m.keyspaces.Store(&keyspaces)
 }
 
 // nameOf returns the name of a keyspace. Two keyspaces with one name would make Prometheus refuse all metrics of the node.
@@ -64,7 +83,7 @@ func nameOf(prefix string) string {
 // Discarded counts the writes that a merge of a key discarded, and may queue the first of them for the log. It does no I/O, and
 // keeps no reference to its arguments.
 func (m *Monitor) Discarded(key object.KeyRef, loss *object.Loss) {
-	k, now := m.keyspaces.Find(key.Name), time.Now()
+	k, now := m.keyspaces.Load().Find(key.Name), time.Now()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	before := k.counts.Discarded
@@ -72,13 +91,16 @@ func (m *Monitor) Discarded(key object.KeyRef, loss *object.Loss) {
 	if k.queued || now.Before(k.due) {
 		return
 	}
-	m.samples <- sample{keyspace: k, attrs: describe(k.counts.Keyspace, key, loss), skipped: before - k.sampled}
-	k.sampled, k.due, k.queued = before+1, now.Add(logEvery), true
+	select {
+	case m.samples <- sample{keyspace: k, attrs: describe(k.counts.Keyspace, key, loss), skipped: before - k.sampled}:
+		k.sampled, k.due, k.queued = before+1, now.Add(logEvery), true
+	default:
+	}
 }
 
 // Siblings counts a write or a merge that left the key with more than one sibling.
 func (m *Monitor) Siblings(name []byte) {
-	k := m.keyspaces.Find(name)
+	k := m.keyspaces.Load().Find(name)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.counts.Siblings++
@@ -86,9 +108,10 @@ func (m *Monitor) Siblings(name []byte) {
 
 // Counts returns the figures of every keyspace, including keyspaces that have had no conflict.
 func (m *Monitor) Counts() []Counts {
-	all := make([]Counts, len(m.keyspaces))
-	for i := range m.keyspaces {
-		k := m.keyspaces[i].Value
+	keyspaces := *m.keyspaces.Load()
+	all := make([]Counts, len(keyspaces))
+	for i := range keyspaces {
+		k := keyspaces[i].Value
 		k.mu.Lock()
 		all[i] = k.counts
 		k.mu.Unlock()

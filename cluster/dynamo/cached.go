@@ -5,6 +5,9 @@ import "github.com/rondokv/rondo/engine/object"
 // Some keys are a cache (Options.Lifetime). All of them expire, and what is dead among them is purged after a while, whether or not all members have agreed:
 // a replica that was down for longer may show such a key again, until it expires.
 
+// HasCache reports whether some keys may be a cache.
+func (o *Options) HasCache() bool { return o.Lifetime != nil && (o.NoCache == nil || !o.NoCache()) }
+
 // purgedOf is purged for one key.
 func (en *env) purgedOf(name []byte) object.HLC {
 	f := en.purged()

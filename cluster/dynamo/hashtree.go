@@ -122,7 +122,7 @@ type leafJob struct {
 
 // scanSome goes on with the tree.
 func (h *hashTree) scanSome(s *treeScan) error {
-	if !s.begun && h.opts.Lifetime != nil {
+	if !s.begun && h.opts.HasCache() {
 		h.touchMortal() // time alone may have purged some of it
 	}
 	if !s.begun || s.failed != h.failed {

@@ -69,6 +69,8 @@ type Options struct {
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. Only a cache's keys have a lifetime. nil: there is
 	// no cache.
 	Lifetime func(name []byte) int64
+	// NoCache reports that Lifetime returns 0 for all keys at present, which saves scans; nil: it never does.
+	NoCache func() bool
 	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
 	// mutexes held.
 	KeepsSiblings func(name []byte) bool

@@ -22,7 +22,7 @@ func (p *Partition) BeginPurge() {
 	switch {
 	case p.alone && p.leftover != 0:
 		p.transfers.beginPurge(&flushes{p.leftover, p.tombstones})
-	case !p.alone && p.opts.Lifetime != nil && p.purged() < late:
+	case !p.alone && p.opts.HasCache() && p.purged() < late:
 		p.transfers.beginPurge(nil)
 	}
 }

@@ -61,7 +61,7 @@ func (r *Repairer) replicasBehind() (partitions []int, nodes []object.NodeID) {
 
 // runCatchUp has the replicas repaired that are behind, until ctx ends.
 func (r *Repairer) runCatchUp(ctx context.Context) {
-	c := catchUp{longest: r.o.Interval}
+	var c catchUp
 	t := time.NewTicker(catchUpEvery)
 	defer t.Stop()
 	for {
@@ -70,7 +70,7 @@ func (r *Repairer) runCatchUp(ctx context.Context) {
 			return
 		case <-t.C:
 		}
-		if standalone(r.o.Node) {
+		if c.longest = time.Duration(r.interval.Load()); c.longest <= 0 || standalone(r.o.Node) {
 			continue
 		}
 		if partitions, nodes := r.replicasBehind(); c.due(time.Now(), nodes) {

@@ -58,6 +58,7 @@ type Mover struct {
 	o       MoverOptions
 	wake    signal
 	scanned atomic.Bool // work is that of the present ring
+	rate    atomic.Int64
 
 	// Used by Run only:
 	work       work
@@ -93,8 +94,13 @@ type transfer struct {
 
 // NewMover returns a Mover.
 func NewMover(o MoverOptions) *Mover {
-	return &Mover{o: o, wake: newSignal(), limit: bucket{rate: float64(o.Rate)}}
+	m := &Mover{o: o, wake: newSignal()}
+	m.rate.Store(o.Rate)
+	return m
 }
+
+// SetRate replaces MoverOptions.Rate, also for the partitions under way.
+func (m *Mover) SetRate(rate int64) { m.rate.Store(rate) }
 
 // Wake tells the Mover that something it waits for may have happened.
 func (m *Mover) Wake() { m.wake.send() }
@@ -175,6 +181,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 		}
 		return idleMove
 	}
+	m.limit.setRate(m.rate.Load())
 	if wait := m.limit.wait(now); wait > 0 {
 		return min(wait, moveRest)
 	}

@@ -72,3 +72,18 @@ func TestBucket(t *testing.T) {
 		t.Errorf("%d bytes in 10 s at 1000 a second", moved)
 	}
 }
+
+func TestBucketFollowsItsRate(t *testing.T) {
+	var b bucket
+	now := time.Now()
+	b.take(1 << 40) // without a limit
+	b.setRate(1000)
+	if w := b.wait(now); w != 0 {
+		t.Errorf("a new limit waits %v for earlier bytes", w)
+	}
+	b.take(1000)
+	b.setRate(2000)
+	if w := b.wait(now); w != time.Second/2 {
+		t.Errorf("1000 bytes at 2000 a second wait %v", w)
+	}
+}

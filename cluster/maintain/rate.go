@@ -12,6 +12,14 @@ type bucket struct {
 // bucketSpan bounds how much of the rate may be saved up while nothing moves.
 const bucketSpan = 50 * time.Millisecond
 
+// setRate changes the rate. Bytes that were taken without a limit are no debt.
+func (b *bucket) setRate(rate int64) {
+	if b.rate <= 0 {
+		*b = bucket{}
+	}
+	b.rate = float64(rate)
+}
+
 func (b *bucket) take(bytes uint64) { b.have -= float64(bytes) }
 
 // wait returns how long to wait before the next piece.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -39,22 +40,25 @@ type RepairOptions struct {
 	Interval time.Duration
 	// Rate limits the bytes that are copied in a second; 0 for no limit.
 	Rate int64
-	// Cache says that some keys are a cache, whose dead rows are purged even while a member is down.
-	Cache bool
+	// Cache reports whether some keys are a cache, whose dead rows are purged even while a member is down.
+	Cache func() bool
 }
 
 // Repairer is the repair scheduler. It begins the rounds of the partitions whose primary this node is, each once an interval, and does
 // the node's part in the rounds of other nodes. A round gets the replicas in sync and purges dead rows.
 type Repairer struct {
-	o    RepairOptions
-	wake signal
+	o        RepairOptions
+	wake     signal
+	interval atomic.Int64 // a time.Duration
+	rate     atomic.Int64
 
 	// Used by Run only:
-	next      int         // the partition that is checked next
-	due       time.Time   // when
-	lastRound []time.Time // by partition
-	lastPurge time.Time   // of a standalone node
-	running   []int       // partitions whose round this node conducts
+	dueBy     time.Duration // the interval by which due was computed
+	next      int           // the partition that is checked next
+	due       time.Time     // when
+	lastRound []time.Time   // by partition
+	lastPurge time.Time     // of a standalone node
+	running   []int         // partitions whose round this node conducts
 
 	mu        sync.Mutex // taken with a partition's mutex held
 	active    []int      // partitions that have something to copy or to purge
@@ -65,9 +69,17 @@ type Repairer struct {
 // NewRepairer returns a Repairer, which answers ask.Repair and ask.Copies.
 func NewRepairer(o RepairOptions) *Repairer {
 	r := &Repairer{o: o, wake: newSignal()}
+	r.SetPace(o.Interval, o.Rate)
 	o.Asks.Handle(ask.Repair, r.answerRepair)
 	o.Asks.Handle(ask.Copies, func(object.NodeID, []byte) ([]byte, error) { return r.localCopies(), nil })
 	return r
+}
+
+// SetPace replaces RepairOptions.Interval and Rate, also for the rounds under way.
+func (r *Repairer) SetPace(interval time.Duration, rate int64) {
+	r.interval.Store(int64(interval))
+	r.rate.Store(rate)
+	r.wake.send()
 }
 
 // Add makes the Repairer step a partition until it has nothing left to copy or to purge.
@@ -122,11 +134,9 @@ func (r *Repairer) activePartitions() []int {
 func (r *Repairer) Run(ctx context.Context) {
 	var catchingUp sync.WaitGroup
 	defer catchingUp.Wait()
-	if r.o.Interval > 0 {
-		catchingUp.Go(func() { r.runCatchUp(ctx) })
-	}
+	catchingUp.Go(func() { r.runCatchUp(ctx) })
 	r.lastRound, r.due = make([]time.Time, r.o.Node.Ring().Partitions()), time.Now()
-	limit := bucket{rate: float64(r.o.Rate)}
+	var limit bucket
 	t := time.NewTimer(0)
 	defer t.Stop()
 	for {
@@ -138,6 +148,7 @@ func (r *Repairer) Run(ctx context.Context) {
 		}
 		began := time.Now()
 		rest := r.beginRounds(began)
+		limit.setRate(r.rate.Load())
 		if wait := limit.wait(began); wait > 0 {
 			t.Reset(min(wait, rest))
 			continue
@@ -212,22 +223,26 @@ func (r *Repairer) beginRounds(now time.Time) time.Duration {
 		return purgeInterval
 	}
 	r.beginRequested(now)
-	if r.o.Interval <= 0 {
+	interval := time.Duration(r.interval.Load())
+	if interval != r.dueBy {
+		r.dueBy, r.due = interval, now
+	}
+	if interval <= 0 {
 		return time.Second
 	}
 	if now.Before(r.due) {
 		return r.due.Sub(now)
 	}
 	partitions := len(r.lastRound)
-	gap := r.o.Interval / time.Duration(partitions)
+	gap := interval / time.Duration(partitions)
 	now = now.Add(gap * roundsTogether) // rounds that are due soon begin now too, so an idle node wakes less often
 	for checked := 0; !now.Before(r.due) && checked < partitions && len(r.running) < maxRounds; checked++ {
 		i := r.next
 		r.next, r.due = (i+1)%partitions, r.due.Add(gap)
-		if now.Sub(r.lastRound[i]) >= r.o.Interval/2 && n.IsPrimary(i) {
+		if now.Sub(r.lastRound[i]) >= interval/2 && n.IsPrimary(i) {
 			r.beginRound(i, now)
 		}
-		if r.o.Cache {
+		if r.o.Cache() {
 			n.Lock(i, beginPurge)
 		}
 	}

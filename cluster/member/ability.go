@@ -26,6 +26,9 @@ func (m *Membership) KnowRegisters() bool { return noneLacks(m, (*peer.Links).La
 // KnowSpans is KnowRegisters for transactions over several slots. An older member cannot read their steps or their entries.
 func (m *Membership) KnowSpans() bool { return noneLacks(m, (*peer.Links).LacksSpans) }
 
+// KnowSettings is KnowRegisters for ring-wide settings and users. An older member applies them only after its upgrade.
+func (m *Membership) KnowSettings() bool { return noneLacks(m, (*peer.Links).LacksSettings) }
+
 func noneLacks(m *Membership, lacks func(*peer.Links, object.NodeID) bool) bool {
 	view, links := m.View(), m.Links()
 	if view == nil || links == nil {

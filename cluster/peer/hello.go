@@ -38,8 +38,9 @@ const (
 	ablePages     abilities = 2048  // strings that are stored as pages
 	ableRegisters abilities = 4096  // transactions: the messages of registers, and wire.Guard
 	ableSpans     abilities = 8192  // transactions over several slots: wire.Step and wire.Span
+	ableSettings  abilities = 16384 // applies the settings and users of the catalog
 	ableStatus    abilities = 32768 // rollback.Status in the greetings and in frames of its own
-	ableAll                 = ableRequired | ableReceipts | ablePages | ableRegisters | ableSpans | ableStatus
+	ableAll                 = ableRequired | ableReceipts | ablePages | ableRegisters | ableSpans | ableSettings | ableStatus
 	// ableCurrent are the abilities that wire.ForOlderPeer does without.
 	ableCurrent = ableReceipts | ableRegisters
 )

@@ -37,6 +37,12 @@ func (l *Links) LacksSpans(id object.NodeID) bool {
 	return able != 0 && able&(ableCurrent|ableSpans) != ableCurrent|ableSpans
 }
 
+// LacksSettings reports whether a peer is known to ignore ring-wide settings and users.
+func (l *Links) LacksSettings(id object.NodeID) bool {
+	able := l.abilitiesOf(id)
+	return able != 0 && able&ableSettings == 0
+}
+
 // TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.
 func (l *Links) TooOld(id object.NodeID) bool {
 	k := (*l.links.Load())[id]

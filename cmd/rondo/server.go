@@ -57,7 +57,7 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 
 	cfg = node.LimitMemory(l, cfg, p.env, log.Logger)
 	cfg = node.LimitClients(cfg, log.Logger)
-	n, err := node.Start(ctx, cfg, node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version()})
+	n, err := node.Start(ctx, cfg, node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source})
 	if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		log.Info("stopped", "reason", "signal")
 		return nil // while the cluster was forming

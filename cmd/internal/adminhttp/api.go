@@ -27,7 +27,8 @@ type Options struct {
 
 	Advertise, Forward string        // the addresses for clients
 	Replicas           int           // the setting replicas
-	Backup             backup.Taking // the settings of every backup; the API sets Name and Progress
+	Backup             backup.Taking // the settings of every backup; the API sets Name, Rate and Progress
+	BackupRate         func() int64  // the current transfer.rate
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.
 	Membership func() *member.Membership // returns nil until the node has links

@@ -82,6 +82,7 @@ func (api *API) beginBackup(name string, paused *pausedBackup) error {
 func (api *API) makeBackup(name string, paused *pausedBackup) {
 	b := api.backups
 	t := api.node.Backup
+	t.Rate = api.node.BackupRate()
 	t.Name, t.Settle = name, api.settleTransactions
 	if paused != nil {
 		t.Settle, t.Confirm = paused.beforeCopy, paused.afterCopy

@@ -20,7 +20,7 @@ import (
 
 const (
 	manifestName    = "BACKUP.json"
-	manifestVersion = 2 // 2: the rows are of store format 4
+	manifestVersion = 3 // 2: the rows are of store format 4. 3: of store format 8
 	rowsName        = "rows"
 )
 

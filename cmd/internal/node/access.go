@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/prefix"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
@@ -76,32 +73,6 @@ func keyspacesOf(cfg conf.Config) ([]server.KeyspaceRule, error) {
 		all = append(all, server.KeyspaceRule{Prefix: in.Prefix, Levels: levels, Conflict: in.Conflict})
 	}
 	return all, nil
-}
-
-// lifetimesOf returns how long keys live by the keyspace rules that are for a cache; nil when none is.
-func lifetimesOf(rules []conf.KeyspaceRule) func(name []byte) time.Duration {
-	return byPrefix(rules, (*conf.KeyspaceRule).Lifetime)
-}
-
-// siblingsOf returns which keys keep siblings; nil when none do.
-func siblingsOf(rules []conf.KeyspaceRule) func(name []byte) bool {
-	return byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Conflict == conf.ConflictSiblings })
-}
-
-// linearOnlyOf returns which keys may be written only at LINEAR; nil if there are none.
-func linearOnlyOf(rules []conf.KeyspaceRule) func(name []byte) bool {
-	return byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Write == conf.LevelLinear })
-}
-
-// byPrefix returns a function that finds the value of the rule with the longest prefix of a key, or zero. It returns nil if the values of
-// all rules are zero.
-func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) func(name []byte) T {
-	table := prefix.NewTable(rules, func(r conf.KeyspaceRule) (string, T) { return r.Prefix, valueOf(&r) })
-	var zero T
-	if !slices.ContainsFunc(table, func(r prefix.Rule[T]) bool { return r.Value != zero }) {
-		return nil
-	}
-	return table.Find
 }
 
 // levelsOf parses two levels; an empty text means none.

@@ -70,11 +70,17 @@ func TestRulesOfUsers(t *testing.T) {
 	}
 }
 
+func rulesOf(rules []conf.KeyspaceRule) *keyRules {
+	k := new(keyRules)
+	k.set(rules)
+	return k
+}
+
 func TestLifetimes(t *testing.T) {
-	if lifetimesOf([]conf.KeyspaceRule{{Prefix: "a", Read: "ONE"}}) != nil {
+	if !rulesOf([]conf.KeyspaceRule{{Prefix: "a", Read: "ONE"}}).noCache() {
 		t.Error("there is a cache without a rule for one")
 	}
-	of := lifetimesOf([]conf.KeyspaceRule{{Prefix: "page:", Cache: "1h"}, {Prefix: "page:keep:", Read: "ONE"}, {Prefix: "page:short:", Cache: "5s"}})
+	of := rulesOf([]conf.KeyspaceRule{{Prefix: "page:", Cache: "1h"}, {Prefix: "page:keep:", Read: "ONE"}, {Prefix: "page:short:", Cache: "5s"}}).lifetime
 	for name, want := range map[string]time.Duration{"page:1": time.Hour, "page:keep:1": 0, "page:short:1": 5 * time.Second, "pag": 0, "": 0} {
 		if got := of([]byte(name)); got != want {
 			t.Errorf("%q lives for %v, want %v", name, got, want)
@@ -84,13 +90,13 @@ func TestLifetimes(t *testing.T) {
 
 func TestLongestPrefixDecidesOnSiblings(t *testing.T) {
 	rules := []conf.KeyspaceRule{{Prefix: "cart:", Conflict: conf.ConflictSiblings}, {Prefix: "cart:n:", Conflict: conf.ConflictLWW}, {Prefix: "cart:r:", Read: "ONE"}}
-	keeps := siblingsOf(rules)
+	keeps := rulesOf(rules).keepsSiblings
 	for key, want := range map[string]bool{"cart:": true, "cart:1": true, "cart": false, "cart:n:1": false, "cart:r:1": false} {
 		if keeps([]byte(key)) != want {
 			t.Errorf("%s keeps siblings: %t", key, !want)
 		}
 	}
-	if siblingsOf(rules[1:]) != nil {
+	if rulesOf(rules[1:]).now.Load().siblings != nil {
 		t.Error("keys are looked up although no rule keeps siblings")
 	}
 }

@@ -1,20 +1,6 @@
 package node
 
-import (
-	"log/slog"
-
-	"github.com/rondokv/rondo/cluster/conflict"
-	"github.com/rondokv/rondo/conf"
-)
-
-// conflictMonitor returns a monitor that counts conflicts for each keyspace rule.
-func conflictMonitor(rules []conf.KeyspaceRule, log *slog.Logger) *conflict.Monitor {
-	prefixes := make([]string, len(rules))
-	for i := range rules {
-		prefixes[i] = rules[i].Prefix
-	}
-	return conflict.NewMonitor(prefixes, log)
-}
+import "github.com/rondokv/rondo/cluster/conflict"
 
 // conflictFigures returns the conflicts of each keyspace.
 func conflictFigures(m *conflict.Monitor) (all []figure) {

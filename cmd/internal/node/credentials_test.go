@@ -105,7 +105,7 @@ func TestConfigSetOfCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newSettings(cfg, new(slog.LevelVar))
+	s := standalone(cfg)
 	s.clientCerts = c
 	for _, changes := range [][]server.ConfigItem{
 		{{Name: "tls.cert", Value: newCert}},
@@ -113,20 +113,20 @@ func TestConfigSetOfCertificates(t *testing.T) {
 		{{Name: "tls.cert", Value: ""}, {Name: "tls.key", Value: ""}},
 	} {
 		var e *server.ConfigError
-		if _, err := s.Set(changes); !errors.As(err, &e) || item(t, s, "tls.cert") != cert || !holds(t, c.config(time.Now()), cert) {
+		if err := s.Set(changes); !errors.As(err, &e) || item(t, s, "tls.cert") != cert || !holds(t, c.config(time.Now()), cert) {
 			t.Errorf("%v: %v, in use %s", changes, err, item(t, s, "tls.cert"))
 		}
 	}
-	if _, err := s.Set([]server.ConfigItem{{Name: "tls-cert-file", Value: newCert}, {Name: "tls-key-file", Value: newKey}}); err != nil || !holds(t, c.config(time.Now()), newCert) {
+	if err := s.Set([]server.ConfigItem{{Name: "tls-cert-file", Value: newCert}, {Name: "tls-key-file", Value: newKey}}); err != nil || !holds(t, c.config(time.Now()), newCert) {
 		t.Errorf("the new files are not in use: %v", err)
 	}
 	// Other settings can be changed during a renewal.
 	testcert.Replace(t, cert, newCert)
-	if _, err := s.Set([]server.ConfigItem{{Name: "maxclients", Value: "50"}}); err != nil {
+	if err := s.Set([]server.ConfigItem{{Name: "maxclients", Value: "50"}}); err != nil {
 		t.Error(err)
 	}
-	off := newSettings(conf.Default(), new(slog.LevelVar))
-	if _, err := off.Set([]server.ConfigItem{{Name: "tls.cert", Value: cert}, {Name: "tls.key", Value: key}}); err == nil {
+	off := standalone(conf.Default())
+	if err := off.Set([]server.ConfigItem{{Name: "tls.cert", Value: cert}, {Name: "tls.key", Value: key}}); err == nil {
 		t.Error("a node whose ports take no TLS says that it has a certificate")
 	}
 }

@@ -106,6 +106,9 @@ func (n *Node) progressReporter(cfg conf.Config, responder *startupResponder) me
 
 // startJoining waits until the ring has admitted the node, and starts its core.
 func (n *Node) startJoining(ctx context.Context, cfg conf.Config, ln listeners) (err error) {
+	if err := n.saveNow(catalogMissingState, []byte(missingNew)); err != nil {
+		return err
+	}
 	if n.members, err = newMembership(cfg, n); err != nil {
 		return err
 	}

@@ -45,6 +45,8 @@ type Options struct {
 	LogLevel *slog.LevelVar // the level of Log, for CONFIG SET
 	Out      io.Writer      // receives the progress of the start, for a person at a terminal
 	Version  string
+	// Source says where the value of a setting came from, as conf.Loaded.Source does.
+	Source func(setting string) string
 }
 
 // Node is a running node.
@@ -57,15 +59,13 @@ type Node struct {
 
 	version  string
 	out      io.Writer
-	logLevel *slog.LevelVar
 	log      *slog.Logger
 	store    *engine.Store
 	core     *cluster.Node
 	server   *server.Server
 	settings *settings
-	live     atomic.Pointer[settings] // settings, for goroutines that start before it is set
-	state    *member.State            // nil: the node is alone, and no node can join it
-	members  *membership              // nil: the same, or there is no ring yet
+	state    *member.State // nil: the node is alone, and no node can join it
+	members  *membership   // nil: the same, or there is no ring yet
 	// connected is members once it has links. The admin pages use it, which are served before the node is complete.
 	connected atomic.Pointer[member.Membership]
 	scripts   *script.Engine // runs the scripts of all clients
@@ -86,7 +86,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		return nil, err
 	}
 	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
-	n := &Node{log: o.Log, logLevel: o.LogLevel, out: o.Out, version: o.Version, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
+	n := &Node{log: o.Log, out: o.Out, version: o.Version, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
 	defer func() {
 		if err != nil {
 			ln.Close()
@@ -97,7 +97,10 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		return nil, err
 	}
 	logRecovery(n.log, n.store.Recovery())
-	n.catalog = n.openCatalog()
+	if n.catalog, err = n.openCatalog(); err != nil {
+		return nil, err
+	}
+	n.settings = newSettings(cfg, settingsOptions{log: n.log, level: o.LogLevel, records: n.catalog, ring: n, source: o.Source})
 	n.scripts = n.newScripts(cfg)
 	n.meter = usage.New(n.store, cfg.Dir)
 	if n.state, err = openState(cfg, n); err != nil {
@@ -113,7 +116,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if ln, err = n.joinRing(ctx, cfg, ln); err != nil {
 		return nil, err
 	}
-	n.catalog.Refresh() // the first client must not see what was replaced while the node was down
+	if err = n.awaitCatalog(ctx, cfg, ln); err != nil {
+		return nil, err
+	}
 	n.meter.Start(n.core)
 	if n.server, err = newServer(cfg, ln, n); err != nil {
 		return nil, err
@@ -149,11 +154,12 @@ func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
 	return adminhttp.New(adminhttp.Options{
 		Log: n.log, Store: n.store, State: n.state, Meter: n.meter,
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas,
-		Backup:     backup.Taking{Program: n.version, Dir: cfg.Dir, Rate: cfg.TransferRate},
+		Backup:     backup.Taking{Program: n.version, Dir: cfg.Dir},
+		BackupRate: func() int64 { return n.settings.current().TransferRate },
 		Membership: n.connected.Load,
 		Topology:   func() *topology.Topology { return n.members.Topology() },
 		Core:       func() *cluster.Node { return n.core },
-		Password:   n.password,
+		Password:   func() string { return n.settings.current().RequirePass },
 	})
 }
 
@@ -227,7 +233,8 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	if err != nil {
 		n.log.Warn("the clock may be ahead for a while", "reason", err)
 	}
-	n.conflicts = conflictMonitor(cfg.KeyspaceRules(), n.log)
+	n.conflicts = conflict.NewMonitor(nil, n.log)
+	rules := n.followKeyspaces()
 	o := cluster.Options{
 		Store: n.store, Logger: n.log, Conflicts: n.conflicts,
 		ID: id, Inc: inc, Secret: secret,
@@ -239,10 +246,11 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Timeout:           cfg.OperationTimeout,
 		HintWindow:        cfg.HintsWindow,
 		HintBytes:         cfg.HintsMaxBytes,
-		RepairInterval:    cfg.RepairInterval,
-		Lifetime:          lifetimesOf(cfg.KeyspaceRules()),
-		KeepsSiblings:     siblingsOf(cfg.KeyspaceRules()),
-		LinearOnly:        linearOnlyOf(cfg.KeyspaceRules()),
+		RepairInterval:    n.settings.current().RepairInterval,
+		Lifetime:          rules.lifetime,
+		NoCache:           rules.noCache,
+		KeepsSiblings:     rules.keepsSiblings,
+		LinearOnly:        rules.linearOnly,
 		CacheGrace:        cfg.CacheGrace,
 		ScrubInterval:     cfg.ScrubInterval,
 		ScrubRate:         cfg.ScrubRate,
@@ -262,7 +270,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 			},
 			Events:    &n.events,
 			Full:      func() bool { c := core.Load(); return c != nil && c.Evictor().Full() },
-			Encodings: func() command.Encodings { return n.encodings(&cfg) },
+			Encodings: func() command.Encodings { return encodingsOf(n.settings.current()) },
 			IdleTimes: func(key []byte, now object.HLC) (int64, bool) {
 				if c := core.Load(); c != nil {
 					return c.Evictor().IdleTime(key, now)
@@ -275,7 +283,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
 		o.Catalog, o.SyncOld = n.catalog, n.syncOld
 		o.DC = n.state.Document().Holds(id).DC
-		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), cfg.TransferRate
+		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), n.settings.current().TransferRate
 	}
 	made, err := cluster.NewNode(o)
 	if err != nil {
@@ -286,6 +294,10 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		return nil, err
 	}
 	core.Store(made)
+	n.settings.watch(func(cfg *conf.Config) {
+		made.Mover().SetRate(cfg.TransferRate)
+		made.Repairer().SetPace(cfg.RepairInterval, cfg.TransferRate)
+	})
 	return made, nil
 }
 

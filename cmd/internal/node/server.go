@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -51,15 +52,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("setting advertise: %w", err)
 	}
-	levels, err := defaultLevels(cfg)
-	if err != nil {
-		return nil, err
-	}
 	users, err := usersOf(cfg)
-	if err != nil {
-		return nil, err
-	}
-	rules, err := keyspacesOf(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -67,9 +60,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.settings = newSettings(cfg, n.logLevel)
 	n.settings.clientCerts = clientCerts
-	n.live.Store(n.settings)
 	id, _ := n.core.Identity()
 	_, bound, err := splitHostPort(n.clients)
 	if err != nil {
@@ -83,8 +74,8 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		Topology:     topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:          secure,
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
-		Levels:       levels, Users: users, Keyspaces: rules,
-		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
+		Users:        users,
+		Version:      n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {
 			return append(startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics()))...)
@@ -99,7 +90,20 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }
 		o.ReplicationInfo = n.members.replicationInfo
 	}
-	return server.New(o)
+	srv, err := server.New(o)
+	if err != nil {
+		return nil, err
+	}
+	n.settings.watch(func(cfg *conf.Config) {
+		levels, badLevels := defaultLevels(*cfg)
+		rules, badRules := keyspacesOf(*cfg)
+		if err := errors.Join(badLevels, badRules); err != nil { // package conf accepts only levels that parse
+			n.log.Error("the consistency levels are not applied", "reason", err)
+			return
+		}
+		srv.SetLevels(levels, rules)
+	})
+	return srv, nil
 }
 
 func logSyncer(store *engine.Store, cfg conf.Config) *server.LogSyncer {

@@ -1,14 +1,13 @@
 package node
 
 import (
-	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
@@ -16,29 +15,146 @@ import (
 	"github.com/rondokv/rondo/server/script"
 )
 
-// settings is the table behind CONFIG GET, SET and REWRITE.
+// settings is the table behind CONFIG. The values in force are the node's own, overridden by the ring's records in the catalog.
 type settings struct {
-	level       *slog.LevelVar
+	settingsOptions
 	clientCerts *credentials // for client connections; nil: TLS is off
 
-	mu      sync.Mutex
-	cfg     conf.Config
-	changed []string            // settings that CONFIG SET has changed
-	items   []server.ConfigItem // of cfg, kept because each INFO asks for them; nil: not made yet
+	inForce atomic.Pointer[conf.Config] // replaced as a whole, never changed
+
+	changing sync.Mutex // held during a CONFIG SET of the node's own values
+
+	mu       sync.Mutex // the catalog takes it, so it is never held during a change of the catalog
+	ownCfg   conf.Config
+	changed  []string            // own values that CONFIG SET has changed
+	seen     *catalog.Snapshot   // the records that are in force
+	fromRing []string            // the settings that have the ring's value
+	items    []server.ConfigItem // kept because each INFO asks for them; nil: not made yet
+	watchers []func(*conf.Config)
 }
 
-func newSettings(cfg conf.Config, level *slog.LevelVar) *settings {
-	return &settings{cfg: cfg, level: level}
+type settingsOptions struct {
+	log     *slog.Logger
+	level   *slog.LevelVar
+	records *catalog.Catalog
+	ring    ringView
+	source  func(name string) string // as conf.Loaded.Source
+}
+
+// ringView says whether a change can reach all nodes. Its methods do not wait.
+type ringView interface {
+	// hasOlderMembers reports whether a member is known to ignore ring-wide settings and users.
+	hasOlderMembers() bool
+	// reachesAll reports whether all members are reachable.
+	reachesAll() bool
+}
+
+func newSettings(cfg conf.Config, o settingsOptions) *settings {
+	s := &settings{settingsOptions: o, ownCfg: cfg}
+	o.records.Watch(func(seen *catalog.Snapshot) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.seen = seen
+		s.applyLocked()
+	})
+	return s
 }
 
 var _ server.ConfigTable = (*settings)(nil)
+
+// current returns the values in force. It never waits.
+func (s *settings) current() *conf.Config { return s.inForce.Load() }
+
+// own returns the values that the node would have without the ring's.
+func (s *settings) own() conf.Config {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ownCfg
+}
+
+func (s *settings) replaceOwn(next conf.Config, changes []assignment) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ownCfg = next
+	for _, c := range changes {
+		if !slices.Contains(s.changed, c.row.Name) {
+			s.changed = append(s.changed, c.row.Name)
+		}
+	}
+	s.applyLocked()
+}
+
+// applyLocked puts the ring's values over the node's own, and notifies the watchers of a change.
+func (s *settings) applyLocked() {
+	next, before := s.ownCfg, s.current()
+	s.fromRing, s.items = nil, nil
+	for name, value := range s.seen.All(catalog.Settings) {
+		row, known := conf.Lookup(name)
+		switch {
+		case next.KeepsLocal(name):
+		case !known || !row.Ring || row.Set(&next, value) != nil:
+			s.log.Warn("a ring-wide setting is ignored, because this version cannot read it", "setting", name)
+		default:
+			s.fromRing = append(s.fromRing, name)
+			if own := row.Get(s.ownCfg); value != own && (before == nil || value != row.Get(*before)) {
+				s.log.Info("the ring overrides a setting of this node", "setting", name, "ring", value, "own", own, "source", s.source(name))
+			}
+		}
+	}
+	if before != nil && next == *before {
+		return
+	}
+	s.inForce.Store(&next)
+	s.level.Set(next.LogLevel)
+	for _, apply := range s.watchers {
+		apply(&next)
+	}
+}
+
+// watch calls apply with the values in force, now and after each change. Calls do not overlap. apply must not wait.
+func (s *settings) watch(apply func(*conf.Config)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.watchers = append(s.watchers, apply)
+	apply(s.current())
+}
+
+// Watch implements server.ConfigTable.
+func (s *settings) Watch(apply func(server.Settings)) {
+	s.watch(func(cfg *conf.Config) { apply(serverSettings(*cfg)) })
+}
+
+// restrictsAccess reports whether the node has a password or users.
+func (s *settings) restrictsAccess() bool {
+	cfg := s.current()
+	return cfg.RequirePass != "" || cfg.Users != ""
+}
+
+// Sources implements server.ConfigTable.
+func (s *settings) Sources() (all []server.ConfigItem) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, row := range conf.Settings() {
+		source := s.source(row.Name)
+		if slices.Contains(s.fromRing, row.Name) {
+			source = "ring"
+		} else if slices.Contains(s.changed, row.Name) {
+			source = "node"
+		}
+		all = append(all, server.ConfigItem{Name: row.Name, Value: source})
+		if row.Redis != "" && row.Redis != row.Name {
+			all = append(all, server.ConfigItem{Name: row.Redis, Value: source})
+		}
+	}
+	return all
+}
 
 // Items implements server.ConfigTable. A setting that has another name in Redis is listed under both names.
 func (s *settings) Items() []server.ConfigItem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.items == nil {
-		s.items = configItems(s.cfg)
+		s.items = configItems(*s.current())
 	}
 	return slices.Clone(s.items)
 }
@@ -58,74 +174,11 @@ func configItems(cfg conf.Config) (items []server.ConfigItem) {
 	return items
 }
 
-// Set implements server.ConfigTable.
-func (s *settings) Set(changes []server.ConfigItem) (server.Settings, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	next, names, secure := s.cfg, s.changed, false
-	for _, c := range changes {
-		row, ok := conf.Lookup(c.Name)
-		switch {
-		case !ok:
-			return server.Settings{}, &server.ConfigError{Name: c.Name, Unknown: true, Reason: "there is no such setting"}
-		case !row.Runtime && row.Redis != "" && row.RedisText(s.cfg) == c.Value:
-			continue // the value is the same
-		case !row.Runtime:
-			return server.Settings{}, &server.ConfigError{Name: c.Name, Immutable: true, Reason: "it can only be set at start"}
-		}
-		if err := row.Set(&next, c.Value); err != nil {
-			return server.Settings{}, configError(c.Name, err)
-		}
-		secure = secure || strings.HasPrefix(row.Name, "tls.")
-		if !slices.Contains(names, row.Name) {
-			names = append(slices.Clip(names), row.Name)
-		}
-	}
-	if err := next.Validate(); err != nil {
-		return server.Settings{}, configError(changes[0].Name, err)
-	}
-	if most := mostClients(); next.MaxClients > most && next.MaxClients != s.cfg.MaxClients {
-		return server.Settings{}, &server.ConfigError{Name: "maxclients",
-			Reason: fmt.Sprintf("the limit on open files is too low for that many clients: raise it (ulimit -n) and restart the node, or try with %d", most)}
-	}
-	if secure {
-		if err := s.setTLS(next); err != nil {
-			return server.Settings{}, &server.ConfigError{Name: changes[0].Name, Reason: err.Error()}
-		}
-	}
-	s.cfg, s.changed, s.items = next, names, nil
-	s.level.Set(next.LogLevel)
-	return serverSettings(next), nil
-}
-
-// setTLS switches client connections to the certificates of next. As in Redis, certificate and key change with one CONFIG SET.
-func (s *settings) setTLS(next conf.Config) error {
-	if (s.clientCerts == nil) != (next.TLSCert == "") {
-		return errors.New("TLS is turned on and off at start only")
-	}
-	if s.clientCerts == nil {
-		return nil
-	}
-	return s.clientCerts.use(clientFiles(next))
-}
-
-// configError says in one line which value was expected. name is the setting to report if err does not name one.
-func configError(name string, err error) error {
-	var e *conf.Error
-	if !errors.As(err, &e) {
-		return &server.ConfigError{Name: name, Reason: err.Error()}
-	}
-	if row, ok := conf.Lookup(name); !ok || row.Name != e.Setting {
-		name = e.Setting
-	}
-	return &server.ConfigError{Name: name, Reason: "expected " + e.Expected}
-}
-
-// Rewrite implements server.ConfigTable.
+// Rewrite implements server.ConfigTable. It leaves out the ring's values: they are durable already, and CONFIG UNSET returns to the file's.
 func (s *settings) Rewrite() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return conf.Rewrite(s.cfg, s.changed)
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	return conf.Rewrite(s.own(), s.changed) // only a holder of changing writes changed
 }
 
 // serverSettings returns the settings of package server.
@@ -159,31 +212,10 @@ func serverSettings(c conf.Config) server.Settings {
 	}
 }
 
-// password returns the present password for clients.
-func (n *Node) password() string {
-	if n.settings == nil {
-		return ""
-	}
-	n.settings.mu.Lock()
-	defer n.settings.mu.Unlock()
-	return n.settings.cfg.RequirePass
-}
-
 func encodingsOf(e *conf.Config) command.Encodings {
 	return command.Encodings{
 		Hash:          command.PackLimit{Entries: e.HashEntries, Bytes: e.HashValue},
 		SortedSet:     command.PackLimit{Entries: e.ZSetEntries, Bytes: e.ZSetValue},
 		IntSetEntries: e.IntSetEntries,
 	}
-}
-
-// encodings returns the present limits, for the commands that other nodes forward.
-func (n *Node) encodings(atStart *conf.Config) command.Encodings {
-	s := n.live.Load()
-	if s == nil {
-		return encodingsOf(atStart)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return encodingsOf(&s.cfg)
 }

@@ -5,13 +5,36 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 )
+
+// members is a ringView.
+type members struct{ older, down bool }
+
+func (m *members) hasOlderMembers() bool { return m.older }
+func (m *members) reachesAll() bool      { return !m.down }
+
+func withCatalog(cfg conf.Config, records *catalog.Catalog) *settings {
+	return newSettings(cfg, settingsOptions{
+		log: slog.New(slog.DiscardHandler), level: new(slog.LevelVar), records: records, ring: new(members), source: conf.Loaded{}.Source,
+	})
+}
+
+func standalone(cfg conf.Config) *settings { return withCatalog(cfg, catalog.New(catalog.Options{})) }
+
+// set is CONFIG SET, and returns what the server gets.
+func set(s *settings, changes []server.ConfigItem) (got server.Settings, err error) {
+	s.Watch(func(now server.Settings) { got = now })
+	err = s.Set(changes)
+	return got, err
+}
 
 func item(t *testing.T, s *settings, name string) string {
 	t.Helper()
@@ -25,14 +48,13 @@ func item(t *testing.T, s *settings, name string) string {
 }
 
 func TestConfigSet(t *testing.T) {
-	level := new(slog.LevelVar)
-	s := newSettings(conf.Default(), level)
-	got, err := s.Set([]server.ConfigItem{{Name: "timeout", Value: "5m"}, {Name: "MaxClients", Value: "7"}, {Name: "log.level", Value: "debug"}})
+	s := standalone(conf.Default())
+	got, err := set(s, []server.ConfigItem{{Name: "timeout", Value: "5m"}, {Name: "MaxClients", Value: "7"}, {Name: "log.level", Value: "debug"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.IdleTimeout != 5*time.Minute || got.MaxClients != 7 || level.Level() != slog.LevelDebug {
-		t.Errorf("got %+v, level %v", got, level.Level())
+	if got.IdleTimeout != 5*time.Minute || got.MaxClients != 7 || s.level.Level() != slog.LevelDebug {
+		t.Errorf("got %+v, level %v", got, s.level.Level())
 	}
 	for name, want := range map[string]string{"timeout": "300", "maxclients": "7", "proto-max-bulk-len": "67108864", "appendfsync": "everysec", "durability": "everysec"} {
 		if got := item(t, s, name); got != want {
@@ -53,8 +75,8 @@ func TestConfigSetIsAllOrNothing(t *testing.T) {
 		{server.ConfigItem{Name: "appendfsync", Value: "no"}, "appendfsync", false, true, "only be set at start"},
 		{server.ConfigItem{Name: "client-query-buffer-limit", Value: "1mb"}, "client-query-buffer-limit", false, false, "at least proto-max-bulk-len"},
 	} {
-		s := newSettings(conf.Default(), new(slog.LevelVar))
-		_, err := s.Set([]server.ConfigItem{{Name: "timeout", Value: "9"}, tc.bad})
+		s := standalone(conf.Default())
+		err := s.Set([]server.ConfigItem{{Name: "timeout", Value: "9"}, tc.bad})
 		var e *server.ConfigError
 		if !errors.As(err, &e) || e.Name != tc.name || e.Unknown != tc.unknown || e.Immutable != tc.immutable || !strings.Contains(e.Reason, tc.reason) {
 			t.Errorf("%v: %#v", tc.bad, err)
@@ -72,8 +94,10 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if !row.Runtime || strings.HasPrefix(row.Name, "tls.") { // see TestConfigSetOfCertificates
 			continue
 		}
-		level := new(slog.LevelVar)
-		s := newSettings(conf.Default(), level)
+		if slices.Contains([]string{"keyspaces", "consistency.read", "consistency.write", "transfer.rate", "repair.interval"}, row.Name) {
+			continue // they are no part of server.Settings; package blackbox/ringwide shows their effect
+		}
+		s := standalone(conf.Default())
 		value := values[row.Kind]
 		if row.Kind == conf.KindBool && row.Get(conf.Default()) == value {
 			value = "yes"
@@ -83,19 +107,19 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 				value = v
 			}
 		}
-		got, err := s.Set([]server.ConfigItem{{Name: row.Name, Value: value}})
+		got, err := set(s, []server.ConfigItem{{Name: row.Name, Value: value}})
 		if err != nil {
 			t.Errorf("%s: %v", row.Name, err)
 			continue
 		}
-		if same := got == serverSettings(conf.Default()) && level.Level() == slog.LevelInfo; same != row.Inert {
+		if same := got == serverSettings(conf.Default()) && s.level.Level() == slog.LevelInfo; same != row.Inert {
 			t.Errorf("%s = %s changes nothing: %v", row.Name, value, same)
 		}
 	}
 }
 
 func TestConfigRewrite(t *testing.T) {
-	s := newSettings(conf.Default(), new(slog.LevelVar))
+	s := standalone(conf.Default())
 	if err := s.Rewrite(); !errors.Is(err, conf.ErrNoFile) {
 		t.Errorf("without a file: %v", err)
 	}
@@ -107,8 +131,8 @@ func TestConfigRewrite(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = newSettings(cfg.Config, new(slog.LevelVar))
-	if _, err := s.Set([]server.ConfigItem{{Name: "timeout", Value: "60"}}); err != nil {
+	s = standalone(cfg.Config)
+	if err := s.Set([]server.ConfigItem{{Name: "timeout", Value: "60"}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Rewrite(); err != nil {
@@ -117,5 +141,70 @@ func TestConfigRewrite(t *testing.T) {
 	again, err := conf.Load(nil, file, nil)
 	if err != nil || again.IdleTimeout != time.Minute || again.Listen != ":7001" {
 		t.Errorf("reads back as %+v, %v", again, err)
+	}
+}
+
+func pairs(words ...string) (items []server.ConfigItem) {
+	for pair := range slices.Chunk(words, 2) {
+		items = append(items, server.ConfigItem{Name: pair[0], Value: pair[1]})
+	}
+	return items
+}
+
+// Two tables on one catalog stand for two nodes.
+func TestRingValuesOverrideOwnValues(t *testing.T) {
+	var diskErr error
+	records := catalog.New(catalog.Options{Save: func([]byte) error { return diskErr }})
+	small := conf.Default()
+	small.MaxMemory, small.MaxMemorySamples, small.LocalSettings = 100, 9, "maxmemory"
+	a, b := withCatalog(conf.Default(), records), withCatalog(small, records)
+	want := func(s *settings, name, value, source string) {
+		t.Helper()
+		if got := item(t, s, name); got != value || !slices.Contains(s.Sources(), server.ConfigItem{Name: name, Value: source}) {
+			t.Errorf("%s = %s; want %s from %s", name, got, value, source)
+		}
+	}
+	if err := a.Set(pairs("maxmemory", "500", "maxmemory-samples", "5", "timeout", "7")); err != nil {
+		t.Fatal(err)
+	}
+	want(a, "maxmemory", "500", "ring")
+	want(a, "timeout", "7", "node")
+	want(b, "maxmemory", "100", "default")
+	want(b, "maxmemory-samples", "5", "ring") // although that was the value of a already
+	want(b, "timeout", "0", "default")
+
+	if err := errors.Join(b.Set(pairs("maxmemory", "200")), a.Unset([]string{"maxmemory-samples"})); err != nil {
+		t.Fatal(err)
+	}
+	want(a, "maxmemory", "500", "ring")
+	want(b, "maxmemory", "200", "node")
+	want(b, "maxmemory-samples", "9", "default")
+
+	if a.Set(pairs("maxmemory", "1", "client-query-buffer-limit", "1mb")) == nil || a.Unset([]string{"maxmemory", "timeout"}) == nil {
+		t.Error("a wrong command was accepted")
+	}
+	diskErr = errors.New("no space")
+	if err := a.Set(pairs("timeout", "8", "maxmemory", "2")); !errors.Is(err, diskErr) {
+		t.Errorf("with a full disk: %v", err)
+	}
+	want(a, "maxmemory", "500", "ring")
+	want(a, "timeout", "7", "node")
+}
+
+func TestUnsafeKeyspaceChangesAreRefused(t *testing.T) {
+	s := standalone(conf.Default())
+	const levels, siblings = "[{prefix: a, level: ONE}]", "[{prefix: a, conflict: siblings}]"
+	for _, step := range []struct {
+		ring     members
+		list     string
+		accepted bool
+	}{{members{older: true}, levels, false}, {members{down: true}, levels, true}, {members{down: true}, siblings, false}, {members{}, siblings, true}, {members{}, levels, false}} {
+		s.ring = &step.ring
+		if err := s.Set(pairs("keyspaces", step.list)); (err == nil) != step.accepted {
+			t.Errorf("%+v: %v", step, err)
+		}
+	}
+	if s.Unset([]string{"keyspaces"}) == nil {
+		t.Error("CONFIG UNSET has dropped conflict: siblings")
 	}
 }

@@ -1,0 +1,182 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/server"
+)
+
+// assignment is one setting of a CONFIG SET.
+type assignment struct {
+	server.ConfigItem // as the client has written it
+	row               conf.Setting
+}
+
+// Set implements server.ConfigTable.
+func (s *settings) Set(changes []server.ConfigItem) error {
+	ofNode, ofRing, err := s.divide(changes)
+	switch {
+	case err != nil:
+		return err
+	case len(ofNode) == 0:
+		return s.setInRing(ofRing)
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	before := s.own()
+	next, err := assign(before, ofNode)
+	if err != nil {
+		return err
+	}
+	secure := slices.ContainsFunc(ofNode, func(a assignment) bool { return strings.HasPrefix(a.row.Name, "tls.") })
+	if secure {
+		if err := s.setTLS(next); err != nil {
+			return &server.ConfigError{Name: ofNode[0].Name, Reason: err.Error()}
+		}
+	}
+	// A change that some nodes have stored will spread, so the node's own part goes with it.
+	var short *catalog.QuorumError
+	if err = s.setInRing(ofRing); err == nil || errors.As(err, &short) && short.Stored {
+		s.replaceOwn(next, ofNode)
+	} else if secure {
+		err = errors.Join(err, s.setTLS(before))
+	}
+	return err
+}
+
+// divide checks each change by itself, and sorts it by where its value is kept.
+func (s *settings) divide(changes []server.ConfigItem) (ofNode, ofRing []assignment, err error) {
+	now := *s.current()
+	for _, c := range changes {
+		row, ok := conf.Lookup(c.Name)
+		switch {
+		case !ok:
+			return nil, nil, &server.ConfigError{Name: c.Name, Unknown: true, Reason: "there is no such setting"}
+		case !row.Runtime && row.Redis != "" && row.RedisText(now) == c.Value:
+			continue // the value is the same
+		case !row.Runtime:
+			return nil, nil, &server.ConfigError{Name: c.Name, Immutable: true, Reason: "it can only be set at start"}
+		}
+		if err := row.Set(&now, c.Value); err != nil {
+			return nil, nil, configError(c.Name, err)
+		}
+		if row.Ring && !now.KeepsLocal(row.Name) {
+			ofRing = append(ofRing, assignment{server.ConfigItem{Name: c.Name, Value: row.Get(now)}, row})
+		} else {
+			ofNode = append(ofNode, assignment{c, row})
+		}
+	}
+	return ofNode, ofRing, nil
+}
+
+// assign returns a node's own settings with changes, and checks that they go together.
+func assign(before conf.Config, changes []assignment) (conf.Config, error) {
+	next := before
+	for _, c := range changes {
+		if err := c.row.Set(&next, c.Value); err != nil {
+			return next, configError(c.Name, err)
+		}
+	}
+	if err := next.Validate(); err != nil {
+		return next, configError(changes[0].Name, err)
+	}
+	if most := mostClients(); next.MaxClients > most && next.MaxClients != before.MaxClients {
+		return next, &server.ConfigError{Name: "maxclients",
+			Reason: fmt.Sprintf("the limit on open files is too low for that many clients: raise it (ulimit -n) and restart the node, or try with %d", most)}
+	}
+	return next, nil
+}
+
+// setInRing stores values for all nodes. A value that this node has only from its file is stored too, since other files may differ.
+func (s *settings) setInRing(changes []assignment) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	return s.changeRing(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+		edits := catalog.Edits{}
+		for _, c := range changes {
+			if err := s.checkRingValue(c.row, c.Value); err != nil {
+				return nil, &server.ConfigError{Name: c.Name, Reason: err.Error()}
+			}
+			edits.Put(seen, catalog.Settings, c.row.Name, c.Value)
+		}
+		return edits, nil
+	})
+}
+
+// Unset implements server.ConfigTable.
+func (s *settings) Unset(names []string) error {
+	var rows []conf.Setting
+	for _, name := range names {
+		row, ok := conf.Lookup(name)
+		if !ok || !row.Ring || !row.Runtime {
+			return &server.ConfigError{Name: name, Reason: "expected a live ring-wide setting"}
+		}
+		rows = append(rows, row)
+	}
+	return s.changeRing(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+		edits := catalog.Edits{}
+		for _, row := range rows {
+			if err := s.checkRingValue(row, row.Get(s.own())); err != nil {
+				return nil, &server.ConfigError{Name: row.Name, Reason: err.Error()}
+			}
+			edits.Delete(seen, catalog.Settings, row.Name)
+		}
+		return edits, nil
+	})
+}
+
+// changeRing changes settings or users on all nodes.
+func (s *settings) changeRing(plan func(*catalog.Snapshot) (catalog.Edits, error)) error {
+	err := s.records.ChangeEverywhere(plan)
+	if err == nil && s.ring.hasOlderMembers() {
+		s.log.Warn("a change of ring-wide settings or users does not apply to nodes of an older version until they are upgraded")
+	}
+	return err
+}
+
+// checkRingValue refuses a value that is valid, but that the running ring cannot safely change to.
+func (s *settings) checkRingValue(row conf.Setting, value string) error {
+	now := s.current()
+	if row.Name != "keyspaces" || value == now.Keyspaces {
+		return nil
+	}
+	storage, err := conf.CheckKeyspaceChange(now.KeyspaceRules(), conf.Config{Keyspaces: value}.KeyspaceRules())
+	switch {
+	case err != nil:
+		return err
+	case s.ring.hasOlderMembers():
+		return errors.New("some nodes run an older version and would keep their rules: upgrade them first")
+	case storage && !s.ring.reachesAll():
+		return errors.New("cache and conflict can be added or removed only while all nodes are reachable")
+	}
+	return nil
+}
+
+// setTLS switches client connections to the certificates of next. As in Redis, certificate and key change with one CONFIG SET.
+func (s *settings) setTLS(next conf.Config) error {
+	if (s.clientCerts == nil) != (next.TLSCert == "") {
+		return errors.New("TLS is turned on and off at start only")
+	}
+	if s.clientCerts == nil {
+		return nil
+	}
+	return s.clientCerts.use(clientFiles(next))
+}
+
+// configError says in one line which value was expected. name is the setting to report if err does not name one.
+func configError(name string, err error) error {
+	var e *conf.Error
+	if !errors.As(err, &e) {
+		return &server.ConfigError{Name: name, Reason: err.Error()}
+	}
+	if row, ok := conf.Lookup(name); !ok || row.Name != e.Setting {
+		name = e.Setting
+	}
+	return &server.ConfigError{Name: name, Reason: "expected " + e.Expected}
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/prefix"
+	"github.com/rondokv/rondo/conf"
+)
+
+// keyRules are the keyspace rules as the core asks for them: for each key that it loads or writes, with mutexes held. Call set first.
+type keyRules struct{ now atomic.Pointer[keyRuleTables] }
+
+// keyRuleTables has one table for each question. A table is empty if no rule has that property, so that the usual lookup does nothing.
+type keyRuleTables struct {
+	lifetime             prefix.Table[time.Duration]
+	siblings, linearOnly prefix.Table[bool]
+}
+
+func (k *keyRules) set(rules []conf.KeyspaceRule) {
+	k.now.Store(&keyRuleTables{
+		lifetime:   byPrefix(rules, (*conf.KeyspaceRule).Lifetime),
+		siblings:   byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Conflict == conf.ConflictSiblings }),
+		linearOnly: byPrefix(rules, func(r *conf.KeyspaceRule) bool { return r.Write == conf.LevelLinear }),
+	})
+}
+
+func (k *keyRules) lifetime(name []byte) time.Duration { return k.now.Load().lifetime.Find(name) }
+func (k *keyRules) noCache() bool                      { return len(k.now.Load().lifetime) == 0 }
+func (k *keyRules) keepsSiblings(name []byte) bool     { return k.now.Load().siblings.Find(name) }
+func (k *keyRules) linearOnly(name []byte) bool        { return k.now.Load().linearOnly.Find(name) }
+
+// byPrefix returns a table with a value of each rule; nil if all values are zero.
+func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) prefix.Table[T] {
+	table := prefix.NewTable(rules, func(r conf.KeyspaceRule) (string, T) { return r.Prefix, valueOf(&r) })
+	var zero T
+	if !slices.ContainsFunc(table, func(r prefix.Rule[T]) bool { return r.Value != zero }) {
+		return nil
+	}
+	return table
+}
+
+// followKeyspaces keeps the core's rules and the conflict monitor in line with the settings.
+func (n *Node) followKeyspaces() *keyRules {
+	k := new(keyRules)
+	n.settings.watch(func(cfg *conf.Config) {
+		rules := cfg.KeyspaceRules()
+		k.set(rules)
+		prefixes := make([]string, len(rules))
+		for i := range rules {
+			prefixes[i] = rules[i].Prefix
+		}
+		n.conflicts.SetPrefixes(prefixes)
+	})
+	return k
+}
