@@ -103,6 +103,7 @@ type Config struct {
 	TLSClientCA   string // empty: clients need no certificate
 	TLSRequired   bool   // refuse clients without TLS
 	Users         string // as JSON, passwords as hashes; see UserList
+	RecoverAccess bool   // the default user of this node ignores the ring
 	ProtectedMode bool   // without a password answer only loopback clients
 
 	MaxClients       int

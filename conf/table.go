@@ -147,21 +147,25 @@ func autoSize(lo, hi int64, field func(*Config) *int64) codec {
 func clientSettings() []Setting {
 	return []Setting{
 		{
-			Name: "requirepass", Group: groupClients, Redis: "requirepass", Runtime: true, Secret: true,
+			Name: "requirepass", Group: groupClients, Redis: "requirepass", Runtime: true, Ring: true, Secret: true,
 			Doc:   "Password of the default user. Not set: no AUTH is needed. Prefer the file or the variable: other users of the machine can see flags.",
 			codec: password(512, func(c *Config) *string { return &c.RequirePass }),
 		}, {
-			Name: "users", Group: groupClients, Secret: true,
-			Doc:   "Users beside the default one, each with ACL rules and consistency levels of its own if wanted. Only hashes of passwords are kept. See [users](security.md#users).",
+			Name: "users", Group: groupClients, Ring: true, Secret: true,
+			Doc:   "Users beside the default one, each with ACL rules and consistency levels of its own if wanted. Only hashes of passwords are kept. `ACL SETUSER` and `ACL DELUSER` override an entry on all nodes. See [users](security.md#users).",
 			codec: users(func(c *Config) *string { return &c.Users }),
 		}, {
-			Name: "acl-pubsub-default", Group: groupClients, Redis: "acl-pubsub-default", Runtime: true,
+			Name: "acl-pubsub-default", Group: groupClients, Redis: "acl-pubsub-default", Runtime: true, Ring: true,
 			Doc:   "The channels of a new user, of a new selector and after the rule `reset`: none or all.",
 			codec: enum(func(c *Config) *ChannelDefault { return &c.ACLPubSubDefault }, ResetChannels, AllChannels),
 		}, {
 			Name: "acllog-max-len", Group: groupClients, Redis: "acllog-max-len", Runtime: true,
 			Doc:   "How many entries ACL LOG keeps.",
 			codec: integer(0, 1_000_000, func(c *Config) *int { return &c.ACLLogMaxLen }),
+		}, {
+			Name: "recover-access", Group: groupClients,
+			Doc:   "Let an operator in who has [locked everyone out](security.md#when-everyone-is-locked-out). The default user of this node is then on, may do everything, and has the `requirepass` of this node's configuration. For one start only.",
+			codec: boolean(func(c *Config) *bool { return &c.RecoverAccess }),
 		}, {
 			Name: "tls.cert", Group: groupClients, Redis: "tls-cert-file", Runtime: true,
 			Doc:   "Server certificate in PEM, with its intermediate certificates. It turns TLS on, on the same ports, beside plain connections. Changed files are used by new connections, without a restart; while the certificate and the key do not match, the previous pair is used.",

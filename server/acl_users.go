@@ -1,38 +1,70 @@
 package server
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 )
 
-// Users are kept in memory: those of the settings, and those that ACL SETUSER made, which exist until the node stops.
+// openUsers gives a server its users. The connections of a user end when a command at any node removes it.
+func openUsers(s *Server) {
+	id, _ := s.node.Identity()
+	s.users = acl.NewUsers(acl.Options{
+		Own: s.opt.Users, RequirePass: s.opt.RequirePass, Recover: s.opt.RecoverAccess, Catalog: s.opt.Catalog, Node: uint64(id), Logger: s.log,
+	})
+	s.users.OnChange(func(removed, altered []string) {
+		for _, o := range s.sessions.all() {
+			if slices.Contains(removed, o.login.Name()) && !o.changesUsers.Load() {
+				o.kill()
+			}
+		}
+		for _, name := range altered {
+			endForbidden(s, name)
+		}
+	})
+}
+
+// IsPassword reports whether a text is a password of the default user, even if that user is off.
+func (s *Server) IsPassword(text string) bool { return s.users.Get(acl.DefaultUser).HasPassword(text) }
 
 // aclSetUser changes or adds a user. It applies all modifiers or none.
 func aclSetUser(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	name := string(args[2])
-	if bad := s.srv.users.Set(name, args[3:], s.srv.live.Load().UserDefaults); bad != "" {
-		return bad.Value()
-	}
-	endForbidden(s.srv, name)
-	return resp.OK()
+	return usersReply(s, resp.OK(), s.srv.users.Set(string(args[2]), args[3:], s.srv.live.Load().UserDefaults))
 }
 
-// aclDelUser removes users and closes their connections.
+// aclDelUser removes users. A client that removes its own user gets the reply before its connection is closed.
 func aclDelUser(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	args = args[2:]
-	names := make([]string, len(args))
+	s.changesUsers.Store(true)
+	existed, err := s.srv.users.Remove(textsOf(args[2:]))
+	closeIfRemoved(s)
+	return usersReply(s, resp.Int(int64(existed)), err)
+}
+
+// closeIfRemoved ends the time in which a session's own command may remove its user.
+func closeIfRemoved(s *session) {
+	s.changesUsers.Store(false)
+	if s.login.Removed(s.srv.users) {
+		s.closeAfterReply()
+	}
+}
+
+func usersReply(s *session, done resp.Value, err error) resp.Value {
+	var bad resp.Error
+	if errors.As(err, &bad) {
+		return bad.Value()
+	}
+	if older := s.srv.opt.HasOlderMembers; err == nil && older != nil && older() {
+		s.srv.log.Warn("a change of users does not apply to nodes of an older version until they are upgraded")
+	}
+	return ringReply(s, done, err)
+}
+
+func textsOf(args [][]byte) []string {
+	texts := make([]string, len(args))
 	for i, a := range args {
-		if names[i] = string(a); names[i] == acl.DefaultUser {
-			return resp.ErrDefaultUser.Value()
-		}
+		texts[i] = string(a)
 	}
-	gone := s.srv.users.Remove(names)
-	for _, o := range s.srv.sessions.all() {
-		if slices.Contains(gone, o.login.Name()) {
-			s.disconnect(o)
-		}
-	}
-	return resp.Int(int64(len(gone)))
+	return texts
 }

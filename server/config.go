@@ -125,11 +125,9 @@ func configUnset(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if s.srv.opt.Config == nil {
 		return resp.OK()
 	}
-	var names []string
-	for _, name := range args[2:] {
-		names = append(names, string(name))
-	}
-	err := s.srv.opt.Config.Unset(names)
+	s.changesUsers.Store(true)
+	err := s.srv.opt.Config.Unset(textsOf(args[2:]))
+	closeIfRemoved(s)
 	s.levels.follow(s.srv)
 	var bad *ConfigError
 	if errors.As(err, &bad) {

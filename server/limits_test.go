@@ -146,11 +146,12 @@ func TestProtectedMode(t *testing.T) {
 	c := r.dial(r.cluster)
 	c.next("-" + string(resp.ErrProtected))
 	c.wantEnd()
+	r.dial(r.forward).want("OK", "ACL", "SETUSER", "default", ">x")
+	c = r.dial(r.cluster)
+	c.want("OK", "AUTH", "x")
+	c.want("OK", "ACL", "SETUSER", "default", "nopass")
 	set := r.srv.Settings()
-	set.RequirePass = "x"
-	r.srv.apply(set)
-	r.dial(r.cluster).want("OK", "AUTH", "x")
-	set.RequirePass, set.ProtectedMode = "", false
+	set.ProtectedMode = false
 	r.srv.apply(set)
 	r.dial(r.cluster).want("PONG", "PING")
 }

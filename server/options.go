@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -60,8 +61,14 @@ type Options struct {
 	// MB.
 	WaitingBytes int64
 	// Users are the users besides the default one. They may include the default user, to change it; its password is
-	// Settings.RequirePass.
-	Users []acl.User
+	// RequirePass. RecoverAccess is acl.Options.Recover.
+	Users         []acl.User
+	RequirePass   string
+	RecoverAccess bool
+	// Catalog replicates the changes of users; nil: they are kept in memory.
+	Catalog *catalog.Catalog
+	// HasOlderMembers reports whether a member is known to ignore ring-wide settings and users; nil: none is.
+	HasOlderMembers func() bool
 	// Keyspaces are the consistency levels of keys by prefix.
 	Keyspaces []KeyspaceRule
 
@@ -137,7 +144,6 @@ type TransactionLimits = cluster.SpanLimits
 
 // Settings are the settings that CONFIG SET can change at run time.
 type Settings struct {
-	RequirePass   string
 	ProtectedMode bool
 	MaxClients    int
 	IdleTimeout   time.Duration // a client that is silent for longer is disconnected; 0: never

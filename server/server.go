@@ -91,10 +91,11 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, users: acl.NewUsers(o.Users, o.Settings.RequirePass), conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
+	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.hub, s.events = newHub(s), o.Events
 	s.attachEvents()
 	s.tracker = newTracker(s)
+	openUsers(s)
 	s.apply(o.Settings)
 	if o.Config != nil {
 		o.Config.Watch(s.apply)
@@ -116,9 +117,7 @@ func (s *Server) nanos() int64 { return s.conns.Now() }
 
 // apply replaces the settings, also for existing connections. REQUIRES: no other call runs.
 func (s *Server) apply(n Settings) {
-	if old := s.live.Swap(&n); old != nil && old.RequirePass != n.RequirePass {
-		s.users.SetRequirePass(n.RequirePass)
-	}
+	s.live.Store(&n)
 	s.conns.SetLimits(conn.Limits{
 		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
 		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,

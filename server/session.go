@@ -74,7 +74,9 @@ type session struct {
 	blocked   blockState
 	following atomic.Pointer[follower] // of tracking
 	needsBox  atomic.Bool              // another client's invalidations come here
-	hidden    bool                     // belongs to sessionSet, under its lock
+	// changesUsers: the present command may remove the session's own user, and then closes the connection itself.
+	changesUsers atomic.Bool
+	hidden       bool // belongs to sessionSet, under its lock
 }
 
 // admit returns the session of a new connection to a port, or the reason why it is rejected.

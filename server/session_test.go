@@ -149,7 +149,7 @@ func TestHello(t *testing.T) {
 }
 
 func TestAuth(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.Settings.RequirePass = "secret" })
+	r := newRig(t, func(o *Options) { o.RequirePass = "secret" })
 	c := r.dial(r.cluster)
 	c.want("-NOAUTH Authentication required.", "GET", "k")
 	c.want("-NOAUTH Authentication required.", "PING")

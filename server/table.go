@@ -54,7 +54,7 @@ const (
 	whySlots   = "slots are placed by the ring itself; see 'rondo admin ring' for plans"
 	whyEpoch   = "epochs are decided by the ring itself"
 	whyModule  = "there are no modules; commands are built in"
-	whyACLFile = "users are those of the 'users' setting and of ACL SETUSER, which lasts until the node stops"
+	whyACLFile = "there is no ACL file; ACL SETUSER and ACL DELUSER are durable at once, on all nodes"
 )
 
 func connectionRows() []row {

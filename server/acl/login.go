@@ -38,11 +38,17 @@ func (l *Login) Refresh(users *Users) bool {
 		return false
 	}
 	u, version := users.lookup(l.Name())
-	if u == nil {
-		u = &User{Name: l.Name(), Off: true}
+	if born := l.user.Load().born; u == nil || u.born != born {
+		u = &User{Name: l.Name(), Off: true, born: born}
 	}
 	l.become(u, version)
 	return true
+}
+
+// Removed reports whether the connection's user was deleted. A new user of the same name is another user.
+func (l *Login) Removed(users *Users) bool {
+	u := users.Get(l.Name())
+	return u == nil || u.born != l.user.Load().born
 }
 
 func (l *Login) become(u *User, version uint64) {

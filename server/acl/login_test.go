@@ -7,13 +7,13 @@ import (
 
 func set(t *testing.T, users *Users, name, modifiers string) {
 	t.Helper()
-	if bad := users.Set(name, bytes.Fields([]byte(modifiers)), Defaults{}); bad != "" {
+	if bad := users.Set(name, bytes.Fields([]byte(modifiers)), Defaults{}); bad != nil {
 		t.Fatal(bad)
 	}
 }
 
 func TestLoginFollowsItsUser(t *testing.T) {
-	users := NewUsers(nil, "pass")
+	users := NewUsers(Options{RequirePass: "pass"})
 	set(t, users, "app", "on >secret +@all ~* &*")
 	var l Login
 	l.Reset(users)
@@ -27,17 +27,17 @@ func TestLoginFollowsItsUser(t *testing.T) {
 	if !l.Refresh(users) || l.Unrestricted() || l.Rights().String() != "&* +@all" {
 		t.Errorf("after resetkeys: %+v", l.Rights())
 	}
-	users.Remove([]string{"app"})
+	remove(t, users, "app")
 	if !l.Refresh(users) || l.Rights().String() != "resetchannels -@all" || l.Name() != "app" {
 		t.Errorf("after DELUSER: user %s with %+v", l.Name(), l.Rights())
 	}
 }
 
 func TestSetAppliesAllModifiersOrNone(t *testing.T) {
-	users := NewUsers(nil, "pass")
+	users := NewUsers(Options{RequirePass: "pass"})
 	set(t, users, "app", "on nopass")
 	before := users.Get("app").Describe()
-	if bad := users.Set("app", bytes.Fields([]byte("off >secret nosuch")), Defaults{}); bad == "" {
+	if bad := users.Set("app", bytes.Fields([]byte("off >secret nosuch")), Defaults{}); bad == nil {
 		t.Error("an unknown modifier was accepted")
 	}
 	if got := users.Get("app").Describe(); got != before {

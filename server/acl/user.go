@@ -20,6 +20,9 @@ type User struct {
 	Payloads  Payloads
 	Levels    consistency.Levels // zero: the user has no levels of its own
 	Rights    rights.Rights
+
+	// born tells a user from an earlier one of the same name. It is 0 for a user of the configuration, and no part of Encode.
+	born uint64
 }
 
 // Payloads is which of the flags sanitize-payload and skip-sanitize-payload a user has. The flags are only shown, because RESTORE checks
@@ -51,6 +54,11 @@ func (u *User) WithOnlyPassword(password string) *User {
 		next.Passwords = append(next.Passwords, sha256.Sum256([]byte(password)))
 	}
 	return &next
+}
+
+// HasPassword reports whether a text is one of the user's passwords, whether or not the user is on.
+func (u *User) HasPassword(text string) bool {
+	return (&User{Passwords: u.Passwords}).accepts([]byte(text))
 }
 
 // accepts reports whether the password is right. For a user that does not exist it takes as long as for others.

@@ -2,12 +2,15 @@ package acl
 
 import (
 	"crypto/sha256"
+	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/rights"
 )
@@ -15,8 +18,31 @@ import (
 // maxUsers limits the users. ACL SETUSER refuses to add more.
 const maxUsers = 10_000
 
-// Users holds the users. A User in it is never changed, only replaced.
+// Options are the parameters of NewUsers.
+type Options struct {
+	// Own are the users of the node's configuration. They may include the default user. RequirePass, unless it is empty, is added to the
+	// default user's passwords.
+	Own         []User
+	RequirePass string
+	// Recover makes the default user of this node one that is on, may do everything, and has only RequirePass.
+	Recover bool
+
+	Catalog *catalog.Catalog // holds what commands have changed; nil: a catalog in memory
+	Node    uint64           // the id of this node
+	Logger  *slog.Logger     // nil: nothing is logged
+}
+
+// Users holds the users: those of the node's configuration, overridden by the records of the catalog. A User in it is never changed,
+// only replaced. See docs/design/catalog.md.
 type Users struct {
+	opt Options
+	own map[string]*User
+
+	// Used by follow only:
+	applied map[string]string // the records in force, by name
+
+	changed atomic.Pointer[func(removed, altered []string)]
+
 	version atomic.Uint64 // grows with every change
 	mu      sync.RWMutex
 	byName  map[string]*User
@@ -25,24 +51,110 @@ type Users struct {
 // NewDefaultUser returns the default user as it is without settings: it needs no password, and may do everything.
 func NewDefaultUser() *User { return &User{Name: DefaultUser, NoPass: true, Rights: rights.All()} }
 
-// NewUsers returns a set of the given users and the default user. requirePass, unless it is empty, is added to the default user's passwords.
-func NewUsers(all []User, requirePass string) *Users {
-	t := &Users{byName: map[string]*User{DefaultUser: NewDefaultUser()}}
-	for _, u := range all {
-		t.byName[u.Name] = &u
+// NewUsers returns a set that follows the catalog from now on.
+func NewUsers(o Options) *Users {
+	if o.Catalog == nil {
+		o.Catalog = catalog.New(catalog.Options{})
 	}
-	if u, sum := t.byName[DefaultUser], sha256.Sum256([]byte(requirePass)); requirePass != "" && !slices.Contains(u.Passwords, sum) {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	t := &Users{opt: o, own: map[string]*User{DefaultUser: NewDefaultUser()}}
+	for _, u := range o.Own {
+		t.own[u.Name] = &u
+	}
+	if u, sum := t.own[DefaultUser], sha256.Sum256([]byte(o.RequirePass)); o.RequirePass != "" && !slices.Contains(u.Passwords, sum) {
 		u.NoPass, u.Passwords = false, append(slices.Clip(u.Passwords), sum)
 	}
+	t.byName = maps.Clone(t.own)
+	if o.Recover {
+		t.byName[DefaultUser] = NewDefaultUser().WithOnlyPassword(o.RequirePass)
+	}
+	o.Catalog.Watch(t.follow)
 	return t
 }
 
-// SetRequirePass replaces all passwords of the default user, as CONFIG SET requirepass does.
-func (t *Users) SetRequirePass(password string) {
+// userIn returns a user as the records of a snapshot leave it; nil if there is none of that name.
+func (t *Users) userIn(seen *catalog.Snapshot, name string) *User {
+	u := t.own[name]
+	if r, found := recordIn(seen, UserRecord+name); found {
+		u = r.user
+	}
+	if name != DefaultUser {
+		return u
+	}
+	if u == nil {
+		u = NewUser(DefaultUser, Defaults{})
+	}
+	if r, found := recordIn(seen, PasswordRecord); found {
+		return u.withPasswordsOf(r.user)
+	}
+	return u.withPasswordsOf(t.own[DefaultUser])
+}
+
+// follow applies the records that differ from those in force.
+func (t *Users) follow(seen *catalog.Snapshot) {
+	records := maps.Collect(seen.All(catalog.Users))
+	next := map[string]*User{}
+	for _, side := range []map[string]string{records, t.applied} {
+		for key := range side {
+			name, ofUser := strings.CutPrefix(key, UserRecord)
+			if key == PasswordRecord {
+				name, ofUser = DefaultUser, true
+			}
+			if ofUser && records[key] != t.applied[key] && (name != DefaultUser || !t.opt.Recover) {
+				next[name] = t.userIn(seen, name)
+			}
+		}
+	}
+	t.logRecords(records)
+	t.applied = records
+	removed, altered := t.replace(next)
+	if changed := t.changed.Load(); changed != nil && len(removed)+len(altered) > 0 {
+		(*changed)(removed, altered)
+	}
+}
+
+// OnChange sets the function that is called after a command at any node has removed or altered users. It must not wait.
+func (t *Users) OnChange(changed func(removed, altered []string)) { t.changed.Store(&changed) }
+
+// logRecords logs the new records that cannot be read, or that override the node's configuration.
+func (t *Users) logRecords(records map[string]string) {
+	for key, value := range records {
+		if value == t.applied[key] {
+			continue
+		}
+		name, ofUser := strings.CutPrefix(key, UserRecord)
+		listed := ofUser && slices.ContainsFunc(t.opt.Own, func(u User) bool { return u.Name == name })
+		switch r, err := decodeRecord(value); {
+		case err != nil:
+			t.opt.Logger.Error("a user cannot log in at this node", "record", key, "reason", err)
+		case listed:
+			t.opt.Logger.Info("the ring overrides a user of this node", "user", name, "deleted", r.user == nil)
+		case key == PasswordRecord && t.opt.RequirePass != "":
+			t.opt.Logger.Info("the ring overrides a setting of this node", "setting", key)
+		}
+	}
+}
+
+// replace puts users in force; nil removes a user. A user that was deleted and created again counts as removed.
+func (t *Users) replace(next map[string]*User) (removed, altered []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.byName[DefaultUser] = t.byName[DefaultUser].WithOnlyPassword(password)
-	t.version.Add(1)
+	for name, u := range next {
+		switch old := t.byName[name]; {
+		case old == nil:
+		case u == nil || u.born != old.born:
+			removed = append(removed, name)
+		default:
+			altered = append(altered, name)
+		}
+		if t.byName[name] = u; u == nil {
+			delete(t.byName, name)
+		}
+		t.version.Add(1)
+	}
+	return removed, altered
 }
 
 // Get returns a user; nil: there is none of that name.
@@ -65,41 +177,99 @@ func (t *Users) All() []*User {
 	return slices.SortedFunc(maps.Values(t.byName), func(a, b *User) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// Set changes or adds a user, with the modifiers of ACL SETUSER. It applies all of them or, if it returns an error, none.
-func (t *Users) Set(name string, modifiers [][]byte, d Defaults) resp.Error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	old := t.byName[name]
-	if old == nil {
-		if len(t.byName) >= maxUsers {
-			return resp.ErrTooManyUsers
-		}
-		old = NewUser(name, d)
-	}
-	next, bad := old.Modified(modifiers, d)
-	if bad != "" {
-		return bad
-	}
-	t.byName[name] = next
-	t.version.Add(1)
-	return ""
-}
-
-// Remove removes users, and returns the names of those that existed.
-func (t *Users) Remove(names []string) (gone []string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, name := range names {
-		if t.byName[name] != nil {
-			delete(t.byName, name)
-			gone = append(gone, name)
-		}
-	}
-	if len(gone) > 0 {
-		t.version.Add(1)
-	}
-	return gone
+func (t *Users) count() int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return len(t.byName)
 }
 
 // Open reports whether clients may work as the default user without AUTH.
 func (t *Users) Open() bool { return t.Get(DefaultUser).open() }
+
+// Set changes or adds a user on all nodes, with the modifiers of ACL SETUSER. It applies all of them or none. The error is a resp.Error,
+// or one of catalog.Catalog.ChangeEverywhere.
+func (t *Users) Set(name string, modifiers [][]byte, d Defaults) error {
+	return t.opt.Catalog.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+		command, keys := commandSum(modifiers, d), recordsChanged(name, modifiers)
+		if len(keys) == 0 || t.ranElsewhere(seen, keys, command) {
+			return nil, nil
+		}
+		next, err := t.modified(seen, name, modifiers, d)
+		if err != nil {
+			return nil, err
+		}
+		edits, same := catalog.Edits{}, true
+		for _, key := range keys {
+			part := next
+			if key == PasswordRecord {
+				part = (&User{Name: DefaultUser}).withPasswordsOf(next)
+			} else if name == DefaultUser {
+				part = next.withPasswordsOf(nil)
+			}
+			old, _ := recordIn(seen, key)
+			same = same && old.holds(part)
+			edits.Put(seen, catalog.Users, key, record{part, t.opt.Node, command}.encode())
+		}
+		if same {
+			return nil, nil
+		}
+		return edits, nil
+	})
+}
+
+// recordsChanged returns the names of the records that an ACL SETUSER writes.
+func recordsChanged(name string, modifiers [][]byte) (keys []string) {
+	passwords, rest := partsChanged(modifiers)
+	if name != DefaultUser || rest {
+		keys = append(keys, UserRecord+name)
+	}
+	if name == DefaultUser && passwords {
+		keys = append(keys, PasswordRecord)
+	}
+	return keys
+}
+
+// ranElsewhere reports whether another node has made the records with the same command. Tools for Redis Cluster send one command to each
+// node in turn, and some modifiers cannot be applied twice.
+func (t *Users) ranElsewhere(seen *catalog.Snapshot, keys []string, command uint64) bool {
+	return !slices.ContainsFunc(keys, func(key string) bool {
+		r, _ := recordIn(seen, key)
+		return r.user == nil || r.command != command || r.node == t.opt.Node
+	})
+}
+
+func (t *Users) modified(seen *catalog.Snapshot, name string, modifiers [][]byte, d Defaults) (*User, error) {
+	old := t.userIn(seen, name)
+	if old == nil {
+		if t.count() >= maxUsers {
+			return nil, resp.ErrTooManyUsers
+		}
+		old = NewUser(name, d)
+		old.born = rand.Uint64()
+	}
+	next, bad := old.Modified(modifiers, d)
+	if bad != "" {
+		return nil, bad
+	}
+	next.born = old.born
+	return next, nil
+}
+
+// Remove deletes users on all nodes, and returns how many of them existed. It also records names that this node does not know, since
+// the configuration of another node may list them. The errors are those of Set.
+func (t *Users) Remove(names []string) (existed int, err error) {
+	if slices.Contains(names, DefaultUser) {
+		return 0, resp.ErrDefaultUser
+	}
+	err = t.opt.Catalog.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+		edits := catalog.Edits{}
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+			if t.userIn(seen, name) != nil {
+				existed++
+			}
+			edits.Put(seen, catalog.Users, UserRecord+name, deletedRecord)
+		}
+		return edits, nil
+	})
+	return existed, err
+}

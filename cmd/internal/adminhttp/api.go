@@ -1,7 +1,6 @@
 package adminhttp
 
 import (
-	"crypto/subtle"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -34,7 +33,7 @@ type Options struct {
 	Membership func() *member.Membership // returns nil until the node has links
 	Topology   func() *topology.Topology // called only after Membership has returned a member with a ring
 	Core       func() *cluster.Node      // called only if State is nil
-	Password   func() string             // the current requirepass
+	IsPassword func(text string) bool    // whether a text is a present password of the default user
 }
 
 // API is the admin API of one node.
@@ -149,8 +148,8 @@ func (api *API) trusts(r *http.Request) bool {
 	if net.ParseIP(remoteHost(r)).IsLoopback() {
 		return true
 	}
-	pass, given := api.node.Password(), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-	return pass != "" && subtle.ConstantTimeCompare([]byte(pass), []byte(given)) == 1
+	given := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	return given != "" && api.node.IsPassword(given)
 }
 
 func b2i(b bool) int {

@@ -26,7 +26,7 @@ func TestAuthorization(t *testing.T) {
 		{"10.0.0.7:9", "secret", "secret", true, true},
 		{"10.0.0.7:9", "secret", "secret", false, false},
 	} {
-		api := New(Options{Password: func() string { return tc.set }})
+		api := New(Options{IsPassword: func(text string) bool { return text == tc.set }})
 		r := httptest.NewRequest(http.MethodPost, "/admin/order", strings.NewReader(`{"action":"abort"}`))
 		r.RemoteAddr = tc.from
 		if tc.header {

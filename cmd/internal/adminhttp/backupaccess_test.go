@@ -11,7 +11,7 @@ import (
 )
 
 func TestBackupPathsNeedThePassword(t *testing.T) {
-	api := New(Options{Password: func() string { return "secret" }})
+	api := New(Options{IsPassword: func(text string) bool { return text == "secret" }})
 	defer api.Close()
 	api.backups.last = adminapi.NodeBackup{Name: "monday", Stage: adminapi.BackupFailed, Dir: "/srv/data/backups/monday", Error: "mkdir /srv/data/backups: no space left"}
 	api.backups.noteStarter("192.0.2.7")

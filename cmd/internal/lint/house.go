@@ -82,7 +82,7 @@ func Rondo() Rules {
 			"server/script":      {"server/lua", "server/lua/cjson", "server/lua/cmsgpack", "server/lua/corelib", "server/lua/stringlib", "server/lua/structlib", "server/lua/syntax", "server/command", "cluster/catalog", "resp", "resp/rdb", "engine/object"},
 			"server/stats":       {"resp"},
 			"server/topology":    {"resp", "engine/object"},
-			"server/acl":         {"server/consistency", "server/rights", "cluster/codec", "resp"},
+			"server/acl":         {"server/consistency", "server/rights", "cluster/catalog", "cluster/codec", "resp"},
 			"server/rights":      {"cluster/codec", "resp"},
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},

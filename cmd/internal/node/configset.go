@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/acl"
 )
 
 // assignment is one setting of a CONFIG SET.
@@ -100,6 +101,10 @@ func (s *settings) setInRing(changes []assignment) error {
 	return s.changeRing(func(seen *catalog.Snapshot) (catalog.Edits, error) {
 		edits := catalog.Edits{}
 		for _, c := range changes {
+			if c.row.Name == acl.PasswordRecord {
+				s.putPassword(edits, seen, c.Value)
+				continue
+			}
 			if err := s.checkRingValue(c.row, c.Value); err != nil {
 				return nil, &server.ConfigError{Name: c.Name, Reason: err.Error()}
 			}
@@ -109,18 +114,35 @@ func (s *settings) setInRing(changes []assignment) error {
 	})
 }
 
+// putPassword adds a new requirepass to a change. A tool that writes back the hash from CONFIG GET must not make that the password.
+func (s *settings) putPassword(edits catalog.Edits, seen *catalog.Snapshot, password string) {
+	if hash, _ := acl.ShownPassword(seen); hash == "" || password != hash {
+		acl.PutPassword(edits, seen, password)
+		s.rememberPassword(password)
+	}
+}
+
 // Unset implements server.ConfigTable.
 func (s *settings) Unset(names []string) error {
 	var rows []conf.Setting
+	var ofUsers []string
 	for _, name := range names {
-		row, ok := conf.Lookup(name)
-		if !ok || !row.Ring || !row.Runtime {
-			return &server.ConfigError{Name: name, Reason: "expected a live ring-wide setting"}
+		switch row, ok := conf.Lookup(name); {
+		case strings.HasPrefix(name, acl.UserRecord):
+			ofUsers = append(ofUsers, name)
+		case !ok || !row.Ring || !row.Runtime:
+			return &server.ConfigError{Name: name, Reason: "expected a live ring-wide setting, or user: and the name of a user"}
+		case row.Name == acl.PasswordRecord:
+			ofUsers = append(ofUsers, row.Name)
+		default:
+			rows = append(rows, row)
 		}
-		rows = append(rows, row)
 	}
 	return s.changeRing(func(seen *catalog.Snapshot) (catalog.Edits, error) {
 		edits := catalog.Edits{}
+		for _, name := range ofUsers {
+			edits.Delete(seen, catalog.Users, name)
+		}
 		for _, row := range rows {
 			if err := s.checkRingValue(row, row.Get(s.own())); err != nil {
 				return nil, &server.ConfigError{Name: row.Name, Reason: err.Error()}
@@ -131,11 +153,11 @@ func (s *settings) Unset(names []string) error {
 	})
 }
 
-// changeRing changes settings or users on all nodes.
+// changeRing changes settings on all nodes.
 func (s *settings) changeRing(plan func(*catalog.Snapshot) (catalog.Edits, error)) error {
 	err := s.records.ChangeEverywhere(plan)
 	if err == nil && s.ring.hasOlderMembers() {
-		s.log.Warn("a change of ring-wide settings or users does not apply to nodes of an older version until they are upgraded")
+		s.log.Warn("a change of ring-wide settings does not apply to nodes of an older version until they are upgraded")
 	}
 	return err
 }

@@ -63,6 +63,7 @@ type Node struct {
 	store    *engine.Store
 	core     *cluster.Node
 	server   *server.Server
+	serving  atomic.Pointer[server.Server] // server, for the admin pages, which accept no password before it is set
 	settings *settings
 	state    *member.State // nil: the node is alone, and no node can join it
 	members  *membership   // nil: the same, or there is no ring yet
@@ -123,6 +124,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if n.server, err = newServer(cfg, ln, n); err != nil {
 		return nil, err
 	}
+	n.serving.Store(n.server)
 	n.server.Start()
 	return n, nil
 }
@@ -159,7 +161,7 @@ func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
 		Membership: n.connected.Load,
 		Topology:   func() *topology.Topology { return n.members.Topology() },
 		Core:       func() *cluster.Node { return n.core },
-		Password:   func() string { return n.settings.current().RequirePass },
+		IsPassword: func(text string) bool { s := n.serving.Load(); return s != nil && s.IsPassword(text) },
 	})
 }
 

@@ -74,8 +74,8 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		Topology:     topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:          secure,
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
-		Users:        users,
-		Version:      n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
+		Users:        users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog, HasOlderMembers: n.hasOlderMembers,
+		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {
 			return append(startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics()))...)
@@ -89,6 +89,9 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		o.Topology, o.Links = n.members, n.members.clientLinks
 		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }
 		o.ReplicationInfo = n.members.replicationInfo
+	}
+	if cfg.RecoverAccess {
+		n.log.Warn("recover-access is set: the default user of this node ignores the ring, and may do everything. Restart without it soon")
 	}
 	srv, err := server.New(o)
 	if err != nil {

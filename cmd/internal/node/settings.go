@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
 )
@@ -29,6 +30,7 @@ type settings struct {
 	changed  []string            // own values that CONFIG SET has changed
 	seen     *catalog.Snapshot   // the records that are in force
 	fromRing []string            // the settings that have the ring's value
+	password string              // the requirepass that a client has set at this node. The ring keeps only its hash
 	items    []server.ConfigItem // kept because each INFO asks for them; nil: not made yet
 	watchers []func(*conf.Config)
 }
@@ -127,7 +129,7 @@ func (s *settings) Watch(apply func(server.Settings)) {
 // restrictsAccess reports whether the node has a password or users.
 func (s *settings) restrictsAccess() bool {
 	cfg := s.current()
-	return cfg.RequirePass != "" || cfg.Users != ""
+	return cfg.RequirePass != "" || cfg.Users != "" || s.records.Snapshot().Latest(catalog.Users) != 0
 }
 
 // Sources implements server.ConfigTable.
@@ -136,7 +138,7 @@ func (s *settings) Sources() (all []server.ConfigItem) {
 	defer s.mu.Unlock()
 	for _, row := range conf.Settings() {
 		source := s.source(row.Name)
-		if slices.Contains(s.fromRing, row.Name) {
+		if _, ofUsers := s.seen.Get(catalog.Users, row.Name); ofUsers || slices.Contains(s.fromRing, row.Name) {
 			source = "ring"
 		} else if slices.Contains(s.changed, row.Name) {
 			source = "node"
@@ -144,6 +146,11 @@ func (s *settings) Sources() (all []server.ConfigItem) {
 		all = append(all, server.ConfigItem{Name: row.Name, Value: source})
 		if row.Redis != "" && row.Redis != row.Name {
 			all = append(all, server.ConfigItem{Name: row.Redis, Value: source})
+		}
+	}
+	for name := range s.seen.All(catalog.Users) {
+		if name != acl.PasswordRecord {
+			all = append(all, server.ConfigItem{Name: name, Value: "ring"})
 		}
 	}
 	return all
@@ -154,7 +161,11 @@ func (s *settings) Items() []server.ConfigItem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.items == nil {
-		s.items = configItems(*s.current())
+		cfg := *s.current()
+		if shown, found := acl.ShownPassword(s.seen, s.password, cfg.RequirePass); found {
+			cfg.RequirePass = shown
+		}
+		s.items = configItems(cfg)
 	}
 	return slices.Clone(s.items)
 }
@@ -174,6 +185,13 @@ func configItems(cfg conf.Config) (items []server.ConfigItem) {
 	return items
 }
 
+// rememberPassword lets CONFIG GET at this node return the password that a client has set here.
+func (s *settings) rememberPassword(password string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.password, s.items = password, nil
+}
+
 // Rewrite implements server.ConfigTable. It leaves out the ring's values: they are durable already, and CONFIG UNSET returns to the file's.
 func (s *settings) Rewrite() error {
 	s.changing.Lock()
@@ -184,7 +202,6 @@ func (s *settings) Rewrite() error {
 // serverSettings returns the settings of package server.
 func serverSettings(c conf.Config) server.Settings {
 	return server.Settings{
-		RequirePass:       c.RequirePass,
 		CloseOnTimeout:    c.CloseOnTimeout,
 		PlainTransactions: c.PlainTransactions,
 		MultiBySlot:       c.MultiBySlot,

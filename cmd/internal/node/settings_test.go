@@ -94,7 +94,7 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if !row.Runtime || strings.HasPrefix(row.Name, "tls.") { // see TestConfigSetOfCertificates
 			continue
 		}
-		if slices.Contains([]string{"keyspaces", "consistency.read", "consistency.write", "transfer.rate", "repair.interval"}, row.Name) {
+		if slices.Contains([]string{"requirepass", "keyspaces", "consistency.read", "consistency.write", "transfer.rate", "repair.interval"}, row.Name) {
 			continue // they are no part of server.Settings; package blackbox/ringwide shows their effect
 		}
 		s := standalone(conf.Default())
@@ -206,5 +206,19 @@ func TestUnsafeKeyspaceChangesAreRefused(t *testing.T) {
 	}
 	if s.Unset([]string{"keyspaces"}) == nil {
 		t.Error("CONFIG UNSET has dropped conflict: siblings")
+	}
+}
+
+func TestRequirePassIsShownOnlyWhereItIsKnown(t *testing.T) {
+	records := catalog.New(catalog.Options{})
+	a, b := withCatalog(conf.Default(), records), withCatalog(conf.Default(), records)
+	const hash = "#2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"
+	for _, value := range []string{"secret", hash} { // writing the hash back changes nothing
+		if err := a.Set(pairs("requirepass", value)); err != nil || item(t, a, "requirepass") != "secret" || item(t, b, "requirepass") != hash {
+			t.Errorf("after %s: %v; the nodes show %s and %s", value, err, item(t, a, "requirepass"), item(t, b, "requirepass"))
+		}
+	}
+	if err := b.Unset([]string{"RequirePass"}); err != nil || item(t, a, "requirepass") != "" {
+		t.Errorf("after CONFIG UNSET: %v, %s", err, item(t, a, "requirepass"))
 	}
 }

@@ -81,13 +81,18 @@ func TestSplit(t *testing.T) {
 	for _, r := range rivals {
 		r.prepare(s.cluster)
 	}
+	s.await(sides[0][0], "ACL SETUSER app on nopass", readyWithin)
 	s.cutBothWays(sides[0], s.net.cut)
 	pass(noticed)
+	removeUserDuringSplit(s, sides)
 	write(rivals, sides, length)
 	s.cutBothWays(sides[0], s.net.mend)
 	healed := time.Now()
 	s.whole()
 	whole := time.Since(healed)
+	for _, n := range sides[0] {
+		awaitRemovedUser(s, n)
+	}
 	clients := make([]*client, len(s.nodes))
 	for i, n := range s.nodes {
 		clients[i] = newClient(n)
@@ -109,6 +114,27 @@ func TestSplit(t *testing.T) {
 		}
 	}
 	t.Logf("\n%s", TableOfRivals(rows))
+}
+
+// removeUserDuringSplit shows that only the larger side can change users. The smaller side keeps the users that it knows.
+func removeUserDuringSplit(s *scene, sides [2][]*node) {
+	small := harness.Dial(s.t, sides[0][0].forward)
+	if reply := small.Do("ACL", "DELUSER", "app"); !strings.HasPrefix(reply, "-UNAVAILABLE") {
+		s.t.Errorf("ACL DELUSER on the smaller side = %q", reply)
+	}
+	s.await(sides[1][0], "ACL DELUSER app", readyWithin)
+	if reply := small.Do("AUTH", "app", "any"); reply != "+OK\r\n" {
+		s.t.Errorf("AUTH on the smaller side = %q", reply)
+	}
+}
+
+func awaitRemovedUser(s *scene, n *node) {
+	c := harness.Dial(s.t, n.forward)
+	for deadline := time.Now().Add(arriveWithin); strings.Contains(c.Do("ACL", "USERS"), "app"); pass(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			s.t.Fatalf("node %d still has the user that the other side has removed", n.number)
+		}
+	}
 }
 
 // needSplit ends a test on a machine where the network cannot be split.
