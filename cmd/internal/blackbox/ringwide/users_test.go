@@ -24,9 +24,10 @@ const (
 
 func TestUsers(t *testing.T) {
 	t.Parallel()
-	ring := harness.StartRing(t, 3, patient("--users", fileUsers, "--requirepass", "old", "--rebalance", "manual"))
+	ring := harness.StartRing(t, 3, patient("--users", fileUsers, "--rebalance", "manual"))
 	first, second, victim := ring.Nodes[0], ring.Nodes[1], ring.Nodes[2]
-	admin := login(t, first, "old")
+	admin := harness.Dial(t, first.Forward)
+	want(t, admin, "+OK", "CONFIG", "SET", "requirepass", "old")
 	want(t, admin, "+OK", "ACL", "SETUSER", "made", "on", ">made-secret", "+@all", "~*")
 	want(t, admin, "+OK", "ACL", "SETUSER", "kept", "on", ">first", "+@all", "~*")
 	login(t, victim, "made", "made-secret")
@@ -80,7 +81,6 @@ func TestUsers(t *testing.T) {
 	}
 	startAll(t, ring.Nodes...)
 	for _, n := range ring.Nodes {
-		ring.AwaitWhole(t, n)
 		checkAccess(t, n)
 	}
 
