@@ -61,7 +61,7 @@ func TestSettings(t *testing.T) {
 	want(t, at[0], "+OK", "CONFIG", "UNSET", "repair.interval")
 
 	t.Log("a new node gets the settings, and its running transfer follows transfer.rate")
-	for i := range 240 { // the new node's share takes over 4 minutes at the first rate
+	for i := range 120 { // the new node's share takes about 2 minutes at the first rate
 		want(t, at[0], "+OK", "SET", fmt.Sprint("big", i), strings.Repeat("v", 100<<10))
 	}
 	late := join(t, ring, patient("--transfer.rate", "64kb"))

@@ -96,6 +96,17 @@ func TestUsers(t *testing.T) {
 	want(t, admin, "-UNAVAILABLE", "CONFIG", "SET", "maxclients", "5", "maxmemory", "1gb")
 	want(t, admin, "default", "CONFIG", "SOURCE", "maxclients")
 	checkAccess(t, first)
+	if testing.Short() {
+		return
+	}
+
+	t.Log("a node that restarts without a majority waits, and then uses its stored users")
+	first.Kill()
+	first.Start()
+	checkAccess(t, first)
+	if !logged(t, first, "no majority of the nodes is reachable") {
+		t.Error("the node has not logged that its users may be out of date")
+	}
 }
 
 // tryLogin returns the reply to AUTH; empty if the node does not answer.
