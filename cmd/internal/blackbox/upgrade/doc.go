@@ -3,6 +3,8 @@
 // TestRollingUpgrade replaces the nodes of a cluster one by one while clients write and read at QUORUM through all nodes. No acknowledged write
 // may be lost. A command may fail only during a restart, and only with a broken connection, TIMEOUT, UNAVAILABLE or LOADING.
 //
+// TestSettingsAndUsersDuringUpgrade changes ring-wide settings and users while some nodes are old.
+//
 // TestOldDirectories lets the build of each store format write keys, stops or kills it, and reads the keys with this build.
 //
 // The old commits are built from the git history, so a shallow clone is not enough. These variables name binaries to use instead:
