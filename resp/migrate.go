@@ -14,17 +14,17 @@ func ParseMigrate(args [][]byte) (MigrateOptions, Error) {
 	o := MigrateOptions{FirstKey: 3, LastKey: 3}
 	for i := 6; i < len(args); i++ {
 		switch more := len(args) - i - 1; {
-		case EqualFold(args[i], "copy"):
+		case IsKeyword(args[i], "copy"):
 			o.Copy = true
-		case EqualFold(args[i], "replace"):
+		case IsKeyword(args[i], "replace"):
 			o.Replace = true
-		case EqualFold(args[i], "auth") && more >= 1:
+		case IsKeyword(args[i], "auth") && more >= 1:
 			o.Auth = args[i+1 : i+2]
 			i++
-		case EqualFold(args[i], "auth2") && more >= 2:
+		case IsKeyword(args[i], "auth2") && more >= 2:
 			o.Auth = args[i+1 : i+3]
 			i += 2
-		case !EqualFold(args[i], "keys"):
+		case !IsKeyword(args[i], "keys"):
 			return o, ErrSyntax
 		case len(args[3]) > 0:
 			return o, ErrMigrateKey
@@ -41,11 +41,11 @@ func appendMigratedKeys(dst []KeyRef, args [][]byte) ([]KeyRef, bool) {
 	const flags = KeyRW | KeyAccess | KeyDelete
 	for i := 6; i < len(args)-1; i++ {
 		switch {
-		case EqualFold(args[i], "auth"):
+		case IsKeyword(args[i], "auth"):
 			i++
-		case EqualFold(args[i], "auth2"):
+		case IsKeyword(args[i], "auth2"):
 			i += 2
-		case !EqualFold(args[i], "keys"):
+		case !IsKeyword(args[i], "keys"):
 		case len(args[3]) > 0:
 			return dst, false
 		default:

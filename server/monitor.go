@@ -34,12 +34,12 @@ func redactArgs(cmd *resp.Command, args [][]byte) [][]byte {
 			}
 		}
 	case "migrate":
-		for i := 6; i < len(args) && !resp.EqualFold(args[i], "keys"); i++ {
+		for i := 6; i < len(args) && !resp.IsKeyword(args[i], "keys"); i++ {
 			switch {
-			case resp.EqualFold(args[i], "auth"):
+			case resp.IsKeyword(args[i], "auth"):
 				blot(i+1, i+2)
 				i++
-			case resp.EqualFold(args[i], "auth2"):
+			case resp.IsKeyword(args[i], "auth2"):
 				blot(i+1, i+3)
 				i += 2
 			}

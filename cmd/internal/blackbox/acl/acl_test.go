@@ -38,6 +38,12 @@ type client struct {
 // all sends commands as a pipeline, and returns their replies.
 func (c client) all(commands [][]string) []resp.Value {
 	c.t.Helper()
+	c.send(commands)
+	return c.receive(commands)
+}
+
+func (c client) send(commands [][]string) {
+	c.t.Helper()
 	var raw []byte
 	for _, words := range commands {
 		raw = harness.AppendCommand(raw, words...)
@@ -45,6 +51,10 @@ func (c client) all(commands [][]string) []resp.Value {
 	if err := c.conn.Send(raw); err != nil {
 		c.t.Fatal(err)
 	}
+}
+
+func (c client) receive(commands [][]string) []resp.Value {
+	c.t.Helper()
 	replies := make([]resp.Value, len(commands))
 	for i := range replies {
 		reply, err := c.conn.Receive()
@@ -66,19 +76,26 @@ func (c client) do(words ...string) resp.Value {
 // pair is a connection to each of the servers.
 type pair struct{ redis, rondo client }
 
+// all sends commands to both servers at once.
+func (p pair) all(commands [][]string) (redis, rondo []resp.Value) {
+	p.rondo.send(commands)
+	return p.redis.all(commands), p.rondo.receive(commands)
+}
+
 // comparison is one run of the test.
 type comparison struct {
 	t           *testing.T
 	g           *generator
 	admin, user pair
 	counts      map[string]int
+	meanings    map[string][]string
 	differences int
 }
 
 func compare(t *testing.T, rondo string, stream uint64) {
 	redis := harness.StartRedis(t).Addr
 	dial := func() pair { return pair{client{t, harness.Dial(t, redis)}, client{t, harness.Dial(t, rondo)}} }
-	c := &comparison{t: t, admin: dial(), user: dial(), counts: map[string]int{}}
+	c := &comparison{t: t, admin: dial(), user: dial(), counts: map[string]int{}, meanings: map[string][]string{}}
 	c.g = &generator{Rand: rand.New(rand.NewPCG(testseed.First(), stream)), commands: sharedCommands(c.admin), categories: texts(c.admin.redis.do("ACL", "CAT"))}
 	c.compareCategories()
 	c.same("ACL", "SETUSER", "u")
@@ -109,12 +126,17 @@ func compare(t *testing.T, rondo string, stream uint64) {
 
 // sharedCommands returns the commands and subcommands that both servers list.
 func sharedCommands(p pair) (all []command) {
+	var questions [][]string
 	ours := texts(p.rondo.do("COMMAND", "LIST"))
 	for _, name := range slices.Sorted(slices.Values(texts(p.redis.do("COMMAND", "LIST")))) {
 		if slices.Contains(ours, name) {
-			docs, info := p.redis.do("COMMAND", "DOCS", name).Elems[1], p.redis.do("COMMAND", "INFO", name).Elems[0]
-			all = append(all, command{name, field(docs, "arguments").Elems, texts(info.Elems[6])})
+			all = append(all, command{name: name})
+			questions = append(questions, []string{"COMMAND", "DOCS", name}, []string{"COMMAND", "INFO", name})
 		}
+	}
+	answers := p.redis.all(questions)
+	for i := range all {
+		all[i].arguments, all[i].categories = field(answers[2*i].Elems[1], "arguments").Elems, texts(answers[2*i+1].Elems[0].Elems[6])
 	}
 	return all
 }
@@ -133,7 +155,7 @@ func whole(v resp.Value) string { return string(v.AppendTo(nil, 2)) }
 // expect sends commands to both servers, compares what show makes of the replies, and returns the replies of Redis.
 func (c *comparison) expect(commands [][]string, p pair, show func(resp.Value) string) []resp.Value {
 	c.t.Helper()
-	want, got := p.redis.all(commands), p.rondo.all(commands)
+	want, got := p.all(commands)
 	for i := range commands {
 		if show(want[i]) != show(got[i]) {
 			c.differs(commands[i], show(want[i]), show(got[i]))
@@ -172,9 +194,8 @@ func (c *comparison) changeUser() {
 
 // compareDescriptions compares GETUSER and LIST. Rondo shows the rules for commands as they were given, so Redis is asked what they mean.
 func (c *comparison) compareDescriptions() {
-	describe := func(server client) string {
-		u := server.do("ACL", "GETUSER", "u")
-		all := texts(server.do("ACL", "LIST"))
+	describe := func(replies []resp.Value) string {
+		u, all := replies[0], texts(replies[1])
 		line := all[slices.IndexFunc(all, func(l string) bool { return strings.HasPrefix(l, "user u ") })]
 		text := fmt.Sprint(texts(field(u, "flags")), texts(field(u, "passwords")))
 		for _, s := range append([]resp.Value{u}, field(u, "selectors").Elems...) {
@@ -184,18 +205,24 @@ func (c *comparison) compareDescriptions() {
 		}
 		return text + "\n" + line
 	}
-	if want, got := describe(c.admin.redis), describe(c.admin.rondo); want != got {
+	redis, rondo := c.admin.all([][]string{{"ACL", "GETUSER", "u"}, {"ACL", "LIST"}})
+	if want, got := describe(redis), describe(rondo); want != got {
 		c.differs("GETUSER and LIST", want, got)
 	}
 }
 
 // meaning returns rules for commands in the form that Redis gives to all equal ones.
 func (c *comparison) meaning(rules string) []string {
+	if known, ok := c.meanings[rules]; ok {
+		return known
+	}
 	replies := c.admin.redis.all([][]string{append([]string{"ACL", "SETUSER", "copy"}, strings.Fields(rules)...), {"ACL", "GETUSER", "copy"}})
 	if replies[0].IsError() {
 		c.t.Fatalf("%s: %s", rules, replies[0].Str)
 	}
-	return slices.Sorted(strings.FieldsSeq(strings.ToLower(field(replies[1], "commands").Str)))
+	canonical := field(replies[1], "commands").Str
+	c.meanings[rules] = slices.Sorted(strings.FieldsSeq(strings.ToLower(canonical)))
+	return c.meanings[rules]
 }
 
 // call is a command with arguments, and Redis's decision on it.

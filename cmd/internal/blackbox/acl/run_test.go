@@ -34,7 +34,7 @@ func denial(v resp.Value) string {
 	return ""
 }
 
-// denials is denial for each reply of an EXEC.
+// denials shows a reply within a transaction. Of EXEC it shows the denials.
 func denials(v resp.Value) string {
 	var all []string
 	for _, e := range v.Elems {
@@ -65,9 +65,14 @@ func (c *comparison) reallyRun(calls []call) {
 	c.count("EXEC", c.expect([][]string{{"EXEC"}}, c.user, denials)[0].Elems)
 
 	c.count("plain", c.expect(plain, c.user, denial))
+	var transactions [][]string
 	for words := range slices.Chunk(harmless, 3) {
-		c.count("MULTI", c.expect(append([][]string{{"MULTI"}}, words...), c.user, whole)[1:])
-		c.expect([][]string{{"EXEC"}}, c.user, denials)
+		transactions = slices.Concat(transactions, [][]string{{"MULTI"}}, words, [][]string{{"EXEC"}})
+	}
+	for i, reply := range c.expect(transactions, c.user, denials) {
+		if name := transactions[i][0]; name != "MULTI" && name != "EXEC" {
+			c.count("MULTI", []resp.Value{reply})
+		}
 	}
 	c.runScripts(harmless, calls)
 	c.counts["LOG entries"] += len(c.expect([][]string{{"ACL", "LOG", "1000"}}, c.admin, logEntries)[0].Elems)
