@@ -134,6 +134,8 @@ func (c *importCommand) fromServer(ctx context.Context, url string, target *endp
 func importFigures(p migrate.Progress) string {
 	var text string
 	switch p.Phase {
+	case migrate.Connecting:
+		text = "waiting for the source"
 	case migrate.Receiving:
 		text = megabytes(uint64(p.Done))
 	case migrate.Loading:

@@ -4,6 +4,8 @@
 //	rondo dev           a cluster on this machine, to try things
 //	rondo admin ...     look at a running node and its ring
 //	rondo check URL     report what would change if a running Redis moved to Rondo
+//	rondo import ...    copy a running Redis, or its files, into Rondo
+//	rondo compare ...   compare the keys of two servers
 //	rondo export FILE   write all data to an RDB file
 //	rondo config ...    check, print, import and document settings
 //	rondo bench ...     put load on a server

@@ -7,15 +7,16 @@ type Phase uint8
 
 // The phases, in the order in which they come. An import from a cluster is in the earliest phase of any of its masters.
 const (
-	Receiving Phase = iota // the source makes and sends its snapshot
-	Loading                // the snapshot is written to the target
-	Following              // the source's changes are written to the target
-	Scanning               // instead of the three above
+	Connecting Phase = iota
+	Receiving        // the source makes and sends its snapshot
+	Loading          // the snapshot is written to the target
+	Following        // the source's changes are written to the target
+	Scanning         // instead of the phases above
 	Comparing
 )
 
 func (p Phase) String() string {
-	return [...]string{"receiving the snapshot", "loading the snapshot", "following", "copying", "comparing"}[p]
+	return [...]string{"connecting", "receiving the snapshot", "loading the snapshot", "following", "copying", "comparing"}[p]
 }
 
 // Progress is the state of an import.

@@ -196,7 +196,7 @@ func (r *replication) progress() (p Progress, updates int64) {
 		if trouble := s.replica.Trouble.Load(); trouble != nil {
 			p.Trouble = *trouble
 		}
-		if phase == Receiving {
+		if phase <= Receiving {
 			continue
 		}
 		received, _ := s.replica.Spool().End()

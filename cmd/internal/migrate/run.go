@@ -174,10 +174,8 @@ func RequireEmpty(ctx context.Context, target *endpoint.Server) error {
 
 // Empty deletes all keys of the target.
 func Empty(ctx context.Context, target *endpoint.Server) error {
-	return follow.Clear(ctx, target.Shards()[0], nil, allDatabases)
+	return follow.Clear(ctx, target.Shards()[0], nil, follow.AllDatabases)
 }
-
-func allDatabases(int) bool { return true }
 
 const scanLimits = `A copy by SCAN is not a snapshot, and does not follow the source. It misses what is written to a key after that key was read.
 To switch without loss, stop the writes and run the same command again. That run writes only the keys that differ.`

@@ -86,6 +86,7 @@ func (s *snapshotImport) connect(ctx context.Context, resume bool) (at checkpoin
 	if resume {
 		return at, endpoint.Retry(ctx, func() error { return s.replica.Reconnect(ctx) })
 	}
+	s.phase.Store(uint32(Receiving))
 	return checkpoint{}, s.replica.Download(ctx)
 }
 
@@ -111,7 +112,7 @@ func (s *snapshotImport) run(ctx context.Context, at checkpoint) error {
 func (s *snapshotImport) load(ctx context.Context, skip int64) (checkpoint, error) {
 	target := s.target.Shards()[0]
 	if skip == 0 {
-		if err := follow.Clear(ctx, target, s.source.Slots, allDatabases); err != nil {
+		if err := follow.Clear(ctx, target, s.source.Slots, follow.AllDatabases); err != nil {
 			return checkpoint{}, err
 		}
 	}

@@ -145,6 +145,12 @@ func (m *move) moveIn() {
 		}
 	})
 	await(t, "the short TTLs to lapse", func() bool { return time.Since(stopped) > shortTTL })
+	for _, node := range m.ring.Nodes { // the checker lists keys with SCAN, which reads only primaries
+		await(t, "the node that was killed to catch up", func() bool {
+			hints, err := node.Metric("rondo_hint_bytes", "")
+			return err == nil && hints == 0
+		})
+	}
 	m.phase("reading the source", func() { m.want = photograph(m.source, nil) })
 	if n := len(m.want.keys); n < m.data.families*(familySize-1) {
 		t.Fatalf("the source has only %d keys", n)

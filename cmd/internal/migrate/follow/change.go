@@ -62,7 +62,9 @@ func (c *change) classify() (err error) {
 		c.kind, c.send = message, c.args
 		return nil
 	case "flushdb", "flushall":
-		c.kind = flush
+		if c.name == "flushall" || c.db < endpoint.RondoDatabases {
+			c.kind = flush
+		}
 		return nil
 	case "function", "script":
 		c.kind, c.send = function, repeatable(c.args)

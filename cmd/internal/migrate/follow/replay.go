@@ -25,7 +25,10 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 	switch first := &run[0]; first.kind {
 	case flush:
 		f.Status.Commands.Add(1)
-		return Clear(ctx, f.Target, f.Source.Slots, func(db int) bool { return first.name == "flushall" || db == first.db })
+		if first.name == "flushall" {
+			return Clear(ctx, f.Target, f.Source.Slots, AllDatabases)
+		}
+		return Clear(ctx, f.Target, f.Source.Slots, first.db)
 	case function:
 		f.Status.Commands.Add(1)
 		return f.changeFunctions(ctx, first)
