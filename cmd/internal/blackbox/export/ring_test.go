@@ -20,9 +20,10 @@ import (
 
 // addBallast adds more bytes than sockets buffer, so that an export waits for a client that does not read.
 func addBallast(t *testing.T, addr string) {
+	value := strings.Repeat("v", 200_000)
 	send(t, connect(t, addr, 0), func(do func(...any)) {
 		for i := range 100 {
-			do("SETRANGE", fmt.Sprint("ballast:", i), 200_000, "x") // the zeros are not stored
+			do("SET", fmt.Sprint("ballast:", i), value)
 		}
 	})
 }
@@ -84,6 +85,7 @@ func TestRing(t *testing.T) {
 	underWrites(t, nodes[2].Forward, nodes[3].Forward, "2100:", "1400:stream", 2100)
 
 	addBallast(t, nodes[0].Forward)
+	harness.Dial(t, nodes[0].Forward).Do("DEL", "paged") // it cannot be read at ONE
 	file, err := exportAround(t.Context(), t, nodes[0].Clients, nodes[3].Kill)
 	must(t, err)
 	loaded := redis7.load(t, file)
