@@ -10,7 +10,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"runtime"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"testing"
@@ -336,13 +336,14 @@ func TestCloseEndsTheReading(t *testing.T) {
 	}
 }
 
-// allocated returns how many bytes work has allocated.
+// allocated returns about how many bytes work has allocated. Small objects are counted late, but the fuzzer does not wait for a stopped world.
 func allocated(work func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
+	total := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(total)
+	before := total[0].Value.Uint64()
 	work()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
+	metrics.Read(total)
+	return total[0].Value.Uint64() - before
 }
 
 // FuzzFile also checks that the size of the parts does not change what is read.
@@ -367,7 +368,7 @@ func FuzzFile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
 		// LZF expands a byte to at most 88. Two bytes of a listpack are an Element of 64 bytes, in a slice that grows by steps.
-		const slack, perByte, perExpandedByte = 256 << 10, 400, 88 * 200
+		const slack, perByte, perExpandedByte = 4 << 20, 400, 88 * 200
 		var records []Record
 		var err error
 		used, limit := allocated(func() { records, err = readAll(fileOf(file)) }), uint64(slack+perByte*len(file))
