@@ -114,7 +114,7 @@ func TestLoader(t *testing.T) {
 	}
 
 	t.Run("keys are equal although connections break", func(t *testing.T) {
-		writes := strings.Fields("DEL SET RESTORE SADD ZADD HSET HPEXPIREAT PEXPIREAT XADD XGROUP XCLAIM XTRIM XDEL XSETID")
+		writes := strings.Fields("DEL SET RESTORE SETRANGE SADD ZADD HSET HPEXPIREAT PEXPIREAT XADD XGROUP XCLAIM XTRIM XDEL XSETID")
 		proxy := startCommandProxy(t, node.Forward, func(name string, nth int, _ [][]byte) commandFault {
 			switch {
 			case name == "EXEC" && nth%2 == 0:
@@ -206,13 +206,14 @@ func TestLoader(t *testing.T) {
 		refused(target.restrictedURL("restore"), 0, small["set"], "NOPERM", "+@all")
 		refused(target.restrictedURL("rpush"), 0, large["list"], "NOPERM", "+@all")
 		evicting := startCommandProxy(t, node.Forward, func(name string, nth int, _ [][]byte) commandFault {
-			if (name == "SADD" || name == "WATCH") && nth == 1 {
+			if (name == "SADD" || name == "SETRANGE" || name == "WATCH") && nth == 1 {
 				target.client(0, 0).Del(t.Context(), "k")
 			}
 			return faultNone
 		})
 		refused(evicting.addr, 0, large["set"], "SCARD returned", "evicted")
-		refused(evicting.addr, 0, large["string"], "STRLEN returned 0", "evicted")
+		refused(evicting.addr, 0, large["list"], "LLEN returned 0", "evicted")
+		refused(evicting.addr, 0, large["string"], "first bytes are lost", "evicted")
 		long := rdb.Element{Value: make([]byte, 4<<20+1)}
 		target.do(0, "", "CONFIG SET proto-max-bulk-len 4mb")
 		for _, v := range []*rdb.Value{
@@ -237,7 +238,7 @@ func TestLoaderWhileNodesDie(t *testing.T) {
 		victim, killed := ring.Nodes[i%3], make(chan struct{})
 		var writes int
 		proxy := startCommandProxy(t, ring.Nodes[(i+1)%3].Forward, func(name string, _ int, _ [][]byte) commandFault {
-			if slices.Contains([]string{"EXEC", "SADD", "ZADD", "HSET"}, name) {
+			if slices.Contains([]string{"EXEC", "SETRANGE", "SADD", "ZADD", "HSET"}, name) {
 				if writes++; writes == 3 {
 					go func() {
 						defer close(killed)

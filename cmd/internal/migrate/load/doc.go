@@ -6,8 +6,8 @@
 //
 // After a lost connection or a TIMEOUT a command may or may not have run, so every step is safe to repeat:
 //
-//	SET, RESTORE, DEL, SADD, ZADD, HSET, XCLAIM ...   are sent again, with the commands after them
-//	APPEND, RPUSH, XADD                               run in a MULTI that watches the key, and only if the key has the expected length
+//	SET, RESTORE, SETRANGE, ZADD, HSET, XCLAIM ...   are sent again, with the commands after them
+//	RPUSH, XADD                                      run in a MULTI that watches the key, and only if the key has the expected length
 //
 // A large stream passes through temporary files: see stream.go.
 package load

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,6 +28,7 @@ type largeKey struct {
 	length   int64  // bytes, elements or entries that were written
 	expiring int64  // of these, the fields that have an expiry
 	begun    bool   // the target may have a part of the key
+	witness  int64  // 1 + the offset of a string's first byte that is not zero; 0 until there is one
 	spooled  *spooledStream
 }
 
@@ -76,7 +78,7 @@ func (k *largeKey) abandon() {
 func (k *largeKey) write(v *rdb.Value, last bool) error {
 	switch v.Type {
 	case rdb.TypeString:
-		return k.append(len(v.String), command{"APPEND", k.key, v.String})
+		return k.writeString(v.String, last)
 	case rdb.TypeList:
 		return k.append(len(v.Elements), k.elements("RPUSH", v))
 	case rdb.TypeStream:
@@ -90,6 +92,24 @@ func (k *largeKey) write(v *rdb.Value, last bool) error {
 		return k.send(k.elements("ZADD", v))
 	}
 	return k.send(append([]command{k.elements("HSET", v)}, k.fieldExpiries(v.Elements)...)...)
+}
+
+// writeString uses SETRANGE, which would fill an evicted key with zeros. So at the end an early byte that is not zero must still be there.
+func (k *largeKey) writeString(part []byte, last bool) error {
+	if i := slices.IndexFunc(part, func(b byte) bool { return b != 0 }); k.witness == 0 && i >= 0 {
+		k.witness = k.length + int64(i) + 1
+	}
+	err := k.send(command{"SETRANGE", k.key, k.length, part})
+	if k.length += int64(len(part)); err != nil || !last || k.witness == 0 {
+		return err
+	}
+	return endpoint.Retry(k.ctx, func() error {
+		b, err := k.client.GetRange(k.ctx, string(k.key), k.witness-1, k.witness-1).Result()
+		if err == nil && b == "\x00" {
+			return fmt.Errorf("%w: its first bytes are lost", errChanged)
+		}
+		return err
+	})
 }
 
 func (k *largeKey) elements(verb string, v *rdb.Value) command {
