@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
 // patient makes nodes small, and keeps a busy machine from causing TIMEOUT.
 func patient(flags ...string) harness.Options {
-	return harness.Options{Flags: append(flags, "--partition.slots", "1024", "--operation-timeout", "10s")}
+	return harness.Options{Flags: append(flags, "--partition.slots", "1024", "--operation-timeout", "3s")}
 }
 
 // want sends a command, and expects a reply that contains a text.

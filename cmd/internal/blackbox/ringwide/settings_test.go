@@ -12,7 +12,7 @@ import (
 
 func TestSettings(t *testing.T) {
 	t.Parallel()
-	ring := harness.StartRing(t, 3, patient("--repair.interval", "off", "--maxmemory", "1gb", "--rebalance", "manual", "--transfer.rate", "64kb"))
+	ring := harness.StartRing(t, 3, patient("--maxmemory", "1gb", "--rebalance", "manual", "--transfer.rate", "64kb"))
 	var at []*harness.Conn
 	for _, n := range ring.Nodes {
 		at = append(at, harness.Dial(t, n.Forward))
@@ -52,14 +52,6 @@ func TestSettings(t *testing.T) {
 	want(t, at[1], "would discard its siblings", "CONFIG", "SET", "maxmemory", "3gb", "keyspaces", "")
 	want(t, at[1], "1073741824", "CONFIG", "GET", "maxmemory")
 
-	t.Log("repairs begin without a restart")
-	want(t, at[0], "+OK", "CONFIG", "SET", "repair.interval", "1s")
-	await(t, "another node has completed a repair", func() bool {
-		done, _ := ring.Nodes[1].Metric("rondo_core_repairs_complete_total", "")
-		return done > 0
-	})
-	want(t, at[0], "+OK", "CONFIG", "UNSET", "repair.interval")
-
 	t.Log("a new node gets the settings, and its running transfer follows transfer.rate")
 	for i := range 120 { // the new node's share takes about 2 minutes at the first rate
 		want(t, at[0], "+OK", "SET", fmt.Sprint("big", i), strings.Repeat("v", 100<<10))
@@ -77,6 +69,16 @@ func TestSettings(t *testing.T) {
 	}
 	want(t, at[0], "+OK", "CONFIG", "SET", "transfer.rate", "off")
 	await(t, "the transfer has ended", stable)
+}
+
+func TestRepairsBeginWithoutRestart(t *testing.T) {
+	t.Parallel()
+	ring := harness.StartRing(t, 2, patient("--repair.interval", "off"))
+	want(t, harness.Dial(t, ring.Nodes[0].Forward), "+OK", "CONFIG", "SET", "repair.interval", "1s")
+	await(t, "the other node has completed a repair", func() bool {
+		done, _ := ring.Nodes[1].Metric("rondo_core_repairs_complete_total", "")
+		return done > 0
+	})
 }
 
 // join starts a node, has the ring admit it, and waits until it serves.

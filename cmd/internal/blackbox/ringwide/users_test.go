@@ -26,7 +26,7 @@ func TestUsers(t *testing.T) {
 	t.Parallel()
 	ring := harness.StartRing(t, 3, patient("--users", fileUsers, "--rebalance", "manual"))
 	first, second, victim := ring.Nodes[0], ring.Nodes[1], ring.Nodes[2]
-	admin := harness.Dial(t, first.Forward)
+	admin := harness.Dial(t, first.Clients)
 	want(t, admin, "+OK", "CONFIG", "SET", "requirepass", "old")
 	want(t, admin, "+OK", "ACL", "SETUSER", "made", "on", ">made-secret", "+@all", "~*")
 	want(t, admin, "+OK", "ACL", "SETUSER", "kept", "on", ">first", "+@all", "~*")
@@ -40,7 +40,7 @@ func TestUsers(t *testing.T) {
 
 	t.Log("users are removed while a node is down")
 	connected := login(t, second, "made", "made-secret")
-	victim.Kill()
+	kill(t, admin, victim)
 	want(t, admin, ":2", "ACL", "DELUSER", "made", "listed")
 	want(t, admin, "+OK", "CONFIG", "SET", "requirepass", password, "maxmemory", "3gb")
 	if reply, err := connected.Receive(); !errors.Is(err, io.EOF) {
@@ -88,12 +88,12 @@ func TestUsers(t *testing.T) {
 	checkAccess(t, join(t, ring, patient("--users", fileUsers)))
 
 	t.Log("without a majority nothing changes")
-	admin = login(t, first, password)
-	second.Kill()
-	victim.Kill()
-	want(t, admin, "-UNAVAILABLE", "ACL", "DELUSER", "kept")
-	want(t, admin, "-UNAVAILABLE", "ACL", "SETUSER", "kept", "off")
-	want(t, admin, "-UNAVAILABLE", "CONFIG", "SET", "maxclients", "5", "maxmemory", "1gb")
+	admin = harness.Dial(t, first.Clients)
+	want(t, admin, "+OK", "AUTH", password)
+	kill(t, admin, second, victim)
+	want(t, admin, "-CLUSTERDOWN", "ACL", "DELUSER", "kept")
+	want(t, admin, "-CLUSTERDOWN", "ACL", "SETUSER", "kept", "off")
+	want(t, admin, "-CLUSTERDOWN", "CONFIG", "SET", "maxclients", "5", "maxmemory", "1gb")
 	want(t, admin, "default", "CONFIG", "SOURCE", "maxclients")
 	checkAccess(t, first)
 	if testing.Short() {
@@ -107,6 +107,15 @@ func TestUsers(t *testing.T) {
 	if !logged(t, first, "no majority of the nodes is reachable") {
 		t.Error("the node has not logged that its users may be out of date")
 	}
+}
+
+// kill kills nodes, and waits until another node has noticed. A command before that would wait for operation-timeout.
+func kill(t *testing.T, observer *harness.Conn, nodes ...*harness.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		n.Kill()
+	}
+	await(t, "the nodes count as down", func() bool { return strings.Count(observer.Do("CLUSTER", "NODES"), "fail") >= len(nodes) })
 }
 
 // tryLogin returns the reply to AUTH; empty if the node does not answer.
