@@ -168,10 +168,36 @@ func CutRow(rows []byte) (row Row, n int) {
 	return row, len(rows) - r.Len()
 }
 
-// ElementsOf returns how a payload has a type of collection, and the function that converts a row. That is nil unless each row is one element.
-func ElementsOf(t object.Type) (rdb.Type, func(name, value []byte, expireAt int64) rdb.Element) {
-	c := typeOf(t).payload()
-	return c.as, c.element
+// Spool holds the rows of the pages of one key.
+type Spool interface {
+	// Each yields the rows between two offsets, each with the section that holds just this row. Their bytes stay valid.
+	Each(from, to int64, yield func(Section, Row) bool)
+}
+
+// Section is the rows of a spool between two offsets. The zero Section has none.
+type Section struct {
+	Spool    Spool
+	From, To int64
+}
+
+// Rows yields as Spool.Each does.
+func (s Section) Rows(yield func(Section, Row) bool) {
+	if s.From < s.To {
+		s.Spool.Each(s.From, s.To, yield)
+	}
+}
+
+// through returns the section that goes on to the end of a later one.
+func (s Section) through(later Section) Section {
+	if s.From < s.To {
+		later.From = s.From
+	}
+	return later
+}
+
+// WriteCollection writes a key to an RDB file. parts has the rows of each type byte of t, which were read from the last type byte to the first.
+func WriteCollection(w *rdb.FileWriter, k rdb.Key, t object.Type, parts []Section) error {
+	return typeOf(t).payload().write(w, k, parts)
 }
 
 // AppendBody appends the operation as ParseBody reads it.

@@ -15,8 +15,8 @@ type payloadCodec struct {
 	as rdb.Type
 	// export fills v with the collection that a key shows, and returns about how many bytes that takes. All elements are in the view.
 	export func(in *object.Input, k *object.KeyState, v *rdb.Value) (size int)
-	// element converts one row; nil unless each row is one element.
-	element func(name, value []byte, expireAt int64) rdb.Element
+	// write is WriteCollection.
+	write func(w *rdb.FileWriter, k rdb.Key, parts []Section) error
 	// restore writes v to key 0, which was cleared.
 	restore func(in *object.Input, m *object.Mutation, v *rdb.Value)
 	// rows returns how many rows restore writes.
@@ -44,7 +44,7 @@ func elementCodec(
 	export func(name, value []byte, expireAt int64) rdb.Element,
 	restore func(in *object.Input, m *object.Mutation, i int, e *rdb.Element),
 ) payloadCodec {
-	c := payloadCodec{as: as, element: export, rows: func(v *rdb.Value) int { return len(v.Elements) }}
+	c := payloadCodec{as: as, rows: func(v *rdb.Value) int { return len(v.Elements) }}
 	c.export = func(_ *object.Input, k *object.KeyState, v *rdb.Value) (size int) {
 		kind := k.Type().Kind()
 		v.Elements = make([]rdb.Element, 0, k.Count(kind))
@@ -56,6 +56,15 @@ func elementCodec(
 			}
 		}
 		return size
+	}
+	c.write = func(w *rdb.FileWriter, k rdb.Key, parts []Section) error {
+		return w.Collection(k, as, func(yield func(rdb.Element) bool) {
+			for _, row := range parts[0].Rows {
+				if !yield(export(row.Sub[1:], row.Value, row.ExpireAt)) {
+					return
+				}
+			}
+		})
 	}
 	c.restore = func(in *object.Input, m *object.Mutation, v *rdb.Value) {
 		m.Changes = slices.Grow(m.Changes, len(v.Elements)+1)

@@ -11,7 +11,7 @@ import (
 )
 
 func (streamType) payload() payloadCodec {
-	return payloadCodec{as: rdb.TypeStream, export: exportStream, restore: importStream, rows: streamRows, repeated: streamBytes}
+	return payloadCodec{as: rdb.TypeStream, export: exportStream, write: writeStream, restore: importStream, rows: streamRows, repeated: streamBytes}
 }
 
 // rowsIn returns the run of the subs in a span.

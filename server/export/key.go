@@ -117,13 +117,13 @@ func (k key) writeLarge(head *command.Page, scale int) error {
 	}
 	k.spool.reset()
 	runs := allRuns(head.Type, most)
-	parts := make([]section, len(runs))
-	for i, run := range slices.Backward(runs) { // see encoderOf for the order
+	parts := make([]command.Section, len(runs))
+	for i, run := range slices.Backward(runs) { // the order that command.WriteCollection expects
 		from := k.spool.size()
 		if err := k.gather(head, run, scale); err != nil {
 			return err
 		}
-		parts[i] = section{&k.spool, from, k.spool.size()}
+		parts[i] = command.Section{Spool: &k.spool, From: from, To: k.spool.size()}
 	}
 	return k.encode(head, parts)
 }
@@ -167,13 +167,13 @@ func (k key) writeWhole(p *command.Page) error {
 		return k.out.file.String(k.fileKey(p), p.String)
 	}
 	k.spool.reset()
-	parts := make([]section, len(p.Runs))
+	parts := make([]command.Section, len(p.Runs))
 	for i, run := range p.Runs {
 		from := k.spool.size()
 		if err := k.spool.add(run.Rows); err != nil {
 			return err
 		}
-		parts[i] = section{&k.spool, from, k.spool.size()}
+		parts[i] = command.Section{Spool: &k.spool, From: from, To: k.spool.size()}
 	}
 	return k.encode(p, parts)
 }
@@ -183,27 +183,10 @@ func (k key) fileKey(p *command.Page) rdb.Key {
 }
 
 // encode writes a collection from the spool. If the spool fails, the key is written in part, and the file must not be completed.
-func (k key) encode(p *command.Page, parts []section) error {
-	err := encoderOf(p.Type)(k.out.file, k.fileKey(p), parts)
+func (k key) encode(p *command.Page, parts []command.Section) error {
+	err := command.WriteCollection(k.out.file, k.fileKey(p), p.Type, parts)
 	if k.spool.err != nil {
 		return k.spool.err
 	}
 	return err
-}
-
-// encoder writes a key. It gets the rows of each type byte of the key's type.
-type encoder func(w *rdb.FileWriter, k rdb.Key, parts []section) error
-
-// elementEncoder returns the encoder of a type whose rows are its elements.
-func elementEncoder(t object.Type) encoder {
-	as, element := command.ElementsOf(t)
-	return func(w *rdb.FileWriter, k rdb.Key, parts []section) error {
-		return w.Collection(k, as, func(yield func(rdb.Element) bool) {
-			for _, row := range parts[0].rows {
-				if !yield(element(row.Sub[1:], row.Value, row.ExpireAt)) {
-					return
-				}
-			}
-		})
-	}
 }

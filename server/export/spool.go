@@ -86,18 +86,12 @@ func (s *spool) block(from, to int64) []byte {
 	}
 }
 
-// section is the rows of a spool between two offsets.
-type section struct {
-	*spool
-	from, to int64
-}
-
-// rows yields each row with the section that holds just this row. The bytes of a row stay valid until the spool is reset.
-func (s section) rows(yield func(section, command.Row) bool) {
-	for at := s.from; at < s.to && s.err == nil; {
-		block, began := s.block(at, s.to), at
+// Each implements command.Spool. The bytes of a row stay valid until the spool is reset.
+func (s *spool) Each(from, to int64, yield func(command.Section, command.Row) bool) {
+	for at := from; at < to && s.err == nil; {
+		block, began := s.block(at, to), at
 		for row, n := command.CutRow(block); n > 0; row, n = command.CutRow(block) {
-			if !yield(section{s.spool, at, at + int64(n)}, row) {
+			if !yield(command.Section{Spool: s, From: at, To: at + int64(n)}, row) {
 				return
 			}
 			at, block = at+int64(n), block[n:]

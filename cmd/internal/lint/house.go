@@ -86,7 +86,7 @@ func Rondo() Rules {
 			"server/rights":      {"cluster/codec", "resp"},
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
-			"server/export":      {"server/command", "cluster/keyspace", "resp", "resp/rdb", "engine/object", "engine/stream"},
+			"server/export":      {"server/command", "cluster/keyspace", "resp", "resp/rdb", "engine/object"},
 			"server":             {"server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/lua/pattern":   {},
@@ -186,7 +186,7 @@ func Rondo() Rules {
 			Name: "streams",
 			Own: []string{
 				"engine/stream/...", "cluster/rows/stream*.go", "cluster/rows/group.go", "resp/errors_group.go", "resp/rdb/stream.go", "resp/rdb/filewriter_stream.go",
-				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go", "server/export/stream.go",
+				"server/command/stream*.go", "server/command/payload_stream.go", "server/stream*.go",
 			},
 			Names:    `[sS]tream`,
 			Texts:    `(?i)^(@?stream($|-)|x(ack|add|autoclaim|claim|del|group|info|len|pending|range|read|readgroup|revrange|setid|trim)\b)`,

@@ -1,4 +1,4 @@
-package export
+package command
 
 import (
 	"bytes"
@@ -6,27 +6,19 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
-// encoderOf returns the encoder of a type of collection.
+// writeStream writes a stream to an RDB file.
 //
 // The rows of a large stream are read in this order: groups, pending entries, entries. So an entry that is delivered meanwhile is in the
 // file either behind its group's last id, or as pending, unless it was acknowledged: no entry is lost to a group.
-func encoderOf(t object.Type) encoder {
-	if t == object.TypeStream {
-		return encodeStream
-	}
-	return elementEncoder(t)
-}
-
-func encodeStream(w *rdb.FileWriter, k rdb.Key, parts []section) error {
-	entries, state := parts[0], indexState(parts[1])
+func writeStream(w *rdb.FileWriter, k rdb.Key, parts []Section) error {
+	entries, state := parts[0], indexExported(parts[1])
 	// Entries behind the last id were added after the state was read, or have arrived before their writer's row.
 	last, added, count := state.Last, state.Added, uint64(0)
-	for _, row := range entries.rows {
+	for _, row := range entries.Rows {
 		if id := stream.IDOf(row.Sub[1:]); state.Floor.Before(id) {
 			if count++; last.Before(id) {
 				last, added = id, added+1
@@ -37,7 +29,7 @@ func encodeStream(w *rdb.FileWriter, k rdb.Key, parts []section) error {
 	return w.Stream(k, &rdb.LongStream{
 		LastID: rdb.ID(last), MaxDeletedID: rdb.ID(state.Deleted), EntriesAdded: added, GroupCount: len(state.groups),
 		Entries: func(yield func(rdb.Entry) bool) {
-			for _, row := range entries.rows {
+			for _, row := range entries.Rows {
 				if e := stream.EntryOf(row.Sub, row.Value); state.Floor.Before(e.ID) && !yield(rdb.Entry{ID: rdb.ID(e.ID), Fields: e.Fields()}) {
 					return
 				}
@@ -57,16 +49,16 @@ func encodeStream(w *rdb.FileWriter, k rdb.Key, parts []section) error {
 	})
 }
 
-// streamState is the rows of a stream that are no entries.
-type streamState struct {
+// exportedState is the rows of a stream that are no entries.
+type exportedState struct {
 	stream.State
 	groups  []stream.Group
-	members map[string]section // the consumers and the pending entries of each group, by the beginning of their subs
+	members map[string]Section // the consumers and the pending entries of each group, by the beginning of their subs
 }
 
-func indexState(rows section) *streamState {
-	s, writers := &streamState{members: map[string]section{}}, section{spool: rows.spool}
-	for one, row := range rows.rows {
+func indexExported(rows Section) *exportedState {
+	s, writers := &exportedState{members: map[string]Section{}}, Section{}
+	for one, row := range rows.Rows {
 		switch row.Sub[1] {
 		case stream.SubGroup:
 			s.groups = append(s.groups, stream.GroupOf(bytes.Clone(row.Sub), bytes.Clone(row.Value)))
@@ -78,7 +70,7 @@ func indexState(rows section) *streamState {
 		}
 	}
 	s.State = stream.StateOf(func(yield func(sub, value []byte) bool) {
-		for _, row := range writers.rows {
+		for _, row := range writers.Rows {
 			if !yield(row.Sub, row.Value) {
 				return
 			}
@@ -87,31 +79,24 @@ func indexState(rows section) *streamState {
 	return s
 }
 
-// through returns the section that goes on to the end of a later one.
-func (s section) through(later section) section {
-	if s.from < s.to {
-		later.from = s.from
-	}
-	return later
-}
-
-func (s *streamState) group(g *stream.Group) rdb.LongGroup {
+func (s *exportedState) group(g *stream.Group) rdb.LongGroup {
 	consumers := map[string]rdb.Consumer{}
-	for _, row := range s.members[string(g.Members(stream.SubConsumer).Lo)].rows {
+	for _, row := range s.members[string(g.Members(stream.SubConsumer).Lo)].Rows {
 		c := g.ConsumerOf(row.Sub, row.Value)
 		consumers[string(c.Name)] = rdb.Consumer{Name: bytes.Clone(c.Name), SeenAt: c.Seen}
 	}
 	pending := s.members[string(g.Members(stream.SubPending).Lo)]
-	for _, row := range pending.rows {
+	for _, row := range pending.Rows {
 		// The consumer was created after the consumers were read, or deleted on the other side of a split.
 		if p := stream.PendingOf(row.Sub, row.Value); consumers[string(p.Consumer)].Name == nil {
 			consumers[string(p.Consumer)] = rdb.Consumer{Name: append([]byte{}, p.Consumer...), SeenAt: p.Time}
 		}
 	}
 	out := rdb.LongGroup{Name: g.Name, LastID: rdb.ID(g.Last), EntriesRead: g.EntriesRead}
+	//lint:sorted by name, at once
 	out.Consumers = slices.SortedFunc(maps.Values(consumers), func(a, b rdb.Consumer) int { return bytes.Compare(a.Name, b.Name) })
 	out.Pending = func(yield func(rdb.Pending) bool) {
-		for _, row := range pending.rows {
+		for _, row := range pending.Rows {
 			p := stream.PendingOf(row.Sub, row.Value)
 			at, _ := slices.BinarySearchFunc(out.Consumers, p.Consumer, func(c rdb.Consumer, name []byte) int { return bytes.Compare(c.Name, name) })
 			if !yield(rdb.Pending{ID: rdb.ID(p.ID), Consumer: at, DeliveredAt: p.Time, Deliveries: uint64(p.Deliveries)}) {
