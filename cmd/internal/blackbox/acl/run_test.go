@@ -19,7 +19,7 @@ func (c command) harmless() bool {
 	if slices.Contains([]string{"ping", "echo", "publish", "spublish", "keys", "sort", "sort_ro", "restore"}, c.name) {
 		return true
 	}
-	return !slices.ContainsFunc(c.categories, func(category string) bool {
+	return c.name != "script|debug" && !slices.ContainsFunc(c.categories, func(category string) bool {
 		return slices.Contains([]string{"@admin", "@dangerous", "@connection", "@transaction", "@pubsub", "@blocking"}, category)
 	})
 }
