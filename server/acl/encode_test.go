@@ -44,3 +44,10 @@ func TestStoredBytes(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, stored)
 	}
 }
+
+// The result is that of redis-server 7.0.
+func TestUnfinishedSelectorIsDropped(t *testing.T) {
+	if got, want := modified(t, "u", "(+get ~a (+set ~b)").Describe(), "off resetchannels -@all (~b resetchannels -@all +set)"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

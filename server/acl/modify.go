@@ -37,16 +37,22 @@ func (u *User) Modified(modifiers [][]byte, d Defaults) (*User, resp.Error) {
 	return &next, ""
 }
 
-// joinSelectors makes one modifier of each selector that was sent as several arguments.
+// joinSelectors makes one modifier of each selector that was sent as several arguments. As in Redis, an unfinished selector is dropped if
+// another such selector begins.
 func joinSelectors(args [][]byte) (joined [][]byte, bad resp.Error) {
-	for len(args) > 0 {
-		n := 1
-		if bytes.HasPrefix(args[0], []byte("(")) {
-			if n += slices.IndexFunc(args, func(a []byte) bool { return bytes.HasSuffix(a, []byte(")")) }); n == 0 {
-				return nil, resp.UnmatchedSelector(args[0])
-			}
+	open := -1 // the index of the unfinished selector's first argument
+	for i, arg := range args {
+		switch ends := bytes.HasSuffix(arg, []byte(")")); {
+		case !ends && bytes.HasPrefix(arg, []byte("(")):
+			open = i
+		case open < 0:
+			joined = append(joined, arg)
+		case ends:
+			joined, open = append(joined, bytes.Join(args[open:i+1], []byte(" "))), -1
 		}
-		joined, args = append(joined, bytes.Join(args[:n], []byte(" "))), args[n:]
+	}
+	if open >= 0 {
+		return nil, resp.UnmatchedSelector(args[open])
 	}
 	return joined, ""
 }
