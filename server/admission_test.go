@@ -184,8 +184,12 @@ func TestOptionsForOlderMembers(t *testing.T) {
 	if string(body.AppendBody(nil)) != string(plain.AppendBody(nil)) {
 		t.Error("the body has options")
 	}
+	noChannels := command.Options{Rights: new(rights.AllButChannels())}
+	if string(w.servers[0].srv.withOptions(plain, noChannels).AppendBody(nil)) != string(plain.AppendBody(nil)) {
+		t.Error("the older member would refuse a script that it ran before the upgrade")
+	}
 	// The older member must fail to read the script of a restricted user, since it would run it with all rights.
-	restricted := command.Options{Rights: new(rights.AllButChannels())}
+	restricted := command.Options{Rights: new(rights.None(true))}
 	if string(w.servers[0].srv.withOptions(plain, restricted).AppendBody(nil)) != string(restricted.AppendBody(nil, plain)) {
 		t.Error("the body has no rights")
 	}

@@ -88,9 +88,11 @@ func withoutOptions(body bodyAppender) bodyAppender {
 }
 
 // AppendBody implements bodyAppender. It leaves the options out while a live member cannot read them: any member may get the operation.
-// It never leaves out the rights of a restricted user, so such a member refuses that user's scripts.
+// It never leaves out limits on commands or keys, so such a member refuses the scripts of a user with these limits. A user who lacks only
+// channels could run scripts on that member before the upgrade, and still can.
 func (b *optionsBody) AppendBody(dst []byte) []byte {
-	if lacks := b.srv.opt.LacksOptions; lacks != nil && b.options.Rights == nil {
+	r := b.options.Rights
+	if lacks := b.srv.opt.LacksOptions; lacks != nil && (r == nil || r.IsAllButChannels()) {
 		if slices.ContainsFunc(b.srv.topology().Members, func(m topology.Member) bool { return !m.Failed && lacks(m.Node) }) {
 			return b.bodyAppender.AppendBody(dst)
 		}
