@@ -296,7 +296,10 @@ func TestLargeValuesComeInParts(t *testing.T) {
 		if !bytes.Equal(joined(records)[0].Value.AppendPayload(nil), payload) {
 			t.Errorf("type %d: the parts differ from the value", v.Type)
 		}
-		for range Parts(payload) {
+		for _, err := range Parts(payload) {
+			if err != nil {
+				t.Error(err)
+			}
 			break // Parts must not yield again
 		}
 	}

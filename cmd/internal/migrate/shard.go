@@ -120,7 +120,7 @@ func (s *snapshotImport) load(ctx context.Context, skip int64) (checkpoint, erro
 	if err != nil {
 		return checkpoint{}, err
 	}
-	defer f.Close() //nolint:errcheck // only read
+	defer f.Close()
 	if info, err := f.Stat(); err == nil {
 		s.total.Store(info.Size())
 	}
@@ -141,7 +141,7 @@ func (s *snapshotImport) feed(file *rdb.File, loader *load.Loader, skip int64) e
 	saved := time.Now()
 	for records := int64(1); ; records++ {
 		record, err := file.Next()
-		if err == io.EOF {
+		if errors.Is(err, io.EOF) {
 			return loader.Flush()
 		} else if err != nil {
 			return err

@@ -53,7 +53,7 @@ func startCommandProxy(t *testing.T, server string, decide func(name string, nth
 }
 
 func (p *commandProxy) serve(client net.Conn) {
-	defer client.Close() //nolint:errcheck // the client sees a lost connection in any case
+	defer client.Close()
 	server, err := net.Dial("tcp", p.server)
 	if err != nil {
 		return

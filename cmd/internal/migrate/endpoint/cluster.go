@@ -33,7 +33,7 @@ func (r SlotRanges) String() string {
 
 // findMasters makes a shard of each master of a Redis Cluster.
 func (s *Server) findMasters(ctx context.Context, c *redis.Client) error {
-	ranges, err := c.ClusterSlots(ctx).Result()
+	ranges, err := clusterSlots(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -56,6 +56,13 @@ func (s *Server) findMasters(ctx context.Context, c *redis.Client) error {
 		return fmt.Errorf("slot %d has no master: run redis-cli --cluster check", len(s.owners))
 	}
 	return nil
+}
+
+// clusterSlots runs CLUSTER SLOTS. Its successor, CLUSTER SHARDS, needs Redis 7.0.
+func clusterSlots(ctx context.Context, c *redis.Client) ([]redis.ClusterSlot, error) {
+	slots := redis.NewClusterSlotsCmd(ctx, "CLUSTER", "SLOTS")
+	err := c.Process(ctx, slots)
+	return slots.Val(), err
 }
 
 // atNode returns the endpoint of a node of CLUSTER SLOTS. A node without a host is on the host that was asked.

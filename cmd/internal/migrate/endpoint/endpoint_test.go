@@ -64,7 +64,7 @@ func TestCommandsOfARefusedConnectionHaveAnError(t *testing.T) {
 		return client, nil
 	}
 	c := redis.NewClient(o)
-	defer c.Close() //nolint:errcheck // nothing was written
+	defer c.Close()
 	pipeline := c.Pipeline()
 	incr := pipeline.Do(t.Context(), "INCR", "k")
 	if Exec(t.Context(), pipeline); incr.Err() == nil {

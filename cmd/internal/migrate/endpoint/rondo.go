@@ -71,13 +71,14 @@ func rondoNodes(ctx context.Context, e Endpoint, c *redis.Client, info Info) (se
 			return "", nil
 		}
 		c = e.At(net.JoinHostPort(e.host(), port)).Client(0)
-		defer c.Close() //nolint:errcheck // nothing was written
+		defer c.Close()
 		if there, err := ReadInfo(ctx, c.WithTimeout(dialTimeout), "server"); err != nil || there["run_id"] != info["run_id"] {
 			return "", nil
 		}
 	}
 	self = c.ClusterMyID(ctx).Val()
-	for _, r := range c.ClusterSlots(ctx).Val() {
+	ranges, _ := clusterSlots(ctx, c)
+	for _, r := range ranges {
 		for _, node := range r.Nodes {
 			if node.ID != self && !slices.ContainsFunc(others, func(n redis.ClusterNode) bool { return n.ID == node.ID }) {
 				others = append(others, node)
@@ -112,7 +113,7 @@ func spareNodes(ctx context.Context, e Endpoint, others []redis.ClusterNode) []E
 	for i, node := range others {
 		asking.Go(func() {
 			c := e.atNode(node).Client(0)
-			defer c.Close() //nolint:errcheck // nothing was written
+			defer c.Close()
 			if c.WithTimeout(dialTimeout).ClusterMyID(ctx).Val() == node.ID {
 				proven[i] = e.atNode(node)
 			}

@@ -32,7 +32,7 @@ type Server struct {
 // Open connects to a server and finds its shards. The caller closes the Server.
 func Open(ctx context.Context, e Endpoint) (*Server, error) {
 	c := e.Client(0)
-	defer c.Close() //nolint:errcheck // nothing was written
+	defer c.Close()
 	info, err := ReadInfo(ctx, c)
 	if err != nil {
 		return nil, explain(e, err)

@@ -155,7 +155,7 @@ func (r *spoolReader) Read(p []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer file.Close() //nolint:errcheck // only read
+	defer file.Close()
 	n, err := file.ReadAt(p[:min(int64(len(p)), end-r.offset)], r.offset-start)
 	r.offset += int64(n)
 	if n > 0 { // the rest is in the next segment
