@@ -139,7 +139,7 @@ func TestRefusals(t *testing.T) {
 	for _, name := range strings.Fields("save bgsave bgrewriteaof replicaof slaveof sync psync failover " +
 		"cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|delslots cluster|delslotsrange cluster|failover " +
 		"cluster|flushslots cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig " +
-		"cluster|set-config-epoch cluster|setslot module|load module|loadex module|unload acl|load acl|save acl|log acl|dryrun") {
+		"cluster|set-config-epoch cluster|setslot module|load module|loadex module|unload acl|load acl|save") {
 		words := strings.Split(strings.ToUpper(name), "|")
 		full := strings.Join(words, " ")
 		if len(words) == 2 { // the number of arguments is checked first

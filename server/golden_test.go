@@ -114,6 +114,12 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 					blankProse(want)
 					blankProse(got)
 				}
+				if line == "command info config" {
+					subcommands := &got.Elems[0].Elems[9].Elems
+					*subcommands = slices.DeleteFunc(*subcommands, func(c resp.Value) bool { // Rondo's own
+						return c.Elems[0].Str == "config|source" || c.Elems[0].Str == "config|unset"
+					})
+				}
 				if anyOrder {
 					sortElems(want)
 					sortElems(got)
