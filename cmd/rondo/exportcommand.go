@@ -13,9 +13,6 @@ import (
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
-// exportProgressEvery is the time between two lines of progress.
-const exportProgressEvery = 5 * time.Second
-
 // exportFlags holds the flags of rondo export.
 type exportFlags struct {
 	from    string
@@ -64,21 +61,15 @@ func (f *exportFlags) run(ctx context.Context, p process, path string) error {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	shown := began
-	f.options.Progress = func(bytes int64) {
-		if now := time.Now(); now.Sub(shown) >= exportProgressEvery {
-			shown = now
-			_, _ = fmt.Fprintf(p.err, "exporting: %.1f MB after %s\n", float64(bytes)/1e6, now.Sub(began).Round(time.Second)) // the export does not depend on it
-		}
-	}
+	began, progress := time.Now(), newProgressLine(p.err)
+	f.options.Progress = func(bytes int64) { progress.show("exporting", megabytes(uint64(bytes))) }
 	var s export.Summary
 	if path == "-" {
 		s, err = export.Run(ctx, from, p.out, f.options)
 	} else {
 		s, err = export.ToFile(ctx, from, export.File{Path: path, Replace: f.force}, f.options)
 	}
-	if err != nil {
+	if progress.end(); err != nil {
 		return err
 	}
 	return f.report(p.err, s, time.Since(began))
