@@ -323,6 +323,12 @@ func (c Config) checkTLS() (errs []error) {
 	if c.TLSCert == "" && c.TLSClientCA != "" {
 		errs = append(errs, &Error{Setting: "tls.client-ca", Value: c.TLSClientCA, Expected: "tls.cert and tls.key with it"})
 	}
+	if c.TLSCert == "" && c.TLSAdminRequired {
+		errs = append(errs, &Error{Setting: "tls.admin-required", Value: "yes", Expected: "tls.cert and tls.key with it"})
+	}
+	if c.PeerTLS == "" && c.PeerTLSName != "" {
+		errs = append(errs, &Error{Setting: "peer-tls-name", Value: c.PeerTLSName, Expected: "peer-tls with it"})
+	}
 	if c.TLSCert == "" && c.TLSRequired {
 		errs = append(errs, &Error{Setting: "tls.required", Value: "yes", Expected: "tls.cert and tls.key with it"})
 	}

@@ -54,7 +54,7 @@ func (c Config) CheckPeers() error {
 			errs = append(errs, &Error{Setting: "gossip-key", Expected: "a key " + need + ": whoever has it can join; 32 random bytes as 64 hex digits, such as from openssl rand -hex 32"})
 		}
 		if c.PeerTLS == "" {
-			errs = append(errs, &Error{Setting: "peer-tls", Expected: "certificates " + need + ": without, anybody on the way can read and change what nodes tell each other"})
+			errs = append(errs, &Error{Setting: "peer-tls", Expected: "certificates " + need + ": without, anybody on the way can read and change what nodes tell each other; rondo cert create makes them"})
 		}
 	}
 	return errors.Join(errs...)
@@ -147,6 +147,14 @@ func label(field func(*Config) *string) codec {
 			return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
 		})
 		return text, text != "" && len(text) <= maxPlaceBytes && !bad
+	})
+}
+
+// dnsName reads a DNS name, or nothing. It prints in lower case.
+func dnsName(field func(*Config) *string) codec {
+	return textCodec(KindText, "a DNS name such as node.rondo.internal, without a wildcard", field, func(text string) (string, bool) {
+		text = strings.ToLower(strings.TrimSpace(text))
+		return text, len(text) <= 253 && net.ParseIP(text) == nil && strings.Trim(text, "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
 	})
 }
 
@@ -300,8 +308,12 @@ func peerSettings() []Setting {
 			codec: keyList(func(c *Config) *string { return &c.GossipKey }),
 		}, {
 			Name: "peer-tls", Group: groupCluster,
-			Doc:   "Directory with node.crt, node.key and ca.crt, in PEM, for TLS between nodes. Required off loopback. New links use changed files. See [between nodes](security.md#between-nodes).",
+			Doc:   "Directory with node.crt, node.key and ca.crt, in PEM, for TLS between nodes. The first two may be called tls.crt and tls.key. Required off loopback. New links use changed files. See [between nodes](security.md#between-nodes).",
 			codec: filePath("the path of a directory", true, func(c *Config) *string { return &c.PeerTLS }),
+		}, {
+			Name: "peer-tls-name", Group: groupCluster,
+			Doc:   "DNS name that the certificates of all nodes have, for issuers that cannot know the nodes' addresses. Not set: a certificate must be valid for the host of its node's peer address. See [other issuers](security.md#certificates-from-another-issuer).",
+			codec: dnsName(func(c *Config) *string { return &c.PeerTLSName }),
 		}, {
 			Name: "insecure", Group: groupCluster,
 			Doc:   "Let nodes talk off loopback without `gossip-key` and `peer-tls`. Only for a network that nobody else can reach.",

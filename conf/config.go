@@ -77,6 +77,7 @@ type Config struct {
 	PeerAdvertise string // host that other nodes dial, for peer and gossip; empty: derived
 	GossipKey     string // see GossipKeys; empty: plain text
 	PeerTLS       string // directory of PEM files; empty: TCP without TLS
+	PeerTLSName   string // the DNS name in all nodes' certificates; empty: each names its node's host
 	Insecure      bool   // nodes may talk off loopback without key and certificate
 
 	PartitionSlots int    // slots in a partition, a power of two
@@ -97,6 +98,8 @@ type Config struct {
 	RequirePass string // password of the default user; empty for none
 
 	ACLPubSubDefault ChannelDefault
+
+	TLSAdminRequired bool // the admin port answers only probes without TLS
 
 	TLSCert       string // PEM file; empty: no TLS for clients
 	TLSKey        string

@@ -5,6 +5,12 @@ import (
 	"strings"
 )
 
+// The variables of rondo admin. A node ignores them.
+const (
+	AddrEnv   = envPrefix + "ADDR"
+	CACertEnv = envPrefix + "CACERT"
+)
+
 // Ignored is a RONDO_ variable that names no setting.
 type Ignored struct {
 	Variable string
@@ -29,7 +35,7 @@ func readEnv(env []string) (values map[string]given, strays []stray) {
 	}
 	for _, kv := range env {
 		variable, text, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(variable, envPrefix) || variable == fileEnv {
+		if !strings.HasPrefix(variable, envPrefix) || variable == fileEnv || variable == AddrEnv || variable == CACertEnv {
 			continue
 		}
 		if name, ok := names[variable]; ok {
@@ -83,7 +89,7 @@ func (s stray) protects(l *Loaded) string {
 	}
 	for _, row := range Settings() {
 		meant := row.Env() == s.Meant || row.Name == "requirepass" && passwordName.MatchString(s.Variable)
-		if !meant || !row.Secret && !strings.HasPrefix(row.Name, "tls.") && row.Name != "peer-tls" || l.Source(row.Name) != "default" {
+		if !meant || !row.Secret && !strings.HasPrefix(row.Name, "tls.") && !strings.HasPrefix(row.Name, "peer-tls") || l.Source(row.Name) != "default" {
 			continue
 		}
 		// A text that the setting would not take, or that says what holds anyway, was meant for something else.

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"errors"
+	"fmt"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -21,13 +22,14 @@ func readFile(file string) (map[string]given, error) {
 	if err != nil || doc == nil {
 		return nil, err
 	}
-	w := walker{text: t, values: map[string]given{}}
+	w := walker{file: file, text: t, values: map[string]given{}}
 	w.mapping(doc.Content[0], "")
 	return w.values, errors.Join(w.errs...)
 }
 
 // walker flattens a document and collects every mistake in it.
 type walker struct {
+	file   string
 	text   text
 	values map[string]given
 	errs   []error
@@ -74,7 +76,15 @@ func (w *walker) entry(name string, value *yaml.Node, source string) {
 	}
 	// The text as written: `no`, `0x10` or 1e3 never become something else
 	// on the way through a YAML type.
-	w.values[name] = given{value.Value, source}
+	text := value.Value
+	if s.Kind == KindPath {
+		var err error
+		if text, err = expandPath(text, w.file); err != nil {
+			w.errs = append(w.errs, fmt.Errorf("%s: setting %s: %w", source, name, err))
+			return
+		}
+	}
+	w.values[name] = given{text, source}
 }
 
 // inQuotes returns a reminder that YAML does not take every value for text.

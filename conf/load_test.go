@@ -107,6 +107,9 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		if s.Name == "tls.client-ca" || s.Name == "tls.cert" || s.Name == "tls.key" || s.Name == "tls.required" {
 			continue // they do not go alone: TestTLSFromAFile
 		}
+		if s.Name == "tls.admin-required" || s.Name == "peer-tls-name" {
+			continue // the same: TestSettingsThatNeedCertificates
+		}
 		want := Default()
 		if err := s.Set(&want, text); err != nil || want == Default() {
 			t.Fatalf("%s: %q is no test: %v", s.Name, text, err)

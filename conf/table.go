@@ -168,7 +168,7 @@ func clientSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.RecoverAccess }),
 		}, {
 			Name: "tls.cert", Group: groupClients, Redis: "tls-cert-file", Runtime: true,
-			Doc:   "Server certificate in PEM, with its intermediate certificates. It turns TLS on, on the same ports, beside plain connections. Changed files are used by new connections, without a restart; while the certificate and the key do not match, the previous pair is used.",
+			Doc:   "Server certificate in PEM, with its intermediate certificates. It turns TLS on for the client ports and the admin port, beside plain connections. Changed files are used by new connections, without a restart; while the certificate and the key do not match, the previous pair is used.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSCert }),
 		}, {
 			Name: "tls.key", Group: groupClients, Redis: "tls-key-file", Runtime: true,
@@ -182,6 +182,10 @@ func clientSettings() []Setting {
 			Name: "tls.required", Group: groupClients,
 			Doc:   "Refuse clients that do not use TLS.",
 			codec: boolean(func(c *Config) *bool { return &c.TLSRequired }),
+		}, {
+			Name: "tls.admin-required", Group: groupClients,
+			Doc:   "Refuse requests to [the admin port](security.md#the-admin-port) that do not use TLS, except /healthz and /readyz. A browser is redirected to HTTPS.",
+			codec: boolean(func(c *Config) *bool { return &c.TLSAdminRequired }),
 		}, {
 			Name: "protected-mode", Group: groupClients, Redis: "protected-mode", Runtime: true,
 			Doc:   "While no password is set, refuse clients from other machines, and tell them why.",

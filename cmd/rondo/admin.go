@@ -28,7 +28,7 @@ func newAdmin(p process) *cobra.Command {
 	ring.AddCommand(newRingStatus(p))
 	ring.AddCommand(ringChanges(p)...)
 	nodes.AddCommand(nodeChanges(p)...)
-	cmd.AddCommand(nodes, ring, newRepair(p), newScrub(p), newBackup(p), newAdvise())
+	cmd.AddCommand(nodes, ring, newRepair(p), newScrub(p), newBackup(p), newAdvise(p))
 	return cmd
 }
 
@@ -59,7 +59,7 @@ func newShow[T any](o *adminFlags, use, short, path string, text func(*T) string
 			return o.print(body, text(page))
 		},
 	}
-	cmd.Flags().StringVar(&o.addr, "addr", adminapi.DefaultAddr, "host:port of the node's admin HTTP")
+	o.bindNode(cmd)
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
 	return cmd
 }

@@ -23,13 +23,13 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 		return err
 	}
 	if !reply.OK {
-		return errors.Join(o.print(body, ""), errors.New(adminapi.AddAddr(refusalText(x.Action, *reply), o.addr)))
+		return errors.Join(o.print(body, ""), errors.New(o.client().Suggest(refusalText(x.Action, *reply))))
 	}
 	text := doneText(x, *reply) + "\n"
 	if x.Action == "plan" {
 		text = planText(reply)
 	}
-	if err := o.print(body, adminapi.AddAddr(text, o.addr)); err != nil || !o.watch {
+	if err := o.print(body, o.client().Suggest(text)); err != nil || !o.watch {
 		return err
 	}
 	return o.watchRing(ctx, reply.Epoch, reply.Node, x.Action == "leave")

@@ -18,6 +18,7 @@ import (
 // adminFlags holds the flags of an admin command.
 type adminFlags struct {
 	addr     string
+	node     adminapi.Client // see bindNode
 	password string
 	asJSON   bool
 	loss     bool
@@ -27,8 +28,7 @@ type adminFlags struct {
 }
 
 func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
-	o.addr = adminapi.DefaultAddr
-	cmd.Flags().StringVar(&o.addr, "addr", o.addr, "host:port of the admin HTTP of any member")
+	o.bindNode(cmd)
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
 	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node, needed from another machine (or RONDO_REQUIREPASS)")
 	if loss {
@@ -42,7 +42,9 @@ func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 
 // client returns a client for the node that the flags name.
 func (o *adminFlags) client() adminapi.Client {
-	return adminapi.Client{Addr: o.addr, Password: cmp.Or(o.password, o.p.variable("RONDO_REQUIREPASS"))}
+	c := o.node
+	c.Addr, c.Password = o.addr, cmp.Or(o.password, o.p.variable("RONDO_REQUIREPASS"), c.Password)
+	return c
 }
 
 // decode parses the result of Client.Get or Client.Post. It returns the body as well, for --json.

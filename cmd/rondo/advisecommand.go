@@ -24,8 +24,8 @@ type exitStatus int
 // Error implements error.
 func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-func newAdvise() *cobra.Command {
-	addr, asJSON, l := adminapi.DefaultAddr, false, advise.DefaultLimits()
+func newAdvise(p process) *cobra.Command {
+	o, asJSON, l := &adminFlags{p: p}, false, advise.DefaultLimits()
 	cmd := &cobra.Command{
 		Use:   "advise",
 		Short: "Advise whether to add or remove nodes, and explain why",
@@ -45,7 +45,7 @@ Exit status: 0 keep the nodes, 10 add nodes, 11 remove nodes, 1 error.`,
 			if err := l.Check(); err != nil {
 				return err
 			}
-			p, _, err := decode[adminapi.Advice](adminapi.Client{Addr: addr}.Get(cmd.Context(), "/admin/advise"))
+			p, _, err := decode[adminapi.Advice](o.client().Get(cmd.Context(), "/admin/advise"))
 			if err != nil {
 				return err
 			}
@@ -58,7 +58,7 @@ Exit status: 0 keep the nodes, 10 add nodes, 11 remove nodes, 1 error.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&addr, "addr", addr, "host:port of the node's admin HTTP")
+	o.bindNode(cmd)
 	f.BoolVar(&asJSON, "json", false, "print advice, limits and facts as JSON")
 	f.Float64Var(&l.Disk, "disk-limit", l.Disk, "share of its disk space that a node may use after the loss of a node or rack")
 	f.Float64Var(&l.CPU, "cpu-limit", l.CPU, "share of its CPU that a node may use after the loss of a node or rack")

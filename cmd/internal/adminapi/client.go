@@ -29,28 +29,23 @@ const (
 	maxReplyBytes = 64 << 20
 )
 
-// Client calls the admin API of one node. Its errors are written for the user of rondo admin, and name the flag --addr.
+// Client calls the admin API of one node. Its errors are written for the user of rondo admin, and name the flags.
 type Client struct {
-	Addr     string // host:port
+	Addr     string // host:port, http://host:port or https://host:port
 	Password string // the node's requirepass; a POST from another machine needs it
+	Trust    Trust
+	Flags    string // the flags with which the user has chosen the node, each after a space; see Suggest
 }
 
 // Get returns the body of a page. The path may end with a query.
 func (c Client) Get(ctx context.Context, path string) ([]byte, error) {
-	if _, _, err := net.SplitHostPort(c.Addr); err != nil {
-		return nil, c.badAddr()
-	}
 	ctx, cancel := context.WithTimeout(ctx, getTimeout)
 	defer cancel()
-	u := url.URL{Scheme: "http", Host: c.Addr}
-	u.Path, u.RawQuery, _ = strings.Cut(path, "?")
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
-	if err != nil {
-		return nil, err
+	r, err := c.send(ctx, http.MethodGet, path, nil)
+	if err == nil && r.code != http.StatusOK {
+		return nil, fmt.Errorf("--addr %s answers %s: is that the admin HTTP of a rondo node?", c.Addr, r.status)
 	}
-	return c.do(req, func(status string, _ []byte) error {
-		return fmt.Errorf("--addr %s answers %s: is that the admin HTTP of a rondo node?", c.Addr, status)
-	})
+	return r.body, err
 }
 
 // Post sends request as JSON and returns the body of the reply.
@@ -61,44 +56,97 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, ChangeTimeout+getTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.Addr+path, bytes.NewReader(text))
-	if err != nil {
-		return nil, c.badAddr()
+	r, err := c.send(ctx, http.MethodPost, path, text)
+	if err == nil && r.code != http.StatusOK {
+		return nil, fmt.Errorf("--addr %s: %s", c.Addr, c.Suggest(strings.TrimSpace(string(r.body))))
 	}
-	req.Header.Set(Header, "1")
-	req.Header.Set("Content-Type", "application/json")
-	if c.Password != "" {
-		req.Header.Set("Authorization", "Bearer "+c.Password)
-	}
-	return c.do(req, func(_ string, body []byte) error {
-		return fmt.Errorf("--addr %s: %s", c.Addr, AddAddr(strings.TrimSpace(string(body)), c.Addr))
-	})
+	return r.body, err
 }
 
-// do returns the body of the reply. refused makes the error for a status other than 200.
-func (c Client) do(req *http.Request, refused func(status string, body []byte) error) ([]byte, error) {
-	res, err := http.DefaultClient.Do(req)
+// reply is a node's answer to a request.
+type reply struct {
+	code   int
+	status string
+	body   []byte
+}
+
+// send makes one request. A request with a body carries the password.
+func (c Client) send(ctx context.Context, method, path string, body []byte) (reply, error) {
+	u, err := c.URL()
 	if err != nil {
-		return nil, fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its admin HTTP (its port + 12000)?", c.Addr, err)
+		return reply{}, err
 	}
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxReplyBytes))
+	u.Path, u.RawQuery, _ = strings.Cut(path, "?")
+	req, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(body))
+	if err != nil {
+		return reply{}, c.badAddr()
+	}
+	if body != nil {
+		req.Header.Set(Header, "1")
+		req.Header.Set("Content-Type", "application/json")
+		if c.Password != "" {
+			req.Header.Set("Authorization", "Bearer "+c.Password)
+		}
+	}
+	client, err := c.httpClient(u)
+	if err != nil {
+		return reply{}, err
+	}
+	res, err := client.Do(req)
+	if cause := c.Trust.explain(err); cause != "" {
+		return reply{}, fmt.Errorf("--addr %s: %s", c.Addr, cause)
+	}
+	if err != nil {
+		return reply{}, fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its admin HTTP (its port + 12000)?", c.Addr, err)
+	}
+	text, err := io.ReadAll(io.LimitReader(res.Body, maxReplyBytes))
 	if err := errors.Join(err, res.Body.Close()); err != nil {
-		return nil, fmt.Errorf("ask the node at --addr %s: %w", c.Addr, err)
+		return reply{}, fmt.Errorf("ask the node at --addr %s: %w", c.Addr, err)
 	}
-	if res.StatusCode != http.StatusOK {
-		return nil, refused(res.Status, body)
+	if res.StatusCode == http.StatusUpgradeRequired {
+		return reply{}, fmt.Errorf("--addr %s: this admin port requires TLS. Give the cluster's ca.crt with --cacert, or a node's configuration file with --config", c.Addr)
 	}
-	return body, nil
+	return reply{res.StatusCode, res.Status, text}, nil
+}
+
+// URL returns the scheme and the host:port that the client connects to.
+func (c Client) URL() (url.URL, error) {
+	scheme, addr, found := strings.Cut(c.Addr, "://")
+	switch secure := c.Trust != (Trust{}); {
+	case !found && secure:
+		scheme, addr = "https", c.Addr
+	case !found:
+		scheme, addr = "http", c.Addr
+	case scheme == "http" && secure:
+		return url.URL{}, fmt.Errorf("--addr %s is plain HTTP, but --cacert, RONDO_CACERT or --config asks for TLS: write https://", c.Addr)
+	}
+	addr = strings.TrimSuffix(addr, "/")
+	if _, _, err := net.SplitHostPort(addr); err != nil || scheme != "http" && scheme != "https" {
+		return url.URL{}, c.badAddr()
+	}
+	return url.URL{Scheme: scheme, Host: addr}, nil
+}
+
+func (c Client) httpClient(u url.URL) (*http.Client, error) {
+	if u.Scheme == "http" {
+		return http.DefaultClient, nil
+	}
+	config, err := c.Trust.config(u.Hostname())
+	if err != nil {
+		return nil, err
+	}
+	return &http.Client{
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true},
+		// A redirect could lead to plain HTTP.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}, nil
 }
 
 func (c Client) badAddr() error {
 	return fmt.Errorf("--addr %s: expected host:port of a node's admin HTTP", c.Addr)
 }
 
-// AddAddr adds --addr to the rondo admin commands that a text suggests, unless addr is the default.
-func AddAddr(text, addr string) string {
-	if addr == DefaultAddr {
-		return text
-	}
-	return regexp.MustCompile(`rondo admin (ring|node) [a-z]+( --watch)?`).ReplaceAllString(text, "$0 --addr "+addr)
+// Suggest adds the client's flags to the rondo admin commands that a text suggests, so that these commands reach the same node.
+func (c Client) Suggest(text string) string {
+	return regexp.MustCompile(`rondo admin (ring|node) [a-z]+( --watch)?`).ReplaceAllStringFunc(text, func(command string) string { return command + c.Flags })
 }

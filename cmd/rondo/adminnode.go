@@ -1,0 +1,91 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/conf"
+)
+
+// bindNode adds the flags that say which node a command asks, and how it verifies that node. A flag wins over the file of --config,
+// and that file wins over the variables. It sets cmd.PreRunE.
+func (o *adminFlags) bindNode(cmd *cobra.Command) {
+	var caFile, file string
+	f := cmd.Flags()
+	f.StringVar(&o.addr, "addr", adminapi.DefaultAddr, "host:port or https://host:port of any member's admin port (or "+conf.AddrEnv+")")
+	f.StringVar(&caFile, "cacert", "", "PEM file of the authority that signed the node's certificate; turns TLS on (or "+conf.CACertEnv+")")
+	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the password from")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		c := adminapi.Client{Addr: o.p.variable(conf.AddrEnv), Trust: adminapi.Trust{CAFile: o.p.variable(conf.CACertEnv)}}
+		if file != "" {
+			l, err := conf.Load(nil, file, o.p.env)
+			if err == nil {
+				c, err = clientOfNode(l.Config, c.Trust.CAFile)
+			}
+			if err != nil {
+				return fmt.Errorf("--config: %w", err)
+			}
+		}
+		if f.Changed("addr") || c.Addr == "" {
+			c.Addr = o.addr
+		}
+		c.Trust.CAFile = cmp.Or(caFile, c.Trust.CAFile)
+		for _, name := range []string{"config", "addr", "cacert"} {
+			if f.Changed(name) {
+				c.Flags += " --" + name + " " + shellWord(f.Lookup(name).Value.String())
+			}
+		}
+		o.addr, o.node = c.Addr, c
+		return nil
+	}
+}
+
+// clientOfNode returns a client for the node with these settings. It trusts caFile if the node has TLS and no ca.crt.
+func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
+	cfg, err := cfg.Resolve(conf.Machine{})
+	if err != nil {
+		return adminapi.Client{}, err
+	}
+	host, port, err := net.SplitHostPort(cfg.Admin)
+	if err != nil || port == "0" {
+		return adminapi.Client{}, fmt.Errorf("%s has no fixed admin port: setting admin is %s", cfg.File, cfg.Admin)
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+		// Without its data directory, the node runs on another machine.
+		if _, err := os.Stat(cfg.Dir); err != nil && cfg.Advertise != "" {
+			if host, _, err = net.SplitHostPort(cfg.Advertise); err != nil {
+				host = strings.Trim(cfg.Advertise, "[]")
+			}
+		}
+	}
+	c := adminapi.Client{Addr: net.JoinHostPort(host, port), Password: cfg.RequirePass}
+	if cfg.TLSCert == "" {
+		return c, nil
+	}
+	c.Trust = adminapi.Trust{CAFile: caFile, CertFile: cfg.TLSCert}
+	for _, dir := range []string{filepath.Dir(cfg.TLSCert), cfg.PeerTLS} {
+		file := filepath.Join(dir, "ca.crt")
+		if _, err := os.Stat(file); err == nil && dir != "" {
+			c.Trust.CAFile = file
+			break
+		}
+	}
+	return c, nil
+}
+
+// shellWord quotes text for a shell, where that is necessary.
+func shellWord(text string) string {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@,+="
+	if text != "" && strings.Trim(text, safe) == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
