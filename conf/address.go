@@ -132,17 +132,27 @@ func outward(local []netip.Addr) (netip.Addr, bool) {
 // LocalAddrs lists the addresses of this machine's interfaces that are up, in
 // the system's order.
 func LocalAddrs() ([]netip.Addr, error) {
+	networks, err := localNetworks()
+	var ips []netip.Addr
+	for _, p := range networks {
+		ips = append(ips, p.Addr())
+	}
+	return ips, err
+}
+
+// localNetworks is LocalAddrs with the length of each address's network.
+func localNetworks() ([]netip.Prefix, error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil, fmt.Errorf("list interface addresses: %w", err)
 	}
-	var ips []netip.Addr
+	var networks []netip.Prefix
 	for _, a := range all {
 		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			ips = append(ips, p.Addr())
+			networks = append(networks, p)
 		}
 	}
-	return ips, nil
+	return networks, nil
 }
 
 func trimBrackets(host string) string {

@@ -143,10 +143,7 @@ func place(what string, field func(*Config) *string) codec {
 // label reads a name of letters, digits, dots, dashes and underscores.
 func label(field func(*Config) *string) codec {
 	return textCodec(KindText, "1 to 63 letters, digits, dots, dashes and underscores", field, func(text string) (string, bool) {
-		bad := strings.ContainsFunc(text, func(r rune) bool {
-			return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
-		})
-		return text, text != "" && len(text) <= maxPlaceBytes && !bad
+		return text, isLabel(text)
 	})
 }
 
@@ -156,6 +153,18 @@ func dnsName(field func(*Config) *string) codec {
 		text = strings.ToLower(strings.TrimSpace(text))
 		return text, len(text) <= 253 && net.ParseIP(text) == nil && strings.Trim(text, "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
 	})
+}
+
+func isLabel(text string) bool {
+	return text != "" && len(text) <= maxPlaceBytes && strings.Map(labelRune, text) == text
+}
+
+// labelRune replaces a character that a label must not have with a dash.
+func labelRune(r rune) rune {
+	if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' {
+		return r
+	}
+	return '-'
 }
 
 // keyList reads the keys of gossip.
@@ -279,6 +288,10 @@ func clusterSettings() []Setting {
 			Name: "local-settings", Group: groupCluster,
 			Doc:   "Ring-wide settings for which this node [keeps its own value](#keep-a-value-on-one-node), such as `maxmemory` on a smaller disk.",
 			codec: settingNames(func(c *Config) *string { return &c.LocalSettings }),
+		}, {
+			Name: "name", Group: groupCluster,
+			Doc:   "Name of this node, for `rondo admin` and the console. It may change at any restart. Not set: the host name, with the client port added unless that is 6379. See [node names](operations.md#node-names).",
+			codec: nodeName(func(c *Config) *string { return &c.Name }),
 		}, {
 			Name: "rack", Group: groupCluster,
 			Doc:   "Rack or availability zone of this node. The replicas of a key are put into different racks where there are enough. Not set: a rack of its own. Fixed once the node is a member.",

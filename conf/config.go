@@ -72,6 +72,7 @@ type Config struct {
 	WriteLevel    string
 	Keyspaces     string // as JSON; see KeyspaceRules
 	LocalSettings string // see KeepsLocal
+	Name          string // empty: derived, see NodeName
 	Rack, DC      string
 	Weight        int
 	PeerAdvertise string // host that other nodes dial, for peer and gossip; empty: derived

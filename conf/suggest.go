@@ -4,6 +4,9 @@ package conf
 // when none is near enough to be what was meant.
 func closest(name string, known []string) string {
 	best, bestDistance := "", min(len(name)/3+1, 4)+1
+	if len(name) <= 4 {
+		bestDistance = 2 // two edits turn a short word into another: home, name
+	}
 	for _, k := range known {
 		if d := editDistance(name, k); d < bestDistance {
 			best, bestDistance = k, d

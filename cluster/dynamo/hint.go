@@ -50,6 +50,9 @@ func (hs *hintStore) merge(target object.NodeID, m *wire.Write) error {
 		}
 		hs.addTarget(target, since)
 	}
+	if !hs.host.Alive(target) {
+		hs.target(target).outage = true
+	}
 	return nil
 }
 
@@ -281,6 +284,7 @@ func (hs *hintStore) loadTarget(target object.NodeID) error {
 			since = hs.host.Now()
 		}
 		hs.addTarget(target, since)
+		hs.target(target).outage = true
 		return false
 	})
 }

@@ -22,6 +22,8 @@ type hintTarget struct {
 	since object.HLC
 	// cursor is the key behind the last batch that it has answered; nil: begin with the first hint.
 	cursor []byte
+	// outage says that some hints are from a time when the node was down, or from before this node's start.
+	outage bool
 }
 
 // Hinted returns whom hints may be kept for here.
@@ -31,6 +33,11 @@ func (p *Partition) Hinted() []object.NodeID {
 		nodes = append(nodes, p.hints.targets[i].node)
 	}
 	return nodes
+}
+
+// HasBacklog reports whether hints are kept here for a node that was down. Hints for a node that was only slow are no backlog.
+func (p *Partition) HasBacklog() bool {
+	return slices.ContainsFunc(p.hints.targets, func(h hintTarget) bool { return h.outage })
 }
 
 // OutOfSync returns the nodes that lack rows of the partition of which this node keeps no hint, since it was started: it takes a

@@ -34,6 +34,8 @@
 //	unheard:               n u8 (at most 16) | n x node u64           up in memberlist, but the sender cannot talk to them
 //	lineage u64                                                       absent from older versions: none
 //	one-slot databases u16                                            the same
+//	name, version:         each  n u8 | text                          the same; these three fields end where the space ends
+//	admin:                       an address as above
 //	what follows is of a later version, and is skipped
 //
 // An ack carries version u8 = 1 | incarnation u64, a goodbye version u8 = 1 | kind u8 = 1 | node u64 | incarnation u64.

@@ -80,6 +80,15 @@ type Meta struct {
 	Waiting  bool         // for admission to the ring
 	OneSlot  object.DBSet // databases that keep all their keys in one slot each
 	Load     uint32       // thousandths of what the node can do; announced less often
+
+	Description
+}
+
+// Description is the part of a Meta that is for people. A field that is invalid, or for which the meta bytes have no space, is not
+// announced. Older releases announce none.
+type Description struct {
+	Name, Version string // at most 63 bytes each
+	Admin         string // the admin port
 }
 
 // Member is one node as this node sees it.

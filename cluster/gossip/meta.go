@@ -49,6 +49,7 @@ type announcement struct {
 
 // appendTo appends the bytes. REQUIRES: check passed, and the lists are within their bounds.
 func (a *announcement) appendTo(dst []byte) []byte {
+	limit := len(dst) + metaMax
 	flags := byte(0)
 	if a.leaving {
 		flags |= flagLeaving
@@ -69,8 +70,7 @@ func (a *announcement) appendTo(dst []byte) []byte {
 	for _, addr := range []string{a.Client, a.Forward, a.Peer} {
 		dst, before = appendAddress(dst, addr, before)
 	}
-	dst = append(append(dst, byte(len(a.Rack))), a.Rack...)
-	dst = append(append(dst, byte(len(a.DC))), a.DC...)
+	dst = appendText(appendText(dst, a.Rack), a.DC)
 	dst = append(dst, byte(len(a.keys)))
 	for _, k := range a.keys {
 		dst = binary.BigEndian.AppendUint32(dst, k)
@@ -80,8 +80,40 @@ func (a *announcement) appendTo(dst []byte) []byte {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(id))
 	}
 	dst = binary.BigEndian.AppendUint64(dst, a.Lineage)
-	return binary.BigEndian.AppendUint16(dst, uint16(a.OneSlot))
+	dst = binary.BigEndian.AppendUint16(dst, uint16(a.OneSlot))
+	return a.valid().appendWithin(dst, limit, before)
 }
+
+// valid returns the description without its invalid fields.
+func (d Description) valid() Description {
+	if !isPlace(d.Name) {
+		d.Name = ""
+	}
+	if !isPlace(d.Version) {
+		d.Version = ""
+	}
+	if _, _, err := splitAddress(d.Admin); err != nil {
+		d.Admin = ""
+	}
+	return d
+}
+
+// appendWithin appends as many fields as keep dst within limit. before is the host of the address before.
+func (d Description) appendWithin(dst []byte, limit int, before string) []byte {
+	if d == (Description{}) {
+		return dst
+	}
+	admin, _ := appendAddress(nil, d.Admin, before)
+	for _, field := range [][]byte{appendText(nil, d.Name), appendText(nil, d.Version), admin} {
+		if len(dst)+len(field) > limit {
+			break
+		}
+		dst = append(dst, field...)
+	}
+	return dst
+}
+
+func appendText(dst []byte, text string) []byte { return append(append(dst, byte(len(text))), text...) }
 
 func appendAddress(dst []byte, addr, before string) ([]byte, string) {
 	if addr == "" {
@@ -115,6 +147,7 @@ func (m Meta) check() error {
 	if m.Weight == 0 || m.Weight > maxWeight {
 		return fmt.Errorf("%w: weight %d: want 1..%d", ErrMeta, m.Weight, maxWeight)
 	}
+	m.Description = Description{} // it gets the space that is left
 	a := announcement{Meta: m}
 	if n := len(a.appendTo(nil)) - 2 + metaLists; n > metaMax {
 		return fmt.Errorf("%w: %d bytes, want at most %d: shorten addresses, rack or datacenter", ErrMeta, n, metaMax)
@@ -195,6 +228,7 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	if err := a.check(); err != nil {
 		return announcement{}, err
 	}
+	a.Description = r.description()
 	return a, nil
 }
 
@@ -205,6 +239,15 @@ type metaReader struct {
 }
 
 func (r *metaReader) text(n uint8) string { return string(r.Take(int(n))) }
+
+// description reads the fields that are complete. It never fails, since a node must be seen whatever its name is.
+func (r *metaReader) description() (d Description) {
+	d.Name, d.Version = r.text(r.Uint8()), r.text(r.Uint8())
+	if admin := r.address(); r.Err() == nil {
+		d.Admin = admin
+	}
+	return d.valid()
+}
 
 func (r *metaReader) address() string {
 	n := r.Uint8()

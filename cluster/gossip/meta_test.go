@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -130,4 +131,47 @@ func FuzzMeta(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestDescriptionFollowsTheOlderFields(t *testing.T) {
+	a := full()
+	older := a.appendTo(nil)
+	a.Description = Description{Name: "n1", Version: "v2", Admin: "[fd00::1]:18379"}
+	b := a.appendTo(nil)
+	if rest, ok := bytes.CutPrefix(b, older); !ok || fmt.Sprintf("%x", rest) != "026e31"+"027632"+"0047cb" {
+		t.Errorf("%x\nafter %x", b, older)
+	}
+	if got, err := parseAnnouncement(append(b, 1, 2, 3)); err != nil || !reflect.DeepEqual(got, a) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	for n := len(older); n < len(b); n++ {
+		if got, err := parseAnnouncement(b[:n]); err != nil || got.Admin != "" || got.Name != "" && got.Name != a.Name {
+			t.Errorf("first %d of %d bytes: %+v, %v", n, len(b), got, err)
+		}
+	}
+	forged := appendText(appendText(older, "a\x1b[2J"), "v2")
+	if got, err := parseAnnouncement(forged); err != nil || got.Description != (Description{Version: "v2"}) {
+		t.Errorf("a name with control characters: %+v, %v", got, err)
+	}
+}
+
+// A description never keeps a node from starting, and never makes its meta too long for memberlist.
+func TestDescriptionTakesTheSpaceThatIsLeft(t *testing.T) {
+	a := announcement{Meta: Meta{Client: strings.Repeat("a", maxHost) + ":1", Weight: 1}, incarnation: 1}
+	for next := a.Meta; next.check() == nil; next.Peer = "b" + cmp.Or(next.Peer, ":1") {
+		a.Meta = next
+	}
+	a.Description = Description{Name: "node1", Version: strings.Repeat("v", maxPlace), Admin: "c:1"}
+	if err := a.check(); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := parseAnnouncement(a.appendTo(nil)); err != nil || got.Description != a.Description {
+		t.Errorf("with all nodes heard: %+v, %v", got.Description, err)
+	}
+	for len(a.unheard) < maxUnheard {
+		a.unheard = append(a.unheard, object.NodeID(len(a.unheard)+1))
+		if got, err := parseAnnouncement(a.appendTo(nil)); err != nil || len(got.unheard) != len(a.unheard) {
+			t.Errorf("with %d nodes unheard: %+v, %v", len(a.unheard), got, err)
+		}
+	}
 }

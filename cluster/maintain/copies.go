@@ -3,6 +3,7 @@ package maintain
 import (
 	"encoding/binary"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -15,12 +16,14 @@ const (
 	copiesOutOfSync             // an owner lacks rows, of which there is no hint
 	copiesInSync                // it has compared all copies, and all owners have been there since
 	copiesLost                  // its own copy has damaged rows, which it fetches from the others
+	copiesSlow                  // its hints are only for owners that were up. Older versions do not say so
 )
 
 // Copies says how many partitions have copies that are behind, as all nodes that can be reached know it together.
 type Copies struct {
 	Level     int `json:"level"`     // compared, and all owners have been there since
 	Hinted    int `json:"hinted"`    // a copy is behind, and hints are on their way
+	Backlog   int `json:"backlog"`   // hints are kept for an owner that was down. These partitions are also in one of the other counts
 	Apart     int `json:"apart"`     // a copy is behind until the next repair
 	Damaged   int `json:"damaged"`   // a copy had damaged rows, which are being fetched from the others
 	Unchecked int `json:"unchecked"` // nothing is known to be missing, but no repair has run since the ring was formed or an owner was down
@@ -40,6 +43,9 @@ func (r *Repairer) localCopies() []byte {
 		r.o.Node.Lock(i, func(p Partition) {
 			if len(p.Core().Hinted()) > 0 {
 				flags |= copiesHinted
+				if !p.Core().HasBacklog() {
+					flags |= copiesSlow
+				}
 			}
 			if len(p.Core().OutOfSync()) > 0 {
 				flags |= copiesOutOfSync
@@ -56,27 +62,74 @@ func (r *Repairer) localCopies() []byte {
 	return out
 }
 
-// Copies asks all nodes what they know of the copies.
-func (r *Repairer) Copies() (c Copies) {
-	all := make([]byte, r.o.Node.Ring().Partitions())
-	add := func(said []byte) bool {
-		if len(said) != 4+len(all) {
-			return false
+// answerCopies answers ask.Copies. An older node asks without a body, and accepts no list behind the flags.
+func (r *Repairer) answerCopies(_ object.NodeID, body []byte) ([]byte, error) {
+	answer := r.localCopies()
+	if len(body) == 0 {
+		return answer, nil
+	}
+	for _, m := range r.o.Node.Ring().Members() {
+		if !r.o.Node.Reachable(object.NodeID(m.ID)) {
+			answer = binary.BigEndian.AppendUint64(answer, uint64(m.ID))
+		}
+	}
+	return answer, nil
+}
+
+// Survey is what the members say of the copies and of each other.
+type Survey struct {
+	Copies Copies
+	// Unreachable has an entry for each member that has answered: the members that it cannot reach. Older versions name none.
+	Unreachable map[object.NodeID][]object.NodeID
+}
+
+// Survey asks all reachable members now.
+func (r *Repairer) Survey() Survey {
+	current := r.o.Node.Ring()
+	answers := map[object.NodeID][]byte{}
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, m := range current.Members() {
+		if id := object.NodeID(m.ID); id != r.o.Self && r.o.Node.Reachable(id) {
+			asked.Go(func() {
+				if answer, err := r.o.Asks.Ask(id, ask.Copies, []byte{1}, statusTimeout); err == nil {
+					mu.Lock()
+					defer mu.Unlock()
+					answers[id] = answer
+				}
+			})
+		}
+	}
+	own := r.localCopies()
+	asked.Wait()
+	answers[r.o.Self] = own
+	return summarize(answers, current.Partitions(), otherMembers(r.o.Node, r.o.Self)+1)
+}
+
+// summarize combines the answers to ask.Copies. A member whose answer is malformed counts as silent.
+func summarize(answers map[object.NodeID][]byte, partitions, members int) Survey {
+	s := Survey{Unreachable: map[object.NodeID][]object.NodeID{}}
+	c, all, backlog := &s.Copies, make([]byte, partitions), make([]bool, partitions)
+	for id, said := range answers {
+		end := 4 + partitions
+		if len(said) < end || (len(said)-end)%8 != 0 {
+			continue
 		}
 		c.Asked += int(binary.BigEndian.Uint32(said))
-		for i, flags := range said[4:] {
+		for i, flags := range said[4:end] {
 			all[i] |= flags
+			backlog[i] = backlog[i] || flags&(copiesHinted|copiesSlow) == copiesHinted
 		}
-		return true
+		s.Unreachable[id] = nil
+		for other := range slices.Chunk(said[end:], 8) {
+			s.Unreachable[id] = append(s.Unreachable[id], object.NodeID(binary.BigEndian.Uint64(other)))
+		}
 	}
-	add(r.localCopies())
-	c.Silent = otherMembers(r.o.Node, r.o.Self)
-	r.o.Asks.AskAll(ask.Copies, nil, statusTimeout, func(answer []byte, err error) {
-		if err == nil && add(answer) {
-			c.Silent--
+	c.Silent = max(0, members-len(s.Unreachable))
+	for i, flags := range all {
+		if backlog[i] {
+			c.Backlog++
 		}
-	})
-	for _, flags := range all {
 		switch {
 		case flags&copiesLost != 0:
 			c.Damaged++
@@ -90,7 +143,7 @@ func (r *Repairer) Copies() (c Copies) {
 			c.Unchecked++
 		}
 	}
-	return c
+	return s
 }
 
 // RepairAll asks all nodes for a round of each of some partitions now, or of all with none named. It returns how many will be repaired.

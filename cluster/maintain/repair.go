@@ -71,7 +71,7 @@ func NewRepairer(o RepairOptions) *Repairer {
 	r := &Repairer{o: o, wake: newSignal()}
 	r.SetPace(o.Interval, o.Rate)
 	o.Asks.Handle(ask.Repair, r.answerRepair)
-	o.Asks.Handle(ask.Copies, func(object.NodeID, []byte) ([]byte, error) { return r.localCopies(), nil })
+	o.Asks.Handle(ask.Copies, r.answerCopies)
 	return r
 }
 

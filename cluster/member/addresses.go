@@ -40,6 +40,7 @@ func (m *Membership) AddressesOf(d *ring.Member, v gossip.View) Addresses {
 	}
 	if g, ok := v.Get(id); ok && g.Client != "" && g.Peer != "" {
 		a.Client, a.Forward, a.Peer, a.Gossip = g.Client, g.Forward, g.Peer, g.Gossip
+		a.Admin, a.Name, a.Version = g.Admin, g.Name, g.Version
 	}
 	return a
 }

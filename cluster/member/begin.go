@@ -22,6 +22,8 @@ type Here struct {
 	Forward string       // the forwarding port, as clients are told it; empty: off
 	Peer    net.Addr     // where links are accepted
 	Local   []netip.Addr // the addresses of this machine
+
+	Description gossip.Description
 }
 
 // Begin starts gossip. A node that makes its own ring makes it here.
@@ -45,6 +47,7 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 	c.meta = gossip.Meta{
 		Client: at.Clients, Forward: at.Forward, Peer: net.JoinHostPort(peerHost, strconv.Itoa(int(bound.Port()))),
 		Rack: c.Rack, DC: c.DC, Weight: c.Weight, RingHash: uint64(c.Charter.ConfigHash()), Waiting: c.joining, OneSlot: c.OneSlot,
+		Description: at.Description,
 	}
 	if c.begins {
 		if err := c.beginRing(id, advertise); err != nil {

@@ -50,13 +50,16 @@ func saveRing(store Store, d *founding.Document) error {
 	return store.Sync()
 }
 
-// Addresses are the last known addresses of a member.
+// Addresses are the last known addresses of a member, with its name and version. Older releases skip the fields that they do not know.
 type Addresses struct {
 	ID      object.NodeID `json:"id"`
 	Client  string        `json:"client"`
 	Forward string        `json:"forward,omitempty"`
 	Peer    string        `json:"peer"`
 	Gossip  string        `json:"gossip"`
+	Admin   string        `json:"admin,omitempty"`
+	Name    string        `json:"name,omitempty"`
+	Version string        `json:"version,omitempty"`
 }
 
 // loadAddresses reads the last known addresses of the members, with which a restarted node finds them even if all have moved

@@ -26,6 +26,9 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 		return errors.Join(o.print(body, ""), errors.New(o.client().Suggest(refusalText(x.Action, *reply))))
 	}
 	text := doneText(x, *reply) + "\n"
+	if o.watch {
+		text = strings.Replace(text, follow, "", 1)
+	}
 	if x.Action == "plan" {
 		text = planText(reply)
 	}
@@ -52,7 +55,7 @@ func newRingPlan(p process) *cobra.Command {
 		Use: "plan", Short: "Preview changes to the ring, and stage them for commit", Args: cobra.NoArgs,
 		Long: `Show what changes of the ring would move, and stage them at the node that was asked,
 for rondo admin ring commit. Without flags all nodes that wait to be admitted join.
-Nodes are named by id, or by one of their addresses.`,
+To name a node, give its name, its id or one of its addresses.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			x.Action = "plan"
 			for _, r := range replace {
@@ -93,7 +96,7 @@ func planText(r *adminapi.ChangeReply) string {
 	if f == nil {
 		return ""
 	}
-	table := "NODE\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t\n"
+	table := "NAME\tNODE\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t\n"
 	for _, n := range f.Nodes {
 		what := ""
 		switch {
@@ -102,7 +105,7 @@ func planText(r *adminapi.ChangeReply) string {
 		case n.Goes:
 			what = "leaves"
 		}
-		table += fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
+		table += fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", orDash(n.Name), n.ID, orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
 	}
 	text := aligned(table)
 	for _, rule := range f.Warnings {

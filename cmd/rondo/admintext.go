@@ -57,9 +57,10 @@ func afterRefusal(action string) string {
 	return "rondo admin ring status shows the ring, and rondo admin node list shows the waiting nodes"
 }
 
+const follow = "\nFollow it with: rondo admin ring status --watch"
+
 // doneText says what is under way after an order, and how to follow it.
 func doneText(x adminapi.Change, r adminapi.ChangeReply) string {
-	const follow = "\nFollow it with: rondo admin ring status --watch"
 	at := fmt.Sprintf("%s: epoch %d is decided: ", x.Action, r.Epoch)
 	switch x.Action {
 	case "abort":

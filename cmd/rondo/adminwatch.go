@@ -108,7 +108,7 @@ func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) s
 		fmt.Fprintf(&b, "; this node: %s/s, %s to go", megabytes(uint64(p.Rate)), time.Duration(p.ETA*float64(time.Second)).Round(time.Second))
 	}
 	if p.Wait != "" {
-		fmt.Fprintf(&b, "  %s", p.Wait)
+		fmt.Fprintf(&b, "  %s", waitText(p))
 	}
 	return b.String()
 }
@@ -123,15 +123,15 @@ func clearingText(p adminapi.Ring) string {
 		switch {
 		case !l.Alive:
 		case l.PartitionsToClear(p.Epoch) > 0:
-			who = append(who, fmt.Sprintf("%s %s", l.ID, movesText(l)))
+			who = append(who, fmt.Sprintf("%s %s", p.Label(l.ID), movesText(l)))
 		case l.Leaving:
-			who = append(who, l.ID+" leaves once it has handed over all its data")
+			who = append(who, p.Label(l.ID)+" leaves once it has handed over all its data")
 		case l.MovesEpoch > p.Epoch:
-			who = append(who, fmt.Sprintf("%s is at epoch %d already", l.ID, l.MovesEpoch))
+			who = append(who, fmt.Sprintf("%s is at epoch %d already", p.Label(l.ID), l.MovesEpoch))
 		case l.Adopted > 0 && l.Adopted < p.Epoch:
-			who = append(who, fmt.Sprintf("%s is at epoch %d", l.ID, l.Adopted))
+			who = append(who, fmt.Sprintf("%s is at epoch %d", p.Label(l.ID), l.Adopted))
 		case l.MovesEpoch < p.Epoch:
-			silent = append(silent, l.ID)
+			silent = append(silent, p.Label(l.ID))
 		}
 	}
 	switch {
@@ -149,7 +149,7 @@ func clearingText(p adminapi.Ring) string {
 func waitingText(p adminapi.Ring) string {
 	var who []string
 	for _, x := range p.Waiting {
-		who = append(who, fmt.Sprintf("%s (%s) waits to be admitted", x.ID, x.Client))
+		who = append(who, fmt.Sprintf("%s (%s) waits to be admitted", p.Label(x.ID), x.Client))
 	}
 	next := "admit waiting nodes with rondo admin ring plan and commit"
 	if p.Auto {

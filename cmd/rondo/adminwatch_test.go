@@ -33,7 +33,7 @@ func TestReach(t *testing.T) {
 		}
 		p := adminapi.Ring{Partitions: 4, Slots: 4096, Stage: "stable", Members: []adminapi.Member{{ID: "1"}}}
 		p.CountPartitions([][]object.NodeID{list, list, list, list}, alive)
-		if out := ringText(&p); !strings.Contains(out, "4 partitions of 4096 slots: "+tc.want+"\n") {
+		if out := ringText(&p, false); !strings.Contains(out, "4 partitions of 4096 slots: "+tc.want+"\n") {
 			t.Errorf("%s:\n%s", name, out)
 		}
 	}

@@ -14,7 +14,7 @@
 // It parses the command line, handles signals and prints results. The packages under cmd/internal do the work.
 //
 // The exit status is 0 after a stop that was asked for, 1 after an error, and 130 if a second signal cut the stop short. rondo admin
-// advise has further ones.
+// advise and ring status --check have further ones.
 package main
 
 import (
@@ -65,8 +65,23 @@ func run(ctx context.Context, args []string, p process) int {
 	for line := range strings.SplitSeq(explain(err), "\n") {
 		_, _ = fmt.Fprintf(p.err, "rondo: %s\n", line) // stderr is closed: there is nowhere to report it
 	}
+	if f := (*failure)(nil); errors.As(err, &f) {
+		return f.status
+	}
 	return 1
 }
+
+// failure is an error that ends the process with another status than 1.
+type failure struct {
+	status int
+	err    error
+}
+
+// Error implements error.
+func (f *failure) Error() string { return f.err.Error() }
+
+// Unwrap returns the error.
+func (f *failure) Unwrap() error { return f.err }
 
 // errHelp makes a command without a subcommand fail after it has printed its help.
 var errHelp = errors.New("a command is missing; see above")

@@ -26,7 +26,7 @@ scrub.interval, and read no faster than scrub.rate.`,
 func (o *adminFlags) scrub(ctx context.Context) error {
 	p, body, err := decode[adminapi.ScrubStatus](o.client().Post(ctx, "/admin/scrub", struct{}{}))
 	for damaged := 0; err == nil; {
-		if err := o.print(body, scrubTable(p)); err != nil || !o.watch {
+		if err := o.printProgress(body, strings.TrimSuffix(scrubTable(p), "\n")); err != nil || !o.watch {
 			return err
 		}
 		if damaged++; !anyDamaged(p) {
@@ -55,12 +55,12 @@ func anyDamaged(p *adminapi.ScrubStatus) bool {
 func scrubTable(p *adminapi.ScrubStatus) string {
 	table := ""
 	for _, s := range p.Nodes {
-		table += fmt.Sprintf("%s\t%s\n", s.Node, scrubText(&s))
+		table += fmt.Sprintf("%s\t%s\t%s\n", orDash(s.Name), s.Node, scrubText(&s))
 	}
-	if p.Silent > 0 {
-		table += fmt.Sprintf("%d of the nodes\tdid not answer\n", p.Silent)
+	if table = aligned(table); p.Silent > 0 {
+		table += fmt.Sprintf("%d of the nodes did not answer\n", p.Silent)
 	}
-	return aligned(table)
+	return table
 }
 
 func scrubText(s *adminapi.NodeScrub) string {

@@ -1,6 +1,6 @@
 package adminapi
 
-// Change is a change of the ring, as rondo admin posts it to /admin/order. It names nodes by their id, as clients know it, or by
+// Change is a change of the ring, as rondo admin posts it to /admin/order. It names nodes by their name, their id, or
 // one of their addresses.
 type Change struct {
 	Action     string         `json:"action"` // plan, commit, abort, leave, remove, replace, forget, recover, rebalance
@@ -53,6 +53,7 @@ type Plan struct {
 // PlanNode is the effect of a plan on one node.
 type PlanNode struct {
 	ID     string  `json:"id"`
+	Name   string  `json:"name,omitempty"`
 	Client string  `json:"client,omitempty"`
 	Before int     `json:"before"`
 	After  int     `json:"after"`

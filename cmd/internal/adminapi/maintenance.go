@@ -25,6 +25,7 @@ type ScrubStatus struct {
 // NodeScrub is the state of the scrub on one node.
 type NodeScrub struct {
 	Node string `json:"node"`
+	Name string `json:"name,omitempty"`
 	maintain.Scrub
 }
 

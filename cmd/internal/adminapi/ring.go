@@ -1,6 +1,8 @@
 package adminapi
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -16,7 +18,8 @@ type NodeList struct {
 
 // Node is one node, as the queried node sees it.
 type Node struct {
-	ID          string  `json:"id"`
+	ID string `json:"id"`
+	Description
 	ClientID    string  `json:"client_id"` // as CLUSTER NODES has it
 	Self        bool    `json:"self,omitempty"`
 	Member      bool    `json:"member"` // of the ring
@@ -45,11 +48,28 @@ type Node struct {
 	Queued      int     `json:"link_queued_bytes"`
 }
 
-// StateStandalone is the state of a node that has no ring, and that no node can join.
-const StateStandalone = "alone"
+// Description is what a node announces for people. Its fields are empty for a node of an older release.
+type Description struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+	Admin   string `json:"admin"` // host:port; also empty if the admin port is off
+}
+
+// The states of the queried node.
+const (
+	StateStandalone = "alone" // it has no ring, and no node can join it
+	StateForming    = "forming"
+	StateWaiting    = "waiting to be admitted"
+	StateFormed     = "formed"
+	StateRemoved    = "removed"
+)
 
 // Ring is /admin/ring.
 type Ring struct {
+	Health Health  `json:"health"`          // empty from a node of an older release: see Judge
+	Self   string  `json:"self"`            // the id of the queried node
+	Local  *Member `json:"local,omitempty"` // the queried node, if there are no members
+
 	State      string   `json:"state"`
 	Epoch      uint64   `json:"epoch"`
 	Hash       string   `json:"hash"`
@@ -87,7 +107,8 @@ type Ring struct {
 
 // Member is a member of the ring, or a node that waits to be admitted.
 type Member struct {
-	ID      string  `json:"id"`
+	ID string `json:"id"`
+	Description
 	Client  string  `json:"client"`
 	Alive   bool    `json:"alive"`
 	Weight  uint32  `json:"weight"`
@@ -98,6 +119,15 @@ type Member struct {
 	Firsts  int     `json:"first_places"`
 	Primary int     `json:"primary_slots"` // now
 
+	State       string   `json:"state,omitempty"`       // as in Node
+	Doubt       string   `json:"doubt,omitempty"`       // as in Node, or DoubtClock
+	Silent      bool     `json:"silent,omitempty"`      // it counts as alive, but has not answered this query
+	Starting    bool     `json:"starting,omitempty"`    // it does not serve clients yet
+	Unreachable []string `json:"unreachable,omitempty"` // ids of the members that it cannot reach
+	Unwritable  string   `json:"unwritable,omitempty"`  // why it refuses writes
+	Damaged     bool     `json:"damaged,omitempty"`
+	Usage       *Usage   `json:"usage,omitempty"` // nil: not known
+
 	Leaving        bool   `json:"leaving,omitempty"`
 	Adopted        uint64 `json:"adopted,omitempty"` // epoch
 	PartitionsDone uint32 `json:"partitions_done,omitempty"`
@@ -105,6 +135,28 @@ type Member struct {
 	BytesDone      uint64 `json:"bytes_done,omitempty"`
 	BytesLeft      uint64 `json:"bytes_left,omitempty"`
 	MovesEpoch     uint64 `json:"moves_epoch,omitempty"` // the epoch of these figures
+}
+
+// DoubtClock is the doubt about a member that is heard, but whose clock is too far ahead.
+const DoubtClock = "clock"
+
+// Usage is what a member stores.
+type Usage struct {
+	Keys  int64 `json:"keys"`
+	Bytes int64 `json:"disk_bytes"`
+}
+
+// Label returns the word by which people and commands name a node: its name, or its id if it has no name of its own.
+func (p *Ring) Label(id string) string {
+	all := slices.Concat(p.Members, p.Waiting)
+	if p.Local != nil {
+		all = append(all, *p.Local)
+	}
+	i := slices.IndexFunc(all, func(m Member) bool { return m.ID == id })
+	if i < 0 || all[i].Name == "" || slices.ContainsFunc(all, func(m Member) bool { return m.ID != id && m.Name == all[i].Name }) {
+		return id
+	}
+	return all[i].Name
 }
 
 // ETASeconds returns the remaining time; -1: not known.

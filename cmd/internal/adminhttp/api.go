@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/backup"
@@ -24,7 +25,8 @@ type Options struct {
 	State *member.State // nil for a standalone node that cannot be joined
 	Meter *usage.Meter
 
-	Advertise, Forward string        // the addresses for clients
+	Advertise, Forward string // the addresses for clients
+	Description        gossip.Description
 	Replicas           int           // the setting replicas
 	Backup             backup.Taking // the settings of every backup; the API sets Name, Rate and Progress
 	BackupRate         func() int64  // the current transfer.rate
@@ -71,15 +73,15 @@ func (api *API) progress() (state string, m *member.Membership) {
 		return adminapi.StateStandalone, nil
 	}
 	if m := api.node.Membership(); m != nil && m.View() != nil {
-		return "formed", m
+		return adminapi.StateFormed, m
 	}
 	if api.node.State.Gone() {
-		return "removed", nil
+		return adminapi.StateRemoved, nil
 	}
 	if api.node.State.Joining() {
-		return "waiting to be admitted", nil
+		return adminapi.StateWaiting, nil
 	}
-	return "forming", nil
+	return adminapi.StateForming, nil
 }
 
 func writeJSON(w http.ResponseWriter, v any) {
@@ -98,9 +100,9 @@ func noRingText(state string) string {
 	case adminapi.StateStandalone:
 		return "this node is standalone and cannot be joined, so there is no ring to change. Start it with gossip and peer addresses that other nodes can reach " +
 			"(off loopback with gossip-key and peer-tls, or --insecure): its log says what is missing"
-	case "removed":
+	case adminapi.StateRemoved:
 		return "this node is no longer a member of the ring: send the command to a member (--addr)"
-	case "waiting to be admitted":
+	case adminapi.StateWaiting:
 		return "this node waits to be admitted to the ring: send the command to a member (--addr)"
 	}
 	return "the ring is not formed yet: /readyz of this node says what it waits for"

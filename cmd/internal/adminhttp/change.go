@@ -84,7 +84,7 @@ func keeperCommand(m *member.Membership, o adminapi.Change) (c epoch.Command, ab
 		return c, 0, err
 	}
 	if len(c.Changes) == 0 {
-		return c, 0, errors.New("nothing to do: no node waits to be admitted. Start one with --join and the gossip address of a member, " +
+		return c, 0, errors.New("nothing to do: no node waits to be admitted. Start one with --join and the address of a member, " +
 			"or name a change: rondo admin ring plan --help")
 	}
 	if len(c.Changes) == 1 {
@@ -159,14 +159,25 @@ func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change
 func waitingNodes(m *member.Membership, v gossip.View, name string) (found []gossip.Member, err error) {
 	c := m.View()
 	for g := range v.All() {
-		if g.Waiting && m.Alive(g.ID) && c.Member(g.ID) == nil && (name == "all" || isNamed(name, g.ID, g.Client, g.Gossip, g.Peer)) {
+		if g.Waiting && m.Alive(g.ID) && c.Member(g.ID) == nil && (name == "all" || isNamed(name, g.ID, g.Name, g.Client, g.Forward, g.Admin, g.Gossip, g.Peer)) {
 			found = append(found, g)
 		}
 	}
-	if len(found) == 0 && name != "all" {
-		return nil, fmt.Errorf("no node %q waits to be admitted: start it with an empty --dir, and --join with the gossip address of a member; rondo admin node list shows the waiting nodes", name)
+	switch {
+	case name == "all" || len(found) == 1:
+		return found, nil
+	case len(found) == 0:
+		return nil, fmt.Errorf("no node %q waits to be admitted: start it with an empty --dir, and --join with the address of a member; rondo admin node list shows the waiting nodes", name)
 	}
-	return found, nil
+	var choices []string
+	for _, g := range found {
+		choices = append(choices, member.HexID(g.ID)+" at "+g.Client)
+	}
+	return nil, ambiguous(name, choices)
+}
+
+func ambiguous(name string, choices []string) error {
+	return fmt.Errorf("%q names %d nodes: %s. Give the id of the node that you mean", name, len(choices), strings.Join(choices, ", "))
 }
 
 // replacedByMember handles a replacement whose new node was admitted meanwhile, as happens after some seconds with rebalance:
@@ -193,27 +204,37 @@ func memberNamed(m *member.Membership, v gossip.View, name string, alive bool) (
 	var found []ring.NodeID
 	for i := range c.Document.Members {
 		d := &c.Document.Members[i]
-		if a := m.AddressesOf(d, v); isNamed(name, a.ID, a.Client, a.Gossip, a.Peer) {
+		if a := m.AddressesOf(d, v); isNamed(name, a.ID, a.Name, a.Client, a.Forward, a.Admin, a.Gossip, a.Peer) {
 			found = append(found, d.ID)
 		}
 	}
+	// Members at different addresses are different machines, also if they share a name and one of them is down.
+	clientOf := func(id ring.NodeID) string { return m.AddressesOf(c.Document.Member(id), v).Client }
+	apart := slices.ContainsFunc(found, func(id ring.NodeID) bool {
+		return m.AddressesOf(c.Document.Member(id), v).Name == name && clientOf(id) != clientOf(found[0])
+	})
 	if fit := slices.DeleteFunc(slices.Clone(found), func(id ring.NodeID) bool {
 		return alive != (m.Alive(object.NodeID(id)) || object.NodeID(id) == m.Self())
-	}); len(fit) == 1 {
+	}); len(fit) == 1 && !apart {
 		found = fit
 	}
 	switch len(found) {
 	case 0:
-		return 0, fmt.Errorf("no member of the ring is named %q: rondo admin ring status shows their ids and addresses", name)
+		return 0, fmt.Errorf("no member of the ring is named %q: rondo admin ring status shows their names, ids and addresses", name)
 	case 1:
 	default:
-		return 0, fmt.Errorf("%q is the address of %d members of the ring: name the one that you mean by its id, see rondo admin ring status", name, len(found))
+		var choices []string
+		for _, id := range found {
+			choices = append(choices, member.HexID(object.NodeID(id))+" at "+clientOf(id))
+		}
+		return 0, ambiguous(name, choices)
 	}
 	return found[0], nil
 }
 
-func isNamed(name string, id object.NodeID, addresses ...string) bool {
-	return name == member.HexID(id) || name == topology.ClientNodeID(id) || slices.Contains(addresses, name)
+// isNamed reports whether name is a node's id or one of its aliases: its name and its addresses, of which some may be empty.
+func isNamed(name string, id object.NodeID, aliases ...string) bool {
+	return name == member.HexID(id) || name == topology.ClientNodeID(id) || name != "" && slices.Contains(aliases, name)
 }
 
 // survivorIDs returns the members that remain after a recovery: the named ones, else all that are alive.
@@ -246,7 +267,10 @@ func planOf(m *member.Membership, f *epoch.Figures) *adminapi.Plan {
 	for _, x := range f.Nodes {
 		line := adminapi.PlanNode{ID: member.HexID(object.NodeID(x.ID)), Before: x.Before, After: x.After, In: x.In, Share: x.Share, Joins: x.Joins, Goes: x.Goes}
 		if g, ok := v.Get(object.NodeID(x.ID)); ok {
-			line.Client = g.Client
+			line.Client, line.Name = g.Client, g.Name
+		} else if d := m.View().Member(object.NodeID(x.ID)); d != nil {
+			a := m.AddressesOf(d, v)
+			line.Client, line.Name = a.Client, a.Name
 		}
 		out.Nodes = append(out.Nodes, line)
 	}

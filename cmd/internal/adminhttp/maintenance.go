@@ -59,7 +59,12 @@ func (api *API) showScrub(w http.ResponseWriter, begin bool) {
 	var all []maintain.Scrub
 	all, page.Silent = core.Scrubber().StatusOfAll(begin)
 	for _, s := range all {
-		page.Nodes = append(page.Nodes, adminapi.NodeScrub{Node: member.HexID(s.Node), Scrub: s})
+		name := api.node.Description.Name
+		if m != nil {
+			g, _ := m.Gossip().View().Get(s.Node)
+			name = g.Name
+		}
+		page.Nodes = append(page.Nodes, adminapi.NodeScrub{Node: member.HexID(s.Node), Name: name, Scrub: s})
 	}
 	writeJSON(w, page)
 }

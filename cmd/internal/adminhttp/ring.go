@@ -3,11 +3,13 @@ package adminhttp
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -26,6 +28,7 @@ func (api *API) nodeList() adminapi.NodeList {
 		p.Nodes = []adminapi.Node{{
 			ID: p.Self, ClientID: topology.ClientNodeID(id), Self: true, Member: true, State: gossip.Alive.String(), Doubt: gossip.NoDoubt.String(),
 			Incarnation: uint64(inc), Epoch: founding.FirstEpoch, Client: api.node.Advertise, Forward: api.node.Forward, Weight: 1, Slots: object.SlotCount,
+			Description: adminapi.Description(api.node.Description),
 		}}
 		return p
 	}
@@ -71,10 +74,14 @@ func unseenMembers(m *member.Membership, links map[object.NodeID]peer.LinkStats)
 		lines = append(lines, adminapi.Node{
 			ID: member.HexID(a.ID), ClientID: topology.ClientNodeID(a.ID), Member: true, State: "unknown", Doubt: gossip.NoDoubt.String(), HeardAgo: -1,
 			Client: a.Client, Forward: a.Forward, Peer: a.Peer, Gossip: a.Gossip, Rack: d.Rack, DC: d.DC, Weight: d.Weight,
-			Vnodes: vnodes, Link: linkState(links, a.ID),
+			Vnodes: vnodes, Link: linkState(links, a.ID), Description: descriptionOf(a),
 		})
 	}
 	return lines
+}
+
+func descriptionOf(a member.Addresses) adminapi.Description {
+	return adminapi.Description{Name: a.Name, Version: a.Version, Admin: a.Admin}
 }
 
 func linkState(links map[object.NodeID]peer.LinkStats, id object.NodeID) string {
@@ -95,6 +102,7 @@ func gossipLine(g gossip.Member, now time.Time) adminapi.Node {
 		ID: member.HexID(g.ID), ClientID: topology.ClientNodeID(g.ID), State: g.State.String(), Doubt: g.Doubt.String(), Incarnation: uint64(g.Incarnation),
 		HeardAgo: -1, RTT: milliseconds(g.RTT), Falls: g.Flaps, Epoch: g.Epoch, RingHash: fmt.Sprintf("%016x", g.RingHash),
 		Client: g.Client, Forward: g.Forward, Peer: g.Peer, Gossip: g.Gossip, Rack: g.Rack, DC: g.DC, Weight: g.Weight, Load: float64(g.Load) / 1000,
+		Description: adminapi.Description(g.Description),
 	}
 	if !g.LastHeard.IsZero() {
 		line.Heard, line.HeardAgo = g.LastHeard.UTC().Format(time.RFC3339Nano), now.Sub(g.LastHeard).Milliseconds()
@@ -117,13 +125,22 @@ func primarySlots(t *topology.Topology, id object.NodeID) (n int) {
 	return n
 }
 
+// ringStatus returns the ring with its verdict.
 func (api *API) ringStatus(ctx context.Context) adminapi.Ring {
+	p := api.ringFigures(ctx)
+	p.Health = adminapi.Judge(&p)
+	return p
+}
+
+func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
 	state, m := api.progress()
-	p := adminapi.Ring{State: state}
+	id, _, _ := api.node.Store.Identity()
+	p := adminapi.Ring{State: state, Self: member.HexID(id)}
 	if api.node.State != nil {
 		p.Name, p.Founders, p.Configured, p.Slots = api.node.State.Charter.Name, api.node.State.Charter.Founders, api.node.State.Charter.Replicas, api.node.State.Charter.Slots
 	}
-	if m == nil {
+	if m == nil || m.Core() == nil {
+		p.Local = &adminapi.Member{ID: p.Self, Description: adminapi.Description(api.node.Description), Client: api.node.Advertise, Alive: true}
 		return p
 	}
 	c, t := m.View(), api.node.Topology()
@@ -142,15 +159,44 @@ func (api *API) ringStatus(ctx context.Context) adminapi.Ring {
 		d := &c.Document.Members[i]
 		a := m.AddressesOf(d, v)
 		vnodes, firsts := c.Holds(a.ID)
+		state, doubt := standing(m, v, a.ID, alive[a.ID])
 		p.Members = append(p.Members, adminapi.Member{
+			Description: descriptionOf(a), State: state, Doubt: doubt,
 			ID: member.HexID(a.ID), Client: a.Client, Alive: alive[a.ID], Weight: d.Weight, Rack: d.Rack, DC: d.DC,
 			Vnodes: vnodes, Share: float64(vnodes) / float64(p.Partitions*p.Replicas), Firsts: firsts, Primary: primarySlots(t, a.ID), Leaving: d.Leaving,
 		})
 	}
+	var survey maintain.Survey
+	var asked sync.WaitGroup
+	asked.Go(func() { survey = m.Core().Repairer().Survey() })
 	addProgress(ctx, m, &p)
-	copies := m.Core().Repairer().Copies()
-	p.Copies = &copies
+	asked.Wait()
+	p.Copies = &survey.Copies
+	for i := range p.Members {
+		l := &p.Members[i]
+		unreachable, answered := survey.Unreachable[object.NodeID(c.Document.Members[i].ID)]
+		l.Silent = l.Alive && !answered
+		for _, other := range unreachable {
+			l.Unreachable = append(l.Unreachable, member.HexID(other))
+		}
+	}
 	return p
+}
+
+// standing returns a member's state, and why it is suspect. alive says whether clients are sent to it.
+func standing(m *member.Membership, v gossip.View, id object.NodeID, alive bool) (state, doubt string) {
+	g, heard := v.Get(id)
+	switch {
+	case !heard:
+		return "unknown", ""
+	case g.State == gossip.Suspect:
+		return g.State.String(), g.Doubt.String()
+	case g.State != gossip.Alive || alive:
+		return g.State.String(), ""
+	case m.Linked(id) && m.Core().Doubted(id):
+		return gossip.Suspect.String(), adminapi.DoubtClock
+	}
+	return gossip.Suspect.String(), gossip.LinkDown.String()
 }
 
 // statusTimeout bounds the wait for the conductor.
@@ -190,7 +236,9 @@ func addProgress(ctx context.Context, m *member.Membership, p *adminapi.Ring) {
 	v := m.Gossip().View()
 	for _, id := range s.Waiting {
 		if g, ok := v.Get(object.NodeID(id)); ok {
-			p.Waiting = append(p.Waiting, adminapi.Member{ID: member.HexID(g.ID), Client: g.Client, Alive: true, Weight: g.Weight, Rack: g.Rack, DC: g.DC})
+			p.Waiting = append(p.Waiting, adminapi.Member{
+				ID: member.HexID(g.ID), Description: adminapi.Description(g.Description), Client: g.Client, Alive: true, Weight: g.Weight, Rack: g.Rack, DC: g.DC,
+			})
 		}
 	}
 	moves := m.Core().Mover().Status()

@@ -216,7 +216,7 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		n.Command = append([]string{self, "server",
-			"--dir", n.Dir, "--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin,
+			"--name", fmt.Sprintf("node%d", n.Number), "--dir", n.Dir, "--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin,
 			"--cluster.name", c.Name, "--founders", strings.Join(founders, ","), "--replicas", fmt.Sprint(c.Replicas),
 			"--memory.limit", part(share.MemoryLimit, 64), "--cache.rows", part(share.CacheRows, 8), "--cache.blocks", part(share.CacheBlocks, 8),
 		}, args...)

@@ -15,6 +15,7 @@ func (n *Node) joinRing(ctx context.Context, cfg conf.Config, ln listeners) (lis
 	if d := n.state.Document(); d != nil {
 		cfg.PartitionSlots = d.Slots
 	}
+	n.description = describe(cfg, ln, n)
 	if err := n.open(ctx, cfg, &ln); err != nil {
 		return ln, err
 	}
@@ -40,7 +41,7 @@ func (n *Node) open(ctx context.Context, cfg conf.Config, ln *listeners) error {
 		ln.peer, err = bind(ctx, cfg, "peer", cfg.Peer)
 	}
 	if err == nil {
-		here := member.Here{Clients: n.advertise, Forward: forwardAdvertise(n.advertise, ln.forward), Peer: ln.peer.Addr()}
+		here := member.Here{Clients: n.advertise, Forward: forwardAdvertise(n.advertise, ln.forward), Peer: ln.peer.Addr(), Description: n.description}
 		if here.Local, err = conf.LocalAddrs(); err == nil {
 			err = n.state.Begin(ctx, here)
 		}

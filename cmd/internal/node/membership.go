@@ -3,11 +3,13 @@ package node
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cmd/internal/usage"
@@ -48,6 +50,12 @@ func openState(cfg conf.Config, n *Node) (*member.State, error) {
 		Rack: cfg.Rack, DC: cfg.DC, Weight: uint32(cfg.Weight), OneSlot: object.DBSetOf(cfg.OneSlotDatabases()...),
 		Gossip: cfg.Gossip, Advertise: cfg.PeerAdvertise, Keys: cfg.GossipKeys(), Logger: n.log,
 	}, n.store)
+}
+
+// describe returns what people see of the node.
+func describe(cfg conf.Config, ln listeners, n *Node) gossip.Description {
+	bound, _ := netip.ParseAddrPort(n.clients) // advertise has parsed it before
+	return gossip.Description{Name: cfg.NodeName(bound), Version: n.version, Admin: forwardAdvertise(n.advertise, ln.admin)}
 }
 
 // newMembership makes the node's part in its ring. It sends nothing to other nodes before it is connected.

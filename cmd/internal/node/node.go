@@ -53,7 +53,8 @@ type Options struct {
 type Node struct {
 	clients, forward, admin string // bound addresses; empty: off
 	advertise               string // the address that cluster clients are told
-	replicas, configured    int    // effective and configured N
+	description             gossip.Description
+	replicas, configured    int // effective and configured N
 
 	ended chan error // see Ended
 
@@ -156,12 +157,13 @@ func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
 	return adminhttp.New(adminhttp.Options{
 		Log: n.log, Store: n.store, State: n.state, Meter: n.meter,
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas,
-		Backup:     backup.Taking{Program: n.version, Dir: cfg.Dir},
-		BackupRate: func() int64 { return n.settings.current().TransferRate },
-		Membership: n.connected.Load,
-		Topology:   func() *topology.Topology { return n.members.Topology() },
-		Core:       func() *cluster.Node { return n.core },
-		IsPassword: func(text string) bool { s := n.serving.Load(); return s != nil && s.IsPassword(text) },
+		Backup:      backup.Taking{Program: n.version, Dir: cfg.Dir},
+		BackupRate:  func() int64 { return n.settings.current().TransferRate },
+		Membership:  n.connected.Load,
+		Description: n.description,
+		Topology:    func() *topology.Topology { return n.members.Topology() },
+		Core:        func() *cluster.Node { return n.core },
+		IsPassword:  func(text string) bool { s := n.serving.Load(); return s != nil && s.IsPassword(text) },
 	})
 }
 

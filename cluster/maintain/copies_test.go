@@ -1,0 +1,24 @@
+package maintain
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+func TestSummarize(t *testing.T) {
+	const slow = copiesHinted | copiesSlow
+	got := summarize(map[object.NodeID][]byte{
+		1: {0, 0, 0, 1, slow, slow, copiesInSync, 0},
+		2: {0, 0, 0, 2, 0, copiesHinted, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4},
+		3: {0, 0, 0, 4, copiesLost, 0, 0, 0, 9}, // malformed
+	}, 4, 4)
+	want := Survey{
+		Copies:      Copies{Hinted: 2, Backlog: 1, Level: 1, Unchecked: 1, Asked: 3, Silent: 2},
+		Unreachable: map[object.NodeID][]object.NodeID{1: nil, 2: {4}},
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+}

@@ -1,0 +1,297 @@
+package adminapi
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster/ring"
+)
+
+// Verdict is the health of a ring in a word.
+type Verdict string
+
+// The verdicts, from good to bad.
+const (
+	Healthy  Verdict = "HEALTHY"   // all members serve, and no copy is known to be behind
+	Degraded Verdict = "DEGRADED"  // QUORUM has enough replicas, but something is wrong
+	NoQuorum Verdict = "NO QUORUM" // the queried node cannot serve some keys at QUORUM
+)
+
+// Health is the verdict on a ring, as the queried node sees it.
+type Health struct {
+	Verdict Verdict  `json:"verdict"`
+	Reasons []string `json:"reasons"` // sentences, the most important first; at least one
+	Next    string   `json:"next"`    // the next step; a command in it comes last. Empty: there is nothing to do
+	// Changing says that the ring moves data, or is about to. That alone is no fault.
+	Changing bool `json:"changing,omitempty"`
+}
+
+// Settled reports whether the ring is healthy and at rest, so that a rolling restart may stop the next node.
+func (h Health) Settled() bool { return h.Verdict == Healthy && !h.Changing }
+
+// The commands that next steps end with.
+const (
+	runWait   = "rondo admin ring wait --healthy"
+	runList   = "rondo admin node list --wide"
+	runWatch  = "rondo admin ring status --watch"
+	runStatus = "rondo admin ring status"
+)
+
+// Judge returns the health of a ring. It is pure, and also judges the page of an older release, which has fewer facts.
+func Judge(p *Ring) Health {
+	j := judgement{p: p, Health: Health{Verdict: Healthy}}
+	if len(p.Members) == 0 {
+		j.withoutRing()
+		return j.Health
+	}
+	j.quorum()
+	j.absentMembers()
+	j.liveMembers(p.Members)
+	j.copies()
+	if j.Verdict == Healthy {
+		j.allWell()
+	}
+	j.change()
+	return j.Health
+}
+
+// judgement collects findings, the most urgent first.
+type judgement struct {
+	Health
+	p *Ring
+}
+
+// find records a finding. The first finding that has a next step provides it.
+func (j *judgement) find(v Verdict, reason, next string) {
+	if j.Verdict == Healthy || v == NoQuorum {
+		j.Verdict = v
+	}
+	j.Reasons = append(j.Reasons, reason)
+	if j.Next == "" {
+		j.Next = next
+	}
+}
+
+const standaloneText = "This node is standalone: it has the only copy of each key."
+
+func (j *judgement) withoutRing() {
+	switch j.p.State {
+	case StateStandalone:
+		if j.p.Local != nil {
+			j.liveMembers([]Member{*j.p.Local})
+		}
+		j.find(Healthy, standaloneText, "")
+	case StateWaiting:
+		j.find(NoQuorum, "This node waits to be admitted to a ring, and serves no keys yet. Ask a member for the health of the ring.",
+			"With rebalance: manual, admit the node at a member. Then wait for it: "+runWait)
+	case StateRemoved:
+		j.find(NoQuorum, "This node is no member of the ring any more, and serves no keys.", "Ask a member for the health of the ring.")
+	case StateForming:
+		if len(j.p.Founders) > 0 {
+			j.find(NoQuorum, "The ring is forming, or this node is starting. A new ring needs all of its founders: "+enumerate(j.p.Founders)+".",
+				"Start the founders that are not running, then wait for the ring: "+runWait)
+			return
+		}
+		fallthrough
+	default:
+		j.find(NoQuorum, "This node is starting, and serves no keys yet.", "Wait for the node: "+runWait)
+	}
+}
+
+func (j *judgement) quorum() {
+	p := j.p
+	if p.Minority+p.Dead == 0 {
+		return
+	}
+	text := fmt.Sprintf("%d of %d partitions have no majority of their copies, so QUORUM fails for their keys.", p.Minority+p.Dead, p.Partitions)
+	if p.Dead > 0 {
+		text += fmt.Sprintf(" No copy at all is reachable for %d of them.", p.Dead)
+	}
+	j.find(NoQuorum, text, "")
+	// Members that said goodbye are not on the other side of a split.
+	unheard := where(p.Members, func(m *Member) bool { return !m.Alive && m.State != "left" })
+	if 2*len(unheard) > len(p.Members) {
+		j.find(NoQuorum, "This node reaches only a minority of the members. If the other members are running, the network is split, and they may still serve.",
+			"Start the nodes that are down. If they are running, ask one of them: "+runStatus+" --addr "+unheard[0].Client)
+	}
+}
+
+// absence says why a member does not count as alive, and what to do.
+func absence(m *Member) (why, next string) {
+	switch m.Doubt {
+	case "":
+	case DoubtClock:
+		return "its clock is too far ahead", "Correct the clock of %s, then wait for the ring: " + runWait
+	case "foreign":
+		return "it was left behind when the ring was recovered", "Stop %s, empty its directory, and start it with --join."
+	case "flapping":
+		return "it has failed several times, and is not used for up to two minutes", "Read the log of %s, and wait for the ring: " + runWait
+	case "link-down":
+		return "it has no link to this node. It has just stopped, is still starting, or its peer port is blocked", "Check that %s is running, then wait for the ring: " + runWait
+	case "unheard":
+		return "most members cannot reach it", "Check the network of %s: " + runList
+	default:
+		return "it does not answer this node", "Check that %s is running, then wait for the ring: " + runWait
+	}
+	if m.Leaving {
+		return "", "Start %s, so that it can finish leaving: " + runWatch
+	}
+	return "", "Start %s, or replace it if it is lost. Then wait for the ring: " + runWait
+}
+
+// absentMembers has one sentence for all members that are absent for the same reason.
+func (j *judgement) absentMembers() {
+	for left := where(j.p.Members, func(m *Member) bool { return !m.Alive }); len(left) > 0; {
+		first := left[0]
+		why, next := absence(&first)
+		same := func(m *Member) bool { other, _ := absence(m); return other == why }
+		text := j.subject(where(left, same), "is", "are") + " down."
+		if why != "" {
+			same = func(m *Member) bool { return m.ID == first.ID }
+			text = j.subject(left[:1], "is", "") + " suspect: " + why + "."
+		}
+		j.find(Degraded, text, fmt.Sprintf(next, j.p.Label(first.ID)))
+		left = where(left, func(m *Member) bool { return !same(m) })
+	}
+}
+
+// liveMembers finds faults of the members that count as alive.
+func (j *judgement) liveMembers(members []Member) {
+	live := where(members, func(m *Member) bool { return m.Alive })
+	for _, m := range where(live, func(m *Member) bool { return m.Unwritable != "" }) {
+		j.find(Degraded, j.subject([]Member{m}, "refuses", "")+" writes: "+m.Unwritable+".",
+			"Check the disk of "+j.p.Label(m.ID)+" and free some space, then wait for the ring: "+runWait)
+	}
+	if some := where(live, func(m *Member) bool { return m.Silent }); len(some) > 0 {
+		j.find(Degraded, j.subject(some, "did", "did")+" not answer within a second.", "Check the load and the log of "+j.p.Label(some[0].ID)+": "+runList)
+	} else if c := j.p.Copies; c != nil && c.Silent > len(members)-len(live) {
+		j.find(Degraded, fmt.Sprintf("%d of the live members did not answer within a second.", c.Silent-len(members)+len(live)), "Check the members: "+runList)
+	}
+	if some := where(live, func(m *Member) bool { return m.Starting }); len(some) > 0 {
+		j.find(Degraded, j.subject(some, "is", "are")+" still starting, and cannot serve clients yet.", "Wait for the ring: "+runWait)
+	}
+	for _, m := range live {
+		if cut := where(live, func(o *Member) bool { return slices.Contains(m.Unreachable, o.ID) }); len(cut) > 0 {
+			j.find(Degraded, j.subject([]Member{m}, "cannot", "")+" reach "+j.names(cut)+".",
+				"If this lasts, check the network of "+j.p.Label(m.ID)+": "+runList+" --addr "+m.Client)
+		}
+	}
+	if some := where(live, func(m *Member) bool { return m.Damaged }); len(some) > 0 {
+		j.find(Degraded, j.subject(some, "has", "have")+" damaged files.", "Check the disk of "+j.p.Label(some[0].ID)+", and the files: rondo admin scrub --watch")
+	}
+}
+
+// copies finds replicas that are behind. Partitions that were not compared yet are no fault, and neither are the hints that a slow
+// replica causes under load.
+func (j *judgement) copies() {
+	c := j.p.Copies
+	if c == nil {
+		return
+	}
+	if c.Damaged > 0 {
+		j.find(Degraded, partitionsHave(c.Damaged)+" a copy with damaged rows, which are being fetched from other nodes.", "Follow the repair: rondo admin scrub --watch")
+	}
+	backlog := c.Backlog
+	if j.p.Self == "" { // an older release does not say why it keeps hints
+		backlog = c.Hinted
+	}
+	if backlog > 0 {
+		j.find(Degraded, partitionsHave(backlog)+" a copy that missed writes, which other nodes keep as hints.", "Wait until the hints are delivered: "+runWait)
+	}
+	if c.Apart > 0 {
+		j.find(Degraded, partitionsHave(c.Apart)+" a copy that is behind until the next repair.", "Start the repair: rondo admin repair --watch")
+	}
+}
+
+func (j *judgement) allWell() {
+	if len(j.p.Members) == 1 {
+		j.find(Healthy, standaloneText, "")
+		return
+	}
+	j.find(Healthy, fmt.Sprintf("All %d nodes are up.", len(j.p.Members)), "")
+	if j.p.Replicas < 3 {
+		j.find(Healthy, fmt.Sprintf("Each key has only %s, so QUORUM fails while a node is down.", Count(j.p.Replicas, "copy", "copies")), "")
+	}
+}
+
+// change describes a change of the ring. A change is stuck while it waits for a member that is down or full.
+func (j *judgement) change() {
+	p := j.p
+	voters := where(p.Members, func(m *Member) bool { return m.Alive && slices.Contains(p.Voters, m.ID) })
+	if len(p.Voters) > 0 && 2*len(voters) <= len(p.Voters) {
+		j.find(Degraded, "The ring cannot change, because no majority of the voters is reachable.", "")
+	}
+	stuck := where(p.Members, func(m *Member) bool { return (!m.Alive || m.Unwritable != "") && strings.Contains(p.Wait, m.ID) })
+	follow := "Follow the change: " + runWatch
+	switch stable := p.Stage == ring.Stable.String(); {
+	case !stable && len(stuck) > 0:
+		text := "A change of the ring is stuck: it waits for " + j.names(stuck) + "."
+		if p.Stage == ring.Copying.String() {
+			text += " You can cancel it with rondo admin ring abort."
+		}
+		j.find(Degraded, text, "")
+	case !stable:
+		j.find(Healthy, fmt.Sprintf("A change of the ring is under way: stage %s, %s.", p.Stage, Count(p.Moving, "partition", "partitions")), follow)
+	case p.Clearing > 0 || slices.ContainsFunc(p.Members, func(m Member) bool { return m.Leaving && m.Alive }):
+		j.find(Healthy, "A change of the ring is ending: the old owners hand over and delete the moved data.", follow)
+	case len(p.Waiting) > 0 && p.Auto:
+		j.find(Healthy, j.subject(p.Waiting, "is", "are")+" about to join.", follow)
+	case !p.Cleared && j.Verdict == Healthy:
+		j.find(Healthy, "Some members have not confirmed the current ring yet.", "")
+	case len(p.Waiting) > 0:
+		j.find(Healthy, j.subject(p.Waiting, "waits", "wait")+" to be admitted.", "Preview the change: rondo admin ring plan")
+		return
+	default:
+		return
+	}
+	j.Changing = true
+}
+
+// subject begins a sentence about members, with the verb that fits their number.
+func (j *judgement) subject(members []Member, one, many string) string {
+	if len(members) > 1 {
+		return "Nodes " + j.names(members) + " " + many
+	}
+	return fmt.Sprintf("Node %s (%s) %s", j.p.Label(members[0].ID), members[0].Client, one)
+}
+
+func (j *judgement) names(members []Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, j.p.Label(m.ID))
+	}
+	slices.Sort(names)
+	return enumerate(names)
+}
+
+// enumerate joins words for a sentence, and only counts those that would make it long.
+func enumerate(words []string) string {
+	const most = 5
+	if len(words) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(words[:most-1], ", "), len(words)-most+1)
+	}
+	if last := len(words) - 1; last > 0 {
+		return strings.Join(words[:last], ", ") + " and " + words[last]
+	}
+	return strings.Join(words, "")
+}
+
+func where(members []Member, keep func(*Member) bool) (kept []Member) {
+	for i := range members {
+		if keep(&members[i]) {
+			kept = append(kept, members[i])
+		}
+	}
+	return kept
+}
+
+func partitionsHave(n int) string { return Count(n, "partition has", "partitions have") }
+
+// Count returns a number with the noun that fits it.
+func Count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}

@@ -1,0 +1,84 @@
+package adminapi
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// ringOf returns a new ring of n nodes with one partition, which is on the first three. The nodes with the given numbers are down.
+func ringOf(n int, down ...int) *Ring {
+	p := &Ring{State: StateFormed, Self: "id1", Stage: "stable", Cleared: true, Partitions: 1, Replicas: min(n, 3), Copies: &maintain.Copies{Unchecked: 1, Silent: len(down)}}
+	alive := map[object.NodeID]bool{}
+	for i := 1; i <= n; i++ {
+		alive[object.NodeID(i)] = true
+		p.Members = append(p.Members, Member{ID: fmt.Sprint("id", i), Description: Description{Name: fmt.Sprint("n", i)}, Client: fmt.Sprint("h:", i), Alive: true})
+	}
+	for _, i := range down {
+		alive[object.NodeID(i)], p.Members[i-1].Alive = false, false
+	}
+	p.CountPartitions([][]object.NodeID{[]object.NodeID{1, 2, 3}[:p.Replicas]}, alive)
+	return p
+}
+
+func TestJudge(t *testing.T) {
+	for name, c := range map[string]struct {
+		ring         *Ring
+		change       func(p *Ring)
+		verdict      Verdict
+		settled      bool
+		reason, next string // the end of the next step
+	}{
+		"a new ring":       {ringOf(3), nil, Healthy, true, "All 3 nodes are up.", ""},
+		"a slow replica":   {ringOf(3), func(p *Ring) { p.Copies.Hinted = 1 }, Healthy, true, "All 3", ""},
+		"a ring of one":    {ringOf(1), nil, Healthy, true, "standalone", ""},
+		"a ring of two":    {ringOf(2), nil, Healthy, true, "only 2 copies, so QUORUM fails while a node is down", ""},
+		"one of two":       {ringOf(2, 2), nil, NoQuorum, false, "Node n2 (h:2) is down.", runWait},
+		"one of three":     {ringOf(3, 3), nil, Degraded, false, "Node n3 (h:3) is down.", runWait},
+		"a minority":       {ringOf(3, 2, 3), nil, NoQuorum, false, "the network is split", runStatus + " --addr h:2"},
+		"two have stopped": {ringOf(3, 2, 3), func(p *Ring) { p.Members[1].State, p.Members[2].State = "left", "left" }, NoQuorum, false, "Nodes n2 and n3 are down.", runWait},
+		"many are down":    {ringOf(20, 4, 5, 6, 7, 8, 9), nil, Degraded, false, "Nodes n4, n5, n6, n7 and 2 more are down.", runWait},
+		"a suspect":        {ringOf(5, 4, 5), func(p *Ring) { p.Members[4].Doubt = "unheard" }, Degraded, false, "Node n4 (h:4) is down. Node n5 (h:5) is suspect: most", runWait},
+		"a wrong clock":    {ringOf(3, 2), func(p *Ring) { p.Members[1].Doubt = DoubtClock }, Degraded, false, "its clock", runWait},
+		"a shared name":    {ringOf(3, 3), func(p *Ring) { p.Members[2].Name = "n1" }, Degraded, false, "Node id3 (h:3) is down.", runWait},
+		"just killed":      {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},
+		"still starting":   {ringOf(3), func(p *Ring) { p.Members[1].Starting = true }, Degraded, false, "n2 (h:2) is still starting", runWait},
+		"a cut link":       {ringOf(3), func(p *Ring) { p.Members[1].Unreachable = []string{"id3"} }, Degraded, false, "n2 (h:2) cannot reach n3.", runList + " --addr h:2"},
+		"a full disk":      {ringOf(3), func(p *Ring) { p.Members[2].Unwritable = "disk full" }, Degraded, false, "n3 (h:3) refuses writes: disk full.", runWait},
+		"damaged files":    {ringOf(3), func(p *Ring) { p.Members[2].Damaged = true }, Degraded, false, "n3 (h:3) has damaged files", "scrub --watch"},
+		"damaged rows":     {ringOf(3), func(p *Ring) { p.Copies.Damaged = 2 }, Degraded, false, "2 partitions have a copy with damaged rows", "scrub --watch"},
+		"a backlog":        {ringOf(3), func(p *Ring) { p.Copies.Hinted, p.Copies.Backlog = 1, 1 }, Degraded, false, "1 partition has a copy that missed writes", runWait},
+		"dropped hints":    {ringOf(3), func(p *Ring) { p.Copies.Apart = 1 }, Degraded, false, "until the next repair", "repair --watch"},
+		"voters are lost":  {ringOf(5, 4, 5), func(p *Ring) { p.Voters = []string{"id1", "id4", "id5"} }, Degraded, false, "cannot change", runWait},
+
+		"a move":       {ringOf(4), func(p *Ring) { p.Stage, p.Moving, p.Wait = "copying", 1, "waits for id4" }, Healthy, false, "under way: stage copying, 1 partition.", runWatch},
+		"a stuck move": {ringOf(4, 4), func(p *Ring) { p.Stage, p.Wait = "copying", "waits for id4" }, Degraded, false, "stuck: it waits for n4. You can cancel", runWait},
+		"a cleanup":    {ringOf(3), func(p *Ring) { p.Cleared, p.Clearing = false, 1 }, Healthy, false, "is ending", runWatch},
+		"no report":    {ringOf(3), func(p *Ring) { p.Cleared = false }, Healthy, false, "not confirmed", ""},
+		"about to join": {ringOf(3), func(p *Ring) { p.Auto, p.Waiting = true, []Member{{ID: "id9", Client: "h:9"}} },
+			Healthy, false, "id9 (h:9) is about to join", runWatch},
+		"a spare node": {ringOf(3), func(p *Ring) { p.Waiting = []Member{{ID: "id9", Client: "h:9"}} }, Healthy, true, "waits to be admitted", "ring plan"},
+
+		"an older node with hints":        {ringOf(3), func(p *Ring) { p.Self, p.Copies.Hinted = "", 1 }, Degraded, false, "missed writes", runWait},
+		"an older node without an answer": {ringOf(3), func(p *Ring) { p.Self, p.Copies.Silent = "", 1 }, Degraded, false, "1 of the live members did not answer", runList},
+
+		"standalone":          {&Ring{State: StateStandalone}, nil, Healthy, true, "standalone", ""},
+		"standalone and full": {&Ring{State: StateStandalone, Local: &Member{Alive: true, Unwritable: "disk full"}}, nil, Degraded, false, "refuses writes", runWait},
+		"forming":             {&Ring{State: StateForming, Founders: []string{"a:1", "b:1"}}, nil, NoQuorum, false, "founders: a:1 and b:1.", runWait},
+		"waiting":             {&Ring{State: StateWaiting}, nil, NoQuorum, false, "waits to be admitted", runWait},
+		"admitted":            {&Ring{State: StateFormed}, nil, NoQuorum, false, "is starting", runWait},
+		"removed":             {&Ring{State: StateRemoved}, nil, NoQuorum, false, "no member", "health of the ring."},
+	} {
+		if c.change != nil {
+			c.change(c.ring)
+		}
+		h := Judge(c.ring)
+		if h.Verdict != c.verdict || h.Settled() != c.settled || !strings.Contains(strings.Join(h.Reasons, " "), c.reason) ||
+			!strings.HasSuffix(h.Next, c.next) || c.next == "" && h.Next != "" {
+			t.Errorf("%s: %+v", name, h)
+		}
+	}
+}

@@ -1,0 +1,232 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+)
+
+// Exit statuses of rondo admin ring status --check. 0 means healthy.
+const (
+	exitDegraded = 1
+	exitNoQuorum = 2
+	exitUnknown  = 3
+)
+
+// newRingStatus makes the command that shows the ring, or follows it with --watch.
+func newRingStatus(p process) *cobra.Command {
+	o, check, wide := &adminFlags{p: p}, false, false
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show the health of the ring, each node's share and the progress of changes", Args: cobra.NoArgs,
+		Long: `Show the health of the ring as the node at --addr sees it: HEALTHY, DEGRADED or
+NO QUORUM, with the reasons and the next step. A table of the members follows.
+
+With --check the exit status is 0 for HEALTHY, 1 for DEGRADED, 2 for NO QUORUM,
+and 3 if the node gives no answer.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.watch {
+				if err := o.watchRing(cmd.Context(), 0, "", false); err != nil || !check {
+					return err
+				}
+			}
+			ring, body, err := o.ring(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if err := o.print(body, o.healthText(ring.Health)+"\n"+ringText(ring, wide)); err != nil || !check {
+				return err
+			}
+			return verdictStatus(ring.Health.Verdict)
+		},
+	}
+	o.bindShow(cmd, &wide)
+	cmd.Flags().BoolVar(&o.watch, "watch", false, "follow a change of the ring until it is done")
+	cmd.Flags().BoolVar(&check, "check", false, "exit with 0 if HEALTHY, 1 if DEGRADED, 2 if NO QUORUM, and 3 without an answer")
+	for _, step := range []*func(*cobra.Command, []string) error{&cmd.PreRunE, &cmd.RunE} {
+		if run := *step; run != nil {
+			*step = func(cmd *cobra.Command, args []string) error {
+				err := run(cmd, args)
+				if err != nil && check {
+					return &failure{exitUnknown, err}
+				}
+				return err
+			}
+		}
+	}
+	return cmd
+}
+
+func verdictStatus(v adminapi.Verdict) error {
+	switch v {
+	case adminapi.Healthy:
+		return nil
+	case adminapi.NoQuorum:
+		return exitStatus(exitNoQuorum)
+	}
+	return exitStatus(exitDegraded)
+}
+
+// ring asks the node for the ring. It adds the verdict, also to the JSON, if the node is of an older release.
+func (o *adminFlags) ring(ctx context.Context) (*adminapi.Ring, []byte, error) {
+	p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
+	switch {
+	case err != nil || p.Health.Verdict != "":
+		return p, body, err
+	case p.State == "":
+		return nil, nil, fmt.Errorf("--addr %s is no Rondo node: its answer describes no ring", o.addr)
+	}
+	p.Health = adminapi.Judge(p)
+	fields, _, err := decode[map[string]json.RawMessage](body, nil)
+	if err == nil {
+		(*fields)["health"], err = json.Marshal(p.Health)
+	}
+	if err == nil {
+		body, err = json.MarshalIndent(fields, "", "  ")
+	}
+	return p, append(body, '\n'), err
+}
+
+// healthText shows the verdict with its reasons, and a next step that works from this terminal.
+func (o *adminFlags) healthText(h adminapi.Health) string {
+	text := string(h.Verdict) + "\n"
+	for _, reason := range h.Reasons {
+		text += "  " + reason + "\n"
+	}
+	if h.Next != "" {
+		text += "  Next: " + withFlags(h.Next, o.node.Flags) + "\n"
+	}
+	return text
+}
+
+// withFlags adds the user's flags to the command at the end of a next step. A command that names a node keeps that node.
+func withFlags(next, flags string) string {
+	if strings.Contains(next, " --addr ") {
+		flags = regexp.MustCompile(` --addr \S+`).ReplaceAllString(flags, "")
+	}
+	if !strings.Contains(next, "rondo admin ") {
+		return next
+	}
+	return next + flags
+}
+
+func ringText(p *adminapi.Ring, wide bool) string {
+	if len(p.Members) == 0 {
+		text := fmt.Sprintf("not a cluster: this node is %s\n", p.State)
+		if p.Local != nil && p.State == adminapi.StateStandalone {
+			text += membersTable([]adminapi.Member{*p.Local}, false)
+		}
+		return text
+	}
+	alive := 0
+	for _, m := range p.Members {
+		alive += b2i(m.Alive)
+	}
+	text := fmt.Sprintf("cluster %s (%s), epoch %d, ring %s\n%s, %d alive · %s of each key (%d configured)\n"+
+		"%d partitions of %d slots: %d with all copies, %d with a majority of them, %d with fewer, %d with none\n",
+		p.Name, p.Cluster, p.Epoch, p.Hash, adminapi.Count(len(p.Members), "node", "nodes"), alive, adminapi.Count(p.Replicas, "copy", "copies"), p.Configured,
+		p.Partitions, p.Slots, p.Whole, p.Quorum-p.Whole, p.Minority, p.Dead)
+	if p.Copies != nil {
+		text += copiesText(p.Copies) + "\n"
+	}
+	for _, r := range p.Relaxed {
+		text += "placement rule not met: " + r + "\n"
+	}
+	return text + plannedText(*p) + membersTable(p.Members, wide)
+}
+
+func membersTable(members []adminapi.Member, wide bool) string {
+	table := "NAME\tNODE\tCLIENTS\tSTATE\tVERSION\tKEYS\tDISK\tSHARE\tMOVES"
+	if wide {
+		table += "\tRACK\tDC\tWEIGHT\tVNODES\tFIRST\tPRIMARY SLOTS"
+	}
+	for _, m := range slices.SortedStableFunc(slices.Values(members), func(a, b adminapi.Member) int { return compareNames(a.Name, b.Name) }) {
+		keys, disk := "-", "-"
+		if m.Usage != nil {
+			keys, disk = strconv.FormatInt(m.Usage.Keys, 10), sizeText(m.Usage.Bytes)
+		}
+		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%s\t%s\t%s\t%.1f%%\t%s",
+			orDash(m.Name), m.ID, m.Client, memberState(&m), versionText(m.Version, wide), keys, disk, 100*m.Share, movesText(&m))
+		if wide {
+			table += fmt.Sprintf("\t%s\t%s\t%d\t%d\t%d\t%d", orDash(m.Rack), orDash(m.DC), m.Weight, m.Vnodes, m.Firsts, m.Primary)
+		}
+	}
+	return aligned(table + "\n")
+}
+
+func memberState(m *adminapi.Member) string {
+	switch {
+	case m.Doubt != "":
+		return "SUSPECT"
+	case !m.Alive:
+		return "DOWN"
+	case m.Silent:
+		return "SILENT"
+	case m.Starting:
+		return "STARTING"
+	}
+	return "up"
+}
+
+// compareNames sorts node2 before node10.
+func compareNames(a, b string) int {
+	const digits = "0123456789"
+	return cmp.Or(cmp.Compare(strings.TrimRight(a, digits), strings.TrimRight(b, digits)), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+}
+
+// versionText shows a version. The short form leaves out the time that the version of an untagged commit has.
+func versionText(version string, wide bool) string {
+	if !wide {
+		version = regexp.MustCompile(`\d{14}[-.]([0-9a-f]{7})[0-9a-f]*`).ReplaceAllString(version, "$1")
+	}
+	return orDash(version)
+}
+
+func sizeText(bytes int64) string {
+	if bytes < 1<<30 {
+		return megabytes(uint64(bytes))
+	}
+	return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
+}
+
+// plannedText shows the changes under way, and the nodes that wait.
+func plannedText(p adminapi.Ring) string {
+	var b strings.Builder
+	if p.Stage != "stable" {
+		fmt.Fprintf(&b, "a plan by %s is %s: %s\n", orDash(p.PlanBy), p.Stage, totalMoves(p).line(p, movesTotal{}, time.Second))
+	} else if p.Wait != "" {
+		fmt.Fprintf(&b, "%s\n", waitText(p))
+	} else if !p.Cleared {
+		fmt.Fprintf(&b, "%s\n", clearingText(p))
+	}
+	if len(p.Waiting) > 0 {
+		fmt.Fprintf(&b, "%s\n", waitingText(p))
+	}
+	return b.String()
+}
+
+// waitText says what the next epoch waits for, with the names of the nodes.
+func waitText(p adminapi.Ring) string {
+	return regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllStringFunc(p.Wait, p.Label)
+}
+
+// movesText shows a member's progress in copying and clearing.
+func movesText(m *adminapi.Member) string {
+	text := "-"
+	if all := m.PartitionsDone + m.PartitionsLeft; all > 0 {
+		text = fmt.Sprintf("%d/%d, %s", m.PartitionsDone, all, megabytes(m.BytesDone))
+	}
+	if m.Leaving {
+		text += ", leaving"
+	}
+	return text
+}
