@@ -132,7 +132,7 @@ func TestLevelFigures(t *testing.T) {
 	page := fetch(t, "http://"+ln.Addr().String()+"/metrics")
 	for _, want := range []string{
 		`rondo_operations_timeout_total{kind="write",level="QUORUM"} 1`, `rondo_operation_latency_seconds_count{kind="read",level="ALL"} 1`,
-		"rondo_ring_members 3", "rondo_ring_members_alive 2", "rondo_ring_epoch 1",
+		"rondo_ring_members 3", "rondo_ring_members_alive 2", "rondo_ring_epoch 1", "rondo_ring_slots_without_quorum 0",
 	} {
 		if !strings.Contains(page, want+"\n") {
 			t.Errorf("/metrics has no %q", want)

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/stats"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // serverMetrics reports the server's counters to Prometheus. It reads them when Prometheus asks, so it costs commands nothing.
@@ -50,6 +51,7 @@ func (m serverMetrics) totals(w metricWriter) {
 	w.gauge("ring_members", "Members of the ring.", int64(len(ring.Members)))
 	w.gauge("ring_members_alive", "Members of the ring that this node takes for reachable.", int64(ring.Alive()))
 	w.gauge("ring_slots_without_home", "Slots of which no replica is reachable.", int64(object.SlotCount-ring.ServedSlots))
+	w.gauge("ring_slots_without_quorum", "Slots of which no majority of the replicas is reachable.", slotsWithoutQuorum(ring))
 	w.gauge("waiting_bytes", "Bytes of commands that wait for other nodes.", s.waiting.Load())
 	w.gauge("connected_clients", "Client connections open.", int64(s.sessions.count()))
 
@@ -70,6 +72,16 @@ func (m serverMetrics) totals(w metricWriter) {
 		w.labels = prometheus.Labels{"reason": reason}
 		w.counter("acl_denials_total", "Failed logins and denied commands, by the reason in ACL LOG.", n)
 	}
+}
+
+// slotsWithoutQuorum counts the slots that cannot be used at QUORUM.
+func slotsWithoutQuorum(t *topology.Topology) (n int64) {
+	for slot := range object.Slot(object.SlotCount) {
+		if at := t.Place(slot); at.Alive <= at.Replicas/2 {
+			n++
+		}
+	}
+	return n
 }
 
 // commands writes the metrics of the commands that were called. Latencies are added up by the groups of COMMAND DOCS.

@@ -3,12 +3,15 @@ package node
 import (
 	"context"
 	"maps"
+	"runtime"
 	"strconv"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server"
@@ -56,6 +59,8 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 // collectors returns the node's part of /metrics.
 func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 	all := []prometheus.Collector{
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		collector{"rondo_", "", n.ownFigures},
 		collector{"rondo_store_", "", func() []figure { return storeFigures(n.store.Metrics()) }},
 		collector{"rondo_capacity_", "", func() []figure { return adviceFigures(n.api.Advice(context.Background())) }},
 		collector{"rondo_memory_", "", func() []figure { return memoryFigures(n.store.Metrics(), memoryLimit) }},
@@ -67,6 +72,21 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 			collector{"rondo_", "", m.memberFigures}, collector{"rondo_", "", m.linkFigures}, collector{"rondo_", "", m.movesFigures})
 	}
 	return all
+}
+
+// ownFigures returns which build this node runs, and how many keys it stores.
+func (n *Node) ownFigures() []figure {
+	id, _, _ := n.store.Identity()
+	build := figureOf("build_info", "Always 1. The labels name this node and its build.", 1)
+	build.labels = prometheus.Labels{
+		"node": member.HexID(id), "name": n.description.Name,
+		"version": n.version, "commit": server.BuiltFrom().Commit, "go_version": runtime.Version(),
+	}
+	var keys int64
+	for _, db := range n.core.Keyspace().Databases() {
+		keys += db.Keys
+	}
+	return []figure{build, figureOf("keys", "Keys of which this node stores a replica, in all databases.", keys)}
 }
 
 // infoLines returns figures as INFO shows them, with a prefix before each name.
