@@ -6,7 +6,7 @@ func Rondo() Rules {
 	return Rules{
 		Module: "github.com/rondokv/rondo",
 		Top: []string{
-			"server", "resp", "cluster", "engine", "bench", "conf", "cmd", "docs", "go.mod", "go.sum",
+			"server", "resp", "cluster", "engine", "bench", "conf", "cmd", "deploy", "docs", "go.mod", "go.sum",
 			"Makefile", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE",
 		},
 		Imports: map[string][]string{
@@ -144,7 +144,7 @@ func Rondo() Rules {
 			"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 			"github.com/spf13/viper":              {"conf"},
 			"github.com/spf13/pflag":              {"conf"},
-			"go.yaml.in/yaml":                     {"conf"},
+			"go.yaml.in/yaml":                     {"conf", "cmd/internal/blackbox/..."},
 			"github.com/spf13/cobra":              {"cmd/rondo"},
 			"github.com/redis/go-redis":           {"bench", "bench/load", "cmd/internal/migrate/...", "cmd/internal/blackbox/..."},
 			"github.com/redis/rueidis":            {"cmd/internal/blackbox/..."},

@@ -1,0 +1,213 @@
+# Prometheus alert rules for Rondo. docs/monitoring.md explains each alert.
+#
+# Give each cluster, and each standalone node, a scrape job of its own, with any name.
+# Most nodes of a cluster notice the same failure, so these rules aggregate by job and fire once for the cluster.
+# Only the alerts about the process or the disk of one node keep the label instance.
+groups:
+- name: rondo
+  rules:
+  # The targets of the jobs in which Prometheus has seen a Rondo node.
+  # The rule reads its own result, so that it remembers a job while all its nodes are down.
+  - record: rondo:up
+    expr: up and on (job) (rondo_ring_members or last_over_time(rondo:up[1d]))
+
+  # Availability
+
+  - alert: RondoAllNodesDown
+    expr: max by (job) (rondo:up) == 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: no node answers Prometheus."
+      manual: docs/troubleshooting.md#a-node-does-not-start
+
+  # min: a node that is cut off sees no quorum, although the other nodes have one.
+  - alert: RondoNoQuorum
+    expr: min by (job) (rondo_ring_slots_without_quorum) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $value }} of 16384 slots lack a majority of their replicas, so commands at QUORUM fail."
+      manual: docs/operations.md#check-the-cluster
+
+  # "for" is longer than the range, so that a single burst of errors does not fire.
+  - alert: RondoKeysUnavailable
+    expr: >-
+      min by (job) (rondo_ring_slots_without_home) > 0
+      or sum by (job) (rate(rondo_operations_unavailable_total[2m])) > 0
+    for: 3m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: clients get UNAVAILABLE, or some keys have no live replica."
+      manual: docs/operations.md#check-the-cluster
+
+  - alert: RondoNodeDown
+    expr: max by (job) (rondo_ring_members - rondo_ring_members_alive) > 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: at least one node is down, or cut off from the other nodes."
+      manual: docs/operations.md#check-the-cluster
+
+  - alert: RondoScrapeFailed
+    expr: rondo:up == 0 and on (job) max by (job) (rondo:up) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} does not answer Prometheus."
+      manual: docs/monitoring.md#scrape-the-nodes
+
+  # Commands
+
+  - alert: RondoTimeouts
+    expr: sum by (job) (rate(rondo_operations_timeout_total[5m])) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: clients keep getting TIMEOUT."
+      manual: docs/consistency.md#errors
+
+  - alert: RondoOverloaded
+    expr: sum by (job) (rate(rondo_operations_overloaded_total[5m])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: clients get OVERLOADED."
+      manual: docs/monitoring.md#overload
+
+  - alert: RondoTransactionStuck
+    expr: max by (job) (rondo_oldest_transaction_seconds) > 30
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: a transaction has been unfinished for {{ $value | humanizeDuration }}."
+      manual: docs/monitoring.md#transactions
+
+  # Disks
+
+  - alert: RondoDiskNearlyFull
+    expr: >-
+      rondo_store_disk_free_bytes < rondo_store_disk_bytes / 4 + 2 * rondo_store_disk_reserve_bytes
+      unless rondo_store_disk_full == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space."
+      manual: docs/operations.md#a-disk-that-is-full
+
+  - alert: RondoDiskFull
+    expr: rondo_store_disk_full == 1
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} refuses writes, because its disk is full."
+      manual: docs/operations.md#a-disk-that-is-full
+
+  # The node stops after the failure, so the rule has to remember the last scrape.
+  - alert: RondoStoreFailed
+    expr: max_over_time(rondo_store_failed[10m]) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: a write to the disk of {{ $labels.instance }} failed."
+      manual: docs/operations.md#a-disk-that-fails
+
+  - alert: RondoDamageFound
+    expr: increase(rondo_scrub_found_total[1d]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} found damaged data on its disk in the last day."
+      manual: docs/operations.md#damaged-files
+
+  - alert: RondoDamageNotRepaired
+    expr: rondo_scrub_damaged > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} has damaged rows that no other node can supply."
+      manual: docs/operations.md#damaged-files
+
+  # Replication
+
+  - alert: RondoHintsDropped
+    expr: sum by (job) (rate(rondo_core_hints_dropped_total[5m])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: a node is missing writes, and will need a repair when it returns."
+      manual: docs/operations.md#after-a-long-outage
+
+  - alert: RondoNotPurging
+    expr: >-
+      sum by (job) (rate(rondo_core_repairs_complete_total[1h])) == 0
+      and on (job) rondo_ring_members > 1
+      and on (job) rondo_uptime_seconds > 3600
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: deleted keys have not been purged for over an hour."
+      manual: docs/operations.md#purging-deleted-keys
+
+  - alert: RondoRingChangeStuck
+    expr: >-
+      max by (job) (rondo_ring_stage) > 0
+      unless sum by (job) (rate(rondo_core_moved_in_bytes_total[5m])) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: a change of the ring is not making progress."
+      manual: docs/operations.md#change-the-ring-manually
+
+  # rondo_clock_refused_ahead_seconds keeps its last value after the clock is corrected, so the rule reads the counter.
+  - alert: RondoClockAhead
+    expr: sum by (job) (rate(rondo_clock_refused_messages_total[5m])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: nodes refuse messages, because their clocks differ."
+      manual: docs/consistency.md#clocks
+
+  - alert: RondoWritesDiscarded
+    expr: sum by (job, keyspace) (increase(rondo_conflict_discarded_writes_total[10m])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: last-write-wins discarded concurrent writes in the keyspace {{ $labels.keyspace }}."
+      manual: docs/monitoring.md#conflicts
+
+  - alert: RondoSiblingsNotMerged
+    expr: sum by (job, keyspace) (rate(rondo_conflict_sibling_writes_total[5m])) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: writes keep leaving siblings in the keyspace {{ $labels.keyspace }}."
+      manual: docs/conflicts.md#siblings
+
+  # Upkeep
+
+  - alert: RondoCertificateExpiring
+    expr: min by (job, use) (rondo_certificate_expiry_timestamp_seconds) - time() < 14 * 86400 >= 2 * 86400
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: a {{ $labels.use }} certificate expires in {{ $value | humanizeDuration }}."
+      manual: docs/security.md#rotate-certificates-and-keys
+
+  - alert: RondoCertificateAlmostExpired
+    expr: min by (job, use) (rondo_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: a {{ $labels.use }} certificate has expired, or expires within two days."
+      manual: docs/security.md#rotate-certificates-and-keys
+
+  # A node that is too old to export rondo_build_info counts as one more version.
+  - alert: RondoMixedVersions
+    expr: count by (job) (group by (job, version) (rondo_build_info or on (job, instance) rondo_ring_members)) > 1
+    for: 6h
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: the nodes have been running different versions for six hours."
+      manual: docs/operations.md#upgrading
+
+  # For daily backups. The rule is silent until the first backup.
+  - alert: RondoBackupTooOld
+    expr: time() - max by (job) (rondo_backup_last_success_timestamp_seconds > 0) > 26 * 3600
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: the last backup finished {{ $value | humanizeDuration }} ago."
+      manual: docs/backup.md#make-a-backup
