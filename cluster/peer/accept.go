@@ -135,7 +135,10 @@ func (l *Links) judge(conn net.Conn, h *hello) (*link, Refusal, error) {
 		return nil, RefusedOther, fmt.Errorf("for %016x", uint64(h.to))
 	}
 	if l.tls != nil {
-		if err := verify(conn, h.from); err != nil {
+		switch err := l.tls.verify(conn, l.claimed(h.from, k)); {
+		case k == nil && errors.Is(err, errNoAddress):
+			return nil, RefusedUnknown, nil
+		case err != nil:
 			return nil, RefusedIdentity, err
 		}
 	}
@@ -150,6 +153,16 @@ func (l *Links) judge(conn net.Conn, h *hello) (*link, Refusal, error) {
 		return nil, RefusedOlder, fmt.Errorf("incarnation %d, met %d", h.inc, newest)
 	}
 	return k, 0, nil
+}
+
+// claimed returns the node that a hello names, with its address if that is known. k is its link, or nil for a stranger.
+func (l *Links) claimed(id object.NodeID, k *link) Peer {
+	if k == nil {
+		return Peer{ID: id, Addr: l.addrOf(id)}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return Peer{ID: id, Addr: k.addr}
 }
 
 // refuse counts and logs a refusal and, if conn is not nil, tells the other side.

@@ -74,7 +74,7 @@ func (k *link) connect() (*half, error) {
 	}
 	stop := context.AfterFunc(l.ctx, func() { _ = raw.Close() })
 	defer stop()
-	h, err := k.greet(raw, until)
+	h, err := k.greet(raw, addr, until)
 	if err == nil {
 		err = k.holdOut(h, addr)
 	}
@@ -97,7 +97,7 @@ func (k *link) cluster() ClusterID {
 }
 
 // greet sends the hello and reads the answer.
-func (k *link) greet(raw net.Conn, until time.Time) (*half, error) {
+func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) {
 	l := k.links
 	if err := raw.SetDeadline(until); err != nil {
 		return nil, fmt.Errorf("set deadline: %w", err)
@@ -106,7 +106,7 @@ func (k *link) greet(raw net.Conn, until time.Time) (*half, error) {
 	conn := raw
 	if l.tls != nil {
 		var err error
-		if conn, err = l.tls.client(l.ctx, raw, k.id); err != nil {
+		if conn, err = l.tls.client(l.ctx, raw, Peer{ID: k.id, Addr: addr}); err != nil {
 			return nil, err
 		}
 	}
@@ -157,7 +157,7 @@ func (k *link) failed(err error) {
 		return
 	}
 	level := slog.LevelInfo
-	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) {
+	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) || errors.Is(err, ErrIdentity) {
 		level = slog.LevelWarn // waiting will not help
 	}
 	k.links.log.Log(k.links.ctx, level, "cannot connect to peer", "peer", k.name(), "addr", addr, "err", err, "unreported", more)

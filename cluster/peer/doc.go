@@ -98,12 +98,10 @@
 // # TLS
 //
 // With TLS, 1.3 or later, both sides show certificates signed by Options.TLS.RootCAs (for dialing nodes by ClientCAs, if given).
-// Each certificate must have Identity(id), rondo://node/<id in 16 hex digits>, among the URIs of its subject alternative name. The
-// dialing side checks the certificate against the id that it wants to reach, the accepting side against the id in the hello.
+// The dialing side checks the certificate against the node that it wants to reach, the accepting side against the node in the hello.
+// A certificate with a URI rondo://node/<id in 16 hex digits> belongs to that id alone. Any other certificate must be for servers,
+// and must be valid for the host of the node's peer address, or have Options.SharedName. docs/design/links.md gives the reasons.
 // Without TLS the handshake protects from mistakes only.
-//
-// The name is a URI and not a DNS name because a node id is no host name: addresses change while the id stays, a wildcard would
-// match every node, and no public authority can sign it by mistake.
 //
 // # What this package is not
 //

@@ -7,23 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"net"
-
-	"github.com/rondokv/rondo/engine/object"
+	"time"
 )
 
 // protocol must be named by both sides in the TLS handshake. So another service with such a certificate, or a client of one, is
 // not taken for a peer.
 const protocol = "rondo-peer"
 
-// Identity is the URI that a node's certificate must have among its subject alternative names.
-func Identity(id object.NodeID) string { return fmt.Sprintf("rondo://node/%016x", uint64(id)) }
-
-var errIdentity = errors.New("peer: certificate does not name the node")
-
 // identity is how this node proves its identity, and verifies that of others.
 type identity struct {
 	accepting, dialing *tls.Config
 	roots              *x509.CertPool
+	shared             string                    // Options.SharedName
 	now                func() (*identity, error) // after a renewal; nil: always this one
 }
 
@@ -37,7 +32,7 @@ func (i *identity) latest() *identity {
 	return i
 }
 
-func newIdentity(c *tls.Config, self object.NodeID) (*identity, error) {
+func newIdentity(c *tls.Config, self Peer, shared string) (*identity, error) {
 	if c.RootCAs == nil {
 		return nil, errors.New("peer: TLS needs RootCAs: who signs the certificates of nodes")
 	}
@@ -46,7 +41,7 @@ func newIdentity(c *tls.Config, self object.NodeID) (*identity, error) {
 		if err != nil {
 			return nil, fmt.Errorf("peer: certificate of this node: %w", err)
 		}
-		if err := names(leaf, self); err != nil {
+		if err := CheckName(leaf, self, shared); err != nil {
 			return nil, fmt.Errorf("certificate of this node: %w", err)
 		}
 	}
@@ -56,47 +51,46 @@ func newIdentity(c *tls.Config, self object.NodeID) (*identity, error) {
 	base.SessionTicketsDisabled = true
 	base.ClientSessionCache = nil
 
-	i := &identity{accepting: base, dialing: base.Clone(), roots: c.RootCAs}
+	i := &identity{accepting: base, dialing: base.Clone(), roots: c.RootCAs, shared: shared}
 	if renewed := c.GetConfigForClient; renewed != nil {
 		i.now = func() (*identity, error) {
 			next, err := renewed(nil)
 			if err != nil {
 				return nil, err
 			}
-			return newIdentity(next, self)
+			return newIdentity(next, self, shared)
 		}
 	}
 	i.accepting.GetConfigForClient = nil
-	i.accepting.ClientAuth = tls.RequireAndVerifyClientCert
 	if i.accepting.ClientCAs == nil {
 		i.accepting.ClientCAs = c.RootCAs
 	}
-	// The method client verifies the certificate itself, against the dialed id instead of a host name.
+	// Both sides verify the certificate themselves: crypto/tls knows no node ids, and takes a client's certificate from any client.
+	i.accepting.ClientAuth = tls.RequireAnyClientCert
+	i.accepting.VerifyConnection = func(s tls.ConnectionState) error {
+		return CheckChain(s.PeerCertificates, i.accepting.ClientCAs, x509.ExtKeyUsageClientAuth, i.time())
+	}
 	i.dialing.InsecureSkipVerify = true
 	i.dialing.ServerName = ""
 	return i, nil
 }
 
-// client does the TLS handshake of the dialing node.
-func (i *identity) client(ctx context.Context, raw net.Conn, id object.NodeID) (net.Conn, error) {
+func (i *identity) time() time.Time {
+	if i.dialing.Time != nil {
+		return i.dialing.Time()
+	}
+	return time.Now()
+}
+
+// client does the TLS handshake of the node that has dialed p.
+func (i *identity) client(ctx context.Context, raw net.Conn, p Peer) (net.Conn, error) {
 	i = i.latest()
 	c := i.dialing.Clone()
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		if len(s.PeerCertificates) == 0 {
-			return errIdentity
-		}
-		between := x509.NewCertPool()
-		for _, cert := range s.PeerCertificates[1:] {
-			between.AddCert(cert)
-		}
-		o := x509.VerifyOptions{Roots: i.roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
-		if i.dialing.Time != nil {
-			o.CurrentTime = i.dialing.Time()
-		}
-		if _, err := s.PeerCertificates[0].Verify(o); err != nil {
+		if err := CheckChain(s.PeerCertificates, i.roots, x509.ExtKeyUsageServerAuth, i.time()); err != nil {
 			return err
 		}
-		return names(s.PeerCertificates[0], id)
+		return CheckName(s.PeerCertificates[0], p, i.shared)
 	}
 	return handshake(ctx, tls.Client(raw, c))
 }
@@ -118,25 +112,15 @@ func handshake(ctx context.Context, conn *tls.Conn) (net.Conn, error) {
 
 var errProtocol = errors.New("the other side does not speak " + protocol)
 
-// verify returns an error unless the peer's certificate names the node.
-func verify(conn net.Conn, id object.NodeID) error {
+// verify returns an error unless the certificate of an accepted connection names the node p.
+func (i *identity) verify(conn net.Conn, p Peer) error {
 	tc, ok := conn.(*tls.Conn)
 	if !ok {
-		return errIdentity
+		return ErrIdentity
 	}
 	certs := tc.ConnectionState().PeerCertificates
 	if len(certs) == 0 {
-		return errIdentity
+		return ErrIdentity
 	}
-	return names(certs[0], id)
-}
-
-func names(cert *x509.Certificate, id object.NodeID) error {
-	want := Identity(id)
-	for _, u := range cert.URIs {
-		if u.String() == want {
-			return nil
-		}
-	}
-	return fmt.Errorf("%w: %s is not among its URIs", errIdentity, want)
+	return CheckName(certs[0], p, i.shared)
 }

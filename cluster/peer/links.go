@@ -24,6 +24,7 @@ type Links struct {
 	listener net.Listener
 	dialer   func(ctx context.Context, addr string) (net.Conn, error)
 	tls      *identity // nil: no TLS
+	addrOf   func(object.NodeID) string
 	handler  Handler
 	guard    Guard
 	limits   Limits
@@ -66,8 +67,11 @@ func New(o Options) (*Links, error) {
 	if l.dialer == nil {
 		l.dialer = dialTCP
 	}
+	if l.addrOf = o.AddrOf; l.addrOf == nil {
+		l.addrOf = func(object.NodeID) string { return "" }
+	}
 	if o.TLS != nil {
-		id, err := newIdentity(o.TLS, o.Self)
+		id, err := newIdentity(o.TLS, Peer{ID: o.Self, Addr: l.addrOf(o.Self)}, o.SharedName)
 		if err != nil {
 			return nil, err
 		}

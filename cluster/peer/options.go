@@ -55,10 +55,16 @@ type Options struct {
 	Listener net.Listener
 	// Dial connects to a peer; nil is TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// TLS holds this node's certificate, with Identity(Self) among its URIs, and in RootCAs (and ClientCAs, if that is another
+	// TLS holds this node's certificate, which must pass CheckName, and in RootCAs (and ClientCAs, if that is another
 	// pool) the authorities that sign nodes' certificates; nil: no TLS. If GetConfigForClient is set, it is called with nil
 	// before each handshake of either side, and returns renewed certificates.
-	TLS     *tls.Config
+	TLS *tls.Config
+	// SharedName is the DNS name that all certificates without a node id must have; empty: each must be valid for its node's host.
+	SharedName string
+	// AddrOf returns the peer address of a node that SetPeers does not name, this node included; empty if it is unknown. It is
+	// called concurrently, to check certificates without a node id. nil knows no address.
+	AddrOf func(object.NodeID) string
+
 	Handler Handler
 	Guard   Guard
 	Limits  Limits
