@@ -35,8 +35,12 @@ func newAdminServer(s *Server) (*http.Server, error) {
 	if s.opt.AdminRoutes != nil {
 		s.opt.AdminRoutes(mux)
 	}
+	var pages http.Handler = mux
+	if s.opt.AdminGuard != nil {
+		pages = s.opt.AdminGuard(mux)
+	}
 	return &http.Server{
-		Handler:           mux,
+		Handler:           pages,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
 		IdleTimeout:       time.Minute,

@@ -36,6 +36,8 @@ type Options struct {
 	Admin net.Listener
 	// AdminRoutes adds pages to the admin server.
 	AdminRoutes func(*http.ServeMux)
+	// AdminGuard wraps all pages of the admin server. nil: no guard.
+	AdminGuard func(http.Handler) http.Handler
 	// Collectors are registered with /metrics beside the server's own figures.
 	Collectors []prometheus.Collector
 

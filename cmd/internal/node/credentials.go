@@ -26,7 +26,8 @@ type credentials struct {
 	names pemFiles                                                   // names of the settings, for errors
 	make  func(tls.Certificate, *x509.CertPool) (*tls.Config, error) // makes the configuration from the files; the pool is nil without a ca
 
-	current atomic.Pointer[tls.Config]
+	current  atomic.Pointer[tls.Config]
+	expiries atomic.Pointer[[]expiring] // of current. The use is empty for the certificate, and "-ca" for the authorities
 
 	mu      sync.Mutex // held while files are read
 	files   pemFiles
@@ -98,6 +99,15 @@ func (c *credentials) useLocked(files pemFiles) error {
 	if err != nil {
 		return err
 	}
+	var expiries []expiring
+	if e, ok := firstToExpire(files.cert, content[0]); ok {
+		expiries = append(expiries, e)
+	}
+	if e, ok := firstToExpire(files.ca, content[2]); ok {
+		e.use = "-ca"
+		expiries = append(expiries, e)
+	}
+	c.expiries.Store(&expiries)
 	if c.current.Swap(next) != nil {
 		c.log.Info("certificates reloaded", "file", files.cert, "until", cert.Leaf.NotAfter)
 	}

@@ -19,6 +19,9 @@ func (n *Node) joinRing(ctx context.Context, cfg conf.Config, ln listeners) (lis
 	if err := n.open(ctx, cfg, &ln); err != nil {
 		return ln, err
 	}
+	if err := n.loadPeerTLS(cfg); err != nil {
+		return ln, err
+	}
 	n.api = n.newAPI(cfg)
 	switch {
 	case n.state == nil:
@@ -146,8 +149,7 @@ func (n *Node) wait(ctx context.Context, cfg conf.Config, ln listeners, tell mem
 
 // connect makes the links, and lets the node take part in changes of the ring.
 func (n *Node) connect(ctx context.Context, cfg conf.Config, ln listeners) error {
-	id, inc, _ := n.store.Identity()
-	o, err := peerOptions(cfg, n.state.Document(), id, inc, ln.peer, n.log)
+	o, err := n.peerOptions(cfg, ln.peer)
 	if err != nil {
 		return err
 	}

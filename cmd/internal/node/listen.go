@@ -4,17 +4,37 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"net/http"
 	"strconv"
 	"syscall"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/server/conn"
 )
 
 // listeners are the bound addresses of a node; those that are off are nil.
 type listeners struct {
 	clients, forward, admin net.Listener
 	peer                    net.Listener // bound once it is known that there are others
+
+	clientTLS  *conn.TLSOptions                // nil: TLS is off
+	adminGuard func(http.Handler) http.Handler // wraps all pages of the admin port; nil: no guard
+}
+
+// secure reads the certificates for clients, and makes the admin port speak TLS. It returns nil if TLS is off.
+func (l *listeners) secure(cfg conf.Config, log *slog.Logger) (c *credentials, err error) {
+	if l.clientTLS, c, err = clientTLS(cfg, log); c == nil {
+		return nil, err
+	}
+	if l.admin != nil {
+		l.admin = newDualListener(l.admin, adminTLS(c))
+	}
+	if cfg.TLSAdminRequired {
+		l.adminGuard = requireTLS
+	}
+	return c, nil
 }
 
 // takenError reports an address that another process uses.

@@ -64,6 +64,7 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 		collector{"rondo_store_", "", func() []figure { return storeFigures(n.store.Metrics()) }},
 		collector{"rondo_capacity_", "", func() []figure { return adviceFigures(n.api.Advice(context.Background())) }},
 		collector{"rondo_memory_", "", func() []figure { return memoryFigures(n.store.Metrics(), memoryLimit) }},
+		collector{"rondo_certificate_", "", n.expiry.figures},
 		collector{"rondo_scrub_", "", func() []figure { return scrubFigures(n.core.Scrubber().Status()) }},
 		collector{"rondo_conflict_", "", func() []figure { return conflictFigures(n.conflicts) }},
 	}

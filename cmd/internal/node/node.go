@@ -76,6 +76,8 @@ type Node struct {
 	conflicts *conflict.Monitor
 	api       *adminhttp.API
 	events    server.KeyEvents
+	peerCerts *credentials // nil: links have no TLS
+	expiry    *expiryWatch
 	watch     sync.WaitGroup
 	unwatch   context.CancelFunc
 }
@@ -89,12 +91,19 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
 	n := &Node{log: o.Log, out: o.Out, version: o.Version, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
+	n.expiry = newExpiryWatch(n.log)
+	n.expiry.start(ctx)
 	defer func() {
 		if err != nil {
 			ln.Close()
 			err = errors.Join(err, n.abortStart(ctx))
 		}
 	}()
+	clientCerts, err := ln.secure(cfg, n.log)
+	if err != nil {
+		return nil, err
+	}
+	n.expiry.add("client", clientCerts)
 	if n.store, err = engine.Open(cfg.Dir, engineOptions(cfg, n.log, n.ended)); err != nil {
 		return nil, err
 	}
@@ -103,6 +112,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		return nil, err
 	}
 	n.settings = newSettings(cfg, settingsOptions{log: n.log, level: o.LogLevel, records: n.catalog, ring: n, source: o.Source})
+	n.settings.clientCerts = clientCerts
 	n.scripts = n.newScripts(cfg)
 	n.meter = usage.New(n.store, cfg.Dir)
 	if n.state, err = openState(cfg, n); err != nil {
@@ -137,6 +147,7 @@ func (n *Node) Ended() <-chan error { return n.ended }
 // Info describes a running node.
 type Info struct {
 	Clients, Forward, Admin string         // bound addresses; empty if the port is off
+	AdminTLS                bool           // the admin port speaks TLS, and so do the client ports
 	Advertise               string         // the address that cluster clients get
 	Replicas, Configured    int            // the effective and the configured number of replicas
 	Ring                    *ring.Document // nil if the node cannot be joined
@@ -146,6 +157,7 @@ type Info struct {
 // Info returns the addresses and the ring of the node.
 func (n *Node) Info() Info {
 	i := Info{Clients: n.clients, Forward: n.forward, Admin: n.admin, Advertise: n.advertise, Replicas: n.replicas, Configured: n.configured}
+	i.AdminTLS = n.settings.clientCerts != nil
 	if n.members != nil {
 		i.Ring, i.Gossip = n.members.View().Document, n.state.Gossip().Address()
 	}
@@ -182,6 +194,7 @@ func (n *Node) abortStart(ctx context.Context) error {
 		errs = append(errs, n.members.Close())
 	}
 	n.watch.Wait()
+	n.expiry.close()
 	n.meter.Close()
 	if n.core != nil {
 		n.core.Close()
@@ -354,6 +367,7 @@ func (n *Node) Stop(ctx context.Context) error {
 		errs = append(errs, n.members.Close(), n.state.Gossip().Close())
 	}
 	n.watch.Wait()
+	n.expiry.close()
 	n.meter.Close()
 	n.core.Close()
 	n.api.Close()

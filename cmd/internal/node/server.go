@@ -56,11 +56,6 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure, clientCerts, err := clientTLS(cfg, n.log)
-	if err != nil {
-		return nil, err
-	}
-	n.settings.clientCerts = clientCerts
 	id, _ := n.core.Identity()
 	_, bound, err := splitHostPort(n.clients)
 	if err != nil {
@@ -70,9 +65,9 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o := server.Options{
 		Node: n.core, Keys: n.core.Keyspace(), Spanner: server.SpannerOf(n.core), Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Admin: ln.admin, AdminRoutes: n.api.Register,
-		Collectors:   n.collectors(cfg.MemoryLimit),
-		Topology:     topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
-		TLS:          secure,
+		Collectors: n.collectors(cfg.MemoryLimit),
+		Topology:   topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
+		TLS:        ln.clientTLS, AdminGuard: ln.adminGuard,
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Users:        users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog, HasOlderMembers: n.hasOlderMembers,
 		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,

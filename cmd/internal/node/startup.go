@@ -18,6 +18,7 @@ import (
 type startupResponder struct {
 	what string // the beginning of its texts, such as "The cluster is forming"
 	text atomic.Pointer[string]
+	tls  *conn.TLSOptions // of the client ports; nil: TLS is off
 	http *http.Server
 	done sync.WaitGroup
 
@@ -58,7 +59,7 @@ const (
 
 // openStartup starts to answer. plain is the error code for plain clients, routes adds pages to HTTP.
 func openStartup(ln listeners, what, plain string, routes func(*http.ServeMux)) *startupResponder {
-	a := &startupResponder{what: what, conns: map[net.Conn]struct{}{}}
+	a := &startupResponder{what: what, tls: ln.clientTLS, conns: map[net.Conn]struct{}{}}
 	a.tell("no other node has been heard of yet")
 	for _, port := range []struct {
 		ln     net.Listener
@@ -77,6 +78,9 @@ func openStartup(ln listeners, what, plain string, routes func(*http.ServeMux)) 
 		})
 		routes(mux)
 		a.http = &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second}
+		if ln.adminGuard != nil {
+			a.http.Handler = ln.adminGuard(mux)
+		}
 		l := a.borrow(ln.admin)
 		a.done.Go(func() { _ = a.http.Serve(l) }) // ends when the listener is returned
 	}
@@ -146,7 +150,14 @@ func (a *startupResponder) answer(c net.Conn, prefix string) {
 		a.mu.Unlock()
 	}()
 	here := fromHere(c)
-	_ = conn.Refuse(c, func() string { // its error is that of a closed connection
+	client := c
+	if a.tls != nil {
+		var err error
+		if client, err = sniff(c, a.tls.Config); err != nil {
+			return
+		}
+	}
+	_ = conn.Refuse(client, func() string { // its error is that of a closed connection
 		if !here { // clients on other machines are not told addresses
 			return prefix
 		}
