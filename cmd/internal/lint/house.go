@@ -106,7 +106,7 @@ func Rondo() Rules {
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup",
-				"cmd/internal/benchreport", "cmd/internal/dev", "cmd/internal/migrate/...", "resp/rdb", "cmd/internal/node", "cmd/internal/testcert",
+				"cmd/internal/benchreport", "cmd/internal/certs", "cmd/internal/dev", "cmd/internal/migrate/...", "resp/rdb", "cmd/internal/node", "cmd/internal/testcert",
 			},
 			"cmd/internal/node": {"server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
@@ -122,6 +122,7 @@ func Rondo() Rules {
 			"cmd/internal/advise":            {"cluster", "engine/object"},
 			"cmd/internal/backup":            {"cluster/founding", "cluster/member", "cluster/register", "cmd/internal/statefile", "engine", "engine/object"},
 			"cmd/internal/benchreport":       {"bench", "bench/disk", "bench/load", "bench/ycsb", "cmd/internal/chart"},
+			"cmd/internal/certs":             {"cluster/peer", "conf"},
 			"cmd/internal/chart":             {},
 			"cmd/internal/usage":             {"cluster", "engine"},
 			"cmd/internal/hotpath":           {"cluster", "engine", "engine/object", "server/command"},

@@ -1,0 +1,72 @@
+package certs
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+)
+
+const nodeSettings = `# The configuration of one node. Start the node with: rondo server --config rondo.yml
+
+# The data is in /var/lib/rondo if this file is in /etc/rondo, and otherwise in "data" beside this file.
+dir: ${data-dir}
+
+# The port for clients. The node also listens on this port + 1000 (forwarding), + 10000 (peer), + 11000 (gossip) and + 12000 (admin).
+listen: %q
+
+# The host at which clients and other nodes reach this node. node.crt is valid only for this host.
+advertise: %[2]q
+peer-advertise: %[2]q
+
+# The rack or availability zone. Set it before the first start.
+# rack: zone-a
+
+`
+
+const sharedSettings = `# The settings below are the same on all nodes.
+
+# Gossip addresses. The first nodes have them as "founders". A node that is added or replaced later has them as "join".
+founders: %q
+
+# Links between nodes: the key encrypts gossip, and the directory has node.crt, node.key and ca.crt.
+gossip-key: "%x"
+peer-tls: ${config-dir}
+
+# TLS for clients and for the admin port. Only /healthz and /readyz work without it.
+tls:
+  cert: ${config-dir}/node.crt
+  key: ${config-dir}/node.key
+  required: yes
+  admin-required: yes
+  # With the next line, clients also need a certificate from "rondo cert client".
+  # client-ca: ${config-dir}/ca.crt
+
+# The password of the default user, who may do everything.
+requirepass: %q
+`
+
+// userRules are the rights of a user that Create makes: all but the administration of the server.
+const userRules = "~* &* +@all -@admin"
+
+func nodeText(n Node, shared string) []byte {
+	return append(fmt.Appendf(nil, nodeSettings, n.listen(), n.Host), shared...)
+}
+
+// sharedText returns the settings of all nodes, with a new gossip key. passwords are by user.
+func sharedText(founders []Node, users []string, passwords map[string]string) string {
+	var gossip []string
+	for _, n := range founders {
+		gossip = append(gossip, n.gossip)
+	}
+	var key [32]byte
+	_, _ = rand.Read(key[:]) // it never fails
+	text := fmt.Sprintf(sharedSettings, strings.Join(gossip, ","), key, passwords[DefaultUser])
+	if len(users) > 0 {
+		text += "\n# Users for applications, with the SHA-256 hashes of their passwords. They may use all keys, and no admin commands.\nusers:\n"
+	}
+	for _, name := range users {
+		text += fmt.Sprintf("  - {name: %q, rules: %q, hash: \"%x\"}\n", name, userRules, sha256.Sum256([]byte(passwords[name])))
+	}
+	return text
+}

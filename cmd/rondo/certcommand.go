@@ -1,0 +1,225 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/certs"
+)
+
+const defaultCertDir = "rondo-cluster"
+
+func newCert() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "cert",
+		Short: "Create the certificates, keys and configuration of a secure cluster",
+		Args:  knownCommand,
+		RunE:  helpAndFail,
+	}
+	cmd.SuggestionsMinimumDistance = 2
+	cmd.AddCommand(newCertCreate(), newCertAdd(), newCertClient(), newCertRenew(), newCertShow())
+	return cmd
+}
+
+// certCommand completes a command that issues certificates. do returns the text to print.
+func certCommand(cmd *cobra.Command, do func(o certs.Options, args []string) (string, error)) *cobra.Command {
+	var o certs.Options
+	cmd.Flags().StringVar(&o.Dir, "out", defaultCertDir, "directory of the cluster's authority and nodes")
+	cmd.Flags().IntVar(&o.Days, "days", certs.DefaultDays, "how many days the new certificates are valid")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		o.Now = time.Now()
+		text, err := do(o, args)
+		if err != nil {
+			return err
+		}
+		_, err = io.WriteString(cmd.OutOrStdout(), text)
+		return err
+	}
+	return cmd
+}
+
+func needHosts(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return fmt.Errorf("name the host of each node, as in: %s 10.0.0.1 10.0.0.2 10.0.0.3", cmd.CommandPath())
+	}
+	return nil
+}
+
+func newCertCreate() *cobra.Command {
+	var users []string
+	cmd := &cobra.Command{
+		Use:   "create HOST[:PORT]...",
+		Short: "Create an authority, passwords, and a directory for each node of a new cluster",
+		Long: `Create a certificate authority, a gossip key and random passwords. For each node,
+create a directory with its certificate and a complete rondo.yml, which requires
+TLS. The directory works where it is, and also as /etc/rondo on the node's machine.
+
+HOST is the IP address or DNS name at which clients and other nodes reach the node.
+PORT is its port for clients, by default 6379. No file is overwritten.`,
+		Example: `  rondo cert create --user app 10.0.0.1 10.0.0.2 10.0.0.3
+  rondo cert create --user app 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003`,
+		Args: needHosts,
+	}
+	cmd.Flags().StringArrayVar(&users, "user", nil, "also create this user, who may run all but admin commands; may be given again")
+	return certCommand(cmd, func(o certs.Options, args []string) (string, error) {
+		nodes, err := certs.ParseNodes(args)
+		if err != nil {
+			return "", err
+		}
+		if err := certs.Create(o, nodes, users); err != nil {
+			return "", err
+		}
+		user := append(users, certs.DefaultUser)[0]
+		return fmt.Sprintf("Created the cluster's files in %s. Keep this directory safe: it has the authority's key and the passwords.\n\n%s\n"+
+			"Then wait for the cluster, and try it:\n\n  rondo admin ring wait --healthy --config %s\n"+
+			"  REDISCLI_AUTH=$(cat %s) redis-cli --tls --cacert %s --user %s -c -h %s -p %d set hello world\n",
+			o.Dir, startText(o, nodes), shellWord(filepath.Join(o.NodeDir(nodes[0]), "rondo.yml")),
+			shellWord(o.PasswordFile(user)), shellWord(o.CAFile()), user, nodes[0].Host, nodes[0].Port), nil
+	})
+}
+
+// startText returns the commands that start nodes.
+func startText(o certs.Options, nodes []certs.Node) string {
+	if certs.OnOneMachine(nodes) {
+		text := "Start each node:\n\n"
+		for _, n := range nodes {
+			dir := o.NodeDir(n)
+			text += fmt.Sprintf("  rondo server --config %s >%s 2>&1 &\n", shellWord(filepath.Join(dir, "rondo.yml")), shellWord(filepath.Join(dir, "log")))
+		}
+		return text
+	}
+	text := "Install Rondo's package on each machine. Then copy the node's files there, and start the node:\n\n"
+	for _, n := range nodes {
+		text += installText(n.Host, shellWord(o.NodeDir(n))+"/*", " && sudo systemctl enable --now rondo")
+	}
+	return text
+}
+
+// installText returns the commands that copy files to /etc/rondo of a host. files is quoted for the shell, and then follows the copy.
+func installText(host, files, then string) string {
+	target := host
+	if strings.Contains(host, ":") {
+		target = "[" + host + "]"
+	}
+	return fmt.Sprintf("  ssh %[1]s mkdir -m 700 rondo-node && scp %[2]s %[3]s\n"+
+		"  ssh -t %[1]s 'sudo install -o rondo -g rondo -m 600 rondo-node/* /etc/rondo && rm -r rondo-node%[4]s'\n",
+		shellWord(host), files, shellWord(target+":rondo-node"), then)
+}
+
+func newCertAdd() *cobra.Command {
+	return certCommand(&cobra.Command{
+		Use:   "add HOST[:PORT]...",
+		Short: "Create directories for further nodes, which join the cluster",
+		Args:  needHosts,
+	}, func(o certs.Options, args []string) (string, error) {
+		nodes, err := certs.ParseNodes(args)
+		if err != nil {
+			return "", err
+		}
+		if err := certs.Add(o, nodes); err != nil {
+			return "", err
+		}
+		text := ""
+		for _, n := range nodes {
+			text += "Created " + o.NodeDir(n) + ".\n"
+		}
+		return text + "\n" + startText(o, nodes) + "\nThe cluster admits a new node after 10 seconds.\n", nil
+	})
+}
+
+func newCertClient() *cobra.Command {
+	return certCommand(&cobra.Command{
+		Use:   "client NAME",
+		Short: "Create a client certificate for an application",
+		Args:  cobra.ExactArgs(1),
+	}, func(o certs.Options, args []string) (string, error) {
+		if err := certs.Client(o, args[0]); err != nil {
+			return "", err
+		}
+		cert, key := o.ClientFiles(args[0])+".crt", o.ClientFiles(args[0])+".key"
+		return fmt.Sprintf("Created %s and %s.\nNodes ask for the certificate once you set tls.client-ca in their rondo.yml. Clients still log in with a password.\n\n"+
+			"  redis-cli --tls --cacert %s --cert %s --key %s\n", cert, key, shellWord(o.CAFile()), shellWord(cert), shellWord(key)), nil
+	})
+}
+
+func newCertRenew() *cobra.Command {
+	return certCommand(&cobra.Command{
+		Use:   "renew",
+		Short: "Replace the certificates of all nodes and clients, and keep their keys",
+		Args:  cobra.NoArgs,
+	}, func(o certs.Options, _ []string) (string, error) {
+		r, err := certs.Renew(o)
+		if err != nil {
+			return "", err
+		}
+		var text, copies string
+		if r.Authority {
+			text = fmt.Sprintf("Extended the authority. Give all clients the new %s before the old one expires.\n", o.CAFile())
+		}
+		for _, f := range r.Clients {
+			text += "Renewed " + f.File + ". Give it to the application.\n"
+		}
+		for _, f := range r.Nodes {
+			text += "Renewed " + f.File + ".\n"
+			if host := f.Names()[0]; !certs.OnOneMachine([]certs.Node{{Host: host}}) {
+				copies += installText(host, shellWord(filepath.Dir(f.File))+"/*.crt", "")
+			}
+		}
+		if copies != "" {
+			text += "\nCopy the certificates to the nodes' machines:\n\n" + copies
+		}
+		return text + "\nNodes use a new certificate without a restart.\n", nil
+	})
+}
+
+func newCertShow() *cobra.Command {
+	return &cobra.Command{
+		Use:   "show [FILE or DIR]...",
+		Short: "List certificates with their names and expiry (default: those in " + defaultCertDir + ")",
+		RunE: func(cmd *cobra.Command, paths []string) error {
+			if len(paths) == 0 {
+				paths = []string{defaultCertDir}
+			}
+			table := "FILE\tUSE\tNAMES\tEXPIRES\n"
+			for _, path := range paths {
+				found, err := certs.Find(path)
+				if err != nil {
+					return err
+				}
+				if len(found) == 0 {
+					return errors.New(path + " holds no certificate in PEM")
+				}
+				for _, f := range found {
+					table += fmt.Sprintf("%s\t%s\t%s\t%s\n", f.File, f.Use(), escapedName(strings.Join(f.Names(), ", ")), expiryText(f.Cert.NotAfter, time.Now()))
+				}
+			}
+			_, err := io.WriteString(cmd.OutOrStdout(), aligned(table))
+			return err
+		},
+	}
+}
+
+// escapedName escapes the control characters of a name from a certificate.
+func escapedName(name string) string {
+	quoted := strconv.Quote(name)
+	return quoted[1 : len(quoted)-1]
+}
+
+func expiryText(until, now time.Time) string {
+	date := until.UTC().Format(time.DateOnly)
+	switch left := until.Sub(now); {
+	case left < 0:
+		return date + " (EXPIRED)"
+	case left < 48*time.Hour:
+		return fmt.Sprintf("%s (in %s)", date, strings.TrimSuffix(left.Round(time.Minute).String(), "0s"))
+	default:
+		return fmt.Sprintf("%s (in %d days)", date, left/(24*time.Hour))
+	}
+}
