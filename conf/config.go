@@ -88,6 +88,14 @@ type Config struct {
 	DiskReserve    int64 // bytes kept free on the file system of Dir; Auto before Resolve
 	AcceptDataLoss bool  // open a store that is known to have lost writes
 
+	BackupTo           string // see BackupLocation; empty: backups stay in Dir
+	BackupEndpoint     string // URL of the S3 server; empty: from the environment, or Amazon's
+	BackupRegion       string
+	BackupCA           string // PEM file
+	BackupAccessKey    string
+	BackupSecretKey    string
+	BackupInstanceRole bool // ask the cloud's metadata service for credentials
+
 	MemoryLimit int64 // soft limit of the Go runtime; 0 none, Auto before Resolve
 	CacheRows   int64 // row cache; Auto before Resolve
 	CacheBlocks int64 // block cache; Auto before Resolve
@@ -243,6 +251,7 @@ func (c Config) Validate() error {
 		errs = append(errs, err)
 	}
 	errs = append(errs, c.checkTLS()...)
+	errs = append(errs, c.checkBackup()...)
 	if c.Founders != "" && c.Join != "" {
 		errs = append(errs, &Error{Setting: "join", Value: c.Join, Expected: "nothing beside founders: a node founds a ring or joins one"})
 	}

@@ -93,6 +93,10 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = "1,12"
 		case s.Name == "local-settings":
 			text = "maxmemory"
+		case s.Name == "backup.to":
+			text = "s3://bucket/x"
+		case s.Name == "backup.endpoint":
+			text = "https://s3.test"
 		case s.Name == "keyspaces":
 			text = `[{prefix: "a:", read: one}]`
 		case strings.HasPrefix(s.Name, "consistency."):
@@ -109,6 +113,9 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		}
 		if s.Name == "tls.admin-required" || s.Name == "peer-tls-name" {
 			continue // the same: TestSettingsThatNeedCertificates
+		}
+		if s.Name == "backup.access-key" || s.Name == "backup.secret-key" {
+			continue // the same: TestBackupKeysGoTogether
 		}
 		want := Default()
 		if err := s.Set(&want, text); err != nil || want == Default() {

@@ -32,6 +32,7 @@ type Setting struct {
 	Ring    bool   // a command changes it on all nodes, and the ring keeps that value
 	Inert   bool   // it has no effect, and Doc says so
 	Secret  bool   // its value is not shown
+	Private bool   // CONFIG GET leaves it out
 
 	codec
 }

@@ -11,6 +11,7 @@ const (
 	groupPlaces    = "Files and addresses"
 	groupCluster   = "Cluster"
 	groupData      = "Data and durability"
+	groupBackup    = "Backups"
 	groupMemory    = "Memory"
 	groupClients   = "Clients and limits"
 	groupEncodings = "Encodings of Redis"
@@ -22,7 +23,7 @@ const (
 // documentation. The slice is the caller's.
 func Settings() []Setting {
 	var all []Setting
-	for _, part := range [][]Setting{placeSettings(), clusterSettings(), peerSettings(), dataSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
+	for _, part := range [][]Setting{placeSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
 		all = append(all, part...)
 	}
 	return all

@@ -11,5 +11,5 @@
 //     begins above every stamp in its rows.
 //   - Members that are restored from backups of one ring, with the same founding.Restore, are a ring. No other node is in it.
 //
-// This package does not know which nodes there are, and copies nothing to other machines.
+// This package does not know which nodes there are, and copies nothing to other machines: package repository does.
 package backup

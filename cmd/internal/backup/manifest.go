@@ -38,6 +38,9 @@ type Manifest struct {
 	Sum     string        `json:"sum"`   // SHA-256 of the manifest with an empty sum
 }
 
+// Rows returns the directory with the files of the backup in dir.
+func Rows(dir string) string { return filepath.Join(dir, rowsName) }
+
 // File is a file of the copy.
 type File struct {
 	Name   string `json:"name"`
@@ -62,7 +65,8 @@ func (m *Manifest) Document() (*founding.Document, error) {
 	return d, err
 }
 
-func (m *Manifest) encode() ([]byte, error) {
+// Encode returns the manifest as it is stored, with its checksum.
+func (m *Manifest) Encode() ([]byte, error) {
 	sealed := *m
 	sealed.Sum = ""
 	b, err := json.MarshalIndent(&sealed, "", " ")
@@ -74,9 +78,9 @@ func (m *Manifest) encode() ([]byte, error) {
 	return json.MarshalIndent(&sealed, "", " ")
 }
 
-// write makes the directory a backup. The manifest is there whole or not at all.
-func (m *Manifest) write(dir string) error {
-	b, err := m.encode()
+// Write makes the directory a backup. The manifest is there whole or not at all.
+func (m *Manifest) Write(dir string) error {
+	b, err := m.Encode()
 	if err != nil {
 		return err
 	}
@@ -86,12 +90,22 @@ func (m *Manifest) write(dir string) error {
 // ErrBackup is what errors.Is finds where a directory is no usable backup. The text says why, and what to do.
 var ErrBackup = errors.New("no usable backup")
 
-type backupError struct{ text string }
+// ErrNewer is what errors.Is finds, too, if the backup needs a newer program.
+var ErrNewer = errors.New("the backup is of a newer version")
 
-func (e *backupError) Error() string        { return e.text }
-func (e *backupError) Is(target error) bool { return target == ErrBackup }
+type backupError struct {
+	text  string
+	newer bool
+}
 
-func unusable(format string, args ...any) error { return &backupError{fmt.Sprintf(format, args...)} }
+func (e *backupError) Error() string { return e.text }
+func (e *backupError) Is(target error) bool {
+	return target == ErrBackup || target == ErrNewer && e.newer
+}
+
+func unusable(format string, args ...any) error {
+	return &backupError{text: fmt.Sprintf(format, args...)}
+}
 
 // anotherCopy is what to do about a damaged backup.
 const anotherCopy = "Use another copy of it, or an older backup of all members. If the other members of the ring can be restored, " +
@@ -106,14 +120,19 @@ func Read(dir string) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Decode(b, dir)
+}
+
+// Decode returns the manifest that Encode has made. Errors call the backup dir.
+func Decode(b []byte, dir string) (*Manifest, error) {
 	var m Manifest
 	if err := json.Unmarshal(b, &m); err != nil {
 		return nil, unusable("the backup %s is damaged: its %s cannot be read (%v). %s", dir, manifestName, err, anotherCopy)
 	}
 	if m.Version > manifestVersion {
-		return nil, unusable("the backup %s was made by a newer version of rondo (%s): restore it with that one", dir, m.Program)
+		return nil, &backupError{text: fmt.Sprintf("the backup %s was made by a newer version of rondo (%s): restore it with that one", dir, m.Program), newer: true}
 	}
-	if again, err := m.encode(); err != nil || string(again) != string(b) {
+	if again, err := m.Encode(); err != nil || string(again) != string(b) {
 		return nil, unusable("the backup %s is damaged: its %s has been changed. %s", dir, manifestName, anotherCopy)
 	}
 	return &m, nil

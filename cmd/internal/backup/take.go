@@ -32,6 +32,8 @@ func CheckName(name string) error {
 type Taking struct {
 	Name, Program string
 	Dir           string // the data directory; the backup goes to Where(Dir, Name)
+	// Staged puts the backup into Staging(Dir), for an upload. Tables whose checksums the last staged backup had are not read again.
+	Staged bool
 	// Rate bounds the bytes a second that are read for checksums; 0: as fast as it goes.
 	Rate int64
 	// Settle turns the committed transactions into rows before the copy is made, since a restore drops the registers; it may be nil.
@@ -52,6 +54,12 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	dir := Where(t.Dir, t.Name)
+	if t.Staged {
+		dir = Staging(t.Dir)
+		if err := Unstage(t.Dir); err != nil {
+			return nil, err
+		}
+	}
 	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
 		return nil, err
 	}
@@ -93,10 +101,19 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		}
 	}
 	copied(ring)
-	if m.Files, err = sums(ctx, filepath.Join(dir, rowsName), t.Rate, t.Progress); err != nil {
+	known := new(checksums)
+	if t.Staged {
+		known = readChecksums(t.Dir, m.Node)
+	}
+	if m.Files, err = t.sums(ctx, Rows(dir), known); err != nil {
 		return nil, err
 	}
-	return m, m.write(dir)
+	if t.Staged {
+		if err := known.write(t.Dir); err != nil {
+			return nil, err
+		}
+	}
+	return m, m.Write(dir)
 }
 
 // settle notes the ring, which must not have changed while the rows were copied.
@@ -118,25 +135,36 @@ func (m *Manifest) settle(store *engine.Store, ring *founding.Document) (err err
 // chunk is how many bytes are read at a time.
 const chunk = 1 << 20
 
-// sums returns the files of dir with their checksums.
-func sums(ctx context.Context, dir string, rate int64, progress func(done, all int64)) (files []File, err error) {
+// sums returns the files of dir with their checksums. It reads only the files that known lacks, and leaves the tables of dir in known.
+func (t *Taking) sums(ctx context.Context, dir string, known *checksums) (files []File, err error) {
 	entries, err := os.ReadDir(dir) // sorted
 	if err != nil {
 		return nil, err
 	}
-	all := int64(0)
+	var versions []string
+	p := pace{ctx: ctx, rate: t.Rate, began: time.Now(), tell: t.Progress}
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil {
 			return nil, err
 		}
-		files, all = append(files, File{Name: e.Name(), Bytes: info.Size()}), all+info.Size()
+		version := tableVersion(info)
+		f := File{Name: e.Name(), Bytes: info.Size(), SHA256: known.Tables[version]}
+		if f.SHA256 == "" {
+			p.all += f.Bytes
+		}
+		files, versions = append(files, f), append(versions, version)
 	}
-	p := pace{ctx: ctx, rate: rate, began: time.Now(), all: all, tell: progress}
+	known.Tables = map[string]string{}
 	for i := range files {
 		f := &files[i]
-		if f.SHA256, err = p.sum(filepath.Join(dir, f.Name), nil); err != nil {
-			return nil, err
+		if f.SHA256 == "" {
+			if f.SHA256, err = p.sum(filepath.Join(dir, f.Name), nil); err != nil {
+				return nil, err
+			}
+		}
+		if versions[i] != "" {
+			known.Tables[versions[i]] = f.SHA256
 		}
 	}
 	return files, nil

@@ -172,6 +172,9 @@ func (s *settings) Items() []server.ConfigItem {
 
 func configItems(cfg conf.Config) (items []server.ConfigItem) {
 	for _, row := range conf.Settings() {
+		if row.Private {
+			continue
+		}
 		value := row.RedisText(cfg)
 		own := value
 		if row.Kind == conf.KindEnum { // its values differ from those of Redis

@@ -1,0 +1,157 @@
+package repository
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+const (
+	// partBytes is the size above which a file is uploaded in parts. Each worker holds one part in memory.
+	partBytes = 8 << 20
+	// maxParts is the limit of S3.
+	maxParts = 10_000
+)
+
+// bucket is a store in S3.
+type bucket struct {
+	client *minio.Core
+	name   string
+	prefix string // empty, or it ends with a slash
+}
+
+func (b *bucket) put(ctx context.Context, key string, size int64, r io.Reader) error {
+	if size > partBytes {
+		return b.putParts(ctx, b.prefix+key, size, r)
+	}
+	data := make([]byte, size)
+	if err := readPart(r, data, true); err != nil {
+		return err
+	}
+	md, sha := digests(data)
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(data), size, md, sha, minio.PutObjectOptions{DisableContentSha256: true})
+	return b.explain(err)
+}
+
+func (b *bucket) putParts(ctx context.Context, key string, size int64, r io.Reader) (err error) {
+	id, err := b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{})
+	if err != nil {
+		return b.explain(err)
+	}
+	defer func() {
+		if err != nil {
+			ctx, cancel := afterwards(ctx)
+			defer cancel()
+			_ = b.client.AbortMultipartUpload(ctx, b.name, key, id) // or the next prune does
+		}
+	}()
+	var parts []minio.CompletePart
+	buf := make([]byte, max(partBytes, size/maxParts+1))
+	for left := size; left > 0; {
+		data := buf[:min(left, int64(len(buf)))]
+		left -= int64(len(data))
+		if err := readPart(r, data, left == 0); err != nil {
+			return err
+		}
+		md, sha := digests(data)
+		part, err := b.client.PutObjectPart(ctx, b.name, key, id, len(parts)+1, bytes.NewReader(data), int64(len(data)),
+			minio.PutObjectPartOptions{Md5Base64: md, Sha256Hex: sha, DisableContentSha256: true})
+		if err != nil {
+			return b.explain(err)
+		}
+		parts = append(parts, minio.CompletePart{PartNumber: len(parts) + 1, ETag: part.ETag})
+	}
+	_, err = b.client.CompleteMultipartUpload(ctx, b.name, key, id, parts, minio.PutObjectOptions{})
+	return b.explain(err)
+}
+
+// readPart fills data. After the last part r must end without an error.
+func readPart(r io.Reader, data []byte, last bool) error {
+	if _, err := io.ReadFull(r, data); err != nil || !last {
+		return err
+	}
+	n, err := io.Copy(io.Discard, r)
+	if err == nil && n > 0 {
+		return fmt.Errorf("got %d bytes too many", n)
+	}
+	return err
+}
+
+// digests returns the checksums with which the server checks a request's body. Buckets with object lock require the MD5.
+func digests(data []byte) (md5Base64, sha256Hex string) {
+	md, sha := md5.Sum(data), sha256.Sum256(data)
+	return base64.StdEncoding.EncodeToString(md[:]), hex.EncodeToString(sha[:])
+}
+
+func (b *bucket) get(ctx context.Context, key string) (io.ReadCloser, error) {
+	body, _, _, err := b.client.GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
+	if err != nil {
+		return nil, b.explain(err)
+	}
+	return download{body, b}, nil
+}
+
+// download is the body of an object, with explained errors.
+type download struct {
+	io.ReadCloser
+	from *bucket
+}
+
+func (d download) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	if errors.Is(err, io.EOF) {
+		return n, io.EOF
+	}
+	return n, d.from.explain(err)
+}
+
+func (b *bucket) list(ctx context.Context, dir string) (all []entry, err error) {
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}) {
+		if o.Err != nil {
+			return nil, b.explain(o.Err)
+		}
+		if key, ok := strings.CutPrefix(o.Key, b.prefix); ok && !strings.HasSuffix(key, "/") {
+			all = append(all, entry{key: key, size: o.Size, modified: o.LastModified})
+		}
+	}
+	return all, b.explain(ctx.Err()) // the iterator ends silently with its context, and half a listing would mislead a prune
+}
+
+func (b *bucket) remove(ctx context.Context, key string) error {
+	if err := b.explain(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})); !errors.Is(err, errAbsent) {
+		return err
+	}
+	return nil
+}
+
+func (b *bucket) sweep(ctx context.Context, before time.Time) error {
+	for key, id := "", ""; ; {
+		page, err := b.client.ListMultipartUploads(ctx, b.name, b.prefix+filesDir+"/", key, id, "", 1000)
+		if err != nil {
+			return b.explain(err)
+		}
+		for _, u := range page.Uploads {
+			// A server that reports no time may show an upload that is running.
+			if !strings.HasPrefix(u.Key, b.prefix+filesDir+"/") || u.Initiated.IsZero() || !u.Initiated.Before(before) {
+				continue
+			}
+			if err := b.client.AbortMultipartUpload(ctx, b.name, u.Key, u.UploadID); err != nil && minio.ToErrorResponse(err).Code != minio.NoSuchUpload {
+				return b.explain(err)
+			}
+		}
+		if !page.IsTruncated || page.NextKeyMarker == key && page.NextUploadIDMarker == id {
+			return nil
+		}
+		key, id = page.NextKeyMarker, page.NextUploadIDMarker
+	}
+}

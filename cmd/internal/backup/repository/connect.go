@@ -1,0 +1,178 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/rondokv/rondo/conf"
+)
+
+const (
+	amazon      = "https://s3.amazonaws.com"
+	dialTimeout = 3 * time.Second
+	// stallTimeout is how long a connection may move no byte.
+	stallTimeout = 30 * time.Second
+)
+
+// connect returns the store of an s3:// location. It sends no request.
+func connect(location string, o Options) (*bucket, error) {
+	name, prefix, _ := strings.Cut(strings.TrimPrefix(location, "s3://")+"/", "/")
+	endpoint, ok := conf.Endpoint(cmp.Or(o.Endpoint, amazon))
+	if !ok {
+		return nil, errors.New("the S3 endpoint must be a URL without a user or a path: check backup.endpoint and AWS_ENDPOINT_URL")
+	}
+	transport, err := o.transport()
+	if err != nil {
+		return nil, err
+	}
+	creds, err := o.credentials(transport)
+	if err != nil {
+		return nil, err
+	}
+	client, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: creds, Secure: endpoint.Scheme == "https", Region: o.Region, Transport: transport, MaxRetries: 1})
+	if err != nil {
+		return nil, errors.New("the S3 endpoint has no valid host name: check backup.endpoint and AWS_ENDPOINT_URL")
+	}
+	return &bucket{client: client, name: name, prefix: prefix}, nil
+}
+
+func (o Options) credentials(transport http.RoundTripper) (*credentials.Credentials, error) {
+	switch {
+	case o.InstanceRole:
+		creds := credentials.New(&credentials.IAM{Client: &http.Client{Transport: transport, Timeout: dialTimeout}, Region: o.Region})
+		if _, err := creds.GetWithContext(nil); err != nil {
+			return nil, errors.New("got no S3 credentials from the instance role: check that this machine has a role, or turn backup.instance-role off")
+		}
+		return creds, nil
+	case o.AccessKey != "" && o.SecretKey != "":
+		return credentials.NewStaticV4(o.AccessKey, o.SecretKey, o.SessionToken), nil
+	case o.CredentialsFile != "":
+		creds := credentials.NewFileAWSCredentials(o.CredentialsFile, o.Profile)
+		if v, err := creds.GetWithContext(nil); err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
+			return creds, nil
+		}
+	}
+	return nil, errors.New("there are no S3 credentials: set backup.access-key and backup.secret-key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.instance-role")
+}
+
+func (o Options) transport() (*http.Transport, error) {
+	t := &http.Transport{
+		Proxy: http.ProxyFromEnvironment,
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, addr)
+			if err != nil {
+				return nil, err
+			}
+			return watchedConn{c}, nil
+		},
+		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12},
+		MaxIdleConnsPerHost: workers + 1,
+		IdleConnTimeout:     stallTimeout / 2,
+		DisableCompression:  true,
+	}
+	if o.CAFile == "" {
+		return t, nil
+	}
+	pem, err := os.ReadFile(o.CAFile)
+	if err != nil {
+		return nil, fmt.Errorf("read the file in backup.ca or AWS_CA_BUNDLE: %w", errors.Unwrap(err)) // without its path
+	}
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	if !pool.AppendCertsFromPEM(pem) {
+		return nil, errors.New("the file in backup.ca or AWS_CA_BUNDLE has no certificate in PEM")
+	}
+	t.TLSClientConfig.RootCAs = pool
+	return t, nil
+}
+
+// watchedConn fails when no byte has moved in either direction for stallTimeout. A limit on a whole request would fail slow links.
+type watchedConn struct{ net.Conn }
+
+func (c watchedConn) Read(p []byte) (int, error) {
+	if err := c.SetDeadline(time.Now().Add(stallTimeout)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Read(p)
+}
+
+func (c watchedConn) Write(p []byte) (int, error) {
+	if err := c.SetDeadline(time.Now().Add(stallTimeout)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(p)
+}
+
+var goodCode = regexp.MustCompile(`^[A-Za-z.]{1,64}$`)
+
+// explain replaces an error of the client by its cause. It drops the original text, which may contain the endpoint, the region or the access key.
+func (b *bucket) explain(err error) error {
+	var reply minio.ErrorResponse
+	if !errors.As(err, &reply) {
+		return explainNetwork(err)
+	}
+	code := reply.Code
+	if !goodCode.MatchString(code) {
+		code = fmt.Sprintf("status %d", reply.StatusCode)
+	}
+	switch code {
+	case minio.NoSuchKey:
+		return errAbsent
+	case minio.NoSuchBucket:
+		return fmt.Errorf("the bucket %s does not exist: create it first", b.name)
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
+		return fmt.Errorf("the S3 server rejects the credentials (%s): check the access key and the secret key", code)
+	case "AccessDenied":
+		return errors.New("the S3 server denies access (AccessDenied): check the credentials, and their rights on the bucket")
+	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
+		return fmt.Errorf("the bucket is in another region (%s): check backup.region", code)
+	case "RequestTimeTooSkewed":
+		return errors.New("the S3 server's clock differs too much from this machine's (RequestTimeTooSkewed)")
+	}
+	switch status := reply.StatusCode; {
+	case status == http.StatusInsufficientStorage || strings.Contains(code, "Quota") || strings.Contains(code, "StorageFull"):
+		return fmt.Errorf("the S3 storage is full (%s): free space with rondo backup prune, or raise the quota", code)
+	case status >= 500 || status == http.StatusTooManyRequests || code == "InternalError" || code == "RequestTimeout" || code == "BadDigest" || code == minio.NoSuchUpload:
+		return transientError{fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
+	}
+	return fmt.Errorf("the S3 server refuses the request (%s): check that backup.endpoint is an S3 server", code)
+}
+
+func explainNetwork(err error) error {
+	var errno syscall.Errno
+	var timeout net.Error
+	cause := "the connection broke, or the reply is not of S3"
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, context.Canceled):
+		return context.Canceled
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return errors.New("the certificate of the S3 endpoint is not trusted, has expired, or is for another host: check backup.ca and backup.endpoint")
+	case errors.Is(err, http.ErrSchemeMismatch) || errors.As(err, new(tls.RecordHeaderError)):
+		return errors.New("the S3 endpoint does not use TLS: check the scheme of backup.endpoint")
+	case errors.As(err, new(*net.DNSError)):
+		cause = "its host name cannot be resolved"
+	case errors.As(err, &errno):
+		cause = errno.Error()
+	case errors.As(err, &timeout) && timeout.Timeout():
+		cause = "no answer in time"
+	}
+	return transientError{fmt.Errorf("the S3 endpoint is unreachable (%s): check backup.endpoint", cause)}
+}

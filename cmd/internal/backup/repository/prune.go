@@ -1,0 +1,221 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Policy says which finished backups a prune deletes. With both Keep and OlderThan, a backup is deleted only if both allow it.
+type Policy struct {
+	Keep      int           // how many of the newest backups of each ring stay; 0: not set
+	OlderThan time.Duration // 0: not set
+	Names     []string      // as for Find; they are deleted whatever the other fields say
+	DryRun    bool          // change nothing
+}
+
+// Pruned is the result of a prune.
+type Pruned struct {
+	Deleted, Kept []Backup // oldest first
+	Files         int      // that were deleted
+	Bytes         int64
+}
+
+// ErrBusy is what errors.Is finds if another prune is running.
+var ErrBusy = errors.New("another prune is running")
+
+// Prune deletes the backups that a policy selects, the unfinished backups that are not running, and the files that no other backup has.
+func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
+	if p.DryRun {
+		plan, err := r.planPrune(ctx, p, time.Now())
+		return plan.Pruned, err
+	}
+	own, err := r.mark(ctx, prunesDir+"/"+newID())
+	if err != nil {
+		return Pruned{}, err
+	}
+	defer own.release(ctx)
+	all, err := r.prunes(ctx)
+	if err != nil {
+		return Pruned{}, err
+	}
+	now, ok := all[own.key]
+	if !ok {
+		return Pruned{}, fmt.Errorf("%s does not list a file that was just written, so a prune is not safe there", r.location)
+	}
+	for key, written := range all {
+		if key != own.key && now.Sub(written) < lease {
+			return Pruned{}, fmt.Errorf("%w in %s: try again when it ends, or 2 minutes after it was killed", ErrBusy, r.location)
+		}
+	}
+	plan, err := r.planPrune(ctx, p, now)
+	if err != nil {
+		return Pruned{}, err
+	}
+	for _, keys := range plan.phases {
+		if err := each(ctx, keys, func(ctx context.Context, key string) error { return r.removeHeld(ctx, key, own) }); err != nil {
+			return Pruned{}, err
+		}
+	}
+	before := now.Add(-lease)
+	if slices.ContainsFunc(plan.Kept, func(b Backup) bool { return b.Running }) {
+		before = now.Add(-24 * time.Hour) // one file may take hours
+	}
+	return plan.Pruned, r.failed("delete interrupted uploads in", filesDir, retry(ctx, func() error { return r.store.sweep(ctx, before) }))
+}
+
+// removeHeld deletes a key, unless a backup may have stopped waiting for this prune.
+func (r *Repository) removeHeld(ctx context.Context, key string, own *marker) error {
+	until := own.held()
+	if !time.Now().Before(until) {
+		return fmt.Errorf("the prune could not write to %s for a minute, and has stopped: run it again", r.location)
+	}
+	ctx, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	return r.remove(ctx, key)
+}
+
+// prunePlan is the work of a prune.
+type prunePlan struct {
+	Pruned
+	phases [5][]string // keys; a phase begins when the phase before is complete
+}
+
+const (
+	phaseFinished = iota
+	phaseBegun
+	phaseManifests
+	phaseFiles
+	phaseMarks
+)
+
+func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (plan prunePlan, err error) {
+	all, err := r.scan(ctx, now)
+	if err == nil {
+		err = r.noteDamage(ctx, all)
+	}
+	if err != nil {
+		return plan, err
+	}
+	doomed := p.selects(all, now)
+	for _, name := range p.Names {
+		s, err := r.find(all, name)
+		if err != nil {
+			return plan, err
+		}
+		if s.Running {
+			return plan, fmt.Errorf("the backup %s is running: it can be deleted when it ends, or 2 minutes after its node has died", s.Name)
+		}
+		doomed[s] = true
+	}
+	used := map[string]bool{}
+	for _, s := range all {
+		if doomed[s] {
+			plan.addBackup(s)
+			continue
+		}
+		plan.Kept = append(plan.Kept, s.Backup)
+		if err := r.addUsed(ctx, s, used); errors.Is(err, ErrDamaged) {
+			return plan, fmt.Errorf("nothing was deleted, because the files of a backup are unknown: %w. Name %s to delete that backup", err, s.Ref())
+		} else if err != nil {
+			return plan, err
+		}
+	}
+	return plan, r.addUnused(ctx, &plan, used)
+}
+
+// selects returns the backups that the policy deletes, apart from its names. all is sorted, oldest first.
+func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
+	doomed := map[*stored]bool{}
+	newer, hasWhole := map[string]int{}, map[string]bool{} // by ring
+	for _, s := range slices.Backward(all) {
+		if !s.Finished {
+			doomed[s] = !s.Running && s.Damage == "" // a damaged record may be that of a finished backup
+			continue
+		}
+		// The last backup stays, and so does the last backup that has all members and no known damage.
+		whole := len(s.Missing) == 0 && s.Damage == ""
+		protected := newer[s.Ring] == 0 || whole && !hasWhole[s.Ring]
+		expired := newer[s.Ring] >= p.Keep && (p.OlderThan == 0 || now.Sub(s.Began) > p.OlderThan)
+		doomed[s] = (p.Keep > 0 || p.OlderThan > 0) && expired && !protected
+		newer[s.Ring]++
+		hasWhole[s.Ring] = hasWhole[s.Ring] || whole
+	}
+	return doomed
+}
+
+func (plan *prunePlan) addBackup(s *stored) {
+	plan.Deleted = append(plan.Deleted, s.Backup)
+	plan.phases[phaseFinished] = append(plan.phases[phaseFinished], s.key(finishedName))
+	plan.phases[phaseBegun] = append(plan.phases[phaseBegun], s.key(begunName))
+	for _, e := range s.entries {
+		if name := path.Base(e.key); name != finishedName && name != begunName {
+			plan.phases[phaseManifests] = append(plan.phases[phaseManifests], e.key)
+		}
+	}
+}
+
+// addUsed adds the checksums of the files that a backup has, or plans to have.
+func (r *Repository) addUsed(ctx context.Context, s *stored, used map[string]bool) error {
+	for _, node := range s.nodes() {
+		// The order matters: a member writes its manifest, and then deletes its plan.
+		m, err := r.readManifest(ctx, s.Backup, node, planSuffix)
+		if errors.Is(err, errAbsent) || errors.Is(err, ErrDamaged) && s.Finished {
+			m, err = r.readManifest(ctx, s.Backup, node, manifestSuffix)
+		}
+		switch {
+		case errors.Is(err, errAbsent) && s.Finished:
+			return &damageError{s.nodeKey(node, manifestSuffix), isMissing}
+		case errors.Is(err, errAbsent):
+			continue // the member will wait for this prune
+		case err != nil:
+			return err
+		}
+		for _, f := range m.Files {
+			used[f.SHA256] = true
+		}
+	}
+	return nil
+}
+
+// nodes returns the members of a backup. Without a readable record, they are the nodes that have a key.
+func (s *stored) nodes() (all []object.NodeID) {
+	for _, m := range s.Members {
+		all = append(all, m.Node)
+	}
+	for i := 0; len(s.Members) == 0 && i < len(s.entries); i++ {
+		name, _, _ := strings.Cut(path.Base(s.entries[i].key), ".")
+		if id, err := strconv.ParseUint(name, 16, 64); err == nil {
+			all = append(all, object.NodeID(id))
+		}
+	}
+	return all
+}
+
+// addUnused adds the files that are not used, and their marks.
+func (r *Repository) addUnused(ctx context.Context, plan *prunePlan, used map[string]bool) error {
+	sizes, err := r.files(ctx)
+	if err != nil {
+		return err
+	}
+	for sum, size := range sizes {
+		if !used[sum] {
+			plan.phases[phaseFiles] = append(plan.phases[phaseFiles], fileKey(sum))
+			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+size
+		}
+	}
+	marked, err := r.marks(ctx)
+	for sum := range marked {
+		if !used[sum] {
+			plan.phases[phaseMarks] = append(plan.phases[phaseMarks], damagedDir+"/"+sum)
+		}
+	}
+	return err
+}

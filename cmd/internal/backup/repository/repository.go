@@ -1,0 +1,141 @@
+package repository
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"github.com/rondokv/rondo/cmd/internal/statefile"
+	"github.com/rondokv/rondo/conf"
+)
+
+// The layout, which docs/design/backup.md explains.
+const (
+	version    = 1
+	versionKey = "repository.json"
+
+	filesDir   = "files"
+	backupsDir = "backups"
+	damagedDir = "damaged"
+	prunesDir  = "prunes"
+
+	begunName    = "begun.json"
+	finishedName = "finished.json"
+
+	runningSuffix  = ".running"
+	planSuffix     = ".plan"
+	manifestSuffix = ".json"
+)
+
+var (
+	goodID  = regexp.MustCompile(`^[0-9a-f]{12}$`)
+	goodSum = regexp.MustCompile(`^[0-9a-f]{64}$`)
+)
+
+// fileKey returns the key of a file. REQUIRES: sum matches goodSum.
+func fileKey(sum string) string { return filesDir + "/" + sum[:2] + "/" + sum }
+
+func newID() string {
+	var b [6]byte
+	_, _ = rand.Read(b[:]) // it never fails
+	return hex.EncodeToString(b[:])
+}
+
+// Repository is an open repository. It is safe for concurrent use, and needs no closing.
+type Repository struct {
+	location string
+	store    store
+}
+
+// ErrNoRepository is what errors.Is finds if the storage works, but no backup was ever made to the location.
+var ErrNoRepository = errors.New("there is no backup repository")
+
+// openTimeout limits the first request, which is not retried: wrong settings must show quickly.
+const openTimeout = 10 * time.Second
+
+// Open opens the repository in a directory, or at s3://bucket/prefix. It writes nothing.
+func Open(ctx context.Context, location string, o Options) (*Repository, error) {
+	r, err := locate(location, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.checkVersion(ctx); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// Create is like Open, but makes the repository if there is none. It makes neither a bucket nor the parent of a directory, which may
+// be a mount that is missing.
+func Create(ctx context.Context, location string, o Options) (*Repository, error) {
+	r, err := locate(location, o)
+	if err != nil {
+		return nil, err
+	}
+	if !IsS3(r.location) {
+		if err = os.Mkdir(r.location, 0o700); err == nil {
+			err = statefile.SyncDir(filepath.Dir(r.location))
+		}
+		if err != nil && !errors.Is(err, fs.ErrExist) {
+			return nil, fmt.Errorf("make the repository: %w", explainDisk(err))
+		}
+	}
+	if err = r.checkVersion(ctx); errors.Is(err, ErrNoRepository) {
+		err = r.write(ctx, versionKey, fmt.Appendf(nil, "{\"version\":%d}\n", version))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func locate(location string, o Options) (r *Repository, err error) {
+	if !IsS3(location) {
+		if regexp.MustCompile(`^[A-Za-z0-9]+://`).MatchString(location) {
+			return nil, errors.New("the location of a repository is a directory, or s3://bucket/prefix: the URL of the server belongs in backup.endpoint")
+		}
+		location, err = filepath.Abs(location)
+		return &Repository{location: location, store: directory(location)}, err
+	}
+	location, ok := conf.BackupLocation(location)
+	if !ok {
+		return nil, fmt.Errorf("the location of a repository is %s", conf.ExpectLocation)
+	}
+	b, err := connect(location, o)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", location, err)
+	}
+	return &Repository{location: location, store: b}, nil
+}
+
+func (r *Repository) checkVersion(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	b, err := readOnce(ctx, r.store, versionKey)
+	if errors.Is(err, errAbsent) || errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w at %s", ErrNoRepository, r.location)
+	} else if err != nil {
+		return fmt.Errorf("open %s: %w", r.location, err)
+	}
+	var stored struct{ Version int }
+	switch err := json.Unmarshal(b, &stored); {
+	case err != nil || stored.Version < 1:
+		return fmt.Errorf("%s/%s is damaged, or is not of Rondo: it should contain {\"version\":%d}", r.location, versionKey, version)
+	case stored.Version > version:
+		return fmt.Errorf("the repository %s has version %d, and needs a newer rondo", r.location, stored.Version)
+	}
+	return nil
+}
+
+// afterwards returns a short context for cleaning up, also after ctx has ended.
+func afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+}

@@ -1,0 +1,85 @@
+package conf
+
+import (
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// ExpectLocation says how the location of a backup repository is written.
+const ExpectLocation = "an absolute path, or s3://bucket/prefix"
+
+var s3Location = regexp.MustCompile(`^s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/[A-Za-z0-9_=+-][A-Za-z0-9._=+-]*)*$`)
+
+// BackupLocation returns the normal form of a repository's location, and whether it is one.
+func BackupLocation(text string) (string, bool) {
+	if strings.HasPrefix(text, "s3://") {
+		text = strings.TrimSuffix(text, "/")
+		return text, s3Location.MatchString(text)
+	}
+	return filepath.Clean(text), filepath.IsAbs(text) && !strings.ContainsAny(text, "\x00\n")
+}
+
+// Endpoint parses the URL of an S3 server, and reports whether it is one.
+func Endpoint(text string) (*url.URL, bool) {
+	u, err := url.Parse(strings.TrimSuffix(text, "/"))
+	return u, err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && u.User == nil && u.Path == "" && u.RawQuery == ""
+}
+
+func backupSettings() []Setting {
+	return []Setting{
+		{
+			Name: "backup.to", Group: groupBackup,
+			Doc: "Repository for `rondo admin backup`: a directory that all nodes share, or `s3://bucket/prefix`. Not set: each node keeps its backups in `dir`. See [backups](backup.md).",
+			codec: textCodec(KindText, ExpectLocation, func(c *Config) *string { return &c.BackupTo }, func(text string) (string, bool) {
+				if text == "" {
+					return "", true
+				}
+				return BackupLocation(text)
+			}),
+		}, {
+			Name: "backup.endpoint", Group: groupBackup, Secret: true, Private: true,
+			Doc: "URL of the S3 server. Not set: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",
+			codec: textCodec(KindText, "a URL without a user or a path, such as https://s3.example.com:9000", func(c *Config) *string { return &c.BackupEndpoint },
+				func(text string) (string, bool) {
+					_, ok := Endpoint(text)
+					return text, ok || text == ""
+				}),
+		}, {
+			Name: "backup.region", Group: groupBackup, Private: true,
+			Doc: "Region of the bucket. Not set: `AWS_REGION`, `AWS_DEFAULT_REGION`, or the region that the server reports.",
+			codec: textCodec(KindText, "the name of a region, such as eu-west-1", func(c *Config) *string { return &c.BackupRegion },
+				func(text string) (string, bool) { return text, !strings.ContainsAny(text, " /\n") }),
+		}, {
+			Name: "backup.ca", Group: groupBackup, Private: true,
+			Doc:   "Authorities that sign the certificate of the S3 server, in PEM, in addition to those of the system. Not set: `AWS_CA_BUNDLE`.",
+			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.BackupCA }),
+		}, {
+			Name: "backup.access-key", Group: groupBackup, Secret: true, Private: true,
+			Doc:   "Access key id for S3. Not set: `AWS_ACCESS_KEY_ID`, or the AWS credentials file.",
+			codec: password(1024, func(c *Config) *string { return &c.BackupAccessKey }),
+		}, {
+			Name: "backup.secret-key", Group: groupBackup, Secret: true, Private: true,
+			Doc:   "Secret key of `backup.access-key`.",
+			codec: password(1024, func(c *Config) *string { return &c.BackupSecretKey }),
+		}, {
+			Name: "backup.instance-role", Group: groupBackup, Private: true,
+			Doc:   "Get S3 credentials from the role of the EC2 instance, the ECS task or the Kubernetes service account. Without this setting, Rondo never contacts a metadata service.",
+			codec: boolean(func(c *Config) *bool { return &c.BackupInstanceRole }),
+		},
+	}
+}
+
+// checkBackup returns the settings of backups that do not go together.
+func (c Config) checkBackup() (errs []error) {
+	switch {
+	case c.BackupAccessKey != "" && c.BackupSecretKey == "":
+		errs = append(errs, &Error{Setting: "backup.secret-key", Expected: "a key: backup.access-key and backup.secret-key go together"})
+	case c.BackupAccessKey == "" && c.BackupSecretKey != "":
+		errs = append(errs, &Error{Setting: "backup.access-key", Expected: "a key: backup.access-key and backup.secret-key go together"})
+	case c.BackupAccessKey != "" && c.BackupInstanceRole:
+		errs = append(errs, &Error{Setting: "backup.instance-role", Value: "yes", Expected: "no, since backup.access-key is set"})
+	}
+	return errs
+}
