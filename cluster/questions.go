@@ -35,8 +35,13 @@ func (n *Node) header(id uint64) wire.Header {
 }
 
 // AskAll asks all other members that are reachable, and returns the answers that come in time.
-func (n *Node) AskAll(q ask.Question, body []byte) (answers [][]byte) {
-	n.asks.AskAll(q, body, ask.Timeout, func(answer []byte, err error) {
+func (n *Node) AskAll(q ask.Question, body []byte) [][]byte {
+	return AskAllWithin(n, q, body, ask.Timeout)
+}
+
+// AskAllWithin is Node.AskAll with another timeout.
+func AskAllWithin(n *Node, q ask.Question, body []byte, timeout time.Duration) (answers [][]byte) {
+	n.asks.AskAll(q, body, timeout, func(answer []byte, err error) {
 		if err == nil {
 			answers = append(answers, answer)
 		}

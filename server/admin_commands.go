@@ -17,6 +17,7 @@ type adminState struct {
 	latency stats.LatencyMonitor
 	errors  stats.Errors
 	rates   stats.Rates
+	hot     stats.HotKeys
 	ttls    ttlMeans
 	peak    atomic.Int64 // highest memory use so far, in bytes
 	startup atomic.Int64
@@ -34,7 +35,7 @@ func (s *session) observe(q slowCommand, took time.Duration) {
 		s.srv.admin.latency.Add(event, time.Now(), took)
 	}
 	if s.srv.slowlog.Slow(took) && !c.Is(resp.SkipSlowlog) {
-		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName(), Partitions: q.partitions}
+		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName(), DB: q.db, Partitions: q.partitions}
 		s.srv.slowlog.Add(e, redactArgs(c, q.args))
 	}
 }
@@ -54,6 +55,7 @@ func (s *Server) runID() string {
 type slowCommand struct {
 	queued
 	partitions int // of its spanning transaction; 0 if it had none
+	db         uint8
 }
 
 // observeSlow reports commands that ran together to SLOWLOG and LATENCY. Only their total time is known. If the average command

@@ -47,14 +47,14 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 	serve := servePop
 	if e.driver != nil {
 		if serve = e.driver.waits(args); serve == nil { // it may share a chunk with other commands
-			t := s.pipe.push(e, args)
+			t := s.pipe.push(e, args, s.db)
 			t.silent = s.nextSilent()
 			s.runOperation(t)
 			return
 		}
 	}
 	s.answer()
-	b := blocking{s: s, t: s.pipe.push(e, args), e: e, args: args}
+	b := blocking{s: s, t: s.pipe.push(e, args, s.db), e: e, args: args}
 	b.t.silent = s.nextSilent()
 	serve(b)
 	if b.t.e != nil { // else it was redirected

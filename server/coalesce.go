@@ -46,12 +46,12 @@ func (s *session) coalesce(cmds [][][]byte) int {
 	if to := s.redirect(slot, true); to != "" {
 		first := g.entries[0]
 		s.pipe.keep(g)
-		s.redirected(s.pipe.push(first, cmds[0]), to)
+		s.redirected(s.pipe.push(first, cmds[0], s.db), to)
 		return 1
 	}
 	for i, c := range g.multi.commands {
-		t := s.pipe.push(g.entries[i], c.Args)
-		t.op, t.db = g.ops[i], s.db
+		t := s.pipe.push(g.entries[i], c.Args, s.db)
+		t.op = g.ops[i]
 		g.each = append(g.each, t)
 	}
 	g.body, g.coalesced = &g.multi, true

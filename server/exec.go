@@ -87,10 +87,13 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if reply.Kind == resp.KindArray { // otherwise no command ran
 		x.showMonitors()
 		x.account()
+		if s.pipe.sampleEvery != 0 {
+			samplerOf(s).transaction(&x)
+		}
 		if took := s.srv.nanos() - s.pipe.since; s.srv.slow(took) {
 			cmds := make([]slowCommand, len(x.queue))
 			for i, q := range x.queue {
-				cmds[i] = slowCommand{q, x.replies[i].partitions}
+				cmds[i] = slowCommand{q, x.replies[i].partitions, x.plans[i].db}
 			}
 			s.observeSlow(cmds, took) // as in Redis, EXEC itself is not logged
 		}

@@ -20,6 +20,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		}
 	}()
 	s.pipe.since, s.pipe.argsKept = readAt, s.tracking != nil
+	s.pipe.sampleEvery = s.srv.admin.hot.Every()
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
 	s.levels.follow(s.srv)
@@ -129,7 +130,7 @@ func (s *session) execute(e *entry, args [][]byte) {
 	case e.timeout != nil:
 		s.runWaiting(e, args)
 	default:
-		t := s.pipe.push(e, args)
+		t := s.pipe.push(e, args, s.db)
 		t.silent = s.nextSilent()
 		s.runOperation(t)
 		if e.script && s.srv.monitors.active() {
@@ -206,7 +207,7 @@ func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 	if e != nil {
 		e.stats.Rejected.Add(1)
 	}
-	t := s.pipe.push(nil, args)
+	t := s.pipe.push(nil, args, s.db)
 	t.reply = why.Value()
 	s.tracking.endChoice(e, s.tx.open)
 	t.silent = s.nextSilent()
@@ -228,7 +229,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 		s.answer()
 		s.pipe.since = s.srv.nanos()
 	}
-	t := s.pipe.push(e, args)
+	t := s.pipe.push(e, args, s.db)
 	s.lastCmd.Store(e.cmd)
 	t.reply = e.run(s, e.cmd, args)
 	s.pipe.held += weight(&t.reply)

@@ -37,7 +37,9 @@ type pipeline struct {
 	presentOf int64
 	walked    int64 // ns for which long collections were read while the replies were sent
 	since     int64 // srv.nanos when the chunk began; for the first of a batch, when the batch was read
-	argsKept  bool  // something may refer to arguments of the batch
+	// sampleEvery is stats.HotKeys.Every as it was when the batch began.
+	sampleEvery int64
+	argsKept    bool // something may refer to arguments of the batch
 }
 
 // Bounds of a chunk.
@@ -113,8 +115,8 @@ type evalPanic struct {
 	stack []byte
 }
 
-// push adds a step to the chunk.
-func (p *pipeline) push(e *entry, args [][]byte) *step {
+// push adds a step to the chunk, for a command in a database.
+func (p *pipeline) push(e *entry, args [][]byte, db uint8) *step {
 	if p.used == len(p.steps) {
 		p.steps = append(p.steps, new(step))
 	}
@@ -122,7 +124,7 @@ func (p *pipeline) push(e *entry, args [][]byte) *step {
 	if p.used++; p.used < len(p.steps) {
 		prefetch.Of(p.steps[p.used])
 	}
-	t.e, t.args, t.parts = e, args, nil
+	t.e, t.args, t.parts, t.db = e, args, nil, db
 	return t
 }
 
@@ -283,10 +285,13 @@ func (s *session) answer() {
 		took, now, p.walked = took+p.walked, s.srv.nanos(), 0
 	}
 	s.account(took)
+	if p.sampleEvery != 0 {
+		samplerOf(s).chunk(p.steps[:p.used])
+	}
 	if s.srv.slow(took) {
 		cmds := make([]slowCommand, p.used)
 		for i, t := range p.steps[:p.used] {
-			cmds[i] = slowCommand{queued{t.e, t.args}, t.partitions}
+			cmds[i] = slowCommand{queued{t.e, t.args}, t.partitions, t.db}
 		}
 		s.observeSlow(cmds, took)
 	}

@@ -31,6 +31,7 @@ func (x *execution) prepare() resp.Error {
 		if !x.s.login.Unrestricted() && x.denies(i) {
 			continue
 		}
+		x.plans[i].db = db
 		if q.e.parse[x.s.mode] == nil {
 			if q.e.cmd.Name == "select" {
 				if to, bad := parseDB(q.args[1]); bad == "" {

@@ -81,16 +81,20 @@ type session struct {
 
 // admit returns the session of a new connection to a port, or the reason why it is rejected.
 func (s *Server) admit(port mode, c *conn.Conn) (conn.Handler, resp.Error) {
-	set := s.live.Load()
-	if set.ProtectedMode && s.users.Open() && !isLoopback(c.RemoteAddr()) {
+	if protects(s, c.RemoteAddr()) {
 		return nil, resp.ErrProtected
 	}
 	client := newSession(s, port, c)
 	client.nudge.opened = s.topology().Version
-	if !s.sessions.add(client, set.MaxClients) {
+	if !s.sessions.add(client, s.live.Load().MaxClients) {
 		return nil, resp.ErrMaxClients
 	}
 	return client, ""
+}
+
+// protects reports whether protected mode refuses a client's address.
+func protects(s *Server, remote net.Addr) bool {
+	return s.live.Load().ProtectedMode && s.users.Open() && !isLoopback(remote)
 }
 
 // newSession makes the session of an accepted connection.

@@ -71,6 +71,7 @@ func (s *Server) sampleRates() {
 	s.every(rateInterval, func() {
 		in, out := s.netBytes()
 		s.admin.rates.Sample(s.nanos(), stats.Totals{Commands: s.totals.commands.Load(), BytesIn: in, BytesOut: out})
+		s.admin.hot.Tick(s.nanos())
 		s.memory()                      // records the peak
 		_ = s.admin.ttls.sample(s.node) // the sweeper reports unreadable rows
 	})

@@ -84,7 +84,7 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		s.tx.queue = append(s.tx.queue, queued{e, args})
 		s.holdInTransaction(args)
 	}
-	t := s.pipe.push(nil, args)
+	t := s.pipe.push(nil, args, s.db)
 	t.reply = resp.Queued()
 	t.silent = s.nextSilent()
 }

@@ -65,6 +65,10 @@ const (
 	SyncLog Question = nested | 32
 	// Backup: JSON that names a backup and may begin it or take a step of it -> JSON with its progress
 	Backup Question = nested | 64
+	// Stats: -> JSON with the node's counters
+	Stats Question = nested | 65
+	// Activity: JSON that limits the answer -> JSON with the node's slow commands, hot keys and clients
+	Activity Question = nested | 66
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

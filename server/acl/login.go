@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"crypto/sha256"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/server/consistency"
@@ -25,6 +26,37 @@ func (l *Login) Reset(users *Users) {
 func (l *Login) Authenticate(users *Users, name, password []byte) bool {
 	u, version := users.lookup(string(name))
 	if !u.accepts(password) {
+		return false
+	}
+	l.become(u, version)
+	l.authenticated = true
+	return true
+}
+
+// Pass proves a successful login of somebody who has no connection. Unlike the login of a connection, it is valid only while its user is on and
+// still accepts the password.
+type Pass struct {
+	name     string
+	born     uint64
+	password [sha256.Size]byte
+}
+
+// Name returns the user's name.
+func (p Pass) Name() string { return p.name }
+
+// Pass returns a pass of the named user, and whether the password is right.
+func (t *Users) Pass(name, password string) (Pass, bool) {
+	u, sum := t.Get(name), sha256.Sum256([]byte(password))
+	if !u.acceptsSum(sum) {
+		return Pass{}, false
+	}
+	return Pass{name: name, born: u.born, password: sum}, true
+}
+
+// Resume changes to the user of a pass if the pass is still valid, and reports whether it is. It needs no Reset before it.
+func (l *Login) Resume(users *Users, p Pass) bool {
+	u, version := users.lookup(p.name)
+	if !u.acceptsSum(p.password) || u.born != p.born {
 		return false
 	}
 	l.become(u, version)

@@ -62,8 +62,9 @@ func (u *User) HasPassword(text string) bool {
 }
 
 // accepts reports whether the password is right. For a user that does not exist it takes as long as for others.
-func (u *User) accepts(password []byte) bool {
-	given := sha256.Sum256(password)
+func (u *User) accepts(password []byte) bool { return u.acceptsSum(sha256.Sum256(password)) }
+
+func (u *User) acceptsSum(given [sha256.Size]byte) bool {
 	if u == nil {
 		u = &User{Off: true, Passwords: make([][sha256.Size]byte, 1)}
 	}

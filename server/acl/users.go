@@ -177,7 +177,8 @@ func (t *Users) All() []*User {
 	return slices.SortedFunc(maps.Values(t.byName), func(a, b *User) int { return strings.Compare(a.Name, b.Name) })
 }
 
-func (t *Users) count() int {
+// Count returns the number of users, including the default user.
+func (t *Users) Count() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return len(t.byName)
@@ -241,7 +242,7 @@ func (t *Users) ranElsewhere(seen *catalog.Snapshot, keys []string, command uint
 func (t *Users) modified(seen *catalog.Snapshot, name string, modifiers [][]byte, d Defaults) (*User, error) {
 	old := t.userIn(seen, name)
 	if old == nil {
-		if t.count() >= maxUsers {
+		if t.Count() >= maxUsers {
 			return nil, resp.ErrTooManyUsers
 		}
 		old = NewUser(name, d)

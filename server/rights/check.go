@@ -154,6 +154,30 @@ func (r *Rights) ReadsAllKeys(c *resp.Command, args [][]byte) bool {
 	return false
 }
 
+// MayReadKey reports whether one selector allows both reading a key and one of the commands.
+func (r *Rights) MayReadKey(key []byte, with []*resp.Command) bool {
+	for s := range r.selectors {
+		if s.allowsKey(key, read) && s.allowsOneOf(with) {
+			return true
+		}
+	}
+	return false
+}
+
+// MayReadAnyKey reports whether one selector both has ~* or %R~* and allows one of the commands.
+func (r *Rights) MayReadAnyKey(with []*resp.Command) bool {
+	for s := range r.selectors {
+		if s.readsAllKeys() && s.allowsOneOf(with) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *selector) allowsOneOf(commands []*resp.Command) bool {
+	return slices.ContainsFunc(commands, func(c *resp.Command) bool { return s.allowsCommand(c, nil) })
+}
+
 func (s *selector) readsAllKeys() bool {
 	return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool { return k.pattern == "*" && k.access&read != 0 })
 }

@@ -23,6 +23,7 @@ type SlowEntry struct {
 	When       time.Time
 	Duration   time.Duration
 	Addr, Name string // of the client
+	DB         uint8
 	// Partitions is how many a transaction over several slots has touched; 0 for other commands. It is shown as a last argument, since
 	// clients expect an entry to have six fields.
 	Partitions int
@@ -99,6 +100,18 @@ func (l *Slowlog) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.entries = nil
+}
+
+// ID returns the entry's number, which is unique within a run of the node.
+func (e *SlowEntry) ID() int64 { return e.id }
+
+// Args returns the arguments as SLOWLOG GET shows them.
+func (e *SlowEntry) Args() []string {
+	args := make([]string, len(e.args))
+	for i := range e.args {
+		args[i] = e.args[i].Str
+	}
+	return args
 }
 
 // Reply is the entry as SLOWLOG GET shows it.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/gossip"
@@ -15,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/backup"
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -28,6 +30,7 @@ type Options struct {
 	Advertise, Forward string // the addresses for clients
 	Description        gossip.Description
 	Replicas           int           // the setting replicas
+	MemoryLimit        int64         // the setting memory.limit
 	Backup             backup.Taking // the settings of every backup; the API sets Name, Rate and Progress
 	BackupRate         func() int64  // the current transfer.rate
 
@@ -35,6 +38,7 @@ type Options struct {
 	Membership func() *member.Membership // returns nil until the node has links
 	Topology   func() *topology.Topology // called only after Membership has returned a member with a ring
 	Core       func() *cluster.Node      // called only if State is nil
+	Server     func() *server.Server     // returns nil until the node serves clients
 	IsPassword func(text string) bool    // whether a text is a present password of the default user
 }
 
@@ -43,10 +47,13 @@ type API struct {
 	node    Options
 	backups *backups
 	advice  adviceCache
+	watched watched
 }
 
 // New returns the API of a node. Close it before the store.
-func New(o Options) *API { return &API{node: o, backups: newBackups()} }
+func New(o Options) *API {
+	return &API{node: o, backups: newBackups(), watched: watched{started: time.Now()}}
+}
 
 // Close cancels a running backup and waits for it.
 func (api *API) Close() {
@@ -64,6 +71,8 @@ func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /admin/scrub", func(w http.ResponseWriter, _ *http.Request) { api.showScrub(w, false) })
 	mux.HandleFunc("POST /admin/backup", api.postBackup)
 	mux.HandleFunc("GET /admin/backup", api.getBackup)
+	mux.HandleFunc("GET /admin/stats", api.getStats)
+	mux.HandleFunc("GET /admin/activity", api.getActivity)
 	mux.HandleFunc("GET /admin/advise", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.Advice(r.Context())) })
 }
 

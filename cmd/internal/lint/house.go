@@ -113,7 +113,7 @@ func Rondo() Rules {
 				"cmd/internal/adminapi", "cmd/internal/adminhttp", "cmd/internal/backup", "cmd/internal/backup/repository", "cmd/internal/testcert", "cmd/internal/usage",
 			},
 			"cmd/internal/adminhttp": {"server/topology",
-				"engine", "engine/object", "cluster", "cluster/...", "server", "server/...",
+				"engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/backup/repository", "cmd/internal/usage",
 			},
 			"cmd/internal/adminapi":          {"cluster/maintain", "cluster", "cluster/ring", "engine/object", "cmd/internal/advise"},

@@ -168,13 +168,14 @@ func (n *Node) Info() Info {
 func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
 	return adminhttp.New(adminhttp.Options{
 		Log: n.log, Store: n.store, State: n.state, Meter: n.meter,
-		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas,
+		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
 		Backup:      backup.Taking{Program: n.version, Dir: cfg.Dir},
 		BackupRate:  func() int64 { return n.settings.current().TransferRate },
 		Membership:  n.connected.Load,
 		Description: n.description,
 		Topology:    func() *topology.Topology { return n.members.Topology() },
 		Core:        func() *cluster.Node { return n.core },
+		Server:      n.serving.Load,
 		IsPassword:  func(text string) bool { s := n.serving.Load(); return s != nil && s.IsPassword(text) },
 	})
 }
@@ -297,6 +298,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		})
 		o.Handlers = server.ScriptHandlers(n.scripts)
 		o.Handlers[ask.Backup] = n.api.AnswerBackup
+		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
 		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
 		o.Catalog, o.SyncOld = n.catalog, n.syncOld
 		o.DC = n.state.Document().Holds(id).DC

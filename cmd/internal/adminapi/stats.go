@@ -1,0 +1,87 @@
+package adminapi
+
+// Stats is the reply to GET /admin/stats. It holds no key, value, argument or client address, so it needs no password.
+type Stats struct {
+	Nodes   []NodeStats `json:"nodes"`   // sorted by id
+	Missing []string    `json:"missing"` // the ids of members that gave no answer
+}
+
+// NodeStats is a sample of one node's figures. Counts are totals since the node's start, or since CONFIG RESETSTAT. See RatesBetween.
+type NodeStats struct {
+	ID          string `json:"id"`
+	Incarnation uint64 `json:"incarnation"` // grows with every start
+	// Starting means that the node serves no clients yet. Only the figures of its disk are known then.
+	Starting      bool    `json:"starting"`
+	TimeMs        int64   `json:"time_ms"`        // the node's clock, in ms since 1970
+	UptimeSeconds float64 `json:"uptime_seconds"` // by a monotonic clock
+
+	Commands int64   `json:"commands"` // of this node's clients
+	Errors   int64   `json:"errors"`   // error replies
+	Latency  Latency `json:"latency"`
+
+	MemoryBytes      int64   `json:"memory_bytes"`       // resident
+	MemoryLimitBytes int64   `json:"memory_limit_bytes"` // 0: no limit
+	DiskBytes        int64   `json:"disk_bytes"`
+	DiskFreeBytes    int64   `json:"disk_free_bytes"` // 0: full or unknown
+	Keys             int64   `json:"keys"`            // stored on this node, so a key counts on each of its replicas
+	Clients          int     `json:"clients"`
+	CPUSeconds       float64 `json:"cpu_seconds"`
+
+	HintsPendingBytes int64  `json:"hints_pending_bytes"` // kept for other nodes
+	Unwritable        string `json:"unwritable"`          // why the node refuses writes; empty if it accepts them
+	Damaged           bool   `json:"damaged"`             // the store has found unreadable data since the start
+}
+
+// Latency is a histogram of how long commands took inside the node. The time for which a command blocks on purpose is left out.
+type Latency struct {
+	LimitsNs []int64 `json:"limits_ns"` // ascending
+	// Counts[i] is the number of commands that took less than LimitsNs[i], and are in no earlier bucket. The last bucket also has all
+	// slower commands.
+	Counts []int64 `json:"counts"`
+}
+
+// Quantile returns the latency in ns that the share q of the commands stayed below; 0 if there were none. It interpolates within a bucket.
+func (l Latency) Quantile(q float64) float64 {
+	var total, below, from float64
+	counts := l.Counts[:min(len(l.Counts), len(l.LimitsNs))]
+	for _, n := range counts {
+		total += float64(n)
+	}
+	for i, count := range counts {
+		n, to := float64(count), float64(l.LimitsNs[i])
+		if n > 0 && below+n >= q*total {
+			return from + (to-from)*(q*total-below)/n
+		}
+		below, from = below+n, to
+	}
+	return 0
+}
+
+// Rates is what a node did between two samples.
+type Rates struct {
+	Commands float64 `json:"commands_per_second"`
+	Errors   float64 `json:"errors_per_second"`
+	P50Ms    float64 `json:"p50_ms"` // 0 if there was no command
+	P99Ms    float64 `json:"p99_ms"`
+	CPU      float64 `json:"cpu_cores"` // 1: one core was busy all the time
+}
+
+// RatesBetween compares two samples of one node. It returns false if they are the same sample, or if the node restarted or its counters were
+// reset between them.
+func RatesBetween(before, after NodeStats) (Rates, bool) {
+	seconds := after.UptimeSeconds - before.UptimeSeconds
+	if before.ID != after.ID || before.Incarnation != after.Incarnation || before.Starting || seconds <= 0 ||
+		after.Commands < before.Commands || after.Errors < before.Errors || len(before.Latency.Counts) != len(after.Latency.Counts) {
+		return Rates{}, false
+	}
+	latency := Latency{LimitsNs: after.Latency.LimitsNs, Counts: make([]int64, len(after.Latency.Counts))}
+	for i, n := range after.Latency.Counts {
+		if latency.Counts[i] = n - before.Latency.Counts[i]; latency.Counts[i] < 0 {
+			return Rates{}, false
+		}
+	}
+	return Rates{
+		Commands: float64(after.Commands-before.Commands) / seconds, Errors: float64(after.Errors-before.Errors) / seconds,
+		P50Ms: latency.Quantile(0.5) / 1e6, P99Ms: latency.Quantile(0.99) / 1e6, CPU: (after.CPUSeconds - before.CPUSeconds) / seconds,
+	}, true
+}

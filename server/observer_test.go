@@ -1,0 +1,92 @@
+package server
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// hotCounts returns the commands and the writes of each hot key. The node's sampling must be exact.
+func hotCounts(r *rig, unit string) map[string]string {
+	top := r.srv.admin.hot.Top(r.srv.nanos()+int64(time.Second/2), 100)
+	var one float64 // the rate of a key that got one command
+	for _, k := range top {
+		if string(k.Name) == unit {
+			one = k.PerSecond
+		}
+	}
+	counts := map[string]string{}
+	for _, k := range top {
+		counts[fmt.Sprintf("%d %s", k.DB, k.Name)] = fmt.Sprintf("%.0f/%.0f", math.Round(k.PerSecond/one), math.Round(k.WritesPerSecond/one))
+	}
+	return counts
+}
+
+func batchOf(lines string) (cmds [][][]byte) {
+	for line := range strings.SplitSeq(lines, ";") {
+		cmds = append(cmds, argsOf(strings.Fields(line)))
+	}
+	return cmds
+}
+
+func TestHotKeysCountEveryCommandOnce(t *testing.T) {
+	for _, port := range []mode{clusterMode, plainMode} {
+		r := newRig(t)
+		s := r.session(port)
+		s.Serve(batchOf("GET unwatched"), r.srv.nanos())
+		r.srv.admin.hot.Top(r.srv.nanos(), 1)
+		s.Serve(batchOf("GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;"+
+			"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;"+
+			"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"), r.srv.nanos())
+		want := map[string]string{
+			"0 unit": "1/0", "0 plain": "4/1", "0 joined": "4/3", "0 m1": "1/0", "0 m2": "1/0", "0 dst": "1/1", "0 declared": "1/1", "0 list": "2/2",
+			"0 queued": "1/1", "2 queued": "1/0", "2 plain": "1/0",
+		}
+		if got := hotCounts(r, "unit"); !maps.Equal(got, want) {
+			t.Errorf("port %d:\n got %v\nwant %v", port, got, want)
+		}
+	}
+}
+
+func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
+	r := newRig(t)
+	r.srv.admin.hot.Top(r.srv.nanos(), 1)
+	k, e, args := keySampler{&r.srv.admin.hot, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
+	if n := testing.AllocsPerRun(100, func() { k.command(e, 0, args) }); n != 0 {
+		t.Errorf("%v allocations for a sample", n)
+	}
+}
+
+func TestObserverListsClientsWithABacklogFirst(t *testing.T) {
+	r := newRig(t)
+	for range 5 {
+		r.dial(r.forward).want("OK", "SET", "k", strings.Repeat("x", 4*backlogUnit))
+	}
+	c := r.dial(r.forward)
+	c.want("OK", "CLIENT", "SETNAME", "queuer")
+	c.want("OK", "MULTI")
+	c.want("QUEUED", "SET", "k", strings.Repeat("x", 2*backlogUnit))
+	if top, total := ObserverOf(r.srv).Clients(2); total != 6 || len(top) != 2 || top[0].Name != "queuer" || top[0].BufferedBytes < 2*backlogUnit {
+		t.Errorf("%d clients: %+v", total, top)
+	}
+}
+
+func TestObserverShowsSlowCommandsAndLoad(t *testing.T) {
+	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
+	s := r.session(plainMode)
+	s.Serve(batchOf("SELECT 4;SET k v;SELECT 0;ACL SETUSER app >secret;WAIT 0 0;NOSUCH"), r.srv.nanos())
+	var lines []string
+	for _, e := range ObserverOf(r.srv).Slow(10) {
+		lines = append(lines, fmt.Sprint(e.DB, e.Args()))
+	}
+	if !slices.Contains(lines, "4 [SET k v]") || !slices.Contains(lines, "0 [ACL SETUSER (redacted) (redacted)]") {
+		t.Errorf("slow commands: %q", lines)
+	}
+	if l := ObserverOf(r.srv).Load(); l.Commands != 5 || l.Latency.Total != 4 || l.Errors != 1 || l.Keys != 1 || l.MemoryBytes == 0 {
+		t.Errorf("load: %+v", l)
+	}
+}
