@@ -58,6 +58,7 @@ func clientOptions(o Options, addrs []string, conns int) *redis.UniversalOptions
 		Protocol:         o.Protocol,
 		Username:         o.Username,
 		Password:         o.Password,
+		TLSConfig:        o.TLS,
 		MaxRetries:       -1,
 		DialTimeout:      o.Timeout,
 		ReadTimeout:      o.Timeout,

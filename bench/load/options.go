@@ -2,6 +2,7 @@ package load
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -42,9 +43,10 @@ type Options struct {
 	Topology Topology
 	Username string
 	Password string
-	Level    string // CONSISTENCY of every connection; empty = the server's default
-	DB       int    // cluster clients: 0 only
-	Protocol int    // RESP version, 2 or 3
+	TLS      *tls.Config // nil: plain TCP
+	Level    string      // CONSISTENCY of every connection; empty = the server's default
+	DB       int         // cluster clients: 0 only
+	Protocol int         // RESP version, 2 or 3
 
 	Clients  int           // connections, one worker each (cluster: workers; connections as routing needs)
 	Pipeline int           // commands sent before replies are awaited

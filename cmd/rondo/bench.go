@@ -10,11 +10,13 @@ import (
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/cmd/internal/benchreport"
+	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
 )
 
 func newBench() *cobra.Command {
 	o := load.DefaultOptions()
-	fill := false
+	fill, useTLS := false, false
+	var secure endpoint.Options
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Put load on a server and report throughput and latency",
@@ -25,6 +27,12 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 			o.Progress = cmd.ErrOrStderr()
 			if cmd.Flags().Changed("requests") && !cmd.Flags().Changed("duration") {
 				o.Duration = 0
+			}
+			if useTLS || secure != (endpoint.Options{}) {
+				var err error
+				if o.TLS, err = secure.TLSConfig(); err != nil {
+					return err
+				}
 			}
 			run := load.Run
 			if fill {
@@ -40,6 +48,11 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 	f.StringVar((*string)(&o.Topology), "topology", string(o.Topology), "how to find a key's node: single, cluster, forward")
 	f.StringVar(&o.Username, "user", o.Username, "user to authenticate as")
 	f.StringVar(&o.Password, "password", o.Password, "password to authenticate with")
+	f.BoolVar(&useTLS, "tls", false, "connect with TLS; each of the next four flags implies it")
+	f.StringVar(&secure.CA, "cacert", "", "PEM file of the authority that signed the server's certificate (default: the system's)")
+	f.StringVar(&secure.Cert, "cert", "", "PEM file of a client certificate")
+	f.StringVar(&secure.Key, "key", "", "PEM file of the private key of --cert")
+	f.BoolVar(&secure.Insecure, "insecure", false, "do not verify the server's certificate")
 	f.StringVar(&o.Level, "level", "", "consistency level of every connection (default the server's)")
 	f.IntVar(&o.DB, "db", o.DB, "database number")
 	f.IntVar(&o.Protocol, "protocol", o.Protocol, "RESP version, 2 or 3")

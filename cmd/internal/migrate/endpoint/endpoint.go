@@ -71,14 +71,15 @@ func Parse(text string, o Options) (Endpoint, error) {
 			return Endpoint{}, errors.New("the TLS flags need a URL that begins with rediss://")
 		}
 	case "rediss", "valkeys":
-		e.tls, err = o.tlsConfig()
+		e.tls, err = o.TLSConfig()
 	default:
 		err = errors.New("the URL must begin with redis://, or with rediss:// for TLS")
 	}
 	return e, err
 }
 
-func (o Options) tlsConfig() (*tls.Config, error) {
+// TLSConfig returns the configuration for TLS connections.
+func (o Options) TLSConfig() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: o.Insecure}
 	if o.CA != "" {
 		pem, err := os.ReadFile(o.CA)
