@@ -87,15 +87,14 @@ func nodesText(p *adminapi.NodeList, wide bool) string {
 
 func orDash(text string) string { return cmp.Or(text, "-") }
 
-// newNodeID makes the command that shows the id of a data directory. A certificate has to name that id before the node first
-// runs.
+// newNodeID makes the command that shows the id of a data directory, also before the node first runs.
 func newNodeID(p process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "id",
 		Short: "Print the node id of --dir, making the directory if it is new",
-		Long: `Print the node id of --dir, as a certificate for links between nodes has to name it:
-rondo://node/<id>. A directory that does not exist is made, so give the settings
-that the node will run with. The node must not be running.`,
+		Long: `Print the node id of --dir. A certificate for links between nodes may name it as
+rondo://node/<id>; those of rondo cert need no id. A directory that does not exist is
+made, so give the settings that the node will run with. The node must not be running.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := conf.Load(cmd.Flags(), "", p.env)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 )
 
 // settledPolls is how many queries in a row must find the ring settled. One is too few: a node that was just told to stop still answers,
@@ -52,6 +54,8 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 		p, body, err := o.ring(ctx)
 		switch {
 		case ctx.Err() != nil: // the reason before says more than this error
+		case errors.As(err, new(*adminapi.SetupError)):
+			return err
 		case err == nil && p.Health.Settled():
 			if settled++; settled == settledPolls {
 				return o.print(body, o.healthText(p.Health))

@@ -63,6 +63,12 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	return r.body, err
 }
 
+// SetupError is an error of a Client that a retry cannot fix: a flag or a certificate is wrong.
+type SetupError struct{ error }
+
+// Unwrap returns the cause.
+func (e *SetupError) Unwrap() error { return e.error }
+
 // reply is a node's answer to a request.
 type reply struct {
 	code   int
@@ -74,7 +80,7 @@ type reply struct {
 func (c Client) send(ctx context.Context, method, path string, body []byte) (reply, error) {
 	u, err := c.URL()
 	if err != nil {
-		return reply{}, err
+		return reply{}, &SetupError{err}
 	}
 	u.Path, u.RawQuery, _ = strings.Cut(path, "?")
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(body))
@@ -90,11 +96,11 @@ func (c Client) send(ctx context.Context, method, path string, body []byte) (rep
 	}
 	client, err := c.httpClient(u)
 	if err != nil {
-		return reply{}, err
+		return reply{}, &SetupError{err}
 	}
 	res, err := client.Do(req)
 	if cause := c.Trust.explain(err); cause != "" {
-		return reply{}, fmt.Errorf("--addr %s: %s", c.Addr, cause)
+		return reply{}, &SetupError{fmt.Errorf("--addr %s: %s", c.Addr, cause)}
 	}
 	if err != nil {
 		return reply{}, fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its admin HTTP (its port + 12000)?", c.Addr, err)
@@ -104,7 +110,7 @@ func (c Client) send(ctx context.Context, method, path string, body []byte) (rep
 		return reply{}, fmt.Errorf("ask the node at --addr %s: %w", c.Addr, err)
 	}
 	if res.StatusCode == http.StatusUpgradeRequired {
-		return reply{}, fmt.Errorf("--addr %s: this admin port requires TLS. Give the cluster's ca.crt with --cacert, or a node's configuration file with --config", c.Addr)
+		return reply{}, &SetupError{fmt.Errorf("--addr %s: this admin port requires TLS. Give the cluster's ca.crt with --cacert, or a node's configuration file with --config", c.Addr)}
 	}
 	return reply{res.StatusCode, res.Status, text}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -73,7 +74,7 @@ func (t Trust) explain(err error) string {
 	case errors.As(err, &unknown), errors.As(err, &noRoots):
 		return "an unknown authority has signed the node's certificate. Give the cluster's ca.crt with --cacert or RONDO_CACERT"
 	case errors.As(err, &name):
-		return fmt.Sprintf("%v. Give --addr a host that the node's certificate names", name)
+		return fmt.Sprintf("the node's certificate is not valid for %s. Give --addr a host that it has: %s", name.Host, hostsText(name.Certificate))
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return fmt.Sprintf("the certificate is valid only from %s to %s. Renew it, or correct this machine's clock",
 			invalid.Cert.NotBefore.Format(time.RFC3339), invalid.Cert.NotAfter.Format(time.RFC3339))
@@ -81,4 +82,12 @@ func (t Trust) explain(err error) string {
 		return fmt.Sprintf("the node's certificate cannot be used: %v", invalid)
 	}
 	return ""
+}
+
+func hostsText(cert *x509.Certificate) string {
+	hosts := slices.Clone(cert.DNSNames)
+	for _, ip := range cert.IPAddresses {
+		hosts = append(hosts, ip.String())
+	}
+	return fmt.Sprintf("%q", hosts)
 }
