@@ -1,0 +1,126 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+	"unicode"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+)
+
+func TestTopFitsAnyScreenAndShowsNoControlCharacters(t *testing.T) {
+	nasty := adminapi.Text("a\x1b[2J\r\n\x9b\u202e" + strings.Repeat("x", 100))
+	s := topSample{
+		Health:   adminapi.Health{Verdict: adminapi.Degraded, Reasons: []string{"Node \x1b[31m is down."}, Next: "Wait: rondo admin ring wait --healthy"},
+		Activity: new(adminapi.Activity),
+	}
+	for i := range 40 {
+		n := topNode{ID: fmt.Sprint(i), Name: fmt.Sprint("node", i), State: "up", Rates: &adminapi.Rates{Commands: float64(1000 * i), P99Ms: 1.5}, Stats: new(adminapi.NodeStats)}
+		s.Nodes = append(s.Nodes, n)
+		s.Activity.HotKeys = append(s.Activity.HotKeys, adminapi.HotKey{Key: nasty, KeyBytes: 500})
+		s.Activity.Slow = append(s.Activity.Slow, adminapi.SlowCommand{Node: n.ID, ClientName: nasty, Args: []adminapi.Text{nasty, nasty, nil}})
+	}
+	s.Nodes[20] = topNode{Name: "node20", State: "DOWN"}
+	for _, x := range []struct {
+		screen
+		want []string
+	}{
+		{screen{}, []string{`node0 `, `P50`, `"a\\x1b\[2J\\r\\n\\x9b\\xe2\\x80\\xaex+"\.\.\. \(500 bytes\)`, `total +760000 `}},
+		{screen{79, 23}, []string{`node20 +DOWN`, `node39 +up +39000 `, `more nodes`, `total +760000 `, `HOT KEY`, `SLOW COMMAND\n.*node0`}},
+		{screen{40, 60}, []string{`CMD/S +P99`, `1.50ms`, `--addr x`}},
+		{screen{1, 1}, nil},
+	} {
+		lines := x.draw(&s, " --addr x")
+		text := strings.Join(lines, "\n")
+		bad := func(l string) bool {
+			return x.columns > 0 && len(l) > x.columns || strings.ContainsFunc(l, func(r rune) bool { return !unicode.IsPrint(r) })
+		}
+		if x.rows > 0 && len(lines) > x.rows || slices.ContainsFunc(lines, bad) {
+			t.Errorf("%v: too large, or with control characters:\n%q", x.screen, lines)
+		}
+		for _, want := range x.want {
+			if !regexp.MustCompile(want).MatchString(strings.ReplaceAll(text, "--addr\n", "--addr ")) {
+				t.Errorf("%v: no %s in\n%s", x.screen, want, text)
+			}
+		}
+	}
+}
+
+// statusOf returns the status of a request for the activity without a password.
+func statusOf(t *testing.T, admin, host string, header bool) int {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+admin+"/admin/activity", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if req.Host = host; header {
+		req.Header.Set(adminapi.Header, "1")
+	}
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = res.Body.Close() // only the status matters
+	return res.StatusCode
+}
+
+func TestTopOfARing(t *testing.T) {
+	c := newTheatre(t, 3, 3, "--repair.interval", "off")
+	admin := c.Nodes[0].Admin
+	if got := [...]int{statusOf(t, admin, admin, true), statusOf(t, admin, admin, false), statusOf(t, admin, "page.example", true)}; got != [...]int{200, 403, 403} {
+		t.Errorf("activity with the header, without it, and for a foreign name: %v", got)
+	}
+	say(t, c.Nodes[0].Forward, "CONFIG SET slowlog-log-slower-than 0 requirepass secret")
+
+	// Each node has a client of the same binary key.
+	ctx, stop := context.WithCancel(t.Context())
+	stopped := make(chan struct{})
+	defer func() { stop(); <-stopped }()
+	go func() {
+		defer close(stopped)
+		for i := 0; ctx.Err() == nil; i++ {
+			sayAll(t, c.Nodes[i%3].Forward, "AUTH secret\r\nSELECT 2\r\nINCR \"hot\\x1b\\xff\"\r\nGET \"hot\\x1b\\xff\"")
+		}
+	}()
+	eventually(t, func() error {
+		var s topSample
+		out := c.obeyed(t, 0, "top", "--once", "--json", "--password", "secret")
+		if err := json.Unmarshal([]byte(out), &s); err != nil || s.Activity == nil || len(s.Nodes) != 3 {
+			return fmt.Errorf("not a whole sample: %s", out)
+		}
+		hot, slowAt := s.Activity.HotKeys, map[string]bool{}
+		for _, e := range s.Activity.Slow {
+			slowAt[e.Node] = true
+		}
+		idle := slices.ContainsFunc(s.Nodes, func(n topNode) bool {
+			return n.Rates == nil || n.Rates.Commands == 0 || n.Rates.P99Ms == 0 || n.Stats.Keys != 1
+		})
+		if idle || len(slowAt) != 3 || len(hot) != 1 || string(hot[0].Key) != "hot\x1b\xff" || hot[0].DB != 2 || hot[0].WritesPerSecond == 0 || strings.Contains(out, "secret") {
+			return fmt.Errorf("unexpected sample: %s", out)
+		}
+		return nil
+	})
+	stop()
+	<-stopped
+
+	c.kill(t, 0, 2)
+	out := c.obeyed(t, 0, "top", "--once")
+	if !regexp.MustCompile(`(?s)DEGRADED.*node2 +up +\d.*node3 +(DOWN|SUSPECT) +- .*not shown: .*--password`).MatchString(out) || strings.Contains(out, `hot\x1b`) {
+		t.Errorf("without the password, and with a dead node:\n%s", out)
+	}
+	client := adminapi.Client{Addr: admin, Password: "wrong"}
+	if stats, err := client.Stats(t.Context()); err != nil || len(stats.Nodes) != 2 || len(stats.Missing) != 1 {
+		t.Errorf("stats with a dead node: %v, %+v", err, stats)
+	}
+	if _, err := client.Activity(t.Context()); err == nil {
+		t.Error("a wrong password shows the activity")
+	}
+	c.refused(t, 0, "expected at least 1s", "top", "--interval", time.Millisecond.String())
+}
