@@ -213,6 +213,10 @@ tracking: ## cached reads at every node for TIME (10m) while others write and no
 acl: ## ACL_DECISIONS (100000) random ACL decisions beside redis-server's, on a node and on a ring (SEED=n for others)
 	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/acl $(ARGS)
 
+.PHONY: certs
+certs: ## set up secure clusters as the manual says; add, wipe and move a node; renew the certificates
+	$(GO) test -tags blackbox -count=1 -timeout 10m -run 'TestCluster|TestLifeOf' -v $(BLACKBOX)/manual
+
 .PHONY: queue
 queue: ## a queue of QUEUE_RATE (2000) jobs a second for QUEUE (300) seconds on three nodes, one of them killed; every job is done
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestQueue -v $(BLACKBOX)/queue

@@ -1,9 +1,11 @@
 // Package manual runs the examples of docs/conflicts.md and docs/locks.md against real nodes. The settings, the commands, the Go program and
 // their output all come from the page, so that the page cannot drift from the product. So do the metrics of transactions in docs/monitoring.md.
+// The commands of "Run a cluster" in docs/install.md run too, with directories and shell functions in place of other machines.
 //
 // The language of a fenced block says what the block is:
 //
 //	yaml     the node's configuration file
+//	sh       commands that must succeed
 //	console  lines that start with "$ " run in one shell, and the other lines are their output; "..." stands for a context
 //	go       a whole program
 //	text     the output of that program
