@@ -1,0 +1,127 @@
+package harness
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/rondokv/rondo/bench/proc"
+)
+
+// S3 is a SeaweedFS server of this test. It listens on loopback only, checks access keys, and has one bucket.
+type S3 struct {
+	Endpoint             string // a URL
+	Bucket               string
+	AccessKey, SecretKey string
+
+	t       testing.TB
+	place   place
+	argv    []string
+	client  *minio.Client
+	running *proc.Process
+}
+
+// StartS3 starts the program in the variable WEED, or weed on PATH, and waits until it stores objects. The server ends with the test.
+func StartS3(t testing.TB) *S3 {
+	t.Helper()
+	weed := Tool(t, cmp.Or(os.Getenv("WEED"), "weed"))
+	s := &S3{t: t, Bucket: "backups", AccessKey: "RONDOTESTACCESSKEY", SecretKey: "rondo-test-secret-key", place: newPlace(t, "s3")}
+	config := filepath.Join(s.place.dir, "s3.json")
+	users := fmt.Appendf(nil, `{"identities":[{"name":"rondo","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List"]}]}`, s.AccessKey, s.SecretKey)
+	if err := os.WriteFile(config, users, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.argv = []string{weed, "-logtostderr", "server", "-dir", s.place.dir, "-ip", "127.0.0.1", "-ip.bind", "127.0.0.1", "-master.telemetry=false",
+		"-master.peers", "none", "-master.volumeSizeLimitMB", "1024", "-volume.max", "64", "-volume.minFreeSpace", "0",
+		"-s3", "-s3.config", config, "-s3.port.iceberg", "0",
+		"-s3.localSocket", filepath.Join(s.place.dir, "s3.sock"), "-filer.localSocket", filepath.Join(s.place.dir, "filer.sock")}
+	ports := freePorts(t, 4) // SeaweedFS also uses each port + 10000
+	for i, part := range []string{"s3", "master", "volume", "filer"} {
+		s.argv = append(s.argv, "-"+part+".port", strconv.Itoa(ports[i]))
+		// No flag moves this socket.
+		t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, ports[i]+10000)) })
+	}
+	s.Endpoint = "http://" + loopback(ports[0])
+	var err error
+	if s.client, err = minio.New(loopback(ports[0]), &minio.Options{Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Region: "us-east-1", MaxRetries: 1}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Kill)
+	s.Start()
+	return s
+}
+
+// Location returns the location of a repository in the bucket.
+func (s *S3) Location(prefix string) string { return "s3://" + s.Bucket + "/" + prefix }
+
+// Env returns the variables with which a node or a command reaches the server.
+func (s *S3) Env() []string {
+	return []string{"RONDO_BACKUP_ENDPOINT=" + s.Endpoint, "RONDO_BACKUP_ACCESS_KEY=" + s.AccessKey, "RONDO_BACKUP_SECRET_KEY=" + s.SecretKey}
+}
+
+// Start runs the server again after Kill, with the same data and ports.
+func (s *S3) Start() {
+	s.t.Helper()
+	var err, last error
+	if s.running, err = startProcess(s.place.log, nil, s.argv...); err != nil {
+		s.t.Fatal(err)
+	}
+	err = await(s.running, "stored object", func() bool {
+		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		defer cancel()
+		_ = s.client.MakeBucket(ctx, s.Bucket, minio.MakeBucketOptions{}) // it may exist
+		_, last = s.client.PutObject(ctx, s.Bucket, "ready", strings.NewReader("ready"), 5, minio.PutObjectOptions{})
+		return last == nil
+	})
+	if err != nil {
+		s.t.Fatalf("SeaweedFS: %v: %v\n%s", err, last, logTail(s.place.log))
+	}
+}
+
+// Kill ends the server at once (SIGKILL), and waits until it is gone.
+func (s *S3) Kill() {
+	if s.running != nil && !s.running.Exited() {
+		s.running.Kill()
+	}
+}
+
+// Objects returns the sizes of the objects whose keys begin with prefix.
+func (s *S3) Objects(prefix string) map[string]int64 {
+	s.t.Helper()
+	sizes := map[string]int64{}
+	for o := range s.client.ListObjectsIter(context.Background(), s.Bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+		if o.Err != nil {
+			s.t.Fatal(o.Err)
+		}
+		sizes[o.Key] = o.Size
+	}
+	return sizes
+}
+
+// FlipByte changes one byte in the middle of an object.
+func (s *S3) FlipByte(key string) {
+	s.t.Helper()
+	o, err := s.client.GetObject(context.Background(), s.Bucket, key, minio.GetObjectOptions{})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	data, err := io.ReadAll(o)
+	if err = cmp.Or(err, o.Close()); err != nil {
+		s.t.Fatal(err)
+	}
+	data[len(data)/2] ^= 1
+	if _, err := s.client.PutObject(context.Background(), s.Bucket, key, bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{}); err != nil {
+		s.t.Fatal(err)
+	}
+}
