@@ -258,6 +258,11 @@ moves: ## nodes join, leave, are replaced and killed under load, a ring of 10000
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/moves $(ARGS)
 	$(GO) test -tags blackbox -count=1 -timeout 10m -v -run TestDatacenters $(BLACKBOX)/chaos
 
+.PHONY: backups
+backups: ## back up to a directory and to SeaweedFS under load, with kills, damage and prunes
+	@.ci/tools seaweedfs
+	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -p 1 -timeout 20m -v ./cmd/internal/backup/repository $(BLACKBOX)/backups $(ARGS)
+
 .PHONY: migrate
 migrate: ## MIGRATE_KEYS (1000000) move under load from Redis, a Redis Cluster, Redis 8 and Valkey to a ring and back, with kills (MIGRATE_SOURCES, MIGRATE_KILLS)
 	@.ci/tools test

@@ -33,10 +33,16 @@ func (l Loaded) Source(name string) string {
 }
 
 // Bind adds --config and a flag for every setting.
-func Bind(flags *pflag.FlagSet) {
+func Bind(flags *pflag.FlagSet) { BindSome(flags, func(Setting) bool { return true }) }
+
+// BindSome adds --config and a flag for each setting that is wanted.
+func BindSome(flags *pflag.FlagSet, wanted func(Setting) bool) {
 	flags.String(fileFlag, "", fileDoc)
 	aliases := make(map[string]string)
 	for _, s := range Settings() {
+		if !wanted(s) {
+			continue
+		}
 		text := s.Default()
 		f := flags.VarPF(&flagText{text: text, kind: s.flagType()}, s.Name, "", s.usage())
 		if s.Kind == KindBool {

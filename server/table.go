@@ -50,6 +50,7 @@ func rows() []row {
 // The reasons for refusing commands of Redis, and what to use instead.
 const (
 	whyDurable = "every write is handed to the log before it is acknowledged; choose when the log is synced with the 'durability' setting (always, everysec, no)"
+	whySave    = whyDurable + "; for a copy of the data, run 'rondo admin backup'"
 	whyNoRoles = "no node is a master or a replica of another; nodes join a ring with 'rondo server --join'"
 	whySlots   = "slots are placed by the ring itself; see 'rondo admin ring' for plans"
 	whyEpoch   = "epochs are decided by the ring itself"
@@ -225,8 +226,8 @@ func containerRows() []row {
 func refusedRows() []row {
 	return []row{
 		{name: "bgrewriteaof", refused: whyDurable},
-		{name: "bgsave", refused: whyDurable},
-		{name: "save", refused: whyDurable},
+		{name: "bgsave", refused: whySave},
+		{name: "save", refused: whySave},
 
 		{name: "pfdebug", refused: "it is an internal command of Redis; GET returns the bytes of a HyperLogLog"},
 		{name: "pfselftest", refused: "it is an internal command of Redis; it tests no data"},

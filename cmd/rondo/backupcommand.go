@@ -15,31 +15,51 @@ import (
 
 // newBackup makes the command that backs up a ring while it serves.
 func newBackup(p process) *cobra.Command {
-	o := &adminFlags{p: p}
+	o, to := &adminFlags{p: p}, ""
 	cmd := &cobra.Command{
 		Use:   "backup [name]",
 		Short: "Back up a running cluster or standalone node",
-		Long: `Back up all members of the ring while they serve. Each writes to backups/<name> in its own
-data directory, where the backup takes little disk space at first. Copy those directories to other
-machines, and remove them: overwritten data uses disk space until then.
+		Long: `Back up all members of the ring while they serve. Every write that was acknowledged before this
+command is in the backup.
 
-Every write that was acknowledged before this command is in the backup. The command returns once
-all files have their checksums. rondo restore makes a data directory of a backup.`,
+With --to or the setting backup.to, each node uploads its data to a repository: a directory that
+all nodes share, or s3://bucket/prefix. Files that the repository has are not uploaded again. The
+backup goes on if this command is interrupted. rondo backup lists, verifies and prunes backups.
+
+Without a repository, each node writes to backups/<name> in its own data directory, where the
+backup takes little disk space at first. Copy those directories to other machines, and remove
+them: overwritten data uses disk space until then.`,
+		Example: `  rondo admin backup --to s3://backups/rondo
+  rondo admin backup monday --to /mnt/backups/rondo`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := time.Now().UTC().Format("20060102T150405Z")
 			if len(args) > 0 {
 				name = args[0]
 			}
-			return o.backUp(cmd.Context(), name)
+			if cmd.Flags().Changed("to") && to == "" { // such as an unset variable in a script
+				return errors.New("--to is empty: give an absolute path, s3://bucket/prefix, or local")
+			}
+			return o.backUp(cmd.Context(), adminapi.BackupRequest{Name: name, To: to})
 		},
 	}
+	cmd.Flags().StringVar(&to, "to", "", "the repository, as an absolute path or s3://bucket/prefix; or local, for the data directories (default: the node's backup.to)")
 	return o.bind(cmd, false, false)
 }
 
 // backUp starts a backup, and follows it to its end.
-func (o *adminFlags) backUp(ctx context.Context, name string) error {
-	p, body, err := decode[adminapi.BackupStatus](o.client().Post(ctx, "/admin/backup", adminapi.BackupRequest{Name: name}))
+func (o *adminFlags) backUp(ctx context.Context, req adminapi.BackupRequest) error {
+	name, path := req.Name, "/admin/backup"
+	if req.To != "" && req.To != adminapi.BackupLocal {
+		path = adminapi.BackupToPath
+	}
+	p, body, err := decode[adminapi.BackupStatus](o.client().Post(ctx, path, req))
+	if err != nil && strings.HasSuffix(err.Error(), "404 page not found") && path == adminapi.BackupToPath {
+		return fmt.Errorf("the node at --addr %s runs an older version, which cannot back up to a repository: upgrade all nodes first", o.addr)
+	}
+	if err == nil && p.ID != "" {
+		return o.followUpload(ctx, p, body)
+	}
 	for err == nil {
 		text, running := backupProgress(p)
 		if !running {
@@ -58,16 +78,21 @@ func (o *adminFlags) backUp(ctx context.Context, name string) error {
 
 // backupProgress says how far the backup is, and whether any node is still at it.
 func backupProgress(p *adminapi.BackupStatus) (text string, under bool) {
-	done, all, copying := int64(0), int64(0), 0
+	done, all, copying, checking := int64(0), int64(0), 0, 0
 	for _, l := range p.Nodes {
 		done, all = done+l.Done, all+l.All
 		copying += b2i(l.Stage == adminapi.BackupCopying)
-		under = under || l.Stage == adminapi.BackupCopying || l.Stage == adminapi.BackupChecking
+		checking += b2i(l.Stage == adminapi.BackupChecking)
+		under = under || l.InProgress()
 	}
 	if copying > 0 {
 		return fmt.Sprintf("copying: %d of %d nodes to go", copying, len(p.Nodes)), under
 	}
-	return fmt.Sprintf("checksums: %s of %s", megabytes(uint64(done)), megabytes(uint64(all))), under
+	step := "checksums"
+	if p.ID != "" && checking == 0 {
+		step = "uploading"
+	}
+	return fmt.Sprintf("%s: %s of %s", step, megabytes(uint64(done)), megabytes(uint64(all))), under
 }
 
 func backupTable(p *adminapi.BackupStatus) string {

@@ -4,6 +4,7 @@
 //	rondo dev           a cluster on this machine, to try things
 //	rondo admin ...     look at a running node and its ring
 //	rondo cert ...      create the certificates and configuration of a secure cluster
+//	rondo backup ...    list, verify and prune the backups in a repository
 //	rondo check URL     report what would change if a running Redis moved to Rondo
 //	rondo import ...    copy a running Redis, or its files, into Rondo
 //	rondo compare ...   compare the keys of two servers

@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/backup"
+	"github.com/rondokv/rondo/cmd/internal/backup/repository"
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server"
@@ -29,10 +30,13 @@ type Options struct {
 
 	Advertise, Forward string // the addresses for clients
 	Description        gossip.Description
-	Replicas           int           // the setting replicas
-	MemoryLimit        int64         // the setting memory.limit
-	Backup             backup.Taking // the settings of every backup; the API sets Name, Rate and Progress
-	BackupRate         func() int64  // the current transfer.rate
+	Replicas           int                // the setting replicas
+	MemoryLimit        int64              // the setting memory.limit
+	Backup             backup.Taking      // the settings of every backup; the API sets Name, Rate and Progress
+	BackupRate         func() int64       // the current transfer.rate
+	BackupTo           string             // the setting backup.to
+	Storage            repository.Options // how this node reaches S3
+	ClusterName        string             // the setting cluster.name
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.
 	Membership func() *member.Membership // returns nil until the node has links
@@ -52,7 +56,9 @@ type API struct {
 
 // New returns the API of a node. Close it before the store.
 func New(o Options) *API {
-	return &API{node: o, backups: newBackups(), watched: watched{started: time.Now()}}
+	api := &API{node: o, backups: newBackups(), watched: watched{started: time.Now()}}
+	api.unstage() // after a crash during an upload
+	return api
 }
 
 // Close cancels a running backup and waits for it.
@@ -70,6 +76,7 @@ func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /admin/scrub", api.postScrub)
 	mux.HandleFunc("GET /admin/scrub", func(w http.ResponseWriter, _ *http.Request) { api.showScrub(w, false) })
 	mux.HandleFunc("POST /admin/backup", api.postBackup)
+	mux.HandleFunc("POST "+adminapi.BackupToPath, api.postBackup)
 	mux.HandleFunc("GET /admin/backup", api.getBackup)
 	mux.HandleFunc("GET /admin/stats", api.getStats)
 	mux.HandleFunc("GET /admin/activity", api.getActivity)

@@ -29,6 +29,8 @@ type backups struct {
 	last    adminapi.NodeBackup
 	paused  *pausedBackup // of the last backup; nil if that does not pause transactions
 	starter string        // the host whose request to this node started the last backup
+	joined  *upload       // the upload that this node has checked last, and may be asked to begin
+	upload  *upload       // of the last backup; nil if that is local
 }
 
 func newBackups() *backups {
@@ -51,12 +53,13 @@ func (b *backups) line(name string) (adminapi.NodeBackup, bool) {
 	return b.last, b.last.Name != "" && (name == "" || name == b.last.Name)
 }
 
-func inProgress(l *adminapi.NodeBackup) bool {
-	return l.Stage == adminapi.BackupCopying || l.Stage == adminapi.BackupChecking
+func inProgressError(name string) error {
+	return fmt.Errorf("backup %s is in progress: wait for it to finish", name)
 }
 
 // beginBackup begins a backup of this node, unless one is being made. paused is nil for a backup that only runs barriers.
-func (api *API) beginBackup(name string, paused *pausedBackup) error {
+func (api *API) beginBackup(req adminapi.BackupRequest, paused *pausedBackup) error {
+	name := req.Name
 	if err := backup.CheckName(name); err != nil {
 		return err
 	}
@@ -64,31 +67,60 @@ func (api *API) beginBackup(name string, paused *pausedBackup) error {
 	b := api.backups
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if inProgress(&b.last) {
-		if b.last.Name == name && paused == nil {
+	if b.last.InProgress() {
+		if b.last.Name == name && b.last.ID == req.ID && paused == nil {
 			return nil // another order, or one that came twice
 		}
-		return fmt.Errorf("backup %s is in progress: wait for it to finish", b.last.Name)
+		return inProgressError(b.last.Name)
 	}
 	if b.stop.Err() != nil {
 		return errors.New("the node is stopping")
 	}
+	var up *upload
+	if req.ID != "" {
+		if up = b.joined; up == nil || up.Backup.ID != req.ID {
+			return errors.New(unknownBackupText)
+		}
+	}
 	b.last = adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: name, Stage: adminapi.BackupCopying, Dir: backup.Where(api.node.Backup.Dir, name)}
 	b.paused, b.last.Paused = paused, paused != nil
-	b.done.Go(func() { api.makeBackup(name, paused) })
+	if b.upload, b.joined = up, nil; up != nil {
+		b.last.Dir, b.last.ID = "", req.ID
+	}
+	b.done.Go(func() { api.makeBackup(name, paused, up) })
 	return nil
 }
 
-func (api *API) makeBackup(name string, paused *pausedBackup) {
+// makeBackup does this node's part of a backup. up is nil for a local backup.
+func (api *API) makeBackup(name string, paused *pausedBackup, up *upload) {
+	b := api.backups
+	api.node.Log.Info("backup", "name", name, "state", "begun")
+	var err error
+	if up != nil {
+		err = api.uploadBackup(up, paused)
+	} else if _, err = api.takeBackup(name, paused, false); err == nil {
+		api.noteSuccess()
+	}
+	if err != nil {
+		api.node.Log.Error("backup", "name", name, "error", err)
+		b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Error = adminapi.BackupFailed, err.Error() })
+		return
+	}
+	line, _ := b.line(name)
+	api.node.Log.Info("backup", "name", name, "state", "done", "bytes", line.All, "uploaded", line.Uploaded)
+	b.update(func(l *adminapi.NodeBackup) { l.Stage = adminapi.BackupDone })
+}
+
+// takeBackup makes the copy in the data directory, and its checksums.
+func (api *API) takeBackup(name string, paused *pausedBackup, staged bool) (*backup.Manifest, error) {
 	b := api.backups
 	t := api.node.Backup
-	t.Rate = api.node.BackupRate()
+	t.Rate, t.Staged = api.node.BackupRate(), staged
 	t.Name, t.Settle = name, api.settleTransactions
 	if paused != nil {
 		t.Settle, t.Confirm = paused.beforeCopy, paused.afterCopy
 	}
 	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
-	api.node.Log.Info("backup", "name", name, "state", "begun")
 	m, err := t.Take(b.stop, api.node.Store, func(d *founding.Document) {
 		b.update(func(l *adminapi.NodeBackup) {
 			l.Stage = adminapi.BackupChecking
@@ -97,16 +129,10 @@ func (api *API) makeBackup(name string, paused *pausedBackup) {
 			}
 		})
 	})
-	if err != nil {
-		api.node.Log.Error("backup", "name", name, "error", err)
-		b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Error = adminapi.BackupFailed, err.Error() })
-		if paused != nil {
-			paused.end(err)
-		}
-		return
+	if err != nil && paused != nil {
+		paused.end(err)
 	}
-	api.node.Log.Info("backup", "name", name, "state", "done", "bytes", m.Bytes())
-	b.update(func(l *adminapi.NodeBackup) { l.Stage = adminapi.BackupDone })
+	return m, err
 }
 
 // settleTransactions implements backup.Taking.Settle. The survivors of an outage can still be backed up: the command then fails for the nodes
@@ -138,17 +164,19 @@ const unknownBackupText = "the node has been restarted since, or was not asked: 
 func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 	var err error
 	switch {
+	case req.Step == stepFinished:
+		api.noteFinished(req.ID)
 	case req.Step != "":
 		err = api.takeStep(req)
 	case req.Begin:
-		err = api.beginBackup(req.Name, nil)
+		err = api.beginBackup(req, nil)
 	}
 	if req.Error != "" {
 		err = errors.New(req.Error) // also on a node that never began this backup
 	}
 	if err != nil || req.Step == stepProbe {
 		id, _, _ := api.node.Store.Identity()
-		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step}
+		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step, ID: req.ID}
 		if err != nil {
 			line.Stage, line.Error, line.Step = adminapi.BackupFailed, err.Error(), ""
 		}
@@ -157,6 +185,10 @@ func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 	line, ok := api.backups.line(req.Name)
 	if !ok {
 		line.Name, line.Stage, line.Error = req.Name, adminapi.BackupFailed, unknownBackupText
+	}
+	if line.Node == "" && req.ID != "" { // so that a restart can be told from silence
+		id, _, _ := api.node.Store.Identity()
+		line.Node = member.HexID(id)
 	}
 	line.Step = req.Step
 	return line
@@ -183,6 +215,8 @@ func (api *API) askBackup(req adminapi.BackupRequest) (adminapi.BackupStatus, er
 		var line adminapi.NodeBackup
 		if json.Unmarshal(answer, &line) == nil && line.Node != "" { // else it is of a version without backups
 			p.Nodes, told[line.Node] = append(p.Nodes, line), true
+		} else {
+			p.Nameless++
 		}
 	}
 	v := m.Gossip().View()
@@ -215,8 +249,19 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the ring is being changed, and a backup of it could not be restored: wait until rondo admin ring status --watch returns", http.StatusConflict)
 		return
 	}
+	location := ""
+	if req.To != adminapi.BackupLocal {
+		var ok bool
+		if location, ok = api.backupLocation(w, r, req.To); !ok {
+			return
+		}
+	}
 	api.backups.noteStarter(remoteHost(r))
-	p, err := api.leadBackup(req.Name)
+	lead := api.leadBackup
+	if location != "" {
+		lead = func(name string) (adminapi.BackupStatus, error) { return api.leadUpload(name, location) }
+	}
+	p, err := lead(req.Name)
 	writeBackup(w, p, err)
 }
 

@@ -6,19 +6,56 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/backup/repository"
+	"github.com/rondokv/rondo/server"
 )
 
 // getBackup handles GET /admin/backup. Anyone may see the progress. The paths of data directories are shown only to requests that could
 // have started a backup, and to the host that started the last one: rondo admin backup polls without its password.
 func (api *API) getBackup(w http.ResponseWriter, r *http.Request) {
-	p, err := api.askBackup(adminapi.BackupRequest{Name: r.URL.Query().Get("name")})
+	req := adminapi.BackupRequest{Name: r.URL.Query().Get("name")}
+	up := api.backups.uploadOf(req.Name)
+	if up != nil {
+		req.ID = up.Backup.ID
+	}
+	p, err := api.askBackup(req)
+	if up != nil {
+		describeUpload(&p, up.Backup, up.location)
+	}
 	if !api.trusts(r) && !api.backups.startedBy(remoteHost(r)) {
+		p.To = ""
 		for i := range p.Nodes {
 			hidePaths(&p.Nodes[i])
 		}
 	}
 	writeBackup(w, p, err)
 }
+
+// backupLocation returns the repository of an authorized request; it is empty if there is none. If the request may not use that
+// repository, it replies with an error and returns false.
+func (api *API) backupLocation(w http.ResponseWriter, r *http.Request, requested string) (location string, ok bool) {
+	location, foreign, err := repository.Choose(requested, api.node.BackupTo)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return "", false
+	}
+	// Loopback is not enough here: any user of the machine could copy the data to a place that this user can read.
+	given := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	if foreign && api.needsLogin() && (given == "" || !api.node.IsPassword(given)) {
+		http.Error(w, foreignLocationText, http.StatusForbidden)
+		return "", false
+	}
+	return location, true
+}
+
+// needsLogin reports whether the node has a password or users. A node that does not serve yet may have them.
+func (api *API) needsLogin() bool {
+	s := api.node.Server()
+	return s == nil || server.LoginsOf(s).Needed()
+}
+
+const foreignLocationText = "a repository other than the node's backup.to needs its requirepass, even from this machine: give --password or " +
+	"RONDO_REQUIREPASS. A node that has users but no requirepass accepts only its backup.to"
 
 // hidePaths makes the line's directory relative to the data directory, and withholds the text of an error that may name a file.
 func hidePaths(l *adminapi.NodeBackup) {

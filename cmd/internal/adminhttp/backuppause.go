@@ -14,12 +14,14 @@ import (
 // The node that gets the admin command leads all members through these steps (docs/design/transactions.md). A step begins when every member
 // has done the step before.
 const (
-	stepProbe  = "probe"  // does nothing; a node of an older version does not confirm it
+	stepProbe  = "probe"  // checks the repository, if there is one; a node of an older version does not confirm it
 	stepPause  = "pause"  // begins the backup, and pauses transactions
 	stepQuiet  = "quiet"  // waits until the registers are empty
 	stepCopy   = "copy"   // makes the checkpoint
 	stepResume = "resume" // ends the pause, and fails if the pause did not hold
 	stepFinish = "finish" // lets the checksums begin, or discards the backup
+
+	stepFinished = "finished" // comes from the member that has written the record to the repository
 )
 
 const (
@@ -29,24 +31,31 @@ const (
 	stepPatience = 20 * time.Second
 )
 
-// leadBackup begins a backup of all members. It pauses transactions if every member can take part. Otherwise each member runs barriers.
+// leadBackup begins a local backup of all members.
 func (api *API) leadBackup(name string) (adminapi.BackupStatus, error) {
-	if l, _ := api.backups.line(name); l.Name == name && inProgress(&l) {
+	if l, _ := api.backups.line(name); l.Name == name && l.ID == "" && l.InProgress() {
 		return api.askBackup(adminapi.BackupRequest{Name: name}) // the command came twice
 	}
 	p, err := api.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe})
 	if err != nil {
 		return p, err
 	}
+	return api.leadSteps(adminapi.BackupRequest{Name: name}, p)
+}
+
+// leadSteps makes all members begin the backup of req. It pauses transactions if p, the answer to a probe, shows that every member can take
+// part. Otherwise each member runs barriers.
+func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (_ adminapi.BackupStatus, err error) {
+	name := req.Name
 	if why := stepError(&p, stepProbe); why != nil || len(p.Nodes) == 1 {
 		if why != nil {
 			api.node.Log.Warn("the backup does not pause transactions, and may contain a part of one", "reason", why)
 		}
-		return api.askBackup(adminapi.BackupRequest{Name: name, Begin: true})
+		return api.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Begin: true})
 	}
-	finish, began := adminapi.BackupRequest{Name: name, Step: stepFinish}, time.Now()
+	finish, began := adminapi.BackupRequest{Name: name, ID: req.ID, Step: stepFinish}, time.Now()
 	for _, step := range []string{stepPause, stepQuiet, stepCopy, stepResume} {
-		if p, err = api.askBackup(adminapi.BackupRequest{Name: name, Step: step}); err == nil {
+		if p, err = api.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Step: step}); err == nil {
 			err = stepError(&p, step)
 		}
 		if err != nil {
@@ -79,6 +88,9 @@ func stepError(p *adminapi.BackupStatus, step string) error {
 func (api *API) takeStep(req adminapi.BackupRequest) error {
 	switch req.Step {
 	case stepProbe:
+		if req.To != "" {
+			return api.joinUpload(req)
+		}
 		return nil
 	case stepPause:
 		_, m := api.progress()
@@ -86,7 +98,7 @@ func (api *API) takeStep(req adminapi.BackupRequest) error {
 			return errors.New("the node is not in a ring")
 		}
 		run := &pausedBackup{core: m.Core(), steps: make(chan adminapi.BackupRequest), done: make(chan struct{}), ended: make(chan struct{})}
-		if err := api.beginBackup(req.Name, run); err != nil {
+		if err := api.beginBackup(req, run); err != nil {
 			return err
 		}
 	}

@@ -87,7 +87,8 @@ func (n *Node) ownFigures() []figure {
 	for _, db := range n.core.Keyspace().Databases() {
 		keys += db.Keys
 	}
-	return []figure{build, figureOf("keys", "Keys of which this node stores a replica, in all databases.", keys)}
+	return []figure{build, figureOf("keys", "Keys of which this node stores a replica, in all databases.", keys),
+		figureOf("backup_last_success_timestamp_seconds", "When the last backup finished, in Unix time; 0 before the first backup.", n.api.LastBackup())}
 }
 
 // infoLines returns figures as INFO shows them, with a prefix before each name.

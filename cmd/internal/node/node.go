@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cmd/internal/adminhttp"
 	"github.com/rondokv/rondo/cmd/internal/backup"
+	"github.com/rondokv/rondo/cmd/internal/backup/repository"
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
@@ -171,6 +173,9 @@ func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
 		Backup:      backup.Taking{Program: n.version, Dir: cfg.Dir},
 		BackupRate:  func() int64 { return n.settings.current().TransferRate },
+		BackupTo:    cfg.BackupTo,
+		Storage:     repository.OptionsOf(cfg, os.Environ()),
+		ClusterName: cfg.ClusterName,
 		Membership:  n.connected.Load,
 		Description: n.description,
 		Topology:    func() *topology.Topology { return n.members.Topology() },

@@ -18,6 +18,7 @@ const Latest = "latest"
 type stored struct {
 	Backup
 	entries []entry
+	busy    bool // a member is at work, and may still write the record of a finished backup again
 }
 
 // List returns all backups, oldest first.
@@ -81,8 +82,9 @@ func (r *Repository) load(ctx context.Context, s *stored, now time.Time) error {
 	s.Backup = b
 	for _, e := range s.entries {
 		atWork := strings.HasSuffix(e.key, runningSuffix) || len(s.entries) == 1 && path.Base(e.key) == begunName
-		s.Running = s.Running || !s.Finished && atWork && now.Sub(e.modified) < lease
+		s.busy = s.busy || atWork && now.Sub(e.modified) < lease
 	}
+	s.Running = s.busy && !s.Finished
 	return nil
 }
 

@@ -110,7 +110,7 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 		if err != nil {
 			return plan, err
 		}
-		if s.Running {
+		if s.busy {
 			return plan, fmt.Errorf("the backup %s is running: it can be deleted when it ends, or 2 minutes after its node has died", s.Name)
 		}
 		doomed[s] = true
@@ -144,7 +144,7 @@ func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
 		whole := len(s.Missing) == 0 && s.Damage == ""
 		protected := newer[s.Ring] == 0 || whole && !hasWhole[s.Ring]
 		expired := newer[s.Ring] >= p.Keep && (p.OlderThan == 0 || now.Sub(s.Began) > p.OlderThan)
-		doomed[s] = (p.Keep > 0 || p.OlderThan > 0) && expired && !protected
+		doomed[s] = (p.Keep > 0 || p.OlderThan > 0) && expired && !protected && !s.busy
 		newer[s.Ring]++
 		hasWhole[s.Ring] = hasWhole[s.Ring] || whole
 	}

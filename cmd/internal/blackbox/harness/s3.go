@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -35,7 +36,13 @@ type S3 struct {
 // StartS3 starts the program in the variable WEED, or weed on PATH, and waits until it stores objects. The server ends with the test.
 func StartS3(t testing.TB) *S3 {
 	t.Helper()
-	weed := Tool(t, cmp.Or(os.Getenv("WEED"), "weed"))
+	weed := os.Getenv("WEED")
+	if weed == "" {
+		var err error
+		if weed, err = exec.LookPath("weed"); err != nil { // make test does not install it
+			t.Skip("SKIPPED: SeaweedFS is not installed: run make backups, or set WEED")
+		}
+	}
 	s := &S3{t: t, Bucket: "backups", AccessKey: "RONDOTESTACCESSKEY", SecretKey: "rondo-test-secret-key", place: newPlace(t, "s3")}
 	config := filepath.Join(s.place.dir, "s3.json")
 	users := fmt.Appendf(nil, `{"identities":[{"name":"rondo","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List"]}]}`, s.AccessKey, s.SecretKey)
@@ -125,3 +132,6 @@ func (s *S3) FlipByte(key string) {
 		s.t.Fatal(err)
 	}
 }
+
+// Binary is the program that the node runs.
+func (n *Node) Binary() string { return n.opts.Binary }

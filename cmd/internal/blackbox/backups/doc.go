@@ -1,0 +1,5 @@
+// Package backups tests backups to a repository with real processes: under load, with kills of nodes and of the S3 server, with damage, and
+// beside a prune.
+//
+// The short form uses a directory only. make backups also uses SeaweedFS, which the variable WEED or PATH names.
+package backups

@@ -1,0 +1,193 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/backup/repository"
+	"github.com/rondokv/rondo/conf"
+)
+
+// newRepository makes the commands that work on a backup repository without a node.
+func newRepository(p process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "backup",
+		Short: "List, verify and prune the backups in a repository",
+		Long: `Work on a backup repository: a directory, or s3://bucket/prefix. No node needs to run.
+To make a backup, use rondo admin backup.
+
+The S3 endpoint and credentials come from --config, the backup.* flags, the RONDO_BACKUP_*
+variables, or the standard AWS variables and credentials file.`,
+		Args: knownCommand,
+		RunE: helpAndFail,
+	}
+	cmd.AddCommand(newBackupList(p), newBackupVerify(p), newBackupPrune(p))
+	return cmd
+}
+
+// repositoryFlags holds the flags of a command on a repository.
+type repositoryFlags struct {
+	p      process
+	asJSON bool
+}
+
+func (o *repositoryFlags) bind(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the result as JSON")
+	conf.BindSome(cmd.Flags(), func(s conf.Setting) bool { return s.Private && strings.HasPrefix(s.Name, "backup.") })
+	cmd.Flags().SortFlags = false
+	return cmd
+}
+
+// open opens the repository in the first argument, or else that in backup.to.
+func (o *repositoryFlags) open(cmd *cobra.Command, args []string) (*repository.Repository, error) {
+	l, err := conf.Load(cmd.Flags(), "", o.p.env)
+	if err != nil {
+		return nil, err
+	}
+	location := l.BackupTo
+	if len(args) > 0 {
+		location = args[0]
+	}
+	if location == "" {
+		return nil, errors.New("name the repository: a directory, or s3://bucket/prefix. Or give a --config that sets backup.to")
+	}
+	return repository.Open(cmd.Context(), location, repository.OptionsOf(l.Config, o.p.env))
+}
+
+// print prints a value with --json, and otherwise a text.
+func (o *repositoryFlags) print(value any, text string) error {
+	if o.asJSON {
+		out := json.NewEncoder(o.p.out)
+		out.SetIndent("", "  ")
+		return out.Encode(value)
+	}
+	_, err := io.WriteString(o.p.out, text)
+	return err
+}
+
+func newBackupList(p process) *cobra.Command {
+	o := &repositoryFlags{p: p}
+	return o.bind(&cobra.Command{
+		Use:     "list [location]",
+		Short:   "List the backups in a repository, oldest first",
+		Example: "  rondo backup list s3://backups/rondo\n  rondo backup list --config /etc/rondo/rondo.yml",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			repo, err := o.open(cmd, args)
+			if err != nil {
+				return err
+			}
+			all, err := repo.List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return o.print(map[string]any{"backups": backupRows(all)}, cmp.Or(backupsTable(all), "The repository has no backups.\n"))
+		},
+	})
+}
+
+func newBackupVerify(p process) *cobra.Command {
+	o := &repositoryFlags{p: p}
+	return o.bind(&cobra.Command{
+		Use:   "verify [location [name]]",
+		Short: "Read every byte of a backup, or of all backups, and report damage",
+		Long: `Read every file of a backup and compare it with its checksum. Without a name, all finished
+backups are verified. The name latest stands for the newest backup.
+
+A damaged file is marked in the repository, so that the next backup does not rely on it.
+The exit status is 0 only if there is a finished backup, and nothing is damaged.`,
+		Args: cobra.MaximumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			repo, err := o.open(cmd, args)
+			if err != nil {
+				return err
+			}
+			name, line := "", newProgressLine(p.err)
+			if len(args) > 1 {
+				name = args[1]
+			}
+			v, err := repo.Verify(cmd.Context(), name, func(done, all int64) { line.show("verifying", percent(done, all)) })
+			if line.end(); v == nil {
+				return err
+			}
+			if err != nil {
+				err = fmt.Errorf("the result could not be saved, so the next backup does not know it: %w", err)
+			}
+			return errors.Join(o.print(verifiedJSON(v), verifiedText(v)), verifiedError(v), err)
+		},
+	})
+}
+
+func verifiedError(v *repository.Verified) error {
+	switch {
+	case len(v.Damages) > 0:
+		return fmt.Errorf("found %s. Make a new backup now: it replaces the damaged files that the nodes still have",
+			adminapi.Count(len(v.Damages), "damaged file", "damaged files"))
+	case len(v.Backups) == 0:
+		return errors.New("the repository has no finished backup")
+	}
+	return nil
+}
+
+func newBackupPrune(p process) *cobra.Command {
+	o := &repositoryFlags{p: p}
+	var policy repository.Policy
+	cmd := &cobra.Command{
+		Use:   "prune [location [name...]]",
+		Short: "Delete old backups, and the files that no backup needs",
+		Long: `Delete the named backups, and the backups that --keep and --older-than select. With both flags,
+a backup is deleted only if both allow it. The last finished backup of each cluster is deleted
+only if you name it.
+
+Every prune also deletes unfinished backups that are no longer running, and the files that no
+remaining backup needs. It is safe to run during a backup.`,
+		Example: "  rondo backup prune s3://backups/rondo --keep 7 --older-than 30d\n  rondo backup prune /mnt/backups/rondo monday --dry-run",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("keep") && policy.Keep < 1 {
+				return errors.New("--keep must be at least 1: to delete the last backup, name it")
+			}
+			repo, err := o.open(cmd, args)
+			if err != nil {
+				return err
+			}
+			policy.Names = args[min(1, len(args)):]
+			done, err := repo.Prune(cmd.Context(), policy)
+			if err != nil {
+				return err
+			}
+			return o.print(prunedJSON(done, policy.DryRun), prunedText(done, policy.DryRun))
+		},
+	}
+	cmd.Flags().IntVar(&policy.Keep, "keep", 0, "keep this many of the newest finished backups of each cluster")
+	cmd.Flags().Func("older-than", "delete only backups older than this `age`, such as 30d or 12h", func(text string) (err error) {
+		policy.OlderThan, err = parseAge(text)
+		return err
+	})
+	cmd.Flags().BoolVar(&policy.DryRun, "dry-run", false, "show the result, and delete nothing")
+	return o.bind(cmd)
+}
+
+// parseAge reads a positive duration, which may be a number of days.
+func parseAge(text string) (time.Duration, error) {
+	const day = 24 * time.Hour
+	age, err := time.ParseDuration(text)
+	if number, ok := strings.CutSuffix(text, "d"); ok {
+		var days int64
+		days, err = strconv.ParseInt(number, 10, 64)
+		age = time.Duration(min(max(days, 0), int64(math.MaxInt64/day))) * day
+	}
+	if err != nil || age <= 0 {
+		return 0, errors.New("expected an age such as 30d or 12h")
+	}
+	return age, nil
+}

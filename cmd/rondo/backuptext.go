@@ -1,0 +1,121 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/backup/repository"
+)
+
+// backupRow is a backup in the JSON of rondo backup.
+type backupRow struct {
+	Name    string      `json:"name"`
+	ID      string      `json:"id"`
+	Began   time.Time   `json:"began"`
+	Cluster string      `json:"cluster"`
+	Ring    string      `json:"ring"`
+	State   string      `json:"state"`
+	Damage  string      `json:"damage,omitempty"`
+	Bytes   int64       `json:"bytes"`
+	Members []memberRow `json:"members"`
+	Missing []memberRow `json:"missing"`
+}
+
+type memberRow struct {
+	Node   string `json:"node"`
+	Client string `json:"client"`
+	Bytes  int64  `json:"bytes"`
+}
+
+func backupRows(all []repository.Backup) []backupRow {
+	rows := []backupRow{}
+	for _, b := range all {
+		rows = append(rows, backupRow{Name: b.Name, ID: b.ID, Began: b.Began, Cluster: b.Cluster, Ring: b.Ring, State: backupState(b), Damage: b.Damage,
+			Bytes: b.Bytes(), Members: memberRows(b.Members), Missing: memberRows(b.Missing)})
+	}
+	return rows
+}
+
+func memberRows(all []repository.Member) []memberRow {
+	rows := []memberRow{}
+	for _, m := range all {
+		rows = append(rows, memberRow{Node: member.HexID(m.Node), Client: m.Client, Bytes: m.Bytes})
+	}
+	return rows
+}
+
+func backupState(b repository.Backup) string {
+	switch {
+	case b.Damage != "":
+		return "damaged"
+	case b.Finished:
+		return "finished"
+	case b.Running:
+		return "running"
+	}
+	return "unfinished"
+}
+
+// backupsTable is empty if there are no backups.
+func backupsTable(all []repository.Backup) string {
+	if len(all) == 0 {
+		return ""
+	}
+	table := "NAME\tID\tBEGAN (UTC)\tCLUSTER\tNODES\tSIZE\tSTATE\n"
+	for _, b := range all {
+		size := "-"
+		if b.Finished {
+			size = megabytes(uint64(b.Bytes()))
+		}
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%d of %d\t%s\t%s\n", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), orDash(b.Cluster),
+			len(b.Members), len(b.Members)+len(b.Missing), size, backupState(b))
+	}
+	return aligned(table)
+}
+
+func verifiedJSON(v *repository.Verified) map[string]any {
+	damages := []map[string]any{}
+	for _, d := range v.Damages {
+		refs := []string{}
+		for _, b := range d.Backups {
+			refs = append(refs, b.Ref())
+		}
+		damages = append(damages, map[string]any{"file": d.Key, "problem": d.Problem, "backups": refs})
+	}
+	return map[string]any{"backups": backupRows(v.Backups), "damages": damages, "files": v.Files, "bytes": v.Bytes}
+}
+
+func verifiedText(v *repository.Verified) string {
+	if len(v.Backups) == 0 {
+		return ""
+	}
+	text := backupsTable(v.Backups)
+	for _, d := range v.Damages {
+		var names []string
+		for _, b := range d.Backups {
+			names = append(names, b.Name)
+		}
+		text += fmt.Sprintf("%s %s. It affects: %s\n", d.Key, d.Problem, strings.Join(names, ", "))
+	}
+	text += fmt.Sprintf("Verified %s (%s).", adminapi.Count(v.Files, "file", "files"), megabytes(uint64(v.Bytes)))
+	if len(v.Damages) == 0 {
+		text += " Nothing is damaged."
+	}
+	return text + "\n"
+}
+
+func prunedJSON(p repository.Pruned, dryRun bool) map[string]any {
+	return map[string]any{"deleted": backupRows(p.Deleted), "kept": backupRows(p.Kept), "deleted_files": p.Files, "deleted_bytes": p.Bytes, "dry_run": dryRun}
+}
+
+func prunedText(p repository.Pruned, dryRun bool) string {
+	deleted, kept := "Deleted", "Kept"
+	if dryRun {
+		deleted, kept = "Would delete", "Would keep"
+	}
+	return backupsTable(p.Deleted) + fmt.Sprintf("%s %s and %s (%s). %s %s.\n", deleted, adminapi.Count(len(p.Deleted), "backup", "backups"),
+		adminapi.Count(p.Files, "file", "files"), megabytes(uint64(p.Bytes)), kept, adminapi.Count(len(p.Kept), "backup", "backups"))
+}
