@@ -120,13 +120,12 @@ func TestSlowClientsDoNotBlockTheAdminPort(t *testing.T) {
 	if got := fetch(t, trust, "https://"+addr(ln.admin)+"/page", ""); got != "200 tls true" {
 		t.Error(got)
 	}
-	// The oldest connection has made room. The newest is still open, so the request has not waited for its end.
+	// The oldest connection has made room. The next one is still open, so no connection has had to time out.
 	if _, err := slow[0].Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("the oldest connection: %v", err)
 	}
-	last := slow[len(slow)-1]
-	_ = last.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
-	if _, err := last.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("the newest connection: %v", err)
+	_ = slow[1].SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+	if _, err := slow[1].Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("the second connection: %v", err)
 	}
 }
