@@ -64,6 +64,7 @@ func (s *Store) Metrics() Metrics {
 		DiskFull: s.disk.full.Load(), DiskFreeBytes: s.disk.free.Load(), DiskReserve: s.disk.reserve,
 		Refused: s.stats.refused.Load(),
 	}
+	m.DiskBytes += max(int64(p.WAL.Size)-int64(p.WAL.PhysicalSize), 0) // Pebble counts the open log with the size that it had when it was opened
 	files, bytes := s.fs.Kept().Count()
 	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, m.DiskBytes+bytes
 	total := p.Total()

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// hotCounts returns the commands and the writes of each hot key. The node's sampling must be exact.
+// hotCounts returns the commands and the writes of each hot key, as multiples of the commands of the key unit. The node's sampling must be exact.
 func hotCounts(r *rig, unit string) map[string]string {
-	top := r.srv.admin.hot.Top(r.srv.nanos()+int64(time.Second/2), 100)
-	var one float64 // the rate of a key that got one command
+	top := r.srv.admin.hot.Top(r.srv.nanos()+int64(time.Second/2), 100) // later, since a moment of sampling gives no rates
+	var one float64                                                     // the rate of the unit
 	for _, k := range top {
 		if string(k.Name) == unit {
 			one = k.PerSecond
@@ -37,11 +37,14 @@ func TestHotKeysCountEveryCommandOnce(t *testing.T) {
 	for _, port := range []mode{clusterMode, plainMode} {
 		r := newRig(t)
 		s := r.session(port)
-		s.Serve(batchOf("GET unwatched"), r.srv.nanos())
+		s.Serve(batchOf("GET unwatched;GET unwatched"), r.srv.nanos())
 		r.srv.admin.hot.Top(r.srv.nanos(), 1)
-		s.Serve(batchOf("GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;"+
-			"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;"+
-			"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"), r.srv.nanos())
+		const lines = "GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;" +
+			"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;" +
+			"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"
+		for range 3 {
+			s.Serve(batchOf(lines), r.srv.nanos())
+		}
 		want := map[string]string{
 			"0 unit": "1/0", "0 plain": "4/1", "0 joined": "4/3", "0 m1": "1/0", "0 m2": "1/0", "0 dst": "1/1", "0 declared": "1/1", "0 list": "2/2",
 			"0 queued": "1/1", "2 queued": "1/0", "2 plain": "1/0",
@@ -52,12 +55,61 @@ func TestHotKeysCountEveryCommandOnce(t *testing.T) {
 	}
 }
 
+// Each key has one replica, so two of the nodes redirect or forward.
+func TestHotKeysCountAtTheClientsNode(t *testing.T) {
+	w := newTown(t, 3, 1)
+	for _, r := range w.servers {
+		r.srv.admin.hot.Top(r.srv.nanos(), 1)
+	}
+	served := 0
+	for i, r := range w.servers {
+		lines := "GET unit;GET unit;GET unit;INCR forwarded;INCR forwarded;INCR forwarded"
+		r.session(plainMode).Serve(batchOf(lines), r.srv.nanos())
+		r.session(clusterMode).Serve(batchOf("GET direct;GET direct;GET direct"), r.srv.nanos())
+		if got, want := show(mustLogIn(t, r, "", "").Do(t.Context(), 0, "GET", "forwarded")), fmt.Sprint(3*i+3); !strings.Contains(got, want) {
+			t.Errorf("a login at node %d reads %s, want %s", i, got, want)
+		}
+	}
+	for i, r := range w.servers {
+		counts := hotCounts(r, "unit")
+		if _, has := counts["0 direct"]; has {
+			served++
+		}
+		if counts["0 forwarded"] != "1/1" {
+			t.Errorf("node %d: %v", i, counts)
+		}
+	}
+	if served != 1 {
+		t.Errorf("a key of the cluster port is counted at %d nodes, want 1", served)
+	}
+}
+
 func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
 	r := newRig(t)
 	r.srv.admin.hot.Top(r.srv.nanos(), 1)
 	k, e, args := keySampler{&r.srv.admin.hot, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
 	if n := testing.AllocsPerRun(100, func() { k.command(e, 0, args) }); n != 0 {
 		t.Errorf("%v allocations for a sample", n)
+	}
+}
+
+func BenchmarkHotKeys(b *testing.B) {
+	for _, watched := range []bool{false, true} {
+		b.Run(fmt.Sprint("watched=", watched), func(b *testing.B) {
+			r := newRig(b)
+			s, batches := r.session(plainMode), make([][][][]byte, 256)
+			for i := range 16 * len(batches) {
+				batches[i/16] = append(batches[i/16], argsOf([]string{"GET", fmt.Sprint("key:", i)}))
+			}
+			if watched {
+				ObserverOf(r.srv).HotKeys(1)
+			}
+			b.ReportAllocs()
+			b.ResetTimer()
+			for i := 0; i < b.N; i += 16 {
+				s.Serve(batches[i/16%len(batches)], r.srv.nanos())
+			}
+		})
 	}
 }
 

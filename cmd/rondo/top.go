@@ -141,7 +141,9 @@ func topNodes(ring *adminapi.Ring, before map[string]adminapi.NodeStats, now []a
 	for _, m := range members {
 		n := topNode{ID: m.ID, Name: ring.Label(m.ID), State: memberState(&m)}
 		if i := slices.IndexFunc(now, func(s adminapi.NodeStats) bool { return s.ID == m.ID }); i >= 0 {
-			n.Stats = &now[i]
+			if n.Stats = &now[i]; n.Stats.Starting {
+				n.State = "STARTING"
+			}
 			if rates, ok := adminapi.RatesBetween(before[m.ID], now[i]); ok {
 				n.Rates = &rates
 			}

@@ -28,11 +28,12 @@ func TestTopFitsAnyScreenAndShowsNoControlCharacters(t *testing.T) {
 		s.Activity.Slow = append(s.Activity.Slow, adminapi.SlowCommand{Node: n.ID, ClientName: nasty, Args: []adminapi.Text{nasty, nasty, nil}})
 	}
 	s.Nodes[20] = topNode{Name: "node20", State: "DOWN"}
+	s.Nodes[1].Stats = nil
 	for _, x := range []struct {
 		screen
 		want []string
 	}{
-		{screen{}, []string{`node0 `, `P50`, `"a\\x1b\[2J\\r\\n\\x9b\\xe2\\x80\\xaex+"\.\.\. \(500 bytes\)`, `total +760000 `}},
+		{screen{}, []string{`node0 `, `P50`, `older release`, `"a\\x1b\[2J\\r\\n\\x9b\\xe2\\x80\\xaex+"\.\.\. \(500 bytes\)`, `total +760000 `}},
 		{screen{79, 23}, []string{`node20 +DOWN`, `node39 +up +39000 `, `more nodes`, `total +760000 `, `HOT KEY`, `SLOW COMMAND\n.*node0`}},
 		{screen{40, 60}, []string{`CMD/S +P99`, `1.50ms`, `--addr x`}},
 		{screen{1, 1}, nil},
@@ -77,6 +78,8 @@ func TestTopOfARing(t *testing.T) {
 	if got := [...]int{statusOf(t, admin, admin, true), statusOf(t, admin, admin, false), statusOf(t, admin, "page.example", true)}; got != [...]int{200, 403, 403} {
 		t.Errorf("activity with the header, without it, and for a foreign name: %v", got)
 	}
+	const stored = 50_000 // bytes, which stay in the store's open log
+	say(t, c.Nodes[0].Forward, "SET large "+strings.Repeat("x", stored))
 	say(t, c.Nodes[0].Forward, "CONFIG SET slowlog-log-slower-than 0 requirepass secret")
 
 	// Each node has a client of the same binary key.
@@ -100,9 +103,9 @@ func TestTopOfARing(t *testing.T) {
 			slowAt[e.Node] = true
 		}
 		idle := slices.ContainsFunc(s.Nodes, func(n topNode) bool {
-			return n.Rates == nil || n.Rates.Commands == 0 || n.Rates.P99Ms == 0 || n.Stats.Keys != 1
+			return n.Rates == nil || n.Rates.Commands == 0 || n.Rates.P99Ms == 0 || n.Stats.Keys != 2 || n.Stats.DiskBytes < stored
 		})
-		if idle || len(slowAt) != 3 || len(hot) != 1 || string(hot[0].Key) != "hot\x1b\xff" || hot[0].DB != 2 || hot[0].WritesPerSecond == 0 || strings.Contains(out, "secret") {
+		if idle || len(slowAt) != 3 || len(hot) == 0 || string(hot[0].Key) != "hot\x1b\xff" || hot[0].DB != 2 || hot[0].WritesPerSecond == 0 || strings.Contains(out, "secret") {
 			return fmt.Errorf("unexpected sample: %s", out)
 		}
 		return nil

@@ -39,6 +39,9 @@ func (sc screen) draw(s *topSample, flags string) []string {
 		nodeRows = max(sc.rows-sc.rows/3-len(lines)-3, 2) // 3: an empty line, the header and the total
 	}
 	lines = append(append(lines, ""), sc.nodeTable(s.Nodes, nodeRows)...)
+	if slices.ContainsFunc(s.Nodes, func(n topNode) bool { return n.State == "up" && n.Stats == nil }) {
+		lines = append(lines, sc.wrap("A node that is up without figures is slow, or runs an older release.")...)
+	}
 	if s.Activity == nil {
 		return sc.fit(append(append(lines, ""), sc.wrap("Hot keys and slow commands are not shown: "+s.ActivityError)...))
 	}

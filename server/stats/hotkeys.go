@@ -17,10 +17,8 @@ const (
 	hotCounters = 256
 	// hotSamples is roughly how many samples are taken in a second, however busy the node is.
 	hotSamples = 2000
-	// hotMinSamples is how many samples an estimate needs. Fewer may be chance.
+	// hotMinSamples is how many samples an estimate needs. Fewer may be chance. A key whose commands were all counted needs more than one.
 	hotMinSamples = 4
-	// hotMinRate is the least rate that is reported, in commands a second.
-	hotMinRate = 0.1
 
 	hotDecay   = 5 * time.Second // the time in which the weight of a sample falls to 1/e
 	hotMinSpan = time.Second / 5 // a shorter time of sampling gives no useful rate
@@ -165,7 +163,7 @@ func (h *HotKeys) Top(now int64, n int) (top []HotKey) {
 	exact := h.every.Load() == 1
 	for i, id := range t.ids[:t.used] {
 		c := &t.counters[i]
-		if c.commands/t.span < hotMinRate || c.samples < hotMinSamples && (!exact || c.commands > c.samples) {
+		if c.samples <= 1 || c.samples < hotMinSamples && (!exact || c.commands > c.samples) {
 			continue
 		}
 		top = append(top, HotKey{

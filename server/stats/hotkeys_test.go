@@ -89,6 +89,7 @@ func TestHotKeysEndWhenNobodyAsks(t *testing.T) {
 
 func TestHotKeysDistinguishLongNames(t *testing.T) {
 	r, long := newHotRun(), strings.Repeat("x", HotKeyBytes)
+	r.Add(0, []byte("one command is not hot"), false, 1)
 	r.second(30, func(i int) string { return long + strconv.Itoa(min(i%3, 1)) })
 	top := r.Top(r.now, 10)
 	if len(top) != 2 || string(top[0].Name) != long || top[0].Length != HotKeyBytes+1 || top[0].Sum == top[1].Sum || !near(top[0].PerSecond, 20) {

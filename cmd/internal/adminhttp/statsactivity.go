@@ -73,8 +73,9 @@ func (api *API) AnswerActivity(_ object.NodeID, body []byte) ([]byte, error) {
 	return json.Marshal(api.ownActivity().cutTo(share))
 }
 
+// ownActivity is kept for longer than ownStats, because it looks at every client.
 func (api *API) ownActivity() nodeActivity {
-	return api.watched.ownActivity.get(context.Background(), ownFor, func() nodeActivity {
+	return api.watched.ownActivity.get(context.Background(), gatheredFor, func() nodeActivity {
 		id, _, _ := api.node.Store.Identity()
 		if s := api.node.Server(); s != nil {
 			return activityOf(member.HexID(id), server.ObserverOf(s))
