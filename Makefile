@@ -34,6 +34,10 @@ run: build ## build, and start a node on 127.0.0.1:6379 with its data in ./data 
 	@echo "Starting a node at $(LISTEN) (another address: make run LISTEN=host:port); Ctrl-C stops it. When it is ready it says what to try"
 	@exec $(RONDO) server --listen $(LISTEN) --dir $(DATA) $(ARGS)
 
+.PHONY: package
+package: ## build .deb, .rpm and .tar.gz for amd64 and arm64 into bin/dist (ARCHES=amd64, VERSION=1.2.3)
+	@GO="$(GO)" deploy/package/build
+
 .PHONY: test
 test: ## install what the tests need, run them all and end with a line of counts
 	@.ci/tools clients
@@ -273,6 +277,11 @@ migrate: ## MIGRATE_KEYS (1000000) move under load from Redis, a Redis Cluster, 
 .PHONY: upgrade
 upgrade: ## upgrade a cluster from commit c0c2524 node by node under load; open data directories of formats 1 to 3 (builds old commits)
 	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/upgrade $(ARGS)
+
+.PHONY: test-packages
+test-packages: ## as root: install, upgrade and remove the packages in a clean Debian; run the compose and Kubernetes files in namespaces (ARGS="-run Deb")
+	@.ci/tools test-packages
+	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))/kubernetes/bin" $(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/packages $(ARGS)
 
 .PHONY: soak
 soak: ## all random tests with fresh seeds; the simulator, the differential and the crash tests for an hour each

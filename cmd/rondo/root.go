@@ -29,6 +29,7 @@ func newRoot(p process) *cobra.Command {
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p), newCert(), newRepository(p), newRestore(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
+	root.AddCommand(newMan())
 	return root
 }
 
@@ -80,9 +81,15 @@ func versionLine() string {
 // unreleased is the version of a build for which the Go tool recorded none.
 const unreleased = "0.1.0-dev"
 
-// version is what the Go tool recorded: the tag, or a pseudo-version made of
+// release is the version of a package. deploy/package/compile gives it to the linker.
+var release string
+
+// version is that of the package, or else what the Go tool recorded: the tag, or a pseudo-version made of
 // the commit and its time.
 func version() string {
+	if release != "" {
+		return release
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" {
 		return unreleased

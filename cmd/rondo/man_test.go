@@ -1,0 +1,53 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// The commands and flags are taken from --help, which is what users see, and not from the tree that the pages are made of.
+func TestManPagesCoverTheHelp(t *testing.T) {
+	dir := t.TempDir()
+	if code, _, errs := command(t, nil, "man", dir); code != 0 {
+		t.Fatalf("rondo man: %s", errs)
+	}
+	subcommand, flag := regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) `), regexp.MustCompile(`(?m)^ +(?:-\w, )?(--[\w.-]+)`)
+	pages := 0
+	var check func(path string)
+	check = func(path string) {
+		pages++
+		page, err := os.ReadFile(filepath.Join(dir, strings.ReplaceAll(path, " ", "-")+".1"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, help, _ := command(t, nil, append(strings.Fields(path)[1:], "--help")...)
+		_, flags, _ := strings.Cut(help, "\nFlags:\n")
+		for _, m := range flag.FindAllStringSubmatch(flags, -1) {
+			if m[1] != "--help" && m[1] != "--version" && !strings.Contains(string(page), `\fB`+roff(m[1])+`\fR`) {
+				t.Errorf("the page of %s lacks %s", path, m[1])
+			}
+		}
+		_, list, _ := strings.Cut(help, "\nAvailable Commands:\n")
+		list, _, _ = strings.Cut(list, "\n\n")
+		for _, m := range subcommand.FindAllStringSubmatch(list, -1) {
+			if m[1] != "help" {
+				check(path + " " + m[1])
+			}
+		}
+	}
+	check("rondo")
+	if files, err := os.ReadDir(dir); err != nil || len(files) != pages {
+		t.Errorf("%d pages for %d commands (%v)", len(files), pages, err)
+	}
+}
+
+func TestManText(t *testing.T) {
+	got := manText("Use --dir 'a\\b'.\n.rdb files too.\n\n  rondo  x")
+	want := "Use \\-\\-dir \\(aqa\\eb\\(aq.\n\\&.rdb files too.\n.PP\n.nf\n  rondo  x\n.fi\n"
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
