@@ -1,0 +1,215 @@
+# A Rondo cluster of three pods, for Kubernetes 1.28 or later. It needs your image, and the Secrets rondo and rondo-tls.
+# docs/containers.md explains how to create them, and how to scale.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  replicas: 3
+  serviceName: rondo-nodes
+  # No founder is ready before all founders run, so Kubernetes must start them together. Updates still go one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app.kubernetes.io/name: rondo}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: rondo}
+    spec:
+      serviceAccountName: rondo
+      # Service links would add variables such as RONDO_PORT, which look like settings.
+      enableServiceLinks: false
+      # The limit for handing over a node's data when scaling down. At the default transfer.rate it suffices for about 400 GB.
+      terminationGracePeriodSeconds: 7200
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+      - topologyKey: kubernetes.io/hostname
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector:
+          matchLabels: {app.kubernetes.io/name: rondo}
+      containers:
+      - name: rondo
+        image: registry.example.com/rondo:latest
+        command: [sh, /etc/rondo/hooks/start]
+        env:
+        - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+        - {name: POD_DOMAIN, value: rondo-nodes.$(POD_NAMESPACE).svc}
+        - {name: RONDO_NAME, value: $(POD_NAME)}
+        # Cluster clients get the pod's DNS name, which survives a restart.
+        - {name: RONDO_ADVERTISE, value: $(POD_NAME).$(POD_DOMAIN)}
+        # Other nodes get its IP address, because DNS can still return the previous address when the pod starts.
+        - {name: RONDO_PEER_ADVERTISE, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        - {name: RONDO_PEER_TLS, value: /etc/rondo/tls}
+        - {name: RONDO_PEER_TLS_NAME, value: node.rondo.internal}
+        - {name: RONDO_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: rondo, key: gossip-key}}}
+        - {name: RONDO_REQUIREPASS, valueFrom: {secretKeyRef: {name: rondo, key: password}}}
+        ports:
+        - {name: cluster, containerPort: 6379}
+        - {name: forward, containerPort: 7379}
+        - {name: peer, containerPort: 16379}
+        - {name: gossip-tcp, containerPort: 17379}
+        - {name: gossip-udp, containerPort: 17379, protocol: UDP}
+        - {name: admin, containerPort: 18379}
+        # /healthz answers once the store is open, also while the node waits for other nodes or copies their data.
+        startupProbe:
+          httpGet: {path: /healthz, port: admin}
+          periodSeconds: 2
+          timeoutSeconds: 2
+          failureThreshold: 900
+        livenessProbe:
+          httpGet: {path: /healthz, port: admin}
+          periodSeconds: 10
+          timeoutSeconds: 5
+          failureThreshold: 6
+          terminationGracePeriodSeconds: 60
+        # /readyz does not depend on the other nodes, so one failed pod does not take the other pods out of the Service.
+        readinessProbe:
+          httpGet: {path: /readyz, port: admin}
+          periodSeconds: 2
+          timeoutSeconds: 2
+        lifecycle:
+          preStop:
+            exec:
+              command: [sh, /etc/rondo/hooks/stop]
+        # The node sizes its caches by the memory limit.
+        resources:
+          requests: {cpu: 500m, memory: 1Gi}
+          limits: {memory: 1Gi}
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
+        volumeMounts:
+        - {name: data, mountPath: /var/lib/rondo}
+        - {name: hooks, mountPath: /etc/rondo/hooks, readOnly: true}
+        - {name: tls, mountPath: /etc/rondo/tls, readOnly: true}
+      volumes:
+      - {name: hooks, configMap: {name: rondo-hooks}}
+      - {name: tls, secret: {secretName: rondo-tls, defaultMode: 0440}}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources:
+        requests: {storage: 10Gi}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: rondo-hooks
+  labels: {app.kubernetes.io/name: rondo}
+data:
+  start: |
+    # Pods 0 to 2 found the ring. Any other pod joins it, and so does a founder that has lost its volume.
+    set -eu
+    ordinal=${POD_NAME##*-} founders='' member=''
+    for i in 0 1 2; do
+      host=${POD_NAME%-*}-$i.$POD_DOMAIN
+      founders=$founders${founders:+,}$host:17379
+      if [ -z "$member" ] && [ "$i" != "$ordinal" ] && curl -fs -m 2 "http://$host:18379/readyz" >/dev/null; then
+        member=$host:18379
+      fi
+    done
+
+    # Scaling down keeps the volume. If the ring confirms that its node has left, the pod begins again as a new node.
+    if [ -e /var/lib/rondo/leaving ] && [ -n "$member" ] && ring=$(rondo admin ring status --check --json --addr "$member"); then
+      id=$(rondo admin node id)
+      case $ring in
+      *"$id"*) ;;
+      *)
+        echo "node $id has left the ring: deleting its data directory"
+        rm -rf "${RONDO_DIR:?}" /var/lib/rondo/leaving
+        ;;
+      esac
+    fi
+
+    if [ "$ordinal" -lt 3 ] && [ -z "$member" ]; then
+      exec rondo server --founders "$founders"
+    fi
+    exec rondo server --join "$founders"
+  stop: |
+    # Kubernetes runs this hook for every kind of stop. Only the size of the StatefulSet shows whether the pod will come back.
+    set -u
+    account=/var/run/secrets/kubernetes.io/serviceaccount
+    url=https://kubernetes.default.svc/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}/scale
+    replicas=$(curl -fsS -m 10 --retry 5 --retry-connrefused --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "$url" |
+      tr -d ' \n' | sed -n 's/.*"spec":{"replicas":\([0-9]*\).*/\1/p')
+
+    if [ "${replicas:-0}" -lt 3 ]; then
+      # The whole cluster stops, or the size is unknown. The node stays a member, and keeps its data.
+      exit 0
+    elif [ "${POD_NAME##*-}" -lt "$replicas" ]; then
+      # A restart. The node that was restarted before this node may still be catching up.
+      rondo admin ring wait --healthy --timeout 2m || true
+    else
+      # Scaling down. The ring refuses the request while it is busy with another change.
+      touch /var/lib/rondo/leaving
+      until rondo admin node leave --watch; do sleep 5; done
+    fi
+---
+# A DNS name for each pod. The founders find each other by these names before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: rondo-nodes
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: rondo}
+  ports:
+  - {name: admin, port: 18379, targetPort: admin}
+---
+# The address for clients.
+apiVersion: v1
+kind: Service
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  selector: {app.kubernetes.io/name: rondo}
+  ports:
+  - {name: cluster, port: 6379, targetPort: cluster}
+  - {name: forward, port: 7379, targetPort: forward}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: rondo}
+---
+# The pods may read the size of their StatefulSet, and nothing else.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+rules:
+- {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [rondo], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: rondo}
+subjects:
+- {kind: ServiceAccount, name: rondo}
