@@ -26,6 +26,12 @@ type Here struct {
 	Description gossip.Description
 }
 
+// lost reports whether the host of addr is an IP address that the machine does not have, as after a restart in a new container.
+func (at Here) lost(addr string) bool {
+	old, err := netip.ParseAddrPort(addr)
+	return err == nil && !old.Addr().IsLoopback() && !slices.Contains(at.Local, old.Addr())
+}
+
 // Begin starts gossip. A node that makes its own ring makes it here.
 func (c *State) Begin(ctx context.Context, at Here) error {
 	id, inc, _ := c.store.Identity()
@@ -124,7 +130,7 @@ func (c *State) advertised(ctx context.Context, id object.NodeID, at Here) (stri
 	}
 	own := ""
 	switch {
-	case c.doc != nil && !c.gone && c.doc.Holds(id).Gossip != "":
+	case c.doc != nil && !c.gone && c.doc.Holds(id).Gossip != "" && !at.lost(c.doc.Holds(id).Gossip):
 		if own, _, err = net.SplitHostPort(c.doc.Holds(id).Gossip); err != nil {
 			return "", err
 		}
