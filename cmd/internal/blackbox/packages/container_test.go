@@ -28,9 +28,9 @@ type engine struct {
 
 // image is the last stage of the Dockerfile. Its base is made of this machine's BusyBox and curl, which Alpine has too.
 type image struct {
-	root, user      string
-	env             []string
-	entrypoint, cmd []string
+	root, user string
+	env        []string
+	entrypoint []string
 }
 
 const gateway = "10.88.0.1"
@@ -57,7 +57,6 @@ func newImage(t *testing.T) image {
 	}
 	im := image{root: t.TempDir(), user: line("USER"), env: append(strings.Fields(line("ENV")), "PATH=/usr/sbin:/usr/bin:/sbin:/bin")}
 	must(t, json.Unmarshal([]byte(line("ENTRYPOINT")), &im.entrypoint))
-	must(t, json.Unmarshal([]byte(line("CMD")), &im.cmd))
 	run(t, "sh", "-ec", `cd "$1"; chmod 755 .; mkdir -p bin dev etc proc usr/bin; touch dev/null etc/hosts
 for program in $(command -v busybox) $(command -v curl); do
 	cp $program bin
