@@ -10,6 +10,9 @@ x-node: &node
     certs: {condition: service_completed_successfully}
   environment:
     RONDO_REQUIREPASS: ${RONDO_REQUIREPASS:?choose a password}
+    # The certificates name the containers, not 127.0.0.1. So clients on the host connect without TLS.
+    RONDO_TLS_REQUIRED: "no"
+    RONDO_TLS_ADMIN_REQUIRED: "no"
   healthcheck:
     test: [CMD, curl, -fsS, "http://127.0.0.1:18379/readyz"]
     interval: 5s
@@ -29,22 +32,22 @@ services:
     pull_policy: build
     build: {context: ../.., dockerfile: deploy/container/Dockerfile}
     entrypoint: [sh, -c]
-    command: ["test -e /etc/rondo/ring/rondo3/rondo.yml || rondo cert create --out /etc/rondo/ring rondo1 rondo2 rondo3"]
+    command: ["test -e /etc/rondo/ring/nodes/rondo3/rondo.yml || rondo cert create --out /etc/rondo/ring rondo1 rondo2 rondo3"]
     volumes: ["certs:/etc/rondo"]
 
   rondo1:
     <<: *node
-    command: [server, --config, /etc/rondo/ring/rondo1/rondo.yml]
+    command: [server, --config, /etc/rondo/ring/nodes/rondo1/rondo.yml]
     volumes: ["certs:/etc/rondo:ro", "data1:/var/lib/rondo"]
     ports: ["127.0.0.1:7379:7379", "127.0.0.1:18379:18379"]
   rondo2:
     <<: *node
-    command: [server, --config, /etc/rondo/ring/rondo2/rondo.yml]
+    command: [server, --config, /etc/rondo/ring/nodes/rondo2/rondo.yml]
     volumes: ["certs:/etc/rondo:ro", "data2:/var/lib/rondo"]
     ports: ["127.0.0.1:7380:7379"]
   rondo3:
     <<: *node
-    command: [server, --config, /etc/rondo/ring/rondo3/rondo.yml]
+    command: [server, --config, /etc/rondo/ring/nodes/rondo3/rondo.yml]
     volumes: ["certs:/etc/rondo:ro", "data3:/var/lib/rondo"]
     ports: ["127.0.0.1:7381:7379"]
 

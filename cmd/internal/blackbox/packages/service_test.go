@@ -77,7 +77,7 @@ sed -i 's/^listen: .*/listen: 0.0.0.0:6379\nadvertise: 127.0.0.1/' /etc/rondo/ro
 	}
 	m.expect("rondo --version", "rondo "+nextVersion+" ")
 	m.expect(cli+"info", "rondo_version:"+first)
-	m.sh("systemctl is-enabled rondo; systemctl restart rondo; rondo admin ring wait --healthy")
+	m.sh("systemctl is-enabled rondo; systemctl restart rondo; rondo admin ring wait --healthy --config /etc/rondo/rondo.yml")
 	m.expect(cli+"info", "rondo_version:"+nextVersion)
 	m.expect(cli+"get key; "+cli+"config get maxclients", "value\nmaxclients\n777")
 
@@ -111,6 +111,23 @@ func TestUnit(t *testing.T) {
 
 	m.sh("kill -KILL $(" + mainPID + ")")
 	m.await("systemctl show --property NRestarts rondo | grep =1; " + cli + "get key | grep value")
+}
+
+// The service is one of three nodes. The other two nodes run beside it.
+func TestServiceInASecureRing(t *testing.T) {
+	m := boot(t)
+	const wait = "rondo admin ring wait --healthy --config /etc/rondo/rondo.yml; "
+	_, install, _ := strings.Cut(block(t, "install.md", "Run a cluster", "sudo install"), "'")
+	install, _, _ = strings.Cut(install, "'")
+	m.sh("apt-get install -y /dist/now/*_" + runtime.GOARCH + `.deb; cd /root; rondo cert create --user app 127.0.0.1 127.0.0.2 127.0.0.3
+cp -r rondo-cluster/nodes/127.0.0.1 rondo-node; ` + install + `; systemctl enable --now rondo
+for node in /root/rondo-cluster/nodes/127.0.0.[23]; do systemd-run rondo server --config $node/rondo.yml; done; ` + wait)
+	const app = "cd /root/rondo-cluster; REDISCLI_AUTH=$(cat passwords/app) redis-cli --tls --cacert ca.crt --user app -c "
+	m.expect(app+"set key value", "OK")
+
+	// The upgrade must not ask about the replaced rondo.yml, nor undo it.
+	m.sh("apt-get install -y /dist/next/*.deb; systemctl restart rondo; " + wait)
+	m.expect(app+"get key", "value")
 }
 
 func TestTarballAsAService(t *testing.T) {
