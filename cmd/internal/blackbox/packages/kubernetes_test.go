@@ -72,6 +72,7 @@ func TestKubernetes(t *testing.T) {
 	delete(k.volumes, 1)
 	k.create(1, address(61))
 	k.awaitReady(1)
+	run(t, k.pods[0].exec("rondo", "admin", "ring", "status", "--watch")...)
 	run(t, k.pods[0].exec("rondo", "admin", "node", "remove", lost, "--watch")...)
 	k.expectMembers(4)
 	k.checkKeys("the loss of a founder's volume")

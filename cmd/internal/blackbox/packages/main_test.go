@@ -24,8 +24,9 @@ import (
 const (
 	// apartVariable tells the test that it runs in its own namespaces.
 	apartVariable = "PACKAGES_APART"
-	// patience limits each command and each wait.
-	patience = 5 * time.Minute
+	// runWithin limits a command, which may compile Rondo. happenWithin limits the wait for a state.
+	runWithin    = 15 * time.Minute
+	happenWithin = 3 * time.Minute
 )
 
 func TestMain(m *testing.M) {
@@ -116,7 +117,7 @@ func unpack(t *testing.T, arch string) string {
 
 // try runs a program, and returns its standard output. The error has the program's whole output.
 func try(argv ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), runWithin)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	var out, complaints bytes.Buffer
@@ -160,7 +161,7 @@ func eventually(t *testing.T, argv ...string) string {
 	t.Helper()
 	tick := time.NewTicker(300 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(patience / 2); ; <-tick.C {
+	for deadline := time.Now().Add(happenWithin); ; <-tick.C {
 		out, err := try(argv...)
 		if err == nil {
 			return out
