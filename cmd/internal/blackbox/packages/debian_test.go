@@ -55,6 +55,7 @@ func boot(t *testing.T) *machine {
 	dir := t.TempDir()
 	run(t, "sh", "-ec", `cd "$1"; mkdir upper work root; mount -t overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" none root`, "sh", dir, debianRoot())
 	t.Cleanup(func() { run(t, "umount", dir+"/root") })
+	write(t, dir+"/root/etc/apt/apt.conf.d/offline", `APT::Install-Recommends "false";`)
 	group, err := os.MkdirTemp("/sys/fs/cgroup", "rondo-test-")
 	must(t, err)
 	t.Cleanup(func() { eventually(t, "find", group, "-depth", "-type", "d", "-delete") })
