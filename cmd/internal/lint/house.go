@@ -145,7 +145,7 @@ func Rondo() Rules {
 			"github.com/cockroachdb/pebble":       {"engine", "engine/logfs", "engine/lookup", "engine/verify", "cmd/internal/blackbox/..."},
 			"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 			"github.com/spf13/viper":              {"conf"},
-			"github.com/spf13/pflag":              {"conf"},
+			"github.com/spf13/pflag":              {"conf", "cmd/rondo"},
 			"go.yaml.in/yaml":                     {"conf", "cmd/internal/blackbox/..."},
 			"github.com/spf13/cobra":              {"cmd/rondo"},
 			"github.com/redis/go-redis":           {"bench", "bench/load", "cmd/internal/migrate/...", "cmd/internal/blackbox/..."},

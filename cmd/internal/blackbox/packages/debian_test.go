@@ -53,15 +53,15 @@ func boot(t *testing.T) *machine {
 	}
 	// The changes go to a layer of their own, so the root stays clean.
 	dir := t.TempDir()
-	run(t, "sh", "-ec", `cd "$1"; mkdir upper work root; mount -t overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" none root`, "sh", dir, debianRoot())
-	t.Cleanup(func() { run(t, "umount", dir+"/root") })
-	write(t, dir+"/root/etc/apt/apt.conf.d/offline", `APT::Install-Recommends "false";`)
+	run(t, "sh", "-ec", `cd "$1"; mkdir upper work merged; mount -t overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" none merged`, "sh", dir, debianRoot())
+	t.Cleanup(func() { run(t, "umount", dir+"/merged") })
+	write(t, dir+"/merged/etc/apt/apt.conf.d/offline", `APT::Install-Recommends "false";`)
 	group, err := os.MkdirTemp("/sys/fs/cgroup", "rondo-test-")
 	must(t, err)
 	t.Cleanup(func() { eventually(t, "find", group, "-depth", "-type", "d", "-delete") })
 
 	nspawn := background(t, "systemd-nspawn", exec.Command("sh", "-ec", `echo $$ >"$0/cgroup.procs"; exec "$@"`, group,
-		"systemd-nspawn", "--boot", "--directory", dir+"/root", "--machine", filepath.Base(group), "--bind-ro", os.Getenv("PACKAGES_DIST")+":/dist",
+		"systemd-nspawn", "--boot", "--directory", dir+"/merged", "--machine", filepath.Base(group), "--bind-ro", os.Getenv("PACKAGES_DIST")+":/dist",
 		"--private-network", "--register=no", "--keep-unit", "--link-journal=no", "--console=pipe"))
 	t.Cleanup(func() { nspawn.stop(syscall.SIGTERM) })
 	m := &machine{t: t, init: eventually(t, "pgrep", "--parent", strconv.Itoa(nspawn.cmd.Process.Pid), "--exact", "systemd")}

@@ -119,10 +119,10 @@ func TestServiceInASecureRing(t *testing.T) {
 	const wait = "rondo admin ring wait --healthy --config /etc/rondo/rondo.yml; "
 	_, install, _ := strings.Cut(block(t, "install.md", "Run a cluster", "sudo install"), "'")
 	install, _, _ = strings.Cut(install, "'")
-	m.sh("apt-get install -y /dist/now/*_" + runtime.GOARCH + `.deb; cd /root; rondo cert create --user app 127.0.0.1 127.0.0.2 127.0.0.3
+	m.sh("apt-get install -y /dist/now/*_" + runtime.GOARCH + `.deb; cd /srv; rondo cert create --user app 127.0.0.1 127.0.0.2 127.0.0.3
 cp -r rondo-cluster/nodes/127.0.0.1 rondo-node; ` + install + `; systemctl enable --now rondo
-for node in /root/rondo-cluster/nodes/127.0.0.[23]; do systemd-run rondo server --config $node/rondo.yml; done; ` + wait)
-	const app = "cd /root/rondo-cluster; REDISCLI_AUTH=$(cat passwords/app) redis-cli --tls --cacert ca.crt --user app -c "
+for node in /srv/rondo-cluster/nodes/127.0.0.[23]; do systemd-run rondo server --config $node/rondo.yml; done; ` + wait)
+	const app = "cd /srv/rondo-cluster; REDISCLI_AUTH=$(cat passwords/app) redis-cli --tls --cacert ca.crt --user app -c "
 	m.expect(app+"set key value", "OK")
 
 	// The upgrade must not ask about the replaced rondo.yml, nor undo it.
