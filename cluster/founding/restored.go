@@ -18,6 +18,33 @@ var ErrMoving = errors.New("the ring was being changed")
 type Restore struct {
 	Word string // distinguishes this restore from all others of the backup: else the nodes of two are taken for each other
 	Name string // of the cluster; empty: as it was
+	Site *Site  // nil if it is not known where the members will run
+}
+
+// Site says where a restored ring runs: on the nodes of another ring, which it replaces.
+type Site struct {
+	Founders []string `json:"founders,omitempty"` // of the replaced ring, as the nodes' settings have them
+	Seats    []Seat   `json:"seats"`
+}
+
+// Seat is a running node, and the member of the backup that it becomes.
+type Seat struct {
+	Node    object.NodeID `json:"node"`
+	Member  object.NodeID `json:"member"`
+	Client  string        `json:"client"`
+	Forward string        `json:"forward,omitempty"`
+	Peer    string        `json:"peer,omitempty"`
+	Gossip  string        `json:"gossip,omitempty"`
+}
+
+// place gives a member of the backup the addresses of its seat. A member without a seat is not dialed: the original may still run.
+func (s *Site) place(m *ring.Member) {
+	m.Peer, m.Gossip = "", ""
+	for _, seat := range s.Seats {
+		if seat.Member == object.NodeID(m.ID) {
+			m.Client, m.Forward, m.Peer, m.Gossip = seat.Client, seat.Forward, seat.Peer, seat.Gossip
+		}
+	}
 }
 
 // Restored returns the ring that a backup of d becomes, and the new id of each member. It is a pure function of its arguments, so members
@@ -51,6 +78,9 @@ func Restored(d *Document, to Restore) (*Document, map[object.NodeID]object.Node
 	became := make(map[object.NodeID]object.NodeID, len(ids))
 	for i := range next.Members {
 		became[object.NodeID(next.Members[i].ID)] = object.NodeID(ids[i])
+		if to.Site != nil {
+			to.Site.place(&next.Members[i])
+		}
 		next.Members[i].ID = ids[i]
 	}
 	next.Voters = make([]ring.NodeID, len(d.Voters))
@@ -61,6 +91,9 @@ func Restored(d *Document, to Restore) (*Document, map[object.NodeID]object.Node
 	next.Cluster, next.Epoch, next.Parent = hex.EncodeToString(cluster[:len(former)]), d.Epoch+1, d.Hash()
 	if to.Name != "" && to.Name != d.Name {
 		next.Name, next.Founders = to.Name, nil // nodes dial their founders, and these belong to the ring with the old name
+	}
+	if to.Site != nil {
+		next.Founders = to.Site.Founders
 	}
 	out := NewDocument(&next)
 	out.Phase, out.Former, out.Restored = Formed, former, true

@@ -14,16 +14,16 @@ func RingOf(store Store) (*founding.Document, error) {
 	return d, err
 }
 
-// Restore makes the store of a restored node, self, one of the ring d. The node's own addresses are those of the machine that it had, and
-// are dropped. The other members are looked for where they were, unless the ring was renamed: then it is to run beside the ring
+// Restore makes the store of a restored node, self, one of the ring d. The node's own addresses may be those of the machine that it had, and
+// are dropped. The other members are looked for at their addresses in d, unless these are stale: a renamed ring is to run beside the ring
 // that the backup is of, whose nodes still have those addresses.
-func Restore(store Store, d *founding.Document, self object.NodeID, renamed bool) error {
+func Restore(store Store, d *founding.Document, self object.NodeID, stale bool) error {
 	next, inner := *d, *d.Document
 	inner.Members = slices.Clone(d.Members)
 	for i := range inner.Members {
 		if m := &inner.Members[i]; m.ID == ring.NodeID(self) {
 			m.Client, m.Forward, m.Peer, m.Gossip = "", "", "", ""
-		} else if renamed {
+		} else if stale {
 			m.Peer, m.Gossip = "", "" // clients need some address for a member, even while it is shown as failed
 		}
 	}

@@ -27,6 +27,8 @@ type Restoring struct {
 	To   founding.Restore
 	// Forget names saved state that is not valid any more.
 	Forget []string
+	// Check may refuse the restored store; it may be nil.
+	Check func(*engine.Store) error
 	// Progress is told how many bytes of all are in place.
 	Progress func(done, all int64)
 }
@@ -60,7 +62,7 @@ func (r *Restoring) Restore(ctx context.Context) (*Restored, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		out.Renamed = out.Ring.Name != was.Name
+		out.Renamed = out.Ring.Name != was.Name && r.To.Site == nil
 	}
 	if out.Node = ids[m.Node]; out.Node == 0 {
 		out.Node = newID()
@@ -77,6 +79,11 @@ func (r *Restoring) Restore(ctx context.Context) (*Restored, error) {
 
 // change replaces what the store says of itself and of the ring.
 func (r *Restoring) change(s *engine.Store, out *Restored, ids map[object.NodeID]object.NodeID) error {
+	if r.Check != nil {
+		if err := r.Check(s); err != nil {
+			return err
+		}
+	}
 	for _, name := range r.Forget {
 		if err := s.SaveState(name, nil); err != nil {
 			return err
