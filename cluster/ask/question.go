@@ -69,6 +69,8 @@ const (
 	Stats Question = nested | 65
 	// Activity: JSON that limits the answer -> JSON with the node's slow commands, hot keys and clients
 	Activity Question = nested | 66
+	// Restore: JSON with a step of a restore -> JSON with its progress
+	Restore Question = nested | 67
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

@@ -37,6 +37,16 @@ type Seat struct {
 	Gossip  string        `json:"gossip,omitempty"`
 }
 
+// SeatOf returns the seat of a running node. s may be nil.
+func (s *Site) SeatOf(node object.NodeID) (Seat, bool) {
+	for i := 0; s != nil && i < len(s.Seats); i++ {
+		if s.Seats[i].Node == node {
+			return s.Seats[i], true
+		}
+	}
+	return Seat{}, false
+}
+
 // place gives a member of the backup the addresses of its seat. A member without a seat is not dialed: the original may still run.
 func (s *Site) place(m *ring.Member) {
 	m.Peer, m.Gossip = "", ""

@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,13 +13,16 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/internal/backup"
+	"github.com/rondokv/rondo/cmd/internal/backup/repository"
 	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // newRestore makes the command that makes a data directory of a backup.
 func newRestore(p process) *cobra.Command {
 	var to founding.Restore
+	var part backupPart
 	rename, check := false, false
 	cmd := &cobra.Command{
 		Use:   "restore <backup>",
@@ -28,7 +32,10 @@ backup has written. Give the settings that the node will run with.
 
 Restore all members of a ring, each with the same --as: a word that no earlier restore
 of this backup had, such as today's date. Then start them. They form a ring with new node ids.
-Nodes that were not restored cannot rejoin it.`,
+Nodes that were not restored cannot rejoin it.
+
+With --from, <backup> is a name in that repository. To restore a whole cluster
+from a repository with one command, use rondo admin restore.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if check {
@@ -45,6 +52,13 @@ Nodes that were not restored cannot rejoin it.`,
 			if rename {
 				to.Name = l.ClusterName
 			}
+			switch {
+			case part.location != "":
+				part.name, part.storage = args[0], repository.OptionsOf(l.Config, p.env)
+				return part.restore(cmd, l.Config, to)
+			case repository.IsS3(args[0]) || repository.Exists(args[0]):
+				return fmt.Errorf("%s is a repository: write rondo restore latest --from %[1]s, or the name of a backup in place of latest", args[0])
+			}
 			return restore(cmd, args[0], l.Config, to)
 		},
 	}
@@ -52,7 +66,63 @@ Nodes that were not restored cannot rejoin it.`,
 	cmd.Flags().StringVar(&to.Word, "as", "", "a word for this restore, the same for all members of the ring")
 	cmd.Flags().BoolVar(&rename, "rename", false, "give the restored ring the name in the setting cluster.name, so that it can run beside the original")
 	cmd.Flags().BoolVar(&check, "check", false, "only read the backup, and say whether it is whole")
+	cmd.Flags().StringVar(&part.location, "from", "", "the repository that has the backup: a directory, or s3://bucket/prefix")
+	cmd.Flags().StringVar(&part.node, "node", "", "with --from: the id or the client address of the member to restore (default: the only member)")
+	cmd.MarkFlagsMutuallyExclusive("check", "from")
 	return cmd
+}
+
+// backupPart names one member's part of a backup in a repository.
+type backupPart struct {
+	location, name, node string
+	storage              repository.Options
+}
+
+// restore downloads the part into the data directory, and restores it there.
+func (part backupPart) restore(cmd *cobra.Command, cfg conf.Config, to founding.Restore) error {
+	r := node.Restoring(cfg)
+	if err := r.CheckEmpty(); err != nil {
+		return err
+	}
+	repo, err := repository.Open(cmd.Context(), part.location, part.storage)
+	if err != nil {
+		return err
+	}
+	b, err := repo.Find(cmd.Context(), part.name)
+	if err != nil {
+		return err
+	}
+	id, err := part.member(b)
+	if err != nil {
+		return err
+	}
+	m, err := repo.Manifest(cmd.Context(), b, id)
+	if err != nil {
+		return err
+	}
+	if to, err = checkRestore(b.Name, m, cfg, to); err != nil {
+		return err
+	}
+	dir := backup.Staging(cfg.Dir)
+	if err = backup.Unstage(cfg.Dir); err == nil {
+		err = repo.Fetch(cmd.Context(), b.Ref(), id, dir, everyTenth(cmd.OutOrStdout()))
+	}
+	if err == nil {
+		err = restore(cmd, dir, cfg, to)
+	}
+	return errors.Join(err, backup.Unstage(cfg.Dir))
+}
+
+// member returns the member of a backup that --node names.
+func (part backupPart) member(b repository.Backup) (object.NodeID, error) {
+	var all []string
+	for _, m := range b.Members {
+		if part.node == member.HexID(m.Node) || part.node == m.Client || part.node == "" && len(b.Members) == 1 {
+			return m.Node, nil
+		}
+		all = append(all, member.HexID(m.Node)+" ("+m.Client+")")
+	}
+	return 0, fmt.Errorf("name a member of the backup %s with --node: %s", b.Name, strings.Join(all, ", "))
 }
 
 func restore(cmd *cobra.Command, from string, cfg conf.Config, to founding.Restore) error {
@@ -60,30 +130,39 @@ func restore(cmd *cobra.Command, from string, cfg conf.Config, to founding.Resto
 	if err != nil {
 		return err
 	}
-	was, err := m.Document()
-	if err != nil {
+	if to, err = checkRestore(from, m, cfg, to); err != nil {
 		return err
 	}
-	switch {
-	case was == nil:
-	case to.Name == "" && cfg.ClusterName != conf.Default().ClusterName && cfg.ClusterName != was.Name:
-		return fmt.Errorf("the backup %s is of the cluster named %s, and the settings are of %s (cluster.name): take the right backup. "+
-			"If it is the right one, --rename gives it the new name", from, was.Name, cfg.ClusterName)
-	case to.Word == "" && len(was.Members) > 1:
-		return fmt.Errorf("the backup %s is of one of %d members of a ring. Restore each of them from its own backup, all with the same --as and a word "+
-			"that no earlier restore had, such as --as %s. A single member is replaced by a new, empty node instead (rondo admin node replace)",
-			from, len(was.Members), time.Now().Format(time.DateOnly))
-	case to.Word == "":
-		to.Word = rand.Text()
-	}
 	w := cmd.OutOrStdout()
-	r := backup.Restoring{From: from, Dir: cfg.Dir, To: to, Forget: node.ProcessStates(), Progress: everyTenth(w)}
+	r := node.Restoring(cfg)
+	r.From, r.To, r.Progress = from, to, everyTenth(w)
 	out, err := r.Restore(cmd.Context())
 	if err != nil {
 		return err
 	}
 	_, err = io.WriteString(w, restoredText(cfg.Dir, out))
 	return err
+}
+
+// checkRestore refuses flags and settings that do not fit a backup. It returns to with a word.
+func checkRestore(from string, m *backup.Manifest, cfg conf.Config, to founding.Restore) (founding.Restore, error) {
+	was, err := m.Document()
+	if err != nil {
+		return to, err
+	}
+	switch {
+	case was == nil:
+	case to.Name == "" && cfg.ClusterName != conf.Default().ClusterName && cfg.ClusterName != was.Name:
+		return to, fmt.Errorf("the backup %s is of the cluster named %s, and the settings are of %s (cluster.name): take the right backup. "+
+			"If it is the right one, --rename gives it the new name", from, was.Name, cfg.ClusterName)
+	case to.Word == "" && len(was.Members) > 1:
+		return to, fmt.Errorf("the backup %s is of one of %d members of a ring. Restore each of them from its own backup, all with the same --as and a word "+
+			"that no earlier restore had, such as --as %s. A single member is replaced by a new, empty node instead (rondo admin node replace)",
+			from, len(was.Members), time.Now().Format(time.DateOnly))
+	case to.Word == "":
+		to.Word = rand.Text()
+	}
+	return to, nil
 }
 
 // everyTenth returns a function that prints how much is done, ten times at most.
@@ -108,6 +187,6 @@ func restoredText(dir string, r *backup.Restored) string {
 			b.WriteString("The renamed ring does not use the old addresses. Start each node with --join and the gossip address of another restored node.\n")
 		}
 	}
-	b.WriteString("With peer-tls it needs a certificate for its new id.\n")
+	b.WriteString("If its certificate in peer-tls names a node id, it needs a certificate for the new id.\n")
 	return b.String()
 }

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -57,7 +59,30 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 
 	cfg = node.LimitMemory(l, cfg, p.env, log.Logger)
 	cfg = node.LimitClients(cfg, log.Logger)
-	n, err := node.Start(ctx, cfg, node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source})
+	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source}
+	for restored := (time.Time{}); ; {
+		switch err := runNode(ctx, cfg, o); {
+		case errors.Is(err, node.ErrRestored):
+			restored = time.Now()
+		case errors.Is(err, member.ErrServes) && time.Since(restored) < switchPatience:
+			log.Warn("a node has not switched to the restored data yet: starting again")
+			_ = pause(ctx) // the end of ctx is noticed below
+		default:
+			return err
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+	}
+}
+
+// switchPatience is how long a restored node waits for the nodes of the replaced ring to stop.
+const switchPatience = time.Minute
+
+// runNode starts a node, and stops it when ctx ends or the node asks for that.
+func runNode(ctx context.Context, cfg conf.Config, o node.Options) error {
+	log := o.Log
+	n, err := node.Start(ctx, cfg, o)
 	if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		log.Info("stopped", "reason", "signal")
 		return nil // while the cluster was forming
@@ -69,7 +94,7 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 	log.Info("ready", "version", version(), "clients", info.Clients, "forward", info.Forward, "admin", info.Admin, "advertise", info.Advertise,
 		"dir", cfg.Dir, "durability", cfg.Durability, "replicas.configured", info.Configured, "replicas.effective", info.Replicas)
 	if cfg.LogFormat == conf.LogText {
-		_, _ = fmt.Fprint(p.out, welcome(info, cfg)) // a closed stdout is no reason not to serve
+		_, _ = fmt.Fprint(o.Out, welcome(info, cfg)) // a closed stdout is no reason not to serve
 	}
 
 	var reason error
@@ -83,7 +108,11 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 				reason = nil
 				break
 			}
-			log.Error("stopping", "reason", reason)
+			level := slog.LevelError
+			if errors.Is(reason, node.ErrRestored) {
+				level = slog.LevelInfo
+			}
+			log.Log(ctx, level, "stopping", "reason", reason)
 			break
 		}
 		if reason != nil {
@@ -96,8 +125,11 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 	// The context that ended is the reason to stop; the stop has its own time.
 	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cfg.ShutdownTimeout)
 	defer cancel()
-	if err := errors.Join(n.Stop(stopCtx), reason); err != nil {
-		return err
+	switch err := n.Stop(stopCtx); {
+	case err != nil && errors.Is(reason, node.ErrRestored):
+		return err // the store may still be open, so this process cannot start again
+	case err != nil || reason != nil:
+		return errors.Join(err, reason)
 	}
 	log.Info("stopped")
 	return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/backup"
 	"github.com/rondokv/rondo/cmd/internal/backup/repository"
+	"github.com/rondokv/rondo/cmd/internal/backup/restorer"
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server"
@@ -37,6 +38,7 @@ type Options struct {
 	BackupTo           string             // the setting backup.to
 	Storage            repository.Options // how this node reaches S3
 	ClusterName        string             // the setting cluster.name
+	Restorer           *restorer.Restorer
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.
 	Membership func() *member.Membership // returns nil until the node has links
@@ -77,6 +79,7 @@ func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /admin/scrub", func(w http.ResponseWriter, _ *http.Request) { api.showScrub(w, false) })
 	mux.HandleFunc("POST /admin/backup", api.postBackup)
 	mux.HandleFunc("POST "+adminapi.BackupToPath, api.postBackup)
+	mux.HandleFunc("POST /admin/restore", api.postRestore)
 	mux.HandleFunc("GET /admin/backup", api.getBackup)
 	mux.HandleFunc("GET /admin/stats", api.getStats)
 	mux.HandleFunc("GET /admin/activity", api.getActivity)

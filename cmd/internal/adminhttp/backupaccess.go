@@ -40,18 +40,18 @@ func (api *API) backupLocation(w http.ResponseWriter, r *http.Request, requested
 		return "", false
 	}
 	// Loopback is not enough here: any user of the machine could copy the data to a place that this user can read.
-	given := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if foreign && api.needsLogin() && (given == "" || !api.node.IsPassword(given)) {
+	if foreign && !api.loggedIn(r) {
 		http.Error(w, foreignLocationText, http.StatusForbidden)
 		return "", false
 	}
 	return location, true
 }
 
-// needsLogin reports whether the node has a password or users. A node that does not serve yet may have them.
-func (api *API) needsLogin() bool {
-	s := api.node.Server()
-	return s == nil || server.LoginsOf(s).Needed()
+// loggedIn reports whether a request has the password, or the node has neither a password nor users. A node that does not serve yet may
+// have them.
+func (api *API) loggedIn(r *http.Request) bool {
+	s, given := api.node.Server(), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	return s != nil && !server.LoginsOf(s).Needed() || given != "" && api.node.IsPassword(given)
 }
 
 const foreignLocationText = "a repository other than the node's backup.to needs its requirepass, even from this machine: give --password or " +

@@ -51,7 +51,7 @@ func (r *Restoring) Restore(ctx context.Context) (*Restored, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.checkEmpty(); err != nil {
+	if err := r.CheckEmpty(); err != nil {
 		return nil, err
 	}
 	out := &Restored{Manifest: m}
@@ -141,8 +141,8 @@ func moveHints(s *engine.Store, old, id object.NodeID) error {
 	}
 }
 
-// checkEmpty refuses a data directory that holds anything.
-func (r *Restoring) checkEmpty() error {
+// CheckEmpty refuses a data directory that holds anything.
+func (r *Restoring) CheckEmpty() error {
 	entries, err := os.ReadDir(r.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

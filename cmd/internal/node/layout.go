@@ -19,16 +19,10 @@ const layoutState = "layout"
 
 // keepLayout stores the layout. It refuses to change that of a database in which this node holds keys, which nobody would find any more.
 func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error {
-	saved, err := store.LoadState(layoutState)
-	if err != nil {
-		return fmt.Errorf("read where keys lie: %w", err)
-	}
-	was, now := object.DBSet(0), object.DBSetOf(cfg.OneSlotDatabases()...)
-	if len(saved) == 2 {
-		was = object.DBSet(binary.BigEndian.Uint16(saved))
-	}
-	if was == now {
-		return nil
+	was, err := storedLayout(store)
+	now := object.DBSetOf(cfg.OneSlotDatabases()...)
+	if err != nil || was == now {
+		return err
 	}
 	for db := range (was ^ now).All() {
 		holds := false
@@ -45,6 +39,26 @@ func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error 
 		}
 	}
 	return store.SaveState(layoutState, binary.BigEndian.AppendUint16(nil, uint16(now)))
+}
+
+// sameLayout refuses a restored store whose layout differs from the settings.
+func sameLayout(cfg conf.Config, store *engine.Store) error {
+	was, err := storedLayout(store)
+	if err == nil && was != object.DBSetOf(cfg.OneSlotDatabases()...) {
+		return fmt.Errorf("setting databases.one-slot: the backup was made with the value %s. Start the nodes with that value", namesOf(was))
+	}
+	return err
+}
+
+func storedLayout(store *engine.Store) (object.DBSet, error) {
+	saved, err := store.LoadState(layoutState)
+	if err != nil {
+		return 0, fmt.Errorf("read where keys lie: %w", err)
+	}
+	if len(saved) != 2 {
+		return 0, nil
+	}
+	return object.DBSet(binary.BigEndian.Uint16(saved)), nil
 }
 
 // namesOf writes databases as the setting does.

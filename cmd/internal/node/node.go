@@ -21,6 +21,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/adminhttp"
 	"github.com/rondokv/rondo/cmd/internal/backup"
 	"github.com/rondokv/rondo/cmd/internal/backup/repository"
+	"github.com/rondokv/rondo/cmd/internal/backup/restorer"
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
@@ -37,9 +38,6 @@ const countsState = "counts"
 
 // clockState is the name under which the store keeps the clock's moving ceiling.
 const clockState = "clock"
-
-// ProcessStates returns the names of the stored states that are valid only for the node that wrote them. A restore drops them.
-func ProcessStates() []string { return []string{countsState, clockState} }
 
 // Options are what a node needs from its process.
 type Options struct {
@@ -77,6 +75,7 @@ type Node struct {
 	meter     *usage.Meter
 	conflicts *conflict.Monitor
 	api       *adminhttp.API
+	restorer  *restorer.Restorer
 	events    server.KeyEvents
 	peerCerts *credentials // nil: links have no TLS
 	expiry    *expiryWatch
@@ -106,6 +105,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		return nil, err
 	}
 	n.expiry.add("client", clientCerts)
+	if err := switchToRestored(cfg, n.log); err != nil {
+		return nil, err
+	}
 	if n.store, err = engine.Open(cfg.Dir, engineOptions(cfg, n.log, n.ended)); err != nil {
 		return nil, err
 	}
@@ -136,6 +138,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	n.meter.Start(n.core)
 	if n.server, err = newServer(cfg, ln, n); err != nil {
 		return nil, err
+	}
+	if err := (backup.Standby{Dir: cfg.Dir}).Tidy(); err != nil {
+		n.log.Warn("the remains of a restore were not deleted", "reason", err)
 	}
 	n.serving.Store(n.server)
 	n.server.Start()
@@ -168,13 +173,16 @@ func (n *Node) Info() Info {
 
 // newAPI returns the admin API. REQUIRES: n.state no longer changes.
 func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
+	storage := repository.OptionsOf(cfg, os.Environ())
+	n.restorer = n.newRestorer(cfg, storage)
 	return adminhttp.New(adminhttp.Options{
 		Log: n.log, Store: n.store, State: n.state, Meter: n.meter,
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
 		Backup:      backup.Taking{Program: n.version, Dir: cfg.Dir},
 		BackupRate:  func() int64 { return n.settings.current().TransferRate },
 		BackupTo:    cfg.BackupTo,
-		Storage:     repository.OptionsOf(cfg, os.Environ()),
+		Storage:     storage,
+		Restorer:    n.restorer,
 		ClusterName: cfg.ClusterName,
 		Membership:  n.connected.Load,
 		Description: n.description,
@@ -206,6 +214,7 @@ func (n *Node) abortStart(ctx context.Context) error {
 		n.core.Close()
 	}
 	if n.api != nil {
+		n.restorer.Close()
 		n.api.Close()
 	}
 	if n.store != nil {
@@ -303,6 +312,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		})
 		o.Handlers = server.ScriptHandlers(n.scripts)
 		o.Handlers[ask.Backup] = n.api.AnswerBackup
+		o.Handlers[ask.Restore] = n.restorer.Answer
 		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
 		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
 		o.Catalog, o.SyncOld = n.catalog, n.syncOld
@@ -377,6 +387,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.expiry.close()
 	n.meter.Close()
 	n.core.Close()
+	n.restorer.Close()
 	n.api.Close()
 	if counts := n.core.SaveCounts(); counts != nil {
 		errs = append(errs, n.store.SaveState(countsState, counts))

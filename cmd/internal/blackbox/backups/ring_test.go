@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +18,10 @@ import (
 	"github.com/rondokv/rondo/conf"
 )
 
-func TestDirectory(t *testing.T) { story(startSite(t, nil)) }
+func TestDirectory(t *testing.T) {
+	t.Parallel()
+	story(startSite(t, nil))
+}
 
 func TestS3(t *testing.T) {
 	if testing.Short() {
@@ -232,21 +234,13 @@ func (s *site) restore(name string, acked int64) {
 		if n.Running() {
 			n.Kill()
 		}
-		dir := filepath.Join(s.TempDir(), "fetched")
-		if err := cmp.Or(os.RemoveAll(n.Dir), repo.Fetch(s.Context(), b.Ref(), m.Node, dir, nil)); err != nil {
+		if err := os.RemoveAll(n.Dir); err != nil {
 			s.Fatal(err)
 		}
-		s.start("restore", dir, "--dir", n.Dir, "--as", "test").expect(0)
+		s.start("restore", name, "--from", s.location, "--node", m.Client, "--dir", n.Dir, "--as", "test").expect(0)
 	}
-	var starting sync.WaitGroup
-	for _, n := range s.nodes {
-		starting.Go(func() {
-			if err := n.TryStart(); err != nil {
-				s.Error(err)
-			}
-		})
-	}
-	starting.Wait()
+	s.noLocalCopies()
+	s.startAll()
 	s.ring.AwaitWhole(s, s.nodes[0])
 	c := harness.Dial(s, s.nodes[0].Forward)
 	has := func(key, value string) {

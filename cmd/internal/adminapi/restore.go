@@ -1,0 +1,58 @@
+package adminapi
+
+import "time"
+
+// RestoreStep is a step of the restore of a whole ring. The client takes the steps one by one, so nothing changes if it disappears.
+type RestoreStep string
+
+// The steps. All except RestoreFinish go to every member.
+const (
+	RestoreBegin  RestoreStep = "begin"  // download the backup beside the present data
+	RestorePoll   RestoreStep = "poll"   // report the progress
+	RestoreCheck  RestoreStep = "check"  // fail unless RestoreSwitch would be taken
+	RestoreSwitch RestoreStep = "switch" // restart on the downloaded data, if all members are ready
+	RestoreCancel RestoreStep = "cancel" // delete the downloaded data
+	RestoreFinish RestoreStep = "finish" // switch only the queried node, which missed RestoreSwitch
+)
+
+// RestoreRequest is the body of POST /admin/restore.
+type RestoreRequest struct {
+	Step    RestoreStep `json:"step"`
+	ID      string      `json:"id,omitempty"`      // from the reply to RestoreBegin
+	Name    string      `json:"name,omitempty"`    // of the backup
+	From    string      `json:"from,omitempty"`    // the repository; empty: the setting backup.to
+	Replace bool        `json:"replace,omitempty"` // the ring may have keys
+	Rename  bool        `json:"rename,omitempty"`  // the backup may be of another cluster.name
+}
+
+// RestoreStatus is the reply to a RestoreRequest.
+type RestoreStatus struct {
+	ID    string        `json:"id,omitempty"`
+	Nodes []NodeRestore `json:"nodes"`
+
+	// Only the reply to RestoreBegin has these fields.
+	Name     string    `json:"name,omitempty"`
+	Began    time.Time `json:"began,omitzero"`
+	Absent   int       `json:"absent,omitempty"` // members that were down during the backup
+	Warnings []string  `json:"warnings,omitempty"`
+}
+
+// The stages of a NodeRestore.
+const (
+	RestoreDownloading = "downloading"
+	RestoreReady       = "ready"
+	RestoreSwitching   = "switching"
+	RestoreFailed      = "failed"
+)
+
+// NodeRestore is the progress of one member.
+type NodeRestore struct {
+	Node    string `json:"node"`
+	Client  string `json:"client"`
+	Stage   string `json:"stage,omitempty"`
+	Member  string `json:"member,omitempty"`  // the node in the backup whose data it gets
+	Becomes string `json:"becomes,omitempty"` // its id after the switch
+	Done    int64  `json:"bytes_done"`
+	All     int64  `json:"bytes"`
+	Error   string `json:"error,omitempty"`
+}

@@ -1,0 +1,40 @@
+package adminhttp
+
+import (
+	"net/http"
+
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/cmd/internal/backup/repository"
+)
+
+// postRestore handles POST /admin/restore.
+func (api *API) postRestore(w http.ResponseWriter, r *http.Request) {
+	if !api.authorized(r) {
+		http.Error(w, forbiddenText, http.StatusForbidden)
+		return
+	}
+	// Loopback is not enough: a restore replaces all data and all users.
+	if !api.loggedIn(r) {
+		http.Error(w, "a restore needs the node's requirepass, even from this machine: give --config, --password or RONDO_REQUIREPASS", http.StatusForbidden)
+		return
+	}
+	var req adminapi.RestoreRequest
+	err := decodeRequest(r, &req)
+	if err == nil {
+		req.From, _, err = repository.Choose(req.From, api.node.BackupTo)
+	}
+	switch {
+	case err != nil:
+		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
+		return
+	case req.Step == adminapi.RestoreBegin && req.From == "":
+		http.Error(w, "the node has no setting backup.to: name the repository with --from", http.StatusBadRequest)
+		return
+	}
+	p, err := api.node.Restorer.Lead(r.Context(), req)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
+	writeJSON(w, p)
+}
