@@ -42,6 +42,7 @@ func labelledStore(t *testing.T, dir string) object.NodeID {
 func wantLabelledStore(t *testing.T, dir, label string, id object.NodeID) {
 	t.Helper()
 	s := mustOpen(t, dir, small(Options{}))
+	defer func() { _ = s.Close() }() // it was only read
 	got, err := s.LoadState("label")
 	if node, _, _ := s.Identity(); err != nil || string(got) != label || node != id {
 		t.Errorf("%s has the rows of %s and the id %d, want %s and %d: %v", dir, got, node, label, id, err)
@@ -72,7 +73,8 @@ func TestReplacementResumes(t *testing.T) {
 func TestReplacementRefusesAnOpenStore(t *testing.T) {
 	r := Replacement{Dir: t.TempDir(), With: t.TempDir(), Aside: t.TempDir()}
 	labelledStore(t, r.With)
-	mustOpen(t, r.Dir, small(Options{}))
+	s := mustOpen(t, r.Dir, small(Options{}))
+	defer func() { _ = s.Close() }() // only its lock matters
 	if err := r.Run(); !errors.Is(err, ErrLocked) {
 		t.Errorf("got %v, want %v", err, ErrLocked)
 	}
