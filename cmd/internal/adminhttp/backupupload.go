@@ -60,10 +60,7 @@ func (api *API) leadUpload(name, location string) (p adminapi.BackupStatus, err 
 		return p, fmt.Errorf("the backup has not begun: %w", err)
 	}
 	req := adminapi.BackupRequest{Name: name, ID: b.ID, To: location, Step: stepProbe}
-	if p, err = api.askBackup(req); err == nil {
-		err = joinError(&p, b)
-	}
-	if err != nil {
+	if p, err = api.joinAll(req, b); err != nil {
 		repo.Abort(api.backups.stop, b)
 		return p, fmt.Errorf("the backup has not begun: %w", err)
 	}
@@ -124,6 +121,20 @@ func (api *API) checkOutside(location string) error {
 		return fmt.Errorf("the repository %s is inside the node's data directory: choose another place", location)
 	}
 	return err
+}
+
+// joinAll makes all members check the repository. It tries once more after a timeout, so that one slow reply does not cost a backup.
+func (api *API) joinAll(req adminapi.BackupRequest, b repository.Backup) (p adminapi.BackupStatus, err error) {
+	for range 2 {
+		began := time.Now()
+		if p, err = api.askBackup(req); err == nil {
+			err = joinError(&p, b)
+		}
+		if err == nil || time.Since(began) < joinTimeout {
+			break
+		}
+	}
+	return p, err
 }
 
 // joinError returns nil if every member of a backup has confirmed that it can write to the repository.

@@ -98,24 +98,29 @@ type command struct {
 	*exec.Cmd
 	t        *testing.T
 	out, err bytes.Buffer
+	ended    chan struct{}
 }
 
 func (s *site) start(args ...string) *command {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), 3*time.Minute)
 	s.Cleanup(cancel)
-	c := &command{Cmd: exec.CommandContext(ctx, s.nodes[0].Binary(), args...), t: s.T}
+	c := &command{Cmd: exec.CommandContext(ctx, s.nodes[0].Binary(), args...), t: s.T, ended: make(chan struct{})}
 	c.Env, c.Stdout, c.Stderr = append([]string{"HOME=" + s.TempDir()}, s.env...), &c.out, &c.err
 	if err := c.Start(); err != nil {
 		s.Fatal(err)
 	}
+	go func() {
+		_ = c.Wait() // expect checks the status
+		close(c.ended)
+	}()
 	return c
 }
 
 // expect waits for the command, and checks its exit status and what it has printed.
 func (c *command) expect(status int, texts ...string) *command {
 	c.t.Helper()
-	_ = c.Wait() // the status is checked
+	<-c.ended
 	all := c.out.String() + c.err.String()
 	if c.ProcessState.ExitCode() != status || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(all, text) }) {
 		c.t.Fatalf("%q: status %d; want %d and %q:\n%s", c.Args[1:], c.ProcessState.ExitCode(), status, texts, all)
@@ -180,6 +185,11 @@ func (s *site) slowBackup(name string) *command {
 	c := s.backUp(name)
 	reached := func(stages ...string) func() bool {
 		return func() bool {
+			select {
+			case <-c.ended:
+				s.Fatalf("the backup has ended early:\n%s%s", &c.out, &c.err)
+			default:
+			}
 			page, err := s.nodes[0].Page("/admin/backup?name=" + name)
 			if err != nil {
 				s.Fatal(err)

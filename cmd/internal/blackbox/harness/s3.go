@@ -81,7 +81,8 @@ func (s *S3) Env() []string {
 func (s *S3) Start() {
 	s.t.Helper()
 	var err, last error
-	if s.running, err = startProcess(s.place.log, nil, s.argv...); err != nil {
+	// By default the first write makes seven volumes, and later writes wait for them.
+	if s.running, err = startProcess(s.place.log, []string{"WEED_MASTER_VOLUME_GROWTH_COPY_1=1"}, s.argv...); err != nil {
 		s.t.Fatal(err)
 	}
 	err = await(s.running, "stored object", func() bool {

@@ -1,0 +1,109 @@
+package repository
+
+import (
+	"encoding/pem"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/conf"
+)
+
+// versionOnly is an S3 server that has only the version of a repository. It notes the last signature.
+type versionOnly struct{ signature atomic.Value }
+
+func (v *versionOnly) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	v.signature.Store(r.Header.Get("Authorization"))
+	w.Header().Set("Last-Modified", time.Unix(0, 0).UTC().Format(http.TimeFormat))
+	_, _ = io.WriteString(w, `{"version":1}`)
+}
+
+func TestErrorsNameTheCauseAndNoSetting(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		code, want string
+	}{
+		{403, "InvalidAccessKeyId", "rejects the credentials"}, {403, "AccessDenied", "denies access"}, {404, "NoSuchBucket", "bucket bucket does not exist"},
+		{507, "XMinioStorageFull", "storage is full"}, {403, "QuotaExceeded", "storage is full"}, {500, "InternalError", "free disk space"},
+		{400, "AuthorizationHeaderMalformed", "another region"}, {418, "the-region is wrong", "status 418"}, {0, "", "unreachable (connection refused)"},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.WriteHeader(c.status)
+			_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s %s</Message></Error>", c.code, r.Host, r.Header.Get("Authorization"))
+		}))
+		if c.status == 0 {
+			server.Close()
+		}
+		_, err := Open(t.Context(), "s3://bucket/x", Options{Endpoint: server.URL, Region: "the-region", AccessKey: "the-access", SecretKey: "the-secret"})
+		if wantError(t, err, c.want); strings.Contains(err.Error(), "the-") || strings.Contains(err.Error(), "127.0.0.1") {
+			t.Errorf("a setting is shown: %v", err)
+		}
+		server.Close()
+	}
+}
+
+func TestSourcesOfCredentials(t *testing.T) {
+	s3 := new(versionOnly)
+	server := httptest.NewServer(s3)
+	defer server.Close()
+	var asked atomic.Int64
+	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		asked.Add(1)
+		_, _ = io.WriteString(w, `{"AccessKeyId":"role","SecretAccessKey":"s","Token":"t","Expiration":"2100-01-01T00:00:00Z"}`)
+	}))
+	defer metadata.Close()
+	// The client library reads these variables itself, and prefers the first two to the mock.
+	t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", "")
+	t.Setenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "")
+	t.Setenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", "")
+	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", metadata.URL)
+	home := t.TempDir()
+	check(t, os.Mkdir(home+"/.aws", 0o700))
+	check(t, os.WriteFile(home+"/.aws/credentials", []byte("[default]\naws_access_key_id=file\naws_secret_access_key=s\n[p]\naws_access_key_id=profile\naws_secret_access_key=s\n"), 0o600))
+	variables := []string{"HOME=" + home, "AWS_ACCESS_KEY_ID=variable", "AWS_SECRET_ACCESS_KEY=s"}
+	for _, c := range []struct {
+		settings conf.Config
+		env      []string
+		want     string
+	}{
+		{env: []string{"HOME=" + t.TempDir()}},
+		{env: variables[:1], want: "file"},
+		{env: []string{variables[0], "AWS_PROFILE=p"}, want: "profile"},
+		{env: variables, want: "variable"},
+		{settings: conf.Config{BackupAccessKey: "setting", BackupSecretKey: "s"}, env: variables, want: "setting"},
+		{settings: conf.Config{BackupInstanceRole: true}, env: variables, want: "role"},
+	} {
+		_, err := Open(t.Context(), "s3://bucket/x", OptionsOf(c.settings, append([]string{"AWS_ENDPOINT_URL=" + server.URL, "AWS_REGION=r"}, c.env...)))
+		if c.want == "" {
+			wantError(t, err, "there are no S3 credentials")
+		} else if got, _ := s3.signature.Load().(string); err != nil || !strings.Contains(got, "Credential="+c.want+"/") {
+			t.Errorf("%s: %q, %v", c.want, got, err)
+		}
+		if (asked.Load() > 0) != c.settings.BackupInstanceRole {
+			t.Errorf("%s: the metadata service was asked %d times", c.want, asked.Load())
+		}
+	}
+}
+
+func TestCertificateOfTheEndpoint(t *testing.T) {
+	server := httptest.NewUnstartedServer(new(versionOnly))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	defer server.Close()
+	o := Options{Endpoint: server.URL, Region: "r", AccessKey: "a", SecretKey: "s"}
+	_, err := Open(t.Context(), "s3://bucket", o)
+	wantError(t, err, "is not trusted")
+	o.CAFile = filepath.Join(t.TempDir(), "ca.crt")
+	_, err = Open(t.Context(), "s3://bucket", o)
+	wantError(t, err, "backup.ca or AWS_CA_BUNDLE: no such file")
+	check(t, os.WriteFile(o.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
+	must(Open(t.Context(), "s3://bucket", o))
+}
