@@ -81,11 +81,15 @@ func (s *S3) Env() []string {
 func (s *S3) Start() {
 	s.t.Helper()
 	var err, last error
-	// By default the first write makes seven volumes, and later writes wait for them.
-	if s.running, err = startProcess(s.place.log, []string{"WEED_MASTER_VOLUME_GROWTH_COPY_1=1"}, s.argv...); err != nil {
+	if s.running, err = startProcess(s.place.log, nil, s.argv...); err != nil {
 		s.t.Fatal(err)
 	}
+	// A new SeaweedFS takes its first write at once, but holds later writes for 15 seconds while it waits for more volume servers.
+	settled := time.Now().Add(17 * time.Second)
 	err = await(s.running, "stored object", func() bool {
+		if time.Now().Before(settled) {
+			return false
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		_ = s.client.MakeBucket(ctx, s.Bucket, minio.MakeBucketOptions{}) // it may exist
