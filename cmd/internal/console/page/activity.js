@@ -1,0 +1,66 @@
+// Hot keys, slow commands and clients of the whole ring.
+import { byId, html, show } from "./dom.js";
+import * as format from "./format.js";
+import { foot, note, table } from "./parts.js";
+
+const denials = {
+  hot_keys: "Your user may not see hot keys.",
+  slow: "Your user may not run SLOWLOG GET, so slow commands are not shown.",
+  clients: "Your user may not run CLIENT LIST, so clients are not shown.",
+};
+
+export function showNoActivity(reason) {
+  for (const id of ["hot", "slow", "clients"]) show(byId(id), note(reason));
+}
+
+export function showActivity(activity, model, session) {
+  const nameOf = (id) => model.byId.get(id)?.name ?? id;
+  const missing = activity.missing?.length > 0 && `No answer from ${activity.missing.map(nameOf).join(", ")}.`;
+  const filtered = session.some_keys && "Only the keys that your user may read are shown.";
+  const panel = (id, kind, label, columns, empty, ...remarks) => {
+    const rows = activity[kind] ?? [];
+    show(byId(id), activity.denied?.includes(kind)
+      ? note(denials[kind])
+      : [rows.length > 0 ? table(label, columns, rows) : note(empty), foot([...remarks, missing].filter(Boolean).join(" "))]);
+  };
+
+  panel("hot", "hot_keys", "Hot keys", [
+    ["Key", "mono", keyCell],
+    ["DB", "number", (k) => String(k.db)],
+    ["Requests/s", "number", (k) => format.rate(k.per_second)],
+    ["Writes/s", "number medium", (k) => format.rate(k.writes_per_second)],
+  ], "No key is busy. Keys are sampled while this page is open.", filtered);
+
+  panel("slow", "slow", "Slow commands", [
+    ["Time", "nowrap", (s) => format.moment(s.time_ms)],
+    ["Duration", "number", (s) => format.micros(s.duration_us)],
+    ["Command", "mono", (s) => clipped(s.args.map(quoted).join(" "))],
+    ["Client", "text wide", (s) => clipped(s.client_name || s.client)],
+    ["Node", "nowrap medium", (s) => nameOf(s.node)],
+  ], "No command has taken longer than slowlog-log-slower-than.", filtered);
+
+  const listed = activity.clients?.length ?? 0;
+  panel("clients", "clients", "Clients", [
+    ["Address", "nowrap", (c) => c.addr],
+    ["Name", "text", (c) => clipped(c.name)],
+    ["User", "text medium", (c) => c.user],
+    ["Library", "text wide", (c) => clipped(c.library)],
+    ["Node", "nowrap medium", (c) => nameOf(c.node)],
+    ["DB", "number wide", (c) => String(c.db)],
+    ["Command", "text", (c) => c.command],
+    ["Idle", "number medium", (c) => format.seconds(c.idle_seconds)],
+    ["Age", "number wide", (c) => format.seconds(c.age_seconds)],
+    ["Received", "number wide", (c) => format.bytes(c.bytes_in)],
+    ["Sent", "number wide", (c) => format.bytes(c.bytes_out)],
+  ], "No client is connected.", activity.client_count > listed && `${format.count(listed)} of ${format.count(activity.client_count)} clients are shown.`);
+}
+
+const quoted = (arg) => (arg === "" || arg.includes(" ") ? `"${arg}"` : arg);
+const clipped = (text) => html("span", { class: "clip", title: text }, text);
+
+// keyCell is a button that finds the key, unless the node has sent only the start of the key.
+function keyCell({ db, key, key_bytes: size }) {
+  const sent = key.replace(/\\(x..|.)/g, "?");
+  if (new TextEncoder().encode(sent).length < size) return clipped(`${key}…`);
+  return html("button", { type: "button", class: "plain", "data-db": String(db), "data-key": key }, clipped(key || '""'));
+}

@@ -1,0 +1,64 @@
+// Keeps the samples of the last minutes, and turns the nodes' counters into rates.
+
+const keepMs = 10 * 60_000;
+// After a longer pause, such as a hidden tab, the charts get a gap and not a mean.
+const longestPauseMs = 10_000;
+
+export class History {
+  // Oldest first: { ms, nodes: Map from id to figures }. A node that did not answer is not in the map.
+  samples = [];
+  #counters = new Map(); // by id: the node's last answer
+
+  get latest() {
+    return this.samples.at(-1) ?? { nodes: new Map() };
+  }
+
+  add(stats, ms) {
+    if (ms - this.latest.ms > longestPauseMs) {
+      this.samples.push({ ms: this.latest.ms + 1, nodes: new Map() });
+      this.#counters.clear();
+    }
+    const answers = (stats.nodes ?? []).filter((n) => !n.starting);
+    const nodes = new Map(answers.map((now) => {
+      const before = this.#counters.get(now.id);
+      const repeated = before?.incarnation === now.incarnation && before.uptime_seconds === now.uptime_seconds;
+      return [now.id, repeated ? this.latest.nodes.get(now.id) : { ...levels(now), ...rates(before, now) }];
+    }));
+    this.#counters = new Map(answers.map((n) => [n.id, n]));
+    this.samples = [...this.samples.filter((s) => s.ms > ms - keepMs && s.ms < ms), { ms, nodes }];
+  }
+}
+
+const levels = (n) => ({
+  memory: n.memory_bytes, memoryLimit: n.memory_limit_bytes, disk: n.disk_bytes, diskFree: n.disk_free_bytes,
+  keys: n.keys, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes,
+});
+
+// rates returns nothing if the counters have begun again, after a restart or CONFIG RESETSTAT.
+function rates(before, now) {
+  if (before?.incarnation !== now.incarnation) return null;
+  const change = (field) => now[field] - before[field];
+  const seconds = change("uptime_seconds");
+  const counts = (now.latency.counts ?? []).map((n, i) => n - before.latency.counts[i]);
+  if (seconds <= 0 || change("commands") < 0 || change("errors") < 0 || counts.some((n) => n < 0)) return null;
+  return {
+    requests: change("commands") / seconds, errors: change("errors") / seconds, cpu: change("cpu_seconds") / seconds,
+    latency: { limits: now.latency.limits_ns, counts },
+  };
+}
+
+// percentile returns the time in µs within which a share of some nodes' commands ended; null if they ran no command.
+export function percentile(nodes, share) {
+  const histograms = nodes.map((n) => n?.latency).filter(Boolean);
+  if (histograms.length === 0) return null;
+  const { limits } = histograms[0];
+  const counts = histograms[0].counts.map((_, i) => histograms.reduce((sum, h) => sum + (h.counts[i] ?? 0), 0));
+  let rank = share * counts.reduce((a, b) => a + b, 0);
+  if (rank === 0) return null;
+  for (const [i, n] of counts.entries()) {
+    const lower = limits[i - 1] ?? 0;
+    if (rank <= n) return (lower + ((limits[i] ?? lower) - lower) * (rank / n)) / 1000;
+    rank -= n;
+  }
+  return limits.at(-1) / 1000;
+}

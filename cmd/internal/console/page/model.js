@@ -1,0 +1,71 @@
+// Turns the node's overview into the nodes and partitions that the panels show.
+
+// With more nodes than colours, all nodes share one colour and are told apart by their numbers.
+export const colours = 6;
+
+export function modelOf({ ring, nodes: list, placement }) {
+  const seen = new Map((list.nodes ?? []).map((n) => [n.id, n]));
+  const nodeOf = (entry, more) => {
+    const all = { ...seen.get(entry.id), ...entry };
+    return { ...all, name: all.name || all.client || all.id, ...more };
+  };
+  const standalone = ring.state === "alone";
+  const members = standalone
+    ? [nodeOf(ring.local, { alive: true, vnodes: placement.owners.length })]
+    : (ring.members ?? []).map((m) => nodeOf(m));
+  const others = ring.state === "formed" ? ring.waiting ?? [] : standalone ? [] : list.nodes ?? [];
+  const byName = (a, b) => a.name.localeCompare(b.name, "en", { numeric: true }) || a.id.localeCompare(b.id);
+  members.sort(byName).forEach((n, i) => Object.assign(n, { number: i + 1, colour: members.length > colours ? "many" : `c${i}` }));
+  markVersions(members);
+
+  const byId = new Map(members.map((n) => [n.id, n]));
+  const resolve = (indexes) => indexes.map((i) => byId.get(placement.members[i])).filter(Boolean);
+  const partitions = (placement.owners ?? []).map((owners, id) => partitionOf(id, resolve(owners), placement.moves?.[id] && resolve(placement.moves[id]), ring.stage));
+  for (const p of partitions) {
+    for (const n of p.gainers) n.gains = (n.gains ?? 0) + 1;
+    for (const n of p.losers) n.loses = (n.loses ?? 0) + 1;
+  }
+  const waiting = others.map((n) => nodeOf(n, { waiting: true })).sort(byName);
+  return { ring, members, waiting, byId, partitions, self: [...members, ...waiting].find((n) => n.id === list.self) };
+}
+
+function partitionOf(id, owners, next, stage) {
+  const serving = stage === "reading" && next ? next : owners;
+  const up = serving.filter((n) => n.alive).length;
+  return {
+    id, owners, next,
+    health: up === serving.length ? "whole" : up > serving.length / 2 ? "short" : "lost",
+    gainers: next?.filter((n) => !owners.includes(n)) ?? [],
+    losers: next ? owners.filter((n) => !next.includes(n)) : [],
+  };
+}
+
+// markVersions marks the nodes that do not run the most common version. A node that is down may not have told its version.
+function markVersions(members) {
+  const told = members.filter((n) => n.version || n.alive);
+  const groups = [...Map.groupBy(told, (n) => n.version || "").values()].sort((a, b) => b.length - a.length);
+  for (const n of groups.slice(1).flat()) n.otherVersion = true;
+}
+
+// conditionOf returns the tone and the word for the state of a node.
+export function conditionOf(node) {
+  if (node.waiting) return ["busy", "Waiting"];
+  if (!node.alive) return ["bad", node.doubt ? "Suspect" : "Down"];
+  if (node.unwritable) return ["warn", "Refuses writes"];
+  if (node.silent) return ["warn", "No answer"];
+  if (node.damaged) return ["warn", "Damaged files"];
+  if (node.starting) return ["busy", "Starting"];
+  if (node.leaving) return ["busy", "Leaving"];
+  if (node.gains && !node.vnodes) return ["busy", "Joining"];
+  return ["good", "Up"];
+}
+
+export const versionOf = (node) => node.version || (node.alive ? "older release" : "unknown");
+
+// consoleOf returns the URL of another node's console, if this browser can be expected to reach it.
+export function consoleOf(node) {
+  const loopback = /^(127\.|\[::1\]|localhost)/;
+  if (node.self || !/^[\w.:[\]-]+$/.test(node.admin ?? "")) return null;
+  if (loopback.test(node.admin) && !loopback.test(location.host)) return null;
+  return `${location.protocol}//${node.admin}/`;
+}

@@ -1,0 +1,60 @@
+// The table of nodes.
+import { byId, html, show } from "./dom.js";
+import * as format from "./format.js";
+import { conditionOf, consoleOf, versionOf } from "./model.js";
+import { badge, foot, state, table } from "./parts.js";
+
+// A longer table scrolls, so the nodes that need attention come first.
+const visibleRows = 6;
+const urgency = ["bad", "warn", "busy", "good"];
+
+export function showNodes({ ring, members, waiting }, { latest }, selected) {
+  const figures = (node) => latest.nodes.get(node.id) ?? {};
+  const rows = [...members, ...waiting];
+  const rank = (node) => 2 * urgency.indexOf(conditionOf(node)[0]) + (node.otherVersion ? 0 : 1);
+  if (rows.length > visibleRows) rows.sort((a, b) => rank(a) - rank(b));
+
+  const mixed = members.some((n) => n.otherVersion);
+  show(byId("nodes-note"), mixed ? state("warn", "Mixed versions") : members.length > 1 && "select a node to highlight it");
+  show(byId("nodes"), table("Nodes", [
+    ["Node", "text", (n) => nameCell(n, n.id === selected)],
+    ["State", "", (n) => stateCell(n, figures(n), ring)],
+    ["Version", "text", (n) => (n.otherVersion ? html("span", { class: "tag warn" }, `${versionOf(n)} *`) : versionOf(n))],
+    ["Partitions", "number medium", (n) => format.count(n.vnodes)],
+    ["Keys", "number wide", (n) => format.short(figures(n).keys)],
+    ["Requests/s", "number medium", (n) => format.rate(figures(n).requests)],
+    ["CPU", "number wide", (n) => (Number.isFinite(figures(n).cpu) ? `${format.count(100 * figures(n).cpu)}%` : "–")],
+    ["Uptime", "number wide", (n) => format.seconds(figures(n).uptime)],
+  ], rows, (n) => n.id === selected && "selected"), foot(ring.wait && `The change of the ring waits: ${ring.wait}`));
+}
+
+function nameCell(node, isSelected) {
+  const url = consoleOf(node);
+  const details = [node.name !== node.client && node.client, node.dc, node.rack, node.self && "this node"].filter(Boolean).join(" · ");
+  return html("div", { class: "node" },
+    node.waiting ? html("span", { class: "badge c3", "aria-hidden": "true" }, "+") : badge(node),
+    html("div", {},
+      node.waiting ? html("strong", {}, node.name) : html("button", { type: "button", class: "plain", "data-node": node.id, "aria-pressed": String(isSelected) }, node.name),
+      html("div", { class: "muted small" }, details, url && node.alive && [details && " · ", html("a", { href: url, "aria-label": `Console of ${node.name}` }, "console")])));
+}
+
+function stateCell(node, figures, ring) {
+  const detail = (text) => text && html("div", { class: "muted small" }, text);
+  return [
+    state(...conditionOf(node)),
+    detail(node.unwritable),
+    !node.alive && detail(node.last_heard_ms_ago > 0 && `last heard ${format.seconds(node.last_heard_ms_ago / 1000)} ago`),
+    detail(figures.hintBytes > 0 && `holds ${format.bytes(figures.hintBytes)} of hints`),
+    node.alive && progress(node, ring, detail),
+  ];
+}
+
+function progress(node, ring, detail) {
+  const [done, left] = [node.partitions_done ?? 0, node.partitions_left ?? 0];
+  if (left === 0 || node.moves_epoch !== ring.epoch) return null;
+  const text = `${ring.stage === "stable" ? "cleared" : "copied"} ${format.count(done)} of ${format.count(done + left)}`;
+  return [
+    html("progress", { max: done + left, value: String(done), "aria-label": `Partitions of ${node.name}` }),
+    detail(node.bytes_left ? `${text}, ${format.bytes(node.bytes_left)} left` : text),
+  ];
+}

@@ -1,0 +1,50 @@
+// The banner at the top of the page, and the title of the tab.
+import { byId, html, show } from "./dom.js";
+import * as format from "./format.js";
+import { consoleOf } from "./model.js";
+import { icon } from "./parts.js";
+
+const tones = { HEALTHY: "good", DEGRADED: "warn", "NO QUORUM": "bad" };
+
+// The headline for a node that does not serve yet, by its state.
+const starts = { forming: "FORMING", "waiting to be admitted": "WAITING TO JOIN", removed: "REMOVED" };
+
+function banner(tone, headline, reasons, next, links = []) {
+  const element = byId("verdict");
+  element.hidden = false;
+  element.className = `verdict ${tone}`;
+  document.title = `${headline} · Rondo`;
+  show(element, icon(tone), html("div", {},
+    html("h1", {}, headline),
+    reasons.filter(Boolean).map((text) => html("p", {}, text)),
+    next && html("p", { class: "next" }, html("strong", {}, "Next step: "), withCode(next)),
+    links.length > 0 && html("p", { class: "links" }, links)));
+}
+
+// A next step may end with a command.
+const withCode = (text) => text.split(/(?<=: )(rondo .*)$/).map((part, i) => (i === 1 ? html("code", {}, part) : part));
+
+function linksTo(nodes) {
+  const links = nodes.filter(consoleOf).slice(0, 12).map((n) => html("a", { href: consoleOf(n) }, n.name));
+  return links.length > 0 ? [html("span", {}, "Other consoles:"), ...links] : [];
+}
+
+export function showVerdict({ ring: { health } }) {
+  banner(tones[health.verdict] ?? "unknown", health.verdict, health.reasons ?? [], health.next);
+}
+
+// showStarting shows a node that does not serve clients yet. progress is its answer to /readyz.
+export function showStarting({ ring: { state, health }, members, waiting }, progress) {
+  const sentence = progress && `${progress[0].toUpperCase()}${progress.slice(1)}.`;
+  banner("busy", starts[state] ?? "STARTING", [...health.reasons, sentence], health.next, linksTo([...members, ...waiting]));
+}
+
+// showSilence replaces the verdict when the node stops answering. model is the last one that it sent, at lastMs.
+export function showSilence(model, lastMs, detail) {
+  const links = linksTo(model?.members ?? []);
+  banner("bad", "NO ANSWER",
+    [`The node at ${location.host} does not answer, so the state of the ring is not known.`, detail, model && `The figures below are from ${format.clock(lastMs)}.`],
+    `${links.length > 0 ? "Open the console of another node" : "Check that the node is running"}. This page keeps trying.`, links);
+}
+
+export const showPaused = () => banner("unknown", "PAUSED", ["The console does not update while its tab is hidden."]);

@@ -1,0 +1,148 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/rondokv/rondo/resp"
+)
+
+const (
+	previewBytes = 2048 // of a string
+	previewRows  = 20   // of a collection
+	cellBytes    = 256  // of an element
+
+	// maxReadBytes limits what the node reads for the preview of a collection. Commands return whole elements, and the first scan of a
+	// hash or a set reads all of its names.
+	maxReadBytes = 1 << 20
+)
+
+// preview is the start of a value: the text of a string, or rows of a collection.
+type preview struct {
+	Text string     `json:"text,omitempty"`
+	Rows [][]string `json:"rows,omitempty"`
+	Note string     `json:"note,omitempty"` // what is left out, and why
+}
+
+// reader runs a command on one key, which it puts before the other arguments.
+type reader func(command string, args ...string) resp.Value
+
+// sampler says how the start of a type's value is read.
+type sampler struct {
+	length  string // the command that returns the length
+	command string
+	args    []string
+	scans   bool // the command returns a cursor, and may read the whole key
+	width   int  // values in the reply for each row
+}
+
+func samplerOf(kind string) (s sampler, known bool) {
+	rows, last := strconv.Itoa(previewRows), strconv.Itoa(previewRows-1)
+	s, known = map[string]sampler{
+		"string": {length: "STRLEN", command: "GETRANGE", args: []string{"0", strconv.Itoa(previewBytes - 1)}},
+		"hash":   {length: "HLEN", command: "HSCAN", args: []string{"0", "COUNT", rows}, scans: true, width: 2},
+		"set":    {length: "SCARD", command: "SSCAN", args: []string{"0", "COUNT", rows}, scans: true, width: 1},
+		"zset":   {length: "ZCARD", command: "ZRANGE", args: []string{"0", last, "WITHSCORES"}, width: 2},
+		"list":   {length: "LLEN", command: "LRANGE", args: []string{"0", last}, width: 1},
+		"stream": {length: "XLEN", command: "XRANGE", args: []string{"-", "+", "COUNT", rows}, width: 2},
+	}[kind]
+	return s, known
+}
+
+// previewOf returns the length of a value, or -1, and its start. storedBytes is the size of the key's rows.
+func previewOf(read reader, kind string, storedBytes int64) (length int64, p preview) {
+	s, known := samplerOf(kind)
+	if !known {
+		return -1, p
+	}
+	counted := read(s.length)
+	if counted.IsError() {
+		return -1, preview{Note: "The value was not read: " + counted.Str}
+	}
+	length = counted.Int
+	if !s.scans && length > previewRows {
+		storedBytes = storedBytes / length * previewRows
+	}
+	if s.width > 0 && storedBytes > maxReadBytes {
+		return length, preview{Note: "The value is too large for a preview."}
+	}
+	start := read(s.command, s.args...)
+	switch {
+	case start.IsError():
+		return length, preview{Note: "The value was not read: " + start.Str}
+	case s.width == 0:
+		if p.Text = readable(start.Str); length > previewBytes {
+			p.Note = fmt.Sprintf("The first %d bytes are shown.", previewBytes)
+		}
+		return length, p
+	case s.scans:
+		start = start.Elems[1]
+	}
+	for values := range slices.Chunk(flatten(start), s.width) {
+		var row []string
+		if kind == "list" {
+			row = append(row, strconv.Itoa(len(p.Rows)))
+		}
+		for _, v := range values {
+			row = append(row, cell(v))
+		}
+		if p.Rows = append(p.Rows, row); len(p.Rows) == previewRows {
+			break
+		}
+	}
+	if length > int64(len(p.Rows)) {
+		p.Note = fmt.Sprintf("%d of %d are shown.", len(p.Rows), length)
+	}
+	return length, p
+}
+
+// flatten returns the elements of a reply, with the two halves of a nested pair in a row.
+func flatten(reply resp.Value) (values []resp.Value) {
+	for _, v := range reply.Elems {
+		if len(v.Elems) > 0 {
+			values = append(values, v.Elems...)
+		} else {
+			values = append(values, v)
+		}
+	}
+	return values
+}
+
+// cell returns the start of a value as text.
+func cell(v resp.Value) string {
+	text := v.Str
+	if v.Kind == resp.KindDouble {
+		text = strconv.FormatFloat(v.Float(), 'f', -1, 64)
+	}
+	for _, e := range v.Elems {
+		if len(text) <= cellBytes {
+			text += e.Str[:min(len(e.Str), cellBytes+1)] + " "
+		}
+	}
+	if len(text) > cellBytes {
+		return readable(text[:cellBytes]) + "…"
+	}
+	return readable(text)
+}
+
+// readable keeps printable UTF-8, line feeds and tabs, and writes every other byte as \xNN. Unlike adminapi.Text, it leaves quotes and
+// backslashes alone, so that JSON can be read. A backslash before an x is \x5c.
+func readable(text string) string {
+	var b strings.Builder
+	for len(text) > 0 {
+		r, size := utf8.DecodeRuneInString(text)
+		if (unicode.IsPrint(r) || r == '\n' || r == '\t') && r != utf8.RuneError && !strings.HasPrefix(text, `\x`) {
+			b.WriteString(text[:size])
+		} else {
+			for _, c := range []byte(text[:size]) {
+				fmt.Fprintf(&b, `\x%02x`, c)
+			}
+		}
+		text = text[size:]
+	}
+	return b.String()
+}
