@@ -60,5 +60,5 @@ func (api *API) placement() (p Placement, epoch ring.Epoch) {
 
 // PartitionOf returns the partition of a slot. REQUIRES: the node serves clients.
 func (api *API) PartitionOf(slot int) int {
-	return slot / (object.SlotCount / api.node.Core().Ring().Partitions())
+	return int(api.node.Core().Ring().PartitionOf(ring.Slot(slot)))
 }
