@@ -31,8 +31,18 @@ func must(t *testing.T, c *harness.Conn, command ...string) {
 	}
 }
 
+// admit lets the waiting nodes join.
+func admit(t *testing.T, member *harness.Node) {
+	t.Helper()
+	for _, command := range []string{"plan", "commit"} {
+		if _, err := member.Run("admin", "ring", command); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func testRing(t *testing.T, b browser) {
-	flags := []string{"--requirepass", password, "--cluster.name", "shop", "--operation-timeout", "3s"}
+	flags := []string{"--requirepass", password, "--cluster.name", "shop", "--rebalance", "manual", "--operation-timeout", "3s"}
 	ring := harness.StartRing(t, 3, harness.Options{Flags: flags})
 	first := ring.Nodes[0]
 	c := harness.Dial(t, first.Forward)
@@ -73,6 +83,9 @@ func testRing(t *testing.T, b browser) {
 		must(t, c, "SET", fmt.Sprint("image:", i), strings.Repeat(fmt.Sprint(i*7919), 3000))
 	}
 	joiner := ring.Join(t, "rondo4", harness.Options{Flags: append(flags, "--name", "newcomer")})
+	b.see("#nodes tr:has-text('Waiting')", "newcomer")
+	b.do("scene", "applicant")
+	admit(t, first)
 	b.see("#nodes tr:has(progress)", "newcomer")
 	b.see("#ring .arrow", "")
 	b.see("#ring [data-kind=moving]", "768")
@@ -176,15 +189,10 @@ func testWaiting(t *testing.T, b browser) {
 	joiner := ring.Join(t, "rondo2", harness.Options{Flags: []string{"--rebalance", "manual", "--name", "newcomer"}})
 	b.do("open", consoleOf(ring.Nodes[0]))
 	b.see("#nodes tr:has-text('Waiting')", "newcomer")
-	b.do("scene", "applicant")
 	b.do("open", consoleOf(joiner))
 	b.see("#verdict h1", "WAITING TO JOIN")
 	b.do("scene", "waiting")
-	for _, command := range []string{"plan", "commit"} {
-		if _, err := ring.Nodes[0].Run("admin", "ring", command); err != nil {
-			t.Fatal(err)
-		}
-	}
+	admit(t, ring.Nodes[0])
 	b.see("#verdict h1", "HEALTHY")
 	b.see("#ring .copies", "")
 	b.clean("/readyz", "net::ERR_CONNECTION", "net::ERR_EMPTY_RESPONSE")

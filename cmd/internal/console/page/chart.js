@@ -14,7 +14,7 @@ export class Chart {
   #data = { times: [], series: [] };
   #cursorMs = null;
 
-  // options: title; axis and value, which format numbers; base, which is 1024 for bytes.
+  // options: title; axis and value, which format numbers; base, which is 1024 for bytes; logarithmic.
   constructor(element, options) {
     this.#element = element;
     this.#options = options;
@@ -64,11 +64,12 @@ export class Chart {
   }
 
   #draw() {
-    const { title, axis, value, base } = this.#options;
+    const { title, axis, value, base, logarithmic } = this.#options;
     const { times, series, note } = this.#data;
     const scale = this.#timeScale();
-    const ticks = valueTicks(series.reduce((most, s) => Math.max(most, ...s.values), 0), base);
-    const y = (v) => round(margin.top + (1 - v / ticks.at(-1)) * (height - margin.top - margin.bottom));
+    const known = series.flatMap((s) => s.values).filter((v) => v !== null);
+    const { ticks, share } = logarithmic ? logarithmicScale(known) : linearScale(known, base);
+    const y = (v) => round(margin.top + (1 - share(v)) * (height - margin.top - margin.bottom));
     const at = this.#index();
     const pointing = times[at] === this.#cursorMs;
     show(this.#element,
@@ -80,7 +81,7 @@ export class Chart {
         ])),
         svg("g", {}, timeTicks(scale).map((ms) => svg("text", { x: scale.x(ms), y: height - 3, "text-anchor": "middle" }, format.clock(ms)))),
         svg("g", {}, series.map((s) => svg("path", { class: ["series", ...s.style], d: line(s.values, (i) => `${scale.x(times[i])} ${y(s.values[i])}`) }))),
-        pointing && svg("path", { class: "cursor", d: `M${scale.x(times[at])} ${margin.top}V${y(0)}` })),
+        pointing && svg("path", { class: "cursor", d: `M${scale.x(times[at])} ${margin.top}V${y(ticks[0])}` })),
       html("ul", { class: "legend" }, series.filter((s) => s.name).map((s) =>
         html("li", {}, swatch(["series", ...s.style]), html("span", {}, s.name), html("b", {}, value(s.values[at]))))));
   }
@@ -91,12 +92,20 @@ const round = (n) => Math.round(n * 10) / 10;
 // line lifts the pen at gaps. "h0" makes a dot of a value that stands alone.
 const line = (values, place) => values.map((v, i) => (v === null ? "" : (values[i - 1] ?? null) === null ? `M${place(i)}h0` : `L${place(i)}`)).join("");
 
-// valueTicks returns round values from 0 to at least the largest value.
-function valueTicks(largest, base = 1000) {
-  const least = Math.max(largest, 1) / 4;
-  const unit = base ** Math.max(0, Math.floor(Math.log(least) / Math.log(base)));
-  const step = unit * [0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500, base].find((n) => n * unit >= least);
-  return Array.from({ length: Math.ceil(Math.max(largest, 1) / step) + 1 }, (_, i) => i * step);
+// A scale has round values for its axis, and a function from a value to its share of the height.
+function linearScale(values, base = 1000) {
+  const largest = 1.05 * Math.max(1.5, ...values);
+  const unit = base ** Math.max(0, Math.floor(Math.log(largest / 4) / Math.log(base)));
+  const step = unit * [1, 2, 5, 10, 20, 50, 100, 200, 500, base].find((n) => n * unit >= largest / 4);
+  const steps = Math.ceil(largest / step);
+  return { ticks: Array.from({ length: steps + 1 }, (_, i) => i * step), share: (v) => v / (steps * step) };
+}
+
+function logarithmicScale(values) {
+  const powers = values.length > 0 ? values.map((v) => Math.log10(Math.max(v, 1))) : [2, 3];
+  const low = Math.floor(Math.min(...powers));
+  const steps = Math.max(Math.ceil(Math.max(...powers)) - low, 2);
+  return { ticks: Array.from({ length: steps + 1 }, (_, i) => 10 ** (low + i)), share: (v) => (Math.log10(Math.max(v, 1)) - low) / steps };
 }
 
 function timeTicks({ width, first, last, x }) {

@@ -7,7 +7,7 @@ import { colours } from "./model.js";
 import { fact } from "./parts.js";
 
 const requests = new Chart(byId("chart-requests"), { title: "Requests", axis: format.short, value: format.rate });
-const latency = new Chart(byId("chart-latency"), { title: "Latency", axis: format.micros, value: format.micros });
+const latency = new Chart(byId("chart-latency"), { title: "Latency", axis: format.micros, value: format.micros, logarithmic: true });
 const memory = new Chart(byId("chart-memory"), { title: "Memory", axis: format.bytes, value: format.bytes, base: 1024 });
 const disk = new Chart(byId("chart-disk"), { title: "Disk", axis: format.bytes, value: format.bytes, base: 1024 });
 
@@ -24,7 +24,7 @@ export function showCharts(model, history, selected) {
   const lowest = (field, text) => over(valuesOf(latest, field).filter((v) => v > 0), (values) => text(format.bytes(Math.min(...values))));
 
   requests.update({ times, note: "commands per second", series: byNode("requests") });
-  latency.update({ times, note: chosen?.name ?? "all nodes", series: [
+  latency.update({ times, note: `${chosen?.name ?? "all nodes"}, log scale`, series: [
     { name: "p99", style: ["ink"], values: ofLatency(0.99) },
     { name: "p50", style: ["c3", "dash1"], values: ofLatency(0.5) },
   ] });

@@ -19,23 +19,32 @@ export function showNodes({ ring, members, waiting }, { latest }, selected) {
   show(byId("nodes"), table("Nodes", [
     ["Node", "text", (n) => nameCell(n, n.id === selected)],
     ["State", "", (n) => stateCell(n, figures(n), ring)],
-    ["Version", "text", (n) => (n.otherVersion ? html("span", { class: "tag warn" }, `${versionOf(n)} *`) : versionOf(n))],
+    ["Version", "version", versionCell],
     ["Partitions", "number medium", (n) => format.count(n.vnodes)],
     ["Keys", "number wide", (n) => format.short(figures(n).keys)],
     ["Requests/s", "number medium", (n) => format.rate(figures(n).requests)],
     ["CPU", "number wide", (n) => (Number.isFinite(figures(n).cpu) ? `${format.count(100 * figures(n).cpu)}%` : "–")],
     ["Uptime", "number wide", (n) => format.seconds(figures(n).uptime)],
-  ], rows, (n) => n.id === selected && "selected"), foot(ring.wait && `The change of the ring waits: ${ring.wait}`));
+  ], rows, (n) => n.id === selected && "selected"),
+  foot(rows.length > visibleRows && `${rows.length} nodes. The nodes that need attention come first.`));
 }
 
 function nameCell(node, isSelected) {
   const url = consoleOf(node);
-  const details = [node.name !== node.client && node.client, node.dc, node.rack, node.self && "this node"].filter(Boolean).join(" · ");
+  const details = [node.name !== node.client && node.client, node.dc, node.rack, node.self && "this node",
+    url && node.alive && html("a", { href: url, "aria-label": `Console of ${node.name}` }, "console")].filter(Boolean);
   return html("div", { class: "node" },
     node.waiting ? html("span", { class: "badge c3", "aria-hidden": "true" }, "+") : badge(node),
     html("div", {},
       node.waiting ? html("strong", {}, node.name) : html("button", { type: "button", class: "plain", "data-node": node.id, "aria-pressed": String(isSelected) }, node.name),
-      html("div", { class: "muted small" }, details, url && node.alive && [details && " · ", html("a", { href: url, "aria-label": `Console of ${node.name}` }, "console")])));
+      html("div", { class: "muted small" }, details.map((part, i) => [i > 0 && " · ", html("span", { class: "nowrap" }, part)]))));
+}
+
+// versionCell leaves out the middle of a long version. Its start names the release, and its end the commit.
+function versionCell(node) {
+  const version = versionOf(node);
+  const text = version.length > 18 ? `${version.slice(0, 8)}…${version.slice(-8)}` : version;
+  return html("span", { class: node.otherVersion && "tag warn", title: version }, node.otherVersion ? `${text} *` : text);
 }
 
 function stateCell(node, figures, ring) {

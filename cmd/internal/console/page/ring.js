@@ -7,6 +7,7 @@ import { foot, swatch } from "./parts.js";
 
 const radius = { label: 200, health: 183, outer: 175, inner: 119, moving: 113, arrows: 106, hub: 56 };
 const letterWidth = 7.6;
+const leastBand = 0.003; // in turns, so that one partition without a quorum can be seen
 
 // showRing draws the ring. selected is the id of a node to emphasise, and marked is the number of a partition to point at.
 export function showRing(model, selected, marked) {
@@ -61,7 +62,8 @@ function tracks({ node, from, to, partitions }, copies, selected) {
 
 function bands({ partitions }) {
   return [
-    runs(partitions, (p) => p.health).map((run) => svg("path", { class: ["band", run.value], d: arc(radius.health, run.from, run.to) })),
+    runs(partitions, (p) => p.health).reverse().map(({ value, from, to }) =>
+      svg("path", { class: ["band", value], d: arc(radius.health, from, Math.max(to, from + leastBand)) })),
     runs(partitions, (p) => Boolean(p.next)).map((run) => svg("path", { class: "band moving", d: arc(radius.moving, run.from, run.to) })),
   ];
 }
