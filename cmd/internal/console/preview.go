@@ -118,10 +118,12 @@ func cell(v resp.Value) string {
 	if v.Kind == resp.KindDouble {
 		text = strconv.FormatFloat(v.Float(), 'f', -1, 64)
 	}
-	for _, e := range v.Elems {
-		if len(text) <= cellBytes {
-			text += e.Str[:min(len(e.Str), cellBytes+1)] + " "
+	if len(v.Elems) > 0 { // the fields of an entry
+		var words []string
+		for _, e := range v.Elems {
+			words = append(words, e.Str)
 		}
+		text = strings.Join(words, " ")
 	}
 	if len(text) > cellBytes {
 		return readable(text[:cellBytes]) + "…"

@@ -1,0 +1,199 @@
+package console
+
+import (
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/server"
+)
+
+const elsewhere = "192.0.2.7:5000"
+
+func TestWithoutUsers(t *testing.T) {
+	for _, protected := range []bool{true, false} {
+		b := newRig(t, protected).local()
+		for host, status := range map[string]int{
+			"127.0.0.1:18379": 200, "[::1]:18379": 200, "[::1]": 200, "192.0.2.1": 200, "LocalHost:9": 200, "node1.example:18379": 200,
+			"rebound.example:18379": 403, "127.0.0.1.rebound.example": 403, "localhost.rebound.example": 403, "": 403,
+		} {
+			browser{b.rig, b.from, host, b.token}.want("at "+host, 200, status)
+		}
+		browser{b.rig, elsewhere, b.host, b.token}.want(fmt.Sprint("protected-mode ", protected), 200, map[bool]int{true: 403, false: 200}[protected])
+		browser{b.rig, b.from, b.host, ""}.want("without the header", 403, 403)
+	}
+}
+
+func TestWhileStarting(t *testing.T) {
+	b := newRig(t, true).local()
+	b.srv = nil
+	b.want("starting", 200, 503)
+	var session sessionReply
+	if b.read("session", nil, &session); !session.Starting {
+		t.Errorf("%+v", session)
+	}
+	if status, _ := b.ask("login", credentials("", "")); status != 503 {
+		t.Errorf("login: %d", status)
+	}
+}
+
+func TestSessionEnds(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("ACL", "SETUSER", "default", ">root")
+	b.want("from loopback without a login", 401, 401)
+	for name, end := range map[string]func(browser){
+		"logout":       func(b browser) { b.ask("logout", struct{}{}) },
+		"user is off":  func(b browser) { b.do("ACL", "SETUSER", "ann", "off") },
+		"new password": func(b browser) { b.do("ACL", "SETUSER", "ann", "<pw", ">other") },
+		"user deleted": func(b browser) { b.do("ACL", "DELUSER", "ann") },
+	} {
+		b.do("ACL", "SETUSER", "ann", "reset", "on", ">pw", "~*", "+@all")
+		ann := browser{b.rig, elsewhere, "proxy.example", b.token}.as("ann", "pw")
+		ann.want("before "+name, 200, 200)
+		end(ann)
+		ann.want("after "+name, 401, 401)
+	}
+}
+
+// A user without a password is protected only by the address and the host of the request.
+func TestLoginWithoutPassword(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("ACL", "SETUSER", "ann", "on", ">pw")
+	b.want("another user exists", 401, 401)
+	b.as("default", "").want("as the default user", 200, 200)
+	for _, stranger := range []browser{{b.rig, elsewhere, b.host, b.token}, {b.rig, b.from, "rebound.example", b.token}} {
+		if status, text := stranger.ask("login", credentials("default", "")); status != 403 {
+			t.Errorf("from %s at %s: %d %s", stranger.from, stranger.host, status, text)
+		}
+	}
+}
+
+func TestRights(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("CLIENT", "SETNAME", "worker")
+	b.do("SET", "app:1", "mine")
+	b.do("MSET", "app:2", "x", "secret:1", "secret")
+	b.do("KEYS", "secret:*")
+	b.do("ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@read", "+slowlog")
+	app := b.as("app", "pw")
+	if k := app.find(0, "app:1"); k.Preview.Text != "mine" {
+		t.Errorf("%+v", k)
+	}
+	if k := app.find(0, "secret:1"); k.Refusal == "" || k.Type != "" || k.Replicas != nil {
+		t.Errorf("%+v", k)
+	}
+	if _, text := app.ask("activity", nil); !strings.Contains(text, "app:1") || strings.Contains(text, "secret") || !strings.Contains(text, `"denied":["clients"]`) {
+		t.Errorf("app sees %s", text)
+	}
+	if _, text := b.as("default", "").ask("activity", nil); !strings.Contains(text, "secret:1") || !strings.Contains(text, `"name":"worker"`) {
+		t.Errorf("the default user sees %s", text)
+	}
+	b.do("ACL", "SETUSER", "app", "-getrange")
+	if k := app.find(0, "app:1"); k.Preview.Text != "" || !strings.Contains(k.Preview.Note, "NOPERM") {
+		t.Errorf("without GETRANGE: %+v", k)
+	}
+}
+
+func TestFailedLoginsAreSlowed(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("ACL", "SETUSER", "default", ">root")
+	for range 2 * freeAttempts {
+		b.as("default", "root")
+	}
+	failed := 0
+	for ; failed < 100; failed++ {
+		if status, _ := b.ask("login", credentials("default", "wrong")); status != 401 {
+			break
+		}
+	}
+	if status, _ := b.ask("login", credentials("default", "wrong")); failed < freeAttempts || status != 429 {
+		t.Errorf("after %d failures: %d", failed, status)
+	}
+	browser{b.rig, elsewhere, b.host, b.token}.as("default", "root")
+}
+
+func TestAttempts(t *testing.T) {
+	var a attempts
+	now := time.Unix(1e9, 0)
+	taken := func(from func(i int) string) (n int) {
+		for i := range 20 {
+			if a.take(netip.MustParseAddr(from(i)), now) {
+				n++
+			}
+		}
+		return n
+	}
+	oneNetwork := func(i int) string { return fmt.Sprint("2001:db8::", i) }
+	if n := taken(oneNetwork); n != freeAttempts {
+		t.Errorf("at first: %d", n)
+	}
+	if now = now.Add(2 * attemptEvery); taken(oneNetwork) != 2 {
+		t.Error("the allowance does not return with time")
+	}
+	for i := range maxSources {
+		a.take(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), now)
+	}
+	newSources := func(i int) string { return fmt.Sprint("192.0.2.", i) }
+	if n := taken(newSources); n >= freeAttempts || len(a.paidAt) > maxSources+1 {
+		t.Errorf("with a full table: %d attempts, %d sources", n, len(a.paidAt))
+	}
+	if now = now.Add(time.Hour); taken(newSources) != 20 {
+		t.Error("the table stays full")
+	}
+}
+
+func TestSessionLimits(t *testing.T) {
+	r := newRig(t, true)
+	r.do("ACL", "SETUSER", "ann", "on", ">pw")
+	logins := server.LoginsOf(r.srv)
+	ann, other := must(logins.LogIn("127.0.0.1:1", "ann", "pw")), must(logins.LogIn("127.0.0.1:1", "default", ""))
+	var s sessions
+	now := time.Unix(1e9, 0)
+	kept, evicted := s.open(ann, now), s.open(other, now)
+	for range maxSessions {
+		s.open(other, now)
+	}
+	if len(s.all) != maxSessions || s.find(kept, now) != ann || s.find(evicted, now) != nil {
+		t.Errorf("%d sessions; ann has %v, and the oldest of the other user is %v", len(s.all), s.find(kept, now), s.find(evicted, now))
+	}
+	if s.find(kept, now.Add(sessionLifetime)) != nil {
+		t.Error("a session outlives its time")
+	}
+}
+
+// Every file is served with its type and the policy, and none of them parses markup or names another server.
+func TestFiles(t *testing.T) {
+	mux := http.NewServeMux()
+	New(Options{}).Register(mux)
+	get := func(path string) *httptest.ResponseRecorder {
+		w := httptest.NewRecorder()
+		mux.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		return w
+	}
+	forbidden := regexp.MustCompile(`innerHTML|outerHTML|insertAdjacentHTML|document\.write|https?://`)
+	paths := []string{"/"}
+	for _, file := range must(fs.ReadDir(page, "page")) {
+		paths = append(paths, "/console/"+file.Name())
+	}
+	for _, path := range paths {
+		w := get(path)
+		if h := w.Header(); w.Code != 200 || h.Get("Content-Type") == "" || h.Get("X-Content-Type-Options") != "nosniff" ||
+			!strings.Contains(h.Get("Content-Security-Policy"), "frame-ancestors 'none'") {
+			t.Errorf("%s: %d %v", path, w.Code, h)
+		}
+		if found := forbidden.FindString(strings.ReplaceAll(w.Body.String(), "http://www.w3.org/2000/svg", "")); found != "" {
+			t.Errorf("%s contains %s", path, found)
+		}
+	}
+	for _, path := range []string{"/other", "/console/none.js", "/console/..%2fconsole.go"} {
+		if w := get(path); w.Code != 404 {
+			t.Errorf("%s: %d", path, w.Code)
+		}
+	}
+}
