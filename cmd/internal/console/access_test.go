@@ -80,6 +80,8 @@ func TestRights(t *testing.T) {
 	b.do("SET", "app:1", "mine")
 	b.do("MSET", "app:2", "x", "secret:1", "secret")
 	b.do("KEYS", "secret:*")
+	b.do("SORT", "app:3", "BY", "secret:*")
+	b.do("EVAL", "return 1", "1", "app:1", "secret:1")
 	b.do("ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@read", "+slowlog")
 	app := b.as("app", "pw")
 	if k := app.find(0, "app:1"); k.Preview.Text != "mine" {
@@ -88,7 +90,7 @@ func TestRights(t *testing.T) {
 	if k := app.find(0, "secret:1"); k.Refusal == "" || k.Type != "" || k.Replicas != nil {
 		t.Errorf("%+v", k)
 	}
-	if _, text := app.ask("activity", nil); !strings.Contains(text, "app:1") || strings.Contains(text, "secret") || !strings.Contains(text, `"denied":["clients"]`) {
+	if _, text := app.ask("activity", nil); !strings.Contains(text, "app:1") || strings.Contains(text, "secret") || !strings.Contains(text, `"clients":[]`) {
 		t.Errorf("app sees %s", text)
 	}
 	if _, text := b.as("default", "").ask("activity", nil); !strings.Contains(text, "secret:1") || !strings.Contains(text, `"name":"worker"`) {

@@ -129,11 +129,3 @@ func (c *Console) stats(r *http.Request) (any, *refusal) {
 	}
 	return c.node.API.Stats(r.Context()), nil
 }
-
-func (c *Console) activity(r *http.Request) (any, *refusal) {
-	v := c.visitorOf(r, time.Now())
-	if v.refused != nil {
-		return nil, v.refused
-	}
-	return adminhttp.ActivityFor(v.login, c.node.API.Activity(r.Context())), nil
-}

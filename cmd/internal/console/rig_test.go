@@ -19,6 +19,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -49,7 +50,7 @@ func newRig(t *testing.T, protected bool) *rig {
 		Node: core, Keys: core.Keyspace(), Cluster: ln, Topology: topology.NewRingOfOne(1, topology.Member{Node: id, Host: "127.0.0.1", Port: 6379}),
 		Settings: server.Settings{ // every command is slow
 			ProtectedMode: protected, MaxClients: 10, MaxBulk: 16 << 20, QueryBufferLimit: 32 << 20, SlowlogMaxLen: 128, ACLLogMaxLen: 128,
-			Encodings: command.DefaultEncodings(),
+			Encodings: command.DefaultEncodings(), Scripts: script.DefaultLimits(),
 		},
 	}))
 	r.srv.Start()

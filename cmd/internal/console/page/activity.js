@@ -4,7 +4,6 @@ import * as format from "./format.js";
 import { foot, note, table } from "./parts.js";
 
 const denials = {
-  hot_keys: "Your user may not see hot keys.",
   slow: "Your user may not run SLOWLOG GET, so slow commands are not shown.",
   clients: "Your user may not run CLIENT LIST, so clients are not shown.",
 };
@@ -16,10 +15,9 @@ export function showNoActivity(reason) {
 export function showActivity(activity, model, session) {
   const nameOf = (id) => model.byId.get(id)?.name ?? id;
   const missing = activity.missing?.length > 0 && `No answer from ${activity.missing.map(nameOf).join(", ")}.`;
-  const filtered = session.some_keys && "Only the keys that your user may read are shown.";
   const panel = (id, kind, label, columns, empty, ...remarks) => {
     const rows = activity[kind] ?? [];
-    show(byId(id), activity.denied?.includes(kind)
+    show(byId(id), denials[kind] && activity.denied?.includes(kind)
       ? note(denials[kind])
       : [rows.length > 0 ? table(label, columns, rows) : note(empty), foot([...remarks, missing].filter(Boolean).join(" "))]);
   };
@@ -29,7 +27,7 @@ export function showActivity(activity, model, session) {
     ["DB", "number", (k) => String(k.db)],
     ["Requests/s", "number", (k) => format.rate(k.per_second)],
     ["Writes/s", "number medium", (k) => format.rate(k.writes_per_second)],
-  ], "No key is busy. Keys are sampled while this page is open.", filtered);
+  ], "No busy key has been seen yet. Keys are sampled while this page is open.", session.some_keys && "Only keys that your user may read are shown.");
 
   panel("slow", "slow", "Slow commands", [
     ["Time", "nowrap", (s) => format.moment(s.time_ms)],
@@ -37,7 +35,7 @@ export function showActivity(activity, model, session) {
     ["Command", "mono", (s) => clipped(s.args.map(quoted).join(" "))],
     ["Client", "text wide", (s) => clipped(s.client_name || s.client)],
     ["Node", "nowrap medium", (s) => nameOf(s.node)],
-  ], "No command has taken longer than slowlog-log-slower-than.", filtered);
+  ], "There are no slow commands to show.", session.some_keys && "Only commands on keys that your user may read are shown.");
 
   const listed = activity.clients?.length ?? 0;
   panel("clients", "clients", "Clients", [
@@ -60,7 +58,6 @@ const clipped = (text) => html("span", { class: "clip", title: text }, text);
 
 // keyCell is a button that finds the key, unless the node has sent only the start of the key.
 function keyCell({ db, key, key_bytes: size }) {
-  const sent = key.replace(/\\(x..|.)/g, "?");
-  if (new TextEncoder().encode(sent).length < size) return clipped(`${key}…`);
+  if (key.replace(/\\(x..|.)/g, "?").length < size) return clipped(`${key}…`);
   return html("button", { type: "button", class: "plain", "data-db": String(db), "data-key": key }, clipped(key || '""'));
 }
