@@ -107,6 +107,12 @@ clients: ## each client library against a node and rings of 3 and 5, a node kill
 	@.ci/tools clients
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/clients $(ARGS)
 
+.PHONY: console
+console: ## the web console in Chromium while nodes join and are killed; screenshots go to bin/console (CONSOLE_LOAD)
+	@.ci/tools clients
+	@mkdir -p $(BIN)/console
+	SCREENSHOTS=$(abspath $(BIN))/console $(GO) test -tags blackbox -count=1 -timeout 10m -v $(BLACKBOX)/console $(ARGS)
+
 .PHONY: differential
 differential: ## compare a node and a cluster with redis-server: 500000 random commands and 50000 scripts each, 50000 Lua programs, 10000 dumped values (DIFF_COMMANDS, DIFF_SCRIPTS, DIFF_PROGRAMS, DIFF_VALUES, DIFF_SEED)
 	@.ci/tools test

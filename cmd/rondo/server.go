@@ -150,7 +150,8 @@ func welcome(info node.Info, cfg conf.Config) string {
 	}
 	line("forward", info.Forward)
 	if info.Admin != "" {
-		line("admin", "http://"+info.Admin+"/metrics")
+		line("console", adminURL(info)+"/")
+		line("admin", adminURL(info)+"/metrics")
 	}
 	line("data", cfg.Dir+", durability "+string(cfg.Durability))
 	cluster := ""
@@ -166,6 +167,18 @@ func welcome(info node.Info, cfg conf.Config) string {
 	}
 	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", cluster, cliAddress(info.Clients))
 	return b.String()
+}
+
+// adminURL returns the admin port as a browser can open it. A wildcard address becomes the advertised host.
+func adminURL(info node.Info) string {
+	host, port, _ := net.SplitHostPort(info.Admin) // a bound address
+	if advertised, _, err := net.SplitHostPort(info.Advertise); err == nil && net.ParseIP(host).IsUnspecified() {
+		host = advertised
+	}
+	if info.AdminTLS {
+		return "https://" + net.JoinHostPort(host, port)
+	}
+	return "http://" + net.JoinHostPort(host, port)
 }
 
 // explain returns the text that an operator sees of an error that ends the process. Most errors need no change.

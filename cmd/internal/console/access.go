@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -63,8 +62,7 @@ func (c *Console) isOwnHost(r *http.Request) bool {
 	if _, err := netip.ParseAddr(host); err == nil || r.TLS != nil {
 		return true
 	}
-	same := func(name string) bool { return name != "" && strings.EqualFold(name, host) }
-	return same("localhost") || slices.ContainsFunc(c.node.Hosts, same)
+	return strings.EqualFold(host, "localhost") || strings.EqualFold(host, c.node.Host)
 }
 
 // sessionReply tells the page what it may ask for.

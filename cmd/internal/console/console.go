@@ -19,7 +19,7 @@ var page embed.FS
 type Options struct {
 	API    *adminhttp.API
 	Server func() *server.Server // returns nil until the node serves clients
-	Hosts  []string              // the node's own DNS names, from its settings
+	Host   string                // the host that the node advertises
 }
 
 // Console is the console of one node.

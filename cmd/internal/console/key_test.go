@@ -18,7 +18,7 @@ func TestPreview(t *testing.T) {
 		want  string   // type, length, text, rows and note
 	}{
 		{[]string{"EXISTS"}, "none -1  [] "},
-		{[]string{"SET", "{\"é\":\"\\n\"}\n\x00\xff\u202e\\x41"}, `string 22 {"é":"\n"}` + "\n" + `\x00\xff\xe2\x80\xae\x5cx41 [] `},
+		{[]string{"SET", "{\"é\":\"\\n\"}\n\x00\xff\u202e\\x41"}, `string 21 {"é":"\n"}` + "\n" + `\x00\xff\xe2\x80\xae\x5cx41 [] `},
 		{[]string{"SET", huge}, "string 1048577 " + huge[:previewBytes] + " [] The first 2048 bytes are shown."},
 		{[]string{"HSET", "a", "1", "b", huge[:999]}, "hash 2  [[a 1] [b " + huge[:cellBytes] + "…]] "},
 		{[]string{"HSET", "a", huge}, "hash 1  [] The value is too large for a preview."},

@@ -94,6 +94,9 @@ func previewOf(read reader, kind string, storedBytes int64) (length int64, p pre
 			break
 		}
 	}
+	if s.scans {
+		slices.SortFunc(p.Rows, slices.Compare)
+	}
 	if length > int64(len(p.Rows)) {
 		p.Note = fmt.Sprintf("%d of %d are shown.", len(p.Rows), length)
 	}

@@ -49,8 +49,8 @@ func newRig(t *testing.T, protected bool) *rig {
 	r.srv = must(server.New(server.Options{
 		Node: core, Keys: core.Keyspace(), Cluster: ln, Topology: topology.NewRingOfOne(1, topology.Member{Node: id, Host: "127.0.0.1", Port: 6379}),
 		Settings: server.Settings{ // every command is slow
-			ProtectedMode: protected, MaxClients: 10, MaxBulk: 16 << 20, QueryBufferLimit: 32 << 20, SlowlogMaxLen: 128, ACLLogMaxLen: 128,
-			Encodings: command.DefaultEncodings(), Scripts: script.DefaultLimits(),
+			ProtectedMode: protected, MaxClients: 10, MaxBulk: 16 << 20, QueryBufferLimit: 32 << 20, OutputBufferLimit: 32 << 20,
+			SlowlogMaxLen: 128, ACLLogMaxLen: 128, Encodings: command.DefaultEncodings(), Scripts: script.DefaultLimits(),
 		},
 	}))
 	r.srv.Start()
@@ -58,7 +58,7 @@ func newRig(t *testing.T, protected bool) *rig {
 	api := adminhttp.New(adminhttp.Options{
 		Log: slog.New(slog.DiscardHandler), Store: store, Meter: usage.New(store, dir), Core: func() *cluster.Node { return core }, Server: serving,
 	})
-	r.console = New(Options{API: api, Server: serving, Hosts: []string{"", "node1.example"}})
+	r.console = New(Options{API: api, Server: serving, Host: "node1.example"})
 	r.console.Register(r.mux)
 	r.client = must(net.Dial("tcp", ln.Addr().String()))
 	srv := r.srv
@@ -122,7 +122,9 @@ func (b browser) read(route string, body, reply any) {
 	}
 }
 
-func credentials(user, password string) any { return map[string]string{"user": user, "password": password} }
+func credentials(user, password string) any {
+	return map[string]string{"user": user, "password": password}
+}
 
 func (b browser) as(user, password string) browser {
 	b.t.Helper()

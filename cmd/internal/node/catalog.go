@@ -91,7 +91,7 @@ func (n *Node) awaitInformed(ctx context.Context, cfg conf.Config, ln listeners)
 	if n.catalog.Informed() {
 		return nil
 	}
-	responder := openStartup(ln, "This node is fetching users and settings", codeLoading, n.api.Register)
+	responder := openStartup(ln, "This node is fetching users and settings", codeLoading, n.adminRoutes)
 	n.progressReporter(cfg, responder)("it waits for a majority of the nodes", true)
 	retry := time.NewTicker(catalogRetry)
 	defer retry.Stop()

@@ -22,7 +22,7 @@ func (n *Node) joinRing(ctx context.Context, cfg conf.Config, ln listeners) (lis
 	if err := n.loadPeerTLS(cfg); err != nil {
 		return ln, err
 	}
-	n.api = n.newAPI(cfg)
+	n.openAdmin(cfg)
 	switch {
 	case n.state == nil:
 		core, err := startCluster(cfg, n)
@@ -65,7 +65,7 @@ func (n *Node) open(ctx context.Context, cfg conf.Config, ln *listeners) error {
 func (n *Node) startMember(ctx context.Context, cfg conf.Config, ln listeners) (err error) {
 	s := n.state
 	if !s.Formed() {
-		responder := openStartup(ln, "The cluster is forming", codeLoading, n.api.Register)
+		responder := openStartup(ln, "The cluster is forming", codeLoading, n.adminRoutes)
 		err := s.Form(ctx, n.ended, n.progressReporter(cfg, responder))
 		if err := errors.Join(err, responder.close()); err != nil {
 			return err
@@ -116,7 +116,7 @@ func (n *Node) startJoining(ctx context.Context, cfg conf.Config, ln listeners) 
 	if n.members, err = newMembership(cfg, n); err != nil {
 		return err
 	}
-	responder := openStartup(ln, "This node is not admitted to the ring yet", codeLoading, n.api.Register)
+	responder := openStartup(ln, "This node is not admitted to the ring yet", codeLoading, n.adminRoutes)
 	err = n.wait(ctx, cfg, ln, n.progressReporter(cfg, responder))
 	if err := errors.Join(err, responder.close()); err != nil {
 		return err
@@ -177,7 +177,7 @@ func (n *Node) startRemoved(ctx context.Context, cfg conf.Config, ln listeners) 
 	if n.members, err = newMembership(cfg, n); err != nil {
 		return err
 	}
-	responder := openStartup(ln, "This node is no member of the ring any more", codeDown, n.api.Register)
+	responder := openStartup(ln, "This node is no member of the ring any more", codeDown, n.adminRoutes)
 	n.progressReporter(cfg, responder)("it has left, or was removed: it sends its ring to the other nodes, and stops", true)
 	if err = n.connect(ctx, cfg, ln); err == nil {
 		err = n.members.TellOn(ctx, n.ended)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/backup"
 	"github.com/rondokv/rondo/cmd/internal/backup/repository"
 	"github.com/rondokv/rondo/cmd/internal/backup/restorer"
+	"github.com/rondokv/rondo/cmd/internal/console"
 	"github.com/rondokv/rondo/cmd/internal/usage"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
@@ -76,6 +78,7 @@ type Node struct {
 	conflicts *conflict.Monitor
 	api       *adminhttp.API
 	restorer  *restorer.Restorer
+	console   *console.Console
 	events    server.KeyEvents
 	peerCerts *credentials // nil: links have no TLS
 	expiry    *expiryWatch
@@ -171,11 +174,11 @@ func (n *Node) Info() Info {
 	return i
 }
 
-// newAPI returns the admin API. REQUIRES: n.state no longer changes.
-func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
+// openAdmin makes the admin API and the console. REQUIRES: n.state no longer changes.
+func (n *Node) openAdmin(cfg conf.Config) {
 	storage := repository.OptionsOf(cfg, os.Environ())
 	n.restorer = n.newRestorer(cfg, storage)
-	return adminhttp.New(adminhttp.Options{
+	n.api = adminhttp.New(adminhttp.Options{
 		Log: n.log, Store: n.store, State: n.state, Meter: n.meter,
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
 		Backup:      backup.Taking{Program: n.version, Dir: cfg.Dir},
@@ -191,6 +194,14 @@ func (n *Node) newAPI(cfg conf.Config) *adminhttp.API {
 		Server:      n.serving.Load,
 		IsPassword:  func(text string) bool { s := n.serving.Load(); return s != nil && s.IsPassword(text) },
 	})
+	host, _, _ := net.SplitHostPort(n.advertise) // newServer reports a malformed address
+	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Host: host})
+}
+
+// adminRoutes adds the admin API and the console to the routes of the admin port.
+func (n *Node) adminRoutes(mux *http.ServeMux) {
+	n.api.Register(mux)
+	n.console.Register(mux)
 }
 
 // abortStart stops what a failed start has left running.

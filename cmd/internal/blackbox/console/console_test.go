@@ -42,11 +42,11 @@ func admit(t *testing.T, member *harness.Node) {
 }
 
 func testRing(t *testing.T, b browser) {
-	flags := []string{"--requirepass", password, "--cluster.name", "shop", "--rebalance", "manual", "--operation-timeout", "3s"}
-	ring := harness.StartRing(t, 3, harness.Options{Flags: flags})
+	o := harness.Options{Named: true, Flags: []string{"--cluster.name", "shop", "--rebalance", "manual", "--operation-timeout", "3s"}}
+	ring := harness.StartRing(t, 3, o)
 	first := ring.Nodes[0]
 	c := harness.Dial(t, first.Forward)
-	must(t, c, "AUTH", password)
+	must(t, c, "CONFIG", "SET", "requirepass", password)
 	must(t, c, "ACL", "SETUSER", "app", "on", ">secret", "~cart:*", "+@read")
 	must(t, c, "AT", "ALL", "HSET", "cart:7", "user", "ann", "items", `["kettle","tea"]`, "total", "42.50")
 	must(t, c, "AT", "ALL", "EXPIRE", "cart:7", "3600")
@@ -82,17 +82,17 @@ func testRing(t *testing.T, b browser) {
 	for i := range 200 { // enough data for a move that lasts
 		must(t, c, "SET", fmt.Sprint("image:", i), strings.Repeat(fmt.Sprint(i*7919), 3000))
 	}
-	joiner := ring.Join(t, "rondo4", harness.Options{Flags: append(flags, "--name", "newcomer")})
-	b.see("#nodes tr:has-text('Waiting')", "newcomer")
+	joiner := ring.Join(t, "rondo4", o)
+	b.see("#nodes tr:has-text('Waiting')", "rondo4")
 	b.do("scene", "applicant")
 	admit(t, first)
-	b.see("#nodes tr:has(progress)", "newcomer")
+	b.see("#nodes tr:has(progress)", "rondo4")
 	b.see("#ring .arrow", "")
 	b.see("#ring [data-kind=moving]", "768")
 	b.do("scene", "joining")
 	if !testing.Short() {
 		must(t, c, "CONFIG", "SET", "transfer.rate", "100mb")
-		b.see("#nodes:not(:has(progress))", "newcomer")
+		b.see("#nodes:not(:has(progress))", "rondo4")
 		b.see("#ring:not(:has(.arrow))", "")
 	}
 
@@ -113,7 +113,7 @@ func testRing(t *testing.T, b browser) {
 	first.Kill()
 	b.see("#verdict h1", "NO ANSWER")
 	b.see("#details.stale", "")
-	b.see(fmt.Sprintf("#verdict a[href=%q]", consoleOf(joiner)), "newcomer")
+	b.see(fmt.Sprintf("#verdict a[href=%q]", consoleOf(joiner)), "rondo4")
 	b.do("scene", "no-answer")
 	b.clean("net::ERR_CONNECTION", "net::ERR_EMPTY_RESPONSE")
 }
@@ -185,10 +185,11 @@ const historyTest = `import("/console/history.js").then(({ History }) => {
 
 // testWaiting opens the console of a node that is not admitted yet, and keeps it open until the node serves.
 func testWaiting(t *testing.T, b browser) {
-	ring := harness.StartRing(t, 1, harness.Options{Flags: []string{"--rebalance", "manual"}})
-	joiner := ring.Join(t, "rondo2", harness.Options{Flags: []string{"--rebalance", "manual", "--name", "newcomer"}})
+	o := harness.Options{Named: true, Flags: []string{"--rebalance", "manual"}}
+	ring := harness.StartRing(t, 1, o)
+	joiner := ring.Join(t, "rondo2", o)
 	b.do("open", consoleOf(ring.Nodes[0]))
-	b.see("#nodes tr:has-text('Waiting')", "newcomer")
+	b.see("#nodes tr:has-text('Waiting')", "rondo2")
 	b.do("open", consoleOf(joiner))
 	b.see("#verdict h1", "WAITING TO JOIN")
 	b.do("scene", "waiting")

@@ -4,11 +4,12 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
 
-// startLoad sends a shop's traffic to each node until the test ends. The traffic rises and falls, and a few keys get much of it.
+// startLoad sends a shop's traffic to each node until the test ends or the node dies. The traffic rises and falls, and a few keys get much of it.
 func startLoad(t *testing.T, nodes []*harness.Node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
@@ -34,7 +35,7 @@ func startLoad(t *testing.T, nodes []*harness.Node) {
 func shop(ctx context.Context, c *redis.Client, number int) {
 	random := rand.New(rand.NewPCG(1, uint64(number)))
 	products := rand.NewZipf(random, 1.3, 1, 5000)
-	page := strings.Repeat("lorem ipsum ", 30)
+	page := `{"user":"ann","language":"en","cart":[17,4]}`
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for began := time.Now(); ctx.Err() == nil; <-tick.C {
@@ -47,6 +48,8 @@ func shop(ctx context.Context, c *redis.Client, number int) {
 			}
 		}
 		p.Incr(ctx, "visits")
-		_, _ = p.Exec(ctx) // keys are missing, and nodes are killed
+		if _, err := p.Exec(ctx); errors.Is(err, syscall.ECONNREFUSED) {
+			return // the node was killed
+		}
 	}
 }

@@ -51,6 +51,9 @@ func newMember(t testing.TB, name string, port int, o Options) *Node {
 		n.opts.Binary = binary(t)
 	}
 	n.opts.Flags = append(slices.Clone(o.Flags), "--peer", loopback(port+10000), "--gossip", n.Gossip)
+	if o.Named {
+		n.opts.Flags = append(n.opts.Flags, "--name", name)
+	}
 	t.Cleanup(n.end)
 	return n
 }

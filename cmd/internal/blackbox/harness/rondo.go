@@ -20,6 +20,7 @@ type Options struct {
 	Env        []string // more environment, "NAME=value"
 	Wrapper    []string // a command that runs the server, such as taskset -c 0
 	Binary     string   // "": the one that Main built
+	Named      bool     // the nodes of a Ring get names: rondo1, rondo2 and so on, or the name given to Join
 }
 
 // Node is a Rondo server of this test.

@@ -33,7 +33,7 @@ export function showActivity(activity, model, session) {
     ["Time", "nowrap", (s) => format.moment(s.time_ms)],
     ["Duration", "number", (s) => format.micros(s.duration_us)],
     ["Command", "mono", (s) => clipped(s.args.map(quoted).join(" "))],
-    ["Client", "text wide", (s) => clipped(s.client_name || s.client)],
+    ["Client", "client wide", (s) => clipped(s.client_name || s.client)],
     ["Node", "nowrap medium", (s) => nameOf(s.node)],
   ], "There are no slow commands to show.", session.some_keys && "Only commands on keys that your user may read are shown.");
 

@@ -28,7 +28,7 @@ export function showCharts(model, history, selected) {
     { name: "p99", style: ["ink"], values: ofLatency(0.99) },
     { name: "p50", style: ["c3", "dash1"], values: ofLatency(0.5) },
   ] });
-  memory.update({ times, note: lowest("memoryLimit", (size) => `lowest limit: ${size}`), series: byNode("memory") });
+  memory.update({ times, note: lowest("memoryLimit", (size) => `limit: ${size}`), series: byNode("memory") });
   disk.update({ times, note: lowest("diskFree", (size) => `least free space: ${size}`), series: byNode("disk") });
 }
 

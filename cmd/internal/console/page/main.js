@@ -36,7 +36,7 @@ function drawFigures() {
 }
 
 function showPlace({ ring, self }) {
-  show(byId("place"), ring.name && [html("strong", {}, ring.name), " · "], self && `seen from ${self.name}`);
+  show(byId("place"), ring.name && ring.name !== "rondo" && [html("strong", {}, ring.name), " · "], self && `Console of ${self.name}`);
 }
 
 async function refresh() {

@@ -22,6 +22,7 @@ export function modelOf({ ring, nodes: list, placement }) {
   const resolve = (indexes) => indexes.map((i) => byId.get(placement.members[i])).filter(Boolean);
   const partitions = (placement.owners ?? []).map((owners, id) => partitionOf(id, resolve(owners), placement.moves?.[id] && resolve(placement.moves[id]), ring.stage));
   for (const p of partitions) {
+    for (const n of p.owners) n.owns = (n.owns ?? 0) + 1;
     for (const n of p.gainers) n.gains = (n.gains ?? 0) + 1;
     for (const n of p.losers) n.loses = (n.loses ?? 0) + 1;
   }
@@ -50,13 +51,13 @@ function markVersions(members) {
 // conditionOf returns the tone and the word for the state of a node.
 export function conditionOf(node) {
   if (node.waiting) return ["busy", "Waiting"];
-  if (!node.alive) return ["bad", node.doubt ? "Suspect" : "Down"];
+  if (!node.alive) return ["bad", node.state === "suspect" ? "Suspect" : "Down"];
   if (node.unwritable) return ["warn", "Refuses writes"];
   if (node.silent) return ["warn", "No answer"];
   if (node.damaged) return ["warn", "Damaged files"];
   if (node.starting) return ["busy", "Starting"];
   if (node.leaving) return ["busy", "Leaving"];
-  if (node.gains && !node.vnodes) return ["busy", "Joining"];
+  if (node.gains && !node.owns) return ["busy", "Joining"];
   return ["good", "Up"];
 }
 

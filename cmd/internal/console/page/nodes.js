@@ -20,7 +20,7 @@ export function showNodes({ ring, members, waiting }, { latest }, selected) {
     ["Node", "text", (n) => nameCell(n, n.id === selected)],
     ["State", "", (n) => stateCell(n, figures(n), ring)],
     ["Version", "version", versionCell],
-    ["Partitions", "number medium", (n) => format.count(n.vnodes)],
+    ["Partitions", "number medium", partitionsCell],
     ["Keys", "number wide", (n) => format.short(figures(n).keys)],
     ["Requests/s", "number medium", (n) => format.rate(figures(n).requests)],
     ["CPU", "number wide", (n) => (Number.isFinite(figures(n).cpu) ? `${format.count(100 * figures(n).cpu)}%` : "–")],
@@ -38,6 +38,11 @@ function nameCell(node, isSelected) {
     html("div", {},
       node.waiting ? html("strong", {}, node.name) : html("button", { type: "button", class: "plain", "data-node": node.id, "aria-pressed": String(isSelected) }, node.name),
       html("div", { class: "muted small" }, details.map((part, i) => [i > 0 && " · ", html("span", { class: "nowrap" }, part)]))));
+}
+
+// partitionsCell shows how many partitions a node owns, before and after the moves.
+function partitionsCell({ vnodes, owns = 0, gains = 0, loses = 0 }) {
+  return gains === loses ? format.count(vnodes) : `${format.count(owns)} → ${format.count(owns + gains - loses)}`;
 }
 
 // versionCell leaves out the middle of a long version. Its start names the release, and its end the commit.
