@@ -5,7 +5,7 @@ const threeDigits = (n) => String(Number(n.toPrecision(3)));
 
 function scaled(n, step, units) {
   let i = 0;
-  for (; n >= 999.5 && i < units.length - 1; i++) n /= step;
+  for (; n >= step - 0.5 && i < units.length - 1; i++) n /= step;
   return threeDigits(n) + units[i];
 }
 

@@ -26,6 +26,7 @@ export class Lookup {
   #result = null;
   #message = foot(hint);
   #asked = 0;
+  #circumstances = "";
   #changed;
 
   // changed is called when there is something new to show.
@@ -41,17 +42,25 @@ export class Lookup {
     return this.#result?.partition;
   }
 
-  async find(db, key) {
+  find(db, key) {
     [byId("db").value, byId("key").value] = [db, key];
+    return this.#ask(db, key);
+  }
+
+  async #ask(db, key) {
     const turn = ++this.#asked;
     const [result, error] = await ask("key", { db, key }).then((r) => [r], (e) => [null, e]);
     if (turn !== this.#asked) return;
-    this.#result = result && !result.refusal ? { ...result, ms: Date.now() } : null;
+    this.#result = result && !result.refusal ? { ...result, db, key, ms: Date.now() } : null;
     this.#message = this.#result ? null : note(result?.refusal ?? explain(error), "warn");
     this.#changed();
   }
 
   show(model, refusal) {
+    // What the replicas said is out of date once a node has failed or returned, or the ring has changed.
+    const circumstances = [model.ring.epoch, model.members.map((n) => n.alive)].join();
+    if (this.#result && circumstances !== this.#circumstances) this.#ask(this.#result.db, this.#result.key);
+    this.#circumstances = circumstances;
     byId("lookup").hidden = Boolean(refusal);
     show(byId("found"), refusal ? note(refusal) : this.#result ? describe(this.#result, model) : this.#message.cloneNode(true));
   }

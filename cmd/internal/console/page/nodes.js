@@ -69,6 +69,6 @@ function progress(node, ring, detail) {
   const text = `${ring.stage === "stable" ? "cleared" : "copied"} ${format.count(done)} of ${format.count(done + left)}`;
   return [
     html("progress", { max: done + left, value: String(done), "aria-label": `Partitions of ${node.name}` }),
-    detail(node.bytes_left ? `${text}, ${format.bytes(node.bytes_left)} left` : text),
+    detail(text), detail(node.bytes_left > 0 && `${format.bytes(node.bytes_left)} left`),
   ];
 }

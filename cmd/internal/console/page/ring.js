@@ -1,11 +1,11 @@
 // The picture of the ring. From the outside in: names, the health of the partitions, a track for each copy, and moves.
-import { arc, arrange, point, runs, sector } from "./arcs.js";
+import { arc, arrange, chord, point, runs, sector } from "./arcs.js";
 import { byId, html, show, svg } from "./dom.js";
 import * as format from "./format.js";
 import { conditionOf, versionOf } from "./model.js";
 import { foot, swatch } from "./parts.js";
 
-const radius = { label: 200, health: 183, outer: 175, inner: 119, moving: 113, arrows: 106, hub: 56 };
+const radius = { label: 200, health: 183, outer: 175, inner: 119, moving: 113, arrows: 106, hub: 62 };
 const letterWidth = 7.6;
 const leastBand = 0.003; // in turns, so that one partition without a quorum can be seen
 
@@ -94,22 +94,14 @@ function arrows(arcs, partitions) {
   const moves = partitions.flatMap((p) => p.gainers.map((to, i) => ({ from: p.losers[i] ?? p.owners[0], to })));
   const pairs = [...Map.groupBy(moves, (m) => `${m.from.id} ${m.to.id}`).values()];
   const most = Math.max(...pairs.map((pair) => pair.length));
-  const angleOf = (node) => arcs[node.number - 1].middle;
-  const lines = pairs.map((pair) => {
+  return pairs.map((pair) => {
     const { from, to } = pair[0];
-    const [start, end] = [angleOf(from), angleOf(to)];
-    const way = ((end - start + 1.5) % 1) - 0.5;
-    // The arrow goes around the text in the centre.
-    const bend = radius.hub + 6 + 20 * (1 - 2 * Math.abs(way));
-    const ease = Math.sign(way) * Math.min(Math.abs(way) / 2, 0.09);
-    const d = `M${point(radius.arrows, start)}Q${point(bend, start)} ${point(bend, start + ease)}`
-      + `A${bend} ${bend} 0 0 ${way > 0 ? 1 : 0} ${point(bend, end - ease)}Q${point(bend, end)} ${point(radius.arrows - 8, end)}`;
-    return svg("path", { class: ["arrow", from.colour], d, "stroke-width": 0.5 + (Math.min(2.5, 12 / pairs.length) * pair.length) / most },
-      svg("title", {}, `${format.plural(pair.length, "copy", "copies")} from ${from.name} to ${to.name}`));
+    const { curve, tip } = chord(arcs[from.number - 1], arcs[to.number - 1], radius.arrows, radius.hub);
+    return svg("g", { class: from.colour },
+      svg("title", {}, `${format.plural(pair.length, "copy", "copies")} from ${from.name} to ${to.name}`),
+      svg("path", { class: "arrow", d: curve, "stroke-width": 0.5 + (Math.min(2, 12 / pairs.length) * pair.length) / most }),
+      svg("path", { class: "tip", d: tip }));
   });
-  const tips = [...new Set(moves.map((m) => m.to))].map((to) =>
-    svg("path", { class: ["tip", to.colour], d: `M0 ${-radius.arrows - 4}l7 13h-14z`, transform: `rotate(${angleOf(to) * 360})` }));
-  return [lines, tips];
 }
 
 function hub(partitions, copies) {
@@ -126,7 +118,7 @@ function pins(arcs, copies, marked) {
   const p = arcs.flatMap((a) => a.partitions).find(({ id }) => id === marked);
   if (!p) return null;
   const turn = (p.from + p.to) / 2;
-  const [x, y] = point(radius.arrows - 20, turn);
+  const [x, y] = point(radius.arrows - 18, turn);
   return svg("g", { class: "marked" },
     svg("path", { class: "needle", d: `M${point(radius.arrows - 4, turn)}L${point(radius.health + 4, turn)}` }),
     svg("text", { class: "label", x, y }, "key"),
