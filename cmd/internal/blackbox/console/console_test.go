@@ -101,7 +101,10 @@ func testRing(t *testing.T, b browser) {
 	b.see("#ring .band.short", "")
 	b.see("#nodes", "Down")
 	b.see("#verdict code", "rondo admin")
-	b.want("0", "count", "#ring .band.lost")
+	if testing.Short() { // after a move, the dead node may be no replica of the key
+		b.see("#found", "Not all replicas answered")
+	}
+	b.see("#ring:not(:has(.band.lost))", "")
 	b.do("scene", "degraded")
 
 	ring.Nodes[1].Kill()

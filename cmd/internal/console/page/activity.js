@@ -53,7 +53,7 @@ export function showActivity(activity, model, session) {
   ], "No client is connected.", activity.client_count > listed && `${format.count(listed)} of ${format.count(activity.client_count)} clients are shown.`);
 }
 
-const quoted = (arg) => (arg === "" || arg.includes(" ") ? `"${arg}"` : arg);
+const quoted = (arg) => (arg === "" || /[ "]/.test(arg) ? `"${arg}"` : arg);
 const clipped = (text) => html("span", { class: "clip", title: text }, text);
 
 // keyCell is a button that finds the key, unless the node has sent only the start of the key.

@@ -19,12 +19,12 @@ export function chord(from, to, radius, hub) {
   const way = ((to.middle - from.middle + 1.5) % 1) - 0.5;
   const nearness = 1 - 2 * Math.abs(way);
   // Arrows from near arcs end at the near side of their target, so that arrows do not cross.
-  const turn = way - Math.sign(way) * Math.min(to.to - to.from, 0.14) * (0.15 + 0.3 * nearness);
-  const lead = 0.16 * turn;
+  const turn = way - Math.sign(way) * Math.min(to.to - to.from, 0.14) * (0.1 + 0.55 * nearness);
+  const lead = 0.27 * turn;
   // This radius of the control points puts the middle of the curve at the radius of the bend.
   const bend = hub + 26 * nearness;
   const pull = (8 * bend - 2 * radius * Math.cos(Math.PI * turn)) / (6 * Math.cos(Math.PI * (turn - 2 * lead)));
-  const [control, end] = [point(Math.min(pull, radius - 8), from.middle + turn - lead), point(radius - 5, from.middle + turn)];
+  const [control, end] = [point(pull, from.middle + turn - lead), point(radius - 5, from.middle + turn)];
   const heading = 0.25 + Math.atan2(end[1] - control[1], end[0] - control[0]) / (2 * Math.PI);
   const corner = (side) => point(5, heading + side).map((n, i) => n + end[i]);
   return {

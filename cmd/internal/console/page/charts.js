@@ -4,7 +4,7 @@ import { byId, show } from "./dom.js";
 import * as format from "./format.js";
 import { percentile } from "./history.js";
 import { colours } from "./model.js";
-import { fact } from "./parts.js";
+import { fact, state } from "./parts.js";
 
 const requests = new Chart(byId("chart-requests"), { title: "Requests", axis: format.short, value: format.rate });
 const latency = new Chart(byId("chart-latency"), { title: "Latency", axis: format.micros, value: format.micros, logarithmic: true });
@@ -49,10 +49,12 @@ function seriesByNode(members, samples, field, chosen) {
 
 export function showTotals({ members }, { latest }) {
   const total = (field) => over(valuesOf(latest, field), sum);
+  const warnIf = (trouble, text) => (trouble ? state("warn", text) : text);
+  const up = members.filter((n) => n.alive).length;
   show(byId("totals"),
-    fact("Nodes up", `${members.filter((n) => n.alive).length} of ${members.length}`),
+    fact("Nodes up", warnIf(up < members.length, `${up} of ${members.length}`)),
     fact("Requests/s", format.rate(total("requests"))),
-    fact("Errors/s", format.rate(total("errors"))),
+    fact("Errors/s", warnIf(total("errors") > Math.max(1, total("requests") / 100), format.rate(total("errors")))),
     fact("Latency, p99", format.micros(percentile([...latest.nodes.values()], 0.99))),
     fact("Clients", format.count(total("clients"))),
     fact("Disk used", format.bytes(total("disk"))));

@@ -31,7 +31,7 @@ export function showSession(session) {
   const appears = locked && byId("login").hidden;
   byId("login").hidden = !locked;
   byId("logout").hidden = !session.user;
-  show(byId("logout"), `Log out (${session.user})`);
+  show(byId("whoami"), session.user && `User: ${session.user}`);
   if (appears) byId("user").focus();
   if (locked) {
     byId("login-plain").hidden = location.protocol === "https:" || (session.local && isSecureContext);

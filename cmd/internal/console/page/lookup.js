@@ -9,7 +9,7 @@ const hint = "Shows where a key is stored, whether its replicas agree, and the s
 const agreements = {
   agree: ["good", "All replicas have the latest write."],
   differ: ["warn", "The replicas differ. A write may be on its way: find the key again to check."],
-  partial: ["warn", "The replicas that answered agree, but not all replicas answered."],
+  partial: ["warn", "Not all replicas answered. A missing replica may have a newer write."],
   silent: ["bad", "No replica answered."],
 };
 
@@ -80,15 +80,17 @@ function describe(key, model) {
         key.siblings > 1 && fact("Siblings", key.siblings),
       ],
       fact("Slot", String(key.slot)), fact("Partition", String(key.partition)), fact("Read at", format.clock(key.ms))),
-    html("ul", { class: "replicas", "aria-label": "Replicas" }, key.replicas.map((r) => replica(r, model))),
+    html("ul", { class: "replicas", "aria-label": "Replicas" }, key.replicas.map((r) => replica(r, key.agreement, model))),
     key.replicas.length > 1 && state(tone, key.hints > 0 ? `${sentence} Hints that wait: ${key.hints}.` : sentence, "line"),
     exists && html("div", { class: "preview" }, preview(key.preview, columns), foot(key.preview.note)),
   ];
 }
 
-function replica({ node: id, address, state: condition, behind }, model) {
+function replica({ node: id, address, state: condition, behind }, agreement, model) {
   const node = model.byId.get(id);
-  const [tone, text] = condition !== "alive" ? ["bad", condition === "dead" ? "down" : "no answer"] : behind ? ["warn", `behind: ${behind.join(", ")}`] : ["good", "latest"];
+  let [tone, text] = ["good", agreement === "partial" ? "answered" : "latest"];
+  if (behind) [tone, text] = ["warn", `behind: ${behind.join(", ")}`];
+  if (condition !== "alive") [tone, text] = ["bad", condition === "dead" ? "down" : "no answer"];
   return html("li", { class: "node" }, node && badge(node), node?.name ?? address, state(tone, text, "small"));
 }
 

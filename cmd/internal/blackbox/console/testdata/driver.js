@@ -20,6 +20,11 @@ async function newPage(url) {
   await page?.context().close();
   page = await (await browser.newContext({ viewport: desk })).newPage();
   page.setDefaultTimeout(60_000);
+  // Without screenshots, the page's pauses are short, so that the test ends soon.
+  if (!screenshots) await page.addInitScript(() => {
+    const wait = setTimeout;
+    window.setTimeout = (task, ms) => wait(task, ms / 4);
+  });
   page.on("console", (m) => ["error", "warning"].includes(m.type()) && problems.push(`${m.text()} at ${m.location().url}`));
   page.on("pageerror", (e) => problems.push(e.stack));
   page.on("dialog", (d) => problems.push(`dialog: ${d.message()}`) && d.dismiss());
