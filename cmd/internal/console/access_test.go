@@ -82,6 +82,7 @@ func TestRights(t *testing.T) {
 	b.do("KEYS", "secret:*")
 	b.do("SORT", "app:3", "BY", "secret:*")
 	b.do("EVAL", "return 1", "1", "app:1", "secret:1")
+	b.do(strings.Fields("XREAD STREAMS " + strings.Repeat("app:s ", 19) + "secret:s " + strings.Repeat("0 ", 20))...)
 	b.do("ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@read", "+slowlog")
 	app := b.as("app", "pw")
 	if k := app.find(0, "app:1"); k.Preview.Text != "mine" {

@@ -39,6 +39,9 @@ func readsAllKeysOf(user *server.Login, s adminapi.SlowCommand) bool {
 	if command == nil || command.Categories&resp.CatScripting != 0 || slices.Contains([]string{"sort", "sort_ro", "migrate"}, command.Name) {
 		return false
 	}
+	if command.Is(resp.MovableKeys) && strings.HasSuffix(string(args[len(args)-1]), " more arguments)") {
+		return false // its keys cannot be found without all arguments
+	}
 	keys, malformed := command.KeyRefs(args)
 	return malformed == "" && len(keys) > 0 && !slices.ContainsFunc(keys, func(k resp.KeyRef) bool {
 		name := args[k.Pos]

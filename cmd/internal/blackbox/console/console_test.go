@@ -4,6 +4,7 @@ package console
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -55,6 +56,7 @@ func testRing(t *testing.T, b browser) {
 	b.do("open", consoleOf(first))
 	b.logIn("app", "wrong")
 	b.see("#login-error", "password is wrong")
+	b.want("1", "count", "#login-plain[hidden]")
 	b.do("scene", "login")
 	b.clean("401")
 
@@ -123,7 +125,12 @@ func testRing(t *testing.T, b browser) {
 
 func testStandalone(t *testing.T, b browser) {
 	const markup = `<img/src=//localhost:1/onerror=alert(1)><script>alert(2)</script><b>&amp;`
-	n := harness.StartRondo(t, harness.Options{})
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = taken.Close() })
+	n := harness.StartRondo(t, harness.Options{Flags: []string{"--peer", taken.Addr().String()}}) // without its peer port, the node has no ring
 	c := harness.Dial(t, n.Clients)
 	must(t, c, "CLIENT", "SETNAME", markup)
 	must(t, c, "CONFIG", "SET", "slowlog-log-slower-than", "0")
@@ -162,6 +169,16 @@ func testStandalone(t *testing.T, b browser) {
 		b.do("scene", fmt.Sprint("nodes-", size.nodes, "-selected"))
 		b.clean()
 	}
+
+	// The browser resolves node.test to this machine, but treats it as the name of another.
+	b.do("open", strings.Replace(consoleOf(n), "127.0.0.1", "node.test", 1))
+	b.see("#found", "only at the node's own address")
+	b.see("#clients", "only at the node's own address")
+	must(t, c, "CONFIG", "SET", "requirepass", password)
+	b.see("#login-plain", "not encrypted")
+	b.want("0", "count", "#ring *")
+	b.do("scene", "login-plain")
+	b.clean("401")
 }
 
 // pollingTest counts the runs of a task while the tab is hidden, and after it is shown again.
