@@ -262,6 +262,7 @@ func (c *Cluster) announce(w io.Writer, asJSON bool) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "The cluster is ready: %d nodes, %d copies of each key. Data and logs are in %s\n\n", len(c.Nodes), min(c.Replicas, len(c.Nodes)), c.Dir)
 	fmt.Fprintf(&b, "plain clients: %s · cluster clients: %s\n\n", strings.Join(plain, ","), strings.Join(cluster, ","))
+	fmt.Fprintf(&b, "The console is at http://%s/\n\n", first.Admin)
 	fmt.Fprintf(&b, "Try, in another terminal:\n")
 	fmt.Fprintf(&b, "  redis-cli -c -p %s set hello world                  # follows MOVED to the owner\n", port(first.Clients))
 	fmt.Fprintf(&b, "  redis-cli -p %s get hello                           # any node takes any key on its forwarding port\n", port(last.Forward))
