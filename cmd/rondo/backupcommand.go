@@ -54,7 +54,7 @@ func (o *adminFlags) backUp(ctx context.Context, req adminapi.BackupRequest) err
 		path = adminapi.BackupToPath
 	}
 	p, body, err := decode[adminapi.BackupStatus](o.client().Post(ctx, path, req))
-	if err != nil && strings.HasSuffix(err.Error(), "404 page not found") && path == adminapi.BackupToPath {
+	if errors.Is(err, adminapi.ErrNoRoute) && path == adminapi.BackupToPath {
 		return fmt.Errorf("the node at --addr %s runs an older version, which cannot back up to a repository: upgrade all nodes first", o.addr)
 	}
 	if err == nil && p.ID != "" {

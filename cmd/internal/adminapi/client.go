@@ -57,6 +57,9 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	ctx, cancel := context.WithTimeout(ctx, ChangeTimeout+getTimeout)
 	defer cancel()
 	r, err := c.send(ctx, http.MethodPost, path, text)
+	if err == nil && r.code == http.StatusNotFound {
+		return nil, noRouteError{fmt.Errorf("--addr %s: %s", c.Addr, strings.TrimSpace(string(r.body)))}
+	}
 	if err == nil && r.code != http.StatusOK {
 		return nil, fmt.Errorf("--addr %s: %s", c.Addr, c.Suggest(strings.TrimSpace(string(r.body))))
 	}
@@ -68,6 +71,13 @@ type SetupError struct{ error }
 
 // Unwrap returns the cause.
 func (e *SetupError) Unwrap() error { return e.error }
+
+// ErrNoRoute is what errors.Is finds if a node does not know the path of a POST, as a node of an older version may not.
+var ErrNoRoute = errors.New("no such route")
+
+type noRouteError struct{ error }
+
+func (noRouteError) Is(target error) bool { return target == ErrNoRoute }
 
 // reply is a node's answer to a request.
 type reply struct {

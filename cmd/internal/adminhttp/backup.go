@@ -104,6 +104,9 @@ func (api *API) makeBackup(name string, paused *pausedBackup, up *upload) {
 	if err != nil {
 		api.node.Log.Error("backup", "name", name, "error", err)
 		b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Error = adminapi.BackupFailed, err.Error() })
+		if paused != nil {
+			paused.end(err)
+		}
 		return
 	}
 	line, _ := b.line(name)
@@ -121,7 +124,7 @@ func (api *API) takeBackup(name string, paused *pausedBackup, staged bool) (*bac
 		t.Settle, t.Confirm = paused.beforeCopy, paused.afterCopy
 	}
 	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
-	m, err := t.Take(b.stop, api.node.Store, func(d *founding.Document) {
+	return t.Take(b.stop, api.node.Store, func(d *founding.Document) {
 		b.update(func(l *adminapi.NodeBackup) {
 			l.Stage = adminapi.BackupChecking
 			if d != nil {
@@ -129,10 +132,6 @@ func (api *API) takeBackup(name string, paused *pausedBackup, staged bool) (*bac
 			}
 		})
 	})
-	if err != nil && paused != nil {
-		paused.end(err)
-	}
-	return m, err
 }
 
 // settleTransactions implements backup.Taking.Settle. The survivors of an outage can still be backed up: the command then fails for the nodes

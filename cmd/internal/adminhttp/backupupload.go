@@ -205,6 +205,8 @@ func (api *API) uploadBackup(up *upload, paused *pausedBackup) error {
 		m, err := api.takeBackup(up.Backup.Name, paused, true)
 		if err == nil {
 			b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Done, l.All = adminapi.BackupUploading, 0, m.Bytes() })
+		} else if paused != nil {
+			paused.end(err) // transactions must not wait for the repository
 		}
 		return m, err
 	})

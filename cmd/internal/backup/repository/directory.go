@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,9 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/rondokv/rondo/cmd/internal/statefile"
 )
 
 // directory is a store in the file system. It opens its root for each call, so that it follows a mount that was renewed.
@@ -30,9 +34,27 @@ func (d directory) in(ctx context.Context, do func(*os.Root) error) error {
 	return explainDisk(errors.Join(do(root), root.Close()))
 }
 
+// create makes the root, and the directories to which verify and prune write. If root ran those commands and made the directories, the nodes
+// could not read them.
+func (d directory) create(ctx context.Context) error {
+	err := os.Mkdir(string(d), 0o700)
+	if err == nil {
+		err = statefile.SyncDir(filepath.Dir(string(d)))
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return explainDisk(err)
+	}
+	return d.in(ctx, func(root *os.Root) error {
+		return cmp.Or(makeDirs(root, tmpDir), makeDirs(root, prunesDir), makeDirs(root, damagedDir))
+	})
+}
+
 func explainDisk(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("the repository's disk is full: free space with rondo backup prune (%w)", err)
+	switch {
+	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
+		return fmt.Errorf("the repository's disk is full: free some space, and then run rondo backup prune (%w)", err)
+	case errors.Is(err, syscall.EROFS):
+		return fmt.Errorf("%w: check the mount, and ReadWritePaths of the systemd service", err)
 	}
 	return err
 }

@@ -8,12 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"time"
 
-	"github.com/rondokv/rondo/cmd/internal/statefile"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -80,12 +78,9 @@ func Create(ctx context.Context, location string, o Options) (*Repository, error
 	if err != nil {
 		return nil, err
 	}
-	if !IsS3(r.location) {
-		if err = os.Mkdir(r.location, 0o700); err == nil {
-			err = statefile.SyncDir(filepath.Dir(r.location))
-		}
-		if err != nil && !errors.Is(err, fs.ErrExist) {
-			return nil, fmt.Errorf("make the repository: %w", explainDisk(err))
+	if d, ok := r.store.(directory); ok {
+		if err := d.create(ctx); err != nil {
+			return nil, fmt.Errorf("make the repository %s: %w", r.location, err)
 		}
 	}
 	if err = r.checkVersion(ctx); errors.Is(err, ErrNoRepository) {

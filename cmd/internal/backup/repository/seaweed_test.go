@@ -5,6 +5,9 @@ package repository
 import (
 	"errors"
 	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
 
 	"github.com/rondokv/rondo/cmd/internal/blackbox/harness"
 )
@@ -12,7 +15,23 @@ import (
 func TestBucketStore(t *testing.T) {
 	s3 := harness.StartS3(t)
 	o := Options{Endpoint: s3.Endpoint, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}
-	testStore(t, must(connect(s3.Location("a/b"), o)))
+	b := must(connect(s3.Location("a/b"), o))
+	testStore(t, b)
+
+	// A node that is killed leaves its parts behind. A sweep deletes them, and leaves other prefixes alone.
+	ctx := t.Context()
+	for _, key := range []string{"a/b/files/00/x", "other/files/00/x"} {
+		must(b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{}))
+	}
+	for _, c := range []struct {
+		before time.Time
+		left   int
+	}{{time.Now().Add(-time.Hour), 2}, {time.Now().Add(time.Hour), 1}} {
+		check(t, b.sweep(ctx, c.before))
+		if left := must(b.client.ListMultipartUploads(ctx, b.name, "", "", "", "", 10)).Uploads; len(left) != c.left {
+			t.Errorf("left: %+v; want %d", left, c.left)
+		}
+	}
 
 	if _, err := Open(t.Context(), s3.Location("empty"), o); !errors.Is(err, ErrNoRepository) {
 		t.Errorf("an empty prefix: %v", err)
