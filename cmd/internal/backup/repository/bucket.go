@@ -141,8 +141,7 @@ func (b *bucket) sweep(ctx context.Context, before time.Time) error {
 			return b.explain(err)
 		}
 		for _, u := range page.Uploads {
-			// A server that reports no time may show an upload that is running.
-			if !strings.HasPrefix(u.Key, b.prefix+filesDir+"/") || u.Initiated.IsZero() || !u.Initiated.Before(before) {
+			if !strings.HasPrefix(u.Key, b.prefix+filesDir+"/") || !u.Initiated.Before(before) {
 				continue
 			}
 			if err := b.client.AbortMultipartUpload(ctx, b.name, u.Key, u.UploadID); err != nil && minio.ToErrorResponse(err).Code != minio.NoSuchUpload {

@@ -64,11 +64,10 @@ func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
 			return Pruned{}, err
 		}
 	}
-	before := now.Add(-lease)
 	if slices.ContainsFunc(plan.Kept, func(b Backup) bool { return b.Running }) {
-		before = now.Add(-24 * time.Hour) // one file may take hours
+		return plan.Pruned, nil // its uploads cannot be told from interrupted uploads
 	}
-	return plan.Pruned, r.failed("delete interrupted uploads in", filesDir, retry(ctx, func() error { return r.store.sweep(ctx, before) }))
+	return plan.Pruned, r.failed("delete interrupted uploads in", filesDir, retry(ctx, func() error { return r.store.sweep(ctx, now.Add(-lease)) }))
 }
 
 // removeHeld deletes a key, unless a backup may have stopped waiting for this prune.

@@ -23,14 +23,9 @@ func TestBucketStore(t *testing.T) {
 	for _, key := range []string{"a/b/files/00/x", "other/files/00/x"} {
 		must(b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{}))
 	}
-	for _, c := range []struct {
-		before time.Time
-		left   int
-	}{{time.Now().Add(-time.Hour), 2}, {time.Now().Add(time.Hour), 1}} {
-		check(t, b.sweep(ctx, c.before))
-		if left := must(b.client.ListMultipartUploads(ctx, b.name, "", "", "", "", 10)).Uploads; len(left) != c.left {
-			t.Errorf("left: %+v; want %d", left, c.left)
-		}
+	check(t, b.sweep(ctx, time.Now().Add(time.Hour)))
+	if left := must(b.client.ListMultipartUploads(ctx, b.name, "", "", "", "", 10)).Uploads; len(left) != 1 || left[0].Key != "other/files/00/x" {
+		t.Errorf("left: %+v", left)
 	}
 
 	if _, err := Open(t.Context(), s3.Location("empty"), o); !errors.Is(err, ErrNoRepository) {

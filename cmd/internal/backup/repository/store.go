@@ -22,7 +22,8 @@ type store interface {
 	list(ctx context.Context, dir string) ([]entry, error)
 	// remove succeeds if there is no such key.
 	remove(ctx context.Context, key string) error
-	// sweep deletes the remains of puts that were interrupted before a time.
+	// sweep deletes the remains of puts that were interrupted before a time, or at a time that the storage does not report.
+	// REQUIRES: no file is being uploaded.
 	sweep(ctx context.Context, before time.Time) error
 }
 
