@@ -8,12 +8,12 @@ import (
 	"strconv"
 )
 
-// Ports that are not set are the client port plus these.
+// A port that is not set is the port of listen plus its offset.
 const (
-	forwardOffset = 1000
-	peerOffset    = 10000
-	gossipOffset  = 11000
-	adminOffset   = 12000
+	ForwardOffset = 1000
+	PeerOffset    = 10000
+	GossipOffset  = 11000
+	AdminOffset   = 12000
 )
 
 type addresses struct{ listen, forward, peer, gossip, admin string }
@@ -35,10 +35,10 @@ func (c Config) addresses() (addresses, error) {
 		offset int
 		out    *string
 	}{
-		{"forward", c.Forward, forwardOffset, &a.forward},
-		{"peer", c.Peer, peerOffset, &a.peer},
-		{"gossip", c.Gossip, gossipOffset, &a.gossip},
-		{"admin", c.Admin, adminOffset, &a.admin},
+		{"forward", c.Forward, ForwardOffset, &a.forward},
+		{"peer", c.Peer, PeerOffset, &a.peer},
+		{"gossip", c.Gossip, GossipOffset, &a.gossip},
+		{"admin", c.Admin, AdminOffset, &a.admin},
 	} {
 		addr, err := derive(d.name, d.set, host, port, d.offset)
 		if err != nil {

@@ -61,8 +61,8 @@ type Config struct {
 	Admin     string // HTTP: metrics and health, or Off
 	Advertise string // host or host:port that clients are told; empty: derived, see AdvertiseAddr
 
-	Founders      string // host:gossipport,...: the first nodes; see FounderList. Empty: none
-	Join          string // host:gossipport,...: nodes of the ring to be admitted to; see JoinList
+	Founders      string // host:port,...: the first nodes; see FounderList. Empty: none
+	Join          string // host:port,...: nodes of the ring to be admitted to; see JoinList
 	Rebalance     Rebalance
 	TransferRate  int64 // bytes a second that moving partitions may take; 0 no bound
 	ClusterName   string

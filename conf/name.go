@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// redisPort is the port that a default name leaves out.
-const redisPort = 6379
+// DefaultPort is the default port of listen.
+const DefaultPort = 6379
 
 // nodeName reads the name of a node. A name must not look like a flag, or be the word for all waiting nodes.
 func nodeName(field func(*Config) *string) codec {
@@ -38,7 +38,7 @@ func defaultName(host string, bound netip.AddrPort, networks []netip.Prefix) str
 	if i := slices.IndexFunc(networks, func(p netip.Prefix) bool { return p.Contains(ip) }); i >= 0 && networks[i].Addr() != ip {
 		suffix = "-" + ip.String()
 	}
-	if bound.Port() != redisPort {
+	if bound.Port() != DefaultPort {
 		suffix += "-" + strconv.Itoa(int(bound.Port()))
 	}
 	host, _, _ = strings.Cut(host, ".")

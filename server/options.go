@@ -54,6 +54,9 @@ type Options struct {
 	// Scripts runs the scripts of clients; nil: an engine of its own.
 	Scripts *script.Engine
 
+	// Ports is the answer to resp.PortsQuestion; empty: none.
+	Ports string
+
 	// TLS lets clients connect with TLS; nil: they cannot.
 	TLS *conn.TLSOptions
 

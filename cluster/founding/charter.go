@@ -18,7 +18,7 @@ type ClusterID [16]byte
 // Charter is what the founders of a cluster have in common by their settings. Nodes with equal charters form one ring.
 type Charter struct {
 	Name     string
-	Founders []string // sorted host:port of gossip, as written
+	Founders []string // sorted host:port, as written
 	Replicas int
 	ByDC     map[string]int // replicas by datacenter; nil: one number
 	Slots    int            // in a partition

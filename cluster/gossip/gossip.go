@@ -27,6 +27,7 @@ type Gossip struct {
 	ml          *memberlist.Memberlist
 	logs        *logBridge
 	seeds       []string
+	locate      func(context.Context, string, netip.AddrPort, View) (string, error)
 
 	alive atomic.Pointer[map[object.NodeID]struct{}]
 
@@ -79,7 +80,7 @@ func start(o Options, listen listener) (*Gossip, error) {
 		return nil, err
 	}
 	g := &Gossip{
-		id: o.ID, incarnation: o.Incarnation, onChange: o.OnChange, log: o.Logger, seeds: slices.Clone(o.Seeds),
+		id: o.ID, incarnation: o.Incarnation, onChange: o.OnChange, log: o.Logger, seeds: slices.Clone(o.Seeds), locate: o.Locate,
 		poke: make(chan struct{}, 1), look: make(chan struct{}, 1), tell: make(chan struct{}, 1),
 		rivals: make(chan rival, maxRivals), failed: make(chan struct{}), asks: make(chan struct{}, maxAsks),
 		table: newTable(o.ID, DefaultHoldDown()),

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -141,6 +142,12 @@ func (g *Gossip) try(addr string) error {
 	var errs []error
 	for _, ap := range addrs {
 		s := ap.String()
+		if g.locate != nil && s != g.addr && !g.isUp(s) && slices.Contains(g.seeds, addr) {
+			if s, err = g.locate(g.ctx, addr, ap, g.View()); err != nil {
+				errs = append(errs, err)
+				continue
+			}
+		}
 		if s == g.addr {
 			continue
 		}

@@ -59,6 +59,9 @@ func parseLogLine(s string) logLine {
 			break
 		}
 	}
+	if strings.Contains(s, errText.Error()) {
+		level = slog.LevelDebug
+	}
 	return logLine{level, strings.TrimPrefix(s, "memberlist: ")}
 }
 

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -30,6 +31,10 @@ type Options struct {
 
 	// Seeds are host:port of nodes that may be members; this node may be among them. Names are looked up at every try.
 	Seeds []string
+
+	// Locate returns the gossip address of the node that has a port at one address of a seed. v is the current view. It is called before each
+	// try, concurrently, and may block until ctx ends. nil: all seeds are gossip addresses.
+	Locate func(ctx context.Context, seed string, at netip.AddrPort, v View) (string, error)
 
 	Meta Meta
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log"
 	"maps"
 	"net"
@@ -147,6 +148,25 @@ type trackedConn struct {
 	t    *transport
 	in   bool
 	once sync.Once
+	read bool // Read was called
+}
+
+// Greeting is the answer of a gossip port to a stream that begins with a capital letter, as HTTP does. No stream of gossip does: it begins
+// with the type byte of its label, 244.
+const Greeting = "+GOSSIP\r\n"
+
+// errText ends a stream that got the Greeting. logBridge knows it by its text, since memberlist passes on nothing else.
+var errText = errors.New("gossip: a client asked what this port is")
+
+// Read implements net.Conn.
+func (c *trackedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	first := !c.read
+	if c.read = true; c.in && first && n > 0 && 'A' <= p[0] && p[0] <= 'Z' {
+		_, _ = io.WriteString(c.Conn, Greeting) // the stream ends anyway
+		return 0, errText
+	}
+	return n, err
 }
 
 // Close gives the stream's place back.

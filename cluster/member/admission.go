@@ -38,6 +38,8 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 				tell("admitted, and no member of the ring can be reached", said != "nobody")
 				said = "nobody"
 			}
+		} else if err := c.finder.checkJoins(c.Joins); err != nil && !c.hears(m.gossip.View()) {
+			return err
 		} else if text := m.waitsFor(); text != said {
 			tell(text, true)
 			said = text

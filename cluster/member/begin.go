@@ -20,6 +20,7 @@ import (
 type Here struct {
 	Clients string       // the cluster port, as clients are told it
 	Forward string       // the forwarding port, as clients are told it; empty: off
+	Bound   []string     // the addresses that the ports for clients are bound to
 	Peer    net.Addr     // where links are accepted
 	Local   []netip.Addr // the addresses of this machine
 
@@ -61,9 +62,10 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 		}
 	}
 	c.followRing(id)
+	c.finder = c.newSeedFinder(id, advertise)
 	c.gossip, err = gossip.Start(gossip.Options{
 		ID: id, Incarnation: inc, ClusterID: c.Charter.Name, Bind: c.Settings.Gossip, Advertise: advertise, Keys: c.Keys,
-		Seeds: c.seeds(id, advertise), Meta: c.meta, OnChange: func(gossip.View) { wake(c.poke) }, Logger: c.Logger,
+		Seeds: c.seeds(id, advertise), Locate: c.finder.locate, Meta: c.meta, OnChange: func(gossip.View) { wake(c.poke) }, Logger: c.Logger,
 	})
 	return err
 }
@@ -86,7 +88,7 @@ func (c *State) followRing(id object.NodeID) {
 
 const maxSeeds = 64
 
-// seeds returns gossip addresses to try: the founders, those of --join, and the last known ones of the members.
+// seeds returns the addresses to try: the founders, those of --join, and the last known ones of the members.
 func (c *State) seeds(id object.NodeID, own string) []string {
 	seeds := slices.Concat(c.Charter.Founders, c.Joins)
 	if c.doc != nil {
@@ -136,7 +138,7 @@ func (c *State) advertised(ctx context.Context, id object.NodeID, at Here) (stri
 		}
 	case c.doc == nil && len(c.Charter.Founders) > 0:
 		found := lookup(ctx, c.Charter)
-		i, err := ownFounder(c.Charter, found, c.Settings.Gossip, at.Local)
+		i, err := ownFounder(c.Charter, found, c.Settings.Gossip, at.Local, at.Bound...)
 		if err != nil && c.Advertise == "" {
 			return "", err
 		}

@@ -28,7 +28,12 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 	look, began := time.NewTicker(time.Second), time.Now()
 	defer look.Stop()
 	for told := -1; ; {
-		v := f.Look(lookup(ctx, c.Charter), sightings(c.gossip.View()))
+		view := c.gossip.View()
+		at, err := c.finder.founders(ctx, c.Charter, view)
+		if err != nil {
+			return err
+		}
+		v := f.Look(at, sightings(view))
 		switch {
 		case v.Refused != nil:
 			sleep(ctx, lingerFor)
@@ -125,11 +130,11 @@ func (c *State) lostDirectory() string {
 	if c.doc != nil {
 		return ""
 	}
-	own := c.gossip.Address()
+	own := c.meta.Client
 	for m := range c.gossip.View().All() {
 		if m.ID != c.gossip.ID() && m.Epoch > 0 && m.Up() {
 			return fmt.Sprintf(". If this node's data directory is lost and %[1]s serves: start this node with --join %[1]s in place of --founders, and have it take the places "+
-				"of the lost one, at any member: rondo admin node replace %[2]s %[2]s", m.Gossip, own)
+				"of the lost one, at any member: rondo admin node replace %[2]s %[2]s", m.Client, own)
 		}
 	}
 	return ""
@@ -157,6 +162,6 @@ func (s *search) look(m *Membership, now time.Time) {
 		}
 	}
 	if s.over = now.Sub(s.since) >= searchFor; s.over && len(c.Document.Members) > 1 {
-		m.log.Warn("no other member is heard where it was met last. If all have new addresses: start this node with --join and the gossip address that another one has now")
+		m.log.Warn("no other member is heard where it was met last. If all have new addresses: start this node with --join and the new address of another member")
 	}
 }

@@ -46,31 +46,30 @@ func lookup(ctx context.Context, c founding.Charter) []netip.AddrPort {
 // errNotFounder reports that the list does not name this node.
 var errNotFounder = errors.New("this node is not among --founders")
 
-// ownFounder finds this node among the founders: the entry with its gossip port and an address of this machine.
-func ownFounder(c founding.Charter, at []netip.AddrPort, gossip string, local []netip.Addr) (int, error) {
-	bound, err := net.ResolveTCPAddr("tcp", gossip)
-	if err != nil {
-		return 0, fmt.Errorf("setting gossip: %w", err)
-	}
-	ip, _ := netip.AddrFromSlice(bound.IP)
-	ip = ip.Unmap()
+// ownFounder finds this node among the founders: the entry with the port of one of its bound addresses, and an address of this machine.
+// gossip and clients are these bound addresses.
+func ownFounder(c founding.Charter, at []netip.AddrPort, gossip string, local []netip.Addr, clients ...string) (int, error) {
 	var mine []int
-	for i, a := range at {
-		switch {
-		case !a.IsValid() || int(a.Port()) != bound.Port:
-		case !ip.IsValid() || ip.IsUnspecified():
-			if slices.Contains(local, a.Addr()) {
+	for _, addr := range append([]string{gossip}, clients...) {
+		bound, err := net.ResolveTCPAddr("tcp", addr)
+		if err != nil {
+			return 0, fmt.Errorf("own address: %w", err)
+		}
+		ip, _ := netip.AddrFromSlice(bound.IP)
+		ip = ip.Unmap()
+		for i, a := range at {
+			everywhere := (!ip.IsValid() || ip.IsUnspecified()) && slices.Contains(local, a.Addr())
+			if a.IsValid() && int(a.Port()) == bound.Port && (everywhere || a.Addr() == ip) {
 				mine = append(mine, i)
 			}
-		case a.Addr() == ip:
-			mine = append(mine, i)
 		}
 	}
 	switch len(mine) {
 	case 1:
 		return mine[0], nil
 	case 0:
-		return 0, fmt.Errorf("%w: its gossip is at %s, the list is %s", errNotFounder, gossip, strings.Join(c.Founders, ","))
+		return 0, fmt.Errorf("%w: its gossip is at %s, its client ports are %s, and the list is %s", errNotFounder, gossip, strings.Join(clients, " and "),
+			strings.Join(c.Founders, ","))
 	}
 	return 0, fmt.Errorf("this node is twice among --founders: %s and %s are both its own", c.Founders[mine[0]], c.Founders[mine[1]])
 }

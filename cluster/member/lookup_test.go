@@ -19,4 +19,10 @@ func TestOwnFounder(t *testing.T) {
 			t.Errorf("gossip %s: %d, %v; want %d", gossip, i, err, want)
 		}
 	}
+	if i, err := ownFounder(c, lookup(t.Context(), c), ":2", local, ":1"); i != 1 || err != nil {
+		t.Errorf("by its client address: %d, %v", i, err)
+	}
+	if _, err := ownFounder(c, lookup(t.Context(), c), "10.0.0.1:1", local, "10.0.0.2:1"); err == nil {
+		t.Error("a node is two founders, by its gossip address and its client address")
+	}
 }

@@ -18,7 +18,8 @@ import (
 type Settings struct {
 	Charter founding.Charter // Founders is empty if the node is given none
 	AnyName bool             // the charter's name is a default: a directory with another name keeps it
-	Joins   []string         // gossip addresses of a ring to join, host:port
+	Joins   []string         // members of a ring to join, host:port
+	Find    Finder           // nil: founders and Joins are gossip addresses
 	Dir     string           // the data directory, for error texts
 
 	Rack, DC  string
@@ -43,6 +44,7 @@ type State struct {
 	begins  bool                        // makes a ring of its own
 	meta    gossip.Meta
 	gossip  *gossip.Gossip
+	finder  *seedFinder
 	poke    chan struct{} // gossip has a new view. Form reads it first, and the Membership after Connect
 }
 

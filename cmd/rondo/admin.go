@@ -57,7 +57,7 @@ func newNodeList(p process) *cobra.Command {
 }
 
 func nodesText(p *adminapi.NodeList, wide bool) string {
-	table, self := "NAME\tNODE\tCLIENTS\tSTATE\tVERSION\tHEARD\tLOAD", p.Self
+	table, self := "NODE\tNAME\tCLIENTS\tSTATE\tVERSION\tHEARD\tLOAD", p.Self
 	if wide {
 		table += "\tLINK\tFORWARD\tADMIN\tPEER\tGOSSIP\tRACK\tDC\tWEIGHT\tVNODES\tSLOTS\tEPOCH\tINCARNATION"
 	}
@@ -76,7 +76,7 @@ func nodesText(p *adminapi.NodeList, wide bool) string {
 		if !n.Member {
 			state += ", no member"
 		}
-		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%s\t%s\t%.1f%%", orDash(n.Name), n.ID, orDash(n.Client), state, versionText(n.Version, wide), heard, 100*n.Load)
+		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%s\t%s\t%.1f%%", n.ID, orDash(n.Name), orDash(n.Client), state, versionText(n.Version, wide), heard, 100*n.Load)
 		if wide {
 			table += fmt.Sprintf("\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d", orDash(n.Link), orDash(n.Forward), orDash(n.Admin), orDash(n.Peer),
 				orDash(n.Gossip), orDash(n.Rack), orDash(n.DC), n.Weight, n.Vnodes, n.Slots, n.Epoch, n.Incarnation)

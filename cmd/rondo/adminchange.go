@@ -96,7 +96,7 @@ func planText(r *adminapi.ChangeReply) string {
 	if f == nil {
 		return ""
 	}
-	table := "NAME\tNODE\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t\n"
+	table := "NODE\tNAME\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t\n"
 	for _, n := range f.Nodes {
 		what := ""
 		switch {
@@ -105,7 +105,7 @@ func planText(r *adminapi.ChangeReply) string {
 		case n.Goes:
 			what = "leaves"
 		}
-		table += fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", orDash(n.Name), n.ID, orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
+		table += fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Name), orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
 	}
 	text := aligned(table)
 	for _, rule := range f.Warnings {

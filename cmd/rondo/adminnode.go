@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,7 +20,7 @@ import (
 func (o *adminFlags) bindNode(cmd *cobra.Command) {
 	var caFile, file string
 	f := cmd.Flags()
-	f.StringVar(&o.addr, "addr", adminapi.DefaultAddr, "host:port or https://host:port of any member's admin port (or "+conf.AddrEnv+")")
+	f.StringVar(&o.addr, "addr", adminapi.DefaultAddr, "any member: its client address or admin address, a host, or a redis:// or https:// URL (or "+conf.AddrEnv+")")
 	f.StringVar(&caFile, "cacert", "", "PEM file of the authority that signed the node's certificate; turns TLS on (or "+conf.CACertEnv+")")
 	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the password from")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
@@ -36,15 +37,38 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 		if f.Changed("addr") || c.Addr == "" {
 			c.Addr = o.addr
 		}
+		c.Addr, c.Password = cutPassword(c.Addr, c.Password)
+		o.addr = c.Addr
 		c.Trust.CAFile = cmp.Or(caFile, c.Trust.CAFile)
 		for _, name := range []string{"config", "addr", "cacert"} {
 			if f.Changed(name) {
 				c.Flags += " --" + name + " " + shellWord(f.Lookup(name).Value.String())
 			}
 		}
-		o.addr, o.node = c.Addr, c
+		o.node = c.Remembering()
 		return nil
 	}
+}
+
+// cutPassword removes the user and the password from a URL, so that no message shows them. It returns the password of the default
+// user, or else fallback.
+func cutPassword(addr, fallback string) (plain, password string) {
+	scheme, rest, isURL := strings.Cut(addr, "://")
+	at := strings.LastIndexByte(rest, '@')
+	if !isURL || at < 0 {
+		return addr, fallback
+	}
+	user, password, both := strings.Cut(rest[:at], ":")
+	if !both {
+		user, password = "", user // as redis-cli reads it
+	}
+	if unescaped, err := url.PathUnescape(password); err == nil {
+		password = unescaped
+	}
+	if user != "" && user != "default" {
+		password = ""
+	}
+	return scheme + "://" + rest[at+1:], cmp.Or(password, fallback)
 }
 
 // clientOfNode returns a client for the node with these settings. It trusts caFile if the node has TLS and no ca.crt.

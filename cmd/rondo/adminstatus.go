@@ -145,7 +145,7 @@ func ringText(p *adminapi.Ring, wide bool) string {
 }
 
 func membersTable(members []adminapi.Member, wide bool) string {
-	table := "NAME\tNODE\tCLIENTS\tSTATE\tVERSION\tKEYS\tDISK\tSHARE\tMOVES"
+	table := "NODE\tNAME\tCLIENTS\tSTATE\tVERSION\tKEYS\tDISK\tSHARE\tMOVES"
 	if wide {
 		table += "\tRACK\tDC\tWEIGHT\tVNODES\tFIRST\tPRIMARY SLOTS"
 	}
@@ -155,7 +155,7 @@ func membersTable(members []adminapi.Member, wide bool) string {
 			keys, disk = strconv.FormatInt(m.Usage.Keys, 10), sizeText(m.Usage.Bytes)
 		}
 		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%s\t%s\t%s\t%.1f%%\t%s",
-			orDash(m.Name), m.ID, m.Client, memberState(&m), versionText(m.Version, wide), keys, disk, 100*m.Share, movesText(&m))
+			m.ID, orDash(m.Name), m.Client, memberState(&m), versionText(m.Version, wide), keys, disk, 100*m.Share, movesText(&m))
 		if wide {
 			table += fmt.Sprintf("\t%s\t%s\t%d\t%d\t%d\t%d", orDash(m.Rack), orDash(m.DC), m.Weight, m.Vnodes, m.Firsts, m.Primary)
 		}

@@ -50,19 +50,22 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 		defer cancel()
 	}
 	reason, shown := "the node at --addr "+o.addr+" has not answered", ""
-	for settled := 0; ; {
+	for settled, wrong := 0, false; ; {
 		p, body, err := o.ring(ctx)
 		switch {
 		case ctx.Err() != nil: // the reason before says more than this error
 		case errors.As(err, new(*adminapi.SetupError)):
-			return err
+			if wrong { // a node that is stopping can give one wrong answer
+				return err
+			}
+			settled, wrong, reason = 0, true, err.Error()
 		case err == nil && p.Health.Settled():
 			if settled++; settled == settledPolls {
 				return o.print(body, o.healthText(p.Health))
 			}
-			reason = "the ring has only just become healthy"
+			wrong, reason = false, "the ring has only just become healthy"
 		default:
-			settled = 0
+			settled, wrong = 0, false
 			line := "the node at " + o.addr + " does not answer"
 			if err != nil {
 				reason = err.Error()

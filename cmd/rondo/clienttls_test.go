@@ -35,3 +35,19 @@ func TestTLSAndClusterSlots(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A client port that takes only TLS still names the admin port.
+func TestClientAddressWithTLSRequired(t *testing.T) {
+	cert, key, _ := testcert.SelfSigned(t)
+	c := startChild(t, t.TempDir(), "--tls.cert", cert, "--tls.key", key, "--tls.required", "--tls.admin-required")
+	addr := "localhost" + c.clients[strings.IndexByte(c.clients, ':'):]
+	if code, out, errs := command(t, nil, "admin", "ring", "status", "--check", "--addr", addr, "--cacert", cert); code != 0 {
+		t.Errorf("%d\n%s%s", code, out, errs)
+	}
+	if code, _, errs := command(t, nil, "admin", "ring", "status", "--addr", addr); code != 1 || !strings.Contains(errs, "--cacert") {
+		t.Errorf("without the authority: %d, %s", code, errs)
+	}
+	if err := expect(say(t, c.clients, "OPTIONS * HTTP/1.1"), "-DENIED"); err != nil {
+		t.Error(err)
+	}
+}

@@ -55,7 +55,7 @@ func anyDamaged(p *adminapi.ScrubStatus) bool {
 func scrubTable(p *adminapi.ScrubStatus) string {
 	table := ""
 	for _, s := range p.Nodes {
-		table += fmt.Sprintf("%s\t%s\t%s\n", orDash(s.Name), s.Node, scrubText(&s))
+		table += fmt.Sprintf("%s\t%s\t%s\n", s.Node, orDash(s.Name), scrubText(&s))
 	}
 	if table = aligned(table); p.Silent > 0 {
 		table += fmt.Sprintf("%d of the nodes did not answer\n", p.Silent)

@@ -160,7 +160,7 @@ func welcome(info node.Info, cfg conf.Config) string {
 			cluster = " -c"
 			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %d copies of each key", d.Name, d.Epoch, len(d.Members), info.Replicas))
 		} else {
-			line("copies", "1: standalone; other nodes can join with --join "+info.Gossip)
+			line("copies", "1: standalone; other nodes can join with --join "+info.Advertise)
 		}
 	} else {
 		line("copies", "1: standalone")

@@ -184,6 +184,9 @@ func (c *Conn) unfinished() {
 // line serves the inline or empty commands at the front of buf as one batch. whole is false if the first is not complete, or the
 // connection ends.
 func (c *Conn) line() (whole bool, err error) {
+	if c.group.Ports != "" && c.bytesIn.Load() == int64(len(c.buf)) && string(c.buf) == resp.PortsQuestion {
+		return false, c.endWith([]byte(c.group.Ports))
+	}
 	words, used, ok := resp.CutInline(c.buf)
 	switch {
 	case !ok:
@@ -255,9 +258,14 @@ func (c *Conn) grow(want int) {
 // refuse answers a violation of the protocol and ends the connection.
 func (c *Conn) refuse(why resp.Error) error {
 	c.group.Counters.Closed[ProtocolError].Add(1)
+	return c.endWith(why.Value().AppendTo(nil, 2))
+}
+
+// endWith sends a last reply and ends the connection.
+func (c *Conn) endWith(reply []byte) error {
 	c.release()
 	c.ended = io.EOF
-	_, _ = c.Write(why.Value().AppendTo(nil, 2)) // an error changes nothing: the connection closes anyway
+	_, _ = c.Write(reply) // an error changes nothing: the connection closes anyway
 	return c.ended
 }
 

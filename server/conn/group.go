@@ -90,6 +90,8 @@ type Group struct {
 	inputs      sync.Pool // of *input
 
 	Counters Counters
+	// Ports is the answer to resp.PortsQuestion; empty: the question is an ordinary command. Set it before the group has connections.
+	Ports string
 }
 
 // NewGroup returns a group without limits; call SetLimits before it has connections. If tls is nil, clients cannot use TLS.

@@ -4,13 +4,15 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/rondokv/rondo/resp"
 )
 
 func TestRefuse(t *testing.T) {
 	here, there := net.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		err := Refuse(here, func() string { return "LOADING wait" })
+		err := Refuse(here, "", func() string { return "LOADING wait" })
 		_ = here.Close() // closing a pipe never fails
 		done <- err
 	}()
@@ -21,5 +23,21 @@ func TestRefuse(t *testing.T) {
 	}
 	if err := <-done; err != nil {
 		t.Error(err)
+	}
+}
+
+// The first byte comes alone where the caller has looked for TLS.
+func TestRefuseNamesThePorts(t *testing.T) {
+	here, there := net.Pipe()
+	go func() {
+		_ = Refuse(here, "+ports\r\n", func() string { return "LOADING wait" }) // the reply shows whether it worked
+		_ = here.Close()
+	}()
+	go func() {
+		_, _ = io.WriteString(there, resp.PortsQuestion[:1])
+		_, _ = io.WriteString(there, resp.PortsQuestion[1:])
+	}()
+	if got, err := io.ReadAll(there); err != nil || string(got) != "+ports\r\n" {
+		t.Errorf("%q, %v", got, err)
 	}
 }

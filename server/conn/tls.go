@@ -61,9 +61,7 @@ func (d *sniffConn) Read(p []byte) (int, error) {
 		case p[0] == handshakeByte:
 			d.secure.Store(tls.Server(&tlsTransport{Conn: d.Conn, group: d.group, first: true}, d.group.tls.Config))
 		case d.group.tls.Required:
-			d.group.Counters.Rejected.Add(1)
-			_ = d.Conn.SetWriteDeadline(time.Now().Add(time.Second))
-			_, _ = d.Conn.Write(errTLSRequired.Value().AppendTo(nil, 2)) // a client without TLS may read this
+			d.refusePlain(p[0])
 			return 0, io.EOF
 		default:
 			return n, err
@@ -80,6 +78,20 @@ func (d *sniffConn) Read(p []byte) (int, error) {
 		d.established = true
 	}
 	return secure.Read(p)
+}
+
+// refusePlain answers a client without TLS, whose first byte was read. Only resp.PortsQuestion gets no error.
+func (d *sniffConn) refusePlain(first byte) {
+	_ = d.Conn.SetDeadline(time.Now().Add(time.Second))
+	if first == resp.PortsQuestion[0] && d.group.Ports != "" {
+		rest := make([]byte, len(resp.PortsQuestion))
+		if n, _ := d.Conn.Read(rest); string(rest[:n]) == resp.PortsQuestion[1:] {
+			_, _ = io.WriteString(d.Conn, d.group.Ports) // the connection closes anyway
+			return
+		}
+	}
+	d.group.Counters.Rejected.Add(1)
+	_, _ = d.Conn.Write(errTLSRequired.Value().AppendTo(nil, 2)) // a client without TLS may read this
 }
 
 // handshake does the handshake with a deadline of its own.

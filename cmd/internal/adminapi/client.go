@@ -11,8 +11,12 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"github.com/rondokv/rondo/conf"
 )
 
 // DefaultAddr is the admin address of a node with default settings.
@@ -31,10 +35,12 @@ const (
 
 // Client calls the admin API of one node. Its errors are written for the user of rondo admin, and name the flags.
 type Client struct {
-	Addr     string // host:port, http://host:port or https://host:port
+	Addr     string // any port of the node as host:port, a host, or a URL: http or https for the admin port, redis or rediss
 	Password string // the node's requirepass; a POST from another machine needs it
 	Trust    Trust
 	Flags    string // the flags with which the user has chosen the node, each after a space; see Suggest
+
+	found *atomic.Pointer[url.URL] // see Remembering; may be nil
 }
 
 // Get returns the body of a page. The path may end with a query.
@@ -66,7 +72,7 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	return r.body, err
 }
 
-// SetupError is an error of a Client that a retry cannot fix: a flag or a certificate is wrong.
+// SetupError is an error of a Client that a retry cannot fix: a flag, an address or a certificate is wrong.
 type SetupError struct{ error }
 
 // Unwrap returns the cause.
@@ -88,10 +94,19 @@ type reply struct {
 
 // send makes one request. A request with a body carries the password.
 func (c Client) send(ctx context.Context, method, path string, body []byte) (reply, error) {
-	u, err := c.URL()
+	u, err := c.Locate(ctx)
 	if err != nil {
-		return reply{}, &SetupError{err}
+		return reply{}, err
 	}
+	r, err := c.sendTo(ctx, u, method, path, body)
+	if err != nil && c.found != nil {
+		c.found.Store(nil)
+	}
+	return r, err
+}
+
+// sendTo is send for a known admin port.
+func (c Client) sendTo(ctx context.Context, u url.URL, method, path string, body []byte) (reply, error) {
 	u.Path, u.RawQuery, _ = strings.Cut(path, "?")
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(body))
 	if err != nil {
@@ -113,7 +128,7 @@ func (c Client) send(ctx context.Context, method, path string, body []byte) (rep
 		return reply{}, &SetupError{fmt.Errorf("--addr %s: %s", c.Addr, cause)}
 	}
 	if err != nil {
-		return reply{}, fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its admin HTTP (its port + 12000)?", c.Addr, err)
+		return reply{}, c.unreachable(err)
 	}
 	text, err := io.ReadAll(io.LimitReader(res.Body, maxReplyBytes))
 	if err := errors.Join(err, res.Body.Close()); err != nil {
@@ -125,19 +140,30 @@ func (c Client) send(ctx context.Context, method, path string, body []byte) (rep
 	return reply{res.StatusCode, res.Status, text}, nil
 }
 
-// URL returns the scheme and the host:port that the client connects to.
+// URL returns the scheme of the admin port, and the host:port that Addr names. Locate returns the admin port itself.
 func (c Client) URL() (url.URL, error) {
 	scheme, addr, found := strings.Cut(c.Addr, "://")
+	if !found {
+		addr = c.Addr
+	}
+	if !found || scheme == "redis" || scheme == "rediss" {
+		addr, _, _ = strings.Cut(addr, "/") // the number of a database
+		if _, _, err := net.SplitHostPort(addr); err != nil && addr != "" {
+			addr = net.JoinHostPort(strings.Trim(addr, "[]"), strconv.Itoa(conf.DefaultPort))
+		}
+	}
 	switch secure := c.Trust != (Trust{}); {
-	case !found && secure:
-		scheme, addr = "https", c.Addr
-	case !found:
-		scheme, addr = "http", c.Addr
+	case scheme == "rediss" && found, secure && (!found || scheme == "redis"):
+		scheme = "https"
+	case !found || scheme == "redis":
+		scheme = "http"
 	case scheme == "http" && secure:
-		return url.URL{}, fmt.Errorf("--addr %s is plain HTTP, but --cacert, RONDO_CACERT or --config asks for TLS: write https://", c.Addr)
+		return url.URL{}, wrongAddress("--addr %s is plain HTTP, but --cacert, RONDO_CACERT or --config asks for TLS: write https://", c.Addr)
 	}
 	addr = strings.TrimSuffix(addr, "/")
-	if _, _, err := net.SplitHostPort(addr); err != nil || scheme != "http" && scheme != "https" {
+	host, port, _ := net.SplitHostPort(addr)
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil || strings.ContainsAny(host, " /@") || strings.Contains(host, ":") && net.ParseIP(strings.Split(host, "%")[0]) == nil ||
+		scheme != "http" && scheme != "https" {
 		return url.URL{}, c.badAddr()
 	}
 	return url.URL{Scheme: scheme, Host: addr}, nil
@@ -159,7 +185,11 @@ func (c Client) httpClient(u url.URL) (*http.Client, error) {
 }
 
 func (c Client) badAddr() error {
-	return fmt.Errorf("--addr %s: expected host:port of a node's admin HTTP", c.Addr)
+	return wrongAddress("--addr %s: expected host:port of a node's client port or admin port, a host, or a URL such as redis://host:6379", c.Addr)
+}
+
+func (c Client) unreachable(err error) error {
+	return fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its client address or its admin address?", c.Addr, err)
 }
 
 // Suggest adds the client's flags to the rondo admin commands that a text suggests, so that these commands reach the same node.

@@ -80,7 +80,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	c.SetCommands(self, o.Args)
 	if !o.JSON {
-		_, _ = fmt.Fprintf(o.Out, "Starting the nodes, %d of them ...\n", len(c.Nodes)) // a closed stdout is no reason to stop
+		_, _ = fmt.Fprintf(o.Out, "Starting %s ...\n", adminapi.Count(len(c.Nodes), "node", "nodes")) // a closed stdout is no reason to stop
 	}
 	s, err := launch(c)
 	if err != nil {
@@ -165,7 +165,7 @@ func NewCluster(ctx context.Context, o Options, dir string) (*Cluster, error) {
 				continue
 			}
 		}
-		n.Dir = filepath.Join(dir, fmt.Sprintf("node%d", n.Number))
+		n.Dir = filepath.Join(dir, n.name())
 		n.Log = n.Dir + ".log"
 		c.Nodes = append(c.Nodes, n)
 	}
@@ -196,6 +196,8 @@ func (n *Node) anyPorts(ctx context.Context, taken map[string]bool) error {
 	return nil
 }
 
+func (n *Node) name() string { return fmt.Sprintf("node%d", n.Number) }
+
 func (n *Node) addresses() []string {
 	return []string{n.Clients, n.Forward, n.Peer, n.Gossip, n.Admin}
 }
@@ -216,7 +218,7 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		n.Command = append([]string{self, "server",
-			"--name", fmt.Sprintf("node%d", n.Number), "--dir", n.Dir, "--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin,
+			"--name", n.name(), "--dir", n.Dir, "--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin,
 			"--cluster.name", c.Name, "--founders", strings.Join(founders, ","), "--replicas", fmt.Sprint(c.Replicas),
 			"--memory.limit", part(share.MemoryLimit, 64), "--cache.rows", part(share.CacheRows, 8), "--cache.blocks", part(share.CacheBlocks, 8),
 		}, args...)
@@ -253,23 +255,24 @@ func (c *Cluster) announce(w io.Writer, asJSON bool) error {
 		}
 		return err
 	}
-	var plain, cluster []string
-	for _, n := range c.Nodes {
-		plain, cluster = append(plain, n.Forward), append(cluster, n.Clients)
-	}
 	first, last := c.Nodes[0], c.Nodes[len(c.Nodes)-1]
 	port := func(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
 	var b strings.Builder
-	fmt.Fprintf(&b, "The cluster is ready: %d nodes, %d copies of each key. Data and logs are in %s\n\n", len(c.Nodes), min(c.Replicas, len(c.Nodes)), c.Dir)
-	fmt.Fprintf(&b, "plain clients: %s · cluster clients: %s\n\n", strings.Join(plain, ","), strings.Join(cluster, ","))
-	fmt.Fprintf(&b, "The console is at http://%s/\n\n", first.Admin)
+	fmt.Fprintf(&b, "The cluster is ready: %s, %s of each key. Data and logs are in %s\n\n",
+		adminapi.Count(len(c.Nodes), "node", "nodes"), adminapi.Count(min(c.Replicas, len(c.Nodes)), "copy", "copies"), c.Dir)
+	const row = "  %-8s %-17s %-17s %v\n"
+	fmt.Fprintf(&b, row, "NAME", "CLUSTER CLIENTS", "PLAIN CLIENTS", "PID")
+	for _, n := range c.Nodes {
+		fmt.Fprintf(&b, row, n.name(), n.Clients, n.Forward, n.PID)
+	}
+	fmt.Fprintf(&b, "\nThe console is at http://%s/\n\n", first.Admin)
 	fmt.Fprintf(&b, "Try, in another terminal:\n")
 	fmt.Fprintf(&b, "  redis-cli -c -p %s set hello world                  # follows MOVED to the owner\n", port(first.Clients))
 	fmt.Fprintf(&b, "  redis-cli -p %s get hello                           # any node takes any key on its forwarding port\n", port(last.Forward))
 	fmt.Fprintf(&b, "  kill -9 %-8d                                      # node %d; the other nodes keep serving\n", last.PID, last.Number)
 	fmt.Fprintf(&b, "  redis-cli -p %s AT ALL SET hello again              # needs every copy: refused by name while one is dead\n", port(first.Forward))
-	fmt.Fprintf(&b, "  %s admin node list --addr %s        # list the nodes\n", os.Args[0], first.Admin)
-	fmt.Fprintf(&b, "  %s admin ring status --addr %s      # show each node's share\n", os.Args[0], first.Admin)
+	fmt.Fprintf(&b, "  %s admin node list --addr %s        # list the nodes\n", os.Args[0], first.Clients)
+	fmt.Fprintf(&b, "  %s admin ring status --addr %s      # show the health of the ring\n", os.Args[0], first.Clients)
 	fmt.Fprintf(&b, "Enter restarts killed nodes, Ctrl-C stops all nodes.\n")
 	_, err := io.WriteString(w, b.String())
 	return err

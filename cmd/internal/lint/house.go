@@ -116,7 +116,7 @@ func Rondo() Rules {
 				"engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"cmd/internal/adminapi", "cmd/internal/advise", "cmd/internal/backup", "cmd/internal/backup/repository", "cmd/internal/backup/restorer", "cmd/internal/usage",
 			},
-			"cmd/internal/adminapi":          {"cluster/maintain", "cluster", "cluster/ring", "engine/object", "cmd/internal/advise"},
+			"cmd/internal/adminapi":          {"cluster/maintain", "cluster", "cluster/gossip", "cluster/ring", "conf", "resp", "engine/object", "cmd/internal/advise"},
 			"cmd/internal/console":           {"cmd/internal/adminapi", "cmd/internal/adminhttp", "resp", "server", "server/...", "cluster", "engine", "cmd/internal/usage"},
 			"cmd/internal/dev":               {"bench/proc", "conf", "cmd/internal/adminapi", "cmd/internal/node"},
 			"cmd/internal/testcert":          {},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/member"
@@ -23,6 +24,7 @@ func (n *Node) joinRing(ctx context.Context, cfg conf.Config, ln listeners) (lis
 		return ln, err
 	}
 	n.openAdmin(cfg)
+	ln.ports = n.portsLine(cfg, ln)
 	switch {
 	case n.state == nil:
 		core, err := startCluster(cfg, n)
@@ -45,6 +47,7 @@ func (n *Node) open(ctx context.Context, cfg conf.Config, ln *listeners) error {
 	}
 	if err == nil {
 		here := member.Here{Clients: n.advertise, Forward: forwardAdvertise(n.advertise, ln.forward), Peer: ln.peer.Addr(), Description: n.description}
+		here.Bound = slices.DeleteFunc([]string{n.clients, n.forward}, func(addr string) bool { return addr == "" })
 		if here.Local, err = conf.LocalAddrs(); err == nil {
 			err = n.state.Begin(ctx, here)
 		}

@@ -18,6 +18,7 @@ import (
 type listeners struct {
 	clients, forward, admin net.Listener
 	peer                    net.Listener // bound once it is known that there are others
+	ports                   string       // the answer of the client ports to resp.PortsQuestion
 
 	clientTLS  *conn.TLSOptions                // nil: TLS is off
 	adminGuard func(http.Handler) http.Handler // wraps all pages of the admin port; nil: no guard

@@ -46,7 +46,7 @@ func newCharter(cfg conf.Config) founding.Charter {
 // openState determines the state of the node among others, from its settings and data directory.
 func openState(cfg conf.Config, n *Node) (*member.State, error) {
 	return member.Open(member.Settings{
-		Charter: newCharter(cfg), AnyName: cfg.ClusterName == conf.Default().ClusterName, Joins: cfg.JoinList(), Dir: cfg.Dir,
+		Charter: newCharter(cfg), AnyName: cfg.ClusterName == conf.Default().ClusterName, Joins: cfg.JoinList(), Find: findGossip, Dir: cfg.Dir,
 		Rack: cfg.Rack, DC: cfg.DC, Weight: uint32(cfg.Weight), OneSlot: object.DBSetOf(cfg.OneSlotDatabases()...),
 		Gossip: cfg.Gossip, Advertise: cfg.PeerAdvertise, Keys: cfg.GossipKeys(), Logger: n.log,
 	}, n.store)

@@ -161,7 +161,6 @@ type Info struct {
 	Advertise               string         // the address that cluster clients get
 	Replicas, Configured    int            // the effective and the configured number of replicas
 	Ring                    *ring.Document // nil if the node cannot be joined
-	Gossip                  string         // the address to join the node at, if Ring is set
 }
 
 // Info returns the addresses and the ring of the node.
@@ -169,7 +168,7 @@ func (n *Node) Info() Info {
 	i := Info{Clients: n.clients, Forward: n.forward, Admin: n.admin, Advertise: n.advertise, Replicas: n.replicas, Configured: n.configured}
 	i.AdminTLS = n.settings.clientCerts != nil
 	if n.members != nil {
-		i.Ring, i.Gossip = n.members.View().Document, n.state.Gossip().Address()
+		i.Ring = n.members.View().Document
 	}
 	return i
 }

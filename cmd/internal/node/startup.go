@@ -16,11 +16,12 @@ import (
 // startupResponder answers on a node's addresses while it has no ring, or is no member of its ring any more. So clients and
 // people learn why they wait. It returns the listeners unchanged.
 type startupResponder struct {
-	what string // the beginning of its texts, such as "The cluster is forming"
-	text atomic.Pointer[string]
-	tls  *conn.TLSOptions // of the client ports; nil: TLS is off
-	http *http.Server
-	done sync.WaitGroup
+	what  string // the beginning of its texts, such as "The cluster is forming"
+	ports string // as in listeners
+	text  atomic.Pointer[string]
+	tls   *conn.TLSOptions // of the client ports; nil: TLS is off
+	http  *http.Server
+	done  sync.WaitGroup
 
 	mu     sync.Mutex
 	closed bool
@@ -59,7 +60,7 @@ const (
 
 // openStartup starts to answer. plain is the error code for plain clients, routes adds pages to HTTP.
 func openStartup(ln listeners, what, plain string, routes func(*http.ServeMux)) *startupResponder {
-	a := &startupResponder{what: what, tls: ln.clientTLS, conns: map[net.Conn]struct{}{}}
+	a := &startupResponder{what: what, ports: ln.ports, tls: ln.clientTLS, conns: map[net.Conn]struct{}{}}
 	a.tell("no other node has been heard of yet")
 	for _, port := range []struct {
 		ln     net.Listener
@@ -157,7 +158,7 @@ func (a *startupResponder) answer(c net.Conn, prefix string) {
 			return
 		}
 	}
-	_ = conn.Refuse(client, func() string { // its error is that of a closed connection
+	_ = conn.Refuse(client, a.ports, func() string { // its error is that of a closed connection
 		if !here { // clients on other machines are not told addresses
 			return prefix
 		}

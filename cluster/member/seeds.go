@@ -1,0 +1,156 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Finder returns the gossip address of the node that has any port at addr, and the node's id unless addr is the gossip address itself.
+// It may block until ctx ends.
+type Finder func(ctx context.Context, addr string) (gossip string, id object.NodeID, err error)
+
+// UnusableError is the error of a Finder for an address that answers, but never leads to a gossip port.
+type UnusableError struct{ Reason error }
+
+// Error implements error.
+func (e *UnusableError) Error() string { return e.Reason.Error() }
+
+// unusableAfter is how many answers in a row make an address unusable. A node that is stopping can give one wrong answer.
+const unusableAfter = 3
+
+// maxFound limits the remembered addresses of a seed, which is a name whose addresses may change. At the limit all are forgotten.
+const maxFound = 64
+
+// seedFinder lets the lists of founders and of nodes to join hold client addresses. The lists stay as they are written, because the
+// founders' hash and the cluster's id are made of these texts. It is safe for concurrent use.
+type seedFinder struct {
+	find Finder
+	self object.NodeID
+	// Addresses that are taken for gossip addresses without asking: an older release logs an error when its gossip port is asked.
+	ownPort string
+	stored  []string
+
+	mu    sync.Mutex
+	found map[string]map[string]finding // by seed and address
+}
+
+// finding is the last result for one address of a seed.
+type finding struct {
+	gossip   string
+	id       object.NodeID
+	unusable int // times in a row
+	err      error
+}
+
+func (c *State) newSeedFinder(self object.NodeID, advertise string) *seedFinder {
+	f := &seedFinder{find: c.Find, self: self, ownPort: advertise[strings.LastIndexByte(advertise, ':')+1:], found: map[string]map[string]finding{}}
+	if c.doc != nil {
+		for _, m := range c.doc.Members {
+			f.stored = append(f.stored, m.Gossip, c.met[object.NodeID(m.ID)].Gossip)
+		}
+	}
+	return f
+}
+
+// locate implements gossip.Options.Locate.
+func (f *seedFinder) locate(ctx context.Context, seed string, at netip.AddrPort, v gossip.View) (string, error) {
+	addr := at.String()
+	if f.find == nil || strconv.Itoa(int(at.Port())) == f.ownPort || slices.Contains(f.stored, addr) {
+		return addr, nil
+	}
+	f.mu.Lock()
+	last := f.found[seed][addr]
+	f.mu.Unlock()
+	if g, ok := v.Get(last.id); ok && g.Up() {
+		return g.Gossip, nil
+	}
+	var now finding
+	now.gossip, now.id, now.err = f.find(ctx, addr)
+	if unusable := (*UnusableError)(nil); errors.As(now.err, &unusable) {
+		now.unusable = last.unusable + 1
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.found[seed] == nil || len(f.found[seed]) >= maxFound {
+		f.found[seed] = map[string]finding{}
+	}
+	f.found[seed][addr] = now
+	if g, ok := v.Get(now.id); ok && now.id == f.self {
+		return g.Gossip, nil
+	}
+	return now.gossip, now.err
+}
+
+// unusable returns the reason if no address of a seed leads to a gossip port.
+func (f *seedFinder) unusable(seed string) (err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, found := range f.found[seed] {
+		if found.unusable < unusableAfter {
+			return nil
+		}
+		err = found.err
+	}
+	return err
+}
+
+// checkJoins returns an error if all seeds are unusable.
+func (f *seedFinder) checkJoins(seeds []string) error {
+	var errs []error
+	for _, seed := range seeds {
+		err := f.unusable(seed)
+		if err == nil {
+			return nil
+		}
+		errs = append(errs, fmt.Errorf("setting join: %w", err))
+	}
+	return errors.Join(errs...)
+}
+
+// founders returns the gossip address of each founder. It fails if a founder is unusable.
+func (f *seedFinder) founders(ctx context.Context, c founding.Charter, v gossip.View) ([]netip.AddrPort, error) {
+	listed := lookup(ctx, c)
+	at := f.translate(c.Founders, listed, v)
+	// Gossip asks a seed seldom once it has failed for a while. A node that no entry names yet may be that seed.
+	if slices.ContainsFunc(slices.Collect(v.All()), func(g gossip.Member) bool {
+		return g.Up() && !slices.ContainsFunc(at, func(a netip.AddrPort) bool { return a.String() == g.Gossip })
+	}) {
+		var asked sync.WaitGroup
+		for i, seed := range c.Founders {
+			if listed[i].IsValid() {
+				asked.Go(func() { _, _ = f.locate(ctx, seed, listed[i], v) }) // the result is in f.found
+			}
+		}
+		asked.Wait()
+		at = f.translate(c.Founders, listed, v)
+	}
+	for _, seed := range c.Founders {
+		if err := f.unusable(seed); err != nil {
+			return nil, fmt.Errorf("setting founders: %w", err)
+		}
+	}
+	return at, nil
+}
+
+// translate replaces each address of a known node with that node's gossip address.
+func (f *seedFinder) translate(seeds []string, listed []netip.AddrPort, v gossip.View) []netip.AddrPort {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	at := slices.Clone(listed)
+	for i, seed := range seeds {
+		if g, ok := v.Get(f.found[seed][listed[i].String()].id); ok {
+			at[i], _ = netip.ParseAddrPort(g.Gossip) // gossip has made that text
+		}
+	}
+	return at
+}
