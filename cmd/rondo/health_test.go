@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -122,5 +123,19 @@ func TestVerdictForOlderNode(t *testing.T) {
 		if err := json.Unmarshal([]byte(out), &p); err != nil || code != want || p.Health.Verdict != verdict || len(p.Members) != 3 {
 			t.Errorf("%d, %v\n%s%s", code, err, out, errs)
 		}
+	}
+}
+
+// The verdict of one node includes the disks of the other nodes.
+func TestVerdictForFullDisk(t *testing.T) {
+	c := &theatre{newTrio(t, 2), 2}
+	c.start(t, 0)
+	c.start(t, 1, "--disk.reserve", "1tb")
+	c.ready(t, 0)
+	p := c.await(t, 0, "aware of the disk", func(p *adminapi.Ring) bool {
+		return slices.Equal(p.Health.Reasons, []string{"Node node2 (" + c.Nodes[1].Clients + ") refuses writes: the disk is full."})
+	})
+	if m := c.of(&p, 0); p.Health.Verdict != adminapi.Degraded || m.Usage == nil || m.Usage.Bytes == 0 {
+		t.Errorf("%+v, %+v", p.Health, m)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
@@ -158,7 +159,7 @@ func welcome(info node.Info, cfg conf.Config) string {
 	if d := info.Ring; d != nil {
 		if len(d.Members) > 1 {
 			cluster = " -c"
-			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %d copies of each key", d.Name, d.Epoch, len(d.Members), info.Replicas))
+			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %s of each key", d.Name, d.Epoch, len(d.Members), adminapi.Count(info.Replicas, "copy", "copies")))
 		} else {
 			line("copies", "1: standalone; other nodes can join with --join "+info.Advertise)
 		}

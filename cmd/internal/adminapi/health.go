@@ -159,9 +159,14 @@ func (j *judgement) absentMembers() {
 // liveMembers finds faults of the members that count as alive.
 func (j *judgement) liveMembers(members []Member) {
 	live := where(members, func(m *Member) bool { return m.Alive })
-	for _, m := range where(live, func(m *Member) bool { return m.Unwritable != "" }) {
-		j.find(Degraded, j.subject([]Member{m}, "refuses", "")+" writes: "+m.Unwritable+".",
-			"Check the disk of "+j.p.Label(m.ID)+" and free some space, then wait for the ring: "+runWait)
+	if some := where(live, func(m *Member) bool { return m.Unwritable != "" }); len(some) > 0 {
+		var causes []string
+		for _, m := range some {
+			causes = append(causes, m.Unwritable)
+		}
+		slices.Sort(causes)
+		j.find(Degraded, j.subject(some, "refuses", "refuse")+" writes: "+strings.Join(slices.Compact(causes), ", or ")+".",
+			"Check the disk of "+j.p.Label(some[0].ID)+" and free some space, then wait for the ring: "+runWait)
 	}
 	if some := where(live, func(m *Member) bool { return m.Silent }); len(some) > 0 {
 		j.find(Degraded, j.subject(some, "did", "did")+" not answer within a second.", "Check the load and the log of "+j.p.Label(some[0].ID)+": "+runList)
@@ -171,14 +176,19 @@ func (j *judgement) liveMembers(members []Member) {
 	if some := where(live, func(m *Member) bool { return m.Starting }); len(some) > 0 {
 		j.find(Degraded, j.subject(some, "is", "are")+" still starting, and cannot serve clients yet.", "Wait for the ring: "+runWait)
 	}
-	for _, m := range live {
-		if cut := where(live, func(o *Member) bool { return slices.Contains(m.Unreachable, o.ID) }); len(cut) > 0 {
-			j.find(Degraded, j.subject([]Member{m}, "cannot", "")+" reach "+j.names(cut)+".",
-				"If this lasts, check the network of "+j.p.Label(m.ID)+": "+runList+" --addr "+m.Client)
+	cutOff := func(m *Member) []Member {
+		return where(live, func(o *Member) bool { return slices.Contains(m.Unreachable, o.ID) })
+	}
+	if some := where(live, func(m *Member) bool { return len(m.Unreachable) > 0 && len(cutOff(m)) > 0 }); len(some) > 0 {
+		text := j.subject(some[:1], "cannot", "") + " reach " + j.names(cutOff(&some[0])) + "."
+		if len(some) > 1 {
+			text += " " + j.subject(some[1:], "also cannot", "also cannot") + " reach all members."
 		}
+		j.find(Degraded, text, "If this lasts, check the network of "+j.p.Label(some[0].ID)+": "+runList+" --addr "+some[0].Client)
 	}
 	if some := where(live, func(m *Member) bool { return m.Damaged }); len(some) > 0 {
-		j.find(Degraded, j.subject(some, "has", "have")+" damaged files.", "Check the disk of "+j.p.Label(some[0].ID)+", and the files: rondo admin scrub --watch")
+		j.find(Degraded, j.subject(some, "has", "have")+" damaged files, whose rows no other node can send now.",
+			"Start all members, or else restore or replace "+j.p.Label(some[0].ID)+". To check the files: rondo admin scrub --watch")
 	}
 }
 

@@ -125,8 +125,8 @@ type Member struct {
 	Starting    bool     `json:"starting,omitempty"`    // it does not serve clients yet
 	Unreachable []string `json:"unreachable,omitempty"` // ids of the members that it cannot reach
 	Unwritable  string   `json:"unwritable,omitempty"`  // why it refuses writes
-	Damaged     bool     `json:"damaged,omitempty"`
-	Usage       *Usage   `json:"usage,omitempty"` // nil: not known
+	Damaged     bool     `json:"damaged,omitempty"`     // it has damaged rows that no other node can send now
+	Usage       *Usage   `json:"usage,omitempty"`       // nil: not known
 
 	Leaving        bool   `json:"leaving,omitempty"`
 	Adopted        uint64 `json:"adopted,omitempty"` // epoch

@@ -30,6 +30,7 @@ type NodeStats struct {
 	HintsPendingBytes int64  `json:"hints_pending_bytes"` // kept for other nodes
 	Unwritable        string `json:"unwritable"`          // why the node refuses writes; empty if it accepts them
 	Damaged           bool   `json:"damaged"`             // the store has found unreadable data since the start
+	Unrepaired        bool   `json:"unrepaired"`          // some damaged rows are not replaced, and no other node can send them now
 }
 
 // Latency is a histogram of how long commands took inside the node. The time for which a command blocks on purpose is left out.

@@ -3,6 +3,7 @@ package adminhttp
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -127,9 +128,36 @@ func primarySlots(t *topology.Topology, id object.NodeID) (n int) {
 
 // ringStatus returns the ring with its verdict.
 func (api *API) ringStatus(ctx context.Context) adminapi.Ring {
+	var stats adminapi.Stats
+	var asked sync.WaitGroup
+	asked.Go(func() { stats = api.Stats(ctx) })
 	p := api.ringFigures(ctx)
+	asked.Wait()
+	for i := range p.Members {
+		addStats(&p.Members[i], stats)
+	}
+	if p.Local != nil {
+		addStats(p.Local, stats)
+	}
 	p.Health = adminapi.Judge(&p)
 	return p
+}
+
+// addStats adds what a live member says of itself.
+func addStats(m *adminapi.Member, stats adminapi.Stats) {
+	i := slices.IndexFunc(stats.Nodes, func(n adminapi.NodeStats) bool { return n.ID == m.ID })
+	switch {
+	case !m.Alive:
+	case i < 0:
+		m.Silent = m.Silent || m.Version != "" // an older release has no stats
+	default:
+		n := &stats.Nodes[i]
+		// Damage that was repaired is no fault any more.
+		m.Starting, m.Unwritable, m.Damaged = n.Starting, n.Unwritable, n.Unrepaired
+		if !n.Starting {
+			m.Usage = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}
+		}
+	}
 }
 
 func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
@@ -141,6 +169,9 @@ func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
 	}
 	if m == nil || m.Core() == nil {
 		p.Local = &adminapi.Member{ID: p.Self, Description: adminapi.Description(api.node.Description), Client: api.node.Advertise, Alive: true}
+		if state == adminapi.StateStandalone {
+			p.Local.Share = 1
+		}
 		return p
 	}
 	c, t := m.View(), api.node.Topology()

@@ -142,6 +142,9 @@ func (api *API) sample() adminapi.NodeStats {
 		for _, bytes := range m.Core().HintBytes() {
 			n.HintsPendingBytes += bytes
 		}
+		n.Unrepaired = m.Core().Scrubber().Status().Damaged > 0
+	} else if api.node.State == nil && api.node.Server() != nil {
+		n.Unrepaired = api.node.Core().Scrubber().Status().Damaged > 0
 	}
 	var load server.Load
 	if s := api.node.Server(); s != nil {
