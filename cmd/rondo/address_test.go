@@ -9,6 +9,7 @@ import (
 
 // No port of these nodes is at its default offset.
 func TestClientAddressesAndNames(t *testing.T) {
+	t.Parallel()
 	c := &theatre{newTrio(t, 4, "--rebalance", "manual", "--requirepass", "p@ss"), 3}
 	founders := c.Nodes[0].Clients + "," + c.Nodes[1].Forward + "," + c.Nodes[2].Gossip
 	for i := range c.Nodes {
@@ -59,6 +60,7 @@ func TestClientAddressesAndNames(t *testing.T) {
 
 // A node that cannot be joined says so, and the node that tries stops.
 func TestJoinOfUnusableAddress(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, 2)
 	for i := range c.Nodes {
 		c.Nodes[i].Command = withoutFlag(c.Nodes[i].Command, "--founders")

@@ -69,14 +69,17 @@ func nodesText(p *adminapi.NodeList, wide bool) string {
 		case n.HeardAgo >= 0:
 			heard = (time.Duration(n.HeardAgo) * time.Millisecond).Round(100*time.Millisecond).String() + " ago"
 		}
-		state := n.State
+		state, load := n.State, "-"
+		if state == gossip.Alive.String() || state == gossip.Suspect.String() {
+			load = fmt.Sprintf("%.1f%%", 100*n.Load)
+		}
 		if n.Doubt != gossip.NoDoubt.String() {
 			state += " (" + n.Doubt + ")"
 		}
 		if !n.Member {
 			state += ", no member"
 		}
-		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%s\t%s\t%.1f%%", n.ID, orDash(n.Name), orDash(n.Client), state, versionText(n.Version, wide), heard, 100*n.Load)
+		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%s\t%s\t%s", n.ID, orDash(n.Name), orDash(n.Client), state, versionText(n.Version, wide), heard, load)
 		if wide {
 			table += fmt.Sprintf("\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d", orDash(n.Link), orDash(n.Forward), orDash(n.Admin), orDash(n.Peer),
 				orDash(n.Gossip), orDash(n.Rack), orDash(n.DC), n.Weight, n.Vnodes, n.Slots, n.Epoch, n.Incarnation)

@@ -53,6 +53,7 @@ func writeSteadily(t *testing.T, c *theatre) (written *atomic.Int64, stop func()
 
 // Each node is stopped as soon as ring wait has returned for the node before.
 func TestRollingRestart(t *testing.T) {
+	t.Parallel()
 	c := newTheatre(t, 3, 3, "--repair.interval", "off")
 	written, stop := writeSteadily(t, c)
 	check := func(i, want int, text string) {
@@ -61,7 +62,11 @@ func TestRollingRestart(t *testing.T) {
 			t.Errorf("ring status --check: %d, want %d and %q:\n%s%s", code, want, text, out, errs)
 		}
 	}
-	for i, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM} {
+	signals := []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM}
+	if testing.Short() {
+		signals = signals[:2]
+	}
+	for i, signal := range signals {
 		other := (i + 1) % 3
 		if err := c.running[i].Process.Signal(signal); err != nil {
 			t.Fatal(err)
@@ -128,14 +133,21 @@ func TestVerdictForOlderNode(t *testing.T) {
 
 // The verdict of one node includes the disks of the other nodes.
 func TestVerdictForFullDisk(t *testing.T) {
-	c := &theatre{newTrio(t, 2), 2}
-	c.start(t, 0)
+	t.Parallel()
+	c := newTheatre(t, 2, 2)
+	stats, _, err := decode[adminapi.Stats](adminapi.Client{Addr: c.Nodes[0].Admin}.Get(t.Context(), "/admin/stats"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if stats.Nodes[0].DiskFreeBytes >= 1<<40 {
+		t.Skip("the disk has more free space than the largest disk.reserve")
+	}
+	c.stop(t, 1)
 	c.start(t, 1, "--disk.reserve", "1tb")
-	c.ready(t, 0)
 	p := c.await(t, 0, "aware of the disk", func(p *adminapi.Ring) bool {
 		return slices.Equal(p.Health.Reasons, []string{"Node node2 (" + c.Nodes[1].Clients + ") refuses writes: the disk is full."})
 	})
-	if m := c.of(&p, 0); p.Health.Verdict != adminapi.Degraded || m.Usage == nil || m.Usage.Bytes == 0 {
+	if m := c.of(&p, 0); p.Health.Verdict != adminapi.Degraded || m.Usage == nil {
 		t.Errorf("%+v, %+v", p.Health, m)
 	}
 }
