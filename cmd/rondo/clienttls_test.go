@@ -40,6 +40,9 @@ func TestTLSAndClusterSlots(t *testing.T) {
 func TestClientAddressWithTLSRequired(t *testing.T) {
 	cert, key, _ := testcert.SelfSigned(t)
 	c := startChild(t, t.TempDir(), "--tls.cert", cert, "--tls.key", key, "--tls.required", "--tls.admin-required")
+	if !strings.Contains(c.welcome, "redis-cli --tls") {
+		t.Errorf("the hint would be refused:\n%s", c.welcome)
+	}
 	addr := "localhost" + c.clients[strings.IndexByte(c.clients, ':'):]
 	if code, out, errs := command(t, nil, "admin", "ring", "status", "--check", "--addr", addr, "--cacert", cert); code != 0 {
 		t.Errorf("%d\n%s%s", code, out, errs)

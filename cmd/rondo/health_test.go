@@ -81,6 +81,7 @@ func TestRollingRestart(t *testing.T) {
 		missed := written.Load() + 200
 		eventually(t, func() error { return expect(fmt.Sprint(written.Load() > missed), "true") })
 		check(other, exitDegraded, fmt.Sprintf("DEGRADED\n  Node node%d ", i+1))
+		check(other, exitDegraded, "a copy that missed writes")
 		check(i, exitUnknown, "Is it running")
 		if len(waited) > 0 {
 			t.Fatalf("the wait has ended while node %d is down: %s", i+1, <-waited)

@@ -155,10 +155,10 @@ func welcome(info node.Info, cfg conf.Config) string {
 		line("admin", adminURL(info)+"/metrics")
 	}
 	line("data", cfg.Dir+", durability "+string(cfg.Durability))
-	cluster := ""
+	options := ""
 	if d := info.Ring; d != nil {
 		if len(d.Members) > 1 {
-			cluster = " -c"
+			options = " -c"
 			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %s of each key", d.Name, d.Epoch, len(d.Members), adminapi.Count(info.Replicas, "copy", "copies")))
 		} else {
 			line("copies", "1: standalone; other nodes can join with --join "+info.Advertise)
@@ -166,7 +166,10 @@ func welcome(info node.Info, cfg conf.Config) string {
 	} else {
 		line("copies", "1: standalone")
 	}
-	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", cluster, cliAddress(info.Clients))
+	if cfg.TLSRequired {
+		options += " --tls --cacert ca.crt"
+	}
+	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", options, cliAddress(info.Clients))
 	return b.String()
 }
 
