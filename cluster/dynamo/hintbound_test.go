@@ -137,3 +137,30 @@ func TestCountedHintOutlivesTheWindow(t *testing.T) {
 		t.Fatalf("%d hints at the fallbacks, want 4", got)
 	}
 }
+
+// Hints are a backlog only if their node was down, and until they are delivered.
+func TestBacklog(t *testing.T) {
+	for _, down := range []bool{false, true} {
+		c := newTrial(t, 3, 3, Limits{})
+		a := c.node(1)
+		c.third(down)
+		r := c.write(a, opSet("k", "v"))
+		c.deliver(amid(1, 2))
+		c.done(r, "OK")
+		for i := 0; i < 2000 && a.hintsAt() == 0; i++ {
+			c.lose(anything)
+			c.forward(1)
+		}
+		if a.hintsAt() != 1 || a.p.HasBacklog() != down {
+			t.Errorf("down %v: %d hints, backlog %v", down, a.hintsAt(), a.p.HasBacklog())
+		}
+		c.third(false)
+		for range 2000 {
+			c.forward(1)
+			c.deliver(anything)
+		}
+		if a.hintsAt() != 0 || a.p.HasBacklog() {
+			t.Errorf("down %v, after the return: %d hints, backlog %v", down, a.hintsAt(), a.p.HasBacklog())
+		}
+	}
+}
