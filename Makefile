@@ -280,6 +280,11 @@ migrate: ## MIGRATE_KEYS (1000000) move under load from Redis, a Redis Cluster, 
 	REDIS_8="$${REDIS_8:-$$(command -v $(abspath $(BIN))/redis8/bin/redis-server)}" VALKEY="$${VALKEY:-$$(command -v $(abspath $(BIN))/valkey/bin/valkey-server)}" \
 	  $(GO) test -tags blackbox -count=1 -timeout 120m -v $(BLACKBOX)/migrate $(ARGS)
 
+.PHONY: monitoring
+monitoring: ## Prometheus scrapes two rings and a standalone node: every query of the dashboard returns data; killed nodes fire their alerts (3 minutes)
+	@.ci/tools prometheus
+	$(GO) test -tags blackbox -count=1 -timeout 15m -v $(BLACKBOX)/monitoring $(ARGS)
+
 .PHONY: upgrade
 upgrade: ## upgrade a cluster from commit c0c2524 node by node under load; open data directories of formats 1 to 3 (builds old commits)
 	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/upgrade $(ARGS)
