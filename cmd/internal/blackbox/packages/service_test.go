@@ -100,7 +100,7 @@ func TestUnit(t *testing.T) {
 	m.sh("rondo admin scrub --watch")
 
 	// The directory belongs to the node's user, so only the unit can forbid it.
-	const backup = "rondo admin backup --to /mnt/backup --watch"
+	const backup = "rondo admin backup --to /mnt/backup"
 	m.sh("mkdir /mnt/backup; mount -t tmpfs -o uid=$(id -u rondo),mode=700 none /mnt/backup")
 	dropIn := block(t, "install.md", "Let the service write to another directory", "ReadWritePaths")
 	m.expect("! "+backup, "read-only file system")
