@@ -2,6 +2,7 @@ package command
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -77,4 +78,8 @@ func (hashType) payload() payloadCodec {
 	return elementCodec(rdb.TypeHash, export, func(_ *object.Input, m *object.Mutation, _ int, e *rdb.Element) {
 		m.SetElementUntil(0, object.Field(e.Name), e.Value, min(e.ExpireAt, object.MaxMillis))
 	})
+}
+
+func (hashType) excerpt(n int) Excerpt {
+	return Excerpt{Length: "HLEN", Command: "HSCAN", Args: []string{"0", "COUNT", strconv.Itoa(n)}, Scans: true, Columns: []string{"Field", "Value"}}
 }

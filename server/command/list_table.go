@@ -1,6 +1,8 @@
 package command
 
 import (
+	"strconv"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
@@ -47,4 +49,8 @@ func (listType) payload() payloadCodec {
 	return elementCodec(rdb.TypeList, export, func(in *object.Input, m *object.Mutation, i int, e *rdb.Element) {
 		m.SetElement(0, object.ListElement(object.Tail, in.Stamp, i), e.Value)
 	})
+}
+
+func (listType) excerpt(n int) Excerpt {
+	return Excerpt{Length: "LLEN", Command: "LRANGE", Args: []string{"0", strconv.Itoa(n - 1)}, Numbered: true, Columns: []string{"Element"}}
 }

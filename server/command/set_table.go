@@ -1,6 +1,8 @@
 package command
 
 import (
+	"strconv"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
@@ -48,4 +50,8 @@ func (setType) payload() payloadCodec {
 	return elementCodec(rdb.TypeSet, export, func(_ *object.Input, m *object.Mutation, _ int, e *rdb.Element) {
 		m.SetElement(0, object.Member(e.Name), nil)
 	})
+}
+
+func (setType) excerpt(n int) Excerpt {
+	return Excerpt{Length: "SCARD", Command: "SSCAN", Args: []string{"0", "COUNT", strconv.Itoa(n)}, Scans: true, Columns: []string{"Member"}}
 }

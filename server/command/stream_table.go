@@ -1,6 +1,8 @@
 package command
 
 import (
+	"strconv"
+
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
@@ -37,3 +39,7 @@ type streamType struct{}
 func (streamType) encoding(*object.KeyState, []element) string             { return "stream" }
 func (streamType) arrange([]element)                                       {}
 func (streamType) scanned(dst []resp.Value, _ []byte, _ bool) []resp.Value { return dst }
+
+func (streamType) excerpt(n int) Excerpt {
+	return Excerpt{Length: "XLEN", Command: "XRANGE", Args: []string{"-", "+", "COUNT", strconv.Itoa(n)}, Columns: []string{"ID", "Fields"}}
+}

@@ -19,6 +19,28 @@ type collectionType interface {
 	arrange(all []element)
 	// scanned appends what a scan shows of an element behind its name. It keeps value.
 	scanned(dst []resp.Value, value []byte, packed bool) []resp.Value
+	// excerpt returns how a client reads about n of its elements.
+	excerpt(n int) Excerpt
+}
+
+// Excerpt says how a client reads the size and a few elements of a collection, to show them to a person.
+type Excerpt struct {
+	Length   string   // the command that counts the elements
+	Command  string   // the command that returns some elements
+	Args     []string // of Command, after the key
+	Scans    bool     // Command returns a cursor before the elements, and may read the whole key
+	Numbered bool     // the elements have no names, only positions
+	Columns  []string // the titles of the values that Command returns for each element
+}
+
+// ExcerptOf returns the excerpt of n elements for a reply of TYPE; false if that is no type of collection.
+func ExcerptOf(typeName string, n int) (Excerpt, bool) {
+	for t, c := range collectionTypes {
+		if c != nil && object.Type(t).String() == typeName {
+			return c.excerpt(n), true
+		}
+	}
+	return Excerpt{}, false
 }
 
 // collectionTypes has every type of collection, and nil for the other types.

@@ -2,6 +2,7 @@ package command
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -93,4 +94,8 @@ func (zsetType) payload() payloadCodec {
 	return elementCodec(rdb.TypeSortedSet, export, func(_ *object.Input, m *object.Mutation, _ int, e *rdb.Element) {
 		m.SetElement(0, object.Ranked(e.Name), object.AppendScore(nil, e.Score))
 	})
+}
+
+func (zsetType) excerpt(n int) Excerpt {
+	return Excerpt{Length: "ZCARD", Command: "ZRANGE", Args: []string{"0", strconv.Itoa(n - 1), "WITHSCORES"}, Columns: []string{"Member", "Score"}}
 }

@@ -25,7 +25,7 @@ func TestPreview(t *testing.T) {
 		{[]string{"SADD", "a", "b"}, "set 2  [[a] [b]] "},
 		{[]string{"ZADD", "1.5", "a", "-2", "b"}, "zset 2  [[b -2] [a 1.5]] "},
 		{[]string{"RPUSH", "a", "b"}, "list 2  [[0 a] [1 b]] "},
-		{append([]string{"RPUSH"}, many...), "[18 e] [19 e]] 20 of 50 are shown."},
+		{append([]string{"RPUSH"}, many...), "[18 e] [19 e]] 20 of 50 elements are shown."},
 		{[]string{"RPUSH", huge}, "list 1  [] The value is too large for a preview."},
 		{[]string{"XADD", "1-1", "f", "v", "g", "w"}, "stream 1  [[1-1 f v g w]] "},
 	} {

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 const (
@@ -23,68 +24,61 @@ const (
 
 // preview is the start of a value: the text of a string, or rows of a collection.
 type preview struct {
-	Text string     `json:"text,omitempty"`
-	Rows [][]string `json:"rows,omitempty"`
-	Note string     `json:"note,omitempty"` // what is left out, and why
+	Text    string     `json:"text,omitempty"`
+	Columns []string   `json:"columns,omitempty"`
+	Rows    [][]string `json:"rows,omitempty"`
+	Note    string     `json:"note,omitempty"` // what is left out, and why
 }
 
 // reader runs a command on one key, which it puts before the other arguments.
-type reader func(command string, args ...string) resp.Value
-
-// sampler says how the start of a type's value is read.
-type sampler struct {
-	length  string // the command that returns the length
-	command string
-	args    []string
-	scans   bool // the command returns a cursor, and may read the whole key
-	width   int  // values in the reply for each row
-}
-
-func samplerOf(kind string) (s sampler, known bool) {
-	rows, last := strconv.Itoa(previewRows), strconv.Itoa(previewRows-1)
-	s, known = map[string]sampler{
-		"string": {length: "STRLEN", command: "GETRANGE", args: []string{"0", strconv.Itoa(previewBytes - 1)}},
-		"hash":   {length: "HLEN", command: "HSCAN", args: []string{"0", "COUNT", rows}, scans: true, width: 2},
-		"set":    {length: "SCARD", command: "SSCAN", args: []string{"0", "COUNT", rows}, scans: true, width: 1},
-		"zset":   {length: "ZCARD", command: "ZRANGE", args: []string{"0", last, "WITHSCORES"}, width: 2},
-		"list":   {length: "LLEN", command: "LRANGE", args: []string{"0", last}, width: 1},
-		"stream": {length: "XLEN", command: "XRANGE", args: []string{"-", "+", "COUNT", rows}, width: 2},
-	}[kind]
-	return s, known
-}
+type reader func(name string, args ...string) resp.Value
 
 // previewOf returns the length of a value, or -1, and its start. storedBytes is the size of the key's rows.
-func previewOf(read reader, kind string, storedBytes int64) (length int64, p preview) {
-	s, known := samplerOf(kind)
-	if !known {
+func previewOf(read reader, typeName string, storedBytes int64) (length int64, p preview) {
+	e, isCollection := command.ExcerptOf(typeName, previewRows)
+	if typeName == "string" {
+		e = command.Excerpt{Length: "STRLEN", Command: "GETRANGE", Args: []string{"0", strconv.Itoa(previewBytes - 1)}}
+	} else if !isCollection {
 		return -1, p
 	}
-	counted := read(s.length)
+	counted := read(e.Length)
 	if counted.IsError() {
 		return -1, preview{Note: "The value was not read: " + counted.Str}
 	}
 	length = counted.Int
-	if !s.scans && length > previewRows {
+	if !e.Scans && length > previewRows {
 		storedBytes = storedBytes / length * previewRows
 	}
-	if s.width > 0 && storedBytes > maxReadBytes {
+	if isCollection && storedBytes > maxReadBytes {
 		return length, preview{Note: "The value is too large for a preview."}
 	}
-	start := read(s.command, s.args...)
-	switch {
+	switch start := read(e.Command, e.Args...); {
 	case start.IsError():
-		return length, preview{Note: "The value was not read: " + start.Str}
-	case s.width == 0:
+		p.Note = "The value was not read: " + start.Str
+	case isCollection:
+		if p = tableOf(e, start); length > int64(len(p.Rows)) {
+			p.Note = fmt.Sprintf("%d of %d elements are shown.", len(p.Rows), length)
+		}
+	default:
 		if p.Text = readable(start.Str); length > previewBytes {
 			p.Note = fmt.Sprintf("The first %d bytes are shown.", previewBytes)
 		}
-		return length, p
-	case s.scans:
-		start = start.Elems[1]
 	}
-	for values := range slices.Chunk(flatten(start), s.width) {
+	return length, p
+}
+
+// tableOf returns the first rows of the reply to an excerpt's command.
+func tableOf(e command.Excerpt, reply resp.Value) preview {
+	p := preview{Columns: e.Columns}
+	if e.Numbered {
+		p.Columns = append([]string{"Index"}, e.Columns...)
+	}
+	if e.Scans {
+		reply = reply.Elems[1]
+	}
+	for values := range slices.Chunk(flatten(reply), len(e.Columns)) {
 		var row []string
-		if kind == "list" {
+		if e.Numbered {
 			row = append(row, strconv.Itoa(len(p.Rows)))
 		}
 		for _, v := range values {
@@ -94,13 +88,10 @@ func previewOf(read reader, kind string, storedBytes int64) (length int64, p pre
 			break
 		}
 	}
-	if s.scans {
+	if e.Scans {
 		slices.SortFunc(p.Rows, slices.Compare)
 	}
-	if length > int64(len(p.Rows)) {
-		p.Note = fmt.Sprintf("%d of %d are shown.", len(p.Rows), length)
-	}
-	return length, p
+	return p
 }
 
 // flatten returns the elements of a reply, with the two halves of a nested pair in a row.

@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 )
 
-// source is one text file of the tree.
+// source is one file of the tree. The text of a binary file is empty.
 type source struct {
 	name string // relative to the root, with slashes
 	text []byte
@@ -67,7 +67,7 @@ func readTree(root string) ([]source, error) {
 			return err
 		}
 		if bytes.IndexByte(text, 0) >= 0 || !utf8.Valid(text) {
-			return nil // not text
+			text = nil // no rule reads a picture, but a link may lead to it
 		}
 		rel, err := filepath.Rel(root, p)
 		if err != nil {

@@ -68,6 +68,7 @@ func testRing(t *testing.T, b browser) {
 	b.do("scene", "restricted")
 	b.do("press", "#logout", "Enter")
 	b.see("#login", "")
+	b.clean("401") // requests that were under way
 
 	b.logIn("", password)
 	b.see("#verdict h1", "HEALTHY")

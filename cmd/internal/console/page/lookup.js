@@ -13,15 +13,6 @@ const agreements = {
   silent: ["bad", "No replica answered."],
 };
 
-// The elements of a collection, by its type: their name, and the titles of the preview's columns.
-const elements = {
-  hash: ["Fields", "Field", "Value"],
-  set: ["Members", "Member"],
-  zset: ["Members", "Member", "Score"],
-  list: ["Elements", "Index", "Element"],
-  stream: ["Entries", "ID", "Fields"],
-};
-
 export class Lookup {
   #result = null;
   #message = foot(hint);
@@ -69,20 +60,19 @@ export class Lookup {
 function describe(key, model) {
   const exists = key.type !== "none" && key.type !== "";
   const [tone, sentence] = agreements[key.agreement];
-  const [countName, ...columns] = elements[key.type] ?? [];
   return [
     html("dl", { class: "facts" },
       fact("Type", exists ? key.type : key.type === "" ? "not known" : "no such key"),
       exists && [
         fact("TTL", key.ttl_ms < 0 ? "none" : format.seconds(key.ttl_ms / 1000)),
         fact("Stored size", format.bytes(key.bytes)),
-        key.length >= 0 && (countName ? fact(countName, format.count(key.length)) : fact("Length", format.bytes(key.length))),
+        key.length >= 0 && (key.type === "string" ? fact("Length", format.bytes(key.length)) : fact("Elements", format.count(key.length))),
         key.siblings > 1 && fact("Siblings", key.siblings),
       ],
       fact("Slot", String(key.slot)), fact("Partition", String(key.partition)), fact("Read at", format.clock(key.ms))),
     html("ul", { class: "replicas", "aria-label": "Replicas" }, key.replicas.map((r) => replica(r, key.agreement, model))),
     key.replicas.length > 1 && state(tone, key.hints > 0 ? `${sentence} Hints that wait: ${key.hints}.` : sentence, "line"),
-    exists && html("div", { class: "preview" }, preview(key.preview, columns), foot(key.preview.note)),
+    exists && html("div", { class: "preview" }, preview(key.preview), foot(key.preview.note)),
   ];
 }
 
@@ -94,7 +84,7 @@ function replica({ node: id, address, state: condition, behind }, agreement, mod
   return html("li", { class: "node" }, node && badge(node), node?.name ?? address, state(tone, text, "small"));
 }
 
-function preview({ text, rows }, columns) {
+function preview({ text, columns, rows }) {
   if (rows) return table("Value", columns.map((title, i) => [title, "mono", (row) => row[i]]), rows);
   return text && html("pre", { class: "scroll", tabindex: 0, role: "group", "aria-label": "Value" }, text);
 }
