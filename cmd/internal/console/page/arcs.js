@@ -14,23 +14,14 @@ function sweep(radius, from, to) {
 export const arc = (radius, from, to) => `M${point(radius, from)}${sweep(radius, from, to)}`;
 export const sector = (inner, outer, from, to) => `${arc(outer, from, to)}L${point(inner, to)}${sweep(inner, to, from)}Z`;
 
-// chord returns the paths of an arrow from one arc to another. Its ends are at a radius, and it stays outside the circle of the hub.
-export function chord(from, to, radius, hub) {
-  const way = ((to.middle - from.middle + 1.5) % 1) - 0.5;
-  const nearness = 1 - 2 * Math.abs(way);
-  // Arrows from near arcs end at the near side of their target, so that arrows do not cross.
-  const turn = way - Math.sign(way) * Math.min(to.to - to.from, 0.14) * (0.1 + 0.55 * nearness);
-  const lead = 0.27 * turn;
+// chord returns a curve between two points, each [radius, angle], that stays outside the circle of the hub.
+export function chord([outer, from], [inner, to], hub) {
+  const way = ((to - from + 1.5) % 1) - 0.5;
+  const lead = 0.27 * way;
   // This radius of the control points puts the middle of the curve at the radius of the bend.
-  const bend = hub + 26 * nearness;
-  const pull = (8 * bend - 2 * radius * Math.cos(Math.PI * turn)) / (6 * Math.cos(Math.PI * (turn - 2 * lead)));
-  const [control, end] = [point(pull, from.middle + turn - lead), point(radius - 5, from.middle + turn)];
-  const heading = 0.25 + Math.atan2(end[1] - control[1], end[0] - control[0]) / (2 * Math.PI);
-  const corner = (side) => point(5, heading + side).map((n, i) => n + end[i]);
-  return {
-    curve: `M${point(radius, from.middle)}C${point(pull, from.middle + lead)} ${control} ${end}`,
-    tip: `M${corner(0)}L${corner(0.36)}L${corner(-0.36)}Z`,
-  };
+  const bend = hub + 18 * (1 - 2 * Math.abs(way));
+  const pull = (8 * bend - (outer + inner) * Math.cos(Math.PI * way)) / (6 * Math.cos(Math.PI * (way - 2 * lead)));
+  return `M${point(outer, from)}C${point(pull, from + lead)} ${point(pull, to - lead)} ${point(inner, to)}`;
 }
 
 // arrange gives each node an arc with the partitions of which it is the first owner. The order of partition numbers would scatter

@@ -66,7 +66,7 @@ function stateCell(node, figures, ring) {
 function progress(node, ring, detail) {
   const [done, left] = [node.partitions_done ?? 0, node.partitions_left ?? 0];
   if (left === 0 || node.moves_epoch !== ring.epoch) return null;
-  const text = `${ring.stage === "stable" ? "cleared" : "copied"} ${format.count(done)} of ${format.count(done + left)}`;
+  const text = `${ring.stage === "stable" ? "cleared" : "copied"} ${format.count(done)}/${format.count(done + left)}`;
   return [
     html("progress", { max: done + left, value: String(done), "aria-label": `Partitions of ${node.name}` }),
     detail(text), detail(node.bytes_left > 0 && `${format.bytes(node.bytes_left)} left`),

@@ -72,7 +72,7 @@ function bands({ partitions }) {
 function label({ node, from, to, middle }) {
   const [tone, condition] = conditionOf(node);
   const remark = tone !== "good" ? condition.toLowerCase() : node.otherVersion && versionOf(node);
-  const brief = `${node.number}${!node.alive ? "×" : node.otherVersion ? "*" : ""}`;
+  const brief = `${node.number}${!node.alive ? "×" : tone === "warn" ? "!" : node.otherVersion ? "*" : ""}`;
   const texts = remark ? [`${node.name} · ${remark}`, `${node.number} · ${remark}`] : [node.name];
   const fitting = texts.find((text) => text.length * letterWidth < Math.min(to - from, 0.4) * 2 * Math.PI * radius.label);
   const attributes = { class: ["label", tone === "good" && node.otherVersion ? "warn" : tone], "data-node": node.id };
@@ -94,14 +94,16 @@ function arrows(arcs, partitions) {
   const moves = partitions.flatMap((p) => p.gainers.map((to, i) => ({ from: p.losers[i] ?? p.owners[0], to })));
   const pairs = [...Map.groupBy(moves, (m) => `${m.from.id} ${m.to.id}`).values()];
   const most = Math.max(...pairs.map((pair) => pair.length));
-  return pairs.map((pair) => {
+  const angleOf = (node) => arcs[node.number - 1].middle;
+  const lines = pairs.map((pair) => {
     const { from, to } = pair[0];
-    const { curve, tip } = chord(arcs[from.number - 1], arcs[to.number - 1], radius.arrows, radius.hub);
-    return svg("g", { class: from.colour },
-      svg("title", {}, `${format.plural(pair.length, "copy", "copies")} from ${from.name} to ${to.name}`),
-      svg("path", { class: "arrow", d: curve, "stroke-width": 0.5 + (Math.min(2, 12 / pairs.length) * pair.length) / most }),
-      svg("path", { class: "tip", d: tip }));
+    const d = chord([radius.arrows, angleOf(from)], [radius.arrows - 8, angleOf(to)], radius.hub);
+    return svg("path", { class: ["arrow", from.colour], d, "stroke-width": 0.5 + (Math.min(2, 12 / pairs.length) * pair.length) / most },
+      svg("title", {}, `${format.plural(pair.length, "copy", "copies")} from ${from.name} to ${to.name}`));
   });
+  const tips = [...new Set(moves.map((m) => m.to))].map((to) =>
+    svg("path", { class: ["tip", to.colour], d: `M0 ${-radius.arrows - 9}l10 18h-20z`, transform: `rotate(${angleOf(to) * 360})` }));
+  return [lines, tips];
 }
 
 function hub(partitions, copies) {

@@ -35,7 +35,7 @@ export function showVerdict({ ring: { health } }) {
 
 // showStarting shows a node that does not serve clients yet. progress is its answer to /readyz.
 export function showStarting({ ring: { state, health }, members, waiting }, progress) {
-  const sentence = progress && `${progress[0].toUpperCase()}${progress.slice(1)}.`;
+  const sentence = progress && `Progress: ${progress.replace(/^.*?: /, "")}.`;
   banner("busy", starts[state] ?? "STARTING", [...health.reasons, sentence], health.next, linksTo([...members, ...waiting]));
 }
 
