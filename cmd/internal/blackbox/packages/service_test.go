@@ -100,14 +100,19 @@ func TestUnit(t *testing.T) {
 	m.sh("rondo admin scrub --watch")
 
 	// The directory belongs to the node's user, so only the unit can forbid it.
-	const backup = "rondo admin backup --to /mnt/backup"
-	m.sh("mkdir /mnt/backup; mount -t tmpfs -o uid=$(id -u rondo),mode=700 none /mnt/backup")
+	const backup = "rondo admin backup --to /mnt/backup --password secret"
+	m.sh("mkdir /mnt/backup; mount -t tmpfs -o uid=$(id -u rondo),mode=700 none /mnt/backup; systemctl restart rondo")
+	m.await(nodeServes)
 	dropIn := block(t, "install.md", "Let the service write to another directory", "ReadWritePaths")
 	m.expect("! "+backup, "read-only file system")
 	m.sh("mkdir /etc/systemd/system/rondo.service.d; cat >/etc/systemd/system/rondo.service.d/override.conf <<'END'\n" + dropIn + "END\n" +
 		"systemctl daemon-reload; systemctl restart rondo")
 	m.await(nodeServes)
 	m.sh(backup)
+
+	m.sh(`printf '[Service]\nReadWritePaths=\n' >/etc/systemd/system/rondo.service.d/override.conf; systemctl daemon-reload; systemctl restart rondo`)
+	m.await(nodeServes)
+	m.expect(cli+"config set maxclients 777; "+cli+"config rewrite", "OK\nERR")
 
 	m.sh("kill -KILL $(" + mainPID + ")")
 	m.await("systemctl show --property NRestarts rondo | grep =1; " + cli + "get key | grep value")
