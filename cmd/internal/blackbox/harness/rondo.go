@@ -165,6 +165,9 @@ func (n *Node) Exited() <-chan struct{} { return n.running.Done() }
 // Running says whether the node's process has not ended.
 func (n *Node) Running() bool { return n.running != nil && !n.running.Exited() }
 
+// Binary is the program that the node runs.
+func (n *Node) Binary() string { return n.opts.Binary }
+
 // PID is the process id of the node, or of its wrapper.
 func (n *Node) PID() int { return n.running.PID() }
 

@@ -137,6 +137,3 @@ func (s *S3) FlipByte(key string) {
 		s.t.Fatal(err)
 	}
 }
-
-// Binary is the program that the node runs.
-func (n *Node) Binary() string { return n.opts.Binary }
