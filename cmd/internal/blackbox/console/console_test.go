@@ -104,15 +104,13 @@ func testRing(t *testing.T, b browser) {
 	b.see("#ring .band.short", "")
 	b.see("#nodes", "Down")
 	b.see("#verdict code", "rondo admin")
-	if testing.Short() { // after a move, the dead node may be no replica of the key
-		b.see("#found", "Not all replicas answered")
-	}
 	b.see("#ring:not(:has(.band.lost))", "")
 	b.do("scene", "degraded")
 
 	ring.Nodes[1].Kill()
 	b.see("#verdict h1", "NO QUORUM")
 	b.see("#ring .band.lost", "")
+	b.see("#found", "Not all replicas answered")
 	b.do("scene", "no-quorum")
 	b.clean()
 

@@ -96,7 +96,7 @@ const line = (values, place) => values.map((v, i) => (v === null ? "" : (values[
 function linearScale(values, base = 1000) {
   const largest = 1.05 * Math.max(1.5, ...values);
   const unit = base ** Math.max(0, Math.floor(Math.log(largest / 4) / Math.log(base)));
-  const step = unit * [1, 2, 5, 10, 20, 50, 100, 200, 500, base].find((n) => n * unit >= largest / 4);
+  const step = unit * [1, 2, 5, 10, 20, 50, 100, base / 4, base / 2, base].find((n) => n * unit >= largest / 4);
   const steps = Math.ceil(largest / step);
   return { ticks: Array.from({ length: steps + 1 }, (_, i) => i * step), share: (v) => v / (steps * step) };
 }

@@ -25,7 +25,8 @@ function banner(tone, headline, reasons, next, links = []) {
 const withCode = (text) => text.split(/(?<=: )(rondo .*)$/).map((part, i) => (i === 1 ? html("code", {}, part) : part));
 
 function linksTo(nodes) {
-  const links = nodes.filter(consoleOf).slice(0, 12).map((n) => html("a", { href: consoleOf(n) }, n.name));
+  const links = nodes.filter(consoleOf).sort((a, b) => (a.alive === false) - (b.alive === false)).slice(0, 12)
+    .map((n) => html("a", { href: consoleOf(n) }, n.name, n.alive === false && " (was down)"));
   return links.length > 0 ? [html("span", {}, "Other consoles:"), ...links] : [];
 }
 
