@@ -17,6 +17,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
+	_ = os.Unsetenv("GOGC") // the nodes of these tests tune their garbage collector as in production
 	os.Exit(m.Run())
 }
 
