@@ -184,7 +184,7 @@ func restoredText(dir string, r *backup.Restored) string {
 		fmt.Fprintf(&b, "It is one of the %d members of ring %08x, epoch %d: the other restores must print the same ring. Restore them all, then start them.\n",
 			len(r.Ring.Members), r.Ring.Short, r.Ring.Epoch)
 		if r.Renamed {
-			b.WriteString("The renamed ring does not use the old addresses. Start each node with --join and the gossip address of another restored node.\n")
+			b.WriteString("The renamed ring does not use the old addresses. Start each node with --join and the address of another restored node.\n")
 		}
 	}
 	b.WriteString("If its certificate in peer-tls names a node id, it needs a certificate for the new id.\n")
