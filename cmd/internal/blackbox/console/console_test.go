@@ -157,7 +157,11 @@ func testStandalone(t *testing.T, b browser) {
 	b.want("[null,50,null,null,50,null,null,50]", "evaluate", historyTest)
 	b.clean()
 
-	for _, size := range []struct{ nodes, partitions int }{{12, 1024}, {40, 4096}} {
+	sizes := []struct{ nodes, partitions int }{{12, 1024}, {40, 4096}}
+	if testing.Short() {
+		sizes = sizes[:1]
+	}
+	for _, size := range sizes {
 		b.do("openLarge", consoleOf(n), size.nodes, size.partitions)
 		b.see("#nodes-note", "Mixed versions")
 		b.see("#nodes tbody tr:first-child", "Down")
