@@ -292,7 +292,7 @@ upgrade: ## upgrade a cluster from commit c0c2524 node by node under load; open 
 .PHONY: test-packages
 test-packages: ## as root: install, upgrade and remove the packages in a clean Debian; run the compose and Kubernetes files in namespaces (ARGS="-run Deb")
 	@.ci/tools test-packages
-	PATH="$$PATH:/usr/sbin:$(abspath $(BIN))/kubernetes/bin" $(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/packages $(ARGS)
+	PATH="$$PATH:/usr/sbin:$(or $(dir $(KUBE_APISERVER)),$(abspath $(BIN))/kubernetes/bin)" $(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/packages $(ARGS)
 
 .PHONY: soak
 soak: ## all random tests with fresh seeds; the simulator, the differential and the crash tests for an hour each
