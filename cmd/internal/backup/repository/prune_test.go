@@ -85,9 +85,15 @@ func TestPrunesBesideBackups(t *testing.T) {
 				rings.Go(func() {
 					for i := range 6 {
 						b := must(r.Begin(ctx, record(ring, fmt.Sprint(i), 1, 2)))
+						// As in a cluster, all members join before any of them uploads.
+						chosen := members[pick(3)]
+						var joined [len(chosen)]*Upload
+						for i, c := range chosen {
+							joined[i] = must(r.Join(ctx, b.Ref(), c.manifest.Node))
+						}
 						var uploads sync.WaitGroup
-						for _, c := range members[pick(3)] {
-							uploads.Go(func() { must(c.upload(ctx, r, b)) })
+						for i, c := range chosen {
+							uploads.Go(func() { must(joined[i].Run(ctx, c.dir, c.take)) })
 						}
 						uploads.Wait()
 						if v, err := truth.Verify(ctx, b.Ref(), nil); err != nil || len(v.Damages) > 0 {
