@@ -144,7 +144,7 @@ func TestOutage(t *testing.T) {
 	t.Setenv(actAsRondo, "1")
 	o := bench.DefaultOutageOptions()
 	o.Rondo, o.TempDir, o.Keys, o.Rate, o.Clients = os.Args[0], t.TempDir(), 1000, 200, 4
-	o.Duration, o.Killed, o.Started = 4*time.Second, time.Second, 2*time.Second
+	o.Duration, o.Killed, o.Started = 6*time.Second, time.Second, 2*time.Second
 	r, err := bench.MeasureOutage(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)

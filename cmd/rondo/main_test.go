@@ -53,6 +53,7 @@ func TestCommandLine(t *testing.T) {
 		{name: "print hides passwords", args: []string{"config", "print"}, env: []string{"RONDO_REQUIREPASS=hunter2"}, out: []string{"# requirepass: not shown"}},
 		{name: "print shows passwords", args: []string{"config", "print", "--show-secrets"}, env: []string{"RONDO_REQUIREPASS=hunter2"}, out: []string{"requirepass: hunter2"}},
 		{name: "docs", args: []string{"config", "docs"}, out: []string{"# Configuration"}},
+		{name: "flag of another command", args: []string{"admin", "backup", "--watch"}, code: 1, errs: []string{"unknown flag: --watch (see rondo admin backup --help)"}},
 		{name: "unknown flag", args: []string{"server", "--durabilty=no"}, code: 1, errs: []string{`did you mean "--durability"?`}},
 		{name: "argument", args: []string{"server", "now"}, code: 1, errs: []string{`"now"`}},
 		{name: "port too high", args: []string{"server", "--listen", "127.0.0.1:60000"}, code: 1, errs: []string{"setting admin", "72000"}},

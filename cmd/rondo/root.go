@@ -23,7 +23,7 @@ func newRoot(p process) *cobra.Command {
 	}
 	root.SetOut(p.out)
 	root.SetErr(p.err)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return conf.FlagError(err) })
+	root.SetFlagErrorFunc(flagError)
 	root.SuggestionsMinimumDistance = 2
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version = versionLine()
@@ -31,6 +31,14 @@ func newRoot(p process) *cobra.Command {
 	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p), newCert(), newRepository(p), newRestore(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
 	root.AddCommand(newMan())
 	return root
+}
+
+// flagError explains an unknown flag. Only a command that takes a node's settings may suggest one of them.
+func flagError(cmd *cobra.Command, err error) error {
+	if cmd.Flags().Lookup("durability") != nil && cmd.Flags().Lookup("config") != nil {
+		return conf.FlagError(err)
+	}
+	return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
 }
 
 // helpAndFail runs a command group that was called without a subcommand.
