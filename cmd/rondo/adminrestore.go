@@ -127,6 +127,9 @@ func (r *ringRestore) download(ctx context.Context) ([]adminapi.NodeRestore, err
 			return p.Nodes, nil
 		}
 		line := fmt.Sprintf("downloading: %s of %s, %d of %d nodes ready", megabytes(uint64(done)), megabytes(uint64(all)), ready, len(p.Nodes))
+		if all == 0 {
+			line = "opening the repository"
+		}
 		if err := errors.Join(r.printProgress(nil, line), pause(ctx)); err != nil {
 			return nil, err
 		}
