@@ -20,6 +20,7 @@ import (
 )
 
 // Lead takes a step on all members. For adminapi.RestoreBegin, req.From must name the repository. After an error no node has switched.
+// Call RestartIfSwitching once the reply has been sent.
 func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (adminapi.RestoreStatus, error) {
 	if core, _ := r.o.Serving(); core == nil {
 		return adminapi.RestoreStatus{}, errors.New("this node is starting: wait with rondo admin ring wait --healthy")
@@ -124,7 +125,7 @@ func (r *Restorer) running() ([]ring.Member, *ring.Document) {
 
 const silentText = "the node is down, did not answer in time, or runs an older release"
 
-// askAll gives an order to all members, and returns a line for each. This node obeys last, since a switch ends its links.
+// askAll gives an order to all members, and returns a line for each. This node obeys last.
 func (r *Restorer) askAll(o order) adminapi.RestoreStatus {
 	nodes, _ := r.running()
 	lines := map[string]adminapi.NodeRestore{}

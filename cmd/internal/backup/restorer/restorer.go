@@ -39,7 +39,8 @@ type Options struct {
 
 // Restorer is a node's part in the restore of its ring. It is safe for concurrent use.
 type Restorer struct {
-	o Options
+	o       Options
+	restart sync.Once
 
 	steps   sync.Mutex // held during a step; guards the next three fields
 	cancel  context.CancelFunc
@@ -96,7 +97,15 @@ func (r *Restorer) Answer(_ object.NodeID, body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, &o); err != nil {
 		return nil, fmt.Errorf("message about a restore: %w", err)
 	}
+	defer r.RestartIfSwitching() // a stopping node still sends its answers to other nodes
 	return json.Marshal(r.obey(o))
+}
+
+// RestartIfSwitching restarts the node if a step has chosen the restored store.
+func (r *Restorer) RestartIfSwitching() {
+	if _, line := r.state(); line.Stage == adminapi.RestoreSwitching {
+		r.restart.Do(r.o.Restart)
+	}
 }
 
 // obey takes a step on this node, and returns the node's progress.
@@ -216,13 +225,12 @@ func (r *Restorer) download(ctx context.Context, o order, from object.NodeID) (*
 	})
 }
 
-// choose restarts the node on the prepared store. REQUIRES: r.steps is held.
+// choose makes the next start use the prepared store. REQUIRES: r.steps is held.
 func (r *Restorer) choose() error {
 	if err := r.o.Standby.Choose(); err != nil {
 		return err
 	}
 	r.update(func(l *adminapi.NodeRestore) { l.Stage = adminapi.RestoreSwitching })
-	r.o.Restart()
 	return nil
 }
 
