@@ -80,7 +80,10 @@ func TestTopOfARing(t *testing.T) {
 	}
 	const stored = 50_000 // bytes, which stay in the store's open log
 	say(t, c.Nodes[0].Forward, "SET large "+strings.Repeat("x", stored))
-	say(t, c.Nodes[0].Forward, "CONFIG SET slowlog-log-slower-than 0 requirepass secret")
+	for _, n := range c.Nodes {
+		say(t, n.Forward, "CONFIG SET slowlog-log-slower-than 0") // each node has its own value
+	}
+	say(t, c.Nodes[0].Forward, "CONFIG SET requirepass secret")
 
 	// Each node has a client of the same binary key.
 	ctx, stop := context.WithCancel(t.Context())
