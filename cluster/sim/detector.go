@@ -73,6 +73,9 @@ func (n *node) view(other *node, alive bool) {
 	n.dead ^= 1 << other.index
 	n.w.trace.line(n.w.now, n.index, onView, [3]uint64{uint64(other.index), n.dead, 0}, nil)
 	n.look()
+	if alive {
+		n.w.chaser.greet(n)
+	}
 	for p := range n.parts {
 		if alive {
 			n.arm(p) // hints for it may go now

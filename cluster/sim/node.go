@@ -129,6 +129,11 @@ func (n *node) start() {
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)
 	n.startPart()
+	for _, other := range w.nodes {
+		if n.life > 1 && other != n && other.alive(n) {
+			w.chaser.greet(other) // it has not noticed the crash
+		}
+	}
 	w.after(w.disk.around(400*millisecond), n, n.keepRoom)
 }
 

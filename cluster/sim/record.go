@@ -294,6 +294,9 @@ func (w *world) conclude(rec *record, err error, results []result) {
 		if w.plan.groupOf(rec.commands[0].key) != nil || w.plan.register.lazy {
 			return // see checkGroupOrder
 		}
+		if rec.commands[0].verb == verbFlush {
+			checkFlushed(w, rec)
+		}
 		for i := range rec.commands {
 			w.checkAnswer(rec, i)
 			if len(w.wholes) > 0 && results[i].looked {
