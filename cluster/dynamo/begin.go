@@ -52,8 +52,10 @@ func (co *coordinator) begin(now Time, r *Request) {
 		return
 	}
 	r.Write = r.Write || reads.Frequency // a write that changes nothing is a read at the primary
-	if r.register == plainly {
-		switch needs, err := needsRegister(co.env, r, &reads); {
+	if reads.Flush != 0 {
+		r.register = plainly // whatever an older peer has decided: an entry has no place for a flush
+	} else if r.register == plainly {
+		switch needs, err := needsRegister(co.env, r); {
 		case err != nil:
 			co.ops.refuse(r, err)
 			return

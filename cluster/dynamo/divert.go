@@ -1,16 +1,13 @@
 package dynamo
 
-import (
-	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-)
+import "github.com/rondokv/rondo/cluster/wire"
 
 // needsRegister reports whether a request is a transaction by its own nature.
-func needsRegister(en *env, r *Request, reads *object.ReadSet) (bool, error) {
+func needsRegister(en *env, r *Request) (bool, error) {
 	if r.spanStep() != nil {
 		return true, nil
 	}
-	if !r.linear() && (!r.Atomic || !en.place.exclusive(r)) || reads.Flush != 0 {
+	if !r.linear() && (!r.Atomic || !en.place.exclusive(r)) {
 		return false, nil
 	}
 	if en.opts.Registers != nil && en.opts.Registers() {
@@ -28,6 +25,8 @@ func guardOf(en *env, op *operation) wire.Guard {
 	case op.txn.ticket != nil:
 		return wire.GuardBallot
 	case en.opts.Registers == nil || op.choice.Sloppy || !op.choice.Level.Majority(en.place.least):
+		return wire.GuardNone
+	case op.reads.Flush != 0: // it shows no rows, and the clocks of a majority put its stamp above all committed entries
 		return wire.GuardNone
 	case op.req.Aside:
 		return wire.GuardLeases
