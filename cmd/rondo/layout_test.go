@@ -34,8 +34,8 @@ func TestOneSlotSetting(t *testing.T) {
 	c.start(t, 2)
 	c.ready(t, 2)
 
-	// Emptied it changes. Nobody uses it before all nodes agree.
-	in(1, "FLUSHDB", "+OK")
+	// Emptied it changes. Nobody uses it before all nodes agree. At QUORUM a replica could still have the keys when it restarts.
+	in(1, "AT ALL FLUSHDB", "+OK")
 	for _, i := range nodes {
 		in(i, "EXISTS a", ":0")
 	}

@@ -35,7 +35,7 @@ func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error 
 		}
 		if holds {
 			return fmt.Errorf("setting databases.one-slot: it can change for empty databases only, and database %d holds keys. "+
-				"Start with the old value (%s) and empty it by FLUSHDB before you change it", db, namesOf(was))
+				"Start with the old value (%s) and empty it on all replicas with AT ALL FLUSHDB before you change it", db, namesOf(was))
 		}
 	}
 	return store.SaveState(layoutState, binary.BigEndian.AppendUint16(nil, uint16(now)))
