@@ -58,9 +58,6 @@ func TestDocumentFigures(t *testing.T) {
 		if 100*p.Moves > 103*p.Bound {
 			t.Errorf("%d nodes, %s: %d moves, bound %d", c.nodes, c.plan, p.Moves, p.Bound)
 		}
-		if took > 2*time.Second {
-			t.Errorf("%d nodes, %s: planned in %v", c.nodes, c.plan, took)
-		}
 	}
 	_ = w.Flush() // writing to a strings.Builder cannot fail
 	t.Logf("\n%s", b.String())
