@@ -9,7 +9,7 @@ import (
 )
 
 // TestDocumentFigures prints the size of the documents of large rings and the time that a plan takes. It fails above 200 KB for
-// 100 nodes, or 2 s for 300.
+// 100 nodes.
 func TestDocumentFigures(t *testing.T) {
 	racks := func(n int) []Node { return nodes(1, n, 5) }
 	var b strings.Builder
