@@ -1,9 +1,7 @@
 package adminhttp
 
 import (
-	"encoding/json"
 	"net/http"
-	"strconv"
 
 	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/cmd/internal/backup/repository"
@@ -38,11 +36,8 @@ func (api *API) postRestore(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
-	// A stopping node closes its HTTP connections, so the whole reply must be sent first. With a length, it needs no last chunk.
-	body, _ := json.Marshal(p) // it has only texts, numbers and a time that was read from JSON
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Content-Length", strconv.Itoa(len(body)+1))
-	_, _ = w.Write(append(body, '\n')) // an error means that the client has gone
-	_ = http.NewResponseController(w).Flush()
+	writeJSON(w, p)
+	// A stopping node closes its HTTP connections, so the whole reply must be sent first.
+	_ = http.NewResponseController(w).Flush() // an error means that the client has gone
 	api.node.Restorer.RestartIfSwitching()
 }
