@@ -128,6 +128,11 @@ func (hs *hintStore) deliverable() bool {
 
 // tick gives up the batches that were not acked in time, and schedules the next replay.
 func (hs *hintStore) tick(now Time) {
+	for _, r := range hs.replays {
+		if h := hs.target(r.target); h != nil && r.due <= now {
+			h.timer.timedOut(r)
+		}
+	}
 	hs.replays = slices.DeleteFunc(hs.replays, func(r *replay) bool { return r.due <= now })
 	if len(hs.targets) > 0 && hs.nextReplay <= now {
 		hs.nextReplay = now + replayPause
@@ -212,6 +217,7 @@ func (hs *hintStore) send(now Time, target object.NodeID, from []byte) bool {
 	for _, row := range b.rows {
 		wait += CarryTime(len(row))
 	}
+	wait = hs.target(target).timer.timeout(wait)
 	b.id, b.sent, b.due = hs.out.nextID(), now, now+wait
 	hs.replays = append(hs.replays, b)
 	hs.agenda.wake(b.due)
@@ -225,6 +231,9 @@ func (hs *hintStore) send(now Time, target object.NodeID, from []byte) bool {
 func (hs *hintStore) replayed(now Time, from object.NodeID, m *wire.WriteReply) bool {
 	i := slices.IndexFunc(hs.replays, func(r *replay) bool { return r.id == m.ID && r.target == from })
 	if i < 0 {
+		if h := hs.target(from); h != nil {
+			h.timer.ackedLate(now, m.ID)
+		}
 		return false
 	}
 	b := hs.replays[i]
@@ -242,6 +251,7 @@ func (hs *hintStore) replayed(now Time, from object.NodeID, m *wire.WriteReply) 
 	}
 	if h := hs.target(from); h != nil {
 		h.since = hs.host.Now() // it takes them
+		h.timer.ackedInTime(now, b)
 	}
 	// Clients come first: on a busy machine a batch takes long, and so does the pause.
 	hs.nextReplay = now + min(max(nextBatchPause, replayRest*(now-b.sent)), replayPause)

@@ -24,6 +24,7 @@ type hintTarget struct {
 	cursor []byte
 	// outage says that some hints are from a time when the node was down, or from before this node's start.
 	outage bool
+	timer  replayTimer
 }
 
 // Hinted returns whom hints may be kept for here.
