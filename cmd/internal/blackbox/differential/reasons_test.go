@@ -57,6 +57,7 @@ func TestReasons(t *testing.T) {
 		{Ring, "refused", [][]string{{"SWAPDB", "0", "1"}}},
 		{Forward, "refused", [][]string{{"BGREWRITEAOF"}}},
 		{Forward, "refused", [][]string{{"SAVE"}}},
+		{Forward, "scanned-score", [][]string{{"ZADD", "a", "4611686018427387904", "m"}, {"SORT", "a", "BY", "nosort"}, {"ZSCAN", "a", "0"}}},
 		{Forward, "unserved", [][]string{{"LOLWUT"}}},
 		{Cluster, "unserved", [][]string{{"LOLWUT"}}},
 	}
