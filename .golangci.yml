@@ -1,5 +1,5 @@
 # Run by `make golangci`. The rules of the house that these linters do not
-# know are in cmd/internal/lint.
+# know are in internal/tool/lint.
 version: "2"
 run:
   build-tags: [blackbox]

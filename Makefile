@@ -12,7 +12,7 @@ DATA       ?= ./data
 LISTEN     ?= 127.0.0.1:6379
 ARGS       ?=
 FUZZTIME   ?= 1m
-BLACKBOX   := ./cmd/internal/blackbox
+BLACKBOX   := ./internal/test
 # Versions of the linters. They are fetched and built by the Go tool.
 STATICCHECK  := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOLANGCILINT := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -53,9 +53,9 @@ lint: ## gofmt, go vet, staticcheck and the rules of the house
 	  if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet ./...
 	$(GO) vet -tags blackbox ./...
-	$(GO) vet -tags clockoffset ./cmd/internal/node
+	$(GO) vet -tags clockoffset ./internal/node
 	$(GO) run $(STATICCHECK) -tags blackbox ./...
-	$(GO) test -count=1 ./cmd/internal/lint
+	$(GO) test -count=1 ./internal/tool/lint
 
 .PHONY: golangci
 golangci: ## golangci-lint on the lines that are newer than LINT_SINCE (needs the git history; minutes the first time)
@@ -153,12 +153,12 @@ SEED  ?= 1
 .PHONY: sim
 sim: ## simulate SEEDS (2000) whole clusters from SEED (1) on, with faults, and check what they promise
 	@mkdir -p $(BIN)
-	$(GO) build -o $(BIN)/sim ./cmd/internal/sim
+	$(GO) build -o $(BIN)/sim ./internal/tool/sim
 	$(BIN)/sim -seeds $(SEEDS) -seed $(SEED) $(ARGS)
 
 .PHONY: mutants
 mutants: ## break the code on purpose, in copies, and see the simulator catch each break (ARGS="-only skip-write-back")
-	$(GO) run ./cmd/internal/mutants $(ARGS)
+	$(GO) run ./internal/tool/mutants $(ARGS)
 
 .PHONY: chaos
 chaos: ## faults on a real cluster, short: a kill, a stop, a cut, a slow link, a rolling restart; levels; hints
@@ -271,7 +271,7 @@ moves: ## nodes join, leave, are replaced and killed under load, a ring of 10000
 .PHONY: backups
 backups: ## back up to a directory and to SeaweedFS under load, with kills, damage and prunes
 	@.ci/tools seaweedfs
-	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -p 1 -timeout 20m -v ./cmd/internal/backup/repository $(BLACKBOX)/backups $(ARGS)
+	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -p 1 -timeout 20m -v ./internal/backup/repository $(BLACKBOX)/backups $(ARGS)
 
 .PHONY: migrate
 migrate: ## MIGRATE_KEYS (1000000) move under load from Redis, a Redis Cluster, Redis 8 and Valkey to a ring and back, with kills (MIGRATE_SOURCES, MIGRATE_KILLS)

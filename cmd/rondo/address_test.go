@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // No port of these nodes is at its default offset.

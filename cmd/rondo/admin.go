@@ -10,10 +10,10 @@ import (
 
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
-	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/node"
 )
 
 func newAdmin(p process) *cobra.Command {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // bindNode adds the flags that say which node a command asks, as which user, and how it verifies that node. A flag wins over the file of --config,

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // refusalText says why an order was refused, and what to do next.

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/rondokv/rondo/cmd/internal/testcert"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/test/testcert"
 )
 
 func fileOf(t *testing.T, name, text string) string {

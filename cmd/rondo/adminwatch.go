@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // quietPolls is how many queries in a row must show no work before the watch ends, if it does not follow an order. The members

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // newBackup makes the command that backs up a ring while it serves.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
-	"github.com/rondokv/rondo/cmd/internal/backup/repository"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/backup/repository"
 )
 
 // newRepository makes the commands that work on a backup repository without a node.

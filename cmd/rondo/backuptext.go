@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
-	"github.com/rondokv/rondo/cmd/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/backup/repository"
 )
 
 // backupRow is a backup in the JSON of rondo backup.

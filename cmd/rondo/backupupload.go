@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // uploadSilence is how long a node may give no answer before the command stops waiting for it. An upload may take hours, and outlive a

@@ -9,8 +9,8 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/cmd/internal/benchreport"
-	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 func newBench() *cobra.Command {

@@ -12,8 +12,8 @@ import (
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/disk"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/cmd/internal/benchreport"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 // diskBench is the command line of rondo bench disk.

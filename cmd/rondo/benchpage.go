@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/internal/benchreport"
+	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 // benchPage is the page of benchmarks into which a command writes its table.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/cmd/internal/benchreport"
+	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 func newBenchReport() *cobra.Command {

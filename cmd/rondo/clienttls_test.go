@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cmd/internal/testcert"
+	"github.com/rondokv/rondo/internal/test/testcert"
 )
 
 // Cluster clients with TLS are told ports that accept TLS.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/node"
 )
 
 func newConfig(p process) *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cmd/internal/testcert"
+	"github.com/rondokv/rondo/internal/test/testcert"
 )
 
 // All nodes get new certificates from another authority. Only the node that has to make new links is started again.

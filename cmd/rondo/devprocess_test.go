@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cmd/internal/dev"
+	"github.com/rondokv/rondo/internal/dev"
 )
 
 // startDev starts rondo dev and waits for its line of JSON.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/internal/migrate/export"
+	"github.com/rondokv/rondo/internal/migrate/export"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // writeSteadily writes new keys at QUORUM through any node that is up. stop returns the keys that were acknowledged, and the refusals.

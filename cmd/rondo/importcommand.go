@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/internal/migrate"
-	"github.com/rondokv/rondo/cmd/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/cmd/internal/migrate/replay"
+	"github.com/rondokv/rondo/internal/migrate"
+	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/replay"
 )
 
 const importHelp = `Copy the data of Redis, Valkey, Kvrocks or a Redis Cluster into Rondo: all types, TTLs, databases and functions.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/gossip"
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 const leftBehindText = "left behind when the ring was recovered"

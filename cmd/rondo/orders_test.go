@@ -11,8 +11,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
-	"github.com/rondokv/rondo/cmd/internal/dev"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/dev"
 )
 
 // theatre is a ring that gets orders, and further nodes that may join it.

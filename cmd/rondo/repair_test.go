@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // A founder that has lost its data directory and is started with the same command line is refused, and told what to do. This must

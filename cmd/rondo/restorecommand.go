@@ -12,11 +12,11 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cmd/internal/backup"
-	"github.com/rondokv/rondo/cmd/internal/backup/repository"
-	"github.com/rondokv/rondo/cmd/internal/node"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/node"
 )
 
 // newRestore makes the command that makes a data directory of a backup.

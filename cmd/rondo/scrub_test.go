@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/maintain"
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // TestScrubAlone: a node that is alone scrubs its files when it is asked to, and says how it went.

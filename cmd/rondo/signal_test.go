@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // logrotate renames the log file and sends SIGHUP. The node continues, and logs to a new file, also while its cluster is forming.

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 func TestTopFitsAnyScreenAndShowsNoControlCharacters(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cmd/internal/adminapi"
-	"github.com/rondokv/rondo/cmd/internal/dev"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/dev"
 )
 
 // trio is a cluster of real processes on free ports, with the layout of rondo dev.

@@ -1,0 +1,157 @@
+package adminhttp
+
+import (
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/admin/login"
+	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/backup/restorer"
+	"github.com/rondokv/rondo/internal/usage"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+// Options are the parts of a node that the API uses.
+type Options struct {
+	Log   *slog.Logger
+	Store *engine.Store
+	State *member.State // nil for a standalone node that cannot be joined
+	Meter *usage.Meter
+	Gate  *login.Gate
+
+	Advertise, Forward string // the addresses for clients
+	Description        gossip.Description
+	Replicas           int                // the setting replicas
+	MemoryLimit        int64              // the setting memory.limit
+	Backup             backup.Taking      // the settings of every backup; the API sets Name, Rate and Progress
+	BackupRate         func() int64       // the current transfer.rate
+	BackupTo           string             // the setting backup.to
+	Storage            repository.Options // how this node reaches S3
+	ClusterName        string             // the setting cluster.name
+	Restorer           *restorer.Restorer
+
+	// These parts appear while the node starts. Handlers call the functions concurrently.
+	Membership func() *member.Membership // returns nil until the node has links
+	Topology   func() *topology.Topology // called only after Membership has returned a member with a ring
+	Core       func() *cluster.Node      // called only if State is nil
+	Server     func() *server.Server     // returns nil until the node serves clients
+}
+
+// API is the admin API of one node.
+type API struct {
+	node    Options
+	backups *backups
+	history *backupHistory
+	advice  adviceCache
+	watched watched
+}
+
+// New returns the API of a node. Close it before the store.
+func New(o Options) *API {
+	api := &API{node: o, backups: newBackups(), history: openBackupHistory(o.Store, o.Log), watched: watched{started: time.Now()}}
+	api.unstage() // after a crash during an upload
+	return api
+}
+
+// Close cancels a running backup and waits for it.
+func (api *API) Close() {
+	api.backups.end()
+	api.backups.done.Wait()
+}
+
+// Register adds the handlers to mux.
+func (api *API) Register(mux *http.ServeMux) {
+	mux.HandleFunc("GET /admin/nodes", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, api.nodeList()) })
+	mux.HandleFunc("GET /admin/ring", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.ringStatus(r.Context())) })
+	mux.HandleFunc("POST /admin/order", api.requiring(toOperate, api.postChange))
+	mux.HandleFunc("POST /admin/repair", api.requiring(toOperate, api.postRepair))
+	mux.HandleFunc("POST /admin/scrub", api.requiring(toOperate, api.postScrub))
+	mux.HandleFunc("GET /admin/scrub", func(w http.ResponseWriter, _ *http.Request) { api.showScrub(w, false) })
+	mux.HandleFunc("POST /admin/backup", api.postBackup)
+	mux.HandleFunc("POST "+adminapi.BackupToPath, api.postBackup)
+	mux.HandleFunc("POST /admin/restore", api.requiring(toRestore, api.postRestore))
+	mux.HandleFunc("GET /admin/backup", api.getBackup)
+	mux.HandleFunc("GET /admin/stats", api.getStats)
+	mux.HandleFunc("GET /admin/activity", api.getActivity)
+	mux.HandleFunc("GET /admin/advise", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.Advice(r.Context())) })
+}
+
+// progress returns the state of the node on its way to a ring.
+func (api *API) progress() (state string, m *member.Membership) {
+	if api.node.State == nil {
+		return adminapi.StateStandalone, nil
+	}
+	if m := api.node.Membership(); m != nil && m.View() != nil {
+		return adminapi.StateFormed, m
+	}
+	if api.node.State.Gone() {
+		return adminapi.StateRemoved, nil
+	}
+	if api.node.State.Joining() {
+		return adminapi.StateWaiting, nil
+	}
+	return adminapi.StateForming, nil
+}
+
+func writeJSON(w http.ResponseWriter, v any) {
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	// With a length, a flush sends the whole reply. Otherwise the last chunk waits until the handler returns.
+	w.Header().Set("Content-Length", strconv.Itoa(len(b)+1))
+	_, _ = w.Write(append(b, '\n')) // an error means that the client has gone
+}
+
+// noRingText explains why a node without a ring refuses admin commands, and what to do instead.
+func noRingText(state string) string {
+	switch state {
+	case adminapi.StateStandalone:
+		return "this node is standalone and cannot be joined, so there is no ring to change. Start it with gossip and peer addresses that other nodes can reach " +
+			"(off loopback with gossip-key and peer-tls, or --insecure): its log says what is missing"
+	case adminapi.StateRemoved:
+		return "this node is no longer a member of the ring: send the command to a member (--addr)"
+	case adminapi.StateWaiting:
+		return "this node waits to be admitted to the ring: send the command to a member (--addr)"
+	}
+	return "the ring is not formed yet: /readyz of this node says what it waits for"
+}
+
+const maxRequestBytes = 1 << 20
+
+// decodeRequest reads the JSON body of a POST.
+func decodeRequest(r *http.Request, x any) error {
+	dec := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes))
+	dec.DisallowUnknownFields()
+	return dec.Decode(x)
+}
+
+// ringMember returns the node's membership. If the node has no ring, it replies with an error and returns nil.
+func (api *API) ringMember(w http.ResponseWriter) *member.Membership {
+	state, m := api.progress()
+	if m == nil || m.Keeper() == nil {
+		http.Error(w, noRingText(state), http.StatusConflict)
+		return nil
+	}
+	return m
+}
+
+func b2i(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

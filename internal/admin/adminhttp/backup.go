@@ -1,0 +1,285 @@
+package adminhttp
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/backup"
+)
+
+// backups makes one backup at a time of this node.
+type backups struct {
+	stop context.Context
+	end  context.CancelFunc
+	done sync.WaitGroup
+
+	mu      sync.Mutex
+	last    adminapi.NodeBackup
+	paused  *pausedBackup // of the last backup; nil if that does not pause transactions
+	starter string        // starterOf the request to this node that started the last backup
+	joined  *upload       // the upload that this node has checked last, and may be asked to begin
+	upload  *upload       // of the last backup; nil if that is local
+}
+
+func newBackups() *backups {
+	b := new(backups)
+	b.stop, b.end = context.WithCancel(context.Background())
+	return b
+}
+
+// update changes what is told of the last backup.
+func (b *backups) update(change func(*adminapi.NodeBackup)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	change(&b.last)
+}
+
+// line returns how far the backup of that name is; false if the last one had another name.
+func (b *backups) line(name string) (adminapi.NodeBackup, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.last, b.last.Name != "" && (name == "" || name == b.last.Name)
+}
+
+func inProgressError(name string) error {
+	return fmt.Errorf("backup %s is in progress: wait for it to finish", name)
+}
+
+// beginBackup begins a backup of this node, unless one is being made. paused is nil for a backup that only runs barriers.
+func (api *API) beginBackup(req adminapi.BackupRequest, paused *pausedBackup) error {
+	name := req.Name
+	if err := backup.CheckName(name); err != nil {
+		return err
+	}
+	id, _, _ := api.node.Store.Identity()
+	b := api.backups
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.last.InProgress() {
+		if b.last.Name == name && b.last.ID == req.ID && paused == nil {
+			return nil // another order, or one that came twice
+		}
+		return inProgressError(b.last.Name)
+	}
+	if b.stop.Err() != nil {
+		return errors.New("the node is stopping")
+	}
+	var up *upload
+	if req.ID != "" {
+		if up = b.joined; up == nil || up.Backup.ID != req.ID {
+			return errors.New(unknownBackupText)
+		}
+	}
+	b.last = adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: name, Stage: adminapi.BackupCopying, Dir: backup.Where(api.node.Backup.Dir, name)}
+	b.paused, b.last.Paused = paused, paused != nil
+	if b.upload, b.joined = up, nil; up != nil {
+		b.last.Dir, b.last.ID = "", req.ID
+	}
+	b.done.Go(func() { api.makeBackup(name, paused, up) })
+	return nil
+}
+
+// makeBackup does this node's part of a backup. up is nil for a local backup.
+func (api *API) makeBackup(name string, paused *pausedBackup, up *upload) {
+	b := api.backups
+	api.node.Log.Info("backup", "name", name, "state", "begun")
+	var err error
+	if up != nil {
+		err = api.uploadBackup(up, paused)
+	} else if _, err = api.takeBackup(name, paused, false); err == nil {
+		api.history.succeeded()
+	}
+	if err != nil {
+		api.node.Log.Error("backup", "name", name, "error", err)
+		if paused != nil {
+			paused.resume() // transactions must not wait for the disk
+		}
+		api.history.failed()
+		api.history.ended()
+		b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Error = adminapi.BackupFailed, err.Error() })
+		if paused != nil {
+			paused.end(err)
+		}
+		return
+	}
+	api.history.ended()
+	line, _ := b.line(name)
+	api.node.Log.Info("backup", "name", name, "state", "done", "bytes", line.All, "uploaded", line.Uploaded)
+	b.update(func(l *adminapi.NodeBackup) { l.Stage = adminapi.BackupDone })
+}
+
+// takeBackup makes the copy in the data directory, and its checksums.
+func (api *API) takeBackup(name string, paused *pausedBackup, staged bool) (*backup.Manifest, error) {
+	b := api.backups
+	t := api.node.Backup
+	t.Rate, t.Staged = api.node.BackupRate(), staged
+	t.Name, t.Settle = name, api.settleTransactions
+	if paused != nil {
+		t.Settle, t.Confirm = paused.beforeCopy, paused.whenFixed
+	}
+	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
+	return t.Take(b.stop, api.node.Store, func(d *founding.Document) {
+		api.history.running() // not earlier: this sync would lengthen the pause
+		b.update(func(l *adminapi.NodeBackup) {
+			l.Stage = adminapi.BackupChecking
+			if d != nil {
+				l.Ring, l.Epoch = fmt.Sprintf("%08x", d.Short), uint64(d.Epoch)
+			}
+		})
+	})
+}
+
+// settleTransactions implements backup.Taking.Settle. The survivors of an outage can still be backed up: the command then fails for the nodes
+// that are down.
+func (api *API) settleTransactions(ctx context.Context) error {
+	_, m := api.progress()
+	if m == nil {
+		return nil
+	}
+	unreachable, err := cluster.SettleTransactions(ctx, m.Core())
+	if unreachable > 0 {
+		api.node.Log.Warn("the backup may lack the latest transactions of partitions without a majority", "partitions", unreachable)
+	}
+	return err
+}
+
+// AnswerBackup answers ask.Backup.
+func (api *API) AnswerBackup(_ object.NodeID, body []byte) ([]byte, error) {
+	var req adminapi.BackupRequest
+	if err := json.Unmarshal(body, &req); err != nil {
+		return nil, fmt.Errorf("message about a backup: %w", err)
+	}
+	return json.Marshal(api.ownBackup(req))
+}
+
+const unknownBackupText = "the node has been restarted since, or was not asked: make another backup"
+
+// ownBackup carries out what was asked, and says how far this node is.
+func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
+	var err error
+	switch {
+	case req.Step == stepFinished:
+		api.noteFinished(req.ID)
+	case req.Step != "":
+		err = api.takeStep(req)
+	case req.Begin:
+		err = api.beginBackup(req, nil)
+	}
+	if req.Error != "" {
+		err = errors.New(req.Error) // also on a node that never began this backup
+	}
+	if err != nil || req.Step == stepProbe {
+		id, _, _ := api.node.Store.Identity()
+		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step, ID: req.ID}
+		if err != nil {
+			line.Stage, line.Error, line.Step = adminapi.BackupFailed, err.Error(), ""
+		}
+		return line
+	}
+	line, ok := api.backups.line(req.Name)
+	if !ok {
+		line.Name, line.Stage, line.Error = req.Name, adminapi.BackupFailed, unknownBackupText
+	}
+	if line.Node == "" && req.ID != "" { // so that a restart can be told from silence
+		id, _, _ := api.node.Store.Identity()
+		line.Node = member.HexID(id)
+	}
+	line.Step = req.Step
+	return line
+}
+
+// askBackup asks all members, this node included, and waits for their answers.
+func (api *API) askBackup(req adminapi.BackupRequest) (adminapi.BackupStatus, error) {
+	p := adminapi.BackupStatus{Name: req.Name}
+	_, m := api.progress()
+	if m == nil {
+		p.Nodes = append(p.Nodes, api.ownBackup(req))
+		return p, nil
+	}
+	body, err := json.Marshal(req)
+	if err != nil {
+		return p, err
+	}
+	var own sync.WaitGroup // a step takes time, and all members take it at once
+	own.Go(func() { p.Nodes = append(p.Nodes, api.ownBackup(req)) })
+	answers := m.Core().AskAll(ask.Backup, body)
+	own.Wait()
+	told := map[string]bool{p.Nodes[0].Node: true}
+	for _, answer := range answers {
+		var line adminapi.NodeBackup
+		if json.Unmarshal(answer, &line) == nil && line.Node != "" { // else it is of a version without backups
+			p.Nodes, told[line.Node] = append(p.Nodes, line), true
+		} else {
+			p.Nameless++
+		}
+	}
+	v := m.Gossip().View()
+	for i := range m.View().Document.Members {
+		a := m.AddressesOf(&m.View().Document.Members[i], v)
+		if id := member.HexID(a.ID); !told[id] {
+			p.Missing = append(p.Missing, adminapi.NodeBackup{Node: id, Client: a.Client})
+		}
+	}
+	return p, nil
+}
+
+// postBackup handles POST /admin/backup, which begins a backup of all members.
+func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
+	c, ok := api.authorize(w, r, toBackUp)
+	if !ok {
+		return
+	}
+	var req adminapi.BackupRequest
+	if err := json.NewDecoder(io.LimitReader(r.Body, maxRequestBytes)).Decode(&req); err != nil {
+		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
+		return
+	}
+	state, m := api.progress()
+	switch {
+	case m == nil && state != adminapi.StateStandalone:
+		http.Error(w, noRingText(state), http.StatusConflict)
+		return
+	case m != nil && m.View().Document.Stage != ring.Stable:
+		api.history.failed()
+		http.Error(w, "the ring is being changed, and a backup of it could not be restored: wait until rondo admin ring status --watch returns", http.StatusConflict)
+		return
+	}
+	location := ""
+	if req.To != adminapi.BackupLocal {
+		location, ok = api.backupLocation(w, c, req.To)
+		if !ok {
+			return
+		}
+	}
+	api.backups.noteStarter(starterOf(r))
+	lead := api.leadBackup
+	if location != "" {
+		lead = func(name string) (adminapi.BackupStatus, error) { return api.leadUpload(name, location) }
+	}
+	p, err := lead(req.Name)
+	own, _ := api.backups.line("")
+	if err != nil && !own.InProgress() { // a backup that has begun reports its own outcome
+		api.history.failed()
+	}
+	writeBackup(w, p, err)
+}
+
+func writeBackup(w http.ResponseWriter, p adminapi.BackupStatus, err error) {
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	writeJSON(w, p)
+}

@@ -1,0 +1,278 @@
+package adminhttp
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+func (api *API) nodeList() adminapi.NodeList {
+	id, inc, _ := api.node.Store.Identity()
+	p := adminapi.NodeList{Self: member.HexID(id)}
+	var m *member.Membership
+	p.State, m = api.progress()
+	if api.node.State == nil {
+		p.Epoch = founding.FirstEpoch
+		p.Nodes = []adminapi.Node{{
+			ID: p.Self, ClientID: topology.ClientNodeID(id), Self: true, Member: true, State: gossip.Alive.String(), Doubt: gossip.NoDoubt.String(),
+			Incarnation: uint64(inc), Epoch: founding.FirstEpoch, Client: api.node.Advertise, Forward: api.node.Forward, Weight: 1, Slots: object.SlotCount,
+			Description: adminapi.Description(api.node.Description),
+		}}
+		return p
+	}
+	links := map[object.NodeID]peer.LinkStats{}
+	var c *member.RingView
+	if m != nil {
+		c = m.View()
+		p.Epoch = uint64(m.View().Document.Epoch)
+		for _, s := range m.Links().Stats() {
+			links[s.ID] = s
+		}
+	}
+	now := time.Now()
+	for g := range api.node.State.Gossip().View().All() {
+		line := gossipLine(g, now)
+		line.Self = g.ID == id
+		line.Link = linkState(links, g.ID)
+		line.LinkRTT, line.Queued = milliseconds(links[g.ID].Latency), links[g.ID].Queued
+		if m != nil {
+			line.Member = c.Member(g.ID) != nil
+			line.Vnodes, _ = c.Holds(g.ID)
+			line.Slots = primarySlots(api.node.Topology(), g.ID)
+		}
+		p.Nodes = append(p.Nodes, line)
+	}
+	if m != nil {
+		p.Nodes = append(p.Nodes, unseenMembers(m, links)...)
+	}
+	return p
+}
+
+// unseenMembers lists the members that gossip has not heard of since the start.
+func unseenMembers(m *member.Membership, links map[object.NodeID]peer.LinkStats) (lines []adminapi.Node) {
+	v := m.Gossip().View()
+	c := m.View()
+	for i := range c.Document.Members {
+		d := &c.Document.Members[i]
+		a := m.AddressesOf(d, v)
+		if _, ok := v.Get(a.ID); ok {
+			continue
+		}
+		vnodes, _ := c.Holds(a.ID)
+		lines = append(lines, adminapi.Node{
+			ID: member.HexID(a.ID), ClientID: topology.ClientNodeID(a.ID), Member: true, State: "unknown", Doubt: gossip.NoDoubt.String(), HeardAgo: -1,
+			Client: a.Client, Forward: a.Forward, Peer: a.Peer, Gossip: a.Gossip, Rack: d.Rack, DC: d.DC, Weight: d.Weight,
+			Vnodes: vnodes, Link: linkState(links, a.ID), Description: descriptionOf(a),
+		})
+	}
+	return lines
+}
+
+func descriptionOf(a member.Addresses) adminapi.Description {
+	return adminapi.Description{Name: a.Name, Version: a.Version, Admin: a.Admin}
+}
+
+func linkState(links map[object.NodeID]peer.LinkStats, id object.NodeID) string {
+	s, ok := links[id]
+	switch {
+	case !ok:
+		return ""
+	case s.Up:
+		return "up"
+	}
+	return "down"
+}
+
+func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+func gossipLine(g gossip.Member, now time.Time) adminapi.Node {
+	line := adminapi.Node{
+		ID: member.HexID(g.ID), ClientID: topology.ClientNodeID(g.ID), State: g.State.String(), Doubt: g.Doubt.String(), Incarnation: uint64(g.Incarnation),
+		HeardAgo: -1, RTT: milliseconds(g.RTT), Falls: g.Flaps, Epoch: g.Epoch, RingHash: fmt.Sprintf("%016x", g.RingHash),
+		Client: g.Client, Forward: g.Forward, Peer: g.Peer, Gossip: g.Gossip, Rack: g.Rack, DC: g.DC, Weight: g.Weight, Load: float64(g.Load) / 1000,
+		Description: adminapi.Description(g.Description),
+	}
+	if !g.LastHeard.IsZero() {
+		line.Heard, line.HeardAgo = g.LastHeard.UTC().Format(time.RFC3339Nano), now.Sub(g.LastHeard).Milliseconds()
+	}
+	if g.HeldUntil.After(now) {
+		line.HeldUntil = g.HeldUntil.UTC().Format(time.RFC3339Nano)
+	}
+	return line
+}
+
+// primarySlots returns the number of slots whose primary a member is.
+func primarySlots(t *topology.Topology, id object.NodeID) (n int) {
+	for i := range t.Members {
+		if t.Members[i].Node == id {
+			for _, run := range t.Members[i].Slots {
+				n += int(run.Last) - int(run.First) + 1
+			}
+		}
+	}
+	return n
+}
+
+// ringStatus returns the ring with its verdict.
+func (api *API) ringStatus(ctx context.Context) adminapi.Ring {
+	var stats adminapi.Stats
+	var asked sync.WaitGroup
+	asked.Go(func() { stats = api.Stats(ctx) })
+	p := api.ringFigures(ctx)
+	asked.Wait()
+	for i := range p.Members {
+		addStats(&p.Members[i], stats)
+	}
+	if p.Local != nil {
+		addStats(p.Local, stats)
+	}
+	p.Health = adminapi.Judge(&p)
+	return p
+}
+
+// addStats adds what a live member says of itself.
+func addStats(m *adminapi.Member, stats adminapi.Stats) {
+	i := slices.IndexFunc(stats.Nodes, func(n adminapi.NodeStats) bool { return n.ID == m.ID })
+	switch {
+	case !m.Alive:
+	case i < 0:
+		m.Silent = m.Silent || m.Version != "" // an older release has no stats
+	default:
+		n := &stats.Nodes[i]
+		// Damage that was repaired is no fault any more.
+		m.Starting, m.Unwritable, m.Damaged = n.Starting, n.Unwritable, n.Unrepaired
+		if !n.Starting {
+			m.Usage = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}
+		}
+	}
+}
+
+func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
+	state, m := api.progress()
+	id, _, _ := api.node.Store.Identity()
+	p := adminapi.Ring{State: state, Self: member.HexID(id)}
+	if api.node.State != nil {
+		p.Name, p.Founders, p.Configured, p.Slots = api.node.State.Charter.Name, api.node.State.Charter.Founders, api.node.State.Charter.Replicas, api.node.State.Charter.Slots
+	}
+	if m == nil || m.Core() == nil {
+		p.Local = &adminapi.Member{ID: p.Self, Description: adminapi.Description(api.node.Description), Client: api.node.Advertise, Alive: true}
+		if state == adminapi.StateStandalone {
+			p.Local.Share = 1
+		}
+		return p
+	}
+	c, t := m.View(), api.node.Topology()
+	p.Epoch, p.Hash, p.Cluster, p.Configured = uint64(c.Document.Epoch), fmt.Sprintf("%08x", c.Short), c.Document.Cluster, c.Document.Replicas
+	p.Stage, p.Replicas, p.Partitions = c.Document.Stage.String(), c.Ring.Replicas(), c.Ring.Partitions()
+	for _, r := range c.Ring.Relaxed() {
+		p.Relaxed = append(p.Relaxed, fmt.Sprint(r))
+	}
+	alive := map[object.NodeID]bool{}
+	for i := range t.Members {
+		alive[t.Members[i].Node] = !t.Members[i].Failed
+	}
+	p.CountPartitions(c.Lists, alive)
+	v := m.Gossip().View()
+	for i := range c.Document.Members {
+		d := &c.Document.Members[i]
+		a := m.AddressesOf(d, v)
+		vnodes, firsts := c.Holds(a.ID)
+		state, doubt := standing(m, v, a.ID, alive[a.ID])
+		p.Members = append(p.Members, adminapi.Member{
+			Description: descriptionOf(a), State: state, Doubt: doubt,
+			ID: member.HexID(a.ID), Client: a.Client, Alive: alive[a.ID], Weight: d.Weight, Rack: d.Rack, DC: d.DC,
+			Vnodes: vnodes, Share: float64(vnodes) / float64(p.Partitions*p.Replicas), Firsts: firsts, Primary: primarySlots(t, a.ID), Leaving: d.Leaving,
+		})
+	}
+	var survey maintain.Survey
+	var asked sync.WaitGroup
+	asked.Go(func() { survey = m.Core().Repairer().Survey() })
+	addProgress(ctx, m, &p)
+	asked.Wait()
+	p.Copies = &survey.Copies
+	for i := range p.Members {
+		l := &p.Members[i]
+		unreachable, answered := survey.Unreachable[object.NodeID(c.Document.Members[i].ID)]
+		l.Silent = l.Alive && !answered
+		for _, other := range unreachable {
+			l.Unreachable = append(l.Unreachable, member.HexID(other))
+		}
+	}
+	return p
+}
+
+// standing returns a member's state, and why it is suspect. alive says whether clients are sent to it.
+func standing(m *member.Membership, v gossip.View, id object.NodeID, alive bool) (state, doubt string) {
+	g, heard := v.Get(id)
+	switch {
+	case !heard:
+		return "unknown", ""
+	case g.State == gossip.Suspect:
+		return g.State.String(), g.Doubt.String()
+	case g.State != gossip.Alive || alive:
+		return g.State.String(), ""
+	case m.Linked(id) && m.Core().Doubted(id):
+		return gossip.Suspect.String(), adminapi.DoubtClock
+	}
+	return gossip.Suspect.String(), gossip.LinkDown.String()
+}
+
+// statusTimeout bounds the wait for the conductor.
+const statusTimeout = time.Second
+
+// addProgress adds what is known of a change under way. It asks the conductor, to which all members report, else it uses what this
+// node knows.
+func addProgress(ctx context.Context, m *member.Membership, p *adminapi.Ring) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	own, err := m.Keeper().Status(ctx)
+	if err != nil {
+		return
+	}
+	s := own
+	if own.Conductor != ring.NodeID(m.Self()) {
+		if o, err := m.Keeper().Do(ctx, epoch.Command{Kind: epoch.CommandStatus}); err == nil && o.Status != nil {
+			s = *o.Status
+		}
+	}
+	p.Auto, p.Moving, p.Wait = own.Auto, own.Moving, s.Wait
+	p.Conductor = member.HexID(object.NodeID(own.Conductor))
+	for _, v := range own.Voters {
+		p.Voters = append(p.Voters, member.HexID(object.NodeID(v)))
+	}
+	if own.Plan != nil {
+		p.PlanBy, p.Moves, p.Bound = own.Plan.By, own.Plan.Moves, own.Plan.Bound
+	}
+	for _, x := range s.Members {
+		for i := range p.Members {
+			if l := &p.Members[i]; l.ID == member.HexID(object.NodeID(x.ID)) {
+				l.Adopted, l.MovesEpoch = uint64(x.Adopted), uint64(x.Progress.Epoch)
+				l.PartitionsDone, l.PartitionsLeft, l.BytesDone, l.BytesLeft = x.PartitionsDone, x.PartitionsLeft, x.BytesDone, x.BytesLeft
+			}
+		}
+	}
+	v := m.Gossip().View()
+	for _, id := range s.Waiting {
+		if g, ok := v.Get(object.NodeID(id)); ok {
+			p.Waiting = append(p.Waiting, adminapi.Member{
+				ID: member.HexID(g.ID), Description: adminapi.Description(g.Description), Client: g.Client, Alive: true, Weight: g.Weight, Rack: g.Rack, DC: g.DC,
+			})
+		}
+	}
+	moves := m.Core().Mover().Status()
+	p.Rate, p.ETA = moves.Rate, adminapi.ETASeconds(moves)
+	p.SetCleared()
+}

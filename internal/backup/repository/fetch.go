@@ -1,0 +1,127 @@
+package repository
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/statefile"
+)
+
+// Fetch downloads a member's part of a backup, and verifies every checksum. dir becomes a directory for backup.Read. It may exist, but
+// must hold no backup. After an error it holds none. progress may be nil, and is never called concurrently.
+func (r *Repository) Fetch(ctx context.Context, name string, node object.NodeID, dir string, progress func(done, all int64)) error {
+	b, err := r.Find(ctx, name)
+	if err != nil {
+		return err
+	}
+	m, err := r.Manifest(ctx, b, node)
+	if err == nil {
+		err = r.fetchFiles(ctx, m, dir, &meter{all: m.Bytes(), tell: progress})
+	}
+	if errors.Is(err, ErrDamaged) {
+		return fmt.Errorf("the backup %s in %s cannot be restored: %w. Use another backup; rondo backup verify shows which are whole", b.Name, r.location, err)
+	}
+	return err
+}
+
+func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, dir string, progress *meter) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	rows := backup.Rows(dir)
+	if err := os.Mkdir(rows, 0o700); err != nil {
+		return err
+	}
+	err := each(ctx, m.Files, func(ctx context.Context, f backup.File) error {
+		return retry(ctx, func() error {
+			to, err := os.OpenFile(filepath.Join(rows, f.Name), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+			if err != nil {
+				return err
+			}
+			return errors.Join(r.download(ctx, f, to, progress), to.Sync(), to.Close())
+		})
+	})
+	if err == nil {
+		err = statefile.SyncDir(rows)
+	}
+	if err == nil {
+		err = m.Write(dir)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(rows))
+	}
+	return nil
+}
+
+// download copies a file to w, and checks it. It does not retry.
+func (r *Repository) download(ctx context.Context, f backup.File, w io.Writer, progress *meter) error {
+	key := fileKey(f.SHA256)
+	body, err := r.store.get(ctx, key)
+	if errors.Is(err, errAbsent) {
+		return &damageError{key, isMissing}
+	} else if err != nil {
+		return r.failed("read", key, err)
+	}
+	defer func() { _ = body.Close() }() // it was only read
+	in := newChecked(body, f, func(n int64) error { progress.add(n); return ctx.Err() })
+	if _, err = io.Copy(w, in); errors.Is(err, errChecksum) {
+		return &damageError{key, isDamaged}
+	} else if err != nil {
+		progress.add(-in.read)
+	}
+	return r.failed("download", key, err)
+}
+
+var errChecksum = errors.New("the bytes do not match their checksum")
+
+// checked reads a file. In place of its end it returns errChecksum if the file is not the expected one.
+type checked struct {
+	r     io.Reader
+	want  backup.File
+	hash  hash.Hash
+	read  int64
+	after func(n int64) error // called after each read; it may wait
+}
+
+func newChecked(r io.Reader, want backup.File, after func(n int64) error) *checked {
+	return &checked{r: io.LimitReader(r, want.Bytes+1), want: want, hash: sha256.New(), after: after}
+}
+
+func (c *checked) Read(p []byte) (int, error) {
+	n, err := c.r.Read(p[:min(len(p), 64<<10)]) // small steps keep the rate even
+	c.hash.Write(p[:n])
+	c.read += int64(n)
+	if err := c.after(int64(n)); err != nil {
+		return 0, err
+	}
+	if errors.Is(err, io.EOF) && (c.read != c.want.Bytes || hex.EncodeToString(c.hash.Sum(nil)) != c.want.SHA256) {
+		return 0, errChecksum
+	}
+	return n, err
+}
+
+// meter adds up the progress of concurrent transfers.
+type meter struct {
+	tell func(done, all int64) // may be nil; it must not block
+
+	mu        sync.Mutex
+	done, all int64
+}
+
+func (m *meter) add(n int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.done += n; m.tell != nil {
+		m.tell(m.done, m.all)
+	}
+}

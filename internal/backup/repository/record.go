@@ -1,0 +1,169 @@
+package repository
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup"
+)
+
+// Backup is the record of a backup of a whole cluster.
+type Backup struct {
+	Name    string    `json:"name"`
+	ID      string    `json:"id"` // tells backups of one name apart
+	Began   time.Time `json:"began"`
+	Cluster string    `json:"cluster"` // the setting cluster.name
+	Ring    string    `json:"ring"`    // the id of the cluster, which a restore changes; of a node without a ring, the node's id
+	Members []Member  `json:"members"`
+	Missing []Member  `json:"missing,omitempty"` // members that were down
+
+	Finished bool   `json:"-"` // all of Members are in the repository
+	Running  bool   `json:"-"` // it is unfinished, and a member was at work a moment ago
+	Damage   string `json:"-"` // the damage that is known without reading the files; empty: none
+}
+
+// Member is a node in a backup. Bytes and Sum are set once the backup is finished.
+type Member struct {
+	Node   object.NodeID `json:"node"`
+	Client string        `json:"client"`
+	Bytes  int64         `json:"bytes,omitempty"`
+	Sum    string        `json:"sum,omitempty"` // of its manifest
+}
+
+// Ref returns a name for Find that no other backup has.
+func (b Backup) Ref() string { return b.Name + "@" + b.ID }
+
+// Bytes returns the size of a finished backup, with the files that it shares with others.
+func (b Backup) Bytes() (n int64) {
+	for _, m := range b.Members {
+		n += m.Bytes
+	}
+	return n
+}
+
+func (b Backup) key(name string) string { return backupsDir + "/" + b.Ref() + "/" + name }
+
+func (b Backup) nodeKey(node object.NodeID, suffix string) string { return b.key(hexID(node) + suffix) }
+
+func (b Backup) member(node object.NodeID) (Member, bool) {
+	i := slices.IndexFunc(b.Members, func(m Member) bool { return m.Node == node })
+	if i < 0 {
+		return Member{}, false
+	}
+	return b.Members[i], true
+}
+
+func hexID(node object.NodeID) string { return fmt.Sprintf("%016x", uint64(node)) }
+
+// parseRef returns a backup with only its name and id.
+func parseRef(ref string) (Backup, bool) {
+	name, id, _ := strings.Cut(ref, "@")
+	return Backup{Name: name, ID: id}, backup.CheckName(name) == nil && goodID.MatchString(id)
+}
+
+// ErrDamaged is what errors.Is finds if a part of a backup is missing or has changed.
+var ErrDamaged = errors.New("damaged")
+
+// damageError names a key, and says what is wrong with it.
+type damageError struct{ key, problem string }
+
+func (e *damageError) Error() string        { return e.key + " " + e.problem }
+func (e *damageError) Is(target error) bool { return target == ErrDamaged }
+
+const (
+	isMissing = "is missing"
+	isDamaged = "is damaged"
+)
+
+// sealed is a stored record.
+type sealed struct {
+	Backup json.RawMessage `json:"backup"`
+	Sum    string          `json:"sum"` // SHA-256 of Backup
+}
+
+func sumOf(b []byte) string {
+	sum := sha256.Sum256(b)
+	return hex.EncodeToString(sum[:])
+}
+
+func (r *Repository) writeRecord(ctx context.Context, b Backup, name string) error {
+	text, err := json.Marshal(b)
+	if err != nil {
+		return err
+	}
+	if text, err = json.Marshal(sealed{Backup: text, Sum: sumOf(text)}); err != nil {
+		return err
+	}
+	return r.write(ctx, b.key(name), text)
+}
+
+// readRecord reads a record of the backup that has the name and id of at.
+func (r *Repository) readRecord(ctx context.Context, at Backup, name string) (Backup, error) {
+	text, err := r.read(ctx, at.key(name))
+	if err != nil {
+		return at, err
+	}
+	var s sealed
+	var b Backup
+	if json.Unmarshal(text, &s) != nil || s.Sum != sumOf(s.Backup) || json.Unmarshal(s.Backup, &b) != nil || b.Ref() != at.Ref() || !b.plausible() {
+		return at, &damageError{at.key(name), isDamaged}
+	}
+	b.Finished = name == finishedName
+	return b, nil
+}
+
+// plausible reports whether a record has members, and whether its texts are safe to print.
+func (b Backup) plausible() bool {
+	texts := b.Cluster + b.Ring
+	for _, m := range slices.Concat(b.Members, b.Missing) {
+		texts += m.Client
+	}
+	return len(b.Members) > 0 && !strings.ContainsFunc(texts, unicode.IsControl)
+}
+
+var goodFileName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,199}$`)
+
+// readManifest reads the plan or the manifest of a member. The names and checksums of its files are safe to use in paths.
+func (r *Repository) readManifest(ctx context.Context, b Backup, node object.NodeID, suffix string) (*backup.Manifest, error) {
+	key := b.nodeKey(node, suffix)
+	text, err := r.read(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	m, err := backup.Decode(text, b.Name)
+	if errors.Is(err, backup.ErrNewer) {
+		return nil, err
+	}
+	recorded, _ := b.member(node)
+	if err != nil || m.Node != node || recorded.Sum != "" && recorded.Sum != m.Sum {
+		return nil, &damageError{key, isDamaged}
+	}
+	for i, f := range m.Files {
+		if !goodFileName.MatchString(f.Name) || !goodSum.MatchString(f.SHA256) || f.Bytes < 0 || i > 0 && f.Name <= m.Files[i-1].Name {
+			return nil, &damageError{key, isDamaged}
+		}
+	}
+	return m, nil
+}
+
+// Manifest returns the manifest of a member of a finished backup.
+func (r *Repository) Manifest(ctx context.Context, b Backup, node object.NodeID) (*backup.Manifest, error) {
+	if _, ok := b.member(node); !ok {
+		return nil, fmt.Errorf("node %s is not in the backup %s", hexID(node), b.Name)
+	}
+	m, err := r.readManifest(ctx, b, node, manifestSuffix)
+	if errors.Is(err, errAbsent) {
+		return nil, &damageError{b.nodeKey(node, manifestSuffix), isMissing}
+	}
+	return m, err
+}

@@ -1,0 +1,39 @@
+//go:build blackbox
+
+package repository
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+func TestBucketStore(t *testing.T) {
+	s3 := harness.StartS3(t)
+	o := Options{Endpoint: s3.Endpoint, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}
+	b := must(connect(t.Context(), s3.Location("a/b"), o))
+	testStore(t, b)
+
+	// A node that is killed leaves its parts behind. A sweep deletes them, and leaves other prefixes alone.
+	ctx := t.Context()
+	for _, key := range []string{"a/b/files/00/x", "other/files/00/x"} {
+		must(b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{}))
+	}
+	check(t, b.sweep(ctx, time.Now().Add(time.Hour)))
+	if left := must(b.client.ListMultipartUploads(ctx, b.name, "", "", "", "", 10)).Uploads; len(left) != 1 || left[0].Key != "other/files/00/x" {
+		t.Errorf("left: %+v", left)
+	}
+
+	if _, err := Open(t.Context(), s3.Location("empty"), o); !errors.Is(err, ErrNoRepository) {
+		t.Errorf("an empty prefix: %v", err)
+	}
+	_, err := Create(t.Context(), "s3://no-such-bucket/x", o)
+	wantError(t, err, "the bucket no-such-bucket does not exist")
+	o.SecretKey = "wrong"
+	_, err = Create(t.Context(), s3.Location("x"), o)
+	wantError(t, err, "credentials")
+}

@@ -1,0 +1,258 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup"
+)
+
+// Begin writes the first record of a backup, and returns the backup with its ID. Each member must then Join it.
+func (r *Repository) Begin(ctx context.Context, b Backup) (Backup, error) {
+	if err := backup.CheckName(b.Name); err != nil {
+		return b, err
+	}
+	if b.Name == Latest {
+		return b, fmt.Errorf("the name %s stands for the newest backup: choose another name", Latest)
+	}
+	entries, err := r.list(ctx, backupsDir)
+	if err != nil {
+		return b, err
+	}
+	for _, e := range entries {
+		other, ok := parseRef(filepath.Base(filepath.Dir(e.key)))
+		if !ok || other.Name != b.Name || e.key != other.key(finishedName) {
+			continue
+		}
+		if other, err := r.readRecord(ctx, other, finishedName); err == nil && other.Ring == b.Ring {
+			return b, fmt.Errorf("there is a backup named %s already in %s: prune it, or choose another name", b.Name, r.location)
+		}
+	}
+	b.ID = newID()
+	return b, r.writeRecord(ctx, b, begunName)
+}
+
+// Abort deletes a backup for which no member has begun to upload, also after ctx has ended. If that fails, the next prune deletes it.
+func (r *Repository) Abort(ctx context.Context, b Backup) {
+	ctx, cancel := afterwards(ctx)
+	defer cancel()
+	_ = r.remove(ctx, b.key(begunName))
+	_ = each(ctx, b.Members, func(ctx context.Context, m Member) error { return r.remove(ctx, b.nodeKey(m.Node, runningSuffix)) })
+}
+
+// ErrNotBegun is what errors.Is finds if a member does not see the record of a backup.
+var ErrNotBegun = errors.New("the record of the backup is missing")
+
+// Upload is a member's part of a backup that is running.
+type Upload struct {
+	Backup Backup
+	// Rate returns the present limit in bytes a second; 0: no limit.
+	Rate func() int64
+	// Progress gets the bytes of the member's files that are in the repository, and the part of them that this backup has uploaded.
+	// It must not block.
+	Progress func(stored, uploaded int64)
+
+	repo     *Repository
+	node     object.NodeID
+	uploaded int64
+
+	mu  sync.Mutex
+	due time.Time // when the bytes that were read so far keep to the rate
+}
+
+// Join checks that a member sees the backup that Begin has returned, and can write to it.
+func (r *Repository) Join(ctx context.Context, ref string, node object.NodeID) (*Upload, error) {
+	b, ok := parseRef(ref)
+	if !ok {
+		return nil, fmt.Errorf("%q is not the name and id of a backup", ref)
+	}
+	b, err := r.readRecord(ctx, b, begunName)
+	if errors.Is(err, errAbsent) {
+		return nil, fmt.Errorf("%w in %s", ErrNotBegun, r.location)
+	} else if err != nil {
+		return nil, err
+	}
+	if _, ok := b.member(node); !ok {
+		return nil, errors.New("the node was unreachable a moment ago: run the command again")
+	}
+	u := &Upload{Backup: b, repo: r, node: node, Rate: func() int64 { return 0 }, Progress: func(int64, int64) {}}
+	return u, r.write(ctx, b.nodeKey(node, runningSuffix), []byte("joined\n"))
+}
+
+// ErrChanged is what errors.Is finds if a local file does not match its checksum in the manifest.
+var ErrChanged = errors.New("has changed on the node's disk since its checksum was computed")
+
+// Run calls take for a local backup, and uploads it. finished reports that all members are done, and the backup's record is written.
+// That is so for at least the last member. The caller deletes the local backup.
+func (u *Upload) Run(ctx context.Context, dir string, take func() (*backup.Manifest, error)) (finished bool, err error) {
+	// take may be part of a pause of transactions, which must not wait for the repository.
+	var running *marker
+	var marking sync.WaitGroup
+	var markErr error
+	marking.Go(func() { running, markErr = u.repo.mark(ctx, u.Backup.nodeKey(u.node, runningSuffix)) })
+	m, err := take()
+	marking.Wait()
+	if markErr == nil {
+		defer running.release(ctx)
+	}
+	if err := errors.Join(err, markErr); err != nil {
+		return false, err
+	}
+	if err := u.send(ctx, dir, m, running); err != nil {
+		return false, err
+	}
+	return u.finish(ctx)
+}
+
+// send stores the plan, the files and the manifest.
+func (u *Upload) send(ctx context.Context, dir string, m *backup.Manifest, running *marker) error {
+	text, err := m.Encode()
+	if err != nil {
+		return err
+	}
+	plan := u.Backup.nodeKey(u.node, planSuffix)
+	if err := u.repo.write(ctx, plan, text); err != nil {
+		return err
+	}
+	// The second round notices what happened during the first, which may take hours: a prune that took the backup for dead, or a
+	// verify that found damage.
+	for range 2 {
+		if err := running.renew(ctx); err != nil {
+			return err
+		}
+		if err := u.repo.awaitPrunes(ctx); err != nil {
+			return err
+		}
+		if _, err := u.repo.read(ctx, u.Backup.key(begunName)); errors.Is(err, errAbsent) {
+			return fmt.Errorf("%w: a prune has deleted the backup, which showed no sign of life. Make another backup", ErrNotBegun)
+		} else if err != nil {
+			return err
+		}
+		if err := u.sendFiles(ctx, dir, m); err != nil {
+			return err
+		}
+	}
+	if err := u.repo.write(ctx, u.Backup.nodeKey(u.node, manifestSuffix), text); err != nil {
+		return err
+	}
+	_ = u.repo.store.remove(ctx, plan) // it is only a copy of the manifest now
+	return nil
+}
+
+// sendFiles uploads the files that the repository lacks.
+func (u *Upload) sendFiles(ctx context.Context, dir string, m *backup.Manifest) error {
+	marked, err := u.repo.marks(ctx)
+	if err != nil {
+		return err
+	}
+	sizes, err := u.repo.files(ctx)
+	if err != nil {
+		return err
+	}
+	var lacking []backup.File
+	present, before, seen := m.Bytes(), u.uploaded, map[string]bool{}
+	for _, f := range m.Files {
+		if size, ok := sizes[f.SHA256]; (!ok || size != f.Bytes || marked[f.SHA256]) && !seen[f.SHA256] {
+			lacking, present, seen[f.SHA256] = append(lacking, f), present-f.Bytes, true
+		}
+	}
+	progress := &meter{tell: func(done, _ int64) {
+		u.uploaded = before + done
+		u.Progress(present+done, u.uploaded)
+	}}
+	progress.add(0)
+	return each(ctx, lacking, func(ctx context.Context, f backup.File) error {
+		err := retry(ctx, func() error { return u.sendFile(ctx, filepath.Join(backup.Rows(dir), f.Name), f, progress) })
+		if err == nil && marked[f.SHA256] {
+			err = u.repo.remove(ctx, damagedDir+"/"+f.SHA256)
+		}
+		return err
+	})
+}
+
+func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progress *meter) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	in := newChecked(file, f, func(n int64) error { progress.add(n); return u.pace(ctx, n) })
+	if err = u.repo.store.put(ctx, fileKey(f.SHA256), f.Bytes, in); err != nil {
+		progress.add(-in.read)
+	}
+	if errors.Is(err, errChecksum) {
+		return fmt.Errorf("the file %s %w: run rondo admin scrub", f.Name, ErrChanged)
+	}
+	return u.repo.failed("write", fileKey(f.SHA256), err)
+}
+
+// pace waits until n more bytes keep to the rate.
+func (u *Upload) pace(ctx context.Context, n int64) error {
+	rate := u.Rate()
+	if rate <= 0 {
+		return ctx.Err()
+	}
+	u.mu.Lock()
+	// Timers are late, so a little unused time is credited.
+	if earliest := time.Now().Add(-20 * time.Millisecond); u.due.Before(earliest) {
+		u.due = earliest
+	}
+	u.due = u.due.Add(time.Duration(n) * time.Second / time.Duration(rate))
+	wait := time.Until(u.due)
+	u.mu.Unlock()
+	return sleep(ctx, wait)
+}
+
+// finish writes the record if the manifests of all members are there.
+func (u *Upload) finish(ctx context.Context) (finished bool, err error) {
+	b := u.Backup
+	entries, err := u.repo.list(ctx, backupsDir+"/"+b.Ref())
+	if err != nil {
+		return false, err
+	}
+	for _, member := range b.Members {
+		if !slices.ContainsFunc(entries, func(e entry) bool { return e.key == b.nodeKey(member.Node, manifestSuffix) }) {
+			return false, nil
+		}
+	}
+	b.Members = slices.Clone(b.Members)
+	rings := map[string]bool{}
+	for i, member := range b.Members {
+		m, err := u.repo.Manifest(ctx, u.Backup, member.Node)
+		if err != nil {
+			return false, err
+		}
+		d, err := m.Document()
+		if err != nil {
+			return false, err
+		}
+		if d != nil {
+			rings[fmt.Sprint(d.Hash())] = true
+		}
+		b.Members[i].Bytes, b.Members[i].Sum = m.Bytes(), m.Sum
+	}
+	if len(rings) > 1 {
+		return false, errors.New("the ring changed while the members made their copies: make another backup")
+	}
+	err = u.repo.writeRecord(ctx, b, finishedName)
+	return err == nil, err
+}
+
+// files returns the sizes of all stored files, by checksum.
+func (r *Repository) files(ctx context.Context) (map[string]int64, error) {
+	entries, err := r.list(ctx, filesDir)
+	sizes := make(map[string]int64, len(entries))
+	for _, e := range entries {
+		if sum := filepath.Base(e.key); goodSum.MatchString(sum) && e.key == fileKey(sum) {
+			sizes[sum] = e.size
+		}
+	}
+	return sizes, err
+}

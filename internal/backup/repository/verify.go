@@ -1,0 +1,170 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/rondokv/rondo/internal/backup"
+)
+
+// Verified is the result of Verify.
+type Verified struct {
+	Backups []Backup // that were read, oldest first; Damage is set in the damaged backups
+	Damages []Damage // sorted by key
+	Files   int
+	Bytes   int64
+}
+
+// Damage is a key that is missing or has changed.
+type Damage struct {
+	Key     string
+	Problem string   // completes a sentence that begins with the key
+	Backups []Backup // all backups that need the key, also those that were not read
+}
+
+// use is a file, and the backups that have it.
+type use struct {
+	file    backup.File
+	backups []*stored
+	read    bool  // one of the backups is to be verified
+	damage  error // nil: none was found
+}
+
+// Verify reads every byte of the backup of a name, or of all finished backups if the name is empty. It marks damaged files, so that later
+// backups upload them again. If only that fails, it returns both the result and an error. progress may be nil, and is never called
+// concurrently.
+func (r *Repository) Verify(ctx context.Context, name string, progress func(done, all int64)) (*Verified, error) {
+	all, err := r.scan(ctx, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(s *stored) bool { return !s.Finished && s.Damage == "" })
+	chosen := all
+	if name != "" {
+		b, err := r.Find(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		chosen = slices.DeleteFunc(slices.Clone(all), func(s *stored) bool { return s.Ref() != b.Ref() })
+	}
+	files, records, err := r.uses(ctx, all, chosen)
+	if err != nil {
+		return nil, err
+	}
+	v, m := &Verified{Files: len(files)}, &meter{tell: progress}
+	for _, u := range files {
+		m.all += u.file.Bytes
+	}
+	v.Bytes = m.all
+	if err := each(ctx, files, func(ctx context.Context, u *use) error { return r.check(ctx, u, m) }); err != nil {
+		return nil, err
+	}
+	for _, u := range slices.Concat(records, files) {
+		if err := r.report(ctx, v, u); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(v.Damages, func(a, b Damage) int { return cmp.Compare(a.Key, b.Key) })
+	for _, s := range chosen {
+		v.Backups = append(v.Backups, s.Backup)
+	}
+	return v, r.updateMarks(ctx, files)
+}
+
+// uses returns the files of the chosen backups, and their damaged records and manifests.
+func (r *Repository) uses(ctx context.Context, all, chosen []*stored) (files, records []*use, err error) {
+	bySum := map[string]*use{}
+	for _, s := range all {
+		read := slices.Contains(chosen, s)
+		if !s.Finished {
+			if read {
+				records = append(records, &use{backups: []*stored{s}, damage: &damageError{s.key(finishedName), isDamaged}})
+			}
+			continue
+		}
+		for _, member := range s.Members {
+			m, err := r.Manifest(ctx, s.Backup, member.Node)
+			switch {
+			case err != nil && !errors.Is(err, ErrDamaged):
+				return nil, nil, err
+			case err != nil && read:
+				records = append(records, &use{backups: []*stored{s}, damage: err})
+			case err == nil:
+				addUses(bySum, m, s, read)
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Collect(maps.Values(bySum)), func(u *use) bool { return !u.read }), records, nil
+}
+
+func addUses(bySum map[string]*use, m *backup.Manifest, s *stored, read bool) {
+	for _, f := range m.Files {
+		u := bySum[f.SHA256]
+		if u == nil {
+			u = &use{file: f}
+			bySum[f.SHA256] = u
+		}
+		if u.read = u.read || read; !slices.Contains(u.backups, s) {
+			u.backups = append(u.backups, s)
+		}
+	}
+}
+
+// check reads a file, and notes its damage.
+func (r *Repository) check(ctx context.Context, u *use, progress *meter) error {
+	err := retry(ctx, func() error { return r.download(ctx, u.file, io.Discard, progress) })
+	switch {
+	case errors.Is(err, ErrDamaged):
+		u.damage = err
+	case errors.Is(err, syscall.EIO):
+		u.damage = &damageError{fileKey(u.file.SHA256), "cannot be read from the disk"}
+	default:
+		return err
+	}
+	return nil
+}
+
+// report adds the damage of u to the result, unless a prune has deleted its backups meanwhile.
+func (r *Repository) report(ctx context.Context, v *Verified, u *use) error {
+	var found *damageError
+	if !errors.As(u.damage, &found) {
+		return nil
+	}
+	d := Damage{Key: found.key, Problem: found.problem}
+	for _, s := range u.backups {
+		if _, err := r.read(ctx, s.key(finishedName)); errors.Is(err, errAbsent) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		s.Damage = found.Error()
+		d.Backups = append(d.Backups, s.Backup)
+	}
+	if len(d.Backups) > 0 {
+		v.Damages = append(v.Damages, d)
+	}
+	return nil
+}
+
+// updateMarks marks the damaged files, and removes the marks of the whole files.
+func (r *Repository) updateMarks(ctx context.Context, files []*use) error {
+	marked, err := r.marks(ctx)
+	if err != nil {
+		return err
+	}
+	return each(ctx, files, func(ctx context.Context, u *use) error {
+		switch key := damagedDir + "/" + u.file.SHA256; {
+		case u.damage != nil:
+			return r.write(ctx, key, []byte(u.damage.Error()+"\n"))
+		case marked[u.file.SHA256]:
+			return r.remove(ctx, key)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,166 @@
+package restorer
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/backup/repository"
+)
+
+// Lead takes a step on all members. For adminapi.RestoreBegin, req.From must name the repository. After an error no node has switched.
+// Call RestartIfSwitching once the reply has been sent.
+func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (adminapi.RestoreStatus, error) {
+	if core, _ := r.o.Serving(); core == nil {
+		return adminapi.RestoreStatus{}, errors.New("this node is starting: wait with rondo admin ring wait --healthy")
+	}
+	switch req.Step {
+	case adminapi.RestoreBegin:
+		return r.begin(ctx, req)
+	case adminapi.RestorePoll:
+		p := r.askAll(order{Step: stepPoll, ID: req.ID})
+		return p, failure(p)
+	case adminapi.RestoreCheck:
+		p := r.askAll(order{Step: stepCheck, ID: req.ID})
+		return p, failure(p)
+	case adminapi.RestoreSwitch:
+		if err := failure(r.askAll(order{Step: stepCheck, ID: req.ID})); err != nil {
+			return adminapi.RestoreStatus{}, err
+		}
+		return r.askAll(order{Step: stepSwitch, ID: req.ID}), nil
+	case adminapi.RestoreCancel:
+		p := r.askAll(order{Step: stepCancel, ID: req.ID})
+		if req.ID == "" {
+			return p, failure(p)
+		}
+		return p, nil // each line says that the restore was cancelled
+	case adminapi.RestoreFinish:
+		return r.finish()
+	}
+	return adminapi.RestoreStatus{}, fmt.Errorf("unknown step %q", req.Step)
+}
+
+func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p adminapi.RestoreStatus, err error) {
+	b, was, err := r.find(ctx, req)
+	if err != nil {
+		return p, err
+	}
+	o := order{Step: stepProbe, ID: rand.Text(), Replace: req.Replace, Location: req.From, Backup: b.Ref()}
+	o.To = founding.Restore{Word: o.ID, Name: r.o.Name, Site: new(founding.Site)}
+	nodes, d := r.running()
+	if d != nil {
+		if d.Stage != ring.Stable {
+			return p, errors.New("the ring is being changed: wait with rondo admin ring wait --healthy")
+		}
+		o.Epoch, o.To.Name, o.To.Site.Founders = uint64(d.Epoch), d.Name, d.Founders
+	}
+	if was != nil && was.Name != o.To.Name && !req.Rename {
+		return p, fmt.Errorf("the backup %s is of the cluster named %s, and this cluster is named %s. If it is the right backup, add --rename",
+			b.Name, was.Name, o.To.Name)
+	}
+	if was == nil && len(o.To.Site.Founders) > 0 {
+		return p, fmt.Errorf("the backup %s is of a standalone node: restore it onto a node without the setting founders", b.Name)
+	}
+	if err := checkSize(b, len(nodes)); err != nil {
+		return p, err
+	}
+	if err := failure(r.askAll(o)); err != nil {
+		return p, err
+	}
+	var warnings []string
+	o.Step = stepPrepare
+	o.To.Site.Seats, warnings = assign(nodes, membersOf(b, was))
+	p = r.askAll(o)
+	if err := failure(p); err != nil {
+		r.askAll(order{Step: stepCancel, ID: o.ID})
+		return p, err
+	}
+	p.Name, p.Began, p.Absent, p.Warnings = b.Name, b.Began, len(b.Missing), warnings
+	return p, nil
+}
+
+// find returns the requested backup, and its ring; nil for a node that had none.
+func (r *Restorer) find(ctx context.Context, req adminapi.RestoreRequest) (b repository.Backup, d *founding.Document, err error) {
+	repo, err := repository.Open(ctx, req.From, r.o.Storage)
+	if err != nil {
+		return b, nil, err
+	}
+	if b, err = repo.Find(ctx, req.Name); err != nil {
+		return b, nil, err
+	}
+	m, err := repo.Manifest(ctx, b, b.Members[0].Node)
+	if err != nil {
+		return b, nil, err
+	}
+	d, err = m.Document()
+	return b, d, err
+}
+
+// running returns the members of the running ring with their present addresses, and its document; nil for a node without a ring.
+func (r *Restorer) running() ([]ring.Member, *ring.Document) {
+	_, m := r.o.Serving()
+	if m == nil {
+		return []ring.Member{{Node: ring.Node{ID: ring.NodeID(r.o.Self)}, Client: r.o.Client}}, nil
+	}
+	d, v := m.View().Document, m.Gossip().View()
+	nodes := slices.Clone(d.Members)
+	for i := range nodes {
+		n := &nodes[i]
+		a := m.AddressesOf(n, v)
+		n.Client, n.Forward, n.Peer, n.Gossip = a.Client, a.Forward, a.Peer, a.Gossip
+	}
+	return nodes, d
+}
+
+const silentText = "the node is down, did not answer in time, or runs an older release"
+
+// askAll gives an order to all members, and returns a line for each. This node obeys last.
+func (r *Restorer) askAll(o order) adminapi.RestoreStatus {
+	nodes, _ := r.running()
+	lines := map[string]adminapi.NodeRestore{}
+	if core, m := r.o.Serving(); m != nil {
+		body, _ := json.Marshal(o) // an order has only texts and numbers
+		for _, answer := range core.AskAll(ask.Restore, body) {
+			var line adminapi.NodeRestore
+			if json.Unmarshal(answer, &line) == nil {
+				lines[line.Node] = line
+			}
+		}
+	}
+	lines[member.HexID(r.o.Self)] = r.obey(o)
+	p := adminapi.RestoreStatus{ID: o.ID}
+	for _, n := range nodes {
+		id := member.HexID(object.NodeID(n.ID))
+		p.Nodes = append(p.Nodes, cmp.Or(lines[id], adminapi.NodeRestore{Node: id, Client: n.Client, Stage: adminapi.RestoreFailed, Error: silentText}))
+	}
+	slices.SortFunc(p.Nodes, func(a, b adminapi.NodeRestore) int { return cmp.Compare(a.Client, b.Client) })
+	return p
+}
+
+// failure returns the errors of the nodes; each text stands once.
+func failure(p adminapi.RestoreStatus) error {
+	var errs []error
+	clients := map[string][]string{}
+	for _, l := range p.Nodes {
+		if l.Stage == adminapi.RestoreFailed {
+			clients[l.Error] = append(clients[l.Error], l.Client)
+		}
+	}
+	for _, l := range p.Nodes {
+		if failed := clients[l.Error]; len(failed) > 0 && failed[0] == l.Client {
+			errs = append(errs, fmt.Errorf("%s: %s", strings.Join(failed, ", "), l.Error))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,113 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/statefile"
+)
+
+// Standby restores a backup beside the store of a running node, so that the node can switch to it by a restart.
+//
+// The state is the name of a directory in backups/.restore, so that each step is one atomic rename:
+//
+//	building  Prepare is at work, or was interrupted
+//	ready     the restored store is complete
+//	chosen    the next start switches to it
+//	replaced  the former store, until the node has started on the new one
+type Standby struct{ Dir string } // the data directory
+
+const (
+	standbyName = ".restore" // no backup can have this name
+
+	stageDownload = "download"
+	stageBuilding = "building"
+	stageReady    = "ready"
+	stageChosen   = "chosen"
+	stageReplaced = "replaced"
+)
+
+// ErrNotPrepared is returned by Choose if there is nothing to switch to.
+var ErrNotPrepared = errors.New("this node has no prepared restore")
+
+func (s Standby) path(stage string) string {
+	return filepath.Join(s.Dir, engine.BackupsDir, standbyName, stage)
+}
+
+// Prepare discards an earlier restore, lets download make a backup directory, and restores that. It sets r.From and r.Dir. After an error
+// nothing is left.
+func (s Standby) Prepare(ctx context.Context, r Restoring, download func(dir string) error) (_ *Restored, err error) {
+	if err := s.Discard(); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, s.Discard())
+		}
+	}()
+	r.From, r.Dir = s.path(stageDownload), s.path(stageBuilding)
+	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := download(r.From); err != nil {
+		return nil, err
+	}
+	out, err := r.Restore(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.RemoveAll(r.From); err != nil {
+		return nil, err
+	}
+	backups := filepath.Dir(s.path(""))
+	return out, errors.Join(s.rename(stageBuilding, stageReady), statefile.SyncDir(backups), statefile.SyncDir(s.Dir))
+}
+
+// Choose makes the next start switch to the prepared store.
+func (s Standby) Choose() error {
+	err := s.rename(stageReady, stageChosen)
+	if errors.Is(err, fs.ErrNotExist) {
+		return ErrNotPrepared
+	}
+	return err
+}
+
+// Switch moves a chosen store into the data directory, and reports whether there was one. Call it before every engine.Open: it also
+// completes a switch that a crash has interrupted.
+func (s Standby) Switch() (bool, error) {
+	if _, err := os.Stat(s.path(stageChosen)); err != nil {
+		return false, nil // engine.Open explains a directory that cannot be read
+	}
+	if err := (engine.Replacement{Dir: s.Dir, With: s.path(stageChosen), Aside: s.path(stageReplaced)}).Run(); err != nil {
+		return false, fmt.Errorf("switch to the restored data: %w", err)
+	}
+	return true, os.RemoveAll(s.path(stageChosen))
+}
+
+// Tidy deletes the replaced store, and the remains of an interrupted Prepare. It keeps a prepared store. REQUIRES: no Prepare is at work.
+func (s Standby) Tidy() error {
+	if _, err := os.Stat(s.path(stageReady)); err == nil {
+		return nil
+	}
+	return s.Discard()
+}
+
+// Discard deletes everything that is prepared.
+func (s Standby) Discard() error {
+	if err := s.rename(stageReady, stageBuilding); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err // a store that is deleted only in part must not count as ready
+	}
+	return os.RemoveAll(s.path(""))
+}
+
+func (s Standby) rename(from, to string) error {
+	if err := os.Rename(s.path(from), s.path(to)); err != nil {
+		return err
+	}
+	return statefile.SyncDir(s.path(""))
+}

@@ -1,0 +1,155 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/load"
+)
+
+// copiesAtOnce is how many stale keys are fetched in one pipeline, and so held in memory.
+const copiesAtOnce = 256
+
+// errNotNow means that the source is failing over, so its offset says nothing about the received stream.
+var errNotNow = errors.New("the source's offset is not known")
+
+// keyCopy is the value of a key at an offset of the stream.
+type keyCopy struct {
+	key       Key
+	offset    int64
+	payload   []byte // of DUMP; nil if the key does not exist
+	expiresAt int64  // 0: never
+}
+
+// copier fetches stale keys from the source, and writes them when the replay has reached their offsets.
+type copier struct {
+	source, target endpoint.Shard
+	historyID      func() string
+	beforeRedis7   bool
+	notice         func(text string)
+
+	pending   []keyCopy // by ascending offset
+	pendingOf string    // their replication id
+	nextFetch time.Time
+}
+
+// due reports whether a copy has to be written before the command that starts at an offset.
+func (c *copier) due(offset int64) bool { return len(c.pending) > 0 && c.pending[0].offset <= offset }
+
+// fetch gets the oldest stale keys of one database, unless copies are pending. It keeps the source busy for a third of the time at most.
+// A source that is down or failing over is asked again later.
+func (c *copier) fetch(ctx context.Context, stale *staleKeys) error {
+	began := time.Now()
+	if len(c.pending) > 0 || stale.len() == 0 || began.Before(c.nextFetch) {
+		return nil
+	}
+	var err error
+	c.pendingOf = c.historyID()
+	keys := stale.oldest(copiesAtOnce)
+	db := keys[0].DB
+	c.pending, err = c.read(ctx, slices.DeleteFunc(keys, func(k Key) bool { return k.DB != db }))
+	c.nextFetch = time.Now().Add(2 * time.Since(began))
+	if code := endpoint.Code(err); endpoint.Transient(err) || errors.Is(err, errNotNow) || code == "MOVED" || code == "ASK" {
+		c.nextFetch = time.Now().Add(time.Second)
+	} else if err != nil {
+		return fmt.Errorf("copy keys from the source, for which its user needs MULTI, EXEC, DUMP, PTTL, PEXPIRETIME, TIME, ROLE and INFO: %w", err)
+	}
+	return nil
+}
+
+// writeDue writes the copies of an offset, and returns their keys.
+func (c *copier) writeDue(ctx context.Context, offset int64) (written []Key, err error) {
+	if c.pendingOf != c.historyID() { // the new master may have another stream at these offsets
+		c.pending = nil
+	}
+	if !c.due(offset) {
+		return nil, nil
+	}
+	loader := load.New(ctx, c.target, load.Options{Notice: c.notice})
+	for ; err == nil && c.due(offset); c.pending = c.pending[1:] {
+		if k := c.pending[0]; k.offset == offset {
+			err = loader.AddPayload(k.key.DB, []byte(k.key.Name), k.payload, k.expiresAt)
+			written = append(written, k.key)
+		}
+	}
+	if err = errors.Join(err, loader.Close()); err != nil {
+		return nil, err
+	}
+	return written, nil
+}
+
+// read returns copies of the keys of one database.
+// Each key is read in a transaction with ROLE, which returns the source's offset. A Redis Cluster allows no transaction over several slots.
+func (c *copier) read(ctx context.Context, keys []Key) ([]keyCopy, error) {
+	expiry := "PEXPIRETIME"
+	if c.beforeRedis7 {
+		expiry = "PTTL"
+	}
+	pipeline := c.source.Client(keys[0].DB).Pipeline()
+	info := pipeline.Info(ctx, "replication")
+	replies := make([]*redis.Cmd, len(keys))
+	for i, k := range keys {
+		for _, command := range [][]any{{"MULTI"}, {"DUMP", k.Name}, {expiry, k.Name}, {"TIME"}, {"ROLE"}} {
+			pipeline.Do(ctx, command...)
+		}
+		replies[i] = pipeline.Do(ctx, "EXEC")
+	}
+	if _, err := pipeline.Exec(ctx); err != nil {
+		return nil, err
+	}
+	if !strings.Contains(info.Val(), "master_replid:"+c.pendingOf) {
+		return nil, errNotNow
+	}
+	copies := make([]keyCopy, len(keys))
+	for i, reply := range replies {
+		copies[i].key = keys[i]
+		parts, _ := reply.Slice()
+		if err := copies[i].parse(parts, c.beforeRedis7); err != nil {
+			return nil, err
+		}
+	}
+	return copies, nil
+}
+
+// parse reads the replies to DUMP, PEXPIRETIME or PTTL, TIME and ROLE.
+func (k *keyCopy) parse(replies []any, relative bool) error {
+	for _, reply := range replies {
+		if err, ok := reply.(error); ok && !errors.Is(err, redis.Nil) {
+			return err
+		}
+	}
+	if len(replies) != 4 {
+		return errors.New("the source answers EXEC in an unknown form")
+	}
+	if payload, ok := replies[0].(string); ok {
+		k.payload = []byte(payload)
+	}
+	if ms, _ := replies[1].(int64); ms >= 0 {
+		k.expiresAt = ms
+		if now, _ := replies[2].([]any); relative && len(now) == 2 {
+			seconds, _ := strconv.ParseInt(fmt.Sprint(now[0]), 10, 64)
+			micros, _ := strconv.ParseInt(fmt.Sprint(now[1]), 10, 64)
+			k.expiresAt += seconds*1000 + micros/1000
+		}
+	}
+	switch role, _ := replies[3].([]any); len(role) {
+	case 3: // master, offset, replicas
+		k.offset, _ = role[1].(int64)
+	case 5: // slave, host, port, state, offset
+		k.offset, _ = role[4].(int64)
+	default:
+		return errors.New("the source answers ROLE in an unknown form")
+	}
+	if k.offset < 0 { // a replica that has lost its master
+		return errNotNow
+	}
+	return nil
+}

@@ -1,0 +1,163 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/translate"
+)
+
+// sent holds the replies to a change and to its probes. It is empty if the change was not sent.
+type sent struct {
+	probes []*redis.Cmd
+	change *redis.Cmd
+}
+
+// replay applies a run of changes, which is either one change that runs alone, or has none of those.
+func (f *Follower) replay(ctx context.Context, run []change) error {
+	switch first := &run[0]; first.kind {
+	case flush:
+		f.Status.Commands.Add(1)
+		if first.name == "flushall" {
+			return Clear(ctx, f.Target, f.Source.Slots, AllDatabases)
+		}
+		return Clear(ctx, f.Target, f.Source.Slots, first.db)
+	case function:
+		f.Status.Commands.Add(1)
+		return f.changeFunctions(ctx, first)
+	}
+	replies, broken := f.send(ctx, run)
+	for i := range run {
+		if err := f.judge(ctx, &run[i], replies[i]); err != nil {
+			return err
+		}
+	}
+	if broken == nil {
+		return nil
+	}
+	// Without this wait, all keys of the stream would become stale while the target is down.
+	return endpoint.Retry(ctx, func() error { return f.Target.Client(0).Ping(ctx).Err() })
+}
+
+// send runs the changes on several connections at once. It returns an error if a connection has failed.
+func (f *Follower) send(ctx context.Context, run []change) ([]sent, error) {
+	replies := make([]sent, len(run))
+	var lanes errgroup.Group
+	for _, lane := range divide(run) {
+		lanes.Go(func() error { return f.sendLane(ctx, run, lane, replies) })
+	}
+	return replies, lanes.Wait()
+}
+
+// sendLane sends some changes as one pipeline. Its connection is in database 0 before and after.
+func (f *Follower) sendLane(ctx context.Context, run []change, lane []int, replies []sent) error {
+	pipeline, db := f.Target.Client(0).Pipeline(), 0
+	for _, i := range lane {
+		c := &run[i]
+		if c.kind != keyed && c.kind != message || c.start < f.doubtUntil {
+			continue
+		}
+		if c.kind == keyed && c.db != db {
+			db = c.db
+			pipeline.Select(ctx, db)
+		}
+		for _, probe := range c.probes() {
+			replies[i].probes = append(replies[i].probes, pipeline.Do(ctx, probe...))
+		}
+		replies[i].change = pipeline.Do(ctx, arguments(c.send)...)
+	}
+	if pipeline.Len() == 0 {
+		return nil
+	}
+	last := pipeline.Select(ctx, 0)
+	endpoint.Exec(ctx, pipeline)
+	return last.Err()
+}
+
+// judge marks the keys that a change has left stale.
+func (f *Follower) judge(ctx context.Context, c *change, s sent) error {
+	if c.kind != keyed && c.kind != foreign {
+		return nil
+	}
+	f.Status.Commands.Add(1)
+	if !c.deletes() && c.name != "hdel" {
+		f.Status.Updates.Add(1)
+	}
+	if c.lost != "" {
+		f.Notice(c.lost)
+	}
+	if c.kind == foreign {
+		if err := f.askForKeys(ctx, c); err != nil {
+			return err
+		}
+	}
+	switch certain := s.certain(c); {
+	case certain && c.deletes():
+		for _, k := range c.written {
+			f.stale.remove(k)
+		}
+	case !certain || slices.ContainsFunc(c.keys, f.stale.has):
+		for _, k := range c.written {
+			f.stale.add(k, c.start)
+		}
+	}
+	return nil
+}
+
+func (s sent) certain(c *change) bool {
+	if s.change == nil {
+		return false
+	}
+	reply, err := s.change.Result()
+	if err != nil && !errors.Is(err, redis.Nil) {
+		return false
+	}
+	probed := make([]any, len(s.probes))
+	for i, probe := range s.probes {
+		if probed[i], err = probe.Result(); err != nil {
+			return false
+		}
+	}
+	return c.certain(probed, reply)
+}
+
+// askForKeys gets the keys of a command that Rondo lacks from the source. Copying these keys has the command's effect.
+func (f *Follower) askForKeys(ctx context.Context, c *change) error {
+	var names []string
+	err := endpoint.Retry(ctx, func() (err error) {
+		names, err = f.Source.Client(0).CommandGetKeys(ctx, arguments(c.args)...).Result()
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("the source ran %s, which Rondo cannot run, and whose keys are not known: %w", translate.Describe(c.args), err)
+	}
+	c.written = nil
+	for _, name := range names {
+		c.written = append(c.written, Key{c.db, name})
+	}
+	return nil
+}
+
+// changeFunctions runs FUNCTION or SCRIPT. Each master of a Redis Cluster sends the same changes, and so does a resumed import.
+func (f *Follower) changeFunctions(ctx context.Context, c *change) error {
+	err := endpoint.Retry(ctx, func() error { return f.Target.Client(0).Do(ctx, arguments(c.send)...).Err() })
+	if err == nil || endpoint.Code(err) == "ERR" && strings.Contains(err.Error(), "Library not found") {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", translate.Describe(c.args), err)
+}
+
+func arguments(args [][]byte) []any {
+	all := make([]any, len(args))
+	for i, arg := range args {
+		all[i] = arg
+	}
+	return all
+}

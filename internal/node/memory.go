@@ -1,0 +1,153 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"runtime/debug"
+	"runtime/metrics"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/usage"
+)
+
+// The Go runtime only knows its own memory. The row cache is mapped, and the block cache and memtables come from C's allocator.
+// So memory.limit is divided before the store is opened, and the runtime gets a limit for the rest.
+const (
+	largestMemtable  = engine.DefaultMemTableBytes
+	smallestMemtable = 4 << 20
+	memtableShare    = 9 // each takes this part of the store's memory, and all writes together about half
+	smallestStore    = 32 << 20
+	programBytes     = 48 << 20 // the code, stacks of C, and what its allocator holds
+	smallestCache    = 1 << 20
+)
+
+// memtableBytes returns the size of one memtable under a limit; 0 means no limit.
+func memtableBytes(limit int64) int64 {
+	if limit <= 0 {
+		return largestMemtable
+	}
+	return min(max(storeBytes(limit)/memtableShare>>20<<20, smallestMemtable), largestMemtable)
+}
+
+// largeStringBytes returns the size of the cache of large strings, which is a part of the runtime's memory; a limit of 0 means none.
+func largeStringBytes(limit int64) int {
+	const most = 1 << 30
+	if limit <= 0 {
+		return most / 4
+	}
+	return int(min(limit/16, most))
+}
+
+// storeBytes returns how much of a limit the caches and memtables may take together: what the program and the runtime leave.
+func storeBytes(limit int64) int64 {
+	return max(usable(limit)-leastRuntime(limit)-programBytes, smallestStore)
+}
+
+// usable leaves a margin, since the runtime passes its own limit for a moment, and that limit follows the rest of the process with a delay.
+func usable(limit int64) int64 { return limit - limit/16 }
+
+// leastRuntime returns what the runtime gets in any case. With less it would do nothing but collect garbage.
+func leastRuntime(limit int64) int64 { return max(limit/4, 48<<20) }
+
+// fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit.
+func fitCaches(cfg conf.Config) (fitted conf.Config, changed bool) {
+	room := storeBytes(cfg.MemoryLimit) - engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
+	want := cfg.CacheRows + cfg.CacheBlocks
+	if cfg.MemoryLimit <= 0 || want <= room {
+		return cfg, false
+	}
+	part := func(n int64) int64 { return max(int64(float64(n)*float64(room)/float64(want))>>20<<20, smallestCache) }
+	cfg.CacheRows, cfg.CacheBlocks = part(cfg.CacheRows), part(cfg.CacheBlocks)
+	return cfg, true
+}
+
+// runtimeLimit keeps the soft limit of the Go runtime at the part of memory.limit that the rest of the process does not use.
+type runtimeLimit struct {
+	whole    int64 // memory.limit
+	reserved int64 // for caches and memtables
+	set      int64
+}
+
+// newRuntimeLimit reserves memory for the caches and memtables of these settings.
+func newRuntimeLimit(cfg conf.Config) *runtimeLimit {
+	l := &runtimeLimit{whole: cfg.MemoryLimit, reserved: cfg.CacheRows}
+	if blocksOutside {
+		l.reserved += cfg.CacheBlocks + engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
+	}
+	return l
+}
+
+// limitSteps makes changes of the runtime's limit rare. Each halts the process for some microseconds.
+const limitSteps = 64
+
+// left returns the runtime's limit while the rest of the process uses outside bytes.
+func (l *runtimeLimit) left(outside int64) int64 {
+	step := l.whole / limitSteps
+	return max(usable(l.whole)-max(outside, l.reserved), leastRuntime(l.whole)) / step * step
+}
+
+// adjust adapts the limit to what the rest of the process uses. Beside the caches that is the program itself, stacks of C, and
+// memory that C's allocator holds without using it.
+func (l *runtimeLimit) adjust() {
+	if want := l.left(usage.Resident() - runtimeResident()); want != l.set {
+		l.set = want
+		debug.SetMemoryLimit(want)
+	}
+}
+
+// runtimeResident returns the memory that the Go runtime holds and has not returned to the kernel.
+func runtimeResident() int64 {
+	at := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(at)
+	return int64(at[0].Value.Uint64() - at[1].Value.Uint64())
+}
+
+// LimitMemory keeps the process within memory.limit: it returns the settings with caches that fit, and limits the Go runtime to
+// the rest. Below that limit garbage is collected less often while the live heap is small. GOMEMLIMIT in the environment applies
+// unless memory.limit was set too. GOGC applies always.
+func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger) conf.Config {
+	set := func(name string) bool {
+		return slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
+	}
+	if cfg.MemoryLimit <= 0 || l.Source("memory.limit") == "default" && set("GOMEMLIMIT") {
+		return cfg
+	}
+	fitted, changed := fitCaches(cfg)
+	if changed {
+		level := slog.LevelWarn
+		if l.CacheRows == conf.Auto && l.CacheBlocks == conf.Auto {
+			level = slog.LevelInfo // the default, which the user did not set
+		}
+		log.Log(context.Background(), level, "the caches are made smaller, to fit memory.limit", "memory.limit", conf.FormatSize(cfg.MemoryLimit),
+			"cache.rows", conf.FormatSize(fitted.CacheRows), "instead_of", conf.FormatSize(cfg.CacheRows),
+			"cache.blocks", conf.FormatSize(fitted.CacheBlocks), "instead_of", conf.FormatSize(cfg.CacheBlocks))
+	}
+	afterCollections(newRuntimeLimit(fitted).adjust)
+	reserveHeap(cfg.MemoryLimit)
+	if !set("GOGC") {
+		paceGC()
+	}
+	return fitted
+}
+
+// outsideBytes returns what the store has allocated outside of the Go runtime.
+func outsideBytes(m engine.Metrics) int64 {
+	n := m.RowCache.Bytes + m.WriteBufferBytes
+	if blocksOutside {
+		n += m.BlockCacheBytes + m.MemTableBytes
+	}
+	return n
+}
+
+// memoryFigures returns the memory of the process, by its use.
+func memoryFigures(m engine.Metrics, limit int64) []figure {
+	return []figure{
+		figureOf("limit_bytes", "The setting memory.limit; 0 is none.", limit),
+		figureOf("resident_bytes", "Memory that the process takes, as the system counts it.", usage.Resident()),
+		figureOf("runtime_bytes", "Of it what the Go runtime holds.", runtimeResident()),
+		figureOf("store_bytes", "Of it what caches and memtables hold outside of the Go runtime.", outsideBytes(m)),
+	}
+}

@@ -1,0 +1,200 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"runtime"
+	"strconv"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/server"
+)
+
+// figure is one number for /metrics or INFO. In /metrics it is a counter if its name ends in _total, and a gauge otherwise.
+type figure struct {
+	name, help string
+	value      float64
+	labels     prometheus.Labels
+}
+
+func figureOf[N int | int64 | uint32 | uint64 | float64](name, help string, value N) figure {
+	return figure{name: name, help: help, value: float64(value)}
+}
+
+// with returns the figure with one more label.
+func (f figure) with(label, value string) figure {
+	labels := prometheus.Labels{label: value}
+	maps.Copy(labels, f.labels)
+	f.labels = labels
+	return f
+}
+
+// collector exports figures to /metrics, with a prefix and a suffix around each name.
+type collector struct {
+	prefix, suffix string
+	figures        func() []figure
+}
+
+// Describe implements prometheus.Collector. It describes nothing, because the set of figures varies and some are costly to gather.
+func (collector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	for _, f := range c.figures() {
+		name, kind := c.prefix+f.name+c.suffix, prometheus.GaugeValue
+		if strings.HasSuffix(name, "_total") {
+			kind = prometheus.CounterValue
+		}
+		to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, f.help, nil, f.labels), kind, f.value)
+	}
+}
+
+// collectors returns the node's part of /metrics.
+func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
+	all := []prometheus.Collector{
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		collector{"rondo_", "", n.ownFigures},
+		collector{"rondo_store_", "", func() []figure { return storeFigures(n.store.Metrics()) }},
+		collector{"rondo_capacity_", "", func() []figure { return adviceFigures(n.api.Advice(context.Background())) }},
+		collector{"rondo_memory_", "", func() []figure { return memoryFigures(n.store.Metrics(), memoryLimit) }},
+		collector{"rondo_certificate_", "", n.expiry.figures},
+		collector{"rondo_scrub_", "", func() []figure { return scrubFigures(n.core.Scrubber().Status()) }},
+		collector{"rondo_conflict_", "", func() []figure { return conflictFigures(n.conflicts) }},
+	}
+	if m := n.members; m != nil {
+		all = append(all, collector{"rondo_core_", "_total", func() []figure { return coreFigures(m.Core(), m.Core().Stats()) }},
+			collector{"rondo_", "", m.memberFigures}, collector{"rondo_", "", m.linkFigures}, collector{"rondo_", "", m.movesFigures})
+	}
+	return all
+}
+
+// ownFigures returns which build this node runs, and how many keys it stores.
+func (n *Node) ownFigures() []figure {
+	id, _, _ := n.store.Identity()
+	build := figureOf("build_info", "Always 1. The labels name this node and its build.", 1)
+	build.labels = prometheus.Labels{
+		"node": member.HexID(id), "name": n.description.Name,
+		"version": n.version, "commit": server.BuiltFrom().Commit, "go_version": runtime.Version(),
+	}
+	var keys int64
+	for _, db := range n.core.Keyspace().Databases() {
+		keys += db.Keys
+	}
+	backups := n.api.BackupFigures()
+	return []figure{build, figureOf("keys", "Keys of which this node stores a replica, in all databases.", keys),
+		figureOf("backup_last_success_timestamp_seconds", "When the last backup finished, in Unix time; 0 before the first backup.", backups.LastSuccess),
+		figureOf("backup_last_failed", "1 if a backup has failed since the last successful backup.", b2i(backups.LastFailed)),
+		figureOf("backup_failures_total", "Failed backups that this node has led or taken part in.", backups.Failures),
+		figureOf("backup_configured", "1 if backup.to is set.", b2i(backups.Configured))}
+}
+
+// infoLines returns figures as INFO shows them, with a prefix before each name.
+func infoLines(prefix string, figures []figure) (lines []server.Figure) {
+	for _, f := range figures {
+		lines = append(lines, server.Figure{Name: prefix + f.name, Value: strconv.FormatFloat(f.value, 'f', -1, 64)})
+	}
+	return lines
+}
+
+func storeFigures(m engine.Metrics) []figure {
+	return []figure{
+		figureOf("row_cache_hits_total", "Reads that the row cache answered.", m.RowCache.Hits),
+		figureOf("row_cache_misses_total", "Reads that the row cache could not answer.", m.RowCache.Misses),
+		figureOf("row_cache_bytes", "Bytes of rows in the row cache.", m.RowCache.Bytes),
+		figureOf("row_cache_entries", "Rows in the row cache.", m.RowCache.Entries),
+		figureOf("block_cache_hits_total", "Blocks found in the block cache.", m.BlockCacheHits),
+		figureOf("block_cache_misses_total", "Blocks read from files.", m.BlockCacheMisses),
+		figureOf("block_cache_bytes", "Bytes in the block cache.", m.BlockCacheBytes),
+		figureOf("table_index_bytes", "Memory for the filters and indexes of tables, up to three quarters of cache.blocks.", m.TableIndexBytes),
+		figureOf("applies_total", "Batches of rows stored.", m.Applies),
+		figureOf("applied_bytes_total", "Bytes of the batches stored.", m.BytesIn),
+		figureOf("write_buffer_bytes", "Memory for the latest writes, before they are sorted.", m.WriteBufferBytes),
+		figureOf("memtable_bytes", "Bytes in memory tables.", m.MemTableBytes),
+		figureOf("l0_sublevels", "Sublevels of level 0: how far compactions are behind.", m.L0Sublevels),
+		figureOf("tables", "Table files.", m.Tables),
+		figureOf("table_bytes", "Bytes of table files.", m.TableBytes),
+		figureOf("compactions_total", "Compactions done.", m.Compactions),
+		figureOf("flushes_total", "Memory tables written out.", m.Flushes),
+		figureOf("compaction_debt_bytes", "Bytes that compactions still have to rewrite.", m.CompactionDebtBytes),
+		figureOf("write_amplification", "Bytes written to files for each byte stored.", m.WriteAmp),
+		figureOf("read_amplification", "Files that a read may have to look into.", m.ReadAmp),
+		figureOf("wal_bytes", "Bytes of live logs.", m.WALBytes),
+		figureOf("wal_written_bytes_total", "Bytes written to logs.", m.WALBytesWritten),
+		figureOf("syncs_total", "Syncs of the log.", m.Syncs),
+		figureOf("sync_seconds_total", "Time spent in syncs of the log.", m.SyncTime.Seconds()),
+		figureOf("sync_longest_seconds", "Longest sync of the log.", m.MaxSync.Seconds()),
+		figureOf("disk_bytes", "Bytes of all files of the store.", m.DiskBytes),
+		figureOf("disk_free_bytes", "Bytes free on the file system.", m.DiskFreeBytes),
+		figureOf("disk_reserve_bytes", "Free bytes below which writes are refused.", m.DiskReserve),
+		figureOf("disk_full", "1 while writes are refused for want of room.", b2i(m.DiskFull)),
+		figureOf("refused_writes_total", "Writes refused for want of room.", m.Refused),
+		figureOf("quarantined_rows_total", "Reads of rows whose bytes were damaged.", m.QuarantinedRows),
+		figureOf("damaged_blocks_total", "Blocks found damaged.", m.DamagedBlocks),
+		figureOf("failed", "1 after a failed write or sync: the store takes nothing more.", b2i(m.Failed)),
+	}
+}
+
+// scrubFigures returns what scrubs have found.
+func scrubFigures(s maintain.Scrub) []figure {
+	return []figure{
+		figureOf("running", "1 while this node compares its files with their checksums.", b2i(s.Running)),
+		figureOf("passes_total", "How often this node has compared all its files with their checksums.", s.Passes),
+		figureOf("found_total", "Damaged places that were found, some perhaps more than once.", s.Found),
+		figureOf("replaced_total", "Parts of partitions whose damaged rows were fetched from other nodes.", s.Healed),
+		figureOf("damaged", "Damaged places whose rows no other node can send now.", s.Damaged),
+		figureOf("partitions_fetched", "Partitions with damaged rows that are being fetched from other nodes.", s.Lost),
+	}
+}
+
+// adviceFigures returns the advice, for autoscalers. It leaves out unknown figures.
+func adviceFigures(p adminapi.Advice) []figure {
+	members := 0
+	for i := range p.Facts.Members {
+		members += b2i(!p.Facts.Members[i].Leaving)
+	}
+	if members == 0 {
+		return nil
+	}
+	all := []figure{
+		figureOf("nodes_wanted", "Number of nodes that the cluster should have, by this node's advice.", p.Advice.Wanted),
+		figureOf("nodes", "Number of members, without the nodes that are leaving.", members),
+	}
+	for resource, left := range map[string]*float64{"disk": p.Advice.DiskHeadroom, "cpu": p.Advice.CPUHeadroom} {
+		if left != nil {
+			const help = "Free share of the fullest disk or of the busiest CPU after the worst loss of a node or rack. Below 0, the load would not fit."
+			all = append(all, figureOf("headroom_ratio", help, *left).with("resource", resource))
+		}
+	}
+	return all
+}
+
+// startFigures returns what the start found out about the previous stop.
+func startFigures(store *engine.Store) []server.Figure {
+	r := store.Recovery()
+	stop := "unclean"
+	switch {
+	case r.Fresh:
+		stop = "none"
+	case store.WasClean():
+		stop = "clean"
+	}
+	return []server.Figure{
+		{Name: "store_last_stop", Value: stop},
+		{Name: "store_torn_tail", Value: strconv.FormatBool(r.TornTail)},
+		{Name: "store_lost_rows_accepted", Value: strconv.FormatBool(r.TruncatedLog || r.DamagedLog || r.LostRows)},
+	}
+}
+
+func b2i(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,443 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/conflict"
+	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminhttp"
+	"github.com/rondokv/rondo/internal/admin/console"
+	"github.com/rondokv/rondo/internal/admin/login"
+	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/backup/restorer"
+	"github.com/rondokv/rondo/internal/usage"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+// countsState is the name under which the store keeps the numbers of keys.
+const countsState = "counts"
+
+// clockState is the name under which the store keeps the clock's moving ceiling.
+const clockState = "clock"
+
+// Options are what a node needs from its process.
+type Options struct {
+	Log      *slog.Logger
+	LogLevel *slog.LevelVar // the level of Log, for CONFIG SET
+	Out      io.Writer      // receives the progress of the start, for a person at a terminal
+	Version  string
+	// Source says where the value of a setting came from, as conf.Loaded.Source does.
+	Source func(setting string) string
+}
+
+// Node is a running node.
+type Node struct {
+	clients, forward, admin string // bound addresses; empty: off
+	advertise               string // the address that cluster clients are told
+	description             gossip.Description
+	replicas, configured    int // effective and configured N
+
+	ended chan error // see Ended
+
+	version  string
+	out      io.Writer
+	log      *slog.Logger
+	store    *engine.Store
+	core     *cluster.Node
+	server   *server.Server
+	serving  atomic.Pointer[server.Server] // server, for the admin pages, which accept no password before it is set
+	settings *settings
+	state    *member.State // nil: the node is alone, and no node can join it
+	members  *membership   // nil: the same, or there is no ring yet
+	// connected is members once it has links. The admin pages use it, which are served before the node is complete.
+	connected atomic.Pointer[member.Membership]
+	scripts   *script.Engine // runs the scripts of all clients
+	catalog   *catalog.Catalog
+	meter     *usage.Meter
+	conflicts *conflict.Monitor
+	api       *adminhttp.API
+	restorer  *restorer.Restorer
+	console   *console.Console
+	events    server.KeyEvents
+	peerCerts *credentials // nil: links have no TLS
+	expiry    *expiryWatch
+	publisher editPublisher
+	gate      *login.Gate
+	watch     sync.WaitGroup
+	unwatch   context.CancelFunc
+}
+
+// Start connects the store, the node and package server, and waits for a ring if there is none yet. If a later step fails, it
+// stops what it has started.
+func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error) {
+	ln, err := listen(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
+	n := &Node{log: o.Log, out: o.Out, version: o.Version, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
+	n.expiry = newExpiryWatch(n.log)
+	n.expiry.start(ctx)
+	defer func() {
+		if err != nil {
+			ln.Close()
+			err = errors.Join(err, n.abortStart(ctx))
+		}
+	}()
+	clientCerts, err := ln.secure(cfg, n.log)
+	if err != nil {
+		return nil, err
+	}
+	n.expiry.add("client", clientCerts)
+	if err := switchToRestored(cfg, n.log); err != nil {
+		return nil, err
+	}
+	if n.store, err = engine.Open(cfg.Dir, engineOptions(cfg, n.log, n.ended)); err != nil {
+		return nil, err
+	}
+	logRecovery(n.log, n.store.Recovery())
+	if n.catalog, err = n.openCatalog(); err != nil {
+		return nil, err
+	}
+	n.settings = newSettings(cfg, settingsOptions{log: n.log, level: o.LogLevel, records: n.catalog, ring: n, source: o.Source})
+	n.settings.clientCerts = clientCerts
+	err = n.settings.trackEdits(n.store.LoadState, n.saveNow)
+	if err != nil {
+		return nil, err
+	}
+	n.scripts = n.newScripts(cfg)
+	n.meter = usage.New(n.store, cfg.Dir)
+	if n.state, err = openState(cfg, n); err != nil {
+		return nil, err
+	}
+	if d := n.state.Document(); d != nil {
+		logIgnoredSettings(n.log, cfg, d)
+	}
+	if n.advertise, err = advertise(cfg, ln.clients); err != nil {
+		return nil, err
+	}
+	n.clients, n.forward, n.admin = addr(ln.clients), addr(ln.forward), addr(ln.admin)
+	if ln, err = n.joinRing(ctx, cfg, ln); err != nil {
+		return nil, err
+	}
+	if err = n.awaitCatalog(ctx, cfg, ln); err != nil {
+		return nil, err
+	}
+	n.publisher.start(ctx, n.settings)
+	n.meter.Start(n.core)
+	if n.server, err = newServer(cfg, ln, n); err != nil {
+		return nil, err
+	}
+	if err := (backup.Standby{Dir: cfg.Dir}).Tidy(); err != nil {
+		n.log.Warn("the remains of a restore were not deleted", "reason", err)
+	}
+	n.serving.Store(n.server)
+	n.server.Start()
+	return n, nil
+}
+
+// Ended receives the reason when the node ends by itself: nil after SHUTDOWN, or a *member.Stop if the node must stop but its store
+// is intact. Any other error means that the store has failed; then Stop must not be called.
+func (n *Node) Ended() <-chan error { return n.ended }
+
+// Info describes a running node.
+type Info struct {
+	Clients, Forward, Admin string         // bound addresses; empty if the port is off
+	AdminTLS                bool           // the admin port speaks TLS, and so do the client ports
+	Advertise               string         // the address that cluster clients get
+	Replicas, Configured    int            // the effective and the configured number of replicas
+	Ring                    *ring.Document // nil if the node cannot be joined
+}
+
+// Info returns the addresses and the ring of the node.
+func (n *Node) Info() Info {
+	i := Info{Clients: n.clients, Forward: n.forward, Admin: n.admin, Advertise: n.advertise, Replicas: n.replicas, Configured: n.configured}
+	i.AdminTLS = n.settings.clientCerts != nil
+	if n.members != nil {
+		i.Ring = n.members.View().Document
+	}
+	return i
+}
+
+// openAdmin makes the admin API and the console. REQUIRES: n.state no longer changes.
+func (n *Node) openAdmin(cfg conf.Config) {
+	storage := repository.OptionsOf(cfg, os.Environ())
+	n.restorer = n.newRestorer(cfg, storage)
+	host, _, _ := net.SplitHostPort(n.advertise) // newServer reports a malformed address
+	n.gate = login.NewGate(n.serving.Load, host)
+	n.api = adminhttp.New(adminhttp.Options{
+		Log: n.log, Store: n.store, State: n.state, Meter: n.meter, Gate: n.gate,
+		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
+		Backup:      backup.Taking{Program: n.version, Dir: cfg.Dir},
+		BackupRate:  func() int64 { return n.settings.current().TransferRate },
+		BackupTo:    cfg.BackupTo,
+		Storage:     storage,
+		Restorer:    n.restorer,
+		ClusterName: cfg.ClusterName,
+		Membership:  n.connected.Load,
+		Description: n.description,
+		Topology:    func() *topology.Topology { return n.members.Topology() },
+		Core:        func() *cluster.Node { return n.core },
+		Server:      n.serving.Load,
+	})
+	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Gate: n.gate})
+}
+
+// adminRoutes adds the admin API and the console to the routes of the admin port.
+func (n *Node) adminRoutes(mux *http.ServeMux) {
+	n.api.Register(mux)
+	n.console.Register(mux)
+}
+
+// abortStart stops what a failed start has left running.
+func (n *Node) abortStart(ctx context.Context) error {
+	var errs []error
+	if n.unwatch != nil {
+		n.unwatch()
+	}
+	if n.state != nil && n.state.Gossip() != nil {
+		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		errs = append(errs, n.state.Leave(stop))
+	}
+	if n.members != nil {
+		errs = append(errs, n.members.Close())
+	}
+	n.watch.Wait()
+	n.expiry.close()
+	n.publisher.close()
+	n.meter.Close()
+	if n.core != nil {
+		n.core.Close()
+	}
+	if n.api != nil {
+		n.restorer.Close()
+		n.api.Close()
+	}
+	if n.store != nil {
+		errs = append(errs, n.store.Close())
+	}
+	return errors.Join(errs...)
+}
+
+func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine.Options {
+	policy := engine.EverySec
+	switch cfg.Durability {
+	case conf.DurabilityAlways:
+		policy = engine.Always
+	case conf.DurabilityNo:
+		policy = engine.No
+	}
+	return engine.Options{
+		Durability:      policy,
+		RowCacheBytes:   cfg.CacheRows,
+		BlockCacheBytes: cfg.CacheBlocks,
+		MemTableBytes:   memtableBytes(cfg.MemoryLimit),
+		DiskReserve:     cfg.DiskReserve,
+		MaxOpenFiles:    tableFiles(fileLimit(), cfg.MaxClients),
+		AcceptDataLoss:  cfg.AcceptDataLoss,
+		Secret:          InitialSecret(cfg),
+		OnFatal:         func(err error) { ended <- err },
+		Log:             func(msg string) { log.Info("store", "message", msg) },
+		OnWritable: func(reason error) {
+			if reason != nil {
+				log.Warn("writes are refused", "reason", reason)
+			} else {
+				log.Info("writes are taken again")
+			}
+		},
+	}
+}
+
+func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
+	id, inc, secret := n.store.Identity()
+	var counts []byte
+	if n.store.WasClean() {
+		var err error
+		if counts, err = n.store.LoadState(countsState); err != nil {
+			n.log.Warn("keys will be recounted", "reason", err)
+		}
+	}
+	clock, err := n.store.LoadState(clockState)
+	if err != nil {
+		n.log.Warn("the clock may be ahead for a while", "reason", err)
+	}
+	n.conflicts = conflict.NewMonitor(nil, n.log)
+	rules := n.followKeyspaces()
+	o := cluster.Options{
+		Store: n.store, Logger: n.log, Conflicts: n.conflicts,
+		ID: id, Inc: inc, Secret: secret,
+		Ceiling: n.store.Ceiling(), RaiseCeiling: n.store.RaiseCeiling,
+		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
+		SlotsPerPartition: cfg.PartitionSlots,
+		Counts:            counts,
+		HasRoom:           hasRoomWithin(cfg.MemoryLimit),
+		LongRowVersion:    engine.NewLongVersions(n.store).Of,
+		LargeStringBytes:  largeStringBytes(cfg.MemoryLimit),
+		MaxDrift:          cfg.ClockMaxDrift,
+		Timeout:           cfg.OperationTimeout,
+		HintWindow:        cfg.HintsWindow,
+		HintBytes:         cfg.HintsMaxBytes,
+		RepairInterval:    n.settings.current().RepairInterval,
+		Lifetime:          rules.lifetime,
+		NoCache:           rules.noCache,
+		KeepsSiblings:     rules.keepsSiblings,
+		LinearOnly:        rules.linearOnly,
+		CacheGrace:        cfg.CacheGrace,
+		ScrubInterval:     cfg.ScrubInterval,
+		ScrubRate:         cfg.ScrubRate,
+		Usage:             n.meter.Usage,
+		Now:               wallClock(),
+	}
+	var core atomic.Pointer[cluster.Node]
+	if n.members != nil {
+		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
+		o.KeepsReceipts = func(id object.NodeID) bool { return n.members.Links().KeepsReceipts(id) }
+		o.Registers, o.Spans, o.Batch = n.members.KnowRegisters, n.members.KnowSpans, server.Batch
+		o.Errors = server.StoreErrors(storeError)
+		o.Parse = server.ForwardedParser(server.ForwardedOptions{
+			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },
+			Layout:        server.LayoutOf(cfg.OneSlotDatabases()), StoreError: storeError, Scripts: n.scripts,
+			OnPanic: func(cause any, stack []byte) {
+				n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
+			},
+			Events:    &n.events,
+			Full:      func() bool { c := core.Load(); return c != nil && c.Evictor().Full() },
+			Encodings: func() command.Encodings { return encodingsOf(n.settings.current()) },
+			IdleTimes: func(key []byte, now object.HLC) (int64, bool) {
+				if c := core.Load(); c != nil {
+					return c.Evictor().IdleTime(key, now)
+				}
+				return 0, false
+			},
+		})
+		o.Handlers = server.ScriptHandlers(n.scripts)
+		o.Handlers[ask.Backup] = n.api.AnswerBackup
+		o.Handlers[ask.Restore] = n.restorer.Answer
+		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
+		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
+		o.Catalog, o.SyncOld = n.catalog, n.syncOld
+		o.DC = n.state.Document().Holds(id).DC
+		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), n.settings.current().TransferRate
+	}
+	made, err := cluster.NewNode(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := keepLayout(cfg, n.store, made); err != nil {
+		made.Close()
+		return nil, err
+	}
+	core.Store(made)
+	n.settings.watch(func(cfg *conf.Config) {
+		made.Mover().SetRate(cfg.TransferRate)
+		made.Repairer().SetPace(cfg.RepairInterval, cfg.TransferRate)
+	})
+	return made, nil
+}
+
+// storeError converts an error of the store into an error for clients.
+func storeError(err error) (resp.Error, bool) {
+	switch {
+	case errors.Is(err, engine.ErrDiskFull):
+		return resp.ErrDiskFull, true
+	case errors.Is(err, engine.ErrNoFiles):
+		return resp.ErrNoFiles, true
+	case errors.Is(err, engine.ErrQuarantined):
+		return resp.ErrUnreadable, true
+	case errors.Is(err, engine.ErrFatal), errors.Is(err, engine.ErrClosed):
+		return resp.ErrStoreFailed, true
+	}
+	return "", false
+}
+
+// drainFor bounds how long a stopping node answers the other nodes: until the deadlines of their last requests, and a little
+// longer to store hints for writes that were not acknowledged by then.
+const drainFor = 2 * time.Second
+
+// drain lets operations that peers have forwarded finish, and sends the answers. Clients have theirs already.
+func (n *Node) drain(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, drainFor)
+	defer cancel()
+	return errors.Join(n.core.Drain(ctx), n.members.Links().Drain(ctx))
+}
+
+// Stop notifies the other nodes, closes the client ports, lets commands under way finish until ctx ends, and makes everything
+// durable.
+func (n *Node) Stop(ctx context.Context) error {
+	var errs []error
+	if n.unwatch != nil {
+		n.unwatch()
+	}
+	if n.state != nil {
+		if err := n.state.Gossip().Leave(ctx); err != nil && !errors.Is(err, gossip.ErrClosed) {
+			n.log.Warn("the other nodes were not notified of the shutdown", "reason", err)
+		}
+	}
+	if err := n.server.Shutdown(ctx); err != nil {
+		n.log.Warn("connections were cut off", "reason", err)
+	}
+	if n.members != nil {
+		n.members.Linger()
+		if err := n.drain(ctx); err != nil {
+			n.log.Warn("some requests of other nodes were not answered", "reason", err)
+		}
+		errs = append(errs, n.members.Close(), n.state.Gossip().Close())
+	}
+	n.watch.Wait()
+	n.expiry.close()
+	n.publisher.close()
+	n.meter.Close()
+	n.core.Close()
+	n.restorer.Close()
+	n.api.Close()
+	if counts := n.core.SaveCounts(); counts != nil {
+		errs = append(errs, n.store.SaveState(countsState, counts))
+	}
+	return errors.Join(append(errs, n.store.CloseAt(n.core.Latest()))...)
+}
+
+// logRecovery logs what an unclean stop has left behind.
+func logRecovery(log *slog.Logger, r engine.Recovery) {
+	switch {
+	case r.TruncatedLog, r.DamagedLog:
+		log.Error("writes are lost and accept-data-loss was given", "file", r.LogFile, "offset", r.LogOffset, "dropped_bytes", r.Dropped,
+			"recovered", r.Recovered, "expected", r.Expected)
+	case r.LostRows:
+		log.Error("damaged rows that no other node has sent yet are dropped, because accept-data-loss is set")
+	case r.TornTail:
+		log.Warn("the end of the log was incomplete, as after a power cut", "file", r.LogFile, "offset", r.LogOffset, "dropped_bytes", r.Dropped)
+	}
+	if r.IdentityDamaged {
+		log.Warn("one of two copies of the identity was unreadable and is rewritten")
+	}
+}
+
+func addr(ln net.Listener) string {
+	if ln == nil {
+		return ""
+	}
+	return ln.Addr().String()
+}

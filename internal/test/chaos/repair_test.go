@@ -1,0 +1,125 @@
+//go:build blackbox
+
+package chaos
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+// TestRepair: one node's store loses a row of two thousand, and has an old version of as many, and nobody reads them. A repair brings it
+// level, and moves little more than that. Another one finds nothing to do.
+func TestRepair(t *testing.T) {
+	keys := harness.Number(t, "REPAIR", 1_000_000, 40_000)
+	c := startClusterOf(t, 3, func(int) []string { return []string{"--repair.interval", "10s"} })
+	writeAll(t, c.nodes, keys)
+	away := c.nodes[2]
+	away.unable.Add(1)
+	c.stop(away)
+	lost, old := spoil(t, away.dir, 2000)
+	c.start(away)
+	c.await(away, "GET hints:0", readyWithin)
+	away.unable.Add(1)
+
+	moved := func() (sum float64) {
+		for _, n := range c.nodes {
+			sum += c.metric(n, "rondo_core_moved_in_bytes_total", "")
+		}
+		return sum
+	}
+	before := moved()
+	took := c.repair(t)
+	bytes, all := moved()-before, float64(keys)*(hintValue+40)
+	t.Logf("%d rows lost and %d old of %d: level after %v, %.2f MB exchanged, %.2f %% of the data", lost, old, keys, took.Round(time.Millisecond), bytes/1e6, 100*bytes/all)
+	if bytes > 0.02*all {
+		t.Errorf("%.0f bytes exchanged for %d rows of %.0f bytes in all", bytes, lost+old, all)
+	}
+	before = moved()
+	took = c.repair(t)
+	if again := moved() - before; again > 0 {
+		t.Errorf("%.0f bytes exchanged where nothing differs", again)
+	}
+	t.Logf("a second repair took %v", took.Round(time.Millisecond))
+
+	for _, n := range c.nodes[:2] {
+		n.unable.Add(1)
+		c.kill(n)
+	}
+	if missing := readAlone(t, away, keys); missing > 0 {
+		t.Errorf("node %d lacks %d of %d keys", away.number, missing, keys)
+	}
+}
+
+// spoil removes every so many rows from the store of a node that does not run, and makes another one of as many older than it is.
+func spoil(t *testing.T, dir string, every int) (lost, old int) {
+	t.Helper()
+	s, err := engine.Open(dir, engine.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var writes []object.Write
+	rows := 0
+	err = s.Scan(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount), func(key, row []byte) bool {
+		k, err := object.ParseRowKey(key)
+		if err != nil || k.Database || !bytes.HasPrefix(k.Ref.Name, []byte("hints:")) {
+			return true
+		}
+		switch rows++; rows % every {
+		case 1:
+			writes = append(writes, object.Write{Key: bytes.Clone(key)})
+			lost++
+		case every / 2:
+			var r object.KeyRow
+			if err := r.DecodeRow(row); err != nil {
+				t.Error(err)
+				return false
+			}
+			stamp := r.Value.Stamp
+			stamp.HLC -= 1 << 30
+			r.Value = object.Value{Stamp: stamp, Kind: object.ValueBytes, Bytes: []byte("old")}
+			r.Tombstone, r.Expiry = stamp.Below(), object.Expiry{Stamp: stamp}
+			writes = append(writes, object.Write{Key: bytes.Clone(key), Row: r.AppendRow(nil)})
+			old++
+		}
+		return true
+	})
+	if err != nil || lost == 0 || old == 0 {
+		t.Fatalf("%d rows lost, %d old: %v", lost, old, err)
+	}
+	commit, err := s.Apply(writes)
+	if err == nil {
+		err = commit.Wait()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return lost, old
+}
+
+// repair waits until all partitions have been repaired, and returns how long that took.
+func (c *cluster) repair(t *testing.T) time.Duration {
+	t.Helper()
+	repairs := func() (sum float64) {
+		for _, n := range c.nodes {
+			sum += c.metric(n, "rondo_core_repairs_total", "")
+		}
+		return sum
+	}
+	// The nodes go through the partitions in turn. Some rounds may have begun before.
+	const all = object.SlotCount/16 + 200
+	before, began := repairs(), time.Now()
+	for end := began.Add(5 * time.Minute); repairs()-before < all; <-time.After(100 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("%.0f partitions are repaired after %v", repairs()-before, time.Since(began))
+		}
+	}
+	return time.Since(began)
+}

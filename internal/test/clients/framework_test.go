@@ -1,0 +1,71 @@
+//go:build blackbox
+
+package clients
+
+import (
+	"context"
+	"os/exec"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+// TestFrameworks has caches, session stores and settings do what applications do with them, on the default port of a node that is alone.
+// They know one Redis: keys of any slots at once, databases, transactions.
+func TestFrameworks(t *testing.T) {
+	node := newModules(t.TempDir())
+	rondo := harness.StartRondo(t, harness.Options{})
+	for _, f := range []struct {
+		name string
+		argv func(*testing.T) []string
+	}{
+		{"django", pythonFramework("django-redis", "django_redis")},
+		{"cachelib", pythonFramework("cachelib", "cachelib")},
+		{"dogpile", pythonFramework("dogpile.cache", "dogpile.cache")},
+		{"dynaconf", pythonFramework("dynaconf", "dynaconf")},
+		{"cache-manager", nodeFramework(node)},
+		{"connect-redis", nodeFramework(node)},
+	} {
+		t.Run(f.name, func(t *testing.T) {
+			argv := f.argv(t)
+			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+			defer cancel()
+			host, port := harness.HostPort(t, rondo.Clients)
+			cmd := exec.CommandContext(ctx, argv[0], append(argv[1:], f.name, host, strconv.Itoa(port), "of-"+f.name)...)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Errorf("%v\n%s", err, out)
+			}
+		})
+	}
+}
+
+// pythonFramework is how testdata/framework.py is run with a module of a Debian package.
+func pythonFramework(pkg, module string) func(*testing.T) []string {
+	return func(t *testing.T) []string {
+		return []string{debianPython(t, pkg, module), "testdata/framework.py"}
+	}
+}
+
+// debianPython is the Python that has a module of a Debian package.
+func debianPython(t *testing.T, pkg, module string) string {
+	t.Helper()
+	const python = "/usr/bin/python3"
+	if exec.Command(python, "-c", "import redis, "+module).Run() != nil {
+		harness.Missing(t, module+" for Python (Debian: python3-"+pkg+")")
+	}
+	return python
+}
+
+func nodeFramework(m modules) func(*testing.T) []string {
+	return func(t *testing.T) []string {
+		node := harness.Tool(t, "node")
+		harness.Tool(t, "npm")
+		dir, err := m()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return []string{node, dir + "/framework.js"}
+	}
+}

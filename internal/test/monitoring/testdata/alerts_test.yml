@@ -1,0 +1,266 @@
+# Stories for promtool test rules. The values of a series are one minute apart.
+# Each check lists all alerts that fire at its time, so an alert that fires once for each node fails it.
+rule_files: [../../../../deploy/monitoring/alerts.yml]
+evaluation_interval: 1m
+
+tests:
+- name: a node dies and returns, beside a healthy cluster and a dead target that is not Rondo
+  interval: 1m
+  input_series:
+  - {series: 'up{job="a", instance="1"}', values: 1x12}
+  - {series: 'up{job="a", instance="2"}', values: 1x12}
+  - {series: 'up{job="a", instance="3"}', values: 1 1 0x7 1x2}
+  - {series: 'rondo_ring_members{job="a", instance="1"}', values: 3x12}
+  - {series: 'rondo_ring_members{job="a", instance="2"}', values: 3x12}
+  - {series: 'rondo_ring_members_alive{job="a", instance="1"}', values: 3 3 2x7 3x2}
+  - {series: 'rondo_ring_members_alive{job="a", instance="2"}', values: 3 3 2x7 3x2}
+  - {series: 'up{job="b", instance="4"}', values: 1x12}
+  - {series: 'rondo_ring_members{job="b", instance="4"}', values: 5x12}
+  - {series: 'rondo_ring_members_alive{job="b", instance="4"}', values: 5x12}
+  - {series: 'up{job="postgres", instance="5"}', values: 0x12}
+  promql_expr_test:
+  - {eval_time: 3m, expr: &firing 'count without (alertstate, severity) (ALERTS{alertstate="firing"})', exp_samples: []}
+  - eval_time: 4m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoNodeDown", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoScrapeFailed", job="a", instance="3"}'}
+  - {eval_time: 10m, expr: *firing, exp_samples: []}
+
+- name: a standalone node stays dead for longer than a day
+  interval: 1m
+  input_series:
+  - {series: 'up{job="a", instance="1"}', values: 1 0x1500}
+  - {series: 'rondo_ring_members{job="a", instance="1"}', values: 1 stale}
+  promql_expr_test:
+  - {eval_time: 25h, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoAllNodesDown", job="a"}'}]}
+
+- name: cluster a has no quorum, and in cluster b only a node that is cut off sees none
+  interval: 1m
+  input_series:
+  - {series: 'rondo_ring_slots_without_quorum{job="a", instance="1"}', values: 4096x5}
+  - {series: 'rondo_ring_slots_without_quorum{job="a", instance="2"}', values: 4096x5}
+  - {series: 'rondo_ring_slots_without_home{job="a", instance="1"}', values: 16x5}
+  - {series: 'rondo_ring_slots_without_home{job="a", instance="2"}', values: 16x5}
+  - {series: 'rondo_ring_slots_without_quorum{job="b", instance="3"}', values: 0x5}
+  - {series: 'rondo_ring_slots_without_quorum{job="b", instance="4"}', values: 16384x5}
+  - {series: 'rondo_ring_slots_without_home{job="b", instance="3"}', values: 0x5}
+  - {series: 'rondo_ring_slots_without_home{job="b", instance="4"}', values: 6000x5}
+  promql_expr_test:
+  - eval_time: 5m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoNoQuorum", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoKeysUnavailable", job="a"}'}
+
+- name: errors keep coming in cluster a, and come once in cluster b
+  interval: 1m
+  input_series:
+  - {series: 'rondo_operations_unavailable_total{job="a", instance="1", kind="read"}', values: 0+9x15}
+  - {series: 'rondo_operations_unavailable_total{job="a", instance="2", kind="write"}', values: 0+9x15}
+  - {series: 'rondo_operations_timeout_total{job="a", instance="1"}', values: 0+9x15}
+  - {series: 'rondo_operations_timeout_total{job="a", instance="2"}', values: 0+9x15}
+  - {series: 'rondo_operations_overloaded_total{job="a", instance="1"}', values: 0+9x15}
+  - {series: 'rondo_operations_overloaded_total{job="a", instance="2"}', values: 0+9x15}
+  - {series: 'rondo_oldest_transaction_seconds{job="a", instance="1"}', values: 0+60x15}
+  - {series: 'rondo_oldest_transaction_seconds{job="a", instance="2"}', values: 0+60x15}
+  - {series: 'rondo_operations_unavailable_total{job="b", instance="3"}', values: 0x10 9x4}
+  - {series: 'rondo_operations_timeout_total{job="b", instance="3"}', values: 0x10 9x4}
+  - {series: 'rondo_oldest_transaction_seconds{job="b", instance="3"}', values: 1x15}
+  promql_expr_test:
+  - eval_time: 14m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoKeysUnavailable", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoTimeouts", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoOverloaded", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoTransactionStuck", job="a"}'}
+  alert_rule_test:
+  - eval_time: 14m
+    alertname: RondoTransactionStuck
+    exp_alerts:
+    - exp_labels: {job: a, severity: warning}
+      exp_annotations: {summary: "a: a transaction has been unfinished for 14m 0s.", manual: docs/monitoring.md#transactions}
+
+- name: disks of 100 GiB are 70 % full, 85 % full and full
+  interval: 1m
+  input_series:
+  - {series: 'rondo_store_disk_bytes{job="a", instance="1"}', values: 75161927680x10}
+  - {series: 'rondo_store_disk_bytes{job="a", instance="2"}', values: 91268055040x10}
+  - {series: 'rondo_store_disk_bytes{job="a", instance="3"}', values: 107374182400x10}
+  - {series: 'rondo_store_disk_free_bytes{job="a", instance="1"}', values: 32212254720x10}
+  - {series: 'rondo_store_disk_free_bytes{job="a", instance="2"}', values: 16106127360x10}
+  - {series: 'rondo_store_disk_free_bytes{job="a", instance="3"}', values: 0x10}
+  - {series: 'rondo_store_disk_reserve_bytes{job="a", instance="1"}', values: 1073741824x10}
+  - {series: 'rondo_store_disk_reserve_bytes{job="a", instance="2"}', values: 1073741824x10}
+  - {series: 'rondo_store_disk_reserve_bytes{job="a", instance="3"}', values: 1073741824x10}
+  - {series: 'rondo_store_disk_full{job="a", instance="2"}', values: 0x10}
+  - {series: 'rondo_store_disk_full{job="a", instance="3"}', values: 1x10}
+  promql_expr_test:
+  - eval_time: 10m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoDiskNearlyFull", job="a", instance="2"}'}
+    - {value: 1, labels: '{alertname="RondoDiskFull", job="a", instance="3"}'}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: RondoDiskNearlyFull
+    exp_alerts:
+    - exp_labels: {job: a, instance: "2", severity: warning}
+      exp_annotations: {summary: "a: 2 has only 15GiB of free disk space.", manual: docs/operations.md#a-disk-that-is-full}
+
+- name: one store fails and its node stops, and another store has damage
+  interval: 1m
+  input_series:
+  - {series: 'rondo_store_failed{job="a", instance="1"}', values: 0 1 stale}
+  - {series: 'rondo_store_failed{job="a", instance="2"}', values: 0x8}
+  - {series: 'rondo_scrub_found_total{job="a", instance="2"}', values: 0 2x7}
+  - {series: 'rondo_scrub_damaged{job="a", instance="2"}', values: 0 2x7}
+  promql_expr_test:
+  - eval_time: 8m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoStoreFailed", job="a", instance="1"}'}
+    - {value: 1, labels: '{alertname="RondoDamageFound", job="a", instance="2"}'}
+    - {value: 1, labels: '{alertname="RondoDamageNotRepaired", job="a", instance="2"}'}
+
+- name: cluster a has a long outage, one node of cluster b still purges, and a standalone node needs no repair
+  interval: 1m
+  input_series:
+  - {series: 'rondo_core_hints_dropped_total{job="a", instance="1"}', values: 0+5x80}
+  - {series: 'rondo_core_hints_dropped_total{job="a", instance="2"}', values: 0+5x80}
+  - {series: 'rondo_core_repairs_complete_total{job="a", instance="1"}', values: 7x80}
+  - {series: 'rondo_core_repairs_complete_total{job="a", instance="2"}', values: 7x80}
+  - {series: 'rondo_core_repairs_complete_total{job="b", instance="3"}', values: 0x80}
+  - {series: 'rondo_core_repairs_complete_total{job="b", instance="4"}', values: 0+1x80}
+  - {series: 'rondo_core_repairs_complete_total{job="c", instance="5"}', values: 0x80}
+  - {series: 'rondo_ring_members{job="a", instance="1"}', values: 3x80}
+  - {series: 'rondo_ring_members{job="b", instance="3"}', values: 3x80}
+  - {series: 'rondo_ring_members{job="c", instance="5"}', values: 1x80}
+  - {series: 'rondo_uptime_seconds{job="a", instance="1"}', values: 0+60x80}
+  - {series: 'rondo_uptime_seconds{job="b", instance="3"}', values: 0+60x80}
+  - {series: 'rondo_uptime_seconds{job="c", instance="5"}', values: 0+60x80}
+  promql_expr_test:
+  - {eval_time: 60m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoHintsDropped", job="a"}'}]}
+  - eval_time: 80m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoHintsDropped", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoNotPurging", job="a"}'}
+
+- name: the ring change of cluster a stands still, and that of cluster b copies
+  interval: 1m
+  input_series:
+  - {series: 'rondo_ring_stage{job="a", instance="1"}', values: 1x20}
+  - {series: 'rondo_ring_stage{job="a", instance="2"}', values: 1x20}
+  - {series: 'rondo_core_moved_in_bytes_total{job="a", instance="2"}', values: 500x20}
+  - {series: 'rondo_ring_stage{job="b", instance="3"}', values: 1x20}
+  - {series: 'rondo_core_moved_in_bytes_total{job="b", instance="4"}', values: 0+500x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoRingChangeStuck", job="a"}'}]}
+
+- name: a fast clock is corrected
+  interval: 1m
+  input_series:
+  - {series: 'rondo_clock_refused_messages_total{job="a", instance="1", node="f"}', values: 0 10 20x10}
+  - {series: 'rondo_clock_refused_messages_total{job="a", instance="2", node="f"}', values: 0 10 20x10}
+  - {series: 'rondo_clock_refused_ahead_seconds{job="a", instance="1", node="f"}', values: 0 9x11}
+  promql_expr_test:
+  - {eval_time: 2m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoClockAhead", job="a"}'}]}
+  - {eval_time: 10m, expr: *firing, exp_samples: []}
+
+- name: two replicas count the same conflicts
+  interval: 1m
+  input_series:
+  - {series: 'rondo_conflict_discarded_writes_total{job="a", instance="1", keyspace="user:"}', values: 0+1x35}
+  - {series: 'rondo_conflict_discarded_writes_total{job="a", instance="2", keyspace="user:"}', values: 0+1x35}
+  - {series: 'rondo_conflict_sibling_writes_total{job="a", instance="1", keyspace="cart:"}', values: 0+1x35}
+  - {series: 'rondo_conflict_sibling_writes_total{job="a", instance="2", keyspace="cart:"}', values: 0+1x35}
+  - {series: 'rondo_conflict_sibling_writes_total{job="b", instance="3", keyspace="cart:"}', values: 0x30 1x4}
+  promql_expr_test:
+  - eval_time: 35m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoWritesDiscarded", job="a", keyspace="user:"}'}
+    - {value: 1, labels: '{alertname="RondoSiblingsNotMerged", job="a", keyspace="cart:"}'}
+
+- name: certificates expire in 10 days, in a day and in 15 days, and one has expired
+  interval: 1m
+  input_series:
+  - {series: 'rondo_certificate_expiry_timestamp_seconds{job="a", instance="1", use="peer"}', values: 864300x5}
+  - {series: 'rondo_certificate_expiry_timestamp_seconds{job="a", instance="2", use="peer"}', values: 864900x5}
+  - {series: 'rondo_certificate_expiry_timestamp_seconds{job="a", instance="1", use="client"}', values: 86400x5}
+  - {series: 'rondo_certificate_expiry_timestamp_seconds{job="a", instance="1", use="peer-ca"}', values: 1296000x5}
+  - {series: 'rondo_certificate_expiry_timestamp_seconds{job="b", instance="3", use="peer"}', values: 60x5}
+  promql_expr_test:
+  - eval_time: 5m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoCertificateExpiring", job="a", use="peer"}'}
+    - {value: 1, labels: '{alertname="RondoCertificateAlmostExpired", job="a", use="client"}'}
+    - {value: 1, labels: '{alertname="RondoCertificateAlmostExpired", job="b", use="peer"}'}
+  alert_rule_test:
+  - eval_time: 5m
+    alertname: RondoCertificateExpiring
+    exp_alerts:
+    - exp_labels: {job: a, use: peer, severity: warning}
+      exp_annotations: {summary: "a: a peer certificate expires in 10d 0h 0m 0s.", manual: docs/security.md#rotate-certificates-and-keys}
+
+- name: cluster a has two versions, cluster b has a node without rondo_build_info, and cluster c has one version
+  interval: 1m
+  input_series:
+  - {series: 'rondo_build_info{job="a", instance="1", version="1"}', values: 1x360}
+  - {series: 'rondo_build_info{job="a", instance="2", version="2"}', values: 1x360}
+  - {series: 'rondo_build_info{job="b", instance="3", version="2"}', values: 1x360}
+  - {series: 'rondo_ring_members{job="b", instance="4"}', values: 2x360}
+  - {series: 'rondo_build_info{job="c", instance="5", version="3", node="5"}', values: 1x360}
+  - {series: 'rondo_build_info{job="c", instance="6", version="3", node="6"}', values: 1x360}
+  - {series: 'rondo_ring_members{job="c", instance="6"}', values: 2x360}
+  promql_expr_test:
+  - {eval_time: 5h, expr: *firing, exp_samples: []}
+  - eval_time: 6h
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoMixedVersions", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoMixedVersions", job="b"}'}
+
+- name: cluster a misses a backup, another node made the next backup of cluster b, and cluster c makes none
+  interval: 1m
+  input_series:
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="a", instance="1"}', values: 60x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="a", instance="2"}', values: 60x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="b", instance="3"}', values: 60x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="b", instance="4"}', values: 0x1440 86460x189}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="c", instance="5"}', values: 0x1630}
+  promql_expr_test:
+  - {eval_time: 25h, expr: *firing, exp_samples: []}
+  - {eval_time: 27h, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoBackupTooOld", job="a"}'}]}
+
+- name: cluster a never makes a backup, the only backup of cluster b fails, and cluster c succeeds at the second try
+  interval: 1m
+  input_series:
+  - {series: 'rondo_backup_configured{job="a", instance="1"}', values: 1x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="a", instance="1"}', values: 0x1630}
+  - {series: 'rondo_backup_configured{job="b", instance="2"}', values: 0x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="b", instance="2"}', values: 0x1630}
+  - {series: 'rondo_backup_last_failed{job="b", instance="2"}', values: 1x1630}
+  - {series: 'rondo_backup_configured{job="c", instance="3"}', values: 1x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="c", instance="3"}', values: 0x1440 86460x189}
+  - {series: 'rondo_backup_last_failed{job="c", instance="3"}', values: 1x1440 0x189}
+  promql_expr_test:
+  - {eval_time: 25h, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoBackupFailed", job="b"}'}]}
+  - eval_time: 27h
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoBackupMissing", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoBackupFailed", job="b"}'}
+
+- name: a certificate that lives for two hours is not renewed
+  interval: 1m
+  input_series:
+  - {series: 'rondo_certificate_expiry_timestamp_seconds{job="a", instance="1", use="peer"}', values: 7200x120}
+  - {series: 'rondo_certificate_lifetime_seconds{job="a", instance="1", use="peer"}', values: 7200x120}
+  promql_expr_test:
+  - {eval_time: 89m, expr: *firing, exp_samples: []}
+  - {eval_time: 100m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoCertificateExpiring", job="a", use="peer"}'}]}
+  - {eval_time: 110m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoCertificateAlmostExpired", job="a", use="peer"}'}]}

@@ -1,0 +1,128 @@
+//go:build blackbox && linux
+
+package scale
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+// TestRates measures the CPU time of background work for each row, on three nodes that all hold all rows.
+func TestRates(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make rates runs it")
+	}
+	keys := harness.Number(t, "KEYS", 200_000, 0)
+	c := startCluster(t, 3, harness.Number(t, "VALUE", 1000, 0),
+		"--partition.slots", "256", // so that rows cost more than partitions do, as on a large node
+		"--memory.limit", "256mb", "--repair.interval", "off", "--transfer.rate", "off", "--scrub.rate", "off", "--hints.window", "1s")
+	first, last := c.Nodes[0], c.Nodes[2]
+	c.write(first, keys, 1)
+	for _, n := range c.Nodes { // so that the rows are in tables, and in no cache
+		n.Stop()
+		n.Start()
+	}
+	c.agree()
+	c.quiet()
+	rowBytes := c.metric("rondo_maxmemory_data_bytes", first) / float64(keys)
+	t.Logf("%d rows of %.0f bytes, %.0f bytes in tables", keys, rowBytes, c.metric("rondo_store_table_bytes", first)/float64(keys))
+	row := func(what string, rows int, cpu, took time.Duration) {
+		t.Helper()
+		each := cpu.Seconds() / float64(rows)
+		t.Logf("%-28s %8.2f us a row %7.2f ms a MB, %5.2f s of CPU in %5.1f s, load %s", what, each*1e6, each/rowBytes*1e9, cpu.Seconds(), took.Seconds(), loadAverage())
+	}
+	// measure counts the CPU time of the present nodes, with the work that they put off.
+	measure := func(what string, rows int, work func()) {
+		t.Helper()
+		nodes := c.Nodes
+		before, began := c.cpu(nodes...), time.Now()
+		work()
+		took := time.Since(began)
+		c.quiet()
+		row(what, rows, c.cpu(nodes...)-before, took)
+	}
+	repair := func() { c.admin("repair", "--watch") }
+
+	measure("scrub", 3*keys, func() { c.admin("scrub", "--watch") })
+	measure("repair after a start", 3*keys, repair)
+	measure("repair without changes", 3*keys, repair)
+
+	// The first writes use up hints.window. So the paused node gets the second ones by repair only.
+	differing := keys / 100
+	last.Signal(syscall.SIGSTOP)
+	c.write(first, differing, 2)
+	<-time.After(2 * time.Second)
+	c.write(first, differing, 3)
+	measure("repair, for a differing row", differing, func() {
+		last.Signal(syscall.SIGCONT)
+		c.agree()
+		repair()
+	})
+	t.Logf("%.0f rows were sent for %d that differed", c.metric("rondo_core_moved_in_rows_total", c.Nodes...), differing)
+	c.check(last, "ONE", differing, 3)
+	c.write(first, differing, 1)
+
+	last.Kill()
+	counts, began := c.logged(last, "keys counted"), time.Now()
+	last.Start()
+	ready := c.cpu(last)
+	c.await("the count of keys", func() string {
+		if c.logged(last, "keys counted") == counts {
+			return "it is not logged"
+		}
+		return ""
+	})
+	row("count after kill -9", keys, c.cpu(last)-ready, time.Since(began))
+	c.agree()
+	repair() // the sources of a move usually have their trees
+	c.quiet()
+
+	old, before := c.Nodes, c.cpu(c.Nodes...)
+	added := c.Join(t, "added", c.options)
+	c.Nodes = append(c.Nodes, added)
+	c.awaitView("a plan", old[:1], func(v *view) bool { return len(v.Members) == len(c.Nodes) })
+	began = time.Now()
+	c.agree()
+	took := time.Since(began)
+	c.awaitView("the end of the move", old[:1], func(v *view) bool { return v.Cleared })
+	c.quiet()
+	moved := int(c.metric("rondo_core_moved_in_rows_total", added))
+	row("move, the new node", moved, c.cpu(added), took)
+	row("move, sources and clearing", moved, c.cpu(old...)-before, time.Since(began))
+	t.Logf("%d rows of %.0f bytes were moved", moved, c.metric("rondo_core_moved_in_bytes_total", added)/float64(moved))
+	c.check(added, "QUORUM", keys/10, 1)
+}
+
+// admin runs an admin command at the first node.
+func (c *cluster) admin(args ...string) {
+	c.t.Helper()
+	if out, err := c.Nodes[0].Run(append([]string{"admin"}, args...)...); err != nil {
+		c.t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+// quiet waits until the nodes have done the work that they put off.
+func (c *cluster) quiet() {
+	c.t.Helper()
+	const span, idle = time.Second, 20 * time.Millisecond
+	c.await("idle nodes", func() string {
+		before := c.cpu(c.Nodes...)
+		<-time.After(span)
+		if used := c.cpu(c.Nodes...) - before; used > idle*time.Duration(len(c.Nodes)) {
+			return "they use " + used.String() + " a second"
+		}
+		return ""
+	})
+}
+
+// logged returns how often a node has logged a message.
+func (c *cluster) logged(n *harness.Node, message string) int {
+	text, err := os.ReadFile(n.Log)
+	c.must(err)
+	return strings.Count(string(text), message)
+}

@@ -1,0 +1,77 @@
+//go:build blackbox
+
+package upgrade
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if testing.Short() {
+		os.Exit(m.Run()) // all tests skip, so no binary is needed
+	}
+	os.Exit(harness.Main(m))
+}
+
+// release is a commit that writes a store format.
+type release struct {
+	format int
+	commit string
+}
+
+// binary returns the path of the release's build.
+func (r release) binary(t *testing.T) string {
+	t.Helper()
+	variable := fmt.Sprintf("UPGRADE_FORMAT%d", r.format)
+	if path := os.Getenv(variable); path != "" {
+		return path
+	}
+	dir := t.TempDir()
+	run := func(in string, argv ...string) {
+		cmd := exec.Command(argv[0], argv[1:]...)
+		cmd.Dir = in
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("cannot build %s (%s can name a binary): %v: %v\n%s", r.commit, variable, argv, err, out)
+		}
+	}
+	run("../../..", "git", "archive", "--output", filepath.Join(dir, "source.tar"), r.commit)
+	run(dir, "tar", "-xf", "source.tar")
+	run(dir, "go", "build", "-trimpath", "-o", "rondo", "./cmd/rondo") // -trimpath lets the next run use the build cache
+	return filepath.Join(dir, "rondo")
+}
+
+func skipIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds old commits: run make upgrade")
+	}
+}
+
+// connect returns a client of a node's forwarding port. The client never repeats a command.
+func connect(t *testing.T, n *harness.Node, db int) *redis.Client {
+	c := redis.NewClient(&redis.Options{Addr: n.Forward, DB: db, Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute, PoolSize: 64})
+	t.Cleanup(func() { _ = c.Close() }) // no command is in flight
+	return c
+}
+
+// eventually polls check until it returns nil.
+func eventually(t *testing.T, what string, check func() error) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for err := check(); err != nil; err = check() {
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: %v", what, err)
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}

@@ -1,0 +1,271 @@
+//go:build blackbox
+
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+const (
+	fixedKeys      = 1000 // in database 1, for SCAN and DBSIZE
+	stepsPerWorker = 6
+	stepsPerPhase  = 10 * stepsPerWorker // of every worker, between two restarts
+)
+
+func TestRollingUpgrade(t *testing.T) {
+	skipIfShort(t)
+	for _, from := range []release{{3, "c0c2524"}, {8, "010f5807"}} {
+		t.Run(from.commit, func(t *testing.T) { upgradeUnderLoad(t, from) })
+	}
+}
+
+func upgradeUnderLoad(t *testing.T, from release) {
+	binary, hasLinear := from.binary(t), from.format >= 8
+	for _, size := range []int{3, 4} { // of four nodes, one is no replica of a key
+		t.Run(fmt.Sprint(size, "nodes"), func(t *testing.T) {
+			// With the default timeout, a busy machine could cause TIMEOUT between restarts.
+			ring := harness.StartRing(t, size, harness.Options{Binary: binary, Flags: []string{"--operation-timeout", "10s"}})
+			l := startLoad(t, ring, from)
+			l.runPhase()
+			for i, n := range ring.Nodes {
+				l.restarts.Add(1)
+				n.Stop()
+				l.awaitSteps(2 * stepsPerWorker)
+				n.Upgrade()
+				l.awaitRecovery(ring)
+				l.restarts.Add(1)
+				l.runPhase()
+				if i < size-1 && !hasLinear {
+					l.checkLinearIsRefused(l.clients[i])
+				} else {
+					l.checkLinearWorks()
+				}
+				l.checkFlush(ring)
+				t.Logf("node %d is upgraded: %d steps so far, %d failed during restarts", i+1, l.succeeded.Load(), l.excused.Load())
+			}
+			l.stop()
+			for _, c := range l.clients {
+				for _, ledger := range l.ledgers {
+					must(t, ledger.verifyAll(t.Context(), c))
+				}
+			}
+		})
+	}
+}
+
+// load is a set of workers that use all nodes of a cluster.
+type load struct {
+	t       *testing.T
+	clients []*redis.Client // by node
+	fixed   []*redis.Client // by node, for database 1
+	ledgers []*ledger
+	steps   []*atomic.Int64 // by worker
+	stop    func()          // returns when all workers have ended
+
+	restarts           atomic.Int64 // odd during a restart
+	succeeded, excused atomic.Int64
+}
+
+func startLoad(t *testing.T, ring *harness.Ring, from release) *load {
+	ctx := t.Context()
+	l := &load{t: t}
+	for _, n := range ring.Nodes {
+		l.clients, l.fixed = append(l.clients, connect(t, n, 0)), append(l.fixed, connect(t, n, 1))
+	}
+	var sets []command
+	for n := range fixedKeys {
+		sets = append(sets, command{"SET", n, n})
+	}
+	_, err := plainly(ctx, l.fixed[0], sets)
+	must(t, err)
+	steps := []func() error{
+		func() error { return checkKeyspace(ctx, pick(l.fixed), fixedKeys) },
+		func() error { return pick(l.clients).Publish(ctx, "load", "message").Err() },
+	}
+	for _, k := range kinds() {
+		for name, count := range map[string]int{"a": 1, "b": 1, "large": largeItems} {
+			if name == "large" && k.counter || k.format > from.format {
+				continue
+			}
+			ledger := newLedger(k, name)
+			must(t, ledger.fill(ctx, l.clients[0], count))
+			l.ledgers, steps = append(l.ledgers, ledger), append(steps, func() error { return l.step(ctx, ledger) })
+		}
+	}
+	running, cancel := context.WithCancel(ctx)
+	var workers sync.WaitGroup
+	for share := range slices.Chunk(steps, stepsPerWorker) {
+		done := new(atomic.Int64)
+		l.steps = append(l.steps, done)
+		workers.Go(func() { l.work(running, share, done) })
+	}
+	l.stop = func() { cancel(); workers.Wait() }
+	t.Cleanup(l.stop)
+	return l
+}
+
+// step writes an item through a random node, and sometimes reads the key through another random node.
+func (l *load) step(ctx context.Context, ledger *ledger) error {
+	senders := []sender{plainly, inMulti, inScript}
+	if err := ledger.write(ctx, pick(l.clients), pick(senders), 1); err != nil {
+		return err
+	}
+	if len(ledger.items) >= largeItems && rand.N(8) > 0 {
+		return nil
+	}
+	return ledger.verify(ctx, pick(l.clients), pick(senders), pick(ledger.reads(ledger.key, len(ledger.items))))
+}
+
+// work runs the steps in turn until ctx ends, and fails the test for any error that no restart explains.
+func (l *load) work(ctx context.Context, steps []func() error, done *atomic.Int64) {
+	pace := time.NewTicker(20 * time.Millisecond)
+	defer pace.Stop()
+	for ; ctx.Err() == nil; <-pace.C {
+		before := l.restarts.Load()
+		err := steps[int(done.Load())%len(steps)]()
+		restarting := before%2 == 1 || l.restarts.Load() != before
+		switch {
+		case err == nil:
+			l.succeeded.Add(1)
+		case restarting && causedByRestart(err):
+			l.excused.Add(1)
+		case ctx.Err() == nil || errors.Is(err, errWrong):
+			l.t.Errorf("%d nodes upgraded, restart in progress: %t: %v", before/2, restarting, err)
+		}
+		done.Add(1)
+	}
+}
+
+func causedByRestart(err error) bool {
+	var reply redis.Error
+	if errors.As(err, &reply) {
+		code, _, _ := strings.Cut(reply.Error(), " ")
+		return code == "TIMEOUT" || code == "UNAVAILABLE" || code == "LOADING"
+	}
+	var broken *net.OpError
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &broken) && !broken.Timeout()
+}
+
+// runPhase lets the load run on a cluster whose nodes are all up.
+func (l *load) runPhase() {
+	l.checkPubSub()
+	l.awaitSteps(stepsPerPhase)
+}
+
+// awaitSteps waits until every worker has done count more steps.
+func (l *load) awaitSteps(count int64) {
+	var goals []int64
+	for _, done := range l.steps {
+		goals = append(goals, done.Load()+count)
+	}
+	for i, done := range l.steps {
+		eventually(l.t, "the load goes on", func() error {
+			if left := goals[i] - done.Load(); left > 0 {
+				return fmt.Errorf("worker %d has %d steps left", i, left)
+			}
+			return nil
+		})
+	}
+}
+
+// awaitRecovery waits as an operator does before the next restart: all nodes are ready and have counted their keys, and all hints are delivered.
+func (l *load) awaitRecovery(ring *harness.Ring) {
+	ctx := l.t.Context()
+	for i, n := range ring.Nodes {
+		ring.AwaitWhole(l.t, n)
+		eventually(l.t, "recovery of "+n.Clients, func() error {
+			_, notReady := n.Page("/readyz")
+			hints, err := n.Metric("rondo_hint_bytes", "")
+			if hints > 0 {
+				err = fmt.Errorf("%v bytes of hints", hints)
+			}
+			return errors.Join(notReady, err, l.clients[i].Ping(ctx).Err(), l.fixed[i].DBSize(ctx).Err())
+		})
+	}
+}
+
+// checkLinearIsRefused checks that an upgraded node names the older nodes as the reason.
+func (l *load) checkLinearIsRefused(upgraded *redis.Client) {
+	for _, words := range [][]any{{"AT", "LINEAR", "INCR", "linear"}, {"AT", "LINEAR", "GET", "linear"}} {
+		if err := upgraded.Do(l.t.Context(), words...).Err(); err == nil || !strings.Contains(err.Error(), "finish the upgrade first") {
+			l.t.Errorf("%v beside older nodes: %v", words, err)
+		}
+	}
+}
+
+// checkLinearWorks counts at LINEAR through every node. The counter starts at 0, since the refused writes have stored nothing.
+func (l *load) checkLinearWorks() {
+	ctx := l.t.Context()
+	for i, c := range l.clients {
+		eventually(l.t, "the node learns that all are upgraded", func() error { return c.Do(ctx, "AT", "LINEAR", "EXISTS", "linear").Err() })
+		if n, err := c.Do(ctx, "AT", "LINEAR", "INCR", "linear").Int(); err != nil || n != i+1 {
+			l.t.Errorf("INCR at LINEAR through node %d: %d, %v", i+1, n, err)
+		}
+	}
+	must(l.t, l.clients[0].Do(ctx, "AT", "LINEAR", "DEL", "linear").Err())
+}
+
+// checkFlush checks that each node can flush a database, also if older nodes cannot say which partitions have keys.
+func (l *load) checkFlush(ring *harness.Ring) {
+	ctx := l.t.Context()
+	for i, n := range ring.Nodes {
+		c := connect(l.t, n, 2)
+		must(l.t, c.MSet(ctx, "a", 1, "b", 2, "c", 3).Err())
+		must(l.t, c.FlushDB(ctx).Err())
+		if left, err := c.Exists(ctx, "a", "b", "c").Result(); err != nil || left != 0 {
+			l.t.Errorf("FLUSHDB through node %d has left %d keys: %v", i+1, left, err)
+		}
+	}
+}
+
+// checkPubSub checks that a subscriber on each node gets a message from each node.
+func (l *load) checkPubSub() {
+	ctx := l.t.Context()
+	for to, c := range l.clients {
+		channel := fmt.Sprint("check:", l.restarts.Load(), ":", to)
+		subscriber := c.Subscribe(ctx, channel)
+		_, err := subscriber.ReceiveTimeout(ctx, time.Minute)
+		must(l.t, err)
+		for from, publisher := range l.clients {
+			must(l.t, publisher.Publish(ctx, channel, from).Err())
+			got, err := subscriber.ReceiveTimeout(ctx, 10*time.Second)
+			if m, ok := got.(*redis.Message); !ok || m.Payload != fmt.Sprint(from) {
+				l.t.Errorf("message from node %d to node %d: %v, %v", from+1, to+1, got, err)
+			}
+		}
+		must(l.t, subscriber.Close())
+	}
+}
+
+// checkKeyspace checks that SCAN and DBSIZE both find want keys.
+func checkKeyspace(ctx context.Context, c *redis.Client, want int) error {
+	found, err := scan(ctx, c, plainly, command{"SCAN"})
+	if err != nil {
+		return fmt.Errorf("SCAN: %w", err)
+	}
+	size, err := c.DBSize(ctx).Result()
+	if err != nil {
+		return fmt.Errorf("DBSIZE: %w", err)
+	}
+	if keys := slices.Compact(slices.Sorted(slices.Values(words(found)))); len(keys) != want || int(size) != want {
+		return fmt.Errorf("%w: SCAN finds %d keys and DBSIZE %d, want %d", errWrong, len(keys), size, want)
+	}
+	return nil
+}
+
+func pick[T any](from []T) T { return from[rand.N(len(from))] }

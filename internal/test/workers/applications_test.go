@@ -1,0 +1,103 @@
+//go:build blackbox
+
+package workers
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+// application describes a job queue. Its commands are words with blanks between, and run in a copy of testdata.
+type application struct {
+	name             string
+	probe            string // a command that fails unless the library is installed; "" for a library of package.json
+	producer, worker string
+	// keys hold the jobs that wait or run, the busiest first. Their primaries are killed, and none of the keys exists once all jobs are done.
+	keys []string
+	// routine is a pattern for the lines of the logs that are no errors; "" if every line is an error.
+	routine string
+	// plain says that the library pushes or pops outside transactions. Then a failover may cause an error or a second run, except in a one-slot database.
+	plain bool
+	// reconnects says that the library survives the death of its own node, and recovers the jobs whose replies were lost.
+	reconnects bool
+}
+
+const python = "/usr/bin/python3 -B " // Debian's packages are for this one
+
+func applications() []application {
+	return []application{{
+		name:     "Sidekiq",
+		probe:    "sidekiq --version",
+		producer: "ruby sidekiq_jobs.rb",
+		worker:   "sidekiq -r ./sidekiq_jobs.rb -q q0 -q q1 -q q2",
+		keys:     []string{"queue:q0", "queue:q1", "queue:q2"},
+		routine:  ` INFO: `,
+		plain:    true,
+	}, {
+		name:     "Celery",
+		probe:    python + "-m celery --version",
+		producer: python + "celery_jobs.py",
+		worker:   python + "-m celery --quiet -A celery_jobs worker -Q q0,q1,q2 -c 2",
+		keys:     []string{"q0", "unacked", "q1", "unacked_index", "q2"},
+		routine:  `superuser|absolutely not recommended|--uid option|^User information|SecurityWarning`,
+		plain:    true,
+	}, {
+		name:     "RQ",
+		probe:    python + "-m rq.cli --version",
+		producer: python + "rq_jobs.py",
+		worker:   python + "-m rq.cli worker --quiet --url $REDIS_URL q0 q1 q2",
+		keys:     []string{"rq:queue:q0", "rq:wip:q0", "rq:queue:q1", "rq:wip:q1", "rq:queue:q2", "rq:wip:q2"},
+		plain:    true,
+	}, {
+		name:       "BullMQ",
+		producer:   "node bullmq_jobs.js producer",
+		worker:     "node bullmq_jobs.js worker",
+		keys:       []string{"bull:notes:wait", "bull:notes:active", "bull:notes:delayed", "bull:notes:prioritized", "bull:parts:wait", "bull:parts:active"},
+		reconnects: true,
+	}, {
+		name:       "Bull",
+		producer:   "node bull_jobs.js producer",
+		worker:     "node bull_jobs.js worker",
+		keys:       []string{"bull:notes:wait", "bull:notes:active", "bull:notes:delayed", "bull:notes:priority"},
+		reconnects: true,
+	}, {
+		name:     "bee-queue",
+		producer: "node bee_jobs.js producer",
+		worker:   "node bee_jobs.js worker",
+		keys:     []string{"bq:notes:waiting", "bq:notes:active"},
+	}, {
+		name:     "Laravel",
+		probe:    "php laravel_jobs.php --version",
+		producer: "php laravel_jobs.php produce",
+		worker:   "php laravel_jobs.php queue:work",
+		keys:     []string{"queues:default", "queues:default:reserved", "queues:default:delayed"},
+		routine:  `\] Process(ing|ed): `,
+	}}
+}
+
+// install returns a copy of testdata in which the application can run. A probe must succeed there, and a library of package.json is installed there.
+func install(t *testing.T, probe string) (dir string) {
+	dir = t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {
+		t.Fatal(err)
+	}
+	run := func(argv ...string) ([]byte, error) {
+		cmd := exec.Command(argv[0], argv[1:]...)
+		cmd.Dir = dir
+		return cmd.CombinedOutput()
+	}
+	if probe == "" {
+		harness.Tool(t, "node")
+		if out, err := run(harness.Tool(t, "npm"), "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts"); err != nil {
+			t.Fatalf("npm ci: %v\n%s", err, out)
+		}
+	} else if out, err := run(strings.Fields(probe)...); err != nil {
+		t.Logf("%s: %v\n%s", probe, err, out)
+		harness.Missing(t, t.Name())
+	}
+	return dir
+}
