@@ -15,12 +15,13 @@ import (
 // barrierOp settles the earlier transactions of the partition of its slot.
 type barrierOp struct{}
 
-var _ dynamo.Barrier = barrierOp{}
+var _ Operation = barrierOp{}
 
 // barrierBody is a forwarded barrier. No flush has this database.
 const barrierBody = "\x00\xff"
 
-func (barrierOp) IsBarrier()                                         {}
+func (o barrierOp) Needs() Needs                                     { return Needs{Barrier: true, Forward: o} }
+func (barrierOp) Outcome() Outcome                                   { return Outcome{} }
 func (barrierOp) Reads() object.ReadSet                              { return object.ReadSet{} }
 func (barrierOp) Eval(*object.Input, *object.View, *object.Mutation) {}
 func (barrierOp) AppendBody(dst []byte) []byte                       { return append(dst, barrierBody...) }

@@ -121,7 +121,7 @@ func (n *Node) Start(c *Call) {
 	alone, now := n.alone.Load(), n.Time()
 	n.wake(now)
 	c.open = c.Deadline == 0
-	c.Bytes = sizeOf(c.Op)
+	c.Bytes = dynamo.NeedsOf(c.Op).Bytes
 	c.setDefaults(now, n.timeout)
 	if n.crowded(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.tooLong(c, now) {
 		c.Err = ErrOverloaded

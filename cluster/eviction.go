@@ -56,6 +56,10 @@ func (o *evictOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
+func (o *evictOp) Needs() Needs { return Needs{Stored: o} }
+
+func (*evictOp) Outcome() Outcome { return Outcome{} }
+
 // Stored implements dynamo.Storer.
 func (o *evictOp) Stored() {
 	n, key := o.node, o.keys[0]

@@ -151,6 +151,10 @@ type expiryOp struct {
 	part *partition
 }
 
+func (o *expiryOp) Needs() Needs { return Needs{Stored: o} }
+
+func (*expiryOp) Outcome() Outcome { return Outcome{} }
+
 // Stored implements dynamo.Storer.
 func (o *expiryOp) Stored() {
 	if e := &o.part.node.expirer; len(o.Fields) > 0 {

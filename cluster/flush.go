@@ -133,6 +133,10 @@ type flushOp object.DBSet
 // bodyFlush is the first byte of a forwarded flush, and the databases follow. No forwarded command begins with it.
 const bodyFlush = 0
 
+func (o flushOp) Needs() Needs { return Needs{Forward: o} }
+
+func (flushOp) Outcome() Outcome { return Outcome{} }
+
 func (o flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: object.DBSet(o)} }
 
 func (flushOp) Eval(*object.Input, *object.View, *object.Mutation) {}

@@ -25,8 +25,12 @@ type (
 	ForwardedOp = dynamo.ForwardedOp
 	// Op is an operation as the core sees it.
 	Op = dynamo.Op
-	// Batch is an operation that runs the operations of several clients.
-	Batch = dynamo.Batch
+	// Operation is an Op that states its Needs.
+	Operation = dynamo.Operation
+	// Needs lists all that an operation can ask of a node. Its Long must be a LongOp, and Finish uses its Recovery if that is a ClientOp.
+	Needs = dynamo.Needs
+	// Outcome is the result of an evaluation, apart from its mutation and its reply.
+	Outcome = dynamo.Outcome
 	// ErrorWriter is a ForwardedOp that writes errors in its own form.
 	ErrorWriter = dynamo.ErrorWriter
 )

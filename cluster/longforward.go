@@ -50,7 +50,7 @@ func (s *longSnapshot) Close() error {
 // snapshot is dynamo.Options.Snapshot.
 func (l *longReads) snapshot(r *dynamo.Request) object.Snapshot {
 	s := &longSnapshot{Snapshot: l.take(r.Slot), of: l}
-	if _, forwarded := r.Op.(LongOp); forwarded {
+	if dynamo.NeedsOf(r.Op).Long != nil { // a peer's operation
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.open == nil {
@@ -94,7 +94,7 @@ func (l *longReads) finish(p *partition, r *dynamo.Request) {
 
 func (p *partition) finishLong(r *dynamo.Request) {
 	again := p.node.long.walk(r)
-	if op := r.Op.(LongOp); !again && r.Err == nil && op.Unfinished() {
+	if op := dynamo.NeedsOf(r.Op).Long.(LongOp); !again && r.Err == nil && op.Unfinished() {
 		r.Err = op.Finish(ElementSource{r, p.node})
 	}
 	p.mu.Lock()

@@ -11,19 +11,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Sized is an operation that knows how many bytes its client sent.
-type Sized interface{ Bytes() int }
-
 // longOperation is the size in bytes from which the transfer time of an operation is checked.
 const longOperation = 256 << 10
-
-// sizeOf returns how many bytes an operation carries; 0 if it does not say.
-func sizeOf(op dynamo.Op) int {
-	if op, ok := op.(Sized); ok {
-		return op.Bytes()
-	}
-	return 0
-}
 
 // overload counts operations and requests that were refused or dropped before anything was done.
 type overload struct {
@@ -53,15 +42,11 @@ func (n *Node) crowded(slot object.Slot, write bool, read, writeLevel Level) boo
 
 // tooLong reports whether an operation must be refused because its bytes will not reach the nodes that it needs by its deadline.
 func (n *Node) tooLong(c *Call, now dynamo.Time) bool {
-	if !c.Write {
-		return false
-	}
-	size := sizeOf(c.Op)
-	if size < longOperation {
+	if !c.Write || c.Bytes < longOperation {
 		return false
 	}
 	within := time.Duration(c.Deadline - now)
-	return n.shut(c.Slot, true, c.ReadLevel, c.WriteLevel, func(to object.NodeID) bool { return !n.links.TakesLong(to, size, within) })
+	return n.shut(c.Slot, true, c.ReadLevel, c.WriteLevel, func(to object.NodeID) bool { return !n.links.TakesLong(to, c.Bytes, within) })
 }
 
 // shut reports, and counts, whether too many of the nodes that an operation needs cannot take its messages.

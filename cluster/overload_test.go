@@ -88,6 +88,7 @@ func TestTooLongOperations(t *testing.T) {
 		n := &Node{id: c.self, links: links, alive: func(object.NodeID) bool { return true }, started: time.Now()}
 		n.ring.Store(r)
 		call := &Call{Request: dynamo.Request{Op: sized{bytes: c.bytes}, Write: c.write}}
+		call.Bytes = dynamo.NeedsOf(call.Op).Bytes
 		call.setDefaults(1, n.timeout)
 		if got := n.tooLong(call, 1); got != c.want || (n.Overload().Crowded > 0) != c.want {
 			t.Errorf("%+v: refused %v, counted %d", c, got, n.Overload().Crowded)

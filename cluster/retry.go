@@ -67,7 +67,7 @@ type retry struct {
 
 // retryCall tries a failed call again where that is safe. The call has the final result afterwards.
 func (n *Node) retryCall(c *Call) {
-	op, ok := c.Op.(ClientOp)
+	op, ok := dynamo.NeedsOf(c.Op).Recovery.(ClientOp)
 	if !ok {
 		return
 	}

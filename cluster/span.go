@@ -11,8 +11,8 @@ import (
 )
 
 // Span is one operation on keys of several slots of a cluster. It runs as one transaction, exactly once or not at all. Its Op is evaluated
-// on this node, perhaps several times. If the Op is Open, its Input.Load waits for other nodes, with no mutex held. The Op may be a
-// span.Guesser.
+// on this node, perhaps several times. If the Op is Open, its Input.Load waits for other nodes, with no mutex held. The Op may set
+// Needs.Guess.
 type Span struct {
 	Op                    Op
 	Write                 bool
@@ -77,7 +77,7 @@ func (h *spanHost) run(op Op, members []*Span) (done int) {
 		if err != nil && (timeout == nil || timeout.Progress != dynamo.Unknown) {
 			return 0 // the cause may be one member's
 		}
-		members = members[:op.(Batch).Len()]
+		members = members[:dynamo.OutcomeOf(op).Members]
 	}
 	partitions := make([]int, len(t.Touched))
 	for i, slot := range t.Touched {
@@ -91,7 +91,7 @@ func (h *spanHost) run(op Op, members []*Span) (done int) {
 			continue
 		}
 		s.Written = t.Written
-		if op, ok := s.Op.(dynamo.Storer); ok && len(t.Written) > 0 {
+		if op := dynamo.NeedsOf(s.Op).Stored; op != nil && len(t.Written) > 0 {
 			op.Stored()
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -89,11 +89,11 @@ func (g *spanGate) single(s *Span) *passenger {
 
 // keysOf returns the keys that a transaction is known to want, and whether it may be a member of a batch.
 func (g *spanGate) keysOf(s *Span) (ids []uint64, joins bool) {
-	keys := s.Op.Reads().Keys
-	if op, ok := s.Op.(span.Guesser); ok {
-		keys = slices.Concat(keys, op.Likely())
+	keys, needs := s.Op.Reads().Keys, dynamo.NeedsOf(s.Op)
+	if needs.Guess != nil {
+		keys = slices.Concat(keys, needs.Guess.Likely())
 	}
-	joins = g.batch != nil && s.Write && len(keys) <= maxMemberKeys && sizeOf(s.Op) <= maxMemberBytes
+	joins = g.batch != nil && s.Write && len(keys) <= maxMemberKeys && needs.Bytes <= maxMemberBytes
 	for _, k := range keys {
 		ids = append(ids, g.secret.KeyHash(k.Name)<<8|uint64(k.DB))
 		joins = joins && (g.cached == nil || g.cached(k.Name) == 0) // a cache's key gets its expiry too late for the next member

@@ -23,10 +23,8 @@ func Batch(ops []cluster.Op) (all cluster.Op, n int) {
 	if b == nil {
 		return nil, 0
 	}
-	return b, b.Len()
+	return batchOp{b}, b.Len()
 }
-
-var _ cluster.Batch = (*command.Batch)(nil)
 
 // memberOf returns an operation as a member of a batch; false if it has to run alone.
 func memberOf(op cluster.Op) (command.Member, bool) {

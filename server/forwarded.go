@@ -28,7 +28,7 @@ func (t *step) AppendBody(dst []byte) []byte {
 	return c.AppendBody(dst)
 }
 
-// Bytes implements cluster.Sized.
+// Bytes returns the size of the arguments.
 func (t *step) Bytes() (n int) {
 	if b, ok := withoutOptions(t.body).(*multiBody); ok {
 		for i := range b.commands {

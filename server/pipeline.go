@@ -102,13 +102,6 @@ func (t *step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	t.reply = t.op.Eval(in, v, m)
 }
 
-// Detached implements dynamo.Detacher. A script may publish what it has read after its step.
-func (t *step) Detached() bool {
-	_, script := command.Inner(t.op).(*command.Program)
-	kind := t.reply.Kind
-	return !script && (kind == resp.KindInt || kind == resp.KindBulks || kind == resp.KindSimple || kind == resp.KindNil)
-}
-
 // evalPanic is a panic during the evaluation of an operation.
 type evalPanic struct {
 	cause any

@@ -173,12 +173,6 @@ func (t *step) conclude() {
 	}
 }
 
-// Left implements dynamo.Leaver.
-func (t *step) Left() bool { return command.Left(t.op) }
-
-// Left implements dynamo.Leaver.
-func (o *forwardedOp) Left() bool { return command.Left(o.op) }
-
 // touchedBody is a transaction with scripts, to be sent to another node.
 type touchedBody struct {
 	script *command.Program

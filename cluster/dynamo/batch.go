@@ -15,21 +15,6 @@ const (
 	maxBatchBytes = 256 << 10
 )
 
-// Barrier is an operation that reads and changes nothing. At LINEAR it succeeds once every transaction that got its stamp before is either
-// aborted for good, or has its rows and receipts at a majority.
-type Barrier interface {
-	ForwardedOp
-	// IsBarrier only marks the type.
-	IsBarrier()
-}
-
-// Batch is an operation of Options.Batch that may shrink when it is evaluated.
-type Batch interface {
-	Op
-	// Len returns how many of the first members the last Eval has kept. The others begin again. With 0, that Eval has asked to read more.
-	Len() int
-}
-
 // each yields the members of a batch, or the request itself.
 func (r *Request) each(yield func(*Request) bool) {
 	if r.members == nil {
@@ -100,15 +85,15 @@ func (tx *transactions) mayBatch(now Time, op *operation) bool {
 // shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
 func (tx *transactions) shrink(now Time, op *operation) (ended bool) {
 	r := op.req
-	b, ok := r.Op.(Batch)
+	o := OutcomeOf(r.Op)
 	switch {
-	case !ok || b.Len() == len(r.members):
-	case b.Len() == 0:
+	case !o.Batch || o.Members == len(r.members):
+	case o.Members == 0:
 		tx.co.beginAgain(now, op)
 		return true
 	default:
-		tx.co.ops.dissolve(&Request{members: r.members[b.Len():]})
-		r.members = r.members[:b.Len()]
+		tx.co.ops.dissolve(&Request{members: r.members[o.Members:]})
+		r.members = r.members[:o.Members]
 	}
 	return false
 }

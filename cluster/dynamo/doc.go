@@ -32,6 +32,9 @@
 //		mu.Lock(); p.Durable(now, batch); ...; mu.Unlock()
 //	}
 //
+// A Request says how one run of an Op is to go: its slot, levels and deadline. All else that the operation asks of the core is a field
+// of Needs, and all that its evaluation reports is a field of Outcome.
+//
 // # The parts
 //
 // Partition has the entry points, and passes each input to a role. A role has its own state, and depends only on env and on the roles

@@ -63,8 +63,8 @@ func (en *env) localDC(r *Request) string {
 	return en.place.ring.DC(ring.NodeID(r.from.node))
 }
 
-// remember lets the clock not fall behind what it says now: others are told of this time, and this node counts as one that
-// knows it, also when its wall clock is set back.
+// remember makes the current time a lower limit of the clock, even if the wall clock is set back later. Call it before sending the time
+// to peers, since this node counts among the replicas that have seen that time.
 func (en *env) remember() error {
 	if err := en.host.Observe(en.host.Now()); err != nil {
 		return ErrClockCeiling

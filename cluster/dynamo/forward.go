@@ -40,7 +40,7 @@ type forwardedBy struct {
 
 // forward hands an operation to the node that is to run it.
 func (fw *forwarder) forward(now Time, r *Request, to object.NodeID) {
-	if _, ok := r.Op.(ForwardedOp); !ok {
+	if NeedsOf(r.Op).Forward == nil {
 		fw.ops.refuse(r, ErrNotForwardable)
 		return
 	}
@@ -62,7 +62,7 @@ func (fw *forwarder) forwardTo(now Time, op *operation, to object.NodeID) {
 	m := &wire.Forward{
 		Header: fw.out.header(op.id, op.budget(now)), Slot: r.Slot, Write: r.Write,
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
-		Sloppy: sloppyBits(r), Register: r.register != plainly, Body: r.Op.(ForwardedOp).AppendBody(nil),
+		Sloppy: sloppyBits(r), Register: r.register != plainly, Body: NeedsOf(r.Op).Forward.AppendBody(nil),
 	}
 	if r.Write {
 		op.setLimit(now, m, fw.opts.ID)
@@ -99,7 +99,7 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.out.send(from, &wire.ForwardReply{Header: fw.out.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return
 	}
-	_, long := op.(LongOp)
+	long := NeedsOf(op).Long != nil
 	register := plainly
 	if m.Register {
 		register = decidedByPeer
@@ -121,10 +121,11 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 	var level *quorum.LevelError
 	switch err := r.Err; {
 	case err == nil:
-		if op, ok := r.Op.(Concluder); ok {
-			op.Conclude()
+		needs := NeedsOf(r.Op)
+		if needs.Effects != nil {
+			needs.Effects.Conclude()
 		}
-		m.Body = r.Op.(ForwardedOp).AppendReply(nil)
+		m.Body = needs.Forward.AppendReply(nil)
 	case r.from.limit != 0 && startsAgain(err):
 		m.Status = wire.StatusExpired
 	case errors.As(err, &unavailable):
@@ -149,7 +150,7 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 
 // errorWords puts an error into the operation's own words, or else into those of Options.Errors.
 func (ot *operations) errorWords(op Op, err error) []byte {
-	if own, ok := op.(ErrorWriter); ok {
+	if own := NeedsOf(op).Errors; own != nil {
 		return own.AppendError(nil, err)
 	}
 	if ot.opts.Errors != nil {
@@ -180,7 +181,7 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 	var err error
 	switch m.Status {
 	case wire.StatusOK:
-		r.Op.(ForwardedOp).TakeReply(m.Body)
+		NeedsOf(r.Op).Forward.TakeReply(m.Body)
 	case wire.StatusUnavailable:
 		err = &quorum.UnavailableError{Count: count(m.Count)}
 	case wire.StatusOverloaded:

@@ -96,7 +96,7 @@ type Options struct {
 	// Batch returns an operation that runs the first n of ops one after the other, and leaves each reply in its own Op. All of them write, and
 	// have the same keys. With n below 2 there is no batch. nil: there never is.
 	Batch func(ops []Op) (all Op, n int)
-	// Errors words the errors of forwarded operations that are no ErrorWriter themselves, such as the steps of a spanning transaction.
+	// Errors words the errors of forwarded operations without Needs.Errors, such as the steps of a spanning transaction.
 	// nil: they are sent as their Error text.
 	Errors ErrorWriter
 	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it receives.

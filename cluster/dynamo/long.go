@@ -16,14 +16,6 @@ import (
 //
 // The driver also does the walk that a scan or a random pick may need first: see rows.Unwalked. It completes a peer's operation too: see LongOp.
 
-// LongOp is a ForwardedOp that the driver completes from a snapshot. The core lists its request in Ready.Done, without an Owner, if it has a
-// Snapshot or is Unfinished. The driver completes the operation without the partition's mutex, and steps Resume.
-type LongOp interface {
-	ForwardedOp
-	// Unfinished reports whether the last Eval has left work for the driver.
-	Unfinished() bool
-}
-
 // loadOrLeave loads the view of an operation, without the elements of long collections where the driver can read them.
 func (co *coordinator) loadOrLeave(r *Request, reads *object.ReadSet, from source) error {
 	r.limitMemory(co.opts)
@@ -55,7 +47,7 @@ func (r *Request) CloseSnapshot() {
 
 // needsDriver reports whether the driver has to complete a peer's request before it is answered.
 func (r *Request) needsDriver() bool {
-	return r.ReadsLong && (r.Snapshot != nil || r.Err == nil && r.Op.(LongOp).Unfinished())
+	return r.ReadsLong && (r.Snapshot != nil || r.Err == nil && NeedsOf(r.Op).Long.Unfinished())
 }
 
 // handOver gives a peer's request to the driver. The peer is notified that the driver may have to walk over all elements.

@@ -44,7 +44,7 @@ func (co *coordinator) settleMany(now Time, op *operation) {
 func (co *coordinator) despiteMany(now Time, op *operation) {
 	r := op.req
 	first := bits.TrailingZeros64(uint64(op.gather.many))
-	if _, ok := r.Op.(ForwardedOp); ok && !r.atPrimary() && r.from.node == 0 && r.passes == 0 && first < co.place.lead {
+	if NeedsOf(r.Op).Forward != nil && !r.atPrimary() && r.from.node == 0 && r.passes == 0 && first < co.place.lead {
 		r.passes++
 		to := op.ids[first]
 		co.ops.detach(op)

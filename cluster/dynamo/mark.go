@@ -7,17 +7,17 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// mark is what a node has stored of the deletion rounds of a partition (round.go), whether it is an owner or not.
+// mark holds the purge watermarks of a partition, which deletion rounds raise (round.go). Every node stores it, also if it is no owner.
 type mark struct {
-	// agreed: every replica has all that is stamped up to here, and nobody stamps anything so any more.
+	// agreed is the time up to which every replica has all writes. No node issues such a stamp any more.
 	agreed object.HLC
-	// used: what is dead because of something stamped up to here counts as absent, and may go.
+	// used is the watermark in force. Rows that were deleted up to this time count as absent, and may be purged.
 	used object.HLC
-	// before is what used was before, in memory only: some replicas may be as far.
+	// before is the previous value of used, which slower replicas may still have in force. It is not stored.
 	before object.HLC
-	// floor: rows in messages that were sent up to here are refused. They may be from before the round.
+	// floor rejects the rows of messages that were sent up to this time. They could bring back a purged key.
 	floor object.HLC
-	// epoch is that of the round: requests of earlier ones are refused, for a node that was removed since had no part in it.
+	// epoch is the round's epoch. Requests of earlier epochs are refused: a node that was removed since took no part in the round.
 	epoch ring.Epoch
 }
 
@@ -27,7 +27,8 @@ func appendMarkKey(dst []byte, first object.Slot) []byte {
 	return append(dst, object.SpaceState, 'r', byte(first>>8), byte(first))
 }
 
-// appendRow appends the mark as it is stored: a key row with a tombstone and an expiry, for the store checks all rows.
+// appendRow appends the mark as it is stored: a key row, because the store accepts only valid rows. Its stamps merely carry
+// four numbers, so the node id and the incarnation name no node.
 func (m *mark) appendRow(dst []byte) []byte {
 	r := object.KeyRow{
 		Tombstone: object.Stamp{HLC: m.agreed, Node: object.NodeID(m.epoch), Inc: object.Incarnation(m.floor)},

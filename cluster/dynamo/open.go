@@ -41,16 +41,10 @@ func (co *coordinator) explore(r *Request, reads *object.ReadSet) {
 	}
 }
 
-// Leaver is an open operation that may turn out to need other slots. Its client's node then runs it over several slots.
-type Leaver interface {
-	// Left reports whether an evaluation has found that. No later evaluation changes anything, or has another reply.
-	Left() bool
-}
-
 // answerIfLeft answers a transaction that has left its slot when it was explored, and reports whether it has. Nothing need be gathered: the
 // operation is right over several slots, whatever the replicas have.
 func answerIfLeft(co *coordinator, op *operation) bool {
-	if l, ok := op.req.Op.(Leaver); !ok || !l.Left() {
+	if !OutcomeOf(op.req.Op).Left {
 		return false
 	}
 	co.ops.answer(op.req, nil, 0)

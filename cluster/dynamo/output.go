@@ -103,7 +103,7 @@ func (o *output) sendDelay(to object.NodeID, request *wire.Header, t Time) {
 
 // stored notes that an operation's changes are among the writes of the step.
 func (o *output) stored(op Op) {
-	if s, ok := op.(Storer); ok {
+	if s := NeedsOf(op).Stored; s != nil {
 		o.ready.Stored = append(o.ready.Stored, s)
 	}
 }

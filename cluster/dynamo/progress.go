@@ -58,7 +58,7 @@ func (a *Attempt) Witnesses(current *ring.Ring, p ring.Partition) (ids []ring.No
 	return ids
 }
 
-// Unseen reports whether so many witnesses lack the receipt of a transaction that its rows have not reached a majority. After a Barrier
+// Unseen reports whether so many witnesses lack the receipt of a transaction that its rows have not reached a majority. After a barrier
 // that proves that the transaction is aborted.
 func (a *Attempt) Unseen(current *ring.Ring, p ring.Partition, lacks map[ring.NodeID]bool) bool {
 	// The only replica of a partition uses no register, and keeps no receipts.
@@ -75,12 +75,6 @@ func (a *Attempt) Unseen(current *ring.Ring, p ring.Partition, lacks map[ring.No
 	})
 }
 
-// Recoverable is a ForwardedOp whose driver can settle an unknown outcome with a receipt.
-type Recoverable interface {
-	// WantsReceipt reports whether a write is to leave a receipt. A transaction always does.
-	WantsReceipt() bool
-}
-
 // errPastLimit says that a forwarded write would have got a stamp above its limit. Nothing was stored.
 var errPastLimit = errors.New("dynamo: the limit of a forwarded write has passed")
 
@@ -89,7 +83,7 @@ var errPastLimit = errors.New("dynamo: the limit of a forwarded write has passed
 func (op *operation) setLimit(now Time, m *wire.Forward, self object.NodeID) {
 	r := op.req
 	ms := int64(m.Budget)
-	if o, ok := r.Op.(Recoverable); r.from.node == 0 && (r.register != plainly || ok && o.WantsReceipt()) {
+	if o := NeedsOf(r.Op).Recovery; r.from.node == 0 && (r.register != plainly || o != nil && o.WantsReceipt()) {
 		m.Origin, ms = wire.Origin{Node: self, Inc: m.Asker, ID: m.ID}, ms/2+int64(r.slack/Millisecond)
 	}
 	m.Limit = object.LastOf(m.HLC.Millis() + ms)
@@ -148,7 +142,7 @@ func (r *Request) receipt() *wire.Receipt {
 	if r.from.origin.Node == 0 {
 		return nil
 	}
-	return &wire.Receipt{Origin: r.from.origin, Reply: r.Op.(ForwardedOp).AppendReply(nil)}
+	return &wire.Receipt{Origin: r.from.origin, Reply: NeedsOf(r.Op).Forward.AppendReply(nil)}
 }
 
 // needsEntry reports whether a transaction that was evaluated must be committed even if it has changed no row. Without a receipt, the node that
@@ -158,7 +152,7 @@ func (r *Request) needsEntry() bool {
 		return false
 	}
 	for member := range r.each {
-		if op, ok := member.Op.(Concluder); ok && member.from.origin.Node != 0 && op.Concludes() {
+		if effects := NeedsOf(member.Op).Effects; effects != nil && member.from.origin.Node != 0 && effects.Concludes() {
 			return true
 		}
 	}

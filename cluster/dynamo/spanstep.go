@@ -16,7 +16,13 @@ type SpanStep struct {
 	from  []int          // by key, and one more: where its references begin in reads.Elements
 }
 
-var _ ForwardedOp = (*SpanStep)(nil)
+var _ Operation = (*SpanStep)(nil)
+
+// Needs implements Operation.
+func (s *SpanStep) Needs() Needs { return Needs{Bytes: s.Bytes(), Forward: s} }
+
+// Outcome implements Operation.
+func (*SpanStep) Outcome() Outcome { return Outcome{} }
 
 // spanStep returns the step of a request; nil if it is another operation.
 func (r *Request) spanStep() *SpanStep {

@@ -306,7 +306,7 @@ func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
 	}
 	t.granted, op.reads.Blind = true, false
 	op.txn.ballot, op.gather.bypasses = tx.leader.proposer.Ballot(), co.claim.bypasses()
-	if _, barrier := r.Op.(Barrier); barrier {
+	if NeedsOf(r.Op).Barrier {
 		op.txn.round, op.phase = tx.leader.proposer.Confirm(), confirming
 		op.replicate.stamp.HLC = tx.host.Now()
 		tx.kick()
@@ -342,7 +342,7 @@ func (tx *transactions) confirmed(op *operation) bool {
 	if !tx.leader.holds(op.txn.ballot) || !p.Confirmed(op.txn.round) || op.txn.awaits != nil && !op.txn.awaits.Spread {
 		return false
 	}
-	_, barrier := op.req.Op.(Barrier)
+	barrier := NeedsOf(op.req.Op).Barrier
 	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool {
 		return e.Stamp.HLC <= op.replicate.stamp.HLC && !e.Spread && !e.Undecided()
 	})

@@ -27,7 +27,7 @@ func (fw *forwarder) refuseHere(now Time, r *Request, err error) {
 
 // passesOn reports whether an error is about this node's rows only, and another owner can be asked.
 func (fw *forwarder) passesOn(r *Request, err error) bool {
-	if _, ok := r.Op.(ForwardedOp); !ok || r.from.node != 0 || !errors.Is(err, object.ErrCorrupt) {
+	if NeedsOf(r.Op).Forward == nil || r.from.node != 0 || !errors.Is(err, object.ErrCorrupt) {
 		return false
 	}
 	for i, id := range fw.place.ids[:fw.place.lead] {

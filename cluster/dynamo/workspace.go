@@ -120,12 +120,7 @@ func (p *Partition) Return(w *Workspace, r *Request) {
 	}
 	r.requestMemory = nil
 	w.memory.release(maxWorkspaceScratch)
-	if op, ok := r.Op.(Detacher); !ok || !op.Detached() {
+	if !OutcomeOf(r.Op).Detached {
 		r.shown, w.memory.steps.Rows = w.memory.steps.Rows, r.shown
 	}
-}
-
-// Detacher is an operation that can tell, after its step, that nothing of it points into the rows that it has seen.
-type Detacher interface {
-	Detached() bool
 }

@@ -31,7 +31,8 @@ const (
 
 type barrierOp struct{}
 
-func (barrierOp) IsBarrier()                                         {}
+func (o barrierOp) Needs() dynamo.Needs                              { return dynamo.Needs{Barrier: true, Forward: o} }
+func (barrierOp) Outcome() dynamo.Outcome                            { return dynamo.Outcome{} }
 func (barrierOp) Reads() object.ReadSet                              { return object.ReadSet{} }
 func (barrierOp) Eval(*object.Input, *object.View, *object.Mutation) {}
 func (barrierOp) AppendBody(dst []byte) []byte                       { return append(dst, barrierBody...) }

@@ -62,7 +62,7 @@ type guessingOp struct {
 	likely []object.KeyRef
 }
 
-// Likely implements span.Guesser.
+// Likely implements dynamo.Guesser.
 func (o guessingOp) Likely() []object.KeyRef { return o.likely }
 
 // beginSpan lets a node coordinate an operation on keys of several slots.

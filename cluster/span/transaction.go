@@ -24,12 +24,6 @@ type Transaction struct {
 	Attempts         int
 }
 
-// Guesser is an operation that knows keys which it will probably touch. They are locked in the first round trip. If one cannot be
-// locked, that does no harm unless the operation touches it.
-type Guesser interface {
-	Likely() []object.KeyRef
-}
-
 // Limits bound a transaction. A zero field has no limit.
 type Limits struct {
 	Keys  int
@@ -61,7 +55,7 @@ func (e *LimitError) Error() string {
 var (
 	// ErrAlone says that the node has become standalone.
 	ErrAlone = errors.New("span: the node is standalone")
-	// ErrDissolved says that the operation is a dynamo.Batch without members.
+	// ErrDissolved says that the operation is a batch without members.
 	ErrDissolved = errors.New("span: the batch is dissolved")
 )
 
