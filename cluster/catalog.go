@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -14,11 +15,10 @@ type catalogLink struct {
 	node       *Node
 	records    *catalog.Catalog
 	replicator *catalog.Replicator
-	syncOld    func(func(ask.Question, []byte) ([]byte, error)) error
 }
 
 func newCatalogLink(n *Node, o *Options) *catalogLink {
-	l := &catalogLink{node: n, records: o.Catalog, syncOld: o.SyncOld}
+	l := &catalogLink{node: n, records: o.Catalog}
 	if l.records == nil {
 		l.records = catalog.New(catalog.Options{})
 	}
@@ -34,20 +34,10 @@ func (l *catalogLink) Ring() *ring.Ring { return l.node.ring.Load() }
 func (l *catalogLink) Alive(id ring.NodeID) bool { return l.node.alive(object.NodeID(id)) }
 
 func (l *catalogLink) Ask(to ring.NodeID, message []byte, timeout time.Duration) ([]byte, error) {
-	answer, err := l.node.asks.Ask(object.NodeID(to), ask.Catalog, message, max(timeout, time.Duration(l.node.timeout)))
-	if err == nil && len(answer) == 0 {
-		return nil, catalog.ErrNoCatalog // it does not know the question
-	}
-	return answer, err
+	return l.node.asks.Ask(object.NodeID(to), ask.Catalog, message, max(timeout, time.Duration(l.node.timeout)))
 }
 
-func (l *catalogLink) SyncOld(with ring.NodeID) error {
-	if l.syncOld == nil {
-		return catalog.ErrNoCatalog
-	}
-	return l.syncOld(func(q ask.Question, body []byte) ([]byte, error) {
-		return l.node.asks.Ask(object.NodeID(with), q, body, ask.Timeout)
-	})
-}
+// SyncOld is a deprecated method of catalog.Cluster, which is never called.
+func (*catalogLink) SyncOld(ring.NodeID) error { return errors.ErrUnsupported }
 
 func (l *catalogLink) Settled() { l.node.mover.Wake() }

@@ -11,9 +11,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
-// ErrNoCatalog is returned by Cluster.Ask for a member that runs a version without a catalog.
-var ErrNoCatalog = errors.New("catalog: the node has no catalog")
-
 // Cluster is how a catalog reaches the other members. Its methods are called concurrently.
 type Cluster interface {
 	// Ring returns the ring by which this node works now.
@@ -22,7 +19,9 @@ type Cluster interface {
 	Alive(id ring.NodeID) bool
 	// Ask passes a message to Answer at another member, and waits for the result.
 	Ask(to ring.NodeID, message []byte, timeout time.Duration) ([]byte, error)
-	// SyncOld takes the place of an exchange with a member for which Ask has returned ErrNoCatalog.
+	// SyncOld is never called.
+	//
+	// Deprecated: Every member that gets a link has a catalog.
 	SyncOld(with ring.NodeID) error
 	// Settled reports that Replicator.Settled has become true. It must not wait.
 	Settled()
@@ -135,13 +134,9 @@ func (r *Replicator) ask(to ring.NodeID, message []byte) ([]byte, error) {
 }
 
 func (r *Replicator) exchange(with ring.NodeID) error {
-	err := r.catalog.exchange(func(message []byte, timeout time.Duration) ([]byte, error) {
+	return r.catalog.exchange(func(message []byte, timeout time.Duration) ([]byte, error) {
 		return r.cluster.Ask(with, message, timeout)
 	})
-	if errors.Is(err, ErrNoCatalog) {
-		return r.cluster.SyncOld(with)
-	}
-	return err
 }
 
 // round exchanges records with all reachable members, and reports a missing majority. Callers that arrive during one round share the next

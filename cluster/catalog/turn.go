@@ -125,7 +125,7 @@ func (t *turn) ask(id ring.NodeID, message byte) vote {
 	first := d.Uint8()
 	v := vote{verdict: verdict(d.Uint8()), floor: Stamp(d.Uint64())}
 	switch {
-	case errors.Is(err, ErrNoCatalog) || first == answerFailed:
+	case first == answerFailed:
 		return vote{verdict: verdictOld}
 	case err != nil || first != answerVerdict || d.End() != nil:
 		return vote{verdict: verdictFailed}

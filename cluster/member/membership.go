@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -223,7 +224,8 @@ func (m *Membership) Settle(ctx context.Context) {
 const verifyFor = 3 * time.Second
 
 // Verify waits until the handshake with a member has shown that the data directory is no old copy, and returns Guard.Err. It does not wait while
-// all other members are down. On a standalone node it may return ErrWiped.
+// all other members are down. On a standalone node it may return ErrWiped. It returns peer.ErrTooOld if half of the running
+// members or more are too old for a link.
 func (m *Membership) Verify(ctx context.Context) error {
 	err := m.wipe.start(ctx, m.view.Load().Document)
 	if err != nil {
@@ -232,7 +234,7 @@ func (m *Membership) Verify(ctx context.Context) error {
 	ctx, done := context.WithTimeout(ctx, verifyFor)
 	defer done()
 	poll(ctx, func() bool { return m.guard.Err() != nil || !m.awaitsFirstLink() })
-	return m.guard.Err()
+	return cmp.Or(m.guard.Err(), m.releases().check())
 }
 
 // awaitsFirstLink reports whether gossip shows another member alive, and no member is linked.

@@ -121,7 +121,7 @@ func benchmarkRoundTrip(b *testing.B, flight int) {
 
 func TestSendAllocatesNothing(t *testing.T) {
 	k := newLink(&Links{limits: Limits{}.withDefaults()}, Peer{ID: 2})
-	k.out, k.awake = &half{able: ableAll}, true
+	k.out, k.awake = &half{}, true
 	m := request(1, 800, 16)
 	if n := testing.AllocsPerRun(1000, func() {
 		if !k.send(m) {

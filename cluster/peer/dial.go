@@ -138,7 +138,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	if err := raw.SetDeadline(time.Time{}); err != nil {
 		return nil, fmt.Errorf("set deadline: %w", err)
 	}
-	return &half{conn: conn, raw: raw, inc: w.inc, able: w.able, level: w.level}, nil
+	return &half{conn: conn, raw: raw, inc: w.inc, level: w.level}, nil
 }
 
 // failed handles a failed attempt to connect.

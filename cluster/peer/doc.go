@@ -75,8 +75,7 @@
 //	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
 //	  flags       1 data is an S2 block
-//	  able        little-endian bits: 1 to 512 are all required, 1024 limits, receipts and options of forwarded operations,
-//	              2048 paged strings, 32768 status.
+//	  able        little-endian bits, which are all required. 32768 announces the status.
 //	              The welcome has the bits that both sides have
 //	  status      of package rollback. It is sent if able has its bit
 //	  level       wire.FeatureLevel, after the status; 0 if it is absent. The welcome has the lower level of the two sides
@@ -89,7 +88,7 @@
 //
 //   - of another cluster, or of this cluster before a recovery that the dialing node did not survive;
 //   - with this node's own id, an id other than the intended one (addresses change hands), or an id that is no member;
-//   - without a common version, or with a peer that is older than commit c0c2524 (ErrTooOld; the dialing side checks this too);
+//   - without a common version, or with a peer that is older than commit 010f5807 (ErrTooOld; the dialing side checks this too);
 //   - if the Guard finds that either node runs from an old copy of its data directory;
 //   - with an older incarnation than one met before.
 //

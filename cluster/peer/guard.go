@@ -20,11 +20,8 @@ type Guard interface {
 
 var errRolledBack = errors.New("peer: " + RefusedRollback.String())
 
-// sendStatusLocked queues this node's status, if it has one and the peer can read it. REQUIRES: there is a connection out.
+// sendStatusLocked queues this node's status, if it has one. REQUIRES: there is a connection out.
 func (k *link) sendStatusLocked() {
-	if k.out.able&ableStatus == 0 {
-		return
-	}
 	if s := k.links.guard.Status(k.id); s != (rollback.Status{}) {
 		k.queue.control(kindStatus, s.Append(nil))
 	}

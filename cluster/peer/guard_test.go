@@ -92,7 +92,7 @@ func TestPingsSpreadTheRequiredCheckpoint(t *testing.T) {
 	})
 }
 
-// A version without checkpoints sends no status. It must be accepted, and get no status that it cannot read.
+// A version without checkpoints sends no status. It is refused for its version, and not as an old copy.
 func TestHelloWithoutStatus(t *testing.T) {
 	l := listen(t)
 	n := newNode(t, Options{Self: 1, Cluster: ours, Listener: l, Guard: guardAt(200, 200)})
@@ -105,11 +105,12 @@ func TestHelloWithoutStatus(t *testing.T) {
 		t.Cleanup(func() { _ = conn.Close() })
 		return greet(t, conn, change)
 	}
-	if w, err := say(func(h *hello) { h.able = ableAll &^ ableStatus }); err != nil || w.status != (rollback.Status{}) {
+	w, err := say(func(h *hello) { h.able = ableAll &^ ableStatus })
+	if refused := (*RefusedError)(nil); !errors.As(err, &refused) || refused.Reason != RefusedVersion || w.status != (rollback.Status{}) {
 		t.Errorf("without a status: %+v, %v", w, err)
 	}
 	old := guardAt(100, 100).Status(1)
-	w, err := say(func(h *hello) { h.able, h.status = ableAll, old })
+	w, err = say(func(h *hello) { h.able, h.status = ableAll, old })
 	if refused := (*RefusedError)(nil); !errors.As(err, &refused) || refused.Reason != RefusedRollback || w.status.Latest.Time != 200 {
 		t.Errorf("with an old status: %+v, %v", w, err)
 	}

@@ -169,7 +169,7 @@ func TestPeerThatHangsUp(t *testing.T) {
 					return
 				}
 				if _, _, err := readGreeting(conn); err == nil {
-					_, _ = conn.Write(appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: ableRequired}))
+					_, _ = conn.Write(appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: ableAll}))
 				}
 				_ = conn.Close()
 			}
@@ -184,7 +184,7 @@ func TestPeerThatHangsUp(t *testing.T) {
 }
 
 func TestOnlyTheRightPongCounts(t *testing.T) {
-	k := newLink(&Links{limits: Limits{}.withDefaults(), news: make(chan struct{}, 1), start: time.Now()}, Peer{ID: 2})
+	k := newLink(&Links{guard: guardAt(100, 100), limits: Limits{}.withDefaults(), news: make(chan struct{}, 1), start: time.Now()}, Peer{ID: 2})
 	in, before := &half{}, &half{}
 	k.out, k.in = &half{}, in
 	k.pingLocked(1)

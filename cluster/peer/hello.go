@@ -26,29 +26,21 @@ const (
 // lowestVersion is the oldest version of frames that this node can read; wire.Version is the newest.
 const lowestVersion = 1
 
-// abilities are optional features of a side, one bit each. The accepting side answers with those that both sides have. Values are
-// permanent. All bits are used, so later additions raise wire.FeatureLevel instead.
+// abilities are the additions to the protocol up to commit 010f5807, one bit each. The accepting side answers with the bits that both
+// sides have. All bits are used, so later additions raise wire.FeatureLevel instead.
 type abilities uint16
 
 const (
-	// ableRequired are the ten features of commit c0c2524. A peer that lacks one is refused. They are still announced, since c0c2524
-	// checks each of them.
-	ableRequired  abilities = 1023
-	ableReceipts  abilities = 1024  // wire.Forward.Limit and receipts
-	ablePages     abilities = 2048  // strings that are stored as pages
-	ableRegisters abilities = 4096  // transactions: the messages of registers, and wire.Guard
-	ableSpans     abilities = 8192  // transactions over several slots: wire.Step and wire.Span
-	ableSettings  abilities = 16384 // applies the settings and users of the catalog
-	ableStatus    abilities = 32768 // rollback.Status in the greetings and in frames of its own
-	ableAll                 = ableRequired | ableReceipts | ablePages | ableRegisters | ableSpans | ableSettings | ableStatus
-	// ableCurrent are the abilities that wire.ForOlderPeer does without.
-	ableCurrent = ableReceipts | ableRegisters
+	// ableAll is required of every peer. It is still announced, since 010f5807 checks the bits one by one.
+	ableAll abilities = 0xffff
+	// ableStatus says that a rollback.Status follows. A greeting without it is parsed too, so that its refusal can name the reason.
+	ableStatus abilities = 0x8000
 )
 
-// ErrTooOld is the reason for refusing a peer that lacks a required ability.
-var ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade every node to commit c0c2524 first, then to this release")
+// ErrTooOld is the reason for refusing a peer that lacks an ability.
+var ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade every node to commit 010f5807 first, then to this release")
 
-func (a abilities) tooOld() bool { return a&ableRequired != ableRequired }
+func (a abilities) tooOld() bool { return a != ableAll }
 
 // maxGreeting bounds a frame of the handshake, in bytes.
 const maxGreeting = 512
@@ -175,10 +167,10 @@ func appendAbilities(body []byte, able abilities, s rollback.Status, level wire.
 }
 
 // parseAbilities reads the end of a greeting. A greeting that ends after its fixed fields announces no abilities, and a greeting
-// that ends after its status announces level 0. The results are limited to the features of this build.
+// that ends after its status announces level 0. The level is limited to that of this build.
 func parseAbilities(rest []byte) (able abilities, s rollback.Status, level wire.FeatureLevel, err error) {
 	if len(rest) >= 2 {
-		able = abilities(binary.LittleEndian.Uint16(rest)) & ableAll
+		able = abilities(binary.LittleEndian.Uint16(rest))
 	}
 	if able&ableStatus == 0 {
 		return able, s, level, nil

@@ -58,8 +58,8 @@ type link struct {
 	heard    atomic.Bool  // the connection in has received something
 	received atomic.Uint64
 	badRows  atomic.Uint64
-	able     atomic.Uint32 // the abilities of the peer when it was last connected; 0: it never was
-	level    atomic.Uint32 // its feature level at that time; stored before able
+	greeted  atomic.Bool   // a handshake with the peer has succeeded
+	level    atomic.Uint32 // the feature level of the last handshake; stored before greeted
 	held     atomic.Int64  // bytes of long messages that are arriving or with the handler
 	unheld   atomic.Uint64 // long messages for which there was no room
 	handled  atomic.Int64  // since when the handler has its present long message; 0: it has none
@@ -70,7 +70,6 @@ type half struct {
 	conn  net.Conn // for reads and writes
 	raw   net.Conn // to close: closing TLS would send a message and wait
 	inc   object.Incarnation
-	able  abilities         // of both sides
 	level wire.FeatureLevel // of both sides
 	heard time.Duration     // when it last received something, as the health goroutine saw it
 	proof bool              // the ping that proved the link went over it
@@ -99,13 +98,6 @@ func (k *link) send(m wire.Message) bool {
 	size, err := wire.Size(m)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.out != nil && k.out.able&ableCurrent != ableCurrent {
-		if m = wire.ForOlderPeer(m); m == nil {
-			k.counts.noLink++
-			return false
-		}
-		size, err = wire.Size(m)
-	}
 	switch {
 	case err != nil:
 		k.counts.tooLarge++
@@ -217,7 +209,7 @@ func (k *link) holdOut(h *half, addr string) error {
 	stale := k.meetLocked(h.inc)
 	k.out = h
 	k.level.Store(uint32(h.level))
-	k.able.Store(uint32(h.able))
+	k.greeted.Store(true)
 	k.counts.dials++
 	if k.owes {
 		k.queue.control(kindPong, beat(k.owed))
@@ -244,7 +236,7 @@ func (k *link) holdIn(h *half) bool {
 	h.heard = k.links.now()
 	k.in = h
 	k.level.Store(uint32(h.level))
-	k.able.Store(uint32(h.able))
+	k.greeted.Store(true)
 	k.owes = false
 	if k.out != nil {
 		k.pingLocked(h.heard)

@@ -156,7 +156,7 @@ func (r *reader) control(frame []byte) error {
 	if kind == kindPiece {
 		return r.piece(body)
 	}
-	if kind == kindStatus && r.half.able&ableStatus != 0 {
+	if kind == kindStatus {
 		return r.link.receiveStatus(body)
 	}
 	if (kind != kindPing && kind != kindPong) || len(body) != 8 {

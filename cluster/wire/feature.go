@@ -6,7 +6,7 @@ type FeatureLevel uint16
 
 // The feature levels. docs/design/links.md says which additions need a new one.
 const (
-	// FeatureLevel0 is the level of commit 010f5807 and earlier builds, which announce none.
+	// FeatureLevel0 is the level of commit 010f5807, which announces none.
 	FeatureLevel0 FeatureLevel = 0
 	// FeatureLevel1 is the first level that is announced.
 	FeatureLevel1 FeatureLevel = 1

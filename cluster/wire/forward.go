@@ -71,15 +71,6 @@ func (m *Forward) appendBody(dst []byte) []byte {
 	return append(dst, m.Body...)
 }
 
-func olderForward(m Message) Message {
-	older := *m.(*Forward)
-	if older.Register {
-		return nil
-	}
-	older.Limit, older.Origin = 0, Origin{}
-	return &older
-}
-
 func appendOrigin(dst []byte, o Origin) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Node))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(o.Inc))

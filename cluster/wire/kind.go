@@ -43,27 +43,24 @@ type kindInfo struct {
 	refuse func(m Message, h Header, s Status) Message
 	// expires marks a request that is useless once its sender has stopped waiting. The rows of a Write are useful even if they are late.
 	expires bool
-	// older returns the message without the fields that commit c0c2524 cannot read, or nil if it needs them. It is nil for kinds that have
-	// no such fields.
-	older func(m Message) Message
 }
 
 // kinds is the table of messages. The package comment says how to add a row.
 var kinds = [...]kindInfo{
 	KindRead: {
-		name: "Read", decode: decodeRead, expires: true, older: olderRead,
+		name: "Read", decode: decodeRead, expires: true,
 		slot:   func(m Message) object.Slot { return m.(*Read).Slot },
 		refuse: func(_ Message, h Header, s Status) Message { return &ReadReply{Header: h, Status: s} },
 	},
 	KindWrite: {
-		name: "Write", decode: decodeWrite, older: olderWrite,
+		name: "Write", decode: decodeWrite,
 		slot: func(m Message) object.Slot { return m.(*Write).Slot },
 		refuse: func(m Message, h Header, s Status) Message {
 			return &WriteReply{Header: h, Status: s, Attempt: m.(*Write).Attempt}
 		},
 	},
 	KindForward: {
-		name: "Forward", decode: decodeForward, expires: true, older: olderForward,
+		name: "Forward", decode: decodeForward, expires: true,
 		slot:   func(m Message) object.Slot { return m.(*Forward).Slot },
 		refuse: func(_ Message, h Header, s Status) Message { return &ForwardReply{Header: h, Status: s} },
 	},
@@ -80,11 +77,11 @@ var kinds = [...]kindInfo{
 		refuse: func(_ Message, h Header, s Status) Message { return &Fetched{Header: h, Status: s} },
 	},
 	KindPrepare: {
-		name: "Prepare", decode: decodePrepare, older: notForOlder,
+		name: "Prepare", decode: decodePrepare,
 		refuse: func(_ Message, h Header, s Status) Message { return &Promise{Header: h, Status: s} },
 	},
 	KindAccept: {
-		name: "Accept", decode: decodeAccept, older: notForOlder,
+		name: "Accept", decode: decodeAccept,
 		refuse: func(_ Message, h Header, s Status) Message { return &Accepted{Header: h, Status: s} },
 	},
 
@@ -96,12 +93,10 @@ var kinds = [...]kindInfo{
 	KindFetched:      {name: "Fetched", decode: decodeFetched},
 	KindRing:         {name: "Ring", decode: decodeRing},
 	KindNotice:       {name: "Notice", decode: decodeNotice},
-	KindPromise:      {name: "Promise", decode: decodePromise, older: notForOlder},
-	KindAccepted:     {name: "Accepted", decode: decodeAccepted, older: notForOlder},
-	KindRemind:       {name: "Remind", decode: decodeRemind, older: notForOlder},
+	KindPromise:      {name: "Promise", decode: decodePromise},
+	KindAccepted:     {name: "Accepted", decode: decodeAccepted},
+	KindRemind:       {name: "Remind", decode: decodeRemind},
 }
-
-func notForOlder(Message) Message { return nil }
 
 func (k Kind) known() bool { return int(k) < len(kinds) && kinds[k].decode != nil }
 
@@ -130,12 +125,3 @@ func SlotOf(m Message) (object.Slot, bool) {
 
 // Expires reports whether m may be dropped once its budget is used up.
 func Expires(m Message) bool { return kinds[m.Kind()].expires }
-
-// ForOlderPeer returns m as a peer can read it that knows no limits, receipts or registers; nil if there is no such form. It does not
-// change m.
-func ForOlderPeer(m Message) Message {
-	if older := kinds[m.Kind()].older; older != nil {
-		return older(m)
-	}
-	return m
-}

@@ -37,12 +37,6 @@ const (
 	GuardBallot
 )
 
-func olderRead(m Message) Message {
-	older := *m.(*Read)
-	older.Guard, older.Ballot = GuardNone, Ballot{}
-	return &older
-}
-
 // Kind returns KindRead.
 func (*Read) Kind() Kind { return KindRead }
 

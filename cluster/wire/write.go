@@ -89,12 +89,6 @@ func (m *Write) appendBody(dst []byte) []byte {
 	return appendRows(dst, m.Rows)
 }
 
-func olderWrite(m Message) Message {
-	older := *m.(*Write)
-	older.Receipt, older.Commit, older.Guarded = nil, nil, false
-	return &older
-}
-
 func appendStamp(dst []byte, s object.Stamp) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(s.HLC))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(s.Node))

@@ -127,9 +127,6 @@ func (n *Node) awaitInformed(ctx context.Context, cfg conf.Config, ln listeners)
 	return errors.Join(err, responder.close())
 }
 
-// hasOlderMembers implements ringView.
-func (n *Node) hasOlderMembers() bool { return n.members != nil && !n.members.KnowSettings() }
-
 // reachesAll implements ringView.
 func (n *Node) reachesAll() bool {
 	return n.members == nil || !slices.ContainsFunc(n.members.View().Ring.Members(), func(m ring.Node) bool {

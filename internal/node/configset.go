@@ -98,7 +98,7 @@ func (s *settings) setInRing(changes []assignment) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	return s.changeRing(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+	return s.records.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
 		edits := catalog.Edits{}
 		for _, c := range changes {
 			if c.row.Name == acl.PasswordRecord {
@@ -138,7 +138,7 @@ func (s *settings) Unset(names []string) error {
 			rows = append(rows, row)
 		}
 	}
-	return s.changeRing(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+	return s.records.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
 		edits := catalog.Edits{}
 		for _, name := range ofUsers {
 			edits.Delete(seen, catalog.Users, name)
@@ -153,15 +153,6 @@ func (s *settings) Unset(names []string) error {
 	})
 }
 
-// changeRing changes settings on all nodes.
-func (s *settings) changeRing(plan func(*catalog.Snapshot) (catalog.Edits, error)) error {
-	err := s.records.ChangeEverywhere(plan)
-	if err == nil && s.ring.hasOlderMembers() {
-		s.log.Warn("a change of ring-wide settings does not apply to nodes of an older version until they are upgraded")
-	}
-	return err
-}
-
 // checkRingValue refuses a value that is valid, but that the running ring cannot safely change to.
 func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	now := s.current()
@@ -172,8 +163,6 @@ func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	switch {
 	case err != nil:
 		return err
-	case s.ring.hasOlderMembers():
-		return errors.New("some nodes run an older version and would keep their rules: upgrade them first")
 	case storage && !s.ring.reachesAll():
 		return errors.New("cache and conflict can be added or removed only while all nodes are reachable")
 	}

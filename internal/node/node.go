@@ -314,8 +314,8 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
-		o.KeepsReceipts = func(id object.NodeID) bool { return n.members.Links().KeepsReceipts(id) }
-		o.Registers, o.Spans, o.Batch = n.members.KnowRegisters, n.members.KnowSpans, server.Batch
+		enabled := func() bool { return true }
+		o.Registers, o.Spans, o.Batch = enabled, enabled, server.Batch
 		o.Errors = server.StoreErrors(storeError)
 		o.Parse = server.ForwardedParser(server.ForwardedOptions{
 			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },
@@ -338,7 +338,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Handlers[ask.Restore] = n.restorer.Answer
 		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
 		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
-		o.Catalog, o.SyncOld = n.catalog, n.syncOld
+		o.Catalog = n.catalog
 		o.DC = n.state.Document().Holds(id).DC
 		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), n.settings.current().TransferRate
 	}

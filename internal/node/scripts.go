@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/script"
@@ -27,9 +26,4 @@ func (n *Node) newScripts(cfg conf.Config) *script.Engine {
 		n.log.Error("the function libraries of the previous version cannot be imported", "reason", err)
 	}
 	return e
-}
-
-// syncOld implements cluster.Options.SyncOld.
-func (n *Node) syncOld(send func(ask.Question, []byte) ([]byte, error)) error {
-	return server.SyncOldLibraries(n.scripts.Libraries(), send)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/topology"
@@ -70,7 +69,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		TLS:        ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),
 		HasRoom:      hasRoomWithin(cfg.MemoryLimit),
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
-		Users:        users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog, HasOlderMembers: n.hasOlderMembers,
+		Users:        users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
 		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {
@@ -83,7 +82,6 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
 		o.Topology, o.Links = n.members, n.members.clientLinks
-		o.LacksOptions = func(id object.NodeID) bool { return n.members.Links().LacksOptions(id) }
 		o.ReplicationInfo = n.members.replicationInfo
 	}
 	if cfg.RecoverAccess {

@@ -47,8 +47,6 @@ type settingsOptions struct {
 
 // ringView says whether a change can reach all nodes. Its methods do not wait.
 type ringView interface {
-	// hasOlderMembers reports whether a member is known to ignore ring-wide settings and users.
-	hasOlderMembers() bool
 	// reachesAll reports whether all members are reachable.
 	reachesAll() bool
 }

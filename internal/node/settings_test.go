@@ -16,10 +16,9 @@ import (
 )
 
 // members is a ringView.
-type members struct{ older, down bool }
+type members struct{ down bool }
 
-func (m *members) hasOlderMembers() bool { return m.older }
-func (m *members) reachesAll() bool      { return !m.down }
+func (m *members) reachesAll() bool { return !m.down }
 
 func withCatalog(cfg conf.Config, records *catalog.Catalog) *settings {
 	return newSettings(cfg, settingsOptions{
@@ -198,7 +197,7 @@ func TestUnsafeKeyspaceChangesAreRefused(t *testing.T) {
 		ring     members
 		list     string
 		accepted bool
-	}{{members{older: true}, levels, false}, {members{down: true}, levels, true}, {members{down: true}, siblings, false}, {members{}, siblings, true}, {members{}, levels, false}} {
+	}{{members{down: true}, levels, true}, {members{down: true}, siblings, false}, {members{}, siblings, true}, {members{}, levels, false}} {
 		s.ring = &step.ring
 		if err := s.Set(pairs("keyspaces", step.list)); (err == nil) != step.accepted {
 			t.Errorf("%+v: %v", step, err)

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"path/filepath"
@@ -127,9 +128,12 @@ func (n *Node) Start() {
 // Upgrade is Start with the binary that Main built, for a node that was started with another Options.Binary.
 func (n *Node) Upgrade() {
 	n.t.Helper()
-	n.opts.Binary = binary(n.t)
+	n.SetBinary("")
 	n.Start()
 }
+
+// SetBinary changes Options.Binary for the next start.
+func (n *Node) SetBinary(path string) { n.opts.Binary = cmp.Or(path, binary(n.t)) }
 
 // TryStart is Start for a test that expects the node to refuse; what it said
 // is at the end of the file n.Log.

@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,35 +12,30 @@ import (
 )
 
 // An old node would ignore --to, and keep its part of the backup on its own disk.
-func TestBackupToARepositoryNeedsAllNodesUpgraded(t *testing.T) {
-	skipIfShort(t)
-	ring := harness.StartRing(t, 3, harness.Options{Binary: release{3, "c0c2524"}.binary(t)})
-	to, first := filepath.Join(t.TempDir(), "repository"), ring.Nodes[0]
-	refused := func(at *harness.Node) {
-		t.Helper()
-		asker := *first // the new program, with the address of another node
-		asker.Admin = at.Admin
-		if out, err := asker.Run("admin", "backup", "monday", "--to", to); err == nil || !strings.Contains(err.Error(), "older version") {
-			t.Fatalf("%v\n%s", err, out)
-		}
+func TestBackupToARepositoryIsRefusedByTooOldNode(t *testing.T) {
+	n := startOldCluster(t).Nodes[0]
+	n.SetBinary("") // for the command only: the old server still runs
+	out, err := n.Run("admin", "backup", "monday", "--to", filepath.Join(t.TempDir(), "repository"))
+	if err == nil || !strings.Contains(err.Error(), "older version") {
+		t.Fatalf("%v\n%s", err, out)
 	}
+}
+
+func TestBackupDuringUpgrade(t *testing.T) {
+	skipIfShort(t)
+	ring := harness.StartRing(t, 3, harness.Options{Binary: lastRelease().binary(t)})
+	to := filepath.Join(t.TempDir(), "repository")
 	for i, n := range ring.Nodes {
 		n.Stop()
 		n.Upgrade()
 		for _, each := range ring.Nodes {
 			ring.AwaitWhole(t, each)
 		}
-		if i == 0 {
-			refused(first)
-			refused(ring.Nodes[1])
-			// After a local backup, an old node answers with its id.
-			if out, err := first.Run("admin", "backup", "local"); err != nil {
+		for _, args := range [][]string{{fmt.Sprint("local", i)}, {fmt.Sprint("uploaded", i), "--to", to}} {
+			out, err := n.Run(append([]string{"admin", "backup"}, args...)...)
+			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
-			refused(first)
 		}
-	}
-	if out, err := first.Run("admin", "backup", "monday", "--to", to); err != nil {
-		t.Fatalf("%v\n%s", err, out)
 	}
 }

@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,13 +15,7 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if testing.Short() {
-		os.Exit(m.Run()) // all tests skip, so no binary is needed
-	}
-	os.Exit(harness.Main(m))
-}
+func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
 // release is a commit that writes a store format.
 type release struct {
@@ -30,12 +23,25 @@ type release struct {
 	commit string
 }
 
-// binary returns the path of the release's build.
+// lastRelease is the oldest release that can share a cluster with this build.
+func lastRelease() release { return release{8, "010f5807"} }
+
+// refusedRelease is the release before lastRelease.
+func refusedRelease() release { return release{3, "c0c2524"} }
+
+// binary returns the path of the release's build, which is kept in bin/releases for the next run.
 func (r release) binary(t *testing.T) string {
 	t.Helper()
 	variable := fmt.Sprintf("UPGRADE_FORMAT%d", r.format)
 	if path := os.Getenv(variable); path != "" {
 		return path
+	}
+	const root = "../../.."
+	kept, err := filepath.Abs(filepath.Join(root, "bin", "releases", "rondo-"+r.commit))
+	must(t, err)
+	_, err = os.Stat(kept)
+	if err == nil {
+		return kept
 	}
 	dir := t.TempDir()
 	run := func(in string, argv ...string) {
@@ -45,15 +51,17 @@ func (r release) binary(t *testing.T) string {
 			t.Fatalf("cannot build %s (%s can name a binary): %v: %v\n%s", r.commit, variable, argv, err, out)
 		}
 	}
-	run("../../..", "git", "archive", "--output", filepath.Join(dir, "source.tar"), r.commit)
+	run(root, "git", "archive", "--output", filepath.Join(dir, "source.tar"), r.commit)
 	run(dir, "tar", "-xf", "source.tar")
-	run(dir, "go", "build", "-trimpath", "-o", "rondo", "./cmd/rondo") // -trimpath lets the next run use the build cache
-	return filepath.Join(dir, "rondo")
+	partial := fmt.Sprint(kept, ".", os.Getpid())                      // the next run must not find an interrupted build
+	run(dir, "go", "build", "-trimpath", "-o", partial, "./cmd/rondo") // -trimpath lets releases share the build cache
+	must(t, os.Rename(partial, kept))
+	return kept
 }
 
 func skipIfShort(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds old commits: run make upgrade")
+		t.Skip("long: run make upgrade")
 	}
 }
 

@@ -28,19 +28,15 @@ const (
 )
 
 func TestRollingUpgrade(t *testing.T) {
-	skipIfShort(t)
-	for _, from := range []release{{3, "c0c2524"}, {8, "010f5807"}} {
-		t.Run(from.commit, func(t *testing.T) { upgradeUnderLoad(t, from) })
+	binary, sizes := lastRelease().binary(t), []int{4, 3} // of four nodes, one is no replica of a key
+	if testing.Short() {
+		sizes = sizes[:1]
 	}
-}
-
-func upgradeUnderLoad(t *testing.T, from release) {
-	binary, hasLinear := from.binary(t), from.format >= 8
-	for _, size := range []int{3, 4} { // of four nodes, one is no replica of a key
+	for _, size := range sizes {
 		t.Run(fmt.Sprint(size, "nodes"), func(t *testing.T) {
 			// With the default timeout, a busy machine could cause TIMEOUT between restarts.
 			ring := harness.StartRing(t, size, harness.Options{Binary: binary, Flags: []string{"--operation-timeout", "10s"}})
-			l := startLoad(t, ring, from)
+			l := startLoad(t, ring)
 			l.runPhase()
 			for i, n := range ring.Nodes {
 				l.restarts.Add(1)
@@ -50,11 +46,7 @@ func upgradeUnderLoad(t *testing.T, from release) {
 				l.awaitRecovery(ring)
 				l.restarts.Add(1)
 				l.runPhase()
-				if i < size-1 && !hasLinear {
-					l.checkLinearIsRefused(l.clients[i])
-				} else {
-					l.checkLinearWorks()
-				}
+				l.checkLinearWorks()
 				l.checkFlush(ring)
 				t.Logf("node %d is upgraded: %d steps so far, %d failed during restarts", i+1, l.succeeded.Load(), l.excused.Load())
 			}
@@ -81,7 +73,7 @@ type load struct {
 	succeeded, excused atomic.Int64
 }
 
-func startLoad(t *testing.T, ring *harness.Ring, from release) *load {
+func startLoad(t *testing.T, ring *harness.Ring) *load {
 	ctx := t.Context()
 	l := &load{t: t}
 	for _, n := range ring.Nodes {
@@ -99,7 +91,7 @@ func startLoad(t *testing.T, ring *harness.Ring, from release) *load {
 	}
 	for _, k := range kinds() {
 		for name, count := range map[string]int{"a": 1, "b": 1, "large": largeItems} {
-			if name == "large" && k.counter || k.format > from.format {
+			if name == "large" && k.counter {
 				continue
 			}
 			ledger := newLedger(k, name)
@@ -164,6 +156,10 @@ func causedByRestart(err error) bool {
 // runPhase lets the load run on a cluster whose nodes are all up.
 func (l *load) runPhase() {
 	l.checkPubSub()
+	if testing.Short() {
+		l.awaitSteps(stepsPerPhase / 5)
+		return
+	}
 	l.awaitSteps(stepsPerPhase)
 }
 
@@ -199,20 +195,11 @@ func (l *load) awaitRecovery(ring *harness.Ring) {
 	}
 }
 
-// checkLinearIsRefused checks that an upgraded node names the older nodes as the reason.
-func (l *load) checkLinearIsRefused(upgraded *redis.Client) {
-	for _, words := range [][]any{{"AT", "LINEAR", "INCR", "linear"}, {"AT", "LINEAR", "GET", "linear"}} {
-		if err := upgraded.Do(l.t.Context(), words...).Err(); err == nil || !strings.Contains(err.Error(), "finish the upgrade first") {
-			l.t.Errorf("%v beside older nodes: %v", words, err)
-		}
-	}
-}
-
-// checkLinearWorks counts at LINEAR through every node. The counter starts at 0, since the refused writes have stored nothing.
+// checkLinearWorks counts at LINEAR through every node.
 func (l *load) checkLinearWorks() {
 	ctx := l.t.Context()
 	for i, c := range l.clients {
-		eventually(l.t, "the node learns that all are upgraded", func() error { return c.Do(ctx, "AT", "LINEAR", "EXISTS", "linear").Err() })
+		eventually(l.t, "the register has a leader", func() error { return c.Do(ctx, "AT", "LINEAR", "EXISTS", "linear").Err() })
 		if n, err := c.Do(ctx, "AT", "LINEAR", "INCR", "linear").Int(); err != nil || n != i+1 {
 			l.t.Errorf("INCR at LINEAR through node %d: %d, %v", i+1, n, err)
 		}

@@ -3,17 +3,16 @@
 package upgrade
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-// Commands that change the whole ring work while most nodes are old, and each node gets the changes with its upgrade.
+// Commands that change the whole ring work while most nodes are old, and each node keeps the changes through its upgrade.
 func TestSettingsAndUsersDuringUpgrade(t *testing.T) {
 	skipIfShort(t)
-	ring := harness.StartRing(t, 3, harness.Options{Binary: release{3, "c0c2524"}.binary(t), Flags: []string{"--operation-timeout", "10s"}})
+	ring := harness.StartRing(t, 3, harness.Options{Binary: lastRelease().binary(t), Flags: []string{"--operation-timeout", "10s"}})
 	want := func(n *harness.Node, text string, command ...string) {
 		t.Helper()
 		if got := harness.Dial(t, n.Forward).Do(command...); !strings.Contains(got, text) {
@@ -29,10 +28,7 @@ func TestSettingsAndUsersDuringUpgrade(t *testing.T) {
 				want(each, "+OK", "CONFIG", "SET", "maxmemory", "3gb")
 				want(each, "+OK", "ACL", "SETUSER", "app", "on", ">secret")
 			}
-			want(n, "older version", "CONFIG", "SET", "keyspaces", "[{prefix: a, level: ONE}]")
-			if log, err := os.ReadFile(n.Log); err != nil || strings.Count(string(log), "does not apply to nodes of an older version") != 2 {
-				t.Errorf("each command must log a warning: %v\n%s", err, log)
-			}
+			want(n, "+OK", "CONFIG", "SET", "keyspaces", "[{prefix: a, level: ALL}]")
 		}
 		want(n, "3221225472", "CONFIG", "GET", "maxmemory")
 		want(n, "+OK", "AUTH", "app", "secret")

@@ -9,7 +9,10 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
-// The hellos of releases before commit c0c2524 are refused with a reason that those releases can read.
+// ableOfC0c2524 are the abilities of commit c0c2524.
+const ableOfC0c2524 abilities = 1023
+
+// The hellos of releases before commit 010f5807 are refused with a reason that those releases can read.
 func TestHelloOfTooOldRelease(t *testing.T) {
 	_, dial := victim(t, Limits{})
 	full := appendHello(nil, &hello{lowest: 1, highest: 1, cluster: ours, from: 2, to: 1, inc: 5})
@@ -17,7 +20,7 @@ func TestHelloOfTooOldRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, able := range [][]byte{{}, {1}, {0xff}, {0xff, 1}, {0xfe, 3}} {
+	for _, able := range [][]byte{{}, {1}, {0xff}, {0xff, 1}, {0xfe, 3}, {0xff, 3}, {0xff, 0x7f}} {
 		conn := dial()
 		write(t, conn, wire.AppendControl(nil, kindHello, append(body[:helloLen:helloLen], able...)))
 		kind, answer, err := readGreeting(conn)
@@ -71,7 +74,7 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 	far := listen(t)
 	n := newNode(t, Options{Self: 1, Listener: listen(t)})
 	n.links.SetPeers([]Peer{{ID: 2, Addr: far.Addr().String()}})
-	for _, able := range []abilities{0xff, ableRequired} {
+	for _, able := range []abilities{0xff, ableOfC0c2524, ableAll &^ 0x4000, ableAll} {
 		conn, err := far.Accept()
 		if err != nil {
 			t.Fatal(err)
@@ -81,8 +84,11 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 		if err != nil || kind != kindHello || len(body) != helloLen+2+rollback.StatusLen+2 {
 			t.Fatalf("%s of %d bytes: %v", kind, len(body), err)
 		}
+		if got := hex.EncodeToString(body[helloLen:][:2]); got != "ffff" {
+			t.Errorf("the hello announces the abilities %s, but commit 010f5807 needs all bits", got)
+		}
 		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: able}))
-		old := able != ableRequired
+		old := able != ableAll
 		for n.links.TooOld(2) != old {
 			<-time.After(time.Millisecond) // until the welcome was read
 		}
