@@ -127,12 +127,12 @@ func endForbidden(srv *Server, name string) {
 
 // mayKeepListening reports whether rights allow all subscriptions of a client. Any goroutine may call it.
 func mayKeepListening(s *session, r *rights.Rights) bool {
-	if !s.listening() {
+	if !s.out.box.Subscribed() {
 		return true
 	}
 	for _, t := range []pubsub.Topic{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
 		lost := func(name []byte) bool { return !r.MayListen(name, t == pubsub.Pattern) }
-		if slices.ContainsFunc(s.srv.hub.namesOf(s.out.box.Load(), t), lost) {
+		if slices.ContainsFunc(s.srv.hub.NamesOf(&s.out.box, t), lost) {
 			return false
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -36,7 +37,7 @@ func (s *session) observe(q slowCommand, took time.Duration) {
 	}
 	if s.srv.slowlog.Slow(took) && !c.Is(resp.SkipSlowlog) {
 		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName(), DB: q.db, Partitions: q.partitions}
-		s.srv.slowlog.Add(e, redactArgs(c, q.args))
+		s.srv.slowlog.Add(e, monitor.Redact(c, q.args))
 	}
 }
 

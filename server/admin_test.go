@@ -338,3 +338,11 @@ func TestSlowlogCount(t *testing.T) {
 		t.Errorf("without a count: %d, %v", n, ok)
 	}
 }
+
+func words(s ...string) [][]byte {
+	out := make([][]byte, len(s))
+	for i := range s {
+		out[i] = []byte(s[i])
+	}
+	return out
+}

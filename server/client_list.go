@@ -45,12 +45,10 @@ func (s *session) memory() clientMemory {
 	query, room := w.QueryBuffer()
 	m := clientMemory{fd: w.Descriptor(), query: query, multi: s.tx.shownBytes.Load(), output: w.Unsent()}
 	m.writing = m.output > 0
-	if queued, ok := s.srv.monitors.queued(s.id); ok {
+	if queued, ok := s.srv.monitors.QueuedBytes(s.id); ok {
 		m.output += queued
 	}
-	if o := s.out.box.Load(); o != nil {
-		m.output += o.waits()
-	}
+	m.output += s.out.box.QueuedBytes()
 	m.room = room - m.query
 	m.total = int64(unsafe.Sizeof(*s)+unsafe.Sizeof(*w)) + room + m.multi + m.output
 	return m
@@ -65,9 +63,9 @@ func (s *session) describe() clientInfo {
 		idle:  max(now-s.conn.LastRead(), 0) / int64(time.Second),
 		db:    int(s.shownDB.Load()),
 		multi: int(s.tx.shownQueue.Load()),
-		proto: int(s.shownRES.Load()),
+		proto: s.out.box.Protocol(),
 		cmd:   "NULL",
-		redir: s.redirection(),
+		redir: s.shownTracking.Load().RedirectID(),
 
 		memory: s.memory(),
 	}
@@ -80,13 +78,11 @@ func (s *session) describe() clientInfo {
 	c.redirects = s.attrs.redirects
 	s.attrs.mu.Unlock()
 	var flags []byte
-	if s.srv.monitors.has(s.id) {
+	if s.srv.monitors.Has(s.id) {
 		flags = append(flags, 'O')
 	}
-	if o := s.out.box.Load(); o != nil {
-		for t := range c.subs {
-			c.subs[t] = o.count[t].Load()
-		}
+	for t := range c.subs {
+		c.subs[t] = s.out.box.Subscriptions(pubsub.Topic(t))
 	}
 	if c.listening() {
 		flags = append(flags, 'P')
@@ -97,15 +93,7 @@ func (s *session) describe() clientInfo {
 	if c.multi >= 0 {
 		flags = append(flags, 'x')
 	}
-	if f := s.following.Load(); f != nil {
-		flags = append(flags, 't')
-		if f.broken.Load() {
-			flags = append(flags, 'R')
-		}
-		if f.bcast {
-			flags = append(flags, 'B')
-		}
-	}
+	flags = s.shownTracking.Load().AppendFlags(flags)
 	if noEvict {
 		flags = append(flags, 'e')
 	}

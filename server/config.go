@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/monitor"
 )
 
 // configGet returns every setting that matches at least one of the patterns.
@@ -18,7 +19,7 @@ func configGet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	named := slices.ContainsFunc(patterns, func(p []byte) bool { return resp.EqualFold(p, secret) })
 	for i, it := range items {
 		if it.Name == secret && it.Value != "" && !named {
-			items[i].Value = redactedText
+			items[i].Value = monitor.Redacted
 		}
 	}
 	return matchingItems(items, patterns)

@@ -72,8 +72,8 @@
 //
 // # Pushes
 //
-// A client that has subscribed to something gets messages that it did not ask for at that moment. The hub puts them into the client's
-// outbox and never waits. A pusher writes them; outbox says how pushes and replies stay apart.
+// Three packages under internal send clients messages that are not replies: push (Pub/Sub and keyspace notifications), tracking
+// (CLIENT TRACKING) and monitor (MONITOR). Each session has a push.Outbox, which keeps these messages and the replies apart.
 //
 // # Limits
 //

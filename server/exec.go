@@ -374,7 +374,7 @@ func (x *execution) finishSegment(from, to int) {
 		if x.plans[i].parts != nil {
 			x.replies[i].reply = x.plans[i].parts.gather()
 		}
-		x.s.tracking.done(x.plans[i].op, x.plans[i].parts, x.replies[i].partitions > 0)
+		eachOp(x.plans[i].op, x.plans[i].parts, func(op command.Op) { x.s.tracking.Done(op, x.replies[i].partitions > 0) })
 		if q.e.run != nil && !q.e.cmd.Publishes() {
 			x.runHandler(i)
 		}
@@ -415,7 +415,7 @@ func (x *execution) account() {
 
 // showMonitors shows the commands that EXEC ran. They come before EXEC itself, because a command is shown after it has run.
 func (x *execution) showMonitors() {
-	if !x.s.srv.monitors.active() {
+	if !x.s.srv.monitors.Active() {
 		return
 	}
 	for i, q := range x.queue {

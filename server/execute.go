@@ -3,12 +3,12 @@ package server
 import (
 	"runtime/debug"
 	"strings"
-	"time"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/monitor"
 )
 
 // Serve implements conn.Handler: it runs the commands of a batch and writes their replies. A panic ends this connection only.
@@ -25,7 +25,10 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.turn()
 	s.levels.follow(s.srv)
 	refreshLogin(s)
-	s.readyBox()
+	s.out.box.OpenIfRequested()
+	if s.tracking != nil {
+		s.out.box.Hold() // the batch must be answered before its keys are invalidated
+	}
 	for prefetched := 0; len(cmds) > 0 && !s.out.closing; {
 		if s.pipe.full() {
 			s.answer()
@@ -51,7 +54,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.pipe.trim()
 	s.out.returnBuffer()
 	if s.feed != nil {
-		s.startMonitor()
+		s.feed.Start(&s.srv.loops, s.out.box.WriteDirect, s.kill)
 	}
 	switch {
 	case s.out.closing:
@@ -133,13 +136,13 @@ func (s *session) execute(e *entry, args [][]byte) {
 		t := s.pipe.push(e, args, s.db)
 		t.silent = s.nextSilent()
 		s.runOperation(t)
-		if e.script && s.srv.monitors.active() {
+		if e.script && s.srv.monitors.Active() {
 			s.settle()
 			s.showScript(args, t.report())
 		}
 	}
-	s.tracking.endChoice(e, s.tx.open)
-	if s.srv.monitors.active() {
+	s.tracking.EndCommand(e.cmd, s.tx.open)
+	if s.srv.monitors.Active() {
 		s.showMonitors(e, args) // shown after it ran, as in Redis, so SELECT shows the new database
 	}
 }
@@ -170,7 +173,7 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 			return e, bad
 		}
 	}
-	if s.out.box.Load() != nil && s.confined() && !e.pushes && !e.confined {
+	if s.out.box.IsOpen() && s.confined() && !e.pushes && !e.confined {
 		return e, resp.Confined(e.cmd.Name)
 	}
 	return e, ""
@@ -204,12 +207,14 @@ func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 	if s.tx.open {
 		s.tx.failed = true
 	}
+	var cmd *resp.Command
 	if e != nil {
+		cmd = e.cmd
 		e.stats.Rejected.Add(1)
 	}
 	t := s.pipe.push(nil, args, s.db)
 	t.reply = why.Value()
-	s.tracking.endChoice(e, s.tx.open)
+	s.tracking.EndCommand(cmd, s.tx.open)
 	t.silent = s.nextSilent()
 }
 
@@ -238,9 +243,9 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 		s.answer()
 		refreshLogin(s) // the command may have changed the user, or waited while another client did
 	}
-	if o := s.out.box.Load(); o != nil && o.held && s.tracking == nil { // pushes wait for this reply
+	if s.out.box.Held() && s.tracking == nil { // pushes wait for this reply
 		s.out.flush()
-		s.out.unlockPushes()
+		s.out.box.Release()
 	}
 }
 
@@ -248,7 +253,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 func (s *session) runOperation(t *step) {
 	op, reply := t.e.parse[s.mode](t.args, s.db)
 	if s.tracking != nil {
-		op = s.tracking.track(t.e, op)
+		op = s.tracking.Track(t.e.cmd, op)
 	}
 	if op == nil {
 		t.reply = reply
@@ -287,8 +292,7 @@ func (s *session) slotOf(op command.Op) (slot object.Slot, one bool) {
 
 // showMonitors sends a command to the clients that have sent MONITOR. Scripts have showScript.
 func (s *session) showMonitors(e *entry, args [][]byte) {
-	if e.script || e.cmd.Is(resp.SkipMonitor) || e.cmd.Is(resp.Admin) {
-		return
+	if !e.script {
+		s.srv.monitors.Show(monitor.Source{Addr: s.addr, DB: s.db}, e.cmd, args)
 	}
-	s.srv.monitors.publish(monitorLine(time.Now(), int(s.db), s.addr, redactArgs(e.cmd, args)))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/topology"
 )
@@ -129,7 +130,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 	if o.MaxString > 0 {
 		limits.MaxString = o.MaxString
 	}
-	limits.Events, limits.Full, limits.Layout = o.Events.wanted, o.Full, o.Layout
+	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Classes, o.Full, o.Layout
 	limits.LiveMaxString, limits.Encodings, limits.IdleTimes = o.LiveMaxString, o.Encodings, o.IdleTimes
 	table := command.New(limits)
 	if o.Scripts == nil {
@@ -141,7 +142,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 		if err != nil {
 			return nil, err
 		}
-		return &forwardedOp{op: op, body: body, storeError: o.StoreError, onPanic: o.OnPanic, events: o.Events}, nil
+		return &forwardedOp{op: op, body: body, storeError: o.StoreError, onPanic: o.OnPanic, events: o.Events.notifier()}, nil
 	}
 }
 
@@ -152,7 +153,7 @@ type forwardedOp struct {
 	reply      resp.Value
 	storeError func(error) (resp.Error, bool)
 	onPanic    func(cause any, stack []byte)
-	events     *KeyEvents
+	events     *push.Notifier
 	batched    command.MemberState
 }
 

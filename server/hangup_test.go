@@ -37,7 +37,7 @@ func TestKillWaitsForNobody(t *testing.T) {
 		{"in DEBUG SLEEP", [][]string{{"DEBUG", "SLEEP", "1000"}, {"SET", "k", "late"}},
 			func(s *session) bool { c := s.lastCmd.Load(); return c != nil && c.Name == "debug" }},
 		{"not reading its replies", slicesOf(60, "ECHO", long), func(s *session) bool { return s.conn.Unsent() > 0 && s.conn.BytesOut() > 1<<20 }},
-		{"a monitor", [][]string{{"MONITOR"}}, func(s *session) bool { return s.srv.monitors.has(s.id) }},
+		{"a monitor", [][]string{{"MONITOR"}}, func(s *session) bool { return s.srv.monitors.Has(s.id) }},
 	} {
 		for _, filter := range [][]string{{"ID", ""}, {"ADDR", ""}, {"TYPE", "normal"}, {"USER", "default"}} {
 			t.Run(busy.what+" by "+filter[0], func(t *testing.T) {

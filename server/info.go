@@ -205,7 +205,7 @@ func (r *infoReport) rondo() {
 	spanning, partitions, _ := s.totals.spanned.Read()
 	r.Int("spanning_transactions", spanning)
 	r.Int("spanning_transaction_partitions", partitions)
-	r.Int("messages_lost", s.hub.exchange.Lost())
+	r.Int("messages_lost", s.hub.Lost())
 	r.denials()
 	r.Int("command_panics", s.totals.panics.Load())
 	r.Int("closed_protocol_error", s.conns.Counters.Closed[conn.ProtocolError].Load())

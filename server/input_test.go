@@ -30,7 +30,7 @@ func scriptedSession(r *rig) *session {
 func TestInputIsReusedOnlyIfNothingKeepsIt(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = 0 })
 	c, subscriber := r.dial(r.forward), r.dial(r.forward)
-	r.srv.events.set("E$")
+	r.srv.events.Configure("E$")
 	subscriber.do("SUBSCRIBE", "__keyevent@0__:append")
 	s := scriptedSession(r)
 	for _, step := range []struct {

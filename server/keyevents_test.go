@@ -61,7 +61,7 @@ func TestEventsOfKeys(t *testing.T) {
 	}
 
 	// Both kinds of channels, with the database; chosen classes only; transactions.
-	r.srv.events.set("KEg$nm")
+	r.srv.events.Configure("KEg$nm")
 	c.want("OK", "SELECT", "3")
 	c.want("nil", "GET", "k")
 	c.want("OK", "MULTI")
@@ -143,7 +143,7 @@ func TestEventsOfARing(t *testing.T) {
 		if n == 0 {
 			t.Errorf("node %d is the primary of no key", i+1)
 		}
-		w.servers[i].srv.hub.publish(eventEnd())
+		w.servers[i].srv.hub.Publish(eventEnd())
 	}
 	for _, c := range own { // nothing came in between
 		c.nextEvents("__key_end x")

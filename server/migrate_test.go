@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/monitor"
 )
 
 // migrateTo returns the arguments of a MIGRATE into database 0.
@@ -135,8 +136,8 @@ func TestMigratePasswordsAreRedacted(t *testing.T) {
 	for _, a := range strings.Fields("MIGRATE auth 1 auth 0 0 AUTH a COPY AUTH2 b c KEYS auth k") {
 		args = append(args, []byte(a))
 	}
-	got := fmt.Sprintf("%s", redactArgs(resp.Lookup("migrate"), args))
-	if want := strings.ReplaceAll("[MIGRATE auth 1 auth 0 0 AUTH # COPY AUTH2 # # KEYS auth k]", "#", redactedText); got != want {
+	got := fmt.Sprintf("%s", monitor.Redact(resp.Lookup("migrate"), args))
+	if want := strings.ReplaceAll("[MIGRATE auth 1 auth 0 0 AUTH # COPY AUTH2 # # KEYS auth k]", "#", monitor.Redacted); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

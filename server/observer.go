@@ -92,9 +92,5 @@ func (o Observer) Clients(n int) (top []Client, total int) {
 
 func bufferedBytes(s *session) int64 {
 	query, _ := s.conn.QueryBuffer()
-	n := query + s.tx.shownBytes.Load() + s.conn.Unsent()
-	if box := s.out.box.Load(); box != nil {
-		n += box.waits()
-	}
-	return n
+	return query + s.tx.shownBytes.Load() + s.conn.Unsent() + s.out.box.QueuedBytes()
 }

@@ -149,6 +149,13 @@ func (e *ConfigError) Error() string { return e.Name + ": " + e.Reason }
 // TransactionLimits are the limits of a transaction over several slots. A zero field has no limit.
 type TransactionLimits = cluster.SpanLimits
 
+// PushLimits restrict the bytes that are queued for a subscriber. The client is disconnected above Hard, or when it stays
+// above Soft for longer than SoftFor. A limit of 0 is off.
+type PushLimits struct {
+	Hard, Soft int64
+	SoftFor    time.Duration
+}
+
 // Settings are the settings that CONFIG SET can change at run time.
 type Settings struct {
 	ProtectedMode bool

@@ -8,23 +8,24 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/push"
 )
 
 // directBulk is the length from which a string is written directly, without a copy in the buffer.
 const directBulk = 64 << 10
 
 // replyWriter encodes and writes what one client receives, and keeps replies and pushes apart. Only the connection's goroutine uses
-// it, except for box and push.
+// it, except for box.
 type replyWriter struct {
 	conn     *conn.Conn
-	buf      []byte                 // encoded replies that are not written yet
-	proto    int                    // 2 or 3
-	box      atomic.Pointer[outbox] // nil until the client subscribes to something
-	closing  bool                   // close the connection once the replies so far are written
-	broken   bool                   // writing has failed or must stop: nothing more is sent
-	own      []byte                 // the small buffer, while buf is one from the pool
-	pool     *sync.Pool             // of large empty buffers (*[]byte), shared by all sessions
+	buf      []byte     // encoded replies that are not written yet
+	proto    int        // 2 or 3
+	closing  bool       // close the connection once the replies so far are written
+	broken   bool       // writing has failed or must stop: nothing more is sent
+	own      []byte     // the small buffer, while buf is one from the pool
+	pool     *sync.Pool // of large empty buffers (*[]byte), shared by all sessions
 	settings *atomic.Pointer[Settings]
+	box      push.Outbox
 }
 
 // abort ends the connection without sending anything more.
@@ -72,8 +73,8 @@ func (w *replyWriter) returnBuffer() {
 
 // emitWhole writes a reply that takes several writes. No push comes between them.
 func (w *replyWriter) emitWhole(v *resp.Value) {
-	if w.lockPushes() {
-		defer w.unlockPushes()
+	if w.box.Hold() {
+		defer w.box.Release()
 		defer w.flush()
 	}
 	w.emitLarge(v)
@@ -117,8 +118,8 @@ func (w *replyWriter) write(b []byte) {
 	if w.broken {
 		return
 	}
-	if w.lockPushes() {
-		defer w.unlockPushes()
+	if w.box.Hold() {
+		defer w.box.Release()
 	}
 	if _, err := w.conn.Write(b); err != nil {
 		w.abort()
@@ -133,54 +134,20 @@ func (w *replyWriter) overrun() {
 	w.abort()
 }
 
-// lockPushes takes the write lock for the session, if the client has an outbox. Pushes wait until unlockPushes. taken is false if there was nothing to take.
-func (w *replyWriter) lockPushes() (taken bool) {
-	o := w.box.Load()
-	if o == nil || o.held {
-		return false
-	}
-	o.writing.Lock()
-	o.held = true
-	return true
-}
-
-// unlockPushes releases the write lock.
-func (w *replyWriter) unlockPushes() {
-	if o := w.box.Load(); o != nil && o.held {
-		o.held = false
-		o.unlock()
-	}
-}
-
-// writePushes writes the pushes that wait. REQUIRES: the session holds the write lock.
+// writePushes writes the buffered replies and then the queued pushes, if there are any. REQUIRES: w.box.Held.
 func (w *replyWriter) writePushes() {
-	o := w.box.Load()
-	if o == nil || o.waits() == 0 {
-		return
-	}
-	w.flush()
-	room := make([]byte, 0, min(directBulk, o.waits()))
-	for b := o.next(room); b != nil; b = o.next(room) {
-		w.write(b)
+	if w.box.QueuedBytes() > 0 {
+		w.flush()
+		w.box.Drain(w.write)
 	}
 }
 
-// endBatch writes the pushes that have come during a batch, and releases the write lock. The pusher alone might never get it while a client sends
+// endBatch writes the pushes that have come during a batch, and releases the write lock. The dispatcher alone might never get it while a client sends
 // one batch after the other.
 func (w *replyWriter) endBatch() {
-	if w.box.Load() != nil {
-		w.lockPushes()
+	if w.box.IsOpen() {
+		w.box.Hold()
 		w.writePushes()
-		w.unlockPushes()
+		w.box.Release()
 	}
-}
-
-// push writes bytes between replies, such as a monitor's feed. Any goroutine may call it. The bytes of one call stay together.
-func (w *replyWriter) push(b []byte) error {
-	if o := w.box.Load(); o != nil {
-		o.writing.Lock()
-		defer o.unlock()
-	}
-	_, err := w.conn.Write(b)
-	return err
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
 // pipeline is the batch that a session works on: started operations, and replies that wait for them, in the order of the
@@ -71,8 +73,8 @@ type step struct {
 	body     bodyAppender   // of an operation that is more than one command
 	ran      command.Op     // a script that touched no key, and so needed no call
 	panicked *evalPanic
-	events   *KeyEvents // of the server
-	writer   *follower  // who is not told of what the operation changes
+	events   *push.Notifier   // of the server
+	writer   *tracking.Client // who is not told of what the operation changes
 	client   *conn.Conn
 	// partitions is how many a spanning transaction has touched; 0 for other operations.
 	partitions int
@@ -148,8 +150,8 @@ func (s *session) start(t *step, op command.Op, slot object.Slot, write bool) {
 // ready sets what the node needs to know of a step.
 func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 	t.op, t.db, t.events, t.client = op, s.db, s.srv.events, s.conn
-	if s.tracking != nil && s.tracking.noLoop {
-		t.writer = s.tracking.follower
+	if s.tracking.NoLoop() {
+		t.writer = s.tracking
 	}
 	force := s.levels.force
 	if s.levels.open && len(s.levels.rules) > 0 {
@@ -250,7 +252,7 @@ func (s *session) answer() {
 	s.settle()
 	now := s.srv.nanos()
 	took := now - p.since
-	misses := s.srv.events.wanted()&command.EventMiss != 0
+	misses := s.srv.events.Classes()&command.EventMiss != 0
 	for i, t := range p.steps[:p.used] {
 		if i+2 < p.used {
 			prefetch.Of(p.steps[i+2]) // other connections have run meanwhile
@@ -266,7 +268,7 @@ func (s *session) answer() {
 			t.reply, _ = s.failed(t.failure(), t.kind(), t.level)
 		}
 		if s.tracking != nil && t.call.Err == nil {
-			s.tracking.done(t.op, t.parts, t.spanned())
+			eachOp(t.op, t.parts, func(op command.Op) { s.tracking.Done(op, t.spanned()) })
 		}
 		if long := t.longReply(); long != nil && !t.silent {
 			s.sendLong(t, long)

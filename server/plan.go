@@ -69,7 +69,7 @@ func (x *execution) lastOperation() (last int) {
 // publishesInPlace reports whether each PUBLISH divides the transaction. A standalone node does that to keep Redis's order of these messages,
 // keyspace events and the messages of scripts. Otherwise messages wait until all operations have succeeded.
 func (x *execution) publishesInPlace() bool {
-	return x.alone && !x.linear && (x.s.srv.events.wanted() != 0 || x.scripted())
+	return x.alone && !x.linear && (x.s.srv.events.Classes() != 0 || x.scripted())
 }
 
 // denies checks the rights to a queued command again, since they may have changed. If it returns true, the command has its error reply.
@@ -198,7 +198,7 @@ func (x *execution) track(from, to int) {
 		if p := &x.plans[i]; p.parts != nil {
 			p.parts.track(x.s.tracking, x.queue[i].e)
 		} else {
-			p.op = x.s.tracking.track(x.queue[i].e, p.op)
+			p.op = x.s.tracking.Track(x.queue[i].e.cmd, p.op)
 		}
 	}
 }

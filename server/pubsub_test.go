@@ -227,7 +227,7 @@ func TestMessagesOverNodes(t *testing.T) {
 	}
 	moved.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s", "t") // channels of several slots are served anywhere, and stay
 	moved.next(`["ssubscribe" "t" :2]`)
-	w.servers[other].srv.hub.dropMoved(w.maps[other].Topology())
+	w.servers[other].srv.hub.DropMoved(w.maps[other].Topology())
 	home := w.servers[homes[0]].dial(w.servers[homes[0]].cluster)
 	home.want(`["ssubscribe" "s" :1]`, "SSUBSCRIBE", "s")
 	w.servers[homes[1]].dial(w.servers[homes[1]].cluster).want(":0", "SPUBLISH", "s", "1")

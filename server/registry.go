@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"github.com/rondokv/rondo/server/internal/push"
 )
 
 // sessionSet holds the open connections.
@@ -38,6 +40,14 @@ func (t *sessionSet) find(id int64) *session {
 	defer t.mu.Unlock()
 	if s := t.byID[id]; s != nil && !s.hidden {
 		return s
+	}
+	return nil
+}
+
+// outboxOf returns the outbox of the connection that find returns, or nil.
+func (t *sessionSet) outboxOf(id int64) *push.Outbox {
+	if s := t.find(id); s != nil {
+		return &s.out.box
 	}
 	return nil
 }

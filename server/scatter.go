@@ -4,6 +4,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
 // scattered is a command that is split into one part for each slot. Each part is atomic, the whole command is not.
@@ -74,10 +75,10 @@ func eachOp(op command.Op, w *scattered, fn func(command.Op)) {
 }
 
 // track makes the operations of the parts note the keys of which the client will have copies.
-func (w *scattered) track(t *tracking, e *entry) {
+func (w *scattered) track(t *tracking.Client, e *entry) {
 	if t != nil {
 		for i := range w.parts {
-			w.parts[i].op = t.track(e, w.parts[i].op)
+			w.parts[i].op = t.Track(e.cmd, w.parts[i].op)
 		}
 	}
 }

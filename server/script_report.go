@@ -2,9 +2,9 @@ package server
 
 import (
 	"sync/atomic"
-	"time"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -48,16 +48,5 @@ func addAny(counter *atomic.Int64, n int64) {
 
 // showScript sends a script and the commands that it ran to the monitors, with no other line in between. r may be nil.
 func (s *session) showScript(args [][]byte, r *command.Report) {
-	now := time.Now()
-	lines := monitorLine(now, int(s.db), s.addr, args)
-	if r != nil {
-		if r.Overflow {
-			s.srv.monitors.cutAll()
-			return
-		}
-		for _, c := range r.Shown {
-			lines = append(append(lines, "\r\n+"...), monitorLine(now, int(c.DB), "lua", c.Args)...)
-		}
-	}
-	s.srv.monitors.publish(lines)
+	s.srv.monitors.ShowScript(monitor.Source{Addr: s.addr, DB: s.db}, args, r)
 }

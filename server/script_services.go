@@ -34,9 +34,9 @@ func scriptServices(s *Server) command.Services {
 		Pool:      new(sync.Pool),
 		SkipClock: skipClock,
 		Publish: func(shard bool, channel, payload []byte) {
-			s.hub.publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
+			s.hub.Publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
 		},
-		Subscribers: func(shard bool, channel []byte) int { return s.hub.clients(topic(shard), channel) },
+		Subscribers: func(shard bool, channel []byte) int { return s.hub.Subscribers(topic(shard), channel) },
 		Run: func(c *command.Caller, cmd *resp.Command, args [][]byte) resp.Value {
 			return scriptCall{s, c, cmd, args}.run()
 		},
@@ -80,7 +80,7 @@ func (c scriptCall) run() resp.Value {
 	case "info":
 		return c.info()
 	case "pubsub|channels", "pubsub|shardchannels", "pubsub|numsub", "pubsub|shardnumsub", "pubsub|numpat":
-		return c.srv.hub.describe(c.cmd, c.args, !c.caller.Options().ClusterMode)
+		return c.srv.hub.Describe(c.cmd, c.args, !c.caller.Options().ClusterMode)
 	}
 	return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
 }

@@ -15,6 +15,9 @@ import (
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/internal/tracking"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
 )
@@ -46,10 +49,11 @@ type Server struct {
 	exports      atomic.Int32 // that are under way
 	pause        pauseGate
 	slowlog      stats.Slowlog
-	monitors     monitorHub
-	hub          *hub
-	events       *KeyEvents
-	tracker      *tracker
+	monitors     monitor.Hub
+	pushes       *push.Dispatcher
+	hub          *push.Hub
+	events       *push.Notifier
+	tracker      *tracking.Tracker
 	admin        adminState
 
 	closed       chan struct{} // closed when Shutdown begins
@@ -75,7 +79,7 @@ func New(o Options) (*Server, error) {
 	if o.Events == nil {
 		o.Events = new(KeyEvents)
 	}
-	limits := command.Limits{Layout: o.Layout, Events: o.Events.wanted, Full: o.Node.Evictor().Full}
+	limits := command.Limits{Layout: o.Layout, Events: o.Events.notifier().Classes, Full: o.Node.Evictor().Full}
 	var s *Server
 	limits.LiveMaxString = func() int64 { return s.live.Load().MaxBulk }
 	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }
@@ -94,9 +98,7 @@ func New(o Options) (*Server, error) {
 	}
 	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports = o.Ports
-	s.hub, s.events = newHub(s), o.Events
-	s.attachEvents()
-	s.tracker = newTracker(s)
+	s.connectPushes()
 	openUsers(s)
 	s.apply(o.Settings)
 	if o.Config != nil {
@@ -114,6 +116,18 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
+// connectPushes makes the parts that send pushes, and registers them with the node.
+func (s *Server) connectPushes() {
+	s.pushes = push.NewDispatcher(s.conns.Now)
+	s.hub = push.NewHub(s.node.PubSub())
+	s.events = s.opt.Events.notifier()
+	s.events.Attach(s.hub)
+	s.node.Expirer().Notify(s.events)
+	s.node.Evictor().Notify(s.events.KeyEvicted)
+	s.tracker = tracking.New(s.node, s.opt.Topology, s.opt.Layout)
+	s.node.WatchRows(s.tracker)
+}
+
 // nanos returns the monotonic time since the server was made. It is cheaper than time.Now.
 func (s *Server) nanos() int64 { return s.conns.Now() }
 
@@ -124,7 +138,9 @@ func (s *Server) apply(n Settings) {
 		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
 		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,
 	})
-	s.events.set(n.KeyEvents)
+	s.pushes.SetLimits(push.Limits(n.PubSubLimits))
+	s.tracker.SetMaxKeys(n.TrackingMaxKeys)
+	s.events.Configure(n.KeyEvents)
 	s.observeFrom.Store(observeFrom(&n))
 	if n.Scripts.Time > 0 {
 		s.opt.Scripts.SetLimits(n.Scripts)
@@ -186,9 +202,9 @@ func (s *Server) Start() {
 		s.loops.Go(s.serveAdmin)
 	}
 	s.loops.Go(s.sampleRates)
-	s.hub.start()
-	s.loops.Go(s.tracker.run)
-	s.loops.Go(s.tracker.runDoubts)
+	s.loops.Go(s.watchSlots)
+	s.loops.Go(func() { s.pushes.Run(s.drained) })
+	s.loops.Go(func() { s.tracker.Run(s.closed) })
 }
 
 // Shutdown stops accepting, lets every connection answer the commands that it has read, and closes it. If ctx ends first, the

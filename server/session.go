@@ -10,6 +10,8 @@ import (
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/export"
+	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/internal/tracking"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -42,7 +44,7 @@ type session struct {
 
 	// The fields that commands change. Only the connection's goroutine uses them.
 	ring     *topology.Topology // as it was when the batch began
-	feed     *monitorFeed       // of MONITOR
+	feed     *monitor.Feed      // of MONITOR
 	mode     mode
 	port     mode // of the listener
 	db       uint8
@@ -54,7 +56,7 @@ type session struct {
 	levels   connectionLevels
 
 	out      replyWriter
-	tracking *tracking // nil: the client has not sent CLIENT TRACKING
+	tracking *tracking.Client // nil: the client has not sent CLIENT TRACKING
 	pipe     pipeline
 	lastCmd  atomic.Pointer[resp.Command] // other goroutines read it
 	tx       transaction
@@ -68,12 +70,10 @@ type session struct {
 	created int64  // srv.nanos
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
-	attrs     clientAttrs
-	shownDB   atomic.Int32
-	shownRES  atomic.Int32 // the protocol version
-	blocked   blockState
-	following atomic.Pointer[follower] // of tracking
-	needsBox  atomic.Bool              // another client's invalidations come here
+	attrs         clientAttrs
+	shownDB       atomic.Int32
+	blocked       blockState
+	shownTracking atomic.Pointer[tracking.Client]
 	// changesUsers: the present command may remove the session's own user, and then closes the connection itself.
 	changesUsers atomic.Bool
 	hidden       bool // belongs to sessionSet, under its lock
@@ -101,6 +101,7 @@ func protects(s *Server, remote net.Addr) bool {
 func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	s := &session{srv: srv, conn: c, mode: f, port: f, addr: c.RemoteAddr().String(), laddr: c.LocalAddr().String(), created: c.LastRead()}
 	s.out.conn, s.out.pool, s.out.settings = c, &srv.replyBuffers, &srv.live
+	s.out.box.Init(srv.pushes, c, s.kill)
 	s.setProto(2)
 	s.tx.publish()
 	s.levels.follow(srv)
@@ -109,27 +110,21 @@ func newSession(srv *Server, f mode, c *conn.Conn) *session {
 }
 
 // Woken implements conn.Handler.
-func (s *session) Woken() {
-	if s.needsBox.Load() {
-		s.outbox()
-	}
-}
+func (s *session) Woken() { s.out.box.OpenIfRequested() }
 
 // Passive implements conn.Handler. A client that has sent MONITOR or subscribed to something only listens.
-func (s *session) Passive() bool { return s.feed != nil || s.listening() }
+func (s *session) Passive() bool { return s.feed != nil || s.out.box.Subscribed() }
 
 // Panicked implements conn.Handler.
 func (s *session) Panicked(cause any, stack []byte) { s.srv.panicked(cause, stack) }
 
 // Closed implements conn.Handler.
 func (s *session) Closed(err error) {
-	s.out.unlockPushes()
+	s.out.box.Release()
 	s.stopMonitor()
 	s.stopTracking()
-	if o := s.out.box.Load(); o != nil {
-		o.close()
-		s.srv.hub.leave(o)
-	}
+	s.out.box.Close()
+	s.srv.hub.UnsubscribeAll(&s.out.box)
 	s.srv.totals.goneIn.Add(s.conn.BytesIn())
 	s.srv.totals.goneOut.Add(s.conn.BytesOut())
 	s.srv.sessions.remove(s)
@@ -156,10 +151,8 @@ func (s *session) disconnect(o *session) {
 // must; later ones do not run.
 func (s *session) kill() {
 	s.srv.sessions.hide(s)
-	s.srv.monitors.unsubscribe(s.id)
-	if o := s.out.box.Load(); o != nil {
-		o.close()
-	}
+	s.srv.monitors.Unsubscribe(s.id)
+	s.out.box.Close()
 	s.conn.Shutdown()
 }
 
@@ -172,7 +165,7 @@ func (s *session) setDB(db uint8) {
 // setProto sets the protocol version for replies, from that of the present command on.
 func (s *session) setProto(proto int) {
 	s.out.proto = proto
-	s.shownRES.Store(int32(proto))
+	s.out.box.SetProtocol(proto)
 }
 
 // clientAttrs is what a client has set with CLIENT SETNAME, SETINFO, NO-EVICT and NO-TOUCH. Any goroutine may use it.

@@ -33,7 +33,7 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		return bad.Value()
 	case !s.login.Rights().ReadsAllKeys(c, args):
 		return errExportKeys.Value()
-	case s.out.box.Load() != nil || s.feed != nil: // their messages would end up in the file
+	case s.out.box.IsOpen() || s.feed != nil: // their messages would end up in the file
 		return errExportPushes.Value()
 	}
 	defer s.srv.exports.Add(-1)

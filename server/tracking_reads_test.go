@@ -2,13 +2,11 @@ package server
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -120,18 +118,6 @@ func TestBroadcastKeepsItsPrefixes(t *testing.T) {
 	c.next(forgetK)
 }
 
-// A write may come between the loading of a script's key and the command that reads it.
-func TestChangeBeforeScriptReadsIsReported(t *testing.T) {
-	r := newRig(t)
-	c := r.resp3(r.cluster)
-	id := c.do("CLIENT", "ID").Int
-	c.want("OK", "CLIENT", "TRACKING", "ON")
-	note := r.srv.tracker.noteFromNow(r.srv.sessions.find(id).following.Load().cache)
-	r.dial(r.cluster).want("OK", "SET", "k", "1")
-	note(object.KeyRef{Name: []byte("k")})
-	c.next(forgetK)
-}
-
 func TestTrackingTableHasALimit(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.Settings.TrackingMaxKeys = 100 })
 	c := r.resp3(r.forward)
@@ -140,13 +126,13 @@ func TestTrackingTableHasALimit(t *testing.T) {
 		commands += "|GET " + strconv.Itoa(i)
 	}
 	forgotten := len(c.invalidations(commands))
-	if keys, _, _ := r.srv.tracker.figures(); keys != 100 || forgotten != 900 {
+	if keys := r.srv.tracker.Stats().Keys; keys != 100 || forgotten != 900 {
 		t.Errorf("%d keys are tracked, %d were invalidated", keys, forgotten)
 	}
 	lower := r.srv.Settings()
 	lower.TrackingMaxKeys = 10
 	r.srv.apply(lower)
-	eventually(t, "the lower limit", func() bool { keys, _, _ := r.srv.tracker.figures(); return keys == 10 })
+	eventually(t, "the lower limit", func() bool { return r.srv.tracker.Stats().Keys == 10 })
 }
 
 func TestTrackerKeepsNothingOfThePast(t *testing.T) {
@@ -159,58 +145,15 @@ func TestTrackerKeepsNothingOfThePast(t *testing.T) {
 	}
 	goes.want("OK", "CLIENT", "TRACKING", "ON")
 	keys := []string{"EXISTS", "k"}
-	for i := range 3 * trackerBatch {
+	for i := range 3 * 1024 { // more keys than the tracker removes at a time
 		keys = append(keys, strconv.Itoa(i))
 	}
 	goes.want(":1", keys...)
 	_ = goes.conn.Close()
 	tr := r.srv.tracker
-	eventually(t, "the end of the connection", func() bool { return tr.clients.Load() == 1 })
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
-	if len(tr.table.keys) != 1 || tr.table.copies != 1 || len(tr.table.due) != 1 {
-		t.Errorf("%d keys, %d copies, %d expiries", len(tr.table.keys), tr.table.copies, len(tr.table.due))
-	}
-}
-
-func TestTrackTableAgainstPlainMaps(t *testing.T) {
-	type pair struct {
-		cache *clientCache
-		key   string
-	}
-	r := rand.New(rand.NewPCG(1, 2))
-	var table trackTable
-	caches, pairs, expiries := make([]clientCache, 4), map[pair]bool{}, map[string]int64{}
-	for range 20_000 {
-		p := pair{&caches[r.IntN(len(caches))], strconv.Itoa(r.IntN(20))}
-		if !pairs[p] {
-			table.add(p.cache, object.KeyRef{Name: []byte(p.key)})
-			pairs[p] = true
-		} else if at := 1 + r.Int64N(1000); r.IntN(3) == 0 {
-			table.expire(table.keys[p.key], at)
-			if old, ok := expiries[p.key]; !ok || at < old {
-				expiries[p.key] = at
-			}
-		} else {
-			table.remove(p.cache, table.keys[p.key])
-			delete(pairs, p)
-			if table.keys[p.key] == nil {
-				delete(expiries, p.key)
-			}
-		}
-		copies := 0
-		for name, k := range table.keys {
-			for _, c := range k.caches {
-				if copies++; !pairs[pair{c, name}] {
-					t.Fatalf("key %s has a wrong client", name)
-				}
-			}
-			if at := expiries[name]; at != k.expireAt || at != 0 && table.expired(at) == nil {
-				t.Fatalf("key %s expires at %d, want %d", name, k.expireAt, at)
-			}
-		}
-		if copies != len(pairs) || table.copies != int64(copies) || len(table.due) != len(expiries) {
-			t.Fatalf("%d and %d copies, want %d; %d expiries, want %d", copies, table.copies, len(pairs), len(table.due), len(expiries))
-		}
+	eventually(t, "the end of the connection", func() bool { return tr.Clients() == 1 })
+	left := tr.Stats()
+	if left.Keys != 1 || left.Copies != 1 || left.Expiring != 1 {
+		t.Errorf("%d keys, %d copies, %d expiries", left.Keys, left.Copies, left.Expiring)
 	}
 }

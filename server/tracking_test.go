@@ -27,7 +27,7 @@ func TestTracking(t *testing.T) {
 	r := newRig(t)
 	c, w := r.resp3(r.cluster), r.dial(r.cluster)
 	words := func(s string) []string { return strings.Fields(s) }
-	c.want("-"+string(errNotTracking), "CLIENT", "CACHING", "YES")
+	c.want("-ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled", "CLIENT", "CACHING", "YES")
 	c.want(":-1", "CLIENT", "GETREDIR")
 	c.want("OK", "CLIENT", "TRACKING", "ON")
 	c.want(`{"flags" <"on"> "redirect" :0 "prefixes" []}`, "CLIENT", "TRACKINGINFO")
@@ -63,10 +63,10 @@ func TestTracking(t *testing.T) {
 		t.Errorf("INFO shows %s", info)
 	}
 
-	c.want("-"+string(errSwitchBcast), "CLIENT", "TRACKING", "ON", "BCAST")
+	c.want("-ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode.", "CLIENT", "TRACKING", "ON", "BCAST")
 	c.want("OK", "CLIENT", "TRACKING", "OFF")
-	c.want("-"+string(errPrefixAlone), "CLIENT", "TRACKING", "ON", "PREFIX", "a")
-	c.want("-"+string(errOptBoth), "CLIENT", "TRACKING", "ON", "OPTIN", "OPTOUT")
+	c.want("-ERR PREFIX option requires BCAST mode to be enabled", "CLIENT", "TRACKING", "ON", "PREFIX", "a")
+	c.want("-ERR You can't specify both OPTIN mode and OPTOUT mode", "CLIENT", "TRACKING", "ON", "OPTIN", "OPTOUT")
 	c.want("-ERR Prefix 'a' overlaps with another provided prefix 'ab'. Prefixes for a single client must not overlap.", words("CLIENT TRACKING ON BCAST PREFIX a PREFIX ab")...)
 	c.want("OK", words("CLIENT TRACKING ON BCAST PREFIX a PREFIX k")...)
 	w.want("OK", "MSET", "b", "1", "k", "1")
@@ -109,13 +109,13 @@ func TestTrackingRedirects(t *testing.T) {
 	w := r.dial(r.cluster)
 	for _, proto := range []string{"2", "3"} {
 		c, ear := r.resp3(r.cluster), r.dial(r.cluster)
-		c.want("-"+string(errRedirGone), "CLIENT", "TRACKING", "ON", "REDIRECT", "99999")
+		c.want("-ERR The client ID you want redirect to does not exist", "CLIENT", "TRACKING", "ON", "REDIRECT", "99999")
 		ear.do("HELLO", proto)
 		id := strconv.FormatInt(ear.do("CLIENT", "ID").Int, 10)
 		want := forgetK
 		if proto == "2" {
-			ear.do("SUBSCRIBE", invalidationChannel)
-			want = `["message" "` + invalidationChannel + `" ["k"]]`
+			ear.do("SUBSCRIBE", "__redis__:invalidate")
+			want = `["message" "__redis__:invalidate" ["k"]]`
 		}
 		c.want("OK", "CLIENT", "TRACKING", "ON", "REDIRECT", id)
 		c.do("GET", "k")

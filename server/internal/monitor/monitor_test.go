@@ -1,4 +1,4 @@
-package server
+package monitor
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ func words(s ...string) [][]byte {
 // The line is the one that redis-server 7.0.15 sends for the same command.
 func TestMonitorLine(t *testing.T) {
 	at := time.Unix(1795295621, 5126_000)
-	got := string(monitorLine(at, 3, "127.0.0.1:51132", words("SET", "a\x00\"\n\\\xff\t\x07", "b")))
+	got := string(formatLine(at, 3, "127.0.0.1:51132", words("SET", "a\x00\"\n\\\xff\t\x07", "b")))
 	want := `1795295621.005126 [3 127.0.0.1:51132] "SET" "a\x00\"\n\\\xff\t\a" "b"`
 	if got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
@@ -43,7 +43,7 @@ func TestRedactArgs(t *testing.T) {
 	} {
 		in := bytes.Fields([]byte(c.in))
 		before := fmt.Sprintf("%s", in)
-		if got := fmt.Sprintf("%s", redactArgs(&resp.Command{Name: c.cmd}, in)); got != c.want {
+		if got := fmt.Sprintf("%s", Redact(&resp.Command{Name: c.cmd}, in)); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.in, got, c.want)
 		}
 		if after := fmt.Sprintf("%s", in); after != before {
@@ -53,12 +53,12 @@ func TestRedactArgs(t *testing.T) {
 }
 
 func TestMonitorFeedKeepsOrder(t *testing.T) {
-	var h monitorHub
-	if h.active() {
+	var h Hub
+	if h.Active() {
 		t.Error("active without a monitor")
 	}
-	f := h.subscribe(7)
-	if !h.active() || !h.has(7) || h.has(8) {
+	f := h.Subscribe(7)
+	if !h.Active() || !h.Has(7) || h.Has(8) {
 		t.Error("the monitor is not known")
 	}
 	for i := range 100 {
@@ -82,9 +82,9 @@ func TestMonitorFeedKeepsOrder(t *testing.T) {
 	if !bytes.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
-	h.unsubscribe(7)
-	h.unsubscribe(7)
-	if h.active() || h.has(7) {
+	h.Unsubscribe(7)
+	h.Unsubscribe(7)
+	if h.Active() || h.Has(7) {
 		t.Error("still there")
 	}
 	if err := f.run(func([]byte) error { return nil }); err != nil {
@@ -94,10 +94,10 @@ func TestMonitorFeedKeepsOrder(t *testing.T) {
 
 // A monitor that does not read is disconnected when its queue is full. Other monitors are not affected.
 func TestSlowMonitorIsCut(t *testing.T) {
-	var h monitorHub
-	slow, quick := h.subscribe(1), h.subscribe(2)
+	var h Hub
+	slow, quick := h.Subscribe(1), h.Subscribe(2)
 	line := make([]byte, 1<<20)
-	for range monitorQueueBytes/len(line) + 1 {
+	for range maxQueuedBytes/len(line) + 1 {
 		h.publish(line)
 		quick.take(nil, <-quick.lines)
 	}
@@ -109,14 +109,14 @@ func TestSlowMonitorIsCut(t *testing.T) {
 	if !slow.slow.Load() || quick.slow.Load() {
 		t.Errorf("slow %v, quick %v", slow.slow.Load(), quick.slow.Load())
 	}
-	if n := slow.bytes.Load(); n > monitorQueueBytes {
+	if n := slow.bytes.Load(); n > maxQueuedBytes {
 		t.Errorf("%d bytes are queued", n)
 	}
 	h.publish(line)
 	if len(quick.lines) != 1 {
 		t.Error("the quick monitor missed a line")
 	}
-	for range monitorQueueLines + 1 {
+	for range maxQueuedLines + 1 {
 		h.publish([]byte("x"))
 	}
 	if !quick.slow.Load() {

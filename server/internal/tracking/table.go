@@ -1,4 +1,4 @@
-package server
+package tracking
 
 import (
 	"container/heap"
@@ -7,9 +7,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// trackTable records which clients have cached which keys. Each entry is linked from both sides, so a key, a client and an expiry are
+// table records which clients have cached which keys. Each entry is linked from both sides, so a key, a client and an expiry are
 // removed without a search and leave nothing behind. It is not safe for concurrent use.
-type trackTable struct {
+type table struct {
 	keys   map[string]*trackedKey
 	due    dueHeap // the keys that expire
 	copies int64   // pairs of a key and a client
@@ -21,17 +21,17 @@ type trackedKey struct {
 	caches   []*clientCache
 	dbs      object.DBSet // that the key was read in
 	expireAt int64        // when the first copy expires, in ms since the Unix epoch; 0: never
-	dueIndex int          // in trackTable.due, if expireAt is set
+	dueIndex int          // in table.due, if expireAt is set
 }
 
 // clientCache is the cache of one client, from CLIENT TRACKING ON until OFF.
 type clientCache struct {
-	follower *follower           // the client's present options; nil after OFF
-	keys     map[*trackedKey]int // with the index of this cache in trackedKey.caches
+	client *Client             // the client's present options; nil after OFF
+	keys   map[*trackedKey]int // with the index of this cache in trackedKey.caches
 }
 
 // add records that a client has a copy of a key.
-func (t *trackTable) add(c *clientCache, key object.KeyRef) {
+func (t *table) add(c *clientCache, key object.KeyRef) {
 	k := t.keys[string(key.Name)]
 	if k == nil {
 		if t.keys == nil {
@@ -53,7 +53,7 @@ func (t *trackTable) add(c *clientCache, key object.KeyRef) {
 }
 
 // remove deletes a client's copy of a key, and the key with its last copy. REQUIRES: the client has the copy.
-func (t *trackTable) remove(c *clientCache, k *trackedKey) {
+func (t *table) remove(c *clientCache, k *trackedKey) {
 	at, last := c.keys[k], len(k.caches)-1
 	moved := k.caches[last]
 	k.caches[at], moved.keys[k] = moved, at
@@ -71,7 +71,7 @@ func (t *trackTable) remove(c *clientCache, k *trackedKey) {
 }
 
 // expire records that a copy of a key expires at a time, unless another copy expires earlier.
-func (t *trackTable) expire(k *trackedKey, at int64) {
+func (t *table) expire(k *trackedKey, at int64) {
 	switch {
 	case k.expireAt == 0:
 		k.expireAt = at
@@ -83,7 +83,7 @@ func (t *trackTable) expire(k *trackedKey, at int64) {
 }
 
 // expired returns a key with a copy that has expired by now; nil if there is none.
-func (t *trackTable) expired(now int64) *trackedKey {
+func (t *table) expired(now int64) *trackedKey {
 	if len(t.due) > 0 && t.due[0].expireAt <= now {
 		return t.due[0]
 	}
@@ -91,7 +91,7 @@ func (t *trackTable) expired(now int64) *trackedKey {
 }
 
 // random returns some key; nil if the table is empty.
-func (t *trackTable) random() *trackedKey {
+func (t *table) random() *trackedKey {
 	for _, k := range t.keys {
 		return k
 	}
@@ -124,7 +124,7 @@ func (h *dueHeap) Pop() any {
 	return k
 }
 
-// changeLog tells whether a key may have changed since some moment, in constant space. Keys share its entries, so it may report a change
+// changeLog reports whether a key may have changed since some moment, in constant space. Keys share its entries, so it may report a change
 // of another key. It never misses one. It is not safe for concurrent use.
 type changeLog struct {
 	seed  maphash.Seed

@@ -1,0 +1,12 @@
+// Package push sends clients the messages that are not replies: published messages, keyspace notifications, and the
+// invalidations of package tracking.
+//
+//	Notifier -> Hub -> Outbox (one for each client) -> Dispatcher -> socket
+//	             |
+//	      pubsub.Exchange (the other nodes)
+//
+// Invariants:
+//   - A sender never waits for a client, so it may hold the lock of a partition.
+//   - A push is never written inside a reply. Every write to a client with an open Outbox takes its write lock.
+//   - A client gets its pushes in order and without gaps. A client that exceeds the Limits is disconnected.
+package push

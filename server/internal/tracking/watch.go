@@ -1,0 +1,90 @@
+package tracking
+
+import (
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+const (
+	checkInterval = 50 * time.Millisecond
+	// staleInterval is how often keys are invalidated while this node may miss their writes.
+	staleInterval = time.Second
+)
+
+// Run sends the invalidations that no write causes, until done is closed.
+func (t *Tracker) Run(done <-chan struct{}) {
+	var peers sync.WaitGroup
+	peers.Go(func() { t.watchPeers(done) })
+	t.watchNode(done)
+	peers.Wait()
+}
+
+// watchNode handles changes of the topology, flushes, expiry and a lowered limit.
+func (t *Tracker) watchNode(done <-chan struct{}) {
+	tick := time.NewTicker(checkInterval)
+	defer tick.Stop()
+	view := t.topology.Topology()
+	checkedStale := time.Now()
+	for {
+		select {
+		case <-done:
+			return
+		case <-t.flushed:
+			t.invalidateAll()
+			continue
+		case <-tick.C:
+		}
+		now := t.topology.Topology()
+		changed := now.Version != view.Version
+		view = now
+		if !t.Watches() {
+			continue
+		}
+		if changed {
+			t.invalidateAll()
+			t.disconnectUncovered(now)
+		}
+		t.shrink()
+		t.invalidateExpired(t.node.NowMillis())
+		if time.Since(checkedStale) >= staleInterval {
+			checkedStale = time.Now()
+			if now.Alive() < len(now.Members) {
+				t.invalidateIf(func(key object.KeyRef) bool {
+					p := now.Place(t.layout.Slot(key))
+					return p.Alive < p.Replicas
+				})
+			}
+		}
+	}
+}
+
+// watchPeers invalidates all keys while another node does not send its writes here. It has its own goroutine, because it
+// waits for the other nodes.
+func (t *Tracker) watchPeers(done <-chan struct{}) {
+	tick := time.NewTicker(staleInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-tick.C:
+		}
+		if t.Watches() && !t.node.Heard() {
+			t.invalidateIf(func(object.KeyRef) bool { return true })
+		}
+	}
+}
+
+// disconnectUncovered disconnects the cluster-wide clients with BCAST if this node no longer holds all keys.
+func (t *Tracker) disconnectUncovered(view *topology.Topology) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c := range t.broadcasts {
+		if c.client.ClusterWide && !view.HoldsAll() {
+			c.client.outbox.Disconnect()
+		}
+	}
+}
