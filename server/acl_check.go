@@ -97,11 +97,11 @@ func reasonName(r rights.Reason) string {
 func noteDenial(s *session, context string, d command.DenialCount) {
 	switch totals := &s.srv.totals; d.Reason {
 	case rights.NoCommand:
-		totals.deniedCommand.Add(d.Count)
+		totals.DeniedCommand.Add(d.Count)
 	case rights.NoKey:
-		totals.deniedKey.Add(d.Count)
+		totals.DeniedKey.Add(d.Count)
 	case rights.NoChannel:
-		totals.deniedChannel.Add(d.Count)
+		totals.DeniedChannel.Add(d.Count)
 	}
 	logDenial(s, acl.Denial{Reason: reasonName(d.Reason), Context: context, Object: d.Object, User: s.login.Name()}, d.Count)
 }

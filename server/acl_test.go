@@ -56,7 +56,7 @@ func TestUsers(t *testing.T) {
 	} {
 		c.want(s.reply, s.words...)
 	}
-	if n := r.srv.totals.deniedAuth.Load(); n != 4 {
+	if n := r.srv.totals.DeniedAuth.Load(); n != 4 {
 		t.Errorf("%d refusals counted, want 4", n)
 	}
 	if got := len(c.do("ACL", "GENPASS").Str); got != 64 {

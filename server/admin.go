@@ -14,7 +14,7 @@ import (
 // it also serves the profiles of net/http/pprof.
 func newAdminServer(s *Server) (*http.Server, error) {
 	registry := prometheus.NewRegistry()
-	for _, c := range append([]prometheus.Collector{serverMetrics{s}}, s.opt.Collectors...) {
+	for _, c := range append([]prometheus.Collector{s.info}, s.opt.Collectors...) {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}

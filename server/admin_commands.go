@@ -2,28 +2,12 @@ package server
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
-	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/stats"
 )
-
-// adminState is what the administrative commands keep for the whole server. Its zero value is ready to use.
-type adminState struct {
-	latency stats.LatencyMonitor
-	errors  stats.Errors
-	rates   stats.Rates
-	hot     stats.HotKeys
-	ttls    ttlMeans
-	peak    atomic.Int64 // highest memory use so far, in bytes
-	startup atomic.Int64
-	reset   atomic.Pointer[runTotals] // the counts at the last CONFIG RESETSTAT; nil before the first
-}
 
 // observe records a command for SLOWLOG and LATENCY if it took long.
 func (s *session) observe(q slowCommand, took time.Duration) {
@@ -33,23 +17,12 @@ func (s *session) observe(q slowCommand, took time.Duration) {
 		if c.Is(resp.Fast) {
 			event = stats.EventFastCommand
 		}
-		s.srv.admin.latency.Add(event, time.Now(), took)
+		s.srv.latency.Add(event, time.Now(), took)
 	}
 	if s.srv.slowlog.Slow(took) && !c.Is(resp.SkipSlowlog) {
 		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName(), DB: q.db, Partitions: q.partitions}
 		s.srv.slowlog.Add(e, monitor.Redact(c, q.args))
 	}
-}
-
-// runID returns 40 hex digits that identify this run of the server. No other run has them, since every start has a new
-// incarnation.
-func (s *Server) runID() string {
-	id, inc := s.node.Identity()
-	var b [16]byte
-	binary.BigEndian.PutUint64(b[:8], uint64(id))
-	binary.BigEndian.PutUint64(b[8:], uint64(inc))
-	sum := sha256.Sum256(append([]byte("rondo run "), b[:]...))
-	return hex.EncodeToString(sum[:20])
 }
 
 // slowCommand is a command that may have been slow.

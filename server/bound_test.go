@@ -39,7 +39,7 @@ func TestOutOfRoom(t *testing.T) {
 	c.want(":1", "EXPIRE", "a", "100")
 
 	r.bind(evict.Limit{Bytes: 1, Policy: "volatile-lru", Samples: 5})
-	eventually(t, "the only key with an expiry is gone", func() bool { return r.srv.runTotals().evicted == 1 && !r.srv.node.Evictor().Full() })
+	eventually(t, "the only key with an expiry is gone", func() bool { return r.srv.node.Evictor().Count() == 1 && !r.srv.node.Evictor().Full() })
 	c.want("nil", "GET", "a")
 	c.want("OK", "SET", "a", "d")
 	eventually(t, "nothing may go", r.srv.node.Evictor().Full)

@@ -166,18 +166,6 @@ func configRewrite(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func configResetStat(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	srv := s.srv
-	srv.totals.reset()
-	srv.conns.Counters.Reset()
-	srv.admin.reset.Store(new(srv.runTotals()))
-	for kind := range srv.levels {
-		for i := range srv.levels[kind] {
-			srv.levels[kind][i].reset()
-		}
-	}
-	for _, e := range srv.table.all {
-		e.stats.Reset()
-	}
-	srv.admin.errors.Reset()
+	s.srv.info.ResetStats()
 	return resp.OK()
 }

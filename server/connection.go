@@ -88,7 +88,7 @@ func (s *session) authenticate(by, user, password []byte) bool {
 
 // noteFailedLogin counts a wrong user or password, and adds it to ACL LOG.
 func noteFailedLogin(s *session, by, user string) {
-	s.srv.totals.deniedAuth.Add(1)
+	s.srv.totals.DeniedAuth.Add(1)
 	logDenial(s, acl.Denial{Reason: "auth", Context: denialContext(s), Object: by, User: user}, 1)
 }
 

@@ -75,6 +75,10 @@
 // Three packages under internal send clients messages that are not replies: push (Pub/Sub and keyspace notifications), tracking
 // (CLIENT TRACKING) and monitor (MONITOR). Each session has a push.Outbox, which keeps these messages and the replies apart.
 //
+// # Reports
+//
+// Commands add to the counts of internal/counter. Package internal/info turns them into INFO and the Prometheus metrics.
+//
 // # Limits
 //
 // Package conn limits requests. Replies are written as they are encoded, 256 KB at a time. While a client does not read, its next

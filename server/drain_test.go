@@ -23,7 +23,7 @@ func TestEndRightBehindCommands(t *testing.T) {
 		c.next("PONG")
 		c.wantEnd()
 	}
-	eventually(t, "the connections are gone", func() bool { return r.srv.sessions.count() == 0 })
+	eventually(t, "the connections are gone", func() bool { return r.srv.sessions.Count() == 0 })
 }
 
 // However the bytes of commands arrive, and whatever is in the socket when the server looks, every command is answered: the

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/rights"
 )
 
@@ -337,11 +338,11 @@ func (x *execution) settle(g *group, whole bool) (abort resp.Value, ok bool) {
 	t := &g.step
 	x.s.checkPanic(t)
 	t.conclude()
-	kind := indexRead
+	kind := counter.Read
 	if g.write {
-		kind = indexWrite
+		kind = counter.Write
 	}
-	x.s.srv.levels[kind][t.level].latency.Add(1, x.s.srv.nanos()-x.s.pipe.since)
+	x.s.srv.levels[kind][t.level].Latency.Add(1, x.s.srv.nanos()-x.s.pipe.since)
 	if err := t.call.Err; err != nil {
 		bad, known := x.s.failed(err, kind, t.level)
 		if whole {
@@ -400,7 +401,7 @@ func (x *execution) account() {
 		q.e.stats.Calls.Add(1)
 		if r := &x.replies[i].reply; r.IsError() {
 			q.e.stats.Failed.Add(1)
-			x.s.srv.countError(r.Str)
+			x.s.srv.totals.CountError(r.Str)
 		}
 		if q.e.script {
 			countCalls(x.s, x.report(i))
@@ -408,9 +409,9 @@ func (x *execution) account() {
 		h, m := q.e.hits.Found(x.plans[i].op, q.args, &x.replies[i].reply)
 		hits, misses = hits+h, misses+m
 	}
-	x.s.srv.totals.hits.Add(hits)
-	x.s.srv.totals.misses.Add(misses)
-	x.s.srv.totals.commands.Add(int64(len(x.queue)))
+	x.s.srv.totals.Hits.Add(hits)
+	x.s.srv.totals.Misses.Add(misses)
+	x.s.srv.totals.Commands.Add(int64(len(x.queue)))
 }
 
 // showMonitors shows the commands that EXEC ran. They come before EXEC itself, because a command is shown after it has run.

@@ -20,7 +20,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		}
 	}()
 	s.pipe.since, s.pipe.argsKept = readAt, s.tracking != nil
-	s.pipe.sampleEvery = s.srv.admin.hot.Every()
+	s.pipe.sampleEvery = s.srv.hotKeys.Every()
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
 	s.levels.follow(s.srv)
@@ -95,7 +95,7 @@ func (s *session) contain(cause any) {
 const errInternal resp.Error = "ERR internal error"
 
 func (s *Server) panicked(cause any, stack []byte) {
-	s.totals.panics.Add(1)
+	s.totals.Panics.Add(1)
 	s.log.Error("a command panicked; its connection is closed", "cause", cause, "stack", string(stack))
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/counter"
 )
 
 const (
@@ -118,22 +119,22 @@ func (s *session) failed(err error, kind int, level uint8) (resp.Value, outcome)
 	var unavailable *cluster.UnavailableError
 	var timeout *cluster.TimeoutError
 	switch {
-	case levelAt(int(level)).Level == cluster.LevelLinear && (cluster.Transient(err) || kind == indexRead && errors.As(err, &timeout)):
-		l.unavailable.Add(1)
+	case counter.LevelAt(int(level)).Level == cluster.LevelLinear && (cluster.Transient(err) || kind == counter.Read && errors.As(err, &timeout)):
+		l.Unavailable.Add(1)
 		return resp.NoMajority(s.port == clusterMode).Value(), nothing
 	case errors.Is(err, errGivenUp):
-		l.unavailable.Add(1)
+		l.Unavailable.Add(1)
 		return errGivenUp.Value(), nothing
 	case errors.As(err, &unavailable):
-		l.unavailable.Add(1)
+		l.Unavailable.Add(1)
 	case errors.As(err, &timeout):
-		l.timeouts.Add(1)
+		l.Timeouts.Add(1)
 		if s.srv.live.Load().CloseOnTimeout {
 			s.out.flush() // the replies before this one
 			s.out.abort()
 		}
 	case errors.Is(err, cluster.ErrOverloaded):
-		l.overloaded.Add(1)
+		l.Overloaded.Add(1)
 	}
 	return s.srv.callError(err, s.port)
 }

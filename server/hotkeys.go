@@ -22,7 +22,7 @@ type keySampler struct {
 }
 
 // samplerOf returns the sampler of a session's batch. REQUIRES: s.pipe.sampleEvery is not 0.
-func samplerOf(s *session) keySampler { return keySampler{&s.srv.admin.hot, s.pipe.sampleEvery} }
+func samplerOf(s *session) keySampler { return keySampler{&s.srv.hotKeys, s.pipe.sampleEvery} }
 
 func (k keySampler) chunk(steps []*step) {
 	for _, t := range steps {

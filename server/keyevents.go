@@ -2,6 +2,7 @@ package server
 
 import (
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/tracking"
 )
@@ -45,7 +46,7 @@ func (o *forwardedOp) Stored() {
 
 // tellMisses tells of the keys that a read of this node did not find.
 func (s *session) tellMisses(t *step) {
-	if t.kind() == indexRead && t.call.Err == nil {
+	if t.kind() == counter.Read && t.call.Err == nil {
 		eachOp(t.op, t.parts, s.srv.events.NotifyOp)
 	}
 }

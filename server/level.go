@@ -1,12 +1,9 @@
 package server
 
 import (
-	"sync/atomic"
-
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/stats"
 )
 
 // connectionLevels are the levels of a connection. For reads and for writes the first level that is set counts, in this order:
@@ -18,11 +15,6 @@ type connectionLevels struct {
 	force         consistency.Levels // the levels for keys without a rule
 	*sharedLevels                    // of the server
 }
-
-const (
-	indexRead = iota
-	indexWrite
-)
 
 // set replaces the levels that the client chose.
 func (l *connectionLevels) set(own consistency.Levels) {
@@ -111,64 +103,4 @@ func (s *session) runAt(at *entry, args [][]byte) {
 // takesLevel reports whether a level matters to the command: it is an operation on keys, or it lists, counts or empties databases.
 func (e *entry) takesLevel() bool {
 	return e.parse[clusterMode] != nil || e.levels
-}
-
-// levelIndexes is the number of levels that are counted separately: numbers and names, each also in its sloppy form.
-const (
-	firstNamed   = cluster.MaxReplicas + 1
-	plainLevels  = firstNamed + int(cluster.LevelLinear-cluster.LevelAny) + 1
-	levelIndexes = 2 * plainLevels
-)
-
-// levelIndex returns a small number for a level; 0: the level is not counted.
-func levelIndex(l cluster.Level) uint8 {
-	i := int(l.Level)
-	if l.Level >= cluster.LevelAny {
-		i = firstNamed + int(l.Level-cluster.LevelAny)
-	}
-	if i >= plainLevels {
-		return 0
-	}
-	if l.Sloppy {
-		i += plainLevels
-	}
-	return uint8(i)
-}
-
-// levelAt returns the level with an index.
-func levelAt(i int) (l cluster.Level) {
-	l.Sloppy = i >= plainLevels
-	i %= plainLevels
-	l.Level = cluster.LevelName(i)
-	if i >= firstNamed {
-		l.Level = cluster.LevelAny + cluster.LevelName(i-firstNamed)
-	}
-	return l
-}
-
-// levelStats counts the operations at one level: the same ones whose latency it counts.
-type levelStats struct {
-	unavailable, timeouts, overloaded atomic.Int64
-	latency                           stats.Histogram
-}
-
-// levelCounters holds the counters of reads and writes by level.
-type levelCounters [2][levelIndexes]levelStats
-
-func (l *levelStats) reset() {
-	for _, c := range []*atomic.Int64{&l.unavailable, &l.timeouts, &l.overloaded} {
-		c.Store(0)
-	}
-	l.latency.Reset()
-}
-
-// each calls fn for every level that was used.
-func (c *levelCounters) each(fn func(kind string, level cluster.Level, l *levelStats)) {
-	for kind, name := range [2]string{indexRead: "read", indexWrite: "write"} {
-		for i := range c[kind] {
-			if l := &c[kind][i]; l.latency.Snapshot().Total > 0 {
-				fn(name, levelAt(i), l)
-			}
-		}
-	}
 }

@@ -140,30 +140,6 @@ func TestLevelFigures(t *testing.T) {
 	}
 }
 
-// Every level has an index of its own, and the index gives the level back.
-func TestLevelIndex(t *testing.T) {
-	seen := map[uint8]cluster.Level{}
-	for _, sloppy := range []bool{false, true} {
-		var all []cluster.Level
-		for n := range cluster.MaxReplicas {
-			all = append(all, cluster.Level{Level: cluster.LevelName(n + 1), Sloppy: sloppy})
-		}
-		for n := cluster.LevelAny; n <= cluster.LevelEachQuorum; n++ {
-			all = append(all, cluster.Level{Level: n, Sloppy: sloppy})
-		}
-		for _, l := range all {
-			i := levelIndex(l)
-			if old, twice := seen[i]; twice || i == 0 || int(i) >= levelIndexes || levelAt(int(i)) != l {
-				t.Errorf("%v: index %d, also of %v, is %v", l, i, old, levelAt(int(i)))
-			}
-			seen[i] = l
-		}
-	}
-	if i := levelIndex(cluster.Level{}); i != 0 {
-		t.Errorf("no level has index %d", i)
-	}
-}
-
 func BenchmarkLevelLookup(b *testing.B) {
 	s := &session{srv: new(Server), levels: connectionLevels{sharedLevels: &sharedLevels{defaults: defaultLevels()}}, ring: threeNodes()}
 	s.levels.set(consistency.Levels{})

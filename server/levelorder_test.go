@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/rights"
 )
 
@@ -94,7 +95,7 @@ func TestOrderOfLevels(t *testing.T) {
 			t.Errorf("%s: the node saw %q, want %q", s.words, r.node.last(), s.saw)
 		}
 	}
-	if got := r.srv.levels[indexWrite][levelIndex(levelOf(t, "ANY"))].latency.Snapshot().Total; got != 4 {
+	if got := r.srv.levels[counter.Write][counter.LevelIndex(levelOf(t, "ANY"))].Latency.Snapshot().Total; got != 4 {
 		t.Errorf("%d writes counted at the rule's level, want 4", got)
 	}
 }

@@ -36,7 +36,7 @@ func TestClientThatNeverReads(t *testing.T) {
 	b := bytes.Repeat(encode("GET", "big"), 500)
 	go func() { _, _ = c.conn.Write(b) }()
 	eventually(t, "the client that never reads is cut", func() bool { return r.srv.conns.Counters.Closed[conn.Unread].Load() == 1 })
-	eventually(t, "its connection is gone", func() bool { return r.srv.sessions.count() == 1 })
+	eventually(t, "its connection is gone", func() bool { return r.srv.sessions.Count() == 1 })
 	other.want("PONG", "PING")
 }
 
@@ -120,7 +120,7 @@ func TestMaxClients(t *testing.T) {
 	c.next("-ERR max number of clients reached")
 	c.wantEnd()
 	_ = a.conn.Close()
-	eventually(t, "the closed connection makes room", func() bool { return r.srv.sessions.count() == 1 })
+	eventually(t, "the closed connection makes room", func() bool { return r.srv.sessions.Count() == 1 })
 	r.dial(r.cluster).want("PONG", "PING")
 }
 
@@ -205,12 +205,12 @@ func TestShutdownAnswersWhatWasRead(t *testing.T) {
 	half.send([]byte("*2\r\n$3\r\n"))
 	idle.want("PONG", "PING")
 	busy.want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
-	before, _ := r.srv.netBytes()
+	before, _ := r.srv.sessions.NetBytes()
 	// The pause holds these commands back until the server closes, so they are in flight by then.
 	held := append(encode("SET", "k", "w"), encode("GET", "k")...)
 	busy.send(held)
 	eventually(t, "the command is in flight", func() bool {
-		in, _ := r.srv.netBytes()
+		in, _ := r.srv.sessions.NetBytes()
 		return in >= before+int64(len(held))
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -234,9 +234,9 @@ func TestShutdownCutsOffWhatTakesTooLong(t *testing.T) {
 	big := strings.Repeat("x", 8<<20)
 	c.want("OK", "SET", "big", big)
 	_ = c.conn.(*net.TCPConn).SetReadBuffer(4096)
-	before, _ := r.srv.netBytes()
+	before, _ := r.srv.sessions.NetBytes()
 	c.send(bytes.Repeat(encode("GET", "big"), 20))
-	eventually(t, "the batch is in flight", func() bool { in, _ := r.srv.netBytes(); return in > before })
+	eventually(t, "the batch is in flight", func() bool { in, _ := r.srv.sessions.NetBytes(); return in > before })
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
 	if err := r.srv.Shutdown(ctx); err == nil {
@@ -268,7 +268,7 @@ func TestPanicCostsOneConnection(t *testing.T) {
 	c.next("-ERR internal error")
 	c.wantEnd()
 	d.want(`"v"`, "GET", "k")
-	if n := r.srv.totals.panics.Load(); n != 1 {
+	if n := r.srv.totals.Panics.Load(); n != 1 {
 		t.Errorf("%d panics counted, want 1", n)
 	}
 }

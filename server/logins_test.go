@@ -56,10 +56,10 @@ func TestLoginRunsOnlyReadsThatItsUserMayRun(t *testing.T) {
 			t.Errorf("%s in database %d: got %.80q, want %s", x.line, x.db, got, x.want)
 		}
 	}
-	if n := r.srv.totals.deniedKey.Load() + r.srv.totals.deniedCommand.Load(); n != 2 {
+	if n := r.srv.totals.DeniedKey.Load() + r.srv.totals.DeniedCommand.Load(); n != 2 {
 		t.Errorf("%d denials were counted, want 2", n)
 	}
-	if n := r.srv.sessions.count(); n != 1 {
+	if n := r.srv.sessions.Count(); n != 1 {
 		t.Errorf("%d sessions are left, want 1", n)
 	}
 
@@ -149,7 +149,7 @@ func TestLoginsFollowTheDefaultUserAndProtectedMode(t *testing.T) {
 	if _, err := logins.LogIn(farAddr, "app", "main"); !errors.Is(err, resp.ErrWrongPass) {
 		t.Errorf("with a wrong password: %v", err)
 	}
-	if log := show(c.do("ACL", "LOG")); !strings.Contains(log, "addr="+farAddr) || r.srv.totals.deniedAuth.Load() != 1 {
+	if log := show(c.do("ACL", "LOG")); !strings.Contains(log, "addr="+farAddr) || r.srv.totals.DeniedAuth.Load() != 1 {
 		t.Errorf("the failure is not counted or not logged: %s", log)
 	}
 }

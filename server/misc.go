@@ -33,19 +33,19 @@ func slowlogReset(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func latencyLatest(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return s.srv.admin.latency.Latest()
+	return s.srv.latency.Latest()
 }
 
 func latencyHistory(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return s.srv.admin.latency.History(string(args[2]))
+	return s.srv.latency.History(string(args[2]))
 }
 
 func latencyReset(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return resp.Int(int64(s.srv.admin.latency.Reset(args[2:])))
+	return resp.Int(int64(s.srv.latency.Reset(args[2:])))
 }
 
 func latencyGraph(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	graph, ok := s.srv.admin.latency.Graph(string(args[2]), time.Now())
+	graph, ok := s.srv.latency.Graph(string(args[2]), time.Now())
 	if !ok {
 		return resp.Errf("ERR No samples available for event '%s'", args[2])
 	}
@@ -53,7 +53,7 @@ func latencyGraph(s *session, _ *resp.Command, args [][]byte) resp.Value {
 }
 
 func latencyDoctor(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Verbatim(s.srv.admin.latency.Report(s.srv.live.Load().LatencyThreshold, time.Now()))
+	return resp.Verbatim(s.srv.latency.Report(s.srv.live.Load().LatencyThreshold, time.Now()))
 }
 
 // latencyHistogram is LATENCY HISTOGRAM. It shows the named commands that were called, or all if none is named. The name of a
@@ -82,7 +82,7 @@ func latencyHistogram(s *session, _ *resp.Command, args [][]byte) resp.Value {
 }
 
 func memoryDoctor(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Verbatim(s.srv.memoryReport())
+	return resp.Verbatim(s.srv.info.MemoryDoctor())
 }
 
 func memoryMallocStats(*session, *resp.Command, [][]byte) resp.Value {
@@ -94,38 +94,7 @@ func memoryPurge(*session, *resp.Command, [][]byte) resp.Value {
 	return resp.OK()
 }
 
-// memoryStats is MEMORY STATS, with those of Redis's figures that make sense for a store whose data is on disk.
-func memoryStats(c *session, _ *resp.Command, _ [][]byte) resp.Value {
-	s := c.srv
-	m := s.memory()
-	cached := min(max(s.storeBytes().cached, 0), m.used)
-	var keys int64
-	for _, db := range s.keys.Databases() {
-		keys += db.Keys
-	}
-	var f resp.Fields
-	f.Int("peak.allocated", m.peak)
-	f.Int("total.allocated", m.used)
-	f.Int("startup.allocated", m.startup)
-	f.Int("replication.backlog", 0)
-	f.Int("clients.slaves", 0)
-	f.Int("clients.normal", s.clientFigures().memory)
-	f.Int("cluster.links", 0)
-	f.Int("aof.buffer", 0)
-	f.Int("lua.caches", 0)
-	f.Int("functions.caches", 0)
-	f.Int("overhead.total", m.used-cached)
-	f.Int("keys.count", keys)
-	f.Int("dataset.bytes", cached)
-	f.Add("dataset.percentage", resp.Double(100*ratio(cached, max(m.used-m.startup, cached))))
-	f.Add("peak.percentage", resp.Double(100*ratio(m.used, m.peak)))
-	f.Int("allocator.allocated", m.heap)
-	f.Int("allocator.active", m.used)
-	f.Int("allocator.resident", m.used+m.heapFree)
-	f.Add("fragmentation", resp.Double(ratio(m.resident, m.used)))
-	f.Int("fragmentation.bytes", m.resident-m.used)
-	return resp.Map(f...)
-}
+func memoryStats(s *session, _ *resp.Command, _ [][]byte) resp.Value { return s.srv.info.MemoryStats() }
 
 func moduleList(*session, *resp.Command, [][]byte) resp.Value { return resp.Array() }
 

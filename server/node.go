@@ -57,6 +57,11 @@ type Node interface {
 	Flush(scope keyspace.Scope, db int, level cluster.Level) error
 }
 
+// ttlSampler reports the TTLs of a few keys, starting at a slot.
+type ttlSampler interface {
+	SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int64)) error
+}
+
 // peers reaches the other nodes of the cluster.
 type peers interface {
 	PubSub() *pubsub.Exchange

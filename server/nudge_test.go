@@ -139,7 +139,7 @@ func TestNudgedConnections(t *testing.T) {
 	}
 	nudged(watcher, other, "10.0.0.5:7005")
 	nudged(reader, other, "10.0.0.5:7005")
-	if n := r.srv.totals.nudges.Load(); n != 4 {
+	if n := r.srv.totals.Nudges.Load(); n != 4 {
 		t.Errorf("%d nudges counted, want 4", n)
 	}
 }

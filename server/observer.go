@@ -26,11 +26,9 @@ type Load struct {
 
 // Load returns the figures. Its cost does not depend on the number of clients or keys.
 func (o Observer) Load() Load {
-	s, cpu := o.srv, processCPU()
-	l := Load{
-		Commands: s.totals.commands.Load(), Errors: s.totals.errors.Load(), Clients: s.sessions.count(),
-		MemoryBytes: s.memory().resident, CPUSeconds: cpu.user + cpu.sys,
-	}
+	s := o.srv
+	l := Load{Commands: s.totals.Commands.Load(), Errors: s.totals.Errors.Load(), Clients: s.sessions.Count()}
+	l.MemoryBytes, l.CPUSeconds = s.info.Process()
 	for _, e := range s.table.all {
 		if name := e.cmd.Name; e.stats.Calls.Load() > 0 && name != "wait" && name != "waitaof" && name != "sync" {
 			l.Latency.Merge(&e.stats.Latency)
@@ -46,7 +44,7 @@ func (o Observer) Load() Load {
 func (o Observer) Slow(n int) []stats.SlowEntry { return o.srv.slowlog.Newest(n) }
 
 // HotKeys returns the n keys for which this node's clients send the most commands. The first call starts the sampling, and returns none.
-func (o Observer) HotKeys(n int) []stats.HotKey { return o.srv.admin.hot.Top(o.srv.nanos(), n) }
+func (o Observer) HotKeys(n int) []stats.HotKey { return o.srv.hotKeys.Top(o.srv.nanos(), n) }
 
 // Client is a part of a client's line in CLIENT LIST.
 type Client struct {

@@ -12,8 +12,8 @@ import (
 
 // hotCounts returns the commands and the writes of each hot key, as multiples of the commands of the key unit. The node's sampling must be exact.
 func hotCounts(r *rig, unit string) map[string]string {
-	top := r.srv.admin.hot.Top(r.srv.nanos()+int64(time.Second/2), 100) // later, since a moment of sampling gives no rates
-	var one float64                                                     // the rate of the unit
+	top := r.srv.hotKeys.Top(r.srv.nanos()+int64(time.Second/2), 100) // later, since a moment of sampling gives no rates
+	var one float64                                                   // the rate of the unit
 	for _, k := range top {
 		if string(k.Name) == unit {
 			one = k.PerSecond
@@ -38,7 +38,7 @@ func TestHotKeysCountEveryCommandOnce(t *testing.T) {
 		r := newRig(t)
 		s := r.session(port)
 		s.Serve(batchOf("GET unwatched;GET unwatched"), r.srv.nanos())
-		r.srv.admin.hot.Top(r.srv.nanos(), 1)
+		r.srv.hotKeys.Top(r.srv.nanos(), 1)
 		const lines = "GET unit;SET plain v;GET plain;AT ONE GET plain;SADD joined a;SADD joined b;SADD joined c;MGET m1 m2 m1;SUNIONSTORE dst joined;" +
 			"EVAL return 1 declared argument;RPUSH list a;BLPOP list 1;GET refused extra;SPUBLISH channel m;OBJECT ENCODING plain;" +
 			"MULTI;INCR queued;SELECT 2;GET queued;EXEC;GET plain;SELECT 0;MULTI;GET discarded;DISCARD"
@@ -59,7 +59,7 @@ func TestHotKeysCountEveryCommandOnce(t *testing.T) {
 func TestHotKeysCountAtTheClientsNode(t *testing.T) {
 	w := newTown(t, 3, 1)
 	for _, r := range w.servers {
-		r.srv.admin.hot.Top(r.srv.nanos(), 1)
+		r.srv.hotKeys.Top(r.srv.nanos(), 1)
 	}
 	served := 0
 	for i, r := range w.servers {
@@ -86,8 +86,8 @@ func TestHotKeysCountAtTheClientsNode(t *testing.T) {
 
 func TestWatchingHotKeysAllocatesNothing(t *testing.T) {
 	r := newRig(t)
-	r.srv.admin.hot.Top(r.srv.nanos(), 1)
-	k, e, args := keySampler{&r.srv.admin.hot, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
+	r.srv.hotKeys.Top(r.srv.nanos(), 1)
+	k, e, args := keySampler{&r.srv.hotKeys, 1}, r.srv.table.named["mget"], batchOf("MGET a b c")[0]
 	if n := testing.AllocsPerRun(100, func() { k.command(e, 0, args) }); n != 0 {
 		t.Errorf("%v allocations for a sample", n)
 	}

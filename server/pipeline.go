@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/tracking"
 )
@@ -158,9 +159,9 @@ func (s *session) ready(t *step, op command.Op, slot object.Slot, write bool) {
 		force = s.levels.forKeys(s.ring, knownKeys(op), slot)
 	}
 	force = force.For(write)
-	t.level = levelIndex(force.Read)
+	t.level = counter.LevelIndex(force.Read)
 	if write {
-		t.level = levelIndex(force.Write)
+		t.level = counter.LevelIndex(force.Write)
 	}
 	if p := &s.pipe; p.presentOf != p.since {
 		p.present, p.presentOf = s.srv.node.Present(), p.since
@@ -301,9 +302,9 @@ func (s *session) answer() {
 // kind returns whether the step counts as a read or a write.
 func (t *step) kind() int {
 	if t.e != nil && t.e.write {
-		return indexWrite
+		return counter.Write
 	}
-	return indexRead
+	return counter.Read
 }
 
 // clear releases what the step refers to.
@@ -327,7 +328,7 @@ func (s *session) account(took int64) {
 			n++
 			if t.reply.Kind == resp.KindError {
 				failed++
-				s.srv.countError(t.reply.Str)
+				s.srv.totals.CountError(t.reply.Str)
 			}
 			if e != nil && e.script {
 				countCalls(s, t.report())
@@ -341,14 +342,14 @@ func (s *session) account(took int64) {
 			e.stats.Add(n, failed, each*n, took)
 			commands += n
 			if level != 0 {
-				s.srv.levels[p.steps[i-1].kind()][level].latency.Add(n, took)
+				s.srv.levels[p.steps[i-1].kind()][level].Latency.Add(n, took)
 			}
 		}
 	}
 	tot := &s.srv.totals
-	tot.commands.Add(commands)
-	addAny(&tot.hits, hits)
-	addAny(&tot.misses, misses)
+	tot.Commands.Add(commands)
+	addAny(&tot.Hits, hits)
+	addAny(&tot.Misses, misses)
 	if last := p.steps[p.used-1].e; last != nil {
 		s.lastCmd.Store(last.cmd)
 	}

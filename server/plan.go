@@ -176,7 +176,7 @@ func (x *execution) writes() bool {
 // split makes the transaction run slot by slot. REQUIRES: it is divisible.
 func (x *execution) split() {
 	x.bySlot = true
-	x.s.srv.totals.splitMulti.Add(1)
+	x.s.srv.totals.SplitMulti.Add(1)
 	for i, q := range x.queue {
 		p := &x.plans[i]
 		if !p.wide {

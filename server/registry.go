@@ -5,7 +5,9 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"github.com/rondokv/rondo/server/internal/info"
 	"github.com/rondokv/rondo/server/internal/push"
 )
 
@@ -16,6 +18,8 @@ type sessionSet struct {
 	hidden int // number of sessions in byID that were killed but have not ended yet
 	lastID int64
 	idle   chan struct{} // closed when the set becomes empty; nil: nobody waits for that
+
+	closedIn, closedOut atomic.Int64 // the traffic of removed connections, in bytes
 }
 
 // add gives the session its id and adds it, unless there are limit sessions already.
@@ -63,6 +67,8 @@ func (t *sessionSet) hide(s *session) {
 }
 
 func (t *sessionSet) remove(s *session) {
+	t.closedIn.Add(s.conn.BytesIn())
+	t.closedOut.Add(s.conn.BytesOut())
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byID[s.id] == s && s.hidden {
@@ -75,11 +81,34 @@ func (t *sessionSet) remove(s *session) {
 	}
 }
 
-// count returns the number of open connections, without those that were killed.
-func (t *sessionSet) count() int {
+// Count returns the number of open connections, without those that were killed.
+func (t *sessionSet) Count() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.byID) - t.hidden
+}
+
+// NetBytes implements info.Clients.
+func (t *sessionSet) NetBytes() (in, out int64) {
+	in, out = t.closedIn.Load(), t.closedOut.Load()
+	for _, s := range t.all() {
+		in += s.conn.BytesIn()
+		out += s.conn.BytesOut()
+	}
+	return in, out
+}
+
+// Usage implements info.Clients.
+func (t *sessionSet) Usage() (u info.ClientUsage) {
+	for _, s := range t.shown() {
+		m := s.memory()
+		u.MaxQueryBytes, u.MaxOutputBytes = max(u.MaxQueryBytes, m.query), max(u.MaxOutputBytes, m.output)
+		u.MemoryBytes += m.total
+		if s.blocked.active.Load() {
+			u.Blocked++
+		}
+	}
+	return u
 }
 
 // all returns the connections whose goroutine has not ended, oldest first.

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/topology"
 )
 
@@ -163,7 +164,7 @@ func TestFailureReplies(t *testing.T) {
 		forward.want("QUEUED", "SET", key, "v")
 		forward.want(c.forward, "EXEC")
 	}
-	if n := r.srv.levels[indexWrite][levelIndex(defaultLevels().Write)].unavailable.Load(); n != 3 {
+	if n := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); n != 3 {
 		t.Errorf("%d counted as unavailable, want 3", n)
 	}
 }
@@ -211,7 +212,7 @@ func TestMoved(t *testing.T) {
 	f := r.dial(r.forward)
 	f.want("OK", "SET", theirs, "v")
 	f.want(`"v"`, "GET", theirs)
-	if n := r.srv.totals.moved.Load(); n != 5 {
+	if n := r.srv.totals.Moved.Load(); n != 5 {
 		t.Errorf("%d counted as moved, want 5", n)
 	}
 	// No replica of partition 1 is alive. Clients are sent to its first living fallback; this node serves the partition once it

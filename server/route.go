@@ -26,7 +26,7 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	p := t.Place(slot)
 	switch {
 	case !p.Local && p.Primary != t.SelfIndex:
-		s.srv.totals.moved.Add(1)
+		s.srv.totals.Moved.Add(1)
 		return t.MovedTo(slot, p.Primary)
 	case !p.Local || !mayNudge || s.readOnly || s.tx.open || len(s.tx.watched) > 0:
 		return ""
@@ -38,8 +38,8 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	if to < 0 || !s.nudge.take(t.Version, s.pipe.since, primary, s.single) {
 		return ""
 	}
-	s.srv.totals.moved.Add(1)
-	s.srv.totals.nudges.Add(1)
+	s.srv.totals.Moved.Add(1)
+	s.srv.totals.Nudges.Add(1)
 	return t.MovedTo(slot, to)
 }
 

@@ -92,7 +92,7 @@ func (s *session) scatter(t *step) {
 		return
 	}
 	w.track(s.tracking, t.e)
-	s.srv.totals.scattered.Add(1)
+	s.srv.totals.Scattered.Add(1)
 	budget, counted := object.Budget{HasRoom: s.srv.opt.HasRoom}, 0
 	for i := range w.parts {
 		p := &w.parts[i]

@@ -28,13 +28,13 @@ func countCalls(client *session, r *command.Report) {
 		}
 		calls += c.Calls
 	}
-	addAny(&s.totals.commands, calls)
-	addAny(&s.totals.hits, r.Hits)
-	addAny(&s.totals.misses, r.Misses)
+	addAny(&s.totals.Commands, calls)
+	addAny(&s.totals.Hits, r.Hits)
+	addAny(&s.totals.Misses, r.Misses)
 	for _, e := range r.Errors {
 		if e.Count > 0 {
-			s.totals.errors.Add(e.Count)
-			s.admin.errors.AddCode(stats.ErrorCode(e.Code+" "), e.Count)
+			s.totals.Errors.Add(e.Count)
+			s.totals.ErrorsByCode.AddCode(stats.ErrorCode(e.Code+" "), e.Count)
 		}
 	}
 }

@@ -153,7 +153,8 @@ func (c scriptCall) info() resp.Value {
 	if slices.ContainsFunc(c.args[1:], func(name []byte) bool { return resp.EqualFold(name, "ring") }) {
 		return resp.NotSupported(c.cmd.Name, whyNoRingInfo).Value()
 	}
-	o, want := c.caller.Options(), chooseSections(c.args[1:])
-	r := infoReport{srv: c.srv, mode: modeOf(o.ClusterMode), port: modeOf(o.ClusterPort), pending: *c.caller.Pending()}
-	return r.reply(func(s infoSection) bool { return s.title != "Ring" && want(s) })
+	o := c.caller.Options()
+	req := c.srv.infoRequest(c.args, modeOf(o.ClusterMode), modeOf(o.ClusterPort))
+	req.InScript, req.Pending = true, *c.caller.Pending()
+	return c.srv.info.Info(req)
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/counter"
+	"github.com/rondokv/rondo/server/internal/info"
 	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/tracking"
@@ -43,18 +45,20 @@ type Server struct {
 	// replyBuffers holds empty buffers (*[]byte) that are too large for an idle session.
 	replyBuffers sync.Pool
 	upcoming     sync.Pool // of *cluster.Upcoming
-	totals       totals
-	levels       levelCounters
+	totals       counter.Totals
+	levels       counter.Levels
 	waiting      atomic.Int64 // bytes of commands that wait for other nodes
 	exports      atomic.Int32 // that are under way
 	pause        pauseGate
 	slowlog      stats.Slowlog
+	latency      stats.LatencyMonitor
+	hotKeys      stats.HotKeys
 	monitors     monitor.Hub
 	pushes       *push.Dispatcher
 	hub          *push.Hub
 	events       *push.Notifier
 	tracker      *tracking.Tracker
-	admin        adminState
+	info         *info.Reporter
 
 	closed       chan struct{} // closed when Shutdown begins
 	drained      chan struct{} // closed when all connections were answered
@@ -99,6 +103,7 @@ func New(o Options) (*Server, error) {
 	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports = o.Ports
 	s.connectPushes()
+	s.info = info.New(s.infoSources())
 	openUsers(s)
 	s.apply(o.Settings)
 	if o.Config != nil {
@@ -201,7 +206,7 @@ func (s *Server) Start() {
 	if s.http != nil {
 		s.loops.Go(s.serveAdmin)
 	}
-	s.loops.Go(s.sampleRates)
+	s.loops.Go(s.sample)
 	s.loops.Go(s.watchSlots)
 	s.loops.Go(func() { s.pushes.Run(s.drained) })
 	s.loops.Go(func() { s.tracker.Run(s.closed) })

@@ -24,6 +24,14 @@ const (
 	plainMode
 )
 
+// name returns the mode as HELLO shows it.
+func (f mode) name() string {
+	if f == clusterMode {
+		return "cluster"
+	}
+	return "standalone"
+}
+
 // replyMode is the state of CLIENT REPLY.
 type replyMode uint8
 
@@ -125,8 +133,6 @@ func (s *session) Closed(err error) {
 	s.stopTracking()
 	s.out.box.Close()
 	s.srv.hub.UnsubscribeAll(&s.out.box)
-	s.srv.totals.goneIn.Add(s.conn.BytesIn())
-	s.srv.totals.goneOut.Add(s.conn.BytesOut())
 	s.srv.sessions.remove(s)
 	if why := s.conn.CloseReason(); why != "" {
 		s.srv.log.Warn("connection cut", "client", s.addr, "id", s.id, "reason", why)

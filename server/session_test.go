@@ -52,7 +52,7 @@ func TestPorts(t *testing.T) {
 	for _, f := range []*client{c, f} {
 		oneRedis(f)
 	}
-	if n := r.srv.totals.scattered.Load(); n != 0 {
+	if n := r.srv.totals.Scattered.Load(); n != 0 {
 		t.Errorf("%d commands were split", n)
 	}
 }
@@ -256,11 +256,11 @@ func TestPause(t *testing.T) {
 	r := newRig(t)
 	c, d := r.dial(r.cluster), r.dial(r.cluster)
 	c.want("OK", "CLIENT", "PAUSE", "100000", "WRITE")
-	before, _ := r.srv.netBytes()
+	before, _ := r.srv.sessions.NetBytes()
 	held := append(encode("GET", "k"), encode("SET", "k", "v")...)
 	d.send(held)
 	d.next("nil") // the command before the one held back is answered
-	eventually(t, "the write was read", func() bool { in, _ := r.srv.netBytes(); return in >= before+int64(len(held)) })
+	eventually(t, "the write was read", func() bool { in, _ := r.srv.sessions.NetBytes(); return in >= before+int64(len(held)) })
 	c.want("nil", "GET", "k")
 	c.want("OK", "CLIENT", "UNPAUSE")
 	d.next("OK")
@@ -289,7 +289,7 @@ func TestCommandStats(t *testing.T) {
 	if n := find("Incr").Failed.Load(); n != 1 {
 		t.Errorf("incr: %d failed, want 1", n)
 	}
-	if n := r.srv.totals.commands.Load(); n != 4 {
+	if n := r.srv.totals.Commands.Load(); n != 4 {
 		t.Errorf("%d commands, want 4", n)
 	}
 }

@@ -121,7 +121,7 @@ func coordinate(s *session, steps ...*step) {
 		}
 		if !errors.Is(t.call.Err, cluster.ErrAlone) {
 			t.partitions = max(all[i].Partitions, 1)
-			srv.totals.spanned.Add(t.partitions)
+			srv.totals.Spanned.Add(t.partitions)
 			noteSpan(s, t, all[i].Written)
 		}
 	}

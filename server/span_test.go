@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/counter"
 )
 
 // overSlots has every command that takes several keys. In a town, the keys a and b are in different partitions, and so are most other pairs.
@@ -347,7 +348,7 @@ func TestFailuresOfTransactions(t *testing.T) {
 	if got := show(c.exec("INCR a", "PING", "INCR b")); got != "-"+why {
 		t.Errorf("EXEC: %s", got)
 	}
-	if got := r.srv.levels[indexWrite][levelIndex(defaultLevels().Write)].unavailable.Load(); got != 2 {
+	if got := r.srv.levels[counter.Write][counter.LevelIndex(defaultLevels().Write)].Unavailable.Load(); got != 2 {
 		t.Errorf("%d writes at QUORUM count as unavailable", got)
 	}
 	c.want(`["1" "2"]`, "AT", "ONE", "MGET", "a", "b")

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/counter"
 )
 
 // streamRows are the rows that the commands on streams have in this package.
@@ -69,7 +70,7 @@ func (b *blockingRead) resolveLast() bool {
 	for i, at := range asked {
 		t := &probes[i]
 		if t.call.Err != nil && ok {
-			b.t.reply, _ = b.s.failed(t.call.Err, indexRead, t.level)
+			b.t.reply, _ = b.s.failed(t.call.Err, counter.Read, t.level)
 			ok = false
 		}
 		r.IDs[at] = lastIDOf(&t.reply)

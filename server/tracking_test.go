@@ -123,11 +123,11 @@ func TestTrackingRedirects(t *testing.T) {
 		ear.next(want)
 		c.do("GET", "k")
 		_ = ear.conn.Close()
-		eventually(t, "the end of the connection", func() bool { return r.srv.sessions.count() == 2 })
+		eventually(t, "the end of the connection", func() bool { return r.srv.sessions.Count() == 2 })
 		w.want("OK", "SET", "k", "2")
 		c.next(`["tracking-redir-broken" :` + id + `]`)
 		_ = c.conn.Close()
-		eventually(t, "one client is left", func() bool { return r.srv.sessions.count() == 1 })
+		eventually(t, "one client is left", func() bool { return r.srv.sessions.Count() == 1 })
 	}
 }
 

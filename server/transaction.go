@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/counter"
 )
 
 // transaction is the state of MULTI and WATCH on one connection.
@@ -191,9 +192,9 @@ func (s *session) runNow(op command.Op, body bodyAppender, slot object.Slot) res
 		runAcross(s, t, s.ring.Standalone())
 	}
 	s.checkPanic(t)
-	s.srv.levels[indexRead][t.level].latency.Add(1, s.srv.nanos()-s.pipe.since)
+	s.srv.levels[counter.Read][t.level].Latency.Add(1, s.srv.nanos()-s.pipe.since)
 	if t.call.Err != nil {
-		reply, _ := s.failed(t.call.Err, indexRead, t.level)
+		reply, _ := s.failed(t.call.Err, counter.Read, t.level)
 		return reply
 	}
 	return t.reply

@@ -56,7 +56,7 @@ func TestMultiOverSlots(t *testing.T) {
 	f.want("QUEUED", "MSETNX", "{t}1", "1", "{t}2", "2")
 	f.want("QUEUED", "GET", "b")
 	f.want(`[OK OK ["2" "1" nil] OK OK OK nil OK :1 "2"]`, "EXEC")
-	if n := r.srv.totals.splitMulti.Load(); n != 0 {
+	if n := r.srv.totals.SplitMulti.Load(); n != 0 {
 		t.Errorf("%d transactions were split", n)
 	}
 	f.want("OK", "MULTI")

@@ -1,9 +1,12 @@
 package server
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/info"
 )
 
 // avg_ttl follows the mean of the keys that expire, separately for each database.
@@ -15,24 +18,30 @@ func TestTTLMeans(t *testing.T) {
 	c.want("OK", "SET", "b", "v", "EX", "3000")
 	c.want("OK", "SELECT", "3")
 	c.want("OK", "SET", "a", "v", "EX", "50")
-	var m ttlMeans
-	n, ok := r.srv.node.(ttlSampler)
-	if !ok {
-		t.Fatal("the node has no SampleTTLs")
-	}
-	if err := m.sample(fromFirst{n}); err != nil {
-		t.Fatal(err)
+	src := r.srv.infoSources()
+	src.Node = fromFirst{src.Node}
+	reporter := info.New(src)
+	reporter.Sample()
+	text := reporter.Info(info.Request{Sections: words("keyspace")}).Str
+	m := map[int]int64{}
+	for _, line := range strings.Fields(strings.TrimPrefix(text, "# Keyspace")) {
+		var db, count int
+		var ttl int64
+		if _, err := fmt.Sscanf(line, "db%d:keys=%d,expires=%d,avg_ttl=%d", &db, &count, &count, &ttl); err != nil {
+			t.Fatalf("%q: %v", line, err)
+		}
+		m[db] = ttl
 	}
 	for db, want := range map[int]int64{0: 2_000_000, 1: 0, 3: 50_000} {
-		if got := m[db].Load(); got > want || got < want-40_000 && want > 0 {
+		if got := m[db]; got > want || got < want-40_000 && want > 0 {
 			t.Errorf("database %d: %d ms, want about %d", db, got, want)
 		}
 	}
 }
 
 // fromFirst always samples from the first slot on.
-type fromFirst struct{ ttlSampler }
+type fromFirst struct{ info.Node }
 
 func (f fromFirst) SampleTTLs(_ object.Slot, limit int, fn func(uint8, int64)) error {
-	return f.ttlSampler.SampleTTLs(0, limit, fn)
+	return f.Node.SampleTTLs(0, limit, fn)
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package server
+package info
 
 import "golang.org/x/sys/unix"
 

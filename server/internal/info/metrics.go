@@ -1,4 +1,4 @@
-package server
+package info
 
 import (
 	"math"
@@ -8,57 +8,55 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/counter"
 	"github.com/rondokv/rondo/server/stats"
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// serverMetrics reports the server's counters to Prometheus. It reads them when Prometheus asks, so it costs commands nothing.
-type serverMetrics struct{ srv *Server }
-
 // Describe implements prometheus.Collector. It describes nothing, since the metrics of a command or level appear with its first use.
-func (serverMetrics) Describe(chan<- *prometheus.Desc) {}
+func (*Reporter) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (m serverMetrics) Collect(ch chan<- prometheus.Metric) {
+func (r *Reporter) Collect(ch chan<- prometheus.Metric) {
 	out := metricWriter{ch: ch}
-	m.totals(out)
-	m.commands(out)
-	m.levels(out)
+	r.collectTotals(out)
+	r.collectCommands(out)
+	r.collectLevels(out)
 }
 
-func (m serverMetrics) totals(w metricWriter) {
-	s, t, conns := m.srv, &m.srv.totals, &m.srv.conns.Counters
-	w.counter("evicted_keys_total", "Keys that this node evicted because of maxmemory.", s.node.Evictor().Count())
-	w.gauge("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits.", s.node.DataBytes())
+func (r *Reporter) collectTotals(w metricWriter) {
+	t, conns := r.src.Totals, &r.src.Conns.Counters
+	w.counter("evicted_keys_total", "Keys that this node evicted because of maxmemory.", r.src.Node.Evictor().Count())
+	w.gauge("maxmemory_data_bytes", "Size of the keys on this node before compression: the figure that maxmemory limits.", r.src.Node.DataBytes())
 	w.counter("connections_received_total", "Client connections accepted.", conns.Accepted.Load())
 	w.counter("connections_rejected_total", "Client connections turned away: over maxclients, or by protected mode.", conns.Rejected.Load())
-	w.counter("keyspace_hits_total", "Keys that reads found.", t.hits.Load())
-	w.counter("keyspace_misses_total", "Keys that reads did not find.", t.misses.Load())
-	w.counter("error_replies_total", "Error replies sent.", t.errors.Load())
+	w.counter("keyspace_hits_total", "Keys that reads found.", t.Hits.Load())
+	w.counter("keyspace_misses_total", "Keys that reads did not find.", t.Misses.Load())
+	w.counter("error_replies_total", "Error replies sent.", t.Errors.Load())
 	w.counter("tls_connections_total", "TLS handshakes of clients that were done.", conns.TLS.Load())
 	w.counter("tls_failures_total", "TLS handshakes of clients that failed.", conns.TLSFailed.Load())
-	w.counter("auth_failures_total", "AUTH and HELLO with a wrong user or password.", t.deniedAuth.Load())
-	w.counter("access_denied_total", "Commands refused because their user may not run them.", t.deniedCommand.Load()+t.deniedKey.Load()+t.deniedChannel.Load())
-	w.counter("panics_total", "Commands that panicked.", t.panics.Load())
-	w.counter("scattered_commands_total", "Commands that ran slot by slot.", t.scattered.Load())
-	w.counter("split_transactions_total", "MULTI transactions that ran slot by slot.", t.splitMulti.Load())
-	w.sizes("transaction_partitions", "Partitions that each transaction over several slots touched.", &t.spanned)
-	w.counter("moved_replies_total", "Commands of the cluster port answered with MOVED.", t.moved.Load())
-	w.counter("moved_nudges_total", "MOVED replies that only told a client of a change in the ring.", t.nudges.Load())
+	w.counter("auth_failures_total", "AUTH and HELLO with a wrong user or password.", t.DeniedAuth.Load())
+	w.counter("access_denied_total", "Commands refused because their user may not run them.", t.DeniedCommand.Load()+t.DeniedKey.Load()+t.DeniedChannel.Load())
+	w.counter("panics_total", "Commands that panicked.", t.Panics.Load())
+	w.counter("scattered_commands_total", "Commands that ran slot by slot.", t.Scattered.Load())
+	w.counter("split_transactions_total", "MULTI transactions that ran slot by slot.", t.SplitMulti.Load())
+	w.sizes("transaction_partitions", "Partitions that each transaction over several slots touched.", &t.Spanned)
+	w.counter("moved_replies_total", "Commands of the cluster port answered with MOVED.", t.Moved.Load())
+	w.counter("moved_nudges_total", "MOVED replies that only told a client of a change in the ring.", t.Nudges.Load())
 
-	ring := s.topology()
+	ring := r.src.Topology.Topology()
 	w.gauge("ring_epoch", "Epoch of the ring.", int64(ring.Epoch))
 	w.gauge("ring_members", "Members of the ring.", int64(len(ring.Members)))
 	w.gauge("ring_members_alive", "Members of the ring that this node takes for reachable.", int64(ring.Alive()))
 	w.gauge("ring_slots_without_home", "Slots of which no replica is reachable.", int64(object.SlotCount-ring.ServedSlots))
 	w.gauge("ring_slots_without_quorum", "Slots of which no majority of the replicas is reachable.", slotsWithoutQuorum(ring))
-	w.gauge("waiting_bytes", "Bytes of commands that wait for other nodes.", s.waiting.Load())
-	w.gauge("connected_clients", "Client connections open.", int64(s.sessions.count()))
+	w.gauge("waiting_bytes", "Bytes of commands that wait for other nodes.", r.src.WaitingBytes())
+	w.gauge("connected_clients", "Client connections open.", int64(r.src.Clients.Count()))
 
-	in, out := s.netBytes()
+	in, out := r.src.Clients.NetBytes()
 	w.counter("net_input_bytes_total", "Bytes received from clients.", in)
 	w.counter("net_output_bytes_total", "Bytes sent to clients.", out)
-	w.value("uptime_seconds", "Time since the server was made.", prometheus.GaugeValue, float64(s.nanos())/1e9)
+	w.value("uptime_seconds", "Time since the server was made.", prometheus.GaugeValue, float64(r.src.Conns.Now())/1e9)
 	for limit, cause := range map[string]conn.Cause{
 		"protocol": conn.ProtocolError, "query-buffer": conn.QueryLimit, "slow-command": conn.SlowCommand,
 		"output-buffer": conn.OutputLimit, "unread": conn.Unread, "idle": conn.Idle,
@@ -67,7 +65,7 @@ func (m serverMetrics) totals(w metricWriter) {
 		w.counter("connections_cut_total", "Client connections closed at a limit, by which.", conns.Closed[cause].Load())
 	}
 	for reason, n := range map[string]int64{
-		"auth": t.deniedAuth.Load(), "command": t.deniedCommand.Load(), "key": t.deniedKey.Load(), "channel": t.deniedChannel.Load(),
+		"auth": t.DeniedAuth.Load(), "command": t.DeniedCommand.Load(), "key": t.DeniedKey.Load(), "channel": t.DeniedChannel.Load(),
 	} {
 		w.labels = prometheus.Labels{"reason": reason}
 		w.counter("acl_denials_total", "Failed logins and denied commands, by the reason in ACL LOG.", n)
@@ -84,22 +82,23 @@ func slotsWithoutQuorum(t *topology.Topology) (n int64) {
 	return n
 }
 
-// commands writes the metrics of the commands that were called. Latencies are added up by the groups of COMMAND DOCS.
-func (m serverMetrics) commands(w metricWriter) {
+// collectCommands writes the metrics of the commands that were called. Latencies are added up by the groups of COMMAND DOCS.
+func (r *Reporter) collectCommands(w metricWriter) {
 	byFamily := make(map[string]stats.Snapshot)
-	for _, e := range m.srv.table.all {
-		calls, rejected := e.stats.Calls.Load(), e.stats.Rejected.Load()
+	for _, e := range r.src.Commands {
+		calls, rejected := e.Stats.Calls.Load(), e.Stats.Rejected.Load()
 		if calls == 0 && rejected == 0 {
 			continue
 		}
-		w.labels = prometheus.Labels{"command": e.cmd.Name}
+		w.labels = prometheus.Labels{"command": e.Name}
 		w.counter("commands_total", "Commands that ran, by command.", calls)
-		w.counter("commands_failed_total", "Commands that ran and answered an error.", e.stats.Failed.Load())
+		w.counter("commands_failed_total", "Commands that ran and answered an error.", e.Stats.Failed.Load())
 		w.counter("commands_rejected_total", "Commands refused before they ran.", rejected)
-		w.value("command_seconds_total", "Time spent on commands.", prometheus.CounterValue, float64(e.stats.Nanos.Load())/1e9)
-		h := byFamily[e.cmd.Docs.Group]
-		if h.Merge(&e.stats.Latency); h.Total > 0 {
-			byFamily[e.cmd.Docs.Group] = h
+		w.value("command_seconds_total", "Time spent on commands.", prometheus.CounterValue, float64(e.Stats.Nanos.Load())/1e9)
+		h := byFamily[e.Docs.Group]
+		h.Merge(&e.Stats.Latency)
+		if h.Total > 0 {
+			byFamily[e.Docs.Group] = h
 		}
 	}
 	for family, h := range byFamily {
@@ -109,15 +108,15 @@ func (m serverMetrics) commands(w metricWriter) {
 	}
 }
 
-// levels writes the metrics of the consistency levels that were used.
-func (m serverMetrics) levels(w metricWriter) {
-	m.srv.levels.each(func(kind string, level cluster.Level, l *levelStats) {
+// collectLevels writes the metrics of the consistency levels that were used.
+func (r *Reporter) collectLevels(w metricWriter) {
+	r.src.Levels.Each(func(kind string, level cluster.Level, l *counter.Level) {
 		w.labels = prometheus.Labels{"kind": kind, "level": level.String()}
 		w.latency("operation_latency_seconds", "How long clients waited for an operation on keys inside the server, by kind and consistency level; "+
-			"those of a pipeline wait for their chunk.", l.latency.Snapshot())
-		w.counter("operations_unavailable_total", "Operations refused because too few replicas were reachable; nothing was stored.", l.unavailable.Load())
-		w.counter("operations_timeout_total", "Operations of unknown outcome.", l.timeouts.Load())
-		w.counter("operations_overloaded_total", "Operations refused because a queue was full; nothing was stored.", l.overloaded.Load())
+			"those of a pipeline wait for their chunk.", l.Latency.Snapshot())
+		w.counter("operations_unavailable_total", "Operations refused because too few replicas were reachable; nothing was stored.", l.Unavailable.Load())
+		w.counter("operations_timeout_total", "Operations of unknown outcome.", l.Timeouts.Load())
+		w.counter("operations_overloaded_total", "Operations refused because a queue was full; nothing was stored.", l.Overloaded.Load())
 	})
 }
 

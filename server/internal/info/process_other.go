@@ -1,6 +1,6 @@
 //go:build !unix
 
-package server
+package info
 
 func processCPU() cpuTimes { return cpuTimes{} }
 

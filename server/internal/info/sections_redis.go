@@ -1,4 +1,4 @@
-package server
+package info
 
 import (
 	"cmp"
@@ -12,17 +12,18 @@ import (
 )
 
 // server is the section Server. The fields about Redis's build have values that clients can parse, but no meaning.
-func (r *infoReport) server() {
-	s := r.srv
-	up := int64(time.Duration(s.nanos()) / time.Second)
-	_, port := s.listenAddr(r.port)
+func (r *reply) server() {
+	up := int64(time.Duration(r.src.Conns.Now()) / time.Second)
 	exe, _ := os.Executable() // empty if the system does not know it
-	source := BuiltFrom()
-	r.Text("redis_version", RedisVersion)
-	r.Text("redis_git_sha1", (source.Commit + "00000000")[:8])
-	r.Bool("redis_git_dirty", source.Modified)
+	program, mode := r.src.Program, "standalone"
+	if r.ClusterMode {
+		mode = "cluster"
+	}
+	r.Text("redis_version", program.RedisVersion)
+	r.Text("redis_git_sha1", (program.Commit + "00000000")[:8])
+	r.Bool("redis_git_dirty", program.Modified)
 	r.Text("redis_build_id", "0000000000000000")
-	r.Text("redis_mode", r.mode.name())
+	r.Text("redis_mode", mode)
 	r.Text("os", systemName())
 	r.Int("arch_bits", strconv.IntSize)
 	r.Text("monotonic_clock", "Go runtime")
@@ -30,62 +31,39 @@ func (r *infoReport) server() {
 	r.Text("go_version", runtime.Version())
 	r.Int("process_id", int64(os.Getpid()))
 	r.Text("process_supervised", "no")
-	r.Text("run_id", s.runID())
-	r.Int("tcp_port", int64(port))
+	r.Text("run_id", r.runID())
+	r.Int("tcp_port", int64(r.TCPPort))
 	r.Int("server_time_usec", time.Now().UnixMicro())
 	r.Int("uptime_in_seconds", up)
 	r.Int("uptime_in_days", up/86400)
-	r.Int("hz", int64(time.Second/rateInterval))
-	r.Int("configured_hz", int64(time.Second/rateInterval))
+	r.Int("hz", int64(time.Second/SampleInterval))
+	r.Int("configured_hz", int64(time.Second/SampleInterval))
 	r.Int("lru_clock", time.Now().Unix()&(1<<24-1))
 	r.Text("executable", exe)
-	r.Text("config_file", s.opt.ConfigFile)
+	r.Text("config_file", program.ConfigFile)
 	r.Int("io_threads_active", 0)
 }
 
-// name returns the mode as INFO (redis_mode) and HELLO (mode) show it.
-func (f mode) name() string {
-	if f == clusterMode {
-		return "cluster"
-	}
-	return "standalone"
-}
-
-func (r *infoReport) clients() {
-	c := r.srv.clientFigures()
-	r.Int("connected_clients", int64(r.srv.sessions.count()))
+func (r *reply) clients() {
+	c := r.src.Clients.Usage()
+	r.Int("connected_clients", int64(r.src.Clients.Count()))
 	r.Int("cluster_connections", 0)
-	r.Int("maxclients", int64(r.srv.live.Load().MaxClients))
-	r.Int("client_recent_max_input_buffer", c.query)
-	r.Int("client_recent_max_output_buffer", c.output)
-	r.Int("blocked_clients", c.blocked)
-	r.Int("tracking_clients", int64(r.srv.tracker.Clients()))
+	r.Int("maxclients", int64(r.MaxClients))
+	r.Int("client_recent_max_input_buffer", c.MaxQueryBytes)
+	r.Int("client_recent_max_output_buffer", c.MaxOutputBytes)
+	r.Int("blocked_clients", c.Blocked)
+	r.Int("tracking_clients", int64(r.src.Tracker.Clients()))
 	r.Int("clients_in_timeout_table", 0)
 }
 
-// clientFigures are the longest query and output buffers of all clients, the number of blocked clients, and the memory of all.
-type clientFigures struct{ query, output, blocked, memory int64 }
-
-func (s *Server) clientFigures() (f clientFigures) {
-	for _, c := range s.sessions.shown() {
-		m := c.memory()
-		f.query, f.output = max(f.query, m.query), max(f.output, m.output)
-		f.memory += m.total
-		if c.blocked.active.Load() {
-			f.blocked++
-		}
-	}
-	return f
-}
-
-func (r *infoReport) memory() {
-	m := r.srv.memory()
+func (r *reply) memory() {
+	m := r.readMemory()
 	total := systemMemory()
 	r.Bytes("used_memory", m.used)
 	r.Bytes("used_memory_rss", m.resident)
 	r.Bytes("used_memory_peak", m.peak)
 	r.Text("used_memory_peak_perc", percent(m.used, m.peak))
-	cached := min(max(r.srv.storeBytes().cached, 0), m.used)
+	cached := min(max(r.storeBytes().cached, 0), m.used)
 	r.Int("used_memory_overhead", m.used-cached)
 	r.Int("used_memory_startup", m.startup)
 	r.Int("used_memory_dataset", cached)
@@ -96,23 +74,23 @@ func (r *infoReport) memory() {
 	r.Bytes("total_system_memory", total)
 	r.Int("used_memory_vm_eval", 0)
 	r.Bytes("used_memory_lua", 0)
-	scripts, scriptBytes := r.srv.opt.Scripts.Cached()
+	scripts, scriptBytes := r.src.Scripts.Cached()
 	r.Int("used_memory_scripts_eval", int64(scriptBytes))
 	r.Int("number_of_cached_scripts", int64(scripts))
-	libraries, libraryBytes := r.srv.opt.Scripts.Libraries().All(), 0
+	libraries, libraryBytes, functions := r.src.Scripts.Libraries().All(), 0, 0
 	for _, lib := range libraries {
 		libraryBytes += len(lib.Source)
+		functions += len(lib.Functions)
 	}
-	r.Int("number_of_functions", countFunctions(libraries))
+	r.Int("number_of_functions", int64(functions))
 	r.Int("number_of_libraries", int64(len(libraries)))
 	r.Int("used_memory_vm_functions", 0)
 	r.Bytes("used_memory_vm_total", 0)
 	r.Int("used_memory_functions", int64(libraryBytes))
 	r.Bytes("used_memory_scripts", int64(scriptBytes+libraryBytes))
-	bound := r.srv.live.Load().Memory
-	r.Bytes("maxmemory", bound.Bytes)
-	r.Text("maxmemory_policy", cmp.Or(bound.Policy, "noeviction"))
-	r.Int("maxmemory_data", r.srv.node.DataBytes()) // what maxmemory bounds
+	r.Bytes("maxmemory", r.Memory.Bytes)
+	r.Text("maxmemory_policy", cmp.Or(r.Memory.Policy, "noeviction"))
+	r.Int("maxmemory_data", r.src.Node.DataBytes()) // the size that maxmemory limits
 	r.Float("allocator_frag_ratio", ratio(m.used, m.heap), 2)
 	r.Int("allocator_frag_bytes", m.used-m.heap)
 	r.Float("allocator_rss_ratio", ratio(m.used+m.heapFree, m.used), 2)
@@ -125,7 +103,7 @@ func (r *infoReport) memory() {
 	r.Int("mem_replication_backlog", 0)
 	r.Int("mem_total_replication_buffers", 0)
 	r.Int("mem_clients_slaves", 0)
-	r.Int("mem_clients_normal", r.srv.clientFigures().memory)
+	r.Int("mem_clients_normal", r.src.Clients.Usage().MemoryBytes)
 	r.Int("mem_cluster_links", 0)
 	r.Int("mem_aof_buffer", 0)
 	r.Text("mem_allocator", "go")
@@ -144,7 +122,7 @@ func ratio(part, whole int64) float64 {
 }
 
 // persistence describes the store's log in the fields of Redis's append-only file. It is always on, and there are no snapshots.
-func (r *infoReport) persistence() {
+func (r *reply) persistence() {
 	r.Int("loading", 0)
 	r.Int("async_loading", 0)
 	r.Int("current_cow_peak", 0)
@@ -155,7 +133,7 @@ func (r *infoReport) persistence() {
 	r.Int("current_save_keys_total", 0)
 	r.Int("rdb_changes_since_last_save", 0)
 	r.Int("rdb_bgsave_in_progress", 0)
-	r.Int("rdb_last_save_time", r.srv.conns.Started().Unix())
+	r.Int("rdb_last_save_time", r.src.Conns.Started().Unix())
 	r.Text("rdb_last_bgsave_status", "ok")
 	r.Int("rdb_last_bgsave_time_sec", -1)
 	r.Int("rdb_current_bgsave_time_sec", -1)
@@ -175,26 +153,25 @@ func (r *infoReport) persistence() {
 	r.Int("aof_last_cow_size", 0)
 	r.Int("module_fork_in_progress", 0)
 	r.Int("module_fork_last_cow_size", 0)
-	if size := r.srv.storeBytes().log; size >= 0 {
+	if size := r.storeBytes().log; size >= 0 {
 		r.Int("aof_current_size", size)
 	}
 }
 
 // writeStatus returns err while the store accepts no writes.
-func (r *infoReport) writeStatus() string {
-	if writable := r.srv.opt.Writable; writable != nil && writable() != nil {
+func (r *reply) writeStatus() string {
+	if writable := r.src.Store.Writable; writable != nil && writable() != nil {
 		return "err"
 	}
 	return "ok"
 }
 
-func (r *infoReport) stats() {
-	s := r.srv
-	t := &s.totals
-	run := s.runTotals().since(s.admin.reset.Load())
-	rate := s.admin.rates.Figures()
-	r.Int("total_connections_received", s.conns.Counters.Accepted.Load())
-	r.Int("total_commands_processed", t.commands.Load())
+func (r *reply) stats() {
+	t := r.src.Totals
+	run := r.lifetimeCounts().since(r.baseline.Load())
+	rate := r.rates.Figures()
+	r.Int("total_connections_received", r.src.Conns.Counters.Accepted.Load())
+	r.Int("total_commands_processed", t.Commands.Load())
 	r.Int("instantaneous_ops_per_sec", int64(rate.Commands))
 	r.Int("total_net_input_bytes", run.in)
 	r.Int("total_net_output_bytes", run.out)
@@ -204,7 +181,7 @@ func (r *infoReport) stats() {
 	r.Float("instantaneous_output_kbps", rate.BytesOut/1024, 2)
 	r.Text("instantaneous_input_repl_kbps", "0.00")
 	r.Text("instantaneous_output_repl_kbps", "0.00")
-	r.Int("rejected_connections", s.conns.Counters.Rejected.Load())
+	r.Int("rejected_connections", r.src.Conns.Counters.Rejected.Load())
 	r.Int("sync_full", 0)
 	r.Int("sync_partial_ok", 0)
 	r.Int("sync_partial_err", 0)
@@ -215,11 +192,11 @@ func (r *infoReport) stats() {
 	r.Int("evicted_clients", 0)
 	r.Int("total_eviction_exceeded_time", 0)
 	r.Int("current_eviction_exceeded_time", 0)
-	r.Int("keyspace_hits", t.hits.Load())
-	r.Int("keyspace_misses", t.misses.Load())
-	r.Int("pubsub_channels", int64(s.hub.Count(pubsub.Channel)))
-	r.Int("pubsub_patterns", int64(s.hub.Count(pubsub.Pattern)))
-	r.Int("pubsubshard_channels", int64(s.hub.Count(pubsub.Shard)))
+	r.Int("keyspace_hits", t.Hits.Load())
+	r.Int("keyspace_misses", t.Misses.Load())
+	r.Int("pubsub_channels", int64(r.src.Hub.Count(pubsub.Channel)))
+	r.Int("pubsub_patterns", int64(r.src.Hub.Count(pubsub.Pattern)))
+	r.Int("pubsubshard_channels", int64(r.src.Hub.Count(pubsub.Shard)))
 	r.Int("latest_fork_usec", 0)
 	r.Int("total_forks", 0)
 	r.Int("migrate_cached_sockets", 0)
@@ -230,12 +207,12 @@ func (r *infoReport) stats() {
 	r.Int("active_defrag_key_misses", 0)
 	r.Int("total_active_defrag_time", 0)
 	r.Int("current_active_defrag_time", 0)
-	tracked := s.tracker.Stats()
+	tracked := r.src.Tracker.Stats()
 	r.Int("tracking_total_keys", tracked.Keys)
 	r.Int("tracking_total_items", tracked.Copies)
 	r.Int("tracking_total_prefixes", tracked.Prefixes)
 	r.Int("unexpected_error_replies", 0)
-	r.Int("total_error_replies", t.errors.Load())
+	r.Int("total_error_replies", t.Errors.Load())
 	r.Int("dump_payload_sanitizations", 0)
 	r.Int("io_threaded_reads_processed", 0)
 	r.Int("io_threaded_writes_processed", 0)
@@ -246,33 +223,73 @@ func (r *infoReport) stats() {
 	r.Int("reply_buffer_expands", 0)
 }
 
-func (r *infoReport) commandStats() {
-	for _, e := range r.srv.table.all {
-		st := &e.stats
+func (r *reply) commandStats() {
+	for _, e := range r.src.Commands {
+		st := e.Stats
 		calls, rejected := st.Calls.Load(), st.Rejected.Load()
 		if calls == 0 && rejected == 0 {
 			continue
 		}
 		usec := st.Nanos.Load() / 1000
-		r.Text("cmdstat_"+e.cmd.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+		r.Text("cmdstat_"+e.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 			calls, usec, ratio(usec, calls), rejected, st.Failed.Load()))
 	}
 }
 
-func (r *infoReport) errorStats() {
-	for _, e := range r.srv.admin.errors.All() {
+func (r *reply) errorStats() {
+	for _, e := range r.src.Totals.ErrorsByCode.All() {
 		r.Text("errorstat_"+e.Code, "count="+strconv.FormatInt(e.Count, 10))
 	}
 }
 
 // latencyStats shows percentiles as powers of two, since latencies are counted in such buckets.
-func (r *infoReport) latencyStats() {
-	for _, e := range r.srv.table.all {
-		h := e.stats.Latency.Snapshot()
+func (r *reply) latencyStats() {
+	for _, e := range r.src.Commands {
+		h := e.Stats.Latency.Snapshot()
 		if h.Total == 0 {
 			continue
 		}
-		r.Text("latency_percentiles_usec_"+e.cmd.Name, fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f",
+		r.Text("latency_percentiles_usec_"+e.Name, fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f",
 			h.Percentile(50), h.Percentile(99), h.Percentile(99.9)))
+	}
+}
+
+// replication describes a master without replicas, since Rondo's nodes have no such roles.
+func (r *reply) replication() {
+	const none = "0000000000000000000000000000000000000000"
+	r.Text("role", "master")
+	r.Int("connected_slaves", 0)
+	r.Text("master_failover_state", "no-failover")
+	r.Text("master_replid", r.runID())
+	r.Text("master_replid2", none)
+	r.Int("master_repl_offset", 0)
+	r.Int("second_repl_offset", -1)
+	r.Int("repl_backlog_active", 0)
+	r.Int("repl_backlog_size", 0)
+	r.Int("repl_backlog_first_byte_offset", 0)
+	r.Int("repl_backlog_histlen", 0)
+}
+
+func (r *reply) cpu() {
+	t := processCPU()
+	r.Float("used_cpu_sys", t.sys, 6)
+	r.Float("used_cpu_user", t.user, 6)
+	r.Float("used_cpu_sys_children", t.childSys, 6)
+	r.Float("used_cpu_user_children", t.childUser, 6)
+}
+
+func (r *reply) cluster() { r.Bool("cluster_enabled", r.ClusterPort) }
+
+func (r *reply) keyspace() {
+	for db, n := range r.src.Keys.Databases() {
+		n.Keys, n.Expires = n.Keys+r.Pending[db].Keys, n.Expires+r.Pending[db].Expires
+		if n.Keys <= 0 || db != 0 && r.ClusterMode {
+			continue
+		}
+		var ttl int64
+		if n.Expires > 0 {
+			ttl = r.ttls[db].Load()
+		}
+		r.Text("db"+strconv.Itoa(db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", n.Keys, n.Expires, ttl))
 	}
 }

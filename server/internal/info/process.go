@@ -1,4 +1,4 @@
-package server
+package info
 
 import (
 	"bytes"
@@ -13,13 +13,13 @@ type memoryFigures struct {
 	used     int64 // memory in use, including that outside of the Go runtime
 	heap     int64 // Go objects, including dead ones that were not collected yet
 	heapFree int64 // free memory that the Go runtime keeps for reuse
-	resident int64 // as the system counts it; equals used if the system does not tell
+	resident int64 // as the system counts it; equals used if the system does not report it
 	peak     int64 // the highest value of used
 	startup  int64 // the value of used when the server began to accept connections
 }
 
-// memory reads the figures, which takes some microseconds.
-func (s *Server) memory() memoryFigures {
+// readMemory reads the figures and updates the peak. It takes some microseconds.
+func (r *Reporter) readMemory() memoryFigures {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
@@ -34,17 +34,17 @@ func (s *Server) memory() memoryFigures {
 		return int64(samples[i].Value.Uint64())
 	}
 	m := memoryFigures{used: at(0) - at(1) - at(2), heap: at(3), heapFree: at(2)}
-	if s.opt.OutsideMemory != nil {
-		n := s.opt.OutsideMemory()
+	if r.src.Store.OffHeapBytes != nil {
+		n := r.src.Store.OffHeapBytes()
 		m.used, m.heap = m.used+n, m.heap+n
 	}
 	m.resident = residentBytes()
 	if m.resident == 0 {
 		m.resident = m.used
 	}
-	m.peak = raise(&s.admin.peak, m.used)
-	s.admin.startup.CompareAndSwap(0, m.used)
-	m.startup = s.admin.startup.Load()
+	m.peak = raise(&r.peak, m.used)
+	r.startup.CompareAndSwap(0, m.used)
+	m.startup = r.startup.Load()
 	return m
 }
 
@@ -54,9 +54,9 @@ type storeBytes struct {
 	log    int64
 }
 
-func (s *Server) storeBytes() storeBytes {
+func (r *Reporter) storeBytes() storeBytes {
 	b := storeBytes{-1, -1}
-	for _, f := range s.engineFigures() {
+	for _, f := range r.src.Store.Figures.all() {
 		n, err := strconv.ParseInt(f.Value, 10, 64)
 		if err != nil {
 			continue

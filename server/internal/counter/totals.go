@@ -1,0 +1,45 @@
+package counter
+
+import (
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/server/stats"
+)
+
+// Totals are the counts that belong to no single command.
+type Totals struct {
+	Commands   atomic.Int64
+	Hits       atomic.Int64 // keys that reads have found
+	Misses     atomic.Int64
+	Errors     atomic.Int64 // error replies
+	Panics     atomic.Int64
+	Scattered  atomic.Int64 // commands that ran slot by slot
+	SplitMulti atomic.Int64 // transactions that ran slot by slot
+	Spanned    stats.Sizes  // the number of partitions of each spanning transaction
+	Moved      atomic.Int64 // MOVED replies, including Nudges
+	Nudges     atomic.Int64 // MOVED replies that only make a client refresh its map of slots
+	DeniedAuth atomic.Int64 // logins with a wrong user or password
+
+	// Commands that the ACL has denied, by the missing right.
+	DeniedCommand, DeniedKey, DeniedChannel atomic.Int64
+
+	ErrorsByCode stats.Errors
+}
+
+// CountError counts an error reply.
+func (t *Totals) CountError(text string) {
+	t.Errors.Add(1)
+	t.ErrorsByCode.Add(text)
+}
+
+// Reset sets all counts to zero, except Panics.
+func (t *Totals) Reset() {
+	for _, c := range []*atomic.Int64{
+		&t.Commands, &t.Hits, &t.Misses, &t.Errors, &t.Scattered, &t.SplitMulti, &t.Moved, &t.Nudges,
+		&t.DeniedAuth, &t.DeniedCommand, &t.DeniedKey, &t.DeniedChannel,
+	} {
+		c.Store(0)
+	}
+	t.Spanned.Reset()
+	t.ErrorsByCode.Reset()
+}

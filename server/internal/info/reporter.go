@@ -1,0 +1,84 @@
+package info
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/server/stats"
+)
+
+// SampleInterval is how often Reporter.Sample must be called.
+const SampleInterval = time.Second
+
+// Reporter makes the reports of one node. Its methods may be called concurrently.
+type Reporter struct {
+	src Sources
+
+	rates    stats.Rates
+	ttls     ttlMeans
+	peak     atomic.Int64                   // the highest memory use so far, in bytes
+	startup  atomic.Int64                   // the memory use at the first reading
+	baseline atomic.Pointer[lifetimeCounts] // at the last ResetStats
+}
+
+// New returns a reporter that reads src.
+func New(src Sources) *Reporter {
+	r := &Reporter{src: src}
+	r.baseline.Store(new(lifetimeCounts))
+	return r
+}
+
+// RecordStartup records the memory that the process uses before it serves clients.
+func (r *Reporter) RecordStartup() { r.readMemory() }
+
+// Sample updates the rates, the peak of memory and the mean TTLs.
+func (r *Reporter) Sample() {
+	in, out := r.src.Clients.NetBytes()
+	r.rates.Sample(r.src.Conns.Now(), stats.Totals{Commands: r.src.Totals.Commands.Load(), BytesIn: in, BytesOut: out})
+	r.readMemory()
+	_ = r.ttls.sample(r.src.Node) // the sweeper reports unreadable rows
+}
+
+// ResetStats runs CONFIG RESETSTAT.
+func (r *Reporter) ResetStats() {
+	r.src.Totals.Reset()
+	r.src.Levels.Reset()
+	r.src.Conns.Counters.Reset()
+	for _, c := range r.src.Commands {
+		c.Stats.Reset()
+	}
+	r.baseline.Store(new(r.lifetimeCounts()))
+}
+
+// Process returns the resident memory of the process, and the CPU time that it has used.
+func (r *Reporter) Process() (residentBytes int64, cpuSeconds float64) {
+	cpu := processCPU()
+	return r.readMemory().resident, cpu.user + cpu.sys
+}
+
+// lifetimeCounts are counts that their owners never reset. INFO subtracts a baseline from them.
+type lifetimeCounts struct{ in, out, expired, evicted int64 }
+
+func (r *Reporter) lifetimeCounts() lifetimeCounts {
+	c := lifetimeCounts{expired: r.src.Node.Expirer().Count(), evicted: r.src.Node.Evictor().Count()}
+	c.in, c.out = r.src.Clients.NetBytes()
+	return c
+}
+
+func (c lifetimeCounts) since(base *lifetimeCounts) lifetimeCounts {
+	return lifetimeCounts{c.in - base.in, c.out - base.out, c.expired - base.expired, c.evicted - base.evicted}
+}
+
+// runID returns 40 hex digits that identify this run of the server. No other run has them, since every start has a new
+// incarnation.
+func (r *Reporter) runID() string {
+	id, inc := r.src.Node.Identity()
+	var b [16]byte
+	binary.BigEndian.PutUint64(b[:8], uint64(id))
+	binary.BigEndian.PutUint64(b[8:], uint64(inc))
+	sum := sha256.Sum256(append([]byte("rondo run "), b[:]...))
+	return hex.EncodeToString(sum[:20])
+}
