@@ -1,10 +1,8 @@
 package server
 
 import (
-	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
@@ -15,21 +13,21 @@ import (
 // a command has waited. Only a script takes its user's rights along, in command.Options, since its commands are not known before it runs.
 
 // refreshLogin applies changes of the connection's user.
-func refreshLogin(s *session) {
+func (s *session) refreshLogin() {
 	before := s.login.Rights()
 	if !s.login.Refresh(s.srv.users) {
 		return
 	}
 	s.applyLogin()
 	// endForbidden misses a subscription that was checked before the change, and made after it.
-	if now := s.login.Rights(); now != before && !mayKeepListening(s, now) {
+	if now := s.login.Rights(); now != before && !s.srv.hub.AllAllowed(&s.out.box, now.MayListen) {
 		s.kill()
 	}
 }
 
 // checkRights returns the error of a command that the user may not run or queue, and logs the denial. Empty: the user may.
-func checkRights(s *session, e *entry, args [][]byte) resp.Error {
-	switch judge(s, denialContext(s), e.cmd, args) {
+func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
+	switch s.judge(s.denialContext(), e.cmd, args) {
 	case rights.NoCommand:
 		return resp.NoPermCommand(e.cmd.Name)
 	case rights.NoKey:
@@ -44,16 +42,17 @@ func checkRights(s *session, e *entry, args [][]byte) resp.Error {
 }
 
 // recheckRights is checkRights for a command that has waited.
-func recheckRights(s *session, e *entry, args [][]byte) resp.Error {
-	if refreshLogin(s); s.login.Unrestricted() {
+func (s *session) recheckRights(e *entry, args [][]byte) resp.Error {
+	s.refreshLogin()
+	if s.login.Unrestricted() {
 		return ""
 	}
-	return checkRights(s, e, args)
+	return s.checkRights(e, args)
 }
 
 // checkQueued is checkRights at EXEC.
-func checkQueued(s *session, q queued) resp.Error {
-	switch judge(s, "multi", q.e.cmd, q.args) {
+func (s *session) checkQueued(q queued) resp.Error {
+	switch s.judge("multi", q.e.cmd, q.args) {
 	case rights.NoCommand:
 		return resp.RightsChanged("execute the command or subcommand")
 	case rights.NoKey:
@@ -65,24 +64,24 @@ func checkQueued(s *session, q queued) resp.Error {
 }
 
 // judge returns what the user lacks to run a command, and notes a denial.
-func judge(s *session, context string, c *resp.Command, args [][]byte) rights.Reason {
+func (s *session) judge(context string, c *resp.Command, args [][]byte) rights.Reason {
 	v := s.login.Rights().Check(c, args)
 	if v.Reason != rights.Allowed {
 		s.lastCmd.Store(c) // for the client's line in the log
-		noteDenial(s, context, command.DenialCount{Reason: v.Reason, Object: v.Object(c, args), Count: 1})
+		s.noteDenial(context, command.DenialCount{Reason: v.Reason, Object: v.Object(c, args), Count: 1})
 	}
 	return v.Reason
 }
 
 // scriptRights returns command.Options.Rights.
-func scriptRights(s *session) *rights.Rights {
+func (s *session) scriptRights() *rights.Rights {
 	if s.login.Unrestricted() {
 		return nil
 	}
 	return s.login.Rights()
 }
 
-func denialContext(s *session) string {
+func (s *session) denialContext() string {
 	if s.tx.open {
 		return "multi"
 	}
@@ -94,7 +93,7 @@ func reasonName(r rights.Reason) string {
 }
 
 // noteDenial counts and logs denied commands.
-func noteDenial(s *session, context string, d command.DenialCount) {
+func (s *session) noteDenial(context string, d command.DenialCount) {
 	switch totals := &s.srv.totals; d.Reason {
 	case rights.NoCommand:
 		totals.DeniedCommand.Add(d.Count)
@@ -103,38 +102,24 @@ func noteDenial(s *session, context string, d command.DenialCount) {
 	case rights.NoChannel:
 		totals.DeniedChannel.Add(d.Count)
 	}
-	logDenial(s, acl.Denial{Reason: reasonName(d.Reason), Context: context, Object: d.Object, User: s.login.Name()}, d.Count)
+	s.logDenial(acl.Denial{Reason: reasonName(d.Reason), Context: context, Object: d.Object, User: s.login.Name()}, d.Count)
 }
 
-func logDenial(s *session, d acl.Denial, count int64) {
+func (s *session) logDenial(d acl.Denial, count int64) {
 	client := s.describe()
 	line := client.appendLine(nil)
 	s.srv.denials.Add(d, count, string(line[:len(line)-1]), time.Now(), s.srv.live.Load().ACLLogMaxLen) // without the line's end
 }
 
 // endForbidden disconnects the clients of a changed user that are subscribed to a channel or pattern which the user has lost.
-func endForbidden(srv *Server, name string) {
-	u := srv.users.Get(name)
+func (s *Server) endForbidden(name string) {
+	u := s.users.Get(name)
 	if u == nil {
 		return
 	}
-	for _, o := range srv.sessions.all() {
-		if o.login.Name() == name && !mayKeepListening(o, &u.Rights) {
+	for _, o := range s.sessions.all() {
+		if o.login.Name() == name && !s.hub.AllAllowed(&o.out.box, u.Rights.MayListen) {
 			o.kill()
 		}
 	}
-}
-
-// mayKeepListening reports whether rights allow all subscriptions of a client. Any goroutine may call it.
-func mayKeepListening(s *session, r *rights.Rights) bool {
-	if !s.out.box.Subscribed() {
-		return true
-	}
-	for _, t := range []pubsub.Topic{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
-		lost := func(name []byte) bool { return !r.MayListen(name, t == pubsub.Pattern) }
-		if slices.ContainsFunc(s.srv.hub.NamesOf(&s.out.box, t), lost) {
-			return false
-		}
-	}
-	return true
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // openUsers gives a server its users. The connections of a user end when a command at any node removes it.
-func openUsers(s *Server) {
+func (s *Server) openUsers() {
 	id, _ := s.node.Identity()
 	s.users = acl.NewUsers(acl.Options{
 		Own: s.opt.Users, RequirePass: s.opt.RequirePass, Recover: s.opt.RecoverAccess, Catalog: s.opt.Catalog, Node: uint64(id), Logger: s.log,
@@ -21,7 +21,7 @@ func openUsers(s *Server) {
 			}
 		}
 		for _, name := range altered {
-			endForbidden(s, name)
+			s.endForbidden(name)
 		}
 	})
 }
@@ -33,26 +33,26 @@ func (s *Server) IsPassword(text string) bool { return s.users.Get(acl.DefaultUs
 
 // aclSetUser changes or adds a user. It applies all modifiers or none.
 func aclSetUser(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return usersReply(s, resp.OK(), s.srv.users.Set(string(args[2]), args[3:], s.srv.live.Load().UserDefaults))
+	return s.usersReply(resp.OK(), s.srv.users.Set(string(args[2]), args[3:], s.srv.live.Load().UserDefaults))
 }
 
 // aclDelUser removes users. A client that removes its own user gets the reply before its connection is closed.
 func aclDelUser(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	s.changesUsers.Store(true)
 	existed, err := s.srv.users.Remove(textsOf(args[2:]))
-	closeIfRemoved(s)
-	return usersReply(s, resp.Int(int64(existed)), err)
+	s.closeIfRemoved()
+	return s.usersReply(resp.Int(int64(existed)), err)
 }
 
 // closeIfRemoved ends the time in which a session's own command may remove its user.
-func closeIfRemoved(s *session) {
+func (s *session) closeIfRemoved() {
 	s.changesUsers.Store(false)
 	if s.login.Removed(s.srv.users) {
 		s.closeAfterReply()
 	}
 }
 
-func usersReply(s *session, done resp.Value, err error) resp.Value {
+func (s *session) usersReply(done resp.Value, err error) resp.Value {
 	var bad resp.Error
 	if errors.As(err, &bad) {
 		return bad.Value()
@@ -60,7 +60,7 @@ func usersReply(s *session, done resp.Value, err error) resp.Value {
 	if older := s.srv.opt.HasOlderMembers; err == nil && older != nil && older() {
 		s.srv.log.Warn("a change of users does not apply to nodes of an older version until they are upgraded")
 	}
-	return ringReply(s, done, err)
+	return s.ringReply(done, err)
 }
 
 func textsOf(args [][]byte) []string {

@@ -12,7 +12,7 @@ import (
 
 // newAdminServer returns the HTTP server for people and programs that watch the node: /metrics, /healthz and /readyz. On loopback
 // it also serves the profiles of net/http/pprof.
-func newAdminServer(s *Server) (*http.Server, error) {
+func (s *Server) newAdminServer() (*http.Server, error) {
 	registry := prometheus.NewRegistry()
 	for _, c := range append([]prometheus.Collector{s.info}, s.opt.Collectors...) {
 		if err := registry.Register(c); err != nil {

@@ -62,7 +62,7 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 	}
 	s.turn()
 	s.answer()
-	refreshLogin(s)
+	s.refreshLogin()
 }
 
 // servePop gives the step of a pop its reply.
@@ -127,7 +127,7 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 	}()
 	for ; ; due = b.waiter.Due() {
 		s.ring = s.srv.topology()
-		if bad := recheckRights(s, b.e, b.args); bad != "" {
+		if bad := s.recheckRights(b.e, b.args); bad != "" {
 			b.t.give(bad.Value())
 			return
 		}

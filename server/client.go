@@ -61,7 +61,7 @@ func clientSetInfo(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.lastCmd.Store(c) // the command shows itself, in EXEC too
-	f, bad := filterParser{known: knownUser(s.srv)}.parse(args[2:])
+	f, bad := filterParser{known: s.srv.hasUser}.parse(args[2:])
 	if bad != "" {
 		return bad.Value()
 	}
@@ -78,9 +78,7 @@ func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 	return resp.Verbatim(string(b))
 }
 
-func knownUser(s *Server) func(string) bool {
-	return func(user string) bool { return s.users.Get(user) != nil }
-}
+func (s *Server) hasUser(name string) bool { return s.users.Get(name) != nil }
 
 // clientKill closes connections. In its old form, with an address as the only argument, it may close its own connection, and
 // replies OK or an error. In the newer form it replies with the number of closed connections.
@@ -91,7 +89,7 @@ func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		f = addressFilter(string(args[2]))
 	} else {
 		var bad resp.Error
-		if f, bad = (filterParser{known: knownUser(s.srv), kill: true}).parse(args[2:]); bad != "" {
+		if f, bad = (filterParser{known: s.srv.hasUser, kill: true}).parse(args[2:]); bad != "" {
 			return bad.Value()
 		}
 	}

@@ -121,7 +121,7 @@ func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	var bad *ConfigError
 	switch {
 	case !errors.As(err, &bad):
-		return ringReply(s, resp.OK(), err)
+		return s.ringReply(resp.OK(), err)
 	case bad.Unknown:
 		return resp.ConfigUnknown([]byte(bad.Name)).Value()
 	case bad.Immutable:
@@ -137,21 +137,21 @@ func configUnset(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	s.changesUsers.Store(true)
 	err := s.srv.opt.Config.Unset(textsOf(args[2:]))
-	closeIfRemoved(s)
+	s.closeIfRemoved()
 	s.levels.follow(s.srv)
 	var bad *ConfigError
 	if errors.As(err, &bad) {
 		return resp.Errf("ERR CONFIG UNSET failed for %.128q - %s", bad.Name, bad.Reason)
 	}
-	return ringReply(s, resp.OK(), err)
+	return s.ringReply(resp.OK(), err)
 }
 
 // ringReply returns the reply to a change of ring-wide settings or users: done, or the error.
-func ringReply(s *session, done resp.Value, err error) resp.Value {
+func (s *session) ringReply(done resp.Value, err error) resp.Value {
 	if errors.Is(err, catalog.ErrFull) {
 		return resp.Errf("ERR users, settings and function libraries would take more than 64 MB")
 	}
-	return catalogReply(s, done, err)
+	return s.catalogReply(done, err)
 }
 
 func configRewrite(s *session, _ *resp.Command, _ [][]byte) resp.Value {

@@ -79,7 +79,7 @@ func askingCommand(*session, *resp.Command, [][]byte) resp.Value { return resp.O
 // authenticate checks a user's password, and makes the connection that user's if it is right. by is AUTH or HELLO, as it was sent.
 func (s *session) authenticate(by, user, password []byte) bool {
 	if !s.login.Authenticate(s.srv.users, user, password) {
-		noteFailedLogin(s, string(by), string(user))
+		s.noteFailedLogin(string(by), string(user))
 		return false
 	}
 	s.applyLogin()
@@ -87,9 +87,9 @@ func (s *session) authenticate(by, user, password []byte) bool {
 }
 
 // noteFailedLogin counts a wrong user or password, and adds it to ACL LOG.
-func noteFailedLogin(s *session, by, user string) {
+func (s *session) noteFailedLogin(by, user string) {
 	s.srv.totals.DeniedAuth.Add(1)
-	logDenial(s, acl.Denial{Reason: "auth", Context: denialContext(s), Object: by, User: user}, 1)
+	s.logDenial(acl.Denial{Reason: "auth", Context: s.denialContext(), Object: by, User: user}, 1)
 }
 
 // logOut returns the session to the state before AUTH.

@@ -404,7 +404,7 @@ func (x *execution) account() {
 			x.s.srv.totals.CountError(r.Str)
 		}
 		if q.e.script {
-			countCalls(x.s, x.report(i))
+			x.s.countCalls(x.report(i))
 		}
 		h, m := q.e.hits.Found(x.plans[i].op, q.args, &x.replies[i].reply)
 		hits, misses = hits+h, misses+m

@@ -24,7 +24,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.ring, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
 	s.levels.follow(s.srv)
-	refreshLogin(s)
+	s.refreshLogin()
 	s.out.box.OpenIfRequested()
 	if s.tracking != nil {
 		s.out.box.Hold() // the batch must be answered before its keys are invalidated
@@ -32,7 +32,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	for prefetched := 0; len(cmds) > 0 && !s.out.closing; {
 		if s.pipe.full() {
 			s.answer()
-			refreshLogin(s)
+			s.refreshLogin()
 		}
 		// A client that met a standstill may have given up, and repeated its command at another node.
 		if s.srv.node.StoodStill() && s.dropIfGone() {
@@ -169,7 +169,7 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 	case s.tx.open && e.cmd.Is(resp.NoMulti) && !e.inMulti:
 		return e, resp.ErrNotAllowedMulti
 	case !s.login.Unrestricted():
-		if bad := checkRights(s, e, args); bad != "" {
+		if bad := s.checkRights(e, args); bad != "" {
 			return e, bad
 		}
 	}
@@ -241,7 +241,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	t.silent = s.nextSilent() && !e.pushes
 	if !e.free {
 		s.answer()
-		refreshLogin(s) // the command may have changed the user, or waited while another client did
+		s.refreshLogin() // the command may have changed the user, or waited while another client did
 	}
 	if s.out.box.Held() && s.tracking == nil { // pushes wait for this reply
 		s.out.flush()

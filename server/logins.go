@@ -26,7 +26,7 @@ func LoginsOf(s *Server) Logins { return Logins{s} }
 func (l Logins) Needed() bool { return !l.srv.users.Open() || l.srv.users.Count() > 1 }
 
 // Admits reports whether protected mode allows an address.
-func (l Logins) Admits(remote string) bool { return !protects(l.srv, textAddr(remote)) }
+func (l Logins) Admits(remote string) bool { return !l.srv.protects(textAddr(remote)) }
 
 // LogIn checks a password as AUTH does, and counts and logs a failure. An empty user is the default user. The error is resp.ErrProtected or
 // resp.ErrWrongPass.
@@ -37,8 +37,8 @@ func (l Logins) LogIn(remote, user, password string) (*Login, error) {
 	user = cmp.Or(user, acl.DefaultUser)
 	pass, ok := l.srv.users.Pass(user, password)
 	if !ok {
-		s, _ := localSession(l.srv, remote)
-		noteFailedLogin(s, "AUTH", user)
+		s, _ := l.srv.localSession(remote)
+		s.noteFailedLogin("AUTH", user)
 		return nil, resp.ErrWrongPass
 	}
 	return &Login{srv: l.srv, remote: remote, pass: pass}, nil
@@ -79,7 +79,7 @@ func (l *Login) NoPassword() bool {
 func (l *Login) Valid() bool { return l.resume(new(acl.Login)) }
 
 func (l *Login) resume(as *acl.Login) bool {
-	if !as.Resume(l.srv.users, l.pass) || protects(l.srv, textAddr(l.remote)) {
+	if !as.Resume(l.srv.users, l.pass) || l.srv.protects(textAddr(l.remote)) {
 		l.ended.Store(true)
 	}
 	return !l.ended.Load()
@@ -96,9 +96,9 @@ func (l *Login) May(words ...string) bool {
 // Authorize reports whether the user has the right to a command without keys, named as in an ACL rule: "acl|list". The server need not
 // support that command. A denial is counted, and appears in ACL LOG.
 func (l *Login) Authorize(name string) bool {
-	s, _ := localSession(l.srv, l.remote)
+	s, _ := l.srv.localSession(l.remote)
 	c := resp.Lookup(name)
-	return c != nil && l.resume(&s.login) && judge(s, denialContext(s), c, argsOf(strings.Split(name, "|"))) == rights.Allowed
+	return c != nil && l.resume(&s.login) && s.judge(s.denialContext(), c, argsOf(strings.Split(name, "|"))) == rights.Allowed
 }
 
 // MayRead reports whether the user may read a key with some command.
@@ -150,7 +150,7 @@ const (
 // Do runs a command in a database, as a RESP3 client of the forwarding port would. It refuses scripts, and commands that may write or block.
 // Every failure is an error reply. The end of ctx ends a wait for CLIENT PAUSE.
 func (l *Login) Do(ctx context.Context, db int, words ...string) resp.Value {
-	s, out := localSession(l.srv, l.remote)
+	s, out := l.srv.localSession(l.remote)
 	args := argsOf(words)
 	switch e := l.entryOf(args); {
 	case !l.resume(&s.login):
@@ -191,12 +191,12 @@ func argsOf(words []string) [][]byte {
 }
 
 // localSession returns a session without a socket, and the connection that keeps its reply.
-func localSession(srv *Server, remote string) (*session, *localConn) {
+func (s *Server) localSession(remote string) (*session, *localConn) {
 	c := &localConn{remote: textAddr(remote), local: textAddr("")}
-	if srv.opt.Admin != nil {
-		c.local = srv.opt.Admin.Addr()
+	if s.opt.Admin != nil {
+		c.local = s.opt.Admin.Addr()
 	}
-	return newSession(srv, plainMode, srv.conns.Wrap(c)), c
+	return newSession(s, plainMode, s.conns.Wrap(c)), c
 }
 
 // localConn is a net.Conn that sends nothing, and keeps what is written to it.

@@ -72,7 +72,7 @@ func (o Observer) Clients(n int) (top []Client, total int) {
 	all := make([]ranked, len(sessions))
 	for i, s := range sessions {
 		idle := max(now-s.conn.LastRead(), 0) / int64(time.Second)
-		all[i] = ranked{s, bufferedBytes(s), idle, s.conn.BytesIn() + s.conn.BytesOut()}
+		all[i] = ranked{s, s.bufferedBytes(), idle, s.conn.BytesIn() + s.conn.BytesOut()}
 	}
 	slices.SortFunc(all, func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(b.buffered/backlogUnit, a.buffered/backlogUnit), cmp.Compare(a.idle, b.idle),
@@ -88,7 +88,7 @@ func (o Observer) Clients(n int) (top []Client, total int) {
 	return top, len(all)
 }
 
-func bufferedBytes(s *session) int64 {
+func (s *session) bufferedBytes() int64 {
 	query, _ := s.conn.QueryBuffer()
 	return query + s.tx.shownBytes.Load() + s.conn.Unsent() + s.out.box.QueuedBytes()
 }

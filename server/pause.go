@@ -78,7 +78,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 			return false
 		}
 		s.pipe.since = s.srv.nanos()
-		if bad := recheckRights(s, e, args); bad != "" {
+		if bad := s.recheckRights(e, args); bad != "" {
 			s.reject(e, args, bad)
 			return false
 		}

@@ -331,7 +331,7 @@ func (s *session) account(took int64) {
 				s.srv.totals.CountError(t.reply.Str)
 			}
 			if e != nil && e.script {
-				countCalls(s, t.report())
+				s.countCalls(t.report())
 			}
 			if e != nil && e.hits != command.HitNone {
 				h, m := e.hits.Found(t.op, t.args, &t.reply)

@@ -74,7 +74,7 @@ func (x *execution) publishesInPlace() bool {
 
 // denies checks the rights to a queued command again, since they may have changed. If it returns true, the command has its error reply.
 func (x *execution) denies(i int) bool {
-	bad := checkQueued(x.s, x.queue[i])
+	bad := x.s.checkQueued(x.queue[i])
 	if bad != "" {
 		x.plans[i], x.replies[i] = plan{}, result{reply: bad.Value(), denied: true}
 	}
@@ -83,7 +83,7 @@ func (x *execution) denies(i int) bool {
 
 // followRights checks the commands from an index on again if the transaction itself has changed the rights, by AUTH or ACL SETUSER.
 func (x *execution) followRights(from int) {
-	if refreshLogin(x.s); x.rights == x.s.login.Rights() {
+	if x.s.refreshLogin(); x.rights == x.s.login.Rights() {
 		return
 	}
 	x.rights = x.s.login.Rights()

@@ -150,7 +150,7 @@ func knownKeys(op command.Op) []object.KeyRef {
 // scriptOptions returns the options of a script of this client, or of a transaction with scripts.
 func (s *session) scriptOptions(a command.Admission) command.Options {
 	return command.Options{
-		Admission: a, Rights: scriptRights(s), Report: true, Monitored: s.srv.monitors.Active(),
+		Admission: a, Rights: s.scriptRights(), Report: true, Monitored: s.srv.monitors.Active(),
 		ClusterPort: s.port == clusterMode, ClusterMode: s.mode == clusterMode, Spans: spans(s),
 	}
 }

@@ -105,13 +105,13 @@ func functionLoad(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		replace = true
 	}
 	name, err := s.srv.opt.Scripts.Libraries().Load(string(args[len(args)-1]), replace)
-	return catalogReply(s, resp.BulkString(name), err)
+	return s.catalogReply(resp.BulkString(name), err)
 }
 
 const errCatalogFull resp.Error = "ERR the function libraries would take more than 64 MB"
 
 // catalogReply returns the reply to a change of the catalog: done, or the error.
-func catalogReply(s *session, done resp.Value, err error) resp.Value {
+func (s *session) catalogReply(done resp.Value, err error) resp.Value {
 	var short *catalog.QuorumError
 	switch {
 	case err == nil:
@@ -129,7 +129,7 @@ func catalogReply(s *session, done resp.Value, err error) resp.Value {
 }
 
 func functionDelete(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return catalogReply(s, resp.OK(), s.srv.opt.Scripts.Libraries().Delete(string(args[2])))
+	return s.catalogReply(resp.OK(), s.srv.opt.Scripts.Libraries().Delete(string(args[2])))
 }
 
 func functionFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
@@ -139,18 +139,18 @@ func functionFlush(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case !flushOptionsOK(args[2:]):
 		return resp.Errf("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
-	return catalogReply(s, resp.OK(), s.srv.opt.Scripts.Libraries().Flush())
+	return s.catalogReply(resp.OK(), s.srv.opt.Scripts.Libraries().Flush())
 }
 
 // freshLibraries returns the libraries with the changes of all reachable nodes.
-func freshLibraries(s *session) *script.Libraries {
-	libraries := s.srv.opt.Scripts.Libraries()
+func (s *Server) freshLibraries() *script.Libraries {
+	libraries := s.opt.Scripts.Libraries()
 	libraries.Refresh()
 	return libraries
 }
 
 func functionDump(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Bulk(freshLibraries(s).Dump())
+	return resp.Bulk(s.srv.freshLibraries().Dump())
 }
 
 func functionRestore(s *session, _ *resp.Command, args [][]byte) resp.Value {
@@ -169,7 +169,7 @@ func functionRestore(s *session, _ *resp.Command, args [][]byte) resp.Value {
 			return resp.Errf("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 		}
 	}
-	return catalogReply(s, resp.OK(), s.srv.opt.Scripts.Libraries().Restore(args[2], policy))
+	return s.catalogReply(resp.OK(), s.srv.opt.Scripts.Libraries().Restore(args[2], policy))
 }
 
 func countFunctions(libraries []*script.Library) (n int64) {
@@ -180,7 +180,7 @@ func countFunctions(libraries []*script.Library) (n int64) {
 }
 
 func functionStats(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	libs := freshLibraries(s).All()
+	libs := s.srv.freshLibraries().All()
 	running := resp.Nil()
 	if name, command, took, ok := s.srv.opt.Scripts.Running(); ok {
 		running = resp.Map(resp.BulkString("name"), resp.BulkString(name), resp.BulkString("command"), resp.Array(resp.BulkStrings(command)...),
@@ -207,7 +207,7 @@ func functionList(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		}
 	}
 	list := []resp.Value{}
-	for _, lib := range freshLibraries(s).All() {
+	for _, lib := range s.srv.freshLibraries().All() {
 		if pattern == nil || resp.Match(pattern, []byte(lib.Name), false) {
 			list = append(list, describeLibrary(lib, withCode))
 		}

@@ -11,30 +11,30 @@ import (
 // The client's node counts and shows the commands of a script once the script is done, wherever and however often it was evaluated.
 
 // countCalls adds the commands of a script to the statistics. They have no time of their own, since the script counts it. r may be nil.
-func countCalls(client *session, r *command.Report) {
+func (s *session) countCalls(r *command.Report) {
 	if r == nil {
 		return
 	}
-	s := client.srv
+	srv := s.srv
 	for _, d := range r.Denied {
-		noteDenial(client, "lua", d)
+		s.noteDenial("lua", d)
 	}
 	var calls int64
 	for _, c := range r.Commands {
-		if e := s.table.named[c.Name]; e != nil {
+		if e := srv.table.named[c.Name]; e != nil {
 			e.stats.Calls.Add(c.Calls)
 			addAny(&e.stats.Failed, c.Failed)
 			addAny(&e.stats.Rejected, c.Rejected)
 		}
 		calls += c.Calls
 	}
-	addAny(&s.totals.Commands, calls)
-	addAny(&s.totals.Hits, r.Hits)
-	addAny(&s.totals.Misses, r.Misses)
+	addAny(&srv.totals.Commands, calls)
+	addAny(&srv.totals.Hits, r.Hits)
+	addAny(&srv.totals.Misses, r.Misses)
 	for _, e := range r.Errors {
 		if e.Count > 0 {
-			s.totals.Errors.Add(e.Count)
-			s.totals.ErrorsByCode.AddCode(stats.ErrorCode(e.Code+" "), e.Count)
+			srv.totals.Errors.Add(e.Count)
+			srv.totals.ErrorsByCode.AddCode(stats.ErrorCode(e.Code+" "), e.Count)
 		}
 	}
 }

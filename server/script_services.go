@@ -19,7 +19,7 @@ type clockSkipper interface {
 }
 
 // scriptServices returns what scripts need of a server.
-func scriptServices(s *Server) command.Services {
+func (s *Server) scriptServices() command.Services {
 	topic := func(shard bool) pubsub.Topic {
 		if shard {
 			return pubsub.Shard

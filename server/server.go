@@ -104,17 +104,17 @@ func New(o Options) (*Server, error) {
 	s.conns.Ports = o.Ports
 	s.connectPushes()
 	s.info = info.New(s.infoSources())
-	openUsers(s)
+	s.openUsers()
 	s.apply(o.Settings)
 	if o.Config != nil {
 		o.Config.Watch(s.apply)
 	}
 	s.SetLevels(o.Levels, o.Keyspaces)
 	o.Scripts.SetFull(s.node.Evictor().Full)
-	o.Scripts.SetServices(scriptServices(s))
+	o.Scripts.SetServices(s.scriptServices())
 	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().Standalone() }})
 	if o.Admin != nil {
-		if s.http, err = newAdminServer(s); err != nil {
+		if s.http, err = s.newAdminServer(); err != nil {
 			return nil, fmt.Errorf("server: admin: %w", err)
 		}
 	}

@@ -89,7 +89,7 @@ type session struct {
 
 // admit returns the session of a new connection to a port, or the reason why it is rejected.
 func (s *Server) admit(port mode, c *conn.Conn) (conn.Handler, resp.Error) {
-	if protects(s, c.RemoteAddr()) {
+	if s.protects(c.RemoteAddr()) {
 		return nil, resp.ErrProtected
 	}
 	client := newSession(s, port, c)
@@ -101,7 +101,7 @@ func (s *Server) admit(port mode, c *conn.Conn) (conn.Handler, resp.Error) {
 }
 
 // protects reports whether protected mode refuses a client's address.
-func protects(s *Server, remote net.Addr) bool {
+func (s *Server) protects(remote net.Addr) bool {
 	return s.live.Load().ProtectedMode && s.users.Open() && !isLoopback(remote)
 }
 

@@ -128,7 +128,7 @@ func (h *Hub) add(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) (
 // Unsubscribe removes subscriptions, or all of a kind if names is empty, and returns the reply.
 func (h *Hub) Unsubscribe(o *Outbox, t pubsub.Topic, names [][]byte) resp.Value {
 	if len(names) == 0 {
-		names = h.NamesOf(o, t)
+		names = h.namesOf(o, t)
 	}
 	if len(names) == 0 {
 		return resp.Encoded(appendConfirmation(nil, o, t, "unsubscribe", nil))
@@ -170,8 +170,8 @@ func (h *Hub) announceLocked(changes []pubsub.Interest) *pubsub.Told {
 	return h.exchange.Tell(changes)
 }
 
-// NamesOf returns the sorted channels or patterns to which a client has subscribed.
-func (h *Hub) NamesOf(o *Outbox, t pubsub.Topic) [][]byte {
+// namesOf returns the sorted channels or patterns to which a client has subscribed.
+func (h *Hub) namesOf(o *Outbox, t pubsub.Topic) [][]byte {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	var all [][]byte
@@ -179,6 +179,21 @@ func (h *Hub) NamesOf(o *Outbox, t pubsub.Topic) [][]byte {
 		all = append(all, []byte(name))
 	}
 	return all
+}
+
+// AllAllowed reports whether allowed accepts every subscription of a client.
+func (h *Hub) AllAllowed(o *Outbox, allowed func(name []byte, pattern bool) bool) bool {
+	if !o.Subscribed() {
+		return true
+	}
+	for t := range pubsub.Topic(topics) {
+		for _, name := range h.namesOf(o, t) {
+			if !allowed(name, t == pubsub.Pattern) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // UnsubscribeAll removes all subscriptions of a client.
