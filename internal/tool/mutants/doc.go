@@ -1,19 +1,16 @@
-// Command mutants breaks the replication core on purpose and checks that the simulator notices.
+// Command mutants breaks the replication code on purpose, and checks that the simulator or a story notices.
+// Its manual is docs/design/mutants.md.
 //
-// A mutant is a patch under testdata: a mistake that a programmer could make, in product code. For each of them
+// A mutant is a patch under testdata: a mistake that a programmer could make in product code.
 //
-//	sources of the simulator ── copy ──> temporary directory ── patch ──> build ──> run seeds until the first violation
+//	patches ── weave ──> overlay ── go build ──> simulator ──────> the recorded seed, then a search
+//	                        └────── go test -c ─> test binaries ──> the story that the patch names
 //
-// The unmutated sources run first, on the same seeds, and must be clean. A mutant that no seed finds is a hole in the checks, or
-// does no harm and is no mutant. The exit status is 1 when a mutant survived or could not be tried, so a patch that does not fit
-// any more never counts as caught.
+// A build costs far more than a seed, so the mutants share one build, and an environment variable activates one of them. This
+// technique is known as mutant schemata. The switches exist only in an overlay of the go command, and never in the sources.
 //
-//	go run ./internal/tool/mutants                      all of them, 300 seeds at most
-//	go run ./internal/tool/mutants -only hint-counts    some, by name, parted by commas
-//	go run ./internal/tool/mutants -quick               the four that are caught soonest, as the table in docs says
-//	go run ./internal/tool/mutants -open                those that the simulator does not catch: known holes
-//	go run ./internal/tool/mutants -record              all, and write that table
-//	go run ./internal/tool/mutants -refresh             write the patches anew where only line numbers moved
+// A seed or a story catches a mutant only if it passes without the mutant. A patch that does not fit, a build error, a missing
+// test and a run that does not end are errors, and never catches. The exit status is 1 after an error, or if a mutant survives.
 //
 // # Patches
 //
@@ -21,9 +18,12 @@
 //	#
 //	# Wrong: why that is wrong
 //	# Source: the mistake of another system that it follows, or the paper that says so
+//	# Flags: -spans -profile calm
+//	# Story: cluster/dynamo TestStories/span-wound-wait
 //
 //	diff --git a/cluster/dynamo/x.go b/cluster/dynamo/x.go
 //	...
 //
-// A hunk is placed by its lines, not by its numbers: they must occur exactly once. Product code has no switches for mutants.
+// Flags and Story are optional. Flags are passed to the simulator. A story is a deterministic Go test, given by its package and its name.
+// A hunk is placed by its lines, not by its numbers: they must occur exactly once.
 package main

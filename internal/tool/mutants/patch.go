@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +18,22 @@ type patch struct {
 	header string // all of it, with an empty line at its end
 	text   []byte // the whole file
 	hunks  []hunk
+	flags  []string // for the simulator
+	story  *story   // nil if the simulator must catch the mutant
+}
+
+// story is a deterministic Go test that catches a mutant.
+type story struct {
+	pkg  string // directory in the module
+	test string // full name, perhaps of a subtest
+}
+
+func (s *story) String() string { return s.pkg + " " + s.test }
+
+// change is a file without and with a patch.
+type change struct {
+	file          string
+	before, after []byte
 }
 
 // hunk is one place that a patch changes.
@@ -73,10 +90,24 @@ func parsePatch(name string, text []byte) (*patch, error) {
 			return nil, fmt.Errorf("patch %s: its header has no line that begins %q", name, field[1:])
 		}
 	}
+	p.flags, _ = p.field("Flags")
+	if words, ok := p.field("Story"); ok {
+		if len(words) != 2 || !filepath.IsLocal(words[0]) {
+			return nil, fmt.Errorf("patch %s: write its story as \"# Story: cluster/dynamo TestName\"", name)
+		}
+		p.story = &story{pkg: words[0], test: words[1]}
+	}
 	if err := p.parseHunks(string(text[len(header)+1:])); err != nil {
 		return nil, fmt.Errorf("patch %s: %w", name, err)
 	}
 	return p, nil
+}
+
+// field returns the words of a header line.
+func (p *patch) field(name string) (words []string, found bool) {
+	_, rest, found := strings.Cut(p.header, "\n# "+name+":")
+	line, _, _ := strings.Cut(rest, "\n")
+	return strings.Fields(line), found
 }
 
 func (p *patch) parseHunks(body string) error {
@@ -115,6 +146,35 @@ func (p *patch) files() []string {
 		}
 	}
 	return files
+}
+
+// apply copies the files that the patch changes from root to scratch, and patches the copies.
+func (p *patch) apply(ctx context.Context, root, scratch string) ([]change, error) {
+	if err := p.anchored(root); err != nil {
+		return nil, err
+	}
+	var changes []change
+	for _, file := range p.files() {
+		text, err := os.ReadFile(filepath.Join(root, file))
+		if err != nil {
+			return nil, err
+		}
+		if err := writeFile(filepath.Join(scratch, file), text); err != nil {
+			return nil, err
+		}
+		changes = append(changes, change{file: file, before: text})
+	}
+	if _, err := output(ctx, scratch, p.text, "git", "apply", "--whitespace=nowarn", "-"); err != nil {
+		return nil, err
+	}
+	for i, c := range changes {
+		text, err := os.ReadFile(filepath.Join(scratch, c.file))
+		if err != nil {
+			return nil, err
+		}
+		changes[i].after = text
+	}
+	return changes, nil
 }
 
 // anchored makes sure that each hunk fits exactly one place. git would take the nearest of several.

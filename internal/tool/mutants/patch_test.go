@@ -50,6 +50,7 @@ func TestParsePatchRefuses(t *testing.T) {
 		"breaks the table":   {"# x is not checked", "# x | y"},
 		"no reason":          {"# Wrong: ", "# "},
 		"no source":          {"# Source: ", "# "},
+		"half a story":       {"# Source: ", "# Story: TestAdd\n# Source: "},
 		"no hunk":            {"@@ -3,3 +3,3 @@", ""},
 		"no diff":            {"diff --git ", "diff "},
 		"a new file":         {"--- a/core/core.go", "--- /dev/null"},

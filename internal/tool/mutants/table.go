@@ -1,60 +1,50 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 )
 
-// record is a row of the table in the documentation: what the last full run found.
-type record struct {
-	name, breaks, invariant string
-	seeds                   int // needed, the one that found it included
-}
-
+// The manual has two generated tables. The simulator's table is also the record of the seeds.
 const (
-	tableHead = "| mutant | what it breaks | caught by | seeds |\n|---|---|---|---|\n"
-	tableRow  = "| `%s` | %s | %s | %d |\n"
+	simulatorHead = "| mutant | what it breaks | invariant | seed | story |\n|---|---|---|---|---|\n"
+	storyHead     = "| mutant | what it breaks | story |\n|---|---|---|\n"
 )
 
-// readTable returns the rows of the table in a document.
-func readTable(file string) ([]record, error) {
+// readSeeds returns the catches that the manual records, by mutant.
+func readSeeds(file string) (map[string]catch, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("read table: %w", err)
+		return nil, fmt.Errorf("read seeds: %w", err)
 	}
-	_, _, rows, err := cutTable(string(text))
+	_, rows, _, err := cutTable(string(text), simulatorHead)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	var all []record
+	catches := map[string]catch{}
 	for line := range strings.Lines(rows) {
-		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
-		if len(cells) != 4 {
+		cells := strings.Split(strings.Trim(line, "|\n"), "|")
+		if len(cells) != 5 {
 			return nil, fmt.Errorf("%s: not a row of the table: %q", file, line)
 		}
-		for i := range cells {
-			cells[i] = strings.TrimSpace(cells[i])
-		}
-		seeds, err := strconv.Atoi(cells[3])
+		number, _, _ := strings.Cut(strings.TrimSpace(cells[3]), " ") // flags follow
+		seed, err := strconv.ParseUint(number, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %q: %w", file, line, err)
 		}
-		all = append(all, record{name: strings.Trim(cells[0], "`"), breaks: cells[1], invariant: cells[2], seeds: seeds})
+		catches[strings.Trim(cells[0], " `")] = catch{seed: seed, invariant: strings.TrimSpace(cells[2])}
 	}
-	return all, nil
+	return catches, nil
 }
 
-// cutTable parts a document into what is before the rows of the table, after them, and the rows.
-func cutTable(text string) (before, after, rows string, err error) {
-	i := strings.Index(text, tableHead)
-	if i < 0 {
-		return "", "", "", fmt.Errorf("there is no table that begins %q", tableHead)
+// cutTable splits a document around the rows of the table with the given head.
+func cutTable(text, head string) (before, rows, after string, err error) {
+	before, rest, found := strings.Cut(text, head)
+	if !found {
+		return "", "", "", fmt.Errorf("there is no table that begins %q", head)
 	}
-	before, rest := text[:i+len(tableHead)], text[i+len(tableHead):]
 	end := 0
 	for line := range strings.Lines(rest) {
 		if !strings.HasPrefix(line, "|") {
@@ -62,35 +52,45 @@ func cutTable(text string) (before, after, rows string, err error) {
 		}
 		end += len(line)
 	}
-	return before, rest[end:], rest[:end], nil
+	return before + head, rest[:end], rest[end:], nil
 }
 
-// writeTable puts rows in the place of those that a document has.
-func writeTable(file string, rows []record) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return fmt.Errorf("write table: %w", err)
+// fillTables returns the manual with new rows in both tables. A patch with neither a seed nor a story gets no row.
+func fillTables(text string, patches []*patch, catches map[string]catch) (string, error) {
+	rows := map[string]string{}
+	for _, p := range patches {
+		story, flags := "none", ""
+		if p.story != nil {
+			story = "`" + p.story.String() + "`"
+		}
+		if len(p.flags) > 0 {
+			flags = " with `" + strings.Join(p.flags, " ") + "`"
+		}
+		if c := catches[p.name]; c.seed != 0 {
+			rows[simulatorHead] += fmt.Sprintf("| `%s` | %s | %s | %d%s | %s |\n", p.name, p.breaks, c.invariant, c.seed, flags, story)
+		} else if p.story != nil {
+			rows[storyHead] += fmt.Sprintf("| `%s` | %s | %s |\n", p.name, p.breaks, story)
+		}
 	}
-	before, after, _, err := cutTable(string(text))
+	for _, head := range []string{simulatorHead, storyHead} {
+		before, _, after, err := cutTable(text, head)
+		if err != nil {
+			return "", err
+		}
+		text = before + rows[head] + after
+	}
+	return text, nil
+}
+
+// writeTables updates the tables in the manual.
+func writeTables(file string, patches []*patch, catches map[string]catch) error {
+	old, err := os.ReadFile(file)
+	if err != nil {
+		return fmt.Errorf("write tables: %w", err)
+	}
+	text, err := fillTables(string(old), patches, catches)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
-	var b strings.Builder
-	for _, r := range rows {
-		fmt.Fprintf(&b, tableRow, r.name, r.breaks, r.invariant, r.seeds)
-	}
-	if err := os.WriteFile(file, []byte(before+b.String()+after), 0o644); err != nil {
-		return fmt.Errorf("write table: %w", err)
-	}
-	return nil
-}
-
-// soonest returns the names of the n mutants that need the fewest seeds.
-func soonest(rows []record, n int) (names []string, seeds int) {
-	rows = slices.Clone(rows)
-	slices.SortStableFunc(rows, func(a, b record) int { return cmp.Or(cmp.Compare(a.seeds, b.seeds), strings.Compare(a.name, b.name)) })
-	for _, r := range rows[:min(n, len(rows))] {
-		names, seeds = append(names, r.name), max(seeds, r.seeds)
-	}
-	return names, seeds
+	return writeFile(file, []byte(text))
 }

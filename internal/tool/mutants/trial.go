@@ -1,99 +1,115 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"strconv"
-	"time"
 )
 
-// outcome is what became of a mutant.
+// outcome is how the trial of a mutant ended.
 type outcome uint8
 
 const (
-	survived outcome = iota // no seed found anything
+	survived outcome = iota
 	caught
-	failed // it was not tried: the patch does not fit, or does not build, or the simulator did not end
+	stale  // the recorded seed missed, and the search was too short to mean anything
+	failed // the mutant could not be tried
 )
 
-// result is how one trial went.
+// catch is a seed that violates an invariant. The zero value means that no seed is known.
+type catch struct {
+	seed      uint64
+	invariant string
+}
+
+// result is the report of a trial.
 type result struct {
-	outcome   outcome
-	invariant string // caught: what was violated
-	seed      uint64 // caught: the first seed that found it
-	err       error  // failed
-	took      time.Duration
+	outcome outcome
+	catch   catch
+	err     error // if failed
 }
 
-// trial runs mutants in directories of its own.
+// search says which seeds a trial runs.
+type search struct {
+	recorded     uint64 // runs first, unless it is 0
+	first, count uint64
+	miss         outcome // if none of these seeds catches the mutant
+}
+
+// progressSeeds is the number of seeds between two progress reports of a search.
+const progressSeeds = 100
+
+// trial decides whether one mutant is caught.
 type trial struct {
-	tree    *tree
-	command string // the simulator's, as go build takes it
-	first   uint64 // seed
-	seeds   int
-	limit   time.Duration // for one mutant
+	mutant   mutant
+	search   search
+	runner   *runner
+	progress func(seed uint64)
 }
 
-// simViolation is how the simulator names what it found.
-var simViolation = regexp.MustCompile(`(?m)^seed (\d+): ([^:\n]+):`)
+func (t trial) run(ctx context.Context) result {
+	if t.mutant.err != nil {
+		return result{outcome: failed, err: t.mutant.err}
+	}
+	if t.mutant.story != nil {
+		r := t.runStory(ctx)
+		if r.outcome != caught {
+			return r
+		}
+	}
+	c, err := t.findSeed(ctx)
+	switch {
+	case err != nil:
+		return result{outcome: failed, err: err}
+	case c == catch{}:
+		return result{outcome: t.search.miss}
+	}
+	return result{outcome: caught, catch: c}
+}
 
-// run tries one patch in dir; nil is the code as it is.
-func (t *trial) run(ctx context.Context, dir string, p *patch) (res result) {
-	start := time.Now()
-	defer func() { res.took = time.Since(start) }()
-	ctx, cancel := context.WithTimeout(ctx, t.limit)
-	defer cancel()
-	binary, err := t.build(ctx, dir, p)
+func (t trial) runStory(ctx context.Context) result {
+	m := t.mutant
+	passes, err := t.runner.story(ctx, m.original, m.story)
 	if err != nil {
 		return result{outcome: failed, err: err}
 	}
-	cmd := exec.CommandContext(ctx, binary, "-seed", strconv.FormatUint(t.first, 10), "-seeds", strconv.Itoa(t.seeds), "-stop-at-first", "-shrink=false", "-workers", "1")
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // the other processors have mutants of their own
-	out, err := cmd.CombinedOutput()
-	var exit *exec.ExitError
+	if !passes {
+		return result{outcome: failed, err: fmt.Errorf("story %s fails without the patch: fix that first", m.story)}
+	}
+	passes, err = t.runner.story(ctx, m.mutated, m.story)
 	switch {
-	case ctx.Err() != nil:
-		return result{outcome: failed, err: fmt.Errorf("the simulator: %w", context.Cause(ctx))}
-	case err == nil:
+	case err != nil:
+		return result{outcome: failed, err: err}
+	case passes:
 		return result{outcome: survived}
-	case !errors.As(err, &exit) || exit.ExitCode() != 1:
-		return result{outcome: failed, err: fmt.Errorf("the simulator: %w: %s", err, clip(string(out)))}
 	}
-	return parseViolation(out)
+	return result{outcome: caught}
 }
 
-// parseViolation reads what the simulator says when it found something.
-func parseViolation(out []byte) result {
-	m := simViolation.FindSubmatch(out)
-	if m == nil {
-		return result{outcome: failed, err: fmt.Errorf("the simulator failed and names no violation: %s", clip(string(out)))}
+func (t trial) findSeed(ctx context.Context) (c catch, err error) {
+	if t.search.recorded != 0 {
+		c, err = t.runSeed(ctx, t.search.recorded)
 	}
-	seed, err := strconv.ParseUint(string(m[1]), 10, 64)
-	if err != nil {
-		return result{outcome: failed, err: fmt.Errorf("the simulator names seed %s: %w", m[1], err)}
-	}
-	return result{outcome: caught, invariant: string(bytes.TrimSpace(m[2])), seed: seed}
-}
-
-// build makes the simulator's command from a fresh copy with the patch. Paths are trimmed, so that the packages that no
-// patch has touched are compiled once.
-func (t *trial) build(ctx context.Context, dir string, p *patch) (binary string, err error) {
-	if err := t.tree.copyTo(dir); err != nil {
-		return "", err
-	}
-	if p != nil {
-		if err := p.apply(ctx, dir); err != nil {
-			return "", err
+	for i := uint64(0); i < t.search.count && err == nil && c == (catch{}); i++ {
+		if i > 0 && i%progressSeeds == 0 {
+			t.progress(t.search.first + i)
 		}
+		c, err = t.runSeed(ctx, t.search.first+i)
 	}
-	binary = filepath.Join(dir, "simulator")
-	_, err = output(ctx, dir, nil, "go", "build", "-trimpath", "-buildvcs=false", "-o", binary, t.command)
-	return binary, err
+	return c, err
+}
+
+func (t trial) runSeed(ctx context.Context, seed uint64) (catch, error) {
+	m := t.mutant
+	invariant, err := t.runner.seed(ctx, m.mutated, m.flags, seed)
+	if err != nil || invariant == "" {
+		return catch{}, err
+	}
+	unpatched, err := t.runner.seed(ctx, m.original, m.flags, seed)
+	if err != nil {
+		return catch{}, fmt.Errorf("without the patch: %w", err)
+	}
+	if unpatched != "" {
+		return catch{}, fmt.Errorf("the code fails at seed %d (%s) without the patch: fix that first", seed, unpatched)
+	}
+	return catch{seed: seed, invariant: invariant}, nil
 }

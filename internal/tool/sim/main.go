@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ type options struct {
 	stop    bool
 	shrink  bool
 	trace   bool
+	plan    string
 	config  sim.Config
 }
 
@@ -43,6 +45,7 @@ func parse(args []string) (o options, err error) {
 	f.BoolVar(&o.stop, "stop-at-first", false, "end at the first failure")
 	f.BoolVar(&o.shrink, "shrink", true, "make the first failure smaller before it is shown")
 	f.BoolVar(&o.trace, "trace", false, "print the trace of each run")
+	f.StringVar(&o.plan, "plan", "", "skip the seeds whose plan lacks this word, such as the name of a recipe")
 	f.IntVar(&o.config.Ops, "ops", 0, "at most so many operations a run")
 	f.IntVar(&o.config.Clients, "clients", 0, "at most so many clients")
 	f.BoolVar(&o.config.Register, "register", false, "every seed uses the register")
@@ -104,6 +107,9 @@ func (t *tally) work(o options, start time.Time) {
 			return
 		}
 		t.mu.Unlock()
+		if o.plan != "" && !strings.Contains(sim.Describe(seed, o.config), o.plan) {
+			continue
+		}
 		r := sim.Run(seed, o.config)
 		t.mu.Lock()
 		t.finished++

@@ -25,6 +25,20 @@ func TestRun(t *testing.T) {
 	}
 }
 
+func TestPlanSkipsSeeds(t *testing.T) {
+	for word, want := range map[string]string{"calm": "2 seeds from", "chaos": "0 seeds from"} {
+		o, err := parse(strings.Fields("-seeds 2 -ops 10 -profile calm -plan " + word))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		status := run(o, &out)
+		if status != 0 || !strings.Contains(out.String(), want) {
+			t.Errorf("-plan %s: status %d: %s", word, status, &out)
+		}
+	}
+}
+
 // TestPrintFailure: whoever looks for the seed that caught a mistake finds it.
 func TestPrintFailure(t *testing.T) {
 	o, err := parse(strings.Fields("-seeds 100 -seed 40 -shrink=false"))
