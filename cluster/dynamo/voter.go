@@ -132,14 +132,12 @@ func (v *voter) lockedByOwn(keys []object.KeyRef) bool {
 	return len(v.entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return slices.ContainsFunc(v.acceptor.Locks(k), own) })
 }
 
-// hides reports whether this node's rows may lack a committed transaction that the sender of a request does not know. The maker of the
-// version knows its entries.
+// hides reports whether this node's rows may lack a committed transaction that the sender of a request does not know.
 func (v *voter) hides(from object.NodeID, h *wire.Header, keys []object.KeyRef) bool {
 	if v.acceptor == nil {
 		return false
 	}
-	maker := v.acceptor.Version().Ballot
-	return v.acceptor.Missed(h.HLC) || (maker.Node != from || maker.Inc != h.Asker) && v.locked(keys)
+	return v.acceptor.Missed(h.HLC) || !v.acceptor.KnownTo(from, h) && v.locked(keys)
 }
 
 // refuses reports whether a Read is answered with StatusLocked.

@@ -19,6 +19,7 @@ type Acceptor struct {
 	applied map[object.Stamp]bool // the entries whose rows this node has stored; the other entries are open
 	locks   map[lockName]lock     // the keys of the open entries
 	floor   object.HLC            // see Missed
+	since   object.HLC            // see KnownTo
 }
 
 type lockName struct {
@@ -142,6 +143,9 @@ func (a *Acceptor) replace(v wire.RegisterVersion, entries []*wire.Entry, sent o
 		delete(a.applied, e.Stamp)
 		ws = append(ws, object.Write{Key: entryKey(a.first, e.Stamp)})
 	}
+	if v.Ballot != a.version.Ballot {
+		a.since = sent
+	}
 	a.version, a.entries = v, entries
 	return append(ws, a.head())
 }
@@ -191,6 +195,13 @@ func (a *Acceptor) OpenStamps() (names []object.Stamp) {
 // Locks returns the open entries that have a key. The caller must not change the slice.
 func (a *Acceptor) Locks(k object.KeyRef) []*wire.Entry {
 	return a.locks[lockName{k.DB, string(k.Name)}]
+}
+
+// KnownTo reports whether the sender of a request knew the committed entries of this version when it made the request. That holds for the leader
+// of the version, but only after the first Accept of its ballot: an earlier request may precede the adoption of another leader's entries.
+// Missed covers the requests from before a restart.
+func (a *Acceptor) KnownTo(from object.NodeID, h *wire.Header) bool {
+	return a.version.Ballot.Node == from && a.version.Ballot.Inc == h.Asker && h.HLC > a.since
 }
 
 // Missed reports whether this node may have dropped an open entry since a request was sent. Its rows must not count for that request then:
