@@ -131,6 +131,7 @@ func Rondo() Rules {
 			"internal/usage":             {"cluster", "engine"},
 			"internal/test/hotpath":      {"cluster", "engine", "engine/object", "server/command"},
 			"internal/tool/lint":         {},
+			"internal/route":             {"cluster/quorum"},
 			"internal/statefile":         {},
 			"internal/tool/testcount":    {},
 			"internal/tool/sim":          {"cluster/sim"},
@@ -175,7 +176,7 @@ func Rondo() Rules {
 			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
-			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate",
+			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

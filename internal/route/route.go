@@ -1,0 +1,101 @@
+package route
+
+import "github.com/rondokv/rondo/cluster/quorum"
+
+// Path is a way to run an operation.
+type Path uint8
+
+const (
+	// Local runs under the lock of one partition of a standalone node.
+	Local Path = iota
+	// Joint runs under the locks of several partitions of a standalone node.
+	Joint
+	// Quorum reads or writes as many replicas as the level needs.
+	Quorum
+	// Register runs as a transaction in the register of one partition.
+	Register
+	// TwoPhase runs as a transaction over the registers of several slots, with two-phase commit.
+	TwoPhase
+	// BySlot splits the operation. Each part has its own path, and the whole is not atomic.
+	BySlot
+)
+
+// String returns the name of the path.
+func (p Path) String() string {
+	return [...]string{"local", "joint", "quorum", "register", "two-phase commit", "slot by slot"}[p]
+}
+
+// Split says when a cluster splits an operation on several slots.
+type Split uint8
+
+const (
+	// Never is for scripts, WATCH, commands such as RENAME, and a MULTI that has any of these.
+	Never Split = iota
+	// BelowQuorum is for any other MULTI, XREAD and XREADGROUP. Two settings extend it to all levels below LINEAR.
+	BelowQuorum
+	// BelowLinear is for MGET, MSET, DEL and their variants, which caches send with hundreds of keys, and for blocking pops.
+	BelowLinear
+)
+
+// Operation has the facts of an operation that decide its path.
+type Operation struct {
+	Write bool
+	// Level is the write level of a write, and the read level of a read.
+	Level        quorum.Choice
+	SeveralSlots bool
+	Split        Split
+	// Compound marks MULTI, a script, or a command on several keys. It matters only for a write in a cluster.
+	Compound bool
+	// OneSlotDB marks an operation in a one-slot database. Its applications expect a single Redis, so every write must run exactly once.
+	OneSlotDB bool
+}
+
+// Cluster has the facts of a cluster that decide the path of an operation.
+type Cluster struct {
+	Standalone bool
+	// Replicas is the number of replicas of the operation's first slot.
+	Replicas int
+	// PlainTransactions and MultiBySlot are the settings plain-transactions and multi-by-slot.
+	PlainTransactions, MultiBySlot bool
+}
+
+// Route is how an operation runs.
+type Route struct {
+	Path Path
+	// Atomic is the value for dynamo.Request.Atomic. It does not depend on the level: the partition checks for a majority again, since
+	// its number of replicas may be changing.
+	Atomic bool
+}
+
+// Choose returns the route of an operation.
+func Choose(op Operation, c Cluster) Route {
+	switch {
+	case c.Standalone && op.SeveralSlots:
+		return Route{Path: Joint}
+	case c.Standalone:
+		return Route{Path: Local}
+	case op.SeveralSlots && op.splits(c):
+		return Route{Path: BySlot}
+	case op.SeveralSlots:
+		return Route{Path: TwoPhase}
+	}
+	atomic := op.Write && (op.Compound || op.OneSlotDB) && !c.PlainTransactions
+	if op.linear() || atomic && op.majority(c) {
+		return Route{Path: Register, Atomic: atomic}
+	}
+	return Route{Path: Quorum, Atomic: atomic}
+}
+
+func (op Operation) splits(c Cluster) bool {
+	if op.Split == Never || op.linear() {
+		return false
+	}
+	return op.Split == BelowLinear || c.MultiBySlot || c.PlainTransactions || !op.majority(c)
+}
+
+func (op Operation) linear() bool { return op.Level.Level == quorum.Linear }
+
+// majority reports whether the level is QUORUM or above.
+func (op Operation) majority(c Cluster) bool {
+	return !op.Level.Sloppy && op.Level.Level.Majority(c.Replicas)
+}

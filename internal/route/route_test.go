@@ -1,0 +1,78 @@
+package route
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+)
+
+func TestChoose(t *testing.T) {
+	three := Cluster{Replicas: 3}
+	columns := [...]struct {
+		level   quorum.Level
+		cluster Cluster
+	}{
+		{quorum.Linear, Cluster{Standalone: true, Replicas: 1, MultiBySlot: true}},
+		{quorum.One, three},
+		{quorum.Quorum, three},
+		{quorum.Quorum, Cluster{Replicas: 3, MultiBySlot: true}},
+		{quorum.Quorum, Cluster{Replicas: 3, PlainTransactions: true}},
+		{quorum.Linear, Cluster{Replicas: 3, MultiBySlot: true, PlainTransactions: true}},
+	}
+	type paths [len(columns)]Path
+	var (
+		plain       = paths{Local, Quorum, Quorum, Quorum, Quorum, Register}
+		transaction = paths{Local, Quorum, Register, Register, Quorum, Register}
+		indivisible = paths{Joint, TwoPhase, TwoPhase, TwoPhase, TwoPhase, TwoPhase}
+		divisible   = paths{Joint, BySlot, TwoPhase, BySlot, BySlot, TwoPhase}
+		bulk        = paths{Joint, BySlot, BySlot, BySlot, BySlot, TwoPhase}
+	)
+	for _, row := range []struct {
+		name string
+		op   Operation
+		want paths
+	}{
+		{"GET", Operation{}, plain},
+		{"INCR", Operation{Write: true}, plain},
+		{"GET in a one-slot database", Operation{OneSlotDB: true}, plain},
+		{"INCR in a one-slot database", Operation{Write: true, OneSlotDB: true}, transaction},
+		{"EVAL_RO or WATCH in one slot", Operation{Compound: true}, plain},
+		{"EVAL or MULTI in one slot", Operation{Write: true, Compound: true}, transaction},
+		{"MSET in one slot", Operation{Write: true, Compound: true, Split: BelowLinear}, transaction},
+		{"WATCH", Operation{SeveralSlots: true}, indivisible},
+		{"EVAL or RENAME", Operation{Write: true, Compound: true, SeveralSlots: true}, indivisible},
+		{"MULTI", Operation{Write: true, Compound: true, SeveralSlots: true, Split: BelowQuorum}, divisible},
+		{"XREAD", Operation{SeveralSlots: true, Split: BelowQuorum}, divisible},
+		{"MGET", Operation{SeveralSlots: true, Split: BelowLinear}, bulk},
+		{"MSET", Operation{Write: true, Compound: true, SeveralSlots: true, Split: BelowLinear}, bulk},
+	} {
+		for i, c := range columns {
+			row.op.Level.Level = c.level
+			want := Route{row.want[i], row.want == transaction && !c.cluster.Standalone && !c.cluster.PlainTransactions}
+			if got := Choose(row.op, c.cluster); got != want {
+				t.Errorf("%s at %v in %+v: got %+v, want %+v", row.name, c.level, c.cluster, got, want)
+			}
+		}
+	}
+}
+
+func TestRegisterNeedsAMajority(t *testing.T) {
+	for _, c := range []struct {
+		level    quorum.Choice
+		replicas int
+		want     Path
+	}{
+		{quorum.Choice{Level: quorum.One}, 1, Register},
+		{quorum.Choice{Level: quorum.Two}, 3, Register},
+		{quorum.Choice{Level: quorum.Two}, 4, Quorum},
+		{quorum.Choice{Level: quorum.All}, 5, Register},
+		{quorum.Choice{Level: quorum.EachQuorum}, 6, Register},
+		{quorum.Choice{Level: quorum.LocalQuorum}, 3, Quorum},
+		{quorum.Choice{Level: quorum.Quorum, Sloppy: true}, 3, Quorum},
+	} {
+		got := Choose(Operation{Write: true, Compound: true, Level: c.level}, Cluster{Replicas: c.replicas})
+		if got.Path != c.want {
+			t.Errorf("%v of %d replicas: got %v, want %v", c.level, c.replicas, got.Path, c.want)
+		}
+	}
+}
