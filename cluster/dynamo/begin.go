@@ -201,24 +201,22 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 		return
 	}
 	co.out.current.alone = r
-	s := &r.steps
-	stamp, err := co.runHere(r, reads)
+	stamp, err := co.runHere(r, reads, func() error {
+		if reads.Open {
+			r.exec.in.Load = co.loader(r)
+		}
+		return co.loadOrLeave(r, reads, fromData)
+	})
 	if err != nil {
 		co.ops.refuse(r, err)
 		return
 	}
 	if stamp.Node != 0 {
-		buf := s.Out[:0]
-		g := object.HLC(0)
+		w := rows.Write{Once: true}
 		if co.alone {
-			g = stamp.HLC + object.HLC(max(reads.Ticks, 1)-1) // all the replicas there are have seen this
+			w.Purge = lastTick(stamp, reads)
 		}
-		for i := range reads.Keys {
-			buf = co.store.Key(&r.exec.View.Keys[i], r.Slot, reads.Keys[i]).Put(rows.Write{Scratch: s, Index: i, Once: true, Purge: g}, buf)
-		}
-		s.Out = buf
-		co.out.ready.Sync = r.linear()
-		co.out.stored(r.Op)
+		r.putHere(co.env, len(reads.Keys), w, func(i int) rows.Key { return co.store.Key(&r.exec.View.Keys[i], r.Slot, reads.Keys[i]) })
 		for db := range reads.Flush.All() {
 			co.putDatabase(db, stamp)
 		}
@@ -226,15 +224,13 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 	co.ops.answer(r, nil, co.out.applied)
 }
 
-// runHere evaluates an operation on this node's own rows, more than once if it has to read more.
-func (co *coordinator) runHere(r *Request, reads *object.ReadSet) (object.Stamp, error) {
+// runHere evaluates an operation on this node's own rows, more than once if it has to read more. load reads the rows of
+// reads, from one partition or from the partitions of a Joint.
+func (co *coordinator) runHere(r *Request, reads *object.ReadSet, load func() error) (object.Stamp, error) {
 	for {
 		r.steps.ReadOnly = !r.Write
-		if reads.Open {
-			r.exec.in.Load = co.loader(r)
-		}
 		var stamp object.Stamp
-		err := co.loadOrLeave(r, reads, fromData)
+		err := load()
 		if err == nil {
 			stamp, err = co.evaluate(r, reads)
 		}
@@ -247,6 +243,23 @@ func (co *coordinator) runHere(r *Request, reads *object.ReadSet) (object.Stamp,
 			return stamp, err
 		}
 	}
+}
+
+// putHere adds the changes of runHere to the batches of the keys' partitions. The batch of en reports the operation as stored.
+func (r *Request) putHere(en *env, keys int, w rows.Write, key func(i int) rows.Key) {
+	w.Scratch = &r.steps
+	buf := r.steps.Out[:0]
+	for w.Index = range keys {
+		buf = key(w.Index).Put(w, buf)
+	}
+	r.steps.Out = buf
+	en.out.ready.Sync = r.linear()
+	en.out.stored(r.Op)
+}
+
+// lastTick returns the last reading of the clock that a write has reserved. A standalone node is the only replica, so it may purge up to there.
+func lastTick(stamp object.Stamp, reads *object.ReadSet) object.HLC {
+	return stamp.HLC + object.HLC(max(reads.Ticks, 1)-1)
 }
 
 // evaluate runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if

@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -46,31 +45,15 @@ func (j *Joint) Begin() {
 		r.Err = ErrOverloaded
 		return
 	}
-	var reads object.ReadSet
-	var stamp object.Stamp
-	for again := true; again; again = errors.Is(r.Err, errReadMore) {
-		reads = r.reads()
-		if reads.Open {
-			if r.Err = j.locate(&reads); r.Err != nil {
-				return
-			}
-			r.exec.in.Load, r.exec.in.Keyspace = j.grow, j.Keyspace
-		}
-		if r.Err = j.load(&reads); r.Err == nil {
-			stamp, r.Err = first.coord.evaluate(r, &reads)
-		}
-	}
-	if reads.Open {
-		r.exec.in.Load, r.exec.in.Keyspace = nil, nil
-		reads = r.Op.Reads()
-	}
-	if r.Err != nil {
+	reads := r.reads()
+	stamp, err := first.coord.runHere(r, &reads, func() error { return j.load(&reads) })
+	r.Err, r.exec.in.Keyspace = err, nil
+	if err != nil || stamp.Node == 0 {
 		return
 	}
-	if stamp.Node != 0 {
-		j.put(stamp, &reads)
-		first.out.stored(r.Op)
-		first.out.ready.Sync = r.linear()
+	r.putHere(&first.env, len(reads.Keys), rows.Write{Purge: lastTick(stamp, &reads)}, func(i int) rows.Key { return j.key(i, reads.Keys[i]) })
+	if reads.Flush != 0 {
+		j.flush(reads.Flush, stamp)
 	}
 }
 
@@ -102,6 +85,12 @@ func (j *Joint) key(i int, ref object.KeyRef) rows.Key {
 // load reads the keys of the operation, each from its own partition.
 func (j *Joint) load(reads *object.ReadSet) error {
 	x, s := &j.exec, &j.steps
+	if reads.Open {
+		if err := j.locate(reads); err != nil {
+			return err
+		}
+		x.in.Load, x.in.Keyspace = j.grow, j.Keyspace
+	}
 	x.Begin(len(reads.Keys))
 	s.Begin(reads)
 	j.limitMemory(j.Partitions[0].opts)
@@ -125,20 +114,6 @@ func (j *Joint) load(reads *object.ReadSet) error {
 		}
 	}
 	return nil
-}
-
-// put adds what the operation changed to the batches of the keys' partitions.
-func (j *Joint) put(stamp object.Stamp, reads *object.ReadSet) {
-	s := &j.steps
-	seen := stamp.HLC + object.HLC(max(reads.Ticks, 1)-1) // all the replicas there are have seen this
-	buf := s.Out[:0]
-	for i, ref := range reads.Keys {
-		buf = j.key(i, ref).Put(rows.Write{Scratch: s, Index: i, Purge: seen}, buf)
-	}
-	s.Out = buf
-	if reads.Flush != 0 {
-		j.flush(reads.Flush, stamp)
-	}
 }
 
 // flush adds the tombstones of databases to the batches of all partitions.
