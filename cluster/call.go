@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Call is one operation that runs through a node. Set Op, Slot and Write of its Request, and the levels and the Deadline if they
+// Call is one operation that runs through a node. Set Op, Write, and Slot or Multi. Set the levels and the Deadline if they
 // are not the defaults. Then Start and Finish it. Afterwards it can be Reset and used again.
 //
 // Err is set by Start or Finish if the operation failed; then its reply is void. Errors of the core are passed unchanged.
@@ -22,6 +22,9 @@ type Call struct {
 	// Present may be set to a recent result of Node.Present. Calls that start one after the other then share one reading of the
 	// wall clock, which costs a thirtieth of a GET.
 	Present object.HLC
+	// Multi is set in place of Slot if the keys are in several slots. A call that is not pending and has changed nothing may be started
+	// again with Multi, and then needs only one Finish. That suits a script which has met a key of another slot.
+	Multi *MultiSlot
 
 	part        *partition
 	stored      []stored     // batches of Start that Finish waits for
@@ -67,7 +70,7 @@ func (c *Call) Linear() bool {
 
 // Released reports whether the node refers to nothing of a finished call's operation. On a ring of several nodes it may, for replicas that
 // have not answered yet.
-func (c *Call) Released() bool { return c.part != nil && !c.several && c.Err == nil }
+func (c *Call) Released() bool { return c.part != nil && !c.several && c.Multi == nil && c.Err == nil }
 
 // Reset makes the call ready for another operation, keeping its scratch room.
 func (c *Call) Reset() {
@@ -79,6 +82,7 @@ func (c *Call) Reset() {
 		c.coreRequest.Reset()
 	}
 	clear(c.stored)
+	c.Multi = nil
 	c.Present, c.part, c.stored, c.pending, c.several, c.storeWait = 0, nil, c.stored[:0], false, false, 0
 }
 
@@ -115,7 +119,7 @@ func (n *Node) SkipClock(present object.HLC, readings int) object.HLC {
 	return n.clock.Skip(present, readings)
 }
 
-// Start runs the operation up to the point where it must wait. When it returns, the order of the operation is fixed, and its
+// Start runs an operation on any keys up to the point where it must wait. Unless the call is Pending then, its order is fixed and its
 // writes are visible. Send the reply only after Finish.
 func (n *Node) Start(c *Call) {
 	alone, now := n.alone.Load(), n.Time()
@@ -123,6 +127,13 @@ func (n *Node) Start(c *Call) {
 	c.open = c.Deadline == 0
 	c.Bytes = dynamo.NeedsOf(c.Op).Bytes
 	c.setDefaults(now, n.timeout)
+	if c.Multi != nil {
+		c.Finished, c.Err, c.pending = false, nil, true
+		if alone && !c.Multi.Deferred {
+			c.startJoint(n)
+		}
+		return
+	}
 	if n.crowded(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.tooLong(c, now) {
 		c.Err = ErrOverloaded
 		return
@@ -166,8 +177,13 @@ func (n *Node) makeRoom(deadline dynamo.Time, alone bool) error {
 //
 // On a ring of several nodes it waits until the Deadline at most, both for other nodes and for the disk, so commit waiters wait
 // for the commits. A ClientOp without a Deadline of its own may be tried again after that. On a ring of one no other node could answer, and the caller waits for its commits itself, which costs least.
+//
+// Pending calls on several slots run last, in their order. Writes that follow each other may share a transaction.
 func (n *Node) Finish(calls []*Call) {
 	for _, c := range calls {
+		if c.Multi != nil {
+			c.commitJoint()
+		}
 		if len(c.stored) == 0 {
 			continue
 		}
@@ -179,8 +195,14 @@ func (n *Node) Finish(calls []*Call) {
 		clear(c.stored)
 		c.stored = c.stored[:0]
 	}
+	var multi multiCalls
 	for _, c := range calls {
 		switch {
+		case c.Multi != nil:
+			c.finishJoint()
+			if c.pending {
+				multi = append(multi, c)
+			}
 		case c.pending:
 			open := c.open
 			n.await(c)
@@ -199,6 +221,9 @@ func (n *Node) Finish(calls []*Call) {
 		default:
 			c.Err = c.part.await(c.Seq, noDeadline)
 		}
+	}
+	if multi != nil {
+		multi.finish(n)
 	}
 	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.aside }) {
 		n.evictor.Throttle()

@@ -1,6 +1,11 @@
 package cluster
 
-import "github.com/rondokv/rondo/cluster/dynamo"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+)
 
 // Sized is an operation that knows how many bytes its client sent.
 //
@@ -11,3 +16,35 @@ type Sized interface{ Bytes() int }
 //
 // Deprecated: Implement Operation, and set Outcome.Batch and Outcome.Members.
 type Batch = dynamo.Batch //nolint:staticcheck // the alias is deprecated too
+
+// StartJoint runs a joint operation. When it returns, its writes are visible.
+//
+// Deprecated: use Start with Call.Multi, which also works in a cluster.
+func (n *Node) StartJoint(j *Joint) { j.start(n) }
+
+// FinishAll is Finish for the calls and joint operations of one client. It too waits for all commits before all reads.
+//
+// Deprecated: use Finish with Call.Multi.
+func (n *Node) FinishAll(calls []*Call, joints []*Joint) {
+	for _, j := range joints {
+		j.settle()
+	}
+	n.Finish(calls)
+	for _, j := range joints {
+		j.awaitSeen()
+	}
+}
+
+// RunSpans runs the operations of one client in their order, and returns when they may be answered. Writes that follow each other run as
+// a batch. All operations after one that gets ErrAlone get that error too.
+//
+// Deprecated: use Start and Finish with Call.Multi, which also work on a standalone node.
+func RunSpans(n *Node, spans []*Span) {
+	for _, s := range spans {
+		s.ReadLevel.Level, s.WriteLevel.Level = cmp.Or(s.ReadLevel.Level, LevelQuorum), cmp.Or(s.WriteLevel.Level, LevelQuorum)
+	}
+	n.spans.gate.pass(spans)
+	if n.evictor.Behind() && slices.ContainsFunc(spans, func(s *Span) bool { return s.Write }) {
+		n.evictor.Throttle()
+	}
+}

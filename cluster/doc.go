@@ -7,8 +7,9 @@
 //	Start   lock partition · core.Begin · Ready · Store.Apply (visible) · count · unlock
 //	Finish  wait for the commits of a whole pipeline, then for the writes that its reads saw
 //
-// All operations in one slot take this way, also expiry and eviction. On a standalone node, an operation on several partitions is a
-// Joint, which locks them all. In a cluster it is a Span, whose steps take the way above. Scans and counting see many keys, so they read
+// All operations in one slot take this way, also expiry and eviction. Start and Finish also take operations on several slots (see
+// MultiSlot). A standalone node runs those as a Joint, which locks all their partitions. A cluster runs them as a Span, whose steps take the
+// way above. Scans and counting see many keys, so they read
 // the store directly. They take the databases' tombstones from the cores.
 //
 // Invariants:

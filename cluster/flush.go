@@ -30,8 +30,10 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 		if level.Level == LevelLinear {
 			j.WriteLevel = level // so it is synced
 		}
-		n.StartJoint(j)
-		if n.FinishAll(nil, []*Joint{j}); !errors.Is(j.Err, ErrNotAlone) {
+		j.start(n)
+		j.settle()
+		j.awaitSeen()
+		if !errors.Is(j.Err, ErrNotAlone) {
 			return flushError(j.Err)
 		}
 	}

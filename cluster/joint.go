@@ -17,7 +17,7 @@ var ErrNotAlone = errors.New("cluster: the node is not alone on its ring")
 // Joint is one operation on keys of several partitions, possible while the ring has one node. It sees all its keys at one
 // instant, and its writes are one batch of the store. So neither other operations nor a crash show a part of it.
 //
-// Set Op, Write, the levels and Slots. Then use it like a Call: StartJoint, and FinishAll before the reply is sent.
+// A standalone node makes a Joint for each Call on several slots.
 type Joint struct {
 	dynamo.Joint
 	Present object.HLC // as in Call
@@ -32,10 +32,12 @@ type Joint struct {
 	seen   []uint64     // the latest batch of each of parts
 	commit object.Commit
 	freed  []stored // batches that the cores stored in addition
+
+	earlier *Joint // the previous run of the same call, which lacked a partition
 }
 
-// StartJoint runs a joint operation. When it returns, its writes are visible.
-func (n *Node) StartJoint(j *Joint) {
+// start runs the operation. When it returns, its writes are visible.
+func (j *Joint) start(n *Node) {
 	j.node = n
 	if j.Err = j.place(); j.Err != nil {
 		return
@@ -164,17 +166,11 @@ func (j *Joint) applyLocked(writes []object.Write) (object.Commit, error) {
 	return j.node.store.Apply(writes)
 }
 
-// FinishAll is Finish for the calls and joint operations of one client. It too waits for all commits before all reads.
-func (n *Node) FinishAll(calls []*Call, joints []*Joint) {
-	for _, j := range joints {
-		j.settle()
-	}
-	n.Finish(calls)
-	for _, j := range joints {
-		for i, p := range j.parts {
-			if j.Err == nil {
-				j.Err = p.await(j.seen[i], noDeadline)
-			}
+// awaitSeen waits until the writes that the operation has seen are durable. REQUIRES: settle was called.
+func (j *Joint) awaitSeen() {
+	for i, p := range j.parts {
+		if j.Err == nil {
+			j.Err = p.await(j.seen[i], noDeadline)
 		}
 	}
 }

@@ -39,19 +39,18 @@ func (o *sumOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
-func joint(write bool, keys ...string) (*Joint, *sumOp) {
-	o, j := &sumOp{keys: keys, write: write}, new(Joint)
-	j.Op, j.Write = o, write
-	for _, k := range keys {
-		j.Slots = append(j.Slots, slotOf(k))
-	}
-	return j, o
+// joint returns a call on several slots.
+func joint(write bool, keys ...string) (*Call, *sumOp) {
+	o := &sumOp{keys: keys, write: write}
+	c := &Call{Multi: &MultiSlot{SlotOf: func(k object.KeyRef) object.Slot { return slotOf(string(k.Name)) }}}
+	c.Op, c.Write = o, write
+	return c, o
 }
 
 func (b *bench) runJoint(write bool, keys ...string) (string, error) {
 	j, o := joint(write, keys...)
-	b.node.StartJoint(j)
-	b.node.FinishAll(nil, []*Joint{j})
+	b.node.Start(j)
+	b.node.Finish([]*Call{j})
 	return fmt.Sprint(o.saw), j.Err
 }
 
@@ -64,12 +63,12 @@ func TestJointIsOneBatch(t *testing.T) {
 		b.set(0, "b", "5", 0)
 		store.held = true
 		j, o := joint(true, "zzzzzzzzz", "b", "cccc")
-		b.node.StartJoint(j)
+		b.node.Start(j)
 		if n := len(store.queue); n != 1 || fmt.Sprint(o.saw) != "[0 5 0]" || j.Err != nil {
 			t.Fatalf("%d batches, saw %v, %v", n, o.saw, j.Err)
 		}
 		answered := make(chan string, 3)
-		go func() { b.node.FinishAll(nil, []*Joint{j}); answered <- "writer" }()
+		go func() { b.node.Finish([]*Call{j}); answered <- "writer" }()
 		go func() {
 			v, _ := b.get(0, "cccc")
 			answered <- "one key " + v
@@ -100,15 +99,15 @@ func TestJointsOfTwoPipelines(t *testing.T) {
 		b := start(t, store, nil, 0)
 		defer b.node.Close()
 		store.held = true
-		var read, write [2]*Joint
+		var read, write [2]*Call
 		for i := range 2 {
 			write[i], _ = joint(true, []string{"a", "zzzz"}[i], []string{"bb", "yyyyy"}[i])
-			b.node.StartJoint(write[i])
+			b.node.Start(write[i])
 		}
 		for i := range 2 {
 			read[i], _ = joint(false, []string{"zzzz", "a"}[i], []string{"yyyyy", "bb"}[i])
-			b.node.StartJoint(read[i])
-			go b.node.FinishAll(nil, []*Joint{read[i], write[i]})
+			b.node.Start(read[i])
+			go b.node.Finish([]*Call{read[i], write[i]})
 		}
 		synctest.Wait()
 		store.Release()
@@ -137,10 +136,83 @@ func TestJointRefused(t *testing.T) {
 
 	crowd := silent(t, newHeldStore(), 3, 0, raised)
 	defer crowd.Close()
-	j, o := joint(true, "a", "bb")
+	c, o := joint(true, "a", "bb")
+	crowd.Start(c)
+	crowd.Finish([]*Call{c})
+	if !errors.Is(c.Err, ErrNoSpans) || c.Pending() {
+		t.Errorf("in a cluster without Options.Spans: %v", c.Err)
+	}
+	j := c.newJoint()
 	crowd.StartJoint(j)
 	crowd.FinishAll(nil, []*Joint{j})
 	if !errors.Is(j.Err, ErrNotAlone) || o.saw != nil {
 		t.Errorf("on a ring of three: %v, saw %v", j.Err, o.saw)
+	}
+}
+
+// The caller expects a cluster, but the other nodes have left. Its calls run once each, and in order.
+func TestDeferredCallsOfAStandaloneNode(t *testing.T) {
+	for _, spans := range []bool{false, true} {
+		b := start(t, newHeldStore(), nil, 0)
+		b.node.spans.allowed = func() bool { return spans }
+		var calls [3]*Call
+		var ops [3]*sumOp
+		for i := range calls {
+			calls[i], ops[i] = joint(true, "a", "bb")
+			calls[i].Multi.Deferred = true
+			b.node.Start(calls[i])
+			if !calls[i].Pending() || ops[i].saw != nil {
+				t.Fatalf("call %d has run in Start", i)
+			}
+		}
+		b.node.Finish(calls[:])
+		for i, want := range []string{"[0 0]", "[1 1]", "[3 3]"} {
+			if c := calls[i]; fmt.Sprint(ops[i].saw) != want || c.Err != nil || c.Pending() || c.Multi.Partitions != 0 {
+				t.Errorf("call %d saw %v, want %s; error %v", i, ops[i].saw, want, c.Err)
+			}
+		}
+		b.node.Close()
+	}
+}
+
+// flappingProgram makes its node's partitions refuse every joint operation, as if another node had just joined.
+type flappingProgram struct{ node *Node }
+
+func (f flappingProgram) Widen(standalone bool) {
+	for i := range f.node.partitions {
+		p := &f.node.partitions[i]
+		p.mu.Lock()
+		p.alone = !standalone
+		p.mu.Unlock()
+	}
+}
+
+func (flappingProgram) Elsewhere() bool { return false }
+func (flappingProgram) NeedsAll() bool  { return false }
+
+func TestCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	b.node.spans.allowed = func() bool { return true }
+	c, _ := joint(true, "a", "bb")
+	c.Multi.Program = flappingProgram{b.node}
+	b.node.Start(c)
+	b.node.Finish([]*Call{c})
+	c.Multi.Program.Widen(false)
+	if _, stored := b.get(0, "a"); !errors.Is(c.Err, ErrRingChanging) || stored {
+		t.Errorf("error %v, stored %v", c.Err, stored)
+	}
+}
+
+func TestDeprecatedEntryPoints(t *testing.T) {
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	c, _ := joint(true, "a", "bb")
+	j, s := c.newJoint(), &Span{Op: c.Op, Write: true, SlotOf: c.Multi.SlotOf}
+	b.node.StartJoint(j)
+	b.node.FinishAll(nil, []*Joint{j})
+	RunSpans(b.node, []*Span{s})
+	if v, _ := b.get(0, "bb"); v != "1" || j.Err != nil || !errors.Is(s.Err, ErrAlone) {
+		t.Errorf("value %q, joint: %v, span: %v", v, j.Err, s.Err)
 	}
 }

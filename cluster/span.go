@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -44,24 +43,8 @@ const (
 // ErrAlone says that the node has become standalone, so a Span has stored nothing. It can run as a Joint.
 var ErrAlone = span.ErrAlone
 
-// Spans reports whether all members take part in a Span.
+// Spans reports whether Options.Spans allows transactions over several slots.
 func Spans(n *Node) bool { return n.spans.allowed != nil && n.spans.allowed() }
-
-// RunSpans runs the operations of one client in their order, and returns when they may be answered. Writes that follow each other run as
-// a batch. All operations after one that gets ErrAlone get that error too.
-func RunSpans(n *Node, spans []*Span) {
-	for _, s := range spans {
-		for _, level := range []*Level{&s.ReadLevel, &s.WriteLevel} {
-			if level.Level == 0 {
-				level.Level = quorum.Quorum
-			}
-		}
-	}
-	n.spans.gate.pass(spans)
-	if n.evictor.Behind() && slices.ContainsFunc(spans, func(s *Span) bool { return s.Write }) {
-		n.evictor.Throttle()
-	}
-}
 
 // run runs an operation, which is that of the members or their batch. It returns how many of the first members have their results.
 func (h *spanHost) run(op Op, members []*Span) (done int) {

@@ -1,0 +1,180 @@
+package cluster
+
+import (
+	"errors"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// MultiSlot is the part of a Call whose keys are in several slots. Such a call is atomic.
+//
+// A standalone node runs the call in Start, under the locks of all its partitions. In a cluster the call stays Pending, and Finish runs it
+// on the caller's goroutine with two-phase commit, at QUORUM or above. The node switches between the two ways when nodes join or leave.
+// The operation is never forwarded, and the call's Slot, Deadline, Atomic and ReadsLong are ignored.
+type MultiSlot struct {
+	SlotOf func(object.KeyRef) object.Slot
+	// Limits apply to two-phase commit.
+	Limits SpanLimits
+	// Deferred leaves the call to Finish, even on a standalone node. Set it if the call must not overtake a pending call with a MultiSlot.
+	Deferred bool
+	// Program is set if the operation finds keys while it runs.
+	Program Program
+
+	// Partitions is how many partitions two-phase commit has touched, at least 1. It stays 0 on a standalone node. Written has the slots
+	// that it has changed. If calls shared a transaction, both fields describe the whole transaction.
+	Partitions int
+	Written    []object.Slot
+
+	joint *Joint // the latest run on a standalone node, until it is finished
+}
+
+// Program is an operation that finds keys while it runs, such as a script. Start and Finish call its methods with no mutex held.
+type Program interface {
+	// Widen allows the next evaluations to touch any slot. In a cluster, loading a key then waits for other nodes.
+	Widen(standalone bool)
+	// Elsewhere reports whether the last evaluation stopped, without effect, at a key whose partition was not locked.
+	Elsewhere() bool
+	// NeedsAll reports whether the program lists keys, and so needs the locks of all partitions.
+	NeedsAll() bool
+}
+
+// Errors of a call on several slots. Nothing was stored.
+var (
+	// ErrRingChanging says that the node changed between standalone and cluster several times during the call.
+	ErrRingChanging = errors.New("cluster: nodes are joining and leaving")
+	// ErrNoSpans says that Options.Spans does not allow the call in a cluster.
+	ErrNoSpans = errors.New("cluster: transactions over several slots are turned off")
+)
+
+var errInterrupted = errors.New("cluster: a panic has interrupted the transaction")
+
+const (
+	// jointTries is how often a program runs with the locks of the partitions that it has touched so far. Then it gets all locks.
+	jointTries = 3
+	// switchTries is how often Finish tries both two-phase commit and a joint operation.
+	switchTries = 2
+)
+
+// startJoint runs a call on several slots under the locks of their partitions. If the node is in a cluster, the call becomes pending.
+func (c *Call) startJoint(n *Node) {
+	m := c.Multi
+	if m.Program != nil {
+		m.Program.Widen(true)
+	}
+	for try := 0; ; try++ {
+		j := c.newJoint()
+		if m.Program != nil {
+			j.SlotOf, j.All = m.SlotOf, m.Program.NeedsAll() || try == jointTries || len(j.Slots) == 0
+		}
+		j.earlier, m.joint = m.joint, j
+		j.start(n)
+		if m.Program == nil || j.Err != nil || !m.Program.Elsewhere() {
+			break
+		}
+	}
+	c.pending = errors.Is(m.joint.Err, ErrNotAlone)
+	if !c.pending {
+		c.Finished, c.Err = true, m.joint.Err
+	}
+}
+
+func (c *Call) newJoint() *Joint {
+	j := &Joint{Present: c.Present}
+	j.Op, j.Write, j.ReadLevel, j.WriteLevel = c.Op, c.Write, c.ReadLevel, c.WriteLevel
+	keys := c.Op.Reads().Keys
+	j.Slots = make([]object.Slot, len(keys))
+	for i := range keys {
+		j.Slots[i] = c.Multi.SlotOf(keys[i])
+	}
+	return j
+}
+
+// commitJoint waits until the writes of startJoint are durable.
+func (c *Call) commitJoint() {
+	for j := c.Multi.joint; j != nil; j = j.earlier {
+		j.settle()
+	}
+}
+
+// finishJoint waits until the writes that startJoint has seen are durable. REQUIRES: commitJoint was called.
+func (c *Call) finishJoint() {
+	j := c.Multi.joint
+	c.Multi.joint = nil
+	if j != nil && !c.pending {
+		j.awaitSeen()
+		c.Err = j.Err
+	}
+}
+
+// multiCalls are the pending calls on several slots of one Finish, in the order in which they must take effect.
+type multiCalls []*Call
+
+// finish runs the calls.
+func (calls multiCalls) finish(n *Node) {
+	for range switchTries {
+		if len(calls) > 0 {
+			calls = calls.runTwoPhase(n).runJoint(n)
+		}
+	}
+	for _, c := range calls {
+		c.end(ErrRingChanging)
+	}
+}
+
+// runTwoPhase runs the calls with two-phase commit. It returns the calls that are left because the node is standalone.
+func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
+	if !Spans(n) {
+		return calls.refuse(n)
+	}
+	spans := make([]*Span, len(calls))
+	for i, c := range calls {
+		m := c.Multi
+		if m.Program != nil {
+			m.Program.Widen(false)
+		}
+		spans[i] = &Span{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
+		c.end(errInterrupted) // after a panic, a second Finish must not run the call again
+	}
+	n.spans.gate.pass(spans)
+	for i, s := range spans {
+		c := calls[i]
+		if errors.Is(s.Err, ErrAlone) {
+			left = append(left, c)
+			continue
+		}
+		c.Multi.Partitions, c.Multi.Written, c.Err = max(s.Partitions, 1), s.Written, s.Err
+	}
+	return left
+}
+
+// refuse is runTwoPhase for a node without Options.Spans.
+func (calls multiCalls) refuse(n *Node) (left multiCalls) {
+	if n.alone.Load() {
+		return calls
+	}
+	for _, c := range calls {
+		if c.Linear() {
+			c.end(ErrOlderMembers)
+		} else {
+			c.end(ErrNoSpans)
+		}
+	}
+	return nil
+}
+
+// runJoint runs the calls as joint operations. It returns the calls that are left because the node is in a cluster.
+func (calls multiCalls) runJoint(n *Node) (left multiCalls) {
+	for i, c := range calls {
+		c.Present = 0 // the call may have waited long
+		c.startJoint(n)
+		c.commitJoint()
+		c.finishJoint()
+		if c.pending {
+			return calls[i:]
+		}
+	}
+	return nil
+}
+
+// end sets the result of a pending call.
+func (c *Call) end(err error) { c.pending, c.Finished, c.Err = false, true, err }
