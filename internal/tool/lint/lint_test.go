@@ -42,6 +42,8 @@ func brokenRules() Rules {
 		MaxMethods:     2,
 		MethodCeilings: map[string]int{"edge.shrunk": 4, "edge.atCeiling": 3, "edge.deleted": 5},
 
+		HeaderCallCeiling: 1,
+
 		Features: []Feature{feature("queues", 2), feature("queues within their limit", 3)},
 	}
 }
@@ -82,9 +84,21 @@ func TestEveryRuleBites(t *testing.T) {
 	if b.String() != string(want) {
 		t.Errorf("found:\n%s\nwant:\n%s\n(go test ./internal/tool/lint -rewrite writes it anew)", b.String(), want)
 	}
-	for _, rule := range []string{"top", "layers", "foreign", "pure", "sorted", "global", "init", "doc", "length", "words", "links", "excuse", "methods", "spread"} {
+	for _, rule := range []string{"top", "layers", "foreign", "pure", "sorted", "global", "init", "doc", "length", "words", "links", "excuse", "methods", "header", "spread"} {
 		if !rules[rule] {
 			t.Errorf("rule %s found nothing in testdata/broken", rule)
+		}
+	}
+}
+
+func TestHeaderCallCeilingMustEqualTheCount(t *testing.T) {
+	files, err := readTree("testdata/broken")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ceiling, want := range map[int]int{1: 1, 2: 0, 3: 1} {
+		if found := (Rules{HeaderCallCeiling: ceiling}).headerCalls(files); len(found) != want {
+			t.Errorf("ceiling %d: %v", ceiling, found)
 		}
 	}
 }

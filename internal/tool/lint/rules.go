@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// houseFile has the ceilings.
+const houseFile = "internal/tool/lint/house.go"
+
 // Finding is one broken rule, or a note.
 type Finding struct {
 	File string // relative to the root, with slashes
@@ -34,8 +37,10 @@ type Rules struct {
 	Words    []Word
 	MaxLines int // of a file that is neither generated nor a test
 
-	MaxMethods     int            // of a type
+	MaxMethods     int            // of a type, including the functions that take it first
 	MethodCeilings map[string]int // "directory.Type" -> the methods of a type that has more
+
+	HeaderCallCeiling int // the if headers of the whole tree that begin with a call statement
 
 	Features []Feature
 }
@@ -66,6 +71,7 @@ func Check(root string, r Rules) ([]Finding, error) {
 	all = append(all, packageDocs(files)...)
 	all = append(all, links(files)...)
 	all = append(all, r.methods(files)...)
+	all = append(all, r.headerCalls(files)...)
 	typed, err := r.typed(root)
 	if err != nil {
 		return nil, err
