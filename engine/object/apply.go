@@ -15,12 +15,12 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 		k.endElementExpiry(c.Sub)
 	case len(c.Sub) > 0:
 		k.applyElement(c, s)
-	case changesSiblings(k, c):
+	case k.changesSiblings(c):
 		update := siblingUpdate(c)
-		applySiblings(k, &update, s)
+		k.applySiblings(&update, s)
 	default:
 		if set := k.Row.Siblings; set != nil && len(set.Values) > 0 && c.Clear == ClearNone && (c.SetValue || c.Add) {
-			endSiblings(k, c, s)
+			k.endSiblings(c, s)
 		}
 		k.applyFields(c, s)
 	}
@@ -44,7 +44,7 @@ func (k *KeyState) applyFields(c *Change, s Stamp) {
 		k.keepShadowed()
 	}
 	if c.SetValue || c.Clear != ClearNone {
-		r.seeTotals(k.Clear, s, writerOf(k, s), c.Clear != ClearNone)
+		r.seeTotals(k.Clear, s, k.writerOf(s), c.Clear != ClearNone)
 	}
 	switch c.Clear {
 	case ClearAll:
@@ -57,7 +57,7 @@ func (k *KeyState) applyFields(c *Change, s Stamp) {
 		r.Value = Value{Stamp: s, Replaced: replaced, Kind: c.Kind, Int: c.Int, Bytes: c.Bytes}
 	}
 	if c.Add {
-		r.increment(c.Int, s, writerOf(k, s), k.Clear)
+		r.increment(c.Int, s, k.writerOf(s), k.Clear)
 	}
 	if c.SetExpiry || forgetTTL {
 		r.Expiry = Expiry{Stamp: s, At: c.ExpireAt}

@@ -135,7 +135,7 @@ func DecodeLent(k *KeyState, refs []ElementRef, b []byte) error {
 		return fmt.Errorf("%w: a lent key", ErrCorrupt)
 	}
 	if (packed || !r.HasElements) && (!k.AllElements || k.LiveOnly) {
-		addElements(k, r.Packed.AppendElements(nil))
+		k.addElements(r.Packed.AppendElements(nil))
 		k.AllElements, k.LiveOnly = true, false
 	}
 	k.Look(k.now)
@@ -171,13 +171,13 @@ func Extend(k, later *KeyState) bool {
 		slices.ContainsFunc(later.Elements, dirty) {
 		return false
 	}
-	addElements(k, later.Elements)
+	k.addElements(later.Elements)
 	k.Runs, k.AllElements, k.LiveOnly = append(k.Runs, later.Runs...), later.AllElements, later.LiveOnly
 	return true
 }
 
 // addElements adds sorted elements to the view. An element that the view has keeps its version.
-func addElements(k *KeyState, more []ElementState) {
+func (k *KeyState) addElements(more []ElementState) {
 	if len(k.Elements) == 0 {
 		k.Elements = more
 		return
@@ -191,7 +191,7 @@ func addElements(k *KeyState, more []ElementState) {
 }
 
 // writerOf returns a stamp of the node whose totals and actors a change continues. For a lent key that is its primary.
-func writerOf(k *KeyState, s Stamp) Stamp {
+func (k *KeyState) writerOf(s Stamp) Stamp {
 	if k.Lender != nil {
 		return *k.Lender
 	}

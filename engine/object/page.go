@@ -120,7 +120,7 @@ func Gapless(k *KeyState) bool {
 }
 
 // pagedText is Text for a key that shows no plain value.
-func pagedText(k *KeyState) (Text, bool) {
+func (k *KeyState) pagedText() (Text, bool) {
 	if !Paged(k) {
 		return Text{}, false
 	}

@@ -2,7 +2,7 @@ package object
 
 // changesSiblings reports whether a change of the key row is an update among siblings. Under the rule that is true of every write of a string,
 // and of the deletion of anything but a collection.
-func changesSiblings(k *KeyState, c *Change) bool {
+func (k *KeyState) changesSiblings(c *Change) bool {
 	switch {
 	case c.PutSibling || c.DropSiblings:
 		return true
@@ -29,7 +29,7 @@ func siblingUpdate(c *Change) Change {
 
 // applySiblings makes one update among siblings. A plain value or counter written before the key had siblings is removed if the
 // writer had seen it.
-func applySiblings(k *KeyState, c *Change, s Stamp) {
+func (k *KeyState) applySiblings(c *Change, s Stamp) {
 	r := &k.Row
 	k.dirty = true
 	endsElements := k.KeepsSiblings && r.HasElements && (c.PutSibling || !c.HasContext || k.Type() == TypeString)
@@ -43,16 +43,16 @@ func applySiblings(k *KeyState, c *Change, s Stamp) {
 		r.seeTotals(k.Clear, s, s, false)
 		r.Value = Value{Stamp: s, Replaced: k.replaced(r.Value.Stamp, r.Value.Replaced, s)}
 	}
-	r.updateSiblings(c, s, writerOf(k, s))
+	r.updateSiblings(c, s, k.writerOf(s))
 	if endsElements {
-		clearElements(k, s)
+		k.clearElements(s)
 	}
 	r.dropCovered(MaxOf(k.Database, r.Tombstone))
 }
 
 // clearElements ends the collection that a string replaces. The tombstone is raised only to the latest element, since it also deletes all older
 // siblings on other replicas. If it would delete a value in this row, the elements stay hidden until a later update.
-func clearElements(k *KeyState, s Stamp) {
+func (k *KeyState) clearElements(s Stamp) {
 	r := &k.Row
 	clear := r.LatestElement()
 	for i := range k.Elements {
@@ -75,7 +75,7 @@ func clearElements(k *KeyState, s Stamp) {
 
 // endSiblings removes the siblings of a key before a plain value or an increment is written. Otherwise they would show again when that value is
 // removed. An increment starts from the value that the key showed.
-func endSiblings(k *KeyState, c *Change, s Stamp) {
+func (k *KeyState) endSiblings(c *Change, s Stamp) {
 	r := &k.Row
 	if v := k.siblingShown(); c.Add && v != nil && k.plainShown().Before(v.Stamp) {
 		var base Change

@@ -324,7 +324,7 @@ func (k *KeyState) plainText() (Text, bool) {
 		}
 		base = r.Value.Int
 	} else if r.totalsShown(k.Clear).IsZero() {
-		return pagedText(k)
+		return k.pagedText()
 	}
 	return Text{IsInt: true, Int: r.unseenSum(base, k.Clear)}, true
 }
