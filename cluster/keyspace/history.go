@@ -21,9 +21,9 @@ type history struct {
 	on atomic.Bool
 
 	mu      sync.Mutex
-	changes []change // a ring buffer, made for the first reader
-	next    uint64   // position of the next change; the first has 1
-	until   uint64   // position at which recording stops
+	changes *[historyLen]change // a ring buffer, made for the first reader
+	next    uint64              // position of the next change; the first has 1
+	until   uint64              // position at which recording stops
 }
 
 type change struct {
@@ -45,7 +45,7 @@ func (h *history) follow(from uint64) (changes []change, next uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.changes == nil {
-		h.changes, h.next = make([]change, historyLen), 1
+		h.changes, h.next = new([historyLen]change), 1
 	}
 	for at := max(from, h.next-min(h.next, historyLen)); from != 0 && at < h.next; at++ {
 		changes = append(changes, h.changes[at%historyLen])
