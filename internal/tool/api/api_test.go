@@ -1,0 +1,94 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const releasedSource = `package a
+type T struct{ Field int }
+func (*T) Method() {}
+type I interface{ M() }
+func F(int) {}
+`
+
+// tree is the files of a module, by path.
+type tree map[string]string
+
+func (files tree) write(t *testing.T, dir string) string {
+	t.Helper()
+	must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module m\ngo 1.26\n"), 0o600))
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		must(t, os.WriteFile(path, []byte(text), 0o600))
+	}
+	return dir
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func edited(from, to string) tree {
+	return tree{"a/a.go": strings.Replace(releasedSource, from, to, 1)}
+}
+
+func added(name, text string) tree { return tree{"a/a.go": releasedSource, name: text} }
+
+func movedWithoutMethod() tree {
+	files := edited("type T struct{ Field int }\nfunc (*T) Method() {}", `import "m/internal/b"; type T = b.T`)
+	files["internal/b/b.go"] = "package b; type T struct{ Field int }"
+	return files
+}
+
+func TestCompare(t *testing.T) {
+	released, err := load(added("internal/old/old.go", "package old; func F() {}").write(t, t.TempDir()))
+	must(t, err)
+	for name, tt := range map[string]struct {
+		files tree
+		want  string // the start of the only problem; empty for none
+	}{
+		"new function":         {added("a/new.go", "package a; func G() {}"), ""},
+		"new internal package": {added("a/internal/b/b.go", "package b"), ""},
+		"new command":          {added("cmd/main.go", "package main; func main() {}"), ""},
+		"intended package":     {added("intended/b.go", "package intended"), ""},
+		"moved without method": {movedWithoutMethod(), "m/a: T: changed"},
+		"new public package":   {added("b/b.go", "package b"), "m/b: new public package"},
+		"moved package":        {tree{"internal/a/a.go": releasedSource}, "m/a: the package has moved"},
+		"removed function":     {edited("func F", "func f"), "m/a: F: removed"},
+		"removed field":        {edited("Field", "field"), "m/a: T.Field: removed"},
+		"removed method":       {edited("Method", "method"), "m/a: (*T).Method: removed"},
+		"changed signature":    {edited("F(int)", "F(int64)"), "m/a: F: changed"},
+		"larger interface":     {edited("M() }", "M(); N() }"), "m/a: I.N: added"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			current, err := load(tt.files.write(t, t.TempDir()))
+			must(t, err)
+			got := compare(released, current, []string{"m/intended"})
+			if len(got) != min(len(tt.want), 1) || !strings.HasPrefix(strings.Join(got, ""), tt.want) {
+				t.Errorf("problems %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestCheckComparesWithTheHistory(t *testing.T) {
+	dir := tree{"a/a.go": releasedSource}.write(t, t.TempDir())
+	out, err := run(dir, "sh", "-c", "git init -q && git add . && git write-tree")
+	must(t, err)
+	release := strings.TrimSpace(string(out))
+	must(t, check(dir, release))
+	edited("func F", "func f").write(t, dir)
+	for commit, want := range map[string]string{release: "F: removed", "missing": "git fetch --unshallow"} {
+		err = check(dir, commit)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("commit %s: %v, want %q", commit, err, want)
+		}
+	}
+}

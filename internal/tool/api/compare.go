@@ -1,0 +1,30 @@
+package main
+
+import (
+	"slices"
+
+	"golang.org/x/exp/apidiff"
+)
+
+// compare returns the sorted problems of current. intended are the import paths of the public packages that may be new.
+func compare(released, current publicPackages, intended []string) (problems []string) {
+	for path, old := range released {
+		now := current[path]
+		if now == nil {
+			problems = append(problems, path+": the package has moved or vanished")
+			continue
+		}
+		for _, change := range apidiff.Changes(old, now).Changes {
+			if !change.Compatible {
+				problems = append(problems, path+": "+change.Message)
+			}
+		}
+	}
+	for path := range current {
+		if released[path] == nil && !slices.Contains(intended, path) {
+			problems = append(problems, path+": new public package: move it under internal/, or list it in internal/tool/api/intended.txt")
+		}
+	}
+	slices.Sort(problems)
+	return problems
+}
