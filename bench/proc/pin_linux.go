@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -96,14 +97,12 @@ func StartPinned(cmd *exec.Cmd, core int, log string) (*Process, error) {
 // included. The process's CPU clock has nanoseconds; /proc/PID/stat, which
 // alone tells user from system time, has hundredths of a second.
 func CPU(pid int) (CPUTimes, error) {
-	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	stat, err := read(pid, procfs.Proc.Stat)
 	if err != nil {
 		return CPUTimes{}, fmt.Errorf("bench: CPU time of process %d: %w", pid, err)
 	}
-	c, err := parseStat(stat)
-	if err != nil {
-		return c, err
-	}
+	c := CPUTimes{User: time.Duration(stat.UTime) * clockTick, System: time.Duration(stat.STime) * clockTick}
+	c.Total = c.User + c.System
 	const schedClock = 2 // CPUCLOCK_SCHED of the kernel's posix-timers
 	var ts unix.Timespec
 	if unix.ClockGettime(int32(^pid<<3|schedClock), &ts) == nil {
@@ -114,30 +113,48 @@ func CPU(pid int) (CPUTimes, error) {
 
 // IOCalls returns how many calls of the kinds of read and write process pid has made.
 func IOCalls(pid int) (int64, error) {
-	io, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/io")
+	io, err := read(pid, procfs.Proc.IO)
 	if err != nil {
 		return 0, fmt.Errorf("bench: calls of process %d: %w", pid, err)
 	}
-	return parseIO(io)
+	return int64(io.SyscR + io.SyscW), nil
 }
 
 // RSS returns the resident memory of process pid in bytes.
 func RSS(pid int) (int64, error) {
-	status, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
+	status, err := read(pid, liveStatus)
 	if err != nil {
 		return 0, fmt.Errorf("bench: memory of process %d: %w", pid, err)
 	}
-	return parseRSS(status)
+	return int64(status.VmRSS), nil
 }
 
 // UsageOf returns the memory and the disk traffic of process pid.
 func UsageOf(pid int) (Usage, error) {
-	status, serr := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
-	io, ierr := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/io")
+	status, serr := read(pid, liveStatus)
+	io, ierr := read(pid, procfs.Proc.IO)
 	if err := cmp.Or(serr, ierr); err != nil {
 		return Usage{}, fmt.Errorf("bench: usage of process %d: %w", pid, err)
 	}
-	return parseUsage(append(status, io...))
+	return Usage{RSS: int64(status.VmRSS), PeakRSS: int64(status.VmHWM), Read: int64(io.ReadBytes), Written: int64(io.WriteBytes)}, nil
+}
+
+// read returns one file of /proc/PID.
+func read[T any](pid int, file func(procfs.Proc) (T, error)) (none T, _ error) {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return none, err
+	}
+	return file(p)
+}
+
+// liveStatus fails for a process that has ended and was not waited for. Its status has no memory, which procfs reads as 0.
+func liveStatus(p procfs.Proc) (procfs.ProcStatus, error) {
+	status, err := p.NewStatus()
+	if err == nil && status.VmSize == 0 {
+		return status, os.ErrProcessDone
+	}
+	return status, err
 }
 
 // OwnCPU is the CPU time of this process and its ended children.

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
@@ -170,7 +169,7 @@ func (r *Restoring) fetch(ctx context.Context, m *Manifest) error {
 	if err := os.MkdirAll(to, 0o700); err != nil {
 		return err
 	}
-	p := pace{ctx: ctx, began: time.Now(), all: m.Bytes(), tell: r.Progress}
+	p := pace{ctx: ctx, all: m.Bytes(), tell: r.Progress}
 	err := m.check(r.From, func(name string) (string, error) { return p.place(name, filepath.Join(to, filepath.Base(name))) })
 	return errors.Join(err, statefile.SyncDir(to), statefile.SyncDir(r.Dir))
 }

@@ -140,7 +140,7 @@ func (t *Taking) sums(ctx context.Context, dir string, known *checksums) (files 
 		return nil, err
 	}
 	var versions []string
-	p := pace{ctx: ctx, rate: t.Rate, began: time.Now(), tell: t.Progress}
+	p := pace{ctx: ctx, rate: t.Rate, tell: t.Progress}
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil {
@@ -172,7 +172,7 @@ func (t *Taking) sums(ctx context.Context, dir string, known *checksums) (files 
 type pace struct {
 	ctx       context.Context
 	rate      int64 // bytes a second; 0: no bound
-	began     time.Time
+	limiter   Limiter
 	done, all int64
 	tell      func(done, all int64)
 }
@@ -196,23 +196,7 @@ func (p *pace) sum(name string, w io.Writer) (string, error) {
 		}
 		p.done += n
 		p.tell(p.done, p.all)
-		err = errors.Join(err, p.wait())
+		err = errors.Join(err, p.limiter.Wait(p.ctx, int(n), p.rate))
 	}
 	return hex.EncodeToString(h.Sum(nil)), errors.Join(err, f.Close())
-}
-
-// wait lets time pass until what was read keeps to the rate.
-func (p *pace) wait() error {
-	if p.rate == 0 {
-		return p.ctx.Err()
-	}
-	due := p.began.Add(time.Duration(float64(p.done) / float64(p.rate) * float64(time.Second)))
-	t := time.NewTimer(time.Until(due))
-	defer t.Stop()
-	select {
-	case <-p.ctx.Done():
-		return p.ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }

@@ -1,24 +1,16 @@
 package usage
 
-import (
-	"bytes"
-	"os"
-	"strconv"
-)
+import "github.com/prometheus/procfs"
 
 // Resident is how many bytes of memory this process holds, as the system counts them; 0 where it does not tell.
 func Resident() int64 {
-	b, err := os.ReadFile("/proc/self/statm")
+	self, err := procfs.Self()
 	if err != nil {
 		return 0
 	}
-	f := bytes.Fields(b)
-	if len(f) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(string(f[1]), 10, 64)
+	memory, err := self.Statm()
 	if err != nil {
 		return 0
 	}
-	return pages * int64(os.Getpagesize())
+	return int64(memory.ResidentBytes())
 }

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
@@ -62,9 +61,7 @@ type Upload struct {
 	repo     *Repository
 	node     object.NodeID
 	uploaded int64
-
-	mu  sync.Mutex
-	due time.Time // when the bytes that were read so far keep to the rate
+	limiter  backup.Limiter
 }
 
 // Join checks that a member sees the backup that Begin has returned, and can write to it.
@@ -183,7 +180,7 @@ func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progr
 		return err
 	}
 	defer func() { _ = file.Close() }() // it was only read
-	in := newChecked(file, f, func(n int64) error { progress.add(n); return u.pace(ctx, n) })
+	in := newChecked(file, f, func(n int64) error { progress.add(n); return u.limiter.Wait(ctx, int(n), u.Rate()) })
 	if err = u.repo.store.put(ctx, fileKey(f.SHA256), f.Bytes, in); err != nil {
 		progress.add(-in.read)
 	}
@@ -191,23 +188,6 @@ func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progr
 		return fmt.Errorf("the file %s %w: run rondo admin scrub", f.Name, ErrChanged)
 	}
 	return u.repo.failed("write", fileKey(f.SHA256), err)
-}
-
-// pace waits until n more bytes keep to the rate.
-func (u *Upload) pace(ctx context.Context, n int64) error {
-	rate := u.Rate()
-	if rate <= 0 {
-		return ctx.Err()
-	}
-	u.mu.Lock()
-	// Timers are late, so a little unused time is credited.
-	if earliest := time.Now().Add(-20 * time.Millisecond); u.due.Before(earliest) {
-		u.due = earliest
-	}
-	u.due = u.due.Add(time.Duration(n) * time.Second / time.Duration(rate))
-	wait := time.Until(u.due)
-	u.mu.Unlock()
-	return sleep(ctx, wait)
 }
 
 // finish writes the record if the manifests of all members are there.

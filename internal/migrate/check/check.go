@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/redisconf"
 	"github.com/rondokv/rondo/server"
@@ -208,7 +210,7 @@ func (r *Report) listGaps(masters []*master) {
 	}
 	if int64(r.Sampled) < r.Keys {
 		gap("Keys outside the sample", fmt.Sprintf("The sample had %s of %s. A rare type or a large key may be among the rest; --sample looks at more.",
-			number(int64(r.Sampled)), count(r.Keys, "key")))
+			humanize.Comma(int64(r.Sampled)), count(r.Keys, "key")))
 	}
 	add(&r.NotChecked, Finding{Subject: "Options of commands, and scripts", Page: "docs/commands.md#refused",
 		Text: "The statistics show neither options, such as those that Redis 8 has added for streams, nor the source of EVAL scripts."})

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/conf"
@@ -122,7 +123,7 @@ const (
 func (m *master) judgeBuffers(note func(subject, format string, args ...any)) {
 	now, _ := strconv.ParseFloat(m.info["instantaneous_input_kbps"], 64) // 0 if it is missing
 	rate := max(m.info.Int("total_net_input_bytes")/max(m.info.Int("uptime_in_seconds"), 1), int64(now*1024))
-	traffic := fmt.Sprintf("The source receives about %s KB a second.", number(rate>>10))
+	traffic := fmt.Sprintf("The source receives about %s KB a second.", humanize.Comma(rate>>10))
 
 	backlog := m.info.Int("repl_backlog_size")
 	if need := max(rate*breakSeconds, leastBacklog); backlog > 0 && backlog < need {

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"github.com/rondokv/rondo/internal/migrate/redisconf"
 )
@@ -119,7 +120,7 @@ func writeFindings(b *strings.Builder, findings []Finding) {
 		head := f.Subject
 		var uses []string
 		for _, u := range f.Commands[:min(len(f.Commands), shownCommands)] {
-			uses = append(uses, u.Name+" "+number(u.Calls))
+			uses = append(uses, u.Name+" "+humanize.Comma(u.Calls))
 		}
 		if rest := len(f.Commands) - len(uses); rest > 0 {
 			uses = append(uses, fmt.Sprintf("%d more", rest))
@@ -155,20 +156,11 @@ func displayName(command string) string {
 	return strings.ToUpper(strings.ReplaceAll(command, "|", " "))
 }
 
-// number writes commas between thousands.
-func number(n int64) string {
-	digits := strconv.FormatInt(n, 10)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
-}
-
 func count(n int64, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}
-	return number(n) + " " + noun
+	return humanize.Comma(n) + " " + noun
 }
 
 func age(seconds int64) string {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/dustin/go-humanize"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/conf"
@@ -135,7 +136,7 @@ func (r *Report) judgeSample(sample []key) {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(foreign)) {
 		add(&r.WillNotWork, Finding{Subject: "Keys of the type " + kind, Page: "docs/commands.md#refused", Text: fmt.Sprintf(
-			"Rondo cannot import this type. It has %s of the sample's %s, such as %s.", number(int64(len(foreign[kind]))), count(int64(len(sample)), "key"), foreign[kind][0])})
+			"Rondo cannot import this type. It has %s of the sample's %s, such as %s.", humanize.Comma(int64(len(foreign[kind]))), count(int64(len(sample)), "key"), foreign[kind][0])})
 	}
 	long := Finding{Subject: "Long strings", Page: "docs/configuration.md#clients-and-limits", Text: fmt.Sprintf("%s has %s. ", text, count(text.length, "byte"))}
 	if text.length > maxStringBytes {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/tool/chart"
 )
@@ -144,15 +145,11 @@ func size(dir string) (sum float64) {
 }
 
 func resident(t *testing.T, pid int) float64 {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	rss, err := proc.RSS(pid)
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, err := strconv.Atoi(strings.Fields(string(b))[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	return float64(pages * os.Getpagesize())
+	return float64(rss)
 }
 
 func mean(v []float64) (sum float64) {

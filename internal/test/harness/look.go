@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/bench/proc"
 )
 
 // lookWithin bounds a question to a node's admin HTTP, or a command that asks one.
@@ -83,23 +84,9 @@ func (n *Node) CPU() time.Duration { return processCPU(n.PID()) }
 func (r *Redis) CPU() time.Duration { return processCPU(r.PID()) }
 
 func processCPU(pid int) time.Duration {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	c, err := proc.CPU(pid)
 	if err != nil {
 		return 0
 	}
-	// The name is in parentheses and may hold blanks; user and system time are the 12th and 13th field behind it.
-	_, rest, _ := strings.Cut(string(text[max(bytes.LastIndexByte(text, ')'), 0):]), " ")
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0
-	}
-	ticks := 0
-	for _, f := range fields[11:13] {
-		n, err := strconv.Atoi(f)
-		if err != nil {
-			return 0
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * time.Second / clockTicks
+	return c.User + c.System
 }
