@@ -37,8 +37,7 @@ const (
 	WaitEnd Question = 8
 	// Round (10) is asked and answered by the cores of a partition.
 	Round Question = dynamo.AskRound
-	// Copies: [1] -> repairs left u32 | (flags u8)*, one for each partition | if asked with 1: (node u64)*, the members that it cannot
-	// reach. Older versions never send that list.
+	// Copies: 1 -> repairs left u32 | (flags u8)*, one for each partition | (node u64)*, the members that it cannot reach
 	Copies Question = 11
 	// Repair: (partition u16)* -> u32, how many of these partitions the node repairs
 	Repair Question = 12

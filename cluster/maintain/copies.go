@@ -16,7 +16,7 @@ const (
 	copiesOutOfSync             // an owner lacks rows, of which there is no hint
 	copiesInSync                // it has compared all copies, and all owners have been there since
 	copiesLost                  // its own copy has damaged rows, which it fetches from the others
-	copiesSlow                  // its hints are only for owners that were up. Older versions do not say so
+	copiesSlow                  // its hints are only for owners that were up
 )
 
 // Copies says how many partitions have copies that are behind, as all nodes that can be reached know it together.
@@ -62,12 +62,9 @@ func (r *Repairer) localCopies() []byte {
 	return out
 }
 
-// answerCopies answers ask.Copies. An older node asks without a body, and accepts no list behind the flags.
-func (r *Repairer) answerCopies(_ object.NodeID, body []byte) ([]byte, error) {
+// answerCopies answers ask.Copies.
+func (r *Repairer) answerCopies(object.NodeID, []byte) ([]byte, error) {
 	answer := r.localCopies()
-	if len(body) == 0 {
-		return answer, nil
-	}
 	for _, m := range r.o.Node.Ring().Members() {
 		if !r.o.Node.Reachable(object.NodeID(m.ID)) {
 			answer = binary.BigEndian.AppendUint64(answer, uint64(m.ID))
@@ -79,7 +76,7 @@ func (r *Repairer) answerCopies(_ object.NodeID, body []byte) ([]byte, error) {
 // Survey is what the members say of the copies and of each other.
 type Survey struct {
 	Copies Copies
-	// Unreachable has an entry for each member that has answered: the members that it cannot reach. Older versions name none.
+	// Unreachable has an entry for each member that has answered: the members that it cannot reach.
 	Unreachable map[object.NodeID][]object.NodeID
 }
 
