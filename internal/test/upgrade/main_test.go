@@ -67,7 +67,11 @@ func skipIfShort(t *testing.T) {
 
 // connect returns a client of a node's forwarding port. The client never repeats a command.
 func connect(t *testing.T, n *harness.Node, db int) *redis.Client {
-	c := redis.NewClient(&redis.Options{Addr: n.Forward, DB: db, Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute, PoolSize: 64})
+	o := &redis.Options{Addr: n.Forward, DB: db, Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute, PoolSize: 64}
+	if testing.Short() {
+		o.DialerRetries = 1 // each further attempt to reach a stopped node takes 100 ms
+	}
+	c := redis.NewClient(o)
 	t.Cleanup(func() { _ = c.Close() }) // no command is in flight
 	return c
 }
