@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -100,7 +101,11 @@ func (r *run) load() {
 
 func (r *run) memory(when string) {
 	r.t.Helper()
-	now, peak := status(r.t, r.node, "VmRSS"), status(r.t, r.node, "VmHWM")
+	usage, err := proc.UsageOf(r.node.PID())
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	now, peak := usage.RSS, usage.PeakRSS
 	r.t.Logf("%-42s %10d MB, peak %d MB   bound %d MB: %s", "memory "+when, now/mb, peak/mb, boundMemory/mb, verdict(peak < boundMemory))
 	if peak >= boundMemory {
 		r.t.Errorf("memory %s: the peak is %d MB, bound %d MB", when, peak/mb, boundMemory/mb)

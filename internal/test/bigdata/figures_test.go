@@ -3,10 +3,8 @@
 package bigdata
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -36,21 +34,6 @@ func verdict(ok bool) string {
 func within(t *testing.T, what string, took, bound time.Duration) {
 	t.Helper()
 	t.Logf("%-42s %10v   bound %v: %s", what, took.Round(100*time.Microsecond), bound, verdict(took < bound))
-}
-
-// status reads a figure of the node's process, in bytes: VmRSS, VmHWM.
-func status(t *testing.T, n *harness.Node, field string) int64 {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(n.PID()), "status"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, _ := bytes.Cut(text, []byte(field+":"))
-	var kb int64
-	if _, err := fmt.Sscanf(string(rest), "%d kB", &kb); err != nil {
-		t.Fatalf("no %s in the status of the process: %v", field, err)
-	}
-	return kb << 10
 }
 
 // diskUsage is what the files below dir take on the disk.

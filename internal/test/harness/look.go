@@ -74,9 +74,6 @@ func (n *Node) Metric(name, label string) (sum float64, err error) {
 	return sum, lines.Err()
 }
 
-// clockTicks is how many ticks a second the kernel counts processor time in, wherever Go runs.
-const clockTicks = 100
-
 // CPU is the time that the node's process has had of processors, in user and kernel mode. Where the system does not tell, 0.
 func (n *Node) CPU() time.Duration { return processCPU(n.PID()) }
 

@@ -64,9 +64,9 @@ func testIdle(t *testing.T, n *target) {
 		many = room
 	}
 	n.scenario(t, fmt.Sprintf("%d idle connections", many), int64(many)*32<<10, func(t *testing.T) {
-		before := n.memory(t, "VmRSS")
+		before := n.memory(t).RSS
 		conns := openMany(t, n.Clients, many)
-		silent := n.memory(t, "VmRSS")
+		silent := n.memory(t).RSS
 		if got := n.connected(t); got != n.clients+int64(many) {
 			t.Errorf("INFO shows %d clients, want %d", got, n.clients+int64(many))
 		}
@@ -75,7 +75,7 @@ func testIdle(t *testing.T, n *target) {
 				t.Fatalf("PING on connection %d: %q", i, got)
 			}
 		}
-		spoken := n.memory(t, "VmRSS")
+		spoken := n.memory(t).RSS
 		t.Logf("memory a connection: %.1f KB that never spoke, %.1f KB after a PING each",
 			float64(silent-before)/float64(many)/1024, float64(spoken-before)/float64(many)/1024)
 		c := harness.Dial(t, n.Clients)

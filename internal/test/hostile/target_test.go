@@ -3,7 +3,6 @@
 package hostile
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
@@ -78,7 +78,7 @@ func (n *target) scenario(t *testing.T, name string, held int64, f func(t *testi
 		if !n.Running() || n.PID() != n.pid {
 			t.Fatalf("the node is gone:\n%s", n.LogTail())
 		}
-		peak := n.memory(t, "VmHWM")
+		peak := n.memory(t).PeakRSS
 		t.Logf("%s: %.1f s; memory %d MB, peak %d MB; %s", name, time.Since(begin).Seconds(), before/mb, peak/mb, n.witness.report(t))
 		if grown := peak - before; grown > roomFor(held) {
 			t.Errorf("the process grew by %d MB, %d MB is what the limits explain", grown/mb, roomFor(held)/mb)
@@ -149,19 +149,13 @@ func (n *target) countGoroutines(t *testing.T) int64 {
 	return count
 }
 
-// memory reads a figure of the process's status, in bytes.
-func (n *target) memory(t *testing.T, field string) int64 {
+func (n *target) memory(t *testing.T) proc.Usage {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(n.pid), "status"))
+	usage, err := proc.UsageOf(n.pid)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, ok := bytes.Cut(text, []byte(field+":"))
-	var kb int64
-	if _, err := fmt.Sscanf(string(rest), "%d kB", &kb); err != nil || !ok {
-		t.Fatalf("no %s in /proc/%d/status: %v", field, n.pid, err)
-	}
-	return kb << 10
+	return usage
 }
 
 // resetPeak makes the high-water mark begin anew, and returns the memory now.
@@ -170,7 +164,7 @@ func (n *target) resetPeak(t *testing.T) int64 {
 	if err := os.WriteFile(filepath.Join("/proc", strconv.Itoa(n.pid), "clear_refs"), []byte("5"), 0); err != nil {
 		t.Logf("the peak is that of the whole run: %v", err)
 	}
-	return n.memory(t, "VmRSS")
+	return n.memory(t).RSS
 }
 
 // closedByPeer says whether a connection ended because the server closed it.

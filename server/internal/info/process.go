@@ -1,11 +1,11 @@
 package info
 
 import (
-	"bytes"
-	"os"
 	"runtime/metrics"
 	"strconv"
 	"sync/atomic"
+
+	"github.com/prometheus/procfs"
 )
 
 // memoryFigures are figures of this process's memory, in bytes.
@@ -85,21 +85,30 @@ func raise(v *atomic.Int64, n int64) int64 {
 }
 
 // residentBytes returns the process's resident memory by /proc; 0: there is no /proc.
-func residentBytes() int64 { return secondNumber("/proc/self/statm") * int64(os.Getpagesize()) }
+func residentBytes() int64 {
+	self, err := procfs.Self()
+	if err != nil {
+		return 0
+	}
+	memory, err := self.Statm()
+	if err != nil {
+		return 0
+	}
+	return int64(memory.ResidentBytes())
+}
 
 // cpuTimes are processor times in seconds, of this process and of its children that have ended.
 type cpuTimes struct{ sys, user, childSys, childUser float64 }
 
 // systemMemory returns the machine's memory in bytes by /proc; 0: there is no /proc.
-func systemMemory() int64 { return secondNumber("/proc/meminfo") << 10 } // MemTotal: 123 kB
-
-// secondNumber returns the second word of a file as a number; 0 if there is none.
-func secondNumber(path string) int64 {
-	b, err := os.ReadFile(path)
-	words := bytes.Fields(b)
-	if err != nil || len(words) < 2 {
+func systemMemory() int64 {
+	fs, err := procfs.NewDefaultFS()
+	if err != nil {
 		return 0
 	}
-	n, _ := strconv.ParseInt(string(words[1]), 10, 64)
-	return n
+	memory, err := fs.Meminfo()
+	if err != nil || memory.MemTotalBytes == nil {
+		return 0
+	}
+	return int64(*memory.MemTotalBytes)
 }
