@@ -28,7 +28,7 @@ const (
 )
 
 func TestRollingUpgrade(t *testing.T) {
-	binary, sizes := lastRelease().binary(t), []int{4, 3} // of four nodes, one is no replica of a key
+	binary, sizes := lastRelease().binary(t), []int{3, 4} // of four nodes, one is no replica of a key
 	if testing.Short() {
 		sizes = sizes[:1]
 	}
