@@ -227,7 +227,6 @@ func NewNode(o Options) (*Node, error) {
 	if n.timeout = dynamo.Time(o.Timeout); n.timeout <= 0 {
 		n.timeout = dynamo.Time(DefaultTimeout)
 	}
-	n.receipts = newReceipts(n, o.KeepsReceipts)
 	if n.links == nil {
 		n.links = nobody{}
 	}
@@ -371,7 +370,7 @@ func (n *Node) openPartitions(o Options) error {
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
 	n.spans.opts = &opts
-	n.spans.gate = spanGate{secret: n.secret, batch: o.Batch, cached: opts.Lifetime, run: n.spans.run, wait: time.Duration(n.timeout)}
+	n.spans.gate = newSpanGate(&opts, time.Duration(n.timeout), n.spans.run)
 	n.hints.bound = o.HintBytes
 	if opts.NoHints {
 		n.hints.counted.Store(int64(len(n.partitions)))

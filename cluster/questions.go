@@ -25,6 +25,7 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks.Handle(ask.Secret, n.answerSecret)
 	n.asks.Handle(ask.Usage, n.answerUsage)
 	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) { return []byte{byte(one(n.hears(from)))}, nil })
+	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
 	n.queues.answer(n.asks)
 	for q, handler := range o.Handlers {

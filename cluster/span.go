@@ -1,10 +1,10 @@
 package cluster
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/spangate"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -55,13 +55,7 @@ func (h *spanHost) run(op Op, members []*Span) (done int) {
 	}
 	err := t.Run(h)
 	h.stats.add(&t)
-	if len(members) > 1 {
-		timeout, _ := errors.AsType[*TimeoutError](err)
-		if err != nil && (timeout == nil || timeout.Progress != dynamo.Unknown) {
-			return 0 // the cause may be one member's
-		}
-		members = members[:dynamo.OutcomeOf(op).Members]
-	}
+	members = members[:spangate.Answered(op, len(members), err)]
 	partitions := make([]int, len(t.Touched))
 	for i, slot := range t.Touched {
 		partitions[i] = n.partitionOf(slot).number

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -26,7 +27,7 @@ func (keysOp) Eval(*object.Input, *object.View, *object.Mutation) {}
 // gateTrial lets a test end each run at a gate by hand.
 type gateTrial struct {
 	t      *testing.T
-	gate   spanGate
+	gate   *spanGate
 	passed sync.WaitGroup
 
 	mu      sync.Mutex
@@ -35,7 +36,7 @@ type gateTrial struct {
 
 func newGateTrial(t *testing.T) *gateTrial {
 	g := &gateTrial{t: t, running: map[string]chan int{}}
-	g.gate = spanGate{wait: time.Second, run: g.run, batch: func(ops []Op) (Op, int) { return keysOp(""), len(ops) }}
+	g.gate = newSpanGate(&dynamo.Options{Batch: func(ops []Op) (Op, int) { return keysOp(""), len(ops) }}, time.Second, g.run)
 	return g
 }
 
@@ -140,8 +141,9 @@ func TestSpanGate(t *testing.T) {
 				g := newGateTrial(t)
 				story(g)
 				g.expect()
-				if g.passed.Wait(); g.gate.busy != nil {
-					t.Errorf("an idle gate has busy keys: %v", g.gate.busy)
+				g.passed.Wait()
+				if !g.gate.queue.Idle() {
+					t.Error("an idle gate has busy keys")
 				}
 			})
 		})

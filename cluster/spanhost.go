@@ -20,7 +20,7 @@ type spanHost struct {
 	ctx     context.Context // ends when the node stops
 	opts    *dynamo.Options
 	allowed func() bool // Options.Spans
-	gate    spanGate
+	gate    *spanGate
 	stats   spanStats
 	calls   sync.Pool // of *Call
 

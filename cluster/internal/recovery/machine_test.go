@@ -1,0 +1,228 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/receipt"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// story is one recovery. The replicas are A, B, C and so on, and A is the primary.
+type story struct {
+	op       string // "pop", "overwrite", or empty for any other operation
+	first    string // how the first try has ended: see errorOf
+	level    quorum.Level
+	replicas int    // 0 for 3
+	down     string // the replicas that seem dead
+	gone     bool   // the client has gone
+	// steps are the expected steps with their results, as "step=result". A replica's name is a question to it. Sleeps are left out.
+	steps string
+	want  string // the reply, "unknown" or "refused"
+}
+
+func TestStories(t *testing.T) {
+	for name, s := range map[string]story{
+		"a try that stored nothing runs again": {first: "unstarted", steps: "rerun=unstarted rerun", want: "own"},
+		"nothing runs for a client that left":  {first: "unstarted", gone: true, want: "refused"},
+		"nothing runs without replicas":        {first: "unavailable", down: "AB", want: "refused"},
+		"replicas that seem back get few tries": {
+			first: "unavailable", steps: strings.Repeat("rerun=unavailable ", 7), want: "refused",
+		},
+		"tries end at the deadline":       {first: "unstarted", steps: "rerun=slow", want: "refused"},
+		"an increment does not run again": {first: "stored", want: "unknown"},
+
+		"a receipt proves the commit":         {first: "transaction", steps: "barrier=unknown C=absent B=found", want: "receipt"},
+		"the proposer keeps its own reply":    {first: "proposed", steps: "barrier C=found", want: "own"},
+		"a commit does not meet ALL":          {first: "proposed", level: quorum.All, steps: "barrier C=found", want: "unknown"},
+		"four replicas need the barrier":      {first: "proposed", replicas: 4, steps: "barrier=unknown D=found barrier D=found", want: "own"},
+		"no majority leaves the outcome open": {first: "proposed", down: "BC", steps: "barrier=unavailable A=absent", want: "unknown"},
+		"an abort is final after the limit": {
+			first: "transaction", steps: "barrier C=absent B=absent clock barrier C=absent B=absent rerun", want: "own",
+		},
+		"an abort needs the barrier": {first: "proposed", steps: "barrier=unknown C=absent B=absent barrier C=found", want: "own"},
+		"a restarted replica proves no abort": {
+			first: "proposed", down: "A", gone: true, steps: "barrier C=restarted B=absent", want: "unknown",
+		},
+		"a clock below the limit proves no abort": {first: "transaction", steps: "barrier C=absent B=absent clock=unknown", want: "unknown"},
+
+		"a pop that is stored here is delivered": {op: "pop", first: "stored", want: "own"},
+		"a silent replica is asked again": {
+			op: "pop", first: "forwarded", steps: "C=unknown B=absent A=absent C=garbled B=absent A=absent C=found", want: "receipt",
+		},
+		"an absent pop is renewed and runs again": {
+			op: "pop", first: "forwarded", down: "A", want: "own",
+			steps: "C=absent B=absent renewal clock C=absent B=absent renewal=unknown renewal C=absent B=absent rerun",
+		},
+		"a renewal may commit the pop": {
+			op: "pop", first: "forwarded", down: "A", want: "receipt",
+			steps: "C=absent B=absent renewal clock C=absent B=absent renewal C=found",
+		},
+		"a minority cannot call a pop absent": {op: "pop", first: "forwarded", down: "A", steps: "C=absent B=restarted", want: "unknown"},
+
+		"an overwrite that is stored here is repeated": {op: "overwrite", first: "stored", steps: "repeat", want: "own"},
+		"a repeat has the first reply": {
+			op: "overwrite", first: "forwarded", steps: "C=found repeat=unstarted repeat", want: "receipt",
+		},
+		"an absent overwrite is repeated after the limit": {
+			op: "overwrite", first: "forwarded", down: "A", steps: "C=absent B=absent clock C=absent B=absent repeat", want: "second",
+		},
+		"a clock below the limit allows no repeat": {
+			op: "overwrite", first: "forwarded", down: "A", steps: "C=absent B=absent clock=unknown", want: "unknown",
+		},
+		"another write has come in between": {op: "overwrite", first: "forwarded", steps: "C=found repeat=undecided", want: "unknown"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDriver(t, s)
+			for step := range d.machine.Steps {
+				d.do(step)
+			}
+			if got := d.result(); got != s.want || len(d.script) > 0 {
+				t.Errorf("%s after %v, want %s; steps left: %v", got, d.machine.Path(), s.want, d.script)
+			}
+
+			d = newDriver(t, s)
+			for range d.machine.Steps {
+				break
+			}
+			if s.steps != "" && d.machine.Err() == nil {
+				t.Error("the call has succeeded although the driver has stopped")
+			}
+		})
+	}
+}
+
+func TestAnswer(t *testing.T) {
+	question := make([]byte, len(receipt.Name{})+8)
+	for started, want := range map[object.HLC]receipt.Verdict{0: receipt.Absent, 1: receipt.Unknown} {
+		answer, err := Answer(receipt.NewLog(started, 0), question)
+		if err != nil || receipt.Verdict(answer[0]) != want {
+			t.Errorf("a node that started at %d answers %x, %v", started, answer, err)
+		}
+	}
+	_, err := Answer(receipt.NewLog(0, 0), question[1:])
+	if !errors.Is(err, errQuestion) {
+		t.Errorf("a short question: %v", err)
+	}
+}
+
+// limitMillis is the limit of every forwarded write. Both clocks start at 0.
+const limitMillis = 400
+
+// driver plays a story.
+type driver struct {
+	t       *testing.T
+	machine *Machine
+	op      *fakeOp
+	ring    *ring.Ring
+	now     dynamo.Time
+	script  []string
+}
+
+func newDriver(t *testing.T, s story) *driver {
+	var nodes []ring.Node
+	for i := range max(s.replicas, 3) {
+		nodes = append(nodes, ring.Node{ID: ring.NodeID(i + 1), Weight: 1})
+	}
+	r, err := ring.Build(nodes, ring.Options{Replicas: len(nodes), SlotsPerPartition: 1024})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := &driver{t: t, ring: r, op: &fakeOp{name: s.op, gone: s.gone, reply: "own"}, script: strings.Fields(s.steps)}
+	alive := func(id object.NodeID) bool { return !strings.Contains(s.down, d.nameOf(id)) }
+	d.machine = New(Call{Op: d.op, WriteLevel: s.level, Err: d.errorOf(s.first)}, View{
+		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive,
+		Time:  func() dynamo.Time { return d.now },
+		Clock: func() object.HLC { return object.LastOf(int64(d.now / dynamo.Millisecond)) },
+		Ring:  func() *ring.Ring { return r },
+	})
+	return d
+}
+
+func (d *driver) nameOf(id object.NodeID) string {
+	return fmt.Sprintf("%c", 'A'+slices.Index(d.ring.Lookup(0), ring.NodeID(id)))
+}
+
+func (d *driver) errorOf(result string) error {
+	limit := object.LastOf(limitMillis)
+	return map[string]error{
+		"unstarted":   &dynamo.TimeoutError{Progress: dynamo.NotStarted},
+		"slow":        &dynamo.TimeoutError{Progress: dynamo.NotStarted},
+		"unknown":     &dynamo.TimeoutError{Progress: dynamo.Unknown},
+		"stored":      &dynamo.TimeoutError{Progress: dynamo.Stored},
+		"forwarded":   &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Limit: limit}},
+		"transaction": &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Limit: limit, Ring: d.ring}},
+		"proposed":    &dynamo.TimeoutError{Progress: dynamo.Proposed, Attempt: dynamo.Attempt{Ring: d.ring}},
+		"unavailable": &quorum.UnavailableError{Count: quorum.Count{Have: 1, Need: 2}},
+	}[result]
+}
+
+func (d *driver) do(s *Step) {
+	name := map[Kind]string{Rerun: "rerun", Barrier: "barrier", AdvanceClock: "clock", Ask: d.nameOf(s.Node)}[s.Kind]
+	switch {
+	case s.Kind == Sleep:
+		d.now += s.Duration
+		return
+	case s.Kind == Write:
+		name = s.Op.(*fakeOp).name
+	case s.Kind == AdvanceClock && (d.now <= limitMillis*dynamo.Millisecond || s.Clock <= object.LastOf(limitMillis)):
+		d.t.Errorf("the limit has not passed: the time is %v and the clock %v", d.now, s.Clock)
+	}
+	if len(d.script) == 0 {
+		d.t.Fatalf("step %s, want no more steps", name)
+	}
+	want, result, _ := strings.Cut(d.script[0], "=")
+	if name != want {
+		d.t.Fatalf("step %s, want %v", name, d.script)
+	}
+	d.script, s.Err = d.script[1:], d.errorOf(result)
+	verdict := map[string]receipt.Verdict{"found": receipt.Found, "absent": receipt.Absent, "restarted": receipt.Unknown}[result]
+	s.Answer = (&receipt.Receipt{Reply: []byte("receipt")}).Append([]byte{byte(verdict)})
+	switch result {
+	case "slow":
+		d.now = s.Until
+	case "garbled":
+		s.Answer = s.Answer[:2]
+	case "undecided":
+		s.Op.TakeReply(nil)
+	}
+}
+
+func (d *driver) result() string {
+	timeout, late := errors.AsType[*dynamo.TimeoutError](d.machine.Err())
+	switch {
+	case d.machine.Err() == nil:
+		return d.op.reply
+	case late && timeout.Progress != dynamo.NotStarted:
+		return "unknown"
+	}
+	return "refused"
+}
+
+// fakeOp is never evaluated.
+type fakeOp struct {
+	dynamo.ForwardedOp
+	name, reply string
+	gone        bool
+}
+
+func (o *fakeOp) AppendReply(dst []byte) []byte         { return append(dst, o.reply...) }
+func (o *fakeOp) TakeReply(reply []byte)                { o.reply = string(reply) }
+func (o *fakeOp) Abandoned() bool                       { return o.gone }
+func (o *fakeOp) WantsReceipt() bool                    { return o.name != "" }
+func (o *fakeOp) Pops() bool                            { return o.name == "pop" }
+func (o *fakeOp) Decided() bool                         { return o.reply != "" }
+func (o *fakeOp) Renewal(object.HLC) dynamo.ForwardedOp { return &fakeOp{name: "renewal"} }
+
+func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) Repeat {
+	if first == nil {
+		return &fakeOp{name: "repeat", reply: "second"}
+	}
+	return &fakeOp{name: "repeat", reply: string(first.Reply)}
+}

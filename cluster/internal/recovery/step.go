@@ -1,0 +1,99 @@
+package recovery
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Kind says what the driver does for a Step.
+type Kind uint8
+
+// The kinds of steps. A driver does not recover the operations that it runs for a step.
+const (
+	// Sleep waits for Duration.
+	Sleep Kind = iota + 1
+	// Rerun runs the client's operation again.
+	Rerun
+	// Write runs Op as a plain write, in the slot and at the levels of the call.
+	Write
+	// Barrier runs a barrier at LINEAR in the slot of the call.
+	Barrier
+	// Ask sends Question to Node, which may be this node, and waits at most for Duration. That node calls Answer.
+	Ask
+	// AdvanceClock makes the node's hybrid clock observe Clock.
+	AdvanceClock
+)
+
+// Step is one thing that a Machine needs done.
+type Step struct {
+	Kind     Kind
+	Duration dynamo.Time
+	// Until ends a Rerun, a Write or a Barrier, if its usual timeout has not ended it before.
+	Until    dynamo.Time
+	Op       dynamo.ForwardedOp
+	Node     object.NodeID
+	Question []byte
+	Clock    object.HLC
+
+	// The driver sets the results.
+	Err    error
+	Answer []byte
+}
+
+// Decision is a branch that a Machine has taken.
+type Decision uint8
+
+// The decisions.
+const (
+	RanAgain Decision = iota
+	ReplicasBack
+	OutOfTime
+	ClientGone
+	NotRecoverable
+	WaitedForLimit
+	AskedAgain
+	Committed
+	CommittedBelowLevel
+	Aborted
+	TransactionUnknown
+	PopStored
+	PopFound
+	PopRenewed
+	PopUnknown
+	OverwriteStored
+	OverwriteFound
+	OverwriteAbsent
+	OverwriteUnknown
+	Repeated
+	RepeatFailed
+
+	// Decisions is the number of decisions.
+	Decisions = iota
+)
+
+// String describes the decision.
+func (d Decision) String() string {
+	return [Decisions]string{
+		RanAgain:            "ran again",
+		ReplicasBack:        "replicas are back",
+		OutOfTime:           "out of time",
+		ClientGone:          "client has gone",
+		NotRecoverable:      "not recoverable",
+		WaitedForLimit:      "waited for the limit",
+		AskedAgain:          "asked again",
+		Committed:           "committed",
+		CommittedBelowLevel: "committed below its level",
+		Aborted:             "aborted",
+		TransactionUnknown:  "transaction unknown",
+		PopStored:           "pop stored here",
+		PopFound:            "pop found",
+		PopRenewed:          "pop renewed",
+		PopUnknown:          "pop unknown",
+		OverwriteStored:     "overwrite stored here",
+		OverwriteFound:      "overwrite found",
+		OverwriteAbsent:     "overwrite absent",
+		OverwriteUnknown:    "overwrite unknown",
+		Repeated:            "repeated",
+		RepeatFailed:        "repeat failed",
+	}[d]
+}
