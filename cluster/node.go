@@ -64,7 +64,9 @@ type Options struct {
 	Alive func(object.NodeID) bool
 	Parse func(slot object.Slot, body []byte) (dynamo.ForwardedOp, error)
 	DC    string // of this node
-	// KeepsReceipts reports whether a node is of a version that keeps the receipts of forwarded writes; nil: all are.
+	// KeepsReceipts is never called.
+	//
+	// Deprecated: Every member that gets a link keeps receipts.
 	KeepsReceipts func(object.NodeID) bool
 	// Registers, Batch and Errors are those of dynamo.Options. Without Registers, LINEAR is refused on a ring of several nodes.
 	Registers func() bool
@@ -119,9 +121,11 @@ type Options struct {
 	// Handlers answer the questions of other nodes that this package does not answer itself. See Node.AskAll.
 	Handlers ask.Handlers
 
-	// Catalog is kept in sync with the catalogs of the other members; nil: one in memory. SyncOld does that for a member whose version
-	// has no catalog, by asking its server; nil: such a member counts as down.
+	// Catalog is kept in sync with the catalogs of the other members; nil: one in memory.
 	Catalog *catalog.Catalog
+	// SyncOld is never called.
+	//
+	// Deprecated: Every member that gets a link has a catalog.
 	SyncOld func(func(ask.Question, []byte) ([]byte, error)) error
 
 	// Now is the wall clock with its monotonic reading; nil for time.Now.
