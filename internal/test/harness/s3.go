@@ -39,8 +39,8 @@ func StartS3(t testing.TB) *S3 {
 	weed := os.Getenv("WEED")
 	if weed == "" {
 		var err error
-		if weed, err = exec.LookPath("weed"); err != nil { // make test does not install it
-			t.Skip("SKIPPED: SeaweedFS is not installed: run make backups, or set WEED")
+		if weed, err = exec.LookPath("weed"); err != nil {
+			Missing(t, "SeaweedFS (run make backups, or set WEED)")
 		}
 	}
 	s := &S3{t: t, Bucket: "backups", AccessKey: "RONDOTESTACCESSKEY", SecretKey: "rondo-test-secret-key", place: newPlace(t, "s3")}

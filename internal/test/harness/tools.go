@@ -1,27 +1,19 @@
 package harness
 
 import (
-	"os"
-	"os/exec"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
-// Tool finds a program that a test needs. Without it the test is skipped,
-// visibly, or fails where REQUIRE_TOOLS=1 says that everything is installed.
+// Tool returns the path of a program that a test needs: see [testenv.Tool].
 func Tool(t testing.TB, name string) string {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		Missing(t, name)
-	}
-	return path
+	return testenv.Tool(t, name)
 }
 
-// Missing ends a test that cannot do without something that is not installed.
+// Missing ends a test that needs something that is not installed: see [testenv.Missing].
 func Missing(t testing.TB, what string) {
 	t.Helper()
-	if os.Getenv("REQUIRE_TOOLS") == "1" {
-		t.Fatalf("%s is not installed and REQUIRE_TOOLS=1", what)
-	}
-	t.Skipf("SKIPPED: %s is not installed", what)
+	testenv.Missing(t, what)
 }
