@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"fmt"
@@ -13,7 +15,7 @@ func loadConstant(name string, result int) string {
 	return "FUNCTION LOAD REPLACE " + strconv.Quote(fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)", name, result))
 }
 
-func (c *theatre) replies(t *testing.T, i int, command, want string) {
+func (c *managedCluster) replies(t *testing.T, i int, command, want string) {
 	t.Helper()
 	if err := expect(say(t, c.Nodes[i].Forward, command), want); err != nil {
 		t.Fatalf("node %d: %s: %v", i+1, command, err)
@@ -22,7 +24,8 @@ func (c *theatre) replies(t *testing.T, i int, command, want string) {
 
 // Libraries survive a node that misses changes, a backup, a restore, and the exchange of all nodes.
 func TestLibrariesAreDurable(t *testing.T) {
-	c := newTheatre(t, 4, 3)
+	t.Parallel()
+	c := startManaged(t, 4, 3)
 	check := func(i int) {
 		t.Helper()
 		c.replies(t, i, "FCALL price 0", ":2") // first: an unknown function would make the node ask the others
@@ -39,7 +42,7 @@ func TestLibrariesAreDurable(t *testing.T) {
 	check(2)
 	c.replies(t, 2, "FLUSHALL", "+OK")
 
-	c.obeyed(t, 2, "backup", "monday")
+	c.mustAdmin(t, 2, "backup", "monday")
 	c.replies(t, 2, "FUNCTION FLUSH", "+OK")
 	c.kill(t, 0, 1, 2)
 	c.replies(t, 0, loadConstant("price", 3), "-UNAVAILABLE need 2 of 3 replicas, 1 reachable")
@@ -54,8 +57,8 @@ func TestLibrariesAreDurable(t *testing.T) {
 	check(0)
 
 	c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
-	c.obeyed(t, 0, "ring", "plan", "--join", "all", "--leave", c.Nodes[0].Clients, "--leave", c.Nodes[1].Clients, "--leave", c.Nodes[2].Clients)
-	c.obeyed(t, 0, "ring", "commit")
+	c.mustAdmin(t, 0, "ring", "plan", "--join", "all", "--leave", c.Nodes[0].Clients, "--leave", c.Nodes[1].Clients, "--leave", c.Nodes[2].Clients)
+	c.mustAdmin(t, 0, "ring", "commit")
 	for i := range 3 {
 		c.end(t, i)
 	}

@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"crypto/ecdsa"
@@ -81,8 +83,9 @@ func (a *authority) issue(t *testing.T, id string) (dir string) {
 
 // With certificates a cluster forms and serves. A node with the certificate of another node does not start.
 func TestPeerTLS(t *testing.T) {
+	t.Parallel()
 	ca := newAuthority(t)
-	c := newTrio(t, 2, "--gossip-key", strings.Repeat("0a", 32))
+	c := newCluster(t, 2, "--gossip-key", strings.Repeat("0a", 32))
 	for i := range c.Nodes {
 		args := append([]string{"admin", "node", "id"}, c.Nodes[i].Command[2:]...)
 		code, id, errs := command(t, nil, args...)

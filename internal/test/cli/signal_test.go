@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"bytes"
@@ -17,7 +19,8 @@ import (
 
 // logrotate renames the log file and sends SIGHUP. The node continues, and logs to a new file, also while its cluster is forming.
 func TestHangupOpensTheLogAnew(t *testing.T) {
-	c := newTrio(t, 2)
+	t.Parallel()
+	c := newCluster(t, 2)
 	log := filepath.Join(t.TempDir(), "rondo.log")
 	says := func(part string) {
 		t.Helper()
@@ -50,7 +53,8 @@ func TestHangupOpensTheLogAnew(t *testing.T) {
 
 // Without log.file, SIGHUP comes from a terminal that closes, or from a person who expects a reload. The node must continue.
 func TestHangupWithoutALogFile(t *testing.T) {
-	c := newTrio(t, 1)
+	t.Parallel()
+	c := newCluster(t, 1)
 	c.start(t, 0)
 	c.ready(t, 0)
 	if err := c.running[0].Process.Signal(syscall.SIGHUP); err != nil {
@@ -67,12 +71,9 @@ func TestHangupWithoutALogFile(t *testing.T) {
 	}
 }
 
-// underNohup is found out at once: other tests handle the signal, and it does not count as ignored any more.
-var underNohup = signal.Ignored(syscall.SIGHUP)
-
 // rondo dev stops its cluster in order when the terminal closes.
 func TestHangupStopsDev(t *testing.T) {
-	if underNohup {
+	if signal.Ignored(syscall.SIGHUP) {
 		t.Skip("this test runs under nohup, and so would rondo dev")
 	}
 	var errs bytes.Buffer
@@ -90,13 +91,13 @@ func TestHangupStopsDev(t *testing.T) {
 
 // The reader of the log, such as journald or tee, may end before the node does.
 func TestLogReaderEnds(t *testing.T) {
-	c := newTrio(t, 1)
+	t.Parallel()
+	c := newCluster(t, 1)
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(c.Nodes[0].Command[0], c.Nodes[0].Command[1:]...)
-	cmd.Env = append(os.Environ(), actAsRondo+"=1")
 	cmd.Stdout, cmd.Stderr = w, w
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

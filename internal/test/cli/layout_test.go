@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"strings"
@@ -7,7 +9,8 @@ import (
 
 // The layout of a database changes while it is empty, node by node, and never hides a key.
 func TestOneSlotSetting(t *testing.T) {
-	c := newTheatre(t, 4, 3)
+	t.Parallel()
+	c := startManaged(t, 4, 3)
 	nodes := []int{0, 1, 2}
 	in := func(i int, commands, want string) {
 		t.Helper()

@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import "testing"
 
@@ -6,7 +8,7 @@ import "testing"
 func TestProcessWithUsers(t *testing.T) {
 	t.Setenv("RONDO_USERS", "[{name: app, password: secret, level: ONE}]")
 	t.Setenv("RONDO_REQUIREPASS", "other")
-	c := newTrio(t, 1)
+	c := newCluster(t, 1)
 	c.start(t, 0)
 	c.ready(t, 0)
 	addr := c.Nodes[0].Forward

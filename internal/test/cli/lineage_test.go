@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"fmt"
@@ -15,14 +17,15 @@ const leftBehindText = "left behind when the ring was recovered"
 // Two of three nodes are lost, and the third continues alone. Then the two return, which are a majority of the former voters.
 // Gossip and links refuse them with the reason and the remedy, and the remedy works.
 func TestLeftBehind(t *testing.T) {
-	c := newTheatre(t, 3, 3)
+	t.Parallel()
+	c := startManaged(t, 3, 3)
 	eventually(t, func() error { return expect(say(t, c.Nodes[0].Forward, "AT ALL SET a before"), "+OK") })
 	before := c.status(t, 0)
 	c.kill(t, 0, 1, 2)
-	if out := c.obeyed(t, 0, "ring", "status"); !strings.Contains(out, ": 0 with all copies, 0 with a majority of them, 16 with fewer, 0 with none") {
+	if out := c.mustAdmin(t, 0, "ring", "status"); !strings.Contains(out, ": 0 with all copies, 0 with a majority of them, 16 with fewer, 0 with none") {
 		t.Errorf("with two of three dead:\n%s", out)
 	}
-	c.obeyed(t, 0, "ring", "recover", "--yes", "--watch")
+	c.mustAdmin(t, 0, "ring", "recover", "--yes", "--watch")
 	after := c.await(t, 0, "alone", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 1 })
 	if after.Cluster == before.Cluster {
 		t.Fatalf("still cluster %s", after.Cluster)
@@ -64,12 +67,12 @@ func TestLeftBehind(t *testing.T) {
 	c.start(t, 1)
 	c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 	eventually(t, func() error {
-		if code, out, errs := c.order(t, 0, "ring", "plan"); code != 0 {
+		if code, out, errs := c.admin(t, 0, "ring", "plan"); code != 0 {
 			return fmt.Errorf("%s%s", out, errs)
 		}
 		return nil
 	})
-	c.obeyed(t, 0, "ring", "commit", "--watch")
+	c.mustAdmin(t, 0, "ring", "commit", "--watch")
 	c.ready(t, 1)
 	eventually(t, func() error { return expect(say(t, c.Nodes[1].Forward, "AT ALL GET a"), "after") })
 }

@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"fmt"
@@ -10,7 +12,7 @@ import (
 )
 
 // checkKeyInfo asks two nodes for a key that was written while the third was dead. They must list the dead replica and its hints.
-func checkKeyInfo(t *testing.T, c *trio) {
+func checkKeyInfo(t *testing.T, c *testCluster) {
 	t.Helper()
 	for _, addr := range []string{c.Nodes[0].Forward, c.Nodes[1].Clients} {
 		eventually(t, func() error {

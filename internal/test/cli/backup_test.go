@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"bufio"
@@ -111,7 +113,8 @@ func restored(t *testing.T, addr string, before, after int) {
 
 // A ring is backed up under load, all its directories are lost, and it is restored: on as many nodes, then on more.
 func TestBackupOfRing(t *testing.T) {
-	c := newTheatre(t, 5, 3)
+	t.Parallel()
+	c := startManaged(t, 5, 3)
 	l := startLoad(t, c.Nodes[0].Forward)
 	eventually(t, func() error {
 		if l.acked.Load() < 500 {
@@ -120,7 +123,7 @@ func TestBackupOfRing(t *testing.T) {
 		return nil
 	})
 	before := int(l.acked.Load())
-	out := c.obeyed(t, 1, "backup", "monday")
+	out := c.mustAdmin(t, 1, "backup", "monday")
 	if strings.Count(out, " done ") != 3 {
 		t.Errorf("a backup of three nodes:\n%s", out)
 	}
@@ -155,15 +158,15 @@ func TestBackupOfRing(t *testing.T) {
 	c.start(t, 3)
 	c.start(t, 4)
 	c.await(t, 0, "aware of two that wait", func(p *adminapi.Ring) bool { return len(p.Waiting) == 2 })
-	c.obeyed(t, 0, "ring", "plan")
+	c.mustAdmin(t, 0, "ring", "plan")
 	c.refused(t, 4, "waits to be admitted to the ring", "backup")
-	c.obeyed(t, 0, "ring", "commit", "--watch")
+	c.mustAdmin(t, 0, "ring", "commit", "--watch")
 	c.await(t, 0, "a ring of five", func(p *adminapi.Ring) bool { return len(p.Members) == 5 && p.Cleared })
 	restored(t, c.Nodes[4].Forward, before, after+1)
 }
 
 // restore moves the directory of node i aside and makes a new one of its backup. It returns the ring that it says.
-func (c *theatre) restore(t *testing.T, i int, args ...string) string {
+func (c *managedCluster) restore(t *testing.T, i int, args ...string) string {
 	t.Helper()
 	n := &c.Nodes[i]
 	lost := n.Dir + ".lost"
@@ -182,8 +185,9 @@ func (c *theatre) restore(t *testing.T, i int, args ...string) string {
 
 // A member that is restored alone would bring back what was deleted since: it stops, and says what to do instead.
 func TestRestoreOfOneMember(t *testing.T) {
-	c := newTheatre(t, 3, 3)
-	c.obeyed(t, 0, "backup", "monday")
+	t.Parallel()
+	c := startManaged(t, 3, 3)
+	c.mustAdmin(t, 0, "backup", "monday")
 	c.kill(t, 0, 2)
 	c.restore(t, 2, "--as", "tuesday")
 	c.start(t, 2)
@@ -198,9 +202,10 @@ func TestRestoreOfOneMember(t *testing.T) {
 
 // A backup is tried under another name, at other addresses, while the ring that it is of goes on.
 func TestRestoreBesideTheRing(t *testing.T) {
-	c := newTheatre(t, 4, 2)
+	t.Parallel()
+	c := startManaged(t, 4, 2)
 	eventually(t, func() error { return expect(say(t, c.Nodes[0].Forward, "SET a before"), "+OK") })
-	c.obeyed(t, 0, "backup", "monday")
+	c.mustAdmin(t, 0, "backup", "monday")
 	for i := range 2 {
 		n := &c.Nodes[i+2]
 		code, out, errs := command(t, nil, "restore", filepath.Join(c.Nodes[i].Dir, "backups", "monday"), "--dir", n.Dir, "--as", "tuesday", "--cluster.name", "drill", "--rename")
@@ -231,13 +236,14 @@ func TestRestoreBesideTheRing(t *testing.T) {
 }
 
 func TestRestoreIsRefused(t *testing.T) {
-	c := newTheatre(t, 2, 1)
+	t.Parallel()
+	c := startManaged(t, 2, 1)
 	if got := say(t, c.Nodes[0].Forward, "SET a b"); got != "+OK" {
 		t.Fatal(got)
 	}
-	c.obeyed(t, 0, "backup", "monday")
+	c.mustAdmin(t, 0, "backup", "monday")
 	var p adminapi.BackupStatus
-	if err := json.Unmarshal([]byte(c.obeyed(t, 0, "backup", "tuesday", "--json")), &p); err != nil || len(p.Nodes) != 1 {
+	if err := json.Unmarshal([]byte(c.mustAdmin(t, 0, "backup", "tuesday", "--json")), &p); err != nil || len(p.Nodes) != 1 {
 		t.Fatalf("%+v: %v", p, err)
 	}
 	c.stop(t, 0)
@@ -327,7 +333,8 @@ func oneOf(dir, pattern string) string {
 
 // A backup pauses transactions if all nodes take part. If one of them fails, no node keeps that backup.
 func TestBackupPausesTransactions(t *testing.T) {
-	c := newTheatre(t, 3, 3)
+	t.Parallel()
+	c := startManaged(t, 3, 3)
 	paused := func(out string) (n int) {
 		var p adminapi.BackupStatus
 		if err := json.Unmarshal([]byte(out), &p); err != nil {
@@ -336,7 +343,7 @@ func TestBackupPausesTransactions(t *testing.T) {
 		return len(slices.DeleteFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return !l.Paused || l.Stage != adminapi.BackupDone }))
 	}
 	c.replies(t, 0, "AT LINEAR INCR n", ":1")
-	if out := c.obeyed(t, 1, "backup", "monday", "--json"); paused(out) != 3 {
+	if out := c.mustAdmin(t, 1, "backup", "monday", "--json"); paused(out) != 3 {
 		t.Errorf("three nodes:\n%s", out)
 	}
 	c.replies(t, 0, "AT LINEAR INCR n", ":2")
@@ -354,7 +361,7 @@ func TestBackupPausesTransactions(t *testing.T) {
 	c.replies(t, 0, "AT LINEAR INCR n", ":3")
 
 	c.kill(t, 0, 2)
-	if code, out, _ := c.order(t, 1, "backup", "tuesday", "--json"); code == 0 || paused(out) != 0 || strings.Count(out, `"done"`) != 2 {
+	if code, out, _ := c.admin(t, 1, "backup", "tuesday", "--json"); code == 0 || paused(out) != 0 || strings.Count(out, `"done"`) != 2 {
 		t.Errorf("two of three nodes, exit status %d:\n%s", code, out)
 	}
 }

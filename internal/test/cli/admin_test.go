@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"encoding/json"
@@ -9,22 +11,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/dev"
 )
 
-// theatre is a ring that gets orders, and further nodes that may join it.
-type theatre struct {
-	*trio
+// managedCluster is a cluster that gets admin commands, and further nodes that may join it.
+type managedCluster struct {
+	*testCluster
 	founders int
 }
 
-// newTheatre prepares n nodes and starts the first ones as founders. The others join when they are started.
-func newTheatre(t *testing.T, n, founders int, args ...string) *theatre {
+// startManaged prepares n nodes and starts the first ones as founders. The others join when they are started.
+func startManaged(t *testing.T, n, founders int, args ...string) *managedCluster {
 	t.Helper()
-	c := &theatre{newTrio(t, n, append([]string{"--rebalance", "manual"}, args...)...), founders}
+	c := &managedCluster{newCluster(t, n, append([]string{"--rebalance", "manual"}, args...)...), founders}
 	var list []string
 	for i := range founders {
 		list = append(list, c.Nodes[i].Gossip)
@@ -46,40 +47,40 @@ func newTheatre(t *testing.T, n, founders int, args ...string) *theatre {
 	return c
 }
 
-// order runs rondo admin against node i.
-func (c *theatre) order(t *testing.T, i int, args ...string) (code int, out, errs string) {
+// admin runs rondo admin against node i.
+func (c *managedCluster) admin(t *testing.T, i int, args ...string) (code int, out, errs string) {
 	t.Helper()
 	return command(t, nil, append(append([]string{"admin"}, args...), "--addr", c.Nodes[i].Admin)...)
 }
 
-// obeyed runs an order that must be carried out.
-func (c *theatre) obeyed(t *testing.T, i int, args ...string) string {
+// mustAdmin runs an admin command that must succeed.
+func (c *managedCluster) mustAdmin(t *testing.T, i int, args ...string) string {
 	t.Helper()
-	code, out, errs := c.order(t, i, args...)
+	code, out, errs := c.admin(t, i, args...)
 	if code != 0 {
 		t.Fatalf("%v: %d\n%s%s", args, code, out, errs)
 	}
 	return out
 }
 
-// refused runs an order that must be refused, and checks the text of the refusal.
-func (c *theatre) refused(t *testing.T, i int, want string, args ...string) {
+// refused runs an admin command that must be refused, and checks the text of the refusal.
+func (c *managedCluster) refused(t *testing.T, i int, want string, args ...string) {
 	t.Helper()
-	if code, out, errs := c.order(t, i, args...); code != 1 || !strings.Contains(errs, want) {
+	if code, out, errs := c.admin(t, i, args...); code != 1 || !strings.Contains(errs, want) {
 		t.Errorf("%v: %d, %q %q; want %q", args, code, out, errs, want)
 	}
 }
 
-func (c *theatre) status(t *testing.T, i int) (p adminapi.Ring) {
+func (c *managedCluster) status(t *testing.T, i int) (p adminapi.Ring) {
 	t.Helper()
-	if err := json.Unmarshal([]byte(c.obeyed(t, i, "ring", "status", "--json")), &p); err != nil {
+	if err := json.Unmarshal([]byte(c.mustAdmin(t, i, "ring", "status", "--json")), &p); err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
 // await asks node i for the ring until the condition holds.
-func (c *theatre) await(t *testing.T, i int, what string, until func(*adminapi.Ring) bool) (p adminapi.Ring) {
+func (c *managedCluster) await(t *testing.T, i int, what string, until func(*adminapi.Ring) bool) (p adminapi.Ring) {
 	t.Helper()
 	eventually(t, func() error {
 		if p = c.status(t, i); until(&p) {
@@ -91,7 +92,7 @@ func (c *theatre) await(t *testing.T, i int, what string, until func(*adminapi.R
 }
 
 // of returns the line of node j.
-func (c *theatre) of(p *adminapi.Ring, j int) *adminapi.Member {
+func (c *managedCluster) of(p *adminapi.Ring, j int) *adminapi.Member {
 	k := slices.IndexFunc(p.Members, func(m adminapi.Member) bool { return m.Client == c.Nodes[j].Clients })
 	if k < 0 {
 		return nil
@@ -100,7 +101,7 @@ func (c *theatre) of(p *adminapi.Ring, j int) *adminapi.Member {
 }
 
 // kill kills nodes, and waits until node i has noticed.
-func (c *theatre) kill(t *testing.T, i int, victims ...int) {
+func (c *managedCluster) kill(t *testing.T, i int, victims ...int) {
 	t.Helper()
 	for _, v := range victims {
 		if err := c.running[v].Process.Kill(); err != nil {
@@ -114,7 +115,8 @@ func (c *theatre) kill(t *testing.T, i int, victims ...int) {
 }
 
 func TestOrders(t *testing.T) {
-	c := newTheatre(t, 5, 4, "--transfer.rate", "128kb")
+	t.Parallel()
+	c := startManaged(t, 5, 4, "--transfer.rate", "128kb")
 	at := func(i int) string { return c.Nodes[i].Clients }
 	const nobody = "10.1.2.3:4"
 	c.refused(t, 0, `no member of the ring is named "`+nobody+`"`, "node", "remove", nobody)
@@ -131,7 +133,7 @@ func TestOrders(t *testing.T) {
 	c.refused(t, 0, "a part of a transaction, and may have lost LINEAR writes. To go on: --yes", "ring", "recover")
 	c.refused(t, 0, "they can still decide", "ring", "recover", "--yes")
 	c.refused(t, 0, "invalid argument", "ring", "rebalance", "often")
-	if out := c.obeyed(t, 3, "ring", "rebalance", "manual"); !strings.Contains(out, "makes no plans by itself") {
+	if out := c.mustAdmin(t, 3, "ring", "rebalance", "manual"); !strings.Contains(out, "makes no plans by itself") {
 		t.Error(out)
 	}
 
@@ -144,19 +146,19 @@ func TestOrders(t *testing.T) {
 	c.start(t, 4)
 	c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 	eventually(t, func() error { // the conductor may hear of it a moment later
-		if out := c.obeyed(t, 0, "ring", "plan"); !strings.Contains(out, "joins") || !strings.Contains(out, "vnodes move") {
+		if out := c.mustAdmin(t, 0, "ring", "plan"); !strings.Contains(out, "joins") || !strings.Contains(out, "vnodes move") {
 			return fmt.Errorf("%s", out)
 		}
 		return nil
 	})
 	c.refused(t, 1, "nothing is staged", "ring", "commit") // a plan is staged at the node that was asked only
-	c.obeyed(t, 0, "ring", "abort")
+	c.mustAdmin(t, 0, "ring", "abort")
 	c.refused(t, 0, "nothing is staged", "ring", "commit")
-	c.obeyed(t, 0, "ring", "plan", "--join", at(4))
-	c.obeyed(t, 0, "ring", "commit")
+	c.mustAdmin(t, 0, "ring", "plan", "--join", at(4))
+	c.mustAdmin(t, 0, "ring", "commit")
 	c.showsProgress(t, 1, 4)
 	c.refused(t, 2, "a plan is under way", "node", "leave", at(1))
-	out := c.obeyed(t, 3, "ring", "abort", "--watch")
+	out := c.mustAdmin(t, 3, "ring", "abort", "--watch")
 	if p := c.status(t, 3); !p.Cleared || p.Clearing > 0 || p.Stage != "stable" || c.of(&p, 4) != nil || !strings.Contains(out, "the ring is settled; ") ||
 		!strings.HasSuffix(out, "the ring is settled, and nothing is left to be cleared\n") {
 		t.Errorf("watching ended too early: %+v\n%s", p, out)
@@ -167,7 +169,7 @@ func TestOrders(t *testing.T) {
 	}
 
 	c.kill(t, 0, 3)
-	c.obeyed(t, 1, "node", "remove", at(3), "--watch")
+	c.mustAdmin(t, 1, "node", "remove", at(3), "--watch")
 	c.await(t, 0, "without the fourth", func(p *adminapi.Ring) bool { return p.Stage == "stable" && c.of(p, 3) == nil })
 	for k := range 500 {
 		if got := say(t, c.Nodes[k%3].Forward, fmt.Sprintf("GET key:%d", k)); got != value {
@@ -178,7 +180,7 @@ func TestOrders(t *testing.T) {
 }
 
 // showsProgress checks what node i shows in the middle of a join.
-func (c *theatre) showsProgress(t *testing.T, i, joiner int) {
+func (c *managedCluster) showsProgress(t *testing.T, i, joiner int) {
 	t.Helper()
 	c.ready(t, joiner)
 	p := c.await(t, i, "copying", func(p *adminapi.Ring) bool {
@@ -192,7 +194,7 @@ func (c *theatre) showsProgress(t *testing.T, i, joiner int) {
 	if own.Rate > 1<<20 {
 		t.Errorf("%.0f bytes a second", own.Rate)
 	}
-	out := c.obeyed(t, i, "ring", "status")
+	out := c.mustAdmin(t, i, "ring", "status")
 	for _, want := range []string{"copying", "partitions, ", " MiB copied, about ", c.of(&p, joiner).ID, "a plan by ", " left"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("ring status does not say %q:\n%s", want, out)
@@ -209,7 +211,7 @@ func (c *theatre) showsProgress(t *testing.T, i, joiner int) {
 
 // comesBack starts a node that was removed while it was dead. The node serves no clients, stays long enough to tell others what
 // it knows, and then stops. The same happens when it is started again.
-func (c *theatre) comesBack(t *testing.T, i int) {
+func (c *managedCluster) comesBack(t *testing.T, i int) {
 	t.Helper()
 	began := time.Now()
 	c.start(t, i)
@@ -235,7 +237,8 @@ func (c *theatre) comesBack(t *testing.T, i int) {
 // Two of five nodes die, and with them a majority of some partitions. Then a node dies while it leaves. Then the last node but
 // one dies, which was the voter.
 func TestOrdersAmongTheDead(t *testing.T) {
-	c := newTheatre(t, 5, 5)
+	t.Parallel()
+	c := startManaged(t, 5, 5)
 	at := func(i int) string { return c.Nodes[i].Clients }
 	for k := range 100 {
 		eventually(t, func() error {
@@ -245,21 +248,21 @@ func TestOrdersAmongTheDead(t *testing.T) {
 	c.kill(t, 0, 3, 4)
 	lost := []string{"ring", "plan", "--remove", at(3), "--remove", at(4)}
 	eventually(t, func() error { // the conductor may hear of the deaths later
-		if code, _, errs := c.order(t, 0, lost...); code != 1 || !strings.Contains(errs, "data may be lost: ") || !strings.Contains(errs, "--accept-data-loss") {
+		if code, _, errs := c.admin(t, 0, lost...); code != 1 || !strings.Contains(errs, "data may be lost: ") || !strings.Contains(errs, "--accept-data-loss") {
 			return fmt.Errorf("%d: %s", code, errs)
 		}
 		return nil
 	})
 	c.refused(t, 0, "nothing is staged", "ring", "commit")
-	c.obeyed(t, 0, append(lost, "--accept-data-loss")...)
-	c.obeyed(t, 0, "ring", "commit", "--watch")
+	c.mustAdmin(t, 0, append(lost, "--accept-data-loss")...)
+	c.mustAdmin(t, 0, "ring", "commit", "--watch")
 	c.await(t, 0, "three", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 3 })
 
 	c.kill(t, 0, 2)
 	c.refused(t, 0, "still holds data", "node", "forget", at(2))
-	c.obeyed(t, 0, "node", "leave", at(2))
+	c.mustAdmin(t, 0, "node", "leave", at(2))
 	c.await(t, 1, "leaving", func(p *adminapi.Ring) bool { m := c.of(p, 2); return p.Stage == "stable" && m != nil && m.Leaving })
-	c.obeyed(t, 1, "node", "forget", at(2), "--watch")
+	c.mustAdmin(t, 1, "node", "forget", at(2), "--watch")
 	p := c.await(t, 0, "two", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 2 })
 
 	voter := slices.IndexFunc(c.Nodes[:2], func(n dev.Node) bool {
@@ -273,7 +276,7 @@ func TestOrdersAmongTheDead(t *testing.T) {
 	c.kill(t, other, voter)
 	c.refused(t, other, `no member of the ring is named "`+at(4)+`"`, "ring", "recover", "--yes", "--survivors", at(4))
 	c.refused(t, other, "this node is to be a survivor", "ring", "recover", "--yes", "--survivors", at(voter))
-	c.obeyed(t, other, "ring", "recover", "--yes", "--watch")
+	c.mustAdmin(t, other, "ring", "recover", "--yes", "--watch")
 	q := c.await(t, other, "one", func(p *adminapi.Ring) bool { return p.Stage == "stable" && len(p.Members) == 1 })
 	if q.Cluster == p.Cluster || q.Epoch <= p.Epoch {
 		t.Errorf("cluster %s, epoch %d after %s, %d", q.Cluster, q.Epoch, p.Cluster, p.Epoch)
@@ -289,23 +292,5 @@ func TestOrdersAmongTheDead(t *testing.T) {
 	}
 	if code, log := c.end(t, other); code != 0 {
 		t.Errorf("it ended with %d:\n%s", code, log)
-	}
-}
-
-func TestRefusalText(t *testing.T) {
-	got := refusalText("remove", adminapi.ChangeReply{Code: epoch.CodeLoss.String(), Text: "why"})
-	if !strings.Contains(got, "data may be lost: why\n") || !strings.Contains(got, "--accept-data-loss") {
-		t.Errorf("%q", got)
-	}
-	// Every refusal of every order says what to do next.
-	for _, action := range []string{"plan", "commit", "abort", "leave", "remove", "replace", "forget", "recover", "rebalance"} {
-		for code := epoch.CodeRefused; code < epoch.CodeElsewhere; code++ {
-			if next := nextStep(action, code.String()); !strings.Contains(next, "rondo admin ") && !strings.Contains(next, "--") {
-				t.Errorf("%s, %v: %q", action, code, next)
-			}
-		}
-		if text := doneText(adminapi.Change{Action: action}, adminapi.ChangeReply{Epoch: 7}); !strings.HasPrefix(text, action+": ") || strings.Contains(text, "it is carried out") && action != "plan" {
-			t.Errorf("%s: %q", action, text)
-		}
 	}
 }

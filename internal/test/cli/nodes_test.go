@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"context"
@@ -17,22 +19,22 @@ import (
 	"github.com/rondokv/rondo/internal/dev"
 )
 
-// trio is a cluster of real processes on free ports, with the layout of rondo dev.
-type trio struct {
+// testCluster is a cluster of real processes on free ports, with the layout of rondo dev.
+type testCluster struct {
 	*dev.Cluster
 	running []*exec.Cmd
 }
 
-// newTrio prepares n nodes and starts none.
-func newTrio(t *testing.T, n int, args ...string) *trio {
+// newCluster prepares n nodes and starts none.
+func newCluster(t *testing.T, n int, args ...string) *testCluster {
 	t.Helper()
 	c, err := dev.NewCluster(t.Context(), dev.Options{Nodes: n, Replicas: 3}, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	moveTo(c, ownLoopback(t))
-	c.SetCommands(os.Args[0], append([]string{"--cache.rows", "1mb", "--cache.blocks", "8mb", "--partition.slots", "1024"}, args...))
-	return &trio{Cluster: c, running: make([]*exec.Cmd, n)}
+	c.SetCommands(rondo(), append([]string{"--cache.rows", "1mb", "--cache.blocks", "8mb", "--partition.slots", "1024"}, args...))
+	return &testCluster{Cluster: c, running: make([]*exec.Cmd, n)}
 }
 
 // ownLoopback returns an address of this machine at which no other process takes ports, if there is one; otherwise 127.0.0.1,
@@ -60,14 +62,13 @@ func moveTo(c *dev.Cluster, host string) {
 }
 
 // start starts node i, with further arguments.
-func (c *trio) start(t *testing.T, i int, args ...string) {
+func (c *testCluster) start(t *testing.T, i int, args ...string) {
 	t.Helper()
 	log, err := os.OpenFile(c.Nodes[i].Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(c.Nodes[i].Command[0], append(c.Nodes[i].Command[1:], args...)...)
-	cmd.Env = append(os.Environ(), actAsRondo+"=1")
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -83,7 +84,7 @@ func (c *trio) start(t *testing.T, i int, args ...string) {
 }
 
 // end waits until node i has ended.
-func (c *trio) end(t *testing.T, i int) (code int, log string) {
+func (c *testCluster) end(t *testing.T, i int) (code int, log string) {
 	t.Helper()
 	late := time.AfterFunc(patience, func() { _ = c.running[i].Process.Kill() })
 	defer late.Stop()
@@ -91,7 +92,7 @@ func (c *trio) end(t *testing.T, i int) (code int, log string) {
 	return c.running[i].ProcessState.ExitCode(), c.log(t, i)
 }
 
-func (c *trio) log(t *testing.T, i int) string {
+func (c *testCluster) log(t *testing.T, i int) string {
 	t.Helper()
 	b, err := os.ReadFile(c.Nodes[i].Log)
 	if err != nil {
@@ -117,7 +118,7 @@ func eventually(t *testing.T, f func() error) {
 }
 
 // ready waits until node i takes clients.
-func (c *trio) ready(t *testing.T, i int) {
+func (c *testCluster) ready(t *testing.T, i int) {
 	t.Helper()
 	eventually(t, func() error {
 		_, err := adminapi.Client{Addr: c.Nodes[i].Admin}.Get(t.Context(), "/readyz")
@@ -138,7 +139,7 @@ func say(t *testing.T, addr, command string) string {
 	return lines[0]
 }
 
-func (c *trio) ringHash(t *testing.T, i int) string {
+func (c *testCluster) ringHash(t *testing.T, i int) string {
 	t.Helper()
 	b, err := adminapi.Client{Addr: c.Nodes[i].Admin}.Get(t.Context(), "/admin/ring")
 	if err != nil {
@@ -152,7 +153,7 @@ func (c *trio) ringHash(t *testing.T, i int) string {
 }
 
 // stop stops node i in order.
-func (c *trio) stop(t *testing.T, i int) {
+func (c *testCluster) stop(t *testing.T, i int) {
 	t.Helper()
 	if err := c.running[i].Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)

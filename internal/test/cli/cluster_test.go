@@ -1,22 +1,23 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/test/harness"
 )
 
 func TestThreeNodes(t *testing.T) {
-	c := newTrio(t, 3)
+	t.Parallel()
+	c := newCluster(t, 3)
 	c.start(t, 0)
 	checkForming(t, c)
 	c.start(t, 1)
@@ -52,7 +53,7 @@ func TestThreeNodes(t *testing.T) {
 }
 
 // checkForming checks that clients learn why they wait while founders are missing, and that the node is healthy but not ready.
-func checkForming(t *testing.T, c *trio) {
+func checkForming(t *testing.T, c *testCluster) {
 	t.Helper()
 	eventually(t, func() error {
 		for addr, want := range map[string]string{
@@ -78,7 +79,7 @@ func checkForming(t *testing.T, c *trio) {
 
 // killOne kills the third node, writes without it, and starts it again with neither the list of founders nor the other nodes
 // running.
-func killOne(t *testing.T, c *trio) {
+func killOne(t *testing.T, c *testCluster) {
 	t.Helper()
 	if err := c.running[2].Process.Kill(); err != nil {
 		t.Fatal(err)
@@ -106,7 +107,8 @@ func killOne(t *testing.T, c *trio) {
 // A founder with other settings is refused, and both sides name the reason. The other founders form the ring after it has been
 // corrected.
 func TestFounderIsRefused(t *testing.T) {
-	c := newTrio(t, 3)
+	t.Parallel()
+	c := newCluster(t, 3)
 	c.start(t, 0)
 	c.start(t, 1)
 	c.start(t, 2, "--replicas", "2")
@@ -143,7 +145,8 @@ func TestFounderIsRefused(t *testing.T) {
 
 // A node that returns at another address is found there. If a copy of a data directory is started, the copy stops.
 func TestMovedAndCopied(t *testing.T) {
-	c := newTrio(t, 2)
+	t.Parallel()
+	c := newCluster(t, 2)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("node 1:\n%s\nnode 2, and its copy:\n%s", c.log(t, 0), c.log(t, 1))
@@ -160,7 +163,7 @@ func TestMovedAndCopied(t *testing.T) {
 	if err := os.CopyFS(copied, os.DirFS(c.Nodes[1].Dir)); err != nil {
 		t.Fatal(err)
 	}
-	other := newTrio(t, 2)
+	other := newCluster(t, 2)
 	at := func(i int) []string {
 		n := other.Nodes[i]
 		return []string{"--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin}
@@ -192,11 +195,11 @@ func TestMovedAndCopied(t *testing.T) {
 }
 
 func TestFounderSettings(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "alone")
-	alone := startChild(t, dir)
-	alone.signal(t, syscall.SIGTERM)
-	alone.wait(t)
-	layout := newTrio(t, 1).Nodes[0]
+	t.Parallel()
+	standalone := harness.StartRondo(t, harness.Options{})
+	standalone.Stop()
+	dir := standalone.Dir
+	layout := newCluster(t, 1).Nodes[0]
 	for name, tc := range map[string]struct{ args, wants []string }{
 		"not on the list":         {[]string{"--founders", "10.9.8.7:1,10.9.8.6:1"}, []string{"not among --founders", "10.9.8.6:1"}},
 		"a directory of its own":  {[]string{"--dir", dir}, []string{dir, "was made for a node that was alone"}},
@@ -208,16 +211,13 @@ func TestFounderSettings(t *testing.T) {
 		if name != "a directory of its own" {
 			args = append(args, "--dir", t.TempDir())
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		var errs bytes.Buffer
-		code := run(ctx, append(args, tc.args...), process{out: io.Discard, err: &errs})
-		cancel()
+		code, _, errs := command(t, nil, append(args, tc.args...)...)
 		if code != 1 {
-			t.Errorf("%s: exit status %d: %s", name, code, &errs)
+			t.Errorf("%s: exit status %d: %s", name, code, errs)
 		}
 		for _, want := range tc.wants {
-			if !strings.Contains(errs.String(), want) {
-				t.Errorf("%s: does not say %q: %s", name, want, &errs)
+			if !strings.Contains(errs, want) {
+				t.Errorf("%s: does not say %q: %s", name, want, errs)
 			}
 		}
 	}

@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"bufio"
@@ -20,7 +22,7 @@ func TestMemoryLimit(t *testing.T) {
 		t.Skip("the system does not tell what a process takes")
 	}
 	const limit, values, size = 192, 20_000, 32 << 10
-	c := newTrio(t, 1, "--memory.limit", fmt.Sprint(limit, "mb"), "--cache.rows", "1gb", "--cache.blocks", "1gb", "--durability", "no")
+	c := newCluster(t, 1, "--memory.limit", fmt.Sprint(limit, "mb"), "--cache.rows", "1gb", "--cache.blocks", "1gb", "--durability", "no")
 	c.start(t, 0)
 	c.ready(t, 0)
 	conn, err := net.Dial("tcp", c.Nodes[0].Forward)

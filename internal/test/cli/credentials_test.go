@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"fmt"
@@ -11,7 +13,8 @@ import (
 
 // All nodes get new certificates from another authority. Only the node that has to make new links is started again.
 func TestPeerCertificatesAreRenewed(t *testing.T) {
-	c, dirs := newTrio(t, 2, "--gossip-key", strings.Repeat("0a", 32)), make([]string, 2)
+	t.Parallel()
+	c, dirs := newCluster(t, 2, "--gossip-key", strings.Repeat("0a", 32)), make([]string, 2)
 	ids := make([]string, 2)
 	old, next := newAuthority(t), newAuthority(t)
 	for i := range c.Nodes {

@@ -1,9 +1,10 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -11,18 +12,17 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
-// The servers in these comparisons are this test binary, which acts as rondo.
 func compareArgs(t *testing.T, args ...string) (argv []string, report string) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("comparing needs Linux")
 	}
-	t.Setenv(actAsRondo, "1")
 	report = filepath.Join(t.TempDir(), "report.json")
 	return append([]string{
-		"bench", "compare", "--against", os.Args[0], "--only", "get/1", "--rounds", "3", "--keys", "500", "--duration", "20ms",
+		"bench", "compare", "--against", rondo(), "--only", "get/1", "--rounds", "3", "--keys", "500", "--duration", "20ms",
 		"--rondo-arg=--cache.rows=1mb", "--rondo-arg=--cache.blocks=8mb", "--temp-dir", t.TempDir(), "--json", report,
 	}, args...), report
 }
@@ -58,9 +58,7 @@ func TestCompareAgainstAnotherRondo(t *testing.T) {
 }
 
 func TestCompareAgainstAnotherRondoAndRedis(t *testing.T) {
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("redis-server is not installed")
-	}
+	testenv.Tool(t, "redis-server")
 	args, path := compareArgs(t)
 	code, out, errs := command(t, nil, args...)
 	if code != 0 {
@@ -99,12 +97,10 @@ func TestCompareAgainstNothing(t *testing.T) {
 	}
 }
 
-// The nodes, and the rondo dev that starts them, are this test binary too.
 func TestBenchCluster(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("measuring needs Linux")
 	}
-	t.Setenv(actAsRondo, "1")
 	path, temp := filepath.Join(t.TempDir(), "report.json"), t.TempDir()
 	code, out, errs := command(t, nil, "bench", "cluster", "--rounds", "2", "--duration", "30ms", "--warm-up", "0", "--keys", "1000",
 		"--clients", "6", "--only", "set/16,one/get/1", "--json", path, "--temp-dir", temp)
@@ -141,9 +137,8 @@ func TestOutage(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("measuring processes needs Linux")
 	}
-	t.Setenv(actAsRondo, "1")
 	o := bench.DefaultOutageOptions()
-	o.Rondo, o.TempDir, o.Keys, o.Rate, o.Clients = os.Args[0], t.TempDir(), 1000, 200, 4
+	o.Rondo, o.TempDir, o.Keys, o.Rate, o.Clients = rondo(), t.TempDir(), 1000, 200, 4
 	o.Duration, o.Killed, o.Started = 6*time.Second, time.Second, 2*time.Second
 	r, err := bench.MeasureOutage(t.Context(), o)
 	if err != nil {

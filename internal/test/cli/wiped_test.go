@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"os"
@@ -10,7 +12,8 @@ import (
 
 // The first node of a grown cluster has neither founders nor join. On an empty directory it must not become a second database.
 func TestFirstNodeLosesItsDirectory(t *testing.T) {
-	c := &theatre{trio: newTrio(t, 2, "--rebalance", "manual")}
+	t.Parallel()
+	c := &managedCluster{testCluster: newCluster(t, 2, "--rebalance", "manual")}
 	first := &c.Nodes[0]
 	first.Command = withoutFlag(first.Command, "--founders")
 	c.Nodes[1].Command = append(c.Nodes[1].Command, "--join", first.Gossip) // join overrides its founders
@@ -19,10 +22,10 @@ func TestFirstNodeLosesItsDirectory(t *testing.T) {
 	c.start(t, 1)
 	c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 	eventually(t, func() error {
-		_, out, errs := c.order(t, 0, "ring", "plan")
+		_, out, errs := c.admin(t, 0, "ring", "plan")
 		return expect(out+errs, "NODE")
 	})
-	c.obeyed(t, 0, "ring", "commit", "--watch")
+	c.mustAdmin(t, 0, "ring", "commit", "--watch")
 	advice := regexp.MustCompile("a cluster expects one of its members .* --join " + c.Nodes[1].Gossip + ".* node replace " + listNodes(t, first.Admin).Self)
 	refused := func() {
 		t.Helper()

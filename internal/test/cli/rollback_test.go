@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"os"
@@ -9,7 +11,8 @@ import (
 // A member that starts from a copy of its directory from before a repair stops before it serves, also at later starts while the other nodes are
 // down. Members that were only killed start as usual, and --accept-data-loss lets the copy serve.
 func TestOldDirectoryIsRefused(t *testing.T) {
-	c := newTheatre(t, 3, 3)
+	t.Parallel()
+	c := startManaged(t, 3, 3)
 	whole := func() {
 		t.Helper()
 		for i := range c.Nodes {
@@ -24,7 +27,7 @@ func TestOldDirectoryIsRefused(t *testing.T) {
 	}
 	c.start(t, 2)
 	whole()
-	c.obeyed(t, 0, "repair", "--watch")
+	c.mustAdmin(t, 0, "repair", "--watch")
 	c.kill(t, 0, 2)
 	c.start(t, 2)
 	whole()

@@ -1,4 +1,6 @@
-package main
+//go:build blackbox
+
+package cli
 
 import (
 	"bytes"
@@ -18,8 +20,7 @@ import (
 // startDev starts rondo dev and waits for its line of JSON.
 func startDev(t *testing.T, errs *bytes.Buffer, args ...string) (*exec.Cmd, dev.Cluster) {
 	t.Helper()
-	cmd := exec.Command(os.Args[0], append([]string{"dev", "--json", "--arg=--partition.slots=1024"}, args...)...)
-	cmd.Env = append(os.Environ(), actAsRondo+"=1")
+	cmd := exec.Command(rondo(), append([]string{"dev", "--json", "--arg=--partition.slots=1024"}, args...)...)
 	cmd.Stderr = errs
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {

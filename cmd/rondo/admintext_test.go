@@ -1,0 +1,27 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+)
+
+func TestRefusalText(t *testing.T) {
+	got := refusalText("remove", adminapi.ChangeReply{Code: epoch.CodeLoss.String(), Text: "why"})
+	if !strings.Contains(got, "data may be lost: why\n") || !strings.Contains(got, "--accept-data-loss") {
+		t.Errorf("%q", got)
+	}
+	// Every refusal of every order says what to do next.
+	for _, action := range []string{"plan", "commit", "abort", "leave", "remove", "replace", "forget", "recover", "rebalance"} {
+		for code := epoch.CodeRefused; code < epoch.CodeElsewhere; code++ {
+			if next := nextStep(action, code.String()); !strings.Contains(next, "rondo admin ") && !strings.Contains(next, "--") {
+				t.Errorf("%s, %v: %q", action, code, next)
+			}
+		}
+		if text := doneText(adminapi.Change{Action: action}, adminapi.ChangeReply{Epoch: 7}); !strings.HasPrefix(text, action+": ") || strings.Contains(text, "it is carried out") && action != "plan" {
+			t.Errorf("%s: %q", action, text)
+		}
+	}
+}
