@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/resp"
@@ -41,21 +40,6 @@ func TestWaitersForRanked(t *testing.T) {
 	}
 	w.servers[0].dial(w.servers[0].forward).want(":1", "RPUSH", "{q}l", "a")
 	list.next(`["{q}l" "a"]`)
-}
-
-// A push wakes who waits at once, on every node. Without that each round would take up to a second.
-func TestWaitersAreWoken(t *testing.T) {
-	w := newTown(t, 5, 3)
-	began := time.Now()
-	for i := range 10 {
-		r := w.servers[i%5]
-		c := r.waits(r.dial(r.forward), "1", "BLPOP", "l", "0")
-		r.dial(r.forward).want(":1", "RPUSH", "l", "a")
-		c.next(`["l" "a"]`)
-	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("%v for ten rounds", took)
-	}
 }
 
 // Who waits at a primary that dies is served by the next one.

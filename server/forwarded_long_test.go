@@ -6,13 +6,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
-// allocated returns how many bytes the process allocates while fn runs.
+// allocated returns how many bytes the process allocates for fn. It runs inside synctest.Test, where earlier work has ended first, and
+// the speed of the machine does not decide which background jobs run meanwhile.
 func allocated(fn func()) uint64 {
 	var before, after runtime.MemStats
+	synctest.Wait()
 	runtime.ReadMemStats(&before)
 	fn()
+	synctest.Wait()
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
 }
@@ -39,14 +43,18 @@ const (
 
 // A small command on a long collection loads few elements, whichever node it is sent to.
 func TestSmallCommandsThroughAnyNode(t *testing.T) {
+	synctest.Test(t, smallCommandsThroughAnyNode)
+}
+
+func smallCommandsThroughAnyNode(t *testing.T) {
 	for _, replicas := range []int{1, 3} {
-		w := newTown(t, replicas+1, replicas)
-		fill := w.servers[0].dial(w.servers[0].forward)
+		w, dial := newVirtualCluster(t, replicas+1, replicas)
+		fill := dial(0)
 		fill.do("CONSISTENCY", "WRITE", "ALL")
 		fillLong(fill, longSize)
 		popped := map[string]bool{}
-		for i, r := range w.servers {
-			c, cursor := r.dial(r.forward), "0"
+		for i := range w.servers {
+			c, cursor := dial(i), "0"
 			for _, command := range []string{"SPOP {l}s", "SRANDMEMBER {l}s", "HRANDFIELD {l}h 2", "ZRANDMEMBER {l}z", "OBJECT ENCODING {l}h", "HSCAN {l}h"} {
 				run := func() {
 					args := strings.Fields(command)
@@ -95,11 +103,15 @@ func TestWholeRepliesThroughAnyNode(t *testing.T) {
 
 // Nor does it load all elements because a replica lacks a write, be that the coordinator or the replica that it asks.
 func TestSmallCommandsWhileReplicasDiffer(t *testing.T) {
-	w := newTown(t, 3, 3)
+	synctest.Test(t, smallCommandsWhileReplicasDiffer)
+}
+
+func smallCommandsWhileReplicasDiffer(t *testing.T) {
+	w, dial := newVirtualCluster(t, 3, 3)
 	var clients []*client // the primary first
 	list := w.replicas("{l}s")
 	for _, id := range list {
-		c := w.servers[id-1].dial(w.servers[id-1].forward)
+		c := dial(int(id) - 1)
 		c.do("CONSISTENCY", "READ", "QUORUM")
 		clients = append(clients, c)
 	}
@@ -125,10 +137,15 @@ func TestSmallCommandsWhileReplicasDiffer(t *testing.T) {
 				// The second replica misses a write, and the third one the read.
 				w.mute[list[1]-1].Store(true)
 				primary.do(strings.Fields(fmt.Sprintf(test.write, 10*n+3*reader+i))...)
+				synctest.Wait()
 				w.mute[list[2]-1].Store(true)
 				w.mute[list[1]-1].Store(false)
 				var got string
+				before := w.rowsRead.Load()
 				costs = append(costs, allocated(func() { got = show(c.do(read...)) }))
+				if rows := w.rowsRead.Load() - before; rows > longSize/4 {
+					t.Errorf("%s at replica %d: %d rows read", test.read, reader, rows)
+				}
 				w.mute[list[2]-1].Store(false)
 				if want := show(primary.do(append([]string{"AT", "ONE"}, read...)...)); got != want && !strings.Contains(test.read, "RAND") || got[0] == '-' {
 					t.Errorf("%s at replica %d: got %s, want %s", test.read, reader, got, want)

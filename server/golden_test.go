@@ -12,16 +12,28 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 )
 
 // realRedis starts redis-server, if it is installed.
 func realRedis(t *testing.T, clusterFace bool) *client {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("no redis-server to compare with")
+	path := testenv.Tool(t, "redis-server")
+	for tries := 1; ; tries++ {
+		c, log := tryRedis(t, path, clusterFace)
+		if c != nil {
+			return c
+		}
+		if tries == 10 || !strings.Contains(log, "Address already in use") {
+			t.Fatalf("redis-server did not start:\n%s", log)
+		}
 	}
+}
+
+// tryRedis starts redis-server on a port that another process may take first. It returns a client, or the log of the failed start.
+func tryRedis(t *testing.T, path string, clusterFace bool) (c *client, log string) {
+	t.Helper()
 	ln := listen(t)
 	port := ln.Addr().(*net.TCPAddr).Port
 	for port > 55535 { // the cluster bus uses port + 10000
@@ -37,6 +49,7 @@ func realRedis(t *testing.T, clusterFace bool) *client {
 	if err != nil {
 		t.Fatal(err)
 	}
+	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -48,11 +61,11 @@ func realRedis(t *testing.T, clusterFace bool) *client {
 	for lines.Scan() {
 		if strings.Contains(lines.Text(), "Ready to accept connections") {
 			go func() { _, _ = io.Copy(io.Discard, out) }()
-			return (&rig{t: t}).dial("127.0.0.1:" + strconv.Itoa(port))
+			return (&rig{t: t}).dial("127.0.0.1:" + strconv.Itoa(port)), ""
 		}
+		log += lines.Text() + "\n"
 	}
-	t.Skip("redis-server did not start")
-	return nil
+	return nil, log
 }
 
 // addSlots makes a single Redis a cluster.

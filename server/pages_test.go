@@ -15,6 +15,7 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func (s street) AllReadPages() bool { return !s.town.older.Load() }
@@ -134,9 +135,7 @@ func TestPagedStringCountsWithItsLength(t *testing.T) {
 
 // dialNewRedis starts a redis-server and returns its client.
 func dialNewRedis(t *testing.T) *client {
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("no redis-server on this machine")
-	}
+	testenv.Tool(t, "redis-server")
 	dir, err := os.MkdirTemp("", "rondo") // short: a socket's path may have 107 bytes
 	if err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -27,10 +28,7 @@ type redis struct {
 
 func startRedis(t *testing.T) *redis {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("no redis-server on this machine")
-	}
+	path := testenv.Tool(t, "redis-server")
 	return startRedisOf(t, path)
 }
 

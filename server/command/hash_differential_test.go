@@ -3,7 +3,6 @@ package command_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -127,10 +127,7 @@ func agreeOnFields(args []string, a, b resp.Value) bool {
 
 // Random commands on fields that expire get the same replies as from Redis 8, whose server the variable REDIS_8 names.
 func TestDifferentialFields(t *testing.T) {
-	path := os.Getenv("REDIS_8")
-	if path == "" {
-		t.Skip("REDIS_8 names no redis-server")
-	}
+	path := testenv.Server(t, "REDIS_8")
 	r, s := startRedisOf(t, path), newStore(t)
 	seed := testseed.First()
 	t.Logf("seed %d", seed)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // setStories are told to Rondo and to a real redis-server.
@@ -210,12 +211,13 @@ func TestAlgebraOfManyKeys(t *testing.T) {
 		reads := op.Reads()
 		v := &object.View{Keys: make([]object.KeyState, len(reads.Keys))}
 		v.Keys[0] = s.load(&reads, 0, in.Stamp.HLC)
-		began := time.Now()
-		if reply := op.Eval(in, v, new(object.Mutation)); len(reply.Elems) != want {
-			t.Errorf("%s gives %d members, want %d", name, len(reply.Elems), want)
+		var members int
+		cpu := testenv.CPUTime(t, func() { members = len(op.Eval(in, v, new(object.Mutation)).Elems) })
+		if members != want {
+			t.Errorf("%s gives %d members, want %d", name, members, want)
 		}
-		if took := time.Since(began); took > 20*time.Second {
-			t.Errorf("%s takes %v", name, took)
+		if cpu > 20*time.Second {
+			t.Errorf("%s uses %v of CPU time", name, cpu)
 		}
 	}
 }
