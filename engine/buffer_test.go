@@ -129,6 +129,7 @@ func (w *twin) compare(doing string) {
 
 // TestBufferAgainstMap lets rows go from the buffer to Pebble in all ways and at all times, and kills the process in between.
 func TestBufferAgainstMap(t *testing.T) {
+	t.Parallel()
 	seeds := uint64(60)
 	if testing.Short() {
 		seeds = 15

@@ -41,6 +41,7 @@ func mustOpen(t testing.TB, dir string, o Options) *Store {
 }
 
 func TestConformanceOnDisk(t *testing.T) {
+	t.Parallel()
 	for _, d := range []Durability{EverySec, Always, No} {
 		t.Run(d.String(), func(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) *enginetest.Harness {
@@ -56,6 +57,7 @@ func TestConformanceOnDisk(t *testing.T) {
 // TestConformanceCrash runs on a file system in memory that forgets, at a crash, what was not synced, or a random part of
 // it by pages of 4 KiB, as the kernel's write-back would.
 func TestConformanceCrash(t *testing.T) {
+	t.Parallel()
 	for _, d := range []Durability{EverySec, Always, No} {
 		t.Run(d.String(), func(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) *enginetest.Harness { return crashHarness(t, d) })

@@ -163,6 +163,7 @@ func (f *slowLinks) Link(_, _ string) error {
 // While a copy is slow, the store takes several times as many writes as its buffer holds. The copy still gets the logs that the buffer
 // needed when it began.
 func TestSlowCopyDoesNotStopWrites(t *testing.T) {
+	t.Parallel()
 	disk := &slowLinks{FS: vfs.NewMem()}
 	s := mustOpen(t, "/data", small(Options{FS: disk}))
 	defer func() { _ = s.Close() }()

@@ -9,13 +9,14 @@ import (
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestDiskFull fills a small file system for real.
 func TestDiskFull(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=64m"); err != nil {
-		t.Skipf("needs to mount a tmpfs: %v", err)
+		testenv.Missing(t, "the right to mount a tmpfs: "+err.Error())
 	}
 	defer func() {
 		if err := syscall.Unmount(dir, 0); err != nil {

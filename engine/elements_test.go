@@ -111,6 +111,7 @@ func (m *members) noteExpiry() {
 
 // TestElementRows compares reads with a map, while slots become known, are forgotten, and become known again.
 func TestElementRows(t *testing.T) {
+	t.Parallel()
 	m := &members{t: t, fs: vfs.NewMem(), has: map[string]bool{}}
 	m.open()
 	r := rand.New(rand.NewPCG(testseed.First()+1, 2))

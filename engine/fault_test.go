@@ -91,6 +91,7 @@ func size(t testing.TB, name string) int64 {
 
 // TestFlippedLog flips bytes all over the log that a killed process left: of a fresh directory's first log, too.
 func TestFlippedLog(t *testing.T) {
+	t.Parallel()
 	for _, d := range []Durability{EverySec, Always} {
 		for _, fresh := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%v/fresh=%v", d, fresh), func(t *testing.T) {
@@ -263,6 +264,7 @@ func TestFlippedManifest(t *testing.T) {
 }
 
 func TestFlippedTable(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := small(Options{})
 	s := mustOpen(t, dir, o)

@@ -58,6 +58,7 @@ func writeUntilKilled(arg string) {
 
 // TestKilled kills a writing process again and again: every row that it acknowledged is there.
 func TestKilled(t *testing.T) {
+	t.Parallel()
 	rounds := 5
 	if testing.Short() {
 		rounds = 2

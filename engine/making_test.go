@@ -134,6 +134,7 @@ func TestCloseWithoutFiles(t *testing.T) {
 
 // TestOpenWithoutFiles: Open returns what stops it, where Pebble would end the process or wait for good.
 func TestOpenWithoutFiles(t *testing.T) {
+	t.Parallel()
 	for _, part := range []string{"MANIFEST", "marker", ".log", "dbtmp", ".sst"} {
 		fs, cause := failCreate(part)
 		o := small(Options{FS: fs})

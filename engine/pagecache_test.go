@@ -42,6 +42,7 @@ func (fs hintedFS) Evict(name string, _ int64) {
 
 // Under load a log goes to the disk before its sync, and out of the kernel's cache before its removal.
 func TestLogsAreWrittenBackAndEvicted(t *testing.T) {
+	t.Parallel()
 	fs := hintedFS{vfs.NewMem(), t, make(chan int64, 1), make(chan string, 1)}
 	o := small(Options{FS: fs})
 	o.MemTableBytes = 8 * logfs.EvictBytes

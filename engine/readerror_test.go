@@ -58,6 +58,7 @@ func scrubFails(t *testing.T, s *Store, want error) {
 }
 
 func TestScrubTakesNoReadErrorForDamage(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	noError(t, scrubbed(t, dir, -1).Close())
 	s, inject := openFaulty(t, dir)
@@ -76,6 +77,7 @@ func TestScrubTakesNoReadErrorForDamage(t *testing.T) {
 }
 
 func TestScrubFindsBadSector(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	noError(t, scrubbed(t, dir, -1).Close())
 	s, inject := openFaulty(t, dir)
@@ -115,6 +117,7 @@ func TestReadErrorDuringCutLosesNoNeighbours(t *testing.T) {
 }
 
 func TestReadErrorInLongRowIsNoDamage(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := mustOpen(t, dir, small(Options{}))
 	mustApply(t, s, object.Write{Key: dataKey(1, 1), Row: enginetest.Row(strings.Repeat("x", 2*longRow))})

@@ -9,6 +9,7 @@ import (
 // TestReappearingLog: a log that was cut off, replayed and deleted comes back (its deletion was not synced) while a later
 // log is in use. It must not be taken for damage.
 func TestReappearingLog(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	o := small(Options{BootID: func() string { return "one" }})
 	s := mustOpen(t, dir, o)

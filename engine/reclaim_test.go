@@ -19,6 +19,7 @@ func noError(t *testing.T, err error) {
 
 // No write follows the changes, which stay in the write buffer.
 func TestReclaimFreesDeadRows(t *testing.T) {
+	t.Parallel()
 	const rows, rowBytes = 200, 20 << 10
 	for name, c := range map[string]struct {
 		changes func(n int) bool

@@ -51,6 +51,7 @@ func wantLabelledStore(t *testing.T, dir, label string, id object.NodeID) {
 
 // A replacement that is interrupted at any step is completed by the next, and loses neither store.
 func TestReplacementResumes(t *testing.T) {
+	t.Parallel()
 	for renames, interrupted := 0, true; interrupted; renames++ {
 		dir := t.TempDir()
 		r := Replacement{Dir: dir, With: filepath.Join(dir, BackupsDir, "new"), Aside: filepath.Join(dir, BackupsDir, "old")}

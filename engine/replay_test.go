@@ -49,6 +49,7 @@ func TestReplayedRangeRemoval(t *testing.T) {
 
 // Before format 3 elements went to Pebble at once, and only the removal of their range is in the log for the write buffer, too.
 func TestElementsOfFormat2(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := mustOpen(t, dir, small(Options{}))
 	defer s.Close()

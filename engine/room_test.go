@@ -11,6 +11,7 @@ import (
 
 // TestDroppedRangeGivesRoomBack: nothing is written after the drop that would fill the memtable it rests in.
 func TestDroppedRangeGivesRoomBack(t *testing.T) {
+	t.Parallel()
 	s, err := Open(t.TempDir(), Options{MemTableBytes: 1 << 20, DiskReserve: -1, SyncInterval: time.Hour})
 	if err != nil {
 		t.Fatal(err)
@@ -50,6 +51,7 @@ func TestDroppedRangeGivesRoomBack(t *testing.T) {
 }
 
 func TestDropOfAllRowsFreesLevel0(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, t.TempDir(), small(Options{}))
 	defer s.Close()
 	for n := range 50 {

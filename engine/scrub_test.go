@@ -84,6 +84,7 @@ func unreadable(t *testing.T, s *Store, spans []object.Span) (n int) {
 
 // TestScrubFindsDamage: the span of a flipped byte has all rows that cannot be read, and few others.
 func TestScrubFindsDamage(t *testing.T) {
+	t.Parallel()
 	for _, where := range []int64{0, 10, 50, 80} {
 		t.Run(fmt.Sprint(where), func(t *testing.T) {
 			s := scrubbed(t, t.TempDir(), where)
@@ -107,6 +108,7 @@ func TestScrubFindsDamage(t *testing.T) {
 
 // TestScrubSuspects: a read that meets a damaged block says so, and then only its table is looked at.
 func TestScrubSuspects(t *testing.T) {
+	t.Parallel()
 	s := scrubbed(t, t.TempDir(), 50)
 	defer s.Close()
 	if n := unreadable(t, s, scrub(t, s)); n == 0 {
@@ -124,6 +126,7 @@ func TestScrubSuspects(t *testing.T) {
 
 // TestScrubFindsNothing: whole tables are whole, and one that a compaction removes is no damage.
 func TestScrubFindsNothing(t *testing.T) {
+	t.Parallel()
 	s := mustOpen(t, t.TempDir(), small(Options{}))
 	defer s.Close()
 	for i := range 5 {
@@ -139,6 +142,7 @@ func TestScrubFindsNothing(t *testing.T) {
 
 // TestLoseAndRegain cuts a damaged block out, crashes at once, and writes its rows anew.
 func TestLoseAndRegain(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := scrubbed(t, dir, 50)
 	spans := scrub(t, s)
@@ -198,6 +202,7 @@ func TestLoseAndRegain(t *testing.T) {
 
 // TestDamagedFilter: rows can be read although the bloom filter of their table cannot.
 func TestDamagedFilter(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := scrubbed(t, dir, -1)
 	tables, err := s.tables.list()
@@ -235,6 +240,7 @@ func TestDamagedFilter(t *testing.T) {
 
 // TestScrubLongRow: a damaged piece of a long row is damage of that row, and of no other.
 func TestScrubLongRow(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := mustOpen(t, dir, small(Options{RowCacheBytes: -1}))
 	rng := rand.NewChaCha8([32]byte{1}) // what does not compress fills the table
@@ -325,6 +331,7 @@ func TestLoseKeepsDatabases(t *testing.T) {
 
 // TestLoseNextToDamage: rows are not cut out where Pebble would lose their neighbours with them.
 func TestLoseNextToDamage(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := scrubbed(t, dir, 50)
 	defer s.Close()

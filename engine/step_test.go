@@ -62,6 +62,7 @@ func interferences() []interference {
 // TestCrashAtEachStep stops a write at each of its steps, lets a drain and another write run, and crashes the store. After the crash the
 // write is there completely or not at all, every acknowledged row is readable, and no piece of a long row has leaked.
 func TestCrashAtEachStep(t *testing.T) {
+	t.Parallel()
 	for _, c := range stepCases() {
 		for _, other := range interferences() {
 			t.Run(c.name+"/"+other.name, func(t *testing.T) { crashAtEachStep(t, c, other) })

@@ -73,6 +73,7 @@ func TestTablesOfStripesDoNotOverlap(t *testing.T) {
 }
 
 func TestStartSkipsStripesThatAreInTables(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	_, want := striped(t, dir)
 	s := mustOpen(t, killed(t, dir), small(Options{SyncInterval: time.Hour}))
@@ -114,6 +115,7 @@ func TestIdleStoreFreesLogs(t *testing.T) {
 
 // TestPowerLossWhileStripesGo writes many times what the buffer holds, and cuts the power at whatever the background is doing.
 func TestPowerLossWhileStripesGo(t *testing.T) {
+	t.Parallel()
 	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
 	fs, want := vfs.NewCrashableMem(), map[string]string{}
 	for round := range 12 {

@@ -16,8 +16,12 @@ func TestClosedFileKeepsNoReserve(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Preallocate(0, 8<<20); err != nil {
+	err = f.Preallocate(0, 8<<20)
+	if errors.Is(err, errors.ErrUnsupported) {
 		t.Skip("this file system reserves no space:", err)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	_, err = f.Write([]byte("record"))
 	var st syscall.Stat_t

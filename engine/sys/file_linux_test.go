@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestReadCached(t *testing.T) {
@@ -21,7 +23,7 @@ func TestReadCached(t *testing.T) {
 	}
 	b := make([]byte, 4)
 	if _, err := unix.Preadv2(int(f.Fd()), [][]byte{b}, 0, unix.RWF_NOWAIT); err != nil {
-		t.Skip("the file system cannot read without waiting:", err)
+		testenv.Missing(t, "a file system that reads without waiting: "+err.Error())
 	}
 	if !ReadCached(f.Fd(), b, 3) || string(b) != "3456" {
 		t.Errorf("read %q", b)
