@@ -3,21 +3,17 @@ package bench
 import (
 	"bytes"
 	"errors"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // redisPath skips the test where no redis-server is installed.
 func redisPath(t *testing.T) string {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed")
-	}
-	return path
+	return testenv.Tool(t, "redis-server")
 }
 
 func startRedis(t *testing.T) *process {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestMatch(t *testing.T) {
@@ -266,12 +267,13 @@ func matchConfigNames(t *testing.T, r *realRedis, rng *rand.Rand) {
 func TestMatchIsNotExponential(t *testing.T) {
 	p := []byte(strings.Repeat("a*", 200) + "b")
 	s := bytes.Repeat([]byte("a"), 20000)
-	start := time.Now()
-	if Match(p, s, false) {
+	var matched bool
+	cpu := testenv.CPUTime(t, func() { matched = Match(p, s, false) })
+	if matched {
 		t.Error("matched")
 	}
-	if d := time.Since(start); d > 5*time.Second {
-		t.Errorf("took %v", d)
+	if cpu > 5*time.Second {
+		t.Errorf("used %v of CPU time", cpu)
 	}
 }
 

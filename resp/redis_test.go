@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // realRedis is a connection to a redis-server 7.0.15 that the test started.
@@ -23,9 +25,7 @@ const redisProgram = "/usr/bin/redis-server"
 // test where none is installed.
 func startRedis(t testing.TB, args ...string) *realRedis {
 	t.Helper()
-	if _, err := exec.LookPath(redisProgram); err != nil {
-		t.Skipf("SKIPPED: no %s to compare with", redisProgram)
-	}
+	testenv.Tool(t, redisProgram)
 	dir := t.TempDir()
 	sock := filepath.Join(dir, "s")
 	args = append([]string{"--port", "0", "--unixsocket", sock, "--save", "", "--dir", dir,
@@ -51,7 +51,7 @@ func startRedis(t testing.TB, args ...string) *realRedis {
 	}
 	t.Cleanup(func() { _ = r.conn.Close() })
 	if v := r.do("INFO", "server"); !containsLine(v.Str, "redis_version:7.0.15") {
-		t.Skip("SKIPPED: the installed redis-server is not 7.0.15")
+		testenv.Missing(t, "version 7.0.15 of redis-server")
 	}
 	return r
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestDataSizeOmitsTheArchive(t *testing.T) {
@@ -38,7 +39,7 @@ func TestColdFilesAreReadFromTheDiskAgainAndAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if usage().Written-before.Written < mb {
-		t.Skip("the temporary directory is not on a disk whose traffic the kernel counts")
+		testenv.Missing(t, "a temporary directory on a disk whose traffic the kernel counts")
 	}
 	before = usage()
 	err := whileCold(filepath.Dir(file), func() error {

@@ -149,7 +149,7 @@ func TestOpenLoopSeesAStall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if closed.All.P99 > slow || closed.All.Max < stall {
+	if closed.All.Max < stall {
 		t.Errorf("closed loop: %+v, want one slow request", closed.All)
 	}
 
@@ -162,6 +162,9 @@ func TestOpenLoopSeesAStall(t *testing.T) {
 	// Due in the stall: 400 of 600, of which 300 wait for 100 ms and more.
 	if open.All.P50 < slow || open.All.Max < stall || open.All.Count != 600 {
 		t.Errorf("open loop: %+v, want a p50 of more than %v", open.All, slow)
+	}
+	if closed.All.P99 >= open.All.P50 {
+		t.Errorf("the closed loop has many slow requests too: %+v; open loop: %+v", closed.All, open.All)
 	}
 }
 

@@ -148,9 +148,26 @@ func TestSocketsDeaf(t *testing.T) {
 	}
 }
 
+// unservedStreams hides the incoming streams from memberlist, so that no timeout closes them.
+type unservedStreams struct{ *transport }
+
+func (unservedStreams) StreamCh() <-chan net.Conn { return nil }
+
 func TestStreamsAreBounded(t *testing.T) {
 	t.Parallel()
-	x := run(t, nil, options(1))
+	var accepted <-chan net.Conn
+	x, err := start(options(1), func(bind netip.AddrPort, l *log.Logger) (memberlist.NodeAwareTransport, uint16, error) {
+		tr, err := newTransport(bind, l)
+		if err != nil {
+			return nil, 0, err
+		}
+		accepted = tr.StreamCh()
+		return unservedStreams{tr}, tr.port(), nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = x.Close() }()
 	var conns []net.Conn
 	defer func() {
 		for _, c := range conns {
@@ -163,18 +180,22 @@ func TestStreamsAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 		conns = append(conns, c)
-	}
-	// Streams are accepted in order, so the last ones exceed the bound.
-	for _, c := range conns[maxStreams:] {
-		_ = c.SetReadDeadline(time.Now().Add(streamTimeout / 2))
-		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, context.DeadlineExceeded) || isTimeout(err) {
-			t.Errorf("a stream too many was kept: %v", err)
+		if len(conns) <= maxStreams {
+			<-accepted
 		}
 	}
-	begin := time.Now()
+	wantClosed(t, "a stream over the limit", conns[maxStreams:])
 	_ = x.Close()
-	if took := time.Since(begin); took > time.Second {
-		t.Errorf("Close took %v with streams open", took)
+	wantClosed(t, "a stream of a closed node", conns[:maxStreams])
+}
+
+func wantClosed(t *testing.T, what string, conns []net.Conn) {
+	t.Helper()
+	for _, c := range conns {
+		_ = c.SetReadDeadline(time.Now().Add(patience))
+		if _, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {
+			t.Fatalf("%s stays open: %v", what, err)
+		}
 	}
 }
 

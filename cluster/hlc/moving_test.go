@@ -1,6 +1,7 @@
 package hlc
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -106,9 +107,12 @@ func TestMovingCeilingFollows(t *testing.T) {
 }
 
 func TestMachineUptime(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux")
+	}
 	a := MachineUptime()
 	if a.Boot == 0 {
-		t.Skip("this system does not tell")
+		t.Fatal("the boot id is unknown")
 	}
 	if b := MachineUptime(); b.Boot != a.Boot || b.Since < a.Since || a.Since == 0 {
 		t.Errorf("%+v after %+v", b, a)

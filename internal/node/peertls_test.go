@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/test/testcert"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // opensslIssuer defines the shell function "secret DIR KEY EXTENSION...", which writes the files of a Kubernetes secret. An
@@ -35,9 +36,7 @@ node="extendedKeyUsage=serverAuth subjectAltName=DNS:*.example"
 
 func issueWithOpenSSL(t *testing.T, script string) (dir string) {
 	t.Helper()
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Skip("openssl is not installed")
-	}
+	testenv.Tool(t, "openssl")
 	cmd := exec.CommandContext(t.Context(), "bash", "-fc", opensslIssuer+script)
 	cmd.Dir = t.TempDir()
 	if out, err := cmd.CombinedOutput(); err != nil {

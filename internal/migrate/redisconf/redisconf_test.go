@@ -3,6 +3,7 @@ package redisconf
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -282,7 +283,8 @@ func TestStockFiles(t *testing.T) {
 	}
 	for _, path := range paths {
 		t.Run(path, func(t *testing.T) {
-			if _, err := os.ReadFile(path); err != nil {
+			_, err := os.ReadFile(path)
+			if errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission) {
 				t.Skip(err)
 			}
 			tr, err := translateFile(path)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,9 +19,6 @@ import (
 const (
 	dcNodes = 3                     // of each datacenter, and copies there
 	oneWay  = 30 * time.Millisecond // between them
-	// localWithin is what an operation may take for most of its kind that has no need of the other datacenter: less than the way
-	// there and back.
-	localWithin = oneWay
 	// convergeWithin is how long what was written in one datacenter may take to show in the other once they hear each other.
 	convergeWithin = 60 * time.Second
 )
@@ -30,17 +28,15 @@ type dcs struct {
 	*cluster
 	names []string
 	of    [][]*node
-	far   []func() // ends of the delays between them
+	far   []func()     // ends of the delays between them
+	hold  sync.RWMutex // stops the traffic between them
 	table strings.Builder
 }
 
 // TestDatacenters has two datacenters 60 ms apart, which lose each other for a while.
 func TestDatacenters(t *testing.T) {
 	if os.Getenv(apartVariable) == "" {
-		if os.Getenv("REQUIRE_TOOLS") == "1" {
-			t.Fatal("network namespaces are needed and REQUIRE_TOOLS=1")
-		}
-		t.Skip("SKIPPED: datacenters need network namespaces: root, ip, nsenter")
+		harness.Missing(t, "network namespaces (root, ip, nsenter)")
 	}
 	d := &dcs{names: []string{"east", "west"}}
 	replicas := fmt.Sprintf("east=%d,west=%d", dcNodes, dcNodes)
@@ -51,12 +47,13 @@ func TestDatacenters(t *testing.T) {
 	d.delay()
 	d.await(d.nodes[0], "AT EACH_QUORUM SET dcs:ready 1", readyWithin)
 	d.levels()
+	d.checkHold()
 	d.apart()
 }
 
 // delay puts relays into all links between the datacenters.
 func (d *dcs) delay() {
-	slow := Slowness{Delay: oneWay, Rate: 64 << 20}
+	slow := Slowness{Delay: oneWay, Rate: 64 << 20, Hold: &d.hold}
 	for side, nodes := range d.of {
 		for _, to := range nodes {
 			d.far = append(d.far, d.net.slow(d.of[1-side], to, slow))
@@ -80,13 +77,10 @@ func (d *dcs) levels() {
 	}
 }
 
-// expect fails for calls that failed, that went to the other datacenter although they are near ones, or that cannot have been there.
+// expect checks that all calls succeeded. Calls that are not near must have paid the delay of the relays, which no machine can shorten.
 func (d *dcs) expect(near bool, m measured) {
 	if m.ends[OK] != len(m.took) {
 		d.t.Errorf("%s: %v", m.name, m.ends)
-	}
-	if took := m.part(0.9); near && took > localWithin {
-		d.t.Errorf("%s took %v: it did not stay in its datacenter", m.name, took)
 	}
 	if took := m.part(0.5); !near && took < 2*oneWay {
 		d.t.Errorf("%s took %v: it cannot have asked the other datacenter", m.name, took)
@@ -260,7 +254,7 @@ func (d *dcs) measure(when string, side int, level, op string, keys []string) me
 			args = append(args, strconv.Itoa(i))
 		}
 		began := time.Now()
-		_, end := k.do(AnswerWithin, args...)
+		end := d.call(k, strings.HasPrefix(level, "LOCAL_"), args)
 		m.took = append(m.took, time.Since(began))
 		m.ends[end]++
 	}
@@ -269,4 +263,24 @@ func (d *dcs) measure(when string, side int, level, op string, keys []string) me
 	fmt.Fprintf(&d.table, "%-46s %6d %9s %9s %9s %7d %7d %7d\n", m.name, len(keys), ms(m.part(0.5)), ms(m.part(0.9)), ms(m.part(1)),
 		m.ends[OK], m.ends[Refused], m.ends[Timeout])
 	return m
+}
+
+// call runs a command. During a local call the relays deliver nothing, so it fails if it waits for the other datacenter.
+func (d *dcs) call(k *client, local bool, args []string) Outcome {
+	if local {
+		d.hold.Lock()
+		defer d.hold.Unlock()
+	}
+	_, end := k.do(AnswerWithin, args...)
+	return end
+}
+
+// checkHold shows that a local call can fail.
+func (d *dcs) checkHold() {
+	k := newClient(d.nodes[0])
+	defer func() { _ = k.Close() }() // nothing is under way
+	end := d.call(k, true, []string{"AT", "EACH_QUORUM", "SET", "dcs:held", "1"})
+	if end == OK {
+		d.t.Error("a write reached the other datacenter while the relays were on hold")
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
@@ -49,14 +48,10 @@ func TestLevelsWithOneDead(t *testing.T) {
 }
 
 // waits checks WAIT after a write: as many hold it as were acknowledged, or two if the node has found that out, since two
-// nodes live. It never says more.
+// nodes live. It never says more. TestWaitReturnsByItsTimeout in package server checks how long it takes.
 func waits(t *testing.T, c *harness.Conn, acked string) {
 	t.Helper()
-	began := time.Now()
 	expectOr(t, c, ":2\r\n", ":"+acked+"\r\n", "WAIT", "3", "100")
-	if took := time.Since(began); took > AnswerWithin {
-		t.Errorf("WAIT 3 100 took %v", took)
-	}
 }
 
 func expect(t *testing.T, c *harness.Conn, want string, args ...string) {

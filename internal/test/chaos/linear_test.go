@@ -95,6 +95,23 @@ func newLinearRun(t *testing.T, size int, level string) *linearRun {
 }
 
 func (r *linearRun) run(length time.Duration) {
+	r.record(func() {
+		var due [][]aimedFault
+		for time.Since(r.rec.began) < length && r.violations == 0 {
+			if len(due) == 0 {
+				due = aimedFaults()
+				r.rng.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
+			}
+			for _, f := range due[0] {
+				r.inject(f)
+			}
+			due = due[1:]
+		}
+	})
+}
+
+// record runs the clients while faults runs, and then checks all histories.
+func (r *linearRun) record(faults func()) {
 	r.awaitService()
 	r.aim("none")
 	ctx, cancel := context.WithCancel(context.Background())
@@ -108,17 +125,7 @@ func (r *linearRun) run(length time.Duration) {
 		c := &recordedClient{recorder: r.rec, id: i + 1, rng: rand.New(rand.NewPCG(r.rng.Uint64(), 0))}
 		clients.Go(func() { c.run(ctx) })
 	}
-	var due [][]aimedFault
-	for time.Since(r.rec.began) < length && r.violations == 0 {
-		if len(due) == 0 {
-			due = aimedFaults()
-			r.rng.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
-		}
-		for _, f := range due[0] {
-			r.inject(f)
-		}
-		due = due[1:]
-	}
+	faults()
 	stop()
 	if r.violations == 0 {
 		// Old keys have been through all later faults and ring changes.

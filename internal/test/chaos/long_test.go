@@ -61,6 +61,22 @@ func smallWrites(nodes []*node) func() (all int, slowest time.Duration, failed [
 	}
 }
 
+// awaitSteadyWrites waits for a period in which no small write fails. A cluster that has no such period fails the test.
+func awaitSteadyWrites(t *testing.T, nodes []*node, before string) {
+	t.Helper()
+	const periods = 5
+	for range periods {
+		stop := smallWrites(nodes)
+		pass(quietFor)
+		all, _, failed := stop()
+		if len(failed) == 0 {
+			return
+		}
+		t.Logf("%d of %d small writes failed, first at %s", len(failed), all, failed[0])
+	}
+	t.Fatalf("before %s, small writes failed in each of %d periods", before, periods)
+}
+
 // undisturbed runs something with long values while others write small ones, of which none may fail.
 func undisturbed(t *testing.T, nodes []*node, what string, run func()) {
 	t.Helper()
@@ -70,11 +86,7 @@ func undisturbed(t *testing.T, nodes []*node, what string, run func()) {
 	beats.Go(func() { machine.Run(ctx) })
 	defer beats.Wait()
 	defer end()
-	before := smallWrites(nodes)
-	pass(quietFor)
-	if all, _, failed := before(); len(failed) > 0 {
-		t.Skipf("the machine is too busy to tell: %d of %d small writes failed before %s", len(failed), all, what)
-	}
+	awaitSteadyWrites(t, nodes, what)
 	machine.Begin()
 	during := smallWrites(nodes)
 	began := time.Now()

@@ -13,6 +13,8 @@ import (
 type Slowness struct {
 	Delay time.Duration // from coming in to going out
 	Rate  int           // bytes a second
+	// Hold stops all delivery while it is locked for writing. It may be nil.
+	Hold *sync.RWMutex
 }
 
 // Relay passes TCP connections on, slowly. It keeps order, and holds what is on
@@ -105,6 +107,14 @@ func (r *Relay) pass(in net.Conn) {
 	both.Wait()
 }
 
+// awaitRelease blocks while delivery is on hold.
+func (s Slowness) awaitRelease() {
+	if s.Hold != nil {
+		s.Hold.RLock()
+		defer s.Hold.RUnlock()
+	}
+}
+
 // piece is some bytes on their way.
 type piece struct {
 	bytes []byte
@@ -144,6 +154,7 @@ func (s Slowness) copy(ctx context.Context, to io.Writer, from io.Reader) error 
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+		s.awaitRelease()
 		if _, err := to.Write(p.bytes); err != nil {
 			return errors.Join(err, closeReader(from))
 		}

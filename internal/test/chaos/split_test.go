@@ -141,10 +141,7 @@ func awaitRemovedUser(s *scene, n *node) {
 func needSplit(t *testing.T) {
 	t.Helper()
 	if os.Getenv(apartVariable) == "" {
-		if os.Getenv("REQUIRE_TOOLS") == "1" {
-			t.Fatal("network namespaces are needed and REQUIRE_TOOLS=1")
-		}
-		t.Skip("SKIPPED: a split needs network namespaces: root, ip, nsenter")
+		harness.Missing(t, "network namespaces (root, ip, nsenter)")
 	}
 }
 

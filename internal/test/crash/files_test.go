@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestNoInodes runs a node on a file system that has room but no inode left: it refuses writes, answers reads, and goes on when there
@@ -19,7 +20,7 @@ import (
 func TestNoInodes(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1g,nr_inodes=60"); err != nil {
-		t.Skipf("needs to mount a tmpfs: %v", err)
+		testenv.Missing(t, "the right to mount a tmpfs: "+err.Error())
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {

@@ -3,11 +3,11 @@
 package differential
 
 import (
-	"os"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // TestLaterCommands compares the commands that Redis 7.0 lacks with the programs that REDIS_8 and VALKEY name. Redis 8 gets one command for
@@ -19,10 +19,10 @@ func TestLaterCommands(t *testing.T) {
 		commands int
 	}{{Redis8, commands / 10}, {Valkey, commands / 50}} {
 		t.Run(string(c.of), func(t *testing.T) {
-			program := os.Getenv(string(c.of))
-			if program == "" || againstItself() {
-				t.Skipf("SKIPPED: needs Rondo, and the path of a server in %s", c.of)
+			if againstItself() {
+				t.Skip("redis-server 7.0 lacks these commands")
 			}
+			program := testenv.Server(t, string(c.of))
 			start := func(t *testing.T, port Port) *Pair {
 				redis := harness.StartRedisProgram(t, program).Addr
 				return &Pair{Port: port, Redis: redis, Rondo: startSubject(t, port), Timeout: 10 * time.Second, Excused: map[string]int{}}

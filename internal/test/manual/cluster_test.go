@@ -47,7 +47,7 @@ func shell(t *testing.T, script, want string) {
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.N(254), rand.N(256))
 	ln, err := net.Listen("tcp", network+"1:0")
 	if err != nil {
-		t.Skip("this machine has only one loopback address")
+		harness.Missing(t, "more than one loopback address: "+err.Error())
 	}
 	_ = ln.Close() // nothing was accepted
 	script = strings.NewReplacer("10.0.0.", network, "127.0.0.", network).Replace(script)

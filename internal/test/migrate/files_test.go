@@ -22,6 +22,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/compare"
 	"github.com/rondokv/rondo/internal/migrate/replay"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // aofOf encodes commands that are separated by semicolons.
@@ -128,9 +129,7 @@ func TestFilesOfRealServers(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			program := harness.Tool(t, "redis-server")
 			if c.variable != "" {
-				if program = os.Getenv(c.variable); program == "" {
-					t.Skipf("SKIPPED: needs the path of a server in %s", c.variable)
-				}
+				program = testenv.Server(t, c.variable)
 			}
 			source, dir := writeAOF(t, program, c.preamble)
 			check := func(target *site, path string, stdin io.Reader) {

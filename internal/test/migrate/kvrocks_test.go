@@ -4,6 +4,7 @@ package migrate
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -11,10 +12,14 @@ import (
 
 	"github.com/rondokv/rondo/bench/proc"
 	precheck "github.com/rondokv/rondo/internal/migrate/check"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func startKvrocks(t *testing.T) *site {
-	program, dir := programOf(t, "KVROCKS"), t.TempDir()
+	if testing.Short() && os.Getenv("KVROCKS") == "" {
+		t.Skip("make migrate installs Kvrocks and runs it")
+	}
+	program, dir := testenv.Server(t, "KVROCKS"), t.TempDir()
 	port, err := proc.FreePort()
 	must(t, err)
 	log := filepath.Join(dir, "output")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestMove(t *testing.T) {
@@ -70,9 +71,9 @@ func newMove(t *testing.T, name string) *move {
 	case "redis", "cluster":
 		m.program, m.exportFor = harness.Tool(t, "redis-server"), "redis7"
 	case "redis8":
-		m.program, m.exportFor = programOf(t, "REDIS_8"), "redis8"
+		m.program, m.exportFor = testenv.Server(t, "REDIS_8"), "redis8"
 	case "valkey":
-		m.program, m.exportFor = programOf(t, "VALKEY"), "valkey9"
+		m.program, m.exportFor = testenv.Server(t, "VALKEY"), "valkey9"
 	default:
 		t.Fatalf("MIGRATE_SOURCES has %q: want redis, cluster, redis8 or valkey", name)
 	}
@@ -93,13 +94,6 @@ func newMove(t *testing.T, name string) *move {
 	m.ring = harness.StartRing(t, 3, harness.Options{})
 	m.target = newSite(t, m.ring.Nodes[1].Forward)
 	return m
-}
-
-func programOf(t *testing.T, variable string) string {
-	if os.Getenv(variable) == "" {
-		t.Skipf("SKIPPED: %s names no server", variable)
-	}
-	return os.Getenv(variable)
 }
 
 func (m *move) phase(name string, work func()) {

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/compare"
 	"github.com/rondokv/rondo/internal/migrate/scancopy"
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func copyByScan(t *testing.T, url string, target *site, update bool) scancopy.Summary {
@@ -82,7 +83,7 @@ func TestScanCopySaysWhatIsForbidden(t *testing.T) {
 
 func TestScanCopySaysWhatItLeavesOut(t *testing.T) {
 	t.Parallel()
-	source := newSite(t, harness.StartRedisProgram(t, programOf(t, "REDIS_8")).Addr)
+	source := newSite(t, harness.StartRedisProgram(t, testenv.Server(t, "REDIS_8")).Addr)
 	target := newSite(t, harness.StartRondo(t, harness.Options{}).Forward)
 	source.do(0, "orders", "XADD K IDMP producer 1 * a b")
 	if notes := copyByScan(t, source.url(), target, false).Notes; len(notes) != 1 || !strings.Contains(notes[0], "orders") {

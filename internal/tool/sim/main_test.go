@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/sim"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 func TestRun(t *testing.T) {
@@ -80,7 +81,7 @@ func TestTraceUnderRace(t *testing.T) {
 		build := exec.Command("go", append(append([]string{"build"}, flags...), "-o", binary, ".")...)
 		if out, err := build.CombinedOutput(); err != nil {
 			if i == 1 && bytes.Contains(out, []byte("-race")) {
-				t.Skipf("no race detector here: %s", out)
+				testenv.Missing(t, "the race detector: "+string(out))
 			}
 			t.Fatalf("%v: %s", err, out)
 		}
