@@ -140,7 +140,7 @@ func Rondo() Rules {
 			"internal/tool/api":          {},
 			"internal/route":             {"cluster/quorum"},
 			"internal/statefile":         {},
-			"internal/tool/testcount":    {},
+			"internal/test/testenv":      {},
 			"internal/tool/sim":          {"cluster/sim"},
 			"internal/tool/mutants":      {},
 			"internal/migrate/...":       {"internal/migrate/...", "internal/statefile", "engine/hll", "internal/test/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
