@@ -92,6 +92,12 @@ lint: ## gofmt, go vet, staticcheck and the house rules
 golangci: ## golangci-lint on new lines
 	$(GO) run $(GOLANGCILINT) run --allow-parallel-runners --new-from-rev=$(LINT_SINCE) ./...
 
+# The check is a module of its own, so ./... does not include its tests. It needs the git history.
+.PHONY: api
+api: ## the public packages are compatible with the last release
+	$(GO) -C internal/tool/api test .
+	$(GO) -C internal/tool/api run .
+
 .PHONY: race
 race: ## the unit tests under the race detector
 	@.ci/tools quick
