@@ -10,6 +10,10 @@ export GOFLAGS="${GOFLAGS:-} -trimpath" GOGC=${GOGC:-400}
 # The system tests that belong to the quick suite. They are in internal/test/clients.
 quick_system_tests='^(TestRingSteps|TestRingTools)$'
 
+# gotestsum is installed once, so that later runs do not ask the network for it.
+gotestsum=$PWD/bin/gotestsum@v1.13.0
+if [ ! -x "$gotestsum/gotestsum" ]; then GOBIN=$gotestsum go install "gotest.tools/${gotestsum##*/}"; fi
+
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 # Each step appends a line "<passed> <failed> <skipped> <name>". make test inherits the file from .ci/run.
@@ -38,7 +42,7 @@ tests() {
 	local status=0 total=0 failed=0 skipped=0 passed
 	heading "$1"
 	: >"$scratch/step"
-	go run gotest.tools/gotestsum@v1.13.0 --format pkgname-and-test-fails --format-icons text --format-hide-empty-pkg \
+	"$gotestsum/gotestsum" --format pkgname-and-test-fails --format-icons text --format-hide-empty-pkg \
 		--post-run-command "sh -c 'echo \$TESTS_TOTAL \$TESTS_FAILED \$TESTS_SKIPPED >\"$scratch/step\"'" \
 		-- -vet=off -timeout 30m "${@:2}" || status=$?
 	read -r total failed skipped <"$scratch/step" || status=1
