@@ -40,7 +40,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 	co.begun++
 	r.needMemory()
 	// The only replica may still need the permission of a former owner.
-	single := co.single && (co.alone || len(co.claim.missing) == 0 || !co.place.exclusive(r)) && !needsLeader(co, r)
+	single := co.single && (co.alone || len(co.claim.missing) == 0 || !co.place.exclusive(r)) && !co.needsLeader(r)
 	if !single && co.ops.overloaded() {
 		co.stats.Overloaded++
 		co.ops.answer(r, ErrOverloaded, 0)
@@ -188,7 +188,7 @@ func (co *coordinator) unavailable(r *Request) {
 // runAlone runs an operation of a partition that has one replica, this node.
 func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 	if s := r.spanStep(); s != nil {
-		stepAlone(co, r, s)
+		co.stepAlone(r, s)
 		return
 	}
 	if err := co.meetsAlone(r); err != nil {
@@ -269,7 +269,7 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 	r.limitMemory(co.opts)
 	// The step runs even so, since it learns which pages the operation touches.
 	r.exec.void = !co.single && !reads.Blind && r.raiseForPages(co.env)
-	if !co.alone && co.disowned != 0 && r.Write && !disown(co, r) {
+	if !co.alone && co.disowned != 0 && r.Write && !co.disown(r) {
 		return object.Stamp{}, ErrClockCeiling
 	}
 	if !r.Write {

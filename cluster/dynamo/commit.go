@@ -153,7 +153,7 @@ func (tx *transactions) mergeEntry(e *wire.Entry, notes []keyNote) error {
 
 // disown keeps a write from taking a number that an entry of an ended ballot has taken. It continues no total and no actor from before. A write
 // that meets no entries also gets a later millisecond, for the ids of streams. It returns false if the clock's ceiling is in the way.
-func disown(co *coordinator, r *Request) bool {
+func (co *coordinator) disown(r *Request) bool {
 	for i := range r.exec.View.Keys {
 		object.Disown(&r.exec.View.Keys[i], co.disowned)
 	}

@@ -37,7 +37,7 @@ func guardOf(en *env, op *operation) wire.Guard {
 // meetsTransaction reports whether a plain operation has to run as a transaction, because of what this node knows of its keys.
 //
 // A write below QUORUM waits only for this node's own transactions. Both would take the next number of the same counter, sibling or stream.
-func meetsTransaction(co *coordinator, op *operation) bool {
+func (co *coordinator) meetsTransaction(op *operation) bool {
 	if co.voter.acceptor == nil && co.ops.txns == nil || op.txn.ticket != nil || op.from == fromHints {
 		return false
 	}

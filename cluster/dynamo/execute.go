@@ -12,12 +12,12 @@ import (
 
 // runWrite coordinates an operation that may write, at the primary.
 func (co *coordinator) runWrite(now Time, r *Request, reads *object.ReadSet, from source) {
-	if r.register != plainly && co.single && !needsLeader(co, r) {
+	if r.register != plainly && co.single && !co.needsLeader(r) {
 		co.runAlone(r, reads) // it has waited for the permission of a former owner
 		return
 	}
 	if r.register != plainly {
-		transactionsOf(co).enqueue(now, r, reads)
+		co.transactions().enqueue(now, r, reads)
 		return
 	}
 	if reads.Open && from == fromData {
@@ -80,8 +80,8 @@ func (co *coordinator) execute(now Time, op *operation) {
 	if op.write && op.gather.read != nil && op.from == fromData && co.gatheredBefore(now, op) {
 		return
 	}
-	if op.write && meetsTransaction(co, op) {
-		transactionsOf(co).divert(now, op)
+	if op.write && co.meetsTransaction(op) {
+		co.transactions().divert(now, op)
 		return
 	}
 	co.out.undo.op = op

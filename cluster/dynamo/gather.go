@@ -36,8 +36,8 @@ func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice
 		return err
 	}
 	r := op.req
-	if meetsTransaction(co, op) {
-		transactionsOf(co).divert(now, op)
+	if co.meetsTransaction(op) {
+		co.transactions().divert(now, op)
 		return nil
 	}
 	if err := co.loadOrLeave(r, &op.reads, op.from); err != nil {
@@ -262,7 +262,7 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 		co.differsInMany(now, op, i)
 		return
 	case wire.StatusLocked:
-		transactionsOf(co).lockedOut(now, op)
+		co.transactions().lockedOut(now, op)
 		return
 	default:
 		if !co.out.outdated(from, &m.Header, m.Status) {
@@ -368,7 +368,7 @@ func (co *coordinator) gathered(now Time, op *operation) {
 	r := op.req
 	co.ops.resume(op)
 	if !op.write && op.gather.rows != nil && len(op.reads.Keys) > 1 && guardOf(co.env, op) == wire.GuardEntries && co.opts.Registers() {
-		transactionsOf(co).divert(now, op) // a repair may have brought a replica a part of a transaction
+		co.transactions().divert(now, op) // a repair may have brought a replica a part of a transaction
 		return
 	}
 	straddles := slices.ContainsFunc(r.exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })

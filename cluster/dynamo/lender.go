@@ -222,12 +222,12 @@ func (l *lender) forget(now Time, e *register.Proposal) {
 }
 
 // needsLeader reports whether the only replica of a partition has to lead its register, because of transactions over several slots.
-func needsLeader(co *coordinator, r *Request) bool {
+func (co *coordinator) needsLeader(r *Request) bool {
 	return !co.alone && (r.spanStep() != nil || co.votes && (co.voter.spans() || co.ops.txns != nil && len(co.ops.txns.queue.tickets) > 0))
 }
 
 // stepAlone does a step on a node that has become standalone. Such a node only settles the entries that it still has.
-func stepAlone(co *coordinator, r *Request, s *SpanStep) {
+func (co *coordinator) stepAlone(r *Request, s *SpanStep) {
 	v := &co.voter
 	co.out.current.alone = r
 	at := slices.IndexFunc(v.entries(), func(e *wire.Entry) bool { return e.Span != nil && e.Span.ID == s.ID && e.Slot == r.Slot })

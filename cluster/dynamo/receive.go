@@ -57,7 +57,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		}
 		p.claim.receiveAnswer(now, from, m)
 	case *wire.Prepare, *wire.Promise, *wire.Accept, *wire.Accepted, *wire.Remind:
-		receiveOfRegister(p, now, from, m)
+		p.receiveOfRegister(now, from, m)
 	case *wire.Compare:
 		p.source.receiveCompare(now, from, m)
 	case *wire.Compared:
@@ -73,7 +73,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 }
 
 // receiveOfRegister passes a message about the register to its role.
-func receiveOfRegister(p *Partition, now Time, from object.NodeID, m wire.Message) {
+func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Message) {
 	tx := p.coord.ops.txns
 	switch m := m.(type) {
 	case *wire.Prepare:
@@ -89,7 +89,7 @@ func receiveOfRegister(p *Partition, now Time, from object.NodeID, m wire.Messag
 			tx.leader.receiveAccepted(now, from, m)
 		}
 	case *wire.Remind:
-		transactionsOf(&p.coord).reminded()
+		p.coord.transactions().reminded()
 	}
 	if tx != nil {
 		tx.leader.outranked(now, p.voter.promised())

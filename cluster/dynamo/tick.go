@@ -170,7 +170,7 @@ func (p *Partition) Tick(now Time) {
 	p.hints.tick(now)
 	p.claim.tick(now)
 	if p.voter.tick(now) {
-		transactionsOf(&p.coord).reminded()
+		p.coord.transactions().reminded()
 	}
 	if tx := p.coord.ops.txns; tx != nil {
 		tx.tick(now)

@@ -53,8 +53,8 @@ type transactions struct {
 	recover bool // an owner holds old entries, so a ballot is wanted even without an operation
 }
 
-// transactionsOf returns the transactions of a coordinator, and makes the role if there is none.
-func transactionsOf(co *coordinator) *transactions {
+// transactions returns the role that runs transactions, and makes it on first use.
+func (co *coordinator) transactions() *transactions {
 	if co.ops.txns == nil {
 		tx := &transactions{env: co.env, co: co}
 		tx.lender = lender{tx: tx, holds: holds{env: co.env, queue: &tx.queue}}
@@ -292,7 +292,8 @@ func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
 	}
 	r := op.req
 	if op.reads.Open {
-		if co.explore(r, &op.reads); tx.shrink(now, op) || answerIfLeft(co, op) {
+		co.explore(r, &op.reads)
+		if tx.shrink(now, op) || co.answerIfLeft(op) {
 			return
 		}
 	}
