@@ -48,7 +48,7 @@ func (a *Applicant) Secret(from object.NodeID) (object.Secret, error) {
 }
 
 func (n *Node) answerSecret(from object.NodeID, _ []byte) ([]byte, error) {
-	for _, m := range n.ring.Load().Members() {
+	for _, m := range n.Ring().Members() {
 		if m.ID == ring.NodeID(from) {
 			return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, n.secret.K0), n.secret.K1), nil
 		}

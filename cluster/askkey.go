@@ -16,7 +16,7 @@ func appendKeyAsk(dst []byte, key object.KeyRef, slot object.Slot) []byte {
 	return append(dst, key.Name...)
 }
 
-func (n *Node) answerKey(_ object.NodeID, body []byte) ([]byte, error) {
+func (ki *keyInspector) answer(_ object.NodeID, body []byte) ([]byte, error) {
 	if len(body) < askKeyFixed || body[0] >= object.DBCount {
 		return nil, ask.ErrMalformed
 	}
@@ -25,7 +25,7 @@ func (n *Node) answerKey(_ object.NodeID, body []byte) ([]byte, error) {
 		return nil, ask.ErrMalformed
 	}
 	var r KeyReport
-	if err := n.inspect(&r, object.KeyRef{DB: body[0], Name: body[askKeyFixed:]}, slot); err != nil {
+	if err := ki.inspect(&r, object.KeyRef{DB: body[0], Name: body[askKeyFixed:]}, slot); err != nil {
 		return nil, err
 	}
 	return r.append(nil), nil

@@ -37,7 +37,7 @@ func TestKeyReportBytes(t *testing.T) {
 		}
 	}
 	for _, bad := range [][]byte{nil, {1, 2}, {200, 0, 0, 'k'}, {0, 0xff, 0xff, 'k'}} {
-		if _, err := new(Node).answerKey(0, bad); err == nil {
+		if _, err := new(keyInspector).answer(0, bad); err == nil {
 			t.Errorf("the question %x is taken", bad)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -53,38 +54,37 @@ func (in *Inbox) openBacklogLocked(p *partition, m wire.Message, now dynamo.Time
 // postpone adds a message to the partition's backlog, and reports whether it did. It waits while all backlogs together are full, or this backlog
 // is stuck. It updates at.
 func (in *Inbox) postpone(p *partition, from object.NodeID, m wire.Message, at *instant) bool {
-	n, bytes := in.node, backlogBytes(m)
+	bytes := backlogBytes(m)
 	for {
-		*at = n.instant()
-		n.wake(at.now)
+		*at = readClocks(in.view)
+		in.ticker.Standstill.Check(at.now)
 		in.mu.Lock()
 		b := p.backlog.Load()
 		if b == nil {
 			in.mu.Unlock()
 			return false
 		}
-		if in.bytes < maxBacklogBytes && at.now < max(b.movedAt+stuckAfter, n.busyNodes.until(n.id)) {
+		if in.bytes < maxBacklogBytes && at.now < max(b.movedAt+stuckAfter, in.busy.Until(in.view.ID)) {
 			b.messages = append(b.messages, postponed{from, m, bytes})
 			in.bytes += bytes
 			in.mu.Unlock()
 			return true
 		}
 		in.mu.Unlock()
-		time.Sleep(tickEvery)
+		time.Sleep(ticker.MinInterval)
 	}
 }
 
 // drain handles the partition's backlog after a detached step.
 func (in *Inbox) drain(p *partition) {
-	n := in.node
 	for {
-		at := n.instant()
-		n.wake(at.now)
+		at := readClocks(in.view)
+		in.ticker.Standstill.Check(at.now)
 		next, ok := in.takeNext(p, at.now)
 		if !ok {
 			return
 		}
-		n.commitWaiters.hand(p.receive(next.from, next.message, &at, nil))
+		in.commitWaiters.hand(p.receive(next.from, next.message, &at, nil))
 	}
 }
 

@@ -43,13 +43,13 @@ const (
 // every transaction that was committed before the call.
 //
 // It passes over the partitions that have no live majority, and returns how many they are.
-func SettleTransactions(ctx context.Context, n *Node) (unreachable int, err error) {
-	if n.alone.Load() {
+func (n *Node) SettleTransactions(ctx context.Context) (unreachable int, err error) {
+	if n.view.Alone() {
 		return 0, nil
 	}
 	var slots []object.Slot
 	for i := range n.partitions {
-		if slot := n.firstSlot(i); slices.Contains(n.ring.Load().Lookup(ring.Slot(slot)), ring.NodeID(n.id)) {
+		if slot := n.partitions.firstSlot(i); slices.Contains(n.Ring().Lookup(ring.Slot(slot)), ring.NodeID(n.id)) {
 			slots = append(slots, slot)
 		}
 	}
@@ -58,7 +58,7 @@ func SettleTransactions(ctx context.Context, n *Node) (unreachable int, err erro
 			if err := ctx.Err(); err != nil {
 				return unreachable, err
 			}
-			calls := runBarriers(n, window)
+			calls := n.runBarriers(window)
 			window = nil
 			for _, c := range calls {
 				_, unavailable := errors.AsType[*UnavailableError](c.Err)
@@ -78,7 +78,7 @@ func SettleTransactions(ctx context.Context, n *Node) (unreachable int, err erro
 }
 
 // runBarriers runs a barrier at each slot, and returns the finished calls.
-func runBarriers(n *Node, slots []object.Slot) []*Call {
+func (n *Node) runBarriers(slots []object.Slot) []*Call {
 	calls := make([]*Call, len(slots))
 	for i, slot := range slots {
 		calls[i] = newBarrier(slot)

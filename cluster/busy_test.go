@@ -15,7 +15,7 @@ import (
 
 // largeWrite is a peer's write of so many fields that a node may take five seconds for it.
 func largeWrite(n *Node) wire.Message {
-	m := &wire.Write{Header: n.header(1), Reason: wire.ReasonClient}
+	m := &wire.Write{Header: n.view.Header(1), Reason: wire.ReasonClient}
 	e := object.ElementRow{Stamp: object.Stamp{HLC: m.HLC, Node: 2, Inc: 1}}
 	for i := range 25_000 {
 		sub := fmt.Appendf([]byte{object.SubHashField}, "%05d", i)
@@ -91,7 +91,7 @@ func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
 		store := &fullStore{heldStore: newHeldStore()}
 		n, _ := amongSilent(t, store)
 		n.Receive(2, []wire.Message{largeWrite(n)})
-		if time.Sleep(time.Second); n.busyNodes.isBusy() {
+		if time.Sleep(time.Second); n.busy.Self() {
 			t.Error("busy although nothing waits")
 		}
 		synctest.Wait()
@@ -103,10 +103,10 @@ func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
 				t.Error(err)
 			}
 		}()
-		if time.Sleep(100 * time.Millisecond); !n.busyNodes.isBusy() {
+		if time.Sleep(100 * time.Millisecond); !n.busy.Self() {
 			t.Error("not busy although a batch waits for room")
 		}
-		if time.Sleep(10 * time.Second); n.busyNodes.isBusy() {
+		if time.Sleep(10 * time.Second); n.busy.Self() {
 			t.Error("still busy long after the large batch")
 		}
 	})
@@ -116,7 +116,7 @@ func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
 func TestBusyPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := amongSilent(t, newHeldStore())
-		notice := &wire.Notice{Header: n.header(0), What: dynamo.NoticeBusy}
+		notice := &wire.Notice{Header: n.view.Header(0), What: dynamo.NoticeBusy}
 		notice.Budget = 1500
 		n.Receive(2, []wire.Message{notice})
 		if took := smallCall(t, n, false); took < 1400*time.Millisecond || took > 1500*time.Millisecond {

@@ -75,7 +75,7 @@ func (c *Call) Released() bool { return c.part != nil && !c.several && c.Multi =
 // Reset makes the call ready for another operation, keeping its scratch room.
 func (c *Call) Reset() {
 	if b := c.TakeBuffer(); b != nil {
-		c.part.node.rowBuffers.Put(new(b))
+		c.part.node.workspaces.rowBuffers.Put(new(b))
 	}
 	c.Request.Reset()
 	if c.coreRequest != nil {
@@ -122,8 +122,8 @@ func (n *Node) SkipClock(present object.HLC, readings int) object.HLC {
 // Start runs an operation on any keys up to the point where it must wait. Unless the call is Pending then, its order is fixed and its
 // writes are visible. Send the reply only after Finish.
 func (n *Node) Start(c *Call) {
-	alone, now := n.alone.Load(), n.Time()
-	n.wake(now)
+	alone, now := n.view.Alone(), n.Time()
+	n.ticker.Standstill.Check(now)
 	c.open = c.Deadline == 0
 	c.Bytes = dynamo.NeedsOf(c.Op).Bytes
 	c.setDefaults(now, n.timeout)
@@ -134,11 +134,11 @@ func (n *Node) Start(c *Call) {
 		}
 		return
 	}
-	if n.crowded(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.tooLong(c, now) {
+	if n.overload.QueuesFull(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.overload.TooLong(&c.Request, now) {
 		c.Err = ErrOverloaded
 		return
 	}
-	p := n.partitionOf(c.Slot)
+	p := n.partitions.of(c.Slot)
 	present := c.Present
 	if present == 0 {
 		present = n.clock.Physical()
@@ -166,7 +166,7 @@ func (n *Node) makeRoom(deadline dynamo.Time, alone bool) error {
 	if alone {
 		return n.clock.MakeRoom(hlc.Margin)
 	}
-	return n.awaitRoom(deadline)
+	return n.ceiling.Await(deadline)
 }
 
 // Finish waits until each of the calls may be answered. Then its own writes, and the writes that it saw, are as durable as the
@@ -241,7 +241,7 @@ func (n *Node) await(c *Call) {
 		}
 		if deadline > c.Deadline {
 			c.Deadline = deadline
-		} else if !n.busyNodes.extendWait(c) {
+		} else if !n.extendWait(c) {
 			// It is answered, but what it wrote or saw is not durable yet.
 			e.CloseSnapshot()
 			c.coreRequest = nil
@@ -256,7 +256,7 @@ func (n *Node) await(c *Call) {
 func (n *Node) awaitDurable(c *Call) error {
 	for {
 		err := c.part.await(c.Seq, c.Deadline)
-		if err == nil || errors.Is(err, ErrNotDurable) || !n.busyNodes.extendWait(c) {
+		if err == nil || errors.Is(err, ErrNotDurable) || !n.extendWait(c) {
 			return err
 		}
 	}

@@ -6,38 +6,39 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// catalogLink connects a catalog to the node's ring and links. It implements catalog.Cluster.
+// catalogLink connects a catalog to the other members. It implements catalog.Cluster.
 type catalogLink struct {
-	node       *Node
-	records    *catalog.Catalog
-	replicator *catalog.Replicator
+	view    *view.View
+	asks    *ask.Exchange
+	settled func() // wakes the mover, which waits for the catalog
 }
 
-func newCatalogLink(n *Node, o *Options) *catalogLink {
-	l := &catalogLink{node: n, records: o.Catalog}
-	if l.records == nil {
-		l.records = catalog.New(catalog.Options{})
+// replicate returns the replicator of a catalog, and answers the replicators of other members. nil stands for a catalog in memory.
+func (l *catalogLink) replicate(records *catalog.Catalog) *catalog.Replicator {
+	if records == nil {
+		records = catalog.New(catalog.Options{})
 	}
-	n.asks.Handle(ask.Catalog, func(_ object.NodeID, message []byte) ([]byte, error) { return l.records.Answer(message), nil })
-	l.replicator = l.records.Replicate(ring.NodeID(n.id), l)
-	l.replicator.Wake()
-	return l
+	l.asks.Handle(ask.Catalog, func(_ object.NodeID, message []byte) ([]byte, error) { return records.Answer(message), nil })
+	replicator := records.Replicate(ring.NodeID(l.view.ID), l)
+	replicator.Wake()
+	return replicator
 }
 
-func (l *catalogLink) Ring() *ring.Ring { return l.node.ring.Load() }
+func (l *catalogLink) Ring() *ring.Ring { return l.view.Ring() }
 
 // Alive counts a member with a wrong clock too: the stamps of the catalog do not depend on it.
-func (l *catalogLink) Alive(id ring.NodeID) bool { return l.node.alive(object.NodeID(id)) }
+func (l *catalogLink) Alive(id ring.NodeID) bool { return l.view.Alive(object.NodeID(id)) }
 
 func (l *catalogLink) Ask(to ring.NodeID, message []byte, timeout time.Duration) ([]byte, error) {
-	return l.node.asks.Ask(object.NodeID(to), ask.Catalog, message, max(timeout, time.Duration(l.node.timeout)))
+	return l.asks.Ask(object.NodeID(to), ask.Catalog, message, max(timeout, time.Duration(l.view.Timeout)))
 }
 
 // SyncOld is a deprecated method of catalog.Cluster, which is never called.
 func (*catalogLink) SyncOld(ring.NodeID) error { return errors.ErrUnsupported }
 
-func (l *catalogLink) Settled() { l.node.mover.Wake() }
+func (l *catalogLink) Settled() { l.settled() }

@@ -131,7 +131,7 @@ func TestCoreLearnsWhatIsDurable(t *testing.T) {
 		store.held = true
 		w, o := b.call("a", true, setX)
 		b.node.Start(w)
-		p := b.node.partitionOf(w.Slot)
+		p := b.node.partitions.of(w.Slot)
 		ask := func() bool {
 			p.mu.Lock()
 			defer p.mu.Unlock()

@@ -3,8 +3,10 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"log/slog"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/internal/leftover"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -30,11 +32,11 @@ func one(b bool) int {
 func (p *partition) countLocked(changes []rows.Count) {
 	for i := range changes {
 		c := &changes[i]
-		if !c.News.Quiet && p.node.queues.some.Load() > 0 {
-			p.node.queues.written(c.Key, c.After.Stored)
+		if !c.News.Quiet && p.node.queues.Any() {
+			p.node.queues.Written(c.Key, c.After.Stored)
 		}
 		if c.News.Leftovers != object.TypeNone {
-			p.node.expirer.leftovers.add(leftover{string(c.Key), c.News.Leftovers})
+			p.node.expirer.leftovers.Add(leftover.Key{Row: string(c.Key), Type: c.News.Leftovers})
 		}
 		if c.Siblings {
 			if key, err := object.ParseRowKey(c.Key); err == nil { // it is a key that this node has just made
@@ -79,7 +81,7 @@ func (n *Node) countAll(ctx context.Context) {
 			yield()
 			return p.countSome(&lacks)
 		}
-		if !p.persist(ctx, count) {
+		if !persist(ctx, n.log, p.number, count) {
 			return
 		}
 		if lacks {
@@ -90,7 +92,7 @@ func (n *Node) countAll(ctx context.Context) {
 	n.log.Info("keys counted", "keys", n.counts.Keys(0))
 	n.evictor.Wake()
 	for _, p := range partial {
-		if !p.persist(ctx, func() (bool, error) { return false, p.measureAll(ctx, yield) }) {
+		if !persist(ctx, n.log, p.number, func() (bool, error) { return false, p.measureAll(ctx, yield) }) {
 			return
 		}
 	}
@@ -98,7 +100,7 @@ func (n *Node) countAll(ctx context.Context) {
 }
 
 // persist calls step until there is no more to do; false when ctx has ended. It tries again after errors, since damaged rows may be replaced.
-func (p *partition) persist(ctx context.Context, step func() (more bool, err error)) bool {
+func persist(ctx context.Context, log *slog.Logger, partition int, step func() (more bool, err error)) bool {
 	for said := false; ctx.Err() == nil; {
 		more, err := step()
 		switch {
@@ -107,7 +109,7 @@ func (p *partition) persist(ctx context.Context, step func() (more bool, err err
 		case err == nil || ctx.Err() != nil:
 			continue
 		case !said:
-			p.node.log.Error("keys not counted yet", "partition", p.number, "error", err)
+			log.Error("keys not counted yet", "partition", partition, "error", err)
 			said = true
 		}
 		select {
@@ -122,7 +124,7 @@ func (p *partition) persist(ctx context.Context, step func() (more bool, err err
 func (p *partition) countSome(partial *bool) (more bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	lo, end := p.node.partitionRange(p.number)
+	lo, end := p.node.partitions.keyRange(p.number)
 	if p.countedTo != nil {
 		lo = bytes.Clone(p.countedTo)
 	}
@@ -161,7 +163,7 @@ func (n *Node) SaveCounts() []byte { return n.counts.Save() }
 
 // restoreCounts takes over saved counts; false when the keys must be counted again. An empty store needs no saved counts.
 func (n *Node) restoreCounts(b []byte) bool {
-	if !n.counts.Restore(b) && !n.holdsNone(object.SpaceData) {
+	if !n.counts.Restore(b) && !holdsNone(n.store, object.SpaceData) {
 		n.counts.BeginRecount()
 	}
 	if !n.counts.Digested() {
@@ -177,7 +179,7 @@ func (n *Node) restoreCounts(b []byte) bool {
 // the partition, with the mutex held.
 func (p *partition) countClearsLocked(dbs object.DBSet) {
 	for db := range dbs.All() {
-		for slot := p.node.firstSlot(p.number); slot < p.node.firstSlot(p.number+1); slot++ {
+		for slot := p.node.partitions.firstSlot(p.number); slot < p.node.partitions.firstSlot(p.number+1); slot++ {
 			// The batch's own keys are counted already, but perhaps under another tombstone than the rest of the slot.
 			if p.node.counts.In(slot, db) == (keyspace.Tally{}) {
 				p.node.counts.SetDigest(slot, db, 0)

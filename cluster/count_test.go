@@ -41,7 +41,7 @@ func sizeOfRows(t testing.TB, n *Node) (sum int64) {
 		switch {
 		case err != nil || rk.Database:
 		case len(rk.Sub) == 0:
-			k = object.KeyState{Database: n.partitionOf(rk.Slot).tombstoneLocked(rk.Ref.DB)}
+			k = object.KeyState{Database: n.partitions.of(rk.Slot).tombstoneLocked(rk.Ref.DB)}
 			if err = k.Row.DecodeRow(bytes.Clone(row)); k.Row.Stored(k.Database) {
 				sum += int64(len(key) + len(row))
 			}
@@ -130,7 +130,7 @@ func TestCountWholeChunks(t *testing.T) {
 			b.set(0, fmt.Sprintf("%05dx", i), "v", 0) // all in one slot
 		}
 		b.node.Close()
-		p := b.node.partitionOf(slotOf("00000x"))
+		p := b.node.partitions.of(slotOf("00000x"))
 		b.node.counts.Clear(0)
 		b.node.counts.BeginRecount()
 		p.counted = false
@@ -177,7 +177,7 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		measure := func(name string, meanwhile func()) {
 			t.Helper()
 			key := object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
-			batches, err := b.node.partitionOf(slotOf(name)).measure(t.Context(), key, meanwhile)
+			batches, err := b.node.partitions.of(slotOf(name)).measure(t.Context(), key, meanwhile)
 			if err = errors.Join(err, settleAll(batches)); err != nil {
 				t.Fatal(err)
 			}

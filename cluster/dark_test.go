@@ -42,11 +42,11 @@ func TestUnreadableDatabase(t *testing.T) {
 	old := c.nodes[2]
 	c.down[2].Store(true)
 	old.Close()
-	store := &blind{brittle: c.stores[2], span: old.partitionSpan(old.partitionOf(slotOf("key10")).number)}
+	store := &blind{brittle: c.stores[2], span: old.partitions.span(old.partitions.of(slotOf("key10")).number)}
 	store.damaged = []object.Span{store.span}
 	n, err := NewNode(Options{
 		Store: store, ID: 3, Inc: 1000, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 512,
-		RaiseCeiling: func(object.HLC) error { return nil }, Ring: old.ring.Load(), Links: gate{c, 2}, Alive: old.alive,
+		RaiseCeiling: func(object.HLC) error { return nil }, Ring: old.Ring(), Links: gate{c, 2}, Alive: old.view.Alive,
 		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
 	})
 	if err != nil {
@@ -68,7 +68,7 @@ func TestUnreadableDatabase(t *testing.T) {
 			t.Fatalf("%+v", n.scrubber.Status())
 		}
 	}
-	if n.partitionOf(slotOf("key10")).core.DatabaseTombstone(0).IsZero() {
+	if n.partitions.of(slotOf("key10")).core.DatabaseTombstone(0).IsZero() {
 		t.Error("what was cleared is not known again")
 	}
 	c.must(2, "GET key11", quorum.One, "v")

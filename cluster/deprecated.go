@@ -2,8 +2,11 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 )
 
@@ -47,4 +50,23 @@ func RunSpans(n *Node, spans []*Span) {
 	if n.evictor.Behind() && slices.ContainsFunc(spans, func(s *Span) bool { return s.Write }) {
 		n.evictor.Throttle()
 	}
+}
+
+// AskAllWithin is Node.AskAll with another timeout.
+//
+// Deprecated: Use Node.AskAllWithin.
+func AskAllWithin(n *Node, q ask.Question, body []byte, timeout time.Duration) (answers [][]byte) {
+	return n.AskAllWithin(q, body, timeout)
+}
+
+// PauseTransactions begins a pause.
+//
+// Deprecated: Use Node.PauseTransactions.
+func PauseTransactions(n *Node, lease time.Duration) *Pause { return n.PauseTransactions(lease) }
+
+// SettleTransactions runs a barrier in each partition of which the node is a replica.
+//
+// Deprecated: Use Node.SettleTransactions.
+func SettleTransactions(ctx context.Context, n *Node) (unreachable int, err error) {
+	return n.SettleTransactions(ctx)
 }

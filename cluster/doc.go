@@ -30,5 +30,24 @@
 //
 // Two more goroutines compare the store's files with their checksums, and have damaged rows replaced (package maintain, heal.go).
 //
+// Node assembles its parts and runs operations. A part has its own state, and gets only the parts that it uses (Node.openParts):
+//
+//	part                job
+//	internal/view       the ring in force, the clocks, and which members are reachable. Most other parts read it
+//	internal/ticker     runs the partitions' timers, and notices a standstill
+//	internal/busy       knows which nodes run a large step
+//	internal/ceiling    raises the clock's durable ceiling
+//	internal/overload   refuses work that could only time out
+//	internal/waitlist   queues the clients that block on a key
+//	internal/leftover   purges rows that no longer show
+//	partitionTable      finds and visits partitions
+//	Inbox, router       deliver the messages of peers
+//	commitWaiters       wait for the disk in place of goroutines with deadlines
+//	Expirer             removes expired keys and fields
+//	healer              replaces damaged rows
+//	keyInspector        reports what each member holds of a key
+//
+// A partition is not such a part. It keeps a pointer to its Node, because it passes the results of each step to most of the parts.
+//
 // This package knows no disk (see Store), no sockets (see Links) and no Redis protocol.
 package cluster

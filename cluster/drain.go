@@ -17,33 +17,17 @@ func (n *Node) Drain(ctx context.Context) error {
 	tick := time.NewTicker(drainLook)
 	defer tick.Stop()
 	for {
-		busy := n.busy()
-		if busy == 0 {
+		if n.view.Alone() {
+			return nil
+		}
+		active := n.partitions.active()
+		if active == 0 {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("cluster: operations of %d partitions are under way: %w", busy, ctx.Err())
+			return fmt.Errorf("cluster: operations of %d partitions are under way: %w", active, ctx.Err())
 		case <-tick.C:
 		}
 	}
-}
-
-// busy returns how many partitions have an operation under way.
-func (n *Node) busy() (busy int) {
-	if n.alone.Load() {
-		return 0
-	}
-	for i := range n.partitions {
-		p := &n.partitions[i]
-		if p.unreadable != nil {
-			continue
-		}
-		p.mu.Lock()
-		if p.core.Busy() {
-			busy++
-		}
-		p.mu.Unlock()
-	}
-	return busy
 }

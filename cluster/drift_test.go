@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -30,20 +31,20 @@ func TestPeerWhoseClockIsAhead(t *testing.T) {
 			if refused := got.Messages > before; refused != c.refused || refused && got.Ahead != c.ahead {
 				t.Errorf("%v ahead: %+v", c.ahead, got)
 			}
-			if n.hears(2) == c.refused {
+			if n.view.Reachable(2) == c.refused {
 				t.Errorf("%v ahead: used as if it were not", c.ahead)
 			}
 			if n.Doubted(2) != c.refused {
 				t.Errorf("%v ahead: doubted: %v", c.ahead, !c.refused)
 			}
-			time.Sleep(mistrust + time.Millisecond)
-			if !n.hears(2) {
+			time.Sleep(view.AvoidFor + time.Millisecond)
+			if !n.view.Reachable(2) {
 				t.Errorf("%v ahead: mistrusted for good", c.ahead)
 			}
 			if n.Doubted(2) != c.refused {
 				t.Errorf("%v ahead: not doubted for a while", c.ahead)
 			}
-			time.Sleep(holdDoubt - mistrust)
+			time.Sleep(view.DoubtFor - view.AvoidFor)
 			if n.Doubted(2) {
 				t.Errorf("%v ahead: doubted for good", c.ahead)
 			}

@@ -2,19 +2,26 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // Evictor returns the part of the node that keeps its data within maxmemory.
 func (n *Node) Evictor() *evict.Evictor { return n.evictor }
 
-// evictedNode implements evict.Node, and keeps these methods out of Node's API.
-type evictedNode struct{ n *Node }
+// evictionHost implements evict.Node: it deletes the keys that the evictor has chosen.
+type evictionHost struct {
+	view       *view.View
+	partitions partitionTable
+	writer     backgroundWriter
+	expirer    *Expirer            // is notified of a key that had expired already
+	evicted    func(object.KeyRef) // is called for any other key
+}
 
-func (e evictedNode) IsPrimary(slot object.Slot) bool { return e.n.isPrimary(slot) }
+func (e *evictionHost) IsPrimary(slot object.Slot) bool { return e.view.IsPrimary(slot) }
 
-func (e evictedNode) Tombstones(slot object.Slot) (tombstones [object.DBCount]object.Stamp) {
-	p := e.n.partitionOf(slot)
+func (e *evictionHost) Tombstones(slot object.Slot) (tombstones [object.DBCount]object.Stamp) {
+	p := e.partitions.of(slot)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for db := range tombstones {
@@ -23,15 +30,12 @@ func (e evictedNode) Tombstones(slot object.Slot) (tombstones [object.DBCount]ob
 	return tombstones
 }
 
-func (e evictedNode) Delete(keys []object.RowKey) []error {
+func (e *evictionHost) Delete(keys []object.RowKey) []error {
 	calls, errs := make([]*Call, len(keys)), make([]error, len(keys))
 	for i, k := range keys {
-		c := &Call{aside: true}
-		c.Op, c.Slot, c.Write = &evictOp{keys: [1]object.KeyRef{k.Ref}, slot: k.Slot, node: e.n}, k.Slot, true
-		e.n.Start(c)
-		calls[i] = c
+		calls[i] = e.writer.start(k.Slot, &evictOp{keys: [1]object.KeyRef{k.Ref}, slot: k.Slot, host: e})
 	}
-	e.n.Finish(calls)
+	e.writer.finish(calls)
 	for i, c := range calls {
 		errs[i] = c.Err
 	}
@@ -42,7 +46,7 @@ func (e evictedNode) Delete(keys []object.RowKey) []error {
 type evictOp struct {
 	keys [1]object.KeyRef
 	slot object.Slot
-	node *Node
+	host *evictionHost
 
 	existed, expired bool // when it was evaluated. If neither, only expired fields were left
 }
@@ -62,13 +66,13 @@ func (*evictOp) Outcome() Outcome { return Outcome{} }
 
 // Stored implements dynamo.Storer.
 func (o *evictOp) Stored() {
-	n, key := o.node, o.keys[0]
+	e, key := o.host, o.keys[0]
 	switch {
 	case o.expired:
-		n.expirer.keyExpired(key)
+		e.expirer.keyExpired(key)
 	case !o.existed:
-		n.expirer.fieldsRemoved(n.partitionOf(o.slot), key)
+		e.expirer.fieldsRemoved(e.partitions.of(o.slot), key)
 	default:
-		n.evictor.Evicted(key)
+		e.evicted(key)
 	}
 }

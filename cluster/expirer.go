@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/leftover"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -24,11 +27,16 @@ const (
 // Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,
 // corrects the counts and notifies clients. It also purges the leftover rows that writes report.
 type Expirer struct {
-	node  *Node
+	view       *view.View
+	partitions partitionTable
+	store      Store
+	writer     backgroundWriter
+	log        *slog.Logger
+
 	watch atomic.Pointer[ExpiryWatch]
 	count atomic.Int64
 
-	leftovers leftovers
+	leftovers leftover.List
 
 	// Used by run only:
 	calls   []*Call  // started, not finished
@@ -55,7 +63,7 @@ func (e *Expirer) Count() int64 { return e.count.Load() }
 func (e *Expirer) run(ctx context.Context) {
 	var searching sync.WaitGroup
 	defer searching.Wait()
-	searching.Go(func() { newLeftoverSearch(e.node, &e.leftovers).run(ctx) })
+	searching.Go(func() { leftover.NewSearch(e.view, e.store, e.log, &e.leftovers).Run(ctx) })
 	timer := time.NewTimer(sweepInterval)
 	defer timer.Stop()
 	var after []byte
@@ -66,14 +74,15 @@ func (e *Expirer) run(ctx context.Context) {
 		case <-timer.C:
 		}
 		begun, pause := time.Now(), sweepInterval
-		keys, next, err := e.node.store.ExpiredCandidates(e.node.NowMillis(), after, sweepBatch)
+		keys, next, err := e.store.ExpiredCandidates(e.view.Clock.Read().Millis(), after, sweepBatch)
 		if err != nil {
 			err = fmt.Errorf("find expired rows: %w", err)
 		}
 		err = errors.Join(err, e.sweep(ctx, keys))
-		switch purging := e.leftovers.purge(ctx, e.node); {
+		purging := e.leftovers.Purge(ctx, e.view, e.writer.run)
+		switch {
 		case err != nil && ctx.Err() == nil:
-			e.node.log.Error("expired keys not removed", "error", err)
+			e.log.Error("expired keys not removed", "error", err)
 			pause = sweepBackoff
 		case next != nil && e.changed, purging:
 			pause = min(max(time.Since(begun), sweepHurry), sweepInterval)
@@ -114,30 +123,28 @@ func (e *Expirer) remove(rows [][]byte) error {
 	if err != nil {
 		return fmt.Errorf("key of an expired row: %w", err)
 	}
-	p, owner := e.node.partitionOf(rk.Slot), rows[0][:len(rows[0])-len(rk.Sub)]
+	p, owner := e.partitions.of(rk.Slot), rows[0][:len(rows[0])-len(rk.Sub)]
 	if rk.Database || p.unreadable != nil {
 		return nil
 	}
 	rows, batches, err := p.dropCovered(owner, rk.Ref.DB, rows)
 	e.batches, e.changed = append(e.batches, batches...), e.changed || len(batches) > 0
-	if err != nil || len(rows) == 0 || !e.node.isPrimary(rk.Slot) {
+	if err != nil || len(rows) == 0 || !e.view.IsPrimary(rk.Slot) {
 		return err
 	}
-	op := &expiryOp{part: p}
+	op := &expiryOp{expirer: e, part: p}
 	if op.Key[0] = rk.Ref; len(rk.Sub) > 0 {
 		for _, row := range rows {
 			op.Fields = append(op.Fields, row[len(owner):])
 		}
 	}
-	c := &Call{Request: dynamo.Request{Op: op, Slot: rk.Slot, Write: true}, aside: true}
-	e.node.Start(c)
-	e.calls = append(e.calls, c)
+	e.calls = append(e.calls, e.writer.start(rk.Slot, op))
 	return nil
 }
 
 // finish waits for the operations. The next pass finds again what has failed.
 func (e *Expirer) finish() {
-	e.node.Finish(e.calls)
+	e.writer.finish(e.calls)
 	for _, c := range e.calls {
 		e.changed = e.changed || c.Err == nil
 	}
@@ -148,7 +155,8 @@ func (e *Expirer) finish() {
 // expiryOp is a dynamo.ExpiryOp that notifies the ExpiryWatch.
 type expiryOp struct {
 	dynamo.ExpiryOp
-	part *partition
+	expirer *Expirer
+	part    *partition
 }
 
 func (o *expiryOp) Needs() Needs { return Needs{Stored: o} }
@@ -157,7 +165,7 @@ func (*expiryOp) Outcome() Outcome { return Outcome{} }
 
 // Stored implements dynamo.Storer.
 func (o *expiryOp) Stored() {
-	if e := &o.part.node.expirer; len(o.Fields) > 0 {
+	if e := o.expirer; len(o.Fields) > 0 {
 		e.fieldsRemoved(o.part, o.Key[0])
 	} else if o.Expired {
 		e.keyExpired(o.Key[0])

@@ -63,7 +63,10 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 			for _, name := range []string{"k", "for ever"} {
 				rows = append(rows, object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil))
 			}
-			if err := (&Expirer{node: b.node}).sweep(t.Context(), rows); err != nil {
+			e := Expirer{view: b.node.view, partitions: b.node.partitions, writer: b.node.expirer.writer}
+			e.watch.Store(b.node.expirer.watch.Load())
+			err := e.sweep(t.Context(), rows)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -86,7 +89,7 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 // primaryOf returns a bench on the node that is the primary of a key now.
 func (c *town) primaryOf(name string) *bench {
 	for i, n := range c.nodes {
-		if !c.down[i].Load() && n.isPrimary(slotOf(name)) {
+		if !c.down[i].Load() && n.view.IsPrimary(slotOf(name)) {
 			return &bench{t: c.t, node: n}
 		}
 	}

@@ -24,7 +24,7 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 	if db >= 0 {
 		op = flushOp(object.DBSetOf(uint8(db)))
 	}
-	if n.alone.Load() {
+	if n.view.Alone() {
 		j := &Joint{All: true, flush: object.DBSet(op)}
 		j.Op, j.Write = op, true
 		if level.Level == LevelLinear {
@@ -41,9 +41,9 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 		level.Level = LevelQuorum
 	}
 	var calls []*Call
-	inScope := func(i int) bool { return scope == keyspace.All || n.isPrimary(n.firstSlot(i)) }
-	for i, dbs := range planFlush(n.surveyor.survey(), object.DBSet(op), n.ring.Load(), inScope) {
-		if op, slot := flushOp(dbs), n.firstSlot(i); op != 0 {
+	inScope := func(i int) bool { return scope == keyspace.All || n.view.IsPrimary(n.partitions.firstSlot(i)) }
+	for i, dbs := range planFlush(n.surveyor.survey(), object.DBSet(op), n.Ring(), inScope) {
+		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
 			c := &Call{Request: dynamo.Request{
 				Op: op, Slot: slot, Write: true, WriteLevel: level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: n.Time() + dynamo.Time(ask.Timeout),
 			}}
@@ -111,7 +111,7 @@ func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, e
 		}
 		for db := range j.flush.All() { // the partition may be served again after a restart
 			row := object.DatabaseRow{Tombstone: j.Partitions[0].DatabaseTombstone(db), Leftover: !j.DropsRows}
-			writes = append(writes, object.Write{Key: object.AppendDatabaseKey(nil, n.firstSlot(i), db), Row: row.AppendRow(nil)})
+			writes = append(writes, object.Write{Key: object.AppendDatabaseKey(nil, n.partitions.firstSlot(i), db), Row: row.AppendRow(nil)})
 		}
 	}
 	if j.DropsRows {

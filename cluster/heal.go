@@ -3,45 +3,36 @@ package cluster
 import (
 	"bytes"
 	"errors"
+	"log/slog"
 	"slices"
-	"sort"
 
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// partitionsIn returns the first and the last partition that have keys in a span of the data space.
-func (n *Node) partitionsIn(span object.Span) (first, last int) {
-	at := func(key []byte) int {
-		return sort.Search(len(n.partitions)-1, func(i int) bool { return bytes.Compare(key, n.partitionSpan(i).Hi) < 0 })
-	}
-	first, last = at(span.Lo), at(span.Hi)
-	if lo, _ := n.partitionRange(last); last > first && bytes.Equal(lo, span.Hi) {
-		last--
-	}
-	return first, last
-}
-
-// partitionSpan returns the span of keys of partition i.
-func (n *Node) partitionSpan(i int) object.Span {
-	lo, hi := n.partitionRange(i)
-	return object.Span{Lo: lo, Hi: hi}
+// healer replaces damaged rows with the copies of other owners.
+type healer struct {
+	view       *view.View
+	partitions partitionTable
+	store      ScrubStore
+	log        *slog.Logger
 }
 
 // heal gives up the damaged rows of a span, to fetch them from the other owners; false when not all of these can be reached, and where there are none.
 // Then the rows stay as they are: unreadable, and not lost for good.
-func (n *Node) heal(span object.Span) (done bool, err error) {
+func (h *healer) heal(span object.Span) (done bool, err error) {
 	hints := object.Span{Lo: []byte{object.SpaceHint}, Hi: []byte{object.SpaceHint + 1}}
 	data := object.Span{Lo: object.AppendSlotKey(nil, 0), Hi: object.AppendSlotKey(nil, object.SlotCount)}
 	switch {
 	case within(span, data):
 	case within(span, hints):
-		return n.healHints(span)
+		return h.healHints(span)
 	default:
 		return false, nil // the node's own state: nobody else has it
 	}
-	first, last := n.partitionsIn(span)
-	parts := n.partitions[first : last+1]
+	first, last := h.partitions.in(span)
+	parts := h.partitions[first : last+1]
 	// Clients of these partitions wait until the rows are cut out, for some 10 ms: whoever wrote there meanwhile would lose it.
 	defer lockAll(parts)()
 	var keep []object.Write
@@ -52,15 +43,69 @@ func (n *Node) heal(span object.Span) (done bool, err error) {
 		}
 		keep = append(keep, p.databaseRowsLocked(span)...)
 	}
-	err = n.store.Lose(span, keep)
-	if err != nil && !slices.ContainsFunc(n.store.Lost(), func(s object.Span) bool { return s.Has(span.Lo) }) {
+	err = h.store.Lose(span, keep)
+	if err != nil && !slices.ContainsFunc(h.store.Lost(), func(s object.Span) bool { return s.Has(span.Lo) }) {
 		return false, err
 	} // else the rows are gone, though the damaged block is not: they are fetched, and the next scrub tries again
 	for i := range parts {
 		parts[i].loseLocked(span)
 	}
-	n.log.Warn("damaged rows are fetched from the other nodes", "partitions", len(parts))
+	h.log.Warn("damaged rows are fetched from the other nodes", "partitions", len(parts))
 	return true, err
+}
+
+// healHints gives up damaged hints. The next repair brings the nodes that they were for what these lack.
+func (h *healer) healHints(span object.Span) (done bool, err error) {
+	defer lockAll(h.partitions)()
+	if h.view.Alone() {
+		return false, nil
+	}
+	if err := h.store.Lose(span, nil); err != nil {
+		return false, err
+	}
+	if _, err := h.store.Regain(span); err != nil {
+		return false, err
+	}
+	for i := range h.partitions {
+		if p := &h.partitions[i]; p.core != nil {
+			p.core.LoseHints()
+		}
+	}
+	h.log.Warn("damaged hints were given up: the next repair brings the other nodes what they lack")
+	return true, nil
+}
+
+// slotLost reports whether rows of a slot are being fetched: it may have keys that are not counted yet.
+func (h *healer) slotLost(slot object.Slot) bool {
+	lost := h.store.Lost()
+	if len(lost) == 0 { // as nearly always
+		return false
+	}
+	in := object.Span{Lo: object.AppendSlotKey(nil, uint16(slot)), Hi: object.AppendSlotKey(nil, uint16(slot)+1)}
+	return slices.ContainsFunc(lost, func(s object.Span) bool { _, some := s.Clip(in); return some })
+}
+
+// loseAgain tells the cores, before the node runs, what the store has lost in an earlier life.
+func (h *healer) loseAgain() {
+	for _, span := range h.store.Lost() {
+		first, last := h.partitions.in(span)
+		for i := first; i <= last; i++ {
+			if p := &h.partitions[i]; p.core != nil && !p.dark {
+				p.mu.Lock()
+				p.loseLocked(span)
+				p.mu.Unlock()
+			}
+		}
+	}
+}
+
+// partitionsLost returns how many partitions have rows that are being fetched.
+func (h *healer) partitionsLost() (count uint64) {
+	for _, span := range h.store.Lost() {
+		first, last := h.partitions.in(span)
+		count += uint64(last - first + 1)
+	}
+	return count
 }
 
 // within reports whether a span is part of another.
@@ -87,10 +132,10 @@ func (p *partition) canRegainLocked() bool { return p.core != nil && !p.alone &&
 // shown or written, but other owners have all of it: so it is quarantined as a whole until it can be fetched. It reports whether that is so.
 func (p *partition) darken(why error) bool {
 	n := p.node
-	if !errors.Is(why, object.ErrCorrupt) || len(n.ring.Load().Owners(ring.Partition(p.number))) < 2 {
+	if !errors.Is(why, object.ErrCorrupt) || len(n.Ring().Owners(ring.Partition(p.number))) < 2 {
 		return false
 	}
-	span := n.partitionSpan(p.number)
+	span := n.partitions.span(p.number)
 	if err := n.store.Quarantine(span); err != nil {
 		n.log.Error("a partition cannot be quarantined", "partition", p.number, "error", err)
 		return false
@@ -105,41 +150,10 @@ func isDatabase(key []byte) bool {
 	return err == nil && k.Database
 }
 
-// healHints gives up damaged hints. The next repair brings the nodes that they were for what these lack.
-func (n *Node) healHints(span object.Span) (done bool, err error) {
-	defer lockAll(n.partitions)()
-	if n.alone.Load() {
-		return false, nil
-	}
-	if err := n.store.Lose(span, nil); err != nil {
-		return false, err
-	}
-	if _, err := n.store.Regain(span); err != nil {
-		return false, err
-	}
-	for i := range n.partitions {
-		if p := &n.partitions[i]; p.core != nil {
-			p.core.LoseHints()
-		}
-	}
-	n.log.Warn("damaged hints were given up: the next repair brings the other nodes what they lack")
-	return true, nil
-}
-
-// slotLost reports whether rows of a slot are being fetched: it may have keys that are not counted yet.
-func (n *Node) slotLost(slot object.Slot) bool {
-	lost := n.store.Lost()
-	if len(lost) == 0 { // as nearly always
-		return false
-	}
-	in := object.Span{Lo: object.AppendSlotKey(nil, uint16(slot)), Hi: object.AppendSlotKey(nil, uint16(slot)+1)}
-	return slices.ContainsFunc(lost, func(s object.Span) bool { _, some := s.Clip(in); return some })
-}
-
 // databaseRowsLocked returns the rows of databases in a span.
 func (p *partition) databaseRowsLocked(span object.Span) (ws []object.Write) {
 	for db := range uint8(object.DBCount) {
-		key := object.AppendDatabaseKey(nil, p.node.firstSlot(p.number), db)
+		key := object.AppendDatabaseKey(nil, p.node.partitions.firstSlot(p.number), db)
 		if row := p.core.DatabaseRow(db); row != (object.DatabaseRow{}) && span.Has(key) {
 			ws = append(ws, object.Write{Key: key, Row: row.AppendRow(nil)})
 		}
@@ -149,7 +163,7 @@ func (p *partition) databaseRowsLocked(span object.Span) (ws []object.Write) {
 
 // loseLocked tells the core what the store has lost of the partition.
 func (p *partition) loseLocked(span object.Span) {
-	part, some := span.Clip(p.node.partitionSpan(p.number))
+	part, some := span.Clip(p.node.partitions.span(p.number))
 	if !some {
 		return
 	}
@@ -159,20 +173,6 @@ func (p *partition) loseLocked(span object.Span) {
 	p.core.Lose(now, []object.Span{part})
 	p.node.commitWaiters.hand(p.readyLocked(now, nil))
 	p.node.mover.Rescan() // what a new owner had copied may be gone
-}
-
-// loseAgain tells the cores, before the node runs, what the store has lost in an earlier life.
-func (n *Node) loseAgain() {
-	for _, span := range n.store.Lost() {
-		first, last := n.partitionsIn(span)
-		for i := first; i <= last; i++ {
-			if p := &n.partitions[i]; p.core != nil && !p.dark {
-				p.mu.Lock()
-				p.loseLocked(span)
-				p.mu.Unlock()
-			}
-		}
-	}
 }
 
 // lostLocked reports whether a key is among those that are being fetched. Its presence is counted once all of them are there.
@@ -202,8 +202,8 @@ func (p *partition) recountLocked(span object.Span) error {
 	if !p.counted && !p.node.counts.Complete() {
 		return nil
 	}
-	for slot := range object.Slot(1) << p.node.slotShift {
-		slot += p.node.firstSlot(p.number)
+	for slot := range object.Slot(p.node.partitions.slots()) {
+		slot += p.node.partitions.firstSlot(p.number)
 		in := object.Span{Lo: object.AppendSlotKey(nil, uint16(slot)), Hi: object.AppendSlotKey(nil, uint16(slot)+1)}
 		if _, some := span.Clip(in); !some {
 			continue
@@ -215,13 +215,4 @@ func (p *partition) recountLocked(span object.Span) error {
 		}
 	}
 	return nil
-}
-
-// partitionsLost returns how many partitions have rows that are being fetched.
-func (n *Node) partitionsLost() (count uint64) {
-	for _, span := range n.store.Lost() {
-		first, last := n.partitionsIn(span)
-		count += uint64(last - first + 1)
-	}
-	return count
 }

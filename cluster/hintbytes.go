@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"log/slog"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,9 @@ import (
 // Partitions are counted in order. The count includes all hints of the partitions below counted, and of that partition the hints
 // with keys below countedTo.
 type hintBytes struct {
+	partitions partitionTable
+	store      Store
+
 	bound   int64 // 0: none
 	sum     atomic.Int64
 	counted atomic.Int64
@@ -29,7 +33,7 @@ type hintBytes struct {
 
 func (h *hintBytes) room() bool { return h.bound <= 0 || h.sum.Load() < h.bound }
 
-func (h *hintBytes) known(partitions int) bool { return h.counted.Load() >= int64(partitions) }
+func (h *hintBytes) known() bool { return h.counted.Load() >= int64(len(h.partitions)) }
 
 // countLocked updates the count for the changes of a partition's batch. The partition's mutex is held.
 func (h *hintBytes) countLocked(partition int, changes []dynamo.HintChange) {
@@ -64,40 +68,39 @@ func (n *Node) HintBytes() map[object.NodeID]int64 {
 	return maps.Clone(n.hints.of)
 }
 
-// countHints counts the hints that were stored at the start.
-func (n *Node) countHints(ctx context.Context) {
-	yield := n.store.Background()
-	for i := range n.partitions {
+// countAll counts the hints that were stored at the start.
+func (h *hintBytes) countAll(ctx context.Context, log *slog.Logger) {
+	yield := h.store.Background()
+	for i := range h.partitions {
 		for more := true; more; yield() {
 			if ctx.Err() != nil {
 				return
 			}
 			var err error
-			if more, err = n.countSomeHints(i); err != nil {
-				n.log.Error("hints not counted", "partition", i, "error", err)
+			if more, err = h.countSome(i); err != nil {
+				log.Error("hints not counted", "partition", i, "error", err)
 				return
 			}
 		}
 	}
 }
 
-// countSomeHints counts the next hints of partition i and reports whether there are more. The targets can change between two
+// countSome counts the next hints of partition i and reports whether there are more. The targets can change between two
 // calls.
-func (n *Node) countSomeHints(i int) (more bool, err error) {
-	p := &n.partitions[i]
+func (h *hintBytes) countSome(i int) (more bool, err error) {
+	p := &h.partitions[i]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	h := &n.hints
 	if p.core != nil {
 		for _, target := range p.core.Hinted() {
-			lo, hi := hintRange(target, uint16(n.firstSlot(i)), 1<<n.slotShift)
+			lo, hi := hintRange(target, uint16(h.partitions.firstSlot(i)), h.partitions.slots())
 			if bytes.Compare(hi, h.countedTo) <= 0 {
 				continue
 			}
 			if bytes.Compare(lo, h.countedTo) < 0 {
 				lo = h.countedTo
 			}
-			return true, n.countHintsLocked(lo, hi, target)
+			return true, h.countRangeLocked(lo, hi, target)
 		}
 	}
 	h.countedTo = nil
@@ -105,10 +108,10 @@ func (n *Node) countSomeHints(i int) (more bool, err error) {
 	return false, nil
 }
 
-func (n *Node) countHintsLocked(lo, hi []byte, target object.NodeID) error {
+func (h *hintBytes) countRangeLocked(lo, hi []byte, target object.NodeID) error {
 	next := hi
 	seen, size := 0, 0
-	err := n.store.Scan(lo, hi, func(key, row []byte) bool {
+	err := h.store.Scan(lo, hi, func(key, row []byte) bool {
 		if seen == countChunk {
 			next = bytes.Clone(key)
 			return false
@@ -120,8 +123,8 @@ func (n *Node) countHintsLocked(lo, hi []byte, target object.NodeID) error {
 	if err != nil {
 		return err
 	}
-	n.hints.add(target, int64(size))
-	n.hints.countedTo = next
+	h.add(target, int64(size))
+	h.countedTo = next
 	return nil
 }
 

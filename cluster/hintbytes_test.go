@@ -52,7 +52,7 @@ func TestHintBytes(t *testing.T) {
 			set(fmt.Sprint("key:", i), "short")
 			set(fmt.Sprint("another:", i), "new")
 			var err error
-			if more, err = n.countSomeHints(i); err != nil {
+			if more, err = n.hints.countSome(i); err != nil {
 				t.Fatal(err)
 			}
 		}

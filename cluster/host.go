@@ -87,7 +87,7 @@ func (p *partition) Observe(peer object.HLC) error {
 var errNoRoom = fmt.Errorf("observe a peer's clock: %w", dynamo.ErrClockCeiling)
 
 // Alive implements dynamo.Host.
-func (p *partition) Alive(id object.NodeID) bool { return p.node.hears(id) }
+func (p *partition) Alive(id object.NodeID) bool { return p.node.view.Reachable(id) }
 
 // HintRoom implements dynamo.Host.
 func (p *partition) HintRoom() bool { return p.node.hints.room() }

@@ -1,11 +1,15 @@
 package cluster
 
 import (
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/busy"
+	"github.com/rondokv/rondo/cluster/internal/ticker"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,8 +24,17 @@ import (
 // Until the backlog is empty, readers add the partition's messages to it and do not wait for the mutex. A large step also holds
 // the store for some time. So while the node is busy, readers neither prefetch rows nor wait for the disk.
 type Inbox struct {
-	node *Node
-	idle sync.Pool // of *delivery
+	view          *view.View
+	log           *slog.Logger
+	ticker        *ticker.Ticker
+	busy          *busy.Tracker
+	prefetcher    *prefetcher
+	commitWaiters commitWaiters
+	keepReceipt   func(*wire.Write)
+	running       *sync.WaitGroup // counts the goroutines that continue deliveries
+
+	router router
+	idle   sync.Pool // of *delivery
 
 	mu      sync.Mutex
 	watched []*delivery
@@ -66,7 +79,7 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	for _, m := range ms {
 		// Before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
 		if w, ok := m.(*wire.Write); ok && (w.Receipt != nil || w.Commit != nil) {
-			in.node.receipts.log.Keep(w)
+			in.keepReceipt(w)
 		}
 	}
 	d, ok := in.idle.Get().(*delivery)
@@ -78,7 +91,7 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 		in.mu.Lock()
 		in.watched = append(in.watched, d)
 		in.mu.Unlock()
-		in.node.ticker.need(0)
+		in.ticker.Need(0)
 	}
 	if !in.deliver(d) {
 		<-d.detached
@@ -91,27 +104,26 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 
 // deliver handles the rest of a delivery. It returns false if one of its steps was detached: another goroutine has the delivery then.
 func (in *Inbox) deliver(d *delivery) bool {
-	n := in.node
 	var at instant
 	var room [2]stored
 	for i := 0; len(d.rest) > 0; i++ {
 		if i%receiveAtOnce == 0 {
-			at = n.instant()
-			n.wake(at.now)
+			at = readClocks(in.view)
+			in.ticker.Standstill.Check(at.now)
 		}
 		if i%UpcomingKeys == 0 && !in.prefetch(d) {
 			return false
 		}
 		from, m := d.from, d.rest[0]
 		d.rest = d.rest[1:]
-		p := n.route(from, m, at)
+		p := in.router.route(from, m, at)
 		if p == nil || p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
 			continue
 		}
 		step := d.begin(p, m)
 		batches := p.receive(from, m, &at, room[:0])
 		if !d.end(step) {
-			n.commitWaiters.hand(batches)
+			in.commitWaiters.hand(batches)
 			in.drain(p)
 			return false
 		}
@@ -128,26 +140,29 @@ func (in *Inbox) deliver(d *delivery) bool {
 
 // prefetch prefetches the rows of the next messages. It returns false if it was detached.
 func (in *Inbox) prefetch(d *delivery) bool {
-	if in.node.busyNodes.isBusy() {
+	if in.busy.Self() {
 		return true
 	}
 	var next [UpcomingKeys]wire.Message // rest is not valid after a detach
 	count := copy(next[:], d.rest)
 	step := d.begin(nil, nil)
-	in.node.prefetchRows(next[:count])
+	in.prefetcher.messages(next[:count])
 	return d.end(step)
 }
 
 // settle waits until the batches of a delivery are durable. It returns false if it was detached.
 func (in *Inbox) settle(d *delivery) bool {
-	n, batches := in.node, d.batches
-	if d.detach != nil && n.busyNodes.isBusy() {
-		n.commitWaiters.hand(batches)
+	batches := d.batches
+	if d.detach != nil && in.busy.Self() {
+		in.commitWaiters.hand(batches)
 		return true
 	}
 	d.batches = nil
 	step := d.begin(nil, nil)
-	n.settle(batches, "what peers sent is not durable")
+	err := settleAll(batches)
+	if err != nil {
+		in.log.Error("what peers sent is not durable", "error", err)
+	}
 	if !d.end(step) {
 		return false
 	}
@@ -181,14 +196,14 @@ func (in *Inbox) tick(now dynamo.Time) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if len(in.watched) > 0 {
-		in.node.ticker.need(now)
+		in.ticker.Need(now)
 	}
 	for _, d := range in.watched {
 		switch step := d.step.Load(); {
 		case step != d.seen:
 			d.seen, d.seenAt = step, now
 		case step == 0 || now-d.seenAt < detachAfter || in.bytes >= maxBacklogBytes:
-		case step&waitsForStore != 0 && !in.node.busyNodes.isBusy(): // a disk that hangs must stop the link
+		case step&waitsForStore != 0 && !in.busy.Self(): // a disk that hangs must stop the link
 		case d.step.CompareAndSwap(step, 0):
 			in.detachLocked(d, now)
 		}
@@ -203,7 +218,7 @@ func (in *Inbox) detachLocked(d *delivery, now dynamo.Time) {
 	if d.detached == nil {
 		d.detached = make(chan struct{})
 	}
-	in.node.done.Go(func() {
+	in.running.Go(func() {
 		if in.deliver(d) {
 			d.detach()
 			close(d.detached)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -56,7 +57,7 @@ func amongSilent(t *testing.T, store Store) (*Node, outbox) {
 }
 
 func peerRead(n *Node, id uint64, partition int, key string) wire.Message {
-	m := &wire.Read{Header: n.header(id), Slot: n.firstSlot(partition), Keys: []wire.KeyRead{{Ref: object.KeyRef{Name: []byte(key)}}}}
+	m := &wire.Read{Header: n.view.Header(id), Slot: n.partitions.firstSlot(partition), Keys: []wire.KeyRead{{Ref: object.KeyRef{Name: []byte(key)}}}}
 	m.Partition = uint16(partition)
 	return m
 }
@@ -99,7 +100,7 @@ func inBackground(f func()) <-chan struct{} {
 func blockedStep(t *testing.T) (n *Node, sent outbox, release func()) {
 	store := slowKeyStore{newHeldStore(), make(chan struct{})}
 	n, sent = amongSilent(t, store)
-	n.busyNodes.receive(n.id, &wire.Notice{Header: wire.Header{Budget: 600_000}}) // so the backlog is not stuck, however slow the machine is
+	n.busy.Receive(n.id, &wire.Notice{Header: wire.Header{Budget: 600_000}}) // so the backlog is not stuck, however slow the machine is
 	detached := make(chan struct{})
 	returned := inBackground(func() {
 		ms := []wire.Message{peerRead(n, 1, 0, "slow"), peerRead(n, 2, 0, "k"), peerRead(n, 3, 1, "k")}
@@ -138,9 +139,7 @@ func TestReaderWaitsForBacklog(t *testing.T) {
 	for name, prepare := range map[string]func(*Node){
 		"stuck": func(n *Node) {
 			n.partitions[0].backlog.Load().movedAt -= stuckAfter
-			n.busyNodes.mu.Lock()
-			defer n.busyNodes.mu.Unlock()
-			clear(n.busyNodes.nodes)
+			n.inbox.busy = busy.New(n.view, n.ticker, n.links.Send) // no large step explains the delay
 		},
 		"full": func(n *Node) {
 			n.partitions[0].backlog.Load().bytes += maxBacklogBytes
@@ -174,7 +173,7 @@ func TestReaderPassesABusyStore(t *testing.T) {
 		synctest.Wait()
 		store.held = true
 		small := largeWrite(n).(*wire.Write)
-		small.Rows, small.Slot, small.Partition = small.Rows[:1], n.firstSlot(1), 1
+		small.Rows, small.Slot, small.Partition = small.Rows[:1], n.partitions.firstSlot(1), 1
 		var detached atomic.Bool
 		go n.Inbox().Receive(3, []wire.Message{small}, func() { detached.Store(true) })
 		if time.Sleep(time.Second); detached.Load() {
@@ -194,7 +193,7 @@ func TestOthersPassALongStep(t *testing.T) {
 	p := &n.partitions[0]
 	p.holds.Store(true)
 	eventually(t, "the commit waiter", inBackground(func() { p.settled(new(instant), 0, nil) }))
-	eventually(t, "the standstill", inBackground(func() { n.wake(n.Time() + 1000*dynamo.Millisecond) }))
+	eventually(t, "the standstill", inBackground(func() { n.ticker.Standstill.Check(n.Time() + 1000*dynamo.Millisecond) }))
 }
 
 func (outbox) AllReadPages() bool { return true }

@@ -63,11 +63,11 @@ func (j *Joint) start(n *Node) {
 func (j *Joint) place() error {
 	n := j.node
 	for _, s := range j.Slots {
-		j.parts = append(j.parts, n.partitionOf(s))
+		j.parts = append(j.parts, n.partitions.of(s))
 	}
 	if j.All {
 		j.Keyspace = keyspace.Locked{Keys: n.keys, SlotOf: j.SlotOf, Tombstone: func(slot object.Slot, db uint8) object.Stamp {
-			return n.partitionOf(slot).tombstoneLocked(db)
+			return n.partitions.of(slot).tombstoneLocked(db)
 		}}
 		for i := range n.partitions {
 			if p := &n.partitions[i]; p.core != nil || j.flush == 0 { // a flush needs no rows
@@ -88,13 +88,13 @@ func (j *Joint) place() error {
 		j.Partitions = append(j.Partitions, p.core)
 	}
 	for _, s := range j.Slots {
-		i, _ := slices.BinarySearchFunc(j.parts, n.partitionOf(s), byNumber)
+		i, _ := slices.BinarySearchFunc(j.parts, n.partitions.of(s), byNumber)
 		j.Places = append(j.Places, i)
 	}
 	if j.SlotOf != nil {
 		j.Locate = func(ref object.KeyRef) (object.Slot, int) {
 			slot := j.SlotOf(ref)
-			i, ok := slices.BinarySearchFunc(j.parts, n.partitionOf(slot), byNumber)
+			i, ok := slices.BinarySearchFunc(j.parts, n.partitions.of(slot), byNumber)
 			if !ok {
 				i = -1
 			}
@@ -144,7 +144,7 @@ func (j *Joint) storeLocked() {
 			commit = commit.Harden()
 		}
 		if err == nil {
-			n.tellRows(writes, j.parts[0].core.Ready().Stored)
+			n.rowWatch.notify(writes, j.parts[0].core.Ready().Stored)
 		}
 		j.commit = commit
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -49,11 +50,24 @@ const maxKeyElements = 1 << 20
 // KeyInfo asks every member of the ring what it holds of a key. The replicas come first, in the order of the preference list. A
 // member that does not answer in time is listed with an error.
 func (n *Node) KeyInfo(key object.KeyRef, slot object.Slot) []KeyReport {
+	return n.inspector.askAll(key, slot)
+}
+
+// keyInspector makes this node's KeyReport, and collects the reports of the other members.
+type keyInspector struct {
+	view       *view.View
+	partitions partitionTable
+	store      Store
+	secret     object.Secret
+	asks       *ask.Exchange
+}
+
+func (ki *keyInspector) askAll(key object.KeyRef, slot object.Slot) []KeyReport {
 	var reports []KeyReport
-	for _, id := range n.replicasOf(slot) {
+	for _, id := range ki.replicasOf(slot) {
 		reports = append(reports, KeyReport{Node: id, Home: true})
 	}
-	for _, m := range n.ring.Load().Members() {
+	for _, m := range ki.view.Ring().Members() {
 		id := object.NodeID(m.ID)
 		if !slices.ContainsFunc(reports, func(r KeyReport) bool { return r.Node == id }) {
 			reports = append(reports, KeyReport{Node: id})
@@ -64,14 +78,14 @@ func (n *Node) KeyInfo(key object.KeyRef, slot object.Slot) []KeyReport {
 	for i := range reports {
 		r := &reports[i]
 		switch {
-		case r.Node == n.id:
-			r.Err = n.inspect(r, key, slot)
-		case !n.hears(r.Node):
+		case r.Node == ki.view.ID:
+			r.Err = ki.inspect(r, key, slot)
+		case !ki.view.Reachable(r.Node):
 			r.Err = ErrDead
 		default:
 			answers.Go(func() {
 				var answer []byte
-				if answer, r.Err = n.asks.Ask(r.Node, ask.Key, body, time.Duration(n.timeout)); r.Err == nil {
+				if answer, r.Err = ki.asks.Ask(r.Node, ask.Key, body, time.Duration(ki.view.Timeout)); r.Err == nil {
 					r.Err = r.parse(answer)
 				}
 			})
@@ -82,21 +96,21 @@ func (n *Node) KeyInfo(key object.KeyRef, slot object.Slot) []KeyReport {
 }
 
 // replicasOf returns the replicas of a slot, the primary first.
-func (n *Node) replicasOf(slot object.Slot) []object.NodeID {
+func (ki *keyInspector) replicasOf(slot object.Slot) []object.NodeID {
 	var ids []object.NodeID
-	for _, id := range n.ring.Load().Lookup(ring.Slot(slot)) {
+	for _, id := range ki.view.Ring().Lookup(ring.Slot(slot)) {
 		ids = append(ids, object.NodeID(id))
 	}
 	return ids
 }
 
 // inspect fills in what this node holds. It returns once that is as durable as the policy says.
-func (n *Node) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error {
-	p := n.partitionOf(slot)
+func (ki *keyInspector) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error {
+	p := ki.partitions.of(slot)
 	if p.unreadable != nil {
 		return p.unreadable
 	}
-	own := object.AppendRowKey(nil, n.secret, slot, key, nil)
+	own := object.AppendRowKey(nil, ki.secret, slot, key, nil)
 	p.mu.Lock()
 	k, found, err := p.keyLocked(own, key.DB)
 	p.mu.Unlock()
@@ -108,10 +122,10 @@ func (n *Node) inspect(to *KeyReport, key object.KeyRef, slot object.Slot) error
 		to.Key.Row = to.Key.Row.WithoutSizes() // the report may go to an older node
 		to.slim()
 	}
-	if to.Elements, to.Element, err = n.elementsOf(own); err != nil {
+	if to.Elements, to.Element, err = ki.elementsOf(own); err != nil {
 		return err
 	}
-	if err := n.hintsOf(to, key, slot); err != nil {
+	if err := ki.hintsOf(to, key, slot); err != nil {
 		return err
 	}
 	return p.AwaitDurable()
@@ -153,10 +167,10 @@ func (r *KeyReport) Siblings() []KeySibling {
 }
 
 // elementsOf counts the element rows of a key. Their engine keys begin with that of the key row.
-func (n *Node) elementsOf(key []byte) (count int, latest object.Stamp, err error) {
+func (ki *keyInspector) elementsOf(key []byte) (count int, latest object.Stamp, err error) {
 	var bad error
 	lo, hi := object.ElementRange(key)
-	err = rows.Scan(n.store, lo, hi, func(_, row []byte) bool {
+	err = rows.Scan(ki.store, lo, hi, func(_, row []byte) bool {
 		var e object.ElementRow
 		if bad = e.DecodeRow(row); bad != nil {
 			return false
@@ -172,20 +186,20 @@ func (n *Node) elementsOf(key []byte) (count int, latest object.Stamp, err error
 }
 
 // hintsOf lists the hints that this node keeps of a key for its replicas: rows of the key, and of its database.
-func (n *Node) hintsOf(to *KeyReport, key object.KeyRef, slot object.Slot) error {
-	first := slot &^ (1<<n.slotShift - 1)
-	for _, id := range n.replicasOf(slot) {
-		if id == n.id {
+func (ki *keyInspector) hintsOf(to *KeyReport, key object.KeyRef, slot object.Slot) error {
+	first := slot &^ object.Slot(ki.partitions.slots()-1)
+	for _, id := range ki.replicasOf(slot) {
+		if id == ki.view.ID {
 			continue
 		}
 		h := KeyHint{For: id}
 		prefix := object.AppendHintPrefix(nil, id)
 		database := object.AppendDatabaseKey(bytes.Clone(prefix), first, key.DB)
-		err := n.store.Scan(database, append(bytes.Clone(database), 0), h.addDatabase)
+		err := ki.store.Scan(database, append(bytes.Clone(database), 0), h.addDatabase)
 		if err == nil {
-			rows := object.AppendRowKey(bytes.Clone(prefix), n.secret, slot, key, nil)
+			rows := object.AppendRowKey(bytes.Clone(prefix), ki.secret, slot, key, nil)
 			_, end := object.ElementRange(rows)
-			err = n.store.Scan(rows, end, h.add)
+			err = ki.store.Scan(rows, end, h.add)
 		}
 		if err != nil {
 			return fmt.Errorf("read hints: %w", err)

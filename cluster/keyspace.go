@@ -2,21 +2,11 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
 // Keyspace returns the operations that count and list keys.
 func (n *Node) Keyspace() *keyspace.Keyspace { return n.keys }
-
-// primary returns the primary of a slot in this node's view; 0 when no replica is alive.
-func (n *Node) primary(slot object.Slot) object.NodeID {
-	r := n.ring.Load()
-	id, _ := r.Primary(r.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return n.hears(object.NodeID(id)) })
-	return object.NodeID(id)
-}
-
-func (n *Node) isPrimary(slot object.Slot) bool { return n.primary(slot) == n.id }
 
 // Tombstone implements keyspace.Partition.
 func (p *partition) Tombstone(db uint8) (object.Stamp, error) {

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/internal/leftover"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
 )
@@ -34,10 +35,11 @@ func (b *bench) wantPurged() {
 	if size := b.node.DataBytes(); size < 10_000 || size > 12_000 {
 		b.t.Errorf("10 entries count as %d bytes", size)
 	}
-	var list leftovers
-	err := newLeftoverSearch(b.node, &list).pass(b.t.Context(), time.Now())
-	if err != nil || len(list.queue) > 0 {
-		b.t.Errorf("another search lists %d keys: %v", len(list.queue), err)
+	var list leftover.List
+	err := leftover.NewSearch(b.node.view, b.node.store, b.node.log, &list).Pass(b.t.Context(), time.Now())
+	key, listed := list.Take()
+	if err != nil || listed {
+		b.t.Errorf("another search lists %q: %v", key.Row, err)
 	}
 }
 
@@ -48,7 +50,7 @@ func TestPurgeResumesAfterRestart(t *testing.T) {
 		b.node.Close()
 		b = start(t, b.store, b.node.SaveCounts(), object.HLC(b.raise.Load()))
 		defer b.node.Close()
-		time.Sleep(2 * searchTick)
+		time.Sleep(2 * leftover.SearchTick)
 		b.wantPurged()
 	})
 }
@@ -56,14 +58,14 @@ func TestPurgeResumesAfterRestart(t *testing.T) {
 func TestPurgeResumesAtNewPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTown(t, 3, 3)
-		time.Sleep(2*searchTick + sweepInterval/2)
+		time.Sleep(2*leftover.SearchTick + sweepInterval/2)
 		first := c.primaryOf("log")
 		first.trimmedLog()
 		for _, n := range c.nodes {
-			n.expirer.leftovers.take()
+			n.expirer.leftovers.Take()
 		}
 		c.cutOff(first, true)
-		time.Sleep(searchDelay + 5*searchTick)
+		time.Sleep(leftover.SearchDelay + 5*leftover.SearchTick)
 		c.primaryOf("log").wantPurged()
 	})
 }

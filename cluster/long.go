@@ -61,19 +61,19 @@ type Elements struct {
 // Elements returns the elements of a key that the call left out: those above clear that live at a time. It may be used until Reset. REQUIRES: the call was
 // evaluated on a key that is Long.
 func (c *Call) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
-	return ElementSource{c.request(), c.part.node}.Elements(ref, kind, clear, at)
+	return ElementSource{c.request(), c.part.node.long}.Elements(ref, kind, clear, at)
 }
 
 // ElementSource has the elements that the view of an operation has left out.
 type ElementSource struct {
 	request *dynamo.Request
-	node    *Node
+	reads   *longReads
 }
 
 // Elements is as Call.Elements.
 func (s ElementSource) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
-	row := append(object.AppendRowKey(nil, s.node.secret, s.request.Slot, ref, nil), kind)
-	return &Elements{snapshot: s.request.Snapshot, row: row, clear: clear, at: at, next: row, walks: s.node.long.walks}
+	row := append(object.AppendRowKey(nil, s.reads.secret, s.request.Slot, ref, nil), kind)
+	return &Elements{snapshot: s.request.Snapshot, row: row, clear: clear, at: at, next: row, walks: s.reads.walks}
 }
 
 // Next calls fn with the living elements, sorted by name, until it returns false or there are no more. The next call goes on behind the last

@@ -19,6 +19,7 @@ type LongOp interface {
 // under way also limit its goroutines.
 type longReads struct {
 	take    func(object.Slot) object.Snapshot
+	secret  object.Secret
 	log     *slog.Logger
 	walks   chan struct{} // a place for each walk that gathers elements
 	running sync.WaitGroup
@@ -84,7 +85,7 @@ func (l *longReads) finish(p *partition, r *dynamo.Request) {
 	l.mu.Lock()
 	closed := l.closed
 	if !closed {
-		l.running.Go(func() { p.finishLong(r) })
+		l.running.Go(func() { p.resume(r, l.complete(r)) })
 	}
 	l.mu.Unlock()
 	if closed {
@@ -92,11 +93,17 @@ func (l *longReads) finish(p *partition, r *dynamo.Request) {
 	}
 }
 
-func (p *partition) finishLong(r *dynamo.Request) {
-	again := p.node.long.walk(r)
+// complete does the work that the core has left. It reports whether the request must run again.
+func (l *longReads) complete(r *dynamo.Request) (again bool) {
+	again = l.walk(r)
 	if op := dynamo.NeedsOf(r.Op).Long.(LongOp); !again && r.Err == nil && op.Unfinished() {
-		r.Err = op.Finish(ElementSource{r, p.node})
+		r.Err = op.Finish(ElementSource{r, l})
 	}
+	return again
+}
+
+// resume returns a completed request to the core.
+func (p *partition) resume(r *dynamo.Request, again bool) {
 	p.mu.Lock()
 	now := p.node.Time()
 	p.present = p.node.clock.Physical()

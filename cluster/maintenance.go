@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"log/slog"
+
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -18,9 +21,9 @@ func (n *Node) Scrubber() *maintain.Scrubber { return n.scrubber }
 
 // openMaintenance makes the mover, the repair scheduler and the scrubber. Opening a partition may already call them.
 func (n *Node) openMaintenance(o *Options) {
-	node := maintainedNode{n}
+	node := maintainedNode{view: n.view, partitions: n.partitions, log: n.log}
 	mover := maintain.MoverOptions{
-		Self: n.id, Node: node, Rate: o.TransferRate, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.replicator.Settled(e) },
+		Self: n.id, Node: node, Rate: o.TransferRate, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
 	}
 	if o.Keeper != nil {
 		mover.Report = o.Keeper.Progress
@@ -32,19 +35,25 @@ func (n *Node) openMaintenance(o *Options) {
 	})
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
 		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,
-		Interval: o.ScrubInterval, Rate: o.ScrubRate, Heal: n.heal, Lost: n.partitionsLost,
+		Interval: o.ScrubInterval, Rate: o.ScrubRate, Heal: n.healer.heal, Lost: n.healer.partitionsLost,
 	})
 }
 
-// maintainedNode implements maintain.Node, and keeps these methods out of Node's API.
-type maintainedNode struct{ n *Node }
+// maintainedNode implements maintain.Node.
+type maintainedNode struct {
+	view       *view.View
+	partitions partitionTable
+	log        *slog.Logger
+}
 
-func (m maintainedNode) Ring() *ring.Ring                { return m.n.ring.Load() }
-func (m maintainedNode) IsPrimary(partition int) bool    { return m.n.isPrimary(m.n.firstSlot(partition)) }
-func (m maintainedNode) Reachable(id object.NodeID) bool { return m.n.hears(id) }
+func (m maintainedNode) Ring() *ring.Ring { return m.view.Ring() }
+func (m maintainedNode) IsPrimary(partition int) bool {
+	return m.view.IsPrimary(m.partitions.firstSlot(partition))
+}
+func (m maintainedNode) Reachable(id object.NodeID) bool { return m.view.Reachable(id) }
 
 func (m maintainedNode) OutOfSync() (partitions []int) {
-	m.n.eachLocked(func(p *partition) {
+	m.partitions.eachLocked(func(p *partition) {
 		if len(p.core.OutOfSync()) > 0 {
 			partitions = append(partitions, p.number)
 		}
@@ -53,7 +62,7 @@ func (m maintainedNode) OutOfSync() (partitions []int) {
 }
 
 func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
-	p := &m.n.partitions[partition]
+	p := &m.partitions[partition]
 	if p.unreadable != nil {
 		return
 	}
@@ -62,7 +71,7 @@ func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
 	fn(&locked)
 	p.mu.Unlock()
 	if err := settleAll(locked.batches); err != nil {
-		m.n.log.Error("rows that were moved, repaired or purged are not durable", "partition", partition, "error", err)
+		m.log.Error("rows that were moved, repaired or purged are not durable", "partition", partition, "error", err)
 	}
 }
 

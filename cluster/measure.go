@@ -17,7 +17,7 @@ import (
 
 // measureAll completes the sizes of all keys of a partition that lack them.
 func (p *partition) measureAll(ctx context.Context, yield func()) error {
-	lo, hi := p.node.partitionRange(p.number)
+	lo, hi := p.node.partitions.keyRange(p.number)
 	for lo != nil {
 		var partial [][]byte
 		from := lo

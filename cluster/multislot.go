@@ -149,7 +149,7 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 
 // refuse is runTwoPhase for a node without Options.Spans.
 func (calls multiCalls) refuse(n *Node) (left multiCalls) {
-	if n.alone.Load() {
+	if n.view.Alone() {
 		return calls
 	}
 	for _, c := range calls {

@@ -13,7 +13,7 @@ func flushAll(t *testing.T, n *Node) (tombstones int) {
 	if err := n.Flush(keyspace.All, -1, Level{Level: quorum.Quorum}); err != nil {
 		t.Fatal(err)
 	}
-	n.eachLocked(func(p *partition) {
+	n.partitions.eachLocked(func(p *partition) {
 		for db := range allDatabases.All() {
 			tombstones += one(!p.tombstoneLocked(db).IsZero())
 		}

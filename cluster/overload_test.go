@@ -6,6 +6,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/overload"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -14,7 +16,8 @@ import (
 // A request is dropped if its age exceeds its budget by more than the accepted drift. A write is never dropped.
 func TestExpiredRequests(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
-	n := &Node{links: nobody{}, clock: hlc.New(hlc.Options{Now: func() time.Time { return now }, MaxDrift: 100 * time.Millisecond})}
+	clock := hlc.New(hlc.Options{Now: func() time.Time { return now }, MaxDrift: 100 * time.Millisecond})
+	n := &Node{overload: overload.New(view.New(view.Options{Clock: clock}), nobody{})}
 	head := func(age int64, budget uint32) wire.Header {
 		return wire.Header{HLC: object.HLCOf(now.UnixMilli() - age), Budget: budget}
 	}
@@ -31,7 +34,7 @@ func TestExpiredRequests(t *testing.T) {
 		{&wire.Write{Header: head(30_000, 800)}, false},
 		{&wire.ReadReply{Header: head(30_000, 800)}, false},
 	} {
-		if got := n.refuses(2, c.m, n.clock.Physical()); got != c.want {
+		if got := n.overload.Refuses(2, c.m, clock.Physical()); got != c.want {
 			t.Errorf("%T of age %+v: dropped %v", c.m, c.m.Head(), got)
 		}
 	}
@@ -85,12 +88,13 @@ func TestTooLongOperations(t *testing.T) {
 		for _, id := range c.shut {
 			links.shut[id] = true
 		}
-		n := &Node{id: c.self, links: links, alive: func(object.NodeID) bool { return true }, started: time.Now()}
-		n.ring.Store(r)
+		v := view.New(view.Options{ID: c.self, Alive: func(object.NodeID) bool { return true }})
+		v.Switch(r)
+		n := &Node{overload: overload.New(v, links)}
 		call := &Call{Request: dynamo.Request{Op: sized{bytes: c.bytes}, Write: c.write}}
 		call.Bytes = dynamo.NeedsOf(call.Op).Bytes
 		call.setDefaults(1, n.timeout)
-		if got := n.tooLong(call, 1); got != c.want || (n.Overload().Crowded > 0) != c.want {
+		if got := n.overload.TooLong(&call.Request, 1); got != c.want || (n.Overload().Crowded > 0) != c.want {
 			t.Errorf("%+v: refused %v, counted %d", c, got, n.Overload().Crowded)
 		}
 	}

@@ -72,9 +72,9 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	}
 	waited := p.lock()
 	defer p.mu.Unlock()
-	if waited && p.node.busyNodes.isBusy() { // the wait for a large step does not count
-		at := p.node.instant()
-		p.node.wake(at.now)
+	if waited && p.node.busy.Self() { // the wait for a large step does not count
+		at := readClocks(p.node.view)
+		p.node.ticker.Standstill.Check(at.now)
 		if !c.FixedDeadline {
 			c.Deadline += max(at.now-now, 0)
 		}
@@ -87,7 +87,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 		r = c.send()
 	}
 	r.Aside = c.aside
-	w := p.node.workspace()
+	w := p.node.workspaces.get()
 	p.core.Borrow(w, r)
 	p.enterLocked()
 	if c.several {
@@ -110,7 +110,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 
 // borrowLocked lets the core's next steps run in a workspace, until returnLocked.
 func (p *partition) borrowLocked() *dynamo.Workspace {
-	w := p.node.workspace()
+	w := p.node.workspaces.get()
 	p.core.Borrow(w, nil)
 	p.enterLocked()
 	return w
@@ -119,21 +119,7 @@ func (p *partition) borrowLocked() *dynamo.Workspace {
 func (p *partition) returnLocked(w *dynamo.Workspace, r *dynamo.Request) {
 	p.leaveLocked()
 	p.core.Return(w, r)
-	p.node.workspaces.Put(w)
-}
-
-// workspace returns an idle workspace, most likely the one that this processor has used last.
-func (n *Node) workspace() *dynamo.Workspace {
-	w, ok := n.workspaces.Get().(*dynamo.Workspace)
-	if !ok {
-		w = new(dynamo.Workspace)
-	}
-	if w.NeedsBuffer() {
-		if b, ok := n.rowBuffers.Get().(*[]byte); ok {
-			w.UseBuffer(*b)
-		}
-	}
-	return w
+	p.node.workspaces.idle.Put(w)
 }
 
 // stepLocked runs a step of the core in a workspace, carries it out, and appends the batches that it stored.
@@ -162,7 +148,7 @@ func (p *partition) hurry(e *coreRequest) (finished bool, deadline dynamo.Time) 
 
 // late returns the error of an operation that this node could not make durable by the deadline.
 func (p *partition) late() error {
-	replicas := len(p.node.ring.Load().PreferenceList(ring.Partition(p.number)))
+	replicas := len(p.node.Ring().PreferenceList(ring.Partition(p.number)))
 	return &dynamo.TimeoutError{Acks: quorum.Count{Need: 1, Of: replicas}}
 }
 
@@ -185,7 +171,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				}
 				batches = append(batches, stored{p, commit, r.Batch})
 				if !r.Purge {
-					p.node.tellRows(r.Writes, r.Stored)
+					p.node.rowWatch.notify(r.Writes, r.Stored)
 				}
 				p.countLocked(r.Counts)
 				p.countClearsLocked(r.Clears)
@@ -263,7 +249,7 @@ func (p *partition) setTimerLocked() {
 	}
 	if p.timer.Load() != int64(at) {
 		p.timer.Store(int64(at))
-		p.node.ticker.arm(p.number, at)
+		p.node.ticker.Arm(p.number, at)
 	}
 }
 
@@ -273,34 +259,6 @@ func (p *partition) tombstoneLocked(db uint8) object.Stamp {
 		return object.Stamp{}
 	}
 	return p.core.DatabaseTombstone(db)
-}
-
-// eachLocked calls fn with every partition that is served, with its mutex held. Partitions whose mutex is taken come last, since one may be in
-// a long step.
-func (n *Node) eachLocked(fn func(*partition)) {
-	var taken []*partition
-	for i := range n.partitions {
-		switch p := &n.partitions[i]; {
-		case p.unreadable != nil:
-		case p.mu.TryLock():
-			fn(p)
-			p.mu.Unlock()
-		default:
-			taken = append(taken, p)
-		}
-	}
-	for _, p := range taken {
-		p.mu.Lock()
-		fn(p)
-		p.mu.Unlock()
-	}
-}
-
-// settle waits for batches that no client waits for, and logs failed if one fails.
-func (n *Node) settle(batches []stored, failed string) {
-	if err := settleAll(batches); err != nil {
-		n.log.Error(failed, "error", err)
-	}
 }
 
 // settleAll waits for the batches, and for further ones that the cores store once these are durable.
@@ -335,7 +293,7 @@ func (p *partition) settled(at *instant, seq uint64, batches []stored) []stored 
 	if p.waiting.Load() == 0 && !p.holds.Load() {
 		return batches
 	}
-	if p.node.alone.Load() {
+	if p.node.view.Alone() {
 		p.mu.Lock()
 	} else if !p.mu.TryLock() {
 		p.whenFree(&p.settling, func() []stored { return p.settledLocked(new(instant), nil) })
@@ -349,7 +307,7 @@ func (p *partition) settled(at *instant, seq uint64, batches []stored) []stored 
 func (p *partition) settledLocked(at *instant, batches []stored) []stored {
 	if p.holds.Load() {
 		if at.present == 0 {
-			*at = p.node.instant()
+			*at = readClocks(p.node.view)
 		}
 		p.present = at.present
 		w := p.borrowLocked()

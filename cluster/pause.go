@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/view"
 )
 
 // quietPoll is how often a pause looks at the registers.
@@ -15,41 +16,43 @@ const quietPoll = 2 * time.Millisecond
 // Pause keeps the transactions of a node from writing, for a backup: see dynamo.Partition.Pause. A node has one Pause at a time, and one
 // goroutine uses it.
 type Pause struct {
-	node      *Node
+	view          *view.View
+	partitions    partitionTable
+	commitWaiters commitWaiters
+
 	lease     time.Duration
 	until     dynamo.Time
 	recovered uint64 // at Copying
 }
 
 // PauseTransactions begins a pause. It ends by itself after the lease.
-func PauseTransactions(n *Node, lease time.Duration) *Pause {
-	ps := &Pause{node: n, lease: lease, until: n.Time() + dynamo.Time(lease)}
+func (n *Node) PauseTransactions(lease time.Duration) *Pause {
+	ps := &Pause{view: n.view, partitions: n.partitions, commitWaiters: n.commitWaiters, lease: lease, until: n.Time() + dynamo.Time(lease)}
 	ps.step(func(core *dynamo.Partition, now dynamo.Time) { core.Pause(now, ps.until) })
 	return ps
 }
 
 func (ps *Pause) step(do func(*dynamo.Partition, dynamo.Time)) {
-	n := ps.node
-	n.eachLocked(func(p *partition) {
-		n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { do(p.core, now) }))
+	ps.partitions.eachLocked(func(p *partition) {
+		ps.commitWaiters.hand(p.stepLocked(ps.view.Time(), nil, func(now dynamo.Time) { do(p.core, now) }))
 	})
 }
 
 // AwaitQuiet waits until each register of the node has been empty once. REQUIRES: all nodes are paused.
 func (ps *Pause) AwaitQuiet(ctx context.Context) error {
-	quiet := make([]bool, len(ps.node.partitions))
+	quiet := make([]bool, len(ps.partitions))
 	poll := time.NewTicker(quietPoll)
 	defer poll.Stop()
 	for {
 		open := 0
-		ps.node.eachLocked(func(p *partition) {
+		ps.partitions.eachLocked(func(p *partition) {
 			quiet[p.number] = quiet[p.number] || p.core.Quiet()
 			open += one(!quiet[p.number])
 		})
 		switch {
 		case open == 0:
 			return nil
-		case ps.node.Time() >= ps.until:
+		case ps.view.Time() >= ps.until:
 			return fmt.Errorf("%d partitions still had open transactions after %v", open, ps.lease)
 		}
 		select {
@@ -64,7 +67,7 @@ func (ps *Pause) AwaitQuiet(ctx context.Context) error {
 func (ps *Pause) Copying() { ps.recovered = ps.countRecovered() }
 
 func (ps *Pause) countRecovered() (sum uint64) {
-	ps.node.eachLocked(func(p *partition) { sum += p.core.Recovered() })
+	ps.partitions.eachLocked(func(p *partition) { sum += p.core.Recovered() })
 	return sum
 }
 
@@ -73,7 +76,7 @@ func (ps *Pause) Kept() error {
 	switch {
 	case ps.countRecovered() != ps.recovered:
 		return errors.New("a transaction of a former primary was committed during the copy")
-	case ps.node.Time() >= ps.until:
+	case ps.view.Time() >= ps.until:
 		return fmt.Errorf("the nodes took more than %v to begin their copies", ps.lease)
 	}
 	return nil

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"sync"
+
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
@@ -30,29 +32,39 @@ func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) {
 
 // Prefetch brings the partitions and the rows of upcoming keys into the processor's caches, and empties u. An operation would
 // wait for memory five times, one after the other.
-func (n *Node) Prefetch(u *Upcoming) {
+func (n *Node) Prefetch(u *Upcoming) { n.prefetcher.keys(u) }
+
+// prefetcher prefetches for the pipelines of clients and for the messages of peers.
+type prefetcher struct {
+	partitions partitionTable
+	store      Store
+	secret     object.Secret
+	upcoming   sync.Pool // of *Upcoming
+}
+
+func (f *prefetcher) keys(u *Upcoming) {
 	if u.n > 0 {
 		for i, slot := range u.slots[:u.n] {
-			prefetch.At(n.partitionOf(slot), prefetch.Line)
-			u.rows[i] = object.AppendRowKey(u.rows[i][:0], n.secret, slot, u.refs[i], nil)
+			prefetch.At(f.partitions.of(slot), prefetch.Line)
+			u.rows[i] = object.AppendRowKey(u.rows[i][:0], f.secret, slot, u.refs[i], nil)
 		}
-		n.store.Prefetch(u.rows[:u.n])
+		f.store.Prefetch(u.rows[:u.n])
 		for _, slot := range u.slots[:u.n] {
-			n.partitionOf(slot).prefetchCore()
+			f.partitions.of(slot).prefetchCore()
 		}
 	}
 	clear(u.refs[:u.n])
 	u.n = 0
 }
 
-// prefetchRows prefetches the partitions of some messages, and the first row of each.
-func (n *Node) prefetchRows(ms []wire.Message) {
-	u, ok := n.upcoming.Get().(*Upcoming)
+// messages prefetches the partitions of some messages, and the first row of each.
+func (f *prefetcher) messages(ms []wire.Message) {
+	u, ok := f.upcoming.Get().(*Upcoming)
 	if !ok {
 		u = new(Upcoming)
 	}
 	for _, m := range ms {
-		prefetch.At(n.partitionFor(m), 2*prefetch.Line)
+		prefetch.At(f.partitions.namedBy(m), 2*prefetch.Line)
 		switch m := m.(type) {
 		case *wire.Write:
 			if len(m.Rows) > 0 {
@@ -64,16 +76,11 @@ func (n *Node) prefetchRows(ms []wire.Message) {
 			}
 		}
 	}
-	n.Prefetch(u)
-	n.upcoming.Put(u)
+	f.keys(u)
+	f.upcoming.Put(u)
 	for _, m := range ms {
-		n.partitionFor(m).prefetchCore()
+		f.partitions.namedBy(m).prefetchCore()
 	}
-}
-
-// partitionFor returns the partition that a message names, or any if there is no such.
-func (n *Node) partitionFor(m wire.Message) *partition {
-	return &n.partitions[min(int(m.Head().Partition), len(n.partitions)-1)]
 }
 
 func (p *partition) prefetchCore() {

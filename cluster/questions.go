@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/internal/waitlist"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -14,36 +15,35 @@ import (
 // openQuestions makes the node's ask.Exchange, with the handlers of this package and those of Options.
 func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks = ask.New(ctx, ask.Options{
-		Send: n.links.Send, Header: func() wire.Header { return n.header(0) },
+		Send: n.links.Send, Header: func() wire.Header { return n.view.Header(0) },
 		Peers: func() []object.NodeID {
-			return slices.DeleteFunc(n.others(), func(id object.NodeID) bool { return !n.hears(id) })
+			return slices.DeleteFunc(n.view.Others(), func(id object.NodeID) bool { return !n.view.Reachable(id) })
 		},
 	})
-	n.surveyor = &surveyor{partitions: n.partitions, counts: &n.counts, asks: n.asks, ring: n.ring.Load}
+	n.surveyor = &surveyor{partitions: n.partitions, counts: &n.counts, asks: n.asks, ring: n.view.Ring}
 	n.asks.Handle(ask.Occupancy, n.surveyor.answer)
-	n.asks.Handle(ask.Key, n.answerKey)
+	n.inspector = keyInspector{view: n.view, partitions: n.partitions, store: n.store, secret: n.secret, asks: n.asks}
+	n.asks.Handle(ask.Key, n.inspector.answer)
 	n.asks.Handle(ask.Secret, n.answerSecret)
 	n.asks.Handle(ask.Usage, n.answerUsage)
-	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) { return []byte{byte(one(n.hears(from)))}, nil })
+	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) {
+		return []byte{byte(one(n.view.Reachable(from)))}, nil
+	})
 	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)
-	n.queues.answer(n.asks)
+	n.queues = waitlist.New(n.view, n.asks)
 	for q, handler := range o.Handlers {
 		n.asks.Handle(q, handler)
 	}
 }
 
-func (n *Node) header(id uint64) wire.Header {
-	return wire.Header{Epoch: uint64(n.ring.Load().Epoch()), HLC: n.clock.Read(), ID: id, Asker: n.inc}
-}
-
 // AskAll asks all other members that are reachable, and returns the answers that come in time.
 func (n *Node) AskAll(q ask.Question, body []byte) [][]byte {
-	return AskAllWithin(n, q, body, ask.Timeout)
+	return n.AskAllWithin(q, body, ask.Timeout)
 }
 
 // AskAllWithin is Node.AskAll with another timeout.
-func AskAllWithin(n *Node, q ask.Question, body []byte, timeout time.Duration) (answers [][]byte) {
+func (n *Node) AskAllWithin(q ask.Question, body []byte, timeout time.Duration) (answers [][]byte) {
 	n.asks.AskAll(q, body, timeout, func(answer []byte, err error) {
 		if err == nil {
 			answers = append(answers, answer)

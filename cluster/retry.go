@@ -54,7 +54,7 @@ func (n *Node) retryCall(c *Call) {
 	}
 	m := recovery.New(
 		recovery.Call{Op: recoveredOp{op}, Slot: c.Slot, Atomic: c.Atomic, WriteLevel: c.WriteLevel.Level, Deadline: c.Deadline, Err: c.Err},
-		recovery.View{Timeout: n.timeout, Time: n.Time, Clock: n.clock.Read, Ring: n.ring.Load, Alive: n.hears, Linked: n.links.Linked},
+		recovery.View{Timeout: n.timeout, Time: n.Time, Clock: n.clock.Read, Ring: n.view.Ring, Alive: n.view.Reachable, Linked: n.links.Linked},
 	)
 	for s := range m.Steps {
 		switch s.Kind {

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"sync/atomic"
+
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -16,11 +18,14 @@ type RowWatch interface {
 }
 
 // WatchRows sets who hears of rows that change.
-func (n *Node) WatchRows(w RowWatch) { n.rowWatch.Store(&w) }
+func (n *Node) WatchRows(w RowWatch) { n.rowWatch.current.Store(&w) }
 
-// tellRows tells of rows that were stored in one batch, because of these operations.
-func (n *Node) tellRows(writes []object.Write, ops []dynamo.Storer) {
-	w := n.rowWatch.Load()
+// rowNotifier passes the keys of stored rows to a RowWatch.
+type rowNotifier struct{ current atomic.Pointer[RowWatch] }
+
+// notify reports rows that were stored in one batch, because of these operations.
+func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {
+	w := r.current.Load()
 	if w == nil || !(*w).Watches() {
 		return
 	}

@@ -123,7 +123,7 @@ func TestDamageIsReplaced(t *testing.T) {
 	for k := 1; k < keys; k++ {
 		c.must(0, fmt.Sprintf("SETEX key%d v%d", k, k), quorum.All, "OK")
 	}
-	at := slices.IndexFunc(c.nodes, func(n *Node) bool { return n.isPrimary(slotOf("key10")) }) // scans ask primaries
+	at := slices.IndexFunc(c.nodes, func(n *Node) bool { return n.view.IsPrimary(slotOf("key10")) }) // scans ask primaries
 	n, b, other := c.nodes[at], c.stores[at], c.nodes[(at+1)%3]
 	span := object.Span{Lo: object.AppendSlotKey(nil, 100), Hi: object.AppendSlotKey(nil, 16000)}
 	b.mu.Lock()
@@ -195,7 +195,7 @@ func TestDamageStays(t *testing.T) {
 	for n.scrubber.Status().Damaged == 0 {
 		<-time.After(time.Millisecond)
 	}
-	if done, err := n.heal(b.damaged[0]); done || err != nil || len(b.Lost()) > 0 {
+	if done, err := n.healer.heal(b.damaged[0]); done || err != nil || len(b.Lost()) > 0 {
 		t.Errorf("healed without all owners: %v, %v", done, err)
 	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"log/slog"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -60,8 +61,8 @@ func (s *commitWaiter) next(batches []stored) []stored {
 	return batches
 }
 
-// settles is the goroutine of a commit waiter.
-func (n *Node) settles(ctx context.Context, s *commitWaiter) {
+// run is the goroutine of a commit waiter.
+func (s *commitWaiter) run(ctx context.Context, log *slog.Logger) {
 	var batches []stored
 	for {
 		select {
@@ -70,7 +71,10 @@ func (n *Node) settles(ctx context.Context, s *commitWaiter) {
 		case <-s.wake:
 		}
 		for batches = s.next(batches[:0]); len(batches) > 0; batches = s.next(batches[:0]) {
-			n.settle(batches, "what was written is not durable")
+			err := settleAll(batches)
+			if err != nil {
+				log.Error("what was written is not durable", "error", err)
+			}
 			clear(batches)
 		}
 	}

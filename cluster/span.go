@@ -48,17 +48,17 @@ func Spans(n *Node) bool { return n.spans.allowed != nil && n.spans.allowed() }
 
 // run runs an operation, which is that of the members or their batch. It returns how many of the first members have their results.
 func (h *spanHost) run(op Op, members []*Span) (done int) {
-	n, first := h.node, members[0]
+	first := members[0]
 	t := span.Transaction{
 		Op: op, Write: first.Write, ReadLevel: first.ReadLevel, WriteLevel: first.WriteLevel, SlotOf: first.SlotOf, Limits: first.Limits,
-		Options: h.opts, Timeout: n.timeout,
+		Options: h.opts, Timeout: h.view.Timeout,
 	}
 	err := t.Run(h)
 	h.stats.add(&t)
 	members = members[:spangate.Answered(op, len(members), err)]
 	partitions := make([]int, len(t.Touched))
 	for i, slot := range t.Touched {
-		partitions[i] = n.partitionOf(slot).number
+		partitions[i] = h.partitions.of(slot).number
 	}
 	slices.Sort(partitions)
 	partitions = slices.Compact(partitions)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/ceiling"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -16,13 +18,18 @@ import (
 
 // spanHost is the node as the coordinator of transactions over several slots.
 type spanHost struct {
-	node    *Node
+	view       *view.View
+	partitions partitionTable
+	ceiling    *ceiling.Raiser
+	calls      runner
+	running    *sync.WaitGroup // counts the goroutines of Post and resolve
+
 	ctx     context.Context // ends when the node stops
 	opts    *dynamo.Options
 	allowed func() bool // Options.Spans
 	gate    *spanGate
 	stats   spanStats
-	calls   sync.Pool // of *Call
+	idle    sync.Pool // of *Call
 
 	mu        sync.Mutex
 	resolving map[object.Stamp]bool // the entries that a goroutine resolves
@@ -48,7 +55,7 @@ const postWindow = 256
 func (h *spanHost) Post(steps []*span.Call) {
 	first := min(len(steps), postWindow)
 	calls := h.start(steps[:first])
-	h.node.done.Go(func() {
+	h.running.Go(func() {
 		h.finish(steps[:first], calls)
 		for some := range slices.Chunk(steps[first:], postWindow) {
 			if h.ctx.Err() == nil {
@@ -61,23 +68,23 @@ func (h *spanHost) Post(steps []*span.Call) {
 func (h *spanHost) start(steps []*span.Call) []*Call {
 	calls := make([]*Call, len(steps))
 	for i, s := range steps {
-		c, ok := h.calls.Get().(*Call)
+		c, ok := h.idle.Get().(*Call)
 		if !ok {
 			c = new(Call)
 		}
 		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
-		h.node.Start(c)
+		h.calls.Start(c)
 		calls[i] = c
 	}
 	return calls
 }
 
 func (h *spanHost) finish(steps []*span.Call, calls []*Call) {
-	h.node.Finish(calls)
+	h.calls.Finish(calls)
 	for i, c := range calls {
 		if steps[i].Err = c.Err; c.Err == nil {
 			c.Reset()
-			h.calls.Put(c)
+			h.idle.Put(c)
 		}
 	}
 }
@@ -93,18 +100,18 @@ func (h *spanHost) Sleep(d Time) bool {
 }
 
 // Time implements span.Host.
-func (h *spanHost) Time() Time { return h.node.Time() }
+func (h *spanHost) Time() Time { return h.view.Time() }
 
 // Now implements span.Host.
-func (h *spanHost) Now() object.HLC { return h.node.clock.Read() }
+func (h *spanHost) Now() object.HLC { return h.view.Clock.Read() }
 
 // Tick implements span.Host.
 func (h *spanHost) Tick(above object.HLC, n int) (object.HLC, bool) {
-	clock := h.node.clock
+	clock := h.view.Clock
 	if above > clock.Latest() && clock.Observe(above) != nil {
 		return 0, false
 	}
-	if !clock.HasRoom(clock.Physical()) && h.node.awaitRoom(h.Time()+h.node.timeout) != nil {
+	if !clock.HasRoom(clock.Physical()) && h.ceiling.Await(h.Time()+h.view.Timeout) != nil {
 		return 0, false
 	}
 	return clock.Tick(clock.Physical(), n)
@@ -120,16 +127,16 @@ const maxResolving = 256
 func (h *spanHost) resolve(e *wire.Entry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.ctx.Err() != nil || h.resolving[e.Stamp] || len(h.resolving) >= maxResolving && !h.node.alone.Load() {
+	if h.ctx.Err() != nil || h.resolving[e.Stamp] || len(h.resolving) >= maxResolving && !h.view.Alone() {
 		return
 	}
 	if h.resolving == nil {
 		h.resolving = make(map[object.Stamp]bool)
 	}
 	h.resolving[e.Stamp] = true
-	h.node.done.Go(func() {
+	h.running.Go(func() {
 		// A standalone node has no ticks, so nothing reports the entry again.
-		for err := span.Resolve(h, e); err != nil && h.Sleep(resolvePause) && h.node.alone.Load(); {
+		for err := span.Resolve(h, e); err != nil && h.Sleep(resolvePause) && h.view.Alone(); {
 			err = span.Resolve(h, e)
 		}
 		h.mu.Lock()

@@ -15,7 +15,7 @@ func (p *partition) enterLocked() {
 		return
 	}
 	p.meter.on = true
-	if n := p.node.standstill.count.Load(); n != p.standstills {
+	if n := p.node.ticker.Standstill.Count(); n != p.standstills {
 		p.standstills = n
 		p.core.StoodStill()
 	}
@@ -26,7 +26,7 @@ func (p *partition) leaveLocked() {
 		return
 	}
 	if m := &p.meter; m.large != nil {
-		p.node.busyNodes.end(m.large, p.core.Applied())
+		p.node.busy.End(m.large, p.core.Applied())
 	}
 	p.meter = stepMeter{}
 }

@@ -235,7 +235,7 @@ func TestAloneAndNotAlone(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		stop()
-		if first.node.alone.Load() || len(second.node.Ring().Members()) != 2 {
+		if first.node.view.Alone() || len(second.node.Ring().Members()) != 2 {
 			t.Fatal("there are not two members")
 		}
 		joint := &Joint{All: true, flush: object.DBSetOf(0)}
@@ -259,8 +259,8 @@ func TestAloneAndNotAlone(t *testing.T) {
 			t.Errorf("its keeper does not tell others any more what it knows: %+v, %v", s, err)
 		}
 		synctest.Wait()
-		if !second.node.alone.Load() || second.node.Ring().Epoch() < 8 {
-			t.Fatalf("epoch %d, alone %v", second.node.Ring().Epoch(), second.node.alone.Load())
+		if !second.node.view.Alone() || second.node.Ring().Epoch() < 8 {
+			t.Fatalf("epoch %d, alone %v", second.node.Ring().Epoch(), second.node.view.Alone())
 		}
 		second.readAll(t, "3")
 		if size, err := second.node.Keyspace().Size(keyspace.All, 0); err != nil || size != int64(len(hamletKeys())) {
@@ -283,27 +283,27 @@ func TestParked(t *testing.T) {
 	h := v.settler(1, d)
 	defer v.close()
 	read := func(budget uint32) *wire.Read { return &wire.Read{Header: wire.Header{Epoch: 2, Budget: budget}} }
-	if !h.node.park(2, read(500)) || !h.node.park(2, &wire.Write{Header: wire.Header{Epoch: 2}}) {
+	if !h.node.inbox.router.park(2, read(500)) || !h.node.inbox.router.park(2, &wire.Write{Header: wire.Header{Epoch: 2}}) {
 		t.Error("requests are not parked")
 	}
-	if h.node.park(2, &wire.ReadReply{Header: wire.Header{Epoch: 2}}) {
+	if h.node.inbox.router.park(2, &wire.ReadReply{Header: wire.Header{Epoch: 2}}) {
 		t.Error("a reply is parked: it needs no epoch")
 	}
-	if h.node.park(2, &wire.Read{Header: wire.Header{Epoch: 1}}) {
+	if h.node.inbox.router.park(2, &wire.Read{Header: wire.Header{Epoch: 1}}) {
 		t.Error("what is of the present epoch is parked")
 	}
-	q := &h.node.parked
+	q := &h.node.inbox.router.parked
 	q.purge(h.node.Time() + 600*dynamo.Millisecond)
 	if len(q.waiting) != 1 || q.dropped != 1 {
 		t.Errorf("after 600 ms %d wait, %d dropped", len(q.waiting), q.dropped)
 	}
 	for range maxParked + 10 {
-		h.node.park(2, read(900))
+		h.node.inbox.router.park(2, read(900))
 	}
 	if len(q.waiting) != maxParked || q.dropped < 10 {
 		t.Errorf("%d wait, %d dropped", len(q.waiting), q.dropped)
 	}
-	h.node.unpark()
+	h.node.inbox.router.unpark()
 	if len(q.waiting) > maxParked || q.bytes > maxParkedBytes {
 		t.Errorf("%d wait, %d bytes", len(q.waiting), q.bytes)
 	}
@@ -331,7 +331,7 @@ func TestSwitchWaitsForNoDisk(t *testing.T) {
 		store.held = true
 		store.mu.Unlock()
 		for i := range 8 {
-			n.parked.waiting = append(n.parked.waiting, parkedMessage{from: object.NodeID(2 + i%2), until: n.Time() + parkFor, message: &wire.Write{
+			n.inbox.router.parked.waiting = append(n.inbox.router.parked.waiting, parkedMessage{from: object.NodeID(2 + i%2), until: n.Time() + parkFor, message: &wire.Write{
 				Header: wire.Header{Epoch: 2, HLC: n.Present(), ID: uint64(i + 1), Asker: 1, Budget: 800, Partition: uint16(i)}, Slot: object.Slot(i * 512),
 				Rows: []wire.Row{{Ref: object.KeyRef{Name: []byte("x")}, Bytes: (&object.KeyRow{Tombstone: object.Stamp{HLC: 5, Node: 2, Inc: 1}}).AppendRow(nil)}},
 			}})

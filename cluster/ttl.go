@@ -15,7 +15,7 @@ func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int
 		if bad != nil || len(rk.Sub) > 0 {
 			continue
 		}
-		p := n.partitionOf(rk.Slot)
+		p := n.partitions.of(rk.Slot)
 		p.mu.Lock()
 		k := object.KeyState{Database: p.tombstoneLocked(rk.Ref.DB)}
 		p.mu.Unlock()

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
@@ -385,12 +384,12 @@ func TestSettleTurnsEntriesIntoRows(t *testing.T) {
 	w.lose.Store(&lose)
 	primary.dial(primary.forward).want("OK", "AT", "LINEAR", "SET", "k", "v")
 	w.kill(homes[0], 2)
-	if unreachable, err := cluster.SettleTransactions(t.Context(), w.nodes[homes[2]]); unreachable != 0 || err != nil {
+	if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != 0 || err != nil {
 		t.Fatalf("%d partitions without a majority, %v", unreachable, err)
 	}
 	w.kill(homes[1], 3)
 	survivor.dial(survivor.forward).want(`"v"`, "AT", "ONE", "GET", "k")
-	if unreachable, err := cluster.SettleTransactions(t.Context(), w.nodes[homes[2]]); unreachable != w.ring.Partitions() || err != nil {
+	if unreachable, err := w.nodes[homes[2]].SettleTransactions(t.Context()); unreachable != w.ring.Partitions() || err != nil {
 		t.Errorf("alone: %d partitions without a majority, %v", unreachable, err)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
@@ -148,7 +147,7 @@ func (api *API) settleTransactions(ctx context.Context) error {
 	if m == nil {
 		return nil
 	}
-	unreachable, err := cluster.SettleTransactions(ctx, m.Core())
+	unreachable, err := m.Core().SettleTransactions(ctx)
 	if unreachable > 0 {
 		api.node.Log.Warn("the backup may lack the latest transactions of partitions without a majority", "partitions", unreachable)
 	}

@@ -145,7 +145,7 @@ func (r *pausedBackup) beforeCopy(ctx context.Context) error {
 	if err := r.await(ctx, stepPause); err != nil {
 		return err
 	}
-	r.pause = cluster.PauseTransactions(r.core, pauseLease)
+	r.pause = r.core.PauseTransactions(pauseLease)
 	if err := r.next(ctx, stepQuiet); err != nil {
 		return err
 	}

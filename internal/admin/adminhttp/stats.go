@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine"
@@ -91,7 +90,7 @@ func gather[T any](api *API, q ask.Question, body []byte, own T, idOf func(T) st
 	}
 	var bodies [][]byte
 	if core := m.Core(); core != nil {
-		bodies = cluster.AskAllWithin(core, q, body, answerWithin)
+		bodies = core.AskAllWithin(q, body, answerWithin)
 	}
 	var members []string
 	for _, d := range m.View().Document.Members {

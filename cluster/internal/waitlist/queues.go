@@ -1,4 +1,4 @@
-package cluster
+package waitlist
 
 import (
 	"encoding/binary"
@@ -8,13 +8,16 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// queues are those who wait for writes of keys that this node is the primary of: its own clients, and other nodes for theirs.
-type queues struct {
+// Queues holds the waiters, of any node, for the keys of which this node is the primary.
+type Queues struct {
+	view *view.View
+	asks *ask.Exchange
 	some atomic.Int32 // how many keys are waited for; each write reads it
 
 	mu    sync.Mutex // taken with the mutexes of partitions held
@@ -27,15 +30,18 @@ type queues struct {
 const turnTimeout = time.Second
 
 // change calls fn with the queues.
-func (q *queues) change(fn func(*turn.Queues)) {
+func (q *Queues) change(fn func(*turn.Queues)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	fn(&q.turns)
 	q.some.Store(int32(q.turns.Len()))
 }
 
-// written wakes the waiters of a key whose turn it is. A key that is no longer stored wakes only its readers.
-func (q *queues) written(rowKey []byte, stored bool) {
+// Any reports whether any client waits. It takes no lock.
+func (q *Queues) Any() bool { return q.some.Load() > 0 }
+
+// Written wakes the waiters of a key whose turn it is. A key that is no longer stored wakes only its readers.
+func (q *Queues) Written(rowKey []byte, stored bool) {
 	q.change(func(t *turn.Queues) {
 		if stored {
 			t.Written(rowKey)
@@ -45,7 +51,7 @@ func (q *queues) written(rowKey []byte, stored bool) {
 	})
 }
 
-// appendWait appends what a node asks that waits: since u64 | (uvarint length | queue)*.
+// appendWait appends the body of ask.Wait and ask.WaitEnd: since u64 | (uvarint length | queue)*.
 func appendWait(dst []byte, since object.HLC, queues []string) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(since))
 	for _, name := range queues {
@@ -63,17 +69,19 @@ func parseWait(body []byte) (since object.HLC, queues []string, ok bool) {
 	return since, queues, in.Err() == nil
 }
 
-// answer registers the handlers of the waiters of other nodes.
-func (q *queues) answer(asks *ask.Exchange) {
+// New returns empty queues, and registers their handlers with asks.
+func New(v *view.View, asks *ask.Exchange) *Queues {
+	q := &Queues{view: v, asks: asks}
 	asks.HandleInline(ask.Wait, func(from object.NodeID, h wire.Header, body []byte) {
 		q.takeWait(from, h, body, func(s wire.Status) bool { return asks.Reply(from, h, s, nil) })
 	})
 	asks.HandleInline(ask.WaitEnd, q.endWait)
+	return q
 }
 
 // takeWait gives a waiter of another node a place in the queues, or refreshes its place. The reply is sent when it is the waiter's turn. The place
 // lasts for the budget of the question.
-func (q *queues) takeWait(from object.NodeID, h wire.Header, body []byte, reply func(wire.Status) bool) {
+func (q *Queues) takeWait(from object.NodeID, h wire.Header, body []byte, reply func(wire.Status) bool) {
 	p := &turn.Place{ID: turn.ID{Node: from, Asker: h.Asker, N: h.ID}}
 	var ok bool
 	if p.Since, p.Queues, ok = parseWait(body); !ok || len(p.Queues) == 0 {
@@ -86,8 +94,8 @@ func (q *queues) takeWait(from object.NodeID, h wire.Header, body []byte, reply 
 	}
 }
 
-// keep adds or refreshes the place of a waiter of another node, which wake tells. It returns false if there are too many places.
-func (q *queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok bool) {
+// keep adds or refreshes the place of a waiter of another node, whom wake notifies. It returns false if there are too many places.
+func (q *Queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok bool) {
 	q.change(func(t *turn.Queues) {
 		if known := t.Find(p.ID); known != nil {
 			q.timers[p.ID].Reset(lasts)
@@ -95,7 +103,8 @@ func (q *queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok 
 			ok = true
 			return
 		}
-		if ok = t.Add(p); !ok {
+		ok = t.Add(p)
+		if !ok {
 			return
 		}
 		timer := time.AfterFunc(lasts, func() { q.change(func(t *turn.Queues) { t.LeaveAway(p.ID, nil) }) })
@@ -116,7 +125,7 @@ func (q *queues) keep(p *turn.Place, lasts time.Duration, wake func() bool) (ok 
 }
 
 // endWait takes another node out of the queues, and wakes the next in those that it names.
-func (q *queues) endWait(from object.NodeID, h wire.Header, body []byte) {
+func (q *Queues) endWait(from object.NodeID, h wire.Header, body []byte) {
 	if _, next, ok := parseWait(body); ok {
 		q.change(func(t *turn.Queues) { t.LeaveAway(turn.ID{Node: from, Asker: h.Asker, N: h.ID}, next) })
 	}

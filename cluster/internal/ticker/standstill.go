@@ -1,4 +1,4 @@
-package cluster
+package ticker
 
 import (
 	"sync"
@@ -7,13 +7,13 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 )
 
-// standstill notices that the process did not run for a while, because it was stopped or its machine was paused. The other nodes
+// Standstill notices that the process did not run for a while, because it was stopped or its machine was paused. The other nodes
 // find a silent node dead after 700 ms and take over as primaries. This node must take that into account before it does anything
 // else.
-type standstill struct {
+type Standstill struct {
 	ticked atomic.Int64  // when the ticker last ran, a dynamo.Time; 0: it does not run
 	ended  atomic.Int64  // when the last standstill was noticed, a dynamo.Time; 0: there was none
-	count  atomic.Uint32 // standstills so far. A partition compares it before each step
+	count  atomic.Uint32 // standstills so far
 	mu     sync.Mutex    // held while one is counted
 }
 
@@ -21,7 +21,7 @@ type standstill struct {
 const stoodStill = 500 * dynamo.Millisecond
 
 // over reports whether the ticker is overdue by more than stoodStill.
-func (s *standstill) over(now dynamo.Time) bool {
+func (s *Standstill) over(now dynamo.Time) bool {
 	last := dynamo.Time(s.ticked.Load())
 	return last != 0 && now-last > stoodStill
 }
@@ -29,20 +29,18 @@ func (s *standstill) over(now dynamo.Time) bool {
 // backlogTime is how long after a standstill the node may still be reading what clients sent during it.
 const backlogTime = 2000 * dynamo.Millisecond
 
-// StoodStill reports whether the node has just come out of a standstill. A standalone node does not notice one.
-func (n *Node) StoodStill() bool {
-	s, now := &n.standstill, n.Time()
-	if s.over(now) { // before ended is read: wake sets the two in the opposite order
+// Recent reports whether the node has just come out of a standstill. A standalone node does not notice one.
+func (s *Standstill) Recent(now dynamo.Time) bool {
+	if s.over(now) { // before ended is read: Check sets the two in the opposite order
 		return true
 	}
 	ended := dynamo.Time(s.ended.Load())
 	return ended != 0 && now-ended < backlogTime
 }
 
-// wake must be called with the time before anything else is done at that time. After a standstill each partition
+// Check must be called with the time before anything else is done at that time. After a standstill each partition
 // loses the permission to write before its next step, and asks for it again.
-func (n *Node) wake(now dynamo.Time) {
-	s := &n.standstill
+func (s *Standstill) Check(now dynamo.Time) {
 	if !s.over(now) {
 		return
 	}
@@ -55,3 +53,6 @@ func (n *Node) wake(now dynamo.Time) {
 	s.ended.Store(int64(now))
 	s.ticked.Store(int64(now))
 }
+
+// Count returns the number of standstills so far. A partition compares it before each step.
+func (s *Standstill) Count() uint32 { return s.count.Load() }

@@ -1,4 +1,4 @@
-package cluster
+package ticker
 
 import (
 	"testing"
@@ -19,7 +19,7 @@ func TestStandstill(t *testing.T) {
 		{"the machine is busy", 5 * second, 5*second + 400*dynamo.Millisecond, false},
 		{"the process was stopped", 5 * second, 6 * second, true},
 	} {
-		var s standstill
+		var s Standstill
 		s.ticked.Store(int64(c.last))
 		if got := s.over(c.now); got != c.over {
 			t.Errorf("%s: %v", c.name, got)
@@ -28,21 +28,23 @@ func TestStandstill(t *testing.T) {
 }
 
 func TestStoodStillLastsForTheBacklog(t *testing.T) {
-	n := &Node{started: time.Now().Add(-time.Hour)}
-	ago := func(d time.Duration) int64 { return int64(n.Time()) - int64(d) }
-	if n.StoodStill() {
+	var s Standstill
+	const now = dynamo.Time(time.Hour)
+	ago := func(d time.Duration) int64 { return int64(now) - int64(d) }
+	if s.Recent(now) {
 		t.Error("a node that has never ticked has stood still")
 	}
-	n.standstill.ticked.Store(ago(time.Minute))
-	if !n.StoodStill() {
+	s.ticked.Store(ago(time.Minute))
+	if !s.Recent(now) {
 		t.Error("a standstill that the ticker has not noticed yet does not count")
 	}
-	n.wake(n.Time())
-	n.standstill.ticked.Store(ago(-time.Hour))
-	if !n.StoodStill() {
+	s.Check(now)
+	s.ticked.Store(ago(-time.Hour))
+	if !s.Recent(now) {
 		t.Error("a standstill that has just ended does not count")
 	}
-	if n.standstill.ended.Store(ago(time.Minute)); n.StoodStill() {
+	s.ended.Store(ago(time.Minute))
+	if s.Recent(now) {
 		t.Error("a standstill counts for ever")
 	}
 }

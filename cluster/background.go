@@ -1,0 +1,32 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// runner is the node's entry point, for the parts that run operations of their own.
+type runner interface {
+	Start(*Call)
+	Finish([]*Call)
+}
+
+// backgroundWriter runs the writes of expiry, eviction and purges. They take the same way as the writes of clients, but count as no
+// use of their keys.
+type backgroundWriter struct{ calls runner }
+
+// start starts a write. Pass the call to finish.
+func (w backgroundWriter) start(slot object.Slot, op Op) *Call {
+	c := &Call{Request: dynamo.Request{Op: op, Slot: slot, Write: true}, aside: true}
+	w.calls.Start(c)
+	return c
+}
+
+func (w backgroundWriter) finish(calls []*Call) { w.calls.Finish(calls) }
+
+// run runs one write to its end.
+func (w backgroundWriter) run(slot object.Slot, op Op) error {
+	c := w.start(slot, op)
+	w.finish([]*Call{c})
+	return c.Err
+}

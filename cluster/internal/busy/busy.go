@@ -1,0 +1,175 @@
+package busy
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/ticker"
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Tracker knows until when each node is busy. Any goroutine may use it.
+type Tracker struct {
+	view   *view.View
+	ticker *ticker.Ticker
+	send   func(object.NodeID, wire.Message) bool
+
+	self atomic.Bool // this node is busy
+
+	// A large batch can fill the store's write buffer, so that later batches wait although it is durable.
+	watching atomic.Bool  // steps is not empty: batches are counted
+	storing  atomic.Int32 // batches that the store has not taken yet
+	stored   atomic.Bool  // the store has taken a batch since the last tick
+
+	mu       sync.Mutex // taken with the mutexes of partitions held
+	steps    []*Step
+	nodes    map[object.NodeID]dynamo.Time // until when operations wait for a node; this node is among them
+	storedAt dynamo.Time                   // when no batch was last seen waiting for the store
+	notified dynamo.Time                   // when the other members were last notified
+}
+
+// New returns a tracker that notifies the other members with send.
+func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool) *Tracker {
+	return &Tracker{view: v, ticker: t, send: send}
+}
+
+// Step is a large step of this node. It is kept until it has ended and is due.
+type Step struct {
+	durable *atomic.Uint64 // the partition's latest durable batch
+	began   dynamo.Time
+	due     dynamo.Time // when it should have ended
+	ended   bool        // the mutex was released
+	batch   uint64      // the partition's latest batch at that time
+
+	Commit dynamo.Time // how long its batches may take to become durable. The partition's mutex guards it
+}
+
+const (
+	// busyAfter is how long a large step must have taken until the node counts as busy.
+	busyAfter = 50 * dynamo.Millisecond
+	// notifyEvery is how often a busy node notifies the other members.
+	notifyEvery = 100 * dynamo.Millisecond
+	// A large step is due after dueBase, plus dueFactor times the time of the work that was counted.
+	dueBase   = 1000 * dynamo.Millisecond
+	dueFactor = 4
+)
+
+// Grow gives a step time for more work. If s is nil, the step becomes a large one. durable is the number of its
+// partition's latest durable batch.
+func (b *Tracker) Grow(s *Step, durable *atomic.Uint64, t dynamo.Time) *Step {
+	now := b.view.Time()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s == nil {
+		s = &Step{durable: durable, began: now, due: now + dueBase}
+		b.steps = append(b.steps, s)
+		b.watching.Store(true)
+		b.ticker.Need(now)
+	}
+	s.due = max(s.due, now) + dueFactor*t
+	return s
+}
+
+// End records that a large step releases its mutex. From now on only a large batch keeps the node busy.
+func (b *Tracker) End(s *Step, batch uint64) {
+	now := b.view.Time()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s.counts(now) {
+		b.markLocked(b.view.ID, now+b.view.Timeout)
+	}
+	s.ended, s.batch, s.due = true, batch, min(s.due, now+dueFactor*s.Commit)
+}
+
+// counts reports whether the step makes its node busy.
+func (s *Step) counts(now dynamo.Time) bool { return now-s.began >= busyAfter && now < s.due }
+
+// Tick marks this node as busy while it has a large step, and notifies the other members. Only the ticker calls it.
+func (b *Tracker) Tick(now dynamo.Time) {
+	notify := b.refresh(now)
+	if b.watching.Load() || b.self.Load() {
+		b.ticker.Need(now)
+	}
+	if !notify {
+		return
+	}
+	notice := &wire.Notice{Header: b.view.Header(0), What: dynamo.NoticeBusy}
+	notice.Budget = uint32(max(1, b.view.Timeout/dynamo.Millisecond))
+	for _, id := range b.view.Others() {
+		b.send(id, notice)
+	}
+}
+
+// refresh reports whether it is time to notify the other members.
+func (b *Tracker) refresh(now dynamo.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	stored := b.stored.Swap(false)
+	if stored || b.storing.Load() == 0 {
+		b.storedAt = now
+	}
+	storeFull := now-b.storedAt >= busyAfter
+	busy := slices.ContainsFunc(b.steps, func(s *Step) bool {
+		return s.counts(now) && (!s.ended || s.durable.Load() < s.batch || storeFull)
+	})
+	if len(b.steps) > 0 {
+		b.steps = slices.DeleteFunc(b.steps, func(s *Step) bool { return s.ended && now >= s.due })
+		b.watching.Store(len(b.steps) > 0)
+	}
+	if !busy {
+		if b.self.Load() && b.nodes[b.view.ID] <= now {
+			b.self.Store(false)
+		}
+		return false
+	}
+	b.markLocked(b.view.ID, now+b.view.Timeout)
+	if now-b.notified < notifyEvery {
+		return false
+	}
+	b.notified = now
+	return true
+}
+
+// Receive handles the notice of a busy peer.
+func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
+	until := b.view.Time() + dynamo.Time(m.Budget)*dynamo.Millisecond
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.markLocked(from, until)
+}
+
+func (b *Tracker) markLocked(id object.NodeID, until dynamo.Time) {
+	if b.nodes == nil {
+		b.nodes = make(map[object.NodeID]dynamo.Time)
+	}
+	b.nodes[id] = max(b.nodes[id], until)
+	if id == b.view.ID {
+		b.self.Store(true)
+	}
+}
+
+// Self reports whether this node is busy, as of the latest tick or large step.
+func (b *Tracker) Self() bool { return b.self.Load() }
+
+// Until implements dynamo.Options.BusyUntil.
+func (b *Tracker) Until(id object.NodeID) dynamo.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.nodes[id]
+}
+
+// Watching reports whether each batch must be stored between BeginStore and EndStore.
+func (b *Tracker) Watching() bool { return b.watching.Load() }
+
+// BeginStore records that a batch waits for the store.
+func (b *Tracker) BeginStore() { b.storing.Add(1) }
+
+// EndStore records that the store has taken or refused that batch.
+func (b *Tracker) EndStore() {
+	b.stored.Store(true)
+	b.storing.Add(-1)
+}

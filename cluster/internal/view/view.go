@@ -1,0 +1,152 @@
+package view
+
+import (
+	"context"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Options are the fixed fields of a View.
+type Options struct {
+	ID      object.NodeID
+	Inc     object.Incarnation
+	Clock   *hlc.Clock
+	Timeout dynamo.Time // of an operation
+	// Alive is the verdict of the failure detector. Most callers want View.Reachable.
+	Alive func(object.NodeID) bool
+}
+
+// View is one node's view of its cluster.
+type View struct {
+	Options
+
+	started time.Time // the origin of Time
+	ring    atomic.Pointer[ring.Ring]
+	alone   atomic.Bool
+	joined  chan struct{} // signalled when the ring gets several members
+	// refused has the time at which each member's clock was last refused. The map is replaced, never changed.
+	refused atomic.Pointer[map[object.NodeID]dynamo.Time]
+}
+
+const (
+	// AvoidFor is how long a member counts as unreachable after its clock was refused.
+	AvoidFor = time.Second
+	// DoubtFor is how long clients are sent to other nodes after that. It is longer, because an avoided member seldom sends a message
+	// that can be refused. With the shorter time, the clients' slot map would flap.
+	DoubtFor = 10 * time.Second
+)
+
+// New returns a view whose Time starts now. Call Switch to give it a ring.
+func New(o Options) *View {
+	return &View{Options: o, started: time.Now(), joined: make(chan struct{}, 1)}
+}
+
+// Time reads the monotonic clock in which deadlines are kept.
+func (v *View) Time() dynamo.Time { return dynamo.Time(time.Since(v.started)) }
+
+// Ring returns the ring in force.
+func (v *View) Ring() *ring.Ring { return v.ring.Load() }
+
+// Alone reports whether the node is standalone. During a switch it is true only if both rings have one member.
+func (v *View) Alone() bool { return v.alone.Load() }
+
+// BeginSwitch must be called before the first partition works by r, since that partition may then wait for other nodes.
+func (v *View) BeginSwitch(r *ring.Ring) {
+	if len(r.Members()) > 1 {
+		v.alone.Store(false)
+	}
+}
+
+// Switch puts r in force.
+func (v *View) Switch(r *ring.Ring) {
+	v.ring.Store(r)
+	v.alone.Store(len(r.Members()) == 1)
+	if !v.Alone() {
+		select {
+		case v.joined <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// AwaitPeers waits while the node is standalone, and returns false if ctx ends first. Only one goroutine may call it.
+func (v *View) AwaitPeers(ctx context.Context) bool {
+	for v.Alone() {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-v.joined:
+		}
+	}
+	return true
+}
+
+// Others returns the other members of the ring.
+func (v *View) Others() []object.NodeID {
+	if v.Alone() {
+		return nil
+	}
+	members := v.Ring().Members()
+	ids := make([]object.NodeID, 0, len(members))
+	for _, m := range members {
+		if id := object.NodeID(m.ID); id != v.ID {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Primary returns the primary of a slot in this node's view; 0 when no replica is alive.
+func (v *View) Primary(slot object.Slot) object.NodeID {
+	r := v.Ring()
+	id, _ := r.Primary(r.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return v.Reachable(object.NodeID(id)) })
+	return object.NodeID(id)
+}
+
+// IsPrimary reports whether this node is the primary of a slot.
+func (v *View) IsPrimary(slot object.Slot) bool { return v.Primary(slot) == v.ID }
+
+// Header returns the header of a message that concerns no partition.
+func (v *View) Header(id uint64) wire.Header {
+	return wire.Header{Epoch: uint64(v.Ring().Epoch()), HLC: v.Clock.Read(), ID: id, Asker: v.Inc}
+}
+
+// Reachable reports whether a member seems alive, and its clock was not refused within AvoidFor.
+func (v *View) Reachable(id object.NodeID) bool {
+	return id == v.ID || v.Alive(id) && !v.refusedWithin(id, AvoidFor)
+}
+
+// Doubted reports whether a member's clock was refused within DoubtFor.
+func (v *View) Doubted(id object.NodeID) bool { return v.refusedWithin(id, DoubtFor) }
+
+// RefuseClock records that a member's clock is too far ahead.
+func (v *View) RefuseClock(id object.NodeID) {
+	for {
+		old := v.refused.Load()
+		next := map[object.NodeID]dynamo.Time{}
+		if old != nil {
+			next = maps.Clone(*old)
+		}
+		next[id] = v.Time()
+		if v.refused.CompareAndSwap(old, &next) {
+			return
+		}
+	}
+}
+
+// refusedWithin reports whether a node's clock was refused within the last span. It reads the time only if that clock was ever refused.
+func (v *View) refusedWithin(id object.NodeID, span time.Duration) bool {
+	nodes := v.refused.Load()
+	if nodes == nil {
+		return false
+	}
+	at, ok := (*nodes)[id]
+	return ok && v.Time() < at+dynamo.Time(span)
+}

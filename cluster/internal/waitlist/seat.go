@@ -1,0 +1,127 @@
+package waitlist
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/turn"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Key names a queue.
+type Key struct {
+	Slot  object.Slot
+	Queue string // see turn.For.Queue
+}
+
+// Seat is a waiter's place in the queue of one key. Its exported methods are for one goroutine.
+type Seat struct {
+	queues *Queues
+	slot   object.Slot
+	queue  []string // one name
+	since  object.HLC
+	woken  chan<- struct{}
+
+	due     atomic.Bool // the key is to be looked at
+	looking bool        // the key was due, and has not been found empty since
+
+	primary  object.NodeID // in whose queue the seat is; 0: in none
+	here     *turn.Place   // if that is this node
+	ask      uint64        // the ID of the questions to it, if it is another node
+	unplaced atomic.Bool   // that node did not take the last question
+}
+
+// waitBudget is how long a node keeps the place of another node's waiter, which may have died.
+const waitBudget = 10 * time.Second
+
+// Init prepares a seat in a queue of a slot's primary. The seat is due at first. since is when the client began to wait.
+func (s *Seat) Init(q *Queues, key Key, since object.HLC, woken chan<- struct{}) {
+	s.queues, s.slot, s.queue, s.since, s.woken = q, key.Slot, []string{key.Queue}, since, woken
+	s.due.Store(true)
+}
+
+// TakeDue reports whether the client is to look at the key now. If so, a later write of the key makes the seat due again.
+func (s *Seat) TakeDue() bool {
+	due := s.due.Swap(false)
+	if due {
+		s.join()
+		s.looking = true
+	}
+	return due
+}
+
+// Empty records that the key had no element for the client.
+func (s *Seat) Empty() { s.looking = false }
+
+// Refresh keeps the seat's place, or makes the seat due if it has lost the place.
+func (s *Seat) Refresh() {
+	switch primary := s.queues.view.Primary(s.slot); {
+	case primary == 0, primary != s.primary, s.unplaced.Load():
+		s.wake()
+	case s.here != nil:
+		s.queues.change(func(t *turn.Queues) { t.Refresh(s.here) })
+	case !s.due.Load():
+		s.askForPlace()
+	}
+}
+
+// End leaves the queue, and wakes the next waiter if the key may have an element left.
+func (s *Seat) End() { s.leave(s.looking) }
+
+func (s *Seat) wake() bool {
+	s.due.Store(true)
+	select {
+	case s.woken <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+// join makes sure that the seat is in the queue of the node that is the primary now.
+func (s *Seat) join() {
+	if primary := s.queues.view.Primary(s.slot); primary != s.primary {
+		s.leave(true)
+		s.primary = primary
+	}
+	switch {
+	case s.primary == 0:
+	case s.primary != s.queues.view.ID:
+		s.askForPlace()
+	case s.here == nil:
+		s.here = &turn.Place{Since: s.since, Queues: s.queue, Wake: s.wake}
+		s.queues.change(func(t *turn.Queues) { t.Add(s.here) })
+	}
+}
+
+// askForPlace asks the primary for a place, or to keep the one that the seat has.
+func (s *Seat) askForPlace() {
+	s.unplaced.Store(false)
+	s.ask = s.queues.asks.Expect(s.ask, func(m *wire.Answer) {
+		if m.Status == wire.StatusOK {
+			s.wake()
+		} else {
+			s.unplaced.Store(true)
+		}
+	})
+	if !s.queues.asks.Send(s.primary, s.ask, ask.Wait, appendWait(nil, s.since, s.queue), waitBudget) {
+		s.unplaced.Store(true)
+	}
+}
+
+// leave gives up the seat's place. A wake that the waiter has not used goes to the next waiter in any case.
+func (s *Seat) leave(wakeNext bool) {
+	switch {
+	case s.here != nil:
+		s.queues.change(func(t *turn.Queues) { t.Leave(s.here, wakeNext || s.due.Load()) })
+	case s.primary != 0:
+		s.queues.asks.Forget(s.ask)
+		var next []string
+		if wakeNext || s.due.Load() {
+			next = s.queue
+		}
+		s.queues.asks.Send(s.primary, s.ask, ask.WaitEnd, appendWait(nil, s.since, next), 0)
+	}
+	s.primary, s.here, s.ask = 0, nil, 0
+}

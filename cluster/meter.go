@@ -1,0 +1,72 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/busy"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// stepMeter counts the work of a partition's step. The partition's mutex guards it.
+type stepMeter struct {
+	on    bool        // a step is under way, on a ring of several nodes
+	work  dynamo.Work // not yet added to large
+	large *busy.Step  // nil while the step is small
+}
+
+// applyLocked stores a batch of the step, and counts it.
+func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit, error) {
+	if freeing {
+		return p.node.store.ApplyFreeing(ws)
+	}
+	if !p.meter.on {
+		return p.node.store.Apply(ws)
+	}
+	w := dynamo.Work{Rows: len(ws)}
+	for i := range ws {
+		w.Bytes += len(ws[i].Row)
+	}
+	p.workedLocked(w)
+	if p.meter.large != nil {
+		p.meter.large.Commit += w.Time()
+	}
+	if b := p.node.busy; b.Watching() {
+		b.BeginStore()
+		defer b.EndStore()
+	}
+	return p.node.store.Apply(ws)
+}
+
+// meteredLocked returns fn, which also counts the rows of a scan.
+func (p *partition) meteredLocked(fn func(key, row []byte) bool) func(key, row []byte) bool {
+	if !p.meter.on {
+		return fn
+	}
+	return func(key, row []byte) bool {
+		p.workedLocked(dynamo.Work{Rows: 1, Bytes: len(row)})
+		return fn(key, row)
+	}
+}
+
+// workedLocked counts work that the step under way has done or is about to do.
+func (p *partition) workedLocked(w dynamo.Work) {
+	m := &p.meter
+	if !m.on {
+		return
+	}
+	m.work.Rows += w.Rows
+	m.work.Bytes += w.Bytes
+	if t := m.work.Time(); t > 0 {
+		m.work, m.large = dynamo.Work{}, p.node.busy.Grow(m.large, &p.durable, t)
+	}
+}
+
+// extendWait is called at the deadline of a call that only waits for this node's disk. If the node is busy, a large batch may be ahead
+// of the call's. Then it moves the deadline and returns true.
+func (n *Node) extendWait(c *Call) bool {
+	until := n.busy.Until(n.id)
+	if c.FixedDeadline || until <= max(c.Deadline, n.Time()) || c.storeWait >= dynamo.MaxBusyWait {
+		return false
+	}
+	c.Deadline, c.storeWait = until, c.storeWait+until-c.Deadline
+	return true
+}

@@ -1,0 +1,169 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/conflict"
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Options are the parameters of a node. Store, RaiseCeiling, ID, Inc and SlotsPerPartition must be set.
+type Options struct {
+	Store  Store
+	Logger *slog.Logger
+
+	ID     object.NodeID
+	Inc    object.Incarnation
+	Secret object.Secret
+
+	// Ceiling is above every stamp that this node has ever issued. RaiseCeiling makes a higher one durable before it returns.
+	Ceiling      object.HLC
+	RaiseCeiling func(object.HLC) error
+	// Clock is what KeepClock was last called with, in any life; nil if that is not known. KeepClock stores it so that it
+	// survives the death of the process; nil: after a crash the clock may be ahead for two seconds. Uptime returns the machine's
+	// uptime; nil: as the system reports it.
+	Clock     []byte
+	KeepClock func([]byte) error
+	Uptime    func() hlc.Uptime
+
+	// HasRoom reports whether the process may grow by some bytes. Large operations call it with mutexes held, and fail with object.ErrMemory
+	// after false. nil: it always may.
+	HasRoom func(bytes int) bool
+	// LongRowVersion returns a name that no other version of a long row in Store has; false for other rows. With it, the node caches up to
+	// LargeStringBytes of large strings.
+	LongRowVersion   func(key []byte) ([16]byte, bool)
+	LargeStringBytes int
+
+	// SlotsPerPartition is a power of two, 1 to 1024.
+	SlotsPerPartition int
+
+	// Counts is the result of SaveCounts at a clean stop; nil after an unclean one, and then the keys are counted again.
+	Counts []byte
+
+	// Ring is the ring that the node belongs to; nil for a ring of this node alone. A ring of several needs Links, which send
+	// messages to the other nodes, and Alive, which reports whether a node is thought to be reachable. Alive is called often, and
+	// with mutexes held. Parse decodes an operation that a peer forwarded.
+	Ring  *ring.Ring
+	Links Links
+	Alive func(object.NodeID) bool
+	Parse func(slot object.Slot, body []byte) (dynamo.ForwardedOp, error)
+	DC    string // of this node
+	// KeepsReceipts is never called.
+	//
+	// Deprecated: Every member that gets a link keeps receipts.
+	KeepsReceipts func(object.NodeID) bool
+	// Registers, Batch and Errors are those of dynamo.Options. Without Registers, LINEAR is refused on a ring of several nodes.
+	Registers func() bool
+	Batch     func([]Op) (Op, int)
+	Errors    ErrorWriter
+	// Spans reports whether no member is known to be of a version without transactions over several slots; nil: the cluster has none.
+	Spans func() bool
+	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
+	Timeout time.Duration
+	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0
+	// for no bound.
+	HintWindow time.Duration
+	HintBytes  int64
+	// MaxDrift is how far ahead a peer's clock may be; 0 for hlc.DefaultMaxDrift.
+	MaxDrift time.Duration
+
+	// Keeper takes the node from ring to ring; nil: the ring never changes. TransferRate bounds how fast the node receives and
+	// hands over partitions that move, in bytes a second; 0 for no bound.
+	Keeper       Keeper
+	TransferRate int64
+
+	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
+	Checkpoints dynamo.Checkpoints
+
+	// RepairInterval is how often each partition's replicas are compared and forget what is dead; 0 for never.
+	RepairInterval time.Duration
+
+	// Lifetime returns after how long a key expires that is written without an expiry; 0 for never. Keys with a lifetime are a cache: what is dead of
+	// them goes after CacheGrace (0 for 10 minutes) although members are away. nil: there is no cache.
+	Lifetime   func(name []byte) time.Duration
+	CacheGrace time.Duration
+	// NoCache is that of dynamo.Options.
+	NoCache func() bool
+
+	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
+	// mutexes held.
+	KeepsSiblings func(name []byte) bool
+	// LinearOnly is that of dynamo.Options.
+	LinearOnly func(name []byte) bool
+
+	// ScrubInterval is how often the store's files are compared with their checksums; 0 for only when damage is met. ScrubRate bounds how many
+	// bytes a second are read for that; 0 for no bound.
+	ScrubInterval time.Duration
+	ScrubRate     int64
+
+	// Conflicts counts and logs the node's conflicts; nil for a monitor without keyspaces. The node runs it.
+	Conflicts *conflict.Monitor
+
+	// Usage returns the node's use of its machine, for nodes that ask; nil: there is no answer. It is called by any goroutine.
+	Usage func() Usage
+
+	// Handlers answer the questions of other nodes that this package does not answer itself. See Node.AskAll.
+	Handlers ask.Handlers
+
+	// Catalog is kept in sync with the catalogs of the other members; nil: one in memory.
+	Catalog *catalog.Catalog
+	// SyncOld is never called.
+	//
+	// Deprecated: Every member that gets a link has a catalog.
+	SyncOld func(func(ask.Question, []byte) ([]byte, error)) error
+
+	// Now is the wall clock with its monotonic reading; nil for time.Now.
+	Now func() time.Time
+}
+
+// complete checks the options, and fills in their defaults.
+func (o *Options) complete() (err error) {
+	if slots := o.SlotsPerPartition; slots < 1 || slots > 1024 || slots&(slots-1) != 0 {
+		return fmt.Errorf("cluster: %d slots a partition: want a power of two from 1 to 1024", slots)
+	}
+	if o.ID == 0 || o.Inc == 0 {
+		return errors.New("cluster: node id and incarnation must not be 0")
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Conflicts == nil {
+		o.Conflicts = conflict.NewMonitor(nil, o.Logger)
+	}
+	if o.Timeout <= 0 {
+		o.Timeout = DefaultTimeout
+	}
+	if o.Alive == nil {
+		o.Alive = func(object.NodeID) bool { return false }
+	}
+	if o.Ring == nil {
+		o.Ring, err = ring.Build([]ring.Node{{ID: ring.NodeID(o.ID), Weight: 1}}, ring.Options{Replicas: 1, SlotsPerPartition: o.SlotsPerPartition})
+		if err != nil {
+			return fmt.Errorf("build the ring of one: %w", err)
+		}
+	}
+	if o.Ring.SlotsPerPartition() != o.SlotsPerPartition {
+		return fmt.Errorf("cluster: the ring has %d slots a partition, not %d", o.Ring.SlotsPerPartition(), o.SlotsPerPartition)
+	}
+	return nil
+}
+
+func newClock(o Options) *hlc.Clock {
+	c := hlc.Options{Now: o.Now, Ceiling: o.Ceiling, Raise: o.RaiseCeiling, MaxDrift: o.MaxDrift}
+	if o.KeepClock != nil {
+		if c.Uptime = o.Uptime; c.Uptime == nil {
+			c.Uptime = hlc.MachineUptime
+		}
+		c.Moving = hlc.ParseMovingCeiling(o.Clock)
+		c.KeepMoving = func(m hlc.MovingCeiling) error { return o.KeepClock(m.Append(nil)) }
+	}
+	return hlc.New(c)
+}

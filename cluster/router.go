@@ -1,0 +1,180 @@
+package cluster
+
+import (
+	"sync"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/busy"
+	"github.com/rondokv/rondo/cluster/internal/overload"
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// router finds the receiver of a peer's message.
+type router struct {
+	view     *view.View
+	overload *overload.Guard
+	parked   parked
+
+	// The receivers:
+	partitions partitionTable
+	asks       *ask.Exchange
+	busy       *busy.Tracker
+	pubsub     *pubsub.Exchange
+	keeper     Keeper // nil: the ring never changes
+}
+
+// route returns the partition whose core gets a message. It returns nil if it has handled, parked or dropped the message itself.
+func (r *router) route(from object.NodeID, m wire.Message, at instant) *partition {
+	h := m.Head()
+	number := int(h.Partition)
+	if claimed, ok := dynamo.ClaimOf(m); ok {
+		number = int(claimed)
+	} else if of, ok := dynamo.RoundOf(m); ok {
+		number = int(of)
+	} else if r.receiveOfNode(from, m) {
+		return nil
+	}
+	if ask, ok := m.(*wire.Ask); ok && number < len(r.partitions) && r.partitions[number].unreadable != nil {
+		r.asks.Receive(from, ask) // it is answered as an unknown question, which counts as permission: this node runs no writes there
+		return nil
+	}
+	if number >= len(r.partitions) || r.partitions[number].unreadable != nil {
+		return nil // to the peer this node seems silent
+	}
+	if h.Epoch > uint64(r.view.Ring().Epoch()) && r.park(from, m) {
+		return nil
+	}
+	if r.overload.Refuses(from, m, at.present) {
+		return nil
+	}
+	return &r.partitions[number]
+}
+
+// receiveOfNode handles messages that concern no partition. It reports whether m is one.
+func (r *router) receiveOfNode(from object.NodeID, m wire.Message) bool {
+	switch m := m.(type) {
+	case *wire.Ask:
+		r.asks.Receive(from, m)
+	case *wire.Answer:
+		r.asks.Answered(m)
+	case *wire.Notice:
+		switch m.What {
+		case dynamo.NoticeDelay:
+			return false
+		case dynamo.NoticeBusy:
+			r.busy.Receive(from, m)
+		default:
+			r.pubsub.Receive(from, m)
+		}
+	case *wire.Ring:
+		if r.keeper != nil {
+			r.keeper.Receive(from, m)
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// parked holds requests of an epoch that this node has not adopted yet. If the node refused them, the asking node would count it
+// as failed, although it will adopt the epoch in a moment.
+type parked struct {
+	mu      sync.Mutex
+	waiting []parkedMessage
+	bytes   int
+	dropped uint64
+}
+
+type parkedMessage struct {
+	from    object.NodeID
+	message wire.Message
+	until   dynamo.Time
+}
+
+const (
+	maxParked      = 4096
+	maxParkedBytes = 16 << 20
+	// parkFor bounds how long a request is parked.
+	parkFor = 1000 * dynamo.Millisecond
+)
+
+// park keeps a request of a later epoch than the node's. It reports whether the message is parked. Replies are not, since they
+// are valid in any epoch.
+func (r *router) park(from object.NodeID, m wire.Message) bool {
+	h := m.Head()
+	if r.keeper == nil {
+		return false
+	}
+	r.keeper.Newer(from, ring.Epoch(h.Epoch))
+	if !wire.IsRequest(m) {
+		return false
+	}
+	size, err := wire.Size(m)
+	if err != nil {
+		return false // the core refuses it
+	}
+	now := r.view.Time()
+	keep := parkFor
+	if b := dynamo.Time(h.Budget) * dynamo.Millisecond; b > 0 && b < keep {
+		keep = b
+	}
+	q := &r.parked
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if h.Epoch <= uint64(r.view.Ring().Epoch()) {
+		return false // it was adopted meanwhile, and unpark may have run already
+	}
+	if len(q.waiting) == maxParked || q.bytes+size > maxParkedBytes {
+		q.purge(now)
+	}
+	if len(q.waiting) == maxParked || q.bytes+size > maxParkedBytes {
+		q.dropped++
+		return false
+	}
+	q.waiting = append(q.waiting, parkedMessage{from, m, now + keep})
+	q.bytes += size
+	return true
+}
+
+// purge drops requests that have timed out.
+func (q *parked) purge(now dynamo.Time) {
+	kept := q.waiting[:0]
+	q.bytes = 0
+	for _, p := range q.waiting {
+		if p.until <= now {
+			q.dropped++
+			continue
+		}
+		size, _ := wire.Size(p.message) // it was computed before, without error
+		q.bytes += size
+		kept = append(kept, p)
+	}
+	clear(q.waiting[len(kept):])
+	q.waiting = kept
+}
+
+// unpark handles the parked requests once their epoch is adopted. Those of a still later epoch are parked again.
+// It returns the batches that the requests have stored.
+func (r *router) unpark() (batches []stored) {
+	q := &r.parked
+	q.mu.Lock()
+	q.purge(r.view.Time())
+	waiting := q.waiting
+	q.waiting, q.bytes = nil, 0
+	q.mu.Unlock()
+	var at instant
+	for i, m := range waiting {
+		if i%receiveAtOnce == 0 {
+			at = readClocks(r.view)
+		}
+		if p := r.route(m.from, m.message, at); p != nil {
+			batches = p.receive(m.from, m.message, &at, batches)
+		}
+	}
+	return batches
+}

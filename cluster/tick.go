@@ -1,0 +1,33 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+)
+
+// StoodStill reports whether the node has just come out of a standstill. A standalone node does not notice one.
+func (n *Node) StoodStill() bool { return n.ticker.Standstill.Recent(n.Time()) }
+
+// runTicks gives the parts of the node their ticks until ctx ends.
+func (n *Node) runTicks(ctx context.Context) {
+	var batches []stored
+	n.ticker.Run(ctx, func(now dynamo.Time) {
+		n.busy.Tick(now)
+		n.inbox.tick(now)
+		n.ticker.EachDue(now, func(i int) { batches = n.partitions[i].timerDue(now, batches) })
+		n.commitWaiters.hand(batches)
+		clear(batches)
+		batches = batches[:0]
+	})
+}
+
+// timerDue gives the core its tick, and appends the batches that it stores. It does not wait for the mutex.
+func (p *partition) timerDue(now dynamo.Time, batches []stored) []stored {
+	if !p.mu.TryLock() {
+		p.whenFree(&p.ticking, func() []stored { return p.stepLocked(p.node.Time(), nil, p.core.Tick) })
+		return batches
+	}
+	defer p.mu.Unlock()
+	return p.stepLocked(now, batches, p.core.Tick)
+}
