@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // call is an operation on a node.
@@ -18,7 +19,7 @@ type call struct {
 	held   bool    // it waits for a sync, or for the clock's ceiling: the driver's doing, not the core's
 	again  bool    // it will begin again, for the ceiling's sake. What was answered within Begin is looked at twice
 
-	recovery *recovery // nil: the call has not needed one
+	pending bool // it has waited for other nodes
 
 	stepped func(error) // of a step of a task, which has no op and no client: it gets the result
 }
@@ -28,15 +29,29 @@ const patience = 300 * millisecond
 
 // begin hands an operation to a node.
 func (w *world) begin(n *node, rec *record, cl *client) {
-	if rec.commands[0].verb != verbFlush && w.plan.spans(rec.commands) {
-		beginSpan(n, rec, cl)
+	chosen := rec.route(w)
+	if chosen.Path == route.TwoPhase {
+		coordinate([]*spanCall{cl.spanCall(n, rec)}, n)
 		return
 	}
+	rec.atomic = chosen.Atomic
 	c := &call{rec: rec, node: n, client: cl, op: &op{w: w, rec: rec}}
 	c.Op, c.Slot, c.Write = c.op, w.plan.keys[rec.commands[0].key].slot, rec.write
 	c.ReadLevel, c.WriteLevel = rec.levels[0], rec.levels[1]
 	c.Atomic, c.Aside = rec.atomic, rec.commands[0].verb.sweeps()
 	c.submit()
+}
+
+// route asks the product how an operation runs. The simulated node has no joint operations, so it routes as a member of a cluster even
+// while it is alone. The keys of a group are like those of a one-slot database, and a flush is one command on one partition.
+func (r *record) route(w *world) route.Route {
+	first := &r.commands[0]
+	compound := len(r.commands) > 1 && first.verb != verbFlush
+	op := route.Operation{
+		Write: r.write, Level: r.levels[b2u(r.write)], Compound: compound, SeveralSlots: compound && w.plan.spans(r.commands),
+		OneSlotDB: w.plan.groupOf(first.key) != nil,
+	}
+	return route.Choose(op, route.Cluster{Replicas: w.ring.Replicas(), PlainTransactions: !r.transacts})
 }
 
 func (c *call) submit() {
@@ -54,8 +69,9 @@ func (c *call) start() {
 		n.makeRoom()
 	}
 	n.step(c.part, func(part *dynamo.Partition) { part.Begin(n.time(), &c.Request) })
+	c.pending = !c.Finished
 	switch {
-	case !c.Finished || !n.has(c) || c.recovery != nil:
+	case !c.Finished || !n.has(c):
 		// Ready.Done lists it, or has.
 	case c.Err == nil && c.Seq > n.durable[c.part]:
 		c.held = true
@@ -79,10 +95,6 @@ func (n *node) done(req *dynamo.Request) {
 	for _, c := range n.calls {
 		if &c.Request == req {
 			c.answered(true)
-			return
-		}
-		if r := c.recovery; r != nil && &r.Request == req {
-			r.barrierEnded()
 			return
 		}
 	}
@@ -114,10 +126,13 @@ func (c *call) answered(inTime bool) {
 	if inTime && !c.held && late > c.mayBeLate() && n.lastPause < c.rec.invoked && !c.slowed() {
 		w.fail("I12 answers", c.rec.commands[0].key, "answered %d ms late: %v", late/millisecond, c.rec)
 	}
-	if c.stepped != nil {
+	switch {
+	case c.stepped != nil:
 		c.gone = true
 		c.stepped(c.Err)
-	} else if !c.recovers() {
+	case c.needsRecovery():
+		c.startRecovery()
+	default:
 		c.finish(c.Err)
 	}
 }
@@ -169,7 +184,7 @@ func (c *call) broken() {
 }
 
 func (c *call) giveUp(life uint32) {
-	if c.gone || c.recovery != nil {
+	if c.gone {
 		return
 	}
 	n := c.node

@@ -45,6 +45,8 @@ type Config struct {
 	// Mixed makes transactions over several slots meet flushes, expiry, pages and weak writes.
 	Mixed bool
 	Trace io.Writer
+	// Recovery makes primaries fail during writes, and nothing else. It has no effect with Mixed, or in a stable or calm run.
+	Recovery bool
 }
 
 // String is the config as the command's flags.
@@ -67,6 +69,9 @@ func (c Config) String() string {
 	}
 	if c.Mixed {
 		text += " -mixed"
+	}
+	if c.Recovery {
+		text += " -recovery"
 	}
 	if c.Without != 0 {
 		text += fmt.Sprintf(" -without %v", c.Without)

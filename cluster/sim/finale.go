@@ -75,7 +75,7 @@ func (w *world) quiet() string {
 			return fmt.Sprintf("node %d has %v under way", n.index, n.calls[0].rec)
 		}
 		if len(n.spans.tasks) > 0 {
-			return fmt.Sprintf("node %d coordinates or resolves %d transactions over several slots", n.index, len(n.spans.tasks))
+			return fmt.Sprintf("node %d coordinates, resolves or recovers %d operations", n.index, len(n.spans.tasks))
 		}
 		if len(n.batches) > 0 {
 			return fmt.Sprintf("node %d has %d batches to sync", n.index, len(n.batches))

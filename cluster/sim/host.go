@@ -69,6 +69,9 @@ func (n *node) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) 
 	if string(body) == barrierBody {
 		return barrierOp{}, nil
 	}
+	if cover, ok := n.w.covers[string(body)]; ok {
+		return &cover, nil
+	}
 	id, size := binary.Uvarint(body)
 	if size != len(body) || id >= uint64(len(n.w.records)) {
 		return nil, fmt.Errorf("sim: a body of %d bytes", len(body))

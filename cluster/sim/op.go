@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
@@ -17,6 +18,8 @@ type op struct {
 	stream  streamOp
 	more    int  // how much more it reads than it seemed to need
 	batched bool // it is being evaluated on the changes of others, for which counts are not up to date
+
+	viewKeys []int // the keys of the view, while a spanBatch evaluates it
 }
 
 // result is what one command of an operation came to.
@@ -103,7 +106,11 @@ func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 		return
 	}
 	for i := range o.rec.commands {
-		o.runOne(in, v, m, i, i)
+		at := i
+		if o.viewKeys != nil {
+			at = slices.Index(o.viewKeys, o.rec.commands[i].key)
+		}
+		o.runOne(in, v, m, at, i)
 		if m.WantsMore() {
 			return
 		}

@@ -43,6 +43,8 @@ type keyPlan struct {
 	counts bool // a hash of a group, whose fields are counters
 	paged  bool // a hash whose fields are the pages of a string
 	group  int  // its number in registerPlan.groups, from 1 on; 0: none
+
+	receipts bool // its plain SETs and pops leave receipts
 }
 
 func (k *keyPlan) ref() object.KeyRef { return object.KeyRef{Name: k.name} }
@@ -97,6 +99,9 @@ type plan struct {
 	rings     ringPlan
 	register  registerPlan
 	mixed     bool // see drawMixed
+	recovery  bool // see drawRecovery
+	failovers bool // the recipe of a recovery run is on
+	gates     bool // transactions over several slots queue at their nodes
 	handovers bool // primaries change, though no node and no message is ever lost
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
@@ -114,6 +119,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	if p.profile == ProfileDrawn {
 		p.profile = drawn
 	}
+	c = p.drawRecovery(seed, c)
 	p.drawMixed(seed, c)
 	p.emphasis = emphasis(r.pick([]int{8, 12, 18, 28, 8, 18, 48, 46}))
 	if p.profile != ProfileChaos {
@@ -139,6 +145,10 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.restrict(c)
 	p.drawHandovers(newRNG(seed, drawHandovers), c)
 	p.drawRounds(newRNG(seed, drawRounds), c.Without)
+	if p.recovery {
+		p.stageFailovers(seed, c)
+		return p
+	}
 	p.drawPurges(newRNG(seed, drawPurges), c.Without)
 	p.drawWorkers(newRNG(seed, drawWorkers))
 	p.addStream(seed)
@@ -365,7 +375,14 @@ func (p *plan) String() string {
 	text += fmt.Sprintf("; net %d+%d us, loss %g, repeat %g, tail %g of %d ms, sync %d us, skew %d ms of %d, codec %t",
 		p.netMin/microsecond, p.netMean/microsecond, p.loss, p.repeat, p.tail, p.tailMean/millisecond, p.syncMean/microsecond,
 		p.skew/millisecond, p.maxDrift/millisecond, p.codec)
-	text += p.rings.String() + p.register.String() + ", faults"
+	text += p.rings.String() + p.register.String()
+	if p.gates && p.register.spans {
+		text += ", gates"
+	}
+	if p.failovers {
+		text += ", failovers"
+	}
+	text += ", faults"
 	for f := range p.faults {
 		if p.faults[f].every > 0 {
 			text += fmt.Sprintf(" %v/%dms", fault(f), p.faults[f].every/millisecond)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -43,8 +44,14 @@ type record struct {
 	err      error
 	results  []result
 
+	transacts bool                // the setting plain-transactions is off for it
+	covered   bool                // its recovery has made a repeat or a renewal
+	decisions []recovery.Decision // of its recovery
+	batchKeys []int               // the keys of its latest batch over several slots
+
 	// What the whole world knows of it beside.
 	evaluations []object.Stamp // that changed something
+	runs        []object.Stamp // the evaluations of which a row was stored
 	tries       [][]result     // their results, of an operation on a group
 	written     []object.Stamp // by command: the greatest stamp that a stored row had for its token
 	ends        [][]int64      // by command: expiries that its evaluations wrote
@@ -102,6 +109,9 @@ func (r *record) String() string {
 	if r.err != nil {
 		text += " " + r.err.Error()
 	}
+	if len(r.decisions) > 0 {
+		text += fmt.Sprintf(" after %q", r.decisions)
+	}
 	return text
 }
 
@@ -113,6 +123,9 @@ type history struct {
 	keys    []keyHistory
 	owner   map[object.Stamp]uint32 // of every stamp that an evaluation took
 	wholes  map[object.Stamp]whole  // by the stamps of the writes of transactions
+
+	covers   map[string]coverOp    // by body
+	renewals map[object.Stamp]bool // the stamps that renewals took
 }
 
 // keyHistory is what the checks keep of one key.
@@ -141,6 +154,7 @@ func (t touch) command() *command { return &t.rec.commands[t.i] }
 
 func (h *history) start(w *world) {
 	h.owner, h.wholes = map[object.Stamp]uint32{}, map[object.Stamp]whole{}
+	h.covers, h.renewals = map[string]coverOp{}, map[object.Stamp]bool{}
 	h.keys = make([]keyHistory, len(w.plan.keys))
 	for i := range h.keys {
 		n := w.ring.Replicas()
@@ -293,6 +307,7 @@ func (w *world) conclude(rec *record, err error, results []result) {
 	case refused:
 		w.checkRefused(rec)
 	case succeeded:
+		rec.checkOnce(w)
 		if w.plan.groupOf(rec.commands[0].key) != nil || w.plan.register.lazy {
 			return // see checkGroupOrder
 		}

@@ -2,138 +2,119 @@ package sim
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/receipt"
+	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// recovery finds out what has become of a transaction that timed out, by the steps of a real node (docs/design/transactions.md).
+// recoverer carries out the steps of a recovery.Machine, as a real node does.
 //
-// I37: its verdict becomes the client's answer. So all other checks hold an aborted transaction to never showing, and a committed one to
-// showing with the reply of its receipt.
-type recovery struct {
-	dynamo.Request // the barrier
-
-	call    *call
-	timeout *dynamo.TimeoutError
-	until   Time
-	final   bool // the transaction cannot start any more
+// I37: the machine's result becomes the client's answer. So all other checks require that an aborted transaction never shows, and that a
+// committed transaction shows with the reply of its receipt.
+type recoverer struct {
+	task
+	call *call
 }
 
-const (
-	keepReceipts = 10 * time.Second
-	// barrierBody is no number of a record.
-	barrierBody = "\x80barrier"
-)
+const keepReceipts = 10 * time.Second
 
-type barrierOp struct{}
-
-func (o barrierOp) Needs() dynamo.Needs                              { return dynamo.Needs{Barrier: true, Forward: o} }
-func (barrierOp) Outcome() dynamo.Outcome                            { return dynamo.Outcome{} }
-func (barrierOp) Reads() object.ReadSet                              { return object.ReadSet{} }
-func (barrierOp) Eval(*object.Input, *object.View, *object.Mutation) {}
-func (barrierOp) AppendBody(dst []byte) []byte                       { return append(dst, barrierBody...) }
-func (barrierOp) AppendReply(dst []byte) []byte                      { return dst }
-func (barrierOp) TakeReply([]byte)                                   {}
-
-// recovers begins the recovery of a call, if it has ended as a transaction of unknown outcome. Some clients do not wait for that.
-func (c *call) recovers() bool {
+// needsRecovery reports whether a call that has ended is recovered. A recovery run recovers all that a real node does. Other runs recover
+// only transactions, and leave a quarter of them open for the checks of unknown outcomes.
+func (c *call) needsRecovery() bool {
+	if c.node.w.plan.recovery {
+		return c.Err != nil && c.pending
+	}
 	timeout, ok := errors.AsType[*dynamo.TimeoutError](c.Err)
-	if !ok || timeout.Attempt.Ring == nil || c.rec.id%4 == 0 {
-		return false
-	}
-	n := c.node
-	c.recovery = &recovery{call: c, timeout: timeout, until: n.w.now + 2*n.w.plan.deadline, final: timeout.Progress == dynamo.Proposed}
-	n.calls = append(n.calls, c)
-	n.w.after(0, n, c.recovery.barrier)
-	return true
+	return ok && timeout.Attempt.Ring != nil && c.rec.id%4 != 0
 }
 
-func (r *recovery) barrier() {
-	c, n := r.call, r.call.node
-	r.Request = dynamo.Request{Op: barrierOp{}, Slot: c.Slot, ReadLevel: atLinear, Deadline: n.time() + n.w.plan.deadline}
-	var finished bool
-	n.step(c.part, func(part *dynamo.Partition) {
-		part.Begin(n.time(), &r.Request)
-		finished = r.Finished
-	})
-	if finished {
-		r.barrierEnded()
-	}
+// startRecovery hands the call over to a task, which answers its client.
+func (c *call) startRecovery() {
+	c.gone = true
+	r := &recoverer{task: task{node: c.node, rec: c.rec, timeout: c.node.w.plan.deadline}, call: c}
+	r.start(r.drive, c.finish)
 }
 
-// barrierEnded asks for the receipt a round trip later.
-func (r *recovery) barrierEnded() {
-	n := r.call.node
-	n.w.after(n.random.around(2*n.w.plan.netMean), n, r.decide)
-}
-
-func (r *recovery) decide() {
-	c, a := r.call, r.timeout.Attempt
-	n, w := c.node, c.node.w
-	found, verdict := r.find()
-	switch {
-	case verdict == receipt.Found:
-		r.committed(found)
-	case !r.final:
-		r.final = true
-		w.after(Time(max(0, a.Limit.Millis()-n.clock.Read().Millis()))*millisecond, n, func() {
-			if n.Observe(a.Limit+1) != nil {
-				r.end(r.timeout)
-				return
-			}
-			r.barrier()
+func (r *recoverer) drive() error {
+	c, n, w := r.call, r.node, r.node.w
+	m := recovery.New(
+		recovery.Call{Op: c.op, Slot: c.Slot, Atomic: c.Atomic, WriteLevel: c.WriteLevel.Level, Deadline: c.Deadline, Err: c.Err},
+		recovery.View{
+			Timeout: r.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive,
+			Ring:   func() *ring.Ring { return w.ringOf(n.target) },
+			Linked: func(id object.NodeID) bool { return n.linked(w.nodeOf(id)) },
+		},
+	)
+	for s := range m.Steps {
+		r.do(s)
+		w.trace.line(w.now, n.index, onRecover, [3]uint64{uint64(c.rec.id), uint64(s.Kind), b2u(s.Err == nil)}, func() string {
+			return fmt.Sprintf("#%d %q: %v %x", c.rec.id, m.Path(), s.Err, s.Answer)
 		})
-	case verdict == receipt.Absent && r.Err == nil:
-		w.totals.Checks[checkAborted]++
-		r.end(&dynamo.TimeoutError{Progress: dynamo.NotStarted})
-	case w.now > r.until:
-		r.end(r.timeout)
-	default:
-		w.after(50*millisecond, n, r.barrier)
+	}
+	c.rec.decisions = m.Path()
+	for _, d := range m.Path() {
+		w.totals.recoveries[d]++
+		w.totals.Checks[checkAborted] += b2u(d == recovery.Aborted)
+		w.totals.Checks[checkCommitted] += b2u(d == recovery.Committed)
+	}
+	return m.Err()
+}
+
+func (r *recoverer) do(s *recovery.Step) {
+	c := r.call
+	switch s.Kind {
+	case recovery.Sleep:
+		r.Sleep(s.Duration)
+	case recovery.AdvanceClock:
+		s.Err = r.node.Observe(s.Clock)
+	case recovery.Ask:
+		s.Answer, s.Err = r.ask(s)
+	case recovery.Barrier:
+		s.Err = r.try(s.Until, dynamo.Request{Op: barrierOp{}, ReadLevel: atLinear})
+	case recovery.Write:
+		s.Err = r.try(s.Until, dynamo.Request{Op: s.Op, Write: true, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel})
+	case recovery.Rerun:
+		s.Err = r.try(s.Until, dynamo.Request{
+			Op: c.op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Atomic: c.Atomic, Aside: c.Aside,
+		})
 	}
 }
 
-// find asks the owners that this node reaches, one after the other, until it has a verdict.
-func (r *recovery) find() (receipt.Receipt, receipt.Verdict) {
-	c, a := r.call, r.timeout.Attempt
-	n, w := c.node, c.node.w
-	current, p := w.ringOf(n.target), ring.Partition(c.part)
-	lacks := map[ring.NodeID]bool{}
-	for _, id := range a.Witnesses(current, p) {
-		peer := w.nodeWith(id)
-		if peer != n && (!peer.up || !n.alive(peer) || w.phase == chaos && w.link(n, peer).cuts+w.link(peer, n).cuts > 0) {
-			continue
-		}
-		found, verdict := peer.receipts.Find(receipt.NameOf(uint16(p), a.Origin), a.After)
-		if verdict == receipt.Found {
-			return found, verdict
-		}
-		if lacks[id] = verdict == receipt.Absent; a.Unseen(current, p, lacks) {
-			return receipt.Receipt{}, receipt.Absent
-		}
-	}
-	return receipt.Receipt{}, receipt.Unknown
+// try runs a request in the call's slot, and waits for its result.
+func (r *recoverer) try(until Time, req dynamo.Request) error {
+	req.Slot = r.call.Slot
+	rec := r.stepRecord(r.rec.commands[0].key)
+	rec.timeout = max(min(r.timeout, until-r.Time()), 1)
+	c := &call{Request: req, rec: rec, node: r.node, stepped: func(error) { r.wake(0) }}
+	c.submit()
+	r.wait()
+	return c.Err
 }
 
-// committed gives the client the reply, unless the transaction may not have met its level yet.
-func (r *recovery) committed(found receipt.Receipt) {
-	c, w := r.call, r.call.node.w
-	if c.WriteLevel != atLinear && (c.WriteLevel != atQuorum || r.Err != nil) {
-		r.end(r.timeout)
-		return
-	}
-	if r.timeout.Progress == dynamo.Forwarded {
-		c.op.TakeReply(found.Reply)
-	}
-	w.totals.Checks[checkCommitted]++
-	r.end(nil)
-}
+var errNoAnswer = errors.New("sim: a node has not answered")
 
-func (r *recovery) end(err error) {
-	r.call.node.drop(r.call)
-	r.call.finish(err)
+// ask asks a node for a receipt. The question and its answer take time, and may be lost.
+func (r *recoverer) ask(s *recovery.Step) ([]byte, error) {
+	n, w, peer := r.node, r.node.w, r.node.w.nodeOf(s.Node)
+	if peer == n {
+		return recovery.Answer(n.receipts, s.Question)
+	}
+	clock, delay := n.Now(), w.plan.netMin+w.questions.around(w.plan.netMean)
+	r.Sleep(delay)
+	lost := w.phase == chaos && (w.link(n, peer).cuts+w.link(peer, n).cuts > 0 || w.questions.chance(w.plan.loss))
+	if lost || !peer.up || peer.pausedUntil > w.now {
+		r.Sleep(max(s.Duration-delay, 0))
+		return nil, errNoAnswer
+	}
+	var answer []byte
+	err := peer.Observe(clock)
+	if err == nil {
+		answer, err = recovery.Answer(peer.receipts, s.Question)
+	}
+	r.Sleep(delay)
+	return answer, err
 }

@@ -106,6 +106,9 @@ func useRegister(n *node, opts *dynamo.Options) {
 		return
 	}
 	n.spans.opts = opts
+	if n.w.plan.gates {
+		n.spans.openGate()
+	}
 	opts.Registers, opts.KeepReceipt = func() bool { return true }, n.receipts.Keep
 	if n.w.plan.register.batches {
 		opts.Batch = batchOf
@@ -261,7 +264,7 @@ func (t transactor) send(n *node, c *client, commands []command) {
 		levels[0] = atLinear // a read at QUORUM may see a lease end whose renewal is on its way
 	}
 	rec := w.invoke(c.index, n, commands, levels, script || len(commands) > 1 && t.r.chance(0.7), timeout)
-	rec.script, rec.atomic = script, rec.write && !g.linear()
+	rec.script, rec.transacts = script, !g.linear()
 	w.begin(n, rec, c)
 }
 
@@ -280,6 +283,9 @@ func scheduleGroups(w *world) {
 	}
 	sweeps, duels := transactor{w, newRNG(w.seed, drawRegister+1)}, transactor{w, newRNG(w.seed, drawRegister+2)}
 	repeat(w, sweeps.r, 50*millisecond, sweeps.sweep)
+	if w.plan.failovers {
+		(&failover{transactor: duels}).start()
+	}
 	if g.duels > 0 {
 		repeat(w, duels.r, g.duels, duels.duel)
 	}
@@ -363,7 +369,7 @@ func (f *finale) transact() bool {
 		commands = t.onAll(key)
 	}
 	rec := w.invoke(w.plan.clients, n, commands, [2]quorum.Choice{atLinear, g.level}, true, 5*second)
-	rec.atomic = rec.write
+	rec.transacts = true
 	w.begin(n, rec, &client{w: w, guest: true, told: told})
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/spangate"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -54,6 +55,7 @@ type spanning struct {
 	opts   *dynamo.Options
 	random rng
 	tasks  []*task
+	gate   *spangate.Gate[*spanCall] // nil in a run without gates
 }
 
 // guessingOp is a script that declares keys. It may touch other keys, and need not touch these.
@@ -65,11 +67,11 @@ type guessingOp struct {
 // Likely implements dynamo.Guesser.
 func (o guessingOp) Likely() []object.KeyRef { return o.likely }
 
-// beginSpan lets a node coordinate an operation on keys of several slots.
-func beginSpan(n *node, rec *record, c *client) {
+// spanCall returns the client's operation on keys of several slots, for a node to coordinate.
+func (c *client) spanCall(n *node, rec *record) *spanCall {
 	w, r, o := n.w, n.spans.random, &op{w: n.w, rec: rec}
-	rec.spans = true
-	tx := &span.Transaction{
+	rec.spans, rec.atomic = true, rec.write && rec.transacts
+	tx := span.Transaction{
 		Op: o, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1], Limits: drawSpanLimits(w, r),
 		SlotOf:  func(ref object.KeyRef) object.Slot { return w.plan.keys[w.keyNamed(ref.Name)].slot },
 		Options: n.spans.opts, Timeout: rec.timeout,
@@ -77,15 +79,7 @@ func beginSpan(n *node, rec *record, c *client) {
 	if rec.script {
 		tx.Op = drawSpanScript(o, r)
 	}
-	t := &task{node: n, rec: rec, timeout: rec.timeout, ambush: c.ambush}
-	t.start(func() error { return tx.Run(t) }, func(err error) {
-		w.totals.SpanAttempts += uint64(tx.Attempts)
-		w.conclude(rec, err, o.results)
-		if w.totals.Spans[rec.outcome]++; rec.outcome == succeeded {
-			w.chaser.chase(rec)
-		}
-		c.answered(rec)
-	})
+	return &spanCall{Transaction: tx, op: o, client: c}
 }
 
 // drawSpanLimits draws limits, which a few transactions exceed while there are faults.
@@ -188,7 +182,9 @@ func overtaken(p *plan, read *record, all []*record) Time {
 				}
 				return false
 			}
-			if writes(p.keys[read.commands[0].key].slot) && slices.ContainsFunc(t.commands, func(c command) bool { return !writes(p.keys[c.key].slot) }) {
+			onlyReads := slices.ContainsFunc(t.commands, func(c command) bool { return !writes(p.keys[c.key].slot) }) ||
+				slices.ContainsFunc(t.batchKeys, func(key int) bool { return !writes(p.keys[key].slot) })
+			if writes(p.keys[read.commands[0].key].slot) && onlyReads {
 				return t.invoked
 			}
 		}

@@ -131,7 +131,11 @@ func (s *spy) lookAt(w *world, key int, sub, row []byte) error {
 			s.lookAtKey(w, key, sub[1], e.Key)
 			return nil
 		}
-		s.is(w, thing{key: key, field: fieldOf(sub), stamp: e.Stamp}, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
+		name := thing{key: key, field: fieldOf(sub), stamp: e.Stamp}
+		if w.renewals[e.Stamp] { // a renewal writes several elements of a list
+			name.n = hashOf(sub, object.Stamp{}, 0)
+		}
+		s.is(w, name, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
 		s.token(w, e.Value, e.Stamp)
 		s.knew(w, e.Value, e.Stamp, e.Replaced)
 		s.stamp(w, e.Stamp)
@@ -206,12 +210,16 @@ func (s *spy) tokenIs(w *world, token uint64, stamp object.Stamp) {
 	}
 	t.rec.written[t.i] = object.MaxOf(t.rec.written[t.i], stamp)
 	s.belongs(w, t.rec)
+	if id, ok := w.owner[stamp]; ok && id == t.rec.id {
+		t.rec.noteStored(w, stamp)
+	}
 }
 
 // stamp notes that something stamped so is stored.
 func (s *spy) stamp(w *world, stamp object.Stamp) {
 	if id, ok := w.owner[stamp]; ok {
 		s.belongs(w, w.records[id])
+		w.records[id].noteStored(w, stamp)
 	}
 }
 
@@ -222,10 +230,10 @@ func (s *spy) belongs(w *world, rec *record) {
 	}
 }
 
-// checkRefused is I8.
+// checkRefused is I8. A pop that a renewal has undone may be in a row, and I26 checks that it has taken nothing.
 func (w *world) checkRefused(rec *record) {
 	w.totals.Checks[checkRefused]++
-	if rec.stored {
+	if rec.stored && (!rec.covered || rec.commands[0].verb != verbPop) {
 		w.fail("I8 refused", rec.commands[0].key, "answered that nothing was stored, but it is in a row: %v", rec)
 	}
 }

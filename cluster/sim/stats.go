@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
@@ -88,6 +89,10 @@ type Totals struct {
 	Spans                          [4]uint64 // transactions over several slots, by outcome
 	SpanAttempts, Doubts, Ambushes uint64
 
+	recoveries [recovery.Decisions]uint64
+	gate       [gateEvents]uint64
+	once       uint64 // checks of I42 on writes that were evaluated more than once
+
 	RingTotals
 
 	Core   dynamo.Stats
@@ -122,6 +127,9 @@ func (t *Totals) Add(o *Totals) {
 	t.BackupsFailed += o.BackupsFailed
 	addAll(t.Spans[:], o.Spans[:])
 	t.SpanAttempts += o.SpanAttempts
+	addAll(t.recoveries[:], o.recoveries[:])
+	addAll(t.gate[:], o.gate[:])
+	t.once += o.once
 	t.Doubts += o.Doubts
 	t.Ambushes += o.Ambushes
 	t.RingTotals.add(&o.RingTotals)
@@ -191,13 +199,26 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	p.line("several slots ok %d, refused %d, unknown %d; attempts %d, holds ended by others %d, entries in doubt %d, ambushes %d",
 		t.Spans[succeeded], t.Spans[refused], t.Spans[unknown], t.SpanAttempts, c.Wounded, t.Doubts, t.Ambushes)
 	p.line("backups       taken %d, failed %d", t.Backups, t.BackupsFailed)
+	t.writeRecovery(&p)
 	t.writeRing(&p)
 	p.text("checks       ")
 	for i, n := range t.Checks {
 		p.text(" %s %d,", checkNames[i], n)
 	}
-	p.line("")
+	p.line(" I42 once %d", t.once)
 	return p.n, p.err
+}
+
+func (t *Totals) writeRecovery(p *printer) {
+	p.text("recovery     ")
+	for d, n := range t.recoveries {
+		p.text(" %v %d,", recovery.Decision(d), n)
+	}
+	p.text("\ngate         ")
+	for e, n := range t.gate {
+		p.text(" %v %d,", gateEvent(e), n)
+	}
+	p.line("")
 }
 
 type printer struct {

@@ -10,11 +10,11 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// task is a goroutine of a real node that runs package span. Here it is a coroutine, which only events of its node resume. So it stands still
+// task is a goroutine of a real node that runs package span or a recovery. Here it is a coroutine, which only events of its node resume. So it stands still
 // while the node is paused, and never runs inside a step of the core.
 type task struct {
 	node     *node
-	rec      *record      // of a coordinator
+	rec      *record      // of a coordinator or a recovery
 	resolves object.Stamp // the entry, of a task that resolves one
 	timeout  Time         // of a step
 	ambush   *ambush      // nil: none
@@ -92,12 +92,8 @@ func (t *task) Post(steps []*span.Call) { t.send(steps, func() {}) }
 func (t *task) send(steps []*span.Call, ended func()) {
 	n, w := t.node, t.node.w
 	for _, s := range steps {
-		// I12 holds for each step. Its record is not in the history.
 		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return (k.group != 0 || w.plan.mixed) && k.slot == s.Slot })
-		rec := &record{client: -1, node: n.index, commands: []command{{verb: verbNone, key: key}}, invoked: w.now, timeout: t.timeout}
-		if t.rec != nil {
-			rec.id, rec.client = t.rec.id, t.rec.client
-		}
+		rec := t.stepRecord(key)
 		describe := func() string { return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID) }
 		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, describe)
 		c := &call{rec: rec, node: n, stepped: func(err error) {
@@ -114,6 +110,16 @@ func (t *task) send(steps []*span.Call, ended func()) {
 			t.ambush.watch(t, s, key)
 		}
 	}
+}
+
+// stepRecord returns the record of a step in the slot of a key. It is not in the history, but I12 holds for it.
+func (t *task) stepRecord(key int) *record {
+	n := t.node
+	rec := &record{client: -1, node: n.index, commands: []command{{verb: verbNone, key: key}}, invoked: n.w.now, timeout: t.timeout}
+	if t.rec != nil {
+		rec.id, rec.client = t.rec.id, t.rec.client
+	}
+	return rec
 }
 
 var (

@@ -66,10 +66,11 @@ const (
 	onOutcome
 	onStep
 	onStepped
+	onRecover
 )
 
 func (h happening) String() string {
-	return [...]string{"", "send", "lost", "deliver", "tick", "apply", "refuse", "sync", "crash", "start", "fault", "view", "invoke", "answer", "phase", "decide", "save", "adopt", "move", "role", "order", "outcome", "step", "stepped"}[h]
+	return [...]string{"", "send", "lost", "deliver", "tick", "apply", "refuse", "sync", "crash", "start", "fault", "view", "invoke", "answer", "phase", "decide", "save", "adopt", "move", "role", "order", "outcome", "step", "stepped", "recover"}[h]
 }
 
 // line adds a line. words are hashed; text, if not nil, says the same to people, and is called only when somebody reads.

@@ -40,6 +40,8 @@ type world struct {
 	ahead   Time   // by how much all wall clocks were moved on at the end
 	network rng
 
+	questions rng // the delays and losses of questions for receipts
+
 	holdsUntil Time // a node is held down by others, see hold
 	disk       rng
 	encoder    wire.Encoder
@@ -96,7 +98,7 @@ func Run(seed uint64, c Config) (res Result) {
 
 func newWorld(seed uint64, c Config) *world {
 	w := &world{seed: seed, plan: drawPlanOf(seed, c), network: newRNG(seed, drawNetwork), disk: newRNG(seed, drawDisk)}
-	w.trace = newTrace(c.Trace)
+	w.trace, w.questions = newTrace(c.Trace), newRNG(seed, drawRecovery+2)
 	w.opsLeft, w.chaser = w.plan.ops, transactor{w, newRNG(seed, drawRegister+3)}
 	w.totals.Runs = 1
 	w.totals.Profiles[w.plan.profile]++

@@ -41,7 +41,7 @@ type Step struct {
 }
 
 // Decision is a branch that a Machine has taken.
-type Decision uint8
+type Decision int
 
 // The decisions.
 const (

@@ -70,9 +70,13 @@ func Rondo() Rules {
 			"cluster/member": {
 				"cluster/keeper", "cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
 			},
+			"cluster/internal/recovery": {"cluster/dynamo", "cluster/quorum", "cluster/receipt", "cluster/ring", "engine/object"},
+			"cluster/internal/spangate": {"cluster/dynamo", "cluster/quorum", "cluster/span", "engine/object"},
+
 			"cluster/span": {"cluster/dynamo", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/sim":  {"cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim":  {"cluster/internal/recovery", "cluster/internal/spangate", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
+				"cluster/internal/...",
 				"cluster/span", "cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
 				"engine/object", "engine/prefetch",
 			},
@@ -187,7 +191,7 @@ func Rondo() Rules {
 			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
-			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route",
+			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route", "cluster/internal/recovery", "cluster/internal/spangate",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

@@ -51,6 +51,7 @@ func parse(args []string) (o options, err error) {
 	f.BoolVar(&o.config.Register, "register", false, "every seed uses the register")
 	f.BoolVar(&o.config.Spans, "spans", false, "every seed has transactions over several slots")
 	f.BoolVar(&o.config.Mixed, "mixed", false, "every seed mixes transactions over several slots with flushes, expiry, pages and weak writes")
+	f.BoolVar(&o.config.Recovery, "recovery", false, "in every seed, primaries fail during writes and the writes are recovered")
 	profile := f.String("profile", "drawn", "drawn, chaos, stable or calm")
 	without := f.String("without", "", "faults that do not happen, with commas")
 	if err := f.Parse(args); err != nil {

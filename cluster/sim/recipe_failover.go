@@ -1,0 +1,218 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/quorum"
+)
+
+// A recovery run has one recipe and no other faults: the primary of a key fails during a write. A plain pop loses no element only if links
+// lose no message, and if its primary stays down until the renewal. Transactions need neither, and are recovered in all other runs too.
+
+// drawRecovery decides whether a run is a recovery run, and returns the config that the rest of the plan is drawn with.
+func (p *plan) drawRecovery(seed uint64, c Config) Config {
+	drawn := seed > mutantSeeds && seed%10 == 3 && !c.Register && !c.Spans
+	p.recovery = (drawn || c.Recovery) && !c.Mixed && c.Profile <= ProfileChaos
+	p.gates = p.recovery || seed > mutantSeeds && newRNG(seed, drawRecovery).chance(0.5)
+	if p.recovery {
+		p.profile, p.failovers = ProfileChaos, !c.Without.has(faultDuel)
+		c.Spans, c.Without = true, 1<<faultEnd-1
+	}
+	return c
+}
+
+// stageFailovers makes the plan that of a recovery run.
+func (p *plan) stageFailovers(seed uint64, c Config) {
+	r := newRNG(seed, drawRecovery+1)
+	p.emphasis, p.replicas, p.members = onNothing, oneOf(r, 3, 3, 3, 4), nil
+	for i := range r.between(p.replicas, 5) {
+		p.members = append(p.members, drawMember(r, i, false, false))
+	}
+	p.levels, p.weights = []quorum.Choice{atQuorum, atOne}, []int{4, 1}
+	p.clients, p.ops, p.think, p.deadline = 2, 900, 300*millisecond, 300*millisecond
+	p.flush, p.scripts, p.hurried, p.padded, p.unasked, p.rounds = 0, 0, 0, false, false, 0
+	p.netMin, p.netMean, p.syncMean = 100*microsecond, r.log(100*microsecond, 2*millisecond), r.log(50*microsecond, millisecond)
+	p.detect, p.maxDrift = r.log(10*millisecond, 40*millisecond), 60*second // each start moves clocks on
+	p.faults, p.hintBytes = [faultKinds]faultPlan{}, 0
+	p.limits.InFlight, p.limits.Speculate = 0, dynamo.Millisecond
+	p.restrict(c)
+	p.common = len(p.keys)
+	for i, class := range []class{classText, classText, classQueue} {
+		name := append([]byte("recovered"+class.String()), fieldName(i))
+		p.keys = append(p.keys, keyPlan{class: class, name: name, slot: p.keys[0].slot, receipts: true})
+	}
+	p.drawRegister(seed, c)
+	p.register.lazy = false
+}
+
+// failover is the recipe of a recovery run. It is a client that is busy until its last round has ended.
+type failover struct {
+	transactor
+	client client
+	trip   Time
+	open   int // the round's operations and faults that have not ended
+}
+
+func (f *failover) start() {
+	p := f.w.plan
+	f.trip, f.client.busy = 2*(p.netMin+p.netMean)+p.syncMean, true
+	f.w.clients = append(f.w.clients, &f.client)
+	f.rest()
+}
+
+// rest starts the nodes that are down, and begins the next round when all detectors have noticed.
+func (f *failover) rest() {
+	w := f.w
+	for _, n := range w.nodes {
+		if n.mayStart() {
+			n.start()
+		}
+	}
+	w.after(12*w.plan.detect, nil, func() {
+		if w.opsLeft > 0 && w.now < maxChaos {
+			f.after(0, f.round)
+			return
+		}
+		f.client.busy = false
+		w.clientDone()
+	})
+}
+
+// after makes an event a part of the round.
+func (f *failover) after(in Time, do func()) {
+	f.open++
+	f.w.after(in, nil, func() {
+		do()
+		f.ended(nil)
+	})
+}
+
+func (f *failover) ended(*record) {
+	f.open--
+	if f.open == 0 {
+		f.w.after(0, nil, f.rest)
+	}
+}
+
+// round sends a write whose primary fails. Sometimes another client uses the key during the recovery.
+func (f *failover) round() {
+	w, r := f.w, f.r
+	text, list, side := w.plan.common, w.plan.common+2, oneOf(r, int64(-1), 1)
+	key := oneOf(r, text, text, text+1, list, list, -1, -1, -1, -1)
+	write, other := []command{{verb: verbSet, key: key}}, command{verb: verbGetSet, key: key}
+	switch key {
+	case text:
+	case text + 1:
+		write = append(write, command{verb: verbSet, key: text})
+	case list:
+		write[0], other = command{verb: verbPop, key: list, n: side}, command{verb: verbPush, key: list, n: side}
+		f.write(f.anyNode(), other)
+	default:
+		key = oneOf(r, oneOf(r, w.plan.register.groups...).keys...)
+		write[0], other = f.draw(key, false), f.draw(key, false)
+	}
+	f.after(10*f.trip, func() {
+		n := f.disturb(w.replicasOf(key))
+		f.write(n, write...)
+		if w.plan.groupOf(key) != nil && r.chance(0.5) {
+			f.burst(n, key)
+		}
+		if r.chance(0.6) {
+			f.after(8*f.trip+r.around(w.plan.deadline/2), func() { f.write(n, other) })
+		}
+	})
+}
+
+// guest returns a client for one operation of the round; nil if none can be sent.
+func (f *failover) guest(n *node) *client {
+	c := f.admit(n)
+	if c != nil {
+		f.open++
+		c.told = f.ended
+	}
+	return c
+}
+
+// write sends one operation. A write of two keys outside the groups is a transaction at ALL.
+func (f *failover) write(n *node, commands ...command) {
+	w, c := f.w, f.guest(n)
+	switch {
+	case c == nil:
+	case w.plan.groupOf(commands[0].key) != nil:
+		f.send(n, c, commands)
+	default:
+		levels := [2]quorum.Choice{atQuorum, atQuorum}
+		if len(commands) > 1 {
+			levels[1].Level = quorum.All
+		}
+		rec := w.invoke(c.index, n, commands, levels, false, w.plan.deadline)
+		rec.transacts = true
+		w.begin(n, rec, c)
+	}
+}
+
+// burst sends several transactions on all keys of a group to one node at once, some of them in a pipeline.
+func (f *failover) burst(n *node, key int) {
+	w := f.w
+	levels := [2]quorum.Choice{atLinear, w.plan.groupOf(key).level}
+	for range f.r.between(3, 5) {
+		var pipeline []*spanCall
+		for range oneOf(f.r, 1, 1, 1, 3) {
+			c := f.guest(n)
+			if c != nil {
+				pipeline = append(pipeline, c.spanCall(n, w.invoke(c.index, n, f.onAll(key), levels, true, w.plan.deadline)))
+			}
+		}
+		if len(pipeline) > 0 {
+			coordinate(pipeline, n)
+		}
+	}
+}
+
+// disturb prepares the failure of the first replica, and returns the node to which the client is to send its write.
+func (f *failover) disturb(replicas []*node) (origin *node) {
+	w, r, primary := f.w, f.r, replicas[0]
+	origin = oneOf(r, slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == primary })...)
+	lasts, kind := r.around(w.plan.deadline), r.IntN(8)
+	w.totals.Faults[faultDuel]++
+	w.trace.line(w.now, primary.index, onFault, [3]uint64{uint64(faultDuel), uint64(kind), uint64(lasts)}, faultDuel.String)
+	f.after(lasts+8*f.trip, func() {})
+	switch kind {
+	case 0: // the primary stands still
+		f.after(r.around(f.trip), func() { primary.pause(lasts) })
+	case 1: // the client's own node is the primary, and gets no acks
+		f.after(r.around(f.trip), func() { w.cut(lasts, func(_, to *node) bool { return to == primary }) })
+		return primary
+	case 2, 3: // the write is still on its way when the client's node gives up on the primary
+		l := w.link(origin, primary)
+		l.late = w.plan.deadline / 3
+		f.after(microsecond, func() {
+			l.late = 0
+			origin.suspect(primary, w.now+oneOf(r, f.trip, lasts))
+		})
+	default:
+		f.kill(origin, replicas)
+	}
+	return origin
+}
+
+// kill crashes the primary before its reply, and before its rows have reached some replicas. Sometimes a second replica crashes too.
+func (f *failover) kill(origin *node, replicas []*node) {
+	w, r, primary := f.w, f.r, replicas[0]
+	in, share := r.around(4*f.trip), oneOf(r, 0, 0.5, 1, 1)
+	w.cut(in+microsecond, func(from, to *node) bool { return from == primary && to == origin })
+	for _, n := range replicas[1:] {
+		w.link(primary, n).sheds = float64(b2u(r.chance(share)))
+	}
+	f.after(in, func() {
+		const untilRest = 10 * maxChaos
+		primary.crash(r, untilRest)
+		for _, n := range replicas[1:] {
+			w.link(primary, n).sheds = 0
+		}
+		if r.chance(0.25) {
+			oneOf(r, replicas[1:]...).crash(r, oneOf(r, 5*millisecond, 5*millisecond, untilRest))
+		}
+	})
+}

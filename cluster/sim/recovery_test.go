@@ -1,0 +1,29 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/internal/recovery"
+)
+
+// TestRecovery runs recovery seeds, since TestSeeds has none. They must reach every decision of the recovery and every way through the gate.
+func TestRecovery(t *testing.T) {
+	var all Totals
+	for seed := uint64(1); seed <= 20; seed++ {
+		r := mustHold(t, seed, Config{Recovery: true})
+		all.Add(&r.Totals)
+	}
+	for d, count := range all.recoveries {
+		if count == 0 {
+			t.Errorf("no recovery has decided %q", recovery.Decision(d))
+		}
+	}
+	for e, count := range all.gate {
+		if count == 0 {
+			t.Errorf("the gate has counted no %q", gateEvent(e))
+		}
+	}
+	if all.once == 0 {
+		t.Error("I42 has checked no write that was evaluated twice")
+	}
+}
