@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +19,7 @@ type story struct {
 	first    string // how the first try has ended: see errorOf
 	level    quorum.Level
 	replicas int    // 0 for 3
+	others   int    // nodes that are no replicas; each is called F
 	down     string // the replicas that seem dead
 	gone     bool   // the client has gone
 	// steps are the expected steps with their results, as "step=result". A replica's name is a question to it. Sleeps are left out.
@@ -59,6 +59,13 @@ func TestStories(t *testing.T) {
 		"an absent pop is renewed and runs again": {
 			op: "pop", first: "forwarded", down: "A", want: "own",
 			steps: "C=absent B=absent renewal clock C=absent B=absent renewal=unknown renewal C=absent B=absent rerun",
+		},
+		"a pop that has reached only a fallback is delivered": {
+			op: "pop", first: "forwarded", down: "A", others: 3, steps: "C=absent B=absent F=absent F=found", want: "receipt",
+		},
+		"a silent fallback does not stop a renewal": {
+			op: "pop", first: "forwarded", down: "A", others: 1, want: "own",
+			steps: "C=absent B=absent F=unknown renewal clock C=absent B=absent renewal C=absent B=absent F=unknown rerun",
 		},
 		"a renewal may commit the pop": {
 			op: "pop", first: "forwarded", down: "A", want: "receipt",
@@ -127,10 +134,10 @@ type driver struct {
 
 func newDriver(t *testing.T, s story) *driver {
 	var nodes []ring.Node
-	for i := range max(s.replicas, 3) {
+	for i := range max(s.replicas, 3) + s.others {
 		nodes = append(nodes, ring.Node{ID: ring.NodeID(i + 1), Weight: 1})
 	}
-	r, err := ring.Build(nodes, ring.Options{Replicas: len(nodes), SlotsPerPartition: 1024})
+	r, err := ring.Build(nodes, ring.Options{Replicas: len(nodes) - s.others, SlotsPerPartition: 1024})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +153,7 @@ func newDriver(t *testing.T, s story) *driver {
 }
 
 func (d *driver) nameOf(id object.NodeID) string {
-	return fmt.Sprintf("%c", 'A'+slices.Index(d.ring.Lookup(0), ring.NodeID(id)))
+	return string("FABCD"[1+slices.Index(d.ring.Lookup(0), ring.NodeID(id))])
 }
 
 func (d *driver) errorOf(result string) error {

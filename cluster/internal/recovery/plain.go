@@ -57,7 +57,7 @@ func (m *Machine) recoverPop(timeout *dynamo.TimeoutError) bool {
 		return true
 	}
 	a, end := timeout.Attempt, m.view.Time()+patience*m.view.Timeout
-	first, verdict := m.find(a, end)
+	first, verdict := m.findPop(a, end)
 	if verdict == receipt.Absent {
 		// The primary may return with the pop on its disk before the limit. Only the renewal after the limit must succeed.
 		m.write(m.call.Op.Renewal(a.After), min(end, m.view.Time()+m.view.Timeout/2))
@@ -89,7 +89,7 @@ func (m *Machine) renew(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, rec
 			continue
 		}
 		// The primary may have run the pop as a transaction, which the renewal has just caused to be committed.
-		first, verdict := m.find(a, end)
+		first, verdict := m.findPop(a, end)
 		if verdict != receipt.Found {
 			verdict = receipt.Absent
 		}

@@ -86,6 +86,31 @@ func (m *Machine) find(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, rece
 	}
 }
 
+// findPop is find for a pop. If the replicas lack the receipt, it also asks the fallbacks that may have stood in for them. A fallback
+// passes the removal on as a hint, which has no receipt, and no renewal can save the element after that.
+func (m *Machine) findPop(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
+	found, verdict := m.find(a, end)
+	current := m.view.Ring()
+	p := current.PartitionOf(ring.Slot(m.call.Slot))
+	fallbacks := current.Fallbacks(p)
+	for left := len(current.PreferenceList(p)) - 1; left > 0 && verdict == receipt.Absent; {
+		id, ok := fallbacks.Next()
+		if !ok {
+			break
+		}
+		if !m.mayAnswer(id) {
+			continue
+		}
+		left--
+		kept, answer, _ := m.ask(id, p, a)
+		if answer == receipt.Found {
+			m.note(PopAtFallback)
+			return kept, answer
+		}
+	}
+	return found, verdict
+}
+
 // findAfterLimit is find at a time when the write cannot start any more.
 func (m *Machine) findAfterLimit(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
 	passed := m.passLimit(a)

@@ -57,6 +57,7 @@ const (
 	Aborted
 	TransactionUnknown
 	PopStored
+	PopAtFallback
 	PopFound
 	PopRenewed
 	PopUnknown
@@ -86,6 +87,7 @@ func (d Decision) String() string {
 		Aborted:             "aborted",
 		TransactionUnknown:  "transaction unknown",
 		PopStored:           "pop stored here",
+		PopAtFallback:       "pop at a fallback",
 		PopFound:            "pop found",
 		PopRenewed:          "pop renewed",
 		PopUnknown:          "pop unknown",
