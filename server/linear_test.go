@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
