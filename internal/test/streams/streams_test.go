@@ -148,7 +148,7 @@ func cycle() []step {
 		add, deliver, ack, {"XTRIM MAXLEN", (*stream).trimByLength},
 		add, deliver, ack, {"XTRIM MINID", (*stream).trimByID},
 		{"XADD MAXLEN", (*stream).addCapped}, deliver, ack,
-		{"XRANGE, one place", (*stream).centre}, {"XRANGE, any place", (*stream).middle},
+		{"XRANGE, one place", (*stream).centre},
 	}
 }
 
@@ -211,7 +211,8 @@ func TestLongStream(t *testing.T) {
 	long := newStream(c, "long", entries)
 	t.Logf("%d entries of 100 bytes: %v of CPU, %d MB on disk", entries, node.CPU(), diskOf(node).all)
 	a, b := side{c, newStream(c, "short", shortEntries)}, side{c, long}
-	dear := compare(t, cycle(), a, b)
+	dear := compareUncached(t, b)
+	dear = append(dear, compare(t, cycle(), a, b)...)
 	b.readMiddle()
 	dear = append(dear, compare(t, []step{{"XRANGE, read before", (*stream).middle}}, a, b)...)
 	if len(dear) > 0 && !testing.Short() { // a short run has too few commands to tell
@@ -219,6 +220,26 @@ func TestLongStream(t *testing.T) {
 	}
 	t.Logf("XTRIM of half the stream: %v of CPU on the short stream, %v on the long stream", a.trimHalf(), b.trimHalf())
 	t.Logf("DEL: %v of CPU", c.do(integer(1), "DEL", long.key))
+}
+
+// compareUncached compares reads at random places of the long stream with such reads on a second node, which has as many entries in short
+// streams. Both nodes miss their block cache equally often. A single short stream is always cached, so it would not show the cost of length.
+func compareUncached(t *testing.T, long side) (dear []string) {
+	_, c := startNode(t)
+	short := make([]*stream, max(1, long.length()/shortEntries))
+	for i := range short {
+		short[i] = newStream(c, "short"+strconv.Itoa(i), shortEntries)
+	}
+	for _, s := range short {
+		c.do(integer(shortEntries), "XLEN", s.key) // the long stream's key row is cached too
+	}
+	anywhere := step{"XRANGE, any place", func(s *stream) exchange {
+		if s != long.stream {
+			s = short[rand.IntN(len(short))]
+		}
+		return s.middle()
+	}}
+	return compare(t, []step{anywhere}, side{c, short[0]}, long)
 }
 
 // readMiddle reads the middle half of the stream, which brings it into the block cache as far as it fits.
