@@ -161,7 +161,7 @@ func deliberate() []Reason {
 			}
 			return strings.HasPrefix(strings.TrimPrefix(e.Name, "B"), "Z") && withoutMinusZero(e.Redis) == withoutMinusZero(e.Rondo)
 		}},
-		{Name: "scanned-score", Text: "ZSCAN prints a score of 1e17 or more with or without an exponent, in Redis by the history of the set", Rare: true, Match: func(e Exchange) bool {
+		{Name: "scanned-score", Text: "ZSCAN prints a score of 1e17 or more with or without an exponent, in Redis by the history of the set", Match: func(e Exchange) bool {
 			return e.is("ZSCAN") && len(e.Redis.Elems) == 2 && len(e.Rondo.Elems) == 2 && e.Redis.Elems[0].key() == e.Rondo.Elems[0].key() &&
 				sameElements(withoutExponents(e.Redis.Elems[1]), withoutExponents(e.Rondo.Elems[1]), 2)
 		}},
