@@ -104,7 +104,7 @@ func (n *node) unreachable(other *node) {
 	}
 }
 
-func nodeName(w *world, id object.NodeID) string {
+func (w *world) nodeName(id object.NodeID) string {
 	if n := w.nodeOf(id); n != nil {
 		return "n" + strconv.Itoa(n.index)
 	}

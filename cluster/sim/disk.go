@@ -121,7 +121,7 @@ func (n *node) synced() {
 }
 
 // flushDisk syncs a lazy disk, as a real node does for a ring, a checkpoint and a repair.
-func flushDisk(n *node) {
+func (n *node) flushDisk() {
 	if !n.w.plan.register.lazy {
 		return
 	}
@@ -163,7 +163,7 @@ func (n *node) describeWrite(wr *object.Write) string {
 		if !ok {
 			return " [?]"
 		}
-		hint, key = "hint for "+nodeName(n.w, id)+" ", key[object.HintPrefixLen:]
+		hint, key = "hint for "+n.w.nodeName(id)+" ", key[object.HintPrefixLen:]
 	}
 	k, err := object.ParseRowKey(key)
 	if err != nil {

@@ -79,7 +79,7 @@ func (w *world) decided(n *node, d *ring.Document) {
 		w.fail("I18 epochs", -1, "node %d stores epoch %d, which does not follow %d", n.index, d.Epoch, before.Epoch)
 		return
 	}
-	w.trace.line(w.now, n.index, onDecide, [3]uint64{uint64(d.Epoch), uint64(d.Stage), uint64(len(d.Moving))}, func() string { return describeDocument(w, d) })
+	w.trace.line(w.now, n.index, onDecide, [3]uint64{uint64(d.Epoch), uint64(d.Stage), uint64(len(d.Moving))}, func() string { return w.describeDocument(d) })
 	w.checkAccepted(before, d)
 	w.checkStage(before, d)
 	w.checkDropped(before, d)
@@ -202,7 +202,7 @@ func (w *world) checkStage(before, d *ring.Document) {
 		}
 		for _, id := range r.Copiers(p) {
 			if before.Stage == ring.Copying && !has(copied, id) {
-				w.fail("I19 stages", -1, "epoch %d begins before node %s has copied partition %d", d.Epoch, nodeName(w, object.NodeID(id)), p)
+				w.fail("I19 stages", -1, "epoch %d begins before node %s has copied partition %d", d.Epoch, w.nodeName(object.NodeID(id)), p)
 			}
 		}
 	}
@@ -276,11 +276,11 @@ func (w *world) settledRing() string {
 		n := w.nodeOf(object.NodeID(d.Members[i].ID))
 		switch {
 		case n.gone || n.stopped:
-			return "a member is gone: " + nodeName(w, n.id)
+			return "a member is gone: " + w.nodeName(n.id)
 		case d.Members[i].Leaving:
-			return "a member leaves: " + nodeName(w, n.id)
+			return "a member leaves: " + w.nodeName(n.id)
 		case w.adoptedBy[d.Epoch]>>n.index&1 == 0:
-			return nodeName(w, n.id) + " has not adopted the last epoch"
+			return w.nodeName(n.id) + " has not adopted the last epoch"
 		}
 	}
 	if w.asking > 0 {
@@ -294,11 +294,11 @@ func (w *world) settledRing() string {
 			continue
 		}
 		if n.up && n.saved.doc != nil && d.Member(ring.NodeID(n.id)) == nil {
-			return nodeName(w, n.id) + " is no member any more, and does not know"
+			return w.nodeName(n.id) + " is no member any more, and does not know"
 		}
 		for p := range n.transfers {
 			if n.up && n.transfers[p].role != 0 {
-				return nodeName(w, n.id) + " has not done: " + n.transfers[p].role.String()
+				return w.nodeName(n.id) + " has not done: " + n.transfers[p].role.String()
 			}
 		}
 	}
@@ -347,10 +347,10 @@ func (w *world) unsettle(key int) {
 	}
 }
 
-func describeDocument(w *world, d *ring.Document) string {
+func (w *world) describeDocument(d *ring.Document) string {
 	text := d.Stage.String()
 	for i := range d.Members {
-		text += " " + nodeName(w, object.NodeID(d.Members[i].ID))
+		text += " " + w.nodeName(object.NodeID(d.Members[i].ID))
 		if d.Members[i].Leaving {
 			text += "-"
 		}
@@ -360,7 +360,7 @@ func describeDocument(w *world, d *ring.Document) string {
 	}
 	if d.Plan != nil {
 		for _, c := range d.Plan.Changes {
-			text += "; " + c.Kind.String() + " " + nodeName(w, object.NodeID(c.ID)) + nodeName(w, object.NodeID(c.Member.ID))
+			text += "; " + c.Kind.String() + " " + w.nodeName(object.NodeID(c.ID)) + w.nodeName(object.NodeID(c.Member.ID))
 		}
 	}
 	return text

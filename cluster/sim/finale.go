@@ -80,7 +80,7 @@ func (w *world) quiet() string {
 		if len(n.batches) > 0 {
 			return fmt.Sprintf("node %d has %d batches to sync", n.index, len(n.batches))
 		}
-		if why := openEntries(n); why != "" {
+		if why := n.openEntries(); why != "" {
 			return why
 		}
 		for p, part := range n.parts {
@@ -137,7 +137,7 @@ func (f *finale) wait() {
 	case reading:
 		f.compare()
 		w.checkCleared()
-		checkGroups(w)
+		w.checkGroups()
 		for key := range w.plan.keys {
 			if w.violation == nil && w.plan.profile != ProfileChaos && (w.plan.handovers || !w.keys[key].moved) {
 				w.checkLinear(key)
@@ -159,20 +159,20 @@ func (f *finale) wait() {
 			return
 		}
 		f.compare()
-		checkGroups(w)
+		w.checkGroups()
 		f.checkAllGone()
 	}
 }
 
-func checkGroups(w *world) {
+func (w *world) checkGroups() {
 	for _, n := range w.nodes {
 		if w.plan.register.used && n.up && !n.stopped {
-			checkRegisters(n)
+			n.checkRegisters()
 		}
 	}
 	for i := range w.plan.register.groups {
-		checkGroupOrder(w, &w.plan.register.groups[i])
-		checkCounterTotals(w, &w.plan.register.groups[i])
+		w.checkGroupOrder(&w.plan.register.groups[i])
+		w.checkCounterTotals(&w.plan.register.groups[i])
 	}
 }
 

@@ -26,7 +26,7 @@ func (t transactor) greet(n *node) {
 }
 
 // checkFlushed is a part of I1: when a flush is acknowledged, a node has its tombstone. At the end of the run a later flush would hide the loss.
-func checkFlushed(w *world, rec *record) {
+func (w *world) checkFlushed(rec *record) {
 	key, stamp := rec.commands[0].key, rec.results[0].stamp
 	w.totals.Checks[checkAcked]++
 	if !slices.ContainsFunc(w.nodes, func(n *node) bool { return !n.keyState(key).Database.Before(stamp) }) {

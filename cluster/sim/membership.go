@@ -88,7 +88,7 @@ func (n *node) makeParts(d *ring.Document) {
 	n.transfers = make([]transfer, r.Partitions())
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, DC: n.dc, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
-	useRegister(n, &opts)
+	n.useRegister(&opts)
 	n.guard.start(d.Epoch)
 	if w.plan.cacheKeys > 0 {
 		opts.Lifetime = cacheLifetime
@@ -156,7 +156,7 @@ func (n *node) work() {
 
 func (n *node) isSaved() {
 	n.saving = false
-	flushDisk(n)
+	n.flushDisk()
 	n.keep(n.effects[0].Save)
 	n.effects[0].Save = nil
 	n.work()
@@ -207,7 +207,7 @@ func (n *node) tell(e *epoch.Event) {
 	w := n.w
 	switch e.Kind {
 	case epoch.EventConflict:
-		w.fail("I18 epochs", -1, "node %d: conflict with %s: %s", n.index, nodeName(w, object.NodeID(e.Node)), e.Text)
+		w.fail("I18 epochs", -1, "node %d: conflict with %s: %s", n.index, w.nodeName(object.NodeID(e.Node)), e.Text)
 	case epoch.EventProposed:
 		w.totals.Proposals++
 		w.trace.line(w.now, n.index, onOrder, [3]uint64{uint64(e.Epoch), uint64(e.Stage), 1}, func() string { return "proposes " + e.Text })

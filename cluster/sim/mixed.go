@@ -61,7 +61,7 @@ func (p *plan) levelsFor(commands []command, asked [2]quorum.Choice) [2]quorum.C
 
 // hideIncrements begins a mixed run with a split. One replica adds to a field of a tally at ONE, and a transaction over several slots then
 // adds to that field without seeing it.
-func hideIncrements(w *world) {
+func (w *world) hideIncrements() {
 	p, r := w.plan, newRNG(w.seed, drawMixed+2)
 	if !p.mixed || p.profile != ProfileChaos {
 		return

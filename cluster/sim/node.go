@@ -124,7 +124,7 @@ func (n *node) start() {
 	w.begins(n)
 	n.makeRoom()
 	n.countHints()
-	startReceipts(n)
+	n.startReceipts()
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)
@@ -321,7 +321,7 @@ func (n *node) ready(p int) (more bool) {
 		case dynamo.EventNewer:
 			newer = e
 		case dynamo.EventDoubt:
-			resolve(n, e.Entry)
+			n.resolve(e.Entry)
 		}
 	}
 	more = r.More

@@ -306,7 +306,7 @@ func (w *world) ask(n *node, c epoch.Command, then func(epoch.Outcome)) {
 	w.trace.line(w.now, n.index, onOrder, [3]uint64{uint64(c.Kind), uint64(len(c.Changes)), 0}, func() string {
 		text := ""
 		for _, x := range c.Changes {
-			text += " " + x.Kind.String() + " " + nodeName(w, object.NodeID(x.ID)) + " " + nodeName(w, object.NodeID(x.Member.ID))
+			text += " " + x.Kind.String() + " " + w.nodeName(object.NodeID(x.ID)) + " " + w.nodeName(object.NodeID(x.Member.ID))
 		}
 		return text
 	})

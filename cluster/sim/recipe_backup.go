@@ -39,7 +39,7 @@ type backupMember struct {
 }
 
 // scheduleBackup takes one backup after the other while clients work.
-func scheduleBackup(w *world, r rng) {
+func (w *world) scheduleBackup(r rng) {
 	every := 150 * millisecond
 	if w.plan.register.spans && w.plan.profile == ProfileCalm {
 		every = 2 * second // each pause makes the transactions over several slots begin again, and one must fit between two pauses
@@ -56,7 +56,7 @@ func scheduleBackup(w *world, r rng) {
 			}
 		}
 		if b.doc.Stage != ring.Stable || slices.ContainsFunc(b.members, func(m *backupMember) bool { return !b.serves(m) }) {
-			scheduleBackup(w, r)
+			w.scheduleBackup(r)
 			return
 		}
 		b.straggle()
@@ -148,9 +148,9 @@ func (b *backup) copy(m *backupMember) bool {
 	if b.copies++; b.late != nil && b.copies == len(b.members)-1 {
 		b.beforeLast()
 	}
-	m.recovered = recoveredBy(m.node)
+	m.recovered = m.node.recoveredBy()
 	for key := range b.w.plan.keys {
-		if plan := &b.w.plan.keys[key]; plan.group == 0 || !owns(b.w, m.node, plan.slot) {
+		if plan := &b.w.plan.keys[key]; plan.group == 0 || !b.w.owns(m.node, plan.slot) {
 			continue
 		}
 		k := m.keyState(key)
@@ -165,7 +165,7 @@ func (b *backup) copy(m *backupMember) bool {
 }
 
 func (b *backup) resume(m *backupMember) bool {
-	if recoveredBy(m.node) != m.recovered {
+	if m.node.recoveredBy() != m.recovered {
 		b.end(false)
 		return false
 	}
@@ -175,7 +175,7 @@ func (b *backup) resume(m *backupMember) bool {
 	return true
 }
 
-func recoveredBy(n *node) (sum uint64) {
+func (n *node) recoveredBy() (sum uint64) {
 	for _, part := range n.parts {
 		sum += part.Recovered()
 	}
@@ -188,7 +188,7 @@ func (b *backup) end(taken bool) {
 		return
 	}
 	b.over = true
-	scheduleBackup(b.w, b.r)
+	b.w.scheduleBackup(b.r)
 	if !taken {
 		b.w.totals.BackupsFailed++
 		return
@@ -223,7 +223,7 @@ func (b *backup) asRead(g *group) *record {
 
 // checkBackups is I40: a backup that has succeeded is like one read of all keys of a group, at some time while it was taken. So it has every
 // write that was acknowledged before it began, and no part of a transaction. REQUIRES: s has found an order without the backups.
-func checkBackups(w *world, s *serial) {
+func (w *world) checkBackups(s *serial) {
 	with := serial{plan: s.plan, group: s.group, known: slices.Clone(s.known), unknown: s.unknown, follows: s.follows, tried: map[[2]uint64]bool{}}
 	for i, rec := range w.backups {
 		if rec.id = uint32(len(w.records) + i); w.plan.groupOf(rec.commands[0].key) == s.group {

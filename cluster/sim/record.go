@@ -278,11 +278,11 @@ func (w *world) checkPlace(rec *record, stamp object.Stamp) {
 func (w *world) conclude(rec *record, err error, results []result) {
 	rec.finished, rec.lead, rec.err, rec.results = w.now, w.leadSince(rec.invoked), err, results
 	if rec.spans {
-		rec.outcome = spanOutcome(w, rec, err)
+		rec.outcome = w.spanOutcome(rec, err)
 	} else {
 		rec.outcome = w.outcomeOf(rec, err)
 	}
-	checkCalm(w, rec)
+	w.checkCalm(rec)
 	for key := range w.plan.keys { // while replicas differ in every way
 		if c := &rec.commands[0]; c.verb == verbFlush || rec.id%8 == 0 && c.key == key {
 			w.compareDigests(key)
@@ -312,12 +312,12 @@ func (w *world) conclude(rec *record, err error, results []result) {
 			return // see checkGroupOrder
 		}
 		if rec.commands[0].verb == verbFlush {
-			checkFlushed(w, rec)
+			w.checkFlushed(rec)
 		}
 		for i := range rec.commands {
 			w.checkAnswer(rec, i)
 			if len(w.wholes) > 0 && results[i].looked {
-				checkTransaction(w, rec, i)
+				w.checkTransaction(rec, i)
 			}
 		}
 		w.learn(rec)

@@ -101,7 +101,7 @@ func (p *plan) groupOf(key int) *group {
 }
 
 // useRegister adds to the options of a node's partitions what transactions need.
-func useRegister(n *node, opts *dynamo.Options) {
+func (n *node) useRegister(opts *dynamo.Options) {
 	if !n.w.plan.register.used {
 		return
 	}
@@ -116,7 +116,7 @@ func useRegister(n *node, opts *dynamo.Options) {
 }
 
 // startReceipts begins a life's log of receipts.
-func startReceipts(n *node) {
+func (n *node) startReceipts() {
 	if n.w.plan.register.used {
 		n.receipts = receipt.NewLog(n.clock.Read(), keepReceipts)
 	}
@@ -276,30 +276,30 @@ func (t transactor) chase(rec *record) {
 }
 
 // scheduleGroups starts what happens to groups beside the clients' operations.
-func scheduleGroups(w *world) {
+func (w *world) scheduleGroups() {
 	g := &w.plan.register
 	if len(g.groups) == 0 {
 		return
 	}
 	sweeps, duels := transactor{w, newRNG(w.seed, drawRegister+1)}, transactor{w, newRNG(w.seed, drawRegister+2)}
-	repeat(w, sweeps.r, 50*millisecond, sweeps.sweep)
+	w.repeat(sweeps.r, 50*millisecond, sweeps.sweep)
 	if w.plan.failovers {
 		(&failover{transactor: duels}).start()
 	}
 	if g.duels > 0 {
-		repeat(w, duels.r, g.duels, duels.duel)
+		w.repeat(duels.r, g.duels, duels.duel)
 	}
 	if takesBackups(w.seed) {
-		scheduleBackup(w, newRNG(w.seed, drawRegister+4))
+		w.scheduleBackup(newRNG(w.seed, drawRegister+4))
 	}
 }
 
 // repeat calls do again and again while clients work.
-func repeat(w *world, r rng, every Time, do func()) {
+func (w *world) repeat(r rng, every Time, do func()) {
 	w.after(r.around(every), nil, func() {
 		if w.phase == chaos {
 			do()
-			repeat(w, r, every, do)
+			w.repeat(r, every, do)
 		}
 	})
 }
@@ -322,7 +322,7 @@ func (t transactor) sweep() {
 }
 
 // openEntries returns which register still has an entry; "" if none has.
-func openEntries(n *node) (why string) {
+func (n *node) openEntries() (why string) {
 	for p, part := range n.parts {
 		if at := part.OldestEntry(); at != 0 {
 			return fmt.Sprintf("node %d, partition %d has an entry of %v in its register", n.index, p, at)
@@ -332,12 +332,12 @@ func openEntries(n *node) (why string) {
 }
 
 // checkRegisters is a part of I38: at the end a store has no entry, and a register only where the node is an owner.
-func checkRegisters(n *node) {
+func (n *node) checkRegisters() {
 	n.w.totals.Checks[checkEmpty]++
 	span := register.Span()
 	err := n.store.Scan(span.Lo, span.Hi, func(key, _ []byte) bool {
 		first := object.Slot(key[len(span.Lo)])<<8 | object.Slot(key[len(span.Lo)+1])
-		if len(key) > len(span.Lo)+2 || !owns(n.w, n, first) {
+		if len(key) > len(span.Lo)+2 || !n.w.owns(n, first) {
 			n.w.fail("I38 empty", -1, "node %d still stores the row %x of a register", n.index, key)
 		}
 		return true

@@ -53,7 +53,7 @@ func (g *guard) react() {
 		return
 	}
 	save := func() {
-		flushDisk(n)
+		n.flushDisk()
 		g.record, g.saving = r, false
 		g.detector.Saved(r)
 		g.react()

@@ -17,7 +17,7 @@ import (
 // its own stamp, and a key that one has seen expire stays expired. The search is that of checkLinear.
 //
 // There is one exception, in groups of several slots: see overtaken.
-func checkGroupOrder(w *world, g *group) {
+func (w *world) checkGroupOrder(g *group) {
 	s := serial{plan: w.plan, group: g, tried: map[[2]uint64]bool{}}
 	for _, rec := range w.records {
 		switch {
@@ -33,7 +33,7 @@ func checkGroupOrder(w *world, g *group) {
 	switch {
 	case s.search(cells{}, 0, 0):
 		w.totals.Checks[checkSerial]++
-		checkBackups(w, &s)
+		w.checkBackups(&s)
 	case s.steps >= maxLinear:
 		w.totals.Checks[checkUndecided]++
 	default:
@@ -203,7 +203,7 @@ type whole struct {
 
 // checkTransaction is I36, for the keys outside groups: an operation at QUORUM that sees one write of a transaction sees its other writes too, or
 // later ones. So does every operation at QUORUM that begins after its answer, since the floors of these keys are raised.
-func checkTransaction(w *world, rec *record, i int) {
+func (w *world) checkTransaction(rec *record, i int) {
 	key, saw := rec.commands[i].key, &rec.results[i].saw
 	if w.alone || w.least < 2 || rec.before[i].need < w.majority(key) || rec.write && w.writeNeed(rec, key) < w.majority(key) {
 		return
@@ -241,7 +241,7 @@ func checkTransaction(w *world, rec *record, i int) {
 
 // checkCounterTotals is I39: a counter of a group does not get a total for each increment. A leader goes on with its own total, until it loses its
 // ballot, a transaction times out, or its store refuses a batch.
-func checkCounterTotals(w *world, g *group) {
+func (w *world) checkCounterTotals(g *group) {
 	c := &w.totals.Core
 	most := c.Ballots + c.Timeouts
 	for _, n := range w.nodes {

@@ -63,7 +63,7 @@ func (w *world) checkSiblings(rec *record, i int) {
 			w.fail("I6 siblings", c.key, "%x shows twice: %v", token, rec)
 		}
 		shows[token] = true
-		checkSuperseded(w, rec, i, t)
+		w.checkSuperseded(rec, i, t)
 		at := t.rec.written[t.i]
 		if at.IsZero() && len(t.rec.evaluations) > 0 { // a later member of its batch sees it, though no row has it
 			at = t.rec.evaluations[len(t.rec.evaluations)-1].Tick(t.i)
@@ -105,7 +105,7 @@ func (w *world) checkSiblings(rec *record, i int) {
 
 // checkSuperseded checks a value that command i saw, by real time alone. A plain write at QUORUM supersedes every value that was acknowledged at
 // QUORUM before the write began, even if the command is blind.
-func checkSuperseded(w *world, rec *record, i int, value touch) {
+func (w *world) checkSuperseded(rec *record, i int, value touch) {
 	key := rec.commands[i].key
 	strong := func(t touch) bool { return t.rec.outcome == succeeded && w.writeNeed(t.rec, key) >= w.majority(key) }
 	if !strong(value) {

@@ -72,7 +72,7 @@ func (c *client) spanCall(n *node, rec *record) *spanCall {
 	w, r, o := n.w, n.spans.random, &op{w: n.w, rec: rec}
 	rec.spans, rec.atomic = true, rec.write && rec.transacts
 	tx := span.Transaction{
-		Op: o, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1], Limits: drawSpanLimits(w, r),
+		Op: o, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1], Limits: w.drawSpanLimits(r),
 		SlotOf:  func(ref object.KeyRef) object.Slot { return w.plan.keys[w.keyNamed(ref.Name)].slot },
 		Options: n.spans.opts, Timeout: rec.timeout,
 	}
@@ -83,7 +83,7 @@ func (c *client) spanCall(n *node, rec *record) *spanCall {
 }
 
 // drawSpanLimits draws limits, which a few transactions exceed while there are faults.
-func drawSpanLimits(w *world, r rng) span.Limits {
+func (w *world) drawSpanLimits(r rng) span.Limits {
 	switch {
 	case w.plan.profile == ProfileCalm:
 		return span.Limits{Time: 30 * second}
@@ -118,7 +118,7 @@ func drawSpanScript(o *op, r rng) dynamo.Op {
 const resolvePause = 50 * millisecond
 
 // resolve handles a dynamo.EventDoubt.
-func resolve(n *node, e *wire.Entry) {
+func (n *node) resolve(e *wire.Entry) {
 	if slices.ContainsFunc(n.spans.tasks, func(t *task) bool { return t.resolves == e.Stamp }) {
 		return
 	}
@@ -134,7 +134,7 @@ func resolve(n *node, e *wire.Entry) {
 }
 
 // spanOutcome sorts the errors of a transaction over several slots. Only one of them leaves open whether anything was stored.
-func spanOutcome(w *world, rec *record, err error) outcome {
+func (w *world) spanOutcome(rec *record, err error) outcome {
 	timeout, late := errors.AsType[*dynamo.TimeoutError](err)
 	_, limited := errors.AsType[*span.LimitError](err)
 	_, remote := errors.AsType[*dynamo.RemoteError](err)
@@ -149,7 +149,7 @@ func spanOutcome(w *world, rec *record, err error) outcome {
 
 // checkCalm is a part of I12: without faults, no operation fails on a group of several slots, and no step does. So none starves, and there is
 // no deadlock. A coordinator would get out of a deadlock after the timeout of a step, and its client would never know.
-func checkCalm(w *world, rec *record) {
+func (w *world) checkCalm(rec *record) {
 	if key := rec.commands[0].key; w.plan.profile == ProfileCalm && w.plan.register.spans && w.plan.groupOf(key) != nil &&
 		rec.err != nil && !errors.Is(rec.err, span.ErrAlone) {
 		w.fail("I12 answers", key, "nothing is wrong, yet %v", rec)

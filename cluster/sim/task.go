@@ -98,7 +98,7 @@ func (t *task) send(steps []*span.Call, ended func()) {
 		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, describe)
 		c := &call{rec: rec, node: n, stepped: func(err error) {
 			s.Err, rec.err = err, err
-			checkCalm(w, rec)
+			w.checkCalm(rec)
 			w.trace.line(w.now, n.index, onStepped, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Reply.Verdict)}, func() string {
 				return fmt.Sprintf("%s: %s %v", describe(), verdictNames[s.Step.Reply.Verdict], err)
 			})

@@ -43,7 +43,7 @@ func (n *node) watchTransfer(p int) {
 		t.syncs = true
 		w.after(10*microsecond+w.disk.around(w.plan.syncMean), n, func() {
 			n.transfers[p].syncs = false
-			flushDisk(n)
+			n.flushDisk()
 			n.step(p, func(part *dynamo.Partition) { part.Synced(n.time()) })
 		})
 	}

@@ -133,8 +133,8 @@ func (w *world) start() {
 	}
 	w.startWorkers()
 	w.stream.start(w)
-	scheduleGroups(w)
-	hideIncrements(w)
+	w.scheduleGroups()
+	w.hideIncrements()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{w.seed, uint64(p.profile), 0}, p.String)
 }
 
@@ -197,7 +197,7 @@ func (w *world) replicasOf(key int) (replicas []*node) {
 }
 
 // owns reports whether a node is a replica of a slot.
-func owns(w *world, n *node, s object.Slot) bool {
+func (w *world) owns(n *node, s object.Slot) bool {
 	return w.ring.Owns(w.ring.PartitionOf(ring.Slot(s)), ring.NodeID(n.id))
 }
 
