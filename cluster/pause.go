@@ -17,8 +17,8 @@ const quietPoll = 2 * time.Millisecond
 // goroutine uses it.
 type Pause struct {
 	view          *view.View
-	partitions    partitionTable
-	commitWaiters commitWaiters
+	partitions    *partitionTable // pointers keep Pause comparable, as it was released
+	commitWaiters *commitWaiters
 
 	lease     time.Duration
 	until     dynamo.Time
@@ -27,7 +27,7 @@ type Pause struct {
 
 // PauseTransactions begins a pause. It ends by itself after the lease.
 func (n *Node) PauseTransactions(lease time.Duration) *Pause {
-	ps := &Pause{view: n.view, partitions: n.partitions, commitWaiters: n.commitWaiters, lease: lease, until: n.Time() + dynamo.Time(lease)}
+	ps := &Pause{view: n.view, partitions: &n.partitions, commitWaiters: &n.commitWaiters, lease: lease, until: n.Time() + dynamo.Time(lease)}
 	ps.step(func(core *dynamo.Partition, now dynamo.Time) { core.Pause(now, ps.until) })
 	return ps
 }
@@ -40,7 +40,7 @@ func (ps *Pause) step(do func(*dynamo.Partition, dynamo.Time)) {
 
 // AwaitQuiet waits until each register of the node has been empty once. REQUIRES: all nodes are paused.
 func (ps *Pause) AwaitQuiet(ctx context.Context) error {
-	quiet := make([]bool, len(ps.partitions))
+	quiet := make([]bool, len(*ps.partitions))
 	poll := time.NewTicker(quietPoll)
 	defer poll.Stop()
 	for {
