@@ -6,7 +6,7 @@
 //	┌─────────────▼──────────────┐   ┌───────────┴────────────────┐
 //	│ node: dynamo.Partition ... │   │ node: dynamo.Partition ... │     the product's own code: cluster/dynamo, ring,
 //	│  epoch.Machine             │   │  epoch.Machine             │     epoch, quorum, span, wire, hlc, engine/object
-//	│  hlc.Clock  memstore.Store │   │  hlc.Clock  memstore.Store │
+//	│  hlc.Clock  memstore.Store │   │  hlc.Clock  memstore.Store │     and route, recovery, spangate
 //	└──────┬──────────────▲──────┘   └──────▲──────────────┬──────┘
 //	       └── network: delays, loss, cuts, repeats; messages as values or as frames of bytes
 //
@@ -63,7 +63,8 @@
 // hashes are counters.
 //
 // A coordinator, and the resolver of an entry in doubt, is a coroutine. It stands still while its node is paused, and ends when its node
-// crashes. Transactions of one node do not queue up before they lock, so they take keys from each other more often than in a real node.
+// crashes. In half of the seeds above 300, the transactions of a node queue and form batches in package spangate, as in a real node.
+// The other seeds have no gate, so that transactions take keys from each other more often.
 //
 // I35 has one exception in these groups. A plain read at QUORUM takes no lock. If a transaction is about to write the read's slot and has only
 // read another slot, the read may come before that transaction, although a write that follows the transaction has been answered.
@@ -73,6 +74,15 @@
 // A fifth of the seeds above 300 are mixed; Config.Mixed makes every seed so. A mixed run has no groups. Its transactions over several slots
 // use the clients' ordinary keys, beside flushes, expiry, paged strings, siblings and writes at all levels. In a calm mixed run the links keep
 // the order of messages as real links do: only short messages overtake long ones.
+//
+// # Routing and recovery
+//
+// Package route chooses between quorums, the register and two-phase commit for each operation. Package recovery decides what happens after
+// a timeout. Its steps run in a coroutine, and its questions for receipts take time and may be lost.
+//
+// Seeds above 300 that end in 3 are recovery runs; Config.Recovery makes every seed so. Their only fault is a duel in which a primary
+// crashes, pauses or is cut off during a write, sometimes with a second replica. These runs also recover reads, plain SETs and plain pops,
+// and send bursts and pipelines through the gate. Totals.WriteTo prints how often each decision of the recovery and the gate was taken.
 //
 // # Rings that change
 //
@@ -170,7 +180,10 @@
 //	I39 totals      a counter does not get a total for each transaction
 //	I40 backup      a backup has a state that each group had while the backup was taken
 //	I41 gaps        over ordered links, a stream shows no entry without the earlier entries, whatever their size
+//	I42 once        only one evaluation of a write is ever stored, and the client gets its reply; a repeat or renewal covers the first run
+//	I43 gate        no transaction leaves the gate without a run, and the writes of a pipeline keep their order
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
-// disks, restores, members without registers, batches over several slots, and the effects of a real kernel on sockets.
+// disks, restores, members without registers, operations that are split by slot, the joint operations of a standalone node, and the
+// effects of a real kernel on sockets.
 package sim
