@@ -22,6 +22,10 @@ type op struct {
 
 func (o op) Eval(in *object.Input, v *object.View, m *object.Mutation) { o.Op.Eval(in, v, m) }
 
+// op is a cluster.Operation, like the operations of the server.
+func (op) Needs() cluster.Needs     { return cluster.Needs{} }
+func (op) Outcome() cluster.Outcome { return cluster.Outcome{} }
+
 func openStore(b testing.TB) *engine.Store {
 	b.Helper()
 	store, err := engine.Open(b.TempDir(), engine.Options{RowCacheBytes: 512 << 20})
