@@ -72,6 +72,13 @@ func Rondo() Rules {
 			},
 			"cluster/internal/recovery": {"cluster/dynamo", "cluster/quorum", "cluster/receipt", "cluster/ring", "engine/object"},
 			"cluster/internal/spangate": {"cluster/dynamo", "cluster/quorum", "cluster/span", "engine/object"},
+			"cluster/internal/view":     {"cluster/dynamo", "cluster/hlc", "cluster/ring", "cluster/wire", "engine/object"},
+			"cluster/internal/ticker":   {"cluster/internal/view", "cluster/dynamo"},
+			"cluster/internal/busy":     {"cluster/internal/view", "cluster/internal/ticker", "cluster/dynamo", "cluster/wire", "engine/object"},
+			"cluster/internal/ceiling":  {"cluster/internal/view", "cluster/dynamo", "cluster/hlc", "engine/object"},
+			"cluster/internal/overload": {"cluster/internal/view", "cluster/dynamo", "cluster/quorum", "cluster/ring", "cluster/wire", "engine/object"},
+			"cluster/internal/waitlist": {"cluster/internal/view", "cluster/ask", "cluster/codec", "cluster/turn", "cluster/wire", "engine/object"},
+			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/keyspace", "cluster/ring", "cluster/rows", "engine/object"},
 
 			"cluster/span": {"cluster/dynamo", "cluster/quorum", "cluster/wire", "engine/object"},
 			"cluster/sim":  {"cluster/internal/recovery", "cluster/internal/spangate", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
