@@ -57,9 +57,6 @@ func (s *session) usersReply(done resp.Value, err error) resp.Value {
 	if errors.As(err, &bad) {
 		return bad.Value()
 	}
-	if older := s.srv.opt.HasOlderMembers; err == nil && older != nil && older() {
-		s.srv.log.Warn("a change of users does not apply to nodes of an older version until they are upgraded")
-	}
 	return s.ringReply(done, err)
 }
 

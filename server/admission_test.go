@@ -7,10 +7,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/rights"
 )
 
 const (
@@ -173,28 +171,4 @@ func TestSlotsOverMaxmemory(t *testing.T) {
 	c.queue([]string{"DEL", free}, []string{"SET", full, "new"})
 	c.want("[:1 OK]", "EXEC")
 	c.want(`[nil "new"]`, "MGET", free, full)
-}
-
-// While a member of an older version is alive, forwarded operations carry no options, which it could not read.
-func TestOptionsForOlderMembers(t *testing.T) {
-	older := object.NodeID(2)
-	w := newTown(t, 3, 3, func(o *Options) { o.LacksOptions = func(id object.NodeID) bool { return id == older } })
-	plain := &multiBody{commands: []command.Invocation{{Name: "get", Args: [][]byte{nil, []byte("k")}}}}
-	body := w.servers[0].srv.withOptions(plain, command.Options{Admission: command.AdmitWhole})
-	if string(body.AppendBody(nil)) != string(plain.AppendBody(nil)) {
-		t.Error("the body has options")
-	}
-	noChannels := command.Options{Rights: new(rights.AllButChannels())}
-	if string(w.servers[0].srv.withOptions(plain, noChannels).AppendBody(nil)) != string(plain.AppendBody(nil)) {
-		t.Error("the older member would refuse a script that it ran before the upgrade")
-	}
-	// The older member must fail to read the script of a restricted user, since it would run it with all rights.
-	restricted := command.Options{Rights: new(rights.None(true))}
-	if string(w.servers[0].srv.withOptions(plain, restricted).AppendBody(nil)) != string(restricted.AppendBody(nil, plain)) {
-		t.Error("the body has no rights")
-	}
-	w.kill(1, 2)
-	if string(body.AppendBody(nil)) == string(plain.AppendBody(nil)) {
-		t.Error("the body has no options, though the older member is down")
-	}
 }

@@ -81,11 +81,7 @@ func (b *blockingPop) first() bool {
 		b.linear = s.levels.forKeys(s.ring, op.Reads().Keys, slot).Linear(true)
 		if !one && !s.ring.Standalone() {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
-			if spans(s) {
-				b.apart = !b.linear && !command.OverLimit(op)
-			} else {
-				b.apart = !b.awaited.Moves
-			}
+			b.apart = !b.linear && !command.OverLimit(op)
 		}
 		if b.apart {
 			return b.popFirstOf(indexes(len(b.awaited.Keys)))
@@ -162,7 +158,7 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 func (b *blockingPop) retry(due []int) bool {
 	if b.linear && !b.apart && len(due) > 0 && len(b.awaited.Keys) > 1 {
 		b.run(b.e, b.args)
-		if bad := b.t.reply.Str; !b.t.wrongType() && bad != string(resp.ErrCrossSlot) { // a member of an older version may have joined
+		if !b.t.wrongType() {
 			ends := b.ends(b.t)
 			for i := 0; i < len(due) && !ends; i++ {
 				b.empty(due[i])

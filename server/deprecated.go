@@ -7,6 +7,8 @@ import (
 
 // SyncOldLibraries gets the function libraries in sync with a node of a version without a catalog. send sends a question to that node's
 // server. After nil, both nodes have the later set of libraries.
+//
+// Deprecated: such nodes cannot join a cluster any more, and the catalog replicates the libraries.
 func SyncOldLibraries(libraries *script.Libraries, send func(ask.Question, []byte) ([]byte, error)) error {
 	theirs, err := send(ask.LibrariesGet, nil)
 	if err != nil {

@@ -22,9 +22,6 @@
 //	BLPOP and its variants               key by key below LINEAR (blockingPop)
 //	MULTI XREAD XREADGROUP               split below QUORUM, or by a setting (maySplit); MULTI only if it is divisible
 //
-// While a member is too old for spanning transactions, a cluster splits these commands at every level, and answers all others with
-// CROSSSLOT.
-//
 // # Levels
 //
 // Each operation has a consistency level for reads and one for writes. The first of these that sets a level counts: CONSISTENCY on the

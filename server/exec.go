@@ -295,7 +295,7 @@ func (x *execution) start(g *group) (started bool) {
 		options.Admission = command.Admitted
 	}
 	options.Apply(op)
-	t.body, x.begun = x.s.srv.withOptions(t.body, options), x.begun || g.write
+	t.body, x.begun = withOptions(t.body, options), x.begun || g.write
 	x.watched = nil
 	if scripted && options.Spans && !x.alone {
 		tryThenSpan(x.s, t, script, g.write)

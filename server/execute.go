@@ -275,13 +275,12 @@ func (s *session) runOperation(t *step) {
 	case one && s.moved(t, slot):
 	case one:
 		s.start(t, op, slot, t.e.write)
-	case s.ring.Standalone() && s.startJoint(t, op):
+	case s.ring.Standalone():
+		s.startJoint(t, op)
 	case runsBySlot(s, t.e, op.Reads().Keys):
 		s.scatter(t)
-	case spans(s):
-		startSpan(s, t, op, t.e.write)
 	default:
-		t.reply = resp.ErrCrossSlot.Value()
+		startSpan(s, t, op, t.e.write)
 	}
 }
 

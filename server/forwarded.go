@@ -2,7 +2,6 @@ package server
 
 import (
 	"runtime/debug"
-	"slices"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
@@ -10,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/script"
-	"github.com/rondokv/rondo/server/topology"
 )
 
 // bodyAppender is an operation made of several commands. AppendBody encodes it for another node.
@@ -71,14 +69,13 @@ func (b *multiBody) AppendBody(dst []byte) []byte {
 type optionsBody struct {
 	bodyAppender
 	options command.Options
-	srv     *Server
 }
 
-func (s *Server) withOptions(body bodyAppender, o command.Options) bodyAppender {
+func withOptions(body bodyAppender, o command.Options) bodyAppender {
 	if o == (command.Options{}) {
 		return body
 	}
-	return &optionsBody{body, o, s}
+	return &optionsBody{body, o}
 }
 
 func withoutOptions(body bodyAppender) bodyAppender {
@@ -88,18 +85,8 @@ func withoutOptions(body bodyAppender) bodyAppender {
 	return body
 }
 
-// AppendBody implements bodyAppender. It leaves the options out while a live member cannot read them: any member may get the operation.
-// It never leaves out limits on commands or keys, so such a member refuses the scripts of a user with these limits. A user who lacks only
-// channels could run scripts on that member before the upgrade, and still can.
-func (b *optionsBody) AppendBody(dst []byte) []byte {
-	r := b.options.Rights
-	if lacks := b.srv.opt.LacksOptions; lacks != nil && (r == nil || r.IsAllButChannels()) {
-		if slices.ContainsFunc(b.srv.topology().Members, func(m topology.Member) bool { return !m.Failed && lacks(m.Node) }) {
-			return b.bodyAppender.AppendBody(dst)
-		}
-	}
-	return b.options.AppendBody(dst, b.bodyAppender)
-}
+// AppendBody implements bodyAppender.
+func (b *optionsBody) AppendBody(dst []byte) []byte { return b.options.AppendBody(dst, b.bodyAppender) }
 
 // ForwardedOptions are the options of ForwardedParser.
 type ForwardedOptions struct {

@@ -71,7 +71,7 @@ func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...
 		t.Fatal(err)
 	}
 	r.node = node
-	o := Options{Node: node, Keys: node.Keyspace(), Settings: DefaultSettings(), Version: "test"}
+	o := Options{Node: node, Keys: node.Keyspace(), Spanner: SpannerOf(node), Settings: DefaultSettings(), Version: "test"}
 	o.Cluster, o.Forward = listen(t), listen(t)
 	r.cluster, r.forward = o.Cluster.Addr().String(), o.Forward.Addr().String()
 	o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1, Host: "127.0.0.1", Port: o.Cluster.Addr().(*net.TCPAddr).Port, PeerPort: 16379})

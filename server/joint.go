@@ -25,8 +25,8 @@ func (t *step) newJoint(l command.Layout) *cluster.Joint {
 }
 
 // startJoint starts the operation of a step on keys in several slots as a joint operation. If another node has just joined the
-// ring, it runs a spanning transaction instead. It returns false if that is not possible either; then nothing was done.
-func (s *session) startJoint(t *step, op command.Op) bool {
+// ring, it runs a spanning transaction instead.
+func (s *session) startJoint(t *step, op command.Op) {
 	if len(s.pipe.pending)+len(s.pipe.spanning) > 0 {
 		s.settle()
 	}
@@ -37,15 +37,11 @@ func (s *session) startJoint(t *step, op command.Op) bool {
 	if errors.Is(j.Err, cluster.ErrNotAlone) {
 		t.op = nil
 		t.call.Reset()
-		if !spans(s) {
-			return false
-		}
 		startSpan(s, t, op, t.e.write)
-		return true
+		return
 	}
 	t.joint = j
 	s.taken(t)
-	return true
 }
 
 // runJoint runs the operation of a step that is ready as a joint operation, and waits until it may be answered. The step's call

@@ -56,13 +56,9 @@ func migrateCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if ms <= 0 {
 		ms = 1000
 	}
-	if slot, keyed, one := s.argsSlot(s.srv.table.named["migrate"], args); keyed && s.mode == clusterMode && !s.ring.Standalone() {
-		if one {
-			if to := s.redirect(slot, false); to != "" {
-				return to.Value()
-			}
-		} else if !spans(s) {
-			return resp.ErrCrossSlot.Value()
+	if slot, keyed, one := s.argsSlot(s.srv.table.named["migrate"], args); keyed && one {
+		if to := s.redirect(slot, false); to != "" {
+			return to.Value()
 		}
 	}
 	m := migration{MigrateOptions: options, s: s, target: migrateTarget{

@@ -47,10 +47,7 @@ func (x *execution) prepare() resp.Error {
 	if !x.slots.several || x.alone {
 		return ""
 	}
-	switch divisible, together := x.divisible(), spans(x.s); {
-	case !divisible && !together:
-		return resp.ErrCrossSlot
-	case !together, divisible && !x.scripted() && maySplit(x.s, x.keys(), x.writes()):
+	if x.divisible() && !x.scripted() && maySplit(x.s, x.keys(), x.writes()) {
 		x.split()
 	}
 	return ""

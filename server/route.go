@@ -61,10 +61,7 @@ func (s *session) redirected(t *step, to resp.Error) {
 
 // placesFirst handles a command with wrong arguments. Like a Redis Cluster it checks the slots of the keys first.
 func (s *session) placesFirst(t *step) {
-	switch slot, keyed, one := s.argsSlot(t.e, t.args); {
-	case !one && t.e.split == command.SplitNone && !spans(s):
-		t.reply = resp.ErrCrossSlot.Value()
-	case one && keyed:
+	if slot, keyed, one := s.argsSlot(t.e, t.args); one && keyed {
 		if to := s.redirect(slot, false); to != "" {
 			s.redirected(t, to)
 		}

@@ -16,7 +16,7 @@ func (s *session) runScript(t *step, script *command.Program) {
 	slot, one := s.slotOf(script)
 	declared := one && len(script.Reads().Keys) > 0
 	options := s.scriptOptions(command.AdmitEach)
-	options.Spans = options.Spans && (alone || !declared || !script.Confined()) // a script that cannot leave its slot holds up no pipeline
+	options.Spans = alone || !declared || !script.Confined() // a script that cannot leave its slot holds up no pipeline
 	options.Apply(script)
 	if declared && s.moved(t, slot) {
 		return
@@ -33,14 +33,13 @@ func (s *session) runScript(t *step, script *command.Program) {
 		t.reply = bad.Value()
 		return
 	}
-	t.body = s.srv.withOptions(script, options)
+	t.body = withOptions(script, options)
 	if script.Reach() == command.ReachTry {
 		tryThenSpan(s, t, script, t.e.write)
 		return
 	}
 	slot, one = s.slotOf(script)
-	switch {
-	case one && !script.NeedsAll():
+	if one && !script.NeedsAll() {
 		s.start(t, script, slot, t.e.write)
 		if alone && t.call.Pending() {
 			s.settle() // another node has just joined
@@ -48,13 +47,8 @@ func (s *session) runScript(t *step, script *command.Program) {
 		if t.call.Pending() || !script.Elsewhere() || t.call.Err != nil {
 			return // a pending call belongs to the node
 		}
-	case !alone:
-		t.reply = resp.ErrCrossSlot.Value()
-		return
 	}
-	if !s.startJoint(t, script) {
-		t.reply = resp.ErrCrossSlot.Value()
-	}
+	s.startJoint(t, script)
 }
 
 // tryThenSpan runs a program of a cluster at the primary of its slot. If it has keys in several slots, or touches another slot there, it
@@ -151,7 +145,7 @@ func knownKeys(op command.Op) []object.KeyRef {
 func (s *session) scriptOptions(a command.Admission) command.Options {
 	return command.Options{
 		Admission: a, Rights: s.scriptRights(), Report: true, Monitored: s.srv.monitors.Active(),
-		ClusterPort: s.port == clusterMode, ClusterMode: s.mode == clusterMode, Spans: spans(s),
+		ClusterPort: s.port == clusterMode, ClusterMode: s.mode == clusterMode, Spans: true,
 	}
 }
 

@@ -40,7 +40,15 @@ func TestLibrariesOnRing(t *testing.T) {
 // The other node gets only the messages that a version without a catalog knows.
 func TestSyncOldLibraries(t *testing.T) {
 	ours, theirs := script.NewEngine(script.Options{}), script.NewEngine(script.Options{})
-	send := func(q ask.Question, body []byte) ([]byte, error) { return ScriptHandlers(theirs)[q](1, body) }
+	send := func(q ask.Question, body []byte) ([]byte, error) {
+		switch q {
+		case ask.LibrariesGet:
+			return theirs.Libraries().ExportSet(), nil
+		case ask.LibrariesPut:
+			return nil, theirs.Libraries().ImportSet(body)
+		}
+		return nil, fmt.Errorf("unknown question %v", q)
+	}
 	for i, e := range []*script.Engine{ours, theirs, ours} {
 		if _, err := e.Libraries().Load(constantLibrary(fmt.Sprint("f", i), i), false); err != nil {
 			t.Fatal(err)

@@ -27,8 +27,6 @@ func ScriptHandlers(e *script.Engine) ask.Handlers {
 			}
 			return nil, nil
 		},
-		ask.LibrariesPut: func(_ object.NodeID, set []byte) ([]byte, error) { return nil, e.Libraries().ImportSet(set) },
-		ask.LibrariesGet: func(object.NodeID, []byte) ([]byte, error) { return e.Libraries().ExportSet(), nil },
 	}
 }
 

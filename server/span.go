@@ -27,16 +27,8 @@ func SpannerOf(n *cluster.Node) Spanner {
 	}
 }
 
-// spans reports whether spanning transactions are possible. If not, a cluster splits an operation on several slots, or returns CROSSSLOT.
-func spans(s *session) bool {
-	ready := s.srv.opt.Spanner.Ready
-	return ready != nil && ready()
-}
-
 // startSpan starts the operation of a step as a spanning transaction. It runs when the session settles, after the connection's earlier
 // commands and before its later ones. So the transactions of a pipeline can share a batch. The step may have run before, without effect.
-//
-// REQUIRES: spans(s).
 func startSpan(s *session, t *step, op command.Op, write bool) {
 	if len(s.pipe.spanning) == 0 || len(s.pipe.spanning) >= maxPending {
 		s.settle()
@@ -71,11 +63,8 @@ func runAcross(s *session, t *step, alone bool) {
 		switch {
 		case alone:
 			s.runJoint(t)
-		case spans(s):
-			coordinate(s, t)
 		default:
-			t.call.Err = cluster.ErrNotAlone
-			return
+			coordinate(s, t)
 		}
 		if !errors.Is(t.call.Err, cluster.ErrNotAlone) && !errors.Is(t.call.Err, cluster.ErrAlone) {
 			return
@@ -153,8 +142,6 @@ func runsBySlot(s *session, e *entry, keys []object.KeyRef) bool {
 	switch {
 	case e.split == command.SplitNone:
 		return false
-	case !spans(s):
-		return true
 	case e.split == command.SplitOwn:
 		return maySplit(s, keys, e.write)
 	}

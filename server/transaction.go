@@ -71,10 +71,6 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		s.reject(e, args, resp.ErrOOM)
 		return
 	}
-	if bad := s.queuedPlace(e, args); bad != "" {
-		s.reject(e, args, bad)
-		return
-	}
 	if e.cmd.Name == "select" { // the commands behind it are for that database
 		if db, bad := parseDB(args[1]); bad == "" {
 			s.tx.db = db
@@ -88,21 +84,6 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 	t := s.pipe.push(nil, args, s.db)
 	t.reply = resp.Queued()
 	t.silent = s.nextSilent()
-}
-
-// queuedPlace returns the CROSSSLOT or MOVED that keeps a command out of the queue; empty: there is none. With spanning
-// transactions only EXEC can tell whether this node serves the queue.
-func (s *session) queuedPlace(e *entry, args [][]byte) resp.Error {
-	if e.parse[s.mode] == nil || s.ring.Standalone() || s.mode == plainMode && e.split != command.SplitNone || spans(s) {
-		return ""
-	}
-	switch slot, keyed, one := s.argsSlot(e, args); {
-	case !one:
-		return resp.ErrCrossSlot
-	case keyed:
-		return s.redirect(slot, false)
-	}
-	return ""
 }
 
 // argsSlot returns the slot of a command's first key, whether it has a key, and whether all keys are in one slot. It finds the keys
@@ -164,8 +145,6 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		if to := s.redirect(slot, false); to != "" {
 			return to.Value()
 		}
-	} else if !s.ring.Standalone() && !spans(s) {
-		return resp.ErrCrossSlot.Value()
 	}
 	reply := s.runNow(op, op, slot)
 	if reply.IsError() {
