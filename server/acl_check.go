@@ -73,14 +73,6 @@ func (s *session) judge(context string, c *resp.Command, args [][]byte) rights.R
 	return v.Reason
 }
 
-// scriptRights returns command.Options.Rights.
-func (s *session) scriptRights() *rights.Rights {
-	if s.login.Unrestricted() {
-		return nil
-	}
-	return s.login.Rights()
-}
-
 func (s *session) denialContext() string {
 	if s.tx.open {
 		return "multi"

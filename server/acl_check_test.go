@@ -49,7 +49,7 @@ func TestCategoriesFollowFlags(t *testing.T) {
 			c.Is(resp.Write) && !in(resp.CatWrite) && !e.at,
 			c.Is(resp.ReadOnly) && !in(resp.CatRead) && !e.script,
 			c.Is(resp.Fast) != in(resp.CatFast), in(resp.CatFast) == in(resp.CatSlow),
-			e.parse[plainMode] != nil && !c.HasKeys() && c.Name != "swapdb",
+			e.onKeys[plainMode].Parse != nil && !c.HasKeys() && c.Name != "swapdb",
 			strings.HasPrefix(c.Name, "config|") && c.Name != "config|help" && !c.Is(resp.Admin):
 			t.Errorf("%s has the flags %s and the categories %s", c.Name, c.Flags.Names(), c.Categories.Names())
 		}

@@ -172,7 +172,7 @@ func TestPlainTransactions(t *testing.T) {
 	for i, plain := range []bool{true, false} {
 		settings := r.srv.Settings()
 		settings.PlainTransactions = plain
-		r.srv.live.Store(&settings)
+		r.srv.apply(settings)
 		c.exec("INCR {k}a", "INCR {k}b")
 		c.want("OK", "MSET", "{k}a", "1", "{k}b", "2")
 		c.want(":2", "EVAL", "return redis.call('INCR', KEYS[1])", "1", "{k}a")

@@ -8,8 +8,10 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // blocking is a command that may wait for a write of one of its keys. All its tries use the same step.
@@ -58,7 +60,7 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 	b.t.silent = s.nextSilent()
 	serve(b)
 	if b.t.e != nil { // else it was redirected
-		b.t.e, b.t.args = e, args
+		b.t.e, b.t.Args = e, args
 	}
 	s.turn()
 	s.answer()
@@ -75,21 +77,21 @@ func servePop(b blocking) {
 // first is the first try. It reports whether the step has its reply.
 func (b *blockingPop) first() bool {
 	s := b.s
-	if op, _ := b.e.parse[s.mode](b.args, s.db); op != nil {
+	if op, _ := b.e.onKeys[s.mode].Parse(b.args, s.db); op != nil {
 		b.awaited = command.AwaitedBy(op)
-		slot, one := s.slotOf(op)
-		b.linear = s.levels.forKeys(s.ring, op.Reads().Keys, slot).Linear(true)
-		if !one && !s.ring.Standalone() {
+		keys := op.Reads().Keys
+		b.linear = s.exec.Linear(keys, true)
+		if s.exec.Locate(keys).Several && !s.exec.Topology.Standalone() {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
-			b.apart = !b.linear && !command.OverLimit(op)
+			b.apart = s.exec.Splits(keys, true, route.BelowLinear) && !command.OverLimit(op)
 		}
 		if b.apart {
 			return b.popFirstOf(indexes(len(b.awaited.Keys)))
 		}
 	}
 	s.runOperation(b.t)
-	s.settle()
-	return b.ends(b.t)
+	s.exec.Settle()
+	return b.ends(&b.t.Step)
 }
 
 // indexes returns the numbers below n.
@@ -119,18 +121,18 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 	unblock := s.blocked.begin()
 	defer func() {
 		s.blocked.end()
-		s.pipe.since = s.srv.nanos() // the time that it waited is not the command's
+		s.exec.Since = s.srv.nanos() // the time that it waited is not the command's
 	}()
 	for ; ; due = b.waiter.Due() {
-		s.ring = s.srv.topology()
+		s.exec.Topology = s.srv.topology()
 		if bad := s.recheckRights(b.e, b.args); bad != "" {
-			b.t.give(bad.Value())
+			b.t.Override(bad.Value())
 			return
 		}
 		if paused, _ := s.srv.pause.state(s.srv.nanos(), b.e.write); paused <= 0 && try(due) {
 			return
 		}
-		b.t.give(resp.NilArray())
+		b.t.Override(resp.NilArray())
 		select {
 		case <-b.waiter.Woken():
 		case <-refresh.C:
@@ -139,7 +141,7 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 			return
 		case fail := <-unblock:
 			if fail {
-				b.t.give(errUnblocked.Value())
+				b.t.Override(errUnblocked.Value())
 			}
 			return
 		case <-s.srv.closed:
@@ -158,8 +160,8 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 func (b *blockingPop) retry(due []int) bool {
 	if b.linear && !b.apart && len(due) > 0 && len(b.awaited.Keys) > 1 {
 		b.run(b.e, b.args)
-		if !b.t.wrongType() {
-			ends := b.ends(b.t)
+		if !wrongType(&b.t.Step) {
+			ends := b.ends(&b.t.Step)
 			for i := 0; i < len(due) && !ends; i++ {
 				b.empty(due[i])
 			}
@@ -178,11 +180,11 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 		}
 		b.run(b.e, args)
 		// A key of another type is refused by the first try only: while the command waits, it may become the right type.
-		if b.waiter != nil && b.t.wrongType() {
+		if b.waiter != nil && wrongType(&b.t.Step) {
 			if b.awaited.Moves && b.refusedByTarget() {
 				return true
 			}
-		} else if b.ends(b.t) {
+		} else if b.ends(&b.t.Step) {
 			return true
 		}
 		b.empty(i)
@@ -200,29 +202,28 @@ func (b *blockingPop) existing(keys []int) []int {
 	probes := b.probe("exists", len(keys), func(i int) [][]byte { return [][]byte{name, b.awaited.Keys[keys[i]].Name} })
 	var found []int
 	for i, key := range keys {
-		if t := &probes[i]; t.call.Err != nil || t.reply.Int > 0 { // the pop meets the error again, or does not
+		if t := &probes[i]; t.Err() != nil || t.Reply.Int > 0 { // the pop meets the error again, or does not
 			found = append(found, key)
 		} else {
 			b.empty(key)
 		}
-		probes[i].clear()
+		probes[i].Reset()
 	}
 	return found
 }
 
-// probe runs n reads of one key each at once. The caller clears the steps.
-func (b *blocking) probe(name string, n int, args func(i int) [][]byte) []step {
+// probe runs n reads of one key each at once. The caller resets the steps.
+func (b *blocking) probe(name string, n int, args func(i int) [][]byte) []executor.Step {
 	s := b.s
 	e := s.srv.table.named[name]
-	probes := make([]step, n)
+	probes := make([]executor.Step, n)
 	for i := range probes {
 		t := &probes[i]
-		t.e, t.args = e, args(i)
-		op, _ := e.parse[s.mode](t.args, s.db)
-		slot, _ := s.slotOf(op)
-		s.start(t, op, slot, false)
+		t.Invocation = e.invocation(s.mode, args(i), s.db)
+		op, _ := t.Parse()
+		s.exec.Run(t, op, s.exec.Locate(op.Reads().Keys))
 	}
-	s.settle()
+	s.exec.Settle()
 	return probes
 }
 
@@ -235,69 +236,42 @@ func (b *blockingPop) empty(key int) {
 // run runs a command in place of what the step ran before.
 func (b *blocking) run(e *entry, args [][]byte) {
 	s, t := b.s, b.t
-	silent := t.silent
-	t.dropParts()
-	t.clear()
-	t.e, t.args, t.silent = e, args, silent
-	s.pipe.since = s.srv.nanos()
+	t.Reset()
+	t.e, t.Args, t.DB = e, args, s.db
+	s.exec.Since = s.srv.nanos()
 	s.runOperation(t)
-	s.settle()
+	s.exec.Settle()
 }
 
 // ends reports whether a step that has just run ends the command. A failure that stored nothing does not, once the command waits: the other
 // nodes may be back soon. The first try goes on after such a failure only if the ring has enough replicas, and never at LINEAR:
 // the command could then reply nil without having seen its keys.
-func (b *blocking) ends(t *step) bool {
-	err := t.failure()
+func (b *blocking) ends(t *executor.Step) bool {
+	err := t.Err()
 	switch {
-	case t.op == nil:
+	case t.Op() == nil:
 		return true
 	case err == nil:
-		return !t.reply.IsNil()
+		return !t.Reply.IsNil()
 	case cluster.Transient(err):
-		return b.waiter == nil && t.call.Linear()
+		return b.waiter == nil && t.Linear()
 	}
-	_, known := b.s.srv.callError(err, b.s.port)
-	return b.waiter == nil || known != nothing
+	outcome := b.s.srv.executors.ResultOf(err, false).Outcome
+	return b.waiter == nil || outcome != executor.NotStored
 }
 
 // refusedByTarget reports whether it is the target of a move that has the wrong type, while the source has an element.
 func (b *blockingPop) refusedByTarget() bool {
 	name := []byte("llen")
 	b.run(b.s.srv.table.find(name), [][]byte{name, b.args[1]})
-	there := b.t.reply.Int > 0
-	b.t.give(resp.ErrWrongType.Value())
+	there := b.t.Reply.Int > 0
+	b.t.Override(resp.ErrWrongType.Value())
 	return there
 }
 
-// failure returns the error of an operation that is finished.
-func (t *step) failure() error {
-	if t.joint != nil {
-		return t.joint.Err
-	}
-	return t.call.Err
-}
-
 // wrongType reports whether an operation that is finished has met a key of another type.
-func (t *step) wrongType() bool {
-	return t.failure() == nil && t.reply.Str == string(resp.ErrWrongType)
-}
-
-// dropParts forgets the finished parts of a step, whose replies are not used.
-func (t *step) dropParts() {
-	if t.parts != nil {
-		for i := range t.parts.parts {
-			t.parts.parts[i].step.call.Reset()
-		}
-		t.parts = nil
-	}
-}
-
-// give sets the reply of a step in place of what its operation gave.
-func (t *step) give(reply resp.Value) {
-	t.dropParts()
-	t.call.Reset()
-	t.op, t.joint, t.reply, t.partitions = nil, nil, reply, 0
+func wrongType(t *executor.Step) bool {
+	return t.Err() == nil && t.Reply.Str == string(resp.ErrWrongType)
 }
 
 // blockState shows other clients whether a connection is blocked, and lets CLIENT UNBLOCK end its wait.

@@ -32,7 +32,7 @@ func clusterKeySlot(s *session, _ *resp.Command, args [][]byte) resp.Value {
 // clusterMap is CLUSTER SLOTS, SHARDS and NODES. All show the same map, each in its own form.
 func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	t := s.srv.topology()
-	s.nudge.fetched(t.Version, s.pipe.since)
+	s.nudge.fetched(t.Version, s.exec.Since)
 	switch c.Name {
 	case "cluster|slots":
 		return t.Replies().Slots[s.out.proto-2]
@@ -107,7 +107,7 @@ func clusterCountKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if slot < 0 || slot >= object.SlotCount {
 		return resp.ErrSlotOnly.Value()
 	}
-	n, err := newKeyReader(s).SlotSize(object.Slot(slot))
+	n, err := s.keyReader().SlotSize(object.Slot(slot))
 	if err != nil {
 		return s.nodeError(err)
 	}
@@ -129,7 +129,7 @@ func clusterGetKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if slot < 0 || slot >= object.SlotCount || count < 0 {
 		return resp.ErrSlotOrKeyCount.Value()
 	}
-	names, err := newKeyReader(s).SlotKeys(object.Slot(slot), int(min(count, maxKeysInSlot)))
+	names, err := s.keyReader().SlotKeys(object.Slot(slot), int(min(count, maxKeysInSlot)))
 	if err != nil {
 		return s.nodeError(err)
 	}

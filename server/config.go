@@ -117,7 +117,7 @@ func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return resp.OK()
 	}
 	err := s.srv.opt.Config.Set(inTable)
-	s.levels.follow(s.srv)
+	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	var bad *ConfigError
 	switch {
 	case !errors.As(err, &bad):
@@ -138,7 +138,7 @@ func configUnset(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	s.changesUsers.Store(true)
 	err := s.srv.opt.Config.Unset(textsOf(args[2:]))
 	s.closeIfRemoved()
-	s.levels.follow(s.srv)
+	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	var bad *ConfigError
 	if errors.As(err, &bad) {
 		return resp.Errf("ERR CONFIG UNSET failed for %.128q - %s", bad.Name, bad.Reason)

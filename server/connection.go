@@ -100,7 +100,7 @@ func (s *session) logOut() {
 
 // applyLogin updates the consistency levels and request limits, which depend on the user.
 func (s *session) applyLogin() {
-	s.levels.setUser(s.login.Levels())
+	s.exec.Levels.SetUser(s.login.Levels())
 	s.conn.SetAuthenticated(s.login.Authenticated())
 }
 
@@ -166,7 +166,7 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if proto != 0 {
 		s.setProto(proto)
 	}
-	s.levels.set(consistency.Levels{})
+	s.exec.Levels.SetOwn(consistency.Levels{})
 	return resp.Map(
 		resp.BulkString("server"), resp.BulkString("redis"),
 		resp.BulkString("version"), resp.BulkString(RedisVersion),
@@ -188,9 +188,10 @@ func resetCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	s.setProto(2)
 	s.attrs.reset()
 	s.sync = export.Request{}
-	s.reply, s.readOnly, s.plain, s.writes = replyOn, false, false, writes{}
+	s.reply, s.readOnly, s.plain = replyOn, false, false
+	s.exec.ForgetWrites()
 	s.turn()
-	s.levels.set(consistency.Levels{})
+	s.exec.Levels.SetOwn(consistency.Levels{})
 	s.logOut()
 	return resp.Simple("RESET")
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/server/script"
 )
@@ -20,4 +21,22 @@ func SyncOldLibraries(libraries *script.Libraries, send func(ask.Question, []byt
 	}
 	_, err = send(ask.LibrariesPut, ours)
 	return err
+}
+
+// Spanner runs the spanning transactions of a node.
+//
+// Deprecated: A server needs none. Node.Start and Node.Finish run these transactions.
+type Spanner struct {
+	Ready func() bool           // see cluster.Spans
+	Run   func([]*cluster.Span) // see cluster.RunSpans
+}
+
+// SpannerOf returns the Spanner of a node.
+//
+// Deprecated: A server needs none. Node.Start and Node.Finish run these transactions.
+func SpannerOf(n *cluster.Node) Spanner {
+	return Spanner{
+		Ready: func() bool { return cluster.Spans(n) },
+		Run:   func(spans []*cluster.Span) { cluster.RunSpans(n, spans) },
+	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -19,7 +20,7 @@ type entry struct {
 	cmd *resp.Command // for a container with the subcommands that COMMAND lists
 
 	// For commands on keys.
-	parse   [2]command.Parser // by port
+	onKeys  [2]executor.Command // by mode
 	split   command.Split
 	hits    command.Hits
 	timeout command.Timeout // of a command that waits when there is nothing yet; nil for others
@@ -54,8 +55,11 @@ const dispatchSlots = 1024 // a power of two, at least four times the commands
 func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, error) {
 	entries := make(map[string]*entry)
 	for name, c := range onKeys[plainMode] {
-		parse := [2]command.Parser{plainMode: c.Parse, clusterMode: onKeys[clusterMode][name].Parse}
-		entries[name] = &entry{cmd: c.Facts, parse: parse, split: c.Split, hits: c.Hits, timeout: c.Timeout}
+		e := &entry{cmd: c.Facts, split: c.Split, hits: c.Hits, timeout: c.Timeout}
+		for m := range e.onKeys {
+			e.onKeys[m] = executor.Command{Facts: c.Facts, Parse: onKeys[m][name].Parse, Split: c.Split}
+		}
+		entries[name] = e
 	}
 	for _, r := range others {
 		e := &entry{cmd: resp.Lookup(r.name), row: r}
@@ -64,6 +68,7 @@ func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, er
 			return nil, fmt.Errorf("server: command %q has a driver, but its row in package command asks for none", r.name)
 		case r.driver != nil && known.driver == nil:
 			known.driver = r.driver
+			known.onKeys[plainMode].Divide, known.onKeys[clusterMode].Divide = r.driver.split, r.driver.split
 			continue
 		case known != nil:
 			return nil, fmt.Errorf("server: command %q has two rows", r.name)
@@ -92,8 +97,9 @@ func (t *dispatchTable) fill(entries map[string]*entry) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		e := entries[name]
-		e.script = e.parse[plainMode] != nil && e.cmd.Is(resp.NoScript)
+		e.script = e.onKeys[plainMode].Parse != nil && e.cmd.Is(resp.NoScript)
 		e.write = e.cmd.Is(resp.Write) || e.script && !e.cmd.Is(resp.ReadOnly)
+		e.onKeys[plainMode].Write, e.onKeys[clusterMode].Write = e.write, e.write
 		e.joins, e.transient = e.mayJoinOthers(), e.isTransient()
 		isSub := strings.Contains(name, "|")
 		if e.refused != "" && !isSub {
@@ -154,6 +160,11 @@ func nameHash(name []byte) uint32 {
 		h = (h ^ uint32(c|0x20)) * 16777619
 	}
 	return h ^ h>>15
+}
+
+// invocation returns a command on keys as the executor takes it.
+func (e *entry) invocation(m mode, args [][]byte, db uint8) executor.Invocation {
+	return executor.Invocation{Command: &e.onKeys[m], Args: args, DB: db}
 }
 
 // sub returns the entry of a subcommand; nil if there is none.

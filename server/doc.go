@@ -3,7 +3,7 @@
 //
 //	conn.Group (accepts connections, reads commands, enforces limits) -> Server.admit (maxclients, protected mode)
 //	   -> session.Serve (one call for each batch: all commands that one read brought)
-//	      -> entry.parse -> node.Start ... node.Finish -> emit -> one write
+//	      -> parse -> executor.Run ... executor.Settle -> emit -> one write
 //
 // # Ports and modes
 //
@@ -12,15 +12,11 @@
 // several nodes and the client has not selected a database other than 0, otherwise in plain mode (session.turn). CLUSTER is always
 // answered on the cluster port.
 //
-// # Keys in several slots
+// # Operations on keys
 //
-// On a standalone node, an operation on keys in several slots is a joint operation (startJoint). In a cluster it is a spanning
-// transaction, which the client's node coordinates (startSpan). Both are atomic. Some commands are split instead, into one atomic part for
-// each slot. The parts run in the order in which the slots first appear, and the replies follow the arguments.
-//
-//	MGET MSET DEL UNLINK EXISTS TOUCH    split below LINEAR (runsBySlot)
-//	BLPOP and its variants               key by key below LINEAR (blockingPop)
-//	MULTI XREAD XREADGROUP               split below QUORUM, or by a setting (maySplit); MULTI only if it is divisible
+// A session parses a command on keys, checks its rights and its slot, and hands it to the connection's executor (server/internal/executor).
+// The executor chooses the path with internal/route, and starts the operation at the node. The session keeps the order of the replies,
+// counts the commands, and does the waiting of blocking commands.
 //
 // # Levels
 //
@@ -38,7 +34,6 @@
 //   - The node forwards all other operations that another node must run: in plain mode those on keys of which this node is no replica,
 //     and in both modes writes of keys whose primary is another node. The step encodes the operation (cluster.ForwardedOp), and
 //     ForwardedParser decodes it at the other node.
-//   - While a call is pending, between Start and Finish, its step belongs to the node, which may evaluate it on any goroutine.
 //
 // # One row for each command
 //
@@ -64,7 +59,7 @@
 // 512 commands or about 1 MB of replies of it) then wait together. No reply is encoded before node.Finish has returned for every call
 // that was started before it.
 //
-// On a ring of several nodes an operation may still be pending when Start returns. The next one on the same slot then waits for it,
+// In a cluster an operation may still be pending when the next one starts. The next one on the same slot then waits for it,
 // unless both are reads. So a connection's commands take effect in order.
 //
 // # Pushes

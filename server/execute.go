@@ -4,10 +4,10 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/monitor"
 )
 
@@ -19,18 +19,18 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 			outcome = conn.Disconnect
 		}
 	}()
-	s.pipe.since, s.pipe.argsKept = readAt, s.tracking != nil
+	s.exec.Since, s.pipe.argsKept = readAt, s.exec.Tracking != nil
 	s.pipe.sampleEvery = s.srv.hotKeys.Every()
-	s.ring, s.single = s.srv.topology(), len(cmds) == 1
+	s.exec.Topology, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
-	s.levels.follow(s.srv)
+	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	s.refreshLogin()
 	s.out.box.OpenIfRequested()
-	if s.tracking != nil {
+	if s.exec.Tracking != nil {
 		s.out.box.Hold() // the batch must be answered before its keys are invalidated
 	}
-	for prefetched := 0; len(cmds) > 0 && !s.out.closing; {
-		if s.pipe.full() {
+	for prefetched := 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
+		if s.pipe.used >= chunkSteps || s.pipe.held+s.exec.ReplyBytes() >= chunkBytes {
 			s.answer()
 			s.refreshLogin()
 		}
@@ -52,12 +52,13 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.out.flush()
 	s.out.endBatch()
 	s.pipe.trim()
+	s.exec.Trim()
 	s.out.returnBuffer()
 	if s.feed != nil {
 		s.feed.Start(&s.srv.loops, s.out.box.WriteDirect, s.kill)
 	}
 	switch {
-	case s.out.closing:
+	case s.out.closing || s.exec.Panicked:
 		return conn.Disconnect
 	case s.pipe.argsKept:
 		return conn.Continue
@@ -77,26 +78,18 @@ func (s *session) dropIfGone() bool {
 
 // contain handles a panic: the command that was running gets an error, and the connection is closed.
 func (s *session) contain(cause any) {
-	s.srv.panicked(cause, debug.Stack())
+	s.srv.executors.ReportPanic(cause, debug.Stack())
 	s.out.closing = true
 	defer func() {
 		if again := recover(); again != nil {
-			s.srv.panicked(again, debug.Stack()) // the replies themselves cause the panic, so nothing more is sent
+			s.srv.executors.ReportPanic(again, debug.Stack()) // the replies themselves cause the panic, so nothing more is sent
 		}
 	}()
 	if p := &s.pipe; p.used > 0 {
-		p.steps[p.used-1].reply = errInternal.Value()
-		p.steps[p.used-1].parts = nil
+		p.steps[p.used-1].Abort()
 	}
 	s.answer()
 	s.out.flush()
-}
-
-const errInternal resp.Error = "ERR internal error"
-
-func (s *Server) panicked(cause any, stack []byte) {
-	s.totals.Panics.Add(1)
-	s.log.Error("a command panicked; its connection is closed", "cause", cause, "stack", string(stack))
 }
 
 // run executes one command. Its reply becomes a step of the chunk.
@@ -137,11 +130,11 @@ func (s *session) execute(e *entry, args [][]byte) {
 		t.silent = s.nextSilent()
 		s.runOperation(t)
 		if e.script && s.srv.monitors.Active() {
-			s.settle()
-			s.showScript(args, t.report())
+			s.exec.Settle()
+			s.showScript(args, t.Report())
 		}
 	}
-	s.tracking.EndCommand(e.cmd, s.tx.open)
+	s.exec.Tracking.EndCommand(e.cmd, s.tx.open)
 	if s.srv.monitors.Active() {
 		s.showMonitors(e, args) // shown after it ran, as in Redis, so SELECT shows the new database
 	}
@@ -213,8 +206,8 @@ func (s *session) reject(e *entry, args [][]byte, why resp.Error) {
 		e.stats.Rejected.Add(1)
 	}
 	t := s.pipe.push(nil, args, s.db)
-	t.reply = why.Value()
-	s.tracking.EndCommand(cmd, s.tx.open)
+	t.Reply = why.Value()
+	s.exec.Tracking.EndCommand(cmd, s.tx.open)
 	t.silent = s.nextSilent()
 }
 
@@ -232,61 +225,65 @@ func (s *session) nextSilent() bool {
 func (s *session) runHandler(e *entry, args [][]byte) {
 	if !e.free {
 		s.answer()
-		s.pipe.since = s.srv.nanos()
+		s.exec.Since = s.srv.nanos()
 	}
 	t := s.pipe.push(e, args, s.db)
 	s.lastCmd.Store(e.cmd)
-	t.reply = e.run(s, e.cmd, args)
-	s.pipe.held += weight(&t.reply)
+	t.Reply = e.run(s, e.cmd, args)
+	s.pipe.held += executor.ReplySize(&t.Reply)
 	t.silent = s.nextSilent() && !e.pushes
 	if !e.free {
 		s.answer()
 		s.refreshLogin() // the command may have changed the user, or waited while another client did
 	}
-	if s.out.box.Held() && s.tracking == nil { // pushes wait for this reply
+	if s.out.box.Held() && s.exec.Tracking == nil { // pushes wait for this reply
 		s.out.flush()
 		s.out.box.Release()
 	}
 }
 
-// runOperation starts an operation on keys.
+// runOperation parses a command on keys, and hands it to the executor unless the client is redirected.
 func (s *session) runOperation(t *step) {
-	op, reply := t.e.parse[s.mode](t.args, s.db)
-	if s.tracking != nil {
-		op = s.tracking.Track(t.e.cmd, op)
-	}
+	t.Command = &t.e.onKeys[s.mode]
+	op, reply := t.Parse()
 	if op == nil {
-		t.reply = reply
-		if s.mode == clusterMode {
-			s.placesFirst(t)
+		t.Reply = reply
+		if s.mode == clusterMode { // a Redis Cluster checks the slot before the arguments
+			if slot, keyed, one := s.argsSlot(t.e, t.Args); keyed && one {
+				t.redirect(s.redirect(slot, false))
+			}
 		}
 		return
 	}
-	if bad := disputed(s.ring, op); bad != "" {
-		t.reply = bad.Value()
+	if s.exec.Tracking != nil {
+		op = s.exec.Tracking.Track(t.e.cmd, op)
+	}
+	keys := op.Reads().Keys
+	if bad := s.exec.Disputed(keys); bad != "" {
+		t.Reply = bad.Value()
 		return
 	}
-	if script, ok := command.Inner(op).(*command.Program); ok && !command.OverLimit(op) {
-		s.runScript(t, script)
-		return
+	at, program := s.exec.Locate(keys), executor.ProgramOf(op)
+	script := program != nil && !command.OverLimit(op)
+	if !at.Several && (len(keys) > 0 || !script) {
+		t.redirect(s.redirect(at.Slot, true))
 	}
-	slot, one := s.slotOf(op)
 	switch {
-	case one && s.moved(t, slot):
-	case one:
-		s.start(t, op, slot, t.e.write)
-	case s.ring.Standalone():
-		s.startJoint(t, op)
-	case runsBySlot(s, t.e, op.Reads().Keys):
-		s.scatter(t)
+	case t.e == nil: // redirected
+	case script:
+		s.exec.RunScript(&t.Step, program, at, s.scriptOptions())
 	default:
-		startSpan(s, t, op, t.e.write)
+		s.exec.Run(&t.Step, op, at)
 	}
 }
 
-// slotOf returns the slot of an operation's keys; one is false if they are in several slots.
-func (s *session) slotOf(op command.Op) (slot object.Slot, one bool) {
-	return s.srv.opt.Layout.SlotOf(op.Reads().Keys)
+// scriptOptions describes the client to its scripts.
+func (s *session) scriptOptions() command.Options {
+	o := command.Options{Report: true, Monitored: s.srv.monitors.Active(), ClusterPort: s.port == clusterMode, ClusterMode: s.mode == clusterMode}
+	if !s.login.Unrestricted() {
+		o.Rights = s.login.Rights()
+	}
+	return o
 }
 
 // showMonitors sends a command to the clients that have sent MONITOR. Scripts have showScript.

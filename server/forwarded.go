@@ -1,92 +1,13 @@
 package server
 
 import (
-	"runtime/debug"
-
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/script"
 )
-
-// bodyAppender is an operation made of several commands. AppendBody encodes it for another node.
-type bodyAppender interface {
-	AppendBody(dst []byte) []byte
-}
-
-var _ cluster.ForwardedOp = (*step)(nil)
-
-// AppendBody implements cluster.ForwardedOp.
-func (t *step) AppendBody(dst []byte) []byte {
-	if t.body != nil {
-		return t.body.AppendBody(dst)
-	}
-	c := command.Invocation{Name: t.e.cmd.Name, DB: t.db, Args: t.args}
-	return c.AppendBody(dst)
-}
-
-// Bytes returns the size of the arguments.
-func (t *step) Bytes() (n int) {
-	if b, ok := withoutOptions(t.body).(*multiBody); ok {
-		for i := range b.commands {
-			n += command.SizeOf(b.commands[i].Args)
-		}
-	}
-	return n + command.SizeOf(t.args)
-}
-
-// AppendReply implements cluster.ForwardedOp. It is not used, since a step belongs to a client of this node, and no other node
-// waits for its reply.
-func (t *step) AppendReply(dst []byte) []byte { return resp.AppendCompact(dst, &t.reply) }
-
-// TakeReply implements cluster.ForwardedOp.
-func (t *step) TakeReply(reply []byte) { t.reply = takenReply(t.op, reply) }
-
-const errBadReply resp.Error = "ERR the node that ran the operation answered what this version cannot read; it was done"
-
-func takenReply(op command.Op, b []byte) resp.Value {
-	v, err := command.TakeReply(op, b)
-	if err != nil {
-		return errBadReply.Value()
-	}
-	return v
-}
-
-// multiBody is a transaction, to be sent to another node.
-type multiBody struct {
-	commands []command.Invocation
-	watched  []command.Watched
-}
-
-// AppendBody implements bodyAppender.
-func (b *multiBody) AppendBody(dst []byte) []byte {
-	return command.AppendMultiBody(dst, b.commands, b.watched)
-}
-
-// optionsBody is a script or a transaction with its options, to be sent to another node.
-type optionsBody struct {
-	bodyAppender
-	options command.Options
-}
-
-func withOptions(body bodyAppender, o command.Options) bodyAppender {
-	if o == (command.Options{}) {
-		return body
-	}
-	return &optionsBody{body, o}
-}
-
-func withoutOptions(body bodyAppender) bodyAppender {
-	if b, ok := body.(*optionsBody); ok {
-		return b.bodyAppender
-	}
-	return body
-}
-
-// AppendBody implements bodyAppender.
-func (b *optionsBody) AppendBody(dst []byte) []byte { return b.options.AppendBody(dst, b.bodyAppender) }
 
 // ForwardedOptions are the options of ForwardedParser.
 type ForwardedOptions struct {
@@ -124,31 +45,8 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})
 	}
 	o.Scripts.ExtendPassed(table)
-	return func(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
-		op, err := command.ParseBody(table, o.Layout, slot, body)
-		if err != nil {
-			return nil, err
-		}
-		return &forwardedOp{op: op, body: body, storeError: o.StoreError, onPanic: o.OnPanic, events: o.Events.notifier()}, nil
-	}
-}
-
-// forwardedOp is an operation that a client of another node sent.
-type forwardedOp struct {
-	op         command.Op
-	body       []byte
-	reply      resp.Value
-	storeError func(error) (resp.Error, bool)
-	onPanic    func(cause any, stack []byte)
-	events     *push.Notifier
-	batched    command.MemberState
-}
-
-var _ cluster.ErrorWriter = (*forwardedOp)(nil)
-
-// AppendError implements cluster.ErrorWriter.
-func (o *forwardedOp) AppendError(dst []byte, err error) []byte {
-	return StoreErrors(o.storeError).AppendError(dst, err)
+	r := &executor.Receiver{Table: table, Layout: o.Layout, Events: o.Events.notifier(), StoreError: o.StoreError, OnPanic: o.OnPanic}
+	return r.Parse
 }
 
 // StoreErrors makes cluster.Options.Errors from an Options.StoreError.
@@ -156,43 +54,8 @@ type StoreErrors func(error) (resp.Error, bool)
 
 // AppendError implements cluster.ErrorWriter. The client of another node gets the same error text as a client of this node.
 func (f StoreErrors) AppendError(dst []byte, err error) []byte {
-	if words, ok := errorWords(err, f); ok {
-		return append(dst, words...)
-	}
-	return append(dst, err.Error()...)
+	return executor.AppendError(dst, err, f)
 }
 
-// Reads implements cluster.ForwardedOp.
-func (o *forwardedOp) Reads() object.ReadSet { return o.op.Reads() }
-
-// Eval implements cluster.ForwardedOp. It is called under a lock that other operations need. So it recovers from a panic, replies
-// with an error and changes nothing.
-func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			m.Reset()
-			o.reply = errInternal.Value()
-			if o.onPanic != nil {
-				o.onPanic(cause, debug.Stack())
-			}
-		}
-	}()
-	o.batched.Unchanged = false
-	o.reply = o.op.Eval(in, v, m)
-	m.Fits(o.replyCost())
-}
-
-// AppendBody implements cluster.ForwardedOp.
-func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body...) }
-
-// AppendReply implements cluster.ForwardedOp.
-func (o *forwardedOp) AppendReply(dst []byte) []byte { return command.AppendReply(dst, o.op, &o.reply) }
-
-// Concludes implements dynamo.Concluder.
-func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }
-
-// Conclude implements dynamo.Concluder.
-func (o *forwardedOp) Conclude() { command.Conclude(o.op) }
-
-// TakeReply implements cluster.ForwardedOp.
-func (o *forwardedOp) TakeReply(reply []byte) { o.reply = takenReply(o.op, reply) }
+// Batch implements cluster.Options.Batch for the operations of this node's clients and those of ForwardedParser.
+func Batch(ops []cluster.Op) (all cluster.Op, n int) { return executor.Batch(ops) }

@@ -71,7 +71,7 @@ func newRigOver(t testing.TB, over func(*failingStore) cluster.Store, change ...
 		t.Fatal(err)
 	}
 	r.node = node
-	o := Options{Node: node, Keys: node.Keyspace(), Spanner: SpannerOf(node), Settings: DefaultSettings(), Version: "test"}
+	o := Options{Node: node, Keys: node.Keyspace(), Settings: DefaultSettings(), Version: "test"}
 	o.Cluster, o.Forward = listen(t), listen(t)
 	r.cluster, r.forward = o.Cluster.Addr().String(), o.Forward.Addr().String()
 	o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1, Host: "127.0.0.1", Port: o.Cluster.Addr().(*net.TCPAddr).Port, PeerPort: 16379})
@@ -280,3 +280,35 @@ func DefaultSettings() Settings {
 
 // Settings returns the current settings.
 func (s *Server) Settings() Settings { return *s.live.Load() }
+
+// bareOp lets a test run an operation on a node, without a session.
+type bareOp struct {
+	call  cluster.Call
+	op    command.Op
+	reply resp.Value
+}
+
+func (b *bareOp) Reads() object.ReadSet { return b.op.Reads() }
+
+func (b *bareOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	b.reply = b.op.Eval(in, v, m)
+}
+
+// multiSlotNode passes calls on several slots to a hook. A call does not start if the hook gives it an error.
+type multiSlotNode struct {
+	Node
+	hook func(*cluster.Call)
+}
+
+func (n multiSlotNode) Start(c *cluster.Call) {
+	if c.Multi != nil {
+		n.hook(c)
+	}
+	if c.Err == nil {
+		n.Node.Start(c)
+	}
+}
+
+func onMultiSlot(hook func(*cluster.Call)) func(*Options) {
+	return func(o *Options) { o.Node = multiSlotNode{o.Node, hook} }
+}

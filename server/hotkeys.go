@@ -21,21 +21,18 @@ type keySampler struct {
 	every int64
 }
 
-// samplerOf returns the sampler of a session's batch. REQUIRES: s.pipe.sampleEvery is not 0.
-func samplerOf(s *session) keySampler { return keySampler{&s.srv.hotKeys, s.pipe.sampleEvery} }
-
 func (k keySampler) chunk(steps []*step) {
 	for _, t := range steps {
 		if t.e != nil {
-			k.command(t.e, t.db, t.args)
+			k.command(t.e, t.DB, t.Args)
 		}
 	}
 }
 
 func (k keySampler) transaction(x *execution) {
 	for i, q := range x.queue {
-		if !x.replies[i].denied {
-			k.command(q.e, x.plans[i].db, q.args)
+		if !x.tx.Plans[i].Refused {
+			k.command(q.e, x.tx.Plans[i].DB, q.args)
 		}
 	}
 }

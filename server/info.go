@@ -16,7 +16,7 @@ func (s *Server) infoRequest(args [][]byte, m, port mode) info.Request {
 	_, tcpPort := s.listenAddr(port)
 	return info.Request{
 		Sections: args[1:], ClusterMode: m == clusterMode, ClusterPort: port == clusterMode, TCPPort: tcpPort,
-		MaxClients: settings.MaxClients, Memory: settings.Memory, Levels: s.shared.Load().defaults,
+		MaxClients: settings.MaxClients, Memory: settings.Memory, Levels: s.policy.Load().Defaults,
 	}
 }
 
@@ -31,7 +31,7 @@ func (s *Server) infoSources() info.Sources {
 		Node: o.Node, Keys: o.Keys, Topology: o.Topology, Replication: asFields(o.ReplicationInfo),
 		Store: info.Store{Figures: asFields(o.EngineInfo), OffHeapBytes: o.OutsideMemory, Writable: o.Writable},
 		Conns: s.conns, Clients: &s.sessions, Hub: s.hub, Tracker: s.tracker, Scripts: o.Scripts,
-		Totals: &s.totals, Levels: &s.levels, WaitingBytes: s.waiting.Load,
+		Totals: &s.totals, Levels: &s.levels, WaitingBytes: s.executors.WaitingBytes,
 	}
 	if o.Config != nil {
 		src.Config = asFields(o.Config.Items)

@@ -10,15 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 )
 
-// StartJoint works as on the node, unless another node is about to join.
-func (n *ringNode) StartJoint(j *cluster.Joint) {
-	if n.joining.Load() {
-		j.Err = cluster.ErrNotAlone
-		return
-	}
-	n.Node.StartJoint(j)
-}
-
 // Other clients never see a part of an operation on keys in several slots.
 func TestSeveralSlotsAtOnce(t *testing.T) {
 	r := newRig(t)
@@ -63,8 +54,8 @@ func TestSeveralSlotsAtOnce(t *testing.T) {
 	}
 }
 
-// A transaction that began while the node was alone must run as one operation. After a node without spanning transactions has joined, it
-// either does so or changes nothing.
+// A transaction that began while the node was alone must run as one operation. If the node then refuses operations on
+// several slots, the transaction is not split, and changes nothing.
 func TestJoinDuringTransaction(t *testing.T) {
 	const refused = crossSlotReply
 	for _, port := range []mode{clusterMode, plainMode} {
@@ -80,7 +71,7 @@ func TestJoinDuringTransaction(t *testing.T) {
 			{name: "noticed half way", queued: "SET {b}x 1|DBSIZE|SET a 1|SET b 1", reply: "[OK :1 " + refused + " " + refused + "]", late: true},
 		} {
 			t.Run(port.name()+"/"+c.name, func(t *testing.T) {
-				r := newRingRig(t, view(1, 1))
+				r := newRingRig(t, view(1, 1), multiBySlot)
 				client := r.dial([]string{r.cluster, r.forward}[port])
 				if c.before != "" {
 					client.want("OK", strings.Fields(c.before)...)
@@ -89,9 +80,8 @@ func TestJoinDuringTransaction(t *testing.T) {
 				for _, words := range strings.Split(c.queued, "|") {
 					client.want("QUEUED", strings.Fields(words)...)
 				}
-				if c.late {
-					r.node.joining.Store(true)
-				} else {
+				r.node.failMulti(cluster.ErrNoSpans)
+				if !c.late {
 					v := view(3, 3)
 					v.Version = 2
 					r.ring.now.Store(mustTopology(t, v))
@@ -109,7 +99,7 @@ func TestJoinDuringTransaction(t *testing.T) {
 // The cluster port of a ring of several nodes redirects cluster clients to the owners of their keys. A client that has selected
 // another database is no cluster client.
 func TestPlainClientOfRing(t *testing.T) {
-	r := newRingRig(t, view(5, 3))
+	r := newRingRig(t, view(5, 3), multiBySlot)
 	mine, theirs := keyOf(0), keyOf(1)
 	c := r.dial(r.cluster)
 	moved := func(c *client) {
@@ -125,6 +115,7 @@ func TestPlainClientOfRing(t *testing.T) {
 	c.want("OK", "MSET", mine, "1", theirs, "2")
 	c.want(`["1" "2"]`, "MGET", mine, theirs)
 	c.want(":2", "EXISTS", mine, theirs)
+	r.node.failMulti(cluster.ErrNoSpans) // shows that the next commands are not split
 	const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot"
 	for _, words := range []string{"RENAME", "MSETNX", "COPY", "WATCH"} {
 		args := []string{words, mine, theirs}
@@ -134,8 +125,8 @@ func TestPlainClientOfRing(t *testing.T) {
 		c.want(crossSlot, args...)
 	}
 	c.want("OK", "MULTI")
-	c.want(crossSlot, "MGET", mine, theirs)
-	c.want("-EXECABORT Transaction discarded because of previous errors.", "EXEC")
+	c.want("QUEUED", "MGET", mine, theirs)
+	c.want(crossSlot, "EXEC")
 	if got := show(c.do("HELLO")); !strings.Contains(got, `"mode" "cluster"`) {
 		t.Errorf("HELLO: %s", got)
 	}

@@ -22,18 +22,18 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	for i := range reports {
 		r := &reports[i]
 		if r.Home {
-			homes = append(homes, replicaReply(s.ring, r, &newest, s.srv.node.NowMillis()))
+			homes = append(homes, replicaReply(s.exec.Topology, r, &newest, s.srv.node.NowMillis()))
 		}
 		if r.Err != nil {
 			silent = append(silent, resp.BulkString(topology.ClientNodeID(r.Node)))
 		}
 		for j := range r.Hints {
-			hints = append(hints, hintReply(s.ring, r.Node, &r.Hints[j]))
+			hints = append(hints, hintReply(s.exec.Topology, r.Node, &r.Hints[j]))
 		}
 	}
 	return resp.Map(
 		resp.BulkString("slot"), resp.Int(int64(slot)),
-		resp.BulkString("epoch"), resp.Int(int64(s.ring.Epoch)),
+		resp.BulkString("epoch"), resp.Int(int64(s.exec.Topology.Epoch)),
 		resp.BulkString("home_replicas"), resp.Array(homes...),
 		resp.BulkString("hints"), resp.Array(hints...),
 		resp.BulkString("not_answering"), resp.Array(silent...),

@@ -2,10 +2,13 @@ package server
 
 import (
 	"bytes"
+	"errors"
 	"strconv"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 const databases = object.DBCount
@@ -65,7 +68,7 @@ func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return bad.Value()
 	}
 	var names []resp.Value
-	next, err := newKeyReader(s).Scan(s.mode.scope(), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
+	next, err := s.keyReader().Scan(s.mode.scope(), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
 		if o.wants(name, t) {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 		}
@@ -80,7 +83,7 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	limit := s.srv.live.Load().OutputBufferLimit
 	var names []resp.Value
 	var size int64
-	err := newKeyReader(s).Keys(s.mode.scope(), s.db, func(name []byte) bool {
+	err := s.keyReader().Keys(s.mode.scope(), s.db, func(name []byte) bool {
 		if matches(args[1], name) {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 			size += int64(len(name)) + 32
@@ -93,13 +96,13 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case size > limit:
 		return errKeysTooMany.Value()
 	case s.srv.conns.Stopping():
-		return errClosing.Value()
+		return executor.ErrClosing.Value()
 	}
 	return resp.Array(names...)
 }
 
 func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	name, ok, err := newKeyReader(s).RandomKey(s.mode.scope(), s.db)
+	name, ok, err := s.keyReader().RandomKey(s.mode.scope(), s.db)
 	switch {
 	case err != nil:
 		return s.nodeError(err)
@@ -110,7 +113,7 @@ func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func dbSizeCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	n, err := newKeyReader(s).Size(s.mode.scope(), s.db)
+	n, err := s.keyReader().Size(s.mode.scope(), s.db)
 	if err != nil {
 		return s.nodeError(err)
 	}
@@ -130,7 +133,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	if !flushOptionsOK(args[1:]) {
 		return resp.ErrSyntax.Value()
 	}
-	if err := s.srv.node.Flush(s.mode.scope(), db, s.levels.force.Write); err != nil {
+	if err := s.srv.node.Flush(s.mode.scope(), db, s.exec.Levels.Current().Write); err != nil {
 		return s.nodeError(err)
 	}
 	return resp.OK()
@@ -144,4 +147,14 @@ func flushOptionsOK(options [][]byte) bool {
 // matches is resp.Match, except that "*" also matches the empty name.
 func matches(pattern, name []byte) bool {
 	return string(pattern) == "*" || resp.Match(pattern, name, false)
+}
+
+// nodeError returns the reply to a failed operation on the whole keyspace.
+func (s *session) nodeError(err error) resp.Value { return s.srv.nodeError(err, s.port) }
+
+func (s *Server) nodeError(err error, port mode) resp.Value {
+	if errors.Is(err, keyspace.ErrCounting) {
+		return resp.Error(keyspace.ErrCounting.Error()).Value()
+	}
+	return s.executors.ResultOf(err, port == clusterMode).Reply
 }

@@ -1,41 +1,30 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/prefix"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
-// connectionLevels are the levels of a connection. For reads and for writes the first level that is set counts, in this order:
-// set by the client, the user's, from the rule of the key's prefix, the server's default. AT overrides them for one command.
-type connectionLevels struct {
-	own, user     consistency.Levels
-	said          consistency.Levels // the levels of own, and where it has none those of user
-	open          bool               // said has no level for reads or none for writes, so the rules of keys matter
-	force         consistency.Levels // the levels for keys without a rule
-	*sharedLevels                    // of the server
+// KeyspaceRule sets the consistency levels of keys that begin with Prefix. It applies if neither the operation nor its connection
+// nor the user sets a level.
+type KeyspaceRule struct {
+	Prefix string
+	Levels consistency.Levels
+	// Conflict is "lww", "siblings" or empty. CONSISTENCY only shows it: cluster.Options.KeepsSiblings decides.
+	Conflict string
 }
 
-// set replaces the levels that the client chose.
-func (l *connectionLevels) set(own consistency.Levels) {
-	l.own = own
-	l.said = own.Or(l.user)
-	l.open = l.said.Read.Level == 0 || l.said.Write.Level == 0
-	l.force = l.said.Or(l.defaults)
-}
-
-// setUser replaces the levels of the connection's user.
-func (l *connectionLevels) setUser(user consistency.Levels) {
-	l.user = user
-	l.set(l.own)
-}
-
-// follow takes over the server's levels if they have changed.
-func (l *connectionLevels) follow(srv *Server) {
-	if now := srv.shared.Load(); now != l.sharedLevels {
-		l.sharedLevels = now
-		l.set(l.own)
-	}
+// SetLevels replaces Options.Levels and Options.Keyspaces. Each connection uses them from its next batch of commands on.
+func (s *Server) SetLevels(defaults consistency.Levels, rules []KeyspaceRule) {
+	s.policy.Store(&executor.Policy{
+		Defaults: defaults.Or(defaultLevels()),
+		Rules:    prefix.NewTable(rules, func(r KeyspaceRule) (string, executor.Rule) { return r.Prefix, executor.Rule(r) }),
+	})
 }
 
 // defaultLevels returns the levels of a server without settings.
@@ -48,22 +37,43 @@ func defaultLevels() consistency.Levels {
 // for both kinds, or those given with READ and WRITE.
 func consistencyCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if len(args) == 1 {
-		l := &s.levels
+		l := &s.exec.Levels
 		var f resp.Fields
-		f.Text("read", l.force.Read.String())
-		f.Text("write", l.force.Write.String())
-		f.Text("read_from", levelOrigin(l.own.Read, l.user.Read))
-		f.Text("write_from", levelOrigin(l.own.Write, l.user.Write))
+		f.Text("read", l.Current().Read.String())
+		f.Text("write", l.Current().Write.String())
+		f.Text("read_from", levelOrigin(l.Own().Read, l.User().Read))
+		f.Text("write_from", levelOrigin(l.Own().Write, l.User().Write))
 		f.Text("user", s.login.Name())
-		f.Add("keyspaces", rulesReply(s.levels.rules))
+		f.Add("keyspaces", rulesReply(l.Policy().Rules))
 		return resp.Map(f...)
 	}
-	own, bad := s.levels.own.Parse(args[1:])
+	own, bad := s.exec.Levels.Own().Parse(args[1:])
 	if bad != "" {
 		return bad.Value()
 	}
-	s.levels.set(own)
+	s.exec.Levels.SetOwn(own)
 	return resp.OK()
+}
+
+// rulesReply shows the rules, shortest prefixes first.
+func rulesReply(r prefix.Table[executor.Rule]) resp.Value {
+	all := make([]resp.Value, 0, len(r))
+	for _, found := range slices.Backward(r) {
+		rule := found.Value
+		var f resp.Fields
+		f.Text("prefix", rule.Prefix)
+		if read := rule.Levels.Read; read.Level != 0 {
+			f.Text("read", read.String())
+		}
+		if write := rule.Levels.Write; write.Level != 0 {
+			f.Text("write", write.String())
+		}
+		if rule.Conflict != "" {
+			f.Text("conflict", rule.Conflict)
+		}
+		all = append(all, resp.Map(f...))
+	}
+	return resp.Array(all...)
 }
 
 // levelOrigin returns where a level comes from. For "default" a rule may apply to some keys.
@@ -94,13 +104,13 @@ func (s *session) runAt(at *entry, args [][]byte) {
 		s.reject(at, args, resp.Error("ERR AT takes a command that reads or writes keys, not '"+e.cmd.Name+"'"))
 		return
 	}
-	before := s.levels
-	s.levels.force, s.levels.open = consistency.Levels{Read: level, Write: level}, false
+	before := s.exec.Levels
+	s.exec.Levels.Force(level)
 	s.execute(e, inner)
-	s.levels = before
+	s.exec.Levels = before
 }
 
 // takesLevel reports whether a level matters to the command: it is an operation on keys, or it lists, counts or empties databases.
 func (e *entry) takesLevel() bool {
-	return e.parse[clusterMode] != nil || e.levels
+	return e.onKeys[clusterMode].Parse != nil || e.levels
 }

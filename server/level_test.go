@@ -140,16 +140,6 @@ func TestLevelFigures(t *testing.T) {
 	}
 }
 
-func BenchmarkLevelLookup(b *testing.B) {
-	s := &session{srv: new(Server), levels: connectionLevels{sharedLevels: &sharedLevels{defaults: defaultLevels()}}, ring: threeNodes()}
-	s.levels.set(consistency.Levels{})
-	t := new(step)
-	b.ReportAllocs()
-	for b.Loop() {
-		s.ready(t, panickingOp{}, 1, true)
-	}
-}
-
 // fetch returns the body of a page.
 func fetch(t testing.TB, url string) string {
 	t.Helper()

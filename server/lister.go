@@ -7,6 +7,8 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // keyReader is the part of a Keyspace that depends on the consistency level.
@@ -32,13 +34,13 @@ type lister struct {
 	level cluster.Level
 }
 
-// newKeyReader returns the keyspace at the read level of a session. LINEAR reads as QUORUM, because a listing is not one atomic step.
-func newKeyReader(s *session) keyReader {
+// keyReader returns the keyspace at the read level of a session. LINEAR reads as QUORUM, because a listing is not one atomic step.
+func (s *session) keyReader() keyReader {
 	keys, ok := s.srv.keys.(leveledKeyspace)
 	if !ok {
 		return s.srv.keys
 	}
-	l := lister{s: s, level: s.levels.force.Read}
+	l := lister{s: s, level: s.exec.Levels.Current().Read}
 	if l.level.Level == cluster.LevelLinear {
 		l.level.Level = cluster.LevelQuorum
 	}
@@ -49,11 +51,11 @@ func (l lister) Slot(key object.KeyRef) object.Slot { return l.s.srv.opt.Layout.
 
 func (l lister) Stopped() error {
 	if l.s.srv.conns.Stopping() {
-		return errClosing
+		return executor.ErrClosing
 	}
 	select {
 	case <-l.s.conn.Done():
-		return errClosing
+		return executor.ErrClosing
 	default:
 		return nil
 	}
@@ -62,26 +64,22 @@ func (l lister) Stopped() error {
 // ReadTypes runs TYPE on each key. Like any read, that also repairs the replicas.
 func (l lister) ReadTypes(db uint8, keys []*keyspace.Listed) (err error) {
 	s, name := l.s, []byte("type")
-	if s.ring.Disputed.Has(db) {
+	if s.exec.Topology.Disputed.Has(db) {
 		return resp.Disputed(db)
 	}
-	steps, calls := make([]step, len(keys)), make([]*cluster.Call, len(keys))
-	s.pipe.presentOf = 0 // the listing may have taken long
+	steps := make([]executor.Step, len(keys))
 	for i, key := range keys {
 		t := &steps[i]
-		t.e, t.args = s.srv.table.find(name), [][]byte{name, key.Name}
-		op, _ := t.e.parse[plainMode](t.args, db) // TYPE accepts any name
-		s.ready(t, op, l.Slot(object.KeyRef{DB: db, Name: key.Name}), false)
-		t.db, t.call.ReadLevel, calls[i] = db, l.level, &t.call
-		s.srv.node.Start(&t.call)
+		t.Invocation = s.srv.table.find(name).invocation(plainMode, [][]byte{name, key.Name}, db)
+		op, _ := t.Parse() // TYPE accepts any name
+		s.exec.StartRead(t, op, consistency.Levels{Read: l.level})
 	}
-	s.srv.node.Finish(calls)
+	s.exec.Settle()
 	for i, key := range keys {
 		t := &steps[i]
-		s.checkPanic(t)
-		err = cmp.Or(err, t.call.Err)
+		err = cmp.Or(err, t.Err())
 		if err == nil {
-			key.Type, err = typeOfReply(t.reply)
+			key.Type, err = typeOfReply(t.Reply)
 		}
 	}
 	return err
@@ -97,5 +95,5 @@ func typeOfReply(reply resp.Value) (object.Type, error) {
 			return t, nil
 		}
 	}
-	return object.TypeNone, errBadReply
+	return object.TypeNone, executor.ErrBadReply
 }

@@ -184,7 +184,8 @@ func TestLongReplyTooSlow(t *testing.T) {
 		cut  bool
 	}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*conn.MinRate - 1, true}, {2 * time.Minute, 121 * conn.MinRate, false}} {
 		s := r.session(clusterMode)
-		if s.dawdles(r.srv.nanos()-int64(c.ago), s.conn.BytesOut()-c.sent) != c.cut || s.out.closing != c.cut {
+		w := longWriter{out: &s.out, clock: r.srv.conns}
+		if w.dropIfSlow(r.srv.nanos()-int64(c.ago), s.conn.BytesOut()-c.sent) != c.cut || s.out.closing != c.cut {
 			t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, s.out.closing)
 		}
 	}

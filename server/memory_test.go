@@ -30,14 +30,14 @@ func TestLargeCommandsAreRefusedWithoutMemory(t *testing.T) {
 				"COPY {c}list {c}to", "RENAME {c}list elsewhere", "SORT {c}list ALPHA STORE {c}to", "GET {c}bits", "BITOP NOT {c}to {c}bits",
 				"EVAL redis.call('SET',KEYS[1],1)redis.pcall('DUMP',KEYS[2]) 2 {c}to {c}hash",
 			} {
-				if got := c.do(strings.Fields(line)...); got.Str != string(errMemory) {
+				if got := c.do(strings.Fields(line)...); got.Str != errMemory {
 					t.Fatalf("%d nodes: %s: %.200s", size.nodes, line, show(got))
 				}
 			}
 			c.do("MULTI")
 			c.do("SET", "{c}to", "1")
 			c.do("XRANGE", "{c}stream", "-", "+")
-			if got := c.do("EXEC"); !strings.Contains(got.Str, string(errMemory)) {
+			if got := c.do("EXEC"); !strings.Contains(got.Str, errMemory) {
 				t.Fatalf("%d nodes: EXEC: %.200s", size.nodes, show(got))
 			}
 			c.want(":0", "EXISTS", "{c}to", "elsewhere")
@@ -60,7 +60,9 @@ func TestPartsOfAReadShareABudget(t *testing.T) {
 		mget = append(mget, strconv.Itoa(i))
 		c.do("SETRANGE", strconv.Itoa(i), "5000000", "x")
 	}
-	if got := c.do(mget...); got.Str != string(errMemory) {
+	if got := c.do(mget...); got.Str != errMemory {
 		t.Errorf("MGET: %.200s", show(got))
 	}
 }
+
+const errMemory = "OOM the command needs more memory than memory.limit leaves free; nothing was stored. Work on the data in parts, or raise memory.limit"

@@ -34,8 +34,7 @@ type migration struct {
 type migratedKey struct {
 	name    []byte
 	payload string
-	ttl     int64 // ms; 0 for none
-	slot    object.Slot
+	ttl     int64             // ms; 0 for none
 	watched []command.Watched // empty with COPY
 }
 
@@ -108,17 +107,12 @@ func (m *migration) run(ctx context.Context, names [][]byte) resp.Value {
 // export adds a key to the batch, unless the key is missing.
 func (m *migration) export(name []byte) resp.Error {
 	k := migratedKey{name: name}
-	watch := command.NewWatch([]object.KeyRef{{DB: m.s.db, Name: name}})
-	k.slot, _ = m.s.slotOf(watch)
 	if !m.Copy {
-		reply := m.s.runNow(watch, watch, k.slot)
-		if reply.IsError() {
-			return resp.Error(reply.Str)
+		watched, bad := m.s.exec.Watch([]object.KeyRef{{DB: m.s.db, Name: name}})
+		if bad != "" {
+			return bad
 		}
-		var ok bool
-		if k.watched, ok = watch.Versions(reply); !ok {
-			return errBadReply
-		}
+		k.watched = watched
 	}
 	replies, bad := m.transact(&k, "dump", "pttl")
 	if bad != "" || replies[0].IsNil() {
@@ -133,11 +127,12 @@ func (m *migration) export(name []byte) resp.Error {
 
 // transact runs commands on a key as one transaction, provided that the key has its watched version.
 func (m *migration) transact(k *migratedKey, commands ...string) ([]resp.Value, resp.Error) {
-	x := execution{s: m.s, watched: k.watched, alone: m.s.ring.Standalone(), replies: make([]result, len(commands))}
+	x := execution{s: m.s}
 	for _, name := range commands {
 		x.queue = append(x.queue, queued{m.s.srv.table.named[name], [][]byte{[]byte(name), k.name}})
 	}
-	if bad := x.prepare(); bad != "" {
+	bad := x.prepare(k.watched, false)
+	if bad != "" {
 		return nil, bad
 	}
 	reply := x.run()
@@ -158,7 +153,7 @@ func (m *migration) send(ctx context.Context) resp.Error {
 		return bad
 	}
 	restore := "RESTORE"
-	if m.s.mode == clusterMode && !m.s.ring.Standalone() {
+	if m.s.mode == clusterMode && !m.s.exec.Topology.Standalone() {
 		restore = "RESTORE-ASKING"
 	}
 	for _, k := range m.batch {

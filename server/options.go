@@ -26,7 +26,7 @@ type Options struct {
 	Node   Node
 	Keys   Keyspace     // of Node
 	Logger *slog.Logger // nil: nothing is logged
-	// Spanner runs Node's transactions over several slots.
+	// Deprecated: Spanner is ignored. Node runs transactions over several slots, if cluster.Options.Spans allows them.
 	Spanner Spanner
 
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.
@@ -43,7 +43,7 @@ type Options struct {
 
 	// Topology returns the ring as cluster clients see it, never nil.
 	Topology topology.Source
-	// LacksOptions reports whether a member runs a version that cannot read command.Options; nil: none does.
+	// Deprecated: LacksOptions is ignored. Every member reads the options of a forwarded operation.
 	LacksOptions func(object.NodeID) bool
 	// Links returns the connections to other nodes, for CLUSTER LINKS; nil: there are none.
 	Links func() []Link
@@ -74,7 +74,7 @@ type Options struct {
 	RecoverAccess bool
 	// Catalog replicates the changes of users; nil: they are kept in memory.
 	Catalog *catalog.Catalog
-	// HasOlderMembers reports whether a member is known to ignore ring-wide settings and users; nil: none is.
+	// Deprecated: HasOlderMembers is ignored. Every member applies cluster-wide settings and users.
 	HasOlderMembers func() bool
 	// Keyspaces are the consistency levels of keys by prefix.
 	Keyspaces []KeyspaceRule
@@ -106,6 +106,9 @@ type Options struct {
 	// OnShutdown is called once, on its own goroutine, when a client sends SHUTDOWN. It should stop the process.
 	OnShutdown func()
 }
+
+// defaultWaitingBytes is the default of Options.WaitingBytes.
+const defaultWaitingBytes = 256 << 20
 
 // LayoutOf returns the layout that keeps the keys of some databases in one slot each.
 func LayoutOf(dbs []uint8) command.Layout { return command.Layout(object.DBSetOf(dbs...)) }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/push"
 )
 
@@ -35,7 +36,7 @@ func (w *replyWriter) abort() { w.closing, w.broken = true, true }
 // never pile up: while the client does not read, the write blocks and no further command runs.
 func (w *replyWriter) emit(v *resp.Value) {
 	if len(v.Str) >= directBulk || len(v.Elems) > 0 {
-		if size := weight(v); size >= directBulk {
+		if size := executor.ReplySize(v); size >= directBulk {
 			if int64(size) > w.settings.Load().OutputBufferLimit {
 				w.overrun()
 				return

@@ -66,10 +66,10 @@ func TestWaitingBytes(t *testing.T) {
 	key := w.keyOf(0)
 	big := strings.Repeat("x", 2000)
 	slow.send(encode("SET", key, big))
-	eventually(t, "half of the room is taken", func() bool { return r.srv.waiting.Load() == 500 })
+	eventually(t, "half of the room is taken", func() bool { return r.srv.executors.WaitingBytes() == 500 })
 	second := r.dial(r.forward)
 	second.send(encode("SET", key, big))
-	eventually(t, "all of it is taken", func() bool { return r.srv.waiting.Load() == 1000 })
+	eventually(t, "all of it is taken", func() bool { return r.srv.executors.WaitingBytes() == 1000 })
 	const full = "-OVERLOADED the room for commands that wait for other nodes is full, nothing was done, try again later"
 	quick.want(full, "SET", "j", "v")
 	quick.want(full, "MSET", "j", "v", "i", "v")
@@ -78,7 +78,7 @@ func TestWaitingBytes(t *testing.T) {
 	quick.want(full, "EXEC")
 	second.next("-UNAVAILABLE need 2 of 3 replicas, 1 reachable")
 	slow.next("-UNAVAILABLE need 2 of 3 replicas, 1 reachable") // the silent nodes give no permission to write, so nothing was stored
-	eventually(t, "nothing waits", func() bool { return r.srv.waiting.Load() == 0 })
+	eventually(t, "nothing waits", func() bool { return r.srv.executors.WaitingBytes() == 0 })
 	for i := 1; i < 3; i++ {
 		w.mute[i].Store(false)
 	}
@@ -87,5 +87,5 @@ func TestWaitingBytes(t *testing.T) {
 	quick.want("OK", "MULTI")
 	quick.want("QUEUED", "SET", "j", "v")
 	quick.want("[OK]", "EXEC")
-	eventually(t, "nothing waits", func() bool { return r.srv.waiting.Load() == 0 })
+	eventually(t, "nothing waits", func() bool { return r.srv.executors.WaitingBytes() == 0 })
 }

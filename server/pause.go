@@ -77,7 +77,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 		if !s.block(time.Duration(wait), changed) {
 			return false
 		}
-		s.pipe.since = s.srv.nanos()
+		s.exec.Since = s.srv.nanos()
 		if bad := s.recheckRights(e, args); bad != "" {
 			s.reject(e, args, bad)
 			return false
@@ -93,7 +93,7 @@ func mayWrite(e *entry, args [][]byte) bool {
 	if !e.script || !e.write {
 		return e.write
 	}
-	op, _ := e.parse[plainMode](args, 0)
+	op, _ := e.onKeys[plainMode].Parse(args, 0)
 	return !command.ReadOnly(op)
 }
 

@@ -7,7 +7,7 @@ import (
 
 // prefetch tells the node the keys of the first commands of a batch, and returns how many commands it has looked at.
 func (s *session) prefetch(cmds [][][]byte) int {
-	if !s.login.Authenticated() || s.mode != clusterMode && !s.ring.Standalone() { // then other nodes may have the keys
+	if !s.login.Authenticated() || s.mode != clusterMode && !s.exec.Topology.Standalone() { // then other nodes may have the keys
 		return len(cmds)
 	}
 	u, ok := s.srv.upcoming.Get().(*cluster.Upcoming)

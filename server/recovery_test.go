@@ -230,7 +230,7 @@ func TestCloseOnTimeout(t *testing.T) {
 	for _, r := range f.servers {
 		settings := *r.srv.live.Load()
 		settings.CloseOnTimeout = true
-		r.srv.live.Store(&settings)
+		r.srv.apply(settings)
 	}
 	f.dies(deaths[0], nil, "ECHO before", "INCR k", "ECHO after")
 	f.c.next(`"before"`)

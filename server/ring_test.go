@@ -26,8 +26,13 @@ type ringNode struct {
 	seen   []string // each is a kind and two levels
 	scopes []keyspace.Scope
 	flush  cluster.Level
+	multi  error // of calls on several slots
+}
 
-	joining atomic.Bool // another node is about to join
+func (n *ringNode) failMulti(err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.multi = err
 }
 
 func (n *ringNode) fail(key string, err error) {
@@ -39,6 +44,9 @@ func (n *ringNode) fail(key string, err error) {
 func (n *ringNode) Start(c *cluster.Call) {
 	n.mu.Lock()
 	err := n.errs[c.Slot]
+	if c.Multi != nil {
+		err = n.multi
+	}
 	kind := "read "
 	if c.Write {
 		kind = "write "
@@ -149,7 +157,7 @@ func TestFailureReplies(t *testing.T) {
 		{&cluster.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1", ""},
 		{&cluster.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room", ""},
 		{&cluster.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room", ""},
-		{cluster.ErrTooLarge, "-" + string(errTooLarge), ""},
+		{cluster.ErrTooLarge, "-ERR the rows are too large to be sent to the other replicas; nothing was stored", ""},
 	} {
 		if c.forward == "" {
 			c.forward = c.cluster
@@ -171,7 +179,7 @@ func TestFailureReplies(t *testing.T) {
 
 // The reply to a split command must be true for all its parts.
 func TestScatteredFailures(t *testing.T) {
-	r := newRingRig(t, view(3, 3))
+	r := newRingRig(t, view(3, 3), multiBySlot)
 	a, b, c := keyOf(0), keyOf(1), keyOf(2)
 	client := r.dial(r.forward)
 	mset := []string{"MSET", a, "1", b, "2", c, "3"}
@@ -206,9 +214,8 @@ func TestMoved(t *testing.T) {
 	c.want(moved, "SET", theirs, "v", "bad syntax")
 	c.want(moved, "WATCH", theirs)
 	c.want("OK", "MULTI")
-	c.want("QUEUED", "SET", mine, "v")
-	c.want(moved, "SET", theirs, "v")
-	c.want("-EXECABORT Transaction discarded because of previous errors.", "EXEC")
+	c.want("QUEUED", "SET", theirs, "v")
+	c.want(moved, "EXEC")
 	f := r.dial(r.forward)
 	f.want("OK", "SET", theirs, "v")
 	f.want(`"v"`, "GET", theirs)

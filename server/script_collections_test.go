@@ -131,7 +131,7 @@ func TestExpiryDuringScript(t *testing.T) {
 			op, _ := table[string(args[0])].Parse(args, 0)
 			return s.Call(op)
 		}
-		script := &step{op: command.NewProgram([]object.KeyRef{{Name: []byte("k")}}, func(s *command.Steps) resp.Value {
+		script := &bareOp{op: command.NewProgram([]object.KeyRef{{Name: []byte("k")}}, func(s *command.Steps) resp.Value {
 			before := call(s, tc.before)
 			eventually(t, "the expiry has passed", func() bool { return c.do("EXISTS", "clock").Int == 0 })
 			c.do("SET", "{clock}moves", "1")

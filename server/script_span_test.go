@@ -13,16 +13,11 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/command"
 )
 
 // countSpans counts the spanning transactions of a town.
 func countSpans(n *atomic.Int64) func(*Options) {
-	return func(o *Options) {
-		run := o.Spanner.Run
-		o.Spanner.Run = func(s []*cluster.Span) { n.Add(int64(len(s))); run(s) }
-	}
+	return onMultiSlot(func(*cluster.Call) { n.Add(1) })
 }
 
 func TestScriptsOverSlots(t *testing.T) {
@@ -116,11 +111,9 @@ func TestScriptsSpanOnlyIfNeeded(t *testing.T) {
 	c.want(":13", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
 	c.want(":14", "EVAL", incr, "3", w.tagAt(2), here, there, here, there)
 
-	w.older.Store(true)
-	c.want("-"+string(resp.ErrCrossSlot), "EVAL", incr, "2", here, there, here)
-	c.wantPrefix("-"+string(command.ErrSlots), "EVAL", incr, "0", there, here)
-	c.wantPrefix("-ERR BY option of SORT denied", "SORT", there+"list", "BY", "*")
-	c.wantPrefix("-ERR GET option of SORT denied", "SORT", there+"list", "GET", "*")
+	w.older.Store(true) // the node refuses all operations on several slots
+	c.want(crossSlotReply, "EVAL", incr, "2", here, there, here)
+	c.want(crossSlotReply, "EVAL", incr, "0", there, here)
 }
 
 // The commands of a pipeline keep their order around a script whose slots are not known in advance.
@@ -355,10 +348,7 @@ func TestKillSpanningScript(t *testing.T) {
 // A primary that finds a key of another slot does not ask its replicas first.
 func TestScriptLeavesWithoutGathering(t *testing.T) {
 	var reads, before atomic.Int64
-	w := newTown(t, 3, 3, func(o *Options) {
-		run := o.Spanner.Run
-		o.Spanner.Run = func(s []*cluster.Span) { before.Store(reads.Load()); run(s) }
-	})
+	w := newTown(t, 3, 3, onMultiSlot(func(*cluster.Call) { before.Store(reads.Load()) }))
 	count := func(_, _ object.NodeID, m peerwire.Message) bool {
 		if _, ok := m.(*peerwire.Read); ok {
 			reads.Add(1)

@@ -245,10 +245,10 @@ func TestScriptsExplore(t *testing.T) {
 		return resp.Int(sum)
 	})
 	var call cluster.Call
-	call.Op, call.Slot, call.Write = &step{op: p}, command.Slot(key.Name), true
+	call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
 	node.Start(&call)
 	node.Finish([]*cluster.Call{&call})
-	if got := call.Op.(*step).reply.Int; call.Err != nil || got != 200 || times > 4 {
+	if got := call.Op.(*bareOp).reply.Int; call.Err != nil || got != 200 || times > 4 {
 		t.Errorf("%d after %d runs, %v", got, times, call.Err)
 	}
 }
@@ -312,13 +312,13 @@ func TestRunsInProgram(t *testing.T) {
 			return resp.Array(all...)
 		})
 		var call cluster.Call
-		call.Op, call.Slot, call.Write = &step{op: p}, command.Slot(key.Name), true
+		call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
 		node.Start(&call)
 		node.Finish([]*cluster.Call{&call})
 		if call.Err != nil {
 			t.Fatal(call.Err)
 		}
-		taken := call.Op.(*step).reply.Elems
+		taken := call.Op.(*bareOp).reply.Elems
 		for i, v := range taken {
 			if v.Str != fmt.Sprintf("f%03d", i) {
 				t.Fatalf("%d nodes: field %d taken is %s", nodes, i, v.Str)

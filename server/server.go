@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/internal/counter"
+	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/info"
 	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/internal/push"
@@ -37,7 +38,7 @@ type Server struct {
 
 	// live holds the current settings. They are replaced as a whole, never changed.
 	live   atomic.Pointer[Settings]
-	shared atomic.Pointer[sharedLevels]
+	policy atomic.Pointer[executor.Policy]
 	// observeFrom is the duration in ns from which a command is reported to SLOWLOG or LATENCY; negative: never.
 	observeFrom atomic.Int64
 
@@ -47,7 +48,7 @@ type Server struct {
 	upcoming     sync.Pool // of *cluster.Upcoming
 	totals       counter.Totals
 	levels       counter.Levels
-	waiting      atomic.Int64 // bytes of commands that wait for other nodes
+	executors    *executor.Shared
 	exports      atomic.Int32 // that are under way
 	pause        pauseGate
 	slowlog      stats.Slowlog
@@ -103,6 +104,10 @@ func New(o Options) (*Server, error) {
 	s = &Server{opt: o, node: o.Node, keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports = o.Ports
 	s.connectPushes()
+	s.executors = executor.NewShared(executor.Options{
+		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, MaxWaitingBytes: o.WaitingBytes,
+		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
+	})
 	s.info = info.New(s.infoSources())
 	s.openUsers()
 	s.apply(o.Settings)
@@ -143,6 +148,7 @@ func (s *Server) apply(n Settings) {
 		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
 		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,
 	})
+	s.executors.Configure(executor.Settings{PlainTransactions: n.PlainTransactions, MultiBySlot: n.MultiBySlot, Limits: n.Transactions})
 	s.pushes.SetLimits(push.Limits(n.PubSubLimits))
 	s.tracker.SetMaxKeys(n.TrackingMaxKeys)
 	s.events.Configure(n.KeyEvents)

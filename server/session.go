@@ -10,9 +10,9 @@ import (
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/export"
+	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/monitor"
 	"github.com/rondokv/rondo/server/internal/tracking"
-	"github.com/rondokv/rondo/server/topology"
 )
 
 // mode is how a connection is served: like one to a node of a Redis Cluster, or like one to a single Redis. Each listener has a
@@ -51,8 +51,7 @@ type session struct {
 	conn *conn.Conn
 
 	// The fields that commands change. Only the connection's goroutine uses them.
-	ring     *topology.Topology // as it was when the batch began
-	feed     *monitor.Feed      // of MONITOR
+	feed     *monitor.Feed // of MONITOR
 	mode     mode
 	port     mode // of the listener
 	db       uint8
@@ -61,16 +60,14 @@ type session struct {
 	readOnly bool // the client has sent READONLY
 	plain    bool // the client has selected another database than 0, which no cluster client does
 	login    acl.Login
-	levels   connectionLevels
 
-	out      replyWriter
-	tracking *tracking.Client // nil: the client has not sent CLIENT TRACKING
-	pipe     pipeline
-	lastCmd  atomic.Pointer[resp.Command] // other goroutines read it
-	tx       transaction
-	writes   writes
-	nudge    nudge
-	sync     export.Request // of REPLCONF
+	out     replyWriter
+	pipe    pipeline
+	lastCmd atomic.Pointer[resp.Command] // other goroutines read it
+	exec    executor.Executor
+	tx      transaction
+	nudge   nudge
+	sync    export.Request // of REPLCONF
 
 	id      int64
 	addr    string // of the client's side
@@ -112,7 +109,8 @@ func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	s.out.box.Init(srv.pushes, c, s.kill)
 	s.setProto(2)
 	s.tx.publish()
-	s.levels.follow(srv)
+	s.exec = executor.New(srv.executors, c, f == clusterMode)
+	s.exec.Levels.SetPolicy(srv.policy.Load())
 	s.logOut()
 	return s
 }
@@ -124,7 +122,7 @@ func (s *session) Woken() { s.out.box.OpenIfRequested() }
 func (s *session) Passive() bool { return s.feed != nil || s.out.box.Subscribed() }
 
 // Panicked implements conn.Handler.
-func (s *session) Panicked(cause any, stack []byte) { s.srv.panicked(cause, stack) }
+func (s *session) Panicked(cause any, stack []byte) { s.srv.executors.ReportPanic(cause, stack) }
 
 // Closed implements conn.Handler.
 func (s *session) Closed(err error) {

@@ -39,8 +39,8 @@ func TestPipelineOfSpans(t *testing.T) {
 
 // A spanning transaction that gives up knows that it has stored nothing, and says so.
 func TestSpanGivesUp(t *testing.T) {
-	w := newTown(t, 3, 3, func(o *Options) {
-		o.Spanner.Run = func(s []*cluster.Span) { s[0].Err = &cluster.UnavailableError{Count: cluster.Count{Have: 2, Need: 2}} }
-	})
+	w := newTown(t, 3, 3, onMultiSlot(func(c *cluster.Call) {
+		c.Multi.Partitions, c.Err = 2, &cluster.UnavailableError{Count: cluster.Count{Have: 2, Need: 2}}
+	}))
 	w.servers[0].dial(w.servers[0].forward).wantPrefix("-UNAVAILABLE the transaction's keys", "RENAME", "a", "b")
 }

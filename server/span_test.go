@@ -271,11 +271,6 @@ func TestLimitsOfTransactions(t *testing.T) {
 	c.want(":1", "MSETNX", "a", "1", "b", "2")
 	c.do("PUBLISH", "news", "late")
 	listener.next(`["message" "news" "late"]`)
-
-	const want = "ERR the transaction took more than 1500 ms, the limit of transaction-max-time; nothing was written"
-	if got := limitError(&cluster.SpanLimitError{Limit: cluster.SpanTime, Most: 1500e6}); got != want {
-		t.Error(got)
-	}
 }
 
 func TestCostOfTransactionsShows(t *testing.T) {
@@ -381,16 +376,18 @@ func TestRefusedTransactionPublishesNothing(t *testing.T) {
 	listener.next(`["message" "done" "late"]`)
 }
 
-// While a member is of an older version, operations on several slots are split or refused.
-func TestNoSpansWithOlderMembers(t *testing.T) {
-	w := newTown(t, 3, 3, func(o *Options) { o.Spanner.Ready = func() bool { return false } })
+// Without cluster.Options.Spans, operations on several slots are split or refused.
+func TestSpansTurnedOff(t *testing.T) {
+	w := newTown(t, 3, 3, multiBySlot)
+	w.older.Store(true)
 	r := w.servers[0]
 	tellLines(t, r.dial(r.forward), "", `
 		RENAME a b -> `+crossSlotReply+`
-		BLMOVE a b LEFT LEFT 0 -> `+crossSlotReply+`
+		RPUSH list x -> :1
+		BLMOVE list b LEFT LEFT 0 -> `+crossSlotReply+`
 		WATCH a b -> `+crossSlotReply+`
 		XREAD STREAMS a b 0 0 -> nilarray
-		AT LINEAR MGET a b -> [nil nil]
+		MGET a b -> [nil nil]
 		MULTI -> OK
 		MSET a 1 b 2 -> QUEUED
 		EXEC -> [OK]
@@ -418,12 +415,10 @@ func TestSpansWhileNodesJoinAndLeave(t *testing.T) {
 		tellLines(t, w.servers[0].dialAny(), "", story)
 	})
 	t.Run("the others have left", func(t *testing.T) {
-		r := newRingRig(t, view(3, 3), func(o *Options) {
-			o.Spanner = Spanner{Ready: func() bool { return true }, Run: func(s []*cluster.Span) { s[0].Err = cluster.ErrAlone }}
-		})
+		r := newRingRig(t, view(3, 3))
 		c := r.dial(r.forward)
 		tellLines(t, c, "", story)
-		r.node.joining.Store(true)
-		c.want("-"+string(errRingChanging), "RENAME", "a", "b")
+		r.node.failMulti(cluster.ErrRingChanging)
+		c.want("-UNAVAILABLE nodes are joining and leaving the cluster; nothing was written, try again", "RENAME", "a", "b")
 	})
 }

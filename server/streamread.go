@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/counter"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // streamRows are the rows that the commands on streams have in this package.
@@ -69,12 +69,12 @@ func (b *blockingRead) resolveLast() bool {
 	ok := true
 	for i, at := range asked {
 		t := &probes[i]
-		if t.call.Err != nil && ok {
-			b.t.reply, _ = b.s.failed(t.call.Err, counter.Read, t.level)
+		if t.Err() != nil && ok {
+			b.t.Reply = b.s.exec.Fail(t, t.Err()).Reply
 			ok = false
 		}
-		r.IDs[at] = lastIDOf(&t.reply)
-		t.clear()
+		r.IDs[at] = lastIDOf(&t.Reply)
+		t.Reset()
 	}
 	return ok
 }
@@ -92,11 +92,7 @@ func lastIDOf(info *resp.Value) []byte {
 // try reads some of the streams, and reports whether the step has its reply.
 func (b *blockingRead) try(streams []int) bool {
 	b.run(b.e, b.read.Args(streams))
-	w := b.t.parts
-	if w == nil {
-		return b.ends(b.t)
-	}
-	return slices.ContainsFunc(w.parts, func(p part) bool { return b.ends(p.step) })
+	return b.t.Any(b.ends)
 }
 
 // retry is a try of a command that waits. It reads all streams, whichever are due.
@@ -105,9 +101,9 @@ func (b *blockingRead) retry(due []int) bool {
 		return false
 	}
 	done := b.try(b.all)
-	if done && b.wrongType() && !b.read.Grouped {
+	if done && b.t.Any(wrongType) && !b.read.Grouped {
 		// XREAD passes over a key that has become another type: it may become a stream again.
-		done = slices.ContainsFunc(due, func(i int) bool { return b.try([]int{i}) && !b.wrongType() })
+		done = slices.ContainsFunc(due, func(i int) bool { return b.try([]int{i}) && !b.t.Any(wrongType) })
 	}
 	if !done {
 		for _, i := range due {
@@ -117,54 +113,46 @@ func (b *blockingRead) retry(due []int) bool {
 	return done
 }
 
-// wrongType reports whether the last try has met a key of another type.
-func (b *blockingRead) wrongType() bool {
-	if w := b.t.parts; w != nil {
-		return slices.ContainsFunc(w.parts, func(p part) bool { return p.step.wrongType() })
-	}
-	return b.t.wrongType()
-}
-
 // splitStreams divides XREAD or XREADGROUP into one part for each slot.
-func splitStreams(layout command.Layout, e *entry, args [][]byte, db uint8) *scattered {
-	r, _ := command.ParseStreamRead(args) // the parser has refused wrong ones
-	w := &scattered{kind: e.split, write: e.write, keys: len(r.Keys)}
-	w.join = func() resp.Value { return gatherStreams(w, r.Keys) }
+func splitStreams(layout command.Layout, c executor.Invocation) *executor.Scatter {
+	r, _ := command.ParseStreamRead(c.Args) // the parser has refused wrong ones
+	w := new(executor.Scatter)
+	w.Join = func() resp.Value { return gatherStreams(w, r.Keys, c.Command.Write) }
 	index := make(map[object.Slot]int)
 	for i, name := range r.Keys {
-		slot := layout.Slot(object.KeyRef{DB: db, Name: name})
+		slot := layout.Slot(object.KeyRef{DB: c.DB, Name: name})
 		at, ok := index[slot]
 		if !ok {
-			at = len(w.parts)
+			at = len(w.Parts)
 			index[slot] = at
-			w.parts = append(w.parts, part{slot: slot})
+			w.Parts = append(w.Parts, executor.Part{Slot: slot})
 		}
-		w.parts[at].at = append(w.parts[at].at, i)
+		w.Parts[at].Keys = append(w.Parts[at].Keys, i)
 	}
-	for i := range w.parts {
-		w.parts[i].args = r.Args(w.parts[i].at)
+	for i := range w.Parts {
+		w.Parts[i].Args = r.Args(w.Parts[i].Keys)
 	}
 	return w
 }
 
 // gatherStreams joins the replies of the parts, in the order of the arguments. New entries that XREADGROUP has delivered are returned even if
 // another part has failed: the group would not deliver them again.
-func gatherStreams(w *scattered, names [][]byte) resp.Value {
-	byKey, delivered := make([][]resp.Value, w.keys), false
-	for i := range w.parts {
-		left := w.parts[i].reply.Elems
-		for j, at := range w.parts[i].at {
+func gatherStreams(w *executor.Scatter, names [][]byte, write bool) resp.Value {
+	byKey, delivered := make([][]resp.Value, len(names)), false
+	for i := range w.Parts {
+		left := w.Parts[i].Reply.Elems
+		for j, at := range w.Parts[i].Keys {
 			if len(left) > 0 && left[0].Str == string(names[at]) {
-				delivered = delivered || w.write && len(left[1].Elems) > 0 && delivers(w.parts[i].args, j)
+				delivered = delivered || write && len(left[1].Elems) > 0 && delivers(w.Parts[i].Args, j)
 				byKey[at], left = left[:2], left[2:]
 			}
 		}
 	}
-	if i := slices.IndexFunc(w.parts, func(p part) bool { return p.reply.IsError() }); i >= 0 && !delivered {
-		if lost := slices.IndexFunc(w.parts, func(p part) bool { return p.reply.IsError() && p.known == unknown }); lost >= 0 {
+	if i := slices.IndexFunc(w.Parts, func(p executor.Part) bool { return p.Reply.IsError() }); i >= 0 && !delivered {
+		if lost := slices.IndexFunc(w.Parts, func(p executor.Part) bool { return p.Reply.IsError() && p.Outcome == executor.Unknown }); lost >= 0 {
 			i = lost
 		}
-		return w.parts[i].reply
+		return w.Parts[i].Reply
 	}
 	if found := slices.Concat(byKey...); len(found) > 0 {
 		return resp.Keyed(found...)

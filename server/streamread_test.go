@@ -101,10 +101,10 @@ func TestScriptDeletesItsOwnEntry(t *testing.T) {
 		return s.Call(del)
 	})
 	var call cluster.Call
-	call.Op, call.Slot, call.Write = &step{op: p}, command.Slot(key.Name), true
+	call.Op, call.Slot, call.Write = &bareOp{op: p}, command.Slot(key.Name), true
 	r.srv.node.Start(&call)
 	r.srv.node.Finish([]*cluster.Call{&call})
-	if got := call.Op.(*step).reply.Int; call.Err != nil || got != 1 || runs > 4 {
+	if got := call.Op.(*bareOp).reply.Int; call.Err != nil || got != 1 || runs > 4 {
 		t.Errorf("%d after %d runs, %v", got, runs, call.Err)
 	}
 	r.dial(r.forward).want(":1", "XLEN", "s")

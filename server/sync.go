@@ -10,7 +10,9 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/export"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // maxExports is how many exports a node runs at the same time. Each takes a processor, and disk space for its largest key.
@@ -44,7 +46,7 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		return resp.None()
 	}
 	log, began := s.srv.log.With("client", s.addr, "user", s.login.Name()), time.Now()
-	log.Info("export started", "level", s.levels.force.Read.String())
+	log.Info("export started", "level", s.exec.Levels.Current().Read.String())
 	result, err := export.Run(s.sync, export.Options{Source: &exportSource{s: s}, Client: s.conn, SpoolDir: s.srv.opt.SpoolDir, Version: s.srv.opt.Version})
 	if err != nil {
 		log.Warn("export failed", "keys", result.Keys, "error", err)
@@ -62,8 +64,7 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 // exportSource implements export.Source with the consistency levels of a session.
 type exportSource struct {
 	s     *session
-	steps []*step
-	calls []*cluster.Call
+	steps []*executor.Step
 }
 
 var (
@@ -85,14 +86,14 @@ func (x *exportSource) Stopped() error {
 // Libraries needs a majority of the nodes only at a level that needs a majority of replicas. So the last node of a ring can be read at ONE.
 func (x *exportSource) Libraries() ([]string, error) {
 	sources, err := x.s.srv.opt.Scripts.Libraries().Sources()
-	if _, short := errors.AsType[*catalog.QuorumError](err); short && !x.s.levels.force.Read.Level.Majority(x.s.ring.Replicas) {
+	if _, short := errors.AsType[*catalog.QuorumError](err); short && !x.s.exec.Levels.Current().Read.Level.Majority(x.s.exec.Topology.Replicas) {
 		return sources, nil
 	}
 	return sources, err
 }
 
 func (x *exportSource) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed, bool, error) {
-	listing := x.s.srv.keys.List(db, x.s.levels.force.Read, x.s.srv.opt.Layout.Slot)
+	listing := x.s.srv.keys.List(db, x.s.exec.Levels.Current().Read, x.s.srv.opt.Layout.Slot)
 	return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) {
 		keys, more, err := listing.Next(dst)
 		if _, never := errors.AsType[*cluster.LevelError](err); never {
@@ -104,40 +105,34 @@ func (x *exportSource) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed
 
 func (x *exportSource) Read(reads []export.Read) {
 	s := x.s
-	s.ring, s.pipe.presentOf, x.calls = s.srv.topology(), 0, x.calls[:0]
+	s.exec.Topology = s.srv.topology()
 	for i := range reads {
 		if i == len(x.steps) {
-			x.steps = append(x.steps, new(step))
+			x.steps = append(x.steps, new(executor.Step))
 		}
 		t, op := x.steps[i], reads[i].Op
-		if bad := disputed(s.ring, op); bad != "" {
-			t.reply = bad.Value()
+		if bad := s.exec.Disputed(op.Reads().Keys); bad != "" {
+			t.Reply = bad.Value()
 			continue
 		}
-		slot, _ := s.slotOf(op)
-		t.body = op
-		s.ready(t, op, slot, false)
-		s.srv.node.Start(&t.call)
-		x.calls = append(x.calls, &t.call)
+		s.exec.StartRead(t, op, consistency.Levels{})
 	}
-	s.srv.node.Finish(x.calls)
+	s.exec.Settle()
 	for i, t := range x.steps[:len(reads)] {
-		if s.checkPanic(t); t.call.Err != nil {
-			t.reply, _ = s.srv.callError(t.call.Err, plainMode)
+		if t.Err() != nil {
+			t.Reply = s.srv.executors.ResultOf(t.Err(), false).Reply
 		}
-		switch text := t.reply.Str; {
-		case !t.reply.IsError():
+		switch text := t.Reply.Str; {
+		case !t.Reply.IsError():
 			reads[i].Reply = []byte(text)
 		case strings.HasPrefix(text, "ERR "):
 			reads[i].Err = export.FinalError{Err: resp.Error(text)}
 		default:
 			reads[i].Err = resp.Error(text)
 		}
-		if len(t.reply.Str) > keptBytes {
-			t.call.Reset()
-			x.steps[i] = new(step) // a call keeps room for its largest row
-		} else {
-			t.clear()
+		if len(t.Reply.Str) > keptBytes {
+			x.steps[i] = new(executor.Step) // a call keeps room for its largest row
 		}
+		t.Reset()
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/export"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // row is one command that is not an operation on keys. It says what runs the command, or why it is refused. Commands on keys have
@@ -36,7 +37,7 @@ type row struct {
 // driver runs a command on keys whose row in package command has SplitOwn and a Timeout.
 type driver struct {
 	// split divides the command into one part for each slot, and sets how their replies are joined. The parser has accepted the arguments.
-	split func(layout command.Layout, e *entry, args [][]byte, db uint8) *scattered
+	split func(layout command.Layout, c executor.Invocation) *executor.Scatter
 	// waits returns the function that gives the command's step its reply; nil if the command does not wait with these arguments.
 	waits func(args [][]byte) func(blocking)
 }

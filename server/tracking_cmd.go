@@ -17,11 +17,11 @@ func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case !resp.EqualFold(args[2], "on"):
 		return resp.ErrSyntax.Value()
 	}
-	next, bad := s.srv.tracker.Enable(s.tracking, &s.out.box, o)
+	next, bad := s.srv.tracker.Enable(s.exec.Tracking, &s.out.box, o)
 	if bad != "" {
 		return bad.Value()
 	}
-	s.tracking = next
+	s.exec.Tracking = next
 	s.shownTracking.Store(next)
 	s.out.box.Hold() // the rest of the batch must be answered before its keys are invalidated
 	return resp.OK()
@@ -29,17 +29,19 @@ func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // stopTracking turns CLIENT TRACKING off, if it is on.
 func (s *session) stopTracking() {
-	s.tracking.Disable()
-	s.tracking = nil
+	s.exec.Tracking.Disable()
+	s.exec.Tracking = nil
 	s.shownTracking.Store(nil)
 }
 
 func clientCaching(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	return s.tracking.Caching(args[2])
+	return s.exec.Tracking.Caching(args[2])
 }
 
 func clientGetRedir(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Int(s.tracking.RedirectID())
+	return resp.Int(s.exec.Tracking.RedirectID())
 }
 
-func clientTrackingInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value { return s.tracking.Info() }
+func clientTrackingInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	return s.exec.Tracking.Info()
+}

@@ -3,12 +3,10 @@ package server
 import (
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/counter"
 )
 
 // transaction is the state of MULTI and WATCH on one connection.
@@ -82,7 +80,7 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		s.holdInTransaction(args)
 	}
 	t := s.pipe.push(nil, args, s.db)
-	t.reply = resp.Queued()
+	t.Reply = resp.Queued()
 	t.silent = s.nextSilent()
 }
 
@@ -106,7 +104,7 @@ func multiCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if s.tx.open {
 		return resp.ErrNestedMulti.Value()
 	}
-	s.tx.open, s.tx.alone, s.tx.db = true, s.ring.Standalone(), s.db
+	s.tx.open, s.tx.alone, s.tx.db = true, s.exec.Topology.Standalone(), s.db
 	s.tx.publish()
 	return resp.OK()
 }
@@ -135,46 +133,22 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	for _, name := range args[1:] {
 		keys = append(keys, object.KeyRef{DB: s.db, Name: name})
 	}
-	op := command.NewWatch(keys)
-	if bad := disputed(s.ring, op); bad != "" {
+	if bad := s.exec.Disputed(keys); bad != "" {
 		return bad.Value()
 	}
-	slot, one := s.slotOf(op)
+	slot, one := s.srv.opt.Layout.SlotOf(keys)
 	wide := !one || s.tx.wide || len(s.tx.watched) > 0 && slot != s.tx.slot
 	if !wide {
 		if to := s.redirect(slot, false); to != "" {
 			return to.Value()
 		}
 	}
-	reply := s.runNow(op, op, slot)
-	if reply.IsError() {
-		return reply
-	}
-	watched, ok := op.Versions(reply)
-	if !ok {
-		return errBadReply.Value()
+	watched, bad := s.exec.Watch(keys)
+	if bad != "" {
+		return bad.Value()
 	}
 	s.tx.watched = append(s.tx.watched, watched...)
 	s.tx.slot, s.tx.wide = slot, wide
 	s.holdInTransaction(args)
 	return resp.OK()
-}
-
-// runNow runs one read and waits for its reply.
-func (s *session) runNow(op command.Op, body bodyAppender, slot object.Slot) resp.Value {
-	t := &step{body: body}
-	s.ready(t, op, slot, false)
-	if _, one := s.slotOf(op); one {
-		s.srv.node.Start(&t.call)
-		s.srv.node.Finish([]*cluster.Call{&t.call})
-	} else {
-		runAcross(s, t, s.ring.Standalone())
-	}
-	s.checkPanic(t)
-	s.srv.levels[counter.Read][t.level].Latency.Add(1, s.srv.nanos()-s.pipe.since)
-	if t.call.Err != nil {
-		reply, _ := s.failed(t.call.Err, counter.Read, t.level)
-		return reply
-	}
-	return t.reply
 }

@@ -1,11 +1,8 @@
 package server
 
 import (
-	"fmt"
 	"strconv"
 	"testing"
-
-	"github.com/rondokv/rondo/engine/object"
 )
 
 // WAIT covers all writes since the last WAIT, whichever node was asked, and never reports more replicas than there are.
@@ -52,28 +49,4 @@ func TestWaitOverNodes(t *testing.T) {
 	own := w.servers[other].dial(w.servers[other].forward)
 	own.want("OK", "SET", whole, "z")
 	own.want(":3", "WAIT", "3", "100")
-}
-
-// Writes that WAIT cannot remember count with the replicas that their level guarantees.
-func TestWaitForgets(t *testing.T) {
-	var w writes
-	key := func(i int) []object.KeyRef { return []object.KeyRef{{Name: []byte(fmt.Sprint("key", i))}} }
-	w.note(1, key(0), 2)
-	w.note(1, key(0), 3)
-	if len(w.last) != 1 || w.last[0].acks != 3 {
-		t.Fatalf("one key twice: %+v", w.last)
-	}
-	w.note(1, key(1), 1)
-	for i := 2; i < 2+waitWrites; i++ {
-		w.note(1, key(i), 2)
-	}
-	if len(w.last) != waitWrites || !w.forgotten || w.floor != 1 {
-		t.Errorf("%d writes kept, forgotten %v, floor %d", len(w.last), w.forgotten, w.floor)
-	}
-	w.note(2, []object.KeyRef{{Name: make([]byte, waitNames+1)}}, 2)
-	w.note(3, make([]object.KeyRef, waitKeys+1), 2)
-	w.note(4, nil, 2)
-	if kept := w.last[(w.next+waitWrites-1)%waitWrites]; len(kept.keys) > 0 || cap(kept.name) > waitNames {
-		t.Errorf("kept %d keys", len(kept.keys))
-	}
 }

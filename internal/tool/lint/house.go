@@ -98,9 +98,13 @@ func Rondo() Rules {
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
 			"server/export":      {"server/command", "cluster/keyspace", "resp", "resp/rdb", "engine/object"},
-			"server":             {"server/internal/...", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"server/internal/...", "internal/route", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
-			"server/internal/counter":  {"cluster", "server/stats"},
+			"server/internal/counter": {"cluster", "server/stats"},
+			"server/internal/executor": {
+				"cluster", "cluster/prefix", "engine/object", "internal/route", "resp", "server/command", "server/consistency",
+				"server/internal/counter", "server/internal/push", "server/internal/tracking", "server/script", "server/topology",
+			},
 			"server/internal/info":     {"cluster", "cluster/evict", "cluster/keyspace", "cluster/pubsub", "engine/object", "resp", "server/command", "server/conn", "server/consistency", "server/internal/counter", "server/internal/push", "server/internal/tracking", "server/script", "server/stats", "server/topology"},
 			"server/internal/monitor":  {"resp", "server/command"},
 			"server/internal/push":     {"cluster/pubsub", "engine/object", "resp", "server/command", "server/conn", "server/topology"},
@@ -239,7 +243,7 @@ func Rondo() Rules {
 			"internal/test/differential.generator": 104,
 			"engine.Store":                         112,
 			"engine/object.KeyState":               113,
-			"server.session":                       115,
+			"server.session":                       70,
 			"server/lua.State":                     102,
 		},
 	}

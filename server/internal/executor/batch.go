@@ -1,4 +1,4 @@
-package server
+package executor
 
 import (
 	"sync"
@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// Batch implements cluster.Options.Batch for the operations of this node's clients and those of ForwardedParser.
+// Batch implements cluster.Options.Batch for steps, and for the operations of a Receiver.
 func Batch(ops []cluster.Op) (all cluster.Op, n int) {
 	members := make([]command.Member, 0, len(ops))
 	for _, op := range ops {
@@ -29,9 +29,9 @@ func Batch(ops []cluster.Op) (all cluster.Op, n int) {
 // memberOf returns an operation as a member of a batch; false if it has to run alone.
 func memberOf(op cluster.Op) (command.Member, bool) {
 	switch op := op.(type) {
-	case *step:
+	case *Step:
 		// NOLOOP needs to know whose write has changed a row.
-		return command.Member{Op: op.op, Reply: &op.reply, State: &op.batched}, op.writer == nil && op.panicked == nil
+		return command.Member{Op: op.op, Reply: &op.Reply, State: &op.batched}, op.noLoop == nil && op.panicked == nil
 	case *forwardedOp:
 		return command.Member{Op: op.op, Reply: &op.reply, State: &op.batched}, true
 	}
@@ -42,3 +42,14 @@ func memberOf(op cluster.Op) (command.Member, bool) {
 //
 //lint:global spare memory, which nothing depends on
 var batchEvaluations sync.Pool
+
+// batchOp is the operation that Batch returns. The node handles the needs of each member separately.
+type batchOp struct{ *command.Batch }
+
+var _ cluster.Operation = batchOp{}
+
+// Needs implements cluster.Operation.
+func (b batchOp) Needs() cluster.Needs { return cluster.Needs{Guess: b} }
+
+// Outcome implements cluster.Operation.
+func (b batchOp) Outcome() cluster.Outcome { return cluster.Outcome{Batch: true, Members: b.Len()} }

@@ -1,0 +1,27 @@
+// Package executor runs a connection's operations on keys through the node. It knows no sockets, users or command handlers.
+//
+// A connection has one Executor. The executors of a server have one Shared. Each operation is a Step, and all steps take the same way:
+//
+//	Run          a command ────────────┐
+//	RunScript    a script or function ─┤
+//	RunGroup     writes of one key ────┼─> start: levels, route.Choose, order ─> submit: Node.Start
+//	Transaction  EXEC ─────────────────┤                                           ^
+//	Watch        WATCH ────────────────┘   StartRead: SCAN, SYNC, WAIT ────────────┘
+//
+//	Settle       Node.Finish, once for all steps that were started
+//	Complete     turns the result of a step into its reply
+//
+// If the route is BySlot, each part goes through start again. So does a script that has met a key of a further slot.
+//
+// # Invariants
+//
+//   - From submit until Settle, a pending step belongs to the node, which may evaluate it on any goroutine.
+//   - A step waits for the pending steps of its slot, unless all are reads below LINEAR.
+//   - Steps on one slot and steps on several slots are never pending together.
+//   - No reply is sent before Settle has returned.
+//   - No panic of an evaluation reaches the node, whose locks other clients need.
+//
+// # Other nodes
+//
+// The node forwards a step that another node must run. Step.AppendBody encodes it, and a Receiver decodes it there.
+package executor

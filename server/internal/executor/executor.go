@@ -1,0 +1,319 @@
+package executor
+
+import (
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/internal/counter"
+	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/internal/tracking"
+	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/topology"
+)
+
+// Node runs operations. See cluster.Node for the contract of each method.
+type Node interface {
+	Start(c *cluster.Call)
+	Finish(calls []*cluster.Call)
+	Present() object.HLC
+	Time() cluster.Time
+}
+
+// Settings are the settings of execution that can change at run time.
+type Settings struct {
+	PlainTransactions, MultiBySlot bool
+	Limits                         cluster.SpanLimits
+}
+
+// Options are the parameters of NewShared.
+type Options struct {
+	Node   Node
+	Layout command.Layout
+	// Hints remember in which slots each script has run.
+	Hints  *script.Habits
+	Events *push.Notifier
+	// MaxWaitingBytes limits the bytes of all commands that wait for other nodes. At the limit, further commands fail with OVERLOADED.
+	MaxWaitingBytes int64
+	// HasRoom reports whether there is memory for the replies of a split read; nil: always.
+	HasRoom func(bytes int) bool
+	// StoreError returns the reply to an error of the store, if it knows the error. It may be nil.
+	StoreError func(error) (resp.Error, bool)
+	// Now reads a monotonic clock, in ns.
+	Now    func() int64
+	Totals *counter.Totals
+	Levels *counter.Levels
+	Log    *slog.Logger
+}
+
+// Shared is the state that all executors of a server share. Any goroutine may use it.
+type Shared struct {
+	opt      Options
+	slotOf   func(object.KeyRef) object.Slot // opt.Layout.Slot, bound once
+	settings atomic.Pointer[Settings]
+	buffers  sync.Pool    // in which groups are evaluated
+	waiting  atomic.Int64 // bytes of commands that wait for other nodes
+}
+
+// NewShared returns a Shared with zero Settings.
+func NewShared(o Options) *Shared {
+	s := &Shared{opt: o, slotOf: o.Layout.Slot}
+	s.Configure(Settings{})
+	return s
+}
+
+// Configure replaces the settings, also for existing executors.
+func (s *Shared) Configure(settings Settings) { s.settings.Store(&settings) }
+
+// WaitingBytes returns the size of all commands that wait for other nodes.
+func (s *Shared) WaitingBytes() int64 { return s.waiting.Load() }
+
+// ReportPanic counts and logs the panic of a command.
+func (s *Shared) ReportPanic(cause any, stack []byte) {
+	s.opt.Totals.Panics.Add(1)
+	s.opt.Log.Error("a command panicked; its connection is closed", "cause", cause, "stack", string(stack))
+}
+
+// Client is the connection of an Executor.
+type Client interface {
+	// PeerClosed reports whether the client has gone. The node then stops retrying its operations.
+	PeerClosed() bool
+}
+
+// Executor runs the operations of one connection. Only the connection's goroutine may use it.
+type Executor struct {
+	// The connection sets these fields between commands.
+	Topology *topology.Topology
+	Tracking *tracking.Client // nil without CLIENT TRACKING
+	Since    int64            // Options.Now when the current commands began
+	Levels   Levels
+
+	// The executor sets these fields, and the connection acts on them.
+	Panicked bool // an evaluation has panicked, so the connection must be closed
+	TimedOut bool // an operation was answered with TIMEOUT
+
+	clusterPort bool
+	shared      *Shared
+	client      Client
+
+	calls        []*cluster.Call // started, and not finished
+	pending      []*Step         // whose results Settle collects
+	replyBytes   int             // see ReplyBytes
+	waitingBytes int64           // this executor's part of Shared.waiting
+	// present is the wall clock. It is read once for all steps that start while Since is presentFor.
+	present    object.HLC
+	presentFor int64
+
+	groups groupList
+	writes writeLog
+}
+
+const (
+	// maxPending limits the operations that one connection has under way with other nodes, and so the replies that ReplyBytes misses.
+	maxPending = 128
+	// keptCalls limits the capacity that an idle executor keeps.
+	keptCalls = 32
+	// commandOverhead is roughly the memory of a command without its arguments.
+	commandOverhead = 512
+)
+
+// New returns the executor of a connection. The port decides the form of some errors.
+func New(shared *Shared, client Client, clusterPort bool) Executor {
+	return Executor{shared: shared, client: client, clusterPort: clusterPort}
+}
+
+// Location says in which slots the keys of an operation are.
+type Location struct {
+	Slot    object.Slot // of the first key
+	Several bool
+}
+
+// Locate returns the location of keys.
+func (x *Executor) Locate(keys []object.KeyRef) Location {
+	slot, one := x.shared.opt.Layout.SlotOf(keys)
+	return Location{Slot: slot, Several: !one}
+}
+
+// choose adds the facts of the connection and the cluster to those of an operation, and returns its route.
+func (x *Executor) choose(op route.Operation, at Location, levels consistency.Levels) route.Route {
+	op.SeveralSlots, op.Level = at.Several, levelOf(levels, op.Write)
+	settings := x.shared.settings.Load()
+	return route.Choose(op, route.Cluster{
+		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(at.Slot).Replicas),
+		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot,
+	})
+}
+
+// start runs a client's operation as far as possible without waiting. REQUIRES: t.write is set, and t.Command or t.body.
+func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split) {
+	levels := x.Levels.forOp(x.Topology, op, at.Slot)
+	r := x.choose(route.Operation{
+		Write: t.write, Split: split, OneSlotDB: object.DBSet(x.shared.opt.Layout).Has(t.DB),
+		Compound: t.write && !x.Topology.Standalone() && t.compound(op), // the first two tests only save time
+	}, at, levels)
+	if r.Path == route.BySlot {
+		x.scatter(t)
+		return
+	}
+	if len(x.pending) > 0 && x.mustWait(at, t.write) {
+		x.Settle()
+	}
+	x.fill(t, op, at.Slot, levels.For(t.write))
+	if x.shared.WaitingBytes() >= x.shared.opt.MaxWaitingBytes {
+		t.call.Err = errWaiting
+		return
+	}
+	t.call.Atomic, t.call.ReadsLong = r.Atomic, !t.awaited
+	if at.Several {
+		// Two-phase commit waits for Settle, so that the commands of a pipeline can share a transaction.
+		t.call.Multi = x.multiSlot(op, r.Path == route.TwoPhase || len(x.pending) > 0)
+		t.batched = command.MemberState{Spans: true}
+	}
+	x.submit(t)
+	if t.call.Pending() {
+		x.addWaiting(t)
+	}
+}
+
+// mustWait reports whether the pending steps must finish before an operation starts. All other steps have taken effect already.
+func (x *Executor) mustWait(at Location, write bool) bool {
+	if len(x.pending) >= maxPending {
+		return true
+	}
+	for _, t := range x.pending {
+		if several := t.call.Multi != nil; several || at.Several {
+			return several != at.Several // the node keeps the order of calls on several slots
+		}
+		if t.call.Slot == at.Slot && (write || t.call.Write || t.call.Linear()) {
+			return true
+		}
+	}
+	return false
+}
+
+// fill sets the fields that every call needs.
+func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consistency.Levels) {
+	t.op, t.events, t.client = op, x.shared.opt.Events, x.client
+	t.level = counter.LevelIndex(levelOf(levels, t.write))
+	if x.Tracking.NoLoop() {
+		t.noLoop = x.Tracking
+	}
+	if x.presentFor != x.Since {
+		x.present, x.presentFor = x.shared.opt.Node.Present(), x.Since
+	}
+	c := &t.call
+	c.Op, c.Slot, c.Write, c.Present = t, slot, t.write, x.present
+	c.ReadLevel, c.WriteLevel = levels.Read, levels.Write
+}
+
+// submit hands a step to the node. It is the only place in the server that starts an operation.
+func (x *Executor) submit(t *Step) {
+	x.shared.opt.Node.Start(&t.call)
+	if n := len(x.calls); n == 0 || x.calls[n-1] != &t.call { // a script may start twice
+		x.calls = append(x.calls, &t.call)
+	}
+	if t.call.Pending() || t.awaited {
+		x.pending = append(x.pending, t)
+	} else {
+		x.collect(t)
+	}
+}
+
+// addWaiting counts a step that waits for other nodes. It counts as half of the limit at most, so that it cannot shut out all other clients.
+func (x *Executor) addWaiting(t *Step) {
+	size := min(int64(commandOverhead*max(len(t.commands()), 1)+t.argumentBytes()), x.shared.opt.MaxWaitingBytes/2)
+	x.waitingBytes += size
+	x.shared.waiting.Add(size)
+}
+
+// Settle waits until all started steps may be answered.
+func (x *Executor) Settle() {
+	if len(x.calls) > 0 {
+		x.finish()
+	}
+	x.groups.distribute()
+}
+
+func (x *Executor) finish() {
+	x.shared.opt.Node.Finish(x.calls)
+	if x.waitingBytes != 0 {
+		x.shared.waiting.Add(-x.waitingBytes)
+	}
+	x.waitingBytes, x.presentFor = 0, 0 // the wait may have been long
+	x.logWrites(x.calls)
+	clear(x.calls)
+	x.calls = x.calls[:0]
+	for _, t := range x.pending {
+		x.collect(t)
+	}
+	clear(x.pending)
+	x.pending = x.pending[:0]
+}
+
+// collect takes over a step that the node does not evaluate any more. It publishes the messages of a script that this node has run.
+func (x *Executor) collect(t *Step) {
+	x.checkPanic(t)
+	if t.Partitions() > 0 {
+		x.collectTwoPhase(t)
+	}
+	if t.call.Err == nil {
+		command.Conclude(t.op)
+	}
+	x.replyBytes += ReplySize(&t.Reply)
+}
+
+func (x *Executor) collectTwoPhase(t *Step) {
+	if cluster.Transient(t.call.Err) {
+		t.call.Err = fmt.Errorf("%w: %w", errGivenUp, t.call.Err)
+	}
+	x.shared.opt.Totals.Spanned.Add(t.Partitions())
+	x.logTwoPhase(&t.call)
+	if t.call.Err == nil {
+		x.updateHints(t.op)
+	}
+}
+
+func (x *Executor) checkPanic(t *Step) {
+	if t.panicked != nil {
+		x.shared.ReportPanic(t.panicked.cause, t.panicked.stack)
+		t.panicked, x.Panicked = nil, true
+	}
+}
+
+// ReplyBytes returns roughly the memory of the replies since the last Release.
+func (x *Executor) ReplyBytes() int { return x.replyBytes }
+
+// Release recycles the memory that replies may point into. REQUIRES: all steps are settled, and their replies are encoded.
+func (x *Executor) Release() {
+	x.groups.release()
+	x.replyBytes = 0
+}
+
+// Trim frees the memory that an idle connection does not need. REQUIRES: Release was called.
+func (x *Executor) Trim() {
+	if cap(x.groups.started) > keptGroups {
+		x.groups.started = nil
+	}
+	if cap(x.calls) > keptCalls {
+		x.calls = nil
+	}
+	if cap(x.pending) > keptCalls {
+		x.pending = nil
+	}
+}
+
+// ReplySize returns roughly how many bytes of memory a reply holds.
+func ReplySize(v *resp.Value) int {
+	n := len(v.Str)
+	for i := range v.Elems {
+		n += 32 + ReplySize(&v.Elems[i])
+	}
+	return n
+}

@@ -1,0 +1,152 @@
+package executor
+
+import (
+	"bytes"
+	"runtime/debug"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/internal/push"
+)
+
+// Receiver decodes the operations that other nodes forward. Any goroutine may use it.
+type Receiver struct {
+	Table  command.Table
+	Layout command.Layout
+	// The fields below may be nil.
+	Events     *push.Notifier
+	StoreError func(error) (resp.Error, bool)
+	// OnPanic is called after an evaluation has panicked. The client gets ErrInternal, and nothing is changed.
+	OnPanic func(cause any, stack []byte)
+}
+
+// Parse implements cluster.Options.Parse. The operation keeps the body, which must not change afterwards.
+func (r *Receiver) Parse(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
+	op, err := command.ParseBody(r.Table, r.Layout, slot, body)
+	if err != nil {
+		return nil, err
+	}
+	return &forwardedOp{op: op, body: body, receiver: r}, nil
+}
+
+// forwardedOp is the operation of another node's client.
+type forwardedOp struct {
+	op       command.Op
+	body     []byte
+	reply    resp.Value
+	receiver *Receiver
+	batched  command.MemberState
+}
+
+var _ cluster.Operation = (*forwardedOp)(nil)
+
+// Needs implements cluster.Operation.
+func (o *forwardedOp) Needs() cluster.Needs {
+	return cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o}
+}
+
+// Reads implements cluster.Operation.
+func (o *forwardedOp) Reads() object.ReadSet { return o.op.Reads() }
+
+// Eval implements cluster.Operation. After a panic it changes nothing, and replies with ErrInternal.
+func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			m.Reset()
+			o.panicked(cause)
+		}
+	}()
+	o.batched.Unchanged = false
+	o.reply = o.op.Eval(in, v, m)
+	m.Fits(o.replyCost())
+}
+
+func (o *forwardedOp) panicked(cause any) {
+	o.reply = ErrInternal.Value()
+	if o.receiver.OnPanic != nil {
+		o.receiver.OnPanic(cause, debug.Stack())
+	}
+}
+
+// Outcome implements cluster.Operation.
+func (o *forwardedOp) Outcome() cluster.Outcome { return cluster.Outcome{Left: command.Left(o.op)} }
+
+// AppendBody implements cluster.ForwardedOp.
+func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body...) }
+
+// AppendReply implements cluster.ForwardedOp.
+func (o *forwardedOp) AppendReply(dst []byte) []byte { return command.AppendReply(dst, o.op, &o.reply) }
+
+// TakeReply implements cluster.ForwardedOp.
+func (o *forwardedOp) TakeReply(reply []byte) { o.reply = decodeReply(o.op, reply) }
+
+// AppendError implements cluster.ErrorWriter.
+func (o *forwardedOp) AppendError(dst []byte, err error) []byte {
+	return AppendError(dst, err, o.receiver.StoreError)
+}
+
+// Stored publishes the keyspace notifications of the write.
+func (o *forwardedOp) Stored() {
+	if !o.batched.Unchanged {
+		o.receiver.Events.NotifyOp(o.op)
+	}
+}
+
+// Concludes implements dynamo.Concluder.
+func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }
+
+// Conclude implements dynamo.Concluder.
+func (o *forwardedOp) Conclude() { command.Conclude(o.op) }
+
+// Unfinished implements cluster.LongOp.
+func (o *forwardedOp) Unfinished() bool { return longOf(o.op) != nil }
+
+// Finish implements cluster.LongOp. It reads the whole reply into memory, since the reply travels in one message.
+func (o *forwardedOp) Finish(from cluster.ElementSource) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			o.panicked(cause)
+		}
+	}()
+	l := longOf(o.op)
+	o.reply, err = wholeReply(from.Elements(l.Key, l.Kind, l.Clear, l.At), l)
+	return err
+}
+
+// replyCost returns roughly the bytes of memory that it takes to complete and send the reply.
+func (o *forwardedOp) replyCost() int {
+	const copies, elementCost = 2, 300 // the reply is encoded, and put into a frame
+	l := longOf(o.op)
+	switch {
+	case l == nil:
+		return copies * ReplySize(&o.reply)
+	case !l.Values && l.Kind == object.SubHashField: // HKEYS: most of Bytes may be values
+		return l.Count * elementCost
+	}
+	return (1+copies)*l.Bytes + l.Count*elementCost
+}
+
+// wholeReply returns the reply that shows all elements of a long collection.
+func wholeReply(all command.Elements, l *command.Long) (resp.Value, error) {
+	v := resp.Value{Kind: l.As}
+	if l.Sorted != nil {
+		values, err := l.Sorted(all)
+		if err == nil {
+			v.Elems = slices.Collect(values)
+		}
+		return v, err
+	}
+	err := all.Each(func(name []byte, e *object.ElementRow) bool {
+		if l.Names {
+			v.Elems = append(v.Elems, resp.Bulk(bytes.Clone(name)))
+		}
+		if l.Values {
+			v.Elems = append(v.Elems, resp.Bulk(bytes.Clone(e.Value)))
+		}
+		return true
+	})
+	return v, err
+}

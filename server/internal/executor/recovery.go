@@ -1,0 +1,74 @@
+package executor
+
+import (
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+)
+
+var _ cluster.ClientOp = (*Step)(nil)
+
+// recovery returns how the step's write is completed if its primary dies.
+func (t *Step) recovery() command.Recovery {
+	switch b := withoutOptions(t.body).(type) {
+	case nil:
+		return command.RecoveryOf(t.forwarded())
+	case *multiBody:
+		if len(b.watched) == 0 {
+			return command.RecoveryOf(b.commands...)
+		}
+	}
+	return command.NoRecovery
+}
+
+// WantsReceipt implements cluster.ClientOp. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
+func (t *Step) WantsReceipt() bool {
+	switch t.recovery() {
+	case command.ByRepeat:
+		return t.call.WriteLevel == cluster.Level{Level: cluster.LevelQuorum}
+	case command.ByRenewal:
+		return command.NewRenewal(t.op, 0) != nil
+	default:
+		return false
+	}
+}
+
+// Abandoned implements cluster.ClientOp.
+func (t *Step) Abandoned() bool { return t.client != nil && t.client.PeerClosed() }
+
+// Pops implements cluster.ClientOp.
+func (t *Step) Pops() bool { return t.recovery() == command.ByRenewal }
+
+// Renewal implements cluster.ClientOp.
+func (t *Step) Renewal(after object.HLC) cluster.ForwardedOp {
+	op := command.NewRenewal(t.op, after)
+	return &Step{op: op, body: op, events: t.events}
+}
+
+// Repeat implements cluster.ClientOp.
+func (t *Step) Repeat(after object.HLC, first *cluster.Receipt) cluster.Repeat {
+	b := &repeatBody{first: command.FirstRun{After: after, Reply: resp.Nil()}, write: t}
+	if first != nil {
+		b.first = command.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: decodeReply(t.op, first.Reply)}
+	}
+	return repeatStep{&Step{op: command.NewRepeat(t.op, b.first), body: b, events: t.events, noLoop: t.noLoop}}
+}
+
+// repeatBody is the second run of a write, to be sent to another node.
+type repeatBody struct {
+	first command.FirstRun
+	write *Step
+}
+
+func (b *repeatBody) AppendBody(dst []byte) []byte {
+	return command.AppendRepeatBody(dst, &b.first, b.write)
+}
+
+// repeatStep is the step of a command.Repeat.
+type repeatStep struct{ *Step }
+
+// Decided implements cluster.Repeat.
+func (r repeatStep) Decided() bool {
+	return !r.Reply.IsError() || r.Reply.Str != string(command.ErrUndecided)
+}

@@ -1,0 +1,32 @@
+package executor
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Writes that WAIT cannot remember count with the replicas that their level guarantees.
+func TestWaitForgets(t *testing.T) {
+	var w writeLog
+	key := func(i int) []object.KeyRef { return []object.KeyRef{{Name: []byte(fmt.Sprint("key", i))}} }
+	w.add(1, key(0), 2)
+	w.add(1, key(0), 3)
+	if len(w.last) != 1 || w.last[0].acks != 3 {
+		t.Fatalf("one key twice: %+v", w.last)
+	}
+	w.add(1, key(1), 1)
+	for i := 2; i < 2+waitWrites; i++ {
+		w.add(1, key(i), 2)
+	}
+	if len(w.last) != waitWrites || !w.overflowed || w.floor != 1 {
+		t.Errorf("%d writes kept, overflowed %v, floor %d", len(w.last), w.overflowed, w.floor)
+	}
+	w.add(2, []object.KeyRef{{Name: make([]byte, waitNames+1)}}, 2)
+	w.add(3, make([]object.KeyRef, waitKeys+1), 2)
+	w.add(4, nil, 2)
+	if kept := w.last[(w.next+waitWrites-1)%waitWrites]; len(kept.keys) > 0 || cap(kept.name) > waitNames {
+		t.Errorf("kept %d keys", len(kept.keys))
+	}
+}
