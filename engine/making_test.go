@@ -16,10 +16,18 @@ import (
 )
 
 // failCreate returns a file system that makes no file whose name contains part once cause is set.
-func failCreate(part string) (fs vfs.FS, cause *atomic.Pointer[error]) {
+//
+// A store that has failed leaves Pebble open, and Pebble retries a failed flush without a pause. That would occupy a processor
+// during all later tests, so after the end of this test such a flush blocks.
+func failCreate(t *testing.T, part string) (fs vfs.FS, cause *atomic.Pointer[error]) {
 	cause = new(atomic.Pointer[error])
+	var ended atomic.Bool
+	t.Cleanup(func() { ended.Store(true) })
 	return &failFS{FS: vfs.NewMem(), fail: func(op, name string) error {
 		if err := cause.Load(); err != nil && op == "create" && strings.Contains(name, part) {
+			if ended.Load() {
+				select {}
+			}
 			return *err
 		}
 		return nil
@@ -30,7 +38,7 @@ func failCreate(part string) (fs vfs.FS, cause *atomic.Pointer[error]) {
 func TestNoFiles(t *testing.T) {
 	for _, want := range []error{syscall.EMFILE, syscall.ENOSPC, syscall.EDQUOT} {
 		t.Run(want.Error(), func(t *testing.T) {
-			fs, cause := failCreate("")
+			fs, cause := failCreate(t, "")
 			told := make(chan error, 100)
 			o := small(Options{FS: fs, SyncInterval: 5 * time.Millisecond, OnWritable: func(reason error) { told <- reason }})
 			o.OnFatal = func(err error) { t.Errorf("fatal: %v", err) }
@@ -88,7 +96,7 @@ func TestNoFiles(t *testing.T) {
 
 // TestLogCannotBeMade: a want that does not pass ends the store in order, with its cause. Pebble alone panics.
 func TestLogCannotBeMade(t *testing.T) {
-	fs, cause := failCreate("")
+	fs, cause := failCreate(t, "")
 	fatal := make(chan error, 1)
 	s := mustOpen(t, "/d", small(Options{FS: fs, SyncInterval: time.Hour, OnFatal: func(err error) { fatal <- err }}))
 	put(t, s, 1, "x")
@@ -112,7 +120,7 @@ func TestLogCannotBeMade(t *testing.T) {
 
 // TestCloseWithoutFiles: a rotation that waits for a log does not hold the end of the store up.
 func TestCloseWithoutFiles(t *testing.T) {
-	fs, cause := failCreate(".log")
+	fs, cause := failCreate(t, ".log")
 	s := mustOpen(t, "/d", small(Options{FS: fs, SyncInterval: time.Hour}))
 	put(t, s, 1, "x")
 	full := error(syscall.EMFILE)
@@ -136,7 +144,7 @@ func TestCloseWithoutFiles(t *testing.T) {
 func TestOpenWithoutFiles(t *testing.T) {
 	t.Parallel()
 	for _, part := range []string{"MANIFEST", "marker", ".log", "dbtmp", ".sst"} {
-		fs, cause := failCreate(part)
+		fs, cause := failCreate(t, part)
 		o := small(Options{FS: fs})
 		s := mustOpen(t, "/d", o)
 		put(t, s, 1, "x")
