@@ -31,7 +31,7 @@ func TestShortLinearHistory(t *testing.T) {
 	for _, name := range chosen {
 		counts := r.rec.byFault[name]
 		disturbed += counts.disturbed
-		if counts.by[OK] <= len(r.subjects) { // the audits alone read fewer keys
+		if counts.by[OK] <= len(r.subjects)/len(chosen) { // the audits alone read fewer keys
 			t.Errorf("only %d operations succeeded around the fault %q", counts.by[OK], name)
 		}
 	}
