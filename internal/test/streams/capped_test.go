@@ -91,7 +91,10 @@ func (run *tenths) judgeDisk(t *testing.T) {
 	const filling = 35 // MB, the most that the logs keep
 	first, second := run[:len(run)/2], run[len(run)/2:]
 	if logged := first[len(first)-1].logged; logged < filling {
-		t.Skipf("the size is not judged: the first half wrote %d MB of logs, and needs %d MB", logged, filling)
+		if testing.Short() {
+			return // a short run checks only the replies
+		}
+		t.Fatalf("the first half wrote %d MB of logs, and needs %d MB: raise CAPPED_SECONDS", logged, filling)
 	}
 	bySize := func(a, b tenth) int { return a.all - b.all }
 	if early, late := slices.MaxFunc(first, bySize).all, slices.MaxFunc(second, bySize).all; late > early*5/4 {
