@@ -245,7 +245,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 // runOperation parses a command on keys, and hands it to the executor unless the client is redirected.
 func (s *session) runOperation(t *step) {
 	t.Command = &t.e.onKeys[s.mode]
-	op, reply := t.Parse()
+	op, reply := t.Command.Parse(t.Args, t.DB)
 	if op == nil {
 		t.Reply = reply
 		if s.mode == clusterMode { // a Redis Cluster checks the slot before the arguments
@@ -265,7 +265,7 @@ func (s *session) runOperation(t *step) {
 	}
 	at, program := s.exec.Locate(keys), executor.ProgramOf(op)
 	script := program != nil && !command.OverLimit(op)
-	if !at.Several && (len(keys) > 0 || !script) {
+	if s.mode == clusterMode && !at.Several && (len(keys) > 0 || !script) {
 		t.redirect(s.redirect(at.Slot, true))
 	}
 	switch {

@@ -49,7 +49,8 @@ func (x *Executor) Run(t *Step, op command.Op, at Location) {
 // Splits reports whether an operation on these keys runs slot by slot. It is for callers that make the parts themselves.
 func (x *Executor) Splits(keys []object.KeyRef, write bool, split route.Split) bool {
 	at := x.Locate(keys)
-	return x.choose(route.Operation{Write: write, Split: split}, at, x.Levels.forKeys(x.Topology, keys, at.Slot)).Path == route.BySlot
+	level := levelOf(x.Levels.forKeys(x.Topology, keys, at.Slot), write)
+	return x.choose(&route.Operation{Write: write, Level: level, SeveralSlots: at.Several, Split: split}, at.Slot).Path == route.BySlot
 }
 
 // Linear reports whether an operation on these keys is at LINEAR.

@@ -141,12 +141,11 @@ func (x *Executor) Locate(keys []object.KeyRef) Location {
 	return Location{Slot: slot, Several: !one}
 }
 
-// choose adds the facts of the connection and the cluster to those of an operation, and returns its route.
-func (x *Executor) choose(op route.Operation, at Location, levels consistency.Levels) route.Route {
-	op.SeveralSlots, op.Level = at.Several, levelOf(levels, op.Write)
+// choose returns the route of an operation whose first key is in slot.
+func (x *Executor) choose(op *route.Operation, slot object.Slot) route.Route {
 	settings := x.shared.settings.Load()
-	return route.Choose(op, route.Cluster{
-		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(at.Slot).Replicas),
+	return route.Choose(*op, route.Cluster{
+		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(slot).Replicas),
 		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot,
 	})
 }
@@ -154,10 +153,11 @@ func (x *Executor) choose(op route.Operation, at Location, levels consistency.Le
 // start runs a client's operation as far as possible without waiting. REQUIRES: t.write is set, and t.Command or t.body.
 func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split) {
 	levels := x.Levels.forOp(x.Topology, op, at.Slot)
-	r := x.choose(route.Operation{
-		Write: t.write, Split: split, OneSlotDB: object.DBSet(x.shared.opt.Layout).Has(t.DB),
-		Compound: t.write && !x.Topology.Standalone() && t.compound(op), // the first two tests only save time
-	}, at, levels)
+	r := x.choose(&route.Operation{
+		Write: t.write, Level: levelOf(levels, t.write), SeveralSlots: at.Several, Split: split,
+		OneSlotDB: object.DBSet(x.shared.opt.Layout).Has(t.DB),
+		Compound:  t.write && !x.Topology.Standalone() && t.compound(op), // the first two tests only save time
+	}, at.Slot)
 	if r.Path == route.BySlot {
 		x.scatter(t)
 		return
@@ -259,7 +259,9 @@ func (x *Executor) finish() {
 
 // collect takes over a step that the node does not evaluate any more. It publishes the messages of a script that this node has run.
 func (x *Executor) collect(t *Step) {
-	x.checkPanic(t)
+	if t.panicked != nil {
+		x.reportPanic(t)
+	}
 	if t.Partitions() > 0 {
 		x.collectTwoPhase(t)
 	}
@@ -280,11 +282,9 @@ func (x *Executor) collectTwoPhase(t *Step) {
 	}
 }
 
-func (x *Executor) checkPanic(t *Step) {
-	if t.panicked != nil {
-		x.shared.ReportPanic(t.panicked.cause, t.panicked.stack)
-		t.panicked, x.Panicked = nil, true
-	}
+func (x *Executor) reportPanic(t *Step) {
+	x.shared.ReportPanic(t.panicked.cause, t.panicked.stack)
+	t.panicked, x.Panicked = nil, true
 }
 
 // ReplyBytes returns roughly the memory of the replies since the last Release.

@@ -106,7 +106,9 @@ func (x *Executor) probe(p *command.Program) (reply resp.Value, ended bool) {
 	t := Step{op: p}
 	var m object.Mutation
 	t.Eval(&object.Input{Stamp: object.Stamp{HLC: x.shared.opt.Node.Present()}, Rand: rand.Uint64()}, &object.View{}, &m)
-	x.checkPanic(&t)
+	if t.panicked != nil {
+		x.reportPanic(&t)
+	}
 	if keys, declared := p.Reads().Keys, p.Declared(); len(keys) > 0 && len(declared) > 0 && x.Locate(declared) == x.Locate(keys[:1]) {
 		x.shared.opt.Hints.Forget(p.Name()) // the declared keys tell the slot again
 	}

@@ -111,6 +111,11 @@ func longOf(op command.Op) *command.Long {
 
 // Override discards the result of a settled step, and sets another reply.
 func (t *Step) Override(reply resp.Value) {
+	t.resetCalls()
+	t.Reply = reply
+}
+
+func (t *Step) resetCalls() {
 	if t.scatter != nil {
 		for i := range t.scatter.Parts {
 			t.scatter.Parts[i].step.call.Reset()
@@ -119,7 +124,7 @@ func (t *Step) Override(reply resp.Value) {
 	if t.op != nil {
 		t.call.Reset()
 	}
-	t.op, t.scatter, t.Reply = nil, nil, reply
+	t.op, t.scatter = nil, nil
 }
 
 // Abort gives ErrInternal to a step whose command has panicked. The step need not be settled.
@@ -127,8 +132,10 @@ func (t *Step) Abort() { t.Reply, t.scatter = ErrInternal.Value(), nil }
 
 // Reset empties a settled step, and keeps its scratch memory.
 func (t *Step) Reset() {
-	t.Override(resp.Value{})
-	t.Invocation, t.body, t.keyless, t.noLoop = Invocation{}, nil, nil, nil
+	t.resetCalls()
+	t.Reply = resp.Value{}
+	t.Invocation = Invocation{}
+	t.body, t.keyless, t.noLoop = nil, nil, nil
 	t.batched, t.level, t.write, t.grouped, t.awaited = command.MemberState{}, 0, false, false, false
 }
 

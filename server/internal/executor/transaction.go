@@ -113,11 +113,12 @@ func (tx *Transaction) Route(maySplit bool) {
 	if x.Levels.dependOnKeys() {
 		levels = x.Levels.forKeys(x.Topology, tx.keys(), tx.at.Slot)
 	}
-	op := route.Operation{Write: tx.writes(), Compound: true}
+	write := tx.writes()
+	op := route.Operation{Write: write, Level: levelOf(levels, write), SeveralSlots: tx.at.Several, Compound: true}
 	if maySplit && tx.divisible() {
 		op.Split = route.BelowQuorum
 	}
-	tx.linear, tx.bySlot = levels.Linear(op.Write), x.choose(op, tx.at, levels).Path == route.BySlot
+	tx.linear, tx.bySlot = levels.Linear(op.Write), x.choose(&op, tx.at.Slot).Path == route.BySlot
 	if !tx.bySlot {
 		return
 	}
