@@ -35,6 +35,10 @@ func main() {
 		fmt.Printf("a history:\n  seed 1: not this\nseed %d: I9 fresh: more: than that\n", *seed)
 		os.Exit(1)
 	}
+	if core.Twice(1) < 0 {
+		fmt.Printf("seed %d: panic: negative\n", *seed)
+		os.Exit(1)
+	}
 	if *seed == 2 && core.Twice(1) == 0 {
 		os.Exit(3)
 	}
@@ -158,6 +162,10 @@ func TestStoryVerdicts(t *testing.T) {
 		"red: ERROR: story core TestCore/red fails without the patch")
 	o.only, o.search = []string{"add"}, true
 	expect(t, o, green, "add: caught by I9 fresh at seed 7 and core TestCore/add")
+}
+
+func TestPanicOfASeedIsNoCatch(t *testing.T) {
+	expect(t, house(t, map[string][3]string{"crash": {"2 * a", "-a"}}), red, "crash: SURVIVED")
 }
 
 func TestBuildErrorNamesThePatch(t *testing.T) {

@@ -101,7 +101,7 @@ func (t trial) findSeed(ctx context.Context) (c catch, err error) {
 func (t trial) runSeed(ctx context.Context, seed uint64) (catch, error) {
 	m := t.mutant
 	invariant, err := t.runner.seed(ctx, m.mutated, m.flags, seed)
-	if err != nil || invariant == "" {
+	if err != nil || invariant == "" || invariant == "panic" { // a crash says nothing about the simulator's checks
 		return catch{}, err
 	}
 	unpatched, err := t.runner.seed(ctx, m.original, m.flags, seed)
