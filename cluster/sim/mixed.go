@@ -11,7 +11,7 @@ import (
 // In a mixed run, transactions over several slots use the clients' ordinary keys. So they meet flushes, expiry, pages, siblings and
 // writes at every level, and all checks of single keys apply to them.
 
-// mutantSeeds is how many seeds the mutants are recorded for. None of them is mixed, so they catch what they have caught.
+// mutantSeeds covers most of the seeds that are recorded for mutants. None of them is mixed, so they catch what they have caught.
 const mutantSeeds = 300
 
 // mixedLongBytes is dynamo.Limits.LongBytes in a mixed run. A padded value is longer.
