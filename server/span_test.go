@@ -378,7 +378,7 @@ func TestRefusedTransactionPublishesNothing(t *testing.T) {
 
 // Without cluster.Options.Spans, operations on several slots are split or refused.
 func TestSpansTurnedOff(t *testing.T) {
-	w := newTown(t, 3, 3, multiBySlot)
+	w := newTown(t, 3, 3)
 	w.older.Store(true)
 	r := w.servers[0]
 	tellLines(t, r.dial(r.forward), "", `

@@ -146,8 +146,14 @@ func (x *Executor) choose(op *route.Operation, slot object.Slot) route.Route {
 	settings := x.shared.settings.Load()
 	return route.Choose(*op, route.Cluster{
 		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(slot).Replicas),
-		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot,
+		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot || op.SeveralSlots && lacksSpans(x.shared.opt.Node),
 	})
+}
+
+// lacksSpans reports whether a program has made its node without cluster.Options.Spans. Its operations must be split where possible.
+func lacksSpans(n Node) bool {
+	node, ok := n.(*cluster.Node)
+	return ok && !cluster.Spans(node)
 }
 
 // start runs a client's operation as far as possible without waiting. REQUIRES: t.write is set, and t.Command or t.body.
