@@ -100,7 +100,7 @@ func TestElementIsAKey(t *testing.T) {
 			}
 		}
 	})
-	if counted < 100 || expired < 100 {
+	if counted < enough(100) || expired < enough(100) {
 		t.Errorf("%d replicas counted and %d had expired: too few tell anything", counted, expired)
 	}
 }
@@ -168,7 +168,7 @@ func TestSummaryOfKeyedElements(t *testing.T) {
 			}
 		})
 	})
-	if known < 1000 || expiring < 100 {
+	if known < enough(1000) || expiring < enough(100) {
 		t.Errorf("%d answers, %d with an expiry to come: too few tell anything", known, expiring)
 	}
 }
@@ -309,4 +309,12 @@ func TestSummaryKnowsTheOldestPart(t *testing.T) {
 			t.Errorf("%s: the summary does not notice", name)
 		}
 	}
+}
+
+// enough scales the least number of cases that a property test must reach. With -short, rapid runs a fifth of the checks with half of the steps.
+func enough(cases int) int {
+	if testing.Short() {
+		return cases / 10
+	}
+	return cases
 }
