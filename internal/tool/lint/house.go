@@ -230,15 +230,15 @@ func Rondo() Rules {
 		MaxLines:   450,
 		MaxMethods: 60,
 		// This may only fall.
-		HeaderCallCeiling: 209,
+		HeaderCallCeiling: 200,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
-			"cluster.Node":                         111,
+			"cluster.Node":                         68,
 			"cluster.partition":                    62,
 			"cluster/dynamo.coordinator":           95,
 			"cluster/epoch.Machine":                74,
 			"cluster/rows.Key":                     64,
-			"cluster/sim.node":                     108,
+			"cluster/sim.node":                     107,
 			"cluster/sim.world":                    216,
 			"internal/test/differential.generator": 104,
 			"engine.Store":                         112,
