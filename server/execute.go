@@ -124,6 +124,9 @@ func (s *session) execute(e *entry, args [][]byte) {
 	case e.run != nil:
 		s.runHandler(e, args)
 	case e.timeout != nil:
+		if s.srv.monitors.Active() {
+			s.showMonitors(e, args) // before it waits, which may be for ever
+		}
 		s.runWaiting(e, args)
 	default:
 		t := s.pipe.push(e, args, s.db)
@@ -135,7 +138,7 @@ func (s *session) execute(e *entry, args [][]byte) {
 		}
 	}
 	s.exec.Tracking.EndCommand(e.cmd, s.tx.open)
-	if s.srv.monitors.Active() {
+	if s.srv.monitors.Active() && e.timeout == nil {
 		s.showMonitors(e, args) // shown after it ran, as in Redis, so SELECT shows the new database
 	}
 }

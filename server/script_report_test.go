@@ -118,3 +118,18 @@ func TestInfoCountsCachedScripts(t *testing.T) {
 		t.Error(info)
 	}
 }
+
+// Blocking pops share a flag with scripts. MONITOR shows each of them once, and before it waits.
+func TestMonitorShowsBlockingCommands(t *testing.T) {
+	r := newRig(t)
+	m, c := r.dial(r.forward), r.dial(r.forward)
+	m.want("OK", "MONITOR")
+	for _, line := range []string{"RPUSH l a b", "BLPOP l 0", "BLMOVE l m LEFT LEFT 0", "XREAD STREAMS s 0", "BZPOPMIN none 0"} {
+		args := strings.Fields(line)
+		c.send(encode(args...))
+		shown, err := m.read()
+		if err != nil || !strings.HasSuffix(shown.Str, `"`+strings.Join(args, `" "`)+`"`) {
+			t.Fatalf("%s: MONITOR shows %q: %v", line, shown.Str, err)
+		}
+	}
+}
