@@ -219,7 +219,7 @@ func TestRowsReadFollowTheReply(t *testing.T) {
 		replicated = 100_000
 	}
 	for _, setup := range []struct{ replicas, large int }{{1, 100_000}, {2, replicated}} {
-		w, name, large := newTown(t, setup.replicas+1, setup.replicas), fmt.Sprint(setup.replicas, " replicas"), setup.large
+		w, name, large := newPatientTown(t, setup.replicas+1, setup.replicas), fmt.Sprint(setup.replicas, " replicas"), setup.large
 		primary, other := w.dialFor("{c}")
 		for _, n := range []int{small, large} {
 			fillCollections(primary, strconv.Itoa(n), n)

@@ -105,7 +105,7 @@ func blankProse(v resp.Value) {
 
 // The replies of both servers are compared as bytes. For lines after ~ the order does not matter.
 func TestRepliesAreThoseOfRedis(t *testing.T) {
-	b := newRig(t)
+	b := newRig(t, func(o *Options) { o.Settings.SlowlogSlowerThan = -1 }) // or the slow log would depend on the machine
 	for mode, file := range map[string]string{"forward": forwardScript, "cluster": clusterScript} {
 		t.Run(mode, func(t *testing.T) {
 			addr := b.forward
@@ -113,6 +113,8 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 				addr = b.cluster
 			}
 			theirs, ours := realRedis(t, mode == "cluster"), b.dial(addr)
+			theirs.want("OK", "CONFIG", "SET", "slowlog-log-slower-than", "-1")
+			theirs.want("OK", "SLOWLOG", "RESET")
 			if mode == "cluster" {
 				addSlots(t, theirs)
 			}

@@ -143,7 +143,7 @@ func TestGroupsOverGeneratedIDs(t *testing.T) {
 		for i = 1, 1000000 do end -- the next run has another time
 		redis.call('XREADGROUP', 'GROUP', 'g', 'x', 'STREAMS', KEYS[1], '>')
 		return redis.call('XACK', KEYS[1], ARGV[1], id)`
-	w := newTown(t, 2, 2)
+	w := newPatientTown(t, 2, 2)
 	c, _ := w.dialFor("{c}")
 	const n = 3000
 	fillGroup(c, n)

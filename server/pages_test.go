@@ -195,7 +195,7 @@ func TestLargeStringsAgainstRedis(t *testing.T) {
 	}
 	redis, seed := dialNewRedis(t), testseed.First()
 	for _, nodes := range []struct{ all, replicas int }{{1, 1}, {4, 3}} {
-		w, r := newTown(t, nodes.all, nodes.replicas), rand.New(rand.NewPCG(seed, 3))
+		w, r := newPatientTown(t, nodes.all, nodes.replicas), rand.New(rand.NewPCG(seed, 3))
 		redis.do("FLUSHALL")
 		var clients []*client
 		for _, s := range w.servers {

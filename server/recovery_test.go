@@ -7,8 +7,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
 // death is how far the primary of the key k gets with a forwarded write before it dies.
@@ -48,7 +50,7 @@ func eachDeath(t *testing.T, test func(t *testing.T, f *failover, d death)) {
 }
 
 func newFailover(t *testing.T, at int) *failover {
-	return failoverOf(newTown(t, 4, 3), "k", at)
+	return failoverOf(startTown(t, townShape{nodes: 4, replicas: 3, timeout: testenv.Slowdown * cluster.DefaultTimeout}), "k", at)
 }
 
 // failoverOf is newFailover for the slot of any key name.

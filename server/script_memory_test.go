@@ -13,7 +13,7 @@ import (
 func atEveryNode(t *testing.T, test func(t *testing.T, r *rig), change ...func(*Options)) {
 	t.Run("standalone", func(t *testing.T) { test(t, newRig(t, change...)) })
 	t.Run("ring", func(t *testing.T) {
-		for _, r := range newTown(t, 3, 2, change...).servers {
+		for _, r := range newPatientTown(t, 3, 2, change...).servers {
 			test(t, r)
 		}
 	})

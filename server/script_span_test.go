@@ -177,8 +177,8 @@ func TestScriptsMoveMoney(t *testing.T) {
 }
 
 func TestScriptWithManyUndeclaredKeys(t *testing.T) {
-	w := newTown(t, 3, 3)
-	c := w.servers[0].dial(w.servers[0].forward)
+	w := newPatientTown(t, 3, 3)
+	c := w.servers[0].dialPatient()
 	c.want(":2000", "EVAL", "local n = 0 for i = 1, 2000 do n = n + redis.call('incr', 'k' .. i) end return n", "0")
 	c.want(`["1" "1" nil]`, "MGET", "k1", "k2000", "k2001")
 }

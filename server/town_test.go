@@ -146,6 +146,22 @@ func newTown(t testing.TB, nodes, replicas int, change ...func(*Options)) *town 
 
 // newTownBy is newTown with another layout of the keys.
 func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change ...func(*Options)) *town {
+	return startTown(t, townShape{layout: layout, nodes: nodes, replicas: replicas}, change...)
+}
+
+// newPatientTown is newTown for large operations, which must not time out on a slow machine or under the race detector.
+func newPatientTown(t testing.TB, nodes, replicas int, change ...func(*Options)) *town {
+	return startTown(t, townShape{nodes: nodes, replicas: replicas, timeout: 30 * time.Second}, change...)
+}
+
+type townShape struct {
+	layout          command.Layout
+	nodes, replicas int
+	timeout         time.Duration // of an operation; 0: the default
+}
+
+func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
+	layout, nodes, replicas := shape.layout, shape.nodes, shape.replicas
 	w := &town{t: t, down: make([]atomic.Bool, nodes), mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
 	all := make([]ring.Node, nodes)
 	for i := range all {
@@ -174,7 +190,7 @@ func newTownBy(t testing.TB, layout command.Layout, nodes, replicas int, change 
 				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
 			Registers: func() bool { return !w.older.Load() }, Spans: func() bool { return !w.older.Load() }, Batch: Batch,
-			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom,
+			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
 		})
 		if err != nil {
 			t.Fatal(err)
