@@ -46,6 +46,8 @@ type Operation struct {
 	Split        Split
 	// Compound marks MULTI, a script, or a command on several keys. It matters only for a write in a cluster.
 	Compound bool
+	// Unrepeatable marks a write that is no plain overwrite, such as INCR, a push, a pop or SET NX. A second run would change its result.
+	Unrepeatable bool
 	// OneSlotDB marks an operation in a one-slot database. Its applications expect a single Redis, so every write must run exactly once.
 	OneSlotDB bool
 }
@@ -79,7 +81,7 @@ func Choose(op Operation, c Cluster) Route {
 	case op.SeveralSlots:
 		return Route{Path: TwoPhase}
 	}
-	atomic := op.Write && (op.Compound || op.OneSlotDB) && !c.PlainTransactions
+	atomic := op.Write && (op.Compound || op.Unrepeatable || op.OneSlotDB) && !c.PlainTransactions
 	if op.linear() || atomic && op.majority(c) {
 		return Route{Path: Register, Atomic: atomic}
 	}

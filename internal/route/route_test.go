@@ -33,9 +33,10 @@ func TestChoose(t *testing.T) {
 		want paths
 	}{
 		{"GET", Operation{}, plain},
-		{"INCR", Operation{Write: true}, plain},
+		{"SET", Operation{Write: true}, plain},
+		{"INCR", Operation{Write: true, Unrepeatable: true}, transaction},
 		{"GET in a one-slot database", Operation{OneSlotDB: true}, plain},
-		{"INCR in a one-slot database", Operation{Write: true, OneSlotDB: true}, transaction},
+		{"SET in a one-slot database", Operation{Write: true, OneSlotDB: true}, transaction},
 		{"EVAL_RO or WATCH in one slot", Operation{Compound: true}, plain},
 		{"EVAL or MULTI in one slot", Operation{Write: true, Compound: true}, transaction},
 		{"MSET in one slot", Operation{Write: true, Compound: true, Split: BelowLinear}, transaction},

@@ -37,6 +37,16 @@ func RecoveryOf(commands ...Invocation) Recovery {
 	return all
 }
 
+// Overwrites reports whether commands that run as one operation only replace or remove the keys and elements that they name.
+func Overwrites(commands ...Invocation) bool {
+	for i := range commands {
+		if commands[i].recovery(len(commands) == 1) != ByRepeat {
+			return false
+		}
+	}
+	return len(commands) > 0
+}
+
 func (c *Invocation) recovery(alone bool) Recovery {
 	switch c.Name {
 	case "setex", "psetex", "mset", "del", "unlink", "hset", "hmset", "hdel", "sadd", "srem", "zrem":

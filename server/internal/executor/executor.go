@@ -159,11 +159,14 @@ func lacksSpans(n Node) bool {
 // start runs a client's operation as far as possible without waiting. REQUIRES: t.write is set, and t.Command or t.body.
 func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split) {
 	levels := x.Levels.forOp(x.Topology, op, at.Slot)
-	r := x.choose(&route.Operation{
+	facts := route.Operation{
 		Write: t.write, Level: levelOf(levels, t.write), SeveralSlots: at.Several, Split: split,
 		OneSlotDB: object.DBSet(x.shared.opt.Layout).Has(t.DB),
-		Compound:  t.write && !x.Topology.Standalone() && t.compound(op), // the first two tests only save time
-	}, at.Slot)
+	}
+	if t.write && !x.Topology.Standalone() { // the test only saves time
+		facts.Compound, facts.Unrepeatable = t.compound(op), !t.overwrites()
+	}
+	r := x.choose(&facts, at.Slot)
 	if r.Path == route.BySlot {
 		x.scatter(t)
 		return

@@ -9,6 +9,14 @@ import (
 
 var _ cluster.ClientOp = (*Step)(nil)
 
+// overwrites reports whether the step consists of plain overwrites.
+func (t *Step) overwrites() bool {
+	if t.body == nil && t.Command != nil {
+		return command.Overwrites(t.forwarded())
+	}
+	return command.Overwrites(t.commands()...)
+}
+
 // recovery returns how the step's write is completed if its primary dies.
 func (t *Step) recovery() command.Recovery {
 	switch b := withoutOptions(t.body).(type) {
