@@ -27,6 +27,8 @@ type Needs struct {
 	Forward ForwardedOp
 	// Stored is notified when the changes are stored.
 	Stored Storer
+	// Compound says whether a power cut must leave the changes of a transaction whole or absent.
+	Compound Compounder
 
 	// For the operation of this node's client:
 
@@ -80,6 +82,12 @@ type Storer interface {
 	// Stored is called under the partition's mutex, so in the order in which operations ran. It must not wait. The operation may still
 	// miss its level.
 	Stored()
+}
+
+// Compounder is the type of Needs.Compound.
+type Compounder interface {
+	// IsCompound reports whether the operation is a MULTI, a script or a command on several keys. A batch is compound if any member is.
+	IsCompound() bool
 }
 
 // Recoverable is the type of Needs.Recovery.

@@ -111,7 +111,7 @@ func (v *voter) applied(name object.Stamp, c *wire.Commit) {
 	if v.acceptor != nil {
 		v.acceptor.Applied(name)
 	}
-	if c.Linear {
+	if c.Synced() {
 		v.sync()
 	}
 }

@@ -81,9 +81,15 @@ func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) {
 			entries = append(entries, e)
 		}
 		a.promised = m.Version.Ballot
-		c = Change{Writes: a.replace(m.Version, entries, m.HLC), Sync: m.Sync || order > 0}
+		c.Sync = m.Sync || order > 0 || a.lacksSynced(m.Entries)
+		c.Writes = a.replace(m.Version, entries, m.HLC)
 	}
 	return &wire.Accepted{Promised: a.promised, Number: a.version.Number}, c
+}
+
+// lacksSynced reports whether one of the entries must be synced, and is new here. The owner may have missed the version that added it.
+func (a *Acceptor) lacksSynced(entries []*wire.Entry) bool {
+	return slices.ContainsFunc(entries, func(e *wire.Entry) bool { return e.Synced() && a.find(e.Stamp) == nil })
 }
 
 // Copy takes the promise and the version of an old owner, where they are higher. A new owner does that before it copies the owner's rows.

@@ -24,8 +24,18 @@ type Entry struct {
 // Commit is the part of an entry that travels with its rows, once the entry is committed.
 type Commit struct {
 	Linear   bool      // the entry and its rows must be synced, whatever the policy says
+	Sync     bool      // the same below LINEAR, for a transaction that a power cut could split
 	Receipts []Receipt // of the operations that ran in the transaction
 }
+
+// Synced reports whether an owner must sync the entry before its vote counts, and the rows before it acknowledges them.
+func (c *Commit) Synced() bool { return c.Linear || c.Sync }
+
+// The flags of a Commit.
+const (
+	commitLinear = 1 << iota
+	commitSync
+)
 
 const minEntry = stampLen + 8 + 2 + 4
 
@@ -119,7 +129,7 @@ func (s *sizer) commit(c *Commit) {
 }
 
 func appendCommit(dst []byte, c *Commit) []byte {
-	dst = binary.AppendUvarint(append(dst, bit(c.Linear, 1)), uint64(len(c.Receipts)))
+	dst = binary.AppendUvarint(append(dst, bit(c.Linear, commitLinear)|bit(c.Sync, commitSync)), uint64(len(c.Receipts)))
 	for i := range c.Receipts {
 		dst = appendBytes(appendOrigin(dst, c.Receipts[i].Origin), c.Receipts[i].Reply)
 	}
@@ -127,7 +137,8 @@ func appendCommit(dst []byte, c *Commit) []byte {
 }
 
 func (r *reader) commit() Commit {
-	c := Commit{Linear: r.flags(1) != 0}
+	flags := r.flags(commitLinear | commitSync)
+	c := Commit{Linear: flags&commitLinear != 0, Sync: flags&commitSync != 0}
 	for range r.Count(originLen+1, MaxEntries) {
 		c.Receipts = append(c.Receipts, Receipt{Origin: r.origin(), Reply: r.Bytes()})
 	}
