@@ -2,18 +2,14 @@ package dynamo
 
 import (
 	"errors"
-	"slices"
 
+	"github.com/rondokv/rondo/cluster/internal/batch"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Transactions that wait for the same keys run as one, so a hot key takes one gather and one Accept for all of them. The batch is a request
+// Transactions that wait for a common key run as one, so a hot key takes one gather and one Accept for all of them. The batch is a request
 // of its own, whose members get its outcome.
-
-const (
-	maxBatch      = 128
-	maxBatchBytes = 256 << 10
-)
 
 // each yields the members of a batch, or the request itself.
 func (r *Request) each(yield func(*Request) bool) {
@@ -28,58 +24,97 @@ func (r *Request) each(yield func(*Request) bool) {
 	}
 }
 
-// batch lets later transactions on the same keys join op. Then op runs the batch.
-func (tx *transactions) batch(now Time, op *operation, later []*ticket) {
-	first := op.req
-	if tx.opts.Batch == nil || first.members != nil || len(later) == 0 || !tx.mayBatch(now, op) {
+// batch lets later transactions join op, whose ticket is the first of waiting. Then op runs the batch.
+func (tx *transactions) batch(now Time, op *operation, waiting []*ticket) {
+	if tx.opts.Batch == nil {
 		return
 	}
-	joined, ops, bytes := []*operation{op}, []Op{first.Op}, first.Bytes
-	for _, t := range later {
-		other := tx.co.ops.find(t.op)
-		if other == nil || other.phase != queued || t.granted || !slices.Equal(t.keys, op.txn.ticket.keys) || other.slot != op.slot {
-			continue
-		}
-		r := other.req
-		if r.members != nil || r.ReadLevel != first.ReadLevel || r.WriteLevel != first.WriteLevel || !tx.mayBatch(now, other) {
-			continue
-		}
-		if bytes += r.Bytes; len(ops) == maxBatch || bytes > maxBatchBytes {
-			break
-		}
-		joined, ops = append(joined, other), append(ops, r.Op)
-	}
-	if len(ops) < 2 {
+	selected := batch.Select(len(waiting), func(i int) batch.Candidate { return tx.candidate(now, waiting[i]) })
+	if selected == nil {
 		return
+	}
+	joined, ops := make([]*operation, len(selected)), make([]Op, len(selected))
+	for i, at := range selected {
+		joined[i] = tx.co.ops.find(waiting[at].op)
+		ops[i] = joined[i].req.Op
 	}
 	all, n := tx.opts.Batch(ops)
 	if n < 2 {
 		return
 	}
 	// The deadline does not move, since the members' drivers would not learn of it.
+	class := op.req.class(tx.env)
 	r := &Request{
-		Op: all, Slot: op.slot, Write: true, ReadLevel: first.ReadLevel, WriteLevel: first.WriteLevel, Deadline: op.deadline, FixedDeadline: true,
-		register: decidedByPeer, age: first.age,
+		Op: all, Slot: op.slot, ReadLevel: class.Read, WriteLevel: class.Write, Deadline: op.deadline, FixedDeadline: true,
+		register: decidedByPeer, readLocks: true, age: op.req.age, members: make([]*Request, n),
 	}
 	r.needMemory()
-	for _, member := range joined[:n] {
-		r.members, r.Deadline = append(r.members, member.req), min(r.Deadline, member.deadline)
+	for i, member := range joined[:n] {
+		r.members[i], r.Deadline, r.Write = member.req, min(r.Deadline, member.deadline), r.Write || member.write
 		if member != op {
 			tx.co.ops.detach(member)
 		}
 	}
 	tx.stats.Batched += uint64(n)
-	op.req, op.reads, op.deadline = r, r.reads(), r.Deadline
+	op.req, op.reads, op.deadline, op.write = r, r.reads(), r.Deadline, r.Write
 }
 
-// mayBatch reports whether a transaction is small, and has enough time left that it does not cut the time of others short.
-func (tx *transactions) mayBatch(now Time, op *operation) bool {
-	r := op.req
-	late := r.from.limit != 0 && tx.host.Now().Millis()+int64(voteAgainAfter/Millisecond) > r.from.limit.Millis()
-	if life := tx.opts.Lifetime; life != nil && slices.ContainsFunc(op.reads.Keys, func(k object.KeyRef) bool { return life(k.Name) != 0 }) {
-		return false // a cache's key gets its expiry after the evaluation, too late for the next member
+// candidate describes a ticket for batch.Select. A transaction can join a batch only if no older transaction needs its keys.
+func (tx *transactions) candidate(now Time, t *ticket) batch.Candidate {
+	if t.granted || !tx.queue.free(t.keys) {
+		return batch.Candidate{}
 	}
-	return op.write && !r.Aside && !r.unbatched && r.pages == nil && r.Bytes < maxBatchBytes && op.deadline > now+voteAgainAfter && !late && tx.answersAtCommit(r)
+	op := tx.co.ops.find(t.op)
+	if op == nil || op.phase != queued || !op.batchable() || tx.hurried(now, op) || op.write && tx.voter.paused() {
+		return batch.Candidate{}
+	}
+	return batch.Candidate{Keys: t.keys, Class: op.req.class(tx.env), Bytes: op.req.Bytes}
+}
+
+// class returns the settings that a request needs of its batch. A read joins the writes at its own level.
+func (r *Request) class(en *env) batch.Class {
+	c := batch.Class{Slot: r.Slot, Read: r.ReadLevel, Write: r.WriteLevel}
+	if !r.Write {
+		c.Write = r.ReadLevel
+	}
+	if c.Write.Level == quorum.LocalQuorum {
+		c.DC = en.localDC(r)
+	}
+	return c
+}
+
+// batchable reports whether an operation is of a kind that may run in a batch.
+func (op *operation) batchable() bool {
+	r := op.req
+	return r.members == nil && !r.Aside && !r.unbatched && r.pages == nil && r.spanStep() == nil && (op.write || smallRead(&op.reads))
+}
+
+// hurried reports whether a transaction has so little time left that it would cut the time of other members short.
+func (tx *transactions) hurried(now Time, op *operation) bool {
+	limit := op.req.from.limit
+	return op.deadline <= now+voteAgainAfter || limit != 0 && tx.host.Now().Millis()+int64(voteAgainAfter/Millisecond) > limit.Millis()
+}
+
+// readJoinsWrites reports whether a read is to wait for its keys, since it can then run in their next batch without any message.
+func (tx *transactions) readJoinsWrites(op *operation) bool {
+	return tx.opts.Batch != nil && op.batchable() && tx.queue.contested(tx.opts.Secret, op.reads.Keys)
+}
+
+// maxReadRows limits the rows of a read in a batch. A larger read would delay the writes.
+const maxReadRows = 128
+
+// smallRead reports whether a read is known to load few rows.
+func smallRead(reads *object.ReadSet) bool {
+	rows := len(reads.Keys) + len(reads.Elements)
+	for _, e := range reads.Elements {
+		switch {
+		case e.Long, e.Whole(), e.Sample != nil, e.Run != nil && e.Run.Most == 0 && !e.Run.Tally:
+			return false
+		case e.Run != nil:
+			rows += min(e.Run.Most, maxReadRows)
+		}
+	}
+	return !reads.Open && rows <= maxReadRows
 }
 
 // shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
@@ -99,7 +134,7 @@ func (tx *transactions) shrink(now Time, op *operation) (ended bool) {
 }
 
 // answerMembers gives the outcome of a batch to each member.
-func (ot *operations) answerMembers(r *Request, err error, batch uint64) {
+func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
 	if _, ofOne := errors.AsType[*KeyLevelError](err); ofOne || errors.Is(err, object.ErrMemory) { // only the member that has caused it is to get it
 		for _, member := range r.members {
 			member.unbatched = true
@@ -112,11 +147,16 @@ func (ot *operations) answerMembers(r *Request, err error, batch uint64) {
 	}
 	timeout, _ := errors.AsType[*TimeoutError](err)
 	for _, member := range r.members {
+		if err != nil && !member.Write { // a read does not fail because the writes have
+			member.unbatched, member.readLocks = true, false
+			ot.dissolve(&Request{members: []*Request{member}})
+			continue
+		}
 		if timeout != nil {
 			own := *timeout
 			own.Attempt.Origin, err = member.origin, &own
 		}
-		ot.answer(member, err, batch)
+		ot.answer(member, err, durable)
 	}
 }
 

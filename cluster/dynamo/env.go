@@ -57,6 +57,9 @@ func (en *env) busyUntil(id object.NodeID) Time {
 
 // localDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
 func (en *env) localDC(r *Request) string {
+	if r != nil && len(r.members) > 0 {
+		r = r.members[0] // see batch.Class
+	}
 	if r == nil || r.from.node == 0 || en.opts.DC == "" {
 		return en.opts.DC
 	}

@@ -72,7 +72,7 @@ func (hs *holds) give(h *hold, keys []keyID) {
 	}
 	for _, k := range keys {
 		hs.owners[k] = h
-		if db := k.database(); !slices.ContainsFunc(h.databases, func(d lockedDatabase) bool { return d.db == db }) {
+		if db := k.Database(); !slices.ContainsFunc(h.databases, func(d lockedDatabase) bool { return d.db == db }) {
 			h.databases = append(h.databases, lockedDatabase{db, hs.tombstones[db]})
 		}
 	}

@@ -3,18 +3,17 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/internal/batch"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// keyID stands for a key in the lock queue. Keys that share one only wait for each other.
-type keyID uint64
-
-func (k keyID) database() uint8 { return uint8(k) }
+// keyID stands for a key in the lock queue.
+type keyID = batch.Key
 
 func keyIDs(secret object.Secret, keys []object.KeyRef) []keyID {
 	ids := make([]keyID, len(keys))
 	for i, k := range keys {
-		ids[i] = keyID(secret.KeyHash(k.Name))<<8 | keyID(k.DB)
+		ids[i] = batch.KeyOf(secret, k)
 	}
 	return ids
 }
@@ -31,10 +30,14 @@ type ticket struct {
 // lockQueue gives transactions their keys, the oldest first. A transaction gets all its keys at once, so there is no deadlock. One that
 // finds more keys gives back what it has, and keeps its age. Transactions over several slots keep their keys meanwhile: see holds.
 type lockQueue struct {
-	tickets []*ticket      // by age
-	wanted  map[keyID]bool // the keys of all tickets, and perhaps of tickets that have left since the last pass
-	taken   map[keyID]bool // within a pass: the keys that later tickets cannot have
+	tickets []*ticket    // by age
+	wanted  batch.KeySet // the keys of all tickets, and perhaps of tickets that have left since the last pass
+	taken   batch.KeySet // the keys that later tickets cannot have, as far as the last pass has got
+	passing []*ticket    // the buffer of inPass
 }
+
+// keptTickets limits the buffers of an empty queue.
+const keptTickets = 16
 
 func (q *lockQueue) add(t *ticket) {
 	at, _ := slices.BinarySearchFunc(q.tickets, t.age, func(o *ticket, age object.Stamp) int { return o.age.Compare(age) })
@@ -42,29 +45,27 @@ func (q *lockQueue) add(t *ticket) {
 	q.want(t.keys)
 }
 
-func (q *lockQueue) want(keys []keyID) {
-	if q.wanted == nil {
-		q.wanted, q.taken = map[keyID]bool{}, map[keyID]bool{}
-	}
-	for _, k := range keys {
-		q.wanted[k] = true
-	}
-}
+func (q *lockQueue) want(keys []keyID) { q.wanted.Add(keys) }
 
 // contested reports whether a transaction has or waits for one of the keys.
 func (q *lockQueue) contested(secret object.Secret, keys []object.KeyRef) bool {
-	return len(q.wanted) > 0 && slices.ContainsFunc(keyIDs(secret, keys), func(k keyID) bool { return q.wanted[k] })
+	return q.wanted.Len() > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return q.wanted.Has(batch.KeyOf(secret, k)) })
 }
 
 // beginPass removes the tickets that are not live, and takes the keys of the granted ones.
 func (q *lockQueue) beginPass(live func(*ticket) bool) {
 	q.tickets = slices.DeleteFunc(q.tickets, func(t *ticket) bool { return !live(t) })
+	clear(q.passing)
 	if len(q.tickets) == 0 {
-		*q = lockQueue{} // a large transaction leaves no large maps
+		q.wanted.Release()
+		q.taken.Release()
+		if cap(q.tickets) > keptTickets {
+			q.tickets, q.passing = nil, nil
+		}
 		return
 	}
-	clear(q.wanted)
-	clear(q.taken)
+	q.wanted.Clear()
+	q.taken.Clear()
 	for _, t := range q.tickets {
 		q.want(t.keys)
 		if t.granted {
@@ -73,13 +74,18 @@ func (q *lockQueue) beginPass(live func(*ticket) bool) {
 	}
 }
 
-// take keeps keys from the remaining tickets of the pass.
-func (q *lockQueue) take(keys []keyID) {
-	for _, k := range keys {
-		q.taken[k] = true
-	}
+// inPass returns a copy of the tickets, since a pass adds tickets as it goes. The copy is valid until the next beginPass.
+func (q *lockQueue) inPass() []*ticket {
+	q.passing = append(q.passing[:0], q.tickets...)
+	return q.passing
 }
 
-func (q *lockQueue) free(keys []keyID) bool {
-	return !slices.ContainsFunc(keys, func(k keyID) bool { return q.taken[k] })
+// take keeps keys from the remaining tickets of the pass.
+func (q *lockQueue) take(keys []keyID) { q.taken.Add(keys) }
+
+func (q *lockQueue) free(keys []keyID) bool { return !q.taken.HasAny(keys) }
+
+// waitsLast reports whether a new ticket is the youngest, and needs a key that the last pass has found taken.
+func (q *lockQueue) waitsLast(t *ticket) bool {
+	return q.tickets[len(q.tickets)-1] == t && !q.free(t.keys)
 }

@@ -154,42 +154,6 @@ func (tx *transactions) levels(r *Request) (read, write quorum.Choice) {
 	return atLeastQuorum(r.ReadLevel), atLeastQuorum(r.WriteLevel)
 }
 
-// enqueue lets a request wait for the ballot and for its keys.
-func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
-	co := tx.co
-	op := co.ops.create(r)
-	op.reads, op.phase = *reads, queued
-	_, level := tx.levels(r)
-	err := co.requireNow(op, level, true)
-	if err == nil && !tx.leader.mayWin() { // LOCAL_QUORUM can be met without a majority, but a ballot cannot
-		err = co.requireNow(op, quorum.Choice{Level: quorum.Quorum}, true)
-	}
-	if err != nil {
-		co.ops.recycle(op)
-		co.forwarder.refuseHere(now, r, err)
-		return
-	}
-	s := r.spanStep()
-	if s != nil {
-		r.age = s.Age
-	} else if r.age == (object.Stamp{}) {
-		tx.youngest = max(tx.youngest, tx.host.Now())
-		r.age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.id)}
-	}
-	op.txn.ticket = &ticket{op: op.id, age: r.age}
-	if s != nil {
-		op.txn.ticket.keys = tx.lender.lacking(tx.lender.find(s.ID, op.slot), reads.Keys)
-	} else if r.locksKeys() {
-		op.txn.ticket.keys = keyIDs(tx.opts.Secret, reads.Keys)
-		if tx.queue.contested(tx.opts.Secret, reads.Keys) {
-			tx.stats.LockWaits++
-		}
-	}
-	tx.queue.add(op.txn.ticket)
-	co.ops.list(op)
-	tx.kick()
-}
-
 // kick implements follower.
 func (tx *transactions) kick() {
 	if !tx.kicked {
@@ -230,15 +194,6 @@ func (tx *transactions) step(now Time) {
 	}
 }
 
-// live reports whether a ticket's transaction is under way. Once its entry is staged, the entry keeps the keys, even after a timeout.
-func (tx *transactions) live(t *ticket) bool {
-	if op := tx.co.ops.find(t.op); t.held || op != nil && op.req != nil && op.txn.ticket == t {
-		return true
-	}
-	p := tx.leader.proposer
-	return p != nil && slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool { return e.Op == t.op && e.State != register.Applied })
-}
-
 // needBallot takes a ballot if there is work for one. Without a majority it refuses the operations that wait.
 func (tx *transactions) needBallot(now Time) {
 	switch {
@@ -250,90 +205,6 @@ func (tx *transactions) needBallot(now Time) {
 		tx.recover = false
 		tx.co.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == queued })
 	}
-}
-
-// pass begins the transactions whose keys are free, and answers those whose round is confirmed.
-func (tx *transactions) pass(now Time) {
-	q := &tx.queue
-	if len(q.tickets) == 0 {
-		return
-	}
-	for _, blind := range tx.co.ops.blind { // it may still be stamped again, above a transaction that has seen it
-		q.take(keyIDs(tx.opts.Secret, blind.reads.Keys))
-	}
-	tickets := slices.Clone(q.tickets)
-	for i, t := range tickets {
-		if tx.out.step.batch || !tx.leader.leads() {
-			tx.kick()
-			return
-		}
-		switch op := tx.co.ops.find(t.op); {
-		case op == nil || op.req == nil:
-		case op.phase == confirming:
-			tx.co.ops.succeed(op, 0)
-		case op.phase != queued, tx.voter.paused() && op.req.beginsWrite():
-		case !q.free(t.keys):
-			if q.take(t.keys); tx.lender.wound(t) {
-				tx.kick()
-			}
-		case op.req.spanStep() != nil:
-			tx.lender.run(now, op, op.req.spanStep())
-		default:
-			tx.grant(now, op, tickets[i+1:])
-		}
-	}
-}
-
-// grant begins a transaction whose keys are free, together with the later ones that can join it.
-func (tx *transactions) grant(now Time, op *operation, later []*ticket) {
-	co, t := tx.co, op.txn.ticket
-	if op.write {
-		tx.batch(now, op, later)
-	}
-	r := op.req
-	if op.reads.Open {
-		co.explore(r, &op.reads)
-		if tx.shrink(now, op) || co.answerIfLeft(op) {
-			return
-		}
-	}
-	if r.locksKeys() && len(op.reads.Keys) != len(t.keys) {
-		t.keys = keyIDs(tx.opts.Secret, op.reads.Keys)
-		tx.queue.want(t.keys)
-	}
-	free := tx.queue.free(t.keys)
-	if tx.queue.take(t.keys); !free {
-		return
-	}
-	t.granted, op.reads.Blind = true, false
-	op.txn.ballot, op.gather.bypasses = tx.leader.proposer.Ballot(), co.claim.bypasses()
-	if NeedsOf(r.Op).Barrier {
-		op.txn.round, op.phase = tx.leader.proposer.Confirm(), confirming
-		op.replicate.stamp.HLC = tx.host.Now()
-		tx.kick()
-		return
-	}
-	level, _ := tx.levels(r)
-	if err := co.beginGather(now, op, level); err != nil {
-		co.drop(now, op, err)
-	}
-}
-
-// again queues a transaction once more that has to read more. It keeps its age, and so its turn.
-//
-// It stores the rows that it has gathered. A script finds its keys in this node's own rows, so a primary that is behind would otherwise
-// start from nothing with each try.
-func (tx *transactions) again(now Time, op *operation) {
-	r := op.req
-	keys := r.exec.View.Keys
-	if op.gather.rows != nil && !r.exec.mutation.Applied && !slices.ContainsFunc(keys, func(k object.KeyState) bool { return object.Paged(&k) }) {
-		tx.co.storeView(op, keys, make([]bool, len(keys)))
-		tx.out.undo.op = nil // if the store refuses them, they are gathered again
-	}
-	tx.co.ops.resume(op)
-	tx.co.ops.detach(op)
-	reads := r.reads()
-	tx.enqueue(now, r, &reads)
 }
 
 // confirmed reports whether a transaction that has changed nothing may be answered. A Barrier also waits until a majority has the rows of

@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// batchOp runs operations on the same keys one after the other, each on the changes of those before it.
+// batchOp runs operations one after the other, each on the changes of those before it.
 type batchOp []*op
 
 // batchOf is dynamo.Options.Batch.
@@ -23,12 +23,29 @@ func batchOf(ops []dynamo.Op) (dynamo.Op, int) {
 	return all, len(all)
 }
 
+// keys returns the keys of all members, in the order of the view.
+func (b batchOp) keys() (keys []int) {
+	for _, o := range b {
+		for _, c := range o.rec.commands {
+			if !slices.Contains(keys, c.key) {
+				keys = append(keys, c.key)
+			}
+		}
+	}
+	return keys
+}
+
 // Reads implements dynamo.Op. It asks for all elements of each key of which a member needs any.
 func (b batchOp) Reads() (rs object.ReadSet) {
+	keys := b.keys()
+	for _, key := range keys {
+		rs.Keys = append(rs.Keys, b[0].w.plan.keys[key].ref())
+	}
 	for _, o := range b {
 		own := o.Reads()
-		rs.Keys, rs.Ticks = own.Keys, rs.Ticks+max(own.Ticks, 1)
+		rs.Ticks += max(own.Ticks, 1)
 		for _, e := range own.Elements {
+			e.Key = slices.Index(keys, o.rec.commands[e.Key].key)
 			if !slices.ContainsFunc(rs.Elements, func(have object.ElementRef) bool { return have.Key == e.Key }) {
 				rs.Elements = append(rs.Elements, object.ElementRef{Key: e.Key})
 			}
@@ -41,16 +58,19 @@ func (b batchOp) Reads() (rs object.ReadSet) {
 // Eval implements dynamo.Op.
 func (b batchOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	m.Applied = true
-	ticks := 0
+	ticks, keys := 0, b.keys()
 	for _, o := range b {
 		own, changes := *in, object.Mutation{}
 		own.Stamp = in.Stamp.Tick(ticks)
+		if !o.rec.write {
+			own.Stamp = object.Stamp{HLC: own.Stamp.HLC}
+		}
 		for i := range v.Keys {
 			v.Keys[i].Look(own.Stamp.HLC)
 		}
-		o.batched = true
+		o.batched, o.viewKeys = true, keys
 		o.Eval(&own, v, &changes)
-		o.batched = false
+		o.batched, o.viewKeys = false, nil
 		for _, c := range changes.Changes {
 			c.Tick += ticks
 			at := in.Stamp.Tick(c.Tick)
@@ -58,6 +78,8 @@ func (b batchOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 			v.Keys[c.Key].Apply(&c, at)
 			m.Changes = append(m.Changes, c)
 		}
-		ticks += max(o.Reads().Ticks, 1)
+		if o.rec.write {
+			ticks += max(o.Reads().Ticks, 1)
+		}
 	}
 }
