@@ -1,8 +1,10 @@
 // Package receipt keeps the replies of recent forwarded writes, so that a node can learn what became of its client's write after the primary has
 // died. docs/design/recovery.md has the protocol.
 //
-// Receipts are written for many operations and read for very few. So a Log is two buffers that are appended to, and a search scans them:
+// Receipts are written for many operations and read for very few. So a Log is two buffers that are appended to, and has no index. Each record follows
+// a link to the previous record of its partition. A search follows these links until it reaches records that are older than the write.
 //
+//	link   = offset u32 | the latest stamp in the buffer so far, hlc u64
 //	record = partition u16 | origin: node u64, incarnation u64, id u64 | primary u64 | first hlc u64 | last hlc u64 | length u32 | reply
 //
 // Invariant: a Log has every receipt that it was given with a stamp above its horizon.

@@ -1,8 +1,8 @@
 package receipt
 
 import (
-	"bytes"
 	"encoding/binary"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +26,8 @@ const (
 
 	// bufferBytes is the size from which a buffer is full, however recent its receipts are.
 	bufferBytes = 16 << 20
+	// exportBytes limits the receipts that a new owner gets for one partition.
+	exportBytes = 192 << 10
 )
 
 // NameOf returns the name of a write that was forwarded within a partition.
@@ -36,6 +38,8 @@ func NameOf(partition uint16, o wire.Origin) (name Name) {
 	binary.BigEndian.PutUint64(name[18:], o.ID)
 	return name
 }
+
+func (n *Name) partition() uint16 { return binary.BigEndian.Uint16(n[:]) }
 
 // Append appends the bytes of a receipt.
 func (r *Receipt) Append(dst []byte) []byte {
@@ -80,11 +84,6 @@ type Log struct {
 	horizon      object.HLC
 }
 
-type buffer struct {
-	records       []byte
-	first, latest object.HLC
-}
-
 // NewLog returns a log for a node whose clock reads now. It keeps each receipt for at least keep, as far as its size allows.
 func NewLog(now object.HLC, keep time.Duration) *Log {
 	return &Log{keepMs: keep.Milliseconds(), horizon: now}
@@ -103,8 +102,10 @@ func (l *Log) Keep(m *wire.Write) {
 }
 
 func (l *Log) keep(m *wire.Write, of *wire.Receipt) {
-	name := NameOf(m.Partition, of.Origin)
-	r := Receipt{Primary: m.Stamp.Node, First: m.Stamp.HLC, Last: m.Last, Reply: of.Reply}
+	l.add(NameOf(m.Partition, of.Origin), &Receipt{Primary: m.Stamp.Node, First: m.Stamp.HLC, Last: m.Last, Reply: of.Reply})
+}
+
+func (l *Log) add(name Name, r *Receipt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.newer
@@ -113,32 +114,81 @@ func (l *Log) keep(m *wire.Write, of *wire.Receipt) {
 		l.older, l.newer = l.newer, buffer{}
 	}
 	if len(b.records) == 0 {
-		b.first = r.Last
+		b.first = max(r.Last, l.older.latest) // the receipt of an adopted entry may be old
 	}
-	b.records, b.latest = r.Append(append(b.records, name[:]...)), max(b.latest, r.Last)
+	b.add(name, r)
+}
+
+// chains returns the records of a partition, the newer chain first.
+func (l *Log) chains(partition uint16) (_ [2]chain, horizon object.HLC) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return [2]chain{l.newer.chain(partition), l.older.chain(partition)}, l.horizon
+}
+
+func (l *Log) search(name Name, after object.HLC) (_ Receipt, found bool, horizon object.HLC) {
+	chains, horizon := l.chains(name.partition())
+	for _, c := range chains {
+		for n, r := range c.since(after) {
+			if n == name {
+				return r, true, horizon
+			}
+		}
+	}
+	return Receipt{}, false, horizon
 }
 
 // Find looks for the receipt of a write that was forwarded when its node's clock read after. Of a write that was stamped more than once it returns
 // the latest receipt.
 func (l *Log) Find(name Name, after object.HLC) (Receipt, Verdict) {
-	l.mu.Lock()
-	older, newer, horizon := l.older, l.newer, l.horizon // records never change, so they are scanned without the mutex
-	l.mu.Unlock()
-	var found Receipt
-	for _, b := range [...]buffer{older, newer} {
-		for rest := b.records; len(rest) > 0 && b.latest > after; {
-			named := bytes.Equal(rest[:nameLen], name[:])
-			var r Receipt
-			if r, rest, _ = Parse(rest[nameLen:]); named {
-				found = r
+	r, found, horizon := l.search(name, after)
+	switch {
+	case found:
+		return r, Found
+	case horizon > after:
+		return r, Unknown
+	}
+	return r, Absent
+}
+
+// Recall returns the answer to a question for one receipt, or for all receipts of a partition. The answer has no header.
+func (l *Log) Recall(m *wire.Recall) *wire.Recalled {
+	if m.Origin == (wire.Origin{}) {
+		return l.export(m.Partition)
+	}
+	r, found, horizon := l.search(NameOf(m.Partition, m.Origin), m.Born)
+	return &wire.Recalled{Found: found, Horizon: horizon, Body: r.Reply}
+}
+
+// export returns the newest records of a partition, the newest first. The horizon covers the records that do not fit.
+func (l *Log) export(partition uint16) *wire.Recalled {
+	chains, horizon := l.chains(partition)
+	m := &wire.Recalled{Horizon: horizon}
+	for _, c := range chains {
+		for name, r := range c.since(0) {
+			if len(m.Body)+nameLen+fixedLen+len(r.Reply) > exportBytes {
+				m.Horizon = max(m.Horizon, r.Last)
+				continue
 			}
+			m.Body = r.Append(append(m.Body, name[:]...))
 		}
 	}
-	switch {
-	case found.Primary != 0:
-		return found, Found
-	case horizon > after:
-		return Receipt{}, Unknown
+	return m
+}
+
+// Import adds the records with which another node has answered a question for all receipts. It returns false if they are malformed.
+func (l *Log) Import(records []byte) bool {
+	var names []Name
+	var receipts []Receipt
+	for len(records) > 0 {
+		r, rest, ok := Parse(records[min(nameLen, len(records)):])
+		if !ok {
+			return false
+		}
+		names, receipts, records = append(names, Name(records)), append(receipts, r), rest
 	}
-	return Receipt{}, Absent
+	for i, name := range slices.Backward(names) {
+		l.add(name, &receipts[i])
+	}
+	return true
 }

@@ -63,3 +63,35 @@ func TestParseRefusesAShortReceipt(t *testing.T) {
 		}
 	}
 }
+
+func TestFindPassesAnOlderStamp(t *testing.T) {
+	l := NewLog(0, time.Second)
+	keep(l, 1, 300, nil)
+	keep(l, 2, 100, nil)
+	if _, v := find(l, 1, 200); v != Found {
+		t.Errorf("the verdict is %d", v)
+	}
+}
+
+// A new owner gets each receipt of its partition, or a horizon that covers the receipt.
+func TestImport(t *testing.T) {
+	source, target := NewLog(0, time.Minute), NewLog(0, time.Minute)
+	const writes = 400
+	for id := range uint64(writes) {
+		keep(source, id, 1+int64(id), make([]byte, 1<<10))
+	}
+	if m := source.Recall(&wire.Recall{Header: wire.Header{Partition: 1}}); len(m.Body) > 0 {
+		t.Errorf("another partition has %d bytes of receipts", len(m.Body))
+	}
+	m := source.Recall(new(wire.Recall))
+	if len(m.Body) > exportBytes || target.Import(m.Body[:len(m.Body)-1]) || target.Import(m.Body[:1]) || !target.Import(m.Body) {
+		t.Fatalf("%d bytes are too many, or Import misjudges them", len(m.Body))
+	}
+	for id := range uint64(writes) {
+		_, v := find(target, id, int64(id))
+		covered := object.HLCOf(1+int64(id)) <= m.Horizon
+		if (v == Found) == covered || covered && id > writes-100 {
+			t.Errorf("write %d has the verdict %d, and the horizon is %v", id, v, m.Horizon)
+		}
+	}
+}

@@ -15,8 +15,9 @@
 //	Fetch     a new owner that copies                         an old owner: the rows of ranges that differ
 //	Prepare   the leader of a register, or a new owner        the owners: see package register
 //	Accept    the leader of a register                        the owners
+//	Recall    the leader of a register, or a new owner        the owners: their receipts
 //
-// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise and Accepted answer them. Remind has no reply. Ring carries messages about the ring itself, and
+// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted and Recalled answer them. Remind has no reply. Ring carries messages about the ring itself, and
 // Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
 // A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
 // missing reply says nothing, and a repeated Write does no harm, since rows merge.
@@ -101,8 +102,9 @@
 //	  origin    node u64 | incarnation u64 | id u64
 //	  stamp     hlc u64 | node u64 | incarnation u64
 //	WriteReply  status u8 | attempt u8 | n rows
-//	Forward     slot u16 | flags u8 | read level u8 | write level u8 | sloppy u8 | limit hlc u64 ? | origin ? | body to the end
-//	  flags     1 write, 2 limit follows, 4 origin follows, 8 run it as a transaction
+//	Forward     slot u16 | flags u8 | read level u8 | write level u8 | sloppy u8 | limit hlc u64 ? | origin ? | try ? | body to the end
+//	  flags     1 write, 2 limit follows, 4 origin follows, 8 run it as a transaction, 16 try follows, 32 relay
+//	  try       born hlc u64 | number u32
 //	ForwardReply  status u8 | flags u8 | count ? | body to the end
 //	  flags     1 count follows
 //	  count     have u8 | need u8 | of u8 | length of dc u8 | dc
@@ -124,6 +126,8 @@
 //	Accept      sync u8 | version | n stamps | n entries
 //	Accepted    status u8 | ballot | number u64
 //	Remind      reserved u8, 0
+//	Recall      origin | born hlc u64
+//	Recalled    status u8 | found u8 | horizon hlc u64 | body to the end
 //	row         shape u8 | db u8 | name bytes ? | sub bytes ? | row bytes
 //	  shape     1 a database row: no name and no sub, 2 sub follows
 //	  row       as package object encodes it, with its own checksum; empty for none

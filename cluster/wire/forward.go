@@ -20,7 +20,11 @@ type Forward struct {
 	Origin Origin
 	// Register says that the operation must run as a transaction.
 	Register bool
-	Body     []byte // the operation, as whoever runs it reads it
+	// Try is set for a transaction that its node may send again. It needs an Origin. Its stamp may be above Limit.
+	Try Try
+	// Relay says that the sender cannot reach an earlier owner. The receiver passes the transaction on if it can reach one.
+	Relay bool
+	Body  []byte // the operation, as whoever runs it reads it
 }
 
 // Kind returns KindForward.
@@ -33,7 +37,13 @@ type Origin struct {
 	ID   uint64 // of that node's Forward
 }
 
-const originLen = 3 * 8
+// Try is one sending of a transaction. All tries have the same Origin and Born, and at most one try is committed.
+type Try struct {
+	Born   object.HLC // the clock at the first try, which is below the stamps of all tries
+	Number uint32     // 0 for the first try
+}
+
+const originLen, tryLen = 3 * 8, 8 + 4
 
 // Flags in the body of a Forward and its reply.
 const (
@@ -41,6 +51,8 @@ const (
 	forwardLimit    = 1 << 1 // Limit follows; without it Limit is 0
 	forwardOrigin   = 1 << 2 // Origin follows; without it Origin is zero
 	forwardRegister = 1 << 3
+	forwardTry      = 1 << 4 // Try follows; without it Try is zero
+	forwardRelay    = 1 << 5
 	// sloppyBits are the bits that Forward.Sloppy may have.
 	sloppyBits = 3
 
@@ -55,18 +67,25 @@ func (m *Forward) bodySize() (s sizer) {
 	if m.Origin != (Origin{}) {
 		s.add(originLen)
 	}
+	if m.Try != (Try{}) {
+		s.add(tryLen)
+	}
 	return s
 }
 
 func (m *Forward) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
 	flags := bit(m.Write, forwardWrite) | bit(m.Limit != 0, forwardLimit) | bit(m.Origin != Origin{}, forwardOrigin) | bit(m.Register, forwardRegister)
+	flags |= bit(m.Try != Try{}, forwardTry) | bit(m.Relay, forwardRelay)
 	dst = append(dst, flags, m.ReadLevel, m.WriteLevel, m.Sloppy)
 	if m.Limit != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Limit))
 	}
 	if m.Origin != (Origin{}) {
 		dst = appendOrigin(dst, m.Origin)
+	}
+	if m.Try != (Try{}) {
+		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(dst, uint64(m.Try.Born)), m.Try.Number)
 	}
 	return append(dst, m.Body...)
 }
@@ -79,8 +98,8 @@ func appendOrigin(dst []byte, o Origin) []byte {
 
 func decodeForward(r reader, h Header) (Message, error) {
 	m := &Forward{Header: h, Slot: r.slot()}
-	f := r.flags(forwardWrite | forwardLimit | forwardOrigin | forwardRegister)
-	m.Write, m.Register = f&forwardWrite != 0, f&forwardRegister != 0
+	f := r.flags(forwardWrite | forwardLimit | forwardOrigin | forwardRegister | forwardTry | forwardRelay)
+	m.Write, m.Register, m.Relay = f&forwardWrite != 0, f&forwardRegister != 0, f&forwardRelay != 0
 	m.ReadLevel, m.WriteLevel, m.Sloppy = r.Uint8(), r.Uint8(), r.flags(sloppyBits)
 	if f&forwardLimit != 0 {
 		m.Limit = object.HLC(r.Uint64())
@@ -88,6 +107,10 @@ func decodeForward(r reader, h Header) (Message, error) {
 	}
 	if f&forwardOrigin != 0 {
 		m.Origin = r.origin()
+	}
+	if f&forwardTry != 0 {
+		m.Try = Try{Born: object.HLC(r.Uint64()), Number: r.Uint32()}
+		r.Require(m.Try.Born != 0 && m.Register && f&forwardOrigin != 0)
 	}
 	m.Body = r.Rest()
 	return m, r.End()

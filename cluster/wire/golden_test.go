@@ -86,6 +86,11 @@ func samples() []sample {
 		{"accept", &Accept{Header: sampleHead, Version: version, Sync: true, Kept: []object.Stamp{sampleStamp(0)}, Entries: []*Entry{entry}}},
 		{"accepted", &Accepted{Header: reply, Promised: version.Ballot, Number: 6}},
 		{"remind", &Remind{Header: sampleHead}},
+		{"recall", &Recall{Header: sampleHead, Origin: Origin{Node: 1, Inc: 2, ID: 3}, Born: 4}},
+		{"recalled", &Recalled{Header: reply, Found: true, Horizon: 4, Body: []byte("reply")}},
+		{"repeated transaction", &Forward{
+			Header: sampleHead, Write: true, Register: true, Relay: true, Origin: Origin{Node: 1, Inc: 2, ID: 3}, Try: Try{Born: 4, Number: 5}, Body: []byte("incr"),
+		}},
 		{"write of a committed entry", &Write{Header: sampleHead, Slot: 5, Reason: ReasonClient, Stamp: entry.Stamp, Commit: &entry.Commit, Rows: entry.Rows}},
 		{"guarded write", &Write{Header: sampleHead, Slot: 5, Reason: ReasonClient, Guarded: true}},
 		{"read under a ballot", &Read{Header: sampleHead, Slot: 5, Guard: GuardBallot, Ballot: version.Ballot, Keys: []KeyRead{{Ref: object.KeyRef{Name: name}}}}},

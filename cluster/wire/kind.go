@@ -30,6 +30,8 @@ const (
 	KindAccept       Kind = 17
 	KindAccepted     Kind = 18
 	KindRemind       Kind = 19
+	KindRecall       Kind = 20
+	KindRecalled     Kind = 21
 )
 
 // kindInfo is a row of the table of messages.
@@ -84,6 +86,10 @@ var kinds = [...]kindInfo{
 		name: "Accept", decode: decodeAccept,
 		refuse: func(_ Message, h Header, s Status) Message { return &Accepted{Header: h, Status: s} },
 	},
+	KindRecall: {
+		name: "Recall", decode: decodeRecall,
+		refuse: func(_ Message, h Header, s Status) Message { return &Recalled{Header: h, Status: s} },
+	},
 
 	KindReadReply:    {name: "ReadReply", decode: decodeReadReply},
 	KindWriteReply:   {name: "WriteReply", decode: decodeWriteReply},
@@ -96,6 +102,7 @@ var kinds = [...]kindInfo{
 	KindPromise:      {name: "Promise", decode: decodePromise},
 	KindAccepted:     {name: "Accepted", decode: decodeAccepted},
 	KindRemind:       {name: "Remind", decode: decodeRemind},
+	KindRecalled:     {name: "Recalled", decode: decodeRecalled},
 }
 
 func (k Kind) known() bool { return int(k) < len(kinds) && kinds[k].decode != nil }
