@@ -127,7 +127,7 @@ func NewNode(o Options) (*Node, error) {
 
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(o *Options) {
-	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive})
+	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive, IsUpgraded: o.Upgraded})
 	v.Switch(o.Ring)
 	n.view = v
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
@@ -220,7 +220,7 @@ func (n *Node) openPartitions(o *Options) {
 		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,
 	}
 	opts.Snapshot = n.long.snapshot
-	opts.Peek = n.store.Get
+	opts.Peek, opts.Upgraded = n.store.Get, o.Upgraded
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
 	if o.Links != nil {

@@ -66,6 +66,8 @@ type Options struct {
 	Errors    ErrorWriter
 	// Spans reports whether no member is known to be of a version without transactions over several slots; nil: the cluster has none.
 	Spans func() bool
+	// Upgraded is that of dynamo.Options. It is called often, and with mutexes held.
+	Upgraded func() bool
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
 	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0

@@ -42,6 +42,8 @@ type town struct {
 	conflicts []*conflict.Monitor
 	// older says that some node cannot read pages.
 	older atomic.Bool
+	// upgrading says that some node may run commit 010f5807.
+	upgrading atomic.Bool
 	// short says that no node has memory for a large operation.
 	short atomic.Bool
 	// rowsRead counts the rows that all nodes have read from their stores.
@@ -190,7 +192,8 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
 			Registers: func() bool { return !w.older.Load() }, Spans: func() bool { return !w.older.Load() }, Batch: Batch,
-			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
+			Upgraded: func() bool { return !w.older.Load() && !w.upgrading.Load() },
+			Errors:   StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -48,6 +48,8 @@ func (en *env) isPrimary() bool {
 	return en.place.leads() && !slices.ContainsFunc(en.place.ids[:en.place.self], en.host.Alive)
 }
 
+func (en *env) upgraded() bool { return en.opts.Upgraded != nil && en.opts.Upgraded() }
+
 func (en *env) busyUntil(id object.NodeID) Time {
 	if en.opts.BusyUntil == nil {
 		return 0

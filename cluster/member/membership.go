@@ -53,6 +53,8 @@ type Membership struct {
 	log    *slog.Logger
 	o      Options
 
+	upgrade upgrade
+
 	keeper *keeper.Keeper
 	guard  *Guard
 	wipe   *wipeCheck
@@ -98,6 +100,9 @@ func New(c *State, o Options) (*Membership, error) {
 	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
+	if err := m.upgrade.load(c.store); err != nil {
+		return nil, err
+	}
 	if err := m.keep(); err != nil {
 		return nil, err
 	}
@@ -167,6 +172,9 @@ func (m *Membership) Connect(o peer.Options) error {
 	if err != nil {
 		return err
 	}
+	if m.Upgraded() {
+		links.RequireOwnLevel()
+	}
 	m.links.Store(links)
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
@@ -187,6 +195,7 @@ func (m *Membership) follow(ctx context.Context) {
 	failures := map[object.NodeID]uint64{}
 	search := search{since: time.Now()}
 	for {
+		m.checkUpgrade()
 		select {
 		case <-ctx.Done():
 			return
@@ -218,6 +227,7 @@ func (m *Membership) follow(ctx context.Context) {
 // Settle waits until all members are alive and linked, or ctx ends, so that the first clients find a complete ring.
 func (m *Membership) Settle(ctx context.Context) {
 	poll(ctx, func() bool { return m.complete() || m.guard.Err() != nil })
+	m.checkUpgrade()
 }
 
 // verifyFor bounds how long a starting node waits for its first link to a member that gossip shows alive.

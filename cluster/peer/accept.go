@@ -132,6 +132,8 @@ func (l *Links) judge(conn net.Conn, h *hello) (*link, Refusal, error) {
 		return nil, foreign, fmt.Errorf("cluster %x", h.cluster)
 	case h.able.tooOld():
 		return nil, RefusedVersion, ErrTooOld
+	case l.outdated(h.level):
+		return nil, RefusedVersion, errOutdated
 	case h.from == l.self:
 		return nil, RefusedSelf, nil
 	case h.to != l.self:

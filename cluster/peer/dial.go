@@ -160,7 +160,8 @@ func (k *link) failed(err error) {
 		return
 	}
 	level := slog.LevelInfo
-	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) || errors.Is(err, ErrIdentity) {
+	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) ||
+		errors.Is(err, errOutdated) || errors.Is(err, ErrIdentity) {
 		level = slog.LevelWarn // waiting will not help
 	}
 	k.links.log.Log(k.links.ctx, level, "cannot connect to peer", "peer", k.name(), "addr", addr, "err", err, "unreported", more)

@@ -1,6 +1,9 @@
 package peer
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -19,4 +22,22 @@ func (l *Links) FeatureLevel(id object.NodeID) (level wire.FeatureLevel, known b
 func (l *Links) TooOld(id object.NodeID) bool {
 	k := (*l.links.Load())[id]
 	return k != nil && k.tooOld.Load()
+}
+
+// errOutdated is the reason for refusing a peer after RequireOwnLevel.
+var errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
+
+// RequireOwnLevel ends the connections of peers below wire.OwnFeatureLevel, and refuses such peers from now on.
+func (l *Links) RequireOwnLevel() {
+	l.ownLevelOnly.Store(true)
+	for _, k := range *l.links.Load() {
+		k.mu.Lock()
+		halves := []*half{k.in, k.out}
+		k.mu.Unlock()
+		closeAll(slices.DeleteFunc(halves, func(h *half) bool { return h == nil || !l.outdated(h.level) }))
+	}
+}
+
+func (l *Links) outdated(level wire.FeatureLevel) bool {
+	return level < wire.OwnFeatureLevel && l.ownLevelOnly.Load()
 }

@@ -202,6 +202,10 @@ func (k *link) holdOut(h *half, addr string) error {
 		k.mu.Unlock()
 		return errOlder
 	}
+	if k.links.outdated(h.level) {
+		k.mu.Unlock()
+		return errOutdated
+	}
 	if k.removed || k.addr != addr {
 		k.mu.Unlock()
 		return errStale
@@ -224,7 +228,7 @@ func (k *link) holdOut(h *half, addr string) error {
 // holdIn makes h the connection in, and replaces an older one; false if the link was changed meanwhile.
 func (k *link) holdIn(h *half) bool {
 	k.mu.Lock()
-	if k.removed || h.inc < k.newest {
+	if k.removed || h.inc < k.newest || k.links.outdated(h.level) {
 		k.mu.Unlock()
 		return false
 	}

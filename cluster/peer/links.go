@@ -41,6 +41,8 @@ type Links struct {
 	shaking atomic.Int64 // accepted connections during their handshake
 	packers sync.Pool    // of *packer
 
+	ownLevelOnly atomic.Bool // see RequireOwnLevel
+
 	mu       sync.Mutex
 	closed   bool
 	accepted map[net.Conn]struct{}

@@ -47,6 +47,8 @@ type Config struct {
 	Trace io.Writer
 	// Recovery makes primaries fail during writes, and nothing else. It has no effect with Mixed, or in a stable or calm run.
 	Recovery bool
+	// Upgrade makes the run begin with the protocol of the previous release, also if its seed would not.
+	Upgrade bool
 }
 
 // String is the config as the command's flags.
@@ -66,6 +68,9 @@ func (c Config) String() string {
 	}
 	if c.Spans {
 		text += " -spans"
+	}
+	if c.Upgrade {
+		text += " -upgrade"
 	}
 	if c.Mixed {
 		text += " -mixed"

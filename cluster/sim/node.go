@@ -27,6 +27,7 @@ type node struct {
 	ceiling object.HLC
 	inc     object.Incarnation
 	saved   saved
+	upgrade upgrade
 
 	place   ring.Node
 	present bool // it has been started once

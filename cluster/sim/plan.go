@@ -98,6 +98,7 @@ type plan struct {
 
 	rings     ringPlan
 	register  registerPlan
+	upgrades  bool // see upgrade
 	mixed     bool // see drawMixed
 	recovery  bool // see drawRecovery
 	failovers bool // the recipe of a recovery run is on
@@ -113,7 +114,7 @@ type plan struct {
 
 func drawPlanOf(seed uint64, c Config) *plan {
 	r := newRNG(seed, drawPlan)
-	p := &plan{profile: c.Profile}
+	p := &plan{profile: c.Profile, upgrades: c.Upgrade || seed%7 == 6}
 	// Drawn whether it is used or not, as everything here: a config takes away, it changes nothing else.
 	drawn := []Profile{ProfileChaos, ProfileStable, ProfileCalm}[r.pick([]int{82, 15, 3})]
 	if p.profile == ProfileDrawn {

@@ -32,6 +32,7 @@ const (
 	drawSpans    = 1 << 33
 	drawMixed    = 1 << 34
 	drawRecovery = 1 << 35
+	drawUpgrade  = 1 << 44
 )
 
 func newRNG(seed, concern uint64) rng {

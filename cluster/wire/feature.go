@@ -10,6 +10,8 @@ const (
 	FeatureLevel0 FeatureLevel = 0
 	// FeatureLevel1 is the first level that is announced.
 	FeatureLevel1 FeatureLevel = 1
+	// FeatureLevel2 has the messages of cheaper transactions. They are sent only when all members have this level.
+	FeatureLevel2 FeatureLevel = 2
 	// OwnFeatureLevel is the level of this build.
-	OwnFeatureLevel = FeatureLevel1
+	OwnFeatureLevel = FeatureLevel2
 )

@@ -316,6 +316,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
 		enabled := func() bool { return true }
 		o.Registers, o.Spans, o.Batch = enabled, enabled, server.Batch
+		o.Upgraded = n.members.Upgraded
 		o.Errors = server.StoreErrors(storeError)
 		o.Parse = server.ForwardedParser(server.ForwardedOptions{
 			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },

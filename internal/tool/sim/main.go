@@ -50,6 +50,7 @@ func parse(args []string) (o options, err error) {
 	f.IntVar(&o.config.Clients, "clients", 0, "at most so many clients")
 	f.BoolVar(&o.config.Register, "register", false, "every seed uses the register")
 	f.BoolVar(&o.config.Spans, "spans", false, "every seed has transactions over several slots")
+	f.BoolVar(&o.config.Upgrade, "upgrade", false, "every seed begins with the protocol of the previous release, and switches node by node")
 	f.BoolVar(&o.config.Mixed, "mixed", false, "every seed mixes transactions over several slots with flushes, expiry, pages and weak writes")
 	f.BoolVar(&o.config.Recovery, "recovery", false, "in every seed, primaries fail during writes and the writes are recovered")
 	profile := f.String("profile", "drawn", "drawn, chaos, stable or calm")
