@@ -51,7 +51,7 @@ func (h *spanHost) run(op Op, members []*Span) (done int) {
 	first := members[0]
 	t := span.Transaction{
 		Op: op, Write: first.Write, ReadLevel: first.ReadLevel, WriteLevel: first.WriteLevel, SlotOf: first.SlotOf, Limits: first.Limits,
-		Options: h.opts, Timeout: h.view.Timeout,
+		Options: h.opts, Timeout: h.view.Timeout, Detach: h.detach,
 	}
 	err := t.Run(h)
 	h.stats.add(&t)

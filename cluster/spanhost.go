@@ -65,6 +65,15 @@ func (h *spanHost) Post(steps []*span.Call) {
 	})
 }
 
+// detach is span.Transaction.Detach.
+func (h *spanHost) detach(steps []*span.Call, then func(span.Host)) {
+	calls := h.start(steps)
+	h.running.Go(func() {
+		h.finish(steps, calls)
+		then(h)
+	})
+}
+
 func (h *spanHost) start(steps []*span.Call) []*Call {
 	calls := make([]*Call, len(steps))
 	for i, s := range steps {

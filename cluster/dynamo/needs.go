@@ -36,6 +36,8 @@ type Needs struct {
 	Recovery Recoverable
 	// Guess names more keys for the first round trip of a transaction over several slots.
 	Guess Guesser
+	// Discovery lets such a transaction find its keys in evaluations that do not count: see object.ErrGuessed.
+	Discovery Discoverer
 
 	// For an operation that a peer has forwarded:
 
@@ -100,6 +102,14 @@ type Recoverable interface {
 type Guesser interface {
 	// Likely returns keys that the operation will probably touch. A key that cannot be locked does no harm unless it is touched.
 	Likely() []object.KeyRef
+}
+
+// Discoverer is the type of Needs.Discovery.
+type Discoverer interface {
+	// Programs returns how many scripts the operation consists of. Each may take an element from a list.
+	Programs() int
+	// Forget takes the keys and elements that evaluations have found out of the read set.
+	Forget()
 }
 
 // Concluder is the type of Needs.Effects.

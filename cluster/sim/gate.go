@@ -98,7 +98,7 @@ func (co *coordinator) await(t *spangate.Ticket[*spanCall]) {
 // work runs one transaction or a batch, and returns how many members have their results.
 func (co *coordinator) work(op dynamo.Op, members []*spanCall) int {
 	totals, tx := &co.node.w.totals, members[0].Transaction
-	tx.Op = op
+	tx.Op, tx.Detach = op, co.detach
 	err := tx.Run(co)
 	answered := spangate.Answered(op, len(members), err)
 	for _, c := range members[:answered] {

@@ -67,6 +67,37 @@ type guessingOp struct {
 // Likely implements dynamo.Guesser.
 func (o guessingOp) Likely() []object.KeyRef { return o.likely }
 
+// Needs implements dynamo.Operation.
+func (o guessingOp) Needs() dynamo.Needs {
+	needs := dynamo.NeedsOf(o.op)
+	needs.Guess, needs.Discovery = o, o
+	return needs
+}
+
+// Outcome implements dynamo.Operation.
+func (guessingOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+
+// Programs implements dynamo.Discoverer.
+func (guessingOp) Programs() int { return 1 }
+
+// Forget implements dynamo.Discoverer.
+func (o guessingOp) Forget() { o.script.found = o.script.found[:1] }
+
+// Eval implements dynamo.Op. The script does not notice a guess, so only the coordinator keeps that evaluation from counting.
+func (o guessingOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	own := *in
+	own.Load = func(more *object.ReadSet) error {
+		err := in.Load(more)
+		if errors.Is(err, object.ErrGuessed) {
+			o.batched = true // the counts of the view are wrong
+			return nil
+		}
+		return err
+	}
+	o.op.Eval(&own, v, m)
+	o.batched = false
+}
+
 // spanCall returns the client's operation on keys of several slots, for a node to coordinate.
 func (c *client) spanCall(n *node, rec *record) *spanCall {
 	w, r, o := n.w, n.spans.random, &op{w: n.w, rec: rec}

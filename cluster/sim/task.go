@@ -89,6 +89,16 @@ func (t *task) Run(steps []*span.Call) {
 // Post implements span.Host.
 func (t *task) Post(steps []*span.Call) { t.send(steps, func() {}) }
 
+// detach is span.Transaction.Detach.
+func (t *task) detach(steps []*span.Call, then func(span.Host)) {
+	rest := &task{node: t.node, rec: t.rec, timeout: t.timeout, ambush: t.ambush}
+	rest.start(func() error {
+		rest.Run(steps)
+		then(rest)
+		return nil
+	}, func(error) {})
+}
+
 func (t *task) send(steps []*span.Call, ended func()) {
 	n, w := t.node, t.node.w
 	for _, s := range steps {

@@ -12,18 +12,24 @@ import (
 type attempt struct {
 	*Transaction
 	loans
-	assembly *dynamo.Assembly
-	view     *object.View
-	stamp    object.Stamp // of the latest evaluation
-	ticks    int          // how many readings of the clock that evaluation has
+	discovery discovery
+	assembly  *dynamo.Assembly
+	view      *object.View
+	stamp     object.Stamp // of the latest evaluation
+	ticks     int          // how many readings of the clock that evaluation has
 
 	// Of the running evaluation:
 	failed error // of a load
 	void   bool  // it has locked keys after its stamp, and so does not count
 }
 
-func newAttempt(t *Transaction, h Host, began dynamo.Time) *attempt {
-	return &attempt{Transaction: t, loans: loans{t: t, host: h, began: began}, assembly: dynamo.NewAssembly(t.Options, t.Op, t.Write, t.level())}
+func newAttempt(t *Transaction, h Host, began dynamo.Time, d dynamo.Discoverer) *attempt {
+	a := &attempt{Transaction: t, loans: loans{t: t, host: h, began: began}, assembly: dynamo.NewAssembly(t.Options, t.Op, t.Write, t.level())}
+	a.discovery.enabled = d != nil
+	if d != nil && d.Programs() > 0 {
+		a.ends = listEnds(d.Programs() + 1)
+	}
+	return a
 }
 
 // begin names the attempt. age is that of the earlier attempts, or zero.
@@ -93,9 +99,13 @@ func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
 		in.Load = a.load
 	}
 	a.failed, a.void = nil, false
+	a.discovery.beginEvaluation()
 	more, err := a.assembly.Evaluate(in)
 	if a.failed != nil && !errors.Is(a.failed, errLate) {
 		return false, a.failed
+	}
+	if a.discovery.guesses > 0 {
+		return false, nil // a real error comes again
 	}
 	return !more && !a.void && a.failed == nil, err
 }
@@ -105,8 +115,12 @@ var errLate = errors.New("span: a loaded key is later than the evaluation")
 
 // load is object.Input.Load.
 func (a *attempt) load(more *object.ReadSet) error {
+	guesses := a.discovery.guesses
 	if a.failed == nil {
 		a.failed = a.grow(more)
+	}
+	if a.failed == nil && a.discovery.guesses > guesses {
+		return object.ErrGuessed
 	}
 	return a.failed
 }
@@ -120,6 +134,14 @@ func (a *attempt) grow(more *object.ReadSet) error {
 	if slices.ContainsFunc(wants, func(w want) bool { return w.key < known && a.keys[nameOf(w.ref)].merged }) {
 		return errLate
 	}
+	if a.discovery.exhausted(a.bytes) {
+		return errLate
+	}
+	for i := range wants {
+		w := &wants[i]
+		l := a.keys[nameOf(w.ref)]
+		w.guessed = !l.serves(w) && a.discovery.guess(w, l, a.void)
+	}
 	locked := len(a.keys)
 	if err := a.borrow(wants, nil); err != nil {
 		return err
@@ -128,20 +150,33 @@ func (a *attempt) grow(more *object.ReadSet) error {
 	a.void = a.void || len(a.keys) > locked
 	a.view.Keys = append(a.view.Keys, make([]object.KeyState, len(more.Keys)-known)...)
 	for i := range wants {
-		var loan object.KeyState
-		if err := a.open(&loan, &wants[i]); err != nil {
+		if err := a.show(&wants[i], wants[i].key < known); err != nil {
 			return err
 		}
-		k := &a.view.Keys[wants[i].key]
+	}
+	return nil
+}
+
+// show adds the rows of a want to the view. known says that the view has the key already.
+func (a *attempt) show(w *want, known bool) error {
+	k := &a.view.Keys[w.key]
+	if !known || !w.guessed {
+		var loan object.KeyState
+		if err := a.open(&loan, w); err != nil {
+			return err
+		}
 		switch {
 		case a.Write && loan.Latest().HLC >= a.stamp.HLC:
 			return errLate
-		case wants[i].key >= known:
+		case !known:
 			*k = loan
 			k.Look(a.stamp.HLC)
 		case !object.Extend(k, &loan):
 			return errLate
 		}
+	}
+	if w.guessed && slices.ContainsFunc(w.elements, func(e object.ElementRef) bool { return e.Whole() }) {
+		k.AllElements = true
 	}
 	return nil
 }

@@ -72,6 +72,9 @@ func (c *committer) sortParts(keys []object.KeyRef, written []bool) (untouched [
 		}
 		c.Touched = append(c.Touched, p.slot)
 	}
+	if i := slices.IndexFunc(c.writers, func(p *part) bool { return p.local }); i > 0 { // a decision at this node needs no forward
+		c.writers[0], c.writers[i], c.Written[0], c.Written[i] = c.writers[i], c.writers[0], c.Written[i], c.Written[0]
+	}
 	return untouched
 }
 
@@ -134,7 +137,7 @@ func (c *committer) decide() (committed, met bool, err error) {
 		c.host.Run([]*Call{call})
 		switch err := call.failure(); {
 		case err == nil:
-			return true, call.Step.Reply.Verdict == wire.VerdictDone || c.majorityMeets(), nil
+			return true, call.Step.Reply.Verdict == wire.VerdictDone || majorityMeets(c.WriteLevel), nil
 		case errors.Is(err, errLost) && c.host.Now() <= until: // later the decision may have been dropped, and the reply has brought that clock
 			return false, false, cause
 		case call.Err == nil, c.host.Time() > end, !failures.sleep(c.host):
@@ -148,34 +151,24 @@ func (c *committer) decide() (committed, met bool, err error) {
 	}
 }
 
-// finishTries is how often the coordinator sends a Finish. After that the slot's primary asks the home slot by itself.
-const finishTries = 3
-
-// finish has the prepared entries applied, and the decision dropped. It reports whether their rows meet the level.
+// finish has the prepared entries applied. It reports whether their rows meet the level.
+//
+// It does not wait if the client's later reads will meet these entries. A large transaction waits even so: SCAN waits only briefly for entries.
 func (c *committer) finish() (met bool) {
-	met = true
-	var failures pauses
-	left := slices.Clone(c.steps[1:])
-	for len(left) > 0 && failures.tries < finishTries {
-		calls := make([]*Call, len(left))
-		for i, prepared := range left {
-			calls[i] = newCall(prepared.Slot, c.WriteLevel, wire.Step{Kind: wire.StepFinish, ID: c.id})
-		}
-		_ = run(c.host, calls, nil) // it returns only the errors of its last argument
-		failed := left[:0]
-		for i, call := range calls {
-			if call.failure() != nil {
-				failed = append(failed, left[i])
-			} else if call.Step.Reply.Verdict != wire.VerdictDone && !c.majorityMeets() {
-				met = false
-			}
-		}
-		if left = failed; len(left) > 0 && !failures.sleep(c.host) {
-			break
-		}
+	f := c.finisher()
+	if c.Detach == nil || len(f.left) == 0 || len(f.left) > window || c.bytes > wire.LongAbove || !f.enough() || !meetsEntries(c.ReadLevel) {
+		return f.conclude(c.host, f.send(c.host))
 	}
-	if len(left) == 0 {
-		c.host.Post([]*Call{newCall(c.writers[0].slot, atQuorum(), wire.Step{Kind: wire.StepForget, ID: c.id})})
+	calls := f.calls()
+	c.Detach(calls, func(h Host) { f.conclude(h, calls) })
+	return true
+}
+
+// finisher returns the finisher of the prepared entries. REQUIRES: prepare has succeeded.
+func (c *committer) finisher() *finisher {
+	f := &finisher{id: c.id, home: c.writers[0].slot, level: c.WriteLevel, left: make([]preparedSlot, len(c.steps)-1)}
+	for i, call := range c.steps[1:] {
+		f.left[i] = preparedSlot{call.Slot, call.Step.Reply.Enough}
 	}
-	return met && !slices.ContainsFunc(left, func(prepared *Call) bool { return !prepared.Step.Reply.Enough })
+	return f
 }

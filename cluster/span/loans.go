@@ -16,6 +16,7 @@ type loans struct {
 	host    Host
 	began   dynamo.Time // the first attempt
 	id, age object.Stamp
+	ends    []byte // the references that are added for the keys of the first round trip: see listEnds
 
 	parts  []*part // in the order of their first lock
 	bySlot map[object.Slot]*part
@@ -28,6 +29,7 @@ type part struct {
 	slot  object.Slot
 	token uint64 // 0: no lock has succeeded
 	first bool   // object.Input.First
+	local bool   // this node is its primary
 
 	call    *Call   // that is being put together
 	waiting []*want // by key of call
@@ -48,6 +50,8 @@ type loan struct {
 	asked    []byte // see object.AppendRef
 	bytes    []byte
 	whole    bool // it is known to have every element, and no result of a sample
+	sampled  bool // it has the results of samples
+	ends     bool // it was asked for loans.ends too
 	// merged says that replicas have sent the primary elements of the key. Ranks in a later loan count these as stored, and in this one not.
 	merged bool
 }
@@ -60,6 +64,8 @@ type want struct {
 	asked    []byte
 	sampled  bool
 	optional bool
+	guessed  bool // it is not fetched: see discovery
+	ends     bool // as in loan
 }
 
 // wantsOf returns the keys of a read set from an index on, and the earlier keys of which it names elements.
@@ -87,7 +93,7 @@ func (l *loan) serves(w *want) bool {
 	if l == nil {
 		return false
 	}
-	if !w.sampled && bytes.Equal(l.asked, w.asked) {
+	if !w.sampled && bytes.Equal(l.asked, w.asked) || len(w.asked) == 0 && !l.sampled {
 		return true
 	}
 	if len(l.asked) == 0 && !l.whole { // a small key is lent whole without being asked
@@ -101,8 +107,13 @@ func (l *loan) serves(w *want) bool {
 func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 	var calls []*Call
 	count := len(ls.keys)
+	ends := len(ls.parts) == 0 && len(wants)+len(likely) <= maxKeysWithEnds
 	for i := range wants {
+		if wants[i].guessed {
+			continue
+		}
 		l := ls.keys[nameOf(wants[i].ref)]
+		wants[i].ends = ends || l != nil && l.ends
 		if l == nil {
 			count++
 		}
@@ -115,7 +126,7 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 		return &LimitError{LimitKeys, int64(most)}
 	}
 	if len(likely) > 0 && (most == 0 || count+len(likely) <= most/2) {
-		calls = ls.askLikely(calls, wants, likely)
+		calls = ls.askLikely(calls, wants, likely, ends)
 	}
 	for _, c := range calls {
 		ls.completeLock(&c.Step.Step)
@@ -123,7 +134,7 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 	return run(ls.host, calls, ls.take)
 }
 
-func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef) []*Call {
+func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef, ends bool) []*Call {
 	asked := make(map[keyName]bool, len(wants)+len(likely))
 	for i := range wants {
 		asked[nameOf(wants[i].ref)] = true
@@ -131,7 +142,7 @@ func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef) 
 	for _, ref := range likely {
 		if name := nameOf(ref); !asked[name] {
 			asked[name] = true
-			calls = ls.ask(calls, &want{ref: ref, optional: true})
+			calls = ls.ask(calls, &want{ref: ref, optional: true, ends: ends})
 		}
 	}
 	return calls
@@ -154,7 +165,11 @@ func (ls *loans) ask(calls []*Call, w *want) []*Call {
 	}
 	// The partition may keep the step after the client's arguments are used again.
 	ref := object.KeyRef{DB: w.ref.DB, Name: bytes.Clone(w.ref.Name)}
-	p.call.Step.Keys, p.waiting = append(p.call.Step.Keys, wire.AskedKey{Ref: ref, Refs: w.asked}), append(p.waiting, w)
+	refs := w.asked
+	if w.ends && ls.ends != nil {
+		refs = slices.Concat(refs, ls.ends)
+	}
+	p.call.Step.Keys, p.waiting = append(p.call.Step.Keys, wire.AskedKey{Ref: ref, Refs: refs}), append(p.waiting, w)
 	return calls
 }
 
@@ -198,13 +213,13 @@ func (ls *loans) take(c *Call) error {
 	default:
 		return err
 	}
-	p.token, p.first = reply.Token, reply.First
+	p.token, p.first, p.local = reply.Token, reply.First, reply.Lender.Node == ls.t.Options.ID
 	for i, w := range waiting {
 		name := nameOf(w.ref)
 		if old := ls.keys[name]; old != nil {
 			ls.bytes -= len(old.bytes)
 		}
-		ls.keys[name] = &loan{part: p, lender: reply.Lender, disowned: reply.Disowned, asked: w.asked, bytes: reply.Keys[i]}
+		ls.keys[name] = &loan{part: p, lender: reply.Lender, disowned: reply.Disowned, asked: w.asked, bytes: reply.Keys[i], sampled: w.sampled, ends: w.ends}
 		ls.bytes += len(reply.Keys[i])
 	}
 	return ls.checkBytes()
@@ -213,6 +228,10 @@ func (ls *loans) take(c *Call) error {
 // open fills a state from the loan of a key. REQUIRES: borrow has succeeded for w.
 func (ls *loans) open(k *object.KeyState, w *want) error {
 	l, refs := ls.keys[nameOf(w.ref)], w.elements
+	if l == nil { // it is guessed
+		*k = object.KeyState{Scope: object.ScopeCount, AllElements: true, Secret: &ls.t.Options.Secret}
+		return nil
+	}
 	if l.whole {
 		refs = nil
 		for _, e := range w.elements {
@@ -225,6 +244,9 @@ func (ls *loans) open(k *object.KeyState, w *want) error {
 		return err
 	}
 	l.whole = l.whole || !w.sampled && k.AllElements && !k.LiveOnly
+	if l.whole && len(l.asked) == 0 {
+		k.Runs = nil // a draft of the whole key has no use for its ends
+	}
 	l.merged = slices.ContainsFunc(k.Elements, func(e object.ElementState) bool { return e.Dirty() })
 	k.Secret, k.Lender = &ls.t.Options.Secret, &l.lender
 	object.Disown(k, l.disowned) // only now does the view have the elements of a pack

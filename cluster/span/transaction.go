@@ -18,6 +18,8 @@ type Transaction struct {
 	Limits                Limits
 	Options               *dynamo.Options // of the node's partitions
 	Timeout               dynamo.Time     // of a call
+	// Detach begins calls and returns at once. When they have ended, it calls then on another goroutine. If Detach is nil, Run waits for Finish.
+	Detach func(calls []*Call, then func(Host))
 
 	// Results of Run:
 	Touched, Written []object.Slot // the slots that the last attempt has read or changed, and those that it has changed
@@ -74,12 +76,18 @@ func (t *Transaction) Run(h Host) error {
 	began := h.Time()
 	var age object.Stamp
 	var failures pauses
+	discoverer := dynamo.NeedsOf(t.Op).Discovery
 	for {
 		t.Attempts++
-		a := newAttempt(t, h, began)
+		a := newAttempt(t, h, began, discoverer)
 		err := a.begin(age)
 		if err == nil {
 			age, err = a.age, a.run()
+		}
+		if discoverer != nil && mayBeOfGuess(err) { // the next attempts load only the rows that the operation asks for
+			discoverer.Forget()
+			discoverer = nil
+			continue
 		}
 		if !mayPass(err, failures.tries) {
 			return err
@@ -132,10 +140,4 @@ func (t *Transaction) lockLevel() quorum.Choice {
 		return atQuorum()
 	}
 	return t.ReadLevel
-}
-
-// majorityMeets reports whether rows at a majority meet the write level.
-func (t *Transaction) majorityMeets() bool {
-	l := t.WriteLevel.Level
-	return l != quorum.All && l != quorum.EachQuorum && l != quorum.LocalQuorum && (l <= 2 || l > quorum.MaxReplicas)
 }

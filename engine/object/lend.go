@@ -2,6 +2,7 @@ package object
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -16,6 +17,10 @@ import (
 //	element = flags u8 | sub | row | score
 //
 // Counts and numbers are uvarints, and bytes have their length before them.
+
+// ErrGuessed is returned by Input.Load if it has added keys or elements to the view as absent, without asking their primaries. The
+// operation goes on, to find more keys, and then runs again. Only an operation with dynamo.Needs.Discovery gets this error.
+var ErrGuessed = errors.New("object: the loaded rows are guessed")
 
 const (
 	refElement = iota + 1

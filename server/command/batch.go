@@ -203,7 +203,7 @@ func large(s *Steps, written int) bool {
 // runMember runs one member. If it has neither ended nor failed, the view had too little.
 func runMember(s *Steps, member Member, random uint64) (ended, failed bool) {
 	defer func() {
-		switch cause := recover().(type) {
+		switch cause := s.guesses.excuse(recover()).(type) {
 		case nil:
 		case more:
 			if ended = !cause.again && s.p != nil && s.p.reach == ReachTry; ended {

@@ -21,9 +21,10 @@ type evaluation struct {
 	// declared says that the footprint has every element that the commands name, except for commands that are Open.
 	declared bool
 	// remote says that Input.Load waits for other nodes.
-	remote bool
-	waits  *waitClock // of a batch; else nil
-	idTime int64      // see object.Input.IDTime
+	remote  bool
+	guesses guesses
+	waits   *waitClock // of a batch; else nil
+	idTime  int64      // see object.Input.IDTime
 
 	// Buffers, for one command at a time.
 	place  []int32 // the index of each of its keys
@@ -79,7 +80,10 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 	x.within = inputWithin(x.in, stamp, random)
 	x.within.IDTime = x.idTime
 	var pages []object.ElementRef // of the strings that the command has tried to read
-	for {
+	for try := 0; ; try++ {
+		if x.guesses.stalled(try) {
+			return resp.Value{}, errNotInView
+		}
 		if err := x.show(reads, stamp.HLC); err != nil {
 			return resp.Value{}, err
 		}
@@ -336,11 +340,15 @@ func (x *evaluation) fetch(reads *object.ReadSet) error {
 		began := w.nanos()
 		defer func() { w.waited += w.nanos() - began }()
 	}
-	if x.limiter == nil {
-		return x.in.Load(reads)
-	}
 	var err error
-	x.limiter.Wait(func() { err = x.in.Load(reads) })
+	if x.limiter == nil {
+		err = x.in.Load(reads)
+	} else {
+		x.limiter.Wait(func() { err = x.in.Load(reads) })
+	}
+	if errors.Is(err, object.ErrGuessed) {
+		x.guesses, err = guesses{made: true}, nil
+	}
 	x.checkStopped() // also after an error: the next evaluation would not know of a SCRIPT KILL
 	return err
 }

@@ -123,8 +123,9 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 	s.p, s.reads, s.ticks, s.in, s.v, s.m = p, &p.footprint, &p.ticks, in, v, m
 	s.remote = p.reach == ReachRing
 	defer func() {
+		cause := s.guesses.excuse(recover())
 		s.release(p.pool)
-		switch cause := recover().(type) {
+		switch cause := cause.(type) {
 		case nil:
 		case resp.Error: // the program goes beyond a limit
 			m.Reset()

@@ -49,7 +49,7 @@ type batchOp struct{ *command.Batch }
 var _ cluster.Operation = batchOp{}
 
 // Needs implements cluster.Operation.
-func (b batchOp) Needs() cluster.Needs { return cluster.Needs{Guess: b} }
+func (b batchOp) Needs() cluster.Needs { return cluster.Needs{Guess: b, Discovery: b} }
 
 // Outcome implements cluster.Operation.
 func (b batchOp) Outcome() cluster.Outcome { return cluster.Outcome{Batch: true, Members: b.Len()} }

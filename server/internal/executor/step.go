@@ -160,7 +160,11 @@ var _ cluster.Operation = (*Step)(nil)
 
 // Needs implements cluster.Operation.
 func (t *Step) Needs() cluster.Needs {
-	return cluster.Needs{Bytes: t.argumentBytes(), Forward: t, Stored: t, Recovery: t, Guess: t}
+	needs := cluster.Needs{Bytes: t.argumentBytes(), Forward: t, Stored: t, Recovery: t, Guess: t}
+	if t.batched.Spans && ProgramOf(t.op) != nil {
+		needs.Discovery = ProgramOf(t.op)
+	}
+	return needs
 }
 
 // Reads implements cluster.Operation.

@@ -1,0 +1,86 @@
+package span
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// finisher has the prepared entries of a committed transaction applied. It refers to nothing of the operation, so it may outlive the answer.
+type finisher struct {
+	id    object.Stamp
+	home  object.Slot
+	level quorum.Choice
+	left  []preparedSlot
+}
+
+// preparedSlot is a slot whose entry waits for Finish.
+type preparedSlot struct {
+	slot   object.Slot
+	enough bool // wire.StepReply.Enough
+}
+
+// finishTries is how often the coordinator sends a Finish. After that the slot's primary asks the home slot by itself.
+const finishTries = 3
+
+// enough reports whether the level is met although the remaining entries are not applied.
+func (f *finisher) enough() bool {
+	return !slices.ContainsFunc(f.left, func(p preparedSlot) bool { return !p.enough })
+}
+
+// calls returns a Finish for each remaining entry.
+func (f *finisher) calls() []*Call {
+	calls := make([]*Call, len(f.left))
+	for i, p := range f.left {
+		calls[i] = newCall(p.slot, f.level, wire.Step{Kind: wire.StepFinish, ID: f.id})
+	}
+	return calls
+}
+
+// send runs calls, and returns them.
+func (f *finisher) send(h Host) []*Call {
+	calls := f.calls()
+	_ = run(h, calls, nil) // it returns only the errors of its last argument
+	return calls
+}
+
+// complete repeats the ended calls that have failed. It reports whether the rows meet the level.
+func (f *finisher) complete(h Host, calls []*Call) (met bool) {
+	met = true
+	for failures := new(pauses); ; calls = f.send(h) {
+		failed := f.left[:0]
+		for i, call := range calls {
+			if call.failure() != nil {
+				failed = append(failed, f.left[i])
+			} else if call.Step.Reply.Verdict != wire.VerdictDone && !majorityMeets(f.level) {
+				met = false
+			}
+		}
+		f.left = failed
+		if len(failed) == 0 || failures.tries+1 == finishTries || !failures.sleep(h) {
+			return met && f.enough()
+		}
+	}
+}
+
+// conclude is complete for the coordinator, which then has the decision dropped.
+func (f *finisher) conclude(h Host, calls []*Call) (met bool) {
+	met = f.complete(h, calls)
+	if len(f.left) == 0 {
+		h.Post([]*Call{newCall(f.home, atQuorum(), wire.Step{Kind: wire.StepForget, ID: f.id})})
+	}
+	return met
+}
+
+// majorityMeets reports whether rows at a majority meet a write level.
+func majorityMeets(level quorum.Choice) bool {
+	l := level.Level
+	return l != quorum.All && l != quorum.EachQuorum && l != quorum.LocalQuorum && (l <= 2 || l > quorum.MaxReplicas)
+}
+
+// meetsEntries reports whether an operation at a level waits for the prepared entries of its keys.
+func meetsEntries(level quorum.Choice) bool {
+	return !level.Sloppy && (level.Level == quorum.Quorum || level.Level == quorum.Linear || level.Level == quorum.All)
+}
