@@ -49,6 +49,7 @@ func (tx *transactions) batch(now Time, op *operation, waiting []*ticket) {
 		register: decidedByPeer, readLocks: true, age: op.req.age, members: make([]*Request, n),
 	}
 	r.needMemory()
+	r.exec.in.Lifetime = tx.opts.Lifetime
 	for i, member := range joined[:n] {
 		r.members[i], r.Deadline, r.Write = member.req, min(r.Deadline, member.deadline), r.Write || member.write
 		if member != op {
@@ -149,7 +150,7 @@ func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
 	for _, member := range r.members {
 		if err != nil && !member.Write { // a read does not fail because the writes have
 			member.unbatched, member.readLocks = true, false
-			ot.dissolve(&Request{members: []*Request{member}})
+			ot.beginLater(member)
 			continue
 		}
 		if timeout != nil {
@@ -160,13 +161,18 @@ func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
 	}
 }
 
-// dissolve lets the members of a batch begin again one by one, each in a step of its own.
+// dissolve lets the members of a batch begin again one by one.
 func (ot *operations) dissolve(r *Request) {
 	for _, member := range r.members {
-		op := ot.create(member)
-		op.phase = claiming
-		ot.list(op)
-		ot.agenda.add(work{kind: workSwitch, op: op.id})
+		ot.beginLater(member)
 	}
+}
+
+// beginLater lets a request begin again in a step of its own.
+func (ot *operations) beginLater(r *Request) {
+	op := ot.create(r)
+	op.phase = claiming
+	ot.list(op)
+	ot.agenda.add(work{kind: workSwitch, op: op.id})
 	ot.out.ready.More = true
 }

@@ -33,6 +33,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages, r.afterMissing = false, nil, 0, 0, nil, 0
 	r.register, r.readLocks, r.unbatched, r.age, r.slack = plainly, false, false, object.Stamp{}, 0
+	r.byElements, r.weak = false, notWaited
 	p.coord.begin(now, r)
 }
 
@@ -290,7 +291,7 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 		return object.Stamp{}, ErrClockCeiling
 	}
 	stamp := object.Stamp{HLC: hlc, Node: co.opts.ID, Inc: co.opts.Inc}
-	r.exec.in.Alone, r.exec.in.First = co.alone, co.place.first
+	r.exec.in.Alone, r.exec.in.First = co.alone, co.place.first && !r.exec.in.Bypass
 	changed := r.exec.Step(r.Op, stamp, co.host.Random())
 	if err := r.wantsMore(); err != nil {
 		return object.Stamp{}, err

@@ -36,13 +36,14 @@ func guardOf(en *env, op *operation) wire.Guard {
 
 // meetsTransaction reports whether a plain operation has to run as a transaction, because of what this node knows of its keys.
 //
-// A write below QUORUM waits only for this node's own transactions. Both would take the next number of the same counter, sibling or stream.
+// A write below QUORUM waits only for this node's own transactions: see weak.go.
 func (co *coordinator) meetsTransaction(op *operation) bool {
 	if co.voter.acceptor == nil && co.ops.txns == nil || op.txn.ticket != nil || op.from == fromHints {
 		return false
 	}
 	keys := op.reads.Keys
-	if op.write && (co.voter.lockedByOwn(keys) || co.ops.txns != nil && co.ops.txns.queue.contested(co.opts.Secret, keys)) {
+	own := op.write && (co.voter.lockedByOwn(keys) || co.ops.txns != nil && co.ops.txns.queue.contested(co.opts.Secret, keys))
+	if own && co.transactions().holdsUp(op) {
 		return true
 	}
 	guard := guardOf(co.env, op)

@@ -89,7 +89,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 		co.stats.Differing++
 	}
 	var own []bool
-	if op.gather.read != nil {
+	if op.gather.read != nil && !op.gather.summaries {
 		if err := co.reload(op); err != nil {
 			co.drop(now, op, err)
 			return
@@ -105,7 +105,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 			own = co.latestAreOwn(r.exec.View.Keys)
 		}
 	}
-	stamp, err := co.evaluate(r, &op.reads)
+	stamp, err := op.evaluate(co)
 	if r.members != nil && co.ops.txns.shrink(now, op) {
 		return
 	}
@@ -156,6 +156,18 @@ func (co *coordinator) execute(now Time, op *operation) {
 	co.ops.list(op)
 	op.phase = awaiting
 	co.sendRows(now, op, reason, rows, send)
+}
+
+// evaluate runs an operation that has gathered what it needs.
+func (op *operation) evaluate(co *coordinator) (object.Stamp, error) {
+	if op.gather.summaries {
+		return co.ops.txns.evaluateCompared(op)
+	}
+	in := &op.req.exec.in
+	in.Bypass = op.bypassesLock
+	stamp, err := co.evaluate(op.req, &op.reads)
+	in.Bypass = false
+	return stamp, err
 }
 
 // answerUnchanged answers an operation that changed nothing and shows only what enough replicas hold.
@@ -211,7 +223,7 @@ func (op *operation) sendable(send []bool) error {
 		n, size = n+1, size+k.Row.EncodedLen()
 		changesOnly := op.sendsChangesOnly(i)
 		for j := range k.Elements {
-			if e := &k.Elements[j]; !changesOnly || sentAfterWrite(k, e) {
+			if e := &k.Elements[j]; !changesOnly || sentAfterWrite(k, e, op.gather.summaries) {
 				n, size = n+1, size+e.Row.EncodedLen()
 			}
 		}
@@ -231,7 +243,7 @@ func (op *operation) sendsChangesOnly(key int) bool {
 func (op *operation) appendSent(dst []wire.Row, key int, ref object.KeyRef, stored []byte) []wire.Row {
 	k := &op.req.exec.View.Keys[key]
 	if op.sendsChangesOnly(key) {
-		return appendChangedRows(dst, ref, k, stored)
+		return appendChangedRows(appendKeyRow(dst, ref, k, stored), ref, k, op.gather.summaries)
 	}
 	return appendKeyRows(dst, ref, k, stored)
 }

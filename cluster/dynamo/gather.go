@@ -46,6 +46,10 @@ func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice
 	if op.txn.ticket != nil && co.ops.txns.racesRenewal(now, op) {
 		return nil
 	}
+	if op.gather.summaries && needsElements(r.exec.View.Keys) {
+		co.ops.txns.gatherElements(now, op)
+		return nil
+	}
 	if op.from == fromHints && !op.write && !holdsSome(&r.exec.View) {
 		// A fallback without a hint does not know that there is nothing.
 		op.tally.Fail(op.self)
@@ -130,7 +134,9 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 		}
 	}
 	for i := range m.Keys {
-		co.store.Key(&op.req.exec.View.Keys[i], op.slot, refs[i]).TellRecent(&m.Keys[i])
+		if !op.gather.summaries {
+			co.store.Key(&op.req.exec.View.Keys[i], op.slot, refs[i]).TellRecent(&m.Keys[i])
+		}
 		m.Few = m.Few || m.Keys[i].Count
 	}
 	op.gather.read = m
@@ -253,6 +259,10 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 	if i < 0 || !op.gather.asked.has(i) || op.gather.answered.has(i) {
 		return
 	}
+	if op.gather.summaries && differs(m, len(op.gather.read.Keys)) {
+		co.ops.txns.summariesDiffer(now, op, i)
+		return
+	}
 	switch m.Status {
 	case wire.StatusOK:
 	case wire.StatusNotCopied:
@@ -320,11 +330,10 @@ func (co *coordinator) readFailed(now Time, op *operation, i int) {
 func (co *coordinator) takeRows(op *operation, node int, m *wire.ReadReply) ([]object.KeyState, error) {
 	k := len(op.gather.read.Keys)
 	own, its := op.gather.digests[op.self*k:][:k], op.gather.digests[node*k:][:k]
-	same := func(i int) bool { return i/8 < len(m.Same) && m.Same[i/8]>>(i%8)&1 != 0 }
 	all := true
 	for i := range k {
 		its[i] = own[i]
-		all = all && same(i)
+		all = all && isSame(m, i)
 	}
 	if all {
 		return nil, nil
@@ -339,7 +348,7 @@ func (co *coordinator) takeRows(op *operation, node int, m *wire.ReadReply) ([]o
 		case op.gather.read.Keys[i].Rest != 0 && differsInFew(m, i, k):
 			its[i] = ^own[i] // any other
 			states[i].Scope = object.ScopeElements
-		case !same(i):
+		case !isSame(m, i):
 			states[i].Look(co.host.Now())
 			co.tellWindows(&states[i], op.gather.read.Keys[i].Ref.Name)
 			its[i] = states[i].Digest(co.opts.Secret)

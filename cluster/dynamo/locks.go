@@ -25,6 +25,7 @@ type ticket struct {
 	keys    []keyID
 	granted bool
 	held    bool // it is that of a hold which has not ended
+	weak    bool // it is that of a weak write which may still leave the queue
 }
 
 // lockQueue gives transactions their keys, the oldest first. A transaction gets all its keys at once, so there is no deadlock. One that
@@ -33,7 +34,10 @@ type lockQueue struct {
 	tickets []*ticket    // by age
 	wanted  batch.KeySet // the keys of all tickets, and perhaps of tickets that have left since the last pass
 	taken   batch.KeySet // the keys that later tickets cannot have, as far as the last pass has got
+	strong  batch.KeySet // the keys of the tickets that are not weak; filled by onlyWeakWait
 	passing []*ticket    // the buffer of inPass
+
+	knowsStrong bool // strong is filled for this pass
 }
 
 // keptTickets limits the buffers of an empty queue.
@@ -56,6 +60,8 @@ func (q *lockQueue) contested(secret object.Secret, keys []object.KeyRef) bool {
 func (q *lockQueue) beginPass(live func(*ticket) bool) {
 	q.tickets = slices.DeleteFunc(q.tickets, func(t *ticket) bool { return !live(t) })
 	clear(q.passing)
+	q.strong.Release()
+	q.knowsStrong = false
 	if len(q.tickets) == 0 {
 		q.wanted.Release()
 		q.taken.Release()
@@ -84,6 +90,17 @@ func (q *lockQueue) inPass() []*ticket {
 func (q *lockQueue) take(keys []keyID) { q.taken.Add(keys) }
 
 func (q *lockQueue) free(keys []keyID) bool { return !q.taken.HasAny(keys) }
+
+// onlyWeakWait reports whether all tickets that want one of the keys are weak.
+func (q *lockQueue) onlyWeakWait(keys []keyID) bool {
+	for i := 0; i < len(q.tickets) && !q.knowsStrong; i++ {
+		if t := q.tickets[i]; !t.weak {
+			q.strong.Add(t.keys)
+		}
+	}
+	q.knowsStrong = true
+	return !q.strong.HasAny(keys)
+}
 
 // waitsLast reports whether a new ticket is the youngest, and needs a key that the last pass has found taken.
 func (q *lockQueue) waitsLast(t *ticket) bool {

@@ -42,6 +42,8 @@ type operation struct {
 	from   source // which rows this node reads and writes: its data, or as a fallback its hints
 	slot   object.Slot
 
+	bypassesLock bool // it is a weak write of a locked key (weak.go)
+
 	deadline Time
 	busyWait Time // how far the deadline has moved for busy nodes
 	delayed  bool // a peer has announced a late reply
@@ -83,6 +85,8 @@ type gather struct {
 	confirming bool    // the nodes in notCopied were asked once more, and count now (confirm.go)
 
 	many nodeSet // the nodes in answered that differ in many elements, and were not asked for them (many.go)
+
+	summaries bool // only the summaries of the keys are compared (summary.go)
 
 	takes int // how many elements of a run the operation may remove (run.go)
 

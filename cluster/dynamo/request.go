@@ -49,6 +49,8 @@ type Request struct {
 	busyWait Time                // as in operation, which is replaced when the request begins again
 
 	afterMissing object.HLC // up to which stamp checkMissing has made it read again
+	byElements   bool       // it does not gather by summaries
+	weak         weakWait
 
 	register  viaRegister
 	readLocks bool         // it is a read that waits for its keys

@@ -68,12 +68,15 @@ func (co *coordinator) switchOperation(now Time, op *operation) {
 
 // beginAgain begins an operation once more of which nothing was stored.
 func (co *coordinator) beginAgain(now Time, op *operation) {
-	r := op.req
+	r, waited := op.req, op.txn.ticket != nil || op.phase == claiming
 	co.ops.resume(op)
 	co.ops.detach(op)
 	if r.members != nil {
 		co.ops.dissolve(r)
 		return
+	}
+	if r.weak != notWaited && waited && !co.ops.txns.leader.mayWin() {
+		r.register = plainly
 	}
 	co.begun-- // it was counted when it was begun
 	co.begin(now, r)

@@ -45,6 +45,8 @@ type transactions struct {
 
 	youngest object.HLC // the latest age that was given out
 
+	summariesAt Time // no transaction gathers by summaries before
+
 	stuck wire.Ballot // a ballot under which the rows of an entry have not reached a majority
 
 	recovered uint64 // see Partition.Recovered

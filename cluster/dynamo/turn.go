@@ -32,7 +32,7 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 		tx.youngest = max(tx.youngest, tx.host.Now())
 		r.age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.id)}
 	}
-	op.txn.ticket = &ticket{op: op.id, age: r.age}
+	op.txn.ticket = &ticket{op: op.id, age: r.age, weak: r.weak == waitsFirst}
 	if s != nil {
 		op.txn.ticket.keys = tx.lender.lacking(tx.lender.find(s.ID, op.slot), reads.Keys)
 	} else if r.locksKeys() || tx.readJoinsWrites(op) {
@@ -84,6 +84,8 @@ func (tx *transactions) pass(now Time) {
 			}
 		case op.req.spanStep() != nil:
 			tx.lender.run(now, op, op.req.spanStep())
+		case t.weak && q.onlyWeakWait(t.keys):
+			tx.release(op)
 		default:
 			tx.grant(now, op, tickets[i:])
 		}
@@ -95,8 +97,11 @@ func (tx *transactions) grant(now Time, op *operation, waiting []*ticket) {
 	co, t := tx.co, op.txn.ticket
 	tx.batch(now, op, waiting)
 	r := op.req
-	if op.reads.Open {
+	summaries := tx.bySummaries(now, op)
+	if op.reads.Open && (!summaries || !op.reads.Confined) {
+		r.exec.in.LoadsLast = summaries
 		co.explore(r, &op.reads)
+		r.exec.in.LoadsLast = false
 		if tx.shrink(now, op) || co.answerIfLeft(op) {
 			return
 		}
@@ -111,6 +116,9 @@ func (tx *transactions) grant(now Time, op *operation, waiting []*ticket) {
 	}
 	t.granted, op.reads.Blind = true, false
 	op.txn.ballot, op.gather.bypasses = tx.leader.proposer.Ballot(), co.claim.bypasses()
+	if summaries {
+		op.gather.summaries, op.reads.Elements = true, withCounts(nil, len(op.reads.Keys))
+	}
 	if NeedsOf(r.Op).Barrier {
 		op.txn.round, op.phase = tx.leader.proposer.Confirm(), confirming
 		op.replicate.stamp.HLC = tx.host.Now()

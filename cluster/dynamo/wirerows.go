@@ -39,16 +39,15 @@ func appendElementRow(dst []wire.Row, ref object.KeyRef, e *object.ElementState)
 
 // sentAfterWrite reports whether an element is sent with a write. Of the runs that were read, or of a whole collection, only the changed elements
 // are. The replicas that were asked have the rest, and a pop or LREM reads more than it takes.
-func sentAfterWrite(k *object.KeyState, e *object.ElementState) bool {
-	compared := k.AllElements && k.Scope != object.ScopeType
+func sentAfterWrite(k *object.KeyState, e *object.ElementState, allCompared bool) bool {
+	compared := allCompared || k.AllElements && k.Scope != object.ScopeType
 	return e.Dirty() || !compared && !slices.ContainsFunc(k.Runs, func(r object.Run) bool { return r.Holds(e.Sub) })
 }
 
-// appendChangedRows is appendKeyRows for the elements that are sentAfterWrite.
-func appendChangedRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
-	dst = appendKeyRow(dst, ref, k, encoded)
+// appendChangedRows appends the elements that are sentAfterWrite.
+func appendChangedRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, allCompared bool) []wire.Row {
 	for i := range k.Elements {
-		if e := &k.Elements[i]; sentAfterWrite(k, e) {
+		if e := &k.Elements[i]; sentAfterWrite(k, e, allCompared) {
 			dst = appendElementRow(dst, ref, e)
 		}
 	}

@@ -28,6 +28,8 @@ type ReadSet struct {
 	// Open says that the operation finds out as it runs what else it has to see: a script. It is given Input.Load where possible, and
 	// its Reads grow by what it loads.
 	Open bool
+	// Confined qualifies Open: the operation finds more elements, but no more keys.
+	Confined bool
 }
 
 // ElementRef names one element of a key of a read set, a run of them, all of them, or their number.

@@ -22,12 +22,19 @@ type Input struct {
 	Alone bool
 	// First says that this node is the first of the preference list, and that the list is not changing. It is set for writes.
 	First bool
+	// Bypass says that the write has not waited for an undecided transaction of this node. It must not continue this node's own sequences.
+	Bypass bool
+	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
+	LoadsLast bool
 	// IDTime is the time in ms from which XADD makes ids, if that is not Now. It lets a script get the same ids when it runs again.
 	IDTime int64
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
 	Frequency func(key KeyRef) (counter int, counted bool)
 	// MayPage reports whether every node can read a string that is stored as pages; nil: all can.
 	MayPage func() bool
+	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. The node applies it after the evaluation,
+	// so only a batch needs it, between its members. It may be nil.
+	Lifetime func(name []byte) int64
 	// Load adds to the view of an operation that is Open. The keys of more are all that the operation has, those of the view first, and its
 	// elements only those that are to be added. After an error the operation calls Mutation.ReadMore. nil: nothing can be added.
 	Load func(more *ReadSet) error

@@ -82,13 +82,17 @@ type WriterID uint64
 const standalone WriterID = 1
 
 // writerOf returns the writer of an operation on a key. For a lent key that is the primary: its lock protects its writer row, and the view
-// has its entries.
+// has its entries. A write that bypasses a lock is a second writer of its node, since the view may lack entries of the first.
 func writerOf(in *object.Input, k *object.KeyState) WriterID {
 	if in.Alone {
 		return standalone
 	}
 	node := cmp.Or(k.Lender, &in.Stamp)
-	return max(WriterID(mix(mix(uint64(node.Node))^uint64(node.Inc))), standalone+1)
+	id := mix(mix(uint64(node.Node)) ^ uint64(node.Inc))
+	if in.Bypass {
+		id = mix(id)
+	}
+	return max(WriterID(id), standalone+1)
 }
 
 // mix is the finalizer of SplitMix64 (Steele, Lea and Flood, 2014).

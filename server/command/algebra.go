@@ -210,7 +210,7 @@ func (f combining) on(keys [][]byte, db uint8) *combined {
 
 // Reads implements Op.
 func (o *combined) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.keys, Elements: o.elements, Open: o.operands.looksUp()}
+	return object.ReadSet{Keys: o.keys, Elements: o.elements, Open: o.operands.looksUp(), Confined: true}
 }
 
 func (f combining) targets() int {

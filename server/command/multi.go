@@ -104,6 +104,7 @@ func Joins(op Op) bool {
 func (t *Multi) Reads() object.ReadSet {
 	r := t.readSet()
 	r.Blind, r.Local, r.Ticks, r.Open = t.blind, t.local, len(t.ops), t.open
+	r.Confined = true
 	return r
 }
 

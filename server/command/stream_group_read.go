@@ -92,7 +92,7 @@ func (o *readGroup) deliver(g *group) []resp.Value {
 	return replies
 }
 
-// fewPending is up to how many pending rows a standalone node reads by name.
+// fewPending is up to how many pending rows are read by name, where the last evaluation can load them.
 const fewPending = 8
 
 // coverPending reads the pending rows of new entries as a range. In a cluster other consumers take entries while the replicas are asked,
@@ -100,7 +100,7 @@ const fewPending = 8
 func (o *readGroup) coverPending(g *group, s *stream.Stream, before stream.ID, entries []stream.Entry) {
 	from, _ := before.Next()
 	last, far := entries[len(entries)-1].ID, stream.MaxID()
-	if g.in.Alone && len(entries) <= fewPending || !before.Before(last) {
+	if (g.in.Alone || g.in.LoadsLast) && len(entries) <= fewPending || !before.Before(last) {
 		return
 	}
 	for sub := range g.state().InRun(&object.Run{From: stream.EntrySub(from), To: []byte{object.SubStreamEntry + 1}, Last: true}) {

@@ -110,7 +110,7 @@ func (s *seeking) appendReaders(dst []object.ElementRef) []object.ElementRef {
 
 // Reads implements Op.
 func (s *seeking) Reads() object.ReadSet {
-	return object.ReadSet{Keys: s.keys, Elements: s.reads, Open: true}
+	return object.ReadSet{Keys: s.keys, Elements: s.reads, Open: true, Confined: true}
 }
 
 // Eval implements Op.
