@@ -143,7 +143,7 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bo
 	buf := &s.buffer
 	buf.mu.Lock()
 	defer buf.mu.Unlock()
-	for !holdsMoving && buf.fullLocked() {
+	for !holdsMoving && buf.fullLocked() && slices.ContainsFunc(ws, func(w object.Write) bool { return !isRegister(w.Key) }) {
 		if err := s.awaitBufferLocked(); err != nil {
 			return false, err
 		}
@@ -158,6 +158,8 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bo
 				s.writableLocked(n).RemoveRange(w.Key, w.End)
 			}
 			buf.emptiedLocked(w.Key, w.End)
+		} else if isRegister(w.Key) {
+			many, err = buf.pending.writeLocked(s.db, w)
 		} else {
 			many, err = buf.pending.addLocked(s.db, s.addLocked(w))
 		}

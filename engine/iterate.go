@@ -9,6 +9,9 @@ import (
 // iterate returns an iterator over [lo, hi) that sees all rows as they are now.
 func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
 	o := &pebble.IterOptions{LowerBound: lo, UpperBound: hi}
+	if meetsRegisters(lo, hi) {
+		_ = s.logPending() // as in load
+	}
 	first, last, some := bufferSlots(lo, hi)
 	if !some {
 		return s.db.NewIter(o)

@@ -10,6 +10,18 @@ import (
 // isBuffered reports whether the row under key is one of data, not of a hint or a state. These rows go through the write buffer.
 func isBuffered(key []byte) bool { return len(key) > 0 && key[0] == object.SpaceData }
 
+// isRegister reports whether a row belongs to the register of a partition. Each transaction writes such a row, and only a start reads it. So it
+// waits in the pending log without being in the write buffer or the row cache.
+func isRegister(key []byte) bool {
+	return len(key) > 1 && key[0] == object.SpaceState && key[1] == object.StateRegister
+}
+
+// meetsRegisters reports whether [lo, hi) may have rows of registers.
+func meetsRegisters(lo, hi []byte) bool {
+	return bytes.Compare(lo, []byte{object.SpaceState, object.StateRegister + 1}) < 0 &&
+		(hi == nil || bytes.Compare(hi, []byte{object.SpaceState, object.StateRegister}) > 0)
+}
+
 // isKeyRow reports whether the row under key is one of a key or a database, not of an element.
 func isKeyRow(key []byte) bool {
 	return len(key) > 0 && key[0] == object.SpaceData && object.KeyRowLen(key) == 0

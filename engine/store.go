@@ -112,7 +112,7 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 }
 
 // caches reports whether a row belongs in the row cache. Elements that only scans read would push other rows out.
-func (s *Store) caches(key []byte) bool { return s.cache != nil && foundByKey(key) }
+func (s *Store) caches(key []byte) bool { return s.cache != nil && foundByKey(key) && !isRegister(key) }
 
 // load reads a row from Pebble into the cache.
 func (s *Store) load(dst, key []byte) ([]byte, error) {
@@ -123,6 +123,8 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 		if row, found := s.buffer.get(dst, key); found != rowbuffer.Unknown {
 			return s.buffered(dst, key, row)
 		}
+	} else if isRegister(key) {
+		_ = s.logPending() // an error has latched, and the pending rows will never be durable
 	}
 	s.stats.diskReads.Add(1)
 	row, answer := s.points.find(dst, key)
@@ -200,8 +202,7 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 
 // hasRowCodec reports whether the rows of the key's space pass object.CheckRow. Only such rows can be kept in pieces.
 func hasRowCodec(key []byte) bool {
-	return len(key) > 0 && (key[0] == object.SpaceData || key[0] == object.SpaceHint) ||
-		len(key) > 1 && key[0] == object.SpaceState && key[1] == object.StateRegister
+	return len(key) > 0 && (key[0] == object.SpaceData || key[0] == object.SpaceHint) || isRegister(key)
 }
 
 func (s *Store) readError(key []byte, err error) error {

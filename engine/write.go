@@ -30,7 +30,7 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 		w := &ws[i]
 		grows = grows || w.Row != nil
 		removes = removes || w.End != nil && isBuffered(w.Key)
-		buffered = buffered && w.End == nil && isBuffered(w.Key) && !isLong(*w) && !s.long.may(w.Key)
+		buffered = buffered && w.End == nil && (isBuffered(w.Key) || isRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key)
 	}
 	if err := s.admit(size, freeing || !grows); err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func batchSize(size int, ws []object.Write) int {
 	return size
 }
 
-// commitBuffered adds rows to the write buffer.
+// commitBuffered adds data rows to the write buffer, and rows of registers to the pending log.
 func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
 	many, err := s.bufferRows(nil, ws, false)
 	if err != nil {
