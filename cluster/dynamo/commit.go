@@ -20,6 +20,8 @@ type committed struct {
 	entry  *register.Proposal // nil for any other operation
 	ballot wire.Ballot
 	spread bool
+	// The owners that need no Write, since a decisive Accept is on its way to them, or they have stored its rows.
+	offered, stored nodeSet
 }
 
 // keyNote is what the evaluation of a transaction has found out about a key, and its entry's rows do not say.
@@ -117,6 +119,7 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	}
 	op.phase, op.committed = awaiting, committed{entry: e, ballot: tx.leader.proposer.Ballot()}
 	op.replicate.stamp, op.replicate.ticks = e.Stamp, int(e.Last-e.Stamp.HLC)+1
+	tx.offers.attach(op)
 	co.joinFallbacks(op)
 	if err := co.require(op, level, true); err != nil {
 		panic("dynamo: a level that was possible under this ballot is not: " + err.Error())

@@ -12,8 +12,11 @@ import (
 const (
 	// voteAgainAfter is how long a vote is awaited before the question is repeated.
 	voteAgainAfter = 50 * Millisecond
-	// dropAfter is how long dropped entries wait for a version that is needed anyway.
-	dropAfter = 100 * Millisecond
+	// dropAfter is how long dropped entries wait for a version that is needed anyway. Above maxIdleBytes they wait for dropSoonAfter.
+	dropAfter, dropSoonAfter = 10_000 * Millisecond, 100 * Millisecond
+	maxIdleBytes             = 16 << 10
+	// maxRounds is how many Accepts may be in flight. Each repeats the entries that its receiver has not acknowledged.
+	maxRounds = 4
 	// A leader whose ballot has ended waits for a random time before it takes the next one. The limit of that time doubles from the first
 	// value to the second, so that one of two rivals gets its work done.
 	firstBackoff, longestBackoff = 2 * Millisecond, 128 * Millisecond
@@ -30,10 +33,14 @@ type leader struct {
 	proposer *register.Proposer // nil: this node has no ballot
 	follower follower
 
-	highest wire.Ballot // the highest promise that other owners have shown
-	round   uint64      // names the latest round in messages
-	againAt Time        // when that round is repeated
-	dropAt  Time        // when a round is begun for dropped entries; 0: none waits
+	highest wire.Ballot       // the highest promise that other owners have shown
+	rounds  [maxRounds]uint64 // the names of the latest rounds in messages, the latest first
+	begunAt Time              // of the latest round
+	againAt Time              // when that round is repeated
+	unsent  bool              // that round waits for this node's vote, to be decisive
+	slow    bool              // this node's latest vote has taken longer than voteAgainAfter
+	dropped int               // bytes of the entries that were dropped since that round
+	dropAt  Time              // when a round is begun for dropped entries; 0: none waits
 
 	takenAt Time // of the ballot
 	retryAt Time // no ballot begins before
@@ -44,6 +51,8 @@ type leader struct {
 type follower interface {
 	// kick asks for a step, since the ballot has got further.
 	kick()
+	// offer sends the latest round as a decisive one.
+	offer(now Time, h wire.Header)
 	// ballotEnded is called with the proposer of a ballot that has ended. If err is not nil, the store has refused a batch.
 	ballotEnded(p *register.Proposer, err error)
 }
@@ -90,13 +99,22 @@ func (l *leader) prepare(now Time) {
 	l.led = true
 	l.proposer, l.highest, l.dropAt, l.takenAt = p, b, 0, now
 	l.voter.store(l.voter.need().Prepare(b))
+	l.rounds = [maxRounds]uint64{}
 	l.beginRound(now)
 }
 
-// propose begins the next Accept. REQUIRES: the proposer is Due.
+// light reports whether the latest round may be decisive, and may be overlapped by the next round. A long message can be overtaken.
+func (l *leader) light() bool { return l.upgraded() && l.proposer.Light(l.opts.Limits.LongBytes) }
+
+// due reports whether the next Accept is to begin.
+func (l *leader) due() bool {
+	return l.proposer.Due() || !l.unsent && l.proposer.DueWithin(maxRounds) && l.light()
+}
+
+// propose begins the next Accept. REQUIRES: due.
 func (l *leader) propose(now Time) {
 	l.proposer.Begin()
-	l.dropAt = 0
+	l.dropAt, l.dropped = 0, 0
 	m := l.proposer.Accept(l.place.self)
 	m.HLC = l.host.Now()
 	reply := l.voter.accept(now, m)
@@ -108,22 +126,31 @@ func (l *leader) propose(now Time) {
 	l.beginRound(now)
 }
 
-// beginRound sends a round that this node's own acceptor has taken. Its own vote counts once that is durable.
+// beginRound sends a round that this node's own acceptor has taken. Its own vote counts once that is durable, and a decisive round
+// leaves only then. Rows in a decisive round would bypass the sequencer, so there is no such round during a long write.
 func (l *leader) beginRound(now Time) {
 	l.out.undo.round = now
-	l.round = l.out.nextID()
-	l.ask(now)
+	copy(l.rounds[1:], l.rounds[:])
+	l.rounds[0], l.begunAt = l.out.nextID(), now
+	l.unsent = l.place.twoDecide() && l.light() && !l.slow && l.out.order == nil
+	if l.unsent {
+		l.againAt = now + voteAgainAfter
+		l.agenda.wake(l.againAt)
+	} else {
+		l.ask(now)
+	}
 	if l.out.applied > l.out.durable {
-		l.out.hold(l.out.applied, held{vote: l.round})
+		l.out.hold(l.out.applied, held{vote: l.rounds[0]})
 		return
 	}
-	l.ownVote(l.round)
+	l.ownVote(now, l.rounds[0])
 }
 
-// ask sends the latest round to the live owners that have not voted.
+// ask sends the latest round to the live owners that have not voted. It is not decisive.
 func (l *leader) ask(now Time) {
 	wait := voteAgainAfter
-	h := l.out.header(l.round, 0)
+	h := l.out.header(l.rounds[0], 0)
+	l.unsent = false
 	for i, id := range l.place.ids {
 		switch {
 		case i == l.place.self || l.proposer.Voted(i) || !l.host.Alive(id):
@@ -151,14 +178,29 @@ func (l *leader) peerDown(now Time) {
 	}
 }
 
-func (l *leader) ownVote(round uint64) {
-	switch {
-	case l.proposer == nil || round != l.round:
+// roundOf returns the proposer's number of a recent round; 0 for any other name.
+func (l *leader) roundOf(name uint64) uint64 {
+	if back := slices.Index(l.rounds[:], name); back >= 0 && name != 0 && l.proposer != nil {
+		return l.proposer.Round() - uint64(back)
+	}
+	return 0
+}
+
+func (l *leader) ownVote(now Time, name uint64) {
+	switch round := l.roundOf(name); {
+	case round == 0:
 		return
 	case l.proposer.Preparing():
 		l.proposer.Promised(l.place.self, l.voter.need().Promise())
 	default:
-		l.proposer.Accepted(l.place.self)
+		l.proposer.AcceptedIn(l.place.self, round)
+	}
+	if name == l.rounds[0] {
+		l.slow = now-l.begunAt > voteAgainAfter
+		if l.unsent {
+			l.unsent, l.againAt = false, now+voteAgainAfter
+			l.follower.offer(now, l.out.header(name, 0))
+		}
 	}
 	l.follower.kick()
 }
@@ -176,7 +218,7 @@ func (l *leader) voterOf(now Time, from object.NodeID, h *wire.Header, s wire.St
 
 func (l *leader) receivePromise(now Time, from object.NodeID, m *wire.Promise) {
 	i := l.voterOf(now, from, &m.Header, m.Status, m.Promised)
-	if i >= 0 && m.ID == l.round && m.Status == wire.StatusOK && l.holds(m.Promised) {
+	if i >= 0 && m.ID == l.rounds[0] && m.Status == wire.StatusOK && l.holds(m.Promised) {
 		l.proposer.Promised(i, m)
 		l.follower.kick()
 	}
@@ -189,8 +231,8 @@ func (l *leader) receiveAccepted(now Time, from object.NodeID, m *wire.Accepted)
 		l.proposer.Holds(i, 0)
 	case m.Status == wire.StatusOK && l.holds(m.Promised):
 		l.proposer.Holds(i, m.Number)
-		if m.ID == l.round && l.proposer.InFlight() {
-			l.proposer.Accepted(i)
+		if round := l.roundOf(m.ID); !l.proposer.Confirmed(round) {
+			l.proposer.AcceptedIn(i, round)
 			l.follower.kick()
 		}
 	}
@@ -221,12 +263,19 @@ func (l *leader) end(now Time, err error) {
 
 // drop removes an entry whose rows a majority has stored, or whose transaction is aborted.
 func (l *leader) drop(now Time, name object.Stamp) {
+	l.dropped += l.proposer.Bytes()
 	l.proposer.Drop(name)
-	if l.dropAt == 0 {
-		if l.dropAt = now + dropAfter; l.voter.paused() {
-			l.dropAt = now
-		}
-		l.agenda.wake(l.dropAt)
+	l.dropped -= l.proposer.Bytes()
+	at := now + dropAfter
+	switch {
+	case l.voter.paused():
+		at = now
+	case l.dropped > maxIdleBytes, l.single, !l.upgraded():
+		at = now + dropSoonAfter
+	}
+	if l.dropAt == 0 || at < l.dropAt {
+		l.dropAt = at
+		l.agenda.wake(at)
 	}
 }
 
@@ -236,6 +285,7 @@ func (l *leader) tick(now Time) {
 	case p.InFlight() && !l.mayWin(), p.Preparing() && now > l.takenAt+prepareTimeout+l.promiseTime():
 		l.end(now, nil)
 	case p.InFlight() && l.againAt <= now:
+		l.slow = l.slow || l.unsent
 		l.ask(now)
 	case l.dropAt != 0 && l.dropAt <= now:
 		l.dropAt = 0

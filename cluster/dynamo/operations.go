@@ -54,6 +54,8 @@ func (ot *operations) answer(r *Request, err error, batch uint64) {
 		r.Finished, r.Seq = true, batch
 	case r.from.node != 0 && r.needsDriver():
 		ot.handOver(r, batch)
+	case r.offer != nil && err == nil:
+		r.offer.answer(ot, r)
 	case r.from.node != 0:
 		ot.out.release(batch, held{message: ot.forwardReply(r)})
 	default:

@@ -29,6 +29,7 @@ type output struct {
 	place   *placement
 	stats   *Stats
 	order   *sequencer // nil unless a long write is under way
+	embargo embargo
 }
 
 // step is how far the present step is.
@@ -36,6 +37,7 @@ type step struct {
 	open  bool // Ready was not called yet
 	kept  bool // Release was not called yet
 	batch bool // it makes a batch
+	rows  bool // the batch has more than the node's own state
 
 	messages int32 // how many there were before the batch
 }
@@ -52,6 +54,8 @@ type undo struct {
 	move    *moved // by a transfer
 	reply   *wire.WriteReply
 	replyTo object.NodeID
+	vote    *decisiveVote
+	adds    bool // the register has got an entry
 	// The time of a step that begins a round of the register, applies an entry, or settles the register; 0 for any other step.
 	round, applies, settles Time
 }
@@ -146,6 +150,14 @@ func (o *output) send(to object.NodeID, m wire.Message) {
 	}
 	leaves := o.order == nil || o.order.admit(e, barrier)
 	if leaves {
+		o.emit(e)
+	}
+}
+
+// emit gives the driver a message that has passed the sequencer.
+func (o *output) emit(e Envelope) {
+	kept := o.embargo.keeps(e, o.durable, o.applied)
+	if !kept {
 		o.ready.Messages = append(o.ready.Messages, e)
 	}
 }
@@ -155,7 +167,9 @@ func (o *output) finishWrite(op uint64, to object.NodeID) {
 	if o.order == nil {
 		return
 	}
-	o.ready.Messages = o.order.finish(o.ready.Messages, op, to)
+	for _, e := range o.order.finish(nil, op, to) {
+		o.emit(e)
+	}
 	if len(o.order.queue) == 0 {
 		o.order = nil
 	}
@@ -180,6 +194,7 @@ func (o *output) put(key, row []byte) {
 		o.applied++
 		o.ready.Batch = o.applied
 	}
+	o.step.rows = o.step.rows || key[0] != object.SpaceState
 	o.tree.touch(key)
 	o.opts.Elements.Put(key, row)
 	o.ready.Writes = append(rows.RoomForOne(o.ready.Writes), object.Write{Key: key, Row: row})
@@ -196,9 +211,10 @@ func (o *output) dropBatch() bool {
 	if !o.step.batch {
 		return false
 	}
-	o.step.batch = false
+	o.step.batch, o.step.rows = false, false
 	o.held.dropFrom(o.applied)
 	o.applied--
+	o.embargo.dropAfter(o.applied)
 	r := o.ready
 	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.Sync = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0, false
 	return true

@@ -69,6 +69,9 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 	switch q.stage {
 	case stageSettle, stageSettleAgain:
 		done = pt.ops.endedUpTo(g.before) && !pt.voter.holdsUpTo(g.askedAt)
+		if !done {
+			pt.voter.hurry(now)
+		}
 	case stageDeliver, stageDeliverAgain:
 		pt.mark.floor = max(pt.mark.floor, q.floor) // in memory: a later stage stores it
 		done = len(pt.hints.targets) == 0

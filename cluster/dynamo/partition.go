@@ -132,7 +132,7 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 func (p *Partition) connect(host Host, opts *Options) {
 	en, ops := &p.env, &p.coord.ops
 	p.env = env{host: host, opts: opts, stats: &p.stats, underWay: &ops.table}
-	p.voter.en = en
+	p.voter.en, p.voter.forwarder = en, &p.coord.forwarder
 	p.rowHost = rowHost{host, en}
 	p.store = rows.NewStore(&p.rowHost, &opts.rows)
 	p.out = output{host: host, opts: opts, stats: &p.stats, place: &p.place}
@@ -168,7 +168,7 @@ func (p *Partition) Applied() uint64 { return p.out.applied }
 
 // Holds reports whether anything waits for a batch to be durable. While nothing does, a driver need not step Durable; once
 // something does, it steps Durable with what is durable already, too.
-func (p *Partition) Holds() bool { return p.out.held.len() > 0 }
+func (p *Partition) Holds() bool { return p.out.held.len() > 0 || len(p.out.embargo.writes) > 0 }
 
 // Stats returns what the partition has counted.
 func (p *Partition) Stats() Stats {
@@ -189,9 +189,9 @@ func (p *Partition) Busy() bool {
 	return p.coord.ops.table.len() > 0 || len(p.hints.replays) > 0 || p.transfers.exchanging()
 }
 
-// AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, entries, hints or lost rows.
+// AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
 func (p *Partition) AtRest() bool {
-	return !p.Busy() && p.Quiet() && len(p.hints.targets) == 0 && !p.lost.any()
+	return !p.Busy() && p.OldestUnfinished() == 0 && len(p.hints.targets) == 0 && !p.lost.any()
 }
 
 // Ready ends the step. See the type.

@@ -8,7 +8,8 @@ type held struct {
 	op      uint64   // an operation whose own rows count from then on; 0: none
 	attempt uint8
 	phase   phase
-	vote    uint64    // a round of the register in which this node's vote counts from then on; 0: none
+	vote    uint64 // a round of the register in which this node's vote counts from then on; 0: none
+	decided *decisiveVote
 	copied  *transfer // it has copied from a source
 }
 

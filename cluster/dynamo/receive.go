@@ -86,6 +86,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 		}
 	case *wire.Accepted:
 		if tx != nil {
+			tx.offers.receive(now, from, m)
 			tx.leader.receiveAccepted(now, from, m)
 		}
 	case *wire.Remind:

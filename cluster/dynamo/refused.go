@@ -11,7 +11,7 @@ import (
 // MayUseReserve reports whether a full disk should accept the step's writes, because they add neither rows nor entries. A primary that
 // cannot take a ballot cannot say that a transaction is aborted, and the keys of that transaction would stay locked on all other nodes.
 func (p *Partition) MayUseReserve() bool {
-	return !slices.ContainsFunc(p.out.ready.Writes, func(w object.Write) bool { return register.Grows(p.place.firstSlot, w) })
+	return !p.out.undo.adds && !slices.ContainsFunc(p.out.ready.Writes, func(w object.Write) bool { return register.Grows(p.place.firstSlot, w) })
 }
 
 // Refused takes back what the step did because the store refused its writes: nothing was stored.
@@ -31,6 +31,9 @@ func (p *Partition) Refused(err error) {
 	case undo.applies != 0:
 		p.coord.ops.txns.leader.end(undo.applies, err)
 		p.hints.refused(hints)
+	case undo.vote != nil:
+		p.voter.deciding = nil
+		p.out.reject(undo.vote.leader, undo.vote.accept, wire.StatusFull)
 	case undo.settles != 0:
 		p.voter.settleAt = undo.settles + voteAgainAfter
 	case undo.reply != nil: // a peer's rows

@@ -44,13 +44,14 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 			if client || op.choice.Sloppy {
 				co.deposit(now, op, op.standIn[i-op.replicas], op.ids[i])
 			}
-		case !client && co.holds(op, i, send):
+		case !client && co.holds(op, i, send), op.committed.stored.has(i):
 			op.replicate.covered |= 1 << i
 			verdict = op.ack(i)
 		case op.tally.Failed(i):
 			if client && !op.replicate.covered.has(i) && !slices.Contains(op.standIn, i) {
 				co.keepHints(op, i)
 			}
+		case op.committed.offered.has(i):
 		default:
 			co.out.send(op.ids[i], m)
 		}

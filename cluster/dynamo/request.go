@@ -57,6 +57,7 @@ type Request struct {
 	unbatched bool         // it may not join a batch
 	age       object.Stamp // its place in the lock queue; zero: it has not been there
 	origin    wire.Origin  // names the receipt of a transaction that this node's own client waits for
+	offer     *offer       // the decisive round that carries its reply; nil: none
 	members   []*Request   // of a batch
 	slack     Time         // how much later the limit is, since large work has used up earlier limits
 }

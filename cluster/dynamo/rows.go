@@ -20,7 +20,7 @@ func (h *rowHost) Database(db uint8) object.Stamp  { return h.tombstones[db] }
 func (h *rowHost) Contended(ref object.KeyRef) int { return h.underWay.spare(ref) }
 func (h *rowHost) Standalone() bool                { return h.alone }
 func (h *rowHost) OnlyReplica() bool               { return h.single }
-func (h *rowHost) Pending() bool                   { return h.out.step.batch }
+func (h *rowHost) Pending() bool                   { return h.out.step.rows }
 func (h *rowHost) Count(c rows.Count)              { h.ready.Counts = append(h.ready.Counts, c) }
 
 func (h *rowHost) Purged(name []byte) (object.HLC, uint8) {

@@ -27,6 +27,7 @@ var errStoreFull = errors.New("the disk is full")
 type stage struct {
 	unasked  bool // see linked
 	register bool // transactions use the register
+	upgraded bool // Options.Upgraded
 	now      Time
 	nodes    []*actor
 	ring     *ring.Ring
@@ -159,6 +160,7 @@ func (a *actor) start() error {
 	}
 	p, err := NewPartition(a, 0, a.s.epochs[a], &Options{
 		Registers:     registers,
+		Upgraded:      func() bool { return a.s.upgraded },
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, DC: a.s.ring.DC(ring.NodeID(a.id)), Limits: a.s.limits, Founds: a.lives == 1,

@@ -50,6 +50,7 @@ func setDefault[T int | uint8 | Time](limit *T, value T) {
 func (p *Partition) Durable(now Time, batch uint64) {
 	p.beginStep()
 	p.out.durable = max(p.out.durable, batch)
+	p.out.ready.Messages = p.out.embargo.lift(p.out.ready.Messages, p.out.durable)
 	for {
 		h, ok := p.out.held.pop(p.out.durable)
 		if !ok {
@@ -59,7 +60,9 @@ func (p *Partition) Durable(now Time, batch uint64) {
 		case h.op != 0:
 			p.agenda.add(h.work())
 		case h.vote != 0:
-			p.coord.ops.txns.leader.ownVote(h.vote)
+			p.coord.ops.txns.leader.ownVote(now, h.vote)
+		case h.decided != nil:
+			h.decided.announce(now, &p.coord.forwarder)
 		case h.copied != nil:
 			p.transfers.copiedDurably(h.copied)
 		default:

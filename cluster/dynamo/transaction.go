@@ -15,7 +15,8 @@ import (
 //	queued ── ballot and keys ──> gathering ─┬─ it writes ──> proposing ── committed ──> answer; the rows are sent as a Write
 //	                                         └─ it does not ──> answer, after a round if the replicas differed (confirming)
 //
-// A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet, but see racesRenewal.
+// A read takes no keys. It can show no part of a transaction, and it may come before one that is not committed yet, but see racesRenewal and
+// mayBeAnswered.
 
 // viaRegister says whether a request runs as a transaction, and who has decided that.
 type viaRegister uint8
@@ -42,6 +43,7 @@ type transactions struct {
 	leader leader
 	queue  lockQueue
 	lender lender
+	offers offers
 
 	youngest object.HLC // the latest age that was given out
 
@@ -58,7 +60,7 @@ type transactions struct {
 // transactions returns the role that runs transactions, and makes it on first use.
 func (co *coordinator) transactions() *transactions {
 	if co.ops.txns == nil {
-		tx := &transactions{env: co.env, co: co}
+		tx := &transactions{env: co.env, co: co, offers: offers{co: co}}
 		tx.lender = lender{tx: tx, holds: holds{env: co.env, queue: &tx.queue}}
 		tx.leader, co.ops.txns = leader{env: co.env, follower: tx}, tx
 	}
@@ -120,7 +122,7 @@ func (tx *transactions) racesRenewal(now Time, op *operation) bool {
 		latest := object.LastOf(tx.host.Now().Millis() + int64(op.budget(now))) // of the evaluation
 		var index refIndex
 		for i, ref := range op.reads.Keys {
-			if r.exec.View.Keys[i].ExpiredBetween(e.Stamp.HLC, latest) && index.find(e.Keys, ref) >= 0 {
+			if k := &r.exec.View.Keys[i]; (k.ExpiredBetween(e.Stamp.HLC, latest) || mayShowPart(k, e)) && index.find(e.Keys, ref) >= 0 {
 				r.readLocks = true
 				tx.again(now, op)
 				return true
@@ -182,7 +184,7 @@ func (tx *transactions) step(now Time) {
 		tx.kick()
 		return
 	}
-	if l.proposer.Due() {
+	if l.due() {
 		l.propose(now)
 		tx.kick()
 		return
@@ -233,7 +235,7 @@ func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
 		op := ops.find(e.Op)
 		switch {
 		case op == nil || op.phase != proposing:
-		case e.State == register.Staged, e.State == register.Proposed && err != nil && tx.out.undo.round != 0:
+		case e.State == register.Staged, p.Introduces(e) && err != nil && tx.out.undo.round != 0:
 			op.phase = gathering // no message with the entry has left this node
 			op.replicate.stamp = object.Stamp{}
 		default:
@@ -279,12 +281,14 @@ func (tx *transactions) peerDown(now Time, node object.NodeID) {
 
 func (tx *transactions) tick(now Time) {
 	tx.leader.tick(now)
+	tx.offers.tick(now)
 	tx.lender.tick(now, tx.leader.proposer)
 	tx.kick()
 }
 
 func (tx *transactions) wake() {
 	tx.leader.wake()
+	tx.offers.wake()
 	tx.lender.wake()
 	if tx.leader.proposer == nil && (len(tx.queue.tickets) > 0 || tx.recover) {
 		tx.agenda.wake(tx.leader.retryAt)

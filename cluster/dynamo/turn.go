@@ -77,7 +77,7 @@ func (tx *transactions) pass(now Time) {
 		case op == nil || op.req == nil:
 		case op.phase == confirming:
 			tx.co.ops.succeed(op, 0)
-		case op.phase != queued, tx.voter.paused() && op.req.beginsWrite():
+		case op.phase != queued, tx.voter.paused() && op.req.beginsWrite(), tx.mayBeAnswered(op):
 		case !q.free(t.keys):
 			if q.take(t.keys); tx.lender.wound(t) {
 				tx.kick()

@@ -8,15 +8,18 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// remindAfter is how long an owner holds an unchanged version with entries before it reminds the primary.
+// remindAfter is how long an owner holds an unchanged version with open entries before it reminds the primary.
 const remindAfter = 1000 * Millisecond
 
 // voter is this node's part in the partition's register as an owner: it stores what its acceptor takes, and says which keys are locked.
 type voter struct {
-	acceptor *register.Acceptor // nil until the partition has a transaction, as most never do
-	en       *env
-	remindAt Time
-	settleAt Time // settle does nothing before: the store has refused it
+	acceptor  *register.Acceptor // nil until the partition has a transaction, as most never do
+	en        *env
+	forwarder *forwarder
+	deciding  *decisiveVote // whose next step is on the agenda; nil: none
+	remindAt  Time
+	idleAt    Time // replaces remindAt while no entry is open, if it is later
+	settleAt  Time // settle does nothing before: the store has refused it
 
 	pausedUntil Time // see Partition.Pause; 0: not paused
 }
@@ -57,6 +60,7 @@ func (v *voter) store(c register.Change) {
 		v.en.out.put(w.Key, w.Row)
 	}
 	v.en.out.ready.Sync = v.en.out.ready.Sync || c.Sync
+	v.en.out.undo.adds = v.en.out.undo.adds || c.Adds
 }
 
 // sync makes the step's batch a synced one, and makes a batch if there is none.
@@ -92,15 +96,27 @@ func (v *voter) receiveAccept(now Time, from object.NodeID, m *wire.Accept) {
 	default:
 		reply := v.accept(now, m)
 		reply.Header = out.reply(&m.Header)
-		out.sendDurable(from, reply)
+		if !v.decides(m, reply) {
+			out.sendDurable(from, reply)
+			return
+		}
+		v.deciding = &decisiveVote{leader: from, accept: m, reply: reply}
+		v.decide(now)
 	}
 }
 
 func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
+	upgraded := v.en.upgraded()
+	if upgraded {
+		v.need().Inline()
+	}
 	reply, change := v.need().Accept(m)
 	v.store(change)
 	if len(change.Writes) > 0 {
 		v.remindAt = now + v.patience()
+		if upgraded {
+			v.idleAt = v.remindAt + dropAfter
+		}
 		v.wake()
 	}
 	return reply
@@ -156,6 +172,25 @@ func (v *voter) holdsUpTo(h object.HLC) bool {
 	return slices.ContainsFunc(v.entries(), func(e *wire.Entry) bool { return e.Stamp.HLC <= h })
 }
 
+// allApplied reports whether no entry is open.
+func (v *voter) allApplied() bool { return v.acceptor == nil || v.acceptor.AllApplied() }
+
+// reminder returns when the primary is reminded of the entries. A leader leaves applied entries in the register for dropAfter.
+func (v *voter) reminder() Time {
+	if v.allApplied() && !v.paused() {
+		return max(v.remindAt, v.idleAt)
+	}
+	return v.remindAt
+}
+
+// hurry reminds the primary at once of entries that only wait to be dropped.
+func (v *voter) hurry(now Time) {
+	if v.idleAt != 0 {
+		v.remindAt, v.idleAt = now, 0
+		v.wake()
+	}
+}
+
 func (v *voter) wake() {
 	if v.paused() {
 		v.en.agenda.wake(v.pausedUntil)
@@ -163,7 +198,7 @@ func (v *voter) wake() {
 	if v.unsettled() {
 		v.en.agenda.wake(v.settleAt)
 	} else if len(v.entries()) > 0 {
-		v.en.agenda.wake(v.remindAt)
+		v.en.agenda.wake(v.reminder())
 	}
 }
 
@@ -177,7 +212,7 @@ func (v *voter) tick(now Time) (own bool) {
 		en.agenda.add(work{kind: workSettle})
 		return false
 	}
-	if len(v.entries()) == 0 || now < v.remindAt {
+	if len(v.entries()) == 0 || now < v.reminder() {
 		return false
 	}
 	if v.remindAt = now + v.patience(); en.alone {
@@ -281,6 +316,20 @@ func (p *Partition) OldestEntry() (oldest object.HLC) {
 		}
 	}
 	return oldest
+}
+
+// OldestUnfinished is OldestEntry without the entries that only wait to be dropped.
+func (p *Partition) OldestUnfinished() object.HLC {
+	stamps, _ := p.OpenEntries(0)
+	if tx := p.coord.ops.txns; tx != nil && tx.leader.proposer != nil {
+		for _, e := range tx.leader.proposer.Proposals() {
+			stamps = append(stamps, e.Stamp)
+		}
+	}
+	if len(stamps) == 0 {
+		return 0
+	}
+	return slices.MinFunc(stamps, object.Stamp.Compare).HLC
 }
 
 // OpenEntries returns the transactions in the register whose rows this node has not stored. missed is register.Acceptor.Missed.

@@ -33,6 +33,7 @@ const (
 	workCompares                         // somebody compares rows with this node's
 	workTransactions                     // transactions may go on
 	workSettle                           // the register has no leader any more
+	workDecide                           // a decisive vote has more entries
 )
 
 // maxIdleWork is for how much work an idle partition keeps room.
@@ -68,7 +69,7 @@ func (p *Partition) doWorks(now Time) {
 	for p.agenda.workDone < len(p.agenda.works) && !p.out.step.batch {
 		w := p.agenda.works[p.agenda.workDone]
 		p.agenda.workDone++
-		p.out.undo.op, p.out.current.alone = nil, nil // of what was done before in this step, which made no batch
+		p.out.undo.op, p.out.undo.vote, p.out.current.alone = nil, nil, nil // of what was done before in this step, which made no batch
 		p.out.undo.round, p.out.undo.applies, p.out.undo.settles = 0, 0, 0
 		switch w.kind {
 		case workOwnRows:
@@ -79,6 +80,8 @@ func (p *Partition) doWorks(now Time) {
 			p.claim.cannotAsk(w.node)
 		case workTransactions:
 			p.coord.ops.txns.step(now)
+		case workDecide:
+			p.voter.decide(now)
 		case workSettle:
 			p.voter.settle(now)
 		case workCompares:

@@ -14,32 +14,35 @@ type Acceptor struct {
 	version  wire.RegisterVersion
 	linear   bool
 	entries  []*wire.Entry
+	states   []entryState // of entries
+	spare    []entryState // for the next version
+	inlines  bool         // see Inline
 
 	// In memory only. After a restart all entries are open again, and the floor is the time of the start.
-	applied map[object.Stamp]bool // the entries whose rows this node has stored; the other entries are open
-	locks   map[lockName]lock     // the keys of the open entries
-	floor   object.HLC            // see Missed
-	since   object.HLC            // see KnownTo
+	open  openSet
+	floor object.HLC // see Missed
+	since object.HLC // see KnownTo
 }
 
-type lockName struct {
-	db   uint8
-	name string
+// entryState is what an owner knows about an entry of its version.
+type entryState struct {
+	inline  uint16 // its size in the head; 0: it has a row of its own
+	applied bool   // this node has stored its rows
+	stays   bool   // within replace: the next version has it too
 }
-
-// lock has the open entries of a key. There are several only after a restart, or when rows were late.
-type lock []*wire.Entry
 
 // Change is what an acceptor has to store.
 type Change struct {
 	Writes []object.Write
 	Sync   bool // whatever the policy says
+	Adds   bool // the version has a new entry
 }
 
 // NewAcceptor returns the empty register of the partition that begins at a slot.
-func NewAcceptor(first object.Slot) *Acceptor {
-	return &Acceptor{first: first, applied: map[object.Stamp]bool{}, locks: map[lockName]lock{}}
-}
+func NewAcceptor(first object.Slot) *Acceptor { return &Acceptor{first: first} }
+
+// Inline lets the acceptor store small entries in its head, so a version usually takes one write. That needs format 9 of the store.
+func (a *Acceptor) Inline() { a.inlines = true }
 
 // Promised returns the ballot below which the acceptor refuses.
 func (a *Acceptor) Promised() wire.Ballot { return a.promised }
@@ -72,24 +75,23 @@ func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) {
 	var c Change
 	order := m.Version.Ballot.Compare(a.promised)
 	if order >= 0 && m.Version.Compare(a.version) > 0 {
-		entries := slices.Clone(m.Entries)
-		for _, name := range m.Kept {
-			e := a.find(name)
-			if e == nil {
-				return &wire.Accepted{Status: wire.StatusUnable, Promised: a.promised}, c
+		entries, old := m.Entries, finder{entries: a.entries}
+		if len(m.Kept) > 0 {
+			entries = make([]*wire.Entry, 0, len(m.Kept)+len(m.Entries))
+			for _, name := range m.Kept {
+				i := old.find(name)
+				if i < 0 {
+					return &wire.Accepted{Status: wire.StatusUnable, Promised: a.promised}, c
+				}
+				entries = append(entries, a.entries[i])
 			}
-			entries = append(entries, e)
+			entries = append(entries, m.Entries...)
 		}
 		a.promised = m.Version.Ballot
-		c.Sync = m.Sync || order > 0 || a.lacksSynced(m.Entries)
-		c.Writes = a.replace(m.Version, entries, m.HLC)
+		c = a.replace(m.Version, entries, m.HLC)
+		c.Sync = c.Sync || m.Sync || order > 0
 	}
 	return &wire.Accepted{Promised: a.promised, Number: a.version.Number}, c
-}
-
-// lacksSynced reports whether one of the entries must be synced, and is new here. The owner may have missed the version that added it.
-func (a *Acceptor) lacksSynced(entries []*wire.Entry) bool {
-	return slices.ContainsFunc(entries, func(e *wire.Entry) bool { return e.Synced() && a.find(e.Stamp) == nil })
 }
 
 // Copy takes the promise and the version of an old owner, where they are higher. A new owner does that before it copies the owner's rows.
@@ -99,7 +101,9 @@ func (a *Acceptor) Copy(m *wire.Promise) Change {
 	}
 	a.linear = a.linear || m.Linear
 	if m.Version.Compare(a.version) > 0 {
-		return Change{Writes: a.replace(m.Version, m.Entries, m.HLC), Sync: true}
+		c := a.replace(m.Version, m.Entries, m.HLC)
+		c.Sync = true
+		return c
 	}
 	return a.Touch()
 }
@@ -110,98 +114,86 @@ func (a *Acceptor) Touch() Change { return Change{Writes: []object.Write{a.head(
 // Erase returns the change that deletes the register, for a node that is no owner any more.
 func (a *Acceptor) Erase() Change {
 	ws := []object.Write{{Key: headKey(a.first)}}
-	for _, e := range a.entries {
-		ws = append(ws, object.Write{Key: entryKey(a.first, e.Stamp)})
+	for i, e := range a.entries {
+		if a.states[i].inline == 0 {
+			ws = append(ws, object.Write{Key: entryKey(a.first, e.Stamp)})
+		}
 	}
 	return Change{Writes: ws}
 }
 
-func (a *Acceptor) find(name object.Stamp) *wire.Entry {
-	if i := slices.IndexFunc(a.entries, func(e *wire.Entry) bool { return e.Stamp == name }); i >= 0 {
-		return a.entries[i]
-	}
-	return nil
-}
-
 // replace makes the acceptor hold another version, which came in a message that was sent at the given time.
-func (a *Acceptor) replace(v wire.RegisterVersion, entries []*wire.Entry, sent object.HLC) (ws []object.Write) {
-	old := make(map[object.Stamp]bool, len(a.entries))
-	for _, e := range a.entries {
-		old[e.Stamp] = true
-	}
+func (a *Acceptor) replace(v wire.RegisterVersion, entries []*wire.Entry, sent object.HLC) (c Change) {
+	old, states, room := finder{entries: a.entries}, a.spare[:0], maxInlineBytes
 	for _, e := range entries {
-		if old[e.Stamp] {
-			delete(old, e.Stamp)
-			continue
+		var s entryState
+		if i := old.find(e.Stamp); i >= 0 {
+			s = a.states[i]
+			a.states[i].stays = true
+		} else {
+			s = a.add(&c, e, room)
 		}
-		a.linear = a.linear || e.Linear
-		a.lock(e)
-		ws = append(ws, entryRow(a.first, e))
+		states, room = append(states, s), room-int(s.inline)
 	}
-	for _, e := range a.entries {
-		if !old[e.Stamp] {
-			continue
-		}
-		if !a.applied[e.Stamp] {
-			a.unlock(e)
+	for i, e := range a.entries {
+		s := a.states[i]
+		if !s.stays && !s.applied {
+			a.open.remove(e.Stamp)
 			a.floor = max(a.floor, sent)
 		}
-		delete(a.applied, e.Stamp)
-		ws = append(ws, object.Write{Key: entryKey(a.first, e.Stamp)})
+		if !s.stays && s.inline == 0 {
+			c.Writes = append(c.Writes, object.Write{Key: entryKey(a.first, e.Stamp)})
+		}
 	}
 	if v.Ballot != a.version.Ballot {
 		a.since = sent
 	}
-	a.version, a.entries = v, entries
-	return append(ws, a.head())
+	a.version, a.entries, a.states, a.spare = v, entries, states, a.states
+	c.Writes = append(c.Writes, a.head())
+	return c
 }
 
-func (a *Acceptor) lock(e *wire.Entry) {
-	for _, k := range e.Keys {
-		name := lockName{k.DB, string(k.Name)}
-		a.locks[name] = append(a.locks[name], e)
+// add opens an entry that is new here, although an earlier version may have had it. The head has room for so many bytes.
+func (a *Acceptor) add(c *Change, e *wire.Entry, room int) entryState {
+	a.linear = a.linear || e.Linear
+	a.open.add(e)
+	c.Adds, c.Sync = true, c.Sync || e.Synced()
+	if size := e.Size(); a.inlines && size <= room {
+		return entryState{inline: uint16(size)}
 	}
-}
-
-func (a *Acceptor) unlock(e *wire.Entry) {
-	for _, k := range e.Keys {
-		name := lockName{k.DB, string(k.Name)}
-		if a.locks[name] = slices.DeleteFunc(a.locks[name], func(o *wire.Entry) bool { return o.Stamp == e.Stamp }); len(a.locks[name]) == 0 {
-			delete(a.locks, name)
-		}
-	}
+	c.Writes = append(c.Writes, entryRow(a.first, e))
+	return entryState{}
 }
 
 // Applied records that this node has stored the rows of an entry. Its keys are free then.
 func (a *Acceptor) Applied(name object.Stamp) {
-	if e := a.find(name); e != nil && !a.applied[name] {
-		a.applied[name] = true
-		a.unlock(e)
+	if i := indexOf(a.entries, name); i >= 0 && !a.states[i].applied {
+		a.states[i].applied = true
+		a.open.remove(name)
 	}
 }
 
-// Open returns an entry whose rows this node has not stored, and that is not prepared; nil if there is none.
+// Open returns the earliest entry whose rows this node has not stored, and that is not prepared; nil if there is none.
 func (a *Acceptor) Open() *wire.Entry {
-	if i := slices.IndexFunc(a.entries, func(e *wire.Entry) bool { return !a.applied[e.Stamp] && !e.Prepared() }); i >= 0 {
-		return a.entries[i]
+	if i := slices.IndexFunc(a.open.entries, func(e *wire.Entry) bool { return !e.Prepared() }); i >= 0 {
+		return a.open.entries[i]
 	}
 	return nil
 }
 
+// AllApplied reports whether this node has stored the rows of all entries.
+func (a *Acceptor) AllApplied() bool { return len(a.open.entries) == 0 }
+
 // OpenStamps names all entries whose rows this node has not stored, including prepared entries.
 func (a *Acceptor) OpenStamps() (names []object.Stamp) {
-	for _, e := range a.entries {
-		if !a.applied[e.Stamp] {
-			names = append(names, e.Stamp)
-		}
+	for _, e := range a.open.entries {
+		names = append(names, e.Stamp)
 	}
 	return names
 }
 
-// Locks returns the open entries that have a key. The caller must not change the slice.
-func (a *Acceptor) Locks(k object.KeyRef) []*wire.Entry {
-	return a.locks[lockName{k.DB, string(k.Name)}]
-}
+// Locks returns the open entries that have a key. The caller must neither change the slice, nor keep it while the acceptor changes.
+func (a *Acceptor) Locks(k object.KeyRef) []*wire.Entry { return a.open.with(k) }
 
 // KnownTo reports whether the sender of a request knew the committed entries of this version when it made the request. That holds for the leader
 // of the version, but only after the first Accept of its ballot: an earlier request may precede the adoption of another leader's entries.

@@ -11,6 +11,8 @@
 //	  | Write, the rows of e -------------->|   package dynamo
 //	  | Accept, version 3: without e ------>|
 //
+// If two owners are a majority, a follower stores the rows with its vote, and no Write is sent.
+//
 // An Acceptor is an owner's state, and a Proposer is the leader's state in one ballot. Package dynamo sends the messages and stores the rows.
 //
 // Invariant: every version above one that a majority has accepted has all its entries, except those whose rows a majority has stored.
@@ -22,8 +24,11 @@
 //
 // # Stored rows
 //
-//	head    'm' 't' first slot u16           format u8 | linear u8 | promise | version | stamp of each entry | crc32c u32
+//	head    'm' 't' first slot u16           format u8 | flags u8 | promise | version | each entry | crc32c u32
 //	entry   'm' 't' first slot u16 | stamp   format u8 | wire.Entry | crc32c u32
+//
+// Flag 1 says that the register has held a LINEAR entry. Without flag 2, the head has the stamp of each entry. With flag 2, each entry begins
+// with a length u16, followed by the wire.Entry. After the length 0 comes the stamp of an entry that has a row of its own.
 //
 // The format and the checksum are those of package object's rows, so the store keeps a large entry in pieces. A stamp and a ballot
 // are three u64 each. A version is a ballot and a u64.

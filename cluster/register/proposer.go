@@ -10,11 +10,12 @@ import (
 
 // Proposer is a leader in one ballot. Owners are named by their index. The leader is one of them, and votes through its own Acceptor.
 //
-// It works in rounds, and one round is in flight at a time. Round 0 is the Prepare. Each later round is an Accept, and carries all changes
-// since the round before. The driver discards the Proposer when an owner shows a higher promise, or when the owners change.
+// It works in rounds. Round 1 is the Prepare. Each later round is an Accept, and carries the whole version, so a vote counts for all earlier
+// rounds too. The driver discards the Proposer when an owner shows a higher promise, or when the owners change.
 type Proposer struct {
 	ballot wire.Ballot
-	votes  quorum.Tally // of the round in flight
+	votes  quorum.Tally // the rule of a majority; while preparing, the promises
+	voted  []uint64     // by owner: the latest round in which it has voted
 	holds  []uint64     // by owner: the number of the latest version that it has acknowledged
 
 	adopted   wire.RegisterVersion // the highest version among the promises so far
@@ -22,6 +23,9 @@ type Proposer struct {
 	sent      []*Proposal          // the entries of the latest version
 	number    uint64               // of the latest version
 	sync      bool                 // the latest version must be synced
+	linear    bool                 // it has a LINEAR entry
+	sentBytes int                  // of sent
+	bytes     int                  // of proposals
 
 	begun, ended uint64 // rounds, the Prepare among them
 	wanted       bool   // somebody waits for the next round
@@ -45,11 +49,13 @@ type Proposal struct {
 	State   State
 	Adopted bool   // an earlier ballot has proposed it
 	Op      uint64 // the driver's name of the operation that waits for it; 0: none
+	Offer   uint64 // the driver's name of the first decisive round that has had it; 0: none
 	Spread  bool   // a majority has stored its rows
 	// Decided, of a prepared entry, says that its transaction is committed. Forgotten, of a decision, says that nobody will ask for it.
 	Decided, Forgotten bool
 
 	since uint64 // the number of the first version that has it
+	round uint64 // the first round that has it
 	size  int
 }
 
@@ -61,7 +67,7 @@ func (e *Proposal) Done() bool { return e.Spread && (e.Span == nil || e.Prepared
 
 // NewProposer begins a ballot with its Prepare.
 func NewProposer(b wire.Ballot, owners []quorum.Node) (*Proposer, error) {
-	p := &Proposer{ballot: b, holds: make([]uint64, len(owners)), begun: 1}
+	p := &Proposer{ballot: b, voted: make([]uint64, len(owners)), holds: make([]uint64, len(owners)), begun: 1}
 	return p, p.votes.Start(quorum.Requirement{Choice: quorum.Choice{Level: quorum.Quorum}, Nodes: owners})
 }
 
@@ -75,7 +81,16 @@ func (p *Proposer) Preparing() bool { return p.ended == 0 }
 func (p *Proposer) InFlight() bool { return p.begun > p.ended }
 
 // Voted reports whether an owner has voted in the latest round.
-func (p *Proposer) Voted(owner int) bool { return p.votes.Acked(owner) }
+func (p *Proposer) Voted(owner int) bool { return p.voted[owner] == p.begun }
+
+// Round returns the number of the latest round.
+func (p *Proposer) Round() uint64 { return p.begun }
+
+// Introduces reports whether the latest round is the first that has an entry.
+func (p *Proposer) Introduces(e *Proposal) bool { return e.round == p.begun }
+
+// Light reports whether the latest version has neither a LINEAR entry nor more than so many bytes, and follows the adoption.
+func (p *Proposer) Light(bytes int) bool { return !p.linear && p.sentBytes <= bytes && p.Leads() }
 
 // Leads reports whether the leader may evaluate operations. Then all transactions of earlier ballots are aborted, in its own rows, or in the
 // rows of a majority. The exception is prepared entries, whose keys the leader has to keep locked.
@@ -89,11 +104,13 @@ func (p *Proposer) Promised(owner int, m *wire.Promise) {
 		return
 	}
 	if m.Version.Compare(p.adopted) > 0 {
-		p.adopted, p.proposals = m.Version, nil
+		p.adopted, p.proposals, p.bytes = m.Version, nil, 0
 		for _, e := range m.Entries {
-			p.proposals = append(p.proposals, &Proposal{Entry: e, State: Proposed, Adopted: true, size: e.Size()})
+			size := e.Size()
+			p.proposals, p.bytes = append(p.proposals, &Proposal{Entry: e, State: Proposed, Adopted: true, size: size}), p.bytes+size
 		}
 	}
+	p.voted[owner] = p.begun
 	if p.votes.Ack(owner) == quorum.Won {
 		p.ended, p.changed, p.wanted = 1, true, true
 	}
@@ -102,25 +119,28 @@ func (p *Proposer) Promised(owner int, m *wire.Promise) {
 // Add stages an entry for the next round. It returns false if the register would have more than limit bytes. REQUIRES: Leads.
 func (p *Proposer) Add(e *wire.Entry, op uint64, limit int) bool {
 	size := e.Size()
-	for _, other := range p.proposals {
-		limit -= other.size
-	}
-	if len(p.proposals) > 0 && size > limit || len(p.proposals) == wire.MaxEntries {
+	if len(p.proposals) > 0 && p.bytes+size > limit || len(p.proposals) == wire.MaxEntries {
 		return false
 	}
-	p.proposals = append(p.proposals, &Proposal{Entry: e, Op: op, size: size})
+	p.proposals, p.bytes = append(p.proposals, &Proposal{Entry: e, Op: op, size: size}), p.bytes+size
 	p.changed, p.wanted = true, true
 	return true
 }
 
 // Drop leaves an entry out of the next version. REQUIRES: it is Done, or its transaction is aborted.
 func (p *Proposer) Drop(name object.Stamp) {
-	p.proposals = slices.DeleteFunc(p.proposals, func(e *Proposal) bool { return e.Stamp == name })
+	if i := slices.IndexFunc(p.proposals, func(e *Proposal) bool { return e.Stamp == name }); i >= 0 {
+		p.bytes -= p.proposals[i].size
+		p.proposals = slices.Delete(p.proposals, i, i+1)
+	}
 	p.changed = true
 }
 
 // Proposals returns the entries that are not dropped. The caller may advance a committed one to Applied.
 func (p *Proposer) Proposals() []*Proposal { return p.proposals }
+
+// Bytes returns the size of the entries that are not dropped.
+func (p *Proposer) Bytes() int { return p.bytes }
 
 // FindSpan returns the entry of a slot in a transaction over several slots; nil if there is none.
 func (p *Proposer) FindSpan(id object.Stamp, slot object.Slot) *Proposal {
@@ -142,19 +162,25 @@ func (p *Proposer) Confirmed(round uint64) bool { return p.ended >= round }
 // Due reports whether the driver should call Begin. A round that would only drop entries is not due by itself.
 func (p *Proposer) Due() bool { return p.wanted && !p.InFlight() }
 
-// Begin begins the next round. REQUIRES: Due.
+// DueWithin is Due for a driver that lets several rounds be in flight. REQUIRES: the latest version is Light.
+func (p *Proposer) DueWithin(rounds int) bool { return p.wanted && int(p.begun-p.ended) < rounds }
+
+// Begin begins the next round. REQUIRES: Due or DueWithin.
 func (p *Proposer) Begin() {
 	p.begun++
 	p.wanted = false
-	p.votes.Restart()
 	if !p.changed {
 		return
 	}
 	p.number++
-	p.sent, p.changed, p.sync = slices.Clone(p.proposals), false, p.number == 1
+	clear(p.sent)
+	p.sent, p.sentBytes = append(p.sent[:0], p.proposals...), p.bytes
+	p.changed, p.sync, p.linear = false, p.number == 1, false
 	for _, e := range p.sent {
+		p.linear = p.linear || e.Linear
 		if e.since == 0 {
 			e.since, e.State, p.sync = p.number, Proposed, p.sync || e.Linear
+			e.round = p.begun
 		}
 	}
 }
@@ -176,12 +202,31 @@ func (p *Proposer) Accept(owner int) *wire.Accept {
 func (p *Proposer) Holds(owner int, number uint64) { p.holds[owner] = number }
 
 // Accepted counts an owner's ack of the latest round.
-func (p *Proposer) Accepted(owner int) {
-	if p.Preparing() || p.votes.Ack(owner) != quorum.Won || !p.InFlight() {
+func (p *Proposer) Accepted(owner int) { p.AcceptedIn(owner, p.begun) }
+
+// AcceptedIn counts an owner's ack of a round.
+func (p *Proposer) AcceptedIn(owner int, round uint64) {
+	if p.Preparing() {
 		return
 	}
-	p.ended = p.begun
-	for _, e := range p.sent {
-		e.State = max(e.State, Committed)
+	p.voted[owner] = max(p.voted[owner], round)
+	for p.ended < round && p.won(p.ended+1) {
+		p.ended++
 	}
+	for _, e := range p.sent {
+		if e.round <= p.ended {
+			e.State = max(e.State, Committed)
+		}
+	}
+}
+
+// won reports whether a majority has voted in a round or a later one.
+func (p *Proposer) won(round uint64) bool {
+	p.votes.Restart()
+	for owner, latest := range p.voted {
+		if latest >= round && p.votes.Ack(owner) == quorum.Won {
+			return true
+		}
+	}
+	return false
 }

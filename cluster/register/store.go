@@ -11,7 +11,19 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-const crcLen = 4
+const (
+	crcLen = 4
+	// headLen is the size of a head without entries, and stampLen that of an entry's name.
+	headLen, stampLen = 2 + 7*8 + crcLen, 3 * 8
+	// maxInlineBytes limits the entries inside the head, since each version writes them again.
+	maxInlineBytes = 2 << 10
+)
+
+// Flags of the head.
+const (
+	headLinear = 1 << 0
+	headInline = 1 << 1
+)
 
 // Span returns the engine keys of all registers.
 func Span() object.Span {
@@ -25,6 +37,7 @@ func headKey(first object.Slot) []byte {
 func entryKey(first object.Slot, name object.Stamp) []byte { return appendStamp(headKey(first), name) }
 
 // Grows reports whether a write can make a store larger, as every write can except those of a promise, a version or a dropped entry.
+// A version may hold a new entry inline: see Change.Adds.
 func Grows(first object.Slot, w object.Write) bool {
 	head := headKey(first)
 	return !bytes.HasPrefix(w.Key, head) || len(w.Key) > len(head) && w.Row != nil
@@ -54,13 +67,27 @@ func seal(row []byte) []byte {
 }
 
 func (a *Acceptor) head() object.Write {
-	row := append(make([]byte, 0, 64+24*len(a.entries)), object.RowFormat, 0)
-	if a.linear {
-		row[1] = 1
+	size, flags := headLen, byte(0)
+	for _, s := range a.states {
+		size += 2 + max(int(s.inline), stampLen)
+		if s.inline != 0 {
+			flags = headInline
+		}
 	}
+	if a.linear {
+		flags |= headLinear
+	}
+	row := append(make([]byte, 0, size), object.RowFormat, flags)
 	row = appendWords(appendBallot(appendBallot(row, a.promised), a.version.Ballot), a.version.Number)
-	for _, e := range a.entries {
-		row = appendStamp(row, e.Stamp)
+	for i, e := range a.entries {
+		if flags&headInline != 0 {
+			row = binary.BigEndian.AppendUint16(row, a.states[i].inline)
+		}
+		if a.states[i].inline != 0 {
+			row = e.Append(row)
+		} else {
+			row = appendStamp(row, e.Stamp)
+		}
 	}
 	return object.Write{Key: headKey(a.first), Row: seal(row)}
 }
@@ -82,20 +109,27 @@ func Load(rows Getter, first object.Slot, now object.HLC) (*Acceptor, error) {
 	}
 	a := NewAcceptor(first)
 	r := codec.NewReader(head, object.ErrCorrupt)
-	a.linear, a.promised, a.floor = r.Uint8() != 0, readBallot(&r), now
+	flags := r.Uint8()
+	a.linear, a.promised, a.floor = flags&headLinear != 0, readBallot(&r), now
 	a.version = wire.RegisterVersion{Ballot: readBallot(&r), Number: r.Uint64()}
 	for r.Len() > 0 {
-		name := object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
-		row, err := read(rows, entryKey(first, name))
-		if err != nil {
-			return nil, err
+		var s entryState
+		if flags&headInline != 0 {
+			s.inline = r.Uint16()
+		}
+		row := r.Take(int(s.inline))
+		if s.inline == 0 {
+			name := object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
+			if row, err = read(rows, entryKey(first, name)); err != nil {
+				return nil, err
+			}
 		}
 		e, err := wire.DecodeEntry(row)
 		if err != nil {
 			return nil, fmt.Errorf("read an entry of the register: %w: %w", object.ErrCorrupt, err)
 		}
-		a.entries = append(a.entries, e)
-		a.lock(e)
+		a.entries, a.states = append(a.entries, e), append(a.states, s)
+		a.open.add(e)
 	}
 	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("read the register: %w", err)

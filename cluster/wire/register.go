@@ -53,7 +53,25 @@ type Accept struct {
 	Sync    bool           // the version must be synced before the ack, whatever the policy says
 	Kept    []object.Stamp // the version's entries that the owner has acknowledged before
 	Entries []*Entry       // the version's other entries
+	// Decisive says that the leader's vote is durable, and is a majority together with the receiver's vote.
+	Decisive bool
+	Results  []Result // only with Decisive
 }
+
+// Result is the reply to a Forward of an Accept's receiver. It is valid once the receiver's vote is durable.
+type Result struct {
+	Asker object.Incarnation // of the Forward
+	ID    uint64
+	Body  []byte // as in a ForwardReply with StatusOK
+}
+
+// Flags in the body of an Accept.
+const (
+	acceptSync     = 1 << 0
+	acceptDecisive = 1 << 1 // Results follow
+)
+
+const resultLen = 2 * 8 // without the body
 
 // Accepted answers an Accept. It is an ack if Status is StatusOK and Promised is the ballot of the version. StatusUnable says that the
 // owner lacks an entry in Kept.
@@ -62,6 +80,8 @@ type Accepted struct {
 	Status   Status
 	Promised Ballot
 	Number   uint64 // of the version that the owner holds
+	// Stored answers a decisive Accept: the owner has the rows of all entries that are not prepared, and has taken the Results.
+	Stored bool
 }
 
 // Remind notifies the primary that an owner has held entries for long. It has no reply.
@@ -139,34 +159,64 @@ func (m *Accept) bodySize() (s sizer) {
 	s.bound(len(m.Kept), MaxEntries)
 	s.add(1 + versionLen + uvarintLen(len(m.Kept)) + len(m.Kept)*stampLen)
 	s.entries(m.Entries)
+	if m.Decisive {
+		s.bound(len(m.Results), MaxEntries)
+		s.add(uvarintLen(len(m.Results)))
+		for i := range m.Results {
+			s.add(resultLen + bytesLen(m.Results[i].Body))
+		}
+	}
 	return s
 }
 
 func (m *Accept) appendBody(dst []byte) []byte {
-	dst = binary.AppendUvarint(appendVersion(append(dst, bit(m.Sync, 1)), m.Version), uint64(len(m.Kept)))
+	dst = append(dst, bit(m.Sync, acceptSync)|bit(m.Decisive, acceptDecisive))
+	dst = binary.AppendUvarint(appendVersion(dst, m.Version), uint64(len(m.Kept)))
 	for _, s := range m.Kept {
 		dst = appendStamp(dst, s)
 	}
-	return appendEntries(dst, m.Entries)
+	dst = appendEntries(dst, m.Entries)
+	if m.Decisive {
+		dst = binary.AppendUvarint(dst, uint64(len(m.Results)))
+		for _, r := range m.Results {
+			dst = binary.BigEndian.AppendUint64(dst, uint64(r.Asker))
+			dst = appendBytes(binary.BigEndian.AppendUint64(dst, r.ID), r.Body)
+		}
+	}
+	return dst
 }
 
 func decodeAccept(r reader, h Header) (Message, error) {
-	m := &Accept{Header: h, Sync: r.flags(1) != 0, Version: r.version()}
+	f := r.flags(acceptSync | acceptDecisive)
+	m := &Accept{Header: h, Sync: f&acceptSync != 0, Decisive: f&acceptDecisive != 0, Version: r.version()}
 	for range r.Count(stampLen, MaxEntries) {
 		m.Kept = append(m.Kept, r.stamp())
 	}
 	m.Entries = r.entries()
+	if m.Decisive {
+		for range r.Count(resultLen+1, MaxEntries) {
+			m.Results = append(m.Results, Result{Asker: object.Incarnation(r.Uint64()), ID: r.Uint64(), Body: r.Bytes()})
+		}
+	}
 	return m, r.End()
 }
+
+// acceptedStored is the flag in the number of an Accepted.
+const acceptedStored = 1 << 63
 
 func (*Accepted) bodySize() sizer { return sizer{n: 1 + ballotLen + 8} }
 
 func (m *Accepted) appendBody(dst []byte) []byte {
-	return binary.BigEndian.AppendUint64(appendBallot(append(dst, byte(m.Status)), m.Promised), m.Number)
+	number := m.Number
+	if m.Stored {
+		number |= acceptedStored
+	}
+	return binary.BigEndian.AppendUint64(appendBallot(append(dst, byte(m.Status)), m.Promised), number)
 }
 
 func decodeAccepted(r reader, h Header) (Message, error) {
 	m := &Accepted{Header: h, Status: r.status(), Promised: r.ballot(), Number: r.Uint64()}
+	m.Number, m.Stored = m.Number&^acceptedStored, m.Number&acceptedStored != 0
 	return m, r.End()
 }
 
