@@ -13,6 +13,6 @@ func (*op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
 // Needs implements dynamo.Operation.
 func (o guessingOp) Needs() dynamo.Needs {
 	needs := o.op.Needs()
-	needs.Guess = o
+	needs.Guess, needs.Discovery = o, o
 	return needs
 }

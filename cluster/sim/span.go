@@ -67,16 +67,6 @@ type guessingOp struct {
 // Likely implements dynamo.Guesser.
 func (o guessingOp) Likely() []object.KeyRef { return o.likely }
 
-// Needs implements dynamo.Operation.
-func (o guessingOp) Needs() dynamo.Needs {
-	needs := dynamo.NeedsOf(o.op)
-	needs.Guess, needs.Discovery = o, o
-	return needs
-}
-
-// Outcome implements dynamo.Operation.
-func (guessingOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
-
 // Programs implements dynamo.Discoverer.
 func (guessingOp) Programs() int { return 1 }
 
