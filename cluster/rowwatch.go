@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -11,10 +12,17 @@ import (
 type RowWatch interface {
 	// Watches reports whether anybody wants to hear. It is called for every batch.
 	Watches() bool
-	// Changed reports that rows of these keys were stored in one batch. by is the operation that this node ran, if it was a single one; else nil.
+	// Changed reports that rows of these keys were stored in one batch. by is the operation that this node ran, if only that operation has
+	// changed the keys; else nil.
 	Changed(keys [][]byte, by any)
 	// Flushed reports that a database was cleared, as far as a partition holds it.
 	Flushed()
+}
+
+// SoleWriter is an operation that RowWatch.Changed can name even if it has run in a batch.
+type SoleWriter interface {
+	// SoleKeys returns the names of the keys that the operation has changed, and no other member of its batch has.
+	SoleKeys() [][]byte
 }
 
 // WatchRows sets who hears of rows that change.
@@ -46,10 +54,29 @@ func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {
 			keys = append(keys, key.Ref.Name)
 		}
 	}
+	if len(ops) > 1 {
+		keys = notifySoleWriters(watch, keys, ops)
+	}
 	if len(keys) > 0 {
 		watch.Changed(keys, by)
 	}
 	if flushed {
 		watch.Flushed()
 	}
+}
+
+// notifySoleWriters reports the keys that have a SoleWriter, and returns the remaining keys.
+func notifySoleWriters(watch RowWatch, keys [][]byte, ops []dynamo.Storer) [][]byte {
+	reported := map[string]bool{}
+	for _, op := range ops {
+		w, ok := op.(SoleWriter)
+		if !ok || len(w.SoleKeys()) == 0 {
+			continue
+		}
+		watch.Changed(w.SoleKeys(), op)
+		for _, key := range w.SoleKeys() {
+			reported[string(key)] = true
+		}
+	}
+	return slices.DeleteFunc(keys, func(key []byte) bool { return reported[string(key)] })
 }

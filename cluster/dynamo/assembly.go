@@ -36,6 +36,7 @@ func (a *Assembly) Begin(keys int) *object.View {
 func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := &a.r, a.opts
 	in.Frequency, in.Secret, in.MayPage = o.Frequency, &o.Secret, o.MayPage
+	in.Lifetime = o.Lifetime
 	r.exec.in = in
 	changed := r.exec.Step(r.Op, in.Stamp, in.Rand)
 	if err := r.exec.budget.Err(); err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// Batch runs the writes of several clients on one view, one after the other. Each member ends up as if it had run alone: with its own
+// Batch runs the operations of several clients on one view, one after the other. Each member ends up as if it had run alone: with its own
 // reply, events, reports and messages.
 //
 // Drafts cannot undo a change. So a member that fails as a whole, or makes the batch large, dissolves the batch and then runs alone.
@@ -17,6 +17,7 @@ type Batch struct {
 	all     *Multi // of the members' plain commands; it is never evaluated, but its footprint is the batch's
 	members []Member
 	ticks   int
+	strays  bool // a member may find more keys
 	pool    Pool // may be nil
 	clock   waitClock
 }
@@ -32,6 +33,8 @@ type Member struct {
 	Op    Op
 	Reply *resp.Value
 	State *MemberState
+	// SoleKeys gets the names of the keys that this member has changed, and no other member has. It may be nil.
+	SoleKeys *[][]byte
 }
 
 // MemberState is what batches have found out about an operation.
@@ -68,6 +71,7 @@ func NewBatch(members []Member, pool Pool, nanos func() int64) *Batch {
 			break
 		}
 		b.members, b.ticks = members[:i+1], b.ticks+max(reads.Ticks, 1)
+		b.strays = b.strays || reads.Open && !reads.Confined
 		switch op := m.Op.(type) {
 		case *Program:
 			found = append(found, reads.Keys...)
@@ -78,7 +82,7 @@ func NewBatch(members []Member, pool Pool, nanos func() int64) *Batch {
 		default:
 			ops = append(ops, op)
 		}
-		// An open operation is first evaluated on its node's own rows. So a key that is too large is noticed before replicas are asked.
+		// Replicas load no elements for an open operation before it has run. So only this node loads a key that is too large.
 		open = open || reads.Open || slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Whole() })
 	}
 	if len(b.members) < 2 {
@@ -109,14 +113,14 @@ func batches(op Op, reads *object.ReadSet) bool {
 	return true
 }
 
-// Len returns how many of the first members are still in the batch. An evaluation that takes long leaves the later members out. 0 means that
+// Len returns how many of the first members are still in the batch. An evaluation that takes long, or writes much, leaves the later members out. 0 means that
 // the batch is dissolved: every evaluation then asks to read more.
 func (b *Batch) Len() int { return len(b.members) }
 
 // Reads is that of Op: all that the members are known to touch.
 func (b *Batch) Reads() object.ReadSet {
 	r := b.all.readSet()
-	r.Ticks, r.Open = b.ticks, b.all.open
+	r.Ticks, r.Open, r.Confined = b.ticks, b.all.open, !b.strays
 	return r
 }
 
@@ -156,6 +160,7 @@ func (b *Batch) runAll(s *Steps) bool {
 	}
 	s.remote, s.waits, b.clock.waited = b.members[0].State.Spans, &b.clock, 0
 	began, written, counts := b.clock.nanos(), 0, true
+	writers := newSoleWriters(b.members)
 	for i, member := range b.members {
 		first := len(s.m.Changes)
 		ended, failed := runMember(s, member, draw(s.in.Rand, i))
@@ -172,14 +177,19 @@ func (b *Batch) runAll(s *Steps) bool {
 			return false
 		}
 		member.State.Unchanged = len(s.m.Changes) == first
+		s.applyLifetimes(first)
+		writers.note(member, s.reads.union.keys, s.m.Changes[first:])
 		if s.p != nil && s.p.left() && !member.State.Unchanged {
 			counts = false // the next evaluation skips this member; this one goes on, to find all members that leave
 		}
-		if waited := b.clock.waited; b.clock.nanos()-began-waited > maxBatchNanos || waited > maxBatchWaitNanos {
+		// A batch that ends here keeps its work. One that goes over a limit is dissolved.
+		filled := len(s.m.Changes) > maxBatchRows/3 || written > maxBatchBytes/2
+		if waited := b.clock.waited; filled || b.clock.nanos()-began-waited > maxBatchNanos || waited > maxBatchWaitNanos {
 			b.members = b.members[:i+1]
 			break
 		}
 	}
+	writers.report(s.reads.union.keys)
 	return counts
 }
 

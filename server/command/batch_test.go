@@ -215,6 +215,7 @@ func TestBatchLeavesOut(t *testing.T) {
 		{"a panic", func(s *store) command.Op {
 			return command.NewMulti([]command.Op{s.queueText("INCR {t}1")[0], &panicsOnce{Op: s.queueText("INCR {t}1")[0]}}, nil)
 		}, 0, []int{2, 1, 2}},
+		{"the members after much was written", func(s *store) command.Op { return many(s, 2000) }, 0, []int{3, 2}},
 		{"many writes", func(s *store) command.Op { return many(s, 5000) }, 0, []int{2, 1, 2}},
 		{"a large value", func(s *store) command.Op { return s.queueText("SET {t}1 " + strings.Repeat("x", 600<<10))[0] }, 0, []int{2, 1, 2}},
 		{"what there is no time for", func(s *store) command.Op { return s.queueText("INCR {t}1")[0] }, 10e6, []int{3, 2}},
@@ -230,6 +231,35 @@ func TestBatchLeavesOut(t *testing.T) {
 			if m.Reply.Int != int64(i+1) {
 				t.Errorf("%s: INCR %d returns %s", c.name, i+1, show(*m.Reply))
 			}
+		}
+	}
+}
+
+// cacheBatch runs a batch on a node where the keys that end in c live for 5 seconds.
+type cacheBatch struct{ batchOp }
+
+func (b cacheBatch) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	in.Lifetime = func(name []byte) int64 { return map[byte]int64{'c': 5000}[name[len(name)-1]] }
+	return b.batchOp.Eval(in, v, m)
+}
+
+func TestBatchGivesCacheKeysTheirExpiry(t *testing.T) {
+	s := newStore(t)
+	var ops []command.Op
+	steps := [][2]string{
+		{"MSET {t}c 1 {t}p 1", "OK"}, {"PTTL {t}c", ":5000"}, {"PTTL {t}p", ":-1"},
+		{"PEXPIRE {t}c 70 NX", ":0"}, {"PEXPIRE {t}c 70", ":1"}, {"INCR {t}c", ":2"}, {"PTTL {t}c", ":70"},
+		{"PERSIST {t}c", ":1"}, {"PTTL {t}c", ":5000"}, {"DEL {t}c", ":1"}, {"PTTL {t}c", ":-2"},
+		{"RPUSH {t}c x y", ":2"}, {"PTTL {t}c", ":5000"}, {"LLEN {t}c", ":2"},
+	}
+	for _, step := range steps {
+		ops = append(ops, s.queueText(step[0])[0])
+	}
+	members := membersOf(ops...)
+	s.run(cacheBatch{batchOp{command.NewBatch(members, nil, stoppedClock)}})
+	for i, step := range steps {
+		if got := show(*members[i].Reply); strings.TrimLeft(got, ":+") != strings.TrimLeft(step[1], ":") {
+			t.Errorf("member %d, %s: got %s, want %s", i, step[0], got, step[1])
 		}
 	}
 }

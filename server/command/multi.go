@@ -36,7 +36,7 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 	for _, op := range ops {
 		r, first := op.Reads(), len(t.place)
 		noteWithin(op, &r)
-		t.blind, t.local = t.blind && r.Blind, t.local || r.Local
+		t.blind, t.local, t.open = t.blind && r.Blind, t.local || r.Local, t.open || r.Open
 		for _, k := range r.Keys {
 			t.place = append(t.place, t.touch(k))
 		}
@@ -93,6 +93,8 @@ func Joins(op Op) bool {
 	switch Inner(op).(type) {
 	case *Multi, *Program:
 		return false
+	case *onStream, *seeking: // they share the rows of the stream's writers and groups
+		return len(op.Reads().Keys) == 1
 	}
 	r := op.Reads()
 	return len(r.Keys) == 1 && !r.Open && r.Flush == 0 && !slices.ContainsFunc(r.Elements, func(e object.ElementRef) bool {

@@ -52,6 +52,8 @@ type more struct{ again bool }
 
 const (
 	firstTicks = 64
+	// ticksOfPart is how many writes a transaction expects of each of its operations. It runs again if they make more.
+	ticksOfPart = 16
 	// maxTicks bounds the writes of a program: each takes a reading of the clock.
 	maxTicks = 1 << 20
 )
@@ -96,6 +98,7 @@ func (p *Program) Events() []Event { return p.events }
 func (p *Program) Reads() object.ReadSet {
 	r := p.readSet()
 	r.Ticks, r.Open = p.ticks, true
+	r.Confined = p.reach == ReachSlot && p.Confined()
 	return r
 }
 
@@ -193,6 +196,7 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 		}
 		return resp.Array(replies...)
 	})
+	p.ticks = min(max(p.ticks, ticksOfPart*len(ops)), maxTicks/16)
 	p.parts, p.watched, p.likely, p.needsAll, p.layout = ops, watched, likely, needsAll, layout
 	return p
 }

@@ -10,7 +10,7 @@ import (
 // A script that may touch an undeclared key can end up in any slot, so the later commands of a pipeline have to wait for it. Most short
 // scripts plainly cannot. This file recognises them by their source, and says no when in doubt.
 
-// Confined implements command.Code. Only a cluster asks, so the source is examined on demand.
+// Confined implements command.Code. The source is examined once, on demand.
 func (s *Script) Confined() bool {
 	s.examined.Do(func() {
 		_, text, _ := scriptHeader(s.Source) // it has been compiled

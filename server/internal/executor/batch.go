@@ -30,8 +30,11 @@ func Batch(ops []cluster.Op) (all cluster.Op, n int) {
 func memberOf(op cluster.Op) (command.Member, bool) {
 	switch op := op.(type) {
 	case *Step:
-		// NOLOOP needs to know whose write has changed a row.
-		return command.Member{Op: op.op, Reply: &op.Reply, State: &op.batched}, op.noLoop == nil && op.panicked == nil
+		m := command.Member{Op: op.op, Reply: &op.Reply, State: &op.batched}
+		if op.noLoop != nil {
+			m.SoleKeys = &op.soleKeys
+		}
+		return m, op.panicked == nil
 	case *forwardedOp:
 		return command.Member{Op: op.op, Reply: &op.reply, State: &op.batched}, true
 	}

@@ -27,6 +27,7 @@ type Step struct {
 	panicked *evalPanic
 	events   *push.Notifier
 	noLoop   *tracking.Client // gets no invalidations for this step's writes
+	soleKeys [][]byte         // see command.Member.SoleKeys
 	client   Client
 	batched  command.MemberState
 	level    uint8 // counter.LevelIndex
@@ -135,7 +136,7 @@ func (t *Step) Reset() {
 	t.resetCalls()
 	t.Reply = resp.Value{}
 	t.Invocation = Invocation{}
-	t.body, t.keyless, t.noLoop = nil, nil, nil
+	t.body, t.keyless, t.noLoop, t.soleKeys = nil, nil, nil, nil
 	t.batched, t.level, t.write, t.grouped, t.awaited = command.MemberState{}, 0, false, false, false
 }
 
@@ -201,6 +202,9 @@ func (t *Step) Stored() {
 		t.events.NotifyOp(t.op)
 	}
 }
+
+// SoleKeys implements cluster.SoleWriter.
+func (t *Step) SoleKeys() [][]byte { return t.soleKeys }
 
 // NoLoopClient implements tracking.Writer.
 func (t *Step) NoLoopClient() *tracking.Client { return t.noLoop }
