@@ -25,6 +25,10 @@ type Call struct {
 	// Multi is set in place of Slot if the keys are in several slots. A call that is not pending and has changed nothing may be started
 	// again with Multi, and then needs only one Finish. That suits a script which has met a key of another slot.
 	Multi *MultiSlot
+	// MultiRead is set in place of Slot and Multi for a read of several slots that need not be atomic.
+	MultiRead *MultiRead
+	// Bundle holds the messages of Start until its Send, or until Finish; nil: they leave at once.
+	Bundle *Bundle
 
 	part        *partition
 	stored      []stored     // batches of Start that Finish waits for
@@ -82,7 +86,7 @@ func (c *Call) Reset() {
 		c.coreRequest.Reset()
 	}
 	clear(c.stored)
-	c.Multi = nil
+	c.Multi, c.MultiRead, c.Bundle = nil, nil, nil
 	c.Present, c.part, c.stored, c.pending, c.several, c.storeWait = 0, nil, c.stored[:0], false, false, 0
 }
 
@@ -134,6 +138,10 @@ func (n *Node) Start(c *Call) {
 		}
 		return
 	}
+	if c.MultiRead != nil {
+		n.multiReads.start(c, now)
+		return
+	}
 	if n.overload.QueuesFull(c.Slot, c.Write, c.ReadLevel, c.WriteLevel) || n.overload.TooLong(&c.Request, now) {
 		c.Err = ErrOverloaded
 		return
@@ -180,21 +188,7 @@ func (n *Node) makeRoom(deadline dynamo.Time, alone bool) error {
 //
 // Pending calls on several slots run last, in their order. Writes that follow each other may share a transaction.
 func (n *Node) Finish(calls []*Call) {
-	for _, c := range calls {
-		if c.Multi != nil {
-			c.commitJoint()
-		}
-		if len(c.stored) == 0 {
-			continue
-		}
-		if c.several {
-			n.commitWaiters.hand(c.stored)
-		} else if err := settleAll(c.stored); err != nil {
-			c.Err = fmt.Errorf("commit: %w", err)
-		}
-		clear(c.stored)
-		c.stored = c.stored[:0]
-	}
+	commitCalls(calls, n.commitWaiters)
 	var multi multiCalls
 	for _, c := range calls {
 		switch {
@@ -203,6 +197,8 @@ func (n *Node) Finish(calls []*Call) {
 			if c.pending {
 				multi = append(multi, c)
 			}
+		case c.pending && c.MultiRead != nil:
+			n.multiReads.finish(c)
 		case c.pending:
 			open := c.open
 			n.await(c)
@@ -228,6 +224,32 @@ func (n *Node) Finish(calls []*Call) {
 	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.aside }) {
 		n.evictor.Throttle()
 	}
+}
+
+// commitCalls sends the bundles of started calls, and sees to it that their batches become durable.
+func commitCalls(calls []*Call, waiters commitWaiters) {
+	var bundled []stored
+	for _, c := range calls {
+		c.Bundle.Send()
+		if c.Multi != nil {
+			c.commitJoint()
+		}
+		switch {
+		case len(c.stored) == 0:
+			continue
+		case c.several && c.Bundle != nil:
+			bundled = append(bundled, c.stored...)
+		case c.several:
+			waiters.hand(c.stored)
+		default:
+			if err := settleAll(c.stored); err != nil {
+				c.Err = fmt.Errorf("commit: %w", err)
+			}
+		}
+		clear(c.stored)
+		c.stored = c.stored[:0]
+	}
+	waiters.hand(bundled)
 }
 
 // await waits until the core has finished a call, or its deadline has passed.

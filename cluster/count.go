@@ -62,7 +62,7 @@ func (p *partition) countLocked(changes []rows.Count) {
 
 // countsLocked reports whether the scan has passed the key, so that its changes must be counted.
 func (p *partition) countsLocked(key []byte) bool {
-	return p.counted || bytes.Compare(key, p.countedTo) < 0
+	return p.counted || p.countedTo != nil && bytes.Compare(key, *p.countedTo) < 0
 }
 
 // countChunk is how many rows are counted under a partition's mutex at a time.
@@ -125,9 +125,10 @@ func (p *partition) countSome(partial *bool) (more bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	lo, end := p.node.partitions.keyRange(p.number)
-	if p.countedTo != nil {
-		lo = bytes.Clone(p.countedTo)
+	if p.countedTo == nil {
+		p.countedTo = new(lo)
 	}
+	lo = bytes.Clone(*p.countedTo)
 	seen := 0
 	err = keyspace.ScanKeyRows(p.node.store, lo, end, func(rk object.RowKey, key, row []byte) (bool, error) {
 		if more = seen == countChunk; more {
@@ -146,7 +147,7 @@ func (p *partition) countSome(partial *bool) (more bool, err error) {
 		if presence.Stored {
 			p.node.counts.AddName(key, true)
 		}
-		p.countedTo = append(append(p.countedTo[:0], key...), 0)
+		*p.countedTo = append(append((*p.countedTo)[:0], key...), 0)
 		return true, nil
 	})
 	if err == nil && !more {

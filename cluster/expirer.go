@@ -234,5 +234,5 @@ func (p *partition) dropCovered(owner []byte, db uint8, rows [][]byte) (left [][
 	if err != nil {
 		return nil, nil, err
 	}
-	return left, []stored{{p, commit, p.core.Batch(writes)}}, nil
+	return left, []stored{{part: p, commit: commit, batch: p.core.Batch(writes)}}, nil
 }

@@ -54,6 +54,8 @@ const (
 type delivery struct {
 	from    object.NodeID
 	rest    []wire.Message // not handled yet
+	parts   []wire.Message // of the envelope that is being handled; they come before rest
+	bundle  *Bundle        // for the messages that envelopes cause; nil before the first
 	batches []stored
 	detach  func()
 
@@ -76,12 +78,7 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 //
 // detach is that of peer.Handler. If it is nil, no step is detached.
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
-	for _, m := range ms {
-		// Before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
-		if w, ok := m.(*wire.Write); ok && (w.Receipt != nil || w.Commit != nil) {
-			in.keepReceipt(w)
-		}
-	}
+	in.keepReceipts(ms)
 	d, ok := in.idle.Get().(*delivery)
 	if !ok {
 		d = new(delivery)
@@ -98,15 +95,51 @@ func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 		return
 	}
 	clear(d.batches)
-	d.rest, d.batches, d.detach, d.message = nil, d.batches[:0], nil, nil
+	d.rest, d.parts, d.bundle, d.batches, d.detach, d.message = nil, nil, nil, d.batches[:0], nil, nil
 	in.idle.Put(d)
+}
+
+// keepReceipts comes before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
+func (in *Inbox) keepReceipts(ms []wire.Message) {
+	for _, m := range ms {
+		switch m := m.(type) {
+		case *wire.Envelope:
+			in.keepReceipts(m.Parts)
+		case *wire.Write:
+			if m.Receipt != nil || m.Commit != nil {
+				in.keepReceipt(m)
+			}
+		}
+	}
+}
+
+// open opens envelopes until the next message is no envelope. It returns false if there is no next message.
+func (d *delivery) open() bool {
+	for len(d.parts) == 0 && len(d.rest) > 0 {
+		e, ok := d.rest[0].(*wire.Envelope)
+		if !ok {
+			return true
+		}
+		d.parts, d.rest = e.Open(), d.rest[1:]
+	}
+	return len(d.parts) > 0
+}
+
+// take returns the next message, and a bundle if it has come in an envelope. REQUIRES: open has returned true.
+func (d *delivery) take() (m wire.Message, b *Bundle) {
+	if len(d.parts) == 0 {
+		m, d.rest = d.rest[0], d.rest[1:]
+		return m, nil
+	}
+	m, d.parts = d.parts[0], d.parts[1:]
+	return m, bundleIf(true, &d.bundle)
 }
 
 // deliver handles the rest of a delivery. It returns false if one of its steps was detached: another goroutine has the delivery then.
 func (in *Inbox) deliver(d *delivery) bool {
 	var at instant
 	var room [2]stored
-	for i := 0; len(d.rest) > 0; i++ {
+	for i := 0; d.open(); i++ {
 		if i%receiveAtOnce == 0 {
 			at = readClocks(in.view)
 			in.ticker.Standstill.Check(at.now)
@@ -114,21 +147,23 @@ func (in *Inbox) deliver(d *delivery) bool {
 		if i%UpcomingKeys == 0 && !in.prefetch(d) {
 			return false
 		}
-		from, m := d.from, d.rest[0]
-		d.rest = d.rest[1:]
+		from := d.from
+		m, bundle := d.take()
 		p := in.router.route(from, m, at)
 		if p == nil || p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
 			continue
 		}
 		step := d.begin(p, m)
-		batches := p.receive(from, m, &at, room[:0])
+		batches := p.receive(from, m, &at, room[:0], bundle)
 		if !d.end(step) {
+			bundle.Send()
 			in.commitWaiters.hand(batches)
 			in.drain(p)
 			return false
 		}
 		d.batches = append(d.batches, batches...)
 	}
+	d.bundle.Send()
 	if len(d.batches) > 0 && !in.settle(d) {
 		return false
 	}
@@ -144,7 +179,8 @@ func (in *Inbox) prefetch(d *delivery) bool {
 		return true
 	}
 	var next [UpcomingKeys]wire.Message // rest is not valid after a detach
-	count := copy(next[:], d.rest)
+	count := copy(next[:], d.parts)
+	count += copy(next[count:], d.rest)
 	step := d.begin(nil, nil)
 	in.prefetcher.messages(next[:count])
 	return d.end(step)

@@ -184,7 +184,7 @@ func (j *Joint) settle() {
 			if err != nil {
 				p.fail()
 			} else {
-				j.freed = p.settled(new(instant), j.seen[i], j.freed)
+				j.freed = p.settled(new(instant), j.seen[i], j.freed, nil)
 			}
 		}
 		if err != nil {

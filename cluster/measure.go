@@ -118,7 +118,7 @@ func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool
 	}
 	count.After = rows.PresenceOf(&k)
 	p.countLocked([]rows.Count{count})
-	return []stored{{p, commit, p.core.Batch(nil)}}, nil
+	return []stored{{part: p, commit: commit, batch: p.core.Batch(nil)}}, nil
 }
 
 // keyLocked reads a key row.

@@ -57,9 +57,11 @@ type Node struct {
 	pace          pace
 	receipts      receipts
 	spans         spanHost
+	multiReads    *multiReads
 
 	// The parts that talk to other nodes:
 	inbox     Inbox
+	outbox    bundleOutbox
 	asks      *ask.Exchange
 	pubsub    *pubsub.Exchange
 	catalog   *catalog.Replicator
@@ -136,6 +138,8 @@ func (n *Node) openParts(o *Options) {
 	n.ceiling = ceiling.New(v, n.log)
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret}
+	n.outbox = bundleOutbox{view: v, links: n.links, ticker: n.ticker}
+	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
@@ -159,6 +163,7 @@ func (n *Node) openInbox(keeper Keeper) {
 		keepReceipt: n.receipts.log.Keep, running: &n.done,
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: keeper,
+			multiReads: n.multiReads,
 		},
 	}
 }

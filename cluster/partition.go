@@ -44,10 +44,11 @@ type partition struct {
 	// guarded by mu:
 	standstills uint32 // of the node, that the core knows of
 	meter       stepMeter
+	bundle      bundling
 	told        uint64     // the core knows that batches up to this number are durable
 	reads       uint32     // reads that asked other nodes
 	answers     uint32     // answers to them
-	countedTo   []byte     // while keys are being counted: keys below this are in the counts
+	countedTo   *[]byte    // while keys are being counted: keys below this are in the counts
 	wake        *sync.Cond // on mu: durable has risen, or a commit has failed
 
 	number     int   // fixed
@@ -58,9 +59,10 @@ type partition struct {
 
 // stored is a batch that the store has taken and that may not be durable yet.
 type stored struct {
-	part   *partition
-	commit object.Commit
-	batch  uint64
+	part    *partition
+	commit  object.Commit
+	batch   uint64
+	bundled bool // its step had a Bundle, so the messages that wait for it get one too
 }
 
 // begin steps the core with a call. On a ring of one the call is Finished then. again reports that nothing was done because the
@@ -84,7 +86,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) (again b
 	r := &c.Request
 	if c.several {
 		p.core.PrefetchFields()
-		r = c.send()
+		r, p.bundle.step = c.send(), c.Bundle
 	}
 	r.Aside = c.aside
 	w := p.node.workspaces.get()
@@ -118,6 +120,7 @@ func (p *partition) borrowLocked() *dynamo.Workspace {
 
 func (p *partition) returnLocked(w *dynamo.Workspace, r *dynamo.Request) {
 	p.leaveLocked()
+	p.bundle.step = nil
 	p.core.Return(w, r)
 	p.node.workspaces.idle.Put(w)
 }
@@ -169,7 +172,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				if r.Sync {
 					commit = commit.Harden()
 				}
-				batches = append(batches, stored{p, commit, r.Batch})
+				batches = append(batches, stored{p, commit, r.Batch, p.bundle.step != nil})
 				if !r.Purge {
 					p.node.rowWatch.notify(r.Writes, r.Stored)
 				}
@@ -265,7 +268,12 @@ func (p *partition) tombstoneLocked(db uint8) object.Stamp {
 func settleAll(batches []stored) error {
 	var first error
 	var at instant // one for all, since they are settled one after the other
-	for i := 0; i < len(batches); i++ {
+	var bundle *Bundle
+	for i, round := 0, len(batches); i < len(batches); i++ {
+		if i == round { // the further batches need another commit
+			bundle.Send()
+			round = len(batches)
+		}
 		b := batches[i]
 		if err := b.commit.Wait(); err != nil {
 			b.part.fail()
@@ -274,8 +282,9 @@ func settleAll(batches []stored) error {
 			}
 			continue
 		}
-		batches = b.part.settled(&at, b.batch, batches)
+		batches = b.part.settled(&at, b.batch, batches, bundleIf(b.bundled, &bundle))
 	}
+	bundle.Send()
 	return first
 }
 
@@ -283,7 +292,7 @@ func settleAll(batches []stored) error {
 // partition durable in order. It appends the batches that the core stores as a result.
 //
 // It takes the mutex only if a read or the core waits for the batch. at is a shared reading of the clocks, taken when it is first needed.
-func (p *partition) settled(at *instant, seq uint64, batches []stored) []stored {
+func (p *partition) settled(at *instant, seq uint64, batches []stored, bundle *Bundle) []stored {
 	for {
 		d := p.durable.Load()
 		if d >= seq || p.durable.CompareAndSwap(d, seq) {
@@ -296,20 +305,20 @@ func (p *partition) settled(at *instant, seq uint64, batches []stored) []stored 
 	if p.node.view.Alone() {
 		p.mu.Lock()
 	} else if !p.mu.TryLock() {
-		p.whenFree(&p.settling, func() []stored { return p.settledLocked(new(instant), nil) })
+		p.whenFree(&p.settling, func() []stored { return p.settledLocked(new(instant), nil, nil) })
 		return batches
 	}
 	defer p.mu.Unlock()
-	return p.settledLocked(at, batches)
+	return p.settledLocked(at, batches, bundle)
 }
 
 // settledLocked notifies the core and the waiting reads that batches are durable.
-func (p *partition) settledLocked(at *instant, batches []stored) []stored {
+func (p *partition) settledLocked(at *instant, batches []stored, bundle *Bundle) []stored {
 	if p.holds.Load() {
 		if at.present == 0 {
 			*at = readClocks(p.node.view)
 		}
-		p.present = at.present
+		p.present, p.bundle.step = at.present, bundle
 		w := p.borrowLocked()
 		batches = p.freeLocked(at.now, batches)
 		p.returnLocked(w, nil)

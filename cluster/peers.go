@@ -23,7 +23,7 @@ type instant struct {
 func readClocks(v *view.View) instant { return instant{v.Clock.Physical(), v.Time()} }
 
 // receive steps the core with a message, and appends the batches that it stores. It updates at if it has to wait for the mutex.
-func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, batches []stored) []stored {
+func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, batches []stored, bundle *Bundle) []stored {
 	n := p.node
 	// Before a row with a stamp from this message is stored, the ceiling must be above the stamp. It is raised here, since
 	// nothing may wait for the disk under the mutex. If the reading is too far ahead, the core refuses the message.
@@ -38,7 +38,7 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 		n.ticker.Standstill.Check(at.now)
 	}
 	defer p.mu.Unlock()
-	p.present = at.present
+	p.present, p.bundle.step = at.present, bundle
 	defer p.returnLocked(p.borrowLocked(), nil)
 	if f, ok := m.(*wire.Forward); ok {
 		p.workedLocked(dynamo.ArgumentWork(len(f.Body)))
@@ -52,7 +52,7 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 // sendLocked sends a message of the core. If a question for the permission to write cannot be sent, the core is told not to wait
 // for the answer.
 func (p *partition) sendLocked(e dynamo.Envelope) {
-	sent := p.node.links.Send(e.To, e.Message)
+	sent := p.node.outbox.send(&p.bundle, e)
 	if m, ok := e.Message.(*wire.Forward); ok && !sent {
 		p.core.Unsent(m)
 	}

@@ -22,6 +22,7 @@ type router struct {
 
 	// The receivers:
 	partitions partitionTable
+	multiReads *multiReads
 	asks       *ask.Exchange
 	busy       *busy.Tracker
 	pubsub     *pubsub.Exchange
@@ -71,6 +72,12 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) bool {
 		default:
 			r.pubsub.Receive(from, m)
 		}
+	case *wire.MultiRead:
+		if expired := r.overload.Refuses(from, m, r.view.Clock.Physical()); !expired {
+			r.multiReads.replica.serve(from, m)
+		}
+	case *wire.MultiReadReply:
+		r.multiReads.receive(from, m)
 	case *wire.Ring:
 		if r.keeper != nil {
 			r.keeper.Receive(from, m)
@@ -173,7 +180,7 @@ func (r *router) unpark() (batches []stored) {
 			at = readClocks(r.view)
 		}
 		if p := r.route(m.from, m.message, at); p != nil {
-			batches = p.receive(m.from, m.message, &at, batches)
+			batches = p.receive(m.from, m.message, &at, batches, nil)
 		}
 	}
 	return batches

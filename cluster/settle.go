@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -19,7 +20,11 @@ type commitWaiter struct {
 	mu      sync.Mutex
 	latest  []stored // by partition; batch 0: none
 	waiting []int    // which of latest
+	bundled []stored // of any partition
 }
+
+// maxBundledBatches limits commitWaiter.bundled. Further batches go to the commit waiters of their partitions.
+const maxBundledBatches = 4096
 
 // newCommitWaiters makes one commit waiter for each processor, because each durable batch takes a step of its partition's core.
 func newCommitWaiters(partitions int) commitWaiters {
@@ -30,8 +35,14 @@ func newCommitWaiters(partitions int) commitWaiters {
 	return s
 }
 
-// hand gives batches to the commit waiters. It does not wait.
+// hand gives batches to the commit waiters. It does not wait. The batches of a bundle stay together, so that they share one wait, and their
+// messages one envelope.
 func (s commitWaiters) hand(batches []stored) {
+	if len(batches) > 1 && slices.ContainsFunc(batches, func(b stored) bool { return b.bundled }) {
+		if taken := s[batches[0].part.number%len(s)].takeAll(batches); taken {
+			return
+		}
+	}
 	for _, b := range batches {
 		s[b.part.number%len(s)].take(b.part.number/len(s), b)
 	}
@@ -49,6 +60,17 @@ func (s *commitWaiter) take(at int, b stored) {
 	poke(s.wake)
 }
 
+func (s *commitWaiter) takeAll(batches []stored) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.bundled)+len(batches) > maxBundledBatches {
+		return false
+	}
+	s.bundled = append(s.bundled, batches...)
+	poke(s.wake)
+	return true
+}
+
 // next moves all waiting batches to batches.
 func (s *commitWaiter) next(batches []stored) []stored {
 	s.mu.Lock()
@@ -57,7 +79,9 @@ func (s *commitWaiter) next(batches []stored) []stored {
 		batches = append(batches, s.latest[at])
 		s.latest[at] = stored{}
 	}
-	s.waiting = s.waiting[:0]
+	batches = append(batches, s.bundled...)
+	clear(s.bundled)
+	s.waiting, s.bundled = s.waiting[:0], s.bundled[:0]
 	return batches
 }
 

@@ -48,6 +48,8 @@ type town struct {
 	short atomic.Bool
 	// rowsRead counts the rows that all nodes have read from their stores.
 	rowsRead atomic.Int64
+	// sent counts the messages of all nodes, by kind.
+	sent [peerwire.KindTransport]atomic.Int64
 	// lose reports whether a message is lost on its way, and refuse whether the link does not take it; nil: none is.
 	lose   atomic.Pointer[func(from, to object.NodeID, m peerwire.Message) bool]
 	refuse atomic.Pointer[func(to object.NodeID, m peerwire.Message) bool]
@@ -94,6 +96,13 @@ type street struct {
 }
 
 func (s street) Send(to object.NodeID, m peerwire.Message) bool {
+	s.town.sent[m.Kind()].Add(1)
+	if e, ok := m.(*peerwire.Envelope); ok && (s.town.refuse.Load() != nil || s.town.lose.Load() != nil) {
+		for _, part := range e.Parts { // tests choose single messages
+			s.Send(to, part)
+		}
+		return true
+	}
 	if refuse := s.town.refuse.Load(); refuse != nil && (*refuse)(to, m) {
 		return false
 	}

@@ -138,12 +138,12 @@ func (r *reader) message(frame []byte) error {
 	m, err := wire.Decode(frame)
 	if errors.Is(err, wire.ErrRow) {
 		r.link.badRows.Add(1) // only the row is damaged: go on with the next frame
-		return nil
-	}
-	if err != nil {
+	} else if err != nil {
 		return err
 	}
-	r.messages = append(r.messages, m)
+	if m != nil {
+		r.messages = append(r.messages, m)
+	}
 	return nil
 }
 

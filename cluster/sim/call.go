@@ -55,11 +55,16 @@ func (r *record) route(w *world) route.Route {
 }
 
 func (c *call) submit() {
+	c.node.w.after(0, c.node, func() { c.node.multiReads.start(c) })
+	c.register()
+}
+
+// register gives the call its deadline. The caller starts it.
+func (c *call) register() {
 	n, w, rec := c.node, c.node.w, c.rec
 	c.part, c.Deadline = w.partitionOf(c.Slot), n.time()+rec.timeout
 	n.calls = append(n.calls, c)
 	life := n.life
-	w.after(0, n, c.start)
 	w.after(rec.timeout+rec.timeout/50+patience, nil, func() { c.giveUp(life) })
 }
 

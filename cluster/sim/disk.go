@@ -25,6 +25,8 @@ type batch struct {
 	number uint64
 	commit object.Commit
 	sync   bool // Ready.Sync
+
+	bundled bool // its step was in a bundle
 }
 
 // waiting is an answer that waits for a batch of its partition to be durable.
@@ -104,6 +106,9 @@ func (n *node) synced() {
 		break
 	}
 	w.trace.line(w.now, n.index, onSync, [3]uint64{uint64(len(done)), 0, 0}, nil)
+	if slices.ContainsFunc(done, func(b batch) bool { return b.bundled }) {
+		defer n.outbox.begin()()
+	}
 	for p := range n.parts {
 		latest := uint64(0)
 		for i := range done {
@@ -117,6 +122,7 @@ func (n *node) synced() {
 			n.answerWaiting(p)
 		}
 	}
+	n.multiReads.synced()
 	n.sync()
 }
 

@@ -52,7 +52,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.Messages[kind]++
-	lost := w.burial.watch(w, from, e.Message)
+	lost := anyPart(e.Message, func(m wire.Message) bool { return w.burial.watch(w, from, m) })
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))
 		return
@@ -73,7 +73,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 		loss = 0.3
 	}
 	loss = max(loss, w.link(from, to).loss)
-	if kind == wire.KindWrite {
+	if carries(e.Message, wire.KindWrite) {
 		loss = max(loss, w.link(from, to).sheds)
 	}
 	draw, again := w.network.Float64(), w.network.Float64()
@@ -86,13 +86,13 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 		}
 		return
 	}
-	if l := w.link(from, to); l.holds && kind == wire.KindWrite && w.phase == chaos {
+	if l := w.link(from, to); l.holds && carries(e.Message, wire.KindWrite) && w.phase == chaos {
 		l.held = append(l.held, p)
 		l.flying++
 		return
 	}
 	w.fly(p)
-	if w.phase == chaos && again < w.plan.repeat && kind != wire.KindForward {
+	if w.phase == chaos && again < w.plan.repeat && !carries(e.Message, wire.KindForward) {
 		w.totals.Faults[faultRepeat]++
 		w.fly(p)
 	}
@@ -156,6 +156,22 @@ func (w *world) deliver(p parcel) {
 			return
 		}
 	}
+	p.hand(m)
+}
+
+// hand gives the parcel's message, or a part of it, to the receiver.
+func (p *parcel) hand(m wire.Message) {
+	w, head := p.to.w, m.Head()
+	if e, ok := m.(*wire.Envelope); ok {
+		defer p.to.outbox.begin()()
+		for _, part := range e.Open() {
+			p.hand(part)
+		}
+		return
+	}
+	if handled := p.to.multiReads.receive(p.from, m); handled {
+		return
+	}
 	if rows, ok := m.(*wire.Write); ok && p.to.receipts != nil {
 		p.to.receipts.Keep(rows)
 	}
@@ -218,6 +234,10 @@ func describe(m wire.Message, to *node) string {
 		text += fmt.Sprintf(" %x sync %t kept %v", m.Version, m.Sync, m.Kept) + describeEntries(m.Entries)
 	case *wire.Accepted:
 		text += fmt.Sprintf(" %v promised %x number %x", m.Status, m.Promised, m.Number)
+	case *wire.Envelope:
+		for _, part := range m.Parts {
+			text += " {" + describe(part, to) + "}"
+		}
 	case *wire.Ring:
 		text += describeRing(m.Body)
 	case *wire.Compared:

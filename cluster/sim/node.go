@@ -41,6 +41,8 @@ type node struct {
 	turns       turn.Queues
 	guard       guard
 	spans       spanning
+	outbox      outbox
+	multiReads  multiReads
 	up          bool
 	life        uint32
 	clock       *hlc.Clock
@@ -91,7 +93,7 @@ func newNode(w *world, index int, m ring.Node) *node {
 		n.rate = Time(n.random.IntN(2*r+1) - r)
 	}
 	n.detector.init(n)
-	n.guard.n = n
+	n.guard.n, n.outbox.n, n.multiReads.n = n, n, n
 	n.spans.random = newRNG(w.seed, drawSpans+drawNode+uint64(index))
 	return n
 }
@@ -204,6 +206,7 @@ func (n *node) die(keep int, down Time) {
 	n.up = false
 	n.parts = n.parts[:0]
 	n.disk.forget()
+	n.multiReads.forget()
 	n.backlog, n.pausedUntil = nil, 0
 	calls := n.calls
 	n.calls = nil
@@ -295,7 +298,7 @@ func (n *node) ready(p int) (more bool) {
 		}
 	}
 	if len(r.Writes) > 0 {
-		n.apply(batch{part: p, number: r.Batch, sync: r.Sync}, r.Writes)
+		n.apply(batch{part: p, number: r.Batch, sync: r.Sync, bundled: n.outbox.open}, r.Writes)
 		for i := range r.Hints {
 			n.hints += r.Hints[i].Bytes
 		}
@@ -311,7 +314,7 @@ func (n *node) ready(p int) (more bool) {
 			part.Unasked(e.To)
 			continue
 		}
-		w.send(n, e)
+		n.outbox.add(e)
 	}
 	for i := range r.Events {
 		switch e := &r.Events[i]; e.Kind {

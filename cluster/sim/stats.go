@@ -74,7 +74,7 @@ type Totals struct {
 		Outcomes [4]uint64 // by outcome
 		Applied  uint64    // evaluations that changed something
 	}
-	Messages [wire.KindRecalled + 1]uint64 // by kind
+	Messages [wire.KindMultiReadReply + 1]uint64 // by kind
 	Lost     uint64
 	Faults   [faultEnd]uint64
 	Crashes  uint64
@@ -182,7 +182,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	}
 	p.line("; lost messages %d, changes of view %d, drift refused %d, clock ceiling %d", t.Lost, t.Views, t.Drifts, t.Ceilings)
 	p.text("messages     ")
-	for k := wire.KindRead; k <= wire.KindRecalled; k++ {
+	for k := wire.KindRead; k <= wire.KindMultiReadReply; k++ {
 		if k == wire.KindAsk || k == wire.KindAnswer || k == wire.KindNotice {
 			continue
 		}

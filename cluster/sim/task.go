@@ -101,6 +101,8 @@ func (t *task) detach(steps []*span.Call, then func(span.Host)) {
 
 func (t *task) send(steps []*span.Call, ended func()) {
 	n, w := t.node, t.node.w
+	var calls []*call
+	w.after(0, n, func() { n.outbox.start(calls) })
 	for _, s := range steps {
 		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return (k.group != 0 || w.plan.mixed) && k.slot == s.Slot })
 		rec := t.stepRecord(key)
@@ -115,7 +117,8 @@ func (t *task) send(steps []*span.Call, ended func()) {
 			ended()
 		}}
 		c.Op, c.Slot, c.ReadLevel, c.WriteLevel = &s.Step, s.Slot, s.Level, s.Level
-		c.submit()
+		c.register()
+		calls = append(calls, c)
 		if t.ambush != nil {
 			t.ambush.watch(t, s, key)
 		}

@@ -13,6 +13,8 @@ import (
 // What it returns is as the sender's AppendFrame was given it, and safe: counts are within the bounds, slots and databases
 // exist, and every row passed its own checksum and has no local fields. There are no two frames of one message but by
 // compression.
+//
+// With ErrRow it returns an Envelope without its damaged parts. With any other error or kind, the message is nil.
 func Decode(frame []byte) (Message, error) {
 	flags, body, err := unseal(frame)
 	if err != nil {
@@ -27,7 +29,11 @@ func Decode(frame []byte) (Message, error) {
 			return nil, err
 		}
 	}
-	m, err := kinds[kind].decode(reader{Reader: codec.NewReader(body, ErrMalformed)}, readHead(frame))
+	r := reader{Reader: codec.NewReader(body, ErrMalformed)}
+	if kind == KindEnvelope {
+		return decodeEnvelope(r, readHead(frame))
+	}
+	m, err := kinds[kind].decode(r, readHead(frame))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s of %d bytes", err, kind, len(frame))
 	}

@@ -15,9 +15,11 @@
 //	Fetch     a new owner that copies                         an old owner: the rows of ranges that differ
 //	Prepare   the leader of a register, or a new owner        the owners: see package register
 //	Accept    the leader of a register                        the owners
+//	MultiRead the node of a client that reads many slots      replicas of these slots
 //	Recall    the leader of a register, or a new owner        the owners: their receipts
 //
-// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted and Recalled answer them. Remind has no reply. Ring carries messages about the ring itself, and
+// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted, MultiReadReply and Recalled answer them.
+// An Envelope carries several messages. Remind has no reply. Ring carries messages about the ring itself, and
 // Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
 // A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
 // missing reply says nothing, and a repeated Write does no harm, since rows merge.
@@ -126,6 +128,11 @@
 //	Accept      sync u8 | version | n stamps | n entries
 //	Accepted    status u8 | ballot | number u64
 //	Remind      reserved u8, 0
+//	MultiRead   guarded u8 | n slots, each: slot u16 | states u8 | n keys, each db u8 and name bytes
+//	MultiReadReply  status u8 | n slots, each digest u64 and states bytes
+//	Envelope    first budget u32 | n parts
+//	  part      kind u8 | flags u8 | partition u16 | id u64 | epoch u64 ? | hlc u64 ? | asker u64 ? | budget u32 ? | length u16 | body
+//	  flags     1, 2, 4 and 8 announce these four fields. A missing field is that of the previous part, or 0 in the first part
 //	Recall      origin | born hlc u64
 //	Recalled    status u8 | found u8 | horizon hlc u64 | body to the end
 //	row         shape u8 | db u8 | name bytes ? | sub bytes ? | row bytes

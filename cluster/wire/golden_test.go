@@ -55,6 +55,11 @@ func samples() []sample {
 		{"read of elements and of a whole key", &Read{Header: sampleHead, Slot: 5, Hints: true, Keys: []KeyRead{
 			{Ref: object.KeyRef{Name: name}, Elements: [][]byte{[]byte("\x01field"), []byte("\x01other")}}, {Ref: object.KeyRef{DB: 1}, Whole: true},
 		}}},
+		{"multi-read", &MultiRead{Header: sampleHead, Guarded: true, Slots: []SlotRead{
+			{Slot: 5, States: true, Keys: []object.KeyRef{{Name: name}, {DB: 1}}}, {Slot: 9, Keys: []object.KeyRef{{Name: name}}},
+		}}},
+		{"multi-read reply", &MultiReadReply{Header: reply, Slots: []SlotReply{{Digest: 7, States: []byte("states")}, {}}}},
+		{"envelope", NewEnvelope([]Message{&Remind{Header: sampleHead}, &Remind{Header: sampleHead}, &ReadReply{Header: reply, Same: []byte{1}}})},
 		{"read reply, same", &ReadReply{Header: reply, Same: []byte{1}}},
 		{"read reply, rows", &ReadReply{Header: reply, Rows: []Row{
 			{Database: true, Ref: object.KeyRef{DB: 2}, Bytes: row}, {Ref: object.KeyRef{DB: 2, Name: name}, Bytes: row}, {Ref: object.KeyRef{DB: 2, Name: name}, Sub: []byte("\x01field"), Bytes: elementOf(sampleStamp(2), []byte("v"))},

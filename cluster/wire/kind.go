@@ -32,6 +32,10 @@ const (
 	KindRemind       Kind = 19
 	KindRecall       Kind = 20
 	KindRecalled     Kind = 21
+
+	KindEnvelope       Kind = 22
+	KindMultiRead      Kind = 23
+	KindMultiReadReply Kind = 24
 )
 
 // kindInfo is a row of the table of messages.
@@ -86,6 +90,10 @@ var kinds = [...]kindInfo{
 		name: "Accept", decode: decodeAccept,
 		refuse: func(_ Message, h Header, s Status) Message { return &Accepted{Header: h, Status: s} },
 	},
+	KindMultiRead: {
+		name: "MultiRead", decode: decodeMultiRead, expires: true,
+		refuse: func(_ Message, h Header, s Status) Message { return &MultiReadReply{Header: h, Status: s} },
+	},
 	KindRecall: {
 		name: "Recall", decode: decodeRecall,
 		refuse: func(_ Message, h Header, s Status) Message { return &Recalled{Header: h, Status: s} },
@@ -103,9 +111,12 @@ var kinds = [...]kindInfo{
 	KindAccepted:     {name: "Accepted", decode: decodeAccepted},
 	KindRemind:       {name: "Remind", decode: decodeRemind},
 	KindRecalled:     {name: "Recalled", decode: decodeRecalled},
+
+	KindMultiReadReply: {name: "MultiReadReply", decode: decodeMultiReadReply},
+	KindEnvelope:       {name: "Envelope"}, // decodeEnvelope uses this table
 }
 
-func (k Kind) known() bool { return int(k) < len(kinds) && kinds[k].decode != nil }
+func (k Kind) known() bool { return int(k) < len(kinds) && kinds[k].name != "" }
 
 // String returns the kind's name, for people.
 func (k Kind) String() string {

@@ -1,0 +1,159 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/multiread"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Every other plain read without elements runs as one slot of an MGET, which also reads keys of other slots. The checkers judge its answer
+// like that of any read.
+
+// multiReads is a node's driver of package multiread.
+type multiReads struct {
+	n       *node
+	reads   []*multiRead
+	waiting []durableWait
+}
+
+type multiRead struct {
+	*multiread.Read
+	call *call
+}
+
+// durableWait is an answer that waits for some batches.
+type durableWait struct {
+	batches []batch
+	then    func()
+}
+
+func (rs *multiReads) forget() { rs.reads, rs.waiting = nil, nil }
+
+// start starts a client's call, as a multi-read if it can be one.
+func (rs *multiReads) start(c *call) {
+	n, w, rec := rs.n, rs.n.w, c.rec
+	if c.stepped != nil || rec.write || rec.script || rec.id%2 == 0 || c.ReadLevel == atLinear || !n.outbox.upgraded() || len(c.op.Reads().Elements) > 0 {
+		c.start()
+		return
+	}
+	keys := c.op.Reads().Keys
+	for i := range w.plan.keys {
+		if k := &w.plan.keys[i]; k.slot != c.Slot && (i+int(rec.id))%3 == 0 {
+			keys = append(keys, k.ref())
+		}
+	}
+	r := &multiRead{call: c}
+	r.Read = multiread.Start(n.time(), rs, multiread.Options{
+		Self: n.id, Inc: n.inc, Ring: w.ringOf(n.target), Number: uint64(rec.id), Keys: keys, Level: c.ReadLevel.Level, Timeout: rec.timeout,
+		SlotOf: func(ref object.KeyRef) object.Slot { return w.plan.keys[w.keyNamed(ref.Name)].slot },
+	})
+	rs.reads = append(rs.reads, r)
+	rs.tick(uint64(rec.id))
+}
+
+func (rs *multiReads) tick(number uint64) {
+	n := rs.n
+	rs.step(number, func(r *multiread.Read) {
+		r.Tick(n.time())
+		if !r.Done() {
+			n.w.after(max(n.virtual(r.NextTick())-n.w.now, 20*microsecond), n, func() { rs.tick(number) })
+		}
+	})
+}
+
+// step gives an input to a read that is under way. At the read's end, its call is answered or becomes a full operation.
+func (rs *multiReads) step(number uint64, input func(*multiread.Read)) {
+	i := slices.IndexFunc(rs.reads, func(r *multiRead) bool { return uint64(r.call.rec.id) == number })
+	if i < 0 {
+		return
+	}
+	r, c := rs.reads[i].Read, rs.reads[i].call
+	input(r)
+	if !r.Done() {
+		return
+	}
+	rs.reads = slices.Delete(rs.reads, i, i+1)
+	if agreed := new(multiread.Evaluator).EvalSlot(r, c.Op, c.Slot); agreed {
+		c.answered(true)
+	} else {
+		c.start()
+	}
+}
+
+// receive reports whether a message belongs to a multi-read, and handles it.
+func (rs *multiReads) receive(from *node, m wire.Message) bool {
+	n := rs.n
+	switch m := m.(type) {
+	case *wire.MultiRead:
+		slots, seen := rs.read(m)
+		rs.whenDurable(seen, func() {
+			rs.Send(from.id, &wire.MultiReadReply{Header: wire.Header{HLC: n.Now(), ID: m.ID, Asker: m.Asker}, Slots: slots})
+		})
+	case *wire.MultiReadReply:
+		if err := n.Observe(m.HLC); err != nil {
+			m = &wire.MultiReadReply{Header: m.Header, Status: wire.StatusDrift}
+		}
+		rs.step(multiread.NumberOf(m.ID), func(r *multiread.Read) { r.Receive(n.time(), from.id, m) })
+	default:
+		return false
+	}
+	return true
+}
+
+func (rs *multiReads) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []batch) {
+	n := rs.n
+	slots = make([]wire.SlotReply, len(m.Slots))
+	for i := 0; i < len(slots) && len(n.parts) > 0; i++ {
+		p := n.w.partitionOf(m.Slots[i].Slot)
+		n.step(p, func(part *dynamo.Partition) {
+			slots[i].Digest, slots[i].States = part.ReadSlot(nil, m, i)
+			if part.Applied() > n.durable[p] {
+				seen = append(seen, batch{part: p, number: part.Applied()})
+			}
+		})
+	}
+	return slots, seen
+}
+
+func (rs *multiReads) whenDurable(batches []batch, then func()) {
+	if slices.ContainsFunc(batches, func(b batch) bool { return b.number > rs.n.durable[b.part] }) {
+		rs.waiting = append(rs.waiting, durableWait{batches, then})
+		return
+	}
+	then()
+}
+
+// synced is called when more batches are durable.
+func (rs *multiReads) synced() {
+	waiting := rs.waiting
+	rs.waiting = nil
+	for _, wait := range waiting {
+		rs.whenDurable(wait.batches, wait.then)
+	}
+}
+
+// ReadOwn implements multiread.Host.
+func (rs *multiReads) ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durable bool) {
+	slots, seen := rs.read(m)
+	if len(seen) > 0 {
+		rs.whenDurable(seen, func() {
+			rs.step(multiread.NumberOf(m.ID), func(r *multiread.Read) { r.OwnDurable(rs.n.time(), m.ID) })
+		})
+	}
+	return slots, len(seen) == 0
+}
+
+// Now implements multiread.Host.
+func (rs *multiReads) Now() object.HLC { return rs.n.Now() }
+
+// Alive implements multiread.Host.
+func (rs *multiReads) Alive(id object.NodeID) bool { return rs.n.Alive(id) }
+
+// Send implements multiread.Host.
+func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool { return rs.n.outbox.Send(to, m) }
+
+// Speculate implements multiread.Host.
+func (rs *multiReads) Speculate(questions int) bool { return rs.n.Speculate(questions) }

@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"bytes"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/ceiling"
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// slotReader answers the MultiReads of this node and of its peers, one partition after the other.
+type slotReader struct {
+	view          *view.View
+	links         Links
+	partitions    partitionTable
+	prefetcher    *prefetcher
+	commitWaiters commitWaiters
+	ceiling       *ceiling.Raiser
+	running       *sync.WaitGroup
+
+	serving atomic.Int32
+	idle    sync.Pool // of *slotScratch
+}
+
+type slotScratch struct {
+	upcoming Upcoming
+	states   []byte
+}
+
+// maxServing limits the peers' requests under way. Further requests are refused, and their senders read slot by slot.
+const maxServing = 1024
+
+// serve answers a peer on a new goroutine, since the link must not wait for a partition in a long step.
+func (r *slotReader) serve(from object.NodeID, m *wire.MultiRead) {
+	answer := func(status wire.Status, slots []wire.SlotReply) {
+		h := r.view.Header(m.ID)
+		h.Asker = m.Asker
+		r.links.Send(from, &wire.MultiReadReply{Header: h, Status: status, Slots: slots})
+		r.serving.Add(-1)
+	}
+	if serving := r.serving.Add(1); serving > maxServing {
+		answer(wire.StatusOverloaded, nil)
+		return
+	}
+	r.running.Go(func() {
+		slots, seen := r.read(m)
+		if durable := r.await(m, seen); durable {
+			answer(wire.StatusOK, slots)
+		} else {
+			answer(wire.StatusExpired, nil)
+		}
+	})
+}
+
+// read returns the answers to a request, and the batches that must be durable before they count.
+func (r *slotReader) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []stored) {
+	slots = make([]wire.SlotReply, len(m.Slots))
+	at, clock := readClocks(r.view), r.view.Clock
+	if clock.ObserveAt(m.HLC, at.present) != nil || !clock.HasRoom(at.present) && r.ceiling.Await(r.deadline(m)) != nil {
+		return slots, nil
+	}
+	s, ok := r.idle.Get().(*slotScratch)
+	if !ok {
+		s = new(slotScratch)
+	}
+	defer r.idle.Put(s)
+	s.states = s.states[:0]
+	for i := range m.Slots {
+		if i%UpcomingKeys == 0 {
+			r.prefetch(&s.upcoming, m.Slots[i:min(i+UpcomingKeys, len(m.Slots))])
+		}
+		var last stored
+		slots[i], last = r.readSlot(s, m, i, &at)
+		if slots[i].Digest != 0 && last.batch > last.part.durable.Load() {
+			seen = append(seen, last)
+		}
+	}
+	states := bytes.Clone(s.states) // the client's reply points into it
+	for i := range slots {
+		n := len(slots[i].States)
+		slots[i].States, states = states[:n:n], states[n:]
+	}
+	return slots, seen
+}
+
+func (r *slotReader) prefetch(u *Upcoming, slots []wire.SlotRead) {
+	for i := range slots {
+		u.Add(slots[i].Keys[0], slots[i].Slot)
+	}
+	r.prefetcher.keys(u)
+}
+
+// readSlot steps the partition of slot i. It also returns the partition's latest batch, without its commit.
+func (r *slotReader) readSlot(s *slotScratch, m *wire.MultiRead, i int, at *instant) (reply wire.SlotReply, last stored) {
+	p, start := r.partitions.of(m.Slots[i].Slot), len(s.states)
+	if p.core == nil {
+		return reply, last
+	}
+	if waited := p.lock(); waited {
+		*at = readClocks(r.view)
+	}
+	defer p.mu.Unlock()
+	p.present = at.present
+	defer p.returnLocked(p.borrowLocked(), nil)
+	reply.Digest, s.states = p.core.ReadSlot(s.states, m, i)
+	reply.States, last = s.states[start:], stored{part: p, batch: p.core.Applied()}
+	r.commitWaiters.hand(p.readyLocked(at.now, nil))
+	return reply, last
+}
+
+// await reports whether the batches become durable within a request's budget.
+func (r *slotReader) await(m *wire.MultiRead, seen []stored) bool {
+	deadline := r.deadline(m)
+	for _, b := range seen {
+		if err := b.part.await(b.batch, deadline); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *slotReader) deadline(m *wire.MultiRead) dynamo.Time {
+	return r.view.Time() + dynamo.Time(m.Budget)*dynamo.Millisecond
+}
