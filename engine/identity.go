@@ -26,7 +26,8 @@ import (
 //	6  partitions have registers, whose promises and committed entries an older build would ignore
 //	7  registers have entries of transactions over several slots, which an older build cannot read
 //	8  the catalog has users and passwords, without which an older build would let deleted users in
-const IdentityFormat = 8
+//	9  the cluster may use feature level 2, whose messages and entries an older build cannot read
+const IdentityFormat = 9
 
 const (
 	identityName = "RONDO"
@@ -57,12 +58,17 @@ type identity struct {
 	Boot        uint64         // hash of the kernel's boot id, 0 = unknown
 	Durability  Durability
 	Flags       uint8
+	Previous    bool // the slot has previousFormat or an older format
 }
 
 func (id *identity) appendTo(b []byte) []byte {
 	start := len(b)
 	b = append(b, identityMagic[:]...)
-	b = binary.BigEndian.AppendUint32(b, IdentityFormat)
+	format := uint32(IdentityFormat)
+	if id.Previous {
+		format = previousFormat
+	}
+	b = binary.BigEndian.AppendUint32(b, format)
 	b = binary.BigEndian.AppendUint32(b, slotLen)
 	for _, v := range [...]uint64{
 		id.Seq, uint64(id.Node), id.Secret.K0, id.Secret.K1, uint64(id.Incarnation), uint64(id.Ceiling),
@@ -100,7 +106,7 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 		Seq: u(0), Node: object.NodeID(u(1)), Secret: object.Secret{K0: u(2), K1: u(3)},
 		Incarnation: object.Incarnation(u(4)), Ceiling: object.HLC(u(5)),
 		Mark: u(6), Synced: logfs.Position{Num: u(7), Offset: u(8)}, Boot: u(9),
-		Durability: Durability(b[96]), Flags: b[97],
+		Durability: Durability(b[96]), Flags: b[97], Previous: binary.BigEndian.Uint32(b[8:]) <= previousFormat,
 	}
 	if n == slotLen {
 		id.First = binary.BigEndian.Uint64(b[100:])

@@ -205,3 +205,27 @@ func TestInterruptedFirstStart(t *testing.T) {
 		t.Errorf("%+v", s.Recovery())
 	}
 }
+
+func TestDeferredFormat(t *testing.T) {
+	dir := t.TempDir()
+	lower := func(s *Store) error { return s.id.update(func(id *identity) { id.Previous = true }) }
+	keep := func(*Store) error { return nil }
+	raise := func(s *Store) error { return NewFormat(s).Raise() }
+	for i, step := range []struct {
+		deferred bool
+		change   func(*Store) error
+		want     byte
+	}{{true, keep, 9}, {true, lower, 8}, {true, keep, 8}, {true, raise, 9}, {true, keep, 9}, {true, lower, 8}, {false, keep, 9}} {
+		s := mustOpen(t, dir, small(Options{DeferFormat: step.deferred}))
+		if err := errors.Join(step.change(s), s.Close()); err != nil {
+			t.Fatal(err)
+		}
+		b, err := os.ReadFile(filepath.Join(dir, identityName))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := max(b[11], b[slotStride+11]); got != step.want {
+			t.Errorf("step %d: format %d, want %d", i, got, step.want)
+		}
+	}
+}

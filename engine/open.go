@@ -314,6 +314,7 @@ func (s *Store) begin() error {
 	err = s.id.update(func(id *identity) {
 		id.Incarnation = object.Incarnation(inc)
 		id.Flags &^= flagClean
+		id.Previous = id.Previous && s.opts.DeferFormat
 		id.Boot = bootHash(s.opts.BootID())
 		id.Durability = s.opts.Durability
 		id.First = first

@@ -53,6 +53,8 @@ type Options struct {
 	SyncInterval time.Duration
 	// AcceptDataLoss lets Open continue with a damaged or shortened log. What is readable is kept, the rest is lost.
 	AcceptDataLoss bool
+	// DeferFormat lets the previous release open an older directory until Format.Raise is called.
+	DeferFormat bool
 	// Secret is the hash secret for a new directory, equal on all nodes of a cluster; zero: a random one. An existing directory
 	// keeps its own: see Store.Identity.
 	Secret object.Secret

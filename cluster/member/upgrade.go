@@ -1,6 +1,8 @@
 package member
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync"
@@ -11,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// levelState is the name in the store of the feature level that all members have reached. Its value is one byte.
+// levelState is the name in the store of the feature level that all members have reached.
 const levelState = "feature-level"
 
 // upgrade records that every member has the feature level of this build. A member cannot go back, since older builds refuse its data
@@ -22,6 +24,12 @@ type upgrade struct {
 	mu    sync.Mutex // one call of finish at a time
 }
 
+// record returns the node's id and the level. A restore changes the id, so the record does not pass to a cluster that may run an older build.
+func (u *upgrade) record() []byte {
+	id, _, _ := u.store.Identity()
+	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(wire.OwnFeatureLevel))
+}
+
 // load reads the record. A damaged record counts as absent, and the next handshakes restore it.
 func (u *upgrade) load(store Store) error {
 	u.store = store
@@ -29,7 +37,7 @@ func (u *upgrade) load(store Store) error {
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
 		return fmt.Errorf("read the feature level of the cluster: %w", err)
 	}
-	u.done.Store(err == nil && len(b) == 1 && wire.FeatureLevel(b[0]) >= wire.OwnFeatureLevel)
+	u.done.Store(err == nil && bytes.Equal(b, u.record()))
 	return nil
 }
 
@@ -40,7 +48,7 @@ func (u *upgrade) finish(links *peer.Links) (first bool, err error) {
 	if u.done.Load() {
 		return false, nil
 	}
-	if err := u.store.SaveState(levelState, []byte{byte(wire.OwnFeatureLevel)}); err != nil {
+	if err := u.store.SaveState(levelState, u.record()); err != nil {
 		return false, err
 	}
 	if err := u.store.Sync(); err != nil {

@@ -142,6 +142,10 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if ln, err = n.joinRing(ctx, cfg, ln); err != nil {
 		return nil, err
 	}
+	// Not earlier: a node that its cluster refuses must be able to go on with the previous release.
+	if err = engine.NewFormat(n.store).Raise(); err != nil {
+		return nil, err
+	}
 	if err = n.awaitCatalog(ctx, cfg, ln); err != nil {
 		return nil, err
 	}
@@ -258,6 +262,7 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 		DiskReserve:     cfg.DiskReserve,
 		MaxOpenFiles:    tableFiles(fileLimit(), cfg.MaxClients),
 		AcceptDataLoss:  cfg.AcceptDataLoss,
+		DeferFormat:     true,
 		Secret:          InitialSecret(cfg),
 		OnFatal:         func(err error) { ended <- err },
 		Log:             func(msg string) { log.Info("store", "message", msg) },

@@ -45,6 +45,7 @@ func TestRollingUpgrade(t *testing.T) {
 				n.Upgrade()
 				l.awaitRecovery(ring)
 				l.restarts.Add(1)
+				checkSwitch(t, ring, i == size-1)
 				l.runPhase()
 				l.checkLinearWorks()
 				l.checkFlush(ring)

@@ -2,9 +2,15 @@ package main
 
 import (
 	"slices"
+	"strings"
 
 	"golang.org/x/exp/apidiff"
 )
+
+// isNewFormat reports whether a change is a new value of engine.IdentityFormat, which names the store format of each build.
+func isNewFormat(change apidiff.Change) bool {
+	return strings.HasPrefix(change.Message, "IdentityFormat: value changed")
+}
 
 // compare returns the sorted problems of current. intended are the import paths of the public packages that may be new.
 func compare(released, current publicPackages, intended []string) (problems []string) {
@@ -15,7 +21,7 @@ func compare(released, current publicPackages, intended []string) (problems []st
 			continue
 		}
 		for _, change := range apidiff.Changes(old, now).Changes {
-			if !change.Compatible {
+			if !change.Compatible && !isNewFormat(change) {
 				problems = append(problems, path+": "+change.Message)
 			}
 		}
