@@ -45,7 +45,7 @@ type Call struct {
 type coreRequest struct {
 	dynamo.Request
 	done  chan struct{}
-	timer *time.Timer
+	alarm alarm
 }
 
 // wake tells Finish that the core has finished the call.
@@ -256,7 +256,7 @@ func commitCalls(calls []*Call, waiters commitWaiters) {
 func (n *Node) await(c *Call) {
 	e := c.coreRequest
 	c.pending = false
-	for !e.waited(time.Duration(c.Deadline - n.Time())) {
+	for !e.alarm.wait(e.done, c.Deadline, n.Time) {
 		finished, deadline := c.part.hurry(e)
 		if finished {
 			break
@@ -281,26 +281,5 @@ func (n *Node) awaitDurable(c *Call) error {
 		if err == nil || errors.Is(err, ErrNotDurable) || !n.extendWait(c) {
 			return err
 		}
-	}
-}
-
-// waited reports whether the core has finished the core request within so much time.
-func (e *coreRequest) waited(d time.Duration) bool {
-	select {
-	case <-e.done:
-		return true
-	default:
-	}
-	if e.timer == nil {
-		e.timer = time.NewTimer(d)
-	} else {
-		e.timer.Reset(d)
-	}
-	defer e.timer.Stop()
-	select {
-	case <-e.done:
-		return true
-	case <-e.timer.C:
-		return false
 	}
 }

@@ -315,6 +315,7 @@ func (p *partition) settled(at *instant, seq uint64, batches []stored, bundle *B
 // settledLocked notifies the core and the waiting reads that batches are durable.
 func (p *partition) settledLocked(at *instant, batches []stored, bundle *Bundle) []stored {
 	if p.holds.Load() {
+		p.prefetchCore()
 		if at.present == 0 {
 			*at = readClocks(p.node.view)
 		}

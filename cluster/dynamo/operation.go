@@ -207,15 +207,18 @@ func (co *coordinator) requireOf(op *operation, choice quorum.Choice, write bool
 
 // addFallbacks lets the next live nodes off the list stand in for the dead replicas.
 func (co *coordinator) addFallbacks(op *operation) {
-	it := co.place.ring.Fallbacks(co.place.number)
+	var it *ring.FallbackIter // made when a replica is down
 	for replica := range op.replicas {
 		if replica == co.place.self || co.host.Alive(op.ids[replica]) && op.from == fromData {
 			continue
 		}
+		if it == nil {
+			it = new(co.place.ring.Fallbacks(co.place.number))
+		}
 		// A fallback that coordinates is the first, whoever stands before it in the views of others.
 		id, ok := co.opts.ID, true
 		if op.from == fromData || len(op.standIn) > 0 {
-			id, ok = co.nextFallback(&it, op)
+			id, ok = co.nextFallback(it, op)
 		}
 		if !ok {
 			return

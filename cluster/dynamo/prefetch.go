@@ -12,3 +12,12 @@ func (p *Partition) PrefetchFields() {
 	prefetch.At(p, int(unsafe.Offsetof(p.tombstones)+unsafe.Sizeof(p.tombstones[0])))
 	prefetch.At(&p.coord, int(unsafe.Offsetof(p.source)-unsafe.Offsetof(p.coord)))
 }
+
+// prefetchLists prefetches the lists that an operation with other nodes reads and extends.
+func (ot *operations) prefetchLists() {
+	prefetch.Front(ot.table.entries)
+	prefetch.Front(ot.blind)
+	prefetch.Front(ot.out.held.items)
+	prefetch.Front(ot.place.ids)
+	prefetch.Front(ot.place.replicas)
+}

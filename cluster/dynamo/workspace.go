@@ -103,6 +103,9 @@ func (r *Request) TakeBuffer() (b []byte) {
 
 // Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
 func (p *Partition) Borrow(w *Workspace, r *Request) {
+	if !p.alone {
+		p.coord.ops.prefetchLists()
+	}
 	p.Release()
 	w.steps.shared = true
 	p.useMemory(&w.steps)

@@ -28,6 +28,8 @@ type Ticker struct {
 	view  *view.View
 	dueAt func(partition int) dynamo.Time
 	armed []atomic.Uint64 // a bit for each partition that may have a timer
+	// earliest has a dynamo.Time for each word of armed. None of its partitions is due before; 0: none is armed.
+	earliest []atomic.Int64
 
 	restsUntil atomic.Int64 // a dynamo.Time; 0: the next tick comes as early as it can. Written with mu held
 
@@ -38,7 +40,8 @@ type Ticker struct {
 
 // New returns a ticker. dueAt returns when a partition needs its next tick, or 0 for never. It must not wait.
 func New(v *view.View, partitions int, dueAt func(partition int) dynamo.Time) *Ticker {
-	return &Ticker{view: v, dueAt: dueAt, armed: make([]atomic.Uint64, (partitions+63)/64), timer: time.NewTimer(MinInterval)}
+	words := (partitions + 63) / 64
+	return &Ticker{view: v, dueAt: dueAt, armed: make([]atomic.Uint64, words), earliest: make([]atomic.Int64, words), timer: time.NewTimer(MinInterval)}
 }
 
 // Arm must be called after the timer of a partition was changed.
@@ -48,6 +51,12 @@ func (t *Ticker) Arm(partition int, at dynamo.Time) {
 	}
 	if word, bit := &t.armed[partition/64], uint64(1)<<(partition%64); word.Load()&bit == 0 {
 		word.Or(bit)
+	}
+	for earliest := &t.earliest[partition/64]; ; {
+		old := earliest.Load()
+		if old != 0 && old <= int64(at) || earliest.CompareAndSwap(old, int64(at)) {
+			break
+		}
 	}
 	t.Need(at)
 }
@@ -109,6 +118,11 @@ func (t *Ticker) Run(ctx context.Context, tick func(now dynamo.Time)) {
 // EachDue calls step with each partition whose timer is due, and schedules the next tick.
 func (t *Ticker) EachDue(now dynamo.Time, step func(partition int)) {
 	for i := range t.armed {
+		if at := dynamo.Time(t.earliest[i].Load()); at > now {
+			t.Need(at)
+			continue
+		}
+		t.earliest[i].Store(0)
 		for word := t.armed[i].Load(); word != 0; word &= word - 1 {
 			bit := bits.TrailingZeros64(word)
 			partition := i*64 + bit

@@ -36,21 +36,26 @@ func TestTickerRests(t *testing.T) {
 	}
 }
 
-// TestTickerVisitsOnlyTimers: a partition stays armed, and ends each new rest in time, for as long as it has a timer.
+// TestTickerVisitsOnlyTimers: a partition stays armed, and ends each new rest in time, for as long as it has a timer. Its timer is not
+// read before it can be due.
 func TestTickerVisitsOnlyTimers(t *testing.T) {
 	var timers [128]dynamo.Time
-	tk := New(view.New(view.Options{}), len(timers), func(i int) dynamo.Time { return timers[i] })
+	read := false
+	tk := New(view.New(view.Options{}), len(timers), func(i int) dynamo.Time { read = true; return timers[i] })
 	at := 50 * dynamo.Millisecond
 	tk.Arm(70, at)
 	for _, c := range []struct {
-		timer, until dynamo.Time
-		armed        uint64
-	}{{at, at, 1 << 6}, {0, dynamo.Time(maxInterval), 0}} {
+		now, timer, until dynamo.Time
+		armed             uint64
+	}{{0, at, at, 1 << 6}, {at, 2 * at, 2 * at, 1 << 6}, {2 * at, 0, 2*at + dynamo.Time(maxInterval), 0}} {
 		timers[70] = c.timer
-		tk.beginRest(0)
-		tk.EachDue(0, func(i int) { t.Errorf("partition %d is due too early", i) })
+		tk.beginRest(c.now)
+		tk.EachDue(c.now, func(i int) { t.Errorf("partition %d is due too early", i) })
 		if until, armed := dynamo.Time(tk.restsUntil.Load()), tk.armed[1].Load(); until != c.until || armed != c.armed {
 			t.Errorf("timer %d: rests until %d with the bits %b, want %d and %b", c.timer, until, armed, c.until, c.armed)
+		}
+		if read != (c.now >= at) {
+			t.Errorf("at %d: the timer was read: %t", c.now, read)
 		}
 	}
 }
