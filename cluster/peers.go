@@ -111,7 +111,7 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 // Stats are the figures of all partitions of a node.
 type Stats struct {
 	dynamo.Stats               // their sum
-	OldestEntry  time.Duration // the age of the oldest transaction in any register; 0 if there is none
+	OldestEntry  time.Duration // the age of the oldest unfinished transaction in any register; 0 if there is none
 	Spans        uint64        // transactions over several slots that this node has coordinated; a batch counts once
 	SpanRetries  uint64        // how often they began again
 }
@@ -122,7 +122,7 @@ func (n *Node) Stats() (s Stats) {
 	s.Spans, s.SpanRetries = n.spans.stats.runs.Load(), n.spans.stats.retries.Load()
 	n.partitions.eachLocked(func(p *partition) {
 		s.Add(p.core.Stats())
-		if at := p.core.OldestEntry(); at != 0 {
+		if at := p.core.OldestUnfinished(); at != 0 {
 			s.OldestEntry = max(s.OldestEntry, time.Duration(now-at.Millis())*time.Millisecond)
 		}
 	})

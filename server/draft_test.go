@@ -59,8 +59,7 @@ func TestDraftsAnswerAsPlainCommands(t *testing.T) {
 		last := w.replicas("{c}")[nodes-1]
 		behind, plain := w.servers[last-1].dialPatient(), twin.dialPatient()
 		loseWrites := func(_, to object.NodeID, m peerwire.Message) bool {
-			_, write := m.(*peerwire.Write)
-			return write && to == object.NodeID(last)
+			return rowsIn(m) > 0 && to == object.NodeID(last)
 		}
 		for round := range 40 {
 			name := strconv.Itoa(round / 20)

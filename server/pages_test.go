@@ -69,7 +69,7 @@ func TestPagedStringOnAStaleReplica(t *testing.T) {
 		c.do("AT", "ALL", "SETRANGE", key, "0", x)
 		w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
 			write, ok := m.(*peerwire.Write)
-			return ok && to == stale && write.Reason == peerwire.ReasonClient && len(write.Rows) > 3
+			return to == stale && (!ok || write.Reason == peerwire.ReasonClient) && rowsIn(m) > 3
 		}))
 		c.do("APPEND", key, y)
 		c.do("APPEND", key, "z")
@@ -204,8 +204,7 @@ func TestLargeStringsAgainstRedis(t *testing.T) {
 		// One replica misses many writes, so that reads have to merge its pages with those of others.
 		late, lossy := object.NodeID(w.replicas("{c}")[nodes.replicas-1]), new(atomic.Bool)
 		w.lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool {
-			_, write := m.(*peerwire.Write)
-			return write && to == late && lossy.Load()
+			return rowsIn(m) > 0 && to == late && lossy.Load()
 		}))
 		for round := range rounds {
 			lossy.Store(r.IntN(3) == 0)

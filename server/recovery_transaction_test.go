@@ -16,6 +16,7 @@ type lastWords struct {
 	is       func(peerwire.Message) bool
 	replicas int  // so many other replicas get the message
 	silent   bool // the transaction may be committed without its primary, which would have published its messages
+	linear   bool // with three replicas, only a transaction at LINEAR sends the message
 }
 
 func isMessage[M peerwire.Message](m peerwire.Message) bool {
@@ -31,7 +32,7 @@ func isEntry(m peerwire.Message) bool {
 var (
 	beforeArrival = lastWords{name: "before it arrives", is: isMessage[*peerwire.Forward]}
 	entryUnsent   = lastWords{name: "with the entry on its disk only", is: isEntry}
-	rowsUnsent    = lastWords{name: "with the rows on its disk only", is: isMessage[*peerwire.Write]}
+	rowsUnsent    = lastWords{name: "with the rows on its disk only", is: isMessage[*peerwire.Write], linear: true}
 
 	transactionDeaths = []lastWords{
 		beforeArrival,
@@ -40,10 +41,17 @@ var (
 		{name: "after one replica has the entry", is: isEntry, replicas: 1, silent: true},
 		{name: "after all replicas have the entry", is: isEntry, replicas: 2, silent: true},
 		rowsUnsent,
-		{name: "after one replica has the rows", is: isMessage[*peerwire.Write], replicas: 1},
-		{name: "after all replicas have the rows", is: isMessage[*peerwire.Write], replicas: 2},
+		{name: "after one replica has the rows", is: isMessage[*peerwire.Write], replicas: 1, linear: true},
+		{name: "after all replicas have the rows", is: isMessage[*peerwire.Write], replicas: 2, linear: true},
 	}
 )
+
+// setLevel lets the client's transactions send the last words.
+func (d lastWords) setLevel(c *client) {
+	if d.linear {
+		c.want("OK", "CONSISTENCY", "LINEAR")
+	}
+}
 
 // diesWith is dies for a transaction. The primary hears nothing after its last words, and its reply never arrives.
 func (f *failover) diesWith(d lastWords, between func(), commands ...string) {
@@ -86,6 +94,7 @@ type once struct {
 }
 
 func (o once) run(f *failover, d lastWords) {
+	d.setLevel(f.c)
 	f.c.wantEach(o.before)
 	f.diesWith(d, nil, o.write.words)
 	f.c.next(o.write.reply)
@@ -192,6 +201,7 @@ func TestWatchOutlivesThePrimary(t *testing.T) {
 		t.Run(c.death.name, func(t *testing.T) {
 			t.Parallel()
 			f := newFailover(t, 1)
+			c.death.setLevel(f.c)
 			f.c.wantEach([]exchange{{"WATCH k", "OK"}, {"MULTI", "OK"}, {"INCR k", "QUEUED"}})
 			f.diesWith(c.death, func() { f.other.want(c.other, "INCRBY", "k", "10") }, "EXEC")
 			f.c.next(c.reply)

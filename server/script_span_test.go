@@ -253,8 +253,7 @@ func TestSpanningScriptsAreStandaloneScripts(t *testing.T) {
 	twin := alone.dial(alone.forward)
 	const behind = 4 // this node misses some writes, and is a primary again afterwards
 	lose := func(_, to object.NodeID, m peerwire.Message) bool {
-		_, write := m.(*peerwire.Write)
-		return write && to == behind && w.held.Load() == behind
+		return rowsIn(m) > 0 && to == behind && w.held.Load() == behind
 	}
 	w.lose.Store(&lose)
 	var clients []*client

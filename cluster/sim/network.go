@@ -231,9 +231,9 @@ func describe(m wire.Message, to *node) string {
 	case *wire.Promise:
 		text += fmt.Sprintf(" %v promised %x version %x", m.Status, m.Promised, m.Version) + describeEntries(m.Entries)
 	case *wire.Accept:
-		text += fmt.Sprintf(" %x sync %t kept %v", m.Version, m.Sync, m.Kept) + describeEntries(m.Entries)
+		text += fmt.Sprintf(" %x sync %t decisive %t kept %v", m.Version, m.Sync, m.Decisive, m.Kept) + describeEntries(m.Entries)
 	case *wire.Accepted:
-		text += fmt.Sprintf(" %v promised %x number %x", m.Status, m.Promised, m.Number)
+		text += fmt.Sprintf(" %v promised %x number %x stored %t", m.Status, m.Promised, m.Number, m.Stored)
 	case *wire.Envelope:
 		for _, part := range m.Parts {
 			text += " {" + describe(part, to) + "}"

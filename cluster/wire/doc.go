@@ -125,8 +125,8 @@
 //	  version   ballot | number u64
 //	  entry     stamp | last hlc u64 | slot u16 | span ? | commit | n keys, each db u8 and name bytes | n rows
 //	  span      id stamp | prepared u8 | home slot u16 | until hlc u64 | n slots, each u16. Bit 15 of the entry's slot announces it
-//	Accept      sync u8 | version | n stamps | n entries
-//	Accepted    status u8 | ballot | number u64
+//	Accept      flags u8 (1 sync, 2 decisive) | version | n stamps | n entries | if decisive: n (asker u64 | id u64 | bytes)
+//	Accepted    status u8 | ballot | number u64 (highest bit: stored)
 //	Remind      reserved u8, 0
 //	MultiRead   guarded u8 | n slots, each: slot u16 | states u8 | n keys, each db u8 and name bytes
 //	MultiReadReply  status u8 | n slots, each digest u64 and states bytes

@@ -90,6 +90,8 @@ func samples() []sample {
 		{"promise", &Promise{Header: reply, Promised: Ballot{Counter: 4, Node: 1, Inc: 2}, Version: version, Linear: true, Entries: []*Entry{entry}}},
 		{"accept", &Accept{Header: sampleHead, Version: version, Sync: true, Kept: []object.Stamp{sampleStamp(0)}, Entries: []*Entry{entry}}},
 		{"accepted", &Accepted{Header: reply, Promised: version.Ballot, Number: 6}},
+		{"accept-decisive", &Accept{Header: sampleHead, Version: version, Decisive: true, Results: []Result{{Asker: 2, ID: 3, Body: []byte("reply")}}}},
+		{"accepted-stored", &Accepted{Header: reply, Promised: version.Ballot, Number: 6, Stored: true}},
 		{"remind", &Remind{Header: sampleHead}},
 		{"recall", &Recall{Header: sampleHead, Origin: Origin{Node: 1, Inc: 2, ID: 3}, Born: 4}},
 		{"recalled", &Recalled{Header: reply, Found: true, Horizon: 4, Body: []byte("reply")}},

@@ -1,0 +1,51 @@
+package register
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Versions of any size are stored inline, in rows or both ways. They load again, leave no rows behind, and lock the keys of their open entries.
+func TestVersionsOfAnySize(t *testing.T) {
+	random, d, a := rand.New(rand.NewPCG(1, 2)), disk{}, NewAcceptor(16)
+	var entries []*wire.Entry
+	applied := map[*wire.Entry]bool{}
+	for n := 1; n <= 400; n++ {
+		if n%50 == 0 {
+			a = d.load(t, 0)
+			clear(applied)
+		}
+		if n > 60 {
+			a.Inline()
+		}
+		entries = slices.DeleteFunc(slices.Clone(entries), func(*wire.Entry) bool { return random.IntN(2+n%100/2) == 0 })
+		entries = append(entries, entryOf(n, strconv.Itoa(n%7), strings.Repeat("x", 1<<random.IntN(13))))
+		_, c := a.Accept(accept(1, uint64(n), 0, entries...))
+		d.store(c)
+		if !slices.EqualFunc(d.load(t, 0).Entries(), entries, func(x, y *wire.Entry) bool { return bytes.Equal(x.Append(nil), y.Append(nil)) }) {
+			t.Fatalf("version %d loads with other entries", n)
+		}
+		if n <= 60 && len(d) != 1+len(entries) {
+			t.Fatalf("version %d has inline entries, which an older build cannot read", n)
+		}
+		done := entries[random.IntN(len(entries))]
+		a.Applied(done.Stamp)
+		applied[done] = true
+		want := slices.DeleteFunc(slices.Clone(entries), func(e *wire.Entry) bool { return applied[e] || e.Stamp.HLC%7 != 3 })
+		if got := a.Locks(object.KeyRef{Name: []byte("3")}); len(got) != len(want) {
+			t.Fatalf("version %d: %d entries lock the key, want %d", n, len(got), len(want))
+		}
+	}
+	_, c := a.Accept(accept(2, 1, 0, entryOf(999, "k")))
+	d.store(c)
+	if len(d) != 1 {
+		t.Errorf("one small entry takes %d rows", len(d))
+	}
+}
