@@ -269,6 +269,10 @@ func clusterSettings() []Setting {
 			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. That is faster, and a slot that is down does not stop the other slots. But only the part in each slot is atomic. The setting has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
 		}, {
+			Name: "pipeline-order", Group: groupCluster, Runtime: true, Ring: true,
+			Doc:   "In which order the commands of a [pipeline](pipelines.md) take effect in a cluster. `normal`: as they were sent, except that consecutive reads may overlap, and so may consecutive uses of the same plain overwrite, such as `SET`. `strict`: as they were sent, without exception. `off`: only the commands of each slot keep their order, which is fastest.",
+			codec: enum(func(c *Config) *PipelineOrder { return &c.PipelineOrder }, PipelineOrderNormal, PipelineOrderStrict, PipelineOrderOff),
+		}, {
 			Name: "transaction-max-keys", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "How many keys a [transaction over several slots](transactions.md#limits) may touch. A transaction that touches more returns an error, and writes nothing.",
 			codec: integer(1, 10_000_000, func(c *Config) *int { return &c.TransactionKeys }),

@@ -21,6 +21,16 @@ const (
 	DurabilityNo Durability = "no"
 )
 
+// PipelineOrder says which commands of a pipeline may overlap in a cluster.
+type PipelineOrder string
+
+// The values of PipelineOrder.
+const (
+	PipelineOrderNormal PipelineOrder = "normal"
+	PipelineOrderStrict PipelineOrder = "strict"
+	PipelineOrderOff    PipelineOrder = "off"
+)
+
 // Rebalance says how changes of the ring are planned.
 type Rebalance string
 
@@ -134,6 +144,7 @@ type Config struct {
 
 	PlainTransactions bool // MULTI and scripts below LINEAR run without the register
 	MultiBySlot       bool // MULTI below LINEAR runs slot by slot
+	PipelineOrder     PipelineOrder
 
 	// The limits of a transaction over several slots.
 	TransactionKeys  int
@@ -175,6 +186,7 @@ func Default() Config {
 		Dir:                     "./data",
 		Listen:                  "127.0.0.1:6379",
 		Rebalance:               RebalanceAuto,
+		PipelineOrder:           PipelineOrderNormal,
 		TransferRate:            64 * mb,
 		ClusterName:             "rondo",
 		Replicas:                3,

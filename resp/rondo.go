@@ -34,7 +34,7 @@ var fromRondo = []Command{
 		Name: "consistency", Arity: -1,
 		Flags:      NoScript | Loading | Stale | Fast | NoMulti,
 		Categories: CatFast | CatConnection,
-		Docs:       &Doc{Since: "0.1.0", Group: "connection", Args: "[levels(both|each([READ=read] [WRITE=write]))]"},
+		Docs:       &Doc{Since: "0.1.0", Group: "connection", Args: "[levels(both|each([READ=read] [WRITE=write])|ORDER=order)]"},
 	},
 	{
 		Name: "delctx", Arity: 3,

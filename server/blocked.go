@@ -221,7 +221,7 @@ func (b *blocking) probe(name string, n int, args func(i int) [][]byte) []execut
 		t := &probes[i]
 		t.Invocation = e.invocation(s.mode, args(i), s.db)
 		op, _ := t.Parse()
-		s.exec.Run(t, op, s.exec.Locate(op.Reads().Keys))
+		s.exec.Probe(t, op)
 	}
 	s.exec.Settle()
 	return probes

@@ -23,6 +23,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.pipe.sampleEvery = s.srv.hotKeys.Every()
 	s.exec.Topology, s.single = s.srv.topology(), len(cmds) == 1
 	s.turn()
+	s.exec.BeginPipeline()
 	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	s.refreshLogin()
 	s.out.box.OpenIfRequested()
@@ -229,6 +230,10 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	if !e.free {
 		s.answer()
 		s.exec.Since = s.srv.nanos()
+	}
+	if s.exec.InDoubt() && (e.write || e.cmd.Publishes() || e.cmd.Name == "exec") {
+		s.reject(e, args, executor.ErrAfterTimeout)
+		return
 	}
 	t := s.pipe.push(e, args, s.db)
 	s.lastCmd.Store(e.cmd)

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/internal/order"
 )
 
 // KeyspaceRule sets the consistency levels of keys that begin with Prefix. It applies if neither the operation nor its connection
@@ -34,7 +35,7 @@ func defaultLevels() consistency.Levels {
 }
 
 // consistencyCommand is CONSISTENCY. Without arguments it shows the levels and where they come from. Otherwise it sets one level
-// for both kinds, or those given with READ and WRITE.
+// for both kinds, or those given with READ and WRITE. CONSISTENCY ORDER sets the order of pipelines.
 func consistencyCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if len(args) == 1 {
 		l := &s.exec.Levels
@@ -47,11 +48,29 @@ func consistencyCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		f.Add("keyspaces", rulesReply(l.Policy().Rules))
 		return resp.Map(f...)
 	}
+	if len(args) == 3 && resp.EqualFold(args[1], "order") {
+		return setOrder(&s.exec, args[2])
+	}
 	own, bad := s.exec.Levels.Own().Parse(args[1:])
 	if bad != "" {
 		return bad.Value()
 	}
 	s.exec.Levels.SetOwn(own)
+	return resp.OK()
+}
+
+// setOrder overrides the setting pipeline-order for a connection.
+func setOrder(x *executor.Executor, name []byte) resp.Value {
+	mode := order.Mode(resp.Lower(name))
+	switch mode {
+	case order.Normal, order.Strict, order.Off:
+	case "default":
+		mode = ""
+	default:
+		return resp.Error("ERR the order must be NORMAL, STRICT, OFF or DEFAULT").Value()
+	}
+	x.Settle() // earlier commands keep the former order
+	x.Order = mode
 	return resp.OK()
 }
 

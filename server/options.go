@@ -64,6 +64,8 @@ type Options struct {
 	Levels consistency.Levels
 	// HasRoom is that of cluster.Options, for a read that is split over slots.
 	HasRoom func(bytes int) bool
+	// Upgraded is that of cluster.Options. Until it reports true, the scripts of a pipeline run one by one in a cluster.
+	Upgraded func() bool
 	// WaitingBytes bounds the bytes of commands that wait for other nodes. Further commands are answered with OVERLOADED. 0: 256
 	// MB.
 	WaitingBytes int64
@@ -179,6 +181,8 @@ type Settings struct {
 	PlainTransactions bool
 	// MultiBySlot runs MULTI and reads of streams slot by slot where that is possible, unless they are at LINEAR.
 	MultiBySlot bool
+	// PipelineOrder is "normal", "strict" or "off": see docs/pipelines.md. Empty means "normal".
+	PipelineOrder string
 	// Transactions are the limits of a transaction over several slots.
 	Transactions TransactionLimits
 

@@ -19,6 +19,7 @@ import (
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/info"
 	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/internal/order"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/tracking"
 	"github.com/rondokv/rondo/server/script"
@@ -107,6 +108,7 @@ func New(o Options) (*Server, error) {
 	s.executors = executor.NewShared(executor.Options{
 		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, MaxWaitingBytes: o.WaitingBytes,
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
+		StoodStill: o.Node.StoodStill, Upgraded: o.Upgraded,
 	})
 	s.info = info.New(s.infoSources())
 	s.openUsers()
@@ -148,7 +150,9 @@ func (s *Server) apply(n Settings) {
 		MaxBulk: n.MaxBulk, QueryBuffer: n.QueryBufferLimit, KeepAlive: n.TCPKeepAlive,
 		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,
 	})
-	s.executors.Configure(executor.Settings{PlainTransactions: n.PlainTransactions, MultiBySlot: n.MultiBySlot, Limits: n.Transactions})
+	s.executors.Configure(executor.Settings{
+		PlainTransactions: n.PlainTransactions, MultiBySlot: n.MultiBySlot, Limits: n.Transactions, Order: order.Mode(n.PipelineOrder),
+	})
 	s.pushes.SetLimits(push.Limits(n.PubSubLimits))
 	s.tracker.SetMaxKeys(n.TrackingMaxKeys)
 	s.events.Configure(n.KeyEvents)

@@ -227,6 +227,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		w.maps[i].now.Store(topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: 1}).Topology()) // until all nodes exist
 		w.servers = append(w.servers, newRig(t, append([]func(*Options){func(o *Options) {
 			o.Keys, o.HasRoom = n.Keyspace(), w.hasRoom
+			o.Upgraded = func() bool { return !w.older.Load() && !w.upgrading.Load() }
 			o.Node, o.Topology, o.StoreError, o.Scripts, o.Events, o.Layout = n, w.maps[i], townStoreError, engines[i], &events[i], layout
 		}}, change...)...))
 	}

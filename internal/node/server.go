@@ -82,7 +82,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
 		o.Topology, o.Links = n.members, n.members.clientLinks
-		o.ReplicationInfo = n.members.replicationInfo
+		o.ReplicationInfo, o.Upgraded = n.members.replicationInfo, n.members.Upgraded
 	}
 	if cfg.RecoverAccess {
 		n.log.Warn("recover-access is set: the default user of this node ignores the ring, and may do everything. Restart without it soon")

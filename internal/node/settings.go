@@ -201,6 +201,7 @@ func serverSettings(c conf.Config) server.Settings {
 		CloseOnTimeout:    c.CloseOnTimeout,
 		PlainTransactions: c.PlainTransactions,
 		MultiBySlot:       c.MultiBySlot,
+		PipelineOrder:     string(c.PipelineOrder),
 		Transactions:      server.TransactionLimits{Keys: c.TransactionKeys, Bytes: int(c.TransactionBytes), Time: cluster.Time(c.TransactionTime)},
 		ProtectedMode:     c.ProtectedMode,
 		MaxClients:        c.MaxClients,

@@ -22,6 +22,8 @@ import (
 //	        = options u8 | kind u8 | rest              kind 7: one of the kinds 1 to 4, with Options
 //	        = options u8 | rights | kind u8 | rest     kind 8: as kind 7, with the user's rights in the encoding of package rights
 //	        = key | count | run ...                    kind 9: an Export
+//	        = count | source | command ...             kind 10: a pipeline with scripts, within the kinds 4, 7 and 8
+//	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
 //	first   = after hlc u64 | primary u64 | first hlc u64 | last hlc u64
@@ -33,15 +35,16 @@ import (
 const (
 	bodyVersion = 1
 
-	bodyCommand = 1
-	bodyMulti   = 2
-	bodyWatch   = 3
-	bodyTouched = 4
-	bodyRepeat  = 5
-	bodyRenewal = 6
-	bodyOptions = 7
-	bodyRights  = 8
-	bodyExport  = 9
+	bodyCommand  = 1
+	bodyMulti    = 2
+	bodyWatch    = 3
+	bodyTouched  = 4
+	bodyRepeat   = 5
+	bodyRenewal  = 6
+	bodyOptions  = 7
+	bodyRights   = 8
+	bodyExport   = 9
+	bodyPipeline = 10
 )
 
 // Invocation is a command as its parser gets it.
@@ -185,6 +188,8 @@ func (r *bodyReader) kind(kind byte) Op {
 		return r.command()
 	case bodyMulti:
 		return r.multi()
+	case bodyPipeline:
+		return r.pipeline()
 	case bodyRenewal:
 		return r.renewal()
 	case bodyExport:
@@ -212,13 +217,21 @@ func (r *bodyReader) argument() []byte {
 	return []byte{}
 }
 
-func (r *bodyReader) command() Op {
+func (r *bodyReader) command() Op { return r.parse(r.invocation()) }
+
+// invocation reads a command. Its name is the first of args.
+func (r *bodyReader) invocation() (db uint8, args [][]byte) {
 	db, name := r.db(), r.Bytes()
-	args := make([][]byte, 1+r.Count(1, math.MaxInt))
+	args = make([][]byte, 1+r.Count(1, math.MaxInt))
 	args[0] = name
 	for i := 1; i < len(args); i++ {
 		args[i] = r.argument()
 	}
+	return db, args
+}
+
+func (r *bodyReader) parse(db uint8, args [][]byte) Op {
+	name := args[0]
 	switch c := r.table[string(name)]; {
 	case r.Err() != nil:
 	case c == nil:

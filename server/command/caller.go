@@ -75,6 +75,7 @@ type Caller struct {
 	db     uint8
 	report Report
 	time   scriptTime
+	took   int64 // see Took
 }
 
 // NewScript returns the operation that runs a script. main is called as that of NewProgram.

@@ -61,6 +61,9 @@ func (vm *machine) begin(c *command.Caller, timeout time.Duration) {
 
 // end drops everything that the run has left, however it ended.
 func (vm *machine) end() {
+	if c := vm.bridge.caller; c != nil {
+		c.Took(vm.budget.engine.opt.Now() - vm.budget.began)
+	}
 	vm.s.Reset(lua.Limits{})
 	vm.setArguments(lua.Nil(), lua.Nil())
 	vm.bridge.reset()

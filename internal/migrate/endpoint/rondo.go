@@ -3,6 +3,7 @@ package endpoint
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -34,18 +35,28 @@ func rondoShard(ctx context.Context, e Endpoint, others []redis.ClusterNode) Sha
 	s := newShard(e, nil, func(db int) *redis.Options {
 		o := e.options(db)
 		o.Dialer = dial
-		if db == 0 { // the cluster port forwards for a connection that has once selected another database
-			o.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
-				if err := conn.Select(ctx, 1).Err(); err != nil {
-					return err
-				}
-				return conn.Select(ctx, 0).Err()
-			}
-		}
+		o.OnConnect = func(ctx context.Context, conn *redis.Conn) error { return prepareRondo(ctx, conn, db) }
 		return o
 	})
 	s.rondo = true
 	return s
+}
+
+// prepareRondo prepares a new connection for bulk work on all keys of a database.
+func prepareRondo(ctx context.Context, conn *redis.Conn, db int) error {
+	// Bulk work needs only the order of each key. An older version or an ACL may refuse the command, which costs only speed.
+	err := conn.Do(ctx, "CONSISTENCY", "ORDER", "OFF").Err()
+	if _, refused := errors.AsType[redis.Error](err); err != nil && !refused {
+		return err
+	}
+	if db != 0 {
+		return nil
+	}
+	// The cluster port forwards for a connection that has once selected another database.
+	if err := conn.Select(ctx, 1).Err(); err != nil {
+		return err
+	}
+	return conn.Select(ctx, 0).Err()
 }
 
 // rondoCounts counts the keys of the whole cluster. INFO would count those of one node.

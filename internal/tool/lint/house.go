@@ -107,8 +107,9 @@ func Rondo() Rules {
 			"server/internal/counter": {"cluster", "server/stats"},
 			"server/internal/executor": {
 				"cluster", "cluster/prefix", "engine/object", "internal/route", "resp", "server/command", "server/consistency",
-				"server/internal/counter", "server/internal/push", "server/internal/tracking", "server/script", "server/topology",
+				"server/internal/counter", "server/internal/order", "server/internal/push", "server/internal/tracking", "server/script", "server/topology",
 			},
+			"server/internal/order":    {"engine/object"},
 			"server/internal/info":     {"cluster", "cluster/evict", "cluster/keyspace", "cluster/pubsub", "engine/object", "resp", "server/command", "server/conn", "server/consistency", "server/internal/counter", "server/internal/push", "server/internal/tracking", "server/script", "server/stats", "server/topology"},
 			"server/internal/monitor":  {"resp", "server/command"},
 			"server/internal/push":     {"cluster/pubsub", "engine/object", "resp", "server/command", "server/conn", "server/topology"},
@@ -207,7 +208,7 @@ func Rondo() Rules {
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread",
-			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route", "cluster/internal/recovery", "cluster/internal/spangate",
+			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/spangate",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

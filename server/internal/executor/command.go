@@ -33,7 +33,7 @@ func (c *Invocation) forwarded() command.Invocation {
 	return command.Invocation{Name: c.Command.Facts.Name, DB: c.DB, Args: c.Args}
 }
 
-// Run starts the operation of a step's command. RunScript is for a command.Program.
+// Run runs the operation of a step's command, in the order of the pipeline. RunScript is for a command.Program.
 func (x *Executor) Run(t *Step, op command.Op, at Location) {
 	split := route.BelowLinear
 	switch t.Command.Split {
@@ -43,7 +43,12 @@ func (x *Executor) Run(t *Step, op command.Op, at Location) {
 		split = route.BelowQuorum
 	}
 	t.write = t.Command.Write
-	x.start(t, op, at, split)
+	x.sequencer().add(&request{t: t, op: op, at: at, split: split})
+}
+
+// Probe starts a read of one key that is a part of another command. Probes overlap at every level. REQUIRES: only probes are pending.
+func (x *Executor) Probe(t *Step, op command.Op) {
+	x.start(t, op, x.Locate(op.Reads().Keys), route.Never)
 }
 
 // Splits reports whether an operation on these keys runs slot by slot. It is for callers that make the parts themselves.

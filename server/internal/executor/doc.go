@@ -3,19 +3,23 @@
 // A connection has one Executor. The executors of a server have one Shared. Each operation is a Step, and all steps take the same way:
 //
 //	Run          a command ────────────┐
-//	RunScript    a script or function ─┤
-//	RunGroup     writes of one key ────┼─> start: levels, route.Choose, order ─> submit: Node.Start
-//	Transaction  EXEC ─────────────────┤                                           ^
-//	Watch        WATCH ────────────────┘   StartRead: SCAN, SYNC, WAIT ────────────┘
+//	RunScript    a script or function ─┼─> sequencer ─┐
+//	RunGroup     writes of one key ────┘              ├─> start: levels, route.Choose ─> submit: Node.Start
+//	Transaction  EXEC ────────────────────────────────┤                                    ^
+//	Watch        WATCH ───────────────────────────────┘   StartRead: SCAN, SYNC, WAIT ─────┘
 //
 //	Settle       Node.Finish, once for all steps that were started
 //	Complete     turns the result of a step into its reply
+//
+// In a cluster, the sequencer queues consecutive writes until a read arrives or Settle is called. It then starts them in the stages that
+// package order chooses.
 //
 // If the route is BySlot, each part goes through start again. So does a script that has met a key of a further slot.
 //
 // # Invariants
 //
 //   - From submit until Settle, a pending step belongs to the node, which may evaluate it on any goroutine.
+//   - The steps of two commands are pending together only if order.Overlaps allows it.
 //   - A step waits for the pending steps of its slot, unless all are reads below LINEAR.
 //   - Steps on one slot and steps on several slots are never pending together.
 //   - No reply is sent before Settle has returned.

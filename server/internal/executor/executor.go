@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/internal/counter"
+	"github.com/rondokv/rondo/server/internal/order"
 	"github.com/rondokv/rondo/server/internal/push"
 	"github.com/rondokv/rondo/server/internal/tracking"
 	"github.com/rondokv/rondo/server/script"
@@ -31,6 +32,7 @@ type Node interface {
 type Settings struct {
 	PlainTransactions, MultiBySlot bool
 	Limits                         cluster.SpanLimits
+	Order                          order.Mode
 }
 
 // Options are the parameters of NewShared.
@@ -46,6 +48,10 @@ type Options struct {
 	HasRoom func(bytes int) bool
 	// StoreError returns the reply to an error of the store, if it knows the error. It may be nil.
 	StoreError func(error) (resp.Error, bool)
+	// StoodStill is cluster.Node.StoodStill. It may be nil.
+	StoodStill func() bool
+	// Upgraded reports whether all members can read a command.AppendPipelineBody; nil: no.
+	Upgraded func() bool
 	// Now reads a monotonic clock, in ns.
 	Now    func() int64
 	Totals *counter.Totals
@@ -94,6 +100,7 @@ type Executor struct {
 	Tracking *tracking.Client // nil without CLIENT TRACKING
 	Since    int64            // Options.Now when the current commands began
 	Levels   Levels
+	Order    order.Mode // empty: Settings.Order
 
 	// The executor sets these fields, and the connection acts on them.
 	Panicked bool // an evaluation has panicked, so the connection must be closed
@@ -111,8 +118,9 @@ type Executor struct {
 	present    object.HLC
 	presentFor int64
 
-	groups groupList
-	writes writeLog
+	pipeline pipelineState
+	groups   groupList
+	writes   writeLog
 }
 
 const (
@@ -242,8 +250,9 @@ func (x *Executor) addWaiting(t *Step) {
 	x.shared.waiting.Add(size)
 }
 
-// Settle waits until all started steps may be answered.
+// Settle waits until all steps may be answered.
 func (x *Executor) Settle() {
+	x.sequencer().flush()
 	if len(x.calls) > 0 {
 		x.finish()
 	}
@@ -257,6 +266,7 @@ func (x *Executor) finish() {
 	}
 	x.waitingBytes, x.presentFor = 0, 0 // the wait may have been long
 	x.logWrites(x.calls)
+	x.sequencer().finished(x.calls)
 	clear(x.calls)
 	x.calls = x.calls[:0]
 	for _, t := range x.pending {
@@ -309,6 +319,9 @@ func (x *Executor) Release() {
 func (x *Executor) Trim() {
 	if cap(x.groups.started) > keptGroups {
 		x.groups.started = nil
+	}
+	if cap(x.pipeline.requests) > keptCalls {
+		x.pipeline.requests, x.pipeline.steps = nil, nil
 	}
 	if cap(x.calls) > keptCalls {
 		x.calls = nil

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/server/command"
 )
 
@@ -61,8 +60,7 @@ func (g *Group) Attach(t *Step) {
 func (x *Executor) RunGroup(g *Group, slot object.Slot) {
 	t := &g.step
 	t.DB, t.body, t.write, t.grouped = g.members[0].DB, &g.body, true, true
-	x.start(t, command.NewMulti(g.ops, nil).Using(&x.shared.buffers), Location{Slot: slot}, route.Never)
-	x.groups.started = append(x.groups.started, g) // only now, since start may settle the earlier groups
+	x.sequencer().add(&request{t: t, op: command.NewMulti(g.ops, nil).Using(&x.shared.buffers), at: Location{Slot: slot}, group: g})
 }
 
 // DiscardGroup gives back a group that will not run.
@@ -91,6 +89,13 @@ type groupList struct {
 	started     []*Group
 	distributed int // how many of started have given out their replies
 	spare       []*Group
+}
+
+// add takes a group that has started, or has its reply. It ignores nil.
+func (l *groupList) add(g *Group) {
+	if g != nil {
+		l.started = append(l.started, g)
+	}
 }
 
 func (l *groupList) distribute() {

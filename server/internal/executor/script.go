@@ -20,7 +20,7 @@ func ProgramOf(op command.Op) *command.Program {
 // RunScript starts the program of a step's command. at is the location of its declared keys. The options describe the client; RunScript
 // sets their Admission and Spans.
 func (x *Executor) RunScript(t *Step, p *command.Program, at Location, options command.Options) {
-	// A script that cannot leave its slot holds up no pipeline.
+	// A script that cannot leave its slot is ordered like a plain command.
 	confined := !x.Topology.Standalone() && !at.Several && len(p.Reads().Keys) > 0 && p.Confined()
 	options.Admission, options.Spans = command.AdmitEach, !confined
 	x.applyOptions(p, options)
@@ -28,6 +28,10 @@ func (x *Executor) RunScript(t *Step, p *command.Program, at Location, options c
 	if ended {
 		if command.Concludes(p) {
 			x.Settle() // its messages follow the earlier commands of the pipeline
+			if x.InDoubt() {
+				t.Reply = ErrAfterTimeout.Value()
+				return
+			}
 		}
 		command.Conclude(p)
 		t.Reply, t.keyless = reply, p
@@ -38,7 +42,7 @@ func (x *Executor) RunScript(t *Step, p *command.Program, at Location, options c
 		return
 	}
 	t.write, t.body = t.Command.Write, withOptions(p, options)
-	x.startProgram(t, p)
+	x.sequencer().add(&request{t: t, op: p, at: x.Locate(p.Reads().Keys), program: p, options: options})
 }
 
 // applyOptions prepares a program for its try in one slot.

@@ -1,0 +1,10 @@
+// Package order decides how the commands of a pipeline run in a cluster, so that they take effect in the order in which they were sent.
+//
+// A command begins when all earlier commands of its connection have ended. Two rules save round trips:
+//
+//   - Overlaps says which commands may be under way together. Other clients can see their effects in any order.
+//   - Next says which consecutive writes share a transaction. Other clients see all of these writes at once.
+//
+// The package is pure. Package executor follows its decisions, and also keeps the order within each slot in every Mode.
+// docs/design/pipelines.md has the reasons for the rules.
+package order
