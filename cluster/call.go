@@ -60,6 +60,7 @@ func (c *Call) send() *dynamo.Request {
 	r := &c.coreRequest.Request
 	r.Op, r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = c.Op, c.Slot, c.Write, c.Deadline, c.ReadLevel, c.WriteLevel
 	r.ReadsLong, r.FixedDeadline, r.Bytes, r.Atomic = c.ReadsLong, c.FixedDeadline, c.Bytes, c.Atomic
+	r.Repeat = c.Repeat
 	return r
 }
 

@@ -222,7 +222,7 @@ func (n *Node) openPartitions(o *Options) {
 		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(n.store, object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busy.Until, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
-		KeepReceipt: n.receipts.log.Keep, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,
+		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,
 	}
 	opts.Snapshot = n.long.snapshot
 	opts.Peek, opts.Upgraded = n.store.Get, o.Upgraded

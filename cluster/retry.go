@@ -19,12 +19,14 @@ type ClientOp interface {
 	dynamo.Recoverable
 	// Abandoned reports whether the client has gone.
 	Abandoned() bool
-	// Pops reports whether the operation takes elements from lists or sorted sets, so that it is recovered by Renewal.
+	// Pops reports whether the operation takes elements from lists or sorted sets. It is then recovered only if it is a transaction.
 	Pops() bool
-	// Renewal returns the operation that keeps a pop from losing elements, if the pop was forwarded when the clock read after and may be stored
-	// on a dead node. REQUIRES: it WantsReceipt and Pops.
+	// Renewal is never called.
+	//
+	// Deprecated: Set Call.Atomic, so that a pop runs exactly once.
 	Renewal(after object.HLC) ForwardedOp
-	// Repeat returns the operation that completes such a write, of which first is the receipt or nil. REQUIRES: it WantsReceipt and is no pop.
+	// Repeat returns the operation that completes an overwrite which was forwarded when the clock read after. first is its receipt, or nil.
+	// REQUIRES: it WantsReceipt and is no pop.
 	Repeat(after object.HLC, first *Receipt) Repeat
 }
 
@@ -40,6 +42,9 @@ func Transient(err error) bool { return recovery.Transient(err) }
 
 // recoveredOp is a ClientOp as a recovery.Op.
 type recoveredOp struct{ ClientOp }
+
+// WantsReceipt implements recovery.Op.
+func (o recoveredOp) WantsReceipt() bool { return o.ClientOp.WantsReceipt() && !o.Pops() }
 
 // Repeat implements recovery.Op.
 func (o recoveredOp) Repeat(after object.HLC, first *Receipt) recovery.Repeat {
@@ -67,7 +72,7 @@ func (n *Node) retryCall(c *Call) {
 			}
 		case recovery.Ask:
 			s.Answer, s.Err = n.receipts.ask(s.Node, s.Question, time.Duration(s.Duration))
-		case recovery.Rerun, recovery.Write, recovery.Barrier:
+		case recovery.Rerun, recovery.Resend, recovery.Write, recovery.Barrier:
 			try := c.callFor(s)
 			try.Present, try.Deadline = 0, min(s.Until, n.Time()+try.budget(n.timeout)) // Finish recovers no call that has a deadline
 			n.Start(try)
@@ -86,6 +91,10 @@ func (c *Call) callFor(s *recovery.Step) *Call {
 	switch s.Kind {
 	case recovery.Barrier:
 		return newBarrier(c.Slot)
+	case recovery.Resend:
+		return &Call{Request: dynamo.Request{
+			Op: c.Op, Slot: c.Slot, Write: true, Atomic: c.Atomic, Bytes: c.Bytes, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Repeat: &s.Try,
+		}}
 	case recovery.Write:
 		return &Call{Request: dynamo.Request{Op: s.Op, Slot: c.Slot, Write: true, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel}}
 	default:

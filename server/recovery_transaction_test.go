@@ -211,12 +211,24 @@ func TestWatchOutlivesThePrimary(t *testing.T) {
 	}
 }
 
-// In an ordinary database each of these commands gets TIMEOUT, or can deliver its element twice.
-func TestWritesOfOneSlotOutliveThePrimary(t *testing.T) {
+// In an ordinary database the SET would get TIMEOUT, because another write comes in between.
+func TestOverwriteOfOneSlotOutlivesThePrimary(t *testing.T) {
+	t.Parallel()
+	f := failoverOf(newTownBy(t, LayoutOf([]uint8{1}), 4, 3), "1", 1) // a database has the slot of its number
+	f.c.want("OK", "SELECT", "1")
+	f.other.want("OK", "SELECT", "1")
+	f.diesWith(beforeArrival, func() { f.other.want("OK", "SET", "k", "2") }, "SET k 1")
+	f.c.next("OK")
+	f.c.want(`"1"`, "GET", "k")
+}
+
+func TestUnrepeatableWritesOutliveThePrimary(t *testing.T) {
 	t.Parallel()
 	filled := []exchange{{"AT ALL RPUSH k a a b", ":3"}}
 	for i, c := range []once{
 		{nil, exchange{"HINCRBY k f 2", ":2"}, []exchange{{"HGET k f", `"2"`}}},
+		{nil, exchange{"INCR k", ":1"}, []exchange{{"GET k", `"1"`}}},
+		{filled, exchange{"LPUSH k c", ":4"}, []exchange{{"LLEN k", ":4"}}},
 		{nil, exchange{"SET k 1 NX", "OK"}, []exchange{{"GET k", `"1"`}}},
 		{filled, exchange{"LREM k 1 a", ":1"}, []exchange{{"LRANGE k 0 -1", `["a" "b"]`}}},
 		{filled, exchange{"BLPOP k 0", `["k" "a"]`}, []exchange{{"LRANGE k 0 -1", `["a" "b"]`}}},
@@ -226,9 +238,7 @@ func TestWritesOfOneSlotOutliveThePrimary(t *testing.T) {
 		for j, d := range []lastWords{entryUnsent, rowsUnsent} {
 			t.Run(fmt.Sprint(c.write.words, ", ", d.name), func(t *testing.T) {
 				t.Parallel()
-				f := failoverOf(newTownBy(t, LayoutOf([]uint8{1}), 4, 3), "1", (i+j)%3) // a database has the slot of its number
-				f.c.want("OK", "SELECT", "1")
-				c.run(f, d)
+				c.run(newFailover(t, (i+j)%3), d)
 			})
 		}
 	}

@@ -66,7 +66,7 @@ func (tx *transactions) candidate(now Time, t *ticket) batch.Candidate {
 		return batch.Candidate{}
 	}
 	op := tx.co.ops.find(t.op)
-	if op == nil || op.phase != queued || !op.batchable() || tx.hurried(now, op) || op.write && tx.voter.paused() {
+	if op == nil || op.phase != queued || !op.batchable() || !tx.tries.permits(op.req) || tx.hurried(now, op) || op.write && tx.voter.paused() {
 		return batch.Candidate{}
 	}
 	return batch.Candidate{Keys: t.keys, Class: op.req.class(tx.env), Bytes: op.req.Bytes}
@@ -140,6 +140,10 @@ func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
 		for _, member := range r.members {
 			member.unbatched = true
 		}
+		ot.dissolve(r)
+		return
+	}
+	if errors.Is(err, errOtherTry) {
 		ot.dissolve(r)
 		return
 	}

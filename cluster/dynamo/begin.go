@@ -69,6 +69,10 @@ func (co *coordinator) begin(now Time, r *Request) {
 		return
 	}
 	first := co.choose(r)
+	relayed := co.forwarder.relays(now, r, first)
+	if relayed {
+		return
+	}
 	switch forwarded := r.from.node != 0 && r.register != decidedHere; {
 	case r.atPrimary() && co.place.leads() && (first == co.place.self || forwarded):
 		co.runPrimary(now, r, &reads)
@@ -196,6 +200,12 @@ func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
 		co.ops.refuse(r, err)
 		return
 	}
+	if r.register != plainly || r.Repeat != nil { // the test only saves time
+		if err := co.receipts.admitAlone(r.try()); err != nil {
+			co.ops.refuse(r, err)
+			return
+		}
+	}
 	if co.owesRows() {
 		co.voter.doubtAlone()
 		co.ops.refuse(r, ErrOverloaded)
@@ -306,7 +316,7 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 		}
 		r.exec.limit(keys, co.opts.Lifetime, stamp)
 	}
-	if !changed && reads.Flush == 0 && (co.single || !r.needsEntry()) {
+	if !changed && reads.Flush == 0 && (co.single && !r.repeats() || !r.needsEntry()) {
 		return object.Stamp{}, nil
 	}
 	return stamp, r.admitWrite(reads, !co.single)

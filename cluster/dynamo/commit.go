@@ -43,25 +43,15 @@ func (tx *transactions) propose(now Time, op *operation, send []bool) {
 			e.Rows = appendDatabaseRow(e.Rows, ref.DB, k.Database)
 		}
 	}
-	for member := range r.each {
-		if member.from.limit != 0 && e.Stamp.HLC > member.from.limit && member.from.origin.Node != 0 {
-			co.drop(now, op, errPastLimit)
-			return
-		}
-		e.Linear = e.Linear || member.linear()
-		if receipt := member.receipt(); receipt != nil {
-			e.Receipts = append(e.Receipts, *receipt)
-		} else if member.from.node == 0 {
-			// The reply is in the member's Op.
-			member.origin = wire.Origin{Node: tx.opts.ID, Inc: tx.opts.Inc, ID: tx.out.nextID()}
-			e.Receipts = append(e.Receipts, wire.Receipt{Origin: member.origin})
-		}
+	if err := r.addReceipts(tx, e); err != nil {
+		co.drop(now, op, err)
+		return
 	}
 	if !tx.leader.proposer.Add(e, op.id, maxSendBytes) {
 		co.drop(now, op, ErrOverloaded)
 		return
 	}
-	op.phase, op.forward.ring = proposing, tx.place.ring
+	op.phase, op.forward.ring, op.forward.repeatable = proposing, tx.place.ring, tx.repeatable()
 	co.ops.extend(op, 2*workOfRows(e.Rows).Time())
 	tx.kick()
 }

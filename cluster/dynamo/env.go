@@ -28,6 +28,7 @@ type env struct {
 	stats     *Stats
 	mark      mark
 	voter     voter
+	receipts  receiptGaps
 	lost      lostRows
 	outOfSync outOfSync
 	underWay  *table // the operations of this node, for rowHost.Contended
@@ -39,6 +40,7 @@ type env struct {
 func (en *env) setRing(r *ring.Ring) {
 	en.place.set(r, en.opts.ID)
 	en.place.since = max(en.place.since, en.mark.epoch)
+	en.receipts.searched = max(en.receipts.searched, en.host.Now()) // by other leaders, or in an earlier life
 	en.alone = len(r.Members()) == 1
 	en.single = en.place.self == 0 && len(en.place.ids) == 1
 }

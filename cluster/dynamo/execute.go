@@ -117,7 +117,7 @@ func (co *coordinator) execute(now Time, op *operation) {
 		co.drop(now, op, err)
 		return
 	}
-	if r.from.origin.Node != 0 && stamp.HLC > r.from.limit {
+	if r.pastLimit(stamp) {
 		co.drop(now, op, errPastLimit)
 		return
 	}

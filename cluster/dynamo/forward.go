@@ -36,6 +36,10 @@ type forwardedBy struct {
 	// As in wire.Forward.
 	limit  object.HLC
 	origin wire.Origin
+	try    wire.Try
+	relay  bool
+
+	receipt *wire.Receipt // answers the request in place of its Op; nil: none
 }
 
 // forward hands an operation to the node that is to run it.
@@ -64,8 +68,9 @@ func (fw *forwarder) forwardTo(now Time, op *operation, to object.NodeID) {
 		ReadLevel: uint8(r.ReadLevel.Level), WriteLevel: uint8(r.WriteLevel.Level),
 		Sloppy: sloppyBits(r), Register: r.register != plainly, Body: NeedsOf(r.Op).Forward.AppendBody(nil),
 	}
+	m.Relay = m.Register && fw.asksRelay(r, to)
 	if r.Write {
-		op.setLimit(now, m, fw.opts.ID)
+		op.setLimit(now, m, fw.env)
 	}
 	fw.out.send(to, m)
 }
@@ -109,7 +114,7 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		ReadLevel:  quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0},
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
-		from:       forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin},
+		from:       forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin, try: m.Try, relay: m.Relay},
 	})
 }
 
@@ -120,6 +125,8 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 	var timeout *TimeoutError
 	var level *quorum.LevelError
 	switch err := r.Err; {
+	case err == nil && r.from.receipt != nil:
+		m.Body = r.from.receipt.Reply
 	case err == nil:
 		needs := NeedsOf(r.Op)
 		if needs.Effects != nil {
@@ -178,10 +185,17 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 		return
 	}
 	r := op.req
+	if m.Status != wire.StatusOK && m.Status != wire.StatusError && m.Status != wire.StatusOverloaded {
+		fw.ops.endDetour(from)
+	}
 	var err error
 	switch m.Status {
 	case wire.StatusOK:
-		NeedsOf(r.Op).Forward.TakeReply(m.Body)
+		if r.try().Born != 0 {
+			r.takeReceipt(m.Body)
+		} else {
+			NeedsOf(r.Op).Forward.TakeReply(m.Body)
+		}
 	case wire.StatusUnavailable:
 		err = &quorum.UnavailableError{Count: count(m.Count)}
 	case wire.StatusOverloaded:
@@ -195,7 +209,7 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 			fw.runner.beginAgain(now, op) // large work has used up its time to start
 			return
 		}
-		if now < op.forward.limitAt && r.passes == 0 && m.HLC > op.forward.limit {
+		if now < op.forward.limitAt && r.passes == 0 && (m.HLC > op.forward.limit || op.forward.repeatable && r.try().Born == 0) {
 			r.passes++
 			fw.runner.beginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
 			return

@@ -104,6 +104,8 @@ type Options struct {
 	Errors ErrorWriter
 	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it receives.
 	KeepReceipt func(*wire.Write)
+	// Receipts has the receipts that were kept; nil: no transaction is repeated.
+	Receipts ReceiptLog
 
 	Limits Limits
 

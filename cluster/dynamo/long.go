@@ -47,7 +47,7 @@ func (r *Request) CloseSnapshot() {
 
 // needsDriver reports whether the driver has to complete a peer's request before it is answered.
 func (r *Request) needsDriver() bool {
-	return r.ReadsLong && (r.Snapshot != nil || r.Err == nil && NeedsOf(r.Op).Long.Unfinished())
+	return r.ReadsLong && r.from.receipt == nil && (r.Snapshot != nil || r.Err == nil && NeedsOf(r.Op).Long.Unfinished())
 }
 
 // handOver gives a peer's request to the driver. The peer is notified that the driver may have to walk over all elements.

@@ -44,7 +44,7 @@ func (co *coordinator) explore(r *Request, reads *object.ReadSet) {
 // answerIfLeft answers a transaction that has left its slot when it was explored, and reports whether it has. Nothing need be gathered: the
 // operation is right over several slots, whatever the replicas have.
 func (co *coordinator) answerIfLeft(op *operation) bool {
-	if !OutcomeOf(op.req.Op).Left {
+	if !OutcomeOf(op.req.Op).Left || op.req.needsEntry() {
 		return false
 	}
 	co.ops.answer(op.req, nil, 0)

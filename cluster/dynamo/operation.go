@@ -145,6 +145,8 @@ type forward struct {
 	origin  wire.Origin // wire.Forward.Origin
 	ring    *ring.Ring  // by which it was sent, or by which its entry was proposed
 	unsent  bool        // the link did not take it
+
+	repeatable bool // Attempt.Repeatable
 }
 
 // emptied returns a gather without content that keeps the room of the slices.

@@ -10,6 +10,8 @@ import (
 type peek struct {
 	source object.NodeID
 	id     uint64 // 0 once it is answered
+	// receipts says that the register is copied, and that the question is now for the receipts of the entries that were dropped before.
+	receipts bool
 }
 
 // hasRegisterOf reports whether this node has copied the register of a source, and asks for it if not.
@@ -22,9 +24,17 @@ func (tr *transfers) hasRegisterOf(now Time, t *transfer, source object.NodeID) 
 	} else {
 		t.last = source // it is silent
 	}
-	tr.out.send(source, &wire.Prepare{Header: tr.out.header(t.peek.id, 0)})
+	tr.askPeek(t)
 	tr.pause(now, t)
 	return false
+}
+
+func (tr *transfers) askPeek(t *transfer) {
+	if h := tr.out.header(t.peek.id, 0); t.peek.receipts {
+		tr.out.send(t.peek.source, &wire.Recall{Header: h})
+	} else {
+		tr.out.send(t.peek.source, &wire.Prepare{Header: h})
+	}
 }
 
 // receiveRegister takes the answer to a peek. It reports whether the message was one.
@@ -41,9 +51,34 @@ func (tr *transfers) receiveRegister(now Time, from object.NodeID, m *wire.Promi
 		tr.voter.store(tr.voter.need().Copy(m))
 		tr.voter.wake()
 	}
-	t.peek.id, t.paused = 0, 0
-	if t.last == from {
-		t.last = 0
+	if tr.repeatable() {
+		t.peek.receipts = true
+		tr.askPeek(t)
+	} else {
+		tr.endPeek(t, m.HLC)
 	}
 	return true
+}
+
+// receiveReceipts takes an old owner's receipts, if they answer a peek.
+func (tr *transfers) receiveReceipts(from object.NodeID, m *wire.Recalled) {
+	t := tr.active
+	if t == nil || t.peek != (peek{source: from, id: m.ID, receipts: true}) {
+		return
+	}
+	imported := tr.opts.Receipts.Import(m.Body)
+	if imported {
+		tr.endPeek(t, m.Horizon)
+	} else {
+		tr.endPeek(t, m.HLC)
+	}
+}
+
+// endPeek lets the copy of the rows begin. This node may lack the source's receipts up to horizon.
+func (tr *transfers) endPeek(t *transfer, horizon object.HLC) {
+	tr.receipts.horizon = max(tr.receipts.horizon, horizon)
+	t.peek, t.paused = peek{source: t.peek.source}, 0
+	if t.last == t.peek.source {
+		t.last = 0
+	}
 }

@@ -39,6 +39,8 @@ type Attempt struct {
 	After, Limit object.HLC
 	// Ring is set if the write ran as a transaction. It is the ring of that time.
 	Ring *ring.Ring
+	// Repeatable says that the transaction may be sent again at once, with Origin, and with After as its birth. Limit does not hold then.
+	Repeatable bool
 }
 
 // maxEpochsSince is for how many epochs the lists of two rings name all owners that there have been in between. A plan takes three.
@@ -78,21 +80,28 @@ func (a *Attempt) Unseen(current *ring.Ring, p ring.Partition, lacks map[ring.No
 // errPastLimit says that a forwarded write would have got a stamp above its limit. Nothing was stored.
 var errPastLimit = errors.New("dynamo: the limit of a forwarded write has passed")
 
-// setLimit sets the limit of a write that is being forwarded. A write with a receipt has half of its time to get a stamp, since storing it and
-// replying take as many messages as forwarding and gathering do. Its node waits for the limit before it repeats the write.
-func (op *operation) setLimit(now Time, m *wire.Forward, self object.NodeID) {
+// setLimit names a write that is being forwarded, and sets its limit. If its node would wait for the limit after a failure, the write has half
+// of its time to get a stamp: storing it and replying take as many messages as forwarding and gathering do.
+func (op *operation) setLimit(now Time, m *wire.Forward, en *env) {
 	r := op.req
-	ms := int64(m.Budget)
-	if o := NeedsOf(r.Op).Recovery; r.from.node == 0 && (r.register != plainly || o != nil && o.WantsReceipt()) {
-		m.Origin, ms = wire.Origin{Node: self, Inc: m.Asker, ID: m.ID}, ms/2+int64(r.slack/Millisecond)
+	ms, own := int64(m.Budget), wire.Origin{Node: en.opts.ID, Inc: m.Asker, ID: m.ID}
+	switch o := NeedsOf(r.Op).Recovery; {
+	case r.from.node != 0: // this node passes on another node's write
+		m.Origin, m.Try = r.from.origin, r.from.try
+	case r.Repeat != nil:
+		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
+	case r.register != plainly && en.repeatable():
+		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.slack/Millisecond)
+	case r.register != plainly || o != nil && o.WantsReceipt():
+		m.Origin, ms = own, ms/2+int64(r.slack/Millisecond)
 	}
 	m.Limit = object.LastOf(m.HLC.Millis() + ms)
-	if r.from.origin.Node != 0 { // this node passes on another node's write
-		m.Origin, m.Limit = r.from.origin, min(m.Limit, r.from.limit)
+	if r.from.origin.Node != 0 {
+		m.Limit = min(m.Limit, r.from.limit)
 	}
 	f := &op.forward
 	f.sent, f.limit, f.limitAt, f.origin, f.unsent = m.HLC, m.Limit, now+Time(ms)*Millisecond, m.Origin, false
-	f.sentAt = now
+	f.sentAt, f.repeatable = now, m.Try.Born != 0
 }
 
 // Unsent says that a link did not take a forwarded operation. A driver calls it while it carries out Ready.
@@ -112,7 +121,7 @@ func (op *operation) timeoutError() *TimeoutError {
 		case f.origin.Node != 0:
 			e.Progress, e.Attempt = Forwarded, Attempt{Node: f.tried[len(f.tried)-1], Origin: f.origin, After: f.sent, Limit: f.limit}
 			if op.req.register != plainly {
-				e.Attempt.Ring = f.ring
+				e.Attempt.Ring, e.Attempt.Repeatable = f.ring, f.repeatable
 			}
 		}
 		return e
@@ -122,7 +131,7 @@ func (op *operation) timeoutError() *TimeoutError {
 		return &TimeoutError{Acks: op.acks(), Progress: NotStarted}
 	}
 	if op.phase == proposing {
-		a := Attempt{Node: stamp.Node, Origin: op.req.origin, After: stamp.HLC - 1, Limit: op.last(), Ring: op.forward.ring}
+		a := Attempt{Node: stamp.Node, Origin: op.req.origin, After: stamp.HLC - 1, Limit: op.last(), Ring: op.forward.ring, Repeatable: op.forward.repeatable}
 		return &TimeoutError{Acks: op.acks(), Progress: Proposed, Attempt: a}
 	}
 	if op.committed.entry != nil {
@@ -145,13 +154,45 @@ func (r *Request) receipt() *wire.Receipt {
 	return &wire.Receipt{Origin: r.from.origin, Reply: NeedsOf(r.Op).Forward.AppendReply(nil)}
 }
 
+// pastLimit reports whether a forwarded write must not take a stamp, since its node counts on the limit.
+func (r *Request) pastLimit(stamp object.Stamp) bool {
+	return r.from.origin.Node != 0 && r.from.try.Born == 0 && stamp.HLC > r.from.limit
+}
+
+// addReceipts gives an entry the receipts of a request, or of its members. Call it in the step that stages the entry. After an error the
+// entry must not be staged.
+func (r *Request) addReceipts(tx *transactions, e *wire.Entry) error {
+	for member := range r.each {
+		e.Linear = e.Linear || member.linear()
+		switch {
+		case !member.Write:
+		case member.pastLimit(e.Stamp):
+			return errPastLimit
+		case !tx.tries.permits(member):
+			return errOtherTry
+		case member.from.origin.Node != 0:
+			e.Receipts = append(e.Receipts, *member.receipt())
+		case member.from.node == 0: // the reply is in the member's Op
+			member.origin = member.try().Origin
+			if member.Repeat == nil {
+				member.origin = wire.Origin{Node: tx.opts.ID, Inc: tx.opts.Inc, ID: tx.out.nextID()}
+			}
+			e.Receipts = append(e.Receipts, wire.Receipt{Origin: member.origin})
+		}
+	}
+	return nil
+}
+
 // needsEntry reports whether a transaction that was evaluated must be committed even if it has changed no row. Without a receipt, the node that
-// forwarded it could run it again, and repeat its effects outside the data.
+// forwarded it could run it again, and repeat its effects outside the data. And a late try could run after a repeat has been answered.
 func (r *Request) needsEntry() bool {
 	if r.register == plainly {
 		return false
 	}
 	for member := range r.each {
+		if member.repeats() {
+			return true
+		}
 		if effects := NeedsOf(member.Op).Effects; effects != nil && member.from.origin.Node != 0 && effects.Concludes() {
 			return true
 		}

@@ -58,6 +58,10 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.claim.receiveAnswer(now, from, m)
 	case *wire.Prepare, *wire.Promise, *wire.Accept, *wire.Accepted, *wire.Remind:
 		p.receiveOfRegister(now, from, m)
+	case *wire.Recall:
+		p.replica.receiveRecall(from, m)
+	case *wire.Recalled:
+		p.receiveRecalled(from, m)
 	case *wire.Compare:
 		p.source.receiveCompare(now, from, m)
 	case *wire.Compared:
@@ -83,13 +87,16 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 	case *wire.Promise:
 		if !p.transfers.receiveRegister(now, from, m) && tx != nil {
 			tx.leader.receivePromise(now, from, m)
+			tx.giveWay(now, from, m.Promised, m.Version.Ballot)
 		}
 	case *wire.Accepted:
 		if tx != nil {
 			tx.offers.receive(now, from, m)
 			tx.leader.receiveAccepted(now, from, m)
+			tx.giveWay(now, from, m.Promised)
 		}
 	case *wire.Remind:
+		p.coord.ops.endDetour(from) // that owner has lost the leader too
 		p.coord.transactions().reminded()
 	}
 	if tx != nil {

@@ -17,6 +17,8 @@ type Request struct {
 	Write bool // may change rows: it gets a stamp
 	// Atomic asks that a write at QUORUM or above runs as a transaction: it never shows in part, and its outcome can be found out.
 	Atomic bool
+	// Repeat is set to send a transaction again whose Attempt is Repeatable. An error then says nothing about the earlier tries.
+	Repeat *Try
 	// Aside marks a write that expires or evicts keys. It runs as a transaction in a partition that has had a LINEAR write.
 	Aside bool
 	// ReadLevel and WriteLevel are what the operation needs. Of an operation that writes, ReadLevel is for what it
@@ -102,7 +104,7 @@ func (r *Request) Reset() {
 	}
 	r.CloseSnapshot()
 	// from is set only in those that the core makes for peers, which nobody uses again.
-	r.Op, r.Err, r.Atomic, r.Aside = nil, nil, false, false
+	r.Op, r.Err, r.Repeat, r.Atomic, r.Aside = nil, nil, nil, false, false
 	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.busyWait = false, 0, false, false, 0, 0
 }

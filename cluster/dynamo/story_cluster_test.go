@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
@@ -49,6 +50,7 @@ type stage struct {
 
 // actor is one node of a stage.
 type actor struct {
+	receipts *receipt.Log
 	Pace
 	s     *stage
 	name  string
@@ -154,6 +156,7 @@ func (a *actor) start() error {
 		Ceiling:   a.ceiling,
 		Raise:     func(to object.HLC) error { a.ceiling = to; return nil },
 	})
+	a.receipts = receipt.NewLog(a.clock.Read(), time.Minute)
 	var registers func() bool
 	if a.s.register {
 		registers = func() bool { return true }
@@ -164,6 +167,7 @@ func (a *actor) start() error {
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, DC: a.s.ring.DC(ring.NodeID(a.id)), Limits: a.s.limits, Founds: a.lives == 1,
+		KeepReceipt: a.receipts.Keep, Receipts: a.receipts,
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil
 	if err == nil && len(a.lost) > 0 {
@@ -358,6 +362,9 @@ func (s *stage) deliver(l letter) {
 	if err != nil {
 		panic(fmt.Sprintf("%s from %s to %s does not survive the wire: %v", describe(s, l.m), l.from.name, l.to.name, err))
 	}
+	if w, ok := m.(*wire.Write); ok {
+		l.to.receipts.Keep(w)
+	}
 	s.step(l.to, fmt.Sprintf("%s from %s", describe(s, l.m), l.from.name), func(p *Partition) { p.Receive(s.now, l.from.id, m) })
 }
 
@@ -387,6 +394,14 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 	if p.step != nil {
 		p.r.Op = p.step
 	}
+	p.r.Atomic = p.r.Atomic || s.upgraded && p.op.unrepeatable()
+	s.submit(p, text)
+	return p, nil
+}
+
+// submit hands a request to its node.
+func (s *stage) submit(p *play, text string) {
+	a := p.at
 	v := &visit{at: a, what: fmt.Sprintf("#%d %s", p.number, text)}
 	s.stepInto(v, func(core *Partition) { core.Begin(s.now, p.r) })
 	if p.r.Finished && !p.done {
@@ -398,7 +413,6 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 	}
 	s.print(v)
 	s.deliverAll()
-	return p, nil
 }
 
 // finished is for a request that Ready.Done lists.

@@ -18,6 +18,7 @@ import (
 //	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [reissues=n] [repair-one-in=n] [pack=bytes] [register] [upgraded]
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
 //	a: t1 lock k                a step of a transaction over several slots: see story_span_test.go
+//	resend #1                   repeats a transaction that has timed out, as a request with the next number
 //	down c / up c               c cannot be reached and all know / can again
 //	crash c [keep=n] [quietly]  c's process ends; of what was not synced n batches survive; all know, or nobody
 //	wipe c                      crash c, and its disk is empty
@@ -89,6 +90,8 @@ func (s *stage) run(line string) error {
 		return nil
 	case "expect":
 		return s.expect(rest)
+	case "resend":
+		return s.resend(rest)
 	case "plan":
 		return s.plan(f)
 	case "adopt":

@@ -70,6 +70,10 @@ func describe(s *stage, m wire.Message) string {
 		return "accept"
 	case *wire.Accepted:
 		return ifOK("accepted", m.Status)
+	case *wire.Recall:
+		return "recall"
+	case *wire.Recalled:
+		return ifOK("recalled", m.Status)
 	case *wire.Remind:
 		return "remind"
 	case *wire.Compare:

@@ -216,6 +216,9 @@ func (co *coordinator) tickOperation(now Time, op *operation) {
 // expire ends an operation at its deadline: the client is told that nobody knows, and replicas that have not acked get a
 // hint.
 func (co *coordinator) expire(now Time, op *operation) {
+	for _, id := range op.forward.tried {
+		co.ops.endDetour(id)
+	}
 	if op.forward.fenced || op.phase == claiming {
 		r := op.req
 		co.ops.detach(op)

@@ -44,6 +44,8 @@ type transactions struct {
 	queue  lockQueue
 	lender lender
 	offers offers
+	tries  tries
+	detour detour
 
 	youngest object.HLC // the latest age that was given out
 
@@ -62,6 +64,7 @@ func (co *coordinator) transactions() *transactions {
 	if co.ops.txns == nil {
 		tx := &transactions{env: co.env, co: co, offers: offers{co: co}}
 		tx.lender = lender{tx: tx, holds: holds{env: co.env, queue: &tx.queue}}
+		tx.tries = tries{env: co.env, leader: &tx.leader}
 		tx.leader, co.ops.txns = leader{env: co.env, follower: tx}, tx
 	}
 	return co.ops.txns
@@ -194,6 +197,7 @@ func (tx *transactions) step(now Time) {
 	case tx.lender.adopts(now):
 		tx.kick()
 	default:
+		tx.tries.begin()
 		tx.pass(now)
 	}
 }
@@ -202,6 +206,8 @@ func (tx *transactions) step(now Time) {
 func (tx *transactions) needBallot(now Time) {
 	switch {
 	case len(tx.queue.tickets) == 0 && !tx.recover:
+	case tx.detour.inUse(tx.env):
+		tx.recover = false
 	case tx.leader.mayWin():
 		tx.leader.prepare(now)
 		tx.recover = tx.recover && tx.leader.proposer == nil
@@ -282,6 +288,7 @@ func (tx *transactions) peerDown(now Time, node object.NodeID) {
 func (tx *transactions) tick(now Time) {
 	tx.leader.tick(now)
 	tx.offers.tick(now)
+	tx.tries.tick(now)
 	tx.lender.tick(now, tx.leader.proposer)
 	tx.kick()
 }
@@ -289,6 +296,7 @@ func (tx *transactions) tick(now Time) {
 func (tx *transactions) wake() {
 	tx.leader.wake()
 	tx.offers.wake()
+	tx.tries.wake()
 	tx.lender.wake()
 	if tx.leader.proposer == nil && (len(tx.queue.tickets) > 0 || tx.recover) {
 		tx.agenda.wake(tx.leader.retryAt)

@@ -13,6 +13,7 @@ import (
 // enqueue lets a request wait for the ballot and for its keys.
 func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 	co := tx.co
+	tx.detour.via = 0 // the request cannot take it
 	op := co.ops.create(r)
 	op.reads, op.phase = *reads, queued
 	_, level := tx.levels(r)
@@ -78,6 +79,8 @@ func (tx *transactions) pass(now Time) {
 		case op.phase == confirming:
 			tx.co.ops.succeed(op, 0)
 		case op.phase != queued, tx.voter.paused() && op.req.beginsWrite(), tx.mayBeAnswered(op):
+		case !tx.tries.permits(op.req):
+			tx.awaitSearch(now, op)
 		case !q.free(t.keys):
 			if q.take(t.keys); tx.lender.wound(t) {
 				tx.kick()
@@ -89,6 +92,15 @@ func (tx *transactions) pass(now Time) {
 		default:
 			tx.grant(now, op, tickets[i:])
 		}
+	}
+}
+
+// awaitSearch answers a try once the search for its receipt has ended without letting it run.
+func (tx *transactions) awaitSearch(now Time, op *operation) {
+	ended, err := tx.tries.resolve(now, op.req)
+	if ended {
+		tx.co.ops.answer(op.req, err, 0)
+		tx.co.ops.detach(op)
 	}
 }
 

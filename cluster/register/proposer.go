@@ -74,6 +74,9 @@ func NewProposer(b wire.Ballot, owners []quorum.Node) (*Proposer, error) {
 // Ballot returns the proposer's ballot.
 func (p *Proposer) Ballot() wire.Ballot { return p.ballot }
 
+// First reports whether the promises have shown no version. Then no earlier ballot has committed anything. REQUIRES: not Preparing.
+func (p *Proposer) First() bool { return p.adopted == wire.RegisterVersion{} }
+
 // Preparing reports whether promises are missing.
 func (p *Proposer) Preparing() bool { return p.ended == 0 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/internal/route"
@@ -47,9 +48,10 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 func (r *record) route(w *world) route.Route {
 	first := &r.commands[0]
 	compound := len(r.commands) > 1 && first.verb != verbFlush
+	unrepeatable := []verb{verbSetNX, verbGetSet, verbAppend, verbIncr, verbHIncr, verbPush, verbPop}
 	op := route.Operation{
 		Write: r.write, Level: r.levels[b2u(r.write)], Compound: compound, SeveralSlots: compound && w.plan.spans(r.commands),
-		OneSlotDB: w.plan.groupOf(first.key) != nil,
+		OneSlotDB: w.plan.groupOf(first.key) != nil, Unrepeatable: slices.Contains(unrepeatable, first.verb),
 	}
 	return route.Choose(op, route.Cluster{Replicas: w.ring.Replicas(), PlainTransactions: !r.transacts})
 }

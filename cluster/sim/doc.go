@@ -180,7 +180,7 @@
 //	I39 totals      a counter does not get a total for each transaction
 //	I40 backup      a backup has a state that each group had while the backup was taken
 //	I41 gaps        over ordered links, a stream shows no entry without the earlier entries, whatever their size
-//	I42 once        only one evaluation of a write is ever stored, and the client gets its reply; a repeat or renewal covers the first run
+//	I42 once        only one evaluation of a write is ever stored, and the client gets its reply; a repeated overwrite covers the first run
 //	I43 gate        no transaction leaves the gate without a run, and the writes of a pipeline keep their order
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt

@@ -7,8 +7,8 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 )
 
-// A recovery run has one recipe and no other faults: the primary of a key fails during a write. A plain pop loses no element only if links
-// lose no message, and if its primary stays down until the renewal. Transactions need neither, and are recovered in all other runs too.
+// A recovery run has one recipe and no other faults: the primary of a key fails during a write. Only such a run recovers plain
+// overwrites. Transactions are recovered in all other runs too.
 
 // drawRecovery decides whether a run is a recovery run, and returns the config that the rest of the plan is drawn with.
 func (p *plan) drawRecovery(seed uint64, c Config) Config {

@@ -59,7 +59,7 @@ func (r *recoverer) drive() error {
 	for _, d := range m.Path() {
 		w.totals.recoveries[d]++
 		w.totals.Checks[checkAborted] += b2u(d == recovery.Aborted)
-		w.totals.Checks[checkCommitted] += b2u(d == recovery.Committed)
+		w.totals.Checks[checkCommitted] += b2u(d == recovery.Committed || d == recovery.Resent)
 	}
 	return m.Err()
 }
@@ -77,6 +77,8 @@ func (r *recoverer) do(s *recovery.Step) {
 		s.Err = r.try(s.Until, dynamo.Request{Op: barrierOp{}, ReadLevel: atLinear})
 	case recovery.Write:
 		s.Err = r.try(s.Until, dynamo.Request{Op: s.Op, Write: true, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel})
+	case recovery.Resend:
+		s.Err = r.try(s.Until, dynamo.Request{Op: c.Op, Write: true, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Repeat: &s.Try})
 	case recovery.Rerun:
 		s.Err = r.try(s.Until, dynamo.Request{
 			Op: c.op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Atomic: c.Atomic, Aside: c.Aside,

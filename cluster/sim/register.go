@@ -109,7 +109,7 @@ func (n *node) useRegister(opts *dynamo.Options) {
 	if n.w.plan.gates {
 		n.spans.openGate()
 	}
-	opts.Registers, opts.KeepReceipt = func() bool { return true }, n.receipts.Keep
+	opts.Registers, opts.KeepReceipt, opts.Receipts = func() bool { return true }, n.receipts.Keep, n.receipts
 	if n.w.plan.register.batches {
 		opts.Batch = batchOf
 	}

@@ -52,28 +52,6 @@ func (m *Machine) mayAnswer(id ring.NodeID) bool {
 	return m.view.Alive(object.NodeID(id)) || m.view.Linked(object.NodeID(id))
 }
 
-// findCommitted returns Found if a replica has the receipt of a transaction, which proves the commit. It returns Absent if a majority of
-// each list lacks the receipt. After a barrier, that proves the abort.
-func (m *Machine) findCommitted(a dynamo.Attempt) (receipt.Receipt, receipt.Verdict) {
-	current := m.view.Ring()
-	p := current.PartitionOf(ring.Slot(m.call.Slot))
-	lacks := map[ring.NodeID]bool{}
-	for _, id := range a.Witnesses(current, p) {
-		if !m.mayAnswer(id) {
-			continue
-		}
-		found, verdict, _ := m.ask(id, p, a)
-		if verdict == receipt.Found {
-			return found, verdict
-		}
-		lacks[id] = verdict == receipt.Absent
-		if a.Unseen(current, p, lacks) {
-			return receipt.Receipt{}, receipt.Absent
-		}
-	}
-	return receipt.Receipt{}, receipt.Unknown
-}
-
 // find looks for the receipt of a plain write. It asks again while a replica that seems alive does not answer.
 func (m *Machine) find(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
 	for {
@@ -84,31 +62,6 @@ func (m *Machine) find(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, rece
 		}
 		m.note(AskedAgain)
 	}
-}
-
-// findPop is find for a pop. If the replicas lack the receipt, it also asks the fallbacks that may have stood in for them. A fallback
-// passes the removal on as a hint, which has no receipt, and no renewal can save the element after that.
-func (m *Machine) findPop(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
-	found, verdict := m.find(a, end)
-	current := m.view.Ring()
-	p := current.PartitionOf(ring.Slot(m.call.Slot))
-	fallbacks := current.Fallbacks(p)
-	for left := len(current.PreferenceList(p)) - 1; left > 0 && verdict == receipt.Absent; {
-		id, ok := fallbacks.Next()
-		if !ok {
-			break
-		}
-		if !m.mayAnswer(id) {
-			continue
-		}
-		left--
-		kept, answer, _ := m.ask(id, p, a)
-		if answer == receipt.Found {
-			m.note(PopAtFallback)
-			return kept, answer
-		}
-	}
-	return found, verdict
 }
 
 // findAfterLimit is find at a time when the write cannot start any more.

@@ -22,15 +22,18 @@ const (
 	Ask
 	// AdvanceClock makes the node's hybrid clock observe Clock.
 	AdvanceClock
+	// Resend runs the client's transaction as Try. The operation may hold the reply of an earlier try, so that try's memory must stay intact.
+	Resend
 )
 
 // Step is one thing that a Machine needs done.
 type Step struct {
 	Kind     Kind
 	Duration dynamo.Time
-	// Until ends a Rerun, a Write or a Barrier, if its usual timeout has not ended it before.
+	// Until ends a Rerun, a Resend, a Write or a Barrier, if its usual timeout has not ended it before.
 	Until    dynamo.Time
 	Op       dynamo.ForwardedOp
+	Try      dynamo.Try
 	Node     object.NodeID
 	Question []byte
 	Clock    object.HLC
@@ -56,11 +59,8 @@ const (
 	CommittedBelowLevel
 	Aborted
 	TransactionUnknown
-	PopStored
-	PopAtFallback
-	PopFound
-	PopRenewed
-	PopUnknown
+	Resent
+	ResendFailed
 	OverwriteStored
 	OverwriteFound
 	OverwriteAbsent
@@ -86,11 +86,8 @@ func (d Decision) String() string {
 		CommittedBelowLevel: "committed below its level",
 		Aborted:             "aborted",
 		TransactionUnknown:  "transaction unknown",
-		PopStored:           "pop stored here",
-		PopAtFallback:       "pop at a fallback",
-		PopFound:            "pop found",
-		PopRenewed:          "pop renewed",
-		PopUnknown:          "pop unknown",
+		Resent:              "resent",
+		ResendFailed:        "resend failed",
 		OverwriteStored:     "overwrite stored here",
 		OverwriteFound:      "overwrite found",
 		OverwriteAbsent:     "overwrite absent",

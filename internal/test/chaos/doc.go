@@ -48,12 +48,16 @@
 // TestTracking reads through the caches of go-redis and rueidis at every node. A copy may be out of date for as long as a node takes to notice that
 // it has lost others. Clients whose own node does not answer cannot be told anything until it does.
 //
-// TestLinear records histories at LINEAR during faults and ring changes, and package linear checks them. TestQuorumIsNotLinear does the same at QUORUM,
-// and must find a violation. TestFailoverGap measures how long LINEAR writes stop when their primary fails.
+// TestLinear records histories at LINEAR during faults and ring changes, and package linear checks them. TestQuorumIsNotLinear does the same at QUORUM
+// with plain-transactions, and must find a violation. TestFailoverGap measures how long LINEAR writes stop when their primary fails.
 //
 // TestTransactions runs transfers and list appends over several slots during faults, and package serial checks them. TestMultiBySlotIsNotAtomic must find
 // violations with the same checks. TestLockedAfterKill measures how long keys stay locked. TestHotKeys has 50 clients on ten keys.
 //
+// TestOnceThroughKills and TestOnceOverCutLink run INCR, LPUSH and BRPOP at QUORUM. No command may fail, get lost or run twice.
+//
+//	KILLS         kills in TestOnceThroughKills (30; 2 with -short)
+//	CUT_ROUNDS    rounds of 20 commands for each client in TestOnceOverCutLink (100; 5 with -short)
 //	CHAOS         all faults in turn for so long instead of once, "30m"
 //	CHAOS_NODES   sizes of the clusters (3,5; 3 with -short)
 //	CHAOS_ONLY    only these faults, "kill,cut"

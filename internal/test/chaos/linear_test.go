@@ -59,7 +59,7 @@ func TestLinear(t *testing.T) {
 // TestQuorumIsNotLinear shows that the check can fail. It stops at the first fault that leaves a violation.
 func TestQuorumIsNotLinear(t *testing.T) {
 	length := linearLength(t)
-	r := newLinearRun(t, 3, "QUORUM")
+	r := newLinearRun(t, 3, "QUORUM", "--plain-transactions=yes")
 	if r.run(length); r.violations == 0 {
 		t.Error("the check found no violation at QUORUM")
 	}
@@ -88,8 +88,8 @@ func newLightScene(t *testing.T, size int, flags ...string) *scene {
 	return &scene{cluster: c, rng: rand.New(rand.NewPCG(seed, 1<<32)), ticksFrom: time.Now()}
 }
 
-func newLinearRun(t *testing.T, size int, level string) *linearRun {
-	s := newLightScene(t, size)
+func newLinearRun(t *testing.T, size int, level string, flags ...string) *linearRun {
+	s := newLightScene(t, size, flags...)
 	rec := &recorder{level: level, began: s.ticksFrom, byFault: map[string]outcomeCounts{}, byVerb: map[string]outcomeCounts{}}
 	return &linearRun{scene: s, rec: rec, auditor: &recordedClient{recorder: rec}, faults: map[string]int{}}
 }

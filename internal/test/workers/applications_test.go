@@ -20,8 +20,6 @@ type application struct {
 	keys []string
 	// routine is a pattern for the lines of the logs that are no errors; "" if every line is an error.
 	routine string
-	// plain says that the library pushes or pops outside transactions. Then a failover may cause an error or a second run, except in a one-slot database.
-	plain bool
 	// reconnects says that the library survives the death of its own node, and recovers the jobs whose replies were lost.
 	reconnects bool
 }
@@ -36,7 +34,6 @@ func applications() []application {
 		worker:   "sidekiq -r ./sidekiq_jobs.rb -q q0 -q q1 -q q2",
 		keys:     []string{"queue:q0", "queue:q1", "queue:q2"},
 		routine:  ` INFO: `,
-		plain:    true,
 	}, {
 		name:     "Celery",
 		probe:    python + "-m celery --version",
@@ -44,14 +41,12 @@ func applications() []application {
 		worker:   python + "-m celery --quiet -A celery_jobs worker -Q q0,q1,q2 -c 2",
 		keys:     []string{"q0", "unacked", "q1", "unacked_index", "q2"},
 		routine:  `superuser|absolutely not recommended|--uid option|^User information|SecurityWarning`,
-		plain:    true,
 	}, {
 		name:     "RQ",
 		probe:    python + "-m rq.cli --version",
 		producer: python + "rq_jobs.py",
 		worker:   python + "-m rq.cli worker --quiet --url $REDIS_URL q0 q1 q2",
 		keys:     []string{"rq:queue:q0", "rq:wip:q0", "rq:queue:q1", "rq:wip:q1", "rq:queue:q2", "rq:wip:q2"},
-		plain:    true,
 	}, {
 		name:       "BullMQ",
 		producer:   "node bullmq_jobs.js producer",

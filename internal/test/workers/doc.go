@@ -11,8 +11,8 @@
 //	join      a node joins
 //	own node  the programs' own node is killed and started again; only for libraries that reconnect and recover their jobs
 //
-// After each phase the worker must still run, every accepted job must be done, and the queue must be empty. A library that uses only transactions must
-// also pass "kill" and "join" without an error or a second run, and so must every library in a one-slot database. With -short only one case runs.
+// After each phase the worker must still run, every accepted job must be done, and the queue must be empty. Every library must
+// also pass "kill" and "join" without an error or a second run. With -short only one case runs.
 //
 //	WORKER_JOBS   the least number of jobs in each phase (2000; 12 with -short)
 //	WORKER_KILLS  kills in the phase "kill" (6; 1 with -short)

@@ -54,9 +54,8 @@ func onRing(size int, db string) func(*testing.T, application, string) {
 func onCluster(t *testing.T, a application, dir string, c *cluster) {
 	jobs, kills := jobsInPhase(t), harness.Number(t, "WORKER_KILLS", 6, 1)
 	s := startSystem(t, a, dir, "redis://"+c.home.Forward+"/"+c.db)
-	flawless := !a.plain || c.db == oneSlotDB
 	s.phase("calm", true, func() { s.advance(jobs) })
-	s.phase("kill", flawless, func() {
+	s.phase("kill", true, func() {
 		third := jobs/(3*max(kills, 1)) + 1
 		for i := range kills {
 			victim := c.victim(i)
@@ -67,7 +66,7 @@ func onCluster(t *testing.T, a application, dir string, c *cluster) {
 			s.advance(third)
 		}
 	})
-	s.phase("join", flawless, func() {
+	s.phase("join", true, func() {
 		s.advance(jobs / 2)
 		c.grow()
 		s.advance(jobs - jobs/2)

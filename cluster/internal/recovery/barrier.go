@@ -4,7 +4,10 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/receipt"
+	"github.com/rondokv/rondo/cluster/ring"
 )
+
+// This file is used only while a member may run the previous release, which knows no repeats of transactions.
 
 // recoverTransaction finds the outcome of a transaction. If it is committed, the call gets its reply. If it is aborted, the call's error
 // becomes transient. It returns false if the call keeps its timeout.
@@ -39,8 +42,7 @@ func (m *Machine) recoverTransaction(timeout *dynamo.TimeoutError) bool {
 
 // committed gives the call the reply of its committed transaction. It returns false if a majority may not meet the call's level.
 func (m *Machine) committed(timeout *dynamo.TimeoutError, first receipt.Receipt) bool {
-	l := m.call.WriteLevel
-	if l == quorum.All || l == quorum.EachQuorum || l == quorum.LocalQuorum || l > quorum.Two && l <= quorum.MaxReplicas {
+	if !dynamo.MajorityMeets(m.call.WriteLevel) {
 		m.note(CommittedBelowLevel)
 		return false
 	}
@@ -50,4 +52,26 @@ func (m *Machine) committed(timeout *dynamo.TimeoutError, first receipt.Receipt)
 	}
 	m.call.Err = nil
 	return true
+}
+
+// findCommitted returns Found if a replica has the receipt of a transaction, which proves the commit. It returns Absent if a majority of
+// each list lacks the receipt. After a barrier, that proves the abort.
+func (m *Machine) findCommitted(a dynamo.Attempt) (receipt.Receipt, receipt.Verdict) {
+	current := m.view.Ring()
+	p := current.PartitionOf(ring.Slot(m.call.Slot))
+	lacks := map[ring.NodeID]bool{}
+	for _, id := range a.Witnesses(current, p) {
+		if !m.mayAnswer(id) {
+			continue
+		}
+		found, verdict, _ := m.ask(id, p, a)
+		if verdict == receipt.Found {
+			return found, verdict
+		}
+		lacks[id] = verdict == receipt.Absent
+		if a.Unseen(current, p, lacks) {
+			return receipt.Receipt{}, receipt.Absent
+		}
+	}
+	return receipt.Receipt{}, receipt.Unknown
 }

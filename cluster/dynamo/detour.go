@@ -1,0 +1,102 @@
+package dynamo
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// If only the link between a and b is cut, both reach a majority, and would take ballots from each other for ever. So b sends its
+// transactions to a through c:
+//
+//	the list is a, c, b    b takes c for the primary, and asks it to relay. c passes the transactions on, since it reaches a
+//	the list is a, b, c    b takes itself for the primary. A vote of c shows a ballot that a has taken since the cut. b gives way, and asks c to relay
+//
+// A node that relays a transaction does not ask for a further relay, and a detour leads down the list. So no transaction goes in a circle.
+// Only progress depends on these rules.
+
+// detour is the way to a leader that this node cannot reach.
+type detour struct {
+	via    object.NodeID // 0: no detour is in use
+	ballot wire.Ballot   // of that leader. It stays when the detour ends, so only a later ballot begins the next detour
+}
+
+// consider begins a detour if an owner's vote shows a ballot of an earlier owner that this node takes for dead. A ballot of which this node
+// has a version is no sign of life, so a failover takes no detour.
+func (d *detour) consider(en *env, from object.NodeID, b wire.Ballot) (begun bool) {
+	if !en.place.precedes(b.Node) || !en.isPrimary() || !en.upgraded() || !slices.Contains(en.place.ids[:en.place.lead], from) || !en.host.Alive(from) {
+		return false
+	}
+	if b.Compare(d.ballot) <= 0 || b.Compare(en.voter.need().Version().Ballot) <= 0 {
+		return false
+	}
+	*d = detour{via: from, ballot: b}
+	return true
+}
+
+// inUse reports whether there is a detour, and ends a detour that is not needed or not possible any more.
+func (d *detour) inUse(en *env) bool {
+	if d.via != 0 && (!en.isPrimary() || !en.host.Alive(d.via)) {
+		d.via = 0
+	}
+	return d.via != 0
+}
+
+// giveWay looks at an owner's vote. If the vote begins a detour, it ends the ballot and sends the waiting transactions there.
+func (tx *transactions) giveWay(now Time, from object.NodeID, shown ...wire.Ballot) {
+	for _, b := range shown {
+		begun := tx.detour.consider(tx.env, from, b)
+		if begun {
+			tx.leader.end(now, nil)
+			tx.co.ops.forEach(work{kind: workSwitch}, func(op *operation) bool { return op.phase == queued })
+		}
+	}
+}
+
+// endDetour lets this node lead again, if its detour goes through a node that has failed it.
+func (ot *operations) endDetour(via object.NodeID) {
+	if tx := ot.txns; tx != nil && tx.detour.via == via {
+		tx.detour.via = 0
+	}
+}
+
+// mayRelay reports whether a request may take one more hop. The leader finds the datacenter of a local level from the last sender.
+func (r *Request) mayRelay() bool {
+	local := r.WriteLevel.Level == quorum.LocalQuorum || r.WriteLevel.Level == quorum.LocalOne
+	return r.register != plainly && !local && (r.from.node == 0 || r.from.relay || r.register == decidedHere) && NeedsOf(r.Op).Forward != nil
+}
+
+// relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
+func (fw *forwarder) relays(now Time, r *Request, first int) bool {
+	tx := fw.ops.txns
+	switch {
+	case r.register == plainly || first < 0:
+		return false
+	case first == fw.place.self:
+		if tx == nil || !tx.detour.inUse(fw.env) || !r.mayRelay() || r.from.node == tx.detour.via {
+			return false
+		}
+		fw.forward(now, r, tx.detour.via)
+	case !r.from.relay || !fw.place.leads():
+		return false
+	case fw.place.ids[first] == r.from.node: // the sender's detour leads nowhere
+		fw.ops.refuse(r, errMoved)
+	default:
+		fw.forward(now, r, fw.place.ids[first])
+	}
+	return true
+}
+
+// asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
+func (fw *forwarder) asksRelay(r *Request, to object.NodeID) bool {
+	at := slices.Index(fw.place.ids, to)
+	if at <= 0 || !r.mayRelay() || !fw.upgraded() {
+		return false
+	}
+	if tx := fw.ops.txns; tx != nil && tx.detour.via == to {
+		return true
+	}
+	return !r.from.relay && fw.place.precedes(to) && !slices.ContainsFunc(fw.place.ids[:at], fw.host.Alive)
+}

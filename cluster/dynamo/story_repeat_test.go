@@ -1,0 +1,33 @@
+package dynamo
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster/wire"
+)
+
+// unrepeatable reports whether the server would route the operation through the register, although it has one key.
+func (op *storyOp) unrepeatable() bool {
+	return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains([]string{"INCR", "SETNX", "APPEND"}, v[0]) })
+}
+
+// resend sends a transaction that has timed out again, as the recovery does. The repeat gets the next number.
+func (s *stage) resend(name string) error {
+	first := s.requests[number(strings.TrimPrefix(name, "#"))-1]
+	timeout, ok := errors.AsType[*TimeoutError](first.r.Err)
+	if !ok || !timeout.Attempt.Repeatable {
+		return fmt.Errorf("%s cannot be repeated after %v", name, first.r.Err)
+	}
+	p := &play{number: len(s.requests) + 1, at: first.at, life: first.life, text: first.text, op: first.op}
+	s.requests = append(s.requests, p)
+	s.forward(Millisecond)
+	p.r = &Request{
+		Op: first.r.Op, Write: true, ReadLevel: first.r.ReadLevel, WriteLevel: first.r.WriteLevel, Deadline: s.now + 800*Millisecond,
+		Repeat: &Try{timeout.Attempt.Origin, wire.Try{Born: timeout.Attempt.After, Number: uint32(p.number)}},
+	}
+	s.submit(p, "repeats "+name)
+	return nil
+}
