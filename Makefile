@@ -362,11 +362,15 @@ COMMIT = --commit "$$(git describe --always --dirty 2>/dev/null || true)"
 PAGE ?= docs/benchmarks.md
 
 # Three nodes under load over all slots: CPU of all of them for an operation; writes its table in docs/benchmarks.md (ARGS="--profile
-# bin/profiles").
+# bin/profiles", or "--workloads job"). Without ARGS it also measures all application workloads, on three and on five nodes.
 .PHONY: bench-cluster
-bench-cluster: build ## three nodes; updates docs/benchmarks.md
+bench-cluster: build ## commands and applications on a cluster; updates docs/benchmarks.md
 	@.ci/tools test
 	$(RONDO) bench cluster --page "$(PAGE)" $(COMMIT) $(ARGS)
+ifeq ($(ARGS),)
+	$(RONDO) bench cluster --page "$(PAGE)" $(COMMIT) --workloads all
+	$(RONDO) bench cluster --page "$(PAGE)" $(COMMIT) --workloads all --nodes 5
+endif
 
 # A node beside Kvrocks with data larger than memory; writes its tables in docs/benchmarks.md (ARGS="--run base,matrix,cold,latency --memory
 # 128mb").

@@ -10,6 +10,7 @@
 //   - MeasureCluster starts a cluster and says what an operation costs all its
 //     nodes together, at each level, beside a Redis primary with replicas, and
 //     from profiles of the nodes where the time went.
+//   - MeasureWorkloads does the same for the scripts, transactions and queues of applications, and counts messages and round trips.
 //   - MeasureYCSB gives several servers the core workloads of YCSB, in turns as Compare does, through go-redis at a constant rate;
 //     then Compare's commands on strings in the same way.
 //   - MeasureOutage loads a cluster at a constant rate while one of its nodes is killed and comes back.

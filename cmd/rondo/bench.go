@@ -151,6 +151,7 @@ func newBenchCluster() *cobra.Command {
 	o := bench.DefaultClusterOptions()
 	o.Redis, o.RedisBenchmark = "redis-server", "redis-benchmark"
 	var page benchPage
+	var workloads workloadFlags
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Start a cluster, load it over all its slots, and print what an operation costs all nodes",
@@ -161,7 +162,12 @@ append-only file gets its turns in the same rounds, when there is one.
 
 With --against another rondo, such as one built from an earlier commit, gets its
 turns as well and this one's ratio to it is printed. With --profile the CPU
-profiles of all nodes are kept, and what they say is printed.`,
+profiles of all nodes are kept, and what they say is printed.
+
+With --workloads it measures what applications send through the forwarding
+ports: scripts, MULTI, MGET and queues, on 20000 keys unless --keys is given. It
+prints the CPU time and the messages for each unit of work. Then it delays the
+links between the nodes, and prints the round trips and the rate.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if o.Rondo, err = programPath(o.Rondo); err != nil {
@@ -174,6 +180,9 @@ profiles of all nodes are kept, and what they say is printed.`,
 					*path = ""
 				}
 			}
+			if len(workloads.names) > 0 || cmd.Flags().Changed("delay") {
+				return workloads.measure(cmd, o, page)
+			}
 			return measureCluster(cmd, o, page)
 		},
 	}
@@ -185,6 +194,7 @@ profiles of all nodes are kept, and what they say is printed.`,
 	f.StringVar(&o.Redis, "redis", o.Redis, "redis-server to run beside it with replicas; empty for none")
 	f.StringVar(&o.RedisBenchmark, "redis-benchmark", o.RedisBenchmark, "redis-benchmark to run once with --cluster; empty for none")
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, "nodes of a cluster")
+	workloads.addFlags(cmd)
 	f.StringSliceVar(&o.Levels, "levels", o.Levels, "consistency levels")
 	f.IntSliceVar(&o.Pipelines, "pipelines", o.Pipelines, "commands sent before replies are awaited")
 	f.StringSliceVar(&o.Only, "only", nil, "measure only these, such as quorum/set/16 or get; incr_hot (one key for all clients) and transfer (a script on two keys) run only if named")

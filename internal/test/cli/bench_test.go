@@ -132,6 +132,40 @@ func TestBenchCluster(t *testing.T) {
 	}
 }
 
+func TestBenchWorkloads(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("measuring needs Linux")
+	}
+	measure := func(args ...string) []bench.WorkloadResult {
+		path := filepath.Join(t.TempDir(), "report.json")
+		code, _, errs := command(t, nil, append([]string{"bench", "cluster", "--rounds", "1", "--duration", "30ms", "--warm-up", "0",
+			"--keys", "1000", "--clients", "3", "--json", path, "--temp-dir", t.TempDir()}, args...)...)
+		var r bench.WorkloadReport
+		text, err := os.ReadFile(path)
+		if err == nil {
+			err = json.Unmarshal(text, &r)
+		}
+		if code != 0 || err != nil {
+			t.Fatalf("exit status %d, %v: %s", code, err, errs)
+		}
+		return r.Systems[len(r.Systems)-1].Results
+	}
+	all, syncs := measure("--workloads", "all", "--delay", "0"), 0.0
+	for _, r := range all {
+		if len(r.Samples) != 1 || r.Samples[0].CPUPerOp <= 0 || r.Samples[0].Messages <= 0 || r.Failed > 0 {
+			t.Fatalf("%+v", r)
+		}
+		syncs += r.Samples[0].Syncs
+	}
+	if len(all) != len(bench.Workloads()) || syncs == 0 {
+		t.Errorf("%d workloads, %v syncs", len(all), syncs)
+	}
+	// A read at QUORUM asks another node, so no machine can answer it faster than the delay.
+	if get := measure("--workloads", "get", "--delay", "30ms", "--redis=")[0]; get.Delayed[0].Latency.P50.Milliseconds() < 29 {
+		t.Errorf("the links are not delayed: %+v", get)
+	}
+}
+
 // A node of a ring is killed under load and comes back. MeasureOutage fails when it does not.
 func TestOutage(t *testing.T) {
 	if runtime.GOOS != "linux" {

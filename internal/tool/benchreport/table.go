@@ -3,6 +3,7 @@ package benchreport
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/rondokv/rondo/bench/disk"
@@ -17,11 +18,17 @@ type Table string
 // ClusterTable is written by rondo bench cluster.
 const ClusterTable Table = "cluster"
 
+// WorkloadTable returns the table of rondo bench cluster --workloads for a number of nodes.
+func WorkloadTable(nodes int) Table { return Table(fmt.Sprintf("workloads %d", nodes)) }
+
+// Exists reports whether a new page has a place for the table.
+func (t Table) Exists() bool { return slices.Contains(tables(), t) }
+
 // DiskTable returns the table of a run of rondo bench disk.
 func DiskTable(run disk.Run) Table { return Table("disk " + run) }
 
 func tables() []Table {
-	all := []Table{ClusterTable}
+	all := []Table{ClusterTable, WorkloadTable(3), WorkloadTable(5)}
 	for _, run := range disk.Runs() {
 		all = append(all, DiskTable(run))
 	}
