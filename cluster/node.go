@@ -225,7 +225,7 @@ func (n *Node) openPartitions(o *Options) {
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,
 	}
 	opts.Snapshot = n.long.snapshot
-	opts.Peek, opts.Upgraded = n.store.Get, o.Upgraded
+	opts.Peek, opts.Upgraded, opts.SyncTransactions = n.store.Get, o.Upgraded, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
 	if o.Links != nil {

@@ -68,6 +68,8 @@ type Options struct {
 	Spans func() bool
 	// Upgraded is that of dynamo.Options. It is called often, and with mutexes held.
 	Upgraded func() bool
+	// SyncTransactions is that of dynamo.Options. It is called with mutexes held.
+	SyncTransactions func() bool
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
 	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0

@@ -265,6 +265,10 @@ func clusterSettings() []Setting {
 			Doc:   "Replicate `INCR`, pushes, pops, `MULTI`, scripts and all other writes like a plain `SET`, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, its client can get `TIMEOUT`, and a pop can lose its element. It also implies `multi-by-slot`. An operation over several slots that cannot be split still uses Paxos. The setting has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
 		}, {
+			Name: "sync-transactions", Group: groupCluster, Runtime: true, Ring: true,
+			Doc:   "Sync a transaction that changes several keys or elements to the disk, whatever `durability` says. A [power cut](transactions.md#power-cuts) then leaves it whole or absent. `no` is faster on slow disks, but a power cut of several nodes can leave a part of a transaction. The setting has no effect at `LINEAR`, or on a standalone node.",
+			codec: boolean(func(c *Config) *bool { return &c.SyncTransactions }),
+		}, {
 			Name: "multi-by-slot", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. That is faster, and a slot that is down does not stop the other slots. But only the part in each slot is atomic. The setting has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),

@@ -142,6 +142,7 @@ type Config struct {
 	WriteTimeout     time.Duration // a client that takes no byte of a waiting reply for so long is closed
 	CommandTimeout   time.Duration // a client whose unfinished command comes in at less than 1 KB/s for so long is closed
 
+	SyncTransactions  bool // a power cut cannot split a transaction
 	PlainTransactions bool // MULTI and scripts below LINEAR run without the register
 	MultiBySlot       bool // MULTI below LINEAR runs slot by slot
 	PipelineOrder     PipelineOrder
@@ -219,6 +220,7 @@ func Default() Config {
 		StreamNodeEntries:       100,
 		StreamNodeBytes:         4096,
 		HLLSparseBytes:          3000,
+		SyncTransactions:        true,
 		TransactionKeys:         1_000_000,
 		TransactionBytes:        256 * mb,
 		TransactionTime:         30 * time.Second,

@@ -34,6 +34,7 @@ type keyNote struct {
 func (tx *transactions) propose(now Time, op *operation, send []bool) {
 	co, r := tx.co, op.req
 	e := &wire.Entry{Stamp: op.replicate.stamp, Last: op.last(), Slot: op.slot}
+	e.Sync = r.needsSync(tx.opts)
 	for i, ref := range op.reads.Keys {
 		k := &r.exec.View.Keys[i]
 		ref.Name = bytes.Clone(ref.Name)

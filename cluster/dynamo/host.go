@@ -96,6 +96,9 @@ type Options struct {
 	// Upgraded reports whether every member has wire.FeatureLevel2. Until then, the node sends and stores only what commit 010f5807
 	// understands. It never turns false again, but nodes see it turn true at different times. nil: it is false.
 	Upgraded func() bool
+	// SyncTransactions reports whether a compound transaction that changes several rows is synced, so that a power cut cannot split it.
+	// nil: it is false.
+	SyncTransactions func() bool
 	// Batch returns an operation that runs the first n of ops one after the other, and leaves each reply in its own Op. All of them write, and
 	// have the same keys. With n below 2 there is no batch. nil: there never is.
 	Batch func(ops []Op) (all Op, n int)

@@ -47,6 +47,8 @@ type Config struct {
 	Trace io.Writer
 	// Recovery makes primaries fail during writes, and nothing else. It has no effect with Mixed, or in a stable or calm run.
 	Recovery bool
+	// Power makes all nodes lose power during transfers. It has no effect in a mixed, recovery, stable or calm run.
+	Power bool
 	// Upgrade makes the run begin with the protocol of the previous release, also if its seed would not.
 	Upgrade bool
 }
@@ -77,6 +79,9 @@ func (c Config) String() string {
 	}
 	if c.Recovery {
 		text += " -recovery"
+	}
+	if c.Power {
+		text += " -power"
 	}
 	if c.Without != 0 {
 		text += fmt.Sprintf(" -without %v", c.Without)

@@ -84,6 +84,12 @@
 // crashes, pauses or is cut off during a write, sometimes with a second replica. These runs also recover reads, plain SETs and plain pops,
 // and send bursts and pipelines through the gate. Totals.WriteTo prints how often each decision of the recovery and the gate was taken.
 //
+// # Power cuts
+//
+// One seed in twenty above 300 is a power run; Config.Power makes every seed so. Its disks are lazy, and its groups are ledgers: counters between
+// which transactions at QUORUM move money, in one slot and in several. All nodes lose power at once during a transfer.
+// Each node loses its own number of unsynced batches, and some nodes return late. Three runs in ten keep the seed's other faults too.
+//
 // # Rings that change
 //
 // In most runs an operator, or the nodes by themselves, change the ring meanwhile. One to three nodes join; members leave, or are
@@ -182,6 +188,7 @@
 //	I41 gaps        over ordered links, a stream shows no entry without the earlier entries, whatever their size
 //	I42 once        only one evaluation of a write is ever stored, and the client gets its reply; a repeated overwrite covers the first run
 //	I43 gate        no transaction leaves the gate without a run, and the writes of a pipeline keep their order
+//	I44 ledger      a power cut leaves each transfer whole or absent: the balances of a ledger always add up to zero
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, members without registers, operations that are split by slot, the joint operations of a standalone node, and the

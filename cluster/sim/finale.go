@@ -171,6 +171,10 @@ func (w *world) checkGroups() {
 		}
 	}
 	for i := range w.plan.register.groups {
+		if g := &w.plan.register.groups[i]; g.ledger {
+			g.checkLedger(w)
+			continue
+		}
 		w.checkGroupOrder(&w.plan.register.groups[i])
 		w.checkCounterTotals(&w.plan.register.groups[i])
 	}

@@ -168,7 +168,7 @@ func (s *spanning) batchOf(ops []dynamo.Op) (dynamo.Op, int) {
 }
 
 // Needs implements dynamo.Operation.
-func (*spanBatch) Needs() dynamo.Needs { return dynamo.Needs{} }
+func (b *spanBatch) Needs() dynamo.Needs { return dynamo.Needs{Compound: b.members} }
 
 // Outcome implements dynamo.Operation.
 func (b *spanBatch) Outcome() dynamo.Outcome { return dynamo.Outcome{Batch: true, Members: b.kept} }

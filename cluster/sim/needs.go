@@ -1,11 +1,21 @@
 package sim
 
-import "github.com/rondokv/rondo/cluster/dynamo"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+)
 
 var _ dynamo.Operation = (*op)(nil)
 
 // Needs implements dynamo.Operation.
-func (o *op) Needs() dynamo.Needs { return dynamo.Needs{Forward: o, Recovery: o} }
+func (o *op) Needs() dynamo.Needs { return dynamo.Needs{Forward: o, Recovery: o, Compound: o} }
+
+// IsCompound implements dynamo.Compounder.
+func (o *op) IsCompound() bool { return len(o.rec.commands) > 1 }
+
+// IsCompound implements dynamo.Compounder.
+func (b batchOp) IsCompound() bool { return slices.ContainsFunc(b, (*op).IsCompound) }
 
 // Outcome implements dynamo.Operation.
 func (*op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }

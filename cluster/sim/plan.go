@@ -103,6 +103,7 @@ type plan struct {
 	recovery  bool // see drawRecovery
 	failovers bool // the recipe of a recovery run is on
 	gates     bool // transactions over several slots queue at their nodes
+	power     bool // see drawPower
 	handovers bool // primaries change, though no node and no message is ever lost
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
@@ -122,6 +123,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	}
 	c = p.drawRecovery(seed, c)
 	p.drawMixed(seed, c)
+	c = p.drawPower(seed, c)
 	p.emphasis = emphasis(r.pick([]int{8, 12, 18, 28, 8, 18, 48, 46}))
 	if p.profile != ProfileChaos {
 		p.emphasis = onNothing
@@ -148,6 +150,10 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawRounds(newRNG(seed, drawRounds), c.Without)
 	if p.recovery {
 		p.stageFailovers(seed, c)
+		return p
+	}
+	if p.power {
+		p.addLedgers(newRNG(seed, drawPower), c.Without)
 		return p
 	}
 	p.drawPurges(newRNG(seed, drawPurges), c.Without)

@@ -31,6 +31,7 @@ const (
 	drawRegister = 1<<32 + 72559193
 	drawSpans    = 1 << 33
 	drawMixed    = 1 << 34
+	drawPower    = 1 << 44
 	drawRecovery = 1 << 35
 	drawUpgrade  = 1 << 44
 )

@@ -19,18 +19,20 @@ import (
 type registerPlan struct {
 	used    bool
 	batches bool
-	// lazy is the policy "everysec": a batch counts as durable once the kernel has it. Only the answers on LINEAR keys are checked then.
+	// lazy is the policy "everysec": a batch counts as durable once the kernel has it. Only LINEAR keys and ledgers are checked then.
 	lazy   bool
 	spans  bool // the keys of each group lie in several slots
 	groups []group
 	share  float64 // of the clients' operations that are on a group
 	duels  Time    // how often the leader of a group is disturbed; 0: never
+	cuts   Time    // how often all nodes lose power; 0: never
 }
 
 // group is a set of keys that is checked as one.
 type group struct {
-	level quorum.Choice // of its writes
-	keys  []int
+	level  quorum.Choice // of its writes
+	keys   []int
+	ledger bool // of a power run
 }
 
 func (g *group) linear() bool { return g.level == atLinear }
@@ -105,7 +107,7 @@ func (n *node) useRegister(opts *dynamo.Options) {
 	if !n.w.plan.register.used {
 		return
 	}
-	n.spans.opts = opts
+	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
 	if n.w.plan.gates {
 		n.spans.openGate()
 	}
@@ -174,7 +176,10 @@ func (t transactor) draw(key int, reads bool) command {
 	case verbSetEx, verbExpire:
 		cmd.n = lease
 	case verbIncr:
-		cmd.n = int64(t.r.between(1, 99))
+		cmd.n = 1
+		if !p.power {
+			cmd.n = int64(t.r.between(1, 99))
+		}
 	case verbHIncr:
 		cmd.field, cmd.n = fieldName(t.r.IntN(2)), int64(t.r.between(1, 99)) // the other fields may be members of a set
 	case verbPush, verbPop:
@@ -259,6 +264,9 @@ func (t transactor) send(n *node, c *client, commands []command) {
 		timeout = Time(t.r.Int64N(int64(20*millisecond))) + 1
 	}
 	script := len(commands) > 1 && !commands[0].verb.blind() && t.r.chance(0.3)
+	if g.ledger && !script { // a script may skip commands
+		makeTransfer(t.r, commands)
+	}
 	levels := [2]quorum.Choice{oneOf(t.r, atLinear, atQuorum), g.level}
 	if slices.ContainsFunc(commands, func(c command) bool { return w.plan.keys[c.key].expire }) {
 		levels[0] = atLinear // a read at QUORUM may see a lease end whose renewal is on its way
@@ -289,7 +297,10 @@ func (w *world) scheduleGroups() {
 	if g.duels > 0 {
 		w.repeat(duels.r, g.duels, duels.duel)
 	}
-	if takesBackups(w.seed) {
+	if g.cuts > 0 {
+		w.repeat(duels.r, g.cuts, duels.cutAllPower)
+	}
+	if takesBackups(w.seed) && !w.plan.power {
 		w.scheduleBackup(newRNG(w.seed, drawRegister+4))
 	}
 }

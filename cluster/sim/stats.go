@@ -91,6 +91,7 @@ type Totals struct {
 
 	recoveries [recovery.Decisions]uint64
 	gate       [gateEvents]uint64
+	audits     uint64 // checks of I44
 	once       uint64 // checks of I42 on writes that were evaluated more than once
 
 	RingTotals
@@ -130,6 +131,7 @@ func (t *Totals) Add(o *Totals) {
 	addAll(t.recoveries[:], o.recoveries[:])
 	addAll(t.gate[:], o.gate[:])
 	t.once += o.once
+	t.audits += o.audits
 	t.Doubts += o.Doubts
 	t.Ambushes += o.Ambushes
 	t.RingTotals.add(&o.RingTotals)
@@ -205,7 +207,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	for i, n := range t.Checks {
 		p.text(" %s %d,", checkNames[i], n)
 	}
-	p.line(" I42 once %d", t.once)
+	p.line(" I42 once %d I44 ledger %d", t.once, t.audits)
 	return p.n, p.err
 }
 

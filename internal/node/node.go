@@ -322,6 +322,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		enabled := func() bool { return true }
 		o.Registers, o.Spans, o.Batch = enabled, enabled, server.Batch
 		o.Upgraded = n.members.Upgraded
+		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
 		o.Errors = server.StoreErrors(storeError)
 		o.Parse = server.ForwardedParser(server.ForwardedOptions{
 			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },

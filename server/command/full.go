@@ -63,6 +63,7 @@ func (c *Command) refuseWhenFull(full func() bool) Parser {
 }
 
 func (t *Multi) setAdmission(a Admission) {
+	t.exec = a != AdmitEach
 	switch a {
 	case AdmitWhole:
 		t.refused = slices.ContainsFunc(t.ops, OverLimit)

@@ -17,6 +17,7 @@ type Multi struct {
 	blind   bool
 	local   bool    // see object.ReadSet.Local
 	open    bool    // its commands read runs that depend on the commands before them
+	exec    bool    // a client has sent it as MULTI and EXEC
 	refused bool    // by maxmemory
 	place   []int32 // of the keys of the ops, one op after the other, in union.keys
 	pool    Pool    // may be nil

@@ -45,8 +45,11 @@ var _ cluster.Operation = (*forwardedOp)(nil)
 
 // Needs implements cluster.Operation.
 func (o *forwardedOp) Needs() cluster.Needs {
-	return cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o}
+	return cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o}
 }
+
+// IsCompound implements dynamo.Compounder.
+func (o *forwardedOp) IsCompound() bool { return command.Compound(o.op) }
 
 // Reads implements cluster.Operation.
 func (o *forwardedOp) Reads() object.ReadSet { return o.op.Reads() }

@@ -161,7 +161,7 @@ var _ cluster.Operation = (*Step)(nil)
 
 // Needs implements cluster.Operation.
 func (t *Step) Needs() cluster.Needs {
-	needs := cluster.Needs{Bytes: t.argumentBytes(), Forward: t, Stored: t, Recovery: t, Guess: t}
+	needs := cluster.Needs{Bytes: t.argumentBytes(), Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t}
 	if t.batched.Spans && ProgramOf(t.op) != nil {
 		needs.Discovery = ProgramOf(t.op)
 	}
@@ -192,6 +192,9 @@ func (t *Step) Outcome() cluster.Outcome {
 	kind := t.Reply.Kind
 	return cluster.Outcome{Detached: kind == resp.KindInt || kind == resp.KindBulks || kind == resp.KindSimple || kind == resp.KindNil}
 }
+
+// IsCompound implements dynamo.Compounder.
+func (t *Step) IsCompound() bool { return command.Compound(t.op) }
 
 // Likely returns the keys that two-phase commit fetches in its first round trip.
 func (t *Step) Likely() []object.KeyRef { return command.LikelyOf(t.op) }
