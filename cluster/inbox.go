@@ -75,6 +75,7 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 
 // Receive handles the messages of one read from a peer. Unless a step is detached or a partition has a backlog, it returns when all that
 // the messages stored is as durable as the policy says. Messages that arrive meanwhile are handled together and share the next sync.
+// It does not wait for a sync beyond the policy: see syncWaiter.
 //
 // detach is that of peer.Handler. If it is nil, no step is detached.
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
@@ -164,6 +165,7 @@ func (in *Inbox) deliver(d *delivery) bool {
 		d.batches = append(d.batches, batches...)
 	}
 	d.bundle.Send()
+	d.batches = handSyncs(d.batches)
 	if len(d.batches) > 0 && !in.settle(d) {
 		return false
 	}

@@ -50,6 +50,7 @@ type Node struct {
 	busy          *busy.Tracker
 	ceiling       *ceiling.Raiser
 	commitWaiters commitWaiters
+	syncWaiter    *syncWaiter
 	workspaces    workspacePool
 	prefetcher    prefetcher
 	elements      *elementcache.Cache
@@ -136,7 +137,7 @@ func (n *Node) openParts(o *Options) {
 	n.overload = overload.New(v, n.links)
 	n.busy = busy.New(v, n.ticker, n.links.Send)
 	n.ceiling = ceiling.New(v, n.log)
-	n.commitWaiters = newCommitWaiters(len(n.partitions))
+	n.commitWaiters, n.syncWaiter = newCommitWaiters(len(n.partitions)), newSyncWaiter(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret}
 	n.outbox = bundleOutbox{view: v, links: n.links, ticker: n.ticker}
 	n.multiReads = newMultiReads(o, n)
@@ -172,6 +173,7 @@ func (n *Node) openInbox(keeper Keeper) {
 func (n *Node) startGoroutines(ctx context.Context, counted bool) {
 	n.done.Go(func() { n.catalog.Run(ctx) })
 	n.done.Go(func() { n.ceiling.Run(ctx) })
+	n.done.Go(func() { n.syncWaiter.run(ctx, n.log) })
 	for i := range n.commitWaiters {
 		n.done.Go(func() { n.commitWaiters[i].run(ctx, n.log) })
 	}

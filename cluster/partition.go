@@ -63,6 +63,7 @@ type stored struct {
 	commit  object.Commit
 	batch   uint64
 	bundled bool // its step had a Bundle, so the messages that wait for it get one too
+	syncs   bool // it waits for a sync that the batches of other partitions do not wait for
 }
 
 // begin steps the core with a call. On a ring of one the call is Finished then. again reports that nothing was done because the
@@ -169,10 +170,8 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				p.core.Refused(fmt.Errorf("store: %w", err))
 				r = p.core.Ready()
 			} else {
-				if r.Sync {
-					commit = commit.Harden()
-				}
-				batches = append(batches, stored{p, commit, r.Batch, p.bundle.step != nil})
+				b := stored{part: p, commit: commit, batch: r.Batch, bundled: p.bundle.step != nil}
+				batches = append(batches, p.node.syncWaiter.hardenLocked(b, r.Sync))
 				if !r.Purge {
 					p.node.rowWatch.notify(r.Writes, r.Stored)
 				}
@@ -264,7 +263,8 @@ func (p *partition) tombstoneLocked(db uint8) object.Stamp {
 	return p.core.DatabaseTombstone(db)
 }
 
-// settleAll waits for the batches, and for further ones that the cores store once these are durable.
+// settleAll waits for the batches, and for further ones that the cores store once these are durable. Further batches that need a
+// sync go to the syncWaiter.
 func settleAll(batches []stored) error {
 	var first error
 	var at instant // one for all, since they are settled one after the other
@@ -272,7 +272,10 @@ func settleAll(batches []stored) error {
 	for i, round := 0, len(batches); i < len(batches); i++ {
 		if i == round { // the further batches need another commit
 			bundle.Send()
-			round = len(batches)
+			round += len(handSyncs(batches[round:]))
+			if batches = batches[:round]; i == round {
+				break
+			}
 		}
 		b := batches[i]
 		if err := b.commit.Wait(); err != nil {

@@ -38,6 +38,7 @@ func newCommitWaiters(partitions int) commitWaiters {
 // hand gives batches to the commit waiters. It does not wait. The batches of a bundle stay together, so that they share one wait, and their
 // messages one envelope.
 func (s commitWaiters) hand(batches []stored) {
+	batches = handSyncs(batches)
 	if len(batches) > 1 && slices.ContainsFunc(batches, func(b stored) bool { return b.bundled }) {
 		if taken := s[batches[0].part.number%len(s)].takeAll(batches); taken {
 			return

@@ -18,6 +18,8 @@ import (
 type commitGroup struct {
 	harden atomic.Bool // the next commit syncs the log, whatever the policy says
 
+	apart *commitGroup // see HardenApart; nil if every commit syncs the log
+
 	sync  func() error // writes a record with a sync
 	poll  func()       // makes the goroutines of requests that have arrived runnable
 	latch *logfs.Latch
@@ -44,6 +46,25 @@ func (c *commit) Wait() error { return c.group.wait(c.number) }
 func (c *commit) Harden() object.Commit {
 	c.group.harden.Store(true)
 	return c.group.join()
+}
+
+// HardenApart is Harden, except that the commits of later batches do not wait for the sync, and so do not stand for it.
+func (c *commit) HardenApart() object.Commit {
+	if c.group.apart == nil {
+		return c
+	}
+	return c.group.apart.join()
+}
+
+// syncApart gives the group a second group for HardenApart. Its leader has the log written, and then syncs it while other commits go on.
+func (g *commitGroup) syncApart(syncLog func() (logfs.Position, error)) {
+	g.apart = newCommitGroup(func() error {
+		err := g.join().Wait()
+		if err == nil {
+			_, err = syncLog()
+		}
+		return err
+	}, g.poll, g.latch)
 }
 
 func newCommitGroup(sync func() error, poll func(), l *logfs.Latch) *commitGroup {

@@ -247,6 +247,11 @@ func (s *Store) openRows() error {
 	} else {
 		logs = nil
 	}
+	if s.start.Flags&flagClean == 0 {
+		if err := syncLogs(s.opts.FS, logs); err != nil {
+			return err
+		}
+	}
 	o := s.pebbleOptions()
 	o.ErrorIfNotExists, o.Cache = true, pebble.NewCache(o.CacheSize)
 	defer o.Cache.Unref() // Pebble has a reference of its own
@@ -258,6 +263,9 @@ func (s *Store) openRows() error {
 	s.tables = tableSet{db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse, edges: &s.edges}
 	s.points.Tables = newLookup(&s.tables, o.Cache, s.opts)
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
+	if s.opts.Durability != Always {
+		s.group.syncApart(s.fs.Sync)
+	}
 	since, err := s.elementsSince()
 	if err != nil {
 		return err

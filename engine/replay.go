@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 	"github.com/cockroachdb/pebble/v2/record"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
@@ -70,6 +71,20 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 		}
 		if err != nil {
 			return &CorruptError{File: l.name, Offset: -1, Err: err}
+		}
+	}
+	return nil
+}
+
+// syncLogs syncs the logs of a process that was killed. They stay the only copy of the buffered rows, and no later sync covers them.
+func syncLogs(fs vfs.FS, logs []logFile) error {
+	for _, l := range logs {
+		f, err := fs.Open(l.name)
+		if err == nil {
+			err = errors.Join(f.Sync(), f.Close())
+		}
+		if err != nil {
+			return fmt.Errorf("engine: sync %s: %w", l.name, err)
 		}
 	}
 	return nil

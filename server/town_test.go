@@ -201,8 +201,10 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 				Full:      func() bool { return w.nodes[i].Evictor().Full() }}),
 			Handlers: ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.conflicts[i],
 			Registers: func() bool { return !w.older.Load() }, Spans: func() bool { return !w.older.Load() }, Batch: Batch,
-			Upgraded: func() bool { return !w.older.Load() && !w.upgrading.Load() },
-			Errors:   StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
+			Upgraded:         func() bool { return !w.older.Load() && !w.upgrading.Load() },
+			SyncTransactions: func() bool { return true },
+
+			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
 		})
 		if err != nil {
 			t.Fatal(err)
