@@ -161,7 +161,7 @@ clients: ## client libraries, while a node is killed
 .PHONY: workers
 workers: ## job queues, while nodes are killed and join
 	@.ci/tools workers
-	$(GO) test -tags blackbox -count=1 -timeout 90m -run TestApplications -v $(BLACKBOX)/workers $(ARGS)
+	$(GO) test -tags blackbox -count=1 -timeout 90m -run 'TestApplications|TestBullMQBacklog' -v $(BLACKBOX)/workers $(ARGS)
 
 # redis-benchmark's default tests on both ports of a node and of a cluster; their CPU beside Redis (REQUESTS, ROUNDS).
 .PHONY: redis-benchmark

@@ -264,7 +264,7 @@ func (n *Node) await(c *Call) {
 		}
 		if deadline > c.Deadline {
 			c.Deadline = deadline
-		} else if !n.extendWait(c) {
+		} else if !c.extendWait(n) {
 			// It is answered, but what it wrote or saw is not durable yet.
 			e.CloseSnapshot()
 			c.coreRequest = nil
@@ -279,7 +279,7 @@ func (n *Node) await(c *Call) {
 func (n *Node) awaitDurable(c *Call) error {
 	for {
 		err := c.part.await(c.Seq, c.Deadline)
-		if err == nil || errors.Is(err, ErrNotDurable) || !n.extendWait(c) {
+		if err == nil || errors.Is(err, ErrNotDurable) || !c.extendWait(n) {
 			return err
 		}
 	}

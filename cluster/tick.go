@@ -23,12 +23,15 @@ func (n *Node) runTicks(ctx context.Context) {
 	})
 }
 
-// timerDue gives the core its tick, and appends the batches that it stores. It does not wait for the mutex.
+// timerDue gives the core its tick, and appends the batches that it stores. It waits neither for the mutex nor for a script, because the
+// ticker sends the notices that make other nodes wait for that script.
 func (p *partition) timerDue(now dynamo.Time, batches []stored) []stored {
-	if !p.mu.TryLock() {
-		p.whenFree(&p.ticking, func() []stored { return p.stepLocked(p.node.Time(), nil, p.core.Tick) })
-		return batches
+	if p.mu.TryLock() {
+		defer p.mu.Unlock()
+		if !p.core.MayRunScript() {
+			return p.stepLocked(now, batches, p.core.Tick)
+		}
 	}
-	defer p.mu.Unlock()
-	return p.stepLocked(now, batches, p.core.Tick)
+	p.whenFree(&p.ticking, func() []stored { return p.stepLocked(p.node.Time(), nil, p.core.Tick) })
+	return batches
 }

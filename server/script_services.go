@@ -18,6 +18,9 @@ type clockSkipper interface {
 	SkipClock(present object.HLC, readings int) object.HLC
 }
 
+// busyMarker is a Node for which other nodes can wait, as they can for a *cluster.Node: see command.Services.
+type busyMarker interface{ MarkBusy() }
+
 // scriptServices returns what scripts need of a server.
 func (s *Server) scriptServices() command.Services {
 	topic := func(shard bool) pubsub.Topic {
@@ -30,7 +33,12 @@ func (s *Server) scriptServices() command.Services {
 	if clock, ok := s.node.(clockSkipper); ok {
 		skipClock = clock.SkipClock
 	}
+	var busy func()
+	if node, ok := s.node.(busyMarker); ok {
+		busy = node.MarkBusy
+	}
 	return command.Services{
+		Busy:      busy,
 		Pool:      new(sync.Pool),
 		SkipClock: skipClock,
 		Publish: func(shard bool, channel, payload []byte) {
@@ -54,7 +62,7 @@ type scriptCall struct {
 
 const (
 	whyNotInScripts = "send it as a command of its own, not from a script"
-	whyNoKeyspace   = "in a cluster a script cannot lock all keys; send the command outside the script, and pass the keys to the script"
+	whyNoKeyspace   = "until all nodes are upgraded, send the command outside the script, and pass the keys to the script"
 	whyNoRingInfo   = "the section Ring is not available in scripts; send INFO ring as a command of its own"
 )
 
@@ -92,22 +100,25 @@ func modeOf(cluster bool) mode {
 	return plainMode
 }
 
-// onKeyspace runs a command on all keys, which only a standalone node can do.
+// onKeyspace runs a command on all keys.
 func (c scriptCall) onKeyspace(run func(*command.Keyspace) (resp.Value, error)) resp.Value {
-	all := c.caller.Keyspace()
+	all, port := c.caller.Keyspace(), modeOf(c.caller.Options().ClusterPort)
+	if all == nil {
+		all = c.caller.ClusterKeyspace(func() command.Lister { return newScriptLister(c.srv, port) })
+	}
 	if all == nil {
 		return resp.NotSupported(c.cmd.Name, whyNoKeyspace).Value()
 	}
 	reply, err := run(all)
 	if err != nil {
-		return c.srv.nodeError(err, modeOf(c.caller.Options().ClusterPort))
+		return c.srv.nodeError(err, port)
 	}
 	return reply
 }
 
 // list returns the names that a scan finds, and its next cursor.
 func (c scriptCall) list(all *command.Keyspace, o *scanOptions) (names []resp.Value, next uint64, err error) {
-	next, err = all.Scan(c.caller.DB(), o.cursor, o.count, func(name []byte, t object.Type) (kept int) {
+	next, err = all.Match(c.caller.DB(), o.pattern, o.cursor, o.count, func(name []byte, t object.Type) (kept int) {
 		if !o.wants(name, t) {
 			return 0
 		}

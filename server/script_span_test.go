@@ -44,9 +44,6 @@ func TestScriptsOverSlots(t *testing.T) {
 			c.wantPrefix("-ERR Write commands are not allowed", "EVAL_RO", "redis.call('mget', unpack(ARGV)) redis.call('del', ARGV[1])", "0", a, b)
 			run(`["5" nil "x"]`, "local v = redis.call('get', a) redis.call('select', 3) redis.call('set', b, 'x') return {v, redis.call('get', a), redis.call('get', b)}")
 			run(":1", "redis.call('select', 3) return redis.call('del', a, b)")
-			for _, all := range []string{"'keys', '*'", "'scan', 0", "'dbsize'", "'flushall'"} {
-				c.wantPrefix("-ERR "+strings.ToUpper(strings.Split(all, "'")[1])+" is not supported", "EVAL", "redis.call('mget', 'a', 'b') return redis.call("+all+")", "0")
-			}
 			run("nil", "redis.call('get', a) redis.call('publish', 'news', a) redis.call('get', b)")
 			listener.next(`["message" "news" "` + a + `"]`)
 			run("nil", "redis.call('publish', 'news', b) redis.call('incr', a) redis.call('incr', b)")

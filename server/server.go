@@ -119,7 +119,7 @@ func New(o Options) (*Server, error) {
 	s.SetLevels(o.Levels, o.Keyspaces)
 	o.Scripts.SetFull(s.node.Evictor().Full)
 	o.Scripts.SetServices(s.scriptServices())
-	o.Scripts.SetRing(script.Ring{Script: s.fetchScript, Alone: func() bool { return s.topology().Standalone() }})
+	o.Scripts.SetRing(script.Ring{Script: s.fetchScript})
 	if o.Admin != nil {
 		if s.http, err = s.newAdminServer(); err != nil {
 			return nil, fmt.Errorf("server: admin: %w", err)

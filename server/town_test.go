@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -169,6 +170,7 @@ type townShape struct {
 	layout          command.Layout
 	nodes, replicas int
 	timeout         time.Duration // of an operation; 0: the default
+	slots           int           // of a partition; 0: 512
 }
 
 func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
@@ -181,7 +183,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		w.mail[i].some.L = &w.mail[i].mu
 	}
 	var err error
-	if w.ring, err = ring.Build(all, ring.Options{Replicas: replicas, SlotsPerPartition: 512}); err != nil {
+	if w.ring, err = ring.Build(all, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(shape.slots, 512)}); err != nil {
 		t.Fatal(err)
 	}
 	var carriers sync.WaitGroup
@@ -193,7 +195,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 		w.conflicts = append(w.conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
 		n, err := cluster.NewNode(cluster.Options{
 			Store: brokenStore{meteredStore{memstore.WithLock(memstore.New()), &w.rowsRead}, &w.broken[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
-			SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{w, object.NodeID(i + 1)},
+			SlotsPerPartition: cmp.Or(shape.slots, 512), RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.ring, Links: street{w, object.NodeID(i + 1)},
 			Alive: func(id object.NodeID) bool {
 				return !w.down[id-1].Load() && (w.held.Load() != uint64(id) || id == object.NodeID(i+1))
 			}, Parse: ForwardedParser(ForwardedOptions{Layout: layout, StoreError: townStoreError, Scripts: engines[i], Events: &events[i],

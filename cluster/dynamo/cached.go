@@ -33,15 +33,15 @@ func (en *env) around(used object.HLC) (more, less object.HLC) {
 
 // limit gives the keys that the operation has written an expiry, where they need one and have none.
 func (x *Execution) limit(keys []object.KeyRef, lifetime func([]byte) int64, stamp object.Stamp) {
+	last := 0
+	for i := range x.mutation.Changes {
+		last = max(last, x.mutation.Changes[i].Tick)
+	}
 	for i := range keys {
 		k := &x.View.Keys[i]
 		ttl := lifetime(keys[i].Name)
 		if ttl == 0 || !x.wrote(i) || !k.Exists() || k.ExpireAt() != 0 {
 			continue
-		}
-		last := 0
-		for _, c := range x.mutation.Changes {
-			last = max(last, c.Tick)
 		}
 		at := stamp.Tick(last)
 		c := object.Change{Key: i, Tick: last, SetExpiry: true, ExpireAt: at.HLC.Millis() + ttl}

@@ -121,6 +121,16 @@ func (ot *operations) resume(op *operation) {
 	}
 }
 
+// MayRunScript reports whether the next step may evaluate an open operation, which can take seconds. It is no step.
+func (p *Partition) MayRunScript() bool {
+	for _, e := range p.coord.ops.table.entries {
+		if op := e.op; op != nil && op.req != nil && (op.reads.Open || op.phase == claiming || op.phase == forwarding) {
+			return true
+		}
+	}
+	return false
+}
+
 // extend moves the deadline of an operation back by t, here and at the node that forwarded it.
 func (ot *operations) extend(op *operation, t Time) {
 	r := op.req
@@ -149,7 +159,7 @@ func (ot *operations) receiveDelay(m *wire.Notice) {
 
 // waitsForBusy is called when an operation is out of time. If a node that the operation depends on is busy, it moves the deadline and returns true.
 func (ot *operations) waitsForBusy(now Time, op *operation) bool {
-	if op.req != nil && op.req.FixedDeadline {
+	if op.req != nil && !op.req.mayWait() {
 		return false
 	}
 	until := ot.busyUntil(ot.opts.ID)
@@ -164,6 +174,19 @@ func (ot *operations) waitsForBusy(now Time, op *operation) bool {
 	op.deadline, op.busyWait = op.deadline+more, op.busyWait+more
 	if r := op.req; r != nil {
 		r.Deadline, r.busyWait = op.deadline, op.busyWait
+		for _, member := range r.members {
+			member.Deadline = max(member.Deadline, op.deadline)
+		}
+	}
+	return true
+}
+
+// mayWait reports whether a request waits for busy nodes. A batch does if its members do, since their nodes get the busy notices too.
+func (r *Request) mayWait() bool {
+	for member := range r.each {
+		if member.FixedDeadline {
+			return false
+		}
 	}
 	return true
 }

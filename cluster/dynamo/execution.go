@@ -1,8 +1,6 @@
 package dynamo
 
 import (
-	"slices"
-
 	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -18,7 +16,7 @@ type Execution struct {
 	arena    *object.Arena       // may be nil
 	lacking  []object.ElementRef // the pages of the strings that the last Step could not read
 	void     bool                // the next Step has to run again, whatever it finds
-	byKey    bool                // the last Step made many changes, in the order of their keys
+	written  []bool              // by key, if the last Step made many changes; else nil
 	released bool                // all that View.Keys has room for is zero
 }
 
@@ -49,7 +47,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	x.budget.Evaluating()
 	x.in.Stamp, x.in.Rand, x.mutation.Budget = stamp, random, &x.budget
 	op.Eval(&x.in, &x.View, &x.mutation)
-	x.byKey = false
+	x.written = nil
 	if x.lacking = object.LackingPages(nil, x.View.Keys); x.lacking != nil || x.void {
 		x.void = false
 		x.mutation.ReadMore()
@@ -61,7 +59,12 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 		x.mutation.Changes = x.mutation.Changes[:0]
 		return false
 	}
-	x.byKey = len(x.mutation.Changes) > fewKeys && slices.IsSortedFunc(x.mutation.Changes, func(a, b object.Change) int { return a.Key - b.Key })
+	if len(x.mutation.Changes) > fewKeys && len(x.View.Keys) > fewKeys {
+		x.written = make([]bool, len(x.View.Keys))
+		for i := range x.mutation.Changes {
+			x.written[x.mutation.Changes[i].Key] = true
+		}
+	}
 	if x.mutation.Applied {
 		return len(x.mutation.Changes) > 0
 	}
@@ -74,7 +77,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 func (x *Execution) Release() {
 	x.clear()
 	x.arena.Reset()
-	x.released, x.in.Load, x.in.Keyspace = true, nil, nil
+	x.released, x.in.Load, x.in.Keyspace, x.written = true, nil, nil, nil
 	x.mutation.Reset()
 	if cap(x.View.Keys) > maxIdleKeys {
 		x.View.Keys = nil
@@ -108,9 +111,8 @@ func (x *Execution) apply(stamp object.Stamp, which func(key int) bool) {
 
 // wrote reports whether the last Step changed a key.
 func (x *Execution) wrote(key int) bool {
-	if x.byKey {
-		_, found := slices.BinarySearchFunc(x.mutation.Changes, key, func(c object.Change, key int) int { return c.Key - key })
-		return found
+	if x.written != nil {
+		return x.written[key]
 	}
 	for i := range x.mutation.Changes {
 		if x.mutation.Changes[i].Key == key {

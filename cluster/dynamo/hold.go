@@ -20,6 +20,7 @@ type hold struct {
 	databases []lockedDatabase // of its keys
 
 	yieldAt, endAt Time
+	prolonged      Time // how far prolong has moved endAt
 	yields         bool // yieldAt has passed
 	checked        bool // the transaction waits for no more keys, so older transactions need not take these
 
@@ -43,6 +44,8 @@ type holds struct {
 	owners map[keyID]*hold
 	// sweepAt is when the register is searched for decisions that their coordinators have left behind; 0: it has none.
 	sweepAt Time
+	// recheckAt is when awaitHolders is due again; 0: never.
+	recheckAt Time
 }
 
 func (hs *holds) find(id object.Stamp, slot object.Slot) *hold {
@@ -184,6 +187,9 @@ func (hs *holds) tick(now Time, p *register.Proposer) {
 func (h *hold) inDoubt() bool { return h.entry != nil && h.entry.Undecided() }
 
 func (hs *holds) wake() {
+	if hs.recheckAt != 0 {
+		hs.agenda.wake(hs.recheckAt)
+	}
 	if hs.sweepAt != 0 {
 		hs.agenda.wake(hs.sweepAt)
 	}

@@ -89,6 +89,9 @@ type Options struct {
 	BusyUntil func(object.NodeID) Time
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, Work)
+	// Progress is called again and again while this node coordinates a large transaction over several slots, and keeps the node busy. pause is how
+	// long the coordinator may compute before its next steps. It may be nil.
+	Progress func(pause Time)
 	// Snapshot returns a snapshot of the slot of a request. It is called within a step, and only for requests with ReadsLong.
 	Snapshot func(*Request) object.Snapshot
 	// Registers reports whether transactions may begin: no member is known to be of a version without registers. nil: the cluster has none.

@@ -57,11 +57,24 @@ func (op *operation) fixRuns(keys []object.KeyState) {
 // They may have removed it before without saying so.
 func (op *operation) cameLate() (late bool) {
 	keys := op.req.exec.View.Keys
+	var byKey [][]object.ElementRef // only for many keys, each of which would search all elements
+	if len(keys) > fewKeys {
+		byKey = make([][]object.ElementRef, len(keys))
+		for _, e := range op.reads.Elements {
+			if len(keys[e.Key].Runs) > 0 {
+				byKey[e.Key] = append(byKey[e.Key], e)
+			}
+		}
+	}
+	reads := op.reads
 	for key := 0; key < len(keys) && !late; key++ {
 		if len(keys[key].Runs) == 0 {
 			continue
 		}
-		rows.Unconfirmed(&op.reads, key, &keys[key], func(e *object.ElementState) bool {
+		if byKey != nil {
+			reads.Elements = byKey[key]
+		}
+		rows.Unconfirmed(&reads, key, &keys[key], func(e *object.ElementState) bool {
 			late = e.Row.Stamp.HLC <= op.gather.read.HLC && !op.told(key, e.Sub)
 			return !late
 		})

@@ -289,6 +289,7 @@ func (tx *transactions) tick(now Time) {
 	tx.leader.tick(now)
 	tx.offers.tick(now)
 	tx.tries.tick(now)
+	tx.lender.prolong(now)
 	tx.lender.tick(now, tx.leader.proposer)
 	tx.kick()
 }

@@ -85,6 +85,7 @@ func (tx *transactions) pass(now Time) {
 			if q.take(t.keys); tx.lender.wound(t) {
 				tx.kick()
 			}
+			tx.lender.awaitHolders(now, op)
 		case op.req.spanStep() != nil:
 			tx.lender.run(now, op, op.req.spanStep())
 		case t.weak && q.onlyWeakWait(t.keys):

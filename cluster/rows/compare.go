@@ -23,8 +23,18 @@ const maxNamed = 1000
 func FixRuns(rs *object.ReadSet, keys []object.KeyState) {
 	rs.Elements = slices.Clone(rs.Elements)
 	fixPicks(rs, keys)
+	ofAll := make([]bool, len(keys)) // by key: a run depends on all its elements
+	for i := range rs.Elements {
+		switch e := &rs.Elements[i]; {
+		case e.Run == nil:
+		case keys[e.Key].AllElements && ofIndexRows(e.Run):
+			e.Run = nil
+		case e.Run.OfAll():
+			ofAll[e.Key] = true
+		}
+	}
 	for i := range keys {
-		fixKey(rs, i, &keys[i])
+		fixKey(rs, i, &keys[i], ofAll[i])
 	}
 	next := make([]int, len(keys)) // by key: which of its Runs belongs to its next reference
 	for i := range rs.Elements {
@@ -40,17 +50,7 @@ func FixRuns(rs *object.ReadSet, keys []object.KeyState) {
 }
 
 // fixKey decides what replicas compare beside the ranges of a key's runs: some elements by name, or the digest of all.
-func fixKey(rs *object.ReadSet, key int, k *object.KeyState) {
-	all := false
-	for i := range rs.Elements {
-		switch e := &rs.Elements[i]; {
-		case e.Key != key || e.Run == nil:
-		case k.AllElements && ofIndexRows(e.Run):
-			e.Run = nil
-		default:
-			all = all || e.Run.OfAll()
-		}
-	}
+func fixKey(rs *object.ReadSet, key int, k *object.KeyState, all bool) {
 	if k.AllElements || k.Scope == object.ScopeCount {
 		return
 	}

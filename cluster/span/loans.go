@@ -125,6 +125,7 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 	if most > 0 && count > most {
 		return &LimitError{LimitKeys, int64(most)}
 	}
+	ls.t.mostKeys = max(ls.t.mostKeys, count)
 	if len(likely) > 0 && (most == 0 || count+len(likely) <= most/2) {
 		calls = ls.askLikely(calls, wants, likely, ends)
 	}
@@ -187,7 +188,7 @@ func (ls *loans) completeLock(s *wire.Step) {
 	millis := func(d dynamo.Time) uint32 { return uint32(min(max(d/dynamo.Millisecond, 1), math.MaxUint32)) }
 	lasts := longestHold
 	if t.Limits.Time > 0 {
-		lasts = t.Limits.Time - spent + t.Timeout
+		lasts = t.timeLimit() - spent + t.Timeout
 	}
 	s.Age, s.Writes, s.MaxBytes = ls.age, t.Write, math.MaxInt32
 	s.Patience, s.Lasts = millis(t.Timeout+2*spent+dynamo.Time(len(ls.parts))*timePerSlot), millis(lasts)
@@ -261,7 +262,7 @@ func (ls *loans) checkBytes() error {
 }
 
 func (ls *loans) checkTime() error {
-	if most := ls.t.Limits.Time; most > 0 && ls.host.Time()-ls.began > most {
+	if most := ls.t.Limits.Time; most > 0 && ls.host.Time()-ls.began > ls.t.timeLimit() {
 		return &LimitError{LimitTime, int64(most)}
 	}
 	return nil

@@ -24,6 +24,8 @@ type Transaction struct {
 	// Results of Run:
 	Touched, Written []object.Slot // the slots that the last attempt has read or changed, and those that it has changed
 	Attempts         int
+
+	mostKeys int // that an attempt has asked for
 }
 
 // Limits bound a transaction. A zero field has no limit.
@@ -79,7 +81,7 @@ func (t *Transaction) Run(h Host) error {
 	discoverer := dynamo.NeedsOf(t.Op).Discovery
 	for {
 		t.Attempts++
-		a := newAttempt(t, h, began, discoverer)
+		a := newAttempt(t, metered(h, t.Options), began, discoverer)
 		err := a.begin(age)
 		if err == nil {
 			age, err = a.age, a.run()

@@ -222,7 +222,7 @@ func serverSettings(c conf.Config) server.Settings {
 		LatencyThreshold:  c.LatencyMonitorThreshold,
 		Encodings:         encodingsOf(&c),
 		Memory:            evict.Limit{Bytes: c.MaxMemory, Policy: string(c.MaxMemoryPolicy), Samples: c.MaxMemorySamples},
-		Scripts:           script.Limits{Time: c.ScriptTime, Memory: c.ScriptMemory, Wait: c.OperationTimeout},
+		Scripts:           script.Limits{Time: c.ScriptTime, Memory: c.ScriptMemory},
 	}
 }
 

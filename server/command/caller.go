@@ -50,6 +50,8 @@ type Services struct {
 	// SkipClock moves the node's clock on by n readings, which begin at present or later, and returns the first. It must not wait.
 	// If it is nil, TIME shows the stamp of the operation.
 	SkipClock func(present object.HLC, n int) object.HLC
+	// Busy is called again and again while scripts keep keys for long, so that other operations do not time out. It must not wait, and may be nil.
+	Busy func()
 	// Pool may be nil.
 	Pool Pool
 }
@@ -98,6 +100,7 @@ func NewScript(o ScriptOptions, main func(c *Caller) resp.Value) *Program {
 func (c *Caller) run(s *Steps) resp.Value {
 	c.Steps, c.db, c.time.shown = s, c.opt.DB, false
 	s.scripts++
+	c.took = 0
 	c.report.reset()
 	reply := c.main(c)
 	s.limiter = nil // the other commands of a transaction have no limits
@@ -113,6 +116,18 @@ func ReadOnly(op Op) bool {
 
 // Limit sets the limits of the script. REQUIRES: it is called before the first Call of each evaluation.
 func (c *Caller) Limit(l Limiter) { c.limiter = l }
+
+// busyNanos is after how much time of an evaluation's scripts Services.Busy is called, and called again.
+const busyNanos = 50e6
+
+// Took records for how many ns the script has run so far, without its waits for other nodes.
+func (c *Caller) Took(nanos int64) {
+	c.ran, c.took = c.ran+nanos-c.took, nanos
+	if s := c.opt.Services; c.ran >= busyNanos && len(c.v.Keys) > 0 && s != nil && s.Busy != nil {
+		c.ran = 0
+		s.Busy()
+	}
+}
 
 // DB returns the database that the script has selected.
 func (c *Caller) DB() uint8 { return c.db }

@@ -31,7 +31,7 @@ func (g *guesses) stalled(try int) bool {
 
 // excuse turns the value of a panic, which may be nil, into a wish to run again if a guess may have caused it.
 func (g guesses) excuse(cause any) any {
-	if g.made && cause != nil && cause != ErrKilled {
+	if g.made && cause != nil && cause != ErrKilled && cause != (runsAlone{}) {
 		return more{again: true}
 	}
 	return cause

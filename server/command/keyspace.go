@@ -7,115 +7,68 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// Keyspace is the set of all keys as a script sees it: the stored keys, with the writes of its operation so far. The operation has locked
-// all partitions, so no other client changes a key meanwhile.
+// Keyspace is the set of all keys as a script sees it: the stored keys, with the writes of its operation so far.
 type Keyspace struct {
 	s      *Steps
-	stored object.Keyspace
-	// bySlot has the keys that the operation has written. Scan takes them from here and not from the store.
-	bySlot map[slotOfDB][]writtenKey
-	placed int // so many of pending.keys are in bySlot
+	source keySource
 }
 
-type slotOfDB struct {
-	db   uint8
-	slot uint64
+// keySource is the part of a Keyspace that differs between a standalone node and a cluster.
+type keySource interface {
+	// scan calls fn for the keys of one page, and returns the next cursor. It may pass expired keys that are still counted, with TypeNone.
+	scan(q keyQuery, fn func(name []byte, t object.Type)) (next uint64, err error)
+	// cursor returns the place of a key among the cursors, whether it is stored or not.
+	cursor(key object.KeyRef) uint64
+	// size returns the number of keys, without the operation's writes.
+	size(db uint8) (int64, error)
 }
 
-type writtenKey struct {
-	index  int // among the program's keys
-	cursor uint64
+// keyQuery asks for a page of about count keys.
+type keyQuery struct {
+	db      uint8
+	pattern []byte // nil matches all keys
+	cursor  uint64
+	count   int
+}
+
+func (q *keyQuery) matches(name []byte) bool {
+	return q.pattern == nil || string(q.pattern) == "*" || resp.Match(q.pattern, name, false)
 }
 
 // scanChunk is how many keys are read between two checks of the script's time.
 const scanChunk = 1000
 
-// Keyspace returns all keys; nil in a cluster, where no node can lock them. On a standalone node it ends an evaluation that has not locked
-// all partitions, and the script runs again.
-func (s *Steps) Keyspace() *Keyspace {
-	switch {
-	case s.p.reach != ReachMore && s.p.reach != ReachAny:
-		return nil
-	case s.in.Keyspace == nil:
-		s.p.needsAll = true
-		panic(more{})
-	case s.keyspace == nil:
-		s.keyspace = &Keyspace{s: s, stored: s.in.Keyspace, bySlot: make(map[slotOfDB][]writtenKey)}
-	}
-	return s.keyspace
-}
-
-// NeedsAll reports whether the program must run with all partitions locked.
-func (p *Program) NeedsAll() bool { return p.needsAll }
-
 // Size returns what DBSIZE replies.
 func (k *Keyspace) Size(db uint8) (int64, error) {
-	n, err := k.stored.Size(db)
-	return n + k.s.Pending()[db].Keys, err
+	n, err := k.source.size(db)
+	return max(n+k.s.Pending()[db].Keys, 0), err // in a cluster, a deleted key may be newer than the count
 }
 
 // Scan calls fn for about count keys of db from cursor on, and returns the next cursor, 0 at the end. name is valid during fn only. fn
 // returns how many bytes it keeps; the script is ended when their sum is over its limit.
 func (k *Keyspace) Scan(db uint8, cursor uint64, count int, fn func(name []byte, t object.Type) (kept int)) (next uint64, err error) {
-	size := 0
-	for count > 0 {
-		chunk := min(count, scanChunk)
-		cursor, err = k.scan(db, cursor, chunk, func(name []byte, t object.Type) {
+	return k.Match(db, nil, cursor, count, fn)
+}
+
+// Match is Scan for the keys that match a pattern. A nil pattern matches all keys.
+func (k *Keyspace) Match(db uint8, pattern []byte, cursor uint64, count int, fn func(name []byte, t object.Type) (kept int)) (next uint64, err error) {
+	for size := 0; count > 0; count -= scanChunk {
+		cursor, err = k.page(keyQuery{db, pattern, cursor, min(count, scanChunk)}, func(name []byte, t object.Type) {
 			if t != object.TypeNone {
 				size += fn(name, t)
 			}
 		})
 		k.s.checkSize(size)
-		if count -= chunk; err != nil || cursor == 0 {
+		if err != nil || cursor == 0 {
 			break
 		}
 	}
 	return cursor, err
 }
 
-// scan is Scan for one chunk. It also passes expired keys that are still counted, with TypeNone.
-func (k *Keyspace) scan(db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error) {
-	s := k.s
-	s.checkStopped()
-	k.update()
-	now := s.in.Stamp.Tick(s.tick).HLC
-	next, err = k.stored.Scan(db, cursor, count, now, func(name []byte, t object.Type) {
-		s.p.listed++
-		if i, touched := s.p.union.find(object.KeyRef{DB: db, Name: name}); !touched || !s.pending.has(int(i)) {
-			fn(name, t)
-		}
-	})
-	if err != nil || len(k.bySlot) == 0 {
-		return next, err
-	}
-	end := next
-	if end == 0 {
-		end = object.SlotCount << object.HashBits
-	}
-	for slot := cursor >> object.HashBits; slot <= (end-1)>>object.HashBits; slot++ {
-		for _, w := range k.bySlot[slotOfDB{db, slot}] {
-			if w.cursor < cursor || w.cursor >= end {
-				continue
-			}
-			s.keys[w.index].Look(now)
-			if state := &s.keys[w.index].View()[0]; state.Row.Stored(state.Database) {
-				fn(s.p.union.keys[w.index].Name, state.Type())
-			}
-		}
-	}
-	return next, nil
-}
-
-// update adds the newly written keys to bySlot.
-func (k *Keyspace) update() {
-	k.s.Pending()
-	for _, i := range k.s.pending.keys[k.placed:] {
-		key := k.s.p.union.keys[i]
-		cursor := k.stored.Cursor(key)
-		at := slotOfDB{key.DB, cursor >> object.HashBits}
-		k.bySlot[at] = append(k.bySlot[at], writtenKey{i, cursor})
-	}
-	k.placed = len(k.s.pending.keys)
+func (k *Keyspace) page(q keyQuery, fn func(name []byte, t object.Type)) (next uint64, err error) {
+	k.s.checkStopped()
+	return k.source.scan(q, fn)
 }
 
 // Random returns a random key of db; false if it has none. It draws a slot, and then a place in the first slot from there on that has keys.
@@ -129,7 +82,7 @@ func (k *Keyspace) Random(db uint8) (name []byte, ok bool, err error) {
 	if err != nil || !ok {
 		return nil, false, err
 	}
-	slot := k.stored.Cursor(object.KeyRef{DB: db, Name: name}) >> object.HashBits
+	slot := k.source.cursor(object.KeyRef{DB: db, Name: name}) >> object.HashBits
 	if other, found, err := k.first(db, slot<<object.HashBits|draw(random, 0)>>(64-object.HashBits)); err != nil || found {
 		return other, found, err
 	}
@@ -141,7 +94,7 @@ func (k *Keyspace) first(db uint8, cursor uint64) (name []byte, ok bool, err err
 	var least uint64
 	for count := 1; ; count = min(2*count, scanChunk) {
 		cursor, err = k.Scan(db, cursor, count, func(found []byte, _ object.Type) int {
-			if at := k.stored.Cursor(object.KeyRef{DB: db, Name: found}); !ok || at < least {
+			if at := k.source.cursor(object.KeyRef{DB: db, Name: found}); !ok || at < least {
 				name, ok, least = bytes.Clone(found), true, at
 			}
 			return 0
@@ -158,7 +111,7 @@ func (k *Keyspace) Flush(dbs object.DBSet) error {
 	for db := range dbs.All() {
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
 			var err error
-			cursor, err = k.scan(db, cursor, scanChunk, func(name []byte, _ object.Type) {
+			cursor, err = k.page(keyQuery{db: db, cursor: cursor, count: scanChunk}, func(name []byte, _ object.Type) {
 				all = append(all, object.KeyRef{DB: db, Name: bytes.Clone(name)})
 			})
 			if err != nil {

@@ -90,9 +90,6 @@ func (p *Program) CloneScript() *Program {
 	return c
 }
 
-// Took records for how many ns the script has run, without its waits for other nodes.
-func (c *Caller) Took(nanos int64) { c.took = nanos }
-
 // minSharedBytes is the length from which a first argument is sent only once. That argument is the source of a script or a library.
 const minSharedBytes = 64
 

@@ -42,6 +42,7 @@ type Program struct {
 	elsewhere bool
 	reruns    reruns
 	needsAll  bool       // see NeedsAll
+	listing   *listing   // nil until the program lists the keys of a cluster
 	listed    int        // how many keys the last evaluation has scanned
 	refused   resp.Error // the program was ended: it would be again
 	after     []func()   // of the last evaluation, if it came to its end
@@ -109,6 +110,9 @@ func (p *Program) begin(now int64, random uint64) {
 	}
 	if p.reach == ReachRing {
 		p.now = p.reruns.time(p.now, now, len(p.union.keys))
+		p.reruns.idTime = p.now
+	} else {
+		p.reruns.beginInSlot(now)
 	}
 	p.elsewhere, p.events, p.listed, p.after = p.left(), p.events[:0], 0, nil
 }

@@ -138,6 +138,20 @@ type reruns struct {
 	keys  int   // of the footprint, when the last evaluation began
 	grown int   // how many evaluations have come to their end with new keys
 	keep  int64 // for how many ms the time stands still
+
+	inSlot int   // evaluations without ReachRing
+	idTime int64 // see object.Input.IDTime
+}
+
+// usualRuns is how many evaluations in one slot make stream ids from their own time.
+const usualRuns = 4
+
+// beginInSlot begins an evaluation in one slot. TIME never moves there, but the ids of stream entries do at first.
+func (r *reruns) beginInSlot(now int64) {
+	r.inSlot++
+	if r.inSlot <= usualRuns {
+		r.idTime = now
+	}
 }
 
 // firstKeep is the first value of reruns.keep. It doubles each time that it was too short.

@@ -20,6 +20,7 @@ type Steps struct {
 	admitted bool       // maxmemory refuses nothing from here on
 	pending  *pending
 	keyspace *Keyspace
+	ran      int64 // the time of the scripts since the last Services.Busy, in ns
 	after    []func()
 	tracked  *scriptReads // of the script that runs
 }
@@ -54,6 +55,16 @@ func (s *Steps) Now() int64 { return s.p.now }
 // Rand returns random bits. They are the same in all evaluations, and differ for each script of a transaction.
 func (s *Steps) Rand() uint64 { return draw(s.p.rand, -s.scripts) } // commands draw with positive numbers
 
+// runsAlone is the value of a panic that dissolves a batch.
+type runsAlone struct{}
+
+// LeaveBatch ends the evaluation if it is that of a batch. The program then runs alone.
+func (s *Steps) LeaveBatch() {
+	if s.reads != &s.p.footprint {
+		panic(runsAlone{})
+	}
+}
+
 // ErrManyWrites ends a script that writes more often than a node can stamp.
 const ErrManyWrites resp.Error = "ERR Script makes more changes than one operation may have"
 
@@ -82,8 +93,8 @@ func (s *Steps) Call(op Op) resp.Value {
 
 // step runs the command whose keys are at place. A command that changes something takes a stamp.
 func (s *Steps) step(op Op, reads *object.ReadSet, random uint64) resp.Value {
-	if s.idTime = 0; s.p != nil && s.p.reach == ReachRing && s.p.now < s.in.Now() {
-		s.idTime = s.p.now // the program's time stands still: see reruns
+	if s.idTime = 0; s.p != nil && !s.in.Alone && s.p.reruns.idTime < s.in.Now() {
+		s.idTime = s.p.reruns.idTime
 	}
 	noteWithin(op, reads)
 	s.reads.look(reads, s.place)

@@ -166,7 +166,11 @@ func (c *confinement) command(args []syntax.Expression) bool {
 		return false
 	}
 	cmd := resp.Lookup(strings.ToLower(name.Value))
-	if cmd == nil || len(cmd.Subcommands) > 0 || cmd.Is(resp.MovableKeys) || cmd.Name == "select" || cmd.Name == "move" || cmd.Name == "copy" {
+	if cmd == nil || len(cmd.Subcommands) > 0 || cmd.Is(resp.MovableKeys) {
+		return false
+	}
+	switch cmd.Name {
+	case "select", "move", "copy", "keys", "scan", "dbsize", "randomkey", "flushdb", "flushall":
 		return false
 	}
 	if cmd.FirstKey == 0 {

@@ -74,18 +74,20 @@ func NewEngine(o Options) *Engine {
 	e := &Engine{opt: o, scripts: newCache(maxSentBytes, maxLoadedBytes)}
 	e.libraries = &Libraries{engine: e, catalog: o.Catalog}
 	e.SetLimits(DefaultLimits())
-	e.SetRing(Ring{Script: func(string) (string, bool) { return "", false }, Alone: func() bool { return true }})
+	e.SetRing(Ring{Script: func(string) (string, bool) { return "", false }})
 	return e
 }
 
 // Libraries returns the function libraries.
 func (e *Engine) Libraries() *Libraries { return e.libraries }
 
-// Ring is how the engine reaches the other nodes. Both functions are required.
+// Ring is how the engine reaches the other nodes.
 type Ring struct {
 	// Script returns the source of a script; false: no node has it.
 	Script func(hash string) (string, bool)
-	// Alone reports whether this is a standalone node. It is called with partitions locked.
+	// Alone is never called.
+	//
+	// Deprecated: a script has the same limits on a standalone node and in a cluster.
 	Alone func() bool
 }
 

@@ -5,13 +5,16 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // Limits are what one script may take.
 type Limits struct {
 	Time   time.Duration
 	Memory int64 // bytes of its values, its pending writes and messages, and its reply
-	// Wait is how long an operation may take in a cluster; 0 means no limit. A script gets half of it, since it runs twice there.
+	// Wait has no effect.
+	//
+	// Deprecated: Time applies in a cluster too.
 	Wait time.Duration
 }
 
@@ -21,10 +24,10 @@ func DefaultLimits() Limits { return Limits{Time: 5 * time.Second, Memory: 64 <<
 // loadTimeout is how long FUNCTION LOAD lets the code of a library run, as in Redis.
 const loadTimeout = 500 * time.Millisecond
 
-const (
-	errKilled      resp.Error = "ERR Error running script: Script killed by user with SCRIPT KILL. Nothing was written"
-	errLoadTimeout resp.Error = registerFailed + "ERR FUNCTION LOAD timeout"
-)
+const errLoadTimeout resp.Error = registerFailed + "ERR FUNCTION LOAD timeout"
+
+// longestInBatch is how long a script may run in a batch, whose other members can cause further evaluations.
+const longestInBatch = 100 * time.Millisecond
 
 // budget holds the limits of one run. It implements command.Limiter.
 type budget struct {
@@ -33,6 +36,8 @@ type budget struct {
 	timeout time.Duration // of FUNCTION LOAD; 0 in any other run
 	began   int64
 	kills   int64
+
+	caller *command.Caller // nil for the load of a library
 }
 
 func newBudget(e *Engine, timeout time.Duration) budget {
@@ -42,20 +47,35 @@ func newBudget(e *Engine, timeout time.Duration) budget {
 // Stopped implements command.Limiter.
 func (b *budget) Stopped() resp.Error {
 	if b.engine.kills.Load() != b.kills {
-		return errKilled
+		return command.ErrKilled
 	}
-	took := time.Duration(b.engine.opt.Now() - b.began)
-	limit, setting := b.limits.Time, "busy-reply-threshold"
-	if wait := b.limits.Wait / 2; wait > 0 && wait < min(limit, took) && !b.engine.ring.Load().Alone() {
-		limit, setting = wait, "operation-timeout"
-	}
+	took, limit := b.measure(), b.limits.Time
 	switch {
 	case b.timeout > 0 && took > min(limit, b.timeout):
 		return errLoadTimeout
 	case took > limit:
-		return resp.Error(fmt.Sprintf("ERR the script ran longer than %s and was ended, nothing was written; the setting %s allows more", limit, setting))
+		return resp.Error(fmt.Sprintf("ERR the script ran longer than %s and was ended, nothing was written; the setting busy-reply-threshold allows more", limit))
+	case took > longestInBatch && b.caller != nil:
+		b.caller.LeaveBatch()
 	}
 	return ""
+}
+
+// measure returns the time of the run so far, and reports it to the caller.
+func (b *budget) measure() time.Duration {
+	took := b.engine.opt.Now() - b.began
+	if b.caller != nil {
+		b.caller.Took(took)
+	}
+	return time.Duration(took)
+}
+
+// end reports the rest of the run: a transaction may have many scripts that are too short for the interpreter to poll.
+func (b *budget) end() {
+	if b.caller != nil {
+		b.measure()
+		b.caller = nil
+	}
 }
 
 // Wait implements command.Limiter.

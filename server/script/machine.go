@@ -54,6 +54,7 @@ func (vm *machine) begin(c *command.Caller, timeout time.Duration) {
 	vm.s.SetLimits(lua.Limits{Memory: vm.budget.MaxMemory(), Poll: vm.poll})
 	if c != nil {
 		c.Limit(&vm.budget)
+		vm.budget.caller = c
 		vm.bridge.caller, vm.bridge.maxCommand = c, vm.budget.MaxMemory()
 		vm.random = random{x: c.Rand()}
 	}
@@ -61,9 +62,7 @@ func (vm *machine) begin(c *command.Caller, timeout time.Duration) {
 
 // end drops everything that the run has left, however it ended.
 func (vm *machine) end() {
-	if c := vm.bridge.caller; c != nil {
-		c.Took(vm.budget.engine.opt.Now() - vm.budget.began)
-	}
+	vm.budget.end()
 	vm.s.Reset(lua.Limits{})
 	vm.setArguments(lua.Nil(), lua.Nil())
 	vm.bridge.reset()

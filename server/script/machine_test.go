@@ -100,7 +100,7 @@ func TestKillEndsAScriptAtItsNextCommand(t *testing.T) {
 		return 0
 	}})
 	reply := runner(e)("eval", "redis.call('publish', 'c', 'm') pcall(redis.call, 'ping') redis.log(0, 'x')", "0")
-	if reply.Str != string(errKilled) || logged > 0 {
+	if reply.Str != string(command.ErrKilled) || logged > 0 {
 		t.Errorf("%v after %d lines of log", reply, logged)
 	}
 }

@@ -29,6 +29,7 @@ type Tracker struct {
 	steps    []*Step
 	nodes    map[object.NodeID]dynamo.Time // until when operations wait for a node; this node is among them
 	storedAt dynamo.Time                   // when no batch was last seen waiting for the store
+	working  dynamo.Time                   // until when the latest Progress counts
 	notified dynamo.Time                   // when the other members were last notified
 }
 
@@ -53,6 +54,8 @@ const (
 	busyAfter = 50 * dynamo.Millisecond
 	// notifyEvery is how often a busy node notifies the other members.
 	notifyEvery = 100 * dynamo.Millisecond
+	// progressLasts is how long a call of Progress keeps the node busy.
+	progressLasts = 5 * notifyEvery
 	// A large step is due after dueBase, plus dueFactor times the time of the work that was counted.
 	dueBase   = 1000 * dynamo.Millisecond
 	dueFactor = 4
@@ -85,6 +88,20 @@ func (b *Tracker) End(s *Step, batch uint64) {
 	s.ended, s.batch, s.due = true, batch, min(s.due, now+dueFactor*s.Commit)
 }
 
+// Progress makes this node busy for a moment. Long work that no rows measure, such as a script, calls it for as long as it goes on.
+// pause is how much longer than a moment the next call may take.
+func (b *Tracker) Progress(pause dynamo.Time) {
+	if b.view.Alone() {
+		return
+	}
+	now := b.view.Time()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.working = max(b.working, now+progressLasts+pause)
+	b.markLocked(b.view.ID, now+b.view.Timeout)
+	b.ticker.Need(now)
+}
+
 // counts reports whether the step makes its node busy.
 func (s *Step) counts(now dynamo.Time) bool { return now-s.began >= busyAfter && now < s.due }
 
@@ -113,7 +130,7 @@ func (b *Tracker) refresh(now dynamo.Time) bool {
 		b.storedAt = now
 	}
 	storeFull := now-b.storedAt >= busyAfter
-	busy := slices.ContainsFunc(b.steps, func(s *Step) bool {
+	busy := now < b.working || slices.ContainsFunc(b.steps, func(s *Step) bool {
 		return s.counts(now) && (!s.ended || s.durable.Load() < s.batch || storeFull)
 	})
 	if len(b.steps) > 0 {

@@ -173,9 +173,8 @@ func TestCheckAgreesWithRondo(t *testing.T) {
 	}
 	ring := harness.StartRing(t, 3, harness.Options{})
 	agree(ring.Nodes[0].Clients, func(r precheck.Report) []precheck.Finding { return r.DiffersInCluster }, map[string]string{
-		"Commands on all keys in scripts": "EVAL return(redis.call('keys','none')) 0",
-		"SWAPDB":                          "SWAPDB 1 2",
-		"Commands on all keys":            "FLUSHALL; MSET a 1 b 1 c 1; DBSIZE",
+		"SWAPDB":               "SWAPDB 1 2",
+		"Commands on all keys": "FLUSHALL; MSET a 1 b 1 c 1; DBSIZE",
 	})
 }
 

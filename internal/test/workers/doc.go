@@ -17,6 +17,11 @@
 //	WORKER_JOBS   the least number of jobs in each phase (2000; 12 with -short)
 //	WORKER_KILLS  kills in the phase "kill" (6; 1 with -short)
 //
+// TestBullMQBacklog adds and runs many BullMQ jobs on three nodes, without a hash tag and with one. One script then removes all completed jobs, and
+// another script drains as many waiting jobs.
+//
+//	BACKLOG_JOBS  the number of jobs (50000; 200 with -short)
+//
 // TestBullMQRate measures one BullMQ queue on three nodes, without a hash tag and with one: with a worker that does 32 jobs at once, and with 32 workers.
 //
 //	BULLMQ_JOBS  jobs in each measurement (2000)

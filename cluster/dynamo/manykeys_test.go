@@ -1,0 +1,51 @@
+package dynamo
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/test/testenv"
+)
+
+// opSweep reads a run of each key, and writes the keys in another order, as a script does.
+func opSweep(keys int) *trialOp {
+	op := &trialOp{name: "sweep", eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
+		for i := range keys {
+			m.Set(keys-1-i, []byte("v"), 0)
+		}
+		return "OK"
+	}}
+	for i := range keys {
+		run := &object.Run{From: []byte{object.SubListElement}, To: []byte{object.SubListElement + 1}, Most: 1}
+		op.read.Keys = append(op.read.Keys, keysOf(fmt.Sprint("k", i))...)
+		op.read.Elements = append(op.read.Elements, object.ElementRef{Key: i, Run: run})
+	}
+	return op
+}
+
+// A search of all elements or changes for each key reads no row and allocates nothing. It shows only in the processor's time.
+func TestOneOperationOnManyKeysCostsNoMoreThanManySmallOnes(t *testing.T) {
+	const keys = 50_000
+	cost := func(each int) float64 {
+		op := opSweep(each)
+		return testenv.CPUTime(t, func() {
+			for range keys / each {
+				var x Execution
+				x.Begin(each)
+				for i := range x.View.Keys {
+					x.View.Keys[i].AllElements = true
+				}
+				(&operation{reads: op.read}).fixRuns(x.View.Keys)
+				stamp := object.Stamp{HLC: 1, Node: 1}
+				x.Step(op, stamp, 0)
+				x.limit(op.read.Keys, func([]byte) int64 { return 1000 }, stamp)
+			}
+		}).Seconds()
+	}
+	small, large := cost(100), cost(keys)
+	t.Logf("%.3f s of CPU in small operations, and %.3f s in one", small, large)
+	if large > 10*small {
+		t.Error("the cost grows faster than the keys")
+	}
+}

@@ -1,0 +1,89 @@
+package server
+
+import (
+	"fmt"
+	"runtime"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/script"
+)
+
+// backlogScripts clean up after a job queue. KEYS[1] has the ids of the jobs, and is the prefix of their keys.
+var backlogScripts = []struct{ name, add, clean string }{
+	{"trim finished jobs", "redis.call('hset', KEYS[1] .. i, 'data', 'x') redis.call('zadd', KEYS[1], i, i)", `
+		for _, id in ipairs(redis.call('zrevrange', KEYS[1], 0, -1)) do
+			local job = KEYS[1] .. id
+			if not redis.call('hget', job, 'parent') then redis.call('del', job, job .. ':log', job .. ':children') end
+		end
+		return redis.call('zremrangebyrank', KEYS[1], 0, -1)`},
+	{"empty the backlog", "redis.call('set', KEYS[1] .. i, 'x') redis.call('rpush', KEYS[1], i)", `
+		local n = 0
+		for _, id in ipairs(redis.call('lrange', KEYS[1], 0, -1)) do n = n + redis.call('del', KEYS[1] .. id, KEYS[1] .. id .. ':log') end
+		redis.call('del', KEYS[1])
+		return n`},
+	{"pop from each key", "redis.call('rpush', KEYS[1] .. i, 'x') redis.call('incr', KEYS[1])", `
+		local n = 0
+		for i = 1, redis.call('getdel', KEYS[1]) do n = n + (redis.call('lpop', KEYS[1] .. i) and 1 or 0) end
+		return n`},
+	{"delete by pattern", "redis.call('set', KEYS[1] .. i, 'x')", `
+		local n, cursor = 0, '0'
+		repeat
+			local page = redis.call('scan', cursor, 'match', KEYS[1] .. '*')
+			cursor = page[1]
+			for _, k in ipairs(page[2]) do n = n + redis.call('del', k) end
+		until cursor == '0'
+		return n`},
+}
+
+// scriptCost is the work of all nodes.
+type scriptCost struct{ rows, messages, allocated int64 }
+
+func TestScriptsCostIsLinearInTheirKeys(t *testing.T) {
+	few, factor := 100, 40
+	if testing.Short() {
+		factor = 10
+	}
+	for _, s := range backlogScripts {
+		for name, prefix := range map[string]string{"one slot": "{q}:", "many slots": "q:"} {
+			t.Run(s.name+"/"+name, func(t *testing.T) {
+				small, large := costOfBacklog(t, s.add, s.clean, prefix, few), costOfBacklog(t, s.add, s.clean, prefix, few*factor)
+				t.Logf("%d jobs: %+v; %d jobs: %+v", few, small, few*factor, large)
+				if most := int64(2 * factor); large.rows > most*small.rows || large.messages > most*small.messages {
+					t.Error("rows or messages grow faster than the keys")
+				}
+				if large.allocated > int64(4*factor)*small.allocated {
+					t.Error("the allocated bytes grow faster than the keys")
+				}
+			})
+		}
+	}
+}
+
+func costOfBacklog(t *testing.T, add, clean, prefix string, jobs int) scriptCost {
+	w := startTown(t, townShape{nodes: 3, replicas: 3, timeout: time.Minute, slots: 16},
+		func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Hour, Memory: 64 << 20} })
+	c := w.servers[0].dial(w.servers[0].forward)
+	_ = c.conn.SetDeadline(time.Now().Add(10 * time.Minute)) // it fails only on a closed connection
+	c.want("OK", "CONSISTENCY", "ALL")                       // no replica has work left after a reply
+	c.want("nil", "EVAL", fmt.Sprintf("for i = 1, %d do %s end", jobs, add), "1", prefix)
+	var messages atomic.Int64
+	w.lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+		if _, timed := m.(*peerwire.Notice); !timed {
+			messages.Add(1)
+		}
+		return false
+	}))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	rows := w.rowsRead.Load()
+	c.want(":"+strconv.Itoa(jobs), "EVAL", clean, "1", prefix)
+	runtime.ReadMemStats(&after)
+	cost := scriptCost{w.rowsRead.Load() - rows, messages.Load(), int64(after.TotalAlloc - before.TotalAlloc)}
+	c.want(":0", "DBSIZE")
+	return cost
+}

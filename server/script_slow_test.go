@@ -1,0 +1,84 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/script"
+)
+
+// onScriptInfo replaces the command INFO of scripts with a function of its argument.
+func onScriptInfo(w *town, fn func(argument string)) {
+	for _, r := range w.servers {
+		services := r.srv.scriptServices()
+		services.Run = func(_ *command.Caller, _ *resp.Command, args [][]byte) resp.Value {
+			fn(string(args[1]))
+			return resp.OK()
+		}
+		r.srv.opt.Scripts.SetServices(services)
+	}
+}
+
+// Each evaluation of the script takes twice as long as operation-timeout. The script succeeds, and so do the commands that wait for its keys.
+func TestSlowScriptRunsInCluster(t *testing.T) {
+	// The test of the second key skips the work while that key is only guessed.
+	const slow = `local n = redis.call('incr', KEYS[1])
+		if redis.call('get', ARGV[1]) then
+			redis.call('info', 'begins')
+			for i = 1, 80 do redis.call('info', 'works') end
+		end
+		return n`
+	for name, second := range map[string]string{"one slot": "{k}2", "two slots": "other"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var evaluations atomic.Int64
+			begun := make(chan struct{})
+			w := newTown(t, 5, 3, func(o *Options) { o.Settings.Scripts = script.Limits{Time: time.Minute, Memory: 1 << 20} })
+			onScriptInfo(w, func(text string) {
+				if text == "begins" && evaluations.Add(1) == 1 {
+					close(begun)
+				}
+				<-time.After(20 * time.Millisecond) // the script's work, which needs no processor
+			})
+			_, other := w.replicasOf("k")
+			c := w.servers[other].dial(w.servers[other].forward)
+			c.want("OK", "SET", second, "v")
+			c.send(encode("EVAL", slow, "1", "k", second))
+			select {
+			case <-begun:
+			case <-time.After(time.Minute):
+				t.Fatal("the script has not begun")
+			}
+			var waiting sync.WaitGroup
+			for _, r := range w.servers {
+				waiting.Go(func() { r.dial(r.forward).wantPrefix(":", "INCR", "k") })
+			}
+			c.next(":1")
+			waiting.Wait()
+			c.want(`"6"`, "GET", "k")
+			if n := evaluations.Load(); n > 2 {
+				t.Errorf("the script was evaluated %d times", n)
+			}
+		})
+	}
+}
+
+// The script makes a key's name from the id of a new entry, and takes so long that each evaluation has another millisecond.
+func TestScriptNamesKeyByStreamID(t *testing.T) {
+	w := newTown(t, 3, 3)
+	onScriptInfo(w, func(string) { <-time.After(3 * time.Millisecond) })
+	c := w.servers[0].dial(w.servers[0].forward)
+	for _, stream := range []string{"{s}", "s"} {
+		id := c.do("EVAL", "redis.call('info', '') local id = redis.call('xadd', KEYS[1], '*', 'f', 'v') redis.call('set', KEYS[1] .. id, 1) return id", "1", stream)
+		if id.IsError() || !strings.Contains(show(c.do("XRANGE", stream, "-", "+")), id.Str) {
+			t.Fatalf("%s: %s", stream, show(id))
+		}
+		c.want(fmt.Sprintf("[%q]", stream+id.Str), "KEYS", stream+"?*")
+	}
+}
