@@ -7,7 +7,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/turn"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -70,7 +69,9 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 // servePop gives the step of a pop its reply.
 func servePop(b blocking) {
 	if pop := (blockingPop{blocking: b}); !pop.first() {
-		pop.wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, pop.retry)
+		waiter := b.s.srv.node.Wait(pop.awaited.Keys, turn.For{Type: pop.awaited.Type}, b.s.srv.opt.Layout.Slot)
+		defer waiter.End()
+		pop.wait(waiter, pop.retry)
 	}
 }
 
@@ -104,7 +105,7 @@ func indexes(n int) []int {
 }
 
 // wait calls try with the indexes of the keys at which it is the command's turn, until try reports that the step has its reply, or the time is up.
-func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int) bool) {
+func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) {
 	s := b.s
 	s.out.flush()
 	var expired <-chan time.Time                                             // never
@@ -115,8 +116,7 @@ func (b *blocking) wait(keys []object.KeyRef, what turn.For, try func(due []int)
 	}
 	refresh := time.NewTicker(refreshEvery)
 	defer refresh.Stop()
-	b.waiter = s.srv.node.Wait(keys, what, s.srv.opt.Layout.Slot)
-	defer b.waiter.End()
+	b.waiter = waiter
 	due := b.waiter.Due()
 	unblock := s.blocked.begin()
 	defer func() {

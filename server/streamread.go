@@ -36,19 +36,38 @@ type blockingRead struct {
 	blocking
 	read command.StreamRead
 	all  []int // the indexes of its streams
+	// wide says that it has many streams in several slots of a cluster. It then reads all of them only once, and later only the due streams.
+	wide bool
 }
+
+// fewStreams is how many streams a blocked read may have without being wide.
+const fewStreams = 8
 
 // serve gives the step its reply.
 func (b *blockingRead) serve() {
+	s := b.s
 	b.all = indexes(len(b.read.Keys))
-	if !b.resolveLast() || b.try(b.all) {
-		return
-	}
 	keys := make([]object.KeyRef, len(b.all))
 	for i, name := range b.read.Keys {
 		keys[i] = object.KeyRef{DB: b.s.db, Name: name}
 	}
-	b.wait(keys, turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: string(b.read.Group)}, b.retry)
+	b.wide = len(keys) > fewStreams && !s.exec.Topology.Standalone() && s.exec.Locate(keys).Several && !s.exec.Linear(keys, b.e.write)
+	if !b.resolveLast() || !b.wide && b.try(b.all) {
+		return
+	}
+	waiter := s.srv.node.Wait(keys, turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: string(b.read.Group)}, s.srv.opt.Layout.Slot)
+	defer waiter.End()
+	if b.wide {
+		s.mode = plainMode // the read of a single stream must not get MOVED
+		// It takes its places before the first try, so no second try has to look for entries that came in between.
+		for _, i := range waiter.Due() {
+			waiter.Empty(i)
+		}
+		if done := b.try(b.all); done {
+			return
+		}
+	}
+	b.wait(waiter, b.retry)
 }
 
 // resolveLast replaces each $ of an XREAD with the last id of its stream, so that all tries read from the same place. It returns false if the step
@@ -95,12 +114,16 @@ func (b *blockingRead) try(streams []int) bool {
 	return b.t.Any(b.ends)
 }
 
-// retry is a try of a command that waits. It reads all streams, whichever are due.
+// retry is a try of a command that waits.
 func (b *blockingRead) retry(due []int) bool {
 	if len(due) == 0 {
 		return false
 	}
-	done := b.try(b.all)
+	streams := b.all
+	if b.wide {
+		streams = due
+	}
+	done := b.try(streams)
 	if done && b.t.Any(wrongType) && !b.read.Grouped {
 		// XREAD passes over a key that has become another type: it may become a stream again.
 		done = slices.ContainsFunc(due, func(i int) bool { return b.try([]int{i}) && !b.t.Any(wrongType) })

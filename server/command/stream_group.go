@@ -13,6 +13,7 @@ type group struct {
 	keyRows
 	stream.Group
 	stored []byte // the value of its row
+	polled int    // how many streams the XREADGROUP reads; 0 for other commands
 }
 
 // group returns a group of the stream; nil if there is none.
@@ -72,8 +73,15 @@ func (g *group) save() {
 	}
 }
 
-// seenEvery is how often a consumer that gets nothing has its row written, in ms. Otherwise every poll would be a replicated write.
-const seenEvery = 1000
+// seenEvery returns how often a consumer that gets nothing has its row written, in ms. Otherwise every poll would be a replicated write.
+// In a cluster the interval grows with the streams of the poll, since each of them would be written.
+func (g *group) seenEvery() int64 {
+	const least, perStream, most = 1000, 100, 30_000
+	if g.in.Alone {
+		return least
+	}
+	return min(max(least, perStream*int64(g.polled)), most)
+}
 
 // visit notes that a consumer has tried to read or claim, and creates it if it is new. active says that it got entries. Call it after the
 // operation's other changes.
@@ -83,7 +91,7 @@ func (g *group) visit(name []byte, active bool) {
 	value, found := g.get(sub)
 	if !found {
 		g.notify("xgroup-createconsumer")
-	} else if c = g.ConsumerOf(sub, value); len(g.writes) == 0 && now-c.Seen < seenEvery {
+	} else if c = g.ConsumerOf(sub, value); len(g.writes) == 0 && now-c.Seen < g.seenEvery() {
 		return
 	}
 	if c.Seen = now; active {

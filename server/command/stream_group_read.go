@@ -54,6 +54,7 @@ func (o *readGroup) eval(s *seeking) resp.Value {
 		if g == nil {
 			return resp.NoGroupToRead(name, o.Group).Value()
 		}
+		g.polled = len(o.Keys)
 		after, bad := o.after(i)
 		if bad != "" {
 			return bad.Value()
