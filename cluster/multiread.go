@@ -74,8 +74,7 @@ func newMultiReads(o *Options, n *Node) *multiReads {
 }
 
 func (rs *multiReads) start(c *Call, now dynamo.Time) {
-	// Calls on single slots know which of them a full queue concerns.
-	if !rs.view.Upgraded() || rs.view.Alone() || c.Linear() || rs.links.Crowded(0) {
+	if !rs.view.Upgraded() || rs.view.Alone() || c.Linear() {
 		c.end(ErrBySlot)
 		return
 	}
@@ -176,8 +175,8 @@ func (rs *multiReads) ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durabl
 // Now implements multiread.Host.
 func (rs *multiReads) Now() object.HLC { return rs.view.Clock.Read() }
 
-// Alive implements multiread.Host.
-func (rs *multiReads) Alive(id object.NodeID) bool { return rs.view.Reachable(id) }
+// Alive implements multiread.Host. A node whose queue is full is not asked.
+func (rs *multiReads) Alive(id object.NodeID) bool { return rs.view.Reachable(id) && !rs.links.Crowded(id) }
 
 // Send implements multiread.Host.
 func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool { return rs.links.Send(to, m) }

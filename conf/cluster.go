@@ -270,7 +270,7 @@ func clusterSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.SyncTransactions }),
 		}, {
 			Name: "multi-by-slot", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. That is faster, and a slot that is down does not stop the other slots. But only the part in each slot is atomic. The setting has no effect at `LINEAR`.",
+			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction. A slot that is down then does not stop the other slots, and with `pipeline-order off` a `MULTI` is faster. But only the part in each slot is atomic. The setting has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
 		}, {
 			Name: "pipeline-order", Group: groupCluster, Runtime: true, Ring: true,

@@ -112,6 +112,7 @@ type Executor struct {
 
 	calls        []*cluster.Call // started, and not finished
 	pending      []*Step         // whose results Settle collects
+	unsplit      []*Step         // see splitReads
 	replyBytes   int             // see ReplyBytes
 	waitingBytes int64           // this executor's part of Shared.waiting
 	// present is the wall clock. It is read once for all steps that start while Since is presentFor.
@@ -176,10 +177,14 @@ func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split)
 	}
 	r := x.choose(&facts, at.Slot)
 	if r.Path == route.BySlot {
-		x.scatter(t)
-		return
+		x.shared.opt.Totals.Scattered.Add(1)
+		if !x.readsTogether(t, op) {
+			x.scatter(t, nil)
+			return
+		}
+		t.call.MultiRead, at.Several = &cluster.MultiRead{SlotOf: x.shared.slotOf}, false
 	}
-	if len(x.pending) > 0 && x.mustWait(at, t.write) {
+	if len(x.pending) > 0 && x.mustWait(at, t) {
 		x.Settle()
 	}
 	x.fill(t, op, at.Slot, levels.For(t.write))
@@ -196,11 +201,13 @@ func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split)
 	x.submit(t)
 	if t.call.Pending() {
 		x.addWaiting(t)
+	} else if x.unsplit != nil {
+		x.splitReads()
 	}
 }
 
 // mustWait reports whether the pending steps must finish before an operation starts. All other steps have taken effect already.
-func (x *Executor) mustWait(at Location, write bool) bool {
+func (x *Executor) mustWait(at Location, next *Step) bool {
 	if len(x.pending) >= maxPending {
 		return true
 	}
@@ -208,7 +215,8 @@ func (x *Executor) mustWait(at Location, write bool) bool {
 		if several := t.call.Multi != nil; several || at.Several {
 			return several != at.Several // the node keeps the order of calls on several slots
 		}
-		if t.call.Slot == at.Slot && (write || t.call.Write || t.call.Linear()) {
+		mayShareSlot := t.call.Slot == at.Slot || t.call.MultiRead != nil || next.call.MultiRead != nil
+		if mayShareSlot && (next.write || t.call.Write || t.call.Linear()) {
 			return true
 		}
 	}
@@ -253,8 +261,11 @@ func (x *Executor) addWaiting(t *Step) {
 // Settle waits until all steps may be answered.
 func (x *Executor) Settle() {
 	x.sequencer().flush()
-	if len(x.calls) > 0 {
+	for len(x.calls) > 0 {
 		x.finish()
+		if x.unsplit != nil {
+			x.splitReads()
+		}
 	}
 	x.groups.distribute()
 }
@@ -280,6 +291,9 @@ func (x *Executor) finish() {
 func (x *Executor) collect(t *Step) {
 	if t.panicked != nil {
 		x.reportPanic(t)
+	}
+	if t.needsSplit() {
+		x.unsplit = append(x.unsplit, t)
 	}
 	if t.Partitions() > 0 {
 		x.collectTwoPhase(t)

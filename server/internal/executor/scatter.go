@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/resp"
@@ -26,7 +27,7 @@ type Part struct {
 	Result
 
 	op   command.Op
-	step *Step // nil in a Transaction
+	step *Step // nil in a Transaction, and if a multi-read has answered the part
 }
 
 // split divides a command, and parses its parts. If a part is wrong, it returns nil and the command's reply.
@@ -89,37 +90,50 @@ func (s *Scatter) track(client *tracking.Client) {
 	}
 }
 
-// scatter splits the command of a step, and starts the parts.
-func (x *Executor) scatter(t *Step) {
+// scatter splits the command of a step, and starts the parts that read has not answered. read may be nil.
+func (x *Executor) scatter(t *Step, read *cluster.MultiRead) {
 	s, reply := t.split(x.shared.opt.Layout)
 	if s == nil {
 		t.Reply = reply
 		return
 	}
 	s.track(x.Tracking)
-	x.shared.opt.Totals.Scattered.Add(1)
+	bundle := new(cluster.Bundle)
+	defer bundle.Send()
 	budget, counted := object.Budget{HasRoom: x.shared.opt.HasRoom}, 0
 	for i := range s.Parts {
 		// The replies of a read stay in memory until its last part is done.
-		for ; !t.write && counted < i && !s.Parts[counted].step.call.Pending(); counted++ {
-			if done := s.Parts[counted].step; done.call.Err == nil {
+		for ; !t.write && counted < i && !s.Parts[counted].pending(); counted++ {
+			if done := s.Parts[counted].step; done != nil && done.call.Err == nil {
 				budget.Take(ReplySize(&done.Reply))
 			}
 		}
 		p := &s.Parts[i]
+		if agreed := read != nil && read.EvalSlot((*agreedPart)(p), p.Slot); agreed {
+			x.replyBytes += ReplySize(&p.Reply)
+			continue
+		}
 		p.step = &Step{Invocation: Invocation{t.Command, p.Args, t.DB}, write: t.write}
-		p.step.call.Err = budget.Err()
+		p.step.call.Bundle, p.step.call.Err = bundle, budget.Err()
 		if p.step.call.Err == nil {
 			x.start(p.step, p.op, Location{Slot: p.Slot}, route.Never)
 		}
 	}
-	t.scatter, t.level = s, s.Parts[0].step.level
+	t.scatter = s
+	if read == nil {
+		t.level = s.Parts[0].step.level
+	}
 }
+
+func (p *Part) pending() bool { return p.step != nil && p.step.call.Pending() }
 
 // gather returns the reply to a command that scatter has started. REQUIRES: the parts are settled.
 func (x *Executor) gather(s *Scatter) resp.Value {
 	for i := range s.Parts {
 		p := &s.Parts[i]
+		if p.step == nil {
+			continue
+		}
 		p.Reply = p.step.Reply
 		if err := p.step.call.Err; err != nil {
 			p.Result = x.Fail(p.step, err)

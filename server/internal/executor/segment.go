@@ -25,7 +25,7 @@ func (tx *Transaction) Run(from, to int, options command.Options) (abort resp.Va
 	if units := tx.units(plans); len(units) == 1 {
 		abort, ok = tx.runOne(units[0], options)
 	} else {
-		abort, ok = tx.runEach(units, options)
+		abort, ok = tx.runBySlot(units, options)
 	}
 	if !ok {
 		return abort, false
@@ -98,25 +98,6 @@ func (tx *Transaction) runOne(u *unit, options command.Options) (abort resp.Valu
 	// The error of a transaction over several slots may say that nothing was written. Then nothing may be published either.
 	whole = whole || first && (tx.at.Several && !tx.bySlot || u.step.Partitions() > 0)
 	return tx.distribute(u, whole)
-}
-
-// runEach runs units one after the other. Units that need no other node share one wait for the disk.
-func (tx *Transaction) runEach(units []*unit, options command.Options) (abort resp.Value, ok bool) {
-	done := 0
-	for i, u := range units {
-		tx.start(u, options)
-		if !u.step.call.Pending() && !u.step.Reply.IsError() && i < len(units)-1 {
-			continue
-		}
-		tx.x.Settle()
-		for ; done <= i; done++ {
-			abort, ok = tx.distribute(units[done], false)
-			if !ok {
-				return abort, false
-			}
-		}
-	}
-	return abort, true
 }
 
 // start starts a unit. It takes the watched keys along, unless they are compared already.

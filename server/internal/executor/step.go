@@ -72,7 +72,7 @@ func (t *Step) Any(match func(*Step) bool) bool {
 	if t.scatter == nil {
 		return match(t)
 	}
-	return slices.ContainsFunc(t.scatter.Parts, func(p Part) bool { return match(p.step) })
+	return slices.ContainsFunc(t.scatter.Parts, func(p Part) bool { return p.step != nil && match(p.step) })
 }
 
 // Report returns which commands the step's script has run; nil if it has not run, or its outcome is unknown.
@@ -119,7 +119,9 @@ func (t *Step) Override(reply resp.Value) {
 func (t *Step) resetCalls() {
 	if t.scatter != nil {
 		for i := range t.scatter.Parts {
-			t.scatter.Parts[i].step.call.Reset()
+			if part := t.scatter.Parts[i].step; part != nil {
+				part.call.Reset()
+			}
 		}
 	}
 	if t.op != nil {
