@@ -78,6 +78,3 @@ func (s *Store) CloseAt(last object.HLC) error {
 	}
 	return errors.Join(err, s.id.close(), s.fs.Close(), s.lock.Close())
 }
-
-// end ends all waits for a file that cannot be made.
-func (s *Store) end() { s.endOnce.Do(func() { close(s.ending) }) }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"sort"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -66,6 +67,7 @@ func Open(dir string, o Options) (*Store, error) {
 		markWanted: make(chan struct{}, 1),
 		suspects:   suspects{found: make(chan struct{}, 1), scrubbed: make(map[string]bool)},
 	}
+	s.end = sync.OnceFunc(func() { close(s.ending) })
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
 	s.buffer.knownRoom = knownRoom(o.RowCacheBytes + o.BlockCacheBytes)
 	s.slots = newSlotIndex(&s.buffer, o.RowCacheBytes)

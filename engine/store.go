@@ -64,7 +64,7 @@ type Store struct {
 	damaged    atomic.Int64  // blocks that Pebble found bad
 	unsaved    sync.Map      // names of which the last SaveState failed: what is saved is out of date
 	closed     atomic.Bool
-	endOnce    sync.Once
+	end        func()        // closes ending, once
 	ending     chan struct{} // closed when Close begins
 	stop       <-chan struct{}
 	cancel     func() // closes stop

@@ -122,8 +122,8 @@ func (ot *operations) resume(op *operation) {
 }
 
 // MayRunScript reports whether the next step may evaluate an open operation, which can take seconds. It is no step.
-func (p *Partition) MayRunScript() bool {
-	for _, e := range p.coord.ops.table.entries {
+func (en *env) MayRunScript() bool {
+	for _, e := range en.underWay.entries {
 		if op := e.op; op != nil && op.req != nil && (op.reads.Open || op.phase == claiming || op.phase == forwarding) {
 			return true
 		}

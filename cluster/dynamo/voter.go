@@ -309,8 +309,8 @@ func writeOf(h wire.Header, e *wire.Entry) *wire.Write {
 }
 
 // OldestEntry returns the stamp of the oldest transaction in the register; 0 if there is none.
-func (p *Partition) OldestEntry() (oldest object.HLC) {
-	for _, e := range p.voter.entries() {
+func (en *env) OldestEntry() (oldest object.HLC) {
+	for _, e := range en.voter.entries() {
 		if oldest == 0 || e.Stamp.HLC < oldest {
 			oldest = e.Stamp.HLC
 		}
@@ -333,8 +333,8 @@ func (p *Partition) OldestUnfinished() object.HLC {
 }
 
 // OpenEntries returns the transactions in the register whose rows this node has not stored. missed is register.Acceptor.Missed.
-func (p *Partition) OpenEntries(since object.HLC) (open []object.Stamp, missed bool) {
-	if a := p.voter.acceptor; a != nil {
+func (en *env) OpenEntries(since object.HLC) (open []object.Stamp, missed bool) {
+	if a := en.voter.acceptor; a != nil {
 		return a.OpenStamps(), a.Missed(since)
 	}
 	return nil, false

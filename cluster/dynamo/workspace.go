@@ -63,13 +63,13 @@ func (ot *operations) wantsFree() bool {
 }
 
 // releaseRows lets go of the rows that a step has seen, and of large buffers.
-func (p *Partition) releaseRows() {
-	if p.shared {
-		p.bufs.Trim(maxWorkspaceScratch)
+func (m *stepMemory) releaseRows() {
+	if m.shared {
+		m.bufs.Trim(maxWorkspaceScratch)
 	} else {
-		p.bufs.Trim(maxIdleScratch)
+		m.bufs.Trim(maxIdleScratch)
 	}
-	p.states, p.refs = idle(p.states), idle(p.refs)
+	m.states, m.refs = idle(m.states), idle(m.refs)
 }
 
 // Workspace is memory for steps, and for a request that is finished within Begin. Hundreds of requests and a thousand partitions take turns,

@@ -100,7 +100,7 @@ func New(c *State, o Options) (*Membership, error) {
 	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
-	if err := m.upgrade.load(c.store); err != nil {
+	if err := m.upgrade.load(c.store, c.Logger); err != nil {
 		return nil, err
 	}
 	if err := m.keep(); err != nil {
@@ -195,7 +195,7 @@ func (m *Membership) follow(ctx context.Context) {
 	failures := map[object.NodeID]uint64{}
 	search := search{since: time.Now()}
 	for {
-		m.checkUpgrade()
+		m.upgrade.check(m.View(), m.Links())
 		select {
 		case <-ctx.Done():
 			return
@@ -227,7 +227,7 @@ func (m *Membership) follow(ctx context.Context) {
 // Settle waits until all members are alive and linked, or ctx ends, so that the first clients find a complete ring.
 func (m *Membership) Settle(ctx context.Context) {
 	poll(ctx, func() bool { return m.complete() || m.guard.Err() != nil })
-	m.checkUpgrade()
+	m.upgrade.check(m.View(), m.Links())
 }
 
 // verifyFor bounds how long a starting node waits for its first link to a member that gossip shows alive.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 
@@ -20,6 +21,7 @@ const levelState = "feature-level"
 // directory. The record is durable, so a node that restarts while a member is down keeps the new protocol.
 type upgrade struct {
 	store Store
+	log   *slog.Logger
 	done  atomic.Bool
 	mu    sync.Mutex // one call of finish at a time
 }
@@ -31,8 +33,8 @@ func (u *upgrade) record() []byte {
 }
 
 // load reads the record. A damaged record counts as absent, and the next handshakes restore it.
-func (u *upgrade) load(store Store) error {
-	u.store = store
+func (u *upgrade) load(store Store, log *slog.Logger) error {
+	u.store, u.log = store, log
 	b, err := store.LoadState(levelState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
 		return fmt.Errorf("read the feature level of the cluster: %w", err)
@@ -62,28 +64,28 @@ func (u *upgrade) finish(links *peer.Links) (first bool, err error) {
 // Upgraded reports whether every member runs this release or a later one. From then on, older nodes get no link.
 func (m *Membership) Upgraded() bool { return m.upgrade.done.Load() }
 
-// checkUpgrade ends the upgrade when the handshakes have shown that no member is older, and no node that waits for admission.
-func (m *Membership) checkUpgrade() {
-	view, links := m.View(), m.Links()
-	if m.Upgraded() || view == nil {
+// check ends the upgrade when the handshakes have shown that no member is older, and no node that waits for admission.
+func (u *upgrade) check(view *RingView, links *peer.Links) {
+	if u.done.Load() || view == nil {
 		return
 	}
+	self, _, _ := u.store.Identity()
 	for i := range view.Document.Members {
 		id := object.NodeID(view.Document.Members[i].ID)
-		if level, _ := links.FeatureLevel(id); id != m.self && level < wire.OwnFeatureLevel {
+		if level, _ := links.FeatureLevel(id); id != self && level < wire.OwnFeatureLevel {
 			return
 		}
 	}
-	for _, p := range m.peers(m.gossip.View()) {
+	for _, p := range links.Stats() {
 		if level, known := links.FeatureLevel(p.ID); known && level < wire.OwnFeatureLevel {
 			return
 		}
 	}
-	first, err := m.upgrade.finish(links)
+	first, err := u.finish(links)
 	if err != nil { // the store reports its own failures, and the next check tries again
-		m.log.Debug("cannot record the end of the upgrade", "error", err)
+		u.log.Debug("cannot record the end of the upgrade", "error", err)
 	}
 	if first && len(view.Document.Members) > 1 {
-		m.log.Info("all members run this release; older nodes can no longer join", "feature_level", int(wire.OwnFeatureLevel))
+		u.log.Info("all members run this release; older nodes can no longer join", "feature_level", int(wire.OwnFeatureLevel))
 	}
 }
