@@ -31,7 +31,7 @@ func (l *frameLog) Send(_ object.NodeID, m wire.Message) bool {
 
 func TestBundles(t *testing.T) {
 	upgraded, links := false, new(frameLog)
-	v := view.New(view.Options{Upgraded: func() bool { return upgraded }})
+	v := view.New(view.Options{IsUpgraded: func() bool { return upgraded }})
 	o := bundleOutbox{view: v, links: links, ticker: ticker.New(v, 1, nil)}
 	var p, q bundling
 	var a, b Bundle
