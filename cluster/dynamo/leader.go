@@ -38,7 +38,7 @@ type leader struct {
 	begunAt Time              // of the latest round
 	againAt Time              // when that round is repeated
 	unsent  bool              // that round waits for this node's vote, to be decisive
-	slow    bool              // this node's latest vote has taken longer than voteAgainAfter
+	slow    bool              // this node's latest vote has taken longer than its voteTime
 	dropped int               // bytes of the entries that were dropped since that round
 	dropAt  Time              // when a round is begun for dropped entries; 0: none waits
 
@@ -134,7 +134,7 @@ func (l *leader) beginRound(now Time) {
 	l.rounds[0], l.begunAt = l.out.nextID(), now
 	l.unsent = l.place.twoDecide() && l.light() && !l.slow && l.out.order == nil
 	if l.unsent {
-		l.againAt = now + voteAgainAfter
+		l.againAt = now + voteTime(l.proposer)
 		l.agenda.wake(l.againAt)
 	} else {
 		l.ask(now)
@@ -148,7 +148,7 @@ func (l *leader) beginRound(now Time) {
 
 // ask sends the latest round to the live owners that have not voted. It is not decisive.
 func (l *leader) ask(now Time) {
-	wait := voteAgainAfter
+	wait := voteTime(l.proposer)
 	h := l.out.header(l.rounds[0], 0)
 	l.unsent = false
 	for i, id := range l.place.ids {
@@ -196,9 +196,9 @@ func (l *leader) ownVote(now Time, name uint64) {
 		l.proposer.AcceptedIn(l.place.self, round)
 	}
 	if name == l.rounds[0] {
-		l.slow = now-l.begunAt > voteAgainAfter
+		l.slow = now-l.begunAt > voteTime(l.proposer)
 		if l.unsent {
-			l.unsent, l.againAt = false, now+voteAgainAfter
+			l.unsent, l.againAt = false, now+voteTime(l.proposer)
 			l.follower.offer(now, l.out.header(name, 0))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -30,6 +31,14 @@ func (r *Request) needsSync(o *Options) bool {
 
 func changesSeveralRows(changes []object.Change) bool {
 	return slices.ContainsFunc(changes, func(c object.Change) bool { return c.Key != changes[0].Key || !bytes.Equal(c.Sub, changes[0].Sub) })
+}
+
+// voteTime returns how long the votes of the latest round are awaited. A vote may wait for two syncs, and a repeated Accept would only add load.
+func voteTime(p *register.Proposer) Time {
+	if slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool { return e.Sync && !e.Linear && e.State == register.Proposed }) {
+		return 4 * voteAgainAfter
+	}
+	return voteAgainAfter
 }
 
 // NeedsSync returns wire.Commit.Sync for all entries of the last evaluation.
