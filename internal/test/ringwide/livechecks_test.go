@@ -100,6 +100,7 @@ func clusterChecks() checks {
 		"multi-by-slot":         replies("yes", splitMulti, "transactions_over_slots:1"),
 		"pipeline-order":        sharesOverwrites,
 		"plain-transactions":    replies("yes", splitMulti, "transactions_over_slots:1"),
+		"sync-transactions":     checkSyncTransactions,
 		"transaction-max-keys":  replies("2", "MSETNX a 1 b 2 c 3", "transaction-max-keys"),
 		"transaction-max-bytes": replies("1kb", "DEL a b; MSETNX a 1 b "+strings.Repeat("v", 2000), "transaction-max-bytes"),
 		"transaction-max-time":  replies("10ms", "EVAL redis.call('incr','a')"+slowScript+"redis.call('incr','b') 0", "transaction-max-time"),
@@ -114,6 +115,30 @@ func clusterChecks() checks {
 			x.do("SET late v")
 			x.receives(c, "late")
 		},
+	}
+}
+
+// checkSyncTransactions counts syncs. With two nodes, each node syncs each transaction.
+func checkSyncTransactions(x *trial) {
+	const transactions = 100
+	syncs := func() float64 {
+		count, err := x.nodes[0].Metric("rondo_store_syncs_total", "")
+		if err != nil {
+			x.Fatal(err)
+		}
+		return count
+	}
+	synced := func() bool {
+		before := syncs()
+		for range transactions {
+			want(x.T, x.conn, "+OK", "MSET", "{k}a", "1", "{k}b", "1")
+		}
+		return syncs()-before >= transactions
+	}
+	await(x.T, "transactions are synced", synced)
+	x.set("no")
+	if synced() {
+		x.Fatal("transactions are still synced")
 	}
 }
 
