@@ -178,6 +178,25 @@ func TestSharedTransactionKeepsFailuresApart(t *testing.T) {
 	}
 }
 
+func TestSharedOverwritesUseTheRegister(t *testing.T) {
+	w := newPatientTown(t, 3, 3)
+	w.servers[0].dial(w.servers[0].forward).wantPipelined(":1; :1", strings.ReplaceAll("HSET @job f v; SADD @jobs job", "@", w.tagAt(0)))
+	if commits, _ := w.transactions(); commits != 1 {
+		t.Errorf("%d commits, want 1", commits)
+	}
+}
+
+// A write admits the rest of a MULTI or a script, but not the rest of a pipeline.
+func TestSharedTransactionOverMaxmemory(t *testing.T) {
+	hereAndElsewhere(t, func(c *client, primary *rig, tag string) {
+		c.want(":3", "RPUSH", tag+"l", "a", "b", "c")
+		primary.exceedLimit()
+		script := "EVAL " + incrDeclared + " 1 " + tag + "n"
+		c.wantPipelined(`"a"; `+c.pipelined(script)+"; "+oomReply+`; "b"`, strings.ReplaceAll("LPOP @l; "+script+"; INCR @n; LPOP @l", "@", tag))
+		c.want(":0", "EXISTS", tag+"n")
+	})
+}
+
 // A write that has timed out may still take effect, so the later commands of its pipeline must have no effect.
 func TestPipelineStopsAfterTimeout(t *testing.T) {
 	w := newPatientTown(t, 3, 3, afterFinish(func(calls []*cluster.Call) {

@@ -74,8 +74,8 @@ func (tx *sharedTransaction) start() {
 		x.startProgram(t, p)
 		return
 	}
+	// Even plain overwrites need the register here. On the quorum path, a read could repair a later key before an earlier key has a majority.
 	t.body = &multiBody{commands: commands}
-	t.grouped = !slices.ContainsFunc(ops, func(op command.Op) bool { return len(op.Reads().Keys) > 1 })
 	x.start(t, op, x.Locate(op.Reads().Keys), route.Never)
 }
 
