@@ -49,7 +49,7 @@ func TestTransactions(t *testing.T) {
 // TestMultiBySlotIsNotAtomic shows that both checks can fail. It needs no fault.
 func TestMultiBySlotIsNotAtomic(t *testing.T) {
 	longLength(t, "TRANSACTIONS")
-	r := newTxnRun(newLightScene(t, 3, "--multi-by-slot=yes"), "QUORUM")
+	r := newTxnRun(newLightScene(t, 3, "--multi-by-slot=yes", "--pipeline-order=off"), "QUORUM")
 	r.faults = [][]aimedFault{{{name: "none", run: func(*scene, *node) {}}}}
 	both := func() bool { return r.violated(bankWorkload) && r.violated(listWorkload) }
 	if r.run(3*time.Minute, both); !both() {
