@@ -122,7 +122,7 @@ func (n *Node) Stats() (s Stats) {
 	s.Spans, s.SpanRetries = n.spans.stats.runs.Load(), n.spans.stats.retries.Load()
 	n.partitions.eachLocked(func(p *partition) {
 		s.Add(p.core.Stats())
-		if at := p.core.OldestUnfinished(); at != 0 {
+		if at := p.core.OldestEntry(); at != 0 {
 			s.OldestEntry = max(s.OldestEntry, time.Duration(now-at.Millis())*time.Millisecond)
 		}
 	})

@@ -31,14 +31,18 @@ func (o *benchOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 }
 
 // benchmark runs operations at the primary of three replicas, all in this goroutine, every message delivered as a value.
-func benchmark(b *testing.B, value []byte) {
+func benchmark(b *testing.B, value []byte, atomic bool) {
 	c := newTestCluster(b, 3, 3)
+	for _, m := range c.members {
+		m.p.opts.Registers = func() bool { return true }
+		m.p.opts.Upgraded = m.p.opts.Registers
+	}
 	primary := c.replica(0)
 	o := &benchOp{keys: [1]object.KeyRef{{Name: []byte("key:000000000012")}}, value: bytes.Repeat([]byte("v"), 100)}
 	r := &Request{}
 	run := func(write bool) {
 		r.Reset()
-		r.Op, r.Write, r.Deadline = o, write, c.now+800*Millisecond
+		r.Op, r.Write, r.Atomic, r.Deadline = o, write, atomic, c.now+800*Millisecond
 		r.ReadLevel, r.WriteLevel = quorum.Choice{Level: quorum.Quorum}, quorum.Choice{Level: quorum.Quorum}
 		primary.p.Begin(c.now, r)
 		c.drain(primary)
@@ -61,8 +65,9 @@ func benchmark(b *testing.B, value []byte) {
 	}
 }
 
-func BenchmarkQuorumSet(b *testing.B) { benchmark(b, bytes.Repeat([]byte("v"), 100)) }
-func BenchmarkQuorumGet(b *testing.B) { benchmark(b, nil) }
+func BenchmarkQuorumSet(b *testing.B)   { benchmark(b, bytes.Repeat([]byte("v"), 100), false) }
+func BenchmarkQuorumGet(b *testing.B)   { benchmark(b, nil, false) }
+func BenchmarkTransaction(b *testing.B) { benchmark(b, bytes.Repeat([]byte("v"), 100), true) }
 
 // BenchmarkCopy copies a partition of 10,000 small rows to a new owner, with the source's work in it.
 func BenchmarkCopy(b *testing.B) {

@@ -94,8 +94,8 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	} else {
 		tx.voter.applied(e.Stamp, &e.Commit)
 	}
-	op := co.ops.create(&Request{Write: true, Slot: e.Slot, Deadline: now + spreadTimeout})
-	op.req = nil
+	op := co.ops.createIn(e.Slot, now+spreadTimeout)
+	op.write = true
 	level := quorum.Choice{Level: quorum.Quorum}
 	if r != nil {
 		for member := range r.each {

@@ -19,8 +19,9 @@ type offer struct {
 	stored  nodeSet // the owners that have replied with Stored
 
 	writes  []uint64   // the operations that count the acks for the entries' rows
-	replies []Envelope // ForwardReplies that are withheld from waiting owners
+	replies []*Request // whose ForwardReplies are withheld from waiting owners
 	late    bool       // replies are not withheld any more
+	room    int        // for the bytes of Results
 }
 
 // offers are the decisive rounds whose replies still matter, oldest first. They outlive their ballot.
@@ -75,12 +76,17 @@ func (op *operation) awaitsOnly(p *register.Proposer) bool {
 func (o *offer) addResults(accepts []*wire.Accept, r *Request) {
 	for member := range r.each {
 		i := slices.Index(o.owners, member.from.node)
-		if i < 0 || accepts[i] == nil || member.needsDriver() {
+		if i < 0 || accepts[i] == nil || o.room < 0 || member.needsDriver() {
 			continue
 		}
 		needs, h := NeedsOf(member.Op), &member.from.header
-		if needs.Effects == nil || !needs.Effects.Concludes() {
-			accepts[i].Results = append(accepts[i].Results, wire.Result{Asker: h.Asker, ID: h.ID, Body: needs.Forward.AppendReply(nil)})
+		if needs.Effects != nil && needs.Effects.Concludes() {
+			continue
+		}
+		body := needs.Forward.AppendReply(nil)
+		o.room -= len(body) // the reply to a read in a batch can be far larger than the entry
+		if o.room >= 0 {
+			accepts[i].Results = append(accepts[i].Results, wire.Result{Asker: h.Asker, ID: h.ID, Body: body})
 			member.offer = o
 		}
 	}
@@ -91,7 +97,7 @@ func (o *offer) answer(ot *operations, r *Request) {
 	switch i := slices.Index(o.owners, r.from.node); {
 	case o.stored.has(i):
 	case o.waiting.has(i) && !o.late:
-		o.replies = append(o.replies, ot.forwardReply(r))
+		o.replies = append(o.replies, r)
 		ot.agenda.wake(o.sentAt + voteAgainAfter)
 	default:
 		ot.out.letOut(held{message: ot.forwardReply(r)})
@@ -100,7 +106,7 @@ func (o *offer) answer(ot *operations, r *Request) {
 
 func (os *offers) add(now Time, id uint64) *offer {
 	os.prune(now)
-	o := &offer{id: id, sentAt: now, owners: os.co.place.ids}
+	o := &offer{id: id, sentAt: now, owners: os.co.place.ids, room: os.co.opts.Limits.LongBytes}
 	os.all = append(os.all, o)
 	return o
 }
@@ -162,12 +168,12 @@ func (os *offers) settle(now Time, o *offer, owner object.NodeID, stored bool) {
 			co.out.send(owner, op.replicate.sent)
 		}
 	}
-	for _, reply := range o.replies {
-		if reply.To == owner && !stored {
-			co.out.send(owner, reply.Message)
+	for _, r := range o.replies {
+		if r.from.node == owner && !stored {
+			co.out.letOut(held{message: co.ops.forwardReply(r)})
 		}
 	}
-	o.replies = slices.DeleteFunc(o.replies, func(reply Envelope) bool { return reply.To == owner })
+	o.replies = slices.DeleteFunc(o.replies, func(r *Request) bool { return r.from.node == owner })
 }
 
 // tick sends the withheld replies to owners that are slow, or have lost the Accept.
@@ -176,8 +182,8 @@ func (os *offers) tick(now Time) {
 		if now < o.sentAt+voteAgainAfter {
 			break
 		}
-		for _, reply := range o.replies {
-			os.co.out.send(reply.To, reply.Message)
+		for _, r := range o.replies {
+			os.co.out.letOut(held{message: os.co.ops.forwardReply(r)})
 		}
 		o.replies, o.late = nil, true
 	}

@@ -86,6 +86,13 @@ func (ot *operations) endedUpTo(id uint64) bool {
 
 // create returns an operation with an id, not yet listed.
 func (ot *operations) create(r *Request) *operation {
+	op := ot.createIn(r.Slot, r.Deadline)
+	op.req, op.write, op.busyWait = r, r.Write, r.busyWait
+	return op
+}
+
+// createIn is create for an operation without a request.
+func (ot *operations) createIn(slot object.Slot, deadline Time) *operation {
 	var op *operation
 	if n := len(ot.free); n > 0 {
 		op = ot.free[n-1]
@@ -93,8 +100,8 @@ func (ot *operations) create(r *Request) *operation {
 	} else {
 		op = new(operation)
 	}
-	op.id, op.req, op.write, op.slot, op.deadline = ot.out.nextID(), r, r.Write, r.Slot, r.Deadline
-	op.replicas, op.self, op.busyWait = len(ot.place.replicas), ot.place.self, r.busyWait
+	op.id, op.slot, op.deadline = ot.out.nextID(), slot, deadline
+	op.replicas, op.self = len(ot.place.replicas), ot.place.self
 	op.nodes = append(op.nodes[:0], ot.place.replicas...)
 	op.ids = append(op.ids[:0], ot.place.ids...)
 	return op

@@ -308,18 +308,8 @@ func writeOf(h wire.Header, e *wire.Entry) *wire.Write {
 	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows}
 }
 
-// OldestEntry returns the stamp of the oldest transaction in the register; 0 if there is none.
-func (en *env) OldestEntry() (oldest object.HLC) {
-	for _, e := range en.voter.entries() {
-		if oldest == 0 || e.Stamp.HLC < oldest {
-			oldest = e.Stamp.HLC
-		}
-	}
-	return oldest
-}
-
-// OldestUnfinished is OldestEntry without the entries that only wait to be dropped.
-func (p *Partition) OldestUnfinished() object.HLC {
+// OldestEntry returns the stamp of the oldest transaction in the register, except those that only wait to be dropped; 0 if there is none.
+func (p *Partition) OldestEntry() object.HLC {
 	stamps, _ := p.OpenEntries(0)
 	if tx := p.coord.ops.txns; tx != nil && tx.leader.proposer != nil {
 		for _, e := range tx.leader.proposer.Proposals() {

@@ -105,7 +105,7 @@ func (n *node) makeParts(d *ring.Document) {
 	}
 	w.adopted(n, d)
 	for p := range n.parts {
-		if n.parts[p].OldestEntry() != 0 {
+		if !n.parts[p].Quiet() {
 			n.step(p, func(part *dynamo.Partition) { part.Tick(n.time()) })
 		}
 		n.arm(p)

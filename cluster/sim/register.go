@@ -335,8 +335,8 @@ func (t transactor) sweep() {
 // openEntries returns which register still has an entry; "" if none has.
 func (n *node) openEntries() (why string) {
 	for p, part := range n.parts {
-		if at := part.OldestEntry(); at != 0 {
-			return fmt.Sprintf("node %d, partition %d has an entry of %v in its register", n.index, p, at)
+		if !part.Quiet() {
+			return fmt.Sprintf("node %d, partition %d has an entry in its register", n.index, p)
 		}
 	}
 	return ""

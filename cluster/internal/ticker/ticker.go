@@ -30,6 +30,8 @@ type Ticker struct {
 	armed []atomic.Uint64 // a bit for each partition that may have a timer
 	// earliest has a dynamo.Time for each word of armed. None of its partitions is due before; 0: none is armed.
 	earliest []atomic.Int64
+	// notBefore is the same for each partition. Most timers are far away, and dueAt would load a cold cache line for each of them.
+	notBefore []atomic.Int64
 
 	restsUntil atomic.Int64 // a dynamo.Time; 0: the next tick comes as early as it can. Written with mu held
 
@@ -41,7 +43,10 @@ type Ticker struct {
 // New returns a ticker. dueAt returns when a partition needs its next tick, or 0 for never. It must not wait.
 func New(v *view.View, partitions int, dueAt func(partition int) dynamo.Time) *Ticker {
 	words := (partitions + 63) / 64
-	return &Ticker{view: v, dueAt: dueAt, armed: make([]atomic.Uint64, words), earliest: make([]atomic.Int64, words), timer: time.NewTimer(MinInterval)}
+	return &Ticker{
+		view: v, dueAt: dueAt, timer: time.NewTimer(MinInterval),
+		armed: make([]atomic.Uint64, words), earliest: make([]atomic.Int64, words), notBefore: make([]atomic.Int64, partitions),
+	}
 }
 
 // Arm must be called after the timer of a partition was changed.
@@ -52,13 +57,19 @@ func (t *Ticker) Arm(partition int, at dynamo.Time) {
 	if word, bit := &t.armed[partition/64], uint64(1)<<(partition%64); word.Load()&bit == 0 {
 		word.Or(bit)
 	}
-	for earliest := &t.earliest[partition/64]; ; {
-		old := earliest.Load()
-		if old != 0 && old <= int64(at) || earliest.CompareAndSwap(old, int64(at)) {
-			break
+	lower(&t.notBefore[partition], at)
+	lower(&t.earliest[partition/64], at)
+	t.Need(at)
+}
+
+// lower sets a time that is later than at, or 0, to at.
+func lower(limit *atomic.Int64, at dynamo.Time) {
+	for {
+		old := limit.Load()
+		if old != 0 && old <= int64(at) || limit.CompareAndSwap(old, int64(at)) {
+			return
 		}
 	}
-	t.Need(at)
 }
 
 // Need asks for a tick at a time, or as soon after it as MinInterval allows.
@@ -126,6 +137,11 @@ func (t *Ticker) EachDue(now dynamo.Time, step func(partition int)) {
 		for word := t.armed[i].Load(); word != 0; word &= word - 1 {
 			bit := bits.TrailingZeros64(word)
 			partition := i*64 + bit
+			if at := dynamo.Time(t.notBefore[partition].Load()); at > now {
+				t.Arm(partition, at)
+				continue
+			}
+			t.notBefore[partition].Store(0)
 			switch at := t.dueAt(partition); {
 			case at == 0:
 				t.armed[i].And(^(uint64(1) << bit))

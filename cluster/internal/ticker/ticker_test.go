@@ -59,3 +59,20 @@ func TestTickerVisitsOnlyTimers(t *testing.T) {
 		}
 	}
 }
+
+func TestDistantTimerOfANeighbourIsNotRead(t *testing.T) {
+	timers := []dynamo.Time{10, 1000}
+	var reads, steps [2]int
+	tk := New(view.New(view.Options{}), len(timers), func(i int) dynamo.Time { reads[i]++; return timers[i] })
+	step := func(i int) { steps[i], timers[i] = steps[i]+1, 0 }
+	tk.Arm(0, timers[0])
+	tk.Arm(1, timers[1])
+	tk.EachDue(10, step)
+	if reads[1] != 0 || steps != [2]int{1, 0} {
+		t.Errorf("at the first timer: reads %v, steps %v", reads, steps)
+	}
+	tk.EachDue(1000, step)
+	if steps != [2]int{1, 1} {
+		t.Errorf("at the second timer: steps %v", steps)
+	}
+}
