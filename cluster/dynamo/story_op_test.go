@@ -48,6 +48,10 @@ func storyVerb(verb string) (args int, write, blind, ok bool) {
 		return 2, true, false, true
 	case "CAS", "HSET", "HINCRBY", "HEXPIRE", "ZADD", "ZINCRBY": // key, old, new; key, field, value; key, field, ms; key, member, score
 		return 3, true, false, true
+	case "HBUMP":
+		return 3, true, false, true
+	case "XADD":
+		return 1, true, false, true
 	case "HTTL":
 		return 2, false, false, true
 	case "PAGES":
@@ -121,6 +125,7 @@ func (op *storyOp) add(f []string) error {
 		op.reads.Elements = append(op.reads.Elements, object.ElementRef{Key: at})
 	}
 	op.addList(f[0], at)
+	op.addSearch(f[0])
 	op.write = op.write || write
 	op.reads.Blind = op.reads.Blind && blind
 	op.verbs, op.keys = append(op.verbs, f), append(op.keys, at)
@@ -157,6 +162,8 @@ func (op *storyOp) eval(f []string, in *object.Input, k *object.KeyState, key in
 	switch f[0] {
 	case "LPUSH", "RPUSH", "PUSH", "LPOP", "POP", "LSET", "LRANGE":
 		return op.evalList(f, in, k, key, m)
+	case "HBUMP", "XADD":
+		return op.evalSearch(f, in, k, m)
 	case "GET":
 		return orNil(have, found)
 	case "TTL":

@@ -11,7 +11,7 @@ import (
 
 // unrepeatable reports whether the server would route the operation through the register, although it has one key.
 func (op *storyOp) unrepeatable() bool {
-	return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains([]string{"INCR", "SETNX", "APPEND"}, v[0]) })
+	return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains([]string{"INCR", "HBUMP", "SETNX", "APPEND"}, v[0]) })
 }
 
 // resend sends a transaction that has timed out again, as the recovery does. The repeat gets the next number.

@@ -89,12 +89,15 @@ func fromListEnd(r *object.Run) bool {
 	return bytes.Equal(r.From, listFrom) && r.Most > 0 && r.Skip == 0
 }
 
+// rowSharer is an operation that reads mostly the same rows as its neighbours on the same key, although it names ranges.
+type rowSharer interface{ sharesRows() }
+
 // Joins reports whether an operation costs no more within a transaction than alone.
 func Joins(op Op) bool {
 	switch Inner(op).(type) {
 	case *Multi, *Program:
 		return false
-	case *onStream, *seeking: // they share the rows of the stream's writers and groups
+	case rowSharer:
 		return len(op.Reads().Keys) == 1
 	}
 	r := op.Reads()

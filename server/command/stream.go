@@ -154,6 +154,9 @@ func newOnStream(name []byte, db uint8, eval evalStream) *onStream {
 	return &onStream{oneKey: onKey(name, db), eval: eval}
 }
 
+// sharesRows implements rowSharer: each command reads the writer rows.
+func (*onStream) sharesRows() {}
+
 // Reads implements Op.
 func (o *onStream) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.keys[:], Elements: append(o.reader.Reads(make([]object.ElementRef, 0, 3), 0), o.also...)}

@@ -108,6 +108,9 @@ func (s *seeking) appendReaders(dst []object.ElementRef) []object.ElementRef {
 	return dst
 }
 
+// sharesRows implements rowSharer: each command reads its group's row.
+func (*seeking) sharesRows() {}
+
 // Reads implements Op.
 func (s *seeking) Reads() object.ReadSet {
 	return object.ReadSet{Keys: s.keys, Elements: s.reads, Open: true, Confined: true}
