@@ -14,9 +14,9 @@ type batchOp []*op
 func batchOf(ops []dynamo.Op) (dynamo.Op, int) {
 	var all batchOp
 	for _, each := range ops {
-		o := each.(*op)
-		if o.rec.script || slices.ContainsFunc(o.rec.commands, func(c command) bool { return o.w.plan.keys[c.key].class > classQueue }) {
-			break // these find out as they run what they read
+		o, ok := each.(*op)
+		if !ok || o.rec.script || slices.ContainsFunc(o.rec.commands, func(c command) bool { return o.w.plan.keys[c.key].class > classQueue }) {
+			break // these belong to the recovery, or find out as they run what they read
 		}
 		all = append(all, o)
 	}
