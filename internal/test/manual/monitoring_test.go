@@ -31,28 +31,33 @@ func TestTransactionMetrics(t *testing.T) {
 			t.Errorf("before any write, %s is %v and %s is %v", row[1], metric, row[2], field)
 		}
 	}
-	await(t, "every metric has risen", func() bool {
-		contest(t, writers)
-		rows = slices.DeleteFunc(rows, func(row []string) bool { return infoSum(t, admins, row[2]) > 0 && sum(t, ring, row[1], "") > 0 })
-		return len(rows) == 0
-	}, &rows)
+	for _, risen := range []func(row []string) bool{
+		func(row []string) bool { return infoSum(t, admins, row[2]) > 0 },
+		func(row []string) bool { return sum(t, ring, row[1], "") > 0 },
+	} {
+		left := slices.Clone(rows)
+		await(t, "every metric has risen", func() bool {
+			contest(t, writers, func() { left = slices.DeleteFunc(left, risen) })
+			return len(left) == 0
+		}, &left)
+	}
 	var age float64
-	await(t, "the registers are empty", func() bool {
+	await(t, "all transactions are finished", func() bool {
 		age = sum(t, ring, "rondo_oldest_transaction_seconds", "")
 		return age == 0
 	}, &age)
 }
 
 // contest writes the same keys from all connections at once: one key at LINEAR and at QUORUM, several slots in one transaction, and several
-// slots one by one.
-func contest(t *testing.T, writers []*harness.Conn) {
+// slots one by one. It calls meanwhile before it waits for the replies, since only a transaction that is under way has an age.
+func contest(t *testing.T, writers []*harness.Conn, meanwhile func()) {
 	t.Helper()
-	const commands = 8
+	const commands = 9
 	for i, c := range writers {
 		out := harness.AppendCommand(nil, "AT", []string{"LINEAR", "LINEAR", "QUORUM"}[i%3], "INCR", "n")
 		out = harness.AppendCommand(out, "AT", "LINEAR", "DEL", "a", "b", "c", "d", "e", "f", "g", "h")
 		for _, words := range [commands - 2][]string{
-			{"CONFIG", "SET", "multi-by-slot", "yes"}, {"MULTI"}, {"SET", "p", "1"}, {"SET", "q", "1"}, {"EXEC"}, {"MGET", "p", "q"},
+			{"GET", "a"}, {"CONFIG", "SET", "multi-by-slot", "yes"}, {"MULTI"}, {"SET", "p", "1"}, {"SET", "q", "1"}, {"EXEC"}, {"MGET", "p", "q"},
 		} {
 			out = harness.AppendCommand(out, words...)
 		}
@@ -60,6 +65,7 @@ func contest(t *testing.T, writers []*harness.Conn) {
 			t.Fatal(err)
 		}
 	}
+	meanwhile()
 	for _, c := range writers {
 		for range commands {
 			if _, err := c.Receive(); err != nil {
