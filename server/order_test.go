@@ -197,6 +197,18 @@ func TestSharedTransactionOverMaxmemory(t *testing.T) {
 	})
 }
 
+func TestSharedScriptsAreTracked(t *testing.T) {
+	w := newPatientTown(t, 3, 3)
+	r, tag := w.servers[0], w.tagAt(0)
+	c, read := r.dial(r.forward), "EVAL return(redis.call('get',KEYS[1]..'k')) 1 "+tag
+	c.do("HELLO", "3")
+	keys := c.invalidations("CLIENT TRACKING ON|" + read + "|" + read)
+	keys = append(keys, c.invalidations("SET "+tag+"k v")...)
+	if len(keys) != 1 || keys[0] != tag+"k" {
+		t.Errorf("invalidated %q, want only the key that the scripts have read", keys)
+	}
+}
+
 // A write that has timed out may still take effect, so the later commands of its pipeline must have no effect.
 func TestPipelineStopsAfterTimeout(t *testing.T) {
 	w := newPatientTown(t, 3, 3, afterFinish(func(calls []*cluster.Call) {

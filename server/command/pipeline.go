@@ -82,7 +82,10 @@ func (p *pipeline) runOne(s *Steps, i int) resp.Value {
 // CloneScript returns a second operation for a script that was at most probed.
 func (p *Program) CloneScript() *Program {
 	c := NewScript(p.caller.opt, p.caller.main)
-	c.passed, c.source, c.tracked, c.options, c.reach, c.elsewhere = p.passed, p.source, p.tracked, p.options, p.reach, p.elsewhere
+	c.passed, c.source, c.options, c.reach, c.elsewhere = p.passed, p.source, p.options, p.reach, p.elsewhere
+	if p.tracked != nil {
+		c.Track(p.tracked.note, p.tracked.expires)
+	}
 	c.Undeclare()
 	for _, k := range p.union.keys {
 		c.touch(k)
