@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
@@ -70,8 +71,8 @@ func (f *failover) dies(d death, between func(), commands ...string) {
 				reached <- struct{}{}
 				return true
 			}
-		case *peerwire.Write:
-			if from == primary {
+		case *peerwire.Write, *peerwire.Accept:
+			if from == primary && rowsIn(m) > 0 {
 				if to == object.NodeID(homes[2]+1) { // the last that it is sent to
 					defer func() { reached <- struct{}{} }()
 				}
@@ -91,7 +92,11 @@ func (f *failover) diesWhen(reached <-chan struct{}, between func(), commands []
 	for _, c := range commands {
 		f.c.send(encode(strings.Fields(c)...))
 	}
-	<-reached
+	select {
+	case <-reached:
+	case <-time.After(time.Minute):
+		f.t.Fatal("the primary has not sent the message with which it is to die")
+	}
 	f.nodes[f.primary].Stats() // waits for the step that is sending
 	f.down[f.primary].Store(true)
 	if between != nil {
