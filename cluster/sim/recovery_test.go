@@ -10,7 +10,7 @@ import (
 func TestRecovery(t *testing.T) {
 	var all Totals
 	for seed := uint64(1); seed <= 20; seed++ {
-		r := mustHold(t, seed, Config{Recovery: true})
+		r := mustHold(t, seed, Config{Recovery: true, Upgrade: seed%2 == 0})
 		all.Add(&r.Totals)
 	}
 	for d, count := range all.recoveries {
