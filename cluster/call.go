@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/home"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -114,7 +115,12 @@ func (c *Call) setDefaults(now, timeout dynamo.Time) {
 }
 
 // budget returns how long one try of a call may take: the timeout, and the time to carry its bytes to other nodes.
-func (c *Call) budget(timeout dynamo.Time) dynamo.Time { return timeout + dynamo.CarryTime(c.Bytes) }
+func (c *Call) budget(timeout dynamo.Time) dynamo.Time {
+	if _, ok := c.Op.(*dynamo.HomeOp); ok {
+		return home.Timeouts * timeout
+	}
+	return timeout + dynamo.CarryTime(c.Bytes)
+}
 
 // Present returns the present time, for Call.Present.
 func (n *Node) Present() object.HLC { return n.clock.Physical() }
@@ -187,7 +193,7 @@ func (n *Node) makeRoom(deadline dynamo.Time, alone bool) error {
 // On a ring of several nodes it waits until the Deadline at most, both for other nodes and for the disk, so commit waiters wait
 // for the commits. A ClientOp without a Deadline of its own may be tried again after that. On a ring of one no other node could answer, and the caller waits for its commits itself, which costs least.
 //
-// Pending calls on several slots run last, in their order. Writes that follow each other may share a transaction.
+// Pending calls on several slots run last, in their order.
 func (n *Node) Finish(calls []*Call) {
 	commitCalls(calls, n.commitWaiters)
 	var multi multiCalls

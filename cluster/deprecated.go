@@ -3,11 +3,13 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/span"
 )
 
 // Sized is an operation that knows how many bytes its client sent.
@@ -40,15 +42,21 @@ func (n *Node) FinishAll(calls []*Call, joints []*Joint) {
 	}
 }
 
-// RunSpans runs the operations of one client in their order, and returns when they may be answered. Writes that follow each other run as
-// a batch. All operations after one that gets ErrAlone get that error too.
+// RunSpans runs the operations of one client in their order, and returns when they may be answered.
+// All operations after one that gets ErrAlone get that error too.
 //
 // Deprecated: use Start and Finish with Call.Multi, which also work on a standalone node.
 func RunSpans(n *Node, spans []*Span) {
-	for _, s := range spans {
+	for i, s := range spans {
+		if i > 0 && errors.Is(spans[i-1].Err, ErrAlone) {
+			s.Err = ErrAlone
+			continue
+		}
 		s.ReadLevel.Level, s.WriteLevel.Level = cmp.Or(s.ReadLevel.Level, LevelQuorum), cmp.Or(s.WriteLevel.Level, LevelQuorum)
+		t := span.Transaction{Op: s.Op, Write: s.Write, ReadLevel: s.ReadLevel, WriteLevel: s.WriteLevel, SlotOf: s.SlotOf, Limits: s.Limits}
+		result, err := n.homes.Run(&t, false)
+		s.Partitions, s.Written, s.Err = result.Partitions, result.Written, err
 	}
-	n.spans.gate.pass(spans)
 	if n.evictor.Behind() && slices.ContainsFunc(spans, func(s *Span) bool { return s.Write }) {
 		n.evictor.Throttle()
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 
+	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -10,7 +11,7 @@ import (
 //
 // A standalone node runs the call in Start, under the locks of all its partitions. In a cluster the call stays Pending, and Finish runs it
 // on the caller's goroutine with two-phase commit, at QUORUM or above. The node switches between the two ways when nodes join or leave.
-// The operation is never forwarded, and the call's Slot, Deadline, Atomic and ReadsLong are ignored.
+// The call's Slot, Deadline, Atomic and ReadsLong are ignored.
 type MultiSlot struct {
 	SlotOf func(object.KeyRef) object.Slot
 	// Limits apply to two-phase commit.
@@ -19,11 +20,16 @@ type MultiSlot struct {
 	Deferred bool
 	// Program is set if the operation finds keys while it runs.
 	Program Program
+	// Portable says that Options.Parse can read the operation's body for AnySlot. If the keys are hot, a copy of the operation then runs in
+	// a batch on any node, and the operation only takes the reply.
+	Portable bool
 
 	// Partitions is how many partitions two-phase commit has touched, at least 1. It stays 0 on a standalone node. Written has the slots
 	// that it has changed. If calls shared a transaction, both fields describe the whole transaction.
 	Partitions int
 	Written    []object.Slot
+	// Keys has the keys that a copy of the operation has touched. It is nil if the operation itself has run.
+	Keys []object.KeyRef
 
 	joint *Joint // the latest run on a standalone node, until it is finished
 }
@@ -126,25 +132,20 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 	if !Spans(n) {
 		return calls.refuse(n)
 	}
-	spans := make([]*Span, len(calls))
 	for i, c := range calls {
 		m := c.Multi
 		if m.Program != nil {
 			m.Program.Widen(false)
 		}
-		spans[i] = &Span{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
 		c.end(errInterrupted) // after a panic, a second Finish must not run the call again
-	}
-	n.spans.gate.pass(spans)
-	for i, s := range spans {
-		c := calls[i]
-		if errors.Is(s.Err, ErrAlone) {
-			left = append(left, c)
-			continue
+		t := span.Transaction{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
+		result, err := n.homes.Run(&t, m.Portable)
+		if errors.Is(err, ErrAlone) {
+			return calls[i:]
 		}
-		c.Multi.Partitions, c.Multi.Written, c.Err = max(s.Partitions, 1), s.Written, s.Err
+		m.Partitions, m.Written, m.Keys, c.Err = max(result.Partitions, 1), result.Written, result.Keys, err
 	}
-	return left
+	return nil
 }
 
 // refuse is runTwoPhase for a node without Options.Spans.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/catalog"
@@ -58,6 +57,7 @@ type Node struct {
 	pace          pace
 	receipts      receipts
 	spans         spanHost
+	homes         *homeDriver
 	multiReads    *multiReads
 
 	// The parts that talk to other nodes:
@@ -241,7 +241,7 @@ func (n *Node) openPartitions(o *Options) {
 		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
 	}
 	n.spans.opts = &opts
-	n.spans.gate = newSpanGate(&opts, time.Duration(n.timeout), n.spans.run)
+	n.homes = newHomeDriver(&n.spans, n.parse, n.log)
 	if opts.NoHints {
 		n.hints.counted.Store(int64(len(n.partitions)))
 	}

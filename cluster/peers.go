@@ -101,6 +101,8 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		}
 	case dynamo.EventCorrupt:
 		n.log.Error("a row cannot be merged or read", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer, "error", e.Err)
+	case dynamo.EventHome:
+		n.homes.serve(p, e.Batch)
 	case dynamo.EventDoubt:
 		n.spans.resolve(e.Entry)
 	case dynamo.EventConflict:

@@ -1,10 +1,6 @@
 package cluster
 
 import (
-	"slices"
-
-	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/spangate"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -19,7 +15,7 @@ type Span struct {
 	SlotOf                func(object.KeyRef) object.Slot
 	Limits                SpanLimits
 
-	// Results. In a batch, Partitions and Written are those of the whole batch.
+	// Results.
 	Err        error         // only a TimeoutError whose Progress is Unknown leaves open whether anything was stored
 	Partitions int           // how many it has touched
 	Written    []object.Slot // the slots that it has changed
@@ -45,32 +41,3 @@ var ErrAlone = span.ErrAlone
 
 // Spans reports whether Options.Spans allows transactions over several slots.
 func Spans(n *Node) bool { return n.spans.allowed != nil && n.spans.allowed() }
-
-// run runs an operation, which is that of the members or their batch. It returns how many of the first members have their results.
-func (h *spanHost) run(op Op, members []*Span) (done int) {
-	first := members[0]
-	t := span.Transaction{
-		Op: op, Write: first.Write, ReadLevel: first.ReadLevel, WriteLevel: first.WriteLevel, SlotOf: first.SlotOf, Limits: first.Limits,
-		Options: h.opts, Timeout: h.view.Timeout, Detach: h.detach,
-	}
-	err := t.Run(h)
-	h.stats.add(&t)
-	members = members[:spangate.Answered(op, len(members), err)]
-	partitions := make([]int, len(t.Touched))
-	for i, slot := range t.Touched {
-		partitions[i] = h.partitions.of(slot).number
-	}
-	slices.Sort(partitions)
-	partitions = slices.Compact(partitions)
-	for _, s := range members {
-		s.Err, s.Partitions = err, len(partitions)
-		if err != nil {
-			continue
-		}
-		s.Written = t.Written
-		if op := dynamo.NeedsOf(s.Op).Stored; op != nil && len(t.Written) > 0 {
-			op.Stored()
-		}
-	}
-	return len(members)
-}

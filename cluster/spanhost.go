@@ -27,7 +27,6 @@ type spanHost struct {
 	ctx     context.Context // ends when the node stops
 	opts    *dynamo.Options
 	allowed func() bool // Options.Spans
-	gate    *spanGate
 	stats   spanStats
 	idle    sync.Pool // of *Call
 
@@ -43,6 +42,14 @@ type spanStats struct{ runs, retries atomic.Uint64 }
 func (s *spanStats) add(t *span.Transaction) {
 	s.runs.Add(1)
 	s.retries.Add(uint64(t.Attempts - 1))
+}
+
+// transact runs a transaction with this node as its coordinator.
+func (h *spanHost) transact(t *span.Transaction) error {
+	t.Options, t.Timeout, t.Detach = h.opts, h.view.Timeout, h.detach
+	err := t.Run(h)
+	h.stats.add(t)
+	return err
 }
 
 // Run implements span.Host.

@@ -26,7 +26,11 @@ func (r *Request) each(yield func(*Request) bool) {
 
 // batch lets later transactions join op, whose ticket is the first of waiting. Then op runs the batch.
 func (tx *transactions) batch(now Time, op *operation, waiting []*ticket) {
-	if tx.opts.Batch == nil {
+	join := tx.opts.Batch
+	if op.req.homeOp() != nil {
+		join = batchOfHome
+	}
+	if join == nil {
 		return
 	}
 	selected := batch.Select(len(waiting), func(i int) batch.Candidate { return tx.candidate(now, waiting[i]) })
@@ -38,7 +42,7 @@ func (tx *transactions) batch(now Time, op *operation, waiting []*ticket) {
 		joined[i] = tx.co.ops.find(waiting[at].op)
 		ops[i] = joined[i].req.Op
 	}
-	all, n := tx.opts.Batch(ops)
+	all, n := join(ops)
 	if n < 2 {
 		return
 	}

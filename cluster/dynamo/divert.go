@@ -4,7 +4,7 @@ import "github.com/rondokv/rondo/cluster/wire"
 
 // needsRegister reports whether a request is a transaction by its own nature.
 func needsRegister(en *env, r *Request) (bool, error) {
-	if r.spanStep() != nil || r.Repeat != nil {
+	if r.spanStep() != nil || r.homeOp() != nil || r.Repeat != nil {
 		return true, nil
 	}
 	if !r.linear() && (!r.Atomic || !en.place.exclusive(r)) {

@@ -44,7 +44,7 @@ type forwardedBy struct {
 
 // forward hands an operation to the node that is to run it.
 func (fw *forwarder) forward(now Time, r *Request, to object.NodeID) {
-	if NeedsOf(r.Op).Forward == nil {
+	if r.staysHere() {
 		fw.ops.refuse(r, ErrNotForwardable)
 		return
 	}

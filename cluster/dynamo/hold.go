@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -15,6 +16,7 @@ const doubtAfter = 250 * Millisecond
 type hold struct {
 	id        object.Stamp
 	slot      object.Slot
+	home      wire.Home        // see wire.Step.Home
 	ticket    *ticket          // granted. Its op is the hold's token, and names no operation
 	losses    uint64           // claim.lossCount when it began: after a loss another primary may have written the keys
 	databases []lockedDatabase // of its keys

@@ -85,6 +85,10 @@ func (l *lender) confirm(op *operation) { op.txn.round = l.tx.leader.proposer.Co
 // lock adds the keys to the hold, and gathers them like a read.
 func (l *lender) lock(now Time, op *operation, h *hold) (waits bool) {
 	co, s, t := l.tx.co, op.req.spanStep(), op.txn.ticket
+	if s.Batch != 0 && l.tx.homes.find(s.Batch, coordinating) == nil {
+		co.drop(now, op, ErrBatchEnded)
+		return true
+	}
 	if (s.Token != 0 || h != nil && h.entry != nil) && !intact(s, h) {
 		return false
 	}
@@ -100,7 +104,7 @@ func (l *lender) lock(now Time, op *operation, h *hold) (waits bool) {
 	}
 	if h == nil {
 		h = l.add(s.ID, op.slot, s.Age)
-		h.losses = co.claim.lossCount()
+		h.losses, h.home = co.claim.lossCount(), s.Home
 	}
 	l.give(h, t.keys)
 	t.keys, t.granted = nil, true
@@ -108,6 +112,10 @@ func (l *lender) lock(now Time, op *operation, h *hold) (waits bool) {
 	l.wakeFor(h)
 	s.Reply.Token, s.Reply.First, s.Reply.Disowned = h.ticket.op, l.place.first, co.disowned
 	s.Reply.Lender = object.Stamp{HLC: issued, Node: l.opts.ID, Inc: l.opts.Inc}
+	s.Reply.Rival = s.rival
+	if len(s.Keys) == 0 {
+		return false
+	}
 	level, _ := l.tx.levels(op.req)
 	if err := co.beginGather(now, op, level); err != nil {
 		co.drop(now, op, err)
@@ -164,6 +172,11 @@ func (l *lender) decide(now Time, op *operation, h *hold, e *register.Proposal) 
 	case e != nil:
 		s.Reply.Verdict, op.txn.awaits = wire.VerdictSettled, e
 	case s.Kind == wire.StepCommit && !l.voter.paused() && intact(s, h):
+		signed := l.tx.homes.sign(now, s)
+		if !signed {
+			l.abort(op, h)
+			return false
+		}
 		if l.stage(now, op, h) {
 			l.sweepAt = cmp.Or(l.sweepAt, now+doubtAfter) // a stream of commits must not put it off
 			l.agenda.wake(l.sweepAt)
@@ -173,11 +186,16 @@ func (l *lender) decide(now Time, op *operation, h *hold, e *register.Proposal) 
 	case s.Kind == wire.StepOutcome && !s.Last && h != nil && !h.yields && (s.ID.Node == l.opts.ID || l.host.Alive(s.ID.Node)):
 		s.Reply.Verdict = wire.VerdictRunning
 	default:
-		s.Reply.Verdict = wire.VerdictLost
-		l.end(h)
-		l.confirm(op)
+		l.abort(op, h)
 	}
 	return false
+}
+
+// abort makes sure that a transaction without a decision never gets one.
+func (l *lender) abort(op *operation, h *hold) {
+	op.req.spanStep().Reply.Verdict = wire.VerdictLost
+	l.end(h)
+	l.confirm(op)
 }
 
 // answerOnApply leaves the answer to transactions.apply.
@@ -223,7 +241,7 @@ func (l *lender) forget(now Time, e *register.Proposal) {
 
 // needsLeader reports whether the only replica of a partition has to lead its register, because of transactions over several slots.
 func (co *coordinator) needsLeader(r *Request) bool {
-	return !co.alone && (r.spanStep() != nil || co.votes && (co.voter.spans() || co.ops.txns != nil && len(co.ops.txns.queue.tickets) > 0))
+	return !co.alone && (r.spanStep() != nil || r.homeOp() != nil || co.votes && (co.voter.spans() || co.ops.txns != nil && len(co.ops.txns.queue.tickets) > 0))
 }
 
 // stepAlone does a step on a node that has become standalone. Such a node only settles the entries that it still has.

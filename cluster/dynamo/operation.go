@@ -14,14 +14,15 @@ import (
 type phase uint8
 
 const (
-	gathering  phase = iota + 1 // the rows of other replicas, to be evaluated on
-	claiming                    // the decision which node runs it (claim.go)
-	awaiting                    // the acks that its level needs
-	forwarding                  // the reply of the node that it was forwarded to
-	queued                      // a ballot, and the locks of its keys (transaction.go)
-	proposing                   // the commit of its entry
-	confirming                  // a round of the register
-	lingering                   // nothing: it was answered. Late replies still show which replicas need a repair or a hint
+	gathering    phase = iota + 1 // the rows of other replicas, to be evaluated on
+	claiming                      // the decision which node runs it (claim.go)
+	awaiting                      // the acks that its level needs
+	forwarding                    // the reply of the node that it was forwarded to
+	queued                        // a ballot, and the locks of its keys (transaction.go)
+	coordinating                  // the driver, which runs it over several slots (home.go)
+	proposing                     // the commit of its entry
+	confirming                    // a round of the register
+	lingering                     // nothing: it was answered. Late replies still show which replicas need a repair or a hint
 )
 
 // operation is a request under way with other nodes. It outlives the answer, which is given as soon as the level is met:

@@ -67,7 +67,7 @@ func (ot *operations) answer(r *Request, err error, batch uint64) {
 func (ot *operations) drained() bool {
 	return !slices.ContainsFunc(ot.table.entries, func(e tableEntry) bool {
 		op := e.op
-		return op != nil && op.req != nil && op.phase != claiming && op.phase != forwarding && ot.place.exclusive(op.req)
+		return op != nil && op.req != nil && op.phase != claiming && op.phase != forwarding && op.phase != coordinating && ot.place.exclusive(op.req)
 	})
 }
 

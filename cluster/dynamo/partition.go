@@ -85,6 +85,8 @@ const (
 	EventNewer
 	// EventDoubt: an entry of a transaction over several slots has waited long for its coordinator. The driver runs span.Resolve.
 	EventDoubt
+	// EventHome: transactions on hot keys have their turn. The driver runs them, and steps HomeBatch.End.
+	EventHome
 )
 
 // Event is something that an operator may want to know.
@@ -95,6 +97,7 @@ type Event struct {
 	Ref   object.KeyRef
 	Loss  *object.Loss // EventConflict
 	Entry *wire.Entry  // EventDoubt
+	Batch *HomeBatch   // EventHome
 	Err   error
 }
 

@@ -11,7 +11,12 @@ type SpanStep struct {
 	wire.Step
 	// Reply is valid once the request has succeeded. Its Verdict is 0 if the reply could not be read.
 	Reply wire.StepReply
+	// Batch is the ID of a HomeBatch, in the first lock and the Commit of its slot; else 0. Such a step is never forwarded, and the lock
+	// may have no keys. The Commit has the Replies of the members that it commits.
+	Batch   uint64
+	Replies [][]byte
 
+	rival wire.Home      // for the reply
 	reads object.ReadSet // of a lock
 	from  []int          // by key, and one more: where its references begin in reads.Elements
 }
@@ -32,6 +37,9 @@ func (r *Request) spanStep() *SpanStep {
 
 // parseForwarded makes the operation that a peer has forwarded.
 func parseForwarded(host Host, m *wire.Forward) (ForwardedOp, error) {
+	if o := parseHomeOp(m.Body); o != nil && m.Write {
+		return o, nil
+	}
 	if !wire.IsStep(m.Body) {
 		return host.Parse(m.Slot, m.Body)
 	}

@@ -43,6 +43,7 @@ type transactions struct {
 	leader leader
 	queue  lockQueue
 	lender lender
+	homes  homes
 	offers offers
 	tries  tries
 	detour detour
@@ -63,6 +64,7 @@ type transactions struct {
 func (co *coordinator) transactions() *transactions {
 	if co.ops.txns == nil {
 		tx := &transactions{env: co.env, co: co, offers: offers{co: co}}
+		tx.homes.tx = tx
 		tx.lender = lender{tx: tx, holds: holds{env: co.env, queue: &tx.queue}}
 		tx.tries = tries{env: co.env, leader: &tx.leader}
 		tx.leader, co.ops.txns = leader{env: co.env, follower: tx}, tx
@@ -234,6 +236,7 @@ func (tx *transactions) confirmed(op *operation) bool {
 func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
 	ops := &tx.co.ops
 	tx.lender.ballotEnded()
+	tx.homes.ballotEnded()
 	if len(p.Proposals()) > 0 {
 		tx.co.disowned = tx.host.Now()
 	}
@@ -289,6 +292,7 @@ func (tx *transactions) tick(now Time) {
 	tx.leader.tick(now)
 	tx.offers.tick(now)
 	tx.tries.tick(now)
+	tx.homes.tick(now)
 	tx.lender.prolong(now)
 	tx.lender.tick(now, tx.leader.proposer)
 	tx.kick()
@@ -299,6 +303,7 @@ func (tx *transactions) wake() {
 	tx.offers.wake()
 	tx.tries.wake()
 	tx.lender.wake()
+	tx.homes.wake()
 	if tx.leader.proposer == nil && (len(tx.queue.tickets) > 0 || tx.recover) {
 		tx.agenda.wake(tx.leader.retryAt)
 	}

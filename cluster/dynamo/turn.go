@@ -34,9 +34,13 @@ func (tx *transactions) enqueue(now Time, r *Request, reads *object.ReadSet) {
 		r.age = object.Stamp{HLC: tx.youngest, Inc: object.Incarnation(op.id)}
 	}
 	op.txn.ticket = &ticket{op: op.id, age: r.age, weak: r.weak == waitsFirst}
-	if s != nil {
+	switch {
+	case r.homeOp() != nil:
+		op.txn.ticket.keys, r.unbatched = []keyID{homeKey(op.slot)}, r.homeOp().ReadOnly
+	case s != nil:
 		op.txn.ticket.keys = tx.lender.lacking(tx.lender.find(s.ID, op.slot), reads.Keys)
-	} else if r.locksKeys() || tx.readJoinsWrites(op) {
+		s.rival = tx.lender.rivalOf(s, op.txn.ticket.keys)
+	case r.locksKeys() || tx.readJoinsWrites(op):
 		r.readLocks, op.txn.ticket.keys = !r.Write, keyIDs(tx.opts.Secret, reads.Keys)
 		if tx.queue.wanted.HasAny(op.txn.ticket.keys) {
 			tx.stats.LockWaits++
@@ -109,6 +113,10 @@ func (tx *transactions) awaitSearch(now Time, op *operation) {
 func (tx *transactions) grant(now Time, op *operation, waiting []*ticket) {
 	co, t := tx.co, op.txn.ticket
 	tx.batch(now, op, waiting)
+	if op.req.homeOp() != nil {
+		tx.homes.begin(now, op)
+		return
+	}
 	r := op.req
 	summaries := tx.bySummaries(now, op)
 	if op.reads.Open && (!summaries || !op.reads.Confined) {

@@ -32,7 +32,7 @@ const patience = 300 * millisecond
 func (w *world) begin(n *node, rec *record, cl *client) {
 	chosen := rec.route(w)
 	if chosen.Path == route.TwoPhase {
-		coordinate([]*spanCall{cl.spanCall(n, rec)}, n)
+		cl.coordinate(n, rec)
 		return
 	}
 	rec.atomic = chosen.Atomic

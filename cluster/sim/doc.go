@@ -6,7 +6,7 @@
 //	┌─────────────▼──────────────┐   ┌───────────┴────────────────┐
 //	│ node: dynamo.Partition ... │   │ node: dynamo.Partition ... │     the product's own code: cluster/dynamo, ring,
 //	│  epoch.Machine             │   │  epoch.Machine             │     epoch, quorum, span, wire, hlc, engine/object
-//	│  hlc.Clock  memstore.Store │   │  hlc.Clock  memstore.Store │     and route, recovery, spangate
+//	│  hlc.Clock  memstore.Store │   │  hlc.Clock  memstore.Store │     and route, recovery, home
 //	└──────┬──────────────▲──────┘   └──────▲──────────────┬──────┘
 //	       └── network: delays, loss, cuts, repeats; messages as values or as frames of bytes
 //
@@ -63,8 +63,8 @@
 // hashes are counters.
 //
 // A coordinator, and the resolver of an entry in doubt, is a coroutine. It stands still while its node is paused, and ends when its node
-// crashes. In half of the seeds above 300, the transactions of a node queue and form batches in package spangate, as in a real node.
-// The other seeds have no gate, so that transactions take keys from each other more often.
+// crashes. In half of the seeds above 300, transactions on hot keys run in batches at their homes, as in a real node.
+// The other seeds have no homes, so that transactions take keys from each other more often.
 //
 // I35 has one exception in these groups. A plain read at QUORUM takes no lock. If a transaction is about to write the read's slot and has only
 // read another slot, the read may come before that transaction, although a write that follows the transaction has been answered.
@@ -82,7 +82,7 @@
 //
 // Seeds above 300 that end in 3 are recovery runs; Config.Recovery makes every seed so. Their only fault is a duel in which a primary
 // crashes, pauses or is cut off during a write, sometimes with a second replica. These runs also recover reads, plain SETs and plain pops,
-// and send bursts and pipelines through the gate. Totals.WriteTo prints how often each decision of the recovery and the gate was taken.
+// and send bursts of transactions to their homes. Totals.WriteTo prints how often each decision of the recovery and the homes was taken.
 //
 // # Power cuts
 //
@@ -187,7 +187,6 @@
 //	I40 backup      a backup has a state that each group had while the backup was taken
 //	I41 gaps        over ordered links, a stream shows no entry without the earlier entries, whatever their size
 //	I42 once        only one evaluation of a write is ever stored, and the client gets its reply; a repeated overwrite covers the first run
-//	I43 gate        no transaction leaves the gate without a run, and the writes of a pipeline keep their order
 //	I44 ledger      a power cut leaves each transfer whole or absent: the balances of a ledger always add up to zero
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt

@@ -324,6 +324,8 @@ func (n *node) ready(p int) (more bool) {
 			w.totals.Drifts++
 		case dynamo.EventNewer:
 			newer = e
+		case dynamo.EventHome:
+			n.serveHome(e.Batch)
 		case dynamo.EventDoubt:
 			n.resolve(e.Entry)
 		}

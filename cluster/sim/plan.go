@@ -102,7 +102,7 @@ type plan struct {
 	mixed     bool // see drawMixed
 	recovery  bool // see drawRecovery
 	failovers bool // the recipe of a recovery run is on
-	gates     bool // transactions over several slots queue at their nodes
+	homes     bool // transactions on hot keys of several slots go to a home
 	power     bool // see drawPower
 	handovers bool // primaries change, though no node and no message is ever lost
 
@@ -383,8 +383,8 @@ func (p *plan) String() string {
 		p.netMin/microsecond, p.netMean/microsecond, p.loss, p.repeat, p.tail, p.tailMean/millisecond, p.syncMean/microsecond,
 		p.skew/millisecond, p.maxDrift/millisecond, p.codec)
 	text += p.rings.String() + p.register.String()
-	if p.gates && p.register.spans {
-		text += ", gates"
+	if p.homes && p.register.spans {
+		text += ", homes"
 	}
 	if p.failovers {
 		text += ", failovers"

@@ -14,7 +14,7 @@ import (
 func (p *plan) drawRecovery(seed uint64, c Config) Config {
 	drawn := seed > mutantSeeds && seed%10 == 3 && !c.Register && !c.Spans
 	p.recovery = (drawn || c.Recovery) && !c.Mixed && c.Profile <= ProfileChaos
-	p.gates = p.recovery || seed > mutantSeeds && newRNG(seed, drawRecovery).chance(0.5)
+	p.homes = p.recovery || seed > mutantSeeds && newRNG(seed, drawRecovery).chance(0.5)
 	if p.recovery {
 		p.profile, p.failovers = ProfileChaos, !c.Without.has(faultDuel)
 		c.Spans, c.Without = true, 1<<faultEnd-1
@@ -152,20 +152,13 @@ func (f *failover) write(n *node, commands ...command) {
 	}
 }
 
-// burst sends several transactions on all keys of a group to one node at once, some of them in a pipeline.
+// burst sends several transactions on all keys of a group to one node at once.
 func (f *failover) burst(n *node, key int) {
 	w := f.w
 	levels := [2]quorum.Choice{atLinear, w.plan.groupOf(key).level}
-	for range f.r.between(3, 5) {
-		var pipeline []*spanCall
-		for range oneOf(f.r, 1, 1, 1, 3) {
-			c := f.guest(n)
-			if c != nil {
-				pipeline = append(pipeline, c.spanCall(n, w.invoke(c.index, n, f.onAll(key), levels, true, w.plan.deadline)))
-			}
-		}
-		if len(pipeline) > 0 {
-			coordinate(pipeline, n)
+	for range f.r.between(4, 8) {
+		if c := f.guest(n); c != nil {
+			c.coordinate(n, w.invoke(c.index, n, f.onAll(key), levels, true, w.plan.deadline))
 		}
 	}
 }

@@ -16,8 +16,9 @@ import (
 // I37: the machine's result becomes the client's answer. So all other checks require that an aborted transaction never shows, and that a
 // committed transaction shows with the reply of its receipt.
 type recoverer struct {
-	task
+	*task
 	call *call
+	op   recovery.Op
 }
 
 const keepReceipts = 10 * time.Second
@@ -35,14 +36,14 @@ func (c *call) needsRecovery() bool {
 // startRecovery hands the call over to a task, which answers its client.
 func (c *call) startRecovery() {
 	c.gone = true
-	r := &recoverer{task: task{node: c.node, rec: c.rec, timeout: c.node.w.plan.deadline}, call: c}
+	r := &recoverer{task: &task{node: c.node, rec: c.rec, timeout: c.node.w.plan.deadline}, call: c, op: c.op}
 	r.start(r.drive, c.finish)
 }
 
 func (r *recoverer) drive() error {
 	c, n, w := r.call, r.node, r.node.w
 	m := recovery.New(
-		recovery.Call{Op: c.op, Slot: c.Slot, Atomic: c.Atomic, WriteLevel: c.WriteLevel.Level, Deadline: c.Deadline, Err: c.Err},
+		recovery.Call{Op: r.op, Slot: c.Slot, Atomic: c.Atomic, WriteLevel: c.WriteLevel.Level, Deadline: c.Deadline, Err: c.Err},
 		recovery.View{
 			Timeout: r.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive,
 			Ring:   func() *ring.Ring { return w.ringOf(n.target) },
@@ -81,7 +82,7 @@ func (r *recoverer) do(s *recovery.Step) {
 		s.Err = r.try(s.Until, dynamo.Request{Op: c.Op, Write: true, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Repeat: &s.Try})
 	case recovery.Rerun:
 		s.Err = r.try(s.Until, dynamo.Request{
-			Op: c.op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Atomic: c.Atomic, Aside: c.Aside,
+			Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, Atomic: c.Atomic, Aside: c.Aside,
 		})
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/recovery"
 )
 
-// TestRecovery runs recovery seeds, since TestSeeds has none. They must reach every decision of the recovery and every way through the gate.
+// TestRecovery runs recovery seeds, since TestSeeds has none. They must reach every decision of the recovery and every outcome at a home.
 func TestRecovery(t *testing.T) {
 	var all Totals
 	for seed := uint64(1); seed <= 20; seed++ {
@@ -18,9 +18,9 @@ func TestRecovery(t *testing.T) {
 			t.Errorf("no recovery has decided %q", recovery.Decision(d))
 		}
 	}
-	for e, count := range all.gate {
+	for e, count := range all.homes {
 		if count == 0 {
-			t.Errorf("the gate has counted no %q", gateEvent(e))
+			t.Errorf("the homes have counted no %q", homeEvent(e))
 		}
 	}
 	if all.once == 0 {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/home"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/register"
@@ -108,9 +109,7 @@ func (n *node) useRegister(opts *dynamo.Options) {
 		return
 	}
 	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
-	if n.w.plan.gates {
-		n.spans.openGate()
-	}
+	n.spans.directory = home.Directory{}
 	opts.Registers, opts.KeepReceipt, opts.Receipts = func() bool { return true }, n.receipts.Keep, n.receipts
 	if n.w.plan.register.batches {
 		opts.Batch = batchOf

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/spangate"
+	"github.com/rondokv/rondo/cluster/internal/home"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -52,10 +52,10 @@ func (p *plan) spans(commands []command) bool {
 
 // spanning is a node's part in transactions over several slots.
 type spanning struct {
-	opts   *dynamo.Options
-	random rng
-	tasks  []*task
-	gate   *spangate.Gate[*spanCall] // nil in a run without gates
+	opts      *dynamo.Options
+	random    rng
+	tasks     []*task
+	directory home.Directory
 }
 
 // guessingOp is a script that declares keys. It may touch other keys, and need not touch these.
@@ -88,21 +88,6 @@ func (o guessingOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.batched = false
 }
 
-// spanCall returns the client's operation on keys of several slots, for a node to coordinate.
-func (c *client) spanCall(n *node, rec *record) *spanCall {
-	w, r, o := n.w, n.spans.random, &op{w: n.w, rec: rec}
-	rec.spans, rec.atomic = true, rec.write && rec.transacts
-	tx := span.Transaction{
-		Op: o, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1], Limits: w.drawSpanLimits(r),
-		SlotOf:  func(ref object.KeyRef) object.Slot { return w.plan.keys[w.keyNamed(ref.Name)].slot },
-		Options: n.spans.opts, Timeout: rec.timeout,
-	}
-	if rec.script {
-		tx.Op = drawSpanScript(o, r)
-	}
-	return &spanCall{Transaction: tx, op: o, client: c}
-}
-
 // drawSpanLimits draws limits, which a few transactions exceed while there are faults.
 func (w *world) drawSpanLimits(r rng) span.Limits {
 	switch {
@@ -115,7 +100,7 @@ func (w *world) drawSpanLimits(r rng) span.Limits {
 }
 
 // drawSpanScript draws how a script finds its keys and their elements.
-func drawSpanScript(o *op, r rng) dynamo.Op {
+func drawSpanScript(o *op, r rng) home.Op {
 	commands := o.rec.commands
 	o.script = scripted{found: []int{0}, ticks: oneOf(r, 1, len(commands), len(commands))}
 	for i := range commands {

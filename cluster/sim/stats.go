@@ -90,7 +90,7 @@ type Totals struct {
 	SpanAttempts, Doubts, Ambushes uint64
 
 	recoveries [recovery.Decisions]uint64
-	gate       [gateEvents]uint64
+	homes      [homeEvents]uint64
 	audits     uint64 // checks of I44
 	once       uint64 // checks of I42 on writes that were evaluated more than once
 
@@ -129,7 +129,7 @@ func (t *Totals) Add(o *Totals) {
 	addAll(t.Spans[:], o.Spans[:])
 	t.SpanAttempts += o.SpanAttempts
 	addAll(t.recoveries[:], o.recoveries[:])
-	addAll(t.gate[:], o.gate[:])
+	addAll(t.homes[:], o.homes[:])
 	t.once += o.once
 	t.audits += o.audits
 	t.Doubts += o.Doubts
@@ -216,9 +216,9 @@ func (t *Totals) writeRecovery(p *printer) {
 	for d, n := range t.recoveries {
 		p.text(" %v %d,", recovery.Decision(d), n)
 	}
-	p.text("\ngate         ")
-	for e, n := range t.gate {
-		p.text(" %v %d,", gateEvent(e), n)
+	p.text("\nhomes        ")
+	for e, n := range t.homes {
+		p.text(" %v %d,", homeEvent(e), n)
 	}
 	p.line("")
 }

@@ -105,6 +105,9 @@ func (t *task) send(steps []*span.Call, ended func()) {
 	w.after(0, n, func() { n.outbox.start(calls) })
 	for _, s := range steps {
 		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return (k.group != 0 || w.plan.mixed) && k.slot == s.Slot })
+		if key < 0 { // a home that a node has chosen for itself
+			key = w.plan.register.groups[0].keys[0]
+		}
 		rec := t.stepRecord(key)
 		describe := func() string { return fmt.Sprintf("%s of %v", stepNames[s.Step.Kind], s.Step.ID) }
 		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, describe)

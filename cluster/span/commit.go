@@ -21,10 +21,13 @@ type committer struct {
 func commit(a *attempt) error {
 	c := committer{attempt: a}
 	keys, written := a.Op.Reads().Keys, a.assembly.Written()
-	a.release(c.sortParts(keys, written))
+	a.release(c.chooseHome(c.sortParts(keys, written)))
 	err := c.makeEntries(keys, written)
 	if err == nil {
 		err = c.prepare()
+	}
+	if err == nil {
+		err = c.addReplies()
 	}
 	if err != nil {
 		a.release(slices.Concat(c.readers, c.writers))
@@ -72,9 +75,6 @@ func (c *committer) sortParts(keys []object.KeyRef, written []bool) (untouched [
 		}
 		c.Touched = append(c.Touched, p.slot)
 	}
-	if i := slices.IndexFunc(c.writers, func(p *part) bool { return p.local }); i > 0 { // a decision at this node needs no forward
-		c.writers[0], c.writers[i], c.Written[0], c.Written[i] = c.writers[i], c.writers[0], c.Written[i], c.Written[0]
-	}
 	return untouched
 }
 
@@ -94,7 +94,7 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 		c.steps, steps[p] = append(c.steps, call), &call.Step.Step
 	}
 	home := &c.steps[0].Step
-	home.Kind, home.Entry.Span.Prepared, home.Entry.Span.Others = wire.StepCommit, false, slices.Clone(c.Written[1:])
+	home.Kind, home.Entry.Span.Prepared, home.Entry.Span.Others = wire.StepCommit, false, slotsOf(c.writers[1:])
 	for i := range written {
 		if s := steps[c.keys[nameOf(keys[i])].part]; s != nil {
 			if err := c.assembly.AddKey(s, i, keys[i], written[i]); err != nil {

@@ -1,4 +1,4 @@
-// Package span coordinates a transaction over several slots, on the node whose client sent it. It is pure: its Host runs the steps, waits,
+// Package span coordinates a transaction over several slots, on its client's node or at its Home. It is pure: its Host runs the steps, waits,
 // and reads the clocks.
 //
 //	coordinator                      primaries of the slots
@@ -7,7 +7,7 @@
 //	  | Prepare, the rows ---------->|   each slot that changes, except the home slot: a prepared entry in its register
 //	  | Check ---------------------->|   each slot that was only read
 //	  | Commit, the rows ----------->|   the home slot: the transaction is committed when a majority has this decision
-//	  | Finish --------------------->|   the prepared entries are applied
+//	  | Finish --------------------->|   the prepared entries are applied; the client usually does not wait for that
 //	  | Release, Forget ------------>|   nobody waits for these
 //
 // Invariant: Prepare, Check and Commit succeed only if the slot's keys have been locked without a gap. So all keys were locked at once at

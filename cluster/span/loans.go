@@ -108,6 +108,9 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 	var calls []*Call
 	count := len(ls.keys)
 	ends := len(ls.parts) == 0 && len(wants)+len(likely) <= maxKeysWithEnds
+	if len(ls.parts) == 0 && ls.t.Home != nil {
+		calls = ls.askHome(calls)
+	}
 	for i := range wants {
 		if wants[i].guessed {
 			continue
@@ -149,9 +152,8 @@ func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef, 
 	return calls
 }
 
-// ask adds a key to the lock of its slot, and that lock to calls if it is new.
-func (ls *loans) ask(calls []*Call, w *want) []*Call {
-	slot := ls.t.SlotOf(w.ref)
+// partOf returns the part of a slot, with a lock that is being put together. It adds that lock to calls if it is new.
+func (ls *loans) partOf(calls []*Call, slot object.Slot) (*part, []*Call) {
 	p := ls.bySlot[slot]
 	if p == nil {
 		if ls.bySlot == nil {
@@ -164,6 +166,12 @@ func (ls *loans) ask(calls []*Call, w *want) []*Call {
 		p.call = newCall(slot, ls.t.lockLevel(), wire.Step{Kind: wire.StepLock, ID: ls.id, Token: p.token})
 		calls = append(calls, p.call)
 	}
+	return p, calls
+}
+
+// ask adds a key to the lock of its slot.
+func (ls *loans) ask(calls []*Call, w *want) []*Call {
+	p, calls := ls.partOf(calls, ls.t.SlotOf(w.ref))
 	// The partition may keep the step after the client's arguments are used again.
 	ref := object.KeyRef{DB: w.ref.DB, Name: bytes.Clone(w.ref.Name)}
 	refs := w.asked
@@ -192,6 +200,9 @@ func (ls *loans) completeLock(s *wire.Step) {
 	}
 	s.Age, s.Writes, s.MaxBytes = ls.age, t.Write, math.MaxInt32
 	s.Patience, s.Lasts = millis(t.Timeout+2*spent+dynamo.Time(len(ls.parts))*timePerSlot), millis(lasts)
+	if t.Home != nil && t.Options.Upgraded != nil && t.Options.Upgraded() {
+		s.Home = wire.HomeAt(t.Home.Slot)
+	}
 	if t.Limits.Bytes > 0 {
 		s.MaxBytes = uint32(min(t.Limits.Bytes, math.MaxInt32))
 	}
@@ -207,13 +218,14 @@ func (ls *loans) take(c *Call) error {
 	}
 	switch most := ls.t.Limits.Bytes; {
 	case err == nil:
-	case !slices.ContainsFunc(waiting, func(w *want) bool { return !w.optional }):
+	case c.Step.Batch == 0 && !slices.ContainsFunc(waiting, func(w *want) bool { return !w.optional }):
 		return nil
 	case c.Err == nil && reply.Verdict == wire.VerdictLarge && most > 0 && most <= dynamo.MaxEntryBytes:
 		return &LimitError{LimitBytes, int64(most)}
 	default:
 		return err
 	}
+	ls.t.noteRival(c.Slot, reply.Rival)
 	p.token, p.first, p.local = reply.Token, reply.First, reply.Lender.Node == ls.t.Options.ID
 	for i, w := range waiting {
 		name := nameOf(w.ref)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -20,10 +21,13 @@ type Transaction struct {
 	Timeout               dynamo.Time     // of a call
 	// Detach begins calls and returns at once. When they have ended, it calls then on another goroutine. If Detach is nil, Run waits for Finish.
 	Detach func(calls []*Call, then func(Host))
+	// Home is set for the transaction of a dynamo.HomeBatch.
+	Home *Home
 
 	// Results of Run:
 	Touched, Written []object.Slot // the slots that the last attempt has read or changed, and those that it has changed
 	Attempts         int
+	Rivals           map[object.Slot]wire.Home // see wire.StepReply.Rival
 
 	mostKeys int // that an attempt has asked for
 }
@@ -86,7 +90,7 @@ func (t *Transaction) Run(h Host) error {
 		if err == nil {
 			age, err = a.age, a.run()
 		}
-		if discoverer != nil && mayBeOfGuess(err) { // the next attempts load only the rows that the operation asks for
+		if discoverer != nil && t.Home == nil && mayBeOfGuess(err) { // the next attempts load only the rows that the operation asks for
 			discoverer.Forget()
 			discoverer = nil
 			continue

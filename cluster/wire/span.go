@@ -83,6 +83,7 @@ type Step struct {
 	Lasts    uint32       // ms after which the keys are free
 	MaxBytes uint32       // of the reply
 	Keys     []AskedKey
+	Home     Home // of a batch on hot keys
 
 	// Of StepPrepare and StepCommit:
 	Delay uint32 // ms by which the decision may be late, because the transaction has many slots
@@ -112,7 +113,7 @@ func IsStep(body []byte) bool {
 
 // Append appends the step.
 func (s *Step) Append(dst []byte) []byte {
-	dst = append(append(dst, stepMark...), byte(s.Kind), bit(s.Last, 1)|bit(s.Writes, 2))
+	dst = appendFlagsAndHome(append(append(dst, stepMark...), byte(s.Kind)), bit(s.Last, 1)|bit(s.Writes, 2), s.Home)
 	dst = binary.BigEndian.AppendUint64(appendStamp(dst, s.ID), s.Token)
 	switch s.Kind {
 	case StepLock:
@@ -142,7 +143,8 @@ func DecodeStep(body []byte) (s Step, err error) {
 	r := reader{Reader: codec.NewReader(body[len(stepMark):], ErrMalformed)}
 	s.Kind = StepKind(r.Uint8())
 	r.Require(s.Kind >= StepLock && s.Kind <= StepForget)
-	f := r.flags(3)
+	f := r.flags(3 | hasHome)
+	s.Home = r.home(f)
 	s.Last, s.Writes, s.ID, s.Token = f&1 != 0, f&2 != 0, r.stamp(), r.Uint64()
 	switch s.Kind {
 	case StepLock:
@@ -204,11 +206,14 @@ type StepReply struct {
 	Lender   object.Stamp // object.KeyState.Lender
 	Disowned object.HLC   // see object.Disown
 	Keys     [][]byte     // see object.AppendLent
+	// Rival is set if the lock has met other transactions. It is the lowest of their homes and of the lock's slot.
+	Rival Home
 }
 
 // Append appends the reply.
 func (m *StepReply) Append(dst []byte) []byte {
-	dst = binary.AppendUvarint(append(dst, byte(m.Verdict), bit(m.Enough, 1)|bit(m.First, 2)), uint64(len(m.Keys)))
+	dst = appendFlagsAndHome(append(dst, byte(m.Verdict)), bit(m.Enough, 1)|bit(m.First, 2), m.Rival)
+	dst = binary.AppendUvarint(dst, uint64(len(m.Keys)))
 	if len(m.Keys) > 0 {
 		dst = appendStamp(binary.BigEndian.AppendUint64(dst, m.Token), m.Lender)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Disowned))
@@ -224,8 +229,8 @@ func DecodeStepReply(body []byte) (m StepReply, err error) {
 	r := reader{Reader: codec.NewReader(body, ErrMalformed)}
 	m.Verdict = Verdict(r.Uint8())
 	r.Require(m.Verdict >= VerdictDone && m.Verdict <= VerdictAlone)
-	f := r.flags(3)
-	m.Enough, m.First = f&1 != 0, f&2 != 0
+	f := r.flags(3 | hasHome)
+	m.Enough, m.First, m.Rival = f&1 != 0, f&2 != 0, r.home(f)
 	if n := r.Count(1, MaxKeys); n > 0 {
 		m.Token, m.Lender, m.Disowned, m.Keys = r.Uint64(), r.stamp(), object.HLC(r.Uint64()), make([][]byte, n)
 	}

@@ -126,10 +126,9 @@ var ErrBody = errors.New("command: a passed operation cannot be read")
 // keys are of slot, by this node's layout. The operation shares the body's bytes, which must never change after; what it takes in memory follows the
 // bytes that are there. Errors wrap ErrBody.
 func ParseBody(table Table, layout Layout, slot object.Slot, body []byte) (Op, error) {
-	r := bodyReader{Reader: codec.NewReader(body, errMalformed), table: table}
-	op := r.operation()
-	if err := r.End(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBody, err)
+	op, err := parseBody(table, body)
+	if err != nil {
+		return nil, err
 	}
 	if p := programOf(op); p != nil && p.options.Spans {
 		p.keepSlot(slot)
@@ -142,6 +141,24 @@ func ParseBody(table Table, layout Layout, slot object.Slot, body []byte) (Op, e
 		if s := layout.Slot(keys[i]); s != slot {
 			return nil, fmt.Errorf("%w: a key of slot %d in slot %d", ErrBody, s, slot)
 		}
+	}
+	return op, nil
+}
+
+// ParseSpanning is ParseBody for an operation that runs as a transaction over several slots.
+func ParseSpanning(table Table, body []byte) (Op, error) {
+	op, err := parseBody(table, body)
+	if p := programOf(op); p != nil {
+		p.Span(0)
+	}
+	return op, err
+}
+
+func parseBody(table Table, body []byte) (Op, error) {
+	r := bodyReader{Reader: codec.NewReader(body, errMalformed), table: table}
+	op := r.operation()
+	if err := r.End(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBody, err)
 	}
 	return op, nil
 }

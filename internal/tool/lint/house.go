@@ -74,7 +74,7 @@ func Rondo() Rules {
 				"cluster/keeper", "cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
 			},
 			"cluster/internal/recovery":  {"cluster/dynamo", "cluster/quorum", "cluster/receipt", "cluster/ring", "engine/object"},
-			"cluster/internal/spangate":  {"cluster/dynamo", "cluster/quorum", "cluster/span", "engine/object"},
+			"cluster/internal/home":      {"cluster/codec", "cluster/internal/batch", "cluster/wire", "cluster/dynamo", "cluster/quorum", "cluster/span", "engine/object"},
 			"cluster/internal/batch":     {"cluster/quorum", "engine/object"},
 			"cluster/internal/envelope":  {"cluster/wire", "engine/object"},
 			"cluster/internal/multiread": {"cluster/codec", "cluster/dynamo", "cluster/quorum", "cluster/ring", "cluster/wire", "engine/object"},
@@ -88,7 +88,7 @@ func Rondo() Rules {
 			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/keyspace", "cluster/ring", "cluster/rows", "engine/object"},
 
 			"cluster/span": {"cluster/dynamo", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/sim":  {"cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/spangate", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim":  {"cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"cluster/internal/...",
 				"cluster/span", "cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
@@ -211,7 +211,7 @@ func Rondo() Rules {
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread",
-			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/spangate",
+			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

@@ -311,7 +311,7 @@ func (x *Executor) collectTwoPhase(t *Step) {
 	x.shared.opt.Totals.Spanned.Add(t.Partitions())
 	x.logTwoPhase(&t.call)
 	if t.call.Err == nil {
-		x.updateHints(t.op)
+		x.updateHints(t.op, t.call.Multi.Keys)
 	}
 }
 

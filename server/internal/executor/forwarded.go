@@ -25,11 +25,22 @@ type Receiver struct {
 
 // Parse implements cluster.Options.Parse. The operation keeps the body, which must not change afterwards.
 func (r *Receiver) Parse(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
+	if slot == cluster.AnySlot {
+		return r.parseSpanning(body)
+	}
 	op, err := command.ParseBody(r.Table, r.Layout, slot, body)
 	if err != nil {
 		return nil, err
 	}
 	return &forwardedOp{op: op, body: body, receiver: r}, nil
+}
+
+func (r *Receiver) parseSpanning(body []byte) (cluster.SpanningOp, error) {
+	op, err := command.ParseSpanning(r.Table, body)
+	if err != nil {
+		return nil, err
+	}
+	return &forwardedOp{op: op, body: body, receiver: r, batched: command.MemberState{Spans: true}}, nil
 }
 
 // forwardedOp is the operation of another node's client.
@@ -45,8 +56,15 @@ var _ cluster.Operation = (*forwardedOp)(nil)
 
 // Needs implements cluster.Operation.
 func (o *forwardedOp) Needs() cluster.Needs {
-	return cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o}
+	needs := cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o}
+	if o.batched.Spans && ProgramOf(o.op) != nil {
+		needs.Guess, needs.Discovery = ProgramOf(o.op), ProgramOf(o.op)
+	}
+	return needs
 }
+
+// SlotOf implements cluster.SpanningOp.
+func (o *forwardedOp) SlotOf(key object.KeyRef) object.Slot { return o.receiver.Layout.Slot(key) }
 
 // IsCompound implements dynamo.Compounder.
 func (o *forwardedOp) IsCompound() bool { return command.Compound(o.op) }

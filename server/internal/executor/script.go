@@ -76,6 +76,8 @@ func (x *Executor) startProgram(t *Step, p *command.Program) {
 // multiSlot returns cluster.Call.Multi for an operation.
 func (x *Executor) multiSlot(op command.Op, deferred bool) *cluster.MultiSlot {
 	m := cluster.MultiSlot{SlotOf: x.shared.slotOf, Limits: x.shared.settings.Load().Limits, Deferred: deferred}
+	// Another node may put a key of a disputed database into another slot. Tracking needs the keys that a script reads.
+	m.Portable = x.Topology.Disputed == 0 && (x.Tracking == nil || ProgramOf(op) == nil)
 	p := ProgramOf(op)
 	if p == nil {
 		return new(m)
@@ -134,20 +136,23 @@ func (x *Executor) applyHint(p *command.Program) {
 	}
 }
 
-// updateHints records which slots the scripts of an operation have touched under two-phase commit.
-func (x *Executor) updateHints(op command.Op) {
+// updateHints records which slots the scripts of an operation have touched under two-phase commit. keys is MultiSlot.Keys.
+func (x *Executor) updateHints(op command.Op, keys []object.KeyRef) {
 	p := ProgramOf(op)
 	if p == nil {
 		return
 	}
 	for _, part := range p.Parts() {
-		x.updateHints(part)
+		x.updateHints(part, nil)
 	}
-	if p.Name() == "" || len(p.Reads().Keys) == 0 {
+	if keys == nil {
+		keys = p.Reads().Keys
+	}
+	if p.Name() == "" || len(keys) == 0 {
 		return
 	}
 	hint := script.Spans
-	if touched := x.Locate(p.Reads().Keys); !touched.Several {
+	if touched := x.Locate(keys); !touched.Several {
 		hint = script.Stays
 		if declared := x.Locate(p.Declared()); !declared.Several && declared != touched {
 			hint = script.Strays

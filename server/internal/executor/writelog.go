@@ -80,7 +80,11 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 	for _, slot := range changed {
 		bySlot[slot] = nil
 	}
-	for _, key := range c.Op.Reads().Keys {
+	touched := c.Multi.Keys
+	if touched == nil {
+		touched = c.Op.Reads().Keys
+	}
+	for _, key := range touched {
 		slot := x.shared.slotOf(key)
 		if keys, ok := bySlot[slot]; ok || len(changed) == 0 {
 			bySlot[slot] = append(keys, key)

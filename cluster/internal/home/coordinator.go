@@ -1,0 +1,195 @@
+package home
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/batch"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Coordinator runs the transactions of a node's clients, and the batches of the homes that it leads. It has no state of its own.
+type Coordinator struct {
+	Host    span.Host
+	Options *dynamo.Options // of the node's partitions
+
+	// Directory calls fn with the node's directory, under a mutex.
+	Directory func(fn func(*Directory))
+	// Transact sets the Options, Timeout and Detach of a transaction, and runs it.
+	Transact func(*span.Transaction) error
+	// Send runs a request with a dynamo.HomeOp for a client's operation, recovers it, and returns its final error. See Timeouts.
+	Send func(r *dynamo.Request, client dynamo.Op) error
+	// Parse makes the operation of a body that Needs.Forward has written.
+	Parse func(body []byte) (Op, error)
+	// Leads reports whether this node is the primary of a slot.
+	Leads func(object.Slot) bool
+	// SlotsPerPartition is at least 1.
+	SlotsPerPartition int
+}
+
+// Op is an operation of a client of any node, on keys of any slots.
+type Op interface {
+	dynamo.ForwardedOp
+	SlotOf(object.KeyRef) object.Slot
+}
+
+// Timeouts is how many operation timeouts one try of a dynamo.HomeOp gets. It waits for one batch, and runs in the next.
+const Timeouts = 3
+
+// A transaction with more declared keys or more bytes of arguments has no home. It would gain little from a batch.
+const maxMemberKeys, maxMemberBytes = 256, 128 << 10
+
+// Result describes a transaction that has run.
+type Result struct {
+	Partitions int             // how many its batch has touched
+	Written    []object.Slot   // the slots that it may have changed
+	Keys       []object.KeyRef // the keys that it has touched; nil if the operation itself was evaluated, and so knows them
+}
+
+// Run runs the transaction of a client. It has the errors of span.Transaction.Run. portable says that Parse can read its operation.
+func (c *Coordinator) Run(t *span.Transaction, portable bool) (Result, error) {
+	var keys []key
+	if needs := dynamo.NeedsOf(t.Op); portable && needs.Forward != nil && needs.Bytes <= maxMemberBytes {
+		keys = c.declared(t.Op, t.SlotOf)
+	}
+	var home wire.Home
+	c.Directory(func(d *Directory) { home = d.begin(c.Host.Time(), keys) })
+	defer c.Directory(func(d *Directory) { d.end(keys) })
+	if home != 0 {
+		if result, err := c.runAt(home.Slot(), t, keys); !errors.Is(err, errDeclined) {
+			return result, err
+		}
+	}
+	err := c.Transact(t)
+	c.learn(keys, t.Rivals)
+	result := Result{Partitions: c.partitions(t.Touched)}
+	if err == nil {
+		result.Written = t.Written
+		notifyStored(t, t.Op)
+	}
+	return result, err
+}
+
+var errDeclined = errors.New("home: the home has not run the transaction")
+
+// runAt sends a transaction to its home.
+func (c *Coordinator) runAt(slot object.Slot, t *span.Transaction, keys []key) (Result, error) {
+	forward := dynamo.NeedsOf(t.Op).Forward
+	op := &dynamo.HomeOp{Body: forward.AppendBody(appendLimits(nil, t.Limits)), ReadOnly: !t.Write}
+	r := &dynamo.Request{Op: op, Slot: slot, Write: true, Atomic: true, ReadLevel: t.ReadLevel, WriteLevel: t.WriteLevel}
+	if l := t.WriteLevel; !t.Write || l.Sloppy || l.Level == 1 || l.Level == quorum.Any || l.Level == quorum.LocalOne {
+		r.WriteLevel = quorum.Choice{Level: quorum.Quorum} // as the primaries would raise it
+	}
+	// Older members know no homes, and LOCAL_QUORUM means the coordinator's datacenter. Each node then batches its own transactions.
+	if c.Options.Upgraded == nil || !c.Options.Upgraded() || r.WriteLevel.Level == quorum.LocalQuorum {
+		op.Local, r.Slot = true, c.ownSlotFrom(slot)
+	}
+	err := c.Send(r, t.Op)
+	if err == nil && len(op.Reply) == 0 || err != nil && (!t.Write || neverRuns(err)) {
+		return Result{}, errDeclined
+	}
+	if timeout, ok := errors.AsType[*dynamo.TimeoutError](err); ok {
+		err = &dynamo.TimeoutError{Acks: timeout.Acks, Progress: dynamo.Unknown}
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	return c.take(op.Reply, t, keys)
+}
+
+// take gives a transaction the reply of its home.
+func (c *Coordinator) take(b []byte, t *span.Transaction, keys []key) (Result, error) {
+	m, rest, err := cutReply(b)
+	if err != nil {
+		return Result{}, errors.Join(&dynamo.TimeoutError{Progress: dynamo.Unknown}, err)
+	}
+	dynamo.NeedsOf(t.Op).Forward.TakeReply(rest)
+	c.Directory(func(d *Directory) { d.unite(c.Host.Time(), keys, m.home) })
+	result := Result{Partitions: m.partitions, Keys: make([]object.KeyRef, len(m.keys))}
+	for i, k := range m.keys {
+		result.Keys[i] = k.KeyRef
+		if k.written {
+			result.Written = append(result.Written, t.SlotOf(k.KeyRef))
+		}
+	}
+	slices.Sort(result.Written)
+	result.Written = slices.Compact(result.Written)
+	if m.unfinished != nil {
+		err = m.unfinished.Finish(c.Host, t.WriteLevel)
+	}
+	return result, err
+}
+
+// neverRuns reports whether the error of a request proves that it has stored nothing, and never will.
+func neverRuns(err error) bool {
+	if timeout, ok := errors.AsType[*dynamo.TimeoutError](err); ok {
+		return timeout.Progress == dynamo.NotStarted
+	}
+	_, unavailable := errors.AsType[*quorum.UnavailableError](err)
+	return unavailable || errors.Is(err, dynamo.ErrNotForwardable) || errors.Is(err, dynamo.ErrOverloaded) || errors.Is(err, dynamo.ErrClockCeiling)
+}
+
+// ownSlotFrom returns a slot of the next partition that this node leads, or slot itself if there is none.
+func (c *Coordinator) ownSlotFrom(slot object.Slot) object.Slot {
+	for step := 0; step < object.SlotCount; step += c.SlotsPerPartition {
+		if next := (slot + object.Slot(step)) % object.SlotCount; c.Leads(next) {
+			return next
+		}
+	}
+	return slot
+}
+
+// declared returns the different keys that an operation is known or likely to touch; nil if they are too many.
+func (c *Coordinator) declared(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) []key {
+	refs := [2][]object.KeyRef{op.Reads().Keys}
+	if g := dynamo.NeedsOf(op).Guess; g != nil {
+		refs[1] = g.Likely()
+	}
+	if max(len(refs[0]), len(refs[1])) > maxMemberKeys {
+		return nil
+	}
+	keys := make([]key, 0, len(refs[0])+len(refs[1]))
+	for _, some := range refs {
+		for _, ref := range some {
+			keys = append(keys, key{id: batch.KeyOf(c.Options.Secret, ref), slot: slotOf(ref)})
+		}
+	}
+	slices.SortFunc(keys, func(a, b key) int { return cmp.Compare(a.id, b.id) })
+	return slices.Compact(keys)
+}
+
+// learn notes the conflicts that the primaries of some keys have reported, one for each key at most.
+func (c *Coordinator) learn(keys []key, rivals map[object.Slot]wire.Home) {
+	if len(rivals) == 0 {
+		return
+	}
+	c.Directory(func(d *Directory) {
+		for _, k := range keys {
+			if rival := rivals[k.slot]; rival != 0 {
+				d.conflict(c.Host.Time(), k, rival)
+			}
+		}
+	})
+}
+
+// partitions returns in how many partitions some slots are.
+func (c *Coordinator) partitions(slots []object.Slot) int {
+	numbers := make([]int, len(slots))
+	for i, slot := range slots {
+		numbers[i] = int(slot) / c.SlotsPerPartition
+	}
+	slices.Sort(numbers)
+	return len(slices.Compact(numbers))
+}
+
+// notifyStored calls Needs.Stored of a member of a transaction that has succeeded.
+func notifyStored(t *span.Transaction, member dynamo.Op) {
+	if op := dynamo.NeedsOf(member).Stored; op != nil && len(t.Written) > 0 {
+		op.Stored()
+	}
+}

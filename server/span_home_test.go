@@ -1,0 +1,140 @@
+package server
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
+)
+
+const (
+	hotClients, hotRounds = 8, 6 // for each node
+
+	addHotJob = `local id = redis.call('incr', KEYS[1]) redis.call('hset', 'job:' .. id, 'id', id) redis.call('rpush', KEYS[2], id)
+		redis.call('publish', 'added', id) return id`
+)
+
+// addHotJobs lets clients of some nodes add jobs to one queue, and checks that each was added once. Each client calls after with each of its
+// jobs. The key b has the lowest slot of the queue.
+func addHotJobs(t *testing.T, nodes []*rig, level string, after func(c *client, id string)) (jobs int) {
+	jobs = len(nodes) * hotClients * hotRounds
+	seen := make([]atomic.Bool, jobs+1)
+	var clients sync.WaitGroup
+	for i := range len(nodes) * hotClients {
+		c := nodes[i%len(nodes)].dialPatient()
+		clients.Go(func() {
+			for range hotRounds {
+				id := c.do("AT", level, "EVAL", addHotJob, "2", "a", "b")
+				if id.Kind != resp.KindInt || id.Int > int64(jobs) || seen[id.Int].Swap(true) {
+					t.Errorf("a new job: %s", show(id))
+					return
+				}
+				after(c, fmt.Sprint(id.Int))
+			}
+		})
+	}
+	clients.Wait()
+	nodes[0].dialPatient().want(fmt.Sprintf(`["%d" :%d]`, jobs, jobs), "EVAL", "return {redis.call('get', 'a'), redis.call('llen', 'b')}", "0")
+	return jobs
+}
+
+func TestHotQueueRunsInBatches(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		level     string
+		replicas  int
+		upgrading bool
+	}{{"QUORUM", 3, false}, {"QUORUM", 3, true}, {"ALL", 3, false}, {"QUORUM", 2, false}, {"ONE", 1, false}} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			w := newPatientTown(t, 3, test.replicas)
+			w.upgrading.Store(test.upgrading)
+			listener := w.servers[1].dialPatient()
+			listener.do("SUBSCRIBE", "added")
+			read := "ONE"
+			if test.level == "QUORUM" && test.replicas == 3 {
+				read = "QUORUM"
+			}
+			jobs := addHotJobs(t, w.servers, test.level, func(c *client, id string) {
+				c.want(strconv.Quote(id), "AT", read, "HGET", "job:"+id, "id")
+			})
+			runs := 0
+			for _, n := range w.nodes {
+				runs += int(n.Stats().Spans)
+			}
+			if runs > 2*jobs/3 {
+				t.Errorf("%d jobs have taken %d transactions", jobs, runs)
+			}
+			published := map[string]bool{}
+			for range jobs {
+				message, err := listener.read()
+				if err != nil {
+					t.Fatal(err)
+				}
+				published[show(message)] = true
+			}
+			if len(published) != jobs {
+				t.Errorf("%d different messages for %d jobs", len(published), jobs)
+			}
+		})
+	}
+}
+
+// Other transactions on the keys of a hot queue keep their own replies and errors.
+func TestHotQueueBesideOtherTransactions(t *testing.T) {
+	t.Parallel()
+	w := newPatientTown(t, 3, 3, func(o *Options) { o.Settings.Transactions = TransactionLimits{Keys: 40} })
+	var turn atomic.Int64
+	addHotJobs(t, w.servers[:2], "QUORUM", func(c *client, id string) {
+		switch turn.Add(1) % 16 {
+		case 0:
+			c.wantPrefix("-ERR the transaction touches more than 40", "EVAL", "for i = 1, 50 do redis.call('get', ARGV[1] .. i) end", "2", "a", "b", id+":")
+		case 1, 2:
+			c.want(":0", "EVAL_RO", "return redis.call('get', KEYS[1]) - redis.call('llen', KEYS[2])", "2", "a", "b")
+		case 3:
+			c.wantPrefix("-WRONGTYPE", "RPOPLPUSH", "b", "a")
+		case 4:
+			c.want(":3", "WAIT", "3", "0")
+		case 5:
+			c.want("OK", "WATCH", "job:"+id)
+			c.want(":1", "DEL", "job:"+id)
+			if got := show(c.exec("DEL a", "DEL b")); got != "nilarray" {
+				t.Errorf("after a change of a watched key: %s", got)
+			}
+		}
+	})
+}
+
+// The leader of the home dies while it proposes a decision with receipts.
+func TestHotQueueOutlivesItsHome(t *testing.T) {
+	t.Parallel()
+	for _, arrives := range []bool{false, true} {
+		t.Run(fmt.Sprint("the decision arrives: ", arrives), func(t *testing.T) {
+			w := newPatientTown(t, 3, 3)
+			owners, _ := w.replicasOf("b")
+			leader := object.NodeID(owners[0] + 1)
+			var dead atomic.Bool
+			var dying sync.WaitGroup
+			lose := func(from, to object.NodeID, m peerwire.Message) bool {
+				accept, ok := m.(*peerwire.Accept)
+				decides := ok && slices.ContainsFunc(accept.Entries, func(e *peerwire.Entry) bool { return e.Span != nil && len(e.Receipts) > 1 })
+				if decides && from == leader && !dead.Swap(true) {
+					dying.Go(func() { w.kill(owners[0], 2) })
+					return !arrives
+				}
+				return dead.Load() && (from == leader || to == leader)
+			}
+			w.lose.Store(&lose)
+			addHotJobs(t, []*rig{w.servers[owners[1]], w.servers[owners[2]]}, "QUORUM", func(*client, string) {})
+			dying.Wait()
+			if !dead.Load() {
+				t.Error("the home has decided no batch")
+			}
+		})
+	}
+}
