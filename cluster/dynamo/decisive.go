@@ -50,6 +50,9 @@ func (v *voter) decide(now Time) {
 		if d.entries == nil {
 			d.entries = d.one[:0]
 		}
+		if en.out.embargo == nil {
+			en.out.embargo = new(embargo)
+		}
 		d.entries, en.out.embargo.until = append(d.entries, e), en.out.applied
 	}
 	switch {
@@ -95,9 +98,12 @@ type embargoed struct {
 	batch uint64 // the latest batch when it was sent
 }
 
+// holds reports whether a message waits. Like all methods, it takes a nil embargo.
+func (em *embargo) holds() bool { return em != nil && len(em.writes) > 0 }
+
 // keeps reports whether a message has to wait, and keeps it if so.
 func (em *embargo) keeps(e Envelope, durable, applied uint64) bool {
-	if em.until <= durable {
+	if em == nil || em.until <= durable {
 		return false
 	}
 	_, waits := e.Message.(*wire.Write)
@@ -109,6 +115,9 @@ func (em *embargo) keeps(e Envelope, durable, applied uint64) bool {
 
 // lift appends the messages that may leave now.
 func (em *embargo) lift(dst []Envelope, durable uint64) []Envelope {
+	if !em.holds() {
+		return dst
+	}
 	n := 0
 	for ; n < len(em.writes) && em.writes[n].until <= durable; n++ {
 		dst = append(dst, em.writes[n].Envelope)
@@ -119,6 +128,9 @@ func (em *embargo) lift(dst []Envelope, durable uint64) []Envelope {
 
 // dropAfter discards the messages of a batch that was refused.
 func (em *embargo) dropAfter(applied uint64) {
+	if em == nil {
+		return
+	}
 	em.until = min(em.until, applied)
 	em.writes = slices.DeleteFunc(em.writes, func(w embargoed) bool { return w.batch > applied })
 }

@@ -270,7 +270,7 @@ func (l *leader) drop(now Time, name object.Stamp) {
 	switch {
 	case l.voter.paused():
 		at = now
-	case l.dropped > maxIdleBytes, l.single, !l.upgraded():
+	case l.dropped > maxIdleBytes, l.single, !l.voter.keepsIdle():
 		at = now + dropSoonAfter
 	}
 	if l.dropAt == 0 || at < l.dropAt {

@@ -20,7 +20,7 @@ type output struct {
 
 	opts *Options
 	tree *hashTree // in which writes mark their leaves; nil until rows are first compared
-	undo undo
+	undo *undo     // in the stepMemory
 
 	durable uint64 // batches up to this number are durable
 	held    queue  // what waits for later batches
@@ -29,7 +29,7 @@ type output struct {
 	place   *placement
 	stats   *Stats
 	order   *sequencer // nil unless a long write is under way
-	embargo embargo
+	embargo *embargo   // nil until this node has cast a decisive vote
 }
 
 // step is how far the present step is.

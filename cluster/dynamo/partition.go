@@ -171,7 +171,7 @@ func (p *Partition) Applied() uint64 { return p.out.applied }
 
 // Holds reports whether anything waits for a batch to be durable. While nothing does, a driver need not step Durable; once
 // something does, it steps Durable with what is durable already, too.
-func (p *Partition) Holds() bool { return p.out.held.len() > 0 || len(p.out.embargo.writes) > 0 }
+func (p *Partition) Holds() bool { return p.out.held.len() > 0 || p.out.embargo.holds() }
 
 // Stats returns what the partition has counted.
 func (p *Partition) Stats() Stats {
@@ -220,7 +220,7 @@ func (p *Partition) Release() {
 	empty(&r.Stored)
 	r.Clears, r.Batch, r.Purge, r.Sync, r.More = 0, 0, false, false, false
 	p.releaseRows()
-	p.out.step, p.out.current, p.out.undo = step{}, current{}, undo{}
+	p.out.step, p.out.current, *p.out.undo = step{}, current{}, undo{}
 }
 
 // idle empties a slice, and lets one go that has grown large.

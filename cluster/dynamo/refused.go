@@ -23,7 +23,7 @@ func (p *Partition) Refused(err error) {
 	p.opts.Elements.Forget(p.out.ready.Writes)
 	hints := lostHints(p.out.ready.Writes)
 	p.rollBack()
-	undo := &p.out.undo
+	undo := p.out.undo
 	switch {
 	case undo.round != 0: // no owner may hold a version that the leader's own acceptor lacks
 		p.out.dropMessages()

@@ -106,15 +106,14 @@ func (v *voter) receiveAccept(now Time, from object.NodeID, m *wire.Accept) {
 }
 
 func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
-	upgraded := v.en.upgraded()
-	if upgraded {
+	if v.en.upgraded() {
 		v.need().Inline()
 	}
 	reply, change := v.need().Accept(m)
 	v.store(change)
 	if len(change.Writes) > 0 {
 		v.remindAt = now + v.patience()
-		if upgraded {
+		if v.keepsIdle() {
 			v.idleAt = v.remindAt + dropAfter
 		}
 		v.wake()
@@ -170,6 +169,13 @@ func (v *voter) refuses(from object.NodeID, m *wire.Read, keys []object.KeyRef) 
 // holdsUpTo reports whether the register has an entry with a stamp up to a reading.
 func (v *voter) holdsUpTo(h object.HLC) bool {
 	return slices.ContainsFunc(v.entries(), func(e *wire.Entry) bool { return e.Stamp.HLC <= h })
+}
+
+// keepsIdle reports whether applied entries may stay for dropAfter. A cache purges by the clock, so after a short grace a new leader could
+// bring back a deleted key from such an entry.
+func (v *voter) keepsIdle() bool {
+	o := v.en.opts
+	return v.en.upgraded() && (o.Limits.CacheGrace > 3*dropAfter || !o.HasCache())
 }
 
 // allApplied reports whether no entry is open.

@@ -29,6 +29,7 @@ func (r *Request) needMemory() {
 // stepMemory is what a partition needs from the beginning of a step to its Release. Nothing in it says anything to a later step.
 type stepMemory struct {
 	ready  Ready
+	undo   undo
 	local  Execution // of operations that have no request
 	bufs   rows.Scratch
 	states []object.KeyState // rows on the wire
@@ -55,7 +56,9 @@ func (p *Partition) needMemory() {
 }
 
 // useMemory lets the next steps run in m.
-func (en *env) useMemory(m *stepMemory) { en.stepMemory, en.out.ready = m, &m.ready }
+func (en *env) useMemory(m *stepMemory) {
+	en.stepMemory, en.out.ready, en.out.undo = m, &m.ready, &m.undo
+}
 
 // wantsFree reports whether another operation is kept for reuse.
 func (ot *operations) wantsFree() bool {
@@ -117,7 +120,7 @@ func (p *Partition) Borrow(w *Workspace, r *Request) {
 // Return frees w for other partitions. The rows that r has read stay with it until its Reset, since the reply may point into them.
 func (p *Partition) Return(w *Workspace, r *Request) {
 	p.Release()
-	p.stepMemory, p.out.ready = nil, nil
+	p.stepMemory, p.out.ready, p.out.undo = nil, nil, nil
 	if r == nil || r.requestMemory != &w.memory {
 		return
 	}

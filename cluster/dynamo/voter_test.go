@@ -1,0 +1,17 @@
+package dynamo
+
+import "testing"
+
+// An entry must not outlast the tombstone of a cache's key.
+func TestShortCacheGraceDropsEntriesSoon(t *testing.T) {
+	s, err := newStageOf("cluster nodes=3 replicas=3 register upgraded")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range s.nodes {
+		a.p.opts.Limits.CacheGrace = 1000 * Millisecond
+	}
+	if err := s.runAll([]string{"a: INCR cache1", "expect entries 1 at a b c", "advance 200ms", "expect entries 0 at a b c"}); err != nil {
+		t.Error(err)
+	}
+}
