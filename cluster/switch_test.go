@@ -24,11 +24,11 @@ import (
 type hamlet struct {
 	t     *testing.T
 	mu    sync.Mutex
-	homes map[object.NodeID]*home
+	homes map[object.NodeID]*cottage
 	out   sync.WaitGroup
 }
 
-type home struct {
+type cottage struct {
 	nobody
 	hamlet *hamlet
 	id     object.NodeID
@@ -39,7 +39,7 @@ type home struct {
 	gone   chan struct{}
 }
 
-func (h *home) Send(to object.NodeID, m wire.Message) bool {
+func (h *cottage) Send(to object.NodeID, m wire.Message) bool {
 	v := h.hamlet
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -66,7 +66,7 @@ func (h *home) Send(to object.NodeID, m wire.Message) bool {
 	return true
 }
 
-func (h *home) Linked(to object.NodeID) bool {
+func (h *cottage) Linked(to object.NodeID) bool {
 	h.hamlet.mu.Lock()
 	defer h.hamlet.mu.Unlock()
 	return h.hamlet.homes[to] != nil
@@ -77,8 +77,8 @@ func member(id object.NodeID) ring.Member {
 }
 
 // settler makes a node. With a document it serves at once; without one it waits for admission.
-func (v *hamlet) settler(id object.NodeID, d *ring.Document) *home {
-	h := &home{hamlet: v, id: id, ready: make(chan *ring.Document, 16), gone: make(chan struct{}, 16)}
+func (v *hamlet) settler(id object.NodeID, d *ring.Document) *cottage {
+	h := &cottage{hamlet: v, id: id, ready: make(chan *ring.Document, 16), gone: make(chan struct{}, 16)}
 	k, err := keeper.New(keeper.Options{
 		Self: id, Inc: 1, Document: d, Auto: true, Seed: uint64(id), Limits: epoch.Limits{StableFor: epoch.Second},
 		Send: h.Send, Save: func(epoch.Save) error { return nil },
@@ -120,7 +120,7 @@ func (v *hamlet) settler(id object.NodeID, d *ring.Document) *home {
 	return h
 }
 
-func (h *home) serve(d *ring.Document) {
+func (h *cottage) serve(d *ring.Document) {
 	v := h.hamlet
 	r, err := d.Ring()
 	if err != nil {
@@ -167,7 +167,7 @@ func (v *hamlet) close() {
 	v.out.Wait()
 }
 
-func (h *home) do(text string, level Level) (string, error) {
+func (h *cottage) do(text string, level Level) (string, error) {
 	op := parseTownOp(text)
 	c := &Call{Request: dynamo.Request{Op: op, Slot: object.Slot(len(op.key)) * 4321 % object.SlotCount, Write: op.verb == "SET", ReadLevel: level, WriteLevel: level}}
 	h.node.Start(c)
@@ -178,7 +178,7 @@ func (h *home) do(text string, level Level) (string, error) {
 func hamletKeys() []string { return []string{"a", "bb", "ccc", "dddd", "eeeee"} }
 
 // writeAll writes all keys at level ALL.
-func (h *home) writeAll(t *testing.T, value string) {
+func (h *cottage) writeAll(t *testing.T, value string) {
 	t.Helper()
 	for _, k := range hamletKeys() {
 		if _, err := h.do("SET "+k+" "+value, Level{Level: LevelAll}); err != nil {
@@ -188,7 +188,7 @@ func (h *home) writeAll(t *testing.T, value string) {
 }
 
 // readAll expects the value of all keys on all replicas.
-func (h *home) readAll(t *testing.T, value string) {
+func (h *cottage) readAll(t *testing.T, value string) {
 	t.Helper()
 	for _, k := range hamletKeys() {
 		if got, err := h.do("GET "+k, Level{Level: LevelAll}); err != nil || got != value {
@@ -198,7 +198,7 @@ func (h *home) readAll(t *testing.T, value string) {
 }
 
 // admit shows all nodes that h waits for admission, until stop is called. Once h is a member it serves.
-func (v *hamlet) admit(h *home) (stop func()) {
+func (v *hamlet) admit(h *cottage) (stop func()) {
 	stopped := make(chan struct{})
 	v.out.Go(func() {
 		for {
@@ -220,7 +220,7 @@ func (v *hamlet) admit(h *home) (stop func()) {
 // acknowledged write, and the first node sweeps and flushes by itself only while it is alone.
 func TestAloneAndNotAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &hamlet{t: t, homes: map[object.NodeID]*home{}}
+		v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}}
 		defer v.close()
 		d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 2, Slots: 1024, Members: []ring.Member{member(1)}})
 		if err != nil {
@@ -275,7 +275,7 @@ func TestAloneAndNotAlone(t *testing.T) {
 // Requests of a later epoch than the node's wait until the node has adopted it, within bounds, and no longer than their sender
 // waits.
 func TestParked(t *testing.T) {
-	v := &hamlet{t: t, homes: map[object.NodeID]*home{}}
+	v := &hamlet{t: t, homes: map[object.NodeID]*cottage{}}
 	d, err := ring.Found(ring.Founding{Cluster: "aa", Name: "n", Replicas: 2, Slots: 1024, Members: []ring.Member{member(1), member(2)}})
 	if err != nil {
 		t.Fatal(err)
