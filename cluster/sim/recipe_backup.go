@@ -149,6 +149,12 @@ func (b *backup) copy(m *backupMember) bool {
 		b.beforeLast()
 	}
 	m.recovered = m.node.recoveredBy()
+	// A real checkpoint commits the log first. That matters only for a sole replica, whose writes use no register and are not paused.
+	if b.w.ring.Replicas() == 1 || len(b.members) == 1 {
+		if err := m.store.Sync(); err != nil {
+			panic(err)
+		}
+	}
 	for key := range b.w.plan.keys {
 		if plan := &b.w.plan.keys[key]; plan.group == 0 || !b.w.owns(m.node, plan.slot) {
 			continue
