@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/internal/recovery"
@@ -9,7 +10,8 @@ import (
 // TestRecovery runs recovery seeds, since TestSeeds has none. They must reach every decision of the recovery and every outcome at a home.
 func TestRecovery(t *testing.T) {
 	var all Totals
-	for seed := uint64(1); seed <= 20; seed++ {
+	// Only about one seed in 15 has a silent replica, so further seeds run until every decision was reached.
+	for seed := uint64(1); seed <= 20 || seed <= 100 && slices.Contains(all.recoveries[:], 0); seed++ {
 		r := mustHold(t, seed, Config{Recovery: true, Upgrade: seed%2 == 0})
 		all.Add(&r.Totals)
 	}

@@ -105,7 +105,11 @@ func (t *task) send(steps []*span.Call, ended func()) {
 	w.after(0, n, func() { n.outbox.start(calls) })
 	for _, s := range steps {
 		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return (k.group != 0 || w.plan.mixed) && k.slot == s.Slot })
-		if key < 0 { // a home that a node has chosen for itself
+		switch { // a home that a node has chosen for itself has no key
+		case key >= 0:
+		case w.plan.mixed:
+			key = 0
+		default:
 			key = w.plan.register.groups[0].keys[0]
 		}
 		rec := t.stepRecord(key)
