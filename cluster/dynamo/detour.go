@@ -55,6 +55,24 @@ func (tx *transactions) giveWay(now Time, from object.NodeID, shown ...wire.Ball
 	}
 }
 
+// receiveRemind handles an owner that has held entries for long, and takes this node for the primary. If an earlier owner is alive, the
+// reminder goes there. A ballot of this node would end that owner's ballot, and leave the sender with new entries to remind of.
+func (tx *transactions) receiveRemind(from object.NodeID) {
+	tx.co.ops.endDetour(from) // that owner has lost the leader too
+	earlier := slices.IndexFunc(tx.place.ids, func(id object.NodeID) bool { return tx.place.precedes(id) && tx.host.Alive(id) })
+	if earlier < 0 || tx.leader.proposer != nil || !tx.place.leads() || !tx.upgraded() {
+		tx.reminded()
+		return
+	}
+	tx.out.send(tx.place.ids[earlier], &wire.Remind{Header: tx.out.header(0, 0)})
+}
+
+// leadsNowhere reports whether the status of a ForwardReply ends a detour. A timeout does not: this node's own last ballot may have caused
+// it, and the next ballot would cause the next timeout.
+func leadsNowhere(s wire.Status) bool {
+	return s == wire.StatusUnavailable || s == wire.StatusUnable || s == wire.StatusEpoch || s == wire.StatusNotReplica || s == wire.StatusDrift
+}
+
 // endDetour lets this node lead again, if its detour goes through a node that has failed it.
 func (ot *operations) endDetour(via object.NodeID) {
 	if tx := ot.txns; tx != nil && tx.detour.via == via {

@@ -185,7 +185,7 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 		return
 	}
 	r := op.req
-	if m.Status != wire.StatusOK && m.Status != wire.StatusError && m.Status != wire.StatusOverloaded {
+	if leadsNowhere(m.Status) {
 		fw.ops.endDetour(from)
 	}
 	var err error

@@ -96,8 +96,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 			tx.giveWay(now, from, m.Promised)
 		}
 	case *wire.Remind:
-		p.coord.ops.endDetour(from) // that owner has lost the leader too
-		p.coord.transactions().reminded()
+		p.coord.transactions().receiveRemind(from)
 	}
 	if tx != nil {
 		tx.leader.outranked(now, p.voter.promised())
