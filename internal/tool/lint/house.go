@@ -73,7 +73,7 @@ func Rondo() Rules {
 			"cluster/member": {
 				"cluster/keeper", "cluster", "cluster/dynamo", "cluster/epoch", "cluster/founding", "cluster/gossip", "cluster/peer", "cluster/ring", "cluster/rollback", "cluster/wire", "engine/object",
 			},
-			"cluster/internal/recovery":  {"cluster/dynamo", "cluster/quorum", "cluster/receipt", "cluster/ring", "engine/object"},
+			"cluster/internal/recovery":  {"cluster/dynamo", "cluster/quorum", "cluster/receipt", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/internal/home":      {"cluster/codec", "cluster/internal/batch", "cluster/wire", "cluster/dynamo", "cluster/quorum", "cluster/span", "engine/object"},
 			"cluster/internal/batch":     {"cluster/quorum", "engine/object"},
 			"cluster/internal/envelope":  {"cluster/wire", "engine/object"},
