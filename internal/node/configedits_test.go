@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -19,7 +20,7 @@ import (
 type configuredNode struct {
 	file      string
 	disk      map[string][]byte
-	diskErr   error
+	diskFull  atomic.Bool // the publisher's goroutine reads it
 	settings  *settings
 	users     *acl.Users
 	publisher editPublisher
@@ -28,10 +29,11 @@ type configuredNode struct {
 func (n *configuredNode) start(t *testing.T, env []string) error {
 	n.publisher.close()
 	save := func(name string, state []byte) error {
-		if n.diskErr == nil {
-			n.disk[name] = state
+		if n.diskFull.Load() {
+			return errors.New("no space")
 		}
-		return n.diskErr
+		n.disk[name] = state
+		return nil
 	}
 	records := catalog.New(catalog.Options{Save: func(stored []byte) error { return save(catalogState, stored) }})
 	l, badFile := conf.Load(nil, n.file, env)
@@ -68,9 +70,9 @@ func (n *configuredNode) step(t *testing.T, verb, rest string) (err error) {
 	case "upgrade":
 		delete(n.disk, configState)
 	case "fail":
-		n.diskErr = errors.New("no space")
+		n.diskFull.Store(true)
 	case "recover":
-		n.diskErr = nil
+		n.diskFull.Store(false)
 		n.publisher.running.Wait()
 	case "accepts", "refuses":
 		holds = new(acl.Login).Authenticate(n.users, []byte(words[0]), []byte(words[1])) == (verb == "accepts")
