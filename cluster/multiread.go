@@ -176,7 +176,9 @@ func (rs *multiReads) ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durabl
 func (rs *multiReads) Now() object.HLC { return rs.view.Clock.Read() }
 
 // Alive implements multiread.Host. A node whose queue is full is not asked.
-func (rs *multiReads) Alive(id object.NodeID) bool { return rs.view.Reachable(id) && !rs.links.Crowded(id) }
+func (rs *multiReads) Alive(id object.NodeID) bool {
+	return rs.view.Reachable(id) && !rs.links.Crowded(id)
+}
 
 // Send implements multiread.Host.
 func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool { return rs.links.Send(to, m) }

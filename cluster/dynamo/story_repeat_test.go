@@ -19,7 +19,7 @@ func (s *stage) resend(name string) error {
 	first := s.requests[number(strings.TrimPrefix(name, "#"))-1]
 	timeout, ok := errors.AsType[*TimeoutError](first.r.Err)
 	if !ok || !timeout.Attempt.Repeatable {
-		return fmt.Errorf("%s cannot be repeated after %v", name, first.r.Err)
+		return fmt.Errorf("%s cannot be repeated after %w", name, first.r.Err)
 	}
 	p := &play{number: len(s.requests) + 1, at: first.at, life: first.life, text: first.text, op: first.op}
 	s.requests = append(s.requests, p)
