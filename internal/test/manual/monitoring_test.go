@@ -53,9 +53,14 @@ func TestTransactionMetrics(t *testing.T) {
 func contest(t *testing.T, writers []*harness.Conn, meanwhile func()) {
 	t.Helper()
 	const commands = 9
+	// Small transactions on hot keys go to one coordinator, and so never conflict.
+	del := []string{"AT", "LINEAR", "DEL", "a", "b", "c", "d", "e", "f", "g", "h"}
+	for i := range 256 {
+		del = append(del, "{a}"+strconv.Itoa(i))
+	}
 	for i, c := range writers {
 		out := harness.AppendCommand(nil, "AT", []string{"LINEAR", "LINEAR", "QUORUM"}[i%3], "INCR", "n")
-		out = harness.AppendCommand(out, "AT", "LINEAR", "DEL", "a", "b", "c", "d", "e", "f", "g", "h")
+		out = harness.AppendCommand(out, del...)
 		for _, words := range [commands - 2][]string{
 			{"GET", "a"}, {"CONFIG", "SET", "multi-by-slot", "yes"}, {"MULTI"}, {"SET", "p", "1"}, {"SET", "q", "1"}, {"EXEC"}, {"MGET", "p", "q"},
 		} {
