@@ -35,7 +35,7 @@ func (t *task) coordinator() *home.Coordinator {
 	opts := *n.spans.opts
 	opts.Batch = n.spans.batchOf
 	return &home.Coordinator{
-		Host: t, Options: &opts, Send: t.sendHome, Parse: n.parseSpanning, SlotsPerPartition: object.SlotCount / len(n.parts),
+		Host: t, Options: &opts, Send: t.sendHome, Parse: t.parseSpanning, SlotsPerPartition: object.SlotCount / len(n.parts),
 		Directory: func(fn func(*home.Directory)) { fn(&n.spans.directory) },
 		Leads:     func(s object.Slot) bool { return w.ringOf(n.target).Lookup(ring.Slot(s))[0] == ring.NodeID(n.id) },
 		Transact: func(tx *span.Transaction) error {
@@ -74,7 +74,8 @@ func (c *client) coordinate(n *node, rec *record) {
 func (o *op) SlotOf(ref object.KeyRef) object.Slot { return o.w.plan.keys[o.w.keyNamed(ref.Name)].slot }
 
 // parseSpanning is home.Coordinator.Parse.
-func (n *node) parseSpanning(body []byte) (home.Op, error) {
+func (t *task) parseSpanning(body []byte) (home.Op, error) {
+	n := t.node
 	id, _ := binary.Uvarint(body)
 	o := &op{w: n.w, rec: n.w.records[id]}
 	if o.rec.script {
@@ -109,8 +110,8 @@ func (t *task) sendHome(req *dynamo.Request, _ dynamo.Op) error {
 }
 
 // serveHome handles a dynamo.EventHome.
-func (n *node) serveHome(b *dynamo.HomeBatch) {
-	t := &task{node: n, timeout: n.w.plan.deadline}
+func (t *task) serveHome(b *dynamo.HomeBatch) {
+	n := t.node
 	var replies [][]byte
 	t.start(func() error {
 		replies = t.coordinator().Serve(b)

@@ -325,7 +325,8 @@ func (n *node) ready(p int) (more bool) {
 		case dynamo.EventNewer:
 			newer = e
 		case dynamo.EventHome:
-			n.serveHome(e.Batch)
+			t := &task{node: n, timeout: n.w.plan.deadline}
+			t.serveHome(e.Batch)
 		case dynamo.EventDoubt:
 			n.resolve(e.Entry)
 		}

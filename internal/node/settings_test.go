@@ -93,7 +93,7 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if !row.Runtime || strings.HasPrefix(row.Name, "tls.") { // see TestConfigSetOfCertificates
 			continue
 		}
-		if slices.Contains([]string{"requirepass", "keyspaces", "consistency.read", "consistency.write", "transfer.rate", "repair.interval"}, row.Name) {
+		if slices.Contains([]string{"requirepass", "keyspaces", "consistency.read", "consistency.write", "transfer.rate", "repair.interval", "sync-transactions"}, row.Name) {
 			continue // they are no part of server.Settings; package test/ringwide shows their effect
 		}
 		s := standalone(conf.Default())

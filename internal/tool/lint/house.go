@@ -239,7 +239,7 @@ func Rondo() Rules {
 		MaxLines:   450,
 		MaxMethods: 60,
 		// This may only fall.
-		HeaderCallCeiling: 200,
+		HeaderCallCeiling: 199,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
 			"cluster.Node":                         68,
