@@ -51,7 +51,7 @@ type parcel struct {
 func (w *world) send(from *node, e dynamo.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
-	w.totals.Messages[kind]++
+	w.totals.countMessage(kind)
 	lost := anyPart(e.Message, func(m wire.Message) bool { return w.burial.watch(w, from, m) })
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))

@@ -74,7 +74,8 @@ type Totals struct {
 		Outcomes [4]uint64 // by outcome
 		Applied  uint64    // evaluations that changed something
 	}
-	Messages [wire.KindMultiReadReply + 1]uint64 // by kind
+	Messages [wire.KindRemind + 1]uint64         // by kind, for the kinds of commit 010f5807
+	messages [wire.KindMultiReadReply + 1]uint64 // by kind, for all kinds
 	Lost     uint64
 	Faults   [faultEnd]uint64
 	Crashes  uint64
@@ -113,6 +114,7 @@ func (t *Totals) Add(o *Totals) {
 		t.Verbs[i].Applied += o.Verbs[i].Applied
 	}
 	addAll(t.Messages[:], o.Messages[:])
+	addAll(t.messages[:], o.messages[:])
 	addAll(t.Faults[:], o.Faults[:])
 	addAll(t.Checks[:], o.Checks[:])
 	t.Lost += o.Lost
@@ -188,7 +190,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		if k == wire.KindAsk || k == wire.KindAnswer || k == wire.KindNotice {
 			continue
 		}
-		p.text(" %v %d", k, t.Messages[k])
+		p.text(" %v %d", k, t.messages[k])
 	}
 	p.line("")
 	p.line("disks         batches %d, lost in crashes %d, refused %d; hint rows %d", t.Batches, t.BatchesLost, t.Refused, t.HintRows)
@@ -237,3 +239,10 @@ func (p *printer) text(format string, args ...any) {
 }
 
 func (p *printer) line(format string, args ...any) { p.text(format+"\n", args...) }
+
+func (t *Totals) countMessage(kind wire.Kind) {
+	t.messages[kind]++
+	if int(kind) < len(t.Messages) {
+		t.Messages[kind]++
+	}
+}
