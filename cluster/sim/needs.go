@@ -8,8 +8,14 @@ import (
 
 var _ dynamo.Operation = (*op)(nil)
 
-// Needs implements dynamo.Operation.
-func (o *op) Needs() dynamo.Needs { return dynamo.Needs{Forward: o, Recovery: o, Compound: o} }
+// Needs implements dynamo.Operation. As on a real node, a sweep cannot be forwarded: a Forward does not carry Request.Aside.
+func (o *op) Needs() dynamo.Needs {
+	needs := dynamo.Needs{Forward: o, Recovery: o, Compound: o}
+	if o.rec.commands[0].verb.sweeps() {
+		needs.Forward = nil
+	}
+	return needs
+}
 
 // IsCompound implements dynamo.Compounder.
 func (o *op) IsCompound() bool { return len(o.rec.commands) > 1 }

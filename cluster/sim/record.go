@@ -325,6 +325,11 @@ func (w *world) conclude(rec *record, err error, results []result) {
 
 var errBroken = errors.New("sim: the connection broke")
 
+// leftToPrimary reports whether an error refuses a sweep at a node that is not the primary.
+func (r *record) leftToPrimary(err error) bool {
+	return r.commands[0].verb.sweeps() && errors.Is(err, dynamo.ErrNotForwardable)
+}
+
 // outcomeOf sorts errors. Each must be one that an operation may end with.
 func (w *world) outcomeOf(rec *record, err error) outcome {
 	var level *quorum.LevelError
@@ -336,6 +341,8 @@ func (w *world) outcomeOf(rec *record, err error) outcome {
 	case err == nil:
 		return succeeded
 	case w.plan.register.used && errors.As(err, &timeout) && timeout.Progress == dynamo.NotStarted:
+		return refused
+	case rec.leftToPrimary(err):
 		return refused
 	case errors.Is(err, errBroken), errors.As(err, &timeout), errors.As(err, &remote):
 		return unknown

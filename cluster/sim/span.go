@@ -157,7 +157,7 @@ func (w *world) spanOutcome(rec *record, err error) outcome {
 // no deadlock. A coordinator would get out of a deadlock after the timeout of a step, and its client would never know.
 func (w *world) checkCalm(rec *record) {
 	if key := rec.commands[0].key; w.plan.profile == ProfileCalm && w.plan.register.spans && w.plan.groupOf(key) != nil &&
-		rec.err != nil && !errors.Is(rec.err, span.ErrAlone) {
+		rec.err != nil && !errors.Is(rec.err, span.ErrAlone) && !rec.leftToPrimary(rec.err) {
 		w.fail("I12 answers", key, "nothing is wrong, yet %v", rec)
 	}
 }
