@@ -40,7 +40,8 @@ func (s *Store) CloseAt(last object.HLC) error {
 		return ErrClosed
 	}
 	s.end()
-	sorted := s.drainSlowly(0, object.SlotCount-1, allRows) == nil // otherwise the next start finds the rows in the log
+	// Unless Pebble gets all rows, the next start finds them in the log.
+	sorted := s.drainSlowly(0, object.SlotCount-1, allRows) == nil && s.fs.CanCreate() == nil && s.moveRegisters() == nil
 	err := s.Sync()
 	if !s.closed.CompareAndSwap(false, true) {
 		return ErrClosed

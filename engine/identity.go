@@ -9,6 +9,7 @@ import (
 	"hash/fnv"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -26,7 +27,7 @@ import (
 //	6  partitions have registers, whose promises and committed entries an older build would ignore
 //	7  registers have entries of transactions over several slots, which an older build cannot read
 //	8  the catalog has users and passwords, without which an older build would let deleted users in
-//	9  the cluster may use feature level 2, whose messages and entries an older build cannot read
+//	9  the cluster may use feature level 2, whose messages and entries an older build cannot read; the log has entries of registers
 const IdentityFormat = 9
 
 const (
@@ -120,6 +121,8 @@ type identityFile struct {
 	latch *logfs.Latch
 	// damaged is set when one of two slots that should both be there could not be read.
 	damaged bool
+	// raised is set once an update has stored IdentityFormat. Writers cannot wait for mu, which is held during a sync.
+	raised atomic.Bool
 
 	mu  sync.Mutex
 	f   vfs.File
@@ -214,6 +217,7 @@ func (f *identityFile) update(change func(*identity)) error {
 		return f.latch.Fail("sync identity", err)
 	}
 	f.cur = next
+	f.raised.Store(!next.Previous)
 	return nil
 }
 

@@ -10,7 +10,9 @@ import (
 func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
 	o := &pebble.IterOptions{LowerBound: lo, UpperBound: hi}
 	if meetsRegisters(lo, hi) {
-		_ = s.logPending() // as in load
+		if err := errors.Join(s.moveRegisters(), s.showRegisters()); err != nil {
+			return nil, err
+		}
 	}
 	first, last, some := bufferSlots(lo, hi)
 	if !some {

@@ -11,9 +11,13 @@ import (
 func isBuffered(key []byte) bool { return len(key) > 0 && key[0] == object.SpaceData }
 
 // isRegister reports whether a row belongs to the register of a partition. Each transaction writes such a row, and only a start reads it. So it
-// waits in the pending log without being in the write buffer or the row cache.
+// goes through the registerBuffer, and is not in the row cache.
 func isRegister(key []byte) bool {
 	return len(key) > 1 && key[0] == object.SpaceState && key[1] == object.StateRegister
+}
+
+func changesRegisters(w object.Write) bool {
+	return isRegister(w.Key) || w.End != nil && meetsRegisters(w.Key, w.End)
 }
 
 // meetsRegisters reports whether [lo, hi) may have rows of registers.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -26,10 +27,13 @@ func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
 	return needed
 }
 
-// firstNeeded returns the first log that any stripe needs.
+// firstNeeded returns the first log that a stripe or a register needs.
 func (s *Store) firstNeeded() uint64 {
 	needed := s.buffer.neededLogs(s.fs.CurrentLog)
-	return slices.Min(needed[:])
+	first := slices.Min(needed[:])
+	s.buffer.mu.Lock()
+	defer s.buffer.mu.Unlock()
+	return min(first, cmp.Or(s.buffer.registers.since, first))
 }
 
 func neededKey() []byte { return []byte{object.SpaceState, stateNeeded} }

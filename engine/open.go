@@ -272,7 +272,10 @@ func (s *Store) openRows() error {
 	if err != nil {
 		return err
 	}
-	return s.replay(logs, since)
+	if err := s.replay(logs, since); err != nil {
+		return err
+	}
+	return s.saveReplayedRegisters()
 }
 
 func (s *Store) inspector() *inspector {

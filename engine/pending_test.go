@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A row of a register waits in the pending log, and yet every reader sees it at once.
+// A row of a register waits in a buffer, and yet every reader sees it at once.
 func TestPendingRegisterRows(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	s := mustOpen(t, "/data", small(Options{Durability: Always, FS: fs}))

@@ -58,6 +58,9 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 	if err != nil {
 		return err
 	}
+	if s.buffer.registers.epoch, err = s.storedEpoch(); err != nil {
+		return err
+	}
 	s.buffer.mu.Lock()
 	defer s.buffer.mu.Unlock()
 	for _, l := range logs {
@@ -139,6 +142,9 @@ func (p *replayer) batch(repr []byte) error {
 }
 
 func (p *replayer) add(entry []byte) error {
+	if isRegisterEntry(entry) {
+		return p.buffer.registers.replay(entry)
+	}
 	key, row, err := rowbuffer.ParseEntry(entry)
 	if err != nil {
 		return err

@@ -50,6 +50,9 @@ func (s *Store) retire(set stripeSet) error {
 			return err
 		}
 	}
+	if err := s.drainRegisters(); err != nil {
+		return err
+	}
 	if err := s.flushMemTable(); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ const (
 	stateSaved  = 0x02
 	stateSince  = 0x04
 	stateNeeded = 0x05
+	stateEpoch  = 0x06
 )
 
 func markKey() []byte { return []byte{object.SpaceState, stateMark} }

@@ -124,7 +124,12 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 			return s.buffered(dst, key, row)
 		}
 	} else if isRegister(key) {
-		_ = s.logPending() // an error has latched, and the pending rows will never be durable
+		if row, found := s.buffer.getRegister(dst, key); found {
+			return row, nil
+		}
+		if err := s.showRegisters(); err != nil {
+			return nil, err
+		}
 	}
 	s.stats.diskReads.Add(1)
 	row, answer := s.points.find(dst, key)

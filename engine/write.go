@@ -68,7 +68,7 @@ func batchSize(size int, ws []object.Write) int {
 	return size
 }
 
-// commitBuffered adds data rows to the write buffer, and rows of registers to the pending log.
+// commitBuffered adds data rows and register rows to the write buffer.
 func (s *Store) commitBuffered(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
 	many, err := s.bufferRows(nil, ws, false)
 	if err != nil {
@@ -93,6 +93,9 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	object.Touch(b.Repr())
 	long := longWrites{steps: steps, now: make(map[string]piecesNumber)}
 	var err error
+	if slices.ContainsFunc(ws, changesRegisters) {
+		err = s.moveRegisters()
+	}
 	for i := 0; i < len(ws) && err == nil; i++ {
 		err = long.set(s, b, ws[i])
 	}

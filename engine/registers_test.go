@@ -1,0 +1,136 @@
+package engine
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
+)
+
+func registerKey(n int) []byte {
+	return []byte{object.SpaceState, object.StateRegister, byte(n >> 8), byte(n)}
+}
+
+func wantRegisters(t *testing.T, s *Store, want ...[]byte) {
+	t.Helper()
+	for n := range want {
+		if got, err := s.Get(nil, registerKey(n)); err != nil || !bytes.Equal(got, want[n]) {
+			t.Fatalf("register %d: got %.8x (%d bytes), error %v; want %.8x (%d bytes)", n, got, len(got), err, want[n], len(want[n]))
+		}
+	}
+}
+
+func vote(t *testing.T, s *Store, ws ...object.Write) {
+	t.Helper()
+	c, err := s.Apply(ws)
+	noError(t, err)
+	noError(t, c.Harden().Wait())
+}
+
+// cutPower closes a store, and opens what a power cut just before would have left.
+func cutPower(t *testing.T, s *Store, fs *vfs.MemFS) (*Store, *vfs.MemFS) {
+	t.Helper()
+	s.fs.RemoveUnneeded()
+	left := fs.CrashClone(vfs.CrashCloneCfg{})
+	noError(t, s.Close())
+	return mustOpen(t, "/data", small(Options{Durability: No, FS: left})), left
+}
+
+func TestRegistersAgainstTwin(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.First()+1, 2))
+	fs := vfs.NewCrashableMem()
+	s := mustOpen(t, "/data", small(Options{Durability: No, FS: fs}))
+	want := make([][]byte, 6)
+	for step := range 600 {
+		n, row := r.IntN(len(want)), testRow(20+r.IntN(3000), byte(step))
+		write := func(row []byte, more ...object.Write) {
+			want[n] = row
+			vote(t, s, append(more, object.Write{Key: registerKey(n), Row: row})...)
+		}
+		switch r.IntN(24) {
+		case 0, 1:
+			write(nil)
+		case 2:
+			write(testRow(longRow+100, byte(step)))
+		case 3:
+			write(row, object.Write{Key: savedKey("unbuffered"), Row: row})
+		case 4:
+			write(row, object.Write{Key: dataKey(0, 1), Row: row}) // keeps old logs
+		case 5:
+			clear(want[:n])
+			write(row, object.Write{Key: registerKey(0)[:2], End: registerKey(n)})
+		case 6:
+			noError(t, s.retire(stripeSet(1+r.IntN(2))))
+		case 7:
+			noError(t, s.flushMemTable())
+		case 8:
+			noError(t, s.Close())
+			s = mustOpen(t, "/data", small(Options{Durability: No, FS: fs}))
+		case 9, 10, 11:
+			s, fs = cutPower(t, s, fs)
+		default:
+			write(row)
+		}
+		wantRegisters(t, s, want...)
+	}
+	noError(t, s.Close())
+}
+
+// A vote between the drain and the flush is only in the log that the flush closes.
+func TestRegistersKeepTheirLog(t *testing.T) {
+	s := mustOpen(t, "/data", small(Options{FS: vfs.NewMem()}))
+	log := s.fs.CurrentLog()
+	vote(t, s, object.Write{Key: registerKey(0), Row: testRow(20, 1)})
+	noError(t, s.flushMemTable())
+	if first := s.firstNeeded(); first != log {
+		t.Errorf("the first needed log is %d, want %d", first, log)
+	}
+	noError(t, s.retire(1))
+	if first := s.firstNeeded(); first != s.fs.CurrentLog() {
+		t.Errorf("log %d is needed after a flush of the registers", first)
+	}
+	noError(t, s.Close())
+}
+
+func TestWhenPebbleGetsRegisters(t *testing.T) {
+	s := mustOpen(t, "/data", small(Options{FS: vfs.NewMem()}))
+	first, second := testRow(1000, 1), testRow(1000, 2)
+	check := func(when string, want []byte) {
+		t.Helper()
+		if got, err := s.find(nil, registerKey(0), true); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s: Pebble has %.8x, error %v; want %.8x", when, got, err, want)
+		}
+	}
+	noError(t, s.id.update(func(id *identity) { id.Previous = true }))
+	vote(t, s, object.Write{Key: registerKey(0), Row: first})
+	check("in the previous format", first)
+	noError(t, NewFormat(s).Raise())
+	many := s.buffer.size / registerShare / len(second)
+	for range 2 * many {
+		vote(t, s, object.Write{Key: registerKey(0), Row: second})
+	}
+	check("after many versions", first)
+	for n := range many {
+		vote(t, s, object.Write{Key: registerKey(1 + n), Row: second})
+	}
+	check("after many rows", second)
+	noError(t, s.Close())
+}
+
+func TestCopyHasBufferedRegisters(t *testing.T) {
+	o := small(Options{FS: vfs.NewMem()})
+	s, row := mustOpen(t, "/data", o), testRow(20, 1)
+	vote(t, s, object.Write{Key: registerKey(0), Row: row})
+	noError(t, s.flushMemTable())
+	_, err := s.Copy(RowsPath("/copy"))
+	noError(t, err)
+	noError(t, s.Close())
+	noError(t, Adopt("/copy", Adoption{Node: 2, Change: func(s *Store) error {
+		wantRegisters(t, s, row)
+		return nil
+	}}, o))
+}
