@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -25,6 +26,12 @@ func NewAssembly(opts *Options, op Op, write bool, level quorum.Choice) *Assembl
 
 // Reads returns what the next evaluation has to see.
 func (a *Assembly) Reads() object.ReadSet { return a.r.reads() }
+
+// Reserve makes room for the keys that the next evaluation will probably load.
+func (a *Assembly) Reserve(keys int) {
+	v := &a.r.exec.View
+	v.Keys = slices.Grow(v.Keys, max(keys-len(v.Keys), 0))
+}
 
 // Begin returns the view of the next evaluation, with room for some keys. The caller fills them.
 func (a *Assembly) Begin(keys int) *object.View {

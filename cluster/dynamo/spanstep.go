@@ -1,6 +1,8 @@
 package dynamo
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -88,8 +90,8 @@ func (s *SpanStep) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	}
 }
 
-// lentBytes is about what a lent key takes beside its rows.
-const lentBytes = 128
+// About so many bytes go to a lent key beside its rows, and to a step beside its keys and its entry.
+const lentBytes, spanStepBytes = 128, 96
 
 // Bytes returns about how many bytes the step carries.
 func (s *SpanStep) Bytes() (n int) {
@@ -103,7 +105,7 @@ func (s *SpanStep) Bytes() (n int) {
 }
 
 // AppendBody implements ForwardedOp.
-func (s *SpanStep) AppendBody(dst []byte) []byte { return s.Append(dst) }
+func (s *SpanStep) AppendBody(dst []byte) []byte { return s.Append(slices.Grow(dst, spanStepBytes+s.Bytes())) }
 
 // AppendReply implements ForwardedOp.
 func (s *SpanStep) AppendReply(dst []byte) []byte { return s.Reply.Append(dst) }

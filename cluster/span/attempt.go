@@ -80,6 +80,7 @@ func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
 	if err := a.borrow(wants, likely); err != nil {
 		return false, err
 	}
+	a.assembly.Reserve(len(a.keys))
 	a.view = a.assembly.Begin(len(reads.Keys))
 	latest := object.HLC(0)
 	for i := range wants {

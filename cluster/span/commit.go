@@ -139,7 +139,7 @@ func (c *committer) decide() (committed, met bool, err error) {
 		c.host.Run([]*Call{call})
 		switch err := call.failure(); {
 		case err == nil:
-			return true, call.Step.Reply.Verdict == wire.VerdictDone || majorityMeets(c.WriteLevel), nil
+			return true, call.Step.Reply.Verdict == wire.VerdictDone || dynamo.MajorityMeets(c.WriteLevel.Level), nil
 		case errors.Is(err, errLost) && c.host.Now() <= until: // later the decision may have been dropped, and the reply has brought that clock
 			return false, false, cause
 		case call.Err == nil, c.host.Time() > end, !failures.sleep(c.host):
@@ -159,10 +159,10 @@ func (c *committer) decide() (committed, met bool, err error) {
 func (c *committer) finish() (met bool) {
 	f := c.finisher()
 	if c.Detach == nil || len(f.left) == 0 || len(f.left) > window || c.bytes > wire.LongAbove || !f.enough() || !meetsEntries(c.ReadLevel) {
-		return f.conclude(c.host, f.send(c.host))
+		return f.conclude(c.host, f.send(c.host), c.host.Post)
 	}
 	calls := f.calls()
-	c.Detach(calls, func(h Host) { f.conclude(h, calls) })
+	c.Detach(calls, func(h Host) { f.conclude(h, calls, h.Run) })
 	return true
 }
 

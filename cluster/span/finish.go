@@ -3,6 +3,7 @@ package span
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -54,7 +55,7 @@ func (f *finisher) complete(h Host, calls []*Call) (met bool) {
 		for i, call := range calls {
 			if call.failure() != nil {
 				failed = append(failed, f.left[i])
-			} else if call.Step.Reply.Verdict != wire.VerdictDone && !majorityMeets(f.level) {
+			} else if call.Step.Reply.Verdict != wire.VerdictDone && !dynamo.MajorityMeets(f.level.Level) {
 				met = false
 			}
 		}
@@ -65,19 +66,13 @@ func (f *finisher) complete(h Host, calls []*Call) (met bool) {
 	}
 }
 
-// conclude is complete for the coordinator, which then has the decision dropped.
-func (f *finisher) conclude(h Host, calls []*Call) (met bool) {
+// conclude is complete for the coordinator, which then has the decision dropped. forget is Run or Post of the host.
+func (f *finisher) conclude(h Host, calls []*Call, forget func([]*Call)) (met bool) {
 	met = f.complete(h, calls)
 	if len(f.left) == 0 {
-		h.Post([]*Call{newCall(f.home, atQuorum(), wire.Step{Kind: wire.StepForget, ID: f.id})})
+		forget([]*Call{newCall(f.home, atQuorum(), wire.Step{Kind: wire.StepForget, ID: f.id})})
 	}
 	return met
-}
-
-// majorityMeets reports whether rows at a majority meet a write level.
-func majorityMeets(level quorum.Choice) bool {
-	l := level.Level
-	return l != quorum.All && l != quorum.EachQuorum && l != quorum.LocalQuorum && (l <= 2 || l > quorum.MaxReplicas)
 }
 
 // meetsEntries reports whether an operation at a level waits for the prepared entries of its keys.

@@ -76,7 +76,7 @@ func (c *committer) addReplies() (err error) {
 		return nil
 	}
 	var unfinished *Unfinished
-	if !c.finisher().enough() || !majorityMeets(c.WriteLevel) {
+	if !c.finisher().enough() || !dynamo.MajorityMeets(c.WriteLevel.Level) {
 		unfinished = &Unfinished{ID: c.id, Slots: slotsOf(c.writers)}
 	}
 	s := &c.steps[0].Step
