@@ -115,6 +115,8 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		WriteLevel: quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0},
 		Deadline:   now + Time(m.Budget)*Millisecond,
 		from:       forwardedBy{node: from, header: m.Header, limit: m.Limit, origin: m.Origin, try: m.Try, relay: m.Relay},
+
+		requestMemory: fw.takeSpare(),
 	})
 }
 

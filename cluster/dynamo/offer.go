@@ -96,6 +96,7 @@ func (o *offer) addResults(accepts []*wire.Accept, r *Request) {
 func (o *offer) answer(ot *operations, r *Request) {
 	switch i := slices.Index(o.owners, r.from.node); {
 	case o.stored.has(i):
+		ot.retire(r)
 	case o.waiting.has(i) && !o.late:
 		o.replies = append(o.replies, r)
 		ot.agenda.wake(o.sentAt + voteAgainAfter)
@@ -169,9 +170,13 @@ func (os *offers) settle(now Time, o *offer, owner object.NodeID, stored bool) {
 		}
 	}
 	for _, r := range o.replies {
-		if r.from.node == owner && !stored {
+		if r.from.node != owner {
+			continue
+		}
+		if !stored {
 			co.out.letOut(held{message: co.ops.forwardReply(r)})
 		}
+		co.retire(r)
 	}
 	o.replies = slices.DeleteFunc(o.replies, func(r *Request) bool { return r.from.node == owner })
 }

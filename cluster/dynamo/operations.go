@@ -58,6 +58,7 @@ func (ot *operations) answer(r *Request, err error, batch uint64) {
 		r.offer.answer(ot, r)
 	case r.from.node != 0:
 		ot.out.release(batch, held{message: ot.forwardReply(r)})
+		ot.retire(r)
 	default:
 		ot.out.release(batch, held{request: r})
 	}
@@ -122,6 +123,7 @@ func (ot *operations) find(id uint64) *operation { return ot.table.find(id) }
 func (ot *operations) end(op *operation) {
 	if op.listed {
 		ot.table.remove(op.id)
+		ot.agenda.stale = true
 		ot.out.finishWrite(op.id, everyNode)
 		ot.endReissue(op)
 	}

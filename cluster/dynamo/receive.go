@@ -71,7 +71,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Fetched:
 		p.transfers.receiveFetched(now, from, m)
 	}
-	if p.claim.defers() || len(p.agenda.works) > 0 {
+	if p.claim.defers() || len(p.agenda.works) > 0 || p.agenda.stale {
 		p.doWork(now)
 	}
 }

@@ -125,6 +125,7 @@ func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
 func (v *voter) applied(name object.Stamp, c *wire.Commit) {
 	if v.acceptor != nil {
 		v.acceptor.Applied(name)
+		v.en.agenda.stale = true
 	}
 	if c.Synced() {
 		v.sync()

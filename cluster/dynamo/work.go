@@ -10,7 +10,8 @@ import (
 type agenda struct {
 	timer    Time   // when Tick is due, or earlier; 0: never
 	works    []work // what the last input brought for several operations
-	workDone int    // how many of works are done
+	workDone int32  // how many of works are done
+	stale    bool   // the reason for timer has probably gone
 }
 
 func (ag *agenda) add(w work) { ag.works = append(ag.works, w) }
@@ -62,11 +63,14 @@ func (p *Partition) doWork(now Time) {
 		p.doWorks(now)
 	}
 	p.out.ready.More = len(p.agenda.works) > 0
+	if p.agenda.stale && !p.out.ready.More {
+		p.postponeTimer(now)
+	}
 }
 
 // doWorks is doWork without what the end of it lets others do.
 func (p *Partition) doWorks(now Time) {
-	for p.agenda.workDone < len(p.agenda.works) && !p.out.step.batch {
+	for int(p.agenda.workDone) < len(p.agenda.works) && !p.out.step.batch {
 		w := p.agenda.works[p.agenda.workDone]
 		p.agenda.workDone++
 		p.out.undo.op, p.out.undo.vote, p.out.current.alone = nil, nil, nil // of what was done before in this step, which made no batch
@@ -92,7 +96,7 @@ func (p *Partition) doWorks(now Time) {
 			}
 		}
 	}
-	if p.agenda.workDone == len(p.agenda.works) {
+	if int(p.agenda.workDone) == len(p.agenda.works) {
 		p.agenda.works, p.agenda.workDone = p.agenda.works[:0], 0
 		if cap(p.agenda.works) > maxIdleWork {
 			p.agenda.works = nil
@@ -116,7 +120,7 @@ func (co *coordinator) workOn(now Time, op *operation, w work) {
 }
 
 // first adds work that comes before all other work.
-func (ag *agenda) first(w work) { ag.works = slices.Insert(ag.works, ag.workDone, w) }
+func (ag *agenda) first(w work) { ag.works = slices.Insert(ag.works, int(ag.workDone), w) }
 
 // wake lets the next tick be at t at the latest. Invariant: timer is not later than anything that is due.
 func (ag *agenda) wake(t Time) {

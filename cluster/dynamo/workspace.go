@@ -36,6 +36,31 @@ type stepMemory struct {
 	refs   []object.KeyRef   // their keys
 	free   []*operation      // for reuse
 	shared bool              // it is a Workspace's. There are few of those, so they may keep more
+
+	retired []*Request       // the peers' requests that this step has answered
+	spare   []*requestMemory // for the next requests of peers
+}
+
+// retire lets another request have the memory of a peer's request after this step. REQUIRES: its reply is encoded, or is not needed.
+func (m *stepMemory) retire(r *Request) { m.retired = append(m.retired, r) }
+
+func (m *stepMemory) releaseRetired() {
+	for _, r := range m.retired {
+		if r.requestMemory != nil && len(m.spare) < maxFree {
+			r.release(maxIdleScratch)
+			m.spare, r.requestMemory = append(m.spare, r.requestMemory), nil
+		}
+	}
+	empty(&m.retired)
+}
+
+// takeSpare returns nil if there is no spare memory.
+func (m *stepMemory) takeSpare() (spare *requestMemory) {
+	if last := len(m.spare) - 1; last >= 0 {
+		spare, m.spare[last] = m.spare[last], nil
+		m.spare = m.spare[:last]
+	}
+	return spare
 }
 
 // maxFree is how many operations a partition keeps for reuse. A Workspace keeps as many as 64 pipelines have under way.
@@ -73,6 +98,9 @@ func (m *stepMemory) releaseRows() {
 		m.bufs.Trim(maxIdleScratch)
 	}
 	m.states, m.refs = idle(m.states), idle(m.refs)
+	if len(m.retired) > 0 {
+		m.releaseRetired()
+	}
 }
 
 // Workspace is memory for steps, and for a request that is finished within Begin. Hundreds of requests and a thousand partitions take turns,
