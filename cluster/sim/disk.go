@@ -18,6 +18,7 @@ type disk struct {
 	slowUntil Time
 	fullUntil Time
 	fullShare float64
+	voting    bool // the running step has received a decisive Accept
 }
 
 type batch struct {
@@ -27,6 +28,9 @@ type batch struct {
 	sync   bool // Ready.Sync
 
 	bundled bool // its step was in a bundle
+
+	vote      bool           // its step has received a decisive Accept
+	tentative []object.Write // rows that the spy has not seen yet
 }
 
 // waiting is an answer that waits for a batch of its partition to be durable.
@@ -56,7 +60,7 @@ func (n *node) apply(b batch, writes []object.Write) {
 		}
 	}
 	w.trace.line(w.now, n.index, onApply, [3]uint64{uint64(p), number, crcs}, func() string { return n.describeWrites(writes) })
-	w.spy.look(w, n, writes)
+	n.inspect(&b, writes)
 	w.delivered(n, writes)
 	n.checkCounts(n.parts[p], writes)
 	apply := func() {
@@ -95,6 +99,7 @@ func (n *node) synced() {
 	done := n.batches[:n.syncing]
 	n.batches = n.batches[n.syncing:]
 	n.syncing = 0
+	n.inspectKept(done)
 	for _, b := range slices.Backward(done) {
 		if w.plan.register.lazy && !b.sync && w.now < n.flushedAt+second {
 			continue // the kernel has it, and a power cut may lose it

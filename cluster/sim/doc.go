@@ -84,6 +84,9 @@
 // crashes, pauses or is cut off during a write, sometimes with a second replica. These runs also recover reads, plain SETs and plain pops,
 // and send bursts of transactions to their homes. Totals.WriteTo prints how often each decision of the recovery and the homes was taken.
 //
+// In a quarter of the duels, an Accept reaches only one follower. The leader or that follower then crashes, the leader serves a read,
+// or another owner takes a ballot first.
+//
 // # Power cuts
 //
 // One seed in twenty above 300 is a power run; Config.Power makes every seed so. Its disks are lazy, and its groups are ledgers: counters between

@@ -52,7 +52,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.countMessage(kind)
-	lost := anyPart(e.Message, func(m wire.Message) bool { return w.burial.watch(w, from, m) })
+	lost := anyPart(e.Message, func(m wire.Message) bool { return w.burial.watch(w, from, m) || w.vote.intercepts(from, to, m) })
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))
 		return
@@ -191,7 +191,10 @@ func (n *node) receive(from *node, p int, m wire.Message) {
 	if kindNeedsRoom(m) {
 		n.makeRoom()
 	}
+	accept, ok := m.(*wire.Accept)
+	n.voting = ok && accept.Decisive
 	n.step(p, func(part *dynamo.Partition) { part.Receive(n.time(), from.id, m) })
+	n.voting = false
 }
 
 // kindNeedsRoom reports whether a driver makes sure that the clock has room before it hands m to the core: only an operation

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -43,7 +44,6 @@ func (p *plan) stageFailovers(seed uint64, c Config) {
 		p.keys = append(p.keys, keyPlan{class: class, name: name, slot: p.keys[0].slot, receipts: true})
 	}
 	p.drawRegister(seed, c)
-	p.register.lazy = false
 }
 
 // failover is the recipe of a recovery run. It is a client that is busy until its last round has ended.
@@ -95,8 +95,31 @@ func (f *failover) ended(*record) {
 	}
 }
 
-// round sends a write whose primary fails. Sometimes another client uses the key during the recovery.
 func (f *failover) round() {
+	groups := f.w.plan.register.groups
+	key := oneOf(f.r, groups[oneOf(f.r, 0, 1, 1)].keys...) // no vote on the first group is decisive, since it is at LINEAR
+	switch f.r.IntN(8) {
+	case 0, 1:
+		f.isolateVote(key)
+	case 2:
+		f.suspectHome(key)
+	default:
+		f.failPrimary()
+	}
+}
+
+// suspectHome makes a node repeat a burst of transactions while their home still works on the first tries.
+func (f *failover) suspectHome(key int) {
+	w := f.w
+	lowest := slices.MinFunc(w.plan.groupOf(key).keys, func(a, b int) int { return cmp.Compare(w.plan.keys[a].slot, w.plan.keys[b].slot) })
+	owners := w.replicasOf(lowest)
+	leader, origin := owners[0], oneOf(f.r, owners[1:]...)
+	f.burst(origin, key)
+	f.after(f.r.around(20*f.trip), func() { origin.suspect(leader, w.now+f.trip) })
+}
+
+// failPrimary sends a write whose primary fails. Sometimes another client uses the key during the recovery.
+func (f *failover) failPrimary() {
 	w, r := f.w, f.r
 	text, list, side := w.plan.common, w.plan.common+2, oneOf(r, int64(-1), 1)
 	key := oneOf(r, text, text, text+1, list, list, -1, -1, -1, -1)

@@ -64,7 +64,7 @@ func (p *plan) drawRegister(seed uint64, c Config) {
 	g.spans = drawsSpans(seed, spans) || c.Spans
 	p.addGroup(r, atLinear)
 	if p.profile == ProfileChaos && p.faults[faultBury].every == 0 && p.cacheKeys == 0 {
-		g.lazy = r.chance(0.35) && !slices.ContainsFunc(p.keys, func(k keyPlan) bool { return k.class == classStream })
+		g.lazy = r.chance(0.35) && !p.recovery && !slices.ContainsFunc(p.keys, func(k keyPlan) bool { return k.class == classStream })
 		if duels := oneOf(r, 0, 200*millisecond, 600*millisecond); !p.rings.staged && !c.Without.has(faultDuel) {
 			g.duels = duels
 		}

@@ -62,6 +62,7 @@ type world struct {
 	clockErrors
 	history
 	burial burial
+	vote   *loneVote // nil outside such a round
 	spy    spy
 	trace  trace
 	totals Totals
