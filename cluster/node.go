@@ -113,7 +113,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openInbox(o.Keeper)
 	n.keys = keyspace.New(keyspace.Options{
 		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
-		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of),
+		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
 	})
 	n.openPartitions(&o)
 	counted := n.restoreCounts(o.Counts)

@@ -21,7 +21,7 @@ const (
 // census is one DBSIZE in a cluster. It accepts the count of a range of slots once enough replicas have had the same keys there, each at
 // any moment of the census. It reads no rows.
 type census struct {
-	keys       *Keyspace
+	reader     Reader
 	electorate *electorate
 	db         uint8
 	poll       *ask.Poll
@@ -51,7 +51,7 @@ type vote struct {
 
 func newCensus(r Reader, v view, db uint8) *census {
 	return &census{
-		keys: r.keys, electorate: newElectorate(r, v), db: db, poll: r.keys.o.Asks.Poll(),
+		reader: r, electorate: newElectorate(r, v), db: db, poll: r.keys.o.Asks.Poll(),
 		byNames: map[vote]replicaSet{}, byCount: map[vote]replicaSet{}, positions: map[object.NodeID]uint64{}, failures: map[object.NodeID]error{},
 	}
 }
@@ -100,7 +100,7 @@ func (c *census) split() {
 func (c *census) worth(pause time.Duration) bool {
 	cost := int64(0)
 	for _, b := range c.ballots {
-		cost += keysPerPause + max(b.most, c.keys.o.Counts.stateOf(c.db, b.slotRange).keys)
+		cost += keysPerPause + max(b.most, c.reader.keys.o.Counts.stateOf(c.db, b.slotRange).keys)
 	}
 	return cost >= int64(pause/firstPause)*keysPerPause
 }
@@ -110,8 +110,11 @@ func (c *census) round() error {
 	for began := time.Now(); ; time.Sleep(retryPause) {
 		maps.DeleteFunc(c.failures, func(_ object.NodeID, err error) bool { return errors.Is(err, ask.ErrOverloaded) })
 		err := c.tryRound()
-		if !errors.Is(err, ask.ErrOverloaded) || time.Since(began) > retryTime {
+		if !c.reader.retries(err, began) {
 			return err
+		}
+		if errors.Is(err, errSilent) {
+			clear(c.failures)
 		}
 	}
 }
@@ -140,7 +143,7 @@ func (c *census) tryRound() error {
 		}
 	}
 	if own := asked[self]; own != nil {
-		c.take(self, own, c.keys.report(c.inquiry(self, own)), nil)
+		c.take(self, own, c.reader.keys.report(c.inquiry(self, own)), nil)
 	}
 	c.await()
 	for _, b := range c.ballots {
@@ -153,10 +156,10 @@ func (c *census) tryRound() error {
 
 // followRing begins the open ballots again if the ring has changed, because replicas refuse the old epoch.
 func (c *census) followRing() error {
-	if c.keys.o.Ring() == c.electorate.Ring {
+	if c.reader.keys.o.Ring() == c.electorate.Ring {
 		return nil
 	}
-	c.electorate = newElectorate(c.keys.At(c.electorate.level, nil), c.keys.view())
+	c.electorate = newElectorate(c.reader, c.reader.keys.view())
 	clear(c.positions)
 	for i, b := range c.ballots {
 		v, err := c.electorate.of(b.first)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -47,6 +48,8 @@ type Options struct {
 
 	// Registers is nil on a node without transactions.
 	Registers Registers
+	// Busy reports whether any member has worked on a large operation within a time. It may be nil.
+	Busy func(within time.Duration) bool
 }
 
 // Keyspace counts and lists the keys of all slots. It is safe for concurrent use. It does not wait for operations that are still under way.

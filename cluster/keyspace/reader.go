@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -40,12 +39,6 @@ func (r Reader) Scan(scope Scope, db uint8, cursor uint64, count int, fn func(na
 	return r.scan(scope, extent{db: db, cursor: cursor, end: object.SlotCount, count: count}, fn)
 }
 
-// A scan that has met a ring change, an unfinished transaction or a busy node is repeated after retryPause, for up to retryTime.
-const (
-	retryPause = 10 * time.Millisecond
-	retryTime  = 3 * time.Second
-)
-
 func (r Reader) scan(scope Scope, x extent, fn func(name []byte, t object.Type)) (next uint64, err error) {
 	if r.keys.standalone() {
 		return r.keys.newScan(x.db, x.count, fn).local(x.cursor, x.end)
@@ -62,7 +55,7 @@ func (r Reader) scan(scope Scope, x extent, fn func(name []byte, t object.Type))
 			}
 			return w.next(), nil
 		}
-		if !errors.Is(err, errNotNow) && !errors.Is(err, ask.ErrOverloaded) || time.Since(began) > retryTime {
+		if !r.retries(err, began) {
 			return 0, err
 		}
 	}

@@ -133,5 +133,8 @@ func (v *voters) failure(failed replicaSet, causes []error) error {
 			cause = cmp.Or(cause, err)
 		}
 	}
+	if cause == nil && v.enough(v.reachable) {
+		return errors.Join(errSilent, unavailable)
+	}
 	return cmp.Or(cause, unavailable)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
@@ -177,6 +178,19 @@ func (b *Tracker) Until(id object.NodeID) dynamo.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.nodes[id]
+}
+
+// AnyWithin reports whether any node is busy, or was busy less than d ago.
+func (b *Tracker) AnyWithin(d time.Duration) bool {
+	since := b.view.Time() - dynamo.Time(d)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, until := range b.nodes {
+		if until > since {
+			return true
+		}
+	}
+	return false
 }
 
 // Watching reports whether each batch must be stored between BeginStore and EndStore.

@@ -31,13 +31,10 @@ func TestBullMQBacklog(t *testing.T) {
 			client := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: stalled})
 			defer func() { _ = client.Close() }()
 			prefix := "bull:" + queue + ":"
-			eventually(t, func() error { // replicas refuse to list keys until they have applied the drain
-				left, err := client.Keys(ctx, prefix+"[0-9]*").Result()
-				if err == nil && !slices.Equal(left, []string{prefix + strconv.Itoa(jobs+1)}) {
-					t.Fatalf("only the last completed job must be left, but there are %d keys: %q", len(left), left[:min(len(left), 10)])
-				}
-				return err
-			})
+			left, err := client.Keys(ctx, prefix+"[0-9]*").Result()
+			if err != nil || !slices.Equal(left, []string{prefix + strconv.Itoa(jobs+1)}) {
+				t.Fatalf("only the last completed job must be left, but there are %d keys: %q, %v", len(left), left[:min(len(left), 10)], err)
+			}
 		})
 	}
 }
