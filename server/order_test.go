@@ -209,7 +209,7 @@ func TestSharedScriptsAreTracked(t *testing.T) {
 	}
 }
 
-// A write that has timed out may still take effect, so the later commands of its pipeline must have no effect.
+// A write that has timed out may still take effect, so the later commands of a strict pipeline must have no effect.
 func TestPipelineStopsAfterTimeout(t *testing.T) {
 	w := newPatientTown(t, 3, 3, afterFinish(func(calls []*cluster.Call) {
 		if c := calls[0]; c.Write && string(c.Op.Reads().Keys[0].Name) == "late" {
@@ -218,6 +218,8 @@ func TestPipelineStopsAfterTimeout(t *testing.T) {
 	}))
 	c := w.servers[0].dial(w.servers[0].forward)
 	timeout, refused := c.pipelined("SET late 0"), "-"+string(executor.ErrAfterTimeout)
+	c.wantPipelined(timeout+"; :1; :0; :1", "SET late 0; INCR n; PUBLISH news x; DEL n")
+	c.want("OK", "CONSISTENCY", "ORDER", "STRICT")
 	for _, later := range []string{"INCR n", "PUBLISH news x", "BLPOP n 0", "FLUSHDB", "EVAL redis.call('publish','news','x') 0"} {
 		c.wantPipelined(timeout+"; "+refused+"; nil", "SET late 0; "+later+"; GET n")
 	}

@@ -41,8 +41,8 @@ type pipelineState struct {
 	class   class // of the last write
 	classes int   // its order.Step.Class
 
-	running  order.Step  // describes the pending steps, which all overlap
-	timedOut *order.Step // a write since BeginPipeline that may still take effect; nil: none
+	running  order.Step // describes the pending steps, which all overlap
+	timedOut bool       // see InDoubt
 }
 
 // class is what the writes of a shared transaction have in common.
@@ -60,10 +60,10 @@ type sequencer struct {
 func (x *Executor) sequencer() sequencer { return sequencer{x, &x.pipeline} }
 
 // BeginPipeline says that the client may have seen the replies to all earlier commands.
-func (x *Executor) BeginPipeline() { x.pipeline.timedOut = nil }
+func (x *Executor) BeginPipeline() { x.pipeline.timedOut = false }
 
-// InDoubt reports whether a settled write of the pipeline may still take effect. A command with an effect must get ErrAfterTimeout then.
-func (x *Executor) InDoubt() bool { return x.pipeline.timedOut != nil }
+// InDoubt reports whether a settled write of a strict pipeline may still take effect. A command with an effect must get ErrAfterTimeout then.
+func (x *Executor) InDoubt() bool { return x.pipeline.timedOut }
 
 func (q sequencer) mode() order.Mode { return cmp.Or(q.x.Order, q.x.shared.settings.Load().Order) }
 
@@ -188,7 +188,7 @@ func (q sequencer) await(s *order.Step) resp.Error {
 	case x.Panicked:
 		return ErrInternal
 	case !s.Write:
-	case q.timedOut != nil && !order.Overlaps(q.mode(), q.timedOut, s):
+	case q.timedOut:
 		return ErrAfterTimeout
 	case len(x.pending) == 0 && stoodStill != nil && stoodStill() && x.client.PeerClosed():
 		return errClientGone
@@ -197,10 +197,11 @@ func (q sequencer) await(s *order.Step) resp.Error {
 	return ""
 }
 
-// finished looks for a write with an unknown outcome among finished calls.
+// finished looks for a write with an unknown outcome among finished calls. Only a strict pipeline stops there: many clients send
+// the commands of unrelated callers together.
 func (q sequencer) finished(calls []*cluster.Call) {
-	if slices.ContainsFunc(calls, mayTakeEffect) && q.mode() != order.Off {
-		q.timedOut = new(q.running)
+	if slices.ContainsFunc(calls, mayTakeEffect) && q.mode() == order.Strict {
+		q.timedOut = true
 	}
 }
 
