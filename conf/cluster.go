@@ -262,7 +262,7 @@ func clusterSettings() []Setting {
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
 			Name: "plain-transactions", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Replicate `INCR`, pushes, pops, `MULTI`, scripts and all other writes like a plain `SET`, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, its client can get `TIMEOUT`, and a pop can lose its element. It also implies `multi-by-slot`. An operation over several slots that cannot be split still uses Paxos. The setting has no effect at `LINEAR`.",
+			Doc:   "Replicate `INCR`, pushes, `MULTI`, scripts and most other writes like a plain `SET`, without [Paxos](design/transactions.md). That is faster. But after a failure such a write can show in part, and its client can get `TIMEOUT`. It also implies `multi-by-slot`. Pops from lists and sorted sets still use Paxos, and so does an operation over several slots that cannot be split. The setting has no effect at `LINEAR`.",
 			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
 		}, {
 			Name: "sync-transactions", Group: groupCluster, Runtime: true, Ring: true,

@@ -121,10 +121,42 @@ func (w *town) withoutRegister() {
 	}
 }
 
-// The element may be gone, so the client must get neither the next element nor nil.
-func TestPlainPopTimesOut(t *testing.T) {
+func TestPopOutlivesThePrimaryWithPlainTransactions(t *testing.T) {
 	eachDeath(t, func(_ *testing.T, f *failover, d death) {
 		f.withoutRegister()
+		f.c.want(":3", "AT", "ALL", "RPUSH", "k", "a", "b", "c")
+		f.dies(d, nil, "BLPOP k 0")
+		f.c.next(`["k" "a"]`)
+		f.returns()
+		f.c.want(`["b" "c"]`, "AT", "ALL", "LRANGE", "k", "0", "-1")
+	})
+}
+
+func TestPlainTransactionsLeavePopsInTheRegister(t *testing.T) {
+	t.Parallel()
+	w := newPatientTown(t, 3, 3)
+	w.withoutRegister()
+	c, tag := w.servers[0].dialPatient(), w.tagAt(0)
+	for commands, want := range map[string]bool{
+		"RPUSH @l a; INCR @n":                     false,
+		"RPOPLPUSH @l @m":                         true,
+		"INCR @n; LPOP @l":                        true,
+		"MULTI; LPOP @l; EXEC":                    true,
+		"EVAL " + incrDeclared + " 1 @n; LPOP @l": true,
+	} {
+		c.do("RPUSH", tag+"l", "a")
+		before, _ := w.transactions()
+		c.pipelined(strings.ReplaceAll(commands, "@", tag))
+		if after, _ := w.transactions(); after > before != want {
+			t.Errorf("%s: %d commits", commands, after-before)
+		}
+	}
+}
+
+// The element may be gone, so the client must get neither the next element nor nil.
+func TestWeakPopTimesOut(t *testing.T) {
+	eachDeath(t, func(_ *testing.T, f *failover, d death) {
+		f.c.want("OK", "CONSISTENCY", "ONE")
 		f.c.want(":3", "AT", "ALL", "RPUSH", "k", "a", "b", "c")
 		f.dies(d, nil, "BLPOP k 0")
 		f.c.next("-TIMEOUT unknown, acks 0 of 1")

@@ -48,6 +48,9 @@ type Operation struct {
 	Compound bool
 	// Unrepeatable marks a write that is no plain overwrite, such as INCR, a push, a pop or SET NX. A second run would change its result.
 	Unrepeatable bool
+	// Pops marks a write with a pop from a list or a sorted set. Only the register saves its element if the primary dies, so
+	// plain-transactions does not apply to it.
+	Pops bool
 	// OneSlotDB marks an operation in a one-slot database. Its applications expect a single Redis, so every write must run exactly once.
 	OneSlotDB bool
 }
@@ -81,7 +84,7 @@ func Choose(op Operation, c Cluster) Route {
 	case op.SeveralSlots:
 		return Route{Path: TwoPhase}
 	}
-	atomic := op.Write && (op.Compound || op.Unrepeatable || op.OneSlotDB) && !c.PlainTransactions
+	atomic := op.Write && (op.Compound || op.Unrepeatable || op.OneSlotDB) && (op.Pops || !c.PlainTransactions)
 	if op.linear() || atomic && op.majority(c) {
 		return Route{Path: Register, Atomic: atomic}
 	}

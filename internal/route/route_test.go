@@ -23,6 +23,7 @@ func TestChoose(t *testing.T) {
 	var (
 		plain       = paths{Local, Quorum, Quorum, Quorum, Quorum, Register}
 		transaction = paths{Local, Quorum, Register, Register, Quorum, Register}
+		pop         = paths{Local, Quorum, Register, Register, Register, Register}
 		indivisible = paths{Joint, TwoPhase, TwoPhase, TwoPhase, TwoPhase, TwoPhase}
 		divisible   = paths{Joint, BySlot, TwoPhase, BySlot, BySlot, TwoPhase}
 		bulk        = paths{Joint, BySlot, BySlot, BySlot, BySlot, TwoPhase}
@@ -35,6 +36,7 @@ func TestChoose(t *testing.T) {
 		{"GET", Operation{}, plain},
 		{"SET", Operation{Write: true}, plain},
 		{"INCR", Operation{Write: true, Unrepeatable: true}, transaction},
+		{"LPOP", Operation{Write: true, Unrepeatable: true, Pops: true}, pop},
 		{"GET in a one-slot database", Operation{OneSlotDB: true}, plain},
 		{"SET in a one-slot database", Operation{Write: true, OneSlotDB: true}, transaction},
 		{"EVAL_RO or WATCH in one slot", Operation{Compound: true}, plain},
@@ -49,7 +51,7 @@ func TestChoose(t *testing.T) {
 	} {
 		for i, c := range columns {
 			row.op.Level.Level = c.level
-			want := Route{row.want[i], row.want == transaction && !c.cluster.Standalone && !c.cluster.PlainTransactions}
+			want := Route{row.want[i], !c.cluster.Standalone && (row.want == pop || row.want == transaction && !c.cluster.PlainTransactions)}
 			if got := Choose(row.op, c.cluster); got != want {
 				t.Errorf("%s at %v in %+v: got %+v, want %+v", row.name, c.level, c.cluster, got, want)
 			}

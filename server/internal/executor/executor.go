@@ -174,6 +174,7 @@ func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split)
 	}
 	if t.write && !x.Topology.Standalone() { // the test only saves time
 		facts.Compound, facts.Unrepeatable = t.compound(op), !t.overwrites()
+		facts.Pops = facts.Unrepeatable && t.hasPop()
 	}
 	r := x.choose(&facts, at.Slot)
 	if r.Path == route.BySlot {
@@ -287,7 +288,7 @@ func (x *Executor) finish() {
 	x.pending = x.pending[:0]
 }
 
-// collect takes over a step that the node does not evaluate any more. It publishes the messages of a script that this node has run.
+// collect takes over a step that the node does not evaluate any more. It publishes the messages of a script that this node or a home has run.
 func (x *Executor) collect(t *Step) {
 	if t.panicked != nil {
 		x.reportPanic(t)

@@ -1,6 +1,8 @@
 package executor
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -15,6 +17,19 @@ func (t *Step) overwrites() bool {
 		return command.Overwrites(t.forwarded())
 	}
 	return command.Overwrites(t.commands()...)
+}
+
+// hasPop reports whether any command of the step is a pop. The commands of its scripts do not count.
+func (t *Step) hasPop() bool {
+	pops := func(c command.Invocation) bool { return command.RecoveryOf(c) == command.ByRenewal }
+	switch b := withoutOptions(t.body).(type) {
+	case nil:
+		return t.Command != nil && pops(t.forwarded())
+	case *touchedBody:
+		shared, _ := b.inner.(pipelineBody)
+		return slices.ContainsFunc(shared, pops)
+	}
+	return slices.ContainsFunc(t.commands(), pops)
 }
 
 // recovery returns how the step's write is completed if its primary dies.
