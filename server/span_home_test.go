@@ -44,6 +44,26 @@ func addHotJobs(t *testing.T, nodes []*rig, level string, after func(c *client, 
 	return jobs
 }
 
+// wantDistinct reads n messages, which must all differ.
+func (c *client) wantDistinct(n int) {
+	c.t.Helper()
+	seen := map[string]bool{}
+	for i := range n {
+		message, err := c.read()
+		if err != nil || seen[show(message)] {
+			c.t.Fatalf("message %d of %d is missing or repeated: %s, %v", i+1, n, show(message), err)
+		}
+		seen[show(message)] = true
+	}
+}
+
+// notifyOf sets notify-keyspace-events on all nodes.
+func (w *town) notifyOf(letters string) {
+	for _, r := range w.servers {
+		r.srv.events.Configure(letters)
+	}
+}
+
 func TestHotQueueRunsInBatches(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -70,17 +90,7 @@ func TestHotQueueRunsInBatches(t *testing.T) {
 			if runs > 2*jobs/3 {
 				t.Errorf("%d jobs have taken %d transactions", jobs, runs)
 			}
-			published := map[string]bool{}
-			for range jobs {
-				message, err := listener.read()
-				if err != nil {
-					t.Fatal(err)
-				}
-				published[show(message)] = true
-			}
-			if len(published) != jobs {
-				t.Errorf("%d different messages for %d jobs", len(published), jobs)
-			}
+			listener.wantDistinct(jobs)
 		})
 	}
 }
@@ -110,7 +120,7 @@ func TestHotQueueBesideOtherTransactions(t *testing.T) {
 	})
 }
 
-// The leader of the home dies while it proposes a decision with receipts.
+// The leader of the home dies while it proposes a decision with receipts. No job, message or event is lost.
 func TestHotQueueOutlivesItsHome(t *testing.T) {
 	t.Parallel()
 	for _, arrives := range []bool{false, true} {
@@ -130,7 +140,12 @@ func TestHotQueueOutlivesItsHome(t *testing.T) {
 				return dead.Load() && (from == leader || to == leader)
 			}
 			w.lose.Store(&lose)
-			addHotJobs(t, []*rig{w.servers[owners[1]], w.servers[owners[2]]}, "QUORUM", func(*client, string) {})
+			w.notifyOf("Eh")
+			listener := w.servers[owners[1]].dial(w.servers[owners[1]].forward)
+			listener.do("SUBSCRIBE", "added")
+			listener.do("SUBSCRIBE", "__keyevent@0__:hset")
+			jobs := addHotJobs(t, []*rig{w.servers[owners[1]], w.servers[owners[2]]}, "QUORUM", func(*client, string) {})
+			listener.wantDistinct(2 * jobs)
 			dying.Wait()
 			if !dead.Load() {
 				t.Error("the home has decided no batch")

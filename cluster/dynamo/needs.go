@@ -43,6 +43,8 @@ type Needs struct {
 
 	// Effects runs the effects outside the data, such as the PUBLISH of a script.
 	Effects Concluder
+	// Notifies says that Stored may publish events. The reply then waits for that call.
+	Notifies bool
 	// Errors replaces Options.Errors.
 	Errors ErrorWriter
 	// Long lets the driver read a long collection from a snapshot.

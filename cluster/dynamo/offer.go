@@ -71,8 +71,8 @@ func (op *operation) awaitsOnly(p *register.Proposer) bool {
 	return s != nil && (s.Kind == wire.StepPrepare || s.Kind == wire.StepCheck)
 }
 
-// addResults puts the replies of a request into the Accepts for the owners that have forwarded it. A script that publishes is left out:
-// its messages must be sent before its client can send more.
+// addResults puts the replies of a request into the Accepts for the owners that have forwarded it. A write that publishes is left out:
+// its messages and events must be sent before its client can send more.
 func (o *offer) addResults(accepts []*wire.Accept, r *Request) {
 	for member := range r.each {
 		i := slices.Index(o.owners, member.from.node)
@@ -80,7 +80,7 @@ func (o *offer) addResults(accepts []*wire.Accept, r *Request) {
 			continue
 		}
 		needs, h := NeedsOf(member.Op), &member.from.header
-		if needs.Effects != nil && needs.Effects.Concludes() {
+		if needs.Notifies || needs.Effects != nil && needs.Effects.Concludes() {
 			continue
 		}
 		body := needs.Forward.AppendReply(nil)

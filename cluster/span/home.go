@@ -13,8 +13,6 @@ import (
 type Home struct {
 	Slot  object.Slot
 	Batch uint64
-	// Concludes reports whether the latest evaluation has effects outside the data. It then needs a decision even if it changes nothing.
-	Concludes func() bool
 	// Replies returns the replies for the receipts of the decision. An error aborts the transaction.
 	Replies func(*Unfinished) ([][]byte, error)
 }
@@ -58,7 +56,7 @@ func (ls *loans) askHome(calls []*Call) []*Call {
 func (c *committer) chooseHome(untouched []*part) []*part {
 	var home *part
 	switch local := slices.IndexFunc(c.writers, func(p *part) bool { return p.local }); {
-	case c.Home != nil && (len(c.writers) > 0 || c.Home.Concludes()):
+	case c.Home != nil && len(c.writers) > 0:
 		home = c.bySlot[c.Home.Slot]
 	case local > 0: // a decision at this node needs no forward
 		home = c.writers[local]

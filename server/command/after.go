@@ -1,15 +1,39 @@
 package command
 
+// Message is a PUBLISH or an SPUBLISH of a script.
+type Message struct {
+	Shard            bool
+	Channel, Payload []byte
+}
+
+// effect is a call that waits for the end of a program.
+type effect struct {
+	run     func()
+	message *Message // that run publishes, or nil
+}
+
+// MessagesOf returns the messages that Conclude would publish.
+func MessagesOf(op Op) (all []Message) {
+	if p := programOf(op); p != nil {
+		for _, e := range p.after {
+			if e.message != nil {
+				all = append(all, *e.message)
+			}
+		}
+	}
+	return all
+}
+
 // After has fn called when the program is done and its client is about to be told. An evaluation that does not count calls nothing.
-func (s *Steps) After(fn func()) { s.after = append(s.after, fn) }
+func (s *Steps) After(fn func()) { s.after = append(s.after, effect{run: fn}) }
 
 // Conclude calls what a program has asked for with Steps.After. It is for the node that ran the operation, once that is known to be done.
 func Conclude(op Op) {
 	if p := programOf(op); p != nil {
 		after := p.after
 		p.after = nil
-		for _, fn := range after {
-			fn()
+		for _, e := range after {
+			e.run()
 		}
 	}
 }

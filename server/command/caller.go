@@ -294,6 +294,7 @@ func (c *Caller) selectDB(arg []byte) resp.Value {
 func (c *Caller) publish(shard bool, channel, payload []byte) resp.Value {
 	services := c.opt.Services
 	c.hold(changeCost + len(channel) + len(payload))
-	c.After(func() { services.Publish(shard, channel, payload) })
+	m := &Message{shard, channel, payload}
+	c.after = append(c.after, effect{func() { services.Publish(m.Shard, m.Channel, m.Payload) }, m})
 	return resp.Int(int64(services.Subscribers(shard, channel)))
 }

@@ -45,7 +45,7 @@ type Program struct {
 	listing   *listing   // nil until the program lists the keys of a cluster
 	listed    int        // how many keys the last evaluation has scanned
 	refused   resp.Error // the program was ended: it would be again
-	after     []func()   // of the last evaluation, if it came to its end
+	after     []effect   // of the last evaluation, if it came to its end
 }
 
 // more ends an evaluation whose view has too little. It is the value of a panic, since a script in the middle of a function has to end too.

@@ -21,7 +21,7 @@ type Steps struct {
 	pending  *pending
 	keyspace *Keyspace
 	ran      int64 // the time of the scripts since the last Services.Busy, in ns
-	after    []func()
+	after    []effect
 	tracked  *scriptReads // of the script that runs
 }
 

@@ -32,7 +32,8 @@ type Coordinator struct {
 	SlotsPerPartition int
 }
 
-// Op is an operation of a client of any node, on keys of any slots.
+// Op is an operation of a client of any node, on keys of any slots. The home calls neither its Needs.Stored nor its Needs.Effects, since
+// it may never learn of the commit. Effects outside the data must travel in the reply.
 type Op interface {
 	dynamo.ForwardedOp
 	SlotOf(object.KeyRef) object.Slot
@@ -70,7 +71,7 @@ func (c *Coordinator) Run(t *span.Transaction, portable bool) (Result, error) {
 	result := Result{Partitions: c.partitions(t.Touched)}
 	if err == nil {
 		result.Written = t.Written
-		notifyStored(t, t.Op)
+		notifyStored(t)
 	}
 	return result, err
 }
@@ -187,9 +188,9 @@ func (c *Coordinator) partitions(slots []object.Slot) int {
 	return len(slices.Compact(numbers))
 }
 
-// notifyStored calls Needs.Stored of a member of a transaction that has succeeded.
-func notifyStored(t *span.Transaction, member dynamo.Op) {
-	if op := dynamo.NeedsOf(member).Stored; op != nil && len(t.Written) > 0 {
+// notifyStored calls Needs.Stored of a transaction that has succeeded.
+func notifyStored(t *span.Transaction) {
+	if op := dynamo.NeedsOf(t.Op).Stored; op != nil && len(t.Written) > 0 {
 		op.Stored()
 	}
 }

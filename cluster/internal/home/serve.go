@@ -47,12 +47,6 @@ func (c *Coordinator) Serve(b *dynamo.HomeBatch) [][]byte {
 	if s.replies == nil || s.attempt != s.t.Attempts {
 		s.replies, _ = s.encode(nil) // it fails only if no Commit has carried them, and the batch is declined then
 	}
-	for _, op := range s.ops[:len(s.replies)] {
-		notifyStored(&s.t, op)
-		if effects := dynamo.NeedsOf(op).Effects; effects != nil {
-			effects.Conclude()
-		}
-	}
 	return s.replies
 }
 
@@ -75,7 +69,7 @@ func (s *service) parse() {
 func (s *service) run() error {
 	b := s.batch
 	s.t = span.Transaction{Op: s.ops[0], Write: !b.ReadOnly, ReadLevel: b.ReadLevel, WriteLevel: b.WriteLevel, SlotOf: s.slotOf, Limits: s.limits}
-	s.t.Home = &span.Home{Slot: b.Slot, Batch: b.ID, Concludes: s.concludes, Replies: s.forReceipts}
+	s.t.Home = &span.Home{Slot: b.Slot, Batch: b.ID, Replies: s.forReceipts}
 	s.size, s.replies = 1, nil
 	if len(s.ops) > 1 && s.Options.Batch != nil {
 		if all, n := s.Options.Batch(s.ops); n > 1 {
@@ -93,13 +87,6 @@ func (s *service) members() []dynamo.Op {
 		return s.ops[:o.Members]
 	}
 	return s.ops[:s.size]
-}
-
-func (s *service) concludes() bool {
-	return s.t.Write && slices.ContainsFunc(s.members(), func(op dynamo.Op) bool {
-		effects := dynamo.NeedsOf(op).Effects
-		return effects != nil && effects.Concludes()
-	})
 }
 
 // forReceipts is span.Home.Replies.

@@ -23,7 +23,16 @@ func (t *Step) AppendBody(dst []byte) []byte {
 func (t *Step) AppendReply(dst []byte) []byte { return resp.AppendCompact(dst, &t.Reply) }
 
 // TakeReply implements cluster.ForwardedOp.
-func (t *Step) TakeReply(reply []byte) { t.Reply = decodeReply(t.op, reply) }
+func (t *Step) TakeReply(reply []byte) {
+	if t.batched.Spans {
+		var err error
+		t.effects, reply, err = cutEffects(reply)
+		if err != nil {
+			reply = nil // which gives ErrBadReply
+		}
+	}
+	t.Reply = decodeReply(t.op, reply)
+}
 
 func decodeReply(op command.Op, b []byte) resp.Value {
 	v, err := command.TakeReply(op, b)

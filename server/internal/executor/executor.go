@@ -301,7 +301,9 @@ func (x *Executor) collect(t *Step) {
 	}
 	if t.call.Err == nil {
 		command.Conclude(t.op)
+		t.effects.publish(t.events)
 	}
+	t.effects = nil
 	x.replyBytes += ReplySize(&t.Reply)
 }
 

@@ -57,6 +57,7 @@ var _ cluster.Operation = (*forwardedOp)(nil)
 // Needs implements cluster.Operation.
 func (o *forwardedOp) Needs() cluster.Needs {
 	needs := cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o}
+	needs.Notifies = o.receiver.Events.Classes()&^(command.EventExpired|command.EventEvicted) != 0
 	if o.batched.Spans && ProgramOf(o.op) != nil {
 		needs.Guess, needs.Discovery = ProgramOf(o.op), ProgramOf(o.op)
 	}
@@ -79,8 +80,8 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 			m.Reset()
 			o.panicked(cause)
 		}
+		o.batched.Unchanged = o.batched.Spans && len(m.Changes) == 0 // in one slot, Stored is not called without changes
 	}()
-	o.batched.Unchanged = false
 	o.reply = o.op.Eval(in, v, m)
 	m.Fits(o.replyCost())
 }
@@ -99,7 +100,16 @@ func (o *forwardedOp) Outcome() cluster.Outcome { return cluster.Outcome{Left: c
 func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body...) }
 
 // AppendReply implements cluster.ForwardedOp.
-func (o *forwardedOp) AppendReply(dst []byte) []byte { return command.AppendReply(dst, o.op, &o.reply) }
+func (o *forwardedOp) AppendReply(dst []byte) []byte {
+	if o.batched.Spans {
+		e := effects{messages: command.MessagesOf(o.op)}
+		if !o.batched.Unchanged {
+			e.events = o.receiver.Events.EventsOf(o.op)
+		}
+		dst = e.append(dst)
+	}
+	return command.AppendReply(dst, o.op, &o.reply)
+}
 
 // TakeReply implements cluster.ForwardedOp.
 func (o *forwardedOp) TakeReply(reply []byte) { o.reply = decodeReply(o.op, reply) }

@@ -30,7 +30,8 @@ type Step struct {
 	soleKeys [][]byte         // see command.Member.SoleKeys
 	client   Client
 	batched  command.MemberState
-	level    uint8 // counter.LevelIndex
+	effects  *effects // from the reply of a home, until they are published
+	level    uint8    // counter.LevelIndex
 	write    bool
 	// grouped marks the step of a Group.
 	grouped bool

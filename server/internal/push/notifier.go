@@ -54,16 +54,34 @@ func (n *Notifier) Classes() command.EventClass {
 	return command.EventClass(n.classes.Load())
 }
 
-// NotifyOp publishes the events of an operation. n may be nil.
-func (n *Notifier) NotifyOp(op command.Op) {
+// EventsOf returns the events of an operation's latest evaluation. n may be nil.
+func (n *Notifier) EventsOf(op command.Op) []command.Event {
 	if n.Classes() == 0 {
-		return
+		return nil
 	}
 	if o, ok := op.(command.Eventful); ok {
-		for _, event := range o.Events() {
-			n.notify(event.Name, event.Key)
-		}
+		return o.Events()
 	}
+	return nil
+}
+
+// NotifyOp publishes the events of an operation. n may be nil.
+func (n *Notifier) NotifyOp(op command.Op) { n.Notify(n.EventsOf(op)) }
+
+// Notify publishes events.
+func (n *Notifier) Notify(events []command.Event) {
+	for _, event := range events {
+		n.notify(event.Name, event.Key)
+	}
+}
+
+// Publish publishes the message of a script. REQUIRES: Attach was called.
+func (n *Notifier) Publish(m command.Message) {
+	topic := pubsub.Channel
+	if m.Shard {
+		topic = pubsub.Shard
+	}
+	n.hub.Load().Publish(&pubsub.Message{Topic: topic, Name: m.Channel, Payload: m.Payload})
 }
 
 func (n *Notifier) notify(name string, key object.KeyRef) {
