@@ -42,8 +42,7 @@ type writeBuffer struct {
 	knownRoom int                        // under mu: how many more keys may be known
 	scans     uint64                     // under mu: scans of slots that were begun
 
-	registers registerBuffer // under mu
-	pending   pendingLog
+	pending pendingLog
 
 	full     chan struct{} // capacity 1: a stripe may have to go into tables
 	long     chan int      // capacity 1: a slot has many rows
@@ -160,13 +159,13 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bo
 			}
 			buf.emptiedLocked(w.Key, w.End)
 		} else if isRegister(w.Key) {
-			many, err = s.addRegisterLocked(w)
+			many, err = s.registers.addLocked(w)
 		} else {
 			many, err = buf.pending.addLocked(s.db, s.addLocked(w))
 		}
 	}
-	if err == nil && buf.registers.bytes > buf.size/registerShare {
-		many, err = true, buf.registers.move(&buf.pending, s.db)
+	if err == nil && s.registers.fullLocked() {
+		many, err = true, s.registers.moveLocked()
 	}
 	if holdsMoving || buf.pool.Used() > used {
 		buf.wakeDrain()

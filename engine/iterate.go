@@ -10,7 +10,7 @@ import (
 func (s *Store) iterate(lo, hi []byte) (*pebble.Iterator, error) {
 	o := &pebble.IterOptions{LowerBound: lo, UpperBound: hi}
 	if meetsRegisters(lo, hi) {
-		if err := errors.Join(s.moveRegisters(), s.showRegisters()); err != nil {
+		if err := errors.Join(s.registers.move(), s.registers.show()); err != nil {
 			return nil, err
 		}
 	}

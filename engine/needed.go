@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -30,10 +29,7 @@ func (w *writeBuffer) neededLogs(present func() uint64) (needed neededLogs) {
 // firstNeeded returns the first log that a stripe or a register needs.
 func (s *Store) firstNeeded() uint64 {
 	needed := s.buffer.neededLogs(s.fs.CurrentLog)
-	first := slices.Min(needed[:])
-	s.buffer.mu.Lock()
-	defer s.buffer.mu.Unlock()
-	return min(first, cmp.Or(s.buffer.registers.since, first))
+	return min(slices.Min(needed[:]), s.registers.firstNeeded())
 }
 
 func neededKey() []byte { return []byte{object.SpaceState, stateNeeded} }

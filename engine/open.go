@@ -262,6 +262,7 @@ func (s *Store) openRows() error {
 		return openError(s.rowsPath(), err)
 	}
 	s.db = db
+	s.registers = registerStore{buffer: &s.buffer, db: db, fs: s.fs, id: s.id, logPending: s.logPending}
 	s.tables = tableSet{db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse, edges: &s.edges}
 	s.points.Tables = newLookup(&s.tables, o.Cache, s.opts)
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
@@ -275,7 +276,7 @@ func (s *Store) openRows() error {
 	if err := s.replay(logs, since); err != nil {
 		return err
 	}
-	return s.saveReplayedRegisters()
+	return s.registers.saveReplayed(s.group)
 }
 
 func (s *Store) inspector() *inspector {

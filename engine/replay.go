@@ -42,10 +42,11 @@ func (s *Store) elementsSince() (log uint64, err error) {
 
 // replayer reads one log into the write buffer.
 type replayer struct {
-	buffer   *writeBuffer
-	needed   neededLogs
-	log      uint64
-	elements bool // rows of elements are entries in this log
+	buffer    *writeBuffer
+	registers *registerBuffer
+	needed    neededLogs
+	log       uint64
+	elements  bool // rows of elements are entries in this log
 }
 
 // replay fills the write buffer from the logs from the identity's First on. For a stripe it may begin too early: a row that is in a table by
@@ -58,7 +59,7 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 	if err != nil {
 		return err
 	}
-	if s.buffer.registers.epoch, err = s.storedEpoch(); err != nil {
+	if err := s.registers.loadEpoch(s.load); err != nil {
 		return err
 	}
 	s.buffer.mu.Lock()
@@ -68,7 +69,7 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 			continue
 		}
 		s.fs.Kept().Add(l.num)
-		err := s.replayLog(l, &replayer{&s.buffer, needed, l.num, l.num >= elementsSince})
+		err := s.replayLog(l, &replayer{&s.buffer, &s.registers.rows, needed, l.num, l.num >= elementsSince})
 		if errors.Is(err, verify.ErrUnreadable) {
 			return fmt.Errorf("engine: %s: %w", l.name, err)
 		}
@@ -143,7 +144,7 @@ func (p *replayer) batch(repr []byte) error {
 
 func (p *replayer) add(entry []byte) error {
 	if isRegisterEntry(entry) {
-		return p.buffer.registers.replay(entry)
+		return p.registers.replay(entry)
 	}
 	key, row, err := rowbuffer.ParseEntry(entry)
 	if err != nil {

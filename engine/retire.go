@@ -50,7 +50,7 @@ func (s *Store) retire(set stripeSet) error {
 			return err
 		}
 	}
-	if err := s.drainRegisters(); err != nil {
+	if err := s.registers.drain(); err != nil {
 		return err
 	}
 	if err := s.flushMemTable(); err != nil {

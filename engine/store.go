@@ -40,6 +40,7 @@ type Store struct {
 	refusal  refusal
 	long     longRows
 
+	registers registerStore
 	snapshots snapshots
 
 	quiet     atomic.Int32 // sync intervals in a row without a write
@@ -124,10 +125,10 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 			return s.buffered(dst, key, row)
 		}
 	} else if isRegister(key) {
-		if row, found := s.buffer.getRegister(dst, key); found {
+		if row, found := s.registers.get(dst, key); found {
 			return row, nil
 		}
-		if err := s.showRegisters(); err != nil {
+		if err := s.registers.show(); err != nil {
 			return nil, err
 		}
 	}

@@ -94,7 +94,7 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	long := longWrites{steps: steps, now: make(map[string]piecesNumber)}
 	var err error
 	if slices.ContainsFunc(ws, changesRegisters) {
-		err = s.moveRegisters()
+		err = s.registers.move()
 	}
 	for i := 0; i < len(ws) && err == nil; i++ {
 		err = long.set(s, b, ws[i])

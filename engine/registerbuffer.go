@@ -1,0 +1,116 @@
+package engine
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/rowbuffer"
+)
+
+// registerBuffer holds the latest version of each register row. Each vote replaces such a row, so most versions never reach Pebble.
+// A version is durable by a registerEntry in the log.
+//
+// The rows move to Pebble all at once, in one record with the name of a new epoch. A start replays only the entries of the epoch that Pebble has.
+// So an old entry never hides a later row, even if the log has lost its end.
+//
+// Invariant: Pebble gets no other write of a row while the row is here.
+type registerBuffer struct {
+	epoch   uint64
+	index   map[string]int // of entries, by key
+	entries []registerEntry
+	bytes   int    // memory of entries and index
+	since   uint64 // the first log with an entry that no table covers; 0: none
+	moved   bool   // some rows have moved since the start
+}
+
+// registerEntry is one write of a register row:
+//
+//	kind u8 | epoch u64 | length of the key u32 | key | row
+type registerEntry []byte
+
+const (
+	// The kinds differ from the kinds of package rowbuffer.
+	registerSet, registerRemove = 0x10, 0x11
+
+	registerEntryHead = 1 + 8 + 4
+	// registerOverhead is about the memory that a row takes beside its entry.
+	registerOverhead = 96
+	// The rows move when they take one part in registerShare of the write buffer's size.
+	registerShare = 16
+)
+
+func isRegisterEntry(b []byte) bool {
+	return len(b) >= registerEntryHead && (b[0] == registerSet || b[0] == registerRemove)
+}
+
+func (e registerEntry) epoch() uint64 { return binary.BigEndian.Uint64(e[1:]) }
+func (e registerEntry) keyEnd() uint64 {
+	return registerEntryHead + uint64(binary.BigEndian.Uint32(e[9:]))
+}
+func (e registerEntry) key() []byte { return e[registerEntryHead:e.keyEnd()] }
+
+// row returns nil for a removal.
+func (e registerEntry) row() []byte {
+	if e[0] == registerRemove {
+		return nil
+	}
+	return e[e.keyEnd():]
+}
+
+// put replaces a row, and returns its entry, which is valid until the next call. A nil row is a removal.
+func (r *registerBuffer) put(key, row []byte) registerEntry {
+	i, ok := r.index[string(key)]
+	if !ok {
+		if r.index == nil {
+			r.index = make(map[string]int)
+		}
+		i = len(r.entries)
+		r.index[string(key)], r.entries = i, append(r.entries, nil)
+		r.bytes += registerOverhead
+	}
+	kind := byte(registerSet)
+	if row == nil {
+		kind = registerRemove
+	}
+	old := r.entries[i]
+	e := old[:0]
+	if size := registerEntryHead + len(key) + len(row); size > cap(e) || row == nil {
+		e = slices.Grow(registerEntry(nil), size)
+	}
+	e = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(append(e, kind), r.epoch), uint32(len(key)))
+	e = append(append(e, key...), row...)
+	r.entries[i], r.bytes = e, r.bytes+cap(e)-cap(old)
+	return e
+}
+
+// replay takes an entry from the log.
+func (r *registerBuffer) replay(e registerEntry) error {
+	if e.keyEnd() > uint64(len(e)) {
+		return rowbuffer.ErrEntry
+	}
+	if e.epoch() == r.epoch {
+		r.put(e.key(), e.row())
+	}
+	return nil
+}
+
+// move gives all rows to the pending log, for Pebble to store.
+func (r *registerBuffer) move(to *pendingLog, db *pebble.DB) error {
+	if len(r.entries) == 0 {
+		return nil
+	}
+	entries := r.entries
+	*r = registerBuffer{epoch: random64(), since: r.since, moved: true}
+	slices.SortFunc(entries, func(a, b registerEntry) int { return bytes.Compare(a.key(), b.key()) })
+	_, err := to.writeLocked(db, &object.Write{Key: epochKey(), Row: appendCRC(binary.BigEndian.AppendUint64(nil, r.epoch))})
+	for i := 0; i < len(entries) && err == nil; i++ {
+		_, err = to.writeLocked(db, &object.Write{Key: entries[i].key(), Row: entries[i].row()})
+	}
+	return err
+}
+
+func epochKey() []byte { return []byte{object.SpaceState, stateEpoch} }
