@@ -152,7 +152,7 @@
 //
 // Package object encodes refs and lent keys: see object.AppendRef and object.AppendLent.
 //
-// A body longer than 4 KiB is packed, as an S2 block, when that saves at least an eighth of it. The checksum is of the packed
+// A body longer than 4 KiB is packed, as an S2 block, when that saves at least an eighth of it. An Envelope is sent unpacked. The checksum is of the packed
 // bytes. A packed body of n bytes may hold 256 KiB + 256 n bytes, and never more than MaxFrame; this is checked before memory is
 // taken for it. What packs even better is sent as it is.
 //

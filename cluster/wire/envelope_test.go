@@ -63,3 +63,11 @@ func TestEnvelopeLimits(t *testing.T) {
 		mustRefuse(t, name, seal(appendPlain(make([]byte, 0, headLen), m), 0, 0))
 	}
 }
+
+func TestEnvelopeIsNotCompressed(t *testing.T) {
+	m := NewEnvelope(slices.Repeat([]Message{setWrite()}, 128))
+	frame, err := new(Encoder).AppendFrame(nil, m)
+	if want := AppendFrame(nil, m); err != nil || !slices.Equal(frame, want) {
+		t.Errorf("got %d bytes, error %v; want %d bytes", len(frame), err, len(want))
+	}
+}
