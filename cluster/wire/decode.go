@@ -46,6 +46,14 @@ type reader struct {
 	elements int // of a Read so far
 }
 
+// sliceOf returns a slice for n items; nil for none.
+func sliceOf[T any](n int) []T {
+	if n == 0 {
+		return nil
+	}
+	return make([]T, n)
+}
+
 func (r *reader) status() Status {
 	s := Status(r.Uint8())
 	if s >= statusEnd {

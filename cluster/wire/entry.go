@@ -90,8 +90,9 @@ func (r *reader) entry() *Entry {
 		e.Span = r.span()
 	}
 	e.Commit = r.commit()
-	for range r.Count(2, MaxKeys) {
-		e.Keys = append(e.Keys, object.KeyRef{DB: r.database(), Name: r.Bytes()})
+	e.Keys = sliceOf[object.KeyRef](r.Count(2, MaxKeys))
+	for i := range e.Keys {
+		e.Keys[i] = object.KeyRef{DB: r.database(), Name: r.Bytes()}
 	}
 	e.Rows = r.rows(nil)
 	return e
@@ -139,8 +140,9 @@ func appendCommit(dst []byte, c *Commit) []byte {
 func (r *reader) commit() Commit {
 	flags := r.flags(commitLinear | commitSync)
 	c := Commit{Linear: flags&commitLinear != 0, Sync: flags&commitSync != 0}
-	for range r.Count(originLen+1, MaxEntries) {
-		c.Receipts = append(c.Receipts, Receipt{Origin: r.origin(), Reply: r.Bytes()})
+	c.Receipts = sliceOf[Receipt](r.Count(originLen+1, MaxEntries))
+	for i := range c.Receipts {
+		c.Receipts[i] = Receipt{Origin: r.origin(), Reply: r.Bytes()}
 	}
 	return c
 }

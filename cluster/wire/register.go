@@ -189,13 +189,15 @@ func (m *Accept) appendBody(dst []byte) []byte {
 func decodeAccept(r reader, h Header) (Message, error) {
 	f := r.flags(acceptSync | acceptDecisive)
 	m := &Accept{Header: h, Sync: f&acceptSync != 0, Decisive: f&acceptDecisive != 0, Version: r.version()}
-	for range r.Count(stampLen, MaxEntries) {
-		m.Kept = append(m.Kept, r.stamp())
+	m.Kept = sliceOf[object.Stamp](r.Count(stampLen, MaxEntries))
+	for i := range m.Kept {
+		m.Kept[i] = r.stamp()
 	}
 	m.Entries = r.entries()
 	if m.Decisive {
-		for range r.Count(resultLen+1, MaxEntries) {
-			m.Results = append(m.Results, Result{Asker: object.Incarnation(r.Uint64()), ID: r.Uint64(), Body: r.Bytes()})
+		m.Results = sliceOf[Result](r.Count(resultLen+1, MaxEntries))
+		for i := range m.Results {
+			m.Results[i] = Result{Asker: object.Incarnation(r.Uint64()), ID: r.Uint64(), Body: r.Bytes()}
 		}
 	}
 	return m, r.End()

@@ -39,8 +39,9 @@ func appendSpan(dst []byte, sp *Span) []byte {
 
 func (r *reader) span() *Span {
 	sp := &Span{ID: r.stamp(), Prepared: r.flags(1) != 0, Home: r.slot(), Until: object.HLC(r.Uint64())}
-	for range r.Count(2, object.SlotCount) {
-		sp.Others = append(sp.Others, r.slot())
+	sp.Others = sliceOf[object.Slot](r.Count(2, object.SlotCount))
+	for i := range sp.Others {
+		sp.Others[i] = r.slot()
 	}
 	return sp
 }
