@@ -2,6 +2,7 @@ package envelope
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -65,8 +66,10 @@ func (p *Packer) parcelFor(to object.NodeID) *parcel {
 			return &p.open[i]
 		}
 	}
-	p.open = append(p.open, parcel{to: to})
-	return &p.open[len(p.open)-1]
+	n := len(p.open)
+	p.open = slices.Grow(p.open, 1)[:n+1] // a flushed parcel is empty, and may have room for parts
+	p.open[n].to = to
+	return &p.open[n]
 }
 
 func (p *parcel) send(s Sender) {
@@ -74,8 +77,10 @@ func (p *parcel) send(s Sender) {
 	case 0:
 	case 1:
 		s.Send(p.to, p.parts[0])
+		p.parts[0] = nil
 	default:
 		s.Send(p.to, wire.NewEnvelope(p.parts))
+		p.parts = nil // the envelope keeps the slice
 	}
-	p.parts, p.bytes = nil, 0
+	p.parts, p.bytes = p.parts[:0], 0
 }
