@@ -109,7 +109,7 @@ func (v *voter) accept(now Time, m *wire.Accept) *wire.Accepted {
 	if v.en.upgraded() {
 		v.need().Inline()
 	}
-	reply, change := v.need().Accept(m)
+	reply, change := v.need().AcceptIn(&v.en.heads, m)
 	v.store(change)
 	if len(change.Writes) > 0 {
 		v.remindAt = now + v.patience()

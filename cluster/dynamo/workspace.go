@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -32,6 +33,7 @@ type stepMemory struct {
 	undo   undo
 	local  Execution // of operations that have no request
 	bufs   rows.Scratch
+	heads  register.Buffer
 	states []object.KeyState // rows on the wire
 	refs   []object.KeyRef   // their keys
 	free   []*operation      // for reuse
@@ -94,8 +96,10 @@ func (ot *operations) wantsFree() bool {
 func (m *stepMemory) releaseRows() {
 	if m.shared {
 		m.bufs.Trim(maxWorkspaceScratch)
+		m.heads.Reset(maxWorkspaceScratch)
 	} else {
 		m.bufs.Trim(maxIdleScratch)
+		m.heads.Reset(maxIdleScratch)
 	}
 	m.states, m.refs = idle(m.states), idle(m.refs)
 	if len(m.retired) > 0 {

@@ -71,7 +71,10 @@ func (a *Acceptor) Prepare(b wire.Ballot) Change {
 }
 
 // Accept takes a version, unless its ballot is too low or a later version is there. It returns the body of the reply.
-func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) {
+func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) { return a.AcceptIn(new(Buffer), m) }
+
+// AcceptIn is Accept with the change in a buffer. The slice Writes is valid until the buffer's next use, and its keys and rows until Reset.
+func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (*wire.Accepted, Change) {
 	var c Change
 	order := m.Version.Ballot.Compare(a.promised)
 	if order >= 0 && m.Version.Compare(a.version) > 0 {
@@ -88,7 +91,7 @@ func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) {
 			entries = append(entries, m.Entries...)
 		}
 		a.promised = m.Version.Ballot
-		c = a.replace(m.Version, entries, m.HLC)
+		c = a.replace(b, m.Version, entries, m.HLC)
 		c.Sync = c.Sync || m.Sync || order > 0
 	}
 	return &wire.Accepted{Promised: a.promised, Number: a.version.Number}, c
@@ -101,7 +104,7 @@ func (a *Acceptor) Copy(m *wire.Promise) Change {
 	}
 	a.linear = a.linear || m.Linear
 	if m.Version.Compare(a.version) > 0 {
-		c := a.replace(m.Version, m.Entries, m.HLC)
+		c := a.replace(new(Buffer), m.Version, m.Entries, m.HLC)
 		c.Sync = true
 		return c
 	}
@@ -123,7 +126,7 @@ func (a *Acceptor) Erase() Change {
 }
 
 // replace makes the acceptor hold another version, which came in a message that was sent at the given time.
-func (a *Acceptor) replace(v wire.RegisterVersion, entries []*wire.Entry, sent object.HLC) (c Change) {
+func (a *Acceptor) replace(b *Buffer, v wire.RegisterVersion, entries []*wire.Entry, sent object.HLC) (c Change) {
 	old, states, room := finder{entries: a.entries}, a.spare[:0], maxInlineBytes
 	for _, e := range entries {
 		var s entryState
@@ -149,7 +152,10 @@ func (a *Acceptor) replace(v wire.RegisterVersion, entries []*wire.Entry, sent o
 		a.since = sent
 	}
 	a.version, a.entries, a.states, a.spare = v, entries, states, a.states
-	c.Writes = append(c.Writes, a.head())
+	if c.Writes == nil {
+		c.Writes = b.head[:0]
+	}
+	c.Writes = append(c.Writes, a.headIn(b))
 	return c
 }
 

@@ -49,3 +49,26 @@ func TestVersionsOfAnySize(t *testing.T) {
 		t.Errorf("one small entry takes %d rows", len(d))
 	}
 }
+
+func TestBufferKeepsRowsUntilReset(t *testing.T) {
+	var b Buffer
+	a := NewAcceptor(16)
+	a.Inline()
+	vote := func(n int, key string) []byte {
+		_, c := a.AcceptIn(&b, accept(1, uint64(n), 0, entryOf(n, key)))
+		return c.Writes[0].Row
+	}
+	large := vote(1, strings.Repeat("k", 500))
+	b.Reset(maxInlineBytes)
+	row := vote(2, "k")
+	if &row[0] != &large[0] {
+		t.Error("the memory is not used again after Reset")
+	}
+	want := bytes.Clone(row)
+	for n := 3; n < 20; n++ {
+		vote(n, "other")
+	}
+	if !bytes.Equal(row, want) {
+		t.Error("a later vote has overwritten a row")
+	}
+}

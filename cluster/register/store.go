@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -12,7 +13,8 @@ import (
 )
 
 const (
-	crcLen = 4
+	crcLen     = 4
+	headKeyLen = 4
 	// headLen is the size of a head without entries, and stampLen that of an entry's name.
 	headLen, stampLen = 2 + 7*8 + crcLen, 3 * 8
 	// maxInlineBytes limits the entries inside the head, since each version writes them again.
@@ -66,7 +68,9 @@ func seal(row []byte) []byte {
 	return binary.BigEndian.AppendUint32(row, crc32.Checksum(row, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func (a *Acceptor) head() object.Write {
+func (a *Acceptor) head() object.Write { return a.headIn(new(Buffer)) }
+
+func (a *Acceptor) headIn(b *Buffer) object.Write {
 	size, flags := headLen, byte(0)
 	for _, s := range a.states {
 		size += 2 + max(int(s.inline), stampLen)
@@ -77,7 +81,8 @@ func (a *Acceptor) head() object.Write {
 	if a.linear {
 		flags |= headLinear
 	}
-	row := append(make([]byte, 0, size), object.RowFormat, flags)
+	key := append(b.take(headKeyLen+size), headKey(a.first)...)
+	row := append(key[headKeyLen:], object.RowFormat, flags)
 	row = appendWords(appendBallot(appendBallot(row, a.promised), a.version.Ballot), a.version.Number)
 	for i, e := range a.entries {
 		if flags&headInline != 0 {
@@ -89,7 +94,7 @@ func (a *Acceptor) head() object.Write {
 			row = appendStamp(row, e.Stamp)
 		}
 	}
-	return object.Write{Key: headKey(a.first), Row: seal(row)}
+	return object.Write{Key: slices.Clip(key), Row: seal(row)}
 }
 
 func entryRow(first object.Slot, e *wire.Entry) object.Write {
