@@ -59,6 +59,7 @@ type actor struct {
 
 	store    *memstore.Store
 	p        *Partition // nil while the node is crashed
+	home     *HomeBatch // the latest, until the story serves it
 	clock    *hlc.Clock
 	ceiling  object.HLC // durable
 	wall     time.Duration
@@ -375,9 +376,13 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 		return nil, err
 	}
 	p := &play{number: len(s.requests) + 1, at: a, life: a.lives, text: strings.Join(rest, " ")}
-	if isStoryStep(rest) {
+	home := len(rest) == 2 && rest[0] == "home"
+	switch {
+	case home:
+		p.op = &storyOp{write: true}
+	case isStoryStep(rest):
 		err = s.makeStep(p, rest)
-	} else {
+	default:
 		p.op, err = parseStoryOp(s, fmt.Sprintf("%d %s", p.number, p.text))
 	}
 	if err != nil {
@@ -394,7 +399,10 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 	if p.step != nil {
 		p.r.Op = p.step
 	}
-	p.r.Atomic = p.r.Atomic || s.upgraded && p.op.unrepeatable()
+	if home {
+		p.r.Op = &HomeOp{Body: []byte(rest[1])}
+	}
+	p.r.Atomic = p.r.Atomic || home || s.upgraded && p.op.unrepeatable()
 	s.submit(p, text)
 	return p, nil
 }
@@ -432,6 +440,9 @@ func (s *stage) reply(v *visit, p *play) {
 	}
 	if p.step != nil && p.r.Err == nil {
 		p.op.reply = p.span.takeReply(p.step)
+	}
+	if o := p.r.homeOp(); o != nil {
+		p.op.reply = homeAnswer(o)
 	}
 	p.done, p.result = true, outcome(p.op, p.r.Err)
 	v.note("#%d answers %s", p.number, p.result)

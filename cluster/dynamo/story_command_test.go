@@ -18,6 +18,7 @@ import (
 //	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [reissues=n] [repair-one-in=n] [pack=bytes] [register] [upgraded]
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
 //	a: t1 lock k                a step of a transaction over several slots: see story_span_test.go
+//	a: home x                   a transaction for the leader to coordinate: see story_home_test.go
 //	resend #1                   repeats a transaction that has timed out, as a request with the next number
 //	down c / up c               c cannot be reached and all know / can again
 //	crash c [keep=n] [quietly]  c's process ends; of what was not synced n batches survive; all know, or nobody
@@ -169,6 +170,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		return s.moves(a, f)
 	case "round":
 		return s.round(a, f)
+	case "serve", "shrink", "served":
+		return s.driveHome(word, a, f)
 	case "forget":
 		return s.forget(a)
 	case "pause":

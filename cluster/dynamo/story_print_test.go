@@ -242,6 +242,8 @@ func (s *stage) noteEvent(v *visit, e Event) {
 		v.note("conflict on %s", e.Ref.Name)
 	case EventDrift:
 		v.note("the clock of %s is too far ahead", s.nodes[e.Peer-1].name)
+	case EventHome:
+		v.at.home = e.Batch
 	case EventDoubt:
 		s.noteDoubt(e.Entry)
 	case EventCorrupt:

@@ -34,6 +34,7 @@ type storySpan struct {
 	disowned object.HLC
 	loans    map[string][]byte
 	doubted  bool
+	batch    *storyBatch // nil unless it runs at a home
 }
 
 func stepKindOf(word string) wire.StepKind {
@@ -43,15 +44,22 @@ func stepKindOf(word string) wire.StepKind {
 
 func isStoryStep(f []string) bool { return len(f) > 1 && f[0][0] == 't' && stepKindOf(f[1]) != 0 }
 
+// spanNamed returns a transaction. A new transaction gets a as its coordinator.
+func (s *stage) spanNamed(name string, a *actor) *storySpan {
+	if s.spans[name] == nil {
+		s.spans[name] = &storySpan{id: object.Stamp{HLC: a.Now(), Node: a.id, Inc: object.Incarnation(a.lives)}, loans: map[string][]byte{}}
+	}
+	return s.spans[name]
+}
+
 // makeStep gives a play the step that its words name.
 func (s *stage) makeStep(p *play, f []string) error {
-	t := s.spans[f[0]]
-	if t == nil {
-		t = &storySpan{id: object.Stamp{HLC: p.at.Now(), Node: p.at.id, Inc: object.Incarnation(p.at.lives)}, loans: map[string][]byte{}}
-		s.spans[f[0]] = t
-	}
+	t := s.spanNamed(f[0], p.at)
 	step := &SpanStep{Step: wire.Step{Kind: stepKindOf(f[1]), ID: t.id, Token: t.token, Last: slices.Contains(f, "last")}}
 	p.op, p.step, p.span = &storyOp{}, step, t
+	if t.batch != nil && (step.Kind == wire.StepLock || step.Kind == wire.StepCommit) {
+		step.Batch, step.Replies = t.batch.ID, t.batch.replies
+	}
 	switch step.Kind {
 	case wire.StepLock:
 		step.Age, step.Writes, step.Patience, step.Lasts, step.MaxBytes = t.id, true, 1000, 30_000, 1<<20

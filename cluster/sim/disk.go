@@ -60,7 +60,7 @@ func (n *node) apply(b batch, writes []object.Write) {
 		}
 	}
 	w.trace.line(w.now, n.index, onApply, [3]uint64{uint64(p), number, crcs}, func() string { return n.describeWrites(writes) })
-	n.inspect(&b, writes)
+	w.spy.inspect(n, &b, writes)
 	w.delivered(n, writes)
 	n.checkCounts(n.parts[p], writes)
 	apply := func() {
@@ -99,7 +99,7 @@ func (n *node) synced() {
 	done := n.batches[:n.syncing]
 	n.batches = n.batches[n.syncing:]
 	n.syncing = 0
-	n.inspectKept(done)
+	w.spy.inspectKept(n, done)
 	for _, b := range slices.Backward(done) {
 		if w.plan.register.lazy && !b.sync && w.now < n.flushedAt+second {
 			continue // the kernel has it, and a power cut may lose it

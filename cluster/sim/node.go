@@ -199,7 +199,7 @@ func (n *node) die(keep int, down Time) {
 	lost := n.store.Unsynced() - keep
 	w.totals.BatchesLost += uint64(lost)
 	n.outlive(lost)
-	n.inspectKept(n.batches[:max(len(n.batches)-lost, 0)])
+	w.spy.inspectKept(n, n.batches[:max(len(n.batches)-lost, 0)])
 	w.trace.line(w.now, n.index, onCrash, [3]uint64{uint64(lost), uint64(keep), uint64(down)}, nil)
 	n.store = n.store.Crash(keep)
 	w.addStats(n)

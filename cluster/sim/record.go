@@ -275,6 +275,10 @@ func (w *world) checkPlace(rec *record, stamp object.Stamp) {
 
 // conclude notes how an operation ended, and checks its answer.
 func (w *world) conclude(rec *record, err error, results []result) {
+	if err == nil && len(results) < len(rec.commands) {
+		w.fail("I12 answers", rec.commands[0].key, "#%d has succeeded without an evaluation", rec.id)
+		err = errBroken
+	}
 	rec.finished, rec.lead, rec.err, rec.results = w.now, w.leadSince(rec.invoked), err, results
 	if rec.spans {
 		rec.outcome = w.spanOutcome(rec, err)

@@ -11,11 +11,11 @@ import (
 // run again. So the spy sees these rows, and later rows that may build on them, only when they are durable or have survived a crash.
 // Rows that leave the follower earlier are seen at their receiver.
 
-// inspect shows the spy the rows of a new batch, or keeps them in the batch while they depend on a vote.
-func (n *node) inspect(b *batch, writes []object.Write) {
+// inspect checks the rows of a new batch, or keeps them in the batch while they depend on a vote.
+func (s *spy) inspect(n *node, b *batch, writes []object.Write) {
 	b.vote = n.voting
 	if !b.vote && !slices.ContainsFunc(n.batches, func(o batch) bool { return o.vote && o.part == b.part }) {
-		n.w.spy.look(n.w, n, writes)
+		s.look(n.w, n, writes)
 		return
 	}
 	for _, wr := range writes {
@@ -23,9 +23,9 @@ func (n *node) inspect(b *batch, writes []object.Write) {
 	}
 }
 
-// inspectKept shows the spy the tentative rows of batches that have reached the disk.
-func (n *node) inspectKept(batches []batch) {
+// inspectKept checks the tentative rows of batches that have reached the disk.
+func (s *spy) inspectKept(n *node, batches []batch) {
 	for _, b := range batches {
-		n.w.spy.look(n.w, n, b.tentative)
+		s.look(n.w, n, b.tentative)
 	}
 }

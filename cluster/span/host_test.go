@@ -111,6 +111,7 @@ func (h *scriptedHost) lend(name string) []byte {
 	if value, ok := h.values[name]; ok {
 		k.Row.Value = object.Value{Stamp: object.Stamp{HLC: max(h.written[name], 1), Node: 2, Inc: 1}, Kind: object.ValueBytes, Bytes: []byte(value)}
 	}
+	k.Row.HasElements = name[0] == 'h' // a large hash, which is not lent whole
 	k.Look(h.clock)
 	return object.AppendLent(nil, &k, nil)
 }
