@@ -36,7 +36,7 @@ type blockingRead struct {
 	blocking
 	read command.StreamRead
 	all  []int // the indexes of its streams
-	// wide says that it has many streams in several slots of a cluster. It then reads all of them only once, and later only the due streams.
+	// wide says that it has many streams in several slots of a cluster. A try of all streams is expensive then.
 	wide bool
 }
 
@@ -120,7 +120,7 @@ func (b *blockingRead) retry(due []int) bool {
 		return false
 	}
 	streams := b.all
-	if b.wide {
+	if b.wide && b.read.Grouped { // XREAD must skip no stream: its client may go on from $
 		streams = due
 	}
 	done := b.try(streams)

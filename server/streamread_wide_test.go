@@ -1,0 +1,29 @@
+package server
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// A blocked read of many streams shows a whole transaction, although its streams wake the reader one by one.
+func TestBlockedReadOfManyStreamsShowsAWholeTransaction(t *testing.T) {
+	for read, id := range map[string]string{"XREAD": " $", "XREAD COUNT 1": " $"} {
+		synctest.Test(t, func(t *testing.T) {
+			w, dial := newVirtualCluster(t, 3, 3)
+			reader, writer := dial(0), dial(0)
+			streams := append(strings.Fields("a b c d e f g h"), w.tagAt(0), w.tagAt(1))
+			for _, name := range streams {
+				writer.want("OK", "XGROUP", "CREATE", name, "g", "$", "MKSTREAM")
+			}
+			for range 20 {
+				reader.sendAll(read + " BLOCK 0 STREAMS " + strings.Join(streams, " ") + strings.Repeat(id, len(streams)))
+				synctest.Wait()
+				writer.pipelined("MULTI; XADD " + w.tagAt(0) + " * f v; XADD " + w.tagAt(1) + " * f v; EXEC")
+				if reply, err := reader.read(); err != nil || len(reply.Elems) != 2 {
+					t.Fatalf("%s: %s, %v; want both streams", read, show(reply), err)
+				}
+			}
+		})
+	}
+}
