@@ -137,15 +137,6 @@ func (p *Partition) setTimer() {
 	}
 }
 
-// postponeTimer saves an idle partition the ticks for deadlines that it has met. By then the partition would have left the processor's caches.
-// A timer that is due stays, since setTimer does not know of the requests for a tick at once.
-func (p *Partition) postponeTimer(now Time) {
-	p.agenda.stale = false
-	if p.agenda.timer > now && p.coord.ops.table.len() == 0 {
-		p.setTimer()
-	}
-}
-
 // Operations end in groups: thousands that linger for a silent replica must not take a tick each.
 const group = 8 * Millisecond
 

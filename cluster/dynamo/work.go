@@ -64,7 +64,11 @@ func (p *Partition) doWork(now Time) {
 	}
 	p.out.ready.More = len(p.agenda.works) > 0
 	if p.agenda.stale && !p.out.ready.More {
-		p.postponeTimer(now)
+		p.agenda.stale = false
+		// An idle partition needs no tick for deadlines that it has met. A timer that is due stays: setTimer knows no request for a tick at once.
+		if p.agenda.timer > now && p.coord.ops.table.len() == 0 {
+			p.setTimer()
+		}
 	}
 }
 

@@ -14,7 +14,7 @@ func (key Key) loadRun(r *object.Run) error {
 	k := key.state
 	k.Look(key.host.Now())
 	if k.Row.HasElements {
-		return key.readRun(r)
+		return readRun(key, r)
 	}
 	covered, _ := key.withinEdges(r)
 	if allBare(r) {
@@ -25,7 +25,7 @@ func (key Key) loadRun(r *object.Run) error {
 }
 
 // readRun is loadRun for a key that has elements.
-func (key Key) readRun(r *object.Run) error {
+func readRun(key Key, r *object.Run) error {
 	k := key.state
 	covered, read := key.withinEdges(r)
 	most := r.Most
