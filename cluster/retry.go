@@ -19,11 +19,10 @@ type ClientOp interface {
 	dynamo.Recoverable
 	// Abandoned reports whether the client has gone.
 	Abandoned() bool
-	// Pops reports whether the operation takes elements from lists or sorted sets. It is then recovered only if it is a transaction.
+	// Pops reports whether the operation takes elements from lists or sorted sets, so that it is recovered by Renewal.
 	Pops() bool
-	// Renewal is never called.
-	//
-	// Deprecated: Set Call.Atomic, so that a pop runs exactly once.
+	// Renewal returns the operation that keeps a pop from losing elements, if the pop was forwarded when the clock read after and may be stored
+	// on a dead node. REQUIRES: it WantsReceipt and Pops.
 	Renewal(after object.HLC) ForwardedOp
 	// Repeat returns the operation that completes an overwrite which was forwarded when the clock read after. first is its receipt, or nil.
 	// REQUIRES: it WantsReceipt and is no pop.
@@ -42,9 +41,6 @@ func Transient(err error) bool { return recovery.Transient(err) }
 
 // recoveredOp is a ClientOp as a recovery.Op.
 type recoveredOp struct{ ClientOp }
-
-// WantsReceipt implements recovery.Op.
-func (o recoveredOp) WantsReceipt() bool { return o.ClientOp.WantsReceipt() && !o.Pops() }
 
 // Repeat implements recovery.Op.
 func (o recoveredOp) Repeat(after object.HLC, first *Receipt) recovery.Repeat {

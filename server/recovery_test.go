@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -153,14 +154,45 @@ func TestPlainTransactionsLeavePopsInTheRegister(t *testing.T) {
 	}
 }
 
-// The element may be gone, so the client must get neither the next element nor nil.
-func TestWeakPopTimesOut(t *testing.T) {
+func TestWeakPopOutlivesThePrimary(t *testing.T) {
 	eachDeath(t, func(_ *testing.T, f *failover, d death) {
 		f.c.want("OK", "CONSISTENCY", "ONE")
 		f.c.want(":3", "AT", "ALL", "RPUSH", "k", "a", "b", "c")
 		f.dies(d, nil, "BLPOP k 0")
-		f.c.next("-TIMEOUT unknown, acks 0 of 1")
+		f.c.next(`["k" "a"]`)
+		f.returns()
+		f.c.want(`["b" "c"]`, "AT", "ALL", "LRANGE", "k", "0", "-1")
 	})
+}
+
+// The pop is on the dead node's disk only, and newer elements come in front of the one that it took. That element must not vanish when the node returns.
+func TestPopOnADeadDiskTakesNothing(t *testing.T) {
+	t.Parallel()
+	var many, scored []string
+	for i := range 700 {
+		many, scored = append(many, "n"), append(scored, "-"+strconv.Itoa(i+1), "n"+strconv.Itoa(i))
+	}
+	for _, c := range []struct {
+		fill, cover, pop, reply, count, want string
+	}{
+		{"RPUSH k a b", "LPUSH k x", "LPOP k", `"x"`, "LRANGE k 0 -1", `["a" "b"]`},
+		{"RPUSH k a b c", "RPUSH k x y", "RPOP k 2", `["y" "x"]`, "LRANGE k 0 -1", `["a" "b" "c"]`},
+		{"RPUSH k a b", "LPUSH k " + strings.Join(many, " "), "BLMPOP 0 2 {k}none k LEFT", `["k" ["n"]]`, "LRANGE k -2 -1", `["a" "b"]`},
+		{"RPUSH k a b", "LPUSH k x", "BLMOVE k {k}w LEFT LEFT 0", `"x"`, "LRANGE k 0 -1", `["a" "b"]`},
+		{"ZADD k 1 a 2 b", "ZADD k 3 x", "BZPOPMAX k 0", `["k" "x" "3"]`, "ZRANGE k 0 -1 WITHSCORES", `["a" "1" "b" "2"]`},
+		{"ZADD k 1 a 2 b", "ZADD k " + strings.Join(scored, " "), "ZPOPMIN k", `["n699" "-700"]`, "ZRANGE k -2 -1", `["a" "b"]`},
+	} {
+		t.Run(c.pop, func(t *testing.T) {
+			t.Parallel()
+			f := newFailover(t, 1)
+			f.c.want("OK", "CONSISTENCY", "QUORUM/SLOPPY")
+			f.c.do(strings.Fields("AT ALL " + c.fill)...)
+			f.dies(deaths[1], func() { f.other.do(strings.Fields(c.cover)...) }, c.pop)
+			f.c.next(c.reply)
+			f.returns()
+			f.c.want(c.want, strings.Fields("AT ALL "+c.count)...)
+		})
+	}
 }
 
 // Each reply is that of a single run, and the first run does not come back with the dead node.

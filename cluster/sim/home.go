@@ -89,6 +89,8 @@ type recoveredHomeOp struct{ *dynamo.HomeOp }
 
 func (recoveredHomeOp) Abandoned() bool                                     { return false }
 func (recoveredHomeOp) WantsReceipt() bool                                  { return false }
+func (recoveredHomeOp) Pops() bool                                          { return false }
+func (recoveredHomeOp) Renewal(object.HLC) dynamo.ForwardedOp               { return nil }
 func (recoveredHomeOp) Repeat(object.HLC, *receipt.Receipt) recovery.Repeat { return nil }
 
 // sendHome is home.Coordinator.Send.

@@ -9,7 +9,7 @@ import (
 // I42: a write runs at most once. Recovery, batches and new attempts may evaluate it many times, but the rows of only one evaluation reach
 // any store, and the client gets the reply of that evaluation. I1 and I35 add that an acknowledged write has run.
 //
-// The repeat of an overwrite covers a first run that may be stored too. Then no run may be later than the run that the client was told of.
+// A repeat or a renewal covers a first run that may be stored too. Then no run may be later than the run that the client was told of.
 
 // noteStored checks a stamp of the operation that a node has stored.
 func (r *record) noteStored(w *world, stamp object.Stamp) {

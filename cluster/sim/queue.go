@@ -172,11 +172,12 @@ func (w *world) checkQueueEnd(rec *record, i int) {
 			continue
 		}
 		token := t.command().token
+		renewed := w.renewals[t.rec.written[t.i]] // such an element may be delivered twice
 		there, pop := slices.Contains(rec.results[i].list, token), told[token]
 		switch {
 		case kept(t.rec) && !there && pop == nil && !taken[token] && !cleared:
 			w.fail("I26 queue", key, "an element is gone, and nobody has got it: %v", t.rec)
-		case there && pop != nil && t.rec.finished < pop.invoked && kept(pop):
+		case there && pop != nil && t.rec.finished < pop.invoked && kept(pop) && !renewed:
 			w.fail("I26 queue", key, "what %v has popped is in the list: %v", pop, t.rec)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 )
 
-// A recovery run has one recipe and no other faults: the primary of a key fails during a write. Only such a run recovers plain
-// overwrites. Transactions are recovered in all other runs too.
+// A recovery run has one recipe and no other faults: the primary of a key fails during a write. A plain pop loses no element only if links
+// lose no message, and if its primary stays down until the renewal. Transactions need neither, and are recovered in all other runs too.
 
 // drawRecovery decides whether a run is a recovery run, and returns the config that the rest of the plan is drawn with.
 func (p *plan) drawRecovery(seed uint64, c Config) Config {
@@ -170,7 +170,7 @@ func (f *failover) write(n *node, commands ...command) {
 			levels[1].Level = quorum.All
 		}
 		rec := w.invoke(c.index, n, commands, levels, false, w.plan.deadline)
-		rec.transacts = true
+		rec.transacts = commands[0].verb != verbPop // only a plain pop needs a renewal
 		w.begin(n, rec, c)
 	}
 }
@@ -220,6 +220,9 @@ func (f *failover) kill(origin *node, replicas []*node) {
 	w.cut(in+microsecond, func(from, to *node) bool { return from == primary && to == origin })
 	for _, n := range replicas[1:] {
 		w.link(primary, n).sheds = float64(b2u(r.chance(share)))
+	}
+	if r.chance(0.25) { // a fallback gets the rows of that replica
+		primary.suspect(oneOf(r, replicas[1:]...), w.now+in)
 	}
 	f.after(in, func() {
 		const untilRest = 10 * maxChaos

@@ -45,7 +45,7 @@ type record struct {
 	results  []result
 
 	transacts bool                // the setting plain-transactions is off for it
-	covered   bool                // its recovery has made the repeat of an overwrite
+	covered   bool                // its recovery has made a repeat or a renewal
 	decisions []recovery.Decision // of its recovery
 	batchKeys []int               // the keys of its latest batch over several slots
 
@@ -124,7 +124,8 @@ type history struct {
 	owner   map[object.Stamp]uint32 // of every stamp that an evaluation took
 	wholes  map[object.Stamp]whole  // by the stamps of the writes of transactions
 
-	covers map[string]coverOp // by body
+	covers   map[string]coverOp    // by body
+	renewals map[object.Stamp]bool // the stamps that renewals took
 }
 
 // keyHistory is what the checks keep of one key.
@@ -153,7 +154,7 @@ func (t touch) command() *command { return &t.rec.commands[t.i] }
 
 func (h *history) start(w *world) {
 	h.owner, h.wholes = map[object.Stamp]uint32{}, map[object.Stamp]whole{}
-	h.covers = map[string]coverOp{}
+	h.covers, h.renewals = map[string]coverOp{}, map[object.Stamp]bool{}
 	h.keys = make([]keyHistory, len(w.plan.keys))
 	for i := range h.keys {
 		n := w.ring.Replicas()

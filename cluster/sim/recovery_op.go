@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -9,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// The operations that a recovery runs. Like all commands here, a repeat is a small model of the one in server/command.
+// The operations that a recovery runs. Like all commands here, a repeat and a renewal are small models of those in server/command.
 
 // barrierBody is no number of a record.
 const barrierBody = "\x80barrier"
@@ -30,8 +31,14 @@ func (o *op) Abandoned() bool { return o.rec.id%16 == 1 }
 // WantsReceipt implements recovery.Op.
 func (o *op) WantsReceipt() bool {
 	c := &o.rec.commands[0]
-	return o.w.plan.keys[c.key].receipts && len(o.rec.commands) == 1 && c.verb == verbSet
+	return o.w.plan.keys[c.key].receipts && len(o.rec.commands) == 1 && (c.verb == verbSet || c.verb == verbPop)
 }
+
+// Pops implements recovery.Op.
+func (o *op) Pops() bool { return o.rec.commands[0].verb == verbPop }
+
+// Renewal implements recovery.Op.
+func (o *op) Renewal(after object.HLC) dynamo.ForwardedOp { return o.Repeat(after, nil) }
 
 // Repeat implements recovery.Op.
 func (o *op) Repeat(after object.HLC, first *receipt.Receipt) recovery.Repeat {
@@ -40,7 +47,7 @@ func (o *op) Repeat(after object.HLC, first *receipt.Receipt) recovery.Repeat {
 	return &c
 }
 
-// coverOp covers a plain write that may be on a dead disk. It is the repeat of a SET.
+// coverOp covers a plain write that may be on a dead disk. It is the repeat of a SET, or the renewal of a pop.
 type coverOp struct {
 	op
 	body  string // names it in history.covers
@@ -64,10 +71,27 @@ func (o *coverOp) Reads() object.ReadSet {
 
 // Eval implements dynamo.Op.
 func (o *coverOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	if o.Pops() {
+		o.w.renewals[in.Stamp] = true
+		o.renew(&v.Keys[0], m)
+		return
+	}
 	f, latest := o.first, v.Keys[0].Latest()
 	shows := f != nil && latest.Node == f.Primary && f.First <= latest.HLC && latest.HLC <= f.Last
 	o.results = nil
 	if shows || latest.HLC <= o.after {
 		o.op.Eval(in, v, m)
+	}
+}
+
+// renew writes the elements again from the popped end, up to the first element that is older than the pop.
+func (o *coverOp) renew(k *object.KeyState, m *object.Mutation) {
+	run := o.rec.commands[0].popRun()
+	run.Most = len(k.Elements)
+	for sub, value := range k.InRun(&run) {
+		m.SetElement(0, bytes.Clone(sub), bytes.Clone(value))
+		if at, _ := k.FindElement(sub); k.Elements[at].Row.Stamp.HLC <= o.after {
+			return
+		}
 	}
 }

@@ -132,6 +132,9 @@ func (s *spy) lookAt(w *world, key int, sub, row []byte) error {
 			return nil
 		}
 		name := thing{key: key, field: fieldOf(sub), stamp: e.Stamp}
+		if w.renewals[e.Stamp] { // a renewal writes several elements of a list
+			name.n = hashOf(sub, object.Stamp{}, 0)
+		}
 		s.is(w, name, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
 		s.token(w, e.Value, e.Stamp)
 		s.knew(w, e.Value, e.Stamp, e.Replaced)
@@ -227,10 +230,10 @@ func (s *spy) belongs(w *world, rec *record) {
 	}
 }
 
-// checkRefused is I8.
+// checkRefused is I8. A pop that a renewal has undone may be in a row, and I26 checks that it has taken nothing.
 func (w *world) checkRefused(rec *record) {
 	w.totals.Checks[checkRefused]++
-	if rec.stored {
+	if rec.stored && (!rec.covered || rec.commands[0].verb != verbPop) {
 		w.fail("I8 refused", rec.commands[0].key, "answered that nothing was stored, but it is in a row: %v", rec)
 	}
 }

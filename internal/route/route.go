@@ -48,7 +48,7 @@ type Operation struct {
 	Compound bool
 	// Unrepeatable marks a write that is no plain overwrite, such as INCR, a push, a pop or SET NX. A second run would change its result.
 	Unrepeatable bool
-	// Pops marks a write with a pop from a list or a sorted set. Only the register saves its element if the primary dies, so
+	// Pops marks a write with a pop from a list or a sorted set. Only the register delivers its element exactly once, so
 	// plain-transactions does not apply to it.
 	Pops bool
 	// OneSlotDB marks an operation in a one-slot database. Its applications expect a single Redis, so every write must run exactly once.

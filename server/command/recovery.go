@@ -17,7 +17,7 @@ const (
 	NoRecovery Recovery = iota
 	// ByRepeat is for a write that replaces or removes what it names, whatever was there: see Repeat.
 	ByRepeat
-	// ByRenewal is for a pop from one end of a list or a sorted set. Only the previous release recovers it that way: see Renewal.
+	// ByRenewal is for a pop from one end of a list or a sorted set: see Renewal.
 	ByRenewal
 )
 

@@ -14,8 +14,6 @@ import (
 //
 // The pop took its elements from one end. It cannot have missed an element that is older than the pop, but may have missed newer ones. So a renewal
 // goes in from that end until it has passed as many older elements as the pop takes.
-//
-// Only members of the previous release send a Renewal. This release runs pops as transactions.
 type Renewal struct {
 	after object.HLC // the pop was forwarded at this reading
 	keys  union

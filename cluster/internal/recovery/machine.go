@@ -25,8 +25,12 @@ type Op interface {
 	dynamo.ForwardedOp
 	// Abandoned reports whether the client has gone.
 	Abandoned() bool
-	// WantsReceipt reports whether the operation is an overwrite.
+	// WantsReceipt reports whether the operation is an overwrite or a pop.
 	WantsReceipt() bool
+	// Pops reports whether it is a pop.
+	Pops() bool
+	// Renewal returns the write that saves the elements which a pop may have removed on a dead node. The pop has no stamp up to after.
+	Renewal(after object.HLC) dynamo.ForwardedOp
 	// Repeat returns the second run of an overwrite. first is the receipt of the first run, or nil.
 	Repeat(after object.HLC, first *receipt.Receipt) Repeat
 }
@@ -49,7 +53,7 @@ type View struct {
 }
 
 const (
-	// patience is how many operation timeouts the recovery of a transaction may take. Other recoveries may take one.
+	// patience is how many operation timeouts the recovery of a pop or a transaction may take. Other recoveries may take one.
 	patience = 4
 	// ReceiptLife is for how many operation timeouts a replica must keep a receipt.
 	ReceiptLife = 2 + patience
@@ -107,6 +111,8 @@ func (m *Machine) advance() bool {
 	case timeout.Attempt.Ring != nil:
 		return m.recoverTransaction(timeout)
 	case !op.WantsReceipt():
+	case op.Pops():
+		return m.recoverPop(timeout)
 	default:
 		m.recoverOverwrite(timeout)
 		return false

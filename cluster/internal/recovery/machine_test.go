@@ -15,10 +15,11 @@ import (
 
 // story is one recovery. The replicas are A, B, C and so on, and A is the primary.
 type story struct {
-	op       string // "overwrite", or empty for any other operation
+	op       string // "pop", "overwrite", or empty for any other operation
 	first    string // how the first try has ended: see errorOf
 	level    quorum.Level
 	replicas int    // 0 for 3
+	others   int    // nodes that are no replicas; each is called F
 	down     string // the replicas that seem dead
 	gone     bool   // the client has gone
 	// steps are the expected steps with their results, as "step=result". A replica's name is a question to it. Sleeps are left out.
@@ -57,10 +58,27 @@ func TestStories(t *testing.T) {
 		"repeats end at the deadline":                  {first: "repeatable", steps: "resend=slow", want: "unknown"},
 		"nothing is resent for a client that left":     {first: "repeatable", gone: true, want: "unknown"},
 
+		"a pop that is stored here is delivered": {op: "pop", first: "stored", want: "own"},
 		"a silent replica is asked again": {
-			op: "overwrite", first: "forwarded", steps: "C=unknown B=absent A=absent C=garbled B=absent A=absent C=found repeat", want: "receipt",
+			op: "pop", first: "forwarded", steps: "C=unknown B=absent A=absent C=garbled B=absent A=absent C=found", want: "receipt",
 		},
-		"a minority cannot call a write absent":        {op: "overwrite", first: "forwarded", down: "A", steps: "C=absent B=restarted", want: "unknown"},
+		"an absent pop is renewed and runs again": {
+			op: "pop", first: "forwarded", down: "A", want: "own",
+			steps: "C=absent B=absent renewal clock C=absent B=absent renewal=unknown renewal C=absent B=absent rerun",
+		},
+		"a pop that has reached only a fallback is delivered": {
+			op: "pop", first: "forwarded", down: "A", others: 3, steps: "C=absent B=absent F=absent F=found", want: "receipt",
+		},
+		"a silent fallback does not stop a renewal": {
+			op: "pop", first: "forwarded", down: "A", others: 1, want: "own",
+			steps: "C=absent B=absent F=unknown renewal clock C=absent B=absent renewal C=absent B=absent F=unknown rerun",
+		},
+		"a renewal may commit the pop": {
+			op: "pop", first: "forwarded", down: "A", want: "receipt",
+			steps: "C=absent B=absent renewal clock C=absent B=absent renewal C=found",
+		},
+		"a minority cannot call a pop absent": {op: "pop", first: "forwarded", down: "A", steps: "C=absent B=restarted", want: "unknown"},
+
 		"an overwrite that is stored here is repeated": {op: "overwrite", first: "stored", steps: "repeat", want: "own"},
 		"a repeat has the first reply": {
 			op: "overwrite", first: "forwarded", steps: "C=found repeat=unstarted repeat", want: "receipt",
@@ -122,10 +140,10 @@ type driver struct {
 
 func newDriver(t *testing.T, s story) *driver {
 	var nodes []ring.Node
-	for i := range max(s.replicas, 3) {
+	for i := range max(s.replicas, 3) + s.others {
 		nodes = append(nodes, ring.Node{ID: ring.NodeID(i + 1), Weight: 1})
 	}
-	r, err := ring.Build(nodes, ring.Options{Replicas: len(nodes), SlotsPerPartition: 1024})
+	r, err := ring.Build(nodes, ring.Options{Replicas: len(nodes) - s.others, SlotsPerPartition: 1024})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +159,7 @@ func newDriver(t *testing.T, s story) *driver {
 }
 
 func (d *driver) nameOf(id object.NodeID) string {
-	return string("-ABCD"[1+slices.Index(d.ring.Lookup(0), ring.NodeID(id))])
+	return string("FABCD"[1+slices.Index(d.ring.Lookup(0), ring.NodeID(id))])
 }
 
 func (d *driver) errorOf(result string) error {
@@ -208,11 +226,13 @@ type fakeOp struct {
 	gone        bool
 }
 
-func (o *fakeOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }
-func (o *fakeOp) TakeReply(reply []byte)        { o.reply = string(reply) }
-func (o *fakeOp) Abandoned() bool               { return o.gone }
-func (o *fakeOp) WantsReceipt() bool            { return o.name != "" }
-func (o *fakeOp) Decided() bool                 { return o.reply != "" }
+func (o *fakeOp) AppendReply(dst []byte) []byte         { return append(dst, o.reply...) }
+func (o *fakeOp) TakeReply(reply []byte)                { o.reply = string(reply) }
+func (o *fakeOp) Abandoned() bool                       { return o.gone }
+func (o *fakeOp) WantsReceipt() bool                    { return o.name != "" }
+func (o *fakeOp) Pops() bool                            { return o.name == "pop" }
+func (o *fakeOp) Decided() bool                         { return o.reply != "" }
+func (o *fakeOp) Renewal(object.HLC) dynamo.ForwardedOp { return &fakeOp{name: "renewal"} }
 
 func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) Repeat {
 	if first == nil {

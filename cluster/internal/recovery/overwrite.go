@@ -48,7 +48,7 @@ func (m *Machine) firstRun(timeout *dynamo.TimeoutError) (*receipt.Receipt, Deci
 	}
 }
 
-// write runs a repeat, and runs it again after transient failures. It reports whether the write has succeeded.
+// write runs a repeat or a renewal, and runs it again after transient failures. It reports whether the write has succeeded.
 func (m *Machine) write(op dynamo.ForwardedOp, end dynamo.Time) bool {
 	for inTime := true; inTime; inTime = m.backOff(end) {
 		err := m.do(Step{Kind: Write, Op: op, Until: end}).Err

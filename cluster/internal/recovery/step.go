@@ -61,6 +61,11 @@ const (
 	TransactionUnknown
 	Resent
 	ResendFailed
+	PopStored
+	PopAtFallback
+	PopFound
+	PopRenewed
+	PopUnknown
 	OverwriteStored
 	OverwriteFound
 	OverwriteAbsent
@@ -88,6 +93,11 @@ func (d Decision) String() string {
 		TransactionUnknown:  "transaction unknown",
 		Resent:              "resent",
 		ResendFailed:        "resend failed",
+		PopStored:           "pop stored here",
+		PopAtFallback:       "pop at a fallback",
+		PopFound:            "pop found",
+		PopRenewed:          "pop renewed",
+		PopUnknown:          "pop unknown",
 		OverwriteStored:     "overwrite stored here",
 		OverwriteFound:      "overwrite found",
 		OverwriteAbsent:     "overwrite absent",

@@ -47,7 +47,14 @@ func (t *Step) recovery() command.Recovery {
 
 // WantsReceipt implements cluster.ClientOp. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
 func (t *Step) WantsReceipt() bool {
-	return t.call.WriteLevel == cluster.Level{Level: cluster.LevelQuorum} && t.recovery() == command.ByRepeat
+	switch t.recovery() {
+	case command.ByRepeat:
+		return t.call.WriteLevel == cluster.Level{Level: cluster.LevelQuorum}
+	case command.ByRenewal:
+		return command.NewRenewal(t.op, 0) != nil
+	default:
+		return false
+	}
 }
 
 // Abandoned implements cluster.ClientOp.
@@ -56,8 +63,11 @@ func (t *Step) Abandoned() bool { return t.client != nil && t.client.PeerClosed(
 // Pops implements cluster.ClientOp.
 func (t *Step) Pops() bool { return t.recovery() == command.ByRenewal }
 
-// Renewal implements cluster.ClientOp, which never calls it.
-func (t *Step) Renewal(object.HLC) cluster.ForwardedOp { return nil }
+// Renewal implements cluster.ClientOp.
+func (t *Step) Renewal(after object.HLC) cluster.ForwardedOp {
+	op := command.NewRenewal(t.op, after)
+	return &Step{op: op, body: op, events: t.events}
+}
 
 // Repeat implements cluster.ClientOp.
 func (t *Step) Repeat(after object.HLC, first *cluster.Receipt) cluster.Repeat {
