@@ -38,7 +38,7 @@ const (
 	stringPrefix = "page:"
 	stream       = "orders"
 	streamGroup  = "workers"
-	lifetime     = 24 * time.Hour // no string expires during a measurement
+	lifetime     = 24 * time.Hour // expiring keys would count toward the workload that runs at that moment
 )
 
 func get(ctx context.Context, c *client) error { return c.Get(ctx, c.key(stringPrefix)).Err() }
@@ -65,11 +65,11 @@ func mget(ctx context.Context, c *client) error {
 
 const limitScript = `
 local calls = redis.call('INCR', KEYS[1])
-if calls == 1 then redis.call('EXPIRE', KEYS[1], 60) end
+if calls == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end
 return calls`
 
 func limit(ctx context.Context, c *client) error {
-	return c.Eval(ctx, limitScript, []string{c.key("rate:")}).Err()
+	return c.Eval(ctx, limitScript, []string{c.key("rate:")}, int(lifetime.Seconds())).Err()
 }
 
 func saveSession(ctx context.Context, c *client) error {
