@@ -13,27 +13,16 @@ import (
 func (key Key) loadRun(r *object.Run) error {
 	k := key.state
 	k.Look(key.host.Now())
-	if k.Row.HasElements {
-		return readRun(key, r)
-	}
-	covered, _ := key.withinEdges(r)
-	if allBare(r) {
-		covered.Low = covered.To
-	}
-	k.Runs = append(k.Runs, covered)
-	return nil
-}
-
-// readRun is loadRun for a key that has elements.
-func readRun(key Key, r *object.Run) error {
-	k := key.state
 	covered, read := key.withinEdges(r)
 	most := r.Most
 	if most > 0 && !bytes.HasPrefix(r.From, []byte{object.SubStringPage}) { // no other operation takes pages away
 		most += key.host.Contended(key.ref)
 	}
 	have := k.Elements
-	k.Elements = elementcache.TakeRoom()
+	k.Elements = nil
+	if k.Row.HasElements {
+		k.Elements = elementcache.TakeRoom()
+	}
 	live := 0
 	var near, far []byte // the living elements that came first and last
 	take := func(sub []byte, e *object.ElementRow) bool {
@@ -68,7 +57,7 @@ func readRun(key Key, r *object.Run) error {
 	if jumped || allBare(r) {
 		covered.Low = covered.To // replicas compare only what lives: see FixRuns
 	}
-	if err == nil && k.Row.Packed == nil {
+	if err == nil && k.Row.HasElements && k.Row.Packed == nil {
 		key.rememberEdges(&covered, near, far, r.Last)
 	}
 	if r.Last {
@@ -86,6 +75,9 @@ func readRun(key Key, r *object.Run) error {
 // what the row points to stay valid as long as the key row. With mayJump it may leave out deleted elements, and reports whether it has.
 func (key Key) eachOfRun(r *object.Run, mayJump bool, fn func(sub []byte, e *object.ElementRow) bool) (jumped bool, err error) {
 	k := key.state
+	if !k.Row.HasElements {
+		return false, nil
+	}
 	if k.Row.Packed != nil {
 		eachPacked(k.Row.Packed, r, fn)
 		return false, nil
