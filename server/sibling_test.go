@@ -246,6 +246,11 @@ func TestSiblingsOnAFallbackNode(t *testing.T) {
 	c.wantError("ERR this key does not keep siblings", "DELCTX", noCart, "")
 	c.siblings(cart, `["b"]`)
 	w.down[homes[0]].Store(false)
+	for i, n := range w.nodes {
+		if i != homes[0] {
+			n.PeerUp(object.NodeID(homes[0] + 1))
+		}
+	}
 	w.redraw(3)
 	eventually(t, "the hints have replaced the value", func() bool { return strings.HasSuffix(show(c.do("AT", "ALL", "GETCTX", cart)), ` ["b"]]`) })
 }
