@@ -13,6 +13,7 @@ type attempt struct {
 	*Transaction
 	loans
 	discovery discovery
+	leases    leases
 	assembly  *dynamo.Assembly
 	view      *object.View
 	stamp     object.Stamp // of the latest evaluation
@@ -99,7 +100,10 @@ func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
 	if reads.Open {
 		in.Load = a.load
 	}
-	a.failed, a.void = nil, false
+	a.failed, a.void, a.leases.kept = nil, false, nil
+	for i := range wants {
+		a.keepLease(&wants[i])
+	}
 	a.discovery.beginEvaluation()
 	more, err := a.assembly.Evaluate(in)
 	if a.failed != nil && !errors.Is(a.failed, errLate) {
@@ -108,7 +112,10 @@ func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
 	if a.discovery.guesses > 0 {
 		return false, nil // a real error comes again
 	}
-	return !more && !a.void && a.failed == nil, err
+	if more || a.void || a.failed != nil || err != nil {
+		return false, err
+	}
+	return !a.endChangedLeases(), nil
 }
 
 // errLate says that a load does not fit the running evaluation. The next evaluation has all of it from its start.
@@ -171,6 +178,7 @@ func (a *attempt) show(w *want, known bool) error {
 			return errLate
 		case !known:
 			*k = loan
+			a.keepLease(w)
 			k.Look(a.stamp.HLC)
 		case !object.Extend(k, &loan):
 			return errLate

@@ -113,6 +113,10 @@ func (h *scriptedHost) lend(name string) []byte {
 	}
 	k.Row.HasElements = name[0] == 'h' // a large hash, which is not lent whole
 	k.Look(h.clock)
+	if name[0] == 'l' { // a lease, which ends just after its loan
+		k.Row.Expiry = object.Expiry{Stamp: k.Row.Value.Stamp, At: h.clock.Millis() + 1}
+		h.clock = object.HLCOf(h.clock.Millis() + 2)
+	}
 	return object.AppendLent(nil, &k, nil)
 }
 

@@ -88,6 +88,8 @@ type KeyState struct {
 	// KeepsSiblings says that the key has the rule "conflict: siblings" on this node. Apply then turns writes of a string, and its deletion, into
 	// updates that replace the siblings in Row and no others.
 	KeepsSiblings bool
+	// IgnoresExpiry shows the key although its expiry has passed. The only change that may be stored then is a deletion of the whole key.
+	IgnoresExpiry bool
 	// Lender is set for a key that its primary has lent to another node (lend.go). It is a stamp that the primary has issued for the loan, and
 	// names the next actor among siblings, so that the primary can continue that actor. Increments continue the primary's totals.
 	Lender *Stamp
@@ -119,7 +121,7 @@ func (e *ElementState) Dirty() bool { return e.dirty }
 func (k *KeyState) Look(now HLC) {
 	k.now = now
 	k.Clear = MaxOf(k.Database, k.Row.Tombstone)
-	k.passed = expiryPassed(k.Row.Expiry.At, now) && k.Database.Before(k.Row.Expiry.Stamp)
+	k.passed = expiryPassed(k.Row.Expiry.At, now) && k.Database.Before(k.Row.Expiry.Stamp) && !k.IgnoresExpiry
 	if k.passed {
 		k.Clear = MaxOf(k.Clear, expiryClear(k.Row.Expiry.At))
 	}
