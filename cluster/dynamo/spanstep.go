@@ -105,7 +105,9 @@ func (s *SpanStep) Bytes() (n int) {
 }
 
 // AppendBody implements ForwardedOp.
-func (s *SpanStep) AppendBody(dst []byte) []byte { return s.Append(slices.Grow(dst, spanStepBytes+s.Bytes())) }
+func (s *SpanStep) AppendBody(dst []byte) []byte {
+	return s.Append(slices.Grow(dst, spanStepBytes+s.Bytes()))
+}
 
 // AppendReply implements ForwardedOp.
 func (s *SpanStep) AppendReply(dst []byte) []byte { return s.Reply.Append(dst) }
