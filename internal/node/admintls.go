@@ -188,7 +188,7 @@ func (l *dualListener) Close() error {
 func requireTLS(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case r.TLS != nil, r.URL.Path == "/healthz", r.URL.Path == "/readyz":
+		case r.TLS != nil, r.URL.Path == "/healthz", r.URL.Path == "/readyz", r.URL.Path == "/quorumz":
 			next.ServeHTTP(w, r)
 		case r.Method == http.MethodGet && r.Host != "" && strings.Contains(r.Header.Get("Accept"), "text/html"):
 			// Temporary, since a browser would remember a permanent redirect after the setting has changed.

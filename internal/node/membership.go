@@ -69,7 +69,11 @@ func newMembership(cfg conf.Config, n *Node) (m *membership, err error) {
 			default: // the node is stopping already
 			}
 		},
-		Tell: m.tell, ClientID: topology.ClientNodeID, Load: meter.Read, Auto: cfg.Rebalance == conf.RebalanceAuto, AcceptDataLoss: cfg.AcceptDataLoss,
+		Tell: func(l member.Layout) error {
+			n.probe.layout.Store(&l)
+			return m.tell(l)
+		},
+		ClientID: topology.ClientNodeID, Load: meter.Read, Auto: cfg.Rebalance == conf.RebalanceAuto, AcceptDataLoss: cfg.AcceptDataLoss,
 	})
 	return m, err
 }

@@ -85,6 +85,7 @@ type Node struct {
 	expiry    *expiryWatch
 	publisher editPublisher
 	gate      *login.Gate
+	probe     quorumProbe
 	watch     sync.WaitGroup
 	unwatch   context.CancelFunc
 }
@@ -158,6 +159,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		n.log.Warn("the remains of a restore were not deleted", "reason", err)
 	}
 	n.serving.Store(n.server)
+	n.probe.start(n.settings)
 	n.server.Start()
 	return n, nil
 }
@@ -209,8 +211,9 @@ func (n *Node) openAdmin(cfg conf.Config) {
 	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Gate: n.gate})
 }
 
-// adminRoutes adds the admin API and the console to the routes of the admin port.
+// adminRoutes adds /quorumz, the admin API and the console to the routes of the admin port.
 func (n *Node) adminRoutes(mux *http.ServeMux) {
+	mux.Handle("GET /quorumz", &n.probe)
 	n.api.Register(mux)
 	n.console.Register(mux)
 }
@@ -394,6 +397,7 @@ func (n *Node) drain(ctx context.Context) error {
 // Stop notifies the other nodes, closes the client ports, lets commands under way finish until ctx ends, and makes everything
 // durable.
 func (n *Node) Stop(ctx context.Context) error {
+	n.probe.stop()
 	var errs []error
 	if n.unwatch != nil {
 		n.unwatch()

@@ -135,9 +135,9 @@ func Rondo() Rules {
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/repository",
-				"internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
+				"internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/loglimit", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
 			},
-			"internal/node": {"server/conn", "server/consistency", "server/acl", "server/topology",
+			"internal/node": {"internal/reach", "server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"internal/admin/adminapi", "internal/admin/adminhttp", "internal/backup", "internal/backup/repository", "internal/backup/restorer", "internal/admin/console", "internal/admin/login", "internal/test/testcert", "internal/usage",
 			},
@@ -161,6 +161,8 @@ func Rondo() Rules {
 			"internal/test/hotpath":      {"cluster", "engine", "engine/object", "server/command"},
 			"internal/tool/lint":         {},
 			"internal/tool/api":          {},
+			"internal/reach":             {"cluster/quorum", "cluster/ring"},
+			"internal/loglimit":          {},
 			"internal/route":             {"cluster/quorum"},
 			"internal/statefile":         {},
 			"internal/test/testenv":      {},
@@ -211,7 +213,7 @@ func Rondo() Rules {
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread",
-			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
+			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/reach", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{
