@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Gossip is this node's membership. All methods may be called from any goroutine.
@@ -30,6 +31,7 @@ type Gossip struct {
 	locate      func(context.Context, string, netip.AddrPort, View) (string, error)
 
 	alive  atomic.Pointer[map[object.NodeID]struct{}]
+	sick   atomic.Pointer[map[object.NodeID]sickness.State] // nil while no member is sick
 	missed atomic.Pointer[Missing]
 
 	ctx    context.Context
@@ -183,6 +185,7 @@ func (g *Gossip) Update(m Meta) error {
 	}
 	g.change(func(time.Time) bool {
 		old := g.mine
+		m.Sickness = old.Sickness
 		g.mine.Meta, g.table.lineage = m, m.Lineage
 		g.table.changed = g.table.changed || !old.sameButLoad(&g.mine)
 		return true
@@ -223,6 +226,7 @@ func (g *Gossip) publish(now time.Time) {
 			alive[m.ID] = struct{}{}
 		}
 	}
+	g.sick.Store(g.latest.sickMembers())
 	g.alive.Store(&alive)
 	signal(g.tell)
 	signal(g.look)

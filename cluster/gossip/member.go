@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // State is this node's verdict on a member.
@@ -80,6 +81,8 @@ type Meta struct {
 	Waiting  bool         // for admission to the ring
 	OneSlot  object.DBSet // databases that keep all their keys in one slot each
 	Load     uint32       // thousandths of what the node can do; announced less often
+
+	Sickness sickness.State // Update leaves it unchanged: see AnnounceSickness
 
 	Description
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 const (
@@ -28,6 +29,8 @@ const (
 	flagLeaving = 1
 	flagSettled = 2
 	flagWaiting = 4
+	// sicknessShift places Meta.Sickness in the flags, where older releases ignore it.
+	sicknessShift = 3
 
 	metaHead = 2 + 3*8 + 2*4 // up to and with the weight
 	// Room that a node must leave free in its meta for the lists of varying length.
@@ -50,7 +53,7 @@ type announcement struct {
 // appendTo appends the bytes. REQUIRES: check passed, and the lists are within their bounds.
 func (a *announcement) appendTo(dst []byte) []byte {
 	limit := len(dst) + metaMax
-	flags := byte(0)
+	flags := byte(a.Sickness&sickness.MaxState) << sicknessShift
 	if a.leaving {
 		flags |= flagLeaving
 	}
@@ -201,7 +204,7 @@ func parseAnnouncement(b []byte) (announcement, error) {
 		return a, fmt.Errorf("%w: version %d, this node reads %d", ErrMeta, b[0], metaVersion)
 	}
 	a.leaving, a.settled = b[1]&flagLeaving != 0, b[1]&flagSettled != 0
-	a.Waiting = b[1]&flagWaiting != 0
+	a.Waiting, a.Sickness = b[1]&flagWaiting != 0, sickness.State(b[1]>>sicknessShift)&sickness.MaxState
 	r := metaReader{Reader: codec.NewReader(b[2:], ErrMeta)}
 	a.incarnation = object.Incarnation(r.Uint64())
 	a.Epoch, a.RingHash, a.Load, a.Weight = r.Uint64(), r.Uint64(), r.Uint32(), r.Uint32()

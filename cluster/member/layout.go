@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Layout is what clients are told of the ring.
@@ -22,6 +23,7 @@ type Place struct {
 	Node         object.NodeID
 	Client, Peer string // host:port
 	Failed       bool   // clients are not sent there
+	Sickness     sickness.State
 }
 
 // layout combines the ring with a view of gossip into what clients are told.
@@ -33,7 +35,9 @@ func (m *Membership) layout(v gossip.View) *Layout {
 		if g, ok := v.Get(a.ID); ok && g.Up() {
 			l.Disputed |= g.OneSlot ^ m.meta.OneSlot
 		}
-		l.Places = append(l.Places, Place{Node: a.ID, Client: a.Client, Peer: a.Peer, Failed: !m.Alive(a.ID) || m.doubted[a.ID]})
+		l.Places = append(l.Places, Place{
+			Node: a.ID, Client: a.Client, Peer: a.Peer, Failed: !m.Alive(a.ID) || m.doubted[a.ID], Sickness: m.gossip.Sickness(a.ID),
+		})
 	}
 	return l
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -45,6 +46,8 @@ type Member struct {
 	PeerPort int    // the cport in CLUSTER NODES
 	Failed   bool   // not reachable, so it has no slots
 	Slots    []SlotRun
+
+	Sickness sickness.State // a sick member has only the slots that have no healthy replica
 }
 
 // SlotRun is the slots from First to Last, both included.
@@ -155,10 +158,10 @@ func (t *Topology) placementOf(lists [][]int32, p int) Placement {
 			continue
 		}
 		at.Alive++
-		if at.Primary < 0 {
+		if t.displaces(i, at.Primary) {
 			at.Primary = i
 		}
-		if at.Other < 0 && i != t.SelfIndex {
+		if i != t.SelfIndex && t.displaces(i, at.Other) {
 			at.Other = i
 		}
 	}
@@ -176,6 +179,11 @@ func (t *Topology) placementOf(lists [][]int32, p int) Placement {
 		at.Primary = t.SelfIndex
 	}
 	return at
+}
+
+// displaces reports whether a living member is chosen in place of an earlier member of the list, which is -1 if there is none.
+func (t *Topology) displaces(i, earlier int32) bool {
+	return earlier < 0 || t.Members[earlier].Sickness.Sick() && !t.Members[i].Sickness.Sick()
 }
 
 // addRun gives partition p to member i. REQUIRES: partitions come in ascending order.

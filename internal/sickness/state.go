@@ -1,0 +1,31 @@
+package sickness
+
+// State says whether a node is sick, and why. The values are in gossip's metadata, so they are permanent, and at most MaxState.
+type State uint8
+
+// The states.
+const (
+	Healthy     State = iota
+	DiskFull          // the store refuses writes: it has too little disk space, or cannot create files
+	DiskSlow          // a synced write takes far longer than at the peers
+	DiskHanging       // a synced write does not return
+	CPUStarved        // the process waits for a processor far longer than its peers
+	CatchingUp        // the cause is gone, and the node is receiving the writes that it has missed
+
+	MaxState State = 7
+)
+
+// Sick reports whether the node is avoided as a primary and by reads. That includes CatchingUp.
+func (s State) Sick() bool { return s != Healthy }
+
+// Impaired reports whether the cause of the sickness lasts.
+func (s State) Impaired() bool { return s != Healthy && s != CatchingUp }
+
+// String returns the name that logs, metrics and the admin API use.
+func (s State) String() string {
+	names := [...]string{"healthy", "disk-full", "disk-slow", "disk-hanging", "cpu-starved", "catching-up"}
+	if int(s) >= len(names) {
+		return "sick" // a state of a later release
+	}
+	return names[s]
+}
