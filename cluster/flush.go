@@ -41,7 +41,8 @@ func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
 		level.Level = LevelQuorum
 	}
 	var calls []*Call
-	inScope := func(i int) bool { return scope == keyspace.All || n.view.IsPrimary(n.partitions.firstSlot(i)) }
+	covers := n.Keyspace().Covers(scope)
+	inScope := func(i int) bool { return covers(n.partitions.firstSlot(i)) }
 	for i, dbs := range planFlush(n.surveyor.survey(), object.DBSet(op), n.Ring(), inScope) {
 		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
 			c := &Call{Request: dynamo.Request{

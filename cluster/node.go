@@ -221,7 +221,7 @@ const elementBytes = 32 << 20
 func (n *Node) openPartitions(o *Options) {
 	n.elements = elementcache.New(elementBytes)
 	opts := dynamo.Options{
-		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(n.store, object.SpaceHint),
+		ID: n.id, Inc: n.view.Inc, Secret: n.secret, NoHints: holdsNone(n.store, object.SpaceHint),
 		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,

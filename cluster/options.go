@@ -55,7 +55,7 @@ type Options struct {
 	Links Links
 	Alive func(object.NodeID) bool
 	Parse func(slot object.Slot, body []byte) (dynamo.ForwardedOp, error)
-	DC    string // of this node
+	DC    string // ignored: the ring has this node's datacenter
 	// KeepsReceipts is never called.
 	//
 	// Deprecated: Every member that gets a link keeps receipts.

@@ -68,7 +68,7 @@ func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return bad.Value()
 	}
 	var names []resp.Value
-	next, err := s.keyReader().Scan(s.mode.scope(), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
+	next, err := s.keyReader().Scan(s.mode.scope(&s.exec), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
 		if o.wants(name, t) {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 		}
@@ -83,7 +83,7 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	limit := s.srv.live.Load().OutputBufferLimit
 	var names []resp.Value
 	var size int64
-	err := s.keyReader().Keys(s.mode.scope(), s.db, func(name []byte) bool {
+	err := s.keyReader().Keys(s.mode.scope(&s.exec), s.db, func(name []byte) bool {
 		if matches(args[1], name) {
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 			size += int64(len(name)) + 32
@@ -102,7 +102,7 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 }
 
 func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	name, ok, err := s.keyReader().RandomKey(s.mode.scope(), s.db)
+	name, ok, err := s.keyReader().RandomKey(s.mode.scope(&s.exec), s.db)
 	switch {
 	case err != nil:
 		return s.nodeError(err)
@@ -113,7 +113,7 @@ func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func dbSizeCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	n, err := s.keyReader().Size(s.mode.scope(), s.db)
+	n, err := s.keyReader().Size(s.mode.scope(&s.exec), s.db)
 	if err != nil {
 		return s.nodeError(err)
 	}
@@ -133,7 +133,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	if !flushOptionsOK(args[1:]) {
 		return resp.ErrSyntax.Value()
 	}
-	if err := s.srv.node.Flush(s.mode.scope(), db, s.exec.Levels.Current().Write); err != nil {
+	if err := s.srv.node.Flush(s.mode.scope(&s.exec), db, s.exec.Levels.Current().Write); err != nil {
 		return s.nodeError(err)
 	}
 	return resp.OK()

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // Node is what the server needs of a cluster's node. Its methods may be called concurrently.
@@ -89,10 +90,14 @@ type Keyspace interface {
 	Databases() [object.DBCount]keyspace.Database
 }
 
-// scope returns the keys that a connection sees: in cluster mode those that this node is the primary of, otherwise all.
-func (f mode) scope() keyspace.Scope {
-	if f == clusterMode {
-		return keyspace.Own
+// scope returns the keys that a connection sees: in cluster mode the slots that its map gives to this node, otherwise all. So a client
+// that visits each node of its map covers each key once.
+func (f mode) scope(x *executor.Executor) keyspace.Scope {
+	switch {
+	case f != clusterMode:
+		return keyspace.All
+	case x.Levels.SlotMap(x.Topology) != x.Topology:
+		return keyspace.OwnInDatacenter
 	}
-	return keyspace.All
+	return keyspace.Own
 }

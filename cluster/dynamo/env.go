@@ -64,8 +64,8 @@ func (en *env) localDC(r *Request) string {
 	if r != nil && len(r.members) > 0 {
 		r = r.members[0] // see batch.Class
 	}
-	if r == nil || r.from.node == 0 || en.opts.DC == "" {
-		return en.opts.DC
+	if r == nil || r.from.node == 0 || en.place.dc == "" {
+		return en.place.dc
 	}
 	return en.place.ring.DC(ring.NodeID(r.from.node))
 }

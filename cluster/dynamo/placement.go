@@ -23,11 +23,12 @@ type placement struct {
 	least     int             // how many owners the shorter list has
 	most      int             // how many the longer one has
 	self      int             // this node's index in ids; -1: it is no owner
+	dc        string          // this node's datacenter
 }
 
 // set reads the owners from a ring. self is this node's id.
 func (pl *placement) set(r *ring.Ring, self object.NodeID) {
-	pl.ring = r
+	pl.ring, pl.dc = r, r.DC(ring.NodeID(self))
 	pl.firstSlot = object.Slot(int(pl.number) * r.SlotsPerPartition())
 	pl.since, pl.self, pl.lead = r.Since(pl.number), -1, len(r.PreferenceList(pl.number))
 	pl.least, pl.most = pl.lead, pl.lead

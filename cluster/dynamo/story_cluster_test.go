@@ -167,7 +167,7 @@ func (a *actor) start() error {
 		Upgraded:      func() bool { return a.s.upgraded },
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
-		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, DC: a.s.ring.DC(ring.NodeID(a.id)), Limits: a.s.limits, Founds: a.lives == 1,
+		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
 		KeepReceipt: a.receipts.Keep, Receipts: a.receipts,
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil

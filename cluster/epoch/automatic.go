@@ -49,7 +49,7 @@ func (m *Machine) givenUp(now Time, id ring.NodeID) bool {
 // dead are removed. The order does not depend on that of gossip.
 func (m *Machine) wanted(now Time) (changes []ring.Change) {
 	for _, w := range m.view.Waiting {
-		if m.doc.Member(w.ID) != nil || !presentable(&w) || len(m.doc.Members)+len(changes) >= ring.MaxNodes {
+		if m.doc.Member(w.ID) != nil || !presentable(&w) || !m.doc.HasDC(w.DC) || len(m.doc.Members)+len(changes) >= ring.MaxNodes {
 			continue
 		}
 		changes = append(changes, ring.Change{Kind: ring.Join, Member: w})

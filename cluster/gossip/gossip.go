@@ -180,7 +180,7 @@ func (g *Gossip) Update(m Meta) error {
 	if m.Weight == 0 {
 		m.Weight = 1
 	}
-	if err := m.check(); err != nil {
+	if err := m.Check(); err != nil {
 		return err
 	}
 	g.change(func(time.Time) bool {

@@ -131,8 +131,8 @@ func appendAddress(dst []byte, addr, before string) ([]byte, string) {
 	return binary.BigEndian.AppendUint16(dst, port), host
 }
 
-// check returns an error that names the field which cannot be announced.
-func (m Meta) check() error {
+// Check returns an error that names the field which cannot be announced.
+func (m Meta) Check() error {
 	for _, f := range []struct{ name, addr string }{{"client", m.Client}, {"forward", m.Forward}, {"peer", m.Peer}} {
 		if f.addr == "" {
 			continue
@@ -228,7 +228,7 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	if r.Err() != nil {
 		return announcement{}, fmt.Errorf("%w: cut short or out of bounds", ErrMeta)
 	}
-	if err := a.check(); err != nil {
+	if err := a.Check(); err != nil {
 		return announcement{}, err
 	}
 	a.Description = r.description()

@@ -96,11 +96,11 @@ func TestMetaCheck(t *testing.T) {
 	} {
 		m := good
 		c.change(&m)
-		if err := m.check(); !errors.Is(err, ErrMeta) || !strings.Contains(err.Error(), c.want) {
+		if err := m.Check(); !errors.Is(err, ErrMeta) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want something with %q", name, err, c.want)
 		}
 	}
-	if err := good.check(); err != nil {
+	if err := good.Check(); err != nil {
 		t.Error(err)
 	}
 }
@@ -117,7 +117,7 @@ func FuzzMeta(f *testing.F) {
 			}
 			return
 		}
-		if err := a.check(); err != nil {
+		if err := a.Check(); err != nil {
 			t.Fatalf("read what cannot be told: %v", err)
 		}
 		again := a.appendTo(nil)
@@ -158,11 +158,11 @@ func TestDescriptionFollowsTheOlderFields(t *testing.T) {
 // A description never keeps a node from starting, and never makes its meta too long for memberlist.
 func TestDescriptionTakesTheSpaceThatIsLeft(t *testing.T) {
 	a := announcement{Meta: Meta{Client: strings.Repeat("a", maxHost) + ":1", Weight: 1}, incarnation: 1}
-	for next := a.Meta; next.check() == nil; next.Peer = "b" + cmp.Or(next.Peer, ":1") {
+	for next := a.Meta; next.Check() == nil; next.Peer = "b" + cmp.Or(next.Peer, ":1") {
 		a.Meta = next
 	}
 	a.Description = Description{Name: "node1", Version: strings.Repeat("v", maxPlace), Admin: "c:1"}
-	if err := a.check(); err != nil {
+	if err := a.Check(); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := parseAnnouncement(a.appendTo(nil)); err != nil || got.Description != a.Description {

@@ -77,7 +77,7 @@ func (o *Options) check() error {
 			return fmt.Errorf("gossip: seed %q: want host:port", s)
 		}
 	}
-	return o.Meta.check()
+	return o.Meta.Check()
 }
 
 // nodeName is the name of a node in memberlist: its id as 16 hex digits.

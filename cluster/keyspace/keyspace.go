@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Scope says which slots an operation on the keyspace covers. On a standalone node both scopes are the same.
+// Scope says which slots an operation on the keyspace covers. On a standalone node all scopes are the same.
 type Scope uint8
 
 // The scopes.
@@ -21,6 +21,8 @@ const (
 	Own Scope = iota
 	// All covers all slots.
 	All
+	// OwnInDatacenter is Own for cluster clients that know only the nodes of this datacenter.
+	OwnInDatacenter
 )
 
 // Partition is one of the node's partitions. Its methods take the partition's mutex.

@@ -94,7 +94,7 @@ func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 	v := r.keys.view()
 	var partitions []slotRange
 	for first, size := uint64(0), uint64(v.SlotsPerPartition()); first < object.SlotCount; first += size {
-		if scope == All || v.primary(first) == r.keys.o.ID {
+		if v.covers(scope, r.keys.o.ID, first) {
 			partitions = append(partitions, slotRange{first, first + size})
 		}
 	}

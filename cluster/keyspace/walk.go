@@ -57,7 +57,7 @@ func (w *walk) next() uint64 {
 }
 
 func (w *walk) inScope(slot uint64) bool {
-	return w.scope == All || w.electorate.primary(slot) == w.electorate.self
+	return w.electorate.covers(w.scope, w.electorate.self, slot)
 }
 
 // run returns the living keys from the cursor on, and moves the cursor behind them.

@@ -81,7 +81,7 @@ func (c *State) followRing(id object.NodeID) {
 		return
 	}
 	if c.meta.Rack != m.Rack || c.meta.DC != m.DC || c.meta.Weight != m.Weight {
-		c.Logger.Warn("rack, dc and weight are those that the ring has for this node", "rack", m.Rack, "dc", m.DC, "weight", m.Weight)
+		c.Logger.Warn("the settings rack, dc and weight differ from the ring, and are ignored: change them with rondo admin ring plan", "rack", m.Rack, "dc", m.DC, "weight", m.Weight)
 	}
 	c.meta.Rack, c.meta.DC, c.meta.Weight = m.Rack, m.DC, m.Weight
 }

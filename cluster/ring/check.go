@@ -184,7 +184,7 @@ func (d *Document) checkPlan() error {
 	for i := range p.Target {
 		t := &p.Target[i]
 		m := d.Member(t.ID)
-		if m == nil || i > 0 && t.ID <= p.Target[i-1].ID || t.Weight < 1 || t.Weight > MaxWeight || t.Rack != m.Rack || t.DC != m.DC {
+		if m == nil || i > 0 && t.ID <= p.Target[i-1].ID || t.Weight < 1 || t.Weight > MaxWeight || texts(t.Rack) != nil || t.DC != m.DC {
 			return bad("target %d", t.ID)
 		}
 		stay[t.ID] = !t.Leaving

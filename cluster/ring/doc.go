@@ -57,7 +57,7 @@
 // make documents:
 //
 //	Found        the first: a pure function of the founders
-//	Propose      the next one, which begins a plan: nodes that join, leave, or are removed or replaced, another N, other weights
+//	Propose      the next one, which begins a plan: nodes that join, leave, or are removed or replaced, another N, other weights or labels
 //	Next         the next stage of a plan, or what it waits for; then a document without the members that have left
 //	Abort        gives a plan up, as long as it is copying
 //	Recover      the first of a new lineage, when a majority of the voters is gone for good
@@ -75,7 +75,7 @@
 // documents:
 //
 //   - each partition has one full list that reads use, and it changes only from Copying to Reading;
-//   - Since of a partition is the epoch in which its lists or its stage last changed, and never goes back;
+//   - Since of a partition is the epoch in which its lists, its stage or the name of a datacenter last changed, and never goes back;
 //   - Next gives nothing before every live member has adopted the epoch, and a majority of the old and of the new owners of each
 //     partition that moves (in each datacenter, where N is set by datacenter). A plan that accepts loss does without the old
 //     owners' majority;

@@ -279,6 +279,7 @@ func Recover(d *Document, survivors []NodeID, cluster string) (*Document, error)
 	}
 	next := base.follow()
 	if len(changes) > 0 {
+		changes = append(changes, base.dropLostDCs(survivors)...)
 		p, err := base.Propose(changes, PlanOptions{AcceptLoss: true, By: "recover", Alive: func(id NodeID) bool { return slices.Contains(survivors, id) }})
 		if err != nil {
 			return nil, err

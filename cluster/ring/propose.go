@@ -47,6 +47,9 @@ type PlanOptions struct {
 	AcceptLoss bool              // continue from the owners that are left, even if a majority is dead
 	Alive      func(NodeID) bool // nil: all nodes are alive
 	By         string            // name of the operator, for people
+	// Guard refuses likely mistakes: a new datacenter without a SetReplicas, and a SetReplicas that names a datacenter without nodes
+	// or empties members that stay.
+	Guard bool
 }
 
 // Proposal is a plan with its effects.
@@ -84,6 +87,11 @@ func (d *Document) Propose(changes []Change, o PlanOptions) (*Proposal, error) {
 	s, err := d.staged(changes, o)
 	if err != nil {
 		return nil, err
+	}
+	if o.Guard {
+		if err := s.guard(); err != nil {
+			return nil, err
+		}
 	}
 	next, err := s.document(o)
 	if err != nil {
@@ -151,7 +159,8 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 		return nil, err
 	}
 
-	next := d.follow()
+	next := s.parent.follow()
+	next.PerDC = d.PerDC
 	next.Stage, next.Plan, next.Members = Copying, note, s.union
 	next.Lists = moveIndexes(d.Lists, before.members, s.union)
 	lists := moveIndexes(after.indexes(), after.members, s.union)
@@ -161,9 +170,13 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 		}
 	}
 	next.Since = next.touched(next.Moving)
+	relabelled := d != s.parent
+	if relabelled { // operations under way count their answers by the old names, so they begin again
+		next.Since = slices.Repeat(Epochs{next.Epoch}, len(lists))
+	}
 	if len(next.Moving) == 0 {
 		done := next.finished()
-		if done.Replicas == d.Replicas && slices.Equal(done.Members, d.Members) && maps.Equal(done.PerDC, d.PerDC) {
+		if !relabelled && done.Replicas == d.Replicas && slices.Equal(done.Members, d.Members) && maps.Equal(done.PerDC, d.PerDC) {
 			return nil, ErrNothing
 		}
 		return done, nil

@@ -57,9 +57,13 @@ const (
 	SetReplicas
 	// SetWeight: ID gets another Weight.
 	SetWeight
+	// SetDC: ID is in the datacenter Member.DC from the beginning of the plan, even if the plan is aborted.
+	SetDC
+	// SetRack: ID is in the rack Member.Rack once the plan is done.
+	SetRack
 )
 
-var changeNames = [...]string{Join: "join", Leave: "leave", Remove: "remove", Replace: "replace", SetReplicas: "replicas", SetWeight: "weight"}
+var changeNames = [...]string{Join: "join", Leave: "leave", Remove: "remove", Replace: "replace", SetReplicas: "replicas", SetWeight: "weight", SetDC: "dc", SetRack: "rack"}
 
 // String names the kind as operators write it.
 func (k ChangeKind) String() string {
@@ -86,8 +90,8 @@ func (k *ChangeKind) UnmarshalText(b []byte) error {
 // Change is one change of a plan. Its kind decides which fields are used.
 type Change struct {
 	Kind     ChangeKind     `json:"kind"`
-	ID       NodeID         `json:"id,omitempty"`     // Leave, Remove, Replace, SetWeight
-	Member   Member         `json:"member,omitzero"`  // Join, Replace. Weight 0: that of the replaced node, otherwise 1
+	ID       NodeID         `json:"id,omitempty"`     // Leave, Remove, Replace, SetWeight, SetDC, SetRack
+	Member   Member         `json:"member,omitzero"`  // Join, Replace, SetDC, SetRack. Weight 0: that of the replaced node, otherwise 1
 	Weight   uint32         `json:"weight,omitempty"` // SetWeight
 	Replicas int            `json:"replicas,omitempty"`
 	PerDC    map[string]int `json:"replicas_by_dc,omitempty"`

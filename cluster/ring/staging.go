@@ -8,7 +8,8 @@ import (
 
 // staging is a plan that is being made from changes.
 type staging struct {
-	from     *Document
+	parent   *Document
+	from     *Document // parent, with the new names of datacenters
 	changes  []Change
 	target   []Member          // by id: the members afterwards
 	union    []Member          // by id: the members before and afterwards
@@ -25,8 +26,13 @@ func (d *Document) staged(changes []Change, o PlanOptions) (*staging, error) {
 	if len(changes) > MaxChanges {
 		return nil, fmt.Errorf("%w: %d changes, at most %d", ErrChange, len(changes), MaxChanges)
 	}
+	parent := d
+	d, err := parent.relabel(changes)
+	if err != nil {
+		return nil, err
+	}
 	s := &staging{
-		from: d, changes: slices.Clone(changes), target: slices.Clone(d.Members), heirs: map[NodeID]NodeID{},
+		parent: parent, from: d, changes: slices.Clone(changes), target: slices.Clone(d.Members), heirs: map[NodeID]NodeID{},
 		replicas: d.Replicas, perDC: d.PerDC,
 	}
 	for i := range s.changes {
@@ -61,6 +67,8 @@ func (s *staging) apply(c *Change, o PlanOptions) error {
 		return s.join(c)
 	case SetReplicas:
 		return s.setReplicas(c)
+	case SetDC:
+		return nil // see relabel
 	}
 	i := s.at(c.ID)
 	if i < 0 {
@@ -81,6 +89,8 @@ func (s *staging) apply(c *Change, o PlanOptions) error {
 			return fmt.Errorf("%w: node %016x, weight %d, want 1..%d", ErrChange, c.ID, c.Weight, MaxWeight)
 		}
 		s.target[i].Weight = c.Weight
+	case SetRack:
+		s.target[i].Rack = c.Member.Rack
 	default:
 		return fmt.Errorf("%w: %v", ErrChange, c.Kind)
 	}

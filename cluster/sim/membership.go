@@ -86,7 +86,7 @@ func (n *node) makeParts(d *ring.Document) {
 	n.durable = make([]uint64, r.Partitions())
 	n.works = make([]ring.Epoch, r.Partitions())
 	n.transfers = make([]transfer, r.Partitions())
-	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, DC: n.dc, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
+	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
 	opts.Upgraded = n.upgrade.predicate(w, n.index)
 	n.outbox.predicate = opts.Upgraded
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/user"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -49,7 +50,7 @@ func whoAmI() string {
 func newRingPlan(p process) *cobra.Command {
 	o := &adminFlags{p: p}
 	var x adminapi.Change
-	var replace, weights []string
+	var replace, weights, dcs, racks []string
 	replicas := ""
 	cmd := &cobra.Command{
 		Use: "plan", Short: "Preview changes to the ring, and stage them for commit", Args: cobra.NoArgs,
@@ -73,6 +74,12 @@ To name a node, give its name, its id or one of its addresses.`,
 				}
 				x.Weights = append(x.Weights, adminapi.Weight{Node: w[:at], Weight: uint32(n)})
 			}
+			if x.DCs, err = parseLabels(dcs); err != nil {
+				return fmt.Errorf("--dc %w", err)
+			}
+			if x.Racks, err = parseLabels(racks); err != nil {
+				return fmt.Errorf("--rack %w", err)
+			}
 			if replicas != "" {
 				if x.Replicas, x.PerDC, err = parseReplicas(replicas); err != nil {
 					return fmt.Errorf("--replicas %w", err)
@@ -87,7 +94,9 @@ To name a node, give its name, its id or one of its addresses.`,
 	f.StringSliceVar(&x.Remove, "remove", nil, "dead members")
 	f.StringSliceVar(&replace, "replace", nil, "old=new: a waiting node takes over the partitions of a member")
 	f.StringSliceVar(&weights, "weight", nil, "node=weight: change a member's share of the data")
-	f.StringVar(&replicas, "replicas", "", "new number of replicas, in total or by datacenter: eu=3,us=2")
+	f.StringSliceVar(&dcs, "dc", nil, "node=name, or all=name: name or rename the datacenter of members")
+	f.StringSliceVar(&racks, "rack", nil, "node=name: change a member's rack")
+	f.StringVar(&replicas, "replicas", "", "new number of replicas, in total or by datacenter: eu=3,us=3")
 	return o.bind(cmd, true, false)
 }
 
@@ -96,7 +105,12 @@ func planText(r *adminapi.ChangeReply) string {
 	if f == nil {
 		return ""
 	}
-	table := "NODE\tNAME\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t\n"
+	table := "NODE\tNAME\tCLIENTS\tVNODES\tAFTER\tTO COPY\tSHARE\t"
+	labelled := slices.ContainsFunc(f.Nodes, func(n adminapi.PlanNode) bool { return n.DC != "" || n.Rack != "" })
+	if labelled {
+		table += "DC\tRACK\t"
+	}
+	table += "\n"
 	for _, n := range f.Nodes {
 		what := ""
 		switch {
@@ -104,6 +118,9 @@ func planText(r *adminapi.ChangeReply) string {
 			what = "joins"
 		case n.Goes:
 			what = "leaves"
+		}
+		if labelled {
+			what = orDash(n.DC) + "\t" + orDash(n.Rack) + "\t" + what
 		}
 		table += fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Name), orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
 	}
@@ -191,6 +208,18 @@ may show a part of a transaction.`,
 	return o.bind(cmd, false, true)
 }
 
+// parseLabels parses pairs of the form node=name.
+func parseLabels(pairs []string) (labels []adminapi.Label, err error) {
+	for _, pair := range pairs {
+		node, name, ok := strings.Cut(pair, "=")
+		if !ok {
+			return nil, fmt.Errorf("%s: expected node=name, or all=name", pair)
+		}
+		labels = append(labels, adminapi.Label{Node: node, Name: name})
+	}
+	return labels, nil
+}
+
 // parseReplicas parses a number, or numbers by datacenter: eu=3,us=2.
 func parseReplicas(text string) (n int, byDC map[string]int, err error) {
 	if n, err = strconv.Atoi(text); err == nil {
@@ -198,7 +227,7 @@ func parseReplicas(text string) (n int, byDC map[string]int, err error) {
 	}
 	byDC, ok := conf.ParseCopies(text)
 	if !ok || byDC == nil {
-		return 0, nil, fmt.Errorf("%q: expected a number, or numbers by datacenter such as eu=3,us=2", text)
+		return 0, nil, fmt.Errorf("%q: expected a number, or numbers by datacenter such as eu=3,us=3", text)
 	}
 	return 0, byDC, nil
 }

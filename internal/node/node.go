@@ -349,7 +349,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
 		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
 		o.Catalog = n.catalog
-		o.DC = n.state.Document().Holds(id).DC
 		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), n.settings.current().TransferRate
 	}
 	made, err := cluster.NewNode(o)

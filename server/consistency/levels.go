@@ -30,6 +30,13 @@ func (l Levels) Linear(write bool) bool {
 	return l.Read.Level == cluster.LevelLinear
 }
 
+// Local reports whether reads or writes are at LOCAL_ONE or LOCAL_QUORUM.
+func (l Levels) Local() bool { return isLocal(l.Read) || isLocal(l.Write) }
+
+func isLocal(l cluster.Level) bool {
+	return l.Level == cluster.LevelLocalOne || l.Level == cluster.LevelLocalQuorum
+}
+
 // For returns the levels that a node gets for an operation. If the operation is not at LINEAR, QUORUM takes the place of LINEAR in the other
 // half of the pair: the operation may run on a node that does not know LINEAR.
 func (l Levels) For(write bool) Levels {

@@ -32,9 +32,10 @@ type Topology struct {
 	SelfIndex   int32 // of this node in Members
 	ServedSlots int   // number of slots with a living replica
 
-	shift   uint // slot>>shift is the partition
-	places  []Placement
-	replies Replies
+	shift      uint // slot>>shift is the partition
+	places     []Placement
+	replies    Replies
+	datacenter *Topology
 }
 
 // Member is a node of the ring as clients see it.
@@ -46,6 +47,7 @@ type Member struct {
 	PeerPort int    // the cport in CLUSTER NODES
 	Failed   bool   // not reachable, so it has no slots
 	Slots    []SlotRun
+	DC       string // its datacenter
 
 	Sickness sickness.State // a sick member has only the slots that have no healthy replica
 }
@@ -120,7 +122,11 @@ func New(v View) (*Topology, error) {
 	for p := range t.places {
 		t.places[p].Local = t.places[p].Local || v.Owns != nil && v.Owns(p)
 	}
-	return t, nil
+	var err error
+	if local, ok := v.within(t.Members[t.SelfIndex].DC); ok {
+		t.datacenter, err = New(local)
+	}
+	return t, err
 }
 
 // assign finds out which members serve which partitions.

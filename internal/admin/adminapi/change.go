@@ -9,6 +9,8 @@ type Change struct {
 	Remove     []string       `json:"remove,omitempty"`
 	Replace    []Replacement  `json:"replace,omitempty"`
 	Weights    []Weight       `json:"weights,omitempty"`
+	DCs        []Label        `json:"dcs,omitempty"`
+	Racks      []Label        `json:"racks,omitempty"`
 	Replicas   int            `json:"replicas,omitempty"`
 	PerDC      map[string]int `json:"replicas_by_dc,omitempty"`
 	AcceptLoss bool           `json:"accept_data_loss,omitempty"`
@@ -27,6 +29,12 @@ type Replacement struct {
 type Weight struct {
 	Node   string `json:"node"`
 	Weight uint32 `json:"weight"`
+}
+
+// Label is the new datacenter or rack of a member, or of "all" members.
+type Label struct {
+	Node string `json:"node"`
+	Name string `json:"name"`
 }
 
 // ChangeReply is the result of a Change.
@@ -55,6 +63,8 @@ type PlanNode struct {
 	ID     string  `json:"id"`
 	Name   string  `json:"name,omitempty"`
 	Client string  `json:"client,omitempty"`
+	DC     string  `json:"dc,omitempty"`   // after the plan
+	Rack   string  `json:"rack,omitempty"` // after the plan
 	Before int     `json:"before"`
 	After  int     `json:"after"`
 	In     int     `json:"in"` // vnodes to copy

@@ -46,7 +46,7 @@ func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	api.node.Log.Info("order", "action", o.Action, "by", o.By, "outcome", out.Code.String(), "text", out.Text, "epoch", uint64(out.Epoch))
-	reply := adminapi.ChangeReply{OK: out.Code == epoch.CodeOK, Code: out.Code.String(), Text: refusalReason(out), Epoch: uint64(out.Epoch), Figures: planOf(m, out.Figures)}
+	reply := adminapi.ChangeReply{OK: out.Code == epoch.CodeOK, Code: out.Code.String(), Text: refusalReason(out), Epoch: uint64(out.Epoch), Figures: planOf(m, out.Figures, c.Changes)}
 	if about != 0 {
 		reply.Node = member.HexID(about)
 	}
@@ -107,7 +107,10 @@ func newClusterID() string {
 // ringChanges returns the changes in a request. A plan that names none admits all waiting nodes.
 func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change, err error) {
 	v := m.Gossip().View()
-	if o.Action == "plan" && len(o.Join)+len(o.Leave)+len(o.Remove)+len(o.Replace)+len(o.Weights)+len(o.PerDC) == 0 && o.Replicas == 0 {
+	if changes, err = labelChanges(m, v, o); err != nil {
+		return nil, err
+	}
+	if o.Action == "plan" && len(changes)+len(o.Join)+len(o.Leave)+len(o.Remove)+len(o.Replace)+len(o.Weights)+len(o.PerDC) == 0 && o.Replicas == 0 {
 		o.Join = []string{"all"}
 	}
 	for _, name := range o.Join {
@@ -275,7 +278,7 @@ func survivorIDs(m *member.Membership, names []string) (ids []ring.NodeID, err e
 	return ids, nil
 }
 
-func planOf(m *member.Membership, f *epoch.Figures) *adminapi.Plan {
+func planOf(m *member.Membership, f *epoch.Figures, changes []ring.Change) *adminapi.Plan {
 	if f == nil {
 		return nil
 	}
@@ -289,6 +292,7 @@ func planOf(m *member.Membership, f *epoch.Figures) *adminapi.Plan {
 			a := m.AddressesOf(d, v)
 			line.Client, line.Name = a.Client, a.Name
 		}
+		line.DC, line.Rack = labelsAfter(m.View().Document.Member(x.ID), x.ID, changes)
 		out.Nodes = append(out.Nodes, line)
 	}
 	return out

@@ -32,6 +32,7 @@ type Levels struct {
 	chosen    consistency.Levels // own, completed by user
 	current   consistency.Levels // for keys without a rule
 	open      bool               // chosen lacks a level, so rules matter
+	local     bool               // some keys have a local level, regardless of Force
 	policy    *Policy
 }
 
@@ -52,6 +53,7 @@ func (l *Levels) SetOwn(own consistency.Levels) {
 	l.own, l.chosen = own, own.Or(l.user)
 	l.open = l.chosen.Read.Level == 0 || l.chosen.Write.Level == 0
 	l.current = l.chosen.Or(l.policy.Defaults)
+	l.local = l.anyLocal()
 }
 
 // SetUser replaces the levels of the connection's user.
