@@ -8,12 +8,14 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/loglimit"
 )
 
 // logging is the destination of a node's log lines. Its level may change while the node runs.
 type logging struct {
 	*slog.Logger
 	level *slog.LevelVar
+	limit *loglimit.Handler
 	file  *logFile // nil: the log goes to a stream that this package does not close
 }
 
@@ -30,10 +32,11 @@ func openLog(cfg conf.Config, stderr io.Writer) (*logging, error) {
 	}
 	options := &slog.HandlerOptions{Level: l.level}
 	if cfg.LogFormat == conf.LogJSON {
-		l.Logger = slog.New(slog.NewJSONHandler(out, options))
+		l.limit = loglimit.New(slog.NewJSONHandler(out, options))
 	} else {
-		l.Logger = slog.New(slog.NewTextHandler(out, options))
+		l.limit = loglimit.New(slog.NewTextHandler(out, options))
 	}
+	l.Logger = slog.New(l.limit)
 	return l, nil
 }
 
@@ -51,6 +54,7 @@ func (l *logging) hangup() {
 }
 
 func (l *logging) Close() error {
+	l.limit.Close()
 	if l.file == nil {
 		return nil
 	}
