@@ -38,6 +38,16 @@ type Moves struct {
 	Rate      float64 // bytes a second, recently
 	// ETA is how long the rest takes at that rate; negative: not known.
 	ETA time.Duration
+
+	advanced time.Time // zero while the ring is stable and nothing is left
+}
+
+// Idle returns for how long the node has made no progress in a change of the ring. Waiting for the rate limit counts as progress.
+func (s Moves) Idle(now time.Time) time.Duration {
+	if s.advanced.IsZero() {
+		return 0
+	}
+	return now.Sub(s.advanced)
 }
 
 // MoverOptions are the parameters of a Mover.
@@ -66,6 +76,7 @@ type Mover struct {
 	meter      meter
 	reported   epoch.Progress
 	reportedAt time.Time
+	advanced   time.Time // the last progress
 
 	mu    sync.Mutex
 	moves Moves
@@ -183,6 +194,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 	}
 	m.limit.setRate(m.rate.Load())
 	if wait := m.limit.wait(now); wait > 0 {
+		m.advanced = now
 		return min(wait, moveRest)
 	}
 	blocked := true
@@ -276,6 +288,12 @@ func (m *Mover) report(now time.Time) (more bool) {
 		s.ETA, s.Rate = 0, 0
 	case s.Rate > 0 && s.BytesLeft > 0:
 		s.ETA = time.Duration(float64(s.BytesLeft) / s.Rate * float64(time.Second))
+	}
+	if was := m.Status(); s.Epoch != was.Epoch || s.Left != was.Left || s.Rows > was.Rows || s.BytesDone > was.BytesDone {
+		m.advanced = now
+	}
+	if left > 0 || w.stage != ring.Stable {
+		s.advanced = m.advanced
 	}
 	m.mu.Lock()
 	m.moves = s

@@ -27,6 +27,31 @@ func TestProgressIsReportedAgain(t *testing.T) {
 	}
 }
 
+func TestIdleTime(t *testing.T) {
+	m := NewMover(MoverOptions{})
+	w, now := &m.work, time.Unix(1, 0)
+	for i, step := range []struct {
+		change  func()
+		minutes time.Duration
+	}{
+		{func() { *w = work{epoch: 3, stage: ring.Copying, copies: []int{1, 2}} }, 0},
+		{func() {}, 1},
+		{func() { w.copies = []int{2, 1} }, 2},
+		{func() { w.bytes++ }, 0},
+		{func() { w.copies = nil }, 0},
+		{func() {}, 1}, // the change waits for another node
+		{func() { *w = work{epoch: 5, stage: ring.Stable} }, 0},
+		{func() {}, 0},
+	} {
+		now = now.Add(time.Minute)
+		step.change()
+		m.report(now)
+		if got := m.Status().Idle(now); got != step.minutes*time.Minute {
+			t.Errorf("step %d: idle for %v", i, got)
+		}
+	}
+}
+
 // unserved is a node that serves none of its partitions.
 type unserved struct {
 	Node

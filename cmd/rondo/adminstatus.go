@@ -165,6 +165,8 @@ func membersTable(members []adminapi.Member, wide bool) string {
 
 func memberState(m *adminapi.Member) string {
 	switch {
+	case m.Sickness != "":
+		return "SICK(" + m.Sickness + ")"
 	case m.Doubt != "":
 		return "SUSPECT"
 	case !m.Alive:

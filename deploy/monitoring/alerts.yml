@@ -49,6 +49,14 @@ groups:
       summary: "{{ $labels.job }}: at least one node is down, or cut off from the other nodes."
       manual: docs/operations.md#check-the-cluster
 
+  - alert: RondoNodeSick
+    expr: max by (job, name, cause) (rondo_member_sick) == 1
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.name }} is sick ({{ $labels.cause }}), and the other nodes avoid it. rondo admin ring status has the next step."
+      manual: docs/operations.md#the-verdict
+
   - alert: RondoScrapeFailed
     expr: rondo:up == 0 and on (job) max by (job) (rondo:up) == 1
     for: 2m
@@ -148,6 +156,7 @@ groups:
     expr: >-
       max by (job) (rondo_ring_stage) > 0
       unless sum by (job) (rate(rondo_core_moved_in_bytes_total[5m])) > 0
+      or max by (job) (rondo_moves_idle_seconds and rondo_moves_partitions_left > 0) > 60
     for: 15m
     labels: {severity: warning}
     annotations:

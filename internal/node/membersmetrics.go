@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/gossip"
@@ -90,6 +92,7 @@ func (m *membership) movesFigures() []figure {
 		figureOf("moves_bytes_done", "Bytes that this node has copied or cleared in this epoch.", moves.BytesDone),
 		figureOf("moves_bytes_left", "Bytes that this node has still to copy or to clear, estimated.", moves.BytesLeft),
 		figureOf("moves_bytes_per_second", "Bytes a second that this node copies or clears, lately.", moves.Rate),
+		figureOf("moves_idle_seconds", "How long this node has copied and cleared nothing during a change of the ring.", moves.Idle(time.Now()).Seconds()),
 		figureOf("moves_eta_seconds", "How long the rest takes at that rate; -1: not known.", adminapi.ETASeconds(moves)),
 	}
 }
@@ -106,6 +109,11 @@ func (m *membership) memberFigures() []figure {
 			state = known.State.String()
 		}
 		states[state]++
+		// Every node reports the sick members, because a sick node may not answer a scrape.
+		if s := m.Gossip().Sickness(id); s.Sick() || id == m.Self() {
+			sick := figureOf("member_sick", "1 while a member is sick, so that the other nodes avoid it.", b2i(s.Sick()))
+			all = append(all, ofNode(id, sick.with("name", cmp.Or(m.AddressesOf(&d, v).Name, member.HexID(id))).with("cause", s.String()))...)
+		}
 		if id != m.Self() {
 			all = append(all, ofNode(id,
 				figureOf("clock_refused_messages_total", "Messages of a node that were refused because its clock is too far ahead.", drifts[id].Messages),

@@ -15,7 +15,7 @@ type Verdict string
 const (
 	Healthy  Verdict = "HEALTHY"   // all members serve, and no copy is known to be behind
 	Degraded Verdict = "DEGRADED"  // QUORUM has enough replicas, but something is wrong
-	NoQuorum Verdict = "NO QUORUM" // the queried node cannot serve some keys at QUORUM
+	NoQuorum Verdict = "NO QUORUM" // the queried node cannot read or cannot write some keys at QUORUM
 )
 
 // Health is the verdict on a ring, as the queried node sees it.
@@ -46,6 +46,9 @@ func Judge(p *Ring) Health {
 		return j.Health
 	}
 	j.quorum()
+	j.writes(p.Members)
+	j.replacements()
+	j.sickMembers()
 	j.absentMembers()
 	j.liveMembers(p.Members)
 	j.copies()
@@ -79,6 +82,7 @@ func (j *judgement) withoutRing() {
 	switch j.p.State {
 	case StateStandalone:
 		if j.p.Local != nil {
+			j.writes([]Member{*j.p.Local})
 			j.liveMembers([]Member{*j.p.Local})
 		}
 		j.find(Healthy, standaloneText, "")
@@ -143,7 +147,7 @@ func absence(m *Member) (why, next string) {
 
 // absentMembers has one sentence for all members that are absent for the same reason.
 func (j *judgement) absentMembers() {
-	for left := where(j.p.Members, func(m *Member) bool { return !m.Alive }); len(left) > 0; {
+	for left := where(j.p.Members, func(m *Member) bool { return !m.Alive && m.Sickness == "" }); len(left) > 0; {
 		first := left[0]
 		why, next := absence(&first)
 		same := func(m *Member) bool { other, _ := absence(m); return other == why }
@@ -234,6 +238,7 @@ func (j *judgement) change() {
 		j.find(Degraded, "The ring cannot change, because no majority of the voters is reachable.", "")
 	}
 	stuck := where(p.Members, func(m *Member) bool { return (!m.Alive || m.Unwritable != "") && strings.Contains(p.Wait, m.ID) })
+	stalled, joining := j.stalledMembers(), where(p.Waiting, func(m *Member) bool { return m.Replaces == "" })
 	follow := "Follow the change: " + runWatch
 	switch stable := p.Stage == ring.Stable.String(); {
 	case !stable && len(stuck) > 0:
@@ -242,16 +247,19 @@ func (j *judgement) change() {
 			text += " You can cancel it with rondo admin ring abort."
 		}
 		j.find(Degraded, text, "")
+	case len(stalled) > 0:
+		j.find(Degraded, "A change of the ring has stalled: "+j.names(stalled)+" made no progress for over a minute.",
+			"Read the logs of "+p.Label(stalled[0].ID)+" and of the other replicas. To look for damaged files: rondo admin scrub --watch")
 	case !stable:
 		j.find(Healthy, fmt.Sprintf("A change of the ring is under way: stage %s, %s.", p.Stage, Count(p.Moving, "partition", "partitions")), follow)
 	case p.Clearing > 0 || slices.ContainsFunc(p.Members, func(m Member) bool { return m.Leaving && m.Alive }):
 		j.find(Healthy, "A change of the ring is ending: the old owners hand over and delete the moved data.", follow)
-	case len(p.Waiting) > 0 && p.Auto:
-		j.find(Healthy, j.subject(p.Waiting, "is", "are")+" about to join.", follow)
+	case len(joining) > 0 && p.Auto:
+		j.find(Healthy, j.subject(joining, "is", "are")+" about to join.", follow)
 	case !p.Cleared && j.Verdict == Healthy:
 		j.find(Healthy, "Some members have not confirmed the current ring yet.", "")
-	case len(p.Waiting) > 0:
-		j.find(Healthy, j.subject(p.Waiting, "waits", "wait")+" to be admitted.", "Preview the change: rondo admin ring plan")
+	case len(joining) > 0:
+		j.find(Healthy, j.subject(joining, "waits", "wait")+" to be admitted.", "Preview the change: rondo admin ring plan")
 		return
 	default:
 		return

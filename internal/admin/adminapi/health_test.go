@@ -24,6 +24,29 @@ func ringOf(n int, down ...int) *Ring {
 	return p
 }
 
+// fill fills the disks of the nodes with the given numbers.
+func fill(nodes ...int) func(*Ring) {
+	return func(p *Ring) {
+		for i := range p.Members {
+			p.Members[i].ID = fmt.Sprintf("%016x", i+1)
+		}
+		for _, i := range nodes {
+			p.Members[i-1].Unwritable = DiskIsFull
+		}
+		p.CountUnwritable([][]object.NodeID{{1, 2, 3}})
+	}
+}
+
+// idle makes a change wait for the third node, and says for how long each node has moved nothing.
+func idle(stage string, left uint32, seconds ...int64) func(*Ring) {
+	return func(p *Ring) {
+		p.Stage, p.Wait, p.Members[2].PartitionsLeft = stage, "waits for id3", left
+		for i, s := range seconds {
+			p.Members[i].MovesIdleSeconds = s
+		}
+	}
+}
+
 func TestJudge(t *testing.T) {
 	for name, c := range map[string]struct {
 		ring         *Ring
@@ -62,11 +85,28 @@ func TestJudge(t *testing.T) {
 			Healthy, false, "id9 (h:9) is about to join", runWatch},
 		"a spare node": {ringOf(3), func(p *Ring) { p.Waiting = []Member{{ID: "id9", Client: "h:9"}} }, Healthy, true, "waits to be admitted", "ring plan"},
 
+		"a slow disk":    {ringOf(3), func(p *Ring) { p.Members[2].Sickness = "disk-slow" }, Degraded, false, "n3 (h:3) is sick: its disk is much slower", "by itself: " + runWait},
+		"a hanging disk": {ringOf(3, 3), func(p *Ring) { p.Members[2].Sickness = "disk-hanging" }, Degraded, false, "its disk does not answer", "replace the node. Then wait for the ring: " + runWait},
+		"one is full":    {ringOf(3), fill(3), Degraded, false, "refuses writes", runWait},
+		"two are full":   {ringOf(3), fill(2, 3), NoQuorum, false, "Reads and deletes still work", "on n2 and n3. Writes then resume automatically: " + runWait},
+		"full and down":  {ringOf(3, 2), fill(3), NoQuorum, false, "Writes at QUORUM fail for 1 of 1", runWait},
+		"full and apart": {ringOf(5), fill(3, 4, 5), Degraded, false, "refuse writes", runWait},
+
+		"a stalled copy":    {ringOf(3), idle("copying", 1, 0, 0, 60), Degraded, false, "stalled: n3 made", "scrub --watch"},
+		"a stalled cleanup": {ringOf(3), idle("stable", 1, 0, 0, 60), Degraded, false, "stalled: n3 made", "scrub --watch"},
+		"a standstill":      {ringOf(3), idle("copying", 0, 60, 60, 60), Degraded, false, "stalled: n3 made", "scrub --watch"},
+		"a long copy":       {ringOf(3), idle("copying", 1, 900, 900, 59), Healthy, false, "under way", runWatch},
+
+		"a replacement": {ringOf(3, 3), func(p *Ring) { p.Auto, p.Waiting = true, []Member{{ID: "id9", Replaces: "id3"}} },
+			Degraded, false, "waits to replace n3.", "node replace id3 id9"},
+		"a mistyped replacement": {ringOf(3), func(p *Ring) { p.Waiting = []Member{{ID: "id9", Replaces: "x", ReplaceError: "no member"}} },
+			Degraded, false, "waits to replace x, but no member.", runStatus},
+
 		"an older node with hints":        {ringOf(3), func(p *Ring) { p.Self, p.Copies.Hinted = "", 1 }, Degraded, false, "missed writes", runWait},
 		"an older node without an answer": {ringOf(3), func(p *Ring) { p.Self, p.Copies.Silent = "", 1 }, Degraded, false, "1 of the live members did not answer", runList},
 
 		"standalone":          {&Ring{State: StateStandalone}, nil, Healthy, true, "standalone", ""},
-		"standalone and full": {&Ring{State: StateStandalone, Local: &Member{Alive: true, Unwritable: "disk full"}}, nil, Degraded, false, "refuses writes", runWait},
+		"standalone and full": {&Ring{State: StateStandalone, Local: &Member{Alive: true, Unwritable: "disk full"}}, nil, NoQuorum, false, "refuses writes", runWait},
 		"forming":             {&Ring{State: StateForming, Founders: []string{"a:1", "b:1"}}, nil, NoQuorum, false, "founders: a:1 and b:1.", runWait},
 		"waiting":             {&Ring{State: StateWaiting}, nil, NoQuorum, false, "waits to be admitted", runWait},
 		"admitted":            {&Ring{State: StateFormed}, nil, NoQuorum, false, "is starting", runWait},

@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -87,6 +88,9 @@ type Ring struct {
 	Relaxed    []string `json:"relaxed,omitempty"`   // placement rules that cannot be met
 	Members    []Member `json:"members"`
 
+	// Unwritable counts the partitions with a majority alive, but without a majority that accepts writes.
+	Unwritable int `json:"partitions_unwritable,omitempty"`
+
 	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 
 	Stage     string   `json:"stage"`
@@ -125,6 +129,7 @@ type Member struct {
 	Starting    bool     `json:"starting,omitempty"`    // it does not serve clients yet
 	Unreachable []string `json:"unreachable,omitempty"` // ids of the members that it cannot reach
 	Unwritable  string   `json:"unwritable,omitempty"`  // why it refuses writes
+	Sickness    string   `json:"sickness,omitempty"`    // why the other nodes avoid it, such as disk-slow
 	Damaged     bool     `json:"damaged,omitempty"`     // it has damaged rows that no other node can send now
 	Usage       *Usage   `json:"usage,omitempty"`       // nil: not known
 
@@ -135,6 +140,12 @@ type Member struct {
 	BytesDone      uint64 `json:"bytes_done,omitempty"`
 	BytesLeft      uint64 `json:"bytes_left,omitempty"`
 	MovesEpoch     uint64 `json:"moves_epoch,omitempty"` // the epoch of these figures
+
+	MovesIdleSeconds int64 `json:"moves_idle_seconds,omitempty"` // as in NodeStats
+
+	// Replaces is the id of the member that a waiting node is to replace. With ReplaceError it is the text of the node's setting replace.
+	Replaces     string `json:"replaces,omitempty"`
+	ReplaceError string `json:"replace_error,omitempty"`
 }
 
 // DoubtClock is the doubt about a member that is heard, but whose clock is too far ahead.
@@ -188,6 +199,19 @@ func (p *Ring) CountPartitions(lists [][]object.NodeID, alive map[object.NodeID]
 			p.Dead++
 		}
 	}
+}
+
+// CountUnwritable sets Unwritable from the state of the members.
+func (p *Ring) CountUnwritable(lists [][]object.NodeID) {
+	alive, writable := map[object.NodeID]bool{}, map[object.NodeID]bool{}
+	for _, m := range p.Members {
+		id, _ := strconv.ParseUint(m.ID, 16, 64) // no list has the id 0
+		alive[object.NodeID(id)], writable[object.NodeID(id)] = m.Alive, m.Alive && m.Unwritable == ""
+	}
+	var reads, writes Ring
+	reads.CountPartitions(lists, alive)
+	writes.CountPartitions(lists, writable)
+	p.Unwritable = reads.Quorum - writes.Quorum
 }
 
 // SetCleared determines what is left of a change once the ring is stable. The change is over when all live nodes have reported, for

@@ -31,6 +31,9 @@ type NodeStats struct {
 	Unwritable        string `json:"unwritable"`          // why the node refuses writes; empty if it accepts them
 	Damaged           bool   `json:"damaged"`             // the store has found unreadable data since the start
 	Unrepaired        bool   `json:"unrepaired"`          // some damaged rows are not replaced, and no other node can send them now
+
+	// MovesIdleSeconds is the time since the node last copied or cleared anything, or adopted a ring. It is 0 while the node has no part in a change.
+	MovesIdleSeconds int64 `json:"moves_idle_seconds,omitempty"`
 }
 
 // Latency is a histogram of how long commands took inside the node. The time for which a command blocks on purpose is left out.

@@ -139,6 +139,9 @@ func (api *API) ringStatus(ctx context.Context) adminapi.Ring {
 	if p.Local != nil {
 		addStats(p.Local, stats)
 	}
+	if _, m := api.progress(); m != nil && len(p.Members) > 0 {
+		p.CountUnwritable(m.View().Lists)
+	}
 	p.Health = adminapi.Judge(&p)
 	return p
 }
@@ -154,6 +157,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 		n := &stats.Nodes[i]
 		// Damage that was repaired is no fault any more.
 		m.Starting, m.Unwritable, m.Damaged = n.Starting, n.Unwritable, n.Unrepaired
+		m.MovesIdleSeconds = n.MovesIdleSeconds
 		if !n.Starting {
 			m.Usage = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}
 		}
@@ -196,6 +200,9 @@ func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
 			ID: member.HexID(a.ID), Client: a.Client, Alive: alive[a.ID], Weight: d.Weight, Rack: d.Rack, DC: d.DC,
 			Vnodes: vnodes, Share: float64(vnodes) / float64(p.Partitions*p.Replicas), Firsts: firsts, Primary: primarySlots(t, a.ID), Leaving: d.Leaving,
 		})
+		if s := m.Gossip().Sickness(a.ID); s.Sick() {
+			p.Members[i].Sickness = s.String()
+		}
 	}
 	var survey maintain.Survey
 	var asked sync.WaitGroup

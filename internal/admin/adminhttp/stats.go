@@ -141,6 +141,7 @@ func (api *API) sample() adminapi.NodeStats {
 		for _, bytes := range m.Core().HintBytes() {
 			n.HintsPendingBytes += bytes
 		}
+		n.MovesIdleSeconds = int64(m.Core().Mover().Status().Idle(time.Now()).Seconds())
 		n.Unrepaired = m.Core().Scrubber().Status().Damaged > 0
 	} else if api.node.State == nil && api.node.Server() != nil {
 		n.Unrepaired = api.node.Core().Scrubber().Status().Damaged > 0
@@ -174,7 +175,7 @@ func unwritableText(err error) string {
 	case err == nil:
 		return ""
 	case errors.Is(err, engine.ErrDiskFull):
-		return "the disk is full"
+		return adminapi.DiskIsFull
 	case errors.Is(err, engine.ErrNoFiles):
 		return "no files can be created"
 	case errors.Is(err, engine.ErrClosed):

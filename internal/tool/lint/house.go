@@ -146,7 +146,7 @@ func Rondo() Rules {
 				"engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/repository", "internal/backup/restorer", "internal/admin/login", "internal/usage",
 			},
-			"internal/admin/adminapi":    {"cluster/maintain", "cluster", "cluster/gossip", "cluster/ring", "conf", "resp", "engine/object", "internal/admin/advise"},
+			"internal/admin/adminapi":    {"internal/sickness", "cluster/maintain", "cluster", "cluster/gossip", "cluster/ring", "conf", "resp", "engine/object", "internal/admin/advise"},
 			"internal/admin/console":     {"internal/admin/adminapi", "internal/admin/adminhttp", "internal/admin/login", "resp", "server", "server/...", "cluster", "engine", "internal/usage"},
 			"internal/dev":               {"bench/proc", "conf", "internal/admin/adminapi", "internal/node"},
 			"internal/admin/login":       {"resp", "server"},

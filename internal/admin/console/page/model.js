@@ -51,6 +51,7 @@ function markVersions(members) {
 // conditionOf returns the tone and the word for the state of a node.
 export function conditionOf(node) {
   if (node.waiting) return ["busy", "Waiting"];
+  if (node.sickness) return [node.alive ? "warn" : "bad", "Sick"];
   if (!node.alive) return ["bad", node.state === "suspect" ? "Suspect" : "Down"];
   if (node.unwritable) return ["warn", "Refuses writes"];
   if (node.silent) return ["warn", "No answer"];

@@ -52,11 +52,16 @@ function versionCell(node) {
   return html("span", { class: node.otherVersion && "tag warn", title: version }, node.otherVersion ? `${text} *` : text);
 }
 
+const causes = {
+  "disk-full": "the disk is full", "disk-slow": "the disk is slow", "disk-hanging": "the disk does not answer",
+  "cpu-starved": "too little CPU time", "catching-up": "catching up",
+};
+
 function stateCell(node, figures, ring) {
   const detail = (text) => text && html("div", { class: "muted small" }, text);
   return [
     state(...conditionOf(node)),
-    detail(node.unwritable),
+    detail(node.unwritable || (causes[node.sickness] ?? node.sickness)),
     !node.alive && detail(node.last_heard_ms_ago > 0 && `last heard ${format.seconds(node.last_heard_ms_ago / 1000)} ago`),
     detail(figures.hintBytes > 0 && `holds ${format.bytes(figures.hintBytes)} of hints`),
     node.alive && progress(node, ring, detail),

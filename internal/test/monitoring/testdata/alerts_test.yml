@@ -27,6 +27,21 @@ tests:
     - {value: 1, labels: '{alertname="RondoScrapeFailed", job="a", instance="3"}'}
   - {eval_time: 10m, expr: *firing, exp_samples: []}
 
+- name: two nodes see a sick node until it recovers, and in cluster b a cleanup stalls
+  interval: 1m
+  input_series:
+  - {series: 'rondo_member_sick{job="a", instance="1", name="db1", cause="healthy"}', values: 0x20}
+  - {series: 'rondo_member_sick{job="a", instance="1", name="db3", cause="disk-slow"}', values: 1x4 stale}
+  - {series: 'rondo_member_sick{job="a", instance="2", name="db3", cause="disk-slow"}', values: 1x4 stale}
+  - {series: 'rondo_moves_idle_seconds{job="a", instance="1"}', values: 0+60x20}
+  - {series: 'rondo_moves_partitions_left{job="a", instance="1"}', values: 0x20}
+  - {series: 'rondo_moves_idle_seconds{job="b", instance="3"}', values: 0+60x20}
+  - {series: 'rondo_moves_partitions_left{job="b", instance="3"}', values: 2x20}
+  promql_expr_test:
+  - {eval_time: 1m, expr: *firing, exp_samples: []}
+  - {eval_time: 3m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoNodeSick", job="a", name="db3", cause="disk-slow"}'}]}
+  - {eval_time: 20m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoRingChangeStuck", job="b"}'}]}
+
 - name: a standalone node stays dead for longer than a day
   interval: 1m
   input_series:
