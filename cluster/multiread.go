@@ -50,6 +50,7 @@ type multiReads struct {
 	links      Links
 	pace       *pace
 	hasRoom    func(bytes int) bool
+	sick       func(object.NodeID) bool
 	replica    slotReader
 	evaluators sync.Pool // of *multiread.Evaluator
 
@@ -65,7 +66,7 @@ const avoidSlowFor = 1000 * dynamo.Millisecond
 
 func newMultiReads(o *Options, n *Node) *multiReads {
 	return &multiReads{
-		view: n.view, links: n.links, pace: &n.pace, hasRoom: o.HasRoom, waiting: make(map[uint64]chan multiReply),
+		view: n.view, links: n.links, pace: &n.pace, hasRoom: o.HasRoom, sick: n.view.Sick, waiting: make(map[uint64]chan multiReply),
 		replica: slotReader{
 			view: n.view, links: n.links, partitions: n.partitions, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters, ceiling: n.ceiling,
 			running: &n.done,
@@ -74,14 +75,14 @@ func newMultiReads(o *Options, n *Node) *multiReads {
 }
 
 func (rs *multiReads) start(c *Call, now dynamo.Time) {
-	if !rs.view.Upgraded() || rs.view.Alone() || c.Linear() {
+	if !rs.view.Upgraded() || rs.view.Alone() || c.Linear() || rs.view.Sick(rs.view.ID) {
 		c.end(ErrBySlot)
 		return
 	}
 	m := c.MultiRead
 	o := multiread.Options{
 		Self: rs.view.ID, Inc: rs.view.Inc, Ring: rs.view.Ring(), Keys: c.Op.Reads().Keys, SlotOf: m.SlotOf, Level: c.ReadLevel.Level,
-		Timeout: rs.view.Timeout, HasRoom: rs.hasRoom,
+		Timeout: rs.view.Timeout, HasRoom: rs.hasRoom, Sick: rs.sick,
 	}
 	// There is room for two rounds, and for the late replies of the previous window. A further reply counts as lost.
 	m.of, m.replies = rs, make(chan multiReply, 4*min(len(o.Ring.Members()), len(o.Keys)*o.Ring.Replicas()))

@@ -27,9 +27,10 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 	n := p.node
 	// Before a row with a stamp from this message is stored, the ceiling must be above the stamp. It is raised here, since
 	// nothing may wait for the disk under the mutex. If the reading is too far ahead, the core refuses the message.
-	if n.clock.ObserveAt(m.Head().HLC, at.present) == nil && !n.clock.HasRoom(at.present) {
+	if n.clock.ObserveAt(m.Head().HLC, at.present) == nil && !n.clock.HasRoom(at.present) && needsCeiling(m) {
 		if err := n.clock.MakeRoom(hlc.Margin); err != nil {
 			n.log.Error("clock ceiling not raised", "error", err)
+			refuseUnable(n.view, n.links, from, m)
 			return batches
 		}
 	}
@@ -47,6 +48,23 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 	}
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
+}
+
+// needsCeiling is false for the messages about the permission to write, which carry no rows. A node without a working disk must still hand
+// over its partitions.
+func needsCeiling(m wire.Message) bool {
+	_, claims := dynamo.ClaimOf(m)
+	return !claims
+}
+
+// refuseUnable answers a request about keys that this node cannot handle, so that its sender turns to other owners at once.
+func refuseUnable(v *view.View, links Links, from object.NodeID, m wire.Message) {
+	switch h := m.Head(); m.(type) {
+	case *wire.Read, *wire.Write, *wire.Forward:
+		reply := v.Header(h.ID)
+		reply.Asker, reply.Partition = h.Asker, h.Partition
+		links.Send(from, wire.Refusal(m, reply, wire.StatusUnable))
+	}
 }
 
 // sendLocked sends a message of the core. If a question for the permission to write cannot be sent, the core is told not to wait

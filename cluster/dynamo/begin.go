@@ -64,7 +64,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 			r.register = decidedHere
 		}
 	}
-	if !r.atPrimary() && co.place.leads() {
+	if !r.atPrimary() && co.place.leads() && (!co.passesRead(r) || co.choose(r) == co.place.self) {
 		co.runRead(now, r, &reads, fromData)
 		return
 	}
@@ -102,18 +102,11 @@ func (co *coordinator) choose(r *Request) int {
 		}
 	}
 	if dc != "" {
-		for i, id := range co.place.ids[:co.place.lead] {
-			if co.place.replicas[i].DC == dc && (i == co.place.self || co.host.Alive(id)) {
-				return i
-			}
-		}
-	}
-	for i, id := range co.place.ids[:co.place.lead] {
-		if i == co.place.self || co.host.Alive(id) && !(r.atPrimary() && co.claim.keepsLead(id)) {
+		if i := co.preferred(func(i int) bool { return co.place.replicas[i].DC == dc }); i >= 0 {
 			return i
 		}
 	}
-	return -1
+	return co.preferred(func(i int) bool { return !r.atPrimary() || !co.claim.keepsLead(co.place.ids[i]) })
 }
 
 // takesFallbacks reports whether a write may be answered when only fallbacks have it.
@@ -165,7 +158,7 @@ func (co *coordinator) nextFallback(it *ring.FallbackIter, op *operation) (objec
 			if op == nil || op.from == fromHints && op.index(id) < 0 {
 				return id, true
 			}
-		case co.host.Alive(id) && (op == nil || op.index(id) < 0):
+		case co.host.Alive(id) && (op == nil || op.index(id) < 0 && (!co.sick(id) || op.countsFallbacks())):
 			return id, true
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// The primary of a partition is its first live owner, and nodes can disagree on who is alive. So a node runs writes of QUORUM
+// The primary of a partition is its first live and healthy owner, and nodes can disagree on that. So a node runs writes of QUORUM
 // and above only with the permission of every other owner that can be reached. It asks the owners whose permission it lacks:
 //
 //	b takes a for dead, a is not     b asks a: a finishes the writes under way, begins no others and gives permission; b goes on
@@ -266,7 +266,8 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 // keepsLead reports whether this node goes on as the primary in place of one that is back, and has yet to get what it has missed: a pop there would
 // begin with elements that are long gone.
 func (c *claim) keepsLead(from object.NodeID) bool {
-	return len(c.hints.targets) > 0 && c.place.leads() && !c.asking() && len(c.missing) == 0 && c.place.precedes(from) && c.hints.target(from) != nil
+	return len(c.hints.targets) > 0 && c.place.leads() && !c.asking() && len(c.missing) == 0 && c.place.precedes(from) && c.hints.target(from) != nil &&
+		!c.sick(c.opts.ID)
 }
 
 // answerDeferred gives permission to the owners that wait for it, once this node's writes have ended. It reports whether

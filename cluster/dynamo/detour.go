@@ -29,7 +29,7 @@ func (d *detour) consider(en *env, from object.NodeID, b wire.Ballot) (begun boo
 	if !en.place.precedes(b.Node) || !en.isPrimary() || !en.upgraded() || !slices.Contains(en.place.ids[:en.place.lead], from) || !en.host.Alive(from) {
 		return false
 	}
-	if b.Compare(d.ballot) <= 0 || b.Compare(en.voter.need().Version().Ballot) <= 0 {
+	if en.sick(b.Node) || b.Compare(d.ballot) <= 0 || b.Compare(en.voter.need().Version().Ballot) <= 0 {
 		return false
 	}
 	*d = detour{via: from, ballot: b}
@@ -59,7 +59,8 @@ func (tx *transactions) giveWay(now Time, from object.NodeID, shown ...wire.Ball
 // reminder goes there. A ballot of this node would end that owner's ballot, and leave the sender with new entries to remind of.
 func (tx *transactions) receiveRemind(from object.NodeID) {
 	tx.co.ops.endDetour(from) // that owner has lost the leader too
-	earlier := slices.IndexFunc(tx.place.ids, func(id object.NodeID) bool { return tx.place.precedes(id) && tx.host.Alive(id) })
+	tx.leader.toAll = true
+	earlier := slices.IndexFunc(tx.place.ids, func(id object.NodeID) bool { return tx.place.precedes(id) && tx.healthy(id) })
 	if earlier < 0 || tx.leader.proposer != nil || !tx.place.leads() || !tx.upgraded() {
 		tx.reminded()
 		return
@@ -116,5 +117,6 @@ func (fw *forwarder) asksRelay(r *Request, to object.NodeID) bool {
 	if tx := fw.ops.txns; tx != nil && tx.detour.via == to {
 		return true
 	}
-	return !r.from.relay && fw.place.precedes(to) && !slices.ContainsFunc(fw.place.ids[:at], fw.host.Alive)
+	earlier, dead := fw.place.ids[:at], func(id object.NodeID) bool { return id != fw.opts.ID && !fw.host.Alive(id) }
+	return !r.from.relay && slices.ContainsFunc(earlier, dead) && !slices.ContainsFunc(earlier, fw.healthy) && at < fw.place.lead
 }

@@ -45,9 +45,9 @@ func (en *env) setRing(r *ring.Ring) {
 	en.single = en.place.self == 0 && len(en.place.ids) == 1
 }
 
-// isPrimary reports whether this node is the first live one of the list in its own view.
+// isPrimary reports whether this node is the primary in its own view.
 func (en *env) isPrimary() bool {
-	return en.place.leads() && !slices.ContainsFunc(en.place.ids[:en.place.self], en.host.Alive)
+	return en.place.leads() && en.primaryIndex() == en.place.self
 }
 
 func (en *env) upgraded() bool { return en.opts.Upgraded != nil && en.opts.Upgraded() }

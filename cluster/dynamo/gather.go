@@ -147,28 +147,28 @@ func (co *coordinator) askReplicas(now Time, op *operation, own []uint64) {
 	}
 	probe := op.tally
 	probe.Ack(op.self)
-	each := func(lack bool) {
+	for rank := inSync; rank == inSync || rank <= sickReplica && probe.Verdict() != quorum.Won; rank++ {
 		for i := range op.nodes {
 			// In the order of the list from this node on, so that the load of reads spreads over the replicas.
 			if op.self < co.place.lead && i < co.place.lead {
 				i = (op.self + i) % co.place.lead
 			}
-			if i == op.self || op.tally.Failed(i) || lack != co.hints.lacksRows(op.ids[i]) {
+			if i == op.self || op.tally.Failed(i) || rank != co.hints.rank(op.ids[i]) {
 				continue
 			}
-			if probe.Needs(i) || all && !lack && co.looksAt(op, i) {
+			if probe.Needs(i) || all && rank == inSync && co.looksAt(op, i) {
 				co.ask(op, i)
 				probe.Ack(i)
 			}
 		}
 	}
-	if each(false); len(co.hints.targets)+len(co.outOfSync.nodes) > 0 {
-		each(true) // these are known to be stale: only where no others are left
-	}
 	op.gather.askedAt, op.gather.askedFirst = now, op.gather.asked
 	slow := co.host.ReadBegins()
-	if co.unasked(op) != 0 {
+	if rest := co.unasked(op); rest != 0 {
 		op.gather.speculateAt = now + co.patience(slow)
+		if op.onlySick(co.env, rest) {
+			op.gather.speculateAt = now + askSickAfter
+		}
 		co.agenda.wake(op.gather.speculateAt)
 	}
 }

@@ -50,7 +50,7 @@ func (hs *hintStore) merge(target object.NodeID, m *wire.Write) error {
 		}
 		hs.addTarget(target, since)
 	}
-	if !hs.host.Alive(target) {
+	if !hs.host.Alive(target) || hs.sickness(target).Impaired() {
 		hs.target(target).outage = true
 	}
 	return nil
@@ -121,9 +121,23 @@ func (hs *hintStore) advanceCursor(b *replay) {
 	}
 }
 
-// deliverable reports whether some hints have a target that is alive, or that is no owner any more.
-func (hs *hintStore) deliverable() bool {
-	return slices.ContainsFunc(hs.targets, func(h hintTarget) bool { return hs.host.Alive(h.node) || !hs.place.owns(h.node) })
+// replayAt returns when hints are looked at next; 0 if all targets are owners and down.
+func (hs *hintStore) replayAt() (at Time) {
+	for i := range hs.targets {
+		h := &hs.targets[i]
+		if due := max(1, hs.nextReplay, hs.restEnd(h)); (at == 0 || due < at) && (hs.host.Alive(h.node) || !hs.place.owns(h.node)) {
+			at = due
+		}
+	}
+	return at
+}
+
+// restEnd returns until when an impaired owner gets no hints, because it has not taken the last batch.
+func (hs *hintStore) restEnd(h *hintTarget) Time {
+	if h.unackedAt == 0 || !hs.sickness(h.node).Impaired() || !hs.place.owns(h.node) {
+		return 0
+	}
+	return h.unackedAt + sickRest
 }
 
 // tick gives up the batches that were not acked in time, and schedules the next replay.
@@ -161,7 +175,7 @@ func (hs *hintStore) replay(now Time) {
 	for i := 0; i < len(hs.targets); {
 		target := hs.targets[i].node
 		sending := slices.ContainsFunc(hs.replays, func(r *replay) bool { return r.target == target })
-		if sending || !hs.host.Alive(target) || hs.send(now, target, hs.targets[i].takeCursor()) {
+		if sending || !hs.host.Alive(target) || now < hs.restEnd(&hs.targets[i]) || hs.send(now, target, hs.targets[i].takeCursor()) {
 			i++
 			continue
 		}
@@ -218,6 +232,7 @@ func (hs *hintStore) send(now Time, target object.NodeID, from []byte) bool {
 		wait += CarryTime(len(row))
 	}
 	wait = hs.target(target).timer.timeout(wait)
+	hs.target(target).unackedAt = now
 	b.id, b.sent, b.due = hs.out.nextID(), now, now+wait
 	hs.replays = append(hs.replays, b)
 	hs.agenda.wake(b.due)
@@ -250,7 +265,7 @@ func (hs *hintStore) replayed(now Time, from object.NodeID, m *wire.WriteReply) 
 		}
 	}
 	if h := hs.target(from); h != nil {
-		h.since = hs.host.Now() // it takes them
+		h.since, h.unackedAt = hs.host.Now(), 0 // it takes them
 		h.timer.ackedInTime(now, b)
 	}
 	// Clients come first: on a busy machine a batch takes long, and so does the pause.

@@ -22,9 +22,11 @@ type hintTarget struct {
 	since object.HLC
 	// cursor is the key behind the last batch that it has answered; nil: begin with the first hint.
 	cursor []byte
-	// outage says that some hints are from a time when the node was down, or from before this node's start.
+	// outage says that some hints are from a time when the node was down or impaired, or from before this node's start.
 	outage bool
 	timer  replayTimer
+	// unackedAt is when the last batch was sent; 0 once the node has taken it.
+	unackedAt Time
 }
 
 // Hinted returns whom hints may be kept for here.

@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Time is an instant of a monotonic clock, in nanoseconds since an origin of the node's own. Deadlines are kept in it:
@@ -87,6 +88,8 @@ type Options struct {
 	// BusyUntil returns until when a node counts as busy with a large step; nil: no node ever is. Operations that depend on the node do not time
 	// out before that.
 	BusyUntil func(object.NodeID) Time
+	// Sickness returns the state that a node has announced; nil: all are healthy.
+	Sickness func(object.NodeID) sickness.State
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, Work)
 	// Progress is called again and again while this node coordinates a large transaction over several slots, and keeps the node busy. pause is how

@@ -32,6 +32,7 @@ type leader struct {
 	*env
 	proposer *register.Proposer // nil: this node has no ballot
 	follower follower
+	hints    *hintStore
 
 	highest wire.Ballot       // the highest promise that other owners have shown
 	rounds  [maxRounds]uint64 // the names of the latest rounds in messages, the latest first
@@ -39,6 +40,8 @@ type leader struct {
 	againAt Time              // when that round is repeated
 	unsent  bool              // that round waits for this node's vote, to be decisive
 	slow    bool              // this node's latest vote has taken longer than its voteTime
+	toAll   bool              // the next round spares no owner, since one may wait for it to drop its entries
+	spares  bool              // the latest round leaves out impaired owners, until it is repeated
 	dropped int               // bytes of the entries that were dropped since that round
 	dropAt  Time              // when a round is begun for dropped entries; 0: none waits
 
@@ -132,6 +135,7 @@ func (l *leader) beginRound(now Time) {
 	l.out.undo.round = now
 	copy(l.rounds[1:], l.rounds[:])
 	l.rounds[0], l.begunAt = l.out.nextID(), now
+	l.spares, l.toAll = !l.toAll, false
 	l.unsent = l.place.twoDecide() && l.light() && !l.slow && l.out.order == nil
 	if l.unsent {
 		l.againAt = now + voteTime(l.proposer)
@@ -153,7 +157,7 @@ func (l *leader) ask(now Time) {
 	l.unsent = false
 	for i, id := range l.place.ids {
 		switch {
-		case i == l.place.self || l.proposer.Voted(i) || !l.host.Alive(id):
+		case i == l.place.self || l.proposer.Voted(i) || !l.asks(id):
 		case l.proposer.Preparing():
 			wait = voteAgainAfter + l.promiseTime()
 			l.out.send(id, &wire.Prepare{Header: h, Ballot: l.proposer.Ballot()})
@@ -165,6 +169,11 @@ func (l *leader) ask(now Time) {
 	}
 	l.againAt = now + wait
 	l.agenda.wake(l.againAt)
+}
+
+// asks reports whether another owner is sent the latest round.
+func (l *leader) asks(id object.NodeID) bool {
+	return l.host.Alive(id) && (!l.spares || !l.hints.spares(id))
 }
 
 // promiseTime estimates how much longer promises take because of the entries that they carry. Each repeated Prepare gets them all again.
@@ -285,7 +294,7 @@ func (l *leader) tick(now Time) {
 	case p.InFlight() && !l.mayWin(), p.Preparing() && now > l.takenAt+prepareTimeout+l.promiseTime():
 		l.end(now, nil)
 	case p.InFlight() && l.againAt <= now:
-		l.slow = l.slow || l.unsent
+		l.slow, l.spares = l.slow || l.unsent, false
 		l.ask(now)
 	case l.dropAt != 0 && l.dropAt <= now:
 		l.dropAt = 0

@@ -35,7 +35,7 @@ func (tx *transactions) offer(now Time, h wire.Header) {
 	p, o := tx.leader.proposer, tx.offers.add(now, h.ID)
 	var accepts [maxDecisiveOwners]*wire.Accept
 	for i, id := range o.owners {
-		if i != tx.place.self && tx.host.Alive(id) {
+		if i != tx.place.self && tx.leader.asks(id) {
 			accepts[i] = p.Accept(i)
 			accepts[i].Header, accepts[i].Decisive = h, true
 			o.waiting |= 1 << i

@@ -110,6 +110,8 @@ type replicate struct {
 	attempt  uint8        // acks of an earlier attempt do not count
 	sent     *wire.Write  // to the replicas; nil: nothing yet
 	covered  nodeSet      // the replicas that have the rows, or for which a hint is kept
+	spared   nodeSet      // the impaired replicas among them that were not sent the rows
+	sparedTo Time         // when these are sent the rows, unless enough acks have come
 	deposits []deposit
 	expired  bool // the deadline has passed: only deposits are waited for
 

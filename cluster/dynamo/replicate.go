@@ -33,7 +33,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 	if op.from == fromHints {
 		op.replicate.covered = 1<<op.replicas - 1
 	}
-	op.replicate.deposits = op.replicate.deposits[:0]
+	op.replicate.deposits, op.replicate.spared = op.replicate.deposits[:0], 0
 	client := reason == wire.ReasonClient
 	verdict := quorum.Pending
 	for i := range op.nodes {
@@ -52,6 +52,10 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 				co.keepHints(op, i)
 			}
 		case op.committed.offered.has(i):
+		case client && co.hints.spares(op.ids[i]) && op.healthySuffice(co.env):
+			co.keepHints(op, i)
+			op.replicate.spared, op.replicate.sparedTo = op.replicate.spared|1<<i, now+askSickAfter
+			co.agenda.wake(op.replicate.sparedTo)
 		default:
 			co.out.send(op.ids[i], m)
 		}

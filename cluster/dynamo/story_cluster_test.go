@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // storyEpochMillis is the wall clock's reading, in ms, at which every story begins: it is printed as 0.
@@ -50,6 +51,7 @@ type stage struct {
 
 // actor is one node of a stage.
 type actor struct {
+	sickness sickness.State // as all nodes know it
 	receipts *receipt.Log
 	Pace
 	s     *stage
@@ -168,6 +170,7 @@ func (a *actor) start() error {
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
+		Sickness:    func(id object.NodeID) sickness.State { return a.s.nodes[id-1].sickness },
 		KeepReceipt: a.receipts.Keep, Receipts: a.receipts,
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // The commands of a story, one a line. Nodes are a, b, c ... in the order of the preference list, fallbacks behind.
@@ -38,6 +39,7 @@ import (
 //	slow b, sync b              b's batches wait until sync; sync b ends that once, fast b for good
 //	lazy b                      b syncs only the batches that must be, and those before them: a crash loses the others
 //	full b, room b              b's store refuses batches, or not any more
+//	sick b, recovering b, healthy b   the state that b announces; takeover a: a asks sick owners for their permission
 //	bad b, good b               b cannot read its rows, or can again
 //	round a [spread]            a conducts a round to its end, or until a stage begins: see story_round_test.go
 //	epoch b 2                   b switches to a later epoch with the same lists
@@ -157,6 +159,10 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		s.stepSync(a)
 	case "full", "room":
 		a.full = word == "full"
+	case "sick", "recovering", "healthy":
+		a.sickness = map[string]sickness.State{"sick": sickness.DiskSlow, "recovering": sickness.CatchingUp}[word]
+	case "takeover":
+		s.step(a, "takes over", func(p *Partition) { p.TakeOver(s.now) })
 	case "bad", "good":
 		a.unread = word == "bad"
 	case "epoch":

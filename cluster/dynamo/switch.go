@@ -211,7 +211,7 @@ func (co *coordinator) adoptOwners(op *operation) {
 			}
 		}
 	}
-	op.replicate.covered, op.replicate.deposits = covered, deposits
+	op.replicate.covered, op.replicate.deposits, op.replicate.spared = covered, deposits, 0
 	op.replicas, op.self = len(co.place.replicas), co.place.self
 	op.nodes, op.ids, op.standIn = slices.Clone(co.place.replicas), slices.Clone(co.place.ids), nil
 	if op.self >= 0 {

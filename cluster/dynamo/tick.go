@@ -112,8 +112,8 @@ func (co *coordinator) nodeDied(now Time, op *operation, node object.NodeID) {
 // node that comes back: hints wait for it.
 func (p *Partition) NextTimer() (Time, bool) {
 	at := p.agenda.timer
-	if p.hints.deliverable() && (at == 0 || p.hints.nextReplay < at) {
-		at = max(1, p.hints.nextReplay)
+	if replay := p.hints.replayAt(); replay != 0 && (at == 0 || replay < at) {
+		at = replay
 	}
 	return at, at != 0
 }
@@ -157,6 +157,9 @@ func (op *operation) due() Time {
 	if op.gather.speculateAt != 0 {
 		at = min(at, op.gather.speculateAt)
 	}
+	if op.replicate.spared != 0 {
+		at = min(at, op.replicate.sparedTo)
+	}
 	if op.reissue.waits {
 		at = min(at, op.reissue.at)
 	}
@@ -197,6 +200,9 @@ func (co *coordinator) tickOperation(now Time, op *operation) {
 		// The fallback did not take it in time: the hint stays here.
 		op.replicate.deposits = slices.Delete(op.replicate.deposits, i, i+1)
 		co.keepHints(op, d.replica)
+	}
+	if op.replicate.spared != 0 && op.replicate.sparedTo <= now {
+		op.sendToSpared(co.env)
 	}
 	if op.replicate.expired || op.ends() <= now && !co.ops.waitsForBusy(now, op) {
 		co.expire(now, op)

@@ -67,7 +67,7 @@ func (co *coordinator) transactions() *transactions {
 		tx.homes.tx = tx
 		tx.lender = lender{tx: tx, holds: holds{env: co.env, queue: &tx.queue}}
 		tx.tries = tries{env: co.env, leader: &tx.leader}
-		tx.leader, co.ops.txns = leader{env: co.env, follower: tx}, tx
+		tx.leader, co.ops.txns = leader{env: co.env, follower: tx, hints: co.hints}, tx
 	}
 	return co.ops.txns
 }

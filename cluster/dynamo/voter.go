@@ -225,16 +225,14 @@ func (v *voter) tick(now Time) (own bool) {
 	if v.remindAt = now + v.patience(); en.alone {
 		return false
 	}
-	for _, id := range en.place.ids[:en.place.lead] {
-		if id == en.opts.ID {
-			return true
-		}
-		if en.host.Alive(id) {
-			en.out.send(id, &wire.Remind{Header: en.out.header(0, 0)})
-			break
+	primary := en.primaryIndex()
+	if primary >= 0 && primary != en.place.self {
+		en.out.send(en.place.ids[primary], &wire.Remind{Header: en.out.header(0, 0)})
+		if !v.paused() && en.sickness(en.opts.ID).Impaired() {
+			v.remindAt = now + sickRest
 		}
 	}
-	return false
+	return en.isPrimary()
 }
 
 // unsettled reports whether a ring change has left this node with a register that no leader will empty.

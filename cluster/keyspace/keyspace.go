@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Scope says which slots an operation on the keyspace covers. On a standalone node all scopes are the same.
@@ -48,6 +49,8 @@ type Options struct {
 	Alive func(object.NodeID) bool
 	Asks  *ask.Exchange
 
+	// Sick reports whether a node is asked only if the level needs it. It may be nil.
+	Sick func(object.NodeID) bool
 	// Registers is nil on a node without transactions.
 	Registers Registers
 	// Busy reports whether any member has worked on a large operation within a time. It may be nil.
@@ -71,6 +74,7 @@ func New(o Options) *Keyspace {
 type view struct {
 	*ring.Ring
 	alive []object.NodeID
+	sick  []ring.NodeID
 }
 
 func (k *Keyspace) view() view {
@@ -79,13 +83,22 @@ func (k *Keyspace) view() view {
 		if id := object.NodeID(m.ID); k.o.Alive(id) {
 			v.alive = append(v.alive, id)
 		}
+		if k.sick(m.ID) {
+			v.sick = append(v.sick, m.ID)
+		}
 	}
 	return v
 }
 
+func (k *Keyspace) sick(id ring.NodeID) bool { return k.o.Sick != nil && k.o.Sick(object.NodeID(id)) }
+
+func (v view) preferred(p ring.Partition, usable func(ring.NodeID) bool) (ring.NodeID, bool) {
+	return sickness.Prefer(v.PreferenceList(p), usable, func(id ring.NodeID) bool { return slices.Contains(v.sick, id) })
+}
+
 // primary returns the primary of a slot; 0 when no replica is reachable.
 func (v view) primary(slot uint64) object.NodeID {
-	id, _ := v.Primary(v.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return slices.Contains(v.alive, object.NodeID(id)) })
+	id, _ := v.preferred(v.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return slices.Contains(v.alive, object.NodeID(id)) })
 	return object.NodeID(id)
 }
 

@@ -21,7 +21,7 @@ type Listed struct {
 	version uint64 // see versionOf
 }
 
-// Listing lists the keys of a database in the whole ring, each at most once. It asks all reachable replicas of a partition, and
+// Listing lists the keys of a database in the whole ring, each at most once. It asks all healthy replicas of a partition, and
 // fails unless they meet a consistency level. So it lists every lasting key that a read at this level finds. Unlike a Reader it may
 // list deleted keys too, which suits a caller that reads each key anyway. One goroutine uses it.
 type Listing struct {
@@ -86,13 +86,26 @@ func (l *Listing) pagesOf(replicas []ring.NodeID, end uint64) (pages []*page, er
 		return nil, err
 	}
 	var damage error
-	for i, id := range replicas {
+	var sick []int
+	read := func(i int) {
+		id := replicas[i]
 		if p := l.pageOf(id, end); p != nil {
 			pages = append(pages, p)
-			continue
-		}
-		if tally.Fail(i); !unreachable(l.failed[id]) {
+			tally.Ack(i)
+		} else if tally.Fail(i); !unreachable(l.failed[id]) {
 			damage = cmp.Or(damage, l.failed[id])
+		}
+	}
+	for i, id := range replicas {
+		if l.keys.sick(id) {
+			sick = append(sick, i)
+		} else {
+			read(i)
+		}
+	}
+	for _, i := range sick {
+		if tally.Needs(i) {
+			read(i)
 		}
 	}
 	if err := tally.Check(); err != nil {

@@ -29,7 +29,7 @@ func (v view) localPrimary(self object.NodeID, slot uint64) object.NodeID {
 	dc, first := v.DC(ring.NodeID(self)), int(v.PartitionOf(ring.Slot(slot)))
 	usable := func(id ring.NodeID) bool { return v.DC(id) == dc && slices.Contains(v.alive, object.NodeID(id)) }
 	for i := range v.Partitions() {
-		if id, ok := v.Primary(ring.Partition((first+i)%v.Partitions()), usable); ok {
+		if id, ok := v.preferred(ring.Partition((first+i)%v.Partitions()), usable); ok {
 			return object.NodeID(id)
 		}
 	}

@@ -54,6 +54,9 @@ func (e *electorate) of(slot uint64) (*voters, error) {
 		if v.empty.Counts(i) && slices.Contains(e.alive, object.NodeID(id)) {
 			v.reachable |= 1 << i
 		}
+		if slices.Contains(e.sick, id) {
+			v.sick |= 1 << i
+		}
 	}
 	v.self, e.known[p] = v.bit(e.self), v
 	return v, nil
@@ -68,10 +71,10 @@ func (s replicaSet) first() replicaSet { return s & -s }
 
 // voters are the replicas of one partition.
 type voters struct {
-	ids       []ring.NodeID // the preference list
-	self      replicaSet
-	reachable replicaSet   // and counted by the level
-	empty     quorum.Tally // has no answers; only its copies count
+	ids        []ring.NodeID // the preference list
+	self, sick replicaSet
+	reachable  replicaSet   // and counted by the level
+	empty      quorum.Tally // has no answers; only its copies count
 }
 
 // bit returns the set of one node, which is empty if the node is no replica.
@@ -94,8 +97,12 @@ func (v *voters) enough(s replicaSet) bool {
 }
 
 // eligible returns the replicas whose answers count. If one replica meets the level, that is only the first, because it runs the writes.
+// Sick replicas count only if the level needs them.
 func (v *voters) eligible(failed replicaSet) replicaSet {
 	s := v.reachable &^ failed
+	if v.sick != 0 && v.enough(s&^v.sick) {
+		s &^= v.sick
+	}
 	if v.enough(s.first()) {
 		return s.first()
 	}

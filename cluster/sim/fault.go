@@ -46,6 +46,7 @@ const (
 	faultDetector
 	faultChanges // of the ring: no fault, but what can be taken away as well
 	faultDuel    // a recipe of the runs that use the register
+	faultSick
 	faultEnd
 
 	faultKinds = int(faultScheduled)
@@ -55,7 +56,7 @@ func (f fault) String() string {
 	return [...]string{
 		"burst", "cut", "rift", "split", "isolate", "crash", "blackout", "pause", "slowdisk", "full", "clockstep", "suspect",
 		"usurp", "snatch", "stray", "brink", "aim", "laggard", "deaf", "rival", "outdate", "halfway", "shrink", "strand",
-		"linger", "bury", "handback", "rollback", "loss", "repeat", "tail", "skew", "detector", "changes", "duel",
+		"linger", "bury", "handback", "rollback", "loss", "repeat", "tail", "skew", "detector", "changes", "duel", "sick",
 	}[f]
 }
 
@@ -113,6 +114,7 @@ func (p *plan) drawFaults(r rng, without FaultSet) {
 
 // scheduleFaults starts each kind's own sequence.
 func (w *world) scheduleFaults() {
+	sickNodes{w, newRNG(w.seed, drawSickness+1)}.schedule()
 	for i := range w.plan.faults {
 		f := fault(i)
 		if fp := w.plan.faults[f]; fp.every > 0 {

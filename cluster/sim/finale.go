@@ -31,6 +31,7 @@ const (
 // heal ends all faults.
 func (w *world) heal() {
 	w.phase = healing
+	sickNodes{w: w}.cure()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{uint64(healing), 0, 0}, nil)
 	w.final = &finale{w: w, r: newRNG(w.seed, drawEnd+1), since: w.now}
 	// A clock that was ahead stays so: it must not issue a stamp twice. So the right time catches up with all of them.

@@ -90,6 +90,7 @@ func (n *node) makeParts(d *ring.Document) {
 	opts.Upgraded = n.upgrade.predicate(w, n.index)
 	n.outbox.predicate = opts.Upgraded
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
+	opts.Sickness = n.sickness.of
 	n.useRegister(&opts)
 	n.guard.start(d.Epoch)
 	if w.plan.cacheKeys > 0 {

@@ -23,11 +23,12 @@ type node struct {
 	random rng
 
 	// What a crash leaves.
-	store   *memstore.Store
-	ceiling object.HLC
-	inc     object.Incarnation
-	saved   saved
-	upgrade upgrade
+	store    *memstore.Store
+	ceiling  object.HLC
+	inc      object.Incarnation
+	saved    saved
+	upgrade  upgrade
+	sickness sickView
 
 	place   ring.Node
 	present bool // it has been started once
@@ -93,6 +94,7 @@ func newNode(w *world, index int, m ring.Node) *node {
 		n.rate = Time(n.random.IntN(2*r+1) - r)
 	}
 	n.detector.init(n)
+	n.sickness = sickView{}
 	n.guard.n, n.outbox.n, n.multiReads.n = n, n, n
 	n.spans.random = newRNG(w.seed, drawSpans+drawNode+uint64(index))
 	return n

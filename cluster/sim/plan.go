@@ -111,6 +111,7 @@ type plan struct {
 	limits    dynamo.Limits
 	hintBytes int // of hints that a node takes; 0: any number
 	faults    [faultKinds]faultPlan
+	sickness  faultPlan
 }
 
 func drawPlanOf(seed uint64, c Config) *plan {
@@ -147,6 +148,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.stage(newRNG(seed, drawStaged), c.Without)
 	p.restrict(c)
 	p.drawHandovers(newRNG(seed, drawHandovers), c)
+	p.drawSickness(seed, c.Without)
 	p.drawRounds(newRNG(seed, drawRounds), c.Without)
 	if p.recovery {
 		p.stageFailovers(seed, c)

@@ -33,6 +33,7 @@ const (
 	drawMixed    = 1 << 34
 	drawPower    = 1 << 44
 	drawRecovery = 1 << 35
+	drawSickness = 1 << 45
 	drawUpgrade  = 1 << 44
 )
 

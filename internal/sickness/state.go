@@ -29,3 +29,17 @@ func (s State) String() string {
 	}
 	return names[s]
 }
+
+// Prefer returns the first usable node that is not sick, or else the first usable node. It is the rule by which a primary is chosen.
+func Prefer[Node any](list []Node, usable, sick func(Node) bool) (node Node, found bool) {
+	for _, n := range list {
+		switch {
+		case !usable(n):
+		case !sick(n):
+			return n, true
+		case !found:
+			node, found = n, true
+		}
+	}
+	return node, found
+}

@@ -175,9 +175,8 @@ func (t *Topology) placementOf(lists [][]int32, p int) Placement {
 	// partitions. The search ends, since this node is alive; if it owns no partition, the node itself is taken.
 	for q := 1; q < len(lists) && at.Primary < 0; q++ {
 		for _, i := range lists[(p+q)%len(lists)] {
-			if !t.Members[i].Failed {
+			if !t.Members[i].Failed && t.displaces(i, at.Primary) {
 				at.Primary = i
-				break
 			}
 		}
 	}

@@ -41,6 +41,14 @@ func (r *Raiser) attempted(err error) {
 	close(attempt.done)
 }
 
+// Wake has the ceiling raised if it is near, even on an idle node. It does not wait.
+func (r *Raiser) Wake() {
+	select {
+	case r.want <- struct{}{}:
+	default:
+	}
+}
+
 // Await waits until the clock can issue stamps. At the deadline it returns dynamo.ErrClockCeiling.
 func (r *Raiser) Await(until dynamo.Time) error {
 	timer := time.NewTimer(time.Duration(until - r.view.Time()))
@@ -50,10 +58,7 @@ func (r *Raiser) Await(until dynamo.Time) error {
 		if r.view.Clock.HasRoom(r.view.Clock.Physical()) {
 			return nil
 		}
-		select {
-		case r.want <- struct{}{}:
-		default:
-		}
+		r.Wake()
 		select {
 		case <-attempt.done:
 			if attempt.err != nil {

@@ -67,7 +67,7 @@ func (c *chooser) fewest(s object.Slot) (set uint64) {
 	return 0
 }
 
-// rank puts this node first, then its datacenter, then other datacenters, and the avoided node last. Within each class the order differs
+// rank puts this node first, then its datacenter, then other datacenters, then the avoided node, and sick nodes last. Within each class the order differs
 // from read to read, which spreads the load and finds stale replicas.
 func (c *chooser) rank(id object.NodeID, dc string) uint64 {
 	const odd, class = 0x9e3779b97f4a7c15, 1 << 32
@@ -76,6 +76,8 @@ func (c *chooser) rank(id object.NodeID, dc string) uint64 {
 	switch {
 	case id == c.opt.Self:
 		return 0
+	case c.opt.Sick != nil && c.opt.Sick(id):
+		return 4*class + h
 	case id == c.opt.Avoid:
 		return 3 * class
 	case dc != c.dc:

@@ -41,6 +41,8 @@ type Options struct {
 	Avoid object.NodeID
 	// HasRoom is that of object.Budget.
 	HasRoom func(bytes int) bool
+	// Sick reports whether a node is asked only if the level needs it; nil: none is.
+	Sick func(object.NodeID) bool
 }
 
 const (

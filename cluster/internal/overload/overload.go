@@ -63,15 +63,12 @@ func (g *Guard) blocked(slot object.Slot, write bool, read, writeLevel quorum.Ch
 		level = writeLevel.Level
 	}
 	open, full := 0, 0
-	primary := object.NodeID(0)
+	primary := g.view.Primary(slot)
 	for _, m := range list {
 		id := object.NodeID(m)
 		own = own || id == g.view.ID
 		if !g.view.Reachable(id) {
 			continue
-		}
-		if primary == 0 {
-			primary = id
 		}
 		if id != g.view.ID && cannot(id) {
 			full++

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // Options are the fixed fields of a View.
@@ -21,6 +22,8 @@ type Options struct {
 	Timeout dynamo.Time // of an operation
 	// Alive is the verdict of the failure detector. Most callers want View.Reachable.
 	Alive func(object.NodeID) bool
+	// Sickness is dynamo.Options.Sickness.
+	Sickness func(object.NodeID) sickness.State
 	// IsUpgraded is dynamo.Options.Upgraded.
 	IsUpgraded func() bool
 }
@@ -110,8 +113,8 @@ func (v *View) Others() []object.NodeID {
 
 // Primary returns the primary of a slot in this node's view; 0 when no replica is alive.
 func (v *View) Primary(slot object.Slot) object.NodeID {
-	r := v.Ring()
-	id, _ := r.Primary(r.PartitionOf(ring.Slot(slot)), func(id ring.NodeID) bool { return v.Reachable(object.NodeID(id)) })
+	id, _ := sickness.Prefer(v.Ring().Lookup(ring.Slot(slot)),
+		func(id ring.NodeID) bool { return v.Reachable(object.NodeID(id)) }, func(id ring.NodeID) bool { return v.Sick(object.NodeID(id)) })
 	return object.NodeID(id)
 }
 
@@ -127,6 +130,17 @@ func (v *View) Header(id uint64) wire.Header {
 func (v *View) Reachable(id object.NodeID) bool {
 	return id == v.ID || v.Alive(id) && !v.refusedWithin(id, AvoidFor)
 }
+
+// SicknessOf returns the state that a member or this node has announced.
+func (v *View) SicknessOf(id object.NodeID) sickness.State {
+	if v.Sickness == nil {
+		return sickness.Healthy
+	}
+	return v.Sickness(id)
+}
+
+// Sick reports whether a node is avoided as a primary and by reads.
+func (v *View) Sick(id object.NodeID) bool { return v.SicknessOf(id).Sick() }
 
 // Doubted reports whether a member's clock was refused within DoubtFor.
 func (v *View) Doubted(id object.NodeID) bool { return v.refusedWithin(id, DoubtFor) }

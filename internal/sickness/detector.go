@@ -1,0 +1,160 @@
+package sickness
+
+import (
+	"slices"
+	"time"
+)
+
+// Interval is the time that one Sample covers. The constants below count samples.
+const Interval = time.Second
+
+const (
+	// A node is slow if slowSamples of the last window samples say so. One long pause is a single sample.
+	window, slowSamples = 5, 4
+	// stuckSamples is how many samples in a row must show a full or hanging disk. Equal nodes fill up within that time.
+	stuckSamples = 2
+	// A node recovers after firstCalm samples without a symptom. Each relapse within relapseWithin doubles that, up to longestCalm,
+	// because a node may look well only while it is avoided.
+	firstCalm, longestCalm, relapseWithin = 5, 320, 600
+	// longestCatchUp limits CatchingUp. Partitions that still have hints keep their primaries after that.
+	longestCatchUp = 300
+)
+
+const (
+	// A delay is a symptom if it reaches its threshold, and is factor times that of the peers.
+	slowSync, hangingSync, starvedLag = 50 * time.Millisecond, 2 * time.Second, 25 * time.Millisecond
+	factor                            = 5
+	// unknownDelay is assumed for peers that do not answer, so that only a severe symptom counts.
+	unknownDelay = 100 * time.Millisecond
+)
+
+// Vitals are the measurements of one node.
+type Vitals struct {
+	Full bool          // the store refuses writes
+	Sync time.Duration // of a small synced write; if one is under way, at least its age
+	Lag  time.Duration // how late a timer wakes a goroutine, on average
+}
+
+// Suspicious reports whether the vitals could show a symptom, so that those of the peers are needed.
+func (v Vitals) Suspicious() bool { return v.Full || v.Sync >= slowSync || v.Lag >= starvedLag }
+
+// Sample is what a node knows after one Interval.
+type Sample struct {
+	Vitals
+	Peers  []Vitals // the Detector.Recent of some peers
+	Busy   bool     // a large operation explains delays
+	Behind bool     // a peer knows of writes that this node lacks, or has not answered
+}
+
+// Detector judges one node. The zero Detector is Healthy.
+type Detector struct {
+	state    State
+	recent   [window]Vitals // the latest first
+	symptoms [window]State  // the latest first
+	age      int            // samples since the state has changed
+	calm     int            // samples since the last symptom
+	needCalm int            // 0: the node was never sick
+}
+
+// State returns the result of the last Step.
+func (d *Detector) State() State { return d.state }
+
+// Recent returns the vitals that peers compare themselves with. A delay shows at once and fades slowly, which favours "all are slow".
+func (d *Detector) Recent() Vitals {
+	var sum Vitals
+	for _, v := range d.recent {
+		sum.Sync, sum.Lag = sum.Sync+v.Sync, sum.Lag+v.Lag
+	}
+	last := d.recent[0]
+	return Vitals{Full: last.Full, Sync: max(last.Sync, sum.Sync/window), Lag: max(last.Lag, sum.Lag/window)}
+}
+
+// Step takes the next sample, and returns the node's state.
+func (d *Detector) Step(s Sample) State {
+	copy(d.recent[1:], d.recent[:])
+	d.recent[0] = s.Vitals
+	symptom := d.symptomOf(s)
+	if s.Busy && symptom != DiskFull && symptom != Healthy {
+		return d.state
+	}
+	copy(d.symptoms[1:], d.symptoms[:])
+	d.symptoms[0], d.age, d.calm = symptom, d.age+1, d.calm+1
+	if symptom != Healthy {
+		d.calm = 0
+	}
+	switch {
+	case symptom != Healthy && d.lasts():
+		d.sicken(symptom)
+	case d.state.Impaired() && d.calm >= d.needCalm:
+		d.state, d.age = CatchingUp, 0
+	case d.state == CatchingUp && (!s.Behind && symptom == Healthy || d.age >= longestCatchUp):
+		d.state, d.age = Healthy, 0
+	}
+	return d.state
+}
+
+// symptomOf compares a sample with the peers. An impaired node must get twice as good as the limits, and must accept writes.
+func (d *Detector) symptomOf(s Sample) State {
+	usual := median(s.Peers)
+	exceeds := func(own, threshold, peers time.Duration) bool {
+		if d.state.Impaired() {
+			own *= 2
+		}
+		return own >= max(threshold, factor*peers)
+	}
+	switch {
+	case s.Full && (!usual.Full || d.state.Sick()):
+		return DiskFull
+	case s.Sync >= hangingSync && exceeds(s.Sync, factor*s.Lag, usual.Sync):
+		return DiskHanging
+	case exceeds(s.Lag, starvedLag, usual.Lag): // before DiskSlow: a starved process also sees its syncs end late
+		return CPUStarved
+	case exceeds(s.Sync, max(slowSync, factor*s.Lag), usual.Sync):
+		return DiskSlow
+	}
+	return Healthy
+}
+
+// lasts reports whether the latest symptom makes the node sick, or changes the cause of its sickness.
+func (d *Detector) lasts() bool {
+	latest, count := d.symptoms[0], 0
+	stuck := latest == DiskFull || latest == DiskHanging
+	if stuck && !slices.ContainsFunc(d.symptoms[:stuckSamples], func(s State) bool { return s != latest }) {
+		return true
+	}
+	for _, s := range d.symptoms {
+		if s == latest || s != Healthy && !d.state.Impaired() {
+			count++
+		}
+	}
+	return count >= slowSamples
+}
+
+func (d *Detector) sicken(cause State) {
+	switch {
+	case d.state.Impaired():
+	case d.needCalm != 0 && d.age <= relapseWithin:
+		d.needCalm = min(2*d.needCalm, longestCalm)
+	default:
+		d.needCalm = firstCalm
+	}
+	d.state, d.age = cause, 0
+}
+
+// median returns the vitals that more than half of the peers are at least as good as.
+func median(peers []Vitals) Vitals {
+	if len(peers) == 0 {
+		return Vitals{Sync: unknownDelay, Lag: unknownDelay}
+	}
+	var syncs, lags []time.Duration
+	full := 0
+	for _, p := range peers {
+		syncs, lags = append(syncs, p.Sync), append(lags, p.Lag)
+		if p.Full {
+			full++
+		}
+	}
+	slices.Sort(syncs)
+	slices.Sort(lags)
+	return Vitals{Full: 2*full >= len(peers), Sync: syncs[len(peers)/2], Lag: lags[len(peers)/2]}
+}
