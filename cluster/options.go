@@ -116,6 +116,8 @@ type Options struct {
 
 	// Handlers answer the questions of other nodes that this package does not answer itself. See Node.AskAll.
 	Handlers ask.Handlers
+	// Questions is called once by NewNode, for a part that registers its own handlers and asks single nodes. It may be nil.
+	Questions func(*ask.Exchange)
 
 	// Catalog is kept in sync with the catalogs of the other members; nil: one in memory.
 	Catalog *catalog.Catalog

@@ -35,6 +35,9 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	for q, handler := range o.Handlers {
 		n.asks.Handle(q, handler)
 	}
+	if o.Questions != nil {
+		o.Questions(n.asks)
+	}
 }
 
 // AskAll asks all other members that are reachable, and returns the answers that come in time.

@@ -16,7 +16,7 @@ const (
 	AdminOffset   = 12000
 )
 
-type addresses struct{ listen, forward, peer, gossip, admin string }
+type addresses struct{ listen, forward, peer, gossip, admin, sentinel, sentinelData string }
 
 // addresses fills in the derived ones and checks that no two are the same.
 func (c Config) addresses() (addresses, error) {
@@ -26,20 +26,29 @@ func (c Config) addresses() (addresses, error) {
 	}
 	var (
 		errs []error
-		a    = addresses{listen: c.Listen}
+		a    = addresses{listen: c.Listen, sentinel: c.Sentinel, sentinelData: c.SentinelData}
 		seen = map[string]string{a.listen: "listen"}
 	)
-	for _, d := range []struct {
+	type derived struct {
 		name   string
 		set    string
 		offset int
 		out    *string
-	}{
+	}
+	ports := []derived{
 		{"forward", c.Forward, ForwardOffset, &a.forward},
 		{"peer", c.Peer, PeerOffset, &a.peer},
 		{"gossip", c.Gossip, GossipOffset, &a.gossip},
 		{"admin", c.Admin, AdminOffset, &a.admin},
-	} {
+	}
+	if c.IsSentinel() {
+		sentinel, data, err := c.sentinelAddresses(host, port)
+		if err != nil {
+			return a, err
+		}
+		ports = append(ports, derived{name: "sentinel", set: sentinel, out: &a.sentinel}, derived{name: "sentinel-data", set: data, out: &a.sentinelData})
+	}
+	for _, d := range ports {
 		addr, err := derive(d.name, d.set, host, port, d.offset)
 		if err != nil {
 			errs = append(errs, err)

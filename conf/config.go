@@ -71,6 +71,13 @@ type Config struct {
 	Admin     string // HTTP: metrics and health, or Off
 	Advertise string // host or host:port that clients are told; empty: derived, see AdvertiseAddr
 
+	Sentinel              string // Sentinel port, "on" for the derived address, or Off; see IsSentinel
+	SentinelData          string // the port that Sentinels name
+	SentinelName          string // of the master; empty: mymaster
+	SentinelAnonymous     bool   // the Sentinel port needs no password
+	SentinelAdvertise     string // host or host:port; empty: derived
+	SentinelDataAdvertise string // the same
+
 	Founders      string // host:port,...: the first nodes; see FounderList. Empty: none
 	Join          string // host:port,...: nodes of the ring to be admitted to; see JoinList
 	Rebalance     Rebalance
@@ -186,6 +193,7 @@ func Default() Config {
 	return Config{
 		Dir:                     "./data",
 		Listen:                  "127.0.0.1:6379",
+		Sentinel:                Off,
 		Rebalance:               RebalanceAuto,
 		PipelineOrder:           PipelineOrderNormal,
 		TransferRate:            64 * mb,
@@ -288,6 +296,7 @@ func (c Config) Resolve(m Machine) (Config, error) {
 		return Config{}, err
 	}
 	c.Listen, c.Forward, c.Peer, c.Gossip, c.Admin = a.listen, a.forward, a.peer, a.gossip, a.admin
+	c.Sentinel, c.SentinelData = a.sentinel, a.sentinelData
 	if c.MemoryLimit == Auto {
 		c.MemoryLimit = share(m.MemoryBytes/10*8, 64*mb, 64*tb)
 	}

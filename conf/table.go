@@ -9,6 +9,7 @@ import (
 // Headings of the documentation, in its order.
 const (
 	groupPlaces    = "Files and addresses"
+	groupSentinel  = "Sentinel"
 	groupCluster   = "Cluster"
 	groupData      = "Data and durability"
 	groupBackup    = "Backups"
@@ -23,7 +24,7 @@ const (
 // documentation. The slice is the caller's.
 func Settings() []Setting {
 	var all []Setting
-	for _, part := range [][]Setting{placeSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
+	for _, part := range [][]Setting{placeSettings(), sentinelSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
 		all = append(all, part...)
 	}
 	return all

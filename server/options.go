@@ -32,6 +32,8 @@ type Options struct {
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.
 	Cluster net.Listener
 	Forward net.Listener
+	// Tracked is a further port that is served and closed like Forward; nil: none.
+	Tracked TrackedListener
 	// Admin is the listener for HTTP: metrics, health and profiles. nil: none.
 	Admin net.Listener
 	// AdminRoutes adds pages to the admin server.
@@ -107,6 +109,13 @@ type Options struct {
 	Log *LogSyncer
 	// OnShutdown is called once, on its own goroutine, when a client sends SHUTDOWN. It should stop the process.
 	OnShutdown func()
+}
+
+// TrackedListener is a listener that keeps its connections, so that it can end them.
+type TrackedListener interface {
+	net.Listener
+	// Admitted is called by the accept loop for each connection that the server will serve. It must not block.
+	Admitted(*conn.Conn)
 }
 
 // defaultWaitingBytes is the default of Options.WaitingBytes.

@@ -13,11 +13,12 @@ import (
 
 // sessionSet holds the open connections.
 type sessionSet struct {
-	mu     sync.Mutex
-	byID   map[int64]*session
-	hidden int // number of sessions in byID that were killed but have not ended yet
-	lastID int64
-	idle   chan struct{} // closed when the set becomes empty; nil: nobody waits for that
+	mu       sync.Mutex
+	byID     map[int64]*session
+	hidden   int // number of sessions in byID that were killed but have not ended yet
+	reserved int // connections of ClientSlots
+	lastID   int64
+	idle     chan struct{} // closed when the set becomes empty; nil: nobody waits for that
 
 	closedIn, closedOut atomic.Int64 // the traffic of removed connections, in bytes
 }
@@ -26,7 +27,7 @@ type sessionSet struct {
 func (t *sessionSet) add(s *session, limit int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.byID) >= limit {
+	if len(t.byID)+t.reserved >= limit {
 		return false
 	}
 	if t.byID == nil {
@@ -36,6 +37,23 @@ func (t *sessionSet) add(s *session, limit int) bool {
 	s.id = t.lastID
 	t.byID[s.id] = s
 	return true
+}
+
+// reserve counts a connection that has no session, unless there are limit connections already.
+func (t *sessionSet) reserve(limit int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.byID)+t.reserved >= limit {
+		return false
+	}
+	t.reserved++
+	return true
+}
+
+func (t *sessionSet) unreserve() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.reserved--
 }
 
 // find returns an open connection; nil if there is none of that id, or it was killed.

@@ -202,11 +202,17 @@ func (s *Server) Start() {
 	for _, f := range []struct {
 		mode mode
 		ln   net.Listener
-	}{{clusterMode, s.opt.Cluster}, {plainMode, s.opt.Forward}} {
+	}{{clusterMode, s.opt.Cluster}, {plainMode, s.opt.Forward}, {plainMode, s.opt.Tracked}} {
 		if f.ln == nil {
 			continue
 		}
-		admit := func(c *conn.Conn) (conn.Handler, resp.Error) { return s.admit(f.mode, c) }
+		admit := func(c *conn.Conn) (conn.Handler, resp.Error) {
+			client, refusal := s.admit(f.mode, c)
+			if tracked, ok := f.ln.(TrackedListener); ok && refusal == "" {
+				tracked.Admitted(c)
+			}
+			return client, refusal
+		}
 		s.loops.Go(func() {
 			if err := s.conns.Serve(f.ln, admit, s.drained); err != nil {
 				s.log.Error("stopped accepting", "address", f.ln.Addr().String(), "err", err)
@@ -228,7 +234,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.stopOnce.Do(func() {
 		s.conns.Stop()
 		close(s.closed)
-		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward} {
+		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward, s.opt.Tracked} {
 			if ln != nil {
 				_ = ln.Close() // the accept loop reports errors that matter
 			}

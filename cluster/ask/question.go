@@ -78,6 +78,8 @@ const (
 	Activity Question = nested | 66
 	// Restore: JSON with a step of a restore -> JSON with its progress
 	Restore Question = nested | 67
+	// Sentinel: JSON with the asking node's report -> JSON with the asked node's report; nothing if it is no Sentinel
+	Sentinel Question = nested | 68
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

@@ -153,6 +153,9 @@ func welcome(info node.Info, cfg conf.Config) string {
 		line("", "advertised as "+info.Advertise)
 	}
 	line("forward", info.Forward)
+	if info.Sentinel != "" {
+		line("sentinel", info.Sentinel+", master "+info.Master)
+	}
 	if info.Admin != "" {
 		line("console", adminURL(info)+"/")
 		line("admin", adminURL(info)+"/metrics")

@@ -55,6 +55,10 @@ type Node struct {
 	Dir     string   `json:"dir"`
 	Log     string   `json:"log"`
 	Command []string `json:"command"` // starts it again
+
+	// The Sentinel port and its data port are chosen for each run.
+	Sentinel     string `json:"sentinel,omitempty"`
+	SentinelData string `json:"sentinel_data,omitempty"`
 }
 
 // clusterFile is the cluster's description in its directory.
@@ -72,6 +76,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	c, err := openCluster(ctx, o)
 	if err != nil {
+		return err
+	}
+	if err := c.addSentinels(ctx); err != nil {
 		return err
 	}
 	self, err := os.Executable()
@@ -150,7 +157,7 @@ func NewCluster(ctx context.Context, o Options, dir string) (*Cluster, error) {
 	for port := o.Port; len(c.Nodes) < o.Nodes; port++ {
 		n := Node{Number: len(c.Nodes) + 1}
 		if o.Port == 0 {
-			if err := n.anyPorts(ctx, taken); err != nil {
+			if err := anyPorts(ctx, taken, &n.Clients, &n.Forward, &n.Peer, &n.Gossip, &n.Admin); err != nil {
 				return nil, err
 			}
 		} else {
@@ -173,14 +180,14 @@ func NewCluster(ctx context.Context, o Options, dir string) (*Cluster, error) {
 }
 
 // anyPorts chooses free ports. Another process may take them before the node does; the node then reports it.
-func (n *Node) anyPorts(ctx context.Context, taken map[string]bool) error {
+func anyPorts(ctx context.Context, taken map[string]bool, addrs ...*string) error {
 	var open []net.Listener
 	defer func() {
 		for _, ln := range open {
 			_ = ln.Close() // it was open for a moment only
 		}
 	}()
-	for _, out := range []*string{&n.Clients, &n.Forward, &n.Peer, &n.Gossip, &n.Admin} {
+	for _, out := range addrs {
 		for *out == "" {
 			var lc net.ListenConfig
 			ln, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
@@ -217,11 +224,15 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	}
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		n.Command = append([]string{self, "server",
+		n.Command = []string{self, "server",
 			"--name", n.name(), "--dir", n.Dir, "--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin,
 			"--cluster.name", c.Name, "--founders", strings.Join(founders, ","), "--replicas", fmt.Sprint(c.Replicas),
 			"--memory.limit", part(share.MemoryLimit, 64), "--cache.rows", part(share.CacheRows, 8), "--cache.blocks", part(share.CacheBlocks, 8),
-		}, args...)
+		}
+		if n.Sentinel != "" {
+			n.Command = append(n.Command, "--sentinel", n.Sentinel, "--sentinel-data", n.SentinelData)
+		}
+		n.Command = append(n.Command, args...)
 	}
 }
 
@@ -260,15 +271,16 @@ func (c *Cluster) announce(w io.Writer, asJSON bool) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "The cluster is ready: %s, %s of each key. Data and logs are in %s\n\n",
 		adminapi.Count(len(c.Nodes), "node", "nodes"), adminapi.Count(min(c.Replicas, len(c.Nodes)), "copy", "copies"), c.Dir)
-	const row = "  %-8s %-17s %-17s %v\n"
-	fmt.Fprintf(&b, row, "NAME", "CLUSTER CLIENTS", "PLAIN CLIENTS", "PID")
+	const row = "  %-8s %-17s %-17s %-8v %s\n"
+	fmt.Fprintf(&b, row, "NAME", "CLUSTER CLIENTS", "PLAIN CLIENTS", "PID", "SENTINEL")
 	for _, n := range c.Nodes {
-		fmt.Fprintf(&b, row, n.name(), n.Clients, n.Forward, n.PID)
+		fmt.Fprintf(&b, row, n.name(), n.Clients, n.Forward, n.PID, n.Sentinel)
 	}
 	fmt.Fprintf(&b, "\nThe console is at http://%s/\n\n", first.Admin)
 	fmt.Fprintf(&b, "Try, in another terminal:\n")
 	fmt.Fprintf(&b, "  redis-cli -c -p %s set hello world                  # follows MOVED to the owner\n", port(first.Clients))
 	fmt.Fprintf(&b, "  redis-cli -p %s get hello                           # any node takes any key on its forwarding port\n", port(last.Forward))
+	fmt.Fprintf(&b, "  redis-cli -p %s sentinel masters                   # the name and the node for Sentinel clients\n", port(first.Sentinel))
 	fmt.Fprintf(&b, "  kill -9 %-8d                                      # node %d; the other nodes keep serving\n", last.PID, last.Number)
 	fmt.Fprintf(&b, "  redis-cli -p %s AT ALL SET hello again              # needs every copy: refused by name while one is dead\n", port(first.Forward))
 	fmt.Fprintf(&b, "  %s admin node list --addr %s        # list the nodes\n", os.Args[0], first.Clients)

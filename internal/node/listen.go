@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/sentinel"
 	"github.com/rondokv/rondo/server/conn"
 )
 
@@ -18,7 +19,9 @@ import (
 type listeners struct {
 	clients, forward, admin net.Listener
 	peer                    net.Listener // bound once it is known that there are others
-	ports                   string       // the answer of the client ports to resp.PortsQuestion
+	sentinel                net.Listener // see bindSentinel
+	sentinelData            *sentinel.DataPort
+	ports                   string // the answer of the client ports to resp.PortsQuestion
 
 	clientTLS  *conn.TLSOptions                // nil: TLS is off
 	adminGuard func(http.Handler) http.Handler // wraps all pages of the admin port; nil: no guard
@@ -86,7 +89,9 @@ func listen(ctx context.Context, cfg conf.Config) (l listeners, err error) {
 			return l, err
 		}
 	}
-	return l, nil
+	var trial listeners
+	defer func() { trial.Close() }()
+	return l, trial.bindSentinel(ctx, cfg)
 }
 
 func bind(ctx context.Context, cfg conf.Config, setting, addr string) (net.Listener, error) {
@@ -103,7 +108,11 @@ func bind(ctx context.Context, cfg conf.Config, setting, addr string) (net.Liste
 
 // Close closes what is open. Closing twice does no harm.
 func (l listeners) Close() {
-	for _, ln := range []net.Listener{l.clients, l.forward, l.admin, l.peer} {
+	all := []net.Listener{l.clients, l.forward, l.admin, l.peer, l.sentinel}
+	if l.sentinelData != nil {
+		all = append(all, l.sentinelData)
+	}
+	for _, ln := range all {
 		if ln != nil {
 			_ = ln.Close() // its only error is that it was closed before
 		}

@@ -18,7 +18,6 @@ import (
 	"github.com/rondokv/rondo/cluster/conflict"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
@@ -84,6 +83,7 @@ type Node struct {
 	peerCerts *credentials // nil: links have no TLS
 	expiry    *expiryWatch
 	publisher editPublisher
+	sentinel  sentinelRole
 	gate      *login.Gate
 	probe     quorumProbe
 	watch     sync.WaitGroup
@@ -152,6 +152,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	n.publisher.start(ctx, n.settings)
 	n.meter.Start(n.core)
+	if err = ln.bindSentinel(ctx, cfg); err != nil {
+		return nil, err
+	}
 	if n.server, err = newServer(cfg, ln, n); err != nil {
 		return nil, err
 	}
@@ -161,31 +164,13 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	n.serving.Store(n.server)
 	n.probe.start(n.settings)
 	n.server.Start()
+	n.sentinel.start(cfg, ln, n)
 	return n, nil
 }
 
 // Ended receives the reason when the node ends by itself: nil after SHUTDOWN, or a *member.Stop if the node must stop but its store
 // is intact. Any other error means that the store has failed; then Stop must not be called.
 func (n *Node) Ended() <-chan error { return n.ended }
-
-// Info describes a running node.
-type Info struct {
-	Clients, Forward, Admin string         // bound addresses; empty if the port is off
-	AdminTLS                bool           // the admin port speaks TLS, and so do the client ports
-	Advertise               string         // the address that cluster clients get
-	Replicas, Configured    int            // the effective and the configured number of replicas
-	Ring                    *ring.Document // nil if the node cannot be joined
-}
-
-// Info returns the addresses and the ring of the node.
-func (n *Node) Info() Info {
-	i := Info{Clients: n.clients, Forward: n.forward, Admin: n.admin, Advertise: n.advertise, Replicas: n.replicas, Configured: n.configured}
-	i.AdminTLS = n.settings.clientCerts != nil
-	if n.members != nil {
-		i.Ring = n.members.View().Document
-	}
-	return i
-}
 
 // openAdmin makes the admin API and the console. REQUIRES: n.state no longer changes.
 func (n *Node) openAdmin(cfg conf.Config) {
@@ -318,6 +303,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		ScrubRate:         cfg.ScrubRate,
 		Usage:             n.meter.Usage,
 		Now:               wallClock(),
+		Questions:         n.sentinel.prepare(cfg, n),
 	}
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
@@ -396,6 +382,7 @@ func (n *Node) drain(ctx context.Context) error {
 // Stop notifies the other nodes, closes the client ports, lets commands under way finish until ctx ends, and makes everything
 // durable.
 func (n *Node) Stop(ctx context.Context) error {
+	n.sentinel.stop(ctx)
 	n.probe.stop()
 	var errs []error
 	if n.unwatch != nil {

@@ -84,6 +84,9 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		o.Topology, o.Links = n.members, n.members.clientLinks
 		o.ReplicationInfo, o.Upgraded = n.members.replicationInfo, n.members.Upgraded
 	}
+	if ln.sentinelData != nil {
+		o.Tracked = ln.sentinelData
+	}
 	if cfg.RecoverAccess {
 		n.log.Warn("recover-access is set: the default user of this node ignores the ring, and may do everything. Restart without it soon")
 	}

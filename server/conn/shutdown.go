@@ -37,6 +37,16 @@ func (c *Conn) Shutdown() {
 	c.Wake()
 }
 
+// StopReading ends the connection as if the client had closed its side: commands that have arrived still get their replies, except
+// blocked commands. Any goroutine may call it, more than once.
+func (c *Conn) StopReading() {
+	if half, ok := c.plain().(interface{ CloseRead() error }); ok {
+		_ = half.CloseRead() // it fails if the connection is closed already
+		return
+	}
+	c.Shutdown()
+}
+
 // Done returns a channel that Shutdown closes.
 func (c *Conn) Done() <-chan struct{} { return c.shut.done }
 

@@ -1,0 +1,73 @@
+package conf
+
+import "strings"
+
+const (
+	// SentinelOffset gives the Sentinel port from the port of listen, if sentinel is "on".
+	SentinelOffset = 20000
+
+	sentinelOn = "on"
+)
+
+func sentinelSettings() []Setting {
+	return []Setting{
+		{
+			Name: "sentinel", Group: groupSentinel,
+			Doc:   "Address of the [Sentinel port](sentinel.md), where clients ask which node to use. `on`: the host of `listen`, its port + 20000. `off`: the node is no Sentinel, and no Sentinel names it.",
+			codec: textCodec(KindAddress, expectAddress+", on or off", func(c *Config) *string { return &c.Sentinel }, parseSentinel),
+		}, {
+			Name: "sentinel-data", Group: groupSentinel,
+			Doc:   "Address of the Sentinel data port, which Sentinels name as the master. Not set: the host of `sentinel`, its port + 1000.",
+			codec: address(true, false, func(c *Config) *string { return &c.SentinelData }),
+		}, {
+			Name: "sentinel-name", Group: groupSentinel,
+			Doc:   "The master's name that clients ask for. Give all nodes the same value. Not set: `mymaster`.",
+			codec: textCodec(KindText, "at most 63 letters, digits, dots, dashes and underscores", func(c *Config) *string { return &c.SentinelName }, optionalLabel),
+		}, {
+			Name: "sentinel-anonymous", Group: groupSentinel,
+			Doc:   "Let clients ask the Sentinel port for addresses without a password. The Sentinel data port still needs the password.",
+			codec: boolean(func(c *Config) *bool { return &c.SentinelAnonymous }),
+		}, {
+			Name: "sentinel-advertise", Group: groupSentinel,
+			Doc:   "Host, or host:port, at which clients reach the Sentinel port. Not set: the host of `advertise`, unless the port is bound to another host than `listen`.",
+			codec: advertised(func(c *Config) *string { return &c.SentinelAdvertise }),
+		}, {
+			Name: "sentinel-data-advertise", Group: groupSentinel,
+			Doc:   "Host, or host:port, at which clients reach the Sentinel data port. Not set: the host of `sentinel-advertise`, unless the port is bound to another host than `sentinel`.",
+			codec: advertised(func(c *Config) *string { return &c.SentinelDataAdvertise }),
+		},
+	}
+}
+
+func optionalLabel(text string) (string, bool) { return text, text == "" || isLabel(text) }
+
+func parseSentinel(text string) (string, bool) {
+	switch strings.ToLower(text) {
+	case sentinelOn, "yes", "true":
+		return sentinelOn, true
+	case Off, "no", "false":
+		return Off, true
+	}
+	_, _, err := splitAddress(text)
+	return text, err == nil || text == ""
+}
+
+// IsSentinel reports whether the node opens the Sentinel port and its data port.
+func (c Config) IsSentinel() bool { return c.Sentinel != "" && c.Sentinel != Off }
+
+// sentinelAddresses returns the addresses of the Sentinel port and its data port, given those of listen. REQUIRES: c.IsSentinel().
+func (c Config) sentinelAddresses(host string, port int) (sentinel, data string, err error) {
+	sentinel = c.Sentinel
+	if sentinel == sentinelOn {
+		if sentinel, err = derive("sentinel", "", host, port, SentinelOffset); err != nil {
+			return "", "", err
+		}
+	}
+	if host, port, err = splitAddress(sentinel); err != nil {
+		return "", "", err
+	}
+	if data, err = derive("sentinel-data", c.SentinelData, host, port, ForwardOffset); err != nil {
+		return "", "", &Error{Setting: "sentinel-data", Expected: "host:port, because the Sentinel port + 1000 is above 65535"}
+	}
+	return sentinel, data, nil
+}

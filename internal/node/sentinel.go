@@ -1,0 +1,126 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/sentinel"
+	"github.com/rondokv/rondo/internal/sentinel/choice"
+)
+
+// defaultMaster is the name in the examples of Redis and of most client libraries.
+const defaultMaster = "mymaster"
+
+// sentinelRole is the node as a Sentinel. The zero value is a node that is no Sentinel.
+type sentinelRole struct {
+	directory *sentinel.Directory
+	running   *sentinel.Sentinel
+	name      string // of the master
+	address   string // of the Sentinel port, as it is announced
+}
+
+// prepare makes the directory, and returns cluster.Options.Questions.
+func (r *sentinelRole) prepare(cfg conf.Config, n *Node) func(*ask.Exchange) {
+	if !cfg.IsSentinel() {
+		return nil
+	}
+	id, inc, _ := n.store.Identity()
+	r.directory = sentinel.NewDirectory(id, inc)
+	return r.directory.Attach
+}
+
+func (r *sentinelRole) start(cfg conf.Config, ln listeners, n *Node) {
+	if !cfg.IsSentinel() {
+		return
+	}
+	r.name = cmp.Or(cfg.SentinelName, defaultMaster)
+	r.address = announced{bound: n.clients, as: n.advertise}.sibling(addr(ln.sentinel), cfg.SentinelAdvertise)
+	data := announced{bound: addr(ln.sentinel), as: r.address}.sibling(addr(ln.sentinelData), cfg.SentinelDataAdvertise)
+	id, _, _ := n.store.Identity()
+	r.running = sentinel.Start(sentinel.Options{
+		Name: r.name, Self: choice.Node{ID: id, Sentinel: r.address, Data: data}, Anonymous: cfg.SentinelAnonymous,
+		Listener: ln.sentinel, Data: ln.sentinelData, TLS: ln.clientTLS,
+		Server: n.server, Directory: r.directory, Status: n.sentinelStatus, Log: n.log,
+	})
+}
+
+func (r *sentinelRole) stop(ctx context.Context) {
+	if r.running != nil {
+		r.running.Stop(ctx)
+	}
+}
+
+// sentinelStatus returns the node's condition, and the other members of its datacenter.
+func (n *Node) sentinelStatus() (s sentinel.Status) {
+	write, err := quorum.Parse(n.settings.current().WriteLevel)
+	if cmp.Or(err, n.probe.check(), n.probe.checkAt(write.Level)) == nil {
+		s.Condition = choice.Serving
+	}
+	l := n.probe.layout.Load()
+	if l == nil || !n.members.Upgraded() {
+		return s
+	}
+	self := l.View.Member(l.Self)
+	if self == nil {
+		return sentinel.Status{}
+	}
+	if leaves(l.View.Document, self) || n.members.Gossip().Sickness(l.Self).Sick() {
+		s.Condition = min(s.Condition, choice.Avoided)
+	}
+	heard := n.members.Gossip().View()
+	for i, p := range l.Places {
+		if p.Node != l.Self && l.View.Document.Members[i].DC == self.DC {
+			m, _ := heard.Get(p.Node)
+			s.Members = append(s.Members, sentinel.Member{ID: p.Node, Incarnation: m.Incarnation, Reachable: !p.Failed})
+		}
+	}
+	return s
+}
+
+// leaves reports whether a member will be gone after the plan under way.
+func leaves(d *ring.Document, m *ring.Member) bool {
+	return m.Leaving || d.Plan != nil && !slices.ContainsFunc(d.Plan.Target, func(t ring.Target) bool { return t.ID == m.ID && !t.Leaving })
+}
+
+// announced is a bound address, and the address that clients get for it.
+type announced struct{ bound, as string }
+
+// sibling returns the address that clients get for another bound port. setting is empty, a host, or host:port.
+func (a announced) sibling(bound, setting string) string {
+	if _, _, err := splitHostPort(setting); err == nil {
+		return setting
+	}
+	host, port, _ := splitHostPort(bound) // bound and announced addresses are valid
+	known, _, _ := splitHostPort(a.bound)
+	if host == known || net.ParseIP(host).IsUnspecified() {
+		host, _, _ = splitHostPort(a.as)
+	}
+	return net.JoinHostPort(cmp.Or(strings.Trim(setting, "[]"), host), strconv.Itoa(port))
+}
+
+// bindSentinel binds the Sentinel port and its data port, if the node has them. A starting node keeps them closed until it serves, so
+// that clients try their next Sentinel at once.
+func (l *listeners) bindSentinel(ctx context.Context, cfg conf.Config) (err error) {
+	if !cfg.IsSentinel() {
+		return nil
+	}
+	var lc net.ListenConfig
+	if l.sentinel, err = lc.Listen(ctx, "tcp", cfg.Sentinel); err != nil {
+		return fmt.Errorf("setting sentinel: %w; choose another address with --sentinel host:port", err)
+	}
+	data, err := lc.Listen(ctx, "tcp", cfg.SentinelData)
+	if err != nil {
+		return fmt.Errorf("setting sentinel-data: %w; choose another address with --sentinel-data host:port", err)
+	}
+	l.sentinelData = &sentinel.DataPort{TCPListener: data.(*net.TCPListener)}
+	return nil
+}

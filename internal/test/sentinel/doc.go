@@ -1,0 +1,3 @@
+// Package sentinel tests the Sentinel port of real nodes, and compares its replies with those of redis-server --sentinel.
+// TestSentinel in package chaos runs client libraries through faults.
+package sentinel
