@@ -85,6 +85,7 @@ type Node struct {
 	repairer *maintain.Repairer
 	scrubber *maintain.Scrubber
 	healer   healer
+	sickness sicknessDriver
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -97,23 +98,27 @@ func NewNode(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		store: o.Store, left: o.Store.Left(), links: o.Links, log: o.Logger, id: o.ID, secret: o.Secret, clock: newClock(o),
+		store: o.Store, left: o.Store.Left(), links: o.Links, log: o.Logger, id: o.ID, secret: o.Secret,
 		timeout: dynamo.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
 		partitions: make(partitionTable, o.Ring.Partitions()),
 	}
 	if n.links == nil {
 		n.links = nobody{}
 	}
+	n.sickness.timeCeiling(&o)
+	n.clock = newClock(o)
 	n.openParts(&o)
 	ctx, stop := context.WithCancel(context.Background())
 	n.stop = stop
 	n.spans = spanHost{view: n.view, partitions: n.partitions, ceiling: n.ceiling, calls: n, running: &n.done, ctx: ctx, allowed: o.Spans}
 	n.openQuestions(ctx, &o)
+	n.sickness.open(&o, n)
 	n.openMaintenance(&o)
 	n.openInbox(o.Keeper)
 	n.keys = keyspace.New(keyspace.Options{
 		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
+		Sick: n.view.Sick,
 	})
 	n.openPartitions(&o)
 	counted := n.restoreCounts(o.Counts)
@@ -131,6 +136,9 @@ func NewNode(o Options) (*Node, error) {
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(o *Options) {
 	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, Clock: n.clock, Timeout: n.timeout, Alive: o.Alive, IsUpgraded: o.Upgraded})
+	if o.Sickness != nil {
+		v.Sickness = o.Sickness.Sickness
+	}
 	v.Switch(o.Ring)
 	n.view = v
 	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
@@ -185,6 +193,10 @@ func (n *Node) startGoroutines(ctx context.Context, counted bool) {
 	n.done.Go(func() { tickPubSub(ctx, n.pubsub) })
 	n.done.Go(func() { n.evictor.Run(ctx) })
 	n.done.Go(func() { n.conflicts.Run(ctx) })
+	if d := &n.sickness; d.monitor != nil {
+		n.done.Go(func() { d.monitor.Run(ctx) })
+		n.done.Go(func() { d.sweep(ctx) })
+	}
 	if !counted {
 		n.done.Go(func() { n.countAll(ctx) })
 	}
@@ -226,7 +238,7 @@ func (n *Node) openPartitions(o *Options) {
 		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Registers: o.Registers, Batch: o.Batch, Errors: o.Errors,
 	}
-	opts.Snapshot = n.long.snapshot
+	opts.Snapshot, opts.Sickness = n.long.snapshot, n.view.Sickness
 	opts.Peek, opts.Upgraded, opts.SyncTransactions = n.store.Get, o.Upgraded, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache

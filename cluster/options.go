@@ -70,6 +70,10 @@ type Options struct {
 	Upgraded func() bool
 	// SyncTransactions is that of dynamo.Options. It is called with mutexes held.
 	SyncTransactions func() bool
+	// Sickness lets the cluster avoid sick nodes; nil: no node is ever sick. It needs Writable, which returns why Store refuses writes, and
+	// must not wait.
+	Sickness SicknessGossip
+	Writable func() error
 	// Timeout is how long an operation may take unless its Deadline says otherwise; 0 for DefaultTimeout.
 	Timeout time.Duration
 	// HintWindow is how long hints are kept for a node that accepts none; 0 for 3 hours. HintBytes bounds all hints together; 0

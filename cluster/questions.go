@@ -58,10 +58,10 @@ func (n *Node) AskAllWithin(q ask.Question, body []byte, timeout time.Duration) 
 // heardWithin is how long Heard waits for answers.
 const heardWithin = time.Second
 
-// Heard reports whether all reachable members take this node for alive, too. If one does not, or does not answer, this node may get writes
+// Heard reports whether all reachable members take this node for alive and healthy. If one does not, or does not answer, this node may get writes
 // only later, as hints.
 func (n *Node) Heard() bool {
-	heard := true
+	heard := !n.view.Sick(n.id)
 	n.asks.AskAll(ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
 		var remote *RemoteError
 		if errors.As(err, &remote) {

@@ -80,6 +80,10 @@ const (
 	Restore Question = nested | 67
 	// Sentinel: JSON with the asking node's report -> JSON with the asked node's report; nothing if it is no Sentinel
 	Sentinel Question = nested | 68
+	// Vitals: -> full u8 | sync in ns u64 | lag in ns u64
+	Vitals Question = nested | 80
+	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed
+	Behind Question = nested | 81
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

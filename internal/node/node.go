@@ -310,7 +310,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
 		enabled := func() bool { return true }
 		o.Registers, o.Spans, o.Batch = enabled, enabled, server.Batch
-		o.Upgraded = n.members.Upgraded
+		o.Upgraded, o.Sickness, o.Writable = n.members.Upgraded, n.members.Gossip(), n.store.Writable
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
 		o.Errors = server.StoreErrors(storeError)
 		o.Parse = server.ForwardedParser(server.ForwardedOptions{

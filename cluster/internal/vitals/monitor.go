@@ -1,0 +1,113 @@
+package vitals
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
+)
+
+// Options connect a Monitor to its node. Only Lacks may block.
+type Options struct {
+	View *view.View
+	Asks *ask.Exchange
+	Log  *slog.Logger
+
+	Writable func() error         // the reason why the store refuses writes
+	Sync     func() time.Duration // sickness.Vitals.Sync
+	Probe    func()               // makes an idle node do the write that Sync times
+	Busy     func() bool          // whether this node works on a large operation
+	// Lacks reports whether this node knows of writes that a peer has missed.
+	Lacks    func(object.NodeID) bool
+	Announce func(sickness.State)
+}
+
+// Monitor judges its node once in each sickness.Interval.
+type Monitor struct {
+	o        Options
+	detector sickness.Detector
+	peers    survey
+	recent   atomic.Pointer[sickness.Vitals] // for peers
+}
+
+// meanNap is the mean time of the timers whose lateness is measured. Their times are random: a fixed time can fall into step with the
+// period of a CPU quota, and then is never late.
+const meanNap = 125 * time.Millisecond
+
+// New returns a monitor, and registers its answers to peers.
+func New(o Options) *Monitor {
+	m := &Monitor{o: o, peers: survey{view: o.View, asks: o.Asks}}
+	m.recent.Store(new(sickness.Vitals))
+	o.Asks.Handle(ask.Vitals, func(object.NodeID, []byte) ([]byte, error) {
+		o.Probe()
+		v := *m.recent.Load()
+		v.Full, v.Sync = o.Writable() != nil, max(v.Sync, o.Sync())
+		return appendVitals(nil, v), nil
+	})
+	o.Asks.Handle(ask.Behind, func(from object.NodeID, _ []byte) ([]byte, error) { return appendFlag(nil, o.Lacks(from)), nil })
+	return m
+}
+
+// Run judges the node until ctx ends. It never waits for the disk or for a partition.
+func (m *Monitor) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		before := m.detector.State()
+		var s sickness.Sample
+		if m.o.View.Alone() || !m.o.View.Upgraded() { // an older member would go on using a sick node as the primary
+			m.detector = sickness.Detector{}
+			sleep(ctx, sickness.Interval)
+		} else {
+			s = m.sample(ctx)
+			m.detector.Step(s)
+			m.recent.Store(new(m.detector.Recent()))
+		}
+		if state := m.detector.State(); state != before && ctx.Err() == nil {
+			m.announce(state, s)
+		}
+	}
+}
+
+func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
+	var late, naps time.Duration
+	for end := time.Now().Add(sickness.Interval - meanNap/2); naps == 0 || time.Now().Before(end) && ctx.Err() == nil; naps++ {
+		late += sleep(ctx, meanNap/2+rand.N(meanNap))
+		s.Busy = s.Busy || m.o.Busy()
+	}
+	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Lag: late / naps}
+	if state := m.detector.State(); state.Sick() || s.Suspicious() {
+		m.o.Probe()
+		s.Peers = m.peers.vitals()
+		s.Behind = state == sickness.CatchingUp && m.peers.behind()
+	}
+	return s
+}
+
+// announce logs last, since the log may be on a disk that hangs.
+func (m *Monitor) announce(state sickness.State, s sickness.Sample) {
+	m.o.Announce(state)
+	switch state {
+	case sickness.Healthy:
+		m.o.Log.Info("this node is healthy again")
+	case sickness.CatchingUp:
+		m.o.Log.Info("this node has recovered, and is catching up")
+	default:
+		m.o.Log.Warn("this node is sick, so the other nodes take over its work", "cause", state.String(), "sync", s.Sync, "lag", s.Lag)
+	}
+}
+
+// sleep returns how much longer than d it has taken.
+func sleep(ctx context.Context, d time.Duration) (late time.Duration) {
+	due := time.Now().Add(d)
+	select {
+	case <-ctx.Done():
+		return 0
+	case <-time.After(d):
+		return time.Since(due)
+	}
+}

@@ -1,0 +1,93 @@
+package vitals
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
+)
+
+const (
+	// maxAsked limits how many peers a node compares itself with, so that the cost does not grow with the cluster.
+	maxAsked = 6
+	// patience is how long a sample waits for the next answer.
+	patience = 100 * time.Millisecond
+	// answerLasts is how long an answer is used. A slow node gets its answers late, so they count for later samples.
+	answerLasts = 3 * sickness.Interval
+)
+
+// survey asks the peers. One goroutine uses it.
+type survey struct {
+	view *view.View
+	asks *ask.Exchange
+
+	poll    *ask.Poll
+	answers []answer // at most one for each peer
+}
+
+type answer struct {
+	from   object.NodeID
+	asked  time.Time
+	vitals sickness.Vitals
+}
+
+// vitals returns the recent vitals of some peers.
+func (s *survey) vitals() (peers []sickness.Vitals) {
+	if s.poll == nil {
+		s.poll = s.asks.Poll()
+	}
+	ids, asked := s.reachable(), time.Now()
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	for _, id := range ids[:min(len(ids), maxAsked)] {
+		s.poll.Ask(id, ask.Vitals, nil, func(body []byte, err error) {
+			if v, ok := parseVitals(body); ok && err == nil {
+				s.answers = append(slices.DeleteFunc(s.answers, func(a answer) bool { return a.from == id }), answer{id, asked, v})
+			}
+		})
+	}
+	for more := true; more; {
+		more = s.poll.Next(patience)
+	}
+	s.answers = slices.DeleteFunc(s.answers, func(a answer) bool { return time.Since(a.asked) > answerLasts })
+	for _, a := range s.answers {
+		peers = append(peers, a.vitals)
+	}
+	return peers
+}
+
+// behind returns sickness.Sample.Behind.
+func (s *survey) behind() bool {
+	behind := len(s.reachable()) == 0
+	s.asks.AskAll(ask.Behind, nil, sickness.Interval, func(body []byte, err error) {
+		behind = behind || err != nil || bytes.Equal(body, appendFlag(nil, true))
+	})
+	return behind
+}
+
+func (s *survey) reachable() []object.NodeID {
+	return slices.DeleteFunc(s.view.Others(), func(id object.NodeID) bool { return !s.view.Reachable(id) })
+}
+
+func appendFlag(dst []byte, set bool) []byte {
+	if set {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
+func appendVitals(dst []byte, v sickness.Vitals) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(appendFlag(dst, v.Full), uint64(v.Sync)), uint64(v.Lag))
+}
+
+func parseVitals(body []byte) (sickness.Vitals, bool) {
+	r := codec.NewReader(body, ask.ErrMalformed)
+	v := sickness.Vitals{Full: r.Uint8() != 0, Sync: time.Duration(r.Uint64()), Lag: time.Duration(r.Uint64())}
+	return v, r.Err() == nil
+}

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/internal/vitals"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
+)
+
+// SicknessGossip spreads the state of each node to all members. Its methods must not block. Sickness is called often, and with mutexes held.
+type SicknessGossip interface {
+	Sickness(object.NodeID) sickness.State
+	AnnounceSickness(sickness.State)
+}
+
+// sicknessDriver connects the node's vitals.Monitor, and lets the partitions adapt to sick members.
+type sicknessDriver struct {
+	view          *view.View
+	partitions    partitionTable
+	commitWaiters commitWaiters
+	monitor       *vitals.Monitor // nil without Options.Sickness
+
+	// Raising the clock's ceiling is the probe of the disk. It writes the log, and syncs a file.
+	logWrite, fileSync vitals.Stopwatch
+}
+
+// sweepParts is in how many parts the partitions are visited during one sickness.Interval, so that a slow node gets no burst of questions.
+const sweepParts = 8
+
+// timeCeiling must be called before the clock is made of o.
+func (d *sicknessDriver) timeCeiling(o *Options) {
+	o.KeepClock, o.RaiseCeiling = vitals.Timed(&d.logWrite, o.KeepClock), vitals.Timed(&d.fileSync, o.RaiseCeiling)
+}
+
+func (d *sicknessDriver) open(o *Options, n *Node) {
+	if o.Sickness == nil {
+		return
+	}
+	d.view, d.partitions, d.commitWaiters = n.view, n.partitions, n.commitWaiters
+	d.monitor = vitals.New(vitals.Options{
+		View: n.view, Asks: n.asks, Log: n.log, Writable: o.Writable, Probe: n.ceiling.Wake, Busy: n.busy.Self, Lacks: d.lacks,
+		Sync: func() time.Duration { return d.logWrite.Read() + d.fileSync.Read() }, Announce: o.Sickness.AnnounceSickness,
+	})
+}
+
+// lacks reports whether a peer has missed writes, or still misses them because this node takes it for down or impaired.
+func (d *sicknessDriver) lacks(id object.NodeID) bool {
+	lacks := !d.view.Reachable(id) || d.view.SicknessOf(id).Impaired()
+	d.partitions.eachLocked(func(p *partition) { lacks = lacks || p.core.Behind(id) })
+	return lacks
+}
+
+// sweep calls TakeOver for all partitions again and again while another member is sick. That step also sets the timer of the hints anew.
+func (d *sicknessDriver) sweep(ctx context.Context) {
+	for part := 0; ; part = (part + 1) % sweepParts {
+		pause := sickness.Interval
+		if slices.ContainsFunc(d.view.Others(), d.view.Sick) {
+			pause /= sweepParts
+			all := len(d.partitions)
+			d.partitions[part*all/sweepParts : (part+1)*all/sweepParts].eachLocked(func(p *partition) {
+				d.commitWaiters.hand(p.stepLocked(d.view.Time(), nil, p.core.TakeOver))
+			})
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+	}
+}
