@@ -18,7 +18,7 @@ func onRing(run handler) handler {
 }
 
 func clusterInfo(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	return resp.Verbatim(clusterInfoText(s.exec.Levels.SlotMap(s.srv.topology())))
+	return resp.Verbatim(clusterInfoText(s.exec.SlotMap(s.srv.topology())))
 }
 
 func clusterMyID(s *session, _ *resp.Command, _ [][]byte) resp.Value {
@@ -31,7 +31,7 @@ func clusterKeySlot(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 // clusterMap is CLUSTER SLOTS, SHARDS and NODES. All show the same map, each in its own form.
 func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
-	t := s.exec.Levels.SlotMap(s.srv.topology())
+	t := s.exec.SlotMap(s.srv.topology())
 	s.nudge.fetched(t.Version, s.exec.Since)
 	switch c.Name {
 	case "cluster|slots":

@@ -96,7 +96,7 @@ func (f mode) scope(x *executor.Executor) keyspace.Scope {
 	switch {
 	case f != clusterMode:
 		return keyspace.All
-	case x.Levels.SlotMap(x.Topology) != x.Topology:
+	case x.SlotMap(x.Topology) != x.Topology:
 		return keyspace.OwnInDatacenter
 	}
 	return keyspace.Own

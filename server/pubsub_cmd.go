@@ -50,6 +50,12 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		} else if to := s.redirect(slot, false); to != "" {
 			return to.Value()
 		}
+	} else {
+		var share *push.Share
+		if !whole && s.exec.StaysLocal() {
+			share, whole = &push.Share{Topology: s.srv.opt.Topology, Layout: s.srv.opt.Layout}, true
+		}
+		s.out.box.SetShare(share)
 	}
 	s.out.box.Open()
 	s.out.box.Hold()

@@ -20,7 +20,7 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	if s.mode != clusterMode {
 		return ""
 	}
-	t := s.exec.Levels.RedirectMap(s.exec.Topology)
+	t := s.exec.RedirectMap()
 	p := t.Place(slot)
 	switch {
 	case !p.Local && p.Primary != t.SelfIndex:

@@ -2,21 +2,30 @@ package executor
 
 import "github.com/rondokv/rondo/server/topology"
 
-// SlotMap returns the topology that the connection is shown: only this datacenter if it uses a local level for any key.
+// StaysLocal reports whether a cluster client is kept in this datacenter, because it uses a local level for any key.
 // AT does not count, because a client keeps one map for all its commands.
-func (l *Levels) SlotMap(t *topology.Topology) *topology.Topology {
-	if dc := t.Datacenter(); dc != nil && l.local {
+func (x *Executor) StaysLocal() bool { return x.Levels.local && x.hasLocalMaps() }
+
+// hasLocalMaps is false during an upgrade: an older node would list and flush other slots than a local map gives to it.
+func (x *Executor) hasLocalMaps() bool {
+	upgraded := x.shared.opt.Upgraded
+	return upgraded != nil && upgraded()
+}
+
+// SlotMap returns the part of a topology that the connection is shown.
+func (x *Executor) SlotMap(t *topology.Topology) *topology.Topology {
+	if dc := t.Datacenter(); dc != nil && x.StaysLocal() {
 		return dc
 	}
 	return t
 }
 
-// RedirectMap returns the topology that MOVED follows. Unlike SlotMap, it keeps AT with a local level in this datacenter.
-func (l *Levels) RedirectMap(t *topology.Topology) *topology.Topology {
-	if dc := t.Datacenter(); dc != nil && (l.local || l.current.Local()) {
+// RedirectMap returns the topology that MOVED follows. Unlike SlotMap, it also keeps AT with a local level in this datacenter.
+func (x *Executor) RedirectMap() *topology.Topology {
+	if dc := x.Topology.Datacenter(); dc != nil && (x.Levels.local || x.Levels.current.Local()) && x.hasLocalMaps() {
 		return dc
 	}
-	return t
+	return x.Topology
 }
 
 func (l *Levels) anyLocal() bool {

@@ -66,7 +66,7 @@ func (h *Hub) deliver(m *pubsub.Message, local bool) (clients int) {
 	name, payload := resp.Bulk(m.Name), resp.Bulk(m.Payload)
 	send := func(a *audience, p *frame) {
 		for o, clusterWide := range a.clients {
-			if local || clusterWide || !m.Event {
+			if !m.Event || (local || clusterWide) && o.share.Load().includes(m) {
 				o.Put(p.bytes(o.Protocol()))
 				clients++
 			}

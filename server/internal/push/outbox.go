@@ -48,6 +48,8 @@ type Outbox struct {
 	overSoftSince int64 // when bytes exceeded the soft limit; 0 while it is within the limit
 	scheduled     bool  // the worker was notified of the queue
 	closed        bool
+
+	share atomic.Pointer[Share] // nil: keyspace events are not limited by slot
 }
 
 // Init prepares a zero outbox for a RESP2 client. disconnect ends the connection; it must not wait.

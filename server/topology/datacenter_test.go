@@ -1,0 +1,44 @@
+package topology
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Each node has its own opinion of which nodes are down. Redirects must still end, and in the same datacenter.
+func TestLocalRedirectsEnd(t *testing.T) {
+	const nodes, partitions = 10, 8
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 200 {
+		preference := make([][]object.NodeID, partitions)
+		for p := range preference {
+			for _, i := range random.Perm(nodes / 2)[:2] {
+				preference[p] = append(preference[p], object.NodeID(2*i+1), object.NodeID(2*i+2))
+			}
+		}
+		local := map[object.NodeID]*Topology{}
+		for self := object.NodeID(2); self <= nodes; self += 2 {
+			v := View{Version: 1, Self: self, Lists: preference}
+			for id := object.NodeID(1); id <= nodes; id++ {
+				v.Members = append(v.Members, Member{Node: id, Host: "h", Port: 1, DC: []string{"us", "eu"}[id%2], Failed: random.IntN(2) == 0})
+			}
+			whole, err := New(v)
+			if err != nil {
+				t.Fatal(err)
+			}
+			local[self] = whole.Datacenter()
+		}
+		for slot := object.Slot(0); slot < object.SlotCount; slot += object.SlotCount / partitions {
+			at := local[2]
+			for hops := 0; !at.Place(slot).Local && at.Place(slot).Primary != at.SelfIndex; hops++ {
+				to := at.Members[at.Place(slot).Primary]
+				if to.DC != "us" || hops > nodes {
+					t.Fatalf("slot %d: hop %d goes to %+v", slot, hops, to)
+				}
+				at = local[to.Node]
+			}
+		}
+	}
+}
