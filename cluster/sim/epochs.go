@@ -83,6 +83,9 @@ func (w *world) decided(n *node, d *ring.Document) {
 	w.checkAccepted(before, d)
 	w.checkStage(before, d)
 	w.checkDropped(before, d)
+	if p, found := regrouped(before, d); found {
+		w.fail("I18 epochs", -1, "epoch %d changes which replicas of partition %d form a local quorum", d.Epoch, p)
+	}
 	w.countStage(before, d)
 	w.take(d)
 	for key := range w.plan.keys {
@@ -286,7 +289,7 @@ func (w *world) settledRing() string {
 	if w.asking > 0 {
 		return "the operator waits for an answer"
 	}
-	if n := len(w.waiting()); n > 0 && w.plan.rings.auto {
+	if w.plan.rings.auto && slices.ContainsFunc(w.waiting(), func(c ring.Change) bool { return !bringsDC(d, c) }) {
 		return "nodes wait to be admitted"
 	}
 	for _, n := range w.nodes {

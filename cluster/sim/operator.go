@@ -23,6 +23,7 @@ type operator struct {
 func (w *world) scheduleOrders() {
 	if w.plan.rings.changes {
 		w.orders = newRNG(w.seed, drawOrders)
+		relabeller{w, newRNG(w.seed, drawLabels)}.start()
 		w.after(w.orders.around(w.plan.rings.every), nil, w.order)
 	}
 }
@@ -303,6 +304,7 @@ func (w *world) ask(n *node, c epoch.Command, then func(epoch.Outcome)) {
 	if n == nil || n.machine == nil {
 		return
 	}
+	c.Changes = withReplicas(w.doc, c.Changes)
 	w.trace.line(w.now, n.index, onOrder, [3]uint64{uint64(c.Kind), uint64(len(c.Changes)), 0}, func() string {
 		text := ""
 		for _, x := range c.Changes {

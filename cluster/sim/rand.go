@@ -32,6 +32,7 @@ const (
 	drawSpans    = 1 << 33
 	drawMixed    = 1 << 34
 	drawPower    = 1 << 44
+	drawLabels   = 1 << 47
 	drawRecovery = 1 << 35
 	drawSickness = 1 << 45
 	drawUpgrade  = 1 << 44
