@@ -45,6 +45,7 @@ func Judge(p *Ring) Health {
 		j.withoutRing()
 		return j.Health
 	}
+	j.localQuorums()
 	j.quorum()
 	j.writes(p.Members)
 	j.replacements()
@@ -54,6 +55,7 @@ func Judge(p *Ring) Health {
 	j.copies()
 	if j.Verdict == Healthy {
 		j.allWell()
+		j.smallDatacenters()
 	}
 	j.change()
 	return j.Health
@@ -254,10 +256,13 @@ func (j *judgement) change() {
 		j.find(Healthy, fmt.Sprintf("A change of the ring is under way: stage %s, %s.", p.Stage, Count(p.Moving, "partition", "partitions")), follow)
 	case p.Clearing > 0 || slices.ContainsFunc(p.Members, func(m Member) bool { return m.Leaving && m.Alive }):
 		j.find(Healthy, "A change of the ring is ending: the old owners hand over and delete the moved data.", follow)
-	case len(joining) > 0 && p.Auto:
+	case len(joining) > len(p.strangers()) && p.Auto:
 		j.find(Healthy, j.subject(joining, "is", "are")+" about to join.", follow)
 	case !p.Cleared && j.Verdict == Healthy:
 		j.find(Healthy, "Some members have not confirmed the current ring yet.", "")
+	case len(p.strangers()) > 0:
+		j.newDatacenter()
+		return
 	case len(joining) > 0:
 		j.find(Healthy, j.subject(joining, "waits", "wait")+" to be admitted.", "Preview the change: rondo admin ring plan")
 		return

@@ -91,6 +91,10 @@ type Ring struct {
 	// Unwritable counts the partitions with a majority alive, but without a majority that accepts writes.
 	Unwritable int `json:"partitions_unwritable,omitempty"`
 
+	PerDC            map[string]int `json:"replicas_by_dc,omitempty"`
+	NoLocalQuorum    map[string]int `json:"partitions_without_local_quorum,omitempty"` // by datacenter
+	NeedsLocalQuorum bool           `json:"needs_local_quorum,omitempty"`              // a default level or a prefix rule is LOCAL_QUORUM or EACH_QUORUM
+
 	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 
 	Stage     string   `json:"stage"`

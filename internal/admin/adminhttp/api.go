@@ -39,6 +39,7 @@ type Options struct {
 	BackupTo           string             // the setting backup.to
 	Storage            repository.Options // how this node reaches S3
 	ClusterName        string             // the setting cluster.name
+	NeedsLocalQuorum   func() bool        // see adminapi.Ring; nil: false
 	Restorer           *restorer.Restorer
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.
