@@ -65,7 +65,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
 CHECKS ?= ci sim mutants race upgrade crash hostile acl certs differential clients console workers redis-benchmark \
   collections streams siblings queue tracking moves backups exports migrate monitoring churn bigdata growth ring \
-  linear transactions once chaos-long test-packages fuzz
+  linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
 CHECK_VARIABLES = $(foreach v,$(filter-out CHECKS AGAIN,$(sort $(.VARIABLES))),$(if $(findstring command,$(origin $v)),$v))
 
@@ -221,6 +221,10 @@ transactions: ## check transactions under faults for TRANSACTIONS (30m)
 	$(call under-faults,TRANSACTIONS,TestTransactions,TestMultiBySlotIsNotAtomic|TestLockedAfterKill)
 
 # INCR, LPUSH and BRPOP while other nodes are killed KILLS (30) times, and while a link is cut.
+.PHONY: sick
+sick: ## one node of three has a full, slow or hanging disk, or too little CPU; needs root
+	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/sick $(ARGS)
+
 .PHONY: once
 once: ## writes run exactly once through kills and a cut link
 	@.ci/tools test

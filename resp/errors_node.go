@@ -57,6 +57,9 @@ func Unavailable(a Acks, clusterPort bool) Error {
 	if a.DC != "" {
 		where = " in datacenter " + a.DC
 	}
+	if a.Got >= a.Need {
+		return Error(fmt.Sprintf("%s need %d of %d replicas%s; enough are up, but one was not ready in time. Try again", code, a.Need, a.Of, where))
+	}
 	return Error(fmt.Sprintf("%s need %d of %d replicas%s, %d reachable", code, a.Need, a.Of, where, a.Got))
 }
 

@@ -257,3 +257,10 @@ func TestUnsupportedOptionLineBreaks(t *testing.T) {
 		}
 	}
 }
+
+func TestUnavailableWithEnoughReplicas(t *testing.T) {
+	const want = "UNAVAILABLE need 2 of 3 replicas; enough are up, but one was not ready in time. Try again"
+	if got := Unavailable(Acks{Got: 2, Need: 2, Of: 3}, false); got != want {
+		t.Errorf("got %q", got)
+	}
+}

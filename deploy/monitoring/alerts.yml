@@ -55,7 +55,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: {{ $labels.name }} is sick ({{ $labels.cause }}), and the other nodes avoid it. rondo admin ring status has the next step."
-      manual: docs/operations.md#the-verdict
+      manual: docs/operations.md#a-sick-node
 
   - alert: RondoScrapeFailed
     expr: rondo:up == 0 and on (job) max by (job) (rondo:up) == 1
