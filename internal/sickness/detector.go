@@ -24,6 +24,8 @@ const (
 	// A delay is a symptom if it reaches its threshold, and is factor times that of the peers.
 	slowSync, hangingSync, starvedLag = 50 * time.Millisecond, 2 * time.Second, 25 * time.Millisecond
 	factor                            = 5
+	// queuesPerSync is a generous count of how often a synced write waits behind other goroutines: after each system call and handover.
+	queuesPerSync = 30
 	// unknownDelay is assumed for peers that do not answer, so that only a severe symptom counts.
 	unknownDelay = 100 * time.Millisecond
 )
@@ -41,9 +43,10 @@ func (v Vitals) Suspicious() bool { return v.Full || v.Sync >= slowSync || v.Lag
 // Sample is what a node knows after one Interval.
 type Sample struct {
 	Vitals
-	Peers  []Vitals // the Detector.Recent of some peers
-	Busy   bool     // a large operation explains delays
-	Behind bool     // a peer knows of writes that this node lacks, or has not answered
+	Peers  []Vitals      // the Detector.Recent of some peers
+	Queue  time.Duration // how long a goroutine waits behind the node's own work, on average
+	Busy   bool          // a large operation explains delays
+	Behind bool          // a peer knows of writes that this node lacks, or has not answered
 }
 
 // Detector judges one node. The zero Detector is Healthy.
@@ -96,6 +99,7 @@ func (d *Detector) Step(s Sample) State {
 // symptomOf compares a sample with the peers. An impaired node must get twice as good as the limits, and must accept writes.
 func (d *Detector) symptomOf(s Sample) State {
 	usual := median(s.Peers)
+	explained := max(factor*s.Lag, queuesPerSync*s.Queue) // a sync may take this long without any fault of the disk
 	exceeds := func(own, threshold, peers time.Duration) bool {
 		if d.state.Impaired() {
 			own *= 2
@@ -105,11 +109,11 @@ func (d *Detector) symptomOf(s Sample) State {
 	switch {
 	case s.Full && (!usual.Full || d.state.Sick()):
 		return DiskFull
-	case s.Sync >= hangingSync && exceeds(s.Sync, factor*s.Lag, usual.Sync):
+	case s.Sync >= hangingSync && exceeds(s.Sync, explained, usual.Sync):
 		return DiskHanging
-	case exceeds(s.Lag, starvedLag, usual.Lag): // before DiskSlow: a starved process also sees its syncs end late
+	case exceeds(s.Lag, starvedLag, usual.Lag):
 		return CPUStarved
-	case exceeds(s.Sync, max(slowSync, factor*s.Lag), usual.Sync):
+	case exceeds(s.Sync, max(slowSync, explained), usual.Sync):
 		return DiskSlow
 	}
 	return Healthy

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -74,12 +75,14 @@ func (m *Monitor) Run(ctx context.Context) {
 }
 
 func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
-	var late, naps time.Duration
+	var late, queued, naps time.Duration
 	for end := time.Now().Add(sickness.Interval - meanNap/2); naps == 0 || time.Now().Before(end) && ctx.Err() == nil; naps++ {
 		late += sleep(ctx, meanNap/2+rand.N(meanNap))
+		queued += yield()
 		s.Busy = s.Busy || m.o.Busy()
 	}
 	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Lag: late / naps}
+	s.Queue = queued / naps
 	if state := m.detector.State(); state.Sick() || s.Suspicious() {
 		m.o.Probe()
 		s.Peers = m.peers.vitals()
@@ -99,6 +102,13 @@ func (m *Monitor) announce(state sickness.State, s sickness.Sample) {
 	default:
 		m.o.Log.Warn("this node is sick, so the other nodes take over its work", "cause", state.String(), "sync", s.Sync, "lag", s.Lag)
 	}
+}
+
+// yield returns how long the other runnable goroutines have taken. A timer does not show that, since its goroutine runs ahead of them.
+func yield() time.Duration {
+	began := time.Now()
+	runtime.Gosched()
+	return time.Since(began)
 }
 
 // sleep returns how much longer than d it has taken.
