@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -101,6 +102,8 @@ type Keeper interface {
 var (
 	// ErrClosed: the node is shutting down; nothing was stored.
 	ErrClosed = ask.ErrClosed
+	// ErrDiskFull: the write adds data, and too few replicas have disk space; nothing was stored.
+	ErrDiskFull = dynamo.ErrDiskFull
 	// ErrNotDurable: a commit failed, so the writes that the operation saw may be lost.
 	ErrNotDurable = errors.New("cluster: a write that the operation saw could not be made durable")
 )

@@ -6,9 +6,17 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+)
+
+var (
+	errOwnState  = errors.New("the node's own state is damaged, and no other node has a copy: replace the node, or restore a standalone node from a backup")
+	errRegisters = errors.New("damaged registers wait for intact copies from all other replicas: start the nodes that are down. " +
+		"If no such copies are left, restart this node once with --accept-data-loss")
 )
 
 // healer replaces damaged rows with the copies of other owners.
@@ -28,8 +36,10 @@ func (h *healer) heal(span object.Span) (done bool, err error) {
 	case within(span, data):
 	case within(span, hints):
 		return h.healHints(span)
+	case within(span, dynamo.StateSpan()):
+		return h.healState(span)
 	default:
-		return false, nil // the node's own state: nobody else has it
+		return false, errOwnState
 	}
 	first, last := h.partitions.in(span)
 	parts := h.partitions[first : last+1]
@@ -75,6 +85,32 @@ func (h *healer) healHints(span object.Span) (done bool, err error) {
 	return true, nil
 }
 
+// healState cuts out damaged registers and purge watermarks, and stores them again from memory. The cores first fetch the registers that they
+// could not read. After a crash in between, the span is still lost, so the registers are fetched again.
+func (h *healer) healState(span object.Span) (done bool, err error) {
+	defer lockAll(h.partitions)()
+	var keep []object.Write
+	for i := range h.partitions {
+		switch core := h.partitions[i].core; {
+		case core == nil:
+			return false, errOwnState
+		case core.RegisterLost():
+			return false, errRegisters
+		default:
+			keep = append(keep, slices.DeleteFunc(core.StateRows(), func(w object.Write) bool { return !span.Has(w.Key) })...)
+		}
+	}
+	if err := h.store.Lose(span, keep); err != nil {
+		return false, err
+	}
+	commit, err := h.store.Regain(span)
+	if err != nil {
+		return false, err
+	}
+	h.log.Warn("damaged registers were replaced")
+	return true, commit.Wait()
+}
+
 // slotLost reports whether rows of a slot are being fetched: it may have keys that are not counted yet.
 func (h *healer) slotLost(slot object.Slot) bool {
 	lost := h.store.Lost()
@@ -85,9 +121,19 @@ func (h *healer) slotLost(slot object.Slot) bool {
 	return slices.ContainsFunc(lost, func(s object.Span) bool { _, some := s.Clip(in); return some })
 }
 
-// loseAgain tells the cores, before the node runs, what the store has lost in an earlier life.
-func (h *healer) loseAgain() {
+// loseAgain tells the cores, before the node runs, what the store has lost in an earlier life. found gets the spans that heal has to finish.
+func (h *healer) loseAgain(found func(object.Span)) {
+	for i := range h.partitions {
+		if core := h.partitions[i].core; core != nil && core.RegisterLost() {
+			found(register.Span()) // as a whole, which also removes the entries of the damaged registers
+			break
+		}
+	}
 	for _, span := range h.store.Lost() {
+		if within(span, dynamo.StateSpan()) {
+			found(span)
+			continue
+		}
 		first, last := h.partitions.in(span)
 		for i := first; i <= last; i++ {
 			if p := &h.partitions[i]; p.core != nil && !p.dark {
@@ -132,7 +178,7 @@ func (p *partition) canRegainLocked() bool { return p.core != nil && !p.alone &&
 // shown or written, but other owners have all of it: so it is quarantined as a whole until it can be fetched. It reports whether that is so.
 func (p *partition) darken(why error) bool {
 	n := p.node
-	if !errors.Is(why, object.ErrCorrupt) || len(n.Ring().Owners(ring.Partition(p.number))) < 2 {
+	if !errors.Is(why, object.ErrCorrupt) || errors.Is(why, dynamo.ErrMarkUnreadable) || len(n.Ring().Owners(ring.Partition(p.number))) < 2 {
 		return false
 	}
 	span := n.partitions.span(p.number)

@@ -163,7 +163,11 @@ func (j *Joint) applyLocked(writes []object.Write) (object.Commit, error) {
 	if j.flush != 0 {
 		return j.applyFlushLocked(writes)
 	}
-	return j.node.store.Apply(writes)
+	commit, err := j.node.store.Apply(writes)
+	if err != nil && j.parts[0].core.MayUseReserve() { // that core has evaluated the operation
+		return j.node.store.ApplyFreeing(writes)
+	}
+	return commit, err
 }
 
 // awaitSeen waits until the writes that the operation has seen are durable. REQUIRES: settle was called.

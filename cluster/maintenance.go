@@ -31,7 +31,7 @@ func (n *Node) openMaintenance(o *Options) {
 	n.mover = maintain.NewMover(mover)
 	n.repairer = maintain.NewRepairer(maintain.RepairOptions{
 		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync,
-		Interval: o.RepairInterval, Rate: o.TransferRate, Cache: func() bool { return n.spans.opts.HasCache() },
+		Interval: o.RepairInterval, Rate: o.TransferRate, Cache: func() bool { return n.spans.opts.HasCache() }, Disks: o.Disks,
 	})
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
 		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,

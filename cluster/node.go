@@ -123,7 +123,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openPartitions(&o)
 	counted := n.restoreCounts(o.Counts)
 	n.partitions.eachLocked(func(p *partition) {
-		if _, due := p.core.NextTimer(); due && p.core.OldestEntry() != 0 {
+		if _, due := p.core.NextTimer(); due && (p.core.OldestEntry() != 0 || p.core.RegisterLost()) {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, p.core.Tick))
 		}
 	})
@@ -241,6 +241,7 @@ func (n *Node) openPartitions(o *Options) {
 	opts.Snapshot, opts.Sickness = n.long.snapshot, n.view.Sickness
 	opts.Peek, opts.Upgraded, opts.SyncTransactions = n.store.Get, o.Upgraded, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
+	opts.Disks, opts.AcceptDataLoss = o.Disks, o.AcceptDataLoss
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
 	if o.Links != nil {
 		opts.MayPage = o.Links.AllReadPages
@@ -266,12 +267,12 @@ func (n *Node) openPartitions(o *Options) {
 		}
 		if err != nil {
 			p.unreadable = fmt.Errorf("open partition %d: %w", i, err)
-			n.log.Error("a partition is not served", "error", p.unreadable)
+			n.log.Error("a partition is not served", "error", p.unreadable, "next", "replace the node")
 			continue
 		}
 		p.core = core
 	}
-	n.healer.loseAgain()
+	n.healer.loseAgain(n.scrubber.Found)
 }
 
 // holdsNone reports whether the store holds no row in a space; false if that cannot be determined.

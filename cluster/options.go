@@ -42,6 +42,10 @@ type Options struct {
 	LongRowVersion   func(key []byte) ([16]byte, bool)
 	LargeStringBytes int
 
+	// Disks and AcceptDataLoss are those of dynamo.Options.
+	Disks          dynamo.Disks
+	AcceptDataLoss bool
+
 	// SlotsPerPartition is a power of two, 1 to 1024.
 	SlotsPerPartition int
 

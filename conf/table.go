@@ -71,8 +71,8 @@ func dataSettings() []Setting {
 			Doc:   "When an acknowledged write is synced to the disk. `always`: before the answer. `everysec`: within a second. `no`: when the kernel does it. It survives `kill -9` under all three; they differ in a power cut.",
 			codec: enum(func(c *Config) *Durability { return &c.Durability }, DurabilityAlways, DurabilityEverySec, DurabilityNo),
 		}, {
-			Name: "disk.reserve", Group: groupData, Unit: "bytes",
-			Doc:   "Free space that writes must leave. Below it writes are refused, see [a disk that is full](operations.md#a-disk-that-is-full). `auto`: a hundredth of the file system, at least 64mb and at most 1gb.",
+			Name: "disk.reserve", Group: groupData, Unit: "bytes", Runtime: true,
+			Doc:   "Free space that writes must leave. Below it only deletes are accepted, see [a disk that is full](operations.md#a-disk-that-is-full). `auto`: a hundredth of the file system, at least 64mb and at most 1gb.",
 			codec: autoSize(1*mb, 1*tb, func(c *Config) *int64 { return &c.DiskReserve }),
 		}, {
 			Name: "hints.max-bytes", Group: groupData, Unit: "bytes",
@@ -80,7 +80,7 @@ func dataSettings() []Setting {
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.HintsMaxBytes }),
 		}, {
 			Name: "accept-data-loss", Group: groupData,
-			Doc:   "Open a store that has lost writes, for example because its log was cut short. Without it such a store is refused, with a list of what is missing. It also lets a node of a cluster start from an old copy of its data directory, which can bring deleted keys back, and lets a standalone node serve at the address of a cluster's member. For one start only.",
+			Doc:   "Open a store that has lost writes, for example because its log was cut short. Without it such a store is refused, with a list of what is missing. It also lets a node of a cluster start from an old copy of its data directory, which can bring deleted keys back, and lets a standalone node serve at the address of a cluster's member. A damaged register is rebuilt without the replicas that cannot send theirs. For one start only.",
 			codec: boolean(func(c *Config) *bool { return &c.AcceptDataLoss }),
 		}, {
 			Name: "scrub.interval", Group: groupData,

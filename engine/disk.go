@@ -3,29 +3,59 @@ package engine
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
+
+// Disk is the disk space of a store. No method waits.
+type Disk struct{ gauge *diskGauge }
+
+// NewDisk returns the disk space of an open store.
+func NewDisk(s *Store) Disk { return Disk{s.disk} }
+
+// SetReserve replaces Options.DiskReserve with a positive value. It takes effect within a sync interval.
+func (d Disk) SetReserve(bytes int64) { d.gauge.reserve.Store(bytes) }
+
+// Full reports whether Apply refuses the writes that grow the store.
+func (d Disk) Full() bool { return d.gauge.full.Load() }
+
+// recentlyFull is how long after a full disk all dead rows are still freed in a hurry. Deletes usually go on after the first space is back.
+const recentlyFull = 5 * time.Minute
+
+// RecentlyFull reports whether the disk is full, or was full in the last minutes.
+func (d Disk) RecentlyFull() bool {
+	at := d.gauge.fullAt.Load()
+	return d.Full() || at != nil && time.Since(*at) < recentlyFull
+}
+
+// ReserveLeft returns the free space divided by the reserve.
+func (d Disk) ReserveLeft() float64 {
+	return float64(d.gauge.free.Load()-d.gauge.spent.Load()) / float64(d.gauge.reserve.Load())
+}
 
 // diskGauge keeps writes from filling the disk. It asks the file system after every recheckBytes written, and in the background
 // once in each sync interval. In between it assumes that all written bytes take room.
 type diskGauge struct {
 	fs      vfs.FS
 	dir     string
-	reserve int64
+	reserve atomic.Int64 // negative: no limit
 	// buffered returns how many bytes the write buffer has: they go into the log once more, and into tables.
 	buffered func() int64
 
 	free  atomic.Int64 // as last read
 	spent atomic.Int64 // written since
 	full  atomic.Bool
+
+	fullAt atomic.Pointer[time.Time] // when a check last found full set; nil: never
 }
 
 // recheckBytes bounds the error of the count.
 const recheckBytes = 4 << 20
 
 func newDiskGauge(fs vfs.FS, dir string, reserve int64, buffered func() int64) *diskGauge {
-	d := &diskGauge{fs: fs, dir: dir, reserve: reserve, buffered: buffered}
+	d := &diskGauge{fs: fs, dir: dir, buffered: buffered}
+	d.reserve.Store(reserve)
 	d.check()
 	return d
 }
@@ -33,13 +63,14 @@ func newDiskGauge(fs vfs.FS, dir string, reserve int64, buffered func() int64) *
 // admit reports whether size bytes may be written. Writes that free room may use three quarters of the reserve. The last quarter
 // is for Pebble: log rotation, and compactions that free room.
 func (d *diskGauge) admit(size int64, freeing bool) error {
-	if d.reserve < 0 {
+	reserve := d.reserve.Load()
+	if reserve < 0 {
 		return nil
 	}
 	if spent := d.spent.Add(size); spent >= recheckBytes {
 		d.check()
 	}
-	floor := d.reserve
+	floor := reserve
 	if freeing {
 		floor /= 4
 	}
@@ -56,7 +87,8 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 
 // fits reports whether a compaction may write size bytes. It leaves an eighth of the reserve to the logs.
 func (d *diskGauge) fits(size int64) bool {
-	return d.reserve < 0 || size <= max(0, d.free.Load()-d.spent.Load()-d.reserve/8)
+	reserve := d.reserve.Load()
+	return reserve < 0 || size <= max(0, d.free.Load()-d.spent.Load()-reserve/8)
 }
 
 // refuses returns nil unless writes that take room are refused.
@@ -64,15 +96,20 @@ func (d *diskGauge) refuses() error {
 	if !d.full.Load() {
 		return nil
 	}
-	return fmt.Errorf("%w: %d MiB left at %s; writes that take room are taken again from %d MiB",
-		ErrDiskFull, max(0, d.free.Load()-d.spent.Load())>>20, d.dir, (d.reserve+d.reserve/8)>>20)
+	return fmt.Errorf("%w: %d MiB left at %s; only deletes are accepted until %d MiB are free",
+		ErrDiskFull, max(0, d.free.Load()-d.spent.Load())>>20, d.dir, (d.reserve.Load()*9/8)>>20)
 }
 
 // check asks the file system. Once full, the store stays full until an eighth more than the reserve is free, so that its state
 // does not alternate.
 func (d *diskGauge) check() {
-	if d.reserve < 0 {
+	reserve := d.reserve.Load()
+	if reserve < 0 {
 		return
+	}
+	if d.full.Load() {
+		now := time.Now()
+		d.fullAt.Store(&now)
 	}
 	d.spent.Store(0)
 	u, err := d.fs.GetDiskUsage(d.dir)
@@ -84,16 +121,16 @@ func (d *diskGauge) check() {
 	free := int64(min(u.AvailBytes, 1<<62)) - 2*d.buffered()
 	d.free.Store(free)
 	switch {
-	case free < d.reserve:
+	case free < reserve:
 		d.full.Store(true)
-	case free >= d.reserve+d.reserve/8:
+	case free >= reserve+reserve/8:
 		d.full.Store(false)
 	}
 }
 
 // noRoom records that a write found the disk full.
 func (d *diskGauge) noRoom() {
-	if d.reserve >= 0 {
+	if d.reserve.Load() >= 0 {
 		d.full.Store(true)
 	}
 }

@@ -61,7 +61,7 @@ func (s *Store) Metrics() Metrics {
 		DiskBytes: int64(p.DiskSpaceUsage()),
 		Syncs:     syncs.Count, SyncTime: syncs.Total, MaxSync: syncs.Longest,
 		QuarantinedRows: s.stats.quarantined.Load(), DamagedBlocks: s.damaged.Load(),
-		DiskFull: s.disk.full.Load(), DiskFreeBytes: s.disk.free.Load(), DiskReserve: s.disk.reserve,
+		DiskFull: s.disk.full.Load(), DiskFreeBytes: s.disk.free.Load(), DiskReserve: s.disk.reserve.Load(),
 		Refused: s.stats.refused.Load(),
 	}
 	m.DiskBytes += max(int64(p.WAL.Size)-int64(p.WAL.PhysicalSize), 0) // Pebble counts the open log with the size that it had when it was opened

@@ -14,18 +14,42 @@ import (
 )
 
 const (
-	// reclaimInterval is the shortest pause between two rounds, and reclaimBackoff the pause after an error.
-	reclaimInterval = 10 * time.Second
-	reclaimBackoff  = time.Minute
-	// surveyRate lengthens the pause, so that surveys read fewer bytes a second than this.
-	surveyRate = 8 << 20
+	// reclaimTick is how often the reclaimer looks whether its pause has ended.
+	reclaimTick = time.Second
+	// reclaimBackoff is how many times as long the pause is after an error.
+	reclaimBackoff = 6
 	// reclaimLeast is the size of the smallest range that is worth a compaction, unless a memtable is smaller.
 	reclaimLeast = 8 << 20
-	// reclaimPiece is about how many bytes are compacted at once. Pebble's own compactions run in between.
-	reclaimPiece = 4 * tableMax
 	// busyShare: a store that writes more than this share of its size between two rounds is left to Pebble, which soon rewrites all of it.
 	busyShare = 1.0 / 16
 )
+
+// effort is how hard the reclaimer works.
+type effort struct {
+	interval   time.Duration // the shortest pause between two rounds
+	surveyRate int64         // lengthens the pause, so that surveys read fewer bytes a second than this
+	deadShare  float64       // from which a range is compacted
+	piece      int64         // about how many bytes are compacted at once. Pebble's own compactions run in between
+}
+
+// effortFor returns the effort that a disk needs. A full disk is worth a compaction for one dead sample, and has space only for small pieces.
+func effortFor(d Disk) effort {
+	switch {
+	case d.Full():
+		return effort{interval: time.Second, surveyRate: 64 << 20, deadShare: 1.0 / maxSamples, piece: tableL0}
+	case d.RecentlyFull():
+		return effort{interval: 2 * time.Second, surveyRate: 32 << 20, deadShare: 1.0 / 8, piece: tableL0}
+	}
+	return effort{interval: 10 * time.Second, surveyRate: 8 << 20, deadShare: 1.0 / 2, piece: 4 * tableMax}
+}
+
+// pause returns the pause after a round whose survey has read cost bytes.
+func (e effort) pause(cost int64, failed bool) time.Duration {
+	if failed {
+		e.interval *= reclaimBackoff
+	}
+	return e.interval + time.Duration(cost/e.surveyRate)*time.Second
+}
 
 // reclaimer compacts the ranges of keys that are mostly dead. Pebble compacts when writes fill a level, so deleted rows would keep their disk
 // space while little is written.
@@ -45,6 +69,7 @@ type reclaimer struct {
 
 	seen     int64         // written, at the last call of due
 	surveyed int64         // written, before the last complete round
+	share    float64       // the deadShare of that round
 	snapshot pebble.SeqNum // the oldest, at the last call of due
 }
 
@@ -58,26 +83,30 @@ func (s *Store) newReclaimer() *reclaimer {
 
 // run does the rounds until ctx ends.
 func (r *reclaimer) run(ctx context.Context) {
-	for pause := reclaimInterval; ; {
+	var cost int64
+	var err error
+	for last, wait := time.Now(), reclaimTick; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.emptied:
-			pause, r.seen = 2*dropDelay, r.written() // Pebble first removes the tables below level 0, without reading them
+			last, wait, r.seen = time.Time{}, 2*dropDelay, r.written() // Pebble first removes the tables below level 0, without reading them
 			continue
-		case <-time.After(pause):
+		case <-time.After(wait):
 		}
-		pause = reclaimInterval
+		wait = reclaimTick
+		if time.Since(last) < effortFor(Disk{r.disk}).pause(cost, err != nil) {
+			continue
+		}
+		cost, err = 0, nil
 		due := r.due()
-		if !due {
-			continue
+		if due {
+			cost, err = r.round(ctx)
 		}
-		cost, err := r.round(ctx)
 		if err != nil && ctx.Err() == nil {
 			r.complain("free the disk space of deleted rows: " + oneLine(err))
-			pause = reclaimBackoff
 		}
-		pause += time.Duration(cost/surveyRate) * time.Second
+		last = time.Now()
 	}
 }
 
@@ -85,18 +114,23 @@ func (r *reclaimer) run(ctx context.Context) {
 func (r *reclaimer) due() bool {
 	before := r.seen
 	r.seen = r.written()
-	if r.seen == r.surveyed || r.tables.usable() != nil {
+	if r.seen == r.surveyed && r.share <= effortFor(Disk{r.disk}).deadShare || r.tables.usable() != nil {
 		return false
 	}
 	m := r.db.Metrics()
 	pinned := m.Snapshots.Count > 0 && m.Snapshots.EarliestSeqNum == r.snapshot
 	r.snapshot = m.Snapshots.EarliestSeqNum
-	return !pinned && float64(r.seen-before) <= busyShare*float64(m.Total().TablesSize)
+	return !pinned && (r.disk.full.Load() || float64(r.seen-before) <= busyShare*float64(m.Total().TablesSize))
 }
 
 // round surveys the tables and compacts the dead ranges. It returns the bytes that the survey has read, and the first error.
 func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
-	written := r.written()
+	written, e := r.written(), effortFor(Disk{r.disk})
+	if r.disk.full.Load() && r.buffer.used() > 0 { // its rows keep logs on the disk
+		if err := r.flush(stripesOf([]byte{0}, []byte{0xff})); err != nil {
+			return 0, err
+		}
+	}
 	tables, err := r.tables.list()
 	if err != nil {
 		return 0, err
@@ -107,7 +141,8 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	}
 	v := survey{tables: r.tables, buffer: r.buffer, yield: r.yield}
 	failed := v.take(ctx, tables, max(size/maxSamples, r.least/rangeSamples))
-	ranges := v.deadRanges()
+	ranges := v.deadRanges(e.deadShare)
+	slices.SortStableFunc(ranges, func(a, b deadRange) int { return cmp.Compare(a.liveShare, b.liveShare) }) // the first make space for the rest
 	var buffered stripeSet
 	for _, dead := range ranges {
 		buffered |= stripesOf(dead.Lo, dead.Hi)
@@ -119,12 +154,15 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 		return v.cost, err
 	}
 	for _, dead := range ranges {
-		for _, piece := range splitAtTables(dead.Span, tables) {
+		for _, piece := range splitAtTables(dead.Span, tables, e.piece) {
+			if 1-dead.liveShare < effortFor(Disk{r.disk}).deadShare {
+				return v.cost, failed // the disk has space again
+			}
 			failed = cmp.Or(failed, r.compact(ctx, piece, dead.liveShare))
 		}
 	}
 	if failed == nil {
-		r.surveyed = written
+		r.surveyed, r.share = written, e.deadShare
 	}
 	return v.cost, failed
 }
@@ -138,20 +176,21 @@ func (r *reclaimer) compact(ctx context.Context, span object.Span, liveShare flo
 	if err != nil {
 		return err
 	}
+	r.disk.check()
 	if live := int64(liveShare * float64(size)); !r.disk.fits(live) {
 		return fmt.Errorf("%w: a compaction needs %d MiB", ErrDiskFull, live>>20+1)
 	}
 	return r.db.Compact(ctx, span.Lo, span.Hi, false)
 }
 
-// splitAtTables cuts a span into pieces of about reclaimPiece bytes.
-func splitAtTables(span object.Span, tables []table) (pieces []object.Span) {
+// splitAtTables cuts a span into pieces of about so many bytes.
+func splitAtTables(span object.Span, tables []table, piece int64) (pieces []object.Span) {
 	inside := slices.DeleteFunc(slices.Clone(tables), func(t table) bool { return !span.Has(t.last) })
 	slices.SortFunc(inside, func(a, b table) int { return bytes.Compare(a.last, b.last) })
 	var size int64
 	for _, t := range inside {
 		size += t.size
-		if size >= reclaimPiece && !bytes.Equal(span.Lo, t.last) {
+		if size >= piece && !bytes.Equal(span.Lo, t.last) {
 			pieces = append(pieces, object.Span{Lo: span.Lo, Hi: t.last})
 			span.Lo, size = t.last, 0
 		}

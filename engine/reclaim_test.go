@@ -74,10 +74,10 @@ func TestReclaimFreesDeadRows(t *testing.T) {
 func TestSplitAtTables(t *testing.T) {
 	var tables []table
 	for _, last := range []byte("gfedcba") {
-		tables = append(tables, table{size: reclaimPiece / 2, last: []byte{last}})
+		tables = append(tables, table{size: tableMax / 2, last: []byte{last}})
 	}
 	span := func(lo, hi byte) object.Span { return object.Span{Lo: []byte{lo}, Hi: []byte{hi}} }
-	if got := splitAtTables(span('b', 'g'), tables); !reflect.DeepEqual(got, []object.Span{span('b', 'c'), span('c', 'e'), span('e', 'g')}) {
+	if got := splitAtTables(span('b', 'g'), tables, tableMax); !reflect.DeepEqual(got, []object.Span{span('b', 'c'), span('c', 'e'), span('e', 'g')}) {
 		t.Errorf("pieces: %s", got)
 	}
 }

@@ -39,7 +39,7 @@ type sample struct {
 	dead bool
 }
 
-// deadRange is a range of keys in which at least half of the bytes are dead.
+// deadRange is a range of keys that is worth a compaction.
 type deadRange struct {
 	object.Span
 	liveShare float64
@@ -98,8 +98,8 @@ func (v *survey) isDead(w object.Write) (bool, error) {
 	return dead, closer.Close()
 }
 
-// deadRanges divides all keys into ranges of rangeSamples samples or more, and returns the dead ranges in ascending order.
-func (v *survey) deadRanges() (ranges []deadRange) {
+// deadRanges divides all keys into ranges of rangeSamples samples or more, and returns those with at least a share of dead bytes, in ascending order.
+func (v *survey) deadRanges(share float64) (ranges []deadRange) {
 	slices.SortFunc(v.samples, func(a, b sample) int { return bytes.Compare(a.key, b.key) })
 	lo, all, live := []byte{0}, 0, 0
 	for i, s := range v.samples {
@@ -114,7 +114,7 @@ func (v *survey) deadRanges() (ranges []deadRange) {
 		if all < rangeSamples || bytes.Equal(hi, s.key) || len(rest) > 0 && len(rest) < rangeSamples {
 			continue
 		}
-		if 2*live <= all {
+		if float64(all-live) >= share*float64(all) {
 			ranges = append(ranges, deadRange{object.Span{Lo: lo, Hi: hi}, float64(live) / float64(all)})
 		}
 		lo, all, live = hi, 0, 0

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/rowcache"
 )
 
 // Apply makes the writes visible in one step and queues them for the log; Wait of the Commit returns when they are as
@@ -127,7 +128,7 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 		} else {
 			s.slots.elements.noteRemoved(w.Key, w.End)
 			if s.cache != nil {
-				s.forgetRange(w.Key, w.End)
+				forgetRange(s.cache, w.Key, w.End)
 			}
 		}
 	}
@@ -146,14 +147,14 @@ func (s *Store) publish(b *pebble.Batch, rows []object.Write, holdsMoving bool, 
 	return s.logPending()
 }
 
-// forgetRange takes a range that was removed out of the row cache. REQUIRES: there is one.
-func (s *Store) forgetRange(lo, hi []byte) {
+// forgetRange takes a range that was removed out of the row cache.
+func forgetRange(cache *rowcache.Cache, lo, hi []byte) {
 	if row, ok := object.WholeElementRange(lo, hi); ok {
-		s.cache.DropChildren(row)
+		cache.DropChildren(row)
 	} else if coversSlots(lo, hi, 0, object.SlotCount) {
-		s.cache.Clear() // at once, where DropRange looks at every entry
+		cache.Clear() // at once, where DropRange looks at every entry
 	} else {
-		s.cache.DropRange(lo, hi)
+		cache.DropRange(lo, hi)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/rights"
 )
@@ -18,6 +19,9 @@ func (s *session) coalesce(cmds [][][]byte) int {
 		e := s.srv.table.find(args[0])
 		if e == nil || !e.joins || !e.cmd.ArityOK(len(args)) || !sameKey(cmds[0], args) {
 			break
+		}
+		if len(entries) > 0 && e.cmd.Is(resp.DenyOOM) != entries[0].cmd.Is(resp.DenyOOM) && s.srv.opt.AnyDiskFull != nil && s.srv.opt.AnyDiskFull() {
+			break // a group is refused as a whole, and a pop must not fail because of a push
 		}
 		allowed := s.login.Unrestricted() || s.login.Rights().Check(e.cmd, args).Reason == rights.Allowed
 		if !allowed || !g.Add(e.invocation(s.mode, args, s.db)) {

@@ -105,6 +105,8 @@ type Options struct {
 	StoreError func(error) (resp.Error, bool)
 	// Writable returns why the store accepts no writes, for INFO and /readyz; nil: it always does.
 	Writable func() error
+	// AnyDiskFull reports whether the disk of some member is full; nil: none ever is. It must not wait.
+	AnyDiskFull func() bool
 	// Log syncs the node's log; nil refuses WAITAOF.
 	Log *LogSyncer
 	// OnShutdown is called once, on its own goroutine, when a client sends SHUTDOWN. It should stop the process.

@@ -140,7 +140,7 @@ func (tx *transactions) shrink(now Time, op *operation) (ended bool) {
 
 // answerMembers gives the outcome of a batch to each member.
 func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
-	if _, ofOne := errors.AsType[*KeyLevelError](err); ofOne || errors.Is(err, object.ErrMemory) { // only the member that has caused it is to get it
+	if _, ofOne := errors.AsType[*KeyLevelError](err); ofOne || errors.Is(err, object.ErrMemory) || errors.Is(err, ErrDiskFull) { // only the member that has caused it is to get it
 		for _, member := range r.members {
 			member.unbatched = true
 		}

@@ -64,6 +64,10 @@ func (co *coordinator) begin(now Time, r *Request) {
 			r.register = decidedHere
 		}
 	}
+	if co.votes && co.voter.lost != nil {
+		co.forwarder.refuseHere(now, r, errRegisterLost)
+		return
+	}
 	if !r.atPrimary() && co.place.leads() && (!co.passesRead(r) || co.choose(r) == co.place.self) {
 		co.runRead(now, r, &reads, fromData)
 		return
@@ -185,6 +189,10 @@ func (co *coordinator) unavailable(r *Request) {
 
 // runAlone runs an operation of a partition that has one replica, this node.
 func (co *coordinator) runAlone(r *Request, reads *object.ReadSet) {
+	if co.votes && co.voter.lost != nil {
+		co.ops.refuse(r, errRegisterLost)
+		return
+	}
 	if s := r.spanStep(); s != nil {
 		co.stepAlone(r, s)
 		return
@@ -311,6 +319,9 @@ func (co *coordinator) evaluate(r *Request, reads *object.ReadSet) (object.Stamp
 	}
 	if !changed && reads.Flush == 0 && (co.single && !r.repeats() || !r.needsEntry()) {
 		return object.Stamp{}, nil
+	}
+	if err := (reserve{co.env}).admit(r, !r.exec.addsData()); err != nil {
+		return object.Stamp{}, err
 	}
 	return stamp, r.admitWrite(reads, !co.single)
 }

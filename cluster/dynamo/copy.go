@@ -140,6 +140,9 @@ func (tr *transfers) copiedFrom(now Time, from object.NodeID, number uint64) boo
 	if tr.copied == asked {
 		return true
 	}
+	if t := tr.active; t != nil && t.sweeps != 0 {
+		return false // the copy may need the disk space that this purge frees
+	}
 	if t := tr.active; t == nil || t.role != TransferRepair || t.copies != asked {
 		tr.active = &transfer{role: TransferRepair, does: copying{}, copies: asked}
 		tr.agenda.wake(now)

@@ -42,6 +42,9 @@ func (v *voter) decide(now Time) {
 	v.deciding, en.out.undo.vote = nil, d
 	if e := v.acceptor.Open(); e != nil {
 		if err := en.mergeRows(e.Slot, e.Rows); err != nil { // the leader's Write will meet the error again, and report it
+			if v.lost != nil {
+				return
+			}
 			v.accept(now, d.accept) // the version may have been in the discarded batch
 			en.out.sendDurable(d.leader, d.reply)
 			return

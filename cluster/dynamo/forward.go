@@ -218,6 +218,9 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 		}
 		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.place.replicas)}, Progress: NotStarted}
 	case wire.StatusUnable:
+		if from != op.forward.tried[len(op.forward.tried)-1] {
+			return // a repeated refusal: the next owner may be running the operation
+		}
 		if !fw.tryNext(now, op) {
 			fw.ops.detach(op)
 			fw.runner.unavailable(r)

@@ -67,6 +67,10 @@ type Options struct {
 	Peek      func(dst, key []byte) (row []byte, err error)
 	// HasRoom is object.Budget's; nil: no operation is refused for its memory.
 	HasRoom func(bytes int) bool
+	// Disks is nil if only the store knows when it is full.
+	Disks Disks
+	// AcceptDataLoss lets a damaged register be rebuilt without the owners that cannot answer. Committed transactions may be lost then.
+	AcceptDataLoss bool
 	// LargeStrings may be nil.
 	LargeStrings rows.LargeStrings
 	// MayPage is object.Input's.

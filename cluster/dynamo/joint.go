@@ -41,6 +41,10 @@ func (j *Joint) Begin() {
 	if r.Err = first.coord.meetsAlone(r); r.Err != nil {
 		return
 	}
+	if slices.ContainsFunc(j.Partitions, (*Partition).RegisterLost) {
+		r.Err = errRegisterLost
+		return
+	}
 	if slices.ContainsFunc(j.Partitions, (*Partition).owesRows) {
 		r.Err = ErrOverloaded
 		return

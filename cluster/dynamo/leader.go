@@ -84,8 +84,10 @@ func (l *leader) reaches(owner int) bool {
 	return owner == l.place.self || l.host.Alive(l.place.ids[owner])
 }
 
-// mayWin reports whether this node is on the list and a majority seems to be alive.
-func (l *leader) mayWin() bool { return l.place.leads() && majority(l.place.replicas, l.reaches) }
+// mayWin reports whether this node is on the list and has its register, and a majority seems to be alive.
+func (l *leader) mayWin() bool {
+	return l.place.leads() && l.voter.lost == nil && majority(l.place.replicas, l.reaches)
+}
 
 // prepare takes a new ballot, unless it is too early. REQUIRES: mayWin, and no ballot.
 func (l *leader) prepare(now Time) {

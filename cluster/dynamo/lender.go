@@ -134,12 +134,16 @@ func (l *lender) check(op *operation, h *hold) {
 	l.confirm(op)
 }
 
-// stage adds the entry of a step to the register. It ends the operation if the register is full.
+// stage adds the entry of a step to the register. It ends the operation if the register or the disks are full.
 func (l *lender) stage(now Time, op *operation, h *hold) bool {
 	s, p := op.req.spanStep(), l.tx.leader.proposer
-	if !p.Add(s.Entry, 0, maxSendBytes) {
+	err := reserve{l.env}.admit(op.req, s.Frees)
+	if err == nil && !p.Add(s.Entry, 0, maxSendBytes) {
+		err = ErrOverloaded
+	}
+	if err != nil {
 		l.end(h)
-		l.tx.co.drop(now, op, ErrOverloaded)
+		l.tx.co.drop(now, op, err)
 		return false
 	}
 	h.entry, h.notes, h.doubtAt = p.FindSpan(s.ID, op.slot), s.notes(), now+doubtAfter+Time(s.Delay)*Millisecond

@@ -56,8 +56,8 @@ type lostRows struct {
 func (l *lostRows) any() bool { return len(l.spans) > 0 }
 
 // Lost returns the spans of the partition that this node has lost.
-func (p *Partition) Lost() []object.Span {
-	return p.lost.spans
+func (en *env) Lost() []object.Span {
+	return en.lost.spans
 }
 
 // Regained returns the spans of which all rows are there again, and durable: the Host reads them from now on. They are returned once.

@@ -45,7 +45,7 @@ func (en *env) loadMark() error {
 		err = r.DecodeRow(row)
 	}
 	if err != nil {
-		return fmt.Errorf("read up to where the partition has forgotten: %w", err)
+		return fmt.Errorf("%w: %w", ErrMarkUnreadable, err)
 	}
 	// The floor may have been promised and not stored.
 	en.mark = mark{

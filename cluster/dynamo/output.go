@@ -52,10 +52,13 @@ type current struct {
 type undo struct {
 	op      *operation
 	move    *moved // by a transfer
+	write   *wire.Write
 	reply   *wire.WriteReply
 	replyTo object.NodeID
 	vote    *decisiveVote
 	adds    bool // the register has got an entry
+	// The step has evaluated a write that adds no data, or a write that does.
+	frees, grows bool
 	// The time of a step that begins a round of the register, applies an entry, or settles the register; 0 for any other step.
 	round, applies, settles Time
 }

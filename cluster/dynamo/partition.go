@@ -194,7 +194,7 @@ func (p *Partition) Busy() bool {
 
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
 func (p *Partition) AtRest() bool {
-	return !p.Busy() && p.OldestEntry() == 0 && len(p.hints.targets) == 0 && !p.lost.any()
+	return !p.Busy() && p.OldestEntry() == 0 && len(p.hints.targets) == 0 && !p.lost.any() && p.voter.lost == nil
 }
 
 // Ready ends the step. See the type.

@@ -24,7 +24,7 @@ func (p *Partition) Unpause(now Time) {
 // has the rows of every transaction that was committed before the pause.
 func (p *Partition) Quiet() bool {
 	tx := p.coord.ops.txns
-	return len(p.voter.entries()) == 0 && (tx == nil || tx.leader.proposer == nil || len(tx.leader.proposer.Proposals()) == 0)
+	return p.voter.lost == nil && len(p.voter.entries()) == 0 && (tx == nil || tx.leader.proposer == nil || len(tx.leader.proposer.Proposals()) == 0)
 }
 
 // Recovered returns how many entries of earlier ballots this node has committed.

@@ -12,9 +12,12 @@ import (
 )
 
 // BeginPurge is the step that begins a purge without a round, if one is due. A standalone node purges the rows of flushed databases. In a cluster
-// the dead keys of a cache are purged while rounds are held up. Move does the work.
+// the dead keys of a cache are purged while rounds are held up, and a full node purges the rows that tombstones cover. Move does the work.
 func (p *Partition) BeginPurge() {
 	p.beginStep()
+	if p.transfers.needsSpace() {
+		p.transfers.active = &transfer{role: TransferPurge, sweeps: p.out.applied + 1}
+	}
 	if p.transfers.active != nil || p.place.self < 0 {
 		return
 	}
@@ -25,6 +28,14 @@ func (p *Partition) BeginPurge() {
 	case !p.alone && p.opts.HasCache() && p.purged() < late:
 		p.transfers.beginPurge(nil)
 	}
+}
+
+// needsSpace reports whether a purge for disk space is due. It takes the place of a repair that has failed, perhaps for lack of space.
+func (tr *transfers) needsSpace() bool {
+	if t := tr.active; t != nil && (t.role != TransferRepair || t.last == 0) {
+		return false
+	}
+	return !tr.alone && tr.place.self >= 0 && tr.swept <= tr.out.applied && tr.opts.Disks != nil && tr.opts.Disks.RecentlyFull()
 }
 
 // beginPurge starts to remove dead rows, in place of any other transfer. only is nil for all databases.
@@ -60,7 +71,7 @@ func (tr *transfers) purgeSome(t *transfer) {
 	rows, size := 0, 0
 	if t.flushes == nil && !tr.alone {
 		if lo = tr.out.tree.nextToPurge(lo); lo == nil {
-			tr.active = nil
+			tr.active, tr.swept = nil, t.sweeps
 			return
 		}
 	}
@@ -94,7 +105,7 @@ func (tr *transfers) purgeSome(t *transfer) {
 	if t.next != nil {
 		return
 	}
-	if tr.active = nil; t.flushes == nil {
+	if tr.active, tr.swept = nil, t.sweeps; t.flushes == nil {
 		return
 	}
 	for db := range t.flushes.dbs.All() {

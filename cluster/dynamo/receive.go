@@ -78,6 +78,10 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 
 // receiveOfRegister passes a message about the register to its role.
 func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Message) {
+	if f := p.voter.lost; f != nil {
+		f.receive(from, m)
+		return
+	}
 	tx := p.coord.ops.txns
 	switch m := m.(type) {
 	case *wire.Prepare:

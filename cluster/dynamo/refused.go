@@ -1,18 +1,9 @@
 package dynamo
 
 import (
-	"slices"
-
-	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
-
-// MayUseReserve reports whether a full disk should accept the step's writes, because they add neither rows nor entries. A primary that
-// cannot take a ballot cannot say that a transaction is aborted, and the keys of that transaction would stay locked on all other nodes.
-func (p *Partition) MayUseReserve() bool {
-	return !p.out.undo.adds && !slices.ContainsFunc(p.out.ready.Writes, func(w object.Write) bool { return register.Grows(p.place.firstSlot, w) })
-}
 
 // Refused takes back what the step did because the store refused its writes: nothing was stored.
 func (p *Partition) Refused(err error) {
@@ -47,7 +38,7 @@ func (p *Partition) Refused(err error) {
 		undo.move.t.peek = peek{}
 		p.transfers.refused()
 	case p.out.ready.Purge:
-		p.transfers.active = nil // the next purge finds these rows again
+		p.transfers.active, p.transfers.swept = nil, 0 // the next purge finds these rows again
 	default: // hints that this node was to keep, or that were delivered and could go
 		p.hints.refused(hints)
 	}

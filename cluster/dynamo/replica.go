@@ -28,6 +28,10 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 		rp.out.reject(from, m, wire.StatusNotReplica)
 		return
 	}
+	if rp.voter.lost != nil {
+		rp.out.reject(from, m, wire.StatusUnable)
+		return
+	}
 	reads := readSetOf(m)
 	refs := reads.Keys
 	if rp.voter.refuses(from, m, refs) {
@@ -129,7 +133,7 @@ func scopeOf(k *wire.KeyRead) object.Scope {
 // receiveWrite merges whole rows into this node's own, or keeps them for another.
 func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 	reply := &wire.WriteReply{Header: rp.out.reply(&m.Header), Attempt: m.Attempt}
-	rp.out.undo.reply, rp.out.undo.replyTo = reply, from
+	rp.out.undo.write, rp.out.undo.reply, rp.out.undo.replyTo = m, reply, from
 	rp.claim.notifyBypassed(from)
 	var err error
 	switch {

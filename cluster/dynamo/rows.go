@@ -59,9 +59,7 @@ func (en *env) load() error {
 		}
 		en.SetDatabaseRow(uint8(db), r)
 	}
-	if err := en.voter.load(); err != nil {
-		return err
-	}
+	en.voter.load()
 	return en.loadMark()
 }
 

@@ -67,6 +67,7 @@ type actor struct {
 	wall     time.Duration
 	suspects map[object.NodeID]bool
 	full     bool          // the store refuses batches
+	short    bool          // the store has only its reserve left, and all nodes know
 	slow     bool          // batches wait for a sync
 	lazy     bool          // a batch counts as durable before it is synced, unless the core asks for a sync
 	unread   bool          // rows cannot be read
@@ -171,7 +172,7 @@ func (a *actor) start() error {
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
 		Sickness:    func(id object.NodeID) sickness.State { return a.s.nodes[id-1].sickness },
-		KeepReceipt: a.receipts.Keep, Receipts: a.receipts,
+		KeepReceipt: a.receipts.Keep, Receipts: a.receipts, Disks: storyDisks{a},
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil
 	if err == nil && len(a.lost) > 0 {
@@ -274,7 +275,7 @@ func (s *stage) drain(v *visit) {
 	a := v.at
 	r := a.p.Ready()
 	if len(r.Writes) > 0 {
-		if a.full {
+		if a.full || a.short && !a.p.MayUseReserve() {
 			v.note("the store refuses")
 			a.p.Refused(errStoreFull)
 			r = a.p.Ready()

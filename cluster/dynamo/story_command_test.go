@@ -40,6 +40,9 @@ import (
 //	lazy b                      b syncs only the batches that must be, and those before them: a crash loses the others
 //	full b, room b              b's store refuses batches, or not any more
 //	sick b, recovering b, healthy b   the state that b announces; takeover a: a asks sick owners for their permission
+//	short b                     b has only its reserve left, until room b
+//	damage b                    the register of b, which has crashed, cannot be read any more
+//	damaged b, intact b         expects that b has yet to fetch its register, or has it
 //	bad b, good b               b cannot read its rows, or can again
 //	round a [spread]            a conducts a round to its end, or until a stage begins: see story_round_test.go
 //	epoch b 2                   b switches to a later epoch with the same lists
@@ -157,8 +160,10 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 	case "fast", "sync":
 		a.slow = a.slow && word == "sync"
 		s.stepSync(a)
-	case "full", "room":
-		a.full = word == "full"
+	case "full", "short", "room":
+		a.full, a.short = word == "full", word == "short"
+	case "damage", "intact", "damaged":
+		return a.onRegister(word)
 	case "sick", "recovering", "healthy":
 		a.sickness = map[string]sickness.State{"sick": sickness.DiskSlow, "recovering": sickness.CatchingUp}[word]
 	case "takeover":

@@ -142,7 +142,7 @@ func (s *stage) settle() error {
 			restarted[a]++
 			commands = append(commands, "restart "+a.name)
 		}
-		a.full, a.unread, a.wall = false, false, 0
+		a.full, a.short, a.unread, a.wall = false, false, false, 0
 		commands = append(commands, "fast "+a.name)
 		if s.moving == "" {
 			commands = append(commands, "epoch "+a.name+" 9")

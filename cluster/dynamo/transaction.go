@@ -176,7 +176,7 @@ func (tx *transactions) kick() {
 func (tx *transactions) step(now Time) {
 	tx.kicked = false
 	l := &tx.leader
-	if l.holds(tx.stuck) {
+	if l.holds(tx.stuck) || tx.voter.lost != nil {
 		l.end(now, nil)
 	}
 	tx.queue.beginPass(tx.live)

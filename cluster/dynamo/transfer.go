@@ -55,6 +55,7 @@ type transfers struct {
 
 	active *transfer // nil: there is nothing to do
 	copied copyOf    // the latest copy that a round has asked for and that is complete and durable
+	swept  uint64    // the next batch at the beginning of the latest complete purge for disk space
 }
 
 // aborter ends a round that a transfer cannot complete. It reports whether there was one.
@@ -82,6 +83,7 @@ type transfer struct {
 	unsynced bool     // TransferRepair: see TransferStatus
 	next     []byte   // TransferPurge: where to go on
 	flushes  *flushes // TransferPurge: nil for all databases
+	sweeps   uint64   // TransferPurge for disk space: the next batch at its beginning; else 0
 	after    uint64   // TransferHeal: it begins once the operations up to this id have ended; 0: they have
 	slow     int      // how often an answer did not come in time: each doubles the time that there is
 }
@@ -247,5 +249,5 @@ type moved struct {
 
 // moving reports whether the partition has or will have other owners, or rows that are not these owners', or lacks some that this node has lost.
 func (tr *transfers) moving() bool {
-	return len(tr.place.ring.Moving(tr.place.number)) > 0 || tr.lost.any() || tr.active != nil && !tr.active.role.repairs()
+	return len(tr.place.ring.Moving(tr.place.number)) > 0 || tr.lost.any() || tr.voter.lost != nil || tr.active != nil && !tr.active.role.repairs()
 }

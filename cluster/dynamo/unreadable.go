@@ -45,7 +45,7 @@ func (fw *forwarder) tryNext(now Time, op *operation) bool {
 	if r.passes++; r.passes > 2*len(fw.place.ids) {
 		return false
 	}
-	if fw.place.leads() && !op.wasAsked(fw.opts.ID) {
+	if fw.place.leads() && !op.wasAsked(fw.opts.ID) && fw.voter.lost == nil {
 		fw.ops.detach(op)
 		fw.runner.runAsOwner(now, r)
 		return true

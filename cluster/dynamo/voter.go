@@ -14,6 +14,7 @@ const remindAfter = 1000 * Millisecond
 // voter is this node's part in the partition's register as an owner: it stores what its acceptor takes, and says which keys are locked.
 type voter struct {
 	acceptor  *register.Acceptor // nil until the partition has a transaction, as most never do
+	lost      *refetch           // nil unless the stored register is damaged
 	en        *env
 	forwarder *forwarder
 	deciding  *decisiveVote // whose next step is on the agenda; nil: none
@@ -24,13 +25,20 @@ type voter struct {
 	pausedUntil Time // see Partition.Pause; 0: not paused
 }
 
-func (v *voter) load() (err error) {
+func (v *voter) load() {
+	if v.lost != nil {
+		return
+	}
 	en := v.en
-	if v.acceptor, err = register.Load(en.host, en.place.firstSlot, en.host.Now()); v.acceptor != nil {
+	stored, err := register.Load(en.host, en.place.firstSlot, en.host.Now())
+	if err != nil {
+		v.lose()
+		return
+	}
+	if v.acceptor = stored; stored != nil {
 		en.votes = true
 		en.agenda.wake(1)
 	}
-	return err
 }
 
 // need returns the acceptor, and makes it if there is none.
@@ -67,6 +75,10 @@ func (v *voter) store(c register.Change) {
 func (v *voter) sync() {
 	if v.en.out.step.batch {
 		v.en.out.ready.Sync = true
+		return
+	}
+	if v.lost != nil {
+		v.store(register.Sync(v.en.place.firstSlot))
 		return
 	}
 	v.store(v.need().Touch())
@@ -199,6 +211,10 @@ func (v *voter) hurry(now Time) {
 }
 
 func (v *voter) wake() {
+	if v.lost != nil {
+		v.en.agenda.wake(max(v.lost.againAt, v.settleAt, 1))
+		return
+	}
 	if v.paused() {
 		v.en.agenda.wake(v.pausedUntil)
 	}
@@ -235,9 +251,11 @@ func (v *voter) tick(now Time) (own bool) {
 	return en.isPrimary()
 }
 
-// unsettled reports whether a ring change has left this node with a register that no leader will empty.
+// unsettled reports whether a ring change has left this node with a register that no leader will empty, or the register is damaged.
 func (v *voter) unsettled() bool {
 	switch {
+	case v.lost != nil:
+		return true
 	case v.acceptor == nil || v.en.place.self < 0:
 		return v.acceptor != nil
 	case v.en.alone:
@@ -263,6 +281,10 @@ func (v *voter) doubtAlone() {
 // settle deletes the register of a former owner. The only owner is a majority by itself, so it applies all entries, one in each step.
 func (v *voter) settle(now Time) {
 	if !v.unsettled() || now < v.settleAt {
+		return
+	}
+	if v.lost != nil {
+		v.lost.step(now)
 		return
 	}
 	en, a := v.en, v.acceptor

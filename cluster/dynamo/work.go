@@ -78,6 +78,7 @@ func (p *Partition) doWorks(now Time) {
 		w := p.agenda.works[p.agenda.workDone]
 		p.agenda.workDone++
 		p.out.undo.op, p.out.undo.vote, p.out.current.alone = nil, nil, nil // of what was done before in this step, which made no batch
+		p.out.undo.write, p.out.undo.frees, p.out.undo.grows = nil, false, false
 		p.out.undo.round, p.out.undo.applies, p.out.undo.settles = 0, 0, 0
 		switch w.kind {
 		case workOwnRows:

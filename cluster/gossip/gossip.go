@@ -32,6 +32,7 @@ type Gossip struct {
 
 	alive  atomic.Pointer[map[object.NodeID]struct{}]
 	sick   atomic.Pointer[map[object.NodeID]sickness.State] // nil while no member is sick
+	full   atomic.Pointer[map[object.NodeID]bool]           // nil while no member has a full disk
 	missed atomic.Pointer[Missing]
 
 	ctx    context.Context
@@ -185,7 +186,7 @@ func (g *Gossip) Update(m Meta) error {
 	}
 	g.change(func(time.Time) bool {
 		old := g.mine
-		m.Sickness = old.Sickness
+		m.Sickness, m.DiskFull = old.Sickness, old.DiskFull
 		g.mine.Meta, g.table.lineage = m, m.Lineage
 		g.table.changed = g.table.changed || !old.sameButLoad(&g.mine)
 		return true
@@ -227,6 +228,7 @@ func (g *Gossip) publish(now time.Time) {
 		}
 	}
 	g.sick.Store(g.latest.sickMembers())
+	g.full.Store(g.latest.fullMembers())
 	g.alive.Store(&alive)
 	signal(g.tell)
 	signal(g.look)

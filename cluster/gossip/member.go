@@ -83,6 +83,7 @@ type Meta struct {
 	Load     uint32       // thousandths of what the node can do; announced less often
 
 	Sickness sickness.State // Update leaves it unchanged: see AnnounceSickness
+	DiskFull bool           // likewise: see AnnounceDiskFull
 
 	Description
 }

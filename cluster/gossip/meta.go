@@ -29,6 +29,7 @@ const (
 	flagLeaving = 1
 	flagSettled = 2
 	flagWaiting = 4
+	flagFull    = 64
 	// sicknessShift places Meta.Sickness in the flags, where older releases ignore it.
 	sicknessShift = 3
 
@@ -54,6 +55,9 @@ type announcement struct {
 func (a *announcement) appendTo(dst []byte) []byte {
 	limit := len(dst) + metaMax
 	flags := byte(a.Sickness&sickness.MaxState) << sicknessShift
+	if a.DiskFull {
+		flags |= flagFull
+	}
 	if a.leaving {
 		flags |= flagLeaving
 	}
@@ -203,6 +207,7 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	if b[0] != metaVersion {
 		return a, fmt.Errorf("%w: version %d, this node reads %d", ErrMeta, b[0], metaVersion)
 	}
+	a.DiskFull = b[1]&flagFull != 0
 	a.leaving, a.settled = b[1]&flagLeaving != 0, b[1]&flagSettled != 0
 	a.Waiting, a.Sickness = b[1]&flagWaiting != 0, sickness.State(b[1]>>sicknessShift)&sickness.MaxState
 	r := metaReader{Reader: codec.NewReader(b[2:], ErrMeta)}

@@ -23,7 +23,7 @@ const (
 	maxRounds = 128
 	// roundsTogether is how many partitions are checked for a due round at a time.
 	roundsTogether = 16
-	// purgeInterval is how often a standalone node looks for the rows of flushed databases.
+	// purgeInterval is how often a standalone node looks for the rows of flushed databases, and a full node for any dead rows.
 	purgeInterval = time.Second
 )
 
@@ -42,6 +42,8 @@ type RepairOptions struct {
 	Rate int64
 	// Cache reports whether some keys are a cache, whose dead rows are purged even while a member is down.
 	Cache func() bool
+	// Disks may be nil. A node that was recently full purges without waiting for rounds.
+	Disks dynamo.Disks
 }
 
 // Repairer is the repair scheduler. It begins the rounds of the partitions whose primary this node is, each once an interval, and does
@@ -57,7 +59,7 @@ type Repairer struct {
 	next      int           // the partition that is checked next
 	due       time.Time     // when
 	lastRound []time.Time   // by partition
-	lastPurge time.Time     // of a standalone node
+	lastPurge time.Time     // of all partitions, without a round
 	running   []int         // partitions whose round this node conducts
 
 	mu        sync.Mutex // taken with a partition's mutex held
@@ -147,7 +149,8 @@ func (r *Repairer) Run(ctx context.Context) {
 		case <-t.C:
 		}
 		began := time.Now()
-		rest := r.beginRounds(began)
+		r.beginPurges(began)
+		rest := min(r.beginRounds(began), purgeInterval)
 		limit.setRate(r.rate.Load())
 		if wait := limit.wait(began); wait > 0 {
 			t.Reset(min(wait, rest))
@@ -214,12 +217,6 @@ func (r *Repairer) beginRounds(now time.Time) time.Duration {
 	})
 	if standalone(n) { // it needs no round to purge
 		r.dropRequests() // the ring may have shrunk while repairs were waiting
-		if now.Sub(r.lastPurge) >= purgeInterval {
-			r.lastPurge = now
-			for i := range n.Ring().Partitions() {
-				n.Lock(i, beginPurge)
-			}
-		}
 		return purgeInterval
 	}
 	r.beginRequested(now)
@@ -250,6 +247,18 @@ func (r *Repairer) beginRounds(now time.Time) time.Duration {
 		r.due = now // it cannot keep up
 	}
 	return max(r.due.Sub(now), time.Millisecond)
+}
+
+// beginPurges begins the purges of a node that is standalone or needs disk space.
+func (r *Repairer) beginPurges(now time.Time) {
+	n := r.o.Node
+	if now.Sub(r.lastPurge) < purgeInterval || !standalone(n) && (r.o.Disks == nil || !r.o.Disks.RecentlyFull()) {
+		return
+	}
+	r.lastPurge = now
+	for i := range n.Ring().Partitions() {
+		n.Lock(i, beginPurge)
+	}
 }
 
 // beginPurge begins a purge that needs no round, if one is due.

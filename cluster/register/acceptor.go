@@ -208,6 +208,9 @@ func (a *Acceptor) KnownTo(from object.NodeID, h *wire.Header) bool {
 	return a.version.Ballot.Node == from && a.version.Ballot.Inc == h.Asker && h.HLC > a.since
 }
 
+// MissUpTo makes Missed true for the requests up to a time. It is for an acceptor that does not know its own past.
+func (a *Acceptor) MissUpTo(sent object.HLC) { a.floor = max(a.floor, sent) }
+
 // Missed reports whether this node may have dropped an open entry since a request was sent. Its rows must not count for that request then:
 //
 //	a, b accept T, and its client is answered

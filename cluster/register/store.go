@@ -101,6 +101,22 @@ func entryRow(first object.Slot, e *wire.Entry) object.Write {
 	return object.Write{Key: entryKey(first, e.Stamp), Row: seal(e.Append(append(object.Room(1+e.Size()+crcLen), object.RowFormat)))}
 }
 
+// Rows returns all rows of the register.
+func (a *Acceptor) Rows() []object.Write {
+	ws := []object.Write{a.head()}
+	for i, e := range a.entries {
+		if a.states[i].inline == 0 {
+			ws = append(ws, entryRow(a.first, e))
+		}
+	}
+	return ws
+}
+
+// Sync is Acceptor.Touch for a register whose head must not be written. It removes an entry that cannot exist.
+func Sync(first object.Slot) Change {
+	return Change{Writes: []object.Write{{Key: entryKey(first, object.Stamp{})}}, Sync: true}
+}
+
 // Getter reads stored rows. Get returns nil for a missing row. With a nil dst the row stays valid.
 type Getter interface {
 	Get(dst, key []byte) ([]byte, error)

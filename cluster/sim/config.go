@@ -49,6 +49,8 @@ type Config struct {
 	Recovery bool
 	// Power makes all nodes lose power during transfers. It has no effect in a mixed, recovery, stable or calm run.
 	Power bool
+	// Disks makes the run use the register, fill several disks at once, and damage registers. It has no effect in a stable or calm run.
+	Disks bool
 	// Upgrade makes the run begin with the protocol of the previous release, also if its seed would not.
 	Upgrade bool
 }
@@ -79,6 +81,9 @@ func (c Config) String() string {
 	}
 	if c.Recovery {
 		text += " -recovery"
+	}
+	if c.Disks {
+		text += " -disks"
 	}
 	if c.Power {
 		text += " -power"

@@ -18,6 +18,8 @@ type disk struct {
 	slowUntil Time
 	fullUntil Time
 	fullShare float64
+	short     [2]Time // from when until when only the reserve is left
+	damaged   []damagedRegister
 	voting    bool // the running step has received a decisive Accept
 }
 

@@ -30,6 +30,7 @@ const (
 
 // heal ends all faults.
 func (w *world) heal() {
+	w.disks.end()
 	w.phase = healing
 	sickNodes{w: w}.cure()
 	w.trace.line(w.now, -1, onPhase, [3]uint64{uint64(healing), 0, 0}, nil)

@@ -92,6 +92,9 @@ func (n *node) makeParts(d *ring.Document) {
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	opts.Sickness = n.sickness.of
 	n.useRegister(&opts)
+	if w.disks != nil {
+		opts.Disks = diskView{n}
+	}
 	n.guard.start(d.Epoch)
 	if w.plan.cacheKeys > 0 {
 		opts.Lifetime = cacheLifetime

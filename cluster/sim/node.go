@@ -204,6 +204,7 @@ func (n *node) die(keep int, down Time) {
 	w.spy.inspectKept(n, n.batches[:max(len(n.batches)-lost, 0)])
 	w.trace.line(w.now, n.index, onCrash, [3]uint64{uint64(lost), uint64(keep), uint64(down)}, nil)
 	n.store = n.store.Crash(keep)
+	w.disks.crashed(n)
 	w.addStats(n)
 	n.stopPart()
 	n.up = false
@@ -292,7 +293,7 @@ func (n *node) ready(p int) (more bool) {
 	w, part := n.w, n.parts[p]
 	r := part.Ready()
 	var newer *dynamo.Event
-	if len(r.Writes) > 0 && n.full() {
+	if len(r.Writes) > 0 && (n.full() || w.disks.refuses(n, part)) {
 		w.totals.Refused++
 		w.trace.line(w.now, n.index, onRefuse, [3]uint64{uint64(len(r.Writes)), 0, 0}, nil)
 		part.Refused(errFull)

@@ -347,7 +347,7 @@ func (w *world) outcomeOf(rec *record, err error) outcome {
 		return succeeded
 	case w.plan.register.used && errors.As(err, &timeout) && timeout.Progress == dynamo.NotStarted:
 		return refused
-	case rec.leftToPrimary(err):
+	case rec.leftToPrimary(err), w.plan.disks && (errors.Is(err, dynamo.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
 		return refused
 	case errors.Is(err, errBroken), errors.As(err, &timeout), errors.As(err, &remote):
 		return unknown

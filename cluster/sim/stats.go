@@ -93,6 +93,8 @@ type Totals struct {
 	recoveries [recovery.Decisions]uint64
 	homes      [homeEvents]uint64
 	audits     uint64 // checks of I44
+	refetched  uint64 // damaged registers that were fetched
+	reserved   uint64 // batches that have used the reserve of a disk
 	once       uint64 // checks of I42 on writes that were evaluated more than once
 
 	RingTotals
@@ -134,6 +136,8 @@ func (t *Totals) Add(o *Totals) {
 	addAll(t.homes[:], o.homes[:])
 	t.once += o.once
 	t.audits += o.audits
+	t.refetched += o.refetched
+	t.reserved += o.reserved
 	t.Doubts += o.Doubts
 	t.Ambushes += o.Ambushes
 	t.RingTotals.add(&o.RingTotals)
@@ -210,6 +214,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		p.text(" %s %d,", checkNames[i], n)
 	}
 	p.line(" I42 once %d I44 ledger %d", t.once, t.audits)
+	p.line(" registers fetched %d, batches in the reserve %d", t.refetched, t.reserved)
 	return p.n, p.err
 }
 

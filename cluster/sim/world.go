@@ -23,6 +23,8 @@ const (
 
 // world is one run.
 type world struct {
+	disks *diskFaults // nil unless the plan has them
+
 	seed   uint64
 	plan   *plan
 	ring   *ring.Ring // of the newest document
@@ -101,6 +103,9 @@ func newWorld(seed uint64, c Config) *world {
 	w := &world{seed: seed, plan: drawPlanOf(seed, c), network: newRNG(seed, drawNetwork), disk: newRNG(seed, drawDisk)}
 	w.trace, w.questions = newTrace(c.Trace), newRNG(seed, drawRecovery+2)
 	w.opsLeft, w.chaser = w.plan.ops, transactor{w, newRNG(seed, drawRegister+3)}
+	if w.plan.disks {
+		w.disks = &diskFaults{w: w, r: newRNG(seed, drawDisks)}
+	}
 	w.totals.Runs = 1
 	w.totals.Profiles[w.plan.profile]++
 	return w
@@ -123,6 +128,7 @@ func (w *world) start() {
 		n.appear()
 	}
 	w.scheduleFaults()
+	w.disks.start()
 	w.scheduleRevivals()
 	w.scheduleSweeps()
 	w.scheduleOrders()

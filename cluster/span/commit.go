@@ -84,13 +84,14 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 		return nil
 	}
 	delay := uint32(dynamo.Time(len(c.Touched)) * timePerSlot / dynamo.Millisecond)
+	frees := c.assembly.Frees()
 	steps := make(map[*part]*wire.Step, len(c.writers))
 	sync := c.assembly.NeedsSync()
 	for i, p := range c.writers {
 		e := &wire.Entry{Stamp: c.stamp.Tick(i), Last: c.stamp.Tick(c.ticks - 1).HLC, Slot: p.slot}
 		e.Sync = sync
 		e.Linear, e.Span = c.WriteLevel.Level == quorum.Linear, &wire.Span{ID: c.id, Prepared: true, Home: c.writers[0].slot}
-		call := newCall(p.slot, c.WriteLevel, wire.Step{Kind: wire.StepPrepare, ID: c.id, Token: p.token, Delay: delay, Entry: e})
+		call := newCall(p.slot, c.WriteLevel, wire.Step{Kind: wire.StepPrepare, ID: c.id, Token: p.token, Delay: delay, Frees: frees, Entry: e})
 		c.steps, steps[p] = append(c.steps, call), &call.Step.Step
 	}
 	home := &c.steps[0].Step

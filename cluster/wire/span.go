@@ -88,6 +88,7 @@ type Step struct {
 
 	// Of StepPrepare and StepCommit:
 	Delay uint32 // ms by which the decision may be late, because the transaction has many slots
+	Frees bool   // the transaction adds no data, so full disks accept it. It needs FeatureLevel2
 	Entry *Entry
 	Notes []KeyNote // by key of Entry
 }
@@ -104,6 +105,9 @@ type KeyNote struct {
 	Leftovers object.Type  // as in rows.News
 }
 
+// stepFrees is the flag of Step.Frees.
+const stepFrees = 8
+
 // stepMark begins the body of a step. Commands begin with their version, and flushes and barriers with other bytes after the zero.
 const stepMark = "\x00\xfe"
 
@@ -114,7 +118,7 @@ func IsStep(body []byte) bool {
 
 // Append appends the step.
 func (s *Step) Append(dst []byte) []byte {
-	dst = appendFlagsAndHome(append(append(dst, stepMark...), byte(s.Kind)), bit(s.Last, 1)|bit(s.Writes, 2), s.Home)
+	dst = appendFlagsAndHome(append(append(dst, stepMark...), byte(s.Kind)), bit(s.Last, 1)|bit(s.Writes, 2)|bit(s.Frees, stepFrees), s.Home)
 	dst = binary.BigEndian.AppendUint64(appendStamp(dst, s.ID), s.Token)
 	switch s.Kind {
 	case StepLock:
@@ -144,8 +148,8 @@ func DecodeStep(body []byte) (s Step, err error) {
 	r := reader{Reader: codec.NewReader(body[len(stepMark):], ErrMalformed)}
 	s.Kind = StepKind(r.Uint8())
 	r.Require(s.Kind >= StepLock && s.Kind <= StepForget)
-	f := r.flags(3 | hasHome)
-	s.Home = r.home(f)
+	f := r.flags(3 | hasHome | stepFrees)
+	s.Home, s.Frees = r.home(f), f&stepFrees != 0
 	s.Last, s.Writes, s.ID, s.Token = f&1 != 0, f&2 != 0, r.stamp(), r.Uint64()
 	switch s.Kind {
 	case StepLock:

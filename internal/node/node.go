@@ -83,6 +83,7 @@ type Node struct {
 	peerCerts *credentials // nil: links have no TLS
 	expiry    *expiryWatch
 	publisher editPublisher
+	disks     disks
 	sentinel  sentinelRole
 	gate      *login.Gate
 	probe     quorumProbe
@@ -221,6 +222,7 @@ func (n *Node) abortStart(ctx context.Context) error {
 	n.expiry.close()
 	n.publisher.close()
 	n.meter.Close()
+	n.disks.close()
 	if n.core != nil {
 		n.core.Close()
 	}
@@ -279,8 +281,11 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	}
 	n.conflicts = conflict.NewMonitor(nil, n.log)
 	rules := n.followKeyspaces()
+	if err := n.disks.start(cfg, n); err != nil {
+		return nil, err
+	}
 	o := cluster.Options{
-		Store: n.store, Logger: n.log, Conflicts: n.conflicts,
+		Store: n.store, Logger: n.log, Conflicts: n.conflicts, Disks: &n.disks, AcceptDataLoss: cfg.AcceptDataLoss,
 		ID: id, Inc: inc, Secret: secret,
 		Ceiling: n.store.Ceiling(), RaiseCeiling: n.store.RaiseCeiling,
 		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
@@ -407,6 +412,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.expiry.close()
 	n.publisher.close()
 	n.meter.Close()
+	n.disks.close()
 	n.core.Close()
 	n.restorer.Close()
 	n.api.Close()

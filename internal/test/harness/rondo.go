@@ -125,6 +125,15 @@ func (n *Node) Start() {
 	}
 }
 
+// StartWith is Start with more flags, for this start only.
+func (n *Node) StartWith(flags ...string) {
+	n.t.Helper()
+	usual := n.opts.Flags
+	n.opts.Flags = append(flags, usual...)
+	n.Start()
+	n.opts.Flags = usual
+}
+
 // Upgrade is Start with the binary that Main built, for a node that was started with another Options.Binary.
 func (n *Node) Upgrade() {
 	n.t.Helper()

@@ -132,6 +132,8 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return resp.Overloaded("the queue of operations"), true
 	case errors.Is(err, cluster.ErrClockCeiling):
 		return errClockCeiling, true
+	case errors.Is(err, cluster.ErrDiskFull):
+		return resp.ErrDiskFull, true
 	case errors.Is(err, cluster.ErrTooLarge):
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):

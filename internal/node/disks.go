@@ -1,0 +1,79 @@
+package node
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// announceDiskEvery is how often the store's state is passed to gossip. Writes wait for a full replica until their primary has the news.
+const announceDiskEvery = 100 * time.Millisecond
+
+// disks implements dynamo.Disks.
+type disks struct {
+	engine.Disk
+	self   object.NodeID
+	gossip *gossip.Gossip // nil on a node that cannot have peers
+
+	stop    chan struct{}
+	running sync.WaitGroup
+}
+
+// start makes the store follow disk.reserve, and announces a full disk until close.
+func (d *disks) start(cfg conf.Config, n *Node) error {
+	auto, err := conf.Default().Resolve(conf.Probe(cfg.Dir))
+	if err != nil {
+		return fmt.Errorf("compute disk.reserve: %w", err)
+	}
+	d.Disk = engine.NewDisk(n.store)
+	d.self, _, _ = n.store.Identity()
+	n.settings.watch(func(cfg *conf.Config) {
+		if cfg.DiskReserve == conf.Auto {
+			cfg = &auto
+		}
+		d.SetReserve(cfg.DiskReserve)
+	})
+	if n.members != nil {
+		d.gossip, d.stop = n.members.Gossip(), make(chan struct{})
+		d.running.Go(d.announce)
+	}
+	return nil
+}
+
+func (d *disks) announce() {
+	tick := time.NewTicker(announceDiskEvery)
+	defer tick.Stop()
+	for {
+		d.gossip.AnnounceDiskFull(d.Disk.Full())
+		select {
+		case <-d.stop:
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+func (d *disks) close() {
+	if d.stop != nil {
+		close(d.stop)
+		d.running.Wait()
+		d.stop = nil
+	}
+}
+
+func (d *disks) Full(id object.NodeID) bool {
+	if id == d.self {
+		return d.Disk.Full()
+	}
+	return d.gossip != nil && d.gossip.DiskFull(id)
+}
+
+// CanCatchUp leaves three quarters of the reserve to deletes and compactions.
+func (d *disks) CanCatchUp() bool { return d.ReserveLeft() > 0.75 }
+
+func (d *disks) anyFull() bool { return d.Disk.Full() || d.gossip != nil && d.gossip.AnyDiskFull() }

@@ -1,0 +1,137 @@
+//go:build blackbox
+
+package crash
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+// counters is how many keys it takes to use most registers.
+const counters = 1500
+
+// TestDamagedRegisters changes a byte among the registers in a table. Afterwards the node is needed for every majority.
+func TestDamagedRegisters(t *testing.T) {
+	t.Run("fetched", func(t *testing.T) {
+		ring := ringWithRegisters(t)
+		node, other := ring.Nodes[2], ring.Nodes[1]
+		node.Kill()
+		other.Kill()
+		damageRegisters(t, node)
+		node.Start()
+		awaitLog(t, node, "damaged registers wait")
+		node.Kill()
+		node.Start()
+		other.Start()
+		checkHealed(t, ring, node)
+	})
+	if testing.Short() {
+		return
+	}
+	t.Run("from memory", func(t *testing.T) {
+		ring := ringWithRegisters(t)
+		for _, node := range ring.Nodes {
+			damageRegisters(t, node)
+		}
+		_, _ = ring.Nodes[2].Run("admin", "scrub") // it may report the damage
+		awaitLog(t, ring.Nodes[1], "damaged registers were replaced")
+		checkHealed(t, ring, ring.Nodes[2])
+	})
+	t.Run("two owners", func(t *testing.T) {
+		ring := ringWithRegisters(t)
+		for _, node := range ring.Nodes[1:] {
+			node.Kill()
+			damageRegisters(t, node)
+		}
+		for _, node := range ring.Nodes[1:] {
+			node.Start()
+		}
+		awaitLog(t, ring.Nodes[1], "--accept-data-loss")
+		ring.Nodes[1].Kill()
+		ring.Nodes[1].StartWith("--accept-data-loss")
+		checkHealed(t, ring, ring.Nodes[2])
+	})
+}
+
+// ringWithRegisters returns a ring whose registers are in tables, and will not be written again.
+func ringWithRegisters(t *testing.T) *harness.Ring {
+	ring := harness.StartRing(t, 3, harness.Options{Flags: []string{
+		"--memory.limit", "64mb", "--scrub.interval", "off", "--scrub.rate", "off", "--repair.interval", "off", "--operation-timeout", "20s",
+	}})
+	onCounters(t, ring.Nodes[0], "GET", "$-1") // that takes ballots, and leaves no entry to drop later
+	c := harness.Dial(t, ring.Nodes[0].Forward)
+	for i := range 400 {
+		c.Do("AT", "ALL", "SET", fmt.Sprint("filler", i), strings.Repeat("x", 20_000))
+	}
+	return ring
+}
+
+func checkHealed(t *testing.T, ring *harness.Ring, node *harness.Node) {
+	awaitLog(t, node, "damaged registers were replaced")
+	node.Kill()
+	node.Start()
+	ring.AwaitWhole(t, node)
+	ring.AwaitWhole(t, ring.Nodes[1])
+	if out, err := node.Run("admin", "scrub", "--watch"); err != nil || metric(t, node, "rondo_scrub_found_total") > 0 {
+		t.Fatalf("still damaged: %v\n%s\n%s", err, out, node.LogTail())
+	}
+	ring.Nodes[0].Stop()
+	onCounters(t, node, "INCR", ":1")
+}
+
+func onCounters(t *testing.T, node *harness.Node, command, want string) {
+	c := harness.Dial(t, node.Forward)
+	var batch []byte
+	for i := range counters {
+		batch = harness.AppendCommand(batch, "AT", "LINEAR", command, fmt.Sprint("counter", i))
+	}
+	if err := c.Send(batch); err != nil {
+		t.Fatal(err)
+	}
+	for i := range counters {
+		if got, err := c.Receive(); err != nil || string(got) != want+"\r\n" {
+			t.Fatalf("%s of counter %d: %q, %v", command, i, got, err)
+		}
+	}
+}
+
+// damageRegisters changes the middle register of the latest table that has many registers.
+func damageRegisters(t *testing.T, node *harness.Node) {
+	wholeKey := regexp.MustCompile(`(?s)\x00\x0c.mt`) // every 16th key of a block shares no prefix with the key before
+	tables, _ := filepath.Glob(filepath.Join(node.Dir, "rows", "*.sst"))
+	for _, name := range slices.Backward(tables) {
+		content, _ := os.ReadFile(name) // a compaction may have removed it
+		keys := wholeKey.FindAllIndex(content, -1)
+		if len(keys) < 30 {
+			continue
+		}
+		f, err := os.OpenFile(name, os.O_WRONLY, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		if _, err := f.WriteAt([]byte{0xff}, int64(keys[len(keys)/2][0])); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	t.Fatal("no table has registers")
+}
+
+func awaitLog(t *testing.T, node *harness.Node, text string) {
+	t.Helper()
+	for end := time.Now().Add(scrubWithin); time.Now().Before(end); <-time.After(50 * time.Millisecond) {
+		if log, err := os.ReadFile(node.Log); err == nil && strings.Contains(string(log), text) {
+			return
+		}
+	}
+	t.Fatalf("the log lacks %q:\n%s", text, node.LogTail())
+}
