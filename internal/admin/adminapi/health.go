@@ -45,6 +45,11 @@ func Judge(p *Ring) Health {
 		j.withoutRing()
 		return j.Health
 	}
+	if p.LeftBehind {
+		j.find(NoQuorum, "This node was left behind when the ring was recovered. Writes that it accepts never reach the cluster.",
+			"If this lasts, stop this node, empty its directory, and start it with --join.")
+		return j.Health
+	}
 	j.localQuorums()
 	j.quorum()
 	j.writes(p.Members)

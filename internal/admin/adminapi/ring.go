@@ -95,6 +95,8 @@ type Ring struct {
 	NoLocalQuorum    map[string]int `json:"partitions_without_local_quorum,omitempty"` // by datacenter
 	NeedsLocalQuorum bool           `json:"needs_local_quorum,omitempty"`              // a default level or a prefix rule is LOCAL_QUORUM or EACH_QUORUM
 
+	LeftBehind bool `json:"left_behind,omitempty"` // other members have recovered the ring without the queried node
+
 	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 
 	Stage     string   `json:"stage"`

@@ -196,6 +196,9 @@ func (api *API) ringFigures(ctx context.Context) adminapi.Ring {
 		d := &c.Document.Members[i]
 		a := m.AddressesOf(d, v)
 		vnodes, firsts := c.Holds(a.ID)
+		if g, ok := v.Get(a.ID); ok && g.Doubt == gossip.Foreign && g.Epoch > p.Epoch && c.Document.Stays(d.ID) {
+			p.LeftBehind = true
+		}
 		state, doubt := standing(m, v, a.ID, alive[a.ID])
 		p.Members = append(p.Members, adminapi.Member{
 			Description: descriptionOf(a), State: state, Doubt: doubt,

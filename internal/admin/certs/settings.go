@@ -22,6 +22,9 @@ peer-advertise: %[2]q
 # The rack or availability zone. Set it before the first start.
 # rack: zone-a
 
+# The datacenter. To name it after the first start, use rondo admin ring plan --dc.
+# dc: eu
+
 `
 
 const sharedSettings = `# The settings below are the same on all nodes.
