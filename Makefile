@@ -64,7 +64,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
 CHECKS ?= ci sim mutants race upgrade crash hostile acl certs differential clients console workers redis-benchmark \
-  collections streams siblings queue tracking moves backups exports migrate monitoring churn bigdata growth ring \
+  collections streams siblings queue tracking moves datacenters backups exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
 CHECK_VARIABLES = $(foreach v,$(filter-out CHECKS AGAIN,$(sort $(.VARIABLES))),$(if $(findstring command,$(origin $v)),$v))
@@ -269,6 +269,12 @@ moves: ## nodes join, leave and are replaced under load
 	@.ci/tools test
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/moves $(ARGS)
 	$(GO) test -tags blackbox -count=1 -timeout 10m -v -run TestDatacenters $(BLACKBOX)/chaos
+
+# The recipes of docs/datacenters.md under load, over delayed links. Needs root.
+.PHONY: datacenters
+datacenters: ## a cluster gains a second datacenter and loses the first
+	@.ci/tools test
+	$(GO) test -tags blackbox -count=1 -timeout 15m -v -run TestSecondDatacenter $(BLACKBOX)/chaos
 
 # Upgrade a cluster from commits c0c2524 and 010f5807 node by node under load; open data directories of formats 1 to 8 (builds old commits).
 .PHONY: upgrade

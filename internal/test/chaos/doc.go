@@ -39,6 +39,8 @@
 // TestDatacenters has two datacenters with relays between them, 60 ms apart, measures what each level costs from each, cuts them
 // off from each other, has both write at LOCAL_QUORUM, and looks that they agree once they hear each other.
 //
+// TestSecondDatacenter follows the recipes of docs/datacenters.md under load, and checks every acknowledged write after each of them.
+//
 // TestSplit has two sides of a split write to the same hashes and sets at ONE. The History of each element says what it may show afterwards:
 // what its newest write made, or either of two that crossed.
 //

@@ -1,0 +1,296 @@
+//go:build blackbox
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+// expansion is a cluster that follows docs/datacenters.md.
+type expansion struct {
+	*dcs
+	eu, us   []*node
+	finished []*dcLoad
+}
+
+// TestSecondDatacenter gives a default cluster a second datacenter under load. It loses the first one for a while, and then for good.
+// Then it adds that datacenter again, and loses it as a minority of the voters.
+func TestSecondDatacenter(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes minutes: make datacenters")
+	}
+	if os.Getenv(apartVariable) == "" {
+		harness.Missing(t, "network namespaces (root, ip, nsenter)")
+	}
+	x := &expansion{dcs: &dcs{cluster: startCluster(t, dcNodes)}}
+	x.eu = slices.Clone(x.nodes)
+	t.Cleanup(func() {
+		for _, end := range x.far {
+			end()
+		}
+	})
+	x.gain()
+	x.outage()
+	x.loseMajority()
+	x.returnTooLate()
+	x.loseMinority()
+}
+
+// admin runs rondo admin on a node's host.
+func (x *expansion) admin(n *node, args string) (string, error) {
+	_, port := harness.HostPort(x.t, n.admin)
+	argv := slices.Concat(n.wrapper, []string{os.Getenv("RONDO_BIN"), "admin"}, strings.Fields(args), []string{"--addr", fmt.Sprintf("127.0.0.1:%d", port)})
+	ctx, cancel := context.WithTimeout(x.t.Context(), 5*readyWithin)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, argv[0], argv[1:]...).CombinedOutput()
+	return string(out), err
+}
+
+func (x *expansion) must(n *node, commands ...string) {
+	x.t.Helper()
+	for _, args := range commands {
+		began := time.Now()
+		out, err := x.admin(n, args)
+		if err != nil {
+			x.t.Fatalf("%s: %v\n%s", args, err, out)
+		}
+		x.t.Logf("rondo admin %s: %v", args, time.Since(began).Round(100*time.Millisecond))
+	}
+}
+
+func (x *expansion) refused(args, why string) {
+	x.t.Helper()
+	out, err := x.admin(x.eu[0], args)
+	if err == nil || !strings.Contains(out, why) {
+		x.t.Fatalf("%s: want the refusal %q, got %v\n%s", args, why, err, out)
+	}
+}
+
+func (x *expansion) until(what string, check func() error) {
+	x.t.Helper()
+	for began := time.Now(); ; pass(300 * time.Millisecond) {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Since(began) > readyWithin {
+			x.t.Fatalf("%s: %v", what, err)
+		}
+	}
+}
+
+// status waits until ring status has all the texts.
+func (x *expansion) status(n *node, texts ...string) {
+	x.t.Helper()
+	x.until("ring status", func() error {
+		out, _ := x.admin(n, "ring status") // the exit status is the verdict
+		out = strings.Join(strings.Fields(out), " ")
+		if slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
+			return fmt.Errorf("want %q in: %s", texts, out)
+		}
+		return nil
+	})
+}
+
+// finish stops applications, and checks the writes of all applications so far.
+func (x *expansion) finish(level string, loads ...*dcLoad) {
+	x.t.Helper()
+	for _, l := range loads {
+		l.stop()
+		x.t.Log(l)
+	}
+	x.finished = append(x.finished, loads...)
+	reader := plainClient(x.t, x.us[1], level)
+	for _, l := range x.finished {
+		if err := l.missing(x.t.Context(), reader); err != nil {
+			x.t.Fatalf("at %s in us: %v", level, err)
+		}
+	}
+}
+
+// serves checks that the next rounds of an application succeed.
+func (x *expansion) serves(l *dcLoad, rounds int64, meanwhile func()) {
+	x.t.Helper()
+	failed := l.failed.Load()
+	meanwhile()
+	end := l.rounds.Load() + rounds
+	x.until(l.name, func() error {
+		if left := end - l.rounds.Load(); left > 0 {
+			return fmt.Errorf("%d rounds are left", left)
+		}
+		return nil
+	})
+	if n := l.failed.Load() - failed; n > 0 {
+		x.t.Errorf("%s: %d rounds failed", l.name, n)
+	}
+}
+
+const waitHealthy = "ring wait --healthy"
+
+func (x *expansion) gain() {
+	t, first := x.t, x.eu[0]
+	global := startLoad(t, "eu-quorum-during-growth", plainClient(t, x.eu[1], "QUORUM"), true)
+	for i := dcNodes; i < 2*dcNodes; i++ {
+		port, err := proc.FreePort()
+		if err != nil {
+			t.Fatal(err)
+		}
+		x.net.hosts, x.net.in = append(x.net.hosts, ""), append(x.net.in, "")
+		x.net.addHost(i)
+		x.us = append(x.us, x.add(i, port, []string{"--dc", "us", "--name", fmt.Sprintf("us%d", i-dcNodes+1), "--join", first.gossip}))
+	}
+	x.of = [][]*node{x.eu, x.us}
+	x.delay()
+	x.status(first, "us1, us2 and us3 wait", "--dc all=")
+	pass(12 * time.Second) // longer than an automatic admission takes
+	x.refused("ring plan", "new to this cluster")
+	x.refused("ring plan --join all --replicas eu=3,us=3", `"eu" would have no nodes`)
+	x.refused("ring plan --join all --replicas us=3", "would take all data")
+	x.refused("ring plan --dc all="+strings.Repeat("x", 64), "at most 63 bytes")
+
+	x.must(first, "ring plan --dc all=eu", "ring commit --watch")
+	local := startLoad(t, "eu-local-during-growth", localClient(t, x.eu), false)
+	x.must(first, "ring plan --join all --replicas eu=3,us=3", "ring commit --watch", waitHealthy)
+	x.refused("ring plan --dc us1=eu", "LOCAL_QUORUM could miss")
+	x.serves(global, 3, func() {})
+	x.serves(local, 10, func() {})
+	x.finish("ALL", global, local)
+	x.wholeKeyspace()
+}
+
+// wholeKeyspace checks that a cluster client sees each key and each keyspace event once, although it knows only its datacenter.
+func (x *expansion) wholeKeyspace() {
+	t, ctx, remote := x.t, x.t.Context(), plainClient(x.t, x.eu[0], "EACH_QUORUM")
+	if err := remote.ConfigSet(ctx, "notify-keyspace-events", "K$").Err(); err != nil {
+		t.Fatal(err)
+	}
+	c, keys := localClient(t, x.us), numbered("events", 20)
+	subscriptions := make(chan *redis.PubSub, len(x.nodes))
+	var listed atomic.Int64
+	err := c.ForEachMaster(ctx, func(ctx context.Context, n *redis.Client) error {
+		listed.Add(int64(len(n.Keys(ctx, "*").Val())))
+		s := n.PSubscribe(ctx, "__keyspace@0__:dcs:*")
+		subscriptions <- s
+		_, err := s.Receive(ctx)
+		return err
+	})
+	close(subscriptions)
+	if size, want := c.DBSize(ctx).Val(), remote.DBSize(ctx).Val(); err != nil || want == 0 || size != want || listed.Load() != want {
+		t.Fatalf("DBSIZE %d and KEYS %d of %d keys: %v", size, listed.Load(), want, err)
+	}
+	for _, key := range keys {
+		if err := remote.Set(ctx, key, 1, 0).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	events := 0
+	for s := range subscriptions {
+		for _, err := s.ReceiveTimeout(ctx, time.Second); err == nil; _, err = s.ReceiveTimeout(ctx, time.Second) {
+			events++
+		}
+		_ = s.Close() // all is read
+	}
+	if events != len(keys) {
+		t.Errorf("%d events for %d writes", events, len(keys))
+	}
+}
+
+// blackout makes eu vanish without a goodbye.
+func (x *expansion) blackout() {
+	x.sever()
+	for _, n := range x.eu {
+		x.kill(n)
+	}
+}
+
+func (x *expansion) powerOn() {
+	x.between(x.net.mend)
+	for _, n := range x.eu {
+		x.start(n)
+	}
+}
+
+func (x *expansion) outage() {
+	t := x.t
+	local := startLoad(t, "us-local-during-outage", localClient(t, x.us), false)
+	global := startLoad(t, "us-quorum-during-outage", plainClient(t, x.us[2], "QUORUM"), true)
+	x.serves(global, 3, func() {})
+	x.serves(local, 100, x.blackout)
+	x.status(x.us[0], "NO QUORUM", "Datacenter eu has lost its local quorum")
+	err := plainClient(t, x.us[0], "LOCAL_QUORUM").LMove(t.Context(), "a", "b", "LEFT", "LEFT").Err()
+	if !redis.HasErrorPrefix(err, "UNAVAILABLE") {
+		t.Errorf("LMOVE over two slots: %v", err)
+	}
+	local.stop()
+	x.delay()
+	x.powerOn()
+	x.must(x.us[0], waitHealthy)
+	if err := local.missing(t.Context(), plainClient(t, x.eu[0], "LOCAL_ONE")); err != nil {
+		t.Errorf("eu has not caught up: %v", err)
+	}
+	x.serves(global, 3, func() {})
+	x.finish("QUORUM", local, global)
+}
+
+func (x *expansion) loseMajority() {
+	t := x.t
+	local := startLoad(t, "us-local-during-recovery", localClient(t, x.us), false)
+	global := startLoad(t, "us-quorum-during-recovery", plainClient(t, x.us[2], "QUORUM"), true)
+	doomed := startLoad(t, "eu-quorum-until-lost", plainClient(t, x.eu[2], "QUORUM"), true)
+	x.serves(doomed, 3, func() {})
+	x.serves(local, 50, x.blackout)
+	doomed.stop()
+	x.status(x.us[0], "rondo admin ring recover")
+	x.must(x.us[0], "ring recover --yes --watch", waitHealthy)
+	x.serves(global, 20, func() {})
+	x.finish("LINEAR", local, global, doomed)
+}
+
+// returnTooLate starts the nodes that were given up, which must do no harm. Then they join with empty directories.
+// The links have no delay from here on, which saves two minutes of copying.
+func (x *expansion) returnTooLate() {
+	t := x.t
+	global := startLoad(t, "us-quorum-during-return", plainClient(t, x.us[2], "QUORUM"), true)
+	x.serves(global, 200, x.powerOn)
+	if err := plainClient(t, x.eu[0], "QUORUM").Set(t.Context(), "stale", 1, 0).Err(); err == nil {
+		t.Error("a node that was given up accepts a write at QUORUM")
+	}
+	x.status(x.eu[0], "This node was left behind")
+	for _, n := range x.eu {
+		x.kill(n)
+	}
+	for i, n := range x.eu {
+		n.argv[slices.Index(n.argv, "--dir")+1] = filepath.Join(n.dir, "empty")
+		n.argv = append(n.argv[:slices.Index(n.argv, "--founders")], "--dc", "eu", "--name", fmt.Sprintf("eu%d", i+1), "--join", x.us[0].gossip)
+		x.start(n)
+	}
+	x.status(x.us[0], "eu1, eu2 and eu3 wait")
+	x.must(x.us[0], "ring plan --join all --replicas eu=3,us=3", "ring commit --watch", waitHealthy)
+	x.finish("QUORUM", global)
+}
+
+func (x *expansion) loseMinority() {
+	t := x.t
+	local := startLoad(t, "us-local-during-removal", localClient(t, x.us), false)
+	global := startLoad(t, "us-quorum-during-removal", plainClient(t, x.us[2], "QUORUM"), true)
+	x.serves(global, 3, func() {})
+	x.serves(local, 50, x.blackout)
+	x.status(x.us[0], "--replicas us=3 --accept-data-loss")
+	x.must(x.us[0], "ring plan --remove eu1,eu2,eu3 --replicas us=3 --accept-data-loss", "ring commit --watch", waitHealthy)
+	x.serves(global, 20, func() {})
+	x.finish("LINEAR", local, global)
+}
