@@ -28,7 +28,6 @@ import (
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/backup/restorer"
 	"github.com/rondokv/rondo/internal/usage"
-	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/script"
@@ -317,10 +316,10 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Registers, o.Spans, o.Batch = enabled, enabled, server.Batch
 		o.Upgraded, o.Sickness, o.Writable = n.members.Upgraded, n.members.Gossip(), n.store.Writable
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
-		o.Errors = server.StoreErrors(storeError)
+		o.Errors = server.StoreErrors(n.storeError)
 		o.Parse = server.ForwardedParser(server.ForwardedOptions{
 			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },
-			Layout:        server.LayoutOf(cfg.OneSlotDatabases()), StoreError: storeError, Scripts: n.scripts,
+			Layout:        server.LayoutOf(cfg.OneSlotDatabases()), StoreError: n.storeError, Scripts: n.scripts,
 			OnPanic: func(cause any, stack []byte) {
 				n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
 			},
@@ -356,21 +355,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		made.Repairer().SetPace(cfg.RepairInterval, cfg.TransferRate)
 	})
 	return made, nil
-}
-
-// storeError converts an error of the store into an error for clients.
-func storeError(err error) (resp.Error, bool) {
-	switch {
-	case errors.Is(err, engine.ErrDiskFull):
-		return resp.ErrDiskFull, true
-	case errors.Is(err, engine.ErrNoFiles):
-		return resp.ErrNoFiles, true
-	case errors.Is(err, engine.ErrQuarantined):
-		return resp.ErrUnreadable, true
-	case errors.Is(err, engine.ErrFatal), errors.Is(err, engine.ErrClosed):
-		return resp.ErrStoreFailed, true
-	}
-	return "", false
 }
 
 // drainFor bounds how long a stopping node answers the other nodes: until the deadlines of their last requests, and a little

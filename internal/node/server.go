@@ -77,7 +77,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		},
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
 		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
-		StoreError: storeError, Writable: n.store.Writable, AnyDiskFull: n.disks.anyFull, Log: logSyncer(n.store, cfg),
+		StoreError: n.storeError, Writable: n.store.Writable, AnyDiskFull: n.disks.anyFull, Log: logSyncer(n.store, cfg),
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {

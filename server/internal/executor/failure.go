@@ -133,7 +133,7 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 	case errors.Is(err, cluster.ErrClockCeiling):
 		return errClockCeiling, true
 	case errors.Is(err, cluster.ErrDiskFull):
-		return resp.ErrDiskFull, true
+		return diskFullText(err, storeError), true
 	case errors.Is(err, cluster.ErrTooLarge):
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):
@@ -148,6 +148,16 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return "", false
 	}
 	return storeError(err)
+}
+
+// diskFullText prefers the text of storeError, which can name the full nodes.
+func diskFullText(err error, storeError func(error) (resp.Error, bool)) resp.Error {
+	if storeError != nil {
+		if text, ok := storeError(err); ok {
+			return text
+		}
+	}
+	return resp.ErrDiskFull
 }
 
 // remoteError returns the error that came from the node that ran the operation. If it was no reply for clients, it gets the code
