@@ -120,7 +120,7 @@ func ParseCopies(text string) (map[string]int, bool) {
 
 // copiesByDC reads such numbers. They print in the order of the names.
 func copiesByDC(field func(*Config) *string) codec {
-	return textCodec(KindText, fmt.Sprintf("numbers by datacenter such as eu=3,us=2, not more than %d together", maxReplicas), field, func(text string) (string, bool) {
+	return textCodec(KindText, fmt.Sprintf("numbers by datacenter such as eu=3,us=3, not more than %d together", maxReplicas), field, func(text string) (string, bool) {
 		byDC, ok := ParseCopies(strings.TrimSpace(text))
 		if !ok {
 			return "", false
@@ -250,7 +250,7 @@ func clusterSettings() []Setting {
 			codec: integer(1, maxReplicas, func(c *Config) *int { return &c.Replicas }),
 		}, {
 			Name: "replicas-by-dc", Group: groupCluster,
-			Doc:   "N by datacenter, such as `eu=3,us=2`, in place of `replicas`. Datacenters that are not named hold no data. Once there is a ring, `rondo admin ring plan --replicas` changes it.",
+			Doc:   "N by datacenter, such as `eu=3,us=3`, in place of `replicas`. Datacenters that are not named hold no data. Once there is a ring, `rondo admin ring plan --replicas` changes it.",
 			codec: copiesByDC(func(c *Config) *string { return &c.ReplicasByDC }),
 		}, {
 			Name: "consistency.read", Group: groupCluster, Runtime: true, Ring: true,
@@ -302,11 +302,11 @@ func clusterSettings() []Setting {
 			codec: nodeName(func(c *Config) *string { return &c.Name }),
 		}, {
 			Name: "rack", Group: groupCluster,
-			Doc:   "Rack or availability zone of this node. The replicas of a key are put into different racks where there are enough. Not set: a rack of its own. Fixed once the node is a member.",
+			Doc:   "Rack or availability zone of this node. The replicas of a key are put into different racks where there are enough. Not set: a rack of its own. Once the node is a member, `rondo admin ring plan --rack` changes it.",
 			codec: place("rack", func(c *Config) *string { return &c.Rack }),
 		}, {
 			Name: "dc", Group: groupCluster,
-			Doc:   "Datacenter of this node, for `replicas-by-dc`, LOCAL_ONE, LOCAL_QUORUM and EACH_QUORUM. Fixed once the node is a member.",
+			Doc:   "Datacenter of this node, for `replicas-by-dc`, LOCAL_ONE, LOCAL_QUORUM and EACH_QUORUM. Once the node is a member, `rondo admin ring plan --dc` changes it.",
 			codec: place("datacenter", func(c *Config) *string { return &c.DC }),
 		}, {
 			Name: "weight", Group: groupCluster,

@@ -192,6 +192,8 @@ func (n *Node) openAdmin(cfg conf.Config) {
 		Topology:    func() *topology.Topology { return n.members.Topology() },
 		Core:        func() *cluster.Node { return n.core },
 		Server:      n.serving.Load,
+
+		NeedsLocalQuorum: func() bool { return needsLocalQuorum(n.settings.current()) },
 	})
 	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Gate: n.gate})
 }

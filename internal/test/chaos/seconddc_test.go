@@ -47,6 +47,7 @@ func TestSecondDatacenter(t *testing.T) {
 	x.outage()
 	x.loseMajority()
 	x.returnTooLate()
+	x.flush()
 	x.loseMinority()
 }
 
@@ -281,6 +282,19 @@ func (x *expansion) returnTooLate() {
 	x.status(x.us[0], "eu1, eu2 and eu3 wait")
 	x.must(x.us[0], "ring plan --join all --replicas eu=3,us=3", "ring commit --watch", waitHealthy)
 	x.finish("QUORUM", global)
+}
+
+// flush checks that the nodes of one datacenter together flush all keys.
+func (x *expansion) flush() {
+	t := x.t
+	err := localClient(t, x.us).ForEachMaster(t.Context(), func(ctx context.Context, n *redis.Client) error { return n.FlushAll(ctx).Err() })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if left, err := plainClient(t, x.eu[0], "ALL").DBSize(t.Context()).Result(); err != nil || left != 0 {
+		t.Errorf("%d keys are left after FLUSHALL: %v", left, err)
+	}
+	x.finished = nil
 }
 
 func (x *expansion) loseMinority() {
