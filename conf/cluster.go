@@ -230,8 +230,12 @@ func clusterSettings() []Setting {
 			codec: founders(func(c *Config) *string { return &c.Founders }),
 		}, {
 			Name: "join", Group: groupCluster,
-			Doc:   "Members of the ring that this node is to join, by their client addresses or their gossip addresses. One member that answers is enough. The data directory must be empty. The node waits until the ring admits it: see `rebalance`. From then on it uses the list only to find the other members. A new node with both `join` and `founders` joins.",
+			Doc:   "Members of the ring that this node is to join, by their client addresses or their gossip addresses. One member that answers is enough. The data directory must be empty, except on [a standalone node that grows](operations.md#grow-a-standalone-node). The node waits until the ring admits it: see `rebalance`. From then on it uses the list only to find the other members. A new node with both `join` and `founders` joins.",
 			codec: founders(func(c *Config) *string { return &c.Join }),
+		}, {
+			Name: "replace", Group: groupCluster,
+			Doc:   "The lost member whose partitions this new node takes over, by its name, id or address. See [Replace a lost node](operations.md#replace-a-lost-node). A node that is a member already ignores the setting. If the value is this node's own name or address, and no member has it, the node simply joins.",
+			codec: nodeReference(func(c *Config) *string { return &c.Replace }),
 		}, {
 			Name: "rebalance", Group: groupCluster,
 			Doc:   "Who admits nodes that wait to join. `auto`: the ring, once the waiting nodes have been the same for 10 seconds. `manual`: an operator, with `rondo admin ring plan` and `commit`. Give all nodes the same value: the voter with the least id decides.",

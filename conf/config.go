@@ -80,6 +80,7 @@ type Config struct {
 
 	Founders      string // host:port,...: the first nodes; see FounderList. Empty: none
 	Join          string // host:port,...: nodes of the ring to be admitted to; see JoinList
+	Replace       string // the lost member whose partitions this node takes over
 	Rebalance     Rebalance
 	TransferRate  int64 // bytes a second that moving partitions may take; 0 no bound
 	ClusterName   string

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"cmp"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -18,6 +19,13 @@ func nodeName(field func(*Config) *string) codec {
 		func(text string) (string, bool) {
 			return text, text == "" || isLabel(text) && text[0] != '-' && text != "all"
 		})
+}
+
+func nodeReference(field func(*Config) *string) codec {
+	return textCodec(KindText, "the name, the id or an address of one node", field, func(text string) (string, bool) {
+		_, _, err := net.SplitHostPort(text)
+		return text, text == "" || isLabel(text) || err == nil && !strings.ContainsAny(text, " ,")
+	})
 }
 
 // NodeName returns the setting name, or its default for a node whose cluster port is bound to the address.

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -25,40 +27,65 @@ func Rewrite(c Config, names []string) error {
 	if c.File == "" {
 		return ErrNoFile
 	}
-	t, err := readText(c.File)
-	if err != nil {
-		return err
-	}
-	doc, err := t.parse()
-	if err != nil {
-		return err
-	}
-	if doc == nil {
-		doc = &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
-	}
-	secret := false
+	var changed []Setting
 	for _, name := range names {
 		s, ok := byName(name)
 		if !ok {
 			return &Error{Setting: name, Unknown: true, Meant: Suggest(name)}
 		}
-		setNode(doc.Content[0], name, s.Get(c))
-		secret = secret || s.Secret
+		changed = append(changed, s)
 	}
+	content, err := edit(c.File, func(m *yaml.Node) {
+		for i, s := range changed {
+			setNode(m, names[i], s.Get(c))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return replaceFile(c.File, content, slices.ContainsFunc(changed, func(s Setting) bool { return s.Secret }))
+}
+
+// Edited returns the text of a configuration file with the values in set, and without the top-level keys in drop. It does not change the file.
+func Edited(file string, set map[string]string, drop []string) ([]byte, error) {
+	return edit(file, func(m *yaml.Node) {
+		var kept []*yaml.Node
+		for pair := range slices.Chunk(m.Content, 2) {
+			if !slices.Contains(drop, pair[0].Value) {
+				kept = append(kept, pair...)
+			}
+		}
+		m.Content, m.Style = kept, 0 // without braces, so that lines can be added
+		for _, name := range slices.Sorted(maps.Keys(set)) {
+			setNode(m, name, set[name])
+		}
+	})
+}
+
+// edit returns the text of a file after a change of its top-level mapping.
+func edit(file string, change func(m *yaml.Node)) ([]byte, error) {
+	t, err := readText(file)
+	if err != nil {
+		return nil, err
+	}
+	doc, err := t.parse()
+	if err != nil {
+		return nil, err
+	}
+	if doc == nil {
+		doc = &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
+	}
+	change(doc.Content[0])
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
 	enc.SetIndent(2)
-	if err := enc.Encode(doc); err != nil {
-		return fmt.Errorf("rewrite %s: %w", c.File, err)
+	if err := errors.Join(enc.Encode(doc), enc.Close()); err != nil {
+		return nil, fmt.Errorf("rewrite %s: %w", file, err)
 	}
-	if err := enc.Close(); err != nil {
-		return fmt.Errorf("rewrite %s: %w", c.File, err)
-	}
-	content := b.Bytes()
 	if t.crlf {
-		content = bytes.ReplaceAll(content, []byte("\n"), []byte("\r\n"))
+		return bytes.ReplaceAll(b.Bytes(), []byte("\n"), []byte("\r\n")), nil
 	}
-	return replaceFile(c.File, content, secret)
+	return b.Bytes(), nil
 }
 
 // setNode changes the key where it stands, flat or nested, or appends it.

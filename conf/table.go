@@ -46,7 +46,7 @@ func placeSettings() []Setting {
 			codec: address(true, true, func(c *Config) *string { return &c.Forward }),
 		}, {
 			Name: "admin", Group: groupPlaces,
-			Doc:   "Address of the admin port: HTTP with /metrics, /healthz and /readyz, without a password. Not set: the host of `listen`, its port + 12000. `off` closes it.",
+			Doc:   "Address of the admin port: HTTP with /metrics, /healthz, /readyz and /quorumz, without a password. Not set: the host of `listen`, its port + 12000. `off` closes it.",
 			codec: address(true, true, func(c *Config) *string { return &c.Admin }),
 		}, {
 			Name: "peer", Group: groupPlaces,
@@ -186,7 +186,7 @@ func clientSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.TLSRequired }),
 		}, {
 			Name: "tls.admin-required", Group: groupClients,
-			Doc:   "Refuse requests to [the admin port](security.md#the-admin-port) that do not use TLS, except /healthz and /readyz. A browser is redirected to HTTPS.",
+			Doc:   "Refuse requests to [the admin port](security.md#the-admin-port) that do not use TLS, except /healthz, /readyz and /quorumz. A browser is redirected to HTTPS.",
 			codec: boolean(func(c *Config) *bool { return &c.TLSAdminRequired }),
 		}, {
 			Name: "protected-mode", Group: groupClients, Redis: "protected-mode", Runtime: true,

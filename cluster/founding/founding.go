@@ -149,8 +149,8 @@ func (f *Machine) propose(v *Verdict, members []ring.Member, seen []Sighting) {
 
 func otherRing(s *Sighting) string {
 	return fmt.Sprintf("founder %s is in a ring of other members than are there now: a data directory was emptied or replaced, or a weight, "+
-		"rack or dc changed. If that cluster serves, start this node with the data directory it had; if that is lost, with --join %s instead of "+
-		"--founders, and have it take the places of the one that it was: rondo admin node replace. If that cluster never served, empty the "+
+		"rack or dc changed. If that cluster serves, start this node with the data directory it had; if that is lost, with --join %s "+
+		"--replace <this node's name>. If that cluster never served, empty the "+
 		"directories of all founders", s.Gossip, cmp.Or(s.Client, s.Gossip))
 }
 

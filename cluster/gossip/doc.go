@@ -36,6 +36,7 @@
 //	one-slot databases u16                                            the same
 //	name, version:         each  n u8 | text                          the same; these three fields end where the space ends
 //	admin:                       an address as above
+//	replaces, with the flag 128: length u8 | text
 //	what follows is of a later version, and is skipped
 //
 // An ack carries version u8 = 1 | incarnation u64, a goodbye version u8 = 1 | kind u8 = 1 | node u64 | incarnation u64.

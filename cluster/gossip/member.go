@@ -85,6 +85,9 @@ type Meta struct {
 	Sickness sickness.State // Update leaves it unchanged: see AnnounceSickness
 	DiskFull bool           // likewise: see AnnounceDiskFull
 
+	// Replaces names the member that a waiting node is to replace: by name, id or address. Older releases ignore it.
+	Replaces string
+
 	Description
 }
 

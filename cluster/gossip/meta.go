@@ -26,10 +26,11 @@ const (
 	maxHost     = 253 // of a DNS name
 	noAddress   = 255
 
-	flagLeaving = 1
-	flagSettled = 2
-	flagWaiting = 4
-	flagFull    = 64
+	flagLeaving  = 1
+	flagSettled  = 2
+	flagWaiting  = 4
+	flagReplaces = 128
+	flagFull     = 64
 	// sicknessShift places Meta.Sickness in the flags, where older releases ignore it.
 	sicknessShift = 3
 
@@ -67,6 +68,9 @@ func (a *announcement) appendTo(dst []byte) []byte {
 	if a.Waiting {
 		flags |= flagWaiting
 	}
+	if a.Replaces != "" {
+		flags |= flagReplaces
+	}
 	dst = append(dst, metaVersion, flags)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(a.incarnation))
 	dst = binary.BigEndian.AppendUint64(dst, a.Epoch)
@@ -88,6 +92,9 @@ func (a *announcement) appendTo(dst []byte) []byte {
 	}
 	dst = binary.BigEndian.AppendUint64(dst, a.Lineage)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(a.OneSlot))
+	if a.Replaces != "" { // Check has made sure that all fields fit
+		return appendText(append(dst, slices.Concat(a.valid().fields(before)...)...), a.Replaces)
+	}
 	return a.valid().appendWithin(dst, limit, before)
 }
 
@@ -110,14 +117,18 @@ func (d Description) appendWithin(dst []byte, limit int, before string) []byte {
 	if d == (Description{}) {
 		return dst
 	}
-	admin, _ := appendAddress(nil, d.Admin, before)
-	for _, field := range [][]byte{appendText(nil, d.Name), appendText(nil, d.Version), admin} {
+	for _, field := range d.fields(before) {
 		if len(dst)+len(field) > limit {
 			break
 		}
 		dst = append(dst, field...)
 	}
 	return dst
+}
+
+func (d Description) fields(before string) [][]byte {
+	admin, _ := appendAddress(nil, d.Admin, before)
+	return [][]byte{appendText(nil, d.Name), appendText(nil, d.Version), admin}
 }
 
 func appendText(dst []byte, text string) []byte { return append(append(dst, byte(len(text))), text...) }
@@ -154,7 +165,12 @@ func (m Meta) Check() error {
 	if m.Weight == 0 || m.Weight > maxWeight {
 		return fmt.Errorf("%w: weight %d: want 1..%d", ErrMeta, m.Weight, maxWeight)
 	}
-	m.Description = Description{} // it gets the space that is left
+	if !isReference(m.Replaces) {
+		return fmt.Errorf("%w: member to replace %q: want a name, an id or an address", ErrMeta, m.Replaces)
+	}
+	if m.Replaces == "" {
+		m.Description = Description{} // it gets the space that is left
+	}
 	a := announcement{Meta: m}
 	if n := len(a.appendTo(nil)) - 2 + metaLists; n > metaMax {
 		return fmt.Errorf("%w: %d bytes, want at most %d: shorten addresses, rack or datacenter", ErrMeta, n, metaMax)
@@ -192,6 +208,11 @@ func isHost(s string) bool {
 		}
 	}
 	return true
+}
+
+// isReference reports whether s is empty, or could be a node's name, id or address.
+func isReference(s string) bool {
+	return len(s) <= maxHost && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 func isPlace(s string) bool {
@@ -237,6 +258,12 @@ func parseAnnouncement(b []byte) (announcement, error) {
 		return announcement{}, err
 	}
 	a.Description = r.description()
+	if b[1]&flagReplaces != 0 {
+		a.Replaces = r.text(r.Uint8())
+		if r.Err() != nil || a.Check() != nil {
+			return announcement{}, fmt.Errorf("%w: the member to replace is unreadable", ErrMeta)
+		}
+	}
 	return a, nil
 }
 

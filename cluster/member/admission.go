@@ -40,7 +40,9 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 			}
 		} else if err := c.finder.checkJoins(c.Joins); err != nil && !c.hears(m.gossip.View()) {
 			return err
-		} else if text := m.waitsFor(); text != said {
+		} else if err := refuseLiveMember(c.Replace, m.gossip.View(), m.Alive); err != nil {
+			return err
+		} else if text := m.waitsFor(c.Replace); text != said {
 			tell(text, true)
 			said = text
 		}
@@ -74,11 +76,11 @@ func (m *Membership) fitsMembers(v gossip.View) error {
 }
 
 // waitsFor says what a node that is not admitted yet is waiting for.
-func (m *Membership) waitsFor() string {
+func (m *Membership) waitsFor(replace string) string {
 	heard, linked, dead := 0, 0, ""
 	for g := range m.gossip.View().All() {
 		if g.State == gossip.Dead && !g.Waiting && g.Epoch > 0 {
-			dead = fmt.Sprintf(". To have it take the places of a dead node instead: rondo admin node replace %s %s, at a member", HexID(g.ID), HexID(m.self))
+			dead = fmt.Sprintf(". To replace a dead node instead: rondo admin node replace %s %s, at a member", HexID(g.ID), HexID(m.self))
 		}
 		if g.ID == m.self || g.Waiting || !g.Up() {
 			continue
@@ -93,6 +95,8 @@ func (m *Membership) waitsFor() string {
 		return "waiting for a node of the ring to answer: none of those of --join has been heard of"
 	case linked == 0:
 		return fmt.Sprintf("waiting for links: %d nodes of the ring were heard of", heard)
+	case replace != "":
+		return "waiting to replace " + replace + ": if this lasts, run rondo admin ring status at a member"
 	}
 	return fmt.Sprintf("waiting to be admitted to a ring of %d nodes: it makes a plan by itself, or an operator does (rondo admin ring plan)", heard) + dead
 }

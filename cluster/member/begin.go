@@ -56,6 +56,9 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 		Rack: c.Rack, DC: c.DC, Weight: c.Weight, RingHash: uint64(c.Charter.ConfigHash()), Waiting: c.joining, OneSlot: c.OneSlot,
 		Description: at.Description,
 	}
+	if c.joining {
+		c.meta.Replaces = c.Replace
+	}
 	if c.begins {
 		if err := c.beginRing(id, advertise); err != nil {
 			return err

@@ -133,8 +133,7 @@ func (c *State) lostDirectory() string {
 	own := c.meta.Client
 	for m := range c.gossip.View().All() {
 		if m.ID != c.gossip.ID() && m.Epoch > 0 && m.Up() {
-			return fmt.Sprintf(". If this node's data directory is lost and %[1]s serves: start this node with --join %[1]s in place of --founders, and have it take the places "+
-				"of the lost one, at any member: rondo admin node replace %[2]s %[2]s", m.Client, own)
+			return fmt.Sprintf(". If this node's data directory is lost and %[1]s serves: start this node with --replace %[2]s", m.Client, own)
 		}
 	}
 	return ""

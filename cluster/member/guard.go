@@ -76,7 +76,7 @@ func (g *Guard) Err() error {
 	if !g.rolledBack.Load() {
 		return nil
 	}
-	return fmt.Errorf("data directory %s %w. To rebuild this node: empty its data directory, start it with --join, and run: rondo admin node replace %s <address of this node>. "+
+	return fmt.Errorf("data directory %s %w. To rebuild this node: empty its data directory, and start it with --replace %s. "+
 		"If you are restoring all nodes from snapshots, start each node once with --accept-data-loss", g.dir, ErrRolledBack, HexID(g.self))
 }
 

@@ -109,6 +109,7 @@ func (m *Membership) change(d *ring.Document, core *cluster.Node) error {
 	}
 	m.announceLocked(func(meta *gossip.Meta) {
 		meta.Epoch, meta.RingHash, meta.Lineage, meta.Waiting = uint64(d.Epoch), uint64(founding.NewDocument(d).ConfigHash()), lineage(d.Cluster), false
+		meta.Replaces = ""
 		if self := c.Member(m.self); self != nil {
 			meta.Weight, meta.Rack, meta.DC = self.Weight, self.Rack, self.DC
 		}

@@ -40,8 +40,8 @@ func (c *RingView) foreign(g *gossip.Member) bool {
 // refuse logs a node that gossips with this one but is not talked to, and what to do about it. REQUIRES: m.mu is held.
 func (m *Membership) refuse(c *RingView, g *gossip.Member) {
 	if m.outlived(g) {
-		m.o.End(&Stop{fmt.Errorf("%w, and node %s (gossip %s) of that one is alive. To replace a lost member, empty this node's data directory, start it with --join %[3]s, "+
-			"and then: rondo admin node replace. To go back to the backup, stop all nodes and restore them all. To try a backup beside the ring, give "+
+		m.o.End(&Stop{fmt.Errorf("%w, and node %s (gossip %s) of that one is alive. To replace a lost member, empty this node's data directory, and start it with --join %[3]s "+
+			"--replace <that member>. To go back to the backup, stop all nodes and restore them all. To try a backup beside the ring, give "+
 			"rondo restore another cluster.name and --rename", ErrServes, HexID(g.ID), g.Gossip)})
 		return
 	}

@@ -61,7 +61,8 @@ func (m *Membership) inform(v gossip.View) {
 		}
 		if m.Alive(g.ID) {
 			alive[ring.NodeID(g.ID)] = true
-			if g.Waiting && c.Member(g.ID) == nil {
+			// The keeper must not admit a replacement as a further member.
+			if old, err := m.Predecessor(g); g.Waiting && c.Member(g.ID) == nil && old == 0 && err == nil {
 				view.Waiting = append(view.Waiting, RingMember(g))
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,11 @@ type Settings struct {
 	Joins   []string         // members of a ring to join, host:port
 	Find    Finder           // nil: founders and Joins are gossip addresses
 	Dir     string           // the data directory, for error texts
+
+	// Replace names the lost member whose partitions a new node takes over. Founders then count as Joins.
+	Replace string
+	// Served says that a node has served from the data directory before, even if the directory has no rows.
+	Served bool
 
 	Rack, DC  string
 	Weight    uint32
@@ -79,6 +85,12 @@ func Open(s Settings, store Store) (*State, error) {
 
 // openWithoutRing decides how a node without a ring gets one: as a founder, by joining, or by making its own.
 func (c *State) openWithoutRing() error {
+	if c.Replace != "" {
+		c.Joins = c.given
+		if len(c.Joins) == 0 {
+			return errors.New("setting replace: also set join, with the address of a member")
+		}
+	}
 	if len(c.Joins) > 0 { // the cluster exists, and must not be founded again
 		c.Charter.Founders = nil
 	}
@@ -95,11 +107,14 @@ func (c *State) openWithoutRing() error {
 	switch {
 	case err != nil:
 		return err
+	case (rows || c.Served) && c.Replace == "" && c.headsJoins():
+		c.begins = true
+		return nil
 	case rows && founds:
-		return fmt.Errorf("data directory %s was made for a node that was alone, or for another cluster, and holds data: give --dir a new directory", c.Dir)
+		return fmt.Errorf("data directory %s was made for a node that was alone, or for another cluster, and holds data: give --dir a new directory. "+growHint, c.Dir)
 	case rows:
 		return fmt.Errorf("data directory %s holds data of a node that was alone: a node that joins others (--join) must begin empty. "+
-			"Give --dir a new directory", c.Dir)
+			"Give --dir a new directory. "+growHint, c.Dir)
 	case founds:
 		// Without rows the secret may be replaced. It is from rondo admin node id, or from a start with another list.
 		return c.store.SetSecret(c.Charter.Secret())
@@ -108,20 +123,31 @@ func (c *State) openWithoutRing() error {
 	return nil
 }
 
+const growHint = "To grow this node into a cluster, see rondo cert create --from"
+
+// headsJoins reports whether the first of Joins is this node's own gossip address, as on a standalone node that grows into a cluster.
+// Such a node has no ring yet if it ran without the settings for links.
+func (c *State) headsJoins() bool {
+	_, port, err := net.SplitHostPort(c.Settings.Gossip)
+	return err == nil && len(c.Joins) > 0 && c.Joins[0] == net.JoinHostPort(strings.Trim(c.Advertise, "[]"), port)
+}
+
 // fits refuses settings that contradict the directory's ring.
 func (c *State) fits() error {
 	founds, doc := len(c.Charter.Founders) > 0, c.doc
 	switch {
 	case c.gone:
+	case c.Replace != "" && neverGrew(doc.Document):
+		return fmt.Errorf("setting replace: data directory %s belongs to a standalone node. A replacement must begin with an empty directory", c.Dir)
 	case founds && len(doc.Founders) == 0 && len(doc.Members) == 1:
-		return fmt.Errorf("data directory %s was made for a node that was alone, not for one of --founders. Leave --founders away, the directory "+
-			"knows its ring; or give --dir a new directory", c.Dir)
+		return fmt.Errorf("data directory %s was made for a node that was alone, not for one of --founders. Remove the setting founders, "+
+			"or give --dir a new directory. "+growHint, c.Dir)
 	case doc.Name != c.Charter.Name && !c.AnyName:
 		return fmt.Errorf("data directory %s is of the cluster named %s, not %s (setting cluster.name)", c.Dir, doc.Name, c.Charter.Name)
 	case founds && doc.Phase == founding.Agreed: // once the ring is formed, the list is only for finding the members
 		if d := c.Charter.ConfigHash().Difference(doc.ConfigHash()); d != "" {
-			return fmt.Errorf("data directory %s is of a cluster that was formed with %s; its founders are %s. Leave --founders away, the directory "+
-				"knows the ring; or give --dir a new directory", c.Dir, d, strings.Join(doc.Founders, ","))
+			return fmt.Errorf("data directory %s is of a cluster that was formed with %s; its founders are %s. Remove the setting founders, "+
+				"or give --dir a new directory", c.Dir, d, strings.Join(doc.Founders, ","))
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func (w *wipeCheck) check(d *ring.Document) error {
 
 func (w *wipeCheck) refusal(report gossip.Missing) error {
 	return fmt.Errorf("%w. Check that %s is the right data directory, and that its disk is mounted. If the member's data is lost: empty that directory, "+
-		"start this node with --join %s, and run at any member: rondo admin node replace %s <address of this node>. "+
+		"and start this node with --join %s --replace %s. "+
 		"To run a separate database here, remove that member from its cluster, and start this node once with --accept-data-loss",
 		ErrWiped, w.dir, report.Sender, HexID(report.Member))
 }

@@ -149,7 +149,11 @@ func clearingText(p adminapi.Ring) string {
 func waitingText(p adminapi.Ring) string {
 	var who []string
 	for _, x := range p.Waiting {
-		who = append(who, fmt.Sprintf("%s (%s) waits to be admitted", p.Label(x.ID), x.Client))
+		goal := "be admitted"
+		if x.Replaces != "" {
+			goal = "replace " + p.Label(x.Replaces)
+		}
+		who = append(who, fmt.Sprintf("%s (%s) waits to %s", p.Label(x.ID), x.Client, goal))
 	}
 	next := "admit waiting nodes with rondo admin ring plan and commit"
 	if p.Auto {

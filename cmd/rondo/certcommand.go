@@ -54,6 +54,7 @@ func needHosts(cmd *cobra.Command, args []string) error {
 
 func newCertCreate() *cobra.Command {
 	var users []string
+	var from string
 	cmd := &cobra.Command{
 		Use:   "create HOST[:PORT]...",
 		Short: "Create an authority, passwords, and a directory for each node of a new cluster",
@@ -62,16 +63,25 @@ create a directory with its certificate and a complete rondo.yml, which requires
 TLS. The directory works where it is, and also as /etc/rondo on the node's machine.
 
 HOST is the IP address or DNS name at which clients and other nodes reach the node.
-PORT is its port for clients, by default 6379. No file is overwritten.`,
+PORT is its port for clients, by default 6379. No file is overwritten.
+
+With --from, the first HOST is a standalone node that keeps its data. All nodes get
+its settings and passwords, and clients need TLS only if they needed it before.`,
 		Example: `  rondo cert create --user app 10.0.0.1 10.0.0.2 10.0.0.3
-  rondo cert create --user app 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003`,
+  rondo cert create --user app 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003
+  rondo cert create --from rondo.yml 10.0.0.1 10.0.0.2 10.0.0.3`,
 		Args: needHosts,
 	}
 	cmd.Flags().StringArrayVar(&users, "user", nil, "also create this user, who may run all but admin commands; may be given again")
+	cmd.Flags().StringVar(&from, "from", "", "configuration file of a standalone node that grows into this cluster")
+	cmd.MarkFlagsMutuallyExclusive("user", "from")
 	return certCommand(cmd, func(o certs.Options, args []string) (string, error) {
 		nodes, err := certs.ParseNodes(args)
 		if err != nil {
 			return "", err
+		}
+		if from != "" {
+			return growCluster(o, from, nodes)
 		}
 		if err := certs.Create(o, nodes, users); err != nil {
 			return "", err
@@ -83,6 +93,34 @@ PORT is its port for clients, by default 6379. No file is overwritten.`,
 			o.Dir, startText(o, nodes), shellWord(filepath.Join(o.NodeDir(nodes[0]), "rondo.yml")),
 			shellWord(o.PasswordFile(user)), shellWord(o.CAFile()), user, nodes[0].Host, nodes[0].Port), nil
 	})
+}
+
+// growCluster writes the files for a standalone node and its new peers, and returns the next steps.
+func growCluster(o certs.Options, from string, nodes []certs.Node) (string, error) {
+	if len(nodes) < 2 {
+		return "", errors.New("--from: name the standalone node's host first, and then the hosts of the new nodes")
+	}
+	old, err := certs.Grow(o, from, nodes)
+	if err != nil {
+		return "", err
+	}
+	text := "Created the cluster's files in " + o.Dir + ". Keep this directory safe: it has the authority's key.\n\n" +
+		"First move clients without cluster support to the forwarding port (by default 7379). On the cluster port they would get MOVED errors.\n"
+	if old.TLSCert != "" {
+		text += "Give each new node its own files for tls.cert and tls.key.\n"
+	}
+	files := shellWord(o.NodeDir(nodes[0])) + "/*"
+	if certs.OnOneMachine(nodes) {
+		dir := filepath.Dir(from)
+		text += fmt.Sprintf("\nCopy the standalone node's new files, and restart it with --config %s:\n\n  cp %s %s\n", shellWord(filepath.Join(dir, "rondo.yml")), files, shellWord(dir))
+	} else {
+		text += "\nRestart the standalone node with its new files:\n\n" + installText(nodes[0].Host, files, " && sudo systemctl restart rondo")
+	}
+	text += "\n" + startText(o, nodes[1:]) + "\nThen wait for the cluster:\n\n"
+	for _, n := range nodes[1:] {
+		text += "  rondo admin ring wait --healthy --config " + shellWord(filepath.Join(o.NodeDir(n), "rondo.yml")) + "\n"
+	}
+	return text, nil
 }
 
 // startText returns the commands that start nodes.

@@ -45,7 +45,9 @@ func newCharter(cfg conf.Config) founding.Charter {
 
 // openState determines the state of the node among others, from its settings and data directory.
 func openState(cfg conf.Config, n *Node) (*member.State, error) {
+	counts, _ := n.store.LoadState(countsState) // startCluster reports the error
 	return member.Open(member.Settings{
+		Replace: cfg.Replace, Served: counts != nil,
 		Charter: newCharter(cfg), AnyName: cfg.ClusterName == conf.Default().ClusterName, Joins: cfg.JoinList(), Find: findGossip, Dir: cfg.Dir,
 		Rack: cfg.Rack, DC: cfg.DC, Weight: uint32(cfg.Weight), OneSlot: object.DBSetOf(cfg.OneSlotDatabases()...),
 		Gossip: cfg.Gossip, Advertise: cfg.PeerAdvertise, Keys: cfg.GossipKeys(), Logger: n.log,

@@ -119,7 +119,15 @@ func ringChanges(m *member.Membership, o adminapi.Change) (changes []ring.Change
 			return nil, err
 		}
 		for _, g := range joins {
-			changes = append(changes, ring.Change{Kind: ring.Join, Member: member.RingMember(g)})
+			c := ring.Change{Kind: ring.Join, Member: member.RingMember(g)}
+			old, err := m.Predecessor(g)
+			if err != nil {
+				return nil, fmt.Errorf("the node at %s is to replace %s, but %w. Correct its setting replace", g.Client, g.Replaces, err)
+			}
+			if old != 0 {
+				c.Kind, c.ID = ring.Replace, ring.NodeID(old)
+			}
+			changes = append(changes, c)
 		}
 	}
 	named := func(kind ring.ChangeKind, names []string) {

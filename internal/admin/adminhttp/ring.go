@@ -242,6 +242,24 @@ func standing(m *member.Membership, v gossip.View, id object.NodeID, alive bool)
 	return gossip.Suspect.String(), gossip.LinkDown.String()
 }
 
+// applicants returns the nodes that wait to replace a member, and the nodes that the conductor knows to be joining.
+func applicants(m *member.Membership, joining []ring.NodeID) (all []adminapi.Member) {
+	for g := range m.Gossip().View().All() {
+		a := adminapi.Member{ID: member.HexID(g.ID), Description: adminapi.Description(g.Description), Client: g.Client, Alive: true, Weight: g.Weight, Rack: g.Rack, DC: g.DC}
+		switch old, err := m.Predecessor(g); {
+		case !g.Waiting || !m.Alive(g.ID) || m.View().Member(g.ID) != nil:
+		case err != nil:
+			a.Replaces, a.ReplaceError = g.Replaces, err.Error()
+		case old != 0:
+			a.Replaces = member.HexID(old)
+		}
+		if a.Replaces != "" || slices.Contains(joining, ring.NodeID(g.ID)) {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
 // statusTimeout bounds the wait for the conductor.
 const statusTimeout = time.Second
 
@@ -276,14 +294,7 @@ func addProgress(ctx context.Context, m *member.Membership, p *adminapi.Ring) {
 			}
 		}
 	}
-	v := m.Gossip().View()
-	for _, id := range s.Waiting {
-		if g, ok := v.Get(object.NodeID(id)); ok {
-			p.Waiting = append(p.Waiting, adminapi.Member{
-				ID: member.HexID(g.ID), Description: adminapi.Description(g.Description), Client: g.Client, Alive: true, Weight: g.Weight, Rack: g.Rack, DC: g.DC,
-			})
-		}
-	}
+	p.Waiting = applicants(m, s.Waiting)
 	moves := m.Core().Mover().Status()
 	p.Rate, p.ETA = moves.Rate, adminapi.ETASeconds(moves)
 	p.SetCleared()

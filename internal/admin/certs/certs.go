@@ -66,17 +66,10 @@ func checkName(name string) error {
 
 // Create writes a new authority, the passwords of the default user and of users, and a directory for each founder.
 func Create(o Options, founders []Node, users []string) error {
-	if err := o.check(); err != nil {
-		return err
-	}
-	if _, err := os.Stat(o.CAFile()); err == nil {
-		return fmt.Errorf("%s holds a cluster already. Add a node with rondo cert add, or choose another directory with --out", o.Dir)
-	}
-	a, keyPEM, err := newAuthority(o.Now)
+	a, files, err := newCluster(o)
 	if err != nil {
 		return err
 	}
-	files := []file{{o.CAFile(), a.pem(), public}, {filepath.Join(o.Dir, caKey), keyPEM, secret}}
 	passwords := map[string]string{}
 	for _, name := range append([]string{DefaultUser}, users...) {
 		if err := checkName(name); err != nil {
@@ -93,15 +86,36 @@ func Create(o Options, founders []Node, users []string) error {
 	return a.writeNodes(o, files, founders, shared)
 }
 
+// newCluster returns a new authority and its files.
+func newCluster(o Options) (authority, []file, error) {
+	if err := o.check(); err != nil {
+		return authority{}, nil, err
+	}
+	if _, err := os.Stat(o.CAFile()); err == nil {
+		return authority{}, nil, fmt.Errorf("%s holds a cluster already. Add a node with rondo cert add, or choose another directory with --out", o.Dir)
+	}
+	a, keyPEM, err := newAuthority(o.Now)
+	if err != nil {
+		return authority{}, nil, err
+	}
+	return a, []file{{o.CAFile(), a.pem(), public}, {filepath.Join(o.Dir, caKey), keyPEM, secret}}, nil
+}
+
+// nodeFiles returns the files of a node's directory.
+func (a authority) nodeFiles(o Options, n Node, settings []byte) ([]file, error) {
+	dir := o.NodeDir(n)
+	pair, err := a.issue(filepath.Join(dir, "node"), nodeTemplate(n), o)
+	return append(pair, file{filepath.Join(dir, caCert), a.pem(), public}, file{filepath.Join(dir, "rondo.yml"), settings, secret}), err
+}
+
 // writeNodes writes files, and the directories of nodes.
 func (a authority) writeNodes(o Options, files []file, nodes []Node, shared string) error {
 	for _, n := range nodes {
-		dir := o.NodeDir(n)
-		pair, err := a.issue(filepath.Join(dir, "node"), nodeTemplate(n), o)
+		own, err := a.nodeFiles(o, n, nodeText(n, shared))
 		if err != nil {
 			return err
 		}
-		files = append(append(files, pair...), file{filepath.Join(dir, caCert), a.pem(), public}, file{filepath.Join(dir, "rondo.yml"), nodeText(n, shared), secret})
+		files = append(files, own...)
 	}
 	return writeNew(files)
 }

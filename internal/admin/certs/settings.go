@@ -29,14 +29,14 @@ peer-advertise: %[2]q
 
 const sharedSettings = `# The settings below are the same on all nodes.
 
-# Gossip addresses. The first nodes have them as "founders". A node that is added or replaced later has them as "join".
+# Gossip addresses. The first nodes have them as "founders". A node that is added later has them as "join".
 founders: %q
 
 # Links between nodes: the key encrypts gossip, and the directory has node.crt, node.key and ca.crt.
-gossip-key: "%x"
+gossip-key: %q
 peer-tls: ${config-dir}
 
-# TLS for clients and for the admin port. Only /healthz and /readyz work without it.
+# TLS for clients and for the admin port. Only the health checks work without it.
 tls:
   cert: ${config-dir}/node.crt
   key: ${config-dir}/node.key
@@ -56,15 +56,23 @@ func nodeText(n Node, shared string) []byte {
 	return append(fmt.Appendf(nil, nodeSettings, n.listen(), n.Host), shared...)
 }
 
-// sharedText returns the settings of all nodes, with a new gossip key. passwords are by user.
-func sharedText(founders []Node, users []string, passwords map[string]string) string {
+func gossipList(nodes []Node) string {
 	var gossip []string
-	for _, n := range founders {
+	for _, n := range nodes {
 		gossip = append(gossip, n.gossip)
 	}
+	return strings.Join(gossip, ",")
+}
+
+func newGossipKey() string {
 	var key [32]byte
 	_, _ = rand.Read(key[:]) // it never fails
-	text := fmt.Sprintf(sharedSettings, strings.Join(gossip, ","), key, passwords[DefaultUser])
+	return fmt.Sprintf("%x", key)
+}
+
+// sharedText returns the settings of all nodes, with a new gossip key. passwords are by user.
+func sharedText(founders []Node, users []string, passwords map[string]string) string {
+	text := fmt.Sprintf(sharedSettings, gossipList(founders), newGossipKey(), passwords[DefaultUser])
 	if len(users) > 0 {
 		text += "\n# Users for applications, with the SHA-256 hashes of their passwords. They may use all keys, and no admin commands.\nusers:\n"
 	}

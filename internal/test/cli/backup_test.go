@@ -192,7 +192,7 @@ func TestRestoreOfOneMember(t *testing.T) {
 	c.restore(t, 2, "--as", "tuesday")
 	c.start(t, 2)
 	code, log := c.end(t, 2)
-	if code != 1 || !strings.Contains(log, "cannot run beside the one that the backup is of") || !strings.Contains(log, "rondo admin node replace") {
+	if code != 1 || !strings.Contains(log, "cannot run beside the one that the backup is of") || !strings.Contains(log, "--replace <that member>") {
 		t.Errorf("exit status %d:\n%s", code, log)
 	}
 	if got := say(t, c.Nodes[0].Forward, "SET a b"); got != "+OK" {

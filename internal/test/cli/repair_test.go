@@ -13,8 +13,8 @@ import (
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
-// A founder that has lost its data directory and is started with the same command line is refused, and told what to do. This must
-// work, even if the ring has admitted it as an additional node before the operator takes the second step.
+// A founder that has lost its data directory and is started with the same command line is refused, and told what to do. With manual
+// rebalancing the operator completes the replacement. That also works if the node has joined as an additional member.
 func TestFounderLosesItsDirectory(t *testing.T) {
 	t.Parallel()
 	c := startManaged(t, 3, 3)
@@ -26,11 +26,15 @@ func TestFounderLosesItsDirectory(t *testing.T) {
 		}
 		c.start(t, victim)
 		code, log := c.end(t, victim)
-		steps := regexp.MustCompile(`start this node with --join (\S+) in place of --founders, .*: rondo admin (node replace \S+ \S+)`).FindStringSubmatch(log)
+		steps := regexp.MustCompile(`start this node with --replace (\d\S+)`).FindStringSubmatch(log)
 		if code != 1 || steps == nil {
 			t.Fatalf("exit status %d:\n%s", code, log)
 		}
-		c.Nodes[victim].Command = append(withoutFlag(c.Nodes[victim].Command, "--founders"), "--join", steps[1])
+		flags := []string{"--replace", steps[1]}
+		if admitted {
+			flags = []string{"--join", c.Nodes[0].Gossip}
+		}
+		c.Nodes[victim].Command = append(c.Nodes[victim].Command, flags...)
 		c.start(t, victim)
 		c.await(t, 0, "aware of who waits", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 })
 		if admitted {
@@ -40,7 +44,7 @@ func TestFounderLosesItsDirectory(t *testing.T) {
 			})
 			c.mustAdmin(t, 0, "ring", "commit", "--watch")
 		}
-		c.mustAdmin(t, 0, append(strings.Fields(steps[2]), "--watch")...)
+		c.mustAdmin(t, 0, "node", "replace", steps[1], steps[1], "--watch")
 		c.await(t, 0, "whole again", func(p *adminapi.Ring) bool { return len(p.Members) == 3 && p.Whole == p.Partitions })
 		eventually(t, func() error { return expect(say(t, c.Nodes[victim].Forward, "AT ALL GET hello"), "world") })
 	}
@@ -83,7 +87,7 @@ func TestAllHaveMoved(t *testing.T) {
 		c.start(t, i)
 	}
 	eventually(t, func() error {
-		if log := c.log(t, 1); !strings.Contains(log, "start this node with --join") {
+		if log := c.log(t, 1); !strings.Contains(log, "start this node with --replace") {
 			return errors.New(log)
 		}
 		return nil

@@ -38,7 +38,7 @@ func TestOldDirectoryIsRefused(t *testing.T) {
 		before := len(c.log(t, 2))
 		c.start(t, 2, "--dir", old)
 		code, log := c.end(t, 2)
-		if log = log[before:]; code != 1 || !hasLine(log, "is an old copy", "rondo admin node replace") || strings.Contains(log, "msg=ready") {
+		if log = log[before:]; code != 1 || !hasLine(log, "is an old copy", "start it with --replace") || strings.Contains(log, "msg=ready") {
 			t.Fatalf("exit status %d:\n%s", code, log)
 		}
 	}

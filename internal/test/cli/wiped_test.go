@@ -26,7 +26,7 @@ func TestFirstNodeLosesItsDirectory(t *testing.T) {
 		return expect(out+errs, "NODE")
 	})
 	c.mustAdmin(t, 0, "ring", "commit", "--watch")
-	advice := regexp.MustCompile("a cluster expects one of its members .* --join " + c.Nodes[1].Gossip + ".* node replace " + listNodes(t, first.Admin).Self)
+	advice := regexp.MustCompile("a cluster expects one of its members .* --join " + c.Nodes[1].Gossip + " --replace " + listNodes(t, first.Admin).Self)
 	refused := func() {
 		t.Helper()
 		c.start(t, 0)
