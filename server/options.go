@@ -113,13 +113,6 @@ type Options struct {
 	OnShutdown func()
 }
 
-// TrackedListener is a listener that keeps its connections, so that it can end them.
-type TrackedListener interface {
-	net.Listener
-	// Admitted is called by the accept loop for each connection that the server will serve. It must not block.
-	Admitted(*conn.Conn)
-}
-
 // defaultWaitingBytes is the default of Options.WaitingBytes.
 const defaultWaitingBytes = 256 << 20
 

@@ -91,12 +91,17 @@ func (s *session) answer() {
 
 // writeReplies encodes the replies of settled steps. It returns the ns that it has spent reading long collections.
 func (s *session) writeReplies(steps []*step) (walked int64) {
+	check := s.tracked // whether the node is cut off: once is enough for steps that ran together
 	for i, t := range steps {
 		if i+2 < len(steps) {
 			prefetch.Of(steps[i+2]) // other connections have run meanwhile
 		}
 		s.exec.Complete(&t.Step)
-		if s.exec.TimedOut && s.srv.live.Load().CloseOnTimeout {
+		hangUp := s.exec.TimedOut && s.srv.live.Load().CloseOnTimeout
+		if check && !hangUp && t.lacksReplicas() {
+			check, hangUp = false, s.srv.opt.Tracked.CutOff()
+		}
+		if hangUp {
 			s.out.flush() // the replies before this one
 			s.out.abort()
 		}

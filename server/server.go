@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
@@ -206,13 +205,7 @@ func (s *Server) Start() {
 		if f.ln == nil {
 			continue
 		}
-		admit := func(c *conn.Conn) (conn.Handler, resp.Error) {
-			client, refusal := s.admit(f.mode, c)
-			if tracked, ok := f.ln.(TrackedListener); ok && refusal == "" {
-				tracked.Admitted(c)
-			}
-			return client, refusal
-		}
+		admit := s.admitAt(f.mode, f.ln)
 		s.loops.Go(func() {
 			if err := s.conns.Serve(f.ln, admit, s.drained); err != nil {
 				s.log.Error("stopped accepting", "address", f.ln.Addr().String(), "err", err)

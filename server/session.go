@@ -59,6 +59,7 @@ type session struct {
 	single   bool // the batch has only one command
 	readOnly bool // the client has sent READONLY
 	plain    bool // the client has selected another database than 0, which no cluster client does
+	tracked  bool // the listener is Options.Tracked
 	login    acl.Login
 
 	out     replyWriter

@@ -8,11 +8,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/reach"
 	"github.com/rondokv/rondo/internal/sentinel"
 	"github.com/rondokv/rondo/internal/sentinel/choice"
 )
@@ -84,6 +87,25 @@ func (n *Node) sentinelStatus() (s sentinel.Status) {
 		}
 	}
 	return s
+}
+
+// isolatedAfter is longer than a link needs to find a silent peer down.
+const isolatedAfter = 1500 * time.Millisecond
+
+// isolated reports whether the node lacks the quorums of its default levels. Unlike the probe, it is right even in the first moments of
+// a cut: it waits until each member has answered or is down.
+func (n *Node) isolated() bool {
+	if n.members == nil {
+		return false
+	}
+	self, cfg := ring.NodeID(n.members.Self()), n.settings.current()
+	down := func(id ring.NodeID) bool { return id != self && !n.members.Alive(object.NodeID(id)) }
+	lacks := func(text string) bool {
+		level, err := quorum.Parse(text)
+		return err == nil && reach.Check(n.members.View().Ring, self, down, level.Level) != nil
+	}
+	n.core.AskAllWithin(ask.Reachable, nil, isolatedAfter)
+	return lacks(cfg.ReadLevel) || lacks(cfg.WriteLevel)
 }
 
 // leaves reports whether a member will be gone after the plan under way.

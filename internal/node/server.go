@@ -85,6 +85,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		o.ReplicationInfo, o.Upgraded = n.members.replicationInfo, n.members.Upgraded
 	}
 	if ln.sentinelData != nil {
+		ln.sentinelData.Isolated = n.isolated
 		o.Tracked = ln.sentinelData
 	}
 	if cfg.RecoverAccess {

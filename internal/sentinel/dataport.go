@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/rondokv/rondo/internal/sentinel/choice"
 	"github.com/rondokv/rondo/server/conn"
 )
@@ -22,6 +24,10 @@ const (
 // many clients ask a Sentinel only when they connect.
 type DataPort struct {
 	*net.TCPListener
+	// Isolated reports whether the node lacks its quorums, and may wait for other nodes. Set it before the port is served.
+	Isolated func() bool
+
+	checks   singleflight.Group
 	refusing atomic.Bool
 
 	mu       sync.Mutex
@@ -45,6 +51,12 @@ func (p *DataPort) Admitted(c *conn.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.conns = append(p.conns, c)
+}
+
+// CutOff implements server.TrackedListener. Some workers exit at an error reply, although another node could serve them.
+func (p *DataPort) CutOff() bool {
+	isolated, _, _ := p.checks.Do("", func() (any, error) { return p.Isolated(), nil })
+	return isolated.(bool)
 }
 
 // update applies whether the node may have clients, and returns the clients that are connected.

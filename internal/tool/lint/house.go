@@ -138,7 +138,9 @@ func Rondo() Rules {
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/repository",
 				"internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/loglimit", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
 			},
-			"internal/node": {"internal/reach", "server/conn", "server/consistency", "server/acl", "server/topology",
+			"internal/sentinel":        {"internal/sentinel/choice", "cluster/ask", "engine/object", "resp", "server", "server/conn", "server/topology"},
+			"internal/sentinel/choice": {"engine/object"},
+			"internal/node": {"internal/sentinel/...", "internal/reach", "server/conn", "server/consistency", "server/acl", "server/topology",
 				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"internal/admin/adminapi", "internal/admin/adminhttp", "internal/backup", "internal/backup/repository", "internal/backup/restorer", "internal/admin/console", "internal/admin/login", "internal/test/testcert", "internal/usage",
 			},
@@ -201,7 +203,7 @@ func Rondo() Rules {
 			"github.com/pierrec/lz4":              {"internal/migrate/dumpfile"},
 			"github.com/gofrs/flock":              {"internal/migrate"},
 			"github.com/minio/minio-go":           {"internal/test/harness", "internal/backup/repository"},
-			"golang.org/x/sync":                   {"internal/backup/repository", "internal/test/backups", "internal/migrate/..."},
+			"golang.org/x/sync":                   {"internal/backup/repository", "internal/test/backups", "internal/migrate/...", "internal/sentinel"},
 			"golang.org/x/term":                   {"cmd/rondo"},
 			"golang.org/x/time":                   {"internal/backup"},
 			"golang.org/x/exp":                    {"internal/tool/api"},
@@ -215,7 +217,7 @@ func Rondo() Rules {
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness",
-			"engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/reach", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
+			"internal/sentinel/choice", "engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/reach", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

@@ -1,0 +1,41 @@
+package server
+
+import (
+	"net"
+	"strings"
+
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/conn"
+)
+
+// TrackedListener is a listener whose clients turn to another node when their connections end.
+type TrackedListener interface {
+	net.Listener
+	// Admitted is called by the accept loop for each connection that the server will serve. It must not block.
+	Admitted(*conn.Conn)
+	// CutOff is called when a command has failed for lack of replicas. If it returns true, the connection is closed in place of
+	// the reply. It may block for a few seconds.
+	CutOff() bool
+}
+
+// admitAt returns the admission of a listener's connections.
+func (s *Server) admitAt(port mode, ln net.Listener) conn.Admit {
+	tracked, _ := ln.(TrackedListener)
+	return func(c *conn.Conn) (conn.Handler, resp.Error) {
+		handler, refusal := s.admit(port, c)
+		if client, ok := handler.(*session); ok && tracked != nil {
+			client.tracked = true
+			tracked.Admitted(c)
+		}
+		return handler, refusal
+	}
+}
+
+// lacksReplicas reports whether a step has failed because replicas did not answer.
+func (t *step) lacksReplicas() bool {
+	if !t.Reply.IsError() {
+		return false
+	}
+	code, _, _ := strings.Cut(t.Reply.Str, " ")
+	return code == "UNAVAILABLE" || code == "TIMEOUT" || code == "PARTIAL"
+}
