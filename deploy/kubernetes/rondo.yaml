@@ -28,8 +28,15 @@ spec:
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # Two replicas on one machine would fail together.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - topologyKey: kubernetes.io/hostname
+            labelSelector:
+              matchLabels: {app.kubernetes.io/name: rondo}
       topologySpreadConstraints:
-      - topologyKey: kubernetes.io/hostname
+      - topologyKey: topology.kubernetes.io/zone
         maxSkew: 1
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
@@ -43,6 +50,9 @@ spec:
         - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
         - {name: POD_DOMAIN, value: rondo-nodes.$(POD_NAMESPACE).svc}
         - {name: RONDO_NAME, value: $(POD_NAME)}
+        # Kubernetes 1.35 and later copy this label from the machine. Without the label, the node has no rack.
+        - {name: RONDO_RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
+        - {name: RONDO_SENTINEL, value: "on"}
         # Cluster clients get the pod's DNS name, which survives a restart.
         - {name: RONDO_ADVERTISE, value: $(POD_NAME).$(POD_DOMAIN)}
         # Other nodes get its IP address, because DNS can still return the previous address when the pod starts.
@@ -58,6 +68,8 @@ spec:
         - {name: gossip-tcp, containerPort: 17379}
         - {name: gossip-udp, containerPort: 17379, protocol: UDP}
         - {name: admin, containerPort: 18379}
+        - {name: sentinel, containerPort: 26379}
+        - {name: sentinel-data, containerPort: 27379}
         # /healthz answers once the store is open, also while the node waits for other nodes or copies their data.
         startupProbe:
           httpGet: {path: /healthz, port: admin}
@@ -70,9 +82,9 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
           terminationGracePeriodSeconds: 60
-        # /readyz does not depend on the other nodes, so one failed pod does not take the other pods out of the Service.
+        # /quorumz passes while the node can read. It depends on the other pods, so never use it as the startup or liveness probe.
         readinessProbe:
-          httpGet: {path: /readyz, port: admin}
+          httpGet: {path: /quorumz, port: admin}
           periodSeconds: 2
           timeoutSeconds: 2
         lifecycle:
@@ -107,20 +119,24 @@ metadata:
   name: rondo-hooks
   labels: {app.kubernetes.io/name: rondo}
 data:
+  admin.yml: |
+    # With this empty file as --config, rondo admin takes the node's TLS settings from the pod's variables.
   start: |
     # Pods 0 to 2 found the ring. Any other pod joins it, and so does a founder that has lost its volume.
     set -eu
     ordinal=${POD_NAME##*-} founders='' member=''
+    # A member without a quorum passes the first check, and a member with a full disk passes the second.
+    serves() { curl -fs -m 2 "http://$1/readyz" || curl -fs -m 2 "http://$1/quorumz"; }
     for i in 0 1 2; do
       host=${POD_NAME%-*}-$i.$POD_DOMAIN
       founders=$founders${founders:+,}$host:17379
-      if [ -z "$member" ] && [ "$i" != "$ordinal" ] && curl -fs -m 2 "http://$host:18379/readyz" >/dev/null; then
+      if [ -z "$member" ] && [ "$i" != "$ordinal" ] && serves "$host:18379" >/dev/null; then
         member=$host:18379
       fi
     done
 
     # Scaling down keeps the volume. If the ring confirms that its node has left, the pod begins again as a new node.
-    if [ -e /var/lib/rondo/leaving ] && [ -n "$member" ] && ring=$(rondo admin ring status --check --json --addr "$member"); then
+    if [ -e /var/lib/rondo/leaving ] && [ -n "$member" ] && ring=$(rondo admin ring status --check --json --config /etc/rondo/hooks/admin.yml --addr "$member"); then
       id=$(rondo admin node id)
       case $ring in
       *"$id"*) ;;
@@ -134,10 +150,12 @@ data:
     if [ "$ordinal" -lt 3 ] && [ -z "$member" ]; then
       exec rondo server --founders "$founders"
     fi
-    exec rondo server --join "$founders"
+    # An empty node replaces the member that had this pod's address, if there is one.
+    exec rondo server --join "$founders" --replace "$RONDO_ADVERTISE:6379"
   stop: |
     # Kubernetes runs this hook for every kind of stop. Only the size of the StatefulSet shows whether the pod will come back.
     set -u
+    admin() { rondo admin "$@" --config /etc/rondo/hooks/admin.yml; }
     account=/var/run/secrets/kubernetes.io/serviceaccount
     url=https://kubernetes.default.svc/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}/scale
     replicas=$(curl -fsS -m 10 --retry 5 --retry-connrefused --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "$url" |
@@ -148,11 +166,17 @@ data:
       exit 0
     elif [ "${POD_NAME##*-}" -lt "$replicas" ]; then
       # A restart. The node that was restarted before this node may still be catching up.
-      rondo admin ring wait --healthy --timeout 2m || true
+      admin ring wait --healthy --timeout 2m
     else
       # Scaling down. The ring refuses the request while it is busy with another change.
       touch /var/lib/rondo/leaving
-      until rondo admin node leave --watch; do sleep 5; done
+      failures=0
+      until admin node leave --watch; do
+        # Waiting does not help if the hook cannot talk to its own node.
+        if admin node list >/dev/null; then failures=0; else failures=$((failures + 1)); fi
+        [ "$failures" -lt 12 ] || exit 1
+        sleep 5
+      done
     fi
 ---
 # A DNS name for each pod. The founders find each other by these names before they are ready.
@@ -179,6 +203,7 @@ spec:
   ports:
   - {name: cluster, port: 6379, targetPort: cluster}
   - {name: forward, port: 7379, targetPort: forward}
+  - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

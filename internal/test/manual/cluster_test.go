@@ -84,7 +84,10 @@ ssh() { [ "$1" != -t ] || shift; enter "$1"; eval "${*:2}"; popd >/dev/null; }
 scp() { local to=${!#}; enter "${to%%:*}"; popd >/dev/null; cp "${@:1:$#-1}" "$top/machines/${to%%:*}/home/${to#*:}"; }
 sudo() { "${@/#\/etc\/rondo/../etc/rondo}"; }
 install() { [ "${*:1:4}" = "-o rondo -g rondo" ] && command install "${@:5}"; }
-systemctl() { [ "$*" = "enable --now rondo" ]; rondo server --config ../etc/rondo/rondo.yml >>log 2>&1 & echo $! >pid; }
+systemctl() {
+	if [ "$*" = "restart rondo" ]; then kill $(<pid); wait $(<pid); else [ "$*" = "enable --now rondo" ]; fi
+	rondo server --config ../etc/rondo/rondo.yml >>log 2>&1 & echo $! >pid
+}
 `
 
 func TestClusterOnOneMachine(t *testing.T) {
@@ -110,7 +113,7 @@ func TestClusterOnThreeMachines(t *testing.T) {
 // The commands that rondo cert prints set up a cluster, add a node and renew the certificates. A wiped node keeps its certificate.
 func TestLifeOfASecureCluster(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it waits for two admissions")
+		t.Skip("it waits for an admission")
 	}
 	t.Parallel()
 	shell(t, `
@@ -130,9 +133,8 @@ func TestLifeOfASecureCluster(t *testing.T) {
 
 		kill -9 $third; wait $third || true
 		n=rondo-cluster/nodes/10.0.0.3
-		rm -r $n/data; sed -i.old s/^founders:/join:/ $n/rondo.yml
-		rondo server --config $n/rondo.yml >>$n/log 2>&1 &
-		until admin node replace 10.0.0.3:6379 10.0.0.3:6379; do sleep 0.5; done
+		rm -r $n/data
+		rondo server --config $n/rondo.yml --replace 10.0.0.3:6379 >>$n/log 2>&1 &
 		admin ring wait --healthy
 		REDISCLI_AUTH=$(cat rondo-cluster/passwords/app) redis-cli --tls --cacert rondo-cluster/ca.crt --user app -h 10.0.0.3 -p 7379 at all get hello >seen
 

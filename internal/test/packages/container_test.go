@@ -91,6 +91,7 @@ type container struct {
 	name, ip, user string
 	argv, env      []string
 	mounts         []mount
+	adminFlags     []string
 
 	*daemon
 	unplug func()
@@ -132,6 +133,11 @@ func (c *container) exec(argv ...string) []string {
 		"--setuid", user, "--setgid", group, "/bin/env", "-i"}, c.env, argv)
 }
 
+// admin returns the arguments that run rondo admin in the container.
+func (c *container) admin(args ...string) []string {
+	return c.exec(slices.Concat([]string{"rondo", "admin"}, args, c.adminFlags)...)
+}
+
 // redis returns the arguments of a client outside the containers that resolves their names.
 func (e *engine) redis(script string, flags ...string) []string {
 	return append([]string{"unshare", "--mount", "bash", "-eo", "pipefail", "-c",
@@ -147,9 +153,9 @@ const (
 // members waits until the container's node finds the ring healthy, and returns the ids of its members.
 func (c *container) members(t *testing.T) (ids []string) {
 	t.Helper()
-	eventually(t, c.exec("rondo", "admin", "ring", "wait", "--healthy", "--timeout", "10s")...)
+	eventually(t, c.admin("ring", "wait", "--healthy", "--timeout", "10s")...)
 	var ring struct{ Members []struct{ ID string } }
-	must(t, json.Unmarshal([]byte(run(t, c.exec("rondo", "admin", "ring", "status", "--json")...)), &ring))
+	must(t, json.Unmarshal([]byte(run(t, c.admin("ring", "status", "--json")...)), &ring))
 	for _, m := range ring.Members {
 		ids = append(ids, m.ID)
 	}

@@ -17,11 +17,12 @@ const namespace = "shop"
 // kubernetes is a real API server with the manifests applied. Its methods do the work of the StatefulSet controller, the kubelet and DNS.
 type kubernetes struct {
 	*engine
-	set     statefulSet
-	mounts  map[string]string // directories of the ConfigMaps and Secrets, by the name of the volume
-	account string            // directory of the service account
-	volumes map[int]string    // directories of the persistent volumes, by ordinal
-	pods    map[int]*container
+	set      statefulSet
+	mounts   map[string]string // directories of the ConfigMaps and Secrets, by the name of the volume
+	account  string            // directory of the service account
+	volumes  map[int]string    // directories of the persistent volumes, by ordinal
+	pods     map[int]*container
+	adminTLS bool // new pods have tls.admin-required
 }
 
 // statefulSet has the fields that the test obeys.
@@ -155,6 +156,10 @@ func (k *kubernetes) create(ordinal int, ip string) {
 	spec, rights := k.container(), k.set.Template.Spec.SecurityContext
 	pod := &container{name: fmt.Sprint("rondo-", ordinal), ip: ip, user: fmt.Sprint(rights.RunAsUser, ":", rights.RunAsGroup), argv: spec.Command}
 	pod.env = k.environment(map[string]string{"metadata.name": pod.name, "metadata.namespace": namespace, "status.podIP": ip})
+	if k.adminTLS {
+		pod.env = append(pod.env, "RONDO_TLS_CERT=/etc/rondo/tls/node.crt", "RONDO_TLS_KEY=/etc/rondo/tls/node.key", "RONDO_TLS_ADMIN_REQUIRED=yes")
+		pod.adminFlags = []string{"--config", "/etc/rondo/hooks/admin.yml"}
+	}
 	if k.volumes[ordinal] == "" {
 		k.volumes[ordinal] = k.t.TempDir()
 		run(k.t, "sh", "-ec", `mkdir -m 700 "$1/lost+found"; chgrp "$2" "$1"; chmod 2775 "$1"`, "sh", k.volumes[ordinal], fmt.Sprint(rights.FSGroup))
@@ -181,7 +186,7 @@ func (k *kubernetes) environment(fields map[string]string) (env []string) {
 		if from := v.ValueFrom.SecretKeyRef; from.Name != "" {
 			value = string(k.secret(from.Name)[from.Key])
 		}
-		if value == "" {
+		if value == "" && !strings.HasPrefix(v.ValueFrom.FieldRef.FieldPath, "metadata.labels") { // a pod may lack a label
 			k.t.Fatalf("%s has no value", v.Name)
 		}
 		env, earlier = append(env, v.Name+"="+value), append(earlier, "$("+v.Name+")", value)

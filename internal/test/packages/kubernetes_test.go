@@ -17,6 +17,7 @@ func TestKubernetes(t *testing.T) {
 	}
 	founders := k.expectMembers(3)
 	run(t, k.redis(writeKeys, "-c", "-h", k.host(0), "-a", k.password())...)
+	run(t, k.redis(`echo SENTINEL MASTERS | cli | grep -x 27379`, "-h", k.host(0), "-p", "26379", "-a", k.password())...)
 	same := func(after string) {
 		t.Helper()
 		if now := k.expectMembers(3); !slices.Equal(now, founders) {
@@ -34,6 +35,7 @@ func TestKubernetes(t *testing.T) {
 
 	k.scale(0)
 	k.delete(0, 1, 2)
+	k.adminTLS = true
 	k.scale(3)
 	for i := range 3 {
 		k.create(i, address(30+i))
@@ -67,13 +69,9 @@ func TestKubernetes(t *testing.T) {
 	k.expectMembers(4)
 	k.checkKeys("scaling up with the volume of a node that has left")
 
-	lost := k.nodeID(1)
 	k.delete(1)
 	delete(k.volumes, 1)
 	k.create(1, address(61))
-	k.awaitReady(1)
-	run(t, k.pods[0].exec("rondo", "admin", "ring", "status", "--watch")...)
-	run(t, k.pods[0].exec("rondo", "admin", "node", "remove", lost, "--watch")...)
 	k.expectMembers(4)
 	k.checkKeys("the loss of a founder's volume")
 }
@@ -114,10 +112,6 @@ func (k *kubernetes) expectMembers(count int) (ids []string) {
 		}
 	}
 	return ids
-}
-
-func (k *kubernetes) nodeID(ordinal int) string {
-	return run(k.t, k.pods[ordinal].exec("sh", "-ec", `rondo admin node list --json | tr -d ' \n' | sed 's/.*"self":"\([0-9a-f]*\)".*/\1/'`)...)
 }
 
 func (k *kubernetes) checkKeys(after string) {
