@@ -30,6 +30,7 @@ import (
 type town struct {
 	t       testing.TB
 	ring    *ring.Ring
+	sick    oneSick
 	servers []*rig
 	nodes   []*cluster.Node
 	maps    []*changing
@@ -171,11 +172,13 @@ type townShape struct {
 	nodes, replicas int
 	timeout         time.Duration // of an operation; 0: the default
 	slots           int           // of a partition; 0: 512
+	sick            oneSick
 }
 
 func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 	layout, nodes, replicas := shape.layout, shape.nodes, shape.replicas
 	w := &town{t: t, down: make([]atomic.Bool, nodes), mute: make([]atomic.Bool, nodes), full: make([]atomic.Bool, nodes), broken: make([]atomic.Pointer[error], nodes)}
+	w.sick = shape.sick
 	all := make([]ring.Node, nodes)
 	for i := range all {
 		all[i] = ring.Node{ID: ring.NodeID(i + 1), Weight: 1}
@@ -207,6 +210,7 @@ func startTown(t testing.TB, shape townShape, change ...func(*Options)) *town {
 			SyncTransactions: func() bool { return true },
 
 			Errors: StoreErrors(townStoreError), HasRoom: w.hasRoom, Timeout: shape.timeout,
+			Sickness: shape.sick.gossip(), Writable: func() error { return nil },
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -247,6 +251,7 @@ func (w *town) redraw(version uint64) {
 		_, port, _ := strings.Cut(r.cluster, ":")
 		n, _ := strconv.Atoi(port)
 		v.Members = append(v.Members, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: n, PeerPort: 1, Failed: w.down[i].Load()})
+		v.Members[i].Sickness = w.sick.Sickness(object.NodeID(i + 1))
 	}
 	for p := range w.ring.Partitions() {
 		var list []object.NodeID

@@ -52,7 +52,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 				co.keepHints(op, i)
 			}
 		case op.committed.offered.has(i):
-		case client && co.hints.spares(op.ids[i]) && op.healthySuffice(co.env):
+		case client && co.hints.spares(op.ids[i]) && op.healthySuffice(co.env) && !co.freesSpaceOf(op.ids[i]):
 			co.keepHints(op, i)
 			op.replicate.spared, op.replicate.sparedTo = op.replicate.spared|1<<i, now+askSickAfter
 			co.agenda.wake(op.replicate.sparedTo)

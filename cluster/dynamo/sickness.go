@@ -99,6 +99,11 @@ func (hs *hintStore) spares(id object.NodeID) bool {
 	return hs.lacksRows(id) && hs.sickness(id).Impaired() && hs.healthyMajority()
 }
 
+// freesSpaceOf reports whether a node is full, and the rows of this step remove data. As a hint they would be refused along with their batch.
+func (en *env) freesSpaceOf(id object.NodeID) bool {
+	return en.sickness(id) == sickness.DiskFull && removesRows(en.out.ready)
+}
+
 // healthySuffice reports whether the acks of the healthy replicas would answer the operation.
 func (op *operation) healthySuffice(en *env) bool {
 	written, shown := op.tally, op.replicate.shown

@@ -165,7 +165,7 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 	case "damage", "intact", "damaged":
 		return a.onRegister(word)
 	case "sick", "recovering", "healthy":
-		a.sickness = map[string]sickness.State{"sick": sickness.DiskSlow, "recovering": sickness.CatchingUp}[word]
+		a.sickness = map[string]sickness.State{"sick": sickness.DiskFull, "recovering": sickness.CatchingUp}[word]
 	case "takeover":
 		s.step(a, "takes over", func(p *Partition) { p.TakeOver(s.now) })
 	case "bad", "good":

@@ -126,6 +126,11 @@ func (t *trial) whileSick() (rate float64) {
 	if size, err := c.DBSize(ctx).Result(); err != nil || int(size) != len(keys) {
 		t.Errorf("DBSIZE is %d (%v), but KEYS has returned %d keys", size, err, len(keys))
 	}
+	if t.cause == "disk-full" {
+		if err := c.Do(ctx, "AT", "ALL", "SET", "all", 1).Err(); err == nil || !strings.HasSuffix(err.Error(), "Affected nodes: rondo3") {
+			t.Errorf("a write at ALL must name the full node, got %v", err)
+		}
+	}
 	if t.stores {
 		t.await("taken a write at ALL", func() bool { return c.Do(ctx, "AT", "ALL", "SET", "all", 1).Err() == nil })
 	}
