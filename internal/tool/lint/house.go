@@ -106,7 +106,7 @@ func Rondo() Rules {
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
 			"server/export":      {"server/command", "cluster/keyspace", "resp", "resp/rdb", "engine/object"},
-			"server":             {"server/internal/...", "internal/route", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"internal/sickness", "server/internal/...", "internal/route", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/internal/counter": {"cluster", "server/stats"},
 			"server/internal/executor": {
@@ -245,7 +245,7 @@ func Rondo() Rules {
 		MaxLines:   450,
 		MaxMethods: 60,
 		// This may only fall.
-		HeaderCallCeiling: 199,
+		HeaderCallCeiling: 198,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
 			"cluster.Node":                         68,
