@@ -185,6 +185,25 @@ func TestFlappingIsHeldDown(t *testing.T) {
 	})
 }
 
+func TestStopOfAnotherMemberEndsHoldDown(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *network) {
+		nodes := cluster(t, n, 3)
+		nodes[0].ReportLink(2, true)
+		for range 5 {
+			nodes[0].ReportLink(3, false)
+			nodes[0].ReportLink(3, true)
+		}
+		held := !nodes[0].Alive(3)
+		if err := nodes[1].Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		nodes[0].await("2 left", is(2, Left))
+		if !held || !nodes[0].Alive(3) {
+			t.Errorf("held before the stop: %v\n%s", held, nodes[0].picture())
+		}
+	})
+}
+
 // A paused node sees all others fail. That must not count as their flapping.
 func TestOwnPauseHoldsNobodyDown(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {

@@ -207,7 +207,7 @@ func (t *table) holdDown() {
 	var away []*entry
 	for _, e := range t.entries {
 		e.held = time.Time{}
-		if (!e.up || e.link != linkUp) && !e.told.leaving {
+		if !e.up || e.link != linkUp { // also after a goodbye, since a stopped node still owns its partitions
 			away = append(away, e)
 		}
 		if u := t.hold.Until(e.falls); u.After(until) || !u.IsZero() && u.Equal(until) && e.id < worst.id {
