@@ -83,7 +83,8 @@ func (tr *transfers) enough(t *transfer) bool {
 		return false
 	}
 	for _, id := range tr.place.ring.PreferenceList(tr.place.number) {
-		if !had(id) && tr.host.Alive(object.NodeID(id)) {
+		// Survivors of a recovery take each other for dead until all have the new ring.
+		if !had(id) && (tr.host.Alive(object.NodeID(id)) || tr.place.ring.Awaits(id)) {
 			return false
 		}
 	}

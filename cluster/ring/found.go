@@ -80,7 +80,7 @@ func (d *Document) transition(r *Ring, other [][]uint16) *transition {
 	if d.Stage == Stable {
 		return t
 	}
-	t.lossy = d.Plan.AcceptLoss
+	t.lossy, t.awaited = d.Plan.AcceptLoss, map[NodeID]bool{}
 	t.at = slices.Repeat([]int32{-1}, len(d.Lists))
 	for k, p := range d.Moving {
 		t.at[p] = int32(k)
@@ -94,6 +94,9 @@ func (d *Document) transition(r *Ring, other [][]uint16) *transition {
 		t.lists, t.both = append(t.lists, list), append(t.both, both)
 		if d.Stage == Copying {
 			t.copy = append(t.copy, copiers(r.PreferenceList(p), list, r.dcs(), t.lossy))
+			for _, id := range t.copy[k] {
+				t.awaited[id] = true
+			}
 		}
 	}
 	return t

@@ -164,15 +164,9 @@ func (w *Wait) lack(list []NodeID, dc func(NodeID) string, ok func(NodeID) bool)
 
 // uncopied returns the nodes that still have to copy.
 func (r *Ring) uncopied(known func(NodeID) Known) *Wait {
-	must := make(map[NodeID]bool)
-	for p := range r.Partitions() {
-		for _, id := range r.Copiers(Partition(p)) {
-			must[id] = true
-		}
-	}
 	w := &Wait{For: WaitCopy}
 	for _, m := range r.members {
-		if must[m.ID] && known(m.ID).Copied != r.epoch {
+		if r.Awaits(m.ID) && known(m.ID).Copied != r.epoch {
 			w.Nodes = append(w.Nodes, m.ID)
 		}
 	}

@@ -4,15 +4,16 @@ import "slices"
 
 // transition is the part of a document about partitions that move.
 type transition struct {
-	stage Stage
-	byDC  bool // majorities are wanted in each datacenter too
-	lossy bool // the plan accepts the loss of data
-	since []Epoch
-	at    []int32    // by partition: the index into the fields below; -1: it does not move. nil: no partition moves
-	index [][]uint16 // the list that reads do not use, as indexes into the members
-	lists [][]NodeID // the same as ids
-	both  [][]NodeID // first the list that reads use, then the nodes that are only on the other list
-	copy  [][]NodeID // at stage Copying: the nodes that must copy
+	stage   Stage
+	byDC    bool // majorities are wanted in each datacenter too
+	lossy   bool // the plan accepts the loss of data
+	since   []Epoch
+	at      []int32         // by partition: the index into the fields below; -1: it does not move. nil: no partition moves
+	index   [][]uint16      // the list that reads do not use, as indexes into the members
+	lists   [][]NodeID      // the same as ids
+	both    [][]NodeID      // first the list that reads use, then the nodes that are only on the other list
+	copy    [][]NodeID      // at stage Copying: the nodes that must copy
+	awaited map[NodeID]bool // the nodes that must copy any partition
 }
 
 func (t *transition) moves(p Partition) int {
@@ -77,6 +78,9 @@ func (r *Ring) Copiers(p Partition) []NodeID {
 	}
 	return nil
 }
+
+// Awaits reports whether the plan cannot leave stage Copying without a node, because the node must copy some partition.
+func (r *Ring) Awaits(id NodeID) bool { return r.change != nil && r.change.awaited[id] }
 
 // Enough reports whether the nodes for which ok is true are a majority of p's preference list and, if N is set by datacenter, of
 // its replicas in each datacenter. A new owner must copy from that many old owners.
