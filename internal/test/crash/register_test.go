@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
@@ -18,7 +20,7 @@ import (
 // counters is how many keys it takes to use most registers.
 const counters = 1500
 
-// TestDamagedRegisters changes a byte among the registers in a table. Afterwards the node is needed for every majority.
+// TestDamagedRegisters changes bytes among the registers in a table. Afterwards the node is needed for every majority.
 func TestDamagedRegisters(t *testing.T) {
 	t.Run("fetched", func(t *testing.T) {
 		ring := ringWithRegisters(t)
@@ -103,14 +105,34 @@ func onCounters(t *testing.T, node *harness.Node, command, want string) {
 	}
 }
 
-// damageRegisters changes the middle register of the latest table that has many registers.
+// middleOfRegisters returns the position of an inner block of a table that mostly has registers; 0 for any other table.
+func middleOfRegisters(t *testing.T, name string) int64 {
+	content, _ := os.ReadFile(name)
+	table, err := sstable.NewMemReader(content, pebble.DefaultOptions().MakeReaderOptions())
+	if err != nil {
+		return 0 // it is being written, or a compaction has removed it
+	}
+	defer table.Close()
+	size, err := table.EstimateDiskUsage([]byte("mt"), []byte("mu"), sstable.NoReadEnv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	layout, err := table.Layout()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(layout.Data) < 8 || int(size) < len(content)/3 {
+		return 0
+	}
+	return int64(layout.Data[len(layout.Data)*2/3].Offset)
+}
+
+// damageRegisters changes a block of the latest table that has many registers.
 func damageRegisters(t *testing.T, node *harness.Node) {
-	wholeKey := regexp.MustCompile(`(?s)\x00\x0c.mt`) // every 16th key of a block shares no prefix with the key before
 	tables, _ := filepath.Glob(filepath.Join(node.Dir, "rows", "*.sst"))
 	for _, name := range slices.Backward(tables) {
-		content, _ := os.ReadFile(name) // a compaction may have removed it
-		keys := wholeKey.FindAllIndex(content, -1)
-		if len(keys) < 30 {
+		at := middleOfRegisters(t, name)
+		if at == 0 {
 			continue
 		}
 		f, err := os.OpenFile(name, os.O_WRONLY, 0)
@@ -118,7 +140,7 @@ func damageRegisters(t *testing.T, node *harness.Node) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		if _, err := f.WriteAt([]byte{0xff}, int64(keys[len(keys)/2][0])); err != nil {
+		if _, err := f.WriteAt([]byte("damage"), at); err != nil {
 			t.Fatal(err)
 		}
 		return
