@@ -5,14 +5,24 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Disk is the disk space of a store. No method waits.
-type Disk struct{ gauge *diskGauge }
+// Disk is the disk space of a store.
+type Disk struct {
+	gauge *diskGauge
+	db    *pebble.DB
+}
 
 // NewDisk returns the disk space of an open store.
-func NewDisk(s *Store) Disk { return Disk{s.disk} }
+func NewDisk(s *Store) Disk { return Disk{s.disk, s.db} }
+
+// WorkingSpace returns a reserve in which the largest usual compaction fits. That rewrites a stripe, or in a large store one table and the
+// tables below it. Unlike the other methods, it takes Pebble's mutex.
+func (d Disk) WorkingSpace() int64 {
+	return min(d.db.Metrics().Total().TablesSize/stripes*8/5, 32*tableMax)
+}
 
 // SetReserve replaces Options.DiskReserve with a positive value. It takes effect within a sync interval.
 func (d Disk) SetReserve(bytes int64) { d.gauge.reserve.Store(bytes) }
@@ -85,10 +95,21 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	return fmt.Errorf("%w: %d MiB left at %s, %d MiB are kept in reserve", ErrDiskFull, free>>20, d.dir, floor>>20)
 }
 
-// fits reports whether a compaction may write size bytes. It leaves an eighth of the reserve to the logs.
+// admitCompaction counts bytes that a compaction writes, and reports whether it may go on. A log that finds no space would stop the store.
+func (d *diskGauge) admitCompaction(size int64) bool {
+	if spent := d.spent.Add(size); spent >= recheckBytes {
+		d.check()
+	}
+	return d.fits(1)
+}
+
+// logSpace is the most disk space that compactions leave to the logs.
+const logSpace = 32 << 20
+
+// fits reports whether a compaction may write size bytes. It leaves an eighth of the reserve to the logs, up to logSpace.
 func (d *diskGauge) fits(size int64) bool {
 	reserve := d.reserve.Load()
-	return reserve < 0 || size <= max(0, d.free.Load()-d.spent.Load()-reserve/8)
+	return reserve < 0 || size <= max(0, d.free.Load()-d.spent.Load()-min(reserve/8, logSpace))
 }
 
 // refuses returns nil unless writes that take room are refused.

@@ -94,7 +94,7 @@ func (s *Store) open() error {
 	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
 	s.fs = logfs.New(logfs.Options{
 		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
-		Latch: s.latch, DiskFull: s.disk.noRoom, Closing: s.ending, Stopped: s.stop,
+		Latch: s.latch, DiskFull: s.disk.noRoom, MayCompact: s.disk.admitCompaction, Closing: s.ending, Stopped: s.stop,
 		TableWorker: func(c vfs.DiskWriteCategory) pace.Worker { return s.pacer.Worker(tableWeight(c)) },
 	})
 	if err := s.identify(fresh); err != nil {

@@ -32,9 +32,9 @@ type effort struct {
 	piece      int64         // about how many bytes are compacted at once. Pebble's own compactions run in between
 }
 
-// effortFor returns the effort that a disk needs. A full disk is worth a compaction for one dead sample, and has space only for small pieces.
-func effortFor(d Disk) effort {
-	switch {
+// effort returns the effort that the disk needs. A full disk is worth a compaction for one dead sample, and has space only for small pieces.
+func (r *reclaimer) effort() effort {
+	switch d := (Disk{r.disk, r.db}); {
 	case d.Full():
 		return effort{interval: time.Second, surveyRate: 64 << 20, deadShare: 1.0 / maxSamples, piece: tableL0}
 	case d.RecentlyFull():
@@ -95,7 +95,7 @@ func (r *reclaimer) run(ctx context.Context) {
 		case <-time.After(wait):
 		}
 		wait = reclaimTick
-		if time.Since(last) < effortFor(Disk{r.disk}).pause(cost, err != nil) {
+		if time.Since(last) < r.effort().pause(cost, err != nil) {
 			continue
 		}
 		cost, err = 0, nil
@@ -114,7 +114,7 @@ func (r *reclaimer) run(ctx context.Context) {
 func (r *reclaimer) due() bool {
 	before := r.seen
 	r.seen = r.written()
-	if r.seen == r.surveyed && r.share <= effortFor(Disk{r.disk}).deadShare || r.tables.usable() != nil {
+	if r.seen == r.surveyed && r.share <= r.effort().deadShare || r.tables.usable() != nil {
 		return false
 	}
 	m := r.db.Metrics()
@@ -125,7 +125,7 @@ func (r *reclaimer) due() bool {
 
 // round surveys the tables and compacts the dead ranges. It returns the bytes that the survey has read, and the first error.
 func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
-	written, e := r.written(), effortFor(Disk{r.disk})
+	written, e := r.written(), r.effort()
 	if r.disk.full.Load() && r.buffer.used() > 0 { // its rows keep logs on the disk
 		if err := r.flush(stripesOf([]byte{0}, []byte{0xff})); err != nil {
 			return 0, err
@@ -155,7 +155,7 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	}
 	for _, dead := range ranges {
 		for _, piece := range splitAtTables(dead.Span, tables, e.piece) {
-			if 1-dead.liveShare < effortFor(Disk{r.disk}).deadShare {
+			if 1-dead.liveShare < r.effort().deadShare {
 				return v.cost, failed // the disk has space again
 			}
 			failed = cmp.Or(failed, r.compact(ctx, piece, dead.liveShare))

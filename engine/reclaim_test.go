@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/engine/enginetest"
@@ -26,9 +27,10 @@ func TestReclaimFreesDeadRows(t *testing.T) {
 		to      []byte
 		left    int64 // rows whose space stays in use
 	}{
-		"all deleted":        {func(int) bool { return true }, nil, 0},
-		"most made small":    {func(n int) bool { return n%10 > 0 }, enginetest.Row("tombstone"), rows / 10},
-		"too few to pay off": {func(n int) bool { return n%7 == 0 }, nil, rows},
+		"all deleted":         {func(int) bool { return true }, nil, 0},
+		"most made small":     {func(n int) bool { return n%10 > 0 }, enginetest.Row("tombstone"), rows / 10},
+		"few, on a full disk": {func(n int) bool { return n%3 == 0 }, nil, rows * 2 / 3},
+		"too few to pay off":  {func(n int) bool { return n%7 == 0 }, nil, rows},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := mustOpen(t, t.TempDir(), Options{MemTableBytes: 2 << 20, DiskReserve: -1, RowCacheBytes: -1})
@@ -51,6 +53,7 @@ func TestReclaimFreesDeadRows(t *testing.T) {
 					mustApply(t, s, ws[n])
 				}
 			}
+			s.disk.full.Store(strings.Contains(name, "full disk"))
 			if !r.due() {
 				t.Error("no round is due after the changes")
 			}

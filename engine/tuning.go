@@ -77,7 +77,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	}
 	o.Filters = map[string]pebble.FilterPolicy{lookup.Filter{}.Name(): lookup.Filter{}, olderFilter.Name(): olderFilter}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
-	o.Experimental.SpanPolicyFunc = endTableWithData
+	o.Experimental.SpanPolicyFunc = endTableWithStripe
 	size := int64(tableL0)
 	for i := range o.Levels {
 		l := &o.Levels[i]
@@ -91,9 +91,14 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	return o
 }
 
-// endTableWithData keeps hints and states out of tables of data rows. The table of a stripe would otherwise overlap all stripes behind it.
-func endTableWithData(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
-	if isBuffered(first) {
+// endTableWithStripe keeps other stripes, hints and states out of the tables of a stripe. Otherwise overlapping tables could chain all stripes
+// into one compaction, for which a full disk has no space.
+func endTableWithStripe(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+	switch next := bufferSlot(first)/stripeSlots + 1; {
+	case !isBuffered(first):
+	case next < stripes:
+		end = object.AppendSlotKey(nil, uint16(next*stripeSlots))
+	default:
 		end = []byte{object.SpaceData + 1}
 	}
 	return pebble.SpanPolicy{}, end, nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -27,6 +28,8 @@ type Options struct {
 	TableWorker func(vfs.DiskWriteCategory) pace.Worker
 	// DiskFull is called when the disk has no space for a table. The write fails, and Pebble tries again later.
 	DiskFull func()
+	// MayCompact reports whether a compaction may write more bytes. After false it fails as on a full disk. nil: it always may.
+	MayCompact func(bytes int64) bool
 	// Closing ends the waits for a file that cannot be created, and Stopped ends the pauses after a full disk.
 	Closing, Stopped <-chan struct{}
 }
@@ -142,7 +145,7 @@ func (fs *FS) wrap(f vfs.File, name string, c vfs.DiskWriteCategory, err error) 
 		return nil, err
 	}
 	if c != LogCategory {
-		return &guardedFile{File: f, fs: fs, name: name}, nil
+		return &guardedFile{File: f, fs: fs, name: name, compacts: c == "pebble-compaction" && fs.opts.MayCompact != nil}, nil
 	}
 	num, ok := LogNumber(fs.PathBase(name))
 	if !ok {
@@ -172,9 +175,15 @@ type guardedFile struct {
 	fs   *FS
 	name string
 	dir  bool
+
+	compacts bool // its writes need Options.MayCompact
 }
 
 func (g *guardedFile) Write(p []byte) (int, error) {
+	refused := g.compacts && !g.fs.opts.MayCompact(int64(len(p)))
+	if refused {
+		return 0, g.failed("write", syscall.ENOSPC)
+	}
 	n, err := g.File.Write(p)
 	if err != nil {
 		return n, g.failed("write", err)

@@ -32,24 +32,27 @@ func (d *disks) start(cfg conf.Config, n *Node) error {
 	}
 	d.Disk = engine.NewDisk(n.store)
 	d.self, _, _ = n.store.Identity()
-	n.settings.watch(func(cfg *conf.Config) {
-		if cfg.DiskReserve == conf.Auto {
-			cfg = &auto
+	d.stop = make(chan struct{})
+	follow := func() {
+		reserve := n.settings.current().DiskReserve
+		if reserve == conf.Auto || reserve == auto.DiskReserve { // the start has replaced "auto" by that value
+			reserve = max(auto.DiskReserve, d.WorkingSpace())
 		}
-		d.SetReserve(cfg.DiskReserve)
-	})
+		d.SetReserve(reserve)
+	}
+	d.running.Go(func() { d.repeat(time.Second, follow) })
 	if n.members != nil {
-		d.gossip, d.stop = n.members.Gossip(), make(chan struct{})
-		d.running.Go(d.announce)
+		d.gossip = n.members.Gossip()
+		d.running.Go(func() { d.repeat(announceDiskEvery, func() { d.gossip.AnnounceDiskFull(d.Disk.Full()) }) })
 	}
 	return nil
 }
 
-func (d *disks) announce() {
-	tick := time.NewTicker(announceDiskEvery)
+func (d *disks) repeat(every time.Duration, work func()) {
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
-		d.gossip.AnnounceDiskFull(d.Disk.Full())
+		work()
 		select {
 		case <-d.stop:
 			return

@@ -19,6 +19,7 @@ var whenFull = []struct{ commands, want string }{
 	{"HDEL @h a; HLEN @h", ":1 :2"},
 	{"LPOP @l; RPOP @l; LTRIM @l 1 -1; LREM @l 0 d; LLEN @l", "$1 a $1 f +OK :1 :2"},
 	{"BLPOP @l 1", "$1 c"},
+	{"BLPOP @none 0.01", "*-1"},
 	{"SREM @s a; SPOP @s", ":1 $1 b"},
 	{"ZPOPMIN @z; ZREMRANGEBYSCORE @z 2 2; ZCARD @z", "*2 $1 a $1 1 :1 :1"},
 	{"XREADGROUP GROUP g c COUNT 1 STREAMS @x >; XACK @x g 1; XDEL @x 1; XTRIM @x MAXLEN 1; XLEN @x", ":1 :1 :1 :1"},
