@@ -63,7 +63,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 	@.ci/run
 
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
-CHECKS ?= ci sim mutants race upgrade crash hostile acl certs differential clients console workers redis-benchmark \
+CHECKS ?= ci sim mutants race upgrade crash full-disks hostile acl certs differential clients console workers redis-benchmark \
   collections streams siblings queue tracking moves datacenters backups exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
@@ -170,6 +170,10 @@ redis-benchmark: ## the default tests of redis-benchmark
 	$(GO) test -tags blackbox -count=1 -timeout 60m -run 'TestDefaultList|TestCPU' -v $(BLACKBOX)/collections
 
 ##@ Faults
+
+.PHONY: full-disks
+full-disks: ## fill all disks, delete, and write again (needs root)
+	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/fulldisk $(ARGS)
 
 .PHONY: crash
 crash: ## kill -9 under load, 20 rounds at each durability
