@@ -26,6 +26,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 		co.opts.keepReceipt(m)
 	} else if reason == wire.ReasonClient && op.req != nil {
 		m.Receipt, m.Guarded = op.req.receipt(), op.blind && guardOf(co.env, op) != wire.GuardNone
+		m.Frees = !op.req.exec.addsData() && co.upgraded()
 		co.opts.keepReceipt(m)
 	}
 	op.replicate.sent, op.reissue.waits = m, false

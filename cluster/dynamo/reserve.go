@@ -128,7 +128,7 @@ func (en *env) MayUseReserve() bool {
 func (rs reserve) takes(from object.NodeID, m *wire.Write) bool {
 	switch m.Reason {
 	case wire.ReasonClient: // a full coordinator runs no write that adds data
-		return rs.opts.Disks.Full(from) || (m.Commit != nil || m.Guarded) && rs.needed()
+		return m.Frees || rs.opts.Disks.Full(from) || (m.Commit != nil || m.Guarded) && rs.needed()
 	case wire.ReasonWriteBack:
 		return rs.neededByReads()
 	}

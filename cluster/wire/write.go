@@ -20,6 +20,7 @@ type Write struct {
 	Receipt *Receipt // ReasonClient: of an operation that was forwarded with an Origin; else nil
 	Commit  *Commit  // ReasonClient: the rows are those of the committed entry that Stamp names; else nil
 	Guarded bool     // StatusLocked is wanted as by GuardEntries
+	Frees   bool     // ReasonClient: as Step.Frees
 	Rows    []Row
 }
 
@@ -54,6 +55,7 @@ const (
 	writeReceipt = 1 << 3 // Receipt follows
 	writeCommit  = 1 << 4 // Commit follows
 	writeGuarded = 1 << 5
+	writeFrees   = 1 << 6
 )
 
 func (m *Write) bodySize() (s sizer) {
@@ -74,7 +76,7 @@ func (m *Write) bodySize() (s sizer) {
 func (m *Write) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
 	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
-		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded))
+		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Last))
 	dst = appendStamp(dst, m.Stamp)
 	if m.For != 0 {
@@ -107,7 +109,8 @@ func decodeWrite(r reader, h Header) (Message, error) {
 		r.Fail(ErrUnknown)
 	}
 	m.Attempt = r.Uint8()
-	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded)
+	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded | writeFrees)
+	m.Frees = f&writeFrees != 0
 	m.Tell, m.Acks, m.Guarded = f&writeTell != 0, f&writeAcks != 0, f&writeGuarded != 0
 	m.Last = object.HLC(r.Uint64())
 	m.Stamp = r.stamp()

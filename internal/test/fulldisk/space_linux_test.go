@@ -57,10 +57,12 @@ func TestSpaceReturns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make full-disks runs it")
 	}
+	diskMB := harness.Number(t, "DISK_MB", 300, 0)
 	for _, w := range ways() {
-		t.Run(w.name, func(t *testing.T) { w.run(start(t, 3, harness.Number(t, "DISK_MB", 200, 200))) })
+		t.Run(w.name, func(t *testing.T) { w.run(start(t, 3, diskMB)) })
 	}
-	t.Run("standalone", func(t *testing.T) { ways()[1].run(start(t, 1, harness.Number(t, "DISK_MB", 200, 200))) })
+	// On this disk, one compaction is larger than the smallest reserve.
+	t.Run("standalone", func(t *testing.T) { ways()[1].run(start(t, 1, 5*diskMB)) })
 }
 
 func (w way) run(c *cluster) {
