@@ -9,6 +9,9 @@ dir: /var/lib/rondo
 listen: 127.0.0.1:6379
 #requirepass: "choose one"
 
+# For clients with Sentinel support: also listen on the port plus 20000 and 21000.
+#sentinel: on
+
 # For a new cluster, "rondo cert create" writes this file and a certificate for each node.
 # Set founders or join before the first start. Otherwise the node begins a ring of its own.
 #founders: 10.0.0.1:17379,10.0.0.2:17379,10.0.0.3:17379

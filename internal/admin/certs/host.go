@@ -18,7 +18,8 @@ type Node struct {
 	Host string // an IP address without brackets, or a DNS name in lower case
 	Port int    // of its cluster port
 
-	gossip string
+	gossip   string
+	sentinel bool // its default Sentinel ports are usable
 }
 
 var dnsName = regexp.MustCompile(`^[a-z0-9_]([a-z0-9_-]{0,62})(\.[a-z0-9_][a-z0-9_-]{0,62})*$`)
@@ -49,7 +50,18 @@ func ParseNodes(args []string) ([]Node, error) {
 			return nil, fmt.Errorf("%s and %s cannot reach each other: only one of them is a loopback address", args[0], arg)
 		}
 	}
+	for i := range nodes {
+		nodes[i].sentinel = nodes[i].fitsSentinel(owners)
+	}
 	return nodes, nil
+}
+
+// fitsSentinel reports whether the node's default Sentinel ports are needed neither by a node nor for outgoing connections.
+func (n Node) fitsSentinel(owners map[string]string) bool {
+	const firstOutgoingPort = 32768
+	sentinel := Node{Host: n.Host, Port: n.Port + conf.SentinelOffset}
+	data := Node{Host: n.Host, Port: sentinel.Port + conf.ForwardOffset}
+	return data.Port < firstOutgoingPort && owners[sentinel.Addr()] == "" && owners[data.Addr()] == ""
 }
 
 func parseNode(arg string) (Node, error) {

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -73,6 +74,9 @@ func newGossipKey() string {
 // sharedText returns the settings of all nodes, with a new gossip key. passwords are by user.
 func sharedText(founders []Node, users []string, passwords map[string]string) string {
 	text := fmt.Sprintf(sharedSettings, gossipList(founders), newGossipKey(), passwords[DefaultUser])
+	if !slices.ContainsFunc(founders, func(n Node) bool { return !n.sentinel }) {
+		text += "\n# For clients with Sentinel support. A node then also listens on its port + 20000 and + 21000.\nsentinel: on\n"
+	}
 	if len(users) > 0 {
 		text += "\n# Users for applications, with the SHA-256 hashes of their passwords. They may use all keys, and no admin commands.\nusers:\n"
 	}
