@@ -63,7 +63,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 	@.ci/run
 
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
-CHECKS ?= ci sim mutants race upgrade crash full-disks hostile acl certs differential clients console workers redis-benchmark \
+CHECKS ?= ci sim mutants race upgrade crash full-disks hostile acl certs differential clients console workers sentinel redis-benchmark \
   collections streams siblings queue tracking moves datacenters backups exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
@@ -162,6 +162,19 @@ clients: ## client libraries, while a node is killed
 workers: ## job queues, while nodes are killed and join
 	@.ci/tools workers
 	$(GO) test -tags blackbox -count=1 -timeout 90m -run 'TestApplications|TestBullMQBacklog' -v $(BLACKBOX)/workers $(ARGS)
+
+SENTINEL_TRIALS ?= 5
+
+# As root: five clients through Sentinel while their node is killed, paused, cut off and restarted SENTINEL_TRIALS (5) times, beside Redis.
+# BullMQ is installed here, because the test has no network.
+.PHONY: sentinel
+sentinel: ## clients through Sentinel, while their node fails (root)
+	@.ci/tools workers
+	@mkdir -p $(BIN)/sentinel
+	cp $(BLACKBOX)/workers/testdata/package*.json $(BIN)/sentinel
+	cd $(BIN)/sentinel && npm ci --prefer-offline --no-audit --no-fund --ignore-scripts
+	NODE_PATH=$(abspath $(BIN))/sentinel/node_modules SENTINEL_TRIALS=$(SENTINEL_TRIALS) REQUIRE_TOOLS=1 \
+	  $(GO) test -tags blackbox -count=1 -timeout 30m -parallel 2 -run TestSentinel -v $(BLACKBOX)/chaos
 
 # redis-benchmark's default tests on both ports of a node and of a cluster; their CPU beside Redis (REQUESTS, ROUNDS).
 .PHONY: redis-benchmark

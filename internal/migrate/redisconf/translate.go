@@ -158,7 +158,7 @@ func (t *translator) add(d Directive) error {
 	switch {
 	case e.key == "sentinel":
 		return d.errorf("this file configures Sentinel, not a Redis server. Import the master's redis.conf instead. " +
-			"A Rondo cluster needs no Sentinel: see docs/clients.md#when-a-node-dies")
+			"Every Rondo node can act as a Sentinel: see docs/sentinel.md")
 	case len(d.Args) == 0 && e.key != "save" && (isSetting || findOther(e.key) != nil || accumulates(e.key)):
 		return d.errorf("%s has no value", d.Name)
 	case len(d.Args) > 1 && isSetting && s.Kind != conf.KindLimit:

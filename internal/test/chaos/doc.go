@@ -71,5 +71,6 @@
 //	GAP_TRIALS    trials of each fault in TestFailoverGap and TestLockedAfterKill (5)
 //	SPLIT         seconds of TestSplit (60; 10 with -short) and of TestCarts (60)
 //	TRACKING      how long TestTracking goes on, "10m" (each fault once)
+//	SENTINEL_TRIALS trials of each fault in TestSentinel; without it that test is skipped
 //	SEED          of the random choices; printed
 package chaos

@@ -65,6 +65,7 @@ func TestDev(t *testing.T) {
 			t.Errorf("other addresses: %+v, %+v", first, c)
 		}
 		eventually(t, func() error { return expect(say(t, c.Nodes[2].Forward, "GET hello"), "world") })
+		eventually(t, func() error { return expect(say(t, c.Nodes[1].Sentinel, "SENTINEL CKQUORUM mymaster"), "+OK 3 usable") })
 		if err := cmd.Process.Signal(os.Interrupt); err != nil {
 			t.Fatal(err)
 		}

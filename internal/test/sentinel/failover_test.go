@@ -5,6 +5,7 @@ package sentinel
 import (
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
@@ -76,7 +77,12 @@ func TestStopKillAndLostQuorum(t *testing.T) {
 	events = subscribe(t, last)
 	idle, plain := harness.Dial(t, addr), harness.Dial(t, last.Forward)
 	expect(t, idle, "ROLE", "master")
+	expect(t, idle, "AT ALL SET k v", "-UNAVAILABLE")
+	expect(t, plain, "SENTINEL MASTERS", "-ERR unknown command 'SENTINEL', with args beginning with: 'MASTERS' (this is not the Sentinel port")
 	without(nodes, last)[0].Kill()
+	if got := ask(addr, "INCR n"); got != "" {
+		t.Fatalf("a node that has just lost its quorums answers %q", got)
+	}
 	expectClosed(t, events)
 	expectClosed(t, idle)
 	expect(t, plain, "AT ONE GET k", "$-1")
@@ -86,6 +92,39 @@ func TestStopKillAndLostQuorum(t *testing.T) {
 	}
 	second.Start()
 	agreed(t, []*harness.Node{last, second})
+}
+
+func TestSickNodeMovesItsClients(t *testing.T) {
+	t.Parallel()
+	nodes := harness.StartRing(t, 3, withSentinel()).Nodes
+	full, addr := agreed(t, nodes)
+	events, blocked, plain := subscribe(t, full), harness.Dial(t, addr), harness.Dial(t, full.Forward)
+	if err := blocked.Send([]byte("XREAD BLOCK 0 STREAMS s $\r\n")); err != nil {
+		t.Fatal(err)
+	}
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(full.Dir, &disk); err != nil || disk.Bavail*uint64(disk.Bsize) >= 1<<40 {
+		t.Skipf("the largest disk.reserve cannot make this disk full: %v", err)
+	}
+	expect(t, plain, "CONFIG SET disk.reserve 1tb", "+OK")
+	expectSwitch(t, events, addr)
+	expectClosed(t, blocked)
+	expect(t, plain, "PING", "PONG")
+}
+
+func TestSentinelsStayInTheirDatacenter(t *testing.T) {
+	t.Parallel()
+	ring := harness.StartRing(t, 2, withSentinel("--dc", "eu"))
+	remote := ring.Join(t, "remote", withSentinel("--dc", "us", "--name", "remote"))
+	await(t, "a plan with the new node", func() bool {
+		_, err := ring.Nodes[0].Run("admin", "ring", "plan", "--join", "remote", "--replicas", "eu=2,us=1")
+		return err == nil
+	})
+	if out, err := ring.Nodes[0].Run("admin", "ring", "commit"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	agreed(t, []*harness.Node{remote})
+	agreed(t, ring.Nodes)
 }
 
 func TestLeavingNodeMovesItsClients(t *testing.T) {
