@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 const (
@@ -207,7 +208,10 @@ func (t *table) holdDown() {
 	var away []*entry
 	for _, e := range t.entries {
 		e.held = time.Time{}
-		if !e.up || e.link != linkUp { // also after a goodbye, since a stopped node still owns its partitions
+		if e.told.Sickness == sickness.CatchingUp {
+			e.falls = nil // its sickness explains them, and has its own wait against flapping
+		}
+		if !e.up || e.link != linkUp || e.told.Sickness.Impaired() { // also after a goodbye, since a stopped node still owns its partitions
 			away = append(away, e)
 		}
 		if u := t.hold.Until(e.falls); u.After(until) || !u.IsZero() && u.Equal(until) && e.id < worst.id {

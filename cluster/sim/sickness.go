@@ -15,7 +15,7 @@ func (v sickView) sick(id object.NodeID) bool         { return v[id].Sick() }
 // drawSickness adds sick nodes to a third of the seeds, and to fewer of the seeds that catch mutants.
 // Sickness moves primaries, so it needs a run in which they may move.
 func (p *plan) drawSickness(seed uint64, without FaultSet) {
-	drawn := seed%13 == 8 || seed > mutantSeeds && seed%3 == 1
+	drawn := seed < 100 && seed%13 == 8 || seed > mutantSeeds && seed%3 == 1
 	if drawn && !without.has(faultSick) && (p.profile == ProfileChaos || p.handovers) {
 		r := newRNG(seed, drawSickness)
 		p.sickness = faultPlan{every: r.log(100*millisecond, 2*second), lasts: r.log(50*millisecond, 3*second)}

@@ -34,11 +34,14 @@ const (
 type Vitals struct {
 	Full bool          // the store refuses writes
 	Sync time.Duration // of a small synced write; if one is under way, at least its age
+	Log  time.Duration // of a write to the log. It usually needs no sync, so a stall stands out more than in Sync
 	Lag  time.Duration // how late a timer wakes a goroutine, on average
 }
 
 // Suspicious reports whether the vitals could show a symptom, so that those of the peers are needed.
-func (v Vitals) Suspicious() bool { return v.Full || v.Sync >= slowSync || v.Lag >= starvedLag }
+func (v Vitals) Suspicious() bool {
+	return v.Full || max(v.Sync, v.Log) >= slowSync || v.Lag >= starvedLag
+}
 
 // Sample is what a node knows after one Interval.
 type Sample struct {
@@ -66,10 +69,10 @@ func (d *Detector) State() State { return d.state }
 func (d *Detector) Recent() Vitals {
 	var sum Vitals
 	for _, v := range d.recent {
-		sum.Sync, sum.Lag = sum.Sync+v.Sync, sum.Lag+v.Lag
+		sum.Sync, sum.Log, sum.Lag = sum.Sync+v.Sync, sum.Log+v.Log, sum.Lag+v.Lag
 	}
 	last := d.recent[0]
-	return Vitals{Full: last.Full, Sync: max(last.Sync, sum.Sync/window), Lag: max(last.Lag, sum.Lag/window)}
+	return Vitals{Full: last.Full, Sync: max(last.Sync, sum.Sync/window), Log: max(last.Log, sum.Log/window), Lag: max(last.Lag, sum.Lag/window)}
 }
 
 // Step takes the next sample, and returns the node's state.
@@ -113,7 +116,7 @@ func (d *Detector) symptomOf(s Sample) State {
 		return DiskHanging
 	case exceeds(s.Lag, starvedLag, usual.Lag):
 		return CPUStarved
-	case exceeds(s.Sync, max(slowSync, explained), usual.Sync):
+	case exceeds(s.Sync, max(slowSync, explained), usual.Sync), exceeds(s.Log, max(slowSync, explained), usual.Log):
 		return DiskSlow
 	}
 	return Healthy
@@ -148,17 +151,18 @@ func (d *Detector) sicken(cause State) {
 // median returns the vitals that more than half of the peers are at least as good as.
 func median(peers []Vitals) Vitals {
 	if len(peers) == 0 {
-		return Vitals{Sync: unknownDelay, Lag: unknownDelay}
+		return Vitals{Sync: unknownDelay, Log: unknownDelay, Lag: unknownDelay}
 	}
-	var syncs, lags []time.Duration
+	var syncs, logs, lags []time.Duration
 	full := 0
 	for _, p := range peers {
-		syncs, lags = append(syncs, p.Sync), append(lags, p.Lag)
+		syncs, logs, lags = append(syncs, p.Sync), append(logs, p.Log), append(lags, p.Lag)
 		if p.Full {
 			full++
 		}
 	}
 	slices.Sort(syncs)
+	slices.Sort(logs)
 	slices.Sort(lags)
-	return Vitals{Full: 2*full >= len(peers), Sync: syncs[len(peers)/2], Lag: lags[len(peers)/2]}
+	return Vitals{Full: 2*full >= len(peers), Sync: syncs[len(peers)/2], Log: logs[len(peers)/2], Lag: lags[len(peers)/2]}
 }

@@ -22,6 +22,7 @@ type Options struct {
 
 	Writable func() error         // the reason why the store refuses writes
 	Sync     func() time.Duration // sickness.Vitals.Sync
+	LogWrite func() time.Duration // sickness.Vitals.Log
 	Probe    func()               // makes an idle node do the write that Sync times
 	Busy     func() bool          // whether this node works on a large operation
 	// Lacks reports whether this node knows of writes that a peer has missed.
@@ -48,7 +49,7 @@ func New(o Options) *Monitor {
 	o.Asks.Handle(ask.Vitals, func(object.NodeID, []byte) ([]byte, error) {
 		o.Probe()
 		v := *m.recent.Load()
-		v.Full, v.Sync = o.Writable() != nil, max(v.Sync, o.Sync())
+		v.Full, v.Sync, v.Log = o.Writable() != nil, max(v.Sync, o.Sync()), max(v.Log, o.LogWrite())
 		return appendVitals(nil, v), nil
 	})
 	o.Asks.Handle(ask.Behind, func(from object.NodeID, _ []byte) ([]byte, error) { return appendFlag(nil, o.Lacks(from)), nil })
@@ -81,7 +82,7 @@ func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 		queued += yield()
 		s.Busy = s.Busy || m.o.Busy()
 	}
-	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Lag: late / naps}
+	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Log: m.o.LogWrite(), Lag: late / naps}
 	s.Queue = queued / naps
 	if state := m.detector.State(); state.Sick() || s.Suspicious() {
 		m.o.Probe()

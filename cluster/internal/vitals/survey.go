@@ -83,11 +83,15 @@ func appendFlag(dst []byte, set bool) []byte {
 }
 
 func appendVitals(dst []byte, v sickness.Vitals) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(appendFlag(dst, v.Full), uint64(v.Sync)), uint64(v.Lag))
+	dst = appendFlag(dst, v.Full)
+	for _, d := range []time.Duration{v.Sync, v.Log, v.Lag} {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(d))
+	}
+	return dst
 }
 
 func parseVitals(body []byte) (sickness.Vitals, bool) {
 	r := codec.NewReader(body, ask.ErrMalformed)
-	v := sickness.Vitals{Full: r.Uint8() != 0, Sync: time.Duration(r.Uint64()), Lag: time.Duration(r.Uint64())}
+	v := sickness.Vitals{Full: r.Uint8() != 0, Sync: time.Duration(r.Uint64()), Log: time.Duration(r.Uint64()), Lag: time.Duration(r.Uint64())}
 	return v, r.Err() == nil
 }
