@@ -42,7 +42,7 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 			return err
 		} else if err := refuseLiveMember(c.Replace, m.gossip.View(), m.Alive); err != nil {
 			return err
-		} else if text := m.waitsFor(c.Replace); text != said {
+		} else if text := waitsFor(m.gossip.View(), m.self, m.Linked, c.Replace); text != said {
 			tell(text, true)
 			said = text
 		}
@@ -76,13 +76,13 @@ func (m *Membership) fitsMembers(v gossip.View) error {
 }
 
 // waitsFor says what a node that is not admitted yet is waiting for.
-func (m *Membership) waitsFor(replace string) string {
+func waitsFor(v gossip.View, self object.NodeID, isLinked func(object.NodeID) bool, replace string) string {
 	heard, linked, dead := 0, 0, ""
-	for g := range m.gossip.View().All() {
+	for g := range v.All() {
 		if g.State == gossip.Dead && !g.Waiting && g.Epoch > 0 {
-			dead = fmt.Sprintf(". To replace a dead node instead: rondo admin node replace %s %s, at a member", HexID(g.ID), HexID(m.self))
+			dead = fmt.Sprintf(". To replace a dead node instead: rondo admin node replace %s %s, at a member", HexID(g.ID), HexID(self))
 		}
-		if g.ID == m.self || g.Waiting || !g.Up() {
+		if g.ID == self || g.Waiting || !g.Up() {
 			continue
 		}
 		heard++
