@@ -96,6 +96,9 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if slices.Contains([]string{"requirepass", "keyspaces", "consistency.read", "consistency.write", "transfer.rate", "repair.interval", "sync-transactions"}, row.Name) {
 			continue // they are no part of server.Settings; package test/ringwide shows their effect
 		}
+		if row.Name == "disk.reserve" {
+			continue // it belongs to the store; package test/fulldisk shows its effect
+		}
 		s := standalone(conf.Default())
 		value := values[row.Kind]
 		if row.Kind == conf.KindBool && row.Get(conf.Default()) == value {
