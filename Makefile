@@ -185,7 +185,7 @@ redis-benchmark: ## the default tests of redis-benchmark
 ##@ Faults
 
 .PHONY: full-disks
-full-disks: ## fill all disks, delete, and write again (needs root)
+full-disks: ## fill all disks, delete, and write again (root)
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/fulldisk $(ARGS)
 
 .PHONY: crash
@@ -237,11 +237,12 @@ TRANSACTIONS ?= 30m
 transactions: ## check transactions under faults for TRANSACTIONS (30m)
 	$(call under-faults,TRANSACTIONS,TestTransactions,TestMultiBySlotIsNotAtomic|TestLockedAfterKill)
 
-# INCR, LPUSH and BRPOP while other nodes are killed KILLS (30) times, and while a link is cut.
+# One node of three has a full, slow or hanging disk, or too little CPU. The rate is compared with the rate beside a dead node.
 .PHONY: sick
-sick: ## one node of three has a full, slow or hanging disk, or too little CPU; needs root
+sick: ## clients beside a sick node (root)
 	$(GO) test -tags blackbox -count=1 -timeout 30m -v $(BLACKBOX)/sick $(ARGS)
 
+# INCR, LPUSH and BRPOP while other nodes are killed KILLS (30) times, and while a link is cut.
 .PHONY: once
 once: ## writes run exactly once through kills and a cut link
 	@.ci/tools test
