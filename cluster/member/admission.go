@@ -42,7 +42,7 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 			return err
 		} else if err := refuseLiveMember(c.Replace, m.gossip.View(), m.Alive); err != nil {
 			return err
-		} else if text := waitsFor(m.gossip.View(), m.self, m.Linked, c.Replace); text != said {
+		} else if text := waitsFor(m.gossip.View(), m.self, m.Alive, c.Replace); text != said {
 			tell(text, true)
 			said = text
 		}
@@ -76,7 +76,7 @@ func (m *Membership) fitsMembers(v gossip.View) error {
 }
 
 // waitsFor says what a node that is not admitted yet is waiting for.
-func waitsFor(v gossip.View, self object.NodeID, isLinked func(object.NodeID) bool, replace string) string {
+func waitsFor(v gossip.View, self object.NodeID, alive func(object.NodeID) bool, replace string) string {
 	heard, linked, dead := 0, 0, ""
 	for g := range v.All() {
 		if g.State == gossip.Dead && !g.Waiting && g.Epoch > 0 {
@@ -86,7 +86,7 @@ func waitsFor(v gossip.View, self object.NodeID, isLinked func(object.NodeID) bo
 			continue
 		}
 		heard++
-		if m.Alive(g.ID) {
+		if alive(g.ID) {
 			linked++
 		}
 	}
