@@ -67,7 +67,7 @@ func (tx *transactions) answersAtCommit(r *Request) bool {
 // until the rows meet the level: with two replicas, a read at ONE sees a write at QUORUM.
 func (tx *transactions) commitMeets(r *Request) bool {
 	_, level := tx.levels(r)
-	return r.linear() || level.Level == quorum.Quorum && len(tx.place.ids)%2 == 1 && len(tx.place.ids) == tx.place.least
+	return r.linear() || level.Level == quorum.Quorum && len(tx.place.ids)%2 == 1 && len(tx.place.ids) == tx.place.least()
 }
 
 // apply stores the rows of a committed entry, sends them to the other owners, and answers the transaction if it still waits.

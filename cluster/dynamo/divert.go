@@ -24,7 +24,7 @@ func guardOf(en *env, op *operation) wire.Guard {
 	switch {
 	case op.txn.ticket != nil:
 		return wire.GuardBallot
-	case en.opts.Registers == nil || op.choice.Sloppy || !op.choice.Level.Majority(en.place.least):
+	case en.opts.Registers == nil || op.choice.Sloppy || !op.choice.Level.Majority(en.place.least()):
 		return wire.GuardNone
 	case op.reads.Flush != 0: // it shows no rows, and the clocks of a majority put its stamp above all committed entries
 		return wire.GuardNone

@@ -64,8 +64,8 @@ func (en *env) localDC(r *Request) string {
 	if r != nil && len(r.members) > 0 {
 		r = r.members[0] // see batch.Class
 	}
-	if r == nil || r.from.node == 0 || en.place.dc == "" {
-		return en.place.dc
+	if own := en.place.dcOf(en.opts.ID); r == nil || r.from.node == 0 || own == "" {
+		return own
 	}
 	return en.place.ring.DC(ring.NodeID(r.from.node))
 }

@@ -44,7 +44,7 @@ func (co *coordinator) beginWrite(now Time, op *operation) error {
 	}
 	if gathersSiblings(co.opts, r, &op.reads) {
 		op.blind, op.reads.Blind = false, false
-		return co.beginGather(now, op, siblingLevel(r.WriteLevel, co.place.least))
+		return co.beginGather(now, op, siblingLevel(r.WriteLevel, co.place.least()))
 	}
 	if op.blind {
 		if err := co.loadView(&r.exec, &r.steps, r.Slot, &op.reads, op.from); err != nil {
@@ -63,7 +63,7 @@ func (co *coordinator) beginWrite(now Time, op *operation) error {
 // acked before. While the number of replicas changes, ONE may be a majority of the new list and none of the other.
 func (co *coordinator) gatherLevel(r *Request) quorum.Choice {
 	sloppier := r.ReadLevel.Sloppy && !r.WriteLevel.Sloppy
-	if r.WriteLevel.Level.Majority(co.place.least) && (sloppier || !r.ReadLevel.Level.Majority(co.place.most)) {
+	if r.WriteLevel.Level.Majority(co.place.least()) && (sloppier || !r.ReadLevel.Level.Majority(co.place.most())) {
 		return quorum.Choice{Level: quorum.Quorum, Sloppy: r.WriteLevel.Sloppy}
 	}
 	return r.ReadLevel

@@ -23,6 +23,6 @@ func (r *Request) checkMissing(en *env) error {
 		return nil
 	}
 	r.afterMissing = latest
-	r.raiseLevels(en.place.most)
+	r.raiseLevels(en.place.most())
 	return errReadMore
 }

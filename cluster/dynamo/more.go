@@ -25,7 +25,7 @@ func isStrictMajority(c quorum.Choice, replicas int) bool {
 
 // mayPage returns object.Input.MayPage for a request. A write below a majority converts no string, so its key stays usable at that level.
 func (r *Request) mayPage(en *env) func() bool {
-	if en.single || isStrictMajority(r.WriteLevel, en.place.most) {
+	if en.single || isStrictMajority(r.WriteLevel, en.place.most()) {
 		return en.opts.MayPage
 	}
 	return func() bool { return false }
@@ -40,7 +40,7 @@ func (r *Request) raiseForPages(en *env) (raised bool) {
 			continue
 		}
 		if r.Write || !en.place.leads() || majorityAlive(en) {
-			raised = r.raiseLevels(en.place.most) || raised
+			raised = r.raiseLevels(en.place.most()) || raised
 		}
 		if k.Scope != object.ScopeCount {
 			raised, r.pages = true, append(r.pages, object.ElementRef{Key: i, Count: true})
@@ -83,7 +83,7 @@ func majorityAlive(en *env) bool {
 // checkPages judges an evaluated read that has seen pages below a majority. Its reply may be stale, but must not show zeros that the string
 // never had. It returns errReadMore if the read has to run again, on all pages or at QUORUM.
 func (r *Request) checkPages(en *env, reads *object.ReadSet) error {
-	if en.single || len(reads.Elements) == 0 || isStrictMajority(r.ReadLevel, en.place.most) {
+	if en.single || len(reads.Elements) == 0 || isStrictMajority(r.ReadLevel, en.place.most()) {
 		return nil
 	}
 	for i := range r.exec.View.Keys {
@@ -96,7 +96,7 @@ func (r *Request) checkPages(en *env, reads *object.ReadSet) error {
 			r.pages = append(r.pages, object.ElementRef{Key: i})
 			return errReadMore
 		case !object.HasConversion(k), !bits && !object.Gapless(k):
-			r.raiseLevels(en.place.most)
+			r.raiseLevels(en.place.most())
 			return errReadMore
 		}
 	}

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/merkle"
@@ -13,28 +14,37 @@ import (
 type placement struct {
 	number    ring.Partition
 	firstSlot object.Slot
-	first     bool // object.Input.First
+	first     bool  // object.Input.First
+	other     uint8 // how many owners the other list of a move has; without a move, lead
 	ring      *ring.Ring
 	since     ring.Epoch      // requests of earlier epochs are refused
 	ids       []object.NodeID // the owners: the preference list, then, while the partition moves, those that are on the other list only
 	replicas  []quorum.Node   // ids, as writes count them
 	looks     []quorum.Node   // ids, as reads count them
 	lead      int             // how many of ids are on the preference list: they coordinate, and the first live one is the primary
-	least     int             // how many owners the shorter list has
-	most      int             // how many the longer one has
 	self      int             // this node's index in ids; -1: it is no owner
-	dc        string          // this node's datacenter
+}
+
+// least returns how many owners the shorter list has.
+func (pl *placement) least() int { return min(pl.lead, int(pl.other)) }
+
+// most returns how many owners the longer list has.
+func (pl *placement) most() int { return max(pl.lead, int(pl.other)) }
+
+// dcOf returns the datacenter of this node, whose id is self.
+func (pl *placement) dcOf(self object.NodeID) string {
+	if pl.self >= 0 {
+		return pl.replicas[pl.self].DC
+	}
+	return pl.ring.DC(ring.NodeID(self))
 }
 
 // set reads the owners from a ring. self is this node's id.
 func (pl *placement) set(r *ring.Ring, self object.NodeID) {
-	pl.ring, pl.dc = r, r.DC(ring.NodeID(self))
+	pl.ring = r
 	pl.firstSlot = object.Slot(int(pl.number) * r.SlotsPerPartition())
 	pl.since, pl.self, pl.lead = r.Since(pl.number), -1, len(r.PreferenceList(pl.number))
-	pl.least, pl.most = pl.lead, pl.lead
-	if n := len(r.Moving(pl.number)); n > 0 {
-		pl.least, pl.most = min(pl.lead, n), max(pl.lead, n)
-	}
+	pl.other = uint8(cmp.Or(len(r.Moving(pl.number)), pl.lead))
 	pl.replicas, pl.ids, pl.looks = nil, nil, nil
 	for i, id := range r.Owners(pl.number) {
 		node := quorum.Node{DC: r.DC(id)}
@@ -63,7 +73,7 @@ func (pl *placement) set(r *ring.Ring, self object.NodeID) {
 
 // exclusive reports whether an operation needs the claim. Levels below QUORUM promise nothing that two primaries could break.
 func (pl *placement) exclusive(r *Request) bool {
-	return r.register != plainly || r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(pl.least)
+	return r.register != plainly || r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(pl.least())
 }
 
 // precedes reports whether a node comes before this one on the list.

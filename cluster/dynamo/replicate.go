@@ -14,7 +14,7 @@ func (co *coordinator) sendRows(now Time, op *operation, reason wire.Reason, row
 	co.ops.extend(op, workOfRows(rows).Time())
 	m := &wire.Write{
 		Header: co.out.header(op.id, op.budget(now)), Slot: op.slot, Reason: reason, Attempt: op.replicate.attempt,
-		Tell:  reason == wire.ReasonClient && op.choice.Level.Majority(co.place.least),
+		Tell:  reason == wire.ReasonClient && op.choice.Level.Majority(co.place.least()),
 		Stamp: op.replicate.stamp, Last: op.last(), Rows: rows,
 	}
 	if op.reissue.overtaken != nil {

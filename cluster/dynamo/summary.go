@@ -23,7 +23,7 @@ const summariesAgainAfter = 1000 * Millisecond
 // bySummaries reports whether a transaction that has its turn compares only the summaries of its keys.
 func (tx *transactions) bySummaries(now Time, op *operation) bool {
 	searches := op.reads.Open || slices.ContainsFunc(op.reads.Elements, func(e object.ElementRef) bool { return e.Run != nil })
-	return searches && op.write && !op.req.byElements && now >= tx.summariesAt && tx.place.least > 1
+	return searches && op.write && !op.req.byElements && now >= tx.summariesAt && tx.place.least() > 1
 }
 
 // withCounts returns a copy of elements that also asks for the digest of all elements of each key.

@@ -149,7 +149,7 @@ func (r *Request) beginsWrite() bool {
 // in any case.
 func (tx *transactions) levels(r *Request) (read, write quorum.Choice) {
 	atLeastQuorum := func(c quorum.Choice) quorum.Choice {
-		if c.Sloppy || c.Level == quorum.Linear || !c.Level.Majority(tx.place.most) {
+		if c.Sloppy || c.Level == quorum.Linear || !c.Level.Majority(tx.place.most()) {
 			return quorum.Choice{Level: quorum.Quorum}
 		}
 		return c

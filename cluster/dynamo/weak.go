@@ -21,7 +21,7 @@ const (
 func (tx *transactions) holdsUp(op *operation) bool {
 	r := op.req
 	switch {
-	case isStrictMajority(r.WriteLevel, tx.place.least):
+	case isStrictMajority(r.WriteLevel, tx.place.least()):
 		return true
 	case tx.leader.mayWin():
 		r.weak = max(r.weak, waitsFirst)
