@@ -34,6 +34,9 @@ func (s *staging) guard() error {
 				"or admit its nodes with --join", ErrChange, dc, quoteDCs(staying))
 		}
 	}
+	if err := s.guardSpelling(staying); err != nil {
+		return err
+	}
 	owns := s.from.owning()
 	var emptied []NodeID
 	for _, m := range staying {
@@ -44,6 +47,25 @@ func (s *staging) guard() error {
 	if len(emptied) > 0 {
 		return fmt.Errorf("%w: the plan would take all data from %s, because --replicas does not name their datacenter. "+
 			"Name it, or take these members out with --leave or --remove", ErrChange, Names(emptied))
+	}
+	return nil
+}
+
+// guardSpelling refuses a new node that would stay empty while a datacenter has fewer nodes than replicas.
+func (s *staging) guardSpelling(staying []Member) error {
+	idle := slices.IndexFunc(staying, func(m Member) bool { return s.perDC[m.DC] == 0 && !s.from.HasDC(m.DC) })
+	if idle < 0 {
+		return nil
+	}
+	nodes := map[string]int{}
+	for _, m := range staying {
+		nodes[m.DC]++
+	}
+	for _, dc := range slices.Sorted(maps.Keys(s.perDC)) {
+		if nodes[dc] < s.perDC[dc] {
+			return fmt.Errorf("%w: node %016x has dc %q and would hold no data, while datacenter %q lacks nodes. Correct the node's dc, or --replicas",
+				ErrChange, staying[idle].ID, staying[idle].DC, dc)
+		}
 	}
 	return nil
 }

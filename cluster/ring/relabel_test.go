@@ -55,6 +55,8 @@ func TestPlansWithDatacenters(t *testing.T) {
 	both := counts{"e": 3, "u": 3}
 	replicas := func(n counts) []Change { return []Change{{Kind: SetReplicas, PerDC: n}} }
 	us := joins(inDCs(4, "uuu")...)
+	mistyped := slices.Clone(us[2:])
+	mistyped[0].Member.DC = "x"
 	for _, c := range []struct {
 		name, members string
 		before, after counts
@@ -75,6 +77,7 @@ func TestPlansWithDatacenters(t *testing.T) {
 		{name: "replace from elsewhere", members: "eee", changes: []Change{{Kind: Replace, ID: 1, Member: us[0].Member}}, refused: "new to this cluster"},
 		{name: "join as the ring expects", members: "eee", before: both, changes: us, after: both, copies: 3},
 		{name: "no nodes", members: "---uu", changes: replicas(both), refused: `"e" would have no nodes`},
+		{name: "mistyped node", members: "eee", changes: slices.Concat(us[:2], mistyped, replicas(both)), refused: `dc "x" and would hold no data`},
 		{name: "empty members", members: "---uu", changes: replicas(counts{"u": 2}), refused: "take all data"},
 		{name: "retire", members: "euu", changes: append(replicas(counts{"u": 2}), Change{Kind: Leave, ID: 1}), after: counts{"u": 2}},
 	} {

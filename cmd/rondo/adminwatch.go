@@ -157,7 +157,7 @@ func waitingText(p adminapi.Ring) string {
 	}
 	next := "admit waiting nodes with rondo admin ring plan and commit"
 	if p.Auto {
-		next = "the ring admits waiting nodes automatically, a few seconds after the last one has started"
+		next = "the ring admits waiting nodes of its own datacenters automatically, a few seconds after the last one has started"
 	}
 	return strings.Join(who, ", ") + ": " + next
 }
