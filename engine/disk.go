@@ -30,6 +30,12 @@ func (d Disk) SetReserve(bytes int64) { d.gauge.reserve.Store(bytes) }
 // Full reports whether Apply refuses the writes that grow the store.
 func (d Disk) Full() bool { return d.gauge.full.Load() }
 
+// RefusesDeletes reports whether ApplyFreeing is refused too.
+func (d Disk) RefusesDeletes() bool { return d.Full() && d.ReserveLeft() < 0.25 }
+
+// Exhausted reports whether even the node's own state cannot be stored.
+func (d Disk) Exhausted() bool { return d.gauge.exhausted() }
+
 // recentlyFull is how long after a full disk all dead rows are still freed in a hurry. Deletes usually go on after the first space is back.
 const recentlyFull = 5 * time.Minute
 
@@ -93,6 +99,21 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	}
 	d.spent.Add(-size)
 	return fmt.Errorf("%w: %d MiB left at %s, %d MiB are kept in reserve", ErrDiskFull, free>>20, d.dir, floor>>20)
+}
+
+// admitState is admit for a small row of the node's state. A member cannot even read unless it stores its clock, so such a row may use half
+// of the space that compactions leave to the logs.
+func (d *diskGauge) admitState(size int64) error {
+	if d.exhausted() {
+		return d.admit(size, true)
+	}
+	d.spent.Add(size)
+	return nil
+}
+
+func (d *diskGauge) exhausted() bool {
+	reserve := d.reserve.Load()
+	return reserve >= 0 && d.free.Load()-d.spent.Load() < min(reserve/8, logSpace)/2
 }
 
 // admitCompaction counts bytes that a compaction writes, and reports whether it may go on. A log that finds no space would stop the store.

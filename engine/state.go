@@ -54,7 +54,7 @@ func (s *Store) applyState(w object.Write) (object.Commit, error) {
 		return nil, err
 	}
 	size := writesSize(ws)
-	if err := s.disk.admit(int64(size), true); err != nil {
+	if err := s.disk.admitState(int64(size)); err != nil {
 		return nil, err
 	}
 	return s.commitWrites(ws, size, nil)

@@ -13,6 +13,9 @@ import (
 // ErrDiskFull refuses writes that need disk space. Reads and deletes still work.
 const ErrDiskFull Error = "MISCONF Free disk space is below disk.reserve. Writes that need disk space are refused until you free some. Reads and deletes still work. See the node's log for details."
 
+// ErrReserveUsed replaces ErrDiskFull when the disk has no space for deletes either.
+const ErrReserveUsed Error = "MISCONF Free disk space is below disk.reserve. Less than a quarter of the reserve is left, so deletes are refused too. Remove other files, enlarge the disk or lower disk.reserve."
+
 // ErrNoFiles refuses all writes while the store cannot create files, because it has run out of inodes, quota or file descriptors.
 const ErrNoFiles Error = "MISCONF The store cannot create files, so writes are refused. Reads still work. See the node's log for the cause."
 

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // announceDiskEvery is how often the store's state is passed to gossip. Writes wait for a full replica until their primary has the news.
@@ -78,5 +79,10 @@ func (d *disks) Full(id object.NodeID) bool {
 
 // CanCatchUp leaves three quarters of the reserve to deletes and compactions.
 func (d *disks) CanCatchUp() bool { return d.ReserveLeft() > 0.75 }
+
+// stuck reports whether this node's disk takes no write at all.
+func (d *disks) stuck() bool {
+	return d.Exhausted() || d.gossip != nil && d.gossip.Sickness(d.self) == sickness.DiskHanging
+}
 
 func (d *disks) anyFull() bool { return d.Disk.Full() || d.gossip != nil && d.gossip.AnyDiskFull() }

@@ -14,8 +14,9 @@ import (
 )
 
 var (
-	errStarting = errors.New("this node does not serve yet: /readyz says what it waits for")
-	errStopping = errors.New("shutting down")
+	errStarting  = errors.New("this node does not serve yet: /readyz says what it waits for")
+	errDiskStuck = errors.New("this node cannot store its clock, so it cannot read: its disk hangs or has almost no free space")
+	errStopping  = errors.New("shutting down")
 )
 
 // quorumProbe says whether clients should be sent to this node. It serves /quorumz. Its methods may be called concurrently, and never wait.
@@ -23,9 +24,13 @@ type quorumProbe struct {
 	settings atomic.Pointer[settings]      // nil until the node serves
 	layout   atomic.Pointer[member.Layout] // nil: no node can join this node
 	stopping atomic.Bool
+	disks    *disks // set before settings
 }
 
-func (p *quorumProbe) start(s *settings) { p.settings.Store(s) }
+func (p *quorumProbe) start(s *settings, d *disks) {
+	p.disks = d
+	p.settings.Store(s)
+}
 
 func (p *quorumProbe) stop() { p.stopping.Store(true) }
 
@@ -49,6 +54,8 @@ func (p *quorumProbe) checkAt(level quorum.Level) error {
 		return errStarting
 	case l == nil:
 		return nil
+	case len(l.Places) > 1 && p.disks.stuck():
+		return errDiskStuck
 	}
 	down := map[ring.NodeID]bool{}
 	for _, place := range l.Places {

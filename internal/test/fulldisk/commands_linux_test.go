@@ -3,9 +3,15 @@
 package fulldisk
 
 import (
+	"errors"
 	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
@@ -67,6 +73,38 @@ func TestCommands(t *testing.T) {
 			c.await("a write succeeds", func() bool { return c.do("SET k v") == "+OK" })
 		})
 	}
+}
+
+// A node reads until its disk has almost no free byte, and /quorumz says whether it still does.
+func TestLastBytes(t *testing.T) {
+	t.Parallel()
+	c := start(t, 3, 200)
+	c.want("AT ALL SET k v", "+OK")
+	c.setReserve("10gb", 3)
+	c.want("DEL k", "deletes are refused too")
+	<-time.After(4 * time.Second) // the clocks need new ceilings
+	c.want("GET k", "$1 v")
+	if !c.passesProbe() {
+		t.Error("/quorumz fails at a node that reads")
+	}
+	if err := os.WriteFile(filepath.Join(c.nodes[0].Dir, "other"), make([]byte, 200<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("the disk is not full: %v", err)
+	}
+	c.await("/quorumz fails", func() bool { return !c.passesProbe() })
+}
+
+// passesProbe reports whether the first node answers /quorumz with 200.
+func (c *cluster) passesProbe() bool {
+	req, err := http.NewRequestWithContext(c.Context(), http.MethodGet, "http://"+c.nodes[0].Admin+"/quorumz", nil)
+	if err != nil {
+		c.Fatal(err)
+	}
+	reply, err := http.DefaultClient.Do(req)
+	if err != nil {
+		c.Fatal(err)
+	}
+	_ = reply.Body.Close() // only the status counts
+	return reply.StatusCode == http.StatusOK
 }
 
 func (c *cluster) want(commands, want string) {
