@@ -95,7 +95,7 @@ func (j *judgement) withoutRing() {
 		j.find(Healthy, standaloneText, "")
 	case StateWaiting:
 		j.find(NoQuorum, "This node waits to be admitted to a ring, and serves no keys yet. Ask a member for the health of the ring.",
-			"With rebalance: manual, admit the node at a member. Then wait for it: "+runWait)
+			"With rebalance: manual, admit the node at a member. If no member lists it, read its log. Then wait for it: "+runWait)
 	case StateRemoved:
 		j.find(NoQuorum, "This node is no member of the ring any more, and serves no keys.", "Ask a member for the health of the ring.")
 	case StateForming:
