@@ -23,7 +23,7 @@ func TestGatherLevel(t *testing.T) {
 		{"a write at ONE", 3, 3, quorum.One, quorum.One, quorum.One},
 		{"ONE is a majority of one of the lists", 1, 3, quorum.One, quorum.One, quorum.Quorum},
 	} {
-		co := coordinator{env: &env{place: placement{least: c.least, most: c.most}}}
+		co := coordinator{env: &env{place: placement{lead: c.least, other: uint8(c.most)}}}
 		if got := co.gatherLevel(&Request{ReadLevel: level(c.read), WriteLevel: level(c.write)}); got != level(c.want) {
 			t.Errorf("%s: looks at %v", c.name, got)
 		}
