@@ -68,9 +68,20 @@ func (w *world) handedOverRow(n *node, rk *object.RowKey, row []byte) {
 			}
 		}
 	}
-	if owned {
+	if owned && !w.keys[key].purgedFromCache(rk, row) {
 		w.fail("I20 cleared", key, "node %d is no owner and deletes what no owner has: %s\n%s", n.index, describeRow(len(rk.Sub) > 0, row), w.replicas(key))
 	}
+}
+
+// purgedFromCache reports whether an owner has had all of a cache key's row, and has purged it by the clock. No purge watermark shows that.
+func (k *keyHistory) purgedFromCache(rk *object.RowKey, row []byte) bool {
+	var r object.KeyRow
+	if cacheLifetime(rk.Ref.Name) == 0 || len(rk.Sub) > 0 || r.DecodeRow(row) != nil {
+		return false
+	}
+	r.StripLocal()
+	k.without(&r)
+	return r.IsZero()
 }
 
 // hasForOwner reports whether another node is an owner in the ring that n works by. In a later one it may be none any more: then it hands
