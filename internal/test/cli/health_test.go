@@ -132,9 +132,10 @@ func TestVerdictForFullDisk(t *testing.T) {
 	c.stop(t, 1)
 	c.start(t, 1, "--disk.reserve", "1tb")
 	p := c.await(t, 0, "aware of the disk", func(p *adminapi.Ring) bool {
-		return slices.Equal(p.Health.Reasons, []string{"Node node2 (" + c.Nodes[1].Clients + ") refuses writes: the disk is full."})
+		return slices.Contains(p.Health.Reasons, "Node node2 ("+c.Nodes[1].Clients+") refuses writes: the disk is full.")
 	})
-	if m := c.of(&p, 0); p.Health.Verdict != adminapi.Degraded || m.Usage == nil {
+	// A write at QUORUM needs both nodes.
+	if m := c.of(&p, 0); p.Health.Verdict != adminapi.NoQuorum || m.Usage == nil {
 		t.Errorf("%+v, %+v", p.Health, m)
 	}
 }

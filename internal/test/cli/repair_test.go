@@ -87,7 +87,7 @@ func TestAllHaveMoved(t *testing.T) {
 		c.start(t, i)
 	}
 	eventually(t, func() error {
-		if log := c.log(t, 1); !strings.Contains(log, "start this node with --replace") {
+		if log := c.log(t, 1); !strings.Contains(log, "start this node with --join") {
 			return errors.New(log)
 		}
 		return nil
