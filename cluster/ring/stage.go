@@ -57,9 +57,9 @@ const (
 	SetReplicas
 	// SetWeight: ID gets another Weight.
 	SetWeight
-	// SetDC: ID is in the datacenter Member.DC from the beginning of the plan, even if the plan is aborted.
+	// SetDC puts ID in the datacenter Member.DC from the beginning of the plan, even if the plan is aborted.
 	SetDC
-	// SetRack: ID is in the rack Member.Rack once the plan is done.
+	// SetRack puts ID in the rack Member.Rack once the plan is done.
 	SetRack
 )
 
