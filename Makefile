@@ -64,7 +64,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
 CHECKS ?= ci sim mutants race upgrade crash full-disks hostile acl certs differential clients console workers sentinel redis-benchmark \
-  collections streams siblings queue tracking moves datacenters backups exports migrate monitoring churn bigdata growth ring \
+  collections streams siblings queue tracking moves recipes datacenters backups exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
 CHECK_VARIABLES = $(foreach v,$(filter-out CHECKS AGAIN,$(sort $(.VARIABLES))),$(if $(findstring command,$(origin $v)),$v))
@@ -287,6 +287,11 @@ moves: ## nodes join, leave and are replaced under load
 	@.ci/tools test
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/moves $(ARGS)
 	$(GO) test -tags blackbox -count=1 -timeout 10m -v -run TestDatacenters $(BLACKBOX)/chaos
+
+.PHONY: recipes
+recipes: ## grow and replace a node, and run the HAProxy example (root)
+	@.ci/tools clients
+	$(GO) test -tags blackbox -count=1 -timeout 15m -v -run 'TestGrow|TestHAProxy' $(BLACKBOX)/manual
 
 # The recipes of docs/datacenters.md under load, over delayed links. Needs root.
 .PHONY: datacenters
