@@ -88,9 +88,11 @@ lint: ## gofmt, go vet, staticcheck and the house rules
 	$(GO) test -count=1 ./internal/tool/lint
 
 # golangci-lint on the lines that are newer than LINT_SINCE (needs the git history; minutes the first time).
+# Above its limit for renames, git would count the lines of moved files as new.
 .PHONY: golangci
 golangci: ## golangci-lint on new lines
-	$(GO) run $(GOLANGCILINT) run --allow-parallel-runners --new-from-rev=$(LINT_SINCE) ./...
+	GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=20000 \
+	  $(GO) run $(GOLANGCILINT) run --allow-parallel-runners --new-from-rev=$(LINT_SINCE) ./...
 
 # The check is a module of its own, so ./... does not include its tests. It needs the git history.
 .PHONY: api
