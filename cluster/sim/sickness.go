@@ -41,7 +41,7 @@ func (s sickNodes) strike() {
 	}
 	n, lasts := w.nodes[r.IntN(len(w.nodes))], r.around(w.plan.sickness.lasts)
 	cause := oneOf(r, sickness.DiskFull, sickness.DiskSlow, sickness.CPUStarved)
-	w.totals.Faults[faultSick]++
+	w.totals.sickened++
 	w.trace.line(w.now, n.index, onFault, [3]uint64{uint64(faultSick), uint64(cause), uint64(lasts)}, faultSick.String)
 	if !w.plan.handovers && r.chance(0.7) {
 		s.impair(n, cause, lasts)

@@ -63,7 +63,7 @@ func TestSeeds(t *testing.T) {
 		"hints stored": c.HintsStored, "hints replayed": c.HintsReplayed, "hints dropped": c.HintsDropped,
 		"hints refused": c.HintsRefused, "speculations": c.Speculations, "budgets spent": c.OverBudget, "overloaded": c.Overloaded, "timeouts": c.Timeouts,
 		"plans finished": all.Finished, "plans aborted": all.Aborted, "copies": all.Copies, "clears": all.Clears, "parked": all.Parked, "fenced": c.Fenced,
-		"ballots": c.Ballots, "commits": c.Commits, "batches": c.Batched, "diverted": c.Diverted, "duels": all.Faults[faultDuel], "sick nodes": all.Faults[faultSick],
+		"ballots": c.Ballots, "commits": c.Commits, "batches": c.Batched, "diverted": c.Diverted, "duels": all.Faults[faultDuel], "sick nodes": all.sickened,
 		"spans": all.Spans[succeeded], "refused spans": all.Spans[refused], "wounds": c.Wounded, "doubts": all.Doubts, "ambushes": all.Ambushes,
 		"nodes lost": all.NodesLost, "nodes that left": all.Left, "withdrawn": all.Withdrawn, "rows moved in": c.MovedIn, "rows moved out": c.MovedOut,
 	} {

@@ -77,7 +77,7 @@ type Totals struct {
 	Messages [wire.KindRemind + 1]uint64         // by kind, for the kinds of commit 010f5807
 	messages [wire.KindMultiReadReply + 1]uint64 // by kind, for all kinds
 	Lost     uint64
-	Faults   [faultEnd]uint64
+	Faults   [faultSick]uint64 // its length is part of the public API, so later faults have their own fields
 	Crashes  uint64
 	Views    uint64 // changes of mind of failure detectors
 	Drifts   uint64 // messages refused because a clock was too far ahead
@@ -93,6 +93,7 @@ type Totals struct {
 	recoveries [recovery.Decisions]uint64
 	homes      [homeEvents]uint64
 	audits     uint64 // checks of I44
+	sickened   uint64 // faults of the kind faultSick
 	refetched  uint64 // damaged registers that were fetched
 	reserved   uint64 // batches that have used the reserve of a disk
 	once       uint64 // checks of I42 on writes that were evaluated more than once
@@ -136,6 +137,7 @@ func (t *Totals) Add(o *Totals) {
 	addAll(t.homes[:], o.homes[:])
 	t.once += o.once
 	t.audits += o.audits
+	t.sickened += o.sickened
 	t.refetched += o.refetched
 	t.reserved += o.reserved
 	t.Doubts += o.Doubts
@@ -214,7 +216,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		p.text(" %s %d,", checkNames[i], n)
 	}
 	p.line(" I42 once %d I44 ledger %d", t.once, t.audits)
-	p.line(" registers fetched %d, batches in the reserve %d", t.refetched, t.reserved)
+	p.line("sickness      sick nodes %d, registers fetched %d, batches in the reserve %d", t.sickened, t.refetched, t.reserved)
 	return p.n, p.err
 }
 
