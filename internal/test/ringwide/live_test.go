@@ -21,11 +21,12 @@ type checks map[string]func(*trial)
 func TestEveryLiveSettingHasACheck(t *testing.T) {
 	all := standaloneChecks()
 	maps.Copy(all, clusterChecks())
-	// These need a node that joins, a cluster without repairs, and a client on another machine.
+	// These need a node that joins, a cluster without repairs, a client on another machine, and a small disk.
 	elsewhere := map[string]struct{ file, test string }{
 		"transfer.rate":   {"settings_test.go", "TestSettings"},
 		"repair.interval": {"settings_test.go", "TestRepairsBeginWithoutRestart"},
 		"protected-mode":  {"../../../server/limits_test.go", "TestProtectedMode"},
+		"disk.reserve":    {"../fulldisk/commands_linux_test.go", "TestCommands"},
 	}
 	for _, row := range conf.Settings() {
 		if !row.Runtime || row.Inert || all[row.Name] != nil {
