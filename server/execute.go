@@ -192,9 +192,6 @@ func (s *session) notFound(args [][]byte) resp.Error {
 			return resp.NotSupported(e.name, e.refused)
 		}
 	}
-	if resp.EqualFold(args[0], "sentinel") { // the text begins as in Redis, since clients detect a data node by it
-		return resp.UnknownCommand(args) + "(this is not the Sentinel port: the setting 'sentinel: on' opens it, by default at 26379)"
-	}
 	return resp.UnknownCommand(args)
 }
 
