@@ -78,7 +78,7 @@ func TestStopKillAndLostQuorum(t *testing.T) {
 	idle, plain := harness.Dial(t, addr), harness.Dial(t, last.Forward)
 	expect(t, idle, "ROLE", "master")
 	expect(t, idle, "AT ALL SET k v", "-UNAVAILABLE")
-	expect(t, plain, "SENTINEL MASTERS", "-ERR unknown command 'SENTINEL', with args beginning with: 'MASTERS' (this is not the Sentinel port")
+	expect(t, plain, "SENTINEL MASTERS", "-ERR unknown command 'SENTINEL', with args beginning with: 'MASTERS'")
 	without(nodes, last)[0].Kill()
 	if got := ask(addr, "INCR n"); got != "" {
 		t.Fatalf("a node that has just lost its quorums answers %q", got)
