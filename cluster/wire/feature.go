@@ -12,6 +12,8 @@ const (
 	FeatureLevel1 FeatureLevel = 1
 	// FeatureLevel2 has the messages of cheaper transactions. They are sent only when all members have this level.
 	FeatureLevel2 FeatureLevel = 2
+	// FeatureLevel3 compares journals, audits ranges of rows, and moves partitions as sorted rows. It too needs all members.
+	FeatureLevel3 FeatureLevel = 3
 	// OwnFeatureLevel is the level of this build.
-	OwnFeatureLevel = FeatureLevel2
+	OwnFeatureLevel = FeatureLevel3
 )
