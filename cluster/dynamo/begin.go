@@ -82,6 +82,8 @@ func (co *coordinator) begin(now Time, r *Request) {
 		co.runPrimary(now, r, &reads)
 	case first >= 0 && !forwarded:
 		co.forwarder.forward(now, r, co.place.ids[first])
+	case r.from.node != 0 && co.place.excludes(co.opts.ID):
+		co.ops.refuse(r, errMoved) // the ring has changed since it was forwarded
 	case first >= 0 && r.Write && co.place.self < 0 && reads.Blind && takesFallbacks(r) && reads.Flush == 0:
 		// The node that forwarded it reaches no replica, and takes this one for the first fallback.
 		co.runWrite(now, r, &reads, fromHints)

@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rollback"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -15,14 +14,24 @@ type Checkpoints interface {
 	Require(c rollback.Checkpoint, mark object.HLC) (synced bool)
 }
 
+// MemberCheckpoints are Checkpoints that can be required of single members. With other Checkpoints, all members take part in each round.
+type MemberCheckpoints interface {
+	Checkpoints
+	// RequireOf is Require for a round of some members.
+	RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) (synced bool)
+}
+
 // passCheckpoint does the node's part in rollback detection for a stage of a round. It reports whether the stage may go on.
-func (o *Options) passCheckpoint(q *question, e ring.Epoch) bool {
-	c := rollback.Checkpoint{Epoch: e, Time: q.floor}
+func (o *Options) passCheckpoint(q *question, pl *placement) bool {
+	c := rollback.Checkpoint{Epoch: pl.ring.Epoch(), Time: q.floor}
 	switch {
 	case o.Checkpoints == nil:
 		return true
 	case q.stage == stageAgree:
 		return o.Checkpoints.Reach(c)
+	case q.checkpointed && q.limited:
+		byMember, ok := o.Checkpoints.(MemberCheckpoints)
+		return !ok || byMember.RequireOf(pl.participants(), c, q.mark)
 	}
 	return !q.checkpointed || o.Checkpoints.Require(c, q.mark)
 }

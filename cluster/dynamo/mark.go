@@ -19,6 +19,8 @@ type mark struct {
 	floor object.HLC
 	// epoch is the round's epoch. Requests of earlier epochs are refused: a node that was removed since took no part in the round.
 	epoch ring.Epoch
+	// drained is the epoch of the last round that has purged. Only the participants of that epoch kept anything of the partition then.
+	drained ring.Epoch
 }
 
 // appendMarkKey appends the engine's key of a partition's mark. It is in the space of the node's own state, since a node that is no owner
@@ -28,11 +30,11 @@ func appendMarkKey(dst []byte, first object.Slot) []byte {
 }
 
 // appendRow appends the mark as it is stored: a key row, because the store accepts only valid rows. Its stamps merely carry
-// four numbers, so the node id and the incarnation name no node.
+// numbers, so the node id and the incarnation name no node.
 func (m *mark) appendRow(dst []byte) []byte {
 	r := object.KeyRow{
 		Tombstone: object.Stamp{HLC: m.agreed, Node: object.NodeID(m.epoch), Inc: object.Incarnation(m.floor)},
-		Expiry:    object.Expiry{Stamp: object.Stamp{HLC: m.used, Inc: 1}},
+		Expiry:    object.Expiry{Stamp: object.Stamp{HLC: m.used, Node: object.NodeID(m.drained), Inc: 1}},
 	}
 	return r.AppendRow(dst)
 }
@@ -50,6 +52,7 @@ func (en *env) loadMark() error {
 	// The floor may have been promised and not stored.
 	en.mark = mark{
 		agreed: r.Tombstone.HLC, used: r.Expiry.Stamp.HLC, floor: max(en.mark.floor, object.HLC(r.Tombstone.Inc)), epoch: ring.Epoch(r.Tombstone.Node),
+		drained: ring.Epoch(r.Expiry.Stamp.Node),
 	}
 	en.place.since = max(en.place.since, en.mark.epoch)
 	return nil

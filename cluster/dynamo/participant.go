@@ -84,23 +84,26 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		if pt.voter.paused() {
 			return 0 // the backup may lack a tombstone here, which other owners must not purge before their copies
 		}
-		if m := (mark{agreed: q.mark, used: pt.mark.used, before: pt.mark.before, floor: q.floor, epoch: pt.place.ring.Epoch()}); m != pt.mark {
+		if m := (mark{agreed: q.mark, used: pt.mark.used, before: pt.mark.before, floor: q.floor, epoch: pt.place.ring.Epoch(), drained: pt.mark.drained}); m != pt.mark {
 			pt.putMark(m)
 			pt.place.since = max(pt.place.since, m.epoch)
 			pt.outOfSync.nodes, g.batch = slices.Clone(pt.outOfSync.sinceJoined), pt.out.applied
 			pt.out.hold(pt.out.applied, held{}) // so that the driver tells when it is durable
 		}
-		done = pt.opts.passCheckpoint(q, pt.place.ring.Epoch())
+		done = pt.opts.passCheckpoint(q, &pt.place)
 	case stagePurge:
 		if pt.mark.agreed != q.mark {
 			return roundRefused
 		}
-		if !pt.opts.passCheckpoint(q, pt.place.ring.Epoch()) {
+		if !pt.opts.passCheckpoint(q, &pt.place) {
 			return 0
 		}
-		if pt.mark.used != q.mark {
-			m := pt.mark
+		m := pt.mark
+		m.drained = m.epoch
+		if m.used != q.mark {
 			m.used, m.before = q.mark, m.used
+		}
+		if m != pt.mark {
 			pt.putMark(m)
 			pt.out.tree.touchMortal()
 			pt.transfers.beginPurge(nil)

@@ -26,6 +26,8 @@ import (
 // owner. So whatever a tombstone up to the mark covers is gone from all rows. It may still be in operations that had gathered it, in their
 // hints, and in messages: the last stages see those out.
 //
+// Under ring.NearestFallbacks, "all members" are usually the partition's participants only: see party.go.
+//
 // Where some member cannot be reached, or is of a version that does not know the questions, only gather and spread are done, with those that
 // can: then replicas are repaired, and nothing is purged.
 
@@ -33,7 +35,7 @@ import (
 // done, so the question is repeated. Verdict 1 says that it is done, 2 that the node takes no part.
 //
 // In the answer to agree, checkpointed says that the node has synced the round's checkpoint (package rollback). In the question to purge it says
-// that all members have. Versions without checkpoints send neither byte, and ignore both.
+// that all members have, or with the value 2 that the participants have. Versions without checkpoints send neither byte, and ignore both.
 //
 // A node of a version that does not know the question answers with an error.
 const AskRound = 10
@@ -75,6 +77,7 @@ type conductor struct {
 
 // round is a round that this node conducts.
 type round struct {
+	party
 	id       uint64
 	stage    roundStage
 	purges   bool            // all members take part
@@ -96,13 +99,17 @@ type question struct {
 	mark, floor object.HLC
 
 	checkpointed bool
+	limited      bool // see party
 }
 
 func (q *question) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(append(dst, byte(q.stage)), q.round)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.mark))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.floor))
-	if q.checkpointed {
+	switch {
+	case q.checkpointed && q.limited:
+		dst = append(dst, 2)
+	case q.checkpointed:
 		dst = append(dst, 1)
 	}
 	return dst
@@ -114,7 +121,8 @@ func parseQuestion(b []byte) (q question, ok bool) {
 	}
 	q.stage, q.round = roundStage(b[0]), binary.BigEndian.Uint64(b[1:])
 	q.mark, q.floor = object.HLC(binary.BigEndian.Uint64(b[9:])), object.HLC(binary.BigEndian.Uint64(b[17:]))
-	q.checkpointed = len(b) > roundBody && b[roundBody] == 1
+	q.limited = len(b) > roundBody && b[roundBody] == 2
+	q.checkpointed = q.limited || len(b) > roundBody && b[roundBody] == 1
 	return q, q.stage >= stageSettle && q.stage < stageEnd && q.stage != stageGather
 }
 
@@ -133,8 +141,8 @@ func (cd *conductor) begin(now Time) {
 		return
 	}
 	r := &round{id: cd.out.nextID(), stage: stageSettle, purges: true, mark: object.WindowEnd(cd.host.Now(), cd.opts.Limits.DeadWindow), until: now + cd.opts.Limits.RoundTimeout}
-	for _, m := range cd.place.ring.Members() {
-		id := object.NodeID(m.ID)
+	r.party = cd.nextParty()
+	for _, id := range r.members {
 		switch {
 		case id == cd.opts.ID:
 		case !cd.host.Alive(id):
@@ -173,9 +181,7 @@ func (cd *conductor) enter(now Time, s roundStage) {
 	case stagePurge:
 		r.waits = append(append(r.waits, cd.opts.ID), r.owners...)
 	default:
-		for _, m := range cd.place.ring.Members() {
-			r.waits = append(r.waits, object.NodeID(m.ID))
-		}
+		r.waits = append(r.waits, r.members...)
 	}
 	if s == stageDeliver || s == stageDeliverAgain || s == stageAgree {
 		// What was sent before the stage before had ended is refused from now on: let it arrive.
@@ -219,9 +225,9 @@ func (cd *conductor) tick(now Time) {
 		}
 		return
 	}
-	q := question{stage: r.stage, round: r.id, mark: r.mark, floor: r.floor}
+	q := question{stage: r.stage, round: r.id, mark: r.mark, floor: r.floor, limited: r.limited}
 	// This node has passed agree, so it has synced the checkpoint if it keeps any.
-	q.checkpointed = r.stage == stagePurge && cd.opts.Checkpoints != nil && r.synced == len(cd.place.ring.Members())-1
+	q.checkpointed = r.stage == stagePurge && cd.opts.Checkpoints != nil && r.synced == len(r.members)-1
 	body := q.append(nil)
 	for _, id := range slices.Clone(r.waits) {
 		if id == cd.opts.ID {

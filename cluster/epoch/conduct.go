@@ -345,6 +345,6 @@ func (m *Machine) abort(now Time, base ring.Epoch) {
 func sameChanges(a, b []ring.Change) bool {
 	return slices.EqualFunc(a, b, func(x, y ring.Change) bool {
 		return x.Kind == y.Kind && x.ID == y.ID && x.Member.ID == y.Member.ID && x.Replicas == y.Replicas &&
-			maps.Equal(x.PerDC, y.PerDC) && x.Member.DC == y.Member.DC && x.Member.Rack == y.Member.Rack
+			maps.Equal(x.PerDC, y.PerDC) && x.Member.DC == y.Member.DC && x.Member.Rack == y.Member.Rack && x.Fallbacks == y.Fallbacks
 	})
 }

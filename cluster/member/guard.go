@@ -45,8 +45,8 @@ type Guard struct {
 }
 
 var (
-	_ peer.Guard         = (*Guard)(nil)
-	_ dynamo.Checkpoints = (*Guard)(nil)
+	_ peer.Guard               = (*Guard)(nil)
+	_ dynamo.MemberCheckpoints = (*Guard)(nil)
 )
 
 // start loads the record of a node that begins to serve in an epoch. It fails if an earlier start has found the node rolled back.
@@ -96,6 +96,14 @@ func (g *Guard) Require(c rollback.Checkpoint, mark object.HLC) bool {
 	return g.detector.Require(c, mark)
 }
 
+// RequireOf implements dynamo.MemberCheckpoints. REQUIRES: the node is a member.
+func (g *Guard) RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	defer g.wakeLocked()
+	return g.detector.RequireOf(members, c, mark)
+}
+
 // Status implements peer.Guard. Only members get the status: rounds go on without a removed node, whose disk is not old for that.
 func (g *Guard) Status(to object.NodeID) rollback.Status {
 	g.mu.Lock()
@@ -103,7 +111,7 @@ func (g *Guard) Status(to object.NodeID) rollback.Status {
 	if g.detector == nil || !g.isMember(to) {
 		return rollback.Status{}
 	}
-	return g.detector.Status()
+	return g.detector.StatusFor(to)
 }
 
 // Admit implements peer.Guard.
@@ -118,7 +126,7 @@ func (g *Guard) Admit(from object.NodeID, s rollback.Status) bool {
 	if !g.isMember(from) {
 		s = rollback.Status{}
 	}
-	admits, rolledBack, warns := d.Admits(s), d.RolledBack(), d.LossAccepted() && !g.warned
+	admits, rolledBack, warns := d.AdmitsMember(from, s), d.RolledBack(), d.LossAccepted() && !g.warned
 	g.warned = g.warned || warns
 	g.wakeLocked()
 	g.mu.Unlock()
@@ -165,6 +173,7 @@ func (g *Guard) save() error {
 	unsaved := false
 	g.mu.Lock()
 	if g.detector != nil {
+		g.detector.Retain(g.isMember)
 		r, unsaved = g.detector.Unsaved()
 	}
 	g.mu.Unlock()

@@ -77,7 +77,7 @@
 //	  flags       1 data is an S2 block
 //	  able        little-endian bits, which are all required. 32768 announces the status.
 //	              The welcome has the bits that both sides have
-//	  status      of package rollback. It is sent if able has its bit
+//	  status      of package rollback. It is sent if able has its bit. In a hello or welcome, its members follow the level
 //	  level       wire.FeatureLevel, after the status; 0 if it is absent. The welcome has the lower level of the two sides
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says

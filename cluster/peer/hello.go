@@ -163,7 +163,9 @@ func appendAbilities(body []byte, able abilities, s rollback.Status, level wire.
 	if able&ableStatus == 0 {
 		return body
 	}
-	return binary.BigEndian.AppendUint16(s.Append(body), uint16(level))
+	members := s.Members // they come last, since older releases expect the level at a fixed place
+	s.Members = ""
+	return append(binary.BigEndian.AppendUint16(s.Append(body), uint16(level)), members...)
 }
 
 // parseAbilities reads the end of a greeting. A greeting that ends after its fixed fields announces no abilities, and a greeting
@@ -180,6 +182,7 @@ func parseAbilities(rest []byte) (able abilities, s rollback.Status, level wire.
 	}
 	if rest = rest[2+rollback.StatusLen:]; len(rest) >= 2 {
 		level = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest)), wire.OwnFeatureLevel)
+		s.Members = rollback.ParseRequirements(rest[2:])
 	}
 	return able, s, level, nil
 }

@@ -93,6 +93,8 @@ type Document struct {
 	Since    Epochs          `json:"since"`             // by partition: when its lists or stage last changed
 	Plan     *PlanNote       `json:"plan,omitempty"`
 	Rules    json.RawMessage `json:"rules,omitempty"` // keyspace rules, which this package does not read
+
+	Nearest bool `json:"nearest_fallbacks,omitempty"` // the FallbackRule is NearestFallbacks
 }
 
 // Founding is what the first document is made from.

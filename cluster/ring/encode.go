@@ -107,6 +107,9 @@ func (d *Document) Hash() Hash {
 		h.plan(d.Plan)
 	}
 	h.text(string(canonical(d.Rules)))
+	if d.Nearest { // documents without the field keep their hash
+		h.text(string(NearestFallbacks))
+	}
 	return sha256.Sum256(h.b)
 }
 
@@ -173,6 +176,9 @@ func (h *hasher) plan(p *PlanNote) {
 		h.member(c.Member.Node, c.Member.Leaving)
 		h.number(uint64(c.Weight))
 		h.replicas(c.Replicas, c.PerDC)
+		if c.Fallbacks != "" {
+			h.text(string(c.Fallbacks))
+		}
 	}
 	h.number(uint64(b2i(p.AcceptLoss)))
 	h.number(uint64(len(p.Target)))

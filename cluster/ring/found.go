@@ -69,7 +69,7 @@ func (d *Document) Ring() (*Ring, error) {
 	if l, err := newLayout(d.nodes(), d.options(), nil); err == nil {
 		r.relaxed = l.relaxed
 	}
-	r.change = d.transition(r, other)
+	r.change, r.nearest = d.transition(r, other), d.Nearest
 	return r, nil
 }
 

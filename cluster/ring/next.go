@@ -186,7 +186,7 @@ func (d *Document) follow() *Document {
 func (d *Document) reading() *Document {
 	next := d.follow()
 	next.Stage = Reading
-	next.Since = next.touched(next.Moving)
+	next.Since = next.touched(slices.Concat(next.Moving, d.regrouped()))
 	return next
 }
 

@@ -160,7 +160,7 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 	}
 
 	next := s.parent.follow()
-	next.PerDC = d.PerDC
+	next.PerDC, next.Nearest = d.PerDC, s.nearest
 	next.Stage, next.Plan, next.Members = Copying, note, s.union
 	next.Lists = moveIndexes(d.Lists, before.members, s.union)
 	lists := moveIndexes(after.indexes(), after.members, s.union)
@@ -170,13 +170,13 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 		}
 	}
 	next.Since = next.touched(next.Moving)
-	relabelled := d != s.parent
-	if relabelled { // operations under way count their answers by the old names, so they begin again
+	touchesAll := d != s.parent || next.Nearest != d.Nearest
+	if touchesAll { // operations under way use the old names of datacenters or the old fallbacks, so they begin again
 		next.Since = slices.Repeat(Epochs{next.Epoch}, len(lists))
 	}
 	if len(next.Moving) == 0 {
 		done := next.finished()
-		if !relabelled && done.Replicas == d.Replicas && slices.Equal(done.Members, d.Members) && maps.Equal(done.PerDC, d.PerDC) {
+		if !touchesAll && done.Replicas == d.Replicas && slices.Equal(done.Members, d.Members) && maps.Equal(done.PerDC, d.PerDC) {
 			return nil, ErrNothing
 		}
 		return done, nil

@@ -66,6 +66,7 @@ type Ring struct {
 	lists   []NodeID // the same as ids, to hand out
 	relaxed []Relaxation
 	change  *transition // nil: nothing is known but the lists
+	nearest bool        // see FallbackRule
 }
 
 // Epoch returns the ring's number.
@@ -124,7 +125,7 @@ type FallbackIter struct {
 }
 
 // Fallbacks returns the nodes that are on no list of p, each once: those on the preference lists of partitions p+1, p+2, ... in
-// order, wrapping around. Nodes that hold nothing are not among them.
+// order, wrapping around. Nodes that hold nothing are not among them. Under NearestFallbacks there are at most N.
 func (r *Ring) Fallbacks(p Partition) FallbackIter {
 	it := FallbackIter{ring: r, at: int(p) * r.n, todo: len(r.table), left: len(r.members)}
 	for range r.n {
@@ -132,6 +133,9 @@ func (r *Ring) Fallbacks(p Partition) FallbackIter {
 	}
 	for _, node := range r.change.other(p) {
 		it.see(int(node))
+	}
+	if r.nearest {
+		it.left = min(it.left, r.n)
 	}
 	return it
 }

@@ -61,9 +61,11 @@ const (
 	SetDC
 	// SetRack puts ID in the rack Member.Rack once the plan is done.
 	SetRack
+	// SetFallbacks applies the rule Fallbacks from the beginning of the plan, even if the plan is aborted.
+	SetFallbacks
 )
 
-var changeNames = [...]string{Join: "join", Leave: "leave", Remove: "remove", Replace: "replace", SetReplicas: "replicas", SetWeight: "weight", SetDC: "dc", SetRack: "rack"}
+var changeNames = [...]string{Join: "join", Leave: "leave", Remove: "remove", Replace: "replace", SetReplicas: "replicas", SetWeight: "weight", SetDC: "dc", SetRack: "rack", SetFallbacks: "fallbacks"}
 
 // String names the kind as operators write it.
 func (k ChangeKind) String() string {
@@ -95,4 +97,6 @@ type Change struct {
 	Weight   uint32         `json:"weight,omitempty"` // SetWeight
 	Replicas int            `json:"replicas,omitempty"`
 	PerDC    map[string]int `json:"replicas_by_dc,omitempty"`
+
+	Fallbacks FallbackRule `json:"fallbacks,omitempty"` // SetFallbacks
 }

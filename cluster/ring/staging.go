@@ -16,6 +16,7 @@ type staging struct {
 	heirs    map[NodeID]NodeID // which node takes over the vnodes of which
 	replicas int
 	perDC    map[string]int
+	nearest  bool
 
 	before, after *Ring
 	note          *PlanNote
@@ -33,7 +34,7 @@ func (d *Document) staged(changes []Change, o PlanOptions) (*staging, error) {
 	}
 	s := &staging{
 		parent: parent, from: d, changes: slices.Clone(changes), target: slices.Clone(d.Members), heirs: map[NodeID]NodeID{},
-		replicas: d.Replicas, perDC: d.PerDC,
+		replicas: d.Replicas, perDC: d.PerDC, nearest: d.Nearest,
 	}
 	for i := range s.changes {
 		if err := s.apply(&s.changes[i], o); err != nil {
@@ -67,6 +68,8 @@ func (s *staging) apply(c *Change, o PlanOptions) error {
 		return s.join(c)
 	case SetReplicas:
 		return s.setReplicas(c)
+	case SetFallbacks:
+		return s.setFallbacks(c.Fallbacks)
 	case SetDC:
 		return nil // see relabel
 	}

@@ -30,6 +30,7 @@ type Record struct {
 	Node     object.NodeID
 	Own      Checkpoint // the disk has all that the rounds up to here have brought
 	Required Checkpoint // every member has reached it
+	Members  Requirements
 }
 
 // Status is the state that a node sends to other members. The zero Status says nothing.
@@ -38,13 +39,15 @@ type Status struct {
 	Required Checkpoint
 	// Latest is the exact checkpoint of the last purge. It is not stored, so that snapshots of all disks may be some seconds apart.
 	Latest Checkpoint
+	// Members has the requirements of a few members.
+	Members Requirements
 }
 
 const (
 	checkpointLen = 2 * 8
 	recordLen     = 8 + 2*checkpointLen
 
-	// StatusLen is the length of an encoded Status.
+	// StatusLen is the length of an encoded Status without Members.
 	StatusLen = 3 * checkpointLen
 )
 
@@ -61,7 +64,7 @@ func parseCheckpoint(b []byte) Checkpoint {
 
 // Append appends the record's bytes.
 func (r Record) Append(dst []byte) []byte {
-	return r.Required.append(r.Own.append(binary.BigEndian.AppendUint64(dst, uint64(r.Node))))
+	return append(r.Required.append(r.Own.append(binary.BigEndian.AppendUint64(dst, uint64(r.Node)))), r.Members...)
 }
 
 // ParseRecord reads a record. It ignores further bytes, which a later version may append.
@@ -69,12 +72,15 @@ func ParseRecord(b []byte) (Record, error) {
 	if len(b) < recordLen {
 		return Record{}, ErrShort
 	}
-	return Record{Node: object.NodeID(binary.BigEndian.Uint64(b)), Own: parseCheckpoint(b[8:]), Required: parseCheckpoint(b[8+checkpointLen:])}, nil
+	return Record{
+		Node: object.NodeID(binary.BigEndian.Uint64(b)), Own: parseCheckpoint(b[8:]), Required: parseCheckpoint(b[8+checkpointLen:]),
+		Members: ParseRequirements(b[recordLen:]),
+	}, nil
 }
 
 // Append appends the status's bytes.
 func (s Status) Append(dst []byte) []byte {
-	return s.Latest.append(s.Required.append(s.Own.append(dst)))
+	return append(s.Latest.append(s.Required.append(s.Own.append(dst))), s.Members...)
 }
 
 // ParseStatus reads a status. It ignores further bytes, which a later version may append.
@@ -82,5 +88,8 @@ func ParseStatus(b []byte) (Status, error) {
 	if len(b) < StatusLen {
 		return Status{}, ErrShort
 	}
-	return Status{Own: parseCheckpoint(b), Required: parseCheckpoint(b[checkpointLen:]), Latest: parseCheckpoint(b[2*checkpointLen:])}, nil
+	return Status{
+		Own: parseCheckpoint(b), Required: parseCheckpoint(b[checkpointLen:]), Latest: parseCheckpoint(b[2*checkpointLen:]),
+		Members: ParseRequirements(b[StatusLen:]),
+	}, nil
 }

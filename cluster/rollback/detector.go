@@ -25,17 +25,24 @@ type Detector struct {
 	latest        Checkpoint
 	acceptLoss    bool
 	lossAccepted  bool
+	*byMember     // a pointer, so that the type stays comparable
+}
+
+// byMember is the state of a Detector for single members.
+type byMember struct {
+	members memberTable
+	sent    map[object.NodeID]int // how many requirements each member was sent
 }
 
 // New returns the detector of a node that starts.
 func New(o Options) *Detector {
-	d := &Detector{wanted: o.Stored, saved: o.Stored, acceptLoss: o.AcceptLoss}
+	d := &Detector{wanted: o.Stored, saved: o.Stored, acceptLoss: o.AcceptLoss, byMember: &byMember{sent: map[object.NodeID]int{}}}
 	if o.Stored.Node != o.Node {
 		// Rounds of earlier epochs ended before the node stored its ring, and the later ones wait for the node.
 		d.wanted, d.saved = Record{Node: o.Node, Own: Checkpoint{Epoch: o.Epoch}}, Record{}
 	}
 	d.own = d.wanted.Own
-	d.Hear(Status{Required: d.wanted.Required})
+	d.Hear(Status{Required: d.wanted.Required, Members: d.wanted.Members})
 	return d
 }
 
@@ -56,7 +63,7 @@ func (d *Detector) Require(c Checkpoint, mark object.HLC) (synced bool) {
 	return !d.saved.Required.Before(required)
 }
 
-// Status returns the status to send to other members.
+// Status returns the part of StatusFor that is the same for all members.
 func (d *Detector) Status() Status {
 	s := Status{Own: d.own, Required: d.wanted.Required, Latest: d.latest}
 	if d.acceptLoss {
@@ -70,14 +77,20 @@ func (d *Detector) Hear(s Status) {
 	d.wanted.Required.raise(s.Required)
 	d.latest.raise(s.Required)
 	d.latest.raise(s.Latest)
-	switch {
-	case !d.own.Before(d.latest):
-	case d.acceptLoss:
-		d.wanted.Own.raise(d.latest)
-		d.lossAccepted = true
-	default:
+	if d.judge(d.latest) {
 		d.wanted.Required = d.latest // the verdict survives a restart
 	}
+	d.hearOfMembers(s.Members.decode())
+}
+
+// judge reports whether a required checkpoint shows this node to be rolled back. A node that accepts the loss adopts the checkpoint instead.
+func (d *Detector) judge(required Checkpoint) (rolledBack bool) {
+	behind := d.own.Before(required)
+	if behind && d.acceptLoss {
+		d.wanted.Own.raise(required)
+		d.lossAccepted = true
+	}
+	return behind && !d.acceptLoss
 }
 
 // Admits reports whether this node may exchange messages with a member that has sent s. REQUIRES: Hear(s) was called.
@@ -86,7 +99,9 @@ func (d *Detector) Admits(s Status) bool {
 }
 
 // RolledBack reports whether this node's disk is older than a purge. The node must then send nothing more, and stop.
-func (d *Detector) RolledBack() bool { return !d.acceptLoss && d.own.Before(d.latest) }
+func (d *Detector) RolledBack() bool {
+	return !d.acceptLoss && (d.own.Before(d.latest) || d.own.Before(d.members.of(d.wanted.Node).latest))
+}
 
 // LossAccepted reports whether the node would be rolled back without Options.AcceptLoss.
 func (d *Detector) LossAccepted() bool { return d.lossAccepted }
