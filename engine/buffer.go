@@ -44,6 +44,9 @@ type writeBuffer struct {
 
 	pending pendingLog
 
+	written slotSet      // under mu: since the last flush for an ingested table
+	copying sync.RWMutex // shared by the copies of the store that are under way
+
 	full     chan struct{} // capacity 1: a stripe may have to go into tables
 	long     chan int      // capacity 1: a slot has many rows
 	retiring sync.Mutex    // one at a time does so. Before moving
@@ -158,6 +161,7 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bo
 				s.writableLocked(n).RemoveRange(w.Key, w.End)
 			}
 			buf.emptiedLocked(w.Key, w.End)
+			buf.written.addRange(w.Key, w.End)
 		} else if isRegister(w.Key) {
 			many, err = s.registers.addLocked(w)
 		} else {
@@ -175,6 +179,7 @@ func (s *Store) bufferRows(rest *pebble.Batch, ws []object.Write, holdsMoving bo
 
 // addLocked adds a row, and returns its entry.
 func (s *Store) addLocked(w *object.Write) []byte {
+	s.buffer.written.add(w.Key)
 	slot := bufferSlot(w.Key)
 	rows := s.writableLocked(slot / stripeSlots)
 	entry := rows.Add(slot%stripeSlots, upper(s.buffer.hash(w.Key)), w.Key, w.Row)

@@ -30,6 +30,8 @@ func (s *Store) CopyNotifying(dir string, fixed func() error) (object.HLC, error
 		return 0, err
 	}
 	defer s.fs.Kept().Pin()()
+	s.buffer.copying.RLock()
+	defer s.buffer.copying.RUnlock()
 	since := s.id.get().First // before the checkpoint: its tables have all rows of earlier logs
 	if err := s.logPending(); err != nil {
 		return 0, err

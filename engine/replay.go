@@ -150,6 +150,7 @@ func (p *replayer) add(entry []byte) error {
 	if err != nil {
 		return err
 	}
+	p.buffer.written.add(key) // even if it is skipped: the next start may lack the note of the needed logs
 	slot := bufferSlot(key)
 	if rows := p.rows(slot / stripeSlots); rows != nil {
 		rows.Add(slot%stripeSlots, upper(p.buffer.hash(key)), key, row)
@@ -159,6 +160,7 @@ func (p *replayer) add(entry []byte) error {
 
 // remove removes a range. In a log without elements their ranges do not matter: later writes may be in Pebble only.
 func (p *replayer) remove(lo, hi []byte) {
+	p.buffer.written.addRange(lo, hi)
 	if _, _, keys := keyRowSlots(lo, hi); !keys && !p.elements {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -25,6 +27,7 @@ type tree struct {
 	t        *testing.T
 	db       *pebble.DB
 	fs       *watchedFS
+	writer   sstable.WriterOptions
 	reserved atomic.Int64
 }
 
@@ -89,7 +92,7 @@ func newTree(t *testing.T, maxBytes int64, maxFiles int) *tree {
 	o.EnsureDefaults()
 	db, err := pebble.Open("rows", o)
 	tr.must(err)
-	tr.db = db
+	tr.db, tr.writer = db, o.MakeWriterOptions(0, db.TableFormat())
 	tr.Tables = New(Options{
 		FS: tr.fs, Dir: "rows", Reader: o.MakeReaderOptions(), MaxBytes: maxBytes, MaxFiles: maxFiles,
 		List: func() ([][]pebble.SSTableInfo, error) { return db.SSTables() },
@@ -162,6 +165,8 @@ func oddKeys(r *rand.Rand, n int) (keys [][]byte) {
 func (tr *tree) change(r *rand.Rand, keys [][]byte) {
 	lo, hi := keys[r.IntN(len(keys))], keys[r.IntN(len(keys))]
 	switch n := r.IntN(400); {
+	case n < 12 && bytes.Compare(lo, hi) < 0:
+		tr.ingest(r, keys, pebble.KeyRange{Start: lo, End: hi})
 	case n < 330:
 		tr.must(tr.db.Set(lo, fmt.Append(nil, r.Uint32(), strings.Repeat("x", r.IntN(100))), pebble.NoSync))
 	case n < 380 || bytes.Compare(lo, hi) >= 0:
@@ -176,6 +181,30 @@ func (tr *tree) change(r *rand.Rand, keys [][]byte) {
 	default:
 		tr.must(tr.db.Compact(tr.t.Context(), lo, hi, false))
 	}
+}
+
+// ingest adds a table with some keys of a range. Its file has no sequence numbers. It may delete or excise the range too.
+func (tr *tree) ingest(r *rand.Rand, keys [][]byte, span pebble.KeyRange) {
+	f, err := tr.fs.Create("table", vfs.WriteCategoryUnspecified)
+	tr.must(err)
+	w := sstable.NewWriter(objstorageprovider.NewFileWritable(f), tr.writer)
+	if r.IntN(4) == 0 {
+		tr.must(w.DeleteRange(span.Start, span.End))
+	}
+	left := 1 << r.IntN(8)
+	for _, key := range slices.CompactFunc(slices.SortedFunc(slices.Values(keys), bytes.Compare), bytes.Equal) {
+		if left > 0 && bytes.Compare(span.Start, key) <= 0 && bytes.Compare(key, span.End) < 0 {
+			tr.must(w.Set(key, fmt.Append(nil, r.Uint32())))
+			left--
+		}
+	}
+	tr.must(w.Close())
+	if r.IntN(4) == 0 {
+		_, err = tr.db.IngestAndExcise(tr.t.Context(), []string{"table"}, nil, nil, span)
+	} else {
+		err = tr.db.Ingest(tr.t.Context(), []string{"table"})
+	}
+	tr.must(err)
 }
 
 func TestFindAnswersAsPebble(t *testing.T) {
