@@ -41,7 +41,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 	}
 	s.end()
 	// Unless Pebble gets all rows, the next start finds them in the log.
-	sorted := s.drainSlowly(0, object.SlotCount-1, allRows) == nil && s.fs.CanCreate() == nil && s.registers.move() == nil
+	sorted := s.drainSlowly(0, lastChain, allRows) == nil && s.fs.CanCreate() == nil && s.registers.move() == nil
 	err := s.Sync()
 	if !s.closed.CompareAndSwap(false, true) {
 		return ErrClosed

@@ -11,14 +11,14 @@ import (
 func TestTablesEndWithTheirStripe(t *testing.T) {
 	s := mustOpen(t, t.TempDir(), Options{DiskReserve: -1})
 	defer func() { noError(t, s.Close()) }()
-	for n := range stripes {
+	for n := range dataStripes {
 		mustApply(t, s, object.Write{Key: dataKey(n*stripeSlots, n), Row: enginetest.Row("v")})
 	}
 	noError(t, s.Flush())
 	tables, err := s.tables.list()
 	noError(t, err)
-	if len(tables) < stripes {
-		t.Errorf("%d stripes share %d tables", stripes, len(tables))
+	if len(tables) < dataStripes {
+		t.Errorf("%d stripes share %d tables", dataStripes, len(tables))
 	}
 }
 

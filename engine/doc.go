@@ -8,7 +8,7 @@
 //   - After one failed write or fsync nothing is acknowledged any more, and no fsync is repeated.
 //   - A row that cannot be read is ErrQuarantined, never absent. Damage in a log, manifest or table is reported, never taken for
 //     its end.
-//   - Data rows go through a buffer before Pebble has them in order (buffer.go).
+//   - Data rows and side rows go through a buffer before Pebble has them in order (buffer.go).
 //   - The row cache holds only rows that Get would read. Callers serialize Get, Apply and DropRange of one key.
 //
 // The directory:
@@ -21,7 +21,7 @@
 //	 0  magic "RONDODIR"           40  secret K1 u64               88  boot id hash u64, 0 unknown
 //	 8  format u32                 48  incarnation u64             96  durability of the last run u8
 //	12  length u32                 56  clock ceiling u64           97  flags u8: 1 clean, 2 store made
-//	16  seq u64                    64  high-water mark u64         98  0 0
+//	16  seq u64                    64  high-water mark u64         98  side rows are valid u8, 0
 //	24  node id u64                72  synced: log number u64     100  first log of the write buffer u64
 //	32  secret K0 u64              80  synced: offset in it u64   108  crc32c of bytes 0-107 (all big-endian)
 //
@@ -32,6 +32,7 @@
 //	'm' 03 lo       a lost span of keys (lost.go): hi | crc32c u32
 //	'm' 04          the first log in which rows of elements are entries of the write buffer (replay.go): number u64 | crc32c u32
 //	'm' 05          logs of the write buffer (needed.go): the first of each of 8 stripes, then all that there are, u64 each | crc32c u32
+//	'm' 07          the same for the 3 stripes of side rows: the first log of each, u64 | crc32c u32
 //
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
 // record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.

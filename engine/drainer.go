@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 )
 
@@ -120,7 +121,9 @@ func (d *drainer) sort() {
 	d.order = d.order[:0]
 	for i := range d.rows {
 		var b [8]byte
-		if key := d.rows[i].key; len(key) > 3 {
+		if key := d.rows[i].key; object.IsSide(key) {
+			copy(b[:], key[1:]) // the chain has several slots
+		} else if len(key) > 3 {
 			copy(b[:], key[3:])
 		}
 		d.order = append(d.order, sortedRow{binary.BigEndian.Uint64(b[:]), uint32(i)})

@@ -28,7 +28,8 @@ import (
 //	7  registers have entries of transactions over several slots, which an older build cannot read
 //	8  the catalog has users and passwords, without which an older build would let deleted users in
 //	9  the cluster may use feature level 2, whose messages and entries an older build cannot read; the log has entries of registers
-const IdentityFormat = 9
+//	10 the cluster may use feature level 3; side rows hold the counts, the expiry index and the journal
+const IdentityFormat = 10
 
 const (
 	identityName = "RONDO"
@@ -60,6 +61,7 @@ type identity struct {
 	Durability  Durability
 	Flags       uint8
 	Previous    bool // the slot has previousFormat or an older format
+	Sides       bool // the side rows match the data rows
 }
 
 func (id *identity) appendTo(b []byte) []byte {
@@ -77,7 +79,11 @@ func (id *identity) appendTo(b []byte) []byte {
 	} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
-	b = append(b, byte(id.Durability), id.Flags, 0, 0)
+	var sides byte // not among the flags, which older builds preserve
+	if id.Sides {
+		sides = 1
+	}
+	b = append(b, byte(id.Durability), id.Flags, sides, 0)
 	b = binary.BigEndian.AppendUint64(b, id.First)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 }
@@ -107,7 +113,7 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 		Seq: u(0), Node: object.NodeID(u(1)), Secret: object.Secret{K0: u(2), K1: u(3)},
 		Incarnation: object.Incarnation(u(4)), Ceiling: object.HLC(u(5)),
 		Mark: u(6), Synced: logfs.Position{Num: u(7), Offset: u(8)}, Boot: u(9),
-		Durability: Durability(b[96]), Flags: b[97], Previous: binary.BigEndian.Uint32(b[8:]) <= previousFormat,
+		Durability: Durability(b[96]), Flags: b[97], Sides: b[98] == 1, Previous: binary.BigEndian.Uint32(b[8:]) <= previousFormat,
 	}
 	if n == slotLen {
 		id.First = binary.BigEndian.Uint64(b[100:])

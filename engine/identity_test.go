@@ -215,7 +215,7 @@ func TestDeferredFormat(t *testing.T) {
 		deferred bool
 		change   func(*Store) error
 		want     byte
-	}{{true, keep, 9}, {true, lower, 8}, {true, keep, 8}, {true, raise, 9}, {true, keep, 9}, {true, lower, 8}, {false, keep, 9}} {
+	}{{true, keep, IdentityFormat}, {true, lower, 8}, {true, keep, 8}, {true, raise, IdentityFormat}, {true, keep, IdentityFormat}, {true, lower, 8}, {false, keep, IdentityFormat}} {
 		s := mustOpen(t, dir, small(Options{DeferFormat: step.deferred}))
 		if err := errors.Join(step.change(s), s.Close()); err != nil {
 			t.Fatal(err)

@@ -7,8 +7,10 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// isBuffered reports whether the row under key is one of data, not of a hint or a state. These rows go through the write buffer.
-func isBuffered(key []byte) bool { return len(key) > 0 && key[0] == object.SpaceData }
+// isBuffered reports whether the row under key is a data row or a side row. These rows go through the write buffer.
+func isBuffered(key []byte) bool {
+	return len(key) > 0 && key[0] >= object.SpaceData && key[0] <= object.SpaceJournal
+}
 
 // isRegister reports whether a row belongs to the register of a partition. Each transaction writes such a row, and only a start reads it. So it
 // goes through the registerBuffer, and is not in the row cache.
@@ -31,12 +33,25 @@ func isKeyRow(key []byte) bool {
 	return len(key) > 0 && key[0] == object.SpaceData && object.KeyRowLen(key) == 0
 }
 
-// bufferSlot returns the chain of a row in the write buffer. It ascends with the key.
-func bufferSlot(key []byte) int {
-	if len(key) < 3 {
-		return 0
+// bufferSlot returns the chain of a row in the write buffer. It ascends with the key. The chain of a data row is its slot. Each space of side rows
+// has one further stripe, in which neighbouring slots share a chain.
+func bufferSlot(key []byte) (slot int) {
+	if len(key) >= 3 {
+		slot = min(int(binary.BigEndian.Uint16(key[1:])), object.SlotCount-1)
 	}
-	return min(int(binary.BigEndian.Uint16(key[1:])), object.SlotCount-1)
+	if object.IsSide(key) {
+		return object.SlotCount + int(key[0]-object.SpaceExpiry)*stripeSlots + slot/dataStripes
+	}
+	return slot
+}
+
+// chainStart returns the least key of a chain's first slot.
+func chainStart(chain int) []byte {
+	side := chain - object.SlotCount
+	if side < 0 {
+		return object.AppendSlotKey(nil, uint16(chain))
+	}
+	return object.AppendSideKey(nil, object.SpaceExpiry+byte(side/stripeSlots), object.Slot(side%stripeSlots*dataStripes))
 }
 
 // coversSlots reports whether all rows of slots first to end, which is excluded, are in [lo, hi).
@@ -49,21 +64,21 @@ func keyRowSlots(lo, hi []byte) (first, last int, some bool) {
 	if n := object.KeyRowLen(lo); n > 0 && bytes.HasPrefix(hi, lo[:n]) {
 		return 0, 0, false // elements of one key
 	}
-	return bufferSlots(lo, hi)
+	return bufferSlots(lo, object.MinKey(hi, []byte{object.SpaceData + 1}))
 }
 
 // bufferSlots returns the chains, last included, in which rows of [lo, hi) may be; false when it has no rows that go through the write buffer.
 func bufferSlots(lo, hi []byte) (first, last int, some bool) {
-	data, end := []byte{object.SpaceData}, []byte{object.SpaceData + 1}
+	data, end := []byte{object.SpaceData}, []byte{object.SpaceJournal + 1}
 	if bytes.Compare(hi, data) <= 0 || bytes.Compare(lo, end) >= 0 || bytes.Compare(lo, hi) >= 0 {
 		return 0, 0, false
 	}
-	last = object.SlotCount - 1
+	last = lastChain
 	if bytes.Compare(lo, data) > 0 {
 		first = bufferSlot(lo)
 	}
 	if bytes.Compare(hi, end) < 0 {
-		if last = bufferSlot(hi); last > first && bytes.Equal(hi, object.AppendSlotKey(nil, uint16(last))) {
+		if last = bufferSlot(hi); last > first && bytes.Compare(hi, chainStart(last)) <= 0 {
 			last-- // it is where that slot begins
 		}
 	}

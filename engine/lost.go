@@ -55,6 +55,9 @@ func (s *Store) loadLost() error {
 	}
 	if len(all) > 0 && s.opts.AcceptDataLoss { // who would have the rows may be gone for good
 		s.recovery.LostRows = true
+		if err := s.id.update(func(id *identity) { id.Sides = false }); err != nil {
+			return err
+		}
 		if err := s.latch.Guard("forget lost rows", func() error {
 			return s.db.DeleteRange(lostKey(nil), []byte{object.SpaceState, stateLost + 1}, pebble.Sync)
 		}); err != nil {

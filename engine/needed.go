@@ -34,33 +34,54 @@ func (s *Store) firstNeeded() uint64 {
 
 func neededKey() []byte { return []byte{object.SpaceState, stateNeeded} }
 
+// neededSidesKey is the note for the stripes of side rows, for which older builds have no place under neededKey.
+func neededSidesKey() []byte { return []byte{object.SpaceState, stateSides} }
+
 // saveNeeded notes which logs the next start has to read for each stripe, and which there are. A note that is lost or out of date only lets
 // it read more and check less. It is written once a second, not with each flush, since each table with this row adds a sublevel to level 0.
 func (s *Store) saveNeeded(o *pebble.WriteOptions) error {
 	needed := s.buffer.neededLogs(s.fs.CurrentLog)
-	var v []byte
-	for _, log := range append(needed[:], s.fs.Kept().Numbers()...) {
-		v = binary.BigEndian.AppendUint64(v, log)
-	}
-	if err := s.db.Set(neededKey(), appendCRC(v), o); err != nil {
+	b := s.db.NewBatch()
+	err := errors.Join(
+		b.Set(neededKey(), encodeLogs(slices.Concat(needed[:dataStripes], s.fs.Kept().Numbers())), nil),
+		b.Set(neededSidesKey(), encodeLogs(needed[dataStripes:]), nil),
+		s.db.Apply(b, o), b.Close())
+	if err != nil {
 		return fmt.Errorf("engine: note which logs are needed: %w", err)
 	}
 	return nil
 }
 
+func encodeLogs(logs []uint64) (row []byte) {
+	for _, log := range logs {
+		row = binary.BigEndian.AppendUint64(row, log)
+	}
+	return appendCRC(row)
+}
+
 // readNeeded returns what saveNeeded has noted; zeros if the note is missing or damaged.
 func readNeeded(db *pebble.DB) (needed neededLogs, logs []uint64, err error) {
-	row, closer, err := db.Get(neededKey())
+	sides, err := readLogs(db, neededSidesKey())
+	if err != nil {
+		return needed, nil, err
+	}
+	copy(needed[dataStripes:], sides)
+	logs, err = readLogs(db, neededKey())
+	n := copy(needed[:dataStripes], logs)
+	return needed, logs[n:], err
+}
+
+func readLogs(db *pebble.DB, key []byte) (logs []uint64, err error) {
+	row, closer, err := db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) || pebble.IsCorruptionError(err) {
-		return needed, nil, nil
+		return nil, nil
 	}
 	if err != nil {
-		return needed, nil, fmt.Errorf("engine: read which logs are needed: %w", err)
+		return nil, fmt.Errorf("engine: read which logs are needed: %w", err)
 	}
 	defer func() { _ = closer.Close() }() // it was read
 	for v, _ := cutCRC(row); len(v) >= 8; v = v[8:] {
 		logs = append(logs, binary.BigEndian.Uint64(v))
 	}
-	n := copy(needed[:], logs)
-	return needed, logs[n:], nil
+	return logs, nil
 }

@@ -198,6 +198,7 @@ func (s *Store) identify(fresh bool) error {
 			Secret:     s.opts.Secret,
 			Boot:       bootHash(s.opts.BootID()),
 			Durability: s.opts.Durability,
+			Sides:      true,
 		}
 		if first.Secret == (object.Secret{}) {
 			first.Secret = object.Secret{K0: random64(), K1: random64()}
@@ -329,6 +330,7 @@ func (s *Store) begin() error {
 		id.Incarnation = object.Incarnation(inc)
 		id.Flags &^= flagClean
 		id.Previous = id.Previous && s.opts.DeferFormat
+		id.Sides = id.Sides && !s.recovery.TruncatedLog && !s.recovery.DamagedLog
 		id.Boot = bootHash(s.opts.BootID())
 		id.Durability = s.opts.Durability
 		id.First = first
@@ -339,7 +341,7 @@ func (s *Store) begin() error {
 		return err
 	}
 	s.fs.Kept().Release(first)
-	return errors.Join(s.openLong(), s.loadLost())
+	return errors.Join(s.openLong(), s.loadLost(), s.dropStaleSides())
 }
 
 // release gives back what a failed Open holds.

@@ -18,6 +18,7 @@ const (
 	stateSince  = 0x04
 	stateNeeded = 0x05
 	stateEpoch  = 0x06
+	stateSides  = 0x07
 )
 
 func markKey() []byte { return []byte{object.SpaceState, stateMark} }

@@ -113,7 +113,9 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 }
 
 // caches reports whether a row belongs in the row cache. Elements that only scans read would push other rows out.
-func (s *Store) caches(key []byte) bool { return s.cache != nil && foundByKey(key) && !isRegister(key) }
+func (s *Store) caches(key []byte) bool {
+	return s.cache != nil && !object.IsSide(key) && foundByKey(key) && !isRegister(key)
+}
 
 // load reads a row from Pebble into the cache.
 func (s *Store) load(dst, key []byte) ([]byte, error) {

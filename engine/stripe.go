@@ -14,7 +14,10 @@ import (
 // and the work comes in small, even pieces.
 const (
 	stripeSlots = rowbuffer.Slots
-	stripes     = object.SlotCount / stripeSlots
+	dataStripes = object.SlotCount / stripeSlots
+	// Side rows have a stripe for each space. So their scans and removed ranges never bring data rows into tables early.
+	stripes   = dataStripes + 3
+	lastChain = stripes*stripeSlots - 1
 
 	// mostRemovals bounds how many removals of ranges a read has to look at. At half as many a stripe goes into tables.
 	mostRemovals = 256

@@ -47,7 +47,7 @@ func striped(t *testing.T, dir string) (*Store, map[string]string) {
 	s := mustOpen(t, dir, small(Options{SyncInterval: time.Hour}))
 	t.Cleanup(func() { _ = s.Close() })
 	want := map[string]string{}
-	for n := range stripes {
+	for n := range dataStripes {
 		key := dataKey(n*stripeSlots, n)
 		want[string(key)] = fmt.Sprint(n)
 		mustApply(t, s, object.Write{Key: key, Row: enginetest.Row(fmt.Sprint(n))})
@@ -60,7 +60,7 @@ func striped(t *testing.T, dir string) (*Store, map[string]string) {
 
 func TestTablesOfStripesDoNotOverlap(t *testing.T) {
 	s, _ := striped(t, t.TempDir())
-	key := dataKey((stripes-1)*stripeSlots, stripes-1)
+	key := dataKey((dataStripes-1)*stripeSlots, dataStripes-1)
 	levels, err := s.db.SSTables()
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestStartSkipsStripesThatAreInTables(t *testing.T) {
 	s := mustOpen(t, killed(t, dir), small(Options{SyncInterval: time.Hour}))
 	defer s.Close()
 	wantRows(t, s, want)
-	if got := s.Metrics().DiskReads; got < stripes-1 {
+	if got := s.Metrics().DiskReads; got < dataStripes-1 {
 		t.Errorf("%d rows were read from tables: others came into the buffer again", got)
 	}
 }

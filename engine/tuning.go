@@ -96,10 +96,10 @@ func (s *Store) pebbleOptions() *pebble.Options {
 func endTableWithStripe(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
 	switch next := bufferSlot(first)/stripeSlots + 1; {
 	case !isBuffered(first):
-	case next < stripes:
+	case next < dataStripes:
 		end = object.AppendSlotKey(nil, uint16(next*stripeSlots))
 	default:
-		end = []byte{object.SpaceData + 1}
+		end = []byte{first[0] + 1}
 	}
 	return pebble.SpanPolicy{}, end, nil
 }
