@@ -276,7 +276,7 @@ func (m *Machine) show(c Command) Outcome {
 }
 
 func (m *Machine) planOptions(c Command) ring.PlanOptions {
-	return ring.PlanOptions{AcceptLoss: c.AcceptLoss, By: c.By, Alive: m.alive, Guard: true}
+	return ring.PlanOptions{AcceptLoss: c.AcceptLoss, By: c.By, Alive: m.alive, Guard: true, Load: m.view.Upgraded}
 }
 
 func codeOf(err error) Code {
@@ -333,7 +333,7 @@ func (m *Machine) abort(now Time, base ring.Epoch) {
 		m.answer(Outcome{Epoch: m.doc.Epoch}) // another conductor has aborted it
 	case err != nil:
 		m.fail(CodeRefused, err.Error())
-	case base != 0 && m.doc.Epoch != base:
+	case base != 0 && m.doc.Epoch != base && m.doc.Epoch != base+1: // the plan may have gone from loading to copying
 		m.fail(CodeMoved, "")
 	default:
 		m.conduct.asked = true

@@ -63,9 +63,10 @@ var (
 
 // View is what gossip shows at one instant. Its func and slices must not change their content.
 type View struct {
-	Alive   func(ring.NodeID) bool // nil: all nodes are alive. This node itself always is
-	Waiting []ring.Member          // alive nodes that want to be admitted
-	Leaving []ring.NodeID          // members that want to leave
+	Alive    func(ring.NodeID) bool // nil: all nodes are alive. This node itself always is
+	Waiting  []ring.Member          // alive nodes that want to be admitted
+	Leaving  []ring.NodeID          // members that want to leave
+	Upgraded bool                   // all members can read ring.Document.Loading
 }
 
 // Progress is this node's progress in copying and clearing. Epochs only increase.

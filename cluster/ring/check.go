@@ -126,6 +126,9 @@ func (d *Document) checkPending() error {
 	if d.Stage > Reading || stable != (len(d.Moving) == 0) || stable != (d.Plan == nil) || len(d.Moving) != len(d.Pending) {
 		return bad("stage %v, %d partitions move to %d lists, plan %t", d.Stage, len(d.Moving), len(d.Pending), d.Plan != nil)
 	}
+	if d.Loading && d.Stage != Copying {
+		return bad("loading at stage %v", d.Stage)
+	}
 	if stable {
 		return nil
 	}

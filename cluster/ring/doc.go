@@ -70,6 +70,8 @@
 // Each step is a new epoch. A document is encoded as JSON. Lists has the current lists, Pending the new ones of the partitions that
 // move, so a node needs only the newest document. Documents are immutable; a document shares slices with those that follow from it.
 //
+// With PlanOptions.Load, Copying has two epochs. In the first, which is Loading, new owners are only Loaders, and on no list of the Ring.
+//
 // In a Ring, PreferenceList is the list that reads use, and Moving the other one: the new list while Copying, the old one while
 // Reading. A partition also moves where only the order of its list changes; then no node copies. Invariants of any sequence of
 // documents:

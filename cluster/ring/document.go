@@ -87,6 +87,7 @@ type Document struct {
 	Members  []Member        `json:"members"` // by id
 	Voters   []NodeID        `json:"voters"`  // ascending; they decide on the next document
 	Stage    Stage           `json:"stage"`
+	Loading  bool            `json:"loading,omitempty"` // the first epoch of stage Copying, in which the pending lists do not count yet
 	Lists    [][]uint16      `json:"lists"`             // by partition, indexes into Members: the old ones until the plan is done
 	Moving   []Partition     `json:"moving,omitempty"`  // ascending: those with a pending list
 	Pending  [][]uint16      `json:"pending,omitempty"` // their new lists

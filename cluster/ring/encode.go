@@ -107,8 +107,11 @@ func (d *Document) Hash() Hash {
 		h.plan(d.Plan)
 	}
 	h.text(string(canonical(d.Rules)))
-	if d.Nearest { // documents without the field keep their hash
+	if d.Nearest { // documents without these fields keep their hash
 		h.text(string(NearestFallbacks))
+	}
+	if d.Loading {
+		h.text("loading")
 	}
 	return sha256.Sum256(h.b)
 }

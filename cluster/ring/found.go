@@ -81,6 +81,16 @@ func (d *Document) transition(r *Ring, other [][]uint16) *transition {
 		return t
 	}
 	t.lossy, t.awaited = d.Plan.AcceptLoss, map[NodeID]bool{}
+	if d.Loading {
+		t.loaders = make(map[Partition][]NodeID, len(d.Moving))
+		for k, p := range d.Moving {
+			t.loaders[p] = slices.DeleteFunc(d.ids(other[k]), func(id NodeID) bool { return r.Owns(p, id) })
+			for _, id := range t.loaders[p] {
+				t.awaited[id] = true
+			}
+		}
+		return t
+	}
 	t.at = slices.Repeat([]int32{-1}, len(d.Lists))
 	for k, p := range d.Moving {
 		t.at[p] = int32(k)

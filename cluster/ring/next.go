@@ -86,7 +86,7 @@ func (r *Ring) Next(d *Document, known func(NodeID) Known) (next *Document, wait
 		if wait := r.uncopied(known); wait != nil {
 			return nil, wait
 		}
-		return d.reading(), nil
+		return d.copied(), nil
 	case Reading:
 		done := d.follow().finished()
 		done.Since = done.touched(d.Moving)
@@ -183,8 +183,13 @@ func (d *Document) follow() *Document {
 	return &next
 }
 
-func (d *Document) reading() *Document {
+// copied returns the document that follows when all new owners have loaded, or have copied.
+func (d *Document) copied() *Document {
 	next := d.follow()
+	if d.Loading {
+		next.Loading, next.Since = false, next.touched(next.Moving)
+		return next
+	}
 	next.Stage = Reading
 	next.Since = next.touched(slices.Concat(next.Moving, d.regrouped()))
 	return next
@@ -223,7 +228,7 @@ func (d *Document) Abort() (*Document, error) {
 		return nil, fmt.Errorf("%w: only a plan that is copying can be aborted, it is %v", ErrStage, d.Stage)
 	}
 	next := d.follow()
-	next.Stage, next.Moving, next.Pending, next.Plan = Stable, nil, nil, nil
+	next.Stage, next.Loading, next.Moving, next.Pending, next.Plan = Stable, false, nil, nil, nil
 	next.Since = next.touched(d.Moving)
 	next.Members = slices.Clone(d.Members)
 	for i := range next.Members {

@@ -50,6 +50,8 @@ type PlanOptions struct {
 	// Guard refuses likely mistakes: a new datacenter without a SetReplicas, and a SetReplicas that names a datacenter without nodes
 	// or empties members that stay.
 	Guard bool
+	// Load begins the plan with an epoch in which new owners load sorted files, unless the plan accepts loss. Older releases cannot read it.
+	Load bool
 }
 
 // Proposal is a plan with its effects.
@@ -181,6 +183,7 @@ func (s *staging) document(o PlanOptions) (*Document, error) {
 		}
 		return done, nil
 	}
+	next.Loading = o.Load && !o.AcceptLoss && note.Moves > 0
 	return next, nil
 }
 

@@ -13,7 +13,9 @@ type transition struct {
 	lists   [][]NodeID      // the same as ids
 	both    [][]NodeID      // first the list that reads use, then the nodes that are only on the other list
 	copy    [][]NodeID      // at stage Copying: the nodes that must copy
-	awaited map[NodeID]bool // the nodes that must copy any partition
+	awaited map[NodeID]bool // the nodes that must load or copy any partition
+
+	loaders map[Partition][]NodeID // nil unless the document is Loading; then at is nil
 }
 
 func (t *transition) moves(p Partition) int {
@@ -77,6 +79,17 @@ func (r *Ring) Copiers(p Partition) []NodeID {
 		return r.change.copy[k]
 	}
 	return nil
+}
+
+// Loading reports whether this is the epoch of stage Copying in which new owners load. No partition has a second list yet.
+func (r *Ring) Loading() bool { return r.change != nil && r.change.loaders != nil }
+
+// Loaders returns the nodes that load p in this epoch, and become its owners in the next. Shared: never change it.
+func (r *Ring) Loaders(p Partition) []NodeID {
+	if r.change == nil {
+		return nil
+	}
+	return r.change.loaders[p]
 }
 
 // Awaits reports whether the plan cannot leave stage Copying without a node, because the node must copy some partition.

@@ -1,5 +1,7 @@
 package object
 
+import "encoding/binary"
+
 // Own is the local field Own of a key row, or of an element that counts.
 type Own struct {
 	Sub  []byte // nil for the key row
@@ -47,6 +49,30 @@ func Disown(k *KeyState, upTo HLC) {
 			e.Key = &row
 		}
 	}
+}
+
+// WithoutOwn returns a stored row of a key or an element as another node may store it: without Own, in packed elements too. The other local
+// fields describe the stored elements, so they stay valid if all rows of the key are from one snapshot.
+func WithoutOwn(row []byte) ([]byte, error) {
+	if len(row) < rowHeaderLen || rowKind(row[1]) != rowKindKey || binary.BigEndian.Uint16(row[2:])&(flagOwn|flagSummaries) == 0 {
+		return row, nil
+	}
+	var r KeyRow
+	if err := r.DecodeRow(row); err != nil {
+		return nil, err
+	}
+	r.Own = Stamp{}
+	if len(r.Packed) > 0 {
+		pack, by := make(Pack, 0, len(r.Packed)), writer{}
+		for sub, e := range r.Packed.All() {
+			if e.Key != nil {
+				e.Key.Own = Stamp{}
+			}
+			pack = pack.append(sub, e, &by)
+		}
+		r.Packed = pack
+	}
+	return r.AppendRow(make([]byte, 0, len(row))), nil
 }
 
 // has reports whether the row has a total or an actor of this name.
