@@ -50,7 +50,7 @@ func (tr *transfers) clearWithNext(now Time, t *transfer) {
 		return
 	}
 	t.does = &clearing{}
-	t.begin(peer)
+	tr.begin(t, peer)
 }
 
 // page asks for the peer's rows of the range that this node's next rows of the piece are in.

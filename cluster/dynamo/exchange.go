@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -18,22 +17,48 @@ const (
 	mostPatience = 6
 	// movePause is how long a transfer waits after something went wrong.
 	movePause = 500 * Millisecond
-	// wholeSlot: where no more rows than this differ, a slot's rows are gone through from end to end.
-	wholeSlot = stepRows
 )
 
 // exchange is a comparison of this node's rows with a peer's. What is done about what differs is the transfer's:
 //
-//	scan own rows ──> walk both trees ──> go through the pieces that differ, page by page ──> ended
+//	the finder compares ──> go through the pieces that differ, page by page ──> ended
 type exchange struct {
 	peer   object.NodeID
-	scan   treeScan
-	walk   merkle.Walk
-	walks  bool // walk was begun
-	leaves []merkle.Difference
+	finder finder  // nil: the pieces are known
 	pieces []piece // of leaves that are being gone through
 	asks   []*ask
 	pages  []fetched // that are still to be merged: see regaining
+}
+
+// finder finds the rows in which this node and the peer of an exchange differ, and adds them to the exchange's pieces.
+type finder interface {
+	// ready reports whether find has something to do now.
+	ready(*exchange) bool
+	// find does one step's work. Its error says that this node cannot read its rows.
+	find(*transfers, Time, *transfer) error
+	// compared takes the body of the answer to an askTree. Its error says that the answer is malformed.
+	compared(tr *transfers, now Time, t *transfer, a *ask, body []byte) error
+	// ended reports whether nothing is left to do, once all questions are answered.
+	ended() bool
+}
+
+// begin begins an exchange that compares all rows with a peer's.
+func (tr *transfers) begin(t *transfer, peer object.NodeID) {
+	t.x = &exchange{peer: peer, finder: &treeFinder{}}
+	if tr.upgraded() {
+		lo, hi := tr.place.bounds()
+		t.x.finder = &rangeFinder{next: lo, end: hi}
+	}
+}
+
+func (x *exchange) canFind() bool { return x.finder != nil && x.finder.ready(x) }
+
+func (x *exchange) canPage(does mover) bool {
+	return len(x.pieces) > 0 && len(x.asks) < maxAsks && !does.waits(x)
+}
+
+func (x *exchange) ended() bool {
+	return len(x.asks)+len(x.pieces)+len(x.pages) == 0 && (x.finder == nil || x.finder.ended())
 }
 
 // piece is a range of engine keys whose rows are to be gone through.
@@ -56,7 +81,8 @@ type ask struct {
 	end   []byte // when clearing: up to where a page may go, or the key row that is asked for
 	about askKind
 
-	carries Time // how much longer it may take for the rows that it carries
+	ranges  rangeAsk // of a rangeFinder
+	carries Time     // how much longer it may take for the rows that it carries
 }
 
 type askKind uint8
@@ -114,33 +140,17 @@ func (tr *transfers) answered(from object.NodeID, h *wire.Header, about ...askKi
 func (tr *transfers) advance(now Time, t *transfer) (ended bool) {
 	x := t.x
 	switch {
-	case !x.scan.done:
-		if err := tr.hashes().scanSome(&x.scan); err != nil {
+	case x.canFind():
+		if err := x.finder.find(tr, now, t); err != nil {
 			tr.out.event(Event{Kind: EventCorrupt, Err: err})
 			tr.giveUp(now, t)
 		}
-		return false
-	case !x.walks:
-		x.walks = true
-		x.walk = merkle.Begin(tr.place.shape(), uint32(tr.host.Random()))
-	}
-	if !x.walk.Ended() {
-		if len(x.asks) == 0 {
-			tr.askTree(now, t)
-		}
-		return false
-	}
-	for len(x.pieces) < maxAsks && len(x.leaves) > 0 {
-		tr.cut(t)
-	}
-	switch {
-	case len(x.asks) >= maxAsks || t.does.waits(x):
-	case len(x.pieces) > 0:
+	case x.canPage(t.does):
 		next := x.pieces[0]
 		x.pieces = x.pieces[1:]
 		t.does.page(tr, now, t, next)
 	default:
-		return len(x.asks) == 0 && len(x.leaves) == 0
+		return x.ended()
 	}
 	return false
 }
@@ -149,19 +159,7 @@ func (tr *transfers) advance(now Time, t *transfer) (ended bool) {
 // that does not know the flag sends all that is between the two keys.
 const fetchLeaf = 1 << 31
 
-// askTree asks the next question of the walk.
-func (tr *transfers) askTree(now Time, t *transfer) {
-	t.begun = true
-	q, ok := t.x.walk.Next(tr.hashes().tree)
-	if !ok {
-		return
-	}
-	tr.askPeer(now, t.x, &ask{about: askTree}, func(h wire.Header) wire.Message {
-		return &wire.Compare{Header: h, Body: merkle.AppendQuestion(nil, &q)}
-	})
-}
-
-// receiveCompared goes on with the walk.
+// receiveCompared passes an answer to the finder.
 func (tr *transfers) receiveCompared(now Time, from object.NodeID, m *wire.Compared) {
 	t := tr.active
 	a := tr.answered(from, &m.Header, askTree)
@@ -172,69 +170,9 @@ func (tr *transfers) receiveCompared(now Time, from object.NodeID, m *wire.Compa
 		tr.refusedBy(now, t, &m.Header, m.Status, a)
 		return
 	}
-	r, err := merkle.DecodeReply(m.Body)
-	if err == nil {
-		err = t.x.walk.Step(tr.hashes().tree, &r)
-	}
-	if err != nil {
+	if err := t.x.finder.compared(tr, now, t, a, m.Body); err != nil {
 		tr.giveUp(now, t)
-		return
 	}
-	for _, d := range t.x.walk.Take() {
-		if t.does.wants(&d) {
-			t.x.leaves = append(t.x.leaves, d)
-		}
-	}
-}
-
-// cut makes pieces of the leaves of the next slot, or slots, that differ.
-func (tr *transfers) cut(t *transfer) {
-	x, shape := t.x, tr.place.shape()
-	first := uint16(tr.place.firstSlot)
-	slot := shape.Range(x.leaves[0].Leaf).Slot
-	n, rows := 0, 0
-	for n < len(x.leaves) && shape.Range(x.leaves[n].Leaf).Slot == slot {
-		rows += int(max(x.leaves[n].Mine.Rows, x.leaves[n].Theirs.Rows))
-		n++
-	}
-	perSlot := shape.Leaves() / shape.Slots()
-	r := shape.Range(x.leaves[0].Leaf)
-	few := t.role == TransferRepair && !r.Databases() // replicas differ in single rows, new owners in all
-	if n*2 >= perSlot || !few && rows+tr.rowsIn(x, slot) <= wholeSlot {
-		x.leaves = x.leaves[n:]
-		next := piece{from: object.AppendSlotKey(nil, first+slot), to: object.AppendSlotKey(nil, first+slot+1), rows: rows}
-		if i := len(x.pieces) - 1; i >= 0 && bytes.Equal(x.pieces[i].to, next.from) && x.pieces[i].rows+rows <= stepRows {
-			x.pieces[i].to, x.pieces[i].rows = next.to, x.pieces[i].rows+rows
-			return
-		}
-		x.pieces = append(x.pieces, next)
-		return
-	}
-	x.leaves = x.leaves[1:]
-	lo, hi := r.KeyHashes()
-	if few {
-		at := object.Slot(first + slot)
-		x.pieces = append(x.pieces, piece{from: object.AppendScanKey(nil, at, 0, lo), to: object.AppendScanKey(nil, at, object.DBCount-1, hi+1), leaf: true})
-		return
-	}
-	for db := range uint8(object.DBCount) {
-		from := object.AppendScanKey(nil, object.Slot(first+slot), db, lo)
-		if r.Databases() {
-			from = object.AppendDatabaseKey(nil, object.Slot(first+slot), db)
-		}
-		x.pieces = append(x.pieces, piece{from: from, to: object.AppendScanKey(nil, object.Slot(first+slot), db, hi+1)})
-	}
-}
-
-// rowsIn returns how many rows this node had in a slot when it was scanned.
-func (tr *transfers) rowsIn(x *exchange, slot uint16) (n int) {
-	shape := tr.place.shape()
-	perSlot := shape.Leaves() / shape.Slots()
-	for l := range perSlot {
-		_, rows := tr.hashes().tree.Leaf(merkle.Leaf(int(slot)*perSlot + l))
-		n += rows
-	}
-	return n
 }
 
 // receiveFetched takes a page.

@@ -103,7 +103,7 @@ type Options struct {
 	Snapshot func(*Request) object.Snapshot
 	// Registers reports whether transactions may begin: no member is known to be of a version without registers. nil: the cluster has none.
 	Registers func() bool
-	// Upgraded reports whether every member has wire.FeatureLevel2. Until then, the node sends and stores only what commit 010f5807
+	// Upgraded reports whether every member has wire.OwnFeatureLevel. Until then, the node sends and stores only what commit 010f5807
 	// understands. It never turns false again, but nodes see it turn true at different times. nil: it is false.
 	Upgraded func() bool
 	// SyncTransactions reports whether a compound transaction that changes several rows is synced, so that a power cut cannot split it.
@@ -148,6 +148,9 @@ type Limits struct {
 	DeadWindow uint8
 	// CacheGrace is after how long what is dead of a cache's keys is purged without a deletion round (default 10 min).
 	CacheGrace Time
+	// AuditRows is how many stored rows one question compares (default 512). AuditBytes is after how many bytes an audit stores its
+	// position (default 16 MiB).
+	AuditRows, AuditBytes int
 	// Reissues is how often an operation is stamped again above what shadows it (default 4).
 	Reissues int
 	// TellRecent is from how many elements of a key on replicas that differ send each other recent changes in place of all (default 512).

@@ -23,7 +23,6 @@ func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.lost.spans = object.JoinSpans(append(slices.Clone(p.lost.spans), spans...))
 	p.participant.round, p.conductor.inSync, p.source.compares = nil, false, nil
 	p.store.Reset()
-	p.out.tree.touchAll()
 	p.transfers.plan(false)
 	p.agenda.wake(now)
 }
@@ -72,7 +71,6 @@ func (tr *transfers) regain() {
 		return
 	}
 	tr.lost.regained, tr.lost.spans = append(tr.lost.regained, tr.lost.spans...), nil
-	tr.out.tree.touchAll()
 }
 
 // beginHeal lets this node look for the rows that it has lost. What else it has to copy brings them too. Who is no owner needs none.
@@ -106,8 +104,7 @@ func (tr *transfers) healFromNext(now Time, t *transfer) {
 	case !ok:
 		tr.pause(now, t)
 	default:
-		t.begin(source)
-		t.x.scan.done, t.x.walks = true, true // nothing needs to be compared
+		t.x = &exchange{peer: source} // nothing needs to be compared
 		for _, s := range tr.lost.spans {
 			t.x.pieces = append(t.x.pieces, piece{from: s.Lo, to: s.Hi})
 		}

@@ -20,7 +20,7 @@ func TestBogusMoves(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.quiet = true
+		s.quiet, s.upgraded = true, seed%2 == 1
 		for _, c := range []string{"a: SET k 1", "a: HFILL h 700", "a: FLUSH", "a: SET l 1", "plan copying abc>cde", "adopt all"} {
 			if err := s.run(c); err != nil {
 				t.Fatal(err)
@@ -124,12 +124,16 @@ func walkQuestion(r *rand.Rand, a *actor) ([]byte, bool) {
 
 func bogusReply(r *rand.Rand, a *actor) []byte {
 	t := a.p.transfers.active
-	if t == nil || t.x == nil || !t.x.walks {
+	if t == nil || t.x == nil {
+		return nil
+	}
+	f, ok := t.x.finder.(*treeFinder)
+	if !ok || !f.scan.done {
 		return []byte{1, 'r'}
 	}
 	other := a.p.place.shape().New()
 	other.Set(merkle.Leaf(r.IntN(1024)), merkle.Sum{Hash: r.Uint64(), Rows: 1})
-	q, ok := t.x.walk.Next(a.p.hashes().tree)
+	q, ok := f.walk.Next(f.scan.tree)
 	if !ok {
 		return nil
 	}

@@ -19,8 +19,7 @@ type output struct {
 	ready   *Ready // in the stepMemory
 
 	opts *Options
-	tree *hashTree // in which writes mark their leaves; nil until rows are first compared
-	undo *undo     // in the stepMemory
+	undo *undo // in the stepMemory
 
 	durable uint64 // batches up to this number are durable
 	held    queue  // what waits for later batches
@@ -198,7 +197,6 @@ func (o *output) put(key, row []byte) {
 		o.ready.Batch = o.applied
 	}
 	o.step.rows = o.step.rows || key[0] != object.SpaceState
-	o.tree.touch(key)
 	o.opts.Elements.Put(key, row)
 	o.ready.Writes = append(rows.RoomForOne(o.ready.Writes), object.Write{Key: key, Row: row})
 }

@@ -105,7 +105,6 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		}
 		if m != pt.mark {
 			pt.putMark(m)
-			pt.out.tree.touchMortal()
 			pt.transfers.beginPurge(nil)
 		}
 		done = true

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
-	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -69,12 +67,6 @@ func (tr *transfers) purgeSome(t *transfer) {
 		lo = t.next
 	}
 	rows, size := 0, 0
-	if t.flushes == nil && !tr.alone {
-		if lo = tr.out.tree.nextToPurge(lo); lo == nil {
-			tr.active, tr.swept = nil, t.sweeps
-			return
-		}
-	}
 	t.next, tr.out.ready.Purge = nil, true
 	s := sweep{leftovers: leftovers{env: tr.env}}
 	var bad error
@@ -113,54 +105,6 @@ func (tr *transfers) purgeSome(t *transfer) {
 			tr.putPurged(db, tr.tombstones[db])
 		}
 	}
-}
-
-// nextToPurge returns the first engine key from one on where a purge may find work; nil if there is none. It skips the leaves that had nothing
-// mortal when they were scanned and were not written since. h may be nil.
-func (h *hashTree) nextToPurge(from []byte) []byte {
-	if h == nil || len(h.job.ranges) > 0 {
-		return from
-	}
-	shape, first := h.place.shape(), h.place.firstSlot
-	todo := slices.Clone(h.stale)
-	todo.addAll(h.mortal)
-	var padded [object.ScanKeyLen]byte // from may be the key of a slot or of a database
-	copy(padded[:], from)
-	slot, db, keyHash := object.ParseScanKey(padded[:])
-	slotOf := func(l merkle.Leaf) object.Slot { return first + object.Slot(shape.Range(l).Slot) }
-
-	l, ok := todo.next(shape.Leaf(uint16(slot-first), 0))
-	if !ok {
-		return nil
-	}
-	if slotOf(l) != slot {
-		return object.AppendSlotKey(nil, uint16(slotOf(l)))
-	}
-	here := shape.Leaf(uint16(slot-first), keyHash)
-	switch l, ok = todo.next(here); {
-	case !ok || slotOf(l) != slot: // the leaves of a slot begin again in each database
-		return object.AppendDatabaseKey(nil, slot, db+1)
-	case l == here:
-		return from
-	}
-	lo, _ := shape.Range(l).KeyHashes()
-	return object.AppendScanKey(nil, slot, db, lo)
-}
-
-// mayPurge reports whether purgeKey may change a key row at any mark, unless the reason is an element that is dead itself.
-func mayPurge(r *object.KeyRow, database object.Stamp, expires bool) bool {
-	if !r.HasElements {
-		return !expires && !r.Stored(database)
-	}
-	clear, lives := object.MaxOf(database, r.Tombstone), false
-	for i := range r.Summaries {
-		if r.Summaries[i].Floor != clear {
-			return true
-		}
-		lives = lives || r.Summaries[i].Count > 0
-	}
-	// A clear may cover rows of an index, which a scan for the tree does not see.
-	return !lives || len(r.Dead) > 0 || r.Packed == nil && (r.Dead == nil || !clear.IsZero())
 }
 
 // putPurged stores the tombstone of a database that has no rows left which the tombstone covers.

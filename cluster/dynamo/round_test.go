@@ -10,7 +10,6 @@ func TestNoRoundAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := s.nodes[0].p
-		p.hashes() // as on a node that once had others beside it
 		s.step(s.nodes[0], "begins a round", func(p *Partition) { p.BeginRound(s.now) })
 		if got, want := p.Round(), nodes > 1; got != want {
 			t.Errorf("%d nodes: a round runs: %t", nodes, got)

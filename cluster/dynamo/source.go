@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -37,20 +38,27 @@ type compare struct {
 	until  Time
 }
 
-// receiveCompare answers a question about the hash tree of this node's rows, once there is one.
+// receiveCompare answers the question of a finder.
 func (ts *transferSource) receiveCompare(now Time, from object.NodeID, m *wire.Compare) {
-	q, err := merkle.DecodeQuestion(m.Body)
 	switch {
 	case ts.place.self < 0:
 		ts.stats.Refused++
 		ts.out.reject(from, m, wire.StatusNotReplica)
-		return
-	case err != nil || q.Shape != ts.place.shape():
+	case ts.lost.any(): // its answer would say that the owners never had what is lost here
+		ts.out.reject(from, m, wire.StatusUnable)
+	case audit.IsQuestion(m.Body):
+		ts.answerRanges(from, m)
+	default:
+		ts.receiveTreeQuestion(now, from, m)
+	}
+}
+
+// receiveTreeQuestion answers a question about the hash tree of this node's rows, once there is one.
+func (ts *transferSource) receiveTreeQuestion(now Time, from object.NodeID, m *wire.Compare) {
+	q, err := merkle.DecodeQuestion(m.Body)
+	if err != nil || q.Shape != ts.place.shape() {
 		ts.stats.Refused++
 		ts.out.reject(from, m, wire.StatusError)
-		return
-	case ts.lost.any(): // its tree would say that the owners never had what is lost here
-		ts.out.reject(from, m, wire.StatusUnable)
 		return
 	}
 	i := slices.IndexFunc(ts.compares, func(c *compare) bool { return c.asker == from })
@@ -74,21 +82,21 @@ func (ts *transferSource) receiveCompare(now Time, from object.NodeID, m *wire.C
 	c := ts.compares[i]
 	again := c.open != nil && c.header.ID == m.ID
 	c.header, c.open, c.until = m.Header, &q, now+compareKeeps
-	if c.scan.done {
+	ts.agenda.wake(c.until)
+	switch {
+	case c.scan.done:
 		ts.answerCompare(c)
-		ts.agenda.wake(c.until)
-		return
-	}
-	if again {
+	case again:
 		ts.out.reject(from, m, wire.StatusOverloaded) // not yet
+	default:
+		ts.scanFor(c) // that is enough for a small partition
 	}
-	ts.agenda.wake(now)
 }
 
 // answerCompare answers the question that waits.
 func (ts *transferSource) answerCompare(c *compare) {
 	m := &wire.Compared{Header: ts.out.reply(&c.header)}
-	r, err := ts.hashes().tree.Answer(c.open)
+	r, err := c.scan.tree.Answer(c.open)
 	if err != nil {
 		m.Status = wire.StatusError
 	} else {
@@ -98,30 +106,36 @@ func (ts *transferSource) answerCompare(c *compare) {
 	ts.out.sendDurable(c.asker, m)
 }
 
-// tick goes on with the first tree that is asked about and not done, and lets go those that nobody asks about.
+// hasWork reports whether a question waits for work.
+func (ts *transferSource) hasWork() bool { return slices.ContainsFunc(ts.compares, (*compare).scans) }
+
+func (c *compare) scans() bool { return !c.scan.done }
+
+// work does one step's reading for the first question that waits. It stores nothing.
+func (ts *transferSource) work() {
+	if i := slices.IndexFunc(ts.compares, (*compare).scans); i >= 0 {
+		ts.scanFor(ts.compares[i])
+	}
+}
+
+func (ts *transferSource) scanFor(c *compare) {
+	if err := c.scan.step(ts.env); err != nil {
+		ts.out.event(Event{Kind: EventCorrupt, Err: err})
+		ts.out.send(c.asker, &wire.Compared{Header: ts.out.reply(&c.header), Status: wire.StatusUnable})
+		ts.compares = slices.DeleteFunc(ts.compares, func(other *compare) bool { return other == c })
+	} else if c.scan.done {
+		ts.answerCompare(c)
+	}
+}
+
+// tick drops the trees that nobody asks about.
 func (ts *transferSource) tick(now Time) {
 	ts.compares = slices.DeleteFunc(ts.compares, func(c *compare) bool { return c.until <= now })
-	for _, c := range ts.compares {
-		if c.scan.done {
-			continue
-		}
-		if err := ts.hashes().scanSome(&c.scan); err != nil {
-			ts.out.event(Event{Kind: EventCorrupt, Err: err})
-			ts.out.send(c.asker, &wire.Compared{Header: ts.out.reply(&c.header), Status: wire.StatusUnable})
-			c.until = now
-		} else if c.scan.done {
-			ts.answerCompare(c)
-		}
-		return
-	}
 }
 
 // wake lets the next tick come when a comparison needs it.
 func (ts *transferSource) wake() {
 	for _, c := range ts.compares {
-		if !c.scan.done {
-			ts.agenda.wake(1) // at once
-		}
 		ts.agenda.wake(c.until)
 	}
 }

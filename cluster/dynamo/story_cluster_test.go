@@ -268,6 +268,12 @@ func (s *stage) stepInto(v *visit, step func(*Partition)) {
 	if len(a.waiting) > 0 && !a.slow {
 		s.sync(v)
 	}
+	if a.p.Transfer().Serves { // without Move, which would also take this node's own transfer further
+		s.stepInto(v, func(p *Partition) {
+			p.beginStep()
+			p.source.work()
+		})
+	}
 }
 
 // drain does what Ready asks for.

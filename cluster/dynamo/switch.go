@@ -28,7 +28,6 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 		p.doWork(now)
 		return
 	}
-	p.out.tree.touchAll() // an owner leaves out the rows that it has purged
 	p.outOfSync.retain(p.place.owns)
 	p.hints.replays = nil // they name the epoch before: they go again
 	if tx := p.coord.ops.txns; tx != nil {

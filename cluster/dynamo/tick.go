@@ -31,6 +31,8 @@ func (l Limits) withDefaults() Limits {
 	setDefault(&l.RoundAsk, 100*Millisecond)
 	setDefault(&l.DeadWindow, 17)
 	setDefault(&l.CacheGrace, 600_000*Millisecond)
+	setDefault(&l.AuditRows, stepRows)
+	setDefault(&l.AuditBytes, 16<<20)
 	setDefault(&l.Reissues, 4)
 	setDefault(&l.TellRecent, rows.LongElements)
 	setDefault(&l.PackBytes, object.PackMax)
@@ -182,9 +184,7 @@ func (p *Partition) Tick(now Time) {
 		tx.tick(now)
 	}
 	p.transfers.tick(now)
-	if len(p.source.compares) > 0 {
-		p.agenda.add(work{kind: workCompares})
-	}
+	p.source.tick(now)
 	p.conductor.tick(now)
 	p.doWork(now)
 	p.setTimer()

@@ -43,6 +43,8 @@ type TransferStatus struct {
 	Unsynced bool
 	// Left: this node has lost rows, and Move needs to see what is left of them. See Lose.
 	Left bool
+	// Serves: Move has work for another node's comparison, whatever the other fields say.
+	Serves bool
 	// Rows and Bytes were taken in, or handed over and let go, since the role began: Move is paced by how Bytes grows.
 	Rows, Bytes uint64
 }
@@ -123,7 +125,11 @@ func (tr *transfers) awaitsCopy() bool {
 }
 
 // Transfer returns what there is to be moved. A driver asks after NewPartition and SwitchRing, and around each Move.
-func (p *Partition) Transfer() TransferStatus { return p.transfers.status() }
+func (p *Partition) Transfer() TransferStatus {
+	s := p.transfers.status()
+	s.Serves = p.source.hasWork()
+	return s
+}
 
 func (tr *transfers) status() TransferStatus {
 	t := tr.active
@@ -132,22 +138,21 @@ func (tr *transfers) status() TransferStatus {
 	}
 	s := TransferStatus{Role: t.role, Done: t.done, Rows: t.rows, Bytes: t.bytes, Busy: t.settles || t.unsynced || t.paused != 0, Unsynced: t.unsynced, Left: tr.lost.any()}
 	if x := t.x; x != nil {
-		more := !x.scan.done || !x.walks || !x.walk.Ended() && len(x.asks) == 0 ||
-			x.walk.Ended() && len(x.asks) < maxAsks && len(x.leaves)+len(x.pieces) > 0 && !t.does.waits(x) || len(x.asks) == 0
-		s.Busy = s.Busy || !more && len(x.pages) == 0
+		s.Busy = s.Busy || !x.canFind() && !x.canPage(t.does) && !x.ended() && len(x.pages) == 0
 	}
 	return s
 }
 
-// Repairs reports whether this node has something to copy or to remove because of a round: Move does it.
+// Repairs reports whether this node has something to copy or to remove because of a round, or to read for another node: Move does it.
 func (p *Partition) Repairs() bool {
-	return p.transfers.active != nil && p.transfers.active.role.repairs()
+	return p.transfers.active != nil && p.transfers.active.role.repairs() || p.source.hasWork()
 }
 
 // Move is the step that goes on with a copy or with clearing, by a bounded piece of work: a few hundred rows are scanned, or a
 // question is sent. It does nothing when there is nothing to do.
 func (p *Partition) Move(now Time) {
 	p.beginStep()
+	p.source.work()
 	p.transfers.move(now)
 }
 
@@ -173,7 +178,7 @@ func (tr *transfers) move(now Time) {
 	case t.role == TransferHeal:
 		tr.healFromNext(now, t)
 	case t.role == TransferRepair && tr.host.Alive(t.copies.from):
-		t.begin(t.copies.from)
+		tr.begin(t, t.copies.from)
 	case t.role == TransferRepair:
 		tr.pause(now, t)
 	default:
@@ -198,9 +203,6 @@ func (tr *transfers) exchanged(now Time, t *transfer) {
 	}
 	tr.copiedDurably(t)
 }
-
-// begin begins an exchange with a peer.
-func (t *transfer) begin(peer object.NodeID) { t.x = &exchange{peer: peer} }
 
 // choose returns which of the candidates to turn to next: the first that is alive, but rather not the one that failed last.
 func (tr *transfers) choose(t *transfer, candidates []ring.NodeID, fit func(object.NodeID) bool) (object.NodeID, bool) {

@@ -31,7 +31,6 @@ const (
 	workSwitch                           // there is another ring
 	workClaim                            // it is known who runs writes
 	workUnasked                          // a node could not be asked for the claim
-	workCompares                         // somebody compares rows with this node's
 	workTransactions                     // transactions may go on
 	workSettle                           // the register has no leader any more
 	workDecide                           // a decisive vote has more entries
@@ -93,8 +92,6 @@ func (p *Partition) doWorks(now Time) {
 			p.voter.decide(now)
 		case workSettle:
 			p.voter.settle(now)
-		case workCompares:
-			p.source.tick(now)
 		default:
 			if op := p.coord.ops.find(w.op); op != nil {
 				p.coord.workOn(now, op, w)

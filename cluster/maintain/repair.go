@@ -184,7 +184,7 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
 				r.mu.Unlock()
 			case s.Unsynced:
 				unsynced = append(unsynced, i)
-			case !s.Busy:
+			case !s.Busy || s.Serves:
 				p.Move()
 				bytes += max(p.Core().Transfer().Bytes, s.Bytes) - s.Bytes
 				busy = true

@@ -47,7 +47,7 @@ func (n *node) watchTransfer(p int) {
 			n.step(p, func(part *dynamo.Partition) { part.Synced(n.time()) })
 		})
 	}
-	if s.Role == dynamo.TransferNone || s.Done || s.Busy || t.armed {
+	if !canMove(s) || t.armed {
 		return
 	}
 	t.armed = true
@@ -58,7 +58,7 @@ func (n *node) watchTransfer(p int) {
 	w.after(in, n, func() {
 		n.transfers[p].armed = false
 		s := n.parts[p].Transfer()
-		if s.Role == dynamo.TransferNone || s.Done || s.Busy {
+		if !canMove(s) {
 			return
 		}
 		w.trace.line(w.now, n.index, onMove, [3]uint64{uint64(p), uint64(s.Role), s.Rows}, nil)
@@ -73,6 +73,11 @@ func (n *node) watchTransfer(p int) {
 		n.forgetting = false
 		n.moving(p)
 	})
+}
+
+// canMove reports whether Move has something to do.
+func canMove(s dynamo.TransferStatus) bool {
+	return s.Serves || s.Role != dynamo.TransferNone && !s.Done && !s.Busy
 }
 
 // moving lets those crash that were aimed at.

@@ -58,7 +58,7 @@ func Rondo() Rules {
 			"cluster/rows":       {"engine/stream", "engine/hll", "cluster/elementcache", "cluster/wire", "engine/object"},
 			"cluster/rows/draft": {"engine/object"},
 			"cluster/register":   {"cluster/codec", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/dynamo":     {"internal/sickness", "cluster/internal/batch", "cluster/register", "cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
+			"cluster/dynamo":     {"internal/sickness", "cluster/internal/audit", "cluster/internal/batch", "cluster/register", "cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":     {"internal/sickness", "cluster/codec", "engine/object"},
 			"cluster/peer":       {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding":   {"cluster/ring", "engine/object"},
@@ -81,6 +81,7 @@ func Rondo() Rules {
 
 			"cluster/internal/view":     {"internal/sickness", "cluster/dynamo", "cluster/hlc", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/internal/vitals":   {"cluster/internal/view", "cluster/ask", "cluster/codec", "engine/object", "internal/sickness"},
+			"cluster/internal/audit":    {"cluster/codec", "engine/object"},
 			"cluster/internal/ticker":   {"cluster/internal/view", "cluster/dynamo"},
 			"cluster/internal/busy":     {"cluster/internal/view", "cluster/internal/ticker", "cluster/dynamo", "cluster/wire", "engine/object"},
 			"cluster/internal/ceiling":  {"cluster/internal/view", "cluster/dynamo", "cluster/hlc", "engine/object"},
@@ -213,7 +214,7 @@ func Rondo() Rules {
 			"golang.org/x/sys":                    {"bench", "bench/disk", "bench/internal/delay", "bench/proc", "bench/raw", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server/conn", "server/internal/info", "cmd/...", "internal/..."},
 		},
 		Pure: []string{
-			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/batch",
+			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/batch", "cluster/internal/audit",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness",

@@ -1,0 +1,155 @@
+package dynamo
+
+import (
+	"bytes"
+
+	"github.com/rondokv/rondo/cluster/internal/audit"
+	"github.com/rondokv/rondo/cluster/merkle"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// leavesInStep is into how many leaves the rows of one step are divided.
+const leavesInStep = 32
+
+// rangeFinder compares the stored rows of a range. It sends one hash for the rows of each step, and the hashes of their leaves only if the
+// peer's rows differ. The peer keeps no state, and answers each question in one step.
+type rangeFinder struct {
+	next, end []byte
+	limit     int         // the range ends early after this many bytes; 0 for no limit
+	read      int         // bytes
+	differs   object.Span // includes all leaves that have differed; zero for none
+}
+
+// rangeAsk is a question of a rangeFinder.
+type rangeAsk struct {
+	audit.Question
+	root bool // only its Root was sent
+}
+
+func (f *rangeFinder) ended() bool { return bytes.Compare(f.next, f.end) >= 0 }
+
+func (f *rangeFinder) ready(x *exchange) bool {
+	return !f.ended() && len(x.pieces) == 0 && len(x.asks) < maxAsks
+}
+
+func (f *rangeFinder) find(tr *transfers, now Time, t *transfer) error {
+	b := budget{rows: tr.opts.Limits.AuditRows, bytes: stepBytes}
+	q, whole := audit.Question{From: f.next}, b
+	var sum uint64
+	leafBegan := b
+	scan := rowHashes{leftovers: leftovers{env: tr.env}}
+	next, err := scan.each(object.Span{Lo: f.next, Hi: f.end}, &b, func(key []byte, _ *object.RowKey, hash uint64) {
+		if sum != 0 && (leafBegan.rows-b.rows >= whole.rows/leavesInStep || leafBegan.bytes-b.bytes >= whole.bytes/leavesInStep) {
+			q.Leaves = append(q.Leaves, audit.Leaf{End: bytes.Clone(key), Hash: sum})
+			sum, leafBegan = 0, b
+		}
+		sum ^= hash
+	})
+	if err != nil {
+		return err
+	}
+	q.Leaves = append(q.Leaves, audit.Leaf{End: next, Hash: sum})
+	f.next, f.read = next, f.read+whole.bytes-b.bytes
+	if f.limit > 0 && f.read >= f.limit {
+		f.end = next
+	}
+	t.begun = true
+	f.ask(tr, now, t.x, rangeAsk{Question: q, root: len(q.Leaves) > 1})
+	return nil
+}
+
+func (*rangeFinder) ask(tr *transfers, now Time, x *exchange, a rangeAsk) {
+	sent := a.Question
+	if a.root {
+		sent = sent.Root()
+	}
+	body := sent.Append(nil)
+	tr.askPeer(now, x, &ask{about: askTree, ranges: a, carries: CarryTime(len(body))}, func(h wire.Header) wire.Message {
+		return &wire.Compare{Header: h, Body: body}
+	})
+}
+
+func (f *rangeFinder) compared(tr *transfers, now Time, t *transfer, a *ask, verdicts []byte) error {
+	q, x := a.ranges.Question, t.x
+	if a.ranges.root {
+		if !bytes.Equal(verdicts, []byte{audit.Same}) {
+			f.ask(tr, now, x, rangeAsk{Question: q})
+		}
+		return nil
+	}
+	if len(verdicts) != len(q.Leaves) {
+		return audit.ErrMalformed
+	}
+	from := q.From
+	for i, l := range q.Leaves {
+		if verdicts[i] != audit.Same {
+			f.differs = hull(f.differs, object.Span{Lo: from, Hi: l.End})
+			d := merkle.Difference{Mine: someRows(l.Hash != 0), Theirs: someRows(verdicts[i] != audit.Empty)}
+			if t.does.wants(&d) {
+				x.addPiece(from, l.End)
+			}
+		}
+		from = l.End
+	}
+	return nil
+}
+
+// someRows returns a sum that only says whether there are rows.
+func someRows(some bool) merkle.Sum {
+	if some {
+		return merkle.Sum{Rows: 1}
+	}
+	return merkle.Sum{}
+}
+
+// hull returns the smallest span that includes two spans, of which each may be zero.
+func hull(a, b object.Span) object.Span {
+	if b.Lo != nil && (a.Lo == nil || bytes.Compare(b.Lo, a.Lo) < 0) {
+		a.Lo = b.Lo
+	}
+	if bytes.Compare(b.Hi, a.Hi) > 0 {
+		a.Hi = b.Hi
+	}
+	return a
+}
+
+// addPiece adds a range to the pieces, as a part of the last piece if they are adjacent.
+func (x *exchange) addPiece(from, to []byte) {
+	if last := len(x.pieces) - 1; last >= 0 && bytes.Equal(x.pieces[last].to, from) {
+		x.pieces[last].to = to
+		return
+	}
+	x.pieces = append(x.pieces, piece{from: from, to: to})
+}
+
+// answerRanges answers the question of a rangeFinder.
+func (ts *transferSource) answerRanges(from object.NodeID, m *wire.Compare) {
+	q, err := audit.ParseQuestion(m.Body)
+	lo, hi := ts.place.bounds()
+	if err != nil || bytes.Compare(q.From, lo) < 0 || bytes.Compare(q.End(), hi) > 0 {
+		ts.stats.Refused++
+		ts.out.reject(from, m, wire.StatusError)
+		return
+	}
+	sums, at := make([]uint64, len(q.Leaves)), 0
+	b := budget{rows: 2 * ts.opts.Limits.AuditRows, bytes: 2 * stepBytes}
+	scan := rowHashes{leftovers: leftovers{env: ts.env}}
+	reached, err := scan.each(object.Span{Lo: q.From, Hi: q.End()}, &b, func(key []byte, _ *object.RowKey, hash uint64) {
+		for bytes.Compare(key, q.Leaves[at].End) >= 0 {
+			at++
+		}
+		sums[at] ^= hash
+	})
+	if err != nil {
+		ts.unable(from, m, object.KeyRef{}, err)
+		return
+	}
+	verdicts := make([]audit.Verdict, len(q.Leaves))
+	for i, l := range q.Leaves {
+		if bytes.Compare(l.End, reached) <= 0 {
+			verdicts[i] = l.Judge(sums[i])
+		}
+	}
+	ts.out.sendDurable(from, &wire.Compared{Header: ts.out.reply(&m.Header), Body: verdicts})
+}
