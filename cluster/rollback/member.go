@@ -129,6 +129,8 @@ func (d *Detector) StatusFor(to object.NodeID) Status {
 	if ok {
 		list = append(list, d.members[at])
 	}
+	own, _ := d.members.search(d.wanted.Node)
+	at += own * spreadAtOnce // so a new member hears other requirements from each peer
 	for range min(spreadAtOnce, len(d.members)) {
 		d.sent[to]++
 		list = append(list, d.members[(at+d.sent[to])%len(d.members)])

@@ -33,6 +33,7 @@ func (w *world) found() {
 	if err != nil {
 		panic(err)
 	}
+	d.Nearest = p.parties.nearest
 	w.docs, w.rings, w.adoptedBy, w.copiedBy = make([]*ring.Document, 1), make([]*ring.Ring, 1), make([]uint64, 1), make([]uint64, 1)
 	w.take(d)
 	w.least = w.ring.Replicas()
@@ -88,6 +89,7 @@ func (w *world) decided(n *node, d *ring.Document) {
 	}
 	w.countStage(before, d)
 	w.take(d)
+	parties{w: w}.checkFence(w.rings[before.Epoch])
 	for key := range w.plan.keys {
 		if p := w.partitionOf(w.plan.keys[key].slot); d.Since[p] == d.Epoch {
 			w.unsettle(key)

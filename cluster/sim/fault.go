@@ -230,6 +230,10 @@ func (w *world) inflict(f fault, a, b *node, mask uint64, lasts Time, r rng) {
 	case faultHandBack:
 		w.handBack(r)
 	case faultRollBack:
+		if w.plan.parties.recipes {
+			parties{w, r}.strike()
+			return
+		}
 		w.rollBack(r)
 	}
 }

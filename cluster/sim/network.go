@@ -52,6 +52,7 @@ func (w *world) send(from *node, e dynamo.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.countMessage(kind)
+	parties{w: w}.checkPurge(e.Message)
 	lost := anyPart(e.Message, func(m wire.Message) bool { return w.burial.watch(w, from, m) || w.vote.intercepts(from, to, m) })
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))

@@ -24,6 +24,7 @@ func (w *world) scheduleOrders() {
 	if w.plan.rings.changes {
 		w.orders = newRNG(w.seed, drawOrders)
 		relabeller{w, newRNG(w.seed, drawLabels)}.start()
+		parties{w, newRNG(w.seed, drawParties+1)}.toggle()
 		w.after(w.orders.around(w.plan.rings.every), nil, w.order)
 	}
 }

@@ -97,6 +97,7 @@ type plan struct {
 	detect   Time // the fastest failure detector's interval
 
 	rings     ringPlan
+	parties   partyPlan
 	register  registerPlan
 	upgrades  bool // see upgrade
 	mixed     bool // see drawMixed
@@ -134,6 +135,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawRing(r)
 	rings := newRNG(seed, drawRings)
 	p.drawRings(rings, c.Without)
+	p.drawParties(seed)
 	p.drawKeys(r)
 	p.drawTallies(newRNG(seed, drawTallies))
 	p.drawScripts(newRNG(seed, drawScripts))

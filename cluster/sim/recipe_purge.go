@@ -25,6 +25,9 @@ func cacheLifetime(name []byte) int64 {
 func (p *plan) drawPurges(r rng, without FaultSet) {
 	g := &p.rings
 	drawn, recipe := r.chance(0.1), oneOf(r, faultHandBack, faultRollBack)
+	if p.parties.recipes {
+		drawn, recipe = true, faultRollBack
+	}
 	if !drawn || p.profile != ProfileChaos || g.staged || p.faults[faultBury].every > 0 || len(p.members) < 3 {
 		return
 	}

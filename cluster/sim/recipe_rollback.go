@@ -44,7 +44,7 @@ func (w *world) purge(key int, then func()) {
 	w.burial = burial{by: primary}
 	w.beginRound(key)
 	w.await(func() bool { return primary.up && primary.parts[p].Stats().RoundsForgot > before }, func() {
-		w.after(2*w.plan.rings.look, nil, then)
+		w.after(w.plan.spreadTime(), nil, then)
 	})
 }
 
@@ -58,7 +58,7 @@ func (w *world) joinOne(r rng, then func()) {
 	w.staging = w.now + 3*second
 	w.insist(8, ring.Change{Kind: ring.Join, Member: ring.Member{Node: n.place}})
 	w.await(func() bool { return w.doc.Member(n.place.ID) != nil && w.settledRing() == "" }, func() {
-		w.after(2*w.plan.rings.look, nil, then)
+		w.after(w.plan.spreadTime(), nil, then)
 	})
 }
 

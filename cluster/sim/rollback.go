@@ -42,6 +42,13 @@ func (g *guard) Require(c rollback.Checkpoint, mark object.HLC) bool {
 	return g.detector.Require(c, mark)
 }
 
+// RequireOf implements dynamo.MemberCheckpoints.
+func (g *guard) RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) bool {
+	g.detector.RequireOf(members, c, mark)
+	g.react()
+	return g.detector.RequireOf(members, c, mark)
+}
+
 // react saves the record, at once unless the disk is slow, and stops a node that was found rolled back.
 func (g *guard) react() {
 	n, w := g.n, g.n.w
@@ -76,7 +83,7 @@ func (g *guard) statusFor(peer *node) rollback.Status {
 	if !g.hasMember(peer) {
 		return rollback.Status{}
 	}
-	return g.detector.Status()
+	return g.detector.StatusFor(peer.id)
 }
 
 func (g *guard) hear(s rollback.Status) {
@@ -113,7 +120,7 @@ func (g *guard) admits(p *parcel) bool {
 		hello = rollback.Status{}
 	}
 	w.totals.Checks[checkRollback]++
-	if !g.detector.Admits(hello) {
+	if !g.detector.AdmitsMember(from.id, hello) {
 		return false
 	}
 	if running && from.guard.oldDisk && g.hasMember(from) {

@@ -97,6 +97,7 @@ To name a node, give its name, its id or one of its addresses.`,
 	f.StringSliceVar(&dcs, "dc", nil, "node=name, or all=name: name or rename the datacenter of members")
 	f.StringSliceVar(&racks, "rack", nil, "node=name: change a member's rack")
 	f.StringVar(&replicas, "replicas", "", "new number of replicas, in total or by datacenter: eu=3,us=3")
+	f.StringVar(&x.Fallbacks, "fallbacks", "", "which nodes may keep a partition's hints: all, or nearest for large clusters")
 	return o.bind(cmd, true, false)
 }
 

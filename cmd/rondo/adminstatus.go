@@ -138,6 +138,9 @@ func ringText(p *adminapi.Ring, wide bool) string {
 	if p.Copies != nil {
 		text += copiesText(p.Copies) + "\n"
 	}
+	if p.Fallbacks == "nearest" {
+		text += "only the nearest fallbacks keep hints\n"
+	}
 	for _, r := range p.Relaxed {
 		text += "placement rule not met: " + r + "\n"
 	}

@@ -13,6 +13,7 @@ type Change struct {
 	Racks      []Label        `json:"racks,omitempty"`
 	Replicas   int            `json:"replicas,omitempty"`
 	PerDC      map[string]int `json:"replicas_by_dc,omitempty"`
+	Fallbacks  string         `json:"fallbacks,omitempty"` // all or nearest
 	AcceptLoss bool           `json:"accept_data_loss,omitempty"`
 	Survivors  []string       `json:"survivors,omitempty"`
 	Auto       bool           `json:"auto,omitempty"`

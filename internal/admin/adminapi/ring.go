@@ -88,6 +88,8 @@ type Ring struct {
 	Relaxed    []string `json:"relaxed,omitempty"`   // placement rules that cannot be met
 	Members    []Member `json:"members"`
 
+	Fallbacks string `json:"fallbacks,omitempty"` // which nodes may keep hints: all or nearest
+
 	// Unwritable counts the partitions with a majority alive, but without a majority that accepts writes.
 	Unwritable int `json:"partitions_unwritable,omitempty"`
 

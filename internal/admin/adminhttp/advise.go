@@ -75,6 +75,7 @@ func (api *API) adviceFacts(ctx context.Context) advise.Facts {
 func ringFacts(m *member.Membership, f *advise.Facts) []advise.Member {
 	c, v := m.View(), m.Gossip().View()
 	f.Replicas, f.PerDC, f.Epoch, f.Stage, f.Moving = c.Document.Replicas, c.Document.PerDC, uint64(c.Document.Epoch), c.Document.Stage.String(), len(c.Document.Moving)
+	f.Slots, f.Fallbacks = c.Document.Slots, string(c.Ring.FallbackRule())
 	alive, vnodes, all := map[object.NodeID]bool{}, map[object.NodeID]int{}, 0
 	for i := range c.Document.Members {
 		id := object.NodeID(c.Document.Members[i].ID)

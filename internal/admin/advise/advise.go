@@ -31,6 +31,9 @@ type Facts struct {
 	Partial  int            `json:"partial"`         // partitions that lack a replica
 	Members  []Member       `json:"members"`         // by id
 	Error    string         `json:"error,omitempty"` // why the stage is not known
+
+	Slots     int    `json:"slots_per_partition,omitempty"`
+	Fallbacks string `json:"fallbacks,omitempty"` // a ring.FallbackRule
 }
 
 // Member is the facts about one member.

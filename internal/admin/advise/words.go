@@ -19,6 +19,7 @@ func (a *advisor) warn() {
 		a.say("partial", "%s an unreachable replica. If one more node fails, QUORUM may fail", plural(f.Partial, "partition has", "partitions have"))
 	}
 	a.warnOfSharing()
+	a.warnOfSize()
 	for _, g := range a.groups {
 		if r := countDomains(g.nodes); racked(g.nodes) && r < min(g.copies, len(g.nodes)) {
 			a.say("few-racks", "%s%d replicas of each key share %s, so QUORUM may fail if a rack is lost. Put new nodes in another rack",
