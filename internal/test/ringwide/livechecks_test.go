@@ -38,7 +38,7 @@ func standaloneChecks() checks {
 		"acllog-max-len":            replies("1", "ACL LOG RESET; AUTH a x; AUTH b x; ACL LOG", "*1\r\n"),
 		"latency-monitor-threshold": replies("1", "EVAL "+slowScript+" 0; LATENCY LATEST", "command"),
 		"proto-max-bulk-len":        replies("512mb", "GETBIT k 1000000000", ":0"),
-		"tracking-table-max-keys":   replies("1", "CLIENT TRACKING ON; GET a; GET b; GET c; GET d; INFO stats", "tracking_total_keys:1\r"),
+		"tracking-table-max-keys":   checkTrackedKeys,
 		"slowlog-log-slower-than": func(x *trial) {
 			x.set("-1")
 			replies("0", "ECHO marker; SLOWLOG GET", "marker")(x)
@@ -269,4 +269,16 @@ func checkCloseOnTimeout(x *trial) {
 		defer x.nodes[1].Signal(syscall.SIGCONT)
 		return x.closes(harness.AppendCommand(nil, "SET", key, "w"))
 	})
+}
+
+// checkTrackedKeys waits for each count, because flushes and a lower limit invalidate keys in the background.
+func checkTrackedKeys(x *trial) {
+	tracks := func(count string) func() bool {
+		return func() bool {
+			return strings.Contains(x.do("CLIENT TRACKING ON; GET a; GET b; GET c; GET d; INFO stats"), "tracking_total_keys:"+count+"\r")
+		}
+	}
+	await(x.T, "four keys are tracked", tracks("4"))
+	x.set("1")
+	await(x.T, "one key is tracked", tracks("1"))
 }
