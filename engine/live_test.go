@@ -12,12 +12,13 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// TestFlippedDeadLog damages a log that Pebble keeps though its rows are in tables: the store is whole and opens, and loses nothing.
+// TestFlippedDeadLog damages a log that is still there though its rows are in tables: the store is whole and opens, and loses nothing.
 func TestFlippedDeadLog(t *testing.T) {
 	dir := t.TempDir()
 	o := small(Options{})
 	s := mustOpen(t, dir, o)
 	defer s.Close()
+	defer s.fs.Kept().Pin()()
 	for i := range 4 {
 		put(t, s, i, "in a table")
 		if err := s.Flush(); err != nil {
@@ -31,7 +32,7 @@ func TestFlippedDeadLog(t *testing.T) {
 		if err != nil || len(logs) < 2 {
 			t.Fatalf("no dead log was kept: %v, %v", logs, err)
 		}
-		flip(t, logs[0], 20)
+		flip(t, logs[len(logs)-2], 20)
 		o.AcceptDataLoss = accept
 		left := mustOpen(t, found, o)
 		for i := range 5 {

@@ -126,11 +126,6 @@ func (r *reclaimer) due() bool {
 // round surveys the tables and compacts the dead ranges. It returns the bytes that the survey has read, and the first error.
 func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	written, e := r.written(), r.effort()
-	if r.disk.full.Load() && r.buffer.used() > 0 { // its rows keep logs on the disk
-		if err := r.flush(stripesOf([]byte{0}, []byte{0xff})); err != nil {
-			return 0, err
-		}
-	}
 	tables, err := r.tables.list()
 	if err != nil {
 		return 0, err

@@ -8,8 +8,12 @@ import (
 	"github.com/rondokv/rondo/engine/logfs"
 )
 
+// emptyEvery is the shortest pause between two flushes of the whole write buffer on a full disk. Its rows keep logs on the disk.
+const emptyEvery = 500 * time.Millisecond
+
 // runDrain brings stripes of the write buffer into tables when they are due.
 func (s *Store) runDrain() {
+	var emptied time.Time
 	for {
 		select {
 		case <-s.stop:
@@ -19,7 +23,11 @@ func (s *Store) runDrain() {
 			return
 		case <-s.buffer.full:
 		}
-		if due := s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks); due != 0 {
+		due := s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks)
+		if s.disk.full.Load() && s.buffer.used() > 0 && time.Since(emptied) >= emptyEvery {
+			due, emptied = stripesOf([]byte{0}, []byte{0xff}), time.Now()
+		}
+		if due != 0 {
 			if s.retire(due) != nil { // it has latched, or no files can be created
 				s.pause(logfs.RetryPause)
 			}

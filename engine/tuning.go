@@ -56,6 +56,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		FormatMajorVersion:          rowsFormat,
 		MemTableSize:                uint64(s.opts.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
+		Cleaner:                     promptCleaner{},
 		L0CompactionThreshold:       2 * l0Compaction, // Pebble compares it with twice the sublevels
 		L0StopWritesThreshold:       l0Stop,
 		LBaseMaxBytes:               levelBase * bufferBytes(s.opts.MemTableBytes),
