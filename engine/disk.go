@@ -31,7 +31,15 @@ func (d Disk) SetReserve(bytes int64) { d.gauge.reserve.Store(bytes) }
 func (d Disk) Full() bool { return d.gauge.full.Load() }
 
 // RefusesDeletes reports whether ApplyFreeing is refused too.
-func (d Disk) RefusesDeletes() bool { return d.Full() && d.ReserveLeft() < 0.25 }
+func (d Disk) RefusesDeletes() bool { return d.Full() && d.gauge.left() < d.gauge.floors().deletes }
+
+// ReserveLow reports whether the rest of the reserve is needed for deletes and compactions.
+func (d Disk) ReserveLow() bool { return d.gauge.left() < d.gauge.floors().low }
+
+// DelaysDeletes reports whether clients should wait with their deletes until space has returned. That lasts a few seconds at most.
+func (d Disk) DelaysDeletes() bool {
+	return d.Full() && d.ReserveLow() && d.gauge.throttle.delays(time.Now())
+}
 
 // Exhausted reports whether even the node's own state cannot be stored.
 func (d Disk) Exhausted() bool { return d.gauge.exhausted() }
@@ -43,11 +51,6 @@ const recentlyFull = 5 * time.Minute
 func (d Disk) RecentlyFull() bool {
 	at := d.gauge.fullAt.Load()
 	return d.Full() || at != nil && time.Since(*at) < recentlyFull
-}
-
-// ReserveLeft returns the free space divided by the reserve.
-func (d Disk) ReserveLeft() float64 {
-	return float64(d.gauge.free.Load()-d.gauge.spent.Load()) / float64(d.gauge.reserve.Load())
 }
 
 // diskGauge keeps writes from filling the disk. It asks the file system after every recheckBytes written, and in the background
@@ -64,7 +67,30 @@ type diskGauge struct {
 	full  atomic.Bool
 
 	fullAt atomic.Pointer[time.Time] // when a check last found full set; nil: never
+
+	throttle deleteThrottle
 }
+
+// logSpace is the most disk space that compactions leave to the logs.
+const logSpace = 32 << 20
+
+// floors are the amounts of free space below which each kind of write stops, from the highest to the lowest.
+type floors struct {
+	data        int64 // writes that add data
+	low         int64 // deletes at full speed
+	deletes     int64
+	compactions int64 // a log that finds no space would stop the store
+	state       int64 // a member cannot even read unless it stores its clock
+}
+
+func (d *diskGauge) floors() floors {
+	reserve := d.reserve.Load()
+	logs := min(reserve/8, logSpace)
+	return floors{data: reserve, low: reserve / 4 * 3, deletes: reserve / 4, compactions: logs, state: logs / 2}
+}
+
+// left returns an estimate of the free space.
+func (d *diskGauge) left() int64 { return d.free.Load() - d.spent.Load() }
 
 // recheckBytes bounds the error of the count.
 const recheckBytes = 4 << 20
@@ -76,8 +102,7 @@ func newDiskGauge(fs vfs.FS, dir string, reserve int64, buffered func() int64) *
 	return d
 }
 
-// admit reports whether size bytes may be written. Writes that free room may use three quarters of the reserve. The last quarter
-// is for Pebble: log rotation, and compactions that free room.
+// admit reports whether size bytes may be written. Only writes that free space may use the reserve.
 func (d *diskGauge) admit(size int64, freeing bool) error {
 	reserve := d.reserve.Load()
 	if reserve < 0 {
@@ -86,12 +111,15 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	if spent := d.spent.Add(size); spent >= recheckBytes {
 		d.check()
 	}
-	floor := reserve
+	floor := d.floors().data
 	if freeing {
-		floor /= 4
+		floor = d.floors().deletes
 	}
-	free := d.free.Load() - d.spent.Load()
-	if free >= floor && (freeing || !d.full.Load()) {
+	free, full := d.left(), d.full.Load()
+	if free >= floor && (freeing || !full) {
+		if full {
+			d.throttle.add(size, reserve, time.Now())
+		}
 		return nil
 	}
 	if !freeing {
@@ -101,8 +129,7 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	return fmt.Errorf("%w: %d MiB left at %s, %d MiB are kept in reserve", ErrDiskFull, free>>20, d.dir, floor>>20)
 }
 
-// admitState is admit for a small row of the node's state. A member cannot even read unless it stores its clock, so such a row may use half
-// of the space that compactions leave to the logs.
+// admitState is admit for a small row of the node's state.
 func (d *diskGauge) admitState(size int64) error {
 	if d.exhausted() {
 		return d.admit(size, true)
@@ -112,11 +139,10 @@ func (d *diskGauge) admitState(size int64) error {
 }
 
 func (d *diskGauge) exhausted() bool {
-	reserve := d.reserve.Load()
-	return reserve >= 0 && d.free.Load()-d.spent.Load() < min(reserve/8, logSpace)/2
+	return d.reserve.Load() >= 0 && d.left() < d.floors().state
 }
 
-// admitCompaction counts bytes that a compaction writes, and reports whether it may go on. A log that finds no space would stop the store.
+// admitCompaction counts bytes that a compaction writes, and reports whether it may go on.
 func (d *diskGauge) admitCompaction(size int64) bool {
 	if spent := d.spent.Add(size); spent >= recheckBytes {
 		d.check()
@@ -124,13 +150,9 @@ func (d *diskGauge) admitCompaction(size int64) bool {
 	return d.fits(1)
 }
 
-// logSpace is the most disk space that compactions leave to the logs.
-const logSpace = 32 << 20
-
-// fits reports whether a compaction may write size bytes. It leaves an eighth of the reserve to the logs, up to logSpace.
+// fits reports whether a compaction may write size bytes.
 func (d *diskGauge) fits(size int64) bool {
-	reserve := d.reserve.Load()
-	return reserve < 0 || size <= max(0, d.free.Load()-d.spent.Load()-min(reserve/8, logSpace))
+	return d.reserve.Load() < 0 || size <= max(0, d.left()-d.floors().compactions)
 }
 
 // refuses returns nil unless writes that take room are refused.
@@ -139,7 +161,7 @@ func (d *diskGauge) refuses() error {
 		return nil
 	}
 	return fmt.Errorf("%w: %d MiB left at %s; only deletes are accepted until %d MiB are free",
-		ErrDiskFull, max(0, d.free.Load()-d.spent.Load())>>20, d.dir, (d.reserve.Load()*9/8)>>20)
+		ErrDiskFull, max(0, d.left())>>20, d.dir, (d.reserve.Load()*9/8)>>20)
 }
 
 // check asks the file system. Once full, the store stays full until an eighth more than the reserve is free, so that its state

@@ -107,6 +107,8 @@ type Options struct {
 	Writable func() error
 	// AnyDiskFull reports whether the disk of some member is full; nil: none ever is. It must not wait.
 	AnyDiskFull func() bool
+	// DelaysDeletes reports whether writes that add no data must wait for disk space; nil: never. It must not wait itself.
+	DelaysDeletes func() bool
 	// Log syncs the node's log; nil refuses WAITAOF.
 	Log *LogSyncer
 	// OnShutdown is called once, on its own goroutine, when a client sends SHUTDOWN. It should stop the process.

@@ -60,7 +60,7 @@ func (g *pauseGate) state(now int64, write bool) (wait int64, changed <-chan str
 	return g.until - now, g.opened
 }
 
-// heldBack waits while CLIENT PAUSE holds the command back. Earlier commands are answered first. It returns false if the command
+// heldBack waits while CLIENT PAUSE or a full disk holds the command back. Earlier commands are answered first. It returns false if the command
 // must not run, because its client has gone or its user has lost the right meanwhile.
 func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 	write := mayWrite(e, args) || e.cmd.Name == "exec" && slices.ContainsFunc(s.tx.queue, func(q queued) bool { return mayWrite(q.e, q.args) })
@@ -69,6 +69,9 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 	}
 	for {
 		wait, changed := s.srv.pause.state(s.srv.nanos(), write)
+		if wait <= 0 && s.throttled(e) {
+			wait = int64(throttlePoll)
+		}
 		if wait <= 0 {
 			return true
 		}

@@ -78,7 +78,24 @@ func (d *disks) Full(id object.NodeID) bool {
 }
 
 // CanCatchUp leaves three quarters of the reserve to deletes and compactions.
-func (d *disks) CanCatchUp() bool { return d.ReserveLeft() > 0.75 }
+func (d *disks) CanCatchUp() bool { return !d.ReserveLow() }
+
+// delaysDeletes is false on the only full node of a cluster, because the other nodes store the writes of its clients.
+func (d *disks) delaysDeletes() bool {
+	if !d.DelaysDeletes() {
+		return false
+	}
+	if d.gossip == nil {
+		return true
+	}
+	view := d.gossip.View()
+	for m := range view.All() {
+		if m.ID != d.self && d.gossip.DiskFull(m.ID) {
+			return true
+		}
+	}
+	return view.Len() == 1
+}
 
 // stuck reports whether this node's disk takes no write at all.
 func (d *disks) stuck() bool {

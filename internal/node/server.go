@@ -77,7 +77,8 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		},
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
 		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
-		StoreError: n.storeError, Writable: n.store.Writable, AnyDiskFull: n.disks.anyFull, Log: logSyncer(n.store, cfg),
+		StoreError: n.storeError, Writable: n.store.Writable, AnyDiskFull: n.disks.anyFull, DelaysDeletes: n.disks.delaysDeletes,
+		Log: logSyncer(n.store, cfg),
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
