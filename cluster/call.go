@@ -133,6 +133,9 @@ func (n *Node) SkipClock(present object.HLC, readings int) object.HLC {
 // Start runs an operation on any keys up to the point where it must wait. Unless the call is Pending then, its order is fixed and its
 // writes are visible. Send the reply only after Finish.
 func (n *Node) Start(c *Call) {
+	if w := n.prefetcher.warmer; w.Cold() {
+		c.warm(w, n.view)
+	}
 	alone, now := n.view.Alone(), n.Time()
 	n.ticker.Standstill.Check(now)
 	c.open = c.Deadline == 0

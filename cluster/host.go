@@ -30,12 +30,12 @@ func (p *partition) Get(dst, key []byte) ([]byte, error) {
 
 // Scan implements dynamo.Host.
 func (p *partition) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return p.rows().Scan(lo, hi, p.meteredLocked(fn))
+	return p.node.prefetcher.watch(p.rows()).Scan(lo, hi, p.meteredLocked(fn))
 }
 
 // ScanBack implements dynamo.Host.
 func (p *partition) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return p.rows().ScanBack(lo, hi, p.meteredLocked(fn))
+	return p.node.prefetcher.watch(p.rows()).ScanBack(lo, hi, p.meteredLocked(fn))
 }
 
 // rows returns where the step under way reads.

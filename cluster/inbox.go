@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -33,6 +34,7 @@ type Inbox struct {
 	keepReceipt   func(*wire.Write)
 	running       *sync.WaitGroup // counts the goroutines that continue deliveries
 
+	cold   *warm.Pool // messages that wait for the disk
 	router router
 	idle   sync.Pool // of *delivery
 
@@ -73,7 +75,7 @@ type delivery struct {
 // Inbox returns the receiver for the node's links.
 func (n *Node) Inbox() *Inbox { return &n.inbox }
 
-// Receive handles the messages of one read from a peer. Unless a step is detached or a partition has a backlog, it returns when all that
+// Receive handles the messages of one read from a peer. Unless a step is detached, or a message waits in a backlog or for the disk, it returns when all that
 // the messages stored is as durable as the policy says. Messages that arrive meanwhile are handled together and share the next sync.
 // It does not wait for a sync beyond the policy: see syncWaiter.
 //
@@ -151,7 +153,15 @@ func (in *Inbox) deliver(d *delivery) bool {
 		from := d.from
 		m, bundle := d.take()
 		p := in.router.route(from, m, at)
-		if p == nil || p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
+		if p == nil {
+			continue
+		}
+		if taken := in.cold.Active() && in.cold.Take(from, m, p, in.busy.Self()); taken {
+			at = readClocks(in.view) // the pool may have been full
+			in.ticker.Standstill.Check(at.now)
+			continue
+		}
+		if p.backlog.Load() != nil && in.postpone(p, from, m, &at) {
 			continue
 		}
 		step := d.begin(p, m)

@@ -19,6 +19,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/ticker"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/internal/waitlist"
+	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -146,7 +147,7 @@ func (n *Node) openParts(o *Options) {
 	n.busy = busy.New(v, n.ticker, n.links.Send)
 	n.ceiling = ceiling.New(v, n.log)
 	n.commitWaiters, n.syncWaiter = newCommitWaiters(len(n.partitions)), newSyncWaiter(len(n.partitions))
-	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret}
+	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
 	n.outbox = bundleOutbox{view: v, links: n.links, ticker: n.ticker}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
@@ -169,7 +170,7 @@ func (n *Node) openParts(o *Options) {
 func (n *Node) openInbox(keeper Keeper) {
 	n.inbox = Inbox{
 		view: n.view, log: n.log, ticker: n.ticker, busy: n.busy, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters,
-		keepReceipt: n.receipts.log.Keep, running: &n.done,
+		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: warm.NewPool(n.prefetcher.warmer, &n.done, n.inbox.receiveWarmed),
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: keeper,
 			multiReads: n.multiReads,

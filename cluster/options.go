@@ -92,6 +92,8 @@ type Options struct {
 	Keeper       Keeper
 	TransferRate int64
 
+	// Disk belongs to Store; nil: rows are read from the disk under their partition's lock.
+	Disk Disk
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
 	Checkpoints dynamo.Checkpoints
 

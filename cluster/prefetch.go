@@ -3,6 +3,7 @@ package cluster
 import (
 	"sync"
 
+	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/prefetch"
@@ -39,6 +40,7 @@ type prefetcher struct {
 	partitions partitionTable
 	store      Store
 	secret     object.Secret
+	warmer     *warm.Warmer
 	upcoming   sync.Pool // of *Upcoming
 }
 

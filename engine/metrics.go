@@ -15,6 +15,8 @@ type Metrics struct {
 
 	Applies, BytesIn int64 // batches and their bytes
 	DiskReads        int64 // Gets that the row cache could not answer
+	Warmed           int64 // rows for which a Warmer has waited
+	LockedMisses     int64 // Gets and watched scans that have waited for the disk
 
 	WriteBufferBytes     int64 // memory of the write buffer
 	MemTableBytes        int64
@@ -53,6 +55,7 @@ func (s *Store) Metrics() Metrics {
 	m := Metrics{
 		BlockCacheHits: p.BlockCache.Hits, BlockCacheMisses: p.BlockCache.Misses, BlockCacheBytes: p.BlockCache.Size,
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
+		Warmed: s.stats.warmed.Load(), LockedMisses: s.points.Misses() + s.stats.scanMisses.Load(),
 		WriteBufferBytes: s.buffer.bytes(), TableIndexBytes: s.points.Bytes(),
 		MemTableBytes: int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
 		Compactions: p.Compact.Count, Flushes: p.Flush.Count, CompactionDebtBytes: int64(p.Compact.EstimatedDebt),

@@ -74,6 +74,8 @@ type Store struct {
 
 type storeStats struct {
 	applies, bytesIn, diskReads, quarantined, refused atomic.Int64
+
+	warmed, scanMisses atomic.Int64 // see Warmer
 }
 
 // Get returns the row under key, appended to dst; nil, nil when there is none. The bytes are the caller's.

@@ -99,7 +99,7 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.out.reject(from, m, wire.StatusExpired)
 		return
 	}
-	op, err := parseForwarded(fw.host, m)
+	op, err := ParseForwarded(fw.host, m)
 	if err != nil {
 		fw.out.send(from, &wire.ForwardReply{Header: fw.out.reply(&m.Header), Status: wire.StatusError, Body: []byte(err.Error())})
 		return

@@ -37,8 +37,13 @@ func (r *Request) spanStep() *SpanStep {
 	return s
 }
 
-// parseForwarded makes the operation that a peer has forwarded.
-func parseForwarded(host Host, m *wire.Forward) (ForwardedOp, error) {
+// Parser is the part of a Host that reads the operations of clients. It needs no lock.
+type Parser interface {
+	Parse(slot object.Slot, body []byte) (ForwardedOp, error)
+}
+
+// ParseForwarded makes the operation that a peer has forwarded.
+func ParseForwarded(host Parser, m *wire.Forward) (ForwardedOp, error) {
 	if o := parseHomeOp(m.Body); o != nil && m.Write {
 		return o, nil
 	}

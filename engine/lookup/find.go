@@ -70,6 +70,7 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 		if _, err := f.disk.ReadAt(r.room(h), int64(h.Offset)); err != nil {
 			return version{answer: Unknown}, true
 		}
+		t.countMiss(f, h)
 	}
 	return r.search(f, h, k.whole)
 }
@@ -93,28 +94,4 @@ func (t *Tables) readCached(r *blockReader, f *file, h block.Handle) bool {
 func (t *Tables) Cold() bool { return t.cold.Load() > 0 }
 
 // ReadAhead has the kernel begin to read the block of a key, and does not wait for it. So the reads of several keys overlap.
-func (t *Tables) ReadAhead(key []byte) {
-	v := t.enter()
-	if v == nil {
-		return
-	}
-	defer v.readers.RUnlock()
-	k := newWanted(key)
-	for _, f := range v.appendFiles(make([]*file, 0, usualRuns), k) {
-		if f == nil {
-			return
-		}
-		if h, may := f.locate(k); may {
-			t.readAhead(f, h)
-			return
-		}
-	}
-}
-
-func (t *Tables) readAhead(f *file, h block.Handle) {
-	r := t.readers.Get().(*blockReader)
-	defer t.readers.Put(r)
-	if h.Length <= largestBlock && !t.readCached(r, f, h) {
-		_ = f.disk.Prefetch(int64(h.Offset), int64(h.Length+block.TrailerLen)) // Find will meet an error again
-	}
-}
+func (t *Tables) ReadAhead(key []byte) { t.Warm(key, false) }

@@ -29,8 +29,10 @@ type Tables struct {
 	opts    Options
 	view    atomic.Pointer[view] // nil: Find knows nothing
 	cold    atomic.Int32         // see coldReads
-	readers sync.Pool            // of *blockReader
-	bytes   atomic.Int64         // changed under mu
+	misses  atomic.Int64
+	probes  atomic.Int64 // see maxProbes
+	readers sync.Pool    // of *blockReader
+	bytes   atomic.Int64 // changed under mu
 
 	mu       sync.Mutex
 	entries  map[uint64]*entry // of the view, by file number

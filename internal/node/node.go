@@ -309,6 +309,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		ScrubRate:         cfg.ScrubRate,
 		Usage:             n.meter.Usage,
 		Now:               wallClock(),
+		Disk:              engine.Warmer{Store: n.store},
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
 	var core atomic.Pointer[cluster.Node]

@@ -64,6 +64,9 @@ func (o *forwardedOp) Needs() cluster.Needs {
 	return needs
 }
 
+// Likely implements dynamo.Guesser, so that the declared keys of a script are read from the disk before the lock.
+func (o *forwardedOp) Likely() []object.KeyRef { return command.LikelyOf(o.op) }
+
 // SlotOf implements cluster.SpanningOp.
 func (o *forwardedOp) SlotOf(key object.KeyRef) object.Slot { return o.receiver.Layout.Slot(key) }
 

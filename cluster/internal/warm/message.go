@@ -1,0 +1,83 @@
+package warm
+
+import (
+	"hash/crc32"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// lane names messages that keep their order: those of a key, of a partition's register, or of a slot's two-phase commits.
+// Keys that share a lane by chance only wait longer.
+type lane uint64
+
+const (
+	registerLanes lane = 1 << 32
+	stepLanes     lane = 2 << 32
+
+	// maxParsed limits the forwarded operations that a link's reader parses for their keys, in bytes.
+	maxParsed = 64 << 10
+)
+
+func keyLane(ref object.KeyRef) lane { return lane(crc32.ChecksumIEEE(ref.Name)) }
+
+func (r *Rows) follow(l lane) {
+	if n := len(r.lanes); n == 0 || r.lanes[n-1] != l {
+		r.lanes = append(r.lanes, l)
+	}
+}
+
+// addMessage adds the rows that the step of a message will read, and the message's lanes.
+func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
+	r.ordered = true
+	register := registerLanes | lane(m.Head().Partition)
+	switch m := m.(type) {
+	case *wire.Read:
+		for i := range m.Keys {
+			r.Add(m.Slot, m.Keys[i].Ref, nil)
+			for _, sub := range m.Keys[i].Elements {
+				r.Add(m.Slot, m.Keys[i].Ref, sub)
+			}
+		}
+	case *wire.Write:
+		r.addRows(m.Slot, m.Rows)
+		if m.Commit != nil {
+			r.follow(register)
+		}
+	case *wire.ReadReply: // its rows must not overtake the earlier entries of a stream
+		for i := range m.Rows {
+			r.follow(keyLane(m.Rows[i].Ref))
+		}
+	case *wire.Prepare:
+		r.follow(register)
+	case *wire.Accept:
+		r.follow(register)
+		for _, e := range m.Entries {
+			r.addRows(e.Slot, e.Rows)
+		}
+	case *wire.Forward:
+		r.addForward(m, to)
+	}
+}
+
+func (r *Rows) addRows(slot object.Slot, rows []wire.Row) {
+	for i := range rows {
+		if !rows[i].Database {
+			r.Add(slot, rows[i].Ref, rows[i].Sub)
+		}
+	}
+}
+
+// addForward ignores errors, since the core parses the operation again and answers them.
+func (r *Rows) addForward(m *wire.Forward, to dynamo.Parser) {
+	if wire.IsStep(m.Body) {
+		r.follow(stepLanes | lane(m.Slot))
+	}
+	if len(m.Body) > maxParsed {
+		return
+	}
+	if op, err := dynamo.ParseForwarded(to, m); err == nil {
+		r.AddOp(op, func(object.KeyRef) object.Slot { return m.Slot })
+	}
+}

@@ -1,0 +1,172 @@
+package warm
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	// maxWorkers limits the threads that wait for the disk. The reads of all waiting messages have begun in any case.
+	maxWorkers = 64
+	// maxPoolBytes limits the waiting messages. Each counts as at least minMessageBytes, which limits their number too.
+	maxPoolBytes    = 64 << 20
+	minMessageBytes = 4 << 10
+	// hungAfter is how long no read may end before the disk counts as hung.
+	hungAfter = time.Second
+)
+
+// Pool holds the messages of peers whose rows are on the disk, and the later messages of their keys.
+type Pool struct {
+	warmer  *Warmer
+	running *sync.WaitGroup
+	deliver func(from object.NodeID, m wire.Message)
+
+	bytes atomic.Int64 // of all jobs; changed under mu
+
+	mu       sync.Mutex
+	progress sync.Cond     // a read or a job has ended
+	last     map[lane]*job // the latest job of each lane
+	queue    []*job        // jobs that wait for no other job
+	workers  int
+	reading  int       // workers that wait for the disk
+	readAt   time.Time // when a read last ended, or the first read began
+}
+
+// job is a message that waits.
+type job struct {
+	from      object.NodeID
+	message   wire.Message
+	rows      *Rows
+	bytes     int64
+	waits     int // for so many earlier jobs
+	followers []*job
+}
+
+// NewPool returns a pool whose goroutines are counted in running, and end when it is empty. They call deliver, which may block.
+func NewPool(w *Warmer, running *sync.WaitGroup, deliver func(from object.NodeID, m wire.Message)) *Pool {
+	p := &Pool{warmer: w, running: running, deliver: deliver, last: map[lane]*job{}}
+	p.progress.L = &p.mu
+	return p
+}
+
+// Active reports whether messages must be offered to Take.
+func (p *Pool) Active() bool { return p.bytes.Load() > 0 || p.warmer.Cold() }
+
+// Take takes a message that must wait, and reports whether it did. Otherwise the caller delivers it. While storeBusy, the store is not asked.
+//
+// Take waits while the pool is full, so that further messages stay with their senders. It also waits while the disk hangs: the link then
+// answers no pings, and the peers stop using this node.
+func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, storeBusy bool) bool {
+	r := p.warmer.Rows()
+	r.addMessage(m, parser)
+	if storeBusy {
+		r.keys = r.keys[:0]
+	}
+	p.warmer.left.Add(-1)
+	p.warmer.fetch(r)
+	taken := (len(r.keys) > 0 || p.bytes.Load() > 0) && p.add(from, m, r)
+	if !taken {
+		p.warmer.release(r)
+	}
+	return taken
+}
+
+func (p *Pool) add(from object.NodeID, m wire.Message, r *Rows) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(r.keys) == 0 && !p.followsLocked(r) {
+		return false
+	}
+	for p.bytes.Load() >= maxPoolBytes || p.reading > 0 && time.Since(p.readAt) > hungAfter {
+		p.progress.Wait()
+	}
+	size, _ := wire.Size(m) // there is no error: the message came in a frame
+	j := &job{from: from, message: m, rows: r, bytes: int64(max(size, minMessageBytes))}
+	p.bytes.Add(j.bytes)
+	for _, l := range r.lanes {
+		if earlier := p.last[l]; earlier != nil && earlier != j {
+			earlier.followers = append(earlier.followers, j)
+			j.waits++
+		}
+		p.last[l] = j
+	}
+	if j.waits == 0 {
+		p.queueLocked(j)
+	}
+	return true
+}
+
+func (p *Pool) followsLocked(r *Rows) bool {
+	for _, l := range r.lanes {
+		if p.last[l] != nil {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *Pool) queueLocked(j *job) {
+	p.queue = append(p.queue, j)
+	if p.workers < maxWorkers {
+		p.workers++
+		p.running.Go(p.work)
+	}
+}
+
+func (p *Pool) work() {
+	for j := p.next(); j != nil; j = p.next() {
+		p.warmer.warm(j.rows)
+		p.endRead()
+		p.deliver(j.from, j.message)
+		p.finish(j)
+	}
+}
+
+// next returns the job whose rows a worker reads next. After nil the worker must end.
+func (p *Pool) next() *job {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.queue) == 0 {
+		p.workers--
+		return nil
+	}
+	j := p.queue[0]
+	p.queue[0], p.queue = nil, p.queue[1:]
+	if p.reading == 0 {
+		p.readAt = time.Now()
+	}
+	p.reading++
+	return j
+}
+
+func (p *Pool) endRead() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.reading--
+	p.readAt = time.Now()
+	p.progress.Broadcast()
+}
+
+func (p *Pool) finish(j *job) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range j.rows.lanes {
+		if p.last[l] == j {
+			delete(p.last, l)
+		}
+	}
+	for _, f := range j.followers {
+		f.waits--
+		if f.waits == 0 {
+			p.queueLocked(f)
+		}
+	}
+	p.bytes.Add(-j.bytes)
+	p.warmer.release(j.rows)
+	p.progress.Broadcast()
+}

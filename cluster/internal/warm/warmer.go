@@ -1,0 +1,139 @@
+package warm
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Disk is the part of a store that knows which rows are in memory. Its methods may be called at any time, also during a write of the key.
+type Disk interface {
+	// Misses returns how many Gets have waited for the disk. It is called for each operation.
+	Misses() int64
+	// Fetch begins to read a row's block, and does not wait. It reports whether a Get might have to wait.
+	Fetch(key []byte) (pending bool)
+	// Warm returns when a row's block is in memory. It reports whether it had to wait for the disk.
+	Warm(key []byte) (waited bool)
+	// WatchScan runs a scan, and counts it if it reads from the disk.
+	WatchScan(scan func())
+}
+
+const (
+	// coolAfter is after how many operations without a wait for the disk a Warmer stops asking.
+	coolAfter = 4096
+	// maxRows and maxBytes limit the keys that are warmed for one operation. Further rows are read under the lock.
+	maxRows  = 1024
+	maxBytes = 256 << 10
+)
+
+// Warmer brings the rows of operations into memory. It is safe for concurrent use.
+type Warmer struct {
+	disk   Disk
+	secret object.Secret
+
+	misses atomic.Int64 // of the disk, when Cold last looked
+	left   atomic.Int64 // operations until the node counts as warm
+	idle   sync.Pool    // of *Rows
+}
+
+// New returns a Warmer. With a nil disk it is never cold.
+func New(disk Disk, secret object.Secret) *Warmer { return &Warmer{disk: disk, secret: secret} }
+
+// Cold reports whether reads have lately waited for the disk. Only then is warming worth its cost.
+func (w *Warmer) Cold() bool {
+	if w.disk == nil {
+		return false
+	}
+	if misses := w.disk.Misses(); misses != w.misses.Load() {
+		w.misses.Store(misses)
+		w.left.Store(coolAfter)
+	}
+	return w.left.Load() > 0
+}
+
+// WatchScan is that of the Disk. REQUIRES: Cold has returned true.
+func (w *Warmer) WatchScan(scan func()) { w.disk.WatchScan(scan) }
+
+// Rows returns an empty list, for Wait. REQUIRES: Cold has returned true.
+func (w *Warmer) Rows() *Rows {
+	if r, ok := w.idle.Get().(*Rows); ok {
+		return r
+	}
+	return &Rows{secret: w.secret}
+}
+
+func (w *Warmer) release(r *Rows) {
+	r.keys, r.bytes, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.lanes[:0], false
+	w.idle.Put(r)
+}
+
+// Wait returns when the rows are in memory, and takes the list back.
+func (w *Warmer) Wait(r *Rows) {
+	w.left.Add(-1)
+	if len(r.keys) > 1 {
+		w.fetch(r) // so the reads overlap
+	}
+	w.warm(r)
+	w.release(r)
+}
+
+// fetch begins the reads, and drops the keys that need none.
+func (w *Warmer) fetch(r *Rows) {
+	pending := r.keys[:0]
+	for _, key := range r.keys {
+		if w.disk.Fetch(key) {
+			pending = append(pending, key)
+		}
+	}
+	r.keys = pending
+}
+
+func (w *Warmer) warm(r *Rows) {
+	for _, key := range r.keys {
+		if waited := w.disk.Warm(key); waited {
+			w.left.Store(coolAfter)
+		}
+	}
+}
+
+// Rows lists the rows that an operation will read by their keys.
+type Rows struct {
+	secret object.Secret
+	keys   [][]byte // into bytes
+	bytes  []byte
+
+	ordered bool // the rows are those of a message, so lanes is filled
+	lanes   []lane
+}
+
+// Add adds the row of a key, or with a sub the row of an element.
+func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) {
+	if r.ordered {
+		r.follow(keyLane(ref))
+	}
+	start := len(r.bytes)
+	if len(r.keys) < maxRows && start+len(ref.Name)+len(sub) <= maxBytes && slot < object.SlotCount {
+		r.bytes = object.AppendRowKey(r.bytes, r.secret, slot, ref, sub)
+		r.keys = append(r.keys, r.bytes[start:])
+	}
+}
+
+// AddOp adds the rows that an operation names, and the keys that a script declares.
+func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
+	reads := op.Reads()
+	for _, ref := range reads.Keys {
+		r.Add(slotOf(ref), ref, nil)
+	}
+	for _, e := range reads.Elements {
+		if len(e.Sub) > 0 {
+			r.Add(slotOf(reads.Keys[e.Key]), reads.Keys[e.Key], e.Sub)
+		}
+	}
+	if script, ok := op.(dynamo.Guesser); ok {
+		for _, ref := range script.Likely() {
+			r.Add(slotOf(ref), ref, nil)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/internal/warm"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Disk lets a node wait for the disk before it locks a partition. engine.Warmer implements it.
+type Disk = warm.Disk
+
+// warm waits for the rows that the call will read on this node. A cluster's calls on several slots wait in their parts.
+func (c *Call) warm(w *warm.Warmer, v *view.View) {
+	slotOf := func(object.KeyRef) object.Slot { return c.Slot }
+	switch r := v.Ring(); {
+	case c.MultiRead != nil, c.Multi != nil && !v.Alone():
+		return
+	case c.Multi != nil:
+		slotOf = c.Multi.SlotOf
+	case v.Alone():
+	case c.Write && !v.IsPrimary(c.Slot), !r.Holds(r.PartitionOf(ring.Slot(c.Slot)), ring.NodeID(v.ID)):
+		return // it is forwarded
+	}
+	rows := w.Rows()
+	rows.AddOp(c.Op, slotOf)
+	w.Wait(rows)
+	c.Present = 0 // the disk may have taken long
+}
+
+// warm waits for the rows of a request.
+func (r *slotReader) warm(m *wire.MultiRead) {
+	w := r.prefetcher.warmer
+	if !w.Cold() {
+		return
+	}
+	rows := w.Rows()
+	for i := range m.Slots {
+		for _, ref := range m.Slots[i].Keys {
+			rows.Add(m.Slots[i].Slot, ref, nil)
+		}
+	}
+	w.Wait(rows)
+}
+
+// receiveWarmed runs the step of a message that has waited for the disk.
+func (in *Inbox) receiveWarmed(from object.NodeID, m wire.Message) {
+	p, at := in.router.partitions.namedBy(m), readClocks(in.view)
+	in.ticker.Standstill.Check(at.now)
+	if postponed := p.backlog.Load() != nil && in.postpone(p, from, m, &at); !postponed {
+		in.commitWaiters.hand(p.receive(from, m, &at, nil, nil))
+	}
+}
+
+// watchedRows counts the scans under a partition's lock that read from the disk.
+type watchedRows struct {
+	object.Rows
+	warmer *warm.Warmer
+}
+
+func (w *watchedRows) Scan(lo, hi []byte, fn func(key, row []byte) bool) (err error) {
+	w.warmer.WatchScan(func() { err = w.Rows.Scan(lo, hi, fn) })
+	return err
+}
+
+func (w *watchedRows) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) (err error) {
+	w.warmer.WatchScan(func() { err = w.Rows.ScanBack(lo, hi, fn) })
+	return err
+}
+
+// watch returns where a scan under the lock reads.
+func (f *prefetcher) watch(rows object.Rows) object.Rows {
+	if f.warmer.Cold() {
+		return &watchedRows{rows, f.warmer}
+	}
+	return rows
+}

@@ -1,0 +1,54 @@
+package engine
+
+import "github.com/rondokv/rondo/engine/sys"
+
+// Warmer lets a caller wait for the disk before it takes the lock that Get needs. It fills no row cache, so its methods may overlap with a
+// write of the same key.
+type Warmer struct{ Store *Store }
+
+// Misses returns how many blocks Get has waited for.
+func (w Warmer) Misses() int64 { return w.Store.points.Misses() }
+
+// Fetch begins to read a row's block, and does not wait. It reports whether a Get might have to wait.
+func (w Warmer) Fetch(key []byte) (pending bool) {
+	if !w.needsTables(key) {
+		return false
+	}
+	missing, known := w.Store.points.Warm(key, false)
+	return missing || !known
+}
+
+// Warm returns when a row's block is in memory. It reports whether it had to wait for the disk.
+func (w Warmer) Warm(key []byte) (waited bool) {
+	if !w.needsTables(key) {
+		return false
+	}
+	s := w.Store
+	waited, known := s.points.Warm(key, true)
+	if !known {
+		waited = sys.ReadsDisk(func() { _, _ = s.find(nil, key, true) }) // Get will meet an error again
+	}
+	if waited {
+		s.stats.warmed.Add(1)
+	}
+	return waited
+}
+
+// WatchScan runs a scan, and counts it in Metrics.LockedMisses if it reads from the disk.
+func (w Warmer) WatchScan(scan func()) {
+	if missed := sys.ReadsDisk(scan); missed {
+		w.Store.stats.scanMisses.Add(1)
+	}
+}
+
+// needsTables reports whether Get would look for a data row in the tables by its key.
+func (w Warmer) needsTables(key []byte) bool {
+	s, keys := w.Store, [][]byte{key}
+	switch {
+	case s.closed.Load(), !foundByKey(key), s.slots.elements.lacks(key):
+		return false
+	case s.cache != nil && s.cache.Prefetch(keys) == 0:
+		return false
+	}
+	return s.buffer.unknown(keys, 1) != 0
+}
