@@ -97,7 +97,7 @@ func (tr *transfers) copiedDurably(t *transfer) {
 		return // the ring went on
 	}
 	t.settles = false
-	if t.role == TransferRepair {
+	if t.role == TransferRepair || t.role == TransferAudit {
 		t.x, t.unsynced = nil, true
 		return
 	}
@@ -128,6 +128,10 @@ func (tr *transfers) synced() bool {
 	tr.active = nil
 	if t.role == TransferHeal {
 		tr.regain()
+		return false
+	}
+	if t.role == TransferAudit {
+		t.done = true
 		return false
 	}
 	tr.copied = t.copies

@@ -27,6 +27,7 @@ type env struct {
 	agenda    agenda
 	stats     *Stats
 	mark      mark
+	record    auditRecord
 	voter     voter
 	receipts  receiptGaps
 	lost      lostRows
@@ -114,6 +115,7 @@ func (en *env) rollBack() {
 	if !en.out.dropBatch() {
 		return
 	}
+	en.record.rolledBack()
 	if err := en.load(); err != nil {
 		en.out.event(Event{Kind: EventCorrupt, Err: err})
 	}

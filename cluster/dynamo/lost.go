@@ -20,6 +20,7 @@ import (
 func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.beginStep()
 	p.conductor.abort()
+	p.Audit.interrupt()
 	p.lost.spans = object.JoinSpans(append(slices.Clone(p.lost.spans), spans...))
 	p.participant.round, p.conductor.inSync, p.source.compares = nil, false, nil
 	p.store.Reset()

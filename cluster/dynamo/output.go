@@ -55,6 +55,7 @@ type undo struct {
 	reply   *wire.WriteReply
 	replyTo object.NodeID
 	vote    *decisiveVote
+	audit   bool // the batch is that of auditRecord.putAlone
 	adds    bool // the register has got an entry
 	// The step has evaluated a write that adds no data, or a write that does.
 	frees, grows bool

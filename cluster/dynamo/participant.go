@@ -46,6 +46,9 @@ func (pt *participant) receive(now Time, from object.NodeID, m *wire.Ask) {
 	if verdict == roundDone && q.stage == stageAgree && pt.opts.Checkpoints != nil {
 		body = append(body, 1)
 	}
+	if q.stage <= stageSpread && pt.place.self >= 0 && !pt.record.Audited {
+		body = append(body, roundUnaudited)
+	}
 	pt.out.sendDurable(from, &wire.Answer{Header: pt.out.reply(&m.Header), Body: body})
 }
 

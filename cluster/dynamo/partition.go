@@ -26,6 +26,7 @@ type Partition struct {
 	source      transferSource
 	conductor   conductor
 	participant participant
+	Audit       Auditor // compares the stored rows of the owners
 	stats       Stats
 	own         *stepMemory // for steps outside a Workspace; nil until the first
 }
@@ -87,6 +88,8 @@ const (
 	EventDoubt
 	// EventHome: transactions on hot keys have their turn. The driver runs them, and steps HomeBatch.End.
 	EventHome
+	// EventLostRow: an audit has copied a key from Peer that this node must have had before.
+	EventLostRow
 )
 
 // Event is something that an operator may want to know.
@@ -125,6 +128,7 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 	if err := p.load(); err != nil {
 		return nil, err
 	}
+	p.record.open()
 	if opts.NoHints {
 		return p, nil
 	}
@@ -148,6 +152,8 @@ func (p *Partition) connect(host Host, opts *Options) {
 	p.replica = replica{env: en, claim: &p.claim, hints: &p.hints, transfers: &p.transfers}
 	p.participant = participant{env: en, ops: ops, hints: &p.hints, transfers: &p.transfers}
 	p.conductor = conductor{env: en, participant: &p.participant, transfers: &p.transfers}
+	p.record.en = en
+	p.Audit = Auditor{en: en, steps: p, conductor: &p.conductor, participant: &p.participant, owner: auditOwner{env: en, transfers: &p.transfers}}
 }
 
 // DatabaseTombstone returns the tombstone of a database, as stored.

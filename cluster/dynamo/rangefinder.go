@@ -18,6 +18,7 @@ type rangeFinder struct {
 	next, end []byte
 	limit     int         // the range ends early after this many bytes; 0 for no limit
 	read      int         // bytes
+	total     *uint64     // grows like read; it may be nil
 	differs   object.Span // includes all leaves that have differed; zero for none
 }
 
@@ -51,6 +52,9 @@ func (f *rangeFinder) find(tr *transfers, now Time, t *transfer) error {
 	}
 	q.Leaves = append(q.Leaves, audit.Leaf{End: next, Hash: sum})
 	f.next, f.read = next, f.read+whole.bytes-b.bytes
+	if f.total != nil {
+		*f.total += uint64(whole.bytes - b.bytes)
+	}
 	if f.limit > 0 && f.read >= f.limit {
 		f.end = next
 	}

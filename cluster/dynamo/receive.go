@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -45,14 +46,18 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 	case *wire.Notice:
 		p.coord.ops.receiveDelay(m)
 	case *wire.Ask:
-		if m.What == AskRound {
+		switch {
+		case m.What != AskRound:
+			p.claim.receive(now, from, m)
+		case audit.IsRequest(m.Body):
+			p.Audit.owner.receive(now, from, m)
+		default:
 			p.participant.receive(now, from, m)
-			break
 		}
-		p.claim.receive(now, from, m)
 	case *wire.Answer:
 		if m.ID&roundIDs != 0 {
 			p.conductor.receiveAnswer(now, from, m)
+			p.Audit.receiveAnswer(now, from, m)
 			break
 		}
 		p.claim.receiveAnswer(now, from, m)

@@ -16,6 +16,8 @@ func (p *Partition) Refused(err error) {
 	p.rollBack()
 	undo := p.out.undo
 	switch {
+	case undo.audit: // the record is as before, and the next pass or sweep repeats the work
+		p.Audit.owner.counts.Failures++
 	case undo.round != 0: // no owner may hold a version that the leader's own acceptor lacks
 		p.out.dropMessages()
 		p.coord.ops.txns.leader.end(undo.round, err)

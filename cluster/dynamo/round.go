@@ -43,6 +43,8 @@ const AskRound = 10
 const (
 	roundDone    = 1
 	roundRefused = 2
+	// roundUnaudited follows the verdict of an unaudited owner in the stages up to spread. Older versions ignore it.
+	roundUnaudited = 3
 
 	// roundIDs marks the IDs of these questions beside claimIDs.
 	roundIDs = 1 << 46
@@ -73,6 +75,8 @@ type conductor struct {
 
 	round  *round // nil: none is running
 	inSync bool   // see Partition.InSync
+
+	needsAudit bool // see AuditStatus.Needed
 }
 
 // round is a round that this node conducts.
@@ -90,6 +94,8 @@ type round struct {
 	from     Time            // when the stage begins
 	again    Time            // when it is asked for again
 	until    Time            // when the round is given up
+
+	unaudited bool // an owner was unaudited at some stage
 }
 
 // question is what a stage asks for.
@@ -154,6 +160,7 @@ func (cd *conductor) begin(now Time) {
 	if !r.purges {
 		r.stage = stageGather
 	}
+	r.unaudited = !cd.record.Audited
 	cd.round, cd.outOfSync.sinceBegun = r, nil
 	cd.enter(now, r.stage)
 }
@@ -169,7 +176,7 @@ func (cd *conductor) enter(now Time, s roundStage) {
 		r.waits = append(r.waits, r.owners...)
 	case stageEnd:
 		cd.stats.Rounds++
-		if len(r.owners) == len(cd.place.ids)-1 {
+		if len(r.owners) == len(cd.place.ids)-1 && !cd.needsAudit {
 			cd.inSync = true
 			cd.outOfSync.retain(func(id object.NodeID) bool { return slices.Contains(cd.outOfSync.sinceBegun, id) })
 		}
@@ -197,7 +204,13 @@ func (cd *conductor) enter(now Time, s roundStage) {
 // next goes on after a stage.
 func (cd *conductor) next(now Time) {
 	r := cd.round
+	if r.stage <= stageSpread { // journals do not show all differences of an unaudited owner
+		cd.needsAudit = r.unaudited && cd.upgraded()
+		r.purges = r.purges && !cd.needsAudit
+	}
 	switch {
+	case r.stage == stageSettle && !r.purges:
+		cd.enter(now, stageGather)
 	case r.stage == stageSpread && !r.purges:
 		cd.enter(now, stageEnd)
 	default:
@@ -287,6 +300,7 @@ func (cd *conductor) receiveAnswer(now Time, from object.NodeID, m *wire.Answer)
 		if r.stage == stageAgree && m.Body[0] == roundDone && len(m.Body) > 1 && m.Body[1] == 1 {
 			r.synced++
 		}
+		r.unaudited = r.unaudited || r.stage <= stageSpread && len(m.Body) > 1 && m.Body[1] == roundUnaudited
 		cd.answered(now, from, m.Body[0])
 	}
 }

@@ -114,6 +114,9 @@ func (s *stage) noteWrites(v *visit, writes []object.Write) {
 			}
 			continue
 		}
+		if object.IsSide(w.Key) {
+			continue
+		}
 		if w.Key[0] == object.SpaceState {
 			v.note("stores its mark")
 			continue

@@ -21,6 +21,8 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.conductor.abort() // it was of the ring before
 	p.participant.round, p.conductor.inSync = nil, p.conductor.inSync && p.place.since <= before
 	p.claim.ringChanged(&old)
+	p.Audit.interrupt()
+	p.record.ringChanged(old.self >= 0, wasAlone)
 	// A standalone node has no leader, so its ballot ends even if the lists stay.
 	if p.place.since <= before && (wasAlone || !p.alone || !p.votes) {
 		// What a peer of a later epoch refused waits for this one, whatever has changed in it.

@@ -132,6 +132,7 @@ func (p *Partition) setTimer() {
 	p.transfers.wake()
 	p.source.wake()
 	p.conductor.wake()
+	p.Audit.wake()
 	p.claim.wake()
 	p.voter.wake()
 	if tx := p.coord.ops.txns; tx != nil {
@@ -186,6 +187,9 @@ func (p *Partition) Tick(now Time) {
 	p.transfers.tick(now)
 	p.source.tick(now)
 	p.conductor.tick(now)
+	if p.Audit.due(now) {
+		p.agenda.add(work{kind: workAudit})
+	}
 	p.doWork(now)
 	p.setTimer()
 }

@@ -20,11 +20,12 @@ const (
 	TransferRepair              // an owner copies what it lacks from another one: a stage of a round
 	TransferPurge               // an owner purges dead rows
 	TransferHeal                // an owner copies rows that it has lost from the others
+	TransferAudit               // an owner copies what it lacks of a range of stored rows: a stage of an audit
 )
 
 // String names the role as operators read it.
 func (r TransferRole) String() string {
-	return [...]string{TransferNone: "none", TransferCopy: "copy", TransferClear: "clear", TransferRepair: "repair", TransferPurge: "forget", TransferHeal: "heal"}[r]
+	return [...]string{TransferNone: "none", TransferCopy: "copy", TransferClear: "clear", TransferRepair: "repair", TransferPurge: "forget", TransferHeal: "heal", TransferAudit: "audit"}[r]
 }
 
 // repairs reports whether the role is part of a round or of healing, and of no move.
@@ -175,6 +176,8 @@ func (tr *transfers) move(now Time) {
 		if tr.copyFromNext(now, t); t.done {
 			tr.regain()
 		}
+	case t.role == TransferAudit: // it has failed, and the primary repeats the range
+		tr.active = nil
 	case t.role == TransferHeal:
 		tr.healFromNext(now, t)
 	case t.role == TransferRepair && tr.host.Alive(t.copies.from):

@@ -32,6 +32,7 @@ const (
 	workClaim                            // it is known who runs writes
 	workUnasked                          // a node could not be asked for the claim
 	workTransactions                     // transactions may go on
+	workAudit                            // the range of an audit may go on
 	workSettle                           // the register has no leader any more
 	workDecide                           // a decisive vote has more entries
 )
@@ -90,6 +91,8 @@ func (p *Partition) doWorks(now Time) {
 			p.coord.ops.txns.step(now)
 		case workDecide:
 			p.voter.decide(now)
+		case workAudit:
+			p.Audit.work(now)
 		case workSettle:
 			p.voter.settle(now)
 		default:

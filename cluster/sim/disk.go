@@ -168,6 +168,9 @@ func (n *node) describeWrites(writes []object.Write) (text string) {
 
 func (n *node) describeWrite(wr *object.Write) string {
 	key, hint := wr.Key, ""
+	if object.IsSide(key) {
+		return ""
+	}
 	if key[0] == object.SpaceState {
 		return " [mark " + describeRow(false, wr.Row) + "]"
 	}

@@ -197,6 +197,8 @@
 //	I42 once        only one evaluation of a write is ever stored, and the client gets its reply; a repeated overwrite covers the first run
 //	I44 ledger      a power cut leaves each transfer whole or absent: the balances of a ledger always add up to zero
 //	I50 participants only participants store rows or hints of a partition that is purged, and no other member delays the purge
+//	I51 audit       an audit brings back a row that was removed from one store
+//	I52 no loss     an audit reports no other row as lost
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, members without registers, operations that are split by slot, the joint operations of a standalone node, and the

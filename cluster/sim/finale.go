@@ -86,7 +86,7 @@ func (w *world) quiet() string {
 			return why
 		}
 		for p, part := range n.parts {
-			if part.Busy() {
+			if s := part.Audit.Status(); part.Busy() || s.Passing || s.Unswept {
 				return fmt.Sprintf("node %d, partition %d is busy", n.index, p)
 			}
 			if len(part.Hinted()) > 0 {

@@ -324,6 +324,8 @@ func (n *node) ready(p int) (more bool) {
 		switch e := &r.Events[i]; e.Kind {
 		case dynamo.EventCorrupt:
 			w.fail("I7 unique", -1, "node %d: corrupt %s from %016x: %v", n.index, e.Ref.Name, uint64(e.Peer), e.Err)
+		case dynamo.EventLostRow:
+			w.audits.reported(n, e)
 		case dynamo.EventDrift:
 			w.totals.Drifts++
 		case dynamo.EventNewer:

@@ -140,7 +140,7 @@ func (f *finale) checkAllGone() {
 			n.checkGone(key)
 		}
 	}
-	f.w.phase = over
+	f.w.audits.loseRow()
 }
 
 // primary returns the first replica of a partition.

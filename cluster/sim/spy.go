@@ -41,7 +41,7 @@ func (s *spy) start() {
 func (s *spy) look(w *world, n *node, writes []object.Write) {
 	for i := range writes {
 		wr := &writes[i]
-		if wr.Row == nil || wr.Key[0] == object.SpaceState {
+		if wr.Row == nil || wr.Key[0] == object.SpaceState || object.IsSide(wr.Key) {
 			continue
 		}
 		at := wr.Key

@@ -12,6 +12,7 @@ type transfer struct {
 	done   bool
 	armed  bool
 	syncs  bool
+	audits bool // a step of the auditor is scheduled
 	purges bool // a BeginPurge is scheduled
 }
 
@@ -39,6 +40,7 @@ func (n *node) watchTransfer(p int) {
 		n.noteProgress()
 	}
 	n.schedulePurge(p)
+	w.audits.watch(n, p)
 	if s.Unsynced && !t.syncs {
 		t.syncs = true
 		w.after(10*microsecond+w.disk.around(w.plan.syncMean), n, func() {

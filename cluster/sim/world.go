@@ -64,6 +64,7 @@ type world struct {
 	clockErrors
 	history
 	burial burial
+	audits audits
 	vote   *loneVote // nil outside such a round
 	spy    spy
 	trace  trace
@@ -120,6 +121,7 @@ func (w *world) start() {
 	w.spy.start()
 	everybody := append(p.members[:len(p.members):len(p.members)], p.spares...)
 	w.links = make([]link, len(everybody)*len(everybody))
+	w.audits.start(w)
 	for i := range everybody {
 		w.nodes = append(w.nodes, newNode(w, i, everybody[i]))
 	}
