@@ -44,6 +44,8 @@ type Store interface {
 	// ExpiredCandidates returns up to limit keys, from after on (nil: the first), of rows that may have expired before that time
 	// (ms since the Unix epoch). next is the after of the next call (nil: at the end); with an error it is behind what could not
 	// be read. The caller checks each row again.
+	//
+	// Deprecated: A node reads its expiry index, and never calls this method.
 	ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error)
 }
 

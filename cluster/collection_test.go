@@ -56,7 +56,7 @@ func TestKeysWithElementsAreOneKey(t *testing.T) {
 		}
 	}
 	b.node.Close()
-	b = start(t, store, nil, b.node.Latest()) // which counts the keys anew
+	b = start(t, withoutSides(t, store), nil, b.node.Latest()) // which counts the keys anew
 	defer b.node.Close()
 	b.counted()
 	if n, _ := b.node.Keyspace().Size(keyspace.All, 0); int(n) != len(names) {
@@ -95,11 +95,12 @@ func TestElementsGoWithTheirKey(t *testing.T) {
 				rows := 0
 				b.store.mu.Lock()
 				for _, key := range b.store.keys {
-					if k, err := object.ParseRowKey([]byte(key)); err != nil || !k.Database {
+					if k, err := object.ParseRowKey([]byte(key)); !object.IsSide([]byte(key)) && (err != nil || !k.Database) {
 						rows++
 					}
 				}
 				b.store.mu.Unlock()
+				wantExactIndex(t, b.node, name)
 				if size, err := b.node.Keyspace().Size(keyspace.All, 0); size != 0 || err != nil || rows != 1 {
 					t.Errorf("%d keys, %d rows, %v", size, rows, err)
 				}

@@ -112,6 +112,9 @@ func TestSizeIsExact(t *testing.T) {
 			b.wantExactSize("after expiry")
 			b.node.Close()
 			counts := b.node.SaveCounts()
+			if round%3 > 0 {
+				withoutSides(t, b.store)
+			}
 			if round%2 == 1 {
 				counts = nil
 			}
@@ -130,20 +133,22 @@ func TestCountWholeChunks(t *testing.T) {
 			b.set(0, fmt.Sprintf("%05dx", i), "v", 0) // all in one slot
 		}
 		b.node.Close()
-		p := b.node.partitions.of(slotOf("00000x"))
-		b.node.counts.Clear(0)
-		b.node.counts.BeginRecount()
-		p.counted = false
-		for steps, more := 0, true; more; steps++ {
-			var err error
-			if more, err = p.countSome(new(bool)); err != nil || steps > 2 {
-				t.Fatalf("%d keys: step %d: %v", keys, steps, err)
-			}
-		}
+		b = start(t, withoutSides(t, b.store), nil, b.node.Latest())
+		b.counted()
+		b.node.Close()
 		if got := b.node.counts.Keys(0); got != int64(keys) {
 			t.Errorf("%d keys are counted of %d", got, keys)
 		}
 	}
+}
+
+// withoutSides leaves a store as an older build does.
+func withoutSides(t *testing.T, s *heldStore) *heldStore {
+	t.Helper()
+	if _, err := s.DropRange([]byte{object.SpaceExpiry}, []byte{object.SpaceJournal + 1}, nil); err != nil {
+		t.Fatal(err)
+	}
+	return s
 }
 
 // withoutSizes rewrites the key rows of a store as format 3 has them.
@@ -173,7 +178,7 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		b.node.Close()
 		withoutSizes(t, b.store)
 
-		b = start(t, b.store, b.node.SaveCounts(), b.node.Latest()) // with saved counts nothing is measured in the background
+		b = start(t, b.store, nil, b.node.Latest()) // with stored counts nothing is measured in the background
 		measure := func(name string, meanwhile func()) {
 			t.Helper()
 			key := object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
@@ -191,7 +196,7 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		})
 		b.node.Close()
 
-		b = start(t, b.store, []byte{1}, b.node.Latest()) // counts of format 1
+		b = start(t, withoutSides(t, b.store), []byte{1}, b.node.Latest()) // counts of format 1
 		defer b.node.Close()
 		b.wantExactSize("after the upgrade")
 	})
@@ -204,10 +209,7 @@ func TestDigestsFollowTheRows(t *testing.T) {
 		b.set(2, "lasting", "v", 0)
 		b.node.Close()
 		for range 3 {
-			b = start(t, b.store, savedWithoutDigests(&b.node.counts), b.node.Latest())
-			if !b.node.counts.Complete() {
-				t.Error("the saved counts are not used")
-			}
+			b = start(t, withoutSides(t, b.store), savedWithoutDigests(&b.node.counts), b.node.Latest())
 			for range 200 {
 				b.writeAtRandom(r)
 			}
@@ -215,7 +217,7 @@ func TestDigestsFollowTheRows(t *testing.T) {
 			b.wantExactSize("after expiry")
 			b.node.Close()
 			followed := b.node.SaveCounts()
-			b = start(t, b.store, nil, b.node.Latest())
+			b = start(t, withoutSides(t, b.store), nil, b.node.Latest())
 			synctest.Wait()
 			b.node.Close()
 			if followed == nil || string(followed) != string(b.node.SaveCounts()) {

@@ -80,3 +80,8 @@ func PauseTransactions(n *Node, lease time.Duration) *Pause { return n.PauseTran
 func SettleTransactions(ctx context.Context, n *Node) (unreachable int, err error) {
 	return n.SettleTransactions(ctx)
 }
+
+// SaveCounts returns the counts for Options.Counts, nil while they are not known. REQUIRES: Close has returned.
+//
+// Deprecated: The store has the counts.
+func (n *Node) SaveCounts() []byte { return n.counts.Save() }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/internal/leftover"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/engine/object"
@@ -30,6 +31,7 @@ type Expirer struct {
 	view       *view.View
 	partitions partitionTable
 	store      Store
+	due        *dueFinder
 	writer     backgroundWriter
 	log        *slog.Logger
 
@@ -63,10 +65,9 @@ func (e *Expirer) Count() int64 { return e.count.Load() }
 func (e *Expirer) run(ctx context.Context) {
 	var searching sync.WaitGroup
 	defer searching.Wait()
-	searching.Go(func() { leftover.NewSearch(e.view, e.store, e.log, &e.leftovers).Run(ctx) })
+	searching.Go(func() { e.newSearch(&e.leftovers).Run(ctx) })
 	timer := time.NewTimer(sweepInterval)
 	defer timer.Stop()
-	var after []byte
 	for {
 		select {
 		case <-ctx.Done():
@@ -74,7 +75,7 @@ func (e *Expirer) run(ctx context.Context) {
 		case <-timer.C:
 		}
 		begun, pause := time.Now(), sweepInterval
-		keys, next, err := e.store.ExpiredCandidates(e.view.Clock.Read().Millis(), after, sweepBatch)
+		keys, more, err := e.due.find(e.view.Clock.Read().Millis(), sweepBatch)
 		if err != nil {
 			err = fmt.Errorf("find expired rows: %w", err)
 		}
@@ -84,12 +85,17 @@ func (e *Expirer) run(ctx context.Context) {
 		case err != nil && ctx.Err() == nil:
 			e.log.Error("expired keys not removed", "error", err)
 			pause = sweepBackoff
-		case next != nil && e.changed, purging:
+		case more && e.changed, purging:
 			pause = min(max(time.Since(begun), sweepHurry), sweepInterval)
 		}
-		after = next
 		timer.Reset(pause)
 	}
+}
+
+func (e *Expirer) newSearch(list *leftover.List) *leftover.Search {
+	return leftover.NewSearch(leftover.Options{
+		View: e.view, Store: e.store, Logger: e.log, List: list, Mutex: func(i int) *sync.Mutex { return &e.partitions[i].mu },
+	})
 }
 
 // sweep removes candidates, which are engine keys in ascending order. A row that cannot be read does not stop the others.
@@ -187,7 +193,7 @@ func (e *Expirer) fieldsRemoved(p *partition, key object.KeyRef) {
 	}
 }
 
-// An expiry that a tombstone covers is no expiry to any operation, but the store would offer its row again and again. Each replica drops it by
+// An expiry that a tombstone covers is no expiry to any operation, but the index would offer its row again and again. Each replica drops it by
 // itself: what a tombstone covers is in no digest, and may leave the disk at once.
 
 // dropCovered drops the covered expiries of a key row, or of fields of the key owner, and returns the other rows.
@@ -230,7 +236,7 @@ func (p *partition) dropCovered(owner []byte, db uint8, rows [][]byte) (left [][
 	if len(writes) == 0 {
 		return left, nil, nil
 	}
-	commit, err := p.node.store.ApplyFreeing(writes)
+	commit, err := p.node.books.storeLocked(p, inventory.Change{Writes: writes}, true)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -106,8 +106,10 @@ func (j *Joint) flushesAllLocked() bool {
 // applyFlushLocked stores the tombstones of a joint flush. A full disk accepts them.
 func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, err error) {
 	n := j.node
+	parts := make([]*partition, len(n.partitions))
 	for i := range n.partitions {
-		if n.partitions[i].core != nil {
+		parts[i] = &n.partitions[i]
+		if parts[i].core != nil {
 			continue
 		}
 		for db := range j.flush.All() { // the partition may be served again after a restart
@@ -115,19 +117,18 @@ func (j *Joint) applyFlushLocked(writes []object.Write) (commit object.Commit, e
 			writes = append(writes, object.Write{Key: object.AppendDatabaseKey(nil, n.partitions.firstSlot(i), db), Row: row.AppendRow(nil)})
 		}
 	}
-	if j.DropsRows {
-		commit, err = n.store.DropRange(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount), writes)
-	} else {
-		commit, err = n.store.ApplyFreeing(writes)
+	commit, err = n.books.storeJointLocked(parts, j.changeLocked, func(side []object.Write) (object.Commit, error) {
+		if !j.DropsRows {
+			return n.store.ApplyFreeing(append(writes, side...))
+		}
+		index := object.SideSpan(object.SpaceExpiry, 0, object.SlotCount)
+		writes = append(writes, object.Write{Key: index.Lo, End: index.Hi})
+		return n.store.DropRange(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount), append(writes, side...))
+	})
+	if err == nil {
+		n.elements.Clear()
 	}
-	if err != nil {
-		return nil, err
-	}
-	n.elements.Clear()
-	for db := range j.flush.All() {
-		n.counts.Clear(db) // the tombstone is later than all rows, so there is nothing to count again
-	}
-	return commit, nil
+	return commit, err
 }
 
 // flushOp flushes databases in the partition of its slot, or in all partitions of a joint operation.

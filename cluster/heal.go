@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -34,6 +35,8 @@ func (h *healer) heal(span object.Span) (done bool, err error) {
 	data := object.Span{Lo: object.AppendSlotKey(nil, 0), Hi: object.AppendSlotKey(nil, object.SlotCount)}
 	switch {
 	case within(span, data):
+	case isSide(span):
+		return h.healSide(span)
 	case within(span, hints):
 		return h.healHints(span)
 	case within(span, dynamo.StateSpan()):
@@ -130,7 +133,7 @@ func (h *healer) loseAgain(found func(object.Span)) {
 		}
 	}
 	for _, span := range h.store.Lost() {
-		if within(span, dynamo.StateSpan()) {
+		if within(span, dynamo.StateSpan()) || isSide(span) {
 			found(span)
 			continue
 		}
@@ -221,23 +224,19 @@ func (p *partition) loseLocked(span object.Span) {
 	p.node.mover.Rescan() // what a new owner had copied may be gone
 }
 
-// lostLocked reports whether a key is among those that are being fetched. Its presence is counted once all of them are there.
-func (p *partition) lostLocked(key []byte) bool {
-	return slices.ContainsFunc(p.core.Lost(), func(s object.Span) bool { return s.Has(key) })
-}
-
 // regainLocked lets the store read again what the core has found to be complete.
 func (p *partition) regainLocked() {
 	for _, span := range p.core.Regained() {
-		if _, err := p.node.store.Regain(span); err != nil {
+		err := p.recountLocked(span) // first, so that no crash leaves the old counts
+		if err == nil {
+			_, err = p.node.store.Regain(span)
+		}
+		if err != nil {
 			p.node.log.Error("rows that were replaced are not read yet", "error", err)
 			p.core.Lose(p.node.Time(), []object.Span{span})
 			p.core.Ready() // it asks for nothing yet
 			p.core.Release()
 			continue
-		}
-		if err := p.recountLocked(span); err != nil {
-			p.node.log.Error("keys that were replaced are not counted", "error", err)
 		}
 		p.node.scrubber.Healed()
 	}
@@ -245,20 +244,14 @@ func (p *partition) regainLocked() {
 
 // recountLocked counts the keys of a span's slots anew. While rows were lost the counts told of them as before.
 func (p *partition) recountLocked(span object.Span) error {
-	if !p.counted && !p.node.counts.Complete() {
-		return nil
-	}
-	for slot := range object.Slot(p.node.partitions.slots()) {
-		slot += p.node.partitions.firstSlot(p.number)
+	all := p.inventory.All()
+	again := inventory.Range{First: all.End, End: all.First, DBs: all.DBs}
+	for slot := all.First; slot < all.End; slot++ {
 		in := object.Span{Lo: object.AppendSlotKey(nil, uint16(slot)), Hi: object.AppendSlotKey(nil, uint16(slot)+1)}
-		if _, some := span.Clip(in); !some {
-			continue
-		}
-		for db := range uint8(object.DBCount) {
-			if err := p.recountSlotLocked(slot, db); err != nil {
-				return err
-			}
+		if _, some := span.Clip(in); some {
+			again.First, again.End = min(again.First, slot), slot+1
 		}
 	}
-	return nil
+	_, err := p.node.books.storeLocked(p, inventory.Change{Recount: again}, true)
+	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -106,9 +107,13 @@ func (j *Joint) place() error {
 
 // begin takes the mutexes in the order of the partitions, so that it cannot deadlock.
 func (j *Joint) begin(present object.HLC) {
-	for _, p := range j.parts {
-		p.mu.Lock()
-		defer p.mu.Unlock()
+	if j.flush != 0 { // it also changes the counts of partitions that are not served
+		defer lockAll(j.node.partitions)()
+	} else {
+		for _, p := range j.parts {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+		}
 	}
 	for _, p := range j.parts {
 		if !p.alone {
@@ -150,7 +155,7 @@ func (j *Joint) storeLocked() {
 	}
 	for _, p := range j.parts {
 		r := p.core.Ready()
-		p.countLocked(r.Counts)
+		p.announceLocked(r.Counts)
 		p.tellLocked(r)
 		p.core.Release()
 		if p.core.Holds() { // left from a ring with more members
@@ -163,11 +168,24 @@ func (j *Joint) applyLocked(writes []object.Write) (object.Commit, error) {
 	if j.flush != 0 {
 		return j.applyFlushLocked(writes)
 	}
-	commit, err := j.node.store.Apply(writes)
-	if err != nil && j.parts[0].core.MayUseReserve() { // that core has evaluated the operation
-		return j.node.store.ApplyFreeing(writes)
+	store := j.node.store
+	return j.node.books.storeJointLocked(j.parts, j.changeLocked, func(side []object.Write) (object.Commit, error) {
+		all := append(writes, side...)
+		commit, err := store.Apply(all)
+		if err != nil && (onlyRemoves(writes) || j.parts[0].core.MayUseReserve()) { // that core has evaluated the operation
+			return store.ApplyFreeing(all)
+		}
+		return commit, err
+	})
+}
+
+func (j *Joint) changeLocked(p *partition) inventory.Change {
+	c := inventory.Change{Clears: j.flush, Covers: true, Emptied: j.DropsRows}
+	if p.core != nil {
+		r := p.core.Ready()
+		c.Writes, c.Counts = r.Writes, r.Counts
 	}
-	return commit, err
+	return c
 }
 
 // awaitSeen waits until the writes that the operation has seen are durable. REQUIRES: settle was called.

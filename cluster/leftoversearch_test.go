@@ -36,7 +36,7 @@ func (b *bench) wantPurged() {
 		b.t.Errorf("10 entries count as %d bytes", size)
 	}
 	var list leftover.List
-	err := leftover.NewSearch(b.node.view, b.node.store, b.node.log, &list).Pass(b.t.Context(), time.Now())
+	err := b.node.expirer.newSearch(&list).Pass(b.t.Context(), time.Now())
 	key, listed := list.Take()
 	if err != nil || listed {
 		b.t.Errorf("another search lists %q: %v", key.Row, err)
@@ -48,7 +48,7 @@ func TestPurgeResumesAfterRestart(t *testing.T) {
 		b := start(t, newHeldStore(), nil, 0)
 		b.trimmedLog()
 		b.node.Close()
-		b = start(t, b.store, b.node.SaveCounts(), object.HLC(b.raise.Load()))
+		b = start(t, b.store, nil, object.HLC(b.raise.Load()))
 		defer b.node.Close()
 		time.Sleep(2 * leftover.SearchTick)
 		b.wantPurged()

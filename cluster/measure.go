@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -112,12 +113,13 @@ func (p *partition) rewriteLocked(key []byte, change func(*object.KeyState) bool
 	if !k.Row.IsZero() || k.Row.HasElements {
 		w.Row = k.Row.AppendRow(nil)
 	}
-	commit, err := p.node.store.ApplyFreeing([]object.Write{w})
+	count.After = rows.PresenceOf(&k)
+	c := inventory.Change{Writes: []object.Write{w}, Counts: []rows.Count{count}}
+	commit, err := p.node.books.storeLocked(p, c, true)
 	if err != nil {
 		return nil, err
 	}
-	count.After = rows.PresenceOf(&k)
-	p.countLocked([]rows.Count{count})
+	p.announceLocked(c.Counts)
 	return []stored{{part: p, commit: commit, batch: p.core.Batch(nil)}}, nil
 }
 

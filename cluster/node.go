@@ -74,6 +74,7 @@ type Node struct {
 
 	// The parts that are notified of stored rows:
 	counts    keyspace.Counts
+	books     bookkeeper
 	hints     hintBytes
 	queues    *waitlist.Queues
 	rowWatch  rowNotifier
@@ -121,8 +122,8 @@ func NewNode(o Options) (*Node, error) {
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: registers(n.partitions.of), Busy: n.busy.AnyWithin,
 		Sick: n.view.Sick,
 	})
+	n.books.open(o.Counts, max(o.Ceiling, n.clock.Read()))
 	n.openPartitions(&o)
-	counted := n.restoreCounts(o.Counts)
 	n.partitions.eachLocked(func(p *partition) {
 		if _, due := p.core.NextTimer(); due && (p.core.OldestEntry() != 0 || p.core.RegisterLost()) {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, p.core.Tick))
@@ -130,7 +131,7 @@ func NewNode(o Options) (*Node, error) {
 	})
 	link := &catalogLink{view: n.view, asks: n.asks, settled: n.mover.Wake}
 	n.catalog = link.replicate(o.Catalog)
-	n.startGoroutines(ctx, counted)
+	n.startGoroutines(ctx)
 	return n, nil
 }
 
@@ -158,12 +159,14 @@ func (n *Node) openParts(o *Options) {
 	})
 
 	writer := backgroundWriter{calls: n}
-	n.expirer = Expirer{view: v, partitions: n.partitions, store: n.store, writer: writer, log: n.log}
+	due := newDueFinder(n.partitions, n.store, v.IsPrimary)
+	n.expirer = Expirer{view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, log: n.log}
 	host := &evictionHost{view: v, partitions: n.partitions, writer: writer, expirer: &n.expirer}
 	n.evictor = evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
 	})
 	host.evicted = n.evictor.Evicted
+	n.books = bookkeeper{partitions: n.partitions, store: n.store, counts: &n.counts, due: due, log: n.log, resized: n.evictor.Resized}
 }
 
 // openInbox connects the inbox to the parts that receive messages.
@@ -178,8 +181,8 @@ func (n *Node) openInbox(keeper Keeper) {
 	}
 }
 
-// startGoroutines starts the goroutines of the parts. They end with ctx. counted says that the keys need not be counted again.
-func (n *Node) startGoroutines(ctx context.Context, counted bool) {
+// startGoroutines starts the goroutines of the parts. They end with ctx.
+func (n *Node) startGoroutines(ctx context.Context) {
 	n.done.Go(func() { n.catalog.Run(ctx) })
 	n.done.Go(func() { n.ceiling.Run(ctx) })
 	n.done.Go(func() { n.syncWaiter.run(ctx, n.log) })
@@ -198,9 +201,8 @@ func (n *Node) startGoroutines(ctx context.Context, counted bool) {
 		n.done.Go(func() { d.monitor.Run(ctx) })
 		n.done.Go(func() { d.sweep(ctx) })
 	}
-	if !counted {
-		n.done.Go(func() { n.countAll(ctx) })
-	}
+	rebuilder := &rebuilder{books: &n.books, counted: n.evictor.Wake, yield: n.store.Background()}
+	n.done.Go(func() { rebuilder.run(ctx) })
 	if !n.hints.known() {
 		n.done.Go(func() { n.hints.countAll(ctx, n.log) })
 	}

@@ -263,7 +263,7 @@ func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 	})
 }
 
-func TestCountsSurviveCleanAndUncleanStops(t *testing.T) {
+func TestCountsSurviveAnUpgrade(t *testing.T) {
 	store := newHeldStore()
 	b := start(t, store, nil, 0)
 	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 0 || err != nil {
@@ -280,7 +280,7 @@ func TestCountsSurviveCleanAndUncleanStops(t *testing.T) {
 		t.Fatal("nothing saved")
 	}
 	for name, counts := range map[string][]byte{"clean": saved, "unclean": nil, "garbage": {1, 2, 3}} {
-		b := start(t, store, counts, b.node.Latest())
+		b := start(t, withoutSides(t, store), counts, b.node.Latest())
 		if name == "clean" {
 			if _, err := b.node.Keyspace().Size(keyspace.All, 0); err != nil {
 				t.Fatal(err)

@@ -3,7 +3,6 @@ package cluster
 import (
 	"encoding/binary"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -26,7 +25,6 @@ type surveyor struct {
 	counts     *keyspace.Counts
 	asks       *ask.Exchange
 	ring       func() *ring.Ring
-	miscounted atomic.Bool // a recount has failed, so the counts may be too low
 }
 
 // survey returns the occupancy of all members together. If one does not answer, all databases count as occupied: that member may have rows or
@@ -74,12 +72,12 @@ func (s *surveyor) answer(object.NodeID, []byte) ([]byte, error) {
 
 // occupied returns the databases that may have keys at this node. It trusts the counts only if the partition is at rest.
 func (s *surveyor) occupied(r *ring.Ring, p *partition) (dbs object.DBSet) {
-	idle := !s.miscounted.Load() && p.mu.TryLock()
+	idle := p.mu.TryLock()
 	if !idle {
 		return allDatabases
 	}
 	defer p.mu.Unlock()
-	if p.core == nil || p.dark || !p.counted || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
+	if p.core == nil || p.dark || p.inventory.Counting() || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
 		return allDatabases
 	}
 	slots := r.SlotsPerPartition()

@@ -49,7 +49,7 @@ type Options struct {
 	// SlotsPerPartition is a power of two, 1 to 1024.
 	SlotsPerPartition int
 
-	// Counts is the result of SaveCounts at a clean stop; nil after an unclean one, and then the keys are counted again.
+	// Counts are the counts that a build before store format 10 has saved at a clean stop, or nil. They are ignored if the store has counts.
 	Counts []byte
 
 	// Ring is the ring that the node belongs to; nil for a ring of this node alone. A ring of several needs Links, which send

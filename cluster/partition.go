@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -29,12 +30,11 @@ type partition struct {
 	failed  atomic.Bool   // a commit failed: visible rows may not be durable
 
 	// guarded by mu:
-	alone   bool // the ring by which core works has one member
-	watch   maintain.Watch
-	counted bool // all its keys are in the counts
-	aside   bool // the step under way expires or evicts: it is no use of its keys, and frees disk space
-	left    bool // the step under way looks at what is left of lost rows
-	dark    bool // rows of databases may be unreadable, and all others are quarantined
+	alone bool // the ring by which core works has one member
+	watch maintain.Watch
+	aside bool // the step under way expires or evicts: it is no use of its keys, and frees disk space
+	left  bool // the step under way looks at what is left of lost rows
+	dark  bool // rows of databases may be unreadable, and all others are quarantined
 
 	ticking  atomic.Bool             // a separate goroutine is giving the core its tick
 	timer    atomic.Int64            // when the core needs a tick, a dynamo.Time; 0: never
@@ -45,10 +45,10 @@ type partition struct {
 	standstills uint32 // of the node, that the core knows of
 	meter       stepMeter
 	bundle      bundling
-	told        uint64     // the core knows that batches up to this number are durable
-	reads       uint32     // reads that asked other nodes
-	answers     uint32     // answers to them
-	countedTo   *[]byte    // while keys are being counted: keys below this are in the counts
+	told        uint64 // the core knows that batches up to this number are durable
+	reads       uint32 // reads that asked other nodes
+	answers     uint32 // answers to them
+	inventory   *inventory.Partition
 	wake        *sync.Cond // on mu: durable has risen, or a commit has failed
 
 	number     int   // fixed
@@ -162,9 +162,10 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 	for {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
-			commit, err := p.applyLocked(r.Writes, r.Purge || p.aside)
+			change := inventory.Change{Writes: r.Writes, Counts: r.Counts, Clears: r.Clears}
+			commit, err := p.node.books.storeLocked(p, change, r.Purge || p.aside)
 			if err != nil && p.core.MayUseReserve() {
-				commit, err = p.applyLocked(r.Writes, true)
+				commit, err = p.node.books.storeLocked(p, change, true)
 			}
 			if err != nil {
 				p.core.Refused(fmt.Errorf("store: %w", err))
@@ -175,8 +176,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 				if !r.Purge {
 					p.node.rowWatch.notify(r.Writes, r.Stored)
 				}
-				p.countLocked(r.Counts)
-				p.countClearsLocked(r.Clears)
+				p.announceLocked(r.Counts)
 				p.node.hints.countLocked(p.number, r.Hints)
 			}
 		}

@@ -12,7 +12,7 @@ func TestPartitionLines(t *testing.T) {
 	if size := unsafe.Sizeof(p); size%line != 0 {
 		t.Errorf("a partition takes %d bytes: pad it to whole lines", size)
 	}
-	if end := unsafe.Offsetof(p.counted) + unsafe.Sizeof(p.counted); end > line {
+	if end := unsafe.Offsetof(p.aside) + unsafe.Sizeof(p.aside); end > line {
 		t.Errorf("what every operation touches ends at %d, past the first line", end)
 	}
 }

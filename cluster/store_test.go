@@ -179,10 +179,11 @@ func (s *heldStore) ExpiredCandidates(before int64, after []byte, limit int) (ke
 	return keys, next, err
 }
 
+// len returns the number of rows, without side rows.
 func (s *heldStore) len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.rows)
+	return len(slices.DeleteFunc(slices.Clone(s.keys), func(k string) bool { return object.IsSide([]byte(k)) }))
 }
 
 var errBroken = errors.New("disk broke")

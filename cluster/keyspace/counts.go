@@ -8,9 +8,9 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// ErrCounting says that the exact number of keys is not known yet after an unclean stop or an upgrade. Its text is the reply to the client,
+// ErrCounting says that the exact number of keys is not known yet after an upgrade, a restore or damage. Its text is the reply to the client,
 // because a node that gets this error from a peer passes the text on.
-var ErrCounting = errors.New("LOADING Rondo is counting its keys after an unclean stop")
+var ErrCounting = errors.New("LOADING Rondo is counting its keys")
 
 // Counts holds the number and the size of the keys that a node stores, by slot and database. An expired key counts until its row is removed, so no
 // clock is needed. Any goroutine may read the counts. Changes of one slot must not overlap. The zero Counts is that of an empty store.
@@ -78,10 +78,21 @@ func (c *Counts) AddName(key []byte, stored bool) {
 	if !stored {
 		keyHash = -keyHash
 	}
-	s := &c.slots[db][slot]
-	digest := s.digest.Add(keyHash)
+	c.Replace(slot, db, c.In(slot, db), c.Digest(slot, db)+keyHash)
+}
+
+// Digest returns the sum of the key hashes of a database in a slot.
+func (c *Counts) Digest(slot object.Slot, db uint8) uint64 { return c.slots[db][slot].digest.Load() }
+
+// Replace sets the counts and the digest of a database in a slot. A census that follows the slot sees each change of the digest.
+func (c *Counts) Replace(slot object.Slot, db uint8, t Tally, digest uint64) {
+	c.Set(slot, db, t)
+	if c.Digest(slot, db) == digest {
+		return
+	}
+	c.SetDigest(slot, db, digest)
 	if c.history.on.Load() {
-		c.history.record(change{state{max(0, int64(s.keys.Load())), digest}, slot, db})
+		c.history.record(change{state{max(0, t.Keys), digest}, slot, db})
 	}
 }
 

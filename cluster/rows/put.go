@@ -31,7 +31,15 @@ type Count struct {
 	Key           []byte // the engine key of the key row
 	Before, After Presence
 	News          News
+
+	// Loaded says that OldExpiry is set: the expiry in the former row, even if a tombstone covers it.
+	Loaded    bool
+	OldExpiry int64
+	Latest    object.HLC // see LatestOf; 0 if the batch adds nothing to the key
 }
+
+// LatestOf returns the time after which a tombstone covers all of a key.
+func LatestOf(r *object.KeyRow) object.HLC { return max(r.Version().HLC, r.LatestElement().HLC) }
 
 // Write says how Put stores a key.
 type Write struct {
@@ -91,7 +99,10 @@ func (key Key) Put(w Write, buf []byte) []byte {
 			at, row = buf[start:end:end], buf[end:len(buf):len(buf)]
 		}
 		key.put(at, row)
-		key.host.Count(Count{Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k), Siblings: hasSiblings(k), News: news})
+		key.host.Count(Count{
+			Slot: key.slot, DB: key.ref.DB, Key: at, Before: was.presence, After: PresenceOf(k), Siblings: hasSiblings(k), News: news,
+			Loaded: true, OldExpiry: was.expiry, Latest: LatestOf(&k.Row),
+		})
 	}
 	for i := range k.Elements {
 		if e := &k.Elements[i]; e.Dirty() && !packed {

@@ -42,6 +42,9 @@ func NewsOf(k *object.KeyState) (n News) {
 	return n
 }
 
+// MayLeave reports whether writing an element of a kind may give its key leftover rows.
+func MayLeave(kind byte) bool { return upkeepOf(object.TypeOfKind(kind)) != nil }
+
 // AfterMissing returns the stamp of the latest element in a view that follows a missing element; 0 if there is none, or the type cannot tell.
 func AfterMissing(k *object.KeyState) object.HLC {
 	if len(k.Elements) == 0 {

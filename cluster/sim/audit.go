@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -98,7 +99,11 @@ func (a *audits) loseRow() {
 		return
 	}
 	want, _ := n.canonical(key)
-	if _, err := n.store.Apply([]object.Write{{Key: object.AppendRowKey(nil, w.secret, k.slot, object.KeyRef{Name: k.name}, nil)}}); err != nil {
+	removal := inventory.Change{
+		Writes:  []object.Write{{Key: object.AppendRowKey(nil, w.secret, k.slot, object.KeyRef{Name: k.name}, nil)}},
+		Recount: inventory.Range{First: k.slot, End: k.slot + 1, DBs: inventory.AllDBs}, // as the check of the counts would
+	}
+	if _, err := n.store.Apply(n.stocks[w.partitionOf(k.slot)].take(removal)); err != nil {
 		panic(err)
 	}
 	a.loser = n

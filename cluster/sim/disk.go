@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -65,9 +66,11 @@ func (n *node) apply(b batch, writes []object.Write) {
 	w.spy.inspect(n, &b, writes)
 	w.delivered(n, writes)
 	n.checkCounts(n.parts[p], writes)
+	ready := n.parts[p].Ready()
+	all := n.stocks[p].take(inventory.Change{Writes: writes, Counts: ready.Counts, Clears: ready.Clears})
 	apply := func() {
 		var err error
-		if b.commit, err = n.store.Apply(writes); err != nil {
+		if b.commit, err = n.store.Apply(all); err != nil {
 			panic(err)
 		}
 	}
@@ -77,6 +80,7 @@ func (n *node) apply(b batch, writes []object.Write) {
 		apply()
 	}
 	n.checkIndexes(writes)
+	n.stocks[p].check()
 	n.batches = append(n.batches, b)
 	n.sync()
 }

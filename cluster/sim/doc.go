@@ -199,6 +199,8 @@
 //	I50 participants only participants store rows or hints of a partition that is purged, and no other member delays the purge
 //	I51 audit       an audit brings back a row that was removed from one store
 //	I52 no loss     an audit reports no other row as lost
+//	I53 totals      the stored counts equal a scan of the rows, also after crashes, flushes and interrupted rebuilds
+//	I54 due         every row with an expiry has an entry in the expiry index
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, members without registers, operations that are split by slot, the joint operations of a standalone node, and the

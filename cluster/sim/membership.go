@@ -104,7 +104,7 @@ func (n *node) makeParts(d *ring.Document) {
 		if err != nil {
 			panic(fmt.Sprintf("start node %d: %v", n.index, err))
 		}
-		n.parts = append(n.parts, part)
+		n.parts, n.stocks = append(n.parts, part), append(n.stocks[:p], (&stock{n: n, part: p}).open(r.SlotsPerPartition()))
 		n.works[p] = r.Epoch()
 	}
 	w.adopted(n, d)

@@ -49,6 +49,7 @@ type node struct {
 	clock       *hlc.Clock
 	receipts    *receipt.Log // nil in a run without the register
 	parts       []*dynamo.Partition
+	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle
 	timers      []Time              // by partition: when Tick is due; 0: not
 	calls       []*call
@@ -129,6 +130,9 @@ func (n *node) start() {
 	w.begins(n)
 	n.makeRoom()
 	n.countHints()
+	if n.life%3 == 2 {
+		loseStock(n.store)
+	}
 	n.startReceipts()
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}

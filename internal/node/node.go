@@ -34,7 +34,7 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// countsState is the name under which the store keeps the numbers of keys.
+// countsState is the name under which builds before store format 10 saved the numbers of keys at a clean stop.
 const countsState = "counts"
 
 // clockState is the name under which the store keeps the clock's moving ceiling.
@@ -403,9 +403,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.core.Close()
 	n.restorer.Close()
 	n.api.Close()
-	if counts := n.core.SaveCounts(); counts != nil {
-		errs = append(errs, n.store.SaveState(countsState, counts))
-	}
+	errs = append(errs, n.store.SaveState(countsState, []byte{0})) // no valid counts, so that an older build counts again
 	return errors.Join(append(errs, n.store.CloseAt(n.core.Latest()))...)
 }
 

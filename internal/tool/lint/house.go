@@ -75,6 +75,7 @@ func Rondo() Rules {
 			},
 			"cluster/internal/recovery":  {"cluster/dynamo", "cluster/quorum", "cluster/receipt", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/internal/home":      {"cluster/codec", "cluster/internal/batch", "cluster/wire", "cluster/dynamo", "cluster/quorum", "cluster/span", "engine/object"},
+			"cluster/internal/inventory": {"cluster/rows", "engine/object"},
 			"cluster/internal/batch":     {"cluster/quorum", "engine/object"},
 			"cluster/internal/envelope":  {"cluster/wire", "engine/object"},
 			"cluster/internal/multiread": {"cluster/codec", "cluster/dynamo", "cluster/quorum", "cluster/ring", "cluster/wire", "engine/object"},
@@ -88,10 +89,10 @@ func Rondo() Rules {
 			"cluster/internal/ceiling":  {"cluster/internal/view", "cluster/dynamo", "cluster/hlc", "engine/object"},
 			"cluster/internal/overload": {"cluster/internal/view", "cluster/dynamo", "cluster/quorum", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/internal/waitlist": {"cluster/internal/view", "cluster/ask", "cluster/codec", "cluster/turn", "cluster/wire", "engine/object"},
-			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/keyspace", "cluster/ring", "cluster/rows", "engine/object"},
+			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/internal/inventory", "cluster/ring", "cluster/rows", "engine/object"},
 
 			"cluster/span": {"cluster/dynamo", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/sim":  {"internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim":  {"cluster/internal/inventory", "internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"internal/sickness", "cluster/internal/...",
 				"cluster/span", "cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/register", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
@@ -215,7 +216,7 @@ func Rondo() Rules {
 			"golang.org/x/sys":                    {"bench", "bench/disk", "bench/internal/delay", "bench/proc", "bench/raw", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server/conn", "server/internal/info", "cmd/...", "internal/..."},
 		},
 		Pure: []string{
-			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/batch", "cluster/internal/audit",
+			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/inventory", "cluster/internal/batch", "cluster/internal/audit",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness",

@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	// A search for the next entry has to pass all deleted entries before it. So it looks only leastAhead ms ahead, and further each time
+	// that it finds nothing.
+	leastAhead = 1000
+	mostAhead  = 3600_000
+	// replicaPasses: other replicas than the primary read their index in one of so many passes. Usually the tombstones have arrived by then.
+	replicaPasses = 10
+)
+
+// dueFinder reads the rows that have expired from the indexes of all partitions.
+type dueFinder struct {
+	partitions partitionTable
+	store      Store
+	isPrimary  func(object.Slot) bool
+	indexes    []dueIndex // by partition
+
+	// Used by find only:
+	turn   int // the partition that is read next
+	passes int
+}
+
+type dueIndex struct {
+	earliest atomic.Int64 // no entry is earlier
+
+	// Used by find only:
+	resume inventory.Entry // so that entries which stay do not hide later entries
+	ahead  int64
+}
+
+func newDueFinder(partitions partitionTable, store Store, isPrimary func(object.Slot) bool) *dueFinder {
+	f := &dueFinder{partitions: partitions, store: store, isPrimary: isPrimary, indexes: make([]dueIndex, len(partitions))}
+	for i := range f.indexes {
+		f.indexes[i].earliest.Store(inventory.Never)
+		f.indexes[i].ahead = 64 * leastAhead
+	}
+	return f
+}
+
+// lower records an entry of a partition. REQUIRES: the entry is visible already.
+func (f *dueFinder) lower(partition int, at int64) {
+	for bound := &f.indexes[partition].earliest; ; {
+		old := bound.Load()
+		if old <= at || bound.CompareAndSwap(old, at) {
+			return
+		}
+	}
+}
+
+// find returns the keys of up to limit rows that expire before now, in ascending order. more says that it has reached the limit. A partition that
+// cannot be read does not stop the others.
+func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed error) {
+	f.passes++
+	for left := len(f.indexes); left > 0 && limit > 0; left-- {
+		i, x := f.turn, &f.indexes[f.turn]
+		f.turn = (i + 1) % len(f.indexes)
+		if x.earliest.Load() >= now || f.partitions[i].unreadable != nil ||
+			(f.passes+i)%replicaPasses != 0 && !f.isPrimary(f.partitions.firstSlot(i)) {
+			continue
+		}
+		due, unread := f.read(i, now, limit)
+		limit -= len(due)
+		for _, e := range due {
+			holds, err := f.confirm(&f.partitions[i], e)
+			if holds {
+				rows = append(rows, e.Row)
+			} else if err != nil {
+				unread = err
+			}
+		}
+		failed = cmp.Or(failed, unread)
+	}
+	slices.SortFunc(rows, bytes.Compare)
+	return slices.CompactFunc(rows, bytes.Equal), limit == 0, failed
+}
+
+// read returns the next due entries of a partition, and raises its bound.
+func (f *dueFinder) read(partition int, now int64, limit int) (due []inventory.Entry, err error) {
+	x := &f.indexes[partition]
+	old := x.earliest.Swap(inventory.Never) // concurrent writes lower it again
+	from, until := x.resume, inventory.Entry{At: now + x.ahead}
+	bound := old
+	if from.Row == nil {
+		from.At, bound = old, until.At
+	}
+	x.resume, x.ahead = inventory.Entry{}, min(4*x.ahead, mostAhead)
+	err = inventory.Entries(f.store, f.partitions.firstSlot(partition), from, until, func(e inventory.Entry) bool {
+		bound, x.ahead, e.Row = min(bound, e.At), leastAhead, bytes.Clone(e.Row)
+		if e.At >= now {
+			return false
+		}
+		if len(due) == limit {
+			x.resume = e
+			return false
+		}
+		due = append(due, e)
+		return true
+	})
+	if err != nil {
+		bound = old
+	}
+	f.lower(partition, bound)
+	return due, err
+}
+
+// confirm reports whether an entry matches its row, and deletes it otherwise.
+func (f *dueFinder) confirm(p *partition, e inventory.Entry) (bool, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	stale, err := p.inventory.Stale(e)
+	if stale {
+		_, err = f.store.ApplyFreeing([]object.Write{{Key: e.AppendKey(nil, f.partitions.firstSlot(p.number))}})
+	}
+	return !stale && err == nil, err
+}

@@ -1,0 +1,117 @@
+package inventory
+
+import (
+	"errors"
+
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// Host is the node of a Partition.
+type Host interface {
+	rows.Reader
+	// Totals returns the latest Update of a place that Open or a committed Batch had.
+	Totals(Place) Totals
+	// Tombstone returns the tombstone of a database. It includes the Change that is being prepared.
+	Tombstone(db uint8) object.Stamp
+}
+
+// Options are the parameters of a Partition.
+type Options struct {
+	Host       Host
+	First, End object.Slot
+	// Latest is at or above the stamps of all stored rows.
+	Latest object.HLC
+	// StepRows limits the rows that one step reads.
+	StepRows int
+	// Empty says that the store has no data rows.
+	Empty bool
+	// Counted says that the Host has the right totals although none are stored, as after the clean stop of an older build.
+	Counted bool
+}
+
+// Partition is the inventory of one partition. Its calls must not overlap with each other, or with writes to the partition.
+type Partition struct {
+	o       Options
+	state   state
+	unsaved bool // the store lacks the state and the totals
+	damaged bool // the store may have other totals
+
+	tidyFrom  Entry
+	tidyAgain bool // fields were removed since the pass began
+}
+
+// Open reads the inventory of a partition, and returns its totals. If it is missing or unreadable, the partition begins a scan. The error only
+// says why.
+func Open(o Options) (p *Partition, totals []Update, err error) {
+	p = &Partition{o: o, unsaved: true}
+	var bad error
+	span := object.SideSpan(object.SpaceCounts, o.First, o.End)
+	err = o.Host.Scan(span.Lo, span.Hi, func(key, row []byte) bool {
+		if string(key) == string(span.Lo) {
+			p.state, bad = parseState(row)
+			p.unsaved = false
+		} else {
+			var u Update
+			u, bad = parseUpdate(key, row)
+			totals = append(totals, u)
+		}
+		return bad == nil
+	})
+	if p.unsaved && len(totals) > 0 {
+		bad = errRow
+	}
+	all := p.All()
+	switch err = errors.Join(err, bad); {
+	case err != nil:
+		p.state, p.unsaved, p.damaged = state{flags: keysExpire}, true, true
+	case !p.unsaved, o.Empty || !hasRows(o.Host, p.span()):
+		return p, totals, nil
+	case o.Counted:
+		all.DBs = 0
+	}
+	p.state.widen(all)
+	return p, nil, err
+}
+
+// hasRows reports whether a span may have rows.
+func hasRows(r rows.Reader, span object.Span) (some bool) {
+	err := r.Scan(span.Lo, span.Hi, func(_, _ []byte) bool {
+		some = true
+		return false
+	})
+	return some || err != nil
+}
+
+func (p *Partition) span() object.Span {
+	return object.Span{Lo: object.AppendSlotKey(nil, uint16(p.o.First)), Hi: object.AppendSlotKey(nil, uint16(p.o.End))}
+}
+
+// All returns the range that rebuilds the whole inventory.
+func (p *Partition) All() Range { return Range{p.o.First, p.o.End, AllDBs, true} }
+
+// Counting reports whether the totals lack keys.
+func (p *Partition) Counting() bool { return p.state.dbs != 0 }
+
+// Scanning reports whether Scan has work.
+func (p *Partition) Scanning() bool { return p.state.next != "" }
+
+// Untidy reports whether Tidy has work.
+func (p *Partition) Untidy() bool { return p.state.flags&untidy != 0 }
+
+// Unsized reports whether a collection lacks its size. Change.Sized ends that.
+func (p *Partition) Unsized() bool { return p.state.flags&unsized != 0 }
+
+// Expires reports whether the expiry index may have entries.
+func (p *Partition) Expires() bool { return p.state.flags&(keysExpire|fieldsExpire) != 0 }
+
+// Unsave records that the store has lost the state and the totals. The next batch with a data row or Change.Save stores them again.
+func (p *Partition) Unsave() { p.unsaved = true }
+
+// Commit records that a batch is stored. The Host takes over its Updates.
+func (p *Partition) Commit(b *Batch) {
+	p.state = b.state
+	if b.saves {
+		p.unsaved, p.damaged = false, false
+	}
+}
