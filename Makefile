@@ -63,7 +63,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 	@.ci/run
 
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
-CHECKS ?= ci sim mutants race upgrade crash full-disks hostile acl certs differential clients console workers sentinel redis-benchmark \
+CHECKS ?= ci sim mutants race upgrade crash full-disks large-nodes hostile acl certs differential clients console workers sentinel redis-benchmark \
   collections streams siblings queue tracking moves recipes datacenters backups exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
@@ -438,7 +438,12 @@ bench-setbit: ## SETBIT in a large and a small string
 contention: ## the longest waits for locks
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestContention -v $(BLACKBOX)/scale
 
-# CPU for each row of scrub, repair, the count after a crash and a move, with KEYS (200000) values of VALUE (1000) bytes.
+# CPU for each row of scrub, repair and a move, with KEYS (200000) values of VALUE (1000) bytes.
 .PHONY: rates
 rates: ## CPU for each row of scrub, repair and a move
 	$(GO) test -tags blackbox -count=1 -timeout 30m -run TestRates -v $(BLACKBOX)/scale
+
+# Background work with KEYS (50000) and ten times as many keys. Then one partition of DATA_MB (8900), which needs five times that disk space.
+.PHONY: large-nodes
+large-nodes: ## repair, restart and moves with much data
+	$(GO) test -tags blackbox -count=1 -timeout 120m -run 'TestWorkFollowsChanges|TestLargePartition' -v $(BLACKBOX)/scale $(ARGS)

@@ -3,6 +3,7 @@
 package scale
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -29,23 +30,45 @@ type cluster struct {
 	t          *testing.T
 	options    harness.Options
 	valueBytes int
+	tag        func(key int) string // returns a key's hash tag; nil: keys have none
+	patience   time.Duration
 }
 
 func startCluster(t *testing.T, nodes, valueBytes int, flags ...string) *cluster {
 	// The nodes share one machine. With several threads each, they spend much of it looking for work.
 	options := harness.Options{Flags: flags, Env: []string{"GOMAXPROCS=1"}}
-	c := &cluster{t: t, options: options, valueBytes: valueBytes}
+	c := &cluster{t: t, options: options, valueBytes: valueBytes, patience: patience}
 	c.Ring = harness.StartRing(t, nodes, c.options)
 	return c
 }
 
 func (c *cluster) entry(key, version int) (name, value string) {
-	b := make([]byte, c.valueBytes)
+	b := make([]byte, 0, c.valueBytes+8)
 	rng := rand.NewPCG(uint64(key), uint64(version))
-	for i := range b {
-		b[i] = byte(rng.Uint64())
+	for len(b) < c.valueBytes {
+		b = binary.LittleEndian.AppendUint64(b, rng.Uint64())
 	}
-	return fmt.Sprintf("key:%012d", key), string(b)
+	return c.name(key), string(b[:c.valueBytes])
+}
+
+func (c *cluster) name(key int) string {
+	name := fmt.Sprintf("key:%012d", key)
+	if c.tag != nil {
+		name += c.tag(key)
+	}
+	return name
+}
+
+// firstTags returns a hash tag for each of the first slots.
+func firstTags(slots int) []string {
+	tags := make([]string, slots)
+	for n, missing := 0, slots; missing > 0; n++ {
+		tag := fmt.Sprintf("{%d}", n)
+		if slot := harness.SlotOf(tag); slot < slots && tags[slot] == "" {
+			tags[slot], missing = tag, missing-1
+		}
+	}
+	return tags
 }
 
 // write sets the first keys to a version, through node n.
@@ -71,6 +94,7 @@ func (c *cluster) each(n *harness.Node, first []string, keys int, command func(k
 	c.t.Helper()
 	const pipeline = 500
 	conn := harness.Dial(c.t, n.Forward)
+	defer conn.Close()
 	if first != nil {
 		if got := conn.Do(first...); got != "+OK\r\n" {
 			c.t.Fatalf("%q: %q", first, got)
@@ -110,7 +134,7 @@ func (c *cluster) must(err error) {
 // await calls obstacle until it returns nothing.
 func (c *cluster) await(what string, obstacle func() string) {
 	c.t.Helper()
-	for end := time.Now().Add(patience); ; <-time.After(lookEvery) {
+	for end := time.Now().Add(c.patience); ; <-time.After(lookEvery) {
 		why := obstacle()
 		if why == "" {
 			return

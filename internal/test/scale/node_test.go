@@ -102,7 +102,7 @@ func bulk(value string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(value),
 func (n *node) figure(file, name string) (v int64) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", n.PID(), file))
 	if err == nil {
-		_, rest, _ := strings.Cut(string(text), "\n"+name+":")
+		_, rest, _ := strings.Cut("\n"+string(text), "\n"+name+":")
 		_, err = fmt.Sscan(rest, &v)
 	}
 	if err != nil {

@@ -3,8 +3,6 @@
 package scale
 
 import (
-	"os"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -23,12 +21,7 @@ func TestRates(t *testing.T) {
 		"--memory.limit", "256mb", "--repair.interval", "off", "--transfer.rate", "off", "--scrub.rate", "off", "--hints.window", "1s")
 	first, last := c.Nodes[0], c.Nodes[2]
 	c.write(first, keys, 1)
-	for _, n := range c.Nodes { // so that the rows are in tables, and in no cache
-		n.Stop()
-		n.Start()
-	}
-	c.agree()
-	c.quiet()
+	c.moveRowsToTables()
 	rowBytes := c.metric("rondo_maxmemory_data_bytes", first) / float64(keys)
 	t.Logf("%d rows of %.0f bytes, %.0f bytes in tables", keys, rowBytes, c.metric("rondo_store_table_bytes", first)/float64(keys))
 	row := func(what string, rows int, cpu, took time.Duration) {
@@ -67,26 +60,13 @@ func TestRates(t *testing.T) {
 	c.check(last, "ONE", differing, 3)
 	c.write(first, differing, 1)
 
-	last.Kill()
-	counts, began := c.logged(last, "keys counted"), time.Now()
-	last.Start()
-	ready := c.cpu(last)
-	c.await("the count of keys", func() string {
-		if c.logged(last, "keys counted") == counts {
-			return "it is not logged"
-		}
-		return ""
-	})
-	row("count after kill -9", keys, c.cpu(last)-ready, time.Since(began))
-	c.agree()
-	repair() // the sources of a move usually have their trees
 	c.quiet()
 
 	old, before := c.Nodes, c.cpu(c.Nodes...)
 	added := c.Join(t, "added", c.options)
 	c.Nodes = append(c.Nodes, added)
 	c.awaitView("a plan", old[:1], func(v *view) bool { return len(v.Members) == len(c.Nodes) })
-	began = time.Now()
+	began := time.Now()
 	c.agree()
 	took := time.Since(began)
 	c.awaitView("the end of the move", old[:1], func(v *view) bool { return v.Cleared })
@@ -118,11 +98,4 @@ func (c *cluster) quiet() {
 		}
 		return ""
 	})
-}
-
-// logged returns how often a node has logged a message.
-func (c *cluster) logged(n *harness.Node, message string) int {
-	text, err := os.ReadFile(n.Log)
-	c.must(err)
-	return strings.Count(string(text), message)
 }
