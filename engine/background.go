@@ -28,6 +28,7 @@ func (s *Store) runSync() {
 			s.fs.Prepare()
 			s.buffer.look()
 			applies = s.noteQuiet(applies)
+			s.lull.tick(s.stats.bytesIn.Load())
 			s.buffer.wakeDrain()
 			s.refusal.tell(s.Writable())
 			if s.unmarked.Load() {

@@ -40,7 +40,6 @@ type writeBuffer struct {
 
 	known     [object.SlotCount]slotKeys // under mu
 	knownRoom int                        // under mu: how many more keys may be known
-	scans     uint64                     // under mu: scans of slots that were begun
 
 	pending pendingLog
 

@@ -158,13 +158,9 @@ func TestBufferAgainstMap(t *testing.T) {
 			case p < 95:
 				w.s.cache.Clear()
 				w.compare("all")
-			case p < 97:
+			case p < 98:
 				w.kill()
 				w.compare("a kill")
-			case p < 99: // the first one after a start learns which keys there are
-				if _, _, err := w.s.ExpiredCandidates(1, nil, 1000); err != nil {
-					t.Fatal(err)
-				}
 			default:
 				w.restore()
 				w.compare("a restore")
@@ -226,16 +222,13 @@ func TestAbsentKeysReadNoTable(t *testing.T) {
 		} else if n := reads(s, 1000); n != keys {
 			t.Errorf("%d keys were known to be absent before anybody looked", keys-n)
 		}
-		if _, _, err := s.ExpiredCandidates(1, nil, 1); err != nil {
-			t.Fatal(err)
-		}
 		if err := s.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		if n := reads(s, 0); n != keys {
 			t.Errorf("after %s start %d of %d rows were read from tables", start, n, keys)
 		}
-		if n := reads(s, 1000); n > keys/20 { // some share their 16 bits with others
+		if n := reads(s, 1000); start == "the first" && n > keys/20 { // some share their 16 bits with others
 			t.Errorf("after %s start %d of %d absent keys were looked for in tables", start, n, keys)
 		}
 		if err := s.Close(); err != nil {

@@ -9,8 +9,8 @@ import (
 // elementRows knows which elements that are found by name have rows, by 32 bits of each row's hash. So a new one is found to be
 // new without a look into any table. Elements that only scans read are left out.
 //
-// A slot is known from the store's beginning on, or once all its rows were scanned for expired ones. Rows that were removed stay in its
-// set, which says too much then and never too little. When many were removed the slot is scanned again.
+// A slot is known once it was empty, until the store closes. Rows that were removed stay in its set, which says too much then and never too
+// little. When many were removed the slot is not known any more.
 //
 // Invariant: a row is noted before the Apply that stores it returns. Callers serialize that with every Get of the row.
 type elementRows struct {
@@ -18,16 +18,18 @@ type elementRows struct {
 	mu     [elementLocks]sync.Mutex // of the slots with the same remainder
 	places places
 	hash   func(key []byte) uint64
-	rescan func(slot int) // asks for another scan of a slot
+}
+
+func newElementRows(hash func(key []byte) uint64, rowCacheBytes int64) *elementRows {
+	return &elementRows{hash: hash, places: places{most: int(max(0, rowCacheBytes) / elementShare / 4)}}
 }
 
 // slotElements is the set of a slot: open addressing. A hash also says where the search for it begins, so that the set grows without the rows.
 type slotElements struct {
 	hashes []uint32 // 0: an empty place
 	count  uint32
-	gone   uint32    // about how many of them have no row any more
-	known  bool      // hashes has all rows
-	scan   *slotScan // that will make it known, nil: none. Rows that come meanwhile are noted, too
+	gone   uint32 // about how many of them have no row any more
+	known  bool   // hashes has all rows
 }
 
 const (
@@ -36,7 +38,7 @@ const (
 	elementShare = 8
 	// leastPlaces is how many places the set of a slot begins with.
 	leastPlaces = 16
-	// leastGone is how many rows must have been removed before a slot is scanned again.
+	// leastGone is how many rows must have been removed before a slot is given up.
 	leastGone = 4096
 )
 
@@ -92,11 +94,11 @@ func (e *elementRows) note(key, row []byte) {
 	k, mu := e.lock(slot)
 	defer mu.Unlock()
 	switch {
-	case !k.known && k.scan == nil:
+	case !k.known:
 	case row == nil:
 		k.gone++
 	default:
-		e.add(slot, k, hash)
+		e.add(k, hash)
 	}
 }
 
@@ -132,15 +134,12 @@ func (k *slotElements) find(hash uint32) uint32 {
 }
 
 // add adds a hash to a slot's set. When there is no room for it, or when most of the set may be gone, the slot is not known any more.
-func (e *elementRows) add(slot int, k *slotElements, hash uint32) {
+func (e *elementRows) add(k *slotElements, hash uint32) {
 	if int(k.count)*4 >= len(k.hashes)*3 {
 		old := k.hashes
 		stale := k.gone >= leastGone && k.gone > k.count/2
 		if stale || !e.places.take(max(leastPlaces, len(old))) {
 			e.forget(k)
-			if stale {
-				e.rescan(slot)
-			}
 			return
 		}
 		k.hashes = make([]uint32, max(leastPlaces, 2*len(old)))
@@ -162,25 +161,9 @@ func (e *elementRows) forget(k *slotElements) {
 	*k = slotElements{}
 }
 
-// beginScan says that a scan of a slot begins: its iterator is made after it. It reports whether addScanned is to be told of the rows.
-func (e *elementRows) beginScan(l *slotScan) bool {
-	k, mu := e.lock(l.slot)
+// markUnknown forgets the elements of a slot.
+func (e *elementRows) markUnknown(slot int) {
+	k, mu := e.lock(slot)
 	defer mu.Unlock()
-	if !k.known {
-		e.forget(k)
-		k.scan = l
-	}
-	return !k.known
-}
-
-// addScanned adds rows that a scan has seen. end: it has seen all of the slot.
-func (e *elementRows) addScanned(l *slotScan, hashes []uint32, end bool) {
-	k, mu := e.lock(l.slot)
-	defer mu.Unlock()
-	for i := 0; i < len(hashes) && k.scan == l; i++ {
-		e.add(l.slot, k, hashes[i])
-	}
-	if k.scan == l && end {
-		k.known, k.scan = true, nil
-	}
+	e.forget(k)
 }

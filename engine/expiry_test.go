@@ -73,10 +73,6 @@ func TestExpiredCandidates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// What was seen is known: a slot without anything due is not read again, until a row says otherwise.
-	if hint := s.slots.expiry[1].Load(); hint != 1<<40 {
-		t.Errorf("slot 1 is known from %d on, want %d", hint, int64(1)<<40)
-	}
 	c, err := s.Apply([]object.Write{{Key: slotKey(11), Row: expiring(60)}})
 	if err != nil {
 		t.Fatal(err)

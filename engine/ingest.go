@@ -165,7 +165,8 @@ func (t *newTable) Ingest() error {
 	}
 	err := s.latch.Guard("ingest", func() error { return s.db.Ingest(context.Background(), []string{t.name}) })
 	for slot := dataSlot(t.first); slot <= dataSlot(t.last); slot++ {
-		s.slots.markUnknown(slot)
+		s.buffer.markUnknown(slot)
+		s.elements.markUnknown(slot)
 	}
 	s.points.Refresh()
 	poke(s.points.changed)
@@ -181,15 +182,4 @@ func (t *newTable) Close() {
 		t.writer = nil
 	}
 	_ = t.in.store.opts.FS.Remove(t.name) // Pebble has taken it, or the next start removes it
-}
-
-// markUnknown forgets what is known of the rows of a slot, and of its scan under way.
-func (x *slotIndex) markUnknown(slot int) {
-	x.buffer.mu.Lock()
-	x.buffer.setKnownLocked(slot, slotKeys{})
-	x.buffer.mu.Unlock()
-	k, mu := x.elements.lock(slot)
-	x.elements.forget(k)
-	mu.Unlock()
-	x.elements.rescan(slot)
 }

@@ -3,16 +3,13 @@ package engine
 import "slices"
 
 // slotKeys says which key rows Pebble may have in a slot, by 16 bits of each key's hash. So a key that does not exist is found out without a
-// look into any table, but for one in 32 at most. A slot is known from the store's beginning on, or from a scan of the whole slot, such as
-// that for expired rows which follows each start.
+// look into any table, but for one in 32 at most. A slot is known once it was empty, until the store closes. For other slots
+// the filters of the tables answer.
 //
-// Invariant: whoever gives Pebble a key row adds the key first. Keys are only taken out by another scan, or with the whole slot.
+// Invariant: whoever gives Pebble a key row adds the key first. Keys are only taken out with the whole slot.
 type slotKeys struct {
 	keys  []uint16 // ascending
 	known bool     // keys has all of them
-
-	scan uint64   // the scan under way, 0: none
-	next []uint16 // keys that were added since it began
 }
 
 // mostKnown is the number of keys above which a slot is not known: its hashes would say little.
@@ -63,10 +60,7 @@ func (k *slotKeys) add(hash uint64) {
 	if k.known {
 		k.keys = with(k.keys, hash)
 	}
-	if k.scan != 0 {
-		k.next = with(k.next, hash)
-	}
-	if len(k.keys) > mostKnown || len(k.next) > mostKnown {
+	if len(k.keys) > mostKnown {
 		*k = slotKeys{}
 	}
 }
@@ -77,35 +71,6 @@ func (k *slotKeys) lacks(hash uint64) bool {
 	return k.known && !found
 }
 
-// learn begins a scan of a slot: the iterator is made after it.
-func (w *writeBuffer) learn(slot int) (scan uint64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.scans++
-	k := &w.known[slot]
-	k.scan, k.next = w.scans, nil
-	return w.scans
-}
-
-// learned ends a scan that has seen the whole slot.
-func (w *writeBuffer) learned(slot int, scan uint64, hashes []uint64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	k := &w.known[slot]
-	if k.scan != scan {
-		return
-	}
-	if len(hashes) > mostKnown {
-		w.setKnownLocked(slot, slotKeys{})
-		return
-	}
-	keys := k.next
-	for _, h := range hashes {
-		keys = with(keys, h)
-	}
-	w.setKnownLocked(slot, slotKeys{keys: keys, known: true})
-}
-
 // emptiedLocked notes that Pebble has no rows in [lo, hi), once it has removed them.
 func (w *writeBuffer) emptiedLocked(lo, hi []byte) {
 	first, last, _ := keyRowSlots(lo, hi)
@@ -114,4 +79,11 @@ func (w *writeBuffer) emptiedLocked(lo, hi []byte) {
 			w.setKnownLocked(slot, slotKeys{known: true})
 		}
 	}
+}
+
+// markUnknown forgets the keys of a slot.
+func (w *writeBuffer) markUnknown(slot int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.setKnownLocked(slot, slotKeys{})
 }

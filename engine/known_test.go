@@ -26,8 +26,8 @@ func TestSlotKeysAgainstMap(t *testing.T) {
 
 func TestKnownKeysShareTheirRoom(t *testing.T) {
 	w := &writeBuffer{knownRoom: 5}
-	learns := func(slot int, hashes ...uint64) bool {
-		w.learned(slot, w.learn(slot), hashes)
+	learns := func(slot int, hashes ...uint16) bool {
+		w.setKnownLocked(slot, slotKeys{keys: hashes, known: true})
 		return w.known[slot].lacks(100)
 	}
 	if !learns(0, 1, 2, 3) || learns(1, 1, 2, 3) || !learns(2, 1, 2) {

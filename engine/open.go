@@ -70,7 +70,7 @@ func Open(dir string, o Options) (*Store, error) {
 	s.end = sync.OnceFunc(func() { close(s.ending) })
 	s.buffer.init(int(bufferBytes(o.MemTableBytes)))
 	s.buffer.knownRoom = knownRoom(o.RowCacheBytes + o.BlockCacheBytes)
-	s.slots = newSlotIndex(&s.buffer, o.RowCacheBytes)
+	s.elements = newElementRows(s.buffer.hash, o.RowCacheBytes)
 	s.pacer = pace.New(s.backgroundShare)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
@@ -104,7 +104,9 @@ func (s *Store) open() error {
 		return err
 	}
 	if s.recovery.Fresh {
-		s.slots.markEmpty()
+		for i := range object.SlotCount {
+			s.buffer.known[i].known, s.elements.slots[i].known = true, true
+		}
 	}
 	if s.opts.RowCacheBytes > 0 {
 		s.cache = rowcache.New(s.opts.RowCacheBytes, object.KeyRowLen)

@@ -25,7 +25,7 @@ const (
 	spacePending = 'q'
 
 	stubFormat = 0xff
-	stubBegins = 12 // what object.PeekExpiry looks at
+	stubBegins = 12 // older builds read the expiry there
 	stubLen    = 1 + 16 + 8 + stubBegins + 4
 
 	longRow     = 1 << 20   // rows above it are kept in pieces
@@ -63,14 +63,6 @@ func parseStub(v []byte) (stub, bool) {
 	p := stub{length: int(binary.BigEndian.Uint64(b[17:])), begins: b[25:]}
 	copy(p.number[:], b[1:])
 	return p, true
-}
-
-// rowBegins returns the beginning of the row that a value is or stands for.
-func rowBegins(v []byte) []byte {
-	if p, ok := parseStub(v); ok {
-		return p.begins
-	}
-	return v
 }
 
 func longKey(key []byte) []byte {

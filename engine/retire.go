@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -23,7 +24,7 @@ func (s *Store) runDrain() {
 			return
 		case <-s.buffer.full:
 		}
-		due := s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks)
+		due := cmp.Or(s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks), s.lull.due(&s.buffer, s.fs.Age()))
 		if s.disk.full.Load() && s.buffer.used() > 0 && time.Since(emptied) >= emptyEvery {
 			due, emptied = stripesOf([]byte{0}, []byte{0xff}), time.Now()
 		}

@@ -31,7 +31,7 @@ type Store struct {
 	cache    *rowcache.Cache // nil when turned off
 	disk     *diskGauge
 	stats    storeStats
-	slots    *slotIndex
+	elements *elementRows
 	tables   tableSet
 	points   pointReads
 	group    *commitGroup
@@ -44,6 +44,7 @@ type Store struct {
 	snapshots snapshots
 
 	quiet     atomic.Int32 // sync intervals in a row without a write
+	lull      lull
 	pacer     *pace.Pacer
 	sublevels atomic.Int32 // of level 0, after the last flush of the write buffer
 
@@ -103,7 +104,7 @@ func (s *Store) Prefetch(keys [][]byte) {
 
 // get is Get without regard to what is lost.
 func (s *Store) get(dst, key []byte) ([]byte, error) {
-	if s.slots.elements.lacks(key) {
+	if s.elements.lacks(key) {
 		return nil, nil
 	}
 	if s.caches(key) {

@@ -113,6 +113,24 @@ func TestIdleStoreFreesLogs(t *testing.T) {
 	}
 }
 
+func TestLullShortensTheLogs(t *testing.T) {
+	s := mustOpen(t, "/d", small(Options{FS: vfs.NewMem(), SyncInterval: time.Hour}))
+	defer s.Close()
+	for _, c := range []struct {
+		bytes int
+		due   bool
+	}{{100 << 10, false}, {900 << 10, true}} {
+		put(t, s, 1, string(make([]byte, c.bytes)))
+		var l lull
+		for i := range quietTicks + 1 {
+			l.tick(s.stats.bytesIn.Load() + int64(i))
+			if due := l.due(&s.buffer, s.fs.Age()) != 0; due != (c.due && i == quietTicks) {
+				t.Errorf("%d intervals after %d bytes, a stripe is due: %v", i, c.bytes, due)
+			}
+		}
+	}
+}
+
 // TestPowerLossWhileStripesGo writes many times what the buffer holds, and cuts the power at whatever the background is doing.
 func TestPowerLossWhileStripesGo(t *testing.T) {
 	t.Parallel()

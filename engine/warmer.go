@@ -45,7 +45,7 @@ func (w Warmer) WatchScan(scan func()) {
 func (w Warmer) needsTables(key []byte) bool {
 	s, keys := w.Store, [][]byte{key}
 	switch {
-	case s.closed.Load(), !foundByKey(key), s.slots.elements.lacks(key):
+	case s.closed.Load(), !foundByKey(key), s.elements.lacks(key):
 		return false
 	case s.cache != nil && s.cache.Prefetch(keys) == 0:
 		return false

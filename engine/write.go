@@ -126,7 +126,7 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 		if w := &ws[i]; w.End == nil {
 			s.note(w.Key, w.Row)
 		} else {
-			s.slots.elements.noteRemoved(w.Key, w.End)
+			s.elements.noteRemoved(w.Key, w.End)
 			if s.cache != nil {
 				forgetRange(s.cache, w.Key, w.End)
 			}
@@ -166,10 +166,10 @@ const (
 
 // note keeps what is in memory in step with a write that has just become visible.
 func (s *Store) note(key, row []byte) {
-	if object.InIndex(key) {
+	if object.IsSide(key) || object.InIndex(key) {
 		return // only scans read it, and they do not look here
 	}
-	s.slots.note(key, row)
+	s.elements.note(key, row)
 	switch {
 	case !s.caches(key):
 	case row == nil:
