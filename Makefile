@@ -190,6 +190,10 @@ redis-benchmark: ## the default tests of redis-benchmark
 full-disks: ## fill all disks, delete, and write again (root)
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/fulldisk $(ARGS)
 
+.PHONY: audit
+audit: ## remove a row from one of three nodes with KEYS (100000) keys, and let the audit repair it
+	$(GO) test -tags blackbox -count=1 -timeout 30m -v -run TestAudit $(BLACKBOX)/crash
+
 .PHONY: crash
 crash: ## kill -9 under load, 20 rounds at each durability
 	$(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/crash

@@ -19,7 +19,7 @@ func (n *Node) Repairer() *maintain.Repairer { return n.repairer }
 // Scrubber returns the part of the node that looks for damaged rows.
 func (n *Node) Scrubber() *maintain.Scrubber { return n.scrubber }
 
-// openMaintenance makes the mover, the repair scheduler and the scrubber. Opening a partition may already call them.
+// openMaintenance makes the mover, the repair scheduler, its auditor and the scrubber. Opening a partition may already call them.
 func (n *Node) openMaintenance(o *Options) {
 	node := maintainedNode{view: n.view, partitions: n.partitions, log: n.log}
 	mover := maintain.MoverOptions{
@@ -33,9 +33,15 @@ func (n *Node) openMaintenance(o *Options) {
 		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync,
 		Interval: o.RepairInterval, Rate: o.TransferRate, Cache: func() bool { return n.spans.opts.HasCache() }, Disks: o.Disks,
 	})
+	configured, interval := o.ScrubRate, o.ScrubInterval
+	rate := func() int64 { return scrubRate(configured, interval, n.counts.Bytes()) }
+	local := storeAudit{store: n.store, partitions: n.partitions, counts: &n.counts, books: &n.books}
+	maintain.NewAuditor(maintain.AuditOptions{
+		Repairer: n.repairer, Interval: interval, Rate: rate, CheckCounts: local.checkCounts, JournalOutgrown: local.journalOutgrown,
+	})
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
 		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,
-		Interval: o.ScrubInterval, Rate: o.ScrubRate, Heal: n.healer.heal, Lost: n.healer.partitionsLost,
+		Interval: interval, CurrentRate: rate, Heal: n.healer.heal, Lost: n.healer.partitionsLost,
 	})
 }
 

@@ -114,7 +114,7 @@ type Options struct {
 	LinearOnly func(name []byte) bool
 
 	// ScrubInterval is how often the store's files are compared with their checksums; 0 for only when damage is met. ScrubRate bounds how many
-	// bytes a second are read for that; 0 for no bound.
+	// bytes a second are read for that; 0 for no bound, and below 0 for a rate that follows the size of the data. Both apply to audits too.
 	ScrubInterval time.Duration
 	ScrubRate     int64
 

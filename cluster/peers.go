@@ -119,6 +119,9 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		}
 	case dynamo.EventCorrupt:
 		n.log.Error("a row cannot be merged or read", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer, "error", e.Err)
+	case dynamo.EventLostRow:
+		n.log.Error("the audit has restored a key that this node had lost", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer,
+			"next", "check this node's disk and memory")
 	case dynamo.EventHome:
 		n.homes.serve(p, e.Batch)
 	case dynamo.EventDoubt:

@@ -26,6 +26,7 @@ type hamlet struct {
 	mu    sync.Mutex
 	homes map[object.NodeID]*cottage
 	out   sync.WaitGroup
+	tune  func(*Options) // may be nil
 }
 
 type cottage struct {
@@ -126,12 +127,16 @@ func (h *cottage) serve(d *ring.Document) {
 	if err != nil {
 		v.t.Fatal(err)
 	}
-	n, err := NewNode(Options{
+	o := Options{
 		Store: memstore.WithLock(memstore.New()), ID: h.id, Inc: 1, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 1024,
 		RaiseCeiling: func(object.HLC) error { return nil }, Ring: r, Links: h, Alive: func(object.NodeID) bool { return true },
 		Parse:  func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
 		Keeper: h.keeper,
-	})
+	}
+	if v.tune != nil {
+		v.tune(&o)
+	}
+	n, err := NewNode(o)
 	if err != nil {
 		v.t.Fatal(err)
 	}

@@ -165,7 +165,7 @@ type Config struct {
 	RepairInterval   time.Duration // how often replicas are compared; 0: never
 	CacheGrace       time.Duration // after how long dead keys of a cache go although members are away
 	ScrubInterval    time.Duration // how often files are compared with their checksums; 0: never
-	ScrubRate        int64         // bytes a second that this reads; 0: no bound
+	ScrubRate        int64         // bytes a second that this and the audit read; 0: no limit; Auto: by the size of the data
 	HintsWindow      time.Duration // no more hints for a node that has taken none for so long
 	ClockMaxDrift    time.Duration // a stamp further ahead of the own clock is refused
 	ShutdownTimeout  time.Duration // how long a stop waits for what is in flight
@@ -240,7 +240,7 @@ func Default() Config {
 		RepairInterval:          10 * time.Minute,
 		CacheGrace:              10 * time.Minute,
 		ScrubInterval:           7 * 24 * time.Hour,
-		ScrubRate:               8 * mb,
+		ScrubRate:               Auto,
 		ShutdownTimeout:         10 * time.Second,
 		LogLevel:                slog.LevelInfo,
 		LogFormat:               LogText,

@@ -84,12 +84,12 @@ func dataSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.AcceptDataLoss }),
 		}, {
 			Name: "scrub.interval", Group: groupData,
-			Doc:   "How often the node compares all its table files with their checksums, to find [damage](operations.md#damaged-files) before it is needed. The first scrub begins within an hour of the start. `off`: scrub only the files in which a read has found damage.",
+			Doc:   "How often the node compares all its table files with their checksums, to find [damage](operations.md#damaged-files) before it is needed. The first scrub begins within an hour of the start. Each partition is also [audited](operations.md#audits) this often. `off`: scrub only the files in which a read has found damage, and audit only unaudited partitions.",
 			codec: duration("a duration from 1s to 8760h, such as 168h", span{lo: time.Second, hi: 365 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.ScrubInterval }).orOff(func(c *Config) *time.Duration { return &c.ScrubInterval }),
 		}, {
 			Name: "scrub.rate", Group: groupData, Unit: "bytes",
-			Doc:   "Limit in bytes a second on the reads of a scrub. `off`: no limit.",
-			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.ScrubRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.ScrubRate }),
+			Doc:   "Limit in bytes a second on the reads of a scrub, and separately on the reads of an audit. `auto`: enough to read the node's data in a quarter of `scrub.interval`, and at least 8mb. `off`: no limit.",
+			codec: autoSize(64*1024, 64*gb, func(c *Config) *int64 { return &c.ScrubRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.ScrubRate }),
 		}, {
 			Name: "partition.slots", Group: groupData,
 			Doc:   "How many of the 16384 slots make a partition, the unit of placement and of locking. Fixed when the data directory is first used. 16 suits all but rings of hundreds of nodes.",

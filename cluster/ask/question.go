@@ -84,6 +84,8 @@ const (
 	Vitals Question = nested | 80
 	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed
 	Behind Question = nested | 81
+	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit
+	Audit Question = nested | 96
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

@@ -22,6 +22,8 @@ type auditOwner struct {
 type AuditCounts struct {
 	// Passes over all rows have ended, and all owners took part.
 	Passes uint64
+	// Ranges were completed by this node as the primary. UnauditedRanges have moved its position while it was unaudited.
+	Ranges, UnauditedRanges uint64
 	// Repaired keys were changed by rows from another owner. That includes writes that were on their way.
 	Repaired uint64
 	// Lost keys are repaired keys that this node must have had before.
@@ -49,7 +51,7 @@ func (o *auditOwner) receive(now Time, from object.NodeID, m *wire.Ask) {
 func (o *auditOwner) perform(now Time, which copyOf, q *audit.Request) (reply audit.Reply, done bool) {
 	r := &o.record
 	if r.token == 0 {
-		r.token = o.out.nextID()
+		r.token = o.out.nextID() + uint64(o.opts.Inc)<<40
 	}
 	if o.place.self < 0 || o.transfers.moving() || q.Stage != audit.Open && q.Token != r.token {
 		return audit.Reply{}, true
@@ -68,6 +70,9 @@ func (o *auditOwner) perform(now Time, which copyOf, q *audit.Request) (reply au
 
 func (o *auditOwner) storePosition(compared object.Span) {
 	record := o.record.Record
+	if !record.Audited {
+		o.counts.UnauditedRanges++
+	}
 	if record.Advance(compared, o.place.span(), o.host.Now()) {
 		o.counts.Passes++
 	}

@@ -78,6 +78,7 @@ func (ap *auditPass) nextStage(now Time) {
 		ap.enter(now, r.stage+1)
 		return
 	}
+	ap.self.counts.Ranges++
 	ap.restart = ap.restart && r.stage != audit.Store
 	ap.run, ap.owners, ap.next, ap.ended = nil, r.owners, r.span.Hi, bytes.Equal(r.span.Hi, ap.place.span().Hi)
 }

@@ -73,11 +73,11 @@
 // A message of a later epoch than the core's is refused. A driver keeps it back until it has switched instead, for the sender
 // would take the refusal for a failure.
 //
-//	copy    scan own rows ─> walk both hash trees ─> fetch the rows where they differ, merge ─> durable ─> next source, until
+//	copy    compare with the source, by a finder ──> fetch the rows where they differ, merge ─> durable ─> next source, until
 //	                                                                                            a majority of the old owners
 //	clear   the same with one owner, but fetch to compare, and send what it lacks ─> again, until it lacks nothing ─> delete
 //
-// Whoever is asked makes a hash tree of its own rows for each that asks, in ticks (source.go), and has no other state.
+// The asked node keeps no state, except for the hash tree that it makes while a member is older (source.go).
 //
 // # The life of an operation
 //

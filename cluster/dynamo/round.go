@@ -339,7 +339,9 @@ func (cd *conductor) wake() {
 }
 
 // InSync reports whether this node has brought all replicas in sync, and no owner was down since.
-func (p *Partition) InSync() bool { return p.conductor.inSync && p.isPrimary() }
+func (p *Partition) InSync() bool {
+	return p.conductor.inSync && !p.conductor.needsAudit && p.isPrimary()
+}
 
 // NodeDown says that a node was down. It is no step.
 func (p *Partition) NodeDown(node object.NodeID) {

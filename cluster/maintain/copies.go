@@ -150,12 +150,8 @@ func (r *Repairer) RepairAll(partitions []int) (count int) {
 			partitions = append(partitions, i)
 		}
 	}
-	body := make([]byte, 0, 2*len(partitions))
-	for _, i := range partitions {
-		body = binary.BigEndian.AppendUint16(body, uint16(i))
-	}
 	count = r.request(partitions)
-	r.o.Asks.AskAll(ask.Repair, body, ask.Timeout, func(answer []byte, err error) {
+	r.o.Asks.AskAll(ask.Repair, appendPartitions(nil, partitions), ask.Timeout, func(answer []byte, err error) {
 		if err == nil && len(answer) == 4 {
 			count += int(binary.BigEndian.Uint32(answer))
 		}
@@ -165,6 +161,21 @@ func (r *Repairer) RepairAll(partitions []int) (count int) {
 
 // answerRepair does what another node asks for with ask.Repair.
 func (r *Repairer) answerRepair(_ object.NodeID, body []byte) ([]byte, error) {
+	partitions, err := parsePartitions(body)
+	if err != nil {
+		return nil, err
+	}
+	return binary.BigEndian.AppendUint32(nil, uint32(r.request(partitions))), nil
+}
+
+func appendPartitions(dst []byte, partitions []int) []byte {
+	for _, i := range partitions {
+		dst = binary.BigEndian.AppendUint16(dst, uint16(i))
+	}
+	return dst
+}
+
+func parsePartitions(body []byte) ([]int, error) {
 	if len(body)%2 != 0 {
 		return nil, ask.ErrMalformed
 	}
@@ -172,5 +183,5 @@ func (r *Repairer) answerRepair(_ object.NodeID, body []byte) ([]byte, error) {
 	for pair := range slices.Chunk(body, 2) {
 		partitions = append(partitions, int(binary.BigEndian.Uint16(pair)))
 	}
-	return binary.BigEndian.AppendUint32(nil, uint32(r.request(partitions))), nil
+	return partitions, nil
 }

@@ -50,6 +50,7 @@ type RepairOptions struct {
 // the node's part in the rounds of other nodes. A round gets the replicas in sync and purges dead rows.
 type Repairer struct {
 	o        RepairOptions
+	auditor  *Auditor // may be nil
 	wake     signal
 	interval atomic.Int64 // a time.Duration
 	rate     atomic.Int64
@@ -66,6 +67,7 @@ type Repairer struct {
 	active    []int      // partitions that have something to copy or to purge
 	requested []int      // partitions whose requested round has not begun, in order
 	begun     []int      // partitions whose requested round has not ended
+	auditing  []int      // partitions whose requested round has met an unaudited owner
 }
 
 // NewRepairer returns a Repairer, which answers ask.Repair and ask.Copies.
@@ -117,7 +119,28 @@ func (r *Repairer) request(partitions []int) (count int) {
 func (r *Repairer) requestsLeft() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.requested) + len(r.begun)
+	return len(r.requested) + len(r.begun) + len(r.auditing)
+}
+
+// auditIfRequested lets a requested repair go on as an audit, because the journals do not show all differences.
+func (r *Repairer) auditIfRequested(partition int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.auditor != nil && slices.Contains(r.begun, partition) && !slices.Contains(r.auditing, partition) {
+		r.auditing = append(r.auditing, partition)
+		r.auditor.ask(partition, auditRepair)
+	}
+}
+
+// audited is for the end of that audit. If it was complete, a further round can purge.
+func (r *Repairer) audited(partition int, complete bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.auditing = slices.DeleteFunc(r.auditing, func(i int) bool { return i == partition })
+	if complete && !slices.Contains(r.requested, partition) {
+		r.requested = append(r.requested, partition)
+	}
+	r.wake.send()
 }
 
 func (r *Repairer) dropRequests() {
@@ -132,11 +155,14 @@ func (r *Repairer) activePartitions() []int {
 	return slices.Clone(r.active)
 }
 
-// Run repairs until ctx ends.
+// Run repairs and audits until ctx ends.
 func (r *Repairer) Run(ctx context.Context) {
-	var catchingUp sync.WaitGroup
-	defer catchingUp.Wait()
-	catchingUp.Go(func() { r.runCatchUp(ctx) })
+	var others sync.WaitGroup
+	defer others.Wait()
+	others.Go(func() { r.runCatchUp(ctx) })
+	if r.auditor != nil {
+		others.Go(func() { r.auditor.run(ctx) })
+	}
 	r.lastRound, r.due = make([]time.Time, r.o.Node.Ring().Partitions()), time.Now()
 	var limit bucket
 	t := time.NewTimer(0)
@@ -212,7 +238,14 @@ func (r *Repairer) sync(partitions []int) {
 func (r *Repairer) beginRounds(now time.Time) time.Duration {
 	n := r.o.Node
 	r.running = slices.DeleteFunc(r.running, func(i int) (ended bool) {
-		n.Lock(i, func(p Partition) { ended = !p.Core().Round() })
+		needsAudit := false
+		n.Lock(i, func(p Partition) {
+			ended = !p.Core().Round()
+			needsAudit = ended && p.Core().Audit.Status().Needed
+		})
+		if needsAudit {
+			r.auditIfRequested(i)
+		}
 		return ended
 	})
 	if standalone(n) { // it needs no round to purge

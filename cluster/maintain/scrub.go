@@ -48,6 +48,8 @@ type ScrubOptions struct {
 	// Interval is how often all files are read; 0 for only on request. Rate limits the bytes read in a second; 0 for no limit.
 	Interval time.Duration
 	Rate     int64
+	// CurrentRate, if set, replaces Rate at the beginning of each scrub.
+	CurrentRate func() int64
 	// Heal drops the rows of a span, to fetch them from the other owners. It returns false if that is not possible now.
 	Heal func(object.Span) (done bool, err error)
 	// Lost returns how many partitions have rows that are being fetched.
@@ -98,7 +100,11 @@ func (s *Scrubber) Run(ctx context.Context) {
 		s.now.Running, s.asked = true, false
 		s.pass++
 		s.mu.Unlock()
-		err := s.o.Files.Scrub(ctx, s.o.Rate, false, func(done, all int64) {
+		rate := s.o.Rate
+		if s.o.CurrentRate != nil {
+			rate = s.o.CurrentRate()
+		}
+		err := s.o.Files.Scrub(ctx, rate, false, func(done, all int64) {
 			s.mu.Lock()
 			s.now.Done, s.now.All = uint64(done), uint64(all)
 			s.mu.Unlock()

@@ -132,6 +132,13 @@ groups:
       summary: "{{ $labels.job }}: {{ $labels.instance }} has damaged rows that no other node can supply."
       manual: docs/operations.md#damaged-files
 
+  - alert: RondoKeysLost
+    expr: increase(rondo_audit_keys_lost_total[1d]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: an audit has restored keys that {{ $labels.instance }} had lost."
+      manual: docs/operations.md#audits
+
   # Replication
 
   - alert: RondoHintsDropped

@@ -65,6 +65,7 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 		collector{"rondo_capacity_", "", func() []figure { return adviceFigures(n.api.Advice(context.Background())) }},
 		collector{"rondo_memory_", "", func() []figure { return memoryFigures(n.store.Metrics(), memoryLimit) }},
 		collector{"rondo_certificate_", "", n.expiry.figures},
+		collector{"rondo_audit_", "", func() []figure { return auditFigures(n.core.Repairer().Auditor().Status()) }},
 		collector{"rondo_scrub_", "", func() []figure { return scrubFigures(n.core.Scrubber().Status()) }},
 		collector{"rondo_conflict_", "", func() []figure { return conflictFigures(n.conflicts) }},
 	}
@@ -152,6 +153,19 @@ func scrubFigures(s maintain.Scrub) []figure {
 		figureOf("replaced_total", "Parts of partitions whose damaged rows were fetched from other nodes.", s.Healed),
 		figureOf("damaged", "Damaged places whose rows no other node can send now.", s.Damaged),
 		figureOf("partitions_fetched", "Partitions with damaged rows that are being fetched from other nodes.", s.Lost),
+	}
+}
+
+func auditFigures(a maintain.Audit) []figure {
+	return []figure{
+		figureOf("partitions_left", "Partitions that this node has yet to compare, to count, or to clear of old tombstones.", a.Left),
+		figureOf("partitions_unaudited", "Partitions of this node that purge nothing until their audit ends.", a.Unaudited),
+		figureOf("passes_total", "Complete audits of this node's partitions.", a.Passes),
+		figureOf("incomplete_total", "Audits that this node has conducted without a replica, or has given up.", a.Incomplete),
+		figureOf("bytes_total", "Bytes of rows that this node has read for the audits that it conducts.", a.Bytes),
+		figureOf("keys_repaired_total", "Keys that audits have updated on this node, including writes that were on their way.", a.Repaired),
+		figureOf("keys_lost_total", "Repaired keys that this node must have had before.", a.Lost),
+		figureOf("wrong_counts_total", "Slots in which audits have found wrong counts of keys.", a.WrongCounts),
 	}
 }
 

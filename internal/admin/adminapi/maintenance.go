@@ -29,6 +29,19 @@ type NodeScrub struct {
 	maintain.Scrub
 }
 
+// AuditStatus is /admin/audit. POST takes a RepairRequest, and also begins an audit of its partitions.
+type AuditStatus struct {
+	Nodes  []NodeAudit `json:"nodes"`
+	Silent int         `json:"silent_nodes"`
+}
+
+// NodeAudit is the state of the audits on one node.
+type NodeAudit struct {
+	Node string `json:"node"`
+	Name string `json:"name,omitempty"`
+	maintain.Audit
+}
+
 // BackupRequest is the body of POST /admin/backup. Nodes also send it to each other, to begin a backup or to ask for its progress.
 type BackupRequest struct {
 	Name  string `json:"name"`

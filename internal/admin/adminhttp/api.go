@@ -77,6 +77,8 @@ func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /admin/ring", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.ringStatus(r.Context())) })
 	mux.HandleFunc("POST /admin/order", api.requiring(toOperate, api.postChange))
 	mux.HandleFunc("POST /admin/repair", api.requiring(toOperate, api.postRepair))
+	mux.HandleFunc("POST /admin/audit", api.requiring(toOperate, api.serveAudit))
+	mux.HandleFunc("GET /admin/audit", api.serveAudit)
 	mux.HandleFunc("POST /admin/scrub", api.requiring(toOperate, api.postScrub))
 	mux.HandleFunc("GET /admin/scrub", func(w http.ResponseWriter, _ *http.Request) { api.showScrub(w, false) })
 	mux.HandleFunc("POST /admin/backup", api.postBackup)

@@ -130,12 +130,14 @@ tests:
   - {series: 'rondo_store_failed{job="a", instance="1"}', values: 0 1 stale}
   - {series: 'rondo_store_failed{job="a", instance="2"}', values: 0x8}
   - {series: 'rondo_scrub_found_total{job="a", instance="2"}', values: 0 2x7}
+  - {series: 'rondo_audit_keys_lost_total{job="a", instance="2"}', values: 0 1x7}
   - {series: 'rondo_scrub_damaged{job="a", instance="2"}', values: 0 2x7}
   promql_expr_test:
   - eval_time: 8m
     expr: *firing
     exp_samples:
     - {value: 1, labels: '{alertname="RondoStoreFailed", job="a", instance="1"}'}
+    - {value: 1, labels: '{alertname="RondoKeysLost", job="a", instance="2"}'}
     - {value: 1, labels: '{alertname="RondoDamageFound", job="a", instance="2"}'}
     - {value: 1, labels: '{alertname="RondoDamageNotRepaired", job="a", instance="2"}'}
 

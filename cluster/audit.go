@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+const (
+	// minScrubRate is the least automatic rate, in bytes a second.
+	minScrubRate = 8 << 20
+	// scrubHeadroom is how many times the automatic rate could read the data in one interval. Stored rows are larger than their counted size.
+	scrubHeadroom = 4
+	// defaultScrubInterval is the basis of the automatic rate when scrubs run only on request.
+	defaultScrubInterval = 7 * 24 * time.Hour
+	// minJournalLimit is the size up to which a journal is never dropped.
+	minJournalLimit = 256 << 10
+)
+
+// scrubRate returns the limit in bytes a second for scrubs and audits, given the Options and the size of the node's data.
+func scrubRate(configured int64, interval time.Duration, dataBytes int64) int64 {
+	if configured >= 0 {
+		return configured
+	}
+	if interval <= 0 {
+		interval = defaultScrubInterval
+	}
+	return max(minScrubRate, int64(scrubHeadroom*float64(dataBytes)/interval.Seconds()))
+}
+
+// storeAudit has the parts of an audit that read the store without a partition's mutex.
+type storeAudit struct {
+	store      Store
+	partitions partitionTable
+	counts     *keyspace.Counts
+	books      *bookkeeper
+}
+
+// checkCounts is maintain.AuditOptions.CheckCounts.
+func (a storeAudit) checkCounts(ctx context.Context, partition int, pace func(bytes int)) (wrong int, err error) {
+	for i := range object.Slot(a.partitions.slots()) {
+		differs, failed := a.books.check(ctx, a.partitions.firstSlot(partition)+i, pace)
+		if differs {
+			wrong++
+		}
+		if err := errors.Join(failed, ctx.Err()); err != nil {
+			return wrong, err
+		}
+	}
+	return wrong, nil
+}
+
+// journalOutgrown is maintain.AuditOptions.JournalOutgrown. An unreadable journal is left to the scrub.
+func (a storeAudit) journalOutgrown(ctx context.Context, partition int) bool {
+	first, left := a.partitions.firstSlot(partition), int64(minJournalLimit)
+	for i := range object.Slot(a.partitions.slots()) {
+		for db := range uint8(object.DBCount) {
+			left += a.counts.In(first+i, db).Bytes
+		}
+	}
+	journal, yield, entries := object.SideSpan(object.SpaceJournal, first, first+1), a.store.Background(), 0
+	err := a.store.Scan(journal.Lo, journal.Hi, func(key, row []byte) bool {
+		left -= int64(len(key) + len(row))
+		entries++
+		if entries%512 == 0 {
+			yield()
+		}
+		return left >= 0 && ctx.Err() == nil
+	})
+	return err == nil && left < 0
+}

@@ -1,0 +1,247 @@
+package dynamo
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/internal/audit"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// auditStage is three upgraded owners whose audit takes several ranges.
+type auditStage struct {
+	*stage
+	t       *testing.T
+	a, b, c *actor
+}
+
+const auditKeys = 200
+
+func newAuditStage(t *testing.T) auditStage {
+	s, err := newStage(3, 3, nil, Limits{AuditRows: 64, AuditBytes: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.quiet, s.upgraded = true, true
+	for _, n := range s.nodes {
+		s.step(n, "saves", func(p *Partition) { p.Audit.Save() })
+	}
+	for i := range auditKeys {
+		mustRun(t, s, fmt.Sprintf([]string{"a: SET k%d 1", "a: INCR k%d", "a: HSET k%d f 1"}[i%3], i))
+	}
+	return auditStage{s, t, s.nodes[0], s.nodes[1], s.nodes[2]}
+}
+
+func (s auditStage) do(commands ...string) {
+	s.t.Helper()
+	mustRun(s.t, s.stage, commands...)
+}
+
+// remove deletes the nth row from a store, without the node's knowledge.
+func (s auditStage) remove(from *actor, nth int) {
+	var keys [][]byte
+	lo, hi := from.p.place.bounds()
+	err := from.store.Scan(lo, hi, func(key, _ []byte) bool {
+		keys = append(keys, bytes.Clone(key))
+		return true
+	})
+	if err == nil {
+		_, err = from.store.Apply([]object.Write{{Key: keys[nth]}})
+	}
+	if err != nil || from.store.Sync() != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s auditStage) dropJournals(nodes ...*actor) {
+	for _, n := range nodes {
+		s.step(n, "drops its journal", func(p *Partition) { p.Audit.DropJournal() })
+	}
+}
+
+// auditUntil lets a begin or continue a pass, until a condition holds or the pass ends.
+func (s auditStage) auditUntil(stop func() bool) {
+	s.t.Helper()
+	if !s.a.p.Audit.Status().Passing {
+		s.step(s.a, "begins an audit", func(p *Partition) { p.Audit.Begin(s.now, false) })
+	}
+	for range 10_000 {
+		if !s.a.p.Audit.Status().Passing || stop() {
+			return
+		}
+		s.step(s.a, "continues", func(p *Partition) { p.Audit.Continue(s.now) })
+		s.mends()
+		s.forward(10 * Millisecond)
+	}
+	s.t.Fatal("the audit goes on for ever")
+}
+
+func (s auditStage) audit() { s.auditUntil(func() bool { return false }) }
+
+func (s auditStage) ranges(n uint64) func() bool {
+	return func() bool { return s.a.p.Audit.Status().Ranges == n }
+}
+
+func (s auditStage) wantRows(want int, nodes ...*actor) {
+	s.t.Helper()
+	for _, n := range nodes {
+		if got := storedRows(s.t, n); got != want {
+			s.t.Errorf("%s stores %d rows, want %d", n.name, got, want)
+		}
+	}
+}
+
+func (s auditStage) wantUnaudited(n *actor, want bool) {
+	s.t.Helper()
+	if got := n.p.Audit.Status().Unaudited; got != want {
+		s.t.Errorf("%s is unaudited: %t, want %t", n.name, got, want)
+	}
+}
+
+func TestAuditRepairsAndReportsLostRows(t *testing.T) {
+	s := newAuditStage(t)
+	s.do("advance 300s", "round a")
+	for i, n := range s.nodes {
+		s.remove(n, auditKeys-1-i)
+		s.remove(n, i/2) // only c keeps the first row
+	}
+	s.audit()
+	s.wantRows(auditKeys, s.nodes...)
+	for _, n := range s.nodes {
+		if got, sent := n.p.Audit.Status(), n.p.Stats().MovedIn; got.Lost != 2 || got.Repaired != 2 || got.Passes != 1 || sent > 16 {
+			t.Errorf("%s has fetched %d rows, and reports %+v", n.name, sent, got)
+		}
+	}
+}
+
+func TestUnauditedOwnerStopsThePurge(t *testing.T) {
+	for i := range 3 {
+		s := newAuditStage(t)
+		s.do("a: DEL k0", "a: DEL k2")
+		s.dropJournals(s.nodes[i])
+		s.do("advance 300s", "round a")
+		if s.a.p.Purged() != 0 || !s.a.p.Audit.Status().Needed || s.a.p.InSync() {
+			t.Fatalf("the round has not noticed that %s is unaudited", s.nodes[i].name)
+		}
+		s.dropJournals(s.nodes...)
+		s.audit()
+		s.do("advance 300s", "round a")
+		for _, n := range s.nodes {
+			for full := true; n.p.Audit.Status().Unswept; full = !full { // a refused step is repeated
+				n.full = full
+				s.step(n, "sweeps", func(p *Partition) { p.Audit.Sweep() })
+			}
+		}
+		s.wantRows(auditKeys-2, s.nodes...)
+	}
+}
+
+func TestDroppedJournalEndsTheRound(t *testing.T) {
+	s := newAuditStage(t)
+	s.do("advance 300s", "round a deliver-again")
+	s.dropJournals(s.b)
+	s.do("round a")
+	if s.b.p.Purged() != 0 {
+		t.Error("an unaudited owner has purged")
+	}
+}
+
+func TestAuditResumesAfterRestarts(t *testing.T) {
+	s := newAuditStage(t)
+	s.dropJournals(s.b)
+	s.remove(s.b, auditKeys-1)
+	s.auditUntil(s.ranges(3))
+	s.do("crash a", "crash b", "restart a", "restart b")
+	s.wantUnaudited(s.a, false)
+	s.wantUnaudited(s.b, true)
+	s.audit()
+	if got := s.a.p.Audit.Status().Ranges; got != 2 {
+		t.Errorf("%d ranges after the restart, want the last two of five", got)
+	}
+	s.do("crash b", "restart b")
+	s.wantUnaudited(s.b, false)
+	s.wantRows(auditKeys, s.nodes...)
+}
+
+// An owner that loses rows during an audit must not count what was compared before.
+func TestAuditBeginsAgainAfterALoss(t *testing.T) {
+	for ranges := range uint64(3) {
+		s := newAuditStage(t)
+		s.auditUntil(s.ranges(ranges))
+		s.auditUntil(func() bool { return s.a.p.Audit.comparing() && s.a.p.Audit.pass.run.stage == audit.Spread })
+		s.remove(s.b, 0)
+		s.dropJournals(s.b)
+		s.audit()
+		s.wantUnaudited(s.b, false)
+		s.wantRows(auditKeys, s.nodes...)
+	}
+}
+
+func TestAuditWithoutAnOwnerOnlyRepairs(t *testing.T) {
+	s := newAuditStage(t)
+	s.remove(s.b, auditKeys-1)
+	s.dropJournals(s.b)
+	s.do("crash c", "a suspects c")
+	s.audit()
+	s.wantRows(auditKeys, s.a, s.b)
+	s.wantUnaudited(s.b, true)
+}
+
+func TestLatePageOfAnAuditRevivesNothing(t *testing.T) {
+	s := newAuditStage(t)
+	s.remove(s.a, 0)
+	s.do("hold page b->a")
+	s.auditUntil(func() bool { return len(s.held) > 0 })
+	s.do("unhold")
+	late := s.held
+	s.held, s.a.p.transfers.active.x.asks[0].due = nil, s.now+1000_000*Millisecond // as on a slow link
+	for i := range auditKeys {
+		s.do(fmt.Sprintf("b: DEL k%d", i))
+	}
+	s.do("advance 300s")
+	s.step(s.a, "begins a round", func(p *Partition) { p.BeginRound(s.now) })
+	for range 1000 {
+		s.mends()
+		s.forward(20 * Millisecond)
+	}
+	s.wantRows(0, s.nodes...)
+	s.queue = append(s.queue, late...)
+	s.deliverAll()
+	s.wantRows(0, s.nodes...)
+}
+
+func TestCausesOfUnaudited(t *testing.T) {
+	store := func(row []byte) func(auditStage) {
+		return func(s auditStage) {
+			if _, err := s.a.store.Apply([]object.Write{{Key: s.a.p.record.key(), Row: row}}); err != nil {
+				s.t.Fatal(err)
+			}
+			s.a.p.record.open()
+		}
+	}
+	for name, cause := range map[string]func(auditStage){
+		"no record":         store(nil),
+		"unreadable record": store([]byte{1, 1}),
+		"accepted loss": func(s auditStage) {
+			s.a.p.opts.AcceptDataLoss = true
+			s.a.p.record.open()
+		},
+		"full disk": func(s auditStage) {
+			s.a.full = true
+			s.dropJournals(s.a)
+			s.a.full = false
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newAuditStage(t)
+			cause(s)
+			s.wantUnaudited(s.a, true)
+			if s.a.p.Audit.Status().Unsaved {
+				s.step(s.a, "saves", func(p *Partition) { p.Audit.Save() })
+			}
+			s.do("a: SET k 1", "crash a", "restart a")
+			s.wantUnaudited(s.a, true)
+		})
+	}
+}
