@@ -1,8 +1,6 @@
 package dynamo
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -107,26 +105,6 @@ func (a *Auditor) Sweep() {
 	en.record.putAlone(record)
 }
 
-// purgeSpan purges rows until the budget is used up, and returns where to continue; nil after the span's last row.
-func (s *sweep) purgeSpan(span object.Span, b *budget) (next []byte, err error) {
-	var bad error
-	err = s.env.host.Scan(span.Lo, span.Hi, func(key, row []byte) bool {
-		key = bytes.Clone(key)
-		if !b.left() {
-			next = key
-			return false
-		}
-		b.rows--
-		b.bytes -= len(key) + len(row)
-		var k object.RowKey
-		if k, bad = object.ParseRowKey(key); bad == nil && !k.Database {
-			bad = s.purge(key, &k, row)
-		}
-		return bad == nil
-	})
-	return next, errors.Join(err, bad)
-}
-
 // Save stores the record that says whether the partition is audited.
 func (a *Auditor) Save() {
 	a.steps.beginStep()
@@ -136,13 +114,15 @@ func (a *Auditor) Save() {
 // DropJournal deletes this node's journal because it is damaged or too large. The partition is unaudited afterwards.
 func (a *Auditor) DropJournal() {
 	a.steps.beginStep()
+	a.dropJournal()
+}
+
+func (a *Auditor) dropJournal() {
 	en := a.en
 	a.conductor.abort()
 	a.participant.round = nil
 	a.interrupt()
-	journal := object.SideSpan(object.SpaceJournal, en.place.firstSlot, en.place.firstSlot+1)
-	en.out.put(append(journal.Lo, 0), nil)
-	en.out.ready.Writes[0].End = journal.Hi
+	en.journal.drop()
 	en.record.Record = en.record.unaudited()
 	en.record.putAlone(en.record.Record)
 }

@@ -10,8 +10,16 @@ func (o *Options) HasCache() bool { return o.Lifetime != nil && (o.NoCache == ni
 
 // purgedOf is purged for one key.
 func (en *env) purgedOf(name []byte) object.HLC {
+	if en.opts.Lifetime == nil || en.opts.Lifetime(name) == 0 {
+		return en.purged()
+	}
+	return en.purgedCache()
+}
+
+// purgedCache is purged for cache keys.
+func (en *env) purgedCache() object.HLC {
 	f := en.purged()
-	if en.opts.Lifetime == nil || en.place.self < 0 || en.alone || en.opts.Lifetime(name) == 0 {
+	if en.place.self < 0 || en.alone {
 		return f
 	}
 	return max(f, en.windowAt(en.host.Now().Millis()-int64(en.opts.Limits.CacheGrace/Millisecond)))

@@ -297,6 +297,7 @@ func (tr *transfers) offered(now Time, t *transfer) {
 func (tr *transfers) deleteSome(now Time, t *transfer) {
 	tr.out.undo.move = &moved{t: t, now: now}
 	lo, hi := tr.place.bounds()
+	tr.journal.remove(tr.journal.entries.All())
 	rows, size := 0, 0
 	var databases []object.RowKey
 	var bad error

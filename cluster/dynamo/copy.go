@@ -140,8 +140,7 @@ func (tr *transfers) synced() bool {
 
 // copiedFrom reports whether this node has copied what another owner had when it was first asked for it under this number, and begins to copy
 // if it has not.
-func (tr *transfers) copiedFrom(now Time, from object.NodeID, number uint64) bool {
-	asked := copyOf{from, number}
+func (tr *transfers) copiedFrom(now Time, asked copyOf) bool {
 	if tr.copied == asked {
 		return true
 	}
@@ -159,6 +158,9 @@ func (tr *transfers) copiedFrom(now Time, from object.NodeID, number uint64) boo
 type copyOf struct {
 	from   object.NodeID
 	number uint64
+
+	byJournal bool
+	seal      object.HLC // see journal.Question
 }
 
 // cancelRepair stops the copy that a round has asked for, if there is one.

@@ -28,6 +28,7 @@ type env struct {
 	stats     *Stats
 	mark      mark
 	record    auditRecord
+	journal   localJournal
 	voter     voter
 	receipts  receiptGaps
 	lost      lostRows

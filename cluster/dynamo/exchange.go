@@ -82,6 +82,7 @@ type ask struct {
 	about askKind
 
 	ranges  rangeAsk // of a rangeFinder
+	named   [][]byte // the engine keys of an askNamed
 	carries Time     // how much longer it may take for the rows that it carries
 }
 
@@ -93,6 +94,7 @@ const (
 	askKey                       // Fetch of the key row that a piece's first element belongs to
 	askClears                    // Fetch of a database row
 	askPush                      // Write of rows that the peer lacks
+	askNamed                     // Compare that names rows, and is answered by a Fetched
 )
 
 // askPeer sends a question and waits for its answer.
@@ -162,7 +164,7 @@ const fetchLeaf = 1 << 31
 // receiveCompared passes an answer to the finder.
 func (tr *transfers) receiveCompared(now Time, from object.NodeID, m *wire.Compared) {
 	t := tr.active
-	a := tr.answered(from, &m.Header, askTree)
+	a := tr.answered(from, &m.Header, askTree, askNamed)
 	if a == nil {
 		return
 	}
@@ -178,13 +180,17 @@ func (tr *transfers) receiveCompared(now Time, from object.NodeID, m *wire.Compa
 // receiveFetched takes a page.
 func (tr *transfers) receiveFetched(now Time, from object.NodeID, m *wire.Fetched) {
 	t := tr.active
-	a := tr.answered(from, &m.Header, askPage, askKey, askClears)
+	a := tr.answered(from, &m.Header, askPage, askKey, askClears, askNamed)
 	if a == nil {
 		return
 	}
 	gone := m.Status == wire.StatusNotCopied && t.role == TransferHeal // that owner has lost these rows, too
 	if m.Status != wire.StatusOK && !gone {
 		tr.refusedBy(now, t, &m.Header, m.Status, a)
+		return
+	}
+	if f, ok := t.x.finder.(*journalFinder); ok {
+		f.took(tr, now, t, a, m)
 		return
 	}
 	asked := a.m.(*wire.Fetch)

@@ -19,10 +19,9 @@ import (
 // While Transfer says Left, Move needs to see what is left, and what was merged since: for that call only the Host reads these rows.
 func (p *Partition) Lose(now Time, spans []object.Span) {
 	p.beginStep()
-	p.conductor.abort()
-	p.Audit.interrupt()
+	p.Audit.dropJournal() // its entries would claim that this node has the lost versions
 	p.lost.spans = object.JoinSpans(append(slices.Clone(p.lost.spans), spans...))
-	p.participant.round, p.conductor.inSync, p.source.compares = nil, false, nil
+	p.conductor.inSync, p.source.compares = false, nil
 	p.store.Reset()
 	p.transfers.plan(false)
 	p.agenda.wake(now)

@@ -27,10 +27,19 @@ type joinedRound struct {
 	askedAt   object.HLC // when it came
 	fromStart bool       // this node has participated since the first stage
 	batch     uint64     // the batch that stores the mark
+	seal      object.HLC // see round
 }
 
 // storing reports whether the round's mark is not durable yet.
 func (pt *participant) storing() bool { return pt.round != nil && pt.round.batch > pt.out.durable }
+
+// seal is the primary's part of spread in a round that purges: the other owners are about to copy its entries up to the seal.
+func (pt *participant) seal(round uint64, at object.HLC) {
+	if g := pt.round; g != nil && g.by == pt.opts.ID && g.round == round {
+		g.seal = at
+		pt.journal.seal(at)
+	}
+}
 
 // receive answers a question of a round once it is done.
 func (pt *participant) receive(now Time, from object.NodeID, m *wire.Ask) {
@@ -79,7 +88,10 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		pt.mark.floor = max(pt.mark.floor, q.floor) // in memory: a later stage stores it
 		done = len(pt.hints.targets) == 0
 	case stageSpread:
-		done = pt.place.self >= 0 && pt.transfers.copiedFrom(now, from, number)
+		if q.byJournal {
+			g.seal = q.floor
+		}
+		done = pt.place.self >= 0 && pt.transfers.copiedFrom(now, copyOf{from: from, number: number, byJournal: q.byJournal})
 	case stageAgree:
 		if !g.fromStart {
 			return roundRefused
@@ -101,6 +113,7 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		if !pt.opts.passCheckpoint(q, &pt.place) {
 			return 0
 		}
+		pt.journal.trim(g.seal)
 		m := pt.mark
 		m.drained = m.epoch
 		if m.used != q.mark {

@@ -118,6 +118,7 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 	p.place.number = number
 	p.out.lastID = host.Random() >> 1
 	p.setRing(r)
+	p.journal.open(&p.env)
 	if opts.Founds && p.place.self >= 0 {
 		p.conductor.inSync = !p.alone
 		p.claim.losePermissions(p.place.ids[:p.place.self])

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -14,7 +15,7 @@ import (
 func (p *Partition) BeginPurge() {
 	p.beginStep()
 	if p.transfers.needsSpace() {
-		p.transfers.active = &transfer{role: TransferPurge, sweeps: p.out.applied + 1}
+		p.transfers.active = &transfer{role: TransferPurge, sweeps: p.out.applied + 1, byJournal: newJournalPurge(&p.env, true), walks: !p.journal.namesAllDead()}
 	}
 	if p.transfers.active != nil || p.place.self < 0 {
 		return
@@ -36,9 +37,13 @@ func (tr *transfers) needsSpace() bool {
 	return !tr.alone && tr.place.self >= 0 && tr.swept <= tr.out.applied && tr.opts.Disks != nil && tr.opts.Disks.RecentlyFull()
 }
 
-// beginPurge starts to remove dead rows, in place of any other transfer. only is nil for all databases.
+// beginPurge starts to remove dead rows, in place of any other transfer. only is nil for all databases. An unaudited node reads all
+// rows, since its journal is incomplete.
 func (tr *transfers) beginPurge(only *flushes) {
-	tr.active = &transfer{role: TransferPurge, flushes: only}
+	tr.active = &transfer{role: TransferPurge, flushes: only, walks: !tr.record.Audited}
+	if !tr.alone {
+		tr.active.byJournal = newJournalPurge(tr.env, false)
+	}
 }
 
 // flushes are the flushed databases to which a purge is limited, with their tombstones at its beginning.
@@ -62,39 +67,15 @@ func (f *flushes) skip(k *object.RowKey) []byte {
 
 // purgeSome purges the next rows: keys of which nothing is alive, and the tombstones of elements.
 func (tr *transfers) purgeSome(t *transfer) {
-	lo, hi := tr.place.bounds()
-	if t.next != nil {
-		lo = t.next
-	}
-	rows, size := 0, 0
-	t.next, tr.out.ready.Purge = nil, true
-	s := sweep{leftovers: leftovers{env: tr.env}}
-	var bad error
-	err := tr.host.Scan(lo, hi, func(key, row []byte) bool {
-		key = bytes.Clone(key)
-		if rows == stepRows || size >= stepBytes {
-			t.next = key
-			return false
-		}
-		rows++
-		size += len(key) + len(row)
-		var k object.RowKey
-		if k, bad = object.ParseRowKey(key); bad != nil || k.Database {
-			return bad == nil
-		}
-		if t.next = t.flushes.skip(&k); t.next != nil {
-			return false
-		}
-		bad = s.purge(key, &k, row)
-		return bad == nil
-	})
-	if err = errors.Join(err, bad); err != nil {
+	tr.out.ready.Purge = true
+	ended, err := t.purgeNext(tr.env)
+	if err != nil {
 		tr.rollBack()
 		tr.out.event(Event{Kind: EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
 		tr.active = nil // the next purge tries again
 		return
 	}
-	if t.next != nil {
+	if !ended {
 		return
 	}
 	if tr.active, tr.swept = nil, t.sweeps; t.flushes == nil {
@@ -107,6 +88,24 @@ func (tr *transfers) purgeSome(t *transfer) {
 	}
 }
 
+// purgeNext does one step of a purge, and reports whether the purge has ended.
+func (t *transfer) purgeNext(en *env) (ended bool, err error) {
+	if t.byJournal != nil {
+		ended, err = t.byJournal.step()
+		if ended {
+			t.byJournal = nil
+		}
+		return ended && !t.walks, err
+	}
+	span := en.place.span()
+	if t.next != nil {
+		span.Lo = t.next
+	}
+	s := sweep{leftovers: leftovers{env: en}, only: t.flushes}
+	t.next, err = s.purgeSpan(span, &budget{rows: stepRows, bytes: stepBytes})
+	return t.next == nil, err
+}
+
 // putPurged stores the tombstone of a database that has no rows left which the tombstone covers.
 func (en *env) putPurged(db uint8, tombstone object.Stamp) {
 	row := object.DatabaseRow{Tombstone: tombstone}
@@ -117,7 +116,33 @@ func (en *env) putPurged(db uint8, tombstone object.Stamp) {
 // sweep is a walk over rows that removes what may go.
 type sweep struct {
 	leftovers
-	dropped []byte // the key whose elements all go in this batch
+	dropped  []byte   // the key whose elements all go in this batch
+	only     *flushes // nil for all databases
+	revisits bool     // a dead key that has to stay gets an entry for a later purge
+}
+
+// purgeSpan purges rows until the budget is used up, and returns where to continue; nil after the span's last row.
+func (s *sweep) purgeSpan(span object.Span, b *budget) (next []byte, err error) {
+	var bad error
+	err = s.env.host.Scan(span.Lo, span.Hi, func(key, row []byte) bool {
+		key = bytes.Clone(key)
+		if !b.left() {
+			next = key
+			return false
+		}
+		b.rows--
+		b.bytes -= len(key) + len(row)
+		var k object.RowKey
+		if k, bad = object.ParseRowKey(key); bad != nil || k.Database {
+			return bad == nil
+		}
+		if next = s.only.skip(&k); next != nil {
+			return false
+		}
+		bad = s.purge(key, &k, row)
+		return bad == nil
+	})
+	return next, errors.Join(err, bad)
 }
 
 func (s *sweep) purge(key []byte, k *object.RowKey, row []byte) error {
@@ -163,6 +188,9 @@ func (s *sweep) purgeKey(key []byte, at *object.RowKey, row []byte) error {
 		k.Forgotten = en.host.Now() // no other replica can bring anything back
 	}
 	left := k.Row.Left(k.Database, k.Forgotten)
+	if s.revisits && !left.IsZero() && journal.IsDead(&k.Row, k.Database) {
+		en.journal.visit(en.journal.entries.DeadLane(key), key, k.Latest().HLC)
+	}
 	switch {
 	case left.IsZero() && !k.Row.HasElements:
 		en.out.put(key, nil)

@@ -144,7 +144,7 @@ func (rs reserve) onlyState() bool {
 	first := rs.place.firstSlot
 	mark := appendMarkKey(nil, first)
 	return !rs.out.undo.adds && !slices.ContainsFunc(rs.out.ready.Writes, func(w object.Write) bool {
-		return register.Grows(first, w) && !slices.Equal(w.Key, mark)
+		return register.Grows(first, w) && !slices.Equal(w.Key, mark) && (w.Row != nil || !object.IsSide(w.Key))
 	})
 }
 

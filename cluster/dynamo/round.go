@@ -14,12 +14,12 @@ import (
 //
 //	settle   all members      operations that had begun have ended
 //	deliver  all members      no hints are kept for the partition; rows in messages from before are refused
-//	gather   the primary      has copied what the other owners have
-//	spread   the other owners have copied what the primary has
+//	gather   the primary      has copied the rows that the other owners' journals name
+//	spread   the other owners have copied the rows that the primary's journal names
 //	settle   all members      as above
 //	deliver  all members      as above
 //	agree    all members      remember the mark; rows in messages from before are refused
-//	purge    the owners       what is dead up to the mark counts as absent, and goes
+//	purge    the owners       what is dead up to the mark counts as absent, and goes; so do the compared entries
 //
 // Why nothing comes back: the mark is the time at which the round began. What is stamped up to it was in some owner's rows, in a hint, or with
 // an operation under way. The first two stages bring all of it to the owners, or see to it that it never comes there, and the next two to every
@@ -36,6 +36,7 @@ import (
 //
 // In the answer to agree, checkpointed says that the node has synced the round's checkpoint (package rollback). In the question to purge it says
 // that all members have, or with the value 2 that the participants have. Versions without checkpoints send neither byte, and ignore both.
+// In the question to spread, the value 3 asks for a comparison of journals.
 //
 // A node of a version that does not know the question answers with an error.
 const AskRound = 10
@@ -95,7 +96,9 @@ type round struct {
 	again    Time            // when it is asked for again
 	until    Time            // when the round is given up
 
-	unaudited bool // an owner was unaudited at some stage
+	unaudited bool       // an owner was unaudited at some stage
+	byJournal bool       // the owners compare their journals, and not all rows
+	seal      object.HLC // when gather began, if the round purges by the journal. The purge stage deletes the entries of earlier periods
 }
 
 // question is what a stage asks for.
@@ -106,6 +109,7 @@ type question struct {
 
 	checkpointed bool
 	limited      bool // see party
+	byJournal    bool // in spread; floor is the round's seal then
 }
 
 func (q *question) append(dst []byte) []byte {
@@ -113,6 +117,8 @@ func (q *question) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.mark))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.floor))
 	switch {
+	case q.byJournal:
+		dst = append(dst, 3)
 	case q.checkpointed && q.limited:
 		dst = append(dst, 2)
 	case q.checkpointed:
@@ -127,6 +133,7 @@ func parseQuestion(b []byte) (q question, ok bool) {
 	}
 	q.stage, q.round = roundStage(b[0]), binary.BigEndian.Uint64(b[1:])
 	q.mark, q.floor = object.HLC(binary.BigEndian.Uint64(b[9:])), object.HLC(binary.BigEndian.Uint64(b[17:]))
+	q.byJournal = len(b) > roundBody && b[roundBody] == 3
 	q.limited = len(b) > roundBody && b[roundBody] == 2
 	q.checkpointed = q.limited || len(b) > roundBody && b[roundBody] == 1
 	return q, q.stage >= stageSettle && q.stage < stageEnd && q.stage != stageGather
@@ -160,7 +167,7 @@ func (cd *conductor) begin(now Time) {
 	if !r.purges {
 		r.stage = stageGather
 	}
-	r.unaudited = !cd.record.Audited
+	r.unaudited, r.byJournal = !cd.record.Audited, cd.upgraded()
 	cd.round, cd.outOfSync.sinceBegun = r, nil
 	cd.enter(now, r.stage)
 }
@@ -172,7 +179,13 @@ func (cd *conductor) enter(now Time, s roundStage) {
 	r.waits = r.waits[:0]
 	r.question = cd.out.nextID() & (roundIDs - 1)
 	switch s {
-	case stageGather, stageSpread:
+	case stageGather:
+		if r.purges && r.byJournal {
+			r.seal = cd.host.Now()
+		}
+		r.waits = append(r.waits, r.owners...)
+	case stageSpread:
+		cd.participant.seal(r.id, r.seal)
 		r.waits = append(r.waits, r.owners...)
 	case stageEnd:
 		cd.stats.Rounds++
@@ -205,7 +218,7 @@ func (cd *conductor) enter(now Time, s roundStage) {
 func (cd *conductor) next(now Time) {
 	r := cd.round
 	if r.stage <= stageSpread { // journals do not show all differences of an unaudited owner
-		cd.needsAudit = r.unaudited && cd.upgraded()
+		cd.needsAudit = r.unaudited && r.byJournal
 		r.purges = r.purges && !cd.needsAudit
 	}
 	switch {
@@ -233,7 +246,8 @@ func (cd *conductor) tick(now Time) {
 	}
 	r.again = now + cd.opts.Limits.RoundAsk
 	if r.stage == stageGather {
-		if id := r.waits[0]; cd.transfers.copiedFrom(now, id, r.question) {
+		id := r.waits[0]
+		if cd.transfers.copiedFrom(now, copyOf{from: id, number: r.question, byJournal: r.byJournal, seal: r.seal}) {
 			cd.answered(now, id, roundDone)
 		}
 		return
@@ -241,6 +255,9 @@ func (cd *conductor) tick(now Time) {
 	q := question{stage: r.stage, round: r.id, mark: r.mark, floor: r.floor, limited: r.limited}
 	// This node has passed agree, so it has synced the checkpoint if it keeps any.
 	q.checkpointed = r.stage == stagePurge && cd.opts.Checkpoints != nil && r.synced == len(r.members)-1
+	if r.stage == stageSpread && r.byJournal {
+		q.byJournal, q.floor = true, r.seal
+	}
 	body := q.append(nil)
 	for _, id := range slices.Clone(r.waits) {
 		if id == cd.opts.ID {

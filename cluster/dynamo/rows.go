@@ -92,5 +92,7 @@ func (en *env) putDatabase(db uint8, tombstone object.Stamp) {
 	en.out.ready.Clears |= object.DBSetOf(db)
 	row := object.DatabaseRow{Tombstone: tombstone, Leftover: true}
 	en.SetDatabaseRow(db, row)
-	en.out.put(en.appendDatabaseKey(nil, db), row.AppendRow(nil))
+	key := en.appendDatabaseKey(nil, db)
+	en.out.put(key, row.AppendRow(nil))
+	en.journal.flushed(key, tombstone)
 }

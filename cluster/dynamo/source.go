@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/internal/audit"
+	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/merkle"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -46,6 +47,8 @@ func (ts *transferSource) receiveCompare(now Time, from object.NodeID, m *wire.C
 		ts.out.reject(from, m, wire.StatusNotReplica)
 	case ts.lost.any(): // its answer would say that the owners never had what is lost here
 		ts.out.reject(from, m, wire.StatusUnable)
+	case journal.IsQuestion(m.Body):
+		ts.answerJournal(from, m)
 	case audit.IsQuestion(m.Body):
 		ts.answerRanges(from, m)
 	default:

@@ -42,6 +42,7 @@ type Stats struct {
 	Diverted      uint64 // plain operations that had to run as transactions
 	Wounded       uint64 // holds of transactions over several slots that had to give their keys to others
 	Forgotten     uint64 // dead rows and elements removed after deletion rounds
+	JournalRead   uint64 // entries that comparisons have read
 }
 
 // statsWords is Stats as an array. Invariant: all fields of Stats are uint64.

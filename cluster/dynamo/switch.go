@@ -22,6 +22,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 	p.participant.round, p.conductor.inSync = nil, p.conductor.inSync && p.place.since <= before
 	p.claim.ringChanged(&old)
 	p.Audit.interrupt()
+	p.journal.ringChanged(wasAlone)
 	p.record.ringChanged(old.self >= 0, wasAlone)
 	// A standalone node has no leader, so its ballot ends even if the lists stay.
 	if p.place.since <= before && (wasAlone || !p.alone || !p.votes) {

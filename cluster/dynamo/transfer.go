@@ -89,6 +89,9 @@ type transfer struct {
 	sweeps   uint64   // TransferPurge for disk space: the next batch at its beginning; else 0
 	after    uint64   // TransferHeal: it begins once the operations up to this id have ended; 0: they have
 	slow     int      // how often an answer did not come in time: each doubles the time that there is
+
+	byJournal *journalPurge // TransferPurge: nil once it has ended, and on a standalone node
+	walks     bool          // TransferPurge: it reads all rows, after those that the journal names
 }
 
 // mover is what a transfer does with what an exchange finds.
@@ -180,6 +183,8 @@ func (tr *transfers) move(now Time) {
 		tr.active = nil
 	case t.role == TransferHeal:
 		tr.healFromNext(now, t)
+	case t.role == TransferRepair && tr.host.Alive(t.copies.from) && t.copies.byJournal:
+		tr.beginByJournal(t, t.copies.from)
 	case t.role == TransferRepair && tr.host.Alive(t.copies.from):
 		tr.begin(t, t.copies.from)
 	case t.role == TransferRepair:

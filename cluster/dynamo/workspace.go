@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
@@ -38,6 +39,8 @@ type stepMemory struct {
 	refs   []object.KeyRef   // their keys
 	free   []*operation      // for reuse
 	shared bool              // it is a Workspace's. There are few of those, so they may keep more
+
+	entryBytes journal.Buffer
 
 	retired []*Request       // the peers' requests that this step has answered
 	spare   []*requestMemory // for the next requests of peers
@@ -97,9 +100,11 @@ func (m *stepMemory) releaseRows() {
 	if m.shared {
 		m.bufs.Trim(maxWorkspaceScratch)
 		m.heads.Reset(maxWorkspaceScratch)
+		m.entryBytes.Reset(maxWorkspaceScratch)
 	} else {
 		m.bufs.Trim(maxIdleScratch)
 		m.heads.Reset(maxIdleScratch)
+		m.entryBytes.Reset(maxIdleScratch)
 	}
 	m.states, m.refs = idle(m.states), idle(m.refs)
 	if len(m.retired) > 0 {

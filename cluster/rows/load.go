@@ -40,7 +40,7 @@ func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	k.Database, k.KeepsSiblings = key.host.Database(key.ref.DB), key.keepsSiblings()
 	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
 	if !s.ReadOnly {
-		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), k.Row.Expiry.At, exists})
+		s.loaded = append(s.loaded, loadedRow{PresenceOf(k), stampsOf(&k.Row), k.Row.Expiry.At, exists})
 	}
 	return room, nil
 }

@@ -112,6 +112,7 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	if k.Track {
 		key.noteRecent()
 	}
+	journalChanges(w, key)
 	return buf
 }
 

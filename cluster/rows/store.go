@@ -151,6 +151,7 @@ type Scratch struct {
 // loadedRow describes a key row as it was loaded.
 type loadedRow struct {
 	presence Presence
+	stamps   keyStamps
 	expiry   int64
 	exists   bool // the store has the row
 }

@@ -58,7 +58,7 @@ func Rondo() Rules {
 			"cluster/rows":       {"engine/stream", "engine/hll", "cluster/elementcache", "cluster/wire", "engine/object"},
 			"cluster/rows/draft": {"engine/object"},
 			"cluster/register":   {"cluster/codec", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/dynamo":     {"internal/sickness", "cluster/internal/audit", "cluster/internal/batch", "cluster/register", "cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
+			"cluster/dynamo":     {"internal/sickness", "cluster/internal/audit", "cluster/internal/journal", "cluster/internal/batch", "cluster/register", "cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":     {"internal/sickness", "cluster/codec", "engine/object"},
 			"cluster/peer":       {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding":   {"cluster/ring", "engine/object"},
@@ -82,6 +82,7 @@ func Rondo() Rules {
 
 			"cluster/internal/view":     {"internal/sickness", "cluster/dynamo", "cluster/hlc", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/internal/vitals":   {"cluster/internal/view", "cluster/ask", "cluster/codec", "engine/object", "internal/sickness"},
+			"cluster/internal/journal":  {"cluster/codec", "cluster/merkle", "engine/object"},
 			"cluster/internal/audit":    {"cluster/codec", "engine/object"},
 			"cluster/internal/ticker":   {"cluster/internal/view", "cluster/dynamo"},
 			"cluster/internal/warm":     {"cluster/dynamo", "cluster/wire", "engine/object"},
@@ -92,7 +93,7 @@ func Rondo() Rules {
 			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/internal/inventory", "cluster/ring", "cluster/rows", "engine/object"},
 
 			"cluster/span": {"cluster/dynamo", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/sim":  {"cluster/internal/inventory", "internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim":  {"cluster/internal/inventory", "internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "cluster/internal/journal", "cluster/merkle", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"internal/sickness", "cluster/internal/...",
 				"cluster/span", "cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/register", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
@@ -216,7 +217,7 @@ func Rondo() Rules {
 			"golang.org/x/sys":                    {"bench", "bench/disk", "bench/internal/delay", "bench/proc", "bench/raw", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server/conn", "server/internal/info", "cmd/...", "internal/..."},
 		},
 		Pure: []string{
-			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/inventory", "cluster/internal/batch", "cluster/internal/audit",
+			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/inventory", "cluster/internal/batch", "cluster/internal/audit", "cluster/internal/journal",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness",
