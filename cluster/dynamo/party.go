@@ -5,23 +5,23 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// party is the members that take part in a round. See docs/design/participants.md.
-type party struct {
+// roundParty is the members that take part in a round. See docs/design/participants.md.
+type roundParty struct {
 	members []object.NodeID
 	limited bool // they are the partition's participants, and the ring has further members
 }
 
 // nextParty returns who must take part in a round that begins now. Former participants may keep rows, hints or operations until one
 // round of all members has purged.
-func (cd *conductor) nextParty() party {
+func (cd *conductor) nextParty() roundParty {
 	r := cd.place.ring
 	drained := cd.mark.drained >= r.Since(cd.place.number)
 	_, byMember := cd.opts.Checkpoints.(MemberCheckpoints)
 	if r.FallbackRule() == ring.NearestFallbacks && drained && (byMember || cd.opts.Checkpoints == nil) {
 		members := cd.place.participants()
-		return party{members: members, limited: len(members) < len(r.Members())}
+		return roundParty{members: members, limited: len(members) < len(r.Members())}
 	}
-	var all party
+	var all roundParty
 	for _, m := range r.Members() {
 		all.members = append(all.members, object.NodeID(m.ID))
 	}

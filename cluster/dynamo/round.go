@@ -82,7 +82,7 @@ type conductor struct {
 
 // round is a round that this node conducts.
 type round struct {
-	party
+	roundParty
 	id       uint64
 	stage    roundStage
 	purges   bool            // all members take part
@@ -108,7 +108,7 @@ type question struct {
 	mark, floor object.HLC
 
 	checkpointed bool
-	limited      bool // see party
+	limited      bool // see roundParty
 	byJournal    bool // in spread; floor is the round's seal then
 }
 
@@ -154,7 +154,7 @@ func (cd *conductor) begin(now Time) {
 		return
 	}
 	r := &round{id: cd.out.nextID(), stage: stageSettle, purges: true, mark: object.WindowEnd(cd.host.Now(), cd.opts.Limits.DeadWindow), until: now + cd.opts.Limits.RoundTimeout}
-	r.party = cd.nextParty()
+	r.roundParty = cd.nextParty()
 	for _, id := range r.members {
 		switch {
 		case id == cd.opts.ID:
