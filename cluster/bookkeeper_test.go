@@ -100,15 +100,19 @@ func TestEveryDueRowIsFound(t *testing.T) {
 		b.set(0, fmt.Sprintf("%05d%c", i, 'a'+i%2*20), "v", time.Duration(1+i)*time.Hour)
 	}
 	b.node.Close()
-	for range 2 {
-		found := make(map[string]bool)
+	now := b.node.NowMillis() + 15*3600_000 + 1000
+	for round := range int64(2) {
+		found := make(map[string]int)
 		for range 10 {
-			rows, _, err := b.node.expirer.due.find(b.node.NowMillis()+15*3600_000+1000, 3)
+			rows, _, err := b.node.expirer.due.find(now+round*mostRetry, 3)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, row := range rows {
-				found[string(row)] = true
+				found[string(row)]++
+				if found[string(row)] > 1 {
+					t.Errorf("row %q is read again without a pause", row)
+				}
 			}
 		}
 		if len(found) != 15 {

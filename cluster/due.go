@@ -15,6 +15,9 @@ const (
 	// that it finds nothing.
 	leastAhead = 1000
 	mostAhead  = 3600_000
+	// An entry that stays is read again after a part of its age, at most after mostRetry ms. Each time passes the deleted entries behind it.
+	retryShare = 8
+	mostRetry  = 30_000
 	// replicaPasses: other replicas than the primary read their index in one of so many passes. Usually the tombstones have arrived by then.
 	replicaPasses = 10
 )
@@ -32,11 +35,20 @@ type dueFinder struct {
 }
 
 type dueIndex struct {
-	earliest atomic.Int64 // no entry is earlier
+	earliest atomic.Int64 // no entry is earlier, except from retry on
 
 	// Used by find only:
-	resume inventory.Entry // so that entries which stay do not hide later entries
-	ahead  int64
+	resume         inventory.Entry // so that entries which stay do not hide later entries
+	ahead          int64
+	retry, retryAt int64 // the entries from retry on are read again at retryAt; 0: none
+}
+
+// retryLater has the entries from a time on read again.
+func (x *dueIndex) retryLater(from, now int64) {
+	if x.retryAt == 0 {
+		x.retry, x.retryAt = from, now+min((now-from)/retryShare, mostRetry)
+	}
+	x.retry = min(x.retry, from)
 }
 
 func newDueFinder(partitions partitionTable, store Store, isPrimary func(object.Slot) bool) *dueFinder {
@@ -65,6 +77,10 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 	for left := len(f.indexes); left > 0 && limit > 0; left-- {
 		i, x := f.turn, &f.indexes[f.turn]
 		f.turn = (i + 1) % len(f.indexes)
+		if x.retryAt != 0 && x.retryAt <= now && x.resume.Row == nil {
+			f.lower(i, x.retry)
+			x.retryAt = 0
+		}
 		if x.earliest.Load() >= now || f.partitions[i].unreadable != nil ||
 			(f.passes+i)%replicaPasses != 0 && !f.isPrimary(f.partitions.firstSlot(i)) {
 			continue
@@ -90,23 +106,28 @@ func (f *dueFinder) read(partition int, now int64, limit int) (due []inventory.E
 	x := &f.indexes[partition]
 	old := x.earliest.Swap(inventory.Never) // concurrent writes lower it again
 	from, until := x.resume, inventory.Entry{At: now + x.ahead}
-	bound := old
+	bound := until.At
 	if from.Row == nil {
-		from.At, bound = old, until.At
+		from.At = old
+	} else {
+		x.retryLater(old, now)
 	}
 	x.resume, x.ahead = inventory.Entry{}, min(4*x.ahead, mostAhead)
 	err = inventory.Entries(f.store, f.partitions.firstSlot(partition), from, until, func(e inventory.Entry) bool {
-		bound, x.ahead, e.Row = min(bound, e.At), leastAhead, bytes.Clone(e.Row)
-		if e.At >= now {
-			return false
+		x.ahead, e.Row = leastAhead, bytes.Clone(e.Row)
+		if e.At < now && len(due) < limit {
+			due = append(due, e)
+			return true
 		}
-		if len(due) == limit {
+		bound = e.At
+		if e.At < now {
 			x.resume = e
-			return false
 		}
-		due = append(due, e)
-		return true
+		return false
 	})
+	if len(due) > 0 {
+		x.retryLater(due[0].At, now)
+	}
 	if err != nil {
 		bound = old
 	}

@@ -99,14 +99,18 @@ func (r *rebuilder) scanSome(p *partition) (more bool, err error) {
 
 func (r *rebuilder) tidySome(p *partition) (more bool, err error) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.inventory.Untidy() || len(r.books.work) > 0 { // scans come first
+	untidy := p.inventory.Untidy()
+	p.mu.Unlock()
+	if !untidy || len(r.books.work) > 0 { // scans come first
 		return false, nil
 	}
-	more, err = p.inventory.Tidy(&r.batch)
+	entries, err := p.inventory.NextToTidy()
 	if err != nil {
 		return false, err
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	more = p.inventory.Tidy(&r.batch, entries)
 	return more, r.storeLocked(p)
 }
 

@@ -160,9 +160,8 @@ func (b *Batch) removeRange(w *object.Write) {
 	if n := object.KeyRowLen(w.Key); n > 0 && bytes.HasPrefix(w.End, w.Key[:n]) {
 		b.removeElements(w.Key[:n])
 	} else if all := b.p.span(); bytes.Compare(w.Key, all.Lo) <= 0 && bytes.Compare(all.Hi, w.End) <= 0 {
-		if index := object.SideSpan(object.SpaceExpiry, o.First, o.End); hasRows(o.Host, index) {
-			b.Writes = append(b.Writes, object.Write{Key: index.Lo, End: index.Hi})
-		}
+		index := object.SideSpan(object.SpaceExpiry, o.First, o.End)
+		b.Writes = append(b.Writes, object.Write{Key: index.Lo, End: index.Hi})
 		b.empty()
 	}
 }

@@ -133,19 +133,20 @@ func (p *Partition) Stale(e Entry) (bool, error) {
 	return err == nil && ExpiryOf(row) != e.At, err
 }
 
-// Tidy fills b with the next step of a pass that removes the stale entries of fields. It reports whether the pass has more steps.
-func (p *Partition) Tidy(b *Batch) (more bool, err error) {
-	b.begin(p)
-	if p.tidyFrom.Row == nil {
-		p.tidyAgain = false
-	}
-	var some []Entry
+// NextToTidy returns the entries for the next call of Tidy. It may pass many deleted entries, so it may overlap with all calls except Tidy.
+func (p *Partition) NextToTidy() (some []Entry, err error) {
 	err = Entries(p.o.Host, p.o.First, p.tidyFrom, Entry{At: Never}, func(e Entry) bool {
 		some = append(some, Entry{e.At, bytes.Clone(e.Row)})
 		return len(some) <= p.o.StepRows
 	})
-	if err != nil {
-		return false, err
+	return some, err
+}
+
+// Tidy fills b with the next step of a pass that removes the stale entries of fields. It reports whether the pass has more steps.
+func (p *Partition) Tidy(b *Batch, some []Entry) (more bool) {
+	b.begin(p)
+	if p.tidyFrom.Row == nil {
+		p.tidyAgain = false
 	}
 	for _, e := range some {
 		if object.KeyRowLen(e.Row) == 0 {
@@ -162,5 +163,5 @@ func (p *Partition) Tidy(b *Batch) (more bool, err error) {
 		b.state.flags &^= untidy
 	}
 	b.end()
-	return more, nil
+	return more
 }

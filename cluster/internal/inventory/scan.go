@@ -15,7 +15,7 @@ const (
 	// skipAfter is after how many needless rows a walk jumps.
 	skipAfter = 32
 	// stepsAtOnce is how many steps a recount may take within its batch. A longer recount is left to Scan.
-	stepsAtOnce = 16
+	stepsAtOnce = 4
 )
 
 // walk reads the rows that counts or entries depend on.
@@ -111,7 +111,11 @@ func (p *Partition) Remaining() float64 {
 
 // recount replaces the totals of a range: at once if it has few rows, or else by a scan. Stored keys count only in the occupied places.
 func (b *Batch) recount(r Range, writes []object.Write, occupied func(Place) bool) {
-	if !r.Index && b.state.dbs&r.DBs == 0 {
+	keys := int64(0)
+	for at := range r.places {
+		keys += b.p.o.Host.Totals(at).Keys
+	}
+	if !r.Index && keys <= int64(stepsAtOnce*b.p.o.StepRows) && b.state.dbs&r.DBs == 0 {
 		if sums, ok := b.p.countAtOnce(r, writes, occupied); ok {
 			for at := range r.places {
 				b.set(at, sums[at])
