@@ -111,7 +111,7 @@ func (s *session) run(args [][]byte) {
 
 // execute runs a command whose entry was found.
 func (s *session) execute(e *entry, args [][]byte) {
-	if (s.srv.pause.on.Load() || s.throttled(e)) && !s.heldBack(e, args) {
+	if (s.srv.pause.on.Load() || e.throttled(&s.srv.opt)) && !s.heldBack(e, args) {
 		return
 	}
 	if s.tx.open && !e.inMulti {

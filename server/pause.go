@@ -67,9 +67,9 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 	if e.cmd.Name == "client|unpause" {
 		return true
 	}
-	for {
+	for polls := 0; ; polls++ {
 		wait, changed := s.srv.pause.state(s.srv.nanos(), write)
-		if wait <= 0 && s.throttled(e) {
+		if wait <= 0 && polls < throttlePolls && e.throttled(&s.srv.opt) {
 			wait = int64(throttlePoll)
 		}
 		if wait <= 0 {

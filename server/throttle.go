@@ -6,10 +6,14 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// throttlePoll is how often a delayed delete checks the disk.
-const throttlePoll = 20 * time.Millisecond
+const (
+	// throttlePoll is how often a delayed delete checks the disk.
+	throttlePoll = 20 * time.Millisecond
+	// throttlePolls limits the delay of one command, because writes from other nodes can renew it.
+	throttlePolls = int(5 * time.Second / throttlePoll)
+)
 
 // throttled reports whether a command must wait for disk space. A command that adds data does not wait, because it is refused.
-func (s *session) throttled(e *entry) bool {
-	return e.write && !e.cmd.Is(resp.DenyOOM) && s.srv.opt.DelaysDeletes != nil && s.srv.opt.DelaysDeletes()
+func (e *entry) throttled(o *Options) bool {
+	return e.write && !e.cmd.Is(resp.DenyOOM) && o.DelaysDeletes != nil && o.DelaysDeletes()
 }
