@@ -69,13 +69,18 @@ func entryTime(at int64) int64 {
 	return at
 }
 
+// mayExpire reports whether the rows of a kind of element can hold an expiry. Commands set one only for the fields of hashes.
+func mayExpire(kind byte) bool {
+	return kind == object.SubHashField || kind == object.SubSetMember || kind == object.SubZSetMember
+}
+
 // classify returns the flag for the expiry of a data row, 0 if it can have none. owner is the row's key if that may have leftovers.
 func classify(key []byte) (expires flags, owner []byte) {
 	switch n := object.KeyRowLen(key); {
 	case len(key) <= object.ScanKeyLen: // a database
 	case n == 0:
 		return keysExpire, nil
-	case key[n] == object.SubHashField:
+	case mayExpire(key[n]):
 		return fieldsExpire, nil
 	case rows.MayLeave(key[n]):
 		return 0, key[:n]

@@ -22,7 +22,7 @@ const (
 type walk struct {
 	from   rows.Reader
 	dbs    object.DBSet
-	fields bool // the fields of hashes are needed
+	fields bool // the elements that may expire are needed
 	budget int  // rows
 	visit  func(key, row []byte) error
 }
@@ -54,7 +54,7 @@ func (w *walk) untilJump(lo, hi []byte) (next []byte, err error) {
 		}
 		bad = w.visit(key, row)
 		needless++
-		if n == 0 || w.fields && key[n] == object.SubHashField {
+		if n == 0 || w.fields && mayExpire(key[n]) {
 			needless = 0
 		}
 		if needless == skipAfter {
