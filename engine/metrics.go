@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
 )
 
@@ -22,6 +23,7 @@ type Metrics struct {
 	MemTableBytes        int64
 	L0Sublevels          int64
 	Tables, TableBytes   int64 // live tables
+	JournalBytes         int64 // of the tables that hold journals
 	Compactions, Flushes int64
 	CompactionDebtBytes  int64
 	WriteAmp             float64
@@ -72,6 +74,9 @@ func (s *Store) Metrics() Metrics {
 	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, m.DiskBytes+bytes
 	total := p.Total()
 	m.Tables, m.TableBytes, m.WriteAmp = total.TablesCount, total.TablesSize, total.WriteAmp()
+	if size, err := s.db.EstimateDiskUsage([]byte{object.SpaceJournal}, []byte{object.SpaceJournal + 1}); err == nil {
+		m.JournalBytes = int64(size)
+	}
 	if s.cache != nil {
 		m.RowCache = s.cache.Metrics()
 	}

@@ -19,6 +19,7 @@ type localJournal struct {
 	// sealed is the earliest time for a new entry. A round deletes the entries before it, and must have compared them all.
 	sealed    object.HLC
 	trimmed   object.HLC // the entries before this time were deleted since the node started
+	purging   bool       // the latest purge has not ended
 	tokens    journal.Tokens
 	bookmarks map[object.NodeID]*journal.Bookmark
 }
@@ -96,12 +97,15 @@ func (j *localJournal) change(key []byte, v journal.Version) {
 	j.en.out.put(w.Key, w.Row)
 }
 
-// visit makes a later purge visit a row. The entry lies beyond a purge that is under way, which deletes entries by range.
+// visit makes a later purge visit a row.
 func (j *localJournal) visit(lane journal.Lane, key []byte, at object.HLC) {
 	if j.en.out.undo.move == nil {
 		at = max(at, j.sealed) // an expiry's tombstone can have an old stamp, and must stay until a round has spread it
 	}
-	w := j.entries.Visit(&j.en.entryBytes, lane, key, max(at, j.watermark(lane)+1))
+	if j.purging {
+		at = max(at, j.watermark(lane)+1) // the purge deletes the entries behind it by range
+	}
+	w := j.entries.Visit(&j.en.entryBytes, lane, key, at)
 	j.en.out.put(w.Key, w.Row)
 }
 

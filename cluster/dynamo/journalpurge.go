@@ -32,6 +32,7 @@ type purgeEntry struct {
 
 func newJournalPurge(en *env, early bool) *journalPurge {
 	p := &journalPurge{en: en, early: early}
+	en.journal.purging = true
 	p.enter(journal.Dead)
 	return p
 }
@@ -65,6 +66,7 @@ func (p *journalPurge) step() (ended bool, err error) {
 		p.enter(journal.DeadCache)
 		return p.step()
 	}
+	p.en.journal.purging = len(due) > 0
 	return len(due) == 0, nil
 }
 

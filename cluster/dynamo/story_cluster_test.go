@@ -73,6 +73,7 @@ type actor struct {
 	unread   bool          // rows cannot be read
 	lost     []object.Span // likewise, unless left is set
 	left     bool
+	reads    int // rows
 	regained int // how often all that was lost came back
 	waiting  []storedBatch
 	durable  uint64
@@ -185,6 +186,7 @@ func (a *actor) start() error {
 // The Host of the node's core.
 
 func (a *actor) Get(dst, key []byte) ([]byte, error) {
+	a.reads++
 	if a.unread && key[0] == object.SpaceData {
 		if k, err := object.ParseRowKey(key); err == nil && !k.Database {
 			return nil, object.ErrCorrupt
@@ -200,7 +202,7 @@ func (a *actor) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	if a.misses(object.Span{Lo: lo, Hi: hi}) {
 		return object.ErrCorrupt
 	}
-	return a.store.Scan(lo, hi, fn)
+	return a.store.Scan(lo, hi, func(key, row []byte) bool { a.reads++; return fn(key, row) })
 }
 
 func (a *actor) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {

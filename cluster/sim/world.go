@@ -63,12 +63,13 @@ type world struct {
 
 	clockErrors
 	history
-	burial burial
-	audits audits
-	vote   *loneVote // nil outside such a round
-	spy    spy
-	trace  trace
-	totals Totals
+	burial   burial
+	audits   audits
+	journals journals
+	vote     *loneVote // nil outside such a round
+	spy      spy
+	trace    trace
+	totals   Totals
 
 	violation *Violation
 }

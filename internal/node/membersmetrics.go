@@ -47,6 +47,7 @@ func coreFigures(n *cluster.Node, s cluster.Stats) []figure {
 		figureOf("repairs", "Partitions whose replicas this node has compared and brought level.", s.Rounds),
 		figureOf("repairs_complete", "Repairs in which all members took part, so that what is dead could go.", s.RoundsForgot),
 		figureOf("repairs_given_up", "Repairs that could not go on.", s.RoundsGivenUp),
+		figureOf("journal_entries_read", "Journal entries that repairs and moves have read.", s.JournalRead),
 		figureOf("forgotten", "Dead rows removed after repairs.", s.Forgotten),
 		figureOf("outdated", "Rows of other nodes refused, for they were sent before a repair had ended.", s.Outdated),
 		figureOf("ballots", "Ballots that this node has taken to lead the transactions of a partition.", s.Ballots),

@@ -123,6 +123,7 @@ func storeFigures(m engine.Metrics) []figure {
 		figureOf("l0_sublevels", "Sublevels of level 0: how far compactions are behind.", m.L0Sublevels),
 		figureOf("tables", "Table files.", m.Tables),
 		figureOf("table_bytes", "Bytes of table files.", m.TableBytes),
+		figureOf("journal_bytes", "Bytes of the table files that hold the journal of changes. It grows while repairs cannot purge.", m.JournalBytes),
 		figureOf("compactions_total", "Compactions done.", m.Compactions),
 		figureOf("flushes_total", "Memory tables written out.", m.Flushes),
 		figureOf("compaction_debt_bytes", "Bytes that compactions still have to rewrite.", m.CompactionDebtBytes),
