@@ -307,6 +307,7 @@ func (n *node) ready(p int) (more bool) {
 	}
 	if len(r.Writes) > 0 {
 		n.apply(batch{part: p, number: r.Batch, sync: r.Sync, bundled: n.outbox.open}, r.Writes)
+		w.journals.stored(n, p, r.Writes)
 		for i := range r.Hints {
 			n.hints += r.Hints[i].Bytes
 		}
