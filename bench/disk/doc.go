@@ -12,7 +12,7 @@
 //
 // A value is 8 random bytes, followed by a pseudo-random stream that depends on those bytes and on the key. So no two values are
 // alike, no value can be compressed, and the client can check every byte of a GET reply without remembering what it wrote. The check
-// does not notice an older value of the same key.
+// does not notice an older value of the same key. In the run Compressible, the stream chooses the numbers and words of JSON records.
 //
 // The package needs Linux.
 package disk

@@ -22,10 +22,12 @@ const (
 	Matrix  Run = "matrix"  // sizes of the data, sizes of the values, and distributions
 	Cold    Run = "cold"    // Base, while the servers' files are dropped from the page cache
 	Latency Run = "latency" // SET and GET at a fixed rate
+
+	Compressible Run = "compressible" // the first multiple of Matrix, with uniform keys and JSON values
 )
 
 // Runs returns all runs.
-func Runs() []Run { return []Run{Base, Matrix, Cold, Latency} }
+func Runs() []Run { return []Run{Base, Matrix, Cold, Latency, Compressible} }
 
 // The names of the servers.
 const (
@@ -52,7 +54,7 @@ type Options struct {
 	Kvrocks string   // program; empty = not measured
 	Set     []string // further settings of Rondo, as name=value
 
-	Memory             int64 // for which both servers are sized; see limit
+	Memory             int64 // Rondo's memory.limit, for which Kvrocks is sized too
 	KvrocksCache       int64 // block cache; scaled
 	KvrocksWriteBuffer int64 // one of its write buffers; scaled
 
@@ -106,7 +108,7 @@ func (o Options) Validate() error {
 	}
 	unknown := func(d load.Distribution) bool { return d != load.Uniform && d != load.Zipfian }
 	if err := cmp.Or(
-		load.Expect(slices.Contains(Runs(), o.Run), "run", o.Run, "base, matrix, cold or latency"),
+		load.Expect(slices.Contains(Runs(), o.Run), "run", o.Run, "base, matrix, cold, latency or compressible"),
 		load.Expect(o.Rondo != "" || o.Kvrocks != "", "servers", "none", "Rondo, Kvrocks or both"),
 		load.Expect(!slices.ContainsFunc(o.Set, func(s string) bool { return strings.Index(s, "=") < 1 }), "set", o.Set, "name=value"),
 		load.Expect(o.Memory >= 64*mb && o.Memory <= 1<<40, "memory", o.Memory, "64mb to 1tb"),
@@ -131,19 +133,10 @@ func (o Options) Validate() error {
 	return load.Expect(len(o.plan()) > 0, "only", o.Only, fmt.Sprintf("words of a cell of the run %s, such as %s", o.Run, o.dataSets()[0].Cells[1].name()))
 }
 
-// limit returns Rondo's memory.limit. Base and Cold compare at the same resident memory. There the limit is higher than Memory, because it has
-// room for scans and large commands, which these runs lack.
-func (o Options) limit() int64 {
-	if o.Run == Base || o.Run == Cold {
-		return o.Memory * 8 / 5
-	}
-	return o.Memory
-}
-
 // servers returns Rondo before Kvrocks. REQUIRES: o is scaled.
 func (o Options) servers() (all []bench.Server) {
 	if o.Rondo != "" {
-		args := []string{"--memory.limit=" + strconv.FormatInt(o.limit(), 10)}
+		args := []string{"--memory.limit=" + strconv.FormatInt(o.Memory, 10)}
 		for _, setting := range o.Set {
 			args = append(args, "--"+setting)
 		}

@@ -28,9 +28,10 @@ const (
 
 // Data describes the keys that a load creates.
 type Data struct {
-	Keys      int64 `json:"keys"`
-	ValueSize int   `json:"value_bytes"`
-	Multiple  int   `json:"multiple,omitzero"` // of the memory limit, if Keys follows from it
+	Keys         int64 `json:"keys"`
+	ValueSize    int   `json:"value_bytes"`
+	Multiple     int   `json:"multiple,omitzero"` // of the memory limit, if Keys follows from it
+	Compressible bool  `json:"compressible,omitzero"`
 }
 
 // bytes is the size of all keys and values.
@@ -87,6 +88,13 @@ func (o Options) dataSets() (all []dataSet) {
 			for _, size := range o.ValueSizes {
 				all = append(all, o.fullLoad(o.data(multiple, size), o.Distributions...))
 			}
+		}
+		return all
+	case Compressible:
+		for _, size := range o.ValueSizes {
+			d := o.data(o.Multiples[0], size)
+			d.Compressible = true
+			all = append(all, o.fullLoad(d, load.Uniform))
 		}
 		return all
 	case Latency:

@@ -61,9 +61,9 @@ func (s Sample) String() string {
 }
 
 func newReport(o Options) Report {
-	r := Report{Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Memory: o.limit(), Clients: o.Clients, Rounds: o.rounds()}
+	r := Report{Run: o.Run, Date: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Memory: o.Memory, Clients: o.Clients, Rounds: o.rounds()}
 	settings := map[string]string{
-		rondoName:   strings.Join(append([]string{fmt.Sprintf("memory.limit=%dmb", o.limit()/mb)}, o.Set...), ", "),
+		rondoName:   strings.Join(append([]string{fmt.Sprintf("memory.limit=%dmb", o.Memory/mb)}, o.Set...), ", "),
 		kvrocksName: fmt.Sprintf("block cache %d MB, write buffers of %d MB, snappy, 2 workers", o.KvrocksCache/mb, o.KvrocksWriteBuffer/mb),
 	}
 	for _, s := range o.servers() {

@@ -81,7 +81,11 @@ func (r *requests) appendValue(dst []byte, key int64, salt uint64) []byte {
 	var stream rand.PCG
 	stream.Seed(salt, uint64(key))
 	for len(dst) < end {
-		dst = binary.LittleEndian.AppendUint64(dst, stream.Uint64())
+		if r.cell.Compressible {
+			dst = appendRecord(dst, &stream)
+		} else {
+			dst = binary.LittleEndian.AppendUint64(dst, stream.Uint64())
+		}
 	}
 	return append(dst[:end], "\r\n"...)
 }

@@ -72,3 +72,18 @@ func TestMixAndDistribution(t *testing.T) {
 		}
 	}
 }
+
+func TestCompressibleValues(t *testing.T) {
+	const size = 10 << 10
+	r := newRequests(loadCell(Data{Keys: 1, ValueSize: size, Compressible: true}), 1)
+	_, bulk := nextSet(r)
+	var packed bytes.Buffer
+	w, _ := flate.NewWriter(&packed, flate.BestSpeed)
+	_, _ = w.Write(bulk)
+	if err := w.Close(); err != nil || packed.Len() < size/6 || packed.Len() > size/3 {
+		t.Errorf("%d bytes compress to %d: %v", size, packed.Len(), err)
+	}
+	if !r.Expects(0, bulk) || r.Expects(1, bulk) {
+		t.Error("the value does not depend on its key")
+	}
+}

@@ -51,10 +51,22 @@ func (c Cell) title() string {
 	return fmt.Sprintf("%s P=%d", strings.ToUpper(string(c.Command)), c.Pipeline)
 }
 
+// hasSizes reports whether the run may have several data sets.
+func (r Report) hasSizes() bool { return r.Run == Matrix || r.Run == Compressible }
+
+// sizes says what each multiple stands for.
+func (r Report) sizes() string {
+	var each []string
+	for _, c := range r.Results {
+		each = append(each, fmt.Sprintf("%d MB at %dx", int64(c.Multiple)*r.Memory/mb, c.Multiple))
+	}
+	return strings.Join(slices.Compact(each), " and ")
+}
+
 // labels are the columns that tell the rows apart.
 func (r Report) labels() []column {
 	cell := column{"Cell", Result.title}
-	if r.Run != Matrix {
+	if !r.hasSizes() {
 		return []column{cell}
 	}
 	return []column{
@@ -107,8 +119,10 @@ func (r Report) Markdown() string {
 	for _, s := range r.Servers {
 		fmt.Fprintf(&b, "%s %s: %s.\n", s.Name, s.Version, s.Settings)
 	}
-	if d := r.Results[0].Data; r.Run != Matrix {
+	if d := r.Results[0].Data; !r.hasSizes() {
 		fmt.Fprintf(&b, "The data is %d keys with values of %d bytes. Keys and values take %d MB.\n", d.Keys, d.ValueSize, d.bytes()/mb)
+	} else {
+		fmt.Fprintf(&b, "Keys and values take %s.\n", r.sizes())
 	}
 	if len(r.Servers) > 1 {
 		b.WriteString("Each cell with two figures shows Rondo first, then Kvrocks.\n")

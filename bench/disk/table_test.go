@@ -31,7 +31,7 @@ func TestMarkdown(t *testing.T) {
 		// The median of the ratios, not the ratio of the medians.
 		"| GET P=1 | 250000 | 20.0, 20.0 | 0.50x (0.45-1.25) | 50.0, 50.0 | 5.00, 5.00 | 100, 110 | 200, 220 | 300, 330 | 400, 440 |\n",
 		"| GET P=1 | 10.0, 20.0 | 40.0, 20.0 | 20.0, 50.0 |\n",
-		"was 440 MB, which is 69 % of", "Rondo was still busy", "Kvrocks read nothing",
+		"was 440 MB, which is 110 % of", "Rondo was still busy", "Kvrocks read nothing",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in:\n%s", want, text)

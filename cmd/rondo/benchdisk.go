@@ -36,10 +36,11 @@ print the CPU time for an operation, throughput, latency, memory and disk space.
 The CPU time includes the flushes and compactions that follow the requests.
 
 --run selects the measurements:
-  base      load, GET and SET on 6 million keys with values of 100 bytes
-  matrix    the same for each of --multiples, --value-sizes and --distributions
-  cold      base, while the servers' files are dropped from the page cache
-  latency   half SET and half GET at a fixed rate
+  base          load, GET and SET on 6 million keys with values of 100 bytes
+  matrix        the same for each of --multiples, --value-sizes and --distributions
+  cold          base, while the servers' files are dropped from the page cache
+  latency       half SET and half GET at a fixed rate
+  compressible  JSON values of each of --value-sizes, at the first of --multiples
 
 The defaults that are marked "scaled" apply to --memory 400mb. They grow and
 shrink with --memory.`,
@@ -48,13 +49,13 @@ shrink with --memory.`,
 	}
 	f, o := cmd.Flags(), &b.o
 	f.SortFlags = false
-	f.StringSliceVar(&b.runs, "run", []string{string(disk.Base)}, "measurements: base, matrix, cold, latency")
+	f.StringSliceVar(&b.runs, "run", []string{string(disk.Base)}, "measurements: base, matrix, cold, latency, compressible")
 	f.StringSliceVar(&o.Only, "only", nil, "measure only cells with these words, such as get/16 or 3x/1kb/zipfian; their load always runs")
 	f.StringVar(&b.servers, "servers", "both", "servers to measure: rondo, kvrocks, both")
 	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default this program)")
 	f.StringArrayVar(&o.Set, "set", nil, "further setting of Rondo, such as cache.rows=32mb; may be given again")
 	f.StringVar(&o.Kvrocks, "kvrocks", "", "kvrocks to compare with (default $KVROCKS, or kvrocks on PATH)")
-	f.Var((*sizeFlag)(&o.Memory), "memory", "resident memory of both servers in base and cold; memory.limit of Rondo in matrix and latency")
+	f.Var((*sizeFlag)(&o.Memory), "memory", "memory.limit of Rondo, for which the caches of Kvrocks are sized too")
 	f.Var((*sizeFlag)(&o.KvrocksCache), "kvrocks-cache", "block cache of Kvrocks (default 240mb, scaled)")
 	f.Var((*sizeFlag)(&o.KvrocksWriteBuffer), "kvrocks-write-buffer", "size of a write buffer of Kvrocks (default 64mb, scaled)")
 	f.IntVar(&o.Rounds, "rounds", o.Rounds, "how often the data is loaded and measured; latency has one round")
@@ -106,7 +107,7 @@ func (b *diskBench) options(cmd *cobra.Command) (all []disk.Options, err error) 
 		}
 		all = append(all, o)
 	}
-	return all, load.Expect(len(all) > 0, "run", `""`, "base, matrix, cold or latency")
+	return all, load.Expect(len(all) > 0, "run", `""`, "base, matrix, cold, latency or compressible")
 }
 
 // run publishes the report of each run as soon as that run ends.
