@@ -56,6 +56,9 @@ func (s *Store) CloseAt(last object.HLC) error {
 		s.fs.RemoveUnneeded()
 		s.buffer.free()
 	}
+	if s.endLoan != nil {
+		s.endLoan()
+	}
 	if s.cache != nil {
 		s.cache.Close()
 	}

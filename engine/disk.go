@@ -21,7 +21,8 @@ func NewDisk(s *Store) Disk { return Disk{s.disk, s.db} }
 // WorkingSpace returns a reserve in which the largest usual compaction fits. That rewrites a stripe, or in a large store one table and the
 // tables below it. Unlike the other methods, it takes Pebble's mutex.
 func (d Disk) WorkingSpace() int64 {
-	return min(d.db.Metrics().Total().TablesSize/dataStripes*8/5, 32*tableMax)
+	size := d.db.Metrics().Total().TablesSize
+	return min(size/dataStripes*8/5, largestCompaction(size))
 }
 
 // SetReserve replaces Options.DiskReserve with a positive value. It takes effect within a sync interval.

@@ -63,7 +63,7 @@ func Open(dir string, o Options) (*Store, error) {
 		cancel:     cancel,
 		emptied:    make(chan struct{}, 1),
 		retired:    make(chan struct{}, 1),
-		points:     pointReads{changed: make(chan struct{}, 1)},
+		points:     pointReads{changed: make(chan struct{}, 1), removed: make(chan struct{}, 1)},
 		markWanted: make(chan struct{}, 1),
 		suspects:   suspects{found: make(chan struct{}, 1), scrubbed: make(map[string]bool)},
 	}
@@ -75,11 +75,14 @@ func Open(dir string, o Options) (*Store, error) {
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.release())
 	}
+	if o.Lend != nil && s.cache != nil {
+		s.endLoan = o.Lend(s.cache)
+	}
 	s.onPoke(s.retired, s.removeLogs)
 	s.wg.Go(func() { s.newReclaimer().run(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
-	poke(s.points.changed)
+	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
 	s.wg.Go(s.runDrain)
 	s.wg.Go(s.runSort)
 	s.wg.Go(s.runSync)
@@ -266,8 +269,8 @@ func (s *Store) openRows() error {
 	}
 	s.db = db
 	s.registers = registerStore{buffer: &s.buffer, db: db, fs: s.fs, id: s.id, logPending: s.logPending}
-	s.tables = tableSet{db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse, edges: &s.edges}
-	s.points.Tables = newLookup(&s.tables, o.Cache, s.opts)
+	s.tables = tableSet{db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse, edges: &s.edges, excised: func() { s.points.Refresh() }}
+	s.points.open(&s.tables, o.Cache, s.opts)
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
 	if s.opts.Durability != Always {
 		s.group.syncApart(s.fs.Sync)

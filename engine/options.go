@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/rowcache"
 )
 
 // Durability says what a returned Wait promises. Under all three an acknowledged write survives the death of the process.
@@ -40,6 +41,8 @@ type Options struct {
 	Durability Durability
 	// RowCacheBytes bounds the row cache; negative turns it off.
 	RowCacheBytes int64
+	// Lend may give the row cache a rowcache.Loan. Close calls end, which must take the loan back. It may be nil.
+	Lend func(*rowcache.Cache) (end func())
 	// BlockCacheBytes bounds Pebble's cache of uncompressed blocks, together with the filters and indexes of package lookup.
 	BlockCacheBytes int64
 	// MemTableBytes is the size of one memtable; up to three exist at once.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math/bits"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -11,23 +12,37 @@ import (
 
 // pointReads reads rows by their keys through package lookup, and keeps that in step with Pebble's tables.
 //
-// Invariant: the write buffer forgets a row only after a refresh has seen the table with it.
+// Invariant: the write buffer forgets a row only after an update has seen the table with it. A refresh follows each ingestion and excision.
 type pointReads struct {
 	*lookup.Tables
-	changed chan struct{} // capacity 1: Pebble has other tables than at the last load
+	flushes lookup.Flushes
+	changed chan struct{} // capacity 1: there are tables to load
+	removed chan struct{} // capacity 1: Pebble has removed a table
 }
 
 // lookupFiles returns how many of the open tables belong to package lookup. The others are Pebble's.
 func lookupFiles(openTables int) int { return openTables / 2 }
 
-// newLookup takes its memory from the block cache, and leaves a quarter of that to scans.
-func newLookup(ts *tableSet, blocks *pebble.Cache, o Options) *lookup.Tables {
-	t := lookup.New(lookup.Options{
-		FS: ts.fs, Dir: ts.dir, Reader: ts.readerOptions(), List: ts.levels,
+// open takes its memory from the block cache, and leaves a quarter of that to scans. It reads no table. New tables of data rows are loaded at once,
+// while the page cache has them, and all others at their first read.
+func (p *pointReads) open(ts *tableSet, blocks *pebble.Cache, o Options) {
+	p.Tables = lookup.New(lookup.Options{
+		FS: ts.fs, Dir: ts.dir, Reader: ts.readerOptions(), List: ts.levels, Flushes: &p.flushes,
 		MaxBytes: o.BlockCacheBytes * 3 / 4, MaxFiles: lookupFiles(o.MaxOpenFiles), Reserve: blocks.Reserve,
+		Demand: func() { poke(p.changed) },
+		Eager:  func(first []byte) bool { return len(first) > 0 && first[0] == object.SpaceData },
 	})
-	t.Refresh()
-	return t
+	p.Refresh()
+}
+
+// pauseATable is about fifty times what a listing costs for each table.
+const pauseATable = 50 * time.Microsecond
+
+// relist takes in the results of compactions, and closes the files that Pebble has removed. It returns the pause until the next call.
+func (p *pointReads) relist() time.Duration {
+	p.Refresh()
+	poke(p.changed)
+	return time.Duration(p.Len()) * pauseATable
 }
 
 // foundByKey reports whether a row is usually read by its key. The neighbours of other rows are read next, so their block should be cached.
@@ -57,9 +72,8 @@ func (p *pointReads) readAhead(keys [][]byte, which uint32) {
 	}
 }
 
-// load takes in Pebble's new tables, and closes the files that Pebble has removed. It ends early when stop is closed.
+// load reads the filters and indexes that are wanted. It ends early when stop is closed.
 func (p *pointReads) load(yield func(), stop <-chan struct{}) {
-	p.Refresh()
 	p.Load(func() bool {
 		yield()
 		select {

@@ -40,7 +40,7 @@ func (r *reclaimer) effort() effort {
 	case d.RecentlyFull():
 		return effort{interval: 2 * time.Second, surveyRate: 32 << 20, deadShare: 1.0 / 8, piece: tableL0}
 	}
-	return effort{interval: 10 * time.Second, surveyRate: 8 << 20, deadShare: 1.0 / 2, piece: 4 * tableMax}
+	return effort{interval: 10 * time.Second, surveyRate: 8 << 20, deadShare: 1.0 / 2, piece: tableMax}
 }
 
 // pause returns the pause after a round whose survey has read cost bytes.

@@ -65,7 +65,7 @@ func (s *Store) retire(set stripeSet) error {
 	if err := s.flushMemTable(); err != nil {
 		return err
 	}
-	s.points.Refresh()
+	s.points.Update()
 	poke(s.points.changed)
 	w.forget(set)
 	first := s.firstNeeded()
@@ -73,7 +73,9 @@ func (s *Store) retire(set stripeSet) error {
 		return err
 	}
 	s.fs.Kept().Release(first)
-	s.sublevels.Store(s.db.Metrics().Levels[0].Sublevels)
+	m := s.db.Metrics()
+	s.sublevels.Store(m.Levels[0].Sublevels)
+	s.level0.follow(m, w.size)
 	return nil
 }
 

@@ -29,6 +29,7 @@ type Store struct {
 	id       *identityFile
 	lock     io.Closer
 	cache    *rowcache.Cache // nil when turned off
+	endLoan  func()          // see Options.Lend; may be nil
 	disk     *diskGauge
 	stats    storeStats
 	elements *elementRows
@@ -46,6 +47,7 @@ type Store struct {
 	quiet     atomic.Int32 // sync intervals in a row without a write
 	lull      lull
 	pacer     *pace.Pacer
+	level0    level0Compression
 	sublevels atomic.Int32 // of level 0, after the last flush of the write buffer
 
 	lost     atomic.Pointer[[]object.Span] // nil: none. Only who holds losing changes it
@@ -165,8 +167,8 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 
 // find appends a row that Pebble has; nil for none. Without filters it needs more blocks.
 func (s *Store) find(dst, key []byte, filters bool) ([]byte, error) {
-	// Pebble's own Get passes over the bloom filters of the bottom level, where nearly all tables are.
-	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: isBuffered(key)})
+	// A data row that gets here usually exists, and the filter of a bottom table can have megabytes.
+	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: !isBuffered(key), OnlyReadGuaranteedDurable: isBuffered(key)})
 	if err != nil {
 		return nil, err
 	}

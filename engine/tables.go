@@ -21,6 +21,7 @@ type tableSet struct {
 	options *pebble.Options // for reading a table
 	usable  func() error    // fails once the store is closed or has failed
 	edges   *cutEdges
+	excised func() // called after each excision
 }
 
 // table is a live file with rows.
@@ -99,6 +100,7 @@ func (ts *tableSet) cutOut(span object.Span) error {
 	if err != nil {
 		return err
 	}
+	defer ts.excised()
 	if err := ts.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lo, End: span.Hi}); err != nil {
 		return fmt.Errorf("engine: cut out rows: %w", err)
 	}

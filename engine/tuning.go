@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -19,11 +20,12 @@ func mostCompactions() int { return min(4, max(1, runtime.GOMAXPROCS(0)/2)) }
 
 // Tuning: every figure is argued in docs/design/storage.md.
 const (
-	// leastSaving is the percentage by which a block must shrink to be stored compressed. Unpacking it is a sixth of a read.
-	leastSaving    = 25
+	// leastSaving is the percentage by which a block must shrink to be stored compressed. Small rows with random values shrink by 16 %.
+	leastSaving    = 10
 	blockSize      = 4 << 10
-	indexBlockSize = 64 << 10
-	memTables      = 3 // one filling, one flushing, one ready; beyond that writes wait
+	indexBlockSize = 8 << 10
+	indexBlockL0   = 64 << 10 // one for a table: a scan opens each sublevel
+	memTables      = 3        // one filling, one flushing, one ready; beyond that writes wait
 	// usualMemTables is for how many memtables the block cache gets more room: Pebble takes their size from it. More room would fill
 	// with blocks, and C's allocator keeps the memory of blocks that are evicted for a memtable.
 	usualMemTables = 2
@@ -31,7 +33,7 @@ const (
 	l0Stop         = 36
 	levelBase      = 24 // write buffers
 	tableL0        = 4 << 20
-	tableMax       = 64 << 20
+	tableMax       = 256 << 20
 	// dropDelay is how long the drop of a range may stay in a memtable. It frees disk space only once it is in a table, and the
 	// memtable of an idle node would never fill.
 	dropDelay = time.Second
@@ -69,7 +71,9 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { s.complain.say("pebble: " + err.Error()) },
-			TableDeleted:    func(pebble.TableDeleteInfo) { poke(s.points.changed) },
+			TableDeleted:    func(pebble.TableDeleteInfo) { poke(s.points.removed) },
+			FlushBegin:      s.points.flushes.Begin,
+			FlushEnd:        s.points.flushes.End,
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				s.damagedBlock(i.Path, i.Details)
 				s.suspects.add(s.opts.FS.PathBase(i.Path))
@@ -79,18 +83,22 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	o.Filters = map[string]pebble.FilterPolicy{lookup.Filter{}.Name(): lookup.Filter{}, olderFilter.Name(): olderFilter}
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // a cut that fails must not stop flushes
 	o.Experimental.SpanPolicyFunc = endTableWithStripe
-	size := int64(tableL0)
+	// These count from the first level that has tables, so only a large store reaches the large sizes.
+	o.TargetFileSizes = [...]int64{tableL0, 8 << 20, 16 << 20, 32 << 20, 128 << 20, tableMax, tableMax}
 	for i := range o.Levels {
 		l := &o.Levels[i]
 		l.BlockSize = blockSize
 		l.IndexBlockSize = indexBlockSize
 		l.FilterPolicy = lookup.Filter{}
-		o.TargetFileSizes[i] = size
-		size = min(2*size, tableMax)
 		l.Compression = levelCompression(i, len(o.Levels))
 	}
+	o.Levels[0].IndexBlockSize = indexBlockL0
+	o.Levels[0].Compression = s.level0.when(o.Levels[0].Compression)
 	return o
 }
+
+// largestCompaction returns the size of 32 tables of the bottom level, or more, in a store of some bytes. It has no steps, which could make a disk full at once.
+func largestCompaction(tableBytes int64) int64 { return min(max(tableBytes/32, 2<<30), 32*tableMax) }
 
 // endTableWithStripe keeps other stripes, hints and states out of the tables of a stripe. Otherwise overlapping tables could chain all stripes
 // into one compaction, for which a full disk has no space.
@@ -105,18 +113,35 @@ func endTableWithStripe(first []byte) (_ pebble.SpanPolicy, end []byte, _ error)
 	return pebble.SpanPolicy{}, end, nil
 }
 
-// levelCompression returns the compression of a level. Level 0 is small and lasts for seconds under load, so it has none. Rows in the
-// levels below it are rewritten soon, so these use the fastest one. Nine tenths of the data are at the bottom, where zstd pays off.
+// levelCompression returns the compression of a level. Rows in the upper levels are rewritten soon, so these use the fastest one. Nine tenths of the
+// data are at the bottom, where zstd pays off.
 func levelCompression(level, levels int) func() *sstable.CompressionProfile {
 	profile := *sstable.FastestCompression
-	switch level {
-	case 0:
-		profile = *sstable.NoCompression
-	case levels - 1:
+	if level == levels-1 {
 		profile = *sstable.BalancedCompression
 	}
 	profile.MinReductionPercent = leastSaving
 	return func() *sstable.CompressionProfile { return &profile }
+}
+
+// level0Compression turns on the compression of level 0 in a store that is not small. In a small store under load, level 0 has ever new versions of the
+// same rows, and compressing them took a tenth of the CPU time.
+type level0Compression struct{ on atomic.Bool }
+
+// smallStore is how many write buffers the lower levels of a small store hold at most.
+const smallStore = 3
+
+func (c *level0Compression) follow(m *pebble.Metrics, bufferBytes int) {
+	c.on.Store(m.Total().TablesSize-m.Levels[0].TablesSize > smallStore*int64(bufferBytes))
+}
+
+func (c *level0Compression) when(on func() *sstable.CompressionProfile) func() *sstable.CompressionProfile {
+	return func() *sstable.CompressionProfile {
+		if c.on.Load() {
+			return on()
+		}
+		return sstable.NoCompression
+	}
 }
 
 // pebbleLog forwards Pebble's log lines. Pebble calls Fatalf, which ends the process, when it cannot trust its state any more,

@@ -23,6 +23,7 @@ type blockReader struct {
 	stored, plain []byte
 	decoder       colblk.DataBlockDecoder
 	rows          colblk.DataBlockIter
+	index         colblk.IndexIter
 }
 
 // version is the newest write of a key in a table.
@@ -41,7 +42,7 @@ func (r *blockReader) room(h block.Handle) []byte {
 
 // search looks for a key in the block that was read into room. If the block is unreadable, the answer is Unknown.
 func (r *blockReader) search(f *file, h block.Handle, key []byte) (v version, has bool) {
-	data := r.unpack(f, h)
+	data := r.unpack(f, h, largestBlock)
 	if data == nil {
 		return version{answer: Unknown}, true
 	}
@@ -65,7 +66,7 @@ func (r *blockReader) search(f *file, h block.Handle, key []byte) (v version, ha
 }
 
 // unpack checks and decompresses the block. It returns nil for a block that is damaged or too large.
-func (r *blockReader) unpack(f *file, h block.Handle) []byte {
+func (r *blockReader) unpack(f *file, h block.Handle, largest int) []byte {
 	if block.ValidateChecksum(f.checksum, r.stored, h) != nil {
 		return nil
 	}
@@ -74,7 +75,7 @@ func (r *blockReader) unpack(f *file, h block.Handle) []byte {
 		return data
 	}
 	n, err := block.DecompressedLen(compression, data)
-	if err != nil || n > largestBlock {
+	if err != nil || n > largest {
 		return nil
 	}
 	r.plain = slices.Grow(r.plain[:0], n)[:n]

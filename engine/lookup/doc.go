@@ -3,7 +3,7 @@
 // Pebble opens an iterator on a table of each level for a point read, and passes every block through its cache. Tables keeps the filter, the
 // index and the range deletions of each table in memory. A level without the key then costs one probe of a filter. The block with the row is
 // read into a buffer that is used again, because the row cache keeps the row and the kernel keeps the page. Pebble's own packages decode all
-// formats.
+// formats. When memory is short, a table keeps only an outline of its index, and a row costs two reads.
 //
 //	Refresh ──> view: runs of tables that do not overlap, the newest run first
 //	                   │
@@ -11,7 +11,7 @@
 //
 // Invariants:
 //
-//   - A view is one version of Pebble's tree. It stays readable after a compaction, since its files are held open.
+//   - A view is one version of Pebble's tree, and Update adds each later flush once, in order. A view stays readable after a compaction, since its files are held open.
 //   - Find answers as Pebble would from the tables of that version, or it answers Unknown. It reports no errors: the caller then asks
 //     Pebble, which reports damage in one place.
 //   - Find never waits for Refresh or Load.

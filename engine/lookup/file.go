@@ -33,7 +33,8 @@ type file struct {
 	otherPolicy  pebble.FilterPolicy // reads the filter; nil if that is a Filter
 	separators   keyList             // for each block, a key that is not below its rows, and is below the next block's keys unless the two share one
 	offsets      []uint32            // of each block, and of the end of the last one
-	deletions    []deletion          // ascending, without overlap
+	outline      outline
+	deletions    []deletion // ascending, without overlap
 }
 
 // deletion hides the rows of [lo, hi) in older tables, and in this table if they have a lower sequence number.
@@ -47,7 +48,7 @@ const deletionSize = 56 // without the bytes of its keys
 var errLayout = errors.New("lookup: the table has a layout that only Pebble reads")
 
 // loadFile reads all of a table except its rows. It takes over f, and closes it after an error.
-func loadFile(f vfs.File, o sstable.ReaderOptions, filtered bool) (*file, error) {
+func loadFile(f vfs.File, o sstable.ReaderOptions, filterFits func(bytes int64) bool) (*file, error) {
 	t := &file{disk: f}
 	t.cached, _ = f.(cachedReader)
 	readable, err := sstable.NewSimpleReadable(f)
@@ -59,14 +60,14 @@ func loadFile(f vfs.File, o sstable.ReaderOptions, filtered bool) (*file, error)
 		return nil, err
 	}
 	t.checksum = t.reader.BlockReader().ChecksumType()
-	if err := t.load(o, filtered); err != nil {
+	if err := t.load(o, filterFits); err != nil {
 		t.close()
 		return nil, err
 	}
 	return t, nil
 }
 
-func (t *file) load(o sstable.ReaderOptions, filtered bool) error {
+func (t *file) load(o sstable.ReaderOptions, filterFits func(bytes int64) bool) error {
 	layout, err := t.reader.Layout()
 	if err != nil {
 		return err
@@ -79,7 +80,7 @@ func (t *file) load(o sstable.ReaderOptions, filtered bool) error {
 	if !layout.Format.BlockColumnar() || t.schema == nil || layout.BlobReferenceIndex.Length > 0 || layout.Footer.Offset > math.MaxUint32 {
 		return errLayout
 	}
-	if filtered {
+	if len(layout.Filter) > 0 && filterFits(int64(layout.Filter[0].Length)) {
 		err = t.loadFilter(layout, o.Filters)
 	}
 	return errors.Join(err, t.loadIndex(layout), t.loadDeletions())
@@ -100,6 +101,10 @@ func (t *file) loadIndex(layout *sstable.Layout) error {
 			for ok := err == nil && it.First(); ok; ok = it.Next() {
 				t.separators.add(it.Separator())
 			}
+			if err == nil && it.Last() {
+				t.outline.lasts.add(it.Separator())
+				t.outline.blocks = append(t.outline.blocks, h)
+			}
 			return err
 		})
 		if err != nil {
@@ -107,6 +112,7 @@ func (t *file) loadIndex(layout *sstable.Layout) error {
 		}
 	}
 	t.separators.trim()
+	t.outline.lasts.trim()
 	return nil
 }
 
@@ -159,7 +165,7 @@ func (t *file) close() {
 
 // size returns the bytes of memory that the file takes.
 func (t *file) size() int64 {
-	n := len(t.filter) + t.separators.size() + 4*cap(t.offsets)
+	n := len(t.filter) + t.separators.size() + 4*cap(t.offsets) + t.outline.size()
 	for _, d := range t.deletions {
 		n += deletionSize + len(d.lo) + len(d.hi)
 	}
@@ -189,10 +195,13 @@ func (t *file) prefetchIndex(k wanted) {
 	}
 }
 
-// locate returns the block that has the newest version of a key, if the table may have the key.
+// locate returns the block that has the newest version of a key, if the table may have the key. For an outlined file it returns a block of the index.
 func (t *file) locate(k wanted) (h block.Handle, may bool) {
 	if !t.mayHave(k) {
 		return h, false
+	}
+	if t.outlined() {
+		return t.outline.locate(k.searchKey)
 	}
 	at := t.separators.seek(k.searchKey)
 	if at+1 >= len(t.offsets) {

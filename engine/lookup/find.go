@@ -19,7 +19,7 @@ const (
 // coldReads is how many reads in a row must find their block in the page cache until ReadAhead stops.
 const coldReads = 256
 
-// Find returns the row under key as of the last Refresh. The row is appended to dst.
+// Find returns the row under key as of the last Refresh or Update. The row is appended to dst.
 func (t *Tables) Find(dst, key []byte) (row []byte, answer Answer) {
 	v := t.enter()
 	if v == nil {
@@ -32,6 +32,7 @@ func (t *Tables) Find(dst, key []byte) (row []byte, answer Answer) {
 	k := newWanted(key)
 	for _, f := range v.appendFiles(make([]*file, 0, usualRuns), k) {
 		if f == nil {
+			t.demand(v, k)
 			return nil, Unknown
 		}
 		newest, has := t.newest(r, f, k)
@@ -63,16 +64,25 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 	if !may {
 		return v, false
 	}
-	if h.Length > largestBlock {
+	ok := true
+	if f.outlined() {
+		h, ok = t.descend(r, f, h, k.whole)
+	}
+	if !ok || h.Length > largestBlock || !t.read(r, f, h) {
 		return version{answer: Unknown}, true
 	}
+	return r.search(f, h, k.whole)
+}
+
+// read reads a block into the room of r, and reports whether it could.
+func (t *Tables) read(r *blockReader, f *file, h block.Handle) bool {
 	if !t.readCached(r, f, h) {
 		if _, err := f.disk.ReadAt(r.room(h), int64(h.Offset)); err != nil {
-			return version{answer: Unknown}, true
+			return false
 		}
 		t.countMiss(f, h)
 	}
-	return r.search(f, h, k.whole)
+	return true
 }
 
 // readCached reads a block if that needs no wait, and keeps track of whether the disk is in use.

@@ -1,7 +1,8 @@
 package lookup
 
 import (
-	"fmt"
+	"cmp"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -22,6 +23,12 @@ type Options struct {
 	MaxFiles int
 	// Reserve is told of the memory that a file takes, and returns the function that gives it back.
 	Reserve func(bytes int) (release func())
+	// Flushes lets Update work without List. It may be nil.
+	Flushes *Flushes
+	// If Demand is set, Load takes only the tables that a read has needed. That read calls Demand, which must not block.
+	Demand func()
+	// Eager selects tables, by their first keys, that Load takes without a demand. It is not asked for those of the first Refresh, and may be nil.
+	Eager func(first []byte) bool
 }
 
 // Tables finds rows in Pebble's tables. All methods may be called concurrently.
@@ -52,31 +59,76 @@ func New(o Options) *Tables {
 func (t *Tables) Refresh() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.refreshLocked()
+}
+
+func (t *Tables) refreshLocked() {
 	if t.closed {
 		return
 	}
-	levels, err := t.opts.List()
+	var levels [][]pebble.SSTableInfo
+	var err error
+	if list := func() { levels, err = t.opts.List() }; t.opts.Flushes == nil {
+		list()
+	} else {
+		t.opts.Flushes.restart(list)
+	}
 	if err != nil {
 		t.replaceLocked(nil, nil)
 		return
 	}
 	entries := make(map[uint64]*entry, len(t.entries))
-	t.replaceLocked(newView(levels, func(info *pebble.SSTableInfo) *entry {
-		number := uint64(info.BackingSSTNum)
-		if entries[number] == nil {
-			if entries[number] = t.entries[number]; entries[number] == nil {
-				entries[number] = &entry{number: number}
-			}
+	runs := make([]run, len(levels))
+	for n, level := range levels {
+		runs[n] = make(run, len(level))
+		for i := range level {
+			runs[n][i] = t.tableLocked(entries, uint64(level[i].BackingSSTNum), &level[i].TableInfo)
 		}
-		return entries[number]
-	}), entries)
+	}
+	t.replaceLocked(newView(runs[0], slices.DeleteFunc(runs[1:], func(r run) bool { return len(r) == 0 })), entries)
+}
+
+// Update makes Find see the flushes that have ended. Unlike Refresh, it usually lists no tables, and closes no files. It misses ingestions and excisions.
+func (t *Tables) Update() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var flushed []pebble.TableInfo
+	old, exact := t.view.Load(), false
+	if old != nil && t.opts.Flushes != nil {
+		flushed, exact = t.opts.Flushes.take()
+	}
+	if !exact {
+		t.refreshLocked()
+		return
+	}
+	level0 := slices.Clone(old.level0)
+	for i := range flushed {
+		level0 = append(level0, t.tableLocked(t.entries, uint64(flushed[i].FileNum), &flushed[i]))
+	}
+	t.publishLocked(newView(level0, old.lower))
+}
+
+// tableLocked returns a table of the next view, and adds its file to that view's entries.
+func (t *Tables) tableLocked(entries map[uint64]*entry, number uint64, info *pebble.TableInfo) table {
+	e := cmp.Or(entries[number], t.entries[number])
+	if e == nil {
+		e = &entry{number: number}
+		e.wanted.Store(t.opts.Demand == nil || t.entries != nil && t.opts.Eager != nil && t.opts.Eager(info.Smallest.UserKey))
+	}
+	entries[number] = e
+	return newTable(info, e)
+}
+
+// publishLocked returns when the former view has no readers.
+func (t *Tables) publishLocked(v *view) {
+	if old := t.view.Swap(v); old != nil {
+		old.readers.Lock()
+	}
 }
 
 // replaceLocked publishes a view, and closes the files that only the former view had.
 func (t *Tables) replaceLocked(v *view, entries map[uint64]*entry) {
-	if old := t.view.Swap(v); old != nil {
-		old.readers.Lock()
-	}
+	t.publishLocked(v)
 	t.entries = entries
 	for e, release := range t.releases {
 		if entries[e.number] != e {
@@ -89,63 +141,11 @@ func (t *Tables) replaceLocked(v *view, entries map[uint64]*entry) {
 	}
 }
 
-// Load brings the tables of the view into memory as far as the limits allow, the newest first. It calls yield before each table, and stops
-// when that returns false. REQUIRES: one call at a time.
-//
-// Filters take twice the memory of indexes, and at the bottom of the tree they help only with absent keys. So they are left out there once a
-// quarter of the memory is used.
-func (t *Tables) Load(yield func() bool) {
-	v := t.view.Load()
-	if v == nil {
-		return
-	}
-	for level, r := range v.runs {
-		for i := range r {
-			if e, bottom := r[i].entry, level == len(v.runs)-1; e.loaded.Load() == nil && t.wants(e, bottom) {
-				if !yield() {
-					return
-				}
-				t.load(e, bottom)
-			}
-		}
-	}
-}
-
-// wants reports whether a file is still in the view, and may fit.
-func (t *Tables) wants(e *entry, bottom bool) bool {
+// Len returns the number of files in the view. The cost of Refresh is in proportion to it.
+func (t *Tables) Len() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.fitsLocked(e, bottom)
-}
-
-// fitsLocked keeps an eighth of the limits from the bottom level. A new table of level 0 that found no room would leave far more keys to Pebble.
-func (t *Tables) fitsLocked(e *entry, bottom bool) bool {
-	files, bytes := t.opts.MaxFiles, t.opts.MaxBytes
-	if bottom {
-		files, bytes = files-files/8, bytes-bytes/8
-	}
-	return t.entries[e.number] == e && e.needs >= 0 && len(t.releases) < files && t.Bytes()+e.needs <= bytes
-}
-
-func (t *Tables) load(e *entry, bottom bool) {
-	disk, err := t.opts.FS.Open(t.opts.FS.PathJoin(t.opts.Dir, fmt.Sprintf("%06d.sst", e.number)), vfs.RandomReadsOption)
-	if err != nil {
-		return // it was compacted, or there is no file descriptor at the moment
-	}
-	f, err := loadFile(disk, t.opts.Reader, !bottom || t.Bytes() < t.opts.MaxBytes/4)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if err != nil {
-		e.needs = -1
-		return
-	}
-	if e.needs = f.size(); !t.fitsLocked(e, bottom) {
-		f.close()
-		return
-	}
-	t.releases[e] = t.opts.Reserve(int(e.needs))
-	t.bytes.Add(e.needs)
-	e.loaded.Store(f)
+	return len(t.entries)
 }
 
 // Bytes returns the memory that the loaded tables take.

@@ -89,12 +89,14 @@ func newTree(t *testing.T, maxBytes int64, maxFiles int) *tree {
 			return []*sstable.CompressionProfile{sstable.NoCompression, sstable.ZstdCompression, sstable.FastestCompression}[i%3]
 		}
 	}
+	flushes := new(Flushes)
+	o.EventListener = &pebble.EventListener{FlushBegin: flushes.Begin, FlushEnd: flushes.End}
 	o.EnsureDefaults()
 	db, err := pebble.Open("rows", o)
 	tr.must(err)
 	tr.db, tr.writer = db, o.MakeWriterOptions(0, db.TableFormat())
 	tr.Tables = New(Options{
-		FS: tr.fs, Dir: "rows", Reader: o.MakeReaderOptions(), MaxBytes: maxBytes, MaxFiles: maxFiles,
+		FS: tr.fs, Dir: "rows", Reader: o.MakeReaderOptions(), MaxBytes: maxBytes, MaxFiles: maxFiles, Flushes: flushes,
 		List: func() ([][]pebble.SSTableInfo, error) { return db.SSTables() },
 		Reserve: func(n int) func() {
 			tr.reserved.Add(int64(n))
@@ -217,6 +219,9 @@ func TestFindAnswersAsPebble(t *testing.T) {
 					tr.change(r, keys)
 				}
 				tr.sync()
+				if seed%2 == 1 {
+					tr.dropIndexes()
+				}
 				for _, key := range keys {
 					tr.compare(key)
 				}
@@ -257,12 +262,21 @@ func TestOneReadForARow(t *testing.T) {
 
 func TestLimitsLeaveTablesToPebble(t *testing.T) {
 	const keys = 10_000
-	for _, limit := range []struct{ bytes, files int64 }{{8 << 10, 1000}, {1 << 30, 3}} {
+	for _, limit := range []struct{ bytes, files int64 }{{1 << 10, 1000}, {1 << 30, 3}} {
 		tr := newTree(t, limit.bytes, int(limit.files))
 		tr.fill(keys)
 		if n := tr.found(keys); n == 0 || n == keys || tr.reserved.Load() > limit.bytes || tr.fs.open.Load() > limit.files {
 			t.Errorf("%+v: %d keys were found with %d bytes and %d files", limit, n, tr.reserved.Load(), tr.fs.open.Load())
 		}
+	}
+}
+
+func TestOutlinesReplaceIndexesThatDoNotFit(t *testing.T) {
+	const keys, limit = 10_000, 8 << 10
+	tr := newTree(t, limit, 1000)
+	tr.fill(keys)
+	if n, reads := tr.found(keys), tr.fs.reads.Load(); n != keys || reads == keys || tr.Bytes() > limit {
+		t.Errorf("%d of %d keys were found with %d reads and %d bytes", n, keys, reads, tr.Bytes())
 	}
 }
 

@@ -9,11 +9,14 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// view is one version of Pebble's tree. It never changes.
+// view is one version of Pebble's tree, with the tables of later flushes on top. It never changes.
 type view struct {
 	// Readers share the lock. Refresh takes it for good when it replaces the view, and may then close the files.
 	readers sync.RWMutex
 	runs    []run // the newest first
+
+	level0 []table // the oldest first
+	lower  []run   // the other levels that have tables
 }
 
 // run is a level, or a sublevel of level 0.
@@ -29,31 +32,21 @@ type table struct {
 type entry struct {
 	number uint64
 	loaded atomic.Pointer[file] // nil while the file is not in memory
+	wanted atomic.Bool          // Load is to take it
 
 	needs int64 // under Tables.mu: the memory that the file was found to need; negative if it cannot be loaded
 }
 
-// newView arranges the tables of a tree. entryOf returns the entry of a table's file.
-func newView(levels [][]pebble.SSTableInfo, entryOf func(*pebble.SSTableInfo) *entry) *view {
-	tablesOf := func(level []pebble.SSTableInfo) run {
-		tables := make(run, len(level))
-		for i := range level {
-			info := &level[i]
-			hi := slices.Clone(info.Largest.UserKey)
-			if !info.Largest.IsExclusiveSentinel() {
-				hi = append(hi, 0)
-			}
-			tables[i] = table{newSearchKey(info.Smallest.UserKey), newSearchKey(hi), entryOf(info)}
-		}
-		return tables
+func newTable(info *pebble.TableInfo, e *entry) table {
+	hi := slices.Clip(info.Largest.UserKey)
+	if !info.Largest.IsExclusiveSentinel() {
+		hi = append(hi, 0)
 	}
-	v := &view{runs: sublevels(tablesOf(levels[0]))}
-	for _, level := range levels[1:] {
-		if len(level) > 0 {
-			v.runs = append(v.runs, tablesOf(level))
-		}
-	}
-	return v
+	return table{newSearchKey(info.Smallest.UserKey), newSearchKey(hi), e}
+}
+
+func newView(level0 []table, lower []run) *view {
+	return &view{runs: append(sublevels(level0), lower...), level0: level0, lower: lower}
 }
 
 // sublevels takes the tables of level 0, the oldest first, and puts each just above the older tables that it overlaps.
@@ -77,6 +70,14 @@ func (r run) seek(k searchKey) int {
 	return sort.Search(len(r), func(i int) bool { return k.before(r[i].hi) })
 }
 
+// entryOf returns the file of the table whose range has k, or nil.
+func (r run) entryOf(k searchKey) *entry {
+	if at := r.seek(k); at < len(r) && !k.before(r[at].lo) {
+		return r[at].entry
+	}
+	return nil
+}
+
 func (r run) overlaps(t table) bool {
 	at := r.seek(t.lo)
 	return at < len(r) && r[at].lo.before(t.hi)
@@ -97,11 +98,11 @@ const usualRuns = 16
 // all filters, and the index of the oldest file, which most likely has the key.
 func (v *view) appendFiles(files []*file, k wanted) []*file {
 	for _, r := range v.runs {
-		at := r.seek(k.searchKey)
-		if at == len(r) || k.before(r[at].lo) {
+		e := r.entryOf(k.searchKey)
+		if e == nil {
 			continue
 		}
-		f := r[at].loaded.Load()
+		f := e.loaded.Load()
 		if files = append(files, f); f == nil {
 			return files
 		}

@@ -23,25 +23,38 @@ func (t *Tables) Warm(key []byte, wait bool) (missing, known bool) {
 		return false, false
 	}
 	defer v.readers.RUnlock()
+	r := t.readers.Get().(*blockReader)
+	defer t.readers.Put(r)
 	k := newWanted(key)
 	for _, f := range v.appendFiles(make([]*file, 0, usualRuns), k) {
 		if f == nil {
-			return false, false
+			t.demand(v, k)
+			return missing, false
 		}
 		h, may := f.locate(k)
-		switch {
-		case may && h.Length > largestBlock:
-			return false, false
-		case may: // the filter is seldom wrong, and to find that out the block would have to be unpacked twice
-			return t.warmBlock(f, h, wait), true
+		if !may {
+			continue
+		}
+		ok := h.Length <= largestIndexBlock
+		if ok && f.outlined() {
+			missing = t.warmBlock(r, f, h, wait) || missing
+			if missing && !wait {
+				return true, true
+			}
+			h, ok = t.descend(r, f, h, key)
+		}
+		if !ok || h.Length > largestBlock {
+			return missing, false
+		}
+		missing = t.warmBlock(r, f, h, wait) || missing
+		if f.filter != nil { // it is seldom wrong, and to find that out the block would have to be unpacked twice
+			break
 		}
 	}
-	return false, true
+	return missing, true
 }
 
-func (t *Tables) warmBlock(f *file, h block.Handle, wait bool) (missing bool) {
-	r := t.readers.Get().(*blockReader)
-	defer t.readers.Put(r)
+func (t *Tables) warmBlock(r *blockReader, f *file, h block.Handle, wait bool) (missing bool) {
 	switch {
 	case t.readCached(r, f, h):
 		return false

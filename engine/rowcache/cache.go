@@ -127,8 +127,11 @@ func (c *Cache) Metrics() Metrics {
 		m.Hits += s.hits
 		m.Misses += s.misses
 		m.Entries += int64(s.count)
-		m.Bytes += int64(s.window.used()+s.main.used())*unit + int64(len(s.index)*8)
-		m.Capacity += int64(s.window.units+s.main.units)*unit + int64(len(s.index)*8)
+		m.Bytes += int64(len(s.index) * 8)
+		for q := range s.rings {
+			m.Bytes += int64(q.used()) * unit
+		}
+		m.Capacity += int64(s.units())*unit + int64(len(s.index)*8)
 	})
 	return m
 }

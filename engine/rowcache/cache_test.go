@@ -18,7 +18,7 @@ func TestModel(t *testing.T) {
 	for seed := range testseed.Range(20) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		c := New(64<<10, nil)
-		defer c.Close()
+		loan := newTestLoan(t, c, 16<<10)
 		model := map[string]string{}
 		hits, absent := 0, 0
 		for step := range 20_000 {
@@ -55,6 +55,9 @@ func TestModel(t *testing.T) {
 					t.Fatalf("seed %d step %d: %s is %q, want %q", seed, step, k, v, want)
 				}
 			}
+			if seed%2 == 1 && r.IntN(300) == 0 {
+				[]func() bool{loan.Grow, loan.Grow, loan.Grow, loan.Shrink}[r.IntN(4)]()
+			}
 			if step%100 == 0 {
 				check(t, c)
 			}
@@ -71,7 +74,7 @@ func check(t *testing.T, c *Cache) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		n := 0
-		for _, q := range []*ring{&s.window, &s.main} {
+		for q := range s.rings {
 			if q.used() > q.units {
 				t.Fatalf("ring holds %d of %d units", q.used(), q.units)
 			}

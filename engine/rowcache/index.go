@@ -14,7 +14,7 @@ func (s *shard) slotAt(tag, loc uint32) uint32 {
 func (s *shard) indexAdd(tag, loc uint32) {
 	s.count++
 	if s.count*4 > len(s.index)*3 {
-		s.growIndex()
+		s.resizeIndex(2 * len(s.index))
 	}
 	s.enter(slotOf(tag, loc))
 }
@@ -28,11 +28,11 @@ func (s *shard) enter(slot uint64) {
 	s.index[i] = slot
 }
 
-// growIndex doubles the index. Tags are enough to place the slots anew: no record is touched.
-func (s *shard) growIndex() {
+// resizeIndex doubles or halves the index. Tags are enough to place the slots anew: no record is touched.
+func (s *shard) resizeIndex(slots int) {
 	old := s.index
 	defer offheap.ReleaseWords(old)
-	s.index = offheap.Words(2 * len(old))
+	s.index = offheap.Words(slots)
 	s.mask = uint32(len(s.index) - 1)
 	for _, slot := range old {
 		if slot != 0 {

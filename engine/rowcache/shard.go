@@ -34,9 +34,11 @@ type shard struct {
 	mask         uint32
 	count        int
 	window, main ring
+	annexes      []ring // of one size; see Loan
+	filling      int    // the ring that takes rows until the shard is full; see mainOrAnnex
 	largest      uint32 // units of a record
 	warm         bool   // half full once: the sketch is kept
-	full         bool   // a row had to make room once
+	full         bool   // a row had to make room since the last annex came
 	sketch       sketch
 	scratch      []byte
 
@@ -59,9 +61,10 @@ func (s *shard) clear() {
 	s.index = offheap.Words(startSlots)
 	s.mask = startSlots - 1
 	s.count = 0
-	s.window.clear()
-	s.main.clear()
-	s.warm, s.full = false, false
+	for q := range s.rings {
+		q.clear()
+	}
+	s.warm, s.full, s.filling = false, false, 0
 	s.sketch = sketch{}
 	s.sketch.grow(startSlots)
 }
@@ -75,6 +78,10 @@ func slotOf(tag, loc uint32) uint64 { return uint64(tag)<<32 | uint64(loc) }
 
 // ringAt returns the ring that holds a location, and the place within it.
 func (s *shard) ringAt(loc uint32) (*ring, uint64) {
+	if len(s.annexes) > 0 && loc-1 >= s.annexes[0].base {
+		q := &s.annexes[(loc-1-s.annexes[0].base)/uint32(s.annexes[0].units)]
+		return q, uint64(loc - 1 - q.base)
+	}
 	if loc-1 >= s.main.base {
 		return &s.main, uint64(loc - 1 - s.main.base)
 	}
@@ -172,7 +179,7 @@ func (s *shard) put(tag uint32, key, row []byte) {
 		if q == &s.window {
 			s.leaveWindow()
 		} else {
-			s.evict()
+			s.evict(q)
 		}
 	}
 	if !s.warm && (s.window.used()+s.main.used())*2 > s.window.units+s.main.units {
@@ -200,11 +207,15 @@ func (s *shard) leaveWindow() {
 		s.forget(r, from)
 		return
 	}
-	for s.main.used() > 0 {
-		if s.moved(&s.main, r, from, 0) {
+	if !s.full && s.fillUnused(r, from) {
+		return
+	}
+	q := s.ringFor(r.tag())
+	for q.used() > 0 {
+		if s.moved(q, r, from, 0) {
 			return
 		}
-		v, ok := s.victim()
+		v, ok := s.victim(q)
 		if !ok {
 			continue
 		}
@@ -213,9 +224,9 @@ func (s *shard) leaveWindow() {
 			s.forget(r, from)
 			return
 		}
-		s.evict()
+		s.evict(q)
 	}
-	if !s.moved(&s.main, r, from, 0) {
+	if !s.moved(q, r, from, 0) {
 		s.forget(r, from)
 	}
 }
@@ -232,30 +243,30 @@ func (s *shard) moved(q *ring, r record, from uint32, ref uint8) bool {
 	return true
 }
 
-// victim turns the main clock to the next record that was not hit since it last came by; false when the ring ran empty on
+// victim turns the clock of a ring to the next record that was not hit since it last came by; false when the ring ran empty on
 // the way.
-func (s *shard) victim() (record, bool) {
+func (s *shard) victim(q *ring) (record, bool) {
 	for range maxSweep {
-		if s.main.used() == 0 {
+		if q.used() == 0 {
 			return nil, false
 		}
-		r, place := s.main.oldest()
+		r, place := q.oldest()
 		gone := r.live() && s.removals.covers(r)
 		if r.live() && !gone && r.ref() == 0 {
 			return r, true
 		}
-		s.main.pop(r)
+		q.pop(r)
 		switch {
 		case gone:
-			s.forget(r, s.main.location(place))
+			s.forget(r, q.location(place))
 		case r.live():
-			s.again(&s.main, r, place, r.ref()-1)
+			s.again(q, r, place, r.ref()-1)
 		}
 	}
-	if s.main.used() == 0 {
+	if q.used() == 0 {
 		return nil, false
 	}
-	r, _ := s.main.oldest()
+	r, _ := q.oldest()
 	return r, true
 }
 
@@ -268,15 +279,15 @@ func (s *shard) again(q *ring, r record, place uint64, ref uint8) {
 	}
 }
 
-// evict lets the oldest record of the main ring go.
-func (s *shard) evict() {
-	if s.main.used() == 0 {
+// evict lets the oldest record of a ring go.
+func (s *shard) evict(q *ring) {
+	if q.used() == 0 {
 		return
 	}
-	r, place := s.main.oldest()
-	s.main.pop(r)
+	r, place := q.oldest()
+	q.pop(r)
 	if r.live() {
-		s.forget(r, s.main.location(place))
+		s.forget(r, q.location(place))
 	}
 }
 
@@ -291,7 +302,7 @@ func (s *shard) drop(i uint32) {
 }
 
 func (s *shard) dropRange(lo, hi []byte) {
-	for _, q := range []*ring{&s.window, &s.main} {
+	for q := range s.rings {
 		for at := q.tail; at < q.head; {
 			place := at % q.units
 			r := q.at(place)
