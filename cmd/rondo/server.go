@@ -61,9 +61,9 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 		log.Warn("a variable is no setting and is ignored", "variable", v.Variable, "meant", cmp.Or(v.Meant, "unknown"))
 	}
 
-	cfg = node.LimitMemory(l, cfg, p.env, log.Logger)
+	cfg, lender := node.LimitMemory(l, cfg, p.env, log.Logger)
 	cfg = node.LimitClients(cfg, log.Logger)
-	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source}
+	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source, Lender: lender}
 	for restored := (time.Time{}); ; {
 		switch err := runNode(ctx, cfg, o); {
 		case errors.Is(err, node.ErrRestored):

@@ -13,7 +13,7 @@ const (
 	leastStoreFiles = 104 // tables, logs, listeners, links to a few nodes
 	mostStoreFiles  = 1100
 	otherFiles      = 100 // of these, all but the tables
-	mostSpareFiles  = 15_000
+	mostSpareFiles  = 127_000
 )
 
 // keptFiles returns how many files of a limit are kept from clients.

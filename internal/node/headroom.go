@@ -23,7 +23,7 @@ type headroom struct {
 
 // hasRoomWithin returns cluster.Options.HasRoom for a memory.limit; nil if there is no limit. A command may pass the limit by an eighth,
 // which is half of the margin that the default limit leaves in a container.
-func hasRoomWithin(limit int64) func(bytes int) bool {
+func hasRoomWithin(limit int64, lender *Lender) func(bytes int) bool {
 	if limit <= 0 {
 		return nil
 	}
@@ -34,7 +34,10 @@ func hasRoomWithin(limit int64) func(bytes int) bool {
 		}
 		return runtime, 0
 	}}
-	return h.hasRoom
+	return func(bytes int) bool {
+		lender.makeRoom(int64(bytes))
+		return h.hasRoom(bytes)
+	}
 }
 
 // hasRoom reports whether the process may grow by some bytes. It collects the garbage first if that could change the answer.

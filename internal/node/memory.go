@@ -107,13 +107,13 @@ func runtimeResident() int64 {
 
 // LimitMemory keeps the process within memory.limit: it returns the settings with caches that fit, and limits the Go runtime to
 // the rest. Below that limit garbage is collected less often while the live heap is small. GOMEMLIMIT in the environment applies
-// unless memory.limit was set too. GOGC applies always.
-func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger) conf.Config {
+// unless memory.limit was set too. GOGC applies always. The Lender is for Options.
+func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger) (conf.Config, *Lender) {
 	set := func(name string) bool {
 		return slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
 	}
 	if cfg.MemoryLimit <= 0 || l.Source("memory.limit") == "default" && set("GOMEMLIMIT") {
-		return cfg
+		return cfg, nil
 	}
 	fitted, changed := fitCaches(cfg)
 	if changed {
@@ -125,12 +125,13 @@ func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger)
 			"cache.rows", conf.FormatSize(fitted.CacheRows), "instead_of", conf.FormatSize(cfg.CacheRows),
 			"cache.blocks", conf.FormatSize(fitted.CacheBlocks), "instead_of", conf.FormatSize(cfg.CacheBlocks))
 	}
-	afterCollections(newRuntimeLimit(fitted).adjust)
+	lender := newLender(cfg.MemoryLimit, cfg.CacheRows-fitted.CacheRows, usage.Resident, newRuntimeLimit(fitted).adjust)
+	afterCollections(lender.collected)
 	reserveHeap(cfg.MemoryLimit)
 	if !set("GOGC") {
 		paceGC()
 	}
-	return fitted
+	return fitted, lender
 }
 
 // outsideBytes returns what the store has allocated outside of the Go runtime.

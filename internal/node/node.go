@@ -46,6 +46,7 @@ type Options struct {
 	LogLevel *slog.LevelVar // the level of Log, for CONFIG SET
 	Out      io.Writer      // receives the progress of the start, for a person at a terminal
 	Version  string
+	Lender   *Lender // from LimitMemory; may be nil
 	// Source says where the value of a setting came from, as conf.Loaded.Source does.
 	Source func(setting string) string
 }
@@ -63,6 +64,7 @@ type Node struct {
 	out      io.Writer
 	log      *slog.Logger
 	store    *engine.Store
+	lender   *Lender
 	core     *cluster.Node
 	server   *server.Server
 	serving  atomic.Pointer[server.Server] // server, for the admin pages, which accept no password before it is set
@@ -98,7 +100,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 		return nil, err
 	}
 	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
-	n := &Node{log: o.Log, out: o.Out, version: o.Version, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
+	n := &Node{log: o.Log, out: o.Out, version: o.Version, lender: o.Lender, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
 	n.expiry = newExpiryWatch(n.log)
 	n.expiry.start(ctx)
 	defer func() {
@@ -115,7 +117,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if err := switchToRestored(cfg, n.log); err != nil {
 		return nil, err
 	}
-	if n.store, err = engine.Open(cfg.Dir, engineOptions(cfg, n.log, n.ended)); err != nil {
+	storeOptions := engineOptions(cfg, n.log, n.ended)
+	storeOptions.Lend = n.lender.lend
+	if n.store, err = engine.Open(cfg.Dir, storeOptions); err != nil {
 		return nil, err
 	}
 	logRecovery(n.log, n.store.Recovery())
@@ -292,7 +296,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
 		SlotsPerPartition: cfg.PartitionSlots,
 		Counts:            counts,
-		HasRoom:           hasRoomWithin(cfg.MemoryLimit),
+		HasRoom:           hasRoomWithin(cfg.MemoryLimit, n.lender),
 		LongRowVersion:    engine.NewLongVersions(n.store).Of,
 		LargeStringBytes:  largeStringBytes(cfg.MemoryLimit),
 		MaxDrift:          cfg.ClockMaxDrift,

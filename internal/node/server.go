@@ -67,7 +67,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		Collectors: n.collectors(cfg.MemoryLimit),
 		Topology:   topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:        ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),
-		HasRoom:      hasRoomWithin(cfg.MemoryLimit),
+		HasRoom:      hasRoomWithin(cfg.MemoryLimit, n.lender),
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Users:        users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
 		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,

@@ -145,7 +145,7 @@ func Rondo() Rules {
 			"internal/sentinel":        {"internal/sentinel/choice", "cluster/ask", "engine/object", "resp", "server", "server/conn", "server/topology"},
 			"internal/sentinel/choice": {"engine/object"},
 			"internal/node": {"internal/sentinel/...", "internal/reach", "internal/sickness", "server/conn", "server/consistency", "server/acl", "server/topology",
-				"conf", "engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
+				"conf", "engine", "engine/object", "engine/rowcache", "cluster", "cluster/...", "resp", "server", "server/...",
 				"internal/admin/adminapi", "internal/admin/adminhttp", "internal/backup", "internal/backup/repository", "internal/backup/restorer", "internal/admin/console", "internal/admin/login", "internal/test/testcert", "internal/usage",
 			},
 			"internal/admin/adminhttp": {"server/topology",
