@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -176,6 +177,21 @@ func TestSharedTransactionKeepsFailuresApart(t *testing.T) {
 			c.wantPipelined(":3; :3; :4; :4; :5", names.Replace("INCR @a; EVAL "+busy+" 1 @b; INCR @a; INCR @b; INCR @b"))
 		}
 	}
+}
+
+func TestLargeWritesShareNoTransaction(t *testing.T) {
+	var stages atomic.Int32
+	w := newPatientTown(t, 3, 3, afterFinish(func([]*cluster.Call) { stages.Add(1) }))
+	c := w.servers[0].dial(w.servers[0].forward)
+	for _, key := range []string{"a", "b", "c", "d"} {
+		c.want(":2", "RPUSH", key, "kept", strings.Repeat("v", 700<<10))
+	}
+	stages.Store(0)
+	c.wantPipelined("OK; OK; OK; OK", "LTRIM a 0 0; LTRIM b 0 0; LTRIM c 0 0; LTRIM d 0 0")
+	if n := stages.Load(); n < 4 {
+		t.Errorf("four large trims ran in %d stages", n)
+	}
+	c.wantPipelined(":1; :1", "LLEN a; LLEN d")
 }
 
 func TestSharedOverwritesUseTheRegister(t *testing.T) {

@@ -197,6 +197,9 @@ func (x *Executor) start(t *Step, op command.Op, at Location, split route.Split)
 	if at.Several {
 		// Two-phase commit waits for Settle, so that the commands of a pipeline can share a transaction.
 		t.call.Multi = x.multiSlot(op, r.Path == route.TwoPhase || len(x.pending) > 0)
+		if limit := &t.call.Multi.Limits.Bytes; t.shared && (*limit == 0 || *limit > maxSharedBytes) {
+			*limit = maxSharedBytes
+		}
 		t.batched = command.MemberState{Spans: true}
 	}
 	x.submit(t)

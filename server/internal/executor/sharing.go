@@ -21,6 +21,10 @@ type sharedTransaction struct {
 // maxSharedKeys is how many keys a command may have to share a transaction.
 const maxSharedKeys = 32
 
+// maxSharedBytes is how much a shared transaction may read and write in two-phase commit. Its coordinator holds all of that in memory,
+// so larger commands run one after the other.
+const maxSharedBytes = 2 << 20
+
 // shareable reports whether a write may share a transaction.
 func (r *request) shareable(x *Executor, reach order.Reach) bool {
 	reads := r.op.Reads()
@@ -75,7 +79,7 @@ func (tx *sharedTransaction) start() {
 		return
 	}
 	// Even plain overwrites need the register here. On the quorum path, a read could repair a later key before an earlier key has a majority.
-	t.body = &multiBody{commands: commands}
+	t.body, t.shared = &multiBody{commands: commands}, true
 	x.start(t, op, x.Locate(op.Reads().Keys), route.Never)
 }
 
