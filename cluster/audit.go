@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -61,8 +62,8 @@ func (a storeAudit) journalOutgrown(ctx context.Context, partition int) bool {
 			left += a.counts.In(first+i, db).Bytes
 		}
 	}
-	journal, yield, entries := object.SideSpan(object.SpaceJournal, first, first+1), a.store.Background(), 0
-	err := a.store.Scan(journal.Lo, journal.Hi, func(key, row []byte) bool {
+	changes, yield, entries := journal.Of(first).Span(journal.Changes), a.store.Background(), 0
+	err := a.store.Scan(changes.Lo, changes.Hi, func(key, row []byte) bool {
 		left -= int64(len(key) + len(row))
 		entries++
 		if entries%512 == 0 {

@@ -96,3 +96,19 @@ func TestScheduledAuditsFollowTheRate(t *testing.T) {
 		}
 	})
 }
+
+func TestOutgrownJournalIsDropped(t *testing.T) {
+	withAudits(t, []ring.Member{member(1), member(2)}, func(*Options) {}, func(t *testing.T, v *hamlet) {
+		h := v.homes[1]
+		h.writeAll(t, "1")
+		for range 100 {
+			if _, err := h.do("SET "+strings.Repeat("k", 4000)+" 1", Level{Level: LevelAll}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Second)
+		}
+		h.wantUnaudited(t, 0)
+		time.Sleep(30 * time.Minute)
+		h.wantUnaudited(t, 1)
+	})
+}
