@@ -233,9 +233,9 @@ func (p *partition) regainLocked() {
 		}
 		if err != nil {
 			p.node.log.Error("rows that were replaced are not read yet", "error", err)
-			p.core.Lose(p.node.Time(), []object.Span{span})
-			p.core.Ready() // it asks for nothing yet
-			p.core.Release()
+			now := p.node.Time()
+			p.core.Lose(now, []object.Span{span})
+			p.node.commitWaiters.hand(p.readyLocked(now, nil))
 			continue
 		}
 		p.node.scrubber.Healed()

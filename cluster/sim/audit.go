@@ -47,6 +47,18 @@ func (a *audits) strike() {
 	}
 }
 
+// beforeLastRounds drops all journals in some runs. Then only an audit can find the differences and the tombstones that the faults have left.
+func (a *audits) beforeLastRounds() {
+	if !a.r.chance(0.15) {
+		return
+	}
+	for key := range a.w.plan.keys {
+		for _, n := range a.w.replicasOf(key) {
+			n.step(a.w.partitionOf(a.w.plan.keys[key].slot), func(part *dynamo.Partition) { part.Audit.DropJournal() })
+		}
+	}
+}
+
 func auditHasStep(s dynamo.AuditStatus) bool {
 	return s.Unsaved || s.Unswept || s.Passing && !s.Comparing || s.Needed && s.Possible && !s.Passing
 }

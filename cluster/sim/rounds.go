@@ -84,6 +84,7 @@ func (f *finale) rounds() {
 	w, l := f.w, &f.last
 	if !l.began {
 		l.began, l.since = true, w.now
+		w.audits.beforeLastRounds()
 		w.after(millisecond<<w.plan.limits.DeadWindow, nil, f.rounds) // until what was written last is in a window that has ended
 		for key := range w.plan.keys {
 			if p := w.partitionOf(w.plan.keys[key].slot); !slices.Contains(l.due, p) {
