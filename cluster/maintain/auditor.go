@@ -194,7 +194,11 @@ func (a *Auditor) add(t *auditTask) {
 		if !t.restart && old.reason >= t.reason {
 			return
 		}
-		t.reason, t.restart = max(t.reason, old.reason), t.restart || old.restart
+		reason := max(t.reason, old.reason)
+		if !t.restart && old.reason != auditSweep {
+			t = old // its pass goes on
+		}
+		t.reason = reason
 		a.tasks = slices.DeleteFunc(a.tasks, func(other *auditTask) bool { return other == old })
 	}
 	at := len(a.tasks)
