@@ -213,7 +213,8 @@ func TestPurgeByJournal(t *testing.T) {
 		"a string over a hash":       {[]string{"a: SET h 1"}, 1},
 		"deleted fields":             {[]string{"a: HSET h x 1", "a: HSET h y 1", "a: HDEL h x", "a: HDEL h y"}, 1201},
 		"a counter":                  {[]string{"a: INCR n", "a: DEL n"}, 1201},
-		"a flush":                    {[]string{"a: SET k 1", "a: FLUSH", "a: HSET h new 1"}, 3},
+		"a flush":                    {[]string{"a: FLUSH"}, 1},
+		"a write after a flush":      {[]string{"a: SET k 1", "a: FLUSH", "a: HSET h new 1"}, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newJournalStage(t, "pack=1")
@@ -260,5 +261,41 @@ func TestJournalOfOneReplica(t *testing.T) {
 		if rows, left := storedRows(t, a), s.count(a, journal.Of(0).All()); rows != 1 || left != 0 {
 			t.Errorf("%d nodes: %d rows and %d entries are left", nodes, rows, left)
 		}
+	}
+}
+
+// TestRepairResumes: the bookmark of an interrupted comparison does not skip rows that the store has refused.
+func TestRepairResumes(t *testing.T) {
+	s := newJournalStage(t, "")
+	s.withoutC(func() { s.each(20, "a: SET k%d 1") })
+	s.do("round a spread", "full c")
+	for range 50 {
+		s.mends()
+		s.forward(20 * Millisecond)
+	}
+	s.do("expect k0=nil at c", "room c", "round a", "round a")
+	s.expectStored(20, 0)
+}
+
+// TestPurgeResumes: a restart does not repeat a long walk, and a tombstone that arrives behind the purge keeps its entry.
+func TestPurgeResumes(t *testing.T) {
+	s := newJournalStage(t, "")
+	a, old := s.nodes[0], s.stamp()
+	s.do("advance 200s", "a: SET cache:h 1", "a: DEL cache:h")
+	s.do("a: FLUSH", "a: HFILL cache:h 1200", "advance 1500s")
+	purge := func() {
+		s.step(a, "", func(p *Partition) { p.BeginPurge() })
+		s.mends()
+	}
+	purge()
+	s.do("crash a", "restart a")
+	purge()
+	s.plant(a, "cache:late", &object.KeyState{Row: object.KeyRow{Tombstone: old}})
+	if reads := s.reads("forget a"); reads > stepRows {
+		t.Errorf("the last step of the walk reads %d rows", reads)
+	}
+	s.do("advance 200s", "forget a")
+	if rows := storedRows(t, a); rows != 1202 {
+		t.Errorf("%d rows are left, want the database row and the hash", rows)
 	}
 }
