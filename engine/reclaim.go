@@ -20,6 +20,8 @@ const (
 	reclaimBackoff = 6
 	// reclaimLeast is the size of the smallest range that is worth a compaction, unless a memtable is smaller.
 	reclaimLeast = 8 << 20
+	// reclaimIdle is the pause between two rounds while writes have killed too little for a compaction.
+	reclaimIdle = 10 * time.Minute
 	// busyShare: a store that writes more than this share of its size between two rounds is left to Pebble, which soon rewrites all of it.
 	busyShare = 1.0 / 16
 )
@@ -62,6 +64,7 @@ type reclaimer struct {
 
 	emptied  <-chan struct{}
 	written  func() int64 // bytes since the start
+	dead     func() int64 // see deadBytes
 	flush    func(stripeSet) error
 	canWrite func() error
 	yield    func()
@@ -69,6 +72,8 @@ type reclaimer struct {
 
 	seen     int64         // written, at the last call of due
 	surveyed int64         // written, before the last complete round
+	deadThen int64         // dead, before that round
+	ended    time.Time     // of that round, or the start
 	share    float64       // the deadShare of that round
 	snapshot pebble.SeqNum // the oldest, at the last call of due
 }
@@ -77,7 +82,7 @@ func (s *Store) newReclaimer() *reclaimer {
 	return &reclaimer{
 		db: s.db, tables: &s.tables, buffer: &s.buffer, disk: s.disk, least: min(reclaimLeast, s.opts.MemTableBytes),
 		emptied: s.emptied, written: s.stats.bytesIn.Load, flush: s.retire, canWrite: s.fs.CanCreate, yield: s.Background(), complain: s.complain.say,
-		surveyed: -1,
+		dead: s.stats.dead.total.Load, surveyed: -1, ended: time.Now(),
 	}
 }
 
@@ -117,6 +122,9 @@ func (r *reclaimer) due() bool {
 	if r.seen == r.surveyed && r.share <= r.effort().deadShare || r.tables.usable() != nil {
 		return false
 	}
+	if r.dead()-r.deadThen < r.least/2 && time.Since(r.ended) < reclaimIdle && !(Disk{gauge: r.disk}).RecentlyFull() {
+		return false
+	}
 	m := r.db.Metrics()
 	pinned := m.Snapshots.Count > 0 && m.Snapshots.EarliestSeqNum == r.snapshot
 	r.snapshot = m.Snapshots.EarliestSeqNum
@@ -125,7 +133,7 @@ func (r *reclaimer) due() bool {
 
 // round surveys the tables and compacts the dead ranges. It returns the bytes that the survey has read, and the first error.
 func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
-	written, e := r.written(), r.effort()
+	written, killed, e := r.written(), r.dead(), r.effort()
 	tables, err := r.tables.list()
 	if err != nil {
 		return 0, err
@@ -157,7 +165,7 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 		}
 	}
 	if failed == nil {
-		r.surveyed, r.share = written, e.deadShare
+		r.surveyed, r.share, r.deadThen, r.ended = written, e.deadShare, killed, time.Now()
 	}
 	return v.cost, failed
 }

@@ -65,6 +65,10 @@ func TestReclaimFreesDeadRows(t *testing.T) {
 			if r.due() {
 				t.Error("another round is due without a write")
 			}
+			mustApply(t, s, ws[0])
+			if r.due() != s.disk.full.Load() {
+				t.Error("one write must cause a round only on a full disk")
+			}
 			for n, w := range ws {
 				if row, err := s.Get(nil, w.Key); err != nil || !bytes.Equal(row, w.Row) {
 					t.Fatalf("row %d has %d bytes, want %d: %v", n, len(row), len(w.Row), err)

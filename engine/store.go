@@ -77,6 +77,7 @@ type Store struct {
 
 type storeStats struct {
 	applies, bytesIn, diskReads, quarantined, refused atomic.Int64
+	dead                                              deadBytes
 
 	warmed, scanMisses atomic.Int64 // see Warmer
 }
@@ -88,6 +89,7 @@ func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	if s.isLost(key) { // looked at after the row: it may just have gone
 		return nil, s.quarantine(key, errLost)
 	}
+	s.stats.dead.saw(key, row)
 	return row, err
 }
 

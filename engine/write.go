@@ -36,6 +36,7 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 	if err := s.admit(size, freeing || !grows); err != nil {
 		return nil, err
 	}
+	s.stats.dead.add(ws)
 	if buffered {
 		return s.commitBuffered(ws, size, steps)
 	}
@@ -190,6 +191,7 @@ func (s *Store) DropRange(lo, hi []byte, ws []object.Write) (object.Commit, erro
 	if err := s.admit(size, true); err != nil {
 		return nil, err
 	}
+	s.stats.dead.add(ws)
 	c, err := s.commitWrites(ws, size, nil)
 	if err == nil && coversSlots(lo, hi, 0, object.SlotCount) {
 		poke(s.emptied)
