@@ -27,6 +27,7 @@ func (p *plan) drawPurges(r rng, without FaultSet) {
 	drawn, recipe := r.chance(0.1), oneOf(r, faultHandBack, faultRollBack)
 	if p.parties.recipes {
 		drawn, recipe = true, faultRollBack
+		p.sickness = faultPlan{} // a sick node begins no round, and cannot sync a checkpoint
 	}
 	if !drawn || p.profile != ProfileChaos || g.staged || p.faults[faultBury].every > 0 || len(p.members) < 3 {
 		return
