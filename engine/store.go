@@ -100,7 +100,7 @@ func (s *Store) Prefetch(keys [][]byte) {
 	}
 	if missing := s.cache.Prefetch(keys); missing != 0 {
 		s.buffer.prefetch(keys, missing)
-		if s.points.Cold() {
+		if len(keys) > 1 && s.points.Cold() { // a single read has nothing to overlap with
 			s.points.readAhead(keys, s.buffer.unknown(keys, missing))
 		}
 	}
