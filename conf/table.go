@@ -72,7 +72,7 @@ func dataSettings() []Setting {
 			codec: enum(func(c *Config) *Durability { return &c.Durability }, DurabilityAlways, DurabilityEverySec, DurabilityNo),
 		}, {
 			Name: "disk.reserve", Group: groupData, Unit: "bytes", Runtime: true,
-			Doc:   "Free space that writes must leave. Below it only deletes are accepted, see [a disk that is full](operations.md#a-disk-that-is-full). `auto`: a hundredth of the file system, at least 64mb and at most 1gb; or a fifth of the data, up to 2gb, if that is more.",
+			Doc:   "Free space that writes must leave. Below it only deletes are accepted, see [a disk that is full](operations.md#a-disk-that-is-full). `auto`: a hundredth of the file system, at least 64mb and at most 1gb; or a fifth of the data, up to 2gb, if that is more. Above 64gb of data it is a 32nd of the data, up to 8gb.",
 			codec: autoSize(1*mb, 1*tb, func(c *Config) *int64 { return &c.DiskReserve }),
 		}, {
 			Name: "hints.max-bytes", Group: groupData, Unit: "bytes",
