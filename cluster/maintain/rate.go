@@ -62,3 +62,16 @@ func (m *meter) read(now time.Time, bytes uint64) float64 {
 	}
 	return m.rate
 }
+
+// byteCounts has the last reading of each partition's counter. Rows arrive between the steps that ask for them.
+type byteCounts map[int]uint64
+
+// since returns how much a counter has grown since the previous call; 0 at the first call.
+func (c byteCounts) since(partition int, count uint64) uint64 {
+	before, known := c[partition]
+	c[partition] = count
+	if !known {
+		return 0
+	}
+	return count - min(before, count)
+}

@@ -61,6 +61,7 @@ type Repairer struct {
 	due       time.Time     // when
 	lastRound []time.Time   // by partition
 	lastPurge time.Time     // of all partitions, without a round
+	copied    byteCounts    // of the active partitions
 	running   []int         // partitions whose round this node conducts
 
 	mu        sync.Mutex // taken with a partition's mutex held
@@ -72,7 +73,7 @@ type Repairer struct {
 
 // NewRepairer returns a Repairer, which answers ask.Repair and ask.Copies.
 func NewRepairer(o RepairOptions) *Repairer {
-	r := &Repairer{o: o, wake: newSignal()}
+	r := &Repairer{o: o, wake: newSignal(), copied: byteCounts{}}
 	r.SetPace(o.Interval, o.Rate)
 	o.Asks.Handle(ask.Repair, r.answerRepair)
 	o.Asks.Handle(ask.Copies, r.answerCopies)
@@ -202,9 +203,11 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
 			return false, bytes
 		}
 		r.o.Node.Lock(i, func(p Partition) {
+			bytes += r.copied.since(i, p.Core().Stats().MovedBytesIn)
 			switch s := p.Core().Transfer(); {
 			case !p.Core().Repairs(), alone && s.Role != dynamo.TransferPurge: // a standalone node has no replica to copy from
 				p.Watch().Repairing = false
+				delete(r.copied, i)
 				r.mu.Lock()
 				r.active = slices.DeleteFunc(r.active, func(a int) bool { return a == i })
 				r.mu.Unlock()
@@ -212,7 +215,6 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64) {
 				unsynced = append(unsynced, i)
 			case !s.Busy || s.Serves:
 				p.Move()
-				bytes += max(p.Core().Transfer().Bytes, s.Bytes) - s.Bytes
 				busy = true
 			}
 		})
