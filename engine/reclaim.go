@@ -122,10 +122,11 @@ func (r *reclaimer) due() bool {
 	if r.seen == r.surveyed && r.share <= r.effort().deadShare || r.tables.usable() != nil {
 		return false
 	}
-	if r.dead()-r.deadThen < r.least/2 && time.Since(r.ended) < reclaimIdle && !(Disk{gauge: r.disk}).RecentlyFull() {
+	m := r.db.Metrics()
+	enough := max(r.least, m.Total().TablesSize/(2*maxSamples/rangeSamples)) // half of a range, in a large store
+	if r.dead()-r.deadThen < enough && time.Since(r.ended) < reclaimIdle && !(Disk{gauge: r.disk}).RecentlyFull() {
 		return false
 	}
-	m := r.db.Metrics()
 	pinned := m.Snapshots.Count > 0 && m.Snapshots.EarliestSeqNum == r.snapshot
 	r.snapshot = m.Snapshots.EarliestSeqNum
 	return !pinned && (r.disk.full.Load() || float64(r.seen-before) <= busyShare*float64(m.Total().TablesSize))
