@@ -41,6 +41,17 @@ func (pt *participant) seal(round uint64, at object.HLC) {
 	}
 }
 
+// copied is this node's part of gather and spread. It waits for the audit of an unaudited partition, which frequent rounds would
+// otherwise keep from ending.
+func (pt *participant) copied(now Time, asked copyOf) bool {
+	if t := pt.transfers.active; t != nil {
+		if c, audits := t.does.(*auditCopy); audits && !c.routine {
+			return pt.transfers.copied == asked
+		}
+	}
+	return pt.transfers.copiedFrom(now, asked)
+}
+
 // receive answers a question of a round once it is done.
 func (pt *participant) receive(now Time, from object.NodeID, m *wire.Ask) {
 	verdict := byte(roundRefused)
@@ -91,7 +102,7 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		if q.byJournal {
 			g.seal = q.floor
 		}
-		done = pt.place.self >= 0 && pt.transfers.copiedFrom(now, copyOf{from: from, number: number, byJournal: q.byJournal})
+		done = pt.place.self >= 0 && pt.copied(now, copyOf{from: from, number: number, byJournal: q.byJournal})
 	case stageAgree:
 		if !g.fromStart {
 			return roundRefused
@@ -121,6 +132,8 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		}
 		if m != pt.mark {
 			pt.putMark(m)
+			pt.transfers.beginPurge(nil)
+		} else if pt.journal.purging && pt.transfers.active == nil { // this round has interrupted the last purge
 			pt.transfers.beginPurge(nil)
 		}
 		done = true

@@ -247,7 +247,7 @@ func (cd *conductor) tick(now Time) {
 	r.again = now + cd.opts.Limits.RoundAsk
 	if r.stage == stageGather {
 		id := r.waits[0]
-		if cd.transfers.copiedFrom(now, copyOf{from: id, number: r.question, byJournal: r.byJournal, seal: r.seal}) {
+		if cd.participant.copied(now, copyOf{from: id, number: r.question, byJournal: r.byJournal, seal: r.seal}) {
 			cd.answered(now, id, roundDone)
 		}
 		return

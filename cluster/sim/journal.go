@@ -17,6 +17,7 @@ const journalChecks = 64
 // journals checks the journals of all nodes against their rows.
 type journals struct {
 	batches int
+	latest  object.HLC              // of the clocks of all nodes
 	stamps  map[uint64]object.Stamp // the latest stamp of each version that a check has seen, by its hash
 	purged  map[int]object.HLC      // by partition: up to where any node may have purged
 }
@@ -80,6 +81,9 @@ func (j *journals) stored(n *node, p int, writes []object.Write) {
 		j.stamps, j.purged = map[uint64]object.Stamp{}, map[int]object.HLC{}
 	}
 	j.purged[p] = max(j.purged[p], n.parts[p].Purged())
+	if n.w.plan.cacheKeys > 0 {
+		j.latest = max(j.latest, n.Now())
+	}
 	if n.target == nil || len(n.target.Members) == 1 {
 		j.purged[p] = max(j.purged[p], n.Now())
 		return
@@ -101,6 +105,19 @@ func (j *journals) stored(n *node, p int, writes []object.Write) {
 	}
 }
 
+func isCacheRow(key []byte) bool {
+	k, _ := object.ParseRowKey(key)
+	return cacheLifetime(k.Ref.Name) != 0
+}
+
+// watermark returns up to where any node may have purged a row. Cache keys are purged by the clock.
+func (j *journals) watermark(w *world, p int, key []byte) object.HLC {
+	if !isCacheRow(key) {
+		return j.purged[p]
+	}
+	return max(j.purged[p], object.HLCOf(j.latest.Millis()-int64(w.plan.limits.CacheGrace/millisecond)))
+}
+
 // trustsJournal reports whether a node is an audited owner in the latest ring.
 func trustsJournal(p int, n *node) bool {
 	w := n.w
@@ -115,7 +132,7 @@ func trustsJournal(p int, n *node) bool {
 func (j *journals) checkProofs(n *node, p int, mine *replicaRows) {
 	for _, e := range mine.entries {
 		key, stamp := journal.RowKey(e.Last), j.stamps[e.Sum]
-		if stamp.HLC > j.purged[p] && !mine.has(string(key), stamp) {
+		if stamp.HLC > j.watermark(n.w, p, key) && !mine.has(string(key), stamp) {
 			n.w.fail("I55 proof", -1, "node %d has an entry for row %q at %v, but lacks that version", n.index, key, stamp)
 		}
 	}
@@ -137,7 +154,7 @@ func (j *journals) checkOffers(n, other *node, p int, mine *replicaRows) {
 		v := mine.rows[key]
 		owner := mine.rows[key[:object.KeyRowLen([]byte(key))]]
 		covered := v.latest.Before(object.MaxOf(mine.database, owner.tombstone))
-		purged := v.dead && v.latest.HLC <= j.purged[p] && theirs.rows[key].latest.IsZero()
+		purged := (v.dead || isCacheRow([]byte(key))) && v.latest.HLC <= j.watermark(n.w, p, []byte(key)) && theirs.rows[key].latest.IsZero()
 		if !covered && !purged && !offered[key] && !theirs.has(key, v.latest) {
 			n.w.fail("I56 offer", -1, "node %d lacks row %q at %v, and node %d has no entry for it", other.index, key, v.latest, n.index)
 		}
