@@ -450,4 +450,4 @@ rates: ## CPU for each row of scrub, repair and a move
 # Background work with KEYS (50000) and ten times as many keys. Then one partition of DATA_MB (8900), which needs five times that disk space.
 .PHONY: large-nodes
 large-nodes: ## repair, restart and moves with much data
-	$(GO) test -tags blackbox -count=1 -timeout 120m -run 'TestWorkFollowsChanges|TestLargePartition' -v $(BLACKBOX)/scale $(ARGS)
+	$(GO) test -tags blackbox -count=1 -timeout 120m -run 'TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost' -v $(BLACKBOX)/scale $(ARGS)

@@ -200,6 +200,9 @@ func (e *Expirer) fieldsRemoved(p *partition, key object.KeyRef) {
 func (p *partition) dropCovered(owner []byte, db uint8, rows [][]byte) (left [][]byte, batches []stored, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.core != nil && p.core.Load.Unfinished() {
+		return nil, nil, nil
+	}
 	if bytes.Equal(rows[0], owner) {
 		if !p.tombstoneLocked(db).IsZero() { // only a flush covers the expiry of a key
 			batches, err = p.rewriteLocked(owner, func(k *object.KeyState) bool { return k.Row.DropCoveredExpiry(k.Database) })

@@ -3,6 +3,7 @@ package cluster
 import (
 	"log/slog"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/maintain"
@@ -24,6 +25,9 @@ func (n *Node) openMaintenance(o *Options) {
 	node := maintainedNode{view: n.view, partitions: n.partitions, log: n.log}
 	mover := maintain.MoverOptions{
 		Self: n.id, Node: node, Rate: o.TransferRate, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
+		Load: &maintain.LoadOptions{
+			Store: n.store, NewTable: o.NewTable, AwaitDurable: node.awaitDurable, Counting: node.counting, Clock: n.clock, Asks: n.asks, Logger: n.log,
+		},
 	}
 	if o.Keeper != nil {
 		mover.Report = o.Keeper.Progress
@@ -79,6 +83,21 @@ func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
 	if err := settleAll(locked.batches); err != nil {
 		m.log.Error("rows that were moved, repaired or purged are not durable", "partition", partition, "error", err)
 	}
+}
+
+func (m maintainedNode) awaitDurable(partition int) error {
+	p := &m.partitions[partition]
+	p.mu.Lock()
+	batch := p.core.Applied()
+	p.mu.Unlock()
+	return p.await(batch, m.view.Time()+dynamo.Time(ask.Timeout))
+}
+
+func (m maintainedNode) counting(partition int) bool {
+	p := &m.partitions[partition]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.inventory.Counting()
 }
 
 // lockedPartition implements maintain.Partition.

@@ -41,6 +41,8 @@ type Options struct {
 	// LargeStringBytes of large strings.
 	LongRowVersion   func(key []byte) ([16]byte, bool)
 	LargeStringBytes int
+	// NewTable begins a sorted table that Store can ingest; nil: partitions that move here are stored by Apply.
+	NewTable func() (object.Table, error)
 
 	// Disks and AcceptDataLoss are those of dynamo.Options.
 	Disks          dynamo.Disks

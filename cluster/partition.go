@@ -162,7 +162,7 @@ func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
 	for {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
-			change := inventory.Change{Writes: r.Writes, Counts: r.Counts, Clears: r.Clears}
+			change := r.Change()
 			commit, err := p.node.books.storeLocked(p, change, r.Purge || p.aside)
 			if err != nil && p.core.MayUseReserve() {
 				commit, err = p.node.books.storeLocked(p, change, true)

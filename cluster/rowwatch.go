@@ -47,6 +47,8 @@ func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {
 	for i := range writes {
 		key, err := object.ParseRowKey(writes[i].Key)
 		switch {
+		case err != nil && writes[i].Key[0] == object.SpaceData: // a range of slots has moved to another node
+			flushed = true
 		case err != nil: // a hint, or the node's own state
 		case key.Database:
 			flushed = true

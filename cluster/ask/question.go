@@ -86,6 +86,8 @@ const (
 	Behind Question = nested | 81
 	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit
 	Audit Question = nested | 96
+	// Load: a question of package load -> a page of stored rows
+	Load Question = nested | 112
 	// Catalog: a message of package catalog -> its answer, which is never empty
 	Catalog Question = nested | 128
 )

@@ -50,7 +50,7 @@ func (tr *transfers) clearWithNext(now Time, t *transfer) {
 		return
 	}
 	t.does = &clearing{}
-	tr.begin(t, peer)
+	t.beginMove(tr, peer)
 }
 
 // page asks for the peer's rows of the range that this node's next rows of the piece are in.
@@ -290,59 +290,45 @@ func (tr *transfers) pushed(now Time, from object.NodeID, m *wire.WriteReply) bo
 // offered is for the end of an exchange. The peer has acknowledged every row that it lacked, so this node's rows may be deleted.
 func (tr *transfers) offered(now Time, t *transfer) {
 	t.x, t.last, t.deletes = nil, 0, true
-	tr.deleteSome(now, t)
+	tr.deleteAll(now, t)
 }
 
-// deleteSome lets some of the rows go, those of databases last, for what they cover must not come back.
-func (tr *transfers) deleteSome(now Time, t *transfer) {
-	tr.out.undo.move = &moved{t: t, now: now}
-	lo, hi := tr.place.bounds()
-	tr.journal.remove(tr.journal.entries.All())
-	rows, size := 0, 0
-	var databases []object.RowKey
-	var bad error
-	err := tr.host.Scan(lo, hi, func(key, row []byte) bool {
-		if rows == stepRows || size >= stepBytes {
-			return false
-		}
-		key = bytes.Clone(key)
-		k, err := object.ParseRowKey(key)
-		switch {
-		case err != nil:
-			bad = err
-			return false
-		case k.Database:
-			databases = append(databases, k)
-			return true
-		}
-		rows++
-		size += len(key) + len(row)
-		tr.deleteRow(key, &k, row)
-		return true
+// deleteAll deletes the partition in one batch: its rows, its journal and the position of its load. Few rows are deleted one by one, because the
+// deletion of a range makes the store search its whole cache.
+func (tr *transfers) deleteAll(now Time, t *transfer) {
+	tr.out.undo.move, t.deleted = &moved{t: t, now: now}, true
+	span := tr.place.span()
+	var few []object.Write
+	b := budget{rows: 8 * tr.opts.Limits.AuditRows, bytes: 4 * stepBytes}
+	err := tr.host.Scan(span.Lo, span.Hi, func(key, row []byte) bool {
+		few = append(few, object.Write{Key: bytes.Clone(key), Row: bytes.Clone(row)})
+		b.rows, b.bytes = b.rows-1, b.bytes-len(key)-len(row)
+		return b.left()
 	})
-	if err = errors.Join(err, bad); err != nil {
-		tr.rollBack()
-		tr.out.event(Event{Kind: EventCorrupt, Err: err})
-		tr.pause(now, t)
-		return
+	if err != nil || !b.left() || tr.loaded.useless(tr.env) { // the rows of a load may not be counted
+		few = nil
+		tr.journal.removeRange(span)
+		tr.store.Reset()
 	}
-	tr.countMoved(t, rows, size, false)
-	if rows > 0 {
-		return
+	for _, w := range few {
+		tr.deleteRow(w.Key, w.Row)
+		tr.countMoved(t, 1, len(w.Key)+len(w.Row), false)
 	}
-	for _, k := range databases {
-		tr.out.put(tr.appendDatabaseKey(nil, k.Ref.DB), nil)
-		tr.SetDatabaseRow(k.Ref.DB, object.DatabaseRow{})
+	tr.tombstones, tr.leftover = [object.DBCount]object.Stamp{}, 0
+	tr.journal.remove(tr.journal.entries.All())
+	if tr.loaded.epoch != 0 {
+		loadPosition{}.put(tr.env)
 	}
-	if len(databases) == 0 {
-		tr.active = nil
+	if tr.place.self >= 0 {
+		tr.record.distrust()
 	}
 }
 
 // deleteRow adds to the batch that a row goes. What cannot be read goes too: an owner has the rest.
-func (tr *transfers) deleteRow(key []byte, k *object.RowKey, row []byte) {
+func (tr *transfers) deleteRow(key, row []byte) {
 	tr.out.put(key, nil)
-	if len(k.Sub) > 0 {
+	k, err := object.ParseRowKey(key)
+	if err != nil || k.Database || len(k.Sub) > 0 {
 		return
 	}
 	state := object.KeyState{Database: tr.tombstones[k.Ref.DB]}

@@ -63,7 +63,7 @@ func (tr *transfers) copyFromNext(now Time, t *transfer) {
 		return
 	}
 	if tr.hasRegisterOf(now, t, source) {
-		tr.begin(t, source)
+		t.beginMove(tr, source)
 	}
 }
 

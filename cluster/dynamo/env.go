@@ -20,6 +20,7 @@ type env struct {
 	alone       bool         // the ring has no other member: nobody else holds rows or hints of the partition
 	votes       bool         // the voter may have an acceptor
 	led         bool         // this node has a ballot
+	halfLoaded  bool         // see Loading.Unfinished
 	leftover    object.DBSet // the other field of the rows of the databases
 	out         output
 
@@ -29,6 +30,7 @@ type env struct {
 	mark      mark
 	record    auditRecord
 	journal   localJournal
+	loaded    loadPosition
 	voter     voter
 	receipts  receiptGaps
 	lost      lostRows

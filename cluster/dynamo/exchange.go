@@ -231,6 +231,9 @@ func (tr *transfers) refusedBy(now Time, t *transfer, h *wire.Header, s wire.Sta
 		tr.agenda.wake(a.due)
 	case t.role == TransferRepair && s == wire.StatusUnable && tr.round.abort():
 		// The peer has damaged rows, and will not have healed them soon.
+	case s == wire.StatusUnable && !slices.Contains(t.unaudited, t.x.peer):
+		t.unaudited = append(t.unaudited, t.x.peer)
+		tr.giveUp(now, t)
 	default:
 		tr.giveUp(now, t)
 	}

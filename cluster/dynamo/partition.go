@@ -27,6 +27,7 @@ type Partition struct {
 	conductor   conductor
 	participant participant
 	Audit       Auditor // compares the stored rows of the owners
+	Load        Loading // stores a partition that arrives as sorted rows
 	stats       Stats
 	own         *stepMemory // for steps outside a Workspace; nil until the first
 }
@@ -57,6 +58,8 @@ type Ready struct {
 	Sync     bool     // the batch must be synced before it counts as durable, whatever the policy says
 	Purge    bool     // Writes only purge dead rows: no client sees a change, and a full disk should accept them
 	More     bool     // call More before anything else: the input has more to it than fits in one batch
+
+	load *LoadBatch // see Change
 }
 
 // Envelope is a message and whom it is for.
@@ -125,10 +128,10 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 	} else {
 		p.claim.losePermissions(p.place.ids)
 	}
-	p.transfers.plan(false)
 	if err := p.load(); err != nil {
 		return nil, err
 	}
+	p.transfers.plan(false)
 	p.record.open()
 	if opts.NoHints {
 		return p, nil
@@ -154,6 +157,7 @@ func (p *Partition) connect(host Host, opts *Options) {
 	p.participant = participant{env: en, ops: ops, hints: &p.hints, transfers: &p.transfers}
 	p.conductor = conductor{env: en, participant: &p.participant, transfers: &p.transfers}
 	p.record.en = en
+	p.Load = Loading{tr: &p.transfers, steps: p}
 	p.Audit = Auditor{en: en, steps: p, conductor: &p.conductor, participant: &p.participant, owner: auditOwner{env: en, transfers: &p.transfers}}
 }
 
@@ -225,7 +229,7 @@ func (p *Partition) Release() {
 	empty(&r.Done)
 	empty(&r.Events)
 	empty(&r.Stored)
-	r.Clears, r.Batch, r.Purge, r.Sync, r.More = 0, 0, false, false, false
+	r.Clears, r.Batch, r.Purge, r.Sync, r.More, r.load = 0, 0, false, false, false, nil
 	p.releaseRows()
 	p.out.step, p.out.current, *p.out.undo = step{}, current{}, undo{}
 }

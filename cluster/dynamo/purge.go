@@ -24,7 +24,7 @@ func (p *Partition) BeginPurge() {
 	switch {
 	case p.alone && p.leftover != 0:
 		p.transfers.beginPurge(&flushes{p.leftover, p.tombstones})
-	case !p.alone && p.opts.HasCache() && p.purged() < late:
+	case !p.alone && p.opts.HasCache() && p.purged() < late && !p.place.changes(): // a new owner may have loaded what the tombstones cover
 		p.transfers.beginPurge(nil)
 	}
 }

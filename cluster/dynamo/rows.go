@@ -60,6 +60,9 @@ func (en *env) load() error {
 		en.SetDatabaseRow(uint8(db), r)
 	}
 	en.voter.load()
+	if err := en.loaded.read(en); err != nil {
+		return err
+	}
 	return en.loadMark()
 }
 
@@ -80,6 +83,9 @@ func (en *env) loadView(x *Execution, s *rows.Scratch, slot object.Slot, rs *obj
 	x.Begin(len(rs.Keys))
 	if from == fromHints {
 		return en.store.LoadHints(x.View.Keys, s, slot, rs, rows.Hints{Replicas: en.place.ids, FirstSlot: en.place.firstSlot})
+	}
+	if en.halfLoaded { // a recovery has made this node an owner
+		return errHalfLoaded
 	}
 	return en.store.Load(x.View.Keys, s, slot, rs)
 }

@@ -44,6 +44,8 @@ type TransferStatus struct {
 	Unsynced bool
 	// Left: this node has lost rows, and Move needs to see what is left of them. See Lose.
 	Left bool
+	// Loads: the driver is to run a load.Loader. Move has nothing to do.
+	Loads bool
 	// Serves: Move has work for another node's comparison, whatever the other fields say.
 	Serves bool
 	// Rows and Bytes were taken in, or handed over and let go, since the role began: Move is paced by how Bytes grows.
@@ -59,6 +61,8 @@ type transfers struct {
 	active *transfer // nil: there is nothing to do
 	copied copyOf    // the latest copy that a round has asked for and that is complete and durable
 	swept  uint64    // the next batch at the beginning of the latest complete purge for disk space
+
+	version uint32 // changes with each plan, attempt to load, and refused batch
 }
 
 // aborter ends a round that a transfer cannot complete. It reports whether there was one.
@@ -69,26 +73,29 @@ func (tr *transfers) exchanging() bool { return tr.active != nil && tr.active.x 
 
 // transfer is what this node takes over of the partition, or hands over.
 type transfer struct {
-	role     TransferRole
-	begun    bool // to copy: something was asked, or may have been before the node started
-	done     bool
-	does     mover
-	x        *exchange       // with whom rows are being compared, if with anybody
-	last     object.NodeID   // whom it was given up with: others are tried first
-	peek     peek            // TransferCopy: the latest question for a register
-	settles  bool            // what was taken over is not durable yet
-	sources  []object.NodeID // have been copied from
-	paused   Time            // nothing is begun before; 0: not
-	rows     uint64
-	bytes    uint64
-	deletes  bool     // when clearing: the owners have all of it
-	copies   copyOf   // TransferRepair: which copy it is
-	unsynced bool     // TransferRepair: see TransferStatus
-	next     []byte   // TransferPurge: where to go on
-	flushes  *flushes // TransferPurge: nil for all databases
-	sweeps   uint64   // TransferPurge for disk space: the next batch at its beginning; else 0
-	after    uint64   // TransferHeal: it begins once the operations up to this id have ended; 0: they have
-	slow     int      // how often an answer did not come in time: each doubles the time that there is
+	role      TransferRole
+	begun     bool // to copy: something was asked, or may have been before the node started
+	done      bool
+	does      mover
+	x         *exchange       // with whom rows are being compared, if with anybody
+	last      object.NodeID   // whom it was given up with: others are tried first
+	peek      peek            // TransferCopy: the latest question for a register
+	settles   bool            // what was taken over is not durable yet
+	sources   []object.NodeID // have been copied from
+	unaudited []object.NodeID // have refused to compare journals
+	paused    Time            // nothing is begun before; 0: not
+	rows      uint64
+	bytes     uint64
+	deletes   bool     // the rows are handed over, or are those of a useless load
+	deleted   bool     // they are gone
+	loads     bool     // TransferCopy in the loading epoch
+	copies    copyOf   // TransferRepair: which copy it is
+	unsynced  bool     // TransferRepair: see TransferStatus
+	next      []byte   // TransferPurge: where to go on
+	flushes   *flushes // TransferPurge: nil for all databases
+	sweeps    uint64   // TransferPurge for disk space: the next batch at its beginning; else 0
+	after     uint64   // TransferHeal: it begins once the operations up to this id have ended; 0: they have
+	slow      int      // how often an answer did not come in time: each doubles the time that there is
 
 	byJournal *journalPurge // TransferPurge: nil once it has ended, and on a standalone node
 	walks     bool          // TransferPurge: it reads all rows, after those that the journal names
@@ -110,7 +117,18 @@ type mover interface {
 // it: then it knows that it has not begun to copy.
 func (tr *transfers) plan(live bool) {
 	tr.active = nil
+	tr.version++
 	switch {
+	case tr.loaded.useless(tr.env):
+		tr.active = &transfer{role: TransferClear, begun: true, deletes: true}
+		if tr.place.ring.Awaits(ring.NodeID(tr.opts.ID)) {
+			tr.active.role = TransferCopy // the plan must wait for what follows the deletion
+		}
+		return
+	case tr.place.loads(tr.opts.ID):
+		some, err := tr.storesSome()
+		keeps := (some || err != nil) && tr.loaded.epoch != tr.place.ring.Epoch() // a table would replace rows that no other node may have
+		tr.active = &transfer{role: TransferCopy, loads: !keeps, done: keeps}
 	case slices.Contains(tr.place.ring.Copiers(tr.place.number), ring.NodeID(tr.opts.ID)):
 		tr.active = &transfer{role: TransferCopy, begun: !live, does: copying{}}
 	case tr.place.self < 0:
@@ -141,6 +159,10 @@ func (tr *transfers) status() TransferStatus {
 		return TransferStatus{}
 	}
 	s := TransferStatus{Role: t.role, Done: t.done, Rows: t.rows, Bytes: t.bytes, Busy: t.settles || t.unsynced || t.paused != 0, Unsynced: t.unsynced, Left: tr.lost.any()}
+	if t.loads {
+		s.Done = tr.loaded.completeIn(tr.place.ring.Epoch())
+		s.Loads, s.Busy = !s.Done && !s.Busy, true
+	}
 	if x := t.x; x != nil {
 		s.Busy = s.Busy || !x.canFind() && !x.canPage(t.does) && !x.ended() && len(x.pages) == 0
 	}
@@ -162,15 +184,17 @@ func (p *Partition) Move(now Time) {
 
 func (tr *transfers) move(now Time) {
 	t := tr.active
-	if t == nil || t.done || t.settles || t.unsynced || t.paused != 0 {
+	if t == nil || t.done || t.loads || t.settles || t.unsynced || t.paused != 0 {
 		return
 	}
 	switch {
 	case t.role == TransferPurge:
 		tr.purgeSome(t)
 	case tr.mergeNext(now, t):
+	case t.deleted:
+		tr.plan(false)
 	case t.deletes:
-		tr.deleteSome(now, t)
+		tr.deleteAll(now, t)
 	case t.x != nil:
 		if tr.advance(now, t) {
 			tr.exchanged(now, t)
@@ -239,7 +263,8 @@ func (tr *transfers) peerDown(now Time, node object.NodeID) {
 func (tr *transfers) refused() {
 	m := tr.out.undo.move
 	t := m.t
-	t.settles = false
+	t.settles, t.deleted = false, false
+	tr.version++
 	t.rows, t.bytes = t.rows-m.rows, t.bytes-m.bytes
 	tr.stats.MovedIn, tr.stats.MovedBytesIn = tr.stats.MovedIn-m.in, tr.stats.MovedBytesIn-m.inBytes
 	if t.x != nil {
@@ -259,5 +284,5 @@ type moved struct {
 
 // moving reports whether the partition has or will have other owners, or rows that are not these owners', or lacks some that this node has lost.
 func (tr *transfers) moving() bool {
-	return len(tr.place.ring.Moving(tr.place.number)) > 0 || tr.lost.any() || tr.voter.lost != nil || tr.active != nil && !tr.active.role.repairs()
+	return tr.place.changes() || tr.lost.any() || tr.voter.lost != nil || tr.active != nil && !tr.active.role.repairs()
 }

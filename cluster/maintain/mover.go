@@ -7,8 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/epoch"
+	"github.com/rondokv/rondo/cluster/internal/load"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -60,6 +62,8 @@ type MoverOptions struct {
 	Report func(epoch.Progress) (taken bool)
 	// CatalogSettled reports whether the catalog has moved for an epoch too.
 	CatalogSettled func(ring.Epoch) bool
+	// Load may be nil if no ring is ever ring.Ring.Loading.
+	Load *LoadOptions
 }
 
 // Mover copies and clears the partitions that move: a few at a time, in the order of their numbers, and no faster than its rate.
@@ -69,9 +73,11 @@ type Mover struct {
 	wake    signal
 	scanned atomic.Bool // work is that of the present ring
 	rate    atomic.Int64
+	sources loadSources
 
 	// Used by Run only:
 	work       work
+	startJob   func(*loadJob)
 	limit      bucket
 	meter      meter
 	reported   epoch.Progress
@@ -84,9 +90,10 @@ type Mover struct {
 
 // work is the Mover's work for one ring.
 type work struct {
-	epoch ring.Epoch
-	stage ring.Stage
-	owner bool // the node owns partitions
+	epoch   ring.Epoch
+	stage   ring.Stage
+	loading bool
+	owner   bool // the node owns partitions
 
 	copies, clears []int // partitions that wait for their turn. Copies go first, since other nodes wait for them
 	active         []*transfer
@@ -101,12 +108,17 @@ type transfer struct {
 	copy        bool
 	bytes, rows uint64
 	since       time.Time // of its last progress
+	job         *loadJob  // nil unless it is being loaded
 }
 
 // NewMover returns a Mover.
 func NewMover(o MoverOptions) *Mover {
 	m := &Mover{o: o, wake: newSignal()}
 	m.rate.Store(o.Rate)
+	m.sources.o, m.sources.held = &m.o, map[loadID]*load.Source{}
+	if o.Load != nil {
+		o.Load.Asks.Handle(ask.Load, m.sources.answer)
+	}
 	return m
 }
 
@@ -133,10 +145,15 @@ func (m *Mover) Status() Moves {
 func (m *Mover) Run(ctx context.Context) {
 	t := time.NewTimer(0)
 	defer t.Stop()
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	m.startJob = func(j *loadJob) { jobs.Go(func() { j.run(ctx, m.Wake) }) }
+	defer m.leaveAll()
 	for ctx.Err() == nil {
 		if !m.scanned.Swap(true) {
 			m.scan()
 		}
+		m.sources.prune()
 		wait := m.pass(time.Now())
 		if m.report(time.Now()) {
 			wait = min(wait, moveReport)
@@ -159,11 +176,9 @@ const idleMove = time.Hour
 // scan determines the work for the present ring.
 func (m *Mover) scan() {
 	w := &m.work
-	for _, l := range w.active {
-		m.leave(l)
-	}
+	m.leaveAll()
 	r := m.o.Node.Ring()
-	*w = work{epoch: r.Epoch(), stage: r.Stage()}
+	*w = work{epoch: r.Epoch(), stage: r.Stage(), loading: r.Loading()}
 	if m.o.Report == nil {
 		return
 	}
@@ -187,7 +202,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 	w := &m.work
 	m.fill(now)
 	if len(w.active) == 0 {
-		if !w.owner && m.o.Report != nil {
+		if w.loading || !w.owner && m.o.Report != nil {
 			return moveLook
 		}
 		return idleMove
@@ -207,6 +222,9 @@ func (m *Mover) pass(now time.Time) time.Duration {
 			w.rows += s.Rows - min(l.rows, s.Rows)
 			l.bytes, l.rows, l.since = s.Bytes, s.Rows, now
 		}
+		if s.Loads && m.limit.wait(now) == 0 {
+			m.loadPage(l)
+		}
 		blocked = blocked && !moved
 		switch {
 		case s.Role == dynamo.TransferNone || s.Done:
@@ -216,7 +234,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 			w.active = append(w.active[:i], w.active[i+1:]...)
 			i--
 			blocked = false
-		case now.Sub(l.since) > movePatience && len(w.copies)+len(w.clears) > 0:
+		case now.Sub(l.since) > movePatience && len(w.copies)+len(w.clears) > 0 && !l.job.healthy():
 			m.later(l)
 			w.active = append(w.active[:i], w.active[i+1:]...)
 			i--
@@ -247,7 +265,16 @@ func (m *Mover) fill(now time.Time) {
 	}
 }
 
+func (m *Mover) leaveAll() {
+	for _, l := range m.work.active {
+		m.leave(l)
+	}
+}
+
 func (m *Mover) leave(l *transfer) {
+	if l.job != nil {
+		close(l.job.turns)
+	}
 	m.o.Node.Lock(l.partition, func(p Partition) { p.Watch().Moving = false })
 }
 
@@ -271,6 +298,20 @@ func (m *Mover) step(l *transfer) (s dynamo.TransferStatus, moved bool) {
 		}
 	})
 	return s, moved
+}
+
+// loadPage lets a partition's job load its next page.
+func (m *Mover) loadPage(l *transfer) {
+	if l.job == nil {
+		l.job = &loadJob{LoadStore: m.o.Load.Store, o: &m.o, partition: l.partition, turns: make(chan int, 1)}
+		m.startJob(l.job)
+	}
+	l.job.turn(m.rate.Load())
+}
+
+// loadsDurable makes the loads durable before they are reported. After a power cut, an unfinished load would be deleted.
+func (m *Mover) loadsDurable() bool {
+	return !m.work.loading || m.work.done == 0 || m.reported.Copied == m.work.epoch || m.o.Load.Store.Sync() == nil
 }
 
 // report reports progress at intervals, and when all is done. It returns whether another report is due later.
@@ -303,7 +344,7 @@ func (m *Mover) report(now time.Time) (more bool) {
 	}
 	p := epoch.Progress{Epoch: w.epoch, PartitionsDone: uint32(s.Done), PartitionsLeft: uint32(s.Left), BytesDone: s.BytesDone, BytesLeft: s.BytesLeft, Copied: m.reported.Copied}
 	settled := m.o.CatalogSettled(w.epoch)
-	if w.stage == ring.Copying && !copying && settled {
+	if w.stage == ring.Copying && !copying && settled && m.loadsDurable() {
 		p.Copied = w.epoch
 	}
 	if !w.owner && left == 0 && settled && (m.reported.Empty == w.epoch || m.keepsNoHints()) {

@@ -75,8 +75,13 @@ func (n *node) checkCounts(part *dynamo.Partition, writes []object.Write) {
 		if err != nil || rk.Database || len(rk.Sub) > 0 || wr.End != nil || slices.ContainsFunc(writes[i+1:], same) {
 			continue
 		}
+		var database object.DatabaseRow // as stored, since the batch may delete it
+		first := rk.Slot - rk.Slot%object.Slot(n.w.ring.SlotsPerPartition())
+		if row, _ := n.store.Get(nil, object.AppendDatabaseKey(nil, first, rk.Ref.DB)); row != nil {
+			_ = database.DecodeRow(row) // I7 has decoded it
+		}
 		presence := func(row []byte) rows.Presence {
-			k := object.KeyState{Database: part.DatabaseTombstone(rk.Ref.DB)}
+			k := object.KeyState{Database: database.Tombstone}
 			if row == nil || k.Row.DecodeRow(row) != nil {
 				return rows.Presence{}
 			}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -64,10 +63,13 @@ func (n *node) apply(b batch, writes []object.Write) {
 	}
 	w.trace.line(w.now, n.index, onApply, [3]uint64{uint64(p), number, crcs}, func() string { return n.describeWrites(writes) })
 	w.spy.inspect(n, &b, writes)
-	w.delivered(n, writes)
-	n.checkCounts(n.parts[p], writes)
-	ready := n.parts[p].Ready()
-	all := n.stocks[p].take(inventory.Change{Writes: writes, Counts: ready.Counts, Clears: ready.Clears})
+	loads := loadCheck{n, p}
+	wasLoading := loads.unfinished()
+	if !wasLoading {
+		w.delivered(n, loads.singly(writes))
+		n.checkCounts(n.parts[p], writes)
+	}
+	all := n.stocks[p].take(n.parts[p].Ready().Change())
 	apply := func() {
 		var err error
 		if b.commit, err = n.store.Apply(all); err != nil {
@@ -79,8 +81,12 @@ func (n *node) apply(b batch, writes []object.Write) {
 	} else {
 		apply()
 	}
-	n.checkIndexes(writes)
-	n.stocks[p].check()
+	if !wasLoading {
+		n.checkIndexes(writes)
+		n.stocks[p].check()
+	} else if !loads.unfinished() {
+		loads.check()
+	}
 	n.batches = append(n.batches, b)
 	n.sync()
 }

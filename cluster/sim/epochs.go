@@ -51,8 +51,8 @@ func (w *world) take(d *ring.Document) {
 	w.adoptedBy, w.copiedBy = append(w.adoptedBy, 0), append(w.copiedBy, 0)
 	w.alone = w.alone || len(d.Members) == 1
 	w.least = min(w.least, r.Replicas())
-	for _, p := range d.Moving {
-		w.least = min(w.least, len(r.Moving(p)))
+	for _, list := range d.Pending {
+		w.least = min(w.least, len(list))
 	}
 }
 
@@ -114,7 +114,7 @@ func (w *world) countStage(before, d *ring.Document) {
 	t := &w.totals
 	t.Epochs++
 	switch {
-	case d.Stage == ring.Copying:
+	case d.Stage == ring.Copying && !before.Loading:
 		t.Begun++
 	case before.Stage == ring.Reading:
 		t.Finished++
@@ -201,11 +201,11 @@ func (w *world) checkStage(before, d *ring.Document) {
 					have++
 				}
 			}
-			if have <= len(list)/2 {
+			if have <= len(list)/2 && !before.Loading {
 				w.fail("I19 stages", -1, "epoch %d begins when %d of %d owners of partition %d have adopted the one before", d.Epoch, have, len(list), p)
 			}
 		}
-		for _, id := range r.Copiers(p) {
+		for _, id := range slices.Concat(r.Copiers(p), r.Loaders(p)) {
 			if before.Stage == ring.Copying && !has(copied, id) {
 				w.fail("I19 stages", -1, "epoch %d begins before node %s has copied partition %d", d.Epoch, w.nodeName(object.NodeID(id)), p)
 			}

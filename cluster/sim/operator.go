@@ -205,7 +205,7 @@ func (w *world) mayLose(m *node) bool {
 func (w *world) fewest() int {
 	least := w.ring.Replicas()
 	for _, p := range w.doc.Moving {
-		least = min(least, len(w.ring.Moving(p)))
+		least = min(least, len(w.doc.Lists[p]), len(w.doc.Pending[0]))
 	}
 	if w.doc.Plan != nil {
 		least = min(least, w.doc.Plan.Replicas)

@@ -103,6 +103,7 @@ type plan struct {
 	mixed     bool // see drawMixed
 	recovery  bool // see drawRecovery
 	failovers bool // the recipe of a recovery run is on
+	loads     bool // new owners load partitions. Otherwise they copy all rows, as in a cluster with older members
 	homes     bool // transactions on hot keys of several slots go to a home
 	power     bool // see drawPower
 	disks     bool // see drawDisks
@@ -136,6 +137,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	rings := newRNG(seed, drawRings)
 	p.drawRings(rings, c.Without)
 	p.drawParties(seed)
+	p.loads = seed%7 > 1
 	p.drawKeys(r)
 	p.drawTallies(newRNG(seed, drawTallies))
 	p.drawScripts(newRNG(seed, drawScripts))
@@ -391,6 +393,9 @@ func (p *plan) String() string {
 	text += p.rings.String() + p.register.String()
 	if p.homes && p.register.spans {
 		text += ", homes"
+	}
+	if p.loads && p.rings.changes {
+		text += ", loads"
 	}
 	if p.failovers {
 		text += ", failovers"

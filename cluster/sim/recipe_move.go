@@ -187,7 +187,7 @@ type halfway struct {
 // copiedPart is called when a node has copied a partition.
 func (w *world) copiedPart(n *node, p int) {
 	h := &w.halfway
-	if w.phase != chaos || h.until < w.now || h.early || w.doc.Stage != ring.Copying || n.target.Epoch != w.doc.Epoch {
+	if w.phase != chaos || h.until < w.now || h.early || w.doc.Stage != ring.Copying || w.doc.Loading || n.target.Epoch != w.doc.Epoch {
 		return
 	}
 	for key := range w.plan.keys {

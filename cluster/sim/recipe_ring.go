@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -91,7 +93,7 @@ func (w *world) hit(a *aim, n *node) {
 // source returns an old owner of something that a node copies.
 func (w *world) source(r rng, n *node) *node {
 	for _, p := range w.doc.Moving {
-		for _, id := range w.ring.Copiers(p) {
+		for _, id := range slices.Concat(w.ring.Copiers(p), w.ring.Loaders(p)) {
 			if id == ring.NodeID(n.id) {
 				list := w.ring.PreferenceList(p)
 				return w.nodeOf(object.NodeID(list[r.IntN(len(list))]))

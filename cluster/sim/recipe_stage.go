@@ -147,7 +147,7 @@ func (w *world) linger(r rng) {
 // beginsToCopy is called when a node has to copy a partition, before it does.
 func (w *world) beginsToCopy(n *node, p int) {
 	h := &w.halfway
-	if w.phase != chaos || h.until < w.now || !h.early || w.doc.Stage != ring.Copying {
+	if w.phase != chaos || h.until < w.now || !h.early || w.doc.Stage != ring.Copying || w.doc.Loading {
 		return
 	}
 	for key := range w.plan.keys {

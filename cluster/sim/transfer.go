@@ -14,6 +14,8 @@ type transfer struct {
 	syncs  bool
 	audits bool // a step of the auditor is scheduled
 	purges bool // a BeginPurge is scheduled
+
+	loading *loading // nil until the node loads or sends the partition
 }
 
 // watchTransfer looks after a step what there is to be moved, and lets Move be called at the run's pace.
@@ -30,7 +32,7 @@ func (n *node) watchTransfer(p int) {
 		case s.Role == dynamo.TransferCopy && s.Done:
 			w.totals.Copies++
 			w.copiedPart(n, p)
-		case s.Role == dynamo.TransferCopy && was.role != s.Role:
+		case s.Role == dynamo.TransferCopy && (was.role != s.Role || was.done):
 			w.beginsToCopy(n, p)
 		case s.Role == dynamo.TransferClear && w.phase == chaos && w.plan.emphasis == onMoves && w.orders.chance(0.7):
 			w.mumble(n, second) // not all that it hands over arrives
@@ -40,6 +42,9 @@ func (n *node) watchTransfer(p int) {
 		n.noteProgress()
 	}
 	n.schedulePurge(p)
+	if s.Loads {
+		t.loadingOf(n, p).schedule()
+	}
 	w.audits.watch(n, p)
 	if s.Unsynced && !t.syncs {
 		t.syncs = true
@@ -113,6 +118,9 @@ func (n *node) noteProgress() {
 			}
 		}
 		empty = empty && s.Role != dynamo.TransferClear && len(part.Hinted()) == 0 && !part.Busy()
+	}
+	if copied && d.Loading && pr.PartitionsDone > 0 && pr.Copied != d.Epoch {
+		_ = n.store.Sync() // the store is open
 	}
 	if copied {
 		pr.Copied = d.Epoch

@@ -298,6 +298,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Counts:            counts,
 		HasRoom:           hasRoomWithin(cfg.MemoryLimit, n.lender),
 		LongRowVersion:    engine.NewLongVersions(n.store).Of,
+		NewTable:          engine.NewIngester(n.store).NewTable,
 		LargeStringBytes:  largeStringBytes(cfg.MemoryLimit),
 		MaxDrift:          cfg.ClockMaxDrift,
 		Timeout:           cfg.OperationTimeout,

@@ -44,7 +44,7 @@ func Rondo() Rules {
 			"cluster/catalog":    {"cluster/codec", "cluster/ring"},
 			"cluster/keeper":     {"cluster/epoch", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/ask":        {"cluster/dynamo", "cluster/wire", "engine/object"},
-			"cluster/maintain":   {"cluster/ask", "cluster/dynamo", "cluster/epoch", "cluster/hlc", "cluster/ring", "engine/object"},
+			"cluster/maintain":   {"cluster/internal/load", "cluster/ask", "cluster/dynamo", "cluster/epoch", "cluster/hlc", "cluster/ring", "engine/object"},
 			"cluster/keyspace":   {"internal/sickness", "cluster/ask", "cluster/codec", "cluster/quorum", "cluster/ring", "engine/object"},
 			"cluster/evict":      {"cluster/keyspace", "engine/object"},
 			"cluster/codec":      {},
@@ -58,7 +58,7 @@ func Rondo() Rules {
 			"cluster/rows":       {"engine/stream", "engine/hll", "cluster/elementcache", "cluster/wire", "engine/object"},
 			"cluster/rows/draft": {"engine/object"},
 			"cluster/register":   {"cluster/codec", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/dynamo":     {"internal/sickness", "cluster/internal/audit", "cluster/internal/journal", "cluster/internal/batch", "cluster/register", "cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
+			"cluster/dynamo":     {"cluster/internal/inventory", "internal/sickness", "cluster/internal/audit", "cluster/internal/journal", "cluster/internal/batch", "cluster/register", "cluster/rows", "cluster/elementcache", "cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/rollback", "cluster/wire", "engine/object", "engine/prefetch"},
 			"cluster/gossip":     {"internal/sickness", "cluster/codec", "engine/object"},
 			"cluster/peer":       {"cluster/rollback", "cluster/wire", "engine/object", "engine/sys"},
 			"cluster/founding":   {"cluster/ring", "engine/object"},
@@ -75,6 +75,7 @@ func Rondo() Rules {
 			},
 			"cluster/internal/recovery":  {"cluster/dynamo", "cluster/quorum", "cluster/receipt", "cluster/ring", "cluster/wire", "engine/object"},
 			"cluster/internal/home":      {"cluster/codec", "cluster/internal/batch", "cluster/wire", "cluster/dynamo", "cluster/quorum", "cluster/span", "engine/object"},
+			"cluster/internal/load":      {"cluster/codec", "cluster/dynamo", "cluster/internal/inventory", "cluster/internal/journal", "cluster/ring", "engine/object"},
 			"cluster/internal/inventory": {"cluster/rows", "engine/object"},
 			"cluster/internal/batch":     {"cluster/quorum", "engine/object"},
 			"cluster/internal/envelope":  {"cluster/wire", "engine/object"},
@@ -93,7 +94,7 @@ func Rondo() Rules {
 			"cluster/internal/leftover": {"cluster/internal/view", "cluster/dynamo", "cluster/internal/inventory", "cluster/ring", "cluster/rows", "engine/object"},
 
 			"cluster/span": {"cluster/dynamo", "cluster/quorum", "cluster/wire", "engine/object"},
-			"cluster/sim":  {"cluster/internal/inventory", "internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "cluster/internal/journal", "cluster/merkle", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
+			"cluster/sim":  {"cluster/internal/load", "cluster/internal/inventory", "internal/sickness", "cluster/internal/envelope", "cluster/internal/multiread", "cluster/internal/recovery", "cluster/internal/home", "cluster/internal/journal", "cluster/merkle", "internal/route", "cluster/span", "engine/stream", "cluster/receipt", "cluster/register", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/paxos", "cluster/hlc", "cluster/ring", "cluster/rollback", "cluster/quorum", "cluster/turn", "cluster/wire", "engine/object", "engine/memstore"},
 			"cluster": {
 				"internal/sickness", "cluster/internal/...",
 				"cluster/span", "cluster/keyspace", "cluster/maintain", "cluster/ask", "cluster/keeper", "cluster/codec", "cluster/catalog", "cluster/conflict", "cluster/dynamo", "cluster/rows", "cluster/elementcache", "cluster/epoch", "cluster/evict", "cluster/hlc", "cluster/pubsub", "cluster/receipt", "cluster/register", "cluster/ring", "cluster/quorum", "cluster/turn", "cluster/wire",
@@ -217,7 +218,7 @@ func Rondo() Rules {
 			"golang.org/x/sys":                    {"bench", "bench/disk", "bench/internal/delay", "bench/proc", "bench/raw", "conf", "engine", "engine/logfs", "engine/verify", "engine/offheap", "engine/sys", "server/conn", "server/internal/info", "cmd/...", "internal/..."},
 		},
 		Pure: []string{
-			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/inventory", "cluster/internal/batch", "cluster/internal/audit", "cluster/internal/journal",
+			"engine/object", "resp", "server/causal", "server/rights", "server/command", "cluster/dynamo", "cluster/rows", "cluster/rows/draft", "cluster/internal/inventory", "cluster/internal/load", "cluster/internal/batch", "cluster/internal/audit", "cluster/internal/journal",
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness",
