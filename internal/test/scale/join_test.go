@@ -19,7 +19,7 @@ func TestJoinCost(t *testing.T) {
 		t.Skip("make large-nodes runs it")
 	}
 	keys := harness.Number(t, "KEYS", 500_000, 0)
-	c := startCluster(t, 3, harness.Number(t, "VALUE", 100, 0), "--partition.slots", strconv.Itoa(harness.Number(t, "SLOTS", 2048, 0)),
+	c := startCluster(t, 3, harness.Number(t, "VALUE", 100, 0), "--partition.slots", strconv.Itoa(harness.Number(t, "SLOTS", 1024, 0)),
 		"--rebalance", "manual", "--transfer.rate", "off")
 	c.write(c.Nodes[0], keys, 1)
 	if harness.Number(t, "AGED", 1, 0) == 1 {
