@@ -21,8 +21,11 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 	if !p.meter.on {
 		return p.node.store.Apply(ws)
 	}
-	w := dynamo.Work{Rows: len(ws)}
+	var w dynamo.Work
 	for i := range ws {
+		if !object.IsSide(ws[i].Key) { // the time that is allowed for a row covers its side rows
+			w.Rows++
+		}
 		w.Bytes += len(ws[i].Row)
 	}
 	p.workedLocked(w)
