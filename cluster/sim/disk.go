@@ -82,6 +82,7 @@ func (n *node) apply(b batch, writes []object.Write) {
 		apply()
 	}
 	if !wasLoading {
+		loads.checkBegin()
 		n.checkIndexes(writes)
 		n.stocks[p].check()
 	} else if !loads.unfinished() {

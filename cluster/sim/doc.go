@@ -204,6 +204,7 @@
 //	I55 proof       a journal entry proves that its node has merged that version
 //	I56 offer       an audited owner has a journal entry for each of its versions that another owner lacks
 //	I57 loaded      loaded rows have no Own, fit their key rows, and have the versions that the journal names
+//	I58 loading     a load begins in an empty partition, no round runs beside it, and only a complete load is compared
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, members without registers, operations that are split by slot, the joint operations of a standalone node, and the

@@ -72,14 +72,16 @@ func (l *loading) ask() {
 	}
 	id, q := l.loader.Question(oneOf(l.r, 1, 1, 200, 2000))
 	source, turn, life := w.nodeOf(id), l.turn, n.life
+	var had loadState
 	reply := func(page []byte) {
 		if n.life == life && l.turn == turn {
-			l.take(page)
+			l.take(page, had)
 		}
 	}
 	w.after(100*millisecond+20*(w.plan.netMean+w.plan.syncMean), n, func() { reply(nil) })
 	l.carry(source, func() {
 		if l.part < len(source.parts) {
+			had = loadCheck{source, l.part}.state()
 			source.transfers[l.part].loadingOf(source, l.part).answer(n, &q, reply)
 		}
 	})
@@ -122,13 +124,16 @@ func (l *loading) check(err error) {
 
 var errLoadInterrupted = errors.New("sim: the load is interrupted")
 
-func (l *loading) take(page []byte) {
+func (l *loading) take(page []byte, source loadState) {
 	if page == nil {
 		l.end(l.loader.Unanswered())
 		return
 	}
 	err := l.loader.Take(page)
 	l.check(err)
+	if err == nil {
+		loadCheck{l.n, l.part}.checkAdopted(source)
+	}
 	if l.n.w.phase == chaos && l.r.chance(0.1) {
 		err = errLoadInterrupted
 	}

@@ -2,12 +2,17 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
+	"slices"
 
+	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/merkle"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -20,9 +25,64 @@ type loadCheck struct {
 func (c loadCheck) slot(part int) uint16 { return uint16(part * c.n.w.ring.SlotsPerPartition()) }
 
 // unfinished reports whether the store has the position of an incomplete load.
-func (c loadCheck) unfinished() bool {
+func (c loadCheck) unfinished() bool { return len(c.position()) > 8 }
+
+func (c loadCheck) position() []byte {
 	row, _ := c.n.store.Get(nil, binary.BigEndian.AppendUint16([]byte{object.SpaceState, 'l'}, c.slot(c.part)))
-	return len(row) > 8
+	return row
+}
+
+// checkBegin is part of I58: a load begins only in an empty partition.
+func (c loadCheck) checkBegin() {
+	if !c.unfinished() {
+		return
+	}
+	_ = c.n.store.Scan(object.AppendSlotKey(nil, c.slot(c.part)), object.AppendSlotKey(nil, c.slot(c.part+1)), func(key, _ []byte) bool { // the store is open
+		c.n.w.fail("I58 loading", -1, "node %d begins to load over its row %q", c.n.index, key)
+		return false
+	})
+}
+
+// sends is part of I58. It says when a node may compare its rows or its journal.
+func (c loadCheck) sends(m wire.Message) {
+	q, compares := m.(*wire.Compare)
+	if !compares {
+		return
+	}
+	n, r, p, id := c.n, c.n.w.rings[q.Epoch], ring.Partition(c.part), ring.NodeID(c.n.id)
+	isNew := slices.Contains(r.Copiers(p), id) && !slices.Contains(r.PreferenceList(p), id)
+	switch {
+	case c.unfinished():
+		n.w.fail("I58 loading", -1, "node %d compares the rows of an unfinished load", n.index)
+	case len(r.Loaders(p)) > 0 && r.Owns(p, id):
+		n.w.fail("I58 loading", -1, "node %d repairs a partition that is being loaded", n.index)
+	case isNew && journal.IsQuestion(q.Body) && !bytes.Equal(c.position(), binary.BigEndian.AppendUint64(nil, q.Epoch-1)):
+		n.w.fail("I58 loading", -1, "node %d copies only changes, but has not loaded the partition", n.index)
+	}
+}
+
+// loadState is what a new owner must take over from each source.
+type loadState struct {
+	database  object.Stamp
+	unaudited bool
+}
+
+func (c loadCheck) state() loadState {
+	part := c.n.parts[c.part]
+	return loadState{part.DatabaseTombstone(0), part.Audit.Status().Unaudited}
+}
+
+func (c loadCheck) audited() bool {
+	row, _ := c.n.store.Get(nil, object.AppendSideKey(nil, object.SpaceJournal, object.Slot(c.slot(c.part))))
+	record, _ := audit.ParseRecord(row) // a missing record is unaudited
+	return record.Audited
+}
+
+// checkAdopted is part of I57.
+func (c loadCheck) checkAdopted(source loadState) {
+	if own := c.state().database; own.Before(source.database) || source.unaudited && c.audited() {
+		c.n.w.fail("I57 loaded", -1, "node %d is flushed at %v, audited %t, and its source has %+v", c.n.index, own, c.audited(), source)
+	}
 }
 
 // singly adds a deletion of each row to a batch that deletes the whole partition.
@@ -63,14 +123,20 @@ func (c loadCheck) checkElements(key int) {
 	}
 }
 
-// checkRows is part of I57: no loaded row has Own, and each journal entry names the stored version of a row.
+// checkRows is part of I57: no loaded row has Own, recent rows have journal entries, and each journal entry names the stored version of a row.
 func (c loadCheck) checkRows() {
 	n, w := c.n, c.n.w
 	entries := journal.Writer{Keys: journal.Of(object.Slot(c.slot(c.part))), Hasher: merkle.NewHasher(merkle.Secret(w.secret))}
+	entries.Window = cmp.Or(w.plan.limits.DeadWindow, 17)
 	stored := map[uint64]bool{}
 	err := rows.Scan(n.store, object.AppendSlotKey(nil, c.slot(c.part)), object.AppendSlotKey(nil, c.slot(c.part+1)), func(key, row []byte) bool {
 		v, err := entries.StoredVersion(key, row, object.Stamp{})
 		stored[v.Hash] = true
+		if v.Latest > w.journals.purged[c.part] && len(key) > object.ScanKeyLen && c.audited() {
+			if entry, _ := n.store.Get(nil, entries.Change(nil, key, v.Hash, v.Latest).Key); entry == nil {
+				w.fail("I57 loaded", -1, "node %d has loaded the recent row %q without a journal entry", n.index, key)
+			}
+		}
 		var r object.KeyRow
 		if err != nil || len(key) > object.ScanKeyLen && r.DecodeRow(row) == nil && !r.Own.IsZero() {
 			w.fail("I57 loaded", -1, "node %d has loaded row %q with Own %v: %v", n.index, key, r.Own, err)

@@ -323,6 +323,7 @@ func (n *node) ready(p int) (more bool) {
 			part.Unasked(e.To)
 			continue
 		}
+		loadCheck{n, p}.sends(e.Message)
 		n.outbox.add(e)
 	}
 	for i := range r.Events {
