@@ -11,7 +11,7 @@ import (
 // Status, and sets the pace. Begin, Continue, Sweep, Save and DropJournal are steps of the partition.
 type Auditor struct {
 	en          *env
-	steps       interface{ beginStep() }
+	steps       *Partition
 	conductor   *conductor
 	participant *participant
 

@@ -15,8 +15,7 @@ type auditRecord struct {
 
 	token   uint64 // see audit.Reply; 0 until the next audit asks for it
 	unsaved bool
-	batch   uint64       // the latest that stores the record
-	before  audit.Record // that batch
+	batch   uint64 // the latest that stores the record
 }
 
 func (pl *placement) span() object.Span {
@@ -89,7 +88,7 @@ func (r *auditRecord) distrust() {
 func (r *auditRecord) put(record audit.Record) {
 	out := &r.en.out
 	out.put(r.key(), record.Append(nil))
-	r.before, r.Record, r.batch, r.unsaved = r.Record, record, out.applied, false
+	r.en.recordBefore, r.Record, r.batch, r.unsaved = r.Record, record, out.applied, false
 }
 
 // putAlone is put for a step that otherwise only deletes rows, so that a full disk accepts the batch.
@@ -101,7 +100,7 @@ func (r *auditRecord) putAlone(record audit.Record) {
 // rolledBack is for a batch that was not stored. It takes back the batch's progress, but never a distrust.
 func (r *auditRecord) rolledBack() {
 	if r.batch > r.en.out.applied {
-		r.Record, r.batch, r.unsaved = r.before, 0, true
+		r.Record, r.batch, r.unsaved = r.en.recordBefore, 0, true
 	}
 }
 

@@ -189,7 +189,7 @@ func (c *clearing) lacks(tr *transfers, at *piece, key []byte, k *object.RowKey,
 	}
 	// Every owner has had the tombstones up to the agreed mark, so they need not be sent.
 	theirs := object.KeyState{Forgotten: tr.mark.agreed}
-	theirs.Database = object.MaxOf(c.databases[k.Ref.DB], tr.tombstones[k.Ref.DB])
+	theirs.Database = object.MaxOf(c.databases[k.Ref.DB], tr.tombstones.of(k.Ref.DB))
 	if len(k.Sub) > 0 {
 		theirs.Row.Tombstone = at.clear
 		return tr.lacksElement(&theirs, k.Sub, own, its)
@@ -314,7 +314,7 @@ func (tr *transfers) deleteAll(now Time, t *transfer) {
 		tr.deleteRow(w.Key, w.Row)
 		tr.countMoved(t, 1, len(w.Key)+len(w.Row), false)
 	}
-	tr.tombstones, tr.leftover = [object.DBCount]object.Stamp{}, 0
+	tr.tombstones, tr.leftover = databaseTombstones{}, 0
 	tr.journal.remove(tr.journal.entries.All())
 	if tr.loaded.epoch != 0 {
 		loadPosition{}.put(tr.env)
@@ -331,7 +331,7 @@ func (tr *transfers) deleteRow(key, row []byte) {
 	if err != nil || k.Database || len(k.Sub) > 0 {
 		return
 	}
-	state := object.KeyState{Database: tr.tombstones[k.Ref.DB]}
+	state := object.KeyState{Database: tr.tombstones.of(k.Ref.DB)}
 	if err := state.Row.DecodeRow(row); err != nil {
 		return
 	}

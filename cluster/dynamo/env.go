@@ -21,7 +21,7 @@ type env struct {
 	votes       bool         // the voter may have an acceptor
 	led         bool         // this node has a ballot
 	halfLoaded  bool         // see Loading.Unfinished
-	leftover    object.DBSet // the other field of the rows of the databases
+	leftover    object.DBSet // DatabaseRow.Leftover of each database
 	out         output
 
 	place     placement
@@ -36,8 +36,8 @@ type env struct {
 	lost      lostRows
 	outOfSync outOfSync
 	underWay  *table // the operations of this node, for rowHost.Contended
-	// The rows of the databases, as stored. They are kept by field, since a DatabaseRow is a third larger than its Stamp.
-	tombstones [object.DBCount]object.Stamp
+
+	tombstones databaseTombstones
 }
 
 // setRing puts the partition into an epoch. r must have as many slots a partition as every ring before.
@@ -85,7 +85,7 @@ func (en *env) remember() error {
 
 // SetDatabaseRow takes over the row of a database that the driver has stored itself.
 func (en *env) SetDatabaseRow(db uint8, row object.DatabaseRow) {
-	en.tombstones[db] = row.Tombstone
+	en.tombstones.set(db, row.Tombstone)
 	en.leftover &^= object.DBSetOf(db)
 	if row.Leftover {
 		en.leftover |= object.DBSetOf(db)

@@ -85,17 +85,32 @@ func (hs *hintStore) drop(target object.NodeID, m *wire.Write) {
 type outOfSync struct {
 	nodes []object.NodeID
 
-	// A round may not repair what a node misses after the round has begun, so that node stays listed.
+	recent *recentlyMissed // nil until the first node is added
+}
+
+// recentlyMissed lists the nodes that stay out of sync after a round. It may not repair what a node misses after it has begun.
+type recentlyMissed struct {
 	sinceBegun  []object.NodeID // added since this node began to conduct its latest round
 	sinceJoined []object.NodeID // added since this node began to participate in the latest round
 }
 
 func (s *outOfSync) add(node object.NodeID) {
-	for _, list := range []*[]object.NodeID{&s.nodes, &s.sinceBegun, &s.sinceJoined} {
+	if s.recent == nil {
+		s.recent = new(recentlyMissed)
+	}
+	for _, list := range []*[]object.NodeID{&s.nodes, &s.recent.sinceBegun, &s.recent.sinceJoined} {
 		if at, ok := slices.BinarySearch(*list, node); !ok {
 			*list = slices.Insert(*list, at, node)
 		}
 	}
+}
+
+// recently returns lists that may be read or emptied.
+func (s *outOfSync) recently() *recentlyMissed {
+	if s.recent == nil {
+		return new(recentlyMissed)
+	}
+	return s.recent
 }
 
 // retain removes the nodes for which keep returns false.

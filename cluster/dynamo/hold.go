@@ -78,7 +78,7 @@ func (hs *holds) give(h *hold, keys []keyID) {
 	for _, k := range keys {
 		hs.owners[k] = h
 		if db := k.Database(); !slices.ContainsFunc(h.databases, func(d lockedDatabase) bool { return d.db == db }) {
-			h.databases = append(h.databases, lockedDatabase{db, hs.tombstones[db]})
+			h.databases = append(h.databases, lockedDatabase{db, hs.tombstones.of(db)})
 		}
 	}
 	h.ticket.keys = append(h.ticket.keys, keys...)
@@ -89,7 +89,7 @@ func (hs *holds) give(h *hold, keys []keyID) {
 // flushed reports whether a flush has cleared keys of a hold since they were locked. A flush takes no locks, so the transaction must begin
 // again: it could write the old data above the tombstone. An entry is safe, since its stamp reached this node's clock before the flush.
 func (hs *holds) flushed(h *hold) bool {
-	return slices.ContainsFunc(h.databases, func(d lockedDatabase) bool { return d.tombstone != hs.tombstones[d.db] })
+	return slices.ContainsFunc(h.databases, func(d lockedDatabase) bool { return d.tombstone != hs.tombstones.of(d.db) })
 }
 
 // end ends a hold, which may be nil. Its keys are free in the next pass.

@@ -129,8 +129,8 @@ func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp) {
 				p.putPurged(db, stamp)
 			case dbs.Has(db):
 				p.putDatabase(db, stamp)
-			case j.DropsRows && !p.tombstones[db].IsZero():
-				p.putPurged(db, p.tombstones[db])
+			case j.DropsRows && !p.tombstones.of(db).IsZero():
+				p.putPurged(db, p.tombstones.of(db))
 			}
 		}
 	}

@@ -31,7 +31,7 @@ type leftovers struct {
 
 // appendCanonical appends what is hashed of a row; nothing when nothing of it is left.
 func (l *leftovers) appendCanonical(dst, key []byte, k *object.RowKey, row []byte) ([]byte, error) {
-	database, forgotten := l.env.tombstones[k.Ref.DB], l.env.purgedOf(k.Ref.Name)
+	database, forgotten := l.env.tombstones.of(k.Ref.DB), l.env.purgedOf(k.Ref.Name)
 	switch {
 	case k.Database:
 		var d object.DatabaseRow

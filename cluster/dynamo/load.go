@@ -24,7 +24,7 @@ var (
 // Loading is the core's part in a load, on the new owner and on the source. Package load moves the rows, outside the partition's lock.
 type Loading struct {
 	tr    *transfers
-	steps interface{ beginStep() }
+	steps *Partition
 }
 
 // LoadHead is the state of a source on which its stored rows depend.
@@ -75,7 +75,7 @@ func (l *Loading) Offer(epoch ring.Epoch, rows, bytes int) (LoadOffer, error) {
 	}
 	tr.stats.MovedOut += uint64(rows)
 	tr.stats.MovedBytesOut += uint64(bytes)
-	head := LoadHead{Clock: tr.host.Now(), Agreed: tr.mark.agreed, Purged: tr.mark.used, Databases: tr.tombstones, Unaudited: !tr.record.Audited}
+	head := LoadHead{Clock: tr.host.Now(), Agreed: tr.mark.agreed, Purged: tr.mark.used, Databases: tr.tombstones.all(), Unaudited: !tr.record.Audited}
 	return LoadOffer{Head: head, Span: tr.place.span(), Version: tr.version}, nil
 }
 
@@ -91,7 +91,7 @@ func (l *Loading) Begin(now Time) (LoadAttempt, error) {
 	}
 	tr.version++
 	a := LoadAttempt{
-		Ring: tr.place.ring, Partition: tr.place.number, Rest: tr.place.span(), Resumes: tr.halfLoaded, Databases: tr.tombstones,
+		Ring: tr.place.ring, Partition: tr.place.number, Rest: tr.place.span(), Resumes: tr.halfLoaded, Databases: tr.tombstones.all(),
 		Journal: tr.journal.entries, version: tr.version,
 	}
 	if a.Resumes {
@@ -118,7 +118,7 @@ func (l *Loading) Store(now Time, a *LoadAttempt, b *LoadBatch) error {
 	tr.out.undo.move = &moved{t: tr.active, now: now}
 	if b.Head != nil {
 		l.adopt(b.Head)
-		a.Databases = tr.tombstones
+		a.Databases = tr.tombstones.all()
 	}
 	tr.countMoved(tr.active, b.Rows, b.Bytes, true)
 	for _, w := range b.Writes {

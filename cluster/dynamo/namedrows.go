@@ -70,7 +70,7 @@ func (n *namedRows) version(key []byte) (v journal.Version, row []byte, err erro
 		row, err = n.get(key, &k)
 	}
 	if err == nil {
-		v, err = n.en.journal.entries.StoredVersion(key, row, n.en.tombstones[k.Ref.DB])
+		v, err = n.en.journal.entries.StoredVersion(key, row, n.en.tombstones.of(k.Ref.DB))
 	}
 	return v, row, err
 }
@@ -82,7 +82,7 @@ func (n *namedRows) sent(key []byte, k *object.RowKey) ([]byte, error) {
 	if err != nil || row == nil {
 		return nil, err
 	}
-	database := n.en.tombstones[k.Ref.DB]
+	database := n.en.tombstones.of(k.Ref.DB)
 	if len(k.Sub) > 0 {
 		var e object.ElementRow
 		if err := e.DecodeRow(row); err != nil || !object.MaxOf(database, n.decoded.Tombstone).Before(e.Stamp) {

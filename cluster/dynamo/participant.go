@@ -83,7 +83,7 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 			return roundRefused
 		}
 		g = &joinedRound{by: from, round: q.round, fromStart: q.stage == stageSettle}
-		pt.round, pt.outOfSync.sinceJoined = g, nil
+		pt.round, pt.outOfSync.recently().sinceJoined = g, nil
 	}
 	if g.question != number {
 		g.question, g.before, g.askedAt = number, pt.out.lastID, pt.host.Now()
@@ -113,7 +113,7 @@ func (pt *participant) perform(now Time, from object.NodeID, number uint64, q *q
 		if m := (mark{agreed: q.mark, used: pt.mark.used, before: pt.mark.before, floor: q.floor, epoch: pt.place.ring.Epoch(), drained: pt.mark.drained}); m != pt.mark {
 			pt.putMark(m)
 			pt.place.since = max(pt.place.since, m.epoch)
-			pt.outOfSync.nodes, g.batch = slices.Clone(pt.outOfSync.sinceJoined), pt.out.applied
+			pt.outOfSync.nodes, g.batch = slices.Clone(pt.outOfSync.recently().sinceJoined), pt.out.applied
 			pt.out.hold(pt.out.applied, held{}) // so that the driver tells when it is durable
 		}
 		done = pt.opts.passCheckpoint(q, &pt.place)

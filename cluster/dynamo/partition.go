@@ -162,11 +162,11 @@ func (p *Partition) connect(host Host, opts *Options) {
 }
 
 // DatabaseTombstone returns the tombstone of a database, as stored.
-func (p *Partition) DatabaseTombstone(db uint8) object.Stamp { return p.tombstones[db] }
+func (p *Partition) DatabaseTombstone(db uint8) object.Stamp { return p.tombstones.of(db) }
 
 // DatabaseRow returns the row of a database, as stored; zero for none.
 func (p *Partition) DatabaseRow(db uint8) object.DatabaseRow {
-	return object.DatabaseRow{Tombstone: p.tombstones[db], Leftover: p.leftover.Has(db)}
+	return object.DatabaseRow{Tombstone: p.tombstones.of(db), Leftover: p.leftover.Has(db)}
 }
 
 // Batch returns the next batch's number, for one that the driver has stored itself: all batches of a partition are counted

@@ -9,7 +9,7 @@ import (
 // PrefetchFields prefetches the fields that reads and writes of clients touch. A thousand partitions take turns, so a step would wait for each
 // of their cache lines in turn. It reads nothing, so it needs no mutex.
 func (p *Partition) PrefetchFields() {
-	prefetch.At(p, int(unsafe.Offsetof(p.tombstones)+unsafe.Sizeof(p.tombstones[0])))
+	prefetch.At(p, int(unsafe.Sizeof(p.env)))
 	prefetch.At(&p.coord, int(unsafe.Offsetof(p.source)-unsafe.Offsetof(p.coord)))
 }
 

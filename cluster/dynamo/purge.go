@@ -23,7 +23,7 @@ func (p *Partition) BeginPurge() {
 	late := p.windowAt(p.host.Now().Millis() - 2*int64(p.opts.Limits.CacheGrace/Millisecond))
 	switch {
 	case p.alone && p.leftover != 0:
-		p.transfers.beginPurge(&flushes{p.leftover, p.tombstones})
+		p.transfers.beginPurge(&flushes{p.leftover, p.tombstones.all()})
 	case !p.alone && p.opts.HasCache() && p.purged() < late && !p.place.changes(): // a new owner may have loaded what the tombstones cover
 		p.transfers.beginPurge(nil)
 	}
@@ -82,8 +82,8 @@ func (tr *transfers) purgeSome(t *transfer) {
 		return
 	}
 	for db := range t.flushes.dbs.All() {
-		if tr.tombstones[db] == t.flushes.tombstones[db] { // else it was flushed again meanwhile
-			tr.putPurged(db, tr.tombstones[db])
+		if tr.tombstones.of(db) == t.flushes.tombstones[db] { // else it was flushed again meanwhile
+			tr.putPurged(db, tr.tombstones.of(db))
 		}
 	}
 }
@@ -153,7 +153,7 @@ func (s *sweep) purge(key []byte, k *object.RowKey, row []byte) error {
 	if bytes.Equal(owner, s.dropped) || en.alone { // a standalone node removes dead elements when it writes their key
 		return nil
 	}
-	if err := s.pass(owner, en.tombstones[k.Ref.DB]); err != nil {
+	if err := s.pass(owner, en.tombstones.of(k.Ref.DB)); err != nil {
 		return err
 	}
 	var e object.ElementRow
@@ -170,7 +170,7 @@ func (s *sweep) purge(key []byte, k *object.RowKey, row []byte) error {
 // purgeKey removes what may go of a key row, and of packed elements.
 func (s *sweep) purgeKey(key []byte, at *object.RowKey, row []byte) error {
 	en := s.env
-	k := object.KeyState{Database: en.tombstones[at.Ref.DB], Secret: &en.opts.Secret}
+	k := object.KeyState{Database: en.tombstones.of(at.Ref.DB), Secret: &en.opts.Secret}
 	if err := k.Row.DecodeRow(row); err != nil {
 		return err
 	}

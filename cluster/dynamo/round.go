@@ -168,7 +168,7 @@ func (cd *conductor) begin(now Time) {
 		r.stage = stageGather
 	}
 	r.unaudited, r.byJournal = !cd.record.Audited, cd.upgraded()
-	cd.round, cd.outOfSync.sinceBegun = r, nil
+	cd.round, cd.outOfSync.recently().sinceBegun = r, nil
 	cd.enter(now, r.stage)
 }
 
@@ -191,7 +191,7 @@ func (cd *conductor) enter(now Time, s roundStage) {
 		cd.stats.Rounds++
 		if len(r.owners) == len(cd.place.ids)-1 && !cd.needsAudit {
 			cd.inSync = true
-			cd.outOfSync.retain(func(id object.NodeID) bool { return slices.Contains(cd.outOfSync.sinceBegun, id) })
+			cd.outOfSync.retain(func(id object.NodeID) bool { return slices.Contains(cd.outOfSync.recently().sinceBegun, id) })
 		}
 		if r.purges {
 			cd.stats.RoundsForgot++

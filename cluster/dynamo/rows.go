@@ -16,7 +16,7 @@ type rowHost struct {
 	*env
 }
 
-func (h *rowHost) Database(db uint8) object.Stamp  { return h.tombstones[db] }
+func (h *rowHost) Database(db uint8) object.Stamp  { return h.tombstones.of(db) }
 func (h *rowHost) Contended(ref object.KeyRef) int { return h.underWay.spare(ref) }
 func (h *rowHost) Standalone() bool                { return h.alone }
 func (h *rowHost) OnlyReplica() bool               { return h.single }
@@ -92,7 +92,7 @@ func (en *env) loadView(x *Execution, s *rows.Scratch, slot object.Slot, rs *obj
 
 // putDatabase raises the tombstone of a database to what a peer knows.
 func (en *env) putDatabase(db uint8, tombstone object.Stamp) {
-	if !en.tombstones[db].Before(tombstone) {
+	if !en.tombstones.of(db).Before(tombstone) {
 		return
 	}
 	en.out.ready.Clears |= object.DBSetOf(db)

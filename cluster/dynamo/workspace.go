@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/internal/journal"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -40,7 +41,8 @@ type stepMemory struct {
 	free   []*operation      // for reuse
 	shared bool              // it is a Workspace's. There are few of those, so they may keep more
 
-	entryBytes journal.Buffer
+	entryBytes   journal.Buffer
+	recordBefore audit.Record // see auditRecord.rolledBack
 
 	retired []*Request       // the peers' requests that this step has answered
 	spare   []*requestMemory // for the next requests of peers
