@@ -22,11 +22,12 @@ import (
 
 // hamlet is a set of nodes with keepers, whose ring changes. Each message is delivered at once, by a goroutine of its own.
 type hamlet struct {
-	t     *testing.T
-	mu    sync.Mutex
-	homes map[object.NodeID]*cottage
-	out   sync.WaitGroup
-	tune  func(*Options) // may be nil
+	t      *testing.T
+	mu     sync.Mutex
+	homes  map[object.NodeID]*cottage
+	out    sync.WaitGroup
+	closed bool           // under mu: messages are lost
+	tune   func(*Options) // may be nil
 }
 
 type cottage struct {
@@ -45,7 +46,7 @@ func (h *cottage) Send(to object.NodeID, m wire.Message) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	there := v.homes[to]
-	if there == nil {
+	if there == nil || v.closed {
 		return false
 	}
 	m, err := wire.Decode(wire.AppendFrame(nil, m))
@@ -163,6 +164,9 @@ func (v *hamlet) close() {
 	for _, h := range v.homes {
 		h.keeper.Close()
 	}
+	v.mu.Lock()
+	v.closed = true
+	v.mu.Unlock()
 	v.out.Wait()
 	for _, h := range v.homes {
 		if h.node != nil {

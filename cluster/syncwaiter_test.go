@@ -26,6 +26,8 @@ func (s slowSyncStore) Apply(ws []object.Write) (object.Commit, error) {
 	return slowSyncCommit{c, s.synced}, err
 }
 
+func (s slowSyncStore) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
+
 func TestSyncDelaysOnlyItsPartition(t *testing.T) {
 	store := slowSyncStore{newHeldStore(), &heldCommit{done: make(chan struct{})}}
 	n, sent := amongSilent(t, store)
