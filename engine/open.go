@@ -80,6 +80,7 @@ func Open(dir string, o Options) (*Store, error) {
 	}
 	s.onPoke(s.retired, s.removeLogs)
 	s.wg.Go(func() { s.newReclaimer().run(ctx) })
+	s.wg.Go(func() { runFlatten(ctx, s) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })

@@ -1,0 +1,75 @@
+package engine
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Writes in the order of their keys make a staircase in level 0: each table overlaps only the previous table, and so adds a sublevel.
+// Pebble stops writes by the number of sublevels, but compacts only where many tables cover one key.
+
+const (
+	// staircaseSteps is the number of sublevels from which a staircase is compacted. It is below the number that delays flushes.
+	staircaseSteps = l0Compaction * 3 / 2
+	staircaseTick  = 250 * time.Millisecond
+)
+
+// runFlatten compacts staircases until ctx ends.
+func runFlatten(ctx context.Context, s *Store) {
+	s.sublevels.Store(s.db.Metrics().Levels[0].Sublevels)
+	for seen := int32(0); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(staircaseTick):
+		}
+		sublevels := s.sublevels.Load()
+		if sublevels != seen && sublevels >= staircaseSteps && cmp.Or(s.tables.usable(), s.fs.CanCreate()) == nil {
+			if err := flatten(ctx, s.db); err != nil && ctx.Err() == nil {
+				s.complain.say("compact level 0: " + oneLine(err))
+			}
+		}
+		seen = sublevels
+	}
+}
+
+// flatten compacts the highest staircase. One key is enough, because Pebble adds all tables of level 0 that are connected with it.
+func flatten(ctx context.Context, db *pebble.DB) error {
+	levels, err := db.SSTables()
+	if err != nil {
+		return err
+	}
+	key := topStep(levels[0])
+	if key == nil {
+		return nil
+	}
+	return db.Compact(ctx, key, append(bytes.Clone(key), 0), false)
+}
+
+// topStep returns the first key of the table in the highest sublevel; nil if that sublevel is low.
+// A table that overlaps one table for each sublevel is left to Pebble.
+func topStep(tables []pebble.SSTableInfo) (key []byte) {
+	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int { return cmp.Compare(a.LargestSeqNum, b.LargestSeqNum) })
+	heights, top := make([]int, len(tables)), staircaseSteps-1
+	for i := range tables {
+		first, last, overlaps := tables[i].Smallest.UserKey, tables[i].Largest.UserKey, 1
+		for j := range i {
+			older := &tables[j]
+			if bytes.Compare(older.Smallest.UserKey, last) > 0 || bytes.Compare(first, older.Largest.UserKey) > 0 {
+				continue
+			}
+			heights[i] = max(heights[i], heights[j])
+			overlaps++
+		}
+		heights[i]++
+		if heights[i] > top && overlaps < heights[i] {
+			key, top = first, heights[i]
+		}
+	}
+	return key
+}
