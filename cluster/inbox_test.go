@@ -52,6 +52,7 @@ func amongSilent(t *testing.T, store Store) (*Node, outbox) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	saveAuditRecords(n)
 	t.Cleanup(n.Close)
 	return n, sent
 }

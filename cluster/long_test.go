@@ -39,6 +39,7 @@ func TestElementsOfALongHash(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	saveAuditRecords(n)
 	defer n.Close()
 	b := &bench{t: t, node: n}
 	for _, size := range []int{rows.LongElements, rows.LongElements + 1, 2000} {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -26,6 +27,7 @@ func silent(t *testing.T, store Store, replicas int, timeout time.Duration, rais
 	if err != nil {
 		t.Fatal(err)
 	}
+	saveAuditRecords(n)
 	return n
 }
 
@@ -199,4 +201,16 @@ func TestAnswerHeldBackForTheDisk(t *testing.T) {
 		}
 		n.Finish([]*Call{c})
 	})
+}
+
+// saveAuditRecords does the writes that a new node would do in the background, so that a test can hold back the store's commits.
+func saveAuditRecords(n *Node) {
+	node := maintainedNode{view: n.view, partitions: n.partitions, log: n.log}
+	for i := range n.partitions {
+		node.Lock(i, func(p maintain.Partition) {
+			if p.Core().Audit.Status().Unsaved {
+				p.Step(func(dynamo.Time) { p.Core().Audit.Save() })
+			}
+		})
+	}
 }

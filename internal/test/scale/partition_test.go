@@ -24,7 +24,7 @@ func TestLargePartition(t *testing.T) {
 	c := startCluster(t, 3, valueBytes, "--partition.slots", strconv.Itoa(slots), "--memory.limit", strconv.Itoa(memoryMB)+"mb",
 		"--repair.interval", "30s", "--rebalance", "manual", "--transfer.rate", "off")
 	tags := firstTags(slots)
-	c.tag, c.patience = func(key int) string { return tags[key*slots/keys] }, 30*time.Minute // slot by slot, which saves compactions
+	c.tag, c.patience = func(key int) string { return tags[key*slots/keys^key&1] }, 30*time.Minute // two slots at a time, which saves compactions
 	c.phase("load", func() { c.write(c.Nodes[0], keys, 1) })
 
 	w := writer{c: c, keys: keys, rate: harness.Number(t, "RATE", 2000, 0), replies: map[int]string{}}
