@@ -14,9 +14,6 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-// markWindow is the step by which the purge watermark rises.
-const markWindow = 1 << 17 * time.Millisecond
-
 // TestAudit removes a row from the store of one of three nodes, and leaves its journal and its counts as they are. An audit repairs the row
 // and corrects the counts. The full form first shows that a repair does not find the row, and ends with an unaudited node.
 func TestAudit(t *testing.T) {
@@ -28,7 +25,7 @@ func TestAudit(t *testing.T) {
 	setAtAll(t, node, keys)
 	awaitMetric(t, node, "rondo_audit_partitions_unaudited", 0)
 	if !testing.Short() {
-		<-time.After(markWindow - time.Duration(time.Now().UnixNano())%markWindow) // a missing row counts as lost once it is below the mark
+		harness.AwaitPurgeWindow(time.Now()) // a missing row counts as lost once it is below the mark
 		admin(t, node, "repair", "--watch")
 	}
 	removeRow(t, ring, node, "row:1")

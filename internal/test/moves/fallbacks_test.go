@@ -12,9 +12,6 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-// purgeWindow is the period in which a cluster purges, in ms: a repair purges the keys that were deleted in periods that have ended.
-const purgeWindow = 1 << 17
-
 // outage is a cluster with the nearest fallbacks, whose last node fails.
 type outage struct {
 	*harness.Ring
@@ -103,7 +100,7 @@ func TestPurgeWhileANodeIsDown(t *testing.T) {
 	}
 	o.each(first, keys, "DEL deleted:#", ":")
 	deleted := time.Now().Add(5 * time.Second) // clocks may be ahead, and all nodes must see the failure
-	<-time.After(time.Until(time.UnixMilli((deleted.UnixMilli()/purgeWindow + 1) * purgeWindow)))
+	harness.AwaitPurgeWindow(deleted)
 	purged := o.repair()
 	if purged < partitions/4 || purged > partitions*3/4 {
 		t.Fatalf("%d of %d partitions have purged, want about half", purged, partitions)

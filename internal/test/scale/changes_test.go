@@ -11,11 +11,7 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-const (
-	changedKeys = 5000
-	// purgeWindow is the span of time whose tombstones and journal entries are purged together.
-	purgeWindow = 1 << 17 * time.Millisecond
-)
+const changedKeys = 5000
 
 // cost is what all nodes of a cluster have used.
 type cost struct {
@@ -31,7 +27,7 @@ func TestWorkFollowsChanges(t *testing.T) {
 	}
 	keys := harness.Number(t, "KEYS", 50_000, 0)
 	small, large := loadedCluster(t, keys), loadedCluster(t, 10*keys)
-	<-time.After(purgeWindow + time.Second - time.Duration(time.Now().UnixNano())%purgeWindow)
+	harness.AwaitPurgeWindow(time.Now())
 	for _, c := range []*cluster{small, large} {
 		c.admin("repair", "--watch")
 		c.quiet()

@@ -23,8 +23,7 @@ func TestJoinCost(t *testing.T) {
 		"--rebalance", "manual", "--transfer.rate", "off")
 	c.write(c.Nodes[0], keys, 1)
 	if harness.Number(t, "AGED", 1, 0) == 1 {
-		const window = 1 << 17 // ms between two watermarks
-		<-time.After(time.Duration(window-time.Now().UnixMilli()%window)*time.Millisecond + time.Second)
+		harness.AwaitPurgeWindow(time.Now())
 		c.admin("repair", "--watch")
 	}
 	added := c.plan()

@@ -17,7 +17,7 @@ func TestRates(t *testing.T) {
 	}
 	keys := harness.Number(t, "KEYS", 200_000, 0)
 	c := startCluster(t, 3, harness.Number(t, "VALUE", 1000, 0),
-		"--partition.slots", "256", // so that rows cost more than partitions do, as on a large node
+		"--partition.slots", "1024", // so that rows cost more than partitions do, as on a large node
 		"--memory.limit", "256mb", "--repair.interval", "off", "--transfer.rate", "off", "--scrub.rate", "off", "--hints.window", "1s")
 	first, last := c.Nodes[0], c.Nodes[2]
 	c.write(first, keys, 1)
@@ -42,7 +42,9 @@ func TestRates(t *testing.T) {
 	repair := func() { c.admin("repair", "--watch") }
 
 	measure("scrub", 3*keys, func() { c.admin("scrub", "--watch") })
-	measure("repair after a start", 3*keys, repair)
+	measure("audit", 3*keys, func() { c.admin("audit", "--watch") })
+	harness.AwaitPurgeWindow(time.Now()) // so that the rows are old when they move, as on a large node
+	measure("repair after the load", 3*keys, repair)
 	measure("repair without changes", 3*keys, repair)
 
 	// The first writes use up hints.window. So the paused node gets the second ones by repair only.
@@ -59,7 +61,6 @@ func TestRates(t *testing.T) {
 	t.Logf("%.0f rows were sent for %d that differed", c.metric("rondo_core_moved_in_rows_total", c.Nodes...), differing)
 	c.check(last, "ONE", differing, 3)
 	c.write(first, differing, 1)
-
 	c.quiet()
 
 	old, before := c.Nodes, c.cpu(c.Nodes...)
