@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,11 +22,10 @@ check the counts of keys. A repair compares only recent changes. The nodes audit
 automatically once every scrub.interval, at scrub.rate.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !statusOnly {
-				if _, err := o.client().Post(cmd.Context(), "/admin/audit", request); err != nil {
-					return err
-				}
+				return o.runAudit(cmd.Context(), request)
 			}
-			return o.showAudit(cmd.Context())
+			_, err := o.showAudit(cmd.Context())
+			return err
 		},
 	}
 	cmd.Flags().IntSliceVar(&request.Partitions, "partition", nil, "only this partition; may be given again")
@@ -34,19 +34,44 @@ automatically once every scrub.interval, at scrub.rate.`,
 	return o.bind(cmd, false, true)
 }
 
-func (o *adminFlags) showAudit(ctx context.Context) error {
+var errAuditIncomplete = errors.New("the audit is incomplete; run it again when rondo admin ring status shows that all nodes are up and no data moves")
+
+func (o *adminFlags) runAudit(ctx context.Context, request adminapi.RepairRequest) error {
+	before, _, err := decode[adminapi.AuditStatus](o.client().Get(ctx, "/admin/audit"))
+	if err == nil {
+		_, err = o.client().Post(ctx, "/admin/audit", request)
+	}
+	if err != nil {
+		return err
+	}
+	after, err := o.showAudit(ctx)
+	if err == nil && o.watch && (after.Silent > 0 || incompleteAudits(after) > incompleteAudits(before)) {
+		return errAuditIncomplete
+	}
+	return err
+}
+
+func incompleteAudits(p *adminapi.AuditStatus) (sum uint64) {
+	for i := range p.Nodes {
+		sum += p.Nodes[i].Incomplete
+	}
+	return sum
+}
+
+// showAudit returns the last status that it has printed.
+func (o *adminFlags) showAudit(ctx context.Context) (*adminapi.AuditStatus, error) {
 	for wasIdle := false; ; {
 		p, body, err := decode[adminapi.AuditStatus](o.client().Get(ctx, "/admin/audit"))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		// The nodes answer at different moments, and a replica counts its keys after the primary has finished.
 		idle := !slices.ContainsFunc(p.Nodes, func(a adminapi.NodeAudit) bool { return a.Left > 0 })
 		if err := o.printProgress(body, auditTable(p)); err != nil || !o.watch || idle && wasIdle {
-			return err
+			return p, err
 		}
 		if err := pause(ctx); err != nil {
-			return err
+			return nil, err
 		}
 		wasIdle = idle
 	}

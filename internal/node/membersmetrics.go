@@ -45,7 +45,7 @@ func coreFigures(n *cluster.Node, s cluster.Stats) []figure {
 		figureOf("moved_out_bytes", "Bytes of rows that other nodes copied, or that were handed over to them.", s.MovedBytesOut),
 		figureOf("corrupt", "Rows that could not be merged or read.", s.Corrupt),
 		figureOf("repairs", "Partitions whose replicas this node has compared and brought level.", s.Rounds),
-		figureOf("repairs_complete", "Repairs in which all members took part, so that what is dead could go.", s.RoundsForgot),
+		figureOf("repairs_complete", "Repairs that reached all the nodes that a purge needs.", s.RoundsForgot),
 		figureOf("repairs_given_up", "Repairs that could not go on.", s.RoundsGivenUp),
 		figureOf("journal_entries_read", "Journal entries that repairs and moves have read.", s.JournalRead),
 		figureOf("forgotten", "Dead rows removed after repairs.", s.Forgotten),

@@ -34,10 +34,13 @@ func TestAudit(t *testing.T) {
 	}
 
 	began, cpu := time.Now(), ringCPU(ring)
-	out := admin(t, node, "audit", "--watch")
+	out, err := node.Run("admin", "audit", "--watch")
 	t.Logf("the audit of %d keys took %v, and %v of CPU on all nodes:\n%s", keys, time.Since(began), ringCPU(ring)-cpu, out)
-	for tries := 0; metric(t, node, "rondo_audit_keys_repaired_total") == 0 && strings.Contains(out, "incomplete") && tries < 5; tries++ {
-		out = admin(t, node, "audit", "--watch") // an overloaded machine made a node seem down
+	for tries := 0; err != nil && strings.Contains(string(out), "audit is incomplete") && tries < 5; tries++ {
+		out, err = node.Run("admin", "audit", "--watch") // an overloaded machine made a node seem down
+	}
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 	awaitMetric(t, node, "rondo_audit_keys_repaired_total", 1)
 	awaitMetric(t, node, "rondo_audit_wrong_counts_total", 1)
@@ -58,6 +61,9 @@ func TestAudit(t *testing.T) {
 		if got := harness.Dial(t, node.Forward).Do("AT", "ONE", "GET", key); !strings.Contains(got, "value") {
 			t.Errorf("the node by itself has %s = %q", key, got)
 		}
+	}
+	if out, err := node.Run("admin", "audit", "--watch"); err == nil || !strings.Contains(string(out), "audit is incomplete") {
+		t.Errorf("an audit without the other nodes: %v\n%s", err, out)
 	}
 }
 
