@@ -36,7 +36,7 @@ func TestAudit(t *testing.T) {
 	began, cpu := time.Now(), ringCPU(ring)
 	out, err := node.Run("admin", "audit", "--watch")
 	t.Logf("the audit of %d keys took %v, and %v of CPU on all nodes:\n%s", keys, time.Since(began), ringCPU(ring)-cpu, out)
-	for tries := 0; err != nil && strings.Contains(string(out), "audit is incomplete") && tries < 5; tries++ {
+	for tries := 0; err != nil && strings.Contains(err.Error(), "audit is incomplete") && tries < 5; tries++ {
 		out, err = node.Run("admin", "audit", "--watch") // an overloaded machine made a node seem down
 	}
 	if err != nil {
@@ -62,7 +62,7 @@ func TestAudit(t *testing.T) {
 			t.Errorf("the node by itself has %s = %q", key, got)
 		}
 	}
-	if out, err := node.Run("admin", "audit", "--watch"); err == nil || !strings.Contains(string(out), "audit is incomplete") {
+	if out, err := node.Run("admin", "audit", "--watch"); err == nil || !strings.Contains(err.Error(), "audit is incomplete") {
 		t.Errorf("an audit without the other nodes: %v\n%s", err, out)
 	}
 }

@@ -62,8 +62,9 @@ func (c *cluster) phase(name string, work func()) {
 func (c *cluster) replaceLast() {
 	added, last := c.Join(c.t, "added", c.options), c.Nodes[2]
 	c.await("a plan", func() string {
-		if out, err := c.Nodes[0].Run("admin", "ring", "plan", "--replace", last.Clients+"="+added.Clients); err != nil {
-			return string(out)
+		_, err := c.Nodes[0].Run("admin", "ring", "plan", "--replace", last.Clients+"="+added.Clients)
+		if err != nil {
+			return err.Error()
 		}
 		return ""
 	})
