@@ -78,9 +78,12 @@ func Open(dir string, o Options) (*Store, error) {
 	if o.Lend != nil && s.cache != nil {
 		s.endLoan = o.Lend(s.cache)
 	}
-	s.onPoke(s.retired, s.removeLogs)
+	s.onPoke(s.retired, func() {
+		s.fs.EvictUnneeded(s.pause)
+		s.fs.RemoveUnneeded()
+	})
 	s.wg.Go(func() { s.newReclaimer().run(ctx) })
-	s.wg.Go(func() { runFlatten(ctx, s) })
+	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.fs.CanCreate, s.complain.say}.run(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })
@@ -347,7 +350,7 @@ func (s *Store) begin() error {
 		return err
 	}
 	s.fs.Kept().Release(first)
-	return errors.Join(s.openLong(), s.loadLost(), dropStaleSides(s))
+	return errors.Join(s.openLong(), s.loadLost(), s.dropStaleSides())
 }
 
 // release gives back what a failed Open holds.

@@ -124,9 +124,3 @@ func (w *writeBuffer) forget(set stripeSet) {
 	}
 	w.room.Broadcast()
 }
-
-// removeLogs removes the logs that are no longer needed.
-func (s *Store) removeLogs() {
-	s.fs.EvictUnneeded(s.pause)
-	s.fs.RemoveUnneeded()
-}

@@ -8,7 +8,7 @@ import (
 
 // dropStaleSides deletes all side rows, unless the identity says that they were written along with every data row. Older builds reset that flag,
 // and a copy begins without it.
-func dropStaleSides(s *Store) error {
+func (s *Store) dropStaleSides() error {
 	if s.id.get().Sides {
 		return nil
 	}

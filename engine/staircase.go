@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -19,19 +20,27 @@ const (
 	staircaseTick  = 250 * time.Millisecond
 )
 
-// runFlatten compacts staircases until ctx ends.
-func runFlatten(ctx context.Context, s *Store) {
-	s.sublevels.Store(s.db.Metrics().Levels[0].Sublevels)
+// flattener compacts staircases.
+type flattener struct {
+	tables    *tableSet
+	sublevels *atomic.Int32 // after the last flush
+	canWrite  func() error
+	complain  func(string)
+}
+
+// run returns when ctx ends.
+func (f flattener) run(ctx context.Context) {
+	f.sublevels.Store(f.tables.db.Metrics().Levels[0].Sublevels)
 	for seen := int32(0); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(staircaseTick):
 		}
-		sublevels := s.sublevels.Load()
-		if sublevels != seen && sublevels >= staircaseSteps && cmp.Or(s.tables.usable(), s.fs.CanCreate()) == nil {
-			if err := flatten(ctx, s.db); err != nil && ctx.Err() == nil {
-				s.complain.say("compact level 0: " + oneLine(err))
+		sublevels := f.sublevels.Load()
+		if sublevels != seen && sublevels >= staircaseSteps && cmp.Or(f.tables.usable(), f.canWrite()) == nil {
+			if err := flatten(ctx, f.tables.db); err != nil && ctx.Err() == nil {
+				f.complain("compact level 0: " + oneLine(err))
 			}
 		}
 		seen = sublevels

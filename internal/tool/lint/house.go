@@ -250,11 +250,10 @@ func Rondo() Rules {
 		MaxLines:   450,
 		MaxMethods: 60,
 		// This may only fall.
-		HeaderCallCeiling: 198,
+		HeaderCallCeiling: 197,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
-			"cluster.Node":                         68,
-			"cluster.partition":                    62,
+			"cluster.Node":                         66,
 			"cluster/dynamo.coordinator":           95,
 			"cluster/epoch.Machine":                74,
 			"cluster/rows.Key":                     64,
