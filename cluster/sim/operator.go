@@ -245,7 +245,8 @@ func (w *world) custody() {
 	}
 	for _, p := range w.doc.Moving {
 		list := w.ring.Moving(p)
-		if w.doc.Stage == ring.Copying && (slices.Contains(w.ring.Copiers(p), ring.NodeID(m.id)) || left(list) <= len(list)/2) {
+		awaited := slices.Concat(w.ring.Copiers(p), w.ring.Loaders(p))
+		if w.doc.Stage == ring.Copying && (slices.Contains(awaited, ring.NodeID(m.id)) || !w.doc.Loading && left(list) <= len(list)/2) {
 			w.tell(w.anybody(r), epoch.Command{Kind: epoch.CommandAbort})
 			return
 		}
