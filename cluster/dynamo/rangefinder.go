@@ -10,7 +10,7 @@ import (
 )
 
 // leavesInStep is into how many leaves the rows of one step are divided.
-const leavesInStep = 32
+const leavesInStep = 64
 
 // rangeFinder compares the stored rows of a range. It sends one hash for the rows of each step, and the hashes of their leaves only if the
 // peer's rows differ. The peer keeps no state, and answers each question in one step.

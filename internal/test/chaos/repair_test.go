@@ -12,11 +12,11 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-// TestRepair: one node's store loses a row of two thousand, and has an old version of as many, and nobody reads them. A repair brings it
-// level, and moves little more than that. Another one finds nothing to do.
+// TestRepair: one node's store loses a row of two thousand, and has an old version of as many, and nobody reads them. No journal names these
+// rows. An audit repairs them, and moves little more. Another audit finds nothing to do.
 func TestRepair(t *testing.T) {
 	keys := harness.Number(t, "REPAIR", 1_000_000, 40_000)
-	c := startClusterOf(t, 3, func(int) []string { return []string{"--repair.interval", "10s"} })
+	c := startClusterOf(t, 3, func(int) []string { return []string{"--scrub.rate", "off"} })
 	writeAll(t, c.nodes, keys)
 	away := c.nodes[2]
 	away.unable.Add(1)
@@ -33,18 +33,18 @@ func TestRepair(t *testing.T) {
 		return sum
 	}
 	before := moved()
-	took := c.repair(t)
+	took := c.audit(t)
 	bytes, all := moved()-before, float64(keys)*(hintValue+40)
 	t.Logf("%d rows lost and %d old of %d: level after %v, %.2f MB exchanged, %.2f %% of the data", lost, old, keys, took.Round(time.Millisecond), bytes/1e6, 100*bytes/all)
 	if bytes > 0.02*all {
 		t.Errorf("%.0f bytes exchanged for %d rows of %.0f bytes in all", bytes, lost+old, all)
 	}
 	before = moved()
-	took = c.repair(t)
+	took = c.audit(t)
 	if again := moved() - before; again > 0 {
 		t.Errorf("%.0f bytes exchanged where nothing differs", again)
 	}
-	t.Logf("a second repair took %v", took.Round(time.Millisecond))
+	t.Logf("a second audit took %v", took.Round(time.Millisecond))
 
 	for _, n := range c.nodes[:2] {
 		n.unable.Add(1)
@@ -104,22 +104,16 @@ func spoil(t *testing.T, dir string, every int) (lost, old int) {
 	return lost, old
 }
 
-// repair waits until all partitions have been repaired, and returns how long that took.
-func (c *cluster) repair(t *testing.T) time.Duration {
+// audit compares the rows of all partitions, and returns how long that took. It tries again if a busy machine has made a node seem down.
+func (c *cluster) audit(t *testing.T) time.Duration {
 	t.Helper()
-	repairs := func() (sum float64) {
-		for _, n := range c.nodes {
-			sum += c.metric(n, "rondo_core_repairs_total", "")
+	for began := time.Now(); ; {
+		out, err := c.admin(c.nodes[0], "audit --watch")
+		if err == nil {
+			return time.Since(began)
 		}
-		return sum
-	}
-	// The nodes go through the partitions in turn. Some rounds may have begun before.
-	const all = object.SlotCount/16 + 200
-	before, began := repairs(), time.Now()
-	for end := began.Add(5 * time.Minute); repairs()-before < all; <-time.After(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%.0f partitions are repaired after %v", repairs()-before, time.Since(began))
+		if time.Since(began) > 5*time.Minute {
+			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	return time.Since(began)
 }

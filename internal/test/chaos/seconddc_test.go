@@ -52,10 +52,10 @@ func TestSecondDatacenter(t *testing.T) {
 }
 
 // admin runs rondo admin on a node's host.
-func (x *expansion) admin(n *node, args string) (string, error) {
-	_, port := harness.HostPort(x.t, n.admin)
+func (c *cluster) admin(n *node, args string) (string, error) {
+	_, port := harness.HostPort(c.t, n.admin)
 	argv := slices.Concat(n.wrapper, []string{os.Getenv("RONDO_BIN"), "admin"}, strings.Fields(args), []string{"--addr", fmt.Sprintf("127.0.0.1:%d", port)})
-	ctx, cancel := context.WithTimeout(x.t.Context(), 5*readyWithin)
+	ctx, cancel := context.WithTimeout(c.t.Context(), 5*readyWithin)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, argv[0], argv[1:]...).CombinedOutput()
 	return string(out), err
