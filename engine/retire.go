@@ -24,9 +24,13 @@ func (s *Store) runDrain() {
 			return
 		case <-s.buffer.full:
 		}
-		due := cmp.Or(s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks), s.lull.due(&s.buffer, s.fs.Age()))
-		if s.disk.full.Load() && s.buffer.used() > 0 && time.Since(emptied) >= emptyEvery {
+		due := s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks)
+		switch {
+		case s.disk.exhausted(): // a flush begins a new log, and a log without space stops the store
+		case s.disk.full.Load() && s.buffer.used() > 0 && time.Since(emptied) >= emptyEvery:
 			due, emptied = stripesOf([]byte{0}, []byte{0xff}), time.Now()
+		default:
+			due = cmp.Or(due, s.lull.due(&s.buffer, s.fs.Age()))
 		}
 		if due != 0 {
 			if s.retire(due) != nil { // it has latched, or no files can be created
