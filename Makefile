@@ -64,7 +64,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
 CHECKS ?= ci sim mutants race upgrade crash full-disks large-nodes hostile acl certs differential clients console workers sentinel redis-benchmark \
-  collections streams siblings queue tracking moves recipes datacenters backups exports migrate monitoring churn bigdata growth ring \
+  collections streams siblings queue tracking moves recipes datacenters backups tiers exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
 CHECK_VARIABLES = $(foreach v,$(filter-out CHECKS AGAIN,$(sort $(.VARIABLES))),$(if $(findstring command,$(origin $v)),$v))
@@ -315,6 +315,12 @@ upgrade: ## upgrade a cluster under load; open old data
 backups: ## back up under load, with kills and damage
 	@.ci/tools seaweedfs
 	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -p 1 -timeout 20m -v ./internal/backup/repository $(BLACKBOX)/backups $(ARGS)
+
+# Tiered storage against SeaweedFS. The largest test needs 35 GB of disk (ARGS="-run Kills").
+.PHONY: tiers
+tiers: ## cold data in S3, with kills, outages and restores
+	@.ci/tools seaweedfs
+	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/tiers $(ARGS)
 
 .PHONY: exports
 exports: ## export RDB files, and load them into Redis and Valkey

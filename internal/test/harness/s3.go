@@ -6,11 +6,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,6 +31,7 @@ type S3 struct {
 	t       testing.TB
 	place   place
 	argv    []string
+	master  string // a URL
 	client  *minio.Client
 	running *proc.Process
 }
@@ -50,7 +53,7 @@ func StartS3(t testing.TB) *S3 {
 		t.Fatal(err)
 	}
 	s.argv = []string{weed, "-logtostderr", "server", "-dir", s.place.dir, "-ip", "127.0.0.1", "-ip.bind", "127.0.0.1", "-master.telemetry=false",
-		"-master.peers", "none", "-master.volumeSizeLimitMB", "1024", "-volume.max", "64", "-volume.minFreeSpace", "0",
+		"-master.peers", "none", "-master.volumeSizeLimitMB", "1024", "-volume.max", "128", "-volume.minFreeSpace", "0",
 		"-s3", "-s3.config", config, "-s3.port.iceberg", "0",
 		"-s3.localSocket", filepath.Join(s.place.dir, "s3.sock"), "-filer.localSocket", filepath.Join(s.place.dir, "filer.sock")}
 	ports := freePorts(t, 4) // SeaweedFS also uses each port + 10000
@@ -59,7 +62,7 @@ func StartS3(t testing.TB) *S3 {
 		// No flag moves this socket.
 		t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, ports[i]+10000)) })
 	}
-	s.Endpoint = "http://" + loopback(ports[0])
+	s.Endpoint, s.master = "http://"+loopback(ports[0]), "http://"+loopback(ports[1])
 	var err error
 	if s.client, err = minio.New(loopback(ports[0]), &minio.Options{Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Region: "us-east-1", MaxRetries: 1}); err != nil {
 		t.Fatal(err)
@@ -136,4 +139,48 @@ func (s *S3) FlipByte(key string) {
 	if _, err := s.client.PutObject(context.Background(), s.Bucket, key, bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{}); err != nil {
 		s.t.Fatal(err)
 	}
+}
+
+// Remove deletes an object.
+func (s *S3) Remove(key string) {
+	s.t.Helper()
+	if err := s.client.RemoveObject(context.Background(), s.Bucket, key, minio.RemoveObjectOptions{}); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// Unfinished returns the keys that begin with prefix and have an unfinished multipart upload.
+func (s *S3) Unfinished(prefix string) (keys []string) {
+	s.t.Helper()
+	for u := range s.client.ListIncompleteUploads(context.Background(), s.Bucket, prefix, true) {
+		if u.Err != nil {
+			s.t.Fatal(u.Err)
+		}
+		keys = append(keys, u.Key)
+	}
+	return keys
+}
+
+// KeepReclaiming frees the disk space of deleted objects every 20 seconds, until the test ends. It rewrites each volume of 1 GB in which
+// more than 30% is deleted. By itself SeaweedFS does that only every quarter of an hour.
+func (s *S3) KeepReclaiming() {
+	ctx := s.t.Context()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.master+"/vol/vacuum?garbageThreshold=0.3", nil)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var working sync.WaitGroup
+	s.t.Cleanup(working.Wait)
+	working.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(20 * time.Second):
+			}
+			if reply, err := http.DefaultClient.Do(request); err == nil { // the test may have killed the server
+				_ = reply.Body.Close()
+			}
+		}
+	})
 }
