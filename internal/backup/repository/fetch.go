@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/objectstore"
 	"github.com/rondokv/rondo/internal/statefile"
 )
 
@@ -43,7 +44,7 @@ func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, dir str
 		return err
 	}
 	err := each(ctx, m.Files, func(ctx context.Context, f backup.File) error {
-		return retry(ctx, func() error {
+		return objectstore.Retry(ctx, func() error {
 			to, err := os.OpenFile(filepath.Join(rows, f.Name), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 			if err != nil {
 				return err
@@ -66,8 +67,8 @@ func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, dir str
 // download copies a file to w, and checks it. It does not retry.
 func (r *Repository) download(ctx context.Context, f backup.File, w io.Writer, progress *meter) error {
 	key := fileKey(f.SHA256)
-	body, err := r.store.get(ctx, key)
-	if errors.Is(err, errAbsent) {
+	body, err := r.store.Get(ctx, key)
+	if errors.Is(err, objectstore.ErrAbsent) {
 		return &damageError{key, isMissing}
 	} else if err != nil {
 		return r.failed("read", key, err)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // Latest is the name by which Find returns the newest finished backup.
@@ -17,7 +19,7 @@ const Latest = "latest"
 // stored is a backup with its keys.
 type stored struct {
 	Backup
-	entries []entry
+	entries []objectstore.Entry
 	busy    bool // a member is at work, and may still write the record of a finished backup again
 }
 
@@ -46,13 +48,13 @@ func (r *Repository) scan(ctx context.Context, now time.Time) ([]*stored, error)
 	var all []*stored
 	byRef := map[string]*stored{}
 	for _, e := range entries {
-		ref, name, _ := strings.Cut(strings.TrimPrefix(e.key, backupsDir+"/"), "/")
+		ref, name, _ := strings.Cut(strings.TrimPrefix(e.Key, backupsDir+"/"), "/")
 		b, ok := parseRef(ref)
 		if !ok || !goodFileName.MatchString(name) {
 			continue // not of Rondo
 		}
 		if byRef[ref] == nil {
-			b.Began = e.modified.UTC() // for a backup without a readable record
+			b.Began = e.Modified.UTC() // for a backup without a readable record
 			byRef[ref] = &stored{Backup: b}
 			all = append(all, byRef[ref])
 		}
@@ -72,17 +74,17 @@ func (r *Repository) load(ctx context.Context, s *stored, now time.Time) error {
 	if errors.Is(err, ErrDamaged) {
 		s.Damage = err.Error()
 	}
-	if errors.Is(err, errAbsent) || errors.Is(err, ErrDamaged) {
+	if errors.Is(err, objectstore.ErrAbsent) || errors.Is(err, ErrDamaged) {
 		b, err = r.readRecord(ctx, s.Backup, begunName)
 	}
-	if err != nil && !errors.Is(err, errAbsent) && !errors.Is(err, ErrDamaged) {
+	if err != nil && !errors.Is(err, objectstore.ErrAbsent) && !errors.Is(err, ErrDamaged) {
 		return err
 	}
 	b.Damage = s.Damage
 	s.Backup = b
 	for _, e := range s.entries {
-		atWork := strings.HasSuffix(e.key, runningSuffix) || len(s.entries) == 1 && path.Base(e.key) == begunName
-		s.busy = s.busy || atWork && now.Sub(e.modified) < lease
+		atWork := strings.HasSuffix(e.Key, runningSuffix) || len(s.entries) == 1 && path.Base(e.Key) == begunName
+		s.busy = s.busy || atWork && now.Sub(e.Modified) < lease
 	}
 	s.Running = s.busy && !s.Finished
 	return nil
@@ -93,7 +95,7 @@ func (r *Repository) marks(ctx context.Context) (map[string]bool, error) {
 	entries, err := r.list(ctx, damagedDir)
 	marked := map[string]bool{}
 	for _, e := range entries {
-		if sum := strings.TrimPrefix(e.key, damagedDir+"/"); goodSum.MatchString(sum) {
+		if sum := strings.TrimPrefix(e.Key, damagedDir+"/"); goodSum.MatchString(sum) {
 			marked[sum] = true
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 const (
@@ -35,7 +37,7 @@ func (r *Repository) mark(ctx context.Context, key string) (*marker, error) {
 	}
 	ctx, m.stop = context.WithCancel(ctx)
 	m.done.Go(func() {
-		for sleep(ctx, beat) == nil {
+		for objectstore.Sleep(ctx, beat) == nil {
 			_ = m.renew(ctx)
 		}
 	})
@@ -78,8 +80,8 @@ func (r *Repository) prunes(ctx context.Context) (map[string]time.Time, error) {
 	entries, err := r.list(ctx, prunesDir)
 	all := map[string]time.Time{}
 	for _, e := range entries {
-		if goodID.MatchString(strings.TrimPrefix(e.key, prunesDir+"/")) {
-			all[e.key] = e.modified
+		if goodID.MatchString(strings.TrimPrefix(e.Key, prunesDir+"/")) {
+			all[e.Key] = e.Modified
 		}
 	}
 	return all, err
@@ -90,7 +92,7 @@ func (r *Repository) awaitPrunes(ctx context.Context) error {
 	waiting, err := r.prunes(ctx)
 	changed := time.Now()
 	for err == nil && len(waiting) > 0 {
-		if err := sleep(ctx, 250*time.Millisecond); err != nil {
+		if err := objectstore.Sleep(ctx, 250*time.Millisecond); err != nil {
 			return err
 		}
 		asked := time.Now()

@@ -14,6 +14,8 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/internal/objectstore/storetest"
 )
 
 // memory is a store for tests with synctest's clock.
@@ -25,7 +27,7 @@ type memory struct {
 
 func newMemory() *memory { return &memory{data: map[string][]byte{}, written: map[string]time.Time{}} }
 
-func (m *memory) put(_ context.Context, key string, size int64, r io.Reader) error {
+func (m *memory) Put(_ context.Context, key string, size int64, r io.Reader) error {
 	b, err := io.ReadAll(r)
 	if err != nil {
 		return err
@@ -39,69 +41,69 @@ func (m *memory) put(_ context.Context, key string, size int64, r io.Reader) err
 	return nil
 }
 
-func (m *memory) get(_ context.Context, key string) (io.ReadCloser, error) {
+func (m *memory) Get(_ context.Context, key string) (io.ReadCloser, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if b, ok := m.data[key]; ok {
 		return io.NopCloser(bytes.NewReader(b)), nil
 	}
-	return nil, errAbsent
+	return nil, objectstore.ErrAbsent
 }
 
-func (m *memory) list(ctx context.Context, dir string) (all []entry, _ error) {
+func (m *memory) List(ctx context.Context, dir string) (all []objectstore.Entry, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for key, b := range m.data {
 		if strings.HasPrefix(key, dir+"/") {
-			all = append(all, entry{key, int64(len(b)), m.written[key]})
+			all = append(all, objectstore.Entry{Key: key, Size: int64(len(b)), Modified: m.written[key]})
 		}
 	}
 	return all, ctx.Err()
 }
 
-func (m *memory) remove(_ context.Context, key string) error {
+func (m *memory) Remove(_ context.Context, key string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.data, key)
 	return nil
 }
 
-func (m *memory) sweep(context.Context, time.Time) error { return nil }
+func (m *memory) Sweep(context.Context, string, time.Time) error { return nil }
 
-func TestMemoryStore(t *testing.T) { testStore(t, newMemory()) }
+func TestMemoryStore(t *testing.T) { storetest.Run(t, newMemory()) }
 
 // hooked calls before ahead of each operation, which then fails with its error.
 type hooked struct {
-	store
+	objectstore.Store
 	before func(op, key string) error
 }
 
-func (h hooked) put(ctx context.Context, key string, size int64, r io.Reader) error {
+func (h hooked) Put(ctx context.Context, key string, size int64, r io.Reader) error {
 	if err := h.before("put", key); err != nil {
 		return err
 	}
-	return h.store.put(ctx, key, size, r)
+	return h.Store.Put(ctx, key, size, r)
 }
 
-func (h hooked) get(ctx context.Context, key string) (io.ReadCloser, error) {
+func (h hooked) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	if err := h.before("get", key); err != nil {
 		return nil, err
 	}
-	return h.store.get(ctx, key)
+	return h.Store.Get(ctx, key)
 }
 
-func (h hooked) list(ctx context.Context, dir string) ([]entry, error) {
+func (h hooked) List(ctx context.Context, dir string) ([]objectstore.Entry, error) {
 	if err := h.before("list", dir); err != nil {
 		return nil, err
 	}
-	return h.store.list(ctx, dir)
+	return h.Store.List(ctx, dir)
 }
 
-func (h hooked) remove(ctx context.Context, key string) error {
+func (h hooked) Remove(ctx context.Context, key string) error {
 	if err := h.before("remove", key); err != nil {
 		return err
 	}
-	return h.store.remove(ctx, key)
+	return h.Store.Remove(ctx, key)
 }
 
 func inMemory() *Repository { return &Repository{location: "memory", store: newMemory()} }

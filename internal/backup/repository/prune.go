@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // Policy says which finished backups a prune deletes. With both Keep and OlderThan, a backup is deleted only if both allow it.
@@ -67,7 +68,7 @@ func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
 	if slices.ContainsFunc(plan.Kept, func(b Backup) bool { return b.Running }) {
 		return plan.Pruned, nil // its uploads cannot be told from interrupted uploads
 	}
-	return plan.Pruned, r.failed("delete interrupted uploads in", filesDir, retry(ctx, func() error { return r.store.sweep(ctx, now.Add(-lease)) }))
+	return plan.Pruned, r.failed("delete interrupted uploads in", filesDir, objectstore.Retry(ctx, func() error { return r.store.Sweep(ctx, filesDir+"/", now.Add(-lease)) }))
 }
 
 // removeHeld deletes a key, unless a backup may have stopped waiting for this prune.
@@ -155,8 +156,8 @@ func (plan *prunePlan) addBackup(s *stored) {
 	plan.phases[phaseFinished] = append(plan.phases[phaseFinished], s.key(finishedName))
 	plan.phases[phaseBegun] = append(plan.phases[phaseBegun], s.key(begunName))
 	for _, e := range s.entries {
-		if name := path.Base(e.key); name != finishedName && name != begunName {
-			plan.phases[phaseManifests] = append(plan.phases[phaseManifests], e.key)
+		if name := path.Base(e.Key); name != finishedName && name != begunName {
+			plan.phases[phaseManifests] = append(plan.phases[phaseManifests], e.Key)
 		}
 	}
 }
@@ -166,13 +167,13 @@ func (r *Repository) addUsed(ctx context.Context, s *stored, used map[string]boo
 	for _, node := range s.nodes() {
 		// The order matters: a member writes its manifest, and then deletes its plan.
 		m, err := r.readManifest(ctx, s.Backup, node, planSuffix)
-		if errors.Is(err, errAbsent) || errors.Is(err, ErrDamaged) && s.Finished {
+		if errors.Is(err, objectstore.ErrAbsent) || errors.Is(err, ErrDamaged) && s.Finished {
 			m, err = r.readManifest(ctx, s.Backup, node, manifestSuffix)
 		}
 		switch {
-		case errors.Is(err, errAbsent) && s.Finished:
+		case errors.Is(err, objectstore.ErrAbsent) && s.Finished:
 			return &damageError{s.nodeKey(node, manifestSuffix), isMissing}
-		case errors.Is(err, errAbsent):
+		case errors.Is(err, objectstore.ErrAbsent):
 			continue // the member will wait for this prune
 		case err != nil:
 			return err
@@ -190,7 +191,7 @@ func (s *stored) nodes() (all []object.NodeID) {
 		all = append(all, m.Node)
 	}
 	for i := 0; len(s.Members) == 0 && i < len(s.entries); i++ {
-		name, _, _ := strings.Cut(path.Base(s.entries[i].key), ".")
+		name, _, _ := strings.Cut(path.Base(s.entries[i].Key), ".")
 		if id, err := strconv.ParseUint(name, 16, 64); err == nil {
 			all = append(all, object.NodeID(id))
 		}

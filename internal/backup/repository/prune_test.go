@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/internal/objectstore/storetest"
 )
 
 func TestPrunePolicy(t *testing.T) {
@@ -46,7 +48,7 @@ func TestPrunePolicy(t *testing.T) {
 					t.Errorf("%+v deletes %q and %d files; want %q", c.policy, names(p.Deleted), p.Files, c.deleted)
 				}
 			}
-			if left, files := must(r.List(ctx)), keysOf(r.store, filesDir); len(left) != 7-want || len(files) != 7-want || len(must(r.Verify(ctx, "", nil)).Damages) > 0 {
+			if left, files := must(r.List(ctx)), storetest.Keys(r.store, filesDir); len(left) != 7-want || len(files) != 7-want || len(must(r.Verify(ctx, "", nil)).Damages) > 0 {
 				t.Errorf("%+v leaves %q and %d files", c.policy, names(left), len(files))
 			}
 		})
@@ -135,8 +137,8 @@ func TestPruneDies(t *testing.T) {
 			}
 			save(t, r, record("a", "next", 1), "x")
 			must(r.Prune(ctx, Policy{Keep: 1}))
-			if wantWhole(t, r, "next"); len(keysOf(r.store, filesDir)) != 1 {
-				t.Errorf("left: %q", keysOf(r.store, filesDir))
+			if wantWhole(t, r, "next"); len(storetest.Keys(r.store, filesDir)) != 1 {
+				t.Errorf("left: %q", storetest.Keys(r.store, filesDir))
 			}
 		})
 	}

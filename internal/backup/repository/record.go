@@ -15,6 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // Backup is the record of a backup of a whole cluster.
@@ -162,7 +163,7 @@ func (r *Repository) Manifest(ctx context.Context, b Backup, node object.NodeID)
 		return nil, fmt.Errorf("node %s is not in the backup %s", hexID(node), b.Name)
 	}
 	m, err := r.readManifest(ctx, b, node, manifestSuffix)
-	if errors.Is(err, errAbsent) {
+	if errors.Is(err, objectstore.ErrAbsent) {
 		return nil, &damageError{b.nodeKey(node, manifestSuffix), isMissing}
 	}
 	return m, err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // The layout, which docs/design/backup.md explains.
@@ -24,6 +25,7 @@ const (
 	backupsDir = "backups"
 	damagedDir = "damaged"
 	prunesDir  = "prunes"
+	tmpDir     = "tmp"
 
 	begunName    = "begun.json"
 	finishedName = "finished.json"
@@ -50,7 +52,7 @@ func newID() string {
 // Repository is an open repository. It is safe for concurrent use, and needs no closing.
 type Repository struct {
 	location string
-	store    store
+	store    objectstore.Store
 }
 
 // ErrNoRepository is what errors.Is finds if the storage works, but no backup was ever made to the location.
@@ -81,8 +83,9 @@ func Create(ctx context.Context, location string, o Options) (*Repository, error
 	if err != nil {
 		return nil, err
 	}
-	if d, ok := r.store.(directory); ok {
-		if err := d.create(ctx); err != nil {
+	if d, ok := r.store.(objectstore.Directory); ok {
+		// Verify and prune write to these directories. If root ran those commands and made the directories, the nodes could not read them.
+		if err := d.Create(ctx, tmpDir, prunesDir, damagedDir); err != nil {
 			return nil, fmt.Errorf("make the repository %s: %w", r.location, err)
 		}
 	}
@@ -101,25 +104,29 @@ func locate(ctx context.Context, location string, o Options) (r *Repository, err
 			return nil, errors.New("the location of a repository is a directory, or s3://bucket/prefix: the URL of the server belongs in backup.endpoint")
 		}
 		location, err = filepath.Abs(location)
-		return &Repository{location: location, store: directory(location)}, err
+		return &Repository{location: location, store: directoryAt(location)}, err
 	}
 	location, ok := conf.BackupLocation(location)
 	if !ok {
 		return nil, fmt.Errorf("the location of a repository is %s", conf.ExpectLocation)
 	}
-	b, err := connect(ctx, location, o)
+	b, err := objectstore.Connect(ctx, location, o)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
 	return &Repository{location: location, store: b}, nil
 }
 
+func directoryAt(root string) objectstore.Directory {
+	return objectstore.Directory{Root: root, Drafts: tmpDir, Records: backupsDir}
+}
+
 func (r *Repository) checkVersion(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	var b []byte
-	err := retryFor(ctx, openPatience, func() (err error) { b, err = readOnce(ctx, r.store, versionKey); return err })
-	if errors.Is(err, errAbsent) || errors.Is(err, fs.ErrNotExist) {
+	err := objectstore.RetryFor(ctx, openPatience, func() (err error) { b, err = readOnce(ctx, r.store, versionKey); return err })
+	if errors.Is(err, objectstore.ErrAbsent) || errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w at %s", ErrNoRepository, r.location)
 	} else if err != nil {
 		return fmt.Errorf("open %s: %w", r.location, err)

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/internal/objectstore/storetest"
 )
 
 func TestBackupIsFinishedByItsLastMember(t *testing.T) {
@@ -31,8 +32,8 @@ func TestBackupIsFinishedByItsLastMember(t *testing.T) {
 		t.Error("unfinished with both members")
 	}
 	r = must(Open(ctx, location, Options{}))
-	if b := must(r.Find(ctx, Latest)); b.Bytes() != 14 || len(keysOf(r.store, filesDir)) != 4 || len(keysOf(r.store, backupsDir)) != 4 {
-		t.Errorf("%+v: %q %q", b, keysOf(r.store, filesDir), keysOf(r.store, backupsDir))
+	if b := must(r.Find(ctx, Latest)); b.Bytes() != 14 || len(storetest.Keys(r.store, filesDir)) != 4 || len(storetest.Keys(r.store, backupsDir)) != 4 {
+		t.Errorf("%+v: %q %q", b, storetest.Keys(r.store, filesDir), storetest.Keys(r.store, backupsDir))
 	}
 	dir, done := filepath.Join(t.TempDir(), "new"), int64(0)
 	check(t, r.Fetch(ctx, "monday", 1, dir, func(n, _ int64) { done = n }))
@@ -98,7 +99,7 @@ func TestDamageIsFoundAndRepaired(t *testing.T) {
 				t.Errorf("a prune keeps %q, and must keep the last whole backup", names(p.Kept))
 			}
 			save(t, r, record("a", "d", 1), "shared")
-			if marks := keysOf(r.store, damagedDir); marks != nil {
+			if marks := storetest.Keys(r.store, damagedDir); marks != nil {
 				t.Errorf("marks are left: %q", marks)
 			}
 			wantWhole(t, r, "a b c d")
@@ -114,10 +115,10 @@ func TestDamagedRecordsStopAPrune(t *testing.T) {
 		if v := must(r.Verify(ctx, "", nil)); len(v.Damages) != 1 || v.Damages[0].Key != b.key(name) {
 			t.Errorf("%s: %+v", name, v)
 		}
-		if _, err := r.Prune(ctx, Policy{}); len(keysOf(r.store, filesDir)) != 1 {
+		if _, err := r.Prune(ctx, Policy{}); len(storetest.Keys(r.store, filesDir)) != 1 {
 			t.Errorf("%s: the prune has deleted a file: %v", name, err)
 		}
-		if p := must(r.Prune(ctx, Policy{Names: []string{b.Ref()}})); p.Files != 1 || keysOf(r.store, backupsDir) != nil {
+		if p := must(r.Prune(ctx, Policy{Names: []string{b.Ref()}})); p.Files != 1 || storetest.Keys(r.store, backupsDir) != nil {
 			t.Errorf("%s: by name: %+v", name, p)
 		}
 	}
@@ -140,7 +141,7 @@ func TestNamesFromARepositoryAreNotTrusted(t *testing.T) {
 	for _, key := range foreign {
 		check(t, r.write(t.Context(), key, nil))
 	}
-	if p := must(r.Prune(t.Context(), Policy{})); len(p.Deleted)+len(p.Kept) > 0 || len(keysOf(r.store, backupsDir))+len(keysOf(r.store, filesDir)) != len(foreign) {
+	if p := must(r.Prune(t.Context(), Policy{})); len(p.Deleted)+len(p.Kept) > 0 || len(storetest.Keys(r.store, backupsDir))+len(storetest.Keys(r.store, filesDir)) != len(foreign) {
 		t.Errorf("a prune has touched foreign keys: %+v", p)
 	}
 }
@@ -148,19 +149,19 @@ func TestNamesFromARepositoryAreNotTrusted(t *testing.T) {
 func TestChangedLocalFileIsNotStored(t *testing.T) {
 	r, c := inMemory(), newCheckpoint(t, 1, "good")
 	check(t, os.WriteFile(filepath.Join(backup.Rows(c.dir), c.manifest.Files[0].Name), []byte("evil"), 0o600))
-	if _, err := c.upload(t.Context(), r, must(r.Begin(t.Context(), record("a", "monday", 1)))); !errors.Is(err, ErrChanged) || keysOf(r.store, filesDir) != nil {
-		t.Errorf("%v: %q", err, keysOf(r.store, filesDir))
+	if _, err := c.upload(t.Context(), r, must(r.Begin(t.Context(), record("a", "monday", 1)))); !errors.Is(err, ErrChanged) || storetest.Keys(r.store, filesDir) != nil {
+		t.Errorf("%v: %q", err, storetest.Keys(r.store, filesDir))
 	}
 }
 
 func TestUploadRetriesOnlyTransientFailures(t *testing.T) {
-	lost := transientError{errors.New("lost")}
+	lost := objectstore.TransientError{Cause: errors.New("lost")}
 	for _, c := range []struct {
 		err      error
 		lasts    time.Duration
 		want     string
 		attempts int64 // 0: several
-	}{{lost, patience / 2, "", 0}, {lost, time.Hour, "lost", 0}, {explainDisk(syscall.ENOSPC), time.Hour, "disk is full", 1}} {
+	}{{lost, objectstore.Patience / 2, "", 0}, {lost, time.Hour, "lost", 0}, {errors.New("the disk is full"), time.Hour, "disk is full", 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			var attempts atomic.Int64
 			until := time.Now().Add(c.lasts)

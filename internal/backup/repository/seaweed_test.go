@@ -4,27 +4,33 @@ package repository
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/internal/objectstore/storetest"
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
 func TestBucketStore(t *testing.T) {
 	s3 := harness.StartS3(t)
 	o := Options{Endpoint: s3.Endpoint, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}
-	b := must(connect(t.Context(), s3.Location("a/b"), o))
-	testStore(t, b)
+	b := must(objectstore.Connect(t.Context(), s3.Location("a/b"), o))
+	storetest.Run(t, b)
 
 	// A node that is killed leaves its parts behind. A sweep deletes them, and leaves other prefixes alone.
 	ctx := t.Context()
+	name, _, _ := strings.Cut(strings.TrimPrefix(s3.Location("a"), "s3://"), "/")
+	client := must(minio.NewCore(strings.TrimPrefix(s3.Endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4(s3.AccessKey, s3.SecretKey, "")}))
 	for _, key := range []string{"a/b/files/00/x", "other/files/00/x"} {
-		must(b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{}))
+		must(client.NewMultipartUpload(ctx, name, key, minio.PutObjectOptions{}))
 	}
-	check(t, b.sweep(ctx, time.Now().Add(time.Hour)))
-	if left := must(b.client.ListMultipartUploads(ctx, b.name, "", "", "", "", 10)).Uploads; len(left) != 1 || left[0].Key != "other/files/00/x" {
+	check(t, b.Sweep(ctx, filesDir+"/", time.Now().Add(time.Hour)))
+	if left := must(client.ListMultipartUploads(ctx, name, "", "", "", "", 10)).Uploads; len(left) != 1 || left[0].Key != "other/files/00/x" {
 		t.Errorf("left: %+v", left)
 	}
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // Begin writes the first record of a backup, and returns the backup with its ID. Each member must then Join it.
@@ -26,8 +27,8 @@ func (r *Repository) Begin(ctx context.Context, b Backup) (Backup, error) {
 		return b, err
 	}
 	for _, e := range entries {
-		other, ok := parseRef(filepath.Base(filepath.Dir(e.key)))
-		if !ok || other.Name != b.Name || e.key != other.key(finishedName) {
+		other, ok := parseRef(filepath.Base(filepath.Dir(e.Key)))
+		if !ok || other.Name != b.Name || e.Key != other.key(finishedName) {
 			continue
 		}
 		if other, err := r.readRecord(ctx, other, finishedName); err == nil && other.Ring == b.Ring {
@@ -71,7 +72,7 @@ func (r *Repository) Join(ctx context.Context, ref string, node object.NodeID) (
 		return nil, fmt.Errorf("%q is not the name and id of a backup", ref)
 	}
 	b, err := r.readRecord(ctx, b, begunName)
-	if errors.Is(err, errAbsent) {
+	if errors.Is(err, objectstore.ErrAbsent) {
 		return nil, fmt.Errorf("%w in %s", ErrNotBegun, r.location)
 	} else if err != nil {
 		return nil, err
@@ -127,7 +128,7 @@ func (u *Upload) send(ctx context.Context, dir string, m *backup.Manifest, runni
 		if err := u.repo.awaitPrunes(ctx); err != nil {
 			return err
 		}
-		if _, err := u.repo.read(ctx, u.Backup.key(begunName)); errors.Is(err, errAbsent) {
+		if _, err := u.repo.read(ctx, u.Backup.key(begunName)); errors.Is(err, objectstore.ErrAbsent) {
 			return fmt.Errorf("%w: a prune has deleted the backup, which showed no sign of life. Make another backup", ErrNotBegun)
 		} else if err != nil {
 			return err
@@ -139,7 +140,7 @@ func (u *Upload) send(ctx context.Context, dir string, m *backup.Manifest, runni
 	if err := u.repo.write(ctx, u.Backup.nodeKey(u.node, manifestSuffix), text); err != nil {
 		return err
 	}
-	_ = u.repo.store.remove(ctx, plan) // it is only a copy of the manifest now
+	_ = u.repo.store.Remove(ctx, plan) // it is only a copy of the manifest now
 	return nil
 }
 
@@ -166,7 +167,7 @@ func (u *Upload) sendFiles(ctx context.Context, dir string, m *backup.Manifest) 
 	}}
 	progress.add(0)
 	return each(ctx, lacking, func(ctx context.Context, f backup.File) error {
-		err := retry(ctx, func() error { return u.sendFile(ctx, filepath.Join(backup.Rows(dir), f.Name), f, progress) })
+		err := objectstore.Retry(ctx, func() error { return u.sendFile(ctx, filepath.Join(backup.Rows(dir), f.Name), f, progress) })
 		if err == nil && marked[f.SHA256] {
 			err = u.repo.remove(ctx, damagedDir+"/"+f.SHA256)
 		}
@@ -181,7 +182,7 @@ func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progr
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	in := newChecked(file, f, func(n int64) error { progress.add(n); return u.limiter.Wait(ctx, int(n), u.Rate()) })
-	if err = u.repo.store.put(ctx, fileKey(f.SHA256), f.Bytes, in); err != nil {
+	if err = u.repo.store.Put(ctx, fileKey(f.SHA256), f.Bytes, in); err != nil {
 		progress.add(-in.read)
 	}
 	if errors.Is(err, errChecksum) {
@@ -198,7 +199,7 @@ func (u *Upload) finish(ctx context.Context) (finished bool, err error) {
 		return false, err
 	}
 	for _, member := range b.Members {
-		if !slices.ContainsFunc(entries, func(e entry) bool { return e.key == b.nodeKey(member.Node, manifestSuffix) }) {
+		if !slices.ContainsFunc(entries, func(e objectstore.Entry) bool { return e.Key == b.nodeKey(member.Node, manifestSuffix) }) {
 			return false, nil
 		}
 	}
@@ -230,8 +231,8 @@ func (r *Repository) files(ctx context.Context) (map[string]int64, error) {
 	entries, err := r.list(ctx, filesDir)
 	sizes := make(map[string]int64, len(entries))
 	for _, e := range entries {
-		if sum := filepath.Base(e.key); goodSum.MatchString(sum) && e.key == fileKey(sum) {
-			sizes[sum] = e.size
+		if sum := filepath.Base(e.Key); goodSum.MatchString(sum) && e.Key == fileKey(sum) {
+			sizes[sum] = e.Size
 		}
 	}
 	return sizes, err

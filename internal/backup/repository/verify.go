@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // Verified is the result of Verify.
@@ -118,7 +119,7 @@ func addUses(bySum map[string]*use, m *backup.Manifest, s *stored, read bool) {
 
 // check reads a file, and notes its damage.
 func (r *Repository) check(ctx context.Context, u *use, progress *meter) error {
-	err := retry(ctx, func() error { return r.download(ctx, u.file, io.Discard, progress) })
+	err := objectstore.Retry(ctx, func() error { return r.download(ctx, u.file, io.Discard, progress) })
 	switch {
 	case errors.Is(err, ErrDamaged):
 		u.damage = err
@@ -138,7 +139,7 @@ func (r *Repository) report(ctx context.Context, v *Verified, u *use) error {
 	}
 	d := Damage{Key: found.key, Problem: found.problem}
 	for _, s := range u.backups {
-		if _, err := r.read(ctx, s.key(finishedName)); errors.Is(err, errAbsent) {
+		if _, err := r.read(ctx, s.key(finishedName)); errors.Is(err, objectstore.ErrAbsent) {
 			continue
 		} else if err != nil {
 			return err

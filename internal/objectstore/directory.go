@@ -1,4 +1,4 @@
-package repository
+package objectstore
 
 import (
 	"cmp"
@@ -7,45 +7,54 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"syscall"
 	"time"
 
 	"github.com/rondokv/rondo/internal/statefile"
 )
 
-// directory is a store in the file system. It opens its root for each call, so that it follows a mount that was renewed.
-type directory string
+// Directory is a Store in the file system. It opens its root for each call, so that it follows a mount that was renewed.
+type Directory struct {
+	Root string
+	// Drafts is the subdirectory for unfinished files. Sweep then ignores its prefix.
+	Drafts string
+	// Records is a subdirectory. Removals in its subdirectories are durable, and delete these subdirectories once they are empty.
+	Records string
+}
 
-const tmpDir = "tmp"
+var draftName = regexp.MustCompile(`^[0-9a-f]{12}\.part$`)
 
 // in calls do with the root, which no key and no symbolic link can leave.
-func (d directory) in(ctx context.Context, do func(*os.Root) error) error {
+func (d Directory) in(ctx context.Context, do func(*os.Root) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(string(d))
+	root, err := os.OpenRoot(d.Root)
 	if err != nil {
 		return explainDisk(err)
 	}
 	return explainDisk(errors.Join(do(root), root.Close()))
 }
 
-// create makes the root, and the directories to which verify and prune write. If root ran those commands and made the directories, the nodes
-// could not read them.
-func (d directory) create(ctx context.Context) error {
-	err := os.Mkdir(string(d), 0o700)
+// Create makes the root and some subdirectories, but not the parent of the root.
+func (d Directory) Create(ctx context.Context, dirs ...string) error {
+	err := os.Mkdir(d.Root, 0o700)
 	if err == nil {
-		err = statefile.SyncDir(filepath.Dir(string(d)))
+		err = statefile.SyncDir(filepath.Dir(d.Root))
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return explainDisk(err)
 	}
-	return d.in(ctx, func(root *os.Root) error {
-		return cmp.Or(makeDirs(root, tmpDir), makeDirs(root, prunesDir), makeDirs(root, damagedDir))
+	return d.in(ctx, func(root *os.Root) (err error) {
+		for _, dir := range dirs {
+			err = cmp.Or(err, makeDirs(root, dir))
+		}
+		return err
 	})
 }
 
@@ -59,12 +68,13 @@ func explainDisk(err error) error {
 	return err
 }
 
-func (d directory) put(ctx context.Context, key string, size int64, r io.Reader) error {
+// Put implements Store.
+func (d Directory) Put(ctx context.Context, key string, size int64, r io.Reader) error {
 	return d.in(ctx, func(root *os.Root) error {
-		if err := makeDirs(root, tmpDir); err != nil {
+		if err := makeDirs(root, d.Drafts); err != nil {
 			return err
 		}
-		tmp := path.Join(tmpDir, newID()+".part")
+		tmp := path.Join(d.Drafts, fmt.Sprintf("%012x.part", rand.Uint64N(1<<48)))
 		f, err := root.OpenFile(tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
@@ -80,7 +90,7 @@ func (d directory) put(ctx context.Context, key string, size int64, r io.Reader)
 			err = root.Rename(tmp, key)
 		}
 		if err != nil {
-			_ = root.Remove(tmp) // or the next prune does
+			_ = root.Remove(tmp) // or the next Sweep does
 			return err
 		}
 		return syncDir(root, path.Dir(key))
@@ -109,29 +119,31 @@ func syncDir(root *os.Root, dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-func (d directory) get(ctx context.Context, key string) (body io.ReadCloser, err error) {
+// Get implements Store.
+func (d Directory) Get(ctx context.Context, key string) (body io.ReadCloser, err error) {
 	err = d.in(ctx, func(root *os.Root) error {
 		info, err := root.Lstat(key)
 		if err == nil && info.Mode().IsRegular() { // opening a pipe would block
 			body, err = root.Open(key)
 		} else if err == nil {
-			return errAbsent
+			return ErrAbsent
 		}
 		if errors.Is(err, fs.ErrNotExist) {
-			return errAbsent
+			return ErrAbsent
 		}
 		return err
 	})
 	return body, err
 }
 
-func (d directory) list(ctx context.Context, dir string) (all []entry, err error) {
+// List implements Store.
+func (d Directory) List(ctx context.Context, dir string) (all []Entry, err error) {
 	err = d.in(ctx, func(root *os.Root) error {
 		return fs.WalkDir(root.FS(), dir, func(key string, e fs.DirEntry, err error) error {
 			if err == nil && e.Type().IsRegular() {
 				var info fs.FileInfo
 				if info, err = root.Lstat(key); err == nil {
-					all = append(all, entry{key: key, size: info.Size(), modified: info.ModTime()})
+					all = append(all, Entry{Key: key, Size: info.Size(), Modified: info.ModTime()})
 				}
 			}
 			if errors.Is(err, fs.ErrNotExist) { // never made, or deleted meanwhile
@@ -143,11 +155,12 @@ func (d directory) list(ctx context.Context, dir string) (all []entry, err error
 	return all, err
 }
 
-func (d directory) remove(ctx context.Context, key string) error {
+// Remove implements Store.
+func (d Directory) Remove(ctx context.Context, key string) error {
 	return d.in(ctx, func(root *os.Root) error {
 		err := root.Remove(key)
 		dir := path.Dir(key)
-		if err == nil && path.Dir(dir) == backupsDir {
+		if err == nil && path.Dir(dir) == d.Records {
 			// A record must not come back after a power cut, when its files are gone.
 			err = syncDir(root, dir)
 			_ = root.Remove(dir) // it fails until the directory is empty
@@ -159,12 +172,12 @@ func (d directory) remove(ctx context.Context, key string) error {
 	})
 }
 
-func (d directory) sweep(ctx context.Context, before time.Time) error {
-	all, err := d.list(ctx, tmpDir)
+// Sweep implements Store.
+func (d Directory) Sweep(ctx context.Context, _ string, before time.Time) error {
+	all, err := d.List(ctx, d.Drafts)
 	for _, e := range all {
-		id, ours := strings.CutSuffix(path.Base(e.key), ".part")
-		if ours && goodID.MatchString(id) && e.modified.Before(before) {
-			err = errors.Join(err, d.remove(ctx, e.key))
+		if draftName.MatchString(path.Base(e.Key)) && e.Modified.Before(before) {
+			err = errors.Join(err, d.Remove(ctx, e.Key))
 		}
 	}
 	return err

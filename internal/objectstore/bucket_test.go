@@ -1,4 +1,4 @@
-package repository
+package objectstore
 
 import (
 	"bytes"
@@ -52,7 +52,7 @@ func TestOpenRetriesAndLearnsTheRegion(t *testing.T) {
 		return 0, ""
 	})
 	o.Region = ""
-	must(Open(t.Context(), "s3://bucket", o))
+	must(open(t.Context(), "s3://bucket", o))
 }
 
 func TestFileIsSentAgainOnlyIfItsUploadIsLost(t *testing.T) {
@@ -75,7 +75,8 @@ func TestFileIsSentAgainOnlyIfItsUploadIsLost(t *testing.T) {
 			}
 			return 0, ""
 		})
-		check(t, must(Open(t.Context(), "s3://bucket", o)).write(t.Context(), "file", make([]byte, partBytes+1)))
+		b, data := must(Connect(t.Context(), "s3://bucket", o)), make([]byte, PartBytes+1)
+		check(t, Retry(t.Context(), func() error { return b.Put(t.Context(), "file", int64(len(data)), bytes.NewReader(data)) }))
 		if first.Load() != c.firstParts {
 			t.Errorf("%s: the first part was sent %d times", c.code, first.Load())
 		}
@@ -92,16 +93,16 @@ func TestUploadsAskForEncryption(t *testing.T) {
 		return 0, ""
 	})
 	o.Encryption, o.KMSKey = conf.EncryptionKMS, "key"
-	b := must(connect(t.Context(), "s3://bucket", o))
-	for _, size := range []int64{1, partBytes + 1} {
-		check(t, b.put(t.Context(), "file", size, bytes.NewReader(make([]byte, size))))
+	b := must(Connect(t.Context(), "s3://bucket", o))
+	for _, size := range []int64{1, PartBytes + 1} {
+		check(t, b.Put(t.Context(), "file", size, bytes.NewReader(make([]byte, size))))
 	}
 }
 
 func TestVirtualHost(t *testing.T) {
 	c := conf.Config{BackupEndpoint: "https://s3.invalid", BackupRegion: "r", BackupAccessKey: "a", BackupSecretKey: "s", BackupVirtualHost: true}
-	b := must(connect(t.Context(), "s3://bucket", OptionsOf(c, nil)))
-	u := must(b.client.PresignedGetObject(t.Context(), b.name, "file", patience, nil)) // sends no request
+	b := must(Connect(t.Context(), "s3://bucket", OptionsOf(c, nil)))
+	u := must(b.client.PresignedGetObject(t.Context(), b.name, "file", Patience, nil)) // sends no request
 	if u.Host != "bucket.s3.invalid" || u.Path != "/file" {
 		t.Error(u)
 	}

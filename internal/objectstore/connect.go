@@ -1,4 +1,4 @@
-package repository
+package objectstore
 
 import (
 	"cmp"
@@ -29,12 +29,14 @@ const (
 	// stallTimeout is how long a connection may move no byte.
 	stallTimeout = 30 * time.Second
 	// clientAttempts is how often the client library tries a request, within about a second. The library also needs an attempt to learn the
-	// bucket's region. Longer outages are left to retry.
-	clientAttempts = 3
+	// bucket's region. Longer outages are left to Retry.
+	clientAttempts  = 3
+	rolePatience    = 2 * time.Second
+	idleConnections = 5
 )
 
-// connect returns the store of an s3:// location. It sends no request to S3.
-func connect(ctx context.Context, location string, o Options) (*bucket, error) {
+// Connect returns the store of an s3:// location. It sends no request to S3.
+func Connect(ctx context.Context, location string, o Options) (*Bucket, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(location, "s3://")+"/", "/")
 	endpoint, ok := conf.Endpoint(cmp.Or(o.Endpoint, amazon))
 	if !ok {
@@ -60,7 +62,7 @@ func connect(ctx context.Context, location string, o Options) (*bucket, error) {
 	if err != nil {
 		return nil, errors.New("the S3 endpoint has no valid host name: check backup.endpoint and AWS_ENDPOINT_URL")
 	}
-	return &bucket{client: client, name: name, prefix: prefix, encryption: encryption}, nil
+	return &Bucket{client: client, name: name, prefix: prefix, encryption: encryption}, nil
 }
 
 // encryption returns nil if the bucket's default applies.
@@ -99,7 +101,7 @@ func (o Options) roleCredentials(ctx context.Context, transport *http.Transport)
 		return transport.Proxy(r)
 	}
 	creds := credentials.New(&credentials.IAM{Client: &http.Client{Transport: direct, Timeout: dialTimeout}, Region: o.Region})
-	err := retryFor(ctx, openPatience, func() error {
+	err := RetryFor(ctx, rolePatience, func() error {
 		_, err := creds.GetWithContext(nil)
 		if request := (*url.Error)(nil); errors.As(err, &request) {
 			err = request.Err // without the URL, which may be a secret of the container
@@ -107,7 +109,7 @@ func (o Options) roleCredentials(ctx context.Context, transport *http.Transport)
 		if err == nil || os.IsTimeout(err) { // a second timeout would outlast the wait of the leading node
 			return err
 		}
-		return transientError{err}
+		return TransientError{Cause: err}
 	})
 	if err != nil {
 		return nil, fmt.Errorf("got no S3 credentials from the instance role (%w): check that this machine has a role, or turn backup.instance-role off", err)
@@ -126,7 +128,7 @@ func (o Options) transport() (*http.Transport, error) {
 			return watchedConn{c}, nil
 		},
 		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12},
-		MaxIdleConnsPerHost: workers + 1,
+		MaxIdleConnsPerHost: idleConnections,
 		IdleConnTimeout:     stallTimeout / 2,
 		DisableCompression:  true,
 	}
@@ -168,7 +170,7 @@ func (c watchedConn) Write(p []byte) (int, error) {
 var goodCode = regexp.MustCompile(`^[A-Za-z.]{1,64}$`)
 
 // explain replaces an error of the client by its cause. It drops the original text, which may contain the endpoint, the region or the access key.
-func (b *bucket) explain(err error) error {
+func (b *Bucket) explain(err error) error {
 	var reply minio.ErrorResponse
 	if !errors.As(err, &reply) {
 		return explainNetwork(err)
@@ -179,7 +181,7 @@ func (b *bucket) explain(err error) error {
 	}
 	switch code {
 	case minio.NoSuchKey:
-		return errAbsent
+		return ErrAbsent
 	case minio.NoSuchBucket:
 		return fmt.Errorf("the bucket %s does not exist: create it first", b.name)
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
@@ -195,7 +197,7 @@ func (b *bucket) explain(err error) error {
 	case status == http.StatusInsufficientStorage || strings.Contains(code, "Quota") || strings.Contains(code, "StorageFull"):
 		return fmt.Errorf("the S3 storage is full (%s): free space with rondo backup prune, or raise the quota", code)
 	case mayPass(status, code):
-		return transientError{fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
+		return TransientError{Cause: fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
 	}
 	return fmt.Errorf("the S3 server refuses the request (%s): check that backup.endpoint is an S3 server", code)
 }
@@ -230,5 +232,5 @@ func explainNetwork(err error) error {
 	case errors.As(err, &timeout) && timeout.Timeout():
 		cause = "no answer in time"
 	}
-	return transientError{fmt.Errorf("the S3 endpoint is unreachable (%s): check backup.endpoint", cause)}
+	return TransientError{Cause: fmt.Errorf("the S3 endpoint is unreachable (%s): check backup.endpoint", cause)}
 }

@@ -1,4 +1,4 @@
-package repository
+package objectstore
 
 import (
 	"context"
@@ -47,7 +47,7 @@ func TestErrorsNameTheCauseAndNoSetting(t *testing.T) {
 			if c.status == 0 {
 				server.Close()
 			}
-			_, err := Open(t.Context(), "s3://bucket/x", Options{Endpoint: server.URL, Region: "the-region", AccessKey: "the-access", SecretKey: "the-secret"})
+			_, err := open(t.Context(), "s3://bucket/x", Options{Endpoint: server.URL, Region: "the-region", AccessKey: "the-access", SecretKey: "the-secret"})
 			if wantError(t, err, c.want); strings.Contains(err.Error(), "the-") || strings.Contains(err.Error(), "127.0.0.1") {
 				t.Errorf("a setting is shown: %v", err)
 			}
@@ -112,7 +112,7 @@ func TestSourcesOfCredentials(t *testing.T) {
 		{settings: conf.Config{BackupAccessKey: "setting", BackupSecretKey: "s"}, env: variables, want: "setting"},
 		{settings: conf.Config{BackupInstanceRole: true}, env: variables, want: "role"},
 	} {
-		_, err := Open(t.Context(), "s3://bucket/x", OptionsOf(c.settings, append([]string{"AWS_ENDPOINT_URL=" + server.URL, "AWS_REGION=r"}, c.env...)))
+		_, err := open(t.Context(), "s3://bucket/x", OptionsOf(c.settings, append([]string{"AWS_ENDPOINT_URL=" + server.URL, "AWS_REGION=r"}, c.env...)))
 		if c.want == "" {
 			wantError(t, err, "there are no S3 credentials")
 		} else if got, _ := s3.signature.Load().(string); err != nil || !strings.Contains(got, "Credential="+c.want+"/") {
@@ -130,11 +130,11 @@ func TestCertificateOfTheEndpoint(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	o := Options{Endpoint: server.URL, Region: "r", AccessKey: "a", SecretKey: "s"}
-	_, err := Open(t.Context(), "s3://bucket", o)
+	_, err := open(t.Context(), "s3://bucket", o)
 	wantError(t, err, "is not trusted")
 	o.CAFile = filepath.Join(t.TempDir(), "ca.crt")
-	_, err = Open(t.Context(), "s3://bucket", o)
+	_, err = open(t.Context(), "s3://bucket", o)
 	wantError(t, err, "backup.ca or AWS_CA_BUNDLE: no such file")
 	check(t, os.WriteFile(o.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
-	must(Open(t.Context(), "s3://bucket", o))
+	must(open(t.Context(), "s3://bucket", o))
 }

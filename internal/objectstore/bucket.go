@@ -1,4 +1,4 @@
-package repository
+package objectstore
 
 import (
 	"bytes"
@@ -18,14 +18,15 @@ import (
 )
 
 const (
-	// partBytes is the size above which a file is uploaded in parts. Each worker holds one part in memory.
-	partBytes = 8 << 20
+	// PartBytes is the size above which a file is uploaded in parts. Each worker holds one part in memory.
+	PartBytes = 8 << 20
 	// maxParts is the limit of S3.
-	maxParts = 10_000
+	maxParts     = 10_000
+	abortTimeout = 2 * time.Second
 )
 
-// bucket is a store in S3.
-type bucket struct {
+// Bucket is a Store in S3.
+type Bucket struct {
 	client *minio.Core
 	name   string
 	prefix string // empty, or it ends with a slash
@@ -33,8 +34,9 @@ type bucket struct {
 	encryption encrypt.ServerSide // may be nil
 }
 
-func (b *bucket) put(ctx context.Context, key string, size int64, r io.Reader) error {
-	if size > partBytes {
+// Put implements Store.
+func (b *Bucket) Put(ctx context.Context, key string, size int64, r io.Reader) error {
+	if size > PartBytes {
 		return b.putParts(ctx, b.prefix+key, size, r)
 	}
 	data := make([]byte, size)
@@ -47,20 +49,20 @@ func (b *bucket) put(ctx context.Context, key string, size int64, r io.Reader) e
 	return b.explain(err)
 }
 
-func (b *bucket) putParts(ctx context.Context, key string, size int64, r io.Reader) (err error) {
+func (b *Bucket) putParts(ctx context.Context, key string, size int64, r io.Reader) (err error) {
 	id, err := b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{ServerSideEncryption: b.encryption})
 	if err != nil {
 		return b.explain(err)
 	}
 	defer func() {
 		if err != nil {
-			ctx, cancel := afterwards(ctx)
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 			defer cancel()
-			_ = b.client.AbortMultipartUpload(ctx, b.name, key, id) // or the next prune does
+			_ = b.client.AbortMultipartUpload(ctx, b.name, key, id) // or the next Sweep does
 		}
 	}()
 	var parts []minio.CompletePart
-	buf := make([]byte, max(partBytes, size/maxParts+1))
+	buf := make([]byte, max(PartBytes, size/maxParts+1))
 	for left := size; left > 0; {
 		data := buf[:min(left, int64(len(buf)))]
 		left -= int64(len(data))
@@ -87,21 +89,21 @@ func (b *bucket) putParts(ctx context.Context, key string, size int64, r io.Read
 
 // continueUpload retries one request of a multipart upload. The error is transient only if the server has lost the upload: in no other
 // case does it help to send the whole file again.
-func (b *bucket) continueUpload(ctx context.Context, request func() error) error {
+func (b *Bucket) continueUpload(ctx context.Context, request func() error) error {
 	var lost error
-	err := retry(ctx, func() error {
+	err := Retry(ctx, func() error {
 		err := request()
 		if minio.ToErrorResponse(err).Code == minio.NoSuchUpload {
 			lost, err = err, nil
 		}
 		return b.explain(err)
 	})
-	var lasting transientError
+	var lasting TransientError
 	switch {
 	case lost != nil:
 		return b.explain(lost)
 	case errors.As(err, &lasting):
-		return lasting.error
+		return lasting.Cause
 	}
 	return err
 }
@@ -124,7 +126,8 @@ func digests(data []byte) (md5Base64, sha256Hex string) {
 	return base64.StdEncoding.EncodeToString(md[:]), hex.EncodeToString(sha[:])
 }
 
-func (b *bucket) get(ctx context.Context, key string) (io.ReadCloser, error) {
+// Get implements Store.
+func (b *Bucket) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	body, _, _, err := b.client.GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, b.explain(err)
@@ -135,7 +138,7 @@ func (b *bucket) get(ctx context.Context, key string) (io.ReadCloser, error) {
 // download is the body of an object, with explained errors.
 type download struct {
 	io.ReadCloser
-	from *bucket
+	from *Bucket
 }
 
 func (d download) Read(p []byte) (int, error) {
@@ -146,33 +149,36 @@ func (d download) Read(p []byte) (int, error) {
 	return n, d.from.explain(err)
 }
 
-func (b *bucket) list(ctx context.Context, dir string) (all []entry, err error) {
+// List implements Store.
+func (b *Bucket) List(ctx context.Context, dir string) (all []Entry, err error) {
 	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}) {
 		if o.Err != nil {
 			return nil, b.explain(o.Err)
 		}
 		if key, ok := strings.CutPrefix(o.Key, b.prefix); ok && !strings.HasSuffix(key, "/") {
-			all = append(all, entry{key: key, size: o.Size, modified: o.LastModified})
+			all = append(all, Entry{Key: key, Size: o.Size, Modified: o.LastModified})
 		}
 	}
 	return all, b.explain(ctx.Err()) // the iterator ends silently with its context, and half a listing would mislead a prune
 }
 
-func (b *bucket) remove(ctx context.Context, key string) error {
-	if err := b.explain(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})); !errors.Is(err, errAbsent) {
+// Remove implements Store.
+func (b *Bucket) Remove(ctx context.Context, key string) error {
+	if err := b.explain(b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})); !errors.Is(err, ErrAbsent) {
 		return err
 	}
 	return nil
 }
 
-func (b *bucket) sweep(ctx context.Context, before time.Time) error {
+// Sweep implements Store.
+func (b *Bucket) Sweep(ctx context.Context, prefix string, before time.Time) error {
 	for key, id := "", ""; ; {
-		page, err := b.client.ListMultipartUploads(ctx, b.name, b.prefix+filesDir+"/", key, id, "", 1000)
+		page, err := b.client.ListMultipartUploads(ctx, b.name, b.prefix+prefix, key, id, "", 1000)
 		if err != nil {
 			return b.explain(err)
 		}
 		for _, u := range page.Uploads {
-			if !strings.HasPrefix(u.Key, b.prefix+filesDir+"/") || !u.Initiated.Before(before) {
+			if !strings.HasPrefix(u.Key, b.prefix+prefix) || !u.Initiated.Before(before) {
 				continue
 			}
 			if err := b.client.AbortMultipartUpload(ctx, b.name, u.Key, u.UploadID); err != nil && minio.ToErrorResponse(err).Code != minio.NoSuchUpload {

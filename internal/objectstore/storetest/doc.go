@@ -1,0 +1,2 @@
+// Package storetest has the conformance test of objectstore.Store.
+package storetest
