@@ -1,0 +1,168 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	renewEvery = time.Minute
+	// leaseTime is how long a renewal allows uploads and deletions.
+	leaseTime = 2 * renewEvery
+	// probation is the number of renewals before a directory on a new mount deletes objects. If it is a disk snapshot, the original has objected by then.
+	probation = 4
+)
+
+var errRival = errors.New("another copy of this data directory owns its objects in the storage tier: " +
+	"if the other copy will never run again, start once with --tier.take-over; to copy a node, restore a backup")
+
+// claim is the right of one data directory to upload and delete the objects of a store id.
+type claim struct {
+	site     Site
+	objects  Objects
+	location string
+	run      string
+	mount    string
+	state    atomic.Pointer[claimState]
+
+	mu       sync.Mutex // serializes changes, with their I/O
+	file     claimFile
+	force    bool // the next renewal overwrites any record
+	renewals int
+}
+
+// claimState is the part of a claim that can be read without a wait.
+type claimState struct {
+	renewed             time.Time
+	problem             error // why the last renewal failed
+	proven              bool  // the probation is over
+	recalling, released bool
+}
+
+// openClaim sends no request. A directory without stubs needs no former claim, so a copy of it takes a new store id.
+func openClaim(site Site, o Options, objects Objects, hasStubs bool) (*claim, error) {
+	fresh, err := newClaimFile(site)
+	if err != nil {
+		return nil, err
+	}
+	file, err := readClaimFile(site)
+	switch copied := file.Store == "" || file.Inode != fresh.Inode; {
+	case err != nil:
+		return nil, err
+	case copied && !hasStubs:
+		file = fresh
+	case file.Store == "":
+		return nil, fmt.Errorf("%s is missing, so the tables in the storage tier cannot be found: put it back, or restore a backup", site.path(claimName))
+	case copied && !o.TakeOver:
+		return nil, errRival
+	case copied:
+		file.Inode, file.Mount = fresh.Inode, ""
+	}
+	c := &claim{site: site, objects: objects, location: o.Location, run: newObjectID().String(), mount: fresh.Mount, file: file, force: o.TakeOver}
+	c.state.Store(&claimState{recalling: file.Recalling})
+	return c, nil
+}
+
+func (c *claim) publishLocked(change func(*claimState)) {
+	s := *c.state.Load()
+	change(&s)
+	c.state.Store(&s)
+}
+
+// held reports whether objects may be uploaded.
+func (s *claimState) held() bool { return s.problem == nil && time.Since(s.renewed) < leaseTime }
+
+// probe reads the owner record, and renews it if that is due. An error means an outage. Other failures go into the state.
+func (c *claim) probe(ctx context.Context, hasStubs bool) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.state.Load()
+	if s.released {
+		return nil
+	}
+	r, err := readRecord(ctx, c.objects, c.file.Store)
+	rewrite := errors.Is(err, errBadRecord) || errors.Is(err, errNoRecord) && (!hasStubs || c.force)
+	var problem error
+	switch {
+	case err != nil && !rewrite:
+		return err
+	case errors.Is(s.problem, errRival):
+		return err
+	case err == nil && !c.file.wrote(r) && !c.force:
+		problem = c.disputeLocked(ctx)
+	case rewrite || time.Since(s.renewed) >= renewEvery:
+		problem = c.renewLocked(ctx, r)
+	}
+	c.publishLocked(func(s *claimState) { s.problem = problem })
+	return nil
+}
+
+// disputeLocked stops a rival that has taken the record from this running node. A node that never held the record leaves it alone.
+func (c *claim) disputeLocked(ctx context.Context) error {
+	if c.renewals == 0 {
+		return errRival
+	}
+	err := record{Node: c.site.Node}.write(ctx, c.objects, c.file.Store)
+	if err != nil {
+		return err
+	}
+	return errRival
+}
+
+func (c *claim) renewLocked(ctx context.Context, stored record) error {
+	f := c.file
+	if !slices.Contains(f.Runs, c.run) { // a request of the last run may still arrive
+		f.Runs = slices.DeleteFunc(slices.Clone(f.Runs), func(run string) bool { return run != stored.Run && run != f.Runs[len(f.Runs)-1] })
+		f.Runs = append(f.Runs, c.run)
+	}
+	f.Count++
+	f.Location = c.location
+	if c.renewals+1 >= probation {
+		f.Mount = c.mount
+	}
+	err := f.write(c.site)
+	if err != nil {
+		return err
+	}
+	c.file = f
+	err = record{Node: c.site.Node, Run: c.run, Count: f.Count}.write(ctx, c.objects, f.Store)
+	if err != nil {
+		return err
+	}
+	c.force = false
+	c.renewals++
+	c.publishLocked(func(s *claimState) { s.renewed, s.proven = time.Now(), f.Mount == c.mount })
+	return nil
+}
+
+// setRecall is durable when it returns.
+func (c *claim) setRecall(on bool) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.file
+	f.Recalling = on
+	err := f.write(c.site)
+	if err != nil {
+		return err
+	}
+	c.file = f
+	c.publishLocked(func(s *claimState) { s.recalling, s.released = on, s.released && on })
+	return nil
+}
+
+// release deletes the owner record at the end of a recall. REQUIRES: the store has no objects.
+func (c *claim) release(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.file.Recalling {
+		return nil
+	}
+	err := c.objects.Remove(ctx, ownerKey(c.file.Store))
+	c.publishLocked(func(s *claimState) { s.renewed, s.released = time.Time{}, err == nil })
+	return err
+}

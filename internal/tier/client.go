@@ -1,0 +1,137 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// A request may take requestTimeout, and the time for its bytes at slowestRate.
+	requestTimeout = 3 * time.Second
+	slowestRate    = 128 << 10 // bytes a second
+	listTimeout    = 5 * time.Minute
+	putTimeout     = 30 * time.Second
+	// maxCalls limits the goroutines that a hanging mount can block.
+	maxCalls = 512
+)
+
+// client counts the requests to Objects, and limits their time. After a failure, the request may still use its arguments.
+type client struct {
+	objects Objects
+	calls   chan struct{} // a semaphore
+	failed  chan struct{} // capacity 1: a request has failed
+
+	gets, puts, lists, deletes, failures atomic.Int64
+	readBytes, writtenBytes              atomic.Int64
+}
+
+func newClient(objects Objects) *client {
+	return &client{objects: objects, calls: make(chan struct{}, maxCalls), failed: make(chan struct{}, 1)}
+}
+
+var errTimeout = fmt.Errorf("%w: no answer in time", ErrUnreachable)
+
+// call runs a request in a goroutine of its own, because a system call on a hanging mount ignores the context.
+func (c *client) call(ctx context.Context, limit time.Duration, request func(context.Context) error) (err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errTimeout)
+	defer cancel()
+	done := make(chan error, 1)
+	select {
+	case c.calls <- struct{}{}:
+		go func() {
+			done <- request(ctx)
+			<-c.calls
+		}()
+	case <-ctx.Done():
+	}
+	select {
+	case err = <-done:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err == nil || errors.Is(err, ErrMissing) {
+		return err
+	}
+	c.failures.Add(1)
+	poke(c.failed)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func transferTime(bytes int64) time.Duration { return time.Duration(bytes/slowestRate) * time.Second }
+
+func (c *client) Put(ctx context.Context, key string, size int64, r io.Reader) error {
+	c.puts.Add(1)
+	err := c.call(ctx, putTimeout+transferTime(size), func(ctx context.Context) error { return c.objects.Put(ctx, key, size, r) })
+	if err == nil {
+		c.writtenBytes.Add(size)
+	}
+	return err
+}
+
+func (c *client) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
+	c.gets.Add(1)
+	err := c.call(ctx, requestTimeout+transferTime(int64(len(p))), func(ctx context.Context) error { return c.objects.ReadAt(ctx, key, p, offset) })
+	if err == nil {
+		c.readBytes.Add(int64(len(p)))
+	}
+	return err
+}
+
+func (c *client) List(ctx context.Context, dir string) ([]string, error) {
+	c.lists.Add(1)
+	var keys []string
+	err := c.call(ctx, listTimeout, func(ctx context.Context) (err error) {
+		keys, err = c.objects.List(ctx, dir)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return keys, nil
+}
+
+func (c *client) Remove(ctx context.Context, key string) error {
+	c.deletes.Add(1)
+	return c.call(ctx, putTimeout, func(ctx context.Context) error { return c.objects.Remove(ctx, key) })
+}
+
+func (c *client) Sweep(ctx context.Context, dir string) error {
+	c.lists.Add(1)
+	return c.call(ctx, listTimeout, func(ctx context.Context) error { return c.objects.Sweep(ctx, dir) })
+}
+
+// unreachable keeps only the text of a cause. A caller could take its type for the end of a file, a removed table or a bad sector.
+func unreachable(cause error) error {
+	if errors.Is(cause, ErrUnreachable) {
+		return outageError(cause.Error())
+	}
+	return outageError(ErrUnreachable.Error() + ": " + cause.Error())
+}
+
+type outageError string
+
+func (e outageError) Error() string { return string(e) }
+func (outageError) Unwrap() error   { return ErrUnreachable }
+
+func poke(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// pause waits for d, for wake, or until ctx ends.
+func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) {
+	select {
+	case <-ctx.Done():
+	case <-wake:
+	case <-time.After(d):
+	}
+}

@@ -1,0 +1,128 @@
+package tier
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Owner is a store that keeps objects in a location.
+type Owner struct {
+	Store   string
+	Node    uint64    // 0 if its record is damaged
+	Renewed time.Time // by the clock of the node
+}
+
+// record is the owner record: JSON, padded with spaces to recordBytes.
+type record struct {
+	Node    uint64    `json:"node"`
+	Run     string    `json:"run"`   // random for each start; empty if two copies have disputed the claim
+	Count   uint64    `json:"count"` // grows with each renewal
+	Renewed time.Time `json:"renewed"`
+}
+
+const recordBytes = 256
+
+var (
+	errNoRecord = errors.New("the location does not have this node's owner record: check tier.location, and that its disk is mounted; " +
+		"if the objects are lost for good, start once with --tier.take-over")
+	errBadRecord = errors.New("this node's owner record is damaged")
+)
+
+func readRecord(ctx context.Context, objects Objects, store string) (r record, err error) {
+	b := make([]byte, recordBytes)
+	err = objects.ReadAt(ctx, ownerKey(store), b, 0)
+	if errors.Is(err, ErrMissing) {
+		return r, errNoRecord
+	} else if err != nil {
+		return r, err
+	}
+	err = json.Unmarshal(b, &r)
+	if err != nil {
+		return record{}, errBadRecord
+	}
+	return r, nil
+}
+
+func (r record) write(ctx context.Context, objects Objects, store string) error {
+	r.Renewed = time.Now().UTC()
+	b, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return objects.Put(ctx, ownerKey(store), recordBytes, bytes.NewReader(fmt.Appendf(nil, "%-*s\n", recordBytes-1, b)))
+}
+
+// Owners lists the stores in a location, sorted by their ids.
+func Owners(ctx context.Context, objects Objects) (owners []Owner, err error) {
+	keys, err := objects.List(ctx, ownersDir)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
+		store := path.Base(key)
+		if _, ok := parseObjectID(store); !ok {
+			continue
+		}
+		r, err := readRecord(ctx, objects, store)
+		switch {
+		case err == nil || errors.Is(err, errBadRecord):
+			owners = append(owners, Owner{Store: store, Node: r.Node, Renewed: r.Renewed})
+		case !errors.Is(err, errNoRecord):
+			return nil, err
+		}
+	}
+	return owners, nil
+}
+
+// Erase deletes all objects of a store. It deletes the owner record last, so that an interrupted call can be repeated.
+func Erase(ctx context.Context, objects Objects, store string) error {
+	if _, ok := parseObjectID(store); !ok {
+		return fmt.Errorf("a store id has 32 hexadecimal digits, unlike %q", store)
+	}
+	all, err := listObjects(ctx, objects, store)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(removeObjects(ctx, objects, store, all), objects.Sweep(ctx, tablesDir(store)))
+	if err != nil {
+		return err
+	}
+	return objects.Remove(ctx, ownerKey(store))
+}
+
+// listObjects ignores keys that this package would not have made.
+func listObjects(ctx context.Context, objects Objects, store string) (map[ObjectID]bool, error) {
+	keys, err := objects.List(ctx, tablesDir(store))
+	all := make(map[ObjectID]bool, len(keys))
+	for _, key := range keys {
+		if id, ok := parseObjectID(path.Base(key)); ok {
+			all[id] = true
+		}
+	}
+	return all, err
+}
+
+const concurrentDeletes = 8
+
+func removeObjects(ctx context.Context, objects Objects, store string, ids map[ObjectID]bool) error {
+	g, running := errgroup.WithContext(ctx)
+	g.SetLimit(concurrentDeletes)
+	for id := range ids {
+		g.Go(func() error {
+			if running.Err() != nil {
+				return context.Cause(running)
+			}
+			return objects.Remove(ctx, objectKey(store, id))
+		})
+	}
+	return g.Wait()
+}

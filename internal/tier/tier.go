@@ -1,0 +1,199 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Options are the settings of a tier.
+type Options struct {
+	Objects  Objects
+	Location string // for messages, and to recognise the location of the last run
+	// LocalBytes is the target for tables, stubs and the cache together.
+	LocalBytes int64
+	// TakeOver claims the objects although the directory looks like a copy, or the owner record is gone.
+	TakeOver bool
+	Log      *slog.Logger // may be nil
+}
+
+const (
+	cacheShares = 8 // the cache takes one of them
+	// Probes follow each other after firstProbe. During an outage the pause doubles up to slowestProbe.
+	firstProbe   = 100 * time.Millisecond
+	slowestProbe = 5 * time.Second
+)
+
+// Tier is the storage tier of one data directory. All methods may be called concurrently.
+type Tier struct {
+	site     Site
+	location string
+	store    string
+	log      *slog.Logger
+	client   *client
+	claim    *claim
+	breaker  *breaker
+	reader   *reader
+	fs       *tableFS
+	progress progress
+
+	cancel   context.CancelCauseFunc
+	watching sync.WaitGroup
+}
+
+// progress is shared between the mover and the callers of a Tier.
+type progress struct {
+	limit, localBytes atomic.Int64
+	problem           atomic.Pointer[error]
+	wake              chan struct{} // capacity 1
+}
+
+// Open checks that the location can be read, written, listed and deleted from. An outage of the last run's location is no error.
+func Open(site Site, o Options) (*Tier, error) {
+	t, err := open(site, o)
+	if err != nil {
+		return nil, fmt.Errorf("tier.location %s: %w", o.Location, err)
+	}
+	return t, nil
+}
+
+func open(site Site, o Options) (*Tier, error) {
+	site.Rows = site.FS.PathJoin(site.Rows) // cleans the path
+	stubs, err := site.stubs()
+	if err != nil {
+		return nil, err
+	}
+	t := &Tier{site: site, location: o.Location, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), client: newClient(o.Objects)}
+	t.claim, err = openClaim(site, o, t.client, len(stubs) > 0)
+	if err != nil {
+		return nil, err
+	}
+	t.store = t.claim.file.Store
+	known := t.claim.file.Location == o.Location
+	outage := t.checkRights(len(stubs) > 0)
+	temporary := errors.Is(outage, ErrUnreachable) || errors.Is(outage, errNoRecord)
+	if outage != nil && !(known && temporary) {
+		return nil, outage
+	}
+	pages, err := openCache(site, o.LocalBytes/cacheShares)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(context.Background())
+	t.cancel, t.breaker = cancel, newBreaker(ctx, t.log)
+	t.breaker.report(outage)
+	t.reader = newReader(t.client, t.store, t.breaker, pages)
+	t.fs = &tableFS{FS: site.FS, rows: site.Rows, reader: t.reader, stubs: stubs, files: map[string]map[*file]ObjectID{}}
+	t.progress.wake = make(chan struct{}, 1)
+	t.SetLocalBytes(o.LocalBytes)
+	t.watching.Go(func() { t.watch(ctx) })
+	return t, nil
+}
+
+// checkRights takes the claim, and makes each kind of request once.
+func (t *Tier) checkRights(hasStubs bool) error {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), putTimeout, errTimeout)
+	defer cancel()
+	err := t.claim.probe(ctx, hasStubs)
+	if err != nil {
+		return err
+	}
+	err = t.claim.state.Load().problem
+	if errors.Is(err, errRival) {
+		return err
+	} else if err != nil {
+		return fmt.Errorf("write the owner record: %w", err)
+	}
+	_, err = t.client.List(ctx, ownersDir)
+	if err != nil {
+		return fmt.Errorf("list objects: %w", err)
+	}
+	err = t.client.Remove(ctx, objectKey(t.store, newObjectID()))
+	if err != nil {
+		return fmt.Errorf("delete an object: %w", err)
+	}
+	return nil
+}
+
+// watch renews the claim. After a failed request it finds out whether the whole tier is down.
+func (t *Tier) watch(ctx context.Context) {
+	for wait := firstProbe; ; {
+		pause(ctx, wait, nil)
+		wait = min(2*wait, slowestProbe)
+		if s := t.claim.state.Load(); t.Outage() == nil && s.problem == nil {
+			wait = firstProbe
+			pause(ctx, renewEvery-time.Since(s.renewed)%renewEvery, t.client.failed)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		t.breaker.report(t.claim.probe(ctx, len(t.fs.allStubs()) > 0))
+	}
+}
+
+// CheckUnused prepares a start without a tier. It fails if tables are still in a tier, and otherwise removes the claim and the cache.
+func CheckUnused(site Site) error {
+	_, err := site.FS.Stat(site.path(""))
+	if err != nil {
+		return unlessGone(err)
+	}
+	stubs, err := site.stubs()
+	if err != nil {
+		return err
+	}
+	if len(stubs) == 0 {
+		return site.FS.RemoveAll(site.path(""))
+	}
+	file, err := readClaimFile(site)
+	return errors.Join(err, fmt.Errorf("%d tables of %s are in the storage tier %s: start with tier.location and tier.local-bytes; "+
+		"to turn the tier off, run rondo admin tier recall first", len(stubs), site.Dir, file.Location))
+}
+
+// Interrupt lets all remote reads fail from now on, so that a store can close without a wait.
+func (t *Tier) Interrupt() { t.cancel(fmt.Errorf("%w: the node is stopping", ErrUnreachable)) }
+
+// Close ends all requests. REQUIRES: Run has returned, and no file is read any more.
+func (t *Tier) Close() error {
+	t.Interrupt()
+	t.watching.Wait()
+	t.reader.running.Wait()
+	return t.reader.cache.file.Close()
+}
+
+// FS returns the file system in which stubs look like whole tables. A file that is opened with vfs.SequentialReadsOption passes the cache.
+func (t *Tier) FS() vfs.FS { return t.fs }
+
+// Remote reports whether a table of the store is a stub.
+func (t *Tier) Remote(name string) bool { return t.fs.stub(name).Size > 0 }
+
+// Outage returns nil while the tier answers. The error wraps ErrUnreachable.
+func (t *Tier) Outage() error { return t.breaker.outage() }
+
+// Distrust forgets the cached bytes of a table, which may have been damaged on their way.
+func (t *Tier) Distrust(name string) {
+	id := t.fs.stub(name).Object
+	t.reader.extents.forget(id)
+	t.reader.cache.forget(id)
+}
+
+// SetLocalBytes changes the target. The cache keeps its size until the next start, and no table comes back.
+func (t *Tier) SetLocalBytes(bytes int64) {
+	t.progress.limit.Store(bytes)
+	poke(t.progress.wake)
+}
+
+// SetRecall begins or ends a recall, which brings all tables back and uploads nothing. The choice survives a restart.
+func (t *Tier) SetRecall(on bool) error {
+	err := t.claim.setRecall(on)
+	t.progress.problem.Store(nil)
+	poke(t.client.failed) // a released claim needs its record again
+	poke(t.progress.wake)
+	return err
+}

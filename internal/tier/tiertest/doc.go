@@ -1,0 +1,2 @@
+// Package tiertest has a bucket in memory, with faults, for tests of the storage tier.
+package tiertest
