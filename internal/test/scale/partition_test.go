@@ -41,7 +41,7 @@ func TestLargePartition(t *testing.T) {
 	stop()
 	c.phase("last repair", func() { c.admin("repair", "--watch") })
 	for _, n := range c.Nodes {
-		c.phase("read all keys", func() { c.each(n, []string{"CONSISTENCY", "READ", "ONE"}, keys, w.expect) })
+		c.phase("read all keys", func() { w.checkAt(n) })
 		peak := (&node{Node: n, t: t}).figure("status", "VmHWM") >> 10
 		t.Logf("%s has %.0f MB in tables, and had at most %d MB of memory", n.Clients, c.metric("rondo_store_table_bytes", n)/1e6, peak)
 		if peak > memoryMB {
@@ -133,6 +133,22 @@ func (w *writer) send(conn *harness.Conn, request []byte) bool {
 		w.c.t.Error(err)
 	}
 	return succeeded == writerBatch
+}
+
+// checkAt reads all keys from one replica. Several connections keep its disk busy.
+func (w *writer) checkAt(n *harness.Node) {
+	const readers = 8
+	var running sync.WaitGroup
+	for r := range readers {
+		running.Go(func() {
+			w.c.t.Run("reader", func(t *testing.T) {
+				c, first, end := *w.c, w.keys*r/readers, w.keys*(r+1)/readers
+				c.t = t
+				c.each(n, []string{"CONSISTENCY", "READ", "ONE"}, end-first, func(i int) ([]string, string) { return w.expect(first + i) })
+			})
+		})
+	}
+	running.Wait()
 }
 
 // expect returns a GET of a key, and its reply. REQUIRES: the writer has stopped.

@@ -16,9 +16,6 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-// deadWindow is the period in which a cluster purges: a repair purges the keys that were deleted in windows that have ended.
-const deadWindow = 1 << 17 // ms
-
 // TestPurge: siblings are deleted or expire while a node is down, and a repair then purges the empty keys. No deleted value comes back, the
 // sibling that DELCTX had not seen stays, and a context from before the purge covers no value that is written after it.
 func TestPurge(t *testing.T) {
@@ -38,7 +35,7 @@ func TestPurge(t *testing.T) {
 	s.revive()
 	empty := slices.Concat(wholly, expired)
 	s.awaitSiblings(empty, 0)
-	<-time.After(time.Until(time.UnixMilli((time.Now().UnixMilli()/deadWindow + 1) * deadWindow)))
+	harness.AwaitPurgeWindow(time.Now())
 	s.admin(s.Nodes[0], "repair --watch")
 	s.awaitReplicas(empty, "no row", func(r Replica) bool { return r.Bytes == 0 })
 	t.Logf("%.0f rows were purged", s.metric("rondo_core_forgotten_total"))
