@@ -2,15 +2,16 @@ package tier
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 var (
 	// ErrUnreachable reports a failure that says nothing about the stored bytes, and may pass.
-	ErrUnreachable = errors.New("the storage tier is unreachable")
+	ErrUnreachable = object.ErrUnreachable
 	// ErrMissing reports an object that is absent or too short, or a damaged stub. Pebble takes it for damage.
 	ErrMissing error = missingError{}
 )

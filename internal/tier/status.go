@@ -6,6 +6,7 @@ type Status struct {
 	// LocalBytes counts whole tables, stubs and the full size of the cache.
 	LocalLimit, LocalBytes    int64
 	RemoteBytes, RemoteTables int64
+	StubBytes                 int64
 	// Reads of a block within two seconds are one hit. Scans are no misses.
 	CacheBytes, CacheHits, CacheMisses int64
 	// An upload in parts is one put, and a listing of several pages is one list.
@@ -16,6 +17,9 @@ type Status struct {
 	// Problem says why uploads, the recall or deletions are stuck while there is no Outage.
 	Outage, Problem error
 }
+
+// Fetches returns Status.CacheMisses, and is cheap.
+func (t *Tier) Fetches() int64 { return t.reader.misses.Load() }
 
 // Status sends no request.
 func (t *Tier) Status() Status {
@@ -32,6 +36,7 @@ func (t *Tier) Status() Status {
 	}
 	for _, stub := range t.fs.allStubs() {
 		s.RemoteBytes += stub.Size
+		s.StubBytes += stub.localBytes()
 		s.RemoteTables++
 	}
 	return s

@@ -175,7 +175,7 @@ func Rondo() Rules {
 			"internal/route":             {"cluster/quorum"},
 			"internal/sickness":          {},
 			"internal/statefile":         {},
-			"internal/tier/...":          {"internal/tier/..."},
+			"internal/tier/...":          {"internal/tier/...", "engine/object"},
 			"internal/test/testenv":      {},
 			"internal/tool/sim":          {"cluster/sim"},
 			"internal/tool/mutants":      {},
