@@ -117,6 +117,10 @@ type Config struct {
 	BackupEncryption   string // empty, EncryptionS3 or EncryptionKMS
 	BackupKMSKey       string
 
+	TierLocation   string // written like BackupTo; empty: all data stays in Dir
+	TierLocalBytes int64  // 0 without a tier
+	TierTakeOver   bool
+
 	MemoryLimit int64 // soft limit of the Go runtime; 0 none, Auto before Resolve
 	CacheRows   int64 // row cache; Auto before Resolve
 	CacheBlocks int64 // block cache; Auto before Resolve
@@ -278,6 +282,7 @@ func (c Config) Validate() error {
 	}
 	errs = append(errs, c.checkTLS()...)
 	errs = append(errs, c.checkBackup()...)
+	errs = append(errs, c.checkTier())
 	if c.Founders != "" || c.Join != "" {
 		if err := c.CheckPeers(); err != nil {
 			errs = append(errs, err)

@@ -119,6 +119,9 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		if s.Name == "backup.access-key" || s.Name == "backup.secret-key" {
 			continue // the same: TestBackupKeysGoTogether
 		}
+		if s.Group == groupTier {
+			continue // the same: TestTierSettingsGoTogether
+		}
 		want := Default()
 		if err := s.Set(&want, text); err != nil || want == Default() {
 			t.Fatalf("%s: %q is no test: %v", s.Name, text, err)

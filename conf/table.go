@@ -13,6 +13,7 @@ const (
 	groupCluster   = "Cluster"
 	groupData      = "Data and durability"
 	groupBackup    = "Backups"
+	groupTier      = "Tiered storage"
 	groupMemory    = "Memory"
 	groupClients   = "Clients and limits"
 	groupEncodings = "Encodings of Redis"
@@ -24,7 +25,7 @@ const (
 // documentation. The slice is the caller's.
 func Settings() []Setting {
 	var all []Setting
-	for _, part := range [][]Setting{placeSettings(), sentinelSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
+	for _, part := range [][]Setting{placeSettings(), sentinelSettings(), clusterSettings(), peerSettings(), dataSettings(), backupSettings(), tierSettings(), memorySettings(), boundSettings(), clientSettings(), scriptSettings(), encodingSettings(), timeSettings(), observingSettings()} {
 		all = append(all, part...)
 	}
 	return all

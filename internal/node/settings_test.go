@@ -99,6 +99,9 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if row.Name == "disk.reserve" {
 			continue // it belongs to the store; package test/fulldisk shows its effect
 		}
+		if row.Name == "tier.local-bytes" {
+			continue // package test/tiers shows its effect
+		}
 		s := standalone(conf.Default())
 		value := values[row.Kind]
 		if row.Kind == conf.KindBool && row.Get(conf.Default()) == value {

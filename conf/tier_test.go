@@ -1,0 +1,29 @@
+package conf
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTierSettingsGoTogether(t *testing.T) {
+	const at = "--dir=/fast/data --tier.local-bytes=1mb --tier.location="
+	for flags, want := range map[string]string{
+		at + "/fast/data2 --tier.take-over":             "",
+		at + "s3://bucket/a --backup.to=s3://bucket/ab": "",
+		at + "s3://bucket/a/ --backup.to=s3://bucket/a": "backup.to",
+		at + "s3://bucket --backup.to=s3://bucket/a":    "backup.to",
+		at + "/slow/tier --backup.to=/slow":             "backup.to",
+		at + "/fast/x/../data/cold":                     "inside dir",
+		at + "/":                                        "inside dir",
+		at + "cold":                                     "an absolute path",
+		at + "/slow --tier.local-bytes=100":             "from 1mb",
+		"--tier.location=/slow":                         "since tier.location is set",
+		"--tier.local-bytes=1gb":                        "tier.location is not set",
+		"--tier.take-over":                              "tier.location is not set",
+	} {
+		c, err := loadConfig(flagsFor(t, strings.Fields(flags)...), "", nil)
+		if want == "" && (err != nil || c.TierLocalBytes != mb) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: %v; want %q", flags, err, want)
+		}
+	}
+}
