@@ -32,6 +32,7 @@ type Bucket struct {
 	prefix string // empty, or it ends with a slash
 
 	encryption encrypt.ServerSide // may be nil
+	patience   time.Duration      // with one request of a multipart upload
 }
 
 // Put implements Store.
@@ -87,11 +88,11 @@ func (b *Bucket) putParts(ctx context.Context, key string, size int64, r io.Read
 	})
 }
 
-// continueUpload retries one request of a multipart upload. The error is transient only if the server has lost the upload: in no other
+// continueUpload retries one request of a multipart upload. After retries, the error is transient only if the server has lost the upload: in no other
 // case does it help to send the whole file again.
 func (b *Bucket) continueUpload(ctx context.Context, request func() error) error {
 	var lost error
-	err := Retry(ctx, func() error {
+	err := RetryFor(ctx, b.patience, func() error {
 		err := request()
 		if minio.ToErrorResponse(err).Code == minio.NoSuchUpload {
 			lost, err = err, nil
@@ -102,7 +103,7 @@ func (b *Bucket) continueUpload(ctx context.Context, request func() error) error
 	switch {
 	case lost != nil:
 		return b.explain(lost)
-	case errors.As(err, &lasting):
+	case b.patience > 0 && errors.As(err, &lasting):
 		return lasting.Cause
 	}
 	return err

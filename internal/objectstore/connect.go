@@ -62,7 +62,11 @@ func Connect(ctx context.Context, location string, o Options) (*Bucket, error) {
 	if err != nil {
 		return nil, errors.New("the S3 endpoint has no valid host name: check backup.endpoint and AWS_ENDPOINT_URL")
 	}
-	return &Bucket{client: client, name: name, prefix: prefix, encryption: encryption}, nil
+	b := &Bucket{client: client, name: name, prefix: prefix, encryption: encryption}
+	if !o.FailFast {
+		b.patience = Patience
+	}
+	return b, nil
 }
 
 // encryption returns nil if the bucket's default applies.
@@ -100,21 +104,39 @@ func (o Options) roleCredentials(ctx context.Context, transport *http.Transport)
 		}
 		return transport.Proxy(r)
 	}
-	creds := credentials.New(&credentials.IAM{Client: &http.Client{Transport: direct, Timeout: dialTimeout}, Region: o.Region})
+	creds := credentials.New(role{&credentials.IAM{Client: &http.Client{Transport: direct, Timeout: dialTimeout}, Region: o.Region}})
+	if o.FailFast {
+		return creds, nil
+	}
 	err := RetryFor(ctx, rolePatience, func() error {
 		_, err := creds.GetWithContext(nil)
-		if request := (*url.Error)(nil); errors.As(err, &request) {
-			err = request.Err // without the URL, which may be a secret of the container
-		}
-		if err == nil || os.IsTimeout(err) { // a second timeout would outlast the wait of the leading node
+		if err == nil || os.IsTimeout(errors.Unwrap(err)) { // a second timeout would outlast the wait of the leading node
 			return err
 		}
 		return TransientError{Cause: err}
 	})
-	if err != nil {
-		return nil, fmt.Errorf("got no S3 credentials from the instance role (%w): check that this machine has a role, or turn backup.instance-role off", err)
+	return creds, err
+}
+
+// role marks the failures of an instance role. Credentials expire, so any request to S3 can end with such a failure.
+type role struct{ *credentials.IAM }
+
+func (r role) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+	v, err := r.IAM.RetrieveWithCredContext(c)
+	if request := (*url.Error)(nil); errors.As(err, &request) {
+		err = request.Err // without the URL, which may be a secret of the container
 	}
-	return creds, nil
+	if err != nil {
+		return v, roleError{err}
+	}
+	return v, nil
+}
+
+type roleError struct{ cause error }
+
+func (e roleError) Unwrap() error { return e.cause }
+func (e roleError) Error() string {
+	return fmt.Sprintf("got no S3 credentials from the instance role (%v): check that this machine has a role, or turn backup.instance-role off", e.cause)
 }
 
 func (o Options) transport() (*http.Transport, error) {
@@ -128,7 +150,8 @@ func (o Options) transport() (*http.Transport, error) {
 			return watchedConn{c}, nil
 		},
 		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12},
-		MaxIdleConnsPerHost: idleConnections,
+		MaxConnsPerHost:     o.Connections,
+		MaxIdleConnsPerHost: cmp.Or(o.Connections, idleConnections),
 		IdleConnTimeout:     stallTimeout / 2,
 		DisableCompression:  true,
 	}
@@ -195,7 +218,7 @@ func (b *Bucket) explain(err error) error {
 	}
 	switch status := reply.StatusCode; {
 	case status == http.StatusInsufficientStorage || strings.Contains(code, "Quota") || strings.Contains(code, "StorageFull"):
-		return fmt.Errorf("the S3 storage is full (%s): free space with rondo backup prune, or raise the quota", code)
+		return fmt.Errorf("%w (%s)", ErrBucketFull, code)
 	case mayPass(status, code):
 		return TransientError{Cause: fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
 	}
@@ -221,6 +244,8 @@ func explainNetwork(err error) error {
 		return nil
 	case errors.Is(err, context.Canceled):
 		return context.Canceled
+	case errors.As(err, new(roleError)):
+		return TransientError{Cause: err}
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return errors.New("the certificate of the S3 endpoint is not trusted, has expired, or is for another host: check backup.ca and backup.endpoint")
 	case errors.Is(err, http.ErrSchemeMismatch) || errors.As(err, new(tls.RecordHeaderError)):

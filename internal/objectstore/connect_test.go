@@ -83,6 +83,9 @@ func TestInstanceRoleIsRetriedAndNamesTheCause(t *testing.T) {
 	if asked.Load() != 2 {
 		t.Errorf("asked %d times", asked.Load())
 	}
+	b := must(Connect(t.Context(), "s3://bucket", Options{Endpoint: metadata.URL, Region: "r", InstanceRole: true, FailFast: true}))
+	_, err = b.Get(t.Context(), "file")
+	wantError(t, err, "instance role (429")
 }
 
 func TestSourcesOfCredentials(t *testing.T) {

@@ -12,6 +12,8 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -21,13 +23,23 @@ import (
 // Directory is a Store in the file system. It opens its root for each call, so that it follows a mount that was renewed.
 type Directory struct {
 	Root string
-	// Drafts is the subdirectory for unfinished files. Sweep then ignores its prefix.
+	// Drafts is the subdirectory for unfinished files. Sweep then ignores its prefix. Empty: an unfinished file is beside its key.
 	Drafts string
 	// Records is a subdirectory. Removals in its subdirectories are durable, and delete these subdirectories once they are empty.
 	Records string
+	// Marker is a name in the root. While it is missing, all calls fail with fs.ErrNotExist: the root may be an empty mount point.
+	Marker string
 }
 
-var draftName = regexp.MustCompile(`^[0-9a-f]{12}\.part$`)
+var draftName = regexp.MustCompile(`[/.][0-9a-f]{12}\.part$`)
+
+func (d Directory) newDraft(key string) string {
+	name := fmt.Sprintf("%012x.part", rand.Uint64N(1<<48))
+	if d.Drafts == "" {
+		return key + "." + name
+	}
+	return path.Join(d.Drafts, name)
+}
 
 // in calls do with the root, which no key and no symbolic link can leave.
 func (d Directory) in(ctx context.Context, do func(*os.Root) error) error {
@@ -38,7 +50,13 @@ func (d Directory) in(ctx context.Context, do func(*os.Root) error) error {
 	if err != nil {
 		return explainDisk(err)
 	}
-	return explainDisk(errors.Join(do(root), root.Close()))
+	if d.Marker != "" {
+		_, err = root.Lstat(d.Marker)
+	}
+	if err == nil {
+		err = do(root)
+	}
+	return explainDisk(errors.Join(err, root.Close()))
 }
 
 // Create makes the root and some subdirectories, but not the parent of the root.
@@ -59,10 +77,7 @@ func (d Directory) Create(ctx context.Context, dirs ...string) error {
 }
 
 func explainDisk(err error) error {
-	switch {
-	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("the repository's disk is full: free some space, and then run rondo backup prune (%w)", err)
-	case errors.Is(err, syscall.EROFS):
+	if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w: check the mount, and ReadWritePaths of the systemd service", err)
 	}
 	return err
@@ -71,10 +86,10 @@ func explainDisk(err error) error {
 // Put implements Store.
 func (d Directory) Put(ctx context.Context, key string, size int64, r io.Reader) error {
 	return d.in(ctx, func(root *os.Root) error {
-		if err := makeDirs(root, d.Drafts); err != nil {
+		tmp := d.newDraft(key)
+		if err := makeDirs(root, path.Dir(tmp)); err != nil {
 			return err
 		}
-		tmp := path.Join(d.Drafts, fmt.Sprintf("%012x.part", rand.Uint64N(1<<48)))
 		f, err := root.OpenFile(tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
@@ -83,7 +98,7 @@ func (d Directory) Put(ctx context.Context, key string, size int64, r io.Reader)
 		if err == nil && n != size {
 			err = fmt.Errorf("got %d bytes in place of %d", n, size)
 		}
-		if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		if err = errors.Join(err, f.Sync(), f.Close(), ctx.Err()); err == nil {
 			err = makeDirs(root, path.Dir(key))
 		}
 		if err == nil {
@@ -120,7 +135,15 @@ func syncDir(root *os.Root, dir string) error {
 }
 
 // Get implements Store.
-func (d Directory) Get(ctx context.Context, key string) (body io.ReadCloser, err error) {
+func (d Directory) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	f, err := d.open(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (d Directory) open(ctx context.Context, key string) (body *os.File, err error) {
 	err = d.in(ctx, func(root *os.Root) error {
 		info, err := root.Lstat(key)
 		if err == nil && info.Mode().IsRegular() { // opening a pipe would block
@@ -137,7 +160,12 @@ func (d Directory) Get(ctx context.Context, key string) (body io.ReadCloser, err
 }
 
 // List implements Store.
-func (d Directory) List(ctx context.Context, dir string) (all []Entry, err error) {
+func (d Directory) List(ctx context.Context, dir string) ([]Entry, error) {
+	all, err := d.files(ctx, dir)
+	return slices.DeleteFunc(all, func(e Entry) bool { return d.Drafts == "" && draftName.MatchString(e.Key) }), err
+}
+
+func (d Directory) files(ctx context.Context, dir string) (all []Entry, err error) {
 	err = d.in(ctx, func(root *os.Root) error {
 		return fs.WalkDir(root.FS(), dir, func(key string, e fs.DirEntry, err error) error {
 			if err == nil && e.Type().IsRegular() {
@@ -172,13 +200,21 @@ func (d Directory) Remove(ctx context.Context, key string) error {
 	})
 }
 
-// Sweep implements Store.
-func (d Directory) Sweep(ctx context.Context, _ string, before time.Time) error {
-	all, err := d.List(ctx, d.Drafts)
+// Sweep implements Store. Without Drafts, it also removes the directory in prefix if that is empty.
+func (d Directory) Sweep(ctx context.Context, prefix string, before time.Time) error {
+	if d.Drafts != "" {
+		prefix = d.Drafts + "/"
+	}
+	dir, name := path.Split(prefix)
+	dir = path.Clean(dir)
+	all, err := d.files(ctx, dir)
 	for _, e := range all {
-		if draftName.MatchString(path.Base(e.Key)) && e.Modified.Before(before) {
+		if strings.HasPrefix(e.Key, prefix) && draftName.MatchString(e.Key) && e.Modified.Before(before) {
 			err = errors.Join(err, d.Remove(ctx, e.Key))
 		}
+	}
+	if d.Drafts == "" && name == "" {
+		_ = d.Remove(ctx, dir) // it fails unless the directory is empty
 	}
 	return err
 }

@@ -21,6 +21,11 @@ type Options struct {
 	InstanceRole                       bool
 	AccessKey, SecretKey, SessionToken string
 	CredentialsFile, Profile           string
+
+	// Connections limits the connections to S3, and keeps so many open between requests. 0: no limit, and a few stay open.
+	Connections int
+	// FailFast leaves outages of more than about a second to the caller. Connect then does not ask for the instance role yet.
+	FailFast bool
 }
 
 // OptionsOf returns the options in a node's settings. The standard AWS variables in env, as os.Environ gives it, fill the gaps.

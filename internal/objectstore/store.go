@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"syscall"
 	"time"
 )
 
@@ -32,3 +33,11 @@ type Entry struct {
 
 // ErrAbsent reports that the storage works, and has no such key.
 var ErrAbsent = errors.New("no such file")
+
+// ErrBucketFull reports that the S3 server has no space, or that a quota is used up.
+var ErrBucketFull = errors.New("the S3 storage is full")
+
+// IsDiskFull reports whether an error of a Directory is a lack of space or quota.
+func IsDiskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}

@@ -86,7 +86,7 @@ func Create(ctx context.Context, location string, o Options) (*Repository, error
 	if d, ok := r.store.(objectstore.Directory); ok {
 		// Verify and prune write to these directories. If root ran those commands and made the directories, the nodes could not read them.
 		if err := d.Create(ctx, tmpDir, prunesDir, damagedDir); err != nil {
-			return nil, fmt.Errorf("make the repository %s: %w", r.location, err)
+			return nil, fmt.Errorf("make the repository %s: %w", r.location, advisePrune(err))
 		}
 	}
 	if err = r.checkVersion(ctx); errors.Is(err, ErrNoRepository) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -161,7 +162,7 @@ func TestUploadRetriesOnlyTransientFailures(t *testing.T) {
 		lasts    time.Duration
 		want     string
 		attempts int64 // 0: several
-	}{{lost, objectstore.Patience / 2, "", 0}, {lost, time.Hour, "lost", 0}, {errors.New("the disk is full"), time.Hour, "disk is full", 1}} {
+	}{{lost, objectstore.Patience / 2, "", 0}, {lost, time.Hour, "lost", 0}, {syscall.ENOSPC, time.Hour, "disk is full", 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			var attempts atomic.Int64
 			until := time.Now().Add(c.lasts)

@@ -3,6 +3,7 @@ package repository
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -66,5 +67,19 @@ func (r *Repository) failed(op, key string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if op != "download" { // a download fills the local disk
+		err = advisePrune(err)
+	}
 	return fmt.Errorf("%s %s/%s: %w", op, r.location, key, err)
+}
+
+// advisePrune adds the remedy to the error of a full repository.
+func advisePrune(err error) error {
+	switch {
+	case objectstore.IsDiskFull(err):
+		return fmt.Errorf("the repository's disk is full: free some space, and then run rondo backup prune (%w)", err)
+	case errors.Is(err, objectstore.ErrBucketFull):
+		return fmt.Errorf("%w: free space with rondo backup prune, or raise the quota", err)
+	}
+	return err
 }
