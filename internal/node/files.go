@@ -14,6 +14,7 @@ const (
 	mostStoreFiles  = 1100
 	otherFiles      = 100 // of these, all but the tables
 	mostSpareFiles  = 127_000
+	mostTierFiles   = 272 // 256 reads, with uploads and deletions beside them
 )
 
 // keptFiles returns how many files of a limit are kept from clients.
@@ -28,8 +29,16 @@ func tableFiles(limit, maxClients int) int {
 	return max(1, kept-otherFiles) + min(max(limit-kept-maxClients, 0)/4, mostSpareFiles)
 }
 
+// tierFiles returns how many sockets or files the storage tier may keep open.
+func tierFiles(cfg conf.Config) int {
+	if cfg.TierLocation == "" {
+		return 0
+	}
+	return min(fileLimit()/8, mostTierFiles)
+}
+
 // mostClients is how many clients the limit of open files allows.
-func mostClients() int { return fileLimit() - keptFiles(fileLimit()) }
+func mostClients(cfg conf.Config) int { return fileLimit() - keptFiles(fileLimit()) - tierFiles(cfg) }
 
 func fileLimit() int {
 	limit, known := openFiles()
@@ -41,7 +50,7 @@ func fileLimit() int {
 
 // LimitClients reduces maxclients to what the limit on open files allows.
 func LimitClients(cfg conf.Config, log *slog.Logger) conf.Config {
-	if most := mostClients(); cfg.MaxClients > most {
+	if most := mostClients(cfg); cfg.MaxClients > most {
 		log.Warn("maxclients is reduced to what the limit of open files allows: raise that (ulimit -n) for more",
 			"limit", fileLimit(), "asked", cfg.MaxClients, "maxclients", most)
 		cfg.MaxClients = most

@@ -22,6 +22,7 @@ const (
 	smallestStore    = 32 << 20
 	programBytes     = 48 << 20 // the code, stacks of C, and what its allocator holds
 	smallestCache    = 1 << 20
+	tierBytes        = 48 << 20 // read-ahead, the parts of two uploads, and connections
 )
 
 // memtableBytes returns the size of one memtable under a limit; 0 means no limit.
@@ -55,6 +56,9 @@ func leastRuntime(limit int64) int64 { return max(limit/4, 48<<20) }
 // fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit.
 func fitCaches(cfg conf.Config) (fitted conf.Config, changed bool) {
 	room := storeBytes(cfg.MemoryLimit) - engine.WriteMemory(memtableBytes(cfg.MemoryLimit))
+	if cfg.TierLocation != "" { // the runtime gets this memory. Under a small limit, its own share has to hold the rest
+		room -= min(tierBytes, room/2)
+	}
 	want := cfg.CacheRows + cfg.CacheBlocks
 	if cfg.MemoryLimit <= 0 || want <= room {
 		return cfg, false

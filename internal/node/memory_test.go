@@ -27,6 +27,15 @@ func TestFitCaches(t *testing.T) {
 	}
 }
 
+func TestCachesLeaveMemoryToTheTier(t *testing.T) {
+	for limit, want := range map[int64]int64{4 << 10: 1284, 256: 15} {
+		got, _ := fitCaches(conf.Config{MemoryLimit: limit * mib, CacheRows: 3000 * mib, CacheBlocks: 3000 * mib, TierLocation: "/slow"})
+		if got.CacheRows != want*mib {
+			t.Errorf("a limit of %d MiB: %d MiB for rows, want %d", limit, got.CacheRows/mib, want)
+		}
+	}
+}
+
 // The runtime gets what the rest of the process leaves, but always a certain part of the limit.
 func TestRuntimeLimit(t *testing.T) {
 	l := &runtimeLimit{whole: 256 * mib, reserved: 100 * mib}

@@ -36,9 +36,13 @@ type Objects interface {
 	Sweep(ctx context.Context, dir string) error
 }
 
-const ownersDir = "owners"
+// The directories of a location. Each has one entry for each store id.
+const (
+	OwnersDir = "owners"
+	TablesDir = "tables"
+)
 
-func ownerKey(store string) string  { return ownersDir + "/" + store }
-func tablesDir(store string) string { return "tables/" + store }
+func ownerKey(store string) string  { return OwnersDir + "/" + store }
+func tablesDir(store string) string { return TablesDir + "/" + store }
 
 func objectKey(store string, id ObjectID) string { return tablesDir(store) + "/" + id.String() }

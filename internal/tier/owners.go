@@ -62,7 +62,7 @@ func (r record) write(ctx context.Context, objects Objects, store string) error 
 
 // Owners lists the stores in a location, sorted by their ids.
 func Owners(ctx context.Context, objects Objects) (owners []Owner, err error) {
-	keys, err := objects.List(ctx, ownersDir)
+	keys, err := objects.List(ctx, OwnersDir)
 	if err != nil {
 		return nil, err
 	}

@@ -111,13 +111,17 @@ func (t *Tier) checkRights(hasStubs bool) error {
 	} else if err != nil {
 		return fmt.Errorf("write the owner record: %w", err)
 	}
-	_, err = t.client.List(ctx, ownersDir)
+	_, err = t.client.List(ctx, OwnersDir)
 	if err != nil {
 		return fmt.Errorf("list objects: %w", err)
 	}
 	err = t.client.Remove(ctx, objectKey(t.store, newObjectID()))
 	if err != nil {
 		return fmt.Errorf("delete an object: %w", err)
+	}
+	err = t.client.Sweep(ctx, objectKey(t.store, newObjectID()))
+	if err != nil {
+		return fmt.Errorf("list unfinished uploads: %w", err)
 	}
 	return nil
 }
