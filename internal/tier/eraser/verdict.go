@@ -1,0 +1,56 @@
+package eraser
+
+import (
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/tier"
+)
+
+// departure records that a member was removed after its data had moved. It is stored as JSON.
+type departure struct {
+	Cluster string      `json:"cluster"`
+	Node    ring.NodeID `json:"node"`
+	Seen    time.Time   `json:"seen"`
+}
+
+// departed returns the members that next no longer has, and whether all their data has certainly moved.
+// A missed epoch may have had a plan that accepted a loss.
+func departed(last, next *ring.Document) (nodes []ring.NodeID, moved bool) {
+	for _, m := range last.Members {
+		if next.Member(m.ID) == nil {
+			nodes = append(nodes, m.ID)
+		}
+	}
+	return nodes, next.Cluster == last.Cluster && next.Epoch == last.Epoch+1 && (last.Plan == nil || !last.Plan.AcceptLoss)
+}
+
+// longestAfterlife is how long a removed node may take to learn of its removal. A node that runs longer may serve a recovered ring.
+const longestAfterlife = time.Hour
+
+type verdict uint8
+
+const (
+	absent verdict = iota // the location has no store of the node
+	running
+	doubtful
+	unused
+)
+
+// judge decides on the store of a former member. Two restores of one backup can have the same node ids, so an id with two stores is doubtful.
+func (d departure) judge(self ring.NodeID, owners []tier.Owner) (v verdict, store string) {
+	byNode := map[ring.NodeID][]tier.Owner{}
+	for _, o := range owners {
+		byNode[ring.NodeID(o.Node)] = append(byNode[ring.NodeID(o.Node)], o)
+	}
+	switch found := byNode[d.Node]; {
+	case len(found) == 0:
+		return absent, ""
+	case len(found) > 1, len(byNode[self]) > 1, found[0].Renewed.Sub(d.Seen) > longestAfterlife:
+		return doubtful, ""
+	case !found[0].Idle():
+		return running, ""
+	default:
+		return unused, found[0].Store
+	}
+}
