@@ -40,6 +40,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 		return ErrClosed
 	}
 	s.end()
+	s.tiering.interrupt()
 	// Unless Pebble gets all rows, the next start finds them in the log.
 	sorted := s.drainSlowly(0, lastChain, allRows) == nil && s.fs.CanCreate() == nil && s.registers.move() == nil
 	err := s.Sync()
@@ -50,6 +51,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 	s.pacer.Close()
 	if err == nil {
 		s.wg.Wait()
+		s.tiering.moving.Wait()
 		s.points.Close()
 		s.fs.RemoveSpare()
 		err = errors.Join(s.snapshots.end(), s.latch.Guard("close", s.db.Close))
@@ -72,7 +74,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 			if sorted {
 				id.First = 0
 			}
-			if s.allSaved() {
+			if isEmpty(&s.unsaved) {
 				id.Flags |= flagClean
 			}
 			if last != 0 {
@@ -80,5 +82,5 @@ func (s *Store) CloseAt(last object.HLC) error {
 			}
 		})
 	}
-	return errors.Join(err, s.id.close(), s.fs.Close(), s.lock.Close())
+	return errors.Join(err, s.tiering.close(), s.id.close(), s.fs.Close(), s.lock.Close())
 }

@@ -1,28 +1,31 @@
 package engine
 
 import (
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // compactions says when Pebble may begin a compaction: as many run at once as Pebble wants, but none begins while Pebble opens. Open waits for those
 // that run, and would take seconds after a crash.
 type compactions struct {
-	opens func() bool
-	db    pebble.DBForCompaction // set once, by Register
-	poke  chan struct{}          // capacity 1: one more may be allowed
-	stop  chan struct{}
-	done  sync.WaitGroup
+	held func() bool            // Pebble opens, or a compaction has just failed
+	db   pebble.DBForCompaction // set once, by Register
+	poke chan struct{}          // capacity 1: one more may be allowed
+	stop chan struct{}
+	done sync.WaitGroup
 
 	mu      sync.Mutex // after the locks of Pebble
 	running int
 	stopped bool
 }
 
-func newCompactions(opens func() bool) *compactions {
-	return &compactions{opens: opens, poke: make(chan struct{}, 1), stop: make(chan struct{})}
+func newCompactions(held func() bool) *compactions {
+	return &compactions{held: held, poke: make(chan struct{}, 1), stop: make(chan struct{})}
 }
 
 // Register implements pebble.CompactionScheduler.
@@ -50,7 +53,7 @@ func (c *compactions) UpdateGetAllowedWithoutPermission() { c.wake() }
 func (c *compactions) take() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stopped || c.opens() || c.running >= c.db.GetAllowedWithoutPermission() {
+	if c.stopped || c.held() || c.running >= c.db.GetAllowedWithoutPermission() {
 		return false
 	}
 	c.running++
@@ -102,3 +105,40 @@ func (c *compactions) MeasureCPU(pebble.CompactionGoroutineKind) {}
 
 // CumulativeStats implements pebble.CompactionGrantHandle.
 func (c *compactions) CumulativeStats(pebble.CompactionGrantHandleStats) {}
+
+const (
+	// compactionPause follows a compaction that could not read the tier. A longer pause would delay the compactions of local tables.
+	compactionPause = 500 * time.Millisecond
+	// failureMemory is for how long the tier counts as unreachable after such a failure. It covers the pause and a read that times out.
+	failureMemory = 10 * time.Second
+)
+
+// compactionBackoff remembers that compactions could not read the tier. Pebble avoids the tables of a failed compaction for 30 seconds,
+// but would retry those of level 0 at once.
+type compactionBackoff struct {
+	mu             sync.Mutex
+	failed, outage time.Time // the last failure, and the last temporary failure
+}
+
+func (b *compactionBackoff) note(err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch now := time.Now(); {
+	case errors.Is(err, ErrUnreachable):
+		b.failed, b.outage = now, now
+	case errors.Is(err, tier.ErrMissing):
+		b.failed = now
+	}
+}
+
+func (b *compactionBackoff) pauses() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Since(b.failed) < compactionPause
+}
+
+func (b *compactionBackoff) unreachable() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Since(b.outage) < failureMemory
+}

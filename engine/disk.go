@@ -28,6 +28,15 @@ func (d Disk) WorkingSpace() int64 {
 // SetReserve replaces Options.DiskReserve with a positive value. It takes effect within a sync interval.
 func (d Disk) SetReserve(bytes int64) { d.gauge.reserve.Store(bytes) }
 
+// Spare asks the file system for the free space above the reserve. It returns a large number if that is unknown.
+func (d Disk) Spare() int64 {
+	if d.gauge.reserve.Load() < 0 {
+		return unknownSpace
+	}
+	d.gauge.check()
+	return d.gauge.left() - d.gauge.floors().data
+}
+
 // Full reports whether Apply refuses the writes that grow the store.
 func (d Disk) Full() bool { return d.gauge.full.Load() }
 
@@ -92,6 +101,9 @@ func (d *diskGauge) floors() floors {
 
 // left returns an estimate of the free space.
 func (d *diskGauge) left() int64 { return d.free.Load() - d.spent.Load() }
+
+// unknownSpace is the free space of a disk without figures.
+const unknownSpace = 1 << 62
 
 // recheckBytes bounds the error of the count.
 const recheckBytes = 4 << 20
@@ -179,11 +191,11 @@ func (d *diskGauge) check() {
 	d.spent.Store(0)
 	u, err := d.fs.GetDiskUsage(d.dir)
 	if err != nil { // without figures no limit can be kept
-		d.free.Store(1 << 62)
+		d.free.Store(unknownSpace)
 		d.full.Store(false)
 		return
 	}
-	free := int64(min(u.AvailBytes, 1<<62)) - 2*d.buffered()
+	free := int64(min(u.AvailBytes, unknownSpace)) - 2*d.buffered()
 	d.free.Store(free)
 	switch {
 	case free < reserve:

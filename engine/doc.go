@@ -6,7 +6,7 @@
 //   - A write is visible when Apply has returned, and as durable as the policy says when Wait has. Under every policy it then
 //     survives the death of the process.
 //   - After one failed write or fsync nothing is acknowledged any more, and no fsync is repeated.
-//   - A row that cannot be read is ErrQuarantined, never absent. Damage in a log, manifest or table is reported, never taken for
+//   - A row that cannot be read is ErrQuarantined or ErrUnreachable, never absent. Damage in a log, manifest or table is reported, never taken for
 //     its end.
 //   - Data rows and side rows go through a buffer before Pebble has them in order (buffer.go).
 //   - The row cache holds only rows that Get would read. Callers serialize Get, Apply and DropRange of one key.
@@ -15,6 +15,7 @@
 //
 //	RONDO   identity, two slots          LOCK   held while open
 //	rows/   Pebble's files               torn/  the end of a log that was cut off at an unclean start, if any
+//	tier/   the storage tier's files
 //
 // A slot of RONDO, at byte 0 and at 4096, written in turn, each write synced; the readable one with the greater seq counts:
 //
@@ -33,6 +34,7 @@
 //	'm' 04          the first log in which rows of elements are entries of the write buffer (replay.go): number u64 | crc32c u32
 //	'm' 05          logs of the write buffer (needed.go): the first of each of 8 stripes, then all that there are, u64 each | crc32c u32
 //	'm' 07          the same for the 3 stripes of side rows: the first log of each, u64 | crc32c u32
+//	'm' 08          copies of the database rows, in a store with a tier (databasecopies.go)
 //
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
 // record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.
@@ -40,7 +42,7 @@
 // The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; moveMark
 // moves the high-water mark; runDrain brings rows of the write buffer into tables, and runSort into order; reclaim frees the disk
 // after a drop of all rows; the flattener compacts staircases; one goroutine removes old logs;
-// pointReads.load takes in new tables. docs/design/storage.md and damage.md give the reasons and figures.
+// pointReads.load takes in new tables; with a tier, its mover and the level0Gate run too. docs/design/storage.md and damage.md give the reasons and figures.
 //
 // Package logfs is the file system below Pebble, package verify checks its files, and package lookup reads single rows from them.
 //

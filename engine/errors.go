@@ -22,6 +22,10 @@ var (
 	// ErrNoFiles reports a write refused because the store cannot create files: inodes, quota or file descriptors have run out.
 	// Nothing was stored.
 	ErrNoFiles = logfs.ErrNoFiles
+	// ErrUnreachable reports rows in a storage tier that does not answer. They are neither absent nor damaged.
+	ErrUnreachable = object.ErrUnreachable
+	// ErrBacklog reports a write refused because compactions have waited too long for the storage tier. Nothing was stored.
+	ErrBacklog = fmt.Errorf("engine: writes are refused until compactions can continue: %w", ErrUnreachable)
 	// ErrQuarantined reports a row or block whose bytes are damaged. It never means that the row is absent.
 	ErrQuarantined = errors.New("engine: row quarantined")
 	// ErrTruncatedLog reports that rows which were durable are gone.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // Rows in damaged blocks stop every compaction that meets them. On a ring of several nodes they can be had from others. So the owner of the store
@@ -33,8 +35,7 @@ func (s *Store) Lost() []object.Span {
 
 // isLost reports whether a row is in a lost span. The rows of databases are kept when a span is lost.
 func (s *Store) isLost(key []byte) bool {
-	database := len(key) == databaseKeyLen && key[0] == object.SpaceData
-	return !database && slices.ContainsFunc(s.Lost(), func(span object.Span) bool { return span.Has(key) })
+	return !isDatabaseKey(key) && slices.ContainsFunc(s.Lost(), func(span object.Span) bool { return span.Has(key) })
 }
 
 const databaseKeyLen = 4
@@ -148,15 +149,15 @@ func (s *Store) dropDurably(span object.Span, ws []object.Write) error {
 
 // cutsFor returns what is to be cut out to lose a span: itself, and the pieces of its long rows.
 func (s *Store) cutsFor(span object.Span) ([]object.Span, error) {
-	cuts := []object.Span{span}
+	cuts, failed := []object.Span{span}, s.tables.cuttable(s.opts.FS, span)
 	err := s.eachLong(longKey(span.Lo), longKey(span.Hi), func(_ []byte, pieces object.Span) error {
-		cuts = append(cuts, pieces)
+		// Pieces in a missing table are only deleted. A scrub cuts out that table once no row refers to it.
+		if err := s.tables.cuttable(s.opts.FS, pieces); !errors.Is(err, tier.ErrMissing) {
+			cuts, failed = append(cuts, pieces), cmp.Or(failed, err)
+		}
 		return nil
 	})
-	for _, cut := range cuts {
-		err = errors.Join(err, s.tables.cuttable(s.opts.FS, cut))
-	}
-	return cuts, err
+	return cuts, errors.Join(failed, err)
 }
 
 // Regain says that the rows of a span are complete again. It is durable once the Commit is.

@@ -22,7 +22,7 @@ type Metrics struct {
 	WriteBufferBytes     int64 // memory of the write buffer
 	MemTableBytes        int64
 	L0Sublevels          int64
-	Tables, TableBytes   int64 // live tables
+	Tables, TableBytes   int64 // live tables, also those in the storage tier
 	JournalBytes         int64 // of the tables that hold journals
 	Compactions, Flushes int64
 	CompactionDebtBytes  int64
@@ -30,7 +30,7 @@ type Metrics struct {
 	ReadAmp              int64
 	WALFiles, WALBytes   int64 // live logs
 	WALBytesWritten      int64
-	DiskBytes            int64 // all files of the store
+	DiskBytes            int64 // all local files of the store
 
 	Syncs             int64 // fsyncs of the log
 	SyncTime, MaxSync time.Duration
@@ -71,7 +71,7 @@ func (s *Store) Metrics() Metrics {
 	}
 	m.DiskBytes += max(int64(p.WAL.Size)-int64(p.WAL.PhysicalSize), 0) // Pebble counts the open log with the size that it had when it was opened
 	files, bytes := s.fs.Kept().Count()
-	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, m.DiskBytes+bytes
+	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, max(m.DiskBytes+bytes-s.tiering.savedBytes(), 0)
 	total := p.Total()
 	m.Tables, m.TableBytes, m.WriteAmp = total.TablesCount, total.TablesSize, total.WriteAmp()
 	if size, err := s.db.EstimateDiskUsage([]byte{object.SpaceJournal}, []byte{object.SpaceJournal + 1}); err == nil {

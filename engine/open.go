@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 const (
@@ -78,6 +79,11 @@ func Open(dir string, o Options) (*Store, error) {
 	if o.Lend != nil && s.cache != nil {
 		s.endLoan = o.Lend(s.cache)
 	}
+	if s.tiering.on() {
+		s.gate = &level0Gate{sublevels: &s.sublevels, usable: s.refuse, blocked: func() bool { return s.tiering.down() || s.backoff.unreachable() }}
+		s.wg.Go(func() { s.gate.run(ctx, s.db) })
+		s.tiering.start(ctx, &tierHost{tables: &s.tables, disk: s.disk, id: s.id, idleAfter: quietTicks * o.SyncInterval})
+	}
 	s.onPoke(s.retired, func() {
 		s.fs.EvictUnneeded(s.pause)
 		s.fs.RemoveUnneeded()
@@ -98,15 +104,20 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
+	if err := s.identify(fresh); err != nil {
+		return err
+	}
+	site := tier.Site{FS: s.opts.FS, Dir: s.dir, Rows: s.rowsPath(), Node: uint64(s.start.Node), BootID: s.opts.BootID()}
+	s.opts.FS, err = s.tiering.open(site, s.opts.Tier)
+	if err != nil {
+		return err
+	}
 	s.disk = newDiskGauge(s.opts.FS, s.dir, s.opts.DiskReserve, s.buffer.used)
 	s.fs = logfs.New(logfs.Options{
 		Base: s.opts.FS, Dir: s.rowsPath(), SyncWrites: s.opts.Durability == Always, LogSize: s.opts.MemTableBytes * 11 / 10,
 		Latch: s.latch, DiskFull: s.disk.noRoom, MayCompact: s.disk.admitCompaction, Closing: s.ending, Stopped: s.stop,
 		TableWorker: func(c vfs.DiskWriteCategory) pace.Worker { return s.pacer.Worker(tableWeight(c)) },
 	})
-	if err := s.identify(fresh); err != nil {
-		return err
-	}
 	if err := s.openRows(); err != nil {
 		return err
 	}
@@ -136,7 +147,7 @@ func (s *Store) claim() (fresh bool, err error) {
 			ours = true
 		case rowsDir:
 			rows = true
-		case lockName, "lost+found", tornDir, BackupsDir:
+		case lockName, "lost+found", tornDir, BackupsDir, tier.DirName:
 		default:
 			foreign = append(foreign, n)
 		}
@@ -273,7 +284,10 @@ func (s *Store) openRows() error {
 	}
 	s.db = db
 	s.registers = registerStore{buffer: &s.buffer, db: db, fs: s.fs, id: s.id, logPending: s.logPending}
-	s.tables = tableSet{db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse, edges: &s.edges, excised: func() { s.points.Refresh() }}
+	s.tables = tableSet{
+		db: db, fs: s.opts.FS, dir: dir, options: s.pebbleOptions(), usable: s.refuse, edges: &s.edges, tiering: &s.tiering, suspects: &s.suspects,
+		excised: func() { s.points.Refresh() },
+	}
 	s.points.open(&s.tables, o.Cache, s.opts)
 	s.group = newCommitGroup(s.syncPending, s.pacer.Poll, s.latch)
 	if s.opts.Durability != Always {
@@ -298,7 +312,7 @@ func (s *Store) inspector() *inspector {
 }
 
 func (s *Store) openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
-	c := newCompactions(s.fs.Opening)
+	c := newCompactions(func() bool { return s.fs.Opening() || s.backoff.pauses() })
 	o.Experimental.CompactionScheduler = c
 	defer c.wake()
 	opened := make(chan *pebble.DB, 1)
@@ -345,6 +359,12 @@ func (s *Store) begin() error {
 		id.First = first
 		id.Mark = mark // above it only where the loss was accepted, or the mark outran the file
 	})
+	if err == nil && s.tiering.on() {
+		s.copies = &databaseCopies{db: s.db, disk: s.disk, load: s.load, apply: s.applyBatch}
+		err = s.latch.Guard("copy database rows", func() error {
+			return s.copies.begin(s.start.Incarnation, object.Incarnation(inc), s.recovery.TruncatedLog || s.recovery.DamagedLog)
+		})
+	}
 	s.start.Incarnation = object.Incarnation(inc)
 	if err != nil {
 		return err
@@ -357,6 +377,7 @@ func (s *Store) begin() error {
 func (s *Store) release() error {
 	var errs []error
 	s.end()
+	s.tiering.interrupt()
 	s.cancel()
 	s.pacer.Close()
 	s.buffer.free()
@@ -364,6 +385,7 @@ func (s *Store) release() error {
 		s.points.Close()
 		errs = append(errs, s.latch.Guard("close", s.db.Close))
 	}
+	errs = append(errs, s.tiering.close())
 	if s.fs != nil {
 		errs = append(errs, s.fs.Close())
 	}

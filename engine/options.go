@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // Durability says what a returned Wait promises. Under all three an acknowledged write survives the death of the process.
@@ -58,6 +59,8 @@ type Options struct {
 	AcceptDataLoss bool
 	// DeferFormat lets the previous release open an older directory until Format.Raise is called.
 	DeferFormat bool
+	// Tier is the storage tier for cold tables; nil: none. A directory with tables in a tier does not open without it.
+	Tier *tier.Options
 	// Secret is the hash secret for a new directory, equal on all nodes of a cluster; zero: a random one. An existing directory
 	// keeps its own: see Store.Identity.
 	Secret object.Secret

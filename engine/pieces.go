@@ -2,6 +2,7 @@ package engine
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -77,6 +78,16 @@ func pieceKey(n piecesNumber, index uint32) []byte {
 
 // piecesEnd returns the end of the range of n's pieces.
 func piecesEnd(n piecesNumber) []byte { return append(pieceKey(n, 1<<32-1), 0) }
+
+// appendLong appends the row that a stub stands for. REQUIRES: its key is not written meanwhile.
+func appendLong(dst []byte, db *pebble.DB, p *stub) ([]byte, error) {
+	it, err := db.NewIter(nil)
+	if err != nil {
+		return nil, err
+	}
+	row, err := appendPieces(dst, it, p)
+	return row, errors.Join(err, it.Close())
+}
 
 // appendPieces appends the row that a stub stands for, as the iterator that found it sees the store.
 func appendPieces(dst []byte, found *pebble.Iterator, p *stub) ([]byte, error) {

@@ -27,7 +27,7 @@ func lookupFiles(openTables int) int { return openTables / 2 }
 // while the page cache has them, and all others at their first read.
 func (p *pointReads) open(ts *tableSet, blocks *pebble.Cache, o Options) {
 	p.Tables = lookup.New(lookup.Options{
-		FS: ts.fs, Dir: ts.dir, Reader: ts.readerOptions(), List: ts.levels, Flushes: &p.flushes,
+		FS: ts.fs, Dir: ts.dir, Reader: ts.readerOptions(), List: ts.levels, Flushes: &p.flushes, SlowReads: ts.tiering.on(),
 		MaxBytes: o.BlockCacheBytes * 3 / 4, MaxFiles: lookupFiles(o.MaxOpenFiles), Reserve: blocks.Reserve,
 		Demand: func() { poke(p.changed) },
 		Eager:  func(first []byte) bool { return len(first) > 0 && first[0] == object.SpaceData },

@@ -22,6 +22,10 @@ const (
 	reclaimLeast = 8 << 20
 	// reclaimIdle is the pause between two rounds while writes have killed too little for a compaction.
 	reclaimIdle = 10 * time.Minute
+	// remoteIdle is the same pause for the tables in the storage tier.
+	remoteIdle = 24 * time.Hour
+	// usualDeadShare is the share of dead bytes from which a range is compacted, unless the disk is full and the range is local.
+	usualDeadShare = 1.0 / 2
 	// busyShare: a store that writes more than this share of its size between two rounds is left to Pebble, which soon rewrites all of it.
 	busyShare = 1.0 / 16
 )
@@ -42,7 +46,7 @@ func (r *reclaimer) effort() effort {
 	case d.RecentlyFull():
 		return effort{interval: 2 * time.Second, surveyRate: 32 << 20, deadShare: 1.0 / 8, piece: tableL0}
 	}
-	return effort{interval: 10 * time.Second, surveyRate: 8 << 20, deadShare: 1.0 / 2, piece: tableMax}
+	return effort{interval: 10 * time.Second, surveyRate: 8 << 20, deadShare: usualDeadShare, piece: tableMax}
 }
 
 // pause returns the pause after a round whose survey has read cost bytes.
@@ -76,6 +80,10 @@ type reclaimer struct {
 	ended    time.Time     // of that round, or the start
 	share    float64       // the deadShare of that round
 	snapshot pebble.SeqNum // the oldest, at the last call of due
+
+	// deadThen and ended, of the last complete round that has read remote tables:
+	remoteDead  int64
+	remoteEnded time.Time
 }
 
 func (s *Store) newReclaimer() *reclaimer {
@@ -123,13 +131,24 @@ func (r *reclaimer) due() bool {
 		return false
 	}
 	m := r.db.Metrics()
-	enough := max(r.least, m.Total().TablesSize/(2*maxSamples/rangeSamples)) // half of a range, in a large store
-	if r.dead()-r.deadThen < enough && time.Since(r.ended) < reclaimIdle && !(Disk{gauge: r.disk}).RecentlyFull() {
+	if r.dead()-r.deadThen < r.enough(m.Total().TablesSize) && time.Since(r.ended) < reclaimIdle && !(Disk{gauge: r.disk}).RecentlyFull() {
 		return false
 	}
 	pinned := m.Snapshots.Count > 0 && m.Snapshots.EarliestSeqNum == r.snapshot
 	r.snapshot = m.Snapshots.EarliestSeqNum
 	return !pinned && (r.disk.full.Load() || float64(r.seen-before) <= busyShare*float64(m.Total().TablesSize))
+}
+
+// enough returns how many dead bytes are worth a survey: half of a range, in a large store.
+func (r *reclaimer) enough(tableBytes int64) int64 {
+	return max(r.least, tableBytes/(2*maxSamples/rangeSamples))
+}
+
+// downloads reports whether the compaction of a span would read the tier.
+func (r *reclaimer) downloads(span object.Span, tables []table) bool {
+	return slices.ContainsFunc(tables, func(t table) bool {
+		return bytes.Compare(t.first, span.Hi) <= 0 && bytes.Compare(span.Lo, t.last) <= 0 && r.tables.tiering.remote(t.name)
+	})
 }
 
 // round surveys the tables and compacts the dead ranges. It returns the bytes that the survey has read, and the first error.
@@ -143,9 +162,13 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 	for _, t := range tables {
 		size += t.size
 	}
+	down := r.tables.tiering.down()
 	v := survey{tables: r.tables, buffer: r.buffer, yield: r.yield}
+	v.remote = !down && (killed-r.remoteDead >= r.enough(size) || time.Since(r.remoteEnded) >= remoteIdle)
 	failed := v.take(ctx, tables, max(size/maxSamples, r.least/rangeSamples))
-	ranges := v.deadRanges(e.deadShare)
+	ranges := slices.DeleteFunc(v.deadRanges(e.deadShare), func(d deadRange) bool {
+		return (down || 1-d.liveShare < usualDeadShare) && r.downloads(d.Span, tables)
+	})
 	slices.SortStableFunc(ranges, func(a, b deadRange) int { return cmp.Compare(a.liveShare, b.liveShare) }) // the first make space for the rest
 	var buffered stripeSet
 	for _, dead := range ranges {
@@ -165,7 +188,10 @@ func (r *reclaimer) round(ctx context.Context) (cost int64, err error) {
 			failed = cmp.Or(failed, r.compact(ctx, piece, dead.liveShare))
 		}
 	}
-	if failed == nil {
+	if failed == nil && v.remote {
+		r.remoteDead, r.remoteEnded = killed, time.Now()
+	}
+	if failed == nil && !down {
 		r.surveyed, r.share, r.deadThen, r.ended = written, e.deadShare, killed, time.Now()
 	}
 	return v.cost, failed

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/verify"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // Scrub reads all tables and compares their blocks with their checksums, at most rate bytes a second; 0 for no bound. found gets the spans of keys
@@ -22,6 +23,7 @@ import (
 //
 // Tables that are made meanwhile are left to the next pass. Rows in damaged blocks stay as they are, and reading them is an ErrQuarantined.
 // A table that the file system fails to read is not damaged: Scrub checks the other tables, and then returns an error.
+// A pass over all tables waits for the end of an outage of the tier, after it has checked the local tables.
 func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(done, all int64), found func(object.Span)) error {
 	tables, err := s.tables.list()
 	if err != nil {
@@ -31,32 +33,24 @@ func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(
 		some := s.suspects.take()
 		tables = slices.DeleteFunc(tables, func(t table) bool { return !some[s.opts.FS.PathBase(t.name)] })
 	}
-	c := tableCheck{s: s, ctx: ctx, rate: rate, tell: tell, began: time.Now(), options: s.pebbleOptions()}
+	c := tableCheck{s: s, ctx: ctx, rate: rate, tell: tell, found: found, options: s.pebbleOptions(), missing: missingTables{&s.tables, map[string]bool{}}}
 	for _, t := range tables {
 		c.all += t.size
 	}
-	var failed []error
-	for _, t := range tables {
-		before := c.done
-		damaged, err := c.table(t)
-		if err == nil {
-			damaged, err = s.owners(object.JoinSpans(damaged))
+	left := c.each(tables, !suspects)
+	for tries := 1; len(left) > 0 && ctx.Err() == nil; tries++ {
+		outage := c.awaitTier()
+		if outage {
+			tries = 0
 		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err != nil {
-			s.suspects.forget(s.opts.FS.PathBase(t.name))
-			failed = append(failed, fmt.Errorf("%s: %w", t.name, err))
-		}
-		for _, span := range damaged {
-			found(span)
-		}
-		c.done = before + t.size
+		left = c.each(left, tries < scrubTries)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
 	tell(c.done, c.all)
-	if len(failed) > 0 {
-		return fmt.Errorf("engine: %d of %d tables were not checked; the first is %w", len(failed), len(tables), failed[0])
+	if len(c.failed) > 0 {
+		return fmt.Errorf("engine: %d of %d tables were not checked; the first is %w", len(c.failed), len(tables), c.failed[0])
 	}
 	return nil
 }
@@ -73,6 +67,67 @@ type tableCheck struct {
 	done    int64 // bytes of the tables as the store counts them
 	all     int64
 	live    map[string]bool // the tables when one was last missing; nil before
+
+	found   func(object.Span)
+	failed  []error
+	missing missingTables
+}
+
+// scrubTries is how often a remote table is tried again while the rest of the tier answers.
+const scrubTries = 5
+
+// each checks tables and reports their damage. With retry it returns the unreachable tables, and does not count them as failed.
+func (c *tableCheck) each(tables []table, retry bool) (unreachable []table) {
+	c.began, c.read = time.Now(), 0
+	for _, t := range tables {
+		before := c.done
+		damaged, err := c.damage(t)
+		switch {
+		case c.ctx.Err() != nil:
+			return nil
+		case retry && errors.Is(err, ErrUnreachable):
+			unreachable, c.done = append(unreachable, t), before
+			continue
+		case err != nil:
+			c.failed = append(c.failed, fmt.Errorf("%s: %w", t.name, err))
+		}
+		if err != nil || len(damaged) == 0 && c.s.tiering.remote(t.name) {
+			c.s.suspects.forget(c.s.opts.FS.PathBase(t.name))
+		}
+		for _, span := range damaged {
+			c.found(span)
+		}
+		c.done = before + t.size
+	}
+	return unreachable
+}
+
+// awaitTier pauses, at least until an outage has ended. It reports whether there was an outage.
+func (c *tableCheck) awaitTier() (outage bool) {
+	c.tell(c.done, c.all)
+	for {
+		select {
+		case <-c.ctx.Done():
+			return outage
+		case <-time.After(scrubNap):
+		}
+		if !c.s.tiering.down() {
+			return outage
+		}
+		outage = true
+	}
+}
+
+// damage returns the spans of the rows that must be replaced because of a table.
+func (c *tableCheck) damage(t table) ([]object.Span, error) {
+	damaged, err := c.table(t)
+	if err == nil {
+		damaged, err = c.missing.widen(object.JoinSpans(damaged))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.s.owners(damaged)
 }
 
 // dropped reports whether a compaction has replaced a table. A long pass meets many such tables, so it does not list all tables for each.
@@ -85,7 +140,11 @@ func (c *tableCheck) dropped(name string) bool {
 
 // table returns what is damaged of a table.
 func (c *tableCheck) table(t table) ([]object.Span, error) {
-	f, err := verify.OpenTable(c.s.opts.FS, t.name, c.options)
+	fs := c.s.opts.FS
+	if c.s.tiering.on() {
+		fs = uncachedFS{fs}
+	}
+	f, err := verify.OpenTable(fs, t.name, c.options)
 	var rows, others []block.Handle
 	if err == nil {
 		defer f.Close()
@@ -99,6 +158,9 @@ func (c *tableCheck) table(t table) ([]object.Span, error) {
 		return c.whole(t, err)
 	}
 	faults, err := c.blocks(f, t, slices.Concat(rows, others))
+	if errors.Is(err, tier.ErrMissing) {
+		return c.whole(t, err)
+	}
 	if err != nil || len(faults) == 0 {
 		return nil, err
 	}
@@ -121,6 +183,10 @@ func (c *tableCheck) blocks(f *verify.Table, t table, all []block.Handle) (map[i
 	var refused []int // by the disk
 	for i, h := range all {
 		err := c.block(f, h)
+		if len(faults) == 0 && pebble.IsCorruptionError(err) && c.s.tiering.remote(t.name) { // the block may have been damaged on its way
+			c.s.tiering.distrust(t.name, err)
+			err = f.Check(h)
+		}
 		switch {
 		case c.ctx.Err() != nil:
 			return nil, c.ctx.Err()
@@ -128,7 +194,7 @@ func (c *tableCheck) blocks(f *verify.Table, t table, all []block.Handle) (map[i
 			continue
 		case isMediaError(err) && len(refused) < len(all)/2: // with more, the whole device is failing
 			refused = append(refused, i)
-		case errors.Is(err, verify.ErrUnreadable):
+		case errors.Is(err, verify.ErrUnreadable), errors.Is(err, tier.ErrMissing):
 			return nil, err
 		}
 		faults[i] = err
@@ -219,7 +285,7 @@ func (u *suspects) add(name string) {
 	}
 }
 
-// forget lets a table be reported again, because its check has failed.
+// forget lets a table be reported again, because its check has failed or is out of date.
 func (u *suspects) forget(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

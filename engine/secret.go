@@ -32,13 +32,16 @@ func (s *Store) SetSecret(secret object.Secret) error {
 	return nil
 }
 
-// HasRows reports whether the directory holds rows or hints.
+// HasRows reports whether the directory holds rows or hints. An unreachable table counts as rows.
 func (s *Store) HasRows() (some bool, err error) {
 	for _, space := range []byte{object.SpaceData, object.SpaceHint} {
 		err := s.Scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) bool {
 			some = true
 			return false
 		})
+		if errors.Is(err, ErrUnreachable) {
+			return true, nil
+		}
 		if err != nil || some {
 			return some, err
 		}

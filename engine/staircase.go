@@ -18,6 +18,7 @@ const (
 	// staircaseSteps is the number of sublevels from which a staircase is compacted. It is below the number that delays flushes.
 	staircaseSteps = l0Compaction * 3 / 2
 	staircaseTick  = 250 * time.Millisecond
+	staircaseRetry = 5 * time.Second
 )
 
 // flattener compacts staircases.
@@ -31,19 +32,21 @@ type flattener struct {
 // run returns when ctx ends.
 func (f flattener) run(ctx context.Context) {
 	f.sublevels.Store(f.tables.db.Metrics().Levels[0].Sublevels)
-	for seen := int32(0); ; {
+	for seen, wait := int32(0), staircaseTick; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(staircaseTick):
+		case <-time.After(wait):
 		}
 		sublevels := f.sublevels.Load()
-		if sublevels != seen && sublevels >= staircaseSteps && cmp.Or(f.tables.usable(), f.canWrite()) == nil {
+		changed := sublevels != seen
+		seen, wait = sublevels, staircaseTick
+		if changed && sublevels >= staircaseSteps && cmp.Or(f.tables.usable(), f.canWrite()) == nil {
 			if err := flatten(ctx, f.tables.db); err != nil && ctx.Err() == nil {
 				f.complain("compact level 0: " + oneLine(err))
+				seen, wait = 0, staircaseRetry
 			}
 		}
-		seen = sublevels
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -19,6 +20,7 @@ const (
 	stateNeeded = 0x05
 	stateEpoch  = 0x06
 	stateSides  = 0x07
+	stateCopies = 0x08
 )
 
 func markKey() []byte { return []byte{object.SpaceState, stateMark} }
@@ -61,11 +63,11 @@ func (s *Store) applyState(w object.Write) (object.Commit, error) {
 	return s.commitWrites(ws, size, nil)
 }
 
-// allSaved reports whether the last SaveState of every name succeeded.
-func (s *Store) allSaved() bool {
-	all := true
-	s.unsaved.Range(func(_, _ any) bool { all = false; return false })
-	return all
+func isEmpty(m *sync.Map) bool {
+	for range m.Range {
+		return false
+	}
+	return true
 }
 
 // LoadState returns the value under name; nil, nil when there is none.

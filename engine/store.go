@@ -44,6 +44,11 @@ type Store struct {
 	registers registerStore
 	snapshots snapshots
 
+	tiering tiering
+	backoff compactionBackoff
+	gate    *level0Gate     // nil without a tier
+	copies  *databaseCopies // nil without a tier
+
 	quiet     atomic.Int32 // sync intervals in a row without a write
 	lull      lull
 	pacer     *pace.Pacer
@@ -83,7 +88,7 @@ type storeStats struct {
 }
 
 // Get returns the row under key, appended to dst; nil, nil when there is none. The bytes are the caller's.
-// ErrQuarantined: there is something, but its bytes are bad.
+// ErrQuarantined: there is something, but its bytes are bad. ErrUnreachable: the storage tier does not answer.
 func (s *Store) Get(dst, key []byte) ([]byte, error) {
 	row, err := s.get(dst, key)
 	if s.isLost(key) { // looked at after the row: it may just have gone
@@ -115,6 +120,9 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 		if row, ok := s.cache.Get(dst, key); ok {
 			return row, nil
 		}
+	}
+	if s.copies.covers(key) && s.refuse() == nil {
+		return s.copies.get(dst, key)
 	}
 	return s.load(dst, key)
 }
@@ -148,6 +156,9 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 		if row, err = s.find(dst, key, true); pebble.IsCorruptionError(err) {
 			row, err = s.find(dst, key, false) // it may have been a bloom filter
 		}
+		if errors.Is(err, ErrUnreachable) { // an iterator also reads the replaced versions of a local row
+			row, err = getNewest(s.db, dst, key)
+		}
 		if err != nil {
 			return nil, s.readError(key, err)
 		}
@@ -170,7 +181,11 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 // find appends a row that Pebble has; nil for none. Without filters it needs more blocks.
 func (s *Store) find(dst, key []byte, filters bool) ([]byte, error) {
 	// A data row that gets here usually exists, and the filter of a bottom table can have megabytes.
-	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: !isBuffered(key), OnlyReadGuaranteedDurable: isBuffered(key)})
+	o := pebble.IterOptions{UseL6Filters: !isBuffered(key), OnlyReadGuaranteedDurable: isBuffered(key)}
+	if s.tiering.on() { // without the bound, a seek goes on to the next table, which may be remote
+		o.UseL6Filters, o.UpperBound = true, append(bytes.Clone(key), 0)
+	}
+	it, err := s.db.NewIter(&o)
 	if err != nil {
 		return nil, err
 	}
@@ -192,6 +207,22 @@ func (s *Store) find(dst, key []byte, filters bool) ([]byte, error) {
 	return row, errors.Join(err, it.Close())
 }
 
+// getNewest appends a row, and reads no level below the first level that has it. It returns nil if there is no row.
+func getNewest(db *pebble.DB, dst, key []byte) ([]byte, error) {
+	v, closer, err := db.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer closer.Close()
+	if p, long := parseStub(v); long && hasRowCodec(key) {
+		return appendLong(dst, db, &p)
+	}
+	return append(dst, v...), nil
+}
+
 // buffered returns a row that the write buffer had, nil when it had a removal.
 func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 	if row == nil {
@@ -199,12 +230,8 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 	}
 	v := row[len(dst):]
 	if p, long := parseStub(v); long {
-		it, err := s.db.NewIter(nil)
+		row, err := appendLong(dst, s.db, &p)
 		if err != nil {
-			return nil, s.readError(key, err)
-		}
-		row, err = appendPieces(dst, it, &p)
-		if err = errors.Join(err, it.Close()); err != nil {
 			return nil, s.readError(key, err)
 		}
 		return row, nil
@@ -230,6 +257,7 @@ func (s *Store) readError(key []byte, err error) error {
 // damagedBlock counts a block that cannot be read.
 func (s *Store) damagedBlock(path string, err error) {
 	s.damaged.Add(1)
+	s.tiering.distrust(path, err)
 	s.complain.say(fmt.Sprintf("damaged block in %s: %v", path, err))
 }
 

@@ -28,6 +28,7 @@ type survey struct {
 	tables *tableSet
 	buffer *writeBuffer
 	yield  func()
+	remote bool // tables in the tier are read too. Otherwise their rows count as live
 
 	samples []sample
 	cost    int64 // bytes read
@@ -55,6 +56,10 @@ func (v *survey) take(ctx context.Context, tables []table, step int64) (failed e
 		}
 		next -= t.size
 		if len(positions) == 0 || ctx.Err() != nil {
+			continue
+		}
+		if !v.remote && v.tables.tiering.remote(t.name) {
+			v.samples = append(v.samples, slices.Repeat([]sample{{key: t.last}}, len(positions))...)
 			continue
 		}
 		v.cost += tableCost

@@ -3,7 +3,9 @@ package engine
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/verify"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // tableSet lists Pebble's tables, and cuts spans out of them.
@@ -22,15 +25,36 @@ type tableSet struct {
 	usable  func() error    // fails once the store is closed or has failed
 	edges   *cutEdges
 	excised func() // called after each excision
+
+	tiering  *tiering
+	suspects *suspects
 }
 
 // table is a live file with rows.
 type table struct {
-	name string
-	size int64
-	last []byte // the greatest key
+	name        string
+	size        int64
+	number      uint64
+	level       int    // of its newest part
+	first, last []byte // the least and the greatest key
 	// The spans of keys that the store reads of it: after a part was cut out there may be several.
 	spans []object.Span
+}
+
+// straddles reports whether a cut of one of the spans would end inside the table.
+func (t *table) straddles(spans ...object.Span) bool {
+	for _, span := range spans {
+		if slices.ContainsFunc(t.spans, func(part object.Span) bool { return straddles(part, span) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// straddles reports whether part has keys both inside and outside of span.
+func straddles(part, span object.Span) bool {
+	_, some := part.Clip(span)
+	return some && !(span.Has(part.Lo) && bytes.Compare(part.Hi, span.Hi) <= 0)
 }
 
 // levels returns Pebble's tables by level.
@@ -59,7 +83,7 @@ func (ts *tableSet) list() ([]table, error) {
 	}
 	byName := make(map[string]int)
 	var all []table
-	for _, level := range levels {
+	for n, level := range levels {
 		for i := range level {
 			info := &level[i]
 			name := ts.fs.PathJoin(ts.dir, fmt.Sprintf("%06d.sst", uint64(info.BackingSSTNum)))
@@ -67,9 +91,13 @@ func (ts *tableSet) list() ([]table, error) {
 			if !known {
 				at = len(all)
 				byName[name] = at
-				all = append(all, table{name: name})
+				all = append(all, table{name: name, number: uint64(info.BackingSSTNum), level: n, first: info.Smallest.UserKey})
 			}
 			span := object.Span{Lo: object.KeyStart(info.Smallest.UserKey), Hi: object.KeyEnd(info.Largest.UserKey)}
+			if end := info.Largest; end.IsExclusiveSentinel() && object.KeyRowLen(end.UserKey) == 0 {
+				span.Hi = bytes.Clone(end.UserKey) // a range deletion may end where the next space begins
+			}
+			all[at].first = object.MinKey(all[at].first, info.Smallest.UserKey)
 			all[at].spans = append(all[at].spans, span)
 			all[at].last = object.MaxKey(all[at].last, info.Largest.UserKey)
 			all[at].size += int64(info.Size)
@@ -116,10 +144,15 @@ func (ts *tableSet) cuttable(fs vfs.FS, span object.Span) error {
 	}
 	for _, t := range tables {
 		for _, part := range t.spans {
-			if _, some := part.Clip(span); !some || span.Has(part.Lo) && bytes.Compare(part.Hi, span.Hi) <= 0 {
+			if !straddles(part, span) {
 				continue // it stays as it is, or goes as a whole
 			}
-			if err := ts.readableAround(fs, t.name, part, span); err != nil {
+			err := ts.readableAround(fs, t.name, part, span)
+			if errors.Is(err, tier.ErrMissing) { // a scrub reports all of the table, which can be cut out
+				ts.suspects.forget(ts.fs.PathBase(t.name))
+				ts.suspects.add(ts.fs.PathBase(t.name))
+			}
+			if err != nil {
 				return fmt.Errorf("engine: %s cannot be read next to the rows that are cut out: %w", t.name, err)
 			}
 		}

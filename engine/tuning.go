@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"sync/atomic"
@@ -70,10 +71,15 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, mostCompactions() },
 		Logger:                      pebbleLog{latch: s.latch, log: s.opts.Log},
 		EventListener: &pebble.EventListener{
-			BackgroundError: func(err error) { s.complain.say("pebble: " + err.Error()) },
-			TableDeleted:    func(pebble.TableDeleteInfo) { poke(s.points.removed) },
-			FlushBegin:      s.points.flushes.Begin,
-			FlushEnd:        s.points.flushes.End,
+			BackgroundError: func(err error) {
+				s.backoff.note(err)
+				if !errors.Is(err, ErrUnreachable) || !s.tiering.down() { // the tier logs its outage
+					s.complain.say("pebble: " + err.Error())
+				}
+			},
+			TableDeleted: func(pebble.TableDeleteInfo) { poke(s.points.removed) },
+			FlushBegin:   s.points.flushes.Begin,
+			FlushEnd:     s.points.flushes.End,
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				s.damagedBlock(i.Path, i.Details)
 				s.suspects.add(s.opts.FS.PathBase(i.Path))
@@ -94,6 +100,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	}
 	o.Levels[0].IndexBlockSize = indexBlockL0
 	o.Levels[0].Compression = s.level0.when(o.Levels[0].Compression)
+	s.tiering.tune(o)
 	return o
 }
 
@@ -109,6 +116,17 @@ func endTableWithStripe(first []byte) (_ pebble.SpanPolicy, end []byte, _ error)
 		end = object.AppendSlotKey(nil, uint16(next*stripeSlots))
 	default:
 		end = []byte{first[0] + 1}
+	}
+	return pebble.SpanPolicy{}, end, nil
+}
+
+// endTableWithPieces also gives the pieces of long rows their own tables, so that they can move to the tier without the node's state.
+func endTableWithPieces(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+	switch {
+	case len(first) == 0 || first[0] <= object.SpaceJournal:
+		return endTableWithStripe(first)
+	case first[0] <= spacePieces:
+		end = []byte{max(spacePieces, first[0]+1)}
 	}
 	return pebble.SpanPolicy{}, end, nil
 }

@@ -6,8 +6,17 @@ import "github.com/rondokv/rondo/engine/sys"
 // write of the same key.
 type Warmer struct{ Store *Store }
 
-// Misses returns how many blocks Get has waited for.
-func (w Warmer) Misses() int64 { return w.Store.points.Misses() }
+// Misses grows with each block that Get has waited for, and with each block from the storage tier.
+func (w Warmer) Misses() int64 { return w.Store.points.Misses() + w.Store.tiering.fetches() }
+
+// waits runs read, and reports whether it has waited. It may take a concurrent read of the tier for its own.
+func (w Warmer) waits(read func()) bool {
+	before := w.Store.tiering.fetches()
+	return sys.ReadsDisk(read) || w.Store.tiering.fetches() != before
+}
+
+// mayFetchPieces reports whether a row may have pieces in the tier.
+func (w Warmer) mayFetchPieces(key []byte) bool { return w.Store.tiering.on() && w.Store.long.may(key) }
 
 // Fetch begins to read a row's block, and does not wait. It reports whether a Get might have to wait.
 func (w Warmer) Fetch(key []byte) (pending bool) {
@@ -15,7 +24,7 @@ func (w Warmer) Fetch(key []byte) (pending bool) {
 		return false
 	}
 	missing, known := w.Store.points.Warm(key, false)
-	return missing || !known
+	return missing || !known || w.mayFetchPieces(key)
 }
 
 // Warm returns when a row's block is in memory. It reports whether it had to wait for the disk.
@@ -25,8 +34,8 @@ func (w Warmer) Warm(key []byte) (waited bool) {
 	}
 	s := w.Store
 	waited, known := s.points.Warm(key, true)
-	if !known {
-		waited = sys.ReadsDisk(func() { _, _ = s.find(nil, key, true) }) // Get will meet an error again
+	if !known || w.mayFetchPieces(key) {
+		waited = w.waits(func() { _, _ = s.find(nil, key, true) }) || waited // Get will meet an error again
 	}
 	if waited {
 		s.stats.warmed.Add(1)
@@ -36,7 +45,7 @@ func (w Warmer) Warm(key []byte) (waited bool) {
 
 // WatchScan runs a scan, and counts it in Metrics.LockedMisses if it reads from the disk.
 func (w Warmer) WatchScan(scan func()) {
-	if missed := sys.ReadsDisk(scan); missed {
+	if missed := w.waits(scan); missed {
 		w.Store.stats.scanMisses.Add(1)
 	}
 }

@@ -1,8 +1,11 @@
 package engine
 
-import "sync"
+import (
+	"cmp"
+	"sync"
+)
 
-// Writable returns nil while the store takes writes, else the reason for refusing them. ErrDiskFull and ErrNoFiles are temporary.
+// Writable returns nil while the store takes writes, else the reason for refusing them. ErrDiskFull, ErrNoFiles and ErrBacklog are temporary.
 // It never waits.
 func (s *Store) Writable() error {
 	if err := s.refuse(); err != nil {
@@ -11,12 +14,15 @@ func (s *Store) Writable() error {
 	if err := s.fs.CanCreate(); err != nil {
 		return err
 	}
-	return s.disk.refuses()
+	return cmp.Or(s.disk.refuses(), s.gate.refuses())
 }
 
-// admit refuses a write if there is no room, or if no files can be created.
+// admit refuses a write if there is no disk space, if no files can be created, or if level 0 cannot be compacted.
 func (s *Store) admit(size int, freeing bool) error {
 	err := s.fs.CanCreate() // deletes too: only new tables free room
+	if err == nil && s.gate != nil {
+		err = s.gate.admit(freeing)
+	}
 	if err == nil {
 		err = s.disk.admit(int64(size), freeing)
 	}

@@ -31,7 +31,7 @@ func (s *Store) apply(ws []object.Write, freeing bool, steps stepFunc) (object.C
 		w := &ws[i]
 		grows = grows || w.Row != nil
 		removes = removes || w.End != nil && isBuffered(w.Key)
-		buffered = buffered && w.End == nil && (isBuffered(w.Key) || isRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key)
+		buffered = buffered && w.End == nil && (isBuffered(w.Key) || isRegister(w.Key)) && !isLong(*w) && !s.long.may(w.Key) && !s.copies.covers(w.Key)
 	}
 	if err := s.admit(size, freeing || !grows); err != nil {
 		return nil, err
@@ -97,6 +97,11 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	var err error
 	if slices.ContainsFunc(ws, changesRegisters) {
 		err = s.registers.move()
+	}
+	if s.copies != nil && err == nil {
+		var done func()
+		done, err = s.copies.follow(b, ws)
+		defer done()
 	}
 	for i := 0; i < len(ws) && err == nil; i++ {
 		err = long.set(s, b, ws[i])

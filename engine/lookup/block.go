@@ -18,6 +18,9 @@ type cachedReader interface {
 	ReadCached(p []byte, offset int64) bool
 }
 
+// movableFile is a table whose rows can move to a storage tier while it is open. Its filter and index stay local.
+type movableFile interface{ Remote() bool }
+
 // blockReader searches one block at a time.
 type blockReader struct {
 	stored, plain []byte

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -24,6 +25,7 @@ import (
 type file struct {
 	disk     vfs.File
 	cached   cachedReader // nil if disk is none
+	movable  movableFile  // likewise
 	reader   *sstable.Reader
 	checksum block.ChecksumType
 	schema   *colblk.KeySchema
@@ -35,6 +37,9 @@ type file struct {
 	offsets      []uint32            // of each block, and of the end of the last one
 	outline      outline
 	deletions    []deletion // ascending, without overlap
+
+	paged pagedFilter  // of a movable file without filter
+	holds atomic.Int32 // of readers, each of which calls close
 }
 
 // deletion hides the rows of [lo, hi) in older tables, and in this table if they have a lower sequence number.
@@ -51,6 +56,7 @@ var errLayout = errors.New("lookup: the table has a layout that only Pebble read
 func loadFile(f vfs.File, o sstable.ReaderOptions, filterFits func(bytes int64) bool) (*file, error) {
 	t := &file{disk: f}
 	t.cached, _ = f.(cachedReader)
+	t.movable, _ = f.(movableFile)
 	readable, err := sstable.NewSimpleReadable(f)
 	if err == nil {
 		t.reader, err = sstable.NewReader(context.Background(), readable, o)
@@ -82,6 +88,8 @@ func (t *file) load(o sstable.ReaderOptions, filterFits func(bytes int64) bool) 
 	}
 	if len(layout.Filter) > 0 && filterFits(int64(layout.Filter[0].Length)) {
 		err = t.loadFilter(layout, o.Filters)
+	} else if t.movable != nil {
+		err = t.pageFilter(layout)
 	}
 	return errors.Join(err, t.loadIndex(layout), t.loadDeletions())
 }
@@ -158,14 +166,21 @@ func (t *file) withBlock(h block.Handle, use func(data []byte) error) error {
 	return use(b.BlockData())
 }
 
+func (t *file) isRemote() bool { return t.movable != nil && t.movable.Remote() }
+
+// close takes effect when the Tables and all readers that hold the file have called it.
 func (t *file) close() {
+	others := t.holds.Add(-1)
+	if others >= 0 {
+		return
+	}
 	offheap.ReleaseWords(t.filterMemory)
 	_ = t.reader.Close() // it was only read
 }
 
 // size returns the bytes of memory that the file takes.
 func (t *file) size() int64 {
-	n := len(t.filter) + t.separators.size() + 4*cap(t.offsets) + t.outline.size()
+	n := len(t.filter) + 4*cap(t.paged.sums) + t.separators.size() + 4*cap(t.offsets) + t.outline.size()
 	for _, d := range t.deletions {
 		n += deletionSize + len(d.lo) + len(d.hi)
 	}

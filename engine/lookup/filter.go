@@ -36,8 +36,12 @@ func filterHash(key []byte) uint64 { return xxhash.Sum64(key) }
 
 // lineOf returns the line of a hash. REQUIRES: the filter has a line.
 func lineOf(filter []byte, hash uint64) *[lineBytes]byte {
-	n, _ := bits.Mul64(hash, uint64(len(filter)/lineBytes))
-	return (*[lineBytes]byte)(filter[n*lineBytes:])
+	return (*[lineBytes]byte)(filter[lineOffset(len(filter), hash):])
+}
+
+func lineOffset(filterBytes int, hash uint64) int {
+	n, _ := bits.Mul64(hash, uint64(filterBytes/lineBytes))
+	return int(n) * lineBytes
 }
 
 // bitOf returns the place of a hash's bit in an eighth of its line.

@@ -25,12 +25,13 @@ func (t *Tables) Find(dst, key []byte) (row []byte, answer Answer) {
 	if v == nil {
 		return nil, Unknown
 	}
-	defer v.readers.RUnlock()
 	r := t.readers.Get().(*blockReader)
 	defer t.readers.Put(r)
 
 	k := newWanted(key)
-	for _, f := range v.appendFiles(make([]*file, 0, usualRuns), k) {
+	files := t.hold(v, k, make([]*file, 0, usualRuns))
+	defer t.release(v, files)
+	for _, f := range files {
 		if f == nil {
 			t.demand(v, k)
 			return nil, Unknown
@@ -58,11 +59,40 @@ func (t *Tables) enter() *view {
 	}
 }
 
+// hold appends the files that may have a key, and keeps them open until release. It takes over the lock of enter.
+func (t *Tables) hold(v *view, k wanted, files []*file) []*file {
+	files = v.appendFiles(files, k)
+	if t.opts.SlowReads {
+		for _, f := range files {
+			if f != nil {
+				f.holds.Add(1)
+			}
+		}
+		v.readers.RUnlock()
+	}
+	return files
+}
+
+func (t *Tables) release(v *view, files []*file) {
+	if !t.opts.SlowReads {
+		v.readers.RUnlock()
+		return
+	}
+	for _, f := range files {
+		if f != nil {
+			f.close()
+		}
+	}
+}
+
 // newest returns the newest version of a key in a file.
 func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool) {
 	h, may := f.locate(k)
 	if !may {
 		return v, false
+	}
+	if answer := f.screen(r, k); answer != Found {
+		return version{answer: Unknown}, answer == Unknown
 	}
 	ok := true
 	if f.outlined() {

@@ -23,6 +23,8 @@ type Options struct {
 	MaxFiles int
 	// Reserve is told of the memory that a file takes, and returns the function that gives it back.
 	Reserve func(bytes int) (release func())
+	// SlowReads says that a read may take seconds. Readers then hold their files and not the view, so that Refresh and Update do not wait for them.
+	SlowReads bool
 	// Flushes lets Update work without List. It may be nil.
 	Flushes *Flushes
 	// If Demand is set, Load takes only the tables that a read has needed. That read calls Demand, which must not block.
@@ -55,7 +57,7 @@ func New(o Options) *Tables {
 }
 
 // Refresh makes Find answer from the tables that Pebble has now. If they cannot be listed, Find answers Unknown until the next call. Refresh waits
-// for the calls of Find that are under way.
+// for the calls of Find that are under way, unless SlowReads is set.
 func (t *Tables) Refresh() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

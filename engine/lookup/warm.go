@@ -7,7 +7,7 @@ func (t *Tables) Misses() int64 { return t.misses.Load() }
 
 // countMiss is called after Find has read a block that did not seem cached.
 func (t *Tables) countMiss(f *file, h block.Handle) {
-	if t.misses.Load() > 0 || f.cached != nil && t.probes.Add(1) <= maxProbes && f.cached.ReadCached(make([]byte, 1), int64(h.Offset)) {
+	if t.misses.Load() > 0 || f.isRemote() || f.cached != nil && t.probes.Add(1) <= maxProbes && f.cached.ReadCached(make([]byte, 1), int64(h.Offset)) {
 		t.misses.Add(1)
 	}
 }
@@ -22,46 +22,86 @@ func (t *Tables) Warm(key []byte, wait bool) (missing, known bool) {
 	if v == nil {
 		return false, false
 	}
-	defer v.readers.RUnlock()
 	r := t.readers.Get().(*blockReader)
 	defer t.readers.Put(r)
 	k := newWanted(key)
-	for _, f := range v.appendFiles(make([]*file, 0, usualRuns), k) {
+	files := t.hold(v, k, make([]*file, 0, usualRuns))
+	defer t.release(v, files)
+	w := warming{tables: t, reader: r, wait: wait}
+	for _, f := range files {
 		if f == nil {
 			t.demand(v, k)
-			return missing, false
+			return w.missing, false
 		}
-		h, may := f.locate(k)
-		if !may {
-			continue
-		}
-		ok := h.Length <= largestIndexBlock
-		if ok && f.outlined() {
-			missing = t.warmBlock(r, f, h, wait) || missing
-			if missing && !wait {
-				return true, true
-			}
-			h, ok = t.descend(r, f, h, key)
-		}
-		if !ok || h.Length > largestBlock {
-			return missing, false
-		}
-		missing = t.warmBlock(r, f, h, wait) || missing
-		if f.filter != nil { // it is seldom wrong, and to find that out the block would have to be unpacked twice
-			break
+		answer := w.file(f, k)
+		if _, deleted := f.deletedAt(key); answer != Absent || deleted {
+			return w.missing, answer != Unknown
 		}
 	}
-	return missing, true
+	return w.missing, true
 }
 
-func (t *Tables) warmBlock(r *blockReader, f *file, h block.Handle, wait bool) (missing bool) {
-	switch {
-	case t.readCached(r, f, h):
-		return false
-	case wait:
-		_, _ = f.disk.ReadAt(r.room(h), int64(h.Offset))
-	default:
-		_ = f.disk.Prefetch(int64(h.Offset), int64(h.Length+block.TrailerLen))
+// warming is one call of Warm.
+type warming struct {
+	tables  *Tables
+	reader  *blockReader
+	wait    bool
+	missing bool
+}
+
+// file warms the block of a key in one file. Absent means that older files may be needed too.
+func (w *warming) file(f *file, k wanted) Answer {
+	h, may := f.locate(k)
+	if !may {
+		return Absent
 	}
-	return true
+	if answer := f.screen(w.reader, k); answer != Found {
+		return answer
+	}
+	remote := f.isRemote()
+	if f.outlined() {
+		if h.Length > largestIndexBlock {
+			return Unknown
+		}
+		w.block(f, h, w.wait || remote) // a short wait for the local index lets remote reads overlap
+		if w.missing && !w.wait && !remote {
+			return Found
+		}
+		h, may = w.tables.descend(w.reader, f, h, k.whole)
+	}
+	if !may || h.Length > largestBlock {
+		if may && remote && !w.wait {
+			f.prefetchBlock(h)
+		}
+		return Unknown
+	}
+	read := w.block(f, h, w.wait)
+	has := f.filter != nil || remote
+	// A filter is seldom wrong, and to find that out the block must be unpacked twice. Only a remote read under a lock costs more.
+	if read && w.tables.opts.SlowReads {
+		_, has = w.reader.search(f, h, k.whole)
+	}
+	if has {
+		return Found
+	}
+	return Absent
+}
+
+// block reports whether the reader has the block now.
+func (w *warming) block(f *file, h block.Handle, wait bool) (read bool) {
+	cached := w.tables.readCached(w.reader, f, h)
+	if cached {
+		return true
+	}
+	w.missing = true
+	if !wait {
+		f.prefetchBlock(h)
+		return false
+	}
+	_, err := f.disk.ReadAt(w.reader.room(h), int64(h.Offset))
+	return err == nil
+}
+
+func (t *file) prefetchBlock(h block.Handle) {
+	_ = t.disk.Prefetch(int64(h.Offset), int64(h.Length+block.TrailerLen))
 }

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // ErrUnreadable is in the chain of every error that the file system has returned. Such an error says nothing about the file's bytes, and may
-// be temporary.
+// be temporary. The exception is an error that the file system itself marks as damage.
 var ErrUnreadable = errors.New("the file cannot be read")
 
 // Open opens a file whose errors wrap ErrUnreadable, so that they can be told from the errors of the file's parser.
@@ -39,7 +40,7 @@ func (f file) Stat() (vfs.FileInfo, error) {
 }
 
 func unreadable(err error) error {
-	if err == nil || err == io.EOF { //nolint:errorlint // a wrapped EOF is a broken connection, not the end of the file
+	if err == nil || err == io.EOF || pebble.IsCorruptionError(err) { //nolint:errorlint // a wrapped EOF is a broken connection, not the end of the file
 		return err
 	}
 	return fmt.Errorf("%w: %w", ErrUnreadable, err)

@@ -26,7 +26,7 @@ func Rondo() Rules {
 			"bench/internal/delay":    {},
 			"bench/internal/workload": {"bench/load"},
 
-			"engine":            {"engine/logfs", "engine/lookup", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
+			"engine":            {"internal/tier/...", "engine/logfs", "engine/lookup", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
 			"engine/pace":       {},
 			"engine/lookup":     {"engine/offheap", "engine/prefetch"},
 			"engine/logfs":      {"engine/pace", "engine/sys"},

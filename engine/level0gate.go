@@ -1,0 +1,58 @@
+package engine
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+const (
+	// l0Refuse is the number of sublevels from which writes are refused while compactions cannot read the tier.
+	l0Refuse = 24
+	gateTick = 100 * time.Millisecond
+)
+
+// level0Gate limits level 0 in a store with a tier. Pebble's own limit would block the node's state and Close for as long as an outage lasts.
+// A nil gate admits all writes.
+type level0Gate struct {
+	sublevels *atomic.Int32
+	blocked   func() bool // compactions cannot read the tier
+	usable    func() error
+}
+
+// run keeps the number of sublevels current while nothing is flushed. It returns when ctx ends.
+func (g *level0Gate) run(ctx context.Context, db *pebble.DB) {
+	for {
+		wait := time.Second
+		if g.sublevels.Load() >= l0Refuse {
+			wait = gateTick
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		g.sublevels.Store(db.Metrics().Levels[0].Sublevels)
+	}
+}
+
+// refuses returns ErrBacklog or nil.
+func (g *level0Gate) refuses() error {
+	if g != nil && g.sublevels.Load() >= l0Refuse && g.blocked() {
+		return ErrBacklog
+	}
+	return nil
+}
+
+// admit waits while compactions are far behind. A write that frees space does not wait, because it may remove the damage that stops them.
+func (g *level0Gate) admit(freeing bool) error {
+	for !freeing && g.sublevels.Load() >= l0Stop && !g.blocked() {
+		if err := g.usable(); err != nil {
+			return err
+		}
+		time.Sleep(gateTick)
+	}
+	return g.refuses()
+}

@@ -1,0 +1,104 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/internal/tier"
+)
+
+// TierOf returns the storage tier of a store, or nil. The store runs and closes it.
+func TierOf(s *Store) *tier.Tier { return s.tiering.tier }
+
+// tiering is the storage tier of a store. Its methods also work without a tier.
+type tiering struct {
+	tier   *tier.Tier // nil: none
+	moving sync.WaitGroup
+}
+
+// open returns the file system through which all tables must be read.
+func (t *tiering) open(site tier.Site, o *tier.Options) (_ vfs.FS, err error) {
+	if o == nil {
+		return site.FS, tier.CheckUnused(site)
+	}
+	t.tier, err = tier.Open(site, *o)
+	if err != nil {
+		return site.FS, err
+	}
+	if hints, ok := site.FS.(logfs.PageCache); ok {
+		return pageCacheFS{t.tier.FS(), hints}, nil
+	}
+	return t.tier.FS(), nil
+}
+
+// pageCacheFS passes the hints about logs to the file system below the tier.
+type pageCacheFS struct {
+	vfs.FS
+	logfs.PageCache
+}
+
+func (t *tiering) on() bool { return t.tier != nil }
+
+// tune adapts Pebble to tables that are slow to read.
+func (t *tiering) tune(o *pebble.Options) {
+	if t.on() {
+		o.Experimental.SpanPolicyFunc = endTableWithPieces
+		o.Experimental.ReadSamplingMultiplier = -1 // reads must cause no compactions
+		o.L0StopWritesThreshold = 4 * l0Stop       // level0Gate stops writes instead
+	}
+}
+
+// start moves tables until ctx ends.
+func (t *tiering) start(ctx context.Context, host tier.Host) {
+	t.moving.Go(func() { t.tier.Run(ctx, host) })
+}
+
+// interrupt ends all remote reads, so that Close waits for no compaction.
+func (t *tiering) interrupt() {
+	if t.on() {
+		t.tier.Interrupt()
+	}
+}
+
+// close returns when nothing changes the directory any more. REQUIRES: the context of start has ended.
+func (t *tiering) close() error {
+	if !t.on() {
+		return nil
+	}
+	t.moving.Wait()
+	return t.tier.Close()
+}
+
+func (t *tiering) remote(name string) bool { return t.on() && t.tier.Remote(name) }
+
+// down reports whether there is an outage.
+func (t *tiering) down() bool { return t.on() && t.tier.Outage() != nil }
+
+// fetches returns how many blocks were read from the tier.
+func (t *tiering) fetches() int64 {
+	if !t.on() {
+		return 0
+	}
+	return t.tier.Fetches()
+}
+
+// savedBytes returns how much less disk space the store takes than Pebble counts.
+func (t *tiering) savedBytes() int64 {
+	if !t.on() {
+		return 0
+	}
+	s := t.tier.Status()
+	return s.RemoteBytes - s.StubBytes - s.CacheBytes
+}
+
+// distrust forgets the cached blocks of a damaged table. The cached blocks of a missing object are good, and are its last copy.
+func (t *tiering) distrust(name string, damage error) {
+	if t.remote(name) && !errors.Is(damage, tier.ErrMissing) {
+		t.tier.Distrust(name)
+	}
+}
