@@ -12,7 +12,6 @@ func (s *Store) runSync() {
 	tick := time.NewTicker(s.opts.SyncInterval)
 	defer tick.Stop()
 	s.fs.Prepare()
-	var applies int64
 	for {
 		select {
 		case <-s.stop:
@@ -27,8 +26,8 @@ func (s *Store) runSync() {
 			s.disk.check()
 			s.fs.Prepare()
 			s.buffer.look()
-			applies = s.noteQuiet(applies)
-			s.lull.tick(s.stats.bytesIn.Load())
+			s.quiet.tick(s.stats.applies.Load(), 0)
+			s.lull.tick(s.stats.bytesIn.Load(), lullBytes)
 			s.buffer.wakeDrain()
 			s.refusal.tell(s.Writable())
 			if s.unmarked.Load() {
@@ -36,16 +35,6 @@ func (s *Store) runSync() {
 			}
 		}
 	}
-}
-
-// noteQuiet counts an interval without writes. before is what it returned the last time.
-func (s *Store) noteQuiet(before int64) (applies int64) {
-	if applies = s.stats.applies.Load(); applies == before {
-		s.quiet.Add(1)
-	} else {
-		s.quiet.Store(0)
-	}
-	return applies
 }
 
 // requestMark syncs the log, except under No, and then has moveMark called. The two are separate because the commit of the marker row may
@@ -85,7 +74,7 @@ func (s *Store) onPoke(c <-chan struct{}, work func()) {
 func (s *Store) moveMark() {
 	if s.opts.Durability != No {
 		_ = s.Sync() // an error has latched
-	} else if s.logPending() == nil && s.quiet.Load() == 0 { // an error has latched
+	} else if s.logPending() == nil && s.quiet.ticks.Load() == 0 { // an error has latched
 		_ = s.saveNeeded(pebble.NoSync)
 	}
 }

@@ -202,7 +202,7 @@ func (w *writeBuffer) fullLocked() bool { return w.pool.Used() >= w.size }
 func (s *Store) awaitBufferLocked() error {
 	err := s.refuse()
 	if err == nil {
-		err = s.fs.CanCreate()
+		err = s.canFlush()
 	}
 	if err == nil {
 		s.buffer.wakeDrain()

@@ -14,8 +14,6 @@ func (d Durability) String() string {
 	return [...]string{EverySec: "everysec", Always: "always", No: "no"}[d]
 }
 
-const allStripes stripeSet = 1<<stripes - 1
-
 // Flush brings all rows into tables.
 func (s *Store) Flush() error {
 	defer s.fs.RemoveUnneeded()

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/internal/throttle"
 )
 
 // Disk is the disk space of a store.
@@ -48,7 +50,7 @@ func (d Disk) ReserveLow() bool { return d.gauge.left() < d.gauge.floors().low }
 
 // DelaysDeletes reports whether clients should wait with their deletes until space has returned. That lasts a few seconds at most.
 func (d Disk) DelaysDeletes() bool {
-	return d.Full() && d.ReserveLow() && d.gauge.throttle.delays(time.Now())
+	return d.Full() && d.ReserveLow() && d.gauge.throttle.Delays(time.Now())
 }
 
 // Exhausted reports whether even the node's own state cannot be stored.
@@ -78,7 +80,7 @@ type diskGauge struct {
 
 	fullAt atomic.Pointer[time.Time] // when a check last found full set; nil: never
 
-	throttle deleteThrottle
+	throttle throttle.Deletes
 }
 
 // logSpace is the most disk space that compactions leave to the logs.
@@ -131,7 +133,7 @@ func (d *diskGauge) admit(size int64, freeing bool) error {
 	free, full := d.left(), d.full.Load()
 	if free >= floor && (freeing || !full) {
 		if full {
-			d.throttle.add(size, reserve, time.Now())
+			d.throttle.Add(size, reserve, time.Now())
 		}
 		return nil
 	}
@@ -153,6 +155,15 @@ func (d *diskGauge) admitState(size int64) error {
 
 func (d *diskGauge) exhausted() bool {
 	return d.reserve.Load() >= 0 && d.left() < d.floors().state
+}
+
+// admitFlush refuses a flush for which the disk has no space. A flush begins a new log, and a log without space stops the store.
+// staying is how many bytes remain in the write buffer: they need no space yet.
+func (d *diskGauge) admitFlush(staying int64) error {
+	if d.reserve.Load() < 0 || d.left()+2*staying >= d.floors().state {
+		return nil
+	}
+	return fmt.Errorf("%w: %s has no space for a flush", ErrDiskFull, d.dir)
 }
 
 // admitCompaction counts bytes that a compaction writes, and reports whether it may go on.

@@ -1,8 +1,12 @@
 package engine
 
 import (
+	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/enginetest"
 	"github.com/rondokv/rondo/engine/object"
@@ -36,4 +40,35 @@ func TestCompactionLeavesSpaceForLogs(t *testing.T) {
 	s.disk.check()
 	noError(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
 	noError(t, s.Writable())
+}
+
+// gaugedFS reports the free space that a test has set.
+type gaugedFS struct {
+	vfs.FS
+	free atomic.Uint64
+}
+
+func (fs *gaugedFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: fs.free.Load(), TotalBytes: 1 << 30}, nil
+}
+
+func TestNoFlushWithoutSpace(t *testing.T) {
+	fs := &gaugedFS{FS: vfs.NewMem()}
+	fs.free.Store(1 << 30)
+	s := mustOpen(t, "/data", small(Options{FS: fs, DiskReserve: 1 << 20, SyncInterval: time.Hour}))
+	defer func() { noError(t, s.Close()) }()
+	mustApply(t, s, object.Write{Key: dataKey(0, 0), Row: testRow(20, 1)}, object.Write{Key: dataKey(stripeSlots, 0), Row: testRow(900<<10, 1)})
+	fs.free.Store(0)
+	log, r := s.fs.CurrentLog(), s.newReclaimer()
+	errs := []error{r.flush(1), r.compact(t.Context(), object.Span{Lo: []byte{0}, Hi: []byte{0xff}}, 0)}
+	s.buffer.mu.Lock()
+	errs = append(errs, s.awaitBufferLocked())
+	s.buffer.mu.Unlock()
+	for i, err := range errs {
+		if !errors.Is(err, ErrDiskFull) || s.fs.CurrentLog() != log {
+			t.Errorf("step %d: %v, with log %d after log %d", i, err, s.fs.CurrentLog(), log)
+		}
+	}
+	fs.free.Store(1 << 20)
+	noError(t, s.retire(1)) // the small stripe fits
 }

@@ -62,7 +62,7 @@ func (in *Ingester) flush(span object.Span) error {
 	w.mu.Unlock()
 	err := s.logPending()
 	for log := s.fs.CurrentLog(); err == nil && s.id.get().First <= log; { // writes during the first flush still need that log
-		err = s.retire(stripesOf([]byte{0}, []byte{0xff}))
+		err = s.retire(allStripes)
 	}
 	poke(s.retired)
 	w.copying.Lock() // a copy of the store that began earlier takes the old logs along

@@ -19,9 +19,9 @@ type lull struct {
 	ticks   atomic.Int32 // sync intervals in a row with few writes
 }
 
-// tick ends a sync interval. written is the number of bytes since the start.
-func (l *lull) tick(written int64) {
-	if written-l.written > lullBytes {
+// tick ends a sync interval. written counts since the start, and grows by up to most in an interval of a lull.
+func (l *lull) tick(written, most int64) {
+	if written-l.written > most {
 		l.ticks.Store(0)
 	} else {
 		l.ticks.Add(1)

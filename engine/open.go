@@ -89,7 +89,7 @@ func Open(dir string, o Options) (*Store, error) {
 		s.fs.RemoveUnneeded()
 	})
 	s.wg.Go(func() { s.newReclaimer().run(ctx) })
-	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.fs.CanCreate, s.complain.say}.run(ctx) })
+	s.wg.Go(func() { flattener{&s.tables, &s.sublevels, s.canFlush, s.complain.say}.run(ctx) })
 	s.onPoke(s.markWanted, s.moveMark)
 	s.onPoke(s.points.changed, func() { s.points.load(s.Background(), s.stop) })
 	s.onPoke(s.points.removed, func() { s.pause(s.points.relist()) })

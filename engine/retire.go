@@ -24,16 +24,12 @@ func (s *Store) runDrain() {
 			return
 		case <-s.buffer.full:
 		}
-		due := s.buffer.due(s.fs.Age(), s.quiet.Load() >= quietTicks)
-		switch {
-		case s.disk.exhausted(): // a flush begins a new log, and a log without space stops the store
-		case s.disk.full.Load() && s.buffer.used() > 0 && time.Since(emptied) >= emptyEvery:
-			due, emptied = stripesOf([]byte{0}, []byte{0xff}), time.Now()
-		default:
-			due = cmp.Or(due, s.lull.due(&s.buffer, s.fs.Age()))
+		due := cmp.Or(s.buffer.due(s.fs.Age(), s.quiet.ticks.Load() >= quietTicks), s.lull.due(&s.buffer, s.fs.Age()))
+		if s.disk.full.Load() && s.buffer.used() > 0 && time.Since(emptied) >= emptyEvery {
+			due, emptied = allStripes, time.Now()
 		}
 		if due != 0 {
-			if s.retire(due) != nil { // it has latched, or no files can be created
+			if s.retire(due) != nil { // it has latched, or the disk has no space or no files
 				s.pause(logfs.RetryPause)
 			}
 			poke(s.retired)
@@ -57,6 +53,10 @@ func (s *Store) retire(set stripeSet) error {
 	w := &s.buffer
 	w.retiring.Lock()
 	defer w.retiring.Unlock()
+	s.disk.check()
+	if err := s.disk.admitFlush(w.bytesIn(allStripes &^ set)); err != nil {
+		return err
+	}
 	w.seal(set)
 	for n := range set.all {
 		if err := s.drainSlowly(n*stripeSlots, (n+1)*stripeSlots-1, sealedRows); err != nil {

@@ -49,7 +49,7 @@ type Store struct {
 	gate    *level0Gate     // nil without a tier
 	copies  *databaseCopies // nil without a tier
 
-	quiet     atomic.Int32 // sync intervals in a row without a write
+	quiet     lull // without any write
 	lull      lull
 	pacer     *pace.Pacer
 	level0    level0Compression

@@ -63,6 +63,8 @@ func (w *writeBuffer) beginLocked(stripe int, log uint64, now logfs.Age) *rowbuf
 // stripeSet has a bit for each stripe.
 type stripeSet uint32
 
+const allStripes stripeSet = 1<<stripes - 1
+
 // stripesOf returns the stripes in which rows of [lo, hi) may be.
 func stripesOf(lo, hi []byte) (set stripeSet) {
 	first, last, some := bufferSlots(lo, hi)
@@ -78,6 +80,18 @@ func (set stripeSet) all(yield func(int) bool) {
 			return
 		}
 	}
+}
+
+// bytesIn returns how many bytes of records some stripes have.
+func (w *writeBuffer) bytesIn(set stripeSet) (bytes int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for n := range set.all {
+		for _, g := range w.stripes[n].gens {
+			bytes += int64(g.rows.Size())
+		}
+	}
+	return bytes
 }
 
 // stripeLoad is what decides when a stripe goes into tables.

@@ -17,6 +17,9 @@ func (s *Store) Writable() error {
 	return cmp.Or(s.disk.refuses(), s.gate.refuses())
 }
 
+// canFlush reports why the whole write buffer cannot be flushed now. A manual compaction needs the same, because it may begin with a flush.
+func (s *Store) canFlush() error { return cmp.Or(s.fs.CanCreate(), s.disk.admitFlush(0)) }
+
 // admit refuses a write if there is no disk space, if no files can be created, or if level 0 cannot be compacted.
 func (s *Store) admit(size int, freeing bool) error {
 	err := s.fs.CanCreate() // deletes too: only new tables free room

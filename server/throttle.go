@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"github.com/rondokv/rondo/internal/throttle"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -10,7 +11,7 @@ const (
 	// throttlePoll is how often a delayed delete checks the disk.
 	throttlePoll = 20 * time.Millisecond
 	// throttlePolls limits the delay of one command, because writes from other nodes can renew it.
-	throttlePolls = int(5 * time.Second / throttlePoll)
+	throttlePolls = int(throttle.Longest / throttlePoll)
 )
 
 // throttled reports whether a command must wait for disk space. A command that adds data does not wait, because it is refused.

@@ -26,7 +26,7 @@ func Rondo() Rules {
 			"bench/internal/delay":    {},
 			"bench/internal/workload": {"bench/load"},
 
-			"engine":            {"internal/tier/...", "engine/logfs", "engine/lookup", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
+			"engine":            {"internal/throttle", "internal/tier/...", "engine/logfs", "engine/lookup", "engine/verify", "engine/object", "engine/pace", "engine/prefetch", "engine/rowbuffer", "engine/rowcache", "engine/sys"},
 			"engine/pace":       {},
 			"engine/lookup":     {"engine/offheap", "engine/prefetch"},
 			"engine/logfs":      {"engine/pace", "engine/sys"},
@@ -111,7 +111,7 @@ func Rondo() Rules {
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
 			"server/export":      {"server/command", "cluster/keyspace", "resp", "resp/rdb", "engine/object"},
-			"server":             {"internal/sickness", "server/internal/...", "internal/route", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"internal/sickness", "internal/throttle", "server/internal/...", "internal/route", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/internal/counter": {"cluster", "server/stats"},
 			"server/internal/executor": {
@@ -173,6 +173,7 @@ func Rondo() Rules {
 			"internal/reach":             {"cluster/quorum", "cluster/ring"},
 			"internal/loglimit":          {},
 			"internal/route":             {"cluster/quorum"},
+			"internal/throttle":          {},
 			"internal/sickness":          {},
 			"internal/statefile":         {},
 			"internal/tier/...":          {"internal/tier/...", "engine/object"},

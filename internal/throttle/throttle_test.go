@@ -1,4 +1,4 @@
-package engine
+package throttle
 
 import (
 	"testing"
@@ -6,18 +6,18 @@ import (
 )
 
 func TestDeleteThrottle(t *testing.T) {
-	const reserve = 100 * throttleShares
-	var throttle deleteThrottle
+	const reserve = 100 * shares
+	var throttle Deletes
 	now := time.Unix(1, 0)
 	for range 2 {
-		throttle.add(99, reserve, now)
-		if throttle.delays(now) {
+		throttle.Add(99, reserve, now)
+		if throttle.Delays(now) {
 			t.Error("deletes wait before they have used their share")
 		}
-		throttle.add(1, reserve, now)
-		if !throttle.delays(now) {
+		throttle.Add(1, reserve, now)
+		if !throttle.Delays(now) {
 			t.Error("deletes do not wait after they have used their share")
 		}
-		now = now.Add(longestThrottle)
+		now = now.Add(Longest)
 	}
 }
