@@ -28,7 +28,7 @@ func newRoot(p process) *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p), newCert(), newRepository(p), newRestore(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
+	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
 	root.AddCommand(newMan())
 	return root
 }

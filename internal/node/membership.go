@@ -73,6 +73,7 @@ func newMembership(cfg conf.Config, n *Node) (m *membership, err error) {
 		},
 		Tell: func(l member.Layout) error {
 			n.probe.layout.Store(&l)
+			n.eraser.Observe(l.View.Document)
 			return m.tell(l)
 		},
 		ClientID: topology.ClientNodeID, Load: meter.Read, Auto: cfg.Rebalance == conf.RebalanceAuto, AcceptDataLoss: cfg.AcceptDataLoss,

@@ -27,6 +27,7 @@ import (
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/backup/restorer"
+	"github.com/rondokv/rondo/internal/tier/eraser"
 	"github.com/rondokv/rondo/internal/usage"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
@@ -85,6 +86,7 @@ type Node struct {
 	expiry    *expiryWatch
 	publisher editPublisher
 	disks     disks
+	eraser    *eraser.Eraser // nil without a tier
 	sentinel  sentinelRole
 	gate      *login.Gate
 	probe     quorumProbe
@@ -119,6 +121,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	storeOptions := engineOptions(cfg, n.log, n.ended)
 	storeOptions.Lend = n.lender.lend
+	if storeOptions.Tier, err = TierOptions(ctx, cfg, os.Environ(), n.log); err != nil {
+		return nil, err
+	}
 	if n.store, err = engine.Open(cfg.Dir, storeOptions); err != nil {
 		return nil, err
 	}
@@ -132,6 +137,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if err != nil {
 		return nil, err
 	}
+	n.startTier(ctx, storeOptions.Tier)
 	n.scripts = n.newScripts(cfg)
 	n.meter = usage.New(n.store, cfg.Dir)
 	if n.state, err = openState(cfg, n); err != nil {
@@ -228,6 +234,7 @@ func (n *Node) abortStart(ctx context.Context) error {
 	n.publisher.close()
 	n.meter.Close()
 	n.disks.close()
+	n.eraser.Close()
 	if n.core != nil {
 		n.core.Close()
 	}
@@ -255,7 +262,7 @@ func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine
 		BlockCacheBytes: cfg.CacheBlocks,
 		MemTableBytes:   memtableBytes(cfg.MemoryLimit),
 		DiskReserve:     cfg.DiskReserve,
-		MaxOpenFiles:    tableFiles(fileLimit(), cfg.MaxClients),
+		MaxOpenFiles:    tableFiles(fileLimit(), cfg.MaxClients+tierFiles(cfg)),
 		AcceptDataLoss:  cfg.AcceptDataLoss,
 		DeferFormat:     true,
 		Secret:          InitialSecret(cfg),
@@ -405,11 +412,14 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.publisher.close()
 	n.meter.Close()
 	n.disks.close()
+	n.closeEraser()
 	n.core.Close()
 	n.restorer.Close()
 	n.api.Close()
 	errs = append(errs, n.store.SaveState(countsState, []byte{0})) // no valid counts, so that an older build counts again
-	return errors.Join(append(errs, n.store.CloseAt(n.core.Latest()))...)
+	errs = append(errs, n.store.CloseAt(n.core.Latest()))
+	n.eraser.EraseOwn(ctx)
+	return errors.Join(errs...)
 }
 
 // logRecovery logs what an unclean stop has left behind.
