@@ -19,8 +19,13 @@ const (
 // goroutines.
 //
 // It reserves addresses, no memory: the heap gets a block to which nothing was written, and frees it at once.
+//
+// A small limit gets no huge pages. The kernel fills their released parts again, and the runtime cannot get that memory back.
 func reserveHeap(limit int64) {
-	room := untouched(int(min(heapReserve, limit/2)))
+	if limit < 2*heapReserve {
+		return
+	}
+	room := untouched(heapReserve)
 	at := uintptr(unsafe.Pointer(unsafe.SliceData(room)))
 	skip := int(-at % hugePage)
 	if n := (len(room) - skip) &^ (hugePage - 1); n > 0 {

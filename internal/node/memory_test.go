@@ -1,6 +1,8 @@
 package node
 
 import (
+	"runtime"
+	"runtime/debug"
 	"testing"
 
 	"github.com/rondokv/rondo/conf"
@@ -37,6 +39,19 @@ func TestCachesLeaveMemoryToTheTier(t *testing.T) {
 }
 
 // The runtime gets what the rest of the process leaves, but always a certain part of the limit.
+func TestTightLimitLeavesRoomForGarbage(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	live := make([]byte, 64*mib)
+	debug.FreeOSMemory()
+	(&runtimeLimit{whole: 64 * mib}).adjust()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	if m.NextGC < m.HeapAlloc+mib {
+		t.Errorf("the heap has %d bytes, and the next collection is due at %d", m.HeapAlloc, m.NextGC)
+	}
+	runtime.KeepAlive(live)
+}
+
 func TestRuntimeLimit(t *testing.T) {
 	l := &runtimeLimit{whole: 256 * mib, reserved: 100 * mib}
 	for outside, want := range map[int64]int64{0: 140, 100: 140, 120: 120, 122: 116, 250: 64, 900: 64} {
