@@ -320,7 +320,7 @@ backups: ## back up under load, with kills and damage
 .PHONY: tiers
 tiers: ## cold data in S3, with kills, outages and restores
 	@.ci/tools seaweedfs
-	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -timeout 180m -v $(BLACKBOX)/tiers $(ARGS)
+	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -timeout 180m -p 1 -v ./internal/tier/location $(BLACKBOX)/tiers $(ARGS)
 
 .PHONY: exports
 exports: ## export RDB files, and load them into Redis and Valkey
