@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/user"
 	"slices"
 	"strconv"
@@ -31,7 +32,7 @@ func (o *adminFlags) change(ctx context.Context, x adminapi.Change) error {
 		text = strings.Replace(text, follow, "", 1)
 	}
 	if x.Action == "plan" {
-		text = planText(reply)
+		text = planText(x, reply)
 	}
 	if err := o.print(body, o.client().Suggest(text)); err != nil || !o.watch {
 		return err
@@ -101,7 +102,7 @@ To name a node, give its name, its id or one of its addresses.`,
 	return o.bind(cmd, true, false)
 }
 
-func planText(r *adminapi.ChangeReply) string {
+func planText(x adminapi.Change, r *adminapi.ChangeReply) string {
 	f := r.Figures
 	if f == nil {
 		return ""
@@ -125,13 +126,33 @@ func planText(r *adminapi.ChangeReply) string {
 		}
 		table += fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%.1f%%\t%s\n", n.ID, orDash(n.Name), orDash(n.Client), n.Before, n.After, n.In, 100*n.Share, what)
 	}
-	text := aligned(table)
+	text := aligned(table) + ringSettingsText(x)
 	for _, rule := range f.Warnings {
 		text += "placement rule not met: " + rule + "\n"
 	}
 	return text + fmt.Sprintf("%d vnodes move (the minimum is %d), %d partitions get a new replica list, %d of them only a new order\n"+
 		"Nothing has changed yet. On the same node (--addr), rondo admin ring commit applies the plan and rondo admin ring abort discards it\n",
 		f.Moves, f.Bound, f.Partitions, f.Reordered)
+}
+
+// ringSettingsText describes the planned changes that the table of nodes does not show.
+func ringSettingsText(x adminapi.Change) (text string) {
+	switch x.Fallbacks {
+	case "nearest":
+		text += "fallbacks: nearest. Only the nearest fallbacks of a partition will keep its hints\n"
+	case "all":
+		text += "fallbacks: all. Every node will be able to keep the hints of any partition\n"
+	}
+	if x.Replicas > 0 {
+		text += fmt.Sprintf("replicas: %d\n", x.Replicas)
+	}
+	for _, dc := range slices.Sorted(maps.Keys(x.PerDC)) {
+		text += fmt.Sprintf("replicas in datacenter %s: %d\n", dc, x.PerDC[dc])
+	}
+	for _, w := range x.Weights {
+		text += fmt.Sprintf("weight of %s: %d\n", w.Node, w.Weight)
+	}
+	return text
 }
 
 // newChange makes a command that posts one change.

@@ -25,3 +25,17 @@ func TestRefusalText(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanNamesTheSettingsThatItChanges(t *testing.T) {
+	for want, x := range map[string]adminapi.Change{
+		"fallbacks: nearest.":          {Fallbacks: "nearest"},
+		"fallbacks: all.":              {Fallbacks: "all"},
+		"replicas: 5":                  {Replicas: 5},
+		"replicas in datacenter eu: 2": {PerDC: map[string]int{"eu": 2}},
+		"weight of db1: 4":             {Weights: []adminapi.Weight{{Node: "db1", Weight: 4}}},
+	} {
+		if got := planText(x, &adminapi.ChangeReply{Figures: &adminapi.Plan{}}); !strings.Contains(got, "\n"+want) {
+			t.Errorf("%q is missing in:\n%s", want, got)
+		}
+	}
+}
