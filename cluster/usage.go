@@ -11,7 +11,7 @@ import (
 
 // Usage is a node's use of its machine. Package advise compares nodes by it. Unknown figures are 0.
 type Usage struct {
-	DiskBytes    uint64 `json:"disk_bytes"`    // of the store's files
+	DiskBytes    uint64 `json:"disk_bytes"`    // of the store's local files
 	FreeBytes    uint64 `json:"free_bytes"`    // on the file system
 	ReserveBytes uint64 `json:"reserve_bytes"` // free bytes that the store keeps in reserve
 	FileSystem   uint64 `json:"file_system"`   // names the file system: equal for all nodes on it
@@ -27,6 +27,19 @@ type Usage struct {
 	Operations   uint64 `json:"operations"`       // begun here and not forwarded
 	Overloaded   uint64 `json:"overloaded"`       // of those, refused because too much was under way
 	DiskRefused  uint64 `json:"no_room_refusals"` // writes, since the start
+
+	Tier TierUsage `json:"tier,omitzero"`
+}
+
+// TierUsage is a node's use of tiered storage. It is zero on a node without a tier. Counts are totals since the node's start.
+type TierUsage struct {
+	LimitBytes  uint64 `json:"local_limit_bytes"` // above it, tables move to the tier; 0 during and after a recall
+	LocalBytes  uint64 `json:"local_bytes"`       // the part of Usage.DiskBytes that counts towards the limit
+	RemoteBytes uint64 `json:"remote_bytes"`
+	CacheHits   uint64 `json:"cache_hits"`
+	CacheMisses uint64 `json:"cache_misses"`
+	Requests    uint64 `json:"requests"`
+	Faulty      uint64 `json:"faulty"` // 1 while the tier is unreachable or stuck
 }
 
 // fields are the figures in the order of their bytes. The order is permanent: append only.
@@ -34,6 +47,7 @@ func (u *Usage) fields() []*uint64 {
 	return []*uint64{
 		&u.DiskBytes, &u.FreeBytes, &u.ReserveBytes, &u.FileSystem, &u.Keys, &u.Machine, &u.MachineCores, &u.Cores,
 		&u.WindowMillis, &u.BusyMille, &u.PeakMille, &u.Operations, &u.Overloaded, &u.DiskRefused,
+		&u.Tier.LimitBytes, &u.Tier.LocalBytes, &u.Tier.RemoteBytes, &u.Tier.CacheHits, &u.Tier.CacheMisses, &u.Tier.Requests, &u.Tier.Faulty,
 	}
 }
 

@@ -80,6 +80,8 @@ const (
 	Restore Question = nested | 67
 	// Sentinel: JSON with the asking node's report -> JSON with the asked node's report; nothing if it is no Sentinel
 	Sentinel Question = nested | 68
+	// Tier: JSON that may begin or end a recall -> JSON with the state of the node's storage tier
+	Tier Question = nested | 69
 	// Vitals: -> full u8 | sync in ns u64 | log write in ns u64 | lag in ns u64
 	Vitals Question = nested | 80
 	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed

@@ -29,7 +29,7 @@ func newAdmin(p process) *cobra.Command {
 	ring.AddCommand(newRingStatus(p), newRingWait(p))
 	ring.AddCommand(ringChanges(p)...)
 	nodes.AddCommand(nodeChanges(p)...)
-	cmd.AddCommand(nodes, ring, newTop(p), newRepair(p), newScrub(p), newAudit(p), newBackup(p), newAdminRestore(p), newAdvise(p))
+	cmd.AddCommand(nodes, ring, newTop(p), newRepair(p), newScrub(p), newAudit(p), newTier(p), newBackup(p), newAdminRestore(p), newAdvise(p))
 	return cmd
 }
 

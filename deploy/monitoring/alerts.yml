@@ -139,6 +139,33 @@ groups:
       summary: "{{ $labels.job }}: an audit has restored keys that {{ $labels.instance }} had lost."
       manual: docs/operations.md#audits
 
+  # Tiered storage
+
+  # The mean also catches a tier that answers now and then.
+  - alert: RondoTierUnreachable
+    expr: count by (job) (avg_over_time(rondo_tier_unreachable[2m]) > 0.5 unless rondo_tier_released == 1)
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $value }} of the nodes cannot reach the storage tier."
+      manual: docs/tier.md#outages
+
+  - alert: RondoTierStuck
+    expr: rondo_tier_stuck == 1 unless avg_over_time(rondo_tier_unreachable[2m]) > 0.5
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} cannot upload, recall or delete tables."
+      manual: docs/tier.md#watch-the-tier
+
+  - alert: RondoTierOverLimit
+    expr: rondo_tier_local_bytes > 1.25 * rondo_tier_local_limit_bytes unless rondo_tier_recalling == 1
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $labels.instance }} keeps {{ $value | humanize1024 }}B on its disk, which is more than tier.local-bytes."
+      manual: docs/tier.md#choose-the-local-size
+
   # Replication
 
   - alert: RondoHintsDropped

@@ -351,6 +351,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Handlers = server.ScriptHandlers(n.scripts)
 		o.Handlers[ask.Backup] = n.api.AnswerBackup
 		o.Handlers[ask.Restore] = n.restorer.Answer
+		o.Handlers[ask.Tier] = n.api.AnswerTier
 		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
 		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
 		o.Catalog = n.catalog

@@ -95,7 +95,7 @@ func (u *Meter) Usage() cluster.Usage {
 	out := cluster.Usage{
 		DiskBytes: natural(m.DiskBytes), FileSystem: u.disk,
 		Machine: u.machine, MachineCores: uint64(runtime.NumCPU()), Cores: uint64(runtime.GOMAXPROCS(0)),
-		DiskRefused: natural(m.Refused),
+		DiskRefused: natural(m.Refused), Tier: tierUsage(u.store),
 	}
 	// A store without a reserve does not ask how much is free; a file system that does not tell has no end.
 	if m.DiskReserve >= 0 && m.DiskFreeBytes < unknownFree {
@@ -106,6 +106,25 @@ func (u *Meter) Usage() cluster.Usage {
 	out.Keys = u.keys
 	window(&out, u.past)
 	return out
+}
+
+func tierUsage(store *engine.Store) cluster.TierUsage {
+	t := engine.TierOf(store)
+	if t == nil {
+		return cluster.TierUsage{}
+	}
+	s := t.Status()
+	u := cluster.TierUsage{
+		LocalBytes: natural(s.LocalBytes), RemoteBytes: natural(s.RemoteBytes), CacheHits: natural(s.CacheHits), CacheMisses: natural(s.CacheMisses),
+		Requests: natural(s.Gets + s.Puts + s.Lists + s.Deletes),
+	}
+	if !s.Recalling {
+		u.LimitBytes = max(natural(s.LocalLimit), 1)
+	}
+	if !s.Released && (s.Outage != nil || s.Problem != nil) {
+		u.Faulty = 1
+	}
+	return u
 }
 
 // unknownFree is above every disk.

@@ -201,5 +201,5 @@ func (c Client) unreachable(err error) error {
 
 // Suggest adds the client's flags to the rondo admin commands that a text suggests, so that these commands reach the same node.
 func (c Client) Suggest(text string) string {
-	return regexp.MustCompile(`rondo admin (ring|node) [a-z]+( --watch)?`).ReplaceAllStringFunc(text, func(command string) string { return command + c.Flags })
+	return regexp.MustCompile(`rondo admin ((ring|node) [a-z]+( --watch)?|tier( recall| resume)?)`).ReplaceAllStringFunc(text, func(command string) string { return command + c.Flags })
 }

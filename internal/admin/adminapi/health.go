@@ -171,6 +171,7 @@ func (j *judgement) absentMembers() {
 // liveMembers finds faults of the members that count as alive.
 func (j *judgement) liveMembers(members []Member) {
 	live := where(members, func(m *Member) bool { return m.Alive })
+	j.tiers(live) // first, because an outage can be why a member refuses writes
 	if some := where(live, func(m *Member) bool { return m.Unwritable != "" }); len(some) > 0 {
 		var causes []string
 		for _, m := range some {

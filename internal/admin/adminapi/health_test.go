@@ -67,6 +67,7 @@ func TestJudge(t *testing.T) {
 		"a suspect":        {ringOf(5, 4, 5), func(p *Ring) { p.Members[4].Doubt = "unheard" }, Degraded, false, "Node n4 (h:4) is down. Node n5 (h:5) is suspect: most", runWait},
 		"a wrong clock":    {ringOf(3, 2), func(p *Ring) { p.Members[1].Doubt = DoubtClock }, Degraded, false, "its clock", runWait},
 		"a shared name":    {ringOf(3, 3), func(p *Ring) { p.Members[2].Name = "n1" }, Degraded, false, "Node id3 (h:3) is down.", runWait},
+		"a tier is down":   {ringOf(3), func(p *Ring) { p.Members[1].Tier = TierUnreachable }, Degraded, false, "n2 (h:2) cannot reach the storage tier", "rondo admin tier"},
 		"just killed":      {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},
 		"still starting":   {ringOf(3), func(p *Ring) { p.Members[1].Starting = true }, Degraded, false, "n2 (h:2) is still starting", runWait},
 		"a cut link":       {ringOf(3), func(p *Ring) { p.Members[1].Unreachable = []string{"id3"} }, Degraded, false, "n2 (h:2) cannot reach n3.", runList + " --addr h:2"},

@@ -141,6 +141,8 @@ type Member struct {
 	Damaged     bool     `json:"damaged,omitempty"`     // it has damaged rows that no other node can send now
 	Usage       *Usage   `json:"usage,omitempty"`       // nil: not known
 
+	Tier TierState `json:"tier,omitempty"` // empty without a tier
+
 	Leaving        bool   `json:"leaving,omitempty"`
 	Adopted        uint64 `json:"adopted,omitempty"` // epoch
 	PartitionsDone uint32 `json:"partitions_done,omitempty"`

@@ -34,6 +34,8 @@ type NodeStats struct {
 
 	// MovesIdleSeconds is the time since the node last copied or cleared anything, or adopted a ring. It is 0 while the node has no part in a change.
 	MovesIdleSeconds int64 `json:"moves_idle_seconds,omitempty"`
+
+	Tier Tier `json:"tier,omitzero"` // zero without a tier
 }
 
 // Latency is a histogram of how long commands took inside the node. The time for which a command blocks on purpose is left out.

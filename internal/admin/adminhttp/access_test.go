@@ -20,7 +20,7 @@ func (r *rig) wantRoutes(cases map[visit]string) {
 			method, name string
 			body         any
 		}{
-			{"POST", "order", 0}, {"POST", "repair", 0}, {"POST", "scrub", 0}, {"POST", "audit", 0}, {"POST", "backup", 0},
+			{"POST", "order", 0}, {"POST", "repair", 0}, {"POST", "scrub", 0}, {"POST", "audit", 0}, {"POST", "tier/recall", 0}, {"POST", "tier/resume", 0}, {"POST", "backup", 0},
 			{"POST", "backup?foreign", adminapi.BackupRequest{Name: "bad name", To: r.t.TempDir()}}, {"POST", "restore", 0}, {"GET", "activity", 0},
 		} {
 			r.api.node.Gate = login.NewGate(r.api.node.Server, "db1") // without the failures so far
@@ -36,7 +36,7 @@ func (r *rig) wantRoutes(cases map[visit]string) {
 }
 
 const (
-	localRoutes = "order repair scrub audit backup"
+	localRoutes = "order repair scrub audit tier/recall tier/resume backup"
 	allRoutes   = localRoutes + " backup?foreign restore activity"
 )
 

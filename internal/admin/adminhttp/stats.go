@@ -146,6 +146,9 @@ func (api *API) sample() adminapi.NodeStats {
 	} else if api.node.State == nil && api.node.Server() != nil {
 		n.Unrepaired = api.node.Core().Scrubber().Status().Damaged > 0
 	}
+	if t := engine.TierOf(api.node.Store); t != nil {
+		n.Tier, _ = sampleTier(t.Status())
+	}
 	var load server.Load
 	if s := api.node.Server(); s != nil {
 		load, n.Starting = server.ObserverOf(s).Load(), false
@@ -178,6 +181,8 @@ func unwritableText(err error) string {
 		return adminapi.DiskIsFull
 	case errors.Is(err, engine.ErrNoFiles):
 		return "no files can be created"
+	case errors.Is(err, engine.ErrBacklog):
+		return "compactions are waiting for the storage tier"
 	case errors.Is(err, engine.ErrClosed):
 		return "the node is stopping"
 	}

@@ -340,6 +340,8 @@ func (a *advisor) mustStay() string {
 			return fmt.Sprintf("node %s is down", m.name())
 		case m.Silent != "":
 			return fmt.Sprintf("node %s did not report its usage", m.name())
+		case m.Tier.Faulty != 0:
+			return fmt.Sprintf("the tier of node %s is unreachable or stuck", m.name())
 		case m.WindowMillis < ShrinkWindow:
 			return fmt.Sprintf("node %s has been measured for only %s of the required %s", m.name(), millisText(m.WindowMillis), millisText(ShrinkWindow))
 		}
@@ -373,7 +375,7 @@ func (a *advisor) spared(g *group, nodes []*member) int {
 		if score < 0 {
 			continue
 		}
-		if best < 0 || cmp.Or(cmp.Compare(score, least), cmp.Compare(n.DiskBytes, nodes[best].DiskBytes), cmp.Compare(nodes[best].ID, n.ID)) < 0 {
+		if best < 0 || cmp.Or(cmp.Compare(score, least), cmp.Compare(n.stored(), nodes[best].stored()), cmp.Compare(nodes[best].ID, n.ID)) < 0 {
 			best, least = i, score
 		}
 	}

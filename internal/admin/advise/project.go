@@ -24,6 +24,8 @@ type member struct {
 	room   float64 // bytes that its store may come to; 0 not known
 	cores  float64 // that are its own: those of its machine are shared by all nodes on it
 	skew   float64 // how much more it stores than its share
+
+	tierLimit float64 // see cluster.TierUsage.LimitBytes
 }
 
 // domain is what fails at once.
@@ -88,6 +90,7 @@ func groupMembers(f *Facts) []*group {
 	for _, g := range groups {
 		g.parts = len(groups)
 		g.lean()
+		g.assignTierLimits()
 	}
 	return groups
 }
@@ -111,7 +114,7 @@ func (g *group) lean() {
 	stored, share := g.data()
 	for _, m := range g.nodes {
 		if m.known() && m.Share > 0 && stored > 0 {
-			m.skew = max(1, float64(m.DiskBytes)/(stored*m.Share/share))
+			m.skew = max(1, m.stored()/(stored*m.Share/share))
 		}
 	}
 }
@@ -120,7 +123,7 @@ func (g *group) lean() {
 func (g *group) data() (stored, share float64) {
 	for _, m := range g.nodes {
 		if m.known() {
-			stored, share = stored+float64(m.DiskBytes), share+m.Share
+			stored, share = stored+m.stored(), share+m.Share
 		}
 	}
 	return stored, share
@@ -215,7 +218,7 @@ func (g *group) project(all, left, lost []*member, by demand) (o outcome) {
 	work, able := g.work(by), spread(left, copies)
 	for i, m := range left {
 		if room := g.roomOf(m); room > 0 && stored > 0 {
-			o.disk = o.disk.or(pressure{true, data * held[i] * m.skew / room, m.with(room), lost})
+			o.disk = o.disk.or(pressure{true, m.onDisk(data*held[i]*m.skew) / room, m.with(room), lost})
 		}
 		if m.cores > 0 && work >= 0 {
 			o.cpu = o.cpu.or(pressure{true, work * able[i] / m.cores, m, lost})
@@ -292,7 +295,7 @@ func (g *group) with(k int) []*member {
 // there is least weight.
 func (g *group) next(nodes []*member) *member {
 	f := &Member{Weight: uint32(max(1, g.middle(func(m *member) float64 { return float64(m.Weight) }))), Alive: true, DC: g.dc}
-	n := &member{Member: f, skew: 1}
+	n := &member{Member: f, skew: 1, tierLimit: g.usualTierLimit()}
 	n.room = g.middle(func(m *member) float64 { return m.room / float64(m.Weight) }) * float64(f.Weight)
 	n.cores = g.middle(func(m *member) float64 { return m.cores })
 	weight := map[domain]uint64{}

@@ -68,7 +68,10 @@ func (f *Facts) Write(w io.Writer) error {
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%.0f\t%s\n", percent(float64(m.BusyMille)/1000), percent(float64(m.PeakMille)/1000),
 			float64(m.Operations)/(time.Duration(m.WindowMillis)*time.Millisecond).Seconds(), millisText(m.WindowMillis))
 	}
-	return t.Flush()
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	return f.writeTiers(w)
 }
 
 func orDash(text string) string {

@@ -27,6 +27,7 @@ func (a *advisor) warn() {
 		}
 		a.warnOfWeights(g)
 		a.warnOfHeat(g)
+		a.warnOfTiers(g)
 	}
 }
 
@@ -76,9 +77,9 @@ func (a *advisor) warnOfSharing() {
 // lopsided is by how much the room for each unit of weight may differ.
 const lopsided = 1.5
 
-// warnOfWeights warns of weights that do not fit the disks, once the disks are filling up.
+// warnOfWeights warns of weights that do not fit the disks, once the disks are filling up. With a tier, a disk does not limit a node's share.
 func (a *advisor) warnOfWeights(g *group) {
-	if !g.now.disk.over(a.l.Disk / 2) {
+	if !g.now.disk.over(a.l.Disk/2) || slices.ContainsFunc(g.nodes, func(m *member) bool { return m.tierLimit > 0 }) {
 		return
 	}
 	var least, most, unit float64

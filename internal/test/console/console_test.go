@@ -146,6 +146,7 @@ func testStandalone(t *testing.T, b browser) {
 	b.find(markup + `\x00\xff`)
 	b.see("#found pre", markup+`\xfe\xe2\x80\xae é`)
 	b.want("0", "count", "main img, main script, td b, pre *")
+	b.want("1", "count", "#tier-card[hidden]")
 	b.do("scene", "standalone")
 
 	b.do("press", "#theme", "Enter")
@@ -165,6 +166,10 @@ func testStandalone(t *testing.T, b browser) {
 		b.do("openLarge", consoleOf(n), size.nodes, size.partitions)
 		b.see("#nodes-note", "Mixed versions")
 		b.see("#nodes tbody tr:first-child", "Down")
+		b.see("#tier tbody tr:first-child:has-text('Unreachable'):has-text('1 TB')", "75%")
+		if !testing.Short() { // a rate needs a second sample
+			b.see("#tier td", "154")
+		}
 		b.want(fmt.Sprint(size.nodes), "count", "#ring .label")
 		b.do("scene", fmt.Sprint("nodes-", size.nodes))
 		b.do("press", "#nodes button >> nth=3", "Enter")

@@ -35,6 +35,7 @@ func startSecureRing(t *testing.T, size int) *secureRing {
 	files := filepath.Join(out, "nodes", "127.0.0.1") // all nodes have this host, so they can share its certificate
 	r := &secureRing{ca: filepath.Join(out, "ca.crt"), Ring: harness.StartRing(t, size, harness.Options{Flags: []string{
 		"--peer-tls", files, "--tls.cert", filepath.Join(files, "node.crt"), "--tls.key", filepath.Join(files, "node.key"),
+		"--tier.location", t.TempDir(), "--tier.local-bytes", "1gb", // only a node with a tier has its metrics
 		"--tls.admin-required=yes", "--operation-timeout", "10s", // a busy machine must not cause an alert
 	}})}
 	for _, n := range r.Nodes {

@@ -149,7 +149,7 @@ func Rondo() Rules {
 				"conf", "engine", "engine/object", "engine/rowcache", "cluster", "cluster/...", "resp", "server", "server/...",
 				"internal/admin/adminapi", "internal/admin/adminhttp", "internal/backup", "internal/backup/repository", "internal/backup/restorer", "internal/admin/console", "internal/admin/login", "internal/test/testcert", "internal/usage",
 			},
-			"internal/admin/adminhttp": {"server/topology",
+			"internal/admin/adminhttp": {"internal/tier", "server/topology",
 				"engine", "engine/object", "cluster", "cluster/...", "resp", "server", "server/...",
 				"internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/repository", "internal/backup/restorer", "internal/admin/login", "internal/usage",
 			},

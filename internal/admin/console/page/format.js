@@ -12,6 +12,7 @@ function scaled(n, step, units) {
 export const count = known((n) => Math.round(n).toLocaleString("en-US"));
 export const short = known((n) => scaled(n < 10 ? Math.round(n * 100) / 100 : n, 1000, ["", "k", "M", "B"]));
 export const rate = known((n) => (n < 10 ? String(Math.round(n * 10) / 10) : count(n)));
+export const percent = known((share) => `${count(100 * share)}%`);
 export const bytes = known((n) => scaled(n, 1024, [" B", " KB", " MB", " GB", " TB", " PB"]));
 export const micros = known((n) => scaled(n, 1000, [" µs", " ms", " s"]));
 export const clock = known((ms) => new Date(ms).toLocaleTimeString("en-GB"));

@@ -31,8 +31,10 @@ export class History {
 
 const levels = (n) => ({
   memory: n.memory_bytes, memoryLimit: n.memory_limit_bytes, disk: n.disk_bytes, diskFree: n.disk_free_bytes,
-  keys: n.keys, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes,
+  keys: n.keys, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes, tier: n.tier,
 });
+
+const tierRequests = ({ tier }) => (tier ? tier.gets + tier.puts + tier.lists + tier.deletes : 0);
 
 // rates returns nothing if the counters have begun again, after a restart or CONFIG RESETSTAT.
 function rates(before, now) {
@@ -43,7 +45,7 @@ function rates(before, now) {
   if (seconds <= 0 || change("commands") < 0 || change("errors") < 0 || counts.some((n) => n < 0)) return null;
   return {
     requests: change("commands") / seconds, errors: change("errors") / seconds, cpu: change("cpu_seconds") / seconds,
-    latency: { limits: now.latency.limits_ns, counts },
+    latency: { limits: now.latency.limits_ns, counts }, tierRequests: (tierRequests(now) - tierRequests(before)) / seconds,
   };
 }
 

@@ -9,6 +9,7 @@ import { Lookup } from "./lookup.js";
 import { modelOf } from "./model.js";
 import { showNodes } from "./nodes.js";
 import { showRing } from "./ring.js";
+import { showTier } from "./tier.js";
 import { showPaused, showSilence, showStarting, showVerdict } from "./verdict.js";
 
 const everyMs = 2000;
@@ -33,6 +34,7 @@ function drawFigures() {
   showTotals(model, history);
   showNodes(model, history, selected);
   showCharts(model, history, selected);
+  showTier(model, history, selected);
 }
 
 function showPlace({ ring, self }) {

@@ -23,7 +23,7 @@ export function showNodes({ ring, members, waiting }, { latest }, selected) {
     ["Partitions", "number medium", partitionsCell],
     ["Keys", "number wide", (n) => format.short(figures(n).keys)],
     ["Requests/s", "number medium", (n) => format.rate(figures(n).requests)],
-    ["CPU", "number wide", (n) => (Number.isFinite(figures(n).cpu) ? `${format.count(100 * figures(n).cpu)}%` : "–")],
+    ["CPU", "number wide", (n) => format.percent(figures(n).cpu)],
     ["Uptime", "number wide", (n) => format.seconds(figures(n).uptime)],
   ], rows, (n) => n.id === selected && "selected"),
   foot(rows.length > visibleRows && `${rows.length} nodes. The nodes that need attention come first.`));

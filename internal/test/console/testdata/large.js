@@ -1,5 +1,5 @@
 // Makes up the answers of a ring that is too large to start in a test. Nodes 5 and 9 are down, nodes 2 and 3 run a newer version, and
-// the last node is joining.
+// the last node is joining. The first three nodes have a tier, which node 3 cannot reach.
 
 export async function pretend(page, size, partitions) {
   const answers = { overview: overview(size, partitions), stats: stats(size) };
@@ -43,6 +43,10 @@ function stats(size) {
       id: idOf(i), incarnation: 1, uptime_seconds: 9e4 + 2 * round, commands: round * (9000 + 70 * i), errors: 0, cpu_seconds: round / 2,
       latency: { limits_ns: [1e5, 1e6, 1e7], counts: [80 * round, 19 * round, 2 * round] }, keys: 2e7, clients: 40,
       memory_bytes: 3e9 + 2e7 * i, memory_limit_bytes: 2 ** 33, disk_bytes: 9e10 + 1e9 * i, disk_free_bytes: 4e11,
+      tier: i < 3 ? {
+        state: i === 2 ? "unreachable" : "tiering", local_bytes: 8e10, local_limit_bytes: 9e10, remote_bytes: 2 ** 40, cache_hits: 3, cache_misses: 1,
+        gets: 300 * round, puts: 8 * round, lists: 1, deletes: 0, failures: i,
+      } : undefined,
     }));
     return { nodes: nodes.filter((_, i) => isUp(i)), missing: [idOf(4), idOf(8)] };
   };

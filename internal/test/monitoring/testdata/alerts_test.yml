@@ -141,6 +141,29 @@ tests:
     - {value: 1, labels: '{alertname="RondoDamageFound", job="a", instance="2"}'}
     - {value: 1, labels: '{alertname="RondoDamageNotRepaired", job="a", instance="2"}'}
 
+- name: the tier of cluster a is down, and in cluster b one node cannot upload and one node has recalled its data
+  interval: 1m
+  input_series:
+  - {series: 'rondo_tier_unreachable{job="a", instance="1"}', values: 1x61}
+  - {series: 'rondo_tier_unreachable{job="a", instance="2"}', values: 1x61}
+  - {series: 'rondo_tier_stuck{job="a", instance="1"}', values: 1x61}
+  - {series: 'rondo_tier_unreachable{job="b", instance="3"}', values: 0x61}
+  - {series: 'rondo_tier_stuck{job="b", instance="3"}', values: 1x61}
+  - {series: 'rondo_tier_local_bytes{job="b", instance="3"}', values: 200x61}
+  - {series: 'rondo_tier_local_limit_bytes{job="b", instance="3"}', values: 100x61}
+  - {series: 'rondo_tier_unreachable{job="b", instance="4"}', values: 1x61}
+  - {series: 'rondo_tier_local_bytes{job="b", instance="4"}', values: 900x61}
+  - {series: 'rondo_tier_local_limit_bytes{job="b", instance="4"}', values: 100x61}
+  - {series: 'rondo_tier_recalling{job="b", instance="4"}', values: 1x61}
+  - {series: 'rondo_tier_released{job="b", instance="4"}', values: 1x61}
+  promql_expr_test:
+  - eval_time: 61m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoTierUnreachable", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoTierStuck", job="b", instance="3"}'}
+    - {value: 1, labels: '{alertname="RondoTierOverLimit", job="b", instance="3"}'}
+
 - name: cluster a has a long outage, one node of cluster b still purges, and a standalone node needs no repair
   interval: 1m
   input_series:

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+)
+
+func newTierRecall(p process) *cobra.Command {
+	o := &adminFlags{p: p}
+	cmd := &cobra.Command{
+		Use: "recall [node]", Short: "Move all data from the tier back to the local disks", Args: cobra.MaximumNArgs(1),
+		Long: `Move the data of all nodes, or of one node, from the tier to the local disk, and delete
+it in the tier. The command shows the progress until the nodes no longer need the tier.
+A node whose disk is too small refuses to begin.
+
+The recall continues if you interrupt the command or restart a node. Run the command
+again to follow it. rondo admin tier resume ends the recall.
+
+Exit status: 0 when the nodes can start without a tier, otherwise 1.`,
+		RunE: func(cmd *cobra.Command, args []string) error { return o.recall(cmd.Context(), args) },
+	}
+	return o.bind(cmd, false, false)
+}
+
+func (o *adminFlags) recall(ctx context.Context, args []string) error {
+	status, body, err := o.postTier(ctx, adminapi.TierRecallPath, args)
+	if err != nil {
+		return err
+	}
+	if withoutTier(status.Nodes) {
+		return o.print(body, noTierText)
+	}
+	watch, line := newRecallWatch(status.Nodes, len(args) == 0), newProgressLine(o.p.out)
+	defer line.end()
+	for faults := 0; err == nil; {
+		step := watch.observe(status.Nodes)
+		if step.over {
+			line.end()
+			text, err := step.result()
+			return errors.Join(o.print(body, text), err)
+		}
+		if !o.asJSON {
+			if len(step.faults) > faults {
+				line.say(strings.Join(step.faults, "\n"))
+			}
+			line.show("recalling", step.progress())
+			faults = len(step.faults)
+		}
+		if err = pause(ctx); err == nil {
+			status, body, err = decode[adminapi.TierStatus](o.client().GetTier(ctx))
+		}
+	}
+	return fmt.Errorf("the recall continues on the nodes; run this command again to follow it: %w", err)
+}
+
+// recallPatience is for how many queries in a row only faulty nodes may be left. A short outage or a restart does not end the command.
+const recallPatience = 20
+
+// recallWatch follows a recall from one query to the next.
+type recallWatch struct {
+	all      bool              // the recall concerns all members, even those that join later
+	refusals map[string]string // for the id of each node that was asked; usually empty
+	left     map[string]int64  // the last known remote bytes, by id
+	most     int64             // the largest sum of left
+	stalled  int               // see recallPatience
+}
+
+// recallStep is the state of a recall at one query.
+type recallStep struct {
+	nodes, done int
+	left, total int64 // bytes
+	faults      []string
+	over        bool // there is no point in waiting longer
+}
+
+func newRecallWatch(asked []adminapi.NodeTier, all bool) *recallWatch {
+	w := &recallWatch{all: all, refusals: map[string]string{}, left: map[string]int64{}}
+	for _, n := range asked {
+		w.refusals[n.Node] = n.Refusal
+	}
+	return w
+}
+
+func (w *recallWatch) observe(nodes []adminapi.NodeTier) (s recallStep) {
+	working, mayRecover := false, false
+	for _, n := range nodes {
+		refusal, asked := w.refusals[n.Node]
+		if !asked && !w.all {
+			continue
+		}
+		if n.State != adminapi.TierUnknown {
+			w.left[n.Node] = n.RemoteBytes
+		}
+		s.nodes, s.left = s.nodes+1, s.left+w.left[n.Node]
+		switch {
+		case n.State == adminapi.TierOff, n.State == adminapi.TierReleased:
+			s.done++
+		case n.State == adminapi.TierRecalling:
+			working = true
+		case n.Recalling, n.State == adminapi.TierUnknown:
+			s.faults, mayRecover = append(s.faults, tierFault(n)), true
+		case refusal != "":
+			n.Refusal = refusal
+			s.faults = append(s.faults, tierFault(n))
+		default:
+			s.faults = append(s.faults, "node "+cmp.Or(n.Name, n.Node)+" is not recalling: it missed the command, or tiering was resumed")
+		}
+	}
+	if s.nodes == 0 {
+		s.faults = []string{"the node is no longer a member"}
+	}
+	slices.Sort(s.faults)
+	w.most, w.stalled = max(w.most, s.left), w.stalled+1
+	if working {
+		w.stalled = 0
+	}
+	s.total, s.over = w.most, !working && (!mayRecover || w.stalled >= recallPatience)
+	return s
+}
+
+func (s recallStep) progress() string {
+	return fmt.Sprintf("%s, %s left, %d of %d nodes done", percent(s.total-s.left, s.total), sizeText(s.left), s.done, s.nodes)
+}
+
+// result returns the last message of the command. REQUIRES: s.over.
+func (s recallStep) result() (string, error) {
+	if len(s.faults) > 0 {
+		return "", fmt.Errorf("the recall is not complete: %d of %d nodes are done.\n%s\nKeep the tier. Remove the cause and run this command again, "+
+			"or end the recall with rondo admin tier resume", s.done, s.nodes, strings.Join(s.faults, "\n"))
+	}
+	return fmt.Sprintf("All data of %s is local.\nRemove tier.location and tier.local-bytes before the next start, or use the tier again with rondo admin tier resume\n",
+		adminapi.Count(s.nodes, "node", "nodes")), nil
+}
