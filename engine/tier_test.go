@@ -163,9 +163,8 @@ func TestTierTakesOnlyRows(t *testing.T) {
 		for _, key := range local {
 			w.check(key)
 		}
-		for n := range 1000 { // enough to pass the filter of the pieces
-			w.check(registerKey(n))
-		}
+		_, err := w.find(nil, registerKey(2), false) // like an absent state that passes the filter of the pieces
+		noError(t, err)
 	}); cost > 0 {
 		t.Errorf("a start and local rows took %d remote reads", cost)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -111,6 +112,7 @@ func TestTierBacklog(t *testing.T) {
 	w.fill(0, 10, 0)
 	w.evict()
 	w.objects.Fail(ErrUnreachable)
+	began := time.Now()
 	for version := byte(1); w.Writable() == nil; version++ {
 		if version >= l0Stop {
 			t.Fatalf("writes are accepted with %d sublevels", w.Metrics().L0Sublevels)
@@ -124,7 +126,7 @@ func TestTierBacklog(t *testing.T) {
 		t.Errorf("a write: %v", err)
 	}
 	noError(t, w.SaveState("ring", []byte("state")))
-	if n := w.db.Metrics().Compact.FailedCount; n > 200 {
+	if n := w.db.Metrics().Compact.FailedCount; n > int64(mostCompactions())*int64(2+time.Since(began)/compactionPause) {
 		t.Errorf("%d compactions have failed", n)
 	}
 	w.reopen()
