@@ -19,6 +19,9 @@ const ErrReserveUsed Error = "MISCONF Free disk space is below disk.reserve. Les
 // ErrNoFiles refuses all writes while the store cannot create files, because it has run out of inodes, quota or file descriptors.
 const ErrNoFiles Error = "MISCONF The store cannot create files, so writes are refused. Reads still work. See the node's log for the cause."
 
+// ErrTierBacklog refuses all writes late in an outage of the storage tier.
+const ErrTierBacklog Error = "MISCONF The storage tier is unreachable, and too many compactions wait for it. Writes are refused until the tier is back. See the node's log for the cause."
+
 // ErrStoreFailed is the reply of a store that has stopped after a failed write.
 const ErrStoreFailed Error = "MISCONF The store has stopped after a failed write. The node acknowledges no writes until you restart it. See the node's log for the cause."
 

@@ -26,6 +26,8 @@ func (n *Node) storeError(err error) (resp.Error, bool) {
 		return n.naming(resp.ErrDiskFull, self), true
 	case errors.Is(err, engine.ErrNoFiles):
 		return n.naming(resp.ErrNoFiles, self), true
+	case errors.Is(err, engine.ErrBacklog):
+		return n.naming(resp.ErrTierBacklog, self), true
 	case errors.Is(err, engine.ErrQuarantined):
 		return resp.ErrUnreadable, true
 	case errors.Is(err, engine.ErrFatal), errors.Is(err, engine.ErrClosed):
