@@ -44,17 +44,23 @@ func (d dataset) reply(i int) string {
 // load writes all keys in pipelines. addr is a forwarding port.
 func (d dataset) load(t testing.TB, addr string) {
 	t.Helper()
+	d.loadInOrder(t, addr, func(i int) int { return i })
+}
+
+// loadInOrder is like load. order returns the key for each position.
+func (d dataset) loadInOrder(t testing.TB, addr string, order func(position int) int) {
+	t.Helper()
 	c := harness.Dial(t, addr)
 	c.Timeout = patience
 	var batch []byte
 	for sent, answered := 0, 0; sent < d.keys; batch = batch[:0] {
 		for ; sent < d.keys && len(batch) < 256<<10; sent++ {
-			batch = harness.AppendCommand(batch, "SET", d.key(sent), d.value(sent))
+			batch = harness.AppendCommand(batch, "SET", d.key(order(sent)), d.value(order(sent)))
 		}
 		must(t, c.Send(batch))
 		for ; answered < sent; answered++ {
 			if got, err := c.Receive(); string(got) != "+OK\r\n" {
-				t.Fatalf("SET %s = %q, %v", d.key(answered), got, err)
+				t.Fatalf("SET %s = %q, %v", d.key(order(answered)), got, err)
 			}
 		}
 	}
