@@ -104,7 +104,11 @@ made, so give the settings that the node will run with. The node must not be run
 			if err != nil {
 				return err
 			}
-			s, err := engine.Open(l.Dir, engine.Options{Secret: node.InitialSecret(l.Config)})
+			o := engine.Options{Secret: node.InitialSecret(l.Config)}
+			if o.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.env, nil); err != nil {
+				return err
+			}
+			s, err := engine.Open(l.Dir, o)
 			if err != nil {
 				return err
 			}
