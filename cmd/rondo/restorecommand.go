@@ -52,14 +52,19 @@ from a repository with one command, use rondo admin restore.`,
 			if rename {
 				to.Name = l.ClusterName
 			}
+			r := node.Restoring(l.Config)
+			r.To, r.Progress = to, everyTenth(cmd.OutOrStdout())
+			if r.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.env, nil); err != nil {
+				return err
+			}
 			switch {
 			case part.location != "":
 				part.name, part.storage = args[0], repository.OptionsOf(l.Config, p.env)
-				return part.restore(cmd, l.Config, to)
+				return part.restore(cmd, l.Config, r)
 			case repository.IsS3(args[0]) || repository.Exists(args[0]):
 				return fmt.Errorf("%s is a repository: write rondo restore latest --from %[1]s, or the name of a backup in place of latest", args[0])
 			}
-			return restore(cmd, args[0], l.Config, to)
+			return restoreDirectory(cmd, args[0], l.Config, r)
 		},
 	}
 	bindSettings(cmd)
@@ -79,8 +84,7 @@ type backupPart struct {
 }
 
 // restore downloads the part into the data directory, and restores it there.
-func (part backupPart) restore(cmd *cobra.Command, cfg conf.Config, to founding.Restore) error {
-	r := node.Restoring(cfg)
+func (part backupPart) restore(cmd *cobra.Command, cfg conf.Config, r backup.Restoring) error {
 	if err := r.CheckEmpty(); err != nil {
 		return err
 	}
@@ -100,17 +104,17 @@ func (part backupPart) restore(cmd *cobra.Command, cfg conf.Config, to founding.
 	if err != nil {
 		return err
 	}
-	if to, err = checkRestore(b.Name, m, cfg, to); err != nil {
+	if r.To, err = checkRestore(b.Name, m, cfg, r.To); err != nil {
 		return err
 	}
-	dir := backup.Staging(cfg.Dir)
-	if err = backup.Unstage(cfg.Dir); err == nil {
-		err = repo.Fetch(cmd.Context(), b.Ref(), id, dir, everyTenth(cmd.OutOrStdout()))
+	if err := backup.Unstage(cfg.Dir); err != nil {
+		return err
 	}
-	if err == nil {
-		err = restore(cmd, dir, cfg, to)
+	r.From = backup.Staging(cfg.Dir)
+	r.Download = func(dir string, overflow *backup.Overflow) error {
+		return repo.Fetch(cmd.Context(), b.Ref(), id, repository.Target{Dir: dir, Overflow: overflow, Progress: everyTenth(cmd.OutOrStdout())})
 	}
-	return errors.Join(err, backup.Unstage(cfg.Dir))
+	return errors.Join(restore(cmd, r), backup.Unstage(cfg.Dir))
 }
 
 // member returns the member of a backup that --node names.
@@ -125,22 +129,24 @@ func (part backupPart) member(b repository.Backup) (object.NodeID, error) {
 	return 0, fmt.Errorf("name a member of the backup %s with --node: %s", b.Name, strings.Join(all, ", "))
 }
 
-func restore(cmd *cobra.Command, from string, cfg conf.Config, to founding.Restore) error {
+func restoreDirectory(cmd *cobra.Command, from string, cfg conf.Config, r backup.Restoring) error {
 	m, err := backup.Read(from)
 	if err != nil {
 		return err
 	}
-	if to, err = checkRestore(from, m, cfg, to); err != nil {
+	if r.To, err = checkRestore(from, m, cfg, r.To); err != nil {
 		return err
 	}
-	w := cmd.OutOrStdout()
-	r := node.Restoring(cfg)
-	r.From, r.To, r.Progress = from, to, everyTenth(w)
+	r.From = from
+	return restore(cmd, r)
+}
+
+func restore(cmd *cobra.Command, r backup.Restoring) error {
 	out, err := r.Restore(cmd.Context())
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(w, restoredText(cfg.Dir, out))
+	_, err = io.WriteString(cmd.OutOrStdout(), restoredText(r.Dir, out))
 	return err
 }
 

@@ -7,6 +7,7 @@
 //
 //   - Whatever the node had applied when Take was called is in the backup.
 //   - A directory without a manifest is no backup. A file that differs from the manifest is never restored.
+//   - A finished backup has whole tables, and does not depend on a storage tier.
 //   - A restored node has a new id and incarnation, and no vote: it can repeat no stamp and no promise of the node that it was. Its clock
 //     begins above every stamp in its rows.
 //   - Members that are restored from backups of one ring, with the same founding.Restore, are a ring. No other node is in it.

@@ -49,9 +49,11 @@ type File struct {
 }
 
 // Bytes returns how many bytes all files have.
-func (m *Manifest) Bytes() (n int64) {
-	for i := range m.Files {
-		n += m.Files[i].Bytes
+func (m *Manifest) Bytes() int64 { return totalBytes(m.Files) }
+
+func totalBytes(files []File) (n int64) {
+	for i := range files {
+		n += files[i].Bytes
 	}
 	return n
 }
@@ -145,17 +147,17 @@ func Check(ctx context.Context, dir string, progress func(done, all int64)) erro
 		return err
 	}
 	p := pace{ctx: ctx, all: m.Bytes(), tell: progress}
-	return m.check(dir, func(name string) (string, error) { return p.sum(name, nil) })
+	return m.check(dir, func(name string, _ *File) (string, error) { return p.sum(name, nil) })
 }
 
 // check compares the files of the backup in dir with the manifest. read returns the checksum of one.
-func (m *Manifest) check(dir string, read func(name string) (string, error)) error {
+func (m *Manifest) check(dir string, read func(name string, f *File) (string, error)) error {
 	for i := range m.Files {
 		f := &m.Files[i]
 		if !filepath.IsLocal(f.Name) || filepath.Base(f.Name) != f.Name {
 			return unusable("the backup %s is damaged: it has a file named %q", dir, f.Name)
 		}
-		sum, err := read(filepath.Join(dir, rowsName, f.Name))
+		sum, err := read(filepath.Join(dir, rowsName, f.Name), f)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return unusable("the backup %s is not whole: %s/%s is missing. %s", dir, rowsName, f.Name, anotherCopy)

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -11,12 +12,15 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // Restoring is a data directory that is being made of a backup.
@@ -24,6 +28,10 @@ type Restoring struct {
 	From string // the backup
 	Dir  string // the data directory: empty, or missing
 	To   founding.Restore
+	// Download, unless nil, first puts the backup into From. It passes each file to the Overflow. The caller deletes From.
+	Download func(dir string, o *Overflow) error
+	// Tier is the storage tier that the node will run with; it may be nil. A Standby uses the tier of its node instead.
+	Tier *tier.Options
 	// Forget names saved state that is not valid any more.
 	Forget []string
 	// Check may refuse the restored store; it may be nil.
@@ -38,10 +46,51 @@ type Restored struct {
 	Ring     *founding.Document // nil: it will make one of its own
 	Manifest *Manifest
 	Renamed  bool // the ring has another name than in the backup, and does not dial the old addresses
+
+	ids map[object.NodeID]object.NodeID // the new ids of the members
 }
 
-// Restore makes the data directory. A directory that an interrupted Restore left behind is refused by the next one, and by a node.
-func (r *Restoring) Restore(ctx context.Context) (*Restored, error) {
+// Restore makes the data directory. A node refuses the rows that an interrupted Restore has left. So does the next Restore, unless both
+// have a tier.
+func (r *Restoring) Restore(ctx context.Context) (out *Restored, err error) {
+	if r.Download == nil {
+		_, err = Read(r.From)
+	}
+	if err := cmp.Or(err, r.CheckEmpty()); err != nil {
+		return nil, err
+	}
+	if r.Tier == nil {
+		return r.restoreBeside(ctx, nil)
+	}
+	err = offlineTier{r.Dir, r.Tier}.restore(ctx,
+		func(t *tier.Tier) (err error) { out, err = r.gather(ctx, newOverflow(t)); return err },
+		func() error { return r.adopt(out, engine.Options{Tier: r.Tier}) })
+	return out, err
+}
+
+// restoreBeside makes a store that shares the tier of a running store. t may be nil.
+func (r *Restoring) restoreBeside(ctx context.Context, t *tier.Tier) (*Restored, error) {
+	out, err := r.gather(ctx, newOverflow(t))
+	if err != nil {
+		return nil, err
+	}
+	var o engine.Options
+	if t != nil {
+		o.FS = t.FS()
+	}
+	return out, r.adopt(out, o)
+}
+
+// gather chooses the node's id and ring, and puts the files in place.
+func (r *Restoring) gather(ctx context.Context, overflow *Overflow) (*Restored, error) {
+	if r.Download != nil {
+		if err := r.Download(r.From, overflow); err != nil {
+			return nil, err
+		}
+		if err := r.CheckEmpty(); err != nil { // a node may have started there meanwhile
+			return nil, err
+		}
+	}
 	m, err := Read(r.From)
 	if err != nil {
 		return nil, err
@@ -50,34 +99,36 @@ func (r *Restoring) Restore(ctx context.Context) (*Restored, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.CheckEmpty(); err != nil {
-		return nil, err
-	}
 	out := &Restored{Manifest: m}
-	ids := map[object.NodeID]object.NodeID{}
 	if was != nil {
-		if out.Ring, ids, err = founding.Restored(was, r.To); errors.Is(err, founding.ErrMoving) {
+		if out.Ring, out.ids, err = founding.Restored(was, r.To); errors.Is(err, founding.ErrMoving) {
 			return nil, unusable("the backup %s cannot be restored: %v when it was made. Use another one", r.From, err)
 		} else if err != nil {
 			return nil, err
 		}
 		out.Renamed = out.Ring.Name != was.Name && r.To.Site == nil
 	}
-	if out.Node = ids[m.Node]; out.Node == 0 {
+	if out.Node = out.ids[m.Node]; out.Node == 0 {
 		out.Node = newID()
 	}
 	if out.Ring != nil && out.Ring.Holds(out.Node) == nil {
 		return nil, unusable("the backup %s is of a node that was no member of its ring any more: restore those that were", r.From)
 	}
-	if err := r.fetch(ctx, m); err != nil {
+	if err := r.fetch(ctx, m, overflow); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(engine.RowsPath(r.Dir)))
 	}
-	a := engine.Adoption{Node: out.Node, Secret: m.Secret, Ceiling: m.Ceiling, Change: func(s *engine.Store) error { return r.change(s, out, ids) }}
-	return out, engine.Adopt(r.Dir, a, engine.Options{RowCacheBytes: -1, BlockCacheBytes: 8 << 20, DiskReserve: -1})
+	return out, nil
+}
+
+func (r *Restoring) adopt(out *Restored, o engine.Options) error {
+	o.RowCacheBytes, o.BlockCacheBytes, o.DiskReserve = -1, 8<<20, -1
+	m := out.Manifest
+	a := engine.Adoption{Node: out.Node, Secret: m.Secret, Ceiling: m.Ceiling, Change: func(s *engine.Store) error { return r.change(s, out) }}
+	return engine.Adopt(r.Dir, a, o)
 }
 
 // change replaces what the store says of itself and of the ring.
-func (r *Restoring) change(s *engine.Store, out *Restored, ids map[object.NodeID]object.NodeID) error {
+func (r *Restoring) change(s *engine.Store, out *Restored) error {
 	if r.Check != nil {
 		if err := r.Check(s); err != nil {
 			return err
@@ -91,7 +142,7 @@ func (r *Restoring) change(s *engine.Store, out *Restored, ids map[object.NodeID
 	if err := dropRegisters(s); err != nil {
 		return err
 	}
-	for old, id := range ids {
+	for old, id := range out.ids {
 		if err := moveHints(s, old, id); err != nil {
 			return err
 		}
@@ -150,8 +201,9 @@ func (r *Restoring) CheckEmpty() error {
 		return err
 	}
 	var found []string
+	offline := offlineTier{r.Dir, r.Tier}
 	for _, e := range entries {
-		if n := e.Name(); n != engine.BackupsDir && n != "lost+found" {
+		if n := e.Name(); n != engine.BackupsDir && n != "lost+found" && !offline.leftBehind(n) {
 			found = append(found, n)
 		}
 	}
@@ -164,14 +216,33 @@ func (r *Restoring) CheckEmpty() error {
 
 // fetch puts the rows of the backup into the data directory, and checks every byte. Tables, which no store changes, are hard links if they
 // can be.
-func (r *Restoring) fetch(ctx context.Context, m *Manifest) error {
+func (r *Restoring) fetch(ctx context.Context, m *Manifest, overflow *Overflow) error {
 	to := engine.RowsPath(r.Dir)
 	if err := os.MkdirAll(to, 0o700); err != nil {
 		return err
 	}
 	p := pace{ctx: ctx, all: m.Bytes(), tell: r.Progress}
-	err := m.check(r.From, func(name string) (string, error) { return p.place(name, filepath.Join(to, filepath.Base(name))) })
+	err := m.check(r.From, func(from string, f *File) (string, error) {
+		name := filepath.Join(to, f.Name)
+		if r.Download != nil && overflow != nil {
+			return p.placeDownloaded(from, name)
+		}
+		sum, err := p.place(from, name) // a stub of another store does not match the checksum
+		if err == nil && sum == f.SHA256 {
+			err = overflow.Arrived(ctx, m, name)
+		}
+		return sum, err
+	})
 	return errors.Join(err, statefile.SyncDir(to), statefile.SyncDir(r.Dir))
+}
+
+// placeDownloaded is like place, for a file that the download may have replaced by a stub.
+func (p *pace) placeDownloaded(from, to string) (string, error) {
+	table, is, err := describeStub(from)
+	if err != nil || !is {
+		return p.place(from, to)
+	}
+	return table.SHA256, errors.Join(vfs.LinkOrCopy(vfs.Default, from, to), p.advance(table.Bytes))
 }
 
 // place links or copies a file, and returns its checksum.

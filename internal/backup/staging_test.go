@@ -24,11 +24,11 @@ func TestOnlyUnchangedTablesAreNotReadAgain(t *testing.T) {
 		t.Helper()
 		read, known := int64(0), readChecksums(dir, node)
 		taking := Taking{Progress: func(done, _ int64) { read = done }}
-		files, err := taking.sums(t.Context(), rows, known)
+		files, err := taking.sums(t.Context(), new(Source), rows, known)
 		if err != nil || known.write(dir) != nil || read != bytes {
 			t.Fatalf("%s: read %d bytes; want %d: %v", what, read, bytes, err)
 		}
-		if err := (&Manifest{Files: files}).check(Staging(dir), func(name string) (string, error) {
+		if err := (&Manifest{Files: files}).check(Staging(dir), func(name string, _ *File) (string, error) {
 			return (&pace{ctx: t.Context(), tell: none}).sum(name, nil)
 		}); err != nil {
 			t.Errorf("%s: %v", what, err)

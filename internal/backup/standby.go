@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/statefile"
+	"github.com/rondokv/rondo/internal/tier"
 )
 
 // Standby restores a backup beside the store of a running node, so that the node can switch to it by a restart.
@@ -20,7 +21,10 @@ import (
 //	ready     the restored store is complete
 //	chosen    the next start switches to it
 //	replaced  the former store, until the node has started on the new one
-type Standby struct{ Dir string } // the data directory
+type Standby struct {
+	Dir  string     // the data directory
+	Tier *tier.Tier // of the running store, for Prepare and Choose; may be nil
+}
 
 const (
 	standbyName = ".restore" // no backup can have this name
@@ -39,9 +43,10 @@ func (s Standby) path(stage string) string {
 	return filepath.Join(s.Dir, engine.BackupsDir, standbyName, stage)
 }
 
-// Prepare discards an earlier restore, lets download make a backup directory, and restores that. It sets r.From and r.Dir. After an error
+// Prepare discards an earlier restore, lets r.Download make a backup directory, and restores that. It sets r.From and r.Dir. After an error
 // nothing is left.
-func (s Standby) Prepare(ctx context.Context, r Restoring, download func(dir string) error) (_ *Restored, err error) {
+func (s Standby) Prepare(ctx context.Context, r Restoring) (_ *Restored, err error) {
+	defer s.hold()()
 	if err := s.Discard(); err != nil {
 		return nil, err
 	}
@@ -54,10 +59,7 @@ func (s Standby) Prepare(ctx context.Context, r Restoring, download func(dir str
 	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := download(r.From); err != nil {
-		return nil, err
-	}
-	out, err := r.Restore(ctx)
+	out, err := r.restoreBeside(ctx, s.Tier)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +107,16 @@ func (s Standby) Discard() error {
 	return os.RemoveAll(s.path(""))
 }
 
+// hold keeps the tier from deleting objects while their stubs are made or moved.
+func (s Standby) hold() (release func()) {
+	if s.Tier == nil {
+		return func() {}
+	}
+	return s.Tier.Hold()
+}
+
 func (s Standby) rename(from, to string) error {
+	defer s.hold()()
 	if err := os.Rename(s.path(from), s.path(to)); err != nil {
 		return err
 	}

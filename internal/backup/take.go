@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/statefile"
 )
 
 var goodName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$`)
@@ -33,6 +34,7 @@ type Taking struct {
 	Name, Program string
 	Dir           string // the data directory; the backup goes to Where(Dir, Name)
 	// Staged puts the backup into Staging(Dir), for an upload. Tables whose checksums the last staged backup had are not read again.
+	// A staged backup may have stubs: read it through a Source.
 	Staged bool
 	// Rate bounds the bytes a second that are read for checksums; 0: as fast as it goes.
 	Rate int64
@@ -53,24 +55,8 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 	if err := CheckName(t.Name); err != nil {
 		return nil, err
 	}
-	dir := Where(t.Dir, t.Name)
-	if t.Staged {
-		dir = Staging(t.Dir)
-		if err := Unstage(t.Dir); err != nil {
-			return nil, err
-		}
-	}
-	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
-		return nil, err
-	}
-	if _, err := os.Stat(filepath.Join(dir, manifestName)); errors.Is(err, fs.ErrNotExist) {
-		if err := os.RemoveAll(dir); err != nil { // what a node has left that was killed meanwhile
-			return nil, err
-		}
-	}
-	if err := os.Mkdir(dir, 0o700); errors.Is(err, fs.ErrExist) {
-		return nil, fmt.Errorf("there is a backup named %s already in %s: remove it, or give this one another name", t.Name, filepath.Dir(dir))
-	} else if err != nil {
+	dir, err := t.makeDir()
+	if err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -78,6 +64,15 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 			err = errors.Join(err, os.RemoveAll(dir))
 		}
 	}()
+	source, rows := NewSource(store), Rows(dir)
+	if source.tier != nil && !t.Staged {
+		// Stubs keep their objects in the tier. So they wait in the staging directory, which a node deletes after a crash.
+		rows = Rows(Staging(t.Dir))
+		defer func() { err = errors.Join(err, Unstage(t.Dir)) }()
+		if err := errors.Join(source.checkSpace(source.tier.Status().RemoteBytes), Unstage(t.Dir), os.Mkdir(Staging(t.Dir), 0o700)); err != nil {
+			return nil, err
+		}
+	}
 	m = &Manifest{Version: manifestVersion, Name: t.Name, Program: t.Program, Began: time.Now().UTC()}
 	m.Node, _, m.Secret = store.Identity()
 	ring, err := member.RingOf(store)
@@ -89,7 +84,7 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 			return nil, err
 		}
 	}
-	m.Ceiling, err = store.CopyNotifying(filepath.Join(dir, rowsName), func() error {
+	m.Ceiling, err = store.CopyNotifying(rows, func() error {
 		if err := m.settle(store, ring); err != nil || t.Confirm == nil {
 			return err
 		}
@@ -103,15 +98,43 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 	if t.Staged {
 		known = readChecksums(t.Dir, m.Node)
 	}
-	if m.Files, err = t.sums(ctx, Rows(dir), known); err != nil {
+	if m.Files, err = t.sums(ctx, source, rows, known); err != nil {
 		return nil, err
 	}
 	if t.Staged {
-		if err := known.write(t.Dir); err != nil {
-			return nil, err
-		}
+		err = known.write(t.Dir)
+	} else if rows != Rows(dir) {
+		err = errors.Join(os.Rename(rows, Rows(dir)), statefile.SyncDir(Staging(t.Dir)), statefile.SyncDir(dir))
+	}
+	if err != nil {
+		return nil, err
 	}
 	return m, m.Write(dir)
+}
+
+// makeDir returns the new, empty directory of the backup.
+func (t *Taking) makeDir() (string, error) {
+	dir := Where(t.Dir, t.Name)
+	if t.Staged {
+		dir = Staging(t.Dir)
+		if err := Unstage(t.Dir); err != nil {
+			return "", err
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(filepath.Join(dir, manifestName)); errors.Is(err, fs.ErrNotExist) {
+		if err := os.RemoveAll(dir); err != nil { // what a node has left that was killed meanwhile
+			return "", err
+		}
+	}
+	if err := os.Mkdir(dir, 0o700); errors.Is(err, fs.ErrExist) {
+		return "", fmt.Errorf("there is a backup named %s already in %s: remove it, or give this one another name", t.Name, filepath.Dir(dir))
+	} else if err != nil {
+		return "", err
+	}
+	return dir, nil
 }
 
 // settle notes the ring, which must not have changed until the content of the copy was fixed.
@@ -134,12 +157,14 @@ func (m *Manifest) settle(store *engine.Store, ring *founding.Document) (err err
 const chunk = 1 << 20
 
 // sums returns the files of dir with their checksums. It reads only the files that known lacks, and leaves the tables of dir in known.
-func (t *Taking) sums(ctx context.Context, dir string, known *checksums) (files []File, err error) {
+// Unless the backup is staged, it replaces the stubs by their tables.
+func (t *Taking) sums(ctx context.Context, source *Source, dir string, known *checksums) (files []File, err error) {
 	entries, err := os.ReadDir(dir) // sorted
 	if err != nil {
 		return nil, err
 	}
 	var versions []string
+	var downloads []File
 	p := pace{ctx: ctx, rate: t.Rate, tell: t.Progress}
 	for _, e := range entries {
 		info, err := e.Info()
@@ -147,11 +172,23 @@ func (t *Taking) sums(ctx context.Context, dir string, known *checksums) (files 
 			return nil, err
 		}
 		version := tableVersion(info)
-		f := File{Name: e.Name(), Bytes: info.Size(), SHA256: known.Tables[version]}
+		f, remote, err := source.stub(filepath.Join(dir, e.Name()))
+		switch {
+		case err != nil:
+			return nil, err
+		case !remote:
+			f = File{Name: e.Name(), Bytes: info.Size(), SHA256: known.Tables[version]}
+		case !t.Staged:
+			downloads = append(downloads, f)
+		}
 		if f.SHA256 == "" {
 			p.all += f.Bytes
 		}
 		files, versions = append(files, f), append(versions, version)
+	}
+	p.all += totalBytes(downloads)
+	if err := source.fill(dir, downloads, &p); err != nil {
+		return nil, err
 	}
 	known.Tables = map[string]string{}
 	for i := range files {
@@ -177,6 +214,13 @@ type pace struct {
 	tell      func(done, all int64)
 }
 
+// advance reports progress, and waits as long as the rate requires.
+func (p *pace) advance(bytes int64) error {
+	p.done += bytes
+	p.tell(p.done, p.all)
+	return p.limiter.Wait(p.ctx, int(bytes), p.rate)
+}
+
 // sum returns the checksum of a file, and writes what it reads to w unless that is nil.
 func (p *pace) sum(name string, w io.Writer) (string, error) {
 	f, err := os.Open(name)
@@ -194,9 +238,7 @@ func (p *pace) sum(name string, w io.Writer) (string, error) {
 		if more = err == nil; errors.Is(err, io.EOF) {
 			err = nil
 		}
-		p.done += n
-		p.tell(p.done, p.all)
-		err = errors.Join(err, p.limiter.Wait(p.ctx, int(n), p.rate))
+		err = errors.Join(err, p.advance(n))
 	}
 	return hex.EncodeToString(h.Sum(nil)), errors.Join(err, f.Close())
 }

@@ -39,7 +39,7 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 	restoring.Check = func(s *engine.Store) error { return sameLayout(cfg, s) } // else the node would stop after the switch
 	return restorer.New(restorer.Options{
 		Log: n.log, Self: id, Client: n.advertise, Name: cfg.ClusterName,
-		Standby: backup.Standby{Dir: cfg.Dir}, Storage: storage, Restoring: restoring,
+		Standby: backup.Standby{Dir: cfg.Dir, Tier: engine.TierOf(n.store)}, Storage: storage, Restoring: restoring,
 		Serving: func() (*cluster.Node, *member.Membership) {
 			if n.serving.Load() == nil {
 				return nil, nil

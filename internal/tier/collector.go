@@ -2,8 +2,10 @@ package tier
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"sync"
 	"time"
 )
 
@@ -20,6 +22,7 @@ type collector struct {
 	objects Objects
 	store   string
 	fs      *tableFS
+	holds   *holds
 
 	known              map[ObjectID]bool // the objects that may exist
 	pinned             string            // a directory whose stubs have kept an object in the last pass
@@ -38,8 +41,20 @@ func (c *collector) newObject() ObjectID {
 
 func (c *collector) listSoon() { c.nextList, c.settled = time.Time{}, false }
 
-// run makes one pass. REQUIRES: no upload is under way.
+var errHeld = errors.New("a restore has suspended deletions")
+
+// run makes one pass, or returns errHeld. REQUIRES: no upload of the mover is under way.
 func (c *collector) run(ctx context.Context) error {
+	free := c.holds.searching.TryLock()
+	if !free {
+		return errHeld
+	}
+	endSearch := sync.OnceFunc(c.holds.searching.Unlock)
+	defer endSearch()
+	unlisted := c.holds.uploaded.Swap(false)
+	if unlisted {
+		c.listSoon()
+	}
 	var sweepErr error
 	if !time.Now().Before(c.nextList) {
 		listed, err := listObjects(ctx, c.objects, c.store)
@@ -53,6 +68,7 @@ func (c *collector) run(ctx context.Context) error {
 		sweepErr = c.objects.Sweep(ctx, tablesDir(c.store))
 	}
 	unused, err := c.unused()
+	endSearch()
 	if err == nil {
 		err = removeObjects(ctx, c.objects, c.store, unused)
 	}

@@ -3,6 +3,7 @@ package tier
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -50,7 +51,7 @@ type mover struct {
 
 // Run moves tables and deletes unused objects until ctx ends. Call it once.
 func (t *Tier) Run(ctx context.Context, host Host) {
-	m := mover{Tier: t, host: host, collector: collector{site: t.site, objects: t.client, store: t.store, fs: t.fs}, failures: map[string]int{}}
+	m := mover{Tier: t, host: host, collector: collector{site: t.site, objects: t.client, store: t.store, fs: t.fs, holds: &t.holds}, failures: map[string]int{}}
 	for wait := idlePause; ctx.Err() == nil; {
 		moved, err := m.step(ctx)
 		if ctx.Err() != nil || t.Outage() != nil {
@@ -185,6 +186,8 @@ func (m *mover) collect(ctx context.Context) error {
 	}
 	err := m.collector.run(ctx)
 	switch {
+	case errors.Is(err, errHeld):
+		return nil
 	case err != nil || !claimed.recalling || len(m.fs.allStubs()) > 0:
 		return err
 	case m.collector.pinned != "":

@@ -43,6 +43,7 @@ type Tier struct {
 	reader   *reader
 	fs       *tableFS
 	progress progress
+	holds    holds
 
 	cancel   context.CancelCauseFunc
 	watching sync.WaitGroup
@@ -71,13 +72,14 @@ func open(site Site, o Options) (*Tier, error) {
 		return nil, err
 	}
 	t := &Tier{site: site, location: o.Location, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), client: newClient(o.Objects)}
-	t.claim, err = openClaim(site, o, t.client, len(stubs) > 0)
+	hasStubs := len(stubs) > 0 || site.copiedStub() != ""
+	t.claim, err = openClaim(site, o, t.client, hasStubs)
 	if err != nil {
 		return nil, err
 	}
 	t.store = t.claim.file.Store
 	known := t.claim.file.Location == o.Location
-	outage := t.checkRights(len(stubs) > 0)
+	outage := t.checkRights(hasStubs)
 	temporary := errors.Is(outage, ErrUnreachable) || errors.Is(outage, errNoRecord)
 	if outage != nil && !(known && temporary) {
 		return nil, outage
@@ -138,7 +140,7 @@ func (t *Tier) watch(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		t.breaker.report(t.claim.probe(ctx, len(t.fs.allStubs()) > 0))
+		t.breaker.report(t.claim.probe(ctx, len(t.fs.allStubs()) > 0 || t.site.copiedStub() != ""))
 	}
 }
 
@@ -153,6 +155,10 @@ func CheckUnused(site Site) error {
 		return err
 	}
 	if len(stubs) == 0 {
+		if name := site.copiedStub(); name != "" {
+			return fmt.Errorf("the copy in %s has tables in the storage tier: start with tier.location and tier.local-bytes; "+
+				"if the copy is a prepared restore, finish or cancel it", site.FS.PathDir(name))
+		}
 		return site.FS.RemoveAll(site.path(""))
 	}
 	file, err := readClaimFile(site)

@@ -28,7 +28,9 @@ func (t *Tier) upload(ctx context.Context, name string, stub Stub) error {
 	if err == nil {
 		err = t.compareEnd(ctx, f, stub)
 	}
-	if err != nil {
+	if errors.Is(err, ErrUnreachable) {
+		return fmt.Errorf("upload %s: %w", name, unreachable(err))
+	} else if err != nil {
 		return fmt.Errorf("upload %s: %s", name, err.Error()) // a missing directory of the tier must not look like a compacted table
 	}
 	hash.Sum(stub.SHA256[:0])

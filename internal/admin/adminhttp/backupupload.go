@@ -197,7 +197,7 @@ func (api *API) joinUpload(req adminapi.BackupRequest) error {
 // uploadBackup makes a copy in the data directory, uploads it, and deletes it.
 func (api *API) uploadBackup(up *upload, paused *pausedBackup) error {
 	b, dir := api.backups, api.node.Backup.Dir
-	up.Rate = api.node.BackupRate
+	up.Rate, up.Source = api.node.BackupRate, backup.NewSource(api.node.Store)
 	up.Progress = func(stored, uploaded int64) {
 		b.update(func(l *adminapi.NodeBackup) { l.Done, l.Uploaded = stored, uploaded })
 	}

@@ -18,16 +18,23 @@ import (
 	"github.com/rondokv/rondo/internal/statefile"
 )
 
-// Fetch downloads a member's part of a backup, and verifies every checksum. dir becomes a directory for backup.Read. It may exist, but
-// must hold no backup. After an error it holds none. progress may be nil, and is never called concurrently.
-func (r *Repository) Fetch(ctx context.Context, name string, node object.NodeID, dir string, progress func(done, all int64)) error {
+// Target is where Fetch puts a backup.
+type Target struct {
+	// Dir becomes a directory for backup.Read. It may exist, but must hold no backup. After an error it holds none.
+	Dir      string
+	Overflow *backup.Overflow      // may be nil
+	Progress func(done, all int64) // may be nil; it is never called concurrently
+}
+
+// Fetch downloads a member's part of a backup, and verifies every checksum.
+func (r *Repository) Fetch(ctx context.Context, name string, node object.NodeID, target Target) error {
 	b, err := r.Find(ctx, name)
 	if err != nil {
 		return err
 	}
 	m, err := r.Manifest(ctx, b, node)
 	if err == nil {
-		err = r.fetchFiles(ctx, m, dir, &meter{all: m.Bytes(), tell: progress})
+		err = r.fetchFiles(ctx, m, target)
 	}
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("the backup %s in %s cannot be restored: %w. Use another backup; rondo backup verify shows which are whole", b.Name, r.location, err)
@@ -35,7 +42,8 @@ func (r *Repository) Fetch(ctx context.Context, name string, node object.NodeID,
 	return err
 }
 
-func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, dir string, progress *meter) error {
+func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, target Target) error {
+	dir, progress := target.Dir, &meter{all: m.Bytes(), tell: target.Progress}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -44,13 +52,18 @@ func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, dir str
 		return err
 	}
 	err := each(ctx, m.Files, func(ctx context.Context, f backup.File) error {
-		return objectstore.Retry(ctx, func() error {
-			to, err := os.OpenFile(filepath.Join(rows, f.Name), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+		name := filepath.Join(rows, f.Name)
+		err := objectstore.Retry(ctx, func() error {
+			to, err := os.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 			if err != nil {
 				return err
 			}
 			return errors.Join(r.download(ctx, f, to, progress), to.Sync(), to.Close())
 		})
+		if err != nil {
+			return err
+		}
+		return target.Overflow.Arrived(ctx, m, name)
 	})
 	if err == nil {
 		err = statefile.SyncDir(rows)
@@ -92,6 +105,8 @@ type checked struct {
 	hash  hash.Hash
 	read  int64
 	after func(n int64) error // called after each read; it may wait
+
+	failure error // of r
 }
 
 func newChecked(r io.Reader, want backup.File, after func(n int64) error) *checked {
@@ -100,6 +115,9 @@ func newChecked(r io.Reader, want backup.File, after func(n int64) error) *check
 
 func (c *checked) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p[:min(len(p), 64<<10)]) // small steps keep the rate even
+	if !errors.Is(err, io.EOF) {
+		c.failure = err
+	}
 	c.hash.Write(p[:n])
 	c.read += int64(n)
 	if err := c.after(int64(n)); err != nil {

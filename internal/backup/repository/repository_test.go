@@ -37,11 +37,11 @@ func TestBackupIsFinishedByItsLastMember(t *testing.T) {
 		t.Errorf("%+v: %q %q", b, storetest.Keys(r.store, filesDir), storetest.Keys(r.store, backupsDir))
 	}
 	dir, done := filepath.Join(t.TempDir(), "new"), int64(0)
-	check(t, r.Fetch(ctx, "monday", 1, dir, func(n, _ int64) { done = n }))
+	check(t, r.Fetch(ctx, "monday", 1, Target{Dir: dir, Progress: func(n, _ int64) { done = n }}))
 	if err := backup.Check(ctx, dir, func(int64, int64) {}); err != nil || done != 9 {
 		t.Errorf("fetched %d bytes: %v", done, err)
 	}
-	wantError(t, r.Fetch(ctx, "monday", 3, t.TempDir(), nil), "is not in the backup")
+	wantError(t, r.Fetch(ctx, "monday", 3, Target{Dir: t.TempDir()}), "is not in the backup")
 	check(t, r.write(ctx, versionKey, []byte(`{"version":2}`)))
 	_, err = Create(ctx, location, Options{})
 	wantError(t, err, "needs a newer rondo")
@@ -87,7 +87,7 @@ func TestDamageIsFoundAndRepaired(t *testing.T) {
 			save(t, r, record("a", "c", 1), "shared", "more")
 			check(t, harm(r))
 			dir := t.TempDir()
-			if err := r.Fetch(ctx, "c", 1, dir, nil); !errors.Is(err, ErrDamaged) || len(must(os.ReadDir(dir))) > 0 {
+			if err := r.Fetch(ctx, "c", 1, Target{Dir: dir}); !errors.Is(err, ErrDamaged) || len(must(os.ReadDir(dir))) > 0 {
 				t.Errorf("fetch: %v", err)
 			}
 			if v := must(r.Verify(ctx, "a", nil)); len(v.Damages) > 0 || v.Files != 1 {
@@ -134,7 +134,7 @@ func TestNamesFromARepositoryAreNotTrusted(t *testing.T) {
 		f.Bytes = 1
 		check(t, r.write(ctx, b.nodeKey(1, manifestSuffix), must((&backup.Manifest{Version: 3, Node: 1, Files: []backup.File{f}}).Encode())))
 		check(t, r.writeRecord(ctx, b, finishedName))
-		if err := r.Fetch(ctx, "monday", 1, filepath.Join(top, "dir"), nil); !errors.Is(err, ErrDamaged) || len(must(os.ReadDir(top))) > 0 {
+		if err := r.Fetch(ctx, "monday", 1, Target{Dir: filepath.Join(top, "dir")}); !errors.Is(err, ErrDamaged) || len(must(os.ReadDir(top))) > 0 {
 			t.Errorf("%+v: %v", f, err)
 		}
 	}

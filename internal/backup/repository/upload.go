@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -53,6 +52,8 @@ var ErrNotBegun = errors.New("the record of the backup is missing")
 // Upload is a member's part of a backup that is running.
 type Upload struct {
 	Backup Backup
+	// Source reads the files of the local backup.
+	Source *backup.Source
 	// Rate returns the present limit in bytes a second; 0: no limit.
 	Rate func() int64
 	// Progress gets the bytes of the member's files that are in the repository, and the part of them that this backup has uploaded.
@@ -80,12 +81,12 @@ func (r *Repository) Join(ctx context.Context, ref string, node object.NodeID) (
 	if _, ok := b.member(node); !ok {
 		return nil, errors.New("the node was unreachable a moment ago: run the command again")
 	}
-	u := &Upload{Backup: b, repo: r, node: node, Rate: func() int64 { return 0 }, Progress: func(int64, int64) {}}
+	u := &Upload{Backup: b, Source: new(backup.Source), repo: r, node: node, Rate: func() int64 { return 0 }, Progress: func(int64, int64) {}}
 	return u, r.write(ctx, b.nodeKey(node, runningSuffix), []byte("joined\n"))
 }
 
 // ErrChanged is what errors.Is finds if a local file does not match its checksum in the manifest.
-var ErrChanged = errors.New("has changed on the node's disk since its checksum was computed")
+var ErrChanged = errors.New("has changed on the node's disk or in its storage tier since its checksum was computed")
 
 // Run calls take for a local backup, and uploads it. finished reports that all members are done, and the backup's record is written.
 // That is so for at least the last member. The caller deletes the local backup.
@@ -176,7 +177,7 @@ func (u *Upload) sendFiles(ctx context.Context, dir string, m *backup.Manifest) 
 }
 
 func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progress *meter) error {
-	file, err := os.Open(name)
+	file, err := u.Source.Open(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -187,6 +188,9 @@ func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progr
 	}
 	if errors.Is(err, errChecksum) {
 		return fmt.Errorf("the file %s %w: run rondo admin scrub", f.Name, ErrChanged)
+	}
+	if in.failure != nil {
+		return fmt.Errorf("read the file %s: %w", f.Name, in.failure)
 	}
 	return u.repo.failed("write", fileKey(f.SHA256), err)
 }

@@ -217,11 +217,12 @@ func (r *Restorer) download(ctx context.Context, o order, from object.NodeID) (*
 	}
 	restoring := r.o.Restoring
 	restoring.To, restoring.Progress = o.To, func(_, _ int64) {}
-	return r.o.Standby.Prepare(ctx, restoring, func(dir string) error {
-		return repo.Fetch(ctx, o.Backup, from, dir, func(done, all int64) {
+	restoring.Download = func(dir string, overflow *backup.Overflow) error {
+		return repo.Fetch(ctx, o.Backup, from, repository.Target{Dir: dir, Overflow: overflow, Progress: func(done, all int64) {
 			r.update(func(l *adminapi.NodeRestore) { l.Done, l.All = done, all })
-		})
-	})
+		}})
+	}
+	return r.o.Standby.Prepare(ctx, restoring)
 }
 
 // choose makes the next start use the prepared store. REQUIRES: r.steps is held.
