@@ -3,10 +3,12 @@ package cluster
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"slices"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -20,12 +22,15 @@ const (
 	mostRetry  = 30_000
 	// replicaPasses: other replicas than the primary read their index in one of so many passes. Usually the tombstones have arrived by then.
 	replicaPasses = 10
+	// warmAtOnce is how many expired rows are read from the disk or the tier at the same time.
+	warmAtOnce = 32
 )
 
 // dueFinder reads the rows that have expired from the indexes of all partitions.
 type dueFinder struct {
 	partitions partitionTable
 	store      Store
+	warmer     *warm.Warmer
 	isPrimary  func(object.Slot) bool
 	indexes    []dueIndex // by partition
 
@@ -51,8 +56,8 @@ func (x *dueIndex) retryLater(from, now int64) {
 	x.retry = min(x.retry, from)
 }
 
-func newDueFinder(partitions partitionTable, store Store, isPrimary func(object.Slot) bool) *dueFinder {
-	f := &dueFinder{partitions: partitions, store: store, isPrimary: isPrimary, indexes: make([]dueIndex, len(partitions))}
+func newDueFinder(partitions partitionTable, store Store, warmer *warm.Warmer, isPrimary func(object.Slot) bool) *dueFinder {
+	f := &dueFinder{partitions: partitions, store: store, warmer: warmer, isPrimary: isPrimary, indexes: make([]dueIndex, len(partitions))}
 	for i := range f.indexes {
 		f.indexes[i].earliest.Store(inventory.Never)
 		f.indexes[i].ahead = 64 * leastAhead
@@ -74,6 +79,7 @@ func (f *dueFinder) lower(partition int, at int64) {
 // cannot be read does not stop the others.
 func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed error) {
 	f.passes++
+	var entries []dueEntry
 	for left := len(f.indexes); left > 0 && limit > 0; left-- {
 		i, x := f.turn, &f.indexes[f.turn]
 		f.turn = (i + 1) % len(f.indexes)
@@ -88,17 +94,13 @@ func (f *dueFinder) find(now int64, limit int) (rows [][]byte, more bool, failed
 		due, unread := f.read(i, now, limit)
 		limit -= len(due)
 		for _, e := range due {
-			holds, err := f.confirm(&f.partitions[i], e)
-			if holds {
-				rows = append(rows, e.Row)
-			} else if err != nil {
-				unread = err
-			}
+			entries = append(entries, dueEntry{e, &f.partitions[i]})
 		}
 		failed = cmp.Or(failed, unread)
 	}
+	rows, unread := f.confirmAll(entries)
 	slices.SortFunc(rows, bytes.Compare)
-	return slices.CompactFunc(rows, bytes.Equal), limit == 0, failed
+	return slices.CompactFunc(rows, bytes.Equal), limit == 0, cmp.Or(failed, unread)
 }
 
 // read returns the next due entries of a partition, and raises its bound.
@@ -133,6 +135,38 @@ func (f *dueFinder) read(partition int, now int64, limit int) (due []inventory.E
 	}
 	f.lower(partition, bound)
 	return due, err
+}
+
+type dueEntry struct {
+	inventory.Entry
+	part *partition
+}
+
+// confirmAll returns the rows that match their entries. An unreachable row keeps its entry, and is no reason to slow down for the other rows.
+func (f *dueFinder) confirmAll(entries []dueEntry) (rows [][]byte, failed error) {
+	for some := range slices.Chunk(entries, warmAtOnce) {
+		f.warm(some)
+		for _, e := range some {
+			holds, err := f.confirm(e.part, e.Entry)
+			if holds {
+				rows = append(rows, e.Row)
+			} else if !errors.Is(err, object.ErrUnreachable) {
+				failed = cmp.Or(failed, err)
+			}
+		}
+	}
+	return rows, failed
+}
+
+func (f *dueFinder) warm(entries []dueEntry) {
+	if !f.warmer.Cold() {
+		return
+	}
+	rows := f.warmer.Rows()
+	for _, e := range entries {
+		rows.AddKey(e.Row)
+	}
+	f.warmer.Wait(rows)
 }
 
 // confirm reports whether an entry matches its row, and deletes it otherwise.

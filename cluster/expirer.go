@@ -103,7 +103,7 @@ func (e *Expirer) sweep(ctx context.Context, candidates [][]byte) (first error) 
 	e.batches, e.changed = nil, false
 	for len(candidates) > 0 && ctx.Err() == nil {
 		some := nextOfOneKey(candidates)
-		if err := e.remove(some); first == nil {
+		if err := e.remove(some); first == nil && !errors.Is(err, object.ErrUnreachable) {
 			first = err
 		}
 		if candidates = candidates[len(some):]; len(e.calls) == sweepCalls {

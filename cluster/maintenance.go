@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/internal/warm"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -22,7 +23,7 @@ func (n *Node) Scrubber() *maintain.Scrubber { return n.scrubber }
 
 // openMaintenance makes the mover, the repair scheduler, its auditor and the scrubber. Opening a partition may already call them.
 func (n *Node) openMaintenance(o *Options) {
-	node := maintainedNode{view: n.view, partitions: n.partitions, log: n.log}
+	node := maintainedNode{view: n.view, partitions: n.partitions, warmer: n.prefetcher.warmer, log: n.log}
 	mover := maintain.MoverOptions{
 		Self: n.id, Node: node, Rate: o.TransferRate, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
 		Load: &maintain.LoadOptions{
@@ -42,10 +43,12 @@ func (n *Node) openMaintenance(o *Options) {
 	local := storeAudit{store: n.store, partitions: n.partitions, counts: &n.counts, books: &n.books}
 	maintain.NewAuditor(maintain.AuditOptions{
 		Repairer: n.repairer, Interval: interval, Rate: rate, CheckCounts: local.checkCounts, JournalOutgrown: local.journalOutgrown,
+		TierOutage: o.TierOutage,
 	})
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
 		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,
 		Interval: interval, CurrentRate: rate, Heal: n.healer.heal, Lost: n.healer.partitionsLost,
+		Rows: n.store, TierOutage: o.TierOutage, AcceptDataLoss: o.AcceptDataLoss,
 	})
 }
 
@@ -53,6 +56,7 @@ func (n *Node) openMaintenance(o *Options) {
 type maintainedNode struct {
 	view       *view.View
 	partitions partitionTable
+	warmer     *warm.Warmer
 	log        *slog.Logger
 }
 
@@ -76,12 +80,25 @@ func (m maintainedNode) Lock(partition int, fn func(maintain.Partition)) {
 	if p.unreadable != nil {
 		return
 	}
+	if m.warmer.Tiered() {
+		m.readAhead(p)
+	}
 	locked := lockedPartition{p: p}
 	p.mu.Lock()
 	fn(&locked)
 	p.mu.Unlock()
 	if err := settleAll(locked.batches); err != nil {
 		m.log.Error("rows that were moved, repaired or purged are not durable", "partition", partition, "error", err)
+	}
+}
+
+// readAhead downloads the rows that a comparison hashes next, so that the partition is not locked meanwhile.
+func (m maintainedNode) readAhead(p *partition) {
+	p.mu.Lock()
+	span, due := p.core.Audit.NextRows()
+	p.mu.Unlock()
+	if due {
+		m.warmer.WaitForSpan(span)
 	}
 }
 

@@ -149,6 +149,9 @@ func (n *Node) openParts(o *Options) {
 	n.ceiling = ceiling.New(v, n.log)
 	n.commitWaiters, n.syncWaiter = newCommitWaiters(len(n.partitions)), newSyncWaiter(len(n.partitions))
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, secret: n.secret, warmer: warm.New(o.Disk, n.secret)}
+	if o.TierOutage != nil {
+		n.prefetcher.warmer.UseTier(n.store)
+	}
 	n.outbox = bundleOutbox{view: v, links: n.links, ticker: n.ticker}
 	n.multiReads = newMultiReads(o, n)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, maxWalks)}
@@ -159,7 +162,7 @@ func (n *Node) openParts(o *Options) {
 	})
 
 	writer := backgroundWriter{calls: n}
-	due := newDueFinder(n.partitions, n.store, v.IsPrimary)
+	due := newDueFinder(n.partitions, n.store, n.prefetcher.warmer, v.IsPrimary)
 	n.expirer = Expirer{view: v, due: due, partitions: n.partitions, store: n.store, writer: writer, log: n.log}
 	host := &evictionHost{view: v, partitions: n.partitions, writer: writer, expirer: &n.expirer}
 	n.evictor = evict.New(evict.Options{

@@ -96,6 +96,9 @@ type Options struct {
 
 	// Disk belongs to Store; nil: rows are read from the disk under their partition's lock.
 	Disk Disk
+	// TierOutage returns why the storage tier of Store is unreachable at present, and does not wait; nil: there is no tier.
+	// Only the rows of keys and elements may be in a tier. All other rows, including the rows of databases, must stay readable.
+	TierOutage func() error
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
 	Checkpoints dynamo.Checkpoints
 

@@ -71,7 +71,7 @@ func (g gate) Linked(to object.NodeID) bool {
 func (gate) Crowded(object.NodeID) bool                       { return false }
 func (gate) TakesLong(object.NodeID, int, time.Duration) bool { return true }
 
-func newTown(t *testing.T, nodes, replicas int) *town {
+func newTown(t *testing.T, nodes, replicas int, changes ...func(*Options)) *town {
 	c := &town{t: t, down: make([]atomic.Bool, nodes)}
 	members := make([]ring.Node, nodes)
 	for i := range members {
@@ -88,12 +88,16 @@ func newTown(t *testing.T, nodes, replicas int) *town {
 	}
 	for i := range nodes {
 		c.stores = append(c.stores, newBrittle())
-		n, err := NewNode(Options{
+		o := Options{
 			Store: c.stores[i], ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: r, Links: gate{c, i},
 			Alive: func(id object.NodeID) bool { return !c.down[id-1].Load() && !c.down[i].Load() },
 			Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTownOp(string(body)), nil },
-		})
+		}
+		for _, change := range changes {
+			change(&o)
+		}
+		n, err := NewNode(o)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -21,6 +21,7 @@ type brittle struct {
 
 	mu           sync.Mutex
 	damaged, off []object.Span // off: lost
+	unreachable  []object.Span
 }
 
 func newBrittle() *brittle {
@@ -33,6 +34,15 @@ func (b *brittle) check(lo, hi []byte) error {
 	for _, s := range slices.Concat(b.damaged, b.off) {
 		if _, some := s.Clip(object.Span{Lo: lo, Hi: hi}); some {
 			return fmt.Errorf("brittle: %w", object.ErrCorrupt)
+		}
+	}
+	return b.reachLocked(lo, hi)
+}
+
+func (b *brittle) reachLocked(lo, hi []byte) error {
+	for _, s := range b.unreachable {
+		if _, some := s.Clip(object.Span{Lo: lo, Hi: hi}); some {
+			return object.ErrUnreachable
 		}
 	}
 	return nil
@@ -110,7 +120,22 @@ func (b *brittle) Regain(span object.Span) (object.Commit, error) {
 	return nil, nil
 }
 
-func (b *brittle) Left() object.Rows { return b.Locked }
+func (b *brittle) Left() object.Rows { return leftRows{b.Locked, b} }
+
+type leftRows struct {
+	object.Rows
+	of *brittle
+}
+
+func (l leftRows) Get(dst, key []byte) ([]byte, error) {
+	l.of.mu.Lock()
+	err := l.of.reachLocked(key, append(slices.Clip(key), 0))
+	l.of.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	return l.Rows.Get(dst, key)
+}
 
 // TestDamageIsReplaced damages the rows of some partitions of one node: all are served meanwhile, counted and listed, and in the end they are there again.
 func TestDamageIsReplaced(t *testing.T) {

@@ -13,6 +13,9 @@ const ttlSampleBytes = 32 << 10
 // SampleTTLs calls fn with the time to live, in ms, of up to limit expiring keys of each database, from a slot on.
 // It reads key rows, because the expiry index would show only the shortest times.
 func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int64)) error {
+	if n.prefetcher.warmer.Tiered() && n.NowMillis()/1000%60 != 0 {
+		return nil // a sample costs requests to the storage tier, so one second of each minute must do
+	}
 	for db, counts := range n.keys.Databases() {
 		s := ttlSample{node: n, db: uint8(db), keys: limit, bytes: ttlSampleBytes, take: fn}
 		for slot := from; counts.Expires > 0 && slot < object.SlotCount && s.wantsMore(); slot++ {

@@ -27,14 +27,14 @@ func (w *longWriter) send(all *cluster.Elements, l *command.Long) error {
 	if l.Sorted != nil {
 		return w.sendSorted(all, l)
 	}
-	w.stream(all, l)
-	return nil
+	return w.stream(all, l)
 }
 
 // stream sends the elements of a long collection as they are read. So the memory for them does not grow with their number, and
 // client-output-buffer-limit does not apply. Between two pieces, of writeAt bytes, nothing is held but the call's snapshot of the store: for
 // as long as the client reads, see dropIfSlow.
-func (w *longWriter) stream(all *cluster.Elements, l *command.Long) {
+func (w *longWriter) stream(all *cluster.Elements, l *command.Long) error {
+	start, flushed := len(w.out.buf), false
 	n := l.Count
 	if l.Names && l.Values {
 		n *= 2
@@ -61,17 +61,23 @@ func (w *longWriter) stream(all *cluster.Elements, l *command.Long) {
 		if err == nil && (left < 0 || !more && left > 0) {
 			err = errCount
 		}
+		if errors.Is(err, object.ErrUnreachable) && !flushed {
+			w.out.buf = w.out.buf[:start]
+			return err
+		}
 		if err != nil {
 			w.abandon(l.Key, err)
-			return
+			break
 		}
 		if len(w.out.buf) >= writeAt {
 			w.out.flush()
+			flushed = true
 		}
 		if w.out.broken || w.dropIfSlow(began, before) {
-			return
+			break
 		}
 	}
+	return nil
 }
 
 // sendSorted sends the elements of a long collection in an order of the operation's. All are in memory by then. After an error nothing was sent.

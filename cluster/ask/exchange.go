@@ -31,7 +31,7 @@ var (
 )
 
 // Handler answers a question. It runs on a goroutine of its own and may block. The asking node gets an error as a
-// dynamo.RemoteError.
+// dynamo.RemoteError, except for object.ErrUnreachable.
 type Handler func(from object.NodeID, body []byte) (answer []byte, err error)
 
 // Handlers are the handlers of several questions.
@@ -45,6 +45,8 @@ type Options struct {
 	Header func() wire.Header
 	// Peers returns the other members that are reachable. Only AskAll needs it.
 	Peers func() []object.NodeID
+	// Upgraded is that of dynamo.Options.
+	Upgraded func() bool
 }
 
 // Exchange asks other nodes and answers them. Register all handlers before the first Receive. The other methods may be called
@@ -84,12 +86,19 @@ func (e *Exchange) Handle(q Question, fn Handler) {
 		e.running.Go(func() {
 			defer func() { <-e.slots }()
 			if answer, err := fn(from, body); err != nil {
-				e.Reply(from, h, wire.StatusError, []byte(err.Error()))
+				e.Reply(from, h, e.statusOf(err), []byte(err.Error()))
 			} else {
 				e.Reply(from, h, wire.StatusOK, answer)
 			}
 		})
 	})
+}
+
+func (e *Exchange) statusOf(err error) wire.Status {
+	if errors.Is(err, object.ErrUnreachable) && e.o.Upgraded != nil && e.o.Upgraded() {
+		return wire.StatusUnreachable
+	}
+	return wire.StatusError
 }
 
 // HandleInline registers a handler that runs on the link's goroutine, so it must not block. It calls Reply at once, later or never.
@@ -147,6 +156,8 @@ func (e *Exchange) bodyOf(m *wire.Answer) ([]byte, error) {
 		return nil, ErrMalformed
 	case m.Status == wire.StatusOverloaded:
 		return nil, ErrOverloaded
+	case m.Status == wire.StatusUnreachable:
+		return nil, object.ErrUnreachable
 	case m.Status != wire.StatusOK:
 		return nil, &dynamo.RemoteError{Text: string(m.Body)}
 	}

@@ -88,6 +88,8 @@ const (
 	Behind Question = nested | 81
 	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit
 	Audit Question = nested | 96
+	// Readable: uvarint len | lo | hi -> the key up to which the node has read its rows of that span; an error if it cannot
+	Readable Question = nested | 97
 	// Load: a question of package load -> a page of stored rows
 	Load Question = nested | 112
 	// Catalog: a message of package catalog -> its answer, which is never empty

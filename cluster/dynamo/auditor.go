@@ -57,6 +57,16 @@ func (a *Auditor) Status() AuditStatus {
 	return s
 }
 
+// NextRows returns the rows from whose beginning the next Move hashes a step's worth; false if it hashes none. It is no step.
+func (a *Auditor) NextRows() (object.Span, bool) {
+	if t := a.owner.transfers.active; t != nil && t.x != nil {
+		if f, ok := t.x.finder.(*rangeFinder); ok && f.ready(t.x) {
+			return object.Span{Lo: f.next, Hi: f.end}, true
+		}
+	}
+	return object.Span{}, false
+}
+
 // Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
 func (a *Auditor) Begin(now Time, restart bool) {
 	a.steps.beginStep()

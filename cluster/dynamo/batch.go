@@ -140,7 +140,8 @@ func (tx *transactions) shrink(now Time, op *operation) (ended bool) {
 
 // answerMembers gives the outcome of a batch to each member.
 func (ot *operations) answerMembers(r *Request, err error, durable uint64) {
-	if _, ofOne := errors.AsType[*KeyLevelError](err); ofOne || errors.Is(err, object.ErrMemory) || errors.Is(err, ErrDiskFull) { // only the member that has caused it is to get it
+	_, ofOne := errors.AsType[*KeyLevelError](err) // only the member that has caused such an error is to get it
+	if ofOne || errors.Is(err, object.ErrMemory) || errors.Is(err, ErrDiskFull) || errors.Is(err, object.ErrUnreachable) {
 		for _, member := range r.members {
 			member.unbatched = true
 		}

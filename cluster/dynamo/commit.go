@@ -90,7 +90,7 @@ func (tx *transactions) apply(now Time, e *register.Proposal) {
 	err := tx.mergeEntry(e.Entry, notes)
 	if err != nil {
 		tx.rollBack()
-		tx.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
+		tx.notStored(e, err)
 	} else {
 		tx.voter.applied(e.Stamp, &e.Commit)
 	}

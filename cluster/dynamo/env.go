@@ -110,7 +110,11 @@ func (en *env) unable(from object.NodeID, m wire.Message, ref object.KeyRef, err
 	if !en.lost.any() { // else it is known
 		en.out.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
 	}
-	en.out.reject(from, m, wire.StatusUnable)
+	status := wire.StatusUnable
+	if m.Kind() == wire.KindRead {
+		status = en.unableStatus(err)
+	}
+	en.out.reject(from, m, status)
 }
 
 // rollBack discards the batch of this step, and reloads the state that the batch had changed in memory.

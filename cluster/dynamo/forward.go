@@ -141,8 +141,8 @@ func (ot *operations) forwardReply(r *Request) Envelope {
 		m.Status, m.Count = wire.StatusUnavailable, wireCount(unavailable.Count)
 	case errors.Is(err, errMoved):
 		m.Status = wire.StatusEpoch
-	case errors.Is(err, object.ErrCorrupt): // another owner may have the rows
-		m.Status = wire.StatusUnable
+	case r.mayRunElsewhere(err):
+		m.Status = ot.unableStatus(err)
 	case errors.As(err, &timeout):
 		m.Status, m.Count = wire.StatusTimeout, wireCount(timeout.Acks)
 	case errors.Is(err, ErrOverloaded), errors.Is(err, ErrClockCeiling):
@@ -217,14 +217,11 @@ func (fw *forwarder) receiveForwardReply(now Time, from object.NodeID, m *wire.F
 			return
 		}
 		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.place.replicas)}, Progress: NotStarted}
-	case wire.StatusUnable:
+	case wire.StatusUnable, wire.StatusUnreachable:
 		if from != op.forward.tried[len(op.forward.tried)-1] {
 			return // a repeated refusal: the next owner may be running the operation
 		}
-		if !fw.tryNext(now, op) {
-			fw.ops.detach(op)
-			fw.runner.unavailable(r)
-		}
+		fw.refusedByOwner(now, op, m.Status)
 		return
 	case wire.StatusEpoch, wire.StatusNotReplica, wire.StatusDrift:
 		// It was not run there.

@@ -40,6 +40,9 @@ func (co *coordinator) beginGather(now Time, op *operation, choice quorum.Choice
 		co.transactions().divert(now, op)
 		return nil
 	}
+	if err := co.ops.txns.unreadable(op); err != nil {
+		return err
+	}
 	if err := co.loadOrLeave(r, &op.reads, op.from); err != nil {
 		return err
 	}
@@ -271,6 +274,10 @@ func (co *coordinator) receiveReadReply(now Time, from object.NodeID, m *wire.Re
 	case wire.StatusMany:
 		co.differsInMany(now, op, i)
 		return
+	case wire.StatusUnreachable:
+		op.gather.unreachable = true
+		co.readFailed(now, op, i)
+		return
 	case wire.StatusLocked:
 		co.transactions().lockedOut(now, op)
 		return
@@ -318,11 +325,19 @@ func (co *coordinator) readFailed(now Time, op *operation, i int) {
 	verdict := op.tally.Fail(i)
 	co.askRest(op)
 	if verdict == quorum.Lost {
-		co.ops.refuse(op.req, &quorum.UnavailableError{Count: op.tally.Reachable()})
+		co.ops.refuse(op.req, op.gatherError())
 		co.ops.end(op)
 		return
 	}
 	co.settleMany(now, op)
+}
+
+// gatherError returns why too few replicas have shown their rows.
+func (op *operation) gatherError() error {
+	if op.gather.unreachable {
+		return object.ErrUnreachable
+	}
+	return &quorum.UnavailableError{Count: op.tally.Reachable()}
 }
 
 // takeRows takes over what a replica answered: how its keys digest, and while the rows are wanted what they hold. It returns

@@ -59,6 +59,19 @@ func (j *Joint) Begin() {
 	if reads.Flush != 0 {
 		j.flush(reads.Flush, stamp)
 	}
+	j.refuseIfUnread()
+}
+
+// refuseIfUnread discards the batches of all partitions if one batch lacks rows that could not be read.
+func (j *Joint) refuseIfUnread() {
+	i := slices.IndexFunc(j.Partitions, func(p *Partition) bool { return p.out.undo.unread != nil })
+	if i < 0 {
+		return
+	}
+	j.Err = j.Partitions[i].out.undo.unread
+	for _, p := range j.Partitions {
+		p.Refused(j.Err)
+	}
 }
 
 // locate finds the places of keys that the operation has touched since it began.

@@ -265,9 +265,11 @@ func (co *coordinator) stepAlone(r *Request, s *SpanStep) {
 	case !asks && at >= 0 && v.entries()[at].Prepared() == (s.Kind != wire.StepForget):
 		e := v.entries()[at]
 		if s.Kind == wire.StepFinish {
-			v.applyAlone(e)
+			err = v.applyAlone(e)
 		}
-		v.keepAlone(func(o *wire.Entry) bool { return o.Stamp != e.Stamp })
+		if err == nil {
+			v.keepAlone(func(o *wire.Entry) bool { return o.Stamp != e.Stamp })
+		}
 	}
 	co.ops.answer(r, err, co.out.applied)
 }

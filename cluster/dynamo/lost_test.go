@@ -160,3 +160,22 @@ func TestLostTwice(t *testing.T) {
 		}
 	}
 }
+
+// TestFetchPassesTheLostRowsOfItsSource: only the source has the rows, and has lost one in the middle.
+func TestFetchPassesTheLostRowsOfItsSource(t *testing.T) {
+	c := newTestCluster(t, 2, 2)
+	for i := range 9 {
+		c.must(c.replica(0), fmt.Sprintf("SET k%d v", i), quorum.All, "OK")
+	}
+	m := c.replica(0)
+	m.lost = []object.Span{m.p.place.span()}
+	c.lose(m)
+	m.p.Lose(c.now, m.lost)
+	c.drain(m)
+	c.heal(1000)
+	c.lose(c.replica(1), "k0")
+	c.heal(8000)
+	for i := 1; i < 9; i++ {
+		c.must(m, fmt.Sprint("GET k", i), quorum.One, "v")
+	}
+}

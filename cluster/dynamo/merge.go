@@ -95,5 +95,5 @@ func (en *env) mergeKeys(x *Execution, slot object.Slot, reads *object.ReadSet, 
 		buf = key.Put(rows.Write{Scratch: &en.bufs, Index: i, Once: true}, buf)
 	}
 	en.bufs.Out = buf
-	return states, nil
+	return states, en.out.undo.unread
 }

@@ -101,6 +101,7 @@ type gather struct {
 	// Set by the evaluation:
 	final        []uint64 // by key: digests of the rows that the answer shows
 	expiredSince bool     // the answer shows a key as expired that was not when the nodes were asked
+	unreachable  bool     // a replica cannot reach its storage tier
 }
 
 // replicate is how far the rows of an operation have got. stamp and ticks are set by the evaluation, all else once rows are sent.

@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"encoding/binary"
+	"errors"
 	"math"
 
 	"github.com/rondokv/rondo/cluster/ring"
@@ -55,8 +56,9 @@ type undo struct {
 	reply   *wire.WriteReply
 	replyTo object.NodeID
 	vote    *decisiveVote
-	audit   bool // the batch is that of auditRecord.putAlone
-	adds    bool // the register has got an entry
+	unread  error // of a read that the batch needed for a count or an index, so it must not be stored
+	audit   bool  // the batch is that of auditRecord.putAlone
+	adds    bool  // the register has got an entry
 	// The step has evaluated a write that adds no data, or a write that does.
 	frees, grows bool
 	// The time of a step that begins a round of the register, applies an entry, or settles the register; 0 for any other step.
@@ -184,6 +186,9 @@ func (o *output) sendDurable(to object.NodeID, m wire.Message) {
 }
 
 func (o *output) event(e Event) {
+	if errors.Is(e.Err, object.ErrUnreachable) { // that is no damage, and the tier reports its outage once
+		return
+	}
 	if e.Kind == EventCorrupt {
 		o.stats.Corrupt++
 	}
@@ -210,6 +215,7 @@ func (o *output) dropMessages() {
 
 // dropBatch discards the batch of this step and all that waits for it. It reports whether there was a batch.
 func (o *output) dropBatch() bool {
+	o.undo.unread = nil
 	if !o.step.batch {
 		return false
 	}
@@ -218,6 +224,7 @@ func (o *output) dropBatch() bool {
 	o.applied--
 	o.embargo.dropAfter(o.applied)
 	r := o.ready
+	o.opts.Elements.Forget(r.Writes)
 	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.Sync = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0, false
 	return true
 }

@@ -211,6 +211,9 @@ func (p *Partition) AtRest() bool {
 // Ready ends the step. See the type.
 func (p *Partition) Ready() *Ready {
 	p.needMemory()
+	if err := p.out.undo.unread; err != nil && p.out.step.batch {
+		p.Refused(err)
+	}
 	p.out.step.open = false
 	return p.out.ready
 }

@@ -11,7 +11,6 @@ func (p *Partition) Refused(err error) {
 	if !p.out.step.batch {
 		return
 	}
-	p.opts.Elements.Forget(p.out.ready.Writes)
 	hints := lostHints(p.out.ready.Writes)
 	p.rollBack()
 	undo := p.out.undo

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/rows"
@@ -40,6 +41,9 @@ func (h *rowHost) Put(w object.Write) {
 }
 
 func (h *rowHost) Corrupt(ref object.KeyRef, err error) {
+	if !errors.Is(err, object.ErrCorrupt) { // the rows will be readable again
+		h.out.undo.unread = err
+	}
 	h.out.event(Event{Kind: EventCorrupt, Ref: ref, Err: err})
 }
 

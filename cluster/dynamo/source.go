@@ -156,6 +156,7 @@ func (ts *transferSource) receiveFetch(from object.NodeID, m *wire.Fetch) {
 		ts.out.reject(from, m, wire.StatusError)
 		return
 	}
+	end := m.To
 	m, gone := ts.skipLost(from, m)
 	if gone {
 		return
@@ -164,6 +165,9 @@ func (ts *transferSource) receiveFetch(from object.NodeID, m *wire.Fetch) {
 	if err != nil {
 		ts.unable(from, m, object.KeyRef{}, err)
 		return
+	}
+	if reply.Next == nil && !bytes.Equal(m.To, end) {
+		reply.Next = m.To // this node may have rows behind its lost rows
 	}
 	ts.stats.MovedOut += uint64(len(reply.Rows))
 	ts.stats.MovedBytesOut += uint64(size)

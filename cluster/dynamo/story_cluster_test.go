@@ -66,12 +66,13 @@ type actor struct {
 	ceiling  object.HLC // durable
 	wall     time.Duration
 	suspects map[object.NodeID]bool
-	full     bool          // the store refuses batches
-	short    bool          // the store has only its reserve left, and all nodes know
-	slow     bool          // batches wait for a sync
-	lazy     bool          // a batch counts as durable before it is synced, unless the core asks for a sync
-	unread   bool          // rows cannot be read
-	lost     []object.Span // likewise, unless left is set
+	full     bool                  // the store refuses batches
+	short    bool                  // the store has only its reserve left, and all nodes know
+	slow     bool                  // batches wait for a sync
+	lazy     bool                  // a batch counts as durable before it is synced, unless the core asks for a sync
+	unread   bool                  // rows cannot be read
+	cold     func(key []byte) bool // reports whether a read of data at a key meets an outage; nil: none does
+	lost     []object.Span         // likewise, unless left is set
 	left     bool
 	reads    int // rows
 	regained int // how often all that was lost came back
@@ -187,6 +188,9 @@ func (a *actor) start() error {
 
 func (a *actor) Get(dst, key []byte) ([]byte, error) {
 	a.reads++
+	if a.unreachable(key) {
+		return nil, object.ErrUnreachable
+	}
 	if a.unread && key[0] == object.SpaceData {
 		if k, err := object.ParseRowKey(key); err == nil && !k.Database {
 			return nil, object.ErrCorrupt
@@ -198,7 +202,14 @@ func (a *actor) Get(dst, key []byte) ([]byte, error) {
 	return a.store.Get(dst, key)
 }
 
+func (a *actor) unreachable(key []byte) bool {
+	return a.cold != nil && key[0] == object.SpaceData && len(key) > object.ScanKeyLen && a.cold(key)
+}
+
 func (a *actor) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	if a.unreachable(lo) {
+		return object.ErrUnreachable
+	}
 	if a.misses(object.Span{Lo: lo, Hi: hi}) {
 		return object.ErrCorrupt
 	}

@@ -54,6 +54,8 @@ type transactions struct {
 
 	stuck wire.Ballot // a ballot under which the rows of an entry have not reached a majority
 
+	unstored []unstored // of this ballot
+
 	recovered uint64 // see Partition.Recovered
 
 	kicked  bool // a step is on the agenda
@@ -237,6 +239,7 @@ func (tx *transactions) ballotEnded(p *register.Proposer, err error) {
 	ops := &tx.co.ops
 	tx.lender.ballotEnded()
 	tx.homes.ballotEnded()
+	tx.unstored = nil
 	if len(p.Proposals()) > 0 {
 		tx.co.disowned = tx.host.Now()
 	}

@@ -2,11 +2,13 @@ package dynamo
 
 import (
 	"errors"
+	"slices"
 
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// An owner whose own rows are damaged lets another owner run the operation: nothing was stored, and a quorum of the others can answer.
+// An owner whose own rows are damaged or unreachable lets another owner run the operation: nothing was stored, and a quorum of the others can answer.
 
 // refuseHere answers with an error of an operation of which nothing was stored, unless another owner may run it.
 func (fw *forwarder) refuseHere(now Time, r *Request, err error) {
@@ -27,7 +29,7 @@ func (fw *forwarder) refuseHere(now Time, r *Request, err error) {
 
 // passesOn reports whether an error is about this node's rows only, and another owner can be asked.
 func (fw *forwarder) passesOn(r *Request, err error) bool {
-	if NeedsOf(r.Op).Forward == nil || r.from.node != 0 || !errors.Is(err, object.ErrCorrupt) {
+	if NeedsOf(r.Op).Forward == nil || r.from.node != 0 || !r.mayRunElsewhere(err) {
 		return false
 	}
 	for i, id := range fw.place.ids[:fw.place.lead] {
@@ -36,6 +38,45 @@ func (fw *forwarder) passesOn(r *Request, err error) bool {
 		}
 	}
 	return false
+}
+
+// mayRunElsewhere reports whether an error is about this node's copy of the rows. In an outage, a transaction over several slots stays with the
+// primary: its next step would take the ballot back from the other owner, and so end its own lock.
+func (r *Request) mayRunElsewhere(err error) bool {
+	return errors.Is(err, object.ErrCorrupt) || errors.Is(err, object.ErrUnreachable) && r.spanStep() == nil && r.homeOp() == nil
+}
+
+// unableStatus returns the status of a Read or a Forward whose rows cannot be read.
+func (en *env) unableStatus(err error) wire.Status {
+	if errors.Is(err, object.ErrUnreachable) && en.upgraded() {
+		return wire.StatusUnreachable
+	}
+	return wire.StatusUnable
+}
+
+// passedOnInVain reports whether another owner has passed on a write whose key rows this node cannot reach either. Without that check, each
+// write of a cold key would move the permission to write and the ballot through all owners while a shared tier is down.
+func (fw *forwarder) passedOnInVain(r *Request, reads *object.ReadSet) bool {
+	named := namedRows{en: fw.env}
+	return r.from.node != 0 && !fw.isPrimary() && slices.ContainsFunc(reads.Keys, func(ref object.KeyRef) bool {
+		_, err := named.peek(object.AppendRowKey(nil, fw.opts.Secret, r.Slot, ref, nil))
+		return errors.Is(err, object.ErrUnreachable)
+	})
+}
+
+// refusedByOwner goes on with a forwarded operation whose rows an owner cannot read.
+func (fw *forwarder) refusedByOwner(now Time, op *operation, s wire.Status) {
+	r := op.req
+	passed := fw.tryNext(now, op)
+	if passed {
+		return
+	}
+	fw.ops.detach(op)
+	if s == wire.StatusUnreachable {
+		fw.ops.refuse(r, object.ErrUnreachable)
+	} else {
+		fw.runner.unavailable(r)
+	}
 }
 
 // tryNext lets an owner run a forwarded operation that none of those could that were asked before; false when there is no other. Owners may send an

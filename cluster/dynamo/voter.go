@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/register"
@@ -294,21 +295,29 @@ func (v *voter) settle(now Time) {
 		v.store(a.Erase())
 		v.acceptor = nil
 	case e != nil:
-		v.applyAlone(e)
+		if err := v.applyAlone(e); err != nil {
+			v.settleAt = now + movePause
+			v.wake()
+			return
+		}
 		en.agenda.first(work{kind: workSettle})
 	default:
 		v.keepAlone(func(e *wire.Entry) bool { return e.Span != nil })
 	}
 }
 
-// applyAlone stores the rows of an entry at the only owner.
-func (v *voter) applyAlone(e *wire.Entry) {
+// applyAlone stores the rows of an entry at the only owner. After an error the entry must stay.
+func (v *voter) applyAlone(e *wire.Entry) error {
 	en := v.en
 	if err := en.mergeRows(e.Slot, e.Rows); err != nil {
-		en.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err}) // no other node has these rows, so the entry is given up
+		en.out.event(Event{Kind: EventCorrupt, Ref: e.Keys[0], Err: err})
+		if !errors.Is(err, object.ErrCorrupt) { // no other node can replace damaged rows, so their entry is given up
+			return err
+		}
 	}
 	en.opts.keepReceipt(writeOf(en.out.header(0, 0), e))
 	v.applied(e.Stamp, &e.Commit)
+	return nil
 }
 
 // keepAlone drops all but some entries at the only owner.
@@ -324,8 +333,8 @@ func (v *voter) keepAlone(keeps func(*wire.Entry) bool) {
 	v.store(change)
 }
 
-// owesRows reports whether the only owner has yet to store the rows of an entry. It runs no operation until then. That takes a full disk, since
-// settle comes before all other work, or an entry that waits for another slot.
+// owesRows reports whether the only owner has yet to store the rows of an entry. It runs no operation until then. That takes a full disk or an
+// unreachable tier, since settle comes before all other work, or an entry that waits for another slot.
 func (en *env) owesRows() bool {
 	return en.votes && en.voter.acceptor != nil && (en.voter.acceptor.Open() != nil || en.voter.spans())
 }

@@ -16,6 +16,8 @@ const (
 	auditSurvey = 2 * time.Second
 	// maxAudits limits the partitions that a node audits at once. Small partitions mostly wait for answers.
 	maxAudits = 64
+	// maxTierAudits replaces it on a node with a storage tier, which has the memory to read ahead for only a few scans.
+	maxTierAudits = 1
 	// pacedSteps limits the steps of one turn, because the cost of a range is known only afterwards.
 	pacedSteps = 4
 	// auditTries is how often in a row a range may fail before the pass is put off, and auditRetry is the pause after a failure.
@@ -50,6 +52,8 @@ type AuditOptions struct {
 	CheckCounts func(ctx context.Context, partition int, pace func(bytes int)) (wrong int, err error)
 	// JournalOutgrown reports whether a partition's journal is larger than its rows.
 	JournalOutgrown func(ctx context.Context, partition int) bool
+	// TierOutage is that of cluster.Options. Audits pause during an outage.
+	TierOutage func() error
 }
 
 // Auditor schedules the audits of the partitions whose primary this node is. The Repairer does the node's part in each range.
@@ -211,12 +215,19 @@ func (a *Auditor) add(t *auditTask) {
 // turn takes the first tasks one step further, as far as the rate allows.
 func (a *Auditor) turn(now time.Time) {
 	a.takeRequests()
+	atOnce := maxAudits
+	if a.o.TierOutage != nil {
+		if a.o.TierOutage() != nil {
+			return
+		}
+		atOnce = maxTierAudits
+	}
 	a.limit.setRate(a.o.Rate())
 	steps := pacedSteps
 	if a.limit.wait(now) > 0 {
 		steps = 0
 	}
-	for _, t := range a.tasks[:min(len(a.tasks), maxAudits)] {
+	for _, t := range a.tasks[:min(len(a.tasks), atOnce)] {
 		s, ended := dynamo.AuditStatus{}, true // if the partition is not served
 		a.node.Lock(t.partition, func(p Partition) {
 			s = p.Core().Audit.Status()

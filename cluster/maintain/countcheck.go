@@ -2,11 +2,17 @@ package maintain
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/rondokv/rondo/engine/object"
 )
+
+// tierPause is the pause before work is repeated that the storage tier has failed.
+const tierPause = 5 * time.Second
 
 // countChecker compares the stored counts of partitions with their rows. Each owner does that after an audit. A standalone node has no
 // replicas to compare, so this is all of its audit.
@@ -89,7 +95,10 @@ func (c *countChecker) checkNext(ctx context.Context, pace func(int)) {
 		return
 	}
 	wrong, err := c.o.CheckCounts(ctx, queue[0], pace)
-	if err != nil && ctx.Err() == nil {
+	again := errors.Is(err, object.ErrUnreachable)
+	if again {
+		awaitTier(ctx, c.o.TierOutage)
+	} else if err != nil && ctx.Err() == nil {
 		c.log.Warn("the audit could not count the keys of a partition", "partition", queue[0], "error", err)
 	}
 	if wrong > 0 {
@@ -98,7 +107,17 @@ func (c *countChecker) checkNext(ctx context.Context, pace func(int)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queue, c.wrong = c.queue[1:], c.wrong+uint64(wrong)
+	if again {
+		c.addLocked(queue[0])
+	}
 	c.wake.send()
+}
+
+// awaitTier pauses after a failed read from a storage tier, until there is no outage. outage may be nil.
+func awaitTier(ctx context.Context, outage func() error) {
+	for down := true; down && ctx.Err() == nil; down = outage != nil && outage() != nil {
+		sleep(ctx, tierPause)
+	}
 }
 
 // sleep returns after a time, or when ctx ends.

@@ -26,7 +26,8 @@ const (
 // damage is a damaged span of keys, and the comparison that has found it last.
 type damage struct {
 	object.Span
-	pass uint64
+	pass      uint64
+	notBefore time.Time // of the next try to replace it
 }
 
 // Files are the files of a store.
@@ -54,6 +55,11 @@ type ScrubOptions struct {
 	Heal func(object.Span) (done bool, err error)
 	// Lost returns how many partitions have rows that are being fetched.
 	Lost func() uint64
+	// Rows are the rows in Files; nil: the node does not answer ask.Readable.
+	Rows object.Rows
+	// TierOutage is that of cluster.Options. With a tier, Heal is called only for rows that all other owners can read, unless AcceptDataLoss is set.
+	TierOutage     func() error
+	AcceptDataLoss bool
 }
 
 // Scrubber looks for damaged rows, and has them replaced.
@@ -62,7 +68,10 @@ type Scrubber struct {
 	wake signal // a scrub was requested
 	heal signal // damage was found
 
+	witness   witness
 	lastError string // not logged again; used by runHealer only
+
+	healing sync.Mutex // keeps spans in damaged while they are being cut out: see witness
 
 	mu      sync.Mutex // taken with a partition's mutex held
 	now     Scrub
@@ -74,7 +83,11 @@ type Scrubber struct {
 // NewScrubber returns a Scrubber, which answers ask.Scrub.
 func NewScrubber(o ScrubOptions) *Scrubber {
 	s := &Scrubber{o: o, wake: newSignal(), heal: newSignal()}
+	s.witness = witness{o: &s.o, damaged: s.hasDamage}
 	o.Asks.Handle(ask.Scrub, s.answer)
+	if o.Rows != nil {
+		o.Asks.Handle(ask.Readable, s.witness.answer)
+	}
 	return s
 }
 
@@ -127,6 +140,8 @@ func (s *Scrubber) Run(ctx context.Context) {
 
 // ended takes note of the end of a comparison. What was damaged before and was not found again is gone.
 func (s *Scrubber) ended(err error) {
+	s.healing.Lock()
+	defer s.healing.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now.Running = false
@@ -149,7 +164,7 @@ func (s *Scrubber) Found(span object.Span) {
 		}
 		return false
 	})
-	s.damaged = append(s.damaged, damage{span, s.pass})
+	s.damaged = append(s.damaged, damage{Span: span, pass: s.pass})
 	s.mu.Unlock()
 	s.o.Logger.Error("damaged rows were found", "first", fmt.Sprintf("%.32x", span.Lo), "last", fmt.Sprintf("%.32x", span.Hi))
 	s.heal.send()
@@ -182,12 +197,14 @@ func (s *Scrubber) runHealer(ctx context.Context) {
 
 // healAll lets the damaged rows be replaced that other owners have.
 func (s *Scrubber) healAll() {
+	s.healing.Lock()
+	defer s.healing.Unlock()
 	s.mu.Lock()
 	damaged := slices.Clone(s.damaged)
 	s.mu.Unlock()
 	for _, d := range damaged {
 		span := d.Span
-		done, err := s.o.Heal(span)
+		done, err := s.healOne(d)
 		if err != nil && s.lastError != err.Error() {
 			s.lastError = err.Error()
 			s.o.Logger.Error("damaged rows cannot be replaced", "error", err)
@@ -199,6 +216,36 @@ func (s *Scrubber) healAll() {
 		s.damaged = slices.DeleteFunc(s.damaged, func(d damage) bool { return len(d.Without(span)) == 0 })
 		s.mu.Unlock()
 	}
+}
+
+// healOne has a span replaced, if that is safe and possible now.
+func (s *Scrubber) healOne(d damage) (done bool, err error) {
+	if s.o.TierOutage == nil || s.o.AcceptDataLoss {
+		return s.o.Heal(d.Span)
+	}
+	began := time.Now()
+	if began.Before(d.notBefore) {
+		return false, nil
+	}
+	err = s.witness.confirm(d.Span)
+	if err == nil {
+		done, err = s.o.Heal(d.Span)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range s.damaged {
+		if s.damaged[i].Has(d.Lo) {
+			s.damaged[i].notBefore = time.Now().Add(witnessRest * time.Since(began))
+		}
+	}
+	return done, err
+}
+
+// hasDamage reports whether this node may be about to cut out a part of a span.
+func (s *Scrubber) hasDamage(span object.Span) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.damaged, func(d damage) bool { _, some := d.Clip(span); return some })
 }
 
 // Healed counts a span whose rows were replaced.

@@ -104,6 +104,9 @@ func (c *State) openWithoutRing() error {
 		return nil
 	}
 	rows, err := c.store.HasRows()
+	if errors.Is(err, object.ErrUnreachable) { // only rows move to a storage tier
+		rows, err = true, nil
+	}
 	switch {
 	case err != nil:
 		return err

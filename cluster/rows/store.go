@@ -42,7 +42,8 @@ type Host interface {
 	// Standalone reports whether the ring has no other member, and OnlyReplica whether the partition has no other replica.
 	Standalone() bool
 	OnlyReplica() bool
-	// Corrupt reports rows that could not be read during a write. The write goes on without them.
+	// Corrupt reports rows that could not be read during a write. The write goes on without them, so the batch may have a wrong
+	// count or index. The host discards it, unless the rows are damaged for good.
 	Corrupt(object.KeyRef, error)
 }
 

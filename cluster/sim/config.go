@@ -51,6 +51,9 @@ type Config struct {
 	Power bool
 	// Disks makes the run use the register, fill several disks at once, and damage registers. It has no effect in a stable or calm run.
 	Disks bool
+
+	// Tier makes the run use the register, and makes reads fail for a while. It has no effect in a recovery, stable or calm run.
+	Tier bool
 	// Upgrade makes the run begin with the protocol of the previous release, also if its seed would not.
 	Upgrade bool
 }
@@ -84,6 +87,9 @@ func (c Config) String() string {
 	}
 	if c.Disks {
 		text += " -disks"
+	}
+	if c.Tier {
+		text += " -tier"
 	}
 	if c.Power {
 		text += " -power"

@@ -12,3 +12,14 @@ func TestFullDisksAndDamagedRegisters(t *testing.T) {
 		t.Errorf("%d registers were fetched, and %d batches used the reserve", all.refetched, all.reserved)
 	}
 }
+
+func TestOutagesOfATier(t *testing.T) {
+	var all Totals
+	for seed := uint64(1); seed <= 3; seed++ {
+		r := mustHold(t, seed, Config{Profile: ProfileChaos, Tier: true, Ops: 200, Spans: seed%3 == 0})
+		all.Add(&r.Totals)
+	}
+	if all.unreachable == 0 {
+		t.Error("no read has failed")
+	}
+}

@@ -93,10 +93,12 @@
 // which transactions at QUORUM move money, in one slot and in several. All nodes lose power at once during a transfer.
 // Each node loses its own number of unsynced batches, and some nodes return late. Three runs in ten keep the seed's other faults too.
 //
-// # Full disks and damaged registers
+// # Full disks, damaged registers and failed reads
 //
 // Two seeds in twenty above 300 have these faults beside their others; Config.Disks gives them to every seed. Several disks fill up at once, and
 // accept only the batches that may use the reserve. Peers learn of that late. Half of the crashes damage the node's registers.
+//
+// With Config.Tier, some or all reads of keys and elements fail for a while, on one node or on all. No seed has that fault by itself.
 //
 // # Rings that change
 //

@@ -13,6 +13,10 @@ import (
 
 // Get returns a row. In some runs it copies it into dst, so that a core which keeps rows beyond their time is found out.
 func (n *node) Get(dst, key []byte) ([]byte, error) {
+	failed := len(key) > object.ScanKeyLen && n.w.tier.fails(n, key) // the rows of databases stay local
+	if failed {
+		return nil, object.ErrUnreachable
+	}
 	row, err := n.store.Get(nil, key)
 	if row == nil || err != nil || !n.w.plan.copyRows {
 		return row, err
@@ -22,12 +26,12 @@ func (n *node) Get(dst, key []byte) ([]byte, error) {
 
 // Scan walks over rows.
 func (n *node) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return n.store.Scan(lo, hi, fn)
+	return n.w.tier.scan(n, n.store.Scan, object.Span{Lo: lo, Hi: hi}, fn)
 }
 
 // ScanBack walks over rows backward.
 func (n *node) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
-	return n.store.ScanBack(lo, hi, fn)
+	return n.w.tier.scan(n, n.store.ScanBack, object.Span{Lo: lo, Hi: hi}, fn)
 }
 
 // Now reads the clock.

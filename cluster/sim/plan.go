@@ -107,6 +107,7 @@ type plan struct {
 	homes     bool // transactions on hot keys of several slots go to a home
 	power     bool // see drawPower
 	disks     bool // see drawDisks
+	tier      bool // see drawTier
 	handovers bool // primaries change, though no node and no message is ever lost
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
@@ -128,7 +129,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	c = p.drawRecovery(seed, c)
 	p.drawMixed(seed, c)
 	c = p.drawPower(seed, c)
-	c = p.drawDisks(seed, c)
+	c = p.drawTier(p.drawDisks(seed, c))
 	p.emphasis = emphasis(r.pick([]int{8, 12, 18, 28, 8, 18, 48, 46}))
 	if p.profile != ProfileChaos {
 		p.emphasis = onNothing

@@ -349,6 +349,8 @@ func (w *world) outcomeOf(rec *record, err error) outcome {
 		return refused
 	case rec.leftToPrimary(err), w.plan.disks && (errors.Is(err, dynamo.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
 		return refused
+	case w.plan.tier && errors.Is(err, object.ErrUnreachable):
+		return refused
 	case errors.Is(err, errBroken), errors.As(err, &timeout), errors.As(err, &remote):
 		return unknown
 	case errors.As(err, &unavailable), errors.Is(err, dynamo.ErrOverloaded), errors.Is(err, errFull), errors.Is(err, dynamo.ErrClockCeiling):

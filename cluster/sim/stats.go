@@ -90,13 +90,14 @@ type Totals struct {
 	Spans                          [4]uint64 // transactions over several slots, by outcome
 	SpanAttempts, Doubts, Ambushes uint64
 
-	recoveries [recovery.Decisions]uint64
-	homes      [homeEvents]uint64
-	audits     uint64 // checks of I44
-	sickened   uint64 // faults of the kind faultSick
-	refetched  uint64 // damaged registers that were fetched
-	reserved   uint64 // batches that have used the reserve of a disk
-	once       uint64 // checks of I42 on writes that were evaluated more than once
+	recoveries  [recovery.Decisions]uint64
+	homes       [homeEvents]uint64
+	audits      uint64 // checks of I44
+	sickened    uint64 // faults of the kind faultSick
+	refetched   uint64 // damaged registers that were fetched
+	unreachable uint64 // reads that failed
+	reserved    uint64 // batches that have used the reserve of a disk
+	once        uint64 // checks of I42 on writes that were evaluated more than once
 
 	RingTotals
 
@@ -139,6 +140,7 @@ func (t *Totals) Add(o *Totals) {
 	t.audits += o.audits
 	t.sickened += o.sickened
 	t.refetched += o.refetched
+	t.unreachable += o.unreachable
 	t.reserved += o.reserved
 	t.Doubts += o.Doubts
 	t.Ambushes += o.Ambushes

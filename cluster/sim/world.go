@@ -24,6 +24,7 @@ const (
 // world is one run.
 type world struct {
 	disks *diskFaults // nil unless the plan has them
+	tier  *tierFaults // likewise
 
 	seed   uint64
 	plan   *plan
@@ -108,6 +109,9 @@ func newWorld(seed uint64, c Config) *world {
 	if w.plan.disks {
 		w.disks = &diskFaults{w: w, r: newRNG(seed, drawDisks)}
 	}
+	if w.plan.tier {
+		w.tier = &tierFaults{w: w, r: newRNG(seed, drawTier)}
+	}
 	w.totals.Runs = 1
 	w.totals.Profiles[w.plan.profile]++
 	return w
@@ -132,6 +136,7 @@ func (w *world) start() {
 	}
 	w.scheduleFaults()
 	w.disks.start()
+	w.tier.start()
 	w.scheduleRevivals()
 	w.scheduleSweeps()
 	w.scheduleOrders()

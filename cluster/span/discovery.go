@@ -66,7 +66,7 @@ func mayBeOfGuess(err error) bool {
 	_, unavailable := errors.AsType[*quorum.UnavailableError](err)
 	_, level := errors.AsType[*dynamo.KeyLevelError](err)
 	_, remote := errors.AsType[*dynamo.RemoteError](err)
-	return unavailable || level || remote || errors.Is(err, dynamo.ErrTooLarge) || errors.Is(err, object.ErrMemory)
+	return unavailable || level || remote || errors.Is(err, dynamo.ErrTooLarge) || errors.Is(err, object.ErrMemory) || errors.Is(err, object.ErrUnreachable)
 }
 
 // listEnds returns the encoded references to n elements at each end of a list. A key of another type has no elements there.

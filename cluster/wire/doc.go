@@ -59,6 +59,7 @@
 //	NoHint       Read       the fallback holds no hint of the keys, so its answer counts for nothing
 //	NotCopied    Read       a new owner that has not begun to copy the partition: it will hold what the old owners hold
 //	Locked       Read Write the rows do not count, because of a transaction or a higher ballot; those of a Write are stored
+//	Unreachable  Read Forward Ask: like Unable, because the storage tier does not answer
 //	Unavailable  Forward    nothing was stored anywhere; Count says how many replicas there were of how many needed
 //	Timeout      Forward    the outcome is unknown; Count says how many had acknowledged
 //	Level Error  Forward    refused, nothing was stored; Body is the text of the error

@@ -65,5 +65,7 @@ const (
 	StatusMany
 	// StatusLocked: the node's rows do not count, because of a transaction or a higher ballot. See Guard. The rows of a Write are stored.
 	StatusLocked
+	// StatusUnreachable: like StatusUnable, because the row is in a storage tier that does not answer. It needs feature level 3.
+	StatusUnreachable
 	statusEnd // one past the last
 )

@@ -20,6 +20,7 @@ var statusNames = [statusEnd]string{
 	StatusNotCopied:   "NotCopied",
 	StatusMany:        "Many",
 	StatusLocked:      "Locked",
+	StatusUnreachable: "Unreachable",
 }
 
 // String returns the status's name, for people.

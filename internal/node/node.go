@@ -322,6 +322,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Usage:             n.meter.Usage,
 		Now:               wallClock(),
 		Disk:              engine.Warmer{Store: n.store},
+		TierOutage:        tierOutage(n.store),
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
 	var core atomic.Pointer[cluster.Node]

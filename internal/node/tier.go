@@ -36,3 +36,11 @@ func (n *Node) closeEraser() {
 	}
 	n.eraser.Close()
 }
+
+// tierOutage returns cluster.Options.TierOutage.
+func tierOutage(store *engine.Store) func() error {
+	if t := engine.TierOf(store); t != nil {
+		return t.Outage
+	}
+	return nil
+}

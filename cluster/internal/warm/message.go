@@ -4,17 +4,19 @@ import (
 	"hash/crc32"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// lane names messages that keep their order: those of a key, of a partition's register, or of a slot's two-phase commits.
+// lane names messages that keep their order: those of a key, of a partition's register or scans, or of a slot's two-phase commits.
 // Keys that share a lane by chance only wait longer.
 type lane uint64
 
 const (
 	registerLanes lane = 1 << 32
 	stepLanes     lane = 2 << 32
+	scanLanes     lane = 3 << 32
 
 	// maxParsed limits the forwarded operations that a link's reader parses for their keys, in bytes.
 	maxParsed = 64 << 10
@@ -58,6 +60,21 @@ func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
 		}
 	case *wire.Forward:
 		r.addForward(m, to)
+	}
+}
+
+// addScan adds the range that an audit or a copy will read. The lane keeps the reads of a partition sequential.
+func (r *Rows) addScan(m wire.Message) {
+	switch m := m.(type) {
+	case *wire.Fetch:
+		r.span = object.Span{Lo: m.From, Hi: m.To}
+	case *wire.Compare:
+		if q, err := audit.ParseQuestion(m.Body); err == nil {
+			r.span = object.Span{Lo: q.From, Hi: q.End()}
+		}
+	}
+	if r.span.Lo != nil {
+		r.follow(scanLanes | lane(m.Head().Partition))
 	}
 }
 

@@ -18,6 +18,8 @@ const (
 	minMessageBytes = 4 << 10
 	// hungAfter is how long no read may end before the disk counts as hung.
 	hungAfter = time.Second
+	// tierHungAfter outlasts a read from a hanging tier, which fails by itself. All nodes may share the tier, and must not all look dead.
+	tierHungAfter = 15 * time.Second
 )
 
 // Pool holds the messages of peers whose rows are on the disk, and the later messages of their keys.
@@ -66,10 +68,12 @@ func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, st
 	r.addMessage(m, parser)
 	if storeBusy {
 		r.keys = r.keys[:0]
+	} else if p.warmer.Tiered() {
+		r.addScan(m)
 	}
 	p.warmer.left.Add(-1)
 	p.warmer.fetch(r)
-	taken := (len(r.keys) > 0 || p.bytes.Load() > 0) && p.add(from, m, r)
+	taken := (r.pending() || p.bytes.Load() > 0) && p.add(from, m, r)
 	if !taken {
 		p.warmer.release(r)
 	}
@@ -79,10 +83,10 @@ func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, st
 func (p *Pool) add(from object.NodeID, m wire.Message, r *Rows) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(r.keys) == 0 && !p.followsLocked(r) {
+	if !r.pending() && !p.followsLocked(r) {
 		return false
 	}
-	for p.bytes.Load() >= maxPoolBytes || p.reading > 0 && time.Since(p.readAt) > hungAfter {
+	for p.bytes.Load() >= maxPoolBytes || p.hungLocked() {
 		p.progress.Wait()
 	}
 	size, _ := wire.Size(m) // there is no error: the message came in a frame
@@ -99,6 +103,14 @@ func (p *Pool) add(from object.NodeID, m wire.Message, r *Rows) bool {
 		p.queueLocked(j)
 	}
 	return true
+}
+
+func (p *Pool) hungLocked() bool {
+	limit := hungAfter
+	if p.warmer.Tiered() {
+		limit = tierHungAfter
+	}
+	return p.reading > 0 && time.Since(p.readAt) > limit
 }
 
 func (p *Pool) followsLocked(r *Rows) bool {

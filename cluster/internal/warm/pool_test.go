@@ -93,6 +93,37 @@ func TestFullPoolOrHungDiskStopsTheReader(t *testing.T) {
 	}
 }
 
+// hangingTier has rows whose scans wait until it is closed.
+type hangingTier struct {
+	object.Rows
+	open chan struct{}
+}
+
+func (h hangingTier) Scan(_, _ []byte, _ func(key, row []byte) bool) error {
+	<-h.open
+	return object.ErrUnreachable
+}
+
+func TestHangingTierDoesNotStopTheReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := &blockedDisk{open: make(chan struct{})}
+		w := New(disk, object.Secret{})
+		w.UseTier(hangingTier{open: disk.open})
+		var running sync.WaitGroup
+		var delivered atomic.Int64
+		p := NewPool(w, &running, func(object.NodeID, wire.Message) { delivered.Add(1) })
+		for _, m := range []wire.Message{&wire.Fetch{From: []byte("a"), To: []byte("b")}, write("cold")} {
+			taken := p.Active() && p.Take(2, m, nil, false)
+			<-time.After(5 * hungAfter)
+			if !taken || delivered.Load() != 0 {
+				t.Errorf("a %T does not wait for its rows", m)
+			}
+		}
+		close(disk.open)
+		running.Wait()
+	})
+}
+
 func TestWarmingEndsWithoutMisses(t *testing.T) {
 	disk := &blockedDisk{open: make(chan struct{})}
 	close(disk.open)

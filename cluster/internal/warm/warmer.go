@@ -32,6 +32,7 @@ const (
 type Warmer struct {
 	disk   Disk
 	secret object.Secret
+	tiered object.Rows // nil without a storage tier
 
 	misses atomic.Int64 // of the disk, when Cold last looked
 	left   atomic.Int64 // operations until the node counts as warm
@@ -41,7 +42,13 @@ type Warmer struct {
 // New returns a Warmer. With a nil disk it is never cold.
 func New(disk Disk, secret object.Secret) *Warmer { return &Warmer{disk: disk, secret: secret} }
 
-// Cold reports whether reads have lately waited for the disk. Only then is warming worth its cost.
+// UseTier says that some rows of a store are in a storage tier. Call it before any other method.
+func (w *Warmer) UseTier(store object.Rows) { w.tiered = store }
+
+// Tiered reports whether UseTier was called.
+func (w *Warmer) Tiered() bool { return w.tiered != nil }
+
+// Cold reports whether reads have lately waited for the disk, or may wait for a tier. Only then is warming worth its cost.
 func (w *Warmer) Cold() bool {
 	if w.disk == nil {
 		return false
@@ -50,7 +57,7 @@ func (w *Warmer) Cold() bool {
 		w.misses.Store(misses)
 		w.left.Store(coolAfter)
 	}
-	return w.left.Load() > 0
+	return w.left.Load() > 0 || w.Tiered()
 }
 
 // WatchScan is that of the Disk. REQUIRES: Cold has returned true.
@@ -66,6 +73,7 @@ func (w *Warmer) Rows() *Rows {
 
 func (w *Warmer) release(r *Rows) {
 	r.keys, r.bytes, r.lanes, r.ordered = r.keys[:0], r.bytes[:0], r.lanes[:0], false
+	r.span = object.Span{}
 	w.idle.Put(r)
 }
 
@@ -90,7 +98,20 @@ func (w *Warmer) fetch(r *Rows) {
 	r.keys = pending
 }
 
+// WaitForSpan returns when as many rows of a span are in memory as one step of a comparison reads. REQUIRES: Tiered.
+func (w *Warmer) WaitForSpan(span object.Span) {
+	rows, bytes := 0, 0
+	_ = w.tiered.Scan(span.Lo, span.Hi, func(key, row []byte) bool { // the step will meet an error again
+		more := rows < maxRows && bytes < maxBytes
+		rows, bytes = rows+1, bytes+len(key)+len(row)
+		return more
+	})
+}
+
 func (w *Warmer) warm(r *Rows) {
+	if r.span.Lo != nil {
+		w.WaitForSpan(r.span)
+	}
 	for _, key := range r.keys {
 		if waited := w.disk.Warm(key); waited {
 			w.left.Store(coolAfter)
@@ -103,6 +124,7 @@ type Rows struct {
 	secret object.Secret
 	keys   [][]byte // into bytes
 	bytes  []byte
+	span   object.Span // that a message will scan
 
 	ordered bool // the rows are those of a message, so lanes is filled
 	lanes   []lane
@@ -119,6 +141,12 @@ func (r *Rows) Add(slot object.Slot, ref object.KeyRef, sub []byte) {
 		r.keys = append(r.keys, r.bytes[start:])
 	}
 }
+
+// AddKey adds a row by its engine key, which must stay valid until Wait returns.
+func (r *Rows) AddKey(key []byte) { r.keys = append(r.keys, key) }
+
+// pending reports whether anything is left to wait for.
+func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil }
 
 // AddOp adds the rows that an operation names, and the keys that a script declares.
 func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {

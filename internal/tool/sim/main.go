@@ -52,6 +52,7 @@ func parse(args []string) (o options, err error) {
 	f.BoolVar(&o.config.Spans, "spans", false, "every seed has transactions over several slots")
 	f.BoolVar(&o.config.Upgrade, "upgrade", false, "every seed begins with the protocol of the previous release, and switches node by node")
 	f.BoolVar(&o.config.Mixed, "mixed", false, "every seed mixes transactions over several slots with flushes, expiry, pages and weak writes")
+	f.BoolVar(&o.config.Tier, "tier", false, "in every seed, reads fail for a while on one node or on all, as in an outage of a storage tier")
 	f.BoolVar(&o.config.Disks, "disks", false, "in every seed, several disks fill up at once, and registers are damaged")
 	f.BoolVar(&o.config.Power, "power", false, "in every seed, all nodes lose power during transfers")
 	f.BoolVar(&o.config.Recovery, "recovery", false, "in every seed, primaries fail during writes and the writes are recovered")

@@ -61,7 +61,7 @@ func (x *Executor) Fail(t *Step, err error) Result {
 	case errors.Is(err, errGivenUp):
 		counts.Unavailable.Add(1)
 		return failure(errGivenUp, NotStored)
-	case unavailable:
+	case unavailable, errors.Is(err, object.ErrUnreachable):
 		counts.Unavailable.Add(1)
 	case timeout:
 		counts.Timeouts.Add(1)
@@ -133,7 +133,9 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 	case errors.Is(err, cluster.ErrClockCeiling):
 		return errClockCeiling, true
 	case errors.Is(err, cluster.ErrDiskFull):
-		return diskFullText(err, storeError), true
+		return storeText(err, storeError, resp.ErrDiskFull), true
+	case errors.Is(err, object.ErrUnreachable):
+		return storeText(err, storeError, resp.ErrTierUnreachable), true
 	case errors.Is(err, cluster.ErrTooLarge):
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):
@@ -150,14 +152,14 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 	return storeError(err)
 }
 
-// diskFullText prefers the text of storeError, which can name the full nodes.
-func diskFullText(err error, storeError func(error) (resp.Error, bool)) resp.Error {
+// storeText prefers the text of storeError, which can name the affected nodes.
+func storeText(err error, storeError func(error) (resp.Error, bool), otherwise resp.Error) resp.Error {
 	if storeError != nil {
 		if text, ok := storeError(err); ok {
 			return text
 		}
 	}
-	return resp.ErrDiskFull
+	return otherwise
 }
 
 // remoteError returns the error that came from the node that ran the operation. If it was no reply for clients, it gets the code

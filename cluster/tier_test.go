@@ -1,0 +1,113 @@
+package cluster
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+func withTier(o *Options) {
+	o.TierOutage, o.Upgraded = func() error { return nil }, func() bool { return true }
+}
+
+func spanOfKey(name string) object.Span {
+	key := object.AppendRowKey(nil, object.Secret{K0: 1, K1: 2}, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
+	return object.Span{Lo: key, Hi: object.KeyEnd(key)}
+}
+
+func (b *brittle) set(list *[]object.Span, spans ...object.Span) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	*list = spans
+}
+
+// TestColdKeysInAnOutage tries each set of nodes without their tier, and each node as the client's node.
+func TestColdKeysInAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 4, 3, withTier)
+		c.must(0, "SET cold v", quorum.All, "OK")
+		owns := func(n *Node) bool { return n.counts.Keys(0) > 0 }
+		for down := range 1 << len(c.nodes) {
+			readable := 0
+			for i, b := range c.stores {
+				b.set(&b.unreachable, slices.Repeat([]object.Span{spanOfKey("cold")}, down>>i&1)...)
+				readable += one(down>>i&1 == 0 && owns(c.nodes[i]))
+			}
+			for i := range c.nodes {
+				c.checkCold(i, readable)
+			}
+		}
+		for _, n := range c.nodes {
+			if got := n.Stats().Corrupt; got != 0 {
+				t.Errorf("the outage was counted as damage %d times", got)
+			}
+		}
+	})
+}
+
+func (c *town) checkCold(node, readable int) {
+	c.t.Helper()
+	for less, level := range []quorum.Level{quorum.One, quorum.Quorum, quorum.All} {
+		got, err := c.run(node, "GET cold", level)
+		if readable > less && (got != "v" || err != nil) || readable <= less && !errors.Is(err, object.ErrUnreachable) {
+			c.t.Errorf("GET at %v on node %d, with %d readable replicas: %q, %v", level, node, readable, got, err)
+		}
+	}
+	keys := 0
+	err := c.nodes[node].Keyspace().Keys(keyspace.All, 0, func([]byte) bool { keys++; return true })
+	if readable > 1 && err != nil || err == nil && keys != 1 || err != nil && !errors.Is(err, object.ErrUnreachable) {
+		c.t.Errorf("KEYS on node %d, with %d readable replicas: %d keys, %v", node, readable, keys, err)
+	}
+}
+
+func TestSharedDamageIsNotCutOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 3, 3, withTier)
+		c.must(0, "SET cold v", quorum.All, "OK")
+		span, a, b := spanOfKey("cold"), c.stores[0], c.stores[1]
+		expect := func(when string, healed uint64) {
+			<-time.After(10 * time.Second)
+			if s := c.nodes[0].scrubber.Status(); s.Healed != healed || s.Lost != 0 || s.Damaged != 1-healed {
+				t.Fatalf("%s: %+v", when, s)
+			}
+		}
+		a.set(&a.damaged, span)
+		b.set(&b.unreachable, span)
+		c.nodes[0].scrubber.Request()
+		expect("another owner has an outage", 0)
+		b.set(&b.damaged, span)
+		b.set(&b.unreachable)
+		expect("it has damage that it has not noticed", 0)
+		c.nodes[1].scrubber.Request()
+		expect("it has noticed the damage", 0)
+		a.set(&a.damaged)
+		b.set(&b.damaged)
+		expect("the objects are restored, and both owners still want to cut", 0)
+		c.nodes[1].scrubber.Request()
+		expect("the other owner has found its rows intact", 1)
+		c.must(0, "GET cold", quorum.All, "v")
+	})
+}
+
+func TestExpiryEntriesOutlastAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTown(t, 1, 1, withTier)
+		c.must(0, "SETEX cold v", quorum.One, "OK")
+		c.must(0, "SETEX local v", quorum.One, "OK")
+		synctest.Wait()
+		b, due := c.stores[0], c.nodes[0].expirer.due
+		b.set(&b.unreachable, spanOfKey("cold"))
+		for want := 1; want <= 2; want++ {
+			if rows, _, err := due.find(int64(want)<<46, 10); len(rows) != want || err != nil {
+				t.Errorf("%d rows are due, want %d: %v", len(rows), want, err)
+			}
+			b.set(&b.unreachable)
+		}
+	})
+}
