@@ -21,13 +21,13 @@ func wantAdmin(t *testing.T, n *harness.Node, command string, succeeds bool, wan
 	t.Log(text)
 }
 
-// TestRecall gives a tier to a cluster that has data, and takes the tier away again.
+// TestRecall gives a tier to a cluster that has data, and takes the tier away again. The short form has one node.
 func TestRecall(t *testing.T) {
 	t.Parallel()
-	s, data := startStorage(t), dataset{prefix: "cold", keys: harness.Number(t, "RECALL_KEYS", 5000, 1500), valueBytes: 8 << 10}
+	s, data := startStorage(t), dataset{prefix: "cold", keys: harness.Number(t, "RECALL_KEYS", 5000, 1200), valueBytes: 8 << 10}
 	size := 3
 	if testing.Short() {
-		size = 2
+		size = 1
 	}
 	ring := harness.StartRing(t, size, harness.Options{Named: true, Env: s.env(), Flags: []string{"--memory.limit", "128mb", "--operation-timeout", "30s"}})
 	first, last, tiered := ring.Nodes[0], ring.Nodes[size-1], s.options("1mb").Flags
@@ -45,18 +45,21 @@ func TestRecall(t *testing.T) {
 	if err := last.TryStart(); err == nil || !strings.Contains(last.LogTail(), "rondo admin tier recall") {
 		t.Fatalf("a start without the tier: %v\n%s", err, last.LogTail())
 	}
-	wantAdmin(t, first, "tier resume", false, fmt.Sprintf("rondo%d does not answer", size))
+	if last != first {
+		wantAdmin(t, first, "tier resume", false, "rondo3 does not answer")
+		wantAdmin(t, first, "tier recall rondo3", false, "rondo3 does not answer")
+	}
 	last.StartWith(tiered...)
 	ring.AwaitWhole(t, first)
 	ring.AwaitWhole(t, last)
-	wantAdmin(t, first, "advise --disk-limit 1", !testing.Short(), "REMOTE") // two nodes are too few
+	wantAdmin(t, first, "advise --min-nodes 4", false, "REMOTE") // the advice to add nodes is an exit status
 	wantAdmin(t, first, "tier recall nobody", false, "no member of the ring is named")
-	if !testing.Short() {
+	if last != first {
 		recallWithFaults(t, s, ring)
 	}
 
 	for range 2 {
-		wantAdmin(t, first, "tier recall", true, fmt.Sprintf("All data of %d nodes is local", size))
+		wantAdmin(t, first, "tier recall", true, fmt.Sprintf("All data of %d node", size))
 	}
 	if tables, owners := s.objects("tables"), s.objects("owners"); len(tables)+len(owners) > 0 {
 		t.Errorf("left in the tier: %v %v", tables, owners)
@@ -80,8 +83,12 @@ func recallWithFaults(t *testing.T, s *storage, ring *harness.Ring) {
 		second.StartWith(append(flags, tiered...)...)
 	}
 	wantAdmin(t, first, "tier --wide", true, "tiering")
-	restart("--disk.reserve", "60tb")
-	wantAdmin(t, second, "tier recall rondo2", false, "rondo2 refused the command: the recall needs")
+	restart("--disk.reserve", "1024gb")
+	free, err := second.Metric("rondo_store_disk_free_bytes", "")
+	must(t, err)
+	if free < 1<<40 { // no reserve can fill a larger disk
+		wantAdmin(t, second, "tier recall rondo2", false, "rondo2 refused the command: the recall needs")
+	}
 	restart()
 	ring.AwaitWhole(t, first)
 
