@@ -38,7 +38,7 @@ func (api *API) getTier(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	operator := sync.OnceValue(func() bool { return r.Header.Get(adminapi.Header) != "" && api.callerOf(r).check(toOperate) == nil })
-	status := api.askTiers(n.member, tierQuestion{})
+	status := api.tiers().ask(n.member, tierQuestion{})
 	for i, node := range status.Nodes {
 		if node.Cause != "" && !operator() {
 			status.Nodes[i].Cause = "to see the cause, read the node's log or give --password"
@@ -60,32 +60,46 @@ func (api *API) postTier(w http.ResponseWriter, r *http.Request) {
 	}
 	q := tierQuestion{Change: true, Recall: r.URL.Path == adminapi.TierRecallPath}
 	if request.Node != "" {
-		id, err := api.nodeNamed(n.member, request.Node)
+		id, err := api.tiers().nodeNamed(n.member, request.Node)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
 		q.Node = member.HexID(id)
 	}
-	writeJSON(w, api.askTiers(n.member, q))
+	writeJSON(w, api.tiers().ask(n.member, q))
 }
 
+// AnswerTier answers ask.Tier.
+func (api *API) AnswerTier(_ object.NodeID, body []byte) ([]byte, error) {
+	var q tierQuestion
+	if err := json.Unmarshal(body, &q); err != nil {
+		return nil, fmt.Errorf("question about the tier: %w", err)
+	}
+	return json.Marshal(api.tiers().answer(q))
+}
+
+// tierControl reads and changes the tiers of this node and of the other members. It knows no HTTP.
+type tierControl struct{ node *Options }
+
+func (api *API) tiers() tierControl { return tierControl{&api.node} }
+
 // nodeNamed finds a member. m is nil on a node without a ring.
-func (api *API) nodeNamed(m *member.Membership, name string) (object.NodeID, error) {
+func (c tierControl) nodeNamed(m *member.Membership, name string) (object.NodeID, error) {
 	if m != nil {
 		id, err := memberNamed(m, m.Gossip().View(), name, true)
 		return object.NodeID(id), err
 	}
-	id, _, _ := api.node.Store.Identity()
-	if !isNamed(name, id, api.node.Description.Name, api.node.Description.Admin, api.node.Advertise, api.node.Forward) {
+	id, _, _ := c.node.Store.Identity()
+	if !isNamed(name, id, c.node.Description.Name, c.node.Description.Admin, c.node.Advertise, c.node.Forward) {
 		return 0, fmt.Errorf("%w %q: this node is standalone, so leave the name out", errNoMember, name)
 	}
 	return id, nil
 }
 
-// askTiers returns the answers of the nodes that a question concerns. m is nil on a node without a ring.
-func (api *API) askTiers(m *member.Membership, q tierQuestion) adminapi.TierStatus {
-	own := api.ownTier(q)
+// ask returns the answers of the nodes that a question concerns. m is nil on a node without a ring.
+func (c tierControl) ask(m *member.Membership, q tierQuestion) adminapi.TierStatus {
+	own := c.answer(q)
 	if m == nil {
 		return adminapi.TierStatus{Nodes: []adminapi.NodeTier{own}}
 	}
@@ -104,25 +118,16 @@ func (api *API) askTiers(m *member.Membership, q tierQuestion) adminapi.TierStat
 	return adminapi.TierStatus{Nodes: slices.DeleteFunc(nodes, func(n adminapi.NodeTier) bool { return !q.concerns(n.Node) })}
 }
 
-// AnswerTier answers ask.Tier.
-func (api *API) AnswerTier(_ object.NodeID, body []byte) ([]byte, error) {
-	var q tierQuestion
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, fmt.Errorf("question about the tier: %w", err)
-	}
-	return json.Marshal(api.ownTier(q))
-}
-
-// ownTier carries out a question on this node.
-func (api *API) ownTier(q tierQuestion) adminapi.NodeTier {
-	id, _, _ := api.node.Store.Identity()
-	n := adminapi.NodeTier{Node: member.HexID(id), Name: api.node.Description.Name, Tier: adminapi.Tier{State: adminapi.TierOff}}
-	t := engine.TierOf(api.node.Store)
+// answer carries out a question on this node.
+func (c tierControl) answer(q tierQuestion) adminapi.NodeTier {
+	id, _, _ := c.node.Store.Identity()
+	n := adminapi.NodeTier{Node: member.HexID(id), Name: c.node.Description.Name, Tier: adminapi.Tier{State: adminapi.TierOff}}
+	t := engine.TierOf(c.node.Store)
 	if t == nil {
 		return n
 	}
 	if q.Change && q.concerns(n.Node) {
-		if err := api.setRecall(t, q.Recall); err != nil {
+		if err := c.setRecall(t, q.Recall); err != nil {
 			n.Refusal = err.Error()
 		}
 	}
@@ -130,20 +135,20 @@ func (api *API) ownTier(q tierQuestion) adminapi.NodeTier {
 	return n
 }
 
-func (api *API) setRecall(t *tier.Tier, on bool) error {
+func (c tierControl) setRecall(t *tier.Tier, on bool) error {
 	s := t.Status()
 	if s.Recalling == on {
 		return nil
 	}
 	if on {
-		if err := checkRecallSpace(s.RemoteBytes, api.node.Store.Metrics()); err != nil {
+		if err := checkRecallSpace(s.RemoteBytes, c.node.Store.Metrics()); err != nil {
 			return err
 		}
 	}
 	if err := t.SetRecall(on); err != nil {
 		return err
 	}
-	api.node.Log.Info("an admin command has changed the mode of the tier", "recall", on, "remote_bytes", s.RemoteBytes)
+	c.node.Log.Info("an admin command has changed the mode of the tier", "recall", on, "remote_bytes", s.RemoteBytes)
 	return nil
 }
 
