@@ -5,12 +5,14 @@ package tiers
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -40,7 +42,7 @@ func TestLargeNode(t *testing.T) {
 	local := d.bytes() / 10
 	n := largeNode{harness.StartRondo(t, s.options(strconv.FormatInt(local, 10), "--memory.limit", "1gb")), t, d, s.proxy}
 	n.phase("load", func() {
-		order := bySlot(d)
+		order := slices.Concat(bySlot(d)...) // in a random order, compactions would send the data through the tier several times
 		d.loadInOrder(t, n.Forward, func(i int) int { return order[i] })
 		awaitRemote(t, n.Node, d.bytes()-local)
 	})
@@ -48,20 +50,68 @@ func TestLargeNode(t *testing.T) {
 		n.Kill()
 		n.Start()
 	})
-	n.phase("samples", func() { d.sample(t, n.Forward, harness.Number(t, "SAMPLES", 1_000_000, 0), 200) })
+	samples := harness.Number(t, "SAMPLES", 1_000_000, 0)
+	n.phase("keys of random slots", func() { n.sampleSlots(samples) })
+	n.phase("scattered keys", func() { d.sample(t, n.Forward, samples/25, 64) })
 	await(t, "the tables and the cache are within the limit", func() bool { return n.diskUse("*.sst")+n.diskUse("cache-*") <= local })
 	n.phase("single reads", n.countReads)
 	n.phase("cached beside cold", n.timeCachedKeys)
 }
 
-// bySlot returns the keys in the order of their slots. In a random order, compactions would send the data through the tier several times.
-func bySlot(d dataset) []int {
+// bySlot returns the keys of each slot.
+func bySlot(d dataset) [][]int {
 	slots := make([][]int, 16384)
 	for i := range d.keys {
 		slot := harness.SlotOf(d.key(i))
 		slots[slot] = append(slots[slot], i)
 	}
-	return slices.Concat(slots...)
+	return slots
+}
+
+// sampleSlots compares all keys of random slots, until there are enough. Neighbouring keys share requests, which makes a large sample affordable.
+func (n largeNode) sampleSlots(keys int) {
+	slots := bySlot(n.data)
+	chosen := make(chan int, len(slots))
+	for _, slot := range rand.Perm(len(slots)) {
+		if keys > 0 {
+			chosen <- slot
+			keys -= len(slots[slot])
+		}
+	}
+	close(chosen)
+	errs := make([]error, 10)
+	var readers sync.WaitGroup
+	for r := range errs {
+		c := harness.Dial(n.t, n.Clients)
+		readers.Go(func() {
+			for slot := range chosen {
+				if errs[r] == nil {
+					errs[r] = n.checkSlot(c, slot, len(slots[slot]))
+				}
+			}
+		})
+	}
+	readers.Wait()
+	must(n.t, errors.Join(errs...))
+}
+
+// checkSlot lists a slot, and reads its keys in that order.
+func (n largeNode) checkSlot(c *harness.Conn, slot, want int) error {
+	err := c.Send(harness.AppendCommand(nil, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), strconv.Itoa(want+1)))
+	if err != nil {
+		return err
+	}
+	reply, err := c.Receive()
+	listing, seen := string(reply), map[int]bool{}
+	for line := range strings.FieldsSeq(listing) {
+		if i, notKey := strconv.Atoi(strings.TrimPrefix(line, n.data.prefix+":")); notKey == nil && err == nil {
+			seen[i], err = true, n.data.get(c, i)
+		}
+	}
+	if err == nil && len(seen) != want {
+		return fmt.Errorf("slot %d has %d keys, want %d: %.200q", slot, len(seen), want, listing)
+	}
+	return err
 }
 
 func (n largeNode) phase(name string, work func()) {
