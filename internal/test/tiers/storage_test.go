@@ -23,6 +23,7 @@ type storage struct {
 	s3     *harness.S3 // nil for a directory
 	prefix string      // in the bucket, with a final slash
 	dir    string      // the real directory; location leads there through a link
+	wiped  []string    // store ids
 }
 
 // startStorage returns an empty location. SeaweedFS takes 17 seconds to start, so subtests should share it: see another.
@@ -137,6 +138,9 @@ func (s *storage) remove(key string) {
 // wipe deletes all tables and owner records.
 func (s *storage) wipe() {
 	s.t.Helper()
+	for key := range s.objects("owners") {
+		s.wiped = append(s.wiped, filepath.Base(key))
+	}
 	for _, dir := range []string{"owners", "tables"} {
 		for key := range s.objects(dir) {
 			s.remove(key)
