@@ -33,7 +33,7 @@ func (p *Partition) Begin(now Time, r *Request) {
 	p.out.current.req = r
 	r.Finished, r.Err, r.Seq, r.passes, r.pages, r.afterMissing = false, nil, 0, 0, nil, 0
 	r.register, r.readLocks, r.unbatched, r.age, r.slack = plainly, false, false, object.Stamp{}, 0
-	r.byElements, r.weak = false, notWaited
+	r.byElements, r.weak, r.standsIn = false, notWaited, false
 	p.coord.begin(now, r)
 }
 
@@ -78,7 +78,7 @@ func (co *coordinator) begin(now Time, r *Request) {
 		return
 	}
 	switch forwarded := r.from.node != 0 && r.register != decidedHere; {
-	case r.atPrimary() && co.place.leads() && (first == co.place.self || forwarded):
+	case r.atPrimary() && co.place.leads() && (first == co.place.self || forwarded || r.standsIn):
 		co.runPrimary(now, r, &reads)
 	case first >= 0 && !forwarded:
 		co.forwarder.forward(now, r, co.place.ids[first])

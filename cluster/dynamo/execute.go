@@ -406,8 +406,8 @@ func (co *coordinator) runPrimary(now Time, r *Request, reads *object.ReadSet) {
 		co.forwarder.forward(now, r, c.primary)
 	case now < c.primaryUntil && c.primary == r.from.node && c.decided:
 		co.ops.refuse(r, errMoved) // the node that forwarded it has become the primary since
-	case co.forwarder.passedOnInVain(r, reads):
-		co.ops.refuse(r, object.ErrUnreachable)
+	case co.forwarder.lacksKeys(r, reads):
+		co.forwarder.refuseHere(now, r, object.ErrUnreachable)
 	default:
 		op := co.ops.create(r)
 		op.phase = claiming

@@ -54,6 +54,7 @@ func TestSharedOutageMovesNoBallot(t *testing.T) {
 	}
 	s.outage(1)
 	s.do("a: INCR cold LINEAR", "advance 200ms", "expect #3 2")
+	s.do("a: INCR local LINEAR", "advance 200ms", "c: INCR cold LINEAR", "advance 200ms", "expect #5 3") // c has to ask for permission
 }
 
 func TestOnlyOwnerKeepsAnEntryInAnOutage(t *testing.T) {

@@ -48,6 +48,7 @@ type Request struct {
 
 	pages    []object.ElementRef // what it reads beside the read set of Op
 	passes   int                 // how often it went to the next owner, because rows were unreadable
+	standsIn bool                // the primary cannot reach the rows, so the request does not return there when it begins again
 	busyWait Time                // as in operation, which is replaced when the request begins again
 
 	afterMissing object.HLC // up to which stamp checkMissing has made it read again

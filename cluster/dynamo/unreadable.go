@@ -54,11 +54,11 @@ func (en *env) unableStatus(err error) wire.Status {
 	return wire.StatusUnable
 }
 
-// passedOnInVain reports whether another owner has passed on a write whose key rows this node cannot reach either. Without that check, each
-// write of a cold key would move the permission to write and the ballot through all owners while a shared tier is down.
-func (fw *forwarder) passedOnInVain(r *Request, reads *object.ReadSet) bool {
+// lacksKeys reports whether the key rows of a write are unreachable here. Without that check, each write of a cold key would move the
+// permission to write and the ballot to owners that cannot use them.
+func (fw *forwarder) lacksKeys(r *Request, reads *object.ReadSet) bool {
 	named := namedRows{en: fw.env}
-	return r.from.node != 0 && !fw.isPrimary() && slices.ContainsFunc(reads.Keys, func(ref object.KeyRef) bool {
+	return slices.ContainsFunc(reads.Keys, func(ref object.KeyRef) bool {
 		_, err := named.peek(object.AppendRowKey(nil, fw.opts.Secret, r.Slot, ref, nil))
 		return errors.Is(err, object.ErrUnreachable)
 	})
@@ -67,6 +67,7 @@ func (fw *forwarder) passedOnInVain(r *Request, reads *object.ReadSet) bool {
 // refusedByOwner goes on with a forwarded operation whose rows an owner cannot read.
 func (fw *forwarder) refusedByOwner(now Time, op *operation, s wire.Status) {
 	r := op.req
+	r.standsIn = r.standsIn || s == wire.StatusUnreachable
 	passed := fw.tryNext(now, op)
 	if passed {
 		return

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -266,15 +267,25 @@ func (r *tieredRing) repairs(what string, store int, spoil func(key string)) {
 
 // checkCopies reads each node's own copy of all keys of the dataset.
 func (r *tieredRing) checkCopies() {
-	for node, n := range r.Nodes {
-		c := &caller{addr: n.Forward}
-		for i := range r.load.data.keys {
-			if reply := r.load.get(c, "ONE", i); reply[0] == '-' {
-				r.served(node, func(c *caller) string { return r.load.get(c, "ONE", i) })
+	const connections = 4 // to each node
+	var readers sync.WaitGroup
+	for reader := range connections * len(r.Nodes) {
+		readers.Go(func() {
+			c := &caller{addr: r.Nodes[reader/connections].Forward}
+			defer c.close()
+			for i := reader % connections; i < r.load.data.keys; i += connections {
+				reply := "-"
+				for try := 0; try < 10 && reply[0] == '-'; try++ {
+					reply = r.load.get(c, "ONE", i)
+				}
+				if reply[0] == '-' {
+					r.t.Errorf("key %d at %s: %s", i, c.addr, reply)
+					return
+				}
 			}
-		}
-		c.close()
+		})
 	}
+	readers.Wait()
 }
 
 func (r *tieredRing) join() {

@@ -43,8 +43,8 @@ func (y *tally) commands() [][]string {
 		return [][]string{{"INCR", n}}
 	case 1, 3:
 		return [][]string{{"EVAL", stepScript, "4", n, h, l, z, element}}
-	case 2:
-		return [][]string{{"MULTI"}, {"INCR", n}, {"HINCRBY", h, "n", "1"}, {"RPUSH", l, element}, {"ZINCRBY", z, "1", "n"}, {"EXEC"}}
+	case 2: // below LINEAR, the replicas compare the length of the list only because of LLEN
+		return [][]string{{"MULTI"}, {"INCR", n}, {"HINCRBY", h, "n", "1"}, {"RPUSH", l, element}, {"LLEN", l}, {"ZINCRBY", z, "1", "n"}, {"EXEC"}}
 	default: // without a WATCH it would run slot by slot
 		return [][]string{{"WATCH", name}, {"MULTI"}, {"INCR", n}, {"HINCRBY", h, "n", "1"}, {"RPUSH", l, element}, {"EXEC"}}
 	}
@@ -63,6 +63,7 @@ func (y *tally) raise(t testing.TB, c *caller) string {
 	got, _ := strconv.Atoi(strings.Join(slices.Compact(numbers), " "))
 	if got <= y.least || got > y.most+1 {
 		t.Errorf("tally %d was %d to %d, and is now %q", y.id, y.least, y.most, reply)
+		got = y.least
 	}
 	y.least, y.most = got, y.most+1
 	return reply
