@@ -28,6 +28,7 @@ type claim struct {
 	location string
 	run      string
 	mount    string
+	opened   time.Time
 	state    atomic.Pointer[claimState]
 
 	mu       sync.Mutex // serializes changes, with their I/O
@@ -63,7 +64,7 @@ func openClaim(site Site, o Options, objects Objects, hasStubs bool) (*claim, er
 	case copied:
 		file.Inode, file.Mount = fresh.Inode, ""
 	}
-	c := &claim{site: site, objects: objects, location: o.Location, run: newObjectID().String(), mount: fresh.Mount, file: file, force: o.TakeOver}
+	c := &claim{site: site, objects: objects, location: o.Location, run: newObjectID().String(), mount: fresh.Mount, opened: time.Now(), file: file, force: o.TakeOver}
 	c.state.Store(&claimState{recalling: file.Recalling})
 	return c, nil
 }
@@ -93,6 +94,8 @@ func (c *claim) probe(ctx context.Context, hasStubs bool) error {
 		return err
 	case errors.Is(s.problem, errRival):
 		return err
+	case errors.Is(err, errNoRecord) && c.mayBeRemovedLocked():
+		return nil
 	case err == nil && !c.file.wrote(r) && !c.force:
 		problem = c.disputeLocked(ctx)
 	case rewrite || time.Since(s.renewed) >= renewEvery:
@@ -100,6 +103,11 @@ func (c *claim) probe(ctx context.Context, hasStubs bool) error {
 	}
 	c.publishLocked(func(s *claimState) { s.problem = problem })
 	return nil
+}
+
+// mayBeRemovedLocked reports whether the cluster may have erased this store. A removed node soon stops again, and must leave no new objects.
+func (c *claim) mayBeRemovedLocked() bool {
+	return c.renewals == 0 && !c.force && c.file.Location == c.location && !c.file.Recalling && time.Since(c.opened) < renewEvery
 }
 
 // disputeLocked stops a rival that has taken the record from this running node. A node that never held the record leaves it alone.
@@ -121,7 +129,6 @@ func (c *claim) renewLocked(ctx context.Context, stored record) error {
 		f.Runs = append(f.Runs, c.run)
 	}
 	f.Count++
-	f.Location = c.location
 	if c.renewals+1 >= probation {
 		f.Mount = c.mount
 	}
@@ -131,10 +138,14 @@ func (c *claim) renewLocked(ctx context.Context, stored record) error {
 	}
 	c.file = f
 	err = record{Node: c.site.Node, Run: c.run, Count: f.Count}.write(ctx, c.objects, f.Store)
+	if err == nil && f.Location != c.location { // only now, so that the next start reports wrong settings again
+		f.Location = c.location
+		err = f.write(c.site)
+	}
 	if err != nil {
 		return err
 	}
-	c.force = false
+	c.file, c.force = f, false
 	c.renewals++
 	c.publishLocked(func(s *claimState) { s.renewed, s.proven = time.Now(), f.Mount == c.mount })
 	return nil

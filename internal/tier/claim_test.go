@@ -102,3 +102,18 @@ func TestEraseTakesOneStore(t *testing.T) {
 		must(t, other.block(name, content, 0))
 	})
 }
+
+func TestErasedStoreComesBackOnlyIfItsNodeKeepsRunning(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		n.stop()
+		must(t, tier.Erase(t.Context(), n.bucket, n.StoreID()))
+		n.write(1, 100_000)
+		must(t, n.start())
+		pass(50 * time.Second)
+		if made := n.bucket.Keys(""); len(made) > 0 {
+			t.Errorf("a removed node would leave %q", made)
+		}
+		pass(2 * time.Minute)
+		n.wantObjects(1)
+	})
+}

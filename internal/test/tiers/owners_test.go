@@ -87,6 +87,9 @@ func TestFormerMembers(t *testing.T) {
 	if !bytes.Contains(log, []byte("no member")) {
 		t.Errorf("the removed node does not say why it stops:\n%s", dead.LogTail())
 	}
+	if s.hasStore(storeOf(t, dead)) {
+		t.Error("the removed node has made its store again")
+	}
 
 	t.Log("a node that leaves deletes its own objects")
 	if out, err := leaver.Run("admin", "node", "leave"); err != nil {
