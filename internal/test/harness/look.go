@@ -20,14 +20,17 @@ const lookWithin = 10 * time.Second
 
 // Run runs rondo with some arguments, as an operator does who has a terminal on the node's machine, and returns what it printed.
 // The node's admin address is added.
-func (n *Node) Run(args ...string) ([]byte, error) {
+func (n *Node) Run(args ...string) ([]byte, error) { return n.RunWithin(6*lookWithin, args...) }
+
+// RunWithin is like Run, for a command that may take longer.
+func (n *Node) RunWithin(limit time.Duration, args ...string) ([]byte, error) {
 	cmd := exec.Command(n.opts.Binary, append(args, "--addr", n.Admin)...)
 	var out, complaint bytes.Buffer
 	cmd.Env, cmd.Stdout, cmd.Stderr = cleanEnvironment(), &out, &complaint
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	late := time.AfterFunc(6*lookWithin, func() { _ = cmd.Process.Kill() }) // Wait tells
+	late := time.AfterFunc(limit, func() { _ = cmd.Process.Kill() }) // Wait tells
 	defer late.Stop()
 	if err := cmd.Wait(); err != nil {
 		return out.Bytes(), fmt.Errorf("rondo %s: %w: %s", strings.Join(args, " "), err, bytes.TrimSpace(complaint.Bytes()))

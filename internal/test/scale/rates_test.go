@@ -82,7 +82,7 @@ func TestRates(t *testing.T) {
 // admin runs an admin command at the first node.
 func (c *cluster) admin(args ...string) {
 	c.t.Helper()
-	if out, err := c.Nodes[0].Run(append([]string{"admin"}, args...)...); err != nil {
+	if out, err := c.Nodes[0].RunWithin(c.patience, append([]string{"admin"}, args...)...); err != nil {
 		c.t.Fatalf("%v\n%s", err, out)
 	}
 }

@@ -65,7 +65,10 @@ func TestKills(t *testing.T) {
 		a := activities[round%len(activities)]
 		written := make(chan error, 1)
 		if a.name == "recall" {
-			awaitRemote(t, n, 4<<20)
+			await(t, "all tables have moved, so that no compaction brings them back first", func() bool {
+				local := figure(t, n, "local_bytes")
+				return 0 < local && local < 2<<20 && figure(t, n, "remote_bytes") >= 4<<20
+			})
 		}
 		busy := s.observe(n, a)
 		if a.name == "recall" {
