@@ -136,6 +136,6 @@ func (s recallStep) result() (string, error) {
 		return "", fmt.Errorf("the recall is not complete: %d of %d nodes are done.\n%s\nKeep the tier. Remove the cause and run this command again, "+
 			"or end the recall with rondo admin tier resume", s.done, s.nodes, strings.Join(s.faults, "\n"))
 	}
-	return fmt.Sprintf("All data of %s is local.\nRemove tier.location and tier.local-bytes before the next start, or use the tier again with rondo admin tier resume\n",
+	return fmt.Sprintf("All data of %s is local.\nRemove tier.location and tier.local-bytes on the recalled nodes before their next start, or use the tier again with rondo admin tier resume\n",
 		adminapi.Count(s.nodes, "node", "nodes")), nil
 }

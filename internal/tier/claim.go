@@ -87,7 +87,7 @@ func (c *claim) probe(ctx context.Context, hasStubs bool) error {
 		return nil
 	}
 	r, err := readRecord(ctx, c.objects, c.file.Store)
-	rewrite := errors.Is(err, errBadRecord) || errors.Is(err, errNoRecord) && (!hasStubs || c.force)
+	rewrite := errors.Is(err, errBadRecord) || errors.Is(err, errNoRecord) && (!hasStubs || c.force && c.file.Location == c.location)
 	var problem error
 	switch {
 	case err != nil && !rewrite:
@@ -156,7 +156,7 @@ func (c *claim) setRecall(on bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f := c.file
-	f.Recalling = on
+	f.Recalling, f.Emptied = on, f.Emptied && on
 	err := f.write(c.site)
 	if err != nil {
 		return err
@@ -174,6 +174,10 @@ func (c *claim) release(ctx context.Context) error {
 		return nil
 	}
 	err := c.objects.Remove(ctx, ownerKey(c.file.Store))
+	if err == nil {
+		c.file.Emptied = true
+		err = c.file.write(c.site)
+	}
 	c.publishLocked(func(s *claimState) { s.renewed, s.released = time.Time{}, err == nil })
 	return err
 }

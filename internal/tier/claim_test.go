@@ -60,10 +60,14 @@ func TestDeletionsResumeAfterAReboot(t *testing.T) {
 		n.site.BootID = "next"
 		must(t, n.start())
 		must(t, n.FS().Remove(name))
+		must(t, n.SetRecall(true))
 		pass(2 * time.Minute)
 		n.wantObjects(1)
-		pass(62 * time.Second)
+		wantError(t, n.Status().Problem, "after a reboot")
+		wantError(t, tier.CheckUnused(n.site), "not deleted its objects")
+		pass(2 * time.Minute)
 		n.wantObjects(0)
+		must(t, tier.CheckUnused(n.site))
 	})
 }
 
@@ -81,6 +85,8 @@ func TestStartTellsAnOutageFromWrongSettings(t *testing.T) {
 		n.cold(2, 100_000)
 
 		n.options.Location, n.options.Objects = "s3://other", tiertest.New()
+		wantError(t, n.start(), "check tier.location")
+		n.options.TakeOver = true
 		wantError(t, n.start(), "check tier.location")
 	})
 }

@@ -19,6 +19,7 @@ type claimFile struct {
 	Runs      []string `json:"runs"`     // whose record may be the stored one, newest last
 	Count     uint64   `json:"count"`
 	Recalling bool     `json:"recalling"`
+	Emptied   bool     `json:"emptied"` // the recall has deleted all objects
 }
 
 const claimName = "claim"

@@ -181,6 +181,9 @@ func (m *mover) each(ctx context.Context, names []string, move func(name string)
 // collect deletes unused objects, and ends a recall when none is left.
 func (m *mover) collect(ctx context.Context) error {
 	claimed := m.claim.state.Load()
+	if claimed.held() && !claimed.proven && claimed.recalling && len(m.fs.allStubs()) == 0 {
+		return errors.New("all tables are local, but a node deletes no objects in its first three minutes after a reboot or a move: wait")
+	}
 	if !claimed.held() || !claimed.proven || ctx.Err() != nil {
 		return claimed.problem
 	}

@@ -31,8 +31,7 @@ type record struct {
 const recordBytes = 256
 
 var (
-	errNoRecord = errors.New("the location does not have this node's owner record: check tier.location, and that its disk is mounted; " +
-		"if the objects are lost for good, start once with --tier.take-over")
+	errNoRecord  = errors.New("the location does not have this node's owner record: check tier.location, and that its disk is mounted")
 	errBadRecord = errors.New("this node's owner record is damaged")
 )
 

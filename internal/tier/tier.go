@@ -154,14 +154,18 @@ func CheckUnused(site Site) error {
 	if err != nil {
 		return err
 	}
+	file, err := readClaimFile(site)
 	if len(stubs) == 0 {
 		if name := site.copiedStub(); name != "" {
 			return fmt.Errorf("the copy in %s has tables in the storage tier: start with tier.location and tier.local-bytes; "+
 				"if the copy is a prepared restore, finish or cancel it", site.FS.PathDir(name))
 		}
+		if file.Recalling && !file.Emptied {
+			return fmt.Errorf("the recall has not deleted its objects in %s yet: start with tier.location and tier.local-bytes, "+
+				"and run rondo admin tier recall; if the tier is gone, delete %s", file.Location, site.path(""))
+		}
 		return site.FS.RemoveAll(site.path(""))
 	}
-	file, err := readClaimFile(site)
 	return errors.Join(err, fmt.Errorf("%d tables of %s are in the storage tier %s: start with tier.location and tier.local-bytes; "+
 		"to turn the tier off, run rondo admin tier recall first", len(stubs), site.Dir, file.Location))
 }
