@@ -123,7 +123,7 @@ func TestLullShortensTheLogs(t *testing.T) {
 		put(t, s, 1, string(make([]byte, c.bytes)))
 		var l lull
 		for i := range quietTicks + 1 {
-			l.tick(s.stats.bytesIn.Load() + int64(i), lullBytes)
+			l.tick(s.stats.bytesIn.Load()+int64(i), lullBytes)
 			if due := l.due(&s.buffer, s.fs.Age()) != 0; due != (c.due && i == quietTicks) {
 				t.Errorf("%d intervals after %d bytes, a stripe is due: %v", i, c.bytes, due)
 			}
