@@ -39,7 +39,7 @@ func TestLateAnswersAreCompared(t *testing.T) {
 		c.deliver(amid(1, 2))
 		c.done(r, "v")
 		c.deliver(anything)
-		if len(third.rows) == 0 {
+		if !third.stores("k") {
 			t.Fatalf("the late answer of a stale replica repaired nothing")
 		}
 	})
@@ -240,7 +240,7 @@ func TestStaleCoordinatorIsRepaired(t *testing.T) {
 	a.lazy = false
 	a.sync()
 	c.forward(900)
-	if got := a.p.Stats(); len(a.rows) < 2 {
+	if got := a.p.Stats(); !a.stores("k") {
 		t.Fatalf("the coordinator answered v and still does not have it: %+v", got)
 	}
 }

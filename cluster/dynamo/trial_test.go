@@ -103,6 +103,11 @@ func (n *party) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return nil
 }
 
+// stores reports whether the node has the row of a key.
+func (n *party) stores(name string) bool {
+	return n.rows[string(object.AppendRowKey(nil, n.p.opts.Secret, 0, object.KeyRef{Name: []byte(name)}, nil))] != nil
+}
+
 func (n *party) Now() object.HLC {
 	n.last = max(n.last, object.HLCOf(int64((n.c.now+n.skew)/Millisecond)))
 	return n.last
