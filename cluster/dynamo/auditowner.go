@@ -124,7 +124,7 @@ func (c *auditCopy) took(tr *transfers, now Time, t *transfer, a *ask, m *wire.F
 	c.copying.took(tr, now, t, a, m)
 	written := map[string]bool{}
 	for _, w := range tr.out.ready.Writes {
-		if k, err := object.ParseRowKey(w.Key); err == nil {
+		if k, err := object.ParseRowKey(w.Key); err == nil && !object.InIndex(w.Key) && changesLeftovers(tr.env, w) {
 			written[string(w.Key[:len(w.Key)-len(k.Sub)])] = true
 		}
 	}

@@ -80,17 +80,55 @@ func (l *leftovers) none(key []byte, k *object.RowKey, row []byte) (bool, error)
 	return err == nil && len(b) == 0, err
 }
 
+// changesLeftovers reports whether a write, which is not yet applied, changes what is left of its row. A merge can rewrite a row without
+// that: a peer's counter may still have totals that a flush covers. A row that cannot be read counts as changed.
+func changesLeftovers(en *env, w object.Write) bool {
+	stored, getErr := en.host.Get(nil, w.Key)
+	before, beforeErr := sumLeftovers(en, w.Key, stored)
+	after, afterErr := sumLeftovers(en, w.Key, w.Row)
+	return before != after || errors.Join(getErr, beforeErr, afterErr) != nil
+}
+
+// sumLeftovers adds the hashes of what is left of a row and of the elements that are packed into it.
+func sumLeftovers(en *env, key, row []byte) (sum uint64, err error) {
+	h := newRowHashes(en)
+	add := func(key, row []byte) bool {
+		err = h.one(key, row, func(_ []byte, _ *object.RowKey, hash uint64) { sum += hash })
+		return err == nil
+	}
+	if row == nil || !add(key, row) {
+		return 0, err
+	}
+	_, packErr := object.EachPacked(key, row, add)
+	return sum, errors.Join(err, packErr)
+}
+
 // rowHashes hashes stored rows as other replicas need them.
 type rowHashes struct {
 	leftovers
+	hasher    merkle.Hasher
+	parsed    object.RowKey
 	canonical []byte
+}
+
+func newRowHashes(en *env) *rowHashes {
+	return &rowHashes{leftovers: leftovers{env: en}, hasher: merkle.NewHasher(merkle.Secret(en.opts.Secret))}
+}
+
+// one calls fn for a row, if something is left of it.
+func (h *rowHashes) one(key, row []byte, fn func(key []byte, k *object.RowKey, hash uint64)) (err error) {
+	if h.parsed, err = object.ParseRowKey(key); err == nil {
+		h.canonical, err = h.appendCanonical(h.canonical[:0], key, &h.parsed, row)
+	}
+	if err == nil && len(h.canonical) > 0 {
+		fn(key, &h.parsed, h.hasher.RowHash(key, h.canonical))
+	}
+	return err
 }
 
 // each calls fn for the rows of a span of which something is left, until the budget is used up. It returns where to continue, which is
 // the span's end after the last row.
 func (h *rowHashes) each(span object.Span, b *budget, fn func(key []byte, k *object.RowKey, hash uint64)) (next []byte, err error) {
-	hasher := merkle.NewHasher(merkle.Secret(h.env.opts.Secret))
-	var k object.RowKey
 	var bad error
 	next = span.Hi
 	err = rows.Scan(h.env.host, span.Lo, span.Hi, func(key, row []byte) bool {
@@ -98,12 +136,7 @@ func (h *rowHashes) each(span object.Span, b *budget, fn func(key []byte, k *obj
 			next = bytes.Clone(key)
 			return false
 		}
-		if k, bad = object.ParseRowKey(key); bad == nil {
-			h.canonical, bad = h.appendCanonical(h.canonical[:0], key, &k, row)
-		}
-		if bad == nil && len(h.canonical) > 0 {
-			fn(key, &k, hasher.RowHash(key, h.canonical))
-		}
+		bad = h.one(key, row, fn)
 		b.rows--
 		b.bytes -= len(key) + len(row)
 		return bad == nil

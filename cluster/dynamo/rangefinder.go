@@ -39,7 +39,7 @@ func (f *rangeFinder) find(tr *transfers, now Time, t *transfer) error {
 	q, whole := audit.Question{From: f.next}, b
 	var sum uint64
 	leafBegan := b
-	scan := rowHashes{leftovers: leftovers{env: tr.env}}
+	scan := newRowHashes(tr.env)
 	next, err := scan.each(object.Span{Lo: f.next, Hi: f.end}, &b, func(key []byte, _ *object.RowKey, hash uint64) {
 		if sum != 0 && (leafBegan.rows-b.rows >= whole.rows/leavesInStep || leafBegan.bytes-b.bytes >= whole.bytes/leavesInStep) {
 			q.Leaves = append(q.Leaves, audit.Leaf{End: bytes.Clone(key), Hash: sum})
@@ -138,7 +138,7 @@ func (ts *transferSource) answerRanges(from object.NodeID, m *wire.Compare) {
 	}
 	sums, at := make([]uint64, len(q.Leaves)), 0
 	b := budget{rows: 2 * ts.opts.Limits.AuditRows, bytes: 2 * stepBytes}
-	scan := rowHashes{leftovers: leftovers{env: ts.env}}
+	scan := newRowHashes(ts.env)
 	reached, err := scan.each(object.Span{Lo: q.From, Hi: q.End()}, &b, func(key []byte, _ *object.RowKey, hash uint64) {
 		for bytes.Compare(key, q.Leaves[at].End) >= 0 {
 			at++

@@ -32,7 +32,7 @@ func (s *treeScan) step(en *env) (err error) {
 	if s.tree == nil {
 		s.tree, s.next = shape.New(), lo
 	}
-	scan := rowHashes{leftovers: leftovers{env: en}}
+	scan := newRowHashes(en)
 	s.next, err = scan.each(object.Span{Lo: s.next, Hi: hi}, &budget{rows: stepRows, bytes: stepBytes}, func(_ []byte, k *object.RowKey, hash uint64) {
 		leaf := shape.Leaf(uint16(k.Slot-en.place.firstSlot), k.KeyHash)
 		sum, rows := s.tree.Leaf(leaf)
