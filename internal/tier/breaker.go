@@ -29,6 +29,16 @@ func (b *breaker) context() context.Context {
 	return b.ctx
 }
 
+// contextUntil returns a context for a transfer that also ends with stop.
+func (b *breaker) contextUntil(stop context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(b.context())
+	detach := context.AfterFunc(stop, cancel)
+	return ctx, func() {
+		detach()
+		cancel()
+	}
+}
+
 func (b *breaker) outage() error { return context.Cause(b.context()) }
 
 // report takes the result of a probe.

@@ -155,10 +155,21 @@ func (fs *tableFS) stub(name string) Stub {
 	return fs.stubs[name]
 }
 
-func (fs *tableFS) allStubs() map[string]Stub {
+func (fs *tableFS) hasStubs() bool {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	return maps.Clone(fs.stubs)
+	return len(fs.stubs) > 0
+}
+
+// stubTotals returns the number of the store's stubs, the size of their tables, and their own size.
+func (fs *tableFS) stubTotals() (count, tableBytes, stubBytes int64) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	for _, stub := range fs.stubs {
+		tableBytes += stub.Size
+		stubBytes += stub.localBytes()
+	}
+	return int64(len(fs.stubs)), tableBytes, stubBytes
 }
 
 // dropUsed removes from a set the objects of the store and of the open files.

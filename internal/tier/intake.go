@@ -39,9 +39,8 @@ func (t *Tier) IntakeBytes() int64 {
 // Take uploads a table of a restore, and replaces it by its stub. REQUIRES: the table is below the data directory, and the caller has a
 // Hold unless Run is never called.
 func (t *Tier) Take(stop context.Context, name string, rowBytes int64) error {
-	ctx, cancel := context.WithCancel(t.breaker.context())
+	ctx, cancel := t.breaker.contextUntil(stop)
 	defer cancel()
-	defer context.AfterFunc(stop, cancel)()
 	if claimed := t.claim.state.Load(); ctx.Err() != nil || !claimed.held() {
 		return cmp.Or(stop.Err(), t.Outage(), claimed.problem, fmt.Errorf("%w: the owner record is not renewed", ErrUnreachable))
 	}

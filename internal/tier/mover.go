@@ -73,9 +73,8 @@ func (t *Tier) Run(ctx context.Context, host Host) {
 
 // step reports whether a table has moved.
 func (m *mover) step(stop context.Context) (moved bool, err error) {
-	ctx, cancel := context.WithCancel(m.breaker.context())
+	ctx, cancel := m.breaker.contextUntil(stop)
 	defer cancel()
-	defer context.AfterFunc(stop, cancel)()
 	m.reader.extents.trim()
 	err = m.measure()
 	claimed := m.claim.state.Load()
@@ -181,7 +180,7 @@ func (m *mover) each(ctx context.Context, names []string, move func(name string)
 // collect deletes unused objects, and ends a recall when none is left.
 func (m *mover) collect(ctx context.Context) error {
 	claimed := m.claim.state.Load()
-	if claimed.held() && !claimed.proven && claimed.recalling && len(m.fs.allStubs()) == 0 {
+	if claimed.held() && !claimed.proven && claimed.recalling && !m.fs.hasStubs() {
 		return errors.New("all tables are local, but a node deletes no objects in its first three minutes after a reboot or a move: wait")
 	}
 	if !claimed.held() || !claimed.proven || ctx.Err() != nil {
@@ -191,7 +190,7 @@ func (m *mover) collect(ctx context.Context) error {
 	switch {
 	case errors.Is(err, errHeld):
 		return nil
-	case err != nil || !claimed.recalling || len(m.fs.allStubs()) > 0:
+	case err != nil || !claimed.recalling || m.fs.hasStubs():
 		return err
 	case m.collector.pinned != "":
 		return fmt.Errorf("all tables are local, but the copy in %s still uses the tier: wait for the backup, or delete that copy", m.collector.pinned)

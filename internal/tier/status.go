@@ -34,10 +34,6 @@ func (t *Tier) Status() Status {
 	if problem := t.progress.problem.Load(); problem != nil && s.Outage == nil {
 		s.Problem = *problem
 	}
-	for _, stub := range t.fs.allStubs() {
-		s.RemoteBytes += stub.Size
-		s.StubBytes += stub.localBytes()
-		s.RemoteTables++
-	}
+	s.RemoteTables, s.RemoteBytes, s.StubBytes = t.fs.stubTotals()
 	return s
 }

@@ -140,7 +140,7 @@ func (t *Tier) watch(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		t.breaker.report(t.claim.probe(ctx, len(t.fs.allStubs()) > 0 || t.site.copiedStub() != ""))
+		t.breaker.report(t.claim.probe(ctx, t.fs.hasStubs() || t.site.copiedStub() != ""))
 	}
 }
 
