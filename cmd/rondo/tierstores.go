@@ -52,7 +52,7 @@ func describeStore(ctx context.Context, l *location.Location, o tier.Owner) (s t
 
 func storesTable(stores ...tierStore) string {
 	if len(stores) == 0 {
-		return "The location has no stores.\n"
+		return "The location has no stores. If you expected some, check its name, and that its disk is mounted.\n"
 	}
 	table := "STORE\tNODE\tOBJECTS\tSIZE\tLAST USED\n"
 	for _, s := range stores {
@@ -84,6 +84,9 @@ func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Locatio
 	l, err := location.Open(cmd.Context(), name, location.Options{S3: objectstore.OptionsOf(settings.Config, p.env)})
 	if err != nil {
 		return nil, nil, err
+	}
+	if l.Unused() {
+		return l, nil, nil
 	}
 	owners, err := tier.Owners(cmd.Context(), l)
 	return l, owners, err

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -71,6 +72,17 @@ func prepare(ctx context.Context, dir string) error {
 		return errors.New("the directory does not exist: mount its disk, or create it first")
 	}
 	return explainDirectory(objectstore.Directory{Root: dir}.Create(ctx, tier.TablesDir, tier.OwnersDir))
+}
+
+// Unused reports whether the location is an existing directory that no node has prepared. An empty mount point looks the same.
+func (l *Location) Unused() bool {
+	dir, ok := l.driver.(objectstore.Directory)
+	if !ok {
+		return false
+	}
+	_, rootErr := os.Stat(dir.Root)
+	_, markerErr := os.Stat(filepath.Join(dir.Root, dir.Marker))
+	return rootErr == nil && errors.Is(markerErr, fs.ErrNotExist)
 }
 
 func (l *Location) do(ctx context.Context, request func() error) error {
