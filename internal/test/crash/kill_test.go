@@ -93,10 +93,13 @@ func (k *killer) round() {
 	for i, w := range k.writers {
 		wg.Go(func() { errs[i] = w.run(k.node.Clients) })
 	}
-	select {
-	case <-time.After(killFrom + time.Duration(k.rng.Int64N(int64(killTo-killFrom)))):
-	case <-k.node.Exited():
-		k.t.Fatalf("the node ended by itself:\n%s", k.node.LogTail())
+	// On a busy disk, the first sync can outlast the pause.
+	for wait := true; wait; wait = k.acks.Load() == before && time.Since(begin) < time.Minute {
+		select {
+		case <-time.After(killFrom + time.Duration(k.rng.Int64N(int64(killTo-killFrom)))):
+		case <-k.node.Exited():
+			k.t.Fatalf("the node ended by itself:\n%s", k.node.LogTail())
+		}
 	}
 	k.node.Kill()
 	k.loaded += time.Since(begin)
