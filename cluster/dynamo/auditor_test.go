@@ -118,18 +118,18 @@ func TestAuditRepairsAndReportsLostRows(t *testing.T) {
 // After a flush, the writer of a counter drops the old totals, and the other owners keep them.
 func TestAuditDoesNotReportFlushedTotals(t *testing.T) {
 	s := newAuditStage(t)
+	s.a.p.opts.Limits.AuditRows = stepRows // so that a leaf has several rows
 	s.do("advance 1s", "a: FLUSH", "advance 1s")
 	for i := range auditKeys {
 		s.do(fmt.Sprintf("a: INCR k%d", i))
 	}
-	s.do("advance 300s", "round a")
 	const removed = 40
 	for i := range removed {
 		s.remove(s.b, 1+3*i)
 	}
 	s.audit()
-	if a, b := s.a.p.Audit.Status(), s.b.p.Audit.Status(); a.Repaired != 0 || b.Lost != removed {
-		t.Errorf("a reports %+v, and b %+v; want only the %d lost keys of b", a, b, removed)
+	if a, b := s.a.p.Audit.Status(), s.b.p.Audit.Status(); a.Repaired != 0 || b.Repaired != removed {
+		t.Errorf("a reports %+v, and b %+v; want only the %d missing keys of b", a, b, removed)
 	}
 }
 
