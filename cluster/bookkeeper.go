@@ -71,17 +71,20 @@ func (k *bookkeeper) open(saved []byte, latest object.HLC) {
 	if holdsNone(k.store, object.SpaceCounts) {
 		o.Empty, o.Counted = holdsNone(k.store, object.SpaceData), k.restore(saved)
 	}
+	options := make([]inventory.Options, len(k.partitions))
 	for i := range k.partitions {
 		p := &k.partitions[i]
 		o.Host, o.First, o.End = &inventoryHost{k.store.Left(), p}, k.partitions.firstSlot(i), k.partitions.firstSlot(i+1)
-		opened, totals, err := inventory.Open(o)
-		if err != nil {
-			k.log.Warn("stored counts are unreadable, and will be rebuilt", "partition", i, "error", err)
+		options[i] = o
+	}
+	for i, opened := range openInventories(options) {
+		if opened.Err != nil {
+			k.log.Warn("stored counts are unreadable, and will be rebuilt", "partition", i, "error", opened.Err)
 		}
-		p.inventory = opened
-		k.publish(totals)
-		k.addCounting(one(opened.Counting()))
-		if opened.Expires() {
+		k.partitions[i].inventory = opened.Partition
+		k.publish(opened.Totals)
+		k.addCounting(one(opened.Partition.Counting()))
+		if opened.Partition.Expires() {
 			k.due.lower(i, 0)
 		}
 	}
