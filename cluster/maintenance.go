@@ -48,7 +48,7 @@ func (n *Node) openMaintenance(o *Options) {
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
 		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,
 		Interval: interval, CurrentRate: rate, Heal: n.healer.heal, Lost: n.healer.partitionsLost,
-		Rows: n.store, TierOutage: o.TierOutage, AcceptDataLoss: o.AcceptDataLoss,
+		Rows: n.store, TierOutage: o.TierOutage, AcceptDataLoss: o.AcceptDataLoss, Resumable: o.ResumableScrub,
 	})
 }
 

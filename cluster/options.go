@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/conflict"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -99,6 +100,8 @@ type Options struct {
 	// TierOutage returns why the storage tier of Store is unreachable at present, and does not wait; nil: there is no tier.
 	// Only the rows of keys and elements may be in a tier. All other rows, including the rows of databases, must stay readable.
 	TierOutage func() error
+	// ResumableScrub keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.
+	ResumableScrub maintain.ResumableFiles
 	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
 	Checkpoints dynamo.Checkpoints
 

@@ -85,7 +85,7 @@ func dataSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.AcceptDataLoss }),
 		}, {
 			Name: "scrub.interval", Group: groupData,
-			Doc:   "How often the node compares all its table files with their checksums, to find [damage](operations.md#damaged-files) before it is needed. The first scrub begins within an hour of the start. Each partition is also [audited](operations.md#audits) this often. `off`: scrub only the files in which a read has found damage, and audit only unaudited partitions.",
+			Doc:   "How often the node compares all its table files with their checksums, to find [damage](operations.md#damaged-files) before it is needed. The first scrub of a store begins within an hour, and restarts keep the schedule. Each partition is also [audited](operations.md#audits) this often. `off`: scrub only the files in which a read has found damage, and audit only unaudited partitions.",
 			codec: duration("a duration from 1s to 8760h, such as 168h", span{lo: time.Second, hi: 365 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.ScrubInterval }).orOff(func(c *Config) *time.Duration { return &c.ScrubInterval }),
 		}, {
 			Name: "scrub.rate", Group: groupData, Unit: "bytes",

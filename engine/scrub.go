@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,13 @@ import (
 // A table that the file system fails to read is not damaged: Scrub checks the other tables, and then returns an error.
 // A pass over all tables waits for the end of an outage of the tier, after it has checked the local tables.
 func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(done, all int64), found func(object.Span)) error {
+	c := tableCheck{s: s, ctx: ctx, rate: rate, tell: tell, found: found, advanced: func(_, _ int64) {}}
+	return c.run(suspects)
+}
+
+// run checks the tables that follow the position, or only the suspects among them.
+func (c *tableCheck) run(suspects bool) error {
+	s, ctx := c.s, c.ctx
 	tables, err := s.tables.list()
 	if err != nil {
 		return err
@@ -33,11 +41,16 @@ func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(
 		some := s.suspects.take()
 		tables = slices.DeleteFunc(tables, func(t table) bool { return !some[s.opts.FS.PathBase(t.name)] })
 	}
-	c := tableCheck{s: s, ctx: ctx, rate: rate, tell: tell, found: found, options: s.pebbleOptions(), missing: missingTables{&s.tables, map[string]bool{}}}
+	c.options, c.missing = s.pebbleOptions(), missingTables{&s.tables, map[string]bool{}}
+	slices.SortFunc(tables, func(a, b table) int { return cmp.Compare(b.number, a.number) })
+	left := tables
 	for _, t := range tables {
 		c.all += t.size
+		if c.position != 0 && t.number >= c.position {
+			c.done, left = c.done+t.size, left[1:]
+		}
 	}
-	left := c.each(tables, !suspects)
+	left = c.each(left, !suspects)
 	for tries := 1; len(left) > 0 && ctx.Err() == nil; tries++ {
 		outage := c.awaitTier()
 		if outage {
@@ -48,7 +61,7 @@ func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	tell(c.done, c.all)
+	c.tell(c.done, c.all)
 	if len(c.failed) > 0 {
 		return fmt.Errorf("engine: %d of %d tables were not checked; the first is %w", len(c.failed), len(tables), c.failed[0])
 	}
@@ -71,6 +84,9 @@ type tableCheck struct {
 	found   func(object.Span)
 	failed  []error
 	missing missingTables
+
+	position uint64                // see ResumableScrub.ScrubFrom
+	advanced func(done, all int64) // called when the position has changed
 }
 
 // scrubTries is how often a remote table is tried again while the rest of the tier answers.
@@ -98,6 +114,10 @@ func (c *tableCheck) each(tables []table, retry bool) (unreachable []table) {
 			c.found(span)
 		}
 		c.done = before + t.size
+		if len(unreachable) == 0 && len(c.failed) == 0 {
+			c.position = t.number
+			c.advanced(c.done, c.all)
+		}
 	}
 	return unreachable
 }

@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// scrubAfter is when the first scrub of a node's life begins, at the latest: nobody knows when the one before was.
-	scrubAfter = time.Hour
 	// scrubRetry is the pause after a scrub that could not read all files. It doubles with each further failure, up to the interval.
 	scrubRetry = time.Minute
 	// healAgain is how often damaged rows are tried again that could not be fetched.
@@ -60,6 +58,8 @@ type ScrubOptions struct {
 	// TierOutage is that of cluster.Options. With a tier, Heal is called only for rows that all other owners can read, unless AcceptDataLoss is set.
 	TierOutage     func() error
 	AcceptDataLoss bool
+	// Resumable keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.
+	Resumable ResumableFiles
 }
 
 // Scrubber looks for damaged rows, and has them replaced.
@@ -67,6 +67,7 @@ type Scrubber struct {
 	o    ScrubOptions
 	wake signal // a scrub was requested
 	heal signal // damage was found
+	save signal // the record should be saved now
 
 	witness   witness
 	lastError string // not logged again; used by runHealer only
@@ -78,11 +79,15 @@ type Scrubber struct {
 	asked   bool
 	pass    uint64   // how many comparisons of all files have begun
 	damaged []damage // that could not be replaced yet
+	record  scrubRecord
 }
 
 // NewScrubber returns a Scrubber, which answers ask.Scrub.
 func NewScrubber(o ScrubOptions) *Scrubber {
-	s := &Scrubber{o: o, wake: newSignal(), heal: newSignal()}
+	if o.Resumable == nil {
+		o.Resumable = forgetfulFiles{o.Files}
+	}
+	s := &Scrubber{o: o, wake: newSignal(), heal: newSignal(), save: newSignal()}
 	s.witness = witness{o: &s.o, damaged: s.hasDamage}
 	o.Asks.Handle(ask.Scrub, s.answer)
 	if o.Rows != nil {
@@ -93,10 +98,28 @@ func NewScrubber(o ScrubOptions) *Scrubber {
 
 // Run compares all files on request and once each interval, and replaces damaged rows, until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
-	var healing sync.WaitGroup
-	defer healing.Wait()
-	healing.Go(func() { s.runHealer(ctx) })
-	t := time.NewTimer(min(s.o.Interval, scrubAfter))
+	recorder := scrubRecorder{o: &s.o}
+	s.record = recorder.load(time.Now())
+	var workers sync.WaitGroup
+	workers.Go(func() { s.runHealer(ctx) })
+	workers.Go(func() { recorder.run(ctx, s.save, s.recordToSave) })
+	s.runPasses(ctx)
+	workers.Wait()
+	recorder.save(s.recordToSave())
+}
+
+// recordToSave returns the record with which the next start should begin.
+func (s *Scrubber) recordToSave() scrubRecord {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.record
+	r.Damaged = r.Damaged || len(s.damaged) > 0
+	return r
+}
+
+// runPasses scrubs until ctx ends. Only its goroutine changes the record.
+func (s *Scrubber) runPasses(ctx context.Context) {
+	t := time.NewTimer(s.record.wait(time.Now(), s.o.Interval))
 	defer t.Stop()
 	if s.o.Interval <= 0 {
 		t.Stop()
@@ -109,17 +132,14 @@ func (s *Scrubber) Run(ctx context.Context) {
 		case <-s.wake:
 		case <-t.C:
 		}
-		s.mu.Lock()
-		s.now.Running, s.asked = true, false
-		s.pass++
-		s.mu.Unlock()
+		from := s.begin()
 		rate := s.o.Rate
 		if s.o.CurrentRate != nil {
 			rate = s.o.CurrentRate()
 		}
-		err := s.o.Files.Scrub(ctx, rate, false, func(done, all int64) {
+		err := s.o.Resumable.ScrubFrom(ctx, rate, from, func(done, all int64, position uint64) {
 			s.mu.Lock()
-			s.now.Done, s.now.All = uint64(done), uint64(all)
+			s.now.Done, s.now.All, s.record.Position = uint64(done), uint64(all), position
 			s.mu.Unlock()
 		}, s.Found)
 		s.ended(err)
@@ -132,10 +152,23 @@ func (s *Scrubber) Run(ctx context.Context) {
 			t.Reset(min(retry, s.o.Interval))
 			retry = min(2*retry, s.o.Interval)
 		default:
-			t.Reset(s.o.Interval)
+			t.Reset(s.record.wait(time.Now(), s.o.Interval))
 			retry = scrubRetry
 		}
 	}
+}
+
+// begin returns the position at which a scrub begins. Only a pass that a restart has interrupted continues.
+// It does not count in s.pass, because it cannot show that the damage in the skipped files is gone.
+func (s *Scrubber) begin() (position uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.asked || s.now.Failures > 0 || s.record.Position == 0 {
+		s.pass++
+		s.record.Position, s.record.Damaged = 0, false
+	}
+	s.now.Running, s.asked, s.record.Unfinished = true, false, true
+	return s.record.Position
 }
 
 // ended takes note of the end of a comparison. What was damaged before and was not found again is gone.
@@ -149,6 +182,8 @@ func (s *Scrubber) ended(err error) {
 	if err == nil {
 		s.now.Failures = 0
 		s.now.Passes++
+		s.record = scrubRecord{Node: s.o.Self, SinceMs: time.Now().UnixMilli(), Scrubbed: true, Damaged: s.record.Damaged}
+		s.save.send()
 		s.damaged = slices.DeleteFunc(s.damaged, func(d damage) bool { return d.pass < s.pass })
 	}
 }
@@ -167,6 +202,7 @@ func (s *Scrubber) Found(span object.Span) {
 	s.damaged = append(s.damaged, damage{Span: span, pass: s.pass})
 	s.mu.Unlock()
 	s.o.Logger.Error("damaged rows were found", "first", fmt.Sprintf("%.32x", span.Lo), "last", fmt.Sprintf("%.32x", span.Hi))
+	s.save.send()
 	s.heal.send()
 }
 

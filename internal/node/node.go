@@ -319,6 +319,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		CacheGrace:        cfg.CacheGrace,
 		ScrubInterval:     cfg.ScrubInterval,
 		ScrubRate:         cfg.ScrubRate,
+		ResumableScrub:    engine.ResumableScrub{Store: n.store},
 		Usage:             n.meter.Usage,
 		Now:               wallClock(),
 		Disk:              engine.Warmer{Store: n.store},
