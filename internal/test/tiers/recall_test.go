@@ -79,7 +79,7 @@ func TestRecall(t *testing.T) {
 func recallWithFaults(t *testing.T, s *storage, ring *harness.Ring) {
 	first, second, tiered := ring.Nodes[0], ring.Nodes[1], s.options("1mb").Flags
 	restart := func(flags ...string) {
-		second.Kill()
+		second.Stop() // after three crashes the node would count as flapping
 		second.StartWith(append(flags, tiered...)...)
 	}
 	wantAdmin(t, first, "tier --wide", true, "tiering")
@@ -98,7 +98,8 @@ func recallWithFaults(t *testing.T, s *storage, ring *harness.Ring) {
 	if page, err := first.Page("/admin/tier"); err != nil || !strings.Contains(string(page), "give --password") {
 		t.Errorf("the cause is not hidden from a visitor: %s, %v", page, err)
 	}
-	restart()
+	second.Kill()
+	second.StartWith(tiered...)
 	s.setDown(false)
 	await(t, "the recall has continued by itself", func() bool { return figure(t, second, "released") == 1 })
 	if figure(t, first, "recalling") != 0 {
