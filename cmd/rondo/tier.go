@@ -106,7 +106,7 @@ func newTierResume(p process) *cobra.Command {
 				return err
 			}
 			if slices.ContainsFunc(status.Nodes, func(n adminapi.NodeTier) bool { return n.Refusal != "" || n.State == adminapi.TierUnknown }) {
-				err = errors.New("not all nodes have resumed tiering. Remove the cause, and run this command again")
+				err = errors.New("not all nodes have resumed tiering. Fix the cause, and run this command again")
 			}
 			return errors.Join(o.print(body, tierText(status.Nodes, false)), err)
 		},

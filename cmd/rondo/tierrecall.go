@@ -133,7 +133,7 @@ func (s recallStep) progress() string {
 // result returns the last message of the command. REQUIRES: s.over.
 func (s recallStep) result() (string, error) {
 	if len(s.faults) > 0 {
-		return "", fmt.Errorf("the recall is not complete: %d of %d nodes are done.\n%s\nKeep the tier. Remove the cause and run this command again, "+
+		return "", fmt.Errorf("the recall is not complete: %d of %d nodes are done.\n%s\nKeep the tier. Fix the cause and run this command again, "+
 			"or end the recall with rondo admin tier resume", s.done, s.nodes, strings.Join(s.faults, "\n"))
 	}
 	return fmt.Sprintf("All data of %s is local.\nRemove tier.location and tier.local-bytes on the recalled nodes before their next start, or use the tier again with rondo admin tier resume\n",

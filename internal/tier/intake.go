@@ -42,7 +42,7 @@ func (t *Tier) Take(stop context.Context, name string, rowBytes int64) error {
 	ctx, cancel := t.breaker.contextUntil(stop)
 	defer cancel()
 	if claimed := t.claim.state.Load(); ctx.Err() != nil || !claimed.held() {
-		return cmp.Or(stop.Err(), t.Outage(), claimed.problem, fmt.Errorf("%w: the owner record is not renewed", ErrUnreachable))
+		return cmp.Or(stop.Err(), t.Outage(), claimed.problem, fmt.Errorf("%w: the node could not renew its owner record", ErrUnreachable))
 	}
 	t.holds.uploaded.Store(true)
 	return t.upload(ctx, name, Stub{Object: newObjectID(), RowBytes: rowBytes})

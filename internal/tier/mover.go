@@ -181,7 +181,7 @@ func (m *mover) each(ctx context.Context, names []string, move func(name string)
 func (m *mover) collect(ctx context.Context) error {
 	claimed := m.claim.state.Load()
 	if claimed.held() && !claimed.proven && claimed.recalling && !m.fs.hasStubs() {
-		return errors.New("all tables are local, but a node deletes no objects in its first three minutes after a reboot or a move: wait")
+		return errors.New("all tables are local, but a node deletes no objects in its first three minutes after a reboot or a move of its directory: wait three minutes")
 	}
 	if !claimed.held() || !claimed.proven || ctx.Err() != nil {
 		return claimed.problem

@@ -85,7 +85,7 @@ func Owners(ctx context.Context, objects Objects) (owners []Owner, err error) {
 // Erase deletes all objects of a store. It deletes the owner record last, so that an interrupted call can be repeated.
 func Erase(ctx context.Context, objects Objects, store string) error {
 	if _, ok := parseObjectID(store); !ok {
-		return fmt.Errorf("a store id has 32 hexadecimal digits, unlike %q", store)
+		return fmt.Errorf("%q is not a store id: expected 32 hexadecimal digits", store)
 	}
 	all, err := listObjects(ctx, objects, store)
 	if err != nil {

@@ -50,7 +50,7 @@ func (t *Tier) compareEnd(ctx context.Context, table io.ReaderAt, stub Stub) err
 		err = t.client.ReadAt(ctx, objectKey(t.store, stub.Object), remote, stub.Size-n)
 	}
 	if err == nil && !bytes.Equal(local, remote) {
-		return errors.New("the storage returns other bytes than it was given")
+		return errors.New("an uploaded object was different when it was read back: check the storage")
 	}
 	return err
 }

@@ -70,7 +70,7 @@ func (e *Eraser) Observe(d *ring.Document) {
 	for _, id := range nodes {
 		switch {
 		case !moved:
-			e.logKept(id, "this node has not seen all of its data move")
+			e.logKept(id, "this node cannot confirm that all data of that member has moved")
 		case id == e.o.Self:
 			e.gone = true
 		default:
@@ -161,7 +161,7 @@ func (e *Eraser) eraseStore(ctx context.Context, id ring.NodeID, store string) (
 		e.logKept(id, err.Error())
 		return false
 	}
-	e.o.Log.Info("the objects of a former member are deleted from the storage tier", "id", hexID(id), "store", store)
+	e.o.Log.Info("the objects of a former member were deleted from the storage tier", "id", hexID(id), "store", store)
 	return true
 }
 

@@ -46,7 +46,7 @@ func explainDirectory(err error) error {
 	case objectstore.IsDiskFull(err):
 		return fullError{err}
 	case errors.Is(err, fs.ErrNotExist):
-		return unreachable(fmt.Errorf("its directory is missing or empty (%w): mount its disk, unless no node has used it yet", err))
+		return unreachable(fmt.Errorf("its directory is missing or empty (%w): check that its disk is mounted", err))
 	}
 	return unreachable(err)
 }
