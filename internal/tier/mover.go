@@ -95,12 +95,12 @@ func (m *mover) measure() (err error) {
 	if err != nil {
 		return err
 	}
-	local := m.reader.cache.size()
+	local := diskSpace(m.reader.cache.size())
 	for _, table := range m.tables {
 		if stub := m.fs.stub(table.Name); stub.Size > 0 {
-			local += stub.localBytes()
+			local += diskSpace(stub.localBytes())
 		} else {
-			local += table.Size
+			local += diskSpace(table.Size)
 		}
 	}
 	m.progress.localBytes.Store(local)
@@ -110,6 +110,12 @@ func (m *mover) measure() (err error) {
 	}
 	slices.SortStableFunc(m.tables, func(a, b Table) int { return m.failures[a.Name] - m.failures[b.Name] })
 	return nil
+}
+
+// diskSpace estimates the space of a file from its size. A file system stores whole blocks, and a map of them.
+func diskSpace(size int64) int64 {
+	const blockBytes, mapBytes = 4096, 16
+	return (size + blockBytes - 1) / blockBytes * (blockBytes + mapBytes)
 }
 
 // evict uploads a batch of the tables above the target.

@@ -99,9 +99,22 @@ func TestUselessUploadLeavesNothing(t *testing.T) {
 	}
 }
 
+func TestSmallFilesCountAsWholeBlocks(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		pass(time.Second)
+		before := n.Status().LocalBytes
+		n.write(1, 100_000)
+		pass(time.Minute)
+		if s := n.Status(); s.RemoteTables != 1 || s.LocalBytes-before < 4096 {
+			t.Errorf("a stub has added %d bytes: %+v", s.LocalBytes-before, s)
+		}
+	})
+}
+
 func TestTablesWithinTheTargetStayUntilTheDiskFills(t *testing.T) {
 	withNode(t, func(_ *testing.T, n *node) {
-		n.SetLocalBytes(localBytes + n.Status().CacheBytes + 250_000)
+		pass(time.Second)
+		n.SetLocalBytes(n.Status().LocalBytes + 250_000)
 		pass(time.Second)
 		for number := range byte(5) {
 			n.write(number, 100_000)
