@@ -43,7 +43,7 @@ func readEnv(env []string) (values map[string]given, strays []stray) {
 			values[name] = given{text, variable}
 		} else if !isServiceLink(variable, text) {
 			s := stray{Ignored{Variable: variable}, text}
-			if meant := closest(strings.TrimPrefix(variable, envPrefix), known); meant != "" {
+			if meant := Closest(strings.TrimPrefix(variable, envPrefix), known); meant != "" {
 				s.Meant = envPrefix + meant
 			}
 			strays = append(strays, s)

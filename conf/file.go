@@ -3,6 +3,7 @@ package conf
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -19,12 +20,26 @@ func readFile(file string) (map[string]given, error) {
 		return nil, err
 	}
 	doc, err := t.parse()
+	if err != nil && hasRedisSyntax(t.lines) {
+		return nil, fmt.Errorf("%w\nIf this file is a redis.conf, translate it first: rondo config import %s", err, file)
+	}
 	if err != nil || doc == nil {
 		return nil, err
 	}
 	w := walker{file: file, text: t, values: map[string]given{}}
 	w.mapping(doc.Content[0], "")
 	return w.values, errors.Join(w.errs...)
+}
+
+// hasRedisSyntax reports whether each line that is not a comment has a name without a colon, and a value.
+func hasRedisSyntax(lines []string) bool {
+	for _, line := range lines {
+		words := strings.Fields(line)
+		if len(words) > 0 && words[0][0] != '#' && (len(words) < 2 || strings.Contains(words[0], ":")) {
+			return false
+		}
+	}
+	return true
 }
 
 // walker flattens a document and collects every mistake in it.

@@ -3,6 +3,7 @@ package conf
 import (
 	"cmp"
 	"errors"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -216,8 +217,10 @@ func (s Setting) flagType() string {
 	return string(s.Kind)
 }
 
-// usage is the first sentence of the documentation.
+var markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
+
+// usage is the first sentence of the documentation, without Markdown.
 func (s Setting) usage() string {
-	first, _, _ := strings.Cut(s.Doc, ". ")
+	first, _, _ := strings.Cut(markdownLink.ReplaceAllString(s.Doc, "$1"), ". ")
 	return strings.ReplaceAll(strings.TrimSuffix(first, "."), "`", "")
 }

@@ -77,7 +77,7 @@ func (s Setting) Set(c *Config, text string) error {
 		e.Expected = listMistake(text, s.Expects)
 	}
 	if len(s.Values) > 0 {
-		e.Meant = closest(strings.ToLower(text), s.Values)
+		e.Meant = Closest(strings.ToLower(text), s.Values)
 	}
 	return e
 }
@@ -102,7 +102,7 @@ func Suggest(unknown string) string {
 			known = append(known, s.Redis)
 		}
 	}
-	name := closest(strings.ToLower(unknown), known)
+	name := Closest(strings.ToLower(unknown), known)
 	if s, ok := Lookup(name); ok {
 		return s.Name
 	}

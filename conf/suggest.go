@@ -1,8 +1,8 @@
 package conf
 
-// closest returns the known name with the least edit distance to name, or ""
+// Closest returns the known name with the least edit distance to name, or ""
 // when none is near enough to be what was meant.
-func closest(name string, known []string) string {
+func Closest(name string, known []string) string {
 	best, bestDistance := "", min(len(name)/3+1, 4)+1
 	if len(name) <= 4 {
 		bestDistance = 2 // two edits turn a short word into another: home, name
