@@ -82,6 +82,7 @@ type File struct {
 	db       int
 	previous []byte // key
 	aux      map[string]string
+	skip     func(db int, key []byte, typeName string) bool
 }
 
 // NewFile returns a File that consumes no byte of r after the end of the RDB file, so other data can follow it.
@@ -218,7 +219,11 @@ func (f *File) key(kind byte) {
 		key = []byte{}
 	}
 	p.record.DB, p.record.Key = f.db, key
-	if p.value(kind); p.Err() == nil {
+	skipped := f.passOver(kind)
+	if !skipped {
+		p.value(kind)
+	}
+	if p.Err() == nil {
 		f.previous, p.record = key, Record{}
 	}
 }

@@ -155,7 +155,7 @@ func (v *valueReader) read(kind byte) bool {
 		v.Type = TypeHash
 		v.templateHash(kind)
 	case firstModule, module:
-		v.in.Fail(UnsupportedError("the module type " + moduleName(v.length())))
+		v.in.Fail(unsupportedModule(moduleName(v.length())))
 	case array:
 		v.in.Fail(UnsupportedError("an array"))
 	default:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -22,6 +23,8 @@ const (
 
 // Options change how a Loader writes. Its functions are called by Add.
 type Options struct {
+	// Selection drops keys and renumbers databases. The Loader's methods take the numbers of the source.
+	Selection selection.Selection
 	// Expiry, if set, maps every expiry of a key or a field, in ms since the Unix epoch.
 	Expiry func(ms int64) int64
 	// Notice, if set, gets a sentence for the user about data that was left out.
@@ -90,6 +93,13 @@ func (l *Loader) Add(r rdb.Record) error {
 	if err := l.err(); err != nil {
 		return err
 	}
+	if r.Kind == rdb.KindKey || r.Key != nil {
+		db, selected := l.options.Selection.Place(r.DB, string(r.Key))
+		if !selected {
+			return nil
+		}
+		r.DB = db
+	}
 	if continues := r.Kind == rdb.KindKey && !r.First; continues != (l.large != nil || l.skip) {
 		return l.stop(fmt.Errorf("%s: the parts of a key are incomplete", name{r.DB, r.Key}))
 	}
@@ -113,9 +123,10 @@ func (l *Loader) AddPayload(db int, key, payload []byte, expiresAt int64) error 
 	if key == nil {
 		key = []byte{}
 	}
-	if payload == nil {
-		if l.hasDatabase(name{db, key}) {
-			l.write(db, write{key: key, count: &l.deleted})
+	target, selected := l.options.Selection.Place(db, string(key))
+	if payload == nil || !selected {
+		if selected && l.hasDatabase(name{target, key}) {
+			l.write(target, write{key: key, count: &l.deleted})
 		}
 		return l.err()
 	}
