@@ -69,7 +69,7 @@ func (s *Store) replay(logs []logFile, elementsSince uint64) error {
 			continue
 		}
 		s.fs.Kept().Add(l.num)
-		err := s.replayLog(l, &replayer{&s.buffer, &s.registers.rows, needed, l.num, l.num >= elementsSince})
+		err := replayLog(s.opts.FS, l, &replayer{&s.buffer, &s.registers.rows, needed, l.num, l.num >= elementsSince})
 		if errors.Is(err, verify.ErrUnreadable) {
 			return fmt.Errorf("engine: %s: %w", l.name, err)
 		}
@@ -94,8 +94,14 @@ func syncLogs(fs vfs.FS, logs []logFile) error {
 	return nil
 }
 
-func (s *Store) replayLog(l logFile, to *replayer) error {
-	f, err := verify.Open(s.opts.FS, l.name)
+// logTarget gets the entries and the removed ranges of a log, in order. The bytes are valid only during a call.
+type logTarget interface {
+	add(entry []byte) error
+	remove(lo, hi []byte)
+}
+
+func replayLog(fs vfs.FS, l logFile, to logTarget) error {
+	f, err := verify.Open(fs, l.name)
 	if err != nil {
 		return err
 	}
@@ -112,7 +118,7 @@ func (s *Store) replayLog(l logFile, to *replayer) error {
 			_, err = buf.ReadFrom(rec)
 		}
 		if err == nil {
-			err = to.batch(buf.Bytes())
+			err = replayBatch(buf.Bytes(), to)
 		}
 		if err != nil {
 			return fmt.Errorf("read it again for the write buffer: %w", err)
@@ -125,8 +131,8 @@ func readRecords[N ~uint64](open func(io.Reader, N) *record.Reader, f io.Reader,
 	return open(f, N(num))
 }
 
-// batch does to the buffer what the batch did.
-func (p *replayer) batch(repr []byte) error {
+// replayBatch repeats the batch's changes of the write buffer.
+func replayBatch(repr []byte, p logTarget) error {
 	for r := batchrepr.Read(repr); ; {
 		kind, key, value, ok, err := r.Next()
 		switch {

@@ -84,6 +84,17 @@ func (c *Catalog) Load(stored []byte) error {
 	return nil
 }
 
+// MergeStored returns the stored form of a catalog with the records of two stored catalogs. Either may be empty.
+func MergeStored(a, b []byte) ([]byte, error) {
+	merged := a
+	into, from := New(Options{Save: func(stored []byte) error { merged = stored; return nil }}), New(Options{})
+	if err := errors.Join(into.Load(a), from.Load(b)); err != nil {
+		return nil, err
+	}
+	err := into.store(from.Snapshot().records)
+	return merged, err
+}
+
 // Snapshot returns this node's records. It never waits.
 func (c *Catalog) Snapshot() *Snapshot { return c.current.Load() }
 

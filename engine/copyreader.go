@@ -1,0 +1,200 @@
+package engine
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/rowbuffer"
+)
+
+// CopyReader reads the data rows, hints and saved state of a copy (see Store.Copy). Unlike a Store it opens only the tables that a call
+// needs, so the file system may fetch them on demand. One goroutine uses it.
+type CopyReader struct {
+	db   *pebble.DB
+	view *pebble.Batch // the rows of the write buffer, on top of db
+}
+
+// OpenCopy opens the copy in RowsPath(dir). Like Open, it cuts an incomplete record off the last log.
+func OpenCopy(fs vfs.FS, dir string) (*CopyReader, error) {
+	in := inspector{fs: fs, dir: dir, rows: RowsPath(dir), pebbleOptions: copyOptions, recovery: new(Recovery)}
+	logs, err := listLogs(fs, in.rows)
+	if err != nil {
+		return nil, err
+	}
+	if len(logs) > 0 {
+		in.last.First = logs[0].num
+	}
+	if err := in.run(); err != nil {
+		return nil, err
+	}
+	db, err := pebble.Open(in.rows, in.readOnly(fs))
+	if err != nil {
+		return nil, openError(in.rows, err)
+	}
+	r := &CopyReader{db: db, view: db.NewIndexedBatch()}
+	if err := r.replay(fs, logs); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+func copyOptions() *pebble.Options {
+	return &pebble.Options{
+		DisableConsistencyCheck: true, DisableTableStats: true, MaxOpenFiles: 128,
+		Logger:        pebbleLog{latch: logfs.NewLatch(func(error) {}), log: func(string) {}},
+		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the read returns the error
+	}
+}
+
+// Close frees the reader's memory and files.
+func (r *CopyReader) Close() error { return errors.Join(r.view.Close(), r.db.Close()) }
+
+// Each calls fn for the rows of the spans. key and row are valid only during fn. Rows come in the order of their keys, except that long
+// rows come last, in the order of their pieces. So no table is needed twice.
+func (r *CopyReader) Each(spans []object.Span, fn func(key, row []byte) error) error {
+	type longRow struct {
+		key  []byte
+		stub stub
+	}
+	var long []longRow
+	checked := func(key, row []byte) error {
+		if err := object.CheckRow(row); err != nil {
+			return fmt.Errorf("engine: row %q: %w", key, err)
+		}
+		return fn(key, row)
+	}
+	for _, span := range spans {
+		err := r.walk(span, func(key, row []byte) error {
+			p, is := parseStub(row)
+			if !is {
+				return checked(key, row)
+			}
+			long = append(long, longRow{bytes.Clone(key), stub{number: p.number, length: p.length}})
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	slices.SortFunc(long, func(a, b longRow) int { return bytes.Compare(a.stub.number[:], b.stub.number[:]) })
+	for _, l := range long {
+		row, err := appendLong(nil, r.db, &l.stub)
+		if err == nil {
+			err = checked(l.key, row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// LoadState is like Store.LoadState.
+func (r *CopyReader) LoadState(name string) (value []byte, err error) {
+	err = r.eachState(object.Span{Lo: savedKey(name), Hi: append(savedKey(name), 0)}, func(_, v []byte) { value = v })
+	return value, err
+}
+
+// Lost is like Store.Lost. Each returns the remaining rows of these spans without an error.
+func (r *CopyReader) Lost() (spans []object.Span, err error) {
+	err = r.eachState(object.Span{Lo: lostKey(nil), Hi: []byte{object.SpaceState, stateLost + 1}}, func(key, hi []byte) {
+		spans = append(spans, object.Span{Lo: key[len(lostKey(nil)):], Hi: hi})
+	})
+	return spans, err
+}
+
+func (r *CopyReader) eachState(span object.Span, fn func(key, value []byte)) error {
+	return r.walk(span, func(key, row []byte) error {
+		value, ok := cutCRC(row)
+		if !ok {
+			return fmt.Errorf("engine: state %q: %w", key, object.ErrCorrupt)
+		}
+		fn(bytes.Clone(key), bytes.Clone(value))
+		return nil
+	})
+}
+
+func (r *CopyReader) walk(span object.Span, fn func(key, v []byte) error) error {
+	it, err := r.view.NewIter(&pebble.IterOptions{LowerBound: span.Lo, UpperBound: span.Hi})
+	if err != nil {
+		return err
+	}
+	return walk(it, fn)
+}
+
+// replay fills the view with the data rows that only the logs have.
+func (r *CopyReader) replay(fs vfs.FS, logs []logFile) error {
+	needed, _, err := readNeeded(r.db)
+	if err != nil {
+		return err
+	}
+	logged := loggedRows{needed: needed, rows: map[string]loggedRow{}}
+	for _, l := range logs {
+		logged.log = l.num
+		if err := replayLog(fs, l, &logged); err != nil {
+			return fmt.Errorf("engine: %s: %w", l.name, err)
+		}
+	}
+	return logged.writeTo(r.view)
+}
+
+// loggedRows is the logTarget of a CopyReader. Pebble has all removed ranges, so a range only cancels the earlier entries.
+type loggedRows struct {
+	needed  neededLogs
+	log     uint64
+	rows    map[string]loggedRow
+	removed []object.Span
+}
+
+type loggedRow struct {
+	row   []byte // nil: deleted
+	after int    // how many ranges were removed before
+}
+
+func (l *loggedRows) add(entry []byte) error {
+	if isRegisterEntry(entry) {
+		return nil
+	}
+	key, row, err := rowbuffer.ParseEntry(entry)
+	if err == nil && !object.IsSide(key) && l.log >= l.needed[bufferSlot(key)/stripeSlots] {
+		l.rows[string(key)] = loggedRow{bytes.Clone(row), len(l.removed)}
+	}
+	return err
+}
+
+func (l *loggedRows) remove(lo, hi []byte) {
+	l.removed = append(l.removed, object.Span{Lo: bytes.Clone(lo), Hi: bytes.Clone(hi)})
+}
+
+func (l *loggedRows) writeTo(b *pebble.Batch) (err error) {
+	keys := slices.Sorted(maps.Keys(l.rows))
+	for n, span := range l.removed {
+		first, _ := slices.BinarySearch(keys, string(span.Lo))
+		for i := first; i < len(keys) && keys[i] < string(span.Hi); i++ {
+			if l.rows[keys[i]].after <= n {
+				delete(l.rows, keys[i])
+			}
+		}
+	}
+	for _, key := range keys {
+		switch logged, kept := l.rows[key]; {
+		case !kept:
+		case logged.row == nil:
+			err = b.Delete([]byte(key), nil)
+		default:
+			err = b.Set([]byte(key), logged.row, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
