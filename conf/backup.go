@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -33,6 +34,19 @@ func Endpoint(text string) (*url.URL, bool) {
 	return u, err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && u.User == nil && u.Path == "" && u.RawQuery == ""
 }
 
+var publicKey = regexp.MustCompile(`^age1[02-9ac-hj-np-z]{58}$`)
+
+// parsePublicKeys reads a,b or a YAML list. It checks the form of the keys, but not their checksums.
+func parsePublicKeys(text string) (string, bool) {
+	keys := listWords(text)
+	slices.Sort(keys)
+	keys = slices.Compact(keys)
+	return strings.Join(keys, ","), !slices.ContainsFunc(keys, func(key string) bool { return !publicKey.MatchString(key) })
+}
+
+// hasPrivateKey reports whether someone has pasted a private key of age into a value, which errors must then not repeat.
+func hasPrivateKey(text string) bool { return strings.Contains(text, "AGE-SECRET-KEY-") }
+
 func backupSettings() []Setting {
 	return []Setting{
 		{
@@ -44,6 +58,15 @@ func backupSettings() []Setting {
 				}
 				return BackupLocation(text)
 			}),
+		}, {
+			Name: "backup.public-keys", Group: groupBackup, Private: true,
+			Doc:   "Public keys that [encrypt backups](backup.md#encrypt-backups), the same on all nodes. Each of their private keys can read a backup. Not set: Rondo does not encrypt backups.",
+			codec: textCodec(KindList, "public keys from rondo backup keygen, such as age1...,age1...", func(c *Config) *string { return &c.BackupPublicKeys }, parsePublicKeys),
+		}, {
+			Name: "backup.key-file", Group: groupBackup, Private: true,
+			Doc: "File with the private keys of encrypted backups. It needs to exist only during a restore, an export or a verify.",
+			codec: textCodec(KindPath, "the path of a file", func(c *Config) *string { return &c.BackupKeyFile },
+				func(text string) (string, bool) { return text, !strings.ContainsRune(text, 0) && !hasPrivateKey(text) }),
 		}, {
 			Name: "backup.endpoint", Group: groupBackup, Secret: true, Private: true,
 			Doc: "URL of the S3 server. Not set: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",

@@ -28,3 +28,18 @@ func TestBackupKeysGoTogether(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupPublicKeys(t *testing.T) {
+	a, b := "age1"+strings.Repeat("a", 58), "age1"+strings.Repeat("c", 58)
+	for _, text := range []string{b + ", " + a + "," + b, "# the safe\n- " + a + " # Ann\n- " + b + "\n"} {
+		if got, ok := parsePublicKeys(text); !ok || got != a+","+b {
+			t.Errorf("%q: %q, %v", text, got, ok)
+		}
+	}
+	const private = "AGE-SECRET-KEY-1HUNTER"
+	for _, variable := range []string{"PUBLIC_KEYS=" + private, "KEY_FILE=" + private, "PUBLIC_KEYS=" + a[:61], "PUBLIC_KEY=" + a} {
+		if _, err := loadConfig(nil, "", []string{"RONDO_BACKUP_" + variable}); err == nil || strings.Contains(err.Error(), private) {
+			t.Errorf("%s: %v; want an error without the private key", variable, err)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -55,6 +56,24 @@ func filePath(expects string, optional bool, field func(*Config) *string) codec 
 	return textCodec(KindPath, expects, field, func(text string) (string, bool) {
 		return text, (text != "" || optional) && !strings.ContainsRune(text, 0)
 	})
+}
+
+// permissions reads the permission bits of a file, as chmod does.
+func permissions(field func(*Config) *fs.FileMode) codec {
+	format := func(m fs.FileMode) string { return strconv.FormatUint(uint64(m), 8) }
+	return newCodec(KindInteger, "an octal number from 0 to 777, such as 770", field, format, func(text string) (fs.FileMode, bool) {
+		n, err := strconv.ParseUint(text, 8, 9)
+		return fs.FileMode(n), err == nil
+	})
+}
+
+// listWords returns the words of a,b or of a YAML list, without its comments.
+func listWords(text string) (words []string) {
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(" "+line, " #")
+		words = append(words, strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune("[], \"'\n", r) })...)
+	}
+	return slices.DeleteFunc(words, func(word string) bool { return word == "-" })
 }
 
 // address reads host:port; a derived one may be empty, a closable one off.

@@ -3,6 +3,7 @@ package conf
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"time"
 )
@@ -71,6 +72,9 @@ type Config struct {
 	Admin     string // HTTP: metrics and health, or Off
 	Advertise string // host or host:port that clients are told; empty: derived, see AdvertiseAddr
 
+	UnixSocket     string      // path of a socket for clients; empty: none
+	UnixSocketPerm fs.FileMode // 0: the umask decides
+
 	Sentinel              string // Sentinel port, "on" for the derived address, or Off; see IsSentinel
 	SentinelData          string // the port that Sentinels name
 	SentinelName          string // of the master; empty: mymaster
@@ -116,6 +120,8 @@ type Config struct {
 	BackupVirtualHost  bool
 	BackupEncryption   string // empty, EncryptionS3 or EncryptionKMS
 	BackupKMSKey       string
+	BackupPublicKeys   string // age recipients, sorted and separated by commas; empty: backups are not encrypted
+	BackupKeyFile      string // age identities
 
 	TierLocation   string // written like BackupTo; empty: all data stays in Dir
 	TierLocalBytes int64  // 0 without a tier

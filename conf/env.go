@@ -100,7 +100,8 @@ func (s stray) protects(l *Loaded) string {
 	}
 	for _, row := range Settings() {
 		meant := row.Env() == s.Meant || row.Name == "requirepass" && passwordName.MatchString(s.Variable)
-		if !meant || !row.Secret && !strings.HasPrefix(row.Name, "tls.") && !strings.HasPrefix(row.Name, "peer-tls") || l.Source(row.Name) != "default" {
+		guards := row.Secret || strings.HasPrefix(row.Name, "tls.") || strings.HasPrefix(row.Name, "peer-tls") || row.Name == "backup.public-keys"
+		if !meant || !guards || l.Source(row.Name) != "default" {
 			continue
 		}
 		// A text that the setting would not take, or that says what holds anyway, was meant for something else.

@@ -93,6 +93,10 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = "1,12"
 		case s.Name == "local-settings":
 			text = "maxmemory"
+		case s.Name == "unixsocketperm":
+			text = "0770"
+		case s.Name == "backup.public-keys":
+			text = "age1" + strings.Repeat("q", 58)
 		case s.Name == "backup.to":
 			text = "s3://bucket/x"
 		case s.Name == "backup.encryption":

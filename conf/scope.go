@@ -19,10 +19,7 @@ func settingNames(field func(*Config) *string) codec {
 	const expects = "names of ring-wide settings such as maxmemory,transfer.rate, except requirepass, users and keyspaces"
 	return textCodec(KindList, expects, field, func(text string) (string, bool) {
 		var names []string
-		for _, name := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("[], \"'\n", r) }) {
-			if name == "-" { // of a YAML list with an item on each line
-				continue
-			}
+		for _, name := range listWords(text) {
 			s, ok := Lookup(name)
 			if !ok || !s.mayBeLocal() {
 				return "", false

@@ -68,7 +68,7 @@ func (s Setting) Set(c *Config, text string) error {
 		return nil
 	}
 	e := &Error{Setting: s.Name, Value: text, Expected: s.Expects}
-	if s.Secret {
+	if s.Secret || hasPrivateKey(text) {
 		e.Value = ""
 	}
 	if s.mistake != nil {

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"io/fs"
 	"log/slog"
 	"math"
 	"time"
@@ -45,6 +46,14 @@ func placeSettings() []Setting {
 			Name: "forward", Group: groupPlaces,
 			Doc:   "Address of the forwarding port, for clients without cluster support. Not set: the host of `listen`, its port + 1000. `off` closes it.",
 			codec: address(true, true, func(c *Config) *string { return &c.Forward }),
+		}, {
+			Name: "unixsocket", Group: groupPlaces, Redis: "unixsocket",
+			Doc:   "Path of a [Unix socket](clients.md#unix-socket) that serves clients like the forwarding port. Not set: no socket.",
+			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.UnixSocket }),
+		}, {
+			Name: "unixsocketperm", Group: groupPlaces, Redis: "unixsocketperm",
+			Doc:   "Permissions of `unixsocket`. A client needs write permission. `0`: the umask decides.",
+			codec: permissions(func(c *Config) *fs.FileMode { return &c.UnixSocketPerm }),
 		}, {
 			Name: "admin", Group: groupPlaces,
 			Doc:   "Address of the admin port: HTTP with /metrics, /healthz, /readyz and /quorumz, without a password. Not set: the host of `listen`, its port + 12000. `off` closes it.",

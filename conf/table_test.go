@@ -48,7 +48,7 @@ func TestTableIsWellFormed(t *testing.T) {
 // Every field of Config must be reachable through the table, and by one
 // setting only: otherwise it is a setting that nobody can set.
 func TestEveryFieldHasOneSetting(t *testing.T) {
-	samples := []string{"KEA", "0", "1", "2", "8", "77", "2mb", "128mb", "off", "yes", "no", "always", "manual", "allchannels", "allkeys-lru", "debug", "json", "7s", "77ms", "10.0.0.9:7001", "some.where", "eu=3,us=2", "normal 77mb 0 0", "./x", "s3://bucket/x", "https://s3.test", "AES256", "maxmemory", strings.Repeat("ab", 32), "[{name: app, nopass: yes}]", "[{prefix: a, level: ONE}]"}
+	samples := []string{"KEA", "0", "1", "2", "8", "77", "2mb", "128mb", "off", "yes", "no", "always", "manual", "allchannels", "allkeys-lru", "debug", "json", "7s", "77ms", "10.0.0.9:7001", "some.where", "eu=3,us=2", "normal 77mb 0 0", "./x", "s3://bucket/x", "https://s3.test", "AES256", "age1" + strings.Repeat("q", 58), "maxmemory", strings.Repeat("ab", 32), "[{name: app, nopass: yes}]", "[{prefix: a, level: ONE}]"}
 	changedBy := map[string][]string{}
 	for _, s := range Settings() {
 		fields := map[string]bool{}
@@ -90,6 +90,7 @@ func TestSetAndGet(t *testing.T) {
 	for _, tc := range []struct{ name, text, get, redis string }{
 		{"listen", ":7001", ":7001", ":7001"},
 		{"listen", "[::1]:7001", "[::1]:7001", "[::1]:7001"},
+		{"unixsocketperm", "0770", "770", "770"},
 		{"forward", "OFF", "off", "off"},
 		{"advertise", "db.example.com", "db.example.com", "db.example.com"},
 		{"advertise", "10.0.0.7:6380", "10.0.0.7:6380", "10.0.0.7:6380"},
@@ -139,6 +140,7 @@ func TestSetRefuses(t *testing.T) {
 	for name, texts := range map[string][]string{
 		"dir":                        {"", "a\x00b"},
 		"listen":                     {"", "6379", "127.0.0.1", "127.0.0.1:65536", "127.0.0.1:-1", "127.0.0.1:redis", "off", "::1:6379"},
+		"unixsocketperm":             {"778", "1777", "-1", "rw"},
 		"peer":                       {"off", "16379"},
 		"admin":                      {"none", "127.0.0.1:99999"},
 		"advertise":                  {"0.0.0.0", "0.0.0.0:6379", "::", "[::]:6379", ":6379", "a b", "host:0", "http://host"},

@@ -58,7 +58,16 @@ func (t *translator) network() error {
 		tlsPort.note(Manual, "Rondo serves TLS and plain connections on the same port. Point the TLS clients at port %d.", plain)
 	}
 	t.announce()
+	t.unixSocket()
 	return t.tls(secure != 0)
+}
+
+func (t *translator) unixSocket() {
+	if e := t.last["unixsocket"]; e.value() != "" {
+		t.set(e, "unixsocket", t.path(e))
+		e.remark(Manual, "Rondo does not start while Redis uses this socket, or if it cannot write to the directory. "+
+			"For the systemd service, use /run/rondo/rondo.sock.")
+	}
 }
 
 func portNumber(e *entry, absent int) (int, error) {

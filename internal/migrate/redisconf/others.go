@@ -15,7 +15,7 @@ type other struct {
 
 // others is searched from the top, so a name comes before a pattern that matches it.
 var others = []other{
-	{names: "unixsocket", harmless: []string{""}, manual: "Rondo has no Unix socket. Connect these clients over TCP."},
+	{names: "unixsocketgroup", harmless: []string{""}, manual: "Give the socket's directory this group and the setgid bit."},
 	{names: "loadmodule", manual: "Rondo has no modules. Run rondo check to see whether your application uses this module."},
 	{names: "daemonize", harmless: []string{"no"}, manual: "Rondo stays in the foreground. Run it as a service: see docs/install.md#run-as-a-service."},
 	{names: "supervised", harmless: []string{"no", "auto"}, manual: "Rondo does not notify a supervisor. Use a systemd unit without Type=notify: see docs/install.md#run-as-a-service."},
@@ -61,7 +61,7 @@ var others = []other{
 		names:    "set-max-listpack-* list-max-ziplist-* hash-max-zipmap-*",
 		unneeded: "Rondo encodes its data in its own way.",
 	}, {
-		names:    "tcp-backlog bind-source-addr socket-mark-id mptcp unixsocket* rdma-*",
+		names:    "tcp-backlog bind-source-addr socket-mark-id mptcp rdma-*",
 		unneeded: "Rondo uses plain TCP sockets with the defaults of the system.",
 	}, {
 		names: "latency-tracking slowlog-entry-* commandlog-* key-memory-histograms log-timestamp-format hide-user-data-from-log " +
