@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"net/http"
-	"net/http/pprof"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,7 +10,7 @@ import (
 )
 
 // newAdminServer returns the HTTP server for people and programs that watch the node: /metrics, /healthz and /readyz. On loopback
-// it also serves the profiles of net/http/pprof.
+// it also serves Options.Profiles.
 func (s *Server) newAdminServer() (*http.Server, error) {
 	registry := prometheus.NewRegistry()
 	for _, c := range append([]prometheus.Collector{s.info}, s.opt.Collectors...) {
@@ -23,14 +22,9 @@ func (s *Server) newAdminServer() (*http.Server, error) {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", s.ready)
-	if isLoopback(s.opt.Admin.Addr()) {
+	if s.opt.Profiles != nil && isLoopback(s.opt.Admin.Addr()) {
 		// Profiles contain keys, and taking one can pause the process. So they are only for users of this machine.
-		mux.HandleFunc("/debug/pprof/", pprof.Index)
-		mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
-		mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
-		mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
-		mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-		routeWaitProfiles(mux)
+		mux.Handle("/debug/pprof/", s.opt.Profiles)
 	}
 	if s.opt.AdminRoutes != nil {
 		s.opt.AdminRoutes(mux)

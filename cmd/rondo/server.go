@@ -5,18 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cluster/member"
+	_ "github.com/rondokv/rondo/cmd/rondo/internal/malloc" // tunes C's allocator
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/admin/profile"
 	"github.com/rondokv/rondo/internal/node"
 )
 
@@ -64,79 +63,12 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 	cfg, lender := node.LimitMemory(l, cfg, p.env, log.Logger)
 	cfg = node.LimitClients(cfg, log.Logger)
 	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source, Lender: lender}
-	for restored := (time.Time{}); ; {
-		switch err := runNode(ctx, cfg, o); {
-		case errors.Is(err, node.ErrRestored):
-			restored = time.Now()
-		case errors.Is(err, member.ErrServes) && time.Since(restored) < switchPatience:
-			log.Warn("a node has not switched to the restored data yet: starting again")
-			_ = pause(ctx) // the end of ctx is noticed below
-		default:
-			return err
+	o.Profiles = profile.Handler()
+	return node.Run(ctx, cfg, o, func(n *node.Node) {
+		if cfg.LogFormat == conf.LogText {
+			_, _ = fmt.Fprint(p.out, welcome(n.Info(), cfg)) // a closed stdout is no reason not to serve
 		}
-		if ctx.Err() != nil {
-			return nil
-		}
-	}
-}
-
-// switchPatience is how long a restored node waits for the nodes of the replaced ring to stop.
-const switchPatience = time.Minute
-
-// runNode starts a node, and stops it when ctx ends or the node asks for that.
-func runNode(ctx context.Context, cfg conf.Config, o node.Options) error {
-	log := o.Log
-	n, err := node.Start(ctx, cfg, o)
-	if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-		log.Info("stopped", "reason", "signal")
-		return nil // while the cluster was forming
-	}
-	if err != nil {
-		return err
-	}
-	info := n.Info()
-	log.Info("ready", "version", version(), "clients", info.Clients, "forward", info.Forward, "admin", info.Admin, "advertise", info.Advertise,
-		"dir", cfg.Dir, "durability", cfg.Durability, "replicas.configured", info.Configured, "replicas.effective", info.Replicas)
-	if cfg.LogFormat == conf.LogText {
-		_, _ = fmt.Fprint(o.Out, welcome(info, cfg)) // a closed stdout is no reason not to serve
-	}
-
-	var reason error
-	select {
-	case <-ctx.Done():
-		log.Info("stopping", "reason", "signal")
-	case reason = <-n.Ended():
-		if storeIntact(reason) {
-			if errors.Is(reason, member.ErrGone) {
-				log.Info("stopping", "reason", reason)
-				reason = nil
-				break
-			}
-			level := slog.LevelError
-			if errors.Is(reason, node.ErrRestored) {
-				level = slog.LevelInfo
-			}
-			log.Log(ctx, level, "stopping", "reason", reason)
-			break
-		}
-		if reason != nil {
-			// Calls into a store that has failed may never return, so the process ends without a stop in order.
-			log.Error("the store failed", "reason", reason)
-			return reason
-		}
-		log.Info("stopping", "reason", "SHUTDOWN")
-	}
-	// The context that ended is the reason to stop; the stop has its own time.
-	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cfg.ShutdownTimeout)
-	defer cancel()
-	switch err := n.Stop(stopCtx); {
-	case err != nil && errors.Is(reason, node.ErrRestored):
-		return err // the store may still be open, so this process cannot start again
-	case err != nil || reason != nil:
-		return errors.Join(err, reason)
-	}
-	log.Info("stopped")
-	return nil
+	})
 }
 
 // welcome tells a person at a terminal where the node is and what to try.
@@ -223,10 +155,4 @@ func cliAddress(addr string) string {
 		flags = " -h " + host + flags
 	}
 	return flags
-}
-
-// storeIntact reports whether the reason for stopping leaves the store intact.
-func storeIntact(reason error) bool {
-	stop := (*member.Stop)(nil)
-	return errors.As(reason, &stop)
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
@@ -50,6 +49,10 @@ type Options struct {
 	Lender   *Lender // from LimitMemory; may be nil
 	// Source says where the value of a setting came from, as conf.Loaded.Source does.
 	Source func(setting string) string
+	// Profiles is server.Options.Profiles.
+	Profiles http.Handler
+	// Embedded says that the process belongs to another program, and goes on after the node has stopped.
+	Embedded bool
 }
 
 // Node is a running node.
@@ -61,6 +64,9 @@ type Node struct {
 
 	ended chan error // see Ended
 
+	embedded bool
+	requests requestGroup // of an embedded node
+	profiles http.Handler
 	version  string
 	out      io.Writer
 	log      *slog.Logger
@@ -103,6 +109,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
 	n := &Node{log: o.Log, out: o.Out, version: o.Version, lender: o.Lender, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
+	n.embedded, n.profiles = o.Embedded, o.Profiles
 	n.expiry = newExpiryWatch(n.log)
 	n.expiry.start(ctx)
 	defer func() {
@@ -121,6 +128,11 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	storeOptions := engineOptions(cfg, n.log, n.ended)
 	storeOptions.Lend = n.lender.lend
+	if n.embedded {
+		storeOptions.MemTableBytes = embeddedMemtable(cfg)
+		unguarded := ln
+		ln.adminGuard = unguarded.guardWith(n.requests.guard)
+	}
 	if storeOptions.Tier, err = TierOptions(ctx, cfg, os.Environ(), n.log); err != nil {
 		return nil, err
 	}
@@ -215,39 +227,6 @@ func (n *Node) adminRoutes(mux *http.ServeMux) {
 	n.console.Register(mux)
 }
 
-// abortStart stops what a failed start has left running.
-func (n *Node) abortStart(ctx context.Context) error {
-	var errs []error
-	if n.unwatch != nil {
-		n.unwatch()
-	}
-	if n.state != nil && n.state.Gossip() != nil {
-		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		errs = append(errs, n.state.Leave(stop))
-	}
-	if n.members != nil {
-		errs = append(errs, n.members.Close())
-	}
-	n.watch.Wait()
-	n.expiry.close()
-	n.publisher.close()
-	n.meter.Close()
-	n.disks.close()
-	n.eraser.Close()
-	if n.core != nil {
-		n.core.Close()
-	}
-	if n.api != nil {
-		n.restorer.Close()
-		n.api.Close()
-	}
-	if n.store != nil {
-		errs = append(errs, n.store.Close())
-	}
-	return errors.Join(errs...)
-}
-
 func engineOptions(cfg conf.Config, log *slog.Logger, ended chan<- error) engine.Options {
 	policy := engine.EverySec
 	switch cfg.Durability {
@@ -326,6 +305,9 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		TierOutage:        tierOutage(n.store),
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
+	if n.embedded {
+		o.LargeStringBytes = min(o.LargeStringBytes, int(cfg.CacheRows))
+	}
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive = n.state.Ring(), n.members, n.members.Alive
@@ -373,56 +355,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		made.Repairer().SetPace(cfg.RepairInterval, cfg.TransferRate)
 	})
 	return made, nil
-}
-
-// drainFor bounds how long a stopping node answers the other nodes: until the deadlines of their last requests, and a little
-// longer to store hints for writes that were not acknowledged by then.
-const drainFor = 2 * time.Second
-
-// drain lets operations that peers have forwarded finish, and sends the answers. Clients have theirs already.
-func (n *Node) drain(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, drainFor)
-	defer cancel()
-	return errors.Join(n.core.Drain(ctx), n.members.Links().Drain(ctx))
-}
-
-// Stop notifies the other nodes, closes the client ports, lets commands under way finish until ctx ends, and makes everything
-// durable.
-func (n *Node) Stop(ctx context.Context) error {
-	n.sentinel.stop(ctx)
-	n.probe.stop()
-	var errs []error
-	if n.unwatch != nil {
-		n.unwatch()
-	}
-	if n.state != nil {
-		if err := n.state.Gossip().Leave(ctx); err != nil && !errors.Is(err, gossip.ErrClosed) {
-			n.log.Warn("the other nodes were not notified of the shutdown", "reason", err)
-		}
-	}
-	if err := n.server.Shutdown(ctx); err != nil {
-		n.log.Warn("connections were cut off", "reason", err)
-	}
-	if n.members != nil {
-		n.members.Linger()
-		if err := n.drain(ctx); err != nil {
-			n.log.Warn("some requests of other nodes were not answered", "reason", err)
-		}
-		errs = append(errs, n.members.Close(), n.state.Gossip().Close())
-	}
-	n.watch.Wait()
-	n.expiry.close()
-	n.publisher.close()
-	n.meter.Close()
-	n.disks.close()
-	n.closeEraser()
-	n.core.Close()
-	n.restorer.Close()
-	n.api.Close()
-	errs = append(errs, n.store.SaveState(countsState, []byte{0})) // no valid counts, so that an older build counts again
-	errs = append(errs, n.store.CloseAt(n.core.Latest()))
-	n.eraser.EraseOwn(ctx)
-	return errors.Join(errs...)
 }
 
 // logRecovery logs what an unclean stop has left behind.

@@ -65,9 +65,9 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o := server.Options{
 		Node: n.core, Keys: n.core.Keyspace(), Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Ports: ln.ports, Admin: ln.admin, AdminRoutes: n.adminRoutes,
-		Collectors: n.collectors(cfg.MemoryLimit),
-		Topology:   topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
-		TLS:        ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),
+		Collectors: n.collectors(cfg.MemoryLimit), Profiles: n.profiles,
+		Topology: topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
+		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),
 		HasRoom:      hasRoomWithin(cfg.MemoryLimit, n.lender),
 		WaitingBytes: cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Users:        users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,

@@ -1,6 +1,6 @@
 //go:build cgo && linux
 
-package usage
+package malloc
 
 // The store's block cache and memtables come from C's allocator. glibc's has an arena for each thread: blocks that are freed in one
 // and needed in another make it hold much more than the caches do. So it gets one arena, before there are threads, and gives memtables

@@ -1,4 +1,4 @@
-package server
+package profile
 
 import (
 	"net/http"
@@ -6,6 +6,18 @@ import (
 	"runtime"
 	"sync/atomic"
 )
+
+// Handler serves the pages below /debug/pprof/.
+func Handler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	routeWaitProfiles(mux)
+	return mux
+}
 
 // Sampling of waits: one contention of a mutex in mutexFraction, and one blocking for every blockRateNanos spent blocked.
 const (
@@ -21,7 +33,7 @@ func routeWaitProfiles(mux *http.ServeMux) {
 		mux.HandleFunc("/debug/pprof/"+name, func(w http.ResponseWriter, r *http.Request) {
 			if r.FormValue("seconds") != "" {
 				if busy.Swap(true) {
-					say(w, http.StatusConflict, "the "+name+" profile is being taken already")
+					http.Error(w, "the "+name+" profile is being taken already", http.StatusConflict)
 					return
 				}
 				defer busy.Store(false)

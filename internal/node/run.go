@@ -1,0 +1,121 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/conf"
+)
+
+const (
+	// switchPatience is how long a restored node waits for the nodes of the replaced ring to stop.
+	switchPatience = time.Minute
+	switchRetry    = 500 * time.Millisecond
+)
+
+// Run runs a node until ctx ends, the node fails, or a client shuts it down. After a restore it starts the node again, at the same
+// addresses. It calls ready after each start. If it returns an error, the process must end, unless the node is embedded.
+func Run(ctx context.Context, cfg conf.Config, o Options, ready func(*Node)) error {
+	for restored := (time.Time{}); ; {
+		n, err := Start(ctx, cfg, o)
+		if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+			o.Log.Info("stopped", "reason", stopRequest(o.Embedded))
+			return nil // while the cluster was forming
+		}
+		if err == nil {
+			cfg.Listen, cfg.Forward, cfg.Admin = keepPort(cfg.Listen, n.clients), keepPort(cfg.Forward, n.forward), keepPort(cfg.Admin, n.admin)
+			o.Log.Info("ready", "version", o.Version, "clients", n.clients, "forward", n.forward, "admin", n.admin, "advertise", n.advertise,
+				"dir", cfg.Dir, "durability", cfg.Durability, "replicas.configured", n.configured, "replicas.effective", n.replicas)
+			ready(n)
+			err = n.serve(ctx, cfg.ShutdownTimeout)
+		}
+		switch {
+		case errors.Is(err, ErrRestored):
+			restored = time.Now()
+		case errors.Is(err, member.ErrServes) && time.Since(restored) < switchPatience:
+			o.Log.Warn("a node has not switched to the restored data yet: starting again")
+			select {
+			case <-ctx.Done():
+			case <-time.After(switchRetry):
+			}
+		default:
+			return err
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+	}
+}
+
+// keepPort replaces port 0 in a setting with the port that was bound.
+func keepPort(setting, bound string) string {
+	host, port, _ := net.SplitHostPort(setting) // off has no port
+	if port != "0" {
+		return setting
+	}
+	_, port, _ = net.SplitHostPort(bound)
+	return net.JoinHostPort(host, port)
+}
+
+// stopRequest names the end of Run's context in the log.
+func stopRequest(embedded bool) string {
+	if embedded {
+		return "closed"
+	}
+	return "signal"
+}
+
+// serve waits until ctx ends or the node ends by itself, and then stops the node.
+func (n *Node) serve(ctx context.Context, timeout time.Duration) error {
+	reason := n.awaitEnd(ctx)
+	// The context that ended is the reason to stop; the stop has its own time.
+	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	var err error
+	switch {
+	case n.embedded:
+		err = n.stopEmbedded(stopCtx, storeFailed(reason), errors.Is(context.Cause(ctx), ErrKilled))
+	case storeFailed(reason): // calls into the store may never return, so the process ends without a stop in order
+		return reason
+	default:
+		err = n.Stop(stopCtx)
+	}
+	switch {
+	case err != nil && errors.Is(reason, ErrRestored):
+		return err // the store may still be open, so this process cannot start again
+	case err != nil || reason != nil:
+		return errors.Join(err, reason)
+	}
+	n.log.Info("stopped")
+	return nil
+}
+
+// awaitEnd waits for a reason to stop, and logs it. It returns nil for an ordinary stop.
+func (n *Node) awaitEnd(ctx context.Context) (reason error) {
+	select {
+	case <-ctx.Done():
+		n.log.Info("stopping", "reason", stopRequest(n.embedded))
+		return nil
+	case reason = <-n.Ended():
+	}
+	switch {
+	case reason == nil:
+		n.log.Info("stopping", "reason", "SHUTDOWN")
+	case storeFailed(reason):
+		n.log.Error("the store failed", "reason", reason)
+	case errors.Is(reason, member.ErrGone):
+		n.log.Info("stopping", "reason", reason)
+		return nil
+	case errors.Is(reason, ErrRestored):
+		n.log.Info("stopping", "reason", reason)
+	default:
+		n.log.Error("stopping", "reason", reason)
+	}
+	return reason
+}
+
+// storeFailed reports whether a reason from Ended is a failure of the store.
+func storeFailed(reason error) bool { return reason != nil && !errors.As(reason, new(*member.Stop)) }
