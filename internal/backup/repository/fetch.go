@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/backup/encryption"
 	"github.com/rondokv/rondo/internal/objectstore"
 	"github.com/rondokv/rondo/internal/statefile"
 )
@@ -34,15 +35,24 @@ func (r *Repository) Fetch(ctx context.Context, name string, node object.NodeID,
 	}
 	m, err := r.Manifest(ctx, b, node)
 	if err == nil {
-		err = r.fetchFiles(ctx, m, target)
+		err = r.fetchFiles(ctx, b, m, target)
 	}
+	return r.explainDamage(b, err)
+}
+
+// FetchFile downloads one file of a member's manifest to path, and verifies its checksum. After an error the caller deletes path.
+func (r *Repository) FetchFile(ctx context.Context, b Backup, m *backup.Manifest, f backup.File, path string) error {
+	return r.explainDamage(b, r.save(ctx, b.file(m, f), path, new(meter)))
+}
+
+func (r *Repository) explainDamage(b Backup, err error) error {
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("the backup %s in %s cannot be restored: %w. Use another backup; rondo backup verify shows which are whole", b.Name, r.location, err)
 	}
 	return err
 }
 
-func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, target Target) error {
+func (r *Repository) fetchFiles(ctx context.Context, b Backup, m *backup.Manifest, target Target) error {
 	dir, progress := target.Dir, &meter{all: m.Bytes(), tell: target.Progress}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -53,14 +63,7 @@ func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, target 
 	}
 	err := each(ctx, m.Files, func(ctx context.Context, f backup.File) error {
 		name := filepath.Join(rows, f.Name)
-		err := objectstore.Retry(ctx, func() error {
-			to, err := os.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-			if err != nil {
-				return err
-			}
-			return errors.Join(r.download(ctx, f, to, progress), to.Sync(), to.Close())
-		})
-		if err != nil {
+		if err := r.save(ctx, b.file(m, f), name, progress); err != nil {
 			return err
 		}
 		return target.Overflow.Arrived(ctx, m, name)
@@ -77,9 +80,35 @@ func (r *Repository) fetchFiles(ctx context.Context, m *backup.Manifest, target 
 	return nil
 }
 
+// storedFile is a file in the repository.
+type storedFile struct {
+	plain  backup.File
+	name   string  // in files/
+	backup *Backup // that has the file
+}
+
+func (b Backup) file(m *backup.Manifest, f backup.File) storedFile {
+	return storedFile{plain: f, name: b.storedName(m, f), backup: &b}
+}
+
+// save downloads a file to path, durably.
+func (r *Repository) save(ctx context.Context, f storedFile, path string, progress *meter) error {
+	return objectstore.Retry(ctx, func() error {
+		to, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+		if err != nil {
+			return err
+		}
+		return errors.Join(r.download(ctx, f, to, progress), to.Sync(), to.Close())
+	})
+}
+
 // download copies a file to w, and checks it. It does not retry.
-func (r *Repository) download(ctx context.Context, f backup.File, w io.Writer, progress *meter) error {
-	key := fileKey(f.SHA256)
+func (r *Repository) download(ctx context.Context, f storedFile, w io.Writer, progress *meter) error {
+	keys, err := r.keys.decrypter(*f.backup)
+	if err != nil {
+		return err
+	}
+	key := fileKey(f.name)
 	body, err := r.store.Get(ctx, key)
 	if errors.Is(err, objectstore.ErrAbsent) {
 		return &damageError{key, isMissing}
@@ -87,8 +116,12 @@ func (r *Repository) download(ctx context.Context, f backup.File, w io.Writer, p
 		return r.failed("read", key, err)
 	}
 	defer func() { _ = body.Close() }() // it was only read
-	in := newChecked(body, f, func(n int64) error { progress.add(n); return ctx.Err() })
-	if _, err = io.Copy(w, in); errors.Is(err, errChecksum) {
+	var plain io.Reader = body
+	if keys != nil {
+		plain = keys.Decrypt(body)
+	}
+	in := newChecked(plain, f.plain, func(n int64) error { progress.add(n); return ctx.Err() })
+	if _, err = io.Copy(w, in); errors.Is(err, errChecksum) || errors.Is(err, encryption.ErrUnreadable) {
 		return &damageError{key, isDamaged}
 	} else if err != nil {
 		progress.add(-in.read)

@@ -90,7 +90,7 @@ func (r *Repository) load(ctx context.Context, s *stored, now time.Time) error {
 	return nil
 }
 
-// marks returns the checksums of the files that verify has found damaged.
+// marks returns the stored names of the files that verify has found damaged.
 func (r *Repository) marks(ctx context.Context) (map[string]bool, error) {
 	entries, err := r.list(ctx, damagedDir)
 	marked := map[string]bool{}
@@ -110,16 +110,16 @@ func (r *Repository) noteDamage(ctx context.Context, all []*stored) error {
 	}
 	return each(ctx, all, func(ctx context.Context, s *stored) error {
 		for i := 0; s.Finished && i < len(s.Members); i++ {
-			m, err := r.Manifest(ctx, s.Backup, s.Members[i].Node)
+			x, err := r.index(ctx, s.Backup, s.Members[i].Node)
 			if errors.Is(err, ErrDamaged) {
 				s.Damage = err.Error()
 				return nil
 			} else if err != nil {
 				return err
 			}
-			for _, f := range m.Files {
-				if marked[f.SHA256] {
-					s.Damage = fileKey(f.SHA256) + " " + isDamaged
+			for _, name := range x.Files {
+				if marked[name] {
+					s.Damage = fileKey(name) + " " + isDamaged
 				}
 			}
 		}

@@ -106,11 +106,13 @@ func (h hooked) Remove(ctx context.Context, key string) error {
 	return h.Store.Remove(ctx, key)
 }
 
-func inMemory() *Repository { return &Repository{location: "memory", store: newMemory()} }
+func inMemory() *Repository {
+	return &Repository{location: "memory", store: newMemory(), keys: new(keyring)}
+}
 
 // with returns the repository as another process sees it.
 func (r *Repository) with(before func(op, key string) error) *Repository {
-	return &Repository{location: r.location, store: hooked{r.store, before}}
+	return &Repository{location: r.location, store: hooked{r.store, before}, keys: r.keys}
 }
 
 // checkpoint is a local backup.

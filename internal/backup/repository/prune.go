@@ -162,13 +162,13 @@ func (plan *prunePlan) addBackup(s *stored) {
 	}
 }
 
-// addUsed adds the checksums of the files that a backup has, or plans to have.
+// addUsed adds the stored names of the files that a backup has, or plans to have.
 func (r *Repository) addUsed(ctx context.Context, s *stored, used map[string]bool) error {
 	for _, node := range s.nodes() {
 		// The order matters: a member writes its manifest, and then deletes its plan.
-		m, err := r.readManifest(ctx, s.Backup, node, planSuffix)
+		x, err := r.readIndex(ctx, s.Backup, node, planSuffix)
 		if errors.Is(err, objectstore.ErrAbsent) || errors.Is(err, ErrDamaged) && s.Finished {
-			m, err = r.readManifest(ctx, s.Backup, node, manifestSuffix)
+			x, err = r.readIndex(ctx, s.Backup, node, manifestSuffix)
 		}
 		switch {
 		case errors.Is(err, objectstore.ErrAbsent) && s.Finished:
@@ -178,8 +178,8 @@ func (r *Repository) addUsed(ctx context.Context, s *stored, used map[string]boo
 		case err != nil:
 			return err
 		}
-		for _, f := range m.Files {
-			used[f.SHA256] = true
+		for _, name := range x.Files {
+			used[name] = true
 		}
 	}
 	return nil

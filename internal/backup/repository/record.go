@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
-	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // Backup is the record of a backup of a whole cluster.
@@ -28,6 +26,8 @@ type Backup struct {
 	Members []Member  `json:"members"`
 	Missing []Member  `json:"missing,omitempty"` // members that were down
 
+	PublicKeys []string `json:"public_keys,omitempty"` // that encrypt it, sorted; Begin sets them
+
 	Finished bool   `json:"-"` // all of Members are in the repository
 	Running  bool   `json:"-"` // it is unfinished, and a member was at work a moment ago
 	Damage   string `json:"-"` // the damage that is known without reading the files; empty: none
@@ -36,6 +36,7 @@ type Backup struct {
 // Member is a node in a backup. Bytes and Sum are set once the backup is finished.
 type Member struct {
 	Node   object.NodeID `json:"node"`
+	Name   string        `json:"name,omitempty"`
 	Client string        `json:"client"`
 	Bytes  int64         `json:"bytes,omitempty"`
 	Sum    string        `json:"sum,omitempty"` // of its manifest
@@ -43,6 +44,9 @@ type Member struct {
 
 // Ref returns a name for Find that no other backup has.
 func (b Backup) Ref() string { return b.Name + "@" + b.ID }
+
+// Encrypted reports whether the backup can be read only with a private key.
+func (b Backup) Encrypted() bool { return len(b.PublicKeys) > 0 }
 
 // Bytes returns the size of a finished backup, with the files that it shares with others.
 func (b Backup) Bytes() (n int64) {
@@ -86,7 +90,7 @@ const (
 	isDamaged = "is damaged"
 )
 
-// sealed is a stored record.
+// sealed is a stored record or index.
 type sealed struct {
 	Backup json.RawMessage `json:"backup"`
 	Sum    string          `json:"sum"` // SHA-256 of Backup
@@ -97,12 +101,24 @@ func sumOf(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func (r *Repository) writeRecord(ctx context.Context, b Backup, name string) error {
-	text, err := json.Marshal(b)
+// seal returns the JSON of a value with a checksum.
+func seal(value any) ([]byte, error) {
+	text, err := json.Marshal(value)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if text, err = json.Marshal(sealed{Backup: text, Sum: sumOf(text)}); err != nil {
+	return json.Marshal(sealed{Backup: text, Sum: sumOf(text)})
+}
+
+// unseal reads the result of seal, and reports whether it is whole.
+func unseal(text []byte, value any) bool {
+	var s sealed
+	return json.Unmarshal(text, &s) == nil && s.Sum == sumOf(s.Backup) && json.Unmarshal(s.Backup, value) == nil
+}
+
+func (r *Repository) writeRecord(ctx context.Context, b Backup, name string) error {
+	text, err := seal(b)
+	if err != nil {
 		return err
 	}
 	return r.write(ctx, b.key(name), text)
@@ -114,9 +130,8 @@ func (r *Repository) readRecord(ctx context.Context, at Backup, name string) (Ba
 	if err != nil {
 		return at, err
 	}
-	var s sealed
 	var b Backup
-	if json.Unmarshal(text, &s) != nil || s.Sum != sumOf(s.Backup) || json.Unmarshal(s.Backup, &b) != nil || b.Ref() != at.Ref() || !b.plausible() {
+	if !unseal(text, &b) || b.Ref() != at.Ref() || !b.plausible() {
 		return at, &damageError{at.key(name), isDamaged}
 	}
 	b.Finished = name == finishedName
@@ -125,46 +140,9 @@ func (r *Repository) readRecord(ctx context.Context, at Backup, name string) (Ba
 
 // plausible reports whether a record has members, and whether its texts are safe to print.
 func (b Backup) plausible() bool {
-	texts := b.Cluster + b.Ring
+	texts := b.Cluster + b.Ring + strings.Join(b.PublicKeys, "")
 	for _, m := range slices.Concat(b.Members, b.Missing) {
-		texts += m.Client
+		texts += m.Name + m.Client
 	}
 	return len(b.Members) > 0 && !strings.ContainsFunc(texts, unicode.IsControl)
-}
-
-var goodFileName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,199}$`)
-
-// readManifest reads the plan or the manifest of a member. The names and checksums of its files are safe to use in paths.
-func (r *Repository) readManifest(ctx context.Context, b Backup, node object.NodeID, suffix string) (*backup.Manifest, error) {
-	key := b.nodeKey(node, suffix)
-	text, err := r.read(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	m, err := backup.Decode(text, b.Name)
-	if errors.Is(err, backup.ErrNewer) {
-		return nil, err
-	}
-	recorded, _ := b.member(node)
-	if err != nil || m.Node != node || recorded.Sum != "" && recorded.Sum != m.Sum {
-		return nil, &damageError{key, isDamaged}
-	}
-	for i, f := range m.Files {
-		if !goodFileName.MatchString(f.Name) || !goodSum.MatchString(f.SHA256) || f.Bytes < 0 || i > 0 && f.Name <= m.Files[i-1].Name {
-			return nil, &damageError{key, isDamaged}
-		}
-	}
-	return m, nil
-}
-
-// Manifest returns the manifest of a member of a finished backup.
-func (r *Repository) Manifest(ctx context.Context, b Backup, node object.NodeID) (*backup.Manifest, error) {
-	if _, ok := b.member(node); !ok {
-		return nil, fmt.Errorf("node %s is not in the backup %s", hexID(node), b.Name)
-	}
-	m, err := r.readManifest(ctx, b, node, manifestSuffix)
-	if errors.Is(err, objectstore.ErrAbsent) {
-		return nil, &damageError{b.nodeKey(node, manifestSuffix), isMissing}
-	}
-	return m, err
 }

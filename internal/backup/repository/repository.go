@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/conf"
@@ -18,8 +19,9 @@ import (
 
 // The layout, which docs/design/backup.md explains.
 const (
-	version    = 1
-	versionKey = "repository.json"
+	plainVersion     = 1
+	encryptedVersion = 2 // programs that cannot encrypt refuse it
+	versionKey       = "repository.json"
 
 	filesDir   = "files"
 	backupsDir = "backups"
@@ -53,6 +55,7 @@ func newID() string {
 type Repository struct {
 	location string
 	store    objectstore.Store
+	keys     *keyring
 }
 
 // ErrNoRepository is what errors.Is finds if the storage works, but no backup was ever made to the location.
@@ -70,7 +73,7 @@ func Open(ctx context.Context, location string, o Options) (*Repository, error) 
 	if err != nil {
 		return nil, err
 	}
-	if err := r.checkVersion(ctx); err != nil {
+	if _, err := r.version(ctx); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -89,56 +92,85 @@ func Create(ctx context.Context, location string, o Options) (*Repository, error
 			return nil, fmt.Errorf("make the repository %s: %w", r.location, advisePrune(err))
 		}
 	}
-	if err = r.checkVersion(ctx); errors.Is(err, ErrNoRepository) {
-		err = r.write(ctx, versionKey, fmt.Appendf(nil, "{\"version\":%d}\n", version))
-	}
-	if err != nil {
+	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
+// prepare writes the version of a new repository. It keeps encrypted and plain backups in separate repositories.
+func (r *Repository) prepare(ctx context.Context) error {
+	keys, err := r.keys.encrypter()
+	if err != nil {
+		return err
+	}
+	want := plainVersion
+	if keys != nil {
+		want = encryptedVersion
+	}
+	switch version, err := r.version(ctx); {
+	case errors.Is(err, ErrNoRepository):
+	case err != nil || version == want:
+		return err
+	case version == encryptedVersion:
+		return fmt.Errorf("the repository %s is encrypted: set backup.public-keys on all nodes", r.location)
+	default: // a node without the setting may have made the repository, for a backup that the other nodes refused
+		for _, dir := range []string{backupsDir, filesDir} {
+			entries, err := r.list(ctx, dir)
+			if err != nil {
+				return err
+			}
+			if len(entries) > 0 {
+				return fmt.Errorf("the repository %s has backups that are not encrypted: choose a new location for encrypted backups", r.location)
+			}
+		}
+	}
+	return r.write(ctx, versionKey, fmt.Appendf(nil, "{\"version\":%d}\n", want))
+}
+
 func locate(ctx context.Context, location string, o Options) (r *Repository, err error) {
+	keys := &keyring{public: slices.Sorted(slices.Values(o.PublicKeys)), file: o.KeyFile}
 	if !IsS3(location) {
 		if regexp.MustCompile(`^[A-Za-z0-9]+://`).MatchString(location) {
 			return nil, errors.New("the location of a repository is a directory, or s3://bucket/prefix: the URL of the server belongs in backup.endpoint")
 		}
 		location, err = filepath.Abs(location)
-		return &Repository{location: location, store: directoryAt(location)}, err
+		return &Repository{location: location, store: directoryAt(location), keys: keys}, err
 	}
 	location, ok := conf.BackupLocation(location)
 	if !ok {
 		return nil, fmt.Errorf("the location of a repository is %s", conf.ExpectLocation)
 	}
-	b, err := objectstore.Connect(ctx, location, o)
+	b, err := objectstore.Connect(ctx, location, o.S3)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
-	return &Repository{location: location, store: b}, nil
+	return &Repository{location: location, store: b, keys: keys}, nil
 }
 
 func directoryAt(root string) objectstore.Directory {
 	return objectstore.Directory{Root: root, Drafts: tmpDir, Records: backupsDir}
 }
 
-func (r *Repository) checkVersion(ctx context.Context) error {
+func (r *Repository) version(ctx context.Context) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	var b []byte
 	err := objectstore.RetryFor(ctx, openPatience, func() (err error) { b, err = readOnce(ctx, r.store, versionKey); return err })
 	if errors.Is(err, objectstore.ErrAbsent) || errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w at %s", ErrNoRepository, r.location)
+		return 0, fmt.Errorf("%w at %s", ErrNoRepository, r.location)
 	} else if err != nil {
-		return fmt.Errorf("open %s: %w", r.location, err)
+		return 0, fmt.Errorf("open %s: %w", r.location, err)
 	}
 	var stored struct{ Version int }
 	switch err := json.Unmarshal(b, &stored); {
 	case err != nil || stored.Version < 1:
-		return fmt.Errorf("%s/%s is damaged, or is not of Rondo: it should contain {\"version\":%d}", r.location, versionKey, version)
-	case stored.Version > version:
-		return fmt.Errorf("the repository %s has version %d, and needs a newer rondo", r.location, stored.Version)
+		return 0, fmt.Errorf("%s/%s is damaged, or is not of Rondo: it should contain {\"version\":%d}, or version %d if it is encrypted",
+			r.location, versionKey, plainVersion, encryptedVersion)
+	case stored.Version > encryptedVersion:
+		return 0, fmt.Errorf("the repository %s has version %d, and needs a newer rondo", r.location, stored.Version)
 	}
-	return nil
+	return stored.Version, nil
 }
 
 // afterwards returns a short context for cleaning up, also after ctx has ended.

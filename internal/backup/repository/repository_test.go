@@ -42,7 +42,7 @@ func TestBackupIsFinishedByItsLastMember(t *testing.T) {
 		t.Errorf("fetched %d bytes: %v", done, err)
 	}
 	wantError(t, r.Fetch(ctx, "monday", 3, Target{Dir: t.TempDir()}), "is not in the backup")
-	check(t, r.write(ctx, versionKey, []byte(`{"version":2}`)))
+	check(t, r.write(ctx, versionKey, []byte(`{"version":3}`)))
 	_, err = Create(ctx, location, Options{})
 	wantError(t, err, "needs a newer rondo")
 }

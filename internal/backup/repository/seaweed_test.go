@@ -18,8 +18,8 @@ import (
 
 func TestBucketStore(t *testing.T) {
 	s3 := harness.StartS3(t)
-	o := Options{Endpoint: s3.Endpoint, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}
-	b := must(objectstore.Connect(t.Context(), s3.Location("a/b"), o))
+	o := Options{S3: objectstore.Options{Endpoint: s3.Endpoint, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}}
+	b := must(objectstore.Connect(t.Context(), s3.Location("a/b"), o.S3))
 	storetest.Run(t, b)
 
 	// A node that is killed leaves its parts behind. A sweep deletes them, and leaves other prefixes alone.
@@ -39,7 +39,7 @@ func TestBucketStore(t *testing.T) {
 	}
 	_, err := Create(t.Context(), "s3://no-such-bucket/x", o)
 	wantError(t, err, "the bucket no-such-bucket does not exist")
-	o.SecretKey = "wrong"
+	o.S3.SecretKey = "wrong"
 	_, err = Create(t.Context(), s3.Location("x"), o)
 	wantError(t, err, "credentials")
 }

@@ -83,5 +83,6 @@ func TestOpenRetries(t *testing.T) {
 		err, failures = failures[0], failures[1:]
 		return err
 	})
-	wantError(t, r.checkVersion(t.Context()), ErrNoRepository.Error())
+	_, refusal := r.version(t.Context())
+	wantError(t, refusal, ErrNoRepository.Error())
 }

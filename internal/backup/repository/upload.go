@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/backup/encryption"
 	"github.com/rondokv/rondo/internal/objectstore"
 )
 
@@ -34,7 +37,7 @@ func (r *Repository) Begin(ctx context.Context, b Backup) (Backup, error) {
 			return b, fmt.Errorf("there is a backup named %s already in %s: prune it, or choose another name", b.Name, r.location)
 		}
 	}
-	b.ID = newID()
+	b.ID, b.PublicKeys = newID(), r.keys.public
 	return b, r.writeRecord(ctx, b, begunName)
 }
 
@@ -62,6 +65,7 @@ type Upload struct {
 
 	repo     *Repository
 	node     object.NodeID
+	keys     *encryption.PublicKeys // nil: the backup is not encrypted
 	uploaded int64
 	limiter  backup.Limiter
 }
@@ -81,7 +85,16 @@ func (r *Repository) Join(ctx context.Context, ref string, node object.NodeID) (
 	if _, ok := b.member(node); !ok {
 		return nil, errors.New("the node was unreachable a moment ago: run the command again")
 	}
-	u := &Upload{Backup: b, Source: new(backup.Source), repo: r, node: node, Rate: func() int64 { return 0 }, Progress: func(int64, int64) {}}
+	// A node encrypts only for the keys in its own settings, since the repository is not trusted.
+	if !slices.Equal(b.PublicKeys, r.keys.public) {
+		return nil, fmt.Errorf("backup.public-keys is %q on this node, and %q on the node that got the command: give all nodes the same keys",
+			strings.Join(r.keys.public, ","), strings.Join(b.PublicKeys, ","))
+	}
+	keys, err := r.keys.encrypter()
+	if err != nil {
+		return nil, err
+	}
+	u := &Upload{Backup: b, Source: new(backup.Source), repo: r, node: node, keys: keys, Rate: func() int64 { return 0 }, Progress: func(int64, int64) {}}
 	return u, r.write(ctx, b.nodeKey(node, runningSuffix), []byte("joined\n"))
 }
 
@@ -112,7 +125,7 @@ func (u *Upload) Run(ctx context.Context, dir string, take func() (*backup.Manif
 
 // send stores the plan, the files and the manifest.
 func (u *Upload) send(ctx context.Context, dir string, m *backup.Manifest, running *marker) error {
-	text, err := m.Encode()
+	text, err := encodeManifest(u.Backup, m, u.keys)
 	if err != nil {
 		return err
 	}
@@ -158,8 +171,9 @@ func (u *Upload) sendFiles(ctx context.Context, dir string, m *backup.Manifest) 
 	var lacking []backup.File
 	present, before, seen := m.Bytes(), u.uploaded, map[string]bool{}
 	for _, f := range m.Files {
-		if size, ok := sizes[f.SHA256]; (!ok || size != f.Bytes || marked[f.SHA256]) && !seen[f.SHA256] {
-			lacking, present, seen[f.SHA256] = append(lacking, f), present-f.Bytes, true
+		name := u.Backup.storedName(m, f)
+		if size, ok := sizes[name]; (!ok || size != u.storedSize(f) || marked[name]) && !seen[name] {
+			lacking, present, seen[name] = append(lacking, f), present-f.Bytes, true
 		}
 	}
 	progress := &meter{tell: func(done, _ int64) {
@@ -168,22 +182,36 @@ func (u *Upload) sendFiles(ctx context.Context, dir string, m *backup.Manifest) 
 	}}
 	progress.add(0)
 	return each(ctx, lacking, func(ctx context.Context, f backup.File) error {
-		err := objectstore.Retry(ctx, func() error { return u.sendFile(ctx, filepath.Join(backup.Rows(dir), f.Name), f, progress) })
-		if err == nil && marked[f.SHA256] {
-			err = u.repo.remove(ctx, damagedDir+"/"+f.SHA256)
+		name := u.Backup.storedName(m, f)
+		err := objectstore.Retry(ctx, func() error { return u.sendFile(ctx, dir, f, fileKey(name), progress) })
+		if err == nil && marked[name] {
+			err = u.repo.remove(ctx, damagedDir+"/"+name)
 		}
 		return err
 	})
 }
 
-func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progress *meter) error {
-	file, err := u.Source.Open(ctx, name)
+func (u *Upload) storedSize(f backup.File) int64 {
+	if u.keys == nil {
+		return f.Bytes
+	}
+	return u.keys.Size(f.Bytes)
+}
+
+func (u *Upload) sendFile(ctx context.Context, dir string, f backup.File, key string, progress *meter) error {
+	file, err := u.Source.Open(ctx, filepath.Join(backup.Rows(dir), f.Name))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	in := newChecked(file, f, func(n int64) error { progress.add(n); return u.limiter.Wait(ctx, int(n), u.Rate()) })
-	if err = u.repo.store.Put(ctx, fileKey(f.SHA256), f.Bytes, in); err != nil {
+	var body io.Reader = in
+	if u.keys != nil {
+		if body, err = u.keys.Encrypt(in); err != nil {
+			return err
+		}
+	}
+	if err = u.repo.store.Put(ctx, key, u.storedSize(f), body); err != nil {
 		progress.add(-in.read)
 	}
 	if errors.Is(err, errChecksum) {
@@ -192,7 +220,7 @@ func (u *Upload) sendFile(ctx context.Context, name string, f backup.File, progr
 	if in.failure != nil {
 		return fmt.Errorf("read the file %s: %w", f.Name, in.failure)
 	}
-	return u.repo.failed("write", fileKey(f.SHA256), err)
+	return u.repo.failed("write", key, err)
 }
 
 // finish writes the record if the manifests of all members are there.
@@ -210,18 +238,14 @@ func (u *Upload) finish(ctx context.Context) (finished bool, err error) {
 	b.Members = slices.Clone(b.Members)
 	rings := map[string]bool{}
 	for i, member := range b.Members {
-		m, err := u.repo.Manifest(ctx, u.Backup, member.Node)
+		x, err := u.repo.index(ctx, u.Backup, member.Node)
 		if err != nil {
 			return false, err
 		}
-		d, err := m.Document()
-		if err != nil {
-			return false, err
+		if x.Ring != "" {
+			rings[x.Ring] = true
 		}
-		if d != nil {
-			rings[fmt.Sprint(d.Hash())] = true
-		}
-		b.Members[i].Bytes, b.Members[i].Sum = m.Bytes(), m.Sum
+		b.Members[i].Bytes, b.Members[i].Sum = x.Bytes, x.sum
 	}
 	if len(rings) > 1 {
 		return false, errors.New("the ring changed while the members made their copies: make another backup")
@@ -230,7 +254,7 @@ func (u *Upload) finish(ctx context.Context) (finished bool, err error) {
 	return err == nil, err
 }
 
-// files returns the sizes of all stored files, by checksum.
+// files returns the sizes of all stored files, by name.
 func (r *Repository) files(ctx context.Context) (map[string]int64, error) {
 	entries, err := r.list(ctx, filesDir)
 	sizes := make(map[string]int64, len(entries))

@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/objectstore"
 )
 
@@ -31,9 +30,8 @@ type Damage struct {
 
 // use is a file, and the backups that have it.
 type use struct {
-	file    backup.File
+	file    storedFile
 	backups []*stored
-	read    bool  // one of the backups is to be verified
 	damage  error // nil: none was found
 }
 
@@ -60,7 +58,7 @@ func (r *Repository) Verify(ctx context.Context, name string, progress func(done
 	}
 	v, m := &Verified{Files: len(files)}, &meter{tell: progress}
 	for _, u := range files {
-		m.all += u.file.Bytes
+		m.all += u.file.plain.Bytes
 	}
 	v.Bytes = m.all
 	if err := each(ctx, files, func(ctx context.Context, u *use) error { return r.check(ctx, u, m) }); err != nil {
@@ -78,43 +76,52 @@ func (r *Repository) Verify(ctx context.Context, name string, progress func(done
 	return v, r.updateMarks(ctx, files)
 }
 
-// uses returns the files of the chosen backups, and their damaged records and manifests.
+// uses returns the files of the chosen backups, and their damaged records and manifests. It needs no key of the other backups.
 func (r *Repository) uses(ctx context.Context, all, chosen []*stored) (files, records []*use, err error) {
-	bySum := map[string]*use{}
-	for _, s := range all {
-		read := slices.Contains(chosen, s)
+	byName := map[string]*use{}
+	for _, s := range chosen {
 		if !s.Finished {
-			if read {
-				records = append(records, &use{backups: []*stored{s}, damage: &damageError{s.key(finishedName), isDamaged}})
-			}
+			records = append(records, &use{backups: []*stored{s}, damage: &damageError{s.key(finishedName), isDamaged}})
 			continue
 		}
 		for _, member := range s.Members {
 			m, err := r.Manifest(ctx, s.Backup, member.Node)
-			switch {
-			case err != nil && !errors.Is(err, ErrDamaged):
-				return nil, nil, err
-			case err != nil && read:
+			if errors.Is(err, ErrDamaged) {
 				records = append(records, &use{backups: []*stored{s}, damage: err})
-			case err == nil:
-				addUses(bySum, m, s, read)
+				continue
+			} else if err != nil {
+				return nil, nil, err
+			}
+			for _, f := range m.Files {
+				file := s.file(m, f)
+				byName[file.name] = &use{file: file}
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Collect(maps.Values(bySum)), func(u *use) bool { return !u.read }), records, nil
-}
-
-func addUses(bySum map[string]*use, m *backup.Manifest, s *stored, read bool) {
-	for _, f := range m.Files {
-		u := bySum[f.SHA256]
-		if u == nil {
-			u = &use{file: f}
-			bySum[f.SHA256] = u
-		}
-		if u.read = u.read || read; !slices.Contains(u.backups, s) {
-			u.backups = append(u.backups, s)
+	for _, s := range all {
+		if err := r.addUser(ctx, byName, s); err != nil {
+			return nil, nil, err
 		}
 	}
+	return slices.Collect(maps.Values(byName)), records, nil
+}
+
+// addUser adds a finished backup to the uses of its files.
+func (r *Repository) addUser(ctx context.Context, byName map[string]*use, s *stored) error {
+	for i := 0; s.Finished && i < len(s.Members); i++ {
+		x, err := r.index(ctx, s.Backup, s.Members[i].Node)
+		if errors.Is(err, ErrDamaged) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		for _, name := range x.Files {
+			if u := byName[name]; u != nil && !slices.Contains(u.backups, s) {
+				u.backups = append(u.backups, s)
+			}
+		}
+	}
+	return nil
 }
 
 // check reads a file, and notes its damage.
@@ -124,7 +131,7 @@ func (r *Repository) check(ctx context.Context, u *use, progress *meter) error {
 	case errors.Is(err, ErrDamaged):
 		u.damage = err
 	case errors.Is(err, syscall.EIO):
-		u.damage = &damageError{fileKey(u.file.SHA256), "cannot be read from the disk"}
+		u.damage = &damageError{fileKey(u.file.name), "cannot be read from the disk"}
 	default:
 		return err
 	}
@@ -160,10 +167,10 @@ func (r *Repository) updateMarks(ctx context.Context, files []*use) error {
 		return err
 	}
 	return each(ctx, files, func(ctx context.Context, u *use) error {
-		switch key := damagedDir + "/" + u.file.SHA256; {
+		switch key := damagedDir + "/" + u.file.name; {
 		case u.damage != nil:
 			return r.write(ctx, key, []byte(u.damage.Error()+"\n"))
-		case marked[u.file.SHA256]:
+		case marked[u.file.name]:
 			return r.remove(ctx, key)
 		}
 		return nil
