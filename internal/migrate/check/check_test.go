@@ -57,6 +57,16 @@ func TestWhatWillNotWorkComesInOrder(t *testing.T) {
 	}
 }
 
+func TestSetsAreNotCountedAsLocks(t *testing.T) {
+	for command, want := range map[string]bool{"set": true, "get": false} {
+		var text strings.Builder
+		err := judge([]*master{facts("cmdstat_" + command + ":calls=10000")}).Write(&text)
+		if err != nil || strings.Contains(text.String(), "Locks, if you use them\n") != want {
+			t.Errorf("%s: %v\n%s", command, err, &text)
+		}
+	}
+}
+
 func TestImportMethod(t *testing.T) {
 	const busy = "instantaneous_input_kbps:10240.00"
 	with := func(m *master, change func(*master)) *master { change(m); return m }

@@ -62,8 +62,9 @@ var everywhere = []difference{
 var inCluster = []difference{
 	{subject: "New errors", applies: func(*master) bool { return true }, page: "docs/consistency.md#errors",
 		text: "While nodes fail, a command can return UNAVAILABLE or TIMEOUT. After TIMEOUT it is unknown whether a write has happened."},
-	{subject: "Locks", commands: "set setnx msetnx hsetnx delex delifeq", page: "docs/consistency.md#linear",
-		text: "In a network split, two clients can both succeed with NX or another condition. Give the keys of locks the level LINEAR."},
+	{subject: "Locks, if you use them", applies: mayLock, page: "docs/locks.md#why-quorum-is-not-enough",
+		text: "The statistics do not show whether a write takes a lock, as SET with NX can. After a power cut or a network split, " +
+			"a lock can be granted twice. Give the keys of locks the level LINEAR."},
 	{subject: "Scripts", commands: scripts, page: "docs/scripts.md#in-a-cluster",
 		text: "A script may be evaluated several times, so a slow script locks its keys for longer. Only the last evaluation has an effect."},
 	{subject: "Commands on all keys in scripts", commands: scripts, page: "docs/scripts.md#keys-scan-and-other-commands-on-all-keys",
@@ -73,9 +74,9 @@ var inCluster = []difference{
 		text: "MGET and MSET run slot by slot, as DEL does, so another client can see a part of the keys changed. Inside MULTI they are atomic."},
 	{subject: "Writes that cannot be repeated", page: nodeDeathPage,
 		commands: "incr incrby incrbyfloat increx decr decrby append hincrby hincrbyfloat zincrby lpush rpush spop getdel getset xadd",
-		text:     "If a node dies during the write, you get TIMEOUT, and a retry can apply the write twice. Inside MULTI it runs exactly once."},
+		text:     "At the default level they run exactly once, even if another node dies. A retry after TIMEOUT or a lost connection can apply them twice."},
 	{subject: "Pops", commands: "lpop rpop lmpop blpop brpop blmpop lmove blmove rpoplpush brpoplpush zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop",
-		page: nodeDeathPage, text: "If a node dies during a pop, an element can be delivered twice. Make jobs safe to repeat."},
+		page: nodeDeathPage, text: "At the default level a pop runs exactly once. Below QUORUM, an element can be delivered twice if a node dies."},
 	{subject: "Late entries of streams", commands: "xread xrange", page: "docs/streams.md#late-entries",
 		text: "After a failure, an entry can appear below an id that you have read. Use a consumer group if you need every entry."},
 	{subject: "Consumer groups", commands: "xreadgroup", page: "docs/streams.md#in-a-cluster",
@@ -99,6 +100,11 @@ var inCluster = []difference{
 
 func evicts(m *master) bool {
 	return m.info.Int("maxmemory") > 0 && !slices.Contains([]string{"", "noeviction"}, m.info["maxmemory_policy"])
+}
+
+// mayLock reports calls that could take a lock. Most of them are plain writes, so the report does not count them.
+func mayLock(m *master) bool {
+	return len(uses(m.calls(), "set", "setnx", "msetnx", "hsetnx", "delex", "delifeq")) > 0
 }
 
 func publishesEvents(m *master) bool { return m.config["notify-keyspace-events"] != "" }
