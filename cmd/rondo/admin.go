@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/rondo/internal/help"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
@@ -30,6 +31,10 @@ func newAdmin(p process) *cobra.Command {
 	ring.AddCommand(ringChanges(p)...)
 	nodes.AddCommand(nodeChanges(p)...)
 	cmd.AddCommand(nodes, ring, newTop(p), newRepair(p), newScrub(p), newAudit(p), newTier(p), newBackup(p), newAdminRestore(p), newAdvise(p))
+	help.GroupCommands(cmd, "Inspect and change the cluster", "node", "ring", "top", "advise", "tier")
+	help.GroupCommands(cmd, "Check and repair data", "repair", "audit", "scrub")
+	help.GroupCommands(cmd, "Backups", "backup", "restore")
+	ring.SuggestFor = []string{"cluster"}
 	return cmd
 }
 

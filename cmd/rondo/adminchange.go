@@ -128,7 +128,7 @@ func planText(x adminapi.Change, r *adminapi.ChangeReply) string {
 	}
 	text := aligned(table) + ringSettingsText(x)
 	for _, rule := range f.Warnings {
-		text += "placement rule not met: " + rule + "\n"
+		text += placementText(rule)
 	}
 	return text + fmt.Sprintf("%d vnodes move (the minimum is %d), %d partitions get a new replica list, %d of them only a new order\n"+
 		"Nothing has changed yet. On the same node (--addr), rondo admin ring commit applies the plan and rondo admin ring abort discards it\n",

@@ -23,6 +23,16 @@ const (
 	exitUnknown  = 3
 )
 
+// newStatus makes rondo status, the short name of rondo admin ring status.
+func newStatus(p process) *cobra.Command {
+	cmd := newRingStatus(p)
+	cmd.Short, cmd.SuggestFor = "Show the health of a cluster, and the next step", []string{"health", "info", "ping"}
+	cmd.Example = `  rondo status                        # a local node with the default ports
+  rondo status --addr 127.0.0.1:7001  # the cluster of rondo dev
+  rondo status --check --config /etc/rondo/rondo.yml`
+	return cmd
+}
+
 // newRingStatus makes the command that shows the ring, or follows it with --watch.
 func newRingStatus(p process) *cobra.Command {
 	o, check, wide := &adminFlags{p: p}, false, false
@@ -142,7 +152,7 @@ func ringText(p *adminapi.Ring, wide bool) string {
 		text += "only the nearest fallbacks keep hints\n"
 	}
 	for _, r := range p.Relaxed {
-		text += "placement rule not met: " + r + "\n"
+		text += placementText(r)
 	}
 	return text + plannedText(*p) + membersTable(p.Members, wide)
 }

@@ -23,7 +23,6 @@ func newCert() *cobra.Command {
 		Args:  knownCommand,
 		RunE:  helpAndFail,
 	}
-	cmd.SuggestionsMinimumDistance = 2
 	cmd.AddCommand(newCertCreate(), newCertAdd(), newCertClient(), newCertRenew(), newCertShow())
 	return cmd
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/internal/help"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/node"
 )
@@ -17,7 +18,6 @@ func newConfig(p process) *cobra.Command {
 		Args:  knownCommand,
 		RunE:  helpAndFail,
 	}
-	cmd.SuggestionsMinimumDistance = 2
 	cmd.AddCommand(newConfigCheck(p), newConfigPrint(p), newConfigImport(), newConfigDocs())
 	return cmd
 }
@@ -93,8 +93,16 @@ func newConfigDocs() *cobra.Command {
 	}
 }
 
-// bindSettings gives cmd one flag for each setting, in the order of the documentation.
+// bindSettings gives cmd one flag for each setting, in the order of the documentation. Only the help of rondo server lists them all.
 func bindSettings(cmd *cobra.Command) {
 	conf.Bind(cmd.Flags())
 	cmd.Flags().SortFlags = false
+	for _, s := range conf.Settings() {
+		switch f := cmd.Flags().Lookup(s.Name); {
+		case cmd.Name() == "server":
+			help.GroupFlag(f, s.Group)
+		case s.Name != "dir":
+			help.OmitFlag(f, `Every setting of a node is a flag too: see "rondo server --help".`)
+		}
+	}
 }

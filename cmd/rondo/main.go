@@ -2,6 +2,7 @@
 //
 //	rondo server        a node
 //	rondo dev           a cluster on this machine, to try things
+//	rondo status        the health of a cluster
 //	rondo admin ...     look at a running node and its ring
 //	rondo cert ...      create the certificates and configuration of a secure cluster
 //	rondo backup ...    list, verify and prune the backups in a repository

@@ -38,7 +38,7 @@ func TestCommandLine(t *testing.T) {
 		out  []string
 		errs []string
 	}{
-		{name: "nothing", code: 1, out: []string{"Available Commands", "server"}, errs: []string{"rondo: a command is missing"}},
+		{name: "nothing", code: 1, out: []string{"\nOperate:\n", "\n  server "}, errs: []string{"rondo: a command is missing"}},
 		{name: "help", args: []string{"--help"}, out: []string{"speaks the Redis protocol"}},
 		{name: "unknown command", args: []string{"sever"}, code: 1, errs: []string{`unknown command "sever" for "rondo"; did you mean "server"?`}},
 		{name: "unknown subcommand", args: []string{"config", "prnt"}, code: 1, errs: []string{`did you mean "print"?`}},

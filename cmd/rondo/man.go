@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/rondokv/rondo/cmd/rondo/internal/help"
 )
 
 // newMan makes the command that writes the man pages of the packages.
@@ -83,16 +85,11 @@ func manFlag(f *pflag.Flag) string {
 	if f.Shorthand != "" {
 		head = `\fB` + roff("-"+f.Shorthand) + `\fR, ` + head
 	}
-	value, usage := pflag.UnquoteUsage(f)
+	value, _ := pflag.UnquoteUsage(f)
 	if value != "" {
 		head += ` \fI` + roff(value) + `\fR`
 	}
-	switch f.DefValue {
-	case "", "0", "0s", "false", "[]":
-	default:
-		usage += " (default " + f.DefValue + ")"
-	}
-	return ".TP\n" + head + "\n" + roff(usage) + "\n"
+	return ".TP\n" + head + "\n" + roff(help.FlagText(f)) + "\n"
 }
 
 // manText converts a help text. Its indented lines are tables or commands, and keep their layout.

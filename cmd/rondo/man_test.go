@@ -14,7 +14,7 @@ func TestManPagesCoverTheHelp(t *testing.T) {
 	if code, _, errs := command(t, nil, "man", dir); code != 0 {
 		t.Fatalf("rondo man: %s", errs)
 	}
-	subcommand, flag := regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) `), regexp.MustCompile(`(?m)^ +(?:-\w, )?(--[\w.-]+)`)
+	subcommand, flag := regexp.MustCompile(`(?m)^  ([a-z][a-z-]*)  `), regexp.MustCompile(`(?m)^  (?:-\w, )?(--[\w.-]+)`)
 	pages := 0
 	var check func(path string)
 	check = func(path string) {
@@ -30,12 +30,9 @@ func TestManPagesCoverTheHelp(t *testing.T) {
 				t.Errorf("the page of %s lacks %s", path, m[1])
 			}
 		}
-		_, list, _ := strings.Cut(help, "\nAvailable Commands:\n")
-		list, _, _ = strings.Cut(list, "\n\n")
+		list, _, _ := strings.Cut(help[strings.Index(help, "\nUsage:\n"):], "\nFlags:\n")
 		for _, m := range subcommand.FindAllStringSubmatch(list, -1) {
-			if m[1] != "help" {
-				check(path + " " + m[1])
-			}
+			check(path + " " + m[1])
 		}
 	}
 	check("rondo")

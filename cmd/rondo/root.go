@@ -1,21 +1,23 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/cmd/rondo/internal/help"
 	"github.com/rondokv/rondo/server"
 )
 
 func newRoot(p process) *cobra.Command {
 	root := &cobra.Command{
-		Use:           "rondo",
-		Short:         "A leaderless, replicated key-value store that speaks the Redis protocol",
+		Use:   "rondo",
+		Short: "A leaderless, replicated key-value store that speaks the Redis protocol",
+		Example: `  rondo server                        # one node on 127.0.0.1:6379
+  rondo dev                           # three nodes on this machine
+  rondo status --addr 127.0.0.1:7001  # the health of that cluster`,
 		Args:          knownCommand,
 		RunE:          helpAndFail,
 		SilenceUsage:  true, // an error is one line, not a screen
@@ -24,21 +26,17 @@ func newRoot(p process) *cobra.Command {
 	root.SetOut(p.out)
 	root.SetErr(p.err)
 	root.SetFlagErrorFunc(flagError)
-	root.SuggestionsMinimumDistance = 2
+	root.SetHelpFunc(help.Print)
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
-	root.AddCommand(newMan())
+	root.AddCommand(newStatus(p), newMan())
+	help.GroupCommands(root, "Run", "server", "dev", "config", "cert")
+	help.GroupCommands(root, "Operate", "status", "admin", "backup", "restore", "tier")
+	help.GroupCommands(root, "Move from and to Redis", "check", "import", "compare", "export")
+	explainArguments(root)
 	return root
-}
-
-// flagError explains an unknown flag. Only a command that takes a node's settings may suggest one of them.
-func flagError(cmd *cobra.Command, err error) error {
-	if cmd.Flags().Lookup("durability") != nil && cmd.Flags().Lookup("config") != nil {
-		return conf.FlagError(err)
-	}
-	return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
 }
 
 // helpAndFail runs a command group that was called without a subcommand.
@@ -47,18 +45,6 @@ func helpAndFail(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	return errHelp
-}
-
-// knownCommand refuses arguments of a command that has only subcommands.
-func knownCommand(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-		text += fmt.Sprintf("; did you mean %q?", near[0])
-	}
-	return errors.New(text)
 }
 
 func newVersion() *cobra.Command {

@@ -196,6 +196,10 @@ func (c Client) badAddr() error {
 }
 
 func (c Client) unreachable(err error) error {
+	if c.Addr == DefaultAddr && c.Flags == "" {
+		return fmt.Errorf("ask the node at --addr %s: %w. Is it running?\nTo ask another node, give --addr or set %s. rondo dev uses 127.0.0.1:7001 by default",
+			c.Addr, err, conf.AddrEnv)
+	}
 	return fmt.Errorf("ask the node at --addr %s: %w. Is it running, and is that its client address or its admin address?", c.Addr, err)
 }
 

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/conf"
+)
+
+// eachCommand calls visit with every command below cmd that the help shows, and with the words that run it.
+func eachCommand(cmd *cobra.Command, visit func(cmd *cobra.Command, words []string)) {
+	visit(cmd, strings.Fields(cmd.CommandPath())[1:])
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			eachCommand(sub, visit)
+		}
+	}
+}
+
+func TestHelpFitsATerminal(t *testing.T) {
+	eachCommand(newRoot(process{}), func(cmd *cobra.Command, words []string) {
+		code, out, _ := command(t, nil, append(words, "--help")...)
+		if code != 0 || !strings.Contains(out, "Usage:\n  "+cmd.CommandPath()) {
+			t.Errorf("%s: exit status %d:\n%s", words, code, out)
+		}
+		for line := range strings.SplitSeq(out, "\n") {
+			if utf8.RuneCountInString(line) > 80 || strings.Contains(line, "](") {
+				t.Errorf("%s: too long, or Markdown: %s", words, line)
+			}
+		}
+	})
+}
+
+func TestServerHelpGroupsEverySetting(t *testing.T) {
+	_, out, _ := command(t, nil, "server", "--help")
+	for _, s := range conf.Settings() {
+		_, group, _ := strings.Cut(out, "\n"+s.Group+":")
+		group, _, _ = strings.Cut(group, "\n\n")
+		if !strings.Contains(group, "\n  --"+s.Name) {
+			t.Errorf("--%s is not under %q", s.Name, s.Group)
+		}
+	}
+}
+
+func TestEveryCommandIsSuggested(t *testing.T) {
+	eachCommand(newRoot(process{}), func(cmd *cobra.Command, words []string) {
+		if len(words) == 0 {
+			return
+		}
+		name := cmd.Name()
+		words[len(words)-1] = name[1:2] + name[:1] + name[2:]
+		if code, _, errs := command(t, nil, words...); code != 1 || !strings.Contains(errs, `did you mean "`+name+`"?`) {
+			t.Errorf("%s: exit status %d: %s", words, code, errs)
+		}
+	})
+}
+
+func TestMistakes(t *testing.T) {
+	for line, want := range map[string]string{
+		"admin status":                        `did you mean "rondo admin ring status"?`,
+		"admin bakup --to /mnt":               `did you mean "backup"?`,
+		"ring status --watch":                 `did you mean "rondo admin ring status"?`,
+		"scrbu":                               `did you mean "rondo admin scrub"?`,
+		"backup restore":                      `"rondo restore" or "rondo admin restore"`,
+		"server -p 7000":                      "Use --listen",
+		"server --password x":                 "Use --requirepass",
+		"stop":                                "(see rondo --help)",
+		"status --wacth":                      `did you mean "--watch"?`,
+		"status -json":                        `did you mean "--json"?`,
+		"status -p 7001":                      "--addr HOST:PORT",
+		"status db1:7001":                     "--addr HOST:PORT",
+		"admin node replace db1":              "usage: rondo admin node replace <old> <new>",
+		"server --port 7000":                  "Use --listen",
+		"server --bind=::1":                   "Use --listen",
+		"server --appendonly yes":             "--durability",
+		"server --appendfsync always":         "Use --durability",
+		"server --slaveof db1 6379":           "run a cluster",
+		"server --io-threads 4":               "Remove it",
+		"server --cluster-name shop":          `did you mean "--cluster.name"?`,
+		"server --protected-mode no":          "--protected-mode=no",
+		"server redis.conf":                   "rondo config import redis.conf > rondo.yml",
+		"redis.conf --port 7000":              "rondo config import redis.conf > rondo.yml",
+		"--port 7000":                         "use rondo server. Use --listen",
+		"config check rondo.yml":              "rondo config check --config rondo.yml",
+		"server --config testdata/redis.conf": "rondo config import testdata/redis.conf",
+	} {
+		if code, out, errs := command(t, nil, strings.Fields(line)...); code != 1 || out != "" || !strings.Contains(errs, want) {
+			t.Errorf("rondo %s: exit status %d, want 1 and %q:\n%s%s", line, code, want, out, errs)
+		}
+	}
+}
+
+func TestPlacementText(t *testing.T) {
+	for reason := ring.FewNodes; reason.String() != "unknown"; reason++ {
+		text := placementText(ring.Relaxation{Reason: reason, Got: 2, Wanted: 3}.String())
+		if strings.Contains(text, reason.String()) || !strings.Contains(text, " 2") || !strings.Contains(text, " 3 ") {
+			t.Errorf("%v: %s", reason, text)
+		}
+	}
+	text := placementText(ring.Relaxation{Reason: ring.FewNodes, DC: "eu", Got: 1, Wanted: 3}.String())
+	if text != "too few nodes in dc \"eu\" for 3 copies of each key: add nodes (now 1)\n" {
+		t.Error(text)
+	}
+}
