@@ -25,5 +25,5 @@ export function showTier({ members }, { latest }, selected) {
     ["Puts", "number wide", (n) => format.short(n.tier.puts)],
     ["Failed", "number wide", (n) => format.short(n.tier.failures)],
   ], rows, (n) => n.id === selected && "selected"),
-  foot(rows.some(faulty) && "To see the cause, run rondo admin tier."));
+  foot(rows.some(faulty) && `To see the cause, run: rondo admin tier --addr ${location.origin}`));
 }

@@ -22,7 +22,10 @@ function banner(tone, headline, reasons, next, links = []) {
 }
 
 // A next step may end with a command.
-const withCode = (text) => text.split(/(?<=: )(rondo .*)$/).map((part, i) => (i === 1 ? html("code", {}, part) : part));
+const withCode = (text) => text.split(/(?<=: )(rondo .*)$/).map((part, i) => (i === 1 ? html("code", {}, withAddress(part)) : part));
+
+// This machine reaches the node at the address of this page, even through a tunnel. A command that names a node keeps that node.
+const withAddress = (command) => (command.startsWith("rondo admin ") && !command.includes(" --addr ") ? `${command} --addr ${location.origin}` : command);
 
 function linksTo(nodes) {
   const links = nodes.filter(consoleOf).sort((a, b) => (a.alive === false) - (b.alive === false)).slice(0, 12)
