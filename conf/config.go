@@ -8,6 +8,16 @@ import (
 	"time"
 )
 
+// ImportMode says how rondo import uses a cluster. The nodes only store it.
+type ImportMode string
+
+// The modes of imports.
+const (
+	ImportNone      ImportMode = "none"
+	ImportExclusive ImportMode = "exclusive" // an unfinished import may delete any key
+	ImportMerge     ImportMode = "merge"     // the keys come from several sources
+)
+
 // Durability says when an acknowledged write is on the disk itself. Under every
 // policy it has been handed to the kernel before the acknowledgement, so it
 // survives the death of the process.
@@ -106,6 +116,7 @@ type Config struct {
 	PartitionSlots int    // slots in a partition, a power of two
 	OneSlot        string // databases that keep all keys in one slot each; see OneSlotDatabases
 	Durability     Durability
+	ImportMode     ImportMode
 	HintsMaxBytes  int64 // bound of the hints; Auto before Resolve
 	DiskReserve    int64 // bytes kept free on the file system of Dir; Auto before Resolve
 	AcceptDataLoss bool  // open a store that is known to have lost writes
@@ -215,6 +226,7 @@ func Default() Config {
 		Weight:                  1,
 		PartitionSlots:          16,
 		Durability:              DurabilityEverySec,
+		ImportMode:              ImportNone,
 		DiskReserve:             Auto,
 		MemoryLimit:             Auto,
 		CacheRows:               Auto,

@@ -108,6 +108,10 @@ func dataSettings() []Setting {
 			Name: "databases.one-slot", Group: groupData,
 			Doc:   "Databases that keep all their keys in one slot each, such as `1,2`: in a cluster, their scripts and transactions are then faster, and all their writes at QUORUM run exactly once. One partition does the work of a whole database. Give all nodes the same value. It can change only for empty databases. See [keys without hash tags](scripts.md#keys-without-hash-tags).",
 			codec: databaseList(func(c *Config) *string { return &c.OneSlot }),
+		}, {
+			Name: "import.mode", Group: groupData, Runtime: true, Ring: true,
+			Doc:   "Set by `rondo import`, so that an import without `--merge` cannot delete the keys of [merged servers](migrate.md#merge-several-servers).",
+			codec: enum(func(c *Config) *ImportMode { return &c.ImportMode }, ImportNone, ImportExclusive, ImportMerge),
 		},
 	}
 }

@@ -11,7 +11,8 @@ import (
 
 func newCompareServers(p process) *cobra.Command {
 	var sourceFlags, targetFlags endpointFlags
-	var strict bool
+	var o compare.Options
+	var skip bool
 	cmd := &cobra.Command{
 		Use:   "compare SOURCE-URL TARGET-URL",
 		Short: "Compare the keys and functions of two servers",
@@ -40,10 +41,11 @@ The exit status is 0 if nothing differs, and 1 if something differs or after an 
 			defer target.Close()
 			line := newProgressLine(p.err)
 			line.say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
-			report, err := compare.Run(ctx, source, target, compare.Options{
-				Strict:   strict,
-				Progress: func(done, total int64) { line.show("comparing", percent(done, total)) },
-			})
+			o.Progress = func(done, total int64) { line.show("comparing", percent(done, total)) }
+			if skip {
+				o.Skip = printSkipped(line)
+			}
+			report, err := compare.Run(ctx, source, target, o)
 			line.end()
 			if err != nil {
 				return fmt.Errorf("the comparison stopped after %d keys: %w", report.Keys, err)
@@ -56,6 +58,9 @@ The exit status is 0 if nothing differs, and 1 if something differs or after an 
 	}
 	sourceFlags.bind(cmd, "", "source")
 	targetFlags.bind(cmd, "to", "target")
-	cmd.Flags().BoolVar(&strict, "strict", false, "also compare the state of consumer groups that a snapshot holds and replication does not carry")
+	bindSelection(cmd, &o.Selection)
+	cmd.Flags().BoolVar(&o.Merged, "merge", false, "ignore the keys and function libraries that only the target has")
+	cmd.Flags().BoolVar(&skip, "skip-unsupported", false, "list the missing keys whose types Rondo lacks, and do not count them as differences")
+	cmd.Flags().BoolVar(&o.Strict, "strict", false, "also compare the state of consumer groups that a snapshot holds and replication does not carry")
 	return cmd
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/replay"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
 const importHelp = `Copy the data of Redis, Valkey, Kvrocks or a Redis Cluster into Rondo: all types, TTLs, databases and functions.
@@ -26,6 +27,9 @@ writing, press Ctrl-C. The import then catches up and compares both sides. After
 If the source forbids replication, the import copies with SCAN and DUMP and does not follow.
 After a complete import, the same command is refused unless you add --overwrite or --flush.
 
+--merge keeps the target's keys, so several servers can move into one cluster. Give it to each import that runs at the same time.
+--to-redis is the way back: it copies a Rondo into a running Redis with SCAN, and a second run with --overwrite copies the changes.
+
 A file may be an RDB file, an AOF, an appendonlydir or Redis's data directory, also compressed. - is standard input.
 
 The exit status is 0 if the copy is complete and no key differs.`
@@ -36,7 +40,6 @@ type importCommand struct {
 	source, target endpointFlags
 	to             string
 	live           migrate.Options
-	merge          bool
 	truncated      bool
 	progress       *progressLine
 }
@@ -48,6 +51,8 @@ func newImport(p process) *cobra.Command {
 		Short: "Copy a running Redis, or its RDB or AOF files, into Rondo",
 		Long:  importHelp,
 		Example: "  rondo import redis://old:6379 --to redis://rondo:6379\n" +
+			"  rondo import redis://jobs:6379 --to redis://rondo:6379 --merge --db 0:3\n" +
+			"  rondo import redis://rondo:6379 --to redis://old:6379 --to-redis\n" +
 			"  rondo import /var/lib/redis/dump.rdb --to redis://rondo:6379",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
@@ -58,8 +63,8 @@ func newImport(p process) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd, args[0]) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&c.to, "to", "redis://127.0.0.1:6379", "URL of any Rondo node")
-	flags.BoolVar(&c.live.Flush, "flush", false, "delete all keys of the target first, unless an incomplete import can resume")
+	flags.StringVar(&c.to, "to", "redis://127.0.0.1:6379", "URL of any Rondo node, or with --to-redis of a Redis")
+	flags.BoolVar(&c.live.Flush, "flush", false, "delete all keys of the target first, unless an incomplete import can resume; with --merge, only the keys of this import")
 	flags.StringVar(&c.live.StateDir, "state", "", "directory for the snapshot and the position (default ./rondo-import-HOST-PORT)")
 	flags.BoolVar(&c.live.Once, "once", false, "end as soon as the target has caught up")
 	flags.DurationVar(&c.live.UntilIdle, "until-idle", 0, "end when the source has had no writes for so long, such as 30s; deletions do not count")
@@ -67,9 +72,11 @@ func newImport(p process) *cobra.Command {
 	flags.BoolVar(&c.live.NoCompare, "no-compare", false, "end without comparing both sides")
 	flags.BoolVar(&c.live.Overwrite, "overwrite", false, "go on with an import that was complete; its comparison undoes what clients have written to the target since")
 	flags.BoolVar(&c.live.AllowEviction, "allow-eviction", false, "succeed although the target evicts keys because of maxmemory; nothing is compared")
-	flags.BoolVar(&c.merge, "merge", false, "load a file into a target that has keys, such as the next shard of a Redis Cluster")
+	flags.BoolVar(&c.live.Merge, "merge", false, "keep the target's other keys; a key that both sides have stops the import of a server, and a file replaces it")
+	flags.BoolVar(&c.live.SkipUnsupported, "skip-unsupported", false, "leave out the keys whose types Rondo lacks, and list them")
+	flags.BoolVar(&c.live.ToRedis, "to-redis", false, "copy from Rondo into a running Redis or Valkey")
 	flags.BoolVar(&c.truncated, "allow-truncated", false, "accept an AOF whose last command is cut off")
-	cmd.MarkFlagsMutuallyExclusive("flush", "merge")
+	bindSelection(cmd, &c.live.Selection)
 	c.source.bind(cmd, "", "source")
 	c.target.bind(cmd, "to", "target")
 	return cmd
@@ -77,14 +84,17 @@ func newImport(p process) *cobra.Command {
 
 func (c *importCommand) run(cmd *cobra.Command, source string) error {
 	live := endpoint.IsURL(source)
-	wrong, kind := []string{"state", "once", "until-idle", "scan", "no-compare", "overwrite"}, "a URL"
+	wrong, kind := []string{"state", "once", "until-idle", "scan", "no-compare", "overwrite", "to-redis"}, "a URL"
 	if live {
-		wrong, kind = []string{"merge", "allow-truncated"}, "a file"
+		wrong, kind = []string{"allow-truncated"}, "a file"
 	}
 	for _, name := range wrong {
 		if cmd.Flags().Changed(name) {
 			return fmt.Errorf("--%s needs %s as the source", name, kind)
 		}
+	}
+	if !live && c.live.Flush && c.live.Merge {
+		return errors.New("a file takes either --flush or --merge")
 	}
 	outliveReaders()
 	target, err := c.target.open(cmd.Context(), c.p, c.to)
@@ -92,7 +102,7 @@ func (c *importCommand) run(cmd *cobra.Command, source string) error {
 		return err
 	}
 	defer target.Close()
-	if err := migrate.RequireRondo(target); err != nil {
+	if err := migrate.RequireRondo(target); err != nil && !c.live.ToRedis {
 		return err
 	}
 	c.progress = newProgressLine(c.p.err)
@@ -129,8 +139,13 @@ func (c *importCommand) fromServer(ctx context.Context, url string, target *endp
 	if report == nil {
 		c.progress.say("The keys were not compared. rondo compare can do that until the applications switch.")
 	}
-	_, err = fmt.Fprintf(c.p.out, "The import is complete. Delete %s when the applications use Rondo.\n", o.StateDir)
+	_, err = fmt.Fprintf(c.p.out, "The import is complete. Delete %s when the applications use %s.\n", o.StateDir, target.Product)
 	return err
+}
+
+// printSkipped lists the skipped keys of a command that has no state directory.
+func printSkipped(line *progressLine) func(selection.Unsupported) {
+	return func(key selection.Unsupported) { line.say("Skipped: " + key.String()) }
 }
 
 func importFigures(p migrate.Progress) string {
@@ -168,8 +183,11 @@ func (c *importCommand) fromFiles(ctx context.Context, path string, target *endp
 	}
 	c.progress.say("Target: " + target.String())
 	o := migrate.FileOptions{
-		Options: replay.Options{Stdin: c.p.in, AllowTruncated: c.truncated, Note: c.progress.say},
-		Flush:   c.live.Flush, Merge: c.merge, AllowEviction: c.live.AllowEviction,
+		Options: replay.Options{Stdin: c.p.in, AllowTruncated: c.truncated, Note: c.progress.say, Selection: c.live.Selection},
+		Flush:   c.live.Flush, Merge: c.live.Merge, AllowEviction: c.live.AllowEviction,
+	}
+	if c.live.SkipUnsupported {
+		o.Skip = printSkipped(c.progress)
 	}
 	o.Progress = func(p replay.Progress) {
 		read := megabytes(uint64(p.Bytes))

@@ -25,6 +25,9 @@ func Files(ctx context.Context, path string, target *endpoint.Server, o FileOpti
 	if err != nil {
 		return done, err
 	}
+	if keys > 0 && o.Flush && !o.Selection.All() {
+		return done, errFlushesMore
+	}
 	o.KeepOthers = keys > 0 && !o.Flush
 	if o.KeepOthers && !o.Merge {
 		return done, notEmpty(keys, ", or --merge to keep the keys that the file does not name")

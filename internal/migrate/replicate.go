@@ -119,7 +119,7 @@ func (r *replication) run(ctx context.Context) error {
 	group.Go(func() error {
 		return every(ctx, time.Second, func() (bool, error) {
 			r.cutOff.Store(errors.Is(r.source.CheckMaster(ctx), endpoint.ErrCutOff))
-			return false, nil
+			return false, r.mode.check(ctx)
 		})
 	})
 	group.Go(func() error {

@@ -9,11 +9,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/migrate/compare"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/follow"
+	"github.com/rondokv/rondo/internal/migrate/ledger"
 	"github.com/rondokv/rondo/internal/migrate/load"
 	"github.com/rondokv/rondo/internal/migrate/replica"
 	"github.com/rondokv/rondo/internal/migrate/scancopy"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
 // Options are the choices of the user. The functions may be called from any goroutine.
@@ -25,6 +29,11 @@ type Options struct {
 	Overwrite bool // an import that was complete may go on, and undo the writes of the target's clients
 
 	AllowEviction bool // the import succeeds although the target evicts keys
+
+	Selection       selection.Selection
+	SkipUnsupported bool // keys of unsupported types are listed in StateDir instead of ending the import
+	Merge           bool // the target has other keys, which the import neither changes nor deletes, not even with Flush
+	ToRedis         bool // the source is a Rondo, and the target is a Redis or a Valkey
 
 	// The import ends when Finish is closed; with Once when it has first caught up; with UntilIdle when the source has had no writes
 	// for so long.
@@ -43,10 +52,10 @@ var errResharded = errors.New("slots have moved between the masters of the sourc
 	"run it again with --flush when the resharding is over")
 
 var errCompleted = errors.New("this import has finished, and running it again would undo what applications have written to the target since\n" +
-	"if no application writes to Rondo yet, add --overwrite to go on; to delete all keys of the target and copy again, add --flush")
+	"if no application writes to the target yet, add --overwrite to go on; to start over with a new copy, add --flush")
 
 var errUnequal = errors.New("the two sides are not equal; stop the writes and run the same command again, which copies the differing keys\n" +
-	"do not run it again if applications already write to Rondo, because it would undo their writes")
+	"do not run it again if applications already write to the target, because it would undo their writes")
 
 // importer is one run of an import.
 type importer struct {
@@ -54,6 +63,9 @@ type importer struct {
 	target *endpoint.Server
 	state  *state
 	rerun  string // the rerunAdvice of the options as the user gave them
+	mode   targetMode
+	ledger *ledger.Ledger              // only with Merge
+	skip   func(selection.Unsupported) // only with SkipUnsupported
 
 	mu     sync.Mutex
 	losses []string // that were shown
@@ -61,27 +73,85 @@ type importer struct {
 
 // Run imports the source into the target. The error is nil only if the import is complete. The report is the final comparison, if there was one.
 func Run(ctx context.Context, source, target *endpoint.Server, o Options) (report *compare.Report, err error) {
-	if err := checkSides(ctx, source, target); err != nil {
+	if err := o.checkProducts(source, target); err != nil {
 		return nil, err
+	}
+	if err := o.checkDatabases(ctx, source, target); err != nil {
+		return nil, err
+	}
+	mode := conf.ImportExclusive
+	if o.Merge { // the ledger must see every key that was written
+		strict := target.Endpoint
+		strict.Level, mode = "QUORUM", conf.ImportMerge
+		target, err = endpoint.Open(ctx, strict)
+		if err != nil {
+			return nil, err
+		}
+		defer target.Close()
 	}
 	st, resumed, err := openState(o.StateDir)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, st.close()) }()
-	im := &importer{Options: o, target: target, state: st, rerun: o.rerunAdvice()}
+	im := &importer{Options: o, target: target, state: st, rerun: o.rerunAdvice(), mode: targetMode{target.Shards()[0], mode}}
 	if err := im.prepare(ctx, source, resumed); err != nil {
 		return nil, err
+	}
+	if im.ledger != nil {
+		defer func() { err = errors.Join(err, im.ledger.Close()) }()
 	}
 	eviction, err := im.watchEviction(ctx)
 	if err != nil {
 		return nil, err
 	}
-	report, err = im.copy(ctx, source)
+	report, err = im.copyAndList(ctx, source)
+	if err == nil {
+		err = im.mode.check(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return report, im.conclude(ctx, report, eviction)
+}
+
+// copyAndList is copy, and keeps the list of skipped keys.
+func (im *importer) copyAndList(ctx context.Context, source *endpoint.Server) (*compare.Report, error) {
+	if !im.SkipUnsupported {
+		return im.copy(ctx, source)
+	}
+	list, err := openSkipped(im.state.skippedPath())
+	if err != nil {
+		return nil, err
+	}
+	im.skip = list.add
+	report, err := im.copy(ctx, source)
+	return report, errors.Join(err, list.close(im.Notice))
+}
+
+func (im *importer) loadOptions() load.Options {
+	return load.Options{Selection: im.Selection, Ledger: im.ledger, Notice: im.noticeLoss, TempDir: im.StateDir}
+}
+
+func (im *importer) scanOptions() scancopy.Options {
+	return scancopy.Options{Load: im.loadOptions(), Skip: im.skip}
+}
+
+// clear deletes the import's keys in some slots of a database of the target, or of follow.AllDatabases.
+func (im *importer) clear(ctx context.Context, slots endpoint.SlotRanges, db int) error {
+	if err := im.mode.check(ctx); err != nil {
+		return err
+	}
+	if im.ledger == nil {
+		return follow.Clear(ctx, im.target.Shards()[0], slots, db)
+	}
+	numbers, err := im.ledger.Databases()
+	for _, number := range numbers {
+		if err == nil && (db == number || db == follow.AllDatabases) {
+			err = im.ledger.Clear(ctx, number, slots)
+		}
+	}
+	return err
 }
 
 // copy replicates the source if it can, and scans it otherwise.
@@ -91,7 +161,7 @@ func (im *importer) copy(ctx context.Context, source *endpoint.Server) (*compare
 		im.Notice("Copying with SCAN, because Kvrocks has its own replication protocol.")
 		return im.scan(ctx, source)
 	}
-	if !im.Scan {
+	if !im.Scan && !im.ToRedis {
 		report, err := im.replicate(ctx, source)
 		if !errors.Is(err, replica.ErrForbidden) || im.hasReplica() {
 			return report, err
@@ -122,14 +192,18 @@ func (im *importer) conclude(ctx context.Context, report *compare.Report, evicti
 	im.state.LostKeys = errors.Is(verdict, errEvicted)
 	switch {
 	case im.state.LostKeys:
-		verdict = fmt.Errorf("%w\nwithout that flag, the next run replaces all keys of the target with a new copy", verdict)
+		verdict = fmt.Errorf("%w\nwithout that flag, the next run replaces %s with a new copy", verdict, im.ownKeys())
 	case verdict != nil || report == nil:
 	case !report.Equal():
 		verdict = errUnequal
 	default:
 		im.state.Evicted = eviction.before
 	}
-	return errors.Join(verdict, im.state.finish(verdict == nil))
+	err := errors.Join(verdict, im.state.finish(verdict == nil))
+	if err == nil {
+		im.mode.leave(ctx)
+	}
+	return err
 }
 
 // awaitMaster makes sure that a source that is a replica still gets its master's writes.
@@ -151,69 +225,6 @@ func (im *importer) noticeLoss(text string) {
 		im.losses = append(im.losses, text)
 		im.Notice(text)
 	}
-}
-
-// RequireRondo returns an error if the target of an import is another server. Swapped arguments would otherwise empty the source.
-func RequireRondo(target *endpoint.Server) error {
-	if target.Product != "Rondo" {
-		return fmt.Errorf("the target is %s, but --to must name a Rondo node; rondo export is the way back to Redis", target)
-	}
-	return nil
-}
-
-func checkSides(ctx context.Context, source, target *endpoint.Server) error {
-	if err := RequireRondo(target); err != nil {
-		return err
-	}
-	if source.Identity.Same(target.Identity) {
-		return errors.New("the source and the target are the same Rondo")
-	}
-	for _, shard := range source.Shards() {
-		databases, err := shard.Databases(ctx)
-		if err != nil {
-			return fmt.Errorf("count the source's keys: %w", err)
-		}
-		for db, keys := range databases {
-			if db >= endpoint.RondoDatabases {
-				return fmt.Errorf("the source has %d keys in database %d, and Rondo has only the databases 0 to %d: MOVE or delete these keys",
-					max(keys, 1), db, endpoint.RondoDatabases-1)
-			}
-		}
-	}
-	return nil
-}
-
-// prepare decides between resuming and beginning.
-func (im *importer) prepare(ctx context.Context, source *endpoint.Server, resumed bool) error {
-	keys, err := countKeys(ctx, im.target)
-	if err != nil {
-		return err
-	}
-	switch {
-	case im.state.completed() && im.state.Target.Same(im.target.Identity) && !im.Flush && !im.Overwrite:
-		return errCompleted
-	case !resumed || keys == 0: // nothing to resume, or nothing to lose
-	case !im.state.Target.Same(im.target.Identity):
-		if !im.Flush {
-			return fmt.Errorf("%s holds an import into another Rondo: give that target, or another directory with --state", im.StateDir)
-		}
-	case !im.state.fits(source):
-		if !im.Flush {
-			return errResharded
-		}
-	case im.state.completed() && im.Flush:
-		im.Notice("The earlier import was complete. Replacing all keys of the target with a new copy, because of --flush.")
-	case im.state.LostKeys && !im.AllowEviction:
-		im.Notice("The target evicted keys of the earlier import. Replacing all keys of the target with a new copy.")
-		return im.state.begin(source, im.target)
-	default:
-		im.Notice("Resuming the import in " + im.StateDir + ".")
-		return nil
-	}
-	if keys > 0 && !im.Flush {
-		return notEmpty(keys, "; to resume an import, give its directory with --state")
-	}
-	return im.state.begin(source, im.target)
 }
 
 func countKeys(ctx context.Context, s *endpoint.Server) (keys int64, err error) {
@@ -251,7 +262,7 @@ func (o Options) rerunAdvice() string {
 	return "run the same command again with --overwrite"
 }
 
-// scan copies the keys with ordinary commands. It leaves the target equal to the source, whatever the target held.
+// scan copies the keys with ordinary commands. It leaves the import's keys equal to the source, whatever the target held.
 func (im *importer) scan(ctx context.Context, source *endpoint.Server) (*compare.Report, error) {
 	if im.state.Finished && im.hasReplica() && !im.Flush && !im.Overwrite {
 		return nil, errCompleted
@@ -261,21 +272,18 @@ func (im *importer) scan(ctx context.Context, source *endpoint.Server) (*compare
 	if err != nil {
 		return nil, err
 	}
-	keys, err := countKeys(ctx, im.target)
-	if err != nil {
-		return nil, err
-	}
+	o := im.scanOptions()
+	o.Progress = func(done, total int64) { im.Progress(Progress{Phase: Scanning, Done: done, Total: total}) }
 	ctx, stop := im.untilFinish(ctx)
 	defer stop()
 	err = im.awaitMaster(ctx, source)
+	if err == nil {
+		o.Update, err = im.prepareScan(ctx)
+	}
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
-	summary, err := scancopy.Run(ctx, source, im.target, scancopy.Options{
-		Update:   keys > 0,
-		Load:     load.Options{Notice: im.noticeLoss, TempDir: im.StateDir},
-		Progress: func(done, total int64) { im.Progress(Progress{Phase: Scanning, Done: done, Total: total}) },
-	})
+	summary, err := scancopy.Run(ctx, source, im.target, o)
 	if errors.Is(context.Cause(ctx), ErrInterrupted) {
 		return nil, ErrInterrupted
 	} else if err != nil {
@@ -285,6 +293,26 @@ func (im *importer) scan(ctx context.Context, source *endpoint.Server) (*compare
 		im.Notice(note)
 	}
 	return im.compare(ctx, source, compare.Options{})
+}
+
+// prepareScan reports whether the target has an earlier copy to update. An update sees only the selected keys, so other leftovers are
+// deleted first.
+func (im *importer) prepareScan(ctx context.Context) (update bool, err error) {
+	if im.state.Leftovers && !im.Selection.All() {
+		if err := im.clear(ctx, nil, follow.AllDatabases); err != nil {
+			return false, err
+		}
+		im.state.Leftovers = false
+		if err := im.state.save(); err != nil {
+			return false, err
+		}
+	}
+	if im.ledger != nil {
+		numbers, err := im.ledger.Databases()
+		return len(numbers) > 0, err
+	}
+	keys, err := countKeys(ctx, im.target)
+	return keys > 0, cmp.Or(err, im.mode.check(ctx))
 }
 
 // untilFinish returns a context that ends with ErrInterrupted when Finish is closed.
@@ -306,7 +334,7 @@ func (im *importer) compare(ctx context.Context, source *endpoint.Server, o comp
 		return nil, source.CheckMaster(ctx)
 	}
 	o.Progress = func(done, total int64) { im.Progress(Progress{Phase: Comparing, Done: done, Total: total}) }
-	report, err := compare.Run(ctx, source, im.target, o)
+	report, err := compare.Run(ctx, source, im.target, im.scanOptions().Scope(o))
 	if err != nil {
 		return nil, fmt.Errorf("the comparison stopped after %d keys: %w", report.Keys, err)
 	}

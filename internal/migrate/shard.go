@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,12 +63,15 @@ func (s *shardImport) run(ctx context.Context) error {
 			err = snap.run(ctx, at)
 		}
 		snap.replica.Close()
+		if errors.Is(err, load.ErrTaken) && Phase(snap.phase.Load()) == Loading { // the user may rename the key on the source
+			return errors.Join(err, os.RemoveAll(replica.HistoryPath(s.dir)), os.RemoveAll(s.dir))
+		}
 		gap := errors.Is(err, replica.ErrBehind) || errors.Is(err, follow.ErrNeedsSnapshot)
 		if !gap && !errors.Is(err, replica.ErrOtherHistory) {
 			return err
 		}
 		if !allowed && (!gap || s.state.Finished) {
-			return fmt.Errorf("%w\nthe target keeps its keys; to delete them and copy the source again, run the import with --flush", err)
+			return fmt.Errorf("%w\nthe target keeps its keys; to replace %s with a new copy, add --flush", err, s.ownKeys())
 		}
 		s.Notice(fmt.Sprintf("Starting again with a new snapshot of %s, because %v.", s.source.Endpoint.Addr, err))
 	}
@@ -112,7 +116,7 @@ func (s *snapshotImport) run(ctx context.Context, at checkpoint) error {
 func (s *snapshotImport) load(ctx context.Context, skip int64) (checkpoint, error) {
 	target := s.target.Shards()[0]
 	if skip == 0 {
-		if err := follow.Clear(ctx, target, s.source.Slots, follow.AllDatabases); err != nil {
+		if err := s.clear(ctx, s.source.Slots, follow.AllDatabases); err != nil {
 			return checkpoint{}, err
 		}
 	}
@@ -126,8 +130,9 @@ func (s *snapshotImport) load(ctx context.Context, skip int64) (checkpoint, erro
 	}
 	file := rdb.NewFile(bufio.NewReaderSize(f, 256<<10))
 	defer file.Close()
-	loader := load.New(ctx, target, load.Options{Notice: s.noticeLoss, TempDir: s.dir})
-	if err := errors.Join(s.feed(file, loader, skip), loader.Close()); err != nil {
+	file.SkipUnsupported(s.Selection.Skipper(s.skip))
+	loader := load.New(ctx, target, s.loadOptions())
+	if err := cmp.Or(s.feed(file, loader, skip), loader.Close()); err != nil {
 		return checkpoint{}, fmt.Errorf("load the snapshot: %w", err)
 	}
 	db, _ := strconv.Atoi(file.Aux("repl-stream-db")) // missing if the stream begins with SELECT
@@ -144,10 +149,10 @@ func (s *snapshotImport) feed(file *rdb.File, loader *load.Loader, skip int64) e
 		if errors.Is(err, io.EOF) {
 			return loader.Flush()
 		} else if err != nil {
-			return err
+			return load.AdviseSkipping(err)
 		}
 		s.done.Store(file.Offset())
-		if record.Kind == rdb.KindKey && record.Last {
+		if record.Kind == rdb.KindKey && record.Last && s.Selection.Has(record.DB, string(record.Key)) {
 			s.keys.Add(1)
 		}
 		if records <= skip {
@@ -180,7 +185,8 @@ func (s *snapshotImport) follow(ctx context.Context, from follow.Position) error
 	spool := s.replica.Spool()
 	follower := follow.New(follow.Options{
 		Source: s.source, Target: s.target.Shards()[0], BeforeRedis7: s.beforeRedis7,
-		Stream: spool, HistoryID: s.replica.ID, Notice: s.noticeLoss, Status: &s.status,
+		Stream: spool, HistoryID: s.replica.ID, Status: &s.status, Load: s.loadOptions(), Skip: s.skip,
+		Clear: func(ctx context.Context, db int) error { return s.clear(ctx, s.source.Slots, db) },
 		Save: func(at follow.Position) error {
 			if err := statefile.Write(s.checkpointPath(), checkpoint{Loaded: true, Position: at}); err != nil {
 				return err

@@ -26,6 +26,9 @@ type state struct {
 type plan struct {
 	Target endpoint.Identity `json:"target"`
 	Slots  []string          `json:"slots"` // of each shard of the source
+	choices
+	// Leftovers says that the target may still have keys from before the import began.
+	Leftovers bool `json:"leftovers,omitempty"`
 	// Finished is set once an import has ended in order. Applications may use the target from then on, so it is not emptied unasked.
 	Finished bool `json:"finished"`
 	// Unequal says that the import has only ended with differences so far, so the user was never told to switch.
@@ -34,6 +37,30 @@ type plan struct {
 	Evicted evictionCounts `json:"evicted,omitempty"`
 	// LostKeys says that the last run has failed because of eviction. Resuming would not bring the evicted keys back.
 	LostKeys bool `json:"lost_keys,omitempty"`
+}
+
+// choices are the options that decide which keys the target has. A run with other choices cannot resume.
+type choices struct {
+	Selection       string `json:"selection,omitempty"` // as flags
+	Merge           bool   `json:"merge,omitempty"`
+	SkipUnsupported bool   `json:"skip_unsupported,omitempty"`
+}
+
+// allow reports whether a later run may have some choices. It may begin to skip, since the first unsupported key ends an import.
+func (c choices) allow(later choices) bool {
+	c.SkipUnsupported = c.SkipUnsupported || later.SkipUnsupported
+	return c == later
+}
+
+func (c choices) flags() string {
+	text := c.Selection
+	if c.Merge {
+		text += " --merge"
+	}
+	if c.SkipUnsupported {
+		text += " --skip-unsupported"
+	}
+	return strings.TrimSpace(text)
 }
 
 // completed reports whether any run has called the import complete.
@@ -60,23 +87,26 @@ func (s *state) close() error { return s.lock.Unlock() }
 func (s *state) path() string { return filepath.Join(s.dir, "import.json") }
 func (s *state) save() error  { return statefile.Write(s.path(), s.plan) }
 
+func (s *state) ledgerDir() string   { return filepath.Join(s.dir, "ledger") }
+func (s *state) skippedPath() string { return filepath.Join(s.dir, "skipped.txt") }
+
 const shardPrefix = "shard-"
 
 func (s *state) shardDir(i int) string { return filepath.Join(s.dir, shardPrefix+strconv.Itoa(i+1)) }
 
 // finish records that a run has ended in order.
 func (s *state) finish(complete bool) error {
-	s.Finished, s.Unequal = true, !complete && !s.completed()
+	s.Finished, s.Unequal, s.Leftovers = true, !complete && !s.completed(), false
 	return s.save()
 }
 
-// begin forgets an earlier import.
-func (s *state) begin(source, target *endpoint.Server) error {
-	err := s.forgetPositions()
+// begin forgets an earlier import, except its ledger.
+func (s *state) begin(p plan) error {
+	err := errors.Join(s.forgetPositions(), os.RemoveAll(s.skippedPath()))
 	if err != nil {
 		return err
 	}
-	s.plan = plan{Target: target.Identity, Slots: slotsOf(source)}
+	s.plan = p
 	return s.save()
 }
 

@@ -99,6 +99,9 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if row.Name == "disk.reserve" {
 			continue // it belongs to the store; package test/fulldisk shows its effect
 		}
+		if row.Name == "import.mode" {
+			continue // package test/migrate shows its effect
+		}
 		if row.Name == "tier.local-bytes" {
 			continue // package test/tiers shows its effect
 		}

@@ -79,7 +79,7 @@ func (r *Report) judgeDatabases(keys map[int]int64) {
 		}
 	}
 	if len(high) > 0 {
-		add(&r.WillNotWork, Finding{Subject: "Databases", Text: fmt.Sprintf("Rondo has only the databases 0 to %d, but %s. MOVE these keys to lower databases.",
+		add(&r.WillNotWork, Finding{Subject: "Databases", Text: fmt.Sprintf("Rondo has only the databases 0 to %d, but %s. Renumber these databases with rondo import --db.",
 			endpoint.RondoDatabases-1, strings.Join(high, ", "))})
 	}
 }

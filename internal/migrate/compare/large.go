@@ -54,7 +54,7 @@ func (p *pair) byPages(ctx context.Context, key string, size int64, out *page) e
 // ask sends commands to one side, and returns a reply for each.
 func (l *large) ask(side int, commands ...fetch.Command) []any {
 	if l.err == nil && !l.sides[side].lacksDatabase {
-		replies, err := l.sides[side].Do(l.ctx, l.db, commands...)
+		replies, err := l.sides[side].Do(l.ctx, l.sides[side].db, commands...)
 		if l.err = l.sides[side].blame(err); err == nil {
 			return replies
 		}
@@ -246,7 +246,7 @@ func (l *large) try(side int, command fetch.Command) []any {
 	if l.err != nil || l.sides[side].lacksDatabase {
 		return nil
 	}
-	replies, err := l.sides[side].Pipeline(l.ctx, l.db, []fetch.Command{command})
+	replies, err := l.sides[side].Pipeline(l.ctx, l.sides[side].db, []fetch.Command{command})
 	if l.err = l.sides[side].blame(err); err != nil {
 		return nil
 	}

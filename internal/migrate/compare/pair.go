@@ -52,10 +52,12 @@ func (s side) expiries(ctx context.Context, keys []string) ([]fetch.Key, error) 
 // pair compares keys of one database. Its methods may be called concurrently.
 type pair struct {
 	sides  [2]side // the source and the target
-	db     int
+	db     int     // of the source
 	strict bool
 	seed   maphash.Seed
 	sample *plainSample
+
+	skipUnsupported bool
 }
 
 // rules returns the rules for values that have just been read.
@@ -77,11 +79,15 @@ func (p *pair) extras(ctx context.Context, keys []string) (page, error) {
 		}
 	}
 	found, err := p.compare(ctx, lacking)
-	return page{len(keys), found.differences}, err
+	return page{differences: found.differences}, err
 }
 
 // compare compares keys, which need not exist.
 func (p *pair) compare(ctx context.Context, keys []string) (page, error) {
+	keys, skipped, err := p.setAside(ctx, keys)
+	if err != nil {
+		return page{}, err
+	}
 	var sizes [2][]int64
 	for i, s := range p.sides {
 		var err error
@@ -89,7 +95,7 @@ func (p *pair) compare(ctx context.Context, keys []string) (page, error) {
 			return page{}, err
 		}
 	}
-	out := page{keys: len(keys)}
+	out := page{keys: len(keys), skipped: skipped}
 	var small []smallKey
 	var smallSizes []int64
 	for i, key := range keys {
@@ -124,7 +130,7 @@ func (p *pair) byDump(ctx context.Context, keys []smallKey, out *page) error {
 			}
 		}
 		var err error
-		if dumps[i], err = s.Dump(ctx, p.db, names); err != nil {
+		if dumps[i], err = s.Dump(ctx, s.db, names); err != nil {
 			return s.blame(err)
 		}
 	}

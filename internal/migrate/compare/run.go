@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/fetch"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
 // Options are those of a comparison. Each may be left out. Run calls the functions on its caller's goroutine.
@@ -22,6 +23,15 @@ type Options struct {
 	Differs func(db int, key string)
 	// Strict also compares the state of consumer groups that DUMP carries and replication does not, except the times of consumers.
 	Strict bool
+
+	// Selection limits the comparison, and says where the target has each database. Reports have the source's numbers.
+	Selection selection.Selection
+	// Merged says that the target has other sources too. Its extra libraries are ignored, and so are its extra keys, unless Imported is set.
+	Merged bool
+	// Imported reports whether a key in a database of the target came from this source. It is called concurrently.
+	Imported func(db int, key string) (bool, error)
+	// Skip is called for each key of an unsupported type that the target lacks. Without Skip, such a key differs.
+	Skip func(selection.Unsupported)
 }
 
 // Run compares all databases and the function libraries. After an error the report has what was found until then.
@@ -49,7 +59,7 @@ type run struct {
 
 func (r *run) all(ctx context.Context, source, target *endpoint.Server) error {
 	var numbers []int
-	r.pair = pair{strict: r.Strict, seed: maphash.MakeSeed()}
+	r.pair = pair{strict: r.Strict, skipUnsupported: r.Skip != nil, seed: maphash.MakeSeed()}
 	for i, server := range []*endpoint.Server{source, target} {
 		s := &r.pair.sides[i]
 		s.name = [...]string{"source", "target"}[i]
@@ -61,7 +71,16 @@ func (r *run) all(ctx context.Context, source, target *endpoint.Server) error {
 		if err != nil {
 			return s.blame(err)
 		}
-		numbers, r.total = append(numbers, used...), r.total+keys
+		for _, db := range used {
+			if i == 0 {
+				numbers = append(numbers, db)
+			} else if from, selected := r.Selection.Source(db); selected {
+				numbers = append(numbers, from)
+			}
+		}
+		if i == 0 || r.findsExtras() {
+			r.total += keys
+		}
 	}
 	drawn, err := r.pair.sides[0].RandomKeys(ctx, drawnKeys)
 	if err != nil {
@@ -70,7 +89,7 @@ func (r *run) all(ctx context.Context, source, target *endpoint.Server) error {
 	numbers = slices.AppendSeq(numbers, maps.Keys(drawn))
 	slices.Sort(numbers)
 	for _, db := range slices.Compact(numbers) {
-		err := r.database(ctx, db, newUnlisted(drawn[db]))
+		err := r.database(ctx, db, newUnlisted(r.selected(drawn[db])))
 		if err != nil {
 			return err
 		}
@@ -78,29 +97,36 @@ func (r *run) all(ctx context.Context, source, target *endpoint.Server) error {
 	return r.libraries(ctx)
 }
 
+func (r *run) findsExtras() bool { return !r.Merged || r.Imported != nil }
+
 // page is the result for some keys.
 type page struct {
-	keys        int
-	differences []Difference
+	listed, keys int // by SCAN; of these, the keys that were compared
+	skipped      []selection.Unsupported
+	differences  []Difference
 }
 
 func (r *run) database(ctx context.Context, db int, drawn unlisted) error {
+	target, selected := r.Selection.Target(db)
+	if !selected {
+		return nil
+	}
 	p := &r.pair
 	p.db, p.sample = db, new(plainSample)
-	for i := range p.sides {
+	for i, db := range []int{db, target} {
 		has, err := p.sides[i].HasDatabase(ctx, db)
 		if err != nil {
 			return p.sides[i].blame(err)
 		}
 		p.sides[i].db, p.sides[i].lacksDatabase = db, !has
 	}
-	for i, check := range []func(context.Context, []string) (page, error){p.compare, p.extras} {
+	for i, check := range []func(context.Context, []string) (page, error){r.compareSelected, r.extrasOfSource} {
 		s := p.sides[i]
-		if s.lacksDatabase {
+		if s.lacksDatabase || i == 1 && !r.findsExtras() {
 			continue
 		}
 		scan := func(ctx context.Context, hand func([]string) error) error {
-			return s.blame(s.Scan(ctx, db, func(keys []string) error {
+			return s.blame(s.Scan(ctx, s.db, func(keys []string) error {
 				if i == 0 {
 					drawn.remove(keys)
 				}
@@ -111,7 +137,10 @@ func (r *run) database(ctx context.Context, db int, drawn unlisted) error {
 			if i == 0 {
 				r.report.Keys += int64(found.keys)
 			}
-			if r.done += int64(found.keys); r.Progress != nil {
+			for _, key := range found.skipped {
+				r.Skip(key)
+			}
+			if r.done += int64(found.listed); r.Progress != nil {
 				r.Progress(r.done, max(r.done, r.total))
 			}
 			return r.suspect(ctx, found.differences)
@@ -221,7 +250,7 @@ func (r *run) libraries(ctx context.Context) error {
 				return s.blame(err)
 			}
 		}
-		r.report.Libraries, r.report.LibraryDifferences = diffLibraries(shards[0], shards[1])
+		r.report.Libraries, r.report.LibraryDifferences = diffLibraries(shards[0], shards[1], r.Merged)
 		if len(r.report.LibraryDifferences) == 0 || r.CatchUp == nil || round == steadyRounds {
 			return nil
 		}
@@ -232,7 +261,7 @@ func (r *run) libraries(ctx context.Context) error {
 }
 
 // diffLibraries expects every library of any shard of the source at every shard of the target.
-func diffLibraries(source, target []map[string]string) (libraries int, lines []string) {
+func diffLibraries(source, target []map[string]string, merged bool) (libraries int, lines []string) {
 	names := map[string]bool{}
 	for _, s := range source {
 		for name, code := range s {
@@ -248,7 +277,7 @@ func diffLibraries(source, target []map[string]string) (libraries int, lines []s
 	}
 	for _, t := range target {
 		for name := range t {
-			if !names[name] {
+			if !names[name] && !merged {
 				lines = append(lines, only(short(name), false))
 			}
 		}

@@ -37,6 +37,7 @@ type Options struct {
 type Endpoint struct {
 	Addr           string // host:port
 	User, Password string
+	Level          string      // the consistency level of a Rondo's shard; empty: the user's or the server's
 	tls            *tls.Config // nil: plain TCP
 }
 

@@ -35,7 +35,13 @@ func rondoShard(ctx context.Context, e Endpoint, others []redis.ClusterNode) Sha
 	s := newShard(e, nil, func(db int) *redis.Options {
 		o := e.options(db)
 		o.Dialer = dial
-		o.OnConnect = func(ctx context.Context, conn *redis.Conn) error { return prepareRondo(ctx, conn, db) }
+		o.OnConnect = func(ctx context.Context, conn *redis.Conn) error {
+			err := prepareRondo(ctx, conn, db)
+			if err != nil || e.Level == "" {
+				return err
+			}
+			return conn.Do(ctx, "CONSISTENCY", e.Level).Err()
+		}
 		return o
 	})
 	s.rondo = true
@@ -121,7 +127,7 @@ func (s *Server) NodeInfos(ctx context.Context) ([]Info, error) {
 	return slices.DeleteFunc(infos, func(info Info) bool { return len(info) == 0 }), err
 }
 
-// Identity tells one Rondo from another: the ids of its nodes, or else its address.
+// Identity tells one server from another: the ids of a Rondo's nodes, the run id of a Redis, or else the address.
 type Identity []string
 
 func identity(e Endpoint, self string, others []redis.ClusterNode) Identity {

@@ -23,7 +23,7 @@ type Server struct {
 	Version  string   // of the product
 	Cluster  bool     // a Redis Cluster; false for Rondo
 	Info     Info     // the default sections of INFO, of the node at Endpoint
-	Identity Identity // only for Rondo
+	Identity Identity // empty for a Redis Cluster
 
 	shards []Shard
 	owners []uint16            // index into shards by slot; only with Cluster
@@ -55,7 +55,7 @@ func Open(ctx context.Context, e Endpoint) (*Server, error) {
 		return nil, fmt.Errorf("%s is a Sentinel: give the address of the master, which SENTINEL GET-MASTER-ADDR-BY-NAME returns", e)
 	}
 	if s.Cluster = info["cluster_enabled"] == "1"; !s.Cluster {
-		s.shards = []Shard{newShard(e, nil, e.options)}
+		s.Identity, s.shards = identity(e, info["run_id"], nil), []Shard{newShard(e, nil, e.options)}
 		return s, nil
 	}
 	if err := s.findMasters(ctx, c); err != nil {
@@ -122,6 +122,9 @@ type shard struct {
 func newShard(e Endpoint, slots SlotRanges, options func(db int) *redis.Options) Shard {
 	return Shard{&shard{Endpoint: e, Slots: slots, options: options, clients: map[int]*redis.Client{}}}
 }
+
+// IsRondo reports whether the shard is a Rondo.
+func (s Shard) IsRondo() bool { return s.rondo }
 
 // Client returns the shared client of a database. Server.Close closes it.
 func (s Shard) Client(db int) *redis.Client {

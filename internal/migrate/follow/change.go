@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/internal/migrate/translate"
 	"github.com/rondokv/rondo/resp"
 )
@@ -37,13 +38,15 @@ type change struct {
 	args       [][]byte // as the source sent them
 	send       [][]byte // as Rondo takes them
 	lost       string   // see translate.Command
+	withheld   bool     // it names a key that the import must not use, so its written keys are copied instead
 	keys       []Key    // all of its keys
 	written    []Key
 	inputs     []Key // keys whose values go into another key
 }
 
 // classify fills in what follows from the arguments. For SELECT, db is the new database.
-func (c *change) classify() (err error) {
+func (c *change) classify(s selection.Selection) (err error) {
+	target, selected := s.Target(c.db)
 	c.name = resp.Lower(c.args[0])
 	switch c.name {
 	case "ping", "replconf", "multi", "exec":
@@ -55,14 +58,17 @@ func (c *change) classify() (err error) {
 		}
 		return nil
 	case "swapdb":
-		return ErrNeedsSnapshot
+		if swapsSelected(c.args, s) {
+			return ErrNeedsSnapshot
+		}
+		return nil
 	case "eval", "evalsha":
 		return errScriptsVerbatim
 	case "publish", "spublish":
 		c.kind, c.send = message, c.args
 		return nil
 	case "flushdb", "flushall":
-		if c.name == "flushall" || c.db < endpoint.RondoDatabases {
+		if c.name == "flushall" || selected && target < endpoint.RondoDatabases {
 			c.kind = flush
 		}
 		return nil
@@ -70,7 +76,10 @@ func (c *change) classify() (err error) {
 		c.kind, c.send = function, repeatable(c.args)
 		return nil
 	}
-	if c.db >= endpoint.RondoDatabases {
+	if _, at := c.otherDatabase(); !selected && at == 0 {
+		return nil
+	}
+	if target >= endpoint.RondoDatabases {
 		return fmt.Errorf("the source writes to database %d, and Rondo has only the databases 0 to %d", c.db, endpoint.RondoDatabases-1)
 	}
 	if c.send, c.lost, err = translate.Command(c.args); err == nil && c.send == nil {
@@ -78,6 +87,7 @@ func (c *change) classify() (err error) {
 	}
 	if c.kind = foreign; err == nil && c.findKeys() {
 		c.kind = keyed
+		c.narrow(s)
 	}
 	return nil
 }
@@ -116,7 +126,7 @@ func (c *change) findKeys() bool {
 			c.inputs = append(c.inputs, k)
 		}
 	}
-	if db, ok := c.otherDatabase(); ok && len(refs) > 0 {
+	if db, at := c.otherDatabase(); at > 0 && len(refs) > 0 {
 		destination := Key{db, c.keys[len(c.keys)-1].Name}
 		c.inputs = c.keys[:1:1]
 		c.keys, c.written = append(c.keys, destination), append(c.written, destination)
@@ -132,9 +142,8 @@ func lookup(args [][]byte) *resp.Command {
 	return command
 }
 
-// otherDatabase returns the database into which MOVE or COPY writes.
-func (c *change) otherDatabase() (db int, ok bool) {
-	at := 0
+// otherDatabase returns the database into which MOVE or COPY writes, and its index in the arguments; 0 as the index if there is none.
+func (c *change) otherDatabase() (db, at int) {
 	switch c.name {
 	case "move":
 		at = 2
@@ -146,10 +155,13 @@ func (c *change) otherDatabase() (db int, ok bool) {
 		}
 	}
 	if at == 0 || at >= len(c.args) {
-		return 0, false
+		return 0, 0
 	}
 	n, ok := resp.ParseInt(c.args[at])
-	return int(n), ok
+	if !ok {
+		return 0, 0
+	}
+	return int(n), at
 }
 
 // alone reports whether the change must not run beside other changes.

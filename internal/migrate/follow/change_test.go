@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
 func classified(t *testing.T, line string) *change {
 	t.Helper()
 	c := &change{db: 1, args: bytes.Fields([]byte(line))}
-	if err := c.classify(); err != nil {
+	if err := c.classify(selection.Selection{}); err != nil {
 		t.Fatalf("%s: %v", line, err)
 	}
 	return c
@@ -38,7 +40,7 @@ func TestChangeKnowsItsKeys(t *testing.T) {
 	if c := classified(t, "JSON.SET k $ 1"); c.kind != foreign {
 		t.Errorf("a module's command has kind %d", c.kind)
 	}
-	if err := (&change{args: bytes.Fields([]byte("SWAPDB 0 1"))}).classify(); !errors.Is(err, ErrNeedsSnapshot) {
+	if err := (&change{args: bytes.Fields([]byte("SWAPDB 0 1"))}).classify(selection.Selection{}); !errors.Is(err, ErrNeedsSnapshot) {
 		t.Errorf("SWAPDB: %v", err)
 	}
 }

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/load"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
 // copiesAtOnce is how many stale keys are fetched in one pipeline, and so held in memory.
@@ -27,14 +29,18 @@ type keyCopy struct {
 	offset    int64
 	payload   []byte // of DUMP; nil if the key does not exist
 	expiresAt int64  // 0: never
+	typeName  string // only if unsupported keys are skipped
 }
+
+func (k *keyCopy) unsupported() bool { return k.typeName != "" && !selection.Supported(k.typeName) }
 
 // copier fetches stale keys from the source, and writes them when the replay has reached their offsets.
 type copier struct {
 	source, target endpoint.Shard
 	historyID      func() string
 	beforeRedis7   bool
-	notice         func(text string)
+	load           load.Options
+	skip           func(selection.Unsupported)
 
 	pending   []keyCopy // by ascending offset
 	pendingOf string    // their replication id
@@ -55,12 +61,12 @@ func (c *copier) fetch(ctx context.Context, stale *staleKeys) error {
 	c.pendingOf = c.historyID()
 	keys := stale.oldest(copiesAtOnce)
 	db := keys[0].DB
-	c.pending, err = c.read(ctx, slices.DeleteFunc(keys, func(k Key) bool { return k.DB != db }))
+	c.pending, err = c.readAll(ctx, slices.DeleteFunc(keys, func(k Key) bool { return k.DB != db }))
 	c.nextFetch = time.Now().Add(2 * time.Since(began))
 	if code := endpoint.Code(err); endpoint.Transient(err) || errors.Is(err, errNotNow) || code == "MOVED" || code == "ASK" {
 		c.nextFetch = time.Now().Add(time.Second)
 	} else if err != nil {
-		return fmt.Errorf("copy keys from the source, for which its user needs MULTI, EXEC, DUMP, PTTL, PEXPIRETIME, TIME, ROLE and INFO: %w", err)
+		return fmt.Errorf("copy keys from the source, for which its user needs MULTI, EXEC, DUMP, PTTL, PEXPIRETIME, TIME, TYPE, ROLE and INFO: %w", err)
 	}
 	return nil
 }
@@ -73,22 +79,48 @@ func (c *copier) writeDue(ctx context.Context, offset int64) (written []Key, err
 	if !c.due(offset) {
 		return nil, nil
 	}
-	loader := load.New(ctx, c.target, load.Options{Notice: c.notice})
+	loader := load.New(ctx, c.target, c.load)
 	for ; err == nil && c.due(offset); c.pending = c.pending[1:] {
 		if k := c.pending[0]; k.offset == offset {
+			if k.unsupported() { // the target may have an earlier value of another type
+				c.skip(selection.Unsupported{DB: k.key.DB, Key: k.key.Name, Type: k.typeName})
+				k.payload = nil
+			}
 			err = loader.AddPayload(k.key.DB, []byte(k.key.Name), k.payload, k.expiresAt)
 			written = append(written, k.key)
 		}
 	}
-	if err = errors.Join(err, loader.Close()); err != nil {
+	if err = cmp.Or(err, loader.Close()); err != nil {
 		return nil, err
 	}
 	return written, nil
 }
 
-// read returns copies of the keys of one database.
+// readAll returns copies of the keys of one database. It does not dump a key that is skipped, which could be a large and busy vector set.
+func (c *copier) readAll(ctx context.Context, keys []Key) ([]keyCopy, error) {
+	if c.skip == nil {
+		return c.read(ctx, keys, "DUMP")
+	}
+	typed, err := c.read(ctx, keys, "EXISTS")
+	var skipped []keyCopy
+	var rest []Key
+	for _, k := range typed {
+		if k.unsupported() {
+			skipped = append(skipped, k)
+		} else {
+			rest = append(rest, k.key)
+		}
+	}
+	if len(rest) == 0 {
+		return skipped, err
+	}
+	dumped, err := c.read(ctx, rest, "DUMP")
+	return append(skipped, dumped...), err
+}
+
+// read returns copies of the keys of one database. They have payloads only if verb is DUMP.
 // Each key is read in a transaction with ROLE, which returns the source's offset. A Redis Cluster allows no transaction over several slots.
-func (c *copier) read(ctx context.Context, keys []Key) ([]keyCopy, error) {
+func (c *copier) read(ctx context.Context, keys []Key, verb string) ([]keyCopy, error) {
 	expiry := "PEXPIRETIME"
 	if c.beforeRedis7 {
 		expiry = "PTTL"
@@ -97,8 +129,11 @@ func (c *copier) read(ctx context.Context, keys []Key) ([]keyCopy, error) {
 	info := pipeline.Info(ctx, "replication")
 	replies := make([]*redis.Cmd, len(keys))
 	for i, k := range keys {
-		for _, command := range [][]any{{"MULTI"}, {"DUMP", k.Name}, {expiry, k.Name}, {"TIME"}, {"ROLE"}} {
+		for _, command := range [][]any{{"MULTI"}, {verb, k.Name}, {expiry, k.Name}, {"TIME"}, {"ROLE"}} {
 			pipeline.Do(ctx, command...)
+		}
+		if c.skip != nil {
+			pipeline.Do(ctx, "TYPE", k.Name)
 		}
 		replies[i] = pipeline.Do(ctx, "EXEC")
 	}
@@ -119,14 +154,16 @@ func (c *copier) read(ctx context.Context, keys []Key) ([]keyCopy, error) {
 	return copies, nil
 }
 
-// parse reads the replies to DUMP, PEXPIRETIME or PTTL, TIME and ROLE.
+// parse reads the replies to DUMP, PEXPIRETIME or PTTL, TIME, ROLE and maybe TYPE.
 func (k *keyCopy) parse(replies []any, relative bool) error {
 	for _, reply := range replies {
 		if err, ok := reply.(error); ok && !errors.Is(err, redis.Nil) {
 			return err
 		}
 	}
-	if len(replies) != 4 {
+	if len(replies) == 5 {
+		k.typeName, _ = replies[4].(string)
+	} else if len(replies) != 4 {
 		return errors.New("the source answers EXEC in an unknown form")
 	}
 	if payload, ok := replies[0].(string); ok {

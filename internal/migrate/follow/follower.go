@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/load"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 )
 
 const (
@@ -25,8 +27,14 @@ type Options struct {
 	Stream         Stream
 	HistoryID      func() string        // the replication id of Stream
 	Save           func(Position) error // returns when the position is durable
-	Notice         func(text string)    // gets a sentence about data that is left out, maybe many times
 	Status         *Status
+
+	// Load is for the copies of stale keys. Its Selection, Ledger and Notice apply to the commands too. Notice must be set.
+	Load load.Options
+	// Clear deletes the source's keys from a database of the target, or from AllDatabases.
+	Clear func(ctx context.Context, db int) error
+	// Skip, if set, gets the keys of unsupported types, maybe many times. Otherwise such a key is an error.
+	Skip func(selection.Unsupported)
 }
 
 // Status is the progress of a Follower. Any goroutine may read it.
@@ -53,7 +61,7 @@ type Follower struct {
 // New returns a Follower that goes on from a position. sourceOffset is the source's present offset: no earlier run can have sent more.
 func New(o Options, from Position, sourceOffset int64) *Follower {
 	f := &Follower{Options: o, at: from, doubtUntil: min(from.Limit, sourceOffset)}
-	f.copier = copier{source: o.Source, target: o.Target, historyID: o.HistoryID, beforeRedis7: o.BeforeRedis7, notice: o.Notice}
+	f.copier = copier{source: o.Source, target: o.Target, historyID: o.HistoryID, beforeRedis7: o.BeforeRedis7, load: o.Load, skip: o.Skip}
 	for _, k := range from.Stale {
 		f.stale.add(Key{k.DB, string(k.Name)}, -1)
 	}
@@ -68,7 +76,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	batches, failed := make(chan []change), make(chan error, 1)
 	from := f.at
 	var reader sync.WaitGroup
-	reader.Go(func() { failed <- readBatches(reading, f.Stream, from, batches) })
+	reader.Go(func() { failed <- readBatches(reading, f.Stream, from, f.Load.Selection, batches) })
 	defer reader.Wait()
 	defer stopReading()
 	tick := time.NewTicker(idleTick)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/aof"
 )
 
@@ -33,7 +34,7 @@ type batcher struct {
 
 // readBatches sends the changes after a position, until the context ends or the stream cannot be followed.
 // The changes before an error are sent first.
-func readBatches(ctx context.Context, stream Stream, from Position, batches chan<- []change) error {
+func readBatches(ctx context.Context, stream Stream, from Position, s selection.Selection, batches chan<- []change) error {
 	b := &batcher{ctx: ctx, stream: stream, bytes: stream.Reader(ctx, from.Offset), read: from.Offset, batches: batches}
 	defer b.send()
 	commands := aof.NewReaderAt(bufio.NewReaderSize(b, 256<<10), from.Offset)
@@ -43,7 +44,7 @@ func readBatches(ctx context.Context, stream Stream, from Position, batches chan
 			return err
 		}
 		c = change{start: c.end, end: commands.Offset(), db: c.db, args: args}
-		if err := c.classify(); err != nil {
+		if err := c.classify(s); err != nil {
 			return err
 		}
 		if b.batch = append(b.batch, c); len(b.batch) == batchCommands || c.end-b.batch[0].start >= batchBytes {

@@ -26,12 +26,16 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 	case flush:
 		f.Status.Commands.Add(1)
 		if first.name == "flushall" {
-			return Clear(ctx, f.Target, f.Source.Slots, AllDatabases)
+			return f.Clear(ctx, AllDatabases)
 		}
-		return Clear(ctx, f.Target, f.Source.Slots, first.db)
+		return f.Clear(ctx, f.targetOf(first.db))
 	case function:
 		f.Status.Commands.Add(1)
 		return f.changeFunctions(ctx, first)
+	}
+	claimed, err := f.claim(ctx, run)
+	if err != nil {
+		return err
 	}
 	replies, broken := f.send(ctx, run)
 	for i := range run {
@@ -39,8 +43,8 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 			return err
 		}
 	}
-	if broken == nil {
-		return nil
+	if err := f.release(ctx, claimed); err != nil || broken == nil {
+		return err
 	}
 	// Without this wait, all keys of the stream would become stale while the target is down.
 	return endpoint.Retry(ctx, func() error { return f.Target.Client(0).Ping(ctx).Err() })
@@ -56,16 +60,20 @@ func (f *Follower) send(ctx context.Context, run []change) ([]sent, error) {
 	return replies, lanes.Wait()
 }
 
+func (f *Follower) sends(c *change) bool {
+	return (c.kind == keyed || c.kind == message) && !c.withheld && c.start >= f.doubtUntil
+}
+
 // sendLane sends some changes as one pipeline. Its connection is in database 0 before and after.
 func (f *Follower) sendLane(ctx context.Context, run []change, lane []int, replies []sent) error {
 	pipeline, db := f.Target.Client(0).Pipeline(), 0
 	for _, i := range lane {
 		c := &run[i]
-		if c.kind != keyed && c.kind != message || c.start < f.doubtUntil {
+		if !f.sends(c) {
 			continue
 		}
-		if c.kind == keyed && c.db != db {
-			db = c.db
+		if c.kind == keyed && f.targetOf(c.db) != db {
+			db = f.targetOf(c.db)
 			pipeline.Select(ctx, db)
 		}
 		for _, probe := range c.probes() {
@@ -86,17 +94,17 @@ func (f *Follower) judge(ctx context.Context, c *change, s sent) error {
 	if c.kind != keyed && c.kind != foreign {
 		return nil
 	}
+	if c.kind == foreign {
+		if err := f.askForKeys(ctx, c); err != nil || len(c.written) == 0 {
+			return err
+		}
+	}
 	f.Status.Commands.Add(1)
 	if !c.deletes() && c.name != "hdel" {
 		f.Status.Updates.Add(1)
 	}
 	if c.lost != "" {
-		f.Notice(c.lost)
-	}
-	if c.kind == foreign {
-		if err := f.askForKeys(ctx, c); err != nil {
-			return err
-		}
+		f.Load.Notice(c.lost)
 	}
 	switch certain := s.certain(c); {
 	case certain && c.deletes():
@@ -135,18 +143,29 @@ func (f *Follower) askForKeys(ctx context.Context, c *change) error {
 		names, err = f.Source.Client(0).CommandGetKeys(ctx, arguments(c.args)...).Result()
 		return err
 	})
-	if err != nil {
+	if f.Skip != nil && redis.HasErrorPrefix(err, "The command has no key arguments") {
+		f.Load.Notice(fmt.Sprintf("The command %.40q was skipped: Rondo lacks it, and it names no key.", c.args[0]))
+	} else if err != nil {
 		return fmt.Errorf("the source ran %s, which Rondo cannot run, and whose keys are not known: %w", translate.Describe(c.args), err)
 	}
 	c.written = nil
 	for _, name := range names {
-		c.written = append(c.written, Key{c.db, name})
+		if f.Load.Selection.Has(c.db, name) {
+			c.written = append(c.written, Key{c.db, name})
+		}
 	}
 	return nil
 }
 
 // changeFunctions runs FUNCTION or SCRIPT. Each master of a Redis Cluster sends the same changes, and so does a resumed import.
 func (f *Follower) changeFunctions(ctx context.Context, c *change) error {
+	switch {
+	case f.Load.Ledger == nil:
+	case c.name == "function":
+		return f.mergeFunctions(ctx)
+	default: // the cache of scripts is shared too, and clients fill it again
+		return nil
+	}
 	err := endpoint.Retry(ctx, func() error { return f.Target.Client(0).Do(ctx, arguments(c.send)...).Err() })
 	if err == nil || endpoint.Code(err) == "ERR" && strings.Contains(err.Error(), "Library not found") {
 		return nil

@@ -2,7 +2,7 @@ package follow
 
 import "container/list"
 
-// Key is a key of one database.
+// Key is a key in a database of the source.
 type Key struct {
 	DB   int
 	Name string

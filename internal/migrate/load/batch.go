@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
@@ -115,11 +116,27 @@ func (n name) String() string { return fmt.Sprintf("key %.200q in database %d", 
 // explain adds the key and the user's next step to an error.
 func (n name) explain(err error) error { return fmt.Errorf("%s: %w%s", n, err, advice(err)) }
 
+// AdviseSkipping adds the user's next step to an error of rdb.File, if the error is about an unsupported key.
+func AdviseSkipping(err error) error {
+	at, inFile := errors.AsType[*rdb.FileError](err)
+	if _, unsupported := errors.AsType[rdb.UnsupportedError](err); unsupported && inFile && at.Key != nil {
+		return fmt.Errorf("%w%s", err, advice(err))
+	}
+	return err
+}
+
 func advice(err error) string {
 	var unsupported rdb.UnsupportedError
 	switch code := endpoint.Code(err); {
 	case errors.As(err, &unsupported):
+		if unsupported == "an array" || strings.HasPrefix(string(unsupported), "the module type") {
+			return "\nadd --skip-unsupported to leave such keys out, and to get a list of them"
+		}
 		return "\nRondo cannot store this key: delete or convert it on the source, and import again"
+	case errors.Is(err, ErrTaken):
+		return "\ndelete or rename the key on one side, and import again; or add --flush, and keep the keys apart with --db or --exclude-prefix"
+	case redis.HasErrorPrefix(err, "unknown command 'HPEXPIREAT'"):
+		return "\nfields with a TTL need Redis 7.4 or Valkey 9: upgrade the target, or use rondo export, which can drop these TTLs"
 	case errors.Is(err, errChanged):
 		return "\nanother client has written the key, or it was evicted: stop other writers, check maxmemory on the target, and import again"
 	case code == "OOM":

@@ -1,4 +1,4 @@
-// Package load writes the records of package rdb into a Rondo.
+// Package load writes the records of package rdb into a Rondo, or into a Redis for the way back.
 //
 // A small key is one SET or RESTORE. These commands go in pipelines over a few connections, and one key always uses the same lane, so
 // its writes keep their order. A large key is deleted, written part by part with ordinary commands, and counted. It gets its expiry last,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/ledger"
 	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/rdb"
 )
@@ -25,6 +26,8 @@ const (
 type Options struct {
 	// Selection drops keys and renumbers databases. The Loader's methods take the numbers of the source.
 	Selection selection.Selection
+	// Ledger, if set, protects the target's other keys and libraries. Writing one of them is ErrTaken, and deleting one does nothing.
+	Ledger *ledger.Ledger
 	// Expiry, if set, maps every expiry of a key or a field, in ms since the Unix epoch.
 	Expiry func(ms int64) int64
 	// Notice, if set, gets a sentence for the user about data that was left out.
@@ -107,7 +110,7 @@ func (l *Loader) Add(r rdb.Record) error {
 	case rdb.KindKey:
 		l.addKey(r)
 	case rdb.KindLibrary:
-		l.addCode(&l.libraries, r.Source, "FUNCTION", "LOAD", "REPLACE")
+		l.addLibrary(r.Source)
 	case rdb.KindScript:
 		l.addCode(&l.scripts, r.Source, "SCRIPT", "LOAD")
 	}
@@ -200,8 +203,8 @@ func (l *Loader) notice(key name, text string) {
 }
 
 func (l *Loader) hasDatabase(key name) bool {
-	if key.db >= endpoint.RondoDatabases {
-		l.fail(fmt.Errorf("%s: Rondo has only the databases 0 to %d\non the source, use SWAPDB or MOVE to bring the keys into a lower database",
+	if key.db >= endpoint.RondoDatabases && l.target.IsRondo() {
+		l.fail(fmt.Errorf("%s: Rondo has only the databases 0 to %d\nrenumber the database with --db",
 			key, endpoint.RondoDatabases-1))
 	}
 	return l.err() == nil
@@ -235,6 +238,8 @@ func (l *Loader) addKey(r rdb.Record) {
 	case r.First && r.ExpiresAt != 0 && r.ExpiresAt <= time.Now().UnixMilli():
 		l.write(r.DB, write{key: r.Key, count: &l.expired})
 		l.skip = !r.Last
+	case r.First && r.Last && !l.target.IsRondo() && !portable(r.Value):
+		l.addPart(asPart(r))
 	case r.First && r.Last:
 		l.write(r.DB, wholeKey(r, &l.keys))
 	default:
@@ -277,7 +282,7 @@ func (l *Loader) submit(in *lane) {
 	}
 	in.open = batch{writes: make([]write, 0, len(b.writes))}
 	l.enqueue(in, func() {
-		if err := b.send(l.ctx, l.target.Client(b.db)); err != nil {
+		if err := l.sendClaimed(b); err != nil {
 			l.fail(err)
 		}
 	})
@@ -300,7 +305,7 @@ func (l *Loader) addPart(r rdb.Record) {
 		}
 	}
 	l.enqueue(in, func() {
-		if err := k.add(r); err != nil {
+		if err := l.addClaimed(k, r); err != nil {
 			l.fail(k.explain(err))
 			k.abandon()
 		} else if r.Last {

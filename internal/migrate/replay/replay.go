@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/dumpfile"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/load"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -21,8 +22,12 @@ type Options struct {
 	// AllowTruncated accepts a last file that ends inside a command or a transaction, as Redis's aof-load-truncated does.
 	// That command or transaction is left out. A truncated RDB or compressed file is always an error.
 	AllowTruncated bool
-	// KeepOthers says that the target has keys that must stay. A FLUSHDB or FLUSHALL in the files is then an error.
+	// KeepOthers says that the target has keys that must stay. A FLUSHDB, a FLUSHALL, or a SWAPDB that must be sent is then an error.
 	KeepOthers bool
+	// Selection drops keys and renumbers databases.
+	Selection selection.Selection
+	// Skip, if set, gets each key of an RDB whose type is unsupported. Otherwise such a key is an error.
+	Skip func(selection.Unsupported)
 	// BeforeWriting, if set, is called once, after the check has passed and before the first write. It can empty the target.
 	BeforeWriting func(context.Context) error
 	// Progress, if set, is called often.
@@ -134,7 +139,11 @@ func (r *run) prepare(ctx context.Context) (plan, error) {
 		return planForPipe(r.input.Files[0], r.started), nil
 	}
 	c := newChecker(r.started)
-	if err := r.walk(ctx, r.guard(c), func(bytes int64) { r.report(Checking, bytes) }); err != nil {
+	skip := r.Skip
+	if skip != nil {
+		skip = func(selection.Unsupported) {} // the import lists the keys
+	}
+	if err := r.walk(ctx, r.guard(c, false), skip, func(bytes int64) { r.report(Checking, bytes) }); err != nil {
 		return plan{}, err
 	}
 	return c.plan(ctx, r.target)
@@ -143,7 +152,7 @@ func (r *run) prepare(ctx context.Context) (plan, error) {
 func (r *run) write(ctx context.Context, p plan) error {
 	w := newWriter(ctx, r.target, p, r.note, r.notice)
 	count := func() { r.summary.Loaded, r.summary.Commands = w.loader.Counts(), w.sender.done }
-	err := r.walk(ctx, r.guard(w), func(bytes int64) {
+	err := r.walk(ctx, r.guard(w, p.places == nil), r.Skip, func(bytes int64) {
 		count()
 		r.report(Importing, bytes)
 	})
@@ -170,19 +179,25 @@ func (r *run) write(ctx context.Context, p plan) error {
 	return err
 }
 
-// guard returns a visitor that obeys KeepOthers.
-func (r *run) guard(v visitor) visitor {
+// guard returns a visitor that obeys KeepOthers and Selection. swaps says that v sends SWAPDB to the target.
+func (r *run) guard(v visitor, swaps bool) visitor {
 	if r.KeepOthers {
-		return withoutFlush{v}
+		v = withoutFlush{v, swaps}
+	}
+	if !r.Selection.All() {
+		v = selected{v, r.Selection}
 	}
 	return v
 }
 
 // withoutFlush refuses the commands that delete keys without naming them.
-type withoutFlush struct{ visitor }
+type withoutFlush struct {
+	visitor
+	swaps bool
+}
 
 func (v withoutFlush) command(c command) error {
-	if resp.EqualFold(c.args[0], "flushall") || resp.EqualFold(c.args[0], "flushdb") {
+	if resp.EqualFold(c.args[0], "flushall") || resp.EqualFold(c.args[0], "flushdb") || v.swaps && resp.EqualFold(c.args[0], "swapdb") {
 		return fmt.Errorf("%s: it would delete the keys that --merge keeps. Run BGREWRITEAOF on the source first, or import its RDB file", c)
 	}
 	return v.visitor.command(c)

@@ -108,7 +108,7 @@ func confirmDatabase(ctx context.Context, target endpoint.Shard, db int) error {
 		return err
 	})
 	if endpoint.Code(err) == "ERR" {
-		return fmt.Errorf("the data uses database %d, which the target does not have: %w. Rondo has the databases 0 to %d. Move the keys on the source first",
+		return fmt.Errorf("the data uses database %d, which the target does not have: %w. Rondo has the databases 0 to %d. Renumber the database with --db",
 			db, err, endpoint.RondoDatabases-1)
 	}
 	if err != nil {

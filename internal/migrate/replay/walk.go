@@ -8,6 +8,8 @@ import (
 	"regexp"
 
 	"github.com/rondokv/rondo/internal/migrate/dumpfile"
+	"github.com/rondokv/rondo/internal/migrate/load"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/internal/migrate/translate"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/aof"
@@ -48,7 +50,7 @@ type visitor interface {
 }
 
 // walk reads all files once. It calls progress with the stored bytes that it has read.
-func (r *run) walk(ctx context.Context, v visitor, progress func(bytes int64)) error {
+func (r *run) walk(ctx context.Context, v visitor, skip func(selection.Unsupported), progress func(bytes int64)) error {
 	var done int64
 	for i, f := range r.input.Files {
 		content, err := f.Content()
@@ -56,6 +58,7 @@ func (r *run) walk(ctx context.Context, v visitor, progress func(bytes int64)) e
 			return err
 		}
 		w := walker{ctx: ctx, visitor: v, content: content, file: f.Name, progress: func(bytes int64) { progress(done + bytes) }}
+		w.skip = r.Selection.Skipper(skip)
 		if content.Compression != "" {
 			w.file += " (decompressed)" // offsets count the decompressed bytes
 		}
@@ -101,6 +104,7 @@ type walker struct {
 	file     string
 	progress func(bytes int64)
 	reported int64
+	skip     func(db int, key []byte, typeName string) bool
 
 	db   int
 	open *transaction // nil outside MULTI
@@ -144,13 +148,14 @@ func (w *walker) tick() error {
 func (w *walker) snapshot() (int64, error) {
 	f := rdb.NewFile(w.content.Reader)
 	defer f.Close()
+	f.SkipUnsupported(w.skip)
 	for {
 		record, err := f.Next()
 		if err == io.EOF { //nolint:errorlint // an error that wraps io.EOF is not the end of the RDB
 			return f.Offset(), nil
 		}
 		if err != nil {
-			return 0, fmt.Errorf("%s: %w", w.file, err)
+			return 0, fmt.Errorf("%s: %w", w.file, load.AdviseSkipping(err))
 		}
 		if err := w.visitor.record(w.file, record); err != nil {
 			return 0, err

@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/fetch"
 	"github.com/rondokv/rondo/internal/migrate/load"
+	"github.com/rondokv/rondo/internal/migrate/selection"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -29,7 +30,19 @@ type Options struct {
 	// counts twice.
 	Progress func(done, total int64)
 	// Load is passed to the loader. If its Notice is not set, the first notices go to Summary.Notes.
+	// With its Ledger, only the keys of this import are deleted, and no libraries.
 	Load load.Options
+	// Skip, if set, gets the keys of unsupported types, and may be called concurrently. Otherwise such a key is an error.
+	Skip func(selection.Unsupported)
+}
+
+// Scope limits a comparison to the keys that a copy with these options is responsible for.
+func (o Options) Scope(c compare.Options) compare.Options {
+	c.Selection, c.Skip = o.Load.Selection, o.Skip
+	if o.Load.Ledger != nil {
+		c.Merged, c.Imported = true, o.Load.Ledger.Has
+	}
+	return c
 }
 
 // Summary says what a run has done.
@@ -97,6 +110,9 @@ func (c *copier) all(ctx context.Context) error {
 		return fmt.Errorf("source: %w", err)
 	}
 	for _, db := range numbers {
+		if _, selected := c.Load.Selection.Target(db); !selected {
+			continue
+		}
 		scan := func(ctx context.Context, hand func([]string) error) error { return c.from.Scan(ctx, db, hand) }
 		work := func(ctx context.Context, keys []string) (int, error) { return len(keys), c.copy(ctx, db, keys) }
 		err := fetch.Spread(ctx, scan, work, func(keys int) error {
@@ -124,12 +140,12 @@ func (c *copier) update(ctx context.Context, source, target *endpoint.Server) er
 		}
 		keys = nil
 	}
-	report, err := compare.Run(ctx, source, target, compare.Options{Strict: true, Progress: c.Progress, Differs: func(db int, key string) {
+	report, err := compare.Run(ctx, source, target, c.Scope(compare.Options{Strict: true, Progress: c.Progress, Differs: func(db int, key string) {
 		if db != keysDB || len(keys) == batch {
 			flush()
 		}
 		keys, keysDB = append(keys, key), db
-	}})
+	}}))
 	if c.summary.Scanned = report.Keys; err != nil {
 		return err
 	}
@@ -139,6 +155,7 @@ func (c *copier) update(ctx context.Context, source, target *endpoint.Server) er
 
 // copy sends the keys as they are now.
 func (c *copier) copy(ctx context.Context, db int, keys []string) error {
+	keys = slices.DeleteFunc(keys, func(key string) bool { return !c.Load.Selection.HasName(key) })
 	if len(keys) == 0 {
 		return nil
 	}
@@ -148,6 +165,10 @@ func (c *copier) copy(ctx context.Context, db int, keys []string) error {
 		} else if !has {
 			return c.send(db, keys, make([]fetch.Key, len(keys)))
 		}
+	}
+	keys, err := c.skipUnsupported(ctx, db, keys)
+	if err != nil {
+		return err
 	}
 	sizes, err := c.from.Sizes(ctx, db, keys)
 	if err != nil {
@@ -163,6 +184,27 @@ func (c *copier) copy(ctx context.Context, db int, keys []string) error {
 		}
 	}
 	return nil
+}
+
+// skipUnsupported returns the other keys. A skipped key counts as absent, so an update deletes its earlier value.
+func (c *copier) skipUnsupported(ctx context.Context, db int, keys []string) (rest []string, err error) {
+	if c.Skip == nil {
+		return keys, nil
+	}
+	kinds, err := c.from.Types(ctx, db, keys)
+	if err != nil {
+		return nil, fmt.Errorf("source: %w", err)
+	}
+	var skipped []string
+	for i, key := range keys {
+		if selection.Supported(kinds[i]) {
+			rest = append(rest, key)
+			continue
+		}
+		c.Skip(selection.Unsupported{DB: db, Key: key, Type: kinds[i]})
+		skipped = append(skipped, key)
+	}
+	return rest, c.send(db, skipped, make([]fetch.Key, len(skipped)))
 }
 
 // dump returns the keys with their payloads, also the streams that the source cannot dump.
@@ -182,7 +224,7 @@ func (c *copier) dump(ctx context.Context, db int, keys []string) ([]fetch.Key, 
 			dumps[i].Payload, err = r.payload(ctx)
 		default:
 			err = fmt.Errorf("key %.200q in database %d has the type %.40q, and the source cannot dump it: %w\n"+
-				"delete or convert the key on the source, and import again", keys[i], db, kinds[0], k.NoDump)
+				"leave it out with --exclude-prefix, or with --skip-unsupported if Rondo lacks its type", keys[i], db, kinds[0], k.NoDump)
 		}
 		if err != nil {
 			return nil, err
@@ -228,7 +270,7 @@ func (c *copier) libraries(ctx context.Context, target *endpoint.Server) error {
 			wanted[name] = code
 		}
 	}
-	if c.Update {
+	if c.Update && c.Load.Ledger == nil {
 		if err := prune(ctx, target, wanted); err != nil {
 			return fmt.Errorf("target: %w", err)
 		}

@@ -59,6 +59,24 @@ func propagated(c *resp.Command) bool {
 	return c.Is(resp.Write) && !c.Is(resp.Blocking)
 }
 
+// Keys returns the keys that a command only reads, and the keys that it may write. It returns nothing if Command fails.
+func Keys(args [][]byte) (read, written []string) {
+	args, _, err := Command(args)
+	if err != nil || args == nil {
+		return nil, nil
+	}
+	c := lookup(args)
+	refs, _ := c.KeyRefs(args)
+	for _, ref := range refs {
+		if ref.Flags&resp.KeyRO != 0 {
+			read = append(read, string(args[ref.Pos]))
+		} else {
+			written = append(written, string(args[ref.Pos]))
+		}
+	}
+	return read, written
+}
+
 // Describe names a command and its first key, for a message.
 func Describe(args [][]byte) string {
 	name, key := fmt.Sprintf("%.40q", args[0]), 1

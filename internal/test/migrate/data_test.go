@@ -18,6 +18,7 @@ type data struct {
 	elements  int // of a large key
 	cluster   bool
 	fieldTTLs bool
+	prefix    string // of all keys, so that two sources can share a database
 }
 
 type family struct {
@@ -26,7 +27,7 @@ type family struct {
 }
 
 func (d data) family(i int) family {
-	f := family{tag: "{" + strconv.Itoa(i) + "}:"}
+	f := family{tag: d.prefix + "{" + strconv.Itoa(i) + "}:"}
 	if !d.cluster {
 		f.db = [10]int{7: 1, 9: 15}[i%10]
 	}
@@ -36,7 +37,7 @@ func (d data) family(i int) family {
 func (f family) key(name string) string { return f.tag + name }
 
 // large is the family of the large keys.
-func large() family { return family{tag: "{large}:"} }
+func (d data) large() family { return family{tag: d.prefix + "{large}:"} }
 
 const aDay = 24 * time.Hour / time.Millisecond
 
@@ -49,7 +50,7 @@ func (d data) fill(s *site) {
 			b.mustSend()
 		}
 	}
-	b.on(0, "SET", "", "the key without a name")
+	b.on(0, "SET", d.prefix, "the key without a name")
 	d.fillLarge(b)
 	b.mustSend()
 }
@@ -88,7 +89,7 @@ func (d data) fillFamily(b *batch, i int) {
 
 func (d data) fillLarge(b *batch) {
 	const step = 500
-	f := large()
+	f := d.large()
 	for from := 0; from < d.elements; from += step {
 		var names, pairs, scored []any
 		for i := from; i < from+step; i++ {

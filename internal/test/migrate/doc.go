@@ -11,6 +11,9 @@
 //	REDIS_8, VALKEY     the paths of those servers. A source whose variable is not set is skipped
 //	KVROCKS             the path of Kvrocks, for TestImportFromKvrocks
 //
+// TestTwoServersMoveInAndBack merges two sources under writes into one ring, and copies the ring into a running Redis. The sources share
+// MIGRATE_KEYS, which is 200,000 here, and MIGRATE_RATE, which is 1,000.
+//
 // The TestFiles tests import RDB files and AOFs. MIGRATE_SEED chooses other stream commands of Redis 8 for them.
 //
 // The other tests plant differences for rondo compare and for the checker, and copy by SCAN and DUMP.

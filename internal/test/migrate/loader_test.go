@@ -202,7 +202,7 @@ func TestLoader(t *testing.T) {
 				t.Errorf("%d keys are left after: %v", n, err)
 			}
 		}
-		refused(target.url(), 16, small["set"], "databases 0 to 15", "SWAPDB")
+		refused(target.url(), 16, small["set"], "databases 0 to 15", "--db")
 		refused(target.restrictedURL("restore"), 0, small["set"], "NOPERM", "+@all")
 		refused(target.restrictedURL("rpush"), 0, large["list"], "NOPERM", "+@all")
 		evicting := startCommandProxy(t, node.Forward, func(name string, nth int, _ [][]byte) commandFault {

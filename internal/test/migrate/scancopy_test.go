@@ -40,7 +40,7 @@ func TestScanCopyAndUpdate(t *testing.T) {
 			if keys := int64(len(want.keys)); first.Scanned != keys || first.Copied != keys || first.Libraries != 2 {
 				t.Errorf("%d keys: %+v", keys, first)
 			}
-			if len(first.Notes) != 1 || !strings.Contains(first.Notes[0], large().key("events")) {
+			if len(first.Notes) != 1 || !strings.Contains(first.Notes[0], data{}.large().key("events")) {
 				t.Errorf("want only the note on the consumers of the large stream: %q", first.Notes)
 			}
 

@@ -57,12 +57,12 @@ func (w *writer) run(ctx context.Context, rate int) {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	renewed := []string{"queue", "scores"}
-	w.on(large(), "PEXPIRE", "lapsing", shortTTL.Milliseconds())
+	w.on(w.large(), "PEXPIRE", "lapsing", shortTTL.Milliseconds())
 	for round := 0; ctx.Err() == nil && w.send(); round++ {
 		<-tick.C
 		w.acknowledge()
 		if round%10 == 0 {
-			w.on(large(), "PEXPIRE", renewed[round/10%2], 2*shortTTL.Milliseconds())
+			w.on(w.large(), "PEXPIRE", renewed[round/10%2], 2*shortTTL.Milliseconds())
 		}
 		due := min(int64(time.Since(w.began).Seconds()*float64(rate)), w.queued+int64(rate))
 		for w.queued < due {
@@ -70,7 +70,7 @@ func (w *writer) run(ctx context.Context, rate int) {
 		}
 	}
 	for _, name := range renewed {
-		w.on(large(), "PERSIST", name)
+		w.on(w.large(), "PERSIST", name)
 	}
 	w.send()
 }
@@ -105,7 +105,7 @@ func (w *writer) pick() family {
 func (w *writer) step() {
 	switch n := w.random.IntN(20); {
 	case n == 0:
-		w.single(large(), largeElement(w.random.IntN(w.elements)))
+		w.single(w.large(), largeElement(w.random.IntN(w.elements)))
 	case n < 12:
 		w.single(w.pick(), fmt.Sprint("e", w.random.IntN(30)))
 	case n < 16:
@@ -150,7 +150,7 @@ func (w *writer) single(f family, element string) {
 		consumer := []string{"a", "b"}[n%2]
 		w.reads = append(w.reads, delivered{f, w.add(f, "XREADGROUP", "GROUP", "g", consumer, "COUNT", 2, "STREAMS", f.key("events"), ">")})
 	case 16:
-		if f == large() {
+		if f == w.large() {
 			w.on(f, "XTRIM", "events", "MAXLEN", "~", w.elements)
 		} else {
 			w.on(f, "XTRIM", "events", "MAXLEN", 5)
@@ -225,7 +225,7 @@ func (w *writer) expiring(f family) {
 		w.on(f, "HINCRBY", "tokens", "brief", 1)
 		w.on(f, "HPEXPIRE", "tokens", []int64{ttl, ttl, int64(aDay)}[w.random.IntN(3)], "FIELDS", 1, "brief")
 	case n == 6 && w.fieldTTLs:
-		w.on(large(), "HPEXPIRE", "user", ttl, "FIELDS", 1, largeElement(w.random.IntN(w.elements)))
+		w.on(w.large(), "HPEXPIRE", "user", ttl, "FIELDS", 1, largeElement(w.random.IntN(w.elements)))
 	default:
 		w.on(f, "INCR", "session")
 	}

@@ -21,13 +21,14 @@ type checks map[string]func(*trial)
 func TestEveryLiveSettingHasACheck(t *testing.T) {
 	all := standaloneChecks()
 	maps.Copy(all, clusterChecks())
-	// These need a node that joins, a cluster without repairs, a client on another machine, a small disk, and a storage tier.
+	// These need a node that joins, a cluster without repairs, a client on another machine, a small disk, a storage tier, and an import.
 	elsewhere := map[string]struct{ file, test string }{
 		"transfer.rate":    {"settings_test.go", "TestSettings"},
 		"repair.interval":  {"settings_test.go", "TestRepairsBeginWithoutRestart"},
 		"protected-mode":   {"../../../server/limits_test.go", "TestProtectedMode"},
 		"disk.reserve":     {"../fulldisk/commands_linux_test.go", "TestCommands"},
 		"tier.local-bytes": {"../tiers/owners_test.go", "TestCopiedDirectory"},
+		"import.mode":      {"../migrate/merge_test.go", "TestExclusiveImportsAndMergesKeepApart"},
 	}
 	for _, row := range conf.Settings() {
 		if !row.Runtime || row.Inert || all[row.Name] != nil {

@@ -196,7 +196,7 @@ func Rondo() Rules {
 		External: map[string][]string{
 			"github.com/tidwall/redcon":           {"server/conn"},
 			"github.com/tidwall/btree":            {"engine/memstore"},
-			"github.com/cockroachdb/pebble":       {"internal/backup/merge", "internal/backup", "engine", "engine/logfs", "engine/lookup", "engine/verify", "internal/tier", "internal/test/..."},
+			"github.com/cockroachdb/pebble":       {"internal/backup/merge", "internal/backup", "engine", "engine/logfs", "engine/lookup", "engine/verify", "internal/migrate/ledger", "internal/tier", "internal/test/..."},
 			"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 			"github.com/spf13/viper":              {"conf"},
 			"github.com/spf13/pflag":              {"conf", "cmd/rondo/..."},
@@ -232,7 +232,7 @@ func Rondo() Rules {
 			"cluster/ring", "cluster/quorum", "cluster/merkle", "cluster/paxos", "cluster/wire", "cluster/epoch", "resp/rdb",
 			"cluster/codec", "cluster/founding", "cluster/rollback", "cluster/turn", "cluster/prefix", "cluster/register", "cluster/span", "bench/ycsb", "bench/zipf",
 			"cluster/internal/envelope", "cluster/internal/multiread", "internal/sickness",
-			"internal/sentinel/choice", "engine/geo", "engine/hll", "resp/aof", "internal/migrate/translate", "internal/reach", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
+			"internal/sentinel/choice", "engine/geo", "engine/hll", "resp/aof", "internal/migrate/selection", "internal/migrate/translate", "internal/reach", "internal/route", "server/internal/order", "cluster/internal/recovery", "cluster/internal/home",
 		},
 		// Written in pieces, so that this file does not contain them.
 		Words: []Word{

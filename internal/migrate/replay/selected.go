@@ -1,0 +1,104 @@
+package replay
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/rondokv/rondo/internal/migrate/selection"
+	"github.com/rondokv/rondo/internal/migrate/translate"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/resp/rdb"
+)
+
+// selected passes on only the selected keys, in the target's databases. An AOF has no server from which a key could be copied, so a
+// command that computes a selected key from other keys is an error.
+type selected struct {
+	visitor
+	selection.Selection
+}
+
+func (v selected) record(file string, r rdb.Record) error {
+	if r.Key != nil {
+		db, ok := v.Place(r.DB, string(r.Key))
+		if !ok {
+			return nil
+		}
+		r.DB = db
+	}
+	return v.visitor.record(file, r)
+}
+
+func (v selected) command(c command) error {
+	args, ok := v.narrow(c)
+	if !ok {
+		return fmt.Errorf("%s: its effect cannot be limited to the selected keys. Import the running server, or its RDB file", c)
+	} else if args == nil {
+		return nil
+	}
+	c.args = args
+	c.db, _ = v.Target(c.db) // a command without keys may run in any database
+	return v.visitor.command(c)
+}
+
+// narrow returns the command that has the effect of c on the selected keys; nil if c has no such effect.
+func (v selected) narrow(c command) (args [][]byte, ok bool) {
+	_, inDatabase := v.Target(c.db)
+	name := resp.Lower(c.args[0])
+	db, index := destination(c.args)
+	switch {
+	case slices.Contains([]string{"swapdb", "eval", "evalsha", "fcall"}, name):
+		return nil, false
+	case slices.Contains([]string{"flushall", "function", "script"}, name):
+		return c.args, true
+	case index > 0:
+		return v.narrowTransfer(c, db, index)
+	case !inDatabase:
+		return nil, true
+	case v.AllNames():
+		return c.args, true
+	case name == "del" || name == "unlink":
+		return v.narrowList(c.args, 1), true
+	case name == "mset" || name == "msetnx":
+		return v.narrowList(c.args, 2), true
+	}
+	read, written := translate.Keys(c.args)
+	if len(written) > 0 && !slices.ContainsFunc(written, v.HasName) {
+		return nil, true
+	}
+	byPatterns := name == "sort" && slices.ContainsFunc(c.args, func(arg []byte) bool { return resp.EqualFold(arg, "by") || resp.EqualFold(arg, "get") })
+	return c.args, !byPatterns && !slices.ContainsFunc(slices.Concat(read, written), func(key string) bool { return !v.HasName(key) })
+}
+
+// narrowTransfer is narrow for a MOVE or a COPY, which names the database db at an index.
+func (v selected) narrowTransfer(c command, db, index int) (args [][]byte, ok bool) {
+	moves := resp.EqualFold(c.args[0], "move")
+	from, to := c.args[1], c.args[2]
+	if moves {
+		to = from
+	}
+	hasOrigin := v.Has(c.db, string(from))
+	switch target, hasDestination := v.Place(db, string(to)); {
+	case hasDestination:
+		args = slices.Clone(c.args)
+		args[index] = []byte(strconv.Itoa(target))
+		return args, hasOrigin
+	case hasOrigin && moves:
+		return [][]byte{[]byte("DEL"), from}, true
+	}
+	return nil, true
+}
+
+// narrowList is narrow for a command that has so many arguments for each of its independent keys.
+func (v selected) narrowList(args [][]byte, step int) [][]byte {
+	kept := args[:1:1]
+	for item := range slices.Chunk(args[1:], step) {
+		if v.HasName(string(item[0])) {
+			kept = append(kept, item...)
+		}
+	}
+	if len(kept) == 1 {
+		return nil
+	}
+	return kept
+}
