@@ -15,6 +15,9 @@ func takesBackups(seed uint64) bool {
 	return !slices.Contains([]uint64{6, 19, 39, 49, 55, 77, 101, 102, 131, 136, 139, 259, 400, 468, 1017}, seed)
 }
 
+// firstPartialBackup is the first seed that takes backups while a minority is down. Lower seeds keep their schedules, for the same reason.
+const firstPartialBackup = 1500
+
 // backup takes a backup of the cluster as the admin command does. Each step reaches each node after a delay of its own, and begins when all
 // nodes have done the step before.
 type backup struct {
@@ -24,6 +27,7 @@ type backup struct {
 	began        Time
 	delay, lease Time
 	members      []*backupMember
+	down         []*node                  // members that the backup leaves out
 	keys         map[int]*object.KeyState // the keys of the groups, merged from the copies of their owners
 	late         *node                    // its copy waits: see straggle
 	beforeLast   func()                   // is called when only that copy is missing
@@ -51,11 +55,15 @@ func (w *world) scheduleBackup(r rng) {
 		b := &backup{w: w, r: r, doc: w.doc, began: w.now, keys: map[int]*object.KeyState{}}
 		b.delay, b.lease = oneOf(r, millisecond, 5*millisecond, 20*millisecond), oneOf(r, 60*millisecond, 400*millisecond, 400*millisecond)
 		for _, n := range w.nodes {
-			if b.doc.Member(ring.NodeID(n.id)) != nil {
+			switch {
+			case b.doc.Member(ring.NodeID(n.id)) == nil:
+			case !n.up && w.seed >= firstPartialBackup:
+				b.down = append(b.down, n)
+			default:
 				b.members = append(b.members, &backupMember{node: n})
 			}
 		}
-		if b.doc.Stage != ring.Stable || slices.ContainsFunc(b.members, func(m *backupMember) bool { return !b.serves(m) }) {
+		if b.doc.Stage != ring.Stable || 2*len(b.down) >= w.ring.Replicas() || slices.ContainsFunc(b.members, func(m *backupMember) bool { return !b.serves(m) }) {
 			w.scheduleBackup(r)
 			return
 		}
@@ -171,7 +179,7 @@ func (b *backup) copy(m *backupMember) bool {
 }
 
 func (b *backup) resume(m *backupMember) bool {
-	if m.node.recoveredBy() != m.recovered {
+	if m.node.recoveredBy() != m.recovered || slices.ContainsFunc(b.down, func(n *node) bool { return n.up }) {
 		b.end(false)
 		return false
 	}

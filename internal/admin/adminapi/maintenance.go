@@ -82,6 +82,8 @@ type NodeBackup struct {
 	Error  string `json:"error,omitempty"`
 	Paused bool   `json:"paused,omitempty"` // transactions are paused on all nodes for the copy
 	Step   string `json:"step,omitempty"`   // the step of the request, if the node has done it
+	// Reaches is how many members the node reaches, including itself. Only answers to steps have it.
+	Reaches int `json:"reaches,omitempty"`
 
 	// Only for a backup to a repository.
 	ID       string `json:"id,omitempty"`

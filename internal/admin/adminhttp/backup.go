@@ -179,9 +179,10 @@ func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 	if req.Error != "" {
 		err = errors.New(req.Error) // also on a node that never began this backup
 	}
+	_, m := api.progress()
 	if err != nil || req.Step == stepProbe {
 		id, _, _ := api.node.Store.Identity()
-		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step, ID: req.ID}
+		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step, ID: req.ID, Reaches: reachedMembers(m)}
 		if err != nil {
 			line.Stage, line.Error, line.Step = adminapi.BackupFailed, err.Error(), ""
 		}
@@ -195,7 +196,9 @@ func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 		id, _, _ := api.node.Store.Identity()
 		line.Node = member.HexID(id)
 	}
-	line.Step = req.Step
+	if line.Step = req.Step; req.Step == stepResume {
+		line.Reaches = reachedMembers(m)
+	}
 	return line
 }
 

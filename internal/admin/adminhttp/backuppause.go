@@ -1,6 +1,7 @@
 package adminhttp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
@@ -43,11 +47,12 @@ func (api *API) leadBackup(name string) (adminapi.BackupStatus, error) {
 	return api.leadSteps(adminapi.BackupRequest{Name: name}, p)
 }
 
-// leadSteps makes all members begin the backup of req. It pauses transactions if p, the answer to a probe, shows that every member can take
-// part. Otherwise each member runs barriers.
+// leadSteps makes all members begin the backup of req. It pauses transactions if p, the answer to a probe, shows that all live members can
+// take part. Otherwise each member runs barriers.
 func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (_ adminapi.BackupStatus, err error) {
-	name := req.Name
-	if why := stepError(&p, stepProbe); why != nil || len(p.Nodes) == 1 {
+	name, down := req.Name, p.Missing
+	_, m := api.progress()
+	if why := cmp.Or(stepError(&p, stepProbe, down), majorityError(m, &p)); why != nil || len(p.Nodes) == 1 {
 		if why != nil {
 			api.node.Log.Warn("the backup does not pause transactions, and may contain a part of one", "reason", why)
 		}
@@ -56,7 +61,7 @@ func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (
 	finish, began := adminapi.BackupRequest{Name: name, ID: req.ID, Step: stepFinish}, time.Now()
 	for _, step := range []string{stepPause, stepQuiet, stepCopy, stepResume} {
 		if p, err = api.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Step: step}); err == nil {
-			err = stepError(&p, step)
+			err = stepError(&p, step, down)
 		}
 		if err != nil {
 			finish.Error = err.Error()
@@ -67,13 +72,52 @@ func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (
 	return api.askBackup(finish)
 }
 
-// stepError returns nil if every member has done a step.
-func stepError(p *adminapi.BackupStatus, step string) error {
-	if len(p.Missing) > 0 && step == stepProbe {
-		return fmt.Errorf("node %s did not answer", p.Missing[0].Node)
+// majorityError returns nil if the members that have answered are a majority of each partition. Other registers could never become empty.
+func majorityError(m *member.Membership, p *adminapi.BackupStatus) error {
+	if len(p.Missing) == 0 {
+		return nil
 	}
-	if len(p.Missing) > 0 {
-		return fmt.Errorf("node %s did not answer: check rondo admin ring status, and make another backup", p.Missing[0].Node)
+	r := m.View().Ring
+	for partition := range r.Partitions() {
+		owners, answers := r.PreferenceList(ring.Partition(partition)), 0
+		for _, id := range owners {
+			if _, answered := lineOf(p, member.HexID(object.NodeID(id))); answered {
+				answers++
+			}
+		}
+		if 2*answers <= len(owners) {
+			return fmt.Errorf("partition %d has no majority", partition)
+		}
+	}
+	return nil
+}
+
+// reachedMembers returns adminapi.NodeBackup.Reaches. m may be nil.
+func reachedMembers(m *member.Membership) int {
+	reached := 1
+	if m == nil {
+		return reached
+	}
+	for _, other := range m.View().Ring.Members() {
+		if id := object.NodeID(other.ID); id != m.Self() && m.Alive(id) {
+			reached++
+		}
+	}
+	return reached
+}
+
+// stepError returns nil if every member has done a step, except those that were down at the probe. No node may reach such a member before
+// or after the pause: it is not paused, and could commit transactions with that node's vote.
+func stepError(p *adminapi.BackupStatus, step string, down []adminapi.NodeBackup) error {
+	for _, l := range p.Missing {
+		if !slices.ContainsFunc(down, func(d adminapi.NodeBackup) bool { return d.Node == l.Node }) {
+			return fmt.Errorf("node %s did not answer: check rondo admin ring status, and make another backup", l.Node)
+		}
+	}
+	for _, l := range p.Nodes {
+		if len(down) > 0 && l.Step == step && (step == stepProbe || step == stepResume) && l.Reaches != len(p.Nodes)+len(p.Missing)-len(down) {
+			return fmt.Errorf("node %s does not confirm that node %s is down: make another backup", l.Node, down[0].Node)
+		}
 	}
 	if i := slices.IndexFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Step != step }); i >= 0 {
 		if step == stepProbe {

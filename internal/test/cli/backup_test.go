@@ -331,7 +331,7 @@ func oneOf(dir, pattern string) string {
 	return found[0]
 }
 
-// A backup pauses transactions if all nodes take part. If one of them fails, no node keeps that backup.
+// A backup pauses transactions if the live nodes are a majority. If one of them fails, no node keeps that backup.
 func TestBackupPausesTransactions(t *testing.T) {
 	t.Parallel()
 	c := startManaged(t, 3, 3)
@@ -361,7 +361,12 @@ func TestBackupPausesTransactions(t *testing.T) {
 	c.replies(t, 0, "AT LINEAR INCR n", ":3")
 
 	c.kill(t, 0, 2)
-	if code, out, _ := c.admin(t, 1, "backup", "tuesday", "--json"); code == 0 || paused(out) != 0 || strings.Count(out, `"done"`) != 2 {
+	c.await(t, 1, "aware of the dead", func(p *adminapi.Ring) bool { return !c.of(p, 2).Alive })
+	if code, out, _ := c.admin(t, 1, "backup", "tuesday", "--json"); code == 0 || paused(out) != 2 {
 		t.Errorf("two of three nodes, exit status %d:\n%s", code, out)
+	}
+	c.kill(t, 0, 1)
+	if code, out, _ := c.admin(t, 0, "backup", "wednesday", "--json"); code == 0 || paused(out) != 0 || strings.Count(out, `"done"`) != 1 {
+		t.Errorf("one of three nodes, exit status %d:\n%s", code, out)
 	}
 }

@@ -1,0 +1,32 @@
+package adminhttp
+
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+)
+
+func TestPauseWhileAMemberIsDown(t *testing.T) {
+	down := []adminapi.NodeBackup{{Node: "c"}}
+	for _, step := range []string{stepProbe, stepResume} {
+		for name, tc := range map[string]struct {
+			reaches []int
+			missing []adminapi.NodeBackup
+			pauses  bool
+		}{
+			"no node reaches it":  {[]int{2, 2}, down, true},
+			"only a link is cut":  {[]int{2, 3}, down, false},
+			"an older release":    {[]int{2, 0}, down, false},
+			"it has come back":    {[]int{3, 3, 3}, nil, false},
+			"another member dies": {[]int{2}, append(down, adminapi.NodeBackup{Node: "b"}), false},
+		} {
+			p := adminapi.BackupStatus{Missing: tc.missing}
+			for _, n := range tc.reaches {
+				p.Nodes = append(p.Nodes, adminapi.NodeBackup{Step: step, Reaches: n})
+			}
+			if err := stepError(&p, step, down); (err == nil) != tc.pauses {
+				t.Errorf("%s, at %s: %v", name, step, err)
+			}
+		}
+	}
+}
