@@ -21,8 +21,8 @@ func newAdminRestore(p process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore <name>",
 		Short: "Replace the data of a running cluster with a backup",
-		Long: `Restore a backup from a repository onto a running cluster that has as many nodes as the
-backup. The name "latest" stands for the newest backup.
+		Long: `Restore a backup from a repository onto a running cluster of any size, or onto a standalone
+node. The name "latest" stands for the newest backup.
 
 Each node downloads its part beside its present data. When all nodes are ready, they restart
 on the restored data. Users and ring-wide settings become those of the backup.
@@ -45,6 +45,7 @@ If the command fails or is interrupted before that, the cluster is unchanged.`,
 	f.StringVar(&req.From, "from", "", "the repository: a directory that all nodes share, or s3://bucket/prefix (default: the node's backup.to)")
 	f.BoolVar(&req.Replace, "replace", false, "restore although the cluster has keys, and delete them")
 	f.BoolVar(&req.Rename, "rename", false, "restore although the backup is of a cluster with another cluster.name")
+	f.BoolVar(&req.Reshape, "reshape", false, "keep this cluster's members, racks and replica count even if it has as many nodes as the backup")
 	f.BoolVar(&cancel, "cancel", false, "delete the downloads of a restore whose command was killed")
 	f.BoolVar(&finish, "finish", false, "switch only the node at --addr, which has missed the switch of the other nodes")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "finish")
@@ -54,7 +55,8 @@ If the command fails or is interrupted before that, the cluster is unchanged.`,
 // ringRestore takes a ring through the steps of a restore.
 type ringRestore struct {
 	adminFlags
-	id string
+	id       string
+	reshaped bool
 }
 
 func (r *ringRestore) post(ctx context.Context, req adminapi.RestoreRequest) (*adminapi.RestoreStatus, []byte, error) {
@@ -75,7 +77,7 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 	if err != nil {
 		return err
 	}
-	r.id = p.ID
+	r.id, r.reshaped = p.ID, p.Reshaped
 	text := fmt.Sprintf("Restoring %s, made at %s.\n", p.Name, p.Began.Format(time.RFC3339))
 	for _, w := range p.Warnings {
 		text += "Warning: " + w + ".\n"
@@ -119,9 +121,10 @@ func (r *ringRestore) download(ctx context.Context) ([]adminapi.NodeRestore, err
 		if err != nil {
 			return nil, err
 		}
-		done, all, ready := int64(0), int64(0), 0
+		done, all, ready, slowest := int64(0), int64(0), 0, int64(100)
 		for _, l := range p.Nodes {
 			done, all, ready = done+l.Done, all+l.All, ready+b2i(l.Stage == adminapi.RestoreReady)
+			slowest = min(slowest, 100*l.Done/max(l.All, 1))
 		}
 		if ready == len(p.Nodes) {
 			return p.Nodes, nil
@@ -129,6 +132,8 @@ func (r *ringRestore) download(ctx context.Context) ([]adminapi.NodeRestore, err
 		line := fmt.Sprintf("downloading: %s of %s, %d of %d nodes ready", megabytes(uint64(done)), megabytes(uint64(all)), ready, len(p.Nodes))
 		if all == 0 {
 			line = "opening the repository"
+		} else if r.reshaped {
+			line = fmt.Sprintf("merging: %d%%, %d of %d nodes ready", slowest, ready, len(p.Nodes))
 		}
 		if err := errors.Join(r.printProgress(nil, line), pause(ctx)); err != nil {
 			return nil, err
@@ -183,7 +188,9 @@ func restoreTable(p *adminapi.RestoreStatus) string {
 		table += fmt.Sprintf("%s\t%s\t%s\t%s\n", l.Client, l.Member, l.Becomes, megabytes(uint64(l.All)))
 	}
 	text := aligned(table) + "The cluster serves the backup " + p.Name + ".\n"
-	if p.Absent > 0 {
+	if p.Absent > 0 && p.Reshaped {
+		text += "The backup lacks " + adminapi.Count(p.Absent, "member", "members") + ", so the keys were restored from the other replicas.\n"
+	} else if p.Absent > 0 {
 		text += "The backup lacks " + adminapi.Count(p.Absent, "member", "members") + ", so the cluster is degraded. " +
 			"Start a new node for each, and run rondo admin node replace.\n"
 	}

@@ -43,31 +43,37 @@ func (s Standby) path(stage string) string {
 	return filepath.Join(s.Dir, engine.BackupsDir, standbyName, stage)
 }
 
-// Prepare discards an earlier restore, lets r.Download make a backup directory, and restores that. It sets r.From and r.Dir. After an error
-// nothing is left.
-func (s Standby) Prepare(ctx context.Context, r Restoring) (_ *Restored, err error) {
+// Prepare lets r.Download make a backup directory, and restores that by Build. It sets r.From and r.Dir.
+func (s Standby) Prepare(ctx context.Context, r Restoring) (out *Restored, err error) {
+	err = s.Build(func(dir string) (err error) {
+		r.From, r.Dir = s.path(stageDownload), dir
+		if out, err = r.restoreBeside(ctx, s.Tier); err != nil {
+			return err
+		}
+		return os.RemoveAll(r.From)
+	})
+	return out, err
+}
+
+// Build discards an earlier restore, and lets fill make a store in an empty directory. After an error nothing is left.
+func (s Standby) Build(fill func(dir string) error) (err error) {
 	defer s.hold()()
 	if err := s.Discard(); err != nil {
-		return nil, err
+		return err
 	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Discard())
 		}
 	}()
-	r.From, r.Dir = s.path(stageDownload), s.path(stageBuilding)
-	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
-		return nil, err
+	if err := os.MkdirAll(s.path(stageBuilding), 0o700); err != nil {
+		return err
 	}
-	out, err := r.restoreBeside(ctx, s.Tier)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.RemoveAll(r.From); err != nil {
-		return nil, err
+	if err := fill(s.path(stageBuilding)); err != nil {
+		return err
 	}
 	backups := filepath.Dir(s.path(""))
-	return out, errors.Join(s.rename(stageBuilding, stageReady), statefile.SyncDir(backups), statefile.SyncDir(s.Dir))
+	return errors.Join(s.rename(stageBuilding, stageReady), statefile.SyncDir(backups), statefile.SyncDir(s.Dir))
 }
 
 // Choose makes the next start switch to the prepared store.

@@ -12,15 +12,16 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup"
 )
 
 const (
 	// catalogState is the name under which the store keeps the catalog.
-	catalogState = "catalog"
+	catalogState = backup.CatalogState
 	// catalogGrantedState holds catalog.Options.Granted.
 	catalogGrantedState = "catalog-granted"
 	// catalogMissingState exists while the node has no usable copy of its ring's catalog. Its value is the reason.
-	catalogMissingState        = "catalog-missing"
+	catalogMissingState        = backup.CatalogMissingState
 	missingNew, missingDamaged = "new", "damaged"
 )
 

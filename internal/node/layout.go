@@ -12,10 +12,11 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup"
 )
 
 // layoutState is the name under which the store keeps by which layout its keys lie; absent: all lie by their names.
-const layoutState = "layout"
+const layoutState = backup.LayoutState
 
 // keepLayout stores the layout. It refuses to change that of a database in which this node holds keys, which nobody would find any more.
 func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error {

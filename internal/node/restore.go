@@ -40,6 +40,7 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 	return restorer.New(restorer.Options{
 		Log: n.log, Self: id, Client: n.advertise, Name: cfg.ClusterName,
 		Standby: backup.Standby{Dir: cfg.Dir, Tier: engine.TierOf(n.store)}, Storage: storage, Restoring: restoring,
+		DiskReserve: cfg.DiskReserve, Replicas: newCharter(cfg).Replicas, PartitionSlots: cfg.PartitionSlots, Weight: uint32(cfg.Weight),
 		Serving: func() (*cluster.Node, *member.Membership) {
 			if n.serving.Load() == nil {
 				return nil, nil

@@ -5,12 +5,13 @@ import (
 	"log/slog"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/script"
 )
 
 // librarySetState is the name under which versions without a catalog have kept the function libraries. It is only read.
-const librarySetState = "functions"
+const librarySetState = backup.LibrarySetState
 
 // newScripts returns the engine that runs the scripts of all clients.
 func (n *Node) newScripts(cfg conf.Config) *script.Engine {

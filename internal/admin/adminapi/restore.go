@@ -23,6 +23,7 @@ type RestoreRequest struct {
 	From    string      `json:"from,omitempty"`    // the repository; empty: the setting backup.to
 	Replace bool        `json:"replace,omitempty"` // the ring may have keys
 	Rename  bool        `json:"rename,omitempty"`  // the backup may be of another cluster.name
+	Reshape bool        `json:"reshape,omitempty"` // merge the members even if there is one for each node
 }
 
 // RestoreStatus is the reply to a RestoreRequest.
@@ -33,7 +34,8 @@ type RestoreStatus struct {
 	// Only the reply to RestoreBegin has these fields.
 	Name     string    `json:"name,omitempty"`
 	Began    time.Time `json:"began,omitzero"`
-	Absent   int       `json:"absent,omitempty"` // members that were down during the backup
+	Absent   int       `json:"absent,omitempty"`   // members that were down during the backup
+	Reshaped bool      `json:"reshaped,omitempty"` // each node merges its share from all members
 	Warnings []string  `json:"warnings,omitempty"`
 }
 
@@ -50,7 +52,7 @@ type NodeRestore struct {
 	Node    string `json:"node"`
 	Client  string `json:"client"`
 	Stage   string `json:"stage,omitempty"`
-	Member  string `json:"member,omitempty"`  // the node in the backup whose data it gets
+	Member  string `json:"member,omitempty"`  // the node in the backup whose data it gets, or "all"
 	Becomes string `json:"becomes,omitempty"` // its id after the switch
 	Done    int64  `json:"bytes_done"`
 	All     int64  `json:"bytes"`

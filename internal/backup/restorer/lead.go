@@ -16,7 +16,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/backup/repository"
 )
 
 // Lead takes a step on all members. For adminapi.RestoreBegin, req.From must name the repository. After an error no node has switched.
@@ -51,17 +50,20 @@ func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (admin
 	return adminapi.RestoreStatus{}, fmt.Errorf("unknown step %q", req.Step)
 }
 
+var errChanging = errors.New("the ring is being changed: wait with rondo admin ring wait --healthy")
+
 func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p adminapi.RestoreStatus, err error) {
-	b, was, err := r.find(ctx, req)
+	b, err := r.find(ctx, req.From, req.Name)
 	if err != nil {
 		return p, err
 	}
+	was := b.coverage.Document
 	o := order{Step: stepProbe, ID: rand.Text(), Replace: req.Replace, Location: req.From, Backup: b.Ref()}
 	o.To = founding.Restore{Word: o.ID, Name: r.o.Name, Site: new(founding.Site)}
 	nodes, d := r.running()
 	if d != nil {
 		if d.Stage != ring.Stable {
-			return p, errors.New("the ring is being changed: wait with rondo admin ring wait --healthy")
+			return p, errChanging
 		}
 		o.Epoch, o.To.Name, o.To.Site.Founders = uint64(d.Epoch), d.Name, d.Founders
 	}
@@ -69,49 +71,37 @@ func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p ad
 		return p, fmt.Errorf("the backup %s is of the cluster named %s, and this cluster is named %s. If it is the right backup, add --rename",
 			b.Name, was.Name, o.To.Name)
 	}
-	if was == nil && len(o.To.Site.Founders) > 0 {
-		return p, fmt.Errorf("the backup %s is of a standalone node: restore it onto a node without the setting founders", b.Name)
-	}
-	if err := checkSize(b, len(nodes)); err != nil {
-		return p, err
-	}
 	if err := failure(r.askAll(o)); err != nil {
 		return p, err
 	}
-	var warnings []string
+	members := membersOf(b.Backup, was)
 	o.Step = stepPrepare
-	o.To.Site.Seats, warnings = assign(nodes, membersOf(b, was))
+	if req.Reshape || !b.fits(len(nodes), o.To.Site.Founders) {
+		o.Step, o.Nearest, members = stepMerge, d != nil && d.Nearest, nodes
+		if o.Shape, err = r.newShape(b, nodes, d); err != nil {
+			return p, err
+		}
+	}
+	var warnings []string
+	o.To.Site.Seats, warnings = assign(nodes, members)
 	p = r.askAll(o)
 	if err := failure(p); err != nil {
 		r.askAll(order{Step: stepCancel, ID: o.ID})
+		if o.Step == stepMerge {
+			err = fmt.Errorf("%w\nIf a node runs an older release, upgrade it: that release restores only onto as many nodes as the backup has", err)
+		}
 		return p, err
 	}
-	p.Name, p.Began, p.Absent, p.Warnings = b.Name, b.Began, len(b.Missing), warnings
+	p.Name, p.Began, p.Absent, p.Reshaped = b.Name, b.Began, len(b.Missing), o.Step == stepMerge
+	p.Warnings = append(warnings, b.coverage.Warnings...)
 	return p, nil
-}
-
-// find returns the requested backup, and its ring; nil for a node that had none.
-func (r *Restorer) find(ctx context.Context, req adminapi.RestoreRequest) (b repository.Backup, d *founding.Document, err error) {
-	repo, err := repository.Open(ctx, req.From, r.o.Storage)
-	if err != nil {
-		return b, nil, err
-	}
-	if b, err = repo.Find(ctx, req.Name); err != nil {
-		return b, nil, err
-	}
-	m, err := repo.Manifest(ctx, b, b.Members[0].Node)
-	if err != nil {
-		return b, nil, err
-	}
-	d, err = m.Document()
-	return b, d, err
 }
 
 // running returns the members of the running ring with their present addresses, and its document; nil for a node without a ring.
 func (r *Restorer) running() ([]ring.Member, *ring.Document) {
 	_, m := r.o.Serving()
 	if m == nil {
-		return []ring.Member{{Node: ring.Node{ID: ring.NodeID(r.o.Self)}, Client: r.o.Client}}, nil
+		return []ring.Member{{Node: ring.Node{ID: ring.NodeID(r.o.Self), Weight: r.o.Weight}, Client: r.o.Client}}, nil
 	}
 	d, v := m.View().Document, m.Gossip().View()
 	nodes := slices.Clone(d.Members)

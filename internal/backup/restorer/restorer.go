@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup"
@@ -27,6 +28,11 @@ type Options struct {
 	Storage repository.Options
 	// Restoring has the fields Forget and Check for every restore.
 	Restoring backup.Restoring
+	// DiskReserve is the free space that a merge leaves on the disk.
+	DiskReserve int64
+	// These settings count only if the node has no ring.
+	Replicas, PartitionSlots int
+	Weight                   uint32
 
 	// Serving returns the node's core, and its membership if it has one. The core is nil while the node starts.
 	Serving func() (*cluster.Node, *member.Membership)
@@ -47,7 +53,7 @@ type Restorer struct {
 	closed  bool
 
 	mu   sync.Mutex
-	last order // the last stepPrepare
+	last order // the last stepPrepare or stepMerge
 	line adminapi.NodeRestore
 }
 
@@ -72,7 +78,8 @@ type step string
 
 const (
 	stepProbe   step = "probe"   // say whether a restore may begin
-	stepPrepare step = "prepare" // begin to download
+	stepPrepare step = "prepare" // begin to download one member
+	stepMerge   step = "merge"   // begin to merge the node's share from all members; older releases refuse it
 	stepPoll    step = "poll"
 	stepCheck   step = "check" // say whether the node may switch
 	stepSwitch  step = "switch"
@@ -88,6 +95,10 @@ type order struct {
 	Location string           `json:"location,omitempty"`
 	Backup   string           `json:"backup,omitempty"` // as repository.Backup.Ref returns it
 	To       founding.Restore `json:"to,omitzero"`
+
+	// Only for stepMerge: the new ring, with the present ids of the nodes.
+	Shape   *ring.Founding `json:"shape,omitempty"`
+	Nearest bool           `json:"nearest,omitempty"`
 }
 
 // Answer answers ask.Restore.
@@ -145,7 +156,7 @@ func (r *Restorer) take(o order) error {
 		return errors.New("the node is stopping")
 	case o.Step == stepProbe:
 		return r.allows(o)
-	case o.Step == stepPrepare:
+	case o.Step == stepPrepare || o.Step == stepMerge:
 		return r.prepare(o)
 	case o.Step == stepCancel && (o.ID == "" || last.ID == "" || o.ID == last.ID):
 		r.stopWork()
@@ -189,40 +200,52 @@ func (r *Restorer) prepare(o order) error {
 	if !ok {
 		return errors.New("the node is not part of this restore")
 	}
+	from, work := "all", r.mergeShare
+	if o.Step == stepPrepare {
+		from, work = member.HexID(seat.Member), r.download
+	}
 	r.stopWork()
 	r.mu.Lock()
-	r.last, r.line = o, adminapi.NodeRestore{Stage: adminapi.RestoreDownloading, Member: member.HexID(seat.Member)}
+	r.last, r.line = o, adminapi.NodeRestore{Stage: adminapi.RestoreDownloading, Member: from}
 	r.mu.Unlock()
-	r.o.Log.Info("restore", "backup", o.Backup, "member", member.HexID(seat.Member), "state", "downloading")
+	r.o.Log.Info("restore", "backup", o.Backup, "member", from, "state", "downloading")
 	ctx, cancel := context.WithCancel(context.Background())
 	r.cancel = cancel
 	r.working.Go(func() {
 		defer cancel()
-		out, err := r.download(ctx, o, seat.Member)
+		becomes, err := work(ctx, o)
 		if err != nil {
 			r.o.Log.Error("restore", "backup", o.Backup, "error", err)
 			r.update(func(l *adminapi.NodeRestore) { l.Stage, l.Error = adminapi.RestoreFailed, err.Error() })
 			return
 		}
 		r.o.Log.Info("restore", "backup", o.Backup, "state", "ready")
-		r.update(func(l *adminapi.NodeRestore) { l.Stage, l.Becomes = adminapi.RestoreReady, member.HexID(out.Node) })
+		r.update(func(l *adminapi.NodeRestore) { l.Stage, l.Becomes = adminapi.RestoreReady, member.HexID(becomes) })
 	})
 	return nil
 }
 
-func (r *Restorer) download(ctx context.Context, o order, from object.NodeID) (*backup.Restored, error) {
+// download prepares a store with the files of this node's member, and returns the node's new id.
+func (r *Restorer) download(ctx context.Context, o order) (object.NodeID, error) {
 	repo, err := repository.Open(ctx, o.Location, r.o.Storage)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
+	seat, _ := o.To.Site.SeatOf(r.o.Self)
 	restoring := r.o.Restoring
 	restoring.To, restoring.Progress = o.To, func(_, _ int64) {}
 	restoring.Download = func(dir string, overflow *backup.Overflow) error {
-		return repo.Fetch(ctx, o.Backup, from, repository.Target{Dir: dir, Overflow: overflow, Progress: func(done, all int64) {
-			r.update(func(l *adminapi.NodeRestore) { l.Done, l.All = done, all })
-		}})
+		return repo.Fetch(ctx, o.Backup, seat.Member, repository.Target{Dir: dir, Overflow: overflow, Progress: r.progress})
 	}
-	return r.o.Standby.Prepare(ctx, restoring)
+	out, err := r.o.Standby.Prepare(ctx, restoring)
+	if err != nil {
+		return 0, err
+	}
+	return out.Node, nil
+}
+
+func (r *Restorer) progress(done, all int64) {
+	r.update(func(l *adminapi.NodeRestore) { l.Done, l.All = done, all })
 }
 
 // choose makes the next start use the prepared store. REQUIRES: r.steps is held.

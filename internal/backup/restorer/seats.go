@@ -7,7 +7,6 @@ import (
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup/repository"
 )
 
@@ -53,16 +52,4 @@ func membersOf(b repository.Backup, d *founding.Document) (members []ring.Member
 		members = append(members, placed)
 	}
 	return members
-}
-
-// checkSize refuses a ring that has more or fewer nodes than the backup.
-func checkSize(b repository.Backup, nodes int) error {
-	if nodes == len(b.Members) {
-		return nil
-	}
-	has, next := adminapi.Count(len(b.Members), "node", "nodes"), "Add or remove nodes after the restore"
-	if len(b.Missing) > 0 {
-		next = "After the restore, replace the missing members, such as " + b.Missing[0].Client + ", with rondo admin node replace"
-	}
-	return fmt.Errorf("the backup %s has %s, and this cluster has %d. Start a cluster of %s, and restore that. %s", b.Name, has, nodes, has, next)
 }

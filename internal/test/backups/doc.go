@@ -2,4 +2,7 @@
 // beside a prune.
 //
 // The short form uses a directory only. make backups also uses SeaweedFS, which the variable WEED or PATH names.
+//
+// RESTORE_KEYS is the number of keys in TestRestoreOntoOtherSizes. RESTORE_OLD names an older binary that makes the backup of
+// TestRestoreOfOldRelease.
 package backups

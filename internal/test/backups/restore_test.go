@@ -33,6 +33,16 @@ func TestRestoreOfRing(t *testing.T) {
 		return
 	}
 	s.step("nodes that missed the switch finish it", s.finishOneByOne)
+	s.step("--reshape merges a ring's own backup", func() {
+		s.do("+OK", "SET", "when", "after")
+		key, _ := s.largestFile()
+		s.flipByte(key)
+		s.adminRestore(1, "monday", "--replace", "--reshape").expect(1, "is damaged", "The cluster is unchanged")
+		s.flipByte(key)
+		s.noDownloads()
+		s.adminRestore(1, "monday", "--replace", "--reshape").expect(0, " all ")
+		s.servesMonday()
+	})
 	s.step("a wiped ring is restored", func() {
 		s.wipe()
 		s.adminRestore(2, "latest").expect(0)
@@ -165,7 +175,7 @@ func (s *site) restoreWithoutMember() {
 	s.backUp("partial").expect(1, "is finished")
 	two := *s
 	two.nodes = harness.StartRing(s, 2, harness.Options{}).Nodes
-	s.adminRestore(0, "partial", "--replace").expect(1, "has 2 nodes, and this cluster has 3", "node replace")
+	s.adminRestore(0, "partial", "--replace").expect(1, "the node is down")
 	two.adminRestore(0, "partial", "--from", s.location, "--rename").expect(0, "The backup lacks 1 member")
 	two.do("after", "GET", "when")
 }
