@@ -31,7 +31,7 @@ variables, or the standard AWS variables and credentials file.`,
 		Args: knownCommand,
 		RunE: helpAndFail,
 	}
-	cmd.AddCommand(newBackupList(p), newBackupVerify(p), newBackupPrune(p))
+	cmd.AddCommand(newBackupList(p), newBackupVerify(p), newBackupPrune(p), newBackupKeygen(p))
 	return cmd
 }
 
@@ -103,6 +103,7 @@ func newBackupVerify(p process) *cobra.Command {
 		Short: "Read every byte of a backup, or of all backups, and report damage",
 		Long: `Read every file of a backup and compare it with its checksum. Without a name, all finished
 backups are verified. The name latest stands for the newest backup.
+An encrypted backup needs --backup.key-file.
 
 A damaged file is marked in the repository, so that the next backup does not rely on it.
 The exit status is 0 only if there is a finished backup, and nothing is damaged.`,

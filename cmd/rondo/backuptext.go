@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,8 @@ type backupRow struct {
 	Bytes   int64       `json:"bytes"`
 	Members []memberRow `json:"members"`
 	Missing []memberRow `json:"missing"`
+
+	PublicKeys []string `json:"public_keys,omitempty"`
 }
 
 type memberRow struct {
@@ -34,7 +37,7 @@ func backupRows(all []repository.Backup) []backupRow {
 	rows := []backupRow{}
 	for _, b := range all {
 		rows = append(rows, backupRow{Name: b.Name, ID: b.ID, Began: b.Began, Cluster: b.Cluster, Ring: b.Ring, State: backupState(b), Damage: b.Damage,
-			Bytes: b.Bytes(), Members: memberRows(b.Members), Missing: memberRows(b.Missing)})
+			Bytes: b.Bytes(), Members: memberRows(b.Members), Missing: memberRows(b.Missing), PublicKeys: b.PublicKeys})
 	}
 	return rows
 }
@@ -64,16 +67,22 @@ func backupsTable(all []repository.Backup) string {
 	if len(all) == 0 {
 		return ""
 	}
-	table := "NAME\tID\tBEGAN (UTC)\tCLUSTER\tNODES\tSIZE\tSTATE\n"
+	table := "NAME\tID\tBEGAN (UTC)\tCLUSTER\tNODES\tSIZE\tSTATE"
+	if slices.ContainsFunc(all, repository.Backup.Encrypted) {
+		table += "\tENCRYPTED FOR"
+	}
 	for _, b := range all {
 		size := "-"
 		if b.Finished {
 			size = megabytes(uint64(b.Bytes()))
 		}
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%d of %d\t%s\t%s\n", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), orDash(b.Cluster),
+		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%d of %d\t%s\t%s", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), orDash(b.Cluster),
 			len(b.Members), len(b.Members)+len(b.Missing), size, backupState(b))
+		for _, key := range b.PublicKeys {
+			table += fmt.Sprintf("\t%.12s...", key)
+		}
 	}
-	return aligned(table)
+	return aligned(table + "\n")
 }
 
 func verifiedJSON(v *repository.Verified) map[string]any {

@@ -103,6 +103,9 @@ type Node struct {
 // Start connects the store, the node and package server, and waits for a ring if there is none yet. If a later step fails, it
 // stops what it has started.
 func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error) {
+	if err := repository.OptionsOf(cfg, nil).CheckKeys(); err != nil {
+		return nil, err
+	}
 	ln, err := listen(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package adminhttp
 
 import (
+	"errors"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -36,6 +37,9 @@ func (api *API) getBackup(w http.ResponseWriter, r *http.Request) {
 // repository, it replies with an error and returns false.
 func (api *API) backupLocation(w http.ResponseWriter, c caller, requested string) (location string, ok bool) {
 	location, foreign, err := repository.Choose(requested, api.node.BackupTo)
+	if err == nil && location == "" && len(api.node.Storage.PublicKeys) > 0 {
+		err = errors.New("backup.public-keys is set, but a local backup is not encrypted: name a repository with --to, or confirm with --to local")
+	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return "", false
