@@ -94,6 +94,9 @@ func (s *session) describe() clientInfo {
 		flags = append(flags, 'x')
 	}
 	flags = s.shownTracking.Load().AppendFlags(flags)
+	if s.conn.SocketPath() != "" {
+		flags = append(flags, 'U')
+	}
 	if noEvict {
 		flags = append(flags, 'e')
 	}

@@ -297,6 +297,6 @@ func (s *session) scriptOptions() command.Options {
 // showMonitors sends a command to the clients that have sent MONITOR. Scripts have showScript.
 func (s *session) showMonitors(e *entry, args [][]byte) {
 	if !e.script {
-		s.srv.monitors.Show(monitor.Source{Addr: s.addr, DB: s.db}, e.cmd, args)
+		s.srv.monitors.Show(monitor.Source{Addr: s.addr, Socket: s.conn.SocketPath(), DB: s.db}, e.cmd, args)
 	}
 }

@@ -32,6 +32,8 @@ type Options struct {
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.
 	Cluster net.Listener
 	Forward net.Listener
+	// Socket is a Unix socket that is served and closed like Forward, but without TLS; nil: none.
+	Socket net.Listener
 	// Tracked is a further port that is served and closed like Forward; nil: none.
 	Tracked TrackedListener
 	// Admin is the listener for HTTP: metrics, health and profiles. nil: none.

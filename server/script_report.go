@@ -48,5 +48,5 @@ func addAny(counter *atomic.Int64, n int64) {
 
 // showScript sends a script and the commands that it ran to the monitors, with no other line in between. r may be nil.
 func (s *session) showScript(args [][]byte, r *command.Report) {
-	s.srv.monitors.ShowScript(monitor.Source{Addr: s.addr, DB: s.db}, args, r)
+	s.srv.monitors.ShowScript(monitor.Source{Addr: s.addr, Socket: s.conn.SocketPath(), DB: s.db}, args, r)
 }

@@ -201,7 +201,7 @@ func (s *Server) Start() {
 	for _, f := range []struct {
 		mode mode
 		ln   net.Listener
-	}{{clusterMode, s.opt.Cluster}, {plainMode, s.opt.Forward}, {plainMode, s.opt.Tracked}} {
+	}{{clusterMode, s.opt.Cluster}, {plainMode, s.opt.Forward}, {plainMode, s.opt.Socket}, {plainMode, s.opt.Tracked}} {
 		if f.ln == nil {
 			continue
 		}
@@ -227,7 +227,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.stopOnce.Do(func() {
 		s.conns.Stop()
 		close(s.closed)
-		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward, s.opt.Tracked} {
+		for _, ln := range []net.Listener{s.opt.Cluster, s.opt.Forward, s.opt.Socket, s.opt.Tracked} {
 			if ln != nil {
 				_ = ln.Close() // the accept loop reports errors that matter
 			}

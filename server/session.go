@@ -105,7 +105,8 @@ func (s *Server) protects(remote net.Addr) bool {
 
 // newSession makes the session of an accepted connection.
 func newSession(srv *Server, f mode, c *conn.Conn) *session {
-	s := &session{srv: srv, conn: c, mode: f, port: f, addr: c.RemoteAddr().String(), laddr: c.LocalAddr().String(), created: c.LastRead()}
+	s := &session{srv: srv, conn: c, mode: f, port: f, created: c.LastRead()}
+	s.addr, s.laddr = c.Addresses()
 	s.out.conn, s.out.pool, s.out.settings = c, &srv.replyBuffers, &srv.live
 	s.out.box.Init(srv.pushes, c, s.kill)
 	s.setProto(2)

@@ -85,6 +85,7 @@ func welcome(info node.Info, cfg conf.Config) string {
 		line("", "advertised as "+info.Advertise)
 	}
 	line("forward", info.Forward)
+	line("socket", cfg.UnixSocket)
 	if info.Sentinel != "" {
 		line("sentinel", info.Sentinel+", master "+info.Master)
 	}

@@ -18,6 +18,7 @@ import (
 // listeners are the bound addresses of a node; those that are off are nil.
 type listeners struct {
 	clients, forward, admin net.Listener
+	socket                  net.Listener // the Unix socket
 	peer                    net.Listener // bound once it is known that there are others
 	sentinel                net.Listener // see bindSentinel
 	sentinelData            *sentinel.DataPort
@@ -89,6 +90,11 @@ func listen(ctx context.Context, cfg conf.Config) (l listeners, err error) {
 			return l, err
 		}
 	}
+	if cfg.UnixSocket != "" {
+		if l.socket, err = bindSocket(ctx, cfg.UnixSocket, cfg.UnixSocketPerm); err != nil {
+			return l, fmt.Errorf("setting unixsocket: %w", err)
+		}
+	}
 	var trial listeners
 	defer func() { trial.Close() }()
 	return l, trial.bindSentinel(ctx, cfg)
@@ -108,7 +114,7 @@ func bind(ctx context.Context, cfg conf.Config, setting, addr string) (net.Liste
 
 // Close closes what is open. Closing twice does no harm.
 func (l listeners) Close() {
-	all := []net.Listener{l.clients, l.forward, l.admin, l.peer, l.sentinel}
+	all := []net.Listener{l.clients, l.forward, l.socket, l.admin, l.peer, l.sentinel}
 	if l.sentinelData != nil {
 		all = append(all, l.sentinelData)
 	}

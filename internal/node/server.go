@@ -64,7 +64,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	peer := peerPort(cfg, bound)
 	o := server.Options{
 		Node: n.core, Keys: n.core.Keyspace(), Logger: n.log,
-		Cluster: ln.clients, Forward: ln.forward, Ports: ln.ports, Admin: ln.admin, AdminRoutes: n.adminRoutes,
+		Cluster: ln.clients, Forward: ln.forward, Socket: ln.socket, Ports: ln.ports, Admin: ln.admin, AdminRoutes: n.adminRoutes,
 		Collectors: n.collectors(cfg.MemoryLimit), Profiles: n.profiles,
 		Topology: topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),

@@ -65,7 +65,7 @@ func openStartup(ln listeners, what, plain string, routes func(*http.ServeMux)) 
 	for _, port := range []struct {
 		ln     net.Listener
 		prefix string
-	}{{ln.clients, codeDown + what}, {ln.forward, plain + what}} {
+	}{{ln.clients, codeDown + what}, {ln.forward, plain + what}, {ln.socket, plain + what}} {
 		if port.ln != nil {
 			l := a.borrow(port.ln)
 			a.done.Go(func() { a.accept(l, port.prefix) })
@@ -168,5 +168,6 @@ func (a *startupResponder) answer(c net.Conn, prefix string) {
 
 func fromHere(c net.Conn) bool {
 	a, ok := c.RemoteAddr().(*net.TCPAddr)
-	return ok && a.IP.IsLoopback()
+	_, unix := c.(*net.UnixConn)
+	return unix || ok && a.IP.IsLoopback()
 }

@@ -14,8 +14,14 @@ import (
 // endCheck is the time after which a socket is read again if the last read may have missed the end of the stream.
 const endCheck = 100 * time.Millisecond
 
-// rawSocket returns the raw socket of a plain TCP connection; nil for others, such as TLS.
-func rawSocket(c net.Conn) syscall.RawConn { return sys.Raw(c) }
+// rawSocket returns the raw socket of a plain TCP or Unix connection; nil for others, such as TLS.
+func rawSocket(c net.Conn) syscall.RawConn {
+	if u, ok := c.(*net.UnixConn); ok {
+		raw, _ := u.SyscallConn() // nil after an error
+		return raw
+	}
+	return sys.Raw(c)
+}
 
 // drain reads and serves whenever the socket is readable, until the connection ends or its read deadline passes.
 //

@@ -116,7 +116,7 @@ func (g *Group) Stopping() bool { return g.stopping.Load() }
 
 // Wrap returns the Conn of an accepted connection. Serve calls it for the connections of its listener.
 func (g *Group) Wrap(nc net.Conn) *Conn {
-	if g.tls != nil {
+	if _, unix := nc.(*net.UnixConn); g.tls != nil && !unix { // as in Redis, a Unix socket has no TLS
 		nc = &sniffConn{Conn: nc, group: g}
 	}
 	c := &Conn{Conn: nc, out: sys.Socket(nc), group: g, shut: shutdown{done: make(chan struct{})}}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,7 +38,11 @@ func Dial(t testing.TB, addr string) *Conn {
 // Connect is Dial outside a test's goroutine: Do may not be used, Send and
 // Receive may.
 func Connect(addr string) (*Conn, error) {
-	conn, err := net.DialTimeout("tcp", addr, 5*time.Second)
+	network := "tcp"
+	if filepath.IsAbs(addr) {
+		network = "unix"
+	}
+	conn, err := net.DialTimeout(network, addr, 5*time.Second)
 	if err != nil {
 		return nil, err
 	}

@@ -65,21 +65,29 @@ func (h *Hub) Unsubscribe(client int64) {
 
 // Source is the client that has sent a command.
 type Source struct {
-	Addr string
-	DB   uint8
+	Addr   string
+	Socket string // the path of its Unix socket; empty for TCP
+	DB     uint8
+}
+
+func (s Source) name() string {
+	if s.Socket != "" {
+		return "unix:" + s.Socket
+	}
+	return s.Addr
 }
 
 // Show sends a command to the monitors, unless Redis hides that command.
 func (h *Hub) Show(from Source, cmd *resp.Command, args [][]byte) {
 	if !cmd.Is(resp.SkipMonitor) && !cmd.Is(resp.Admin) {
-		h.publish(formatLine(time.Now(), int(from.DB), from.Addr, Redact(cmd, args)))
+		h.publish(formatLine(time.Now(), int(from.DB), from.name(), Redact(cmd, args)))
 	}
 }
 
 // ShowScript sends a script and the commands that it ran, with no other line in between. r may be nil.
 func (h *Hub) ShowScript(from Source, args [][]byte, r *command.Report) {
 	now := time.Now()
-	lines := formatLine(now, int(from.DB), from.Addr, args)
+	lines := formatLine(now, int(from.DB), from.name(), args)
 	if r != nil {
 		if r.Overflow {
 			h.overflowAll()
