@@ -68,6 +68,7 @@ func TestMistakes(t *testing.T) {
 		"backup restore":                      `"rondo restore" or "rondo admin restore"`,
 		"server -p 7000":                      "Use --listen",
 		"server --password x":                 "Use --requirepass",
+		"start":                               `did you mean "server"?`,
 		"stop":                                "(see rondo --help)",
 		"status --wacth":                      `did you mean "--watch"?`,
 		"status -json":                        `did you mean "--json"?`,

@@ -25,7 +25,13 @@ func newServer(p process) *cobra.Command {
 		Short: "Run a node",
 		Long: `Run a node. Every setting has a flag, a RONDO_ environment variable and a key
 in the file that --config names; docs/configuration.md lists them.`,
-		Args: cobra.NoArgs,
+		Example: `  rondo server --dir /var/lib/rondo --listen 127.0.0.1:6380
+  rondo server --config /etc/rondo/rondo.yml
+  # each of the first three nodes of a cluster, and a further node
+  rondo server --dir d1 --listen 127.0.0.1:7001 --founders 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003
+  rondo server --dir d4 --listen 127.0.0.1:7004 --join 127.0.0.1:7001`,
+		SuggestFor: []string{"start", "run"},
+		Args:       cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			outliveReaders()
 			l, err := conf.Load(cmd.Flags(), "", p.env)
