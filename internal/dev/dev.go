@@ -30,6 +30,8 @@ type Options struct {
 
 	In       io.Reader // each line restarts the nodes that have ended; may be nil
 	Out, Err io.Writer
+
+	joinable bool // a node with default settings can join
 }
 
 // formTimeout limits how long the cluster may take to form.
@@ -69,6 +71,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	runtime.LockOSThread() // see proc.Options.OnParentDeath
 	defer runtime.UnlockOSThread()
 	if o.Dir == "" {
+		o.joinable = o.Port != 0
 		if o.Dir, err = os.MkdirTemp("", "rondo-dev-"); err != nil {
 			return err
 		}
@@ -176,6 +179,13 @@ func NewCluster(ctx context.Context, o Options, dir string) (*Cluster, error) {
 		n.Log = n.Dir + ".log"
 		c.Nodes = append(c.Nodes, n)
 	}
+	if o.joinable {
+		// The cluster id is a hash of the name and the gossip addresses. It must differ from that of the previous run, whose added nodes
+		// may still be running.
+		last := &c.Nodes[len(c.Nodes)-1]
+		c.Name, last.Gossip = conf.Default().ClusterName, ""
+		return c, anyPorts(ctx, taken, &last.Gossip)
+	}
 	return c, nil
 }
 
@@ -278,13 +288,18 @@ func (c *Cluster) announce(w io.Writer, asJSON bool) error {
 	}
 	fmt.Fprintf(&b, "\nThe console is at http://%s/\n\n", first.Admin)
 	fmt.Fprintf(&b, "Try, in another terminal:\n")
-	fmt.Fprintf(&b, "  redis-cli -c -p %s set hello world                  # follows MOVED to the owner\n", port(first.Clients))
-	fmt.Fprintf(&b, "  redis-cli -p %s get hello                           # any node takes any key on its forwarding port\n", port(last.Forward))
-	fmt.Fprintf(&b, "  redis-cli -p %s sentinel masters                   # the name and the node for Sentinel clients\n", port(first.Sentinel))
-	fmt.Fprintf(&b, "  kill -9 %-8d                                      # node %d; the other nodes keep serving\n", last.PID, last.Number)
-	fmt.Fprintf(&b, "  redis-cli -p %s AT ALL SET hello again              # needs every copy: refused by name while one is dead\n", port(first.Forward))
-	fmt.Fprintf(&b, "  %s admin node list --addr %s        # list the nodes\n", os.Args[0], first.Clients)
-	fmt.Fprintf(&b, "  %s admin ring status --addr %s      # show the health of the ring\n", os.Args[0], first.Clients)
+	try := func(command, comment string) { fmt.Fprintf(&b, "  %-41s # %s\n", command, comment) }
+	try("redis-cli -c -p "+port(first.Clients)+" set hello world", "follows MOVED to the key's node")
+	try("redis-cli -p "+port(last.Forward)+" get hello", "this port serves every key")
+	try("redis-cli -p "+port(first.Sentinel)+" sentinel masters", "the node for Sentinel clients")
+	try(fmt.Sprint("kill -9 ", last.PID), "stops "+last.name())
+	try("redis-cli -p "+port(first.Forward)+" AT ALL SET hello again", "fails while a replica is down")
+	try(os.Args[0]+" status --addr "+first.Clients, "the health, and the next step")
+	join := "--join " + first.Clients
+	if c.Name != conf.Default().ClusterName {
+		join += " --cluster.name " + c.Name
+	}
+	fmt.Fprintf(&b, "To add a node, start it with %s\n", join)
 	fmt.Fprintf(&b, "Enter restarts killed nodes, Ctrl-C stops all nodes.\n")
 	_, err := io.WriteString(w, b.String())
 	return err
