@@ -295,9 +295,9 @@ moves: ## nodes join, leave and are replaced under load
 	$(GO) test -tags blackbox -count=1 -timeout 10m -v -run TestDatacenters $(BLACKBOX)/chaos
 
 .PHONY: recipes
-recipes: ## grow and replace a node, and run the HAProxy example (root)
+recipes: ## grow and replace a node; run the README and HAProxy (root)
 	@.ci/tools clients
-	$(GO) test -tags blackbox -count=1 -timeout 15m -v -run 'TestGrow|TestHAProxy' $(BLACKBOX)/manual
+	$(GO) test -tags blackbox -count=1 -timeout 15m -v -run 'TestGrow|TestHAProxy|TestReadme' $(BLACKBOX)/manual
 
 # The recipes of docs/datacenters.md under load, over delayed links. Needs root.
 .PHONY: datacenters

@@ -50,8 +50,12 @@ func shell(t *testing.T, script, want string) {
 		harness.Missing(t, "more than one loopback address: "+err.Error())
 	}
 	_ = ln.Close() // nothing was accepted
-	script = strings.NewReplacer("10.0.0.", network, "127.0.0.", network).Replace(script)
+	shellUnder(t, []string{"env"}, strings.NewReplacer("10.0.0.", network, "127.0.0.", network).Replace(script), want)
+}
 
+// shellUnder is shell with unchanged addresses. The command in wrapper starts the shell.
+func shellUnder(t *testing.T, wrapper []string, script, want string) {
+	t.Helper()
 	dir, bin := t.TempDir(), t.TempDir()
 	rondo, err := filepath.Abs(os.Getenv("RONDO_BIN"))
 	if err == nil {
@@ -62,7 +66,8 @@ func shell(t *testing.T, script, want string) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, harness.Tool(t, "bash"), "-ec", "trap 'set +e; kill -9 $(jobs -p); wait' EXIT\n"+script)
+	cmd := exec.CommandContext(ctx, wrapper[0], wrapper[1:]...)
+	cmd.Args = append(cmd.Args, harness.Tool(t, "bash"), "-ec", "trap 'set +e; kill -9 $(jobs -p); wait' EXIT\n"+script)
 	cmd.Dir, cmd.Env = dir, []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "top=" + dir}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

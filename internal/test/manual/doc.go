@@ -2,6 +2,7 @@
 // their output all come from the page, so that the page cannot drift from the product. So do the metrics of transactions in docs/monitoring.md.
 // The commands of "Run a cluster" in docs/install.md run too, with directories and shell functions in place of other machines.
 // So do the recipes that grow and replace a node in docs/operations.md, and the HAProxy example.
+// The commands of the README run against rondo dev, in a network namespace.
 //
 // The language of a fenced block says what the block is:
 //
