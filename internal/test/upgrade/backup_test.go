@@ -39,3 +39,26 @@ func TestBackupDuringUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// An old node cannot encrypt, so it must upload nothing, whichever node gets the command.
+func TestEncryptedBackupWaitsForTheUpgrade(t *testing.T) {
+	skipIfShort(t)
+	ring := harness.StartRing(t, 3, harness.Options{Binary: lastRelease().binary(t)})
+	upgraded, old, to := ring.Nodes[0], ring.Nodes[1], filepath.Join(t.TempDir(), "repository")
+	upgraded.Stop()
+	upgraded.SetBinary("")
+	upgraded.StartWith("--backup.public-keys", "age1m9dqup3rg6acmhxykzzpvj49vuwluvh5cpx4fqgcxrzm7rpeaeuq04cajm")
+	for _, n := range ring.Nodes {
+		ring.AwaitWhole(t, n)
+	}
+	for _, c := range []struct {
+		leader *harness.Node
+		want   string
+	}{{old, "the same keys"}, {upgraded, "needs a newer rondo"}, {old, "needs a newer rondo"}} {
+		out, err := c.leader.Run("admin", "backup", "--to", to)
+		stored, _ := filepath.Glob(filepath.Join(to, "*", "*", "*"))
+		if err == nil || !strings.Contains(err.Error(), c.want) || len(stored) > 0 {
+			t.Fatalf("%v; want %q. Stored: %q\n%s", err, c.want, stored, out)
+		}
+	}
+}
