@@ -357,11 +357,18 @@ monitoring: ## the dashboard and the alerts in Prometheus
 	@.ci/tools prometheus
 	$(GO) test -tags blackbox -count=1 -timeout 15m -v $(BLACKBOX)/monitoring $(ARGS)
 
+HELM_DIR = $(or $(dir $(HELM)),$(abspath $(BIN))/helm/bin)
+
+.PHONY: manifest
+manifest: ## generate the Kubernetes manifest from the Helm chart
+	@.ci/tools helm
+	text=$$(PATH="$$PATH:$(HELM_DIR)" deploy/helm/manifest) && printf '%s\n' "$$text" >deploy/kubernetes/rondo.yaml
+
 # As root: install, upgrade and remove the packages in a clean Debian; run the compose and Kubernetes files in namespaces (ARGS="-run Deb").
 .PHONY: test-packages
 test-packages: ## install the packages in a clean Debian (root)
-	@.ci/tools test-packages
-	PATH="$$PATH:/usr/sbin:$(or $(dir $(KUBE_APISERVER)),$(abspath $(BIN))/kubernetes/bin)" $(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/packages $(ARGS)
+	@.ci/tools test-packages && .ci/tools helm && .ci/tools seaweedfs && .ci/tools prometheus
+	PATH="$$PATH:/usr/sbin:$(HELM_DIR):$(abspath $(BIN))/seaweedfs/bin:$(or $(dir $(KUBE_APISERVER)),$(abspath $(BIN))/kubernetes/bin)" $(GO) test -tags blackbox -count=1 -timeout 60m -v $(BLACKBOX)/packages $(ARGS)
 
 ##@ Size
 

@@ -1,5 +1,159 @@
 # A Rondo cluster of three pods, for Kubernetes 1.28 or later. It needs your image, and the Secrets rondo and rondo-tls.
-# docs/containers.md explains how to create them, and how to scale.
+# docs/containers.md explains how to create them, and how to scale. Generated from deploy/helm/rondo by "make manifest".
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: rondo}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: rondo-hooks
+  labels: {app.kubernetes.io/name: rondo}
+data:
+  admin.yml: |
+    # With this empty file as --config, rondo admin takes the node's TLS settings from the pod's variables.
+  rondo.yml: |
+    {}
+  start: |
+    # Pods 0 to 2 found the ring. Any other pod joins it, and so does a founder that has lost its volume.
+    set -eu
+    ordinal=${POD_NAME##*-} founders='' member=''
+    # A member without a quorum passes the first check, and a member with a full disk passes the second.
+    serves() { curl -fs -m 2 "http://$1/readyz" || curl -fs -m 2 "http://$1/quorumz"; }
+    for i in 0 1 2; do
+      host=${POD_NAME%-*}-$i.$POD_DOMAIN
+      founders=$founders${founders:+,}$host:17379
+      if [ -z "$member" ] && [ "$i" != "$ordinal" ] && serves "$host:18379" >/dev/null; then
+        member=$host:18379
+      fi
+    done
+    # Scaling down keeps the volume. If the ring confirms that its node has left, the pod begins again as a new node.
+    if [ -e /var/lib/rondo/leaving ] && [ -n "$member" ] && ring=$(rondo admin ring status --check --json --config /etc/rondo/hooks/admin.yml --addr "$member"); then
+      id=$(rondo admin node id)
+      case $ring in
+      *"$id"*) ;;
+      *)
+        echo "node $id has left the ring: deleting its data directory"
+        rm -rf "${RONDO_DIR:?}" /var/lib/rondo/leaving
+        ;;
+      esac
+    fi
+    # USER_0 is a JSON object without a password. The hash of USER_0_PASSWORD completes it, and needs no quoting.
+    i=0 users='' user='' password=''
+    while eval "user=\${USER_$i:-}" && [ -n "$user" ]; do
+      eval "password=\${USER_${i}_PASSWORD:?is empty: put the password into the Secret}"
+      users="$users${users:+,}${user%?},\"hash\":\"$(printf %s "$password" | sha256sum | cut -c 1-64)\"}"
+      export RONDO_USERS="[$users]"
+      i=$((i + 1))
+    done
+    if [ -n "${RACK_LABEL:-}" ]; then
+      account=/var/run/secrets/kubernetes.io/serviceaccount
+      RONDO_RACK=$(curl -fsS -m 10 --retry 2 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" \
+        "https://kubernetes.default.svc/api/v1/nodes/$MACHINE" | tr -d ' \n' | sed -n 's|.*"labels":{[^}]*"'"$RACK_LABEL"'":"\([^"]*\)".*|\1|p')
+      export RONDO_RACK
+      # The ring knows the rack of a member, so a restart does not need the Kubernetes API.
+      if [ -z "$RONDO_RACK" ] && [ ! -d "$RONDO_DIR" ]; then
+        echo "cannot read the label $RACK_LABEL of the machine $MACHINE. Label the machine, or change racks.nodeLabel" >&2
+        exit 1
+      fi
+    fi
+    if [ "$ordinal" -lt 3 ] && [ -z "$member" ]; then
+      exec rondo server --founders "$founders"
+    fi
+    # An empty node replaces the member that had this pod's address, if there is one.
+    exec rondo server --join "$founders" --replace "$RONDO_ADVERTISE:6379"
+  stop: |
+    # Kubernetes runs this hook for every kind of stop. Only the size of the StatefulSet shows whether the pod will come back.
+    set -u
+    admin() { rondo admin "$@" --config /etc/rondo/hooks/admin.yml; }
+    account=/var/run/secrets/kubernetes.io/serviceaccount
+    url=https://kubernetes.default.svc/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}/scale
+    replicas=$(curl -fsS -m 10 --retry 5 --retry-connrefused --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "$url" |
+      tr -d ' \n' | sed -n 's/.*"spec":{"replicas":\([0-9]*\).*/\1/p')
+    if [ "${replicas:-0}" -lt 3 ]; then
+      # The whole cluster stops, or the size is unknown. The node stays a member, and keeps its data.
+      exit 0
+    elif [ "${POD_NAME##*-}" -lt "$replicas" ]; then
+      # A restart. The node that was restarted before this node may still be catching up.
+      admin ring wait --healthy --timeout 2m
+    else
+      # Scaling down. The ring refuses the request while it is busy with another change.
+      touch /var/lib/rondo/leaving
+      failures=0
+      until admin node leave --watch; do
+        # Waiting does not help if the hook cannot talk to its own node.
+        if admin node list >/dev/null; then failures=0; else failures=$((failures + 1)); fi
+        [ "$failures" -lt 12 ] || exit 1
+        sleep 5
+      done
+    fi
+  backup: |
+    # The command must follow the backup on one node, so it cannot use the Service.
+    set -eu
+    for i in 0 1 2; do
+      node=$STATEFULSET-$i.$POD_DOMAIN:18379
+      if curl -fs -m 5 "http://$node/quorumz" >/dev/null; then break; fi
+    done
+    rondo admin backup --addr "$node"
+    if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP"; fi
+---
+# The stop hook reads the size of the StatefulSet.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+rules:
+- {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [rondo], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: rondo}
+subjects:
+- {kind: ServiceAccount, name: rondo}
+---
+# A DNS name for each pod. The founders find each other by these names before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: rondo-nodes
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: rondo}
+  ports:
+  - {name: admin, port: 18379, targetPort: admin}
+---
+# The address for clients.
+apiVersion: v1
+kind: Service
+metadata:
+  name: rondo
+  labels: {app.kubernetes.io/name: rondo}
+spec:
+  selector: {app.kubernetes.io/name: rondo}
+  ports:
+  - {name: cluster, port: 6379, targetPort: cluster}
+  - {name: forward, port: 7379, targetPort: forward}
+  - {name: sentinel, port: 26379, targetPort: sentinel}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -19,15 +173,16 @@ spec:
       serviceAccountName: rondo
       # Service links would add variables such as RONDO_PORT, which look like settings.
       enableServiceLinks: false
-      # The limit for handing over a node's data when scaling down. At the default transfer.rate it suffices for about 400 GB.
-      terminationGracePeriodSeconds: 7200
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      # The limit for handing over a node's data when scaling down.
+      terminationGracePeriodSeconds: 7200
       # Two replicas on one machine would fail together.
       affinity:
         podAntiAffinity:
@@ -36,14 +191,18 @@ spec:
             labelSelector:
               matchLabels: {app.kubernetes.io/name: rondo}
       topologySpreadConstraints:
-      - topologyKey: topology.kubernetes.io/zone
+      - topologyKey: "topology.kubernetes.io/zone"
         maxSkew: 1
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/name: rondo}
       containers:
       - name: rondo
-        image: registry.example.com/rondo:latest
+        image: "registry.example.com/rondo:latest"
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
         command: [sh, /etc/rondo/hooks/start]
         env:
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -59,8 +218,8 @@ spec:
         - {name: RONDO_PEER_ADVERTISE, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
         - {name: RONDO_PEER_TLS, value: /etc/rondo/tls}
         - {name: RONDO_PEER_TLS_NAME, value: node.rondo.internal}
-        - {name: RONDO_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: rondo, key: gossip-key}}}
-        - {name: RONDO_REQUIREPASS, valueFrom: {secretKeyRef: {name: rondo, key: password}}}
+        - {name: RONDO_GOSSIP_KEY, valueFrom: {secretKeyRef: {name: "rondo", key: gossip-key}}}
+        - {name: RONDO_REQUIREPASS, valueFrom: {secretKeyRef: {name: "rondo", key: password}}}
         ports:
         - {name: cluster, containerPort: 6379}
         - {name: forward, containerPort: 7379}
@@ -93,148 +252,22 @@ spec:
               command: [sh, /etc/rondo/hooks/stop]
         # The node sizes its caches by the memory limit.
         resources:
-          requests: {cpu: 500m, memory: 1Gi}
-          limits: {memory: 1Gi}
-        securityContext:
-          allowPrivilegeEscalation: false
-          readOnlyRootFilesystem: true
-          capabilities: {drop: [ALL]}
+          limits:
+            memory: 1Gi
+          requests:
+            cpu: 500m
+            memory: 1Gi
         volumeMounts:
         - {name: data, mountPath: /var/lib/rondo}
         - {name: hooks, mountPath: /etc/rondo/hooks, readOnly: true}
         - {name: tls, mountPath: /etc/rondo/tls, readOnly: true}
       volumes:
       - {name: hooks, configMap: {name: rondo-hooks}}
-      - {name: tls, secret: {secretName: rondo-tls, defaultMode: 0440}}
+      - {name: tls, secret: {secretName: "rondo-tls", defaultMode: 0440}}
   volumeClaimTemplates:
   - metadata: {name: data}
     spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: rondo-hooks
-  labels: {app.kubernetes.io/name: rondo}
-data:
-  admin.yml: |
-    # With this empty file as --config, rondo admin takes the node's TLS settings from the pod's variables.
-  start: |
-    # Pods 0 to 2 found the ring. Any other pod joins it, and so does a founder that has lost its volume.
-    set -eu
-    ordinal=${POD_NAME##*-} founders='' member=''
-    # A member without a quorum passes the first check, and a member with a full disk passes the second.
-    serves() { curl -fs -m 2 "http://$1/readyz" || curl -fs -m 2 "http://$1/quorumz"; }
-    for i in 0 1 2; do
-      host=${POD_NAME%-*}-$i.$POD_DOMAIN
-      founders=$founders${founders:+,}$host:17379
-      if [ -z "$member" ] && [ "$i" != "$ordinal" ] && serves "$host:18379" >/dev/null; then
-        member=$host:18379
-      fi
-    done
-
-    # Scaling down keeps the volume. If the ring confirms that its node has left, the pod begins again as a new node.
-    if [ -e /var/lib/rondo/leaving ] && [ -n "$member" ] && ring=$(rondo admin ring status --check --json --config /etc/rondo/hooks/admin.yml --addr "$member"); then
-      id=$(rondo admin node id)
-      case $ring in
-      *"$id"*) ;;
-      *)
-        echo "node $id has left the ring: deleting its data directory"
-        rm -rf "${RONDO_DIR:?}" /var/lib/rondo/leaving
-        ;;
-      esac
-    fi
-
-    if [ "$ordinal" -lt 3 ] && [ -z "$member" ]; then
-      exec rondo server --founders "$founders"
-    fi
-    # An empty node replaces the member that had this pod's address, if there is one.
-    exec rondo server --join "$founders" --replace "$RONDO_ADVERTISE:6379"
-  stop: |
-    # Kubernetes runs this hook for every kind of stop. Only the size of the StatefulSet shows whether the pod will come back.
-    set -u
-    admin() { rondo admin "$@" --config /etc/rondo/hooks/admin.yml; }
-    account=/var/run/secrets/kubernetes.io/serviceaccount
-    url=https://kubernetes.default.svc/apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/${POD_NAME%-*}/scale
-    replicas=$(curl -fsS -m 10 --retry 5 --retry-connrefused --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "$url" |
-      tr -d ' \n' | sed -n 's/.*"spec":{"replicas":\([0-9]*\).*/\1/p')
-
-    if [ "${replicas:-0}" -lt 3 ]; then
-      # The whole cluster stops, or the size is unknown. The node stays a member, and keeps its data.
-      exit 0
-    elif [ "${POD_NAME##*-}" -lt "$replicas" ]; then
-      # A restart. The node that was restarted before this node may still be catching up.
-      admin ring wait --healthy --timeout 2m
-    else
-      # Scaling down. The ring refuses the request while it is busy with another change.
-      touch /var/lib/rondo/leaving
-      failures=0
-      until admin node leave --watch; do
-        # Waiting does not help if the hook cannot talk to its own node.
-        if admin node list >/dev/null; then failures=0; else failures=$((failures + 1)); fi
-        [ "$failures" -lt 12 ] || exit 1
-        sleep 5
-      done
-    fi
----
-# A DNS name for each pod. The founders find each other by these names before they are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: rondo-nodes
-  labels: {app.kubernetes.io/name: rondo}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: rondo}
-  ports:
-  - {name: admin, port: 18379, targetPort: admin}
----
-# The address for clients.
-apiVersion: v1
-kind: Service
-metadata:
-  name: rondo
-  labels: {app.kubernetes.io/name: rondo}
-spec:
-  selector: {app.kubernetes.io/name: rondo}
-  ports:
-  - {name: cluster, port: 6379, targetPort: cluster}
-  - {name: forward, port: 7379, targetPort: forward}
-  - {name: sentinel, port: 26379, targetPort: sentinel}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: rondo
-  labels: {app.kubernetes.io/name: rondo}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: rondo}
----
-# The pods may read the size of their StatefulSet, and nothing else.
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: rondo
-  labels: {app.kubernetes.io/name: rondo}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: rondo
-  labels: {app.kubernetes.io/name: rondo}
-rules:
-- {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [rondo], verbs: [get]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: rondo
-  labels: {app.kubernetes.io/name: rondo}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: rondo}
-subjects:
-- {kind: ServiceAccount, name: rondo}
+# Checksum: 58ec1cb9bbd2bd72

@@ -57,15 +57,19 @@ func newImage(t *testing.T) image {
 	}
 	im := image{root: t.TempDir(), user: line("USER"), env: append(strings.Fields(line("ENV")), "PATH=/usr/sbin:/usr/bin:/sbin:/bin")}
 	must(t, json.Unmarshal([]byte(line("ENTRYPOINT")), &im.entrypoint))
+	binary := os.Getenv(binaryVariable)
+	if binary == "" {
+		binary = unpack(t, runtime.GOARCH) + "/bin/rondo"
+	}
 	run(t, "sh", "-ec", `cd "$1"; chmod 755 .; mkdir -p bin dev etc proc usr/bin; touch dev/null etc/hosts
 for program in $(command -v busybox) $(command -v curl); do
 	cp $program bin
 	for library in $(ldd $program | grep -o '/[^ ]*'); do cp --parents $library .; done
 done
 for applet in $(busybox --list); do [ -e bin/$applet ] || ln -s busybox bin/$applet; done
-cp "$2" usr/bin
+cp "$2" usr/bin/rondo
 for dir in $4; do install -d -o ${3%:*} -g ${3#*:} -m 700 .$dir; done`,
-		"sh", im.root, unpack(t, runtime.GOARCH)+"/bin/rondo", im.user, line(" && install -d -o rondo -g rondo -m 700"))
+		"sh", im.root, binary, im.user, line(" && install -d -o rondo -g rondo -m 700"))
 	return im
 }
 

@@ -36,14 +36,14 @@ func TestConfigurationLoads(t *testing.T) {
 
 // A node only warns about a variable that is no setting.
 func TestVariablesAreSettings(t *testing.T) {
-	known := map[string]bool{"RONDO_CONFIG": true}
+	known := map[string]bool{"RONDO_CONFIG": true, "RONDO_CACERT": true} // the second is for rondo admin
 	for _, s := range conf.Settings() {
 		known["RONDO_"+strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(s.Name))] = true
 	}
 	set := regexp.MustCompile(`(RONDO_[A-Z_]+)[=:,]`)
 	found := 0
 	must(t, filepath.WalkDir(checkout("deploy"), func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
 		for _, m := range set.FindAllStringSubmatch(regexp.MustCompile(`(?m)#.* .*$`).ReplaceAllString(read(t, path), ""), -1) {
@@ -55,6 +55,16 @@ func TestVariablesAreSettings(t *testing.T) {
 	}))
 	if found == 0 {
 		t.Error("found no variables")
+	}
+}
+
+func TestImageGetsAllSources(t *testing.T) {
+	ignore := read(t, checkout(".dockerignore"))
+	for _, dir := range strings.Fields(run(t, "go", "list", "-deps", "-f", "{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}", checkout("cmd/rondo"))) {
+		top, _, _ := strings.Cut(strings.TrimPrefix(dir, "github.com/rondokv/rondo/"), "/")
+		if !strings.Contains(ignore, "\n!"+top+"\n") {
+			t.Fatalf("the binary needs %s: add !%s to .dockerignore", dir, top)
+		}
 	}
 }
 
@@ -92,5 +102,6 @@ func TestLinters(t *testing.T) {
 	needFullRun(t, "lintian", "shellcheck")
 	run(t, "sh", "-ec", `cd "$1"; sha256sum --check SHA256SUMS; test "$(wc -l <SHA256SUMS)" = 6`, "sh", built(t, "now"))
 	run(t, "sh", "-ec", `cd "$1"; shellcheck $(grep -l '^#!' *)`, "sh", checkout("deploy/package"))
+	run(t, "sh", "-ec", `cd "$1"; shellcheck manifest; shellcheck --shell=sh rondo/hooks/*`, "sh", checkout("deploy/helm"))
 	t.Log(run(t, "lintian", "--allow-root", "--fail-on", "error,warning", built(t, "next/*.deb")))
 }

@@ -3,49 +3,42 @@
 package packages
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
-	"runtime"
 	"strings"
-	"testing"
+	"syscall"
+	"time"
 )
-
-const namespace = "shop"
-
-// kubernetes is a real API server with the manifests applied. Its methods do the work of the StatefulSet controller, the kubelet and DNS.
-type kubernetes struct {
-	*engine
-	set      statefulSet
-	mounts   map[string]string // directories of the ConfigMaps and Secrets, by the name of the volume
-	account  string            // directory of the service account
-	volumes  map[int]string    // directories of the persistent volumes, by ordinal
-	pods     map[int]*container
-	adminTLS bool // new pods have tls.admin-required
-}
 
 // statefulSet has the fields that the test obeys.
 type statefulSet struct {
 	ServiceName, PodManagementPolicy string
-	Template                         struct {
-		Spec struct {
-			ServiceAccountName string
-			SecurityContext    struct{ RunAsUser, RunAsGroup, FSGroup int }
-			Containers         []containerSpec
-			Volumes            []struct {
-				Name      string
-				ConfigMap struct{ Name string }
-				Secret    struct {
-					SecretName  string
-					DefaultMode os.FileMode
-				}
-			}
-		}
+	Replicas                         int
+	Template                         struct{ Spec podSpec }
+}
+
+type podSpec struct {
+	ServiceAccountName string
+	SecurityContext    struct{ RunAsUser, RunAsGroup, FSGroup int }
+	Containers         []containerSpec
+	Volumes            []volume
+}
+
+type volume struct {
+	Name                  string
+	ConfigMap             struct{ Name string }
+	PersistentVolumeClaim struct{ ClaimName string }
+	Secret                struct {
+		SecretName  string
+		DefaultMode os.FileMode
+		Optional    bool
+		Items       []struct{ Key, Path string }
 	}
 }
 
 type containerSpec struct {
+	Name    string
 	Command []string
 	Env     []struct {
 		Name, Value string
@@ -70,80 +63,72 @@ type containerSpec struct {
 
 type probe struct{ HTTPGet struct{ Path, Port string } }
 
-func newKubernetes(t *testing.T) *kubernetes {
-	needFullRun(t, "etcd", "kube-apiserver", "kubectl", "openssl")
-	k := &kubernetes{engine: newEngine(t), mounts: map[string]string{}, account: t.TempDir(), volumes: map[int]string{}, pods: map[int]*container{}}
-	authority := k.startAPIServer()
-	k.kubectl("create", "namespace", namespace)
-	k.kubectl("label", "namespace", namespace, "pod-security.kubernetes.io/warn=restricted")
-
-	// The manual's commands create the Secrets. The API server then checks the manifests, and a warning is an error.
-	run(t, "env", "--chdir="+t.TempDir(), "PATH="+unpack(t, runtime.GOARCH)+"/bin:"+os.Getenv("PATH"), "sh", "-ec", block(t, "containers.md", "Kubernetes", "create secret"))
-	k.kubectl("apply", "--validate=strict", "--warnings-as-errors", "--filename", checkout("deploy/kubernetes/rondo.yaml"))
-
+// sync reads the objects after a change. Running pods get the new files, and keep their variables.
+func (k *kubernetes) sync() {
+	k.set = statefulSet{}
 	k.get("statefulset/rondo", "spec", &k.set)
 	var service struct{ PublishNotReadyAddresses bool }
 	if k.get("service/"+k.set.ServiceName, "spec", &service); !service.PublishNotReadyAddresses || k.set.PodManagementPolicy != "Parallel" {
-		t.Fatal("the founders would wait for each other for ever: the test starts and names pods that are not ready")
+		k.t.Fatal("the founders would wait for each other for ever: the test starts and names pods that are not ready")
 	}
-	pod := k.set.Template.Spec
-	write(t, k.account+"/token", k.kubectl("create", "token", pod.ServiceAccountName))
-	write(t, k.account+"/ca.crt", read(t, authority))
+	var secrets []struct {
+		Metadata struct{ Name string }
+		Data     map[string][]byte
+	}
+	k.get("secrets", "items", &secrets)
+	k.secrets = map[string]map[string][]byte{}
+	for _, s := range secrets {
+		k.secrets[s.Metadata.Name] = s.Data
+	}
+	write(k.t, k.account+"/token", k.kubectl("create", "token", k.set.Template.Spec.ServiceAccountName))
+	write(k.t, k.account+"/ca.crt", read(k.t, k.authority))
+	k.project(k.set.Template.Spec)
+}
+
+// project writes the files of a pod's ConfigMaps and Secrets.
+func (k *kubernetes) project(pod podSpec) {
 	for _, v := range pod.Volumes {
-		dir := t.TempDir()
-		k.mounts[v.Name] = dir
-		if v.ConfigMap.Name != "" {
-			var files map[string]string
-			k.get("configmap/"+v.ConfigMap.Name, "data", &files)
-			for name, text := range files {
-				write(t, dir+"/"+name, text)
-			}
-			continue
+		key := pod.Containers[0].Name + "/" + v.Name
+		if k.projected[key] == "" {
+			k.projected[key] = k.t.TempDir()
 		}
-		for name, content := range k.secret(v.Secret.SecretName) {
-			must(t, os.WriteFile(dir+"/"+name, content, v.Secret.DefaultMode))
-			must(t, os.Chown(dir+"/"+name, 0, pod.SecurityContext.FSGroup))
+		for name, text := range k.files(v) {
+			path := k.projected[key] + "/" + name
+			must(k.t, os.WriteFile(path+".new", []byte(text), cmp.Or(v.Secret.DefaultMode, 0o644)))
+			must(k.t, os.Chown(path+".new", 0, pod.SecurityContext.FSGroup))
+			must(k.t, os.Rename(path+".new", path))
 		}
 	}
-	return k
 }
 
-// startAPIServer points kubectl at a new API server, and returns the file of that server's authority.
-func (k *kubernetes) startAPIServer() string {
-	dir := k.t.TempDir()
-	write(k.t, dir+"/tokens", "test,admin,admin,system:masters\n")
-	run(k.t, "openssl", "genrsa", "-out", dir+"/accounts.key", "2048")
-	background(k.t, "etcd", exec.Command("etcd", "--data-dir", dir+"/etcd", "--unsafe-no-fsync", "--log-level", "error"))
-	background(k.t, "kube-apiserver", exec.Command("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir="+dir,
-		"--bind-address="+gateway, "--advertise-address="+gateway, "--secure-port=443", "--service-cluster-ip-range=10.89.0.0/24",
-		"--authorization-mode=RBAC", "--token-auth-file="+dir+"/tokens", "--service-account-issuer=https://kubernetes.default.svc",
-		"--service-account-key-file="+dir+"/accounts.key", "--service-account-signing-key-file="+dir+"/accounts.key"))
-	k.publish("kubernetes.default.svc", gateway)
-	write(k.t, dir+"/config", fmt.Sprintf(`{current-context: test,
-contexts: [{name: test, context: {cluster: test, user: test, namespace: %s}}], users: [{name: test, user: {token: test}}],
-clusters: [{name: test, cluster: {server: "https://%s", certificate-authority: apiserver.crt}}]}`, namespace, gateway))
-	k.t.Setenv("KUBECONFIG", dir+"/config")
-	k.t.Setenv("KUBECACHEDIR", dir+"/cache")
-	eventually(k.t, "kubectl", "get", "--raw", "/readyz")
-	return dir + "/apiserver.crt"
+func (k *kubernetes) files(v volume) map[string]string {
+	files := map[string]string{}
+	secret, exists := k.secrets[v.Secret.SecretName]
+	switch {
+	case v.ConfigMap.Name != "":
+		k.get("configmap/"+v.ConfigMap.Name, "data", &files)
+	case v.Secret.SecretName != "" && !exists && !v.Secret.Optional:
+		k.t.Fatalf("the pod would wait for the Secret %s", v.Secret.SecretName)
+	case v.Secret.Items != nil:
+		for _, item := range v.Secret.Items {
+			files[item.Path] = string(secret[item.Key])
+		}
+	default:
+		for name, content := range secret {
+			files[name] = string(content)
+		}
+	}
+	return files
 }
 
-func (k *kubernetes) kubectl(args ...string) string {
-	k.t.Helper()
-	return run(k.t, append([]string{"kubectl"}, args...)...)
+// claim returns the directory of a persistent volume.
+func (k *kubernetes) claim(name string, group int) string {
+	if k.claims[name] == "" {
+		k.claims[name] = k.t.TempDir()
+		run(k.t, "sh", "-ec", `mkdir -m 700 "$1/lost+found"; chgrp "$2" "$1"; chmod 2775 "$1"`, "sh", k.claims[name], fmt.Sprint(group))
+	}
+	return k.claims[name]
 }
-
-func (k *kubernetes) get(object, field string, into any) {
-	k.t.Helper()
-	must(k.t, json.Unmarshal([]byte(k.kubectl("get", object, "--output", "jsonpath={."+field+"}")), into))
-}
-
-func (k *kubernetes) secret(name string) (data map[string][]byte) {
-	k.get("secret/"+name, "data", &data)
-	return data
-}
-
-func (k *kubernetes) password() string { return string(k.secret("rondo")["password"]) }
 
 func (k *kubernetes) container() containerSpec { return k.set.Template.Spec.Containers[0] }
 
@@ -151,40 +136,65 @@ func (k *kubernetes) host(ordinal int) string {
 	return fmt.Sprintf("rondo-%d.%s.%s.svc", ordinal, k.set.ServiceName, namespace)
 }
 
-// create starts a pod. Until its startup probe has passed, DNS has the pod's previous address or none.
-func (k *kubernetes) create(ordinal int, ip string) {
-	spec, rights := k.container(), k.set.Template.Spec.SecurityContext
-	pod := &container{name: fmt.Sprint("rondo-", ordinal), ip: ip, user: fmt.Sprint(rights.RunAsUser, ":", rights.RunAsGroup), argv: spec.Command}
-	pod.env = k.environment(map[string]string{"metadata.name": pod.name, "metadata.namespace": namespace, "status.podIP": ip})
-	if k.adminTLS {
-		pod.env = append(pod.env, "RONDO_TLS_CERT=/etc/rondo/tls/node.crt", "RONDO_TLS_KEY=/etc/rondo/tls/node.key", "RONDO_TLS_ADMIN_REQUIRED=yes")
-		pod.adminFlags = []string{"--config", "/etc/rondo/hooks/admin.yml"}
+// startPod starts a pod on a machine of its own, whose name is machine-NAME.
+func (k *kubernetes) startPod(name, ip string, pod podSpec) *container {
+	spec, rights := pod.Containers[0], pod.SecurityContext
+	c := &container{name: name, ip: ip, user: fmt.Sprint(rights.RunAsUser, ":", rights.RunAsGroup), argv: spec.Command}
+	c.env = k.environment(spec, map[string]string{"metadata.name": name, "metadata.namespace": namespace, "status.podIP": ip, "spec.nodeName": "machine-" + name})
+	if k.tlsFlags != nil {
+		c.adminFlags = []string{"--config", "/etc/rondo/hooks/admin.yml"}
 	}
-	if k.volumes[ordinal] == "" {
-		k.volumes[ordinal] = k.t.TempDir()
-		run(k.t, "sh", "-ec", `mkdir -m 700 "$1/lost+found"; chgrp "$2" "$1"; chmod 2775 "$1"`, "sh", k.volumes[ordinal], fmt.Sprint(rights.FSGroup))
-	}
-	pod.mounts = []mount{{k.account, "/var/run/secrets/kubernetes.io/serviceaccount", true}}
-	for _, m := range spec.VolumeMounts {
-		source, ok := k.mounts[m.Name]
-		if !ok {
-			source = k.volumes[ordinal]
+	sources := map[string]string{"data": k.claim("data-"+name, rights.FSGroup)}
+	for _, v := range pod.Volumes {
+		sources[v.Name] = k.projected[spec.Name+"/"+v.Name]
+		if claim := v.PersistentVolumeClaim.ClaimName; claim != "" {
+			sources[v.Name] = k.claim(claim, rights.FSGroup)
 		}
-		pod.mounts = append(pod.mounts, mount{source, m.MountPath, m.ReadOnly})
 	}
-	k.pods[ordinal] = k.start(pod)
+	c.mounts = []mount{{k.account, "/var/run/secrets/kubernetes.io/serviceaccount", true}}
+	for _, m := range spec.VolumeMounts {
+		if sources[m.Name] == "" {
+			k.t.Fatalf("%s has no volume %s", name, m.Name)
+		}
+		c.mounts = append(c.mounts, mount{sources[m.Name], m.MountPath, m.ReadOnly})
+	}
+	return k.start(c)
+}
+
+// awaitExit waits until a pod ends by itself, and returns its exit status; -1 if it had to be killed.
+func awaitExit(pod *container) int {
+	select {
+	case <-pod.exited:
+	case <-time.After(happenWithin):
+	}
+	defer pod.unplug()
+	return pod.stop(syscall.SIGKILL)
+}
+
+// runJob runs a CronJob once, and returns its exit status.
+func (k *kubernetes) runJob(name string) int {
+	var pod podSpec
+	k.get("cronjob/"+name, "spec.jobTemplate.spec.template.spec", &pod)
+	k.project(pod)
+	return awaitExit(k.startPod(name, address(200), pod))
+}
+
+// create starts a pod of the StatefulSet. Until its startup probe has passed, DNS has the pod's previous address or none.
+func (k *kubernetes) create(ordinal int, ip string) {
+	spec := k.container()
+	k.pods[ordinal] = k.startPod(fmt.Sprint("rondo-", ordinal), ip, k.set.Template.Spec)
 	eventually(k.t, k.probe(ordinal, spec.StartupProbe)...)
 	run(k.t, k.probe(ordinal, spec.LivenessProbe)...)
 	k.publish(k.host(ordinal), ip)
 }
 
 // environment returns the variables of a pod with these fields. A value can refer to an earlier variable.
-func (k *kubernetes) environment(fields map[string]string) (env []string) {
-	var earlier []string
-	for _, v := range k.container().Env {
+func (k *kubernetes) environment(spec containerSpec, fields map[string]string) (env []string) {
+	earlier := []string{"$$", "$"}
+	for _, v := range spec.Env {
 		value := strings.NewReplacer(earlier...).Replace(v.Value) + fields[v.ValueFrom.FieldRef.FieldPath]
 		if from := v.ValueFrom.SecretKeyRef; from.Name != "" {
-			value = string(k.secret(from.Name)[from.Key])
+			value = string(k.secrets[from.Name][from.Key])
 		}
 		if value == "" && !strings.HasPrefix(v.ValueFrom.FieldRef.FieldPath, "metadata.labels") { // a pod may lack a label
 			k.t.Fatalf("%s has no value", v.Name)
@@ -194,14 +204,19 @@ func (k *kubernetes) environment(fields map[string]string) (env []string) {
 	return env
 }
 
-// probe returns the arguments that run a probe of a pod.
-func (k *kubernetes) probe(ordinal int, p probe) []string {
-	port := 0
+// port returns the number of a named port of the nodes, or 0.
+func (k *kubernetes) port(name string) int {
 	for _, named := range k.container().Ports {
-		if named.Name == p.HTTPGet.Port {
-			port = named.ContainerPort
+		if named.Name == name {
+			return named.ContainerPort
 		}
 	}
+	return 0
+}
+
+// probe returns the arguments that run a probe of a pod.
+func (k *kubernetes) probe(ordinal int, p probe) []string {
+	port := k.port(p.HTTPGet.Port)
 	return []string{"curl", "--noproxy", "*", "--fail-with-body", "--max-time", "5", fmt.Sprintf("http://%s:%d%s", k.pods[ordinal].ip, port, p.HTTPGet.Path)}
 }
 

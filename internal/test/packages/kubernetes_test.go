@@ -5,19 +5,25 @@ package packages
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
 )
 
+// The chart with its default values, which is the plain manifest.
 func TestKubernetes(t *testing.T) {
 	k := newKubernetes(t)
+	// The API server refuses a manifest that changes an immutable field of the released manifest.
+	k.apply(run(t, "git", "show", "010f5807:deploy/kubernetes/rondo.yaml"))
+	k.apply(read(t, checkout(manifest)))
+	k.sync()
 	for i := range 3 {
 		k.create(i, address(10+i))
 	}
 	founders := k.expectMembers(3)
-	run(t, k.redis(writeKeys, "-c", "-h", k.host(0), "-a", k.password())...)
-	run(t, k.redis(`echo SENTINEL MASTERS | cli | grep -x 27379`, "-h", k.host(0), "-p", "26379", "-a", k.password())...)
+	run(t, k.client(writeKeys, "-c", "-h", k.host(0))...)
+	run(t, k.client(`echo SENTINEL MASTERS | cli | grep -x 27379`, "-h", k.host(0), "-p", "26379")...)
 	same := func(after string) {
 		t.Helper()
 		if now := k.expectMembers(3); !slices.Equal(now, founders) {
@@ -26,21 +32,17 @@ func TestKubernetes(t *testing.T) {
 		k.checkKeys(after)
 	}
 
-	for i := 2; i >= 0; i-- {
-		k.delete(i)
-		k.create(i, address(20+i))
-		k.awaitReady(i)
-	}
+	k.rollOut(20)
 	same("a rolling update")
 
 	k.scale(0)
 	k.delete(0, 1, 2)
-	k.adminTLS = true
-	k.scale(3)
+	k.prepareClientTLS()
+	k.helm("install", "--take-ownership", "--server-side=false", "--set", "tls.clients.enabled=true")
 	for i := range 3 {
 		k.create(i, address(30+i))
 	}
-	same("scaling to 0 and back")
+	same("scaling to 0, and a start by Helm with TLS")
 
 	for _, pod := range k.pods {
 		pod.stop(syscall.SIGKILL)
@@ -51,7 +53,7 @@ func TestKubernetes(t *testing.T) {
 	}
 	same("a crash of all pods, which then got each other's addresses")
 
-	k.scale(5)
+	k.helm("upgrade", "--reuse-values", "--set", "replicaCount=5,image.tag=next")
 	k.create(3, address(43))
 	k.create(4, address(44))
 	five := k.expectMembers(5)
@@ -70,10 +72,29 @@ func TestKubernetes(t *testing.T) {
 	k.checkKeys("scaling up with the volume of a node that has left")
 
 	k.delete(1)
-	delete(k.volumes, 1)
+	delete(k.claims, "data-rondo-1")
 	k.create(1, address(61))
 	k.expectMembers(4)
 	k.checkKeys("the loss of a founder's volume")
+}
+
+// rollOut replaces three pods, one at a time. Their new addresses begin at first.
+func (k *kubernetes) rollOut(first int) {
+	for i := 2; i >= 0; i-- {
+		k.delete(i)
+		k.create(i, address(first+i))
+		k.awaitReady(i)
+	}
+}
+
+func (k *kubernetes) prepareClientTLS() {
+	k.follow("TLS for clients", "openssl")
+	k.tlsFlags = []string{"--tls", "--cacert", k.home + "/certs/ca.crt"}
+}
+
+// client returns the arguments of engine.redis for the default user.
+func (k *kubernetes) client(script string, flags ...string) []string {
+	return k.redis(script, slices.Concat(k.tlsFlags, []string{"-a", string(k.secrets["rondo"]["password"])}, flags)...)
 }
 
 // delete stops pods together, as the kubelet does: first the preStop hook, then SIGTERM.
@@ -116,7 +137,11 @@ func (k *kubernetes) expectMembers(count int) (ids []string) {
 
 func (k *kubernetes) checkKeys(after string) {
 	k.t.Helper()
-	run(k.t, k.redis(checkKeys, "-c", "-h", k.host(1), "-a", k.password())...)
-	run(k.t, k.redis(checkKeys, "-p", "7379", "-h", k.host(2), "-a", k.password())...)
+	script := checkKeys
+	if k.tlsFlags != nil {
+		script = strings.ReplaceAll(script, "3000", "30") // redis-cli makes a new TLS connection for each redirect
+	}
+	run(k.t, k.client(script, "-c", "-h", k.host(1))...)
+	run(k.t, k.client(checkKeys, "-p", "7379", "-h", k.host(2))...)
 	k.t.Log("all keys are there after", after)
 }

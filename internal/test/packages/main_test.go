@@ -24,6 +24,8 @@ import (
 const (
 	// apartVariable tells the test that it runs in its own namespaces.
 	apartVariable = "PACKAGES_APART"
+	// binaryVariable names a binary to use in place of the packages.
+	binaryVariable = "PACKAGES_BINARY"
 	// runWithin limits a command, which may compile Rondo. happenWithin limits the wait for a state.
 	runWithin    = 15 * time.Minute
 	happenWithin = 3 * time.Minute
@@ -48,8 +50,10 @@ func runApart() error {
 	}
 	defer func() { _ = os.RemoveAll(temp) }() // a left-over is no failure of the tests
 	dist := cmp.Or(os.Getenv("PACKAGES_DIST"), temp+"/dist")
-	if err := errors.Join(buildPackages(dist), bootstrap(debianRoot())); err != nil {
-		return err
+	if os.Getenv(binaryVariable) == "" {
+		if err := errors.Join(buildPackages(dist), bootstrap(debianRoot())); err != nil {
+			return err
+		}
 	}
 	const setUp = `mount -t proc none /proc; mount -t sysfs none /sys; mount -t cgroup2 none /sys/fs/cgroup; mount -t tmpfs none /run
 ip link set lo up

@@ -1,0 +1,67 @@
+{{/* The parts that the pods of the nodes and of the backup job have in common. */}}
+
+{{- define "rondo.pod" -}}
+serviceAccountName: {{ include "rondo.name" . }}
+# Service links would add variables such as RONDO_PORT, which look like settings.
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with index $.Values $field }}
+{{ $field }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "rondo.container" -}}
+image: {{ print .Values.image.repository ":" .Values.image.tag | quote }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{- define "rondo.podNames" -}}
+- {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+- {name: POD_DOMAIN, value: {{ include "rondo.name" . }}-nodes.$(POD_NAMESPACE).svc}
+{{- end }}
+
+{{- define "rondo.env" -}}
+- {name: RONDO_REQUIREPASS, valueFrom: {secretKeyRef: {name: {{ include "rondo.secret" . }}, key: password}}}
+{{- if .Values.settings }}
+- {name: RONDO_CONFIG, value: /etc/rondo/hooks/rondo.yml}
+{{- end }}
+{{- if or .Values.backup.s3 .Values.backup.claim }}
+- {name: RONDO_BACKUP_TO, value: {{ .Values.backup.s3 | default (print "/mnt/backup/" (include "rondo.name" .)) | quote }}}
+{{- end }}
+{{- with .Values.backup.credentialsSecret }}
+- {name: RONDO_BACKUP_ACCESS_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: access-key}}}
+- {name: RONDO_BACKUP_SECRET_KEY, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret-key}}}
+{{- end }}
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{- define "rondo.mounts" -}}
+- {name: hooks, mountPath: /etc/rondo/hooks, readOnly: true}
+{{- if .Values.tls.clients.enabled }}
+- {name: client-tls, mountPath: /etc/rondo/client-tls, readOnly: true}
+{{- end }}
+{{- if .Values.backup.claim }}
+- {name: backup, mountPath: /mnt/backup}
+{{- end }}
+{{- with .Values.extraVolumeMounts }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{- define "rondo.volumes" -}}
+- {name: hooks, configMap: {name: {{ include "rondo.name" . }}-hooks}}
+{{- with .Values.backup.claim }}
+- {name: backup, persistentVolumeClaim: {claimName: {{ quote . }}}}
+{{- end }}
+{{- with .Values.extraVolumes }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,109 @@
+# docs/containers.md explains how to create the Secrets, and has an example with all features.
+# NAME is the name of the release, with -rondo added unless it contains rondo.
+
+# Replaces NAME. Never change it later: the names of the volumes contain it.
+fullnameOverride: ""
+
+image:
+  repository: registry.example.com/rondo
+  tag: latest
+imagePullSecrets: []
+
+# The number of pods: at least 3, or 0 to stop the cluster.
+replicaCount: 3
+# Makes helm upgrade keep the present number of pods, for autoscalers. It has no effect on helm template.
+autoscaled: false
+
+# The volume of each pod. Kubernetes refuses a later change: resize the PersistentVolumeClaims instead.
+storage:
+  size: 10Gi
+  className: ""
+
+# The node sizes its caches by the memory limit.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+# The Secret with the keys password and gossip-key. Default: NAME.
+secret: ""
+
+# Each user has a name and ACL rules, and can have the consistency levels read and write.
+# The password of the user app is the key user-app of the Secret above.
+users: []
+
+# Further settings of docs/configuration.md, such as {maxmemory: 8gb, consistency.read: ONE}. Put "on" and "off" in quotes.
+# They are stored in a ConfigMap, so use extraEnv for secrets.
+settings: {}
+
+tls:
+  # The Secret for TLS between the nodes, which is always on. Default: NAME-tls.
+  secret: ""
+  # TLS on the client ports and the admin port.
+  clients:
+    enabled: false
+    # The Secret with tls.crt, tls.key and ca.crt. Default: NAME-client-tls.
+    secret: ""
+    # Refuses connections without TLS.
+    required: true
+    # Clients need a certificate that the authority in ca.crt has signed.
+    mutual: false
+  # Makes cert-manager write both Secrets, for example {name: my-issuer}. The issuer must fill ca.crt.
+  issuerRef: {}
+
+racks:
+  # The label of the machines that names their rack, such as topology.kubernetes.io/zone. The pods get a ClusterRole to read it.
+  # Without this value, the rack is the zone from Kubernetes 1.35 on, and older versions have no racks.
+  nodeLabel: ""
+  # Turn this off only for a trial: two replicas on one machine fail together.
+  onePodPerMachine: true
+
+sentinel:
+  enabled: true
+
+backup:
+  # Set one repository: s3://bucket/prefix, or the name of a PersistentVolumeClaim with ReadWriteMany.
+  # Give each release its own repository. backup.endpoint and the other S3 settings go into settings.
+  s3: ""
+  claim: ""
+  # The Secret with the keys access-key and secret-key for S3.
+  credentialsSecret: ""
+  # When to make a backup. Empty: only on demand.
+  schedule: "0 3 * * *"
+  # After a successful scheduled backup, all but this many backups are deleted. 0 keeps all backups.
+  keep: 14
+  # Encrypts the backups to these keys of rondo backup keygen.
+  publicKeys: []
+  # The Secret with the private key as backup.key. It needs to exist only during a restore. Default: NAME-backup-key.
+  keySecret: ""
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}
+
+monitoring:
+  # A PodMonitor for the Prometheus Operator.
+  podMonitor: false
+  # A PrometheusRule, and a ConfigMap for Grafana's sidecar. Both cover all clusters, so turn them on in only one release.
+  alerts: false
+  dashboard: false
+  # The labels by which your Prometheus selects these objects.
+  labels: {}
+
+# The limit for handing over a node's data when scaling down. At the default transfer.rate it suffices for about 400 GB.
+terminationGracePeriodSeconds: 7200
+
+serviceAccountAnnotations: {}
+podAnnotations: {}
+
+# These values apply to the nodes and to the backup job.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
