@@ -104,6 +104,7 @@ func testRing(t *testing.T, b browser) {
 	b.see("#ring .band.short", "")
 	b.see("#nodes", "Down")
 	b.see("#verdict code", "rondo admin")
+	b.see("#verdict code", " --addr http://"+first.Admin)
 	b.see("#ring:not(:has(.band.lost))", "")
 	b.do("scene", "degraded")
 
