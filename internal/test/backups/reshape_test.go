@@ -62,6 +62,7 @@ func TestRestoreOntoOtherSizes(t *testing.T) {
 		b.restoreOnto(2, "--replicas", "1")
 		return
 	}
+	b.do("+OK", "CONFIG", "SET", "consistency.read", "ONE") // the comparisons are most of the cost
 	b.restoreOnto(1)
 	b.restoreOnto(5)
 }
@@ -213,6 +214,7 @@ func (b *bank) restoreOnto(size int, flags ...string) {
 		keys := harness.Dial(b, b.nodes[0].Forward).Do("DBSIZE")
 		c := harness.Dial(b, first.Forward)
 		b.await("the restored nodes count the keys as "+keys, func() bool { return c.Do("DBSIZE") == keys })
+		target.do("+OK", "CONFIG", "SET", "consistency.read", "ONE") // a quorum would hide an incomplete replica
 		b.timed(first, "compare", "--strict", "redis://"+b.nodes[0].Forward, "redis://"+first.Forward)
 		target.do("+OK", "AUTH", "teller", "secret")
 		target.do("thrift", "FCALL", "motto", "0")
@@ -254,7 +256,7 @@ func (b *bank) checkAccounts(target *site) {
 	if total != accounts*openingBalance || transfers < b.acked {
 		b.Errorf("want a total of %d after at least %d transfers", accounts*openingBalance, b.acked)
 	}
-	b.onAccounts(target, "DEL")
+	b.onAccounts(target, "AT", "ALL", "DEL")
 }
 
 func encryptionFlags(t *testing.T) []string {
