@@ -36,6 +36,14 @@ type NodeStats struct {
 	MovesIdleSeconds int64 `json:"moves_idle_seconds,omitempty"`
 
 	Tier Tier `json:"tier,omitzero"` // zero without a tier
+
+	Backup *LastBackup `json:"backup,omitempty"` // nil if the node runs an older release
+}
+
+// LastBackup is the outcome of the backups that a node has taken part in.
+type LastBackup struct {
+	SuccessMs int64 `json:"success_ms"` // when the last successful backup finished, in ms since 1970; 0 if there is none
+	Failed    bool  `json:"failed"`     // a backup has failed since
 }
 
 // Latency is a histogram of how long commands took inside the node. The time for which a command blocks on purpose is left out.

@@ -62,11 +62,13 @@ type API struct {
 func New(o Options) *API {
 	api := &API{node: o, backups: newBackups(), history: openBackupHistory(o.Store, o.Log), watched: watched{started: time.Now()}}
 	api.unstage() // after a crash during an upload
+	api.watched.recorder.start(api.sample)
 	return api
 }
 
 // Close cancels a running backup and waits for it.
 func (api *API) Close() {
+	api.watched.recorder.close()
 	api.backups.end()
 	api.backups.done.Wait()
 }

@@ -29,8 +29,7 @@ type BackupFigures struct {
 // BackupFigures returns the outcomes so far.
 func (api *API) BackupFigures() BackupFigures {
 	h := api.history
-	seconds, _ := strconv.ParseInt(h.load(successState), 10, 64)
-	return BackupFigures{LastSuccess: seconds, LastFailed: h.lastFailed.Load(), Failures: h.failures.Load(), Configured: api.node.BackupTo != ""}
+	return BackupFigures{LastSuccess: h.lastSuccess.Load(), LastFailed: h.lastFailed.Load(), Failures: h.failures.Load(), Configured: api.node.BackupTo != ""}
 }
 
 // backupHistory records the outcomes of backups.
@@ -39,13 +38,16 @@ type backupHistory struct {
 	log   *slog.Logger
 	self  []byte
 
-	lastFailed atomic.Bool // also in memory, because the failure may be one of the disk
-	failures   atomic.Int64
+	lastSuccess atomic.Int64 // also in memory, so that the stats never wait for the disk
+	lastFailed  atomic.Bool  // also in memory, because the failure may be one of the disk
+	failures    atomic.Int64
 }
 
 func openBackupHistory(store *engine.Store, log *slog.Logger) *backupHistory {
 	id, _, _ := store.Identity()
 	h := &backupHistory{store: store, log: log, self: []byte(member.HexID(id))}
+	seconds, _ := strconv.ParseInt(h.load(successState), 10, 64)
+	h.lastSuccess.Store(seconds)
 	h.lastFailed.Store(h.load(failedFlag) == string(h.self))
 	if h.load(runningFlag) == string(h.self) { // the node died during a backup
 		h.failed()
@@ -59,7 +61,9 @@ func (h *backupHistory) ended()   { h.save(runningFlag, nil) }
 
 func (h *backupHistory) succeeded() {
 	h.lastFailed.Store(false)
-	h.save(successState, strconv.AppendInt(nil, time.Now().Unix(), 10))
+	now := time.Now().Unix()
+	h.save(successState, strconv.AppendInt(nil, now, 10))
+	h.lastSuccess.Store(now)
 	h.save(failedFlag, nil)
 }
 

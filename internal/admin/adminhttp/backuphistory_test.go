@@ -35,4 +35,7 @@ func TestFailedBackupsAreReported(t *testing.T) {
 			t.Errorf("%s: %+v", step.name, got)
 		}
 	}
+	if got := r.api.sample().Backup; got.SuccessMs == 0 || !got.Failed {
+		t.Errorf("in the stats: %+v", got)
+	}
 }

@@ -27,7 +27,7 @@ import (
 
 // rig is a standalone node with the admin API, and one client of the default user.
 type rig struct {
-	t      *testing.T
+	t      testing.TB
 	api    *API
 	client net.Conn
 }
@@ -39,7 +39,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func newRig(t *testing.T, requirePass string) *rig {
+func newRig(t testing.TB, requirePass string) *rig {
 	dir := t.TempDir()
 	store := must(engine.Open(dir, engine.Options{Durability: engine.No}))
 	id, inc, secret := store.Identity()

@@ -49,11 +49,13 @@ func (c *cached[T]) get(ctx context.Context, keep time.Duration, build func() T)
 	return c.value
 }
 
-// watched holds the state behind Stats and Activity.
+// watched holds the state behind Stats, Timeline and Activity.
 type watched struct {
 	started     time.Time
 	stats       cached[adminapi.Stats]
 	ownStats    cached[adminapi.NodeStats]
+	timeline    cached[Timeline]
+	recorder    recorder
 	activity    cached[adminapi.Activity]
 	ownActivity cached[nodeActivity]
 }
@@ -78,7 +80,10 @@ func writeCompact(w http.ResponseWriter, v any) {
 }
 
 // AnswerStats answers ask.Stats.
-func (api *API) AnswerStats(object.NodeID, []byte) ([]byte, error) {
+func (api *API) AnswerStats(_ object.NodeID, body []byte) ([]byte, error) {
+	if string(body) == timelineBody {
+		return json.Marshal(api.ownTimeline())
+	}
 	return json.Marshal(api.ownStats())
 }
 
@@ -149,6 +154,8 @@ func (api *API) sample() adminapi.NodeStats {
 	if t := engine.TierOf(api.node.Store); t != nil {
 		n.Tier, _ = sampleTier(t.Status())
 	}
+	backups := api.BackupFigures()
+	n.Backup = &adminapi.LastBackup{SuccessMs: 1000 * backups.LastSuccess, Failed: backups.LastFailed}
 	var load server.Load
 	if s := api.node.Server(); s != nil {
 		load, n.Starting = server.ObserverOf(s).Load(), false

@@ -43,6 +43,7 @@ func (c *Console) Register(mux *http.ServeMux) {
 		"POST /console/api/logout":  route(c.logOut),
 		"GET /console/api/overview": route(c.overview),
 		"GET /console/api/stats":    route(c.stats),
+		"GET /console/api/timeline": route(c.timeline),
 		"GET /console/api/activity": route(c.activity),
 		"POST /console/api/key":     route(c.key),
 	} {
@@ -121,6 +122,13 @@ func (c *Console) overview(r *http.Request) (any, *refusal) {
 		return nil, v.refused
 	}
 	return c.node.API.Overview(r.Context()), nil
+}
+
+func (c *Console) timeline(r *http.Request) (any, *refusal) {
+	if v := c.visitorOf(r, time.Now()); v.locked() {
+		return nil, v.refused
+	}
+	return c.node.API.Timeline(r.Context()), nil
 }
 
 func (c *Console) stats(r *http.Request) (any, *refusal) {

@@ -6,6 +6,7 @@
 //	POST /console/api/logout
 //	GET  /console/api/overview  the ring, its nodes and its partitions
 //	GET  /console/api/stats     counters of all nodes
+//	GET  /console/api/timeline  the last hour of all nodes
 //	GET  /console/api/activity  slow commands, hot keys and clients
 //	POST /console/api/key       where a key is, and the start of its value. A POST keeps the key out of the logs of proxies
 //

@@ -148,7 +148,7 @@ func (b browser) want(when string, figures, keys int) {
 		route  string
 		body   any
 		status int
-	}{{"overview", nil, figures}, {"stats", nil, figures}, {"activity", nil, keys}, {"key", map[string]string{"key": "k"}, keys}} {
+	}{{"overview", nil, figures}, {"stats", nil, figures}, {"timeline", nil, figures}, {"activity", nil, keys}, {"key", map[string]string{"key": "k"}, keys}} {
 		if status, text := b.ask(tc.route, tc.body); status != tc.status {
 			b.t.Errorf("%s: %s = %d %.100s; want %d", when, tc.route, status, text, tc.status)
 		}

@@ -80,6 +80,9 @@ func testRing(t *testing.T, b browser) {
 	b.see("#found td", `["kettle","tea"]`)
 	b.want("3", "count", "#ring .pin")
 	b.do("scene", "healthy")
+	if !testing.Short() { // the nodes record two points in a minute
+		b.want("3", "evaluate", `import("/console/api.js").then(({ ask }) => ask("timeline")).then((t) => t.nodes.filter((n) => n.points).length)`)
+	}
 
 	must(t, c, "CONFIG", "SET", "transfer.rate", "64kb")
 	for i := range 200 { // enough data for a move that lasts
@@ -140,6 +143,7 @@ func testStandalone(t *testing.T, b browser) {
 
 	b.do("open", consoleOf(n))
 	b.see("#verdict", "standalone")
+	b.see("#totals div:has-text('Last backup')", "None")
 	b.see("#clients", markup)
 	b.see("#slow", markup+`\x00\xff`)
 	b.find("hash")
@@ -166,6 +170,9 @@ func testStandalone(t *testing.T, b browser) {
 	for _, size := range sizes {
 		b.do("openLarge", consoleOf(n), size.nodes, size.partitions)
 		b.see("#nodes-note", "Mixed versions")
+		b.see("#totals div:has-text('Failed')", "last success 3 h ago")
+		b.see("#chart-requests .legend b", ",") // a rate, which is at first that of the last point
+		b.want("true", "evaluate", `document.querySelector("#chart-requests .plot .ink").getAttribute("d").split("L").length >= 120`)
 		b.see("#nodes tbody tr:first-child", "Down")
 		b.see("#tier tbody tr:first-child:has-text('Unreachable'):has-text('1 TB')", "75%")
 		if !testing.Short() { // a rate needs a second sample

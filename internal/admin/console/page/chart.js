@@ -6,7 +6,7 @@ import { swatch } from "./parts.js";
 const height = 150;
 const margin = { left: 50, right: 4, top: 8, bottom: 20 };
 const leastSpanMs = 60_000;
-const tickSeconds = [15, 30, 60, 120, 300, 600];
+const tickSeconds = [15, 30, 60, 120, 300, 600, 900, 1200, 1800];
 
 export class Chart {
   #element;

@@ -1,6 +1,6 @@
 // The four charts, and the totals above the ring.
 import { Chart } from "./chart.js";
-import { byId, show } from "./dom.js";
+import { byId, html, show } from "./dom.js";
 import * as format from "./format.js";
 import { percentile } from "./history.js";
 import { colours } from "./model.js";
@@ -16,7 +16,8 @@ const over = (values, combine) => (values.length > 0 ? combine(values) : null);
 const sum = (values) => values.reduce((a, b) => a + b, 0);
 
 export function showCharts(model, history, selected) {
-  const { samples, latest } = history;
+  const { latest } = history;
+  const samples = history.past.followedBy(history.samples);
   const times = samples.map((s) => s.ms);
   const chosen = model.byId.get(selected);
   const byNode = (field) => seriesByNode(model.members, samples, field, chosen);
@@ -57,5 +58,18 @@ export function showTotals({ members }, { latest }) {
     fact("Errors/s", warnIf(total("errors") > Math.max(1, total("requests") / 100), format.rate(total("errors")))),
     fact("Latency, p99", format.micros(percentile([...latest.nodes.values()], 0.99))),
     fact("Clients", format.count(total("clients"))),
-    fact("Disk used", format.bytes(total("disk"))));
+    fact("Disk used", format.bytes(total("disk"))),
+    fact("Last backup", lastBackup([...latest.nodes.values()].map((n) => n.backup).filter(Boolean))));
+}
+
+// As in the alert RondoBackupTooOld.
+const oldBackupSeconds = 26 * 3600;
+
+function lastBackup(backups) {
+  if (backups.length === 0) return "–";
+  const age = Math.min(...backups.map((b) => b.age));
+  const when = age < Infinity && `${format.seconds(age)} ago`;
+  if (backups.some((b) => b.failed)) return [state("warn", "Failed"), when && html("small", { class: "muted" }, `last success ${when}`)];
+  if (!when) return "None";
+  return age > oldBackupSeconds ? state("warn", when) : when;
 }

@@ -1,12 +1,14 @@
 // Keeps the samples of the last minutes, and turns the nodes' counters into rates.
+import { Past } from "./past.js";
 
 const keepMs = 10 * 60_000;
-// After a longer pause, such as a hidden tab, the charts get a gap and not a mean.
+// After a longer pause, such as a hidden tab, the samples begin anew, and the nodes' own records fill the pause.
 const longestPauseMs = 10_000;
 
 export class History {
   // Oldest first: { ms, nodes: Map from id to figures }. A node that did not answer is not in the map.
   samples = [];
+  past = new Past();
   #counters = new Map(); // by id: the node's last answer
 
   get latest() {
@@ -15,7 +17,7 @@ export class History {
 
   add(stats, ms) {
     if (ms - this.latest.ms > longestPauseMs) {
-      this.samples.push({ ms: this.latest.ms + 1, nodes: new Map() });
+      this.samples = [];
       this.#counters.clear();
     }
     const answers = (stats.nodes ?? []).filter((n) => !n.starting);
@@ -32,6 +34,7 @@ export class History {
 const levels = (n) => ({
   memory: n.memory_bytes, memoryLimit: n.memory_limit_bytes, disk: n.disk_bytes, diskFree: n.disk_free_bytes,
   keys: n.keys, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes, tier: n.tier,
+  backup: n.backup && { failed: n.backup.failed, age: n.backup.success_ms ? Math.max(0, n.time_ms - n.backup.success_ms) / 1000 : Infinity },
 });
 
 const tierRequests = ({ tier }) => (tier ? tier.gets + tier.puts + tier.lists + tier.deletes : 0);

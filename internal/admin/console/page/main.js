@@ -13,6 +13,7 @@ import { showTier } from "./tier.js";
 import { showPaused, showSilence, showStarting, showVerdict } from "./verdict.js";
 
 const everyMs = 2000;
+const pastEveryMs = 60_000;
 
 const history = new History();
 const lookup = new Lookup(draw);
@@ -21,6 +22,7 @@ let model = null; // null until the node has served an overview
 let heardMs = 0;
 let selected = null; // the id of the highlighted node
 let polling = false;
+let pastMs = 0; // when the last hour was fetched
 
 function draw() {
   if (!model) return;
@@ -71,6 +73,15 @@ async function refreshStats() {
   const stats = await ask("stats").catch(() => null); // refresh reports a node that does not answer
   if (!stats) return;
   history.add(stats, Date.now());
+  drawFigures();
+  if (history.samples.length === 1 || Date.now() - pastMs > pastEveryMs) await refreshPast();
+}
+
+async function refreshPast() {
+  const timeline = await ask("timeline").catch(() => null);
+  if (!timeline) return;
+  pastMs = Date.now();
+  history.past.add(timeline, pastMs);
   drawFigures();
 }
 

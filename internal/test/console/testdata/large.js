@@ -2,8 +2,8 @@
 // the last node is joining. The first three nodes have a tier, which node 3 cannot reach.
 
 export async function pretend(page, size, partitions) {
-  const answers = { overview: overview(size, partitions), stats: stats(size) };
-  await page.route(/\/console\/api\/(overview|stats)$/, (route) => route.fulfill({ json: answers[route.request().url().split("/").pop()]() }));
+  const answers = { overview: overview(size, partitions), stats: stats(size), timeline: () => timeline(size) };
+  await page.route(/\/console\/api\/(overview|stats|timeline)$/, (route) => route.fulfill({ json: answers[route.request().url().split("/").pop()]() }));
 }
 
 const idOf = (i) => i.toString(16).padStart(16, "0");
@@ -35,6 +35,15 @@ function overview(size, partitions) {
   });
 }
 
+// The clocks of these nodes are decades behind the browser's.
+function timeline(size) {
+  const points = (i) => Array.from({ length: 120 }, (_, step) => ({
+    time_ms: 9e7 - 30_000 * (119 - step), requests: 3300 + 10 * step + 35 * i, latency: [80, 19, 2], memory_bytes: 3e9 + 2e7 * i, disk_bytes: 9e10 + 1e9 * i,
+  }));
+  const nodes = Array.from({ length: size }, (_, i) => ({ id: idOf(i), points: isUp(i) ? points(i) : null }));
+  return { now_ms: 9e7 + 5000, step_ms: 30_000, limits_ns: [1e5, 1e6, 1e7], nodes };
+}
+
 function stats(size) {
   let round = 0;
   return () => {
@@ -43,6 +52,7 @@ function stats(size) {
       id: idOf(i), incarnation: 1, uptime_seconds: 9e4 + 2 * round, commands: round * (9000 + 70 * i), errors: 0, cpu_seconds: round / 2,
       latency: { limits_ns: [1e5, 1e6, 1e7], counts: [80 * round, 19 * round, 2 * round] }, keys: 2e7, clients: 40,
       memory_bytes: 3e9 + 2e7 * i, memory_limit_bytes: 2 ** 33, disk_bytes: 9e10 + 1e9 * i, disk_free_bytes: 4e11,
+      time_ms: 9e7, backup: { success_ms: 9e7 - 3 * 3600_000, failed: i === 1 },
       tier: i < 3 ? {
         state: i === 2 ? "unreachable" : "tiering", local_bytes: 8e10, local_limit_bytes: 9e10, remote_bytes: 2 ** 40, cache_hits: 3, cache_misses: 1,
         gets: 300 * round, puts: 8 * round, lists: 1, deletes: 0, failures: i,
