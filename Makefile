@@ -64,7 +64,7 @@ ci: ## what CI runs: test, short system tests, linters (root)
 
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
 CHECKS ?= ci sim mutants race upgrade crash full-disks large-nodes hostile acl certs differential clients console workers sentinel redis-benchmark \
-  collections streams siblings queue tracking moves recipes datacenters backups tiers exports migrate monitoring churn bigdata growth ring \
+  collections streams siblings queue tracking moves recipes datacenters backups tiers embedding exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.
 CHECK_VARIABLES = $(foreach v,$(filter-out CHECKS AGAIN,$(sort $(.VARIABLES))),$(if $(findstring command,$(origin $v)),$v))
@@ -321,6 +321,11 @@ backups: ## back up under load, with kills and damage
 tiers: ## cold data in S3, with kills, outages and restores
 	@.ci/tools seaweedfs
 	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -timeout 180m -p 1 -v ./internal/tier/location $(BLACKBOX)/tiers $(ARGS)
+
+.PHONY: embedding
+embedding: ## 100 starts inside a Go program; an outside module; the Unix socket
+	STARTS=100 $(GO) test -count=1 -timeout 30m -v ./embedded/...
+	$(GO) test -tags blackbox -count=1 -timeout 30m -v -run 'OutsideModule|UnixSocket' $(BLACKBOX)/embedding $(BLACKBOX)/cli
 
 .PHONY: exports
 exports: ## export RDB files, and load them into Redis and Valkey

@@ -23,12 +23,12 @@ func TestWatchWaits(t *testing.T) {
 
 // A standalone node has nothing to repair: the watch ends, and the status reports no outage.
 func TestRepairOfStandaloneNode(t *testing.T) {
-	c := startChild(t, t.TempDir())
-	code, out, errs := command(t, nil, "admin", "repair", "--watch", "--addr", c.admin)
+	admin := startEmbedded(t, nil).AdminAddr()
+	code, out, errs := command(t, nil, "admin", "repair", "--watch", "--addr", admin)
 	if code != 0 || !strings.Contains(out, "nothing to repair") {
 		t.Errorf("repair: %d: %s%s", code, out, errs)
 	}
-	code, out, errs = command(t, nil, "admin", "ring", "status", "--addr", c.admin)
+	code, out, errs = command(t, nil, "admin", "ring", "status", "--addr", admin)
 	if code != 0 || strings.Contains(out, "not compared") {
 		t.Errorf("status: %d: %s%s", code, out, errs)
 	}

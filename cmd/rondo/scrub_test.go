@@ -11,12 +11,12 @@ import (
 
 // TestScrubAlone: a node that is alone scrubs its files when it is asked to, and says how it went.
 func TestScrubAlone(t *testing.T) {
-	c := startChild(t, t.TempDir(), "--scrub.interval", "off")
-	code, out, errs := command(t, nil, "admin", "scrub", "--watch", "--addr", c.admin)
+	admin := startEmbedded(t, map[string]string{"scrub.interval": "off"}).AdminAddr()
+	code, out, errs := command(t, nil, "admin", "scrub", "--watch", "--addr", admin)
 	if code != 0 || !strings.HasSuffix(out, "nothing is damaged\n") {
 		t.Fatalf("%d: %s%s", code, out, errs)
 	}
-	body, err := adminapi.Client{Addr: c.admin}.Get(t.Context(), "/admin/scrub")
+	body, err := adminapi.Client{Addr: admin}.Get(t.Context(), "/admin/scrub")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -136,11 +136,17 @@ func Rondo() Rules {
 			"server/lua/cmsgpack":  {"server/lua"},
 			"server/lua/structlib": {"server/lua"},
 
+			"cmd/rondo/internal/malloc": {},
+			"embedded":                  {"internal/inprocess", "embedded/rondotest", "engine", "internal/test/harness", "internal/usage"},
+			"embedded/rondotest":        {"internal/inprocess", "internal/node", "internal/test/harness"},
+			"internal/admin/profile":    {},
+			"internal/inprocess":        {"conf", "internal/loglimit", "internal/node"},
+
 			"resp/rdb":               {"cluster/codec"},
 			"resp/aof":               {"resp"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
-				"cmd/rondo/internal/help",
+				"cmd/rondo/internal/...", "embedded/rondotest", "internal/admin/profile",
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/encryption", "internal/backup/repository",
 				"internal/tier/...", "internal/objectstore", "internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/loglimit", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
 			},
@@ -202,7 +208,7 @@ func Rondo() Rules {
 			"github.com/spf13/pflag":              {"conf", "cmd/rondo/..."},
 			"go.yaml.in/yaml":                     {"conf", "internal/test/..."},
 			"github.com/spf13/cobra":              {"cmd/rondo/..."},
-			"github.com/redis/go-redis":           {"bench", "bench/internal/workload", "bench/load", "internal/migrate/...", "internal/test/..."},
+			"github.com/redis/go-redis":           {"embedded/...", "bench", "bench/internal/workload", "bench/load", "internal/migrate/...", "internal/test/..."},
 			"github.com/redis/rueidis":            {"internal/test/..."},
 			"github.com/anishathalye/porcupine":   {"internal/test/linear"},
 			"github.com/gomodule/redigo":          {"internal/test/..."},
@@ -217,7 +223,7 @@ func Rondo() Rules {
 			"github.com/pierrec/lz4":              {"internal/migrate/dumpfile"},
 			"github.com/gofrs/flock":              {"internal/migrate"},
 			"github.com/minio/minio-go":           {"internal/test/harness", "internal/backup/repository", "internal/objectstore"},
-			"golang.org/x/sync":                   {"internal/tier/...", "internal/backup/repository", "internal/test/backups", "internal/migrate/...", "internal/sentinel"},
+			"golang.org/x/sync":                   {"embedded/rondotest", "internal/tier/...", "internal/backup/repository", "internal/test/backups", "internal/migrate/...", "internal/sentinel"},
 			"golang.org/x/term":                   {"cmd/rondo/..."},
 			"filippo.io/age":                      {"internal/test/backups", "internal/backup/encryption"},
 			"golang.org/x/time":                   {"internal/backup"},
@@ -260,7 +266,7 @@ func Rondo() Rules {
 		MaxLines:   450,
 		MaxMethods: 60,
 		// This may only fall.
-		HeaderCallCeiling: 197,
+		HeaderCallCeiling: 196,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
 			"cluster.Node":                         66,
@@ -270,7 +276,7 @@ func Rondo() Rules {
 			"cluster/sim.node":                     107,
 			"cluster/sim.world":                    216,
 			"internal/test/differential.generator": 104,
-			"engine.Store":                         112,
+			"engine.Store":                         111,
 			"engine/object.KeyState":               113,
 			"server.session":                       70,
 			"server/lua.State":                     102,

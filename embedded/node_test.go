@@ -1,0 +1,56 @@
+package embedded_test
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/embedded"
+	"github.com/rondokv/rondo/internal/test/harness"
+)
+
+type settings = map[string]string
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func closeNode(t *testing.T, n *embedded.Node) {
+	t.Helper()
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMistakesAreNamed(t *testing.T) {
+	for want, given := range map[string]settings{
+		`did you mean "durability"`: {"durabilty": "always"},
+		`replicas = "many"`:         {"replicas": "many"},
+		"two names":                 {"durability": "always", "appendfsync": "no"},
+		"whole process":             {"memory.limit": "1gb"},
+		"Config.Logger":             {"logfile": "rondo.log"},
+	} {
+		if _, err := embedded.Start(t.Context(), embedded.Config{Dir: t.TempDir(), Settings: given}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: %v", given, err)
+		}
+	}
+	if _, err := embedded.Start(t.Context(), embedded.Config{}); err == nil || !strings.Contains(err.Error(), "Config.Dir") {
+		t.Errorf("without a directory: %v", err)
+	}
+}
+
+func TestLogFollowsTheSetting(t *testing.T) {
+	var log bytes.Buffer
+	n := must(embedded.Start(t.Context(), embedded.Config{
+		Dir: t.TempDir(), Settings: settings{"log.level": "warn", "forward": "off", "admin": "off"}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+	}))
+	harness.Dial(t, n.Addr()).Do("CONFIG", "SET", "log.level", "info")
+	closeNode(t, n)
+	if text := log.String(); strings.Contains(text, "msg=ready") || !strings.Contains(text, "msg=stopped") || n.AdminAddr() != "" {
+		t.Errorf("admin port %q, log:\n%s", n.AdminAddr(), text)
+	}
+}
