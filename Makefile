@@ -314,7 +314,7 @@ upgrade: ## upgrade a cluster under load; open old data
 .PHONY: backups
 backups: ## back up under load, with kills and damage
 	@.ci/tools seaweedfs
-	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -p 1 -timeout 20m -v ./internal/backup/repository $(BLACKBOX)/backups $(ARGS)
+	PATH="$$PATH:$(abspath $(BIN))/seaweedfs/bin" $(GO) test -tags blackbox -count=1 -p 1 -timeout 60m -v ./internal/backup/repository $(BLACKBOX)/backups $(ARGS)
 
 # Tiered storage against SeaweedFS. The largest test needs 35 GB of disk (ARGS="-run Kills").
 .PHONY: tiers
