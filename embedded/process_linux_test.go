@@ -104,8 +104,10 @@ func TestNothingLeaks(t *testing.T) {
 	silent := must(net.ListenPacket("udp", "127.0.0.1:0")) // also makes the runtime open the files of its poller
 	defer silent.Close()
 	config := embedded.Config{Dir: t.TempDir()}
-	before := usedResources()
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection would close leaked files
+	// Without a heap goal, the next collection gives the runtime's own tables huge pages. They would look like a node's memory.
+	runtime.GC()
+	before := usedResources()
 	var early int64
 	for round := 1; round <= rounds && !t.Failed(); round++ {
 		t.Run("standalone", func(t *testing.T) {
