@@ -31,7 +31,7 @@ variables, or the standard AWS variables and credentials file.`,
 		Args: knownCommand,
 		RunE: helpAndFail,
 	}
-	cmd.AddCommand(newBackupList(p), newBackupVerify(p), newBackupPrune(p), newBackupKeygen(p))
+	cmd.AddCommand(newBackupList(p), newBackupVerify(p), newBackupPrune(p), newBackupKeygen(p), newRestoreKeys(p))
 	return cmd
 }
 
@@ -43,9 +43,14 @@ type repositoryFlags struct {
 
 func (o *repositoryFlags) bind(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the result as JSON")
-	conf.BindSome(cmd.Flags(), func(s conf.Setting) bool { return s.Private && strings.HasPrefix(s.Name, "backup.") })
+	conf.BindSome(cmd.Flags(), isRepositorySetting)
 	cmd.Flags().SortFlags = false
 	return cmd
+}
+
+// isRepositorySetting reports whether a command needs a setting to read a repository.
+func isRepositorySetting(s conf.Setting) bool {
+	return s.Private && strings.HasPrefix(s.Name, "backup.")
 }
 
 // open opens the repository in the first argument, or else that in backup.to.

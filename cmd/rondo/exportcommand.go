@@ -5,10 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/rondokv/rondo/internal/backup/extract"
+	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/export"
 	"github.com/rondokv/rondo/resp/rdb"
 )
@@ -18,61 +24,147 @@ type exportFlags struct {
 	from    string
 	login   endpointFlags
 	target  string
-	force   bool
+	file    export.File
+	backup  backupReader
 	options export.Options
 }
 
 func newExport(p process) *cobra.Command {
-	var f exportFlags
+	f := exportFlags{backup: backupReader{p: p}}
 	cmd := &cobra.Command{
 		Use:   "export FILE",
 		Short: "Write all data to an RDB file that Redis or Valkey can load",
-		Long: `Write all databases and function libraries of a node or a whole cluster to an RDB file. FILE may be - for standard output.
+		Long: `Write all databases and function libraries of a node, a cluster or a backup to an RDB file. FILE may be - for standard output.
 
 Clients may go on writing, but the file is then not a snapshot of one moment.
 
+With --backup, no node needs to run, and --prefix and --db can select keys.
+
 The file loads in Redis 7.0, Redis 8 and Valkey 9, unless hash fields have TTLs or a stream has a value of exactly 16,378 bytes.
 The last line of the output names the servers that can load the file. Use --for to choose the server.`,
-		Example: "  rondo export dump.rdb\n  rondo export --from rediss://db.example.com:6379 --for valkey9 - | zstd > dump.rdb.zst",
+		Example: `  rondo export dump.rdb
+  rondo export --from rediss://db1:6379 --for valkey9 - | zstd > dump.rdb.zst
+  rondo export --backup latest --from s3://backups/rondo dump.rdb`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
-				return errors.New("name one file to write, or - for standard output; give the server with --from")
+				return errors.New("name one file to write, or - for standard output; give the server with --from, and repeat --backup for each directory")
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd.Context(), p, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, p, args[0]) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.from, "from", "redis://127.0.0.1:6379", "URL of any node, on either client port")
+	flags.StringVar(&f.from, "from", "redis://127.0.0.1:6379", "URL of any node, on either client port; with --backup, the repository, unless backup.to names it")
 	flags.StringVar(&f.target, "for", "any", "server that will load the file: any, redis7, redis8 or valkey9")
 	flags.BoolVar(&f.options.Format.DropFieldExpiry, "drop-field-ttls", false, "write hash fields without their TTLs, which Redis 7.0 cannot store")
 	flags.StringVar(&f.options.Level, "level", "", "consistency level of the reads (default: the user's or the server's)")
-	flags.BoolVar(&f.force, "force", false, "replace FILE if it exists")
+	flags.BoolVar(&f.file.Replace, "force", false, "replace FILE if it exists, and keep its owner and mode")
+	flags.Func("mode", "permissions of FILE as an `octal` number, such as 644 (default: 600 for a new file)", f.parseMode)
 	f.login.bind(cmd, "", "node")
-	return cmd
+	flags.StringArrayVar(&f.backup.names, "backup", nil, "read the backup with this `name`, such as latest; for a local backup, repeat the flag with the path of each node's directory")
+	f.backup.bind(cmd)
+	return endWithTerminal(cmd)
 }
 
-func (f *exportFlags) run(ctx context.Context, p process, path string) error {
+func (f *exportFlags) parseMode(text string) error {
+	mode, err := strconv.ParseUint(text, 8, 9)
+	if err != nil || mode == 0 {
+		return errors.New("expected an octal mode such as 644")
+	}
+	f.file.Mode = fs.FileMode(mode)
+	return nil
+}
+
+// check refuses flags that would have no effect.
+func (f *exportFlags) check(flags *pflag.FlagSet) (err error) {
+	ofBackup := len(f.backup.names) > 0
+	if !ofBackup && (repository.IsS3(f.from) || repository.Exists(f.from)) {
+		return fmt.Errorf("%s is a repository: add --backup latest, or the name of another backup", f.from)
+	}
+	if ofBackup && flags.Changed("from") && endpoint.IsURL(f.from) && !repository.IsS3(f.from) {
+		return errors.New("with --backup, --from names a repository: a directory, or s3://bucket/prefix")
+	}
+	flags.Visit(func(flag *pflag.Flag) {
+		switch flag.Name {
+		case "from", "for", "drop-field-ttls", "force", "mode", "help":
+		case "level", "password", "cacert", "cert", "key", "insecure":
+			if ofBackup {
+				err = fmt.Errorf("--%s is for a running node, and does not work with --backup", flag.Name)
+			}
+		default:
+			if !ofBackup {
+				err = fmt.Errorf("--%s needs --backup", flag.Name)
+			}
+		}
+	})
+	return err
+}
+
+func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 	var known bool
 	if f.options.Format.Target, known = rdb.ParseTarget(f.target); !known {
 		return fmt.Errorf("--for must be any, redis7, redis8 or valkey9, not %q", f.target)
 	}
-	from, err := f.login.parse(p, f.from)
+	err := f.check(cmd.Flags())
 	if err != nil {
 		return err
 	}
 	began, progress := time.Now(), newProgressLine(p.err)
 	f.options.Progress = func(bytes int64) { progress.show("exporting", megabytes(uint64(bytes))) }
+	f.file.Path, f.file.Warn = path, func(text string) { progress.say("Warning: " + text + ".") }
 	var s export.Summary
-	if path == "-" {
-		s, err = export.Run(ctx, from, p.out, f.options)
-	} else {
-		s, err = export.ToFile(ctx, from, export.File{Path: path, Replace: f.force}, f.options)
+	write := func(out io.Writer) (err error) {
+		if len(f.backup.names) > 0 {
+			s, err = f.fromBackup(cmd, out, progress)
+		} else {
+			s, err = f.fromNode(cmd.Context(), p, out)
+		}
+		return err
 	}
-	if progress.end(); err != nil {
+	if path == "-" {
+		err = write(p.out)
+	} else {
+		err = f.file.Write(write)
+	}
+	progress.end()
+	if err != nil {
 		return err
 	}
 	return f.report(p.err, s, time.Since(began))
+}
+
+func (f *exportFlags) fromNode(ctx context.Context, p process, out io.Writer) (export.Summary, error) {
+	from, err := f.login.parse(p, f.from)
+	if err != nil {
+		return export.Summary{}, err
+	}
+	return export.Run(ctx, from, out, f.options)
+}
+
+func (f *exportFlags) fromBackup(cmd *cobra.Command, out io.Writer, progress *progressLine) (s export.Summary, err error) {
+	if cmd.Flags().Changed("from") {
+		f.backup.location = f.from
+	}
+	counted := &countingWriter{out: out, progress: f.options.Progress}
+	err = f.backup.read(cmd, progress, func(b *extract.Backup) (err error) {
+		s.Written, err = b.WriteRDB(cmd.Context(), counted, f.options.Format)
+		return err
+	})
+	s.Bytes = counted.bytes
+	return s, err
+}
+
+type countingWriter struct {
+	out      io.Writer
+	bytes    int64
+	progress func(bytes int64)
+}
+
+func (w *countingWriter) Write(b []byte) (int, error) {
+	n, err := w.out.Write(b)
+	w.bytes += int64(n)
+	w.progress(w.bytes)
+	return n, err
 }
 
 func (f *exportFlags) report(w io.Writer, s export.Summary, took time.Duration) error {

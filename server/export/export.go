@@ -74,8 +74,18 @@ type export struct {
 }
 
 // Run sends the file that a client has asked for. REQUIRES: r.Check has passed.
-func Run(r Request, o Options) (Result, error) {
-	x := &export{source: o.Source, out: newTransfer(o.Client, r.format), batch: 1}
+func Run(r Request, o Options) (Result, error) { return run(r, o, newTransfer(o.Client, r.format)) }
+
+// WriteFile is Run without the marks of a transfer: o.Client gets only the file.
+func WriteFile(format rdb.Format, o Options) (rdb.Written, error) {
+	out := newTransfer(o.Client, format)
+	out.begun, out.mark = true, ""
+	result, err := run(Request{}, o, out)
+	return result.Written, withAdvice(err)
+}
+
+func run(r Request, o Options, out *transfer) (Result, error) {
+	x := &export{source: o.Source, out: out, batch: 1}
 	x.spool.dir, x.spool.tick = o.SpoolDir, x.tick
 	defer x.spool.close()
 	err := errors.Join(x.out.file.Note("rondo-ver", o.Version), x.out.file.Note("ctime", strconv.FormatInt(time.Now().Unix(), 10)))
@@ -175,9 +185,11 @@ func (x *export) keys(db uint8, keys []keyspace.Listed) error {
 // Reply returns the error reply for an export that has failed before the file began.
 func Reply(err error) resp.Value { return resp.Error("ERR the export failed: " + explain(err)).Value() }
 
-func explain(err error) string {
+func explain(err error) string { return withAdvice(err).Error() }
+
+func withAdvice(err error) error {
 	if errors.Is(err, rdb.ErrFieldExpiry) {
-		return err.Error() + "; use rondo export with --for redis8, --for valkey9 or --drop-field-ttls"
+		return fmt.Errorf("%w; use rondo export with --for redis8, --for valkey9 or --drop-field-ttls", err)
 	}
-	return err.Error()
+	return err
 }

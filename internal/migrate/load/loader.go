@@ -28,6 +28,8 @@ type Options struct {
 	Selection selection.Selection
 	// Ledger, if set, protects the target's other keys and libraries. Writing one of them is ErrTaken, and deleting one does nothing.
 	Ledger *ledger.Ledger
+	// KeepExisting writes only the keys that the target lacks. It excludes Ledger.
+	KeepExisting bool
 	// Expiry, if set, maps every expiry of a key or a field, in ms since the Unix epoch.
 	Expiry func(ms int64) int64
 	// Notice, if set, gets a sentence for the user about data that was left out.
@@ -41,6 +43,7 @@ type Counts struct {
 	Keys      int64 // written
 	Expired   int64 // keys that were deleted because they had expired
 	Deleted   int64 // keys that were deleted for a nil payload
+	Kept      int64 // keys that were skipped because of KeepExisting
 	Libraries int64
 	Scripts   int64
 	Notices   int64
@@ -58,13 +61,14 @@ type Loader struct {
 	workers sync.WaitGroup
 	jobs    sync.WaitGroup // queued or running
 	large   *largeKey      // whose next part is expected
+	staged  *stagedKey     // writes large, with KeepExisting
 	skip    bool           // the next parts are those of a key that has expired
 	closed  bool
 
 	stringLen int // of the parts of the large string so far
 	bulkLimit int // the target's proto-max-bulk-len when it was last read
 
-	keys, expired, deleted, libraries, scripts, notices atomic.Int64
+	keys, expired, deleted, kept, libraries, scripts, notices atomic.Int64
 }
 
 // lane runs jobs one after the other.
@@ -175,7 +179,7 @@ func (l *Loader) Close() error {
 // Counts returns the present counts.
 func (l *Loader) Counts() Counts {
 	return Counts{
-		Keys: l.keys.Load(), Expired: l.expired.Load(), Deleted: l.deleted.Load(),
+		Keys: l.keys.Load(), Expired: l.expired.Load(), Deleted: l.deleted.Load(), Kept: l.kept.Load(),
 		Libraries: l.libraries.Load(), Scripts: l.scripts.Load(), Notices: l.notices.Load(),
 	}
 }
@@ -293,8 +297,11 @@ func (l *Loader) addPart(r rdb.Record) {
 	if r.First {
 		l.submit(in)
 		l.large, l.stringLen = newLargeKey(l, r), 0
+		if l.options.KeepExisting {
+			l.staged = stage(l.large)
+		}
 	}
-	k := l.large
+	k, staged := l.large, l.staged
 	if l.stringLen += len(r.Value.String); !l.fits(k.name, max(len(r.Key), l.stringLen, longestElement(r.Value))) {
 		return
 	}
@@ -305,7 +312,9 @@ func (l *Loader) addPart(r rdb.Record) {
 		}
 	}
 	l.enqueue(in, func() {
-		if err := l.addClaimed(k, r); err != nil {
+		if staged != nil {
+			staged.load(l, r)
+		} else if err := l.addClaimed(k, r); err != nil {
 			l.fail(k.explain(err))
 			k.abandon()
 		} else if r.Last {

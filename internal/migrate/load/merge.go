@@ -19,6 +19,9 @@ var ErrTaken = errors.New("the name is already in use on the target")
 
 // sendClaimed sends a batch, and with a Ledger changes only the keys that it can claim.
 func (l *Loader) sendClaimed(b batch) error {
+	if l.options.KeepExisting {
+		return b.createMissing(l)
+	}
 	if l.options.Ledger == nil {
 		return b.send(l.ctx, l.target.Client(b.db))
 	}

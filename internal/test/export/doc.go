@@ -8,4 +8,6 @@
 //	REDIS_8, VALKEY   the paths of those servers, each beside its client. A server whose variable is not set is skipped
 //	EXPORT_ELEMENTS   the elements of each large key; 1,000,000
 //	EXPORT_KEYS       the keys for which the CPU time is measured; 1,000,000
+//	EXTRACT_KEYS      the strings in the backup of a cluster; 100,000
+//	EXTRACT_ELEMENTS  the elements of each large key in that backup; 50,000
 package export

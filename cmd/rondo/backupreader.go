@@ -1,0 +1,104 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/backup/extract"
+	"github.com/rondokv/rondo/internal/backup/merge"
+	"github.com/rondokv/rondo/internal/backup/repository"
+)
+
+// backupReader holds the flags of a command that reads the keys of a backup.
+type backupReader struct {
+	p        process
+	names    []string // one name in a repository, or the directories of a local backup
+	location string
+	options  extract.Options
+}
+
+func (r *backupReader) bind(cmd *cobra.Command) {
+	bindSelection(cmd, &r.options.Keys)
+	cmd.Flags().StringVar(&r.options.TempDir, "temp-dir", "", "directory with space for one unencrypted copy of the backup's data (default: TMPDIR, or /tmp)")
+	conf.BindSome(cmd.Flags(), isRepositorySetting)
+	cmd.Flags().SortFlags = false
+}
+
+// read calls use with the open backup, and then deletes its temporary files.
+func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func(*extract.Backup) error) (err error) {
+	o := r.options
+	if o.Members, err = r.members(cmd); err != nil {
+		return err
+	}
+	m := o.Members[0].Manifest
+	progress.say(fmt.Sprintf("Reading the backup %s, made at %s.", m.Name, m.Began.UTC().Format(time.RFC3339)))
+	o.Version = version()
+	o.Warn = func(text string) { progress.say("Warning: " + text + ".") }
+	o.Progress = func(done, all int64) { progress.show("unpacking", percent(done, all)) }
+	b, err := extract.Open(cmd.Context(), o)
+	if err != nil {
+		return orInterrupted(cmd, err)
+	}
+	err = use(b)
+	return errors.Join(orInterrupted(cmd, err), b.Close())
+}
+
+func orInterrupted(cmd *cobra.Command, err error) error {
+	if err != nil && cmd.Context().Err() != nil {
+		return errors.New("interrupted")
+	}
+	return err
+}
+
+func (r *backupReader) members(cmd *cobra.Command) ([]merge.Member, error) {
+	name := r.names[0]
+	switch local := len(r.names) > 1 || strings.ContainsRune(name, os.PathSeparator); {
+	case slices.Contains(r.names, ""):
+		return nil, errors.New("the name of the backup is empty: give a name, such as latest")
+	case local && (repository.IsS3(name) || repository.Exists(name)):
+		return nil, fmt.Errorf("%s is a repository: give it with --from, and name a backup, such as latest", name)
+	case local && r.location != "":
+		return nil, errors.New("with --from, name one backup of that repository. The directories of a local backup need no --from")
+	case local:
+		return localMembers(r.names)
+	}
+	l, err := conf.Load(cmd.Flags(), "", r.p.env)
+	if err != nil {
+		return nil, err
+	}
+	location := cmp.Or(r.location, l.BackupTo)
+	if location == "" {
+		return nil, fmt.Errorf("name the repository with --from, or give a --config that sets backup.to. For a local backup, write its directory as ./%s", name)
+	}
+	repo, err := repository.Open(cmd.Context(), location, repository.OptionsOf(l.Config, r.p.env))
+	if err != nil {
+		return nil, err
+	}
+	b, err := repo.Find(cmd.Context(), name)
+	if err != nil {
+		return nil, err
+	}
+	return merge.Remote(cmd.Context(), repo, b)
+}
+
+func localMembers(dirs []string) (members []merge.Member, err error) {
+	for _, dir := range dirs {
+		m, err := merge.Local(dir)
+		if err != nil {
+			return nil, err
+		}
+		members = append(members, m)
+		if m.Manifest.Name != members[0].Manifest.Name {
+			return nil, fmt.Errorf("%s and %s are of different backups: give one directory for each node, all of the same backup", dirs[0], dir)
+		}
+	}
+	return members, nil
+}

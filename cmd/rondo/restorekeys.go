@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/internal/backup/extract"
+	"github.com/rondokv/rondo/internal/migrate"
+	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/migrate/load"
+	"github.com/rondokv/rondo/resp/rdb"
+)
+
+// keyRestore holds the flags of rondo backup restore-keys.
+type keyRestore struct {
+	backupReader
+	to                     string
+	login                  endpointFlags
+	replace, allowEviction bool
+}
+
+func newRestoreKeys(p process) *cobra.Command {
+	r := &keyRestore{backupReader: backupReader{p: p}}
+	cmd := &cobra.Command{
+		Use:   "restore-keys BACKUP...",
+		Short: "Restore a key prefix or a database into a running cluster",
+		Long: `Copy the selected keys of a backup into a running cluster. Keys that exist are kept, unless you add --replace.
+All other keys, and the users, settings and function libraries, stay as they are.
+
+BACKUP is a name in a repository, such as latest. For a local backup, give the path of each node's directory.`,
+		Example: `  rondo backup restore-keys latest --from s3://backups/rondo \
+    --prefix cart: --to redis://db1:6379
+  rondo backup restore-keys /copies/*/monday --db 2:9 --to redis://db1:6379`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) == 0:
+				return errors.New("name a backup, such as latest")
+			case r.options.Keys.All():
+				return errors.New("select keys with --prefix or --db. To restore a whole cluster, use rondo admin restore")
+			case r.to == "":
+				return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
+			}
+			r.names = args
+			return r.run(cmd)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&r.location, "from", "", "the repository: a directory, or s3://bucket/prefix (default: backup.to)")
+	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster")
+	flags.BoolVar(&r.replace, "replace", false, "overwrite the keys that exist with their values in the backup")
+	flags.BoolVar(&r.allowEviction, "allow-eviction", false, "succeed although the cluster evicts keys because of maxmemory")
+	r.bind(cmd)
+	r.login.bind(cmd, "to", "target")
+	return endWithTerminal(cmd)
+}
+
+func (r *keyRestore) run(cmd *cobra.Command) error {
+	target, err := r.login.open(cmd.Context(), r.p, r.to)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	if target.Product != "Rondo" {
+		return fmt.Errorf("the target is %s, not Rondo: correct --to, or write an RDB file with rondo export --backup", target)
+	}
+	progress := newProgressLine(r.p.err)
+	var done load.Counts
+	begun := false
+	err = r.read(cmd, progress, func(b *extract.Backup) (err error) {
+		begun = true
+		done, err = r.load(cmd.Context(), b, target, progress)
+		return err
+	})
+	progress.end()
+	switch {
+	case !begun:
+		return fmt.Errorf("%w\nThe cluster is unchanged", err)
+	case err != nil:
+		return fmt.Errorf("%w\nThe restore is incomplete. Keys restored so far: %d. Run the command again to complete it", err, done.Keys)
+	case done.Keys+done.Kept == 0:
+		return fmt.Errorf("no key of the backup matches %s, or all such keys have expired", r.options.Keys)
+	}
+	text := fmt.Sprintf("Keys restored: %d.\n", done.Keys)
+	if done.Kept > 0 {
+		text += fmt.Sprintf("Keys skipped because they exist: %d. To overwrite them, add --replace.\n", done.Kept)
+	}
+	_, err = io.WriteString(r.p.out, text)
+	return err
+}
+
+func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *progressLine) (load.Counts, error) {
+	write := func(ctx context.Context, out io.Writer) error {
+		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRedis8}) // this format holds all data
+		return err
+	}
+	return migrate.Keys(ctx, write, target, migrate.KeyOptions{
+		Options:       load.Options{KeepExisting: !r.replace, Notice: progress.say, TempDir: r.options.TempDir},
+		AllowEviction: r.allowEviction,
+		Progress:      func(c load.Counts) { progress.show("restoring", fmt.Sprintf("%d keys", c.Keys+c.Kept)) },
+	})
+}
