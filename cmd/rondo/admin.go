@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -59,6 +60,19 @@ func newNodeList(p process) *cobra.Command {
 	}
 	o.bindShow(cmd, &wide)
 	return cmd
+}
+
+// nodeNames returns the names of the nodes by their ids. Names only label a result, so after an error the map is empty.
+func (o *adminFlags) nodeNames(ctx context.Context) map[string]string {
+	names := map[string]string{}
+	list, _, err := decode[adminapi.NodeList](o.client().Get(ctx, "/admin/nodes"))
+	if err != nil {
+		return names
+	}
+	for _, n := range list.Nodes {
+		names[n.ID] = n.Name
+	}
+	return names
 }
 
 func nodesText(p *adminapi.NodeList, wide bool) string {

@@ -108,7 +108,7 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 	if err != nil {
 		return err
 	}
-	return r.print(append(body, '\n'), restoreTable(p))
+	return r.print(append(body, '\n'), restoreTable(p, r.nodeNames(ctx)))
 }
 
 const finishAdvice = "For each node that still has its old id in rondo admin node list, run: rondo admin restore --finish --addr NODE. " +
@@ -182,10 +182,10 @@ func (r *ringRestore) awaitRestart(ctx context.Context, nodes []adminapi.NodeRes
 	}
 }
 
-func restoreTable(p *adminapi.RestoreStatus) string {
-	table := "CLIENTS\tNODE IN THE BACKUP\tNEW ID\tSIZE\n"
+func restoreTable(p *adminapi.RestoreStatus, names map[string]string) string {
+	table := "CLIENTS\tNODE IN THE BACKUP\tNEW ID\tSIZE\tNAME\n"
 	for _, l := range p.Nodes {
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\n", l.Client, l.Member, l.Becomes, megabytes(uint64(l.All)))
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Client, l.Member, l.Becomes, megabytes(uint64(l.All)), orDash(names[l.Becomes]))
 	}
 	text := aligned(table) + "The cluster serves the backup " + p.Name + ".\n"
 	if p.Absent > 0 && p.Reshaped {

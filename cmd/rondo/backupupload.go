@@ -50,16 +50,16 @@ func (o *adminFlags) followUpload(ctx context.Context, p *adminapi.BackupStatus,
 	}
 	line.end()
 	p.To = to
-	return errors.Join(o.print(body, uploadTable(p)), uploadError(p))
+	return errors.Join(o.print(body, uploadTable(p, o.nodeNames(ctx))), uploadError(p))
 }
 
-func uploadTable(p *adminapi.BackupStatus) string {
-	table := "NODE\tCLIENTS\tSTATE\tSIZE\tUPLOADED\n"
+func uploadTable(p *adminapi.BackupStatus, names map[string]string) string {
+	table := "NODE\tCLIENTS\tSTATE\tSIZE\tUPLOADED\tNAME\n"
 	for _, l := range p.Nodes {
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, megabytes(uint64(l.All)), megabytes(uint64(l.Uploaded)))
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, megabytes(uint64(l.All)), megabytes(uint64(l.Uploaded)), orDash(names[l.Node]))
 	}
 	for _, l := range p.Missing {
-		table += fmt.Sprintf("%s\t%s\tMISSING\t-\t-\n", l.Node, orDash(l.Client))
+		table += fmt.Sprintf("%s\t%s\tMISSING\t-\t-\t%s\n", l.Node, orDash(l.Client), orDash(names[l.Node]))
 	}
 	if !p.Finished {
 		return aligned(table)

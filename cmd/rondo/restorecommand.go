@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -72,7 +73,7 @@ from a repository with one command, use rondo admin restore.`,
 	cmd.Flags().BoolVar(&rename, "rename", false, "give the restored ring the name in the setting cluster.name, so that it can run beside the original")
 	cmd.Flags().BoolVar(&check, "check", false, "only read the backup, and say whether it is whole")
 	cmd.Flags().StringVar(&part.location, "from", "", "the repository that has the backup: a directory, or s3://bucket/prefix")
-	cmd.Flags().StringVar(&part.node, "node", "", "with --from: the id or the client address of the member to restore (default: the only member)")
+	cmd.Flags().StringVar(&part.node, "node", "", "with --from: the name, id or client address of the member to restore (default: the only member)")
 	cmd.MarkFlagsMutuallyExclusive("check", "from")
 	return cmd
 }
@@ -120,16 +121,27 @@ func (part backupPart) restore(cmd *cobra.Command, cfg conf.Config, r backup.Res
 // member returns the member of a backup that --node names.
 func (part backupPart) member(b repository.Backup) (object.NodeID, error) {
 	var all []string
+	var named []object.NodeID // names need not be unique
 	for _, m := range b.Members {
 		if part.node == member.HexID(m.Node) || part.node == m.Client || part.node == "" && len(b.Members) == 1 {
 			return m.Node, nil
 		}
-		all = append(all, member.HexID(m.Node)+" ("+m.Client+")")
+		if m.Name != "" && m.Name == part.node {
+			named = append(named, m.Node)
+		}
+		all = append(all, member.HexID(m.Node)+" ("+strings.TrimSpace(m.Name+" "+m.Client)+")")
+	}
+	if len(named) == 1 {
+		return named[0], nil
 	}
 	return 0, fmt.Errorf("name a member of the backup %s with --node: %s", b.Name, strings.Join(all, ", "))
 }
 
 func restoreDirectory(cmd *cobra.Command, from string, cfg conf.Config, r backup.Restoring) error {
+	_, err := os.Stat(from)
+	if errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("%w\nFor a backup in a repository, add --from. To restore a running cluster, use rondo admin restore", err)
+	}
 	m, err := backup.Read(from)
 	if err != nil {
 		return err

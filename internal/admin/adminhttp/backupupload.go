@@ -78,7 +78,7 @@ func (api *API) newRecord(p *adminapi.BackupStatus) repository.Backup {
 	_, m := api.progress()
 	if m == nil {
 		id, _, _ := api.node.Store.Identity()
-		b.Ring, b.Members = member.HexID(id), []repository.Member{{Node: id, Client: api.node.Advertise}}
+		b.Ring, b.Members = member.HexID(id), []repository.Member{{Node: id, Name: api.node.Description.Name, Client: api.node.Advertise}}
 		return b
 	}
 	d, seen := m.View().Document, m.Gossip().View()
@@ -86,9 +86,9 @@ func (api *API) newRecord(p *adminapi.BackupStatus) repository.Backup {
 	for i := range d.Members {
 		a := m.AddressesOf(&d.Members[i], seen)
 		if _, answered := lineOf(p, member.HexID(a.ID)); answered {
-			b.Members = append(b.Members, repository.Member{Node: a.ID, Client: a.Client})
+			b.Members = append(b.Members, repository.Member{Node: a.ID, Name: a.Name, Client: a.Client})
 		} else {
-			b.Missing = append(b.Missing, repository.Member{Node: a.ID, Client: a.Client})
+			b.Missing = append(b.Missing, repository.Member{Node: a.ID, Name: a.Name, Client: a.Client})
 		}
 	}
 	return b
