@@ -61,7 +61,7 @@ func TestSetsAreNotCountedAsLocks(t *testing.T) {
 	for command, want := range map[string]bool{"set": true, "get": false} {
 		var text strings.Builder
 		err := judge([]*master{facts("cmdstat_" + command + ":calls=10000")}).Write(&text)
-		if err != nil || strings.Contains(text.String(), "Locks, if you use them\n") != want {
+		if err != nil || strings.Contains(text.String(), "Locks\n") != want {
 			t.Errorf("%s: %v\n%s", command, err, &text)
 		}
 	}

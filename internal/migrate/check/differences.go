@@ -62,7 +62,7 @@ var everywhere = []difference{
 var inCluster = []difference{
 	{subject: "New errors", applies: func(*master) bool { return true }, page: "docs/consistency.md#errors",
 		text: "While nodes fail, a command can return UNAVAILABLE or TIMEOUT. After TIMEOUT it is unknown whether a write has happened."},
-	{subject: "Locks, if you use them", applies: mayLock, page: "docs/locks.md#why-quorum-is-not-enough",
+	{subject: "Locks", applies: mayLock, page: "docs/locks.md#why-quorum-is-not-enough",
 		text: "The statistics do not show whether a write takes a lock, as SET with NX can. After a power cut or a network split, " +
 			"a lock can be granted twice. Give the keys of locks the level LINEAR."},
 	{subject: "Scripts", commands: scripts, page: "docs/scripts.md#in-a-cluster",
