@@ -308,7 +308,7 @@ func (l *Loader) addPart(r rdb.Record) {
 	if r.Last {
 		l.large = nil
 		if text := lostInParts(r.Value); text != "" {
-			l.notice(k.name, text)
+			l.notice(name{r.DB, r.Key}, text)
 		}
 	}
 	l.enqueue(in, func() {
