@@ -82,7 +82,7 @@ func writeCompact(w http.ResponseWriter, v any) {
 // AnswerStats answers ask.Stats.
 func (api *API) AnswerStats(_ object.NodeID, body []byte) ([]byte, error) {
 	if string(body) == timelineBody {
-		return json.Marshal(api.ownTimeline())
+		return json.Marshal(api.watched.recorder.timeline(api.node.Store))
 	}
 	return json.Marshal(api.ownStats())
 }

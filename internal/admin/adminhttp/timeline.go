@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/server/stats"
 )
@@ -45,14 +46,9 @@ type Point struct {
 // Timeline asks all members for their points. The result is shared, so do not change it.
 func (api *API) Timeline(ctx context.Context) Timeline {
 	return api.watched.timeline.get(ctx, gatheredFor, func() Timeline {
-		nodes, _ := gather(api, ask.Stats, []byte(timelineBody), api.ownTimeline(), func(n NodeTimeline) string { return n.ID })
+		nodes, _ := gather(api, ask.Stats, []byte(timelineBody), api.watched.recorder.timeline(api.node.Store), func(n NodeTimeline) string { return n.ID })
 		return Timeline{NowMs: time.Now().UnixMilli(), StepMs: pointEvery.Milliseconds(), LimitsNs: latencyOf(new(stats.Snapshot)).LimitsNs, Nodes: nodes}
 	})
-}
-
-func (api *API) ownTimeline() NodeTimeline {
-	id, _, _ := api.node.Store.Identity()
-	return NodeTimeline{ID: member.HexID(id), Points: api.watched.recorder.all()}
 }
 
 // recorder keeps a node's latest points in memory.
@@ -104,6 +100,12 @@ func (r *recorder) all() []Point {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.points)
+}
+
+// timeline returns the points under the id of the node's store.
+func (r *recorder) timeline(store *engine.Store) NodeTimeline {
+	id, _, _ := store.Identity()
+	return NodeTimeline{ID: member.HexID(id), Points: r.all()}
 }
 
 func pointOf(at time.Time, before, now adminapi.NodeStats) Point {

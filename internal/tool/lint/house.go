@@ -6,7 +6,7 @@ func Rondo() Rules {
 	return Rules{
 		Module: "github.com/rondokv/rondo",
 		Top: []string{
-			"server", "resp", "cluster", "engine", "bench", "conf", "cmd", "internal", "deploy", "docs", "go.mod", "go.sum",
+			"server", "resp", "cluster", "engine", "bench", "conf", "cmd", "embedded", "internal", "deploy", "docs", "go.mod", "go.sum",
 			"Makefile", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE",
 		},
 		Imports: map[string][]string{
@@ -146,7 +146,7 @@ func Rondo() Rules {
 			"resp/aof":               {"resp"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
-				"cmd/rondo/internal/...", "embedded/rondotest", "internal/admin/profile", "internal/backup/extract", "internal/backup/merge",
+				"cmd/rondo/internal/...", "embedded", "internal/admin/profile", "internal/backup/extract", "internal/backup/merge",
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/encryption", "internal/backup/repository",
 				"internal/tier/...", "internal/objectstore", "internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/loglimit", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
 			},
@@ -195,6 +195,7 @@ func Rondo() Rules {
 			"internal/tool/mutants":      {},
 			"internal/migrate/...":       {"internal/migrate/...", "internal/statefile", "engine/hll", "internal/test/testcert", "conf", "engine/object", "resp", "resp/...", "server/command"},
 			"internal/migrate/export":    {"internal/migrate/endpoint", "resp", "resp/rdb", "server/export"},
+			"internal/migrate/selection": {},
 			"internal/migrate/translate": {"resp", "resp/rdb"},
 			"internal/migrate/check":     {"internal/migrate/endpoint", "internal/migrate/redisconf", "conf", "server", "server/script"},
 			"internal/migrate/redisconf": {"conf", "engine/object", "resp", "server/acl"},
@@ -267,7 +268,7 @@ func Rondo() Rules {
 		MaxLines:   450,
 		MaxMethods: 60,
 		// This may only fall.
-		HeaderCallCeiling: 196,
+		HeaderCallCeiling: 195,
 		// These may only fall. Add no type to the list.
 		MethodCeilings: map[string]int{
 			"cluster.Node":                         66,
