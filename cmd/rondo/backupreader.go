@@ -96,9 +96,6 @@ func localMembers(dirs []string) (members []merge.Member, err error) {
 			return nil, err
 		}
 		members = append(members, m)
-		if m.Manifest.Name != members[0].Manifest.Name {
-			return nil, fmt.Errorf("%s and %s are of different backups: give one directory for each node, all of the same backup", dirs[0], dir)
-		}
 	}
 	return members, nil
 }

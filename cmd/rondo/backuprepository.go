@@ -23,7 +23,7 @@ func newRepository(p process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
 		Short: "List, verify and prune the backups in a repository",
-		Long: `Work on a backup repository: a directory, or s3://bucket/prefix. No node needs to run.
+		Long: `Work on a backup repository: a directory, or s3://bucket/prefix. Only restore-keys needs a running node.
 To make a backup, use rondo admin backup.
 
 The S3 endpoint and credentials come from --config, the backup.* flags, the RONDO_BACKUP_*
