@@ -113,6 +113,16 @@ func (c *importCommand) run(cmd *cobra.Command, source string) error {
 	return c.fromFiles(cmd.Context(), source, target)
 }
 
+// defaultStateDir names the directory after the source. On the way back it names the target, since one cluster can fill several servers.
+func defaultStateDir(source, target string, toRedis bool) string {
+	prefix, addr := "rondo-import-", source
+	if toRedis {
+		prefix, addr = "rondo-import-to-", target
+	}
+	host, port, _ := net.SplitHostPort(addr)
+	return prefix + strings.ReplaceAll(host, ":", "_") + "-" + port
+}
+
 func (c *importCommand) fromServer(ctx context.Context, url string, target *endpoint.Server) error {
 	source, err := c.source.open(ctx, c.p, url)
 	if err != nil {
@@ -123,8 +133,7 @@ func (c *importCommand) fromServer(ctx context.Context, url string, target *endp
 	o := c.live
 	o.NoCompare = o.NoCompare || o.AllowEviction // every evicted key would differ
 	if o.StateDir == "" {
-		host, port, _ := net.SplitHostPort(source.Endpoint.Addr)
-		o.StateDir = "rondo-import-" + strings.ReplaceAll(host, ":", "_") + "-" + port
+		o.StateDir = defaultStateDir(source.Endpoint.Addr, target.Endpoint.Addr, o.ToRedis)
 	}
 	o.Finish, o.Notice = ctx.Done(), c.progress.say // the first signal ends the import in order
 	o.Progress = func(p migrate.Progress) { c.progress.show(p.Phase.String(), importFigures(p)) }

@@ -130,6 +130,8 @@ func (im *importer) decide(source *endpoint.Server, keys int64, resumed bool) (r
 	case keys == 0 || !resumed && im.Merge: // nothing to lose
 	case !same && im.Flush && !im.Selection.All():
 		return false, errFlushesMore
+	case !resumed && !im.Selection.All():
+		return false, fmt.Errorf("the target is not empty (keys: %d): empty it with FLUSHALL, or add --merge to keep them; to resume an import, give its directory with --state", keys)
 	case !resumed:
 		obstacle = notEmpty(keys, ", or --merge to keep them; to resume an import, give its directory with --state")
 	case !same:
