@@ -51,6 +51,11 @@ func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func
 	return errors.Join(orInterrupted(cmd, err), b.Close())
 }
 
+// noMatch is the error for a selection without keys, which is probably misspelt.
+func (r *backupReader) noMatch() error {
+	return fmt.Errorf("no key of the backup matches %s, or all such keys have expired", r.options.Keys)
+}
+
 func orInterrupted(cmd *cobra.Command, err error) error {
 	if err != nil && cmd.Context().Err() != nil {
 		return errors.New("interrupted")

@@ -151,6 +151,9 @@ func (f *exportFlags) fromBackup(cmd *cobra.Command, out io.Writer, progress *pr
 		return err
 	})
 	s.Bytes = counted.bytes
+	if err == nil && s.Keys == 0 && !f.backup.options.Keys.All() {
+		return s, f.backup.noMatch()
+	}
 	return s, err
 }
 

@@ -82,7 +82,7 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	case err != nil:
 		return fmt.Errorf("%w\nThe restore is incomplete. Keys restored so far: %d. Run the command again to complete it", err, done.Keys)
 	case done.Keys+done.Kept == 0:
-		return fmt.Errorf("no key of the backup matches %s, or all such keys have expired", r.options.Keys)
+		return r.noMatch()
 	}
 	text := fmt.Sprintf("Keys restored: %d.\n", done.Keys)
 	if done.Kept > 0 {

@@ -78,6 +78,7 @@ func TestKeysOfLocalBackup(t *testing.T) {
 	}
 	restore(1, "select keys")
 	restore(1, "no key of the backup matches", "--prefix", "c:")
+	notExported(t, "no key of the backup matches", "--backup", dir, "--prefix", "c:")
 	restore(1, "0 to 15", "--db", "2:16")
 	notExported(t, "--prefix needs --backup", "--from", addr, "--prefix", "a:")
 	notExported(t, "--level is for a running node", "--backup", dir, "--level", "ONE")
