@@ -192,7 +192,8 @@ func restoreTable(p *adminapi.RestoreStatus, names map[string]string) string {
 		text += "The backup lacks " + adminapi.Count(p.Absent, "member", "members") + ", so the keys were restored from the other replicas.\n"
 	} else if p.Absent > 0 {
 		text += "The backup lacks " + adminapi.Count(p.Absent, "member", "members") + ", so the cluster is degraded. " +
-			"Start a new node for each, and run rondo admin node replace.\n"
+			"Start a new node for each, and run rondo admin node replace.\n" +
+			"To get a healthy cluster of this size instead, restore onto empty nodes with --reshape.\n"
 	}
 	return text
 }

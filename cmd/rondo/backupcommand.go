@@ -125,8 +125,8 @@ func backupError(p *adminapi.BackupStatus) error {
 		bad = append(bad, fmt.Sprintf("node %s (%s)", l.Node, orDash(l.Client)))
 	}
 	if len(bad) > 0 {
-		return fmt.Errorf("%s did not answer and is not in the backup. The others can be restored without it, and a new node can take its place then "+
-			"(rondo admin node replace), as long as each partition has a majority of its copies", strings.Join(bad, ", "))
+		return fmt.Errorf("%s did not answer and is not in the backup. "+
+			"rondo admin restore --reshape takes the keys from the other replicas, if each partition has a copy", strings.Join(bad, ", "))
 	}
 	return nil
 }
