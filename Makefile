@@ -324,7 +324,7 @@ tiers: ## cold data in S3, with kills, outages and restores
 
 .PHONY: embedding
 embedding: ## 100 starts inside a Go program; an outside module; the Unix socket
-	STARTS=100 $(GO) test -count=1 -timeout 30m -v ./embedded/...
+	STARTS=100 $(GO) test -tags blackbox -count=1 -timeout 30m -v ./embedded/...
 	$(GO) test -tags blackbox -count=1 -timeout 30m -v -run 'OutsideModule|UnixSocket' $(BLACKBOX)/embedding $(BLACKBOX)/cli
 
 .PHONY: exports

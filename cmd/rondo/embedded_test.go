@@ -4,9 +4,10 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/embedded"
+	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-// startEmbedded starts a node for a test that needs no process of its own.
+// startEmbedded starts a standalone node for a test that needs no process.
 func startEmbedded(t *testing.T, settings map[string]string) *embedded.Node {
 	t.Helper()
 	n, err := embedded.Start(t.Context(), embedded.Config{Dir: t.TempDir(), Settings: settings})
@@ -19,4 +20,20 @@ func startEmbedded(t *testing.T, settings map[string]string) *embedded.Node {
 		}
 	})
 	return n
+}
+
+// The node restarts for the restore, and must not choose other free ports.
+func TestRestoreKeepsTheAddressesOfAnEmbeddedNode(t *testing.T) {
+	t.Parallel()
+	repository := t.TempDir()
+	n := startEmbedded(t, nil)
+	for _, args := range [][]string{{"backup", "monday", "--to", repository}, {"restore", "monday", "--from", repository, "--replace"}} {
+		harness.Dial(t, n.Addr()).Do("INCR", "count")
+		if code, out, errs := command(t, nil, append([]string{"admin", "--addr", n.AdminAddr()}, args...)...); code != 0 {
+			t.Fatalf("%s: %d: %s%s", args[0], code, out, errs)
+		}
+	}
+	if got := harness.Dial(t, n.Addr()).Do("GET", "count"); got != "$1\r\n1\r\n" {
+		t.Errorf("GET = %q", got)
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 func TestFailedBackupsAreReported(t *testing.T) {
 	r := newRig(t, "")
+	r.api.watched.recorder.close() // it reads the history that restart replaces
 	backUp := func(to string) {
 		r.send(visit{from: loopback}, http.MethodPost, "/admin/backup", adminapi.BackupRequest{Name: "monday", To: to})
 		r.api.backups.done.Wait()

@@ -146,7 +146,7 @@ func Rondo() Rules {
 			"resp/aof":               {"resp"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
-				"cmd/rondo/internal/...", "embedded", "internal/admin/profile", "internal/backup/extract", "internal/backup/merge",
+				"cmd/rondo/internal/...", "embedded", "internal/test/harness", "internal/admin/profile", "internal/backup/extract", "internal/backup/merge",
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/encryption", "internal/backup/repository",
 				"internal/tier/...", "internal/objectstore", "internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/loglimit", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
 			},
