@@ -55,7 +55,7 @@ func Parse(text string, o Options) (Endpoint, error) {
 		return Endpoint{}, errors.New("expected a URL such as redis://user:password@host:6379; in a password, write / ? # % as %2F %3F %23 %25")
 	}
 	if db := strings.Trim(u.Path, "/"); db != "" && db != "0" {
-		return Endpoint{}, errors.New("this command works on all databases: remove the path from the URL")
+		return Endpoint{}, errors.New("this command works on all databases: remove the path from the URL. To import or compare only some databases, use --db")
 	}
 	if u.RawQuery != "" {
 		return Endpoint{}, errors.New("options in the URL are not supported: remove the ? and what follows it, and see --help for TLS")
