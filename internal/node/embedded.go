@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 )
 
-// ErrKilled, as the cause of the end of Run's context, makes an embedded node stop without notice to its clients and peers.
+// ErrKilled makes an embedded node stop without notice to its clients and peers. Cancel Run's context with it as the cause.
 var ErrKilled = errors.New("killed")
 
 // embeddedMemtable returns the size of a memtable of an embedded node, which has no memory.limit to divide.
@@ -37,7 +37,7 @@ func (n *Node) stopEmbedded(ctx context.Context, failed, killed bool) (err error
 		}
 	}
 	select {
-	case <-done: // its errors follow from the failure
+	case <-done: //nolint:errcheck // its errors follow from the failure
 	case <-ctx.Done():
 	}
 	return err
