@@ -120,7 +120,7 @@ type elementDigests struct {
 	byType, byCount uint64
 	clear           object.Stamp
 	above           string
-	kinds           [object.SubStringPage + 1]bool
+	kinds           [object.SubBloomBlock + 1]bool
 }
 
 func (n *node) elementDigests(key int) (d elementDigests) {

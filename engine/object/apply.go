@@ -102,14 +102,17 @@ func (k *KeyState) applyElement(c *Change, s Stamp) {
 		k.InsertElement(i, c.Sub)
 	}
 	e := &k.Elements[i]
-	was := e.Row
-	if was.Key != nil || c.Add || c.SetExpiry {
+	was, union := e.Row, kinds[c.Sub[0]].union
+	if !union && (was.Key != nil || c.Add || c.SetExpiry) {
 		e.Row = k.changeElement(&was, c, s)
 	} else {
 		replaced := k.replaced(e.Row.Stamp, e.Row.Replaced, s)
 		e.Row = ElementRow{Stamp: s, Replaced: replaced, Tombstone: c.DropElement}
 		if c.SetElement {
 			e.Row.Value = c.Bytes
+		}
+		if union {
+			e.Row = was.withVersion(e.Row, MaxOf(k.Database, r.Tombstone))
 		}
 	}
 	k.changed(e, &was)

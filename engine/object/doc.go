@@ -26,8 +26,8 @@
 //
 // The key hash is the top 38 bits of SipHash-2-4 of the key under the cluster's secret. So slot<<38|key hash is a SCAN cursor that
 // any node can continue, exact in a double. An empty sub is the key row; any other begins with a type byte: 1 hash field, 2 set
-// member, 3 zset member, 4 zset score, 5 list element, 6 stream entry, 7 stream state, 8 string page. type.go has the tables of the types
-// and of these bytes.
+// member, 3 zset member, 4 zset score, 5 list element, 6 stream entry, 7 stream state, 8 string page, 9 JSON member, 10 filter layer,
+// 11 filter block. type.go has the tables of the types and of these bytes.
 //
 // # Rows
 //
@@ -56,7 +56,8 @@
 //	|     1     |   u8    |           |  24   | 8 bytes or 24      | no tombstone |            |
 //	+-----------+---------+-----------+-------+--------------------+-------------+------------+
 //
-// An element that counts or expires has the row of a key in place of this one, without siblings and elements.
+// An element that counts or expires has the row of a key in place of this one, without siblings and elements. A union element
+// with several versions has the row of a key with nothing but siblings: see union.go.
 //
 // Each row has one encoding; every other is refused.
 package object

@@ -15,7 +15,7 @@ type ElementRow struct {
 	Value     []byte // never changed in place; empty in a tombstone
 
 	// Key is set for a hash's field that counts or expires, and a sorted set's member whose score counts (keyed.go): it is the row, and Stamp the latest in it. The others are empty.
-	// Shared, so never changed in place.
+	// It is also set for a union element with several versions (union.go). Shared, so never changed in place.
 	Key *KeyRow
 }
 
@@ -27,6 +27,7 @@ func (e *ElementRow) plainAlive(clear Stamp) bool { return !e.Tombstone && clear
 
 // Merge takes over in when its stamp is the greater. lost reports that the loser is gone though the winner's writer had
 // not seen it. The error is ErrCorrupt: two different writes carry one stamp; e is then unchanged.
+// REQUIRES: it is no union element. KeyState.MergeElement merges every kind.
 func (e *ElementRow) Merge(in *ElementRow) (lost bool, err error) {
 	if e.Key != nil || in.Key != nil {
 		return e.mergeKeyed(in)

@@ -35,6 +35,9 @@ func elementOf(r KeyRow) ElementRow {
 	if r.IsZero() {
 		return ElementRow{}
 	}
+	if r.Siblings != nil {
+		return unionOf(r.Siblings.appendVersions(nil))
+	}
 	if !v.Stamp.IsZero() && r.Tombstone == v.Stamp.Below() && r.Expiry == (Expiry{Stamp: v.Stamp}) && len(r.Totals)+len(r.Seen) == 0 {
 		e := ElementRow{Stamp: v.Stamp, Replaced: v.Replaced, Tombstone: v.Kind == ValueNone}
 		if !e.Tombstone {
@@ -102,6 +105,9 @@ func (e *ElementRow) Shown(kind byte, clear Stamp, now HLC) ([]byte, bool) {
 		}
 		return e.Value, true
 	}
+	if e.severalVersions() {
+		return e.unitedBits(clear)
+	}
 	k := e.Key.look(clear, now)
 	if kind == SubZSetMember {
 		return k.countedScore()
@@ -127,7 +133,7 @@ func (e *ElementRow) shownStamp(clear Stamp, now HLC) Stamp {
 	switch {
 	case !e.Alive(clear, now):
 		return Stamp{}
-	case e.Key == nil:
+	case e.Key == nil || e.severalVersions():
 		return e.Stamp
 	}
 	k := e.Key.look(clear, now)
@@ -151,6 +157,9 @@ func (e *ElementRow) oldest() Stamp {
 	r := e.Key
 	if r == nil {
 		return e.Stamp
+	}
+	if e.severalVersions() {
+		return r.Siblings.Values[0].Stamp
 	}
 	least := e.Stamp
 	lower := func(s Stamp) {
@@ -184,6 +193,9 @@ func (e *ElementRow) mergeKeyed(in *ElementRow) (lost bool, err error) {
 
 // Clone returns the row in memory of its own.
 func (e *ElementRow) Clone() ElementRow {
+	if e.severalVersions() {
+		return unionOf(e.appendVersions(nil))
+	}
 	c := *e
 	c.Value = bytes.Clone(e.Value)
 	if e.Key != nil && e.Key.Value.Bytes != nil {
@@ -268,11 +280,15 @@ func (e *ElementRow) AppendWireRow(dst []byte) []byte {
 // LocalFree reports that the row holds no local field.
 func (e *ElementRow) LocalFree() bool { return e.Key == nil || e.Key.LocalFree() }
 
-// decodeKeyed is DecodeRow for the row of an element that counts or expires.
+// decodeKeyed is DecodeRow for the row of an element that counts, expires or has several versions.
 func (e *ElementRow) decodeKeyed(row []byte) error {
 	var r KeyRow
 	if err := r.DecodeRow(row); err != nil {
 		return err
+	}
+	if r.Siblings != nil && r.holdsVersions() {
+		*e = ElementRow{Stamp: r.Siblings.Updated, Key: &KeyRow{Siblings: r.Siblings}}
+		return nil
 	}
 	v := r.Value.Stamp
 	if r.HasElements || len(r.Summaries) > 0 || r.Siblings != nil || !v.IsZero() && r.Tombstone != v.Below() || len(r.Totals) == 0 && !r.Own.IsZero() {

@@ -46,6 +46,9 @@ func (s *Summary) Weight(sub []byte, e *ElementRow, now HLC) int64 {
 		return int64(len(sub) + len(e.Value))
 	case s.Kind == SubZSetMember:
 		return int64(len(sub) + ScoreLen)
+	case e.severalVersions():
+		bits, _ := e.unitedBits(s.Floor)
+		return int64(len(sub) + len(bits))
 	}
 	k := e.Key.look(s.Floor, s.at(now))
 	text, _ := k.plainText()

@@ -77,11 +77,11 @@ func (k *KeyState) mergeElement(sub []byte, in *ElementRow, added *[]ElementStat
 	}
 	e := &k.Elements[i]
 	was, next := e.Row, e.Row
-	if was.Key != nil || in.Key != nil {
+	if was.Key != nil || in.Key != nil || kinds[sub[0]].union {
 		next = was.Under(clear)
 	}
 	mine := next
-	some, err := next.Merge(in)
+	some, err := next.mergeAs(sub[0], in)
 	if err != nil {
 		return nil, err
 	}

@@ -102,11 +102,18 @@ const summariesDead = 0x10
 // and have no bytes, or the elements are packed.
 const summariesSized = 0x08
 
+// fewSummaries is the greatest count that fits into the first byte. With more, that byte has the count 0 and summariesExpire, and the count
+// follows it. A key has a summary for each kind that it has ever held.
+const fewSummaries = 7
+
 // elementsLen returns the length of what appendElements appends.
 func (r *KeyRow) elementsLen() int {
 	n := 1 + summaryLen*len(r.Summaries) + r.Dead.encodedLen()
-	if expireEver(r.Summaries) {
+	if encodesExpires(r.Summaries) {
 		n += 8 * len(r.Summaries)
+	}
+	if len(r.Summaries) > fewSummaries {
+		n++
 	}
 	if r.sized() {
 		n += 8 * len(r.Summaries)
@@ -117,13 +124,14 @@ func (r *KeyRow) elementsLen() int {
 	return n
 }
 
-func expireEver(ss []Summary) bool {
+// encodesExpires reports whether the encoded summaries have their Expires.
+func encodesExpires(ss []Summary) bool {
 	for i := range ss {
 		if ss[i].Expires != 0 {
 			return true
 		}
 	}
-	return false
+	return len(ss) > fewSummaries
 }
 
 // appendElements appends the summaries, then the length and the bytes of the packed elements, if any.
@@ -146,14 +154,18 @@ func (r *KeyRow) appendElements(dst []byte) []byte {
 
 // appendSummaries appends a count of one byte and the summaries: kind, count, digest, floor, oldest, latest, expires ?, bytes ?.
 func appendSummaries(dst []byte, ss []Summary, sized bool) []byte {
-	first, expire := byte(len(ss)), expireEver(ss)
+	first, expire := byte(0), encodesExpires(ss)
 	if expire {
 		first |= summariesExpire
 	}
 	if sized {
 		first |= summariesSized
 	}
-	dst = append(dst, first)
+	if len(ss) > fewSummaries {
+		dst = append(dst, first, byte(len(ss)))
+	} else {
+		dst = append(dst, first|byte(len(ss)))
+	}
 	for i := range ss {
 		s := &ss[i]
 		dst = binary.BigEndian.AppendUint64(append(dst, s.Kind), s.Count)
@@ -196,6 +208,10 @@ func (r *KeyRow) decodeElements(a *Arena, d *reader) {
 
 func (d *reader) summaries(a *Arena, first byte, packed bool) []Summary {
 	n, size := int(first&^(summariesExpire|summariesSized)), summaryLen
+	if n == 0 {
+		n = int(d.byte())
+		d.require(n > fewSummaries)
+	}
 	expire, sized := first&summariesExpire != 0, first&summariesSized != 0
 	if expire {
 		size += 8
@@ -221,6 +237,6 @@ func (d *reader) summaries(a *Arena, first byte, packed bool) []Summary {
 		}
 		d.require(i == 0 || ss[i-1].Kind < ss[i].Kind)
 	}
-	d.require(expire == expireEver(ss))
+	d.require(expire == encodesExpires(ss))
 	return ss
 }

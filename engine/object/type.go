@@ -12,6 +12,8 @@ const (
 	TypeSortedSet
 	TypeList
 	TypeStream
+	TypeJSON
+	TypeBloom
 )
 
 // Type bytes that an element's sub begins with. The kinds of one type must be neighbours.
@@ -24,6 +26,9 @@ const (
 	SubStreamEntry = 6
 	SubStreamState = 7 // the writers, groups, consumers and pending entries of a stream
 	SubStringPage  = 8 // see page.go
+	SubJSONMember  = 9
+	SubBloomLayer  = 10
+	SubBloomBlock  = 11
 )
 
 // typeFacts is what code that serves every type knows of one type.
@@ -43,12 +48,15 @@ var types = [...]typeFacts{
 	TypeList:      {name: "list", kind: SubListElement, popped: true},
 	// One command reads the writer rows, a group, pending entries and both ends of the entries.
 	TypeStream: {name: "stream", kind: SubStreamEntry, runs: 8},
+	TypeJSON:   {name: "ReJSON-RL", kind: SubJSONMember, runs: 4},
+	TypeBloom:  {name: "MBbloom--", kind: SubBloomBlock},
 }
 
 // kindFacts is what such code knows of the elements with one type byte.
 type kindFacts struct {
 	of     Type
 	byName bool // see FoundByName
+	union  bool // the value is a set of bits that merges by union: see union.go
 	rank   ranking
 	// slot is the index in KeyState.rankChange of a kind that has ranks. Two kinds of one type need different slots.
 	slot uint8
@@ -74,6 +82,9 @@ var kinds = [256]kindFacts{
 	SubStreamEntry: {of: TypeStream, rank: rankedBySub},
 	SubStreamState: {of: TypeStream, byName: true, rank: rankedBySub, slot: 1},
 	SubStringPage:  {of: TypeString, byName: true},
+	SubJSONMember:  {of: TypeJSON, byName: true},
+	SubBloomLayer:  {of: TypeBloom, byName: true},
+	SubBloomBlock:  {of: TypeBloom, byName: true, union: true},
 }
 
 // NumTypes is the number of types, with TypeNone.

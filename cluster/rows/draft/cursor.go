@@ -100,7 +100,7 @@ func (d *Key) showLive() {
 }
 
 // kinds has each type byte at its own index.
-const kinds = "\x00\x01\x02\x03\x04\x05\x06\x07\x08\x09"
+const kinds = "\x00\x01\x02\x03\x04\x05\x06\x07\x08\x09\x0a\x0b\x0c"
 
 // spanOf returns the part of an order that the elements of one kind take.
 func spanOf(kind byte) object.Span {
