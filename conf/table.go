@@ -296,7 +296,7 @@ func observingSettings() []Setting {
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.LogFile }),
 		}, {
 			Name: "notify-keyspace-events", Group: groupObserving, Redis: "notify-keyspace-events", Runtime: true, Ring: true,
-			Doc:   "Which [changes of keys](messages.md#keyspace-events) are published. `K`, `E`: in channels of keys, of events. `g$lshzt`: of all types, strings, lists, sets, hashes, sorted sets, streams. `x` expired, `e` evicted, `n` new, `m` missed by a read. `A`: all but the last two. Not set: none.",
+			Doc:   "Which [changes of keys](messages.md#keyspace-events) are published. `K`, `E`: in channels of keys, of events. `g$lshzt`: of all types, strings, lists, sets, hashes, sorted sets, streams. `d`: of JSON documents and Bloom filters. `x` expired, `e` evicted, `n` new, `m` missed by a read. `A`: all but the last two. Not set: none.",
 			codec: eventClasses(func(c *Config) *string { return &c.KeyEvents }),
 		}, {
 			Name: "slowlog-log-slower-than", Group: groupObserving, Redis: "slowlog-log-slower-than", Unit: "microseconds", Runtime: true,

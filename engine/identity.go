@@ -29,7 +29,8 @@ import (
 //	8  the catalog has users and passwords, without which an older build would let deleted users in
 //	9  the cluster may use feature level 2, whose messages and entries an older build cannot read; the log has entries of registers
 //	10 the cluster may use feature level 3; side rows hold the counts, the expiry index and the journal
-const IdentityFormat = 10
+//	11 the cluster may use feature level 4, whose data types an older build would take for missing keys
+const IdentityFormat = 11
 
 const (
 	identityName = "RONDO"

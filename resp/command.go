@@ -103,6 +103,8 @@ const (
 	CatConnection
 	CatTransaction
 	CatScripting
+	CatJSON
+	CatBloom
 )
 
 // categoryNames has the names of Categories by bit.
@@ -110,7 +112,7 @@ var categoryNames = [...]string{
 	"@keyspace", "@read", "@write", "@set", "@sortedset", "@list", "@hash",
 	"@string", "@bitmap", "@hyperloglog", "@geo", "@stream", "@pubsub", "@admin",
 	"@fast", "@slow", "@blocking", "@dangerous", "@connection", "@transaction",
-	"@scripting",
+	"@scripting", "@json", "@bloom",
 }
 
 // CategoryNames are the names of all categories, with their '@'.

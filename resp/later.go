@@ -81,6 +81,9 @@ var fromLater = []Command{
 		Docs:       &Doc{Since: "7.2.0", Group: "connection", Args: "enabled(ON|OFF)"},
 	},
 
+	deletesEntries("xdelex", -5, "key#0"),
+	deletesEntries("xackdel", -6, "key#0 group"),
+
 	expiresFields("hexpire", "seconds:integer"),
 	expiresFields("hpexpire", "milliseconds:integer"),
 	expiresFields("hexpireat", "unix-time-seconds:unix-time"),
@@ -140,6 +143,22 @@ func expiresFields(name string, when Args) Command {
 	c := ofFields(name, "7.4.0", KeyRW|KeyUpdate)
 	c.Arity = -6
 	c.Docs.Args = "key#0 " + when + " [condition(NX|XX|GT|LT)] " + fieldNames
+	return c
+}
+
+// ofModule completes a command of a module whose first argument is its only key. args follow the key.
+func ofModule(c Command, since string, args Args) Command {
+	access, key, speed := CatRead, KeyRO|KeyAccess, CatSlow
+	if c.Is(Write) {
+		access, key = CatWrite, KeyRW|KeyAccess|KeyUpdate
+	}
+	if c.Is(Fast) {
+		speed = CatFast
+	}
+	c.Flags |= Module
+	c.Categories |= access | speed
+	c.FirstKey, c.LastKey, c.Step, c.KeySpecs = 1, 1, 1, firstKey(key)
+	c.Docs = &Doc{Since: since, Group: "module", Args: Args(strings.TrimSpace("key#0 " + string(args)))}
 	return c
 }
 

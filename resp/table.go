@@ -12,7 +12,7 @@ import (
 // It knows commands that Rondo does not serve too: which are served is for those
 // tables to say.
 func Lookup(name string) *Command {
-	for _, own := range [][]Command{fromRondo, fromLater} {
+	for _, own := range [][]Command{fromRondo, fromLater, fromJSON, fromBloom} {
 		for i := range own {
 			if own[i].Name == name {
 				return &own[i]

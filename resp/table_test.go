@@ -215,7 +215,7 @@ func TestLookup(t *testing.T) {
 		}
 		all = append(all, names(c.Subcommands)...)
 	}
-	for _, own := range [][]Command{fromRondo, fromLater} {
+	for _, own := range [][]Command{fromRondo, fromLater, fromJSON, fromBloom} {
 		for i := range own {
 			all = append(all, own[i].Name)
 		}

@@ -11,7 +11,7 @@ import (
 
 // allCommands returns every command and subcommand of the tables.
 func allCommands() (all []*Command) {
-	for _, table := range [][]Command{fromRedis, fromLater, fromRondo} {
+	for _, table := range [][]Command{fromRedis, fromLater, fromRondo, fromJSON, fromBloom} {
 		for i := range table {
 			c := Lookup(table[i].Name)
 			all = append(append(all, c), c.Subcommands...)

@@ -103,7 +103,7 @@ type Options struct {
 	Snapshot func(*Request) object.Snapshot
 	// Registers reports whether transactions may begin: no member is known to be of a version without registers. nil: the cluster has none.
 	Registers func() bool
-	// Upgraded reports whether every member has wire.OwnFeatureLevel. Until then, the node sends and stores only what commit 010f5807
+	// Upgraded reports whether every member has wire.FeatureLevel3. Until then, the node sends and stores only what commit 010f5807
 	// understands. It never turns false again, but nodes see it turn true at different times. nil: it is false.
 	Upgraded func() bool
 	// SyncTransactions reports whether a compound transaction that changes several rows is synced, so that a power cut cannot split it.

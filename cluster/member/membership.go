@@ -172,9 +172,7 @@ func (m *Membership) Connect(o peer.Options) error {
 	if err != nil {
 		return err
 	}
-	if m.Upgraded() {
-		links.RequireOwnLevel()
-	}
+	links.RequireLevel(m.FeatureLevel())
 	m.links.Store(links)
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel

@@ -17,19 +17,21 @@ import (
 // levelState is the name in the store of the feature level that all members have reached.
 const levelState = "feature-level"
 
-// upgrade records that every member has the feature level of this build. A member cannot go back, since older builds refuse its data
+// upgrade records the feature level that every member has, from level 3 on. A member cannot go back, since older builds refuse its data
 // directory. The record is durable, so a node that restarts while a member is down keeps the new protocol.
 type upgrade struct {
-	store Store
-	log   *slog.Logger
-	done  atomic.Bool
-	mu    sync.Mutex // one call of finish at a time
+	store   Store
+	log     *slog.Logger
+	reached atomic.Uint32
+	mu      sync.Mutex // one call of raise at a time
 }
 
+func (u *upgrade) level() wire.FeatureLevel { return wire.FeatureLevel(u.reached.Load()) }
+
 // record returns the node's id and the level. A restore changes the id, so the record does not pass to a cluster that may run an older build.
-func (u *upgrade) record() []byte {
+func (u *upgrade) record(level wire.FeatureLevel) []byte {
 	id, _, _ := u.store.Identity()
-	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(wire.OwnFeatureLevel))
+	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(level))
 }
 
 // load reads the record. A damaged record counts as absent, and the next handshakes restore it.
@@ -39,53 +41,61 @@ func (u *upgrade) load(store Store, log *slog.Logger) error {
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
 		return fmt.Errorf("read the feature level of the cluster: %w", err)
 	}
-	u.done.Store(err == nil && bytes.Equal(b, u.record()))
+	for level := wire.FeatureLevel3; level <= wire.OwnFeatureLevel; level++ {
+		if err == nil && bytes.Equal(b, u.record(level)) {
+			u.reached.Store(uint32(level))
+		}
+	}
 	return nil
 }
 
-// finish stores the record, and makes the links refuse older peers before any new message is sent. It reports whether this call did so.
-func (u *upgrade) finish(links *peer.Links) (first bool, err error) {
+// raise stores a higher level, and makes the links refuse older peers before any new message is sent. It reports whether this call did so.
+func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.done.Load() {
+	if level < wire.FeatureLevel3 || level <= u.level() {
 		return false, nil
 	}
-	if err := u.store.SaveState(levelState, u.record()); err != nil {
+	if err := u.store.SaveState(levelState, u.record(level)); err != nil {
 		return false, err
 	}
 	if err := u.store.Sync(); err != nil {
 		return false, err
 	}
-	links.RequireOwnLevel()
-	u.done.Store(true)
+	links.RequireLevel(level)
+	u.reached.Store(uint32(level))
 	return true, nil
 }
 
-// Upgraded reports whether every member runs this release or a later one. From then on, older nodes get no link.
-func (m *Membership) Upgraded() bool { return m.upgrade.done.Load() }
+// FeatureLevel returns a level that every member has. It never falls, and nodes below it get no link.
+func (m *Membership) FeatureLevel() wire.FeatureLevel { return m.upgrade.level() }
 
-// check ends the upgrade when the handshakes have shown that no member is older, and no node that waits for admission.
+// Upgraded reports whether every member has wire.FeatureLevel3.
+func (m *Membership) Upgraded() bool { return m.FeatureLevel() >= wire.FeatureLevel3 }
+
+// check raises the level to the lowest that the handshakes have shown, among the members and the nodes that wait for admission.
 func (u *upgrade) check(view *RingView, links *peer.Links) {
-	if u.done.Load() || view == nil {
+	if u.level() == wire.OwnFeatureLevel || view == nil {
 		return
 	}
 	self, _, _ := u.store.Identity()
+	lowest := wire.OwnFeatureLevel
 	for i := range view.Document.Members {
-		id := object.NodeID(view.Document.Members[i].ID)
-		if level, _ := links.FeatureLevel(id); id != self && level < wire.OwnFeatureLevel {
-			return
+		if id := object.NodeID(view.Document.Members[i].ID); id != self {
+			level, _ := links.FeatureLevel(id)
+			lowest = min(lowest, level)
 		}
 	}
 	for _, p := range links.Stats() {
-		if level, known := links.FeatureLevel(p.ID); known && level < wire.OwnFeatureLevel {
-			return
+		if level, known := links.FeatureLevel(p.ID); known {
+			lowest = min(lowest, level)
 		}
 	}
-	first, err := u.finish(links)
+	raised, err := u.raise(lowest, links)
 	if err != nil { // the store reports its own failures, and the next check tries again
 		u.log.Debug("cannot record the end of the upgrade", "error", err)
 	}
-	if first && len(view.Document.Members) > 1 {
-		u.log.Info("all members run this release; older nodes can no longer join", "feature_level", int(wire.OwnFeatureLevel))
+	if raised && lowest == wire.OwnFeatureLevel && len(view.Document.Members) > 1 {
+		u.log.Info("all members run this release; older nodes can no longer join", "feature_level", int(lowest))
 	}
 }

@@ -1,6 +1,9 @@
 package peer
 
-import "github.com/rondokv/rondo/engine/object"
+import (
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // KeepsReceipts reports whether a peer is known to honour the limits of forwarded writes and to keep their receipts.
 //
@@ -34,3 +37,8 @@ func (l *Links) LacksSpans(id object.NodeID) bool { return l.TooOld(id) }
 //
 // Deprecated: Use TooOld.
 func (l *Links) LacksSettings(id object.NodeID) bool { return l.TooOld(id) }
+
+// RequireOwnLevel refuses the peers below wire.OwnFeatureLevel.
+//
+// Deprecated: Use RequireLevel.
+func (l *Links) RequireOwnLevel() { l.RequireLevel(wire.OwnFeatureLevel) }

@@ -24,12 +24,12 @@ func (l *Links) TooOld(id object.NodeID) bool {
 	return k != nil && k.tooOld.Load()
 }
 
-// errOutdated is the reason for refusing a peer after RequireOwnLevel.
+// errOutdated is the reason for refusing a peer after RequireLevel.
 var errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
 
-// RequireOwnLevel ends the connections of peers below wire.OwnFeatureLevel, and refuses such peers from now on.
-func (l *Links) RequireOwnLevel() {
-	l.ownLevelOnly.Store(true)
+// RequireLevel ends the connections of peers below a level, and refuses such peers from now on.
+func (l *Links) RequireLevel(level wire.FeatureLevel) {
+	l.minLevel.Store(uint32(level))
 	for _, k := range *l.links.Load() {
 		k.mu.Lock()
 		halves := []*half{k.in, k.out}
@@ -39,5 +39,5 @@ func (l *Links) RequireOwnLevel() {
 }
 
 func (l *Links) outdated(level wire.FeatureLevel) bool {
-	return level < wire.OwnFeatureLevel && l.ownLevelOnly.Load()
+	return uint32(level) < l.minLevel.Load()
 }

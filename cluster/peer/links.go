@@ -41,7 +41,7 @@ type Links struct {
 	shaking atomic.Int64 // accepted connections during their handshake
 	packers sync.Pool    // of *packer
 
-	ownLevelOnly atomic.Bool // see RequireOwnLevel
+	minLevel atomic.Uint32 // see RequireLevel
 
 	mu       sync.Mutex
 	closed   bool

@@ -14,6 +14,8 @@ const (
 	FeatureLevel2 FeatureLevel = 2
 	// FeatureLevel3 compares journals, audits ranges of rows, and moves partitions as sorted rows. It too needs all members.
 	FeatureLevel3 FeatureLevel = 3
+	// FeatureLevel4 has the data types that Redis keeps in modules. Keys of these types are created only when all members have it.
+	FeatureLevel4 FeatureLevel = 4
 	// OwnFeatureLevel is the level of this build.
-	OwnFeatureLevel = FeatureLevel3
+	OwnFeatureLevel = FeatureLevel4
 )

@@ -24,6 +24,7 @@ const (
 	EventNew                            // n
 	EventMiss                           // m
 	EventEvicted                        // e
+	EventModule                         // d
 )
 
 // Event is a change of a key that a client may want to hear of.
@@ -104,6 +105,9 @@ func (o *missing) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 
 // classOf returns the class of a command's events. Of those with several types, which is SORT, the result is a list.
 func classOf(c *resp.Command) EventClass {
+	if c.Is(resp.Module) {
+		return EventModule
+	}
 	for _, t := range []struct {
 		category resp.Categories
 		class    EventClass

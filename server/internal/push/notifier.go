@@ -23,10 +23,10 @@ type Notifier struct {
 func (n *Notifier) Attach(h *Hub) { n.hub.Store(h) }
 
 // eventLetters has the letter of each command.EventClass, in the order of their bits.
-const eventLetters = "g$lshztxnme"
+const eventLetters = "g$lshztxnmed"
 
 // allEvents are the classes that A stands for.
-const allEvents = 1<<8 - 1 | uint32(command.EventEvicted)
+const allEvents = 1<<8 - 1 | uint32(command.EventEvicted|command.EventModule)
 
 // Configure applies a value of notify-keyspace-events. It ignores the letters of events that Rondo does not have.
 func (n *Notifier) Configure(text string) {
