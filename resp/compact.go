@@ -12,7 +12,7 @@ import (
 //	      = zigzag varint                Int Bool
 //	      = 8 bytes, big-endian          Double Decimal
 //	      = uvarint length | bytes       Simple Error Bulk BigNumber Verbatim LongDouble
-//	      = uvarint count | values       Array Map Set Push Pairs Keyed
+//	      = uvarint count | values       Array Map Set Push Pairs Keyed Versioned
 //
 // The kinds' numbers here are of this form alone and never change.
 const (
@@ -36,6 +36,7 @@ const (
 	compactKeyed
 	compactDecimal
 	compactLongDouble
+	compactVersioned
 )
 
 // compactKinds has the Kind of each number.
@@ -44,7 +45,7 @@ var compactKinds = [...]Kind{
 	compactBool: KindBool, compactDouble: KindDouble, compactSimple: KindSimple, compactError: KindError, compactBulk: KindBulk,
 	compactBigNumber: KindBigNumber, compactVerbatim: KindVerbatim, compactArray: KindArray, compactMap: KindMap,
 	compactSet: KindSet, compactPush: KindPush, compactPairs: KindPairs, compactKeyed: KindKeyed,
-	compactDecimal: KindDecimal, compactLongDouble: KindLongDouble,
+	compactDecimal: KindDecimal, compactLongDouble: KindLongDouble, compactVersioned: KindVersioned,
 }
 
 // compactNumbers has the number of each Kind, 0 for a kind that cannot travel.
@@ -73,7 +74,7 @@ func AppendCompact(dst []byte, v *Value) []byte {
 		return binary.AppendVarint(append(dst, n), v.Int)
 	case compactDouble, compactDecimal:
 		return binary.BigEndian.AppendUint64(append(dst, n), uint64(v.Int))
-	case compactArray, compactMap, compactSet, compactPush, compactPairs, compactKeyed:
+	case compactArray, compactMap, compactSet, compactPush, compactPairs, compactKeyed, compactVersioned:
 		if v.Kind == KindBulks {
 			return appendCompactBulks(dst, v)
 		}
@@ -145,6 +146,11 @@ func (d *compactReader) value(depth int) (v Value, err error) {
 		v.Int, d.buf = int64(binary.BigEndian.Uint64(d.buf)), d.buf[8:]
 	case compactArray, compactMap, compactSet, compactPush, compactPairs, compactKeyed:
 		v.Elems, err = d.elems(depth, n == compactMap || n == compactPairs || n == compactKeyed)
+	case compactVersioned:
+		v.Elems, err = d.elems(depth, false)
+		if err == nil && len(v.Elems) != 2 {
+			err = malformed("%d versions of a reply", len(v.Elems))
+		}
 	default:
 		v.Str, err = d.text()
 	}

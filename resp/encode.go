@@ -53,6 +53,8 @@ func appendRESP2(dst []byte, v *Value) []byte {
 		return appendBulk(dst, v.AppendFloat(buf[:0]))
 	case KindBool:
 		return appendHeader(dst, ':', v.Int)
+	case KindVersioned:
+		return appendValue(dst, &v.Elems[0], 2)
 	case KindBigNumber, KindVerbatim:
 		return appendBulk(dst, v.Str)
 	}
@@ -71,6 +73,8 @@ func appendRESP3(dst []byte, v *Value) []byte {
 			return append(dst, "#t\r\n"...)
 		}
 		return append(dst, "#f\r\n"...)
+	case KindVersioned:
+		return appendValue(dst, &v.Elems[1], 3)
 	case KindBigNumber:
 		return appendLine(dst, '(', v.Str)
 	case KindVerbatim:

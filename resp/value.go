@@ -35,6 +35,7 @@ const (
 	KindKeyed                  // Elems = k, v, k, v: a map in RESP3, an array of pairs in RESP2
 	KindDecimal                // as KindDouble, but written without an exponent
 	KindLongDouble             // as KindDouble, but Str = the digits
+	KindVersioned              // Elems = the reply in RESP2, the reply in RESP3
 )
 
 // Value is one reply. It is passed by value: the common kinds need no
@@ -128,6 +129,11 @@ func Keyed(kvs ...Value) Value {
 		panic("resp: Keyed with a key that has no value")
 	}
 	return Value{Kind: KindKeyed, Elems: kvs}
+}
+
+// Versioned is a reply whose shapes in RESP2 and RESP3 are unrelated, as those of JSON.NUMINCRBY are.
+func Versioned(resp2, resp3 Value) Value {
+	return Value{Kind: KindVersioned, Elems: []Value{resp2, resp3}}
 }
 
 // Nests reports whether a protocol sends each two Elems of this kind as an array of their own.

@@ -46,6 +46,8 @@ func (c *converter) toLua(v *resp.Value) lua.Value {
 	switch v.Kind {
 	case resp.KindMap, resp.KindSet, resp.KindPairs:
 		return c.list(v.Elems)
+	case resp.KindVersioned:
+		return c.toLua(&v.Elems[0])
 	case resp.KindKeyed:
 		return c.pairs(v.Elems)
 	case resp.KindDouble, resp.KindDecimal, resp.KindLongDouble:
@@ -83,6 +85,8 @@ func (c *converter) toLua3(v *resp.Value) lua.Value {
 			s.RawSet(t, c.toLua(&v.Elems[i]), lua.Bool(true))
 		}
 		return wrap(s, "set", t.Value())
+	case resp.KindVersioned:
+		return c.toLua(&v.Elems[1])
 	case resp.KindPairs:
 		return c.pairs(v.Elems)
 	case resp.KindDouble, resp.KindDecimal, resp.KindLongDouble:
