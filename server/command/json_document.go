@@ -58,3 +58,6 @@ func documentError(err error) resp.Error {
 	}
 	return resp.Error("ERR " + err.Error())
 }
+
+func (jsonType) payload() (none payloadCodec) { return none }
+func (jsonType) excerpt(int) Excerpt          { return Excerpt{} }

@@ -50,6 +50,7 @@ var collectionTypes = [object.NumTypes]collectionType{
 	object.TypeSortedSet: zsetType{},
 	object.TypeList:      listType{},
 	object.TypeStream:    streamType{},
+	object.TypeJSON:      jsonType{},
 }
 
 // typeOf returns a type of collection. A string or a missing key counts as an empty hash.

@@ -1,0 +1,3 @@
+package command
+
+func (jsonType) commands(Limits) []Command { return nil }
