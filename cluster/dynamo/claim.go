@@ -260,6 +260,9 @@ func (c *claim) receive(now Time, from object.NodeID, m *wire.Ask) {
 	default:
 		c.deferred = slices.DeleteFunc(c.deferred, func(d deferred) bool { return d.from == from })
 		c.deferred = append(c.deferred, deferred{from, m.Header})
+		if tx := c.ops.txns; tx != nil && len(tx.lender.all) > 0 {
+			tx.kick() // see blocksPermission
+		}
 	}
 }
 

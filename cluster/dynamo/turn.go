@@ -85,6 +85,8 @@ func (tx *transactions) pass(now Time) {
 		case op.phase != queued, tx.voter.paused() && op.req.beginsWrite(), tx.mayBeAnswered(op):
 		case !tx.tries.permits(op.req):
 			tx.awaitSearch(now, op)
+		case tx.blocksPermission(t):
+			tx.agenda.first(work{kind: workSwitch, op: op.id})
 		case !q.free(t.keys):
 			if q.take(t.keys); tx.lender.wound(t) {
 				tx.kick()
@@ -98,6 +100,12 @@ func (tx *transactions) pass(now Time) {
 			tx.grant(now, op, tickets[i:])
 		}
 	}
+}
+
+// blocksPermission reports whether a ticket must leave the queue, because another owner waits for this node's writes to end. The ticket
+// may be waiting for a transaction over several slots, whose next step cannot begin until that owner has the permission.
+func (tx *transactions) blocksPermission(t *ticket) bool {
+	return len(tx.lender.all) > 0 && tx.co.claim.defers() && !tx.queue.free(t.keys)
 }
 
 // awaitSearch answers a try once the search for its receipt has ended without letting it run.
