@@ -7,6 +7,8 @@ fullnameOverride: ""
 image:
   repository: registry.example.com/rondo
   tag: latest
+  # Always, IfNotPresent or Never. Empty: the default of Kubernetes.
+  pullPolicy: ""
 imagePullSecrets: []
 
 # The number of pods: at least 3, or 0 to stop the cluster.
