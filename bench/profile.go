@@ -156,7 +156,7 @@ func fetchProfile(ctx context.Context, admin, file string, span time.Duration) e
 }
 
 // profileDuring takes a CPU profile of a node for as long as work runs. It asks for a profile of a day, and closes its sending side
-// when work is done. net/http/pprof then ends the profile and sends it.
+// when work is done. The node then ends the profile and sends it.
 func profileDuring(admin, file string, work func() error) error {
 	req, err := http.NewRequest(http.MethodGet, profileURL(admin, 24*time.Hour), nil)
 	if err != nil {

@@ -7,10 +7,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/rondokv/rondo/internal/admin/profile"
 )
 
 // newAdminServer returns the HTTP server for people and programs that watch the node: /metrics, /healthz and /readyz. On loopback
-// it also serves Options.Profiles.
+// it also serves Go's profiles.
 func (s *Server) newAdminServer() (*http.Server, error) {
 	registry := prometheus.NewRegistry()
 	for _, c := range append([]prometheus.Collector{s.info}, s.opt.Collectors...) {
@@ -22,9 +24,9 @@ func (s *Server) newAdminServer() (*http.Server, error) {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", s.ready)
-	if s.opt.Profiles != nil && isLoopback(s.opt.Admin.Addr()) {
+	if !s.opt.NoProfiles && isLoopback(s.opt.Admin.Addr()) {
 		// Profiles contain keys, and taking one can pause the process. So they are only for users of this machine.
-		mux.Handle("/debug/pprof/", s.opt.Profiles)
+		mux.Handle("/debug/pprof/", profile.Handler())
 	}
 	if s.opt.AdminRoutes != nil {
 		s.opt.AdminRoutes(mux)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/admin/profile"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 )
@@ -276,7 +275,7 @@ func TestPanicCostsOneConnection(t *testing.T) {
 
 func TestAdminPages(t *testing.T) {
 	ln := listen(t)
-	r := newRig(t, func(o *Options) { o.Admin, o.Profiles = ln, profile.Handler() })
+	r := newRig(t, func(o *Options) { o.Admin = ln })
 	c := r.dialAny()
 	for i := range 20 {
 		c.want("OK", "SET", "k"+strconv.Itoa(i), "v")

@@ -38,8 +38,8 @@ type Options struct {
 	Tracked TrackedListener
 	// Admin is the listener for HTTP: metrics, health and profiles. nil: none.
 	Admin net.Listener
-	// Profiles serves /debug/pprof/ if Admin listens on loopback. nil: no profiles.
-	Profiles http.Handler
+	// NoProfiles turns off /debug/pprof/, which is otherwise served if Admin listens on loopback.
+	NoProfiles bool
 	// AdminRoutes adds pages to the admin server.
 	AdminRoutes func(*http.ServeMux)
 	// AdminGuard wraps all pages of the admin server. nil: no guard.

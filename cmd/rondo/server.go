@@ -15,7 +15,6 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/admin/profile"
 	"github.com/rondokv/rondo/internal/node"
 )
 
@@ -69,7 +68,6 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 	cfg, lender := node.LimitMemory(l, cfg, p.env, log.Logger)
 	cfg = node.LimitClients(cfg, log.Logger)
 	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source, Lender: lender}
-	o.Profiles = profile.Handler()
 	return node.Run(ctx, cfg, o, func(n *node.Node) {
 		if cfg.LogFormat == conf.LogText {
 			_, _ = fmt.Fprint(p.out, welcome(n.Info(), cfg)) // a closed stdout is no reason not to serve

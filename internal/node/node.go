@@ -49,8 +49,6 @@ type Options struct {
 	Lender   *Lender // from LimitMemory; may be nil
 	// Source says where the value of a setting came from, as conf.Loaded.Source does.
 	Source func(setting string) string
-	// Profiles is server.Options.Profiles.
-	Profiles http.Handler
 	// Embedded says that the process belongs to another program, and goes on after the node has stopped.
 	Embedded bool
 }
@@ -66,7 +64,6 @@ type Node struct {
 
 	embedded bool
 	requests requestGroup // of an embedded node
-	profiles http.Handler
 	version  string
 	out      io.Writer
 	log      *slog.Logger
@@ -112,7 +109,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
 	n := &Node{log: o.Log, out: o.Out, version: o.Version, lender: o.Lender, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
-	n.embedded, n.profiles = o.Embedded, o.Profiles
+	n.embedded = o.Embedded
 	n.expiry = newExpiryWatch(n.log)
 	n.expiry.start(ctx)
 	defer func() {

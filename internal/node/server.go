@@ -65,7 +65,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o := server.Options{
 		Node: n.core, Keys: n.core.Keyspace(), Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Socket: ln.socket, Ports: ln.ports, Admin: ln.admin, AdminRoutes: n.adminRoutes,
-		Collectors: n.collectors(cfg.MemoryLimit), Profiles: n.profiles,
+		Collectors: n.collectors(cfg.MemoryLimit), NoProfiles: n.embedded,
 		Topology: topology.NewRingOfOne(founding.FirstEpoch, topology.Member{Node: id, Host: host, Port: port, PeerPort: peer}),
 		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.gate.GuardProfiles),
 		HasRoom:      hasRoomWithin(cfg.MemoryLimit, n.lender),

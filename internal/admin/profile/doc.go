@@ -1,5 +1,5 @@
-// Package profile serves the Go profiles of the process.
+// Package profile serves the Go profiles of the process, at the addresses that go tool pprof expects.
 //
-// Only the rondo command may import it. It imports net/http/pprof, which also adds the profiles to http.DefaultServeMux, and that
-// must not happen in a program that embeds a node.
+// It does not use net/http/pprof. An import of that package also adds the profiles to http.DefaultServeMux, and that must not happen in a
+// program that embeds a node.
 package profile

@@ -1,48 +1,107 @@
 package profile
 
 import (
+	"bytes"
+	"fmt"
+	"html"
+	"io"
 	"net/http"
-	"net/http/pprof"
+	"os"
 	"runtime"
-	"sync/atomic"
+	"runtime/pprof"
+	"runtime/trace"
+	"strconv"
+	"strings"
+	"time"
 )
+
+// maxSymbolRequest limits the list of addresses in one request.
+const maxSymbolRequest = 16 << 20
 
 // Handler serves the pages below /debug/pprof/.
 func Handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("/debug/pprof/", pprof.Index)
-	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
-	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
-	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	routeWaitProfiles(mux)
+	mux.Handle("/debug/pprof/{$}", page(index))
+	mux.Handle("/debug/pprof/cmdline", page(commandLine))
+	mux.Handle("/debug/pprof/symbol", page(symbols))
+	mux.Handle("/debug/pprof/profile", recording(pprof.StartCPUProfile, pprof.StopCPUProfile, 30*time.Second))
+	mux.Handle("/debug/pprof/trace", recording(trace.Start, trace.Stop, time.Second))
+	mux.Handle("/debug/pprof/{name}", page(newCounted().serve))
 	return mux
 }
 
-// Sampling of waits: one contention of a mutex in mutexFraction, and one blocking for every blockRateNanos spent blocked.
-const (
-	mutexFraction  = 5
-	blockRateNanos = 10_000
-)
+// A page returns an HTTP status and a body.
+type page func(r *http.Request) (int, []byte)
 
-// routeWaitProfiles serves the mutex and the block profile. Sampling slows every wait, so it is on only while a request with
-// ?seconds= lasts.
-func routeWaitProfiles(mux *http.ServeMux) {
-	route := func(name string, setRate func(int), rate int) {
-		var busy atomic.Bool
-		mux.HandleFunc("/debug/pprof/"+name, func(w http.ResponseWriter, r *http.Request) {
-			if r.FormValue("seconds") != "" {
-				if busy.Swap(true) {
-					http.Error(w, "the "+name+" profile is being taken already", http.StatusConflict)
-					return
-				}
-				defer busy.Store(false)
-				setRate(rate)
-				defer setRate(0)
-			}
-			pprof.Handler(name).ServeHTTP(w, r)
-		})
+func (p page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	status, body := p(r)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	if status != http.StatusOK {
+		w.Header().Set("X-Go-Pprof", "1") // go tool pprof then prints the body
 	}
-	route("mutex", func(rate int) { runtime.SetMutexProfileFraction(rate) }, mutexFraction)
-	route("block", runtime.SetBlockProfileRate, blockRateNanos)
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // an error means that the client has gone
+}
+
+func failure(err error) (int, []byte) { return http.StatusInternalServerError, fmt.Appendln(nil, err) }
+
+func index(*http.Request) (int, []byte) {
+	out := []byte("<html><title>Go profiles</title><ul>\n")
+	for _, p := range pprof.Profiles() {
+		out = fmt.Appendf(out, "<li><a href='%s?debug=1'>%[1]s</a>: %d\n", html.EscapeString(p.Name()), p.Count())
+	}
+	for _, name := range []string{"cmdline", "profile", "trace"} {
+		out = fmt.Appendf(out, "<li><a href='%s'>%[1]s</a>\n", name)
+	}
+	return http.StatusOK, append(out, "</ul></html>\n"...)
+}
+
+func commandLine(*http.Request) (int, []byte) {
+	return http.StatusOK, []byte(strings.Join(os.Args, "\x00"))
+}
+
+// symbols names the functions at the addresses in the query or the body, which are separated by "+".
+func symbols(r *http.Request) (int, []byte) {
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxSymbolRequest))
+	if err != nil {
+		return failure(err)
+	}
+	out := []byte("num_symbols: 1\n")
+	for word := range strings.SplitSeq(r.URL.RawQuery+"+"+string(body), "+") {
+		address, err := strconv.ParseUint(word, 0, 64)
+		if f := runtime.FuncForPC(uintptr(address)); err == nil && f != nil {
+			out = fmt.Appendf(out, "%#x %s\n", address, f.Name())
+		}
+	}
+	return http.StatusOK, out
+}
+
+// recording returns a page that records for the requested seconds, or else for the usual time.
+func recording(start func(io.Writer) error, stop func(), usual time.Duration) page {
+	return func(r *http.Request) (int, []byte) {
+		span, ok := requestedSpan(r)
+		if !ok {
+			span = usual
+		}
+		var out bytes.Buffer
+		if err := start(&out); err != nil {
+			return failure(err)
+		}
+		wait(r, span)
+		stop()
+		return http.StatusOK, out.Bytes()
+	}
+}
+
+func requestedSpan(r *http.Request) (time.Duration, bool) {
+	span, err := time.ParseDuration(r.FormValue("seconds") + "s")
+	return span, err == nil && span > 0
+}
+
+// wait returns early if the client closes its side of the connection.
+func wait(r *http.Request, span time.Duration) {
+	select {
+	case <-time.After(span):
+	case <-r.Context().Done():
+	}
 }

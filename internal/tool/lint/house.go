@@ -111,7 +111,7 @@ func Rondo() Rules {
 			"server/consistency": {"cluster", "resp"},
 			"server/conn":        {"resp", "engine/object", "engine/sys"},
 			"server/export":      {"server/command", "cluster/keyspace", "resp", "resp/rdb", "engine/object"},
-			"server":             {"internal/sickness", "internal/throttle", "server/internal/...", "internal/route", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
+			"server":             {"internal/admin/profile", "internal/sickness", "internal/throttle", "server/internal/...", "internal/route", "server/export", "cluster/prefix", "cluster/turn", "cluster/keyspace", "server/conn", "server/consistency", "server/acl", "server/rights", "server/topology", "cluster/ask", "server/stats", "server/command", "server/script", "cluster", "cluster/evict", "cluster/catalog", "cluster/pubsub", "resp", "engine/object", "engine/prefetch"},
 
 			"server/internal/counter": {"cluster", "server/stats"},
 			"server/internal/executor": {
@@ -146,7 +146,7 @@ func Rondo() Rules {
 			"resp/aof":               {"resp"},
 			"resp/internal/tablegen": {"resp"},
 			"cmd/rondo": {
-				"cmd/rondo/internal/...", "embedded", "internal/test/harness", "internal/admin/profile", "internal/backup/extract", "internal/backup/merge",
+				"cmd/rondo/internal/...", "embedded", "internal/test/harness", "internal/backup/extract", "internal/backup/merge",
 				"bench", "bench/disk", "bench/load", "conf", "engine", "engine/object", "cluster", "cluster/...", "server", "internal/admin/adminapi", "internal/admin/advise", "internal/backup", "internal/backup/encryption", "internal/backup/repository",
 				"internal/tier/...", "internal/objectstore", "internal/tool/benchreport", "internal/admin/certs", "internal/dev", "internal/loglimit", "internal/migrate/...", "resp/rdb", "internal/node", "internal/test/testcert",
 			},
@@ -226,6 +226,7 @@ func Rondo() Rules {
 			"github.com/mikelolasagasti/xz":       {"internal/migrate/dumpfile"},
 			"github.com/pierrec/lz4":              {"internal/migrate/dumpfile"},
 			"github.com/go-json-experiment/json":  {"internal/jsonvalue"},
+			"github.com/google/pprof":             {"internal/admin/profile"},
 			"github.com/gofrs/flock":              {"internal/migrate", "internal/backup/extract"},
 			"github.com/minio/minio-go":           {"internal/test/harness", "internal/backup/repository", "internal/objectstore"},
 			"golang.org/x/sync":                   {"embedded/rondotest", "internal/tier/...", "internal/backup/repository", "internal/test/backups", "internal/migrate/...", "internal/sentinel"},
