@@ -86,6 +86,8 @@ const (
 	Vitals Question = nested | 80
 	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed
 	Behind Question = nested | 81
+	// DelayDeletes: -> nothing. The asking node is using up its disk reserve, so the asked node delays its clients' deletes for a moment.
+	DelayDeletes Question = nested | 82
 	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit
 	Audit Question = nested | 96
 	// Readable: uvarint len | lo | hi -> the key up to which the node has read its rows of that span; an error if it cannot

@@ -3,8 +3,11 @@ package node
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
@@ -15,11 +18,16 @@ import (
 // announceDiskEvery is how often the store's state is passed to gossip. Writes wait for a full replica until their primary has the news.
 const announceDiskEvery = 100 * time.Millisecond
 
+// peerDelayLasts is how long one ask.DelayDeletes holds. The peer repeats the question for as long as it needs the delay.
+const peerDelayLasts = 3 * announceDiskEvery
+
 // disks implements dynamo.Disks.
 type disks struct {
 	engine.Disk
 	self   object.NodeID
 	gossip *gossip.Gossip // nil on a node that cannot have peers
+
+	peerDelay atomic.Pointer[time.Time] // until when deletes wait for another node's disk; nil: they do not
 
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -80,8 +88,39 @@ func (d *disks) Full(id object.NodeID) bool {
 // CanCatchUp leaves three quarters of the reserve to deletes and compactions.
 func (d *disks) CanCatchUp() bool { return !d.ReserveLow() }
 
-// delaysDeletes is false on the only full node of a cluster, because the other nodes store the writes of its clients.
+// shareDelays asks the other nodes to delay their deletes while this node does, since their deletes use this node's reserve too.
+func (d *disks) shareDelays(core *cluster.Node) {
+	if d.gossip == nil {
+		return
+	}
+	share := func() {
+		if d.needsDelay() {
+			core.AskAllWithin(ask.DelayDeletes, nil, announceDiskEvery)
+		}
+	}
+	d.running.Go(func() { d.repeat(announceDiskEvery, share) })
+}
+
+// answerDelay answers ask.DelayDeletes.
+func (d *disks) answerDelay(object.NodeID, []byte) ([]byte, error) {
+	until := time.Now().Add(peerDelayLasts)
+	d.peerDelay.Store(&until)
+	return nil, nil
+}
+
+// delaysDeletes reports whether the deletes of this node's clients must wait for disk space, here or on another node.
 func (d *disks) delaysDeletes() bool {
+	if until := d.peerDelay.Load(); until != nil {
+		if time.Now().Before(*until) {
+			return true
+		}
+		d.peerDelay.CompareAndSwap(until, nil) // later deletes need not read the clock
+	}
+	return d.needsDelay()
+}
+
+// needsDelay is false on the only full node of a cluster, because the other nodes store the writes of its clients.
+func (d *disks) needsDelay() bool {
 	if !d.DelaysDeletes() {
 		return false
 	}

@@ -174,6 +174,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	n.publisher.start(ctx, n.settings)
 	n.meter.Start(n.core)
+	n.disks.shareDelays(n.core)
 	if err = ln.bindSentinel(ctx, cfg); err != nil {
 		return nil, err
 	}
@@ -338,6 +339,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		o.Handlers[ask.Tier] = n.api.AnswerTier
 		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
 		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
+		o.Handlers[ask.DelayDeletes] = n.disks.answerDelay
 		o.Catalog = n.catalog
 		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), n.settings.current().TransferRate
 	}
