@@ -53,7 +53,7 @@ clean: ## remove bin; the data directory stays
 
 ##@ Test suites
 
-# FULL=1 runs all seeds of the random tests, as CI does.
+# FULL=1 runs all seeds of the random tests.
 .PHONY: test
 test: ## the quick suite; it needs no root and no browser
 	@.ci/test
@@ -62,8 +62,12 @@ test: ## the quick suite; it needs no root and no browser
 ci: ## what CI runs: test, short system tests, linters (root)
 	@.ci/run
 
+.PHONY: ci-full
+ci-full: ## ci with all seeds and the slowest system tests (root)
+	@FULL=1 .ci/run
+
 # Every target that has a verdict, except soak, whose seeds differ in each run. chaos-long includes chaos, hints and split.
-CHECKS ?= ci sim mutants race upgrade crash full-disks large-nodes hostile acl certs differential clients console workers sentinel redis-benchmark \
+CHECKS ?= ci-full sim mutants race upgrade crash full-disks large-nodes hostile acl certs differential clients console workers sentinel redis-benchmark \
   collections streams siblings queue tracking moves recipes datacenters backups tiers embedding exports migrate monitoring churn bigdata growth ring \
   linear transactions once sick chaos-long test-packages fuzz
 # The variables on the command line that can change the result of a check.

@@ -38,13 +38,16 @@ check() {
 }
 
 # tests <name> <arguments of go test...> runs tests and counts them. A step in which no test passes has failed.
+# TEST_TIMES may name a file for the time of each test, which gotestsum tool slowest reads.
 tests() {
 	local status=0 total=0 failed=0 skipped=0 passed
 	heading "$1"
 	: >"$scratch/step"
 	"$gotestsum/gotestsum" --format pkgname-and-test-fails --format-icons text --format-hide-empty-pkg \
+		--jsonfile-timing-events "$scratch/events" \
 		--post-run-command "sh -c 'echo \$TESTS_TOTAL \$TESTS_FAILED \$TESTS_SKIPPED >\"$scratch/step\"'" \
 		-- -vet=off -timeout 30m "${@:2}" || status=$?
+	cat "$scratch/events" >>"${TEST_TIMES:-/dev/null}" || status=1
 	read -r total failed skipped <"$scratch/step" || status=1
 	passed=$((total > failed + skipped ? total - failed - skipped : 0))
 	if ((failed == 0 && (status != 0 || passed == 0))); then failed=1; fi
